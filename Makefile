@@ -7,7 +7,7 @@ FUZZTIME ?= 30s
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
 FOLDERS  := appliance controller cscf ha media tui
 
-.PHONY: help build demo test test-race chaos lint fuzz bench docs deps have-go clean
+.PHONY: help build demo test test-race chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -50,6 +50,12 @@ fuzz: have-go ## fuzz every fuzz target for FUZZTIME (default: 30s)
 
 bench: have-go ## run the micro-benchmarks of PKG (default: all)
 	$(GO) test -run '^$$' -bench . -benchmem $(PKG)
+
+KAMAILIO = /usr/lib/$(shell uname -m)-linux-gnu/kamailio/modules
+
+bench-peer: build ## compare the CPU of registrations and calls with Kamailio's, under load by sipp (PEER="-only call")
+	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
+	$(GO) run ./appliance/bench/peer $(PEER)
 
 docs: have-go ## write what is made of docs/: conformance.md, alarms.md, the pictures of operations.md
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/repo -update

@@ -105,7 +105,7 @@ func TestPromisesOutliveEveryFault(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { ordeal(t, s) })
 		})
 		if t.Failed() {
-			t.Fatalf("seed %d failed: go test -run TestPromisesOutliveEveryFault -seed %d -seeds 1 ./ha", s, s)
+			t.Fatalf("seed %d failed: go test ./ha -run TestPromisesOutliveEveryFault -seed %d -seeds 1", s, s)
 		}
 	}
 }

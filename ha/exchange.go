@@ -304,8 +304,8 @@ func (c held) Bucket(bucket uint8) []pair.Record {
 	defer c.j.mu.Unlock()
 	part := c.j.table.part(c.group, bucket)
 	out := make([]pair.Record, 0, len(part))
-	for _, r := range part {
-		out = append(out, pair.Record{Key: r.Key, Epoch: r.Epoch, Expires: expiryNanos(r.Expires), Value: r.Value})
+	for key, k := range part {
+		out = append(out, pair.Record{Key: key, Epoch: k.epoch, Expires: k.expires, Value: k.bytes()})
 	}
 	return out
 }
@@ -322,7 +322,7 @@ func (c held) Sum(key string) (uint64, bool) {
 }
 
 func (c held) Put(r pair.Record) error {
-	rec := newRecord(c.group, r.Key, r.Epoch, r.Value, expiryTime(r.Expires))
+	rec := newRecord(c.group, r.Key, r.Epoch, slices.Clone(r.Value), expiryTime(r.Expires))
 	_, err := c.j.keep(putEntry, rec, nil)
 	return err
 }

@@ -183,19 +183,19 @@ func (j *Journal) Recovery() Recovery { return j.recovery }
 
 // Put implements Store. A journal by itself knows no epochs.
 func (j *Journal) Put(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
+	j.Share(group, key, slices.Clone(value), expires, durable)
+}
+
+// Share implements Store.
+func (j *Journal) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
 	r := newRecord(group, key, 0, value, expires)
 	if _, err := j.keep(putEntry, r, durable); err != nil {
 		refuse(durable, err)
 	}
 }
 
-// newRecord returns a record of its own copies.
+// newRecord returns a record that takes value over.
 func newRecord(group uint32, key string, epoch uint64, value []byte, expires time.Time) Record {
-	return ownRecord(group, key, epoch, slices.Clone(value), expires)
-}
-
-// ownRecord returns a record that takes value over.
-func ownRecord(group uint32, key string, epoch uint64, value []byte, expires time.Time) Record {
 	r := Record{
 		Group: group, Key: strings.Clone(key), Epoch: epoch,
 		Expires: expiryTime(expiryNanos(expires)), Value: value,

@@ -141,6 +141,23 @@ func TestEveryStoreKeepsRecords(t *testing.T) {
 	}
 }
 
+func TestStoreSharesWhatItIsLent(t *testing.T) {
+	for name, s := range map[string]Store{"journal": mustOpen(t, t.TempDir(), Options{}), "memory": Memory()} {
+		t.Run(name, func(t *testing.T) {
+			value := []byte("value")
+			s.Share(1, "k", value, time.Time{}, nil)
+			s.Range(1, func(r Record) bool {
+				if &r.Value[0] != &value[0] {
+					t.Error("the record is a copy")
+				}
+				return true
+			})
+			wantContent(t, s, map[string]string{"1/k": "value"}, 1)
+			must(t, s.Close())
+		})
+	}
+}
+
 func TestStoreCopiesWhatItIsGiven(t *testing.T) {
 	for name, s := range map[string]Store{"journal": mustOpen(t, t.TempDir(), Options{}), "memory": Memory()} {
 		t.Run(name, func(t *testing.T) {

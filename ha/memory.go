@@ -52,6 +52,11 @@ func (m *MemoryStore) notify() {
 
 // Put implements Store.
 func (m *MemoryStore) Put(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
+	m.Share(group, key, slices.Clone(value), expires, durable)
+}
+
+// Share implements Store.
+func (m *MemoryStore) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r := Record{
@@ -66,7 +71,7 @@ func (m *MemoryStore) Put(group uint32, key string, value []byte, expires time.T
 		return
 	}
 	m.seq++
-	r.Key, r.Value = strings.Clone(key), slices.Clone(value)
+	r.Key = strings.Clone(key)
 	m.table.put(r)
 	m.promise(durable)
 }

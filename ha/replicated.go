@@ -345,10 +345,14 @@ func (r *Replicated) Put(group uint32, key string, value []byte, expires time.Ti
 	r.put(group, key, slices.Clone(value), expires, false, durable)
 }
 
-// PutVolatile is Put, but durable does not wait until the disk has synced the
+// Share implements Store.
+func (r *Replicated) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
+	r.put(group, key, value, expires, false, durable)
+}
+
+// PutVolatile is Share, but durable does not wait until the disk has synced the
 // record: it is enough that a standby in sync has it, or without one that it is
-// written, and so outlives this process. value is the store's from then on: it is
-// not copied.
+// written, and so outlives this process.
 func (r *Replicated) PutVolatile(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
 	r.put(group, key, value, expires, true, durable)
 }
@@ -369,7 +373,7 @@ func (r *Replicated) put(group uint32, key string, value []byte, expires time.Ti
 		refuse(durable, err)
 		return
 	}
-	rec := ownRecord(group, key, epoch, value, expires) // outside of the lock, since it costs most
+	rec := newRecord(group, key, epoch, value, expires) // outside of the lock, since it costs most
 	r.change(putEntry, rec, volatile, durable)
 }
 

@@ -55,6 +55,8 @@ type Store interface {
 	// called once, on another goroutine, when the record is safe or with the
 	// reason why it is not. durable has to be quick and must not call Close.
 	Put(group uint32, key string, value []byte, expires time.Time, durable func(error))
+	// Share is Put without a copy: value must not be changed any more.
+	Share(group uint32, key string, value []byte, expires time.Time, durable func(error))
 	// Delete removes the record, if there is one; durable as in Put.
 	Delete(group uint32, key string, durable func(error))
 	// Range calls fn for the records that the group held when Range was

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"time"
+	"unsafe"
 
 	"bellwether/ha/pair"
 )
@@ -27,18 +28,41 @@ type table struct {
 type bucket struct {
 	gen     uint64
 	digest  uint64 // sum over the records, the same on every node
-	records map[string]Record
+	records records
+}
+
+// records are those of a bucket, by key.
+type records map[string]*kept
+
+// kept is what the table has of a Record beside its group and key. It never changes.
+type kept struct {
+	epoch, seq uint64
+	expires    int64 // as in a file
+	sum        uint64
+	value      string // shares the memory of Record.Value; a slice would take more
+}
+
+func (k *kept) bytes() []byte { return unsafe.Slice(unsafe.StringData(k.value), len(k.value)) }
+
+func (k *kept) record(group uint32, key string) Record {
+	return Record{Group: group, Key: key, Epoch: k.epoch, Seq: k.seq, Expires: expiryTime(k.expires), Value: k.bytes(), sum: k.sum}
 }
 
 // view is the content of some groups at one moment; it never changes.
-type view []map[string]Record
+type view []part
+
+// part is a bucket of a view.
+type part struct {
+	group   uint32
+	records records
+}
 
 func newTable() *table {
 	return &table{groups: make(map[uint32]*[bucketsPerGroup]bucket)}
 }
 
-func cost(key string, value []byte) int64 {
-	return int64(len(key)) + int64(len(value)) + recordOverhead
+func cost(key string, value int) int64 {
+	return int64(len(key)) + int64(value) + recordOverhead
 }
 
 // bucket returns the bucket of a key, nil if the group is not there.
@@ -57,7 +81,7 @@ func (t *table) own(b *bucket) {
 		b.gen = t.gen
 	}
 	if b.records == nil {
-		b.records = make(map[string]Record)
+		b.records = make(records)
 	}
 }
 
@@ -66,15 +90,18 @@ func (t *table) record(group uint32, key string) (Record, bool) {
 	if b == nil {
 		return Record{}, false
 	}
-	r, ok := b.records[key]
-	return r, ok
+	k, ok := b.records[key]
+	if !ok {
+		return Record{}, false
+	}
+	return k.record(group, key), true
 }
 
 // growth returns by how much putting r changes bytes.
 func (t *table) growth(r Record) int64 {
-	n := cost(r.Key, r.Value)
+	n := cost(r.Key, len(r.Value))
 	if old, ok := t.record(r.Group, r.Key); ok {
-		n -= cost(old.Key, old.Value)
+		n -= cost(old.Key, len(old.Value))
 	}
 	return n
 }
@@ -89,10 +116,13 @@ func (t *table) put(r Record) {
 	if r.sum == 0 {
 		r.sum = summand(r)
 	}
-	b.digest += r.sum - b.records[r.Key].sum
-	t.count -= len(b.records)
-	b.records[r.Key] = r
-	t.count += len(b.records)
+	if old := b.records[r.Key]; old != nil {
+		b.digest -= old.sum
+		t.count--
+	}
+	b.digest += r.sum
+	t.count++
+	b.records[r.Key] = &kept{r.Epoch, r.Seq, expiryNanos(r.Expires), r.sum, unsafe.String(unsafe.SliceData(r.Value), len(r.Value))}
 }
 
 func (t *table) remove(group uint32, key string) {
@@ -107,7 +137,7 @@ func (t *table) remove(group uint32, key string) {
 	t.own(b)
 	delete(b.records, key)
 	b.digest -= old.sum
-	t.bytes -= cost(old.Key, old.Value)
+	t.bytes -= cost(key, len(old.value))
 	t.count--
 }
 
@@ -128,7 +158,7 @@ func (t *table) digests(group uint32) *pair.Digests {
 }
 
 // part returns the records of one bucket, which are not to be changed.
-func (t *table) part(group uint32, bucket uint8) map[string]Record {
+func (t *table) part(group uint32, bucket uint8) records {
 	if g := t.groups[group]; g != nil {
 		return g[bucket].records
 	}
@@ -153,23 +183,23 @@ func (t *table) freeze(group uint32) view {
 		return nil
 	}
 	t.gen++
-	return appendBuckets(nil, g)
+	return appendBuckets(nil, group, g)
 }
 
 // freezeAll returns the content of all groups as it is now.
 func (t *table) freezeAll() view {
 	t.gen++
 	var v view
-	for _, g := range t.groups {
-		v = appendBuckets(v, g)
+	for id, g := range t.groups {
+		v = appendBuckets(v, id, g)
 	}
 	return v
 }
 
-func appendBuckets(v view, g *[bucketsPerGroup]bucket) view {
+func appendBuckets(v view, group uint32, g *[bucketsPerGroup]bucket) view {
 	for i := range g {
 		if len(g[i].records) > 0 {
-			v = append(v, g[i].records)
+			v = append(v, part{group, g[i].records})
 		}
 	}
 	return v
@@ -177,9 +207,9 @@ func appendBuckets(v view, g *[bucketsPerGroup]bucket) view {
 
 // each calls fn for every record until it returns false.
 func (v view) each(fn func(Record) bool) {
-	for _, m := range v {
-		for _, r := range m {
-			if !fn(r) {
+	for _, p := range v {
+		for key, k := range p.records {
+			if !fn(k.record(p.group, key)) {
 				return
 			}
 		}

@@ -1,29 +1,30 @@
 #!/bin/sh
 # Installs the programs that the tests run: a C compiler for the race
 # detector, phones, call generators and packet tools. Quiet when all are there.
+# With arguments it installs those in place of them.
 set -eu
 
-# command:Debian package
-wanted='gcc:gcc sipp:sip-tester baresip:baresip sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux'
+# command or file:Debian package
+wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux}
 
 PATH=$PATH:/usr/sbin:/sbin
 missing=
 packages=
 for w in $wanted; do
-	if ! command -v "${w%%:*}" >/dev/null 2>&1; then
+	if ! command -v "${w%%:*}" >/dev/null 2>&1 && ! [ -e "${w%%:*}" ]; then
 		missing="$missing ${w%%:*}"
 		packages="$packages ${w##*:}"
 	fi
 done
 # gcc without the headers of libc compiles nothing.
-if ! [ -e /usr/include/stdlib.h ]; then
+if [ $# = 0 ] && ! [ -e /usr/include/stdlib.h ]; then
 	missing="$missing libc-headers"
 	packages="$packages libc6-dev"
 fi
 [ -n "$missing" ] || exit 0
 
 refuse() {
-	echo "deps: the tests need$missing; $1" >&2
+	echo "deps: needed and not here:$missing; $1" >&2
 	exit 1
 }
 command -v apt-get >/dev/null 2>&1 || refuse "this is not Debian, so install them by hand and run this again"

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -263,6 +264,29 @@ func TestBadInputInviteFlood(t *testing.T) {
 	}
 	if _, err := s.n.Admin.RemoveBan(within(t, 5*time.Second), banned); err != nil {
 		t.Error(err)
+	}
+}
+
+// Bad input (a flood of invented dialogs): requests with made-up To tags and forged routing tokens, in the name of a registered user; he and others register and call meanwhile.
+func TestBadInputFloodOfInventedDialogs(t *testing.T) {
+	t.Parallel()
+	s := beset(t, "dlgfl")
+	a := s.army(t)
+	state := s.state(t)
+	methods := []string{"BYE", "INVITE", "UPDATE", "SUBSCRIBE", "MESSAGE"}
+	s.stand(t, func() {
+		for i := range 10_000 {
+			who := 70_000 + i%3000
+			msg := strings.Replace(a.message(who, methods[i%len(methods)], s.user), domain+">\r\nCall-ID", domain+fmt.Sprintf(">;tag=%d\r\nCall-ID", i), 1)
+			if i%2 == 0 {
+				msg = strings.Replace(msg, "\r\nCall-ID", fmt.Sprintf("\r\nRoute: <sip:d%032x@%s;lr>\r\nCall-ID", i, s.n.P()), 1)
+			}
+			a.send(t, who, msg)
+		}
+	})
+	s.unchanged(t, state)
+	if s.refusals(t, "forged-token") == 0 || s.refusals(t, "stranger-limited") == 0 {
+		t.Error("not every sort of them was there")
 	}
 }
 

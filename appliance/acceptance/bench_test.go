@@ -1,21 +1,14 @@
 package acceptance
 
 import (
-	"bytes"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"bellwether/appliance/localcluster"
 )
-
-// ticks is the unit of CPU time in /proc, which Linux fixes at 100 Hz for users.
-const ticks = 10 * time.Millisecond
 
 // cpu is the CPU time, user and system, of all processes of a cluster's nodes.
 func cpu(b *testing.B, c *localcluster.Cluster) (sum time.Duration) {
@@ -35,21 +28,13 @@ func cpuOf(b *testing.B, n *localcluster.Node) (sum time.Duration) {
 }
 
 // used is the CPU time of a process so far.
-func used(b *testing.B, pid int) (sum time.Duration) {
+func used(b *testing.B, pid int) time.Duration {
 	b.Helper()
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	d, err := localcluster.CPU(pid)
 	if err != nil {
 		b.Fatal(err)
 	}
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	for _, f := range fields[11:13] { // utime, stime
-		n, err := strconv.Atoi(f)
-		if err != nil {
-			b.Fatal(err)
-		}
-		sum += time.Duration(n) * ticks
-	}
-	return sum
+	return d
 }
 
 // BenchmarkRegistration is the CPU that one node with a P-, I- and S-CSCF uses

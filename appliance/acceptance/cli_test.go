@@ -71,6 +71,28 @@ func read[T any](t testing.TB, text string) (v T) {
 	return v
 }
 
+func TestProfilesOfTheProcessesOfANode(t *testing.T) {
+	t.Parallel()
+	n := sharedCluster(t).Node("n1")
+	for _, args := range [][]string{
+		{"--process", "front", "--for", "100ms"}, {"--process", "worker", "--for", "100ms"},
+		{"--process", "worker", "--kind", "heap"}, {"--kind", "goroutine"},
+	} {
+		file := filepath.Join(t.TempDir(), "profile")
+		r := bellwether(t, "", append([]string{"debug", "profile", "--socket", n.AdminSocket(), "--out", file}, args...)...)
+		b, err := os.ReadFile(file)
+		if r.code != 0 || err != nil || !bytes.HasPrefix(b, []byte{0x1f, 0x8b}) { // it is compressed with gzip
+			t.Errorf("%v: %+v, %v, %d bytes", args, r, err, len(b))
+		}
+	}
+	for _, wrong := range [][]string{{"--process", "x"}, {"--kind", "x"}, {"--for", "2m"}} {
+		r := bellwether(t, "", append([]string{"debug", "profile", "--socket", n.AdminSocket()}, wrong...)...)
+		if r.code == 0 || !strings.Contains(r.err, "; ") {
+			t.Errorf("%v: %+v, want advice", wrong, r)
+		}
+	}
+}
+
 func TestCommandLineOverARunningCluster(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)

@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/crowd"
 	"bellwether/appliance/localcluster"
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/digest"
 )
 
@@ -167,6 +168,13 @@ func start(t testing.TB, s size, disks ...string) *bed {
 	// Far more than an operator would stand.
 	if _, err := c.Nodes[0].Admin.Set(ctx, "ha.takeovers_per_hour", "1000"); err != nil {
 		t.Fatal(err)
+	}
+	if method := os.Getenv("CHAOS_METHOD"); method != "" {
+		for _, k := range state.Kinds {
+			if _, err := c.Nodes[0].Admin.Set(ctx, state.MethodSetting+string(k), method); err != nil {
+				t.Fatal(err)
+			}
+		}
 	}
 	b.crowd, err = crowd.Open(crowd.Config{
 		Domain: domain, Password: password, Users: users, Proxies: proxies, Local: address(phonesAt),

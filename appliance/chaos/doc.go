@@ -8,7 +8,8 @@
 // printed: CHAOS_SEED=n repeats it. CHAOS=10m makes the random part last so long,
 // CHAOS_FAULTS=100 makes it count instead, and either adds the faults that cost
 // most time. The random part ends with a report, in JSON: what was lost, and the
-// outages, by kind of fault. CHAOS_LOGS=dir keeps the logs of the nodes there.
+// outages, by kind of fault. CHAOS_METHOD=two has all workers route by method two.
+// CHAOS_LOGS=dir keeps the logs of the nodes there.
 //
 // What it does not do: a jump of the clock that tells the time of day cannot be
 // confined to a namespace, and that of the machine is left alone; leases are

@@ -69,6 +69,11 @@ type Hooks struct {
 	Console func(ctx context.Context, file string) error
 	Demo    func(ctx context.Context, o DemoOptions) error
 	Drill   func(ctx context.Context, o DrillOptions) error
+	Bench   func(ctx context.Context, o BenchOptions) error
+	Scale   func(ctx context.Context, o ScaleOptions) error
+
+	// ScaleRestart is what Scale starts in a process of its own.
+	ScaleRestart func(dir string, out io.Writer) error
 
 	// DrillGuard reads what a drill in another process tells it from in.
 	DrillGuard func(ctx context.Context, admin *api.Client, in io.Reader) error
@@ -169,7 +174,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(
 		a.accesses(),
 		a.node(), a.hiddenProcess("front-process", a.hooks.Front), a.hiddenProcess("worker-process", a.hooks.Worker), a.hiddenProcess("console-process", a.hooks.Console),
-		a.tui(), a.worker(), a.demo(), a.drill(), a.drillGuard(), a.reload(),
+		a.tui(), a.worker(), a.demo(), a.bench(), a.simulations(), a.drill(), a.drillGuard(), a.reload(), a.debug(),
 		a.status(), a.users(), a.calls(), a.callRecords(), a.subscribers(), a.bans(), a.controllers(), a.alarmCommands(), a.audit(), a.settings(), a.backups(), a.cluster(), a.configs(), a.console(), a.version(),
 	)
 	root.SetHelpCommand(help(root))

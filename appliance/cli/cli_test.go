@@ -299,6 +299,12 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"demo --chaos --kinds worker", "--kills is 0; write how many faults of each kind there are to be, such as 100"},
 		{"demo --chaos --kills 3 --for 9s", "--kills and --for both say when to end; leave one of them out"},
 		{"demo --for -1s", "--for is -1s; write how long to run, such as 20s"},
+		{"bench", "bellwether bench needs a command; write one of call, message, register, router, scale"},
+		{"bench call --rate 0", "--rate is 0; write how many are to begin each second, such as 100"},
+		{"bench call --for 1ms", "--for is 1ms; write how long to measure, at least 1s"},
+		{"bench call --users 1", "--users is 1; write at least 2, or leave it out"},
+		{"bench call --isolation some", `--isolation is "some"; write process or none`},
+		{"bench call --nodes 2", "--nodes is 2; write 1 or 3"},
 		{"user show a@b@c;x", `"sip:a@b@c;x" is not a public identity; write it as sip:user@domain or tel:+number`},
 		{"help frobnicate", `there is no command "frobnicate"; see bellwether --help`},
 		{"completion", "bellwether completion needs a shell; write one of bash, fish, powershell, zsh"},
@@ -559,6 +565,16 @@ func TestHooksGetWhatTheFlagsSay(t *testing.T) {
 	run(t, h, "", "demo", "--chaos", "--kills", "3", "--kinds", "worker,switch", "--load", "standard", "--seed", "7").is(t, "{}\n", "", OK)
 	if !demo.Chaos || demo.Kills != 3 || len(demo.Kinds) != 2 || demo.Load != "standard" || demo.Seed != 7 {
 		t.Errorf("demo options = %+v", demo)
+	}
+	var bench BenchOptions
+	h.Bench = func(_ context.Context, o BenchOptions) error { bench = o; bench.Out, bench.Err = nil, nil; return nil }
+	run(t, h, "", "bench", "register").is(t, "", "", OK)
+	if want := (BenchOptions{Kind: "register", Rate: 200, For: 10 * time.Second, Isolation: "process", Nodes: 1}); bench != want {
+		t.Errorf("bench options = %+v, want %+v", bench, want)
+	}
+	run(t, h, "", "bench", "call", "--rate", "7", "--for", "2s", "--users", "4", "--isolation", "none", "--nodes", "3", "--json").is(t, "", "", OK)
+	if want := (BenchOptions{Kind: "call", Rate: 7, For: 2 * time.Second, Users: 4, Isolation: "none", Nodes: 3, JSON: true}); bench != want {
+		t.Errorf("bench options = %+v, want %+v", bench, want)
 	}
 	h.Demo = func(context.Context, DemoOptions) error { return errors.New("3 calls failed; see the log") }
 	run(t, h, "", "demo").is(t, "", "bellwether: 3 calls failed; see the log\n", Failed)

@@ -21,7 +21,7 @@ import (
 func (a *app) cluster() *cobra.Command {
 	status := a.status() // where some look for it first
 	status.Hidden = true
-	return group("cluster", "Found a cluster and certify its nodes", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), status)
+	return group("cluster", "Found a cluster and certify its nodes", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), a.clusterMethod(), status)
 }
 
 // caDir holds the cluster's own certificate authority, on the node that founded it.

@@ -98,7 +98,13 @@ func (a *app) workerShow() *cobra.Command {
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Worker, error) {
 			return c.Worker(ctx, args[0])
 		},
-			func(w api.Worker) error { return a.printWorkers(a.out, []api.Worker{w}) }),
+			func(w api.Worker) error {
+				err := a.printWorkers(a.out, []api.Worker{w})
+				if len(w.Services) > 0 {
+					fmt.Fprintln(a.out, "It is only for "+clean(strings.Join(w.Services, ", "))+".")
+				}
+				return err
+			}),
 		ValidArgsFunction: a.completed(workerIDs),
 	}
 }

@@ -81,22 +81,10 @@ func (a *app) demo() *cobra.Command {
 			if o.For < 0 {
 				return usagef("--for is %v; write how long to run, such as 20s", o.For)
 			}
-			ctx, cancel := context.WithCancel(c.Context())
-			defer cancel()
-			o.JSON, o.Out, o.Err = a.json, pipe{a.direct, cancel}, pipe{a.err, cancel}
+			ctx, out, err, end := a.attended(c.Context())
+			defer end()
+			o.JSON, o.Out, o.Err = a.json, out, err
 			o.Plain, o.TUI = none, !none && !o.JSON && !o.Chaos && a.interactive()
-			// A terminal that is closed, or a reader such as head that has enough,
-			// ends it as an interruption does: it has nodes to stop and files to remove.
-			if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
-				var stop context.CancelFunc
-				ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-				defer stop()
-			}
-			// SIGPIPE is caught, so that it does not end the process, and means nothing: it
-			// comes also when a node has closed the connection of a phone.
-			caught := make(chan os.Signal, 1)
-			signal.Notify(caught, syscall.SIGPIPE)
-			defer signal.Stop(caught)
 			return a.hooks.Demo(ctx, o)
 		},
 	}
@@ -109,6 +97,26 @@ func (a *app) demo() *cobra.Command {
 	c.Flags().StringVar(&o.Load, "load", "", "with --chaos: `LOAD` of the phones, light or standard (50 registrations and 20 calls per second, 200 calls up, 20 ringing)")
 	c.Flags().Uint64Var(&o.Seed, "seed", 0, "with --chaos: choose what to break as the run with this `SEED` did")
 	return c
+}
+
+// attended is for a command that has nodes to stop and files to remove when it ends:
+// a terminal that is closed, or a reader such as head that has enough, ends its
+// context as an interruption does. end is to be called when it has cleaned up.
+func (a *app) attended(ctx context.Context) (_ context.Context, out, err io.Writer, end func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := func() {}
+	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+	}
+	// SIGPIPE is caught, so that it does not end the process, and means nothing: it
+	// comes also when a node has closed the connection of a phone.
+	caught := make(chan os.Signal, 1)
+	signal.Notify(caught, syscall.SIGPIPE)
+	return ctx, pipe{a.direct, cancel}, pipe{a.err, cancel}, func() {
+		signal.Stop(caught)
+		stop()
+		cancel()
+	}
 }
 
 // pipe is written to for a reader who may go away. gone is called then.

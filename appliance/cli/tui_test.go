@@ -17,10 +17,10 @@ import (
 
 // inShell are the commands without a screen. The palette says how to run them.
 var inShell = []string{
-	"access grant", "access list", "access revoke", "access show", "backup create", "backup restore", "backup verify",
+	"access grant", "access list", "access revoke", "access show", "backup create", "backup restore", "backup verify", "bench call", "bench message", "bench register", "bench router", "bench scale",
 	"cluster init", "cluster issue", "cluster join", "cluster recover", "cluster renew", "cluster token",
-	"completion bash", "completion fish", "completion powershell", "completion zsh", "config check", "console", "demo",
-	"reload", "subscriber export", "tui", "version", "worker add",
+	"completion bash", "completion fish", "completion powershell", "completion zsh", "config check", "console", "debug profile", "demo",
+	"reload", "simulate capacity", "subscriber export", "tui", "version", "worker add",
 }
 
 // window is the UI before a cluster, on the page of one worker.
@@ -98,7 +98,7 @@ func TestThePaletteHasTheGrammarOfTheCommandLine(t *testing.T) {
 		"worker drain p1 --yes\n": "in a shell: bellwether worker drain p1 --yes", "call trace --user alice\n": "messages of alice", "drain n2\n": "node drain n2",
 		"call trace -evil3\n": "call -evil3", "call trace --pcap x c@1\n": "in a shell: bellwether call trace --pcap x c@1", "call list -h\n": "in a shell: bellwether call list -h",
 		"help\n": "keys of p1", "subscriber add erin@example.org\n": "IMPI            erin@example.org", "ban add 192.0.2.7\n": "192.0.2.7",
-		"usr": `there is no command "usr"; did you mean user?`, "worker failovr p1": `did you mean failover?`, "reg": "write bellwether user list", "status now": `takes no "now"`,
+		"usr": `there is no command "usr"; did you mean user?`, "worker failovr p1": `did you mean failover?`, "registrations": "write bellwether user list", "status now": `takes no "now"`,
 		"worker failover p9": "there is no p9",
 	} {
 		if got := pictured(keys(m, ":"+line)); !strings.Contains(got, want) {

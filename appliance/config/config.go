@@ -115,6 +115,8 @@ type SIP struct {
 type Worker struct {
 	ID   string
 	Kind Kind
+	// Services are those that an I-CSCF is limited to; nil: it is for all.
+	Services []string
 }
 
 // Flood says how much a front lets in, in messages or connections a second on

@@ -76,7 +76,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 			T1: 2 * time.Second, MinExpires: 30 * time.Second, MaxExpires: 2 * time.Hour, DefaultExpires: 30 * time.Minute, DigestWithoutQOP: true,
 			SessionExpires: 10 * time.Minute, MinSE: 2 * time.Minute,
 		},
-		Workers: []Worker{{"p1", PCSCF}, {"s1", SCSCF}},
+		Workers: []Worker{{ID: "p1", Kind: PCSCF}, {ID: "s1", Kind: SCSCF}},
 		CDR:     CDR{KeepDays: 7},
 		Trace:   Trace{MemoryMB: 64},
 		Metrics: Metrics{Listen: netip.MustParseAddrPort("127.0.0.2:9100")},
@@ -106,9 +106,27 @@ func TestDefaultsFillWhatIsNotWritten(t *testing.T) {
 	}
 	want.SIP.Domain, want.SIP.Address = "example.test", netip.MustParseAddr("10.0.0.1")
 	want.Console.AuthorizedKeys = "/var/lib/bellwether/authorized_keys"
-	want.Workers = []Worker{{"n1-p", PCSCF}, {"n1-i", ICSCF}, {"n1-s", SCSCF}}
+	want.Workers = []Worker{{ID: "n1-p", Kind: PCSCF}, {ID: "n1-i", Kind: ICSCF}, {ID: "n1-s", Kind: SCSCF}}
 	if d := cmp.Diff(got, want, comparers); d != "" {
 		t.Error(d)
+	}
+}
+
+func TestAnICSCFMayBeLimitedToServices(t *testing.T) {
+	c, err := Parse("f", []byte(minimal+"workers: [{id: i1, kind: i-cscf, services: [register, message]}, {id: i2, kind: i-cscf}]\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []Worker{{ID: "i1", Kind: ICSCF, Services: []string{"register", "message"}}, {ID: "i2", Kind: ICSCF}}
+	if d := cmp.Diff(c.Workers, want); d != "" {
+		t.Error(d)
+	}
+	other, err := Parse("f", []byte(minimal+"workers: [{id: i1, kind: i-cscf, services: [register]}, {id: i2, kind: i-cscf}]\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := Diff(c, other); len(d) != 1 || d[0].Key != "workers" || !d[0].Restart {
+		t.Errorf("a change of the services is told as %+v", d)
 	}
 }
 
@@ -141,6 +159,10 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"an empty section", edit("{listen: 127.0.0.2:9100}", ""), `f:25: metrics is empty; write metrics: {listen: 127.0.0.1:9090}`},
 		{"a level for the log section", edit("log: {level: debug, format: json}", "log: debug"), `f:26: log is the value "debug"; write log: {level: debug}`},
 		{"a mapping for the workers", edit("workers:\n  - {id: p1, kind: p-cscf}\n  - {id: s1, kind: s-cscf}\n", "workers: {id: p1}\n"), "f:22: workers is a mapping; write workers: [{id: p1, kind: p-cscf}]"},
+		{"a service that does not exist", edit("{id: s1, kind: s-cscf}", "{id: i1, kind: i-cscf, services: [register, video]}"), `f:24: workers[1].services[1] "video" does not exist; write some of register, call, message, subscribe, such as [register]`},
+		{"a service named twice", edit("{id: s1, kind: s-cscf}", "{id: i1, kind: i-cscf, services: [call, call]}"), "f:24: workers[1].services names call twice; write it once"},
+		{"no services", edit("{id: s1, kind: s-cscf}", "{id: i1, kind: i-cscf, services: []}"), "f:24: workers[1].services names none; leave it out, or write some of register, call, message, subscribe, such as [register]"},
+		{"services of a worker that has users", edit("{id: s1, kind: s-cscf}", "{id: s1, kind: s-cscf, services: [call]}"), "f:24: workers[1].services is for an i-cscf only: this worker serves everything that its users do; leave it out"},
 		{"an empty value", edit("IMS.Example.test", ""), "f:10: sip.domain is empty; write the home domain, such as ims.example.org"},
 		{"a name in capitals", edit("name: n2,", "name: N2,"), `f:1: node.name "N2" is not a name; write 1 to 32 lower-case letters, digits and hyphens, such as n1`},
 		{"a relative directory", edit("/srv/bw", "srv/bw"), `f:1: node.data_dir "srv/bw" is not an absolute path; write a path such as /var/lib/bellwether`},

@@ -58,6 +58,9 @@ func values(c *Config) []value {
 	workers := make([]string, len(c.Workers))
 	for i, w := range c.Workers {
 		workers[i] = fmt.Sprintf("%s=%s", w.ID, w.Kind)
+		if len(w.Services) > 0 {
+			workers[i] += "(" + strings.Join(w.Services, ",") + ")"
+		}
 	}
 	fixed := func(key string, v any) value { return value{key, fmt.Sprint(v), false} }
 	live := func(key string, v any) value { return value{key, fmt.Sprint(v), true} }

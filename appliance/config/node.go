@@ -7,11 +7,14 @@ import (
 	"net/netip"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"bellwether/controller/state"
 )
 
 const (
@@ -304,9 +307,13 @@ func (r *reader) workers(n *yaml.Node, c *Config) {
 		path := fmt.Sprintf("workers[%d]", i)
 		var w Worker
 		seen := r.mapping(item, path, fields{
-			"id":   parsed(r, path+".id", &w.ID, writeName, name),
-			"kind": parsed(r, path+".kind", &w.Kind, "write p-cscf, i-cscf or s-cscf", oneOf(Kinds...)),
+			"id":       parsed(r, path+".id", &w.ID, writeName, name),
+			"kind":     parsed(r, path+".kind", &w.Kind, "write p-cscf, i-cscf or s-cscf", oneOf(Kinds...)),
+			"services": func(n *yaml.Node) { w.Services = r.services(n, path+".services") },
 		})
+		if services := seen["services"]; services != nil && w.Kind != "" && w.Kind != ICSCF {
+			r.problem(services.Line, path+".services is for an i-cscf only: this worker serves everything that its users do", "leave it out")
+		}
 		if item.Kind == yaml.MappingNode && (seen["id"] == nil || seen["kind"] == nil) {
 			r.problem(item.Line, path+" needs an id and a kind", "write {id: p1, kind: p-cscf}")
 		}
@@ -316,6 +323,27 @@ func (r *reader) workers(n *yaml.Node, c *Config) {
 		ids[w.ID] = item.Line
 		c.Workers = append(c.Workers, w)
 	}
+}
+
+// services reads the list of those that a worker is limited to.
+func (r *reader) services(n *yaml.Node, path string) []string {
+	write := "write some of " + strings.Join(state.ServiceNames, ", ") + ", such as [register]"
+	if !r.is(n, yaml.SequenceNode, path) {
+		return nil
+	}
+	if len(n.Content) == 0 {
+		r.problem(n.Line, path+" names none", "leave it out, or "+write)
+	}
+	var out []string
+	for i, item := range n.Content {
+		var service string
+		parsed(r, fmt.Sprintf("%s[%d]", path, i), &service, write, oneOf(state.ServiceNames...))(item)
+		if service != "" && slices.Contains(out, service) {
+			r.problem(item.Line, path+" names "+service+" twice", "write it once")
+		}
+		out = append(out, service)
+	}
+	return out
 }
 
 // interfaceName reads the name of a network interface: 1 to 15 visible ASCII

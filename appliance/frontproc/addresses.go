@@ -87,6 +87,7 @@ type addresses struct {
 	stale   bool          // and could not open all of
 	at      *state.State  // for which everything is as it should be; nil: there is something to do
 	added   map[netip.Addr]*addition
+	stands  []front.Entry // ports of the worker process that the front has meanwhile
 
 	mu  sync.Mutex
 	why string // what is wrong, for the operator
@@ -184,6 +185,7 @@ func (a *addresses) run(ctx context.Context) {
 	}()
 	for {
 		a.settle(lease.Now())
+		a.standIn(lease.Now())
 		select {
 		case <-ctx.Done():
 			return

@@ -232,6 +232,7 @@ func (p *Process) conditions(now time.Time) []api.Alarm {
 	}
 	out = append(out, pairAlarms(p.ctl.State(), seen.processes, now)...)
 	out = append(out, familyAlarms(p.ctl.State())...)
+	out = append(out, serviceAlarms(p.ctl.State())...)
 	return append(out, p.certificateAlarms(now)...)
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/workerproc"
 	"bellwether/controller/api"
 	"bellwether/controller/guard"
 )
@@ -137,7 +138,7 @@ func TestTheDefaultLimitsAreTheGuards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := limits(cfg.Flood), guard.Default(); got != want {
+	if got, want := workerproc.Limits(cfg.Flood), guard.Default(); got != want {
 		t.Errorf("limits are %+v, want %+v", got, want)
 	}
 }

@@ -22,6 +22,9 @@ var (
 	descExecutors = prometheus.NewDesc("bellwether_router_executors", "Executors of a worker process's event router.", []string{"node"}, nil)
 	descQueued    = prometheus.NewDesc("bellwether_router_queued", "Events waiting in a worker process's event router.", []string{"node"}, nil)
 	descDelay     = prometheus.NewDesc("bellwether_router_delay_seconds", "How long events wait in a worker process's event router.", []string{"node"}, nil)
+	descOccupancy = prometheus.NewDesc("bellwether_router_occupancy_ratio", "Events that could begin now in a worker process's event router, as a part of what makes it full; from 0.4 on it takes more executors.", []string{"node"}, nil)
+	descCallers   = prometheus.NewDesc("bellwether_router_caller_runs_total", "Events of a worker process that whoever handed them in had to run.", []string{"node"}, nil)
+	descShed      = prometheus.NewDesc("bellwether_router_refused_total", "SIP messages that a worker process's event router refused, by class.", []string{"node", "class"}, nil)
 	descLost      = prometheus.NewDesc("bellwether_worker_dropped_total", "SIP messages that a worker process dropped, by cause.", []string{"node", "cause"}, nil)
 	descReceived  = prometheus.NewDesc("bellwether_front_received_total", "Datagrams and TCP messages that came to this node's SIP ports.", nil, nil)
 	descSent      = prometheus.NewDesc("bellwether_front_sent_total", "Datagrams and TCP messages that left this node's SIP ports.", nil, nil)
@@ -109,6 +112,11 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descExecutors, float64(r.Executors), node)
 		gauge(descQueued, float64(r.Queued), node)
 		gauge(descDelay, r.Delay.Seconds(), node)
+		gauge(descOccupancy, r.Occupancy, node)
+		ch <- prometheus.MustNewConstMetric(descCallers, prometheus.CounterValue, float64(r.CallerRuns), node)
+		for class, n := range r.Shed {
+			ch <- prometheus.MustNewConstMetric(descShed, prometheus.CounterValue, float64(n), node, class)
+		}
 		for why, n := range r.Dropped {
 			ch <- prometheus.MustNewConstMetric(descLost, prometheus.CounterValue, float64(n), node, why)
 		}

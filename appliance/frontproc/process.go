@@ -124,7 +124,7 @@ func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelC
 // Run serves until ctx ends. It returns an error only when it cannot start, or
 // not close the log.
 func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
-	p := &Process{cfg: cfg, version: o.Version, log: o.Log, alarms: newAlarms(), board: newBoard(), reload: o.Reload, guard: guard.New(limits(cfg.Flood))}
+	p := &Process{cfg: cfg, version: o.Version, log: o.Log, alarms: newAlarms(), board: newBoard(), reload: o.Reload, guard: guard.New(workerproc.Limits(cfg.Flood))}
 	p.notify = notify.New(cfg.Node.Name, targets(cfg), o.Log)
 	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
 	for _, c := range cfg.Cluster.Controllers {
@@ -161,7 +161,9 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	p.alone = newAlone(p)
 	p.trials = newTrials(p)
 	p.addresses = newAddresses(p, nil)
-	p.front, err = front.New(front.Config{Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard}, p.ctl)
+	p.front, err = front.New(front.Config{
+		Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard, Clock: lease.Now,
+	}, p.ctl)
 	if err != nil {
 		return fmt.Errorf("open the SIP ports: %w", err)
 	}
@@ -307,19 +309,6 @@ func serviceAddrs(cfg *config.Config) []netip.Addr {
 func flowGone(to *link.Conn, flow sipmsg.Flow) {
 	// One that is lost is told again when something is sent over the flow.
 	_ = to.Notify(workerlink.FlowGone, workerlink.Encode(workerlink.FlowGoneMsg{Flow: flow}))
-}
-
-// limits are those of the configuration. Twice the rate passes at once; ten
-// times, where a rate is low; and of strangers four times, who may be phones
-// that come back after a power cut.
-func limits(f config.Flood) guard.Config {
-	rate := func(perSecond, burst int) guard.Rate {
-		return guard.Rate{PerSecond: perSecond, Burst: burst * perSecond}
-	}
-	return guard.Config{
-		Messages: rate(f.PerSource, 2), Failures: rate(f.Failures, 10), Connections: rate(f.Connections, 10),
-		Flow: rate(f.PerPhone, 2), Strangers: rate(f.Strangers, 4), Ban: f.Ban,
-	}
 }
 
 // serve answers HTTP on l until ctx ends.

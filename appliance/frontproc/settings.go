@@ -26,6 +26,15 @@ var settings = []api.Setting{
 	{Name: state.GivebackSetting, Value: "auto", Text: "auto: a group goes back to its worker a minute after that is in order; manual: when an operator says so"},
 	{Name: state.RebalanceSetting, Value: "", Text: "users a second who are moved, as they register, to a worker with more than a tenth fewer; empty: none"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "automatic takeovers of a group in an hour, after which it is frozen"},
+	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
+}
+
+// routing is the setting of how workers of a kind send.
+func routing(k state.Kind) api.Setting {
+	return api.Setting{
+		Name: state.MethodSetting + string(k), Value: state.MethodOne,
+		Text: "how " + strings.ToUpper(string(k)) + "s send to other nodes; one: through a front; two: from an address of their own, unencrypted",
+	}
 }
 
 // inForce is the value of a setting, also where nobody has set it.

@@ -71,6 +71,9 @@ func (s source) nodes(seen picture) []api.Node {
 			Leader: n.Name == leader, Votes: members[n.Name], Connected: seen.nodes[n.Name], Version: n.Version,
 			CPU: seen.reports[n.Name].CPU, Memory: seen.reports[n.Name].Memory, CertificateEnd: seen.certs[n.Name],
 		}
+		if r := seen.reports[n.Name]; r.Executors > 0 {
+			node.Router = &api.Router{Executors: r.Executors, Occupancy: r.Occupancy, DelayMS: r.Delay.Milliseconds(), Refused: r.Shed}
+		}
 		if n.Name == s.p.cfg.Node.Name {
 			own, _, _ := s.p.renewer.Status() // an alarm says what is wrong with it
 			node.CertificateEnd = own.NotAfter
@@ -109,7 +112,7 @@ func (s source) workers(seen picture) []api.Worker {
 			ID: w.ID, Kind: string(w.Kind), Node: w.Node, Group: w.Group, Serving: g.Serving,
 			Standby: g.Standby(), Epoch: g.Epoch,
 			Users: g.Users, Load: l.Load, Connected: connected, Silent: l.Silent,
-			Mode: string(w.Mode), Traffic: done(l),
+			Mode: string(w.Mode), Services: w.Services.Names(), Traffic: done(l),
 		}
 		_, aw.Alone = alone[w.ID]
 		aw.Sync, aw.Lag = synced(st, g, seen.processes, seen.pairs[w.Group])
@@ -197,7 +200,7 @@ func (s source) User(ctx context.Context, identity string) (api.User, error) {
 		return api.User{}, err
 	}
 	st := s.p.ctl.State()
-	sub, ok := st.SubscriberByIdentity(aor)
+	sub, ok := st.SubscriptionByIdentity(aor)
 	if !ok {
 		return api.User{}, api.Errorf(api.NotFound, "nobody has the identity %s", aor).Advise("list subscribers with 'bellwether subscriber list'")
 	}

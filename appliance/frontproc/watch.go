@@ -128,7 +128,7 @@ func outline(st api.Status) api.Status {
 	st.Traffic, st.Rates = api.Traffic{}, api.Rates{}
 	nodes := make([]api.Node, len(st.Nodes))
 	for i, n := range st.Nodes {
-		n.CPU, n.Memory = 0, 0
+		n.CPU, n.Memory, n.Router = 0, 0, nil
 		nodes[i] = n
 	}
 	workers := make([]api.Worker, len(st.Workers))

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/appliance/config"
 	"bellwether/appliance/pki"
 	"bellwether/appliance/workerlink"
 	"bellwether/controller/link"
@@ -101,7 +102,7 @@ func (w *workers) accept(ctx context.Context, l net.Listener, node string) {
 }
 
 func (w *workers) serve(ctx context.Context, nc net.Conn, pr *peer) {
-	c := link.New(nc, w, link.Options{})
+	c := link.New(nc, w, link.Options{Direct: w.p.cfg.Node.Isolation == config.None})
 	w.mu.Lock()
 	w.conns[c] = pr
 	w.mu.Unlock()

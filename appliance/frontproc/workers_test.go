@@ -4,14 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"bellwether/appliance/config"
 	"bellwether/appliance/workerlink"
 	"bellwether/controller/api"
 	"bellwether/controller/front"
@@ -49,6 +53,36 @@ func TestWhatAWorkerProcessSays(t *testing.T) {
 	st = n.status("no worker is connected", func(st api.Status) bool { return connected(st) == 0 })
 	if len(st.Alarms) != 3 || st.Alarms[0].Code != "worker_down:i1" || st.Alarms[0].Severity != "critical" {
 		t.Errorf("alarms %+v", st.Alarms)
+	}
+}
+
+func TestTheEventRouterOfAWorkerProcessIsShown(t *testing.T) {
+	n := start(t, Options{})
+	w, _ := n.serving()
+	w.tell(workerlink.Load, workerlink.LoadMsg{
+		Executors: 32, Occupancy: 0.25, Queued: 9, Delay: 70 * time.Millisecond, CallerRuns: 2, Shed: map[string]uint64{"invite": 3, "dialog": 0},
+	})
+	st := n.status("the router is known", func(st api.Status) bool { return st.Nodes[0].Router != nil })
+	want := &api.Router{Executors: 32, Occupancy: 0.25, DelayMS: 70, Refused: map[string]uint64{"invite": 3, "dialog": 0}}
+	if got := st.Nodes[0].Router; !reflect.DeepEqual(got, want) {
+		t.Errorf("the status has %+v, want %+v", got, want)
+	}
+	res, err := http.Get(fmt.Sprintf("http://%s/metrics", n.cfg.Metrics.Listen))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range []string{
+		`router_executors{node="n1"} 32`, `router_occupancy_ratio{node="n1"} 0.25`, `router_queued{node="n1"} 9`, `router_delay_seconds{node="n1"} 0.07`,
+		`router_caller_runs_total{node="n1"} 2`, `router_refused_total{class="invite",node="n1"} 3`, `router_refused_total{class="dialog",node="n1"} 0`,
+	} {
+		if !strings.Contains(string(body), "\nbellwether_"+line+"\n") {
+			t.Errorf("the metrics do not have %s", line)
+		}
 	}
 }
 
@@ -360,7 +394,7 @@ func TestAcceptingGoesOnAfterAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	p := &Process{log: slog.New(slog.DiscardHandler), front: f, addresses: &addresses{}}
+	p := &Process{cfg: &config.Config{}, log: slog.New(slog.DiscardHandler), front: f, addresses: &addresses{}}
 	w := &workers{p: p, conns: map[*link.Conn]*peer{}}
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {

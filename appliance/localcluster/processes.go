@@ -2,11 +2,50 @@ package localcluster
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
+
+// tick is the unit of CPU time in /proc, which Linux fixes at 100 Hz for users.
+const tick = 10 * time.Millisecond
+
+// CPU is the CPU time, user and system, that a process has used so far.
+func CPU(pid int) (sum time.Duration, err error) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return 0, fmt.Errorf("read the CPU time of a process: %w", err)
+	}
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	for _, f := range fields[11:13] { // utime, stime
+		n, err := strconv.Atoi(f)
+		if err != nil {
+			return 0, fmt.Errorf("read the CPU time of a process: %w", err)
+		}
+		sum += time.Duration(n) * tick
+	}
+	return sum, nil
+}
+
+// Memory is how many bytes of memory a process has; of what it shares with
+// others, its part (PSS).
+func Memory(pid int) (int64, error) {
+	all, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
+	if err != nil {
+		return 0, fmt.Errorf("read the memory of a process: %w", err)
+	}
+	_, pss, _ := strings.Cut(string(all), "\nPss:")
+	pss, _, _ = strings.Cut(pss, "kB")
+	kB, err := strconv.ParseInt(strings.TrimSpace(pss), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("read the memory of a process: %w", err)
+	}
+	return kB << 10, nil
+}
 
 // Processes are the process ids of the node's processes of a kind, "front" or
 // "worker", or of all of them but the supervisor for "". Those that have ended
@@ -15,6 +54,19 @@ func (n *Node) Processes(kind string) (pids []int) {
 	if n.cmd == nil {
 		return nil
 	}
+	return slices.DeleteFunc(living(1, n.PID()), func(pid int) bool {
+		args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+		word := strings.Split(string(args), "\x00")
+		return kind != "" && (len(word) < 2 || word[1] != kind+"-process")
+	})
+}
+
+// Group are the process ids of a process group.
+func Group(id int) []int { return living(2, id) }
+
+// living are the processes whose stat, from the state on, has that number at a
+// place. Those that have ended are left out, reaped or not.
+func living(place, number int) (pids []int) {
 	all, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
 		return nil // the pattern is fine
@@ -24,14 +76,10 @@ func (n *Node) Processes(kind string) (pids []int) {
 		if err != nil {
 			continue // it ended meanwhile
 		}
-		// "pid (name) state ppid ..."; the name may hold anything.
+		// "pid (name) state ppid pgrp ..."; the name may hold anything.
 		_, rest, _ := strings.Cut(string(b[max(0, bytes.LastIndexByte(b, ')')):]), ") ")
 		fields := strings.Fields(rest)
-		if len(fields) < 2 || fields[0] == "Z" || fields[1] != strconv.Itoa(n.PID()) {
-			continue
-		}
-		args, _ := os.ReadFile(filepath.Join(filepath.Dir(f), "cmdline"))
-		if word := strings.Split(string(args), "\x00"); kind != "" && (len(word) < 2 || word[1] != kind+"-process") {
+		if len(fields) <= place || fields[0] == "Z" || fields[place] != strconv.Itoa(number) {
 			continue
 		}
 		if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(f))); err == nil {

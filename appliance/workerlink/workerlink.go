@@ -58,6 +58,8 @@ const (
 	Alone = "alone" // own front to worker, notification or call: AloneMsg, empty answer
 	Ways  = "ways"  // own front to worker, notification: WaysMsg
 
+	Profile = "profile" // own front to worker, call: ProfileMsg, a profile as pprof has it
+
 	Pair   = "pair"   // worker to front and front to worker, notification: PairMsg
 	Lease  = "lease"  // worker to its own front, notification: LeaseMsg
 	PassOn = "passon" // worker to front, notification: PassOnMsg
@@ -261,6 +263,10 @@ type LoadMsg struct {
 	CDRLost  uint64 `cbor:"12,keyasint,omitempty"` // call records lost for want of room, since the start
 
 	Memory uint64 `cbor:"13,keyasint,omitempty"` // bytes that the process has from the system, see Memory
+
+	Occupancy  float64           `cbor:"14,keyasint,omitempty"` // events that an executor could begin with now, as a part of what makes them full
+	CallerRuns uint64            `cbor:"15,keyasint,omitempty"` // events that whoever handed them in had to run, since the start
+	Shed       map[string]uint64 `cbor:"16,keyasint,omitempty"` // messages that the event router refused since the start, by class
 }
 
 // PairLoad is how one side of a pair keeps a group.
@@ -374,6 +380,12 @@ type TraceReply struct {
 // notifications before the question were taken.
 type AwaitMsg struct {
 	Index uint64 `cbor:"1,keyasint"`
+}
+
+// ProfileMsg asks for a profile, see package profile.
+type ProfileMsg struct {
+	Kind string        `cbor:"1,keyasint"`
+	For  time.Duration `cbor:"2,keyasint"`
 }
 
 // ChildExitMsg reports that a child process of a node ended on its own.

@@ -38,7 +38,7 @@ var messages = []any{
 		Groups: []GroupLoad{{Group: 1, Load: 2.5, Users: 3, Calls: 4, InFlight: 5, Messages: 6, Started: 7, Registered: 8, Failed: 9}}, CPU: 0.5, StoreError: "full",
 		Dropped: map[string]uint64{"shed": 1}, Executors: 2, Queued: 3, Delay: time.Second, Refused: map[string]string{"p1": "why"},
 		Pairs:  []PairLoad{{Group: 1, Standby: true, Peer: "n2", State: "synced", Seq: 4, Acked: 3, Heard: time.Second, Since: time.Unix(4, 0)}},
-		Leased: true, CDRError: "full", CDRLost: 5,
+		Leased: true, CDRError: "full", CDRLost: 5, Occupancy: 0.5, CallerRuns: 6, Shed: map[string]uint64{"invite": 7},
 	},
 	LoadsMsg{Loads: map[uint32]float64{1: 0.5}, Leader: true},
 	ReserveMsg{Kind: "s-cscf", User: "u"},

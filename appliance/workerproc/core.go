@@ -153,20 +153,18 @@ func (c core) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error
 	if err != nil {
 		return transaction.Peer{}, err
 	}
-	return transaction.Peer{Group: g, InProcess: c.e.p.engine(g) != nil}, nil
+	if c.e.p.engine(g) != nil {
+		return transaction.Peer{Group: g, InProcess: true}, nil
+	}
+	return transaction.Peer{Group: g, Flow: c.e.p.direct.way(c.e, g)}, nil
 }
 
-// After runs fn after d, or up to a second later where that is long, on a goroutine
-// of its own, unless the process has ended.
+// After runs fn after d, or a little later (see timers), on a goroutine of its own,
+// unless the process has ended.
 func (c core) After(d time.Duration, fn func()) (stop func()) {
-	run := func() {
+	return c.e.p.timers.after(d, func() {
 		if c.e.p.ctx.Err() == nil {
-			fn()
+			go fn()
 		}
-	}
-	if d >= farAway {
-		return c.e.p.distant.after(d, run)
-	}
-	t := time.AfterFunc(d, run)
-	return func() { t.Stop() }
+	})
 }

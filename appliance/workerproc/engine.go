@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/pcscf"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -31,8 +32,10 @@ type role interface {
 type engine struct {
 	p        *Process
 	group    state.Group // as it was at the start
+	began    time.Time
 	workerID string
-	entry    byte // 'p', 'i', 's'
+	entry    byte   // 'p', 'i', 's'
+	port     uint16 // at which its process takes messages for it by itself
 	role     role
 	figures  func() figures
 	found    workerlink.Held                               // what the group had at the start
@@ -58,7 +61,7 @@ type engine struct {
 	heirs     []int        // shards that had some
 
 	flowMu sync.Mutex
-	flows  map[sipmsg.Flow]time.Time // flows bound at fronts, for a front that comes back
+	flows  flows // bound at fronts, for a front that comes back
 }
 
 // figures is what a role reports for the load message.
@@ -174,15 +177,14 @@ func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
 
 func (v *shardEnv) After(d time.Duration, fn func()) (stop func()) {
 	// A timer may have posted its event when it is stopped; fn is read and
-	// written in the shard only, so a stopped timer never runs. The runtime may
-	// keep a stopped timer for long: it shall not keep the transaction.
+	// written in the shard only, so a stopped timer never runs.
 	run := func() {
 		if fn != nil {
 			fn()
 		}
 	}
-	t := time.AfterFunc(d, func() { v.Post(run) })
-	return func() { fn = nil; t.Stop() }
+	t := v.e.p.timers.after(d, func() { v.Post(run) })
+	return func() { fn = nil; t() }
 }
 
 func (v *shardEnv) Post(fn func()) { v.e.p.router.Post(v.shard, event{eng: v.e, fn: fn}) }
@@ -194,9 +196,14 @@ func (p *Process) send(e *engine, to transaction.Peer, raw []byte) bool {
 	frame := &link.SIP{To: to.Group, From: e.group.ID, Epoch: e.epoch.Load(), Entry: e.entry, Raw: raw}
 	if to.Group == 0 {
 		frame.Flow = to.Flow
+		if p.direct.answer(e, frame) {
+			return true
+		}
+		to.Flow = p.direct.entry(e, to.Flow)
+		frame.Flow = to.Flow
 		node := p.owner(to.Flow)
 		if node == "" && !isRequest(raw) { // whoever has the address now can open a connection (RFC 3261 §18.2.2)
-			node = p.holder(to.Flow)
+			node = p.holder(to.Flow.Local.Addr())
 		}
 		if to.Flow.Transport.Reliable() && node != "" && node != p.cfg.Node.Name {
 			return p.overLink(p.links.front(node), node, frame)
@@ -209,7 +216,7 @@ func (p *Process) send(e *engine, to transaction.Peer, raw []byte) bool {
 		p.deliver(target, raw, from, true)
 		return true
 	}
-	return p.frame(p.links.toward(to.Group), frame)
+	return p.direct.send(e, to.Flow, frame) || p.frame(p.links.toward(to.Group), frame)
 }
 
 // frame gives a frame to a front; nil: none is reachable.
@@ -243,12 +250,21 @@ func (p *Process) deliver(e *engine, raw []byte, from transaction.Peer, internal
 		p.router.Post(p.router.Shard(key), ev)
 		return
 	}
+	class := e.class(m, from)
+	var place *atomic.Uint32
 	if from.Group == 0 {
-		ev.at = time.Now()
+		ev.at, place = time.Now(), p.admitted.place(m)
+	} else {
+		class = min(class, eventrouter.ReRegister) // it was let in elsewhere, and has cost something
 	}
-	if err := p.router.Offer(key, e.class(m, from), ev, offerWait); err != nil {
+	// The reader does not wait for room: in a flood, what is more important would
+	// wait behind it in the link.
+	if p.router.Offer(key, class, ev, 0) != nil {
 		p.count("shed")
 		p.received(&ev)
+		p.refuse(ev)
+	} else if place != nil {
+		place.Store(uint32(ev.at.Unix())) // m is the handler's now
 	}
 }
 
@@ -273,6 +289,11 @@ func (e *engine) class(m *sipmsg.Message, from transaction.Peer) eventrouter.Cla
 		return eventrouter.Dialog // the front let it pass for the token in its Via
 	}
 	switch method := m.Method(); method {
+	case "REGISTER":
+		if e.bound(from.Flow) {
+			return eventrouter.ReRegister
+		}
+		return eventrouter.Register
 	case "ACK", "BYE", "CANCEL", "PRACK", "UPDATE":
 		if e.trusts(m, from) {
 			return eventrouter.Dialog
@@ -281,6 +302,9 @@ func (e *engine) class(m *sipmsg.Message, from transaction.Peer) eventrouter.Cla
 	default:
 		if m.ToTag() != "" && e.trusts(m, from) {
 			return eventrouter.Dialog
+		}
+		if pcscf.Emergency(m.RequestURI()) {
+			return eventrouter.Emergency
 		}
 		return classOf(method)
 	}
@@ -291,8 +315,6 @@ func classOf(method string) eventrouter.Class {
 	switch method {
 	case "INVITE":
 		return eventrouter.Invite
-	case "REGISTER":
-		return eventrouter.Register
 	case "SUBSCRIBE", "PUBLISH":
 		return eventrouter.Subscribe
 	}
@@ -306,10 +328,19 @@ func (e *engine) trusts(m *sipmsg.Message, from transaction.Peer) bool {
 	if from.Group != 0 {
 		return true
 	}
+	if e.bound(from.Flow) {
+		return true
+	}
+	_, tokened := e.p.tables.token(m)
+	return tokened
+}
+
+// bound reports whether a flow is that of a registered phone.
+func (e *engine) bound(flow sipmsg.Flow) bool {
 	e.flowMu.Lock()
-	_, bound := e.flows[from.Flow]
-	e.flowMu.Unlock()
-	return bound || e.p.tables.tokened(m)
+	defer e.flowMu.Unlock()
+	_, ok := e.flows.get(flow)
+	return ok
 }
 
 func (e *engine) stop(log *slog.Logger) {

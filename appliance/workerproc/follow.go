@@ -100,6 +100,9 @@ func (p *Process) reconcile(st *state.State, failing map[uint32]string) (again t
 		p.log.Info("group served", "group", g.ID, "worker", g.Serving, "kind", g.Kind, "epoch", g.Epoch)
 	}
 	moved := p.holds(st)
+	if p.direct.settle(st) {
+		again = soonest(again, retryEvery)
+	}
 	if !maps.Equal(have, next) {
 		p.publish(next, begun)
 	}
@@ -184,8 +187,8 @@ func (p *Process) owner(flow sipmsg.Flow) string {
 	return p.State().Holder(flow.Node)
 }
 
-// holder returns the node that holds the service address of a flow.
-func (p *Process) holder(flow sipmsg.Flow) string { return (*p.holders.Load())[flow.Local.Addr()] }
+// holder returns the node that holds a service address.
+func (p *Process) holder(a netip.Addr) string { return (*p.holders.Load())[a] }
 
 // publish makes a list of engines that which counts, and tells the fronts.
 func (p *Process) publish(list map[uint32]*engine, begun []*engine) {

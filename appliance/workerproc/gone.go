@@ -92,7 +92,7 @@ func (e *engine) closed(closed func(sipmsg.Flow) bool) {
 func (p *Process) gone(flow sipmsg.Flow) {
 	for _, e := range *p.engines.Load() {
 		e.flowMu.Lock()
-		delete(e.flows, flow)
+		e.flows.remove(flow)
 		e.flowMu.Unlock()
 		for _, shard := range e.awaited.shards(flow) {
 			e.unreachable(shard, transaction.Peer{Flow: flow})

@@ -87,7 +87,7 @@ func TestARequestOverAConnectionThatIsGoneFailsAtOnce(t *testing.T) {
 		if d := time.Since(began); d > time.Second {
 			t.Errorf("it took %v", d)
 		}
-		if _, bound := p.engine(g).flows[flow]; bound {
+		if _, bound := p.engine(g).flows.get(flow); bound {
 			t.Error("the flow is still told to fronts")
 		}
 	})

@@ -357,6 +357,7 @@ func (w *world) begin(cfg *config.Config) *process {
 		w.t.Fatal(err)
 	}
 	p.links.dial = w.dial
+	p.direct.open = newLAN().of(cfg.Node.Name)
 	p.clock = func() time.Duration { return time.Since(w.began) } // the bubble's
 	done := make(chan struct{})
 	run := &process{Process: p, log: log, ended: done}

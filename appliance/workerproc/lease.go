@@ -43,7 +43,9 @@ func (p *Process) renew(ctx context.Context) {
 	var ran atomic.Int64 // when the router last ran a probe
 	ran.Store(int64(p.clock()))
 	for {
-		p.router.Post(shard, event{fn: func() { ran.Store(int64(p.clock())) }})
+		// In a class of its own it does not wait behind calls: a busy process is not
+		// taken for a dead one. It is refused only where 32,768 events wait.
+		_ = p.router.Offer(uint64(shard), eventrouter.Heartbeat, event{fn: func() { ran.Store(int64(p.clock())) }}, 0)
 		shard = (shard + 1) % eventrouter.Shards
 		if !answered.Load() {
 			prefer++

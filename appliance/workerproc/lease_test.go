@@ -400,3 +400,23 @@ func TestAFloodOfSIPDoesNotDelayWhatKeepsTheClusterTogether(t *testing.T) {
 		}
 	})
 }
+
+// What is under way may wait for longer than a router that does nothing may: the
+// process is busy, not dead, and the next one would be no faster.
+func TestABusyRouterKeepsItsLease(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		w.served(p)
+		for shard := range eventrouter.Shards {
+			for range 25 {
+				p.router.Post(shard, event{fn: func() { time.Sleep(100 * time.Millisecond) }})
+			}
+		}
+		sleep(15 * time.Second)
+		if n := p.router.Stats().Queued; n < 1000 {
+			t.Errorf("only %d events wait", n)
+		}
+		sleep(15 * time.Second)
+		contains(t, p.log, "no lease", 0)
+	})
+}

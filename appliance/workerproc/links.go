@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/profile"
 	"bellwether/appliance/workerlink"
 	"bellwether/controller/link"
 	"bellwether/controller/mesh"
@@ -23,7 +24,6 @@ const (
 	dialAtMost  = time.Second
 	dialTimeout = 2 * time.Second
 	tellAfter   = 2 * time.Second
-	offerWait   = 2 * time.Millisecond // how long a link's reader waits for room in a shard
 
 	// leaderlessAfter is how many reports in a row, one a second, make a front
 	// that knows no leader the last choice. An election is over before.
@@ -267,7 +267,7 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 		nc.Close()
 		return false, err
 	}
-	f := &front{Conn: link.New(nc, l.p, link.Options{}), control: link.New(control, l.p, link.Options{}), node: node}
+	f := &front{Conn: link.New(nc, l.p, link.Options{Direct: l.p.cfg.Node.Isolation == config.None}), control: link.New(control, l.p, link.Options{}), node: node}
 	stop := context.AfterFunc(ctx, f.Close)
 	defer stop()
 	hello := workerlink.HelloMsg{Node: l.p.cfg.Node.Name, Version: l.p.version, PID: os.Getpid(), Instance: l.p.instance}
@@ -340,7 +340,7 @@ func (p *Process) SIP(c *link.Conn, f *link.SIP) {
 			p.count("stale_epoch") // it speaks for a group that it has lost
 			return
 		}
-		from = transaction.Peer{Group: f.From}
+		from = transaction.Peer{Group: f.From, Flow: f.Flow}
 	}
 	p.deliver(e, f.Raw, from, false)
 }
@@ -429,6 +429,12 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 		return p.callRecords(payload)
 	case workerlink.Trace:
 		return p.traced(payload)
+	case workerlink.Profile:
+		var m workerlink.ProfileMsg
+		if err := workerlink.Decode(payload, &m); err != nil {
+			return nil, err
+		}
+		return profile.Take(ctx, m.Kind, m.For)
 	case workerlink.Yield:
 		var m workerlink.YieldMsg
 		if err := workerlink.Decode(payload, &m); err != nil {

@@ -4,6 +4,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -39,6 +41,20 @@ func (m *memory) look(cpu float64, now time.Time) {
 		m.kept, m.last = have, now
 	}
 	m.kept = min(m.kept, have) // the runtime gives back by itself, too
+}
+
+// storeAtLeast is what the records may take on a small machine.
+const storeAtLeast = 512 << 20
+
+// storeMemory is what the records may take, in bytes: a quarter of the machine's
+// memory. The roles take less than half as much for what they find in them, and
+// garbage may double both.
+func storeMemory() int64 {
+	var s unix.Sysinfo_t
+	if unix.Sysinfo(&s) != nil {
+		return storeAtLeast
+	}
+	return max(storeAtLeast, int64(s.Totalram)*int64(s.Unit)/4)
 }
 
 // occupied is the memory of the heap that the system has given and not got back.

@@ -42,6 +42,7 @@ type two struct {
 	procs map[string]*process
 
 	before func() // called before credentials are sent
+	lan    *lan
 }
 
 // hub is a front.
@@ -59,16 +60,21 @@ type hubPeer struct {
 	fed     uint64
 }
 
-// pairOf runs a story in a bubble with both processes up and the pairs in sync.
+// pairOf runs a story in a bubble with both processes up and the pairs in sync, by
+// each method of routing.
 func pairOf(t *testing.T, story func(t *testing.T, c *two)) {
+	t.Helper()
+	for _, method := range []string{state.MethodOne, state.MethodTwo} {
+		t.Run("method "+method, func(t *testing.T) { pairBy(t, method, story) })
+	}
+}
+
+// pairBy is pairOf by one method.
+func pairBy(t *testing.T, method string, story func(t *testing.T, c *two)) {
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c := &two{t: t, dir: dir, st: state.New(), hubs: map[string]*hub{}, dead: map[string]bool{}, procs: map[string]*process{}}
-		for _, n := range []string{"n1", "n2", "n3"} {
-			c.hubs[n] = &hub{c: c, node: n, peers: map[*link.Conn]*hubPeer{}}
-		}
-		c.commit(state.Command{Init: &state.Init{ClusterID: clusterID, Name: "test", Secret: bytes.Repeat([]byte{7}, 32)}})
+		c := newTwo(t, dir, method)
 		c.begin("n1")
 		c.begin("n2")
 		sleep(3 * time.Second)
@@ -85,14 +91,38 @@ func pairOf(t *testing.T, story func(t *testing.T, c *two)) {
 	})
 }
 
+func newTwo(t *testing.T, dir, method string) *two {
+	c := &two{t: t, dir: dir, st: state.New(), hubs: map[string]*hub{}, dead: map[string]bool{}, procs: map[string]*process{}, lan: newLAN()}
+	c.lan.entry = c.arrives
+	for _, n := range []string{"n1", "n2", "n3"} {
+		c.hubs[n] = &hub{c: c, node: n, peers: map[*link.Conn]*hubPeer{}}
+	}
+	c.commit(state.Command{Init: &state.Init{ClusterID: clusterID, Name: "test", Secret: bytes.Repeat([]byte{7}, 32)}})
+	c.route(method)
+	return c
+}
+
+// route has all workers route by a method.
+func (c *two) route(method string) {
+	for _, k := range state.Kinds {
+		c.commit(state.Command{Set: &state.Set{Name: state.MethodSetting + string(k), Value: method}})
+	}
+}
+
 // begin starts the worker process of a node.
 func (c *two) begin(node string) *process {
+	n := node[1:]
+	return c.beginWith(node, config.Worker{ID: "p" + n, Kind: config.PCSCF}, config.Worker{ID: "i" + n, Kind: config.ICSCF}, config.Worker{ID: "s" + n, Kind: config.SCSCF})
+}
+
+// beginWith starts it with certain workers.
+func (c *two) beginWith(node string, workers ...config.Worker) *process {
 	c.t.Helper()
 	n := node[1:]
 	cfg := configuration(c.dir + "/" + node)
 	cfg.Node.Name = node
 	cfg.SIP.Address = netip.MustParseAddr("192.0.2.10" + n)
-	cfg.Workers = []config.Worker{{ID: "p" + n, Kind: config.PCSCF}, {ID: "i" + n, Kind: config.ICSCF}, {ID: "s" + n, Kind: config.SCSCF}}
+	cfg.Workers = workers
 	ctx, cancel := context.WithCancel(context.Background())
 	log := new(bytes.Buffer)
 	p, err := open(ctx, cfg, Options{Version: "v1", ClusterID: clusterID, Log: slog.New(slog.NewTextHandler(log, nil))})
@@ -118,6 +148,7 @@ func (c *two) begin(node string) *process {
 		}()
 		return near, nil
 	}
+	p.direct.open = c.lan.of(node)
 	run := &process{Process: p, log: log, ended: make(chan struct{})}
 	go func() { defer close(run.ended); run.err = p.serve(ctx, nil) }()
 	run.stop = sync.OnceFunc(func() { cancel(); <-run.ended })
@@ -125,6 +156,7 @@ func (c *two) begin(node string) *process {
 	c.mu.Lock()
 	c.procs[node], c.dead[node] = run, false
 	c.mu.Unlock()
+	c.lan.sever(node, false)
 	return run
 }
 
@@ -135,6 +167,7 @@ func (c *two) cutOff(node string) {
 }
 
 func (c *two) cut(node string) {
+	c.lan.sever(node, true)
 	c.mu.Lock()
 	c.dead[node] = true
 	var links []*link.Conn
@@ -223,6 +256,10 @@ func (h *hub) SIP(_ *link.Conn, s *link.SIP) {
 	h.c.mu.Lock()
 	defer h.c.mu.Unlock()
 	if g, _ := h.c.st.Group(s.From); s.Epoch < g.Epoch {
+		return
+	}
+	if s.To == 0 && link.Sealed(s.Raw) {
+		h.c.lan.deliver(s.Flow.Local, s.Flow.Remote, s.Raw)
 		return
 	}
 	if s.To == 0 {

@@ -6,8 +6,8 @@
 // order and without locks. It keeps a read-only mirror of the cluster state,
 // fed by a front process, and links to the fronts of all controllers.
 //
-// It owns no public socket: what goes to a phone leaves through the front that
-// holds the phone's flow. It decides nothing about who serves what: it starts
+// What goes to a phone leaves through the front that holds the phone's flow. To
+// other nodes it may send from sockets of its own, see direct. It decides nothing about who serves what: it starts
 // an engine when the state names one of its workers as serving, and stops it
 // when the state names another.
 //
@@ -86,7 +86,8 @@ type Process struct {
 	state   *copyOfState
 	router  *eventrouter.Router[event]
 	store   *ha.Replicated
-	distant *distant
+	timers  *timers
+	direct  *direct
 
 	storeFailed chan struct{} // capacity 1
 	stalled     atomic.Bool   // the disk of the store makes nothing safe
@@ -97,6 +98,8 @@ type Process struct {
 	calling     chan struct{}   // slots for proposals and reservations under way
 
 	registering, refusals, ringing *transaction.Budget
+
+	admitted *admitted
 
 	engines atomic.Pointer[map[uint32]*engine] // written by follow only
 	refused atomic.Pointer[map[string]string]  // own workers that the state does not take, by id
@@ -166,7 +169,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p := &Process{
 		cfg: cfg, version: o.Version, log: o.Log,
 		state:   newCopy(),
-		distant: newDistant(),
+		timers:  newTimers(),
 		sims:    aka.NewClock(),
 		ctx:     ctx,
 		calling: make(chan struct{}, maxCalling),
@@ -174,6 +177,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		registering: transaction.NewBudget(maxRegistering),
 		refusals:    transaction.NewBudget(maxRefusals),
 		ringing:     transaction.NewBudget(maxRinging),
+		admitted:    new(admitted),
 		counts:      map[string]uint64{},
 
 		clock: lease.Now, linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
@@ -189,6 +193,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.engines.Store(&map[uint32]*engine{})
 	p.refused.Store(&map[string]string{})
 	p.tables = newTables(p)
+	p.direct = newDirect(p)
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)
 	p.links = &links{p: p, dial: dialer(cfg, o.Dialer), cut: o.Dialer.IsCut, steer: o.Dialer.Steer, up: map[string]*front{}}
@@ -200,7 +205,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		}
 	}
 	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
-		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true,
+		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(),
 		OnFail: func(error) { p.storeFailed <- struct{}{} }, // called once
 	})
 	if err != nil {
@@ -240,6 +245,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	}
 	cancel(nil)
 	wg.Wait()
+	p.direct.close()
 	p.router.Close()
 	if err := p.store.Close(); err != nil {
 		p.log.Error("close the store", "err", err)
@@ -353,8 +359,9 @@ func (p *Process) unknown(st *state.State) []state.Command {
 		if decided(w.ID) == plan.Removed {
 			continue
 		}
-		if have, ok := st.Worker(w.ID); !ok || have.Node != want.Name || string(have.Kind) != string(w.Kind) {
-			out = append(out, state.Command{PutWorker: &state.Worker{ID: w.ID, Kind: state.Kind(w.Kind), Node: want.Name}})
+		services := state.ServicesOf(w.Services...)
+		if have, ok := st.Worker(w.ID); !ok || have.Node != want.Name || string(have.Kind) != string(w.Kind) || have.Services != services {
+			out = append(out, state.Command{PutWorker: &state.Worker{ID: w.ID, Kind: state.Kind(w.Kind), Node: want.Name, Services: services}})
 		}
 	}
 	// One that the configuration has lost is removed as soon as it has no users,

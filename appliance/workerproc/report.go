@@ -5,12 +5,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
 	"bellwether/appliance/workerlink"
 	"bellwether/controller/link"
+	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -55,6 +55,10 @@ func (p *Process) report(ctx context.Context) {
 		m.Pairs, m.Leased = p.pairLoads(), p.lease.Valid(p.clock())
 		rs := p.router.Stats()
 		m.Executors, m.Queued, m.Delay = rs.Executors, rs.Queued, rs.QueueDelay
+		m.Occupancy, m.CallerRuns, m.Shed = rs.Occupancy, rs.CallerRuns, make(map[string]uint64)
+		for c, n := range rs.Shed {
+			m.Shed[eventrouter.Class(c).String()] = n
+		}
 		m.Refused = *p.refused.Load()
 		p.countMu.Lock()
 		m.Dropped = maps.Clone(p.counts)
@@ -78,11 +82,10 @@ func cpuTime() time.Duration {
 // Bind tells the front that owns a flow to whom it belongs, and remembers it
 // for when that front comes back.
 func (c core) Bind(flow sipmsg.Flow, until time.Time) {
-	flow.Node = strings.Clone(flow.Node) // the key outlives the message's buffer
 	e := c.e
 	e.flowMu.Lock()
 	defer e.flowMu.Unlock() // what the front hears last is what is so
-	e.flows[flow] = until
+	e.flows.set(flow, until)
 	e.change(flow, until)
 }
 
@@ -98,7 +101,7 @@ func (c core) Unbind(flow sipmsg.Flow) {
 	e := c.e
 	e.flowMu.Lock()
 	defer e.flowMu.Unlock()
-	delete(e.flows, flow)
+	e.flows.remove(flow)
 	e.change(flow, time.Time{})
 }
 
@@ -125,12 +128,7 @@ func (e *engine) tellFlow(f *front, flow sipmsg.Flow, until time.Time) error {
 // link is full, and ends with it.
 func (e *engine) tellFlows(f *front) {
 	e.flowMu.Lock()
-	var own []sipmsg.Flow
-	for flow := range e.flows {
-		if e.p.owner(flow) == f.node {
-			own = append(own, flow)
-		}
-	}
+	own := e.flows.which(func(flow sipmsg.Flow) bool { return e.p.owner(flow) == f.node })
 	e.flowMu.Unlock()
 	for _, flow := range own {
 		for errors.Is(e.tellAgain(f, flow), link.ErrFull) {
@@ -147,7 +145,7 @@ func (e *engine) tellFlows(f *front) {
 func (e *engine) tellAgain(f *front, flow sipmsg.Flow) error {
 	e.flowMu.Lock()
 	defer e.flowMu.Unlock()
-	until, ok := e.flows[flow]
+	until, ok := e.flows.get(flow)
 	if !ok {
 		return nil
 	}

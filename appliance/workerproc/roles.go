@@ -37,12 +37,17 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 	}
 	p.tables.sealer.Store(sealer)
 	at := p.serviceAddr(g.ID, addr)
+	own, _ := st.DirectAddr(g.ID, addr.Addr())
 	e := &engine{
-		p: p, group: g, workerID: g.Serving, entry: entryOf(g.Kind),
+		p: p, group: g, began: time.Now(), workerID: g.Serving, entry: entryOf(g.Kind), port: own.Port(),
 		layers: make([]*transaction.Layer, eventrouter.Shards), pending: make([]int, eventrouter.Shards),
-		flows: map[sipmsg.Flow]time.Time{},
 		layerCfg: transaction.Config{
-			T1: p.cfg.SIP.T1, SentBy: func(to transaction.Peer) string { return at(to.Flow.Remote.Addr()).String() }, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing,
+			T1: p.cfg.SIP.T1, SentBy: func(to transaction.Peer) string {
+				if to.Group != 0 && to.Flow.Local.IsValid() {
+					return to.Flow.Local.String()
+				}
+				return at(to.Flow.Remote.Addr()).String()
+			}, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing,
 			Token:    sealer.Seal(token.Token{Mode: token.Via, Group: g.ID}),
 			Secret:   secretFor(st.Secret(), "branch"),
 			Inherits: g.Epoch > 1,
@@ -52,7 +57,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 			},
 		},
 	}
-	e.layerCfg.Answered = e.answered
+	e.layerCfg.Answered, e.layerCfg.Loss = e.answered, p.router.Loss
 	e.epoch.Store(g.Epoch)
 	if err := e.play(sealer, addr, g, doubted); err != nil {
 		return nil, err
@@ -76,6 +81,17 @@ func (p *Process) serviceAddr(g state.GroupID, first netip.AddrPort) func(remote
 	}
 }
 
+// routeAddr is serviceAddr for those who may reach the process itself.
+func (p *Process) routeAddr(g state.Group, first netip.AddrPort) func(remote netip.Addr) netip.AddrPort {
+	entry := p.serviceAddr(g.ID, first)
+	return func(remote netip.Addr) netip.AddrPort {
+		if own, ok := p.direct.shown(g, remote); ok {
+			return own
+		}
+		return entry(remote)
+	}
+}
+
 // secretFor derives a key of one use from the cluster's secret.
 func secretFor(secret []byte, use string) []byte {
 	h := hmac.New(sha256.New, secret)
@@ -90,7 +106,7 @@ func (e *engine) play(sealer *token.Sealer, addr netip.AddrPort, g state.Group, 
 	switch g.Kind {
 	case state.PCSCF:
 		r := pcscf.New(pcscf.Config{
-			Group: g.ID, Sealer: sealer, ServiceAddr: p.serviceAddr(g.ID, addr), Domain: p.cfg.SIP.Domain, Doubted: doubted, Log: p.log,
+			Group: g.ID, Sealer: sealer, ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr), Domain: p.cfg.SIP.Domain, Doubted: doubted, Log: p.log,
 		}, c, p.store)
 		r.Load()
 		e.role = r
@@ -123,7 +139,8 @@ func (e *engine) play(sealer *token.Sealer, addr netip.AddrPort, g state.Group, 
 			charged = nil
 		}
 		r := scscf.New(scscf.Config{
-			Group: g.ID, Sealer: sealer, ServiceAddr: addr, Domain: p.cfg.SIP.Domain, HSS: home, Doubted: doubted, Log: p.log,
+			Group: g.ID, Sealer: sealer, Domain: p.cfg.SIP.Domain, HSS: home, Doubted: doubted, Log: p.log,
+			RouteAddr: func() netip.AddrPort { return p.routeAddr(g, addr)(netip.Addr{}) },
 			Digest: digest.NewServer(digest.Config{
 				Secret: p.State().Secret(), Server: g.ID, WithoutQOP: p.cfg.SIP.DigestWithoutQOP,
 			}),

@@ -110,7 +110,7 @@ func (p *Process) hear(shard int, e event) bool {
 		// forgotten that since: a phone would ring for a call of long ago.
 		p.count("too_late")
 	case e.eng.succeeded():
-		p.passOn(e.eng, e) // it may be that nobody repeats it
+		p.passOn(e.eng.group.ID, e.eng.entry, e) // it may be that nobody repeats it
 	case e.eng.stopped.Load() || !e.eng.speaks():
 		return false
 	default:

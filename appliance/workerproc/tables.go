@@ -61,22 +61,23 @@ func (t *tables) route(kind state.Kind, m *sipmsg.Message) (state.GroupID, error
 	return 0, fmt.Errorf("no next hop of kind %s for this message", kind)
 }
 
-// tokened reports whether a request is routed by a token of ours: in its
-// topmost Route, or where a strict router puts it (RFC 3261 §16.4).
-func (t *tables) tokened(m *sipmsg.Message) bool {
+// token finds the token of ours that a request is routed by: in its topmost Route,
+// or where a strict router puts it (RFC 3261 §16.4).
+func (t *tables) token(m *sipmsg.Message) (token.Token, bool) {
 	sealer := t.sealer.Load()
-	ours := func(uri string) bool {
+	in := func(uri string) (token.Token, bool) {
 		u, err := sipmsg.ParseURI(uri)
 		if err != nil || sealer == nil {
-			return false
+			return token.Token{}, false
 		}
-		_, ok := sealer.Open(u.User)
-		return ok
+		return sealer.Open(u.User)
 	}
-	if top, ok := m.TopRoute(); ok && ours(top.URI) {
-		return true
+	if top, ok := m.TopRoute(); ok {
+		if found, ok := in(top.URI); ok {
+			return found, true
+		}
 	}
-	return ours(m.RequestURI())
+	return in(m.RequestURI())
 }
 
 func entryOf(k state.Kind) byte {
@@ -130,14 +131,15 @@ func (t *tables) turn() {
 }
 
 // LeastLoaded chooses an I-CSCF by min-load; between equals one of this process.
-func (t *tables) LeastLoaded() (state.GroupID, bool) {
+func (t *tables) LeastLoaded(service state.Services) (state.GroupID, bool) {
+	st := t.p.State()
 	var groups []state.GroupID
-	for g := range t.p.State().Groups() {
+	for g := range st.Groups() {
 		if g.Kind == state.ICSCF && t.Reachable(g.ID) {
 			groups = append(groups, g.ID)
 		}
 	}
-	return t.minLoad.Choose(groups, func(g state.GroupID) bool { return t.p.engine(g) != nil })
+	return t.minLoad.Choose(st.Takers(groups, service), func(g state.GroupID) bool { return t.p.engine(g) != nil })
 }
 
 // Reachable reports whether the group is served here, or may be through a front.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/config"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
@@ -12,12 +13,19 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// twoNodes starts n1, and makes the state know a node n2 with an I-CSCF i2.
-func twoNodes(w *world) (p *process, i1, i2 uint32) {
+// twoNodes starts n1, whose I-CSCF is for some services, and makes the state know a
+// node n2 with an I-CSCF i2 for all.
+func twoNodes(w *world, services ...string) (p *process, i1, i2 uint32) {
+	cfg := configuration(w.dir)
+	for i := range cfg.Workers {
+		if cfg.Workers[i].Kind == config.ICSCF {
+			cfg.Workers[i].Services = services
+		}
+	}
 	n2 := NodeOf(configuration(w.dir), "v1")
 	n2.Name = "n2"
 	res := w.apply(state.Command{PutNode: &n2}, state.Command{PutWorker: &state.Worker{ID: "i2", Kind: state.ICSCF, Node: "n2"}})
-	p = w.begin(configuration(w.dir))
+	p = w.begin(cfg)
 	sleep(2 * time.Second)
 	for id, e := range *p.engines.Load() {
 		if e.group.Kind == state.ICSCF {
@@ -36,7 +44,7 @@ func TestICSCFsAreChosenByLoad(t *testing.T) {
 		tb := p.tables
 		least := func(want uint32) {
 			t.Helper()
-			if got, ok := tb.LeastLoaded(); !ok || got != want {
+			if got, ok := tb.LeastLoaded(state.Calls); !ok || got != want {
 				t.Errorf("chose %d, %t, want %d", got, ok, want)
 			}
 		}
@@ -58,6 +66,35 @@ func TestICSCFsAreChosenByLoad(t *testing.T) {
 			t.Error("it counts as there although no front that is linked knows it")
 		}
 		least(i1)
+	})
+}
+
+func TestAnICSCFGetsWhatItIsFor(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p, i1, i2 := twoNodes(w, "register")
+		for i, tt := range []struct {
+			method string
+			known  []uint32 // I-CSCFs that are there
+			want   uint32
+		}{
+			{"REGISTER", []uint32{i1, i2}, i1}, // it has the same load, and is of this process
+			{"INVITE", []uint32{i1, i2}, i2},
+			{"MESSAGE", []uint32{i1, i2}, i2},
+			{"INVITE", []uint32{i1}, i1}, // better than nobody
+		} {
+			loads := map[uint32]float64{}
+			for _, g := range tt.known {
+				loads[g] = 0
+			}
+			p.tables.report(w.conn("n1"), loads)
+			m, err := sipmsg.Parse(request(flowAt("n1", 1), tt.method, strconv.Itoa(i)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if g, err := p.tables.route(state.ICSCF, m); err != nil || g != tt.want {
+				t.Errorf("%s with %v there goes to %d, %v, want %d", tt.method, tt.known, g, err, tt.want)
+			}
+		}
 	})
 }
 

@@ -202,21 +202,21 @@ func (p *Process) handOver(e *engine) {
 		case h.fn != nil:
 			p.router.Post(h.shard, h.event)
 		case h.msg != nil:
-			p.passOn(e, h.event)
+			p.passOn(e.group.ID, e.entry, h.event)
 		}
 	}
 }
 
 // passOn sends a message that reached the wrong worker process to the front
 // that is nearest to the right one.
-func (p *Process) passOn(e *engine, m event) {
-	f := p.links.toward(e.group.ID)
+func (p *Process) passOn(group uint32, entry byte, m event) {
+	f := p.links.toward(group)
 	if f == nil {
 		p.count("front_unreachable")
 		return
 	}
 	b := workerlink.Encode(workerlink.PassOnMsg{SIP: link.SIP{
-		To: e.group.ID, From: m.from.Group, Entry: e.entry, Flow: m.from.Flow, Raw: m.raw,
+		To: group, From: m.from.Group, Entry: entry, Flow: m.from.Flow, Raw: m.raw,
 	}})
 	if f.Notify(workerlink.PassOn, b) != nil {
 		p.count("link_full")

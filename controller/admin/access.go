@@ -51,6 +51,7 @@ var needs = map[string]api.Role{
 	"POST " + api.PathRollBack:      api.Administrator,
 	"POST " + api.PathBackup:        api.Administrator,
 	"POST " + api.PathReload:        api.Administrator,
+	"GET " + api.PathProfile:        api.Administrator, // it costs the node
 }
 
 // planNeeds lists the plans that an operator may run; others take an

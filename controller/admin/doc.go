@@ -95,6 +95,8 @@ type Source interface {
 	// Acknowledge notes that somebody knows of an alarm, or takes that back.
 	Acknowledge(ctx context.Context, key string, known bool) error
 
+	// Profile returns a profile of a process of this node.
+	Profile(ctx context.Context, q api.ProfileQuery) (api.Profile, error)
 	// Reload reads the configuration again and applies what can be applied.
 	Reload(ctx context.Context) (api.Reload, error)
 	// Watch sends a status event, then one event for each change, until ctx

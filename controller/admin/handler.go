@@ -117,6 +117,7 @@ func Handler(src Source) http.Handler {
 		return page, err
 	}))
 	h.get(api.PathTrace, h.trace)
+	h.get(api.PathProfile, h.profile)
 	h.get(api.PathSettings, func(r *http.Request) (any, error) { return listed(src.Settings(r.Context())) })
 	h.answer("PUT "+api.PathSettings, received(h.set))
 	h.answer("POST "+api.PathConfirm, named("name", func(r *http.Request, name string) (any, error) { return h.endTrial(r, name, true) }))
@@ -194,6 +195,16 @@ func named(key string, f func(*http.Request, string) (any, error)) func(*http.Re
 }
 
 // timed is a time of the query; zero: it has none.
+func (h *handler) profile(r *http.Request) (any, error) {
+	v := r.URL.Query()
+	q := api.ProfileQuery{Process: v.Get("process"), Kind: v.Get("kind")}
+	q.For, _ = time.ParseDuration(v.Get("for"))
+	if err := q.Check(); err != nil {
+		return nil, err
+	}
+	return h.src.Profile(r.Context(), q)
+}
+
 func timed(r *http.Request, key string) (time.Time, error) {
 	s := r.URL.Query().Get(key)
 	if s == "" {

@@ -71,6 +71,9 @@ var (
 	RegistrationsLost = define(Definition{Code: "registrations_lost", About: "worker", Severity: Warning,
 		Means: "a worker lacks registrations that it once promised: lost with a disk, or ended while it was down",
 		Do:    "nothing: calls to them are refused until their phones register again, which they do by themselves; this line goes after an hour"})
+	ServiceUntaken = define(Definition{Code: "service_untaken", About: "service", Severity: Warning,
+		Means: "each i-cscf is limited to services, and none of them to this one; those for others take it, so nobody is cut off, but what was to be kept apart is not",
+		Do:    "add SUBJECT to the services of an i-cscf in the configuration of its node, such as NODE, then restart that node"})
 	ServingAlone = define(Definition{Code: "serving_alone", About: "worker", Severity: Critical,
 		Means: "an operator lets a worker serve though a majority of the controllers is gone, and its standby as well: what is registered is on its node only",
 		Do:    "bring the other nodes back: it ends by itself then; to end it at once 'bellwether worker serve-alone SUBJECT --off'"})

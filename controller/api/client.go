@@ -202,6 +202,11 @@ func (c *Client) RemoveBan(ctx context.Context, p netip.Prefix) (Unban, error) {
 	return decode[Unban](resp)
 }
 
+// Profile returns a profile of a process of the node.
+func (c *Client) Profile(ctx context.Context, q ProfileQuery) (Profile, error) {
+	return get[Profile](ctx, c, PathProfile, url.Values{"process": {q.Process}, "kind": {q.Kind}, "for": {q.For.String()}})
+}
+
 // Reload makes the node read its configuration again.
 func (c *Client) Reload(ctx context.Context) (Reload, error) {
 	resp, err := c.call(ctx, http.MethodPost, PathReload, nil, nil)

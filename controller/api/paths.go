@@ -28,6 +28,7 @@ const (
 	PathTrace       = "/v1/trace"             // ?call= or ?user=, &limit=: a Trace
 	PathAccess      = "/v1/access"            // an Access
 	PathGrants      = "/v1/grants"            // GET, PUT a Grant, DELETE ?name=
+	PathProfile     = "/v1/profile"           // ?process= &kind= &for=, a duration as 10s: a Profile
 	PathAlarm       = "/v1/alarm"             // PUT and DELETE ?key=: acknowledge, and take that back
 )
 

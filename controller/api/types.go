@@ -72,9 +72,19 @@ type Node struct {
 	// use over the last second, and bytes that it has from the system.
 	CPU    float64 `json:"cpu,omitempty"`
 	Memory uint64  `json:"memory,omitempty"`
+	Router *Router `json:"router,omitempty"`
 	// CertificateEnd is when the certificate runs out by which the answering node knows
 	// it; zero: it does not reach it.
 	CertificateEnd time.Time `json:"certificate_end,omitzero"`
+}
+
+// Router is how busy the event router of a worker process is.
+type Router struct {
+	Executors int     `json:"executors"`
+	Occupancy float64 `json:"occupancy"` // 0 to 1 and more; from 0.4 on there are more executors
+	DelayMS   int64   `json:"delay_ms"`  // for how long messages wait
+	// Refused are the messages that it refused since the process began, by class.
+	Refused map[string]uint64 `json:"refused,omitempty"`
 }
 
 // Worker is one serving role.
@@ -95,6 +105,9 @@ type Worker struct {
 	// nor the standby lets it.
 	Silent bool   `json:"silent,omitempty"`
 	Mode   string `json:"mode,omitempty"` // drained or paused
+	// Services are those that an I-CSCF is limited to: register, call, message,
+	// subscribe; none: it is for all.
+	Services []string `json:"services,omitempty"`
 	// An operator of the answering node lets it serve without controllers and
 	// without its standby.
 	Alone bool `json:"alone,omitempty"`
@@ -257,6 +270,40 @@ func (AKA) MarshalJSON() ([]byte, error) { return json.Marshal(hidden) }
 type ImportResult struct {
 	Added    int `json:"added"`
 	Replaced int `json:"replaced"`
+}
+
+// Processes of a node that can be profiled. Where isolation is none there is only the
+// front process, which is the whole node.
+const (
+	FrontProcess  = "front"
+	WorkerProcess = "worker"
+)
+
+// ProfileQuery asks for a profile of a process of the node.
+type ProfileQuery struct {
+	Process string
+	Kind    string        // cpu, heap or goroutine
+	For     time.Duration // how long the CPU is watched; at most a minute
+}
+
+// Check says what is wrong with it.
+func (q ProfileQuery) Check() error {
+	switch {
+	case q.Process != FrontProcess && q.Process != WorkerProcess:
+		return Errorf(Invalid, "there is no process %q", q.Process).Advise("name front or worker")
+	case q.Kind != "cpu" && q.Kind != "heap" && q.Kind != "goroutine":
+		return Errorf(Invalid, "there is no profile of %q", q.Kind).Advise("ask for cpu, heap or goroutine")
+	case q.For <= 0 || q.For > time.Minute:
+		return Errorf(Invalid, "the CPU cannot be watched for that time").Advise("give a time up to a minute, such as 10s")
+	}
+	return nil
+}
+
+// Profile says where a process spends its time or memory.
+type Profile struct {
+	Process string `json:"process"`
+	Kind    string `json:"kind"`
+	Data    []byte `json:"data"` // as "go tool pprof" reads it
 }
 
 // Reload says what a reload of the configuration changed.

@@ -96,9 +96,10 @@ type Tables interface {
 	// for one of the same flow; entries live for 64·T1 after the transaction can
 	// no longer be pending.
 	Call(callID string) (state.GroupID, bool)
-	// LeastLoaded returns the reachable I-CSCF group with the least load. It
+	// LeastLoaded returns the reachable I-CSCF group with the least load of those
+	// that are for a service (see state.State.Takers). It
 	// is asked only for a message that goes there, and may count it.
-	LeastLoaded() (state.GroupID, bool)
+	LeastLoaded(service state.Services) (state.GroupID, bool)
 	// Reachable reports whether the group's worker can be sent to now.
 	Reachable(g state.GroupID) bool
 }
@@ -198,7 +199,9 @@ func (in *Input) shown(via sipmsg.Via) (state.Group, bool) {
 		if g.Kind != state.ICSCF || !in.served(g) {
 			continue
 		}
-		if at, ok := in.State.ServiceAddr(g.ID); ok && at.String() == via.SentBy() {
+		at, ok := in.State.ServiceAddr(g.ID)
+		own, _ := in.State.DirectAddr(g.ID, at.Addr()) // by method two
+		if by := via.SentBy(); ok && (by == at.String() || by == own.String()) {
 			return g, true
 		}
 	}
@@ -276,7 +279,7 @@ func (in *Input) registerP() Decision {
 		}
 		return d
 	}
-	if _, ok := in.State.SubscriberByIdentity(aor); ok {
+	if _, ok := in.State.SubscriptionByIdentity(aor); ok {
 		return Decision{Verdict: Reserve, Kind: state.PCSCF, User: aor}
 	}
 	return in.spread(state.PCSCF, aor, "")
@@ -347,7 +350,7 @@ func (in *Input) hinted(text string) (state.Group, bool) {
 	if g, ok := in.assigned(aor); ok {
 		return g, true
 	}
-	sub, ok := in.State.SubscriberByIdentity(aor)
+	sub, ok := in.State.SubscriptionByIdentity(aor)
 	if !ok {
 		return state.Group{}, false
 	}
@@ -424,7 +427,8 @@ func score(key string, g state.GroupID) uint64 {
 }
 
 func (in *Input) leastLoaded() Decision {
-	id, ok := in.Tables.LeastLoaded()
+	_, method := in.Message.CSeq()
+	id, ok := in.Tables.LeastLoaded(state.ServiceOf(method))
 	if !ok {
 		return drop(NoWorker)
 	}

@@ -85,8 +85,10 @@ type tables struct {
 func (t tables) Flow(f sipmsg.Flow) (state.GroupID, bool)   { g, ok := t.flows[f]; return g, ok }
 func (t tables) Shared(f sipmsg.Flow) (state.GroupID, bool) { g, ok := t.other[f]; return g, ok }
 func (t tables) Call(id string) (state.GroupID, bool)       { g, ok := t.calls[id]; return g, ok }
-func (t tables) LeastLoaded() (state.GroupID, bool)         { return t.least, t.least != 0 }
-func (t tables) Reachable(g state.GroupID) bool             { return !t.gone[g] }
+func (t tables) LeastLoaded(state.Services) (state.GroupID, bool) {
+	return t.least, t.least != 0
+}
+func (t tables) Reachable(g state.GroupID) bool { return !t.gone[g] }
 
 // message builds a message with the headers given; what is not given has a
 // plain value.

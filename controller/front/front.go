@@ -85,10 +85,11 @@ type Config struct {
 	// must not wait. nil: nobody is told.
 	Gone func(to *link.Conn, flow sipmsg.Flow)
 	// Heard returns when this node last asked something that a leader answered,
-	// on the clock of lease.Now, its state being as new as the answer. A front
-	// that finds that it stood still takes and sends nothing until it has asked
-	// again. nil: standing still has no consequence.
+	// on Clock, its state being as new as the answer. A front that finds that it
+	// stood still takes and sends nothing until it has asked again. nil: standing
+	// still has no consequence.
 	Heard func() time.Duration
+	Clock func() time.Duration // that of leases; needed with Heard
 }
 
 // Cluster is what a front needs of its controller.
@@ -102,14 +103,15 @@ type Cluster interface {
 // Front is the SIP front of a node. Its methods may be called from any
 // goroutine.
 type Front struct {
-	node    string
-	cluster Cluster
-	log     *slog.Logger
-	places  places
-	gone    func(to *link.Conn, flow sipmsg.Flow)
-	heard   func() time.Duration
-	sealer  atomic.Pointer[sealer]
-	seed    maphash.Seed
+	node     string
+	cluster  Cluster
+	log      *slog.Logger
+	places   places
+	standing standing
+	gone     func(to *link.Conn, flow sipmsg.Flow)
+	heard    func() time.Duration
+	sealer   atomic.Pointer[sealer]
+	seed     maphash.Seed
 
 	workers workers
 	flows   table[flowKey]
@@ -123,7 +125,6 @@ type Front struct {
 	vigil   vigil
 	limit   limiter
 	guard   *guard.Guard
-	rules   ruled
 	count   counters
 	streams streams
 
@@ -160,9 +161,13 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 	f.limit.init()
 	f.streams.init(cfg.Streams)
 	f.places.init(cfg.Sockets)
+	f.standing.init()
 	f.held.init()
 	f.pending.init(f)
-	f.vigil.last.Store(int64(uptime()))
+	if f.heard != nil {
+		f.vigil.uptime = cfg.Clock
+		f.vigil.last.Store(int64(cfg.Clock()))
+	}
 	f.wg.Go(f.watch)
 	if err := f.Listen(cfg.Entries); err != nil {
 		f.Close()
@@ -176,6 +181,9 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 func (f *Front) Close() {
 	f.cancel()
 	f.places.closeAll()
+	f.places.mu.Lock()
+	f.standing.closeAll()
+	f.places.mu.Unlock()
 	f.startMu.Lock()
 	f.closed = true
 	f.startMu.Unlock()
@@ -286,10 +294,11 @@ func (f *Front) Load(group state.GroupID, load float64) {
 	f.load.Report(group, load)
 }
 
-// sealer is the token sealer of a cluster.
+// sealer has the keys of a cluster.
 type sealer struct {
 	cluster string
 	*token.Sealer
+	seals *link.Seals
 }
 
 // tokens returns the sealer for a state, nil while it has no cluster.
@@ -304,6 +313,6 @@ func (f *Front) tokens(st *state.State) *token.Sealer {
 	if err != nil {
 		return nil // no message is routed, and NotReady counts them
 	}
-	f.sealer.Store(&sealer{st.ClusterID(), s})
+	f.sealer.Store(&sealer{st.ClusterID(), s, link.NewSeals(st.ClusterID(), st.Secret())})
 	return s
 }

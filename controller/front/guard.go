@@ -3,15 +3,11 @@ package front
 import (
 	"bytes"
 	"hash/maphash"
-	"net/netip"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"bellwether/controller/dispatch"
 	"bellwether/controller/guard"
 	"bellwether/controller/link"
-	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -55,6 +51,8 @@ const (
 // share an address.
 func (f *Front) answerable(s *link.SIP) bool {
 	switch {
+	case link.Sealed(s.Raw): // for an engine, which tells its phone
+		return true
 	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 404 ")):
 	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 403 ")):
 		if m, err := sipmsg.Parse(s.Raw); err == nil {
@@ -67,51 +65,4 @@ func (f *Front) answerable(s *link.SIP) bool {
 	}
 	now := time.Now()
 	return f.guard.Charge(f.source(s.Flow, now), guard.Refused, now)
-}
-
-// ruled keeps the guard's rules those of the cluster state.
-type ruled struct {
-	last atomic.Pointer[state.State] // that the rules were taken from
-	mu   sync.Mutex                  // held while they are
-}
-
-// follow takes the rules of a state, if they may be others than before.
-func (r *ruled) follow(g *guard.Guard, st *state.State) {
-	if r.last.Load() == st {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	last := r.last.Load()
-	if last != nil && st.Index() < last.Index() {
-		return // a reader that began before another one
-	}
-	r.last.Store(st)
-	if last != nil && st.SameBans(last) && st.SameNodes(last) {
-		return
-	}
-	var rules []guard.Rule
-	for b := range st.Bans() {
-		rule := guard.Rule{Prefix: b.Prefix, Allow: b.Allow}
-		if b.Until != 0 {
-			rule.Until = time.Unix(b.Until, 0)
-		}
-		rules = append(rules, rule)
-	}
-	g.SetRules(rules, addresses(st))
-}
-
-// addresses are those of the cluster's nodes.
-func addresses(st *state.State) []netip.Addr {
-	var own []netip.Addr
-	for n := range st.Nodes() {
-		own = append(own, n.Service)
-		if n.Service6.IsValid() {
-			own = append(own, n.Service6)
-		}
-		if a, err := netip.ParseAddrPort(n.ClusterAddr); err == nil {
-			own = append(own, a.Addr())
-		}
-	}
-	return own
 }

@@ -212,10 +212,12 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 // repeat it.
 func TestFrontThatStoodStill(t *testing.T) {
 	cl := newCluster(t)
+	began := time.Now().Add(-time.Hour)
 	var heard atomic.Int64
 	f, err := New(Config{
 		Node: "a", Entries: []Entry{{'p', netip.MustParseAddrPort("127.0.0.1:0")}},
 		Heard: func() time.Duration { return time.Duration(heard.Load()) },
+		Clock: func() time.Duration { return time.Since(began) },
 	}, cl)
 	if err != nil {
 		t.Fatal(err)
@@ -225,7 +227,7 @@ func TestFrontThatStoodStill(t *testing.T) {
 	ph := newPhone(t)
 	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
 	c, flow := bound(t, f, w)
-	f.thaw(uptime()) // as if a tick had come late
+	f.thaw(f.vigil.uptime()) // as if a tick had come late
 	reply := message("SIP/2.0 200 OK", "Call-ID: waits")
 	if err := w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(reply)}); err != nil {
 		t.Fatal(err)
@@ -236,7 +238,7 @@ func TestFrontThatStoodStill(t *testing.T) {
 	if f.awake() {
 		t.Error("it goes on without a leader")
 	}
-	heard.Store(int64(uptime()))
+	heard.Store(int64(f.vigil.uptime()))
 	eventually(t, "it goes on", f.awake)
 	if got := c.message(); got.CallID() != "waits" {
 		t.Errorf("the phone gets\n%s", got.Bytes())

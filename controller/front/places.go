@@ -162,7 +162,7 @@ func (f *Front) Listen(entries []Entry) error {
 		f.start(func() { f.accept(l) })
 		for _, s := range l.sockets {
 			f.start(func() { f.read(s) })
-			f.start(func() { s.write(&f.count) })
+			f.start(s.write)
 		}
 	}
 	return errors.Join(errs...)
@@ -196,7 +196,7 @@ func (f *Front) open(e Entry) (*listener, error) {
 			sockets = runtime.GOMAXPROCS(0)
 		}
 	}
-	l, err := listen(e, sockets)
+	l, err := listen(e, sockets, &f.count)
 	if err != nil {
 		return nil, err
 	}

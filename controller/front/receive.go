@@ -46,7 +46,7 @@ type receiver struct {
 func (r *receiver) refresh() {
 	r.now, r.state = time.Now(), r.cluster.State()
 	r.route = r.routed(r.state)
-	r.rules.follow(r.guard, r.state)
+	r.guard.Follow(r.state)
 }
 
 // loss says why a message goes nowhere; the zero value: it does not get lost.
@@ -128,6 +128,9 @@ func (f *Front) read(s *socket) {
 func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 	r.count.received.Add(1)
 	flow := sipmsg.Flow{Node: r.node, Transport: sipmsg.UDP, Local: r.at.addr, Remote: remote}
+	if r.engine(raw, flow) {
+		return
+	}
 	r.from = r.source(flow, r.now)
 	if !r.guard.Admit(r.from, r.now).Passes() {
 		return
@@ -144,6 +147,20 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 		return
 	}
 	r.count.lose(r.message(raw, flow))
+}
+
+// engine takes a datagram of another node's worker process, as if it had come over
+// its link; false if it is none.
+func (r *receiver) engine(raw []byte, flow sipmsg.Flow) bool {
+	if !link.Sealed(raw) || r.tokens(r.state) == nil {
+		return false
+	}
+	s, ok := r.sealer.Load().seals.Open(raw)
+	if ok {
+		s.Entry, s.Flow = r.at.kind, flow
+		r.FromWorker(&s)
+	}
+	return ok
 }
 
 // malformed answers a message that could not be parsed, if that can be.
@@ -258,14 +275,14 @@ func (r *receiver) Call(callID string) (state.GroupID, bool) {
 }
 
 // LeastLoaded implements dispatch.Tables. Ties go to a worker of this node.
-func (r *receiver) LeastLoaded() (state.GroupID, bool) {
+func (r *receiver) LeastLoaded(service state.Services) (state.GroupID, bool) {
 	r.candidates = r.candidates[:0]
 	for _, id := range r.route.groups {
 		if g, ok := r.state.Group(id); ok && g.Kind == state.ICSCF && g.Serving != "" {
 			r.candidates = append(r.candidates, id)
 		}
 	}
-	return r.load.Choose(r.candidates, r.here)
+	return r.load.Choose(r.state.Takers(r.candidates, service), r.here)
 }
 
 // here reports whether a group is served on this node.
@@ -344,7 +361,7 @@ func (f *Front) answer(m *sipmsg.Message, status int, reason string, remote neti
 		return nil, to, false
 	}
 	resp := m.Response(status, reason, f.tag(m))
-	to = remote
+	via, to = via.WithoutOverload(), remote
 	// RFC 3261 §18.2.1, §18.2.2 and RFC 3581 §4. No header can carry a zone.
 	source := remote.Addr().WithZone("")
 	host, err := netip.ParseAddr(strings.Trim(via.Host, "[]"))

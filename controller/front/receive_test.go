@@ -376,3 +376,28 @@ func TestAnICSCFIsRememberedAsLongAsItsCallMayRing(t *testing.T) {
 		})
 	}
 }
+
+func TestAnICSCFGetsWhatItIsFor(t *testing.T) {
+	cl := newCluster(t)
+	st, results := cl.State().Apply(cl.State().Index()+1, []state.Command{{PutWorker: &state.Worker{ID: "i-a", Kind: state.ICSCF, Node: "a", Services: state.Registrations}}})
+	if err := results[0].Check(); err != nil {
+		t.Fatal(err)
+	}
+	cl.state.Store(st)
+	f := newFront(t, cl)
+	near, other := connect(t, f, i1), connect(t, f, i2)
+	ph := newPhone(t)
+	for i, tt := range []struct {
+		start string
+		to    *process
+	}{
+		{"REGISTER sip:ims.test SIP/2.0", near}, // of two with the same load that of this node
+		{"INVITE sip:bob@ims.test SIP/2.0", other},
+		{"INVITE sip:bob@ims.test SIP/2.0", other},
+	} {
+		ph.send(f.Addr('i'), message(tt.start, fmt.Sprint("Call-ID: ", i)))
+		if m, err := sipmsg.Parse(tt.to.next(t).Raw); err != nil || m.CallID() != fmt.Sprint(i) {
+			t.Errorf("%s: %v", tt.start, err)
+		}
+	}
+}

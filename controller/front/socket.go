@@ -2,22 +2,17 @@ package front
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"sync"
 	"syscall"
 
-	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 )
 
 const (
-	batch       = 16      // datagrams a system call; each socket holds a buffer for that many
 	maxDatagram = 1 << 16 // more than UDP can carry
 	kernelBytes = 4 << 20 // receive and send buffer of a socket
-	queueBytes  = 8 << 20 // messages that wait for a socket to take them
 )
 
 // listener is an entry's address with the UDP sockets that share it and the
@@ -28,6 +23,7 @@ type listener struct {
 	addr    netip.AddrPort
 	sockets []*socket
 	tcp     *net.TCPListener
+	count   *counters
 }
 
 func (l *listener) close() {
@@ -41,9 +37,9 @@ func (l *listener) close() {
 
 // listen opens the sockets of an entry. Where any port will do, one is looked
 // for that both protocols have free.
-func listen(e Entry, n int) (*listener, error) {
+func listen(e Entry, n int, count *counters) (*listener, error) {
 	for try := 0; ; try++ {
-		l, err := listenUDP(e, n)
+		l, err := listenUDP(e, n, count)
 		if err != nil {
 			return nil, err
 		}
@@ -68,14 +64,14 @@ func (l *listener) toward(remote netip.AddrPort) *socket {
 }
 
 // listenUDP opens n sockets at an address.
-func listenUDP(e Entry, n int) (*listener, error) {
+func listenUDP(e Entry, n int, count *counters) (*listener, error) {
 	// Sockets that share a port would share it with another process, too.
 	// A socket that does not share tells whether it is taken.
-	conn, err := openUDP(e.Addr, false)
+	conn, err := openUDP(e.Addr, 0)
 	if err != nil {
 		return nil, err
 	}
-	l := &listener{kind: e.Kind, addr: conn.LocalAddr().(*net.UDPAddr).AddrPort()}
+	l := &listener{kind: e.Kind, count: count, addr: conn.LocalAddr().(*net.UDPAddr).AddrPort()}
 	l.addr = netip.AddrPortFrom(l.addr.Addr().Unmap(), l.addr.Port())
 	if n == 1 {
 		l.sockets = []*socket{newSocket(l, conn)}
@@ -83,7 +79,7 @@ func listenUDP(e Entry, n int) (*listener, error) {
 	}
 	conn.Close()
 	for range n {
-		conn, err := openUDP(l.addr, true)
+		conn, err := openUDP(l.addr, unix.SO_REUSEPORT)
 		if err != nil {
 			l.close()
 			return nil, err
@@ -93,12 +89,14 @@ func listenUDP(e Entry, n int) (*listener, error) {
 	return l, nil
 }
 
-func openUDP(addr netip.AddrPort, share bool) (*net.UDPConn, error) {
+// openUDP opens a socket. share is the option by which others may have its port, 0:
+// nobody may.
+func openUDP(addr netip.AddrPort, share int) (*net.UDPConn, error) {
 	lc := net.ListenConfig{Control: prepare(func(fd int) error {
 		enlarge(fd, unix.SO_RCVBUFFORCE, unix.SO_RCVBUF)
 		enlarge(fd, unix.SO_SNDBUFFORCE, unix.SO_SNDBUF)
-		if share {
-			return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
+		if share != 0 {
+			return unix.SetsockoptInt(fd, unix.SOL_SOCKET, share, 1)
 		}
 		return nil
 	})}
@@ -136,124 +134,6 @@ func enlarge(fd, force, plain int) {
 	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, force, kernelBytes) != nil {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, plain, kernelBytes)
 	}
-}
-
-// socket is a UDP socket with the messages that wait to leave by it.
-type socket struct {
-	*listener
-	conn *net.UDPConn
-	pc   *ipv4.PacketConn
-	wake chan struct{} // holds one element when queue may be non-empty
-	done chan struct{}
-
-	mu     sync.Mutex // guards the rest
-	queue  []outgoing
-	bytes  int
-	closed bool
-}
-
-type outgoing struct {
-	raw []byte
-	to  netip.AddrPort
-}
-
-func newSocket(l *listener, conn *net.UDPConn) *socket {
-	return &socket{
-		listener: l, conn: conn, pc: ipv4.NewPacketConn(conn),
-		wake: make(chan struct{}, 1), done: make(chan struct{}),
-	}
-}
-
-func (s *socket) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.closed {
-		s.closed = true
-		close(s.done)
-		s.conn.Close()
-	}
-}
-
-var errQueueFull = errors.New("socket queue is full")
-
-// send queues raw, which must not change any more.
-func (s *socket) send(raw []byte, to netip.AddrPort) error {
-	s.mu.Lock()
-	if s.bytes+len(raw) > queueBytes {
-		s.mu.Unlock()
-		return errQueueFull
-	}
-	first := len(s.queue) == 0
-	s.queue = append(s.queue, outgoing{raw, to})
-	s.bytes += len(raw)
-	s.mu.Unlock()
-	if first {
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
-	}
-	return nil
-}
-
-// write sends what waits, many datagrams a system call, until close.
-func (s *socket) write(count *counters) {
-	var out []outgoing
-	msgs := make([]ipv4.Message, batch)
-	addrs := make([]net.UDPAddr, batch)
-	for i := range msgs {
-		msgs[i].Buffers = make([][]byte, 1)
-		addrs[i].IP = make(net.IP, 0, net.IPv6len)
-		msgs[i].Addr = &addrs[i]
-	}
-	for {
-		select {
-		case <-s.wake:
-		case <-s.done:
-			return
-		}
-		s.mu.Lock()
-		out, s.queue = s.queue, out[:0]
-		s.bytes = 0
-		s.mu.Unlock()
-		for rest := out; len(rest) > 0; {
-			n := min(len(rest), batch)
-			for i, o := range rest[:n] {
-				msgs[i].Buffers[0] = o.raw
-				setAddr(&addrs[i], o.to)
-			}
-			sent, err := s.pc.WriteBatch(msgs[:n], 0)
-			if err != nil {
-				select {
-				case <-s.done:
-					return
-				default:
-				}
-				// The first one cannot be sent; the others may.
-				count.drop(SendFailed)
-				sent = 1
-			} else {
-				count.sent.Add(uint64(sent))
-			}
-			rest = rest[sent:]
-		}
-		clear(out) // let the messages go
-		for i := range msgs {
-			msgs[i].Buffers[0] = nil
-		}
-	}
-}
-
-// setAddr puts to into a, whose IP has room for it.
-func setAddr(a *net.UDPAddr, to netip.AddrPort) {
-	if ip := to.Addr(); ip.Is4() {
-		b := ip.As4()
-		a.IP = append(a.IP[:0], b[:]...)
-	} else {
-		b := ip.As16()
-		a.IP = append(a.IP[:0], b[:]...)
-	}
-	a.Port, a.Zone = int(to.Port()), to.Addr().Zone()
 }
 
 // reachable reports whether a datagram for a remote address can be meant.

@@ -14,13 +14,14 @@ import (
 )
 
 func TestSocketQueueIsBounded(t *testing.T) {
-	l, err := listenUDP(Entry{'p', netip.MustParseAddrPort("127.0.0.1:0")}, 1)
+	l, err := listenUDP(Entry{'p', netip.MustParseAddrPort("127.0.0.1:0")}, 1, &counters{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.close()
 	raw, to, n := make([]byte, maxPayload), netip.MustParseAddrPort("127.0.0.1:9"), 0
-	for ; l.toward(to).send(raw, to) == nil; n++ { // nobody writes
+	l.toward(to).busy = true // somebody writes, and gets nowhere
+	for ; l.toward(to).send(raw, to) == nil; n++ {
 		if n > queueBytes/maxPayload {
 			t.Fatalf("%d bytes wait", n*maxPayload)
 		}

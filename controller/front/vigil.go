@@ -4,8 +4,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -19,6 +17,8 @@ const (
 // machine did: another node may hold its addresses and serve its groups by then,
 // while here wait datagrams of before, and a cluster state of before.
 type vigil struct {
+	uptime func() time.Duration // the clock of leases
+
 	last   atomic.Int64 // uptime of the last tick
 	thawed atomic.Int64 // uptime at which it was found that the front stood still; 0: it goes
 	silent atomic.Bool  // nobody lets this node speak for its addresses
@@ -46,14 +46,6 @@ func (v *vigil) look() {
 	}
 }
 
-// uptime is the clock of leases: it runs while the machine sleeps, and nobody
-// sets it.
-func uptime() time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // fails for no clock that exists
-	return time.Duration(t.Nano())
-}
-
 // awake reports whether what is at hand may be used. It is asked after something
 // was read and before something is sent.
 func (f *Front) awake() bool {
@@ -62,7 +54,7 @@ func (f *Front) awake() bool {
 	}
 	v := &f.vigil
 	if v.thawed.Load() == 0 {
-		now := uptime()
+		now := v.uptime()
 		if int64(now)-v.last.Load() <= int64(stoodStill) {
 			return true
 		}
@@ -96,7 +88,7 @@ func (f *Front) watch() {
 		if f.heard == nil {
 			continue
 		}
-		now := uptime()
+		now := f.vigil.uptime()
 		if int64(now)-v.last.Load() > int64(stoodStill) {
 			f.thaw(now)
 		}

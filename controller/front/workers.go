@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -244,7 +245,7 @@ func (f *Front) FromWorker(s *link.SIP) {
 // the frame's entry, in the address family of the remote one.
 func (f *Front) from(st *state.State, g state.Group, s *link.SIP) *listener {
 	if s.Flow.Local.IsValid() {
-		return f.places.at(s.Flow.Local)
+		return cmp.Or(f.places.at(s.Flow.Local), f.standing.at(s.Flow.Local))
 	}
 	is4 := s.Flow.Remote.Addr().Is4()
 	w, _ := st.Worker(g.Home)

@@ -129,6 +129,30 @@ func TestNewestClaimToAGroupCounts(t *testing.T) {
 	eventually(t, "nobody is left", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
 }
 
+// Bad input (a worker that reads nothing): the phones of others are served meanwhile, without delay.
+func TestAWorkerThatReadsNothingHoldsUpNobody(t *testing.T) {
+	f := newFront(t, newCluster(t))
+	near, far := net.Pipe() // nobody reads the far end
+	c := link.New(near, nearEnd{f}, link.Options{QueueBytes: 2000})
+	go c.Run()
+	t.Cleanup(func() { c.Close(); far.Close() })
+	f.Attach(c, "", []uint32{p1})
+	other := connect(t, f, p2)
+	stuck, served := newPhone(t), newPhone(t)
+	f.Bind(stuck.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+	f.Bind(served.flow(f, 'p'), p2, time.Now().Add(time.Hour))
+	for i := range 50 {
+		for range 4 {
+			stuck.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		}
+		served.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0", fmt.Sprint("Call-ID: ", i)))
+		if m, err := sipmsg.Parse(other.next(t).Raw); err != nil || m.CallID() != fmt.Sprint(i) {
+			t.Fatalf("call %d: %v", i, err)
+		}
+	}
+	eventually(t, "what the other one does not read is lost", func() bool { return f.Stats().Dropped["link-full"] > 0 })
+}
+
 func TestFullLinkLosesDatagramsOnly(t *testing.T) {
 	f := newFront(t, newCluster(t))
 	near, far := net.Pipe() // nobody reads the far end

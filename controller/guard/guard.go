@@ -118,10 +118,11 @@ type Source struct {
 
 // Guard decides who is let in. It is safe for concurrent use.
 type Guard struct {
-	start  time.Time
-	seed   maphash.Seed
-	limits atomic.Pointer[limits]
-	rules  atomic.Pointer[rules]
+	start    time.Time
+	seed     maphash.Seed
+	limits   atomic.Pointer[limits]
+	rules    atomic.Pointer[rules]
+	follower follower
 
 	sets      [sets]set
 	flows     [flows]atomic.Int64

@@ -70,10 +70,13 @@ func appendHeader(dst []byte, typ byte, body int) []byte {
 	return append(dst, versionMax, typ)
 }
 
-func appendHello(dst []byte, lowest, highest byte) []byte {
-	dst = appendHeader(dst, frameHello, len(helloMagic)+2)
+// appendHello appends the first frame. What follows the versions, id, is of no
+// concern to those who do not know it.
+func appendHello(dst []byte, lowest, highest byte, id string) []byte {
+	dst = appendHeader(dst, frameHello, len(helloMagic)+2+len(id))
 	dst = append(dst, helloMagic...)
-	return append(dst, lowest, highest)
+	dst = append(dst, lowest, highest)
+	return append(dst, id...)
 }
 
 // sizeSIP returns the length of f as a frame.
@@ -251,30 +254,30 @@ func decodeMethod(body []byte) (method string, payload []byte, err error) {
 	return string(m), c.b, nil
 }
 
-// readHello reads the first frame of the peer.
-func readHello(br *bufio.Reader) error {
+// readHello reads the first frame of the peer, and returns its id.
+func readHello(br *bufio.Reader) (id string, err error) {
 	h, err := br.Peek(headerLen)
 	if err != nil {
-		return noEOF(err)
+		return "", noEOF(err)
 	}
 	n := int64(binary.BigEndian.Uint32(h)) - (headerLen - 4)
 	if h[5] != frameHello || n < int64(len(helloMagic))+2 || n > maxHello {
-		return fmt.Errorf("first frame is no hello: %w", ErrGarbage)
+		return "", fmt.Errorf("first frame is no hello: %w", ErrGarbage)
 	}
 	body, err := readBody(br, headerLen+int(n))
 	if err != nil {
-		return err
+		return "", err
 	}
 	body = body[headerLen:]
 	if string(body[:len(helloMagic)]) != helloMagic {
-		return fmt.Errorf("first frame is no hello: %w", ErrGarbage)
+		return "", fmt.Errorf("first frame is no hello: %w", ErrGarbage)
 	}
 	lowest, highest := body[len(helloMagic)], body[len(helloMagic)+1]
 	if lowest > versionMax || highest < versionMin {
-		return fmt.Errorf("peer speaks versions %d to %d, this side %d to %d: %w",
+		return "", fmt.Errorf("peer speaks versions %d to %d, this side %d to %d: %w",
 			lowest, highest, versionMin, versionMax, ErrVersion)
 	}
-	return nil
+	return string(body[len(helloMagic)+2:]), nil
 }
 
 // readFrame reads one frame after the hello. The body is the caller's.

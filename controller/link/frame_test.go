@@ -110,7 +110,7 @@ func TestReadFrameRefuses(t *testing.T) {
 		"a keep-alive with a body":            {frame(3, 1, frameAlive), ErrTooLarge},
 		"a length below the header":           {frame(1, 1, frameSIP), ErrGarbage},
 		"a type that nobody knows":            {frame(2, 1, 99), ErrGarbage},
-		"a second hello":                      {appendHello(nil, 1, 1), ErrGarbage},
+		"a second hello":                      {appendHello(nil, 1, 1, ""), ErrGarbage},
 		"a frame of another layout":           {frame(2, 2, frameAlive), ErrVersion},
 		"an end inside the header":            {frame(2, 1, frameAlive)[:5], io.ErrUnexpectedEOF},
 		"an end inside the body":              {encode(t, &whole)[:40], io.ErrUnexpectedEOF},
@@ -146,26 +146,26 @@ func TestReadHelloRefuses(t *testing.T) {
 		in   []byte
 		want error
 	}{
-		"a version from the future": {appendHello(nil, 2, 3), ErrVersion},
-		"a version from the past":   {appendHello(nil, 0, 0), ErrVersion},
+		"a version from the future": {appendHello(nil, 2, 3, ""), ErrVersion},
+		"a version from the past":   {appendHello(nil, 0, 0, ""), ErrVersion},
 		"another protocol":          {[]byte("GET / HTTP/1.1\r\n\r\n"), ErrGarbage},
 		"another frame":             {appendHeader(nil, frameAlive, 0), ErrGarbage},
 		"another magic":             {append(appendHeader(nil, frameHello, 10), "bw-raft\n\x01\x01"...), ErrGarbage},
 		"a hello above its limit":   {long, ErrGarbage},
-		"an end inside":             {appendHello(nil, 1, 1)[:12], io.ErrUnexpectedEOF},
+		"an end inside":             {appendHello(nil, 1, 1, "")[:12], io.ErrUnexpectedEOF},
 		"nothing":                   {nil, io.ErrUnexpectedEOF},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if err := readHello(reader(tc.in)); !errors.Is(err, tc.want) {
+			if _, err := readHello(reader(tc.in)); !errors.Is(err, tc.want) {
 				t.Errorf("got %v, want %v", err, tc.want)
 			}
 		})
 	}
 	for name, in := range map[string][]byte{
-		"a newer peer that still speaks ours": appendHello(nil, 1, 9),
+		"a newer peer that still speaks ours": appendHello(nil, 1, 9, ""),
 		"a hello with fields of later days":   append(appendHeader(nil, frameHello, 13), "bw-link\n\x01\x01new"...),
 	} {
-		if err := readHello(reader(in)); err != nil {
+		if _, err := readHello(reader(in)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -187,13 +187,13 @@ func TestNamesAreBounded(t *testing.T) {
 func FuzzReadFrame(f *testing.F) {
 	s := sample()
 	n, _ := sizeSIP(&s)
-	f.Add(appendSIP(appendHello(nil, 1, 1), &s, n))
-	f.Add(append(appendHello(nil, 1, 1), appendHeader(nil, frameAlive, 0)...))
+	f.Add(appendSIP(appendHello(nil, 1, 1, ""), &s, n))
+	f.Add(append(appendHello(nil, 1, 1, ""), appendHeader(nil, frameAlive, 0)...))
 	call := append(appendHeader(nil, frameCall, 17), make([]byte, 12)...)
-	f.Add(append(appendHello(nil, 1, 1), append(call, "\x04name"...)...))
+	f.Add(append(appendHello(nil, 1, 1, ""), append(call, "\x04name"...)...))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		br := reader(in)
-		if readHello(br) != nil {
+		if _, err := readHello(br); err != nil {
 			return
 		}
 		c := New(nopConn{}, nopHandler{}, Options{})

@@ -79,6 +79,11 @@ type Options struct {
 	Pending    int           // own calls without an answer; 4096
 	Alive      time.Duration // interval of keep-alives; 500 ms. Both sides need the same order of magnitude
 	Log        *slog.Logger  // for answers that could not be sent; slog.Default()
+
+	// Direct hands SIP frames to the handler of the peer without the stream, on the
+	// sender's goroutine, where the peer is in this process and is Direct, too. Its
+	// handler may then be called by several goroutines at once.
+	Direct bool
 }
 
 const (
@@ -91,10 +96,6 @@ const (
 	// the room for SIP frames, so that a flood of SIP does not cut off the
 	// control of the cluster: two frames of the largest size.
 	controlBytes = 2 * (MaxCall + headerLen)
-
-	// stall is how long the peer may take none of writeChunk bytes.
-	stall      = 5 * time.Second
-	writeChunk = 256 << 10
 )
 
 // Conn is one link. Its methods may be called from any goroutine.
@@ -107,8 +108,12 @@ type Conn struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu    sync.Mutex // guards queue, err
+	direct direct
+
+	mu    sync.Mutex // guards the rest, and direct.sent
 	queue []byte     // encoded frames in order
+	spare []byte     // the buffer that is no queue at present
+	busy  bool       // the queue is being written, or about to be
 	err   error      // why the connection ended
 
 	calls calls
@@ -135,7 +140,8 @@ func New(nc net.Conn, h Handler, o Options) *Conn {
 	c := &Conn{nc: nc, h: h, o: o, wake: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.calls.init()
-	c.queue = appendHello(nil, versionMin, versionMax)
+	c.queue = appendHello(nil, versionMin, versionMax, c.meetable())
+	c.busy = true
 	c.wake <- struct{}{}
 	return c
 }
@@ -172,6 +178,7 @@ func (c *Conn) Err() error {
 }
 
 func (c *Conn) end(err error) {
+	c.part()
 	c.mu.Lock()
 	if c.ctx.Err() == nil {
 		c.err = err
@@ -189,17 +196,17 @@ func (c *Conn) SendSIP(f *SIP) error {
 	if err != nil {
 		return err
 	}
+	if c.hand(f) {
+		return nil
+	}
 	c.mu.Lock()
 	if err := c.room(n, c.o.QueueBytes); err != nil {
 		c.mu.Unlock()
 		return err
 	}
-	first := len(c.queue) == 0
 	c.queue = appendSIP(c.queue, f, n)
-	c.mu.Unlock()
-	if first {
-		c.signal()
-	}
+	c.direct.sent++
+	c.push()
 	return nil
 }
 
@@ -233,8 +240,8 @@ func (c *Conn) queueControl(typ byte, fixed []byte, method string, payload []byt
 	c.queue = append(c.queue, byte(len(method)))
 	c.queue = append(c.queue, method...)
 	c.queue = append(c.queue, payload...)
-	c.mu.Unlock()
-	c.signal()
+	c.direct.sent++
+	c.push()
 	return nil
 }
 
@@ -249,62 +256,14 @@ func (c *Conn) room(n, limit int) error {
 	return nil
 }
 
-func (c *Conn) signal() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
-
-// write sends whatever has gathered in the queue, as few writes as it takes,
-// and a keep-alive at each interval.
-func (c *Conn) write() error {
-	tick := time.NewTicker(c.o.Alive)
-	defer tick.Stop()
-	var spare []byte
-	for {
-		alive := false
-		select {
-		case <-c.wake:
-		case <-tick.C:
-			alive = true
-		case <-c.ctx.Done():
-			return nil
-		}
-		c.mu.Lock()
-		out := c.queue
-		c.queue = spare[:0]
-		if c.ctx.Err() != nil {
-			c.queue = nil
-		}
-		c.mu.Unlock()
-		if alive {
-			out = appendHeader(out, frameAlive, 0)
-		}
-		for rest := out; len(rest) > 0; {
-			n := min(len(rest), writeChunk)
-			// A stream without deadlines (there is none among ours)
-			// would only lose the detection of a stalled peer.
-			_ = c.nc.SetWriteDeadline(time.Now().Add(stall))
-			if _, err := c.nc.Write(rest[:n]); err != nil {
-				return fmt.Errorf("write link: %w", err)
-			}
-			rest = rest[n:]
-		}
-		// Buffers grow to what a burst needs and are used again, until the
-		// link is quiet or one held more than SIP frames.
-		if spare = out; alive && len(out) == headerLen || cap(out) > 2*c.o.QueueBytes {
-			spare = nil
-		}
-	}
-}
-
 // read handles frames until the stream ends.
 func (c *Conn) read() error {
 	br := bufio.NewReaderSize(&source{nc: c.nc, wait: 3 * c.o.Alive, grace: c.o.Alive / 2}, 64<<10)
-	if err := readHello(br); err != nil {
+	id, err := readHello(br)
+	if err != nil {
 		return fmt.Errorf("read link hello: %w", err)
 	}
+	c.meet(id)
 	var f SIP
 	nodes := make(names)
 	for {
@@ -314,6 +273,7 @@ func (c *Conn) read() error {
 		}
 		switch typ {
 		case frameAlive:
+			continue
 		case frameSIP:
 			if err := decodeSIP(&f, body, nodes); err != nil {
 				return fmt.Errorf("read link: %w", err)
@@ -326,10 +286,13 @@ func (c *Conn) read() error {
 			}
 			c.h.Notify(c, method, payload)
 		default:
+			c.direct.handled.Add(1) // before the answer tells
 			if err := c.handleCall(typ, body); err != nil {
 				return fmt.Errorf("read link call: %w", err)
 			}
+			continue
 		}
+		c.direct.handled.Add(1)
 	}
 }
 

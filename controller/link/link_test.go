@@ -255,7 +255,7 @@ func TestSilentPeerIsNoticedWithinTwoSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		na, nb := net.Pipe()
 		go io.Copy(io.Discard, nb) // takes everything, says hello and no more
-		go nb.Write(appendHello(nil, 1, 1))
+		go nb.Write(appendHello(nil, 1, 1, ""))
 		begin := time.Now()
 		err := New(na, nopHandler{}, Options{}).Run()
 		if !errors.Is(err, ErrSilent) {
@@ -319,7 +319,7 @@ func TestPeerThatTakesNothingIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		na, nb := net.Pipe()
 		go func() { // speaks, but never reads
-			nb.Write(appendHello(nil, 1, 1))
+			nb.Write(appendHello(nil, 1, 1, ""))
 			for {
 				if _, err := nb.Write(appendHeader(nil, frameAlive, 0)); err != nil {
 					return
@@ -349,11 +349,11 @@ func TestGarbageEndsTheConnectionWithAClearError(t *testing.T) {
 		want error
 	}{
 		"random bytes":        {[]byte("\x80\x03 something else entirely"), ErrGarbage},
-		"a future version":    {appendHello(nil, 7, 9), ErrVersion},
-		"an oversized frame":  {append(appendHello(nil, 1, 1), 0xff, 0xff, 0xff, 0xff, 1, frameSIP), ErrTooLarge},
-		"a short SIP frame":   {append(appendHello(nil, 1, 1), append(appendHeader(nil, frameSIP, 3), "abc"...)...), ErrGarbage},
-		"a call number twice": {append(append(appendHello(nil, 1, 1), call(1)...), call(1)...), ErrGarbage},
-		"a short answer":      {append(appendHello(nil, 1, 1), append(appendHeader(nil, frameAnswer, 3), "abc"...)...), ErrGarbage},
+		"a future version":    {appendHello(nil, 7, 9, ""), ErrVersion},
+		"an oversized frame":  {append(appendHello(nil, 1, 1, ""), 0xff, 0xff, 0xff, 0xff, 1, frameSIP), ErrTooLarge},
+		"a short SIP frame":   {append(appendHello(nil, 1, 1, ""), append(appendHeader(nil, frameSIP, 3), "abc"...)...), ErrGarbage},
+		"a call number twice": {append(append(appendHello(nil, 1, 1, ""), call(1)...), call(1)...), ErrGarbage},
+		"a short answer":      {append(appendHello(nil, 1, 1, ""), append(appendHeader(nil, frameAnswer, 3), "abc"...)...), ErrGarbage},
 	} {
 		t.Run(name, func(t *testing.T) {
 			na, nb := unixPair(t)

@@ -102,16 +102,15 @@ func (r *ResyncAKA) validate() error {
 }
 
 func (c *change) resyncAKA(r *ResyncAKA) Result {
-	sub, ok := c.subscribers.get(r.IMPI)
+	sub, ok := c.subscriber(r.IMPI)
 	if !ok || sub.AKA == nil {
 		return refused(NotFound, "subscriber %s with AKA is unknown", r.IMPI)
 	}
 	if sub.AKA.Offset != r.From || r.From == r.To {
 		return Result{}
 	}
-	sub.AKA = sub.AKA.clone()
 	sub.AKA.Offset = r.To
-	c.subscribers.put(r.IMPI, sub)
+	c.keep(sub)
 	return Result{N: 1}
 }
 

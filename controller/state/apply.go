@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
 // maxRequests is how many request ids are remembered at least.
@@ -20,8 +18,8 @@ type change struct {
 	nodes       table[Node]
 	workers     table[Worker]
 	groups      table[Group]
-	assignments table[GroupID]
-	subscribers table[Subscriber]
+	assignments [2]table[GroupID]
+	subscribers table[kept]
 	identities  table[string]
 	bans        table[Ban]
 	holders     table[string]
@@ -31,45 +29,27 @@ type change struct {
 }
 
 func (s *State) change() *change {
-	return &change{
+	c := &change{
 		s: *s, settings: open(s.settings), nodes: open(s.nodes), workers: open(s.workers),
-		groups: open(s.groups), assignments: open(s.assignments), subscribers: open(s.subscribers),
+		groups: open(s.groups), subscribers: open(s.subscribers),
 		identities: open(s.identities), bans: open(s.bans),
 		holders: open(s.holders), audit: open(s.audit), acks: open(s.acks), recent: open(s.recent),
 	}
-}
-
-// table is a tree in the making that knows its size.
-type table[T any] struct {
-	txn *iradix.Txn[T]
-	n   int
-}
-
-func open[T any](t *iradix.Tree[T]) table[T] { return table[T]{txn: t.Txn(), n: t.Len()} }
-
-func (t *table[T]) get(k string) (T, bool) { return t.txn.Get([]byte(k)) }
-
-func (t *table[T]) put(k string, v T) {
-	if _, updated := t.txn.Insert([]byte(k), v); !updated {
-		t.n++
+	for i := range c.assignments {
+		c.assignments[i] = open(s.assignments[i])
 	}
-}
-
-func (t *table[T]) remove(k string) (T, bool) {
-	old, ok := t.txn.Delete([]byte(k))
-	if ok {
-		t.n--
-	}
-	return old, ok
+	return c
 }
 
 func (c *change) commit() *State {
 	s := c.s
-	s.settings, s.nodes, s.workers = c.settings.txn.Commit(), c.nodes.txn.Commit(), c.workers.txn.Commit()
-	s.groups, s.assignments = c.groups.txn.Commit(), c.assignments.txn.Commit()
-	s.subscribers, s.identities = c.subscribers.txn.Commit(), c.identities.txn.Commit()
-	s.bans, s.recent = c.bans.txn.Commit(), c.recent.txn.Commit()
-	s.holders, s.audit, s.acks = c.holders.txn.Commit(), c.audit.txn.Commit(), c.acks.txn.Commit()
+	s.settings, s.nodes, s.workers, s.groups = c.settings.fixed(), c.nodes.fixed(), c.workers.fixed(), c.groups.fixed()
+	s.subscribers, s.identities = c.subscribers.fixed(), c.identities.fixed()
+	s.bans, s.recent = c.bans.fixed(), c.recent.fixed()
+	s.holders, s.audit, s.acks = c.holders.fixed(), c.audit.fixed(), c.acks.fixed()
+	for i := range c.assignments {
+		s.assignments[i] = c.assignments[i].fixed()
+	}
 	return &s
 }
 
@@ -128,12 +108,12 @@ func (c *change) once(cmd *Command) Result {
 	if r, ok := c.recent.get(id); ok {
 		return r
 	}
-	if r, ok := c.s.older.Get([]byte(id)); ok {
+	if r, ok := c.s.older.get(id); ok {
 		return r
 	}
 	r := c.run(cmd)
 	if c.recent.n == maxRequests {
-		c.s.older, c.recent = c.recent.txn.Commit(), open(iradix.New[Result]())
+		c.s.older, c.recent = c.recent.fixed(), open(tree[Result]{})
 	}
 	c.recent.put(id, r)
 	return r
@@ -229,7 +209,12 @@ func (c *change) putWorker(w Worker) Result {
 		if old.Kind != w.Kind || old.Node != w.Node {
 			return refused(Conflict, "worker %s exists as %s on node %s", w.ID, old.Kind, old.Node)
 		}
-		return Result{Group: old.Group}
+		if old.Services == w.Services {
+			return Result{Group: old.Group}
+		}
+		old.Services = w.Services
+		c.workers.put(key, old)
+		return Result{Group: old.Group, N: 1}
 	}
 	if _, ok := c.nodes.get(w.Node); !ok {
 		return refused(NotFound, "worker %s: node %s is unknown", w.ID, w.Node)
@@ -257,19 +242,20 @@ func (c *change) removeWorker(r *RemoveWorker) Result {
 	if ok && g.Users > 0 && !(r.Unserved && g.Serving == "") {
 		return refused(Conflict, "worker %s still has %s", id, users(g.Users))
 	}
-	for g := range walkValues(c.groups.txn.Root()) {
+	for g := range c.groups.values() {
 		if g.ID != w.Group && g.Serving == id {
 			return refused(Conflict, "worker %s serves the group of worker %s", id, g.Home)
 		}
 	}
 	if g.Users > 0 {
-		for key, of := range walk(c.assignments.txn.Clone().Root()) {
+		assigned := c.assigned(w.Kind)
+		for user, of := range assigned.fixed().all() {
 			if of == g.ID {
-				c.assignments.remove(string(key))
+				assigned.remove(user)
 			}
 		}
 	}
-	for g := range walkValues(c.groups.txn.Clone().Root()) {
+	for g := range c.groups.fixed().values() {
 		if g.Partner == id || g.Last == id {
 			c.leave(g, id)
 		}
@@ -302,8 +288,8 @@ func users(n int) string {
 }
 
 func (c *change) assign(a *Assign) Result {
-	key := assignmentKey(a.Kind, a.User)
-	now, assigned := c.assignments.get(key)
+	users := c.assigned(a.Kind)
+	now, assigned := users.get(a.User)
 	id := a.Hint
 	hinted, ok := c.groups.get(groupKey(id))
 	ok = ok && hinted.Kind == a.Kind && hinted.Serving != ""
@@ -311,16 +297,16 @@ func (c *change) assign(a *Assign) Result {
 		return Result{Group: now}
 	}
 	if !ok {
-		if id, ok = minUser(walkValues(c.groups.txn.Root()), a.Kind, c.drained, nil); !ok {
+		if id, ok = minUser(c.groups.values(), a.Kind, c.drained, nil); !ok {
 			return refused(NoWorker, "no %s worker is there to take user %s", a.Kind, a.User)
 		}
 	}
 	if assigned {
 		c.countUser(now, -1)
-	} else if c.assignments.n >= maxAssignments {
+	} else if c.assignments[0].n+c.assignments[1].n >= maxAssignments {
 		return refused(Limit, "the cluster has %d assignments, the most it can have", maxAssignments)
 	}
-	c.assignments.put(key, id)
+	users.put(c.own(a.Kind, a.User), id)
 	c.countUser(id, 1)
 	return Result{Group: id, N: 1}
 }
@@ -346,8 +332,7 @@ func (c *change) drained(worker string) bool {
 }
 
 func (c *change) unassign(u *Unassign) Result {
-	key := assignmentKey(u.Kind, u.User)
-	g, ok := c.assignments.get(key)
+	g, ok := c.assigned(u.Kind).get(u.User)
 	if !ok || g != u.Group {
 		return Result{Group: g}
 	}
@@ -359,9 +344,24 @@ func (c *change) unassign(u *Unassign) Result {
 }
 
 func (c *change) endAssignment(k Kind, user string) {
-	if g, ok := c.assignments.remove(assignmentKey(k, user)); ok {
+	if g, ok := c.assigned(k).remove(user); ok {
 		c.countUser(g, -1)
 	}
+}
+
+// assigned is the users of a kind.
+func (c *change) assigned(k Kind) *table[GroupID] { return &c.assignments[k.place()] }
+
+// own is the name of a user as the subscriber has it, whose memory it shares.
+func (c *change) own(k Kind, user string) string {
+	name, ok := c.identities.own(user)
+	if k == SCSCF {
+		name, ok = c.subscribers.own(user)
+	}
+	if !ok {
+		return user
+	}
+	return name
 }
 
 func (c *change) countUser(id GroupID, by int) {
@@ -409,7 +409,7 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 	for i := range p.Subscribers {
 		subs[i] = p.Subscribers[i].clone()
 		subs[i].Since = c.s.index
-		old, ok := c.subscribers.get(subs[i].IMPI)
+		old, ok := c.subscriber(subs[i].IMPI)
 		if !ok {
 			continue
 		}
@@ -428,16 +428,17 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 }
 
 func (c *change) addSubscriber(sub Subscriber) {
-	c.subscribers.put(sub.IMPI, sub)
 	c.s.schemes[sub.Schemes()]++
-	for _, id := range sub.Identities {
-		c.identities.put(id.URI, sub.IMPI)
+	own := c.keep(sub)
+	for _, id := range own.Identities {
+		c.identities.put(id.URI, own.IMPI)
 	}
 }
 
 func (c *change) dropSubscriber(impi string) bool {
-	old, ok := c.subscribers.remove(impi)
+	old, ok := c.subscriber(impi)
 	if ok {
+		c.subscribers.remove(impi)
 		c.s.schemes[old.Schemes()]--
 	}
 	for _, id := range old.Identities {
@@ -448,7 +449,7 @@ func (c *change) dropSubscriber(impi string) bool {
 
 // removeSubscriber also ends the assignments: nobody is registered any more.
 func (c *change) removeSubscriber(impi string) Result {
-	sub, ok := c.subscribers.get(impi)
+	sub, ok := c.subscriber(impi)
 	if !ok {
 		return refused(NotFound, "subscriber %s is unknown", impi)
 	}

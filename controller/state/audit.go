@@ -48,13 +48,13 @@ type AckAlarm struct {
 }
 
 // Audit goes through the audit log, oldest first.
-func (s *State) Audit() iter.Seq[AuditEntry] { return values(s.audit) }
+func (s *State) Audit() iter.Seq[AuditEntry] { return s.audit.values() }
 
 // Acks goes through the acknowledged alarms by key.
-func (s *State) Acks() iter.Seq[AckAlarm] { return values(s.acks) }
+func (s *State) Acks() iter.Seq[AckAlarm] { return s.acks.values() }
 
 // Ack returns the acknowledgement of an alarm.
-func (s *State) Ack(key string) (AckAlarm, bool) { return s.acks.Get([]byte(key)) }
+func (s *State) Ack(key string) (AckAlarm, bool) { return s.acks.get(key) }
 
 // VerifyAudit checks the chain of an audit log, which may begin anywhere.
 func VerifyAudit(entries iter.Seq[AuditEntry]) error {
@@ -83,13 +83,13 @@ func (e AuditEntry) digest() string {
 
 // record appends an entry.
 func (c *change) record(e AuditEntry) {
-	_, last, _ := c.audit.txn.Root().Maximum()
+	_, last := c.audit.last()
 	e.Seq, e.Prev = last.Seq+1, last.Hash
 	e.Hash = e.digest()
 	c.audit.put(auditKey(e.Seq), e)
 	for c.audit.n > maxAudit {
-		first, _, _ := c.audit.txn.Root().Minimum()
-		c.audit.remove(string(first))
+		first, _ := c.audit.first()
+		c.audit.remove(first)
 	}
 }
 

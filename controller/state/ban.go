@@ -49,9 +49,9 @@ func checkPrefix(p netip.Prefix) error {
 // began is dropped, so that nobody has to clean up.
 func (c *change) putBan(b Ban) Result {
 	var ended []string
-	for k, old := range walk(c.bans.txn.Root()) {
+	for k, old := range c.bans.all() {
 		if old.Until != 0 && old.Until <= b.Since {
-			ended = append(ended, string(k))
+			ended = append(ended, k)
 		}
 	}
 	for _, k := range ended {
@@ -74,23 +74,23 @@ func (c *change) removeBan(p netip.Prefix) Result {
 
 // Bans goes through the bans and allowances by prefix, IPv4 first; some may
 // have ended.
-func (s *State) Bans() iter.Seq[Ban] { return values(s.bans) }
+func (s *State) Bans() iter.Seq[Ban] { return s.bans.values() }
 
 // Ban returns the ban or allowance of exactly that prefix.
-func (s *State) Ban(p netip.Prefix) (Ban, bool) { return s.bans.Get([]byte(banKey(p))) }
+func (s *State) Ban(p netip.Prefix) (Ban, bool) { return s.bans.get(banKey(p)) }
 
 // SameBans reports whether s and other certainly have the same bans; it takes
 // constant time.
-func (s *State) SameBans(other *State) bool { return s.bans.Root() == other.bans.Root() }
+func (s *State) SameBans(other *State) bool { return s.bans == other.bans }
 
 // SameNodes reports whether s and other certainly have the same nodes; it
 // takes constant time.
-func (s *State) SameNodes(other *State) bool { return s.nodes.Root() == other.nodes.Root() }
+func (s *State) SameNodes(other *State) bool { return s.nodes == other.nodes }
 
 // SameGroups reports whether s and other certainly have the same groups and
 // workers; it takes constant time.
 func (s *State) SameGroups(other *State) bool {
-	return s.groups.Root() == other.groups.Root() && s.workers.Root() == other.workers.Root()
+	return s.groups == other.groups && s.workers == other.workers
 }
 
 // banKey orders prefixes by family, address and length.

@@ -13,7 +13,7 @@ type builder struct {
 }
 
 func newBuilder() *builder {
-	return &builder{c: New().change(), older: open(New().older), counted: make(map[GroupID]int)}
+	return &builder{c: New().change(), older: open(tree[Result]{}), counted: make(map[GroupID]int)}
 }
 
 func (b *builder) state() *State { return b.c.commit() }
@@ -126,7 +126,7 @@ func (b *builder) address(a *address) error {
 }
 
 func (b *builder) audit(e AuditEntry) error {
-	if _, last, ok := b.c.audit.txn.Root().Maximum(); e.Seq == 0 || ok && e.Seq != last.Seq+1 || b.c.audit.n >= maxAudit {
+	if _, last := b.c.audit.last(); e.Seq == 0 || last.Seq != 0 && e.Seq != last.Seq+1 || b.c.audit.n >= maxAudit {
 		return fmt.Errorf("audit entry %d does not follow %d", e.Seq, last.Seq)
 	}
 	if err := (&PutAudit{e}).validate(); err != nil {
@@ -160,10 +160,10 @@ func (b *builder) assignments(a *assignments) error {
 		if g, ok := b.c.groups.get(groupKey(u.Group)); !ok || g.Kind != a.Kind {
 			return fmt.Errorf("user %s is assigned to unknown %s group %d", u.User, a.Kind, u.Group)
 		}
-		if _, ok := b.c.assignments.get(assignmentKey(a.Kind, u.User)); ok {
+		if _, ok := b.c.assigned(a.Kind).get(u.User); ok {
 			return fmt.Errorf("user %s is assigned twice", u.User)
 		}
-		b.c.assignments.put(assignmentKey(a.Kind, u.User), u.Group)
+		b.c.assigned(a.Kind).put(b.c.own(a.Kind, u.User), u.Group)
 		b.counted[u.Group]++
 	}
 	return nil
@@ -183,7 +183,7 @@ func (b *builder) end(e *end) error {
 	if e.Records != b.records {
 		return fmt.Errorf("%d records came of %d", b.records, e.Records)
 	}
-	for g := range walkValues(b.c.groups.txn.Root()) {
+	for g := range b.c.groups.values() {
 		if b.counted[g.ID] != g.Users {
 			return fmt.Errorf("group %d counts %d users but %d are assigned", g.ID, g.Users, b.counted[g.ID])
 		}
@@ -197,7 +197,7 @@ func (b *builder) end(e *end) error {
 	if b.c.recent.n > maxRequests || b.older.n > maxRequests {
 		return fmt.Errorf("more than %d requests are remembered", maxRequests)
 	}
-	b.c.s.older = b.older.txn.Commit()
+	b.c.s.older = b.older.fixed()
 	b.done = true
 	return nil
 }

@@ -337,6 +337,9 @@ func (w *Worker) validate() error {
 	if !w.Kind.Valid() {
 		return invalid("worker %s: kind %.40q is unknown", w.ID, string(w.Kind))
 	}
+	if w.Services > allServices || w.Services != 0 && w.Kind != ICSCF {
+		return invalid("worker %s: a %s cannot be limited to services %#x", w.ID, w.Kind, uint8(w.Services))
+	}
 	return nil
 }
 

@@ -191,7 +191,7 @@ func (s *State) Served(g GroupID) bool {
 // Holder is the node that holds a node's service addresses now: itself, unless
 // they were moved.
 func (s *State) Holder(node string) string {
-	if h, ok := s.holders.Get([]byte(node)); ok {
+	if h, ok := s.holders.get(node); ok {
 		return h
 	}
 	return node
@@ -359,12 +359,12 @@ func (c *change) removeNode(r *RemoveNode) Result {
 	if n.Controller && !r.Out {
 		return refused(Conflict, "node %s is a controller", n.Name)
 	}
-	for w := range walkValues(c.workers.txn.Root()) {
+	for w := range c.workers.values() {
 		if w.Node == n.Name {
 			return refused(Conflict, "node %s still has worker %s", n.Name, w.ID)
 		}
 	}
-	for of, holder := range walk(c.holders.txn.Root()) {
+	for of, holder := range c.holders.all() {
 		if holder == n.Name {
 			return refused(Conflict, "node %s holds the service address of node %s", n.Name, of)
 		}

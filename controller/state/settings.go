@@ -43,6 +43,10 @@ var settingValues = map[string]Values{
 	FillSetting:      {Low: 1, High: 1_000_000},
 	DrainSetting:     {Low: 1, High: 1_000_000},
 	RebalanceSetting: {Low: 1, High: 1_000_000},
+
+	MethodSetting + string(PCSCF): {Words: []string{MethodOne, MethodTwo}},
+	MethodSetting + string(ICSCF): {Words: []string{MethodOne, MethodTwo}},
+	MethodSetting + string(SCSCF): {Words: []string{MethodOne, MethodTwo}},
 }
 
 // SettingValues are those that a setting may have, beside none; false: any text.

@@ -108,8 +108,8 @@ func (s *State) records() iter.Seq[record] {
 		for v := range s.Bans() {
 			ok = ok && emit(record{Ban: &v})
 		}
-		for k, v := range all(s.holders) {
-			ok = ok && emit(record{Address: &address{string(k), v}})
+		for k, v := range s.holders.all() {
+			ok = ok && emit(record{Address: &address{k, v}})
 		}
 		for v := range s.Audit() {
 			if ok = ok && emit(record{Audit: &v}); !ok {
@@ -139,8 +139,8 @@ func (s *State) records() iter.Seq[record] {
 				tree = s.older
 			}
 			pending := make([]request, 0, perRecord)
-			for id, r := range all(tree) {
-				if pending = append(pending, request{ID: string(id), Result: r}); len(pending) == perRecord {
+			for id, r := range tree.all() {
+				if pending = append(pending, request{ID: id, Result: r}); len(pending) == perRecord {
 					ok = ok && emit(record{Requests: &requestTable{older, pending}})
 					pending = make([]request, 0, perRecord)
 				}

@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-
-	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
 // State is one immutable version of the cluster state. All methods may be
@@ -22,33 +20,25 @@ type State struct {
 	lastGroup GroupID
 	schemes   [allSchemes + 1]int // subscribers by what they can be authenticated with
 
-	settings    *iradix.Tree[string]
-	nodes       *iradix.Tree[Node]
-	workers     *iradix.Tree[Worker]
-	groups      *iradix.Tree[Group] // by big-endian id
-	assignments *iradix.Tree[GroupID]
-	subscribers *iradix.Tree[Subscriber]
-	identities  *iradix.Tree[string] // AOR to IMPI
-	bans        *iradix.Tree[Ban]    // by banKey
-	holders     *iradix.Tree[string] // node to the node that holds its service addresses, if moved
-	audit       *iradix.Tree[AuditEntry]
-	acks        *iradix.Tree[AckAlarm]
+	settings    tree[string]
+	nodes       tree[Node]
+	workers     tree[Worker]
+	groups      tree[Group]      // by big-endian id
+	assignments [2]tree[GroupID] // of the P- and of the S-CSCFs, by user
+	subscribers tree[kept]
+	identities  tree[string] // AOR to IMPI
+	bans        tree[Ban]    // by banKey
+	holders     tree[string] // node to the node that holds its service addresses, if moved
+	audit       tree[AuditEntry]
+	acks        tree[AckAlarm]
 
 	// Results of recent requests, in two generations: when recent is full it
 	// becomes older, so at least the last maxRequests are remembered.
-	recent, older *iradix.Tree[Result]
+	recent, older tree[Result]
 }
 
 // New returns the empty state, index 0.
-func New() *State {
-	return &State{
-		settings: iradix.New[string](), nodes: iradix.New[Node](), workers: iradix.New[Worker](),
-		groups: iradix.New[Group](), assignments: iradix.New[GroupID](),
-		subscribers: iradix.New[Subscriber](), identities: iradix.New[string](), bans: iradix.New[Ban](),
-		holders: iradix.New[string](), audit: iradix.New[AuditEntry](), acks: iradix.New[AckAlarm](),
-		recent: iradix.New[Result](), older: iradix.New[Result](),
-	}
-}
+func New() *State { return new(State) }
 
 // Index is the log index of the last batch applied.
 func (s *State) Index() uint64 { return s.index }
@@ -75,7 +65,7 @@ func (s *State) Secret() []byte { return slices.Clone([]byte(s.secret)) }
 // String describes the state without its content.
 func (s *State) String() string {
 	return fmt.Sprintf("{cluster %s index %d nodes %d workers %d subscribers %d}",
-		s.clusterID, s.index, s.nodes.Len(), s.workers.Len(), s.subscribers.Len())
+		s.clusterID, s.index, s.nodes.len(), s.workers.len(), s.subscribers.len())
 }
 
 // GoString is String.
@@ -85,42 +75,36 @@ func (s *State) GoString() string { return s.String() }
 func (s *State) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
 // Setting returns the value of a setting.
-func (s *State) Setting(name string) (string, bool) { return s.settings.Get([]byte(name)) }
+func (s *State) Setting(name string) (string, bool) { return s.settings.get(name) }
 
 // Settings goes through all settings.
 func (s *State) Settings() iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
-		for k, v := range all(s.settings) {
-			if !yield(string(k), v) {
-				return
-			}
-		}
-	}
+	return s.settings.all()
 }
 
 // Nodes goes through all nodes by name.
-func (s *State) Nodes() iter.Seq[Node] { return values(s.nodes) }
+func (s *State) Nodes() iter.Seq[Node] { return s.nodes.values() }
 
 // Node returns the node of that name.
-func (s *State) Node(name string) (Node, bool) { return s.nodes.Get([]byte(name)) }
+func (s *State) Node(name string) (Node, bool) { return s.nodes.get(name) }
 
 // Workers goes through all workers by id.
-func (s *State) Workers() iter.Seq[Worker] { return values(s.workers) }
+func (s *State) Workers() iter.Seq[Worker] { return s.workers.values() }
 
 // Worker returns the worker of that id.
-func (s *State) Worker(id string) (Worker, bool) { return s.workers.Get([]byte(id)) }
+func (s *State) Worker(id string) (Worker, bool) { return s.workers.get(id) }
 
 // Groups goes through all groups by id.
-func (s *State) Groups() iter.Seq[Group] { return values(s.groups) }
+func (s *State) Groups() iter.Seq[Group] { return s.groups.values() }
 
 // Group returns the group of that id.
-func (s *State) Group(id GroupID) (Group, bool) { return s.groups.Get([]byte(groupKey(id))) }
+func (s *State) Group(id GroupID) (Group, bool) { return s.groups.get(groupKey(id)) }
 
 // Assignment returns the group that user is assigned to, unless nobody serves
 // that group: the user then has to be assigned anew. At the P-CSCF a user is a
 // canonical AOR, at the S-CSCF an IMPI.
 func (s *State) Assignment(k Kind, user string) (GroupID, bool) {
-	g, ok := s.assignments.Get([]byte(assignmentKey(k, user)))
+	g, ok := s.assigned(k).get(user)
 	if !ok || !s.Served(g) {
 		return 0, false
 	}
@@ -129,36 +113,54 @@ func (s *State) Assignment(k Kind, user string) (GroupID, bool) {
 
 // Assignments goes through the users of a kind and their groups.
 func (s *State) Assignments(k Kind) iter.Seq2[string, GroupID] {
-	prefix := assignmentKey(k, "")
-	return func(yield func(string, GroupID) bool) {
-		it := s.assignments.Root().Iterator()
-		it.SeekPrefix([]byte(prefix))
-		for key, g, ok := it.Next(); ok; key, g, ok = it.Next() {
-			if !yield(string(key[len(prefix):]), g) {
+	return s.assigned(k).all()
+}
+
+// Subscriber returns the subscriber with that private identity.
+func (s *State) Subscriber(impi string) (Subscriber, bool) { return s.subscriber(impi, true) }
+
+// Subscription is Subscriber without the secrets, which takes less time.
+func (s *State) Subscription(impi string) (Subscriber, bool) { return s.subscriber(impi, false) }
+
+func (s *State) subscriber(impi string, secrets bool) (sub Subscriber, ok bool) {
+	k, ok := s.subscribers.get(impi)
+	if ok {
+		sub = k.subscriber(secrets)
+	}
+	return sub, ok
+}
+
+// SubscriberByIdentity returns the subscriber that has a public identity,
+// given in canonical form.
+func (s *State) SubscriberByIdentity(aor string) (Subscriber, bool) {
+	return s.owner(aor, true)
+}
+
+// SubscriptionByIdentity is SubscriberByIdentity without the secrets, which takes
+// less time.
+func (s *State) SubscriptionByIdentity(aor string) (Subscriber, bool) { return s.owner(aor, false) }
+
+func (s *State) owner(aor string, secrets bool) (Subscriber, bool) {
+	impi, ok := s.identities.get(aor)
+	if !ok {
+		return Subscriber{}, false
+	}
+	return s.subscriber(impi, secrets)
+}
+
+// Subscribers goes through all subscribers by IMPI.
+func (s *State) Subscribers() iter.Seq[Subscriber] {
+	return func(yield func(Subscriber) bool) {
+		for _, sub := range subscribers(s.subscribers.all()) {
+			if !yield(sub) {
 				return
 			}
 		}
 	}
 }
 
-// Subscriber returns the subscriber with that private identity.
-func (s *State) Subscriber(impi string) (Subscriber, bool) { return s.subscribers.Get([]byte(impi)) }
-
-// SubscriberByIdentity returns the subscriber that has a public identity,
-// given in canonical form.
-func (s *State) SubscriberByIdentity(aor string) (Subscriber, bool) {
-	impi, ok := s.identities.Get([]byte(aor))
-	if !ok {
-		return Subscriber{}, false
-	}
-	return s.Subscriber(impi)
-}
-
-// Subscribers goes through all subscribers by IMPI.
-func (s *State) Subscribers() iter.Seq[Subscriber] { return values(s.subscribers) }
-
 // SubscriberCount is the number of subscribers.
-func (s *State) SubscriberCount() int { return s.subscribers.Len() }
+func (s *State) SubscriberCount() int { return s.subscribers.len() }
 
 // With is the number of subscribers who have secrets for exactly these schemes.
 func (s *State) With(set Schemes) int { return s.schemes[set] }
@@ -204,7 +206,7 @@ func (s *State) home(g GroupID) (Node, uint16, bool) {
 // top of the assigned ones.
 func (s *State) MinUser(k Kind, extra func(GroupID) int) (GroupID, bool) {
 	drained := func(worker string) bool { w, _ := s.Worker(worker); return w.Mode == Drained }
-	return minUser(values(s.groups), k, drained, extra)
+	return minUser(s.groups.values(), k, drained, extra)
 }
 
 func minUser(groups iter.Seq[Group], k Kind, drained func(worker string) bool, extra func(GroupID) int) (GroupID, bool) {
@@ -230,31 +232,20 @@ func minUser(groups iter.Seq[Group], k Kind, drained func(worker string) bool, e
 	return best.ID, best.ID != 0
 }
 
-func all[T any](t *iradix.Tree[T]) iter.Seq2[[]byte, T] { return walk(t.Root()) }
-
-func walk[T any](root *iradix.Node[T]) iter.Seq2[[]byte, T] {
-	return func(yield func([]byte, T) bool) {
-		it := root.Iterator()
-		for k, v, ok := it.Next(); ok; k, v, ok = it.Next() {
-			if !yield(k, v) {
-				return
-			}
-		}
-	}
-}
-
-func values[T any](t *iradix.Tree[T]) iter.Seq[T] { return walkValues(t.Root()) }
-
-func walkValues[T any](root *iradix.Node[T]) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		for _, v := range walk(root) {
-			if !yield(v) {
-				return
-			}
-		}
-	}
-}
-
 func groupKey(id GroupID) string { return string(binary.BigEndian.AppendUint32(nil, id)) }
 
-func assignmentKey(k Kind, user string) string { return string(k) + "\x00" + user }
+// place is where a kind has its users among the assignments.
+func (k Kind) place() int {
+	if k == PCSCF {
+		return 0
+	}
+	return 1
+}
+
+// assigned is the users of a kind.
+func (s *State) assigned(k Kind) tree[GroupID] {
+	if !k.HasUsers() {
+		return tree[GroupID]{}
+	}
+	return s.assignments[k.place()]
+}

@@ -128,15 +128,22 @@ func (s Subscriber) Validate() error {
 	return nil
 }
 
+// algorithms are those of digests, in the order of their bits in Schemes, with the
+// size of their hashes in bytes.
+var algorithms = [...]struct {
+	name string
+	size int
+}{{"MD5", 16}, {"SHA-256", 32}}
+
 // checkHA1 never puts the secret itself into its error.
 func checkHA1(alg, hex string) error {
-	var want int
-	switch alg {
-	case "MD5":
-		want = 32
-	case "SHA-256":
-		want = 64
-	default:
+	want := 0
+	for _, a := range algorithms {
+		if a.name == alg {
+			want = 2 * a.size
+		}
+	}
+	if want == 0 {
 		return fmt.Errorf("digest algorithm %.40q is neither MD5 nor SHA-256", alg)
 	}
 	if len(hex) != want {

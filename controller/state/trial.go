@@ -36,14 +36,12 @@ func EndTrial(setting string) Command { return Command{Set: &Set{Name: trialSett
 // or cannot be read is among them.
 func (s *State) Trials() iter.Seq2[string, Trial] {
 	return func(yield func(string, Trial) bool) {
-		it := s.settings.Root().Iterator()
-		it.SeekPrefix([]byte(trialSetting))
-		for k, v, ok := it.Next(); ok; k, v, ok = it.Next() {
+		for k, v := range s.settings.under(trialSetting) {
 			var t Trial
 			if json.Unmarshal([]byte(v), &t) != nil {
 				t = Trial{}
 			}
-			if !yield(strings.TrimPrefix(string(k), trialSetting), t) {
+			if !yield(strings.TrimPrefix(k, trialSetting), t) {
 				return
 			}
 		}

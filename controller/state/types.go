@@ -67,6 +67,8 @@ type Worker struct {
 	Node  string  `cbor:"n" json:"node"`
 	Group GroupID `cbor:"g" json:"group"`
 
+	Services Services `cbor:"s,omitempty" json:"services,omitempty"` // that an I-CSCF is limited to; 0: none, it is for all
+
 	Mode   Mode   `cbor:"m,omitempty" json:"mode,omitempty"` // set by SetMode only
 	ModeBy string `cbor:"mb,omitempty" json:"mode_by,omitempty"`
 	ModeAt int64  `cbor:"ma,omitempty" json:"mode_at,omitempty"` // Unix ms

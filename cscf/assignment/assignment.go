@@ -47,15 +47,16 @@ type Table struct {
 	log     *slog.Logger
 
 	mu      sync.Mutex
-	users   map[string]*user
-	seen    uint64 // index of our last command: an older copy of the state may mislead
+	users   map[string]*user // those of whom the state does not say what is so
+	seen    uint64           // index of our last command: an older copy of the state may mislead
 	stopped bool
 	pending func() // stops the timer of Reconcile
 	lost    int    // users given up by Reconcile
 	lostAt  time.Time
 }
 
-// user is a user between the first Hold and the end of its Unassign.
+// user is a user whose assignment is to change, or has changed and our copy of the
+// state does not show it yet.
 type user struct {
 	want    bool          // held
 	busy    bool          // a command is in flight
@@ -103,6 +104,7 @@ func (t *Table) Hold(name string, done func(state.GroupID, error)) {
 	}
 	if !u.busy && u.known && u.group != 0 {
 		g := u.group
+		t.rest(name, u)
 		t.mu.Unlock()
 		done(g, nil)
 		return
@@ -134,6 +136,15 @@ func (t *Table) look(name string, u *user) {
 	g, ok := s.Assignment(t.kind, name)
 	if _, stays := s.Settled(t.kind, name); ok && (stays || g == t.group) {
 		u.known, u.group = true, g
+	}
+}
+
+// rest forgets a user who is assigned as our copy of the state says: it will say so
+// when somebody asks.
+func (t *Table) rest(name string, u *user) {
+	s := t.cluster.State()
+	if g, ok := s.Assignment(t.kind, name); ok && g == u.group && s.Index() >= t.seen && u.stop == nil {
+		delete(t.users, name)
 	}
 }
 
@@ -172,7 +183,9 @@ func (t *Table) next(name string, u *user) {
 	default: // as it should be
 		waiting, g, want := u.waiting, u.group, u.want
 		u.waiting = nil
-		if !want {
+		if want {
+			t.rest(name, u)
+		} else {
 			delete(t.users, name)
 		}
 		t.mu.Unlock()

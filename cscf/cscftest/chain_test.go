@@ -3,6 +3,7 @@ package cscftest_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -80,14 +81,14 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 	home := hss.NewEmbedded(hss.Config{State: c.State, Realm: Domain, Node: string("ab"[i]), Propose: e.Propose})
 	switch k {
 	case state.PCSCF:
-		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), Domain: Domain}, e, e.Store())
+		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain}, e, e.Store())
 		r.Load()
 		c.p[i] = r
 		e.Play(r)
 	case state.ICSCF:
 		e.Play(icscf.New(icscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddr(g), Domain: Domain, HSS: home}, e))
 	case state.SCSCF:
-		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddr(g), Domain: Domain, HSS: home}, e, e.Store())
+		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, RouteAddr: func() netip.AddrPort { return c.ServiceAddr(g) }, Domain: Domain, HSS: home}, e, e.Store())
 		r.Load()
 		c.s[i] = r
 		e.Play(r)

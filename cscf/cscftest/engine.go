@@ -188,6 +188,12 @@ func (s mortalStore) Put(group uint32, key string, value []byte, expires time.Ti
 	}
 }
 
+func (s mortalStore) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
+	if !s.e.dead.Load() {
+		s.Store.Share(group, key, value, expires, durable)
+	}
+}
+
 func (s mortalStore) Delete(group uint32, key string, durable func(error)) {
 	if !s.e.dead.Load() {
 		s.Store.Delete(group, key, durable)

@@ -103,6 +103,8 @@ func serviceAddr(port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), port)
 }
 
+func pAddr(netip.Addr) netip.AddrPort { return serviceAddr(5060) }
+
 // FuzzRoles gives any message to each role, from each kind of peer, and answers
 // what the role sends with the message's own headers. Nothing may panic, and
 // nothing malformed may leave.
@@ -145,9 +147,9 @@ func FuzzRoles(f *testing.F) {
 		g := &rig{state: st, sealer: sealer, posted: make(chan func(), 4096)}
 		home := hss.NewEmbedded(hss.Config{State: g.State, Realm: Domain})
 		for _, role := range []transaction.User{
-			pcscf.New(pcscf.Config{Group: 1, Sealer: sealer, ServiceAddr: func(netip.Addr) netip.AddrPort { return serviceAddr(5060) }, Domain: Domain}, g, store),
+			pcscf.New(pcscf.Config{Group: 1, Sealer: sealer, ServiceAddr: pAddr, RouteAddr: pAddr, Domain: Domain}, g, store),
 			icscf.New(icscf.Config{Group: 2, Sealer: sealer, ServiceAddr: serviceAddr(4060), Domain: Domain, HSS: home}, g),
-			scscf.New(scscf.Config{Group: 3, Sealer: sealer, ServiceAddr: serviceAddr(6060), Domain: Domain, HSS: home}, g, store),
+			scscf.New(scscf.Config{Group: 3, Sealer: sealer, RouteAddr: func() netip.AddrPort { return serviceAddr(6060) }, Domain: Domain, HSS: home}, g, store),
 		} {
 			for _, from := range peers {
 				layer := transaction.New(transaction.Config{SentBy: func(transaction.Peer) string { return "127.0.0.1:5060" }, Token: "t", Secret: Secret}, g, role)
@@ -213,9 +215,9 @@ func FuzzRecords(f *testing.F) {
 		store.Put(3, "user/alice", value, never, nil)
 		store.Put(3, "call/00112233445566778899aabbccddeeff", value, never, nil)
 		g := &rig{state: st, sealer: sealer, posted: make(chan func(), 4096)}
-		p := pcscf.New(pcscf.Config{Group: 1, Sealer: sealer, ServiceAddr: func(netip.Addr) netip.AddrPort { return serviceAddr(5060) }, Domain: Domain}, g, store)
+		p := pcscf.New(pcscf.Config{Group: 1, Sealer: sealer, ServiceAddr: pAddr, RouteAddr: pAddr, Domain: Domain}, g, store)
 		home := hss.NewEmbedded(hss.Config{State: g.State, Realm: Domain})
-		s := scscf.New(scscf.Config{Group: 3, Sealer: sealer, ServiceAddr: serviceAddr(6060), Domain: Domain, HSS: home}, g, store)
+		s := scscf.New(scscf.Config{Group: 3, Sealer: sealer, RouteAddr: func() netip.AddrPort { return serviceAddr(6060) }, Domain: Domain, HSS: home}, g, store)
 		p.Load()
 		s.Load()
 		p.Figures()

@@ -13,17 +13,17 @@ const maxUses = 8
 // can be replayed (RFC 7616 §3.4, nc). The zero value remembers nothing. It is
 // part of what is stored about a user.
 type Uses struct {
-	Seen []Use `cbor:"1,keyasint,omitempty"`
+	Seen []Use
 	// Floor is the time, in Unix milliseconds, up to which nonces are refused
 	// because their use was forgotten to keep Seen short.
-	Floor int64 `cbor:"2,keyasint,omitempty"`
+	Floor int64
 }
 
 // Use is the highest count seen of one nonce.
 type Use struct {
-	Nonce string `cbor:"1,keyasint"`
-	Count uint32 `cbor:"2,keyasint"`
-	Made  int64  `cbor:"3,keyasint"` // Unix milliseconds
+	Nonce string
+	Count uint32
+	Made  int64 // Unix milliseconds
 }
 
 // take notes a use; false if it, or a later one, was seen before. oldest is

@@ -1,5 +1,7 @@
 package eventrouter
 
+import "time"
+
 // Class is the kind of service an event belongs to. Lower values matter more.
 type Class uint8
 
@@ -25,6 +27,19 @@ var (
 	// shares are the percentages of Cap × Queue up to which a class that may
 	// be shed is taken.
 	shares = [NumClasses]int{Emergency: 100, ReRegister: 95, Invite: 90, Register: 80, Message: 70, Subscribe: 60}
+	// patience is the queue delay from which on a class is refused, once there is
+	// overload. A peer repeats a request after 500 ms (RFC 3261 §17.1.1.1), so more
+	// would only add to the load; 0: as long as there is room.
+	patience = [NumClasses]time.Duration{
+		ReRegister: 800 * time.Millisecond, Invite: 400 * time.Millisecond, Register: 200 * time.Millisecond,
+		Message: 100 * time.Millisecond, Subscribe: overloadAt,
+	}
+)
+
+// Overload is a queue delay of more than overloadAt for overloadFor.
+const (
+	overloadAt  = 50 * time.Millisecond
+	overloadFor = 100 * time.Millisecond
 )
 
 func (c Class) String() string {

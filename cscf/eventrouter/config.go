@@ -3,6 +3,7 @@ package eventrouter
 import (
 	"errors"
 	"fmt"
+	"time"
 )
 
 // Shards is the number of virtual shards of a router.
@@ -27,6 +28,9 @@ type Config struct {
 	Mailbox   int // waiting events at which one shard is full; default 256
 	HardLimit int // waiting events at which Offer refuses even what is never shed; default and least 4 × Cap × Queue
 
+	// Settle is for how long occupancy must be low before executors end; default 30 s.
+	Settle time.Duration
+
 	// OnPanic is told of a handler that panicked, on the goroutine that ran
 	// it; that event is lost, its shard goes on. If nil, the panic is not
 	// recovered and ends the process with its trace.
@@ -46,6 +50,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Mailbox <= 0 {
 		c.Mailbox = 256
+	}
+	if c.Settle <= 0 {
+		c.Settle = 30 * time.Second
 	}
 	c.HardLimit = max(c.HardLimit, 4*c.Cap*c.Queue)
 	return c

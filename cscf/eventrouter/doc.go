@@ -30,11 +30,12 @@
 // Occupancy counts only events that another executor could start: those
 // behind a running one are no reason to grow, else one hot key would double
 // the executors for ever. At 40 % the executors double, one step per 100 ms.
-// After 30 s below 10 % they shrink, no lower than those that are busy.
+// After Config.Settle below 10 % they shrink, no lower than those that are busy.
 //
 // # Failure modes
 //
-// Overload: Offer sheds, the least important class first. A handler that
+// Overload: Offer sheds, the least important class first, where there is no room
+// or where events have waited for too long for 100 ms. A handler that
 // never returns holds its shard and one executor. A handler that panics ends
 // the process, unless Config.OnPanic is set.
 package eventrouter

@@ -72,7 +72,13 @@ func (r *Router[E]) begin(s *shard[E]) E {
 	s.classes[it.class]--
 	r.queued--
 	r.stats.Handled++
-	r.delay += (r.now() - time.Duration(it.at) - r.delay) / 16
+	now := r.now()
+	r.delay += (now - time.Duration(it.at) - r.delay) / 16
+	if r.delay <= overloadAt || r.queued == 0 {
+		r.slow = 0
+	} else if r.slow == 0 {
+		r.slow = now
+	}
 	s.room.Signal()
 	if len(r.offers) > 0 {
 		r.serveOffers()

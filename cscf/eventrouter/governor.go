@@ -4,10 +4,9 @@ import "time"
 
 // When the number of executors changes.
 const (
-	growAt     = 40 // percent occupancy
-	growEvery  = 100 * time.Millisecond
-	shrinkAt   = 10 // percent occupancy
-	shrinkWait = 30 * time.Second
+	growAt    = 40 // percent occupancy
+	growEvery = 100 * time.Millisecond
+	shrinkAt  = 10 // percent occupancy
 )
 
 // govern adjusts the executors every growEvery while there is a reason to.
@@ -49,7 +48,7 @@ func (r *Router[E]) adjust() bool {
 		r.lowSince = now
 	case !r.low(peak, r.target):
 		r.lowSince = now
-	case now-r.lowSince >= shrinkWait && r.target > r.cfg.Floor:
+	case now-r.lowSince >= r.cfg.Settle && r.target > r.cfg.Floor:
 		if n := r.smaller(peak); n < r.target {
 			r.resize(n)
 			r.stats.Shrunk++

@@ -61,7 +61,28 @@ func (r *Router[E]) Offer(key uint64, c Class, e E, wait time.Duration) error {
 
 // admits reports whether one more event of a class may wait in a shard.
 func (r *Router[E]) admits(s *shard[E], c Class) bool {
-	return r.queued < r.limits[c] && (c.neverShed() || s.box.n < r.cfg.Mailbox)
+	return r.queued < r.limits[c] && (c.neverShed() || s.box.n < r.cfg.Mailbox && !r.tooSlow(c))
+}
+
+// tooSlow reports whether events wait longer than one of a class is worth.
+func (r *Router[E]) tooSlow(c Class) bool {
+	return patience[c] > 0 && r.delay > patience[c] && r.overloaded()
+}
+
+func (r *Router[E]) overloaded() bool { return r.slow > 0 && r.now()-r.slow >= overloadFor }
+
+// maxLoss leaves something, by which a peer notices that it is over.
+const maxLoss = 90
+
+// Loss returns by how many per cent peers should send less for the queue delay to
+// become what is no overload: 0 to 90.
+func (r *Router[E]) Loss() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.overloaded() {
+		return 0
+	}
+	return min(maxLoss, int(100-100*overloadAt/r.delay))
 }
 
 // enqueue keeps the offers in the order in which they are to be served.

@@ -50,6 +50,7 @@ type Router[E any] struct {
 	peak     int           // most runnable events since its last look
 	lowSince time.Duration // since when occupancy is low
 	delay    time.Duration // smoothed queue delay
+	slow     time.Duration // since when that is above overloadAt; 0: it is not
 	stats    Stats         // its counters
 }
 

@@ -54,7 +54,7 @@ func (e *Embedded) authenticate(sub state.Subscriber, q MultimediaAuth, a Multim
 			return
 		}
 		// Another S-CSCF may have been first: what the state says now counts.
-		sub, _, err := owner(e.state(), sub.IMPI, q.IMPU)
+		sub, err := e.withSecrets(sub.IMPI, q.IMPU)
 		if err == nil && sub.AKA == nil {
 			err = ErrUserUnknown
 		}

@@ -40,9 +40,9 @@ func NewEmbedded(c Config) *Embedded {
 }
 
 // owner finds the subscriber of a public identity and checks that it is the
-// one of the private identity, if that is given.
+// one of the private identity, if that is given. The secrets are left out.
 func owner(s *state.State, impi, impu string) (state.Subscriber, state.Identity, error) {
-	sub, ok := s.SubscriberByIdentity(impu)
+	sub, ok := s.SubscriptionByIdentity(impu)
 	if !ok {
 		return sub, state.Identity{}, ErrUserUnknown
 	}
@@ -55,6 +55,16 @@ func owner(s *state.State, impi, impu string) (state.Subscriber, state.Identity,
 		}
 	}
 	return sub, state.Identity{}, ErrUserUnknown
+}
+
+// withSecrets is owner with them, which takes longer.
+func (e *Embedded) withSecrets(impi, impu string) (state.Subscriber, error) {
+	s := e.state()
+	sub, _, err := owner(s, impi, impu)
+	if err == nil {
+		sub, _ = s.Subscriber(sub.IMPI)
+	}
+	return sub, err
 }
 
 func profile(sub state.Subscriber) Profile {
@@ -96,7 +106,7 @@ func (e *Embedded) LocationInfo(q LocationInfo, reply func(LocationInfoAnswer, e
 // MultimediaAuth returns the digest secrets of the subscriber, a fresh vector
 // for its SIM, or both.
 func (e *Embedded) MultimediaAuth(q MultimediaAuth, reply func(MultimediaAuthAnswer, error)) {
-	sub, _, err := owner(e.state(), q.IMPI, q.IMPU)
+	sub, err := e.withSecrets(q.IMPI, q.IMPU)
 	if err != nil {
 		reply(MultimediaAuthAnswer{}, err)
 		return
@@ -126,7 +136,7 @@ func (e *Embedded) ServerAssignment(q ServerAssignment, reply func(ServerAssignm
 
 // Profile returns the profile of a subscriber; false if there is none.
 func (e *Embedded) Profile(impi string) (Profile, bool) {
-	sub, ok := e.state().Subscriber(impi)
+	sub, ok := e.state().Subscription(impi)
 	if !ok {
 		return Profile{}, false
 	}

@@ -366,7 +366,7 @@ func (c *CSCF) send(r *transaction.Request, server state.GroupID) {
 // toward is a request as it goes on to the S-CSCF of a group; false if that has
 // no address.
 func (c *CSCF) toward(m *sipmsg.Message, server state.GroupID) (*sipmsg.Message, bool) {
-	addr, ok := c.core.State().ServiceAddr(server)
+	addr, ok := c.core.State().RouteAddr(server)
 	if !ok {
 		return nil, false
 	}

@@ -3,39 +3,40 @@ package pcscf
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
+	"bellwether/cscf/packed"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )
 
 // binding is one phone of one public identity: the contacts that it registered
 // and the flow that leads to it. It is never changed, only replaced, so it may
-// be read without a lock. Its strings are its own.
+// be read without a lock.
 type binding struct {
-	ID           uint64      `cbor:"1,keyasint"`
-	AOR          string      `cbor:"2,keyasint"` // canonical identity of the REGISTER's To
-	Flow         sipmsg.Flow `cbor:"3,keyasint"`
-	Contacts     []string    `cbor:"4,keyasint"` // URIs as registered
-	ServiceRoute []string    `cbor:"5,keyasint"`
-	Identities   []identity  `cbor:"6,keyasint"` // implicit registration set less the barred ones, default first
-	Expires      time.Time   `cbor:"7,keyasint"`
+	ID           uint64
+	AOR          string // canonical identity of the REGISTER's To
+	Flow         sipmsg.Flow
+	Contacts     []string // URIs as registered
+	ServiceRoute []string
+	Identities   []identity // implicit registration set less the barred ones, default first
+	Expires      time.Time
 	// Gone: the registration ended and only dialogs may use the flow.
-	Gone bool `cbor:"8,keyasint,omitempty"`
+	Gone bool
 	// Phone is the same for all flows of one phone (RFC 5626), 0 for a phone that
 	// registers no flows.
-	Phone uint64    `cbor:"9,keyasint,omitempty"`
-	Since time.Time `cbor:"10,keyasint"` // of its last REGISTER
+	Phone uint64
+	Since time.Time // of its last REGISTER
 }
 
 // identity is an entry of P-Associated-URI.
 type identity struct {
-	URI string `cbor:"1,keyasint"` // as the S-CSCF wrote it
-	AOR string `cbor:"2,keyasint"` // canonical
+	URI string // as the S-CSCF wrote it
+	AOR string // canonical
 }
 
 // asserted finds the identity of that canonical form.
@@ -48,8 +49,26 @@ func (b *binding) asserted(aor string) (identity, bool) {
 	return identity{}, false
 }
 
+// names are the identities by which the table finds b: a barred one that was
+// registered is none of those that it may use.
+func (b *binding) names() []string {
+	out := make([]string, 0, len(b.Identities)+1)
+	for _, id := range b.Identities {
+		out = append(out, id.AOR)
+	}
+	if !slices.Contains(out, b.AOR) {
+		out = append(out, b.AOR)
+	}
+	return out
+}
+
 // live reports whether b is a registration at t.
 func (b *binding) live(t time.Time) bool { return !b.Gone && t.Before(b.Expires) }
+
+// is reports whether two are the same state of one binding.
+func (b *binding) is(o *binding) bool {
+	return o != nil && b.ID == o.ID && b.Gone == o.Gone && b.Flow == o.Flow && b.Since.Equal(o.Since)
+}
 
 // has reports whether a contact URI is one of the binding's.
 func (b *binding) has(uri string) bool {
@@ -104,42 +123,58 @@ func idOf(aor, device string) uint64 {
 	return max(binary.BigEndian.Uint64(sum[:]), 1) // 0 names no binding
 }
 
-// recordVersion is the version of stored bindings that is written.
-const recordVersion = 1
-
-type record struct {
-	V       int     `cbor:"0,keyasint"`
-	Binding binding `cbor:"1,keyasint"`
-}
-
-var encoding = must(cbor.EncOptions{Time: cbor.TimeUnixMicro}.EncMode())
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err) // only wrong options reach this, at start
-	}
-	return v
-}
+// recordVersion is the version of stored bindings.
+const recordVersion = 2
 
 const keyPrefix = "binding/"
 
-func (b *binding) key() string { return keyPrefix + fmt.Sprintf("%016x", b.ID) }
+func keyOf(id uint64) string { return keyPrefix + fmt.Sprintf("%016x", id) }
 
-func (b *binding) encode() ([]byte, error) {
-	return encoding.Marshal(record{V: recordVersion, Binding: *b})
+// pack is how a binding is stored, and kept in memory, too.
+func (b *binding) pack() packed.Piece {
+	var w packed.Writer
+	w.Number(recordVersion)
+	w.Fixed(b.ID)
+	w.Text(b.AOR)
+	w.Flow(b.Flow)
+	w.Texts(b.Contacts)
+	w.Texts(b.ServiceRoute)
+	w.Number(uint64(len(b.Identities)))
+	for _, id := range b.Identities {
+		w.Like(id.AOR, b.AOR)
+		w.Like(id.URI, id.AOR)
+	}
+	w.Time(b.Expires)
+	w.Bool(b.Gone)
+	w.Number(b.Phone)
+	w.Time(b.Since)
+	return w.Piece()
 }
 
-func decodeBinding(r ha.Record) (*binding, error) {
-	var rec record
-	if err := cbor.Unmarshal(r.Value, &rec); err != nil {
+// unpack is the binding in a piece, whose memory it shares.
+func unpack(p packed.Piece) (*binding, error) {
+	r := p.Read()
+	if v := r.Number(); v != recordVersion {
+		return nil, fmt.Errorf("decode binding: version %d is not known", v)
+	}
+	b := &binding{ID: r.Fixed(), AOR: r.Text(), Flow: r.Flow(), Contacts: r.Texts(), ServiceRoute: r.Texts()}
+	b.Identities = make([]identity, r.Count())
+	for i := range b.Identities {
+		aor := r.Like(b.AOR)
+		b.Identities[i] = identity{URI: r.Like(aor), AOR: aor}
+	}
+	b.Expires, b.Gone, b.Phone, b.Since = r.Time(), r.Bool(), r.Number(), r.Time()
+	if err := r.Err(); err != nil {
 		return nil, fmt.Errorf("decode binding: %w", err)
 	}
-	b := &rec.Binding
-	switch {
-	case rec.V != recordVersion:
-		return nil, fmt.Errorf("decode binding: version %d is not known", rec.V)
-	case b.AOR == "" || b.ID == 0 || len(b.Identities) == 0 || r.Key != b.key():
-		return nil, fmt.Errorf("decode binding: incomplete, or under the key of another")
-	}
 	return b, nil
+}
+
+// decodeBinding reads a record.
+func decodeBinding(r ha.Record) (*binding, error) {
+	b, err := unpack(packed.Of(r.Value))
+	if err == nil && (b.AOR == "" || b.ID == 0 || len(b.Identities) == 0 || r.Key != keyOf(b.ID)) {
+		err = errors.New("decode binding: incomplete, or under the key of another")
+	}
+	return b, err
 }

@@ -7,6 +7,8 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/assignment"
+	"bellwether/cscf/deadline"
+	"bellwether/cscf/packed"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )
@@ -44,13 +46,13 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 
 	var last *binding // what the store is told last
 	for _, id := range t.set(reg) {
-		b := t.byID[id]
+		b := t.at(id)
 		if id == reg.id || b.Gone || slices.ContainsFunc(reg.granted, func(g grant) bool { return b.has(g.uri) }) {
 			continue
 		}
 		t.end(b, now)
 		last = b
-		if t.arm(b.AOR, now); b.AOR != reg.aor && !t.holds(b.AOR) {
+		if b.AOR != reg.aor && !t.holds(b.AOR) {
 			t.c.users.Release(b.AOR)
 		}
 	}
@@ -69,7 +71,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 				}
 			}
 		}
-		old := t.byID[reg.id]
+		old := t.at(reg.id)
 		switch {
 		case len(b.Contacts) > 0:
 			t.put(old, b)
@@ -84,7 +86,6 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 	} else {
 		t.persist(last.ID, both)
 	}
-	t.arm(reg.aor, now)
 	if t.holds(reg.aor) {
 		t.c.users.Hold(reg.aor, func(_ state.GroupID, err error) { both(err) })
 	} else {
@@ -97,13 +98,17 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 // the 200 names its identities, or what was registered before does.
 func (t *table) set(reg registration) []uint64 {
 	var ids []uint64
-	if p := t.users[reg.aor]; p != nil {
-		ids = slices.Clone(p.ids)
+	for b := range t.owned(reg.aor) {
+		ids = append(ids, b.ID)
 	}
 	add := func(of []identity) {
 		for _, as := range of {
-			for _, id := range t.byIdentity[as.AOR] {
-				if !slices.Contains(ids, id) {
+			for id := range t.names.of(as.AOR) {
+				if slices.Contains(ids, id) {
+					continue
+				}
+				b := t.at(id)
+				if _, ok := b.asserted(as.AOR); ok && !b.Gone {
 					ids = append(ids, id)
 				}
 			}
@@ -111,15 +116,19 @@ func (t *table) set(reg registration) []uint64 {
 	}
 	add(reg.identities)
 	for _, id := range slices.Clone(ids) {
-		add(t.byID[id].Identities)
+		add(t.at(id).Identities)
 	}
 	return ids
 }
 
 // holds reports whether an identity has a binding that is not gone.
 func (t *table) holds(aor string) bool {
-	p := t.users[aor]
-	return p != nil && p.live > 0
+	for b := range t.owned(aor) {
+		if !b.Gone {
+			return true
+		}
+	}
+	return false
 }
 
 // holding is holds without mu held.
@@ -141,16 +150,18 @@ func (t *table) lose(aor string) {
 // put adds a live binding in the place of old, which may be nil.
 func (t *table) put(old, b *binding) {
 	was := map[sipmsg.Flow]bool{}
+	var had kept
 	if old != nil {
 		was[old.Flow] = true
-		if other, ok := t.detours[old]; ok {
+		if other, ok := t.detours[old.ID]; ok {
 			was[other] = true
 		}
-		if t.drop(old) && old.Flow != b.Flow {
+		unbind := false
+		if had, unbind = t.drop(old); unbind && old.Flow != b.Flow {
 			t.c.core.Unbind(old.Flow)
 		}
 	}
-	t.index(b)
+	t.add(b.pack(), had)
 	t.c.core.Bind(b.Flow, b.Expires)
 	for flow := range was {
 		if flow != b.Flow {
@@ -162,93 +173,69 @@ func (t *table) put(old, b *binding) {
 // end takes a live binding out of service. If it had dialogs, its flow stays
 // for them.
 func (t *table) end(b *binding, now time.Time) {
-	_, talks := t.dialogs[b.ID]
-	if t.drop(b) {
+	had, unbind := t.drop(b)
+	if unbind {
 		t.c.core.Unbind(b.Flow)
 	}
-	if !talks {
+	if !had.talks {
 		t.persist(b.ID, nil)
 		return
 	}
 	gone := *b
 	gone.Gone, gone.Expires = true, now.Add(t.c.cfg.DialogLinger)
-	t.index(&gone)
+	t.add(gone.pack(), had)
 	t.persist(b.ID, nil)
 	if len(t.gone) > maxGone {
-		t.forget(t.byID[t.gone[0]])
+		t.forget(t.at(t.gone[0]))
 	}
 }
 
 // forget removes a binding that is gone.
 func (t *table) forget(b *binding) {
 	t.drop(b)
-	delete(t.dialogs, b.ID)
 	t.persist(b.ID, nil)
 }
 
 // persist makes the store hold what the table holds.
 func (t *table) persist(id uint64, durable func(error)) {
-	b := t.byID[id]
-	if b == nil {
-		t.c.store.Delete(t.c.cfg.Group, (&binding{ID: id}).key(), durable)
+	k, ok := t.bindings[id]
+	if !ok {
+		t.c.store.Delete(t.c.cfg.Group, keyOf(id), durable)
 		return
 	}
-	value, err := b.encode()
-	if err != nil {
-		if durable != nil {
-			durable(err)
-		}
-		return
-	}
-	t.c.store.Put(t.c.cfg.Group, b.key(), value, b.Expires, durable)
-}
-
-// arm makes sure that expire runs when the first binding of an identity ends.
-// A timer that is early is left alone: expire arms the next.
-func (t *table) arm(aor string, now time.Time) {
-	p := t.users[aor]
-	if p == nil || t.stopped {
-		return
-	}
-	due := t.byID[p.ids[0]].Expires
-	for _, id := range p.ids[1:] {
-		if e := t.byID[id].Expires; e.Before(due) {
-			due = e
-		}
-	}
-	if p.timer != nil {
-		if !due.Before(p.due) {
-			return
-		}
-		p.timer()
-	}
-	p.due = due
-	p.timer = t.c.core.After(due.Sub(now), func() { t.expire(aor, p) })
+	t.c.store.Share(t.c.cfg.Group, keyOf(id), k.piece.Bytes(), t.at(id).Expires, durable)
 }
 
 // expire ends what is due.
-func (t *table) expire(aor string, p *phones) {
-	now := time.Now()
+func (t *table) expire(ids []uint64) {
+	for _, id := range ids {
+		t.look(id, time.Now())
+	}
+}
+
+// look ends a binding whose time is over.
+func (t *table) look(id uint64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.stopped || t.users[aor] != p {
+	k := t.bindings[id]
+	if k.due == 0 || k.due > deadline.Of(now) || t.stopped {
 		return
 	}
-	p.timer = nil
-	was := t.holds(aor)
-	for _, id := range slices.Clone(p.ids) {
-		switch b := t.byID[id]; {
-		case now.Before(b.Expires):
-		case b.Gone:
-			t.forget(b)
-		default:
-			t.end(b, now)
+	b := t.at(id)
+	k.due = 0
+	if now.Before(b.Expires) {
+		k.due = t.arm(b, 0)
+	}
+	t.bindings[id] = k
+	switch {
+	case k.due != 0:
+	case b.Gone:
+		t.forget(b)
+	default:
+		if t.end(b, now); !t.holds(b.AOR) {
+			t.c.users.Release(b.AOR)
 		}
 	}
-	if was && !t.holds(aor) {
-		t.c.users.Release(aor)
-	}
-	t.arm(aor, now)
 }
 
 // takeoverGrace is how long a binding that was to end just now lives on at a
@@ -256,13 +243,11 @@ func (t *table) expire(aor string, p *phones) {
 const takeoverGrace = 32 * time.Second
 
 // load adds a binding from the store, with mu held.
-func (t *table) load(b *binding, now time.Time) {
-	t.index(b)
-	t.dialogs[b.ID] = struct{}{} // its record does not say whether it had one
+func (t *table) load(b *binding, piece packed.Piece) {
+	t.place(b, piece, kept{talks: true}) // its record does not say whether it had a dialog
 	if !b.Gone {
 		t.c.core.Bind(b.Flow, b.Expires)
 	}
-	t.arm(b.AOR, now)
 }
 
 // Load takes the group's records from the store, when the worker begins to
@@ -280,16 +265,16 @@ func (c *CSCF) Load() {
 		switch {
 		case err != nil:
 			c.log.Error("load a binding", "key", r.Key, "err", err)
-		case t.byID[b.ID] != nil:
+		case t.at(b.ID) != nil:
 		case !b.Gone && b.Expires.After(now.Add(-takeoverGrace)) && b.Expires.Before(now.Add(takeoverGrace)):
 			graced := *b
 			graced.Expires = now.Add(takeoverGrace)
-			t.load(&graced, now)
+			t.load(&graced, graced.pack())
 		case !now.Before(b.Expires):
 			ended = append(ended, b.AOR)
 			t.persist(b.ID, nil)
 		default:
-			t.load(b, now)
+			t.load(b, packed.Of(r.Value))
 		}
 		return true
 	})

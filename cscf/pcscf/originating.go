@@ -41,7 +41,7 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 		if flow.Transport != b.Flow.Transport { // once for a large request; the dialog stays where the phone is registered
 			flow = b.Flow
 		}
-		m.Push(sipmsg.RecordRoute, c.routeURI(b.ID, flow))
+		m.Push(sipmsg.RecordRoute, c.recordRoute(b, flow))
 		c.table.talks(b.ID)
 	}
 	c.forwardFromPhone(r, m)
@@ -54,7 +54,7 @@ func (c *CSCF) follow(r *transaction.Request, b *binding) {
 		return
 	}
 	r.Follow(func(p transaction.Peer) transaction.Peer {
-		if now := c.table.latest(b); now != b && now.Flow.Transport == p.Flow.Transport {
+		if now := c.table.latest(b); !now.is(b) && now.Flow.Transport == p.Flow.Transport {
 			p.Flow = now.Flow
 		}
 		return p
@@ -106,9 +106,9 @@ func (c *CSCF) serviceRoute(b *binding) []string {
 		return b.ServiceRoute
 	}
 	st := c.core.State()
-	user, _ := st.SubscriberByIdentity(b.AOR)
+	user, _ := st.SubscriptionByIdentity(b.AOR)
 	g, assigned := st.Assignment(state.SCSCF, user.IMPI)
-	at, found := st.ServiceAddr(g)
+	at, found := st.RouteAddr(g)
 	stored, err := sipmsg.ParseNameAddr(b.ServiceRoute[0])
 	if was, ours := c.tokenIn(stored); err != nil || !assigned || !found || !ours || was.Mode != token.Orig || was.Group == g {
 		return b.ServiceRoute
@@ -267,9 +267,9 @@ const alternative = `<?xml version="1.0" encoding="UTF-8"?>
 <ims-3gpp version="1"><alternative-service><type>emergency</type><reason>Emergency calls are not handled here</reason></alternative-service></ims-3gpp>
 `
 
-// emergency reports whether a Request-URI asks for an emergency service
+// Emergency reports whether a Request-URI asks for an emergency service
 // (RFC 5031).
-func emergency(uri string) bool {
+func Emergency(uri string) bool {
 	const sos = "urn:service:sos"
 	return len(uri) >= len(sos) && strings.EqualFold(uri[:len(sos)], sos) &&
 		(len(uri) == len(sos) || uri[len(sos)] == '.')

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -277,6 +278,37 @@ func TestConnectionThatIsNotTheBindings(t *testing.T) {
 				other.Expect(c.want, "INFO")
 			} else {
 				b.nextOf("INFO")
+			}
+		})
+	}
+}
+
+// TestWhoIsShownThePortOfTheWorkerProcess by method two: the core, and a phone that may
+// send there and hear from there.
+func TestWhoIsShownThePortOfTheWorkerProcess(t *testing.T) {
+	const entry, own = ":5060;", ":5070;"
+	for _, c := range []struct {
+		name, method, contact string
+		tcp                   bool
+		path, recordRoute     string
+	}{
+		{"by method one nobody", state.MethodOne, "192.0.2.1:5060", false, entry, entry},
+		{"a phone on UDP", state.MethodTwo, "192.0.2.1:5060", false, own, own},
+		{"not one behind a NAT", state.MethodTwo, "10.0.0.7:5060", false, own, entry},
+		{"nor one on TCP", state.MethodTwo, "192.0.2.1:5060;transport=tcp", true, own, entry + "transport=tcp;"},
+	} {
+		run(t, c.name, func(t *testing.T, b *bench) {
+			b.Apply(state.Command{Set: &state.Set{Name: state.MethodSetting + string(state.PCSCF), Value: c.method}})
+			p := b.phone()
+			if c.tcp {
+				p.Reconnect("192.0.2.1:40000")
+			}
+			p.Contact = "<sip:alice@" + c.contact + ">"
+			if got := b.path(p); !strings.Contains(got, "@127.0.0.1"+c.path+"lr>") {
+				t.Errorf("the S-CSCF is shown the Path %s, want the port %s", got, c.path)
+			}
+			if got := b.dialog(p); !strings.Contains(got, "@127.0.0.1"+c.recordRoute+"lr>") {
+				t.Errorf("the phone is shown the Record-Route %s, want the port %s", got, c.recordRoute)
 			}
 		})
 	}

@@ -35,6 +35,7 @@ package pcscf
 import (
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,7 +54,10 @@ type Config struct {
 	// ServiceAddr is the group's address that a remote address reaches, of its
 	// family where the group has one, with the port of the P entry.
 	ServiceAddr func(remote netip.Addr) netip.AddrPort
-	Domain      string // home network domain
+	// RouteAddr is the same for those who may reach the worker process itself: the
+	// core, and a phone on UDP with no NAT between.
+	RouteAddr func(remote netip.Addr) netip.AddrPort
+	Domain    string // home network domain
 	// DialogLinger is how long the flow of a phone that had dialogs is kept
 	// after its registration ended, so that its calls go on; 0 means 2 h.
 	DialogLinger time.Duration
@@ -141,7 +145,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		c.register(r)
 	case unsupported(m) != "":
 		r.ReplyStateless(420, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.Unsupported, unsupported(m)) })
-	case emergency(m.RequestURI()):
+	case Emergency(m.RequestURI()):
 		c.alternativeService(r)
 	case m.Method() == "OPTIONS" && c.toMyself(m):
 		c.options(r)
@@ -227,12 +231,23 @@ func (c *CSCF) entry(uri string) bool {
 // routeURI is our entry in Path and Record-Route for a binding whose phone is
 // reached over a flow: it names the address and transport by which that phone
 // reaches us. The other side, an S-CSCF, goes by the token alone, so one entry
-// serves both (RFC 5658 has two where the sides differ).
-func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow) string {
-	transport := ""
+// serves both (RFC 5658 has two where the sides differ). direct says that whoever
+// goes by it may reach the worker process itself, if that takes messages.
+func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow, direct bool) string {
+	at, transport := c.cfg.ServiceAddr(flow.Remote.Addr()), ""
 	if flow.Transport.Reliable() {
 		transport = ";transport=" + strings.ToLower(flow.Transport.String())
 	}
+	if own := c.cfg.RouteAddr(flow.Remote.Addr()); direct && own != at {
+		at, transport = own, ""
+	}
 	tok := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: binding})
-	return "<sip:" + tok + "@" + c.cfg.ServiceAddr(flow.Remote.Addr()).String() + transport + ";lr>"
+	return "<sip:" + tok + "@" + at.String() + transport + ";lr>"
+}
+
+// recordRoute is our entry in the route set of a dialog of a phone that is reached
+// over a flow. A connection ends at the front, and a NAT lets in only what comes
+// from where the phone registered.
+func (c *CSCF) recordRoute(b *binding, flow sipmsg.Flow) string {
+	return c.routeURI(b.ID, flow, !flow.Transport.Reliable() && slices.ContainsFunc(b.Contacts, b.direct))
 }

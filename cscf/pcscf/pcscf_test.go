@@ -2,6 +2,7 @@ package pcscf_test
 
 import (
 	"errors"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,7 +54,13 @@ func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
 // start starts the P-CSCF, or starts it anew.
 func (b *bench) start(g state.GroupID) {
 	b.e = b.NewEngine(g)
-	b.p = pcscf.New(pcscf.Config{Group: g, Sealer: b.Sealer, ServiceAddr: b.ServiceAddrs(g), Domain: Domain}, b.e, b.Store)
+	routes := func(remote netip.Addr) netip.AddrPort {
+		if at, ok := b.State().DirectAddr(g, remote); ok && b.State().Direct(state.PCSCF) {
+			return at
+		}
+		return b.ServiceAddrs(g)(remote)
+	}
+	b.p = pcscf.New(pcscf.Config{Group: g, Sealer: b.Sealer, ServiceAddr: b.ServiceAddrs(g), RouteAddr: routes, Domain: Domain}, b.e, b.Store)
 	b.p.Load()
 	b.e.Start(b.p)
 }

@@ -46,7 +46,7 @@ func (c *CSCF) register(r *transaction.Request) {
 	cleanRequestFromPhone(m)
 	withoutIntegrity(m)
 	m.Remove(sipmsg.Route) // a phone's way in; from here the REGISTER goes to the home network
-	path := c.routeURI(reg.id, r.From.Flow)
+	path := c.routeURI(reg.id, r.From.Flow, true)
 	if reg.phone != 0 { // we keep its flow (RFC 5626 §5.1)
 		path = strings.TrimSuffix(path, ">") + ";ob>"
 	}

@@ -1,14 +1,16 @@
 package pcscf
 
 import (
+	"iter"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"bellwether/cscf/deadline"
+	"bellwether/cscf/packed"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -17,40 +19,30 @@ import (
 // the one that ends first goes.
 const maxGone = 20000
 
-// table holds the bindings of a group, indexed by what requests come with.
+// table holds the bindings of a group, each as the piece that is stored of it,
+// indexed by what requests come with.
 type table struct {
 	c *CSCF
 
 	overwritten, refused atomic.Uint64
+	ends                 *deadline.Table[uint64]
 
 	mu         sync.RWMutex
-	byID       map[uint64]*binding
-	byFlow     map[flowKey][]uint64 // live ones
-	byIdentity map[string][]uint64  // live ones, by each identity they may use
-	users      map[string]*phones   // by AOR
-	dialogs    map[uint64]struct{}  // bindings that had a dialog
-	gone       []uint64             // in the order in which they end
-	detours    map[*binding]sipmsg.Flow
+	bindings   map[uint64]kept
+	names      index[string]  // by the identity that was registered, and by those that may be used
+	flows      index[address] // live ones
+	gone       []uint64       // in the order in which they end
+	detours    map[uint64]sipmsg.Flow
 	registered int // users with a live binding
 	stopped    bool
 }
 
-// phones are the bindings of one public identity, live or gone.
-type phones struct {
-	ids   []uint64
-	live  int    // bindings that are not gone
-	timer func() // stops it; nil: none runs
-	due   time.Time
+// kept is a binding at rest.
+type kept struct {
+	piece packed.Piece
+	due   deadline.Second // when the table looks at it next
+	talks bool            // it had a dialog
 }
-
-// flowKey finds the candidates for a flow. UDP has nothing else; a connection
-// is compared in full.
-type flowKey struct {
-	transport sipmsg.Transport
-	remote    netip.AddrPort
-}
-
-func keyOf(f sipmsg.Flow) flowKey { return flowKey{f.Transport, f.Remote} }
 
 // sameFlow reports whether two flows lead to the same phone. Over UDP that is
 // its address, whichever of our addresses it uses.
@@ -58,7 +50,7 @@ func sameFlow(a, b sipmsg.Flow) bool {
 	if a.Transport.Reliable() {
 		return a == b
 	}
-	return keyOf(a) == keyOf(b)
+	return a.Transport == b.Transport && a.Remote == b.Remote
 }
 
 // sends reports whether what comes over a flow comes from the binding's phone.
@@ -86,30 +78,52 @@ func (b *binding) direct(contact string) bool {
 }
 
 func newTable(c *CSCF) *table {
-	return &table{
-		c: c, byID: make(map[uint64]*binding), byFlow: make(map[flowKey][]uint64),
-		byIdentity: make(map[string][]uint64), users: make(map[string]*phones), dialogs: make(map[uint64]struct{}),
-		detours: make(map[*binding]sipmsg.Flow),
+	t := &table{
+		c: c, bindings: make(map[uint64]kept), names: newIndex[string](), flows: newIndex[address](),
+		detours: make(map[uint64]sipmsg.Flow),
 	}
+	t.ends = deadline.New(c.core.After, t.expire)
+	return t
 }
 
 func (t *table) stop() {
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.stopped = true
-	for _, p := range t.users {
-		if p.timer != nil {
-			p.timer()
-			p.timer = nil
-		}
-	}
+	t.mu.Unlock()
+	t.ends.Stop()
 }
 
-// binding returns the binding of that id, live or gone, nil if there is none.
+// at returns the binding of that id, live or gone, nil if there is none, with mu
+// held.
+func (t *table) at(id uint64) *binding {
+	k, ok := t.bindings[id]
+	if !ok {
+		return nil
+	}
+	b, err := unpack(k.piece)
+	if err != nil {
+		panic(err) // only what was unpacked or packed before is kept
+	}
+	return b
+}
+
+// binding is at without mu held.
 func (t *table) binding(id uint64) *binding {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.byID[id]
+	return t.at(id)
+}
+
+// owned goes through the bindings that an identity registered, live or gone, with
+// mu held.
+func (t *table) owned(aor string) iter.Seq[*binding] {
+	return func(yield func(*binding) bool) {
+		for id := range t.names.of(aor) {
+			if b := t.at(id); b != nil && b.AOR == aor && !yield(b) {
+				return
+			}
+		}
+	}
 }
 
 // sender finds whose request came over a flow, and which identity it may
@@ -120,16 +134,16 @@ func (t *table) sender(flow sipmsg.Flow, claimed []string, now time.Time) (*bind
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, aor := range claimed {
-		for _, id := range t.byIdentity[aor] {
-			if b := t.byID[id]; b.live(now) && b.sends(flow) {
-				as, _ := b.asserted(aor)
+		for id := range t.names.of(aor) {
+			b := t.at(id)
+			if as, ok := b.asserted(aor); ok && b.live(now) && b.sends(flow) {
 				return b, as
 			}
 		}
 	}
 	var one *binding
-	for _, id := range t.byFlow[keyOf(flow)] {
-		b := t.byID[id]
+	for id := range t.flows.of(addressOf(flow)) {
+		b := t.at(id)
 		if !b.live(now) || !sameFlow(b.Flow, flow) {
 			continue
 		}
@@ -150,8 +164,8 @@ func (t *table) sender(flow sipmsg.Flow, claimed []string, now time.Time) (*bind
 func (t *table) known(flow sipmsg.Flow, now time.Time) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, id := range t.byFlow[keyOf(flow)] {
-		if b := t.byID[id]; b.live(now) && sameFlow(b.Flow, flow) {
+	for id := range t.flows.of(addressOf(flow)) {
+		if b := t.at(id); b.live(now) && sameFlow(b.Flow, flow) {
 			return true
 		}
 	}
@@ -162,11 +176,12 @@ func (t *table) known(flow sipmsg.Flow, now time.Time) bool {
 func (t *table) owns(flow sipmsg.Flow, aor string) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	p := t.users[aor]
-	return p != nil && slices.ContainsFunc(p.ids, func(id uint64) bool {
-		b := t.byID[id]
-		return !b.Gone && b.sends(flow)
-	})
+	for b := range t.owned(aor) {
+		if !b.Gone && b.sends(flow) {
+			return true
+		}
+	}
+	return false
 }
 
 // behind finds the flow of the phone that a Via names.
@@ -181,8 +196,10 @@ func (t *table) behind(via sipmsg.Via) (sipmsg.Flow, bool) {
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, id := range t.byFlow[flowKey{transport, addr}] {
-		return t.byID[id].Flow, true
+	for id := range t.flows.of(addressOf(sipmsg.Flow{Transport: transport, Remote: addr})) {
+		if b := t.at(id); b.Flow.Remote == addr {
+			return b.Flow, true
+		}
 	}
 	return sipmsg.Flow{}, false
 }
@@ -190,15 +207,16 @@ func (t *table) behind(via sipmsg.Via) (sipmsg.Flow, bool) {
 // talks notes that a binding has a dialog, which may outlive it.
 func (t *table) talks(id uint64) {
 	t.mu.RLock()
-	_, noted := t.dialogs[id]
+	k, ok := t.bindings[id]
 	t.mu.RUnlock()
-	if noted {
+	if !ok || k.talks {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.byID[id] != nil {
-		t.dialogs[id] = struct{}{}
+	if k, ok := t.bindings[id]; ok {
+		k.talks = true
+		t.bindings[id] = k
 	}
 }
 
@@ -206,7 +224,7 @@ func (t *table) talks(id uint64) {
 func (t *table) reach(b *binding) sipmsg.Flow {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	if to, ok := t.detours[b]; ok {
+	if to, ok := t.detours[b.ID]; ok && b.is(t.at(b.ID)) {
 		return to
 	}
 	return b.Flow
@@ -214,9 +232,7 @@ func (t *table) reach(b *binding) sipmsg.Flow {
 
 // latest is what a binding is by now, since its phone may have registered anew.
 func (t *table) latest(b *binding) *binding {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	if now := t.byID[b.ID]; now != nil {
+	if now := t.binding(b.ID); now != nil {
 		return now
 	}
 	return b
@@ -228,11 +244,11 @@ func (t *table) detour(b *binding, to sipmsg.Flow) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case t.byID[b.ID] != b: // replaced meanwhile
+	case !b.is(t.at(b.ID)): // replaced meanwhile
 	case to == b.Flow:
-		delete(t.detours, b)
+		delete(t.detours, b.ID)
 	default:
-		t.detours[b] = to
+		t.detours[b.ID] = to
 	}
 }
 
@@ -241,12 +257,10 @@ func (t *table) detour(b *binding, to sipmsg.Flow) {
 func (t *table) sibling(b *binding, tried []sipmsg.Flow, now time.Time) (next *binding) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	p := t.users[b.AOR]
-	if p == nil || b.Phone == 0 {
+	if b.Phone == 0 {
 		return nil
 	}
-	for _, id := range p.ids {
-		other := t.byID[id]
+	for other := range t.owned(b.AOR) {
 		if other.Phone != b.Phone || !other.live(now) || slices.Contains(tried, other.Flow) {
 			continue
 		}
@@ -257,71 +271,62 @@ func (t *table) sibling(b *binding, tried []sipmsg.Flow, now time.Time) (next *b
 	return next
 }
 
-// index adds a binding to the table, with mu held.
-func (t *table) index(b *binding) {
-	t.byID[b.ID] = b
-	p := t.users[b.AOR]
-	if p == nil {
-		p = &phones{}
-		t.users[b.AOR] = p
-	}
-	p.ids = append(p.ids, b.ID)
-	if b.Gone {
-		t.dialogs[b.ID] = struct{}{}
-		t.gone = append(t.gone, b.ID)
-		return
-	}
-	if p.live++; p.live == 1 {
-		t.registered++
-	}
-	k := keyOf(b.Flow)
-	t.byFlow[k] = append(t.byFlow[k], b.ID)
-	for _, as := range b.Identities {
-		t.byIdentity[as.AOR] = append(t.byIdentity[as.AOR], b.ID)
-	}
+// add puts the binding of a piece into the table, with mu held. had is what the
+// table had of it before, if anything.
+func (t *table) add(piece packed.Piece, had kept) {
+	b, _ := unpack(piece) // so the keys of the indexes share its memory
+	t.place(b, piece, had)
 }
 
-// drop takes a binding out of the table, with mu held. It reports whether its
-// flow was the last use of it.
-func (t *table) drop(b *binding) (unbind bool) {
-	delete(t.byID, b.ID)
-	delete(t.detours, b)
-	p := t.users[b.AOR]
-	if p.ids = without(p.ids, b.ID); len(p.ids) == 0 {
-		if p.timer != nil {
-			p.timer()
-		}
-		delete(t.users, b.AOR)
+func (t *table) place(b *binding, piece packed.Piece, had kept) {
+	if !b.Gone && !t.holds(b.AOR) {
+		t.registered++
+	}
+	for _, name := range b.names() {
+		t.names.add(name, b.ID)
+	}
+	if b.Gone {
+		t.gone = append(t.gone, b.ID)
+	} else {
+		t.flows.add(addressOf(b.Flow), b.ID)
+	}
+	t.bindings[b.ID] = kept{piece: piece, due: t.arm(b, had.due), talks: had.talks || b.Gone}
+}
+
+// drop takes a binding out of the table, with mu held. It returns what the table
+// had of it, and whether its flow was the last use of it.
+func (t *table) drop(b *binding) (was kept, unbind bool) {
+	was = t.bindings[b.ID]
+	delete(t.bindings, b.ID)
+	delete(t.detours, b.ID)
+	for _, name := range b.names() {
+		t.names.remove(name, b.ID)
 	}
 	if b.Gone {
 		t.gone = without(t.gone, b.ID)
-		return false
+		return was, false
 	}
-	if p.live--; p.live == 0 {
+	if !t.holds(b.AOR) {
 		t.registered--
 	}
-	for _, as := range b.Identities {
-		if ids := without(t.byIdentity[as.AOR], b.ID); len(ids) > 0 {
-			t.byIdentity[as.AOR] = ids
-		} else {
-			delete(t.byIdentity, as.AOR)
+	t.flows.remove(addressOf(b.Flow), b.ID)
+	for id := range t.flows.of(addressOf(b.Flow)) {
+		if t.at(id).Flow == b.Flow {
+			return was, false
 		}
 	}
-	k := keyOf(b.Flow)
-	ids := without(t.byFlow[k], b.ID)
-	if len(ids) == 0 {
-		delete(t.byFlow, k)
-		return true
-	}
-	t.byFlow[k] = ids
-	return !slices.ContainsFunc(ids, func(id uint64) bool { return t.byID[id].Flow == b.Flow })
+	return was, true
 }
 
-func without(ids []uint64, id uint64) []uint64 {
-	if i := slices.Index(ids, id); i >= 0 {
-		return slices.Delete(ids, i, i+1)
+// arm makes sure that the table looks at a binding when it ends, and returns when
+// it does next. Where that is earlier it sees then.
+func (t *table) arm(b *binding, next deadline.Second) deadline.Second {
+	due := deadline.Of(b.Expires)
+	if next != 0 && next <= due {
+		return next
 	}
-	return ids
+	t.ends.Note(due, b.ID)
+	return due
 }
 
 // figures counts.
@@ -329,7 +334,7 @@ func (t *table) figures() Figures {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return Figures{
-		Users: t.registered, Bindings: len(t.byID) - len(t.gone),
+		Users: t.registered, Bindings: len(t.bindings) - len(t.gone),
 		Overwritten: t.overwritten.Load(), Refused: t.refused.Load(),
 	}
 }
@@ -357,17 +362,9 @@ func (c *CSCF) Bindings(aor string) []Binding {
 	t, now := c.table, time.Now()
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	ids := slices.Clone(t.byIdentity[aor])
-	if p := t.users[aor]; p != nil { // a barred identity is in no P-Associated-URI
-		for _, id := range p.ids {
-			if !slices.Contains(ids, id) {
-				ids = append(ids, id)
-			}
-		}
-	}
 	var out []Binding
-	for _, id := range ids {
-		if b := t.byID[id]; b.live(now) {
+	for id := range t.names.of(aor) {
+		if b := t.at(id); b.live(now) {
 			out = append(out, b.public())
 		}
 	}
@@ -379,13 +376,13 @@ func (c *CSCF) Users() []string {
 	t, now := c.table, time.Now()
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	var out []string
-	for _, aor := range slices.Sorted(maps.Keys(t.users)) {
-		if slices.ContainsFunc(t.users[aor].ids, func(id uint64) bool { return t.byID[id].live(now) }) {
-			out = append(out, aor)
+	users := map[string]bool{}
+	for id := range t.bindings {
+		if b := t.at(id); b.live(now) {
+			users[b.AOR] = true
 		}
 	}
-	return out
+	return slices.Sorted(maps.Keys(users))
 }
 
 func (b *binding) public() Binding {

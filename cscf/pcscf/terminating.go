@@ -87,7 +87,7 @@ func (c *CSCF) insteadOf(b, next *binding, m *sipmsg.Message) *binding {
 	}
 	m.SetRequestURI(next.Contacts[0])
 	if dialogForming(m.Method()) {
-		m.ReplaceTop(sipmsg.RecordRoute, c.routeURI(next.ID, next.Flow))
+		m.ReplaceTop(sipmsg.RecordRoute, c.recordRoute(next, next.Flow))
 		c.table.talks(next.ID)
 	}
 	return next
@@ -163,7 +163,7 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer) (b *bindin
 	m.Pop(sipmsg.Route)
 	cleanTowardsPhone(m)
 	if m.ToTag() == "" && dialogForming(m.Method()) {
-		m.Push(sipmsg.RecordRoute, c.routeURI(b.ID, b.Flow))
+		m.Push(sipmsg.RecordRoute, c.recordRoute(b, b.Flow))
 		c.table.talks(b.ID)
 	}
 	return b, 0

@@ -224,11 +224,11 @@ func (c *CSCF) check(method string, p proof, cred digest.Credentials) (v digest.
 		if !a.Sent.Own { // nobody here knows whether it was answered before
 			made = time.Time{}
 		}
-		return c.users.check(a.IMPI, now, func(uses *digest.Uses) digest.Verdict {
+		return c.users.check(a.IMPI, func(uses *digest.Uses) digest.Verdict {
 			return c.cfg.Digest.CheckAKA(cred, method, a.Sent.XRES, made, uses, now)
 		}), false
 	}
-	return c.users.check(a.IMPI, now, func(uses *digest.Uses) digest.Verdict {
+	return c.users.check(a.IMPI, func(uses *digest.Uses) digest.Verdict {
 		return c.cfg.Digest.Check(cred, method, a.HA1[string(cred.Algorithm)], uses, now)
 	}), false
 }

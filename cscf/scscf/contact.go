@@ -13,19 +13,19 @@ import (
 // contact is one phone of a user: an address and how to get there. Its strings
 // are its own.
 type contact struct {
-	Set     int       `cbor:"1,keyasint"` // implicit registration set that it serves
-	URI     string    `cbor:"2,keyasint"` // as registered
-	Params  string    `cbor:"3,keyasint"` // of the Contact header, less expires
-	Q       int       `cbor:"4,keyasint"` // thousandths
-	CallID  string    `cbor:"5,keyasint"`
-	CSeq    uint32    `cbor:"6,keyasint"`
-	Expires time.Time `cbor:"7,keyasint"`
-	Path    []string  `cbor:"8,keyasint"`
+	Set     int    // implicit registration set that it serves
+	URI     string // as registered
+	Params  string // of the Contact header, less expires
+	Q       int    // thousandths
+	CallID  string
+	CSeq    uint32
+	Expires time.Time
+	Path    []string
 
 	// Outbound: one of several flows of an instance (RFC 5626), told apart by its
 	// reg-id.
-	Outbound bool      `cbor:"9,keyasint,omitempty"`
-	Since    time.Time `cbor:"10,keyasint"` // of the REGISTER that set it
+	Outbound bool
+	Since    time.Time // of the REGISTER that set it
 }
 
 // Limits of what a phone may have stored, in bytes.
@@ -206,12 +206,6 @@ func (a *contact) target() string {
 	return u.String()
 }
 
-// own makes the strings of a contact independent of the request.
-func (a contact) own() contact {
-	a.URI, a.Params, a.CallID = strings.Clone(a.URI), strings.Clone(a.Params), strings.Clone(a.CallID)
-	return a
-}
-
 // header writes a contact as in the 200 to REGISTER.
 func (a *contact) header(now time.Time) string {
 	left := (a.Expires.Sub(now) + time.Second - 1) / time.Second
@@ -262,7 +256,7 @@ func (c *CSCF) merge(old []contact, list []wish, all bool, from contact, now tim
 			}
 		}
 		i := slices.IndexFunc(next, matches)
-		a := w.contact.own()
+		a := w.contact
 		a.Set, a.CallID, a.CSeq, a.Path = from.Set, from.CallID, from.CSeq, from.Path
 		a.Expires, a.Since = now.Add(min(w.lifetime, granted.Max)), now
 		switch {

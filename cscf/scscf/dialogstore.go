@@ -12,6 +12,18 @@ import (
 	"bellwether/ha"
 )
 
+// recordVersion is the version of stored dialogs that is written.
+const recordVersion = 1
+
+var encoding = must(cbor.EncOptions{Time: cbor.TimeUnixMicro}.EncMode())
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err) // only wrong options reach this, at start
+	}
+	return v
+}
+
 // volatileStore is a store that can promise a record on its partner's word,
 // without waiting for the disk.
 type volatileStore interface {

@@ -1,13 +1,12 @@
 package scscf
 
 import (
-	"fmt"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"bellwether/controller/state"
+	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/packed"
 	"bellwether/cscf/transaction"
 )
 
@@ -20,15 +19,12 @@ const moveWithin = 10 * time.Second
 func (c *CSCF) Contacts(impi string) ([]byte, error) {
 	c.users.mu.RLock()
 	defer c.users.mu.RUnlock()
-	u := c.users.users[impi]
+	u := c.users.at(impi)
 	if u == nil || len(u.Contacts) == 0 {
 		return nil, nil
 	}
-	b, err := encoding.Marshal(userRecord{V: recordVersion, User: user{IMPI: u.IMPI, Profile: u.Profile, Contacts: u.Contacts}})
-	if err != nil {
-		return nil, fmt.Errorf("encode the contacts of %s: %w", impi, err)
-	}
-	return b, nil
+	u.Uses = digest.Uses{}
+	return u.pack().Bytes(), nil
 }
 
 // inherit gives the contacts that another S-CSCF has of a user who moves here, as
@@ -48,15 +44,15 @@ func (c *CSCF) inherit(r *transaction.Request, p hss.Profile, then func(inherite
 	hss.Await(r.Layer().Env().Post,
 		func(reply func([]byte, error)) { c.core.Contacts(from, p.IMPI, reply) },
 		func(b []byte, err error) {
-			var had userRecord
+			had := new(user)
 			if err == nil && len(b) > 0 {
-				err = cbor.Unmarshal(b, &had)
+				had, err = unpack(packed.Of(b))
 			}
 			switch {
 			case err != nil:
 				c.log.Warn("take over the other phones of a user", "user", p.IMPI, "from", from, "err", err)
-			case had.V == recordVersion && had.User.Profile.Since == p.Since:
-				then(append([]contact{}, had.User.Contacts...))
+			case len(b) > 0 && had.Profile.Since == p.Since:
+				then(had.Contacts)
 				return
 			}
 			then([]contact{})

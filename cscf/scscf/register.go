@@ -89,9 +89,9 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 func (c *CSCF) bind(r *transaction.Request, p hss.Profile, set int, list []wish, all bool, inherited []contact) {
 	m := r.Message
 	number, _ := m.CSeq()
-	from := contact{Set: set, CallID: strings.Clone(m.CallID()), CSeq: number}
+	from := contact{Set: set, CallID: m.CallID(), CSeq: number}
 	for v := range m.Elements(sipmsg.Path) {
-		from.Path = append(from.Path, strings.Clone(v))
+		from.Path = append(from.Path, v)
 	}
 	adds := slices.ContainsFunc(list, func(w wish) bool { return w.lifetime > 0 })
 	switch {
@@ -182,7 +182,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 			resp.Add(sipmsg.Contact, contacts[i].header(now))
 		}
 		if len(contacts) > 0 {
-			resp.Add(sipmsg.ServiceRoute, c.orig)
+			resp.Add(sipmsg.ServiceRoute, c.route(c.orig))
 			if ids := p.Associated(set); len(ids) > 0 {
 				resp.Add(sipmsg.PAssociatedURI, "<"+strings.Join(ids, ">, <")+">")
 			}

@@ -7,78 +7,116 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"bellwether/controller/state"
 	"bellwether/cscf/assignment"
+	"bellwether/cscf/deadline"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/packed"
 	"bellwether/ha"
 )
 
-// user is what the group knows of one subscription.
-type user struct {
-	IMPI     string      `cbor:"1,keyasint"`
-	Profile  hss.Profile `cbor:"2,keyasint"`
-	Contacts []contact   `cbor:"3,keyasint"`
-	// Uses outlives the contacts, or a REGISTER could be replayed after a
-	// de-registration.
-	Uses digest.Uses `cbor:"4,keyasint"`
-
-	timer   func() // stops it; nil: none runs
-	due     time.Time
-	counted Figures   // its part of the total
-	moved   time.Time // here from another group, the last time
-}
-
-// registrar holds the users of the group. Contacts slices are replaced, never
-// changed, so they may be read without the lock.
+// registrar holds the users of the group, each as the piece that is stored of it.
 type registrar struct {
-	c *CSCF
+	c    *CSCF
+	ends *deadline.Table[string]
 
 	mu         sync.RWMutex
-	users      map[string]*user // by IMPI
-	called     map[string]bool  // IMPIs that have no contact, and whose assignment waits for the end of a call
-	byIdentity map[string]*user // registered ones, by each public identity of their profile
+	users      map[string]kept      // by IMPI
+	called     map[string]bool      // IMPIs that have no contact, and whose assignment waits for the end of a call
+	byIdentity map[string]string    // IMPIs of registered ones, by each public identity of their profile
+	moved      map[string]time.Time // when users came from another group, of the last moment
 	total      Figures
 	stopped    bool
 }
 
+// kept is a user at rest.
+type kept struct {
+	piece packed.Piece
+	due   deadline.Second // when the registrar looks at it next; 0: never
+}
+
 func newRegistrar(c *CSCF) *registrar {
-	return &registrar{c: c, users: make(map[string]*user), called: make(map[string]bool), byIdentity: make(map[string]*user)}
+	g := &registrar{
+		c: c, users: make(map[string]kept), called: make(map[string]bool), byIdentity: make(map[string]string), moved: make(map[string]time.Time),
+	}
+	g.ends = deadline.New(c.core.After, g.expire)
+	return g
 }
 
 func (g *registrar) stop() {
 	g.mu.Lock()
-	defer g.mu.Unlock()
 	g.stopped = true
-	for _, u := range g.users {
-		if u.timer != nil {
-			u.timer()
-			u.timer = nil
+	g.mu.Unlock()
+	g.ends.Stop()
+}
+
+// at returns the user of that IMPI, nil if there is none, with mu held. What is
+// changed in it counts once it is put.
+func (g *registrar) at(impi string) *user {
+	k, ok := g.users[impi]
+	if !ok {
+		return nil
+	}
+	u, err := unpack(k.piece)
+	if err != nil {
+		panic(err) // only what was unpacked or packed before is kept
+	}
+	return u
+}
+
+// user is at, or a new one, which is not in the table until it is put.
+func (g *registrar) user(impi string) *user {
+	if u := g.at(impi); u != nil {
+		return u
+	}
+	return &user{IMPI: impi}
+}
+
+// put makes the table hold a user as it is now, with mu held.
+func (g *registrar) put(u *user) {
+	piece := u.pack()
+	u, _ = unpack(piece) // so the keys of the maps share its memory
+	due := g.users[u.IMPI].due
+	g.take(u.IMPI)
+	delete(g.users, u.IMPI) // with its key
+	g.place(u, piece, due)
+}
+
+// place adds the user of a piece. due is when the registrar looks at it.
+func (g *registrar) place(u *user, piece packed.Piece, due deadline.Second) {
+	g.users[u.IMPI] = kept{piece, g.arm(u, due)}
+	g.count(u, 1)
+	if len(u.Contacts) > 0 {
+		for _, id := range u.Profile.Identities {
+			g.byIdentity[id.URI] = u.IMPI
 		}
 	}
 }
 
-// user returns the user of that IMPI, a new one if there is none, with mu
-// held. A new one is not in the table until keep.
-func (g *registrar) user(impi string) *user {
-	if u := g.users[impi]; u != nil {
-		return u
+// take takes what a user adds to the figures and to the index away.
+func (g *registrar) take(impi string) {
+	u := g.at(impi)
+	if u == nil {
+		return
 	}
-	return &user{IMPI: strings.Clone(impi)}
+	g.count(u, -1)
+	for _, id := range u.Profile.Identities {
+		if g.byIdentity[id.URI] == impi {
+			delete(g.byIdentity, id.URI)
+		}
+	}
 }
 
 // check has credentials verified, whose use is noted and stored with the
 // registration that follows.
-func (g *registrar) check(impi string, now time.Time, verify func(*digest.Uses) digest.Verdict) digest.Verdict {
+func (g *registrar) check(impi string, verify func(*digest.Uses) digest.Verdict) digest.Verdict {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	u := g.user(impi)
 	v := verify(&u.Uses)
 	if v == digest.Right {
-		g.users[u.IMPI] = u
-		g.arm(u, now)
+		g.put(u)
 	}
 	return v
 }
@@ -88,9 +126,7 @@ func (g *registrar) check(impi string, now time.Time, verify func(*digest.Uses) 
 func (g *registrar) note(impi string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if u := g.users[impi]; u != nil {
-		g.persist(u, nil)
-	}
+	g.persist(impi, nil)
 }
 
 // update replaces a user's contacts by what change makes of them. The store
@@ -105,7 +141,7 @@ func (g *registrar) update(p hss.Profile, now time.Time, inherited []contact, ch
 	u := g.user(p.IMPI)
 	old := u.Contacts
 	// Two phones may register at once: who moves here is not to move twice.
-	moves := inherited != nil && now.Sub(u.moved) > moveWithin
+	moves := inherited != nil && now.Sub(g.moved[p.IMPI]) > moveWithin
 	switch {
 	case moves: // what is here is older
 		old = inherited
@@ -114,29 +150,26 @@ func (g *registrar) update(p hss.Profile, now time.Time, inherited []contact, ch
 	}
 	next, no := change(old)
 	if no != nil {
-		g.persist(u, nil) // the nonce was used all the same
+		g.persist(p.IMPI, nil) // the nonce was used all the same
 		return no
 	}
-	g.users[u.IMPI] = u
-	g.profile(u, p)
-	u.Contacts = next
+	u.Profile, u.Contacts = p, next
+	g.put(u)
 	if moves {
-		u.moved = now
+		g.came(p.IMPI, now)
 	}
-	g.index(u)
-	g.arm(u, now)
 
 	both := assignment.Both(done)
-	g.persist(u, both)
+	g.persist(p.IMPI, both)
 	if len(next) == 0 {
 		if inherited != nil { // only who has a user can let go
-			g.c.assigned.Hold(u.IMPI, func(state.GroupID, error) {})
+			g.c.assigned.Hold(p.IMPI, func(state.GroupID, error) {})
 		}
-		g.release(u.IMPI)
+		g.release(p.IMPI)
 		both(nil)
 		return nil
 	}
-	g.c.assigned.Hold(u.IMPI, func(group state.GroupID, err error) {
+	g.c.assigned.Hold(p.IMPI, func(group state.GroupID, err error) {
 		if err == nil && group != g.c.cfg.Group {
 			err = fmt.Errorf("user is assigned to group %d: %w", group, errElsewhere)
 		}
@@ -145,47 +178,26 @@ func (g *registrar) update(p hss.Profile, now time.Time, inherited []contact, ch
 	return nil
 }
 
-// profile gives a user a profile, with mu held.
-func (g *registrar) profile(u *user, p hss.Profile) {
-	if u.Profile.Equal(p) {
-		return
-	}
-	g.unindex(u)
-	u.Profile = p
-}
-
-// index makes a user's identities lead to it while it has contacts.
-func (g *registrar) index(u *user) {
-	g.count(u)
-	if len(u.Contacts) == 0 {
-		g.unindex(u)
-		return
-	}
-	for _, id := range u.Profile.Identities {
-		g.byIdentity[id.URI] = u
-	}
-}
-
-func (g *registrar) unindex(u *user) {
-	for _, id := range u.Profile.Identities {
-		if g.byIdentity[id.URI] == u {
-			delete(g.byIdentity, id.URI)
+// came notes that a user came from another group, for a moment.
+func (g *registrar) came(impi string, now time.Time) {
+	g.moved[impi] = now
+	g.c.core.After(moveWithin, func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if g.moved[impi].Equal(now) {
+			delete(g.moved, impi)
 		}
-	}
+	})
 }
 
 // forget drops a user without contacts and without nonces to remember.
-func (g *registrar) forget(u *user) {
-	g.unindex(u)
-	delete(g.users, u.IMPI)
-	if u.timer != nil {
-		u.timer()
-		u.timer = nil
-	}
+func (g *registrar) forget(impi string) {
+	g.take(impi)
+	delete(g.users, impi)
 }
 
-// ends is when something of a user ends next; zero: nothing does.
-func (g *registrar) ends(u *user) time.Time {
+// end is when something of a user ends next; zero: nothing does.
+func (g *registrar) end(u *user) time.Time {
 	var due time.Time
 	for i := range u.Contacts {
 		if e := u.Contacts[i].Expires; due.IsZero() || e.Before(due) {
@@ -198,63 +210,66 @@ func (g *registrar) ends(u *user) time.Time {
 	return due
 }
 
-// arm makes sure that expire runs when something of a user ends. A timer that
-// is early is left alone: expire arms the next.
-func (g *registrar) arm(u *user, now time.Time) {
-	due := g.ends(u)
-	if due.IsZero() || g.stopped {
-		return
+// arm makes sure that the registrar looks at a user when something of it ends, and
+// returns when it does next. Where that is earlier it sees then.
+func (g *registrar) arm(u *user, next deadline.Second) deadline.Second {
+	end := g.end(u)
+	due := deadline.Of(end)
+	if end.IsZero() || next != 0 && next <= due {
+		return next
 	}
-	if u.timer != nil {
-		if !due.Before(u.due) {
-			return
-		}
-		u.timer()
-	}
-	u.due = due
-	u.timer = g.c.core.After(due.Sub(now), func() { g.expire(u) })
+	g.ends.Note(due, strings.Clone(u.IMPI)) // the piece may go before
+	return due
 }
 
-// expire removes the contacts whose time is over (TS 24.229 §5.4.1.4), and in
-// the end the user.
-func (g *registrar) expire(u *user) {
-	now := time.Now()
+// expire ends what is due.
+func (g *registrar) expire(impis []string) {
+	for _, impi := range impis {
+		g.look(impi, time.Now())
+	}
+}
+
+// look removes the contacts of a user whose time is over (TS 24.229 §5.4.1.4), and
+// in the end the user.
+func (g *registrar) look(impi string, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.stopped || g.users[u.IMPI] != u {
+	k := g.users[impi]
+	if k.due == 0 || k.due > deadline.Of(now) || g.stopped {
 		return
 	}
-	u.timer = nil
-	next := slices.DeleteFunc(slices.Clone(u.Contacts), func(a contact) bool { return !now.Before(a.Expires) })
-	if len(next) != len(u.Contacts) {
-		u.Contacts = next
-		g.index(u)
-		if len(next) == 0 {
+	k.due = 0
+	g.users[impi] = k
+	u := g.at(impi)
+	before := len(u.Contacts)
+	u.Contacts = slices.DeleteFunc(u.Contacts, func(a contact) bool { return !now.Before(a.Expires) })
+	switch {
+	case len(u.Contacts) != before:
+		if g.put(u); len(u.Contacts) == 0 {
 			g.deregistered(u, hss.TimeoutDeregistration)
 		}
-	} else if len(next) == 0 && !now.Before(g.ends(u)) {
-		g.forget(u)
-	} else {
-		g.arm(u, now)
+	case len(u.Contacts) == 0 && !now.Before(g.end(u)):
+		g.forget(impi)
+	default:
+		k.due = g.arm(u, 0)
+		g.users[impi] = k
 		return
 	}
-	g.persist(u, nil)
-	g.arm(u, now)
+	g.persist(impi, nil)
 }
 
 // drop forgets the contacts of a user whom another group serves.
 func (g *registrar) drop(impi string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	u := g.users[impi]
+	u := g.at(impi)
 	if u == nil {
 		return
 	}
 	u.Contacts = nil
-	g.index(u)
+	g.put(u)
 	g.c.assigned.Release(impi)
-	g.persist(u, nil)
-	g.arm(u, time.Now())
+	g.persist(impi, nil)
 }
 
 // holds reports whether a user has a contact.
@@ -266,7 +281,7 @@ func (g *registrar) holds(impi string) bool {
 
 // has is holds, with mu held.
 func (g *registrar) has(impi string) bool {
-	u := g.users[impi]
+	u := g.at(impi)
 	return u != nil && len(u.Contacts) > 0
 }
 
@@ -318,7 +333,7 @@ func (g *registrar) lose(impi string) {
 	defer g.mu.Unlock()
 	switch {
 	case g.has(impi) || g.c.dialogs.rung.has(impi):
-	case g.users[impi] != nil:
+	case g.users[impi].piece != "":
 		g.c.assigned.Release(impi)
 	default:
 		g.c.assigned.Lose(impi)
@@ -330,7 +345,7 @@ func (g *registrar) bound(impi string, set int, now time.Time) []contact {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	var out []contact
-	if u := g.users[impi]; u != nil {
+	if u := g.at(impi); u != nil {
 		for _, a := range u.Contacts {
 			if a.Set == set && now.Before(a.Expires) {
 				out = append(out, a)
@@ -357,7 +372,7 @@ func (g *registrar) owns(impi, aor string) bool {
 	}
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	if u := g.users[impi]; u != nil && u.Profile.IMPI != "" {
+	if u := g.at(impi); u != nil && u.Profile.IMPI != "" {
 		_, ok := u.Profile.Identity(aor)
 		return ok
 	}
@@ -368,7 +383,8 @@ func (g *registrar) owns(impi, aor string) bool {
 func (g *registrar) registered(aor string) bool {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return g.byIdentity[aor] != nil
+	_, ok := g.byIdentity[aor]
+	return ok
 }
 
 // deregistered ends the assignment of a user and tells the HSS.
@@ -380,37 +396,11 @@ func (g *registrar) deregistered(u *user, why hss.AssignmentType) {
 	}
 }
 
-// recordVersion is the version of stored users that is written.
-const recordVersion = 1
-
-type userRecord struct {
-	V    int  `cbor:"0,keyasint"`
-	User user `cbor:"1,keyasint"`
-}
-
-const userPrefix = "user/"
-
-var encoding = must(cbor.EncOptions{Time: cbor.TimeUnixMicro}.EncMode())
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err) // only wrong options reach this, at start
-	}
-	return v
-}
-
 // persist makes the store hold what the table holds of a user, with mu held.
-func (g *registrar) persist(u *user, durable func(error)) {
-	key := userPrefix + u.IMPI
-	if g.users[u.IMPI] != u {
-		g.c.store.Delete(g.c.cfg.Group, key, durable)
-		return
-	}
-	value, err := encoding.Marshal(userRecord{V: recordVersion, User: *u})
-	if err != nil {
-		if durable != nil {
-			durable(err)
-		}
+func (g *registrar) persist(impi string, durable func(error)) {
+	u := g.at(impi)
+	if u == nil {
+		g.c.store.Delete(g.c.cfg.Group, userPrefix+impi, durable)
 		return
 	}
 	until := u.Uses.Until(g.c.cfg.Digest.Lifetime())
@@ -419,37 +409,34 @@ func (g *registrar) persist(u *user, durable func(error)) {
 			until = e
 		}
 	}
-	g.c.store.Put(g.c.cfg.Group, key, value, until, durable)
+	g.c.store.Share(g.c.cfg.Group, userPrefix+impi, g.users[impi].piece.Bytes(), until, durable)
 }
 
 // load takes a user from the store.
 func (g *registrar) load(r ha.Record, now time.Time) error {
-	var rec userRecord
-	if err := cbor.Unmarshal(r.Value, &rec); err != nil {
-		return fmt.Errorf("decode user: %w", err)
+	u, err := decodeUser(r)
+	if err != nil {
+		return err
 	}
-	u := &rec.User
-	switch {
-	case rec.V != recordVersion:
-		return fmt.Errorf("decode user: version %d is not known", rec.V)
-	case u.IMPI == "" || r.Key != userPrefix+u.IMPI || u.Profile.IMPI != u.IMPI && u.Profile.IMPI != "":
-		return fmt.Errorf("decode user: incomplete, or under the key of another")
-	}
+	piece := packed.Of(r.Value)
 	for i := range u.Contacts {
-		u.Contacts[i].Expires = graced(u.Contacts[i].Expires, now)
+		if end := graced(u.Contacts[i].Expires, now); end != u.Contacts[i].Expires {
+			u.Contacts[i].Expires = end
+			piece = ""
+		}
+	}
+	if piece == "" {
+		piece = u.pack()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.users[u.IMPI] != nil {
+	if _, ok := g.users[u.IMPI]; ok {
 		return nil
 	}
-	g.users[u.IMPI] = u
-	g.index(u)
 	// What ended while nobody served the group is ended by the timer, at once.
-	g.arm(u, now)
-	if u.timer == nil {
-		g.forget(u)
-		g.persist(u, nil)
+	if g.place(u, piece, 0); g.users[u.IMPI].due == 0 {
+		g.forget(u.IMPI)
+		g.persist(u.IMPI, nil)
 	}
 	return nil
 }
@@ -463,18 +450,15 @@ func graced(end, now time.Time) time.Time {
 	return end
 }
 
-// count keeps the total up to date.
-func (g *registrar) count(u *user) {
-	f := Figures{Users: min(len(u.Contacts), 1), Contacts: len(u.Contacts)}
+// count adds a user to the total, or takes it away.
+func (g *registrar) count(u *user, by int) {
+	g.total.Users += by * min(len(u.Contacts), 1)
+	g.total.Contacts += by * len(u.Contacts)
 	for _, id := range u.Profile.Identities {
 		if slices.ContainsFunc(u.Contacts, func(a contact) bool { return a.Set == id.Set }) {
-			f.Identities++
+			g.total.Identities += by
 		}
 	}
-	g.total.Users += f.Users - u.counted.Users
-	g.total.Contacts += f.Contacts - u.counted.Contacts
-	g.total.Identities += f.Identities - u.counted.Identities
-	u.counted = f
 }
 
 func (g *registrar) figures() Figures {
@@ -496,13 +480,12 @@ type served struct {
 func (g *registrar) find(ids []string, now time.Time) (served, bool) {
 	for _, aor := range ids {
 		g.mu.RLock()
-		u := g.byIdentity[aor]
+		u := g.at(g.byIdentity[aor])
+		g.mu.RUnlock()
 		if u == nil {
-			g.mu.RUnlock()
 			continue
 		}
 		s, all, impi := served{profile: u.Profile}, u.Contacts, u.IMPI
-		g.mu.RUnlock()
 		if group, ok := g.c.core.State().Assignment(state.SCSCF, impi); ok && group != g.c.cfg.Group {
 			continue
 		}
@@ -556,7 +539,7 @@ func (c *CSCF) Registration(aor string) (Registration, bool) {
 		return Registration{}, false
 	}
 	r := Registration{
-		IMPI: s.profile.IMPI, Identity: aor, Identities: s.profile.Associated(s.identity.Set), ServiceRoute: c.orig,
+		IMPI: s.profile.IMPI, Identity: aor, Identities: s.profile.Associated(s.identity.Set), ServiceRoute: c.route(c.orig),
 	}
 	for _, a := range s.contacts {
 		r.Contacts = append(r.Contacts, Contact{

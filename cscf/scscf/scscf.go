@@ -52,12 +52,13 @@ import (
 
 // Config is what an S-CSCF is. The zero value of a number means its default.
 type Config struct {
-	Group       state.GroupID
-	Sealer      *token.Sealer
-	ServiceAddr netip.AddrPort // of the group, with the port of the S entry
-	Domain      string         // home network domain
-	HSS         hss.HSS
-	Digest      *digest.Server // nil: one with the cluster's secret and the group's number
+	Group  state.GroupID
+	Sealer *token.Sealer
+	// RouteAddr is the address of the group that routes show.
+	RouteAddr func() netip.AddrPort
+	Domain    string // home network domain
+	HSS       hss.HSS
+	Digest    *digest.Server // nil: one with the cluster's secret and the group's number
 
 	Intervals   func() Intervals // asked for each REGISTER; nil: the defaults
 	MaxContacts int              // of one user; 10
@@ -144,8 +145,8 @@ type CSCF struct {
 	dialogs  *dialogs
 	attempts *attempts
 	refusals *refusals
-	orig     string // our Service-Route
-	dialog   string // our Record-Route
+	orig     string // token of our Service-Route
+	dialog   string // of our Record-Route
 
 	rejected, registered, started atomic.Uint64 // see Figures
 
@@ -164,10 +165,8 @@ func New(cfg Config, core Core, store ha.Store) *CSCF {
 	}
 	c.log = c.cfg.Log.With("role", "s-cscf", "group", cfg.Group)
 	c.live, _ = cfg.HSS.(hss.Live)
-	route := func(mode token.Mode) string {
-		return "<sip:" + cfg.Sealer.Seal(token.Token{Mode: mode, Group: cfg.Group}) + "@" + cfg.ServiceAddr.String() + ";lr>"
-	}
-	c.orig, c.dialog = route(token.Orig), route(token.Dialog)
+	c.orig = cfg.Sealer.Seal(token.Token{Mode: token.Orig, Group: cfg.Group})
+	c.dialog = cfg.Sealer.Seal(token.Token{Mode: token.Dialog, Group: cfg.Group})
 	c.assigned = assignment.New(state.SCSCF, cfg.Group, core, c.log)
 	c.users = newRegistrar(c)
 	c.dialogs = newDialogs(c)
@@ -336,6 +335,11 @@ func (c *CSCF) token(m *sipmsg.Message) (token.Token, bool) {
 		return token.Token{}, false
 	}
 	return c.cfg.Sealer.Open(u.User)
+}
+
+// route is our Service-Route or Record-Route, by its token.
+func (c *CSCF) route(token string) string {
+	return "<sip:" + token + "@" + c.cfg.RouteAddr().String() + ";lr>"
 }
 
 // mode is that of the top Route, 0 if it is not ours.

@@ -3,6 +3,7 @@ package scscf_test
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -76,7 +77,7 @@ func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
 			b.p = b.NewEngine(b.AddGroup(state.PCSCF, "b"))
 			b.i.Start(nil)
 			b.p.Start(nil)
-			b.cfg = scscf.Config{Group: g, Sealer: b.Sealer, ServiceAddr: b.ServiceAddr(g), Domain: Domain, HSS: b.hss}
+			b.cfg = scscf.Config{Group: g, Sealer: b.Sealer, RouteAddr: func() netip.AddrPort { return b.ServiceAddr(g) }, Domain: Domain, HSS: b.hss}
 			b.start()
 			b.Subscriber("alice", "sip:alice@ims.test", "tel:+4930111")
 			b.Subscriber("bob", "sip:bob@ims.test", "!sip:mute@ims.test", "", "sip:bob.work@ims.test")

@@ -237,7 +237,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		r.Reply(503, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.RetryAfter, "30") })
 		return nil, nil, false
 	}
-	m.Push(sipmsg.RecordRoute, c.dialog)
+	m.Push(sipmsg.RecordRoute, c.route(c.dialog))
 	if half == Originating {
 		c.dialogs.through(k, half, r.From.Group, false)
 	}

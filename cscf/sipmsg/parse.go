@@ -196,6 +196,9 @@ func (m *Message) parseLines(s string) int {
 	hasNUL := strings.IndexByte(s, 0) >= 0
 	manyParams := strings.Count(s, ";") > MaxParams
 	crlfs := 0
+	if m.lines == nil { // with room for what a proxy adds
+		m.lines = make([]line, 0, min(strings.Count(s, "\n"), MaxHeaders)+4)
+	}
 	for {
 		end, folded := 0, false
 		for {

@@ -25,7 +25,13 @@ type Query struct {
 func (l *Log) Find(q Query) (found []Message, more bool) {
 	l.mu.Lock()
 	segments := slices.Clone(l.segments)
+	l.readers++
 	l.mu.Unlock()
+	defer func() {
+		l.mu.Lock()
+		l.readers--
+		l.mu.Unlock()
+	}()
 	size := 0
 	for _, s := range slices.Backward(segments) {
 		var part []Message

@@ -6,8 +6,8 @@
 // not know the cluster; who asks several processes puts what they hold into order
 // with Merge.
 //
-// Always: what was written into a segment is never changed, so a reader takes the
-// list of segments and needs no lock for the rest; what leaves the package bears no
+// Always: what was written into a segment is not changed while anybody reads, so a
+// reader takes the list of segments and needs no lock for the rest; what leaves the package bears no
 // password hash, key or SIM answer, and is as long as it was.
 //
 // Failure modes: the oldest messages are forgotten, a segment at a time, and all of
@@ -46,6 +46,7 @@ type Log struct {
 
 	mu       sync.Mutex
 	segments [][]byte // the oldest first; only the last one grows, within its capacity
+	readers  int      // of segments
 }
 
 // New returns a log that keeps some megabytes, which it takes as they are needed;
@@ -93,10 +94,17 @@ func (l *Log) room(n int) *[]byte {
 	if last := len(l.segments) - 1; last >= 0 && cap(l.segments[last])-len(l.segments[last]) >= n {
 		return &l.segments[last]
 	}
+	var next []byte
 	if len(l.segments) >= l.keep {
-		l.segments = slices.Delete(l.segments, 0, len(l.segments)-l.keep+1)
+		if l.readers == 0 {
+			next = l.segments[0][:0] // new memory would cost more than what is written into it
+		}
+		l.segments = slices.Delete(l.segments, 0, 1)
 	}
-	l.segments = append(l.segments, make([]byte, 0, segmentSize))
+	if next == nil {
+		next = make([]byte, 0, segmentSize)
+	}
+	l.segments = append(l.segments, next)
 	return &l.segments[len(l.segments)-1]
 }
 

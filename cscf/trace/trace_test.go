@@ -144,6 +144,9 @@ func TestReadersAndWritersMeet(t *testing.T) {
 		})
 	}
 	for range 20 {
+		if got, _ := l.Find(Query{CallID: "nobody's", Limit: 1, Bytes: 1 << 20}); len(got) != 0 { // it reads everything
+			t.Fatalf("found %q", got[0].Raw)
+		}
 		got, _ := l.Find(Query{CallID: "1", Limit: 1000, Bytes: 1 << 20})
 		for _, m := range got {
 			if !bytes.Contains(m.Raw, []byte(`response="xx"`)) {

@@ -105,7 +105,7 @@ func (l *Layer) receive(m *sipmsg.Message, from Peer) {
 		return
 	}
 	if from.Group == 0 {
-		via = stamp(m, via, from)
+		via = l.control(m, stamp(m, via, from))
 	}
 	via = l.anyOf(via, from)
 	k := serverKey(m, via, from)
@@ -124,8 +124,13 @@ func (l *Layer) alike(a, b Peer) bool {
 	return l.cfg.Alike != nil && l.cfg.Alike(a.Group) && l.cfg.Alike(b.Group)
 }
 
-// anyOf takes out of the Via of an engine which of those that are alike it is.
+// anyOf takes out of the Via of an engine by which of its ports it is reached, and
+// which of those that are alike it is: what it sent is the same request when it, or
+// its successor, shows another one.
 func (l *Layer) anyOf(via sipmsg.Via, from Peer) sipmsg.Via {
+	if from.Group != 0 {
+		via.Port = 0
+	}
 	if l.alike(from, from) {
 		via.Host, via.Port = "", 0
 	}
@@ -147,7 +152,7 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 		return
 	}
 	if l.cfg.Max > 0 && len(l.servers) >= l.cfg.Max {
-		l.answer(m, via, from, 503)
+		l.refuse(m, via, from)
 		return
 	}
 	if l.looped(m) {
@@ -157,14 +162,14 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 	var place *Budget
 	if from.Group == 0 && method == "REGISTER" {
 		if place = l.cfg.Registering; !place.begin() {
-			l.answer(m, via, from, 503)
+			l.refuse(m, via, from)
 			return
 		}
 	}
 	space := int64(0)
 	if method == "INVITE" && l.keeper != nil && l.cfg.Ringing != nil {
 		if space = spaceOf(m); !l.cfg.Ringing.admit(space, from) {
-			l.full(m, via, from)
+			l.refuse(m, via, from)
 			return
 		}
 	}

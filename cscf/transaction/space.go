@@ -1,18 +1,10 @@
 package transaction
 
-import (
-	"strconv"
+import "bellwether/cscf/sipmsg"
 
-	"bellwether/cscf/sipmsg"
-)
-
-const (
-	// largeInvite is the space from which on an INVITE finds only an eighth of
-	// Config.Ringing.
-	largeInvite = 16 << 10
-	// retryAfter is what the 503 beyond Config.Ringing says, in seconds.
-	retryAfter = 5
-)
+// largeInvite is the space from which on an INVITE finds only an eighth of
+// Config.Ringing.
+const largeInvite = 16 << 10
 
 // spaceOf is what an INVITE takes of Config.Ringing: about what its record
 // holds, which is its body, and its headers twice.
@@ -43,12 +35,4 @@ func (r *Request) occupy() {
 		r.tx.space = spaceOf(r.Message)
 		b.used.Add(r.tx.space)
 	}
-}
-
-// full answers an INVITE for which there is no space, without state.
-func (l *Layer) full(m *sipmsg.Message, via sipmsg.Via, from Peer) {
-	l.answered(from, 503)
-	resp := m.Response(503, "", l.digest(forTag, m, via, 0))
-	resp.Set(sipmsg.RetryAfter, strconv.Itoa(retryAfter))
-	l.env.Send(responsePeer(via, from), resp.Bytes())
 }

@@ -12,7 +12,8 @@ import (
 type Peer struct {
 	Group     uint32
 	InProcess bool // the engine runs in this process: nothing is lost on the way
-	Flow      sipmsg.Flow
+	// Flow is the way to an engine, too, if it has one: its responses go back by it.
+	Flow sipmsg.Flow
 }
 
 // Reliable reports whether what is sent to p arrives or is known not to:
@@ -90,6 +91,9 @@ type Config struct {
 	// request comes through it is the same one, whoever had it before. nil: there
 	// are none.
 	Alike func(group uint32) bool
+	// Loss, if not nil, is by how many per cent a client that offers overload
+	// control is to send less now (RFC 7339).
+	Loss func() int
 	// Answered, if not nil, hears the status of each final response to a request, in
 	// the layer's shard, before it is sent: of one that is not repeated, once.
 	Answered func(from Peer, status int)

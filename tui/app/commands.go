@@ -123,6 +123,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "ban remove", Takes: "ADDRESS", Role: api.Operator, Ask: bans, With: searched(bans)},
 		{Words: "settings list", Ask: settings},
 		{Words: "settings set", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
+		{Words: "cluster method", Takes: "KIND", Ask: settings, With: searched(settings), Find: kinds},
 		{Words: "settings confirm", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 		{Words: "settings rollback", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 	}
@@ -168,6 +169,11 @@ func adjustable(ctx context.Context, c *api.Client, _ string) ([]string, error) 
 		names = append(names, s.Name)
 	}
 	return names, err
+}
+
+// kinds are those of workers.
+func kinds(context.Context, *api.Client, string) ([]string, error) {
+	return []string{"p-cscf", "i-cscf", "s-cscf"}, nil
 }
 
 // ladder shows the messages of a call, or the calls of a user.

@@ -26,10 +26,13 @@ func TestAPairInPictures(t *testing.T) {
 	for _, tt := range []struct {
 		name, worker string
 		view.Context
-	}{{"in-order", "s1", viewtest.Small()}, {"troubled", "s3", viewtest.Troubled()}} {
+	}{{"in-order", "s1", viewtest.Small()}, {"troubled", "s3", viewtest.Troubled()}, {"limited", "i2", viewtest.Small()}} {
 		c := tt.Context
 		for c.Status.Workers[0].ID != tt.worker { // the first one is chosen
 			c.Status.Workers = c.Status.Workers[1:]
+		}
+		if tt.name == "limited" {
+			c.Status.Workers[0].Services = []string{"register", "message"}
 		}
 		_, asks := viewtest.Fold(t, cluster.NewWorkers(), &c, viewtest.Press("enter"))
 		viewtest.Golden(t, "pair-"+tt.name, asks[0].(view.Open).Screen, tt.Context)
@@ -44,6 +47,10 @@ func TestANodeInPictures(t *testing.T) {
 		c := tt.Context
 		n := &c.Status.Nodes[2]
 		n.CPU, n.Memory, n.CertificateEnd, n.Service6 = 0.31, 84<<20, c.Now.Add(300*24*time.Hour), "2001:db8::103"
+		n.Router = &api.Router{Executors: 16, Refused: map[string]uint64{"invite": 0}}
+		if tt.name == "troubled" {
+			n.Router = &api.Router{Executors: 128, Occupancy: 0.63, DelayMS: 412, Refused: map[string]uint64{"invite": 17, "subscribe": 4921, "message": 312, "dialog": 0}}
+		}
 		_, asks := viewtest.Fold(t, cluster.NewNodes(), &c, viewtest.Press("G"), viewtest.Press("enter"))
 		s := asks[0].(view.Open).Screen
 		viewtest.Golden(t, "node-"+tt.name, s, c)

@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -66,11 +69,28 @@ func (s Node) above(c *view.Context, w, h int) []string {
 	if n.Memory > 0 {
 		add("Worker process", fmt.Sprintf("%.2f cores, %d MB", n.CPU, n.Memory>>20))
 	}
+	if r := n.Router; r != nil {
+		add("Event router", fmt.Sprintf("%d ms delay, %.0f %% full, %d executors", r.DelayMS, 100*r.Occupancy, r.Executors))
+		if text := refused(r.Refused); text != "" {
+			add("Refused", text)
+		}
+	}
 	if end := n.CertificateEnd; !end.IsZero() {
 		add("Certificate", "ends on "+end.Format(time.DateOnly)+", in "+draw.Span(end.Sub(c.Now)))
 	}
 	add("Version", n.Version)
 	return append(draw.Crop(lines, w, max(1, h-6)), "")
+}
+
+// refused lists what an event router refused, the most frequent first.
+func refused(by map[string]uint64) string {
+	var all []string
+	for _, class := range slices.SortedFunc(maps.Keys(by), func(a, b string) int { return cmp.Or(cmp.Compare(by[b], by[a]), cmp.Compare(a, b)) }) {
+		if by[class] > 0 {
+			all = append(all, fmt.Sprintf("%d %s", by[class], class))
+		}
+	}
+	return strings.Join(all, ", ")
 }
 
 // Keys are what can be done with the node, and those of its workers.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
@@ -46,6 +47,9 @@ func (p Pair) View(c *view.Context, w, h int) []string {
 	}
 	add("Served by", served(x))
 	add("Standby", standby(x))
+	if len(x.Services) > 0 {
+		add("Only for", draw.Text(strings.Join(x.Services, ", ")))
+	}
 	add("Records behind", draw.Text(strconv.FormatUint(x.Lag, 10)))
 	add("Group, epoch", draw.Text(fmt.Sprintf("%d, %d", x.Group, x.Epoch)))
 	add("Users", draw.Text(strconv.Itoa(x.Users)))

@@ -12,8 +12,11 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 
+	"bellwether/appliance/bench"
+	"bellwether/appliance/bench/scale"
 	"bellwether/appliance/cli"
 	"bellwether/appliance/demo"
 	"bellwether/appliance/drill"
@@ -35,6 +38,10 @@ func main() {
 		Console: func(ctx context.Context, file string) error { return at(file).Console(ctx) },
 		Demo:    runDemo,
 		Drill:   runDrill,
+		Bench:   runBench,
+		Scale:   runScale,
+
+		ScaleRestart: scale.Restart,
 
 		DrillGuard: drill.Guard,
 	}))
@@ -61,6 +68,19 @@ func runDemo(ctx context.Context, o cli.DemoOptions) error {
 		return nil
 	}
 	return err
+}
+
+func runBench(ctx context.Context, o cli.BenchOptions) error {
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find the program: %w", err)
+	}
+	r, err := bench.Run(ctx, bench.Options{Binary: self, Kind: bench.Kind(o.Kind), Rate: o.Rate, For: o.For, Users: o.Users,
+		Isolation: o.Isolation, Nodes: o.Nodes, Err: o.Err})
+	if err != nil {
+		return err
+	}
+	return r.Print(o.Out, o.JSON)
 }
 
 // guard starts the process that cleans up if this one is killed. end lets it go
@@ -104,4 +124,22 @@ func runDrill(ctx context.Context, o cli.DrillOptions) error {
 		return errors.New("the drill was not passed: what was lost or not rehearsed is shown above")
 	}
 	return nil
+}
+
+func runScale(ctx context.Context, o cli.ScaleOptions) error {
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find the program: %w", err)
+	}
+	r, err := scale.Run(ctx, scale.Options{
+		Users: o.Users, Dir: o.Dir,
+		Restart: func(ctx context.Context, dir string) *exec.Cmd {
+			return exec.CommandContext(ctx, self, append(slices.Clone(o.Restart), dir)...)
+		},
+		Say: func(format string, args ...any) { fmt.Fprintf(o.Err, format+"\n", args...) },
+	})
+	if err != nil {
+		return err
+	}
+	return scale.Print(o.Out, r, o.JSON)
 }

@@ -45,4 +45,5 @@ var Calls = []struct {
 	{api.Administrator, "DELETE /v1/grants?name=eve", ""},
 	{api.Administrator, "POST /v1/backup", "{}"},
 	{api.Administrator, "POST /v1/reload", ""},
+	{api.Administrator, "GET /v1/profile?process=front&kind=heap&for=1s", ""},
 }

@@ -465,6 +465,11 @@ func (s *Source) CallRecords(_ context.Context, q api.CallRecordQuery) (api.Call
 	return out, s.Err
 }
 
+// Profile returns a profile of nothing.
+func (s *Source) Profile(_ context.Context, q api.ProfileQuery) (api.Profile, error) {
+	return api.Profile{Process: q.Process, Kind: q.Kind, Data: []byte(q.For.String())}, s.Err
+}
+
 // Trace returns what Traced does.
 func (s *Source) Trace(_ context.Context, q api.TraceQuery) (api.Trace, error) {
 	if s.Traced == nil {

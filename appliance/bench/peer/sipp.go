@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	callerPort = 5070 // of the phones that call
+	calleePort = 5080
+	sockets    = 10_000 // that sipp may have; more phones than that share one
+)
+
+// job is one run of sipp.
+type job struct {
+	scenario      string // file
+	port          int    // of the phones
+	first, phones int    // the first one, and how many there are
+	rate          int    // a second
+	times         int    // 0: it answers calls until everything has ended
+}
+
+// sipp plays phones against a proxy.
+type sipp struct {
+	dir     string // with the scenarios
+	to      netip.AddrPort
+	waiting []*exec.Cmd
+}
+
+func user(i int) string { return fmt.Sprintf("u%06d", i) }
+
+func users(n int) (all []string) {
+	for i := range n {
+		all = append(all, user(i))
+	}
+	return all
+}
+
+// fields writes what the scenarios need to know of each phone. Each has an address
+// of its own; it calls the one whose number is higher by that of the talkers.
+func (j job) fields(file string) error {
+	var b strings.Builder
+	b.WriteString("SEQUENTIAL\n")
+	for i := j.first; i < j.first+j.phones; i++ {
+		u := user(i)
+		fmt.Fprintf(&b, "%s;127.%d.%d.%d;%d;[authentication username=%s@%s password=%s];%s\n",
+			u, 64+i>>14, i>>7&127, 1+i&127, j.port, u, realm, password(u), user(i+talkers))
+	}
+	return os.WriteFile(file, []byte(b.String()), 0o600)
+}
+
+// run has phones do what a scenario says, and says how often that failed.
+func (p *sipp) run(ctx context.Context, j job) (failed int, err error) {
+	fields, figures := filepath.Join(p.dir, j.scenario+".csv"), filepath.Join(p.dir, "figures.csv")
+	if err := j.fields(fields); err != nil {
+		return 0, err
+	}
+	args := []string{"-sf", j.scenario, "-inf", fields, "-p", strconv.Itoa(j.port), "-nostdin", "-trace_err", "-error_file", j.scenario + ".log"}
+	if j.phones > sockets {
+		args = append(args, "-i", "127.0.0.1")
+	} else {
+		args = append(args, "-t", "ui", "-ip_field", "1", "-max_socket", strconv.Itoa(sockets+100))
+	}
+	if j.times > 0 {
+		args = append(args, "-r", strconv.Itoa(j.rate), "-m", strconv.Itoa(j.times), "-l", strconv.Itoa(sockets),
+			"-trace_stat", "-stf", figures, "-fd", "1", "-timeout", "120s", p.to.String())
+	}
+	cmd := exec.CommandContext(ctx, "sipp", args...)
+	cmd.Dir = p.dir
+	if err := cmd.Start(); err != nil {
+		return 0, err
+	}
+	if j.times == 0 {
+		p.waiting = append(p.waiting, cmd)
+		return 0, nil
+	}
+	ended := cmd.Wait() // with an error also where only some operations failed
+	done, err := successful(figures)
+	if err != nil {
+		return 0, fmt.Errorf("sipp %s: %w, %w\n%s", j.scenario, ended, err, logs(p.dir))
+	}
+	return j.times - done, os.Remove(figures)
+}
+
+// end ends those that answer calls.
+func (p *sipp) end() {
+	for _, cmd := range p.waiting {
+		_ = cmd.Process.Kill() // it may have ended
+		_ = cmd.Wait()
+	}
+}
+
+// successful reads how many operations were, from the last line of sipp's statistics.
+func successful(file string) (int, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	in := csv.NewReader(f)
+	in.Comma, in.FieldsPerRecord = ';', -1
+	lines, err := in.ReadAll()
+	if err != nil {
+		return 0, err
+	}
+	if len(lines) < 2 {
+		return 0, errors.New("its statistics are empty")
+	}
+	i := slices.Index(lines[0], "SuccessfulCall(C)")
+	if i < 0 {
+		return 0, errors.New("its statistics have no SuccessfulCall(C)")
+	}
+	return strconv.Atoi(lines[len(lines)-1][i])
+}

@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/spf13/cobra"
+)
+
+// ScaleOptions are what bellwether bench scale is given.
+type ScaleOptions struct {
+	Users   int
+	Dir     string   // "": that for temporary files
+	Restart []string // arguments by which this program starts anew from a folder, which comes last
+	JSON    bool
+	Out     io.Writer // the result
+	Err     io.Writer // progress
+}
+
+const scaleRestartCommand = "scale-restart"
+
+// mostScaled is how many users of the benchmark have an address of their own.
+const mostScaled = 16_000_000
+
+func (a *app) benchScale() *cobra.Command {
+	var o ScaleOptions
+	c := &cobra.Command{
+		Use:   "scale",
+		Short: "Measure memory, disk and restart for very many users",
+		Long: "Register users at a P-, I- and S-CSCF with their store and HSS, in this process and without a\n" +
+			"network, and print what a user takes in memory and on disk, alone and with the copy for a partner,\n" +
+			"how long a restart from disk takes, and how long it takes to look a user up.\n\n" +
+			"A million users take some minutes on two cores, 6 GB of memory and 2 GB of disk. Nothing is left of it.",
+		Example: "  bellwether bench scale --users 100000\n  bellwether bench scale --users 1000000 --json",
+		Args:    exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			switch {
+			case a.hooks.Scale == nil:
+				return errors.New("this program has no bench scale; use a complete build of bellwether")
+			case o.Users < 1 || o.Users > mostScaled:
+				return usagef("--users is %d; write a number from 1 to %d", o.Users, mostScaled)
+			}
+			ctx, cancel := context.WithCancel(c.Context())
+			defer cancel()
+			o.Restart = []string{"bench", scaleRestartCommand}
+			o.JSON, o.Out, o.Err = a.json, pipe{a.direct, cancel}, pipe{a.err, cancel}
+			return a.hooks.Scale(ctx, o)
+		},
+	}
+	c.Flags().IntVar(&o.Users, "users", 1_000_000, "`NUMBER` of users")
+	c.Flags().StringVar(&o.Dir, "dir", "", "make files in this `FOLDER` (default: that for temporary files)")
+	return c
+}
+
+// scaleRestart is the process of which bench scale measures the start.
+func (a *app) scaleRestart() *cobra.Command {
+	return &cobra.Command{Use: scaleRestartCommand, Hidden: true, Args: exactly("FOLDER"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if a.hooks.ScaleRestart == nil {
+				return errors.New("this program has no bench scale; use a complete build of bellwether")
+			}
+			return a.hooks.ScaleRestart(args[0], a.direct)
+		},
+	}
+}

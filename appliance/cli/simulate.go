@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/simulate"
+)
+
+func (a *app) simulations() *cobra.Command {
+	return group("simulate", "Calculate what a network would take", []string{"plan", "size"}, a.capacity())
+}
+
+func (a *app) capacity() *cobra.Command {
+	subscribers, most, memory := 0, simulate.MaxNodes, int64(simulate.Small.Memory>>30)
+	load, machine, costs := simulate.Usual, simulate.Small, simulate.Measured
+	c := &cobra.Command{
+		Use:   "capacity",
+		Short: "Say how many nodes a number of subscribers takes",
+		Long: "Say how many nodes, in how many clusters, a number of subscribers takes, and which limit is met\n" +
+			"first, when each node also has room for the users of its partner. It calculates with measured costs\n" +
+			"(docs/scaling.md) or with yours; nothing is started.",
+		Example: "  bellwether simulate capacity\n  bellwether simulate capacity --subscribers 3000000 --cores 16 --json",
+		Args:    exactly(),
+		RunE: func(*cobra.Command, []string) error {
+			sizes := []int{1_000_000, 10_000_000, 100_000_000}
+			if subscribers != 0 {
+				sizes = []int{subscribers}
+			}
+			if subscribers < 0 || most < 3 || memory < 1 || machine.Cores <= 0 || load.Peak <= 0 || load.Calls < 0 || load.Registrations < 0 || costs.Call < 0 || costs.Registration < 0 {
+				return usagef("that is no network; write numbers above 0, and at least 3 for --nodes")
+			}
+			machine.Memory = memory << 30
+			plans := make([]simulate.Plan, len(sizes))
+			for i, n := range sizes {
+				plans[i] = simulate.Capacity(n, most, load, machine, costs)
+			}
+			if a.json {
+				return a.print(plans)
+			}
+			t := a.table(a.out, "SUBSCRIBERS", "CALLS/S", "REGISTRATIONS/S", "CLUSTERS", "NODES EACH", "FIRST LIMIT OF A CLUSTER")
+			for _, p := range plans {
+				first := p.Limits[0]
+				t.add(fmt.Sprint(p.Subscribers), fmt.Sprintf("%.0f", p.Calls), fmt.Sprintf("%.0f", p.Registrations),
+					fmt.Sprint(p.Cells), fmt.Sprint(p.Nodes), fmt.Sprintf("%s, at %d subscribers", first.What, first.Subscribers))
+			}
+			return t.end()
+		},
+	}
+	f := c.Flags()
+	f.IntVar(&subscribers, "subscribers", 0, "`NUMBER` of subscribers (default: 1, 10 and 100 million)")
+	f.Float64Var(&load.Calls, "calls", load.Calls, "`NUMBER` of calls of a subscriber in the busy hour")
+	f.Float64Var(&load.Registrations, "registrations", load.Registrations, "`NUMBER` of registrations of a subscriber in that hour")
+	f.Float64Var(&load.Peak, "peak", load.Peak, "the busiest minute of that hour is `TIMES` its mean")
+	f.Float64Var(&machine.Cores, "cores", machine.Cores, "`NUMBER` of cores of a node")
+	f.Int64Var(&memory, "memory", memory, "memory of a node, in `GB`")
+	f.IntVar(&most, "nodes", most, "most `NODES` of a cluster; more than 5 is not possible today")
+	f.DurationVar(&costs.Call, "call-cpu", costs.Call, "CPU `TIME` of a call, of all nodes together")
+	f.DurationVar(&costs.Registration, "registration-cpu", costs.Registration, "CPU `TIME` of a registration")
+	f.Int64Var(&costs.User, "user-bytes", costs.User, "`BYTES` of memory of a registered user at its node")
+	return c
+}

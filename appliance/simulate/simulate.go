@@ -1,0 +1,123 @@
+// Package simulate turns what things cost into how many machines a number of
+// subscribers takes, and says which limit of a cluster is met first.
+//
+// It is arithmetic on constants that were measured, each beside the command that
+// measures it; docs/scaling.md explains them. It starts nothing and knows nothing
+// of a running cluster. A cluster is taken for even: as many users at each node.
+package simulate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Load is what subscribers do.
+type Load struct {
+	Calls         float64 // of a subscriber in the busy hour
+	Registrations float64 // the same, repeated ones included
+	Peak          float64 // the busiest minute of that hour, as a multiple of its mean
+}
+
+// Machine is one node.
+type Machine struct {
+	Cores  float64
+	Memory int64   // bytes
+	Use    float64 // share of both that may be in use while the partner is dead
+}
+
+// Costs are what was measured.
+type Costs struct {
+	Registration time.Duration // CPU of all processes, with a partner
+	Call         time.Duration
+	Peer         float64 // cores that a node spends on each other one, whatever happens
+
+	Subscriber int64 // bytes of the cluster state, in each process that has it
+	User       int64 // bytes of a registered user at the node that serves
+	Copy       int64 // bytes of one at the partner
+	Process    int64 // bytes of a node without users
+}
+
+// The defaults, and what measures them.
+var (
+	// Usual is a telephone network's busy hour.
+	Usual = Load{Calls: 1.3, Registrations: 2, Peak: 1.5}
+	// Small is a cheap machine.
+	Small = Machine{Cores: 4, Memory: 16 << 30, Use: 0.8}
+	// Measured are those of docs/benchmarks.md.
+	Measured = Costs{
+		Registration: 2500 * time.Microsecond, // go test -bench Registration ./appliance/acceptance; 14 % more for the partner
+		Call:         7100 * time.Microsecond, // go test -bench Call ./appliance/acceptance
+		Peer:         0.039,                   // go test -bench Idle ./appliance/acceptance: 7.7 % of a core with two others
+
+		Subscriber: 230,       // bellwether bench scale: HSS and assignment
+		User:       1100,      // the same: store, P-CSCF and S-CSCF
+		Copy:       900,       // the same: what a partner's users add
+		Process:    200 << 20, // bellwether status of an idle node
+	}
+)
+
+// Limits of a cluster that are no question of its machines.
+const (
+	MaxNodes       = 5         // all are controllers; package config
+	MaxSubscribers = 4 << 20   // package controller/state
+	MaxFlows       = 1_000_000 // phones at one front, of the dead partner included; package controller/front
+
+	processes = 2 // of a node that have the cluster state: front and worker
+	garbage   = 2 // the runtime lets the heap grow to twice what is in use
+	partners  = 2 // who serves while a node is dead: its partner has twice its own load
+)
+
+// Limit is one thing that ends, with how many subscribers of one cluster.
+type Limit struct {
+	What        string `json:"what"`
+	Subscribers int    `json:"subscribers"`
+}
+
+// Limits are those of a cluster of so many nodes, the lowest first.
+func Limits(nodes int, l Load, m Machine, c Costs) []Limit {
+	n := float64(nodes)
+	cores := m.Cores*m.Use - c.Peer*(n-1)
+	perUser := l.Peak * (l.Calls*c.Call.Seconds() + l.Registrations*c.Registration.Seconds()) / 3600
+	bytes := float64(m.Memory)*m.Use/garbage - float64(c.Process)
+	everywhere := float64(processes * c.Subscriber)
+	limits := []Limit{
+		{"CPU", whole(n * cores / (partners * perUser))},
+		{"memory", whole(bytes / (everywhere + float64(partners*c.User+c.Copy)/n))},
+		{"phones at one front", whole(n * MaxFlows / partners)},
+		{"subscribers of one cluster", MaxSubscribers},
+	}
+	slices.SortStableFunc(limits, func(a, b Limit) int { return cmp.Compare(a.Subscribers, b.Subscribers) })
+	return limits
+}
+
+// whole is a number of subscribers; what costs nothing has no end worth telling.
+func whole(f float64) int { return int(min(max(f, 0), 1e15)) }
+
+// Plan is what a number of subscribers takes.
+type Plan struct {
+	Subscribers   int     `json:"subscribers"`
+	Calls         float64 `json:"calls_per_s"`         // at the peak
+	Registrations float64 `json:"registrations_per_s"` // at the peak
+	Cells         int     `json:"cells"`               // clusters; 0: no cluster of such machines serves anybody
+	Nodes         int     `json:"nodes"`               // of each
+	Limits        []Limit `json:"limits"`              // of each, the lowest first
+}
+
+// Capacity plans for subscribers: the smallest cluster with partners that can serve
+// them, else as many as it takes of those that serve the most. A cluster may have
+// as many nodes as most says, at least 3.
+func Capacity(subscribers, most int, l Load, m Machine, c Costs) Plan {
+	second := float64(subscribers) * l.Peak / 3600
+	p := Plan{Subscribers: subscribers, Calls: second * l.Calls, Registrations: second * l.Registrations}
+	able := 0
+	for nodes := 3; nodes <= most && able < subscribers; nodes += 2 { // an even number survives no more
+		if limits := Limits(nodes, l, m, c); p.Limits == nil || limits[0].Subscribers > able {
+			able, p.Nodes, p.Limits = limits[0].Subscribers, nodes, limits
+		}
+	}
+	if able > 0 {
+		p.Cells = (subscribers + able - 1) / able
+	}
+	return p
+}

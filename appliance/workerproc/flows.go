@@ -1,0 +1,88 @@
+package workerproc
+
+import (
+	"net/netip"
+	"strings"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+)
+
+// flows are those that are bound at fronts, and until when. There is one for each
+// phone, so what many have in common is kept once. The zero value is empty.
+type flows struct {
+	until  map[flowID]int64 // Unix milliseconds
+	places []place
+	number map[place]uint32 // in places
+}
+
+// place is what the flows of many phones have in common.
+type place struct {
+	node      string
+	transport sipmsg.Transport
+	local     netip.AddrPort
+	four      bool // IPv4, which is not the same as one written as IPv6
+	zone      string
+}
+
+// flowID is a flow beside its place.
+type flowID struct {
+	place uint32
+	port  uint16
+	host  [16]byte
+	conn  uint64
+}
+
+func split(f sipmsg.Flow) (place, flowID) {
+	host := f.Remote.Addr()
+	return place{f.Node, f.Transport, f.Local, host.Is4(), host.Zone()},
+		flowID{port: f.Remote.Port(), host: host.As16(), conn: f.Conn}
+}
+
+func (s *flows) set(f sipmsg.Flow, until time.Time) {
+	at, id := split(f)
+	n, ok := s.number[at]
+	if !ok {
+		if s.until == nil {
+			s.until, s.number = map[flowID]int64{}, map[place]uint32{}
+		}
+		at.node, at.zone = strings.Clone(at.node), strings.Clone(at.zone) // they outlive the message's buffer
+		n = uint32(len(s.places))
+		s.places, s.number[at] = append(s.places, at), n
+	}
+	id.place = n
+	s.until[id] = until.UnixMilli()
+}
+
+func (s *flows) get(f sipmsg.Flow) (until time.Time, ok bool) {
+	at, id := split(f)
+	if id.place, ok = s.number[at]; !ok {
+		return time.Time{}, false
+	}
+	ms, ok := s.until[id]
+	return time.UnixMilli(ms), ok
+}
+
+func (s *flows) remove(f sipmsg.Flow) {
+	at, id := split(f)
+	if n, ok := s.number[at]; ok {
+		id.place = n
+		delete(s.until, id)
+	}
+}
+
+// which lists the flows that fit.
+func (s *flows) which(fits func(sipmsg.Flow) bool) (out []sipmsg.Flow) {
+	for id := range s.until {
+		p := s.places[id.place]
+		host := netip.AddrFrom16(id.host).WithZone(p.zone)
+		if p.four {
+			host = host.Unmap()
+		}
+		f := sipmsg.Flow{Node: p.node, Transport: p.transport, Local: p.local, Remote: netip.AddrPortFrom(host, id.port), Conn: id.conn}
+		if fits(f) {
+			out = append(out, f)
+		}
+	}
+	return out
+}

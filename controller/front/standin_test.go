@@ -1,0 +1,52 @@
+package front
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"bellwether/cscf/token"
+)
+
+// TestTheFrontStandsInForAWorkerProcess that has a port of its own, as long as it is to,
+// though the process keeps its socket.
+func TestTheFrontStandsInForAWorkerProcess(t *testing.T) {
+	f := newFront(t, newCluster(t))
+	w := connect(t, f, p1)
+	lc := net.ListenConfig{Control: prepare(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) })}
+	pc, err := lc.ListenPacket(context.Background(), "udp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pc.Close()
+	port := pc.LocalAddr().(*net.UDPAddr).AddrPort()
+	ph := newPhone(t)
+	bye := message("BYE sip:bob@ims.test SIP/2.0", "Route: <sip:"+seal(t, token.Binding, p1)+"@"+port.String()+";lr>")
+	own := func() bool {
+		t.Helper()
+		ph.send(port, bye)
+		_ = pc.SetReadDeadline(time.Now().Add(time.Second))
+		n, _, err := pc.ReadFrom(make([]byte, 4096))
+		return err == nil && n == len(bye)
+	}
+
+	if !own() {
+		t.Error("the process does not get what comes to its port")
+	}
+	if err := f.StandIn([]Entry{{'p', port}}); err != nil {
+		t.Fatal(err)
+	}
+	ph.send(port, bye)
+	if s := w.next(t); string(s.Raw) != bye || s.Flow.Local != port || s.Flow.Remote != ph.addr {
+		t.Errorf("the front gives the worker that serves the group %+v", s)
+	}
+	if err := f.StandIn(nil); err != nil {
+		t.Fatal(err)
+	}
+	if !own() {
+		t.Error("the process does not get its port back")
+	}
+}

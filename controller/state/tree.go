@@ -1,0 +1,314 @@
+package state
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// maxNode is how many entries a node of a tree has at most. A change copies the
+// nodes on its way, so more would cost time, and fewer memory.
+const maxNode = 48
+
+// tree is a sorted map that never changes: a B+ tree whose versions share what
+// they have in common. The zero value is empty.
+type tree[T any] struct {
+	root *twig[T] // nil: empty
+	n    int
+}
+
+// twig is a node of a tree. A leaf has values; any other one has children, and of
+// each the least key, or, of the first one, one that is not greater.
+type twig[T any] struct {
+	edit     uint64 // that may change it; all others copy it
+	keys     []string
+	values   []T
+	children []*twig[T]
+}
+
+func (t tree[T]) len() int { return t.n }
+
+// get returns what is under a key.
+func (t tree[T]) get(key string) (v T, ok bool) {
+	if leaf, i := t.find(key); leaf != nil {
+		return leaf.values[i], true
+	}
+	return v, false
+}
+
+// own returns the tree's own copy of a key, so that others need not keep theirs.
+func (t tree[T]) own(key string) (string, bool) {
+	if leaf, i := t.find(key); leaf != nil {
+		return leaf.keys[i], true
+	}
+	return "", false
+}
+
+// find returns the leaf with a key, and where it is there; nil: nowhere.
+func (t tree[T]) find(key string) (leaf *twig[T], at int) {
+	n := t.root
+	if n == nil {
+		return nil, 0
+	}
+	for n.children != nil {
+		n = n.children[n.child(key)]
+	}
+	if i, ok := slices.BinarySearch(n.keys, key); ok {
+		return n, i
+	}
+	return nil, 0
+}
+
+// child is the place of the child that a key belongs to.
+func (n *twig[T]) child(key string) int {
+	i, ok := slices.BinarySearch(n.keys[1:], key)
+	if ok {
+		i++
+	}
+	return i
+}
+
+// all goes through the entries in order.
+func (t tree[T]) all() iter.Seq2[string, T] { return t.from("") }
+
+// under goes through those whose keys have a prefix.
+func (t tree[T]) under(prefix string) iter.Seq2[string, T] {
+	return func(yield func(string, T) bool) {
+		for k, v := range t.from(prefix) {
+			if !strings.HasPrefix(k, prefix) || !yield(k, v) {
+				return
+			}
+		}
+	}
+}
+
+// values goes through the values in the order of their keys.
+func (t tree[T]) values() iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for _, v := range t.all() {
+			if !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// from goes through the entries whose keys are not less than a key.
+func (t tree[T]) from(key string) iter.Seq2[string, T] {
+	return func(yield func(string, T) bool) {
+		if t.root != nil {
+			t.root.from(key, yield)
+		}
+	}
+}
+
+func (n *twig[T]) from(key string, yield func(string, T) bool) bool {
+	if n.children != nil {
+		for i := n.child(key); i < len(n.children); i++ {
+			if !n.children[i].from(key, yield) {
+				return false
+			}
+		}
+		return true
+	}
+	i, _ := slices.BinarySearch(n.keys, key)
+	for ; i < len(n.keys); i++ {
+		if !yield(n.keys[i], n.values[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// before goes through the entries whose keys are less than a key, the greatest
+// first.
+func (t tree[T]) before(key string) iter.Seq2[string, T] {
+	return func(yield func(string, T) bool) {
+		if t.root != nil {
+			t.root.before(key, yield)
+		}
+	}
+}
+
+func (n *twig[T]) before(key string, yield func(string, T) bool) bool {
+	if n.children != nil {
+		for i := n.child(key); i >= 0; i-- {
+			if !n.children[i].before(key, yield) {
+				return false
+			}
+		}
+		return true
+	}
+	i, _ := slices.BinarySearch(n.keys, key)
+	for i--; i >= 0; i-- {
+		if !yield(n.keys[i], n.values[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// first returns the entry with the least key.
+func (t tree[T]) first() (key string, v T) {
+	for k, v := range t.all() {
+		return k, v
+	}
+	return "", v
+}
+
+// last returns the entry with the greatest key.
+func (t tree[T]) last() (key string, v T) {
+	n := t.root
+	if n == nil {
+		return "", v
+	}
+	for n.children != nil {
+		n = n.children[len(n.children)-1]
+	}
+	i := len(n.keys) - 1
+	return n.keys[i], n.values[i]
+}
+
+// table is a tree in the making. A copy of its tree is a version that stays as it
+// is only if nothing more is changed in the table.
+type table[T any] struct {
+	tree[T]
+	edit uint64
+}
+
+var edits atomic.Uint64
+
+// open begins to change a tree, which itself stays as it is.
+func open[T any](t tree[T]) table[T] { return table[T]{tree: t, edit: edits.Add(1)} }
+
+// fixed returns the tree as it is now, whatever is changed later.
+func (t *table[T]) fixed() tree[T] {
+	t.edit = edits.Add(1)
+	return t.tree
+}
+
+func (t *table[T]) put(key string, v T) {
+	if t.root == nil {
+		t.root = &twig[T]{edit: t.edit}
+	}
+	t.root = t.root.mine(t.edit)
+	added, right := t.root.put(t.edit, key, v)
+	if added {
+		t.n++
+	}
+	if right != nil {
+		t.root = &twig[T]{edit: t.edit, keys: []string{t.root.keys[0], right.keys[0]}, children: []*twig[T]{t.root, right}}
+	}
+}
+
+// mine returns the node, or a copy, that an edit may change.
+func (n *twig[T]) mine(edit uint64) *twig[T] {
+	if n.edit == edit {
+		return n
+	}
+	return &twig[T]{edit: edit, keys: slices.Clone(n.keys), values: slices.Clone(n.values), children: slices.Clone(n.children)}
+}
+
+// put changes a node that is the edit's own. What does not fit in goes to a new
+// node on its right.
+func (n *twig[T]) put(edit uint64, key string, v T) (added bool, right *twig[T]) {
+	if n.children != nil {
+		i := n.child(key)
+		n.children[i] = n.children[i].mine(edit)
+		added, more := n.children[i].put(edit, key, v)
+		if more != nil {
+			n.keys = insert(n.keys, i+1, more.keys[0])
+			n.children = insert(n.children, i+1, more)
+		}
+		return added, n.split(edit, i+1)
+	}
+	i, ok := slices.BinarySearch(n.keys, key)
+	if ok { // the key, too: it may share its memory with the value
+		n.keys[i], n.values[i] = key, v
+		return false, nil
+	}
+	n.keys, n.values = insert(n.keys, i, key), insert(n.values, i, v)
+	return true, n.split(edit, i)
+}
+
+// insert is slices.Insert for lists that are many and change seldom: it leaves
+// little room.
+func insert[T any](list []T, i int, v T) []T {
+	if len(list) == cap(list) {
+		list = append(make([]T, 0, len(list)+max(1, min(len(list)/2, 4))), list...)
+	}
+	return slices.Insert(list, i, v)
+}
+
+// split takes the right part of a node that has become too large. Where entries
+// come in order only the new one goes, so that nodes are full.
+func (n *twig[T]) split(edit uint64, added int) *twig[T] {
+	if len(n.keys) <= maxNode {
+		return nil
+	}
+	at := len(n.keys) / 2
+	if added == len(n.keys)-1 {
+		at = added
+	}
+	right := &twig[T]{edit: edit, keys: slices.Clone(n.keys[at:])}
+	n.keys = slices.Clone(n.keys[:at])
+	if n.children != nil {
+		right.children, n.children = slices.Clone(n.children[at:]), slices.Clone(n.children[:at])
+	} else {
+		right.values, n.values = slices.Clone(n.values[at:]), slices.Clone(n.values[:at])
+	}
+	return right
+}
+
+func (t *table[T]) remove(key string) (old T, ok bool) {
+	if old, ok = t.get(key); !ok {
+		return old, false
+	}
+	t.n--
+	t.root = t.root.mine(t.edit)
+	t.root.remove(t.edit, key)
+	for len(t.root.children) == 1 {
+		t.root = t.root.children[0]
+	}
+	if len(t.root.keys) == 0 {
+		t.root = nil
+	}
+	return old, true
+}
+
+// remove takes a key that is there out of a node that is the edit's own.
+func (n *twig[T]) remove(edit uint64, key string) {
+	if n.children == nil {
+		i, _ := slices.BinarySearch(n.keys, key)
+		n.keys, n.values = slices.Delete(n.keys, i, i+1), slices.Delete(n.values, i, i+1)
+		return
+	}
+	i := n.child(key)
+	c := n.children[i].mine(edit)
+	n.children[i] = c
+	c.remove(edit, key)
+	switch {
+	case len(c.keys) == 0:
+		n.drop(i)
+		return
+	case len(c.keys) > maxNode/4 || len(n.children) == 1:
+		return
+	}
+	// A small one joins a neighbour that has room for it.
+	left := max(i-1, 0)
+	a, b := n.children[left], n.children[left+1]
+	if len(a.keys)+len(b.keys) > maxNode {
+		return
+	}
+	if b.children != nil { // the first key of b's may be less than all that is there
+		b = b.mine(edit)
+		b.keys[0] = n.keys[left+1]
+	}
+	n.children[left] = &twig[T]{edit: edit, keys: slices.Concat(a.keys, b.keys), values: slices.Concat(a.values, b.values), children: slices.Concat(a.children, b.children)}
+	n.drop(left + 1)
+}
+
+func (n *twig[T]) drop(child int) {
+	n.keys, n.children = slices.Delete(n.keys, child, child+1), slices.Delete(n.children, child, child+1)
+}
