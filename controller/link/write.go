@@ -58,7 +58,7 @@ func (c *Conn) write() error {
 		case <-tick.C:
 			c.mu.Lock()
 			if len(c.queue) == 0 && !c.busy {
-				c.spare = nil // the link is quiet: what a burst needed is let go
+				c.queue, c.spare = nil, nil // the link is quiet: what a burst needed is let go
 			}
 			c.queue = appendHeader(c.queue, frameAlive, 0)
 			c.push()
@@ -72,11 +72,11 @@ func (c *Conn) write() error {
 func (c *Conn) flush() error {
 	for {
 		c.mu.Lock()
-		out := c.swap()
-		if c.busy = len(out) > 0 && c.ctx.Err() == nil; !c.busy {
+		if c.busy = len(c.queue) > 0 && c.ctx.Err() == nil; !c.busy {
 			c.mu.Unlock()
 			return nil
 		}
+		out := c.swap()
 		c.mu.Unlock()
 		for rest := out; len(rest) > 0; {
 			n := min(len(rest), writeChunk)
