@@ -28,8 +28,9 @@
 // Failures: what cannot be parsed is answered 400 or dropped; a core that does
 // not answer ends a call or REGISTER after 32 s (RFC 3261, Timers B and F), and
 // refreshes of a registration are tried again until they work. A broken
-// connection ends the requests that wait for their answers, not the calls; it is
-// made again with growing pauses, and the phone registers again over it.
+// connection ends the requests outside dialogs that wait for their answers, not the
+// calls; it is made again with growing pauses, and over it the phone repeats what waits
+// inside dialogs, and registers again.
 //
 // Locks: none is held while another is taken, or while a message is sent, but
 // call.audioMu, under which the clock and the session of the audio take theirs.

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -58,6 +59,7 @@ type handler interface {
 type client struct {
 	tx       *sip.ClientTx
 	flow     flow
+	answered bool // it got a final response; of the reader only
 	rejected bool // an INVITE got a final response other than 2xx; of the reader only
 }
 
@@ -75,7 +77,18 @@ func (f flow) WriteMsg(m sip.Message) error {
 	defer buffers.Put(buf)
 	buf.Reset()
 	m.StringWrite(buf)
-	return f.e.wire.send(buf.Bytes(), f.to)
+	err := f.e.wire.send(buf.Bytes(), f.to)
+	if errors.Is(err, errConnectionLost) && lasting(m) {
+		return nil // as a datagram that is lost
+	}
+	return err
+}
+
+// lasting reports whether the transaction of a message outlives its connection: that
+// of a response, whose request comes again, and that of a request inside a dialog.
+func lasting(m sip.Message) bool {
+	_, request := m.(*sip.Request)
+	return !request || m.To().Params.Has("tag")
 }
 
 func (f flow) LocalAddr() net.Addr    { return net.UDPAddrFromAddrPort(f.e.wire.local()) }
@@ -252,6 +265,7 @@ func (e *endpoint) response(res *sip.Response) {
 		return
 	}
 	c.rejected = invite.IsInvite() && res.StatusCode >= 300
+	c.answered = c.answered || !res.IsProvisional()
 	c.tx.Receive(res)
 }
 
@@ -304,16 +318,28 @@ func (e *endpoint) start(req *sip.Request, to netip.AddrPort) (*sip.ClientTx, er
 	return tx, nil
 }
 
-// abandon ends the client transactions whose responses cannot come any more.
-func (e *endpoint) abandon() {
+// waiting lists the client transactions.
+func (e *endpoint) waiting() []*client {
 	e.mu.Lock()
-	var txs []sip.Transaction
-	for _, c := range e.clients {
-		txs = append(txs, c.tx)
+	defer e.mu.Unlock()
+	return slices.Collect(maps.Values(e.clients))
+}
+
+// abandon ends the client transactions that do not outlive a connection.
+func (e *endpoint) abandon() {
+	for _, c := range e.waiting() {
+		if !lasting(c.tx.Origin()) {
+			c.tx.Terminate()
+		}
 	}
-	e.mu.Unlock()
-	for _, tx := range txs {
-		tx.Terminate()
+}
+
+// resume sends the others again over the next one, from the reader's goroutine.
+func (e *endpoint) resume() {
+	for _, c := range e.waiting() {
+		if req := c.tx.Origin(); lasting(req) && !c.answered {
+			_ = c.flow.WriteMsg(req) // or over the one after that
+		}
 	}
 }
 
@@ -365,7 +391,9 @@ func (e *endpoint) via() *sip.ViaHeader {
 // close ends all transactions, the wire and the reader.
 func (e *endpoint) close() {
 	e.wire.close()
-	e.abandon()
+	for _, c := range e.waiting() {
+		c.tx.Terminate()
+	}
 	e.refuse()
 	<-e.ended
 	e.refuse() // the reader may have begun one more

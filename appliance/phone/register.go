@@ -143,6 +143,7 @@ func (p *Phone) register(ctx context.Context, expires time.Duration) error {
 // reconnected registers again over the connection that replaced a broken one
 // (RFC 5626 §4.2.1): the P-CSCF reaches the phone by the old one.
 func (p *Phone) reconnected() {
+	p.ep.resume()
 	p.reg.mu.Lock()
 	once := !p.reg.expires.IsZero()
 	p.reg.mu.Unlock()

@@ -174,7 +174,7 @@ func (s *stream) send(b []byte, _ netip.AddrPort) error {
 	conn.SetWriteDeadline(time.Now().Add(writeLimit))
 	if _, err := conn.Write(b); err != nil {
 		conn.Close() // a part of the message may be out: read ends
-		return err
+		return fmt.Errorf("%w: %w", errConnectionLost, err)
 	}
 	return nil
 }
