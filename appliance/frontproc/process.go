@@ -224,9 +224,9 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if err != nil {
 		return err
 	}
-	p.serve(ctx, &wg, adm, admin.Handler(source{p}))
+	p.serve(ctx, &wg, adm, p.adminAPI())
 	visits := newVisits(m.HandlePeople(access.Protocol), p.ctl.State)
-	p.serve(ctx, &wg, visits, admin.Handler(source{p})) // whose watches leave room for those at the socket
+	p.serve(ctx, &wg, visits, p.adminAPI()) // whose watches leave room for those at the socket
 	wg.Go(func() { visits.watch(ctx) })
 	if cfg.Metrics.Listen.IsValid() {
 		l, err := net.Listen("tcp", cfg.Metrics.Listen.String())

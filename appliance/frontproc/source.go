@@ -3,12 +3,14 @@ package frontproc
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"bellwether/appliance/workerlink"
+	"bellwether/controller/admin"
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -16,6 +18,21 @@ import (
 )
 
 const settleWithin = time.Second // for a change to reach the worker processes
+
+// catchUpWithin is how long a question waits for what the leader knows.
+const catchUpWithin = 300 * time.Millisecond
+
+// adminAPI answers from a state that holds what was done before the question, at
+// whichever node. Where the leader does not tell in time, this node says what it knows.
+func (p *Process) adminAPI() http.Handler {
+	h := admin.Handler(source{p})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), catchUpWithin)
+		_ = p.ctl.CatchUp(ctx)
+		cancel()
+		h.ServeHTTP(w, r)
+	})
+}
 
 // source is what the admin API reads and changes (admin.Source).
 type source struct{ p *Process }

@@ -22,6 +22,7 @@ const (
 	proposePath  = "/v1/propose"
 	reservePath  = "/v1/reserve"
 	transferPath = "/v1/transfer"
+	appliedPath  = "/v1/applied"
 	maxReply     = 8 << 20
 	maxRefusal   = 1 << 10 // bytes of a refusal's text
 )
@@ -70,6 +71,7 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+proposePath, c.onlyMembers(c.answerPropose))
 	c.mux.HandleFunc("POST "+reservePath, c.onlyMembers(c.answerReserve))
 	c.mux.HandleFunc("POST "+transferPath, c.onlyMembers(c.answerTransfer))
+	c.mux.HandleFunc("POST "+appliedPath, c.onlyMembers(c.answerApplied))
 	c.mux.HandleFunc("POST "+foundingPath, c.answerFounding)
 	c.mux.HandleFunc("POST "+rejoinPath, c.onlyMembers(c.answerRejoin))
 	c.mux.HandleFunc("POST "+votePath, c.onlyMembers(c.answerVote))

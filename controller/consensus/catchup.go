@@ -1,0 +1,30 @@
+package consensus
+
+import (
+	"context"
+	"net/http"
+
+	"bellwether/controller/state"
+)
+
+// CatchUp waits until the local copy shows every command that any member had reported
+// as done before the call. It fails with ErrNoLeader if none is known, or when ctx
+// ends. A leader that is deposed and does not know yet may miss its successor's.
+func (c *Controller) CatchUp(ctx context.Context) error {
+	if leader, _ := c.Leader(); leader == c.cfg.Node {
+		return nil
+	}
+	var index uint64
+	// Not by the connections that leases need.
+	err := c.askLeader(ctx, struct{}{}, func(ctx context.Context, leader string, body []byte) error {
+		return c.askBy(ctx, c.client, leader, appliedPath, body, &index)
+	})
+	if err == nil {
+		_, err = c.Wait(ctx, func(s *state.State) bool { return s.Index() >= index })
+	}
+	return err
+}
+
+func (c *Controller) answerApplied(w http.ResponseWriter, _ *http.Request) {
+	answer(w, c.State().Index(), nil)
+}

@@ -1,0 +1,21 @@
+package consensus
+
+import (
+	"fmt"
+	"testing"
+
+	"bellwether/controller/state"
+)
+
+func TestAMemberThatCaughtUpKnowsWhatAnotherOneDid(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	for i := range 10 {
+		done := c.propose(c.leader(), state.Command{Set: &state.Set{Name: state.TakeoversSetting, Value: fmt.Sprint(i + 1)}})
+		for _, m := range c.followers() {
+			eventually(t, func() bool { return m.CatchUp(c.ctx()) == nil })
+			if got := m.State().Index(); got < done.Index {
+				t.Fatalf("its copy is at %d, the command at %d", got, done.Index)
+			}
+		}
+	}
+}
