@@ -186,7 +186,9 @@ func carryOut(t testing.TB, n *localcluster.Node, kind, target string) (res api.
 	t.Helper()
 	r := api.PlanRequest{Kind: kind, Target: target}
 	eventually(t, 30*time.Second, func() string {
-		synced(t, n)
+		if kind != api.NodeResume { // a drained node stands by for nobody
+			synced(t, n)
+		}
 		p, err := n.Admin.Plan(within(t, 10*time.Second), r)
 		if err == nil {
 			res, err = n.Admin.RunPlan(within(t, 20*time.Second), api.PlanRun{Request: r, Basis: p.Basis}, nil)

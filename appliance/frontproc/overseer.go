@@ -82,8 +82,9 @@ type reign struct {
 }
 
 type hearing struct {
-	at   time.Duration
-	ages map[string]int64
+	at         time.Duration
+	ages       map[string]int64
+	frontStill bool
 }
 
 // renewal is a question for a lease that waits for a majority.
@@ -313,6 +314,7 @@ func (o *overseer) view(r *reign, now time.Duration) failover.View {
 			node.Leaving = max(now-r.leaving[n.Name].since, 1)
 		}
 		if h, ok := r.heard[n.Name]; ok {
+			node.FrontStill = h.frontStill
 			node.Heard = make(map[string]time.Duration, len(h.ages))
 			for other, ms := range h.ages {
 				node.Heard[other] = now - h.at + time.Duration(ms)*time.Millisecond
@@ -386,7 +388,7 @@ func (r *reign) answer(w *renewal, now time.Duration, st *state.State) workerlin
 		return workerlink.RenewReply{}
 	}
 	if !w.front {
-		r.heard[w.msg.Node] = hearing{w.came, w.msg.Heard}
+		r.heard[w.msg.Node] = hearing{w.came, w.msg.Heard, w.msg.FrontStill}
 	}
 	return workerlink.RenewReply{Granted: true, ValidMS: valid.Milliseconds(), Index: st.Index()}
 }

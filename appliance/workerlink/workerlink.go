@@ -41,8 +41,9 @@ const (
 	Propose = "propose" // worker to front, call: encoded state.Command, state.Result
 	Reserve = "reserve" // worker to front, call: ReserveMsg, ReserveReply
 	Renew   = "renew"   // worker to front, call: RenewMsg, RenewReply
+	Ping    = "ping"    // worker to its own front, call: nothing, nothing
 
-	// worker to front, which passes it to who serves the group, call: ContactsMsg, the answer of scscf.CSCF.Contacts
+	// worker to front, which passes it to who serves the group, call: ContactsMsg, the answer of its role's Contacts
 	Contacts = "contacts"
 
 	StateUpdate = "state" // front to worker, notification: UpdateMsg
@@ -105,6 +106,8 @@ type RenewMsg struct {
 	Index    uint64           `cbor:"3,keyasint"`           // of the copy of the cluster state that it acts on
 	Heard    map[string]int64 `cbor:"4,keyasint,omitempty"` // partner's node to the age in ms of its last heartbeat
 	AgeMS    int64            `cbor:"5,keyasint,omitempty"` // of the process
+	// FrontStill says that the front of its node has not answered it for half a second.
+	FrontStill bool `cbor:"6,keyasint,omitempty"`
 }
 
 // RenewReply grants the lease, or not.
@@ -303,11 +306,11 @@ type ReserveMsg struct {
 	User string `cbor:"2,keyasint"`
 }
 
-// ContactsMsg asks the S-CSCF of a group for the contacts of a user who moves to
-// another group.
+// ContactsMsg asks the P- or S-CSCF of a group for the contacts of a user who moves
+// between groups.
 type ContactsMsg struct {
 	Group uint32 `cbor:"1,keyasint"`
-	IMPI  string `cbor:"2,keyasint"`
+	Key   string `cbor:"2,keyasint"` // at an S-CSCF the IMPI, at a P-CSCF that of a binding
 }
 
 // ReserveReply names the reserved group, or why the state gives none. As with

@@ -42,7 +42,7 @@ var messages = []any{
 	},
 	LoadsMsg{Loads: map[uint32]float64{1: 0.5}, Leader: true},
 	ReserveMsg{Kind: "s-cscf", User: "u"},
-	ContactsMsg{Group: 1, IMPI: "u"},
+	ContactsMsg{Group: 1, Key: "u"},
 	ReserveReply{Group: 1, Err: &state.Error{Code: state.NoWorker, Text: "none"}},
 	UserMsg{AOR: "sip:u@x", IMPI: "u@x"},
 	UserReply{Bindings: []Binding{{

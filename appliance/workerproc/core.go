@@ -51,10 +51,10 @@ func (c core) Reserve(kind state.Kind, user string, done func(state.GroupID, err
 	})
 }
 
-// Contacts asks the S-CSCF of another group, wherever that is served.
-func (c core) Contacts(group state.GroupID, impi string, done func([]byte, error)) {
+// Contacts asks the P- or S-CSCF of another group, wherever that is served.
+func (c core) Contacts(group state.GroupID, key string, done func([]byte, error)) {
 	c.e.p.background(func(ctx context.Context) {
-		done(c.e.p.ask(ctx, bySIP, workerlink.Contacts, workerlink.Encode(workerlink.ContactsMsg{Group: group, IMPI: impi})))
+		done(c.e.p.ask(ctx, bySIP, workerlink.Contacts, workerlink.Encode(workerlink.ContactsMsg{Group: group, Key: key})))
 	})
 }
 

@@ -42,7 +42,7 @@ type engine struct {
 	bindings func(workerlink.UserMsg) []workerlink.Binding // nil for a role without users
 	refused  func(impi string) scscf.Refusal               // of an S-CSCF
 	calls    func() []workerlink.Call                      // nil for a role without calls
-	contacts func(impi string) ([]byte, error)             // nil but for an S-CSCF
+	contacts func(key string) ([]byte, error)              // nil for a role without users
 	layerCfg transaction.Config
 	layers   []*transaction.Layer // by shard; nil until first used
 	pending  []int                // requests in flight by shard, as counted in inFlight

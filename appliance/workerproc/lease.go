@@ -91,6 +91,7 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 	asked := p.clock()
 	b, err := f.control.Call(ctx, workerlink.Renew, workerlink.Encode(workerlink.RenewMsg{
 		Node: p.cfg.Node.Name, Instance: p.instance, Index: p.State().Index(), Heard: p.heard(), AgeMS: max(1, time.Since(p.began).Milliseconds()),
+		FrontStill: p.links.ownStandsStill(),
 	}))
 	if err != nil {
 		return false // another front may have an answer

@@ -62,6 +62,7 @@ type front struct {
 	node       string
 	leaderless int       // reports in a row that said it knows no leader
 	stale      time.Time // until then its state counts as behind that of the leader
+	still      bool      // it is the own one, and answers nothing: see watch
 }
 
 // front returns the front of a node, or nil.
@@ -128,7 +129,7 @@ func (l *links) ranked() []*front {
 }
 
 func (f *front) rank() int {
-	if f.leaderless >= leaderlessAfter || time.Now().Before(f.stale) {
+	if f.still || f.leaderless >= leaderlessAfter || time.Now().Before(f.stale) {
 		return 1
 	}
 	return 0
@@ -209,12 +210,13 @@ func (l *links) heard(c *link.Conn, leader bool) {
 	l.refeed()
 }
 
-// toward returns the front that is nearest to the worker that serves a group.
+// toward returns the front that is nearest to the worker that serves a group: that of
+// its node, unless that has lost its address, as one does that stands still.
 func (l *links) toward(group uint32) *front {
 	st := l.p.State()
 	if g, ok := st.Group(group); ok {
 		if w, ok := st.Worker(g.Serving); ok {
-			if f := l.front(w.Node); f != nil {
+			if f := l.front(st.Holder(w.Node)); f != nil {
 				return f
 			}
 		}
@@ -279,6 +281,9 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 		go func() { done <- c.Run() }()
 	}
 	l.greet(f)
+	if node == l.p.cfg.Node.Name {
+		l.watch(ctx, f)
+	}
 	err = <-done
 	f.Close()
 	<-done
@@ -422,9 +427,9 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 			return nil, err
 		}
 		if e := p.engine(m.Group); e != nil && e.contacts != nil {
-			return e.contacts(m.IMPI)
+			return e.contacts(m.Key)
 		}
-		return nil, fmt.Errorf("no S-CSCF of group %d is here", m.Group)
+		return nil, fmt.Errorf("no P- or S-CSCF of group %d is here", m.Group)
 	case workerlink.CDRs:
 		return p.callRecords(payload)
 	case workerlink.Trace:

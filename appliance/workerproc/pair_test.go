@@ -33,13 +33,15 @@ type two struct {
 	t   *testing.T
 	dir string
 
-	mu    sync.Mutex
-	st    *state.State
-	hubs  map[string]*hub
-	wire  []*sipmsg.Message // what went to phones
-	dead  map[string]bool   // nodes whose worker process is cut off
-	split bool              // no majority of the controllers is there
-	procs map[string]*process
+	mu      sync.Mutex
+	st      *state.State
+	hubs    map[string]*hub
+	wire    []*sipmsg.Message              // what went to phones
+	dead    map[string]bool                // nodes whose worker process is cut off
+	still   map[string]chan struct{}       // fronts that answer nothing until that is closed
+	renewed map[string]workerlink.RenewMsg // the last one, by node
+	split   bool                           // no majority of the controllers is there
+	procs   map[string]*process
 
 	before func() // called before credentials are sent
 	lan    *lan
@@ -76,6 +78,7 @@ func pairBy(t *testing.T, method string, story func(t *testing.T, c *two)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTwo(t, dir, method)
 		c.begin("n1")
+		sleep(time.Second) // its groups come first, and so get the first users
 		c.begin("n2")
 		sleep(3 * time.Second)
 		for _, k := range state.Kinds {
@@ -93,6 +96,7 @@ func pairBy(t *testing.T, method string, story func(t *testing.T, c *two)) {
 
 func newTwo(t *testing.T, dir, method string) *two {
 	c := &two{t: t, dir: dir, st: state.New(), hubs: map[string]*hub{}, dead: map[string]bool{}, procs: map[string]*process{}, lan: newLAN()}
+	c.renewed = map[string]workerlink.RenewMsg{}
 	c.lan.entry = c.arrives
 	for _, n := range []string{"n1", "n2", "n3"} {
 		c.hubs[n] = &hub{c: c, node: n, peers: map[*link.Conn]*hubPeer{}}
@@ -326,13 +330,20 @@ func (h *hub) Notify(l *link.Conn, method string, payload []byte) {
 
 func (h *hub) Call(_ *link.Conn, method string, payload []byte) ([]byte, error) {
 	h.c.mu.Lock()
-	split := h.c.split
+	split, still := h.c.split, h.c.still[h.node]
 	h.c.mu.Unlock()
+	if still != nil {
+		<-still
+	}
 	if split {
 		return nil, errors.New("there is no leader")
 	}
 	switch method {
 	case workerlink.Renew:
+		m := decoded[workerlink.RenewMsg](h.c.t, payload)
+		h.c.mu.Lock()
+		h.c.renewed[m.Node] = m
+		h.c.mu.Unlock()
 		return workerlink.Encode(workerlink.RenewReply{Granted: true, ValidMS: 800, Index: h.c.state().Index()}), nil
 	case workerlink.Propose:
 		cmd, err := state.DecodeCommand(payload)

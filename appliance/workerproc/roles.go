@@ -109,7 +109,7 @@ func (e *engine) play(sealer *token.Sealer, addr netip.AddrPort, g state.Group, 
 			Group: g.ID, Sealer: sealer, ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr), Domain: p.cfg.SIP.Domain, Doubted: doubted, Log: p.log,
 		}, c, p.store)
 		r.Load()
-		e.role = r
+		e.role, e.contacts = r, r.Contacts
 		e.figures = func() figures {
 			f := r.Figures()
 			return figures{users: f.Users, lost: f.Lost, lostAt: f.LostAt}

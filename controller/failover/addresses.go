@@ -31,13 +31,13 @@ func (s *step) moveAddress(node, from, to string) {
 }
 
 // frontGone reports whether a node holds its addresses no longer: its front is
-// gone, and its workers are, or have been without it for a while.
+// gone, and its workers are, or see it stand still, or have been without it for a while.
 func (s *step) frontGone(name string) bool {
 	n := s.node(name)
 	if !n.FrontOver || n.FrontAge < 0 && s.Now < s.cold {
 		return false
 	}
-	if s.Now-s.fronts[name] >= FrontAlone || n.Ended {
+	if s.Now-s.fronts[name] >= FrontAlone || n.Ended || n.FrontStill && n.Alive() {
 		return true
 	}
 	return n.Over && !s.heard(name)

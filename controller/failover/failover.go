@@ -52,8 +52,9 @@ type Node struct {
 	// Heard is how long ago its worker process heard that of another node, by name.
 	Heard map[string]time.Duration
 
-	FrontAge  time.Duration // since its front process was heard; negative: never by this leader
-	FrontOver bool          // its front process has given up every address it holds
+	FrontAge   time.Duration // since its front process was heard; negative: never by this leader
+	FrontOver  bool          // its front process has given up every address it holds
+	FrontStill bool          // its worker process says that its front process answers nothing
 
 	Leaving time.Duration // since its front process said that the node is about to stop; 0: it did not
 }

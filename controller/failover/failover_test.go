@@ -349,6 +349,17 @@ func TestFrontAloneLosesItsAddresses(t *testing.T) {
 	}
 }
 
+func TestAFrontThatStandsStillLosesItsAddressesWithItsLease(t *testing.T) {
+	for over, want := range map[bool]string{true: "0s n1@n1>n2", false: ""} {
+		still := well
+		still.FrontAge, still.FrontOver, still.FrontStill = 700*time.Millisecond, over, true
+		_, log := run(t, failover.Begin(0, false), three(t), 0, 10*time.Second, map[string]failover.Node{"n1": still, "n2": well, "n3": well})
+		if got := strings.Join(log, "; "); got != want {
+			t.Errorf("its lease is over %v: decided %q, want %q", over, got, want)
+		}
+	}
+}
+
 // An operator may be about to stop a drained node, so addresses go there last.
 func TestAddressesGoToADrainedNodeLast(t *testing.T) {
 	lame := well

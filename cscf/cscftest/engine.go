@@ -490,10 +490,15 @@ func (e *Engine) Reconnected(was sipmsg.Flow) {
 
 // Unreachable tells the engine's layers that a peer is gone.
 func (e *Engine) Unreachable(peer transaction.Peer) {
+	e.Lost(peer)
+	e.c.Settle()
+}
+
+// Lost is Unreachable without waiting for what follows.
+func (e *Engine) Lost(peer transaction.Peer) {
 	for _, q := range e.queues {
 		q.Post(func() { q.layer.Unreachable(peer) })
 	}
-	e.c.Settle()
 }
 
 // Moved tells the engine's layers that groups have another server.

@@ -233,7 +233,9 @@ func (c *Cluster) front(f sipmsg.Flow, m *sipmsg.Message) *Engine {
 	}
 	if to, err := m.To(); g == 0 && m.Method() == "REGISTER" && err == nil {
 		if u, err := sipmsg.ParseURI(to.URI); err == nil {
-			g, _ = c.state.Assignment(state.PCSCF, u.AOR())
+			if at, stays := c.state.Settled(state.PCSCF, u.AOR()); stays {
+				g = at
+			}
 		}
 	}
 	if g == 0 {

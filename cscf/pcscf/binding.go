@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"bellwether/cscf/packed"
@@ -129,6 +130,10 @@ const recordVersion = 2
 const keyPrefix = "binding/"
 
 func keyOf(id uint64) string { return keyPrefix + fmt.Sprintf("%016x", id) }
+
+func idOfKey(key string) (uint64, error) {
+	return strconv.ParseUint(strings.TrimPrefix(key, keyPrefix), 16, 64)
+}
 
 // pack is how a binding is stored, and kept in memory, too.
 func (b *binding) pack() packed.Piece {

@@ -181,12 +181,41 @@ func (t *table) end(b *binding, now time.Time) {
 		t.persist(b.ID, nil)
 		return
 	}
+	t.linger(b, had, now)
+}
+
+// linger keeps a binding for the dialogs that outlive the end of its registration.
+func (t *table) linger(b *binding, had kept, end time.Time) {
 	gone := *b
-	gone.Gone, gone.Expires = true, now.Add(t.c.cfg.DialogLinger)
+	gone.Gone, gone.Expires = true, end.Add(t.c.cfg.DialogLinger)
 	t.add(gone.pack(), had)
 	t.persist(b.ID, nil)
 	if len(t.gone) > maxGone {
 		t.forget(t.at(t.gone[0]))
+	}
+}
+
+// left takes the binding that another P-CSCF has of a phone. If it has registered
+// there since, over another flow, ours has ended, and its dialogs take that flow.
+func (t *table) left(there *binding) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	old := t.at(there.ID)
+	if t.stopped || old == nil || old.Flow == there.Flow || !there.Since.After(old.Since) {
+		return
+	}
+	detour, detoured := t.detours[old.ID]
+	had, unbind := t.drop(old)
+	if unbind {
+		t.c.core.Unbind(old.Flow)
+	}
+	t.linger(there, had, there.Expires)
+	if !t.holds(old.AOR) {
+		t.c.users.Release(old.AOR)
+	}
+	t.c.core.Reconnected(old.Flow)
+	if detoured {
+		t.c.core.Reconnected(detour)
 	}
 }
 

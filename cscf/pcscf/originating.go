@@ -15,15 +15,11 @@ import (
 // fromPhone handles a request of a phone other than REGISTER (TS 24.229
 // §5.2.6.3, §5.2.7.2).
 func (c *CSCF) fromPhone(r *transaction.Request) {
-	m := r.Message.Clone()
-	if m.ToTag() != "" {
-		if refused := c.dialogFromPhone(m, r.From); refused != 0 {
-			c.refuse(r, refused)
-		} else {
-			c.forwardFromPhone(r, m)
-		}
+	if r.Message.ToTag() != "" {
+		c.insideDialog(r, !r.Recovered())
 		return
 	}
+	m := r.Message.Clone()
 	b, as := c.table.sender(r.From.Flow, claimed(m), time.Now())
 	if b == nil {
 		c.refuse(r, 403)
@@ -33,9 +29,7 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 	m.Add(sipmsg.PAssertedIdentity, "<"+as.URI+">")
 	m.Add(sipmsg.PChargingVector, c.chargingVector(r.From.Flow))
 	c.enforceRoute(m, b)
-	if b.Flow == r.From.Flow {
-		c.follow(r, b)
-	}
+	c.follow(r, b)
 	if dialogForming(m.Method()) {
 		flow := r.From.Flow
 		if flow.Transport != b.Flow.Transport { // once for a large request; the dialog stays where the phone is registered
@@ -47,14 +41,29 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 	c.forwardFromPhone(r, m)
 }
 
+// insideDialog handles a phone's request inside a dialog. With ask, a flow that is not
+// known as the phone's may turn out to be.
+func (c *CSCF) insideDialog(r *transaction.Request, ask bool) {
+	m, env := r.Message.Clone(), r.Layer().Env()
+	switch b, refused := c.dialogFromPhone(m, r.From); {
+	case refused == 0:
+		c.follow(r, b)
+		c.forwardFromPhone(r, m)
+	case b != nil && ask && c.askSuccessor(b, func() { env.Post(func() { c.insideDialog(r, false) }) }):
+	default:
+		c.refuse(r, refused)
+	}
+}
+
 // follow has the responses to a request over a phone's connection go to where
 // the phone is registered by then: its connection may break (RFC 5626 §4.5).
 func (c *CSCF) follow(r *transaction.Request, b *binding) {
-	if !b.Flow.Transport.Reliable() {
+	if b.Flow != r.From.Flow || !b.Flow.Transport.Reliable() {
 		return
 	}
 	r.Follow(func(p transaction.Peer) transaction.Peer {
-		if now := c.table.latest(b); !now.is(b) && now.Flow.Transport == p.Flow.Transport {
+		c.askSuccessor(b, nil)
+		if now := c.table.latest(b); now.Flow != b.Flow && now.Flow.Transport == p.Flow.Transport {
 			p.Flow = now.Flow
 		}
 		return p
@@ -143,26 +152,26 @@ func (c *CSCF) enforceRoute(m *sipmsg.Message, b *binding) {
 // its route set must lead through us, by a token of the phone's own, and then
 // on to an S-CSCF, which knows whether there is such a dialog and is told whose
 // phone it is, so that it knows whether it is in it. refused is the status to
-// answer, 0 for none.
-func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer) (refused int) {
+// answer, 0 for none; b is the binding that the token names, if any.
+func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer) (b *binding, refused int) {
 	own, ok := c.popOwn(m)
 	if !ok {
-		return 403
+		return nil, 403
 	}
-	b := c.table.binding(own.Binding)
+	b = c.table.binding(own.Binding)
 	switch {
 	case b == nil && c.table.known(from.Flow, time.Now()):
-		return 481 // its phone, and all its dialogs, are forgotten
+		return nil, 481 // its phone, and all its dialogs, are forgotten
 	case b == nil || !b.sends(from.Flow) && !c.table.owns(from.Flow, b.AOR):
-		return 403 // the token of somebody else's dialog
+		return b, 403 // the token of somebody else's dialog
 	}
 	next, ok := c.nextToken(m)
 	if g, known := c.core.State().Group(next.Group); !ok || next.Mode != token.Dialog || !known || g.Kind != state.SCSCF {
-		return 403 // no phone may skip the S-CSCF, or begin a dialog in its middle
+		return b, 403 // no phone may skip the S-CSCF, or begin a dialog in its middle
 	}
 	cleanRequestFromPhone(m)
 	m.Add(sipmsg.PAssertedIdentity, "<"+b.Identities[0].URI+">")
-	return 0
+	return b, 0
 }
 
 // popOwn removes the Route entries that led here: those of the phone's

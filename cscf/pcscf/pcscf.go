@@ -23,8 +23,9 @@
 //     dialogs carry, and is reached over its current flow.
 //
 // Failure modes: a phone whose connection is gone is tried at its contact if no
-// NAT is between, else the S-CSCF is told 430 at once (RFC 5626 §5.3). An I- or
-// S-CSCF that nobody serves is waited for (package
+// NAT is between, else the S-CSCF is told 430 at once (RFC 5626 §5.3); inside a
+// dialog, and where a service address has moved, only if it is not back within 5 s,
+// here or at the P-CSCF that has its user by then. An I- or S-CSCF that nobody serves is waited for (package
 // nexthop) and then answered 504, with the restoration body of TS 24.229 §7.6
 // where a registration would help. A
 // binding that could not be stored is answered 500; it stays in memory, as the
@@ -76,6 +77,9 @@ type Core interface {
 	// token of its top Route names, for a response that of its top Via; without
 	// one, a group of that kind by the kind's policy.
 	Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error)
+	// Contacts asks the P-CSCF of another group, see [CSCF.Contacts]; done is called
+	// once, on any goroutine.
+	Contacts(group state.GroupID, key string, done func([]byte, error))
 	// After runs fn after d on any goroutine, unless stop was called before.
 	After(d time.Duration, fn func()) (stop func())
 	// Bind tells the front of the flow that it belongs to this group.
@@ -163,7 +167,10 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		}
 		return
 	}
-	if c.dialogFromPhone(m, from) != 0 {
+	if b, refused := c.dialogFromPhone(m, from); refused != 0 {
+		if b != nil {
+			c.askSuccessor(b, nil) // the 2xx is repeated, and so is its ACK
+		}
 		return
 	}
 	if to, err := c.toSCSCF(m); err == nil {

@@ -2,6 +2,7 @@ package pcscf
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,7 +37,6 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 // until it registers again.
 func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow sipmsg.Flow, tried ...sipmsg.Flow) {
 	answered := b.called(m)
-	redialled := sipmsg.Flow{}
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
 			Message: m.Clone(), To: transaction.Peer{Flow: flow},
@@ -46,12 +46,12 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 			c.cleanResponseFromPhone(m, answered)
 			return transaction.Pass
 		},
-		Lost: func(_ *transaction.Request, _ *transaction.Target) {
-			now := c.table.latest(b)
-			if other, ok := reconnect(m, now.Flow); ok && redialled != now.Flow {
-				redialled = now.Flow // once: who does not listen there will come
-				c.table.detour(now, other)
+		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, b, at.Flow) },
+		Lost: func(at transaction.Peer) {
+			if !slices.Contains(tried, at.Flow) {
+				tried = append(tried, at.Flow)
 			}
+			c.lookFor(m, c.table.latest(b), tried)
 		},
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) {
 			switch status {
@@ -68,7 +68,8 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 				return
 			}
 			if next := c.table.sibling(b, append(tried, flow), time.Now()); next != nil {
-				c.ring(r, m, c.insteadOf(b, next, m), next.Flow, append(tried, flow)...)
+				c.insteadOf(next, m)
+				c.ring(r, m, next, next.Flow, append(tried, flow)...)
 				return
 			}
 			c.table.detour(b, b.Flow)
@@ -77,20 +78,13 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 	})
 }
 
-// insteadOf makes a request for a phone one for another flow of the same phone,
-// and returns the binding that it is for. A dialog keeps the binding in its route
-// set, whose requests take the other flow from now on.
-func (c *CSCF) insteadOf(b, next *binding, m *sipmsg.Message) *binding {
-	if m.ToTag() != "" {
-		c.table.detour(b, next.Flow)
-		return b
-	}
+// insteadOf makes a request outside a dialog one for another flow of the same phone.
+func (c *CSCF) insteadOf(next *binding, m *sipmsg.Message) {
 	m.SetRequestURI(next.Contacts[0])
 	if dialogForming(m.Method()) {
 		m.ReplaceTop(sipmsg.RecordRoute, c.recordRoute(next, next.Flow))
 		c.table.talks(next.ID)
 	}
-	return next
 }
 
 // reconnect is the flow, to be made by the front, that leads to the same phone

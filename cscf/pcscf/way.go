@@ -25,7 +25,7 @@ func (c *CSCF) Way(_ *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		return true
 	}
 	if _, inside := c.popOwn(m.Clone()); inside {
-		if m.Method() == "ACK" || c.dialogFromPhone(out, from) != 0 {
+		if _, refused := c.dialogFromPhone(out, from); refused != 0 || m.Method() == "ACK" {
 			return false
 		}
 	} else {

@@ -26,7 +26,8 @@ type branch struct {
 	cancelled  bool            // a CANCEL was sent, or waits for a provisional response
 	cancelSent bool            // it was sent
 	timedOut   bool            // Timer C cancelled it
-	lost       bool            // it rings at a peer to which nothing can be sent
+	lost       bool            // nothing can be sent to its peer
+	sought     time.Time       // until when its target is looked for; zero: it is not
 	reason     string          // the CANCEL's Reason
 }
 
@@ -56,7 +57,7 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 // 2). A CANCEL that had to wait goes out (RFC 3261 §9.1).
 func (b *branch) heard(status int) {
 	l := b.layer
-	b.lost = false
+	b.lost, b.sought = false, time.Time{}
 	switch {
 	case b.cancelSent:
 	case b.cancelled:
@@ -95,47 +96,6 @@ func (b *branch) conclude() {
 		r.tx.afterAck(acknowledge)
 	}
 	b.release()
-}
-
-// reach finds the target where it is by now.
-func (b *branch) reach() {
-	if b.target != nil && b.target.Reach != nil {
-		b.to = b.target.Reach()
-	}
-}
-
-// astray takes note that a branch that rings has lost its peer.
-func (b *branch) astray() {
-	if b.final != nil || b.lost {
-		return
-	}
-	if f := b.forward.Lost; f != nil {
-		f(b.req, b.target)
-	}
-	was := b.to
-	if b.reached(); b.to != was {
-		return
-	}
-	b.lost = true
-	b.end.set(b.layer, 64*b.layer.cfg.T1, &b.client)
-}
-
-// reached sends what waits for an answer where the target is by now, if that is
-// elsewhere: the request, which the phone knows by its branch, or the CANCEL.
-func (b *branch) reached() {
-	was := b.to
-	if b.reach(); b.to == was || b.final != nil || b.state > proceeding {
-		return
-	}
-	b.lost = false
-	if b.cancelSent {
-		b.sendCancel()
-		return
-	}
-	b.layer.env.Send(b.to, b.target.Message.Bytes())
-	if b.invite && b.state == proceeding {
-		b.end.set(b.layer, b.ring.Sub(b.layer.env.Now()), &b.client)
-	}
 }
 
 // cancel asks the target of an INVITE to give up; reason is the value of the

@@ -58,6 +58,9 @@ func (c *client) enlist() {
 // somebody who is no more.
 func (c *client) revived() bool { return c.branch != nil && c.branch.revived }
 
+// missed reports whether the request waits for a peer to which nothing can be sent.
+func (c *client) missed() bool { return c.state <= proceeding && c.branch != nil && c.branch.lost }
+
 // moved sends the request to the peer's successor, and repeats it as if nothing
 // had been heard.
 func (c *client) moved() {
@@ -87,6 +90,8 @@ func (c *client) expire(t *timer) {
 		c.expireInvite()
 	case t == &c.end:
 		c.expireOther()
+	case c.missed():
+		c.branch.probe()
 	case c.invite:
 		c.interval *= 2
 		// A phone that has answered a predecessor long ago shall not take the

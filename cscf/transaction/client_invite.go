@@ -46,10 +46,10 @@ func (c *client) expireInvite() {
 	switch {
 	case b.final != nil && c.state == proceeding:
 		b.conclude()
+	case c.missed() && !b.cancelled:
+		c.fail(430)
 	case c.state == trying, c.state == proceeding && b.cancelled:
 		c.fail(408)
-	case c.state == proceeding && b.lost:
-		c.fail(430)
 	case c.state == proceeding:
 		b.timedOut = true // Timer C, RFC 3261 §16.8
 		b.req.keep(func() { b.cancel("") })

@@ -29,9 +29,12 @@ func (c *client) receiveOther(m *sipmsg.Message) {
 }
 
 func (c *client) expireOther() {
-	if c.state <= proceeding {
+	switch {
+	case c.missed():
+		c.fail(430)
+	case c.state <= proceeding:
 		c.fail(408)
-	} else {
+	default:
 		c.terminate()
 	}
 }

@@ -339,18 +339,17 @@ func (l *Layer) RelayResponse(m *sipmsg.Message, to Peer) {
 
 // Unreachable ends the branches that wait for their first response from a
 // peer to which nothing can be sent any more, as if it had answered 503
-// (RFC 3261 §8.1.3.1, §16.9). One that rings has 64*T1 to be reached in another
-// way, see [Layer.Reached]: a phone whose connection broke comes back (RFC 5626
-// §4.5).
+// (RFC 3261 §8.1.3.1, §16.9). One that rings, or has [Forward.Patience], may be
+// reached in another way, see [Layer.Reached]: a phone whose connection broke comes
+// back (RFC 5626 §4.5).
 func (l *Layer) Unreachable(to Peer) {
 	defer l.leave(l.enter())
 	for _, c := range l.at(to) {
 		switch {
-		case l.clients[c.key] != c:
-		case c.state == trying && !c.revived():
+		case l.clients[c.key] != c || c.state > proceeding:
+		case c.branch != nil && c.branch.astray():
+		case c.state == trying:
 			c.fail(503)
-		case c.state <= proceeding && c.invite && c.branch != nil:
-			c.branch.astray()
 		}
 	}
 }

@@ -213,13 +213,18 @@ type Forward struct {
 	// the layer made (408, 500 for a 503), and every repeat of a 2xx to an
 	// INVITE. It may edit m in place. nil means Pass.
 	Response func(r *Request, t *Target, m *sipmsg.Message) Verdict
-	// Lost hears that nothing can be sent any more to a target that rings. If
-	// its Reach leads elsewhere after that, it is sent there. nil is allowed.
-	Lost func(r *Request, t *Target)
+	// Patience says for how long a target that has not answered yet is looked for
+	// when nothing can be sent to it at a peer; nil or 0: it fails at once. One that
+	// rings is looked for during 64*T1.
+	Patience func(at Peer) time.Duration
+	// Lost hears that nothing can be sent to a target that is looked for. If its
+	// Reach leads elsewhere after that, it is sent there, else after T1 to the same
+	// peer again. nil is allowed.
+	Lost func(at Peer)
 	// Failed hears that a branch ended without a final response while the
 	// request was still open: 408 by a timer, 503 if its peer is unreachable,
-	// 430 if that happened while it rang and it was reached in no other way, 487 if upstream had cancelled before. It may Reply; otherwise the status
-	// counts as the branch's response. nil is allowed.
+	// 430 if it was looked for in vain, 487 if upstream had cancelled before. It may
+	// Reply; otherwise the status counts as the branch's response. nil is allowed.
 	Failed func(r *Request, t *Target, status int)
 }
 

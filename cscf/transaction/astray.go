@@ -1,0 +1,78 @@
+package transaction
+
+import "time"
+
+// reach finds the target where it is by now.
+func (b *branch) reach() {
+	if b.target != nil && b.target.Reach != nil {
+		b.to = b.target.Reach()
+	}
+}
+
+// patience is for how long the target is looked for once its peer is lost.
+func (b *branch) patience() time.Duration {
+	switch {
+	case b.revived, b.invite && b.state == proceeding:
+		return 64 * b.layer.cfg.T1
+	case b.forward.Patience != nil:
+		return b.forward.Patience(b.to)
+	}
+	return 0
+}
+
+// astray takes note that a branch has lost its peer, and reports whether its target
+// is looked for.
+func (b *branch) astray() bool {
+	if b.final != nil {
+		return true
+	}
+	l, was := b.layer, b.to
+	if b.sought.IsZero() {
+		patience := b.patience()
+		if patience == 0 {
+			return false
+		}
+		b.sought = l.env.Now().Add(patience)
+	}
+	if f := b.forward.Lost; f != nil {
+		f(was)
+	}
+	if b.reached(); b.to == was {
+		b.lost = true
+		b.end.set(l, b.sought.Sub(l.env.Now()), &b.client)
+		if b.retry.stop == nil { // news of others at the same peer does not put it off
+			b.retry.set(l, l.cfg.T1, &b.client)
+		}
+	}
+	return true
+}
+
+// probe tries a peer that was lost once more: only the way to it may have been. If it
+// still is, that is told again.
+func (b *branch) probe() {
+	if b.reached(); b.lost {
+		b.layer.env.Send(b.to, b.target.Message.Bytes())
+	}
+}
+
+// reached sends what waits for an answer where the target is by now, if that is
+// elsewhere: the request, which the phone knows by its branch, or the CANCEL.
+func (b *branch) reached() {
+	l, was := b.layer, b.to
+	if b.reach(); b.to == was || b.final != nil || b.state > proceeding {
+		return
+	}
+	if b.lost {
+		b.lost = false
+		b.retry.clear()
+		b.end.set(l, 64*l.cfg.T1, &b.client)
+	}
+	if b.cancelSent {
+		b.sendCancel()
+		return
+	}
+	l.env.Send(b.to, b.target.Message.Bytes())
+	if b.invite && b.state == proceeding {
+		b.end.set(l, b.ring.Sub(l.env.Now()), &b.client)
+	}
+}
