@@ -61,6 +61,10 @@ func TestMain(m *testing.M) {
 }
 
 func runInBed() (code int, err error) {
+	// The program is built in the bed, from where no module can be fetched.
+	if err := sh("go list -deps bellwether/appliance/cmd/bellwether"); err != nil {
+		return 1, err
+	}
 	sweep()
 	name := prefix + strconv.Itoa(os.Getpid())
 	os.Setenv(inside, name)

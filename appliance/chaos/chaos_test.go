@@ -18,11 +18,11 @@ func TestEachFault(t *testing.T) {
 	b.each(t, []named{
 		{"a worker process is killed", func() fault { return b.killProcess(0, "worker") }},
 		{"a front process is killed", func() fault { return b.killProcess(1, "front") }},
-		{"a worker process stands still", func() fault { return b.freezeProcesses(0, "worker") }},
+		{"a worker process stands still", func() fault { return b.freezeProcesses(b.busiest(), "worker") }},
 		{"both of a pair are killed", func() fault { return b.inTurn(0, 1, true) }},
 		{"a node is killed", func() fault { return b.killNode(2) }},
 		{"a node is cut from everything", func() fault { return b.unplugged(1) }},
-		{"a journal finds no room", func() fault { return b.fillDisk(1, journal) }},
+		{"a journal finds no room", func() fault { return b.fillDisk(b.busiest(), journal) }},
 		{"the leader is killed", func() fault { return b.killLeader() }},
 		{"the whole cluster is killed", b.restartAll},
 	})
@@ -36,6 +36,7 @@ func TestEachRareFault(t *testing.T) {
 	b := start(t, small)
 	b.each(t, []named{
 		{"a front process stands still", func() fault { return b.freezeProcesses(1, "front") }},
+		{"the front process of the leader stands still", func() fault { return b.freezeProcesses(b.leader(), "front") }},
 		{"a node stands still", func() fault { return b.freezeProcesses(2, "") }},
 		{"a node is cut from the others", func() fault { return b.alone(0) }},
 		{"one is killed while the other takes over", func() fault { return b.inTurn(1, 2, false) }},
@@ -50,7 +51,12 @@ type named struct {
 // each lets every fault happen, each as a test of its own.
 func (b *bed) each(t *testing.T, all []named) {
 	for _, f := range all {
-		b.within(t, f.name, func() { b.suffer(f.make()) })
+		b.within(t, f.name, func() {
+			if err := b.whole(b.Context()); err != nil { // a fault may choose by who serves or leads
+				b.Fatal(err)
+			}
+			b.suffer(f.make())
+		})
 	}
 }
 

@@ -80,6 +80,24 @@ func (b *bed) leader() int {
 	return max(0, slices.IndexFunc(b.Nodes, func(n *localcluster.Node) bool { return n.Name == leader }))
 }
 
+// busiest is the node that serves most groups. One that has just failed serves none,
+// so nothing would be lost with it.
+func (b *bed) busiest() int {
+	workers, err := b.Nodes[0].Admin.Workers(b.Context())
+	if err != nil {
+		b.Fatal(err)
+	}
+	groups := make([]int, nodes)
+	for i, n := range b.Nodes {
+		for _, w := range workers {
+			if slices.Contains(n.Workers, w.Serving) {
+				groups[i]++
+			}
+		}
+	}
+	return slices.Index(groups, slices.Max(groups))
+}
+
 // follower is a node that does not lead.
 func (b *bed) follower() int { return (b.leader() + 1) % nodes }
 
