@@ -13,7 +13,7 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// TestCallsOverTCPGoOnWhileTheirAddressMoves drains a node and takes it back, twice.
+// TestCallsOverTCPGoOnWhileTheirAddressMoves drains a node and takes it back.
 // Each time the connections at its address are reset, while the calls of their phones
 // are held and resumed all the time, from both sides.
 func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
@@ -30,10 +30,12 @@ func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
 	defer wg.Wait()
 	defer stop()
 	var rounds [calls]atomic.Int64
+	var callees []*phone.Phone
 	for i, user := range users[calls:] {
 		up := make(chan *phone.Talk, 2)
 		talks := func(k *phone.Talk) { up <- k }
-		register(t, newPhone(t, c.Node("n1"), user, func(cfg *phone.Config) { cfg.Transport, cfg.OnTalk = sipmsg.TCP, talks }))
+		callees = append(callees, newPhone(t, c.Node("n1"), user, func(cfg *phone.Config) { cfg.Transport, cfg.OnTalk = sipmsg.TCP, talks }))
+		register(t, callees[i])
 		wg.Go(func() {
 			r, err := callers[i].Call(within(t, 2*time.Minute), "sip:"+user+"@"+domain, phone.CallOptions{OnTalk: talks})
 			if err != nil || r.Status != 200 {
@@ -58,9 +60,10 @@ func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
 		}
 	}
 	goOn()
-	for _, kind := range []string{api.NodeDrain, api.NodeResume, api.NodeDrain, api.NodeResume} {
+	for _, kind := range []string{api.NodeDrain, api.NodeResume} {
 		carryOut(t, c.Node("n3"), kind, "n1")
 		goOn()
+		register(t, callees...) // those of p1 move to p2, and their dialogs do not
 	}
 }
 

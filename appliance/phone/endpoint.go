@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/emiago/sipgo/sip"
 
@@ -59,8 +60,9 @@ type handler interface {
 type client struct {
 	tx       *sip.ClientTx
 	flow     flow
-	answered bool // it got a final response; of the reader only
-	rejected bool // an INVITE got a final response other than 2xx; of the reader only
+	answered atomic.Bool // it got a final response
+	stranded atomic.Bool // it was sent over an earlier connection
+	rejected bool        // an INVITE got a final response other than 2xx; of the reader only
 }
 
 // flow sends to one peer. It is the sip.Connection of a transaction, which so
@@ -265,7 +267,9 @@ func (e *endpoint) response(res *sip.Response) {
 		return
 	}
 	c.rejected = invite.IsInvite() && res.StatusCode >= 300
-	c.answered = c.answered || !res.IsProvisional()
+	if !res.IsProvisional() {
+		c.answered.Store(true)
+	}
 	c.tx.Receive(res)
 }
 
@@ -334,12 +338,19 @@ func (e *endpoint) abandon() {
 	}
 }
 
-// resume sends the others again over the next one, from the reader's goroutine.
+// resume sends again what an earlier connection has left without an answer.
 func (e *endpoint) resume() {
 	for _, c := range e.waiting() {
-		if req := c.tx.Origin(); lasting(req) && !c.answered {
-			_ = c.flow.WriteMsg(req) // or over the one after that
+		if c.stranded.Swap(false) && !c.answered.Load() {
+			_ = c.flow.WriteMsg(c.tx.Origin()) // or over the one after that
 		}
+	}
+}
+
+// strand notes what waits for an answer as a new connection begins.
+func (e *endpoint) strand() {
+	for _, c := range e.waiting() {
+		c.stranded.Store(lasting(c.tx.Origin()))
 	}
 }
 

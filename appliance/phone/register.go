@@ -135,6 +135,7 @@ func (p *Phone) register(ctx context.Context, expires time.Duration) error {
 		return fmt.Errorf("register %s: %w", p.cfg.AOR, err)
 	}
 	if granted > 0 {
+		p.ep.resume() // not before: behind a NAT nobody knows whose connection it is
 		r.schedule(refreshAfter(granted), func() { p.refresh(retryFirst) })
 	}
 	return nil
@@ -143,7 +144,7 @@ func (p *Phone) register(ctx context.Context, expires time.Duration) error {
 // reconnected registers again over the connection that replaced a broken one
 // (RFC 5626 §4.2.1): the P-CSCF reaches the phone by the old one.
 func (p *Phone) reconnected() {
-	p.ep.resume()
+	p.ep.strand()
 	p.reg.mu.Lock()
 	once := !p.reg.expires.IsZero()
 	p.reg.mu.Unlock()

@@ -264,7 +264,8 @@ func (in *Input) byToken(tok token.Token, entry state.Kind) (d Decision, admitte
 // A user whom nobody knows costs no reservation; any P-CSCF takes it to the
 // core, whose answer does not tell that the user is unknown.
 func (in *Input) registerP() Decision {
-	if g, ok := in.flowGroup(); ok && g.Serving != "" && !in.State.Draining(g.ID) {
+	g, known := in.flowGroup()
+	if known && g.Serving != "" && !in.State.Draining(g.ID) {
 		return in.to(g)
 	}
 	aor, ok := in.toAOR()
@@ -278,6 +279,11 @@ func (in *Input) registerP() Decision {
 			d.User = aor
 		}
 		return d
+	}
+	// A phone that comes back because its address has moved may have calls that ring,
+	// or answers that wait. It leaves its group with its next REGISTER.
+	if g, ok := in.assigned(aor); ok && g.Serving != "" && !known && in.Flow.Transport.Reliable() && in.State.Displaced(in.Flow.Local.Addr(), in.Flow.Node) {
+		return in.to(g)
 	}
 	if _, ok := in.State.SubscriptionByIdentity(aor); ok {
 		return Decision{Verdict: Reserve, Kind: state.PCSCF, User: aor}

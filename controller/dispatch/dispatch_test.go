@@ -513,3 +513,38 @@ func TestNobodyIsToServeAGroup(t *testing.T) {
 		})
 	}
 }
+
+// Draining a node moves its address, and so ends the connections of its phones.
+func TestAPhoneDoesNotChangeItsConnectionAndItsGroupAtOnce(t *testing.T) {
+	sealer, err := token.NewSealer("c1", secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	st, _ := cluster(t).Apply(2, []state.Command{
+		{SetMode: &state.SetMode{Worker: "p-b", Mode: state.Drained}}, {MoveAddress: &state.MoveAddress{Node: "b", From: "b", To: "a"}},
+	})
+	m, err := sipmsg.Parse([]byte(message("REGISTER sip:ims.test SIP/2.0", "To: <sip:alice@ims.test>")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		name, local string
+		transport   sipmsg.Transport
+		known       bool
+		want        Verdict
+	}{
+		{"over a new connection to the address that moved it stays", "192.0.2.2:5060", sipmsg.TCP, false, To},
+		{"the next time it moves", "192.0.2.2:5060", sipmsg.TCP, true, Reserve},
+		{"so it does at an address that is at home", "192.0.2.1:5060", sipmsg.TCP, false, Reserve},
+		{"and over UDP", "192.0.2.2:5060", sipmsg.UDP, false, Reserve},
+	} {
+		flow := sipmsg.Flow{Node: "a", Transport: tt.transport, Local: netip.MustParseAddrPort(tt.local), Remote: phone.Remote}
+		var known tables
+		if tt.known {
+			known.flows = map[sipmsg.Flow]state.GroupID{flow: p2}
+		}
+		if got := Decide(Input{Message: m, Entry: 'p', Flow: flow, State: st, Sealer: sealer, Tables: known}); got.Verdict != tt.want {
+			t.Errorf("%s: %+v", tt.name, got)
+		}
+	}
+}

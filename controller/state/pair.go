@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"net/netip"
 	"slices"
 )
 
@@ -195,6 +196,17 @@ func (s *State) Holder(node string) string {
 		return h
 	}
 	return node
+}
+
+// Displaced reports whether a service address is away from its node, or was when it was
+// reached at node at. Connections end when it moves.
+func (s *State) Displaced(service netip.Addr, at string) bool {
+	for n := range s.Nodes() {
+		if service.IsValid() && (service == n.Service || service == n.Service6) {
+			return at != n.Name || s.Holder(n.Name) != n.Name
+		}
+	}
+	return false
 }
 
 // HeldBy goes through the nodes whose service addresses a node holds, itself

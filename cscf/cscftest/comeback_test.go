@@ -121,6 +121,18 @@ func TestCallsOfAPhoneThatComesBack(t *testing.T) {
 			alice.Answer(bye, 200)
 			bob.Expect(200, "BYE")
 		})
+		story("it has answered, and its ACK was lost", func(t *testing.T, c *ims, alice, bob *Phone) {
+			invite := alice.Call("INVITE", bob.AOR)
+			ok := bob.Answer(bob.Expect(0, "INVITE"), 200)
+			alice.Expect(200, "INVITE")
+			c.sever(bob)
+			c.comeBack(t, bob, moves)
+			for range 2 { // as for each repeat of the 200
+				alice.Send(alice.InDialog("ACK", invite, ok))
+			}
+			bob.Expect(0, "ACK")
+			bob.Drain()
+		})
 		story("it rings on", func(t *testing.T, c *ims, alice, bob *Phone) {
 			invite := alice.Call("INVITE", bob.AOR)
 			bob.Answer(bob.Expect(0, "INVITE"), 180)
@@ -170,5 +182,26 @@ func TestARequestInsideADialogWaitsForItsPhone(t *testing.T) {
 		bob.Answer(bob.Expect(0, "BYE"), 200)
 		bob.Silent()
 		alice.Expect(200, "BYE")
+	})
+}
+
+func TestACancelOutlivesTheWayToTheFrontOfItsPhone(t *testing.T) {
+	run(t, "the phone stops ringing", func(t *testing.T, c *ims) {
+		alice, bob := c.alice(), c.natted()
+		registered(alice)
+		invite := alice.Call("INVITE", bob.AOR)
+		rings := bob.Expect(0, "INVITE")
+		bob.Answer(rings, 180)
+		alice.Expect(180, "INVITE")
+		c.sever(bob)
+		alice.Cancel(invite)
+		alice.Expect(200, "CANCEL")
+		c.Sleep(2200 * time.Millisecond)
+		c.Lose(nil)
+		c.Sleep(time.Second)
+		bob.Answer(bob.Expect(0, "CANCEL"), 200)
+		bob.Answer(rings, 487)
+		bob.Expect(0, "ACK")
+		alice.AckRefusal(invite, alice.Expect(487, "INVITE"))
 	})
 }

@@ -99,6 +99,7 @@ type CSCF struct {
 	log   *slog.Logger
 	users *assignment.Table
 	table *table
+	asked questions
 }
 
 var _ transaction.User = (*CSCF)(nil)
@@ -117,6 +118,7 @@ func New(cfg Config, core Core, store ha.Store) *CSCF {
 	}
 	c.users = assignment.New(state.PCSCF, cfg.Group, core, c.log)
 	c.table = newTable(c)
+	c.asked.waiting = map[uint64][]func(){}
 	return c
 }
 
@@ -164,6 +166,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if from.Group != 0 {
 		if b, refused := c.towardsPhone(m, from); refused == 0 {
 			l.Relay(m, transaction.Peer{Flow: c.table.reach(b)})
+			c.askSuccessor(b, nil) // for its repeat, should that flow be gone
 		}
 		return
 	}

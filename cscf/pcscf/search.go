@@ -2,6 +2,7 @@ package pcscf
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"bellwether/controller/state"
@@ -19,23 +20,11 @@ const comesBackWithin = 5 * time.Second
 func (c *CSCF) patience(m *sipmsg.Message, b *binding, gone sipmsg.Flow) time.Duration {
 	switch {
 	case m.ToTag() != "", c.table.latest(b).Flow != b.Flow:
-	case c.displaced(gone) && c.table.sibling(b, []sipmsg.Flow{b.Flow}, time.Now()) == nil:
+	case c.core.State().Displaced(gone.Local.Addr(), gone.Node) && c.table.sibling(b, []sipmsg.Flow{b.Flow}, time.Now()) == nil:
 	default:
 		return 0
 	}
 	return comesBackWithin
-}
-
-// displaced reports whether the service address of a flow is away from its node, or
-// was when the flow began. Connections end when it moves.
-func (c *CSCF) displaced(flow sipmsg.Flow) bool {
-	st := c.core.State()
-	for n := range st.Nodes() {
-		if at := flow.Local.Addr(); at.IsValid() && (at == n.Service || at == n.Service6) {
-			return flow.Node != n.Name || st.Holder(n.Name) != n.Name
-		}
-	}
-	return false
 }
 
 // lookFor has a binding lead where its phone may be, which is at none of the flows
@@ -57,23 +46,62 @@ func (c *CSCF) lookFor(m *sipmsg.Message, b *binding, tried []sipmsg.Flow) {
 
 // askSuccessor finds the flow of a phone whose user has moved to another P-CSCF, as
 // from one that is drained: it registers there, and its dialogs still lead here. It
-// reports whether there is anybody to ask; then done, unless nil, is called on any
+// reports whether anybody is asked; then done, unless nil, is called on any
 // goroutine when the binding is what could be learnt.
 func (c *CSCF) askSuccessor(b *binding, done func()) bool {
 	g, ok := c.core.State().Assignment(state.PCSCF, b.AOR)
 	if !ok || g == c.cfg.Group {
 		return false
 	}
-	key := keyOf(b.ID)
-	c.core.Contacts(g, key, func(raw []byte, _ error) { // whoever still waits asks again
-		if there, err := decodeBinding(ha.Record{Key: key, Value: raw}); err == nil {
-			c.table.left(there)
-		}
-		if done != nil {
-			done()
-		}
-	})
-	return true
+	first, ok := c.asked.join(b.ID, done)
+	if first {
+		key := keyOf(b.ID)
+		c.core.Contacts(g, key, func(raw []byte, _ error) { // whoever still waits asks again
+			if there, err := decodeBinding(ha.Record{Key: key, Value: raw}); err == nil {
+				c.table.left(there)
+			}
+			c.asked.end(b.ID)
+		})
+	}
+	return ok
+}
+
+// What may be under way to other P-CSCFs, whoever sends what with the token of a binding.
+const (
+	maxQuestions = 1024
+	maxWaiters   = 16 // for one of them
+)
+
+// questions are those under way, one for a binding, with who waits for each.
+type questions struct {
+	mu      sync.Mutex
+	waiting map[uint64][]func()
+}
+
+// join has done, unless nil, wait for the question about a binding, which the first
+// one has to ask. ok is false if there is no room.
+func (q *questions) join(id uint64, done func()) (first, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiters, asked := q.waiting[id]
+	if len(waiters) >= maxWaiters || !asked && len(q.waiting) >= maxQuestions {
+		return false, false
+	}
+	if done != nil {
+		waiters = append(waiters, done)
+	}
+	q.waiting[id] = waiters
+	return !asked, true
+}
+
+func (q *questions) end(id uint64) {
+	q.mu.Lock()
+	waiters := q.waiting[id]
+	delete(q.waiting, id)
+	q.mu.Unlock()
+	for _, done := range waiters {
+		done()
+	}
 }
 
 // Contacts is what the P-CSCF of another group needs to go on with the dialogs of a

@@ -37,12 +37,15 @@ func (b *branch) astray() bool {
 	if f := b.forward.Lost; f != nil {
 		f(was)
 	}
-	if b.reached(); b.to == was {
+	if b.reached(); b.to != was {
+		return true
+	}
+	if !b.lost { // however long other ways took, Lost has a moment to find one more
 		b.lost = true
-		b.end.set(l, b.sought.Sub(l.env.Now()), &b.client)
-		if b.retry.stop == nil { // news of others at the same peer does not put it off
-			b.retry.set(l, l.cfg.T1, &b.client)
-		}
+		b.end.set(l, max(b.sought.Sub(l.env.Now()), 2*l.cfg.T1), &b.client)
+	}
+	if b.retry.stop == nil { // news of others at the same peer does not put it off
+		b.retry.set(l, l.cfg.T1, &b.client)
 	}
 	return true
 }
@@ -50,7 +53,11 @@ func (b *branch) astray() bool {
 // probe tries a peer that was lost once more: only the way to it may have been. If it
 // still is, that is told again.
 func (b *branch) probe() {
-	if b.reached(); b.lost {
+	switch b.reached(); {
+	case !b.lost:
+	case b.cancelSent:
+		b.startCancel()
+	default:
 		b.layer.env.Send(b.to, b.target.Message.Bytes())
 	}
 }
@@ -71,7 +78,12 @@ func (b *branch) reached() {
 		b.sendCancel()
 		return
 	}
-	l.env.Send(b.to, b.target.Message.Bytes())
+	raw := b.target.Message.Bytes()
+	if b.state == trying && (b.revived || !b.to.Reliable()) {
+		b.raw, b.interval = raw, l.cfg.T1
+		b.retry.set(l, b.interval, &b.client) // Timer A or E
+	}
+	l.env.Send(b.to, raw)
 	if b.invite && b.state == proceeding {
 		b.end.set(l, b.ring.Sub(l.env.Now()), &b.client)
 	}

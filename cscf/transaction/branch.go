@@ -117,6 +117,10 @@ func (b *branch) sendCancel() {
 	b.cancelSent = true
 	b.reach()
 	b.end.set(b.layer, 64*b.layer.cfg.T1, &b.client)
+	b.startCancel()
+}
+
+func (b *branch) startCancel() {
 	to, _ := b.target.Message.Value(sipmsg.To)
 	c := &client{layer: b.layer, key: clientKey(b.id, "CANCEL"), to: b.to, raw: b.hopRequest("CANCEL", to, b.reason)}
 	if b.layer.cfg.Promiseless {
