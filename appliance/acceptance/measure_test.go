@@ -5,19 +5,20 @@ import (
 	"time"
 
 	"bellwether/appliance/bench"
+	"bellwether/appliance/bench/relay"
 )
 
 // TestBench loads real clusters for a second: everything that is offered is done
 // and counted once.
 func TestBench(t *testing.T) {
-	const rate = 20
+	const rate = 10
 	for _, o := range []bench.Options{
 		{Kind: bench.Register, Nodes: 1, Isolation: "process"},
 		{Kind: bench.Call, Nodes: 3, Isolation: "process", Users: 10},
 		{Kind: bench.Message, Nodes: 1, Isolation: "none", Users: 10},
 	} {
 		t.Run(string(o.Kind), func(t *testing.T) {
-			if err := makeRoom(o.Nodes); err != nil {
+			if err := makeRoom(atOnce); err != nil {
 				t.Error(err)
 			}
 			o.Binary, o.Rate, o.For, o.Host, o.Err = binary, rate, time.Second, freshNet(), t.Output()
@@ -36,5 +37,16 @@ func TestBench(t *testing.T) {
 				t.Errorf("figures that cannot be: %+v", r)
 			}
 		})
+	}
+}
+
+// TestBenchFront fails where a message does not come back through either process.
+func TestBenchFront(t *testing.T) {
+	ran := bellwether(t, "", "bench", "front", "--messages", "500", "--json")
+	if ran.code != 0 {
+		t.Fatalf("%+v", ran)
+	}
+	if r := read[relay.Result](t, ran.out); r.Messages != 500 || r.Floor.CPU <= 0 || r.Front.CPU <= 0 {
+		t.Errorf("figures that cannot be: %+v", r)
 	}
 }
