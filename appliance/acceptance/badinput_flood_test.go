@@ -57,6 +57,7 @@ func beset(t *testing.T, prefix string) *assault {
 	s.user = users[1]
 	register(t, s.caller, s.callee)
 	talk(t, s.caller, s.user)
+	synced(t, s.n) // which takes entries of the log
 	s.before = memory(t, s.n)
 	return s
 }

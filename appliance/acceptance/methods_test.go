@@ -121,7 +121,7 @@ func TestWhatFrontsRelayByEachMethod(t *testing.T) {
 					m, _ := sipmsg.Parse(d.payload)
 					registration = m.CallID()
 				}
-				return d.to == caller.Addr() && strings.Contains(string(d.payload), "BYE") && strings.Contains(string(d.payload), "200 OK")
+				return d.to == caller.Addr() && strings.Contains(string(d.payload), " BYE\r\n") && strings.Contains(string(d.payload), "200 OK")
 			})
 			for _, x := range []struct {
 				what, callID, worker string
@@ -133,12 +133,15 @@ func TestWhatFrontsRelayByEachMethod(t *testing.T) {
 				{"a call at the I-CSCF", r.CallID, "i1", netip.AddrPortFrom(c.Node("n2").Address, 4070), tt.atICSCF},
 				{"a registration at the I-CSCF", registration, "i1", netip.AddrPortFrom(c.Node("n2").Address, 4070), tt.registration},
 			} {
-				all := count(handled(t, c, x.callID, x.worker), caller, phones[1])
-				past := count(straight(capture.datagrams(), x.callID, x.worker, x.own), caller, phones[1])
-				if got := len(all) - len(past); got != x.relayed {
-					t.Errorf("of %s fronts relay %d messages of %d, want %d; the others:\n%s\nall:\n%s",
-						x.what, got, len(all), x.relayed, strings.Join(past, "\n"), strings.Join(all, "\n"))
-				}
+				eventually(t, 10*time.Second, func() string { // a message is noted after it has left
+					all := count(handled(t, c, x.callID, x.worker), caller, phones[1])
+					past := count(straight(capture.datagrams(), x.callID, x.worker, x.own), caller, phones[1])
+					if got := len(all) - len(past); got != x.relayed {
+						return fmt.Sprintf("of %s fronts relay %d messages of %d, want %d; the others:\n%s\nall:\n%s",
+							x.what, got, len(all), x.relayed, strings.Join(past, "\n"), strings.Join(all, "\n"))
+					}
+					return ""
+				})
 			}
 		})
 	}
@@ -183,7 +186,11 @@ func TestCallsGoOnWhileTheMethodChanges(t *testing.T) {
 				over <- ended{r, err}
 			}()
 		}
-		<-rings
+		select {
+		case <-rings:
+		case r := <-over:
+			t.Fatalf("a call ended before the method became %s: %+v, %v", method, r.Result, r.err)
+		}
 		for _, kind := range []string{"p-cscf", "i-cscf", "s-cscf"} {
 			cli(t, c.Nodes[1], "cluster", "method", kind, method)
 		}

@@ -34,7 +34,7 @@ type capture struct {
 func startCapture(t *testing.T, filter string) *capture {
 	t.Helper()
 	c := &capture{}
-	cmd := exec.Command("tcpdump", "-i", "lo", "-n", "-s", "0", "-B", "8192", "--immediate-mode", "-U", "-Z", "root", "-w", "-", filter)
+	cmd := exec.Command("tcpdump", "-i", "lo", "-n", "-s", "0", "-B", "32768", "--immediate-mode", "-U", "-Z", "root", "-w", "-", filter)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -119,8 +119,8 @@ func TestPlansOfAnOperator(t *testing.T) {
 	n1, n2, n3 := c.Node("n1"), c.Node("n2"), c.Node("n3")
 	users := subscribe(t, c, "plans", 6)
 	phones := phonesAt(t, users, n1, n2, n3)
-	synced(t, n3)
 	register(t, phones...)
+	synced(t, n3)
 
 	request := api.PlanRequest{Kind: api.WorkerFailover, Target: "p1"}
 	shown, err := n2.Admin.Plan(within(t, 5*time.Second), request)

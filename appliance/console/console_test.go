@@ -357,7 +357,7 @@ func TestALadderIsFetched(t *testing.T) {
 	if _, err := io.WriteString(s.keys, ":call trace c@1\r"); err != nil {
 		t.Fatal(err)
 	}
-	s.screen.has(t, "BYE")
+	s.screen.has(t, "BYE sip:b@h") // the palette has a BYE, too
 	if _, err := io.WriteString(s.keys, "x"); err != nil {
 		t.Fatal(err)
 	}

@@ -71,10 +71,12 @@ func MeasureOrder(ctx context.Context) (Order, error) {
 	o := Order{Activities: activities, Floor: r.Stats().Executors}
 	for round := range rounds {
 		var all sync.WaitGroup
+		var peaks [producers]int
 		for p := range producers {
-			all.Go(func() { produce(r, p, round) })
+			all.Go(func() { peaks[p] = produce(r, p, round) })
 		}
 		all.Wait()
+		o.Peak = max(o.Peak, slices.Max(peaks[:]))
 		o.Events += activities * burst
 		if err := idle(ctx, r, &o); err != nil {
 			return o, err
@@ -86,8 +88,9 @@ func MeasureOrder(ctx context.Context) (Order, error) {
 	return o, nil
 }
 
-// produce hands in a burst of every eighth activity, in all ways that there are.
-func produce(r *eventrouter.Router[event], p, round int) {
+// produce hands in a burst of every eighth activity, in all ways that there are, and
+// returns the most executors that it saw.
+func produce(r *eventrouter.Router[event], p, round int) (peak int) {
 	rng := rand.New(rand.NewPCG(uint64(round), uint64(p)))
 	for n := round * burst; n < (round+1)*burst; n++ {
 		for a := p; a < activities; a += producers {
@@ -103,7 +106,9 @@ func produce(r *eventrouter.Router[event], p, round int) {
 				}
 			}
 		}
+		peak = max(peak, r.Stats().Executors)
 	}
+	return peak
 }
 
 // idle waits until there are no more executors than at the beginning.
@@ -126,8 +131,8 @@ func idle(ctx context.Context, r *eventrouter.Router[event], o *Order) error {
 
 // Cost is what an event costs from the reader that offers it until it was handled.
 type Cost struct {
-	Nanoseconds float64 `json:"ns_per_event"` // median of some runs
-	Allocations float64 `json:"allocations_per_event"`
+	Nanoseconds float64 `json:"ns_per_event"`          // median of some runs
+	Allocations float64 `json:"allocations_per_event"` // without a backlog
 }
 
 // MeasureCost measures runs of so many events.
@@ -145,13 +150,17 @@ func MeasureCost(runs, events int) Cost {
 	offer(events) // mailboxes have their size afterwards
 	var before, after runtime.MemStats
 	var times []float64
-	runtime.ReadMemStats(&before)
 	for range runs {
 		begin := time.Now()
 		offer(events)
 		times = append(times, float64(time.Since(begin).Nanoseconds())/float64(events))
 	}
+	// How far mailboxes grow under a backlog is up to the scheduler, so there is none.
+	runtime.ReadMemStats(&before)
+	for range events / activities {
+		offer(activities)
+	}
 	runtime.ReadMemStats(&after)
 	slices.Sort(times)
-	return Cost{times[runs/2], float64(after.Mallocs-before.Mallocs) / float64(runs*events)}
+	return Cost{times[runs/2], float64(after.Mallocs-before.Mallocs) / float64(events)}
 }
