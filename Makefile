@@ -58,9 +58,10 @@ bench-peer: build ## compare the CPU of registrations and calls with Kamailio's,
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
 	$(GO) run ./appliance/bench/peer $(PEER)
 
-docs: have-go ## write what is made of docs/: conformance.md, alarms.md, the pictures of operations.md
+docs: have-go ## write what is made of docs/: conformance.md, alarms.md, screens.md, the pictures of operations.md
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/repo -update
 	$(GO) test -run TestTheHandbookShowsTheScreens -count=1 ./tui/app -update
+	$(GO) test -run TestAnOperatorsFirstHour -count=1 ./appliance/acceptance -update
 
 deps: ## install the programs that the tests run (Debian)
 	@packaging/deps.sh

@@ -2,6 +2,7 @@ package acceptance
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"os/exec"
 	"strings"
@@ -114,6 +115,35 @@ func BenchmarkTerminalUI(b *testing.B) {
 	b.ReportMetric(ms(event), "ms-event")
 	b.ReportMetric(share(own), "%cpu-ui")
 	b.ReportMetric(share(extra), "%cpu-more-at-node")
+}
+
+// BenchmarkFirstScreenBySSH is the time from the start of OpenSSH until the workers are seen.
+func BenchmarkFirstScreenBySSH(b *testing.B) {
+	n, p := consoleOf(b)
+	if err := os.Rename(p.dir+"/alice.pub", n.DataDir()+"/authorized_keys"); err != nil {
+		b.Fatal(err)
+	}
+	var sum, most time.Duration
+	for b.Loop() {
+		user, tty := ptytest.Open(b)
+		ptytest.Resize(b, tty, 120, 40)
+		cmd := exec.Command(p.dir+"/ssh", "-p", "2222", n.Address.String())
+		cmd.Env = append(p.env, "TERM=xterm-256color")
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
+		s := &seen{got: make(chan struct{}, 1)}
+		go s.read(user)
+		if err := cmd.Start(); err != nil {
+			b.Fatal(err)
+		}
+		took := s.after(b, "s2")
+		sum, most = sum+took, max(most, took)
+		_, err := user.WriteString("q")
+		if err := errors.Join(err, cmd.Wait()); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(float64(sum.Milliseconds())/float64(b.N), "ms-mean")
+	b.ReportMetric(float64(most.Milliseconds()), "ms-most")
 }
 
 // nodeFor is the CPU that a node uses in a time.

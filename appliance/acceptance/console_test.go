@@ -27,7 +27,7 @@ type person struct {
 
 // newPerson makes a key. Commands of the person find an ssh that uses it, and the
 // program under test as bellwether.
-func newPerson(t *testing.T, config string) person {
+func newPerson(t testing.TB, config string) person {
 	t.Helper()
 	p := person{dir: t.TempDir()}
 	p.env = append(os.Environ(), "PATH="+p.dir+":"+os.Getenv("PATH"), "BELLWETHER_CONFIG="+config)
@@ -86,7 +86,7 @@ func (p person) screen(t *testing.T, line string) (*exec.Cmd, io.Writer, *bytes.
 }
 
 // withConsole gives the first node a console, and takes its port.
-func withConsole(t *testing.T, s *localcluster.Spec) net.Listener {
+func withConsole(t testing.TB, s *localcluster.Spec) net.Listener {
 	t.Helper()
 	at := net.JoinHostPort(s.Nodes[0].Address.String(), "2222")
 	s.Nodes[0].Setup = []string{fmt.Sprintf("console: {listen: %q}", at)}

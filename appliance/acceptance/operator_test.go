@@ -13,13 +13,14 @@ import (
 
 // console is a terminal of tmux, with a shell in it.
 type console struct {
-	t      *testing.T
+	t      testing.TB
 	socket string
 	last   string // what was seen last
+	album  []picture
 }
 
 // sit opens a terminal that runs a line of a shell.
-func sit(t *testing.T, dir, line string) *console {
+func sit(t testing.TB, dir, line string) *console {
 	t.Helper()
 	c := &console{t: t, socket: filepath.Join(dir, "tmux")}
 	t.Cleanup(func() {
@@ -81,12 +82,14 @@ func (c *console) moves(key, verb string) (worker, outage string) {
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
 		c.press(key)
 		worker = c.sees(`─ worker `+verb+` (s\d) ─`, `▶\[ Cancel \]|wait until`)[1]
-		if strings.Contains(c.last, "▶[ Cancel ]") {
-			c.sees(`\(\d+ users, [1-9]\d* calls?\)`, `Lost: +nothing`)
+		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`\(\d+ users, [1-9]\d* calls?\)`).MatchString(c.last) {
+			c.sees(`Lost: +nothing`)
+			c.keep("The plan of a " + verb)
 			c.press("Right", "Enter")
 			end := c.sees(`Result: (done|rolled back)(?:, longest outage ([0-9.]+) ms)?|Nothing was done`)
 			if end[1] == "done" {
-				kept := c.sees(`Kept: +(\d+) of (\d+) registrations and (\d+) of (\d+) calls`)
+				kept := c.sees(`Kept: +(\d+) of (\d+) registrations(?: and (\d+) of (\d+) calls?)?`) // those of the plan may have ended
+				c.keep("The result of a " + verb)
 				if kept[1] != kept[2] || kept[3] != kept[4] {
 					c.t.Errorf("after the %s of %s: %s", verb, worker, kept[0])
 				}
@@ -135,6 +138,7 @@ exec cat`, dir, binary)
 
 	c.sees(`[1-9]\d* calls  `, `phones: [1-9]\d* calls ok`, `3 nodes`, `n1 .*leader|n2 .*leader|n3 .*leader`, `q quit`)
 	t.Logf("calls are on the screen after %v", time.Since(began))
+	c.keep("Overview")
 	c.press("s", "s")
 	c.sees(`CALLS▼`, `▶ s\d `)
 	who, outage := c.moves("F", "failover")
@@ -146,10 +150,13 @@ exec cat`, dir, binary)
 	c.press("Enter")
 	c.sees(who + ` .*itself`)
 
+	c.tour()
 	c.press("5")
 	c.sees(`▶ u\d+ .*talking`)
+	c.keep("Calls")
 	c.press("Enter")
 	c.sees(`▶.* INVITE .*├─*▶├─*▶`, `200 OK`, `x export to files`)
+	c.keep("The ladder of a call")
 	c.press("x")
 	c.sees(`File +call-`)
 	c.press("Enter")
@@ -160,13 +167,17 @@ exec cat`, dir, binary)
 	c.sees(`What the keys do now`, `x +export to files`)
 	c.press("Escape")
 	c.sees(`INVITE .*├─*▶│`)
-	c.press(":")
-	c.sees(`─ command ─`)
-	c.press("-l", "node drain n2")
-	c.sees(`▶ node drain n2 `)
-	c.press("Enter")
-	c.sees(`─ node drain n2 ─`, `▶\[ Cancel \]`)
-	c.press("Enter")
+	eventually(t, 30*time.Second, func() string { // see moves
+		c.press(":")
+		c.sees(`─ command ─`)
+		c.press("-l", "node drain n2")
+		c.sees(`▶ node drain n2 `)
+		c.press("Enter")
+		refusal := c.sees(`▶\[ Cancel \]|(wait until)`, `─ node drain n2 ─`)[1]
+		c.press("Enter")
+		c.sees(`q quit`)
+		return refusal
+	})
 	c.press("q")
 
 	c.sees(`the screen of before`, `ended with \d+\n`, `the terminal is set as before`)
@@ -188,6 +199,7 @@ exec cat`, dir, binary)
 		t.Errorf("tshark: %v; it reads %d messages, want %s of one call", err, len(got), files[1])
 	}
 	checkLeft(t, dir)
+	c.publish()
 	t.Logf("all of it took %v; the demo says\n%s", time.Since(began), strings.TrimSpace(c.last))
 }
 
