@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/cscf/digest"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -34,6 +35,17 @@ func (p *Process) refuse(ev event) {
 	if ev.from.Group == 0 && !fresh && !repeat {
 		transaction.Refuse(e.layerCfg, aside{&shardEnv{e: e}}, ev.msg, ev.from)
 	}
+}
+
+// newcomer reports whether a REGISTER neither renews a registration nor answers a
+// challenge.
+func (e *engine) newcomer(m *sipmsg.Message, from transaction.Peer) bool {
+	for v := range m.Values(sipmsg.Authorization) {
+		if c, err := digest.Parse(v); err == nil && c.Nonce != "" {
+			return false
+		}
+	}
+	return !e.bound(from.Flow)
 }
 
 // aside sends for an engine from outside its shards, and only at once.

@@ -57,7 +57,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 			},
 		},
 	}
-	e.layerCfg.Answered, e.layerCfg.Loss = e.answered, p.router.Loss
+	e.layerCfg.Answered, e.layerCfg.Loss, e.layerCfg.Newcomer = e.answered, p.router.Loss, e.newcomer
 	e.epoch.Store(g.Epoch)
 	if err := e.play(sealer, addr, g, doubted); err != nil {
 		return nil, err

@@ -161,7 +161,7 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 	}
 	var place *Budget
 	if from.Group == 0 && method == "REGISTER" {
-		if place = l.cfg.Registering; !place.begin() {
+		if place = l.cfg.Registering; l.crowded(m, from) || !place.begin() {
 			l.refuse(m, via, from)
 			return
 		}

@@ -78,6 +78,12 @@ func hasLoss(quoted string) bool {
 	return begins && ends && slices.Contains(algorithms, "loss")
 }
 
+// crowded reports whether a REGISTER is to wait until others have ended.
+func (l *Layer) crowded(m *sipmsg.Message, from Peer) bool {
+	b := l.cfg.Registering
+	return b != nil && b.used.Load() >= b.limit/8 && l.cfg.Newcomer != nil && l.cfg.Newcomer(m, from)
+}
+
 // refuse answers a request without state that there is no room for. A client that
 // offers overload control is told there how much less to send; any other one when
 // to come again. Each repeat gets the same answer.

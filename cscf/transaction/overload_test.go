@@ -105,3 +105,26 @@ func TestARefusalSaysWhenToComeAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestRegistrationsThatWereBegunGoBeforeNewOnes(t *testing.T) {
+	cfg := testConfig
+	cfg.Registering = NewBudget(16)
+	cfg.Newcomer = func(_ *sipmsg.Message, from Peer) bool { return from == alice }
+	simulate(t, cfg, func(w *world) {
+		var open []*Request
+		w.request = func(r *Request) { open = append(open, r) }
+		for i, from := range []Peer{alice, alice, alice, tina} {
+			w.receive(from, call{method: "REGISTER", branch: "z9hG4bK" + strconv.Itoa(i)}.String())
+		}
+		w.receive(alice, call{method: "REGISTER", branch: "z9hG4bK0"}.String()) // a repeat is not refused
+		w.expect(`0.0 > alice 503 REGISTER`)
+		if len(open) != 3 {
+			t.Errorf("%d requests reach the role, want 3", len(open))
+		}
+		w.do(func() {
+			for _, r := range open {
+				r.Reply(403, "", nil)
+			}
+		})
+	})
+}

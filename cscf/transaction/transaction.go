@@ -107,6 +107,9 @@ type Config struct {
 	// from the wire that have no final response yet: what a stranger can make
 	// wait. Beyond it they are answered 503 without state. nil means no limit.
 	Registering *Budget
+	// Newcomer reports whether a REGISTER begins a registration. Those find only an
+	// eighth of Registering, so that what was begun ends in time. nil: none does.
+	Newcomer func(m *sipmsg.Message, from Peer) bool
 	// Refusals bounds, in the same way, the transactions other than INVITE that
 	// wait only to answer repeats of a request that was not granted.
 	Refusals *Budget
