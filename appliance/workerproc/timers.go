@@ -7,7 +7,7 @@ import (
 
 // timers are the deadlines of transactions, registrations and dialogs. The runtime
 // goes through all timers of a processor whenever one was moved, so those that are far
-// away share one for each second: they may be up to a second late.
+// away share one with those that are due at about the same time: see grain.
 type timers struct {
 	began time.Time
 
@@ -23,7 +23,15 @@ type timer struct {
 }
 
 // farAway is from when on a deadline shares its timer: what is due sooner is exact.
-const farAway = time.Minute
+const farAway = 5 * time.Second
+
+// grain is by how much a deadline that is far away may be late.
+func grain(d time.Duration) time.Duration {
+	if d < time.Minute {
+		return 50 * time.Millisecond
+	}
+	return time.Second
+}
 
 func newTimers() *timers {
 	return &timers{began: time.Now(), due: map[time.Duration]*timer{}}
@@ -36,7 +44,7 @@ func (l *timers) after(d time.Duration, fn func()) (stop func()) {
 		return func() { t.Stop() }
 	}
 	now := time.Since(l.began)
-	at := (now + d + time.Second - 1).Truncate(time.Second)
+	at := (now + d + grain(d) - 1).Truncate(grain(d))
 	t := &timer{fn: fn, of: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,7 +18,7 @@ func TestTimersRunInTimeAndNotMuchLater(t *testing.T) {
 			for _, d := range all {
 				l.after(d, func() {
 					ran.Add(1)
-					if late := time.Since(began) - d; late < 0 || late > time.Second || d < farAway && late > 0 {
+					if late := time.Since(began) - d; late < 0 || late > min(d/60, time.Second) || d < farAway && late > 0 {
 						t.Errorf("what is due after %v is %v late", d, late)
 					}
 				})
