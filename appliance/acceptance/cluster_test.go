@@ -53,7 +53,7 @@ func run(m *testing.M) (code int) {
 	binary = filepath.Join(tmp, "bellwether")
 	args := []string{"build", "-race", "-o", binary, "bellwether/appliance/cmd/bellwether"}
 	flag.Parse()
-	if flag.Lookup("test.bench").Value.String() != "" {
+	if flag.Lookup("test.bench").Value.String() != "" || *update {
 		args = slices.Delete(args, 1, 2) // figures are those of the real program
 	}
 	build := exec.Command("go", args...)

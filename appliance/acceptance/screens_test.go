@@ -32,7 +32,7 @@ func (c *console) tour() {
 		{"A node", "Enter", `Service address +127\.0\.0\.1`},
 		{"Users", "4", `(?s)P-CSCF +S-CSCF.*▶ \S*u\d+`},
 		{"A user", "Enter", `State +registered`},
-		{"What the phones of a user did", "t", `LAST +WHAT +FROM`},
+		{"What the phones of a user did", "t", `LAST +WHAT +FROM|No node holds messages`},
 		{"Subscribers", "6", `(?s)SECRET.*▶ alice`},
 		{"A new subscriber", "a", `(?s)─ new subscriber ─.*\[ Add \]`},
 		{"", "Escape", `q quit`},

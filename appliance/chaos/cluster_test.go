@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,8 +45,11 @@ func runInside(m *testing.M) (code int) {
 	binary = filepath.Join(tmp, "bellwether")
 	args := []string{"build", "-race", "-o", binary, "bellwether/appliance/cmd/bellwether"}
 	flag.Parse()
-	if asked() {
-		args = slices.Delete(args, 1, 2) // figures are those of the real program
+	if asked() { // figures are those of a program without the race detector
+		if args[1], err = settableClock(tmp); err != nil {
+			fmt.Fprintln(os.Stderr, "make the clock of the program settable:", err)
+			return 1
+		}
 	}
 	build := exec.Command("go", args...)
 	build.Stdout, build.Stderr = os.Stderr, os.Stderr
@@ -170,11 +172,7 @@ func start(t testing.TB, s size, disks ...string) *bed {
 		t.Fatal(err)
 	}
 	if method := os.Getenv("CHAOS_METHOD"); method != "" {
-		for _, k := range state.Kinds {
-			if _, err := c.Nodes[0].Admin.Set(ctx, state.MethodSetting+string(k), method); err != nil {
-				t.Fatal(err)
-			}
-		}
+		b.route(method)
 	}
 	b.crowd, err = crowd.Open(crowd.Config{
 		Domain: domain, Password: password, Users: users, Proxies: proxies, Local: address(phonesAt),
@@ -192,6 +190,15 @@ func start(t testing.TB, s size, disks ...string) *bed {
 		t.Fatal(err)
 	}
 	return b
+}
+
+// route has all workers route by a method.
+func (b *bed) route(method string) {
+	for _, k := range state.Kinds {
+		if _, err := b.Nodes[0].Admin.Set(b.Context(), state.MethodSetting+string(k), method); err != nil {
+			b.Fatal(err)
+		}
+	}
 }
 
 // forgetServices takes all addresses but a node's own from it, as its end would. The

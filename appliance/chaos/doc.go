@@ -11,8 +11,7 @@
 // outages, by kind of fault. CHAOS_METHOD=two has all workers route by method two.
 // CHAOS_LOGS=dir keeps the logs of the nodes there.
 //
-// What it does not do: a jump of the clock that tells the time of day cannot be
-// confined to a namespace, and that of the machine is left alone; leases are
-// counted on CLOCK_BOOTTIME, which does not jump. A crash within a compaction of
+// What it does not do: the clock of the machine is left alone; where the time of day
+// is to jump, it does so in the processes of one node. A crash within a compaction of
 // a journal is tested in package ha, on real processes with small journals.
 package chaos

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 )
 
 // cuts are all ways in which one link between nodes can be silent. One link
@@ -40,7 +41,10 @@ func TestEachCutLink(t *testing.T) {
 	_, long := chaosFor(t)
 	b := start(t, small)
 	if !long {
-		b.cutEach(t, func(f fault) fault { f.parts = f.parts[:1]; return f })
+		cutOnly := func(f fault) fault { f.parts = f.parts[:1]; return f }
+		b.cutEach(t, cutOnly)
+		b.route(state.MethodTwo) // whose datagrams cannot go round
+		b.within(t, "by method two", func() { b.suffer(cutOnly(b.oneWay(0, 1))) })
 		return
 	}
 	for _, n := range b.Nodes {

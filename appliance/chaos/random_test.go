@@ -126,6 +126,9 @@ func (b *bed) nodeFaults() []func(r *rand.Rand) fault {
 		func(r *rand.Rand) fault { return b.fillDisk(r.IntN(nodes), raftLog) },
 		func(r *rand.Rand) fault { return b.stallDisk(r.IntN(nodes), journal) },
 		func(r *rand.Rand) fault { return b.stallDisk(r.IntN(nodes), raftLog) },
+		func(r *rand.Rand) fault {
+			return b.jumpClock(r.IntN(nodes), time.Duration(r.IntN(1200)-600)*time.Second)
+		},
 		func(*rand.Rand) fault { return b.restartAll() },
 	}
 }

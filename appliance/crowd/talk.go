@@ -2,7 +2,6 @@ package crowd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -40,7 +39,7 @@ func (c *Crowd) call(ctx context.Context, from, to *member, fromFar bool) (*conf
 		case k.near = <-up:
 		case k.far = <-k.in.up:
 		case r := <-k.result:
-			return nil, fmt.Errorf("set up a %v: %d %s, %w", k, r.Status, r.Reason, errors.Join(r.Err))
+			return nil, fmt.Errorf("set up a %v: %d %s, %v", k, r.Status, r.Reason, r.Err)
 		case <-ctx.Done():
 			return nil, fmt.Errorf("set up a %v: within %v it is up at the caller: %v, at the callee: %v", k, stepWithin, k.near != nil, k.far != nil)
 		}

@@ -28,9 +28,9 @@ import (
 // takes such a datagram gives it to the worker process as if it had come over a link.
 //
 // A link carries what no datagram can: what is longer than one should be, keys of a
-// phone, and everything while a group is served away from its address, or where there
-// is no socket. Nobody has to know: what comes by a link names the way that its
-// responses may take.
+// phone, and everything while a group is served away from its address, while the way to
+// its node is cut, or where there is no socket. Nobody has to know: what comes by a
+// link names the way that its responses may take.
 type direct struct {
 	p     *Process
 	open  func(netip.AddrPort) (datagrams, error)
@@ -187,12 +187,12 @@ func (d *direct) send(e *engine, flow sipmsg.Flow, f *link.SIP) bool {
 	return true
 }
 
-// leads reports whether an address is where a group is served.
+// leads reports whether an address is where a group is served, and can be reached.
 func (d *direct) leads(a netip.Addr, group state.GroupID) bool {
 	st := d.p.State()
 	g, _ := st.Group(group)
 	w, ok := st.Worker(g.Serving)
-	return ok && d.p.holder(a) == w.Node
+	return ok && d.p.holder(a) == w.Node && !d.p.links.cut(w.Node)
 }
 
 // carries reports whether a message may go as a datagram.
