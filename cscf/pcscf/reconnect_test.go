@@ -224,3 +224,39 @@ func TestACallerWhoseConnectionBreaks(t *testing.T) {
 		p.Expect(486, "INVITE")
 	})
 }
+
+// So does baresip, which makes no new connection until it has something to say.
+func TestAPhoneThatNamesThePortOfItsConnectionInADialog(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		deaf   time.Duration // for how long no connection can be made
+		status int
+	}{
+		{"it is found at the contact that it registered", 0, 200},
+		{"also where that cannot be dialled at first", 1200 * time.Millisecond, 200},
+		{"the search has an end", time.Hour, 430},
+	} {
+		run(t, tt.name, func(t *testing.T, b *bench) {
+			p := b.phone()
+			p.Reconnect("192.0.2.1:40000")
+			bye := b.toPhone("BYE", b.path(p), "To: <"+aliceURI+">;tag=x")
+			bye.SetRequestURI("sip:alice@192.0.2.1:40000;transport=tcp")
+			began := time.Now()
+			b.Lose(func(to transaction.Peer, _ *sipmsg.Message) bool {
+				lost := to.Group == 0 && (to.Flow.Remote == p.Addr || time.Since(began) < tt.deaf)
+				if lost {
+					b.e.Lost(to)
+				}
+				return lost
+			})
+			b.s.Send(b.e, bye)
+			b.Sleep(6 * time.Second)
+			if m, ok := p.Take(); ok {
+				p.Answer(m, 200)
+			}
+			if s := b.final(); s != tt.status {
+				t.Errorf("%d, want %d", s, tt.status)
+			}
+		})
+	}
+}

@@ -27,6 +27,27 @@ func (c *CSCF) patience(m *sipmsg.Message, b *binding, gone sipmsg.Flow) time.Du
 	return comesBackWithin
 }
 
+// search is what was tried for one request. At first all is tried anew each second: the
+// node to which an address moves cannot dial from it at once.
+type search struct {
+	began, round time.Time
+	tried        []sipmsg.Flow
+}
+
+// failed notes a flow, and returns all that are not to be tried now.
+func (s *search) failed(flow sipmsg.Flow, now time.Time) []sipmsg.Flow {
+	if s.began.IsZero() {
+		s.began = now
+	}
+	if now.Sub(s.round) >= time.Second && now.Sub(s.began) < comesBackWithin {
+		s.round, s.tried = now, nil
+	}
+	if !slices.Contains(s.tried, flow) {
+		s.tried = append(s.tried, flow)
+	}
+	return s.tried
+}
+
 // lookFor has a binding lead where its phone may be, which is at none of the flows
 // tried: to its contact, then inside a dialog to its other flows. In the end it leads
 // to its own flow again, whose replacement is told to those who wait.
@@ -35,10 +56,18 @@ func (c *CSCF) lookFor(m *sipmsg.Message, b *binding, tried []sipmsg.Flow) {
 	if !slices.Contains(tried, c.table.reach(b)) {
 		return
 	}
+	uris := []string{m.RequestURI()}
+	if m.ToTag() != "" { // there some phones name the port of their connection, where nobody listens
+		uris = append(uris, b.Contacts...)
+	}
+	for _, uri := range uris {
+		if contact, ok := reconnect(m, uri, b.Flow); ok && !slices.Contains(tried, contact) {
+			c.table.detour(b, contact)
+			return
+		}
+	}
 	to := b.Flow
-	if contact, ok := reconnect(m, b.Flow); ok && !slices.Contains(tried, contact) {
-		to = contact
-	} else if next := c.table.sibling(b, tried, time.Now()); next != nil && m.ToTag() != "" {
+	if next := c.table.sibling(b, tried, time.Now()); next != nil && m.ToTag() != "" {
 		to = next.Flow
 	}
 	c.table.detour(b, to)

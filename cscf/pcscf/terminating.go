@@ -2,7 +2,6 @@ package pcscf
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +36,7 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 // until it registers again.
 func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow sipmsg.Flow, tried ...sipmsg.Flow) {
 	answered := b.called(m)
+	var looked search
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
 			Message: m.Clone(), To: transaction.Peer{Flow: flow},
@@ -47,12 +47,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 			return transaction.Pass
 		},
 		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, b, at.Flow) },
-		Lost: func(at transaction.Peer) {
-			if !slices.Contains(tried, at.Flow) {
-				tried = append(tried, at.Flow)
-			}
-			c.lookFor(m, c.table.latest(b), tried)
-		},
+		Lost:     func(at transaction.Peer) { c.lookFor(m, c.table.latest(b), looked.failed(at.Flow, time.Now())) },
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) {
 			switch status {
 			case 503:
@@ -62,7 +57,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 			default:
 				return
 			}
-			if other, ok := reconnect(m, flow); ok {
+			if other, ok := reconnect(m, m.RequestURI(), flow); ok {
 				c.table.detour(b, other)
 				c.ring(r, m, b, other, append(tried, flow)...)
 				return
@@ -91,14 +86,14 @@ func (c *CSCF) insteadOf(next *binding, m *sipmsg.Message) {
 // as one that is gone. Only a phone that registered a contact with the very
 // address that it came from can be reached so: behind a NAT a connection to it
 // leads nowhere, or to somebody else.
-func reconnect(m *sipmsg.Message, gone sipmsg.Flow) (sipmsg.Flow, bool) {
+func reconnect(m *sipmsg.Message, contact string, gone sipmsg.Flow) (sipmsg.Flow, bool) {
 	if gone.Transport != sipmsg.TCP || gone.Conn == 0 {
 		return sipmsg.Flow{}, false
 	}
 	if _, further := m.TopRoute(); further {
 		return sipmsg.Flow{}, false
 	}
-	u, err := sipmsg.ParseURI(m.RequestURI())
+	u, err := sipmsg.ParseURI(contact)
 	if err != nil || u.Scheme != "sip" {
 		return sipmsg.Flow{}, false
 	}
