@@ -46,7 +46,7 @@ type links struct {
 	p     *Process
 	dial  func(ctx context.Context, node string) (net.Conn, error)
 	cut   func(node string) bool // the direct way to a node is known to be cut
-	steer func(ways map[string]string)
+	ways  ways
 	order []string // nodes with a front, the own one first
 
 	mu   sync.Mutex
@@ -229,12 +229,15 @@ func (l *links) keep(ctx context.Context, node string) {
 	pause := dialAtLeast
 	log := l.p.log.With("front", node)
 	down, told := time.Now(), false
+	way := detour{links: l, node: node}
+	defer way.end()
 	for ctx.Err() == nil {
 		began := time.Now()
 		linked, err := l.session(ctx, node)
 		if ctx.Err() != nil {
 			return
 		}
+		way.after(linked, err)
 		if linked {
 			down, told = time.Now(), false
 			if time.Since(began) > dialAtMost {
@@ -378,7 +381,7 @@ func (p *Process) Notify(c *link.Conn, method string, payload []byte) {
 	case workerlink.Ways:
 		var m workerlink.WaysMsg
 		if err = workerlink.Decode(payload, &m); err == nil && p.links.nodeOf(c) == p.cfg.Node.Name {
-			p.links.steer(m.Ways)
+			p.links.ways.tell(m.Ways)
 		}
 	case workerlink.FlowGone:
 		var m workerlink.FlowGoneMsg

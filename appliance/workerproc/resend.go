@@ -12,8 +12,8 @@ import (
 
 const (
 	// arrivesWithin is after what time the front of another node has what was
-	// given to its link, if the link goes on: a way that is cut is found sooner.
-	arrivesWithin = time.Second
+	// given to its link, if the link goes on: one that is silent ends sooner.
+	arrivesWithin = 2 * time.Second
 	// relinkWithin is how long the link of a way that is cut may take to come
 	// back by another way.
 	relinkWithin = time.Second

@@ -43,7 +43,7 @@ func TestWhatALinkMayHaveLostIsGivenToTheNext(t *testing.T) {
 		want int           // copies of it
 	}{
 		{"given to the link just before", 300 * time.Millisecond, 0, 2},
-		{"given so long ago that it has arrived", 1500 * time.Millisecond, 0, 1},
+		{"given so long ago that it has arrived", 3 * time.Second, 0, 1},
 		{"answered: the phone would show it twice", 300 * time.Millisecond, 200, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -1,0 +1,86 @@
+package workerproc
+
+import (
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"bellwether/controller/link"
+)
+
+// detourFor is after what time the direct way of a link counts as worth another try.
+const detourFor = time.Minute
+
+// ways are the nodes that are reached by way of another one, and by which. The own
+// front watches the ways between nodes; it cannot see a cut that only links of this
+// process have, as by a firewall.
+type ways struct {
+	steer func(ways map[string]string)
+
+	mu        sync.Mutex // held while steer is called
+	told, own map[string]string
+}
+
+// tell takes what the own front has found.
+func (w *ways) tell(told map[string]string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.told = told
+	w.apply()
+}
+
+// set has a node reached by way of another one, unless the front knows better; "" ends that.
+func (w *ways) set(node, via string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.own == nil {
+		w.own = map[string]string{}
+	}
+	w.own[node] = via
+	w.apply()
+}
+
+func (w *ways) apply() {
+	all := map[string]string{}
+	maps.Copy(all, w.own)
+	maps.Copy(all, w.told)
+	w.steer(all)
+}
+
+// detour decides whether the link to a node goes round. One that fell silent is tried
+// so once: if the node itself is silent, that fails, too.
+type detour struct {
+	links  *links
+	node   string
+	timer  *time.Timer // ends it; nil: the link goes directly
+	helped bool        // the last link went round
+}
+
+// after takes how an attempt ended, and chooses the way of the next one.
+func (d *detour) after(linked bool, err error) {
+	if d.timer != nil {
+		d.helped = linked
+		d.end()
+		return
+	}
+	own := d.links.p.cfg.Node.Name
+	if d.helped = d.helped && !linked; d.node == own || !d.helped && !errors.Is(err, link.ErrSilent) {
+		return
+	}
+	for _, f := range d.links.fronts() {
+		if f.node != own && !d.links.cut(f.node) {
+			d.links.ways.set(d.node, f.node)
+			d.timer = time.AfterFunc(detourFor, func() { d.links.ways.set(d.node, "") })
+			return
+		}
+	}
+}
+
+func (d *detour) end() {
+	if d.timer != nil {
+		d.timer.Stop()
+		d.timer = nil
+		d.links.ways.set(d.node, "")
+	}
+}
