@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,9 +33,10 @@ type sipp struct {
 }
 
 // amidFaults lets a scenario take what a takeover may bring: a challenge anew,
-// since the new server cannot know what the nonce was used for, and provisional
-// responses once more.
+// since the new server cannot know what the nonce was used for, provisional
+// responses once more, and a BYE whose answer was lost (RFC 3261 §17.2.2).
 var amidFaults = strings.NewReplacer("acceptance.test", domain,
+	`<recv request="BYE"/>`+"\n<send>", `<label id="9"/><recv request="BYE"/><send next="9">`,
 	`<recv response="200" next="2"/>`, `<recv response="401" optional="true" next="1"/><recv response="200" next="2"/>`,
 	`<recv response="200" rrs="true"/>`, `<recv response="100" optional="true"/><recv response="180" optional="true"/><recv response="200" rrs="true"/>`)
 
@@ -164,8 +166,9 @@ func TestACallGeneratorNoticesNothing(t *testing.T) {
 	for _, u := range users[2:] {
 		rows = append(rows, row[u])
 	}
-	b.sipp("answer_uas.xml", calleePort, nil) // what it cannot take, the caller tells
-	calls := b.sipp("answer_uac.xml", callerPort, []string{"sippcaller;sippcallee"}, "-r", "5", "-m", "100000")
+	// sipp has no transactions: it would end a call whose INVITE is repeated after its 200.
+	callee := b.sipp("answer_uas.xml", calleePort, nil, "-default_behaviors", "all,-abortunexp", "-trace_msg", "-message_file", "messages")
+	calls := b.sipp("answer_uac.xml", callerPort, []string{"sippcaller;sippcallee"}, "-r", "30", "-m", "100000")
 	registrations := b.sipp("register.xml", registrarPort, rows, "-r", "5", "-m", "100000")
 	b.each(t, []named{
 		{"a worker process is killed", func() fault { return b.killProcess(0, "worker") }},
@@ -176,4 +179,24 @@ func TestACallGeneratorNoticesNothing(t *testing.T) {
 	})
 	b.finish(registrations, "registrations by sipp", true)
 	b.finish(calls, "calls by sipp", true)
+	b.eachOnce(callee)
+}
+
+var received = regexp.MustCompile(`(?s)\n(INVITE|BYE) sip:.*?\nVia: ([^\r]+).*?\nCall-ID: (\S+)`)
+
+// eachOnce wants every request that came to sipp twice to be of one transaction
+// (RFC 3261 §17.2.3).
+func (b *bed) eachOnce(r *sipp) {
+	text, err := os.ReadFile(filepath.Join(r.dir, "messages"))
+	vias := map[string]string{}
+	for _, m := range received.FindAllStringSubmatch(string(text), -1) {
+		request := m[1] + " of " + m[3]
+		if was, again := vias[request]; again && was != m[2] {
+			b.Errorf("the %s came by %s and by %s", request, was, m[2])
+		}
+		vias[request] = m[2]
+	}
+	if len(vias) == 0 {
+		b.Errorf("no request came to the callee: %v", err)
+	}
 }
