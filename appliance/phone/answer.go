@@ -122,7 +122,7 @@ func (p *Phone) cancel(req *sip.Request, tx, invite *sip.ServerTx) {
 	for _, c := range p.calls {
 		if c.tx == invite {
 			tag = c.tag
-			closeOnce(c.cancelled)
+			defer closeOnce(c.cancelled) // so the 487 follows the 200
 		}
 	}
 	p.mu.Unlock()
