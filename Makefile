@@ -7,7 +7,7 @@ FUZZTIME ?= 30s
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
 FOLDERS  := appliance controller cscf ha media tui
 
-.PHONY: help build demo test test-race chaos lint fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build demo test test-allocations test-race chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -20,7 +20,11 @@ build: have-go ## build bin/bellwether, one static program
 demo: build ## run a cluster of three nodes with calling phones, on this machine
 	bin/bellwether demo $(DEMO)
 
-test: deps lint test-race ## install what the tests need, then lint and run all of them
+test: deps lint test-allocations test-race ## install what the tests need, then lint and run all of them
+
+# The race detector makes pools allocate, so these tests are not among the others.
+test-allocations: have-go
+	$(GO) test -run Allocat ./controller/front ./cscf/token
 
 # These tests run clusters in real time: alone, after all
 # others, and one test at a time. They build the program themselves, so go test

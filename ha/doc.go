@@ -44,8 +44,9 @@
 // says that the standby of a group is in sync, such a server does not serve it
 // (Ready): the standby has to, or it would throw away what only it has.
 //
-// A standby acknowledges what is in its memory; its disk has it milliseconds
-// later, as fast as it syncs. So "in sync" is said of a process
+// What nobody waits for is written at once and synced together with what somebody
+// does wait for, or within 5 ms. So is what a standby is sent: it acknowledges what
+// is in its memory. So "in sync" is said of a process
 // (GroupRole.Process): the next one of the node may lack what was acknowledged
 // last, and is not made the server while the old server may come back, whose
 // disk has all that Put promised. After a power cut of both only what PutVolatile

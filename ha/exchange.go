@@ -323,11 +323,11 @@ func (c held) Sum(key string) (uint64, bool) {
 
 func (c held) Put(r pair.Record) error {
 	rec := newRecord(c.group, r.Key, r.Epoch, slices.Clone(r.Value), expiryTime(r.Expires))
-	_, err := c.j.keep(putEntry, rec, nil)
+	_, err := c.j.keep(putEntry, rec, false, nil)
 	return err
 }
 
 func (c held) Delete(key string, epoch uint64) error {
-	_, err := c.j.keep(deleteEntry, Record{Group: c.group, Key: key, Epoch: epoch}, nil)
+	_, err := c.j.keep(deleteEntry, Record{Group: c.group, Key: key, Epoch: epoch}, false, nil)
 	return err
 }

@@ -75,6 +75,7 @@ type Journal struct {
 	seq     uint64 // of the newest record
 	pending group  // to be written next
 	goal    int    // records in it at which the writer is to be told; 0: it does not wait for any
+	open    uint64 // seq of the first entry of a sync group that is written in part; 0: there is none
 	closed  bool
 	err     error // why the journal failed
 	stats   JournalStats
@@ -82,16 +83,22 @@ type Journal struct {
 	handed  func(uint64)        // the same
 
 	enough chan struct{} // capacity 1: pending has reached goal
+	late   *time.Timer   // makes pending urgent while a group is open
 	log                  // of the writer goroutine
 }
 
-// group is what one sync makes safe.
+// group is what one write takes. One sync makes it safe, together with what was
+// written before it since the last sync.
 type group struct {
 	bytes    []byte
 	first    uint64 // seq of its first record
 	count    int
 	promises []func(error)
+	urgent   bool // somebody waits until it is safe
 }
+
+// syncWithin is how long what nobody waits for may not be safe.
+const syncWithin = 5 * time.Millisecond
 
 // JournalStats are the figures of a journal. Counters are since opening.
 type JournalStats struct {
@@ -154,8 +161,20 @@ func openJournal(dir string, o Options) (*Journal, error) {
 		o.Log.Warn("journal: cut off an incomplete write", "file", c.CutFile,
 			"offset", c.CutOffset, "bytes", c.CutBytes, "reason", c.CutReason)
 	}
+	j.late = time.AfterFunc(syncWithin, j.hurry)
+	j.late.Stop()
 	go j.write()
 	return j, nil
+}
+
+// hurry has a sync group ended that is open.
+func (j *Journal) hurry() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.open != 0 {
+		j.pending.urgent = true
+		j.wake.Signal()
+	}
 }
 
 // begin makes the directory ready for appending.
@@ -189,7 +208,7 @@ func (j *Journal) Put(group uint32, key string, value []byte, expires time.Time,
 // Share implements Store.
 func (j *Journal) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
 	r := newRecord(group, key, 0, value, expires)
-	if _, err := j.keep(putEntry, r, durable); err != nil {
+	if _, err := j.keep(putEntry, r, durable != nil, durable); err != nil {
 		refuse(durable, err)
 	}
 }
@@ -206,13 +225,14 @@ func newRecord(group uint32, key string, epoch uint64, value []byte, expires tim
 
 // Delete implements Store.
 func (j *Journal) Delete(group uint32, key string, durable func(error)) {
-	if _, err := j.keep(deleteEntry, Record{Group: group, Key: key}, durable); err != nil {
+	if _, err := j.keep(deleteEntry, Record{Group: group, Key: key}, durable != nil, durable); err != nil {
 		refuse(durable, err)
 	}
 }
 
-// keep takes a change, unless there is an error, and returns its seq.
-func (j *Journal) keep(kind entryType, r Record, durable func(error)) (uint64, error) {
+// keep takes a change, unless there is an error, and returns its seq. Unless it is
+// urgent, it may not be safe for syncWithin.
+func (j *Journal) keep(kind entryType, r Record, urgent bool, durable func(error)) (uint64, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	err := j.refusal(r.Key, r.Value)
@@ -223,7 +243,7 @@ func (j *Journal) keep(kind entryType, r Record, durable func(error)) (uint64, e
 		j.stats.Refused++
 		return 0, err
 	}
-	r.Seq = j.add(entry{kind: kind, Record: r}, durable)
+	r.Seq = j.add(entry{kind: kind, Record: r}, urgent, durable)
 	if kind == putEntry {
 		j.table.put(r)
 	} else {
@@ -246,7 +266,7 @@ func (j *Journal) refusal(key string, value []byte) error {
 }
 
 // add gives an entry the next seq and puts it into the pending group.
-func (j *Journal) add(e entry, durable func(error)) uint64 {
+func (j *Journal) add(e entry, urgent bool, durable func(error)) uint64 {
 	j.seq++
 	p := &j.pending
 	if len(p.bytes) == 0 {
@@ -256,7 +276,13 @@ func (j *Journal) add(e entry, durable func(error)) uint64 {
 	if p.count++; p.count == j.goal {
 		j.enough <- struct{}{}
 	}
-	e.Seq, e.back = j.seq, uint32(j.seq-p.first)
+	// An empty journal counts as a lost one: its first record is not to wait.
+	p.urgent = p.urgent || urgent || j.stats.Durable == 0
+	first := p.first
+	if j.open != 0 {
+		first = j.open
+	}
+	e.Seq, e.back = j.seq, uint32(j.seq-first)
 	p.bytes = appendEntry(p.bytes, e)
 	if durable != nil {
 		p.promises = append(p.promises, durable)

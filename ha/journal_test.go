@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -210,7 +211,7 @@ func TestRecordsSurviveReopening(t *testing.T) {
 		for i := range round { // the first round writes nothing
 			key := fmt.Sprint(round, "-", i)
 			g, done := 1+uint32(i%2), make(chan error, 1)
-			_, err := j.keep(putEntry, newRecord(g, key, uint64(g)*10, []byte(key), time.Now().Add(time.Hour)), func(err error) { done <- err })
+			_, err := j.keep(putEntry, newRecord(g, key, uint64(g)*10, []byte(key), time.Now().Add(time.Hour)), true, func(err error) { done <- err })
 			must(t, errors.Join(err, <-done))
 			want[fmt.Sprint(g, "/", key)] = key
 		}
@@ -488,4 +489,42 @@ func TestSyncGroupsGatherThoseWhoWaitTogether(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestWhatNobodyWaitsForSharesSyncs proves that it is safe soon all the same, and that
+// a power cut at any moment before leaves a journal that opens.
+func TestWhatNobodyWaitsForSharesSyncs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newFakeDisk()
+		j := mustOpen(t, "d", Options{fs: d})
+		rng := rand.New(rand.NewPCG(1, 2))
+		must(t, put(j, 1, "first", "v", time.Time{}))
+		began := j.Stats().Syncs
+		const writes = 400 // one a millisecond
+		promised := ""
+		for i := range writes {
+			if i%100 == 99 {
+				promised = fmt.Sprint(i)
+				must(t, put(j, 1, "asked", promised, time.Time{}))
+			} else {
+				j.Put(1, fmt.Sprint(i), []byte("v"), time.Time{}, nil)
+			}
+			time.Sleep(time.Millisecond)
+			synctest.Wait()
+			again, err := tryOpen(d.afterPowerCut(rng))
+			if err != nil {
+				t.Fatalf("after a power cut behind write %d: %v", i, err)
+			}
+			if r, _ := again.record(1, "asked"); string(r.Value) != promised {
+				t.Errorf("after a power cut behind write %d it is %q, promised was %q", i, r.Value, promised)
+			}
+			must(t, again.Close())
+		}
+		time.Sleep(syncWithin)
+		synctest.Wait()
+		if st := j.Stats(); st.Durable != st.Seq || st.Syncs-began > writes/4 {
+			t.Errorf("%d of %d are safe after %d syncs", st.Durable, st.Seq, st.Syncs-began)
+		}
+		must(t, j.Close())
+	})
 }

@@ -382,6 +382,11 @@ func (r *Replicated) Delete(group uint32, key string, durable func(error)) {
 	r.change(deleteEntry, Record{Group: group, Key: key}, false, durable)
 }
 
+// DeleteVolatile is Delete; durable as in PutVolatile, but the standby is not hurried.
+func (r *Replicated) DeleteVolatile(group uint32, key string, durable func(error)) {
+	r.change(deleteEntry, Record{Group: group, Key: key}, true, durable)
+}
+
 // change makes a change here and puts it into the stream.
 func (r *Replicated) change(kind entryType, rec Record, volatile bool, durable func(error)) {
 	r.mu.Lock()
@@ -397,7 +402,7 @@ func (r *Replicated) change(kind entryType, rec Record, volatile bool, durable f
 	var seq uint64
 	if err == nil {
 		rec.Epoch = m.Epoch
-		seq, err = r.j.keep(kind, rec, nil)
+		seq, err = r.j.keep(kind, rec, durable != nil && !volatile, nil)
 	}
 	if err != nil {
 		if err == r.j.Err() {
@@ -412,16 +417,19 @@ func (r *Replicated) change(kind entryType, rec Record, volatile bool, durable f
 	if kind == deleteEntry {
 		it.Kind = pair.Delete
 	}
-	if volatile && durable != nil {
+	urgent := volatile && durable != nil && kind == putEntry
+	if urgent {
 		it.Bucket = pair.Urgent
 	}
 	now := r.clock.Now(time.Now())
 	m.send.Append(now, it)
 	if durable != nil {
 		m.send.Promise(now, seq, volatile, durable)
-		r.urgent = r.urgent || volatile
+		r.urgent = r.urgent || urgent
 	}
-	r.poke()
+	if m.Peer != "" {
+		r.poke()
+	}
 }
 
 // Range implements Store. It works for every group whose records are here.
@@ -464,7 +472,7 @@ func (r *Replicated) Forget(group uint32) (err error) {
 		return nil
 	}
 	r.Range(group, func(rec Record) bool {
-		_, err = r.j.keep(deleteEntry, Record{Group: group, Key: rec.Key, Epoch: rec.Epoch}, nil)
+		_, err = r.j.keep(deleteEntry, Record{Group: group, Key: rec.Key, Epoch: rec.Epoch}, false, nil)
 		return err == nil
 	})
 	return err
@@ -663,7 +671,7 @@ func (r *Replicated) expire(rec Record) {
 	if cur, ok := r.j.record(rec.Group, rec.Key); !ok || cur.Seq != rec.Seq {
 		return
 	}
-	if _, err := r.j.keep(deleteEntry, Record{Group: rec.Group, Key: rec.Key, Epoch: m.Epoch}, nil); err == nil {
+	if _, err := r.j.keep(deleteEntry, Record{Group: rec.Group, Key: rec.Key, Epoch: m.Epoch}, false, nil); err == nil {
 		m.send.Append(r.clock.Now(time.Now()), pair.Item{Kind: pair.Delete, Key: rec.Key, Epoch: m.Epoch})
 		r.poke()
 	}

@@ -601,7 +601,7 @@ func TestAGroupIsListedUntilItIsForgotten(t *testing.T) {
 	d := newFakeDisk()
 	var disk sync.Mutex // locked: it hangs
 	d.hook = func(op, _ string) error {
-		if op == "sync" {
+		if op == "sync" || op == "write" {
 			disk.Lock()
 			defer disk.Unlock()
 		}

@@ -112,12 +112,13 @@ func (t *table) put(r Record) {
 	}
 	b := t.bucket(r.Group, r.Key)
 	t.own(b)
-	t.bytes += t.growth(r)
+	t.bytes += cost(r.Key, len(r.Value))
 	if r.sum == 0 {
 		r.sum = summand(r)
 	}
 	if old := b.records[r.Key]; old != nil {
 		b.digest -= old.sum
+		t.bytes -= cost(r.Key, len(old.value))
 		t.count--
 	}
 	b.digest += r.sum

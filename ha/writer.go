@@ -106,10 +106,12 @@ func (j *Journal) write() {
 			durable(err)
 			g.promises[i] = nil
 		}
-		if written := j.observer(); written != nil {
-			written(g.first+uint64(g.count)-1, err)
+		if g.urgent || err != nil {
+			if written := j.observer(); written != nil {
+				written(g.first+uint64(g.count)-1, err)
+			}
 		}
-		if err == nil {
+		if g.urgent && err == nil {
 			j.tidy(g.first+uint64(g.count), compact)
 		}
 		spare = group{bytes: g.bytes[:0], promises: g.promises[:0]}
@@ -120,23 +122,45 @@ func (j *Journal) write() {
 	j.finish()
 }
 
-// take waits for a group and returns it, and what to compact once it is safe.
+// take waits for a group and returns it, and what to compact once it is safe. One that
+// is not urgent stays open: what is put from now on belongs to the same sync. An empty
+// one means that nothing came within syncWithin.
 func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for len(j.pending.bytes) == 0 {
-		if j.closed {
+	for len(j.pending.bytes) == 0 && !j.pending.urgent {
+		if j.closed && j.open == 0 {
 			return group{}, nil, false
+		}
+		if j.closed { // the end entry is not to reach the disk before the group
+			j.pending.urgent = true
+			break
 		}
 		j.wake.Wait()
 	}
-	j.gather()
+	if j.pending.urgent && j.pending.count > 0 {
+		j.gather()
+	}
 	g, j.pending = j.pending, spare
+	if !g.urgent {
+		if j.open == 0 {
+			j.open = g.first
+			j.late.Reset(syncWithin)
+		}
+		return g, nil, true
+	}
+	j.open = 0
+	if g.count == 0 {
+		g.first = j.seq + 1
+	}
 	if j.err == nil && j.due(int64(len(g.bytes))) {
 		c = &compaction{seq: j.seq, view: j.table.freezeAll(), bytes: j.table.bytes}
 	}
 	return g, c, true
 }
+
+// timerStep is the least that the runtime waits in a process with nothing else to do.
+const timerStep = time.Millisecond
 
 // gather waits a little for those who waited for the last group, since they
 // are about to come again, together with those who came during its sync.
@@ -144,7 +168,7 @@ func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 // lone caller waits for nobody, and nobody longer than the last sync took,
 // since a sync more would cost no more.
 func (j *Journal) gather() {
-	if j.o.Gather < 0 || j.closed || j.pending.count >= j.expected {
+	if j.o.Gather < 0 || j.took < timerStep || j.closed || j.pending.count >= j.expected {
 		return
 	}
 	j.goal = j.expected
@@ -163,7 +187,7 @@ func (j *Journal) gather() {
 	}
 }
 
-// commit makes a group safe.
+// commit writes a group, and makes it safe if that is urgent.
 func (j *Journal) commit(g group) error {
 	if err := j.Err(); err != nil {
 		return err
@@ -178,12 +202,15 @@ func (j *Journal) commit(g group) error {
 	if handed != nil {
 		handed(g.first + uint64(g.count) - 1)
 	}
+	j.size += int64(len(g.bytes))
+	j.log.bytes += int64(len(g.bytes))
+	if !g.urgent {
+		return nil
+	}
 	if err := j.file.Sync(); err != nil {
 		return fmt.Errorf("sync journal: %w", err)
 	}
 	j.took = time.Since(begin)
-	j.size += int64(len(g.bytes))
-	j.log.bytes += int64(len(g.bytes))
 
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -257,6 +284,7 @@ func (j *Journal) fail(err error) {
 
 // finish ends the writer.
 func (j *Journal) finish() {
+	j.late.Stop()
 	if j.busy {
 		j.settle(<-j.finished)
 	}

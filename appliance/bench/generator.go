@@ -100,7 +100,7 @@ func (g *generator) run(ctx context.Context, s schedule, y *tally, begin func(n 
 
 func (g *generator) play(ctx context.Context, s schedule, y *tally, begin func(n int) *operation) error {
 	g.under, g.tally, g.tag = map[int]*operation{}, y, "-"+strings.ToLower(rand.Text()[:8])
-	for n := 0; n < s.number || len(g.under) > 0; {
+	for n, behind := 0, false; n < s.number || len(g.under) > 0; {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -122,9 +122,14 @@ func (g *generator) play(ctx context.Context, s schedule, y *tally, begin func(n
 		}
 		next = earlier(next, g.expire())
 		g.socket.flush()
+		if y.lost.Load() > 0 && !behind {
+			g.socket.rest()
+		}
 		g.socket.wait(time.Until(next))
 		g.now = time.Now()
-		for _, d := range g.socket.read() {
+		came := g.socket.read()
+		behind = len(came) == batch
+		for _, d := range came {
 			g.receive(d.Buffers[0][:d.N], d.Addr)
 		}
 		g.socket.flush()

@@ -81,6 +81,13 @@ func (s *socket) wait(limit time.Duration) {
 	})
 }
 
+// rest lets datagrams gather for less than tooLate. Woken for each of them, the phones would
+// take more from a cluster that is overloaded than it takes to refuse them.
+func (s *socket) rest() {
+	pause := unix.NsecToTimespec(int64(tooLate * 3 / 4))
+	_ = unix.Nanosleep(&pause, nil) // interrupted: it was shorter
+}
+
 // read gives the datagrams that are there. They are valid until the next read.
 func (s *socket) read() []ipv4.Message {
 	n, err := s.pc.ReadBatch(s.in, unix.MSG_DONTWAIT)

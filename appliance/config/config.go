@@ -109,6 +109,10 @@ type SIP struct {
 	// Whether digest credentials without qop are taken, each challenge for one
 	// REGISTER (RFC 2069 phones).
 	DigestWithoutQOP bool
+	// WithoutChallenge registers every subscriber without asking who it is, and
+	// WithoutIMSHeaders leaves out what only charging and roaming need. With both a node
+	// does what a plain registrar and proxy does, for comparing the two.
+	WithoutChallenge, WithoutIMSHeaders bool
 }
 
 // Worker is one serving role of this node.

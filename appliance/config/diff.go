@@ -85,6 +85,8 @@ func values(c *Config) []value {
 		live("sip.session_expires", int64(c.SIP.SessionExpires.Seconds())),
 		live("sip.min_se", int64(c.SIP.MinSE.Seconds())),
 		fixed("sip.digest_without_qop", c.SIP.DigestWithoutQOP),
+		fixed("sip.without_challenge", c.SIP.WithoutChallenge),
+		fixed("sip.without_ims_headers", c.SIP.WithoutIMSHeaders),
 		fixed("workers", strings.Join(workers, " ")),
 		fixed("flood.per_source", c.Flood.PerSource),
 		fixed("flood.per_phone", c.Flood.PerPhone),

@@ -248,6 +248,9 @@ func (r *reader) sip(n *yaml.Node, c *Config) {
 		"session_expires":    r.span("sip.session_expires", &s.SessionExpires, time.Second, 0, maxSession),
 		"min_se":             r.span("sip.min_se", &s.MinSE, time.Second, minSession, maxSession),
 		"digest_without_qop": parsed(r, "sip.digest_without_qop", &s.DigestWithoutQOP, "write true or false", strconv.ParseBool),
+
+		"without_challenge":   parsed(r, "sip.without_challenge", &s.WithoutChallenge, "write true or false", strconv.ParseBool),
+		"without_ims_headers": parsed(r, "sip.without_ims_headers", &s.WithoutIMSHeaders, "write true or false", strconv.ParseBool),
 	})
 	if n.Kind != yaml.MappingNode {
 		return
@@ -356,4 +359,13 @@ func interfaceName(s string) (string, error) {
 		return "", errors.New("is no name of an interface")
 	}
 	return s, nil
+}
+
+// unchallenged refuses sip.without_challenge where another machine could reach the node.
+func (r *reader) unchallenged(c *Config) {
+	public := func(a netip.Addr) bool { return a.IsValid() && !a.IsLoopback() }
+	if c.SIP.WithoutChallenge && (public(c.SIP.Address) || public(c.SIP.Address6) || public(c.Cluster.Address.Addr())) {
+		r.problem(r.lines["sip.without_challenge"], "sip.without_challenge would let anybody register as any subscriber",
+			"remove it; it is for measuring, on loopback addresses")
+	}
 }

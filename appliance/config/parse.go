@@ -25,6 +25,7 @@ func Parse(name string, data []byte) (*Config, error) {
 		return nil, r.sorted()
 	}
 	c := r.config(root)
+	r.unchallenged(c)
 	if len(r.problems) > 0 {
 		return nil, r.sorted()
 	}

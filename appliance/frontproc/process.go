@@ -162,7 +162,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	p.trials = newTrials(p)
 	p.addresses = newAddresses(p, nil)
 	p.front, err = front.New(front.Config{
-		Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard, Clock: lease.Now,
+		Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard, Clock: lease.Clock(),
 	}, p.ctl)
 	if err != nil {
 		return fmt.Errorf("open the SIP ports: %w", err)

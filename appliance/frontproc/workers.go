@@ -127,6 +127,12 @@ func (w *workers) serve(ctx context.Context, nc net.Conn, pr *peer) {
 // SIP takes a message of a worker, for the wire or for another worker.
 func (w *workers) SIP(c *link.Conn, f *link.SIP) { w.p.front.FromWorker(f) }
 
+// Begin implements link.BatchHandler.
+func (w *workers) Begin() { w.p.front.Begin() }
+
+// End implements link.BatchHandler.
+func (w *workers) End() { w.p.front.End() }
+
 // Notify takes what a worker process says on its own.
 func (w *workers) Notify(c *link.Conn, method string, payload []byte) {
 	if err := w.notify(c, method, payload); err != nil {
@@ -229,6 +235,12 @@ func (w *workers) notify(c *link.Conn, method string, payload []byte) error {
 		for _, g := range m.Groups {
 			w.p.front.Load(g.Group, g.Load)
 		}
+	case workerlink.Overload:
+		var m workerlink.OverloadMsg
+		if err := workerlink.Decode(payload, &m); err != nil {
+			return err
+		}
+		w.p.front.Overload(pr.node, m.Classes, m.Loss)
 	case workerlink.Pair:
 		return w.pair(pr, payload)
 	case workerlink.Lease:

@@ -27,6 +27,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/trace"
 )
@@ -60,6 +61,8 @@ const (
 	Ways  = "ways"  // own front to worker, notification: WaysMsg
 
 	Profile = "profile" // own front to worker, call: ProfileMsg, a profile as pprof has it
+
+	Overload = "overload" // worker to front, notification: OverloadMsg
 
 	Pair   = "pair"   // worker to front and front to worker, notification: PairMsg
 	Lease  = "lease"  // worker to its own front, notification: LeaseMsg
@@ -143,6 +146,12 @@ type PromiseMsg struct {
 // WaysMsg says which nodes are reached by way of another one, and by which.
 type WaysMsg struct {
 	Ways map[string]string `cbor:"1,keyasint"`
+}
+
+// OverloadMsg says what a worker process refuses for the moment.
+type OverloadMsg struct {
+	Classes eventrouter.Classes `cbor:"classes"`
+	Loss    int                 `cbor:"loss"` // per cent that peers are to send less
 }
 
 // LeaseMsg tells how long the worker process may serve on.

@@ -62,7 +62,7 @@ func (c core) Contacts(group state.GroupID, key string, done func([]byte, error)
 // maxCalling of them are under way at a time; one that waits for longer than
 // its deadline runs with a context that has ended, and so ends at once.
 func (p *Process) background(fn func(context.Context)) {
-	go func() {
+	p.crew.Go(func() {
 		ctx, cancel := context.WithTimeout(p.ctx, commitWithin)
 		defer cancel()
 		select {
@@ -71,7 +71,7 @@ func (p *Process) background(fn func(context.Context)) {
 		case <-ctx.Done():
 		}
 		fn(ctx)
-	}()
+	})
 }
 
 // bySIP and byControl are the links to a front.

@@ -11,7 +11,6 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
-	"bellwether/cscf/pcscf"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -225,13 +224,23 @@ func (p *Process) frame(f *front, s *link.SIP) bool {
 	switch {
 	case f == nil:
 		p.count("front_unreachable")
-	case f.SendSIP(s) != nil:
+	case p.give(f.Conn, s) != nil:
 		p.count("link_full")
 	default:
 		p.sent(at, s)
 		return true
 	}
 	return false
+}
+
+// give gives a frame to a link. Where other calls wait for their turn, more frames are
+// about to follow, and its writer takes them together.
+func (p *Process) give(c *link.Conn, s *link.SIP) error {
+	if p.router.Backlog() {
+		return c.SendSIP(s)
+	}
+	defer c.Flush()
+	return c.QueueSIP(s)
 }
 
 // deliver parses a message and puts it into its shard. Messages from a link
@@ -250,22 +259,7 @@ func (p *Process) deliver(e *engine, raw []byte, from transaction.Peer, internal
 		p.router.Post(p.router.Shard(key), ev)
 		return
 	}
-	class := e.class(m, from)
-	var place *atomic.Uint32
-	if from.Group == 0 {
-		ev.at, place = time.Now(), p.admitted.place(m)
-	} else {
-		class = min(class, eventrouter.ReRegister) // it was let in elsewhere, and has cost something
-	}
-	// The reader does not wait for room: in a flood, what is more important would
-	// wait behind it in the link.
-	if p.router.Offer(key, class, ev, 0) != nil {
-		p.count("shed")
-		p.received(&ev)
-		p.refuse(ev)
-	} else if place != nil {
-		place.Store(uint32(ev.at.Unix())) // m is the handler's now
-	}
+	p.offer(key, ev)
 }
 
 // orderKey is the activity of a message: its Call-ID; for REGISTER and its
@@ -279,60 +273,6 @@ func orderKey(m *sipmsg.Message) string {
 		}
 	}
 	return m.CallID()
-}
-
-// class says what may be shed first under overload. What looks like part of a
-// call is never shed, unless it comes from somebody unknown: anybody can write
-// a To tag.
-func (e *engine) class(m *sipmsg.Message, from transaction.Peer) eventrouter.Class {
-	if !m.IsRequest() {
-		return eventrouter.Dialog // the front let it pass for the token in its Via
-	}
-	switch method := m.Method(); method {
-	case "REGISTER":
-		if e.bound(from.Flow) {
-			return eventrouter.ReRegister
-		}
-		return eventrouter.Register
-	case "ACK", "BYE", "CANCEL", "PRACK", "UPDATE":
-		if e.trusts(m, from) {
-			return eventrouter.Dialog
-		}
-		return eventrouter.Message
-	default:
-		if m.ToTag() != "" && e.trusts(m, from) {
-			return eventrouter.Dialog
-		}
-		if pcscf.Emergency(m.RequestURI()) {
-			return eventrouter.Emergency
-		}
-		return classOf(method)
-	}
-}
-
-// classOf is the class of a request that begins something.
-func classOf(method string) eventrouter.Class {
-	switch method {
-	case "INVITE":
-		return eventrouter.Invite
-	case "SUBSCRIBE", "PUBLISH":
-		return eventrouter.Subscribe
-	}
-	return eventrouter.Message
-}
-
-// trusts reports whether a request comes from an engine or over the flow of a
-// registered phone, or shows a token of ours, which only what was registered
-// once can know.
-func (e *engine) trusts(m *sipmsg.Message, from transaction.Peer) bool {
-	if from.Group != 0 {
-		return true
-	}
-	if e.bound(from.Flow) {
-		return true
-	}
-	_, tokened := e.p.tables.token(m)
-	return tokened
 }
 
 // bound reports whether a flow is that of a registered phone.

@@ -9,6 +9,7 @@ import (
 	"bellwether/appliance/workerlink"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/admission"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -151,7 +152,9 @@ func TestStrangersCannotClaimToBeInADialog(t *testing.T) {
 			route        string
 			want         eventrouter.Class
 		}{
-			{"a phone that is registered", "INVITE", transaction.Peer{Flow: known}, "", eventrouter.Dialog},
+			{"a phone that is registered", "INVITE", transaction.Peer{Flow: known}, own, eventrouter.Dialog},
+			{"the same with an invented To tag", "INVITE", transaction.Peer{Flow: known}, "", eventrouter.Invite},
+			{"its ACK of a refusal", "ACK", transaction.Peer{Flow: known}, "", eventrouter.Dialog},
 			{"a stranger with an invented To tag", "INVITE", transaction.Peer{Flow: unknown}, "", eventrouter.Invite},
 			{"a stranger's MESSAGE with one", "MESSAGE", transaction.Peer{Flow: unknown}, "", eventrouter.Message},
 			{"a stranger's BYE", "BYE", transaction.Peer{Flow: unknown}, "", eventrouter.Message},
@@ -169,7 +172,7 @@ func TestStrangersCannotClaimToBeInADialog(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := e.class(m, tt.from); got != tt.want {
+			if got := e.class(m, tt.from, admission.Entry{}); got != tt.want {
 				t.Errorf("%s: class %v, want %v", tt.name, got, tt.want)
 			}
 		}

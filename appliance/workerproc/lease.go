@@ -147,11 +147,8 @@ func (p *Process) alone() bool {
 // succeeded reports whether this process, which has a lease, knows that another
 // engine serves the group now.
 func (e *engine) succeeded() bool {
-	if !e.p.lease.Valid(e.p.clock()) {
-		return false
-	}
 	g, ok := e.p.State().Group(e.group.ID)
-	return ok && g.Serving != "" && !e.goesOn(g)
+	return ok && g.Serving != "" && !e.goesOn(g) && e.p.lease.Valid(e.p.clock())
 }
 
 // speaks reports whether the engine may serve: the process has a lease, or its

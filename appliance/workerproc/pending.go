@@ -30,7 +30,7 @@ type keepingEnv struct {
 // records are the part of the store that it needs.
 type records interface {
 	PutVolatile(group uint32, key string, value []byte, expires time.Time, durable func(error))
-	Delete(group uint32, key string, durable func(error))
+	DeleteVolatile(group uint32, key string, durable func(error))
 }
 
 // noted is the last that was noted of an INVITE, or that it is gone. A store
@@ -96,7 +96,7 @@ func (v keepingEnv) write(key string, n *noted, done func(error), left int) {
 		})
 	}
 	if n.gone {
-		v.store.Delete(e.group.ID, key, answered)
+		v.store.DeleteVolatile(e.group.ID, key, answered)
 	} else {
 		v.store.PutVolatile(e.group.ID, key, n.record, n.until, answered)
 	}

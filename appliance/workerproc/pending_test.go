@@ -124,7 +124,7 @@ func (s *refusing) PutVolatile(_ uint32, key string, value []byte, _ time.Time, 
 	s.take(func() { s.there[key] = string(value) }, durable)
 }
 
-func (s *refusing) Delete(_ uint32, key string, durable func(error)) {
+func (s *refusing) DeleteVolatile(_ uint32, key string, durable func(error)) {
 	s.take(func() { delete(s.there, key) }, durable)
 }
 

@@ -54,6 +54,7 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/controller/crew"
 	"bellwether/controller/mesh"
 	"bellwether/controller/plan"
 	"bellwether/controller/state"
@@ -96,10 +97,11 @@ type Process struct {
 	sims        *aka.Clock      // of the sequence numbers in challenges
 	ctx         context.Context // ends with the process; for proposals under way
 	calling     chan struct{}   // slots for proposals and reservations under way
+	crew        *crew.Crew      // runs them
 
 	registering, refusals, ringing *transaction.Budget
 
-	admitted *admitted
+	overload *overload
 
 	engines atomic.Pointer[map[uint32]*engine] // written by follow only
 	refused atomic.Pointer[map[string]string]  // own workers that the state does not take, by id
@@ -173,14 +175,15 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		sims:    aka.NewClock(),
 		ctx:     ctx,
 		calling: make(chan struct{}, maxCalling),
+		crew:    crew.New(ctx.Done()),
 
 		registering: transaction.NewBudget(maxRegistering),
 		refusals:    transaction.NewBudget(maxRefusals),
 		ringing:     transaction.NewBudget(maxRinging),
-		admitted:    new(admitted),
+		overload:    newOverload(),
 		counts:      map[string]uint64{},
 
-		clock: lease.Now, linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
+		clock: lease.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
 	}
 	if p.now = o.Current; p.now == nil {
 		p.now = func() *config.Config { return cfg }
@@ -229,6 +232,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	}
 	wg.Go(func() { p.introduce(ctx) })
 	wg.Go(func() { p.report(ctx) })
+	wg.Go(func() { p.gate(ctx) })
 	wg.Go(func() { p.writeCharges(ctx) })
 	wg.Go(func() { p.renew(ctx) })
 	wg.Go(func() { p.leave(ctx) })

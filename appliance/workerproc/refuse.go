@@ -1,51 +1,121 @@
 package workerproc
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
-	"bellwether/cscf/digest"
+	"bellwether/appliance/workerlink"
+	"bellwether/cscf/admission"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
-// repeatedFor is for how long a request is repeated at most: 64·T1 (RFC 3261
-// §17.1.1.2).
-const repeatedFor = 32 // seconds
+const (
+	gateEvery = 5 * time.Millisecond   // how often it is looked what fronts are to refuse
+	gateAgain = 100 * time.Millisecond // and that they are told so again
+)
 
-// admitted knows which requests from the wire came into the event router lately: a
-// repeat must not be refused while its request is under way. It has a fixed size:
-// where two have the same place, the second is taken for the repeat of the first.
-type admitted [1 << 18]atomic.Uint32 // when, in seconds
+// overload is what a process knows of what it lets in.
+type overload struct {
+	recent  admission.Recent
+	refused chan struct{} // capacity 1: something was
 
-// place is where it is noted when a request, and its repeats, came in.
-func (a *admitted) place(m *sipmsg.Message) *atomic.Uint32 {
-	via, _ := m.TopVia()
-	return &a[eventrouter.Key(via.Branch())%uint64(len(a))]
+	// Registrations also wait for disks and controllers, which the event router does not
+	// see. While burst of them are in progress no first one is let in; and while that
+	// happens again and again no more than crowd, so that they end before they are repeated.
+	burst, crowd int
+	crowded      atomic.Int64 // until when crowd counts, on the clock of leases
 }
 
-// refuse answers a request that the event router did not take: over UDP it would be
-// repeated, to no purpose, and over TCP nobody would do anything. An engine that has
-// just begun is silent, since its predecessor may have let the request in.
-func (p *Process) refuse(ev event) {
-	e := ev.eng
-	fresh := e.group.Epoch > 1 && ev.at.Sub(e.began) <= repeatedFor*time.Second
-	repeat := uint32(ev.at.Unix())-p.admitted.place(ev.msg).Load() <= repeatedFor
-	if ev.from.Group == 0 && !fresh && !repeat {
-		transaction.Refuse(e.layerCfg, aside{&shardEnv{e: e}}, ev.msg, ev.from)
-	}
+func newOverload() *overload {
+	return &overload{refused: make(chan struct{}, 1), burst: maxRegistering / 8, crowd: maxRegistering / 32}
 }
 
-// newcomer reports whether a REGISTER neither renews a registration nor answers a
-// challenge.
-func (e *engine) newcomer(m *sipmsg.Message, from transaction.Peer) bool {
-	for v := range m.Values(sipmsg.Authorization) {
-		if c, err := digest.Parse(v); err == nil && c.Nonce != "" {
-			return false
+// offer puts a message from outside the process into the event router, or refuses it.
+// The reader does not wait for room: in a flood, what is more important would wait behind
+// it in the link.
+func (p *Process) offer(key uint64, ev event) {
+	var entry admission.Entry
+	if ev.from.Group == 0 {
+		if ev.at = time.Now(); ev.msg.IsRequest() {
+			entry = p.overload.recent.Look(ev.msg, ev.at)
 		}
 	}
-	return !e.bound(from.Flow)
+	class := ev.eng.class(ev.msg, ev.from, entry)
+	if ev.from.Group != 0 {
+		class = min(class, eventrouter.ReRegister) // it was let in elsewhere, and has cost something
+	}
+	if class == eventrouter.Register && p.crowded() {
+		p.overload.crowded.Store(int64(ev.came + eventrouter.StrictFor))
+		p.router.Refused(class)
+	} else if p.router.Offer(key, class, ev, 0) == nil {
+		entry.Admit()
+		return
+	}
+	p.count("shed")
+	p.received(&ev)
+	// Over UDP it would be repeated, to no purpose, and over TCP nobody would do anything.
+	stuck := ev.from.Reliable() && (ev.msg.Method() == "REGISTER" || !entry.Known && !ev.eng.fresh())
+	if ev.from.Group == 0 && (stuck || !entry.Repeat && !ev.eng.fresh()) {
+		transaction.Refuse(ev.eng.layerCfg, aside{&shardEnv{e: ev.eng}}, ev.msg, ev.from)
+	}
+	select {
+	case p.overload.refused <- struct{}{}:
+	default:
+	}
+}
+
+// class says what may be shed first.
+func (e *engine) class(m *sipmsg.Message, from transaction.Peer, entry admission.Entry) eventrouter.Class {
+	proof := admission.Proof{Token: true, Entry: entry}
+	if from.Group == 0 && m.IsRequest() {
+		proof.Bound = e.bound(from.Flow)
+		_, proof.Token = e.p.tables.token(m)
+	}
+	return admission.ClassOf(m, proof)
+}
+
+// fresh reports whether a predecessor may have let in what is repeated now.
+func (e *engine) fresh() bool {
+	return e.group.Epoch > 1 && time.Since(e.began) <= admission.RepeatedFor
+}
+
+// crowded reports whether a first registration is to wait until others have ended.
+func (p *Process) crowded() bool {
+	n, o := p.registering.Used(), p.overload
+	return n >= o.burst || n >= o.crowd && int64(p.clock()) < o.crowded.Load()
+}
+
+// gate has the fronts refuse what this process would, which costs them much less, until
+// ctx ends. It sleeps while nothing is refused.
+func (p *Process) gate(ctx context.Context) {
+	var told workerlink.OverloadMsg
+	var when time.Time
+	for {
+		refused, again := p.overload.refused, (<-chan time.Time)(nil)
+		if told.Classes != 0 {
+			refused, again = nil, time.After(gateEvery)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-refused:
+		case <-again:
+		}
+		m := workerlink.OverloadMsg{Classes: p.router.Refusing(), Loss: p.router.Loss()}
+		if p.crowded() {
+			m.Classes = m.Classes.With(eventrouter.Register)
+		}
+		if m.Classes == told.Classes && time.Since(when) < gateAgain {
+			continue
+		}
+		told, when = m, time.Now()
+		for _, f := range p.links.near() {
+			_ = f.control.Notify(workerlink.Overload, workerlink.Encode(m)) // it ends by itself, or is said again
+		}
+	}
 }
 
 // aside sends for an engine from outside its shards, and only at once.

@@ -10,10 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"bellwether/appliance/workerlink"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/admission"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 
@@ -82,6 +85,10 @@ func TestWhatFindsNoRoomIsAnswered(t *testing.T) {
 			return p.counts["shed"]
 		}
 		before := shed()
+		// Two of the strangers may have the place of one that is to come.
+		clear(p.overload.recent[:])
+		waiting, _ := sipmsg.Parse(request(flowAt("n2", 1), "INVITE", "fill0"))
+		p.overload.recent.Look(waiting, time.Now()).Admit()
 		offer := `;oc;oc-algo="loss"`
 		elsewhere := frame(g, flowAt("n3", 1), "INVITE", "elsewhere")
 		elsewhere.From, elsewhere.Epoch, elsewhere.Flow = groups[state.SCSCF], 1, sipmsg.Flow{}
@@ -96,24 +103,17 @@ func TestWhatFindsNoRoomIsAnswered(t *testing.T) {
 			if strings.Contains(string(s.Raw), "knowing") {
 				s.Raw = bytes.Replace(s.Raw, []byte(";rport"), []byte(";rport"+offer), 1)
 			}
-			m, err := sipmsg.Parse(s.Raw)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if m.CallID() != "fill0" {
-				p.admitted.place(m).Store(0) // one of the strangers may have the same
-			}
 			if err := w.fronts["n1"].conn.SendSIP(s); err != nil {
 				t.Fatal(err)
 			}
 		}
 		sleep(100 * time.Millisecond)
-		want := map[string]string{"call": "503 Retry-After", "message": "503 Retry-After", "knowing": "503 oc"}
+		want := map[string]string{"call": "503 Retry-After", "message": "503 Retry-After", "knowing": "503 Retry-After oc"} // oc=0 yet
 		if got := w.answers(); !maps.Equal(got, want) {
 			t.Errorf("answered %v, want %v", got, want)
 		}
-		if n := shed() - before; n != 5 {
-			t.Errorf("%d messages are refused, want all but the call that another engine had let in", n)
+		if n := shed() - before; n != 4 {
+			t.Errorf("%d messages are refused, want all but the repeat and the call that another engine had let in", n)
 		}
 	})
 }
@@ -146,12 +146,13 @@ func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
 				if resp := w.register(known, g, "r"); resp.Status() != 200 {
 					t.Fatalf("REGISTER was answered %s", resp.Bytes())
 				}
+				route := "Route: <sip:" + p.tables.sealer.Load().Seal(token.Token{Mode: token.Binding, Group: g, Binding: 1}) + "@192.0.2.10;lr>"
 				release := w.stuffed(p, 10_000, func(flow sipmsg.Flow, i int) *link.SIP {
 					return tt.message(g, flow, fmt.Sprint("flood", i))
 				})
 				w.at("n2", func(f *fakeFront) { f.wire = nil })
 				for _, s := range []*link.SIP{
-					frame(g, known, "REGISTER", "again"), tagged(frame(g, known, "BYE", "bye")), frame(g, known, "INVITE", "call"),
+					frame(g, known, "REGISTER", "again"), tagged(frame(g, known, "BYE", "bye", route)), frame(g, known, "INVITE", "call"),
 				} {
 					if err := w.fronts["n2"].conn.SendSIP(s); err != nil {
 						t.Fatal(err)
@@ -163,7 +164,7 @@ func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
 				}
 				release()
 				answers := w.answers()
-				for call, want := range map[string]string{"again": "401", "bye": "403", "call": "404"} {
+				for call, want := range map[string]string{"again": "401", "bye": "481", "call": "404"} {
 					if got := answers[call]; got != want {
 						t.Errorf("%s was answered %q, want %s", call, got, want)
 					}
@@ -198,7 +199,7 @@ func TestAPhoneThatIsRegisteredGoesBeforeOthers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := p.engine(g).class(m, peerAt(flowAt("n1", tt.port))); got != tt.want {
+			if got := p.engine(g).class(m, peerAt(flowAt("n1", tt.port)), admission.Entry{}); got != tt.want {
 				t.Errorf("%s: class %v, want %v", tt.name, got, tt.want)
 			}
 		}
@@ -206,3 +207,35 @@ func TestAPhoneThatIsRegisteredGoesBeforeOthers(t *testing.T) {
 }
 
 func peerAt(flow sipmsg.Flow) transaction.Peer { return transaction.Peer{Flow: flow} }
+
+func TestRegistrationsThatWereBegunGoBeforeNewOnesAndFrontsAreTold(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		g := w.served(p)[state.PCSCF]
+		w.subscribe()
+		w.at("n1", func(f *fakeFront) { f.answer = "never" }) // reservations take long
+		send := func(callID, number string) {
+			s := frame(g, flowAt("n2", 1), "REGISTER", callID)
+			s.Raw = bytes.Replace(s.Raw, []byte("CSeq: 1"), []byte("CSeq: "+number), 1)
+			s.Raw = bytes.Replace(s.Raw, []byte("z9hG4bK"), []byte("z9hG4bK"+number), 1)
+			w.at("n2", func(f *fakeFront) { _ = f.conn.SendSIP(s) })
+			sleep(0)
+		}
+		refusing := func() bool {
+			all := heard[workerlink.OverloadMsg](w, "n3", workerlink.Overload)
+			return len(all) > 0 && all[len(all)-1].Classes.Has(eventrouter.Register)
+		}
+		p.overload.burst, p.overload.crowd = 2, 1
+		send("a", "1")
+		send("b", "1")
+		send("c", "1")
+		send("b", "1") // a repeat
+		send("b", "2")
+		if got, n := w.answers(), p.registering.Used(); !maps.Equal(got, map[string]string{"c": "503 Retry-After"}) || n != 3 || !refusing() {
+			t.Errorf("answered %v, %d are in progress, fronts refuse: %v", got, n, refusing())
+		}
+		if sleep(5 * time.Second); refusing() {
+			t.Error("fronts still refuse when it is over")
+		}
+	})
+}

@@ -57,7 +57,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 			},
 		},
 	}
-	e.layerCfg.Answered, e.layerCfg.Loss, e.layerCfg.Newcomer = e.answered, p.router.Loss, e.newcomer
+	e.layerCfg.Answered, e.layerCfg.Loss = e.answered, p.router.Loss
 	e.epoch.Store(g.Epoch)
 	if err := e.play(sealer, addr, g, doubted); err != nil {
 		return nil, err
@@ -107,6 +107,7 @@ func (e *engine) play(sealer *token.Sealer, addr netip.AddrPort, g state.Group, 
 	case state.PCSCF:
 		r := pcscf.New(pcscf.Config{
 			Group: g.ID, Sealer: sealer, ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr), Domain: p.cfg.SIP.Domain, Doubted: doubted, Log: p.log,
+			WithoutIMSHeaders: p.cfg.SIP.WithoutIMSHeaders,
 		}, c, p.store)
 		r.Load()
 		e.role, e.contacts = r, r.Contacts
@@ -152,7 +153,7 @@ func (e *engine) play(sealer *token.Sealer, addr netip.AddrPort, g state.Group, 
 				sip := p.now().SIP
 				return scscf.Session{Interval: sip.SessionExpires, Min: sip.MinSE}
 			},
-			Charge: charged,
+			Charge: charged, WithoutChallenge: p.cfg.SIP.WithoutChallenge,
 		}, c, p.store)
 		r.Load()
 		e.role = r

@@ -15,9 +15,11 @@ import (
 	"bellwether/appliance/workerlink"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/admission"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 )
 
@@ -65,16 +67,22 @@ func (w *world) send(node string, s *link.SIP) []*sipmsg.Message {
 	return out
 }
 
-// register registers alice from a flow and returns the last answer.
-func (w *world) register(flow sipmsg.Flow, group uint32, callID string) *sipmsg.Message {
-	w.t.Helper()
-	impi := "alice@ims.test"
+// subscribe makes alice a subscriber.
+func (w *world) subscribe() (impi string) {
+	impi = "alice@ims.test"
 	sub := state.Subscriber{
 		IMPI: impi, Realm: "ims.test", Identities: []state.Identity{{URI: "sip:alice@ims.test"}},
 		HA1: state.HA1{"MD5": ha1(digest.MD5, impi, "secret")},
 	}
 	w.apply(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}}})
 	sleep(0) // it comes by another link
+	return impi
+}
+
+// register registers alice from a flow and returns the last answer.
+func (w *world) register(flow sipmsg.Flow, group uint32, callID string) *sipmsg.Message {
+	w.t.Helper()
+	impi := w.subscribe()
 	headers := []string{"Contact: <sip:alice@" + flow.Remote.String() + ">", "Expires: 600", "Supported: path"}
 	got := w.send(flow.Node, frame(group, flow, "REGISTER", callID+"a", headers...))
 	if len(got) != 1 || got[0].Status() != 401 {
@@ -330,7 +338,7 @@ func TestOrderAndClass(t *testing.T) {
 			if got := orderKey(m); got != tt.key {
 				t.Errorf("order key %q, want %q", got, tt.key)
 			}
-			if got := (&engine{}).class(m, transaction.Peer{Group: 9}); got != tt.class {
+			if got := (&engine{}).class(m, transaction.Peer{Group: 9}, admission.Entry{}); got != tt.class {
 				t.Errorf("class %v, want %v", got, tt.class)
 			}
 		})
@@ -371,4 +379,27 @@ func TestAStoppedEngineTakesNoMessages(t *testing.T) {
 		}
 		contains(t, p.log, "group released", 1)
 	})
+}
+
+func TestThePlainProfileIsTheSameChainWithLessToSay(t *testing.T) {
+	for plain, want := range map[bool]int{false: 401, true: 200} {
+		in(t, func(t *testing.T, w *world) {
+			cfg := configuration(w.dir)
+			cfg.SIP.WithoutChallenge, cfg.SIP.WithoutIMSHeaders = plain, plain
+			p := w.begin(cfg)
+			g := w.served(p)[state.PCSCF]
+			register := func(callID string) int {
+				return w.send("n1", frame(g, flowAt("n1", 1), "REGISTER", callID, "Contact: <sip:alice@198.51.100.7:1>"))[0].Status()
+			}
+			stranger := register("stranger")
+			w.subscribe()
+			if got := register("known"); got != want || stranger != 401 {
+				t.Errorf("plain %v: a subscriber hears %d, a stranger %d", plain, got, stranger)
+			}
+			hops, _ := p.trace.Find(trace.Query{CallID: "known", Limit: 100, Bytes: 1 << 20})
+			if len(hops) != 6 || slices.ContainsFunc(hops, func(m trace.Message) bool { return bytes.Contains(m.Raw, []byte("P-Charging-Vector")) }) == plain {
+				t.Errorf("plain %v: the messages are %v", plain, hops)
+			}
+		})
+	}
 }

@@ -61,23 +61,9 @@ func (t *tables) route(kind state.Kind, m *sipmsg.Message) (state.GroupID, error
 	return 0, fmt.Errorf("no next hop of kind %s for this message", kind)
 }
 
-// token finds the token of ours that a request is routed by: in its topmost Route,
-// or where a strict router puts it (RFC 3261 §16.4).
+// token is that which a request is routed by.
 func (t *tables) token(m *sipmsg.Message) (token.Token, bool) {
-	sealer := t.sealer.Load()
-	in := func(uri string) (token.Token, bool) {
-		u, err := sipmsg.ParseURI(uri)
-		if err != nil || sealer == nil {
-			return token.Token{}, false
-		}
-		return sealer.Open(u.User)
-	}
-	if top, ok := m.TopRoute(); ok {
-		if found, ok := in(top.URI); ok {
-			return found, true
-		}
-	}
-	return in(m.RequestURI())
+	return dispatch.Token(m, t.sealer.Load())
 }
 
 func entryOf(k state.Kind) byte {

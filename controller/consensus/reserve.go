@@ -154,6 +154,9 @@ func (c *Controller) Reserve(ctx context.Context, kind state.Kind, user string) 
 	if g, ok := c.State().Settled(kind, user); ok {
 		return g, nil
 	}
+	if g, err := c.reserveHere(kind, user); err == nil && c.ctx.Err() == nil {
+		return g, nil // the leader has nobody to wait for
+	}
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
 	var group state.GroupID

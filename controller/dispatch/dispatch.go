@@ -239,6 +239,24 @@ func (in *Input) routed(kind state.Kind, uri sipmsg.URI) (Decision, bool) {
 	return Decision{}, false
 }
 
+// Token finds the token of ours that a request is routed by: in its topmost Route,
+// or where a strict router puts it (RFC 3261 §16.4).
+func Token(m *sipmsg.Message, sealer *token.Sealer) (token.Token, bool) {
+	in := func(uri string) (token.Token, bool) {
+		u, err := sipmsg.ParseURI(uri)
+		if err != nil || sealer == nil {
+			return token.Token{}, false
+		}
+		return sealer.Open(u.User)
+	}
+	if top, ok := m.TopRoute(); ok {
+		if found, ok := in(top.URI); ok {
+			return found, true
+		}
+	}
+	return in(m.RequestURI())
+}
+
 // byToken hands over to a token's group. The P-CSCF's entry is open to
 // everyone, so there only tokens of P-CSCFs count: a phone that knows the
 // token of an S-CSCF, which stands in its Service-Route and in every Via

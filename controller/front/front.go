@@ -5,10 +5,11 @@
 // It keeps no transaction, dialog or registration and changes no byte of what
 // it passes on. It does not decide who serves what (package dispatch, from the
 // cluster state) and does not accept or dial workers (its owner attaches their
-// links). Only requests that nobody can serve are answered here, statelessly.
+// links). Only requests that nobody can serve, or that an overloaded worker process
+// would refuse, are answered here, statelessly.
 //
-// Invariants: a reader of a UDP socket never waits for anything but the
-// socket; datagrams of one source, and messages of one connection, reach a
+// Invariants: a reader of a UDP socket waits for nothing but the socket, and
+// for 20 ms for a link that is slow; datagrams of one source, and messages of one connection, reach a
 // worker in their order; everything that outsiders can make grow is bounded,
 // and what exceeds a bound is dropped and counted; nothing leaves in the name
 // of a group whose epoch is past.
@@ -127,6 +128,9 @@ type Front struct {
 	guard   *guard.Guard
 	count   counters
 	streams streams
+	batches batches
+
+	overload overload
 
 	load policy.MinLoad
 
@@ -163,6 +167,7 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 	f.places.init(cfg.Sockets)
 	f.standing.init()
 	f.held.init()
+	f.overload.gates.Store(&map[string]gate{})
 	f.pending.init(f)
 	if f.heard != nil {
 		f.vigil.uptime = cfg.Clock

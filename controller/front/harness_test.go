@@ -28,6 +28,8 @@ const (
 	p2, i2, s2 = 4, 5, 6 // on node b
 )
 
+const maxDatagram = 1 << 16
+
 var secret = []byte("0123456789abcdef0123456789abcdef")
 
 // cluster stands for the controller: a state and a way to reserve.
@@ -104,6 +106,8 @@ func (p *process) Notify(*link.Conn, string, []byte)               {}
 type nearEnd struct{ f *Front }
 
 func (n nearEnd) SIP(_ *link.Conn, s *link.SIP)                 { n.f.FromWorker(s) }
+func (n nearEnd) Begin()                                        { n.f.Begin() }
+func (n nearEnd) End()                                          { n.f.End() }
 func (nearEnd) Call(*link.Conn, string, []byte) ([]byte, error) { return nil, nil }
 func (nearEnd) Notify(*link.Conn, string, []byte)               {}
 

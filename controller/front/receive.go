@@ -4,19 +4,18 @@ import (
 	"encoding/base32"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/maphash"
 	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/net/ipv4"
 
 	"bellwether/controller/dispatch"
 	"bellwether/controller/guard"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -40,6 +39,7 @@ type receiver struct {
 	now   time.Time
 	state *state.State
 	route *routes
+	slow  *link.Conn // that is to be waited for
 }
 
 // refresh takes a look at the time and at who serves what.
@@ -81,16 +81,9 @@ func (c *counters) lose(l loss) {
 // read takes datagrams from a socket until it is closed.
 func (f *Front) read(s *socket) {
 	r := &receiver{Front: f, at: s.listener, socket: s}
-	msgs := make([]ipv4.Message, batch)
-	slab := make([]byte, batch*maxDatagram)
-	for i := range msgs {
-		msgs[i].Buffers = [][]byte{slab[i*maxDatagram : (i+1)*maxDatagram : (i+1)*maxDatagram]}
-	}
-	// How many to ask for follows how many come: preparing a call costs time
-	// for each message asked for.
-	want := batch
+	in := wire.NewReader(s.raw)
 	for {
-		n, err := s.pc.ReadBatch(msgs[:want], 0)
+		batch, err := in.Read()
 		if err != nil {
 			if f.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return
@@ -102,25 +95,19 @@ func (f *Front) read(s *socket) {
 			}
 			continue
 		}
-		if n < want {
-			want = n + 1
-		} else {
-			want = min(2*want, batch)
-		}
 		r.refresh()
 		if cause, ok := f.takes(); !ok {
-			for range n {
+			for range batch {
 				f.count.drop(cause)
 			}
 			continue
 		}
-		for i := range msgs[:n] {
-			if from, ok := msgs[i].Addr.(*net.UDPAddr); ok {
-				remote := from.AddrPort()
-				remote = netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port())
-				r.datagram(msgs[i].Buffers[0][:msgs[i].N], remote)
-			}
+		f.Begin()
+		for _, d := range batch {
+			r.datagram(d.Bytes, d.Peer)
 		}
+		f.End()
+		r.pause(len(batch))
 	}
 }
 
@@ -138,7 +125,7 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 	if keepAlive(raw) {
 		r.count.keepAlives.Add(1)
 		if resp := stunAnswer(raw, remote); resp != nil && r.limit.allow(remote.Addr(), r.now) {
-			_ = r.socket.send(resp, remote) // the phone asks again
+			r.send(r.socket, resp, remote)
 		}
 		return
 	}
@@ -188,6 +175,11 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 	}
 	if !r.again && !r.affordable(d) {
 		return loss{}
+	}
+	if r.msg.IsRequest() && (d.Verdict == dispatch.To || d.Verdict == dispatch.Reserve) {
+		if ok, l := r.admit(d); !ok {
+			return l
+		}
 	}
 	switch d.Verdict {
 	case dispatch.To:
@@ -335,32 +327,30 @@ func (r *receiver) reply(status int, reason string, flow sipmsg.Flow) {
 		r.count.drop(Unanswered)
 		return
 	}
-	raw, to, ok := r.answer(&r.msg, status, reason, flow.Remote)
+	resp, to, ok := r.answer(&r.msg, status, reason, flow.Remote)
 	if !ok {
 		r.count.drop(Malformed)
 		return
 	}
-	if r.stream != nil {
-		if r.stream.send(raw, sender{}) {
-			r.count.reply(status)
-		}
-		return
+	r.respond(resp, to)
+}
+
+// respond sends an answer back: over the connection, or to an address.
+func (r *receiver) respond(resp *sipmsg.Message, to netip.AddrPort) {
+	raw := resp.Append(nil)
+	if r.stream != nil && r.stream.send(raw, sender{}) || r.stream == nil && r.send(r.socket, raw, to) {
+		r.count.reply(resp.Status())
 	}
-	if err := r.socket.send(raw, to); err != nil {
-		r.count.drop(SocketFull)
-		return
-	}
-	r.count.reply(status)
 }
 
 // answer makes a stateless answer to a request from a remote address, and says
 // where it goes over UDP; false if the request shows no way back.
-func (f *Front) answer(m *sipmsg.Message, status int, reason string, remote netip.AddrPort) (raw []byte, to netip.AddrPort, ok bool) {
+func (f *Front) answer(m *sipmsg.Message, status int, reason string, remote netip.AddrPort) (resp *sipmsg.Message, to netip.AddrPort, ok bool) {
 	via, ok := m.TopVia()
 	if !ok {
 		return nil, to, false
 	}
-	resp := m.Response(status, reason, f.tag(m))
+	resp = m.Response(status, reason, f.tag(m))
 	via, to = via.WithoutOverload(), remote
 	// RFC 3261 §18.2.1, §18.2.2 and RFC 3581 §4. No header can carry a zone.
 	source := remote.Addr().WithZone("")
@@ -370,12 +360,12 @@ func (f *Front) answer(m *sipmsg.Message, status int, reason string, remote neti
 		via.Params = via.Params.With("received", source.String())
 	}
 	if rport {
-		via.Params = via.Params.With("rport", fmt.Sprint(remote.Port()))
+		via.Params = via.Params.With("rport", strconv.Itoa(int(remote.Port())))
 	} else {
 		to = netip.AddrPortFrom(remote.Addr(), sentPort(via))
 	}
 	resp.ReplaceTop(sipmsg.ViaHeader, via.String())
-	return resp.Append(nil), to, true
+	return resp, to, true
 }
 
 // sentPort is the port of a Via's sent-by (RFC 3261 §18.2.2).

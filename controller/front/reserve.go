@@ -132,8 +132,10 @@ func (f *Front) resolve(u user, r *reservation) {
 		for _, s := range queue {
 			l := loss{lost: true, cause: ReserveFailed}
 			if err == nil {
-				s.To = group
-				l = f.deliver(s)
+				s.To, l.cause = group, LinkFull
+				if c := f.routed(f.cluster.State()).conns[group]; c == nil || c.Fill() < link.Crowded { // as in admit
+					l = f.deliver(s)
+				}
 			}
 			f.count.lose(l)
 			if l.lost {

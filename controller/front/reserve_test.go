@@ -110,6 +110,11 @@ func TestAClaimOfAWorkerThatIsGoneDoesNotCount(t *testing.T) {
 	if s := gone.next(t); s.To != p1 {
 		t.Errorf("went to group %d, want %d", s.To, p1)
 	}
+	eventually(t, "the reservation is over, which a REGISTER would follow", func() bool {
+		f.waiting.mu.Lock()
+		defer f.waiting.mu.Unlock()
+		return len(f.waiting.flows) == 0
+	})
 	f.Detach(gone.near)
 	ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:alice@ims.test>"))
 	if s := stays.next(t); s.To != p2 {

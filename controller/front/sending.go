@@ -5,52 +5,49 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"syscall"
 
-	"golang.org/x/net/ipv4"
+	"bellwether/controller/wire"
 )
 
 const (
-	batch      = 16      // datagrams a system call; each socket holds a buffer for that many
-	queueBytes = 8 << 20 // messages that wait for a socket to take them
+	queueBytes = 8 << 20   // messages that wait for a socket to take them
+	keptBytes  = 256 << 10 // room for them that stays after a burst
 )
 
-// socket is a UDP socket with the messages that wait to leave by it.
+// socket is a UDP socket with the messages that wait to leave by it. Who flushes it
+// gives them to the kernel himself: to wake another goroutine would cost more. Only
+// what is left then is for the goroutine of the socket.
 type socket struct {
 	*listener
 	conn *net.UDPConn
-	pc   *ipv4.PacketConn
+	raw  syscall.RawConn
 	wake chan struct{} // holds one element when the goroutine is to write
 	done chan struct{}
 
 	mu     sync.Mutex // guards the rest
-	queue  []outgoing
-	bytes  int
-	busy   bool // the queue is being written, or about to be
+	queue  outgoing
+	busy   bool // somebody writes, or is about to
 	closed bool
 
-	// Of the writer.
-	msgs  []ipv4.Message
-	addrs []net.UDPAddr
-	spare []outgoing
+	// Of whoever writes.
+	writer *wire.Writer
+	taken  outgoing
+	rest   []wire.Datagram // of those
 }
 
+// outgoing are datagrams with the memory of their bytes.
 type outgoing struct {
-	raw []byte
-	to  netip.AddrPort
+	datagrams []wire.Datagram
+	bytes     []byte
 }
 
 func newSocket(l *listener, conn *net.UDPConn) *socket {
-	s := &socket{
-		listener: l, conn: conn, pc: ipv4.NewPacketConn(conn),
+	raw, _ := conn.SyscallConn() // fails for nil only
+	return &socket{
+		listener: l, conn: conn, raw: raw, writer: wire.NewWriter(raw),
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
-		msgs: make([]ipv4.Message, batch), addrs: make([]net.UDPAddr, batch),
 	}
-	for i := range s.msgs {
-		s.msgs[i].Buffers = make([][]byte, 1)
-		s.addrs[i].IP = make(net.IP, 0, net.IPv6len)
-		s.msgs[i].Addr = &s.addrs[i]
-	}
-	return s
 }
 
 func (s *socket) close() {
@@ -63,85 +60,80 @@ func (s *socket) close() {
 	}
 }
 
-var errQueueFull = errors.New("socket queue is full")
-
-// send queues raw, which must not change any more.
-func (s *socket) send(raw []byte, to netip.AddrPort) error {
+// send has a copy of raw leave by a socket; false if too much waits for that.
+func (f *Front) send(s *socket, raw []byte, to netip.AddrPort) bool {
 	s.mu.Lock()
-	if s.bytes+len(raw) > queueBytes {
+	q := &s.queue
+	at := len(q.bytes)
+	if at+len(raw) > queueBytes {
 		s.mu.Unlock()
-		return errQueueFull
+		f.count.drop(SocketFull)
+		return false
 	}
-	s.queue = append(s.queue, outgoing{raw, to})
-	s.bytes += len(raw)
-	first := !s.busy
-	s.busy = true
+	q.bytes = append(q.bytes, raw...)
+	q.datagrams = append(q.datagrams, wire.Datagram{Bytes: q.bytes[at:], Peer: to})
 	s.mu.Unlock()
-	if first {
-		s.wake <- struct{}{}
-	}
-	return nil
+	f.batches.flush(s)
+	return true
 }
 
-// write sends what waits, until close.
+// Flush sends what waits, as far as that takes no waiting.
+func (s *socket) Flush() {
+	s.mu.Lock()
+	other := s.busy
+	s.busy = true
+	s.mu.Unlock()
+	if other || !s.take() {
+		return
+	}
+	if s.give(false); len(s.rest) > 0 || s.take() {
+		s.wake <- struct{}{}
+	}
+}
+
+// write sends what Flush has left, until close.
 func (s *socket) write() {
 	for {
 		select {
 		case <-s.wake:
-			s.flush()
+			for s.give(true); s.take(); {
+				s.give(true)
+			}
 		case <-s.done:
 			return
 		}
 	}
 }
 
-// flush sends what waits, many datagrams a system call, until nothing does.
-func (s *socket) flush() {
-	for {
-		s.mu.Lock()
-		out := s.queue
-		s.queue, s.bytes = s.spare[:0], 0
-		s.busy = len(out) > 0
-		s.mu.Unlock()
-		for rest := out; len(rest) > 0; {
-			rest = rest[s.give(rest[:min(len(rest), batch)]):]
-		}
-		clear(out) // let the messages go
-		s.spare = out
-		if len(out) == 0 {
+// take takes what waits. If that is nothing, the caller is no longer the one who writes.
+func (s *socket) take() bool {
+	clear(s.taken.datagrams)
+	spare := outgoing{s.taken.datagrams[:0], s.taken.bytes[:0]}
+	if cap(spare.bytes) > keptBytes {
+		spare = outgoing{}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.taken, s.queue = s.queue, spare
+	s.rest = s.taken.datagrams
+	s.busy = len(s.rest) > 0
+	return s.busy
+}
+
+// give gives what was taken to the kernel.
+func (s *socket) give(wait bool) {
+	for len(s.rest) > 0 {
+		n, err := s.writer.Write(s.rest, wait)
+		s.count.sent.Add(uint64(n))
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			n = len(s.rest)
+		case err != nil: // the first one cannot be sent; the others may
+			s.count.drop(SendFailed)
+			n = 1
+		case n == 0:
 			return
 		}
+		s.rest = s.rest[n:]
 	}
-}
-
-// give gives messages to the kernel, and returns how many are done with.
-func (s *socket) give(out []outgoing) int {
-	for i, o := range out {
-		s.msgs[i].Buffers[0] = o.raw
-		setAddr(&s.addrs[i], o.to)
-	}
-	sent, err := s.pc.WriteBatch(s.msgs[:len(out)], 0)
-	for i := range out {
-		s.msgs[i].Buffers[0] = nil
-	}
-	if err != nil { // the first one cannot be sent; the others may
-		if !errors.Is(err, net.ErrClosed) {
-			s.count.drop(SendFailed)
-		}
-		return 1
-	}
-	s.count.sent.Add(uint64(sent))
-	return sent
-}
-
-// setAddr puts to into a, whose IP has room for it.
-func setAddr(a *net.UDPAddr, to netip.AddrPort) {
-	if ip := to.Addr(); ip.Is4() {
-		b := ip.As4()
-		a.IP = append(a.IP[:0], b[:]...)
-	} else {
-		b := ip.As16()
-		a.IP = append(a.IP[:0], b[:]...)
-	}
-	a.Port, a.Zone = int(to.Port()), to.Addr().Zone()
 }

@@ -6,14 +6,13 @@ import (
 	"net"
 	"net/netip"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-const (
-	maxDatagram = 1 << 16 // more than UDP can carry
-	kernelBytes = 4 << 20 // receive and send buffer of a socket
-)
+// kernelBytes is the receive and the send buffer of a socket.
+const kernelBytes = 4 << 20
 
 // listener is an entry's address with the UDP sockets that share it and the
 // TCP socket that accepts connections.
@@ -24,6 +23,7 @@ type listener struct {
 	sockets []*socket
 	tcp     *net.TCPListener
 	count   *counters
+	opened  time.Time
 }
 
 func (l *listener) close() {
@@ -71,7 +71,7 @@ func listenUDP(e Entry, n int, count *counters) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &listener{kind: e.Kind, count: count, addr: conn.LocalAddr().(*net.UDPAddr).AddrPort()}
+	l := &listener{kind: e.Kind, count: count, opened: time.Now(), addr: conn.LocalAddr().(*net.UDPAddr).AddrPort()}
 	l.addr = netip.AddrPortFrom(l.addr.Addr().Unmap(), l.addr.Port())
 	if n == 1 {
 		l.sockets = []*socket{newSocket(l, conn)}

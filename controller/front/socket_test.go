@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/guard"
 	"bellwether/controller/link"
+	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -21,7 +22,7 @@ func TestSocketQueueIsBounded(t *testing.T) {
 	defer l.close()
 	raw, to, n := make([]byte, maxPayload), netip.MustParseAddrPort("127.0.0.1:9"), 0
 	l.toward(to).busy = true // somebody writes, and gets nowhere
-	for ; l.toward(to).send(raw, to) == nil; n++ {
+	for f := new(Front); f.send(l.toward(to), raw, to); n++ {
 		if n > queueBytes/maxPayload {
 			t.Fatalf("%d bytes wait", n*maxPayload)
 		}
@@ -35,17 +36,18 @@ func TestOneUnsendableDatagramLosesNoOther(t *testing.T) {
 	f := newFront(t, newCluster(t))
 	ph := newPhone(t)
 	s := f.places.entry('p').sockets[0]
-	const n = 3 * batch
+	const n = 3 * wire.Batch / 2
+	f.Begin()
 	for i := range n {
 		if i%3 == 0 { // the kernel refuses port 0
-			if err := s.send([]byte("x"), netip.MustParseAddrPort("127.0.0.1:0")); err != nil {
-				t.Fatal(err)
-			}
+			f.send(s, []byte("x"), netip.MustParseAddrPort("127.0.0.1:0"))
 		}
-		if err := s.send([]byte(message("INFO sip:phone SIP/2.0", fmt.Sprint("Call-ID: ", i))), ph.addr); err != nil {
-			t.Fatal(err)
-		}
+		f.send(s, []byte(message("INFO sip:phone SIP/2.0", fmt.Sprint("Call-ID: ", i))), ph.addr)
 	}
+	if sent := f.Stats().Sent; sent > 0 {
+		t.Errorf("%d datagrams left before their batch ended", sent)
+	}
+	f.End()
 	for i := range n {
 		if m, _ := ph.receive(); m.CallID() != fmt.Sprint(i) {
 			t.Fatalf("got %s as number %d", m.CallID(), i)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -38,7 +39,7 @@ func (f *Front) StandIn(entries []Entry) error {
 			delete(next, e)
 			continue
 		}
-		l := &listener{kind: e.Kind, addr: e.Addr}
+		l := &listener{kind: e.Kind, addr: e.Addr, count: &f.count, opened: time.Now()}
 		s := newSocket(l, conn)
 		l.sockets, next[e] = []*socket{s}, l
 		f.start(func() { f.read(s) })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/dispatch"
+	"bellwether/cscf/eventrouter"
 )
 
 // Cause says why the front itself dropped a message; dispatch.Reason has the
@@ -54,6 +55,7 @@ type counters struct {
 	repeated, stills                               atomic.Uint64
 	causes                                         [causes]atomic.Uint64
 	reasons                                        [16]atomic.Uint64 // by dispatch.Reason
+	shed                                           [eventrouter.NumClasses]atomic.Uint64
 
 	mu      sync.Mutex // guards replies
 	replies map[int]uint64
@@ -83,7 +85,7 @@ type Stats struct {
 	Sent       uint64            // datagrams, and messages and pongs over TCP
 	Replied    map[int]uint64    // stateless answers, by status
 	Dropped    map[string]uint64 // messages, by Cause and dispatch.Reason; all labels are there
-	Refused    map[string]uint64 // what the guard did not let in, by guard.Verdict; all labels are there
+	Refused    map[string]uint64 // what the guard did not let in, by guard.Verdict, and what was shed, as "overload-" and its class; all labels are there
 	Flows      int               // known flows of phones, those out of time included
 	Calls      int               // Call-IDs remembered for I-CSCFs, those out of time included
 	Reserving  int               // reservations under way
@@ -127,6 +129,9 @@ func (f *Front) Stats() Stats {
 	s.Replied = maps.Clone(c.replies)
 	c.mu.Unlock()
 	s.Refused = f.guard.Stats(time.Now()).Refused
+	for class := eventrouter.Emergency; class < eventrouter.NumClasses; class++ {
+		s.Refused["overload-"+class.String()] = c.shed[class].Load()
+	}
 	f.waiting.mu.Lock()
 	s.Reserving = len(f.waiting.waiting)
 	f.waiting.mu.Unlock()

@@ -515,10 +515,11 @@ func (f *Front) unavailable(frame *link.SIP) {
 	if s == nil || err != nil || !m.Answerable() {
 		return
 	}
-	raw, _, ok := f.answer(m, 503, "Service Unavailable", frame.Flow.Remote)
+	resp, _, ok := f.answer(m, 503, "Service Unavailable", frame.Flow.Remote)
 	if !ok {
 		return
 	}
+	raw := resp.Append(nil)
 	f.pending.answered(&link.SIP{Flow: frame.Flow, Raw: raw}) // no later server is to have it
 	if s.send(raw, sender{}) {
 		f.count.reply(503)

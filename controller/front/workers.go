@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"maps"
@@ -173,8 +174,9 @@ func (f *Front) over(c *link.Conn, s *link.SIP) loss {
 	if c == nil {
 		return loss{lost: true, cause: NotConnected}
 	}
-	switch err := c.SendSIP(s); {
+	switch err := c.QueueSIP(s); {
 	case err == nil:
+		f.batches.flush(c)
 		return loss{}
 	case errors.Is(err, link.ErrClosed):
 		return loss{lost: true, cause: NotConnected}
@@ -183,7 +185,7 @@ func (f *Front) over(c *link.Conn, s *link.SIP) loss {
 }
 
 // FromWorker takes a frame of a worker: for the wire (To 0) or for another
-// worker. It keeps s.Raw, nothing else. Frames of a group's former worker,
+// worker. It keeps nothing of s. Frames of a group's former worker,
 // which show a lower epoch than the cluster state, are dropped.
 func (f *Front) FromWorker(s *link.SIP) {
 	st := f.cluster.State()
@@ -228,12 +230,12 @@ func (f *Front) FromWorker(s *link.SIP) {
 	}
 	switch s.Flow.Transport {
 	case sipmsg.UDP:
-		if err := l.toward(s.Flow.Remote).send(s.Raw, s.Flow.Remote); err != nil {
-			f.count.drop(SocketFull)
-		}
+		f.send(l.toward(s.Flow.Remote), s.Raw, s.Flow.Remote)
 	case sipmsg.TCP:
 		f.pending.answered(s)
-		f.toStream(l, s)
+		kept := *s
+		kept.Raw = bytes.Clone(s.Raw)
+		f.toStream(l, &kept)
 	default:
 		f.count.drop(NoSocket)
 	}

@@ -156,7 +156,7 @@ func (c *Conn) serve(id uint64, wait time.Duration, method string, payload []byt
 	}
 	cs.foreign[id] = cancel
 	cs.mu.Unlock()
-	go func() {
+	c.crew.Go(func() {
 		var out []byte
 		var err error
 		if h, ok := c.h.(ContextHandler); ok {
@@ -176,7 +176,7 @@ func (c *Conn) serve(id uint64, wait time.Duration, method string, payload []byt
 		default:
 			c.answer(id, answerOK, out)
 		}
-	}()
+	})
 	return nil
 }
 

@@ -318,6 +318,18 @@ func readFrame(br *bufio.Reader) (typ byte, body []byte, err error) {
 	return typ, body, err
 }
 
+// lengthSIP is the length of the frame with which b begins, 0 unless that has the
+// header of a SIP frame.
+func lengthSIP(b []byte) int {
+	if len(b) < headerLen || b[4] != versionMax || b[5] != frameSIP {
+		return 0
+	}
+	if n := binary.BigEndian.Uint32(b); n >= headerLen && n <= MaxSIP {
+		return int(n) + 4
+	}
+	return 0
+}
+
 // readBody reads n bytes. Memory for a long body is taken as its bytes arrive,
 // not because of the announced length.
 func readBody(br *bufio.Reader, n int) ([]byte, error) {

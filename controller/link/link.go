@@ -19,16 +19,15 @@
 package link
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"net"
-	"os"
 	"sync"
 	"time"
+
+	"bellwether/controller/crew"
+	"bellwether/controller/wire"
 )
 
 var (
@@ -72,6 +71,15 @@ type ContextHandler interface {
 	CallContext(ctx context.Context, c *Conn, method string, payload []byte) ([]byte, error)
 }
 
+// BatchHandler is a Handler that passes SIP frames on and keeps nothing of them, not
+// even Raw, so nothing is allocated for them. Those that came together are given to it
+// between Begin and End.
+type BatchHandler interface {
+	Handler
+	Begin()
+	End()
+}
+
 // Options bounds a connection. Zero values mean the defaults.
 type Options struct {
 	QueueBytes int           // SIP frames queued towards the peer; 4 MiB
@@ -100,7 +108,7 @@ const (
 
 // Conn is one link. Its methods may be called from any goroutine.
 type Conn struct {
-	nc net.Conn
+	nc *wire.Stream
 	h  Handler
 	o  Options
 
@@ -110,13 +118,16 @@ type Conn struct {
 
 	direct direct
 
-	mu    sync.Mutex // guards the rest, and direct.sent
-	queue []byte     // encoded frames in order
-	spare []byte     // the buffer that is no queue at present
-	busy  bool       // the queue is being written, or about to be
-	err   error      // why the connection ended
+	mu    sync.Mutex    // guards the rest, and direct.sent
+	queue []byte        // encoded frames in order
+	spare []byte        // the buffer that is no queue at present
+	busy  bool          // the queue is being written, or about to be
+	taken chan struct{} // closed when the queue is taken; nil: nobody waits for that
+	stuck bool          // somebody has waited for that in vain
+	err   error         // why the connection ended
 
 	calls calls
+	crew  *crew.Crew // runs those of the peer
 }
 
 // New returns the link over nc; Run makes it work. Frames may be queued before
@@ -137,9 +148,10 @@ func New(nc net.Conn, h Handler, o Options) *Conn {
 	if o.Log == nil {
 		o.Log = slog.Default()
 	}
-	c := &Conn{nc: nc, h: h, o: o, wake: make(chan struct{}, 1)}
+	c := &Conn{nc: wire.NewStream(nc), h: h, o: o, wake: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.calls.init()
+	c.crew = crew.New(c.ctx.Done())
 	c.queue = appendHello(nil, versionMin, versionMax, c.meetable())
 	c.busy = true
 	c.wake <- struct{}{}
@@ -148,7 +160,7 @@ func New(nc net.Conn, h Handler, o Options) *Conn {
 
 // NetConn returns the stream below the link, to ask for its addresses or its
 // certificate; the caller must not read, write or close it.
-func (c *Conn) NetConn() net.Conn { return c.nc }
+func (c *Conn) NetConn() net.Conn { return c.nc.Conn }
 
 // Run reads and handles frames until the connection ends. It returns nil after
 // Close, otherwise what ended the connection. It does not wait for calls of
@@ -192,6 +204,14 @@ func (c *Conn) end(err error) {
 // SendSIP queues f, which is copied. It returns ErrFull, ErrTooLarge or
 // ErrClosed when the frame was not queued.
 func (c *Conn) SendSIP(f *SIP) error {
+	err := c.QueueSIP(f)
+	c.mu.Lock()
+	c.push()
+	return err
+}
+
+// QueueSIP is SendSIP for who calls Flush afterwards.
+func (c *Conn) QueueSIP(f *SIP) error {
 	n, err := sizeSIP(f)
 	if err != nil {
 		return err
@@ -200,13 +220,12 @@ func (c *Conn) SendSIP(f *SIP) error {
 		return nil
 	}
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if err := c.room(n, c.o.QueueBytes); err != nil {
-		c.mu.Unlock()
 		return err
 	}
 	c.queue = appendSIP(c.queue, f, n)
 	c.direct.sent++
-	c.push()
 	return nil
 }
 
@@ -255,67 +274,3 @@ func (c *Conn) room(n, limit int) error {
 	}
 	return nil
 }
-
-// read handles frames until the stream ends.
-func (c *Conn) read() error {
-	br := bufio.NewReaderSize(&source{nc: c.nc, wait: 3 * c.o.Alive, grace: c.o.Alive / 2}, 64<<10)
-	id, err := readHello(br)
-	if err != nil {
-		return fmt.Errorf("read link hello: %w", err)
-	}
-	c.meet(id)
-	var f SIP
-	nodes := make(names)
-	for {
-		typ, body, err := readFrame(br)
-		if err != nil {
-			return fmt.Errorf("read link: %w", err)
-		}
-		switch typ {
-		case frameAlive:
-			continue
-		case frameSIP:
-			if err := decodeSIP(&f, body, nodes); err != nil {
-				return fmt.Errorf("read link: %w", err)
-			}
-			c.h.SIP(c, &f)
-		case frameNotify:
-			method, payload, err := decodeMethod(body)
-			if err != nil {
-				return fmt.Errorf("read link notification: %w", err)
-			}
-			c.h.Notify(c, method, payload)
-		default:
-			c.direct.handled.Add(1) // before the answer tells
-			if err := c.handleCall(typ, body); err != nil {
-				return fmt.Errorf("read link call: %w", err)
-			}
-			continue
-		}
-		c.direct.handled.Add(1)
-	}
-}
-
-// source is the stream with the check that the peer lives.
-type source struct {
-	nc          net.Conn
-	wait, grace time.Duration
-}
-
-// Read waits for bytes at most wait and grace. The second look is for the case
-// that this process itself stood still while bytes arrived: a late reader
-// accuses nobody.
-func (s *source) Read(p []byte) (int, error) {
-	for _, d := range [...]time.Duration{s.wait, s.grace} {
-		if err := s.nc.SetReadDeadline(time.Now().Add(d)); err != nil {
-			return 0, err
-		}
-		n, err := s.nc.Read(p)
-		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			return n, err
-		}
-	}
-	return 0, ErrSilent
-}
-
-var _ io.Reader = (*source)(nil)

@@ -14,17 +14,63 @@ const (
 // push sees to it that the queue is written. It is called with mu held, which it
 // gives back.
 func (c *Conn) push() {
-	first := !c.busy
-	c.busy = true
+	first := !c.busy && len(c.queue) > 0
+	c.busy = c.busy || first
 	c.mu.Unlock()
 	if first {
 		c.signal()
 	}
 }
 
+// Flush has what is queued written, and never waits. What the stream takes at once the
+// caller writes himself: to wake the writer would cost more.
+func (c *Conn) Flush() {
+	c.mu.Lock()
+	if !c.busy && len(c.queue) > 0 {
+		if n := c.nc.Offer(c.queue); n > 0 {
+			c.queue = c.queue[:copy(c.queue, c.queue[n:])]
+		}
+	}
+	c.push()
+}
+
+// How full a link is, in per cent of Options.QueueBytes.
+const (
+	Slow    = 25 // who can should wait
+	Crowded = 50 // the rest is for what matters most
+)
+
+// Fill says how full the link is.
+func (c *Conn) Fill() (percent int) { return 100 * c.Queued() / c.o.QueueBytes }
+
+// Await waits for a link that is slow, at most for a time. After that was in vain nobody
+// waits for it until it has moved: a peer that does not read holds up nobody.
+func (c *Conn) Await(limit time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stuck || 100*len(c.queue) < Slow*c.o.QueueBytes {
+		return
+	}
+	if c.taken == nil {
+		c.taken = make(chan struct{})
+	}
+	taken := c.taken
+	c.mu.Unlock()
+	select {
+	case <-taken:
+	case <-time.After(limit):
+	}
+	c.mu.Lock()
+	c.stuck = c.stuck || c.taken == taken
+}
+
 // swap takes the queue. mu is held.
 func (c *Conn) swap() (out []byte) {
 	out, c.queue, c.spare = c.queue, c.spare[:0], nil
+	if c.taken != nil {
+		close(c.taken)
+	}
+	c.taken, c.stuck = nil, false
 	return out
 }
 
@@ -57,7 +103,7 @@ func (c *Conn) write() error {
 			}
 		case <-tick.C:
 			c.mu.Lock()
-			if len(c.queue) == 0 && !c.busy {
+			if len(c.queue) == 0 && !c.busy && cap(c.queue)+cap(c.spare) > writeChunk {
 				c.queue, c.spare = nil, nil // the link is quiet: what a burst needed is let go
 			}
 			c.queue = appendHeader(c.queue, frameAlive, 0)
@@ -78,7 +124,7 @@ func (c *Conn) flush() error {
 		}
 		out := c.swap()
 		c.mu.Unlock()
-		for rest := out; len(rest) > 0; {
+		for rest := out[c.nc.Offer(out):]; len(rest) > 0; {
 			n := min(len(rest), writeChunk)
 			// A stream without deadlines (there is none among ours)
 			// would only lose the detection of a stalled peer.

@@ -115,7 +115,9 @@ func (s Subscriber) Validate() error {
 			}
 		}
 	}
-	for _, alg := range slices.Sorted(maps.Keys(s.HA1)) {
+	names := slices.AppendSeq(make([]string, 0, len(algorithms)), maps.Keys(s.HA1))
+	slices.Sort(names)
+	for _, alg := range names {
 		if err := checkHA1(alg, s.HA1[alg]); err != nil {
 			return invalid("subscriber %s: %v", s.IMPI, err)
 		}

@@ -257,6 +257,9 @@ func (n *twig[T]) split(edit uint64, added int) *twig[T] {
 		right.children, n.children = slices.Clone(n.children[at:]), slices.Clone(n.children[:at])
 	} else {
 		right.values, n.values = slices.Clone(n.values[at:]), slices.Clone(n.values[:at])
+		if at == added { // more are likely to follow
+			right.keys, right.values = slices.Grow(right.keys, maxNode), slices.Grow(right.values, maxNode)
+		}
 	}
 	return right
 }

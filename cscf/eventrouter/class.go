@@ -42,6 +42,26 @@ const (
 	overloadFor = 100 * time.Millisecond
 )
 
+// StrictFor is for how long overload is remembered.
+//
+// A burst is waited out, but a queue that stands serves nobody: each message of a call
+// would wait in it. So what is new is refused, too, when there has been overload for twice
+// its patience. And once a class was refused, it and those below it have only a part of
+// their patience, until the delay has been less than that for StrictFor.
+const StrictFor = 500 * time.Millisecond
+
+// strictly is that part: 16 to 35 ms.
+func (c Class) strictly() time.Duration { return 15*time.Millisecond + patience[c]/40 }
+
+// Classes is a set of them.
+type Classes uint8
+
+// With returns the set with one more.
+func (s Classes) With(c Class) Classes { return s | 1<<c }
+
+// Has reports whether one is in the set.
+func (s Classes) Has(c Class) bool { return s&(1<<c) != 0 }
+
 func (c Class) String() string {
 	if c < NumClasses {
 		return names[c]

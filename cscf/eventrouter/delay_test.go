@@ -2,6 +2,7 @@ package eventrouter
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,6 +58,50 @@ func TestAShortStallIsNoOverload(t *testing.T) {
 		synctest.Wait()
 		if err := r.Offer(1, Subscribe, Subscribe, 0); err != nil || r.Loss() != 0 {
 			t.Errorf("after what had piled up was done: %v, %d %% loss", err, r.Loss())
+		}
+	})
+}
+
+// A call takes four turns of 1 ms, some time apart, so one executor does 250 a second.
+func TestThreeTimesTooManyCallsLeaveTheQueueShortAndTheExecutorBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r *Router[int]
+		var done atomic.Int64
+		r = New(Config{Floor: 1, Cap: 1, Queue: 10_000}, func(shard, step int) {
+			time.Sleep(time.Millisecond)
+			if step == 3 {
+				done.Add(1)
+				return
+			}
+			time.AfterFunc(time.Duration(1+50*step)*time.Millisecond, func() { r.Post(shard, step+1) })
+		})
+		defer r.Close()
+		key := uint64(0)
+		load := func(rate, seconds int) (goodput, refused int, longest time.Duration) {
+			done.Store(0)
+			for range rate * seconds {
+				time.Sleep(time.Second / time.Duration(rate))
+				// As with fronts, the router sees few of the refusals.
+				if key++; key%100 > 0 && r.Refusing().Has(Invite) || r.Offer(key, Invite, 0, 0) != nil {
+					refused++
+				}
+				longest = max(longest, r.Stats().QueueDelay)
+			}
+			return int(done.Load()) / seconds, refused, longest
+		}
+		load(750, 5)
+		if goodput, _, longest := load(750, 10); goodput < 225 || longest > patience[Invite] {
+			t.Errorf("%d calls a second are done, events wait up to %v", goodput, longest)
+		}
+		if r.Loss() == 0 {
+			t.Error("peers are told that it is over")
+		}
+		load(200, 3)
+		if _, refused, _ := load(200, 2); refused > 0 {
+			t.Errorf("%d calls are refused when it is over", refused)
+		}
+		if _, refused, _ := load(280, 1); refused > 0 {
+			t.Errorf("%d calls of a burst are refused when it is over", refused)
 		}
 	})
 }

@@ -23,7 +23,8 @@
 //
 // A shard waits in the list of the most important class in its mailbox, so an
 // urgent event pulls those before it along. Executors serve the lists by
-// deficit round-robin with one event as the unit, so no class starves.
+// deficit round-robin with one turn as the unit, so no class starves. A turn is
+// an event and up to 15 of the class Dialog behind it, as those that it posts.
 //
 // # Growth
 //

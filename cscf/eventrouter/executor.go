@@ -11,8 +11,37 @@ import (
 // panics is to end the process right here, without the mutex.
 func (r *Router[E]) execute() {
 	r.mu.Lock()
-	for r.await() {
-		s := r.pick()
+	for ran := 0; r.await(); {
+		ran += r.take(r.pick())
+		if r.ready == 0 {
+			ran = 0
+		} else if ran >= yieldAfter {
+			ran = 0
+			r.mu.Unlock()
+			runtime.Gosched()
+			r.mu.Lock()
+		}
+	}
+	r.executors--
+	if r.ready > 0 {
+		r.call1() // the call that woke this one up was meant for work
+	}
+	r.mu.Unlock()
+}
+
+const (
+	// longestTurn is how many events of a shard run in a row at most.
+	longestTurn = 16
+	// yieldAfter is after how many events an executor lets other goroutines run. The
+	// scheduler would give each of them 10 ms, and readers and disks would wait for all.
+	yieldAfter = 16
+)
+
+// take runs the head of a shard, and what that brings about there, so a message waits
+// once on its way through several hops. It returns how many events these were.
+func (r *Router[E]) take(s *shard[E]) (n int) {
+	r.waited(s)
+	for {
 		e := r.begin(s)
 		r.busy++
 		r.mu.Unlock()
@@ -20,12 +49,24 @@ func (r *Router[E]) execute() {
 		r.mu.Lock()
 		r.busy--
 		r.end(s)
+		if n++; n == longestTurn || s.box.n == 0 || s.box.ring[s.box.head].class != Dialog {
+			return n
+		}
 	}
-	r.executors--
-	if r.ready > 0 {
-		r.call1() // the call that woke this one up was meant for work
+}
+
+// waited takes note of how long the head of a shard has, whose turn it is.
+func (r *Router[E]) waited(s *shard[E]) {
+	now := r.now()
+	r.delay += (now - time.Duration(s.box.ring[s.box.head].at) - r.delay) / 16
+	if r.delay <= overloadAt {
+		r.slow = 0
+	} else if r.slow == 0 {
+		r.slow = now
 	}
-	r.mu.Unlock()
+	for c := Subscribe; now < r.strict[c] && r.delay > c.strictly(); c-- {
+		r.strict[c] = now + StrictFor
+	}
 }
 
 // await waits until a shard is ready. It returns false if the executor is one
@@ -72,12 +113,8 @@ func (r *Router[E]) begin(s *shard[E]) E {
 	s.classes[it.class]--
 	r.queued--
 	r.stats.Handled++
-	now := r.now()
-	r.delay += (now - time.Duration(it.at) - r.delay) / 16
-	if r.delay <= overloadAt || r.queued == 0 {
-		r.slow = 0
-	} else if r.slow == 0 {
-		r.slow = now
+	if r.queued == 0 {
+		r.slow, r.delay = 0, 0
 	}
 	s.room.Signal()
 	if len(r.offers) > 0 {
@@ -110,6 +147,7 @@ func (r *Router[E]) runHead(s *shard[E]) {
 	if s.box.n == 0 {
 		return // the router was closed meanwhile
 	}
+	r.waited(s)
 	e := r.begin(s)
 	r.stats.CallerRuns++
 	defer func() { // also if the handler panics and the caller recovers

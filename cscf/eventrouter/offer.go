@@ -41,7 +41,7 @@ func (r *Router[E]) Offer(key uint64, c Class, e E, wait time.Duration) error {
 		r.mu.Unlock()
 		return ErrHardLimit
 	case wait <= 0:
-		r.stats.Shed[c]++
+		r.shed(c)
 		r.mu.Unlock()
 		return ErrShed
 	}
@@ -66,7 +66,42 @@ func (r *Router[E]) admits(s *shard[E], c Class) bool {
 
 // tooSlow reports whether events wait longer than one of a class is worth.
 func (r *Router[E]) tooSlow(c Class) bool {
-	return patience[c] > 0 && r.delay > patience[c] && r.overloaded()
+	if patience[c] == 0 || r.delay <= c.strictly() || r.queued == 0 {
+		return false
+	}
+	now := r.now()
+	stands := c > ReRegister && now-r.slow > 2*patience[c]
+	return now < r.strict[c] || r.overloaded() && (r.delay > patience[c] || stands)
+}
+
+// shed takes note of a refusal.
+func (r *Router[E]) shed(c Class) {
+	r.stats.Shed[c]++
+	if r.tooSlow(c) {
+		for ; c < NumClasses; c++ {
+			r.strict[c] = r.now() + StrictFor
+		}
+	}
+}
+
+// Refused counts an event that was not even offered, for a reason of the caller's.
+func (r *Router[E]) Refused(c Class) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stats.Offered[c.valid()]++
+	r.shed(c.valid())
+}
+
+// Refusing returns the classes that Offer would shed now, whatever their key.
+func (r *Router[E]) Refusing() (all Classes) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for c := Emergency; c < NumClasses; c++ {
+		if r.queued >= r.limits[c] || r.tooSlow(c) {
+			all = all.With(c)
+		}
+	}
+	return all
 }
 
 func (r *Router[E]) overloaded() bool { return r.slow > 0 && r.now()-r.slow >= overloadFor }
@@ -74,15 +109,22 @@ func (r *Router[E]) overloaded() bool { return r.slow > 0 && r.now()-r.slow >= o
 // maxLoss leaves something, by which a peer notices that it is over.
 const maxLoss = 90
 
+// strictLoss is the least while the delay is short only since events are refused.
+const strictLoss = 20
+
 // Loss returns by how many per cent peers should send less for the queue delay to
 // become what is no overload: 0 to 90.
 func (r *Router[E]) Loss() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.overloaded() {
-		return 0
+	loss := 0
+	if r.now() < r.strict[Subscribe] {
+		loss = strictLoss
 	}
-	return min(maxLoss, int(100-100*overloadAt/r.delay))
+	if r.overloaded() {
+		loss = max(loss, min(maxLoss, int(100-100*overloadAt/r.delay)))
+	}
+	return loss
 }
 
 // enqueue keeps the offers in the order in which they are to be served.
@@ -103,7 +145,7 @@ func (r *Router[E]) withdraw(o *offer[E]) error {
 		return <-o.done
 	}
 	r.offers = slices.Delete(r.offers, i, i+1)
-	r.stats.Shed[o.class]++
+	r.shed(o.class)
 	return ErrShed
 }
 

@@ -46,12 +46,13 @@ type Router[E any] struct {
 	idle      int // executors that wait and are not yet called
 	busy      int // executors inside a handler
 
-	governed bool          // the governor is at work
-	peak     int           // most runnable events since its last look
-	lowSince time.Duration // since when occupancy is low
-	delay    time.Duration // smoothed queue delay
-	slow     time.Duration // since when that is above overloadAt; 0: it is not
-	stats    Stats         // its counters
+	governed bool                      // the governor is at work
+	peak     int                       // most runnable events since its last look
+	lowSince time.Duration             // since when occupancy is low
+	delay    time.Duration             // smoothed queue delay
+	slow     time.Duration             // since when that is above overloadAt; 0: it is not
+	strict   [NumClasses]time.Duration // until when: see StrictFor
+	stats    Stats                     // its counters
 }
 
 // New returns a running router that calls handle for every event. handle may
@@ -161,6 +162,13 @@ func (r *Router[E]) push(s *shard[E], c Class, e E) {
 
 // now is the router's clock: since New.
 func (r *Router[E]) now() time.Duration { return time.Since(r.start) }
+
+// Backlog reports whether a shard waits for an executor.
+func (r *Router[E]) Backlog() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ready > 0
+}
 
 // Stats returns the figures of now.
 func (r *Router[E]) Stats() Stats {

@@ -13,8 +13,8 @@ type index[K comparable] struct {
 	more map[K][]uint64 // the others
 }
 
-func newIndex[K comparable]() index[K] {
-	return index[K]{one: make(map[K]uint64), more: make(map[K][]uint64)}
+func newIndex[K comparable](room int) index[K] {
+	return index[K]{one: make(map[K]uint64, room), more: make(map[K][]uint64)}
 }
 
 // of goes through the bindings of a key. They may be taken out meanwhile.

@@ -27,7 +27,9 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 	}
 	cleanRequestFromPhone(m)
 	m.Add(sipmsg.PAssertedIdentity, "<"+as.URI+">")
-	m.Add(sipmsg.PChargingVector, c.chargingVector(r.From.Flow))
+	if !c.cfg.WithoutIMSHeaders {
+		m.Add(sipmsg.PChargingVector, c.chargingVector(r.From.Flow))
+	}
 	c.enforceRoute(m, b)
 	c.follow(r, b)
 	if dialogForming(m.Method()) {
@@ -275,14 +277,6 @@ const imsBody = "application/3gpp-ims+xml"
 const alternative = `<?xml version="1.0" encoding="UTF-8"?>
 <ims-3gpp version="1"><alternative-service><type>emergency</type><reason>Emergency calls are not handled here</reason></alternative-service></ims-3gpp>
 `
-
-// Emergency reports whether a Request-URI asks for an emergency service
-// (RFC 5031).
-func Emergency(uri string) bool {
-	const sos = "urn:service:sos"
-	return len(uri) >= len(sos) && strings.EqualFold(uri[:len(sos)], sos) &&
-		(len(uri) == len(sos) || uri[len(sos)] == '.')
-}
 
 // alternativeService sends an emergency call elsewhere, registered or not: no
 // emergency service is connected (TS 24.229 §5.2.10).

@@ -64,6 +64,8 @@ type Config struct {
 	DialogLinger time.Duration
 	Doubted      bool // the store may lack records: who has none stays assigned for a while
 	Log          *slog.Logger
+
+	WithoutIMSHeaders bool // P-Charging-Vector and P-Visited-Network-ID are not written
 }
 
 // Core is what a P-CSCF needs of the worker process. All methods may be called
@@ -151,7 +153,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		c.register(r)
 	case unsupported(m) != "":
 		r.ReplyStateless(420, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.Unsupported, unsupported(m)) })
-	case Emergency(m.RequestURI()):
+	case sipmsg.Emergency(m.RequestURI()):
 		c.alternativeService(r)
 	case m.Method() == "OPTIONS" && c.toMyself(m):
 		c.options(r)

@@ -52,8 +52,10 @@ func (c *CSCF) register(r *transaction.Request) {
 	}
 	m.Push(sipmsg.Path, path)
 	m.Add(sipmsg.Require, "path")
-	m.Set(sipmsg.PVisitedNetworkID, sipmsg.Quote(c.cfg.Domain))
-	m.Set(sipmsg.PChargingVector, c.chargingVector(r.From.Flow))
+	if !c.cfg.WithoutIMSHeaders {
+		m.Set(sipmsg.PVisitedNetworkID, sipmsg.Quote(c.cfg.Domain))
+		m.Set(sipmsg.PChargingVector, c.chargingVector(r.From.Flow))
+	}
 
 	nexthop.Send(r, nexthop.Hop{
 		Message:  m,

@@ -78,8 +78,9 @@ func (b *binding) direct(contact string) bool {
 }
 
 func newTable(c *CSCF) *table {
+	g, _ := c.core.State().Group(c.cfg.Group) // so many are about to be loaded
 	t := &table{
-		c: c, bindings: make(map[uint64]kept), names: newIndex[string](), flows: newIndex[address](),
+		c: c, bindings: make(map[uint64]kept, g.Users), names: newIndex[string](g.Users), flows: newIndex[address](g.Users),
 		detours: make(map[uint64]sipmsg.Flow),
 	}
 	t.ends = deadline.New(c.core.After, t.expire)

@@ -39,6 +39,9 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 	c.ask(r, q, func(a hss.MultimediaAuthAnswer, err error) {
 		known := err == nil && (len(a.HA1) > 0 || a.Vector != nil) // a user without a secret is as good as none
 		switch {
+		case known && c.cfg.WithoutChallenge:
+			then(a.IMPI)
+			return
 		case errors.Is(err, hss.ErrUserUnknown), err == nil && !known:
 			a = c.stranger(impu)
 		case err != nil:

@@ -273,7 +273,9 @@ func (l *dialogs) begin(m *sipmsg.Message, half, user string, asked refresh, now
 	k := hashOf(m.CallID(), m.FromTag())
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.sweep(now)
+	if e := l.sets[k]; e != nil && !now.Before(e.ends()) || l.full(owner) {
+		l.sweep(now) // else that can wait for its timer: all calls wait for it
+	}
 	e := l.sets[k]
 	if e != nil && e.By != text(by) {
 		return k, errStranger
@@ -283,7 +285,7 @@ func (l *dialogs) begin(m *sipmsg.Message, half, user string, asked refresh, now
 		return k, errAnswered
 	}
 	if e == nil {
-		if len(l.sets) >= l.c.cfg.MaxDialogs || owner != "" && l.owned[owner] >= l.c.cfg.MaxOwned {
+		if l.full(owner) {
 			return k, errTooMany
 		}
 		from, _ := m.From()
@@ -326,6 +328,11 @@ func (l *dialogs) begin(m *sipmsg.Message, half, user string, asked refresh, now
 	}
 	l.settle(k, e, now, keeping{volatile: true})
 	return k, nil
+}
+
+// full reports whether no more sets can be remembered, in all or of one who begins them.
+func (l *dialogs) full(owner string) bool {
+	return len(l.sets) >= l.c.cfg.MaxDialogs || owner != "" && l.owned[owner] >= l.c.cfg.MaxOwned
 }
 
 // interval is how long the subscription that a SUBSCRIBE asks for may last.

@@ -37,8 +37,9 @@ type kept struct {
 }
 
 func newRegistrar(c *CSCF) *registrar {
+	group, _ := c.core.State().Group(c.cfg.Group) // so many are about to be loaded
 	g := &registrar{
-		c: c, users: make(map[string]kept), called: make(map[string]bool), byIdentity: make(map[string]string), moved: make(map[string]time.Time),
+		c: c, users: make(map[string]kept, group.Users), called: make(map[string]bool), byIdentity: make(map[string]string, group.Users), moved: make(map[string]time.Time),
 	}
 	g.ends = deadline.New(c.core.After, g.expire)
 	return g

@@ -60,6 +60,8 @@ type Config struct {
 	HSS       hss.HSS
 	Digest    *digest.Server // nil: one with the cluster's secret and the group's number
 
+	WithoutChallenge bool // anybody may register as any subscriber
+
 	Intervals   func() Intervals // asked for each REGISTER; nil: the defaults
 	MaxContacts int              // of one user; 10
 	MaxDialogs  int              // requests that began dialogs which last, or may; one more is answered 503; 100000

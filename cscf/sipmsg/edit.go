@@ -30,7 +30,7 @@ func oneLine(s string) string {
 }
 
 func newLine(h Header, value string) line {
-	return line{header: h, name: h.String(), value: oneLine(value)}
+	return line{header: h, text: h.String(), nameSize: int32(len(h.String())), value: oneLine(value)}
 }
 
 // edit marks the message as edited; false for a header without a name.
@@ -111,7 +111,7 @@ func (m *Message) AddNamed(name, value string) {
 		return
 	}
 	m.edited = true
-	m.lines = slices.Insert(m.lines, m.end(), line{name: name, value: oneLine(value)})
+	m.lines = slices.Insert(m.lines, m.end(), line{text: name, nameSize: int32(len(name)), value: oneLine(value)})
 }
 
 // Push writes a new line before the first one of h, else directly after the
@@ -131,7 +131,7 @@ func (m *Message) Pop(h Header) bool {
 	if next, _ := firstElement(rest); next == "" {
 		m.lines = slices.Delete(m.lines, i, i+1)
 	} else {
-		m.lines[i].value, m.lines[i].text = trim(rest), ""
+		m.lines[i].value, m.lines[i].verbatim = trim(rest), false
 	}
 	return true
 }
@@ -147,7 +147,7 @@ func (m *Message) ReplaceTop(h Header, value string) bool {
 	if next, _ := firstElement(rest); next != "" {
 		value += ", " + trim(rest)
 	}
-	m.lines[i].value, m.lines[i].text = value, ""
+	m.lines[i].value, m.lines[i].verbatim = value, false
 	return true
 }
 
@@ -165,7 +165,7 @@ func (m *Message) RemoveNamed(name string) int {
 	if h := HeaderNamed(name); h != OtherHeader {
 		return m.Remove(h)
 	}
-	return m.remove(func(l line) bool { return l.header == OtherHeader && equalFold(l.name, name) })
+	return m.remove(func(l line) bool { return l.header == OtherHeader && equalFold(l.name(), name) })
 }
 
 func (m *Message) remove(match func(line) bool) int {
@@ -208,7 +208,7 @@ func (m *Message) Append(dst []byte) []byte {
 	size := len(m.start) + len(m.method) + len(m.uri) + len(m.reason) + 16 + len(m.body)
 	for i := range m.lines {
 		l := &m.lines[i]
-		size += max(len(l.text), len(l.name)+len(l.value)+4)
+		size += max(len(l.text), len(l.name())+len(l.value)+4)
 	}
 	dst = slices.Grow(dst, size)
 	switch {
@@ -228,11 +228,11 @@ func (m *Message) Append(dst []byte) []byte {
 	}
 	for i := range m.lines {
 		l := &m.lines[i]
-		if l.text != "" {
+		if l.verbatim {
 			dst = append(dst, l.text...)
 			continue
 		}
-		dst = append(dst, l.name...)
+		dst = append(dst, l.name()...)
 		dst = append(dst, ": "...)
 		dst = append(dst, l.value...)
 		dst = append(dst, "\r\n"...)
@@ -245,7 +245,7 @@ func (m *Message) Append(dst []byte) []byte {
 // bytes.
 func (m *Message) Clone() *Message {
 	c := *m
-	c.lines = make([]line, len(m.lines), len(m.lines)+8)
+	c.lines = make([]line, len(m.lines), len(m.lines)+4)
 	copy(c.lines, m.lines)
 	return &c
 }

@@ -243,7 +243,7 @@ type rivalLine struct {
 func newRival(m *Message) rival {
 	var r rival
 	for _, l := range m.lines {
-		r = append(r, rivalLine{l.name, elementsOf(l.header, l.value), l.text})
+		r = append(r, rivalLine{l.name(), elementsOf(l.header, l.value), l.text})
 	}
 	return r
 }
@@ -359,7 +359,7 @@ func TestAnySeriesOfEditsReparsesToTheSameHeaders(t *testing.T) {
 			t.Fatalf("%d lines, want %d:\n%s", len(back.lines), len(r), m.Bytes())
 		}
 		for i, l := range back.lines {
-			if l.name != r[i].name || !slices.Equal(elementsOf(l.header, l.value), r[i].elements) {
+			if l.name() != r[i].name || !slices.Equal(elementsOf(l.header, l.value), r[i].elements) {
 				t.Fatalf("line %d is %q, want %s: %q", i, l.text, r[i].name, r[i].elements)
 			}
 			if r[i].text != "" && l.text != r[i].text {

@@ -20,13 +20,16 @@ type Message struct {
 	err *Error // first thing that Parse found wrong
 }
 
-// line is one header line.
+// line is one header line. They are a third of all that a proxy allocates.
 type line struct {
-	header Header
-	name   string // as the sender wrote it
-	value  string // trimmed and unfolded
-	text   string // as it came, with its CRLF; "" = write it from name and value
+	text     string // begins with the name, as the sender wrote it
+	value    string // trimmed and unfolded
+	nameSize int32
+	header   Header
+	verbatim bool // text is the whole line, with its CRLF; else it is written from name and value
 }
+
+func (l *line) name() string { return l.text[:l.nameSize] }
 
 // IsRequest tells requests from responses.
 func (m *Message) IsRequest() bool { return m.request }
@@ -114,7 +117,7 @@ func (m *Message) Named(name string) iter.Seq[string] {
 	}
 	return func(yield func(string) bool) {
 		for i := m.find(h, 0); i >= 0; i = m.find(h, i+1) {
-			if equalFold(m.lines[i].name, name) && !yield(m.lines[i].value) {
+			if equalFold(m.lines[i].name(), name) && !yield(m.lines[i].value) {
 				return
 			}
 		}
@@ -126,7 +129,7 @@ func (m *Message) Named(name string) iter.Seq[string] {
 func (m *Message) Headers() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for _, l := range m.lines {
-			if !yield(l.name, l.value) {
+			if !yield(l.name(), l.value) {
 				return
 			}
 		}

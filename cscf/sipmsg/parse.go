@@ -196,8 +196,9 @@ func (m *Message) parseLines(s string) int {
 	hasNUL := strings.IndexByte(s, 0) >= 0
 	manyParams := strings.Count(s, ";") > MaxParams
 	crlfs := 0
-	if m.lines == nil { // with room for what a proxy adds
-		m.lines = make([]line, 0, min(strings.Count(s, "\n"), MaxHeaders)+4)
+	if m.lines == nil {
+		head, _, _ := strings.Cut(s, "\r\n\r\n")
+		m.lines = make([]line, 0, min(strings.Count(head, "\n"), MaxHeaders)+2)
 	}
 	for {
 		end, folded := 0, false
@@ -231,15 +232,15 @@ func (m *Message) parseLines(s string) int {
 			continue
 		}
 		n := tokenLen(text)
-		l := line{name: text[:n], text: text}
+		l := line{text: text, nameSize: int32(n), verbatim: true}
 		for text[n] == ' ' || text[n] == '\t' {
 			n++
 		}
-		if l.name == "" || text[n] != ':' {
+		if l.name() == "" || text[n] != ':' {
 			m.fail(errHeaderLine)
 			continue
 		}
-		l.header = HeaderNamed(l.name)
+		l.header = HeaderNamed(l.name())
 		l.value = trim(text[n+1:])
 		if folded {
 			l.value = unfold(l.value)
@@ -262,7 +263,7 @@ func (m *Message) parseLines(s string) int {
 func (m *Message) cleanLines() {
 	for i := range m.lines {
 		l := &m.lines[i]
-		l.value, l.text = unfold(l.value), ""
+		l.value, l.verbatim = unfold(l.value), false
 	}
 	if _, ok := m.TopVia(); ok {
 		return

@@ -22,7 +22,7 @@ func (m *Message) Response(status int, reason, toTag string) *Message {
 			seen[l.header] = true
 			if l.header == To && toTag != "" {
 				if a, err := scanNameAddr(l.value); err == nil && !a.Params.Has("tag") {
-					l.value, l.text = oneLine(l.value+";tag="+toTag), ""
+					l.value, l.verbatim = oneLine(l.value+";tag="+toTag), false
 				}
 			}
 		case Timestamp:

@@ -186,3 +186,11 @@ func (u URI) HostPort() (netip.AddrPort, bool) {
 	}
 	return netip.AddrPortFrom(addr, uint16(port)), true
 }
+
+// Emergency reports whether a Request-URI asks for an emergency service
+// (RFC 5031).
+func Emergency(uri string) bool {
+	const sos = "urn:service:sos"
+	return len(uri) >= len(sos) && strings.EqualFold(uri[:len(sos)], sos) &&
+		(len(uri) == len(sos) || uri[len(sos)] == '.')
+}

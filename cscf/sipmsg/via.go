@@ -82,15 +82,6 @@ func (v Via) Branch() string {
 	return branch
 }
 
-// WithoutOverload gives the Via without what it says of overload control (RFC 7339
-// §4): responses repeat a Via, and who wrote it would take its own words for ours.
-func (v Via) WithoutOverload() Via {
-	for _, name := range [...]string{"oc", "oc-algo", "oc-validity", "oc-seq"} {
-		v.Params = v.Params.Without(name)
-	}
-	return v
-}
-
 // SentBy gives "host:port" with the default port of the transport filled in
 // (RFC 3261 §18.1.1).
 func (v Via) SentBy() string {

@@ -168,3 +168,11 @@ func (b *branch) hopRequest(method, to, reason string) []byte {
 func (b *branch) release() {
 	b.req, b.forward, b.target, b.final, b.ack = nil, nil, nil, nil, nil
 }
+
+// lighten lets go of all that repeats of a 2xx do not need. They may come for 64*T1, and
+// the INVITEs of so long would be most of what a busy process holds.
+func (b *branch) lighten() {
+	b.forward = &Forward{Response: b.forward.Response}
+	b.target = &Target{To: b.target.To, Any: b.target.Any, Reach: b.target.Reach}
+	b.id, b.via = "", ""
+}

@@ -29,6 +29,7 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		c.retry.clear()
 		c.end.set(c.layer, 64*c.layer.cfg.T1, c) // Timer M
 		b.req.succeeded(b, m)
+		b.lighten()
 	default:
 		// The ACK lets the peer forget that it has answered, and a successor
 		// that did not know would make a phone ring again.

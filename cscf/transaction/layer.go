@@ -151,7 +151,7 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 		s.repeated()
 		return
 	}
-	if l.cfg.Max > 0 && len(l.servers) >= l.cfg.Max {
+	if n := len(l.servers); l.cfg.Max > 0 && n >= l.cfg.Max && (m.ToTag() == "" || method == "REGISTER" || n >= 4*l.cfg.Max) {
 		l.refuse(m, via, from)
 		return
 	}
@@ -161,7 +161,7 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 	}
 	var place *Budget
 	if from.Group == 0 && method == "REGISTER" {
-		if place = l.cfg.Registering; l.crowded(m, from) || !place.begin() {
+		if place = l.cfg.Registering; !place.begin() {
 			l.refuse(m, via, from)
 			return
 		}

@@ -345,3 +345,23 @@ func TestEachRequestIsToldOnceHowItWasAnswered(t *testing.T) {
 		})
 	})
 }
+
+func TestA2xxIsRepeatedByAPhoneThatHasMoved(t *testing.T) {
+	simulate(t, testConfig, func(w *world) {
+		moved := wire(sipmsg.TCP, "203.0.113.77:5060", 9)
+		w.request = func(r *Request) {
+			f := forward(r, []Peer{tom})
+			f.Groups[0][0].Reach = func() Peer { return moved }
+			r.Forward(f)
+		}
+		w.receive(tina, call{}.String())
+		w.answer(tom, "INVITE", 200)
+		w.do(func() { w.layer.Reached(tom) })
+		w.answerFrom(moved, tom, "INVITE", 200)
+		w.expect(`
+			0.0 > tina 100 INVITE
+			0.0 > tom INVITE
+			0.0 > tina 200 INVITE
+			0.0 > tina 200 INVITE`)
+	})
+}

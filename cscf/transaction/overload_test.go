@@ -2,9 +2,11 @@ package transaction
 
 import (
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
+	"weak"
 
 	"bellwether/cscf/sipmsg"
 )
@@ -106,25 +108,35 @@ func TestARefusalSaysWhenToComeAgain(t *testing.T) {
 	})
 }
 
-func TestRegistrationsThatWereBegunGoBeforeNewOnes(t *testing.T) {
+func TestAnAnsweredInviteIsLetGoOf(t *testing.T) {
+	simulate(t, testConfig, func(w *world) {
+		var came, sent weak.Pointer[sipmsg.Message]
+		w.request = func(r *Request) {
+			m := r.Message.Clone()
+			came, sent = weak.Make(r.Message), weak.Make(m)
+			r.Forward(Forward{Groups: [][]Target{{{Message: m, To: bob}}}, Lost: func(Peer) { _ = m.CallID() }})
+		}
+		w.receive(alice, call{}.String())
+		w.answer(bob, "INVITE", 200)
+		runtime.GC()
+		if _, clients := w.len(); clients != 1 || came.Value() != nil || sent.Value() != nil {
+			t.Errorf("%d transactions wait for repeats, with the INVITE as it came (%p) and went (%p)", clients, came.Value(), sent.Value())
+		}
+	})
+}
+
+func TestAFullLayerStillEndsCalls(t *testing.T) {
 	cfg := testConfig
-	cfg.Registering = NewBudget(16)
-	cfg.Newcomer = func(_ *sipmsg.Message, from Peer) bool { return from == alice }
+	cfg.Max = 1
 	simulate(t, cfg, func(w *world) {
-		var open []*Request
-		w.request = func(r *Request) { open = append(open, r) }
-		for i, from := range []Peer{alice, alice, alice, tina} {
-			w.receive(from, call{method: "REGISTER", branch: "z9hG4bK" + strconv.Itoa(i)}.String())
+		w.request = func(r *Request) { r.Reply(200, "", nil) }
+		for i, c := range []call{{method: "MESSAGE"}, {method: "MESSAGE"}, {method: "BYE", toTag: "b"}} {
+			c.branch = "z9hG4bK" + strconv.Itoa(i)
+			w.receive(alice, c.String())
 		}
-		w.receive(alice, call{method: "REGISTER", branch: "z9hG4bK0"}.String()) // a repeat is not refused
-		w.expect(`0.0 > alice 503 REGISTER`)
-		if len(open) != 3 {
-			t.Errorf("%d requests reach the role, want 3", len(open))
-		}
-		w.do(func() {
-			for _, r := range open {
-				r.Reply(403, "", nil)
-			}
-		})
+		w.expect(`
+			0.0 > alice 200 MESSAGE
+			0.0 > alice 503 MESSAGE
+			0.0 > alice 200 BYE`)
 	})
 }

@@ -12,7 +12,8 @@ import (
 type Request struct {
 	// Message is the request as it came, with received and rport in its top
 	// Via. The role may edit clones of it, or itself with care: responses
-	// take Via, From, To, Call-ID and CSeq from it.
+	// take Via, From, To, Call-ID and CSeq from it. It is empty once the 2xx to an
+	// INVITE has passed.
 	Message *sipmsg.Message
 	From    Peer
 
@@ -187,6 +188,9 @@ func (r *Request) send(m *sipmsg.Message) {
 	}
 	r.confirmCancel()
 	r.cancelLive(reason)
+	if r.answered && len(r.live) == 0 { // see branch.lighten
+		r.Message, r.via, r.keptBody = new(sipmsg.Message), sipmsg.Via{}, nil
+	}
 }
 
 // handed is called when the role has seen the new request.

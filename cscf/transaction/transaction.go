@@ -102,14 +102,11 @@ type Config struct {
 	SentBy func(to Peer) string
 	Token  string // of our Via's branch, see package token
 	Secret []byte // keys branches and To tags; equal in the whole cluster
-	Max    int    // server transactions, beyond them 503; 0 means no limit
+	Max    int    // server transactions, beyond them 503, inside dialogs beyond four times as many; 0 means no limit
 	// Registering bounds, for all layers that share it, the REGISTER requests
 	// from the wire that have no final response yet: what a stranger can make
 	// wait. Beyond it they are answered 503 without state. nil means no limit.
 	Registering *Budget
-	// Newcomer reports whether a REGISTER begins a registration. Those find only an
-	// eighth of Registering, so that what was begun ends in time. nil: none does.
-	Newcomer func(m *sipmsg.Message, from Peer) bool
 	// Refusals bounds, in the same way, the transactions other than INVITE that
 	// wait only to answer repeats of a request that was not granted.
 	Refusals *Budget

@@ -112,14 +112,14 @@ func (d *Digests) Differ(o *Digests) Set {
 
 // Sum returns the summand of one record in its bucket's digest.
 func Sum(key string, epoch uint64, expires int64, value []byte) uint64 {
-	var buf [1024]byte
+	var buf [128]byte
 	b := binary.BigEndian.AppendUint64(buf[:0], epoch)
 	b = binary.BigEndian.AppendUint64(b, uint64(expires))
 	b = binary.BigEndian.AppendUint32(b, uint32(len(key)))
-	b = append(b, key...)
-	b = append(b, value...)
-	h := sha256.Sum256(b)
-	return binary.BigEndian.Uint64(h[:])
+	h := sha256.New()
+	h.Write(append(b, key...))
+	h.Write(value)
+	return binary.BigEndian.Uint64(h.Sum(buf[:0]))
 }
 
 // Set is a set of buckets.

@@ -39,7 +39,7 @@ func (l load) jobs(register string) []job {
 	if l.operation == registration {
 		return []job{
 			{scenario: register, port: callerPort, first: n, phones: warming, rate: 50, times: warming},
-			{scenario: register, port: callerPort, phones: n, rate: l.rate, times: n},
+			{scenario: register, port: callerPort, phones: min(n, sockets), rate: l.rate, times: n},
 		}
 	}
 	return []job{

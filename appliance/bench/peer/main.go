@@ -2,10 +2,10 @@
 // Kamailio under load by sipp, in turn on the same machine, and prints the
 // medians and their ratios. `make bench-peer` runs it.
 //
-// Kamailio is measured twice: as an IMS core (P-, I- and S-CSCF with a stub HSS),
-// which does the same work, and as a plain registrar and proxy, which does much
-// less: it asks for no password, is one hop in place of five, and keeps its
-// records in memory only. Each run begins with fresh servers. What counts is the
+// Each is measured twice: as an IMS core (Kamailio with a stub HSS), and as a plain
+// registrar and proxy that asks for no password. For Bellwether that is a matter of
+// configuration, so it is still five hops with records on disk, where Kamailio is one with
+// records in memory. Each run begins with fresh servers. What counts is the
 // CPU time of all processes of the servers, without the HSS and sipp.
 //
 // A run in which something fails is measured all the same, and its row says so.
@@ -37,6 +37,7 @@ type run struct {
 // row compares two runs.
 type row struct {
 	isolation    string
+	profile      profile
 	ours, theirs *run
 }
 
@@ -59,10 +60,9 @@ func plan(binary string) (runs []*run, rows []row) {
 		add(plain, load{registration, 3000}), add(plain, load{call, 500}),
 	}
 	for _, isolation := range []string{"process", "none"} {
-		ours := func() system { return &bellwether{binary: binary, isolation: isolation} }
-		register, calls := add(ours, load{registration, 500}), add(ours, load{call, 200})
-		for i, r := range []*run{register, calls, register, calls} {
-			rows = append(rows, row{isolation, r, theirs[i]})
+		for i, peer := range theirs {
+			ours := bellwether{binary: binary, isolation: isolation, profile: []profile{full, sameWork}[i/2]}
+			rows = append(rows, row{isolation, ours.profile, add(func() system { return new(ours) }, peer.load), peer})
 		}
 	}
 	return runs, rows
@@ -127,13 +127,13 @@ func (r *run) median() time.Duration {
 // print writes a table of the rows whose runs were made.
 func print(w io.Writer, rows []row) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "Bellwether\tisolation\tCPU\tcompared with\tCPU\tratio\tfailed")
+	fmt.Fprintln(t, "load\tprofile\tisolation\tCPU\tcompared with\tCPU\tratio\tfailed")
 	for _, r := range rows {
 		ours, theirs := r.ours.median(), r.theirs.median()
 		if ours == 0 || theirs == 0 {
 			continue
 		}
-		fmt.Fprintf(t, "%v\t%s\t%.0f µs\t%v\t%.0f µs\t%.2f\t%d; %d\n", r.ours.load, r.isolation, us(ours), r.theirs, us(theirs), float64(ours)/float64(theirs), r.ours.failed, r.theirs.failed)
+		fmt.Fprintf(t, "%v\t%s\t%s\t%.0f µs\t%v\t%.0f µs\t%.2f\t%d; %d\n", r.ours.load, r.profile, r.isolation, us(ours), r.theirs.system(), us(theirs), float64(ours)/float64(theirs), r.ours.failed, r.theirs.failed)
 	}
 	return t.Flush()
 }

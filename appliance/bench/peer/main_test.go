@@ -20,13 +20,13 @@ func TestTheTableComparesMedians(t *testing.T) {
 	if err := print(&b, rows); err != nil {
 		t.Fatal(err)
 	}
-	want := `Bellwether             isolation  CPU      compared with                             CPU      ratio  failed
-registration at 500/s  process    5000 µs  Kamailio IMS core, registration at 500/s  1000 µs  5.00   0; 0
-call at 200/s          process    6000 µs  Kamailio IMS core, call at 200/s          2000 µs  3.00   0; 3
-call at 200/s          process    6000 µs  plain Kamailio, call at 500/s             4000 µs  1.50   0; 0
-registration at 500/s  none       7000 µs  Kamailio IMS core, registration at 500/s  1000 µs  7.00   0; 0
-call at 200/s          none       8000 µs  Kamailio IMS core, call at 200/s          2000 µs  4.00   0; 3
-call at 200/s          none       8000 µs  plain Kamailio, call at 500/s             4000 µs  2.00   0; 0
+	want := `load                   profile    isolation  CPU       compared with      CPU      ratio  failed
+registration at 500/s  full       process    5000 µs   Kamailio IMS core  1000 µs  5.00   0; 0
+call at 200/s          full       process    6000 µs   Kamailio IMS core  2000 µs  3.00   0; 3
+call at 500/s          same work  process    8000 µs   plain Kamailio     4000 µs  2.00   0; 0
+registration at 500/s  full       none       9000 µs   Kamailio IMS core  1000 µs  9.00   0; 0
+call at 200/s          full       none       10000 µs  Kamailio IMS core  2000 µs  5.00   0; 3
+call at 500/s          same work  none       12000 µs  plain Kamailio     4000 µs  3.00   0; 0
 `
 	if b.String() != want {
 		t.Errorf("got\n%swant\n%s", &b, want)

@@ -17,7 +17,7 @@ import (
 const (
 	callerPort = 5070 // of the phones that call
 	calleePort = 5080
-	sockets    = 10_000 // that sipp may have; more phones than that share one
+	sockets    = 10_000 // that sipp may have; so many phones there are at most, which then register again
 )
 
 // job is one run of sipp.
@@ -65,11 +65,7 @@ func (p *sipp) run(ctx context.Context, j job) (failed int, err error) {
 		return 0, err
 	}
 	args := []string{"-sf", j.scenario, "-inf", fields, "-p", strconv.Itoa(j.port), "-nostdin", "-trace_err", "-error_file", j.scenario + ".log"}
-	if j.phones > sockets {
-		args = append(args, "-i", "127.0.0.1")
-	} else {
-		args = append(args, "-t", "ui", "-ip_field", "1", "-max_socket", strconv.Itoa(sockets+100))
-	}
+	args = append(args, "-t", "ui", "-ip_field", "1", "-max_socket", strconv.Itoa(sockets+100))
 	if j.times > 0 {
 		args = append(args, "-r", strconv.Itoa(j.rate), "-m", strconv.Itoa(j.times), "-l", strconv.Itoa(sockets),
 			"-trace_stat", "-stf", figures, "-fd", "1", "-timeout", "120s", p.to.String())

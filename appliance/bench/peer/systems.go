@@ -39,16 +39,36 @@ type system interface {
 	stop() error
 }
 
+// profile is how Bellwether is configured.
+type profile string
+
+const (
+	full     profile = "full"
+	sameWork profile = "same work" // as near to a plain registrar and proxy as can be
+)
+
+// sip are the lines of a profile in that section.
+var sip = map[profile][]string{sameWork: {"without_challenge: true", "without_ims_headers: true", "session_expires: 0"}}
+
 // bellwether is one node with a worker of each kind.
 type bellwether struct {
 	binary    string
 	isolation string
+	profile   profile
 	c         *localcluster.Cluster
 }
 
-func (b *bellwether) String() string        { return "Bellwether, isolation: " + b.isolation }
+func (b *bellwether) String() string {
+	return fmt.Sprintf("Bellwether, %s, isolation: %s", b.profile, b.isolation)
+}
 func (b *bellwether) proxy() netip.AddrPort { return b.c.Nodes[0].P() }
-func (b *bellwether) registers() string     { return "register.xml" }
+
+func (b *bellwether) registers() string {
+	if b.profile == sameWork {
+		return "plain_register.xml"
+	}
+	return "register.xml"
+}
 func (b *bellwether) processes() []int {
 	return append(b.c.Nodes[0].Processes(""), b.c.Nodes[0].PID())
 }
@@ -62,7 +82,7 @@ func (b *bellwether) stop() error {
 
 func (b *bellwether) start(ctx context.Context, dir string, users []string) (err error) {
 	b.c, err = localcluster.Create(localcluster.Spec{
-		Dir: dir, Binary: b.binary, Domain: realm, Isolation: b.isolation,
+		Dir: dir, Binary: b.binary, Domain: realm, Isolation: b.isolation, SIP: sip[b.profile],
 		Nodes: []localcluster.NodeSpec{{Name: "n1", Address: netip.MustParseAddr("127.0.1.1"), Workers: []string{"p1", "i1", "s1"}}},
 		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9790,
 		Flood: []string{"per_source: 0", "per_phone: 0", "failures: 0", "strangers: 0"},

@@ -12,12 +12,11 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/net/ipv4"
-
 	"bellwether/controller/front"
 	"bellwether/controller/guard"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -65,13 +64,17 @@ func openFloor(nc net.Conn, _ netip.AddrPort) (netip.AddrPort, *link.Conn, error
 	if err != nil {
 		return netip.AddrPort{}, nil, err
 	}
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return netip.AddrPort{}, nil, err
+	}
 	go func() {
-		for pc, all := ipv4.NewPacketConn(c), buffers(); ; {
-			n, err := pc.ReadBatch(all, 0)
+		for in, out := wire.NewReader(raw), wire.NewWriter(raw); ; {
+			batch, err := in.Read()
 			if err != nil {
 				return
 			}
-			_, _ = pc.WriteBatch(all[:n], 0) // what is not sent is missed
+			_, _ = out.Write(batch, true) // what is not sent is missed
 		}
 	}()
 	return c.LocalAddr().(*net.UDPAddr).AddrPort(), link.New(nc, frames(sendBack), link.Options{}), nil
@@ -88,7 +91,7 @@ func openFront(nc net.Conn, phone netip.AddrPort) (netip.AddrPort, *link.Conn, e
 	if err = errors.Join(err, results[2].Check()); err != nil {
 		return netip.AddrPort{}, nil, err
 	}
-	l, group := link.New(nc, frames(func(_ *link.Conn, s *link.SIP) { f.FromWorker(s) }), link.Options{}), results[2].Group
+	l, group := link.New(nc, batches{func(_ *link.Conn, s *link.SIP) { f.FromWorker(s) }, f}, link.Options{}), results[2].Group
 	f.Attach(l, "n1", []uint32{group})
 	f.Bind(sipmsg.Flow{Node: "n1", Transport: sipmsg.UDP, Local: f.Addr('p'), Remote: phone}, group, time.Now().Add(24*time.Hour))
 	return f.Addr('p'), l, nil
@@ -109,3 +112,9 @@ type frames func(*link.Conn, *link.SIP)
 func (f frames) SIP(c *link.Conn, s *link.SIP)                 { f(c, s) }
 func (frames) Notify(*link.Conn, string, []byte)               {}
 func (frames) Call(*link.Conn, string, []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
+
+// batches is the front's end.
+type batches struct {
+	frames
+	*front.Front
+}

@@ -1,0 +1,85 @@
+package wire
+
+import (
+	"io"
+	"net"
+	"sync/atomic"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// Stream is a connection with a cheaper Read, and with Offer. One goroutine may read
+// while another one writes.
+type Stream struct {
+	net.Conn
+	raw     syscall.RawConn // nil: it is no socket
+	in, out transfer
+	read    func(fd uintptr) bool
+	offer   func(fd uintptr)
+}
+
+// order is changed before each write and looked at after each read. So the race detector
+// knows, as it does of package net, that nothing is read before it was written.
+var order atomic.Uint32
+
+// transfer is what a system call is given, and what it answered.
+type transfer struct {
+	bytes []byte
+	n     int
+	errno syscall.Errno
+}
+
+func (t *transfer) do(trap, fd, flags uintptr) {
+	n, _, errno := syscall.RawSyscall6(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(t.bytes))), uintptr(len(t.bytes)), flags|unix.MSG_DONTWAIT, 0, 0)
+	t.n, t.errno = max(int(n), 0), errno
+}
+
+// NewStream wraps any connection. One that is no socket, as one of TLS, reads as it
+// did, and takes nothing that it is offered.
+func NewStream(nc net.Conn) *Stream {
+	s := &Stream{Conn: nc}
+	if socket, ok := nc.(syscall.Conn); ok {
+		s.raw, _ = socket.SyscallConn() // then it counts as none
+	}
+	s.read = func(fd uintptr) bool {
+		s.in.do(unix.SYS_RECVFROM, fd, 0)
+		return s.in.errno != unix.EAGAIN
+	}
+	s.offer = func(fd uintptr) { s.out.do(unix.SYS_SENDTO, fd, unix.MSG_NOSIGNAL) }
+	return s
+}
+
+// Read implements io.Reader.
+func (s *Stream) Read(p []byte) (int, error) {
+	if s.raw == nil || len(p) == 0 {
+		return s.Conn.Read(p)
+	}
+	s.in.bytes = p
+	err := s.raw.Read(s.read)
+	s.in.bytes = nil
+	order.Load()
+	switch {
+	case err != nil:
+		return 0, err
+	case s.in.errno != 0:
+		return 0, s.in.errno
+	case s.in.n == 0:
+		return 0, io.EOF
+	}
+	return s.in.n, nil
+}
+
+// Offer writes as much as there is room for now, and returns how many bytes. What is
+// wrong shows when the rest is written.
+func (s *Stream) Offer(p []byte) int {
+	if s.raw == nil {
+		return 0
+	}
+	order.Add(1)
+	s.out = transfer{bytes: p}
+	_ = s.raw.Control(s.offer) // one that is closed takes nothing
+	s.out.bytes = nil
+	return s.out.n
+}
