@@ -7,7 +7,7 @@ FUZZTIME ?= 30s
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
 FOLDERS  := appliance controller cscf ha media tui
 
-.PHONY: help build demo test test-allocations test-race chaos lint fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build deb demo test test-deb test-allocations test-race chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -16,6 +16,12 @@ help: ## show this list
 build: have-go ## build bin/bellwether, one static program
 	@test -e bin/bellwether || echo "Building; the first time this takes a minute or so ..."
 	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION)' -o bin/bellwether ./appliance/cmd/bellwether
+
+deb: have-go ## build the Debian packages in bin, for ARCH (default: amd64 arm64)
+	@packaging/deb.sh bin $(or $(ARCH),amd64 arm64)
+
+test-deb: have-go ## try the package on three machines under systemd, from install to purge; needs root
+	@packaging/test.sh
 
 demo: build ## run a cluster of three nodes with calling phones, on this machine
 	bin/bellwether demo $(DEMO)
@@ -43,7 +49,7 @@ chaos: have-go ## break a cluster in namespaces for CHAOS (default: 10m), or FAU
 lint: have-go ## check formatting and run go vet
 	@unformatted=$$(gofmt -l $(FOLDERS)) || exit 1; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	CGO_ENABLED=1 $(GO) vet -race ./...
+	CGO_ENABLED=1 $(GO) vet -race -tags deb ./...
 
 fuzz: have-go ## fuzz every fuzz target for FUZZTIME (default: 30s)
 	@set -e; grep -rl --include='*_test.go' '^func Fuzz' $(FOLDERS) | xargs -n 1 dirname | sort -u | while read -r dir; do \

@@ -50,23 +50,24 @@ func TestBadInputForgedJoinTokens(t *testing.T) {
 	}
 	before := memory(t, n1)
 
+	guess := func(seed int) {
+		random := rand.New(rand.NewPCG(1, uint64(seed)))
+		for range 60 {
+			forged := forgeToken(t, good, func(b []byte) { b[len(b)-1-random.IntN(16)] ^= byte(1 + random.IntN(255)) })
+			token, err := joining.ParseToken(forged)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			_, err = joining.Join(within(t, 15*time.Second), token, joining.Machine{Node: "n2", Role: pki.Controller, Controllers: list})
+			if err == nil {
+				t.Error("a forged token is taken")
+			}
+		}
+	}
 	var wg sync.WaitGroup
 	for worker := range 8 {
-		random := rand.New(rand.NewPCG(1, uint64(worker)))
-		wg.Go(func() {
-			for range 60 {
-				forged := forgeToken(t, good, func(b []byte) { b[len(b)-1-random.IntN(16)] ^= byte(1 + random.IntN(255)) })
-				token, err := joining.ParseToken(forged)
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				_, err = joining.Join(within(t, 15*time.Second), token, joining.Machine{Node: "n2", Role: pki.Controller, Controllers: list})
-				if err == nil {
-					t.Error("a forged token is taken")
-				}
-			}
-		})
+		wg.Go(func() { guess(worker) })
 		wg.Go(func() {
 			random := rand.New(rand.NewPCG(2, uint64(worker)))
 			for i := range 60 {
@@ -117,6 +118,7 @@ func TestBadInputForgedJoinTokens(t *testing.T) {
 			t.Error("a silent connection is still open")
 		}
 	}
+	guess(8) // of those before, the crowd at the port may have let too few through
 	metrics := fetch(t, n1.HTTP()+"/metrics")
 	for _, result := range []string{"unknown_token", "too_many", "renewed"} {
 		if !regexp.MustCompile(`bellwether_join_requests_total\{result="` + result + `"\} [1-9]`).MatchString(metrics) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/config"
 	"bellwether/controller/consensus"
 	"bellwether/controller/state"
 )
@@ -35,10 +36,30 @@ func cluster(t testing.TB) *state.State {
 	return st
 }
 
+func must(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// node has a configuration and the key of a certificate authority.
+func node(t testing.TB) *config.Config {
+	dir := t.TempDir()
+	must(t, os.Mkdir(dir+"/ca", 0o700), os.WriteFile(dir+"/ca/ca.key", []byte("its key"), 0o600), os.WriteFile(dir+"/yaml", []byte("half edi"), 0o600))
+	return &config.Config{Text: "its file", File: dir + "/yaml", Node: config.Node{Name: "n1", DataDir: dir}}
+}
+
+func opened(t testing.TB, path string) Backup {
+	b, err := Verify(path, KeyOf(cluster(t)))
+	must(t, err)
+	return b
+}
+
 func made(t testing.TB) (path string, m Manifest) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "b")
-	m, err := Create(path, "n1", "v1", cluster(t), time.Unix(1, 0))
+	m, err := Create(path, node(t), "v1", cluster(t), time.Unix(1, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,24 +71,25 @@ func TestABackupHoldsTheClusterState(t *testing.T) {
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file: %v, %v", info, err)
 	}
-	got, st, err := Verify(path)
+	b, err := Verify(path, KeyOf(cluster(t)))
+	got, st := b.Manifest, b.State
 	if err != nil || fmt.Sprint(got) != fmt.Sprint(m) || got.Subscribers != 1 || got.Workers != 1 || got.Index != 7 {
 		t.Fatalf("Verify = %+v, %v, want %+v", got, err, m)
 	}
 	if sub, ok := st.Subscriber("alice@x"); !ok || sub.HA1["MD5"] == "" {
 		t.Error("the subscriber lost its secret")
 	}
-	if _, err := Create(path, "n1", "v1", cluster(t), time.Now()); !errors.Is(err, os.ErrExist) {
+	if _, err := Create(path, node(t), "v1", cluster(t), time.Now()); !errors.Is(err, os.ErrExist) {
 		t.Errorf("a backup was overwritten: %v", err)
 	}
 	absent := filepath.Join(t.TempDir(), "absent")
-	if _, err := Create(filepath.Join(absent, "b"), "n1", "v1", cluster(t), time.Now()); !errors.Is(err, os.ErrNotExist) {
+	if _, err := Create(filepath.Join(absent, "b"), node(t), "v1", cluster(t), time.Now()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a folder that was misspelt: %v", err)
 	}
 	if _, err := os.Stat(absent); err == nil {
 		t.Error("a folder that was misspelt was made")
 	}
-	if _, err := Create("b", "n1", "v1", cluster(t), time.Now()); err == nil {
+	if _, err := Create("b", node(t), "v1", cluster(t), time.Now()); err == nil {
 		t.Error("a relative path was taken")
 	}
 }
@@ -81,7 +103,7 @@ func TestADamagedBackupIsRefused(t *testing.T) {
 	}
 	refused := func(what string, at int, b []byte) {
 		t.Helper()
-		if _, _, err := read(bytes.NewReader(b), int64(len(b))); !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
+		if _, err := read(bytes.NewReader(b), int64(len(b)), ""); !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
 			t.Errorf("%s %d of %d: %v", what, at, len(whole), err)
 		}
 	}
@@ -101,11 +123,11 @@ func TestABackupOfALaterVersionOrAnotherClusterIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	later := bytes.Replace(whole, []byte(`"schema": 2`), []byte(`"schema": 9`), 1)
-	if _, _, err := read(bytes.NewReader(later), int64(len(later))); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), `use version "v1" or a later one`) {
+	if _, err := read(bytes.NewReader(later), int64(len(later)), ""); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), `use version "v1" or a later one`) {
 		t.Errorf("a later schema: %v", err)
 	}
 	dir := t.TempDir()
-	if _, err := Restore(path, dir, "n1", "c2", []string{"n1"}); !errors.Is(err, ErrForeign) {
+	if _, err := opened(t, path).Restore(dir, "n1", "c2", []string{"n1"}); !errors.Is(err, ErrForeign) {
 		t.Errorf("another cluster: %v", err)
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
@@ -118,7 +140,7 @@ func TestABackupOfALaterVersionOrAnotherClusterIsRefused(t *testing.T) {
 func TestAfterARestoreNobodyIsRegistered(t *testing.T) {
 	path, _ := made(t)
 	dir := t.TempDir()
-	if _, err := Restore(path, dir, "n1", "c1", []string{"n1"}); err != nil {
+	if _, err := opened(t, path).Restore(dir, "n1", "c1", []string{"n1"}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := consensus.Survey(filepath.Join(dir, "raft"), "n1", "c1")
@@ -142,23 +164,10 @@ func TestARestoreSetsAsideWhatWasThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, want := range []int{1, 1} { // first the store, then the log that the first one made
-		r, err := Restore(path, dir, "n1", "c1", []string{"n1"})
+		r, err := opened(t, path).Restore(dir, "n1", "c1", []string{"n1"})
 		if err != nil || len(r.Aside) != want {
 			t.Fatalf("restore %d: %+v, %v", i, r, err)
 		}
-	}
-	if err := os.WriteFile(path, []byte("nonsense"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	before, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Restore(path, dir, "n1", "c1", []string{"n1"}); !errors.Is(err, ErrDamaged) {
-		t.Errorf("nonsense: %v", err)
-	}
-	if after, err := os.ReadDir(dir); err != nil || len(after) != len(before) {
-		t.Errorf("nonsense changed %v to %v, %v", before, after, err)
 	}
 }
 
@@ -170,5 +179,38 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add(whole)
 	f.Add(whole[:600])
-	f.Fuzz(func(t *testing.T, b []byte) { _, _, _ = read(bytes.NewReader(b), int64(len(b))) })
+	f.Fuzz(func(t *testing.T, b []byte) { _, _ = read(bytes.NewReader(b), int64(len(b)), KeyOf(cluster(t))) })
+}
+
+func TestOnlyTheKeyOpensABackupAndThenItMakesTheNode(t *testing.T) {
+	path, _ := made(t)
+	whole, err := os.ReadFile(path)
+	if _, refused := Verify(path, "another"); err != nil || !errors.Is(refused, ErrKey) || bytes.Contains(whole, []byte("alice")) {
+		t.Errorf("it can be read without its key: %v, %v", err, refused)
+	}
+	n, dir := opened(t, path).Node, t.TempDir()
+	n.Files["../outside"] = []byte("x")
+	must(t, os.MkdirAll(dir+"/data/ca", 0o700), os.WriteFile(dir+"/data/ca/ca.key", []byte("its k"), 0o600))
+	must(t, n.Settle(&config.Config{File: dir + "/yaml", Node: config.Node{DataDir: dir + "/data"}}))
+	for file, want := range map[string]string{"yaml": "its file", "data/ca/ca.key": "its key", "outside": ""} {
+		if got, _ := os.ReadFile(filepath.Join(dir, file)); string(got) != want {
+			t.Errorf("%s has %q, want %q", file, got, want)
+		}
+	}
+}
+
+func TestEachNightHasOneAndFourteenAreKept(t *testing.T) {
+	cfg, st, now := node(t), cluster(t), time.Date(2030, 1, 1, 12, 0, 0, 0, time.FixedZone("", 7200))
+	_, err := Create(Name(cfg, "", now), cfg, "by hand", st, now)
+	must(t, err)
+	for range 20 * 24 {
+		if now = now.Add(time.Hour); Due(cfg, now) {
+			_, err := Create(Name(cfg, Nightly, now), cfg, "v1", st, now)
+			must(t, err, Prune(cfg, Nightly))
+		}
+	}
+	all, err := List(Dir(cfg.Node.DataDir))
+	if err != nil || len(all) != 15 || all[0].Version != "by hand" || all[1].Made.Format(time.DateTime) != "2030-01-08 01:00:00" {
+		t.Errorf("%+v, %v", all, err)
+	}
 }

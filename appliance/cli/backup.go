@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,23 +15,26 @@ import (
 
 	"bellwether/appliance/backup"
 	"bellwether/appliance/config"
+	"bellwether/appliance/durable"
 	"bellwether/appliance/identity"
+	"bellwether/appliance/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 )
 
 func (a *app) backups() *cobra.Command {
 	return group("backup", "Keep the cluster state in a file, and bring it back", []string{"dump", "snapshot"},
-		a.backupCreate(), a.backupVerify(), a.backupRestore())
+		a.backupCreate(), a.backupList(), a.backupVerify(), a.backupRestore())
 }
 
 func (a *app) backupCreate() *cobra.Command {
 	return &cobra.Command{
 		Use: "create [FILE]", Short: "Write the cluster state into a new file", Args: between(0, "a FILE"),
 		Long: "Have the node write the cluster state into a new file on its machine (by default in backups of its\n" +
-			"data directory): nodes, workers, subscribers with their secrets, settings, bans, the audit log. Only\n" +
-			"the node's own user and root can read it. Registrations and calls are not in it: phones register\n" +
-			"again. Nor is the cluster's certificate authority: keep a copy of ca in the first node's data directory.",
+			"data directory): nodes, workers, subscribers with their secrets, settings, bans, the audit log, and\n" +
+			"the node's configuration and certificates, on the first node the certificate authority. Registrations\n" +
+			"and calls are not in it: phones register again. It is encrypted: keep a copy of backup.key of the data\n" +
+			"directory, which is the same on every node. Each node also makes one each night, and keeps 14.",
 		Example:    "  bellwether backup create\n  bellwether backup create /var/backups/bellwether-monday.tar",
 		SuggestFor: []string{"make", "save", "write", "export"},
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {
@@ -39,7 +45,7 @@ func (a *app) backupCreate() *cobra.Command {
 					return fmt.Errorf("find the file: %w", err)
 				}
 			}
-			b, err := c.Backup(ctx, file)
+			b, err := a.backUp(ctx, c, file)
 			if err != nil {
 				return err
 			}
@@ -48,29 +54,104 @@ func (a *app) backupCreate() *cobra.Command {
 			}
 			fmt.Fprintf(a.out, "%s holds %d subscriber%s, %d worker%s and %d node%s, at index %d\n", clean(b.File),
 				b.Subscribers, ending(b.Subscribers), b.Workers, ending(b.Workers), b.Nodes, ending(b.Nodes), b.Index)
+			fmt.Fprintf(a.out, "nobody can read it without %s; keep a copy of that elsewhere\n", clean(b.Key))
 			return nil
 		}),
 	}
 }
 
-func (a *app) backupVerify() *cobra.Command {
+// backUp has a backup written to a file. The service of the package sees little of the
+// machine, so it writes one of its own, which is moved.
+func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Backup, err error) {
+	if file == "" || !a.packaged() || a.socket != "" || a.pass != "" || len(a.at) > 0 || !exists(defaultSocket) {
+		return c.Backup(ctx, file)
+	}
+	if os.Geteuid() != 0 {
+		return b, errors.New("only root can take a backup out of the node's folder; use sudo, or name no file")
+	}
+	err = durable.Create(file, 0o600, func(w io.Writer) error {
+		if b, err = c.Backup(ctx, ""); err != nil {
+			return err
+		}
+		own, err := os.OpenRoot(backup.Dir(a.dataDir()))
+		if err != nil {
+			return err
+		}
+		defer own.Close()
+		f, err := own.Open(filepath.Base(b.File))
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		_, err = io.Copy(w, f)
+		return cmp.Or(err, own.Remove(filepath.Base(b.File)))
+	})
+	b.File = file
+	return b, err
+}
+
+// dataDir is that of the configuration, or the usual one.
+func (a *app) dataDir() string {
+	if cfg, err := config.Load(a.config); err == nil {
+		return cfg.Node.DataDir
+	}
+	return "/var/lib/bellwether"
+}
+
+func (a *app) backupList() *cobra.Command {
 	return &cobra.Command{
-		Use: "verify FILE", Short: "Read a backup whole and say what it would bring back", Args: exactly("a FILE"),
-		Long:       "Read a backup whole, check its sums, and say what it would bring back. No node is asked.",
-		SuggestFor: []string{"check", "test", "show"},
+		Use: "list [FOLDER]", Short: "List the backups of this node, or of a folder", Args: between(0, "a FOLDER"),
+		PreRunE: a.readsData,
 		RunE: func(_ *cobra.Command, args []string) error {
-			m, _, err := backup.Verify(args[0])
+			all, err := backup.List(append(args, backup.Dir(a.dataDir()))[0])
 			if err != nil {
 				return err
 			}
 			if a.json {
-				return a.print(m)
+				return a.print(all)
 			}
-			a.printManifest(m)
+			t := newTable(a.out, "FILE", "VERSION", "SUBSCRIBERS")
+			for _, b := range all {
+				t.add(b.File, cmp.Or(b.Error, b.Version), b.Subscribers)
+			}
+			return t.end()
+		},
+	}
+}
+
+const keyFlag = "`FILE` with the key of the cluster's backups (default: backup.key of the data directory)"
+
+// openBackup verifies one with the key in a file.
+func (a *app) openBackup(file, keyFile string) (backup.Backup, error) {
+	key, unread := backup.ReadKey(cmp.Or(keyFile, backup.KeyFile(a.dataDir())))
+	b, err := backup.Verify(file, key)
+	if errors.Is(err, backup.ErrKey) {
+		err = fmt.Errorf("%w; name your copy of backup.key of cluster %s with --key", cmp.Or(unread, err), b.Manifest.Cluster)
+	}
+	return b, err
+}
+
+func (a *app) backupVerify() *cobra.Command {
+	var key string
+	c := &cobra.Command{
+		Use: "verify FILE", Short: "Read a backup whole and say what it would bring back", Args: exactly("a FILE"),
+		Long:       "Read a backup whole, check its sums, and say what it would bring back. No node is asked.",
+		SuggestFor: []string{"check", "test", "show"},
+		RunE: func(_ *cobra.Command, args []string) error {
+			b, err := a.openBackup(args[0], key)
+			if err != nil {
+				return err
+			}
+			if a.json {
+				return a.print(b.Manifest)
+			}
+			a.printManifest(b.Manifest)
 			fmt.Fprintln(a.out, "The file is whole.")
 			return nil
 		},
 	}
+	c.Flags().StringVar(&key, "key", "", keyFlag)
+	return c
 }
 
 func (a *app) printManifest(m backup.Manifest) {
@@ -86,10 +167,14 @@ func (a *app) offline() (cfg *config.Config, id *identity.Identity, controllers 
 	if id, err = identity.Load(cfg.Node.DataDir, cfg.Node.Name); err != nil {
 		return nil, nil, nil, err
 	}
+	return cfg, id, controllersOf(cfg), nil
+}
+
+func controllersOf(cfg *config.Config) (names []string) {
 	for _, c := range cfg.Cluster.Controllers {
-		controllers = append(controllers, c.Name)
+		names = append(names, c.Name)
 	}
-	return cfg, id, controllers, nil
+	return names
 }
 
 // stopped keeps a node from running until the file is closed. That its log can be
@@ -120,38 +205,57 @@ func (a *app) others(cfg *config.Config, controllers []string) {
 	}
 }
 
+// restorable returns the configuration by which a backup is restored here: on a bare
+// machine that of the node which made it.
+func (a *app) restorable(b backup.Backup) (cfg *config.Config, err error) {
+	if cfg, err = config.Load(a.config); errors.Is(err, fs.ErrNotExist) {
+		cfg, err = config.Parse(a.config, b.Node.Config)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m := b.Manifest
+	switch own, err := pki.LoadCluster(identity.Dir(cfg.Node.DataDir)); {
+	case err == nil && own.ID != m.ClusterID:
+		return nil, fmt.Errorf("the backup is of cluster %s (%s), this node belongs to %s (%s); nothing was changed", m.Cluster, m.ClusterID, own.Name, own.ID)
+	case err != nil && cfg.Node.Name != m.Node:
+		return nil, fmt.Errorf("node %s has no certificate, and the backup has that of %s; restore it on that machine", cfg.Node.Name, m.Node)
+	}
+	return cfg, nil
+}
+
 func (a *app) backupRestore() *cobra.Command {
+	var key string
 	var f consent
 	c := &cobra.Command{
 		Use: "restore FILE", Short: "Bring the cluster state of a backup back, on a stopped node", Args: exactly("a FILE"),
 		Long: "Bring the cluster state of a backup back, on a node that is stopped. The file is verified whole before\n" +
 			"anything is touched. The node then begins alone with that state; its log and its store as they were are\n" +
 			"set aside, under names that are printed. The other controllers come back without their logs, see what\n" +
-			"is printed. Phones register again.",
+			"is printed. Phones register again. A machine without a configuration becomes the node that made the backup.",
 		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml",
 		SuggestFor: []string{"load", "import"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.shows(f); err != nil {
 				return err
 			}
-			cfg, id, controllers, err := a.offline()
+			b, err := a.openBackup(args[0], key)
+			if err != nil {
+				return err
+			}
+			cfg, err := a.restorable(b)
 			if err != nil {
 				return err
 			}
 			if !f.dry {
+				_ = os.MkdirAll(cfg.Node.DataDir, 0o750) // else it cannot be held
 				held, err := stopped(cfg)
 				if err != nil {
 					return err
 				}
 				defer held.Close()
 			}
-			m, _, err := backup.Verify(args[0])
-			if err != nil {
-				return err
-			}
-			if m.ClusterID != id.ClusterID {
-				return fmt.Errorf("%s is of cluster %s (%s), this node belongs to %s (%s); nothing was changed", args[0], m.Cluster, m.ClusterID, id.ClusterName, id.ClusterID)
-			}
+			m, controllers := b.Manifest, controllersOf(cfg)
 			if f.dry && a.json {
 				return a.print(m)
 			}
@@ -166,7 +270,10 @@ func (a *app) backupRestore() *cobra.Command {
 			if err := a.agree(cmd.Context(), f); err != nil {
 				return err
 			}
-			r, err := backup.Restore(args[0], cfg.Node.DataDir, cfg.Node.Name, id.ClusterID, controllers)
+			r, err := b.Restore(cfg.Node.DataDir, cfg.Node.Name, m.ClusterID, controllers)
+			if err == nil && cfg.Node.Name == m.Node {
+				err = b.Node.Settle(cfg)
+			}
 			if err != nil {
 				return err
 			}
@@ -176,10 +283,11 @@ func (a *app) backupRestore() *cobra.Command {
 			for _, aside := range r.Aside {
 				fmt.Fprintf(a.out, "set aside: %s\n", clean(aside))
 			}
-			fmt.Fprintf(a.out, "done; start it: bellwether node -c %s\n", clean(a.config))
+			fmt.Fprintf(a.out, "done; start it: %s\n", a.starter())
 			return nil
 		},
 	}
+	c.Flags().StringVar(&key, "key", "", keyFlag)
 	f.flags(c)
 	return c
 }
@@ -238,7 +346,7 @@ func (a *app) clusterRecover() *cobra.Command {
 				}{r.Term, r.Index, r.State.SubscriberCount(), r.Backup, r.Out})
 			}
 			if r.Backup != "" {
-				fmt.Fprintf(a.out, "its log as it was: %s\ndone; start it: bellwether node -c %s\n", clean(r.Backup), clean(a.config))
+				fmt.Fprintf(a.out, "its log as it was: %s\ndone; start it: %s\n", clean(r.Backup), a.starter())
 			}
 			return nil
 		},

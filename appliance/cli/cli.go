@@ -2,7 +2,7 @@
 //
 // Commands that look at or change a running node use its admin API and nothing
 // else; the processes of a node and the demo are hooks that the program gives,
-// so this package starts nothing itself. Passwords become HA1 here, before they
+// so this package starts none of them itself. Passwords become HA1 here, before they
 // leave the process, and no command prints a secret.
 //
 // The exit code is 0 when all went well, 1 when something failed and 2 when
@@ -121,7 +121,8 @@ func execute(ctx context.Context, args []string, stdio IO, h Hooks, client *api.
 	root := a.root()
 	root.SetArgs(args)
 	root.SetIn(stdio.In)
-	err := root.ExecuteContext(ctx)
+	ran, err := root.ExecuteContextC(ctx)
+	err = cmp.Or(err, a.giveBack(ran))
 	if flushed := out.Flush(); err == nil && flushed != nil {
 		err = fmt.Errorf("write the result: %w", flushed)
 	}
@@ -151,13 +152,13 @@ func (a *app) root() *cobra.Command {
 		Use:   "bellwether",
 		Short: "A SIP/IMS core that runs as a cluster of small machines",
 		Long: "Bellwether is a SIP/IMS core (P-, I- and S-CSCF) that runs as a cluster of small machines.\n\n" +
-			"See it work with bellwether demo; run a node with bellwether node -c FILE.\n\n" +
+			"See it work with bellwether demo; make this machine a node with sudo bellwether setup, or without the package run one with bellwether node -c FILE.\n\n" +
 			"On a terminal, tables leave out or cut what has no room; through a pipe, and with --json, they are whole.",
 		Version:       a.hooks.Version,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noSuchCommand,
-		RunE:          func(c *cobra.Command, _ []string) error { return c.Help() },
+		RunE:          a.welcome,
 	}
 	root.SetOut(a.out) // before cobra makes its own commands, which remember it
 	root.SetErr(a.err)
@@ -172,7 +173,7 @@ func (a *app) root() *cobra.Command {
 	}
 	f.BoolVar(&a.json, "json", false, "print JSON")
 	root.AddCommand(
-		a.accesses(),
+		a.accesses(), a.setup(), a.check(), a.supportBundle(), a.banner(),
 		a.node(), a.hiddenProcess("front-process", a.hooks.Front), a.hiddenProcess("worker-process", a.hooks.Worker), a.hiddenProcess("console-process", a.hooks.Console),
 		a.tui(), a.worker(), a.demo(), a.bench(), a.simulations(), a.drill(), a.drillGuard(), a.reload(), a.debug(),
 		a.status(), a.users(), a.calls(), a.callRecords(), a.subscribers(), a.bans(), a.controllers(), a.alarmCommands(), a.audit(), a.settings(), a.backups(), a.cluster(), a.configs(), a.console(), a.version(),

@@ -256,7 +256,6 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"user info x", `there is no command "user info"; did you mean show?`},
 		{"settings get x", `there is no command "settings get"; did you mean list?`},
 		{"worker new x", `there is no command "worker new"; did you mean add?`},
-		{"backup list", `there is no command "backup list"; a backup is a file: bellwether backup verify FILE says what is in it`},
 		{"cdr list --since 2d", `--since is "2d"; write 48h`},
 		{"worker fail p1", `there is no command "worker fail"; did you mean failover?`},
 		{"worker move p1", `there is no command "worker move"; did you mean failover?`},
@@ -385,7 +384,7 @@ func TestARunningDemoIsFound(t *testing.T) {
 	if err := os.Symlink(filepath.Join(tmp, "nobody"), socket); err != nil {
 		t.Fatal(err)
 	}
-	const absent = "bellwether: no node runs here: there is no /run/bellwether/admin.sock; start it with bellwether node -c FILE, or name its socket with --socket\n"
+	const absent = "bellwether: no node runs here: there is no /run/bellwether/admin.sock; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket\n"
 	run(t, Hooks{}, "", "status").is(t, "", absent, Failed)
 	_ = os.Remove(socket)
 	if err := os.Symlink(node(t, cluster()), socket); err != nil {
@@ -398,7 +397,7 @@ func TestFailuresAreOneLineAndTellWhatToDo(t *testing.T) {
 	dir := t.TempDir()
 	absent := filepath.Join(dir, "absent.sock")
 	run(t, Hooks{}, "", "status", "--socket", absent).is(t, "",
-		"bellwether: no node runs here: there is no "+absent+"; start it with bellwether node -c FILE, or name its socket with --socket\n", Failed)
+		"bellwether: no node runs here: there is no "+absent+"; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket\n", Failed)
 	run(t, Hooks{}, "", "worker", "show", "p9", "--socket", node(t, cluster())).is(t, "",
 		`bellwether: there is no worker "p9"; see bellwether worker list`+"\n", Failed)
 	run(t, Hooks{}, "", "status", "--socket", node(t, &admintest.Source{Err: errors.New("disk\n\x1b[2Jfull")})).is(t, "",
@@ -433,7 +432,7 @@ func TestWithJSONAnErrorIsOneObject(t *testing.T) {
 		message, do   string // the beginning of the message
 		exit          int
 	}{
-		{"no node", "status --socket " + absent, api.Unreachable, "no node runs here: there is no " + absent, "start it with bellwether node -c FILE, or name its socket with --socket", Failed},
+		{"no node", "status --socket " + absent, api.Unreachable, "no node runs here: there is no " + absent, "start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket", Failed},
 		{"an answer of the node", "worker show p9 --socket " + node(t, cluster()), api.NotFound, `there is no worker "p9"`, "see bellwether worker list", Failed},
 		{"a command that there is not", "wrkr list", api.Invalid, `there is no command "wrkr"`, "did you mean worker?", Usage},
 		{"a flag that there is not, before --json", "status --colour", api.Invalid, "bellwether status has no flag --colour", "see bellwether status --help", Usage},

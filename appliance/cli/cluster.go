@@ -21,7 +21,7 @@ import (
 func (a *app) cluster() *cobra.Command {
 	status := a.status() // where some look for it first
 	status.Hidden = true
-	return group("cluster", "Found a cluster and certify its nodes", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), a.clusterMethod(), status)
+	return group("cluster", "Found a cluster and certify its nodes", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), a.clusterMethod(), a.clusterUpgrade(), status)
 }
 
 // caDir holds the cluster's own certificate authority, on the node that founded it.
@@ -168,7 +168,7 @@ func issue(cfg *config.Config, node string) (*pki.Bundle, error) {
 func founded(cfg *config.Config, node string) (config.Controller, *pki.CA, error) {
 	i := slices.IndexFunc(cfg.Cluster.Controllers, func(m config.Controller) bool { return m.Name == node })
 	if i < 0 {
-		return config.Controller{}, nil, fmt.Errorf("%q is not among cluster.controllers of %s; add it there first", node, cfg.File)
+		return config.Controller{}, nil, fmt.Errorf("%q is not among cluster.controllers of %s; name one that is: a cluster keeps its nodes", node, cfg.File)
 	}
 	ca, err := pki.LoadCA(caDir(cfg))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -178,7 +178,7 @@ func founded(cfg *config.Config, node string) (config.Controller, *pki.CA, error
 }
 
 func notFounder(cfg *config.Config) error {
-	return fmt.Errorf("this node did not found the cluster: there is no %s; run this on the node where you ran bellwether cluster init, or put your copy of its ca here if it is lost for good", caDir(cfg))
+	return fmt.Errorf("this node did not found the cluster: there is no %s; run this on the first node, which founded it, or put your copy of its ca here if it is lost for good", caDir(cfg))
 }
 
 func writeBundle(b *pki.Bundle, path string) error {

@@ -21,6 +21,7 @@ import (
 	"bellwether/appliance/identity"
 	"bellwether/appliance/joining"
 	"bellwether/appliance/pki"
+	"bellwether/controller/api"
 	"bellwether/controller/mesh"
 )
 
@@ -93,7 +94,7 @@ func (a *app) makeToken(cfg *config.Config, book joining.Book, node, role string
 		return err
 	}
 	replaced := slices.ContainsFunc(before, func(e joining.Entry) bool { return e.Node == node && e.State(time.Now()) == "open" })
-	text, expires, err := joining.Issue(book, ca, []netip.AddrPort{cfg.Cluster.Address}, node, role, good, time.Now())
+	text, expires, err := joining.Invite(cfg, book, ca, node, serviceOf(cfg, node), good)
 	if err != nil {
 		return err
 	}
@@ -104,15 +105,33 @@ func (a *app) makeToken(cfg *config.Config, book joining.Book, node, role string
 			Role    string    `json:"role"`
 			Expires time.Time `json:"expires"`
 			// Replaced says that another token of the node ended with this.
-			Replaced bool `json:"replaced"`
-		}{text, node, role, expires, replaced})
+			Replaced    bool   `json:"replaced"`
+			Fingerprint string `json:"fingerprint"`
+		}{text, node, role, expires, replaced, joining.Short(ca.Fingerprint())})
 	}
 	fmt.Fprintln(a.out, text)
 	if replaced {
 		fmt.Fprintf(a.err, "the token that node %s had is useless now; this one takes its place\n", node)
 	}
 	fmt.Fprintf(a.err, "good once, for node %s, until %s, while this node runs\nnext, on %s: bellwether cluster join - -c FILE\n(it reads the token from standard input)\n", node, stamp(expires), node)
+	fmt.Fprintf(a.err, "or there, with the package: bellwether setup; the fingerprint is %s\n", joining.Short(ca.Fingerprint()))
 	return nil
+}
+
+// serviceOf is the service address of a node that was in the cluster before, "" if the node
+// here knows none or does not run.
+func serviceOf(cfg *config.Config, node string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), lookIn)
+	defer cancel()
+	c := api.New(cfg.AdminSocket())
+	defer c.Close()
+	all, _ := c.Nodes(ctx)
+	for _, n := range all {
+		if n.Name == node {
+			return n.Service
+		}
+	}
+	return ""
 }
 
 func (a *app) listTokens(book joining.Book) error {

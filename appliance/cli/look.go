@@ -72,7 +72,7 @@ func (a *app) printNodes(w io.Writer, list []api.Node) error {
 		if n.Holder != "" {
 			service += " (at " + n.Holder + ")"
 		}
-		t.add(n.Name, n.Address, service, role, yes(n.Connected), n.Version)
+		t.add(n.Name, n.Address, service, role, yes(n.Connected), n.Versions())
 	}
 	return t.end()
 }

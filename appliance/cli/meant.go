@@ -74,8 +74,6 @@ var meant = map[string]string{
 	"restore":         "write bellwether backup restore FILE",
 	"recover":         "write bellwether cluster recover",
 
-	"backup list": "a backup is a file: bellwether backup verify FILE says what is in it",
-
 	"ban show":       "write bellwether ban list",
 	"ban allow":      "write bellwether ban add --allow ADDRESS",
 	"unban":          "write bellwether ban remove ADDRESS",
@@ -84,7 +82,7 @@ var meant = map[string]string{
 	"block":          "write bellwether ban add ADDRESS",
 	"log":            whereLogsGo,
 	"logs":           whereLogsGo,
-	"check":          "write bellwether config check -c FILE",
+	"upgrade":        "write bellwether cluster upgrade",
 	"config show":    "write bellwether config check -c FILE, which says what the file means",
 	"start":          "write bellwether node -c FILE",
 	"run":            "write bellwether node -c FILE",

@@ -40,6 +40,9 @@ func (a *app) clusterMethod() *cobra.Command {
 				return a.print(kindMethod{state.Kind(args[0]), s.Value})
 			}
 			fmt.Fprintf(a.out, "each %s sends by method %s from now on\n", args[0], clean(s.Value))
+			if s.Value == state.MethodTwo {
+				fmt.Fprintln(a.out, "that is plain SIP between the nodes: a private network should carry it")
+			}
 			return nil
 		}
 		all, err := c.Settings(ctx)

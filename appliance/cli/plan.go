@@ -365,7 +365,7 @@ func (a *app) controllerList() *cobra.Command {
 		}, func(l []api.Node) error {
 			t := a.table(a.out, "CONTROLLER", "CLUSTER ADDRESS", "LEADS", "VOTES", "CONNECTED", "VERSION").spared("VERSION", "CLUSTER ADDRESS")
 			for _, n := range l {
-				t.add(n.Name, n.Address, yes(n.Leader), yes(n.Votes), yes(n.Connected), n.Version)
+				t.add(n.Name, n.Address, yes(n.Leader), yes(n.Votes), yes(n.Connected), n.Versions())
 			}
 			return t.end()
 		}),

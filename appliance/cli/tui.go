@@ -48,9 +48,14 @@ func (a *app) tui() *cobra.Command {
 	return c
 }
 
+// Commands is the command line, to be looked at.
+func Commands() *cobra.Command {
+	return (&app{out: bufio.NewWriter(io.Discard), err: io.Discard}).root()
+}
+
 // CommandLine is what the palette of the screens knows of this command line.
 func CommandLine() screens.CommandLine {
-	root := (&app{out: bufio.NewWriter(io.Discard), err: io.Discard}).root()
+	root := Commands()
 	line := screens.CommandLine{Refuse: func(words []string) string {
 		c, rest, err := root.Find(words)
 		if err == nil {

@@ -21,6 +21,7 @@ func (r *reader) clashes(c *Config) {
 		{"sip.p_cscf", sip6(c.SIP.PCSCF)},
 		{"sip.i_cscf", sip6(c.SIP.ICSCF)},
 		{"sip.s_cscf", sip6(c.SIP.SCSCF)},
+		{"tls.certificate", c.Secured(c.SIP.Address)},
 		{"metrics.listen", c.Metrics.Listen},
 		{"console.listen", c.Console.Listen},
 	}

@@ -51,9 +51,11 @@ var Kinds = []Kind{PCSCF, ICSCF, SCSCF}
 // Config is everything that one node is told.
 type Config struct {
 	File    string // where it was read from
+	Text    string // of that file then, if Load has read it
 	Node    Node
 	Cluster Cluster
 	SIP     SIP
+	TLS     TLS
 	Workers []Worker // without the key one of each kind, such as n1-p, n1-i and n1-s; none where the list is empty
 	Flood   Flood
 	CDR     CDR
@@ -172,7 +174,11 @@ func Load(path string) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Parse(path, data)
+	c, err := Parse(path, data)
+	if err == nil {
+		c.Text = string(data)
+	}
+	return c, err
 }
 
 // Socket finds the admin socket of the node that runs with the file at path.

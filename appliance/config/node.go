@@ -32,6 +32,7 @@ var examples = map[string]string{
 	"node":    "node: {name: n1}",
 	"cluster": "cluster: {address: 10.0.0.1:7400, controllers: [{name: n1, address: 10.0.0.1:7400}]}",
 	"sip":     "sip: {domain: ims.example.org, address: 10.0.0.1}",
+	"tls":     "tls: {certificate: built-in}",
 	"workers": "workers: [{id: p1, kind: p-cscf}]",
 	"metrics": "metrics: {listen: 127.0.0.1:9090}",
 	"log":     "log: {level: debug}",
@@ -52,6 +53,7 @@ func defaults() *Config {
 			MinExpires: time.Minute, MaxExpires: 600000 * time.Second, DefaultExpires: time.Hour,
 			SessionExpires: 30 * time.Minute, MinSE: 90 * time.Second,
 		},
+		TLS:     TLS{ACMEListen: netip.MustParseAddrPort("0.0.0.0:80")},
 		CDR:     CDR{KeepDays: 30},
 		Trace:   Trace{MemoryMB: 16},
 		Flood:   Flood{PerSource: 2000, PerPhone: 2000, Failures: 20, Connections: 100, Strangers: 1000, Ban: time.Minute},
@@ -67,6 +69,7 @@ func (r *reader) config(root *yaml.Node) *Config {
 		"node":    func(n *yaml.Node) { r.node(n, c) },
 		"cluster": func(n *yaml.Node) { r.cluster(n, c) },
 		"sip":     func(n *yaml.Node) { r.sip(n, c) },
+		"tls":     func(n *yaml.Node) { r.tls(n, &c.TLS) },
 		"workers": func(n *yaml.Node) { r.workers(n, c) },
 		"flood":   func(n *yaml.Node) { r.flood(n, &c.Flood) },
 		"cdr": func(n *yaml.Node) {

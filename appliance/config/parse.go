@@ -365,3 +365,19 @@ func level(s string) (slog.Level, error) {
 	}
 	return 0, errors.New("does not exist")
 }
+
+// CheckName says what is wrong with the name of a node, and what to write.
+func CheckName(s string) error {
+	if _, err := name(s); err != nil {
+		return fmt.Errorf("%q is no name of a node; write 1 to 32 lower-case letters, digits and hyphens", clip(s))
+	}
+	return nil
+}
+
+// CheckDomain is the same for a SIP domain.
+func CheckDomain(s string) error {
+	if _, err := domain(s); err != nil {
+		return fmt.Errorf("%q is no SIP domain; write a name such as ims.example.org", clip(s))
+	}
+	return nil
+}

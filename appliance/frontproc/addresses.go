@@ -69,6 +69,7 @@ const announceEvery = time.Second
 // bound as it is; others are added to the interface in whose subnet they are.
 type addresses struct {
 	p      *Process
+	host   hostaddr.Host
 	own    []front.Entry
 	failed func(error)          // ends the process: an own address cannot be bound
 	state  func() *state.State  // as this node has it
@@ -126,7 +127,7 @@ func (at *addition) tell(now time.Duration) bool {
 
 func newAddresses(p *Process, failed func(error)) *addresses {
 	return &addresses{
-		p: p, own: entries(p.cfg), failed: failed, began: lease.Now(), lost: lease.Now(), added: map[netip.Addr]*addition{},
+		p: p, host: hostaddr.Here(), own: entries(p.cfg), failed: failed, began: lease.Now(), lost: lease.Now(), added: map[netip.Addr]*addition{},
 		state: func() *state.State { return p.ctl.State() }, ends: func() time.Duration { return p.overseer.front.Ends() },
 		await: func(ctx context.Context, ok func(*state.State) bool) (*state.State, error) {
 			return p.ctl.Wait(ctx, ok)
@@ -180,7 +181,7 @@ func (a *addresses) run(ctx context.Context) {
 	wg.Go(func() { a.watch(ctx, moved) })
 	defer func() {
 		for ip, at := range a.added {
-			_ = hostaddr.Drop(ip, at.index) // it goes by itself
+			_ = a.host.Drop(ip, at.index) // it goes by itself
 		}
 	}()
 	for {
@@ -321,7 +322,7 @@ func (a *addresses) release(want []front.Entry) {
 func (a *addresses) vacate(keep map[netip.Addr]bool) {
 	for ip, at := range a.added {
 		if !keep[ip] {
-			if err := hostaddr.Drop(ip, at.index); err != nil {
+			if err := a.host.Drop(ip, at.index); err != nil {
 				a.p.log.Warn("take a service address away", "err", err) // it goes by itself
 			}
 			delete(a.added, ip)
@@ -345,7 +346,7 @@ func (a *addresses) place(ip netip.Addr, now time.Duration) error {
 	case p.Interface == 0:
 		return fmt.Errorf("address %s is in no subnet of this machine: %w", ip, syscall.EADDRNOTAVAIL)
 	}
-	if err := hostaddr.Keep(ip, p.Interface, keepFor); err != nil {
+	if err := a.host.Keep(ip, p.Interface, keepFor); err != nil {
 		if errors.Is(err, syscall.EPERM) {
 			err = fmt.Errorf("%w; give the program CAP_NET_ADMIN and CAP_NET_RAW, or set the address up yourself", err)
 		}
@@ -370,13 +371,13 @@ func (a *addresses) mesh(ip netip.Addr) bool {
 func (a *addresses) renew(now time.Duration) {
 	for ip, at := range a.added {
 		if now-at.kept >= keepEvery {
-			if err := hostaddr.Keep(ip, at.index, keepFor); err != nil {
+			if err := a.host.Keep(ip, at.index, keepFor); err != nil {
 				a.p.log.Warn("keep a service address", "err", err)
 			}
 			at.kept = now
 		}
 		if at.tell(now) {
-			if err := hostaddr.Announce(ip, at.index); err != nil {
+			if err := a.host.Announce(ip, at.index); err != nil {
 				a.p.log.Warn("tell the neighbours of a service address", "err", err)
 			}
 		}

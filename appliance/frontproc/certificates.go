@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"bellwether/appliance/backup"
 	"bellwether/appliance/identity"
 	"bellwether/appliance/joining"
 	"bellwether/controller/alarm"
@@ -55,11 +56,14 @@ func (p *Process) markBegun(ctx context.Context) {
 	if err := identity.MarkBegun(p.cfg.Node.DataDir); err != nil {
 		p.log.Error("remember that the cluster has begun", "err", err)
 	}
+	if err := backup.KeyOf(p.ctl.State()).Save(p.cfg.Node.DataDir); err != nil {
+		p.log.Error("write down the key of backups", "err", err)
+	}
 }
 
 // certificateAlarms tell of a certificate that was not renewed in time.
 func (p *Process) certificateAlarms(now time.Time) []api.Alarm {
-	out := p.ownCertificate(now)
+	out := append(p.ownCertificate(now), p.tlsAlarms(now)...)
 	for node, end := range p.workers.stale(now) {
 		out = append(out, alarm.CertificateNotRenewed.Alarm(node, node,
 			fmt.Sprintf("node %s still uses a certificate that runs out on %s", node, end.UTC().Format(time.DateTime))))

@@ -215,7 +215,8 @@ func TestABackupOfARunningNodeCanBeVerified(t *testing.T) {
 	if err != nil || b.Subscribers != 1 || b.Nodes != 1 {
 		t.Fatalf("Backup = %+v, %v", b, err)
 	}
-	if m, st, err := backup.Verify(b.File); err != nil || m.Parts[0].SHA256 != b.SHA256 || st.SubscriberCount() != 1 {
+	key, _ := backup.ReadKey(b.Key)
+	if m, err := backup.Verify(b.File, key); err != nil || m.Manifest.Parts[0].SHA256 != b.SHA256 || m.State.SubscriberCount() != 1 {
 		t.Errorf("Verify = %+v, %v", m, err)
 	}
 	if _, err := n.admin.Backup(ctx, b.File); code(err) != api.Conflict {

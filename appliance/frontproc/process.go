@@ -34,6 +34,7 @@ import (
 	"bellwether/appliance/identity"
 	"bellwether/appliance/joining"
 	"bellwether/appliance/notify"
+	"bellwether/appliance/sipcert"
 	"bellwether/appliance/workerlink"
 	"bellwether/appliance/workerproc"
 	"bellwether/controller/admin"
@@ -64,6 +65,9 @@ type Options struct {
 	// Reload applies the configuration file again; nil where the node cannot.
 	Reload func() (applied, pending []config.Change, err error)
 
+	// Installation is nil where nobody would start the node again.
+	Installation Installation
+
 	made func(*Process) // of a benchmark
 }
 
@@ -87,6 +91,9 @@ type Process struct {
 	shown     fronts
 	joins     atomic.Pointer[joining.Server] // nil while the CA is not here
 	renewer   *joining.Renewer
+	sipcert   *sipcert.Keeper // nil without TLS
+	acme      *sipcert.ACME
+	leasing   sync.Mutex // held while the lease of upgrades changes
 	ready     *prober
 	notify    *notify.Sender
 	board     *board
@@ -156,13 +163,16 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		return fmt.Errorf("start the controller: %w", err)
 	}
 	defer func() { err = errors.Join(err, p.ctl.Close()) }()
+	if err := identity.MarkSchema(cfg.Node.DataDir); err != nil { // only now is it known to be this node's
+		return err
+	}
 	p.workers = &workers{p: p, greeted: make(chan struct{}, 1), conns: map[*link.Conn]*peer{}}
 	p.overseer = newOverseer(p)
 	p.alone = newAlone(p)
 	p.trials = newTrials(p)
 	p.addresses = newAddresses(p, nil)
 	p.front, err = front.New(front.Config{
-		Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard, Clock: lease.Clock(),
+		Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard, Clock: lease.Clock(), TLS: p.secure(), Trunks: cfg.TLS.Trunks,
 	}, p.ctl)
 	if err != nil {
 		return fmt.Errorf("open the SIP ports: %w", err)
@@ -172,6 +182,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	p.overseer.answers(cfg.Cluster.Controllers)
 	runs.serve(p)
 	changes.serve(p)
+	upgrades.serve(p)
 	p.ready = &prober{}
 	for _, a := range serviceAddrs(cfg) {
 		p.ready.entries = append(p.ready.entries, netip.AddrPortFrom(a, cfg.SIP.PCSCF))
@@ -215,6 +226,11 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	wg.Go(func() { p.notify.Run(ctx) })
 	wg.Go(func() { p.endAcks(ctx) })
 	wg.Go(func() { p.markBegun(ctx) })
+	wg.Go(func() { p.nightly(ctx) })
+	if o.Installation != nil {
+		wg.Go(func() { p.followInstallation(ctx, o.Installation) })
+	}
+	p.keepSecure(ctx, &wg)
 	wg.Go(func() { p.serveJoins(ctx, m) })
 	wg.Go(func() {
 		p.addresses.settled(ctx)

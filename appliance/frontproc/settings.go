@@ -4,16 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"bellwether/appliance/backup"
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -105,34 +100,6 @@ func (p *Process) noted(ctx context.Context, what, target, detail string) {
 	if err := p.audit(context.WithoutCancel(ctx), p.who(ctx), what, target, detail, string(api.Done)); err != nil {
 		p.log.Error("write the audit log", "what", what, "target", target, "err", err)
 	}
-}
-
-// Backup writes the state that this node has into a file, as its own user.
-func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
-	now := time.Now()
-	if file == "" {
-		dir := filepath.Join(s.p.cfg.Node.DataDir, "backups")
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return api.Backup{}, api.Errorf(api.Unavailable, "make a folder for backups: %v", err).Advise("name a file that the node may write")
-		}
-		file = filepath.Join(dir, now.UTC().Format("20060102T150405.000")+".tar")
-	}
-	st := s.p.ctl.State()
-	if st.ClusterID() == "" {
-		return api.Backup{}, api.Errorf(api.Unavailable, "the cluster has not begun, so there is nothing to keep").Advise("look at 'bellwether status'")
-	}
-	m, err := backup.Create(file, s.p.cfg.Node.Name, s.p.version, st, now)
-	switch {
-	case errors.Is(err, fs.ErrExist):
-		return api.Backup{}, api.Errorf(api.Conflict, "%s exists", file).Advise("name another file")
-	case err != nil:
-		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("name a file that the node may write, or none")
-	}
-	s.p.noted(ctx, "backup create", file, fmt.Sprintf("cluster state at index %d", m.Index))
-	return api.Backup{
-		File: file, Made: m.Made, Cluster: m.ClusterID, Index: m.Index, Nodes: m.Nodes, Workers: m.Workers, Subscribers: m.Subscribers,
-		Bytes: m.Parts[0].Size, SHA256: m.Parts[0].SHA256,
-	}, nil
 }
 
 // Audit checks what it returns and no more: a screen asks each second for what is new.

@@ -85,7 +85,7 @@ func (s source) nodes(seen picture) []api.Node {
 	for n := range st.Nodes() {
 		node := api.Node{
 			Name: n.Name, Address: n.ClusterAddr, Service: n.Service.String(), Controller: n.Controller,
-			Leader: n.Name == leader, Votes: members[n.Name], Connected: seen.nodes[n.Name], Version: n.Version,
+			Leader: n.Name == leader, Votes: members[n.Name], Connected: seen.nodes[n.Name], Version: n.Version, Installed: installed(st, n),
 			CPU: seen.reports[n.Name].CPU, Memory: seen.reports[n.Name].Memory, CertificateEnd: seen.certs[n.Name],
 		}
 		if r := seen.reports[n.Name]; r.Executors > 0 {

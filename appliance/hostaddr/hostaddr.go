@@ -7,7 +7,8 @@
 // has by then.
 //
 // It speaks rtnetlink(7) and packet(7); the first needs CAP_NET_ADMIN, the
-// second CAP_NET_RAW, without which every call fails with EPERM.
+// second CAP_NET_RAW, without which every call fails with EPERM. A process without them
+// writes lease files, and a helper that has them does the rest: see Here and Help.
 package hostaddr
 
 import (
@@ -69,7 +70,7 @@ func Find(a netip.Addr, name string) (Place, error) {
 			}
 		}
 		if local == a {
-			return Place{Interface: index, Present: true, Lasting: lasting}, nil
+			return Place{Interface: index, Present: true, Lasting: lasting || bits < a.BitLen()}, nil
 		}
 		prefix, err := local.Prefix(bits)
 		if err == nil && bits < local.BitLen() && !local.IsLoopback() && prefix.Contains(a) && bits > longest {
@@ -90,7 +91,7 @@ const forever = 0xFFFFFFFF
 
 // Keep adds an address to an interface, or renews it, for a lifetime in whole
 // seconds. It never becomes the source of what binds no address.
-func Keep(a netip.Addr, index int, lifetime time.Duration) error {
+func (Kernel) Keep(a netip.Addr, index int, lifetime time.Duration) error {
 	cache := make([]byte, 16) // struct ifa_cacheinfo
 	binary.NativeEndian.PutUint32(cache[4:], uint32(max(lifetime/time.Second, 1)))
 	err := change(unix.RTM_NEWADDR, unix.NLM_F_CREATE|unix.NLM_F_REPLACE, a, index, attr(unix.IFA_CACHEINFO, cache))
@@ -101,7 +102,7 @@ func Keep(a netip.Addr, index int, lifetime time.Duration) error {
 }
 
 // Drop takes an address away; it is no error if it is not there.
-func Drop(a netip.Addr, index int) error {
+func (Kernel) Drop(a netip.Addr, index int) error {
 	err := change(unix.RTM_DELADDR, 0, a, index)
 	if err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) {
 		return fmt.Errorf("remove address %s: %w", a, err)
@@ -175,7 +176,7 @@ func attr(kind uint16, value []byte) []byte {
 // Announce tells the neighbours on an interface that an address is here: two
 // gratuitous ARP packets (RFC 5227 §3, as request and as reply, since some take
 // only one of them), or an unsolicited neighbour advertisement (RFC 4861 §7.2.6).
-func Announce(a netip.Addr, index int) error {
+func (Kernel) Announce(a netip.Addr, index int) error {
 	i, err := net.InterfaceByIndex(index)
 	if err != nil {
 		return fmt.Errorf("announce %s: %w", a, err)

@@ -48,7 +48,7 @@ func act(role string) error {
 	if p.Interface == 0 || p.Present {
 		return fmt.Errorf("before: %+v", p)
 	}
-	if err := Keep(a, p.Interface, 2*time.Second); err != nil {
+	if err := (Kernel{}).Keep(a, p.Interface, 2*time.Second); err != nil {
 		return err
 	}
 	if now, err := Find(a, ""); err != nil || !now.Present || now.Lasting || now.Interface != p.Interface {
@@ -59,7 +59,7 @@ func act(role string) error {
 		return err
 	}
 	if words[0] == "announce" {
-		if err := Announce(a, p.Interface); err != nil {
+		if err := (Kernel{}).Announce(a, p.Interface); err != nil {
 			return err
 		}
 	}
@@ -78,10 +78,10 @@ func act(role string) error {
 	if words[0] == "leave" {
 		return nil // the address goes by itself
 	}
-	if err := Drop(a, p.Interface); err != nil {
+	if err := (Kernel{}).Drop(a, p.Interface); err != nil {
 		return err
 	}
-	return Drop(a, p.Interface) // it is gone already
+	return (Kernel{}).Drop(a, p.Interface) // it is gone already
 }
 
 // ask sends a datagram every 10 ms and prints the longest time without an answer,
@@ -321,7 +321,7 @@ func TestFind(t *testing.T) {
 	if _, err := Find(netip.MustParseAddr("240.1.2.3"), "none0"); err == nil {
 		t.Error("an interface that is not there is found")
 	}
-	if err := Keep(netip.MustParseAddr("240.1.2.3"), 1<<30, time.Second); !errors.Is(err, unix.ENODEV) {
+	if err := (Kernel{}).Keep(netip.MustParseAddr("240.1.2.3"), 1<<30, time.Second); !errors.Is(err, unix.ENODEV) {
 		t.Errorf("an interface that is not there takes an address: %v", err)
 	}
 }

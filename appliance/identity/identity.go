@@ -1,8 +1,8 @@
 // Package identity is who a node is: the cluster that it belongs to and its
 // certificate, read from the pki folder of its data directory.
 //
-// It creates nothing and changes nothing, but for the mark that the cluster has
-// begun. A directory that is not there, holds the certificate of another node or
+// It creates nothing and changes nothing, but for the marks that the cluster has
+// begun and of the schema, and for who owns the files. A directory that is not there, holds the certificate of another node or
 // role, or one that has run out, is an error that names the command which makes it
 // right. [Hold] keeps two programs from working in one directory.
 package identity
@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"bellwether/appliance/durable"
 	"bellwether/appliance/pki"
 	"bellwether/controller/mesh"
 )
@@ -100,22 +101,10 @@ func MarkBegun(dataDir string) error {
 	if Begun(dataDir) {
 		return nil
 	}
-	err := os.WriteFile(filepath.Join(Dir(dataDir), begunFile), nil, 0o600)
-	if err == nil {
-		err = syncDir(Dir(dataDir))
-	}
-	if err != nil {
+	if err := durable.WriteFile(filepath.Join(Dir(dataDir), begunFile), nil, 0o600); err != nil {
 		return fmt.Errorf("mark the cluster as begun: %w", err)
 	}
 	return nil
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // Mesh is the mesh's configuration for this node at an address. The

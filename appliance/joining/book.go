@@ -15,6 +15,8 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/appliance/durable"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -157,7 +159,7 @@ func (b Book) redeem(secret []byte, node, role string, now time.Time, use func()
 
 // change reads, changes and writes the file with the lock held.
 func (b Book) change(now time.Time, change func([]Entry) ([]Entry, error)) error {
-	lock, err := os.OpenFile(filepath.Join(b.Dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
+	lock, err := os.OpenFile(filepath.Join(b.Dir, lockFile), os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return err
 	}
@@ -205,24 +207,5 @@ func (b Book) write(all []Entry) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(b.Dir, bookFile)
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(text, '\n'))
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	dir, err := os.Open(b.Dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return durable.WriteFile(filepath.Join(b.Dir, bookFile), append(text, '\n'), 0o600)
 }

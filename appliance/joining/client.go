@@ -73,26 +73,11 @@ func Join(ctx context.Context, t Token, m Machine) (Joined, error) {
 func joinAt(ctx context.Context, addr string, t Token, m Machine) (Joined, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
-	c, err := mesh.Stranger(ctx, addr, t.ClusterID, t.Fingerprint, Protocol)
-	for began := time.Now(); errors.Is(err, mesh.ErrNotServed) && time.Since(began) < servedWithin; {
-		select {
-		case <-ctx.Done():
-		case <-time.After(servedAgain):
-		}
-		c, err = mesh.Stranger(ctx, addr, t.ClusterID, t.Fingerprint, Protocol)
-	}
+	c, offset, err := meet(ctx, addr, t, m.Now)
 	if err != nil {
-		return Joined{}, unreachable(addr, err)
-	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-	offset, sure, err := clockOffset(c, m.Now)
-	if err != nil {
-		return Joined{}, lost(addr, err)
-	}
-	if err := checkOffset(offset, sure); err != nil {
 		return Joined{}, err
 	}
+	defer c.Close()
 	csr, err := pki.NewRequest(m.Node)
 	if err != nil {
 		return Joined{}, err
@@ -176,4 +161,37 @@ func lost(addr string, err error) error {
 		return err
 	}
 	return fmt.Errorf("the founder at %s broke off: %w; try again, with a new token if this one is used", addr, err)
+}
+
+// meet finds the founder at an address, and compares the clocks. The connection ends with ctx.
+func meet(ctx context.Context, addr string, t Token, now func() time.Time) (net.Conn, time.Duration, error) {
+	c, err := mesh.Stranger(ctx, addr, t.ClusterID, t.Fingerprint, Protocol)
+	for began := time.Now(); errors.Is(err, mesh.ErrNotServed) && time.Since(began) < servedWithin; {
+		select {
+		case <-ctx.Done():
+		case <-time.After(servedAgain):
+		}
+		c, err = mesh.Stranger(ctx, addr, t.ClusterID, t.Fingerprint, Protocol)
+	}
+	if err != nil {
+		return nil, 0, unreachable(addr, err)
+	}
+	context.AfterFunc(ctx, func() { _ = c.Close() })
+	offset, sure, err := clockOffset(c, now)
+	if err != nil {
+		return nil, 0, lost(addr, err)
+	}
+	if err := checkOffset(offset, sure); err != nil {
+		return nil, 0, err
+	}
+	return c, offset, nil
+}
+
+// Probe does what Join does before it uses a token that was parsed: it returns the offset
+// of a clock from the founder's, or why that is not reached or the offset is too large.
+func Probe(ctx context.Context, t Token, now func() time.Time) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	defer cancel()
+	_, offset, err := meet(ctx, t.Founders[0].String(), t, now)
+	return offset, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/appliance/config"
 	"bellwether/appliance/pki"
 )
 
@@ -37,7 +38,17 @@ type Token struct {
 	Role        string
 	Founders    []netip.AddrPort // where it can be used
 	Fingerprint [sha256.Size]byte
+	Setting     Setting
 	secret      [secretSize]byte
+}
+
+// Setting is what a machine without a configuration needs to write one.
+type Setting struct {
+	_           struct{} `cbor:",toarray"`
+	Domain      string
+	Controllers []Member
+	Service     string // address of the founder's, which nobody holds until the cluster has begun
+	Own         string // that which the node had before, and a partner holds for it; "": it is new
 }
 
 // String shows everything but the secret.
@@ -59,6 +70,28 @@ func Issue(b Book, ca *pki.CA, founders []netip.AddrPort, node, role string, goo
 	return text, now.Add(good), err
 }
 
+// Invite is Issue on the node of a configuration, with a Setting of which own is Own.
+func Invite(cfg *config.Config, b Book, ca *pki.CA, node, own string, good time.Duration) (text string, expires time.Time, err error) {
+	text, expires, err = Issue(b, ca, []netip.AddrPort{cfg.Cluster.Address}, node, pki.Controller, good, time.Now())
+	if err != nil {
+		return "", expires, err
+	}
+	t, err := ParseToken(text)
+	if err != nil {
+		return "", expires, err
+	}
+	t.Setting = Setting{Domain: cfg.SIP.Domain, Service: cfg.SIP.Address.String(), Own: own}
+	t.Setting.Controllers, _ = Members(cfg)
+	text, err = t.Text()
+	return text, expires, err
+}
+
+// Short is the beginning of a fingerprint, 80 bits, for people to compare.
+func Short(fingerprint [sha256.Size]byte) string {
+	f := fingerprint[:]
+	return fmt.Sprintf("%x-%x-%x-%x-%x", f[:2], f[2:4], f[4:6], f[6:8], f[8:10])
+}
+
 // packed is a token's content as it is sent.
 type packed struct {
 	_           struct{} `cbor:",toarray"`
@@ -67,6 +100,7 @@ type packed struct {
 	Role        string
 	Founders    []string
 	Fingerprint []byte
+	Setting     Setting
 	Secret      []byte
 }
 
@@ -84,7 +118,7 @@ var strict = func() cbor.DecMode {
 
 // Text is the token as one word. It holds the secret.
 func (t Token) Text() (string, error) {
-	p := packed{ClusterID: t.ClusterID, Node: t.Node, Role: t.Role, Fingerprint: t.Fingerprint[:], Secret: t.secret[:]}
+	p := packed{ClusterID: t.ClusterID, Node: t.Node, Role: t.Role, Fingerprint: t.Fingerprint[:], Secret: t.secret[:], Setting: t.Setting}
 	for _, f := range t.Founders {
 		p.Founders = append(p.Founders, f.String())
 	}
@@ -99,7 +133,7 @@ func (t Token) Text() (string, error) {
 // ParseToken reads what Text wrote; white space around it does not matter.
 // What it says is not to be believed before the founder has been asked.
 func ParseToken(text string) (Token, error) {
-	t, err := parseToken(strings.TrimSpace(text))
+	t, err := parseToken(strings.Join(strings.Fields(text), "")) // a terminal may have broken the line
 	if err != nil {
 		return Token{}, fmt.Errorf("%w: %w", ErrNoToken, err)
 	}
@@ -138,7 +172,7 @@ func parseToken(text string) (t Token, err error) {
 	if len(p.Founders) == 0 || len(p.Founders) > maxFounders {
 		return t, errors.New("it names no founder, or too many")
 	}
-	t = Token{ClusterID: p.ClusterID, Node: p.Node, Role: p.Role, Fingerprint: [sha256.Size]byte(p.Fingerprint), secret: [secretSize]byte(p.Secret)}
+	t = Token{Setting: p.Setting, ClusterID: p.ClusterID, Node: p.Node, Role: p.Role, Fingerprint: [sha256.Size]byte(p.Fingerprint), secret: [secretSize]byte(p.Secret)}
 	for _, f := range p.Founders {
 		a, err := netip.ParseAddrPort(f)
 		if err != nil || a.Port() == 0 {

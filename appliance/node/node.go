@@ -99,6 +99,9 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	}
 	defer release()
+	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
+		return err
+	}
 	if cfg.Node.Isolation == config.None {
 		return n.alone(ctx, cfg, id)
 	}
@@ -172,7 +175,7 @@ func (n *Node) Front(ctx context.Context) error {
 		return err
 	}
 	defer n.reloads(ctx)()
-	return frontproc.Run(ctx, cfg, id, frontproc.Options{Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload})
+	return frontproc.Run(ctx, cfg, id, frontproc.Options{Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload, Installation: n.installation(os.Getppid())})
 }
 
 // Worker runs the worker process.
@@ -216,7 +219,7 @@ func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Ident
 	}
 	if isController(cfg) {
 		part(func(ready func()) error {
-			return frontproc.Run(ctx, cfg, id, frontproc.Options{Version: n.Version, Log: n.log, Ready: ready, Reload: n.reload})
+			return frontproc.Run(ctx, cfg, id, frontproc.Options{Version: n.Version, Log: n.log, Ready: ready, Reload: n.reload, Installation: n.installation(os.Getpid())})
 		})
 	}
 	if len(cfg.Workers) > 0 {
@@ -281,6 +284,7 @@ func (n *Node) reload() (applied, pending []config.Change, err error) {
 	now.Log.Level = next.Log.Level
 	now.SIP.T1 = next.SIP.T1
 	now.SIP.MinExpires, now.SIP.MaxExpires, now.SIP.DefaultExpires = next.SIP.MinExpires, next.SIP.MaxExpires, next.SIP.DefaultExpires
+	now.SIP.SessionExpires, now.SIP.MinSE = next.SIP.SessionExpires, next.SIP.MinSE
 	n.level.Set(now.Log.Level)
 	n.current.Store(&now)
 	n.log.Info("configuration reloaded", "applied", keys(applied), "need_restart", keys(pending))

@@ -285,6 +285,17 @@ func TestANodeWaitsForWhatIsLeftOfAKilledOne(t *testing.T) {
 	})
 }
 
+func TestWhatAReloadCallsAppliedIs(t *testing.T) {
+	n := prepare(t, config.None)
+	n.begin()
+	n.edit("sip:\n", "log:\n  level: warn\nsip:\n  t1_ms: 600\n  min_expires: 77\n  max_expires: 7777\n  default_expires: 777\n  session_expires: 999\n  min_se: 99\n")
+	for _, want := range []int{7, 0} {
+		if r, err := n.Admin.Reload(t.Context()); err != nil || len(r.Applied) != want {
+			t.Errorf("reload %+v, %v; want %d applied", r, err, want)
+		}
+	}
+}
+
 func TestReload(t *testing.T) {
 	for _, isolation := range []config.Isolation{config.None, config.Process} {
 		t.Run(string(isolation), func(t *testing.T) {

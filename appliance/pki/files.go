@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"bellwether/appliance/durable"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -40,10 +42,7 @@ func writeNew(dir string, files ...file) error {
 		return err
 	}
 	mark := filepath.Join(dir, unfinished)
-	if err := os.WriteFile(mark, nil, 0o600); err != nil {
-		return err
-	}
-	if err := lock.Sync(); err != nil {
+	if err := durable.WriteFile(mark, nil, 0o600); err != nil {
 		return err
 	}
 	last := len(files) - 1

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 
 	"bellwether/controller/mesh"
 )
@@ -94,6 +95,9 @@ func (ca *CA) Certify(request []byte, node, role string, ips []netip.Addr) (cert
 	template.Subject.OrganizationalUnit = []string{role}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+	if hostName.MatchString(ca.Name) { // the SIP domain, by which phones know a node (RFC 5922 §7.1)
+		template.DNSNames = []string{ca.Name}
+	}
 	for _, ip := range ips {
 		if !ip.IsValid() || ip.Zone() != "" {
 			return nil, fmt.Errorf("issue certificate for node %s: %q is not an IP address", node, ip)
@@ -109,6 +113,8 @@ func (ca *CA) Certify(request []byte, node, role string, ips []netip.Addr) (cert
 	}
 	return encodeCert(der), nil
 }
+
+var hostName = regexp.MustCompile(`^[a-z0-9-]+(\.[a-z0-9-]+)*$`)
 
 // requestedKey is the key of a request whose maker holds its private half.
 func requestedKey(request []byte) (*ecdsa.PublicKey, error) {

@@ -178,7 +178,8 @@ func (s *supervisor) run(ctx context.Context, c Child) (*os.ProcessState, []stri
 	defer mine.Close()
 
 	out := &tail{out: s.cfg.Output}
-	cmd := exec.CommandContext(ctx, s.self, c.Args...)
+	cmd := exec.CommandContext(ctx, program(s.self), c.Args...)
+	cmd.Args[0] = s.self
 	cmd.Env = environment(os.Environ(), c.Env)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = []*os.File{ready, life}
@@ -284,4 +285,15 @@ func (s *supervisor) reload() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// program is the file of this very process, also when an upgrade has put another one at its
+// path: all processes of a node are of one version. The path is preferred for the name that
+// it gives them.
+func program(path string) string {
+	const running = "/proc/self/exe"
+	if now, err := os.Readlink(running); err == nil && now != path {
+		return running
+	}
+	return path
 }

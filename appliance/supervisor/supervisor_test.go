@@ -523,8 +523,8 @@ func lock(dir string) (*os.File, error) {
 }
 
 // TestANodeThatIsUpOutlivesAProcessThatCannotBeStarted takes the program away
-// while the node runs, as its replacement does for a moment. No memory for
-// another process is the same to the supervisor.
+// while the node runs, as an upgrade does, and for a while the right to run it. No
+// memory for another process is the same to the supervisor.
 func TestANodeThatIsUpOutlivesAProcessThatCannotBeStarted(t *testing.T) {
 	s := newStage(t)
 	self, err := os.Executable()
@@ -558,7 +558,7 @@ func TestANodeThatIsUpOutlivesAProcessThatCannotBeStarted(t *testing.T) {
 	}
 	pid := s.pid()
 	until("is ready")
-	if err := os.Rename(program, program+".away"); err != nil {
+	if err := errors.Join(os.Chmod(program, 0o600), os.Rename(program, program+".away")); err != nil {
 		t.Fatal(err)
 	}
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
@@ -566,7 +566,7 @@ func TestANodeThatIsUpOutlivesAProcessThatCannotBeStarted(t *testing.T) {
 	}
 	s.expect("end")
 	until("cannot be started")
-	if err := os.Rename(program+".away", program); err != nil {
+	if err := os.Chmod(program+".away", 0o700); err != nil {
 		t.Fatal(err)
 	}
 	s.pid()

@@ -46,7 +46,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 				if to.Group != 0 && to.Flow.Local.IsValid() {
 					return to.Flow.Local.String()
 				}
-				return at(to.Flow.Remote.Addr()).String()
+				return to.Flow.Transport.At(at(to.Flow.Remote.Addr())).String()
 			}, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing,
 			Token:    sealer.Seal(token.Token{Mode: token.Via, Group: g.ID}),
 			Secret:   secretFor(st.Secret(), "branch"),

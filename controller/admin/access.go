@@ -49,6 +49,7 @@ var needs = map[string]api.Role{
 	"PUT " + api.PathSettings:       api.Administrator,
 	"POST " + api.PathConfirm:       api.Administrator,
 	"POST " + api.PathRollBack:      api.Administrator,
+	"POST " + api.PathUpgrade:       api.Administrator,
 	"POST " + api.PathBackup:        api.Administrator,
 	"POST " + api.PathReload:        api.Administrator,
 	"GET " + api.PathProfile:        api.Administrator, // it costs the node

@@ -74,6 +74,8 @@ type Source interface {
 	// changed is a Conflict. It calls tell as steps begin and end, one at a time,
 	// and not after it has returned.
 	RunPlan(ctx context.Context, r api.PlanRun, tell func(api.PlanProgress)) (api.PlanResult, error)
+	// Upgrade takes, prolongs or ends the lease of upgrades.
+	Upgrade(ctx context.Context, u api.Upgrade) error
 	// Backup writes the cluster state into a new file, see api.BackupRequest.
 	Backup(ctx context.Context, file string) (api.Backup, error)
 	// Audit returns what was done since a time; the zero time: all that is kept.

@@ -96,6 +96,7 @@ func Handler(src Source) http.Handler {
 	}))
 	h.answer("POST "+api.PathPlan, received(func(r *http.Request, q api.PlanRequest) (any, error) { return src.Plan(r.Context(), q) }))
 	h.mux.HandleFunc("POST "+api.PathRunPlan, h.runPlan)
+	h.answer("POST "+api.PathUpgrade, received(func(r *http.Request, u api.Upgrade) (any, error) { return u, src.Upgrade(r.Context(), u) }))
 	h.answer("POST "+api.PathBackup, received(func(r *http.Request, q api.BackupRequest) (any, error) { return src.Backup(r.Context(), q.File) }))
 	h.get(api.PathAudit, func(r *http.Request) (any, error) {
 		since, err := timed(r, "since")

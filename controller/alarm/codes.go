@@ -15,6 +15,15 @@ var (
 	CallRecordsFailed = define(Definition{Code: "call_records_failed", About: "node", Severity: Warning,
 		Means: "a node cannot write call records, or had no more room for those that wait and lost some; calls go on",
 		Do:    "mend the disk of node NODE, or free space in the folder cdr of its node.data_dir"})
+	BackupFailed = define(Definition{Code: "backup_failed", About: "node", Severity: Warning,
+		Means: "a node could not make its nightly backup, or that before an upgrade, which waits for it",
+		Do:    "make room in its data directory; 'bellwether backup create' there shows whether that was enough"})
+	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node", Severity: Warning,
+		Means: "the certificate that phones are shown has a sixth of its time left, or 30 days of a long one",
+		Do:    "replace the files of tls.certificate and tls.key, which takes no restart; with acme see the leader's log"})
+	TLSUnusable = define(Definition{Code: "tls_certificate_unusable", About: "node", Severity: Critical,
+		Means: "the certificate for phones has run out, or it or tls.trunk_ca cannot be read; one that was read before stays in use",
+		Do:    "replace the files, readable by the group bellwether, which takes no restart; with acme see the leader's log"})
 	CertificateExpired = define(Definition{Code: "certificate_expired", About: "node", Severity: Critical,
 		Means: "the certificate of a node ran out: it cannot connect to others any more",
 		Do:    "run 'bellwether cluster token NODE' on the node that founded the cluster, and here 'bellwether cluster join' with what it prints"})

@@ -120,8 +120,8 @@ func TestAClientThatReachesNobodySaysWhatToDo(t *testing.T) {
 	l.Close()
 	absent := filepath.Join(dir, "absent.sock")
 	for _, tt := range []struct{ path, want string }{
-		{absent, "no node runs here: there is no " + absent + "; start it with bellwether node -c FILE, or name its socket with --socket"},
-		{dead, "no node runs here: nobody answers at " + dead + "; start it with bellwether node -c FILE, or name its socket with --socket"},
+		{absent, "no node runs here: there is no " + absent + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
+		{dead, "no node runs here: nobody answers at " + dead + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
 	} {
 		_, err := New(tt.path).Status(t.Context())
 		var e *Error

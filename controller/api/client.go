@@ -407,7 +407,7 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 	if of := new(Error); errors.As(err, &of) {
 		return of
 	}
-	e := &Error{Code: Unreachable, WhatToDo: "start it with bellwether node -c FILE, or name its socket with --socket"}
+	e := &Error{Code: Unreachable, WhatToDo: "start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		e.Message = "no node runs here: there is no " + c.socket

@@ -241,10 +241,10 @@ type BackupRequest struct {
 	File string `json:"file"` // absolute path on the node's machine, which must not exist; empty: in backups of its data directory
 }
 
-// Backup is one that was written. It holds secrets, so only the node's own user
-// can read the file.
+// Backup is one that was written.
 type Backup struct {
 	File        string    `json:"file"`
+	Key         string    `json:"key_file"` // without which it cannot be read
 	Made        time.Time `json:"made"`
 	Cluster     string    `json:"cluster"`
 	Index       uint64    `json:"index"` // of the cluster state

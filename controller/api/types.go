@@ -68,6 +68,8 @@ type Node struct {
 	// Node that holds the service addresses, where they were moved away.
 	Holder  string `json:"holder,omitempty"`
 	Version string `json:"version"`
+	// Installed is the version that it runs after an upgrade, where that is another one.
+	Installed string `json:"installed,omitempty"`
 	// Of its worker process, where that is linked to the answering node: CPU cores in
 	// use over the last second, and bytes that it has from the system.
 	CPU    float64 `json:"cpu,omitempty"`

@@ -24,12 +24,13 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 		from = sender{frame.From, frame.Flow}
 	}
 	remote := frame.Flow.Remote
-	if frame.Flow.Conn != 0 {
+	// Nothing is dialled for TLS: a phone has no certificate to be known by.
+	if secure := frame.Flow.Transport == sipmsg.TLS; frame.Flow.Conn != 0 || secure {
 		// The connection of another node has broken when its address came here.
 		if s := f.streams.get(frame.Flow.Conn); s != nil && frame.Flow.Node == f.node && s.send(frame.Raw, from) {
 			return
 		}
-		if request {
+		if request || secure {
 			f.undeliverable(frame, NoStream)
 			return
 		}

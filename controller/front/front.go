@@ -1,4 +1,4 @@
-// Package front owns the SIP sockets of a node, UDP and TCP at the same
+// Package front owns the SIP sockets of a node, UDP, TCP and TLS at the same
 // addresses. It reads messages, checks them, hands each one to the worker
 // process that serves it, and sends out what workers want sent.
 //
@@ -30,6 +30,7 @@ package front
 
 import (
 	"context"
+	"crypto/tls"
 	"hash/maphash"
 	"log/slog"
 	"net/netip"
@@ -77,9 +78,11 @@ type Config struct {
 	// Sockets per entry that share its port, each with a reader of its own.
 	// 0: GOMAXPROCS for 'p', 1 for others.
 	Sockets int
-	Guard   *guard.Guard // nil: one of guard.Default()
-	Streams Streams      // limits of TCP; zero fields mean the defaults
-	Log     *slog.Logger // nil: slog.Default()
+	Guard   *guard.Guard   // nil: one of guard.Default()
+	Streams Streams        // limits of TCP; zero fields mean the defaults
+	TLS     *tls.Config    // of the port above each P entry; nil: there is none
+	Trunks  []netip.Prefix // networks that may use nothing but that
+	Log     *slog.Logger   // nil: slog.Default()
 	// Gone tells a worker process that nothing can be sent over a flow any
 	// more: one that was bound to a group of that process when its connection
 	// ended, or one over which a request of that process could not be sent. It
@@ -107,6 +110,8 @@ type Front struct {
 	node     string
 	cluster  Cluster
 	log      *slog.Logger
+	tls      *tls.Config
+	trunks   []netip.Prefix
 	places   places
 	standing standing
 	gone     func(to *link.Conn, flow sipmsg.Flow)
@@ -147,7 +152,7 @@ type Front struct {
 func New(cfg Config, cl Cluster) (*Front, error) {
 	f := &Front{
 		node: cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
-		seed: maphash.MakeSeed(), guard: cfg.Guard,
+		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks,
 	}
 	if f.guard == nil {
 		f.guard = guard.New(guard.Default())
@@ -217,7 +222,7 @@ type flowKey struct {
 }
 
 func (f *Front) flowKey(flow sipmsg.Flow) (flowKey, bool) {
-	id, ok := f.place(flow.Local)
+	id, ok := f.place(entryOf(flow))
 	if !ok {
 		return flowKey{}, false
 	}
@@ -252,7 +257,7 @@ func (f *Front) Bind(flow sipmsg.Flow, group state.GroupID, until time.Time) {
 	f.bindMu.Unlock()
 	// The flow is known before the connection is looked for, so that one that
 	// ends meanwhile finds it.
-	if flow.Transport == sipmsg.TCP && !f.streams.bind(flow.Conn, until) {
+	if flow.Transport.Reliable() && !f.streams.bind(flow.Conn, until) {
 		f.flows.remove(k)
 		f.tellGone(group, flow)
 	}
@@ -281,7 +286,7 @@ func (f *Front) Unbind(flow sipmsg.Flow, group state.GroupID) {
 	default:
 		f.flows.remove(k)
 	}
-	if flow.Transport == sipmsg.TCP {
+	if flow.Transport.Reliable() {
 		f.streams.bind(flow.Conn, until)
 	}
 }

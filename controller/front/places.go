@@ -159,7 +159,10 @@ func (f *Front) Listen(entries []Entry) error {
 	}
 	p.now.Store(next.with(entries))
 	for _, l := range opened {
-		f.start(func() { f.accept(l) })
+		f.start(func() { f.accept(l, l.tcp) })
+		if l.secure != nil {
+			f.start(func() { f.accept(l, l.secure) })
+		}
 		for _, s := range l.sockets {
 			f.start(func() { f.read(s) })
 			f.start(s.write)
@@ -196,7 +199,7 @@ func (f *Front) open(e Entry) (*listener, error) {
 			sockets = runtime.GOMAXPROCS(0)
 		}
 	}
-	l, err := listen(e, sockets, &f.count)
+	l, err := listen(e, f.tls != nil && e.Kind == 'p', sockets, &f.count)
 	if err != nil {
 		return nil, err
 	}

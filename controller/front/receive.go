@@ -118,6 +118,10 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 	if r.engine(raw, flow) {
 		return
 	}
+	if r.trunk(remote.Addr()) {
+		r.count.drop(WithoutTLS)
+		return
+	}
 	r.from = r.source(flow, r.now)
 	if !r.guard.Admit(r.from, r.now).Passes() {
 		return

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"bellwether/cscf/sipmsg"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -22,6 +24,7 @@ type listener struct {
 	addr    netip.AddrPort
 	sockets []*socket
 	tcp     *net.TCPListener
+	secure  *net.TCPListener // for TLS; nil: there is none
 	count   *counters
 	opened  time.Time
 }
@@ -33,17 +36,23 @@ func (l *listener) close() {
 	if l.tcp != nil {
 		l.tcp.Close()
 	}
+	if l.secure != nil {
+		l.secure.Close()
+	}
 }
 
 // listen opens the sockets of an entry. Where any port will do, one is looked
 // for that both protocols have free.
-func listen(e Entry, n int, count *counters) (*listener, error) {
+func listen(e Entry, secure bool, n int, count *counters) (*listener, error) {
 	for try := 0; ; try++ {
 		l, err := listenUDP(e, n, count)
 		if err != nil {
 			return nil, err
 		}
-		if l.tcp, err = listenTCP(l.addr); err == nil {
+		if l.tcp, err = listenTCP(l.addr); err == nil && secure {
+			l.secure, err = listenTCP(sipmsg.TLS.At(l.addr))
+		}
+		if err == nil {
 			return l, nil
 		}
 		l.close()

@@ -32,13 +32,14 @@ const (
 	HoldFull                   // more waits for the server of a group that changes than may; the oldest goes
 	StoodStill                 // the front stood still, and has not heard a leader since
 	Silent                     // nobody lets this node speak for its addresses
+	WithoutTLS                 // a datagram of a trunk
 	causes
 )
 
 var causeNames = [causes]string{
 	"malformed", "reply-limited", "unknown-group", "not-connected", "link-full", "reserve-full", "reserve-failed",
 	"stale-epoch", "no-socket", "unsendable", "socket-full", "send-failed", "no-connection",
-	"hold-full", "stood-still", "silent",
+	"hold-full", "stood-still", "silent", "without-tls",
 }
 
 // String is the cause as a metric's label.

@@ -2,6 +2,7 @@ package front
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"net/netip"
@@ -57,7 +58,8 @@ type stream struct {
 	front   *Front
 	at      *listener
 	remote  netip.AddrPort
-	id      uint64 // its flow's Conn
+	id      uint64    // its flow's Conn
+	tls     *tls.Conn // over nc; nil: plain TCP
 	dialled bool
 	cancel  context.CancelFunc // ends the dial; nil for one that was accepted
 
@@ -77,15 +79,19 @@ type stream struct {
 }
 
 func (s *stream) flow() sipmsg.Flow {
-	return sipmsg.Flow{Node: s.front.node, Transport: sipmsg.TCP, Local: s.at.addr, Remote: s.remote, Conn: s.id}
+	t := sipmsg.TCP
+	if s.tls != nil {
+		t = sipmsg.TLS
+	}
+	return sipmsg.Flow{Node: s.front.node, Transport: t, Local: t.At(s.at.addr), Remote: s.remote, Conn: s.id}
 }
 
 func (s *stream) active(now time.Time) { s.last.Store(now.UnixMilli()) }
 
 // accept takes connections at an entry until it is closed.
-func (f *Front) accept(l *listener) {
+func (f *Front) accept(l *listener, port *net.TCPListener) {
 	for {
-		nc, err := l.tcp.AcceptTCP()
+		nc, err := port.AcceptTCP()
 		if err != nil {
 			if f.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return
@@ -99,14 +105,17 @@ func (f *Front) accept(l *listener) {
 			continue
 		}
 		remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort()
-		f.admit(l, nc, netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()))
+		s := &stream{front: f, at: l, remote: netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nc: nc}
+		if port == l.secure {
+			s.tls = tls.Server(nc, f.tls)
+		}
+		f.admit(s, nc)
 	}
 }
 
 // admit serves a connection that was accepted, or closes it.
-func (f *Front) admit(l *listener, nc *net.TCPConn, remote netip.AddrPort) {
-	s := &stream{front: f, at: l, remote: remote, nc: nc}
-	why, ok := Refused, f.guard.Connect(remote.Addr(), time.Now()).Passes()
+func (f *Front) admit(s *stream, nc *net.TCPConn) {
+	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.guard.Connect(s.remote.Addr(), time.Now()).Passes()
 	if ok {
 		why, ok = f.take(s)
 	}
@@ -236,6 +245,9 @@ type inbound struct {
 
 // read reads until the connection ends, and says why.
 func (in *inbound) read() Ending {
+	if in.tls != nil {
+		return in.readTLS(in.tls)
+	}
 	f := in.front
 	rc, err := in.nc.SyscallConn()
 	if err != nil {
@@ -507,7 +519,7 @@ func (in *inbound) overdue(now time.Time) (Ending, bool) {
 // unavailable answers a request that came over TCP, waited, and cannot be
 // served. It is called with a frame from the wire.
 func (f *Front) unavailable(frame *link.SIP) {
-	if frame.Flow.Transport != sipmsg.TCP {
+	if !frame.Flow.Transport.Reliable() {
 		return
 	}
 	s := f.streams.get(frame.Flow.Conn)

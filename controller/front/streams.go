@@ -89,12 +89,13 @@ const (
 	DialFailed                // could not be opened
 	Refused                   // by the guard
 	AddressGone               // the address is another node's now
+	Handshake                 // that of TLS failed
 	endings
 )
 
 var endingNames = [endings]string{
 	"peer", "shutdown", "no-first-message", "slow-message", "idle", "bad-framing", "too-large", "not-reading",
-	"queue-full", "held-full", "evicted", "source-full", "table-full", "dial-failed", "refused", "address-gone",
+	"queue-full", "held-full", "evicted", "source-full", "table-full", "dial-failed", "refused", "address-gone", "handshake",
 }
 
 // String is the ending as a metric's label.
@@ -170,7 +171,9 @@ func (t *streams) add(s *stream) (evicted *stream, why Ending, ok bool) {
 	t.last++
 	s.id = t.last
 	t.byID[s.id] = s
-	t.byAddr[streamAddr{s.at.id, s.remote}] = s
+	if s.tls == nil {
+		t.byAddr[streamAddr{s.at.id, s.remote}] = s
+	}
 	t.link(s)
 	return evicted, 0, true
 }

@@ -191,7 +191,7 @@ func (f *Front) FromWorker(s *link.SIP) {
 	st := f.cluster.State()
 	g, ok := st.Group(s.From)
 	switch {
-	case !f.awake() && (s.To != 0 || s.Flow.Transport != sipmsg.TCP): // what is for a connection waits there, see SetSilent
+	case !f.awake() && (s.To != 0 || !s.Flow.Transport.Reliable()): // what is for a connection waits there, see SetSilent
 		f.count.drop(StoodStill)
 		return
 	case !ok:
@@ -208,12 +208,12 @@ func (f *Front) FromWorker(s *link.SIP) {
 		}
 		return
 	}
-	if f.vigil.silent.Load() && s.Flow.Transport != sipmsg.TCP {
+	if f.vigil.silent.Load() && !s.Flow.Transport.Reliable() {
 		f.count.drop(Silent)
 		return
 	}
 	l := f.from(st, g, s)
-	if l == nil && s.Flow.Transport == sipmsg.TCP { // its address went to another node, and the connections with it
+	if l == nil && s.Flow.Transport.Reliable() { // its address went to another node, and the connections with it
 		f.undeliverable(s, NoSocket)
 		return
 	}
@@ -231,7 +231,7 @@ func (f *Front) FromWorker(s *link.SIP) {
 	switch s.Flow.Transport {
 	case sipmsg.UDP:
 		f.send(l.toward(s.Flow.Remote), s.Raw, s.Flow.Remote)
-	case sipmsg.TCP:
+	case sipmsg.TCP, sipmsg.TLS:
 		f.pending.answered(s)
 		kept := *s
 		kept.Raw = bytes.Clone(s.Raw)
@@ -247,7 +247,7 @@ func (f *Front) FromWorker(s *link.SIP) {
 // the frame's entry, in the address family of the remote one.
 func (f *Front) from(st *state.State, g state.Group, s *link.SIP) *listener {
 	if s.Flow.Local.IsValid() {
-		return cmp.Or(f.places.at(s.Flow.Local), f.standing.at(s.Flow.Local))
+		return cmp.Or(f.places.at(entryOf(s.Flow)), f.standing.at(s.Flow.Local))
 	}
 	is4 := s.Flow.Remote.Addr().Is4()
 	w, _ := st.Worker(g.Home)

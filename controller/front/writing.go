@@ -101,8 +101,12 @@ func (s *stream) write() {
 			size += len(q.raw)
 		}
 		_ = s.nc.SetWriteDeadline(time.Now().Add(f.streams.Stall)) // a closed connection fails at the write
-		out := bufs
-		_, err := out.WriteTo(s.nc)
+		out, to := bufs, net.Conn(s.nc)
+		if s.tls != nil {
+			to = s.tls
+		}
+		_, err := out.WriteTo(to)
+		_ = s.nc.SetWriteDeadline(time.Time{}) // see readTLS
 		if err != nil {
 			f.count.drop(SendFailed)
 			why := ByPeer

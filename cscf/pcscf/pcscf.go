@@ -233,7 +233,7 @@ func (c *CSCF) entry(uri string) bool {
 	}
 	addr := at.Addr().Unmap()
 	for n := range c.core.State().Nodes() {
-		if (n.Service.Unmap() == addr || n.Service6 == addr) && (u.Port == 0 || u.Port == int(n.P)) {
+		if (n.Service.Unmap() == addr || n.Service6 == addr) && (u.Port == 0 || u.Port == int(n.P) || at == sipmsg.TLS.At(netip.AddrPortFrom(at.Addr(), n.P))) {
 			return true
 		}
 	}
@@ -252,6 +252,8 @@ func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow, direct bool) string {
 	}
 	if own := c.cfg.RouteAddr(flow.Remote.Addr()); direct && own != at {
 		at, transport = own, ""
+	} else {
+		at = flow.Transport.At(at)
 	}
 	tok := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: binding})
 	return "<sip:" + tok + "@" + at.String() + transport + ";lr>"

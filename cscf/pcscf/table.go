@@ -62,7 +62,11 @@ func (b *binding) sends(flow sipmsg.Flow) bool {
 	if sameFlow(b.Flow, flow) {
 		return true
 	}
-	return flow.Transport == sipmsg.TCP && b.Flow.Remote.Addr() == flow.Remote.Addr() && slices.ContainsFunc(b.Contacts, b.direct)
+	connection := sipmsg.TCP
+	if b.Flow.Transport == sipmsg.TLS {
+		connection = sipmsg.TLS
+	}
+	return flow.Transport == connection && b.Flow.Remote.Addr() == flow.Remote.Addr() && slices.ContainsFunc(b.Contacts, b.direct)
 }
 
 // direct reports whether a contact is the address that the binding's phone
@@ -254,7 +258,7 @@ func (t *table) detour(b *binding, to sipmsg.Flow) {
 }
 
 // sibling is another flow to the phone of a binding, the newest that is over
-// none of the flows tried.
+// none of the flows tried. What was for TLS never goes in the clear.
 func (t *table) sibling(b *binding, tried []sipmsg.Flow, now time.Time) (next *binding) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -262,7 +266,8 @@ func (t *table) sibling(b *binding, tried []sipmsg.Flow, now time.Time) (next *b
 		return nil
 	}
 	for other := range t.owned(b.AOR) {
-		if other.Phone != b.Phone || !other.live(now) || slices.Contains(tried, other.Flow) {
+		if other.Phone != b.Phone || !other.live(now) || slices.Contains(tried, other.Flow) ||
+			b.Flow.Transport == sipmsg.TLS && other.Flow.Transport != sipmsg.TLS {
 			continue
 		}
 		if next == nil || other.Since.After(next.Since) {

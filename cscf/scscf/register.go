@@ -189,7 +189,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 		}
 		if flow {
 			resp.Add(sipmsg.Require, "outbound")
-			if strings.EqualFold(edge, "tcp") {
+			if strings.EqualFold(edge, "tcp") || strings.EqualFold(edge, "tls") {
 				resp.AddNamed("Flow-Timer", flowTimer)
 			}
 		}

@@ -60,3 +60,12 @@ func (f Flow) String() string {
 	}
 	return s
 }
+
+// At is where an entry takes a transport: TLS one port above the others, as 5061 is above
+// 5060 (RFC 3261 §19.1.2).
+func (t Transport) At(entry netip.AddrPort) netip.AddrPort {
+	if t == TLS {
+		return netip.AddrPortFrom(entry.Addr(), entry.Port()+1)
+	}
+	return entry
+}

@@ -78,7 +78,7 @@ func (s Node) above(c *view.Context, w, h int) []string {
 	if end := n.CertificateEnd; !end.IsZero() {
 		add("Certificate", "ends on "+end.Format(time.DateOnly)+", in "+draw.Span(end.Sub(c.Now)))
 	}
-	add("Version", n.Version)
+	add("Version", n.Versions())
 	return append(draw.Crop(lines, w, max(1, h-6)), "")
 }
 

@@ -32,7 +32,7 @@ func nodes(c *view.Context) []view.Item {
 		if n.Holder != "" {
 			service = draw.Cell{Text: n.Service + " at " + n.Holder, Style: draw.Warn}
 		}
-		out = append(out, view.Item{ID: n.Name, Cells: []draw.Cell{draw.Text(n.Name), state(c, n), draw.Text(role(n)), service, draw.Text(n.Address), draw.Text(n.Version)}})
+		out = append(out, view.Item{ID: n.Name, Cells: []draw.Cell{draw.Text(n.Name), state(c, n), draw.Text(role(n)), service, draw.Text(n.Address), draw.Text(n.Versions())}})
 	}
 	return out
 }

@@ -44,6 +44,7 @@ var Calls = []struct {
 	{api.Administrator, "PUT /v1/grants", `{"name":"eve","role":"administrator"}`},
 	{api.Administrator, "DELETE /v1/grants?name=eve", ""},
 	{api.Administrator, "POST /v1/backup", "{}"},
+	{api.Administrator, "POST /v1/upgrade", "{}"},
 	{api.Administrator, "POST /v1/reload", ""},
 	{api.Administrator, "GET /v1/profile?process=front&kind=heap&for=1s", ""},
 }

@@ -447,6 +447,9 @@ func (s *Source) Backup(_ context.Context, file string) (api.Backup, error) {
 	return api.Backup{File: file, Subscribers: len(s.subscribers)}, s.Err
 }
 
+// Upgrade restarts nothing.
+func (s *Source) Upgrade(context.Context, api.Upgrade) error { return s.Err }
+
 // Audit returns AuditTrail from a time on.
 func (s *Source) Audit(_ context.Context, since time.Time) (api.AuditLog, error) {
 	out := s.AuditTrail

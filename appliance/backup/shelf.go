@@ -1,0 +1,83 @@
+package backup
+
+import (
+	"archive/tar"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/appliance/config"
+)
+
+const (
+	// Nightly is the occasion of the backup that a node makes after three o'clock.
+	Nightly = "nightly"
+	kept    = 14 // of an occasion
+)
+
+// Dir is where a node keeps backups.
+func Dir(dataDir string) string { return filepath.Join(dataDir, "backups") }
+
+// Name is that of a new backup there. One without an occasion is never removed.
+func Name(cfg *config.Config, occasion string, now time.Time) string {
+	return filepath.Join(Dir(cfg.Node.DataDir), strings.TrimSuffix(now.UTC().Format("20060102T150405.000-")+occasion, "-")+".tar")
+}
+
+// files lists those of a folder that end so, the oldest first.
+func files(dir, suffix string) (all []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.Type().IsRegular() && strings.HasSuffix(e.Name(), suffix) {
+			all = append(all, filepath.Join(dir, e.Name()))
+		}
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return all, err
+}
+
+// Due reports whether there has been no nightly backup since it was last three o'clock.
+func Due(cfg *config.Config, now time.Time) bool {
+	y, m, d := now.Add(-3 * time.Hour).Date()
+	from, to := Name(cfg, Nightly, time.Date(y, m, d, 3, 0, 0, 0, now.Location())), Name(cfg, Nightly, now.Add(time.Hour))
+	all, _ := files(Dir(cfg.Node.DataDir), "-"+Nightly+".tar") // making one says what is wrong
+	return !slices.ContainsFunc(all, func(name string) bool { return from <= name && name <= to })
+}
+
+// Prune removes all but the last 14 backups of an occasion.
+func Prune(cfg *config.Config, occasion string) error {
+	all, err := files(Dir(cfg.Node.DataDir), "-"+occasion+".tar")
+	for _, name := range all[:max(0, len(all)-kept)] {
+		err = errors.Join(err, os.Remove(name))
+	}
+	return err
+}
+
+// Listed is a file and what it says of itself.
+type Listed struct {
+	File string `json:"file"`
+	Manifest
+	Error string `json:"error,omitempty"`
+}
+
+// List lists the backups of a folder. It takes no key, and verifies nothing.
+func List(dir string) ([]Listed, error) {
+	names, err := files(dir, ".tar")
+	all := make([]Listed, len(names))
+	for i, name := range names {
+		f, err := os.Open(name)
+		if all[i].File = name; err == nil {
+			all[i].Manifest, err = manifest(tar.NewReader(f))
+			f.Close()
+		}
+		if err != nil {
+			all[i].Error = err.Error()
+		}
+	}
+	return all, err
+}

@@ -1,0 +1,42 @@
+package checkup
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestEachFailureSaysWhatToDo(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	at := func(address any) string {
+		return fmt.Sprintf("node: {name: n1, data_dir: %s, run_dir: /run/absent}\ncluster: {address: %s, controllers: [{name: n1, address: %[2]s}]}\n"+
+			"sip: {domain: ims.test, address: 127.0.0.1}\n", t.TempDir(), address)
+	}
+	for _, tt := range []struct{ name, config, what, do string }{
+		{"there is no file", "", "config", "bellwether setup"},
+		{"it is half written", "node: {na", "config", "indentation"},
+		{"a port is taken", at(taken.Addr()), "ports", "stop what uses it"},
+		{"the node has not joined", at(taken.Addr()), "certificate", "bellwether cluster"},
+		{"the address is another machine's", at("203.0.113.9:7400"), "addresses", "cluster.address"},
+		{"the certificate for phones is not there", at(taken.Addr()) + "tls: {certificate: /absent, key: /absent}\n", "tls", "replace the files"},
+	} {
+		file := filepath.Join(t.TempDir(), "bellwether.yaml")
+		if tt.config != "" {
+			if err := os.WriteFile(file, []byte(tt.config), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all := All(file)
+		if !slices.ContainsFunc(all, func(f Finding) bool { return f.What == tt.what && f.Result == Failed && strings.Contains(f.Do, tt.do) }) {
+			t.Errorf("%s: %q", tt.name, all)
+		}
+	}
+}

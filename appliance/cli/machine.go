@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/checkup"
+	"bellwether/appliance/config"
+	"bellwether/appliance/identity"
+	"bellwether/appliance/setup"
+	"bellwether/appliance/support"
+	"bellwether/controller/api"
+)
+
+func (a *app) check() *cobra.Command {
+	return &cobra.Command{
+		Use: "check", Short: "Look whether this machine is fit for its node", Args: exactly(), SuggestFor: []string{"doctor", "preflight"},
+		Long: "Look at the configuration, addresses, ports, clock, disk, kernel buffers and certificates of this node, which\n" +
+			"need not run, and say for each finding what to do. Warnings leave the exit code at 0.",
+		PreRunE: a.readsData,
+		RunE: func(*cobra.Command, []string) (err error) {
+			all := checkup.All(a.config)
+			if a.json {
+				err = a.print(all)
+			} else {
+				findings(a.out, all)
+			}
+			if slices.ContainsFunc(all, func(f checkup.Finding) bool { return f.Result == checkup.Failed }) {
+				return errors.New("this node is not in order; do what is said of each check that failed")
+			}
+			return err
+		},
+	}
+}
+
+func findings(w io.Writer, all []checkup.Finding) {
+	for _, f := range all {
+		fmt.Fprintf(w, "%-8s %-12s %s\n", f.Result, f.What, clean(f.Text))
+		if f.Do != "" {
+			fmt.Fprintf(w, "%-8s %-12s %s\n", "", "", clean(f.Do))
+		}
+	}
+}
+
+func (a *app) supportBundle() *cobra.Command {
+	var since time.Duration
+	c := &cobra.Command{
+		Use: "support-bundle [FILE]", Short: "Gather what somebody needs who is to help, without secrets", Args: between(0, "a FILE"),
+		Long: "Write the version, checks, configuration, status, metrics and log of this node into a new .tar.gz. Identities,\n" +
+			"credentials, URLs and all addresses but those of nodes are masked. If a secret is found in what is left,\n" +
+			"nothing is written. Nothing is sent anywhere.",
+		PreRunE: a.readsData,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := append(args, time.Now().UTC().Format("bellwether-support-20060102T150405.tar.gz"))[0]
+			all, err := support.Gather(cmd.Context(), a.config, a.hooks.Version, since.Abs())
+			if err == nil {
+				err = support.Write(name, all)
+			}
+			if err != nil {
+				return err
+			}
+			if a.json {
+				return a.print(map[string]any{"file": name, "parts": all})
+			}
+			for _, f := range all {
+				fmt.Fprintf(a.out, "%-14s %8d bytes\n", f.Name, len(f.Text))
+			}
+			fmt.Fprintf(a.out, "%s holds these; read them before you give it away\n", clean(name))
+			return nil
+		},
+	}
+	c.Flags().DurationVar(&since, "since", 24*time.Hour, "`TIME` for which the log is taken")
+	return c
+}
+
+// banner is what bellwether-console@.service shows. It does nothing but lead to login(1).
+func (a *app) banner() *cobra.Command {
+	return &cobra.Command{Use: "console-banner", Hidden: true, Args: exactly(), RunE: func(cmd *cobra.Command, _ []string) error {
+		entered := make(chan error, 1)
+		go func() {
+			_, err := readLine(cmd.Context(), bufio.NewReader(a.in))
+			entered <- err
+		}()
+		for shown := ""; ; {
+			if text := a.bannerText(cmd.Context()); text != shown {
+				shown = text
+				fmt.Fprint(a.direct, "\x1b[H\x1b[J", text)
+			}
+			select {
+			case <-time.After(2 * time.Second):
+			case err := <-entered:
+				if err != nil {
+					return nil // the unit begins anew
+				}
+				return syscall.Exec("/bin/login", []string{"login"}, []string{"TERM=" + os.Getenv("TERM")})
+			}
+		}
+	}}
+}
+
+func (a *app) bannerText(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	host, _ := os.Hostname()
+	b := new(strings.Builder)
+	fmt.Fprintf(b, "Bellwether %s on %s\n\n", a.hooks.Version, clean(host))
+	socket, _ := config.Socket(a.config)
+	c := api.New(cmp.Or(socket, defaultSocket))
+	defer c.Close()
+	next := "bellwether tui"
+	switch s, err := c.Status(ctx); {
+	case err == nil:
+		head(b, s)
+		for _, n := range s.Nodes {
+			fmt.Fprintln(b, clean(fmt.Sprintf("Node %-7s up: %s, %s at %s, %s", n.Name, yes(n.Connected), n.Service, cmp.Or(n.Holder, n.Name), n.Versions())))
+		}
+		for _, al := range s.Alarms[:min(len(s.Alarms), 5)] {
+			fmt.Fprintln(b, clean(fmt.Sprintf("Alarm        %s (%s)", al.Key, al.Severity)))
+		}
+	case !exists(a.config):
+		fmt.Fprintln(b, "This machine is not set up.")
+		next = "sudo bellwether"
+	default:
+		state, _ := exec.Command("systemctl", "is-active", setup.Unit).Output() // which fails unless it is
+		fmt.Fprintf(b, "The node does not answer; its service is %s.\n", strings.TrimSpace(string(state)))
+		findings(b, slices.DeleteFunc(checkup.All(a.config), func(f checkup.Finding) bool { return f.Result != checkup.Failed }))
+		next = "journalctl -u bellwether"
+	}
+	fmt.Fprintf(b, "\nPress Enter to log in, then run '%s'. ", next)
+	return b.String()
+}
+
+// giveBack lets the node read what a command of root's has written into its data directory.
+func (a *app) giveBack(c *cobra.Command) error {
+	words := append(strings.Fields(c.CommandPath()), "")
+	if a.distant != nil || !slices.Contains([]string{"", "setup", "cluster", "backup", "access", "console", "node"}, words[1]) {
+		return nil
+	}
+	cfg, err := config.Load(a.config)
+	if err != nil {
+		return nil // then nothing was written
+	}
+	return identity.GiveBack(cfg.Node.DataDir)
+}
+
+// packaged reports whether the configuration is that of the package's service.
+func (a *app) packaged() bool {
+	return a.config == DefaultConfig && exists("/lib/systemd/system/"+setup.Unit)
+}
+
+// starter is the command that starts this node.
+func (a *app) starter() string {
+	if a.packaged() {
+		return "systemctl start bellwether"
+	}
+	return "bellwether node -c " + clean(a.config)
+}
+
+// readsData refuses a command that would see only a part of the node's files.
+func (a *app) readsData(c *cobra.Command, _ []string) error {
+	if _, err := os.ReadDir(identity.Dir(a.dataDir())); errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("this reads the files of the node, which you may not; run 'sudo %s'", c.CommandPath())
+	}
+	return nil
+}

@@ -1,0 +1,204 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/backup"
+	"bellwether/appliance/config"
+	"bellwether/appliance/joining"
+	"bellwether/appliance/pki"
+	"bellwether/appliance/setup"
+	"bellwether/controller/api"
+	screens "bellwether/tui/app"
+	"bellwether/tui/wizard"
+)
+
+// healthyWithin is how long a node that was set up is given to serve.
+const healthyWithin = 20 * time.Second
+
+func (a *app) setup() *cobra.Command {
+	var answers string
+	var plain, confirm, revert bool
+	c := &cobra.Command{
+		Use: "setup", Short: "Make this machine a node: the wizard of the first boot", Args: exactly(),
+		SuggestFor: []string{"wizard", "install", "configure"},
+		Long: "Make this machine the first node of a new cluster, or one more: ask what is needed, check the machine, write\n" +
+			"the configuration, start the service and say how it is. What was set up by hand is taken back after 120 s\n" +
+			"unless it is confirmed, in case the service address cuts you off.\n\n" +
+			"With --answers nothing is asked, and a node that has started counts as confirmed. Both kinds of file may have\n" +
+			"administrator, and certificate (built-in, none, or import with certificate_file and key_file).",
+		Example: "  bellwether setup\n  bellwether setup --answers - <<END\n  cluster: new\n  name: n1\n  address: 192.0.2.1\n  nodes: n2=192.0.2.2 n3=192.0.2.3\n" +
+			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
+			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case a.config != DefaultConfig:
+				return usagef("setup writes %s, which the service reads; leave out -c and $%s", DefaultConfig, configVariable)
+			case confirm:
+				return setup.Confirm(a.config)
+			case revert:
+				a.progress("setup: taken back; 'bellwether setup --confirm' starts the node again")
+				return setup.Revert(a.config)
+			case a.json && answers == "":
+				return usagef("with --json nothing is asked; give --answers FILE")
+			}
+			return a.setUp(cmd.Context(), answers, plain)
+		},
+	}
+	c.Flags().StringVar(&answers, "answers", "", "take the answers from a `FILE`, - for standard input")
+	c.Flags().BoolVar(&plain, "plain", false, "ask by lines with numbered menus, as on a serial console")
+	c.Flags().BoolVar(&confirm, "confirm", false, "keep the last setup, also if it was taken back")
+	c.Flags().BoolVar(&revert, "revert", false, "take it back: stop the node, and keep its data")
+	return c
+}
+
+// welcome is what the program does without a command: at the first boot, the wizard.
+func (a *app) welcome(c *cobra.Command, _ []string) error {
+	_, attended := a.terminal()
+	switch {
+	case a.distant != nil || !attended || a.json || a.config != DefaultConfig:
+	case setup.Reverted(a.config):
+		return errors.New("the setup was taken back; 'bellwether setup --confirm' starts the node again, 'bellwether setup' begins anew")
+	case setup.Possible(a.config) == nil:
+		return a.setUp(c.Context(), "", false)
+	}
+	return c.Help()
+}
+
+func (a *app) setUp(ctx context.Context, file string, plain bool) error {
+	if err := setup.Possible(a.config); err != nil {
+		return err
+	}
+	in := bufio.NewReader(a.in)
+	answers, err := a.answers(ctx, in, file, plain)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	cfg, err := setup.Job{File: a.config, Answers: answers, Trial: file == "", Say: a.progress, Certify: func(cfg *config.Config, token string) (err error) {
+		if token == "" {
+			_, err = found(cfg, cfg.SIP.Domain[:min(len(cfg.SIP.Domain), 64)])
+		} else {
+			_, err = joinByToken(ctx, cfg, token, nil)
+		}
+		return err
+	}}.Apply()
+	if err != nil {
+		return err
+	}
+	r := installed{Node: cfg.Node.Name, Health: health(ctx, cfg), Tokens: map[string]string{}}
+	a.progress("Node %s %s.", r.Node, r.Health)
+	if file == "" {
+		left := setup.Trial - time.Since(began)
+		fmt.Fprintf(a.err, "Press Enter within %.0f s to keep this; else it is taken back: ", left.Seconds())
+		if _, err := readLine(ctx, in); err != nil {
+			return errors.New("the setup is not confirmed; 'bellwether setup --confirm' keeps it")
+		}
+		if err := setup.Confirm(a.config); err != nil {
+			return err
+		}
+	}
+	return a.printInstalled(cfg, r)
+}
+
+func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain bool) (wizard.Answers, error) {
+	script := setup.Here(ctx).Next
+	var text []byte
+	var err error
+	switch {
+	case file == "-":
+		text, err = io.ReadAll(io.LimitReader(in, config.MaxSize))
+	case file != "":
+		text, err = os.ReadFile(file)
+	case plain || !a.interactive() || strings.HasPrefix(os.Getenv("TERM"), "vt"): // as on serial lines
+		return wizard.Lines(script, func() (string, error) { return readLine(ctx, in) }, a.direct)
+	default:
+		return wizard.Screen("Bellwether "+a.hooks.Version+": first boot", script, screens.Options(ctx, os.Environ())...)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the answers: %w", err)
+	}
+	given, err := setup.ParseAnswers(text)
+	if err != nil {
+		return nil, err
+	}
+	return wizard.Given(script, given)
+}
+
+// health waits until a node serves, unless that takes others, and says how it is.
+func health(ctx context.Context, cfg *config.Config) string {
+	const waits = "runs, and serves when a majority of the nodes is there"
+	if joining.Founder(caDir(cfg)) && len(cfg.Cluster.Controllers) > 1 {
+		return waits
+	}
+	ctx, cancel := context.WithTimeout(ctx, healthyWithin)
+	defer cancel()
+	c := api.New(cfg.AdminSocket())
+	defer c.Close()
+	for how := "does not answer; see 'journalctl -u bellwether'"; ; {
+		if s, err := c.Status(ctx); err == nil {
+			serving := slices.DeleteFunc(s.Workers, func(w api.Worker) bool { return w.Node != cfg.Node.Name || !w.Connected })
+			if how = "runs, but not all of its workers serve yet; see 'bellwether status'"; !s.Quorum {
+				how = waits
+			} else if len(serving) == len(cfg.Workers) {
+				return fmt.Sprintf("serves phones at %s; %d of %d nodes have joined", cfg.SIP.Address, len(s.Nodes), len(cfg.Cluster.Controllers))
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return how
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+// installed is the result of a setup.
+type installed struct {
+	Node        string            `json:"node"`
+	Health      string            `json:"health"`
+	Fingerprint string            `json:"fingerprint,omitempty"`
+	Tokens      map[string]string `json:"tokens"` // of a founder, by the node that is to join
+}
+
+func (a *app) printInstalled(cfg *config.Config, r installed) error {
+	var text strings.Builder
+	if ca, err := pki.LoadCA(caDir(cfg)); err == nil {
+		r.Fingerprint = joining.Short(ca.Fingerprint())
+		_, others := joining.Members(cfg)
+		for _, m := range others {
+			if r.Tokens[m.Name], _, err = joining.Invite(cfg, joining.Book{Dir: caDir(cfg)}, ca, m.Name, "", tokenGood); err != nil {
+				return err
+			}
+			fmt.Fprintf(&text, "\nOn %s, within 30 minutes, run 'sudo bellwether' and join with this token\n%s\nand the fingerprint %s\n", m.Name, r.Tokens[m.Name], r.Fingerprint)
+		}
+	}
+	if a.json {
+		return a.print(r)
+	}
+	fmt.Fprintf(a.out, "%s\nWhen the cluster serves:\n  bellwether subscriber add alice@%s\n  bellwether tui\n  copy %s to a safe place; backups need it\n",
+		&text, cfg.SIP.Domain, backup.KeyFile(cfg.Node.DataDir))
+	return nil
+}
+
+// operationsLog keeps what setups and upgrades said, which outlasts their terminal.
+const operationsLog = "/var/log/bellwether/operations.log"
+
+// progress tells how far something is.
+func (a *app) progress(format string, args ...any) {
+	line := clean(fmt.Sprintf(format, args...))
+	fmt.Fprintln(a.err, line)
+	if f, err := os.OpenFile(operationsLog, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640); err == nil { // with the package, for root
+		fmt.Fprintln(f, time.Now().Format(time.RFC3339), line)
+		f.Close()
+	}
+}

@@ -1,0 +1,26 @@
+// Command addresses is the one part of a node with privileges: it gives the machine the
+// service addresses for which the node keeps lease files in a folder.
+//
+// It reads no configuration and nothing from the network, and decides nothing; see
+// hostaddr.Help. Without it addresses go by themselves within two seconds.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"bellwether/appliance/hostaddr"
+)
+
+func main() {
+	if len(os.Args) != 2 {
+		fmt.Fprintln(os.Stderr, "name the folder of the lease files; bellwether-addresses.service does")
+		os.Exit(2)
+	}
+	warn := func(err error) { fmt.Fprintln(os.Stderr, err) }
+	if err := hostaddr.Help(context.Background(), os.Args[1], warn); err != nil {
+		warn(err)
+		os.Exit(1)
+	}
+}

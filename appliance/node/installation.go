@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"bellwether/appliance/frontproc"
+)
+
+// restartsFrom names, in the environment, the program that a service manager starts
+// whenever the node has stopped.
+const restartsFrom = "BELLWETHER_RESTARTS_FROM"
+
+// installation implements frontproc.Installation.
+type installation struct {
+	file    string
+	runs    string // version
+	main    int    // process of the node
+	seen    os.FileInfo
+	version string // of seen
+}
+
+// installation returns nil where nobody would start the node again.
+func (n *Node) installation(main int) frontproc.Installation {
+	if file := os.Getenv(restartsFrom); file != "" {
+		return &installation{file: file, runs: n.Version, main: main}
+	}
+	return nil
+}
+
+func (in *installation) Version(ctx context.Context) string {
+	info, err := os.Stat(in.file)
+	if err != nil {
+		return ""
+	}
+	if in.seen == nil || !os.SameFile(info, in.seen) || !info.ModTime().Equal(in.seen.ModTime()) {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+		out, err := exec.CommandContext(ctx, in.file, "--version").Output()
+		if err != nil {
+			return ""
+		}
+		in.seen, in.version = info, strings.TrimSpace(strings.TrimPrefix(string(out), "bellwether "))
+	}
+	if in.version == in.runs {
+		return ""
+	}
+	return in.version
+}
+
+func (in *installation) Restart() error { return syscall.Kill(in.main, syscall.SIGTERM) }

@@ -1,0 +1,82 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"bellwether/controller/api"
+)
+
+// cluster has three nodes, of which n1 leads and is asked. One that is told to restart is
+// away for 5 s, and in sync after 20 more.
+type cluster struct {
+	t       *testing.T
+	broken  string // does not come back
+	holder  string
+	leased  time.Time
+	order   []string
+	stopped map[string]time.Time
+}
+
+func (c *cluster) Status(context.Context) (api.Status, error) {
+	s := api.Status{Quorum: true}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		n := api.Node{Name: name, Leader: name == "n1", Version: "1", Installed: "2"}
+		at, told := c.stopped[name]
+		if n.Connected = !told || name != c.broken && time.Since(at) > 5*time.Second; told && n.Connected {
+			n.Version, n.Installed = "2", ""
+		}
+		s.Nodes = append(s.Nodes, n)
+		s.Workers = append(s.Workers, api.Worker{ID: name + "-s", Standby: "another", Connected: true, Synced: time.Since(at) > 25*time.Second})
+	}
+	if !s.Nodes[0].Connected {
+		return api.Status{}, errors.New("no answer")
+	}
+	return s, nil
+}
+
+func (c *cluster) Upgrade(ctx context.Context, u api.Upgrade) error {
+	switch _, err := c.Status(ctx); {
+	case err != nil:
+		return err
+	case c.holder != "" && c.holder != u.ID:
+		return api.Errorf(api.Conflict, "somebody else is upgrading")
+	case c.holder != "" && time.Since(c.leased) > api.UpgradeLease:
+		c.t.Error("the lease ran out")
+	}
+	if c.holder, c.leased = u.ID, time.Now(); u.End {
+		c.holder = ""
+	}
+	if u.Restart != "" && !slices.Contains(c.order, u.Restart) {
+		for name, at := range c.stopped {
+			if time.Since(at) <= 25*time.Second {
+				c.t.Errorf("%s restarts before %s is in sync", u.Restart, name)
+			}
+		}
+		c.order, c.stopped[u.Restart] = append(c.order, u.Restart), time.Now()
+	}
+	return nil
+}
+
+func TestNodesAreWalked(t *testing.T) {
+	for _, tt := range []struct{ name, broken, holder, order, says string }{
+		{"one by one, the leader last", "", "", "n2 n3 n1", "<nil>"},
+		{"no further than one that does not come back", "n3", "", "n2 n3", "stopped at node n3: it does not run 2"},
+		{"not beside another upgrade", "", "other", "", "somebody else"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &cluster{t: t, broken: tt.broken, holder: tt.holder, stopped: map[string]time.Time{}}
+			s, _ := c.Status(t.Context())
+			err := Run(t.Context(), c, Plan(s), time.Minute, t.Logf)
+			if strings.Join(c.order, " ") != tt.order || !strings.Contains(fmt.Sprint(err), tt.says) || c.holder != tt.holder {
+				t.Errorf("%s: restarted %v, %v, the lease is %q's", tt.name, c.order, err, c.holder)
+			}
+		})
+	}
+}

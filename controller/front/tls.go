@@ -1,0 +1,63 @@
+package front
+
+import (
+	"crypto/tls"
+	"errors"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+)
+
+// plainBytes is what one read over TLS may bring. Each such connection has that buffer.
+const plainBytes = 2 << 10
+
+// entryOf is the address of the entry that a flow belongs to.
+func entryOf(flow sipmsg.Flow) netip.AddrPort {
+	if flow.Transport == sipmsg.TLS {
+		return netip.AddrPortFrom(flow.Local.Addr(), flow.Local.Port()-1)
+	}
+	return flow.Local
+}
+
+// readTLS is read for a connection over TLS. The handshake is part of the time that the
+// first message may take.
+func (in *inbound) readTLS(c *tls.Conn) Ending {
+	f := in.front
+	in.arm(time.Now())
+	_ = c.SetWriteDeadline(time.Now().Add(f.streams.First)) // a closed connection fails at the write
+	if !f.await(in.stream) || c.Handshake() != nil {
+		return Handshake
+	}
+	_ = c.SetWriteDeadline(time.Time{}) // a read may write, as for a KeyUpdate
+	for plain := make([]byte, plainBytes); ; {
+		n, err := c.Read(plain)
+		if n > 0 {
+			if !f.await(in.stream) {
+				return ByShutdown
+			}
+			in.wait()
+			r := f.streams.reads.Get().(*reading)
+			in.framer.Push(plain[:n])
+			why, over := in.messages(r)
+			f.streams.reads.Put(r)
+			if in.pass(); over {
+				return why
+			}
+		}
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			if why, over := in.overdue(time.Now()); over {
+				return why
+			}
+		} else if err != nil {
+			return ByPeer
+		}
+	}
+}
+
+// trunk reports whether an address may use nothing but TLS.
+func (f *Front) trunk(a netip.Addr) bool {
+	return slices.ContainsFunc(f.trunks, func(p netip.Prefix) bool { return p.Contains(a.Unmap().WithZone("")) })
+}

@@ -1,0 +1,41 @@
+#!/bin/sh
+# What make test-deb does: builds the package, twice and as a next version, lints it, scores
+# its units, and has appliance/installed try it on three machines under systemd-nspawn.
+set -eu
+cd "$(dirname "$0")/.."
+if [ "$(id -u)" != 0 ]; then
+	echo "test-deb: three machines are booted, which takes root; run it with sudo" >&2
+	exit 1
+fi
+packaging/deps.sh dh:debhelper lintian:lintian mmdebstrap:mmdebstrap systemd-nspawn:systemd-container sipp:sip-tester baresip:baresip sox:sox ip:iproute2 tmux:tmux pgrep:procps
+work=$(mktemp -d /var/tmp/bellwether-deb-XXXXXX)
+trap 'wait; rm -rf "$work"' EXIT
+
+# A bare Debian 12 is made once, and kept.
+bare=${XDG_CACHE_HOME:-$HOME/.cache}/bellwether/bookworm
+if ! [ -d "$bare" ]; then
+	rm -rf --one-file-system "$bare.new"
+	mkdir -p "$bare.new"
+	(unshare --mount mmdebstrap --quiet --variant=apt --include=systemd,systemd-sysv,dbus,iproute2 bookworm "$bare.new" && mv "$bare.new" "$bare") &
+fi
+
+architecture=$(dpkg --print-architecture)
+deb=$(packaging/deb.sh "$work" "$architecture")
+again=$(TZ=Asia/Tokyo packaging/deb.sh "$work/again" "$architecture")
+sha256sum "$deb" "$again"
+cmp "$deb" "$again"
+next=$(DEBVERSION="$(dpkg-deb --field "$deb" Version)+next" packaging/deb.sh "$work" "$architecture")
+lintian --allow-root --fail-on error,warning "$deb"
+size=$(dpkg-deb --field "$deb" Installed-Size)
+echo "installed size: $size kB"
+[ "$size" -le 58000 ]
+for unit in bellwether bellwether-addresses; do
+	systemd-analyze security --offline=true --threshold=20 "packaging/debian/units/$unit.service" >"$work/score" || { cat "$work/score"; exit 1; }
+	tail -n 1 "$work/score"
+done
+wait
+[ -d "$bare" ]
+
+# In namespaces of its own, so that no process, mount or interface outlives it.
+TMPDIR=$work CGO_ENABLED=1 go test -race -tags deb -count=1 -v -timeout 12m \
+	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/installed -bare "$bare" -deb "$deb" -next "$next"
