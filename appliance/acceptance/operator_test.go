@@ -152,7 +152,7 @@ exec cat`, dir, binary)
 
 	c.tour()
 	c.press("5")
-	c.sees(`▶ u\d+ .*talking`)
+	c.sees(`▶ u\d+ `, `u\d+ .*talking`) // the oldest one may have ended by now
 	c.keep("Calls")
 	c.press("Enter")
 	c.sees(`▶.* INVITE .*├─*▶├─*▶`, `200 OK`, `x export to files`)
