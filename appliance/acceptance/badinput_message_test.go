@@ -52,17 +52,12 @@ const most = 400 * 5 * sipmsg.MaxSize
 // and none may be lost. It logs and bounds the memory of both processes.
 func (s *siege) endure(t *testing.T, kinds ...func(w *wire) string) {
 	t.Helper()
-	// Ten more for each message that is served. With the race detector a node does less than
-	// its limits let in, so a fixed rate is overload on a slow machine, and MESSAGEs are shed.
-	var more chan struct{}
 	attack := func(w *wire, count int) {
 		for i := range count {
 			w.to = netip.AddrPortFrom(s.n.Address, []uint16{5060, 5060, 4060, 6060}[i/len(kinds)%4])
 			w.send(t, kinds[i%len(kinds)](w))
-			if i%10 == 9 && more != nil {
-				<-more
-			} else if i%10 == 9 {
-				alive(t, s.insider)
+			if i%10 == 9 {
+				<-time.After(4 * time.Millisecond)
 			}
 		}
 		w.to = s.n.P()
@@ -72,7 +67,6 @@ func (s *siege) endure(t *testing.T, kinds ...func(w *wire) string) {
 	alive(t, s.insider)
 	before := memory(t, s.n)
 
-	more = make(chan struct{})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -90,7 +84,7 @@ func (s *siege) endure(t *testing.T, kinds ...func(w *wire) string) {
 		select {
 		case <-done:
 			going = false
-		case more <- struct{}{}:
+		default:
 		}
 		begun := time.Now()
 		body := fmt.Sprintf("%d", served)

@@ -72,3 +72,18 @@ func TestNothingIsGivenBackToANodeThatIsAboutToStop(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeStaysUntilItsSuccessorServes(t *testing.T) {
+	s := apply(t, three(t), takeover(1, "s1", "s2", 1, state.Planned, wall), moved("n1", "n1", "n2"))
+	leaving := well
+	leaving.Leaving = time.Second
+	for _, serves := range []bool{false, true} {
+		v := failover.View{
+			Wall: wall, State: s, Busy: map[state.GroupID]bool{1: !serves},
+			Nodes: map[string]failover.Node{"n1": leaving, "n2": well, "n3": well},
+		}
+		if left := failover.Begin(0, false).Left(v, "n1"); left != serves {
+			t.Errorf("its successor serves: %v; it may stop: %v", serves, left)
+		}
+	}
+}
