@@ -522,7 +522,8 @@ func TestWhatNobodyWaitsForSharesSyncs(t *testing.T) {
 		}
 		time.Sleep(syncWithin)
 		synctest.Wait()
-		if st := j.Stats(); st.Durable != st.Seq || st.Syncs-began > writes/4 {
+		const most = writes/5 + writes/100 // one each 5 ms, and those that were asked for
+		if st := j.Stats(); st.Durable != st.Seq || st.Syncs-began > most {
 			t.Errorf("%d of %d are safe after %d syncs", st.Durable, st.Seq, st.Syncs-began)
 		}
 		must(t, j.Close())

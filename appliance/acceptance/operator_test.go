@@ -152,7 +152,9 @@ exec cat`, dir, binary)
 
 	c.tour()
 	c.press("5")
-	c.sees(`▶ u\d+ `, `u\d+ .*talking`) // the oldest one may have ended by now
+	for c.sees(`▶ u\d+ .*(talking|ended)`)[1] == "ended" { // it was the oldest one
+		c.press("Down")
+	}
 	c.keep("Calls")
 	c.press("Enter")
 	c.sees(`▶.* INVITE .*├─*▶├─*▶`, `200 OK`, `x export to files`)

@@ -30,6 +30,7 @@ type sipp struct {
 	rows     [][]string        // fields of the scenario, a row for each call; none for one that waits
 	calls    int               // to make or to take
 	rate     int               // of calls, a second
+	atOnce   int               // calls that may be under way; 0: any number
 	trace    bool              // write every message to the file messages
 }
 
@@ -64,6 +65,9 @@ func (s sipp) start(t testing.TB) *sippRun {
 		"-sf", "scenario.xml", "-i", s.at.Addr().String(), "-p", strconv.Itoa(int(s.at.Port())), "-bind_local",
 		"-m", strconv.Itoa(s.calls), "-timeout", strconv.Itoa(int(sippLimit.Seconds())), "-timeout_error",
 		"-nostdin", "-trace_stat", "-stf", "figures.csv", "-fd", "1", "-trace_err", "-error_file", "errors",
+	}
+	if s.atOnce > 0 {
+		args = append(args, "-l", strconv.Itoa(s.atOnce))
 	}
 	if s.trace {
 		args = append(args, "-trace_msg", "-message_file", "messages")
@@ -255,7 +259,11 @@ func TestSippRegistersAThousandUsersWhoCallEachOther(t *testing.T) {
 	began, term := time.Now(), status().Term
 	var runs []*sippRun
 	for _, d := range all {
-		runs = append(runs, d.registration(d.users, 600, 15).start(t))
+		// Three nodes with the race detector need both cores for this rate. A slower machine
+		// is to take longer, and not to be tried under overload, where 503 is right.
+		s := d.registration(d.users, 600, 15)
+		s.atOnce = 5
+		runs = append(runs, s.start(t))
 	}
 	finish(runs)
 	t.Logf("%d registrations took %v", desks*each, time.Since(began))
