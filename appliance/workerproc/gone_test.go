@@ -172,7 +172,7 @@ func TestStrangersCannotClaimToBeInADialog(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := e.class(m, tt.from, admission.Entry{}); got != tt.want {
+			if got := admission.ClassOf(m, e.proof(m, tt.from, admission.Entry{})); got != tt.want {
 				t.Errorf("%s: class %v, want %v", tt.name, got, tt.want)
 			}
 		}

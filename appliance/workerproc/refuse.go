@@ -20,6 +20,7 @@ const (
 // overload is what a process knows of what it lets in.
 type overload struct {
 	recent  admission.Recent
+	ration  admission.Ration
 	refused chan struct{} // capacity 1: something was
 
 	// Registrations also wait for disks and controllers, which the event router does not
@@ -43,14 +44,18 @@ func (p *Process) offer(key uint64, ev event) {
 			entry = p.overload.recent.Look(ev.msg, ev.at)
 		}
 	}
-	class := ev.eng.class(ev.msg, ev.from, entry)
+	proof := ev.eng.proof(ev.msg, ev.from, entry)
+	class := admission.ClassOf(ev.msg, proof)
 	if ev.from.Group != 0 {
 		class = min(class, eventrouter.ReRegister) // it was let in elsewhere, and has cost something
+	}
+	spare := func() bool {
+		return p.overload.ration.Take(class, ev.from.Flow.Remote, proof.Bound, time.Now())
 	}
 	if class == eventrouter.Register && p.crowded() {
 		p.overload.crowded.Store(int64(ev.came + eventrouter.StrictFor))
 		p.router.Refused(class)
-	} else if p.router.Offer(key, class, ev, 0) == nil {
+	} else if p.router.OfferSparing(key, class, ev, spare) == nil {
 		entry.Admit()
 		return
 	}
@@ -67,14 +72,14 @@ func (p *Process) offer(key uint64, ev event) {
 	}
 }
 
-// class says what may be shed first.
-func (e *engine) class(m *sipmsg.Message, from transaction.Peer, entry admission.Entry) eventrouter.Class {
+// proof is what speaks for a message.
+func (e *engine) proof(m *sipmsg.Message, from transaction.Peer, entry admission.Entry) admission.Proof {
 	proof := admission.Proof{Token: true, Entry: entry}
 	if from.Group == 0 && m.IsRequest() {
 		proof.Bound = e.bound(from.Flow)
 		_, proof.Token = e.p.tables.token(m)
 	}
-	return admission.ClassOf(m, proof)
+	return proof
 }
 
 // fresh reports whether a predecessor may have let in what is repeated now.

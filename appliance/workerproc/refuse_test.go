@@ -131,6 +131,14 @@ func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
 		{"subscriptions", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
 			return frame(group, flow, "SUBSCRIBE", callID)
 		}},
+		{"calls", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
+			return frame(group, flow, "INVITE", callID)
+		}},
+		{"emergency calls", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
+			s := frame(group, flow, "INVITE", callID)
+			s.Raw = bytes.Replace(s.Raw, []byte("sip:ims.test "), []byte("urn:service:sos "), 1)
+			return s
+		}},
 		{"the end of calls that there are not", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
 			return tagged(frame(group, flow, "BYE", callID))
 		}},
@@ -153,6 +161,7 @@ func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
 				w.at("n2", func(f *fakeFront) { f.wire = nil })
 				for _, s := range []*link.SIP{
 					frame(g, known, "REGISTER", "again"), tagged(frame(g, known, "BYE", "bye", route)), frame(g, known, "INVITE", "call"),
+					frame(g, known, "MESSAGE", "text"),
 				} {
 					if err := w.fronts["n2"].conn.SendSIP(s); err != nil {
 						t.Fatal(err)
@@ -164,7 +173,7 @@ func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
 				}
 				release()
 				answers := w.answers()
-				for call, want := range map[string]string{"again": "401", "bye": "481", "call": "404"} {
+				for call, want := range map[string]string{"again": "401", "bye": "481", "call": "404", "text": "404"} {
 					if got := answers[call]; got != want {
 						t.Errorf("%s was answered %q, want %s", call, got, want)
 					}
@@ -199,7 +208,7 @@ func TestAPhoneThatIsRegisteredGoesBeforeOthers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := p.engine(g).class(m, peerAt(flowAt("n1", tt.port)), admission.Entry{}); got != tt.want {
+			if got := admission.ClassOf(m, p.engine(g).proof(m, peerAt(flowAt("n1", tt.port)), admission.Entry{})); got != tt.want {
 				t.Errorf("%s: class %v, want %v", tt.name, got, tt.want)
 			}
 		}

@@ -32,6 +32,7 @@ const (
 // overload is what a front needs to refuse requests in the place of worker processes.
 type overload struct {
 	recent admission.Recent
+	ration admission.Ration
 	gates  atomic.Pointer[map[string]gate] // by node
 	last   atomic.Int64                    // when a request was refused, Unix milliseconds
 
@@ -98,7 +99,7 @@ func (r *receiver) admit(d dispatch.Decision) (bool, loss) {
 	_, routed := dispatch.Token(m, r.tokens(r.state))
 	switch class := admission.ClassOf(m, admission.Proof{Bound: r.from.Flow != 0, Token: routed, Entry: entry}); {
 	case class == eventrouter.Dialog:
-	case gate.classes.Has(class):
+	case gate.classes.Has(class) && !o.ration.Take(class, r.flow.Remote, r.from.Flow != 0, r.now):
 		r.count.shed[class].Add(1)
 		if (r.stream != nil && !entry.Known || !entry.Repeat) && m.Method() != "ACK" && m.Method() != "CANCEL" {
 			r.refuse(gate.loss)

@@ -66,7 +66,14 @@ func TestOverloadIsRefusedBeforeALinkIsUsed(t *testing.T) {
 	f.Overload("a", classes, 40)
 	check("a registration at another node", fate(stranger, "REGISTER", "begun", alice), "delivered")
 	f.Overload("b", classes, 40)
+	for i := range 50 {
+		check("the ration of a phone", fate(known, "INVITE", fmt.Sprint("ration", i)), "delivered")
+		check("that of a stranger", fate(stranger, "REGISTER", fmt.Sprint("strange", i), alice), "delivered")
+	}
 	check("a call", fate(known, "INVITE", "new"), refused)
+	modest := newPhone(t)
+	f.Bind(modest.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+	check("one of a phone that sends little", fate(modest, "INVITE", "modest"), "delivered")
 	check("the ACK of that", fate(known, "ACK", "new", tagged+last.ToTag()), "silence")
 	check("a peer with overload control", fate(known, "INVITE", "oc", `Via: SIP/2.0/UDP 127.0.0.1;rport;branch=z9hG4bK1;oc;oc-algo="loss"`), "less by 40")
 	check("a repeat of what is under way", fate(known, "INVITE", "old"), "delivered")

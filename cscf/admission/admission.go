@@ -6,7 +6,7 @@
 //
 // Invariants: nothing that a sender can simply write, as a To tag or credentials, makes
 // a request matter more, but for an emergency URN; memory is fixed; a request that was
-// let in is known again for as long as it may be repeated.
+// let in is known again for as long as it may be repeated; each class keeps a Ration.
 //
 // Failure mode: of very many requests some are taken for repeats, so they are dropped
 // where they would have been answered 503.

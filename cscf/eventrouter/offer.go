@@ -21,6 +21,16 @@ func (o *offer[E]) settle(err error) { o.done <- err }
 // only at the hard limit, with ErrHardLimit. Once Close has begun it returns
 // ErrClosed.
 func (r *Router[E]) Offer(key uint64, c Class, e E, wait time.Duration) error {
+	return r.offer(key, c, e, wait, nil)
+}
+
+// OfferSparing is Offer without a wait, but an event that would be shed is taken if spare
+// says so, up to half of Config.HardLimit. spare must not use the router.
+func (r *Router[E]) OfferSparing(key uint64, c Class, e E, spare func() bool) error {
+	return r.offer(key, c, e, 0, spare)
+}
+
+func (r *Router[E]) offer(key uint64, c Class, e E, wait time.Duration, spare func() bool) error {
 	s, c := &r.shards[r.Shard(key)], c.valid()
 	r.mu.Lock()
 	if r.draining {
@@ -29,7 +39,7 @@ func (r *Router[E]) Offer(key uint64, c Class, e E, wait time.Duration) error {
 	}
 	r.stats.Offered[c]++
 	switch {
-	case r.admits(s, c):
+	case r.admits(s, c), spare != nil && r.queued < r.cfg.HardLimit/2 && s.box.n < r.cfg.Mailbox && spare():
 		if s.box.n >= r.cfg.Mailbox || r.queued >= r.limits[Emergency] {
 			r.stats.Overflows++
 		}
