@@ -69,13 +69,13 @@ func (r *Replicated) step() time.Duration {
 				m.send.Tick(r.clock.Now(now), held{r.j, m.Group})
 			}
 		}
-		r.nextTick = now.Add(pair.Heartbeat)
+		r.nextTick = nextBeat(now)
 		r.settle(now)
 		r.prove()
 	}
 	beat := !now.Before(r.nextBeat)
 	if beat {
-		r.nextBeat = now.Add(pair.Heartbeat)
+		r.nextBeat = nextBeat(now)
 	}
 	for _, m := range r.members {
 		r.commit(now, m)
@@ -94,6 +94,12 @@ func (r *Replicated) step() time.Duration {
 		r.o.Send(o.node, o.msg)
 	}
 	return wait
+}
+
+// nextBeat is the next multiple of pair.Heartbeat, when the process is woken for its other
+// heartbeats anyway.
+func nextBeat(now time.Time) time.Time {
+	return now.Add(pair.Heartbeat - now.Sub(now.Truncate(pair.Heartbeat)))
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -14,6 +14,7 @@ import (
 
 	"bellwether/appliance/hostaddr"
 	"bellwether/appliance/workerlink"
+	"bellwether/controller/cadence"
 	"bellwether/controller/failover"
 	"bellwether/controller/front"
 	"bellwether/controller/link"
@@ -22,7 +23,8 @@ import (
 )
 
 const (
-	settleEvery = 20 * time.Millisecond
+	settleEvery  = 20 * time.Millisecond
+	settledEvery = 50 * time.Millisecond
 	// keepFor is the lifetime of an address that this node added: if the
 	// process hangs, the kernel takes it away. It is less than FrontAlone.
 	keepFor   = 2 * time.Second
@@ -76,6 +78,7 @@ type addresses struct {
 	ends   func() time.Duration // when the front's lease does, 0 if it never had one
 	await  func(ctx context.Context, ok func(*state.State) bool) (*state.State, error)
 
+	changed  chan struct{}             // capacity 1: run is to look at once
 	worker   atomic.Pointer[link.Conn] // that told of the lease
 	until    atomic.Int64              // end of the own worker process's lease
 	extended atomic.Bool               // by its standby's word
@@ -127,7 +130,8 @@ func (at *addition) tell(now time.Duration) bool {
 
 func newAddresses(p *Process, failed func(error)) *addresses {
 	return &addresses{
-		p: p, host: hostaddr.Here(), own: entries(p.cfg), failed: failed, began: lease.Now(), lost: lease.Now(), added: map[netip.Addr]*addition{},
+		changed: make(chan struct{}, 1),
+		p:       p, host: hostaddr.Here(), own: entries(p.cfg), failed: failed, began: lease.Now(), lost: lease.Now(), added: map[netip.Addr]*addition{},
 		state: func() *state.State { return p.ctl.State() }, ends: func() time.Duration { return p.overseer.front.Ends() },
 		await: func(ctx context.Context, ok func(*state.State) bool) (*state.State, error) {
 			return p.ctl.Wait(ctx, ok)
@@ -147,6 +151,14 @@ func (a *addresses) leased(c *link.Conn, m workerlink.LeaseMsg) {
 func (a *addresses) gone(c *link.Conn) {
 	if a.worker.CompareAndSwap(c, nil) {
 		a.until.Store(0)
+		a.look()
+	}
+}
+
+func (a *addresses) look() {
+	select {
+	case a.changed <- struct{}{}:
+	default:
 	}
 }
 
@@ -173,12 +185,9 @@ func (a *addresses) may(now time.Duration) bool {
 
 // run works until ctx ends, and then takes away what it added.
 func (a *addresses) run(ctx context.Context) {
-	tick := time.NewTicker(settleEvery)
-	defer tick.Stop()
-	moved := make(chan struct{}, 1)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { a.watch(ctx, moved) })
+	wg.Go(func() { a.watch(ctx) })
 	defer func() {
 		for ip, at := range a.added {
 			_ = a.host.Drop(ip, at.index) // it goes by itself
@@ -190,24 +199,30 @@ func (a *addresses) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-		case <-moved:
+		case <-cadence.After(a.period(lease.Now())):
+		case <-a.changed:
 		}
 	}
 }
 
+// period is how often to look: less so while all is in place and no lease can end before
+// the next look.
+func (a *addresses) period(now time.Duration) time.Duration {
+	if a.at != nil && len(a.stands) == 0 && now+settledEvery < min(a.ends(), time.Duration(a.until.Load())) {
+		return settledEvery
+	}
+	return settleEvery
+}
+
 // watch tells at once when the state gives this node other addresses than before.
-func (a *addresses) watch(ctx context.Context, moved chan<- struct{}) {
+func (a *addresses) watch(ctx context.Context) {
 	for had := a.wanted(a.state()); ; {
 		st, err := a.await(ctx, func(st *state.State) bool { return !slices.Equal(a.wanted(st), had) })
 		if err != nil {
 			return
 		}
 		had = a.wanted(st)
-		select {
-		case moved <- struct{}{}:
-		default:
-		}
+		a.look()
 	}
 }
 

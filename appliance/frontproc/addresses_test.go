@@ -161,9 +161,10 @@ func TestANodeLearnsAtOnceOfAnAddressThatItIsGiven(t *testing.T) {
 		return nil, context.Canceled
 	}
 	moved, done := make(chan struct{}, 1), make(chan struct{})
+	a.changed = moved
 	go func() {
 		defer close(done)
-		a.watch(t.Context(), moved)
+		a.watch(t.Context())
 	}()
 	for i, tt := range []struct {
 		name string

@@ -10,6 +10,7 @@ import (
 
 	"bellwether/appliance/workerlink"
 	"bellwether/controller/api"
+	"bellwether/controller/cadence"
 	"bellwether/controller/plan"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
@@ -69,13 +70,11 @@ func (a *alone) msg() workerlink.AloneMsg {
 // run tells the own worker process, before each of its leases ends, who may go
 // on, and takes that back once there is a leader.
 func (a *alone) run(ctx context.Context) {
-	tick := time.NewTicker(lease.RenewEvery)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(lease.RenewEvery):
 		}
 		marks := a.list()
 		if len(marks) == 0 {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/appliance/workerlink"
+	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
 	"bellwether/controller/state"
@@ -22,10 +23,10 @@ const (
 	// for it: a busy leader is late with each of them, and must not lose them all.
 	beatWithin = 600 * time.Millisecond
 	maxBeats   = 8 // questions under way
-	// verifyEvery is how often at most a majority is asked who leads. What is
-	// asked in between waits and shares the answer; since leases count from the
+	// gatherFor is how long a question for a lease waits for the others, which are asked
+	// at the same instant, to share one answer of a majority. Since leases count from the
 	// question, nobody's is over later for that.
-	verifyEvery  = 40 * time.Millisecond
+	gatherFor    = 5 * time.Millisecond
 	letGoWithin  = 1500 * time.Millisecond
 	serveWithin  = 2 * time.Second // for a worker process to say that it serves what it was given
 	lookEvery    = time.Millisecond
@@ -164,7 +165,7 @@ func (o *overseer) followed(node string, f consensus.Followed) {
 func (o *overseer) pause(r *reign) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now, pause := lease.Now(), stepEvery
+	now, pause := lease.Now(), time.Until(cadence.Next(time.Now(), stepEvery))
 	for n := range o.ctl.State().Nodes() {
 		for _, g := range []*lease.Grantor{r.workers, r.fronts} {
 			if left := g.Ends(n.Name) - now; left > 0 {
@@ -328,8 +329,6 @@ func (o *overseer) view(r *reign, now time.Duration) failover.View {
 // grant answers questions for leases, as many as wait at once with one answer of
 // a majority that this controller leads.
 func (o *overseer) grant(r *reign) {
-	pause := time.NewTimer(0)
-	defer pause.Stop()
 	for {
 		var waiting []*renewal
 		select {
@@ -339,11 +338,10 @@ func (o *overseer) grant(r *reign) {
 			return
 		}
 		select {
-		case <-pause.C:
+		case <-time.After(gatherFor):
 		case <-r.ctx.Done():
 			return
 		}
-		pause.Reset(verifyEvery)
 		for len(r.renewals) > 0 {
 			waiting = append(waiting, <-r.renewals)
 		}
@@ -433,8 +431,6 @@ func (o *overseer) beat(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	slots := make(chan struct{}, maxBeats)
-	tick := time.NewTicker(lease.RenewEvery)
-	defer tick.Stop()
 	for {
 		select {
 		case slots <- struct{}{}:
@@ -447,7 +443,7 @@ func (o *overseer) beat(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(lease.RenewEvery):
 		}
 	}
 }

@@ -37,10 +37,10 @@ var imports = map[string][]string{
 	"controller/...":   {"controller/...", "cscf/sipmsg", "cscf/token"},
 	"controller/admin": {"controller/api"},
 	"controller/api":   {},
-	"controller/link":  {"controller/crew", "controller/wire", "cscf/sipmsg"},
+	"controller/link":  {"controller/cadence", "controller/crew", "controller/wire", "cscf/sipmsg"},
 	"controller/wire":  {},
 	"controller/front": {"controller/...", "cscf/sipmsg", "cscf/token", "cscf/admission", "cscf/eventrouter"},
-	"controller/mesh":  {},
+	"controller/mesh":  {"controller/cadence", "controller/wire"},
 	"controller/state": {},
 	"cscf/...":         {"cscf/sipmsg", "controller/state"},
 	"cscf/admission":   {"cscf/sipmsg", "cscf/eventrouter"},
@@ -65,6 +65,7 @@ var imports = map[string][]string{
 	"tui/...":          {"tui/...", "controller/api"},
 	"tui/people":       {"tui/...", "controller/api", "controller/provisioning"},
 
+	"controller/cadence":      {},
 	"controller/provisioning": {"controller/api", "cscf/sipmsg", "cscf/digest", "cscf/aka"},
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/appliance/workerlink"
+	"bellwether/controller/cadence"
 	"bellwether/cscf/eventrouter"
 	"bellwether/ha/lease"
 )
@@ -35,8 +36,6 @@ const (
 // does nothing any more does not ask: somebody else is to take over.
 func (p *Process) renew(ctx context.Context) {
 	slots := make(chan struct{}, maxRenewals)
-	tick := time.NewTicker(lease.RenewEvery)
-	defer tick.Stop()
 	var answered atomic.Bool // the last question has an answer
 	answered.Store(true)
 	prefer, leased, shard := 0, false, 0
@@ -79,7 +78,7 @@ func (p *Process) renew(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-p.linked:
-		case <-tick.C:
+		case <-cadence.After(lease.RenewEvery):
 		}
 	}
 }

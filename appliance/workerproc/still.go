@@ -2,9 +2,9 @@ package workerproc
 
 import (
 	"context"
-	"time"
 
 	"bellwether/appliance/workerlink"
+	"bellwether/controller/cadence"
 	"bellwether/ha/lease"
 )
 
@@ -15,10 +15,8 @@ const stillAfter = 5
 // watch finds out whether the own front stands still, until its link ends. The leader
 // cannot tell that from one that is busy, or cut off from it alone.
 func (l *links) watch(ctx context.Context, f *front) {
-	tick := time.NewTicker(lease.RenewEvery)
-	defer tick.Stop()
 	answered := make(chan struct{}, 1)
-	for owed := 0; ; {
+	for owed, tick := 0, cadence.After(lease.RenewEvery); ; {
 		select {
 		case <-f.Done():
 			return
@@ -26,7 +24,8 @@ func (l *links) watch(ctx context.Context, f *front) {
 			return
 		case <-answered:
 			owed = 0
-		case <-tick.C:
+		case <-tick:
+			tick = cadence.After(lease.RenewEvery)
 			owed++
 			go f.ping(ctx, answered)
 		}

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/cadence"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -149,7 +151,7 @@ func heartbeat(a *raft.AppendEntriesRequest) bool {
 // member, one after the other.
 func (p *patient) pace(id raft.ServerID) {
 	p.mu.Lock()
-	early := beatEvery - time.Since(p.beat[id])
+	early := time.Until(cadence.Next(p.beat[id], beatEvery))
 	p.mu.Unlock()
 	if early > 0 {
 		select {

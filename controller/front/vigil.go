@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"bellwether/controller/cadence"
 )
 
 const (
@@ -75,14 +77,12 @@ func (f *Front) thaw(now time.Duration) {
 // watch ticks until Close. It also finds out what a new cluster state changes,
 // where no message does.
 func (f *Front) watch() {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
 	v := &f.vigil
 	for {
 		select {
 		case <-f.ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(watchEvery):
 		}
 		f.routed(f.cluster.State())
 		if f.heard == nil {

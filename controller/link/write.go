@@ -3,6 +3,8 @@ package link
 import (
 	"fmt"
 	"time"
+
+	"bellwether/controller/cadence"
 )
 
 const (
@@ -93,15 +95,14 @@ func (c *Conn) signal() {
 // write sends whatever has gathered in the queue, as few writes as it takes, and a
 // keep-alive at each interval.
 func (c *Conn) write() error {
-	tick := time.NewTicker(c.o.Alive)
-	defer tick.Stop()
-	for {
+	for tick := cadence.After(c.o.Alive); ; {
 		select {
 		case <-c.wake:
 			if err := c.flush(); err != nil {
 				return fmt.Errorf("write link: %w", err)
 			}
-		case <-tick.C:
+		case <-tick:
+			tick = cadence.After(c.o.Alive)
 			c.mu.Lock()
 			if len(c.queue) == 0 && !c.busy && cap(c.queue)+cap(c.spare) > writeChunk {
 				c.queue, c.spare = nil, nil // the link is quiet: what a burst needed is let go

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"bellwether/controller/wire"
 )
 
 // Which part of what is left of its certificates a connection lives. The side
@@ -31,7 +33,7 @@ type tracked struct {
 }
 
 func (m *Mesh) track(raw net.Conn, hop, round string) (*tracked, error) {
-	c := &tracked{Conn: raw, mesh: m, hop: hop, round: round}
+	c := &tracked{Conn: wire.NewStream(raw), mesh: m, hop: hop, round: round}
 	m.mu.Lock()
 	closed := m.closed
 	if !closed {

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"bellwether/controller/cadence"
 )
 
 const (
@@ -143,13 +145,11 @@ func (w *way) clock() time.Duration { return time.Since(w.began) }
 
 // run looks at the answers until ctx ends.
 func (w *way) run(ctx context.Context) {
-	tick := time.NewTicker(pingEvery / 2)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(pingEvery / 2):
 		}
 		w.mu.Lock()
 		now := w.clock()
@@ -274,8 +274,6 @@ func (w *way) ping(ctx context.Context, c net.Conn, via string) (answered bool) 
 			w.heard(via, time.Duration(binary.BigEndian.Uint64(b[:])))
 		}
 	})
-	tick := time.NewTicker(every)
-	defer tick.Stop()
 	var b [pingLen]byte
 	for begun := w.clock(); ; {
 		now := w.clock()
@@ -292,7 +290,7 @@ func (w *way) ping(ctx context.Context, c net.Conn, via string) (answered bool) 
 			return answered
 		}
 		select {
-		case <-tick.C:
+		case <-cadence.After(every):
 		case <-ended:
 			return answered
 		case <-ctx.Done():

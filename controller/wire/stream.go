@@ -10,13 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Stream is a connection with a cheaper Read, and with Offer. One goroutine may read
-// while another one writes.
+// Stream is a connection with a cheaper Read and Write, and with Offer. One goroutine may
+// read while another one writes.
 type Stream struct {
 	net.Conn
 	raw     syscall.RawConn // nil: it is no socket
 	in, out transfer
 	read    func(fd uintptr) bool
+	write   func(fd uintptr) bool
 	offer   func(fd uintptr)
 }
 
@@ -48,6 +49,10 @@ func NewStream(nc net.Conn) *Stream {
 		return s.in.errno != unix.EAGAIN
 	}
 	s.offer = func(fd uintptr) { s.out.do(unix.SYS_SENDTO, fd, unix.MSG_NOSIGNAL) }
+	s.write = func(fd uintptr) bool {
+		s.offer(fd)
+		return s.out.errno != unix.EAGAIN
+	}
 	return s
 }
 
@@ -69,6 +74,22 @@ func (s *Stream) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	return s.in.n, nil
+}
+
+// Write implements io.Writer.
+func (s *Stream) Write(p []byte) (n int, err error) {
+	if s.raw == nil {
+		return s.Conn.Write(p)
+	}
+	order.Add(1)
+	for ; n < len(p) && err == nil; n += s.out.n {
+		s.out = transfer{bytes: p[n:]}
+		if err = s.raw.Write(s.write); err == nil && s.out.errno != 0 {
+			err = s.out.errno
+		}
+	}
+	s.out.bytes = nil
+	return n, err
 }
 
 // Offer writes as much as there is room for now, and returns how many bytes. What is

@@ -2,11 +2,13 @@ package wire
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
 	"os"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -97,5 +99,29 @@ func TestAStreamTakesWhatFitsAndNeverWaits(t *testing.T) {
 	a.Close()
 	if got, err := io.ReadAll(b); err != nil || len(got) == 0 || !bytes.Equal(got, taken) || a.Offer(text) != 0 {
 		t.Errorf("%d of %d bytes came, %v", len(got), len(taken), err)
+	}
+}
+
+func TestAStreamIsAConnection(t *testing.T) {
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer l.Close()
+	near, far := must(net.Dial("tcp", l.Addr().String())), must(l.Accept())
+	defer near.Close()
+	s, sent, got := NewStream(near), make([]byte, 48<<20), make([]byte, 48<<20) // more than the kernel holds
+	_, _ = rand.Read(sent)
+	_ = s.SetWriteDeadline(time.Now().Add(50 * time.Millisecond))
+	n, err := s.Write(sent)
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("to one who does not read: %d bytes, %v", n, err)
+	}
+	_ = s.SetWriteDeadline(time.Time{})
+	var reader sync.WaitGroup
+	reader.Go(func() { _, _ = io.ReadFull(NewStream(far), got); far.Close() })
+	rest, err := s.Write(sent[n:])
+	if reader.Wait(); err != nil || n+rest != len(sent) || !bytes.Equal(got, sent) {
+		t.Errorf("%d and %d bytes were written, %v; or others have come", n, rest, err)
+	}
+	if _, err := s.Write(sent); !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("to one who is gone: %v", err)
 	}
 }
