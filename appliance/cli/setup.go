@@ -185,7 +185,7 @@ func (a *app) printInstalled(cfg *config.Config, r installed) error {
 	if a.json {
 		return a.print(r)
 	}
-	fmt.Fprintf(a.out, "%s\nWhen the cluster serves:\n  bellwether subscriber add alice@%s\n  bellwether tui\n  copy %s to a safe place; backups need it\n",
+	fmt.Fprintf(a.out, "%s\nNext, with a majority of the nodes there:\n  bellwether subscriber add alice@%s\n  bellwether tui\n  copy %s to a safe place; backups need it\n",
 		&text, cfg.SIP.Domain, backup.KeyFile(cfg.Node.DataDir))
 	return nil
 }

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	maxClaims = 32
+	maxClaims  = 32
+	aliveEvery = 400 * time.Millisecond
 	// longest is the longest lease. The kernel is given as much, so an address goes also
 	// where the helper is gone.
 	longest = 2 * time.Second
@@ -25,8 +26,8 @@ const (
 // Help gives the machine the addresses that have a lease file in dir, until ctx ends, and
 // takes each away when its file goes or is stale. Who writes the files is not trusted with
 // more: an address that somebody else has set up is never touched. What goes wrong with an
-// address is told to warn.
-func Help(ctx context.Context, dir string, warn func(error)) error {
+// address is told to warn. It calls alive at least twice a second.
+func Help(ctx context.Context, dir string, warn func(error), alive func()) error {
 	fd, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
 	if err != nil {
 		return fmt.Errorf("watch %s: %w", dir, err)
@@ -38,8 +39,8 @@ func Help(ctx context.Context, dir string, warn func(error)) error {
 	}
 	defer context.AfterFunc(ctx, func() { news.Close() })()
 	h := helper{host: Kernel{}, find: Find, warn: warn, held: map[netip.Addr]claim{}}
-	for events := make([]byte, 4096); ctx.Err() == nil; {
-		_ = news.SetReadDeadline(time.Now().Add(h.settle(claims(dir), lease.Now())))
+	for events := make([]byte, 4096); ctx.Err() == nil; alive() {
+		_ = news.SetReadDeadline(time.Now().Add(min(h.settle(claims(dir), lease.Now()), aliveEvery)))
 		_, _ = news.Read(events) // whatever it was, everything is looked at
 	}
 	return nil // the next helper goes on with the addresses, or their lifetime ends

@@ -43,7 +43,7 @@ func TestALifeOfThreeMachines(t *testing.T) {
 		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"taken back", l.takenBack}, {"wizard", l.wizard},
 		{"bad answers", l.badAnswers}, {"join", l.join}, {"first call", l.firstCall}, {"tools", l.tools},
 		{"power cut", l.powerCut}, {"new package", l.newPackage}, {"upgrade", l.upgrade}, {"downgrade", l.downgrade},
-		{"backup and purge", l.purge}, {"restore", l.restore}, {"stale lease", l.staleLease},
+		{"backup and purge", l.purge}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},
 		{"scripted", l.scripted}, {"idle", l.idle},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -287,6 +287,15 @@ func (l *life) staleLease(t *testing.T) {
 	})
 	eventually(t, "it goes", present(false))
 	m.do(t, "ip address; journalctl --sync; journalctl --unit bellwether-addresses", "192.0.2.2/24", "somebody else")
+}
+
+func (l *life) hungHelper(t *testing.T) {
+	const pid = mainPID + "-addresses"
+	hung := l.n1.do(t, "systemctl kill --signal STOP bellwether-addresses; "+pid)
+	eventually(t, "another helper holds the address", func() error {
+		_, err := l.n1.try(fmt.Sprintf("test $(%[1]s) != %[2]s; test $(%[1]s) != 0; ip address | grep %[3]s/", pid, strings.TrimSpace(hung), l.n1.service()))
+		return err
+	})
 }
 
 // scripted begins anew, without a terminal, and says how long it is until the first call.

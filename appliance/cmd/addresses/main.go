@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/coreos/go-systemd/v22/daemon"
+
 	"bellwether/appliance/hostaddr"
 )
 
@@ -19,7 +21,8 @@ func main() {
 		os.Exit(2)
 	}
 	warn := func(err error) { fmt.Fprintln(os.Stderr, err) }
-	if err := hostaddr.Help(context.Background(), os.Args[1], warn); err != nil {
+	alive := func() { _, _ = daemon.SdNotify(false, daemon.SdNotifyWatchdog) } // else it is started anew
+	if err := hostaddr.Help(context.Background(), os.Args[1], warn, alive); err != nil {
 		warn(err)
 		os.Exit(1)
 	}
