@@ -105,7 +105,8 @@ func (l *Layer) receive(m *sipmsg.Message, from Peer) {
 		return
 	}
 	if from.Group == 0 {
-		via = l.control(m, stamp(m, via, from))
+		via = stamp(m, via, from)
+		unoffer(m, via)
 	}
 	via = l.anyOf(via, from)
 	k := serverKey(m, via, from)
@@ -218,7 +219,7 @@ func (l *Layer) forget(s *server) {
 func (l *Layer) answer(m *sipmsg.Message, via sipmsg.Via, from Peer, status int) {
 	l.answered(from, status)
 	resp := m.Response(status, "", l.digest(forTag, m, via, 0))
-	l.env.Send(responsePeer(via, from), resp.Bytes())
+	l.env.Send(responsePeer(via, from), l.advised(resp, via, from))
 }
 
 func (l *Layer) answered(from Peer, status int) {
@@ -334,7 +335,7 @@ func (l *Layer) Relay(m *sipmsg.Message, to Peer) {
 // RelayResponse sends m, whose top Via is the receiver's, without state.
 func (l *Layer) RelayResponse(m *sipmsg.Message, to Peer) {
 	defer l.leave(l.enter())
-	l.env.Send(to, m.Bytes())
+	l.env.Send(to, l.advised(m, sipmsg.Via{}, to))
 }
 
 // Unreachable ends the branches that wait for their first response from a

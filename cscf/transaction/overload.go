@@ -4,21 +4,26 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// control writes into the Via of a request from the wire by how much its client
-// is to send less, if it offers overload control by loss (RFC 7339 §4). All
-// responses repeat the Via; of a late one the client knows by oc-seq that it is
-// out of date. What else the client wrote there is removed.
-func (l *Layer) control(m *sipmsg.Message, via sipmsg.Via) sipmsg.Via {
-	switch without := via.WithoutOverload(); {
-	case without == via:
-		return via
-	case l.cfg.Loss != nil && via.OffersLoss():
-		via = via.WithLoss(l.cfg.Loss(), l.env.Now())
-	default:
-		via = without
+// unoffer takes overload control out of the top Via of a message, which is via: it is a matter
+// between two neighbours (RFC 7339 §5.6).
+func unoffer(m *sipmsg.Message, via sipmsg.Via) {
+	if without := via.WithoutOverload(); without != via {
+		m.ReplaceTop(sipmsg.ViaHeader, without.String())
 	}
-	m.ReplaceTop(sipmsg.ViaHeader, via.String())
-	return via
+}
+
+// advised is a response as it goes to a peer whose request had that Via. If it offers
+// overload control by loss, it is told by how much to send less now (RFC 7339 §5.2). What
+// those further on have written there it would take for our word (§5.4, §11).
+func (l *Layer) advised(resp *sipmsg.Message, asked sipmsg.Via, to Peer) []byte {
+	if to.Group == 0 {
+		if via, _ := resp.TopVia(); l.cfg.Loss != nil && asked.OffersLoss() {
+			resp.ReplaceTop(sipmsg.ViaHeader, via.WithLoss(l.cfg.Loss(), l.env.Now()).String())
+		} else {
+			unoffer(resp, via)
+		}
+	}
+	return resp.Bytes()
 }
 
 // refuse answers a request without state that there is no room for. A client that
@@ -28,10 +33,10 @@ func (l *Layer) refuse(m *sipmsg.Message, via sipmsg.Via, from Peer) {
 	l.answered(from, 503)
 	tag := l.digest(forTag, m, via, 0)
 	resp := m.Response(503, "", tag)
-	if loss, told := via.Params.Value("oc"); !told || loss == "0" {
+	if l.cfg.Loss == nil || !via.OffersLoss() || l.cfg.Loss() == 0 {
 		resp.RetryLater()
 	}
-	l.env.Send(responsePeer(via, from), resp.Bytes())
+	l.env.Send(responsePeer(via, from), l.advised(resp, via, from))
 }
 
 // Refuse answers a request from the wire that came to no layer, since there is no
@@ -43,5 +48,5 @@ func Refuse(cfg Config, env Env, m *sipmsg.Message, from Peer) {
 		return
 	}
 	l := &Layer{cfg: cfg, env: env}
-	l.refuse(m, l.control(m, stamp(m, via, from)), from)
+	l.refuse(m, stamp(m, via, from), from)
 }

@@ -47,6 +47,30 @@ func TestOverloadControlIsAnsweredOnlyWhereItIsOffered(t *testing.T) {
 	}
 }
 
+// RFC 7339 (§5.4, §5.6): overload control is between neighbours: the called party sees nothing of it and cannot speak for us, and a late response tells how it is by then.
+func TestOverloadControlIsNotPassedOn(t *testing.T) {
+	for offer, want := range map[string]string{`;oc;oc-algo="loss"`: "30", "": ""} {
+		cfg, loss := testConfig, 10
+		cfg.Loss = func() int { return loss }
+		simulate(t, cfg, func(w *world) {
+			w.request = func(r *Request) { r.Forward(Forward{Groups: [][]Target{{{Message: r.Message.Clone(), To: bob}}}}) }
+			w.receive(alice, call{via: "SIP/2.0/UDP 198.51.100.1:5062" + offer + ";x=1"}.String())
+			invite := w.last(bob, "INVITE")
+			if strings.Contains(string(invite.Bytes()), ";oc") {
+				t.Errorf("the called party sees\n%s", invite.Bytes())
+			}
+			loss = 30
+			for _, status := range []int{180, 200} {
+				w.receive(bob, strings.Replace(string(invite.Response(status, "", "b").Bytes()), ";x=1", ";oc=100;oc=100;oc-validity=99999999;x=1", 1))
+				via, _ := w.last(alice, strconv.Itoa(status)+" INVITE").TopVia()
+				if got, _ := via.Params.Value("oc"); got != want || strings.Contains(string(via.Params), "99999999") {
+					t.Errorf("after the offer %q a %d says %s", offer, status, via.Params)
+				}
+			}
+		})
+	}
+}
+
 func TestAPeerHearsWhenThereIsNoOverload(t *testing.T) {
 	cfg := testConfig
 	cfg.Loss = func() int { return 0 }

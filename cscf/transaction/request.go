@@ -101,7 +101,7 @@ func (r *Request) ReplyStateless(status int, reason string, edit func(resp *sipm
 	r.layer.answered(r.From, status)
 	s := r.tx
 	s.terminate()
-	s.send(resp.Bytes())
+	s.send(r.layer.advised(resp, r.via, r.From))
 }
 
 // Pass sends upstream a response that Forward.Response held. A provisional
@@ -167,24 +167,24 @@ func (r *Request) respond(status int, reason string) *sipmsg.Message {
 
 // send sends m upstream; a final response closes the context.
 func (r *Request) send(m *sipmsg.Message) {
-	status, s := m.Status(), r.tx
+	status, s, raw := m.Status(), r.tx, r.layer.advised(m, r.via, r.From)
 	reason := ""
 	if status >= 200 && s.open() {
 		r.layer.answered(r.From, status)
 	}
 	switch {
 	case status < 200:
-		s.provisional(m.Bytes())
+		s.provisional(raw)
 		return
 	case s.invite() && status < 300:
-		s.success(m.Bytes())
+		s.success(raw)
 		reason = answeredElsewhere
 	case s.invite():
-		s.refuse(m.Bytes())
+		s.refuse(raw)
 	case status == 408:
 		s.silence()
 	default:
-		s.finish(status, m.Bytes())
+		s.finish(status, raw)
 	}
 	r.confirmCancel()
 	r.cancelLive(reason)

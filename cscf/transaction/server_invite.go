@@ -16,7 +16,7 @@ func (s *server) awaitTrying() {
 // sendTrying answers 100 if nothing was answered yet.
 func (s *server) sendTrying() {
 	if s.invite() && s.state == trying {
-		s.provisional(s.req.Message.Response(100, "", "").Bytes())
+		s.provisional(s.layer.advised(s.req.respond(100, ""), s.req.via, s.peer))
 	}
 }
 
