@@ -46,9 +46,9 @@ var (
 	Small = Machine{Cores: 4, Memory: 16 << 30, Use: 0.8}
 	// Measured are those of docs/benchmarks.md.
 	Measured = Costs{
-		Registration: 2500 * time.Microsecond, // go test -bench Registration ./appliance/acceptance; 14 % more for the partner
-		Call:         7100 * time.Microsecond, // go test -bench Call ./appliance/acceptance
-		Peer:         0.039,                   // go test -bench Idle ./appliance/acceptance: 7.7 % of a core with two others
+		Registration: 3800 * time.Microsecond, // bellwether bench register --nodes 3 --rate 400
+		Call:         7500 * time.Microsecond, // bellwether bench call --nodes 3 --rate 200
+		Peer:         0.027,                   // an idle node: 5.4 % of a core with two others
 
 		Subscriber: 230,       // bellwether bench scale: HSS and assignment
 		User:       1100,      // the same: store, P-CSCF and S-CSCF
