@@ -14,11 +14,13 @@ import (
 // RFC 5626 (§5.1, §5.3): a phone with two connections rings once, over the newest, and where that is gone over the other.
 func TestFlowsOfAPhone(t *testing.T) {
 	// flows registers two connections of bob's only phone; the second is newer.
-	flows := func(t *testing.T, c *ims) (first, second *Phone) {
+	flows := func(t *testing.T, c *ims, secure ...string) (first, second *Phone) {
 		for i, id := range []string{"1", "2"} {
 			addr := []string{"192.0.2.11:40011", "192.0.2.11:40012"}[i]
 			p := c.NewPhone([]string{"a", "b"}[i], addr, "bob", "sip:bob@ims.test")
-			p.Reconnect(addr)
+			if p.Reconnect(addr); slices.Contains(secure, id) {
+				p.Flow.Transport = sipmsg.TLS
+			}
 			p.Contact = `<sip:bob@10.0.0.7;transport=tcp;ob>;+sip.instance="<urn:uuid:1>";reg-id=` + id
 			resp := p.Register("Supported: path, outbound", "Call-ID: flow"+id)
 			if got := slices.Collect(resp.Elements(sipmsg.Require)); !slices.Equal(got, []string{"outbound"}) {
@@ -83,6 +85,19 @@ func TestFlowsOfAPhone(t *testing.T) {
 		c.ended(second)
 		first.Answer(first.Expect(0, "BYE"), 200)
 		alice.Expect(200, "BYE")
+	})
+	run(t, "a call over TLS does not go on in the clear", func(t *testing.T, c *ims) {
+		alice := c.alice()
+		registered(alice)
+		first, second := flows(t, c, "2")
+		invite := alice.Call("INVITE", "sip:bob@ims.test")
+		ok := second.Answer(second.Expect(0, "INVITE"), 200)
+		alice.Expect(200, "INVITE")
+		lose(c, second)
+		alice.Send(alice.InDialog("BYE", invite, ok))
+		c.ended(second)
+		c.Sleep(10 * time.Second)
+		first.Silent()
 	})
 	run(t, "no flow is left: 480 at once", func(t *testing.T, c *ims) {
 		alice := c.alice()
