@@ -7,15 +7,18 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/backup"
 	"bellwether/appliance/config"
 	"bellwether/appliance/durable"
+	"bellwether/appliance/hostaddr"
 	"bellwether/appliance/identity"
 	"bellwether/appliance/pki"
 	"bellwether/controller/api"
@@ -214,7 +217,10 @@ func (a *app) restorable(b backup.Backup) (cfg *config.Config, err error) {
 	if err != nil {
 		return nil, err
 	}
-	m := b.Manifest
+	m, at := b.Manifest, cfg.Cluster.Address.Addr()
+	if p, err := hostaddr.Find(at, ""); err == nil && !p.Present && !at.IsLoopback() {
+		return nil, fmt.Errorf("node %s has the address %s, and this machine has not; restore the backup on the one that has", cfg.Node.Name, at)
+	}
 	switch own, err := pki.LoadCluster(identity.Dir(cfg.Node.DataDir)); {
 	case err == nil && own.ID != m.ClusterID:
 		return nil, fmt.Errorf("the backup is of cluster %s (%s), this node belongs to %s (%s); nothing was changed", m.Cluster, m.ClusterID, own.Name, own.ID)
@@ -224,7 +230,45 @@ func (a *app) restorable(b backup.Backup) (cfg *config.Config, err error) {
 	return cfg, nil
 }
 
+// othersStopped refuses to bring an old state back beside nodes that serve.
+func othersStopped(cfg *config.Config) error {
+	for _, other := range cfg.Cluster.Controllers {
+		if other.Name == cfg.Node.Name {
+			continue
+		}
+		if c, err := net.DialTimeout("tcp", other.Address.String(), time.Second); err == nil {
+			c.Close()
+			return fmt.Errorf("node %s still runs; stop all nodes to go back to the backup, or give --node-only to bring just this machine back into the cluster as it is", other.Name)
+		}
+	}
+	return nil
+}
+
+// restoreNode brings back what makes a machine its node, and nothing of the cluster state.
+func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Config, f consent) error {
+	if b.Manifest.Node != cfg.Node.Name {
+		return fmt.Errorf("the backup has the files of node %s, and this is %s; take one that this node has made", b.Manifest.Node, cfg.Node.Name)
+	}
+	if !a.json {
+		fmt.Fprintf(a.out, "Plan: node %s gets the configuration and certificates that it lacks; the rest comes from the others\n", cfg.Node.Name)
+	}
+	if !f.dry {
+		if err := a.agree(ctx, f); err != nil {
+			return err
+		}
+		if err := cmp.Or(b.Node.Settle(cfg), identity.MarkBegun(cfg.Node.DataDir)); err != nil {
+			return err
+		}
+		fmt.Fprintf(a.err, "done; start it: %s\n", a.starter())
+	}
+	if a.json {
+		return a.print(b.Manifest)
+	}
+	return nil
+}
+
 func (a *app) backupRestore() *cobra.Command {
+	var nodeOnly bool
 	var key string
 	var f consent
 	c := &cobra.Command{
@@ -254,6 +298,12 @@ func (a *app) backupRestore() *cobra.Command {
 					return err
 				}
 				defer held.Close()
+			}
+			if nodeOnly {
+				return a.restoreNode(cmd.Context(), b, cfg, f)
+			}
+			if err := othersStopped(cfg); err != nil && !f.dry {
+				return err
 			}
 			m, controllers := b.Manifest, controllersOf(cfg)
 			if f.dry && a.json {
@@ -288,6 +338,7 @@ func (a *app) backupRestore() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&key, "key", "", keyFlag)
+	c.Flags().BoolVar(&nodeOnly, "node-only", false, "only the configuration and certificates, for a machine that was lost while the others serve")
 	f.flags(c)
 	return c
 }

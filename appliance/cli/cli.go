@@ -6,7 +6,8 @@
 // leave the process, and no command prints a secret.
 //
 // The exit code is 0 when all went well, 1 when something failed and 2 when
-// the command line makes no sense. An error is one line on standard error
+// the command line makes no sense; 78 of a node that its cluster refuses.
+// An error is one line on standard error
 // that says what is wrong and what to do (a configuration file or an import
 // has one line for each fault), with --json one object. Results go to standard output: tables, whose
 // cells hold no control characters, or with --json the API's own structs.
@@ -32,6 +33,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/supervisor"
 	"bellwether/controller/api"
 )
 
@@ -127,7 +129,11 @@ func execute(ctx context.Context, args []string, stdio IO, h Hooks, client *api.
 		err = fmt.Errorf("write the result: %w", flushed)
 	}
 	// A flag that is wrong ends the reading of the flags, maybe before this one.
-	return report(stdio.Err, err, a.json || slices.Contains(args, "--json"))
+	code := report(stdio.Err, err, a.json || slices.Contains(args, "--json"))
+	if _, unfit := errors.AsType[supervisor.Unfit](err); unfit {
+		return supervisor.UnfitCode
+	}
+	return code
 }
 
 // app is one run of the command line.

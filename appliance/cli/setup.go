@@ -97,6 +97,9 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 		return err
 	}
 	r := installed{Node: cfg.Node.Name, Health: health(ctx, cfg), Tokens: map[string]string{}}
+	if r.Health == "" {
+		return errors.New("the node has started, and does not answer; 'journalctl -u bellwether' says why")
+	}
 	a.progress("Node %s %s.", r.Node, r.Health)
 	if file == "" {
 		left := setup.Trial - time.Since(began)
@@ -135,7 +138,8 @@ func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain 
 	return wizard.Given(script, given)
 }
 
-// health waits until a node serves, unless that takes others, and says how it is.
+// health waits until a node serves, unless that takes others, and says how it is; "" if it
+// does not answer.
 func health(ctx context.Context, cfg *config.Config) string {
 	const waits = "runs, and serves when a majority of the nodes is there"
 	if joining.Founder(caDir(cfg)) && len(cfg.Cluster.Controllers) > 1 {
@@ -145,7 +149,7 @@ func health(ctx context.Context, cfg *config.Config) string {
 	defer cancel()
 	c := api.New(cfg.AdminSocket())
 	defer c.Close()
-	for how := "does not answer; see 'journalctl -u bellwether'"; ; {
+	for how := ""; ; {
 		if s, err := c.Status(ctx); err == nil {
 			serving := slices.DeleteFunc(s.Workers, func(w api.Worker) bool { return w.Node != cfg.Node.Name || !w.Connected })
 			if how = "runs, but not all of its workers serve yet; see 'bellwether status'"; !s.Quorum {
@@ -153,6 +157,8 @@ func health(ctx context.Context, cfg *config.Config) string {
 			} else if len(serving) == len(cfg.Workers) {
 				return fmt.Sprintf("serves phones at %s; %d of %d nodes have joined", cfg.SIP.Address, len(s.Nodes), len(cfg.Cluster.Controllers))
 			}
+		} else if ctx.Err() == nil {
+			how = ""
 		}
 		select {
 		case <-ctx.Done():

@@ -40,7 +40,7 @@ func (a *app) clusterUpgrade() *cobra.Command {
 				}
 				fmt.Fprintf(a.out, "Plan: restart %d node%s\n", len(steps), ending(len(steps)))
 				if len(steps) < len(s.Nodes) {
-					fmt.Fprintln(a.out, "A node at which no other package is installed stays as it is; 'apt install ./FILE.deb' there first.")
+					fmt.Fprintln(a.out, "The others stay as they are. Where one is to run another version, 'apt install --reinstall ./FILE.deb' there first.")
 				}
 			}
 			switch unwell := upgrade.Unwell(s); {

@@ -273,10 +273,10 @@ func (a *addresses) settle(now time.Duration) {
 		}
 		a.entries = ready
 	}
-	a.renew(now)
 	if len(errs) == 0 && a.lost == 0 {
 		a.at = st
 	}
+	a.renew(now)
 	a.say(errors.Join(errs...), now)
 }
 
@@ -388,6 +388,9 @@ func (a *addresses) renew(now time.Duration) {
 		if now-at.kept >= keepEvery {
 			if err := a.host.Keep(ip, at.index, keepFor); err != nil {
 				a.p.log.Warn("keep a service address", "err", err)
+				delete(a.added, ip) // it is placed anew, or that raises an alarm
+				a.at = nil
+				continue
 			}
 			at.kept = now
 		}

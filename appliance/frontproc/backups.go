@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"syscall"
 	"time"
 
 	"bellwether/appliance/backup"
@@ -24,6 +25,8 @@ func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		return api.Backup{}, api.Errorf(api.Conflict, "%s exists", file).Advise("name another file")
+	case errors.Is(err, syscall.ENOSPC):
+		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("make room there, as by removing old backups")
 	case err != nil:
 		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("name a file that the node may write, or none")
 	}

@@ -35,6 +35,7 @@ import (
 	"bellwether/appliance/joining"
 	"bellwether/appliance/notify"
 	"bellwether/appliance/sipcert"
+	"bellwether/appliance/supervisor"
 	"bellwether/appliance/workerlink"
 	"bellwether/appliance/workerproc"
 	"bellwether/controller/admin"
@@ -215,6 +216,8 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	wg.Go(func() {
 		select {
 		case <-ctx.Done():
+		case err := <-p.ctl.Ousted():
+			cancel(err)
 		case <-stalled:
 			p.stalled(ctx, m, cancel)
 		}
@@ -276,7 +279,10 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	}
 	var refusal *state.Error
 	var unusable *addressError
-	if err := context.Cause(ctx); errors.As(err, &refusal) || errors.As(err, &unusable) || errors.Is(err, errStalled) {
+	switch err := context.Cause(ctx); {
+	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory):
+		return supervisor.Unfit{Why: err}
+	case errors.As(err, &unusable), errors.Is(err, errStalled):
 		return err
 	}
 	return nil

@@ -3,6 +3,8 @@ package frontproc
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -11,14 +13,17 @@ import (
 
 // An upgrade is kept in settings, which every version passes on.
 const (
-	installedSetting = "installed." // and a node: the version that its next start runs
-	upgradeSetting   = "upgrade"    // an upgradeLease
+	installedSetting = "installed."      // and a node: the version that its next start runs
+	upgradeSetting   = "upgrade"         // an upgradeLease
+	refusedSetting   = "upgrade.refused" // the id of one, a line break, and why a node does not restart
 )
 
 // Installation is a node that is started again when it stops, from a file that may change.
 type Installation interface {
 	// Version is that of the file; "" where it is what runs, or not whole.
 	Version(ctx context.Context) string
+	// Check says why that version would not start here.
+	Check(ctx context.Context) error
 	// Restart has the node hand everything over and stop.
 	Restart() error
 }
@@ -36,6 +41,12 @@ func upgrading(st *state.State) (l upgradeLease) {
 		return upgradeLease{}
 	}
 	return l
+}
+
+// refusedUpgrade says why a node did not restart for an upgrade, if one did not.
+func refusedUpgrade(st *state.State, id string) (why string, refused bool) {
+	v, _ := st.Setting(refusedSetting)
+	return strings.CutPrefix(v, id+"\n")
 }
 
 // installed is the version that waits at a node, "" if none does.
@@ -65,6 +76,9 @@ func (p *Process) leaseUpgrade(ctx context.Context, who string, u api.Upgrade, _
 	if held.ID != "" && held.ID != u.ID {
 		return none, api.Errorf(api.Conflict, "%s is upgrading the cluster", held.By).Advise("wait for that; one that was broken off ends within 15 s")
 	}
+	if why, refused := refusedUpgrade(st, u.ID); refused && !u.End {
+		return none, api.Errorf(api.Conflict, "it runs on as it is: %s", why).Advise("mend that, then upgrade again")
+	}
 	if n, _ := st.Node(u.Restart); u.Restart != held.Restart && installed(st, n) != "" {
 		if err := p.audit(ctx, who, "cluster upgrade", n.Name, n.Version+" to "+installed(st, n), "begun"); err != nil {
 			return none, err
@@ -81,24 +95,40 @@ func (p *Process) leaseUpgrade(ctx context.Context, who string, u api.Upgrade, _
 // it is its turn, until ctx ends.
 func (p *Process) followInstallation(ctx context.Context, in Installation) {
 	name := p.cfg.Node.Name
+	tell := func(setting, value string) {
+		_ = source{p}.commit(ctx, state.Command{Set: &state.Set{Name: setting, Value: value}}) // else in a second
+	}
 	for tick := time.Tick(time.Second); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick:
 		}
-		version := in.Version(ctx)
-		switch told, _ := p.ctl.State().Setting(installedSetting + name); {
+		version, st := in.Version(ctx), p.ctl.State()
+		lease := upgrading(st)
+		_, refused := refusedUpgrade(st, lease.ID)
+		switch told, _ := st.Setting(installedSetting + name); {
 		case version != told:
-			_ = source{p}.commit(ctx, state.Command{Set: &state.Set{Name: installedSetting + name, Value: version}}) // else in a second
-		case version == "" || upgrading(p.ctl.State()).Restart != name:
-		case p.backUp("upgrade") == nil && upgrading(p.ctl.State()).Restart == name:
-			p.log.Info("this node restarts for an upgrade", "from", p.version, "to", version)
-			err := in.Restart()
-			if err == nil {
+			tell(installedSetting+name, version)
+		case version != "" && lease.Restart == name && !refused:
+			if stops, err := p.restart(ctx, in, version); err != nil {
+				p.log.Error("restart for an upgrade", "err", err)
+				tell(refusedSetting, fmt.Sprintf("%s\n%.500v", lease.ID, err))
+			} else if stops {
 				return
 			}
-			p.log.Error("restart the node", "err", err)
 		}
 	}
+}
+
+// restart has the node stop, if it would come back, has a backup, and can still be spared then.
+func (p *Process) restart(ctx context.Context, in Installation, version string) (stops bool, err error) {
+	if err = in.Check(ctx); err == nil {
+		err = p.backUp("upgrade")
+	}
+	if err != nil || upgrading(p.ctl.State()).Restart != p.cfg.Node.Name {
+		return false, err
+	}
+	p.log.Info("this node restarts for an upgrade", "from", p.version, "to", version)
+	return true, in.Restart()
 }

@@ -52,9 +52,11 @@ type leases struct {
 }
 
 func (l *leases) Keep(a netip.Addr, index int, lifetime time.Duration) error {
-	c, had := l.held[a]
+	c := l.held[a]
+	before := c.until
 	c.index, c.until = index, lease.Now()+lifetime
-	if err := l.write(a, c); err != nil || had {
+	// Whether the helper does its part is looked at at first, and then once a second.
+	if err := l.write(a, c); err != nil || c.until/time.Second == before/time.Second {
 		return err
 	}
 	for began := time.Now(); time.Since(began) < addedWithin; time.Sleep(2 * time.Millisecond) {

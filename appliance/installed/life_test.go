@@ -42,9 +42,10 @@ func TestALifeOfThreeMachines(t *testing.T) {
 	}{
 		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"taken back", l.takenBack}, {"wizard", l.wizard},
 		{"bad answers", l.badAnswers}, {"join", l.join}, {"first call", l.firstCall}, {"tools", l.tools},
-		{"power cut", l.powerCut}, {"new package", l.newPackage}, {"upgrade", l.upgrade}, {"downgrade", l.downgrade},
+		{"power cut", l.powerCut}, {"new package", l.newPackage}, {"refused upgrade", l.refusedUpgrade}, {"upgrade", l.upgrade}, {"downgrade", l.downgrade},
 		{"backup and purge", l.purge}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},
 		{"scripted", l.scripted}, {"idle", l.idle},
+		{"lost founder", l.lostFounder}, {"old log", l.oldLog}, {"address twice", l.addressTwice}, {"no helper", l.noHelper},
 	} {
 		if !t.Run(step.name, step.run) {
 			return

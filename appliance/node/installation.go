@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"strings"
@@ -18,6 +20,7 @@ const restartsFrom = "BELLWETHER_RESTARTS_FROM"
 // installation implements frontproc.Installation.
 type installation struct {
 	file    string
+	config  string
 	runs    string // version
 	main    int    // process of the node
 	seen    os.FileInfo
@@ -27,7 +30,7 @@ type installation struct {
 // installation returns nil where nobody would start the node again.
 func (n *Node) installation(main int) frontproc.Installation {
 	if file := os.Getenv(restartsFrom); file != "" {
-		return &installation{file: file, runs: n.Version, main: main}
+		return &installation{file: file, config: n.File, runs: n.Version, main: main}
 	}
 	return nil
 }
@@ -38,18 +41,31 @@ func (in *installation) Version(ctx context.Context) string {
 		return ""
 	}
 	if in.seen == nil || !os.SameFile(info, in.seen) || !info.ModTime().Equal(in.seen.ModTime()) {
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		defer cancel()
-		out, err := exec.CommandContext(ctx, in.file, "--version").Output()
+		out, err := in.run(ctx, "--version")
 		if err != nil {
 			return ""
 		}
-		in.seen, in.version = info, strings.TrimSpace(strings.TrimPrefix(string(out), "bellwether "))
+		in.seen, in.version = info, strings.TrimSpace(strings.TrimPrefix(out, "bellwether "))
 	}
 	if in.version == in.runs {
 		return ""
 	}
 	return in.version
+}
+
+func (in *installation) Check(ctx context.Context) error {
+	if out, err := in.run(ctx, "config", "check", "-c", in.config); err != nil {
+		first, _, _ := strings.Cut(strings.TrimPrefix(out, "bellwether: "), "\n")
+		return errors.New(cmp.Or(first, err.Error()))
+	}
+	return nil
+}
+
+func (in *installation) run(ctx context.Context, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, in.file, args...).CombinedOutput()
+	return string(out), err
 }
 
 func (in *installation) Restart() error { return syscall.Kill(in.main, syscall.SIGTERM) }

@@ -20,6 +20,16 @@ import (
 // ErrStart means that a child ended by itself before the node was ever ready.
 var ErrStart = errors.New("a process of the node could not start")
 
+// Unfit is the error of a process that does harm by running, until an operator has done
+// something. It ends with UnfitCode; then so does the node, and systemd leaves it stopped.
+type Unfit struct{ Why error }
+
+// UnfitCode is EX_CONFIG of sysexits.h.
+const UnfitCode = 78
+
+func (u Unfit) Error() string { return u.Why.Error() }
+func (u Unfit) Unwrap() error { return u.Why }
+
 // stopLimit is how long a child may take from SIGTERM to its end, by default.
 const stopLimit = 10 * time.Second
 
@@ -143,6 +153,9 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 		e := exitOf(c.Name, state)
 		e.At, e.Output, e.Restarts = time.Now(), output, restarts
 		e.Ran = e.At.Sub(began)
+		if state.ExitCode() == UnfitCode {
+			return Unfit{fmt.Errorf("%w: %s must not run as it is; its reason is above", ErrStart, c.Name)}
+		}
 		if e.Signal == 0 && !c.Spare && !s.isUp() {
 			return fmt.Errorf("%w: %s ended with %s before it was ready; its reason is above", ErrStart, c.Name, e.Cause())
 		}

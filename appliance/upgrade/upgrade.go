@@ -104,7 +104,7 @@ func Run(ctx context.Context, c Cluster, steps []Step, patience time.Duration, s
 			return Unwell(s)
 		})
 		if err != nil {
-			return fmt.Errorf("the upgrade stopped at node %s: %w; see 'journalctl -u bellwether' there, then run this again", step.Node, err)
+			return fmt.Errorf("the upgrade stopped at node %s: %w; see 'bellwether status' and that node's journal, then run this again", step.Node, err)
 		}
 		say("%s: runs %s and is in sync, after %.0f s", step.Node, step.To, time.Since(began).Seconds())
 	}

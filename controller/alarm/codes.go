@@ -16,7 +16,7 @@ var (
 		Means: "a node cannot write call records, or had no more room for those that wait and lost some; calls go on",
 		Do:    "mend the disk of node NODE, or free space in the folder cdr of its node.data_dir"})
 	BackupFailed = define(Definition{Code: "backup_failed", About: "node", Severity: Warning,
-		Means: "a node could not make its nightly backup, or that before an upgrade, which waits for it",
+		Means: "a node could not make its nightly backup, or that before an upgrade, which stops there; the alarm ends 10 minutes after the last failure",
 		Do:    "make room in its data directory; 'bellwether backup create' there shows whether that was enough"})
 	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node", Severity: Warning,
 		Means: "the certificate that phones are shown has a sixth of its time left, or 30 days of a long one",

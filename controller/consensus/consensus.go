@@ -134,6 +134,7 @@ type Controller struct {
 	beats    *beats
 	door     *door
 	founding founding
+	ousted   chan error // capacity 1
 	batches  chan *proposal
 	slots    chan struct{} // one per batch under way
 
@@ -200,7 +201,7 @@ func start(cfg Config) (*Controller, error) {
 		return nil, err
 	}
 	c := &Controller{
-		cfg: cfg, log: cfg.Log, members: members, local: newReplica(cfg.Log),
+		cfg: cfg, log: cfg.Log, members: members, local: newReplica(cfg.Log), ousted: make(chan error, 1),
 		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -318,7 +319,11 @@ func (c *Controller) open() (err error) {
 		exists = true
 	}
 	if exists {
-		if err := settle(c.cfg.DataDir); err != nil {
+		own, err := readOwner(c.cfg.DataDir)
+		if err == nil {
+			err = c.settle(own.History)
+		}
+		if err != nil {
 			return err
 		}
 		c.takePart()

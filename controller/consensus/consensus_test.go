@@ -355,7 +355,7 @@ func TestADataDirectoryIsRefusedToOthers(t *testing.T) {
 	if err := claim(dir, "c1", "n1", members); err != nil {
 		t.Fatal(err)
 	}
-	if err := settle(dir); err != nil {
+	if err := settle(dir, 0); err != nil {
 		t.Fatal(err)
 	}
 	stray := t.TempDir()

@@ -28,6 +28,7 @@ type owner struct {
 	Members   []string `json:"members"`
 	Waiting   bool     `json:"waiting,omitempty"` // the log has not begun: the members may still change
 	Schema    int      `json:"schema,omitempty"`  // state.Version of the newest program that used it
+	History   history  `json:"history,omitempty"`
 }
 
 // claim makes the directory this member's, or finds that it is.
@@ -75,22 +76,25 @@ func claim(dir, clusterID, node string, members []Member) error {
 	return nil
 }
 
-// settle fixes the members, for the log is about to begin.
-func settle(dir string) error {
-	path := filepath.Join(dir, ownerFile)
-	text, err := os.ReadFile(path)
-	var have owner
+func readOwner(dir string) (o owner, err error) {
+	text, err := os.ReadFile(filepath.Join(dir, ownerFile))
 	if err == nil {
-		err = json.Unmarshal(text, &have)
+		err = json.Unmarshal(text, &o)
 	}
+	return o, err
+}
+
+// settle fixes the members and the history, for the log is about to begin.
+func settle(dir string, h history) error {
+	have, err := readOwner(dir)
 	if err != nil {
 		return fmt.Errorf("settle data directory: %w", err)
 	}
-	if !have.Waiting {
+	if !have.Waiting && have.History == h {
 		return nil
 	}
-	have.Waiting = false
-	return write(dir, path, have)
+	have.Waiting, have.History = false, h
+	return write(dir, filepath.Join(dir, ownerFile), have)
 }
 
 func write(dir, path string, o owner) error {

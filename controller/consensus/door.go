@@ -23,13 +23,13 @@ func newDoor(m *mesh.Mesh) *door {
 	return &door{mesh: m, opened: make(chan struct{}), closed: make(chan struct{})}
 }
 
-func (d *door) open() {
+func (d *door) open(protocol string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.l != nil || d.isClosed() {
 		return
 	}
-	d.l = d.mesh.Handle(RaftProtocol)
+	d.l = d.mesh.Handle(protocol)
 	close(d.opened)
 }
 

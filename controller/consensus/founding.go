@@ -65,7 +65,8 @@ type foundingMsg struct {
 	Begun   bool     `cbor:"b"` // its log holds more than the beginning
 	Leader  string   `cbor:"l"`
 	// In are those that its log counts as members; older versions do not say.
-	In []string `cbor:"i,omitempty"`
+	In      []string `cbor:"i,omitempty"`
+	History history  `cbor:"h,omitempty"`
 }
 
 type rejoinRequest struct {
@@ -84,7 +85,8 @@ type voteReply struct {
 
 // founding is the way of this member into the cluster.
 type founding struct {
-	took atomic.Bool // this member takes part in Raft
+	took    atomic.Bool // this member takes part in Raft
+	history atomic.Int64
 
 	mu       sync.Mutex // nothing is called with it held
 	standing Standing
@@ -128,7 +130,7 @@ func (c *Controller) stand(s Standing) {
 // says is what this member tells others about itself.
 func (c *Controller) says() foundingMsg {
 	leader, _ := c.Leader()
-	msg := foundingMsg{Node: c.cfg.Node, Members: c.members, Begun: c.raft.LastIndex() > 1, Leader: leader}
+	msg := foundingMsg{Node: c.cfg.Node, Members: c.members, Begun: c.raft.LastIndex() > 1, Leader: leader, History: c.history()}
 	if msg.Begun {
 		msg.In = slices.Sorted(maps.Keys(c.Members()))
 	}
@@ -345,7 +347,7 @@ func (c *Controller) found() {
 
 // begin begins the log, as every other member does.
 func (c *Controller) begin() error {
-	if err := settle(c.cfg.DataDir); err != nil {
+	if err := c.settle(0); err != nil {
 		return err
 	}
 	err := await(c.ctx, c.raft.BootstrapCluster(c.configuration()))
@@ -358,9 +360,6 @@ func (c *Controller) begin() error {
 
 // comeBack has the leader make this member a follower without a vote.
 func (c *Controller) comeBack(answers []foundingMsg) error {
-	if err := settle(c.cfg.DataDir); err != nil {
-		return err
-	}
 	body, err := cbor.Marshal(rejoinRequest{Members: c.members})
 	if err != nil {
 		return err
@@ -369,6 +368,9 @@ func (c *Controller) comeBack(answers []foundingMsg) error {
 	for _, a := range answers {
 		if a.Leader == "" || a.Leader == c.cfg.Node {
 			continue
+		}
+		if err := c.settle(a.History); err != nil {
+			return err
 		}
 		ctx, cancel := context.WithTimeout(c.ctx, attemptTimeout)
 		err = c.ask(ctx, a.Leader, rejoinPath, body, &struct{}{})
@@ -383,10 +385,16 @@ func (c *Controller) comeBack(answers []foundingMsg) error {
 	return err
 }
 
+// settle says of which history the log is.
+func (c *Controller) settle(h history) error {
+	c.founding.history.Store(int64(h))
+	return settle(c.cfg.DataDir, h)
+}
+
 // takePart opens Raft to the others.
 func (c *Controller) takePart() {
 	c.founding.took.Store(true)
-	c.door.open()
+	c.door.open(c.history().protocol())
 	if s := c.Standing(); s.Phase != PhaseReturning {
 		c.stand(Standing{Phase: PhaseMember})
 	}
@@ -400,7 +408,7 @@ func (c *Controller) keepStanding() {
 	for c.ctx.Err() == nil {
 		pause := standEvery
 		if c.founding.took.Load() {
-			if time.Since(compared) > compareEvery {
+			if time.Since(compared) > compareEvery || slices.ContainsFunc(c.founding.recent(time.Now()), c.rival) {
 				c.compare()
 				compared = time.Now()
 			}
@@ -422,12 +430,20 @@ func (c *Controller) keepStanding() {
 	}
 }
 
-// compare tells, of a member that takes part, whether others list other members.
+// compare tells, of a member that takes part, whether others list other members, or have
+// another history.
 func (c *Controller) compare() {
 	if len(c.members) == 1 || c.Standing().Phase == PhaseReturning {
 		return
 	}
+	own := c.says() // a round may last until it has a leader of its own
 	for _, a := range c.round() {
+		if c.rival(a) {
+			if err := yields(own, a); err != nil && len(c.ousted) == 0 {
+				c.ousted <- err
+			}
+			continue
+		}
 		if !slices.Equal(a.Members, c.members) {
 			s := differs(c.cfg.Node, c.members, a)
 			s.WhatToDo = "write the same cluster.controllers on every node, then restart those that were changed"

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -61,8 +60,7 @@ func survey(dir, node, clusterID string) (r Recovery, err error) {
 // members that lost their disks do. It must not run meanwhile. What is in its
 // log counts as agreed on. The folder as it was is copied beside it first.
 //
-// Nothing keeps other members that still have their logs from going on, too: they
-// must be gone, or their logs removed, before.
+// It begins a new history, see ErrOtherHistory.
 func Recover(dir, node, clusterID string) (Recovery, error) {
 	r, err := recoverAlone(dir, node, clusterID)
 	if err != nil {
@@ -80,6 +78,9 @@ func recoverAlone(dir, node, clusterID string) (Recovery, error) {
 	if err := locked(dir, func() error { return copyTree(backup, dir) }); err != nil {
 		return Recovery{}, err
 	}
+	if err := settle(dir, newHistory()); err != nil {
+		return Recovery{}, err
+	}
 	r, err := alone(dir, node)
 	r.Backup = backup
 	if err != nil {
@@ -90,15 +91,11 @@ func recoverAlone(dir, node, clusterID string) (Recovery, error) {
 
 // owned reports whether a data directory is a node's.
 func owned(dir, node, clusterID string) error {
-	text, err := os.ReadFile(filepath.Join(dir, ownerFile))
+	have, err := readOwner(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrNothingToRecover
 	}
 	if err != nil {
-		return err
-	}
-	var have owner
-	if err := json.Unmarshal(text, &have); err != nil {
 		return err
 	}
 	if have.Node != node || have.ClusterID != clusterID {

@@ -46,7 +46,7 @@ func (s *streams) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn
 	defer cancel()
 	for _, m := range s.c.members {
 		if m.Addr == string(addr) {
-			return s.c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, RaftProtocol)
+			return s.c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, s.c.history().protocol())
 		}
 	}
 	return nil, fmt.Errorf("%s is not the address of a controller", addr)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 )
 
@@ -188,6 +189,13 @@ func (c *change) putNode(n Node) Result {
 		return Result{}
 	} else if !ok && c.nodes.n >= maxNodes {
 		return refused(Limit, "the cluster has %d nodes, the most it can have", maxNodes)
+	}
+	for other := range c.nodes.values() {
+		for _, a := range []netip.Addr{n.Service, n.Service6} {
+			if other.Name != n.Name && a.IsValid() && !a.IsLoopback() && (a == other.Service || a == other.Service6) {
+				return refused(Conflict, "%s is the service address of node %s", a, other.Name)
+			}
+		}
 	}
 	if domain, ok := c.settings.get(DomainSetting); n.Domain != "" && domain != n.Domain {
 		if ok {

@@ -466,9 +466,24 @@ func TestSettingsCanBeRemoved(t *testing.T) {
 	}
 }
 
+func TestAServiceAddressIsOfOneNode(t *testing.T) {
+	node := func(name, four, six string) state.Command {
+		return state.Command{PutNode: &state.Node{Name: name, Service: netip.MustParseAddr(four), Service6: netip.MustParseAddr(six)}}
+	}
+	_, results := state.New().Apply(1, []state.Command{
+		node("a", "192.0.2.1", "2001:db8::1"), node("b", "192.0.2.1", "2001:db8::2"), node("b", "192.0.2.2", "2001:db8::1"),
+		node("a", "192.0.2.1", "2001:db8::3"), node("b", "192.0.2.2", "2001:db8::1"),
+	})
+	for i, refused := range []bool{false, true, true, false, false} {
+		if err := results[i].Check(); (err != nil) != refused {
+			t.Errorf("command %d: %v", i, err)
+		}
+	}
+}
+
 func TestAClusterHasOneDomain(t *testing.T) {
 	node := func(name, domain string) state.Command {
-		return state.Command{PutNode: &state.Node{Name: name, Service: netip.MustParseAddr("192.0.2.9"), Domain: domain}}
+		return state.Command{PutNode: &state.Node{Name: name, Service: netip.AddrFrom4([4]byte{192, 0, 2, name[0]}), Domain: domain}}
 	}
 	s := state.New()
 	for i, tt := range []struct {

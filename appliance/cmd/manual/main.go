@@ -85,7 +85,7 @@ func commands(root *cobra.Command) string {
 		}
 	}
 	walk(root)
-	b.WriteString(".SH EXIT STATUS\n0: all went well. 1: something failed. 2: the command line makes no sense.\n" +
+	b.WriteString(".SH EXIT STATUS\n0: all went well. 1: something failed. 2: the command line makes no sense. 78: the cluster refuses this node as it is.\n" +
 		".SH SEE ALSO\n.BR bellwether.yaml (5),\n.I /usr/share/doc/bellwether/install.md\n")
 	return b.String()
 }
