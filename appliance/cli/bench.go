@@ -48,6 +48,8 @@ func (a *app) benchLoad(kind, short string, rate int) *cobra.Command {
 				return usagef("--for is %v; write how long to measure, at least 1s", o.For)
 			case o.Users < 0 || o.Users == 1:
 				return usagef("--users is %d; write at least 2, or leave it out", o.Users)
+			case o.Users > mostScaled || float64(o.Rate)*o.For.Seconds() > mostOperations:
+				return usagef("that is too much; write at most %d --users, and a --rate and --for that make at most %d operations", mostScaled, mostOperations)
 			case o.Isolation != "process" && o.Isolation != "none":
 				return usagef("--isolation is %q; write process or none", o.Isolation)
 			case o.Nodes != 1 && o.Nodes != 3:
@@ -68,3 +70,6 @@ func (a *app) benchLoad(kind, short string, rate int) *cobra.Command {
 	c.Flags().IntVar(&o.Nodes, "nodes", 1, "`NUMBER` of nodes: 1 or 3")
 	return c
 }
+
+// mostOperations bounds a run.
+const mostOperations = 100_000_000

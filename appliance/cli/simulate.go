@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/spf13/cobra"
 
@@ -30,6 +31,9 @@ func (a *app) capacity() *cobra.Command {
 			}
 			if subscribers < 0 || most < 3 || memory < 1 || machine.Cores <= 0 || load.Peak <= 0 || load.Calls < 0 || load.Registrations < 0 || costs.Call < 0 || costs.Registration < 0 {
 				return usagef("that is no network; write numbers above 0, and at least 3 for --nodes")
+			}
+			if sum := machine.Cores + load.Peak + load.Calls + load.Registrations + float64(memory); math.IsNaN(sum) || sum > 1e6 || most > 1000 || subscribers > 1e12 {
+				return usagef("that is no network; write smaller numbers")
 			}
 			machine.Memory = memory << 30
 			plans := make([]simulate.Plan, len(sizes))

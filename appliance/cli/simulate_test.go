@@ -22,7 +22,7 @@ func TestSimulateCapacity(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.out), &plans); err != nil || len(plans) != 1 || plans[0].Calls != 1 || plans[0].Cells != 1 {
 		t.Errorf("%v, %+v", err, plans)
 	}
-	for _, wrong := range []string{"--subscribers=-1", "--nodes=2", "--cores=0", "--peak=0"} {
+	for _, wrong := range []string{"--subscribers=-1", "--nodes=2", "--cores=0", "--peak=0", "--calls=NaN", "--nodes=9223372036854775807"} {
 		if r := run(t, Hooks{}, "", "simulate", "capacity", wrong); r.code != Usage {
 			t.Errorf("%s: exit code %d, %s", wrong, r.code, r.err)
 		}

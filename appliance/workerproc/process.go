@@ -100,6 +100,7 @@ type Process struct {
 	crew        *crew.Crew      // runs them
 
 	registering, refusals, ringing *transaction.Budget
+	shares                         *transaction.Shares
 
 	overload *overload
 
@@ -138,6 +139,7 @@ const (
 
 	maxRegistering = 8192     // registrations in progress; about 10 kB each
 	maxRefusals    = 16384    // refused requests whose repeats get the same answer; about 1 kB each
+	maxWaiting     = 64 << 20 // bytes of the requests from the wire that are in progress; each hop has as much
 	maxRinging     = 64 << 20 // bytes of INVITEs in progress; their records are as large again, here and at the standby
 
 	retryEvery   = time.Second // what could not be started or introduced
@@ -180,6 +182,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		registering: transaction.NewBudget(maxRegistering),
 		refusals:    transaction.NewBudget(maxRefusals),
 		ringing:     transaction.NewBudget(maxRinging),
+		shares:      transaction.NewShares(maxWaiting),
 		overload:    newOverload(),
 		counts:      map[string]uint64{},
 

@@ -47,7 +47,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 					return to.Flow.Local.String()
 				}
 				return to.Flow.Transport.At(at(to.Flow.Remote.Addr())).String()
-			}, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing,
+			}, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing, Waiting: p.shares,
 			Token:    sealer.Seal(token.Token{Mode: token.Via, Group: g.ID}),
 			Secret:   secretFor(st.Secret(), "branch"),
 			Inherits: g.Epoch > 1,

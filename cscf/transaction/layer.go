@@ -17,6 +17,7 @@ type Layer struct {
 	user    User
 	started time.Time
 	servers map[key]*server
+	byCall  map[uint32]int // how many of them, by callOf
 	clients map[key]*client
 	pending int // servers without a final response
 	mac     hash.Hash
@@ -152,7 +153,7 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 		s.repeated()
 		return
 	}
-	if n := len(l.servers); l.cfg.Max > 0 && n >= l.cfg.Max && (m.ToTag() == "" || method == "REGISTER" || n >= 4*l.cfg.Max) {
+	if l.full(m) {
 		l.refuse(m, via, from)
 		return
 	}
@@ -174,8 +175,14 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 			return
 		}
 	}
+	giveBack, ok := l.cfg.Waiting.take(m, from)
+	if !ok {
+		l.cfg.Ringing.give(space)
+		l.refuse(m, via, from)
+		return
+	}
 	r := l.open(k, method, m, via, from)
-	r.tx.counted, r.tx.space = place, space
+	r.tx.counted, r.tx.space, r.tx.giveBack = place, space, giveBack
 	l.user.Request(r)
 	r.handed()
 }
@@ -185,11 +192,12 @@ func (l *Layer) open(k key, method string, m *sipmsg.Message, via sipmsg.Via, fr
 	if l.servers[k] != nil {
 		k = k.of(method)
 	}
-	s := &server{layer: l, key: k, method: retained(method), peer: responsePeer(via, from)}
+	s := &server{layer: l, key: k, call: callOf(m), method: retained(method), peer: responsePeer(via, from)}
 	s.req = &Request{Message: m, From: from, layer: l, tx: s, via: via}
 	if l.servers == nil {
-		l.servers = make(map[key]*server)
+		l.servers, l.byCall = make(map[key]*server), make(map[uint32]int)
 	}
+	l.byCall[s.call]++
 	l.servers[k] = s
 	l.peak = max(l.peak, len(l.servers))
 	l.pending++
@@ -206,9 +214,12 @@ func (l *Layer) forget(s *server) {
 		return
 	}
 	delete(l.servers, s.key)
+	if l.byCall[s.call]--; l.byCall[s.call] == 0 {
+		delete(l.byCall, s.call)
+	}
 	if len(l.servers) == 0 {
 		if l.peak >= grown {
-			l.servers = nil
+			l.servers, l.byCall = nil, nil
 		}
 		l.peak = 0
 	}

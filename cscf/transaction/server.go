@@ -28,6 +28,7 @@ type server struct {
 	method   string
 	peer     Peer // where responses go
 	state    state
+	call     uint32 // callOf its request
 	last     []byte // answers a repeat of the request
 	interval time.Duration
 	retry    timer // the 200 ms for 100, then Timer G
@@ -39,6 +40,7 @@ type server struct {
 	kept      string          // key of its record; "": there is none
 	updated   bool            // there is an update of it
 	space     int64           // that it takes of Config.Ringing
+	giveBack  func()          // its share of Config.Waiting; nil: it has none
 	acked     func()          // waits for the ACK of the non-2xx; nil: nothing does
 	back      func(Peer) Peer // where the peer is by now; nil: where it was
 }
@@ -61,6 +63,10 @@ func (s *server) open() bool { return s.state <= proceeding }
 func (s *server) enter(next state) {
 	if s.open() && next > proceeding {
 		s.layer.pending--
+		if s.giveBack != nil {
+			s.giveBack()
+			s.giveBack = nil
+		}
 	}
 	s.state = next
 }

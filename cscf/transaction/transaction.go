@@ -102,7 +102,13 @@ type Config struct {
 	SentBy func(to Peer) string
 	Token  string // of our Via's branch, see package token
 	Secret []byte // keys branches and To tags; equal in the whole cluster
-	Max    int    // server transactions, beyond them 503, inside dialogs beyond four times as many; 0 means no limit
+	// Max bounds the server transactions outside dialogs, and those inside each call; all
+	// together may be four times as many, and a BYE finds twice the room. Beyond it 503. 0
+	// means no limit.
+	Max int
+	// Waiting bounds, for all layers that share it, the requests from the wire other than
+	// REGISTER that have no final response yet. Beyond it they are answered 503.
+	Waiting *Shares
 	// Registering bounds, for all layers that share it, the REGISTER requests
 	// from the wire that have no final response yet: what a stranger can make
 	// wait. Beyond it they are answered 503 without state. nil means no limit.
