@@ -503,7 +503,7 @@ func TestWhatNobodyWaitsForSharesSyncs(t *testing.T) {
 		const writes = 400 // one a millisecond
 		promised := ""
 		for i := range writes {
-			if i%100 == 99 {
+			if i%100 == 49 { // not the last one
 				promised = fmt.Sprint(i)
 				must(t, put(j, 1, "asked", promised, time.Time{}))
 			} else {

@@ -80,3 +80,41 @@ func TestNodesAreWalked(t *testing.T) {
 		})
 	}
 }
+
+// failing is a cluster whose n2 ends for good some time after it was told to restart.
+type failing struct {
+	*cluster
+	after time.Duration
+}
+
+func (f failing) Status(ctx context.Context) (api.Status, error) {
+	if at, told := f.stopped["n2"]; told && time.Since(at) > f.after {
+		f.broken = "n2"
+	}
+	return f.cluster.Status(ctx)
+}
+
+func TestAVersionThatEndsAtOnceGoesNoFurther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := failing{&cluster{t: t, stopped: map[string]time.Time{}}, 27 * time.Second}
+		s, _ := c.Status(t.Context())
+		if err := Run(t.Context(), c, Plan(s), time.Minute, t.Logf); err == nil || len(c.order) != 1 {
+			t.Errorf("restarted %v, %v", c.order, err)
+		}
+	})
+}
+
+func TestNoNodeRestartsWhileAnotherOneIsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, stopped: map[string]time.Time{}}
+		s, _ := c.Status(t.Context())
+		err := Run(t.Context(), c, Plan(s), time.Minute, func(_ string, args ...any) {
+			if slices.Contains(args, any("n3")) { // just as its turn comes
+				c.broken = "n2"
+			}
+		})
+		if err == nil || len(c.order) != 1 {
+			t.Errorf("restarted %v, %v", c.order, err)
+		}
+	})
+}
