@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/hostaddr"
 	"bellwether/appliance/localcluster/loopback"
 	"bellwether/controller/failover"
 	"bellwether/controller/front"
@@ -89,6 +90,11 @@ func TestConnectionsOutliveALeaseThatIsRenewedLate(t *testing.T) {
 	}
 }
 
+// willing is a machine that keeps any address.
+type willing struct{ hostaddr.Kernel }
+
+func (willing) Keep(netip.Addr, int, time.Duration) error { return nil }
+
 // A process that stood still does not take an address back that the kernel has
 // taken from it, and another node may have.
 func TestANodeThatStoodStillKeepsNoAddress(t *testing.T) {
@@ -114,7 +120,7 @@ func TestANodeThatStoodStillKeepsNoAddress(t *testing.T) {
 			kept := time.Hour
 			a.state, a.ends = func() *state.State { return st }, func() time.Duration { return kept }
 			a.served.Store(true)
-			a.lost, a.entries = 0, a.own
+			a.host, a.lost, a.entries = willing{}, 0, a.own
 			a.added[ip] = &addition{index: 1 << 30, kept: kept, told: kept, announced: len(announceAt)}
 			a.settle(kept + tt.still)
 			if _, stands := a.added[ip]; stands != tt.stands {

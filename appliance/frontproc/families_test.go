@@ -21,6 +21,9 @@ func TestNodesThatLackAnAddressFamilyAreTold(t *testing.T) {
 		"the one that lacks it serves calls": {state.Node{Service: v4, Service6: v6}, state.Node{Service: v4}, state.SCSCF, ""},
 	} {
 		tc.first.Name, tc.second.Name = "n1", "n2"
+		if tc.second.Service = tc.second.Service.Next(); tc.second.Service6.IsValid() {
+			tc.second.Service6 = tc.second.Service6.Next()
+		}
 		st, results := state.New().Apply(1, []state.Command{
 			{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}},
 			{PutNode: &tc.first}, {PutNode: &tc.second},

@@ -206,7 +206,7 @@ func TestAFrontThatComesLaterHearsOfAllFlows(t *testing.T) {
 func TestARefusedWorker(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		other := NodeOf(configuration(w.dir), "v1")
-		other.Name = "n9"
+		other.Name, other.Service = "n9", other.Service.Next()
 		w.apply(state.Command{PutNode: &other}, state.Command{PutWorker: &state.Worker{ID: "i1", Kind: state.ICSCF, Node: "n9"}})
 		p := w.begin(configuration(w.dir))
 		for range 60 {
@@ -388,7 +388,7 @@ func TestAWorkerThatLeftTheConfigurationGoesWhenItHasNoUsers(t *testing.T) {
 func TestANodeOfAnotherDomainServesNothing(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		other := NodeOf(configuration(w.dir), "v1")
-		other.Name, other.Domain = "n9", "other.test"
+		other.Name, other.Service, other.Domain = "n9", other.Service.Next(), "other.test"
 		w.apply(state.Command{PutNode: &other})
 		p := w.begin(configuration(w.dir))
 		<-p.ended

@@ -23,7 +23,7 @@ func twoNodes(w *world, services ...string) (p *process, i1, i2 uint32) {
 		}
 	}
 	n2 := NodeOf(configuration(w.dir), "v1")
-	n2.Name = "n2"
+	n2.Name, n2.Service = "n2", n2.Service.Next()
 	res := w.apply(state.Command{PutNode: &n2}, state.Command{PutWorker: &state.Worker{ID: "i2", Kind: state.ICSCF, Node: "n2"}})
 	p = w.begin(cfg)
 	sleep(2 * time.Second)
@@ -109,7 +109,7 @@ func TestReachable(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		p, i1, _ := twoNodes(w)
 		n2 := NodeOf(configuration(w.dir), "v1")
-		n2.Name = "n2"
+		n2.Name, n2.Service = "n2", n2.Service.Next()
 		s2 := w.apply(state.Command{PutWorker: &state.Worker{ID: "s2", Kind: state.SCSCF, Node: "n2"}})[0].Group
 		sleep(0)
 		check := func(what string, g uint32, want bool) {
