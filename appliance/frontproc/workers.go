@@ -125,7 +125,7 @@ func (w *workers) serve(ctx context.Context, nc net.Conn, pr *peer) {
 }
 
 // SIP takes a message of a worker, for the wire or for another worker.
-func (w *workers) SIP(c *link.Conn, f *link.SIP) { w.p.front.FromWorker(f) }
+func (w *workers) SIP(c *link.Conn, f *link.SIP) { w.p.front.FromWorker(c, f) }
 
 // Begin implements link.BatchHandler.
 func (w *workers) Begin() { w.p.front.Begin() }

@@ -147,7 +147,7 @@ func TestPhonesThatANatForgotAreNotKeptOut(t *testing.T) {
 		return sipmsg.Flow{Node: "a", Transport: sipmsg.UDP, Local: at.addr, Remote: remote(i)}
 	}
 	refused := func(i int, method string) {
-		f.FromWorker(&link.SIP{From: p1, Epoch: 1 << 30, Entry: 'p', Flow: from(i), Raw: []byte(message("SIP/2.0 403 Forbidden", "CSeq: 1 "+method))})
+		f.FromWorker(nil, &link.SIP{From: p1, Epoch: 1 << 30, Entry: 'p', Flow: from(i), Raw: []byte(message("SIP/2.0 403 Forbidden", "CSeq: 1 "+method))})
 	}
 	stun := "\x00\x01\x00\x00\x21\x12\xa4\x42abcdefghijkl"
 	limited := func() int {

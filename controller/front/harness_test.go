@@ -105,7 +105,7 @@ func (p *process) Notify(*link.Conn, string, []byte)               {}
 
 type nearEnd struct{ f *Front }
 
-func (n nearEnd) SIP(_ *link.Conn, s *link.SIP)                 { n.f.FromWorker(s) }
+func (n nearEnd) SIP(c *link.Conn, s *link.SIP)                 { n.f.FromWorker(c, s) }
 func (n nearEnd) Begin()                                        { n.f.Begin() }
 func (n nearEnd) End()                                          { n.f.End() }
 func (nearEnd) Call(*link.Conn, string, []byte) ([]byte, error) { return nil, nil }

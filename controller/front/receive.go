@@ -149,7 +149,7 @@ func (r *receiver) engine(raw []byte, flow sipmsg.Flow) bool {
 	s, ok := r.sealer.Load().seals.Open(raw)
 	if ok {
 		s.Entry, s.Flow = r.at.kind, flow
-		r.FromWorker(&s)
+		r.FromWorker(nil, &s)
 	}
 	return ok
 }

@@ -45,7 +45,7 @@ func TestTheFrontStandsInForAWorkerProcess(t *testing.T) {
 	if s := w.next(t); string(s.Raw) != bye || s.Flow.Local != port || s.Flow.Remote != ph.addr {
 		t.Errorf("the front gives the worker that serves the group %+v", s)
 	}
-	f.FromWorker(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Raw: []byte(message("SIP/2.0 200 OK")),
+	f.FromWorker(nil, &link.SIP{From: p1, Epoch: 1, Entry: 'p', Raw: []byte(message("SIP/2.0 200 OK")),
 		Flow: sipmsg.Flow{Transport: sipmsg.UDP, Local: port, Remote: ph.addr}})
 	if m, from := ph.receive(); m.Status() != 200 || from != port {
 		t.Errorf("the phone hears %d from %v, want the answer from where it asked", m.Status(), from)

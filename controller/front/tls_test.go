@@ -57,13 +57,13 @@ func TestSIPOverTLS(t *testing.T) {
 	})
 
 	answer := &link.SIP{From: p2, Epoch: 1, Entry: 'p', Flow: s.Flow, Raw: []byte(message("SIP/2.0 200 OK"))}
-	if f.FromWorker(answer); c.message().Status() != 200 {
+	if f.FromWorker(nil, answer); c.message().Status() != 200 {
 		t.Error("another answer came")
 	}
 	if nc.Close(); <-gone != s.Flow {
 		t.Error("another flow is gone")
 	}
-	if f.FromWorker(answer); f.Stats().Dropped["no-connection"] != 1 {
+	if f.FromWorker(nil, answer); f.Stats().Dropped["no-connection"] != 1 {
 		t.Error("what was for TLS is sent in another way")
 	}
 }

@@ -184,10 +184,17 @@ func (f *Front) over(c *link.Conn, s *link.SIP) loss {
 	return loss{lost: true, cause: LinkFull}
 }
 
-// FromWorker takes a frame of a worker: for the wire (To 0) or for another
-// worker. It keeps nothing of s. Frames of a group's former worker,
-// which show a lower epoch than the cluster state, are dropped.
-func (f *Front) FromWorker(s *link.SIP) {
+// wentOn reports whether a frame for the wire was under way while its sender went on
+// with the group in the next epoch. No successor would say it again, and over a
+// connection nobody else.
+func (f *Front) wentOn(st *state.State, g state.Group, c *link.Conn, s *link.SIP) bool {
+	return s.To == 0 && s.Epoch+1 == g.Epoch && c != nil && f.routed(st).conns[g.ID] == c
+}
+
+// FromWorker takes a frame of a worker that came over a link, nil for none: for the
+// wire (To 0) or for another worker. It keeps nothing of s. Frames of a group's former
+// worker, which show a lower epoch than the cluster state, are dropped.
+func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 	st := f.cluster.State()
 	g, ok := st.Group(s.From)
 	switch {
@@ -197,7 +204,7 @@ func (f *Front) FromWorker(s *link.SIP) {
 	case !ok:
 		f.count.drop(UnknownGroup)
 		return
-	case s.Epoch < g.Epoch:
+	case s.Epoch < g.Epoch && !f.wentOn(st, g, c, s):
 		f.count.drop(StaleEpoch)
 		return
 	case s.To != 0:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/link"
+	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 )
@@ -59,7 +60,7 @@ func TestFromWorker(t *testing.T) {
 	tls.Transport = sipmsg.TLS
 	for label, bad := range map[string][]link.SIP{
 		"stale-epoch": {
-			{From: p1, Epoch: 0, Entry: 'p', Flow: flow, Raw: raw},
+			{From: p2, Epoch: 0, Entry: 'p', Flow: flow, Raw: raw},
 			{To: p2, From: p1, Epoch: 0, Entry: 'p', Raw: raw},
 		},
 		"unknown-group": {
@@ -99,6 +100,46 @@ func TestFromWorker(t *testing.T) {
 	}
 	b.nothing(t)
 	eventually(t, "three were sent and one relayed", func() bool { s := f.Stats(); return s.Sent == 3 && s.Relayed == 1 })
+}
+
+// What a server said just before it went on in another epoch reaches the phone; what
+// anybody said before another one served, in the same process or not, does not.
+func TestAFrameOfAnEpochThatHasEnded(t *testing.T) {
+	resume := func(t *testing.T, cl *cluster) {
+		g, _ := cl.State().Group(p1)
+		cl.apply(t, state.Command{Takeover: &state.Takeover{Group: p1, From: g.Serving, To: g.Serving, Epoch: g.Epoch, Reason: state.Resume}})
+	}
+	for _, c := range []struct {
+		name     string
+		meantime func(*testing.T, *cluster, *Front)
+		leaves   bool
+	}{
+		{"its sender goes on", func(t *testing.T, cl *cluster, _ *Front) { resume(t, cl) }, true},
+		{"another process of its node goes on", func(t *testing.T, cl *cluster, f *Front) {
+			connect(t, f, p1)
+			resume(t, cl)
+		}, false},
+		{"its partner has taken over", func(t *testing.T, cl *cluster, _ *Front) { cl.takeover(t) }, false},
+		{"its partner has served in between", func(t *testing.T, cl *cluster, _ *Front) {
+			cl.takeover(t)
+			cl.takeover(t)
+		}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cl := newCluster(t)
+			f, ph := newFront(t, cl), newPhone(t)
+			w := connect(t, f)
+			f.Attach(w.near, "a", []uint32{p1})
+			c.meantime(t, cl, f)
+			f.FromWorker(w.near, &link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: ph.flow(f, 'p'), Raw: []byte(message("INVITE sip:phone SIP/2.0"))})
+			if dropped := f.Stats().Dropped["stale-epoch"] > 0; dropped == c.leaves {
+				t.Fatalf("dropped: %v", dropped)
+			}
+			if c.leaves {
+				ph.receive()
+			}
+		})
+	}
 }
 
 func TestNewestClaimToAGroupCounts(t *testing.T) {

@@ -91,7 +91,7 @@ func openFront(nc net.Conn, phone netip.AddrPort) (netip.AddrPort, *link.Conn, e
 	if err = errors.Join(err, results[2].Check()); err != nil {
 		return netip.AddrPort{}, nil, err
 	}
-	l, group := link.New(nc, batches{func(_ *link.Conn, s *link.SIP) { f.FromWorker(s) }, f}, link.Options{}), results[2].Group
+	l, group := link.New(nc, batches{f.FromWorker, f}, link.Options{}), results[2].Group
 	f.Attach(l, "n1", []uint32{group})
 	f.Bind(sipmsg.Flow{Node: "n1", Transport: sipmsg.UDP, Local: f.Addr('p'), Remote: phone}, group, time.Now().Add(24*time.Hour))
 	return f.Addr('p'), l, nil
