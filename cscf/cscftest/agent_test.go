@@ -200,6 +200,12 @@ func (a *agent) heard(m *sipmsg.Message) {
 		key += "CANCEL"
 	}
 	q := a.asked[key]
+	if q != nil && method == "INVITE" && m.Status() > 100 && m.Status() < 300 {
+		// Who answers a call is asserted; inside it he may be a caller who hides.
+		if who, _ := m.Value(sipmsg.PAssertedIdentity); (who != "") != (q.m.ToTag() == "") {
+			a.broken = append(a.broken, fmt.Sprintf("%d to an INVITE with To tag %q asserts %q", m.Status(), q.m.ToTag(), who))
+		}
+	}
 	switch {
 	case q == nil:
 		a.broken = append(a.broken, fmt.Sprintf("unexpected %d %s", m.Status(), method))

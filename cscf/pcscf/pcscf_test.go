@@ -517,6 +517,16 @@ func TestFromThePhone(t *testing.T) {
 		if resp.Status() != 200 {
 			t.Errorf("status %d", resp.Status())
 		}
-		want(t, resp, sipmsg.PAssertedIdentity)
+		want(t, resp, sipmsg.PAssertedIdentity, "<"+aliceURI+">")
+
+		asOther, inDialog := p.Response(toPhone, 200), p.Response(toPhone, 200)
+		asOther.Set(sipmsg.To, "<"+otherURI+">;tag=x")
+		inDialog.Remove(sipmsg.RecordRoute)
+		p.Send(asOther)
+		p.Send(inDialog)
+		b.NewPhone("a", "192.0.2.1:5062", "other", otherURI).Send(p.Response(toPhone, 200))
+		for range 3 {
+			want(t, b.s.Next(), sipmsg.PAssertedIdentity)
+		}
 	})
 }

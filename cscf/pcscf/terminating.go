@@ -1,6 +1,7 @@
 package pcscf
 
 import (
+	"cmp"
 	"net/netip"
 	"strings"
 	"time"
@@ -18,8 +19,12 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 	b, refused := c.towardsPhone(m, r.From)
 	switch {
 	case refused != 0 && r.Recovered(): // a predecessor let it in, and knew the phone
-		r.Forward(transaction.Forward{Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
-			c.cleanResponseFromPhone(m, "")
+		r.Forward(transaction.Forward{Response: func(_ *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+			answered := ""
+			if t != nil {
+				answered = c.answerer(m, t.To.Flow)
+			}
+			c.cleanResponseFromPhone(m, answered)
 			return transaction.Pass
 		}})
 		return
@@ -115,6 +120,11 @@ func (b *binding) called(m *sipmsg.Message) string {
 	if !ok {
 		return ""
 	}
+	return cmp.Or(b.named(v), b.Identities[0].URI)
+}
+
+// named is the identity of the binding that a header value names, "" for none.
+func (b *binding) named(v string) string {
 	if a, err := sipmsg.ParseNameAddr(v); err == nil {
 		if u, err := sipmsg.ParseURI(a.URI); err == nil {
 			for _, aor := range hss.Identities(u) {
@@ -124,7 +134,26 @@ func (b *binding) called(m *sipmsg.Message) string {
 			}
 		}
 	}
-	return b.Identities[0].URI
+	return ""
+}
+
+// answerer is the identity to assert of a phone's response to a request that only a
+// predecessor has seen: that of its To, if its Record-Route shows that the request
+// began a dialog with this very phone. Else it is "": inside a dialog a caller may hide.
+func (c *CSCF) answerer(m *sipmsg.Message, flow sipmsg.Flow) string {
+	for v := range m.Elements(sipmsg.RecordRoute) {
+		a, _ := sipmsg.ParseNameAddr(v)
+		own, ok := c.mine(a.URI)
+		if !ok {
+			continue // of a proxy before the phone
+		}
+		if b := c.table.binding(own.Binding); b != nil && b.sends(flow) {
+			to, _ := m.Value(sipmsg.To)
+			return b.named(to)
+		}
+		break
+	}
+	return ""
 }
 
 // towardsPhone prepares a request for the phone whose binding our Path or
