@@ -33,6 +33,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/identity"
 	"bellwether/appliance/joining"
+	"bellwether/appliance/loading"
 	"bellwether/appliance/notify"
 	"bellwether/appliance/sipcert"
 	"bellwether/appliance/supervisor"
@@ -155,11 +156,13 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		return err
 	}
 	stalled := make(chan struct{})
+	loaded := loading.Begin()
 	p.ctl, err = consensus.Start(ctx, consensus.Config{
 		Node: cfg.Node.Name, ClusterID: id.ClusterID, DataDir: filepath.Join(cfg.Node.DataDir, "raft"), Members: members, Mesh: m,
 		Init: &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
 		OnStall: func() { close(stalled) },
 	})
+	loaded()
 	if err != nil {
 		return fmt.Errorf("start the controller: %w", err)
 	}

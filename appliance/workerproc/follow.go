@@ -29,6 +29,7 @@ func (p *Process) follow(ctx context.Context) error {
 		again := time.Duration(0)
 		if st.ClusterID() != "" {
 			again = p.reconcile(st, failing)
+			p.loaded()
 		}
 		wait, cancel := ctx, context.CancelFunc(func() {})
 		if again > 0 {

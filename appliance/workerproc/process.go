@@ -54,6 +54,7 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/loading"
 	"bellwether/controller/crew"
 	"bellwether/controller/mesh"
 	"bellwether/controller/plan"
@@ -90,6 +91,7 @@ type Process struct {
 	timers  *timers
 	direct  *direct
 
+	loaded      func()        // told whenever engines are as the state wants them
 	storeFailed chan struct{} // capacity 1
 	stalled     atomic.Bool   // the disk of the store makes nothing safe
 	links       *links
@@ -150,10 +152,13 @@ const (
 // cluster turns out to be another than the configuration is for, or with
 // ErrStore.
 func Run(ctx context.Context, cfg *config.Config, o Options) error {
+	loaded := loading.Begin()
+	defer loaded()
 	p, err := open(ctx, cfg, o)
 	if err != nil {
 		return err
 	}
+	p.loaded = loaded
 	return p.serve(ctx, o.Ready)
 }
 
@@ -186,7 +191,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		overload:    newOverload(),
 		counts:      map[string]uint64{},
 
-		clock: lease.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
+		loaded: func() {}, clock: lease.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
 	}
 	if p.now = o.Current; p.now == nil {
 		p.now = func() *config.Config { return cfg }

@@ -21,6 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/appliance/loading"
 	"bellwether/controller/state"
 )
 
@@ -185,6 +186,7 @@ func restart(ctx context.Context, o Options, dir string) (float64, error) {
 // Restart is the process that Options.Restart starts: it reads what is in the
 // folder, looks a user up, and says so.
 func Restart(dir string, out io.Writer) error {
+	defer loading.Begin()()
 	c, err := open(dir, func() (*state.State, error) {
 		f, err := os.Open(filepath.Join(dir, snapshotFile))
 		if err != nil {
