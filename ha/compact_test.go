@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -130,7 +131,9 @@ func TestFailedCompactionLeavesTheJournalWorking(t *testing.T) {
 
 // A disk without room for a snapshot does not fail the journal, which needs what
 // is free: the compaction comes when there is room.
-func TestACompactionDoesNotFillTheDisk(t *testing.T) {
+func TestACompactionDoesNotFillTheDisk(t *testing.T) { synctest.Test(t, compactsWhenThereIsRoom) }
+
+func compactsWhenThereIsRoom(t *testing.T) {
 	d := newFakeDisk()
 	var log bytes.Buffer
 	j := mustOpen(t, "d", Options{fs: d, CompactAt: 1000, Log: slog.New(slog.NewTextHandler(&log, nil))})
@@ -138,6 +141,7 @@ func TestACompactionDoesNotFillTheDisk(t *testing.T) {
 	write := func() {
 		t.Helper()
 		must(t, put(j, 1, fmt.Sprint(n%10), strings.Repeat("v", 10_000), time.Time{}))
+		synctest.Wait() // for a compaction that has begun: writes that outrun it fill the disk
 		n++
 	}
 	for n < 20 {
