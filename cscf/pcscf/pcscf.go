@@ -185,10 +185,11 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 
 // Stray relays a response whose transaction was lost with a predecessor, by
 // the Via below ours (RFC 3261 §16.11): a phone's to the core, the core's to a
-// phone.
+// phone. Not that to a REGISTER, whose 200 promises a binding and whose challenge
+// may hold keys: the request is repeated, and so is its answer.
 func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
 	via, ok := m.TopVia()
-	if !ok {
+	if _, method := m.CSeq(); !ok || method == "REGISTER" {
 		return
 	}
 	if tok, ours := token.FromBranch(via.Branch()); ours {

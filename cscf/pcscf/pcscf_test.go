@@ -53,7 +53,10 @@ func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
 
 // start starts the P-CSCF, or starts it anew.
 func (b *bench) start(g state.GroupID) {
-	b.e = b.NewEngine(g)
+	again := b.e != nil
+	if b.e = b.NewEngine(g); again {
+		b.e.Inherits()
+	}
 	routes := func(remote netip.Addr) netip.AddrPort {
 		if at, ok := b.State().DirectAddr(g, remote); ok && b.State().Direct(state.PCSCF) {
 			return at
@@ -518,6 +521,11 @@ func TestFromThePhone(t *testing.T) {
 			t.Errorf("status %d", resp.Status())
 		}
 		want(t, resp, sipmsg.PAssertedIdentity, "<"+aliceURI+">")
+
+		behind := p.Response(toPhone, 200)
+		behind.Push(sipmsg.RecordRoute, "<sip:192.0.2.1;lr>")
+		p.Send(behind)
+		want(t, b.s.Next(), sipmsg.PAssertedIdentity, "<"+aliceURI+">")
 
 		asOther, inDialog := p.Response(toPhone, 200), p.Response(toPhone, 200)
 		asOther.Set(sipmsg.To, "<"+otherURI+">;tag=x")

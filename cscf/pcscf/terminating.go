@@ -19,11 +19,11 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 	b, refused := c.towardsPhone(m, r.From)
 	switch {
 	case refused != 0 && r.Recovered(): // a predecessor let it in, and knew the phone
-		r.Forward(transaction.Forward{Response: func(_ *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
-			answered := ""
-			if t != nil {
-				answered = c.answerer(m, t.To.Flow)
-			}
+		answered := ""
+		if b != nil {
+			answered = b.called(m)
+		}
+		r.Forward(transaction.Forward{Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			c.cleanResponseFromPhone(m, answered)
 			return transaction.Pass
 		}})
@@ -137,10 +137,13 @@ func (b *binding) named(v string) string {
 	return ""
 }
 
-// answerer is the identity to assert of a phone's response to a request that only a
-// predecessor has seen: that of its To, if its Record-Route shows that the request
+// answerer is the identity to assert of a phone's response to an INVITE that only a
+// predecessor has seen: that of its To, if its Record-Route shows that the INVITE
 // began a dialog with this very phone. Else it is "": inside a dialog a caller may hide.
 func (c *CSCF) answerer(m *sipmsg.Message, flow sipmsg.Flow) string {
+	if _, method := m.CSeq(); method != "INVITE" {
+		return ""
+	}
 	for v := range m.Elements(sipmsg.RecordRoute) {
 		a, _ := sipmsg.ParseNameAddr(v)
 		own, ok := c.mine(a.URI)
@@ -176,13 +179,15 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer) (b *bindin
 	}
 	b = c.table.binding(own.Binding)
 	if b == nil || m.ToTag() == "" && !b.live(time.Now()) {
-		return nil, 480
+		return b, 480
 	}
 	m.Pop(sipmsg.Route)
 	cleanTowardsPhone(m)
 	if m.ToTag() == "" && dialogForming(m.Method()) {
 		m.Push(sipmsg.RecordRoute, c.recordRoute(b, b.Flow))
 		c.table.talks(b.ID)
+	} else if m.Method() == "INVITE" {
+		m.Remove(sipmsg.RecordRoute) // it changes no route set (RFC 3261 §12.2), and would deceive answerer
 	}
 	return b, 0
 }

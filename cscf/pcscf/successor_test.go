@@ -1,0 +1,75 @@
+package pcscf_test
+
+import (
+	"strconv"
+	"testing"
+
+	"bellwether/cscf/sipmsg"
+)
+
+// A 200 would promise a binding that nobody has written; a 401 may hold the keys of a SIM.
+func TestASuccessorPassesNoAnswerToARegisterThatItHasNotSeen(t *testing.T) {
+	for _, status := range []int{200, 401} {
+		run(t, strconv.Itoa(status), func(t *testing.T, b *bench) {
+			p := b.phone()
+			b.register(p)
+			refresh := p.RegisterRequest()
+			p.Send(refresh.Clone())
+			sent := b.i.Next()
+			b.start(b.e.Group)
+			b.i.Send(b.e, sent.Response(status, "", "s"))
+			p.Silent()
+
+			p.Send(refresh)
+			b.grant(b.i.Next(), p.Contact+";expires=3600")
+			p.Expect(200, "REGISTER")
+		})
+	}
+}
+
+// Who was called knows the route entry of the caller's phone, and may write a guess into To.
+func TestASuccessorDoesNotConfirmWhoAnAnonymousCallerIs(t *testing.T) {
+	for _, method := range []string{"INVITE", "UPDATE"} {
+		run(t, method, func(t *testing.T, b *bench) {
+			p := b.phone()
+			b.register(p)
+			p.Call("INVITE", "sip:bob@ims.test", "From: <sip:anonymous@anonymous.invalid>;tag=a", "Privacy: id")
+			invite := b.s.Next()
+			own, _ := invite.Value(sipmsg.RecordRoute)
+			b.s.Send(b.e, invite.Response(200, "", "b"))
+			b.Settle()
+			p.Drain()
+
+			guess := b.toPhone(method, own, "To: <"+aliceURI+">;tag=a", "Record-Route: "+own)
+			guess.Remove(sipmsg.PCalledPartyID)
+			b.s.Send(b.e, guess)
+			ok := p.Response(p.Expect(0, method), 200)
+			b.e.ForgetPending()
+			b.start(b.e.Group)
+			p.Send(ok)
+			answer := b.s.Next()
+			for answer.Status() != 200 {
+				answer = b.s.Next()
+			}
+			want(t, answer, sipmsg.PAssertedIdentity)
+		})
+	}
+}
+
+func TestASuccessorAssertsWhoAnswersThoughHeIsRegisteredNoMore(t *testing.T) {
+	run(t, "the identity that was called", func(t *testing.T, b *bench) {
+		p := b.phone()
+		b.s.Send(b.e, b.toPhone("INVITE", b.path(p)))
+		b.s.Next() // 100
+		invite := p.Expect(0, "INVITE")
+		p.Send(p.RegisterRequest("Expires: 0"))
+		b.grant(b.i.Next())
+		b.start(b.e.Group)
+		p.Answer(invite, 200)
+		answer := b.s.Next()
+		for answer.Status() != 200 {
+			answer = b.s.Next()
+		}
+		want(t, answer, sipmsg.PAssertedIdentity, "<tel:+4930111>")
+	})
+}
