@@ -242,8 +242,11 @@ func TestAFailedReleaseIsRepeated(t *testing.T) {
 		c.settle(errors.New("no leader"))
 		time.Sleep(retryAfter)
 		synctest.Wait()
+		c.settle(&state.Error{Code: state.Conflict}) // the group has gone on in another epoch
+		time.Sleep(retryAfter)
+		synctest.Wait()
 		c.settle(nil)
-		expect(t, c, "unassign u", "unassign u")
+		expect(t, c, "unassign u", "unassign u", "unassign u")
 		if c.assigned("u") != 0 || len(table.users) != 0 {
 			t.Fatalf("assigned %d, %d left", c.assigned("u"), len(table.users))
 		}
