@@ -66,6 +66,7 @@
 // from its process, or for 3 s, is first recorded as out of sync and then done
 // without; while that cannot be recorded nothing is released, and
 // Put returns ErrBacklog once too much waits. A server that hears of a later
-// epoch answers nobody until SetGroups; then who waits gets ErrNotServing, and
-// what only it had is replaced by what its successor has, counted in the log.
+// epoch answers nobody until SetGroups; unless it goes on in that one itself, who
+// waits then gets ErrNotServing, and what only it had is replaced by what its
+// successor has, counted in the log.
 package ha

@@ -257,7 +257,7 @@ func (r *Replicated) Receive(from string, msg []byte) {
 	}
 	for _, refusal := range m.Refusals {
 		if g := r.members[refusal.Group]; g != nil && g.send != nil && g.Peer == from && g.send.Refused(refusal.Epoch) {
-			r.o.Log.Warn("another one serves the group now: nothing more is promised", "group", g.Group,
+			r.o.Log.Warn("the standby knows a later epoch: nothing more is promised in this one", "group", g.Group,
 				"epoch", g.Epoch, "present", refusal.Epoch, "by", from)
 		}
 	}

@@ -262,9 +262,9 @@ func (r *Replicated) begin(now time.Time, g GroupRole, before *member) *member {
 }
 
 // given reports whether a group is served from now on because its server let it
-// go: then everything was here, whatever the store lacked when it was opened.
+// go, or goes on: then everything was here, whatever the store lacked when it was opened.
 func given(g GroupRole, before *member) bool {
-	return before != nil && before.recv != nil && before.recv.Verified() && g.Epoch == before.Epoch+1
+	return before != nil && g.Epoch == before.Epoch+1 && (before.send != nil || before.recv != nil && before.recv.Verified())
 }
 
 // end answers everybody who waits for a change of a group.
@@ -326,12 +326,23 @@ func (r *Replicated) Ready(group uint32) error {
 	return err
 }
 
+// server is changeable, but not for one who has heard of a later epoch.
 func (r *Replicated) server(group uint32) (*member, error) {
+	m, err := r.changeable(group)
+	if err == nil && m.send.Deposed() {
+		return nil, ErrNotServing
+	}
+	return m, err
+}
+
+// changeable returns a group that takes changes. A later epoch of which only the standby
+// has told may be our own: they are taken, and nothing is promised until SetGroups.
+func (r *Replicated) changeable(group uint32) (*member, error) {
 	m := r.members[group]
 	switch {
 	case r.closed:
 		return nil, ErrClosed
-	case m == nil || m.Role != Serving || m.send != nil && m.send.Deposed():
+	case m == nil || m.Role != Serving:
 		return nil, ErrNotServing
 	case m.send == nil:
 		return nil, ErrCorrupt
@@ -363,7 +374,7 @@ func (r *Replicated) put(group uint32, key string, value []byte, expires time.Ti
 		return
 	}
 	r.mu.Lock()
-	m, err := r.server(group)
+	m, err := r.changeable(group)
 	var epoch uint64
 	if err == nil {
 		epoch = m.Epoch
@@ -391,13 +402,16 @@ func (r *Replicated) DeleteVolatile(group uint32, key string, durable func(error
 func (r *Replicated) change(kind entryType, rec Record, volatile bool, durable func(error)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m, err := r.server(rec.Group)
+	m, err := r.changeable(rec.Group)
 	switch {
 	case err != nil:
-	case kind == putEntry && rec.Epoch != m.Epoch:
-		err = ErrNotServing
 	case m.send.Full():
 		err = ErrBacklog
+	case kind != putEntry || rec.Epoch == m.Epoch:
+	case rec.Epoch+1 == m.Epoch: // the same server has gone on meanwhile
+		rec = newRecord(rec.Group, rec.Key, m.Epoch, rec.Value, rec.Expires)
+	default:
+		err = ErrNotServing
 	}
 	var seq uint64
 	if err == nil {

@@ -162,6 +162,7 @@ func TestAStandbyThatBeganAnewIsNotMadeTheServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
+		time.Sleep(time.Second) // the new stores are marked as complete at a heartbeat
 		w.nodes["b"].disk.before(func(op, _ string) error {
 			if op == "sync" {
 				time.Sleep(time.Second)
@@ -199,7 +200,7 @@ func TestADeposedServerPromisesNothing(t *testing.T) {
 		w.cut[[2]string{"a", "b"}], w.cut[[2]string{"b", "a"}] = true, true
 		w.nodes["a"].deaf = true
 		w.mu.Unlock()
-		results := make(chan error, 2)
+		results := make(chan error, 3)
 		a.Put(1, "k", []byte("lost"), time.Time{}, func(err error) { results <- err })
 		a.PutVolatile(1, "l", []byte("lost"), time.Time{}, func(err error) { results <- err })
 		if !w.takeover(1, false) {
@@ -216,14 +217,15 @@ func TestADeposedServerPromisesNothing(t *testing.T) {
 		clear(w.cut)
 		w.mu.Unlock()
 		w.await("refusal", time.Second, func() bool { return a.Ready(1) == ErrNotServing })
-		if err := put(a, 1, "k", "late", time.Time{}); err != ErrNotServing {
-			t.Errorf("put at a deposed server: %v", err)
+		a.Put(1, "k", []byte("late"), time.Time{}, func(err error) { results <- err })
+		if time.Sleep(2 * time.Second); len(results) > 0 {
+			t.Errorf("a deposed server answered %v", <-results)
 		}
 		w.mu.Lock()
 		w.nodes["a"].deaf = false
 		w.mu.Unlock()
 		w.publish()
-		for range 2 {
+		for range 3 {
 			if err := <-results; err != ErrNotServing {
 				t.Errorf("unanswered put ended with %v, want ErrNotServing", err)
 			}

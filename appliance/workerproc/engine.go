@@ -128,7 +128,7 @@ func (e *engine) layer(shard int) *transaction.Layer {
 	if l == nil {
 		var env transaction.Env = &shardEnv{e, shard}
 		if e.group.Kind.HasUsers() {
-			env = newKeepingEnv(&shardEnv{e, shard}, e.p.store)
+			env = keepingEnv{&shardEnv{e, shard}}
 		}
 		l = transaction.New(e.layerCfg, env, e.role)
 		e.layers[shard] = l

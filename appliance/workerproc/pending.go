@@ -14,91 +14,34 @@ import (
 // pendingPrefix begins the keys of INVITEs in progress in a group's records.
 const pendingPrefix = "pending/"
 
-const (
-	putAgain    = 50 * time.Millisecond
-	putAttempts = 60 // 3 s: whoever the group changes to is settled by then
-)
-
 // keepingEnv is a shardEnv whose INVITEs are records of the group, so that
 // whoever serves it next goes on with them.
-type keepingEnv struct {
-	*shardEnv
-	store records
-	noted map[string]*noted // by key, what the store has not answered yet
-}
-
-// records are the part of the store that it needs.
-type records interface {
-	PutVolatile(group uint32, key string, value []byte, expires time.Time, durable func(error))
-	DeleteVolatile(group uint32, key string, durable func(error))
-}
-
-// noted is the last that was noted of an INVITE, or that it is gone. A store
-// that says for a moment that the group is not served here is asked again, with
-// what is so by then: neither shall be lost, and nothing older replace it.
-type noted struct {
-	record  []byte
-	until   time.Time
-	gone    bool
-	waiting int
-}
+type keepingEnv struct{ *shardEnv }
 
 var _ transaction.Keeper = keepingEnv{}
-
-func newKeepingEnv(v *shardEnv, store records) keepingEnv {
-	return keepingEnv{v, store, map[string]*noted{}}
-}
 
 // Keep stores a record. What has to wait for it waits for the standby, not for
 // the disk; a group that is given up meanwhile lets it wait for good.
 func (v keepingEnv) Keep(key string, record []byte, until time.Time, done func(error)) {
-	v.note(pendingPrefix+key, noted{record: record, until: until}, done)
-}
-
-// Drop removes a record.
-func (v keepingEnv) Drop(key string) {
-	v.note(pendingPrefix+key, noted{gone: true}, nil)
-}
-
-func (v keepingEnv) note(key string, now noted, done func(error)) {
-	n := v.noted[key]
-	if n == nil {
-		n = &noted{}
-		v.noted[key] = n
-	}
-	now.waiting = n.waiting + 1
-	*n = now
-	v.write(key, n, done, putAttempts)
-}
-
-// write has the store take what is noted by now.
-func (v keepingEnv) write(key string, n *noted, done func(error), left int) {
 	e := v.e
 	if e.stopped.Load() {
 		return
 	}
-	answered := func(err error) {
-		v.Post(func() {
-			if errors.Is(err, ha.ErrNotServing) && left > 0 { // in the epoch that has just ended
-				v.After(putAgain, func() { v.write(key, n, done, left-1) })
-				return
-			}
-			if n.waiting--; n.waiting == 0 {
-				delete(v.noted, key)
-			}
-			if done == nil {
-				return
-			}
-			if err != nil {
-				e.p.count("invite_not_kept")
-			}
-			done(err)
-		})
-	}
-	if n.gone {
-		v.store.DeleteVolatile(e.group.ID, key, answered)
-	} else {
-		v.store.PutVolatile(e.group.ID, key, n.record, n.until, answered)
+	e.p.store.PutVolatile(e.group.ID, pendingPrefix+key, record, until, func(err error) {
+		if done == nil || errors.Is(err, ha.ErrNotServing) {
+			return
+		}
+		if err != nil {
+			e.p.count("invite_not_kept")
+		}
+		v.Post(func() { done(err) })
+	})
+}
+
+// Drop removes a record.
+func (v keepingEnv) Drop(key string) {
+	if e := v.e; !e.stopped.Load() {
+		e.p.store.DeleteVolatile(e.group.ID, pendingPrefix+key, nil)
 	}
 }
 
@@ -171,7 +114,7 @@ func (e *engine) goOnIn(shard int) {
 		switch {
 		case e.stopped.Load():
 		case !e.speaks(): // nothing would leave
-			time.AfterFunc(putAgain, func() { e.goOnIn(shard) })
+			time.AfterFunc(silentAgain, func() { e.goOnIn(shard) })
 		default:
 			e.layer(shard)
 		}

@@ -8,7 +8,6 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
-	"bellwether/ha"
 )
 
 // find returns the first message of a method, or, for a status, of its INVITE.
@@ -100,66 +99,5 @@ func TestACallThatRingsSurvivesAWorkerProcess(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// refusing is a store that says for a moment that a group is not served here,
-// of one message after another.
-type refusing struct {
-	times int
-	there map[string]string
-}
-
-func (s *refusing) take(change func(), durable func(error)) {
-	if s.times > 0 {
-		s.times--
-		durable(ha.ErrNotServing)
-		return
-	}
-	change()
-	durable(nil)
-}
-
-func (s *refusing) PutVolatile(_ uint32, key string, value []byte, _ time.Time, durable func(error)) {
-	s.take(func() { s.there[key] = string(value) }, durable)
-}
-
-func (s *refusing) DeleteVolatile(_ uint32, key string, durable func(error)) {
-	s.take(func() { delete(s.there, key) }, durable)
-}
-
-// The store holds the last that was noted of an INVITE, whichever of the changes
-// it refused for a moment.
-func TestWhatIsNotedLastOfAnINVITEIsKept(t *testing.T) {
-	for refused := range 6 {
-		for _, last := range []string{"updated", "dropped", "kept again"} {
-			in(t, func(t *testing.T, w *world) {
-				p, i1, _ := twoNodes(w)
-				store := &refusing{times: refused, there: map[string]string{}}
-				v := newKeepingEnv(&shardEnv{p.engine(i1), 1}, store)
-				safe, want := 0, "second"
-				v.Post(func() {
-					until := time.Now().Add(time.Minute)
-					v.Keep("k", []byte("first"), until, func(err error) {
-						if safe++; err != nil {
-							t.Error(err)
-						}
-					})
-					v.Keep("k", []byte("second"), until, nil)
-					if last != "updated" {
-						v.Drop("k")
-						want = ""
-					}
-					if last == "kept again" {
-						v.Keep("k", []byte("third"), until, nil)
-						want = "third"
-					}
-				})
-				sleep(time.Second)
-				if got := store.there[pendingPrefix+"k"]; got != want || safe != 1 || len(v.noted) != 0 {
-					t.Errorf("%d refused, %s: the store holds %q, want %q; told %d times that it is safe; %d wait", refused, last, got, want, safe, len(v.noted))
-				}
-			})
-		}
 	}
 }

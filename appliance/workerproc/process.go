@@ -91,6 +91,7 @@ type Process struct {
 	timers  *timers
 	direct  *direct
 
+	restarted   bool          // another process has written to the store
 	loaded      func()        // told whenever engines are as the state wants them
 	storeFailed chan struct{} // capacity 1
 	stalled     atomic.Bool   // the disk of the store makes nothing safe
@@ -222,6 +223,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	if err != nil {
 		return nil, fmt.Errorf("open the store: %w", err)
 	}
+	p.restarted = journal.Recovery().LastSeq > 0
 	p.store = ha.NewReplicated(journal, ha.PairOptions{
 		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Commit: p.commitSynced, Log: o.Log,
 	})

@@ -84,7 +84,7 @@ func (e *engine) proof(m *sipmsg.Message, from transaction.Peer, entry admission
 
 // fresh reports whether a predecessor may have let in what is repeated now.
 func (e *engine) fresh() bool {
-	return e.group.Epoch > 1 && time.Since(e.began) <= admission.RepeatedFor
+	return e.p.follows(e.group) && time.Since(e.began) <= admission.RepeatedFor
 }
 
 // crowded reports whether a first registration is to wait until others have ended.

@@ -50,7 +50,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 			}, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing, Waiting: p.shares,
 			Token:    sealer.Seal(token.Token{Mode: token.Via, Group: g.ID}),
 			Secret:   secretFor(st.Secret(), "branch"),
-			Inherits: g.Epoch > 1,
+			Inherits: p.follows(g),
 			Alike: func(group uint32) bool {
 				g, _ := p.State().Group(group)
 				return g.Kind == state.ICSCF
@@ -68,6 +68,10 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 	}
 	return e, nil
 }
+
+// follows reports whether somebody may have served a group before. A process that was
+// started again begins in the epoch of the one before it.
+func (p *Process) follows(g state.Group) bool { return g.Epoch > 1 || p.restarted }
 
 // serviceAddr gives the service address of a group that a remote address
 // reaches; the first one if there is none of its family, or the state has lost

@@ -105,6 +105,9 @@ func (p *Process) yield(ctx context.Context, m workerlink.YieldMsg) (workerlink.
 		if err == nil {
 			err = p.flush(ctx, e.group)
 		}
+		if err == nil && e.epoch.Load() != m.Epoch { // nobody else would let go of what is held
+			err = errDeposed
+		}
 		if err != nil {
 			p.resume(e)
 			return workerlink.YieldReply{}, fmt.Errorf("yield group %d: %w", m.Group, err)

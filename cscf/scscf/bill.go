@@ -94,7 +94,7 @@ func (e *dialogSet) answered(m *sipmsg.Message, now time.Time) {
 	if !e.Answered.IsZero() {
 		return
 	}
-	e.Answered = now
+	e.Answered, e.unacked = now, true
 	by, _ := asserted(m)
 	e.Answerer = text(by)
 }
@@ -132,6 +132,8 @@ func (l *dialogs) expired(e *dialogSet, now time.Time) {
 	case e.Bill == "" || e.left != nil:
 	case e.Answered.IsZero():
 		l.bill(e, 408, farewell{at: now, by: cdr.Network, outcome: cdr.Refused})
+	case e.unacked:
+		l.bill(e, 200, farewell{at: e.Answered, by: cdr.Network, outcome: cdr.Expired, reason: "no ACK"})
 	default:
 		at := e.Heard.Add(dialogLife)
 		if !e.Deadline.IsZero() {

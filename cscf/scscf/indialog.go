@@ -45,6 +45,7 @@ func (l *dialogs) inside(m *sipmsg.Message, sender string, now time.Time) (hash,
 	if !sameParty(party, from.URI) {
 		return hash{}, errStranger
 	}
+	e.unacked = false
 	if l.use(e, d, m, answerer, now) || added {
 		l.settle(k, e, now, keeping{})
 	}

@@ -2,18 +2,10 @@ package scscf
 
 import (
 	"errors"
-	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
-)
-
-const (
-	storeAgain = 50 * time.Millisecond
-	// storeFor is how long the store may say that the group is not served here,
-	// as it does for a moment when the same server goes on in another epoch.
-	storeFor = 3 * time.Second
 )
 
 // passing holds back the responses to one request until what they promise is
@@ -21,7 +13,6 @@ const (
 // request's shard.
 type passing struct {
 	c       *CSCF
-	key     hash // of the set of dialogs
 	waiting []*held
 }
 
@@ -31,10 +22,18 @@ type held struct {
 }
 
 // pass notes a response with note and says what becomes of it. note is given a
-// function for the store to call, and reports whether it will be.
+// function for the store to call, and reports whether it will be. A response that
+// another server has to promise now is given up, and does not keep those back that follow.
 func (p *passing) pass(r *transaction.Request, m *sipmsg.Message, note func(safe func(error)) bool) transaction.Verdict {
-	h := &held{m: m}
-	if !p.store(r, h, note, storeFor) {
+	h, env := &held{m: m}, r.Layer().Env()
+	waits := note(func(err error) {
+		env.Post(func() {
+			h.lost = p.c.withheld(err)
+			h.safe = !h.lost
+			p.flush(r)
+		})
+	})
+	if !waits {
 		if len(p.waiting) == 0 {
 			return transaction.Pass
 		}
@@ -42,33 +41,6 @@ func (p *passing) pass(r *transaction.Request, m *sipmsg.Message, note func(safe
 	}
 	p.waiting = append(p.waiting, h)
 	return transaction.Hold
-}
-
-// store has what a response promises stored; false: nothing waits for that. A
-// response that another server has to promise now is given up, and does not keep
-// those back that follow.
-func (p *passing) store(r *transaction.Request, h *held, note func(safe func(error)) bool, left time.Duration) (waits bool) {
-	env := r.Layer().Env()
-	return note(func(err error) {
-		env.Post(func() {
-			switch {
-			case !p.c.withheld(err):
-				h.safe = true
-			case left <= 0:
-				h.lost = true
-			default:
-				env.After(storeAgain, func() {
-					stored := func(safe func(error)) bool { return p.c.dialogs.stored(p.key, time.Now(), safe) }
-					if !p.store(r, h, stored, left-storeAgain) {
-						h.safe = true
-						p.flush(r)
-					}
-				})
-				return
-			}
-			p.flush(r)
-		})
-	})
 }
 
 func (p *passing) flush(r *transaction.Request) {

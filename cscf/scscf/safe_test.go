@@ -174,6 +174,7 @@ func TestWhatIsPromisedIsStored(t *testing.T) {
 		sent, got := initial(b, "INVITE", "Supported: timer", "Session-Expires: 600")
 		b.p.Send(b.e, got.Response(200, "", "b"))
 		b.i.Next() // 200
+		inside(b, "ACK", sent, caller, callee)
 		b.Sleep(5 * time.Minute)
 		s.slow = true
 		m := b.request(b.p, token.Dialog, "UPDATE", "sip:y@192.0.2.9", "From: "+caller, "To: "+callee, "Call-ID: "+sent.CallID(), "Supported: timer", "Session-Expires: 600")
@@ -212,19 +213,6 @@ func TestWhatIsPromisedIsStored(t *testing.T) {
 		s.release()
 		expectAll(t, "the caller", statuses(b.i), 100)
 		b.i.Send(b.e, b.request(b.i, token.Term, "CANCEL", bob))
-	})
-	run(t, "a server that goes on in another epoch answers late, not never", func(t *testing.T, b *bench) {
-		s := slowly(b)
-		s.err = ha.ErrNotServing
-		b.i.Send(b.e, b.request(b.i, token.Term, "INVITE", bob))
-		got := b.p.Next()
-		b.p.Send(b.e, got.Response(180, "", "b"))
-		b.p.Send(b.e, got.Response(200, "", "b"))
-		s.release()
-		expectAll(t, "in the epoch that ended", statuses(b.i), 100)
-		s.fast()
-		b.Sleep(time.Second)
-		expectAll(t, "in the next one", statuses(b.i), 180, 200)
 	})
 	run(t, "what another server has to promise does not keep back what follows", func(t *testing.T, b *bench) {
 		s := slowly(b)

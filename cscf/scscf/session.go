@@ -241,7 +241,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 	if half == Originating {
 		c.dialogs.through(k, half, r.From.Group, false)
 	}
-	order := &passing{c: c, key: k}
+	order := &passing{c: c}
 	asks := m.Method() == "INVITE" && err == nil
 	concluded := func() {
 		if asks {
@@ -327,7 +327,7 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 // For who hangs up that is the end as well as a 200 (RFC 3261 §15.1.1), and is told
 // as one.
 func (c *CSCF) within(k hash, timer refresh) func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {
-	order := &passing{c: c, key: k}
+	order := &passing{c: c}
 	return func(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 		switch _, method := m.CSeq(); {
 		case method == "BYE" && m.Status() >= 200:

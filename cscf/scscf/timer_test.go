@@ -105,6 +105,7 @@ func TestSessionsEnd(t *testing.T) {
 		resp.Set(sipmsg.SessionExpires, "600;refresher=uac")
 		b.p.Send(b.e, resp)
 		b.i.Next()
+		inside(b, "ACK", sent, caller, callee)
 		return sent
 	}
 	// refresh sends a re-INVITE or UPDATE whose 200 has an interval, "" for none.
@@ -183,10 +184,24 @@ func TestSessionsEnd(t *testing.T) {
 	run(t, "a call without a timer ends after twelve silent hours", func(t *testing.T, b *bench) {
 		f := charging(b)
 		timed(b)
-		answered(b)
+		inside(b, "ACK", answered(b), caller, callee)
 		b.Sleep(13 * time.Hour)
 		if r := f.one(t, b); r.Outcome != cdr.Expired || r.Duration != (12*time.Hour).Seconds() {
 			t.Errorf("%+v", r)
 		}
+	})
+	run(t, "a call whose 200 is never acknowledged ends after two minutes, and has not lasted", func(t *testing.T, b *bench) {
+		f := charging(b)
+		answered(b)
+		b.Sleep(130 * time.Second)
+		if r := f.one(t, b); r.Outcome != cdr.Expired || r.Duration != 0 || r.Reason != "no ACK" || len(b.r.Calls()) != 0 {
+			t.Errorf("%+v; calls %v", r, b.r.Calls())
+		}
+	})
+	run(t, "one whose ACK a predecessor may have seen goes on", func(t *testing.T, b *bench) {
+		sent := answered(b)
+		b.start()
+		b.Sleep(time.Hour)
+		expect(t, "an INFO", inside(b, "INFO", sent, caller, callee), 0)
 	})
 }
