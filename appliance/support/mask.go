@@ -14,6 +14,7 @@ import (
 var (
 	// What names a person or a call: a field of the log, a URI, anything with an @, a number.
 	field  = regexp.MustCompile(`\b(user|identity|who|call|key|target|detail|known)(=|": ?)("(?:[^"\\]|\\.)*"|[^\s",]+)`)
+	quote  = regexp.MustCompile(`\\"(?:\\\\\\"|[^"\n])*\\"`) // inside a text, as of what a phone said
 	person = regexp.MustCompile(`(?i)\b(?:sips?|tel):[^\s"'<>,\\]+|[^\s"'<>,=\\]+@[^\s"'<>,\\]+|\+\d{6,}`)
 	host   = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+|[0-9a-fA-F]*:[0-9a-fA-F:]*(?:[0-9a-fA-F]|::)`)
 	// What proves who somebody is: parts of credentials, and URLs, which may be tokens.
@@ -46,6 +47,7 @@ func (m *masker) mask(text string) string {
 		parts := field.FindStringSubmatch(s)
 		return parts[1] + parts[2] + `"` + m.name(parts[3]) + `"`
 	})
+	text = quote.ReplaceAllStringFunc(text, func(s string) string { return `\"` + m.name(s[2:len(s)-2]) + `\"` })
 	text = person.ReplaceAllStringFunc(text, m.name)
 	return host.ReplaceAllStringFunc(text, func(s string) string {
 		if a, err := netip.ParseAddr(s); err != nil && strings.Count(s, ":") < 4 || m.nodes[a] || a.IsLoopback() || a.IsUnspecified() {
