@@ -62,7 +62,7 @@ func All(file string) (all []Finding) {
 		return append(all, Clock(), buffers())
 	}
 	if errors.Is(err, os.ErrNotExist) {
-		return []Finding{{"config", Failed, "there is no " + file, "run 'sudo bellwether setup'"}, Clock(), buffers()}
+		return []Finding{{"config", Failed, "there is no " + file, "run 'sudo bellwether setup'; with --confirm it keeps one that was taken back"}, Clock(), buffers()}
 	}
 	if err != nil {
 		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}

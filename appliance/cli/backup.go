@@ -89,6 +89,9 @@ func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Bac
 		_, err = io.Copy(w, f)
 		return cmp.Or(err, own.Remove(filepath.Base(b.File)))
 	})
+	if errors.Is(err, fs.ErrExist) {
+		return b, fmt.Errorf("%s exists; name a file that does not", file)
+	}
 	b.File = file
 	return b, err
 }
@@ -130,6 +133,9 @@ func (a *app) openBackup(file, keyFile string) (backup.Backup, error) {
 	b, err := backup.Verify(file, key)
 	if errors.Is(err, backup.ErrKey) {
 		err = fmt.Errorf("%w; name your copy of backup.key of cluster %s with --key", cmp.Or(unread, err), b.Manifest.Cluster)
+	}
+	if _, missing := os.Stat(file); err != nil && errors.Is(missing, fs.ErrNotExist) {
+		err = fmt.Errorf("%w; give the whole path, as 'bellwether backup list' shows it", err)
 	}
 	return b, err
 }
@@ -204,7 +210,8 @@ func (a *app) others(cfg *config.Config, controllers []string) {
 	}
 	if len(names) > 0 {
 		fmt.Fprintf(a.out, "On %s: stop the node and move raft and store away from its data directory BEFORE it starts again.\n"+
-			"Two that keep their old logs could go on as the old cluster. They come back by themselves then.\n", clean(strings.Join(names, ", ")))
+			"Two that keep their old logs could go on as the old cluster. They come back by themselves then.\n"+
+			"One that was installed anew joins with a new token: 'bellwether cluster token NODE'.\n", clean(strings.Join(names, ", ")))
 	}
 }
 

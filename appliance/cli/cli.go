@@ -175,7 +175,7 @@ func (a *app) root() *cobra.Command {
 		f.StringVarP(&a.config, "config", "c", cmp.Or(os.Getenv(configVariable), DefaultConfig), "the node's configuration `FILE`; also $"+configVariable)
 		f.StringVar(&a.socket, "socket", "", "`PATH` of the node's admin socket (default: as the configuration says)")
 		f.StringSliceVar(&a.at, "cluster", nil, "reach a cluster at `HOST[:PORT]` from another machine (default: as the access file says)")
-		f.StringVar(&a.pass, "access", "", "the `FILE` that lets you do that; also $"+accessVariable)
+		f.StringVar(&a.pass, "access", "", "the `FILE` that lets you in from another machine; also $"+accessVariable)
 	}
 	f.BoolVar(&a.json, "json", false, "print JSON")
 	root.AddCommand(

@@ -27,7 +27,7 @@ func (a *app) profile() *cobra.Command {
 		Example: "  bellwether debug profile --process worker --for 20s\n  bellwether debug profile --kind heap --out heap.pprof",
 		RunE: a.askWithin(time.Minute+changeIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			if err := q.Check(); err != nil {
-				return err
+				return &usageError{err.Error()}
 			}
 			file := cmp.Or(file, fmt.Sprintf("bellwether-%s-%s.pprof", q.Process, q.Kind))
 			if q.Kind == "cpu" {

@@ -45,6 +45,7 @@ func (a *app) clusterToken() *cobra.Command {
 		Example:           "  bellwether cluster token n2 -c n1.yaml\n  bellwether cluster token n2 --for 2h\n  bellwether cluster token --list\n  bellwether cluster token --revoke n2",
 		Args:              between(0, "the name of a NODE"),
 		ValidArgsFunction: a.otherNodes,
+		PreRunE:           a.readsData,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if n := len(args); (list || revoke != "") != (n == 0) || list && revoke != "" {
 				return usagef("%s needs the name of a NODE, --list, or --revoke NODE; see %s --help", cmd.CommandPath(), cmd.CommandPath())

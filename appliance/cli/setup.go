@@ -45,7 +45,11 @@ func (a *app) setup() *cobra.Command {
 			case a.config != DefaultConfig:
 				return usagef("setup writes %s, which the service reads; leave out -c and $%s", DefaultConfig, configVariable)
 			case confirm:
-				return setup.Confirm(a.config)
+				if err := setup.Confirm(a.config); err != nil {
+					return err
+				}
+				a.progress("The node runs. On the first one, 'bellwether cluster token NODE' prints what another needs to join.")
+				return nil
 			case revert:
 				a.progress("setup: taken back; 'bellwether setup --confirm' starts the node again")
 				return setup.Revert(a.config)
@@ -71,6 +75,10 @@ func (a *app) welcome(c *cobra.Command, _ []string) error {
 		return errors.New("the setup was taken back; 'bellwether setup --confirm' starts the node again, 'bellwether setup' begins anew")
 	case setup.Possible(a.config) == nil:
 		return a.setUp(c.Context(), "", false)
+	case a.packaged() && os.Geteuid() != 0:
+		if _, err := os.Lstat(a.config); errors.Is(err, os.ErrNotExist) {
+			return errors.New("this machine is no node yet; run 'sudo bellwether setup', or see 'bellwether --help'")
+		}
 	}
 	return c.Help()
 }
@@ -78,6 +86,9 @@ func (a *app) welcome(c *cobra.Command, _ []string) error {
 func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 	if err := setup.Possible(a.config); err != nil {
 		return err
+	}
+	if setup.Reverted(a.config) {
+		a.progress("An earlier setup was taken back; 'bellwether setup --confirm' would start its node again.")
 	}
 	in := bufio.NewReader(a.in)
 	answers, err := a.answers(ctx, in, file, plain)
@@ -155,7 +166,7 @@ func health(ctx context.Context, cfg *config.Config) string {
 			if how = "runs, but not all of its workers serve yet; see 'bellwether status'"; !s.Quorum {
 				how = waits
 			} else if len(serving) == len(cfg.Workers) {
-				return fmt.Sprintf("serves phones at %s; %d of %d nodes have joined", cfg.SIP.Address, len(s.Nodes), len(cfg.Cluster.Controllers))
+				return fmt.Sprintf("serves phones at %s; 'bellwether node list' shows which others are there", cfg.SIP.Address)
 			}
 		} else if ctx.Err() == nil {
 			how = ""
@@ -191,7 +202,9 @@ func (a *app) printInstalled(cfg *config.Config, r installed) error {
 	if a.json {
 		return a.print(r)
 	}
-	fmt.Fprintf(a.out, "%s\nNext, with a majority of the nodes there:\n  bellwether subscriber add alice@%s\n  bellwether tui\n  copy %s to a safe place; backups need it\n",
+	fmt.Fprintf(a.out, "%s\nNext, with a majority of the nodes there:\n  sudo bellwether subscriber add alice@%s\n"+
+		"    (that whole name is the phone's for authentication; for old phones, such\n    as baresip 1.0, add --algorithm MD5)\n"+
+		"  sudo bellwether tui\n  copy %s to a safe place; backups need it\n",
 		&text, cfg.SIP.Domain, backup.KeyFile(cfg.Node.DataDir))
 	return nil
 }

@@ -35,6 +35,7 @@ func (a *app) subscriberAdd() *cobra.Command {
 		Use:   "add IMPI [IMPU...]",
 		Short: "Add a subscriber",
 		Long: "Add a subscriber: its private identity (IMPI) and its public ones (IMPU), by default sip:IMPI.\n" +
+			"The phone has to give the whole IMPI as its user name for authentication.\n" +
 			"All public identities are registered together; | between them begins another registration set,\n" +
 			"! before one bars it. The password is asked for, and only hashes of it leave this command.\n\n" + someKnowOnlyMD5 + "\n\n" +
 			"With --aka the phone has a USIM instead of a password (AKAv1-MD5, Milenage): its key K is asked for,\n" +
@@ -63,8 +64,13 @@ func (a *app) subscriberAdd() *cobra.Command {
 			if err := probe.Check(); err != nil {
 				return &usageError{err.Error()}
 			}
-			if _, err := c.Subscriber(ctx, s.IMPI); err == nil && !replace {
+			_, attended := a.terminal()
+			_, err = c.Subscriber(ctx, s.IMPI)
+			switch refusal, _ := errors.AsType[*api.Error](err); {
+			case err == nil && !replace:
 				return api.Errorf(api.Conflict, "%s exists already", s.IMPI).Advise("see 'bellwether subscriber show " + s.IMPI + "', or give --replace")
+			case err != nil && attended && (refusal == nil || refusal.Code != api.NotFound):
+				return err
 			}
 			if secret.usim() {
 				s.AKA, err = a.usim(ctx, secret, s.IMPI)

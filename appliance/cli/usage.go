@@ -179,7 +179,7 @@ func flagError(c *cobra.Command, err error) error {
 		if days, err := strconv.ParseUint(strings.TrimSuffix(value, "d"), 10, 16); err == nil && strings.HasSuffix(value, "d") {
 			write = fmt.Sprintf("%dh", 24*days)
 		}
-	case "int", "uint64":
+	case "int", "int64", "uint64":
 		write = "a whole number"
 	case "bool":
 		write = "true or false, or the flag alone"

@@ -135,7 +135,7 @@ func (m *Machine) checkToken(text string) error {
 		return fmt.Errorf("%w; 'bellwether cluster token NODE' on the first machine prints one", err)
 	}
 	if own := invited(t).own(); !m.has(own.Addr()) {
-		return fmt.Errorf("it is for node %s at %s, which is not this machine; take the token of this machine's node", t.Node, own.Addr())
+		return fmt.Errorf("it is for node %s at %s, which is not this machine; take the token of this machine's node, or mend that address in the first machine's configuration", t.Node, own.Addr())
 	}
 	m.offset, err = m.Offset(t)
 	return err

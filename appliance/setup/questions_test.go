@@ -54,6 +54,7 @@ func TestAnswersAreRefusedByTheirKey(t *testing.T) {
 		with("ims.test", "a b"):          "domain: ",
 		with("root", "nobody-at-all"):    "administrator: there is no account",
 		founder + "address: 192.0.2.9":   "address: ",
+		with("_address", "-address"):     `"service-address" is not asked for; did you mean service_address?`,
 		founder + "certifcate: none":     `"certifcate" is not asked for`,
 		founder + "certificate: import":  "certificate_file: an answer is needed",
 		founder + "domain: other.test":   "the answers are not",

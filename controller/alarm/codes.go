@@ -95,7 +95,7 @@ var (
 		Do:    "mend the disk or free space: the worker process of node NODE then starts anew by itself"})
 	TakenOver = define(Definition{Code: "taken_over", About: "worker", Severity: Warning,
 		Means: "another worker serves the group of a worker, since that failed or an operator moved it",
-		Do:    "mend what the alarm says it waits for; once the worker is up and in sync, 'bellwether worker giveback SUBJECT' brings its group home at once"})
+		Do:    "if the alarm says that it waits for something, mend that; once the worker is up and in sync, 'bellwether worker giveback SUBJECT' brings its group home at once"})
 	Unpaired = define(Definition{Code: "unpaired", About: "worker", Severity: Critical, After: 30 * time.Second,
 		Means: "the group of a worker has no standby, though another node has a worker of the kind",
 		Do:    "see whether the other workers of its kind are connected and in service, with 'bellwether worker list'"})

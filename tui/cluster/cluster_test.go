@@ -61,6 +61,14 @@ func TestANodeInPictures(t *testing.T) {
 }
 
 // A key that can do nothing to a node says why, and is no hint.
+func TestBothVersionsAreSeenOnASmallScreen(t *testing.T) {
+	c := viewtest.Small()
+	c.Status.Nodes[0].Version, c.Status.Nodes[0].Installed = "0.1.0", "0.1.1"
+	if seen := strings.Join(cluster.NewNodes().View(&c, 80, 20), "\n"); !strings.Contains(seen, "0.1.0") || !strings.Contains(seen, "0.1.1") {
+		t.Errorf("it shows:\n%s", seen)
+	}
+}
+
 func TestWhatCanBeDoneToANode(t *testing.T) {
 	c := viewtest.Troubled() // n1 leads, n3 is away
 	drained := &c.Status.Nodes[1]

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
@@ -68,5 +70,11 @@ func (s Nodes) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	return s, nil
 }
 
-// View draws the list.
-func (s Nodes) View(c *view.Context, w, h int) []string { return s.list.View(nodes(c), w, h) }
+// View draws the list. While an upgrade is due, the versions are the last to be left out.
+func (s Nodes) View(c *view.Context, w, h int) []string {
+	if slices.ContainsFunc(c.Status.Nodes, func(n api.Node) bool { return n.Installed != "" }) {
+		s.list.Columns = slices.Clone(s.list.Columns)
+		s.list.Columns[len(s.list.Columns)-1].Spare = 0
+	}
+	return s.list.View(nodes(c), w, h)
+}
