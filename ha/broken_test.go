@@ -26,12 +26,14 @@ func TestAServerWhoseDiskFails(t *testing.T) {
 		name       string
 		synced     bool
 		takenOver  bool
+		goesOn     bool // in the next epoch
 		want       error
 		first, end time.Duration // when who waits is told: not before, and not after
 	}{
-		{"a standby takes over", true, true, ErrNotServing, time.Second, 1100 * time.Millisecond},
-		{"a standby in sync does not take over", true, false, broken, withholdFor - 100*time.Millisecond, withholdFor + 100*time.Millisecond},
-		{"no standby is in sync", false, false, broken, 0, 100 * time.Millisecond},
+		{"a standby takes over", true, true, false, ErrNotServing, time.Second, 1100 * time.Millisecond},
+		{"a standby in sync does not take over", true, false, false, broken, withholdFor - 100*time.Millisecond, withholdFor + 100*time.Millisecond},
+		{"its server goes on", true, false, true, broken, time.Second, 1100 * time.Millisecond},
+		{"no standby is in sync", false, false, false, broken, 0, 100 * time.Millisecond},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -61,6 +63,10 @@ func TestAServerWhoseDiskFails(t *testing.T) {
 					must(t, <-flushed)
 					time.Sleep(990 * time.Millisecond)
 					w.takeover(1, false)
+				}
+				if tt.goesOn {
+					time.Sleep(990 * time.Millisecond)
+					w.change(func() { w.state[1].epoch, w.state[1].synced = 2, false })
 				}
 				for range 3 {
 					if got := <-answers; !errors.Is(got.err, tt.want) || got.at < tt.first || got.at > tt.end {

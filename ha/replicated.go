@@ -211,6 +211,7 @@ func (r *Replicated) SetGroups(groups []GroupRole) {
 			next := r.begin(now, g, m)
 			if m != nil && m.send != nil && next.send != nil && g.Epoch == m.Epoch+1 {
 				next.send.Inherit(m.send) // nobody else has served it in between
+				next.withheld, m.withheld = m.withheld, nil
 			}
 			r.end(m)
 			if m != nil && m.recv != nil && next.send != nil && g.Epoch > m.Epoch {
@@ -262,9 +263,9 @@ func (r *Replicated) begin(now time.Time, g GroupRole, before *member) *member {
 }
 
 // given reports whether a group is served from now on because its server let it
-// go, or goes on: then everything was here, whatever the store lacked when it was opened.
+// go: then everything was here, whatever the store lacked when it was opened.
 func given(g GroupRole, before *member) bool {
-	return before != nil && g.Epoch == before.Epoch+1 && (before.send != nil || before.recv != nil && before.recv.Verified())
+	return before != nil && before.recv != nil && before.recv.Verified() && g.Epoch == before.Epoch+1
 }
 
 // end answers everybody who waits for a change of a group.

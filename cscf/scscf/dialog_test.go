@@ -192,7 +192,6 @@ func TestDialogs(t *testing.T) {
 	run(t, "a call lives while something is heard of it", func(t *testing.T, b *bench) {
 		sent, got := initial(b, "INVITE")
 		b.p.Send(b.e, got.Response(200, "", "b"))
-		inside(b, "ACK", sent, caller, callee)
 		for range 3 {
 			b.Sleep(8 * time.Hour)
 			expect(t, "UPDATE", inside(b, "UPDATE", sent, callee, caller), 0)

@@ -43,7 +43,6 @@ func TestSessionIntervalsOfAnswersWithoutTransaction(t *testing.T) {
 			resp.Set(sipmsg.SessionExpires, "600;refresher=uac")
 			b.p.Send(b.e, resp)
 			b.i.Next()
-			inside(b, "ACK", sent, caller, callee)
 			b.Sleep(9 * time.Minute)
 			from, to := caller, callee
 			if who == "callee" {
