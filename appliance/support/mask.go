@@ -42,12 +42,12 @@ func (m *masker) name(s string) string {
 }
 
 func (m *masker) mask(text string) string {
+	text = quote.ReplaceAllStringFunc(text, func(s string) string { return `\"` + m.name(s[2:len(s)-2]) + `\"` })
 	text = proof.ReplaceAllString(text, "masked")
 	text = field.ReplaceAllStringFunc(text, func(s string) string {
 		parts := field.FindStringSubmatch(s)
 		return parts[1] + parts[2] + `"` + m.name(parts[3]) + `"`
 	})
-	text = quote.ReplaceAllStringFunc(text, func(s string) string { return `\"` + m.name(s[2:len(s)-2]) + `\"` })
 	text = person.ReplaceAllStringFunc(text, m.name)
 	return host.ReplaceAllStringFunc(text, func(s string) string {
 		if a, err := netip.ParseAddr(s); err != nil && strings.Count(s, ":") < 4 || m.nodes[a] || a.IsLoopback() || a.IsUnspecified() {
