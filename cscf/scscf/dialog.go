@@ -26,7 +26,6 @@ const (
 	dialogLife  = 12 * time.Hour   // a session that nothing was heard of
 	absentLife  = 2 * time.Hour    // one of whose users is not registered: as long as the P-CSCF remembers the phone
 	answerLife  = 5 * time.Minute  // what waits for an answer and heard none, or since the last 1xx: longer than Timer C
-	ackLife     = 2 * time.Minute  // a session whose 2xx had no ACK: long after who answered gave up (RFC 3261 §13.3.1.4)
 	lingerLife  = 32 * time.Second // after the end, for repeats and for what crossed it
 	longestSub  = 600000 * time.Second
 	usualSub    = 2 * time.Hour // of a SUBSCRIBE that asks for no interval

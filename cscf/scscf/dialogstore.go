@@ -125,7 +125,7 @@ func (l *dialogs) sweep(now time.Time) {
 	l.swept = now
 	looks := maxLooks
 	for k, e := range l.sets { // begins anywhere, so each has its turn
-		left := e.unacked && e.confirmed() && now.Sub(e.Answered) >= ackLife || looks > 0 && l.abandoned(e, now)
+		left := looks > 0 && l.abandoned(e, now)
 		looks--
 		if left || !now.Before(e.ends()) {
 			l.expired(e, now)

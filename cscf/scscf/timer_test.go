@@ -190,18 +190,21 @@ func TestSessionsEnd(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	})
-	run(t, "a call whose 200 is never acknowledged ends after two minutes, and has not lasted", func(t *testing.T, b *bench) {
+	run(t, "a call whose 200 is never acknowledged, and of which nothing more is heard, has not lasted", func(t *testing.T, b *bench) {
 		f := charging(b)
 		answered(b)
-		b.Sleep(130 * time.Second)
+		b.Sleep(13 * time.Hour)
 		if r := f.one(t, b); r.Outcome != cdr.Expired || r.Duration != 0 || r.Reason != "no ACK" || len(b.r.Calls()) != 0 {
 			t.Errorf("%+v; calls %v", r, b.r.Calls())
 		}
 	})
-	run(t, "one whose ACK a predecessor may have seen goes on", func(t *testing.T, b *bench) {
+	run(t, "one whose ACK went past us lasts until its BYE", func(t *testing.T, b *bench) {
+		f := charging(b)
 		sent := answered(b)
-		b.start()
 		b.Sleep(time.Hour)
-		expect(t, "an INFO", inside(b, "INFO", sent, caller, callee), 0)
+		expect(t, "the BYE", inside(b, "BYE", sent, callee, caller), 0)
+		if r := f.one(t, b); r.Outcome != cdr.Answered || r.Duration != 3600 {
+			t.Errorf("%+v", r)
+		}
 	})
 }
