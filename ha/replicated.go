@@ -61,19 +61,10 @@ type PairOptions struct {
 	Log    *slog.Logger // default slog.Default()
 }
 
-// maxWithheld bounds who waits in a group whose journal failed.
-const maxWithheld = 4096
-
 const (
 	tickEvery = 10 * time.Millisecond // while something is under way
 	askAgain  = time.Second           // between proposals of a standby that has restarted
 
-	sweepEvery = time.Minute // how often what has expired is removed
-	sweepGrace = time.Minute // after its expiry, and after the group was taken over
-
-	// withholdFor is how long after the journal failed who waits is told nothing,
-	// where a standby in sync is about to take the group over.
-	withholdFor = 3 * time.Second
 )
 
 // Replicated is a Store over a journal whose records are also held by the
@@ -560,46 +551,6 @@ func (r *Replicated) handed(seq uint64) {
 	r.settle(time.Now())
 }
 
-// fail takes note that the journal failed.
-func (r *Replicated) fail(err error) {
-	if r.broken == nil {
-		r.failed, r.broken = time.Now(), err
-		time.AfterFunc(withholdFor, r.giveUp)
-	}
-}
-
-// withhold reports whether durable is told nothing for now, though the journal
-// failed: with a standby in sync that takes the group over, nothing that this
-// process does any more is to be seen.
-func (r *Replicated) withhold(m *member, durable func(error)) bool {
-	if r.broken == nil || !r.withholds(m) || len(m.withheld) >= maxWithheld {
-		return false
-	}
-	if durable != nil {
-		m.withheld = append(m.withheld, durable)
-	}
-	return true
-}
-
-func (r *Replicated) withholds(m *member) bool {
-	return m.Synced && m.send != nil && !r.closed && time.Since(r.failed) < withholdFor
-}
-
-// confess answers everybody who waits in vain for a journal that failed.
-func (r *Replicated) confess() {
-	for _, m := range r.members {
-		if r.broken != nil && m.send != nil && !r.withholds(m) {
-			r.answer(m, r.broken)
-		}
-	}
-}
-
-func (r *Replicated) giveUp() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.confess()
-}
-
 // settle releases what is safe, and takes note of changes.
 func (r *Replicated) settle(now time.Time) {
 	for _, m := range r.members {
@@ -641,53 +592,5 @@ func (r *Replicated) notify() {
 			t.done(t.err)
 		}
 		r.tellMu.Lock()
-	}
-}
-
-// sweep removes what has expired in groups that are served here. A standby
-// removes nothing by itself.
-func (r *Replicated) sweep() {
-	tick := time.NewTicker(sweepEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-r.stop:
-			return
-		case <-tick.C:
-		}
-		now := time.Now()
-		r.mu.Lock()
-		var groups []uint32
-		for id, m := range r.members {
-			if m.Role == Serving && now.Sub(m.begun) >= sweepGrace {
-				groups = append(groups, id)
-			}
-		}
-		r.mu.Unlock()
-		for _, id := range slices.Sorted(slices.Values(groups)) {
-			r.Range(id, func(rec Record) bool {
-				if rec.Expired(now.Add(-sweepGrace)) {
-					r.expire(rec)
-				}
-				return true
-			})
-		}
-	}
-}
-
-// expire removes a record unless it has been replaced.
-func (r *Replicated) expire(rec Record) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	m, err := r.server(rec.Group)
-	if err != nil || m.send.Full() {
-		return
-	}
-	if cur, ok := r.j.record(rec.Group, rec.Key); !ok || cur.Seq != rec.Seq {
-		return
-	}
-	if _, err := r.j.keep(deleteEntry, Record{Group: rec.Group, Key: rec.Key, Epoch: m.Epoch}, false, nil); err == nil {
-		m.send.Append(r.clock.Now(time.Now()), pair.Item{Kind: pair.Delete, Key: rec.Key, Epoch: m.Epoch})
-		r.poke()
 	}
 }
