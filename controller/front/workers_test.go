@@ -140,6 +140,15 @@ func TestAFrameOfAnEpochThatHasEnded(t *testing.T) {
 			}
 		})
 	}
+	t.Run("it comes by no link, and no link serves its group", func(t *testing.T) {
+		cl := newCluster(t)
+		f := newFront(t, cl)
+		resume(t, cl)
+		f.FromWorker(nil, &link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: newPhone(t).flow(f, 'p'), Raw: []byte(message("INVITE sip:phone SIP/2.0"))})
+		if dropped := f.Stats().Dropped; dropped["stale-epoch"] != 1 {
+			t.Errorf("dropped: %v", dropped)
+		}
+	})
 }
 
 func TestNewestClaimToAGroupCounts(t *testing.T) {
