@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
+	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )
@@ -38,6 +39,7 @@ const (
 // While another controller leads it passes questions on.
 type overseer struct {
 	ctl    *consensus.Controller
+	mesh   *mesh.Mesh
 	node   string
 	size   int // controllers
 	log    *slog.Logger
@@ -83,7 +85,6 @@ type reign struct {
 }
 
 type hearing struct {
-	at         time.Duration
 	ages       map[string]int64
 	frontStill bool
 }
@@ -98,7 +99,7 @@ type renewal struct {
 
 func newOverseer(p *Process) *overseer {
 	return &overseer{
-		ctl: p.ctl, node: p.cfg.Node.Name, size: len(p.cfg.Cluster.Controllers), log: p.log, yield: p.workers.yield, serves: p.workers.serving,
+		ctl: p.ctl, mesh: p.mesh, node: p.cfg.Node.Name, size: len(p.cfg.Cluster.Controllers), log: p.log, yield: p.workers.yield, serves: p.workers.serving,
 		counts: newTakeovers(), instance: rand.Uint64() | 1, wake: make(chan struct{}, 1), processes: map[process]uint64{},
 	}
 }
@@ -305,6 +306,7 @@ func (o *overseer) view(r *reign, now time.Duration) failover.View {
 	v := failover.View{Now: now, Wall: time.Now(), State: o.ctl.State(), Nodes: map[string]failover.Node{}, Busy: r.busy}
 	for n := range v.State.Nodes() {
 		node := failover.Node{Age: -1, FrontAge: -1, Over: r.workers.Over(n.Name, now), Ended: r.workers.Ended(n.Name), FrontOver: r.fronts.Over(n.Name, now), Process: r.workers.Instance(n.Name)}
+		node.Reconnecting = o.mesh.Reconnecting(n.Name)
 		if age, ok := r.workers.Age(n.Name, now); ok {
 			node.Age = age
 		}
@@ -318,7 +320,7 @@ func (o *overseer) view(r *reign, now time.Duration) failover.View {
 			node.FrontStill = h.frontStill
 			node.Heard = make(map[string]time.Duration, len(h.ages))
 			for other, ms := range h.ages {
-				node.Heard[other] = now - h.at + time.Duration(ms)*time.Millisecond
+				node.Heard[other] = time.Duration(ms) * time.Millisecond
 			}
 		}
 		v.Nodes[n.Name] = node
@@ -386,7 +388,7 @@ func (r *reign) answer(w *renewal, now time.Duration, st *state.State) workerlin
 		return workerlink.RenewReply{}
 	}
 	if !w.front {
-		r.heard[w.msg.Node] = hearing{w.came, w.msg.Heard, w.msg.FrontStill}
+		r.heard[w.msg.Node] = hearing{w.msg.Heard, w.msg.FrontStill}
 	}
 	return workerlink.RenewReply{Granted: true, ValidMS: valid.Milliseconds(), Index: st.Index()}
 }

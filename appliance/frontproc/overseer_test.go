@@ -25,6 +25,7 @@ type holder struct {
 	mu    sync.Mutex
 	last  workerlink.RenewReply
 	asked int
+	heard map[string]int64 // what it says of its partners
 }
 
 // hold lets a worker process of a node say hello, follow the state, and renew
@@ -40,7 +41,10 @@ func hold(w *worker, node string, pid int, instance uint64) *holder {
 	go func() {
 		defer close(done)
 		for ctx.Err() == nil {
-			b, err := w.c.Call(ctx, workerlink.Renew, workerlink.Encode(workerlink.RenewMsg{Node: node, Instance: instance}))
+			h.mu.Lock()
+			m := workerlink.RenewMsg{Node: node, Instance: instance, Heard: h.heard}
+			h.mu.Unlock()
+			b, err := w.c.Call(ctx, workerlink.Renew, workerlink.Encode(m))
 			var r workerlink.RenewReply
 			if err == nil {
 				err = workerlink.Decode(b, &r)
@@ -152,6 +156,20 @@ func TestASilentProcessIsTakenOverFromWhenItsLeaseIsOver(t *testing.T) {
 	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
 	if took := time.Since(began); took < lease.Length-100*time.Millisecond {
 		t.Errorf("its lease was waited out for only %v", took)
+	}
+}
+
+// That a partner's word is some time old does not say that it has heard nothing since.
+func TestAPartnerHearsAProcessUntilItSaysOtherwise(t *testing.T) {
+	_, one, two := pairOfTwo(t)
+	two.mu.Lock()
+	two.heard = map[string]int64{"n1": failover.HeardWithin.Milliseconds()}
+	two.mu.Unlock()
+	one.stop()
+	began := time.Now()
+	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
+	if took := time.Since(began); took < failover.HeardFor-failover.AliveWithin {
+		t.Errorf("it was waited for only %v", took)
 	}
 }
 

@@ -37,6 +37,9 @@ func (s *step) frontGone(name string) bool {
 	if !n.FrontOver || n.FrontAge < 0 && s.Now < s.cold {
 		return false
 	}
+	if n.Reconnecting && s.Now-s.fronts[name] < HeardFor {
+		return false
+	}
 	if s.Now-s.fronts[name] >= FrontAlone || n.Ended || n.FrontStill && n.Alive() {
 		return true
 	}

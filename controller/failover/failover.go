@@ -4,7 +4,8 @@
 //
 // A takeover is decided on one of two grounds: the worker process of a node is
 // known to have ended, or the lease of that process was waited out and its partner
-// hears it no longer, or has for [HeardFor] in vain. A standby that does not hold
+// hears it no longer. A node that is still heard, or that makes its connections anew,
+// is waited for, but no longer than [HeardFor]. A standby that does not hold
 // everything is never promoted here; an operator may do that. One that did, and
 // whose process began anew since, may lack the last milliseconds: it is promoted
 // only if the server does not come back. What is decided is a command, pinned to
@@ -31,7 +32,7 @@ import (
 const (
 	AliveWithin  = 400 * time.Millisecond  // without a renewal for longer, nothing is moved to a worker process
 	HeardWithin  = 250 * time.Millisecond  // five heartbeats of a partner missed
-	HeardFor     = 1600 * time.Millisecond // twice a lease: then a worker process is silent, though its partner hears it
+	HeardFor     = 1600 * time.Millisecond // twice a lease: then a node is silent, though its partner hears it or it reconnects
 	HoldDown     = 60 * time.Second        // a home is back and in sync for so long before it gets its group back
 	AwayFor      = 15 * time.Minute        // after it, a node's workers are nobody's partners
 	UnserveAfter = 30 * time.Second        // a server is waited for that long where its standby may not serve at once
@@ -49,8 +50,12 @@ type Node struct {
 	Ended bool          // the process that held the lease is known to have ended, and no other one holds it yet
 	// Process is its worker process that asked for a lease last.
 	Process uint64
-	// Heard is how long ago its worker process heard that of another node, by name.
+	// Heard is how long its worker process had not heard that of another node, by name,
+	// when it renewed its lease last. Of the time since then nothing is known.
 	Heard map[string]time.Duration
+	// Reconnecting says that the node answers, and that a way between nodes has just
+	// changed: its questions for leases may be waiting for new connections.
+	Reconnecting bool
 
 	FrontAge   time.Duration // since its front process was heard; negative: never by this leader
 	FrontOver  bool          // its front process has given up every address it holds
@@ -244,8 +249,9 @@ func (s *step) group(g state.Group) {
 	}
 	nearly := standby.ID != "" && g.Synced && standbyNode.Alive() && standby.Mode != state.Drained
 	able := nearly && g.InSync(standbyNode.Process)
-	if able && reason == state.Silent && standbyNode.hears(server.Node) && s.Now-s.seen[server.Node] < HeardFor {
-		delete(s.down, g.ID) // its partner may have extended its lease, and would wait for the end of that
+	// A partner that hears it may have extended its lease, and would wait for the end of that.
+	if able && reason == state.Silent && (standbyNode.hears(server.Node) || node.Reconnecting) && s.Now-s.seen[server.Node] < HeardFor {
+		delete(s.down, g.ID)
 		return
 	}
 	switch {

@@ -123,6 +123,7 @@ func TestWhatIsDecidedAtOnce(t *testing.T) {
 		{"its partner hears it, and extends its lease", s, gone, hears(100*time.Millisecond, "n1"), well, ""},
 		{"its partner heard it too long ago", s, gone, hears(300*time.Millisecond, "n1"), well, "1: s1>s2 silent, n1@n1>n2"},
 		{"an exit needs nobody's ears", s, ended, hears(10*time.Millisecond, "n1"), well, "1: s1>s2 exit"},
+		{"an exit waits for no connections", s, failover.Node{Age: -1, Over: true, Ended: true, Reconnecting: true}, well, well, "1: s1>s2 exit"},
 		{"the standby is not in sync", unsynced, ended, well, well, ""},
 		{"the standby's process is another one than was in sync", process(7), ended, another, well, ""},
 		{"the standby's process is the one that was in sync", process(7), ended, same, well, "1: s1>s2 exit"},
@@ -255,6 +256,21 @@ func TestAProcessThatIsOnlyHeardIsTakenOver(t *testing.T) {
 		t.Errorf("while its partner may have extended its lease: %v", log)
 	}
 	if _, log = run(t, m, s, failover.HeardFor, 40*time.Second, nodes); strings.Join(log, "; ") != "2s 1: s1>s2 silent" {
+		t.Errorf("then: %v", log)
+	}
+}
+
+// Ways that change again and again keep no node that hangs in service.
+func TestANodeThatReconnectsIsWaitedForAWhile(t *testing.T) {
+	late := gone
+	late.Reconnecting = true
+	nodes := map[string]failover.Node{"n1": late, "n2": well, "n3": well}
+	m := failover.Begin(0, false)
+	s, log := run(t, m, three(t), 0, failover.HeardFor-50*time.Millisecond, nodes)
+	if len(log) != 0 {
+		t.Errorf("while it reconnects: %v", log)
+	}
+	if _, log = run(t, m, s, failover.HeardFor, 10*time.Second, nodes); strings.Join(log, "; ") != "2s 1: s1>s2 silent, n1@n1>n2" {
 		t.Errorf("then: %v", log)
 	}
 }

@@ -49,6 +49,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -100,7 +101,8 @@ type Mesh struct {
 	ways   map[string]*way // to the other members
 	turned chan struct{}   // see Turned
 	rounds chan struct{}   // capacity: maxRounds
-	began  time.Time       // of the clock of slow
+	began  time.Time       // of the clock of slow and calm
+	calm   atomic.Int64    // from when on nobody counts as Reconnecting, in ns
 
 	slowMu sync.Mutex // held for looks only
 	slow   slowness

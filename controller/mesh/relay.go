@@ -113,6 +113,9 @@ func (m *Mesh) carry(one, other string) (ended func()) {
 	add := func(n int) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
+		if m.carried[c] == 0 {
+			m.stir()
+		}
 		if m.carried[c] += n; m.carried[c] == 0 {
 			delete(m.carried, c)
 		}

@@ -69,6 +69,15 @@ func (c *choice) silent(now time.Duration) time.Duration {
 	return now - max(c.direct.answered, c.floor)
 }
 
+// answers reports whether the node answers by any way, however late answers are.
+func (c *choice) answers(now time.Duration) bool {
+	last := c.direct.answered
+	for _, r := range c.round {
+		last = max(last, r.answered)
+	}
+	return last != 0 && now-last <= quiet+c.busy
+}
+
 // doubtful reports whether ways round are to be tried.
 func (c *choice) doubtful(now time.Duration) bool {
 	allowed := doubt + c.busy

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -58,6 +59,41 @@ func TestWhichWayIsTaken(t *testing.T) {
 			}
 			if c.via != tt.want {
 				t.Errorf("the way is %q, want %q", c.via, tt.want)
+			}
+		})
+	}
+}
+
+// TestOnlyANodeThatAnswersReconnects: one that died when a way changed is not waited for.
+func TestOnlyANodeThatAnswersReconnects(t *testing.T) {
+	const ms = time.Millisecond
+	for _, tt := range []struct {
+		name                string
+		direct, round, busy time.Duration // ago; 0: never
+		want                bool
+	}{
+		{"directly", 50 * ms, 0, 0, true},
+		{"by a way round", 900 * ms, 50 * ms, 0, true},
+		{"no longer", 300 * ms, 400 * ms, 0, false},
+		{"late, as all do", 300 * ms, 0, 200 * ms, true},
+		{"not for a lease, however late all do", 800 * ms, 0, patience, false},
+		{"never", 0, 0, 0, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &Mesh{began: time.Now().Add(-time.Minute)}
+			w := &way{m: m, began: m.began, choice: newChoice(0)}
+			m.ways = map[string]*way{"b": w}
+			w.choice.busy, w.choice.round["c"] = tt.busy, new(route)
+			for r, ago := range map[*route]time.Duration{&w.choice.direct: tt.direct, w.choice.round["c"]: tt.round} {
+				if ago != 0 {
+					r.heard(time.Minute - ago)
+				}
+			}
+			if m.Reconnecting("b") {
+				t.Errorf("it answers %s, and reconnects though no way changed", tt.name)
+			}
+			if m.stir(); m.Reconnecting("b") != tt.want {
+				t.Errorf("it answers %s: reconnects is not %v", tt.name, tt.want)
 			}
 		})
 	}

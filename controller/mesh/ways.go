@@ -28,6 +28,9 @@ const (
 	// Connections that go round while the direct way is back end after a
 	// while, not all at once.
 	backAfter, backSpread = 20 * time.Second, 40 * time.Second
+	// reconnectWithin is how long it takes a busy machine to make anew all connections
+	// that ended when a way changed: two handshakes each, and an election among them.
+	reconnectWithin = 1500 * time.Millisecond
 )
 
 // Member is a node with a port.
@@ -114,6 +117,27 @@ func (m *Mesh) Steer(ways map[string]string) {
 func (w *way) turn() {
 	close(w.changed)
 	w.changed = make(chan struct{})
+	w.m.stir()
+}
+
+// stir takes note that a way between nodes changes.
+func (m *Mesh) stir() { m.calm.Store(int64(time.Since(m.began) + reconnectWithin)) }
+
+// Reconnecting reports whether a member, which may be this one, is there and may be
+// making its connections anew: it answers by some way, and within the last 1.5 s a way
+// from here changed, or this node began to carry connections between two others. Any
+// way counts, since connections with a third node may have gone round over it.
+func (m *Mesh) Reconnecting(node string) bool {
+	if time.Since(m.began) >= time.Duration(m.calm.Load()) {
+		return false
+	}
+	w := m.ways[node]
+	if w == nil {
+		return node == m.cfg.NodeName
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.choice.answers(w.clock())
 }
 
 // turned ends the connections that go by the way that was.

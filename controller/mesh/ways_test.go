@@ -205,6 +205,39 @@ func TestACutWayIsGoneRound(t *testing.T) {
 	}
 }
 
+// TestAllReconnectForAWhileWhenAWayIsCut: so say its ends, and the node in between.
+func TestAllReconnectForAWhileWhenAWayIsCut(t *testing.T) {
+	tr := newTriangle(t)
+	eachSays := func(want bool) {
+		t.Helper()
+		said := map[string]bool{}
+		waitFor(t, func() bool {
+			for by, m := range tr.node {
+				for of := range tr.node {
+					if m.Reconnecting(of) == want {
+						said[by+of] = true
+					}
+				}
+				if m.Reconnecting("nobody") {
+					t.Fatalf("%s says that a node reconnects which is no member", by)
+				}
+			}
+			return len(said) == len(tr.node)*len(tr.node)
+		})
+	}
+	for _, ends := range [][2]string{{"a", "b"}, {"b", "a"}} {
+		c, err := tr.ask(context5(t), ends[0], ends[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+	}
+	eachSays(false)
+	tr.ab.Store(true)
+	eachSays(true)
+	eachSays(false)
+}
+
 func isTimeout(err error) bool {
 	ne, ok := err.(net.Error)
 	return ok && ne.Timeout()
