@@ -25,7 +25,8 @@
 // disk hangs keeps its followers quiet for ever, and no part of Raft notices;
 // a watchdog does, after three seconds without progress, and calls OnStall. So
 // it does for any member whose disk refuses a write, or hangs for 1.5 s: that
-// one would learn nothing more and hold what it has all the same.
+// one would learn nothing more and hold what it has all the same. Disks that are
+// only slow make an election take longer: each ballot gets twice the time of the last.
 package consensus
 
 import (
@@ -107,11 +108,12 @@ type Config struct {
 	Log     *slog.Logger // nil: slog.Default()
 
 	// For tests.
-	logStore               func(raft.LogStore) raft.LogStore // puts a fault in the log's way
-	watchPeriod, stallTime time.Duration                     // of the watchdog
-	diskTime               time.Duration                     // after which a write hangs
-	electionTimeout        time.Duration                     // also the leader lease
-	cut                    func(to string) bool              // nothing gets to that member; nil: everything does
+	logStore               func(raft.LogStore) raft.LogStore       // puts a fault in the log's way
+	voteStore              func(raft.StableStore) raft.StableStore // and in that of the votes
+	watchPeriod, stallTime time.Duration                           // of the watchdog
+	diskTime               time.Duration                           // after which a write hangs
+	electionTimeout        time.Duration                           // also the leader lease
+	cut                    func(to string) bool                    // nothing gets to that member; nil: everything does
 }
 
 // Controller is this member. Its methods may be called from any goroutine.
@@ -122,6 +124,7 @@ type Controller struct {
 	local    *replica
 	raft     *raft.Raft
 	trans    *raft.NetworkTransport
+	ballots  chan uint64 // terms in which this member asks for votes; capacity 1
 	mute     atomic.Bool // nothing of raft leaves any more: see stall
 	store    *raftboltdb.BoltStore
 	disk     *disk // around store
@@ -202,7 +205,7 @@ func start(cfg Config) (*Controller, error) {
 	}
 	c := &Controller{
 		cfg: cfg, log: cfg.Log, members: members, local: newReplica(cfg.Log), ousted: make(chan error, 1),
-		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay),
+		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if err := c.open(); err != nil {
@@ -213,6 +216,7 @@ func start(cfg Config) (*Controller, error) {
 	c.serveAPI()
 	c.run(c.gather)
 	c.run(c.followLeadership)
+	c.run(c.awaitVotes)
 	c.run(c.guard)
 	c.run(c.watchDisk)
 	c.run(c.keepStanding)
@@ -280,7 +284,11 @@ func (c *Controller) open() (err error) {
 	if c.cfg.logStore != nil {
 		logs = c.cfg.logStore(logs)
 	}
-	c.disk = newDisk(c.ctx, logs, c.store, func(err error) {
+	var votes raft.StableStore = c.store
+	if c.cfg.voteStore != nil {
+		votes = c.cfg.voteStore(votes)
+	}
+	c.disk = newDisk(c.ctx, logs, votes, func(err error) {
 		c.stall("the disk of this controller takes nothing: it ends until that does", "err", err)
 	})
 	logs, err = raft.NewLogCache(512, c.disk)
@@ -329,7 +337,7 @@ func (c *Controller) open() (err error) {
 		c.takePart()
 	}
 	c.trans = transport
-	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, newPatient(c.ctx, transport, c.cfg.cut, &c.mute, c.beats)); err != nil {
+	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, newPatient(c.ctx, transport, c.cfg.cut, &c.mute, c.beats, c.ballots)); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	return nil

@@ -32,14 +32,16 @@ type patient struct {
 	mute *atomic.Bool // nothing leaves: see Controller.stall
 	// beats is told of each heartbeat that is taken, here or by another member.
 	beats *beats
+	// ballots is told of the term in which a vote is asked for, if it has room.
+	ballots chan<- uint64
 
 	mu   sync.Mutex
 	away map[raft.ServerID]chan struct{} // closed when the member answers again
 	beat map[raft.ServerID]time.Time     // the last heartbeat
 }
 
-func newPatient(ctx context.Context, t *raft.NetworkTransport, cut func(to string) bool, mute *atomic.Bool, b *beats) *patient {
-	return &patient{NetworkTransport: t, ctx: ctx, cut: cut, mute: mute, beats: b, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time)}
+func newPatient(ctx context.Context, t *raft.NetworkTransport, cut func(to string) bool, mute *atomic.Bool, b *beats, ballots chan<- uint64) *patient {
+	return &patient{NetworkTransport: t, ctx: ctx, cut: cut, mute: mute, beats: b, ballots: ballots, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time)}
 }
 
 // AppendEntries implements raft.Transport.
@@ -130,6 +132,10 @@ func (t *terse) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.Append
 func (p *patient) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if err := p.reach(id); err != nil {
 		return err
+	}
+	select {
+	case p.ballots <- args.Term:
+	default:
 	}
 	return p.NetworkTransport.RequestVote(id, target, args, resp)
 }

@@ -1,0 +1,57 @@
+package consensus
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"bellwether/controller/state"
+)
+
+// slowVotes is a disk on which each write of a term or a vote takes a time.
+type slowVotes struct {
+	raft.StableStore
+	takes atomic.Int64
+}
+
+func (s *slowVotes) Set(key, val []byte) error {
+	<-time.After(time.Duration(s.takes.Load()))
+	return s.StableStore.Set(key, val)
+}
+
+func (s *slowVotes) SetUint64(key []byte, val uint64) error {
+	<-time.After(time.Duration(s.takes.Load()))
+	return s.StableStore.SetUint64(key, val)
+}
+
+// A ballot then takes longer than the time after which a leader is missed.
+func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
+	t.Parallel()
+	for _, slow := range []int{1, 2} {
+		t.Run(fmt.Sprintf("%d of the two that are left", slow), func(t *testing.T) {
+			disks := map[string]*slowVotes{}
+			c := newCluster(t, 3, func(cfg *Config) {
+				d := &slowVotes{}
+				disks[cfg.Node] = d
+				cfg.voteStore = func(s raft.StableStore) raft.StableStore { d.StableStore = s; return d }
+				cfg.electionTimeout, cfg.diskTime = electionTimeout, time.Minute
+			})
+			leader := c.leader().cfg.Node
+			left := slices.DeleteFunc(slices.Collect(maps.Values(c.running)), func(m *member) bool { return m.cfg.Node == leader })
+			for _, m := range left[:slow] {
+				disks[m.cfg.Node].takes.Store(int64(120 * time.Millisecond))
+			}
+			c.kill(leader)
+			for _, m := range left {
+				c.propose(m, state.Command{Set: &state.Set{Name: "a", Value: m.cfg.Node}})
+				// The next election begins with short ballots again.
+				eventually(t, func() bool { return m.raft.ReloadableConfig().ElectionTimeout == electionTimeout })
+			}
+		})
+	}
+}
