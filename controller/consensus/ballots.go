@@ -1,6 +1,10 @@
 package consensus
 
-import "time"
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // longestBallot bounds how long a candidate waits for votes; none comes later than
 // rpcTimeout after it was asked for, but the candidate's own disk comes on top.
@@ -15,7 +19,8 @@ func (c *Controller) awaitVotes() {
 	var term uint64
 	for {
 		leader, changed := c.leader.leader()
-		if leader != "" {
+		// A candidate that was handed the lead may go on naming the leader before it.
+		if leader != "" && c.raft.State() != raft.Candidate {
 			c.allowBallot(c.cfg.electionTimeout)
 		}
 		select {

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -32,8 +31,16 @@ func (s *slowVotes) SetUint64(key []byte, val uint64) error {
 // A ballot then takes longer than the time after which a leader is missed.
 func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 	t.Parallel()
-	for _, slow := range []int{1, 2} {
-		t.Run(fmt.Sprintf("%d of the two that are left", slow), func(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		slow      int // of the two that are left
+		handsOver bool
+	}{
+		{"one", 1, false},
+		{"both", 2, false},
+		{"both, and the leader was handing over", 2, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
 			disks := map[string]*slowVotes{}
 			c := newCluster(t, 3, func(cfg *Config) {
 				d := &slowVotes{}
@@ -43,8 +50,11 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 			})
 			leader := c.leader().cfg.Node
 			left := slices.DeleteFunc(slices.Collect(maps.Values(c.running)), func(m *member) bool { return m.cfg.Node == leader })
-			for _, m := range left[:slow] {
+			for _, m := range left[:tt.slow] {
 				disks[m.cfg.Node].takes.Store(int64(120 * time.Millisecond))
+			}
+			if tt.handsOver {
+				_ = c.running[leader].TransferLeadership(c.ctx(), "") // it gives up before the ballot ends
 			}
 			c.kill(leader)
 			for _, m := range left {
