@@ -50,11 +50,13 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 			})
 			leader := c.leader().cfg.Node
 			left := slices.DeleteFunc(slices.Collect(maps.Values(c.running)), func(m *member) bool { return m.cfg.Node == leader })
-			for _, m := range left[:tt.slow] {
+			for _, m := range append([]*member{c.running[leader]}, left[:tt.slow]...) {
 				disks[m.cfg.Node].takes.Store(int64(120 * time.Millisecond))
 			}
 			if tt.handsOver {
-				_ = c.running[leader].TransferLeadership(c.ctx(), "") // it gives up before the ballot ends
+				// The first by name writes its own vote before it asks the other one, so its
+				// ballot takes longest. The leader gives up before that ends.
+				_ = c.running[leader].TransferLeadership(c.ctx(), min(left[0].cfg.Node, left[1].cfg.Node))
 			}
 			c.kill(leader)
 			for _, m := range left {
