@@ -33,14 +33,14 @@ test-allocations: have-go
 	$(GO) test -run Allocat ./controller/front ./cscf/token
 
 # These tests run clusters in real time: alone, after all
-# others, and one test at a time. They build the program themselves, so go test
+# others, with nothing of those left to write to the disk, and one test at a time. They build the program themselves, so go test
 # cannot know whether an earlier result still holds.
 test-race: have-go ## run the tests of PKG (default: all) with the race detector
 	@set -e; all=$$($(GO) list $(PKG)); export CGO_ENABLED=1; \
 	alone=$$(echo "$$all" | grep -E '/appliance/(acceptance|chaos|demo|drill)$$' || true); \
 	others=$$(echo "$$all" | grep -vE '/appliance/(acceptance|chaos|demo|drill)$$' || true); \
 	failed=; test -z "$$others" || $(GO) test -race -timeout 8m $$others || failed=1; \
-	test -z "$$alone" || $(GO) test -race -count=1 -timeout 20m -p 1 -parallel 1 $$alone || failed=1; \
+	test -z "$$alone" || { sync; $(GO) test -race -count=1 -timeout 20m -p 1 -parallel 1 $$alone; } || failed=1; \
 	test -z "$$failed"
 
 chaos: have-go ## break a cluster in namespaces for CHAOS (default: 10m), or FAULTS times; needs root

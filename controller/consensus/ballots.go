@@ -6,17 +6,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// longestBallot bounds how long a candidate waits for votes; none comes later than
-// rpcTimeout after it was asked for, but the candidate's own disk comes on top.
-const longestBallot = 2 * rpcTimeout
-
-// awaitVotes gives this member twice as long for each further ballot, until a leader
-// is known. A ballot takes up to six writes to disks, one after the other: where each
-// takes 60 ms, raft alone would give every ballot up just before it is won, for ever.
-// The first ballot takes no longer for that, and a member that is cut off holds none,
-// since it wins no pre-vote.
+// awaitVotes gives this member twice as long for each further ballot, up to rpcTimeout,
+// until a leader is known. A ballot takes up to six writes to disks, one after the other:
+// where each takes 60 ms, raft alone would give every ballot up just before it is won, for
+// ever. The first ballot takes no longer for that. Raft waits as long for pre-votes, so a
+// member that wins none any more, since the others are gone, asks often again after some seconds.
 func (c *Controller) awaitVotes() {
 	var term uint64
+	var idle <-chan time.Time // no ballot has followed the last one
 	for {
 		leader, changed := c.leader.leader()
 		// A candidate that was handed the lead may go on naming the leader before it.
@@ -27,10 +24,14 @@ func (c *Controller) awaitVotes() {
 		case <-c.ctx.Done():
 			return
 		case <-changed:
+		case <-idle:
+			c.allowBallot(c.cfg.electionTimeout)
 		case asked := <-c.ballots:
 			if asked > term {
-				term = asked
-				c.allowBallot(min(2*c.raft.ReloadableConfig().ElectionTimeout, longestBallot))
+				next := min(2*c.raft.ReloadableConfig().ElectionTimeout, rpcTimeout)
+				c.allowBallot(next)
+				// Raft takes up to twice what it is allowed; the next pre-vote and term wait for disks.
+				term, idle = asked, time.After(2*next+2*rpcTimeout)
 			}
 		}
 	}

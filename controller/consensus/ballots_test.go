@@ -67,3 +67,17 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 		})
 	}
 }
+
+// When the others come back, it may be the only one whose log can win.
+func TestACandidateThatIsLeftAloneAsksOftenAgain(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.kill("n2")
+	c.kill("n3")
+	one := c.running["n1"]
+	eventually(t, func() bool { _, known := one.Leader(); return !known })
+	allowed := func() time.Duration { return one.raft.ReloadableConfig().ElectionTimeout }
+	one.ballots <- one.raft.CurrentTerm() + 1 // as if they had gone in the midst of one
+	eventually(t, func() bool { return allowed() > one.cfg.electionTimeout })
+	eventually(t, func() bool { return allowed() == one.cfg.electionTimeout })
+}

@@ -65,12 +65,19 @@ func (m *Mesh) relay(from net.Conn) {
 	defer m.carry(PeerNode(from), to.hop)()
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for _, pair := range [][2]net.Conn{{from, to}, {to, from}} {
-		wg.Go(func() {
-			_, _ = io.Copy(pair[0], pair[1]) // its end is the end of both
-			_ = from.Close()
-			_ = to.Close()
-		})
+	end := func() { // that of one is the end of both
+		_ = from.Close()
+		_ = to.Close()
+	}
+	wg.Go(func() {
+		defer end()
+		_, _ = io.Copy(to, from)
+	})
+	defer end()
+	// The kernel of a node that stands still takes connections, too: only an answer counts.
+	if _, err := io.CopyN(from, to, 1); err == nil {
+		m.stir()
+		_, _ = io.Copy(from, to)
 	}
 }
 
@@ -113,9 +120,6 @@ func (m *Mesh) carry(one, other string) (ended func()) {
 	add := func(n int) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.carried[c] == 0 {
-			m.stir()
-		}
 		if m.carried[c] += n; m.carried[c] == 0 {
 			delete(m.carried, c)
 		}

@@ -125,7 +125,7 @@ func (m *Mesh) stir() { m.calm.Store(int64(time.Since(m.began) + reconnectWithin
 
 // Reconnecting reports whether a member, which may be this one, is there and may be
 // making its connections anew: it answers by some way, and within the last 1.5 s a way
-// from here changed, or this node began to carry connections between two others. Any
+// from here changed, or two others began to talk by way of this node. Any
 // way counts, since connections with a third node may have gone round over it.
 func (m *Mesh) Reconnecting(node string) bool {
 	if time.Since(m.began) >= time.Duration(m.calm.Load()) {
