@@ -33,7 +33,8 @@ test-allocations: have-go
 	$(GO) test -run Allocat ./controller/front ./cscf/token
 
 # These tests run clusters in real time: alone, after all
-# others, with nothing of those left to write to the disk, and one test at a time. They build the program themselves, so go test
+# others, with nothing of those left to write to the disk, and one test at a time.
+# They build the program themselves, so go test
 # cannot know whether an earlier result still holds.
 test-race: have-go ## run the tests of PKG (default: all) with the race detector
 	@set -e; all=$$($(GO) list $(PKG)); export CGO_ENABLED=1; \

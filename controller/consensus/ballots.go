@@ -8,7 +8,7 @@ import (
 
 // awaitVotes gives this member twice as long for each further ballot, up to rpcTimeout,
 // until a leader is known. A ballot takes up to six writes to disks, one after the other:
-// where each takes 60 ms, raft alone would give every ballot up just before it is won, for
+// where each takes 100 ms, raft alone would give every ballot up just before it is won, for
 // ever. The first ballot takes no longer for that. Raft waits as long for pre-votes, so a
 // member that wins none any more, since the others are gone, asks often again after some seconds.
 func (c *Controller) awaitVotes() {
