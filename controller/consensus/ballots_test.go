@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -12,20 +13,62 @@ import (
 	"bellwether/controller/state"
 )
 
-// slowVotes is a disk on which each write of a term or a vote takes a time.
+// slowVotes is a disk on which each write of a term or a vote takes a time. That
+// is real time: members talk over sockets, which testing/synctest cannot wait for.
 type slowVotes struct {
 	raft.StableStore
 	takes atomic.Int64
 }
 
 func (s *slowVotes) Set(key, val []byte) error {
-	<-time.After(time.Duration(s.takes.Load()))
+	time.Sleep(time.Duration(s.takes.Load()))
 	return s.StableStore.Set(key, val)
 }
 
 func (s *slowVotes) SetUint64(key []byte, val uint64) error {
-	<-time.After(time.Duration(s.takes.Load()))
+	time.Sleep(time.Duration(s.takes.Load()))
 	return s.StableStore.SetUint64(key, val)
+}
+
+// slowCluster is three members with the usual timings. Each write of a term or a vote takes
+// a time at the leader, and at so many of the two that would be left without it.
+func slowCluster(t testing.TB, slow int, takes time.Duration) (c *cluster, leader string, left []*member) {
+	disks := map[string]*slowVotes{}
+	c = newCluster(t, 3, func(cfg *Config) {
+		d := &slowVotes{}
+		disks[cfg.Node] = d
+		cfg.voteStore = func(s raft.StableStore) raft.StableStore { d.StableStore = s; return d }
+		cfg.electionTimeout, cfg.diskTime = electionTimeout, time.Minute
+	})
+	leader = c.leader().cfg.Node
+	left = slices.DeleteFunc(slices.Collect(maps.Values(c.running)), func(m *member) bool { return m.cfg.Node == leader })
+	for _, m := range append([]*member{c.running[leader]}, left[:slow]...) {
+		disks[m.cfg.Node].takes.Store(int64(takes))
+	}
+	return c, leader, left
+}
+
+// BenchmarkElection is the time from the leader's end to the next commit, by how much
+// longer each write of a term or a vote takes.
+func BenchmarkElection(b *testing.B) {
+	for _, ms := range []time.Duration{0, 60, 100, 250} {
+		b.Run(fmt.Sprint(ms*time.Millisecond), func(b *testing.B) {
+			var longest time.Duration
+			for b.Loop() {
+				b.StopTimer()
+				c, leader, left := slowCluster(b, 2, ms*time.Millisecond)
+				c.kill(leader)
+				b.StartTimer()
+				began := time.Now()
+				c.propose(left[0], state.Command{Set: &state.Set{Name: "a", Value: "1"}})
+				longest = max(longest, time.Since(began))
+				b.StopTimer()
+				c.stop()
+				b.StartTimer()
+			}
+			b.ReportMetric(longest.Seconds(), "longest-s")
+		})
+	}
 }
 
 // A ballot then takes longer than the time after which a leader is missed.
@@ -41,18 +84,7 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 		{"both, and the leader was handing over", 2, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			disks := map[string]*slowVotes{}
-			c := newCluster(t, 3, func(cfg *Config) {
-				d := &slowVotes{}
-				disks[cfg.Node] = d
-				cfg.voteStore = func(s raft.StableStore) raft.StableStore { d.StableStore = s; return d }
-				cfg.electionTimeout, cfg.diskTime = electionTimeout, time.Minute
-			})
-			leader := c.leader().cfg.Node
-			left := slices.DeleteFunc(slices.Collect(maps.Values(c.running)), func(m *member) bool { return m.cfg.Node == leader })
-			for _, m := range append([]*member{c.running[leader]}, left[:tt.slow]...) {
-				disks[m.cfg.Node].takes.Store(int64(120 * time.Millisecond))
-			}
+			c, leader, left := slowCluster(t, tt.slow, 120*time.Millisecond)
 			if tt.handsOver {
 				// The first by name writes its own vote before it asks the other one, so its
 				// ballot takes longest. The leader gives up before that ends.
@@ -61,8 +93,13 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 			c.kill(leader)
 			for _, m := range left {
 				c.propose(m, state.Command{Set: &state.Set{Name: "a", Value: m.cfg.Node}})
-				// The next election begins with short ballots again.
+				// The next election begins with short ballots again: since there is a leader,
+				// and not only because no ballot follows, which would take twice as long.
+				began := time.Now()
 				eventually(t, func() bool { return m.raft.ReloadableConfig().ElectionTimeout == electionTimeout })
+				if took := time.Since(began); took > rpcTimeout {
+					t.Errorf("the ballots of %s stay long for %v", m.cfg.Node, took)
+				}
 			}
 		})
 	}

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 // cluster is some members in one process, each with its own mesh on
 // 127.0.0.x and its own directory.
 type cluster struct {
-	t       *testing.T
+	t       testing.TB
 	ca      *meshtest.CA
 	dir     string
 	members []Member
@@ -43,7 +43,7 @@ type member struct {
 
 // newCluster starts n members and waits until they have an identity and agree
 // on a leader.
-func newCluster(t *testing.T, n int, tweak func(*Config)) *cluster {
+func newCluster(t testing.TB, n int, tweak func(*Config)) *cluster {
 	t.Helper()
 	c := &cluster{tweak: tweak}
 	c.begin(t, n)
@@ -52,7 +52,7 @@ func newCluster(t *testing.T, n int, tweak func(*Config)) *cluster {
 
 // begin starts n members and waits until they have an identity and agree on a
 // leader.
-func (c *cluster) begin(t *testing.T, n int) {
+func (c *cluster) begin(t testing.TB, n int) {
 	t.Helper()
 	meshes := c.unfounded(t, n)
 	for i, m := range c.members {
@@ -64,13 +64,13 @@ func (c *cluster) begin(t *testing.T, n int) {
 }
 
 // unfounded is n members that have their ports and nothing else.
-func unfounded(t *testing.T, n int, tweak func(*Config)) (*cluster, []*mesh.Mesh) {
+func unfounded(t testing.TB, n int, tweak func(*Config)) (*cluster, []*mesh.Mesh) {
 	t.Helper()
 	c := &cluster{tweak: tweak}
 	return c, c.unfounded(t, n)
 }
 
-func (c *cluster) unfounded(t *testing.T, n int) []*mesh.Mesh {
+func (c *cluster) unfounded(t testing.TB, n int) []*mesh.Mesh {
 	t.Helper()
 	c.t, c.ca, c.dir, c.running = t, meshtest.NewCA(t, "c1"), t.TempDir(), make(map[string]*member)
 	meshes := make([]*mesh.Mesh, n)
@@ -199,7 +199,7 @@ func (c *cluster) followers() []*member {
 }
 
 // eventually polls a condition that raft does not signal.
-func eventually(t *testing.T, ok func() bool) {
+func eventually(t testing.TB, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
@@ -235,7 +235,7 @@ func (c *cluster) populate(n int) []state.GroupID {
 	return groups
 }
 
-func encoded(t *testing.T, s *state.State) []byte {
+func encoded(t testing.TB, s *state.State) []byte {
 	t.Helper()
 	var buf bytes.Buffer
 	if err := state.EncodeSnapshot(&buf, s); err != nil {

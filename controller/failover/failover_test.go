@@ -246,32 +246,29 @@ func TestAGroupIsNotGivenBackToAHomeThatFailsAgainAndAgain(t *testing.T) {
 	}
 }
 
-// A process that does nothing but say that it is there asks for no lease.
-func TestAProcessThatIsOnlyHeardIsTakenOver(t *testing.T) {
+// A process that does nothing but say that it is there asks for no lease, and ways
+// that change again and again keep no node that hangs in service.
+func TestANodeThatMayBeWellIsWaitedForAWhile(t *testing.T) {
 	hung := failover.Node{Age: time.Second, Over: true, FrontAge: 50 * time.Millisecond}
-	nodes := map[string]failover.Node{"n1": hung, "n2": hears(10*time.Millisecond, "n1"), "n3": well}
-	m := failover.Begin(0, false)
-	s, log := run(t, m, three(t), 0, failover.HeardFor-50*time.Millisecond, nodes)
-	if len(log) != 0 {
-		t.Errorf("while its partner may have extended its lease: %v", log)
-	}
-	if _, log = run(t, m, s, failover.HeardFor, 40*time.Second, nodes); strings.Join(log, "; ") != "2s 1: s1>s2 silent" {
-		t.Errorf("then: %v", log)
-	}
-}
-
-// Ways that change again and again keep no node that hangs in service.
-func TestANodeThatReconnectsIsWaitedForAWhile(t *testing.T) {
 	late := gone
 	late.Reconnecting = true
-	nodes := map[string]failover.Node{"n1": late, "n2": well, "n3": well}
-	m := failover.Begin(0, false)
-	s, log := run(t, m, three(t), 0, failover.HeardFor-50*time.Millisecond, nodes)
-	if len(log) != 0 {
-		t.Errorf("while it reconnects: %v", log)
-	}
-	if _, log = run(t, m, s, failover.HeardFor, 10*time.Second, nodes); strings.Join(log, "; ") != "2s 1: s1>s2 silent, n1@n1>n2" {
-		t.Errorf("then: %v", log)
+	for _, tt := range []struct {
+		name   string
+		n1, n2 failover.Node
+		want   string
+	}{
+		{"its partner may have extended its lease", hung, hears(10*time.Millisecond, "n1"), "2s 1: s1>s2 silent"},
+		{"it reconnects", late, well, "2s 1: s1>s2 silent, n1@n1>n2"},
+	} {
+		nodes := map[string]failover.Node{"n1": tt.n1, "n2": tt.n2, "n3": well}
+		m := failover.Begin(0, false)
+		s, log := run(t, m, three(t), 0, failover.HeardFor-50*time.Millisecond, nodes)
+		if len(log) != 0 {
+			t.Errorf("while %s: %v", tt.name, log)
+		}
+		if _, log = run(t, m, s, failover.HeardFor, 40*time.Second, nodes); strings.Join(log, "; ") != tt.want {
+			t.Errorf("%s, then: %v", tt.name, log)
+		}
 	}
 }
 
