@@ -45,7 +45,7 @@ test-race: have-go ## run the tests of PKG (default: all) with the race detector
 	test -z "$$failed"
 
 chaos: have-go ## break a cluster in namespaces for CHAOS (default: 10m), or FAULTS times; needs root
-	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -race -count=1 -v -timeout 0 $(if $(FAULTS),-run TestRandomFaults) ./appliance/chaos
+	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -race -count=1 -v -timeout 0 $(if $(FAULTS),-run TestRandomFaults) ./appliance/test/chaos
 
 lint: have-go ## check formatting and run go vet
 	@unformatted=$$(gofmt -l $(FOLDERS)) || exit 1; \
@@ -67,12 +67,12 @@ KAMAILIO = /usr/lib/$(shell uname -m)-linux-gnu/kamailio/modules
 
 bench-peer: build ## compare the CPU of registrations and calls with Kamailio's, under load by sipp (PEER="-only call")
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
-	$(GO) run ./appliance/bench/peer $(PEER)
+	$(GO) run ./appliance/lab/bench/peer $(PEER)
 
 docs: have-go ## write what is made of docs/: conformance.md, alarms.md, screens.md, the pictures of operations.md
-	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/repo -update
+	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/test/repo -update
 	$(GO) test -run TestTheHandbookShowsTheScreens -count=1 ./tui/app -update
-	$(GO) test -run TestAnOperatorsFirstHour -count=1 ./appliance/acceptance -update
+	$(GO) test -run TestAnOperatorsFirstHour -count=1 ./appliance/test/acceptance -update
 
 deps: ## install the programs that the tests run (Debian)
 	@packaging/deps.sh

@@ -1,6 +1,6 @@
 #!/bin/sh
 # What make test-deb does: builds the package, twice and as a next version, lints it, scores
-# its units, and has appliance/installed try it on three machines under systemd-nspawn.
+# its units, and has appliance/test/installed try it on three machines under systemd-nspawn.
 set -eu
 cd "$(dirname "$0")/.."
 if [ "$(id -u)" != 0 ]; then
@@ -38,4 +38,4 @@ wait
 
 # In namespaces of its own, so that no process, mount or interface outlives it.
 TMPDIR=$work CGO_ENABLED=1 go test -race -tags deb -count=1 -v -timeout 12m \
-	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/installed -bare "$bare" -deb "$deb" -next "$next"
+	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/test/installed -bare "$bare" -deb "$deb" -next "$next"

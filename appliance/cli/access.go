@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/access"
 	"bellwether/appliance/config"
-	"bellwether/appliance/pki"
+	"bellwether/appliance/trust/access"
+	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 )
 

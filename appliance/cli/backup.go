@@ -15,12 +15,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/backup"
 	"bellwether/appliance/config"
-	"bellwether/appliance/durable"
-	"bellwether/appliance/hostaddr"
-	"bellwether/appliance/identity"
-	"bellwether/appliance/pki"
+	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/sys/hostaddr"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 )

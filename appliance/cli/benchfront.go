@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/bench/relay"
+	"bellwether/appliance/lab/bench/relay"
 )
 
 const (

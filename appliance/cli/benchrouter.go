@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/bench/router"
+	"bellwether/appliance/lab/bench/router"
 )
 
 // benchSeeds is how often the published design is simulated.

@@ -33,7 +33,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/supervisor"
+	"bellwether/appliance/sys/supervisor"
 	"bellwether/controller/api"
 )
 

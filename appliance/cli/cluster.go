@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/identity"
-	"bellwether/appliance/pki"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/pki"
 )
 
 func (a *app) cluster() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/identity"
+	"bellwether/appliance/trust/identity"
 )
 
 func TestAClusterIsFoundedAndJoined(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/sshkey"
+	"bellwether/appliance/trust/sshkey"
 	"bellwether/controller/api"
 )
 

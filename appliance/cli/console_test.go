@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/appliance/sshkey"
+	"bellwether/appliance/trust/sshkey"
 )
 
 func TestConsoleShowsWhoMayLogIn(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/identity"
-	"bellwether/appliance/joining"
-	"bellwether/appliance/pki"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/joining"
+	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/mesh"
 )

@@ -16,11 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/checkup"
 	"bellwether/appliance/config"
-	"bellwether/appliance/identity"
-	"bellwether/appliance/setup"
-	"bellwether/appliance/support"
+	"bellwether/appliance/ops/checkup"
+	"bellwether/appliance/ops/setup"
+	"bellwether/appliance/ops/support"
+	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 )
 

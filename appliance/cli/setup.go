@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/backup"
 	"bellwether/appliance/config"
-	"bellwether/appliance/joining"
-	"bellwether/appliance/pki"
-	"bellwether/appliance/setup"
+	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/ops/setup"
+	"bellwether/appliance/trust/joining"
+	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	screens "bellwether/tui/app"
 	"bellwether/tui/wizard"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/simulate"
+	"bellwether/appliance/lab/simulate"
 )
 
 func (a *app) simulations() *cobra.Command {

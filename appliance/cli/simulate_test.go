@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/appliance/simulate"
+	"bellwether/appliance/lab/simulate"
 )
 
 func TestSimulateCapacity(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"bellwether/appliance/upgrade"
+	"bellwether/appliance/ops/upgrade"
 	"bellwether/controller/api"
 )
 

@@ -29,7 +29,7 @@ import (
 	"charm.land/ssh"
 	gossh "golang.org/x/crypto/ssh"
 
-	"bellwether/appliance/sshkey"
+	"bellwether/appliance/trust/sshkey"
 )
 
 // Limits.

@@ -16,7 +16,7 @@ import (
 	"charm.land/wish/v2/bubbletea"
 
 	"bellwether/appliance/cli"
-	"bellwether/appliance/sshkey"
+	"bellwether/appliance/trust/sshkey"
 	"bellwether/controller/api"
 	"bellwether/tui/app"
 	"bellwether/tui/view"

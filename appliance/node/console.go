@@ -9,7 +9,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/console"
-	"bellwether/appliance/supervisor"
+	"bellwether/appliance/sys/supervisor"
 )
 
 // consoleAgain is how long a console that ended waits before it begins again in

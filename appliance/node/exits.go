@@ -7,9 +7,9 @@ import (
 	"net"
 	"time"
 
-	"bellwether/appliance/supervisor"
-	"bellwether/appliance/workerlink"
+	"bellwether/appliance/sys/supervisor"
 	"bellwether/controller/link"
+	"bellwether/controller/rpc"
 )
 
 const (
@@ -61,7 +61,7 @@ func (x *exits) run(ctx context.Context) {
 func (x *exits) tell(ctx context.Context, e supervisor.Exit) {
 	within, cancel := context.WithTimeout(ctx, tellWithin)
 	defer cancel()
-	msg := workerlink.Encode(workerlink.ChildExitMsg{Child: e.Child, Reason: e.Cause(), Restarts: e.Restarts, At: e.At, PID: e.PID})
+	msg := rpc.Encode(rpc.ChildExitMsg{Child: e.Child, Reason: e.Cause(), Restarts: e.Restarts, At: e.At, PID: e.PID})
 	for {
 		err := x.send(within, msg)
 		if err == nil {
@@ -79,7 +79,7 @@ func (x *exits) tell(ctx context.Context, e supervisor.Exit) {
 }
 
 func (x *exits) send(ctx context.Context, msg []byte) error {
-	return ask(ctx, x.socket, workerlink.ChildExit, msg)
+	return ask(ctx, x.socket, rpc.ChildExit, msg)
 }
 
 // leave has everything that this node serves moved to others before it stops.
@@ -88,7 +88,7 @@ func leave(socket string, log *slog.Logger) {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
 	defer cancel()
 	began := time.Now()
-	if err := ask(ctx, socket, workerlink.Leave, nil); err != nil {
+	if err := ask(ctx, socket, rpc.Leave, nil); err != nil {
 		log.Warn("not everything was handed over before the node stops", "err", err)
 		return
 	}

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"bellwether/appliance/frontproc"
+	"bellwether/appliance/node/frontproc"
 )
 
 // restartsFrom names, in the environment, the program that a service manager starts

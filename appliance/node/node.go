@@ -28,12 +28,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/frontproc"
-	"bellwether/appliance/identity"
-	"bellwether/appliance/joining"
-	"bellwether/appliance/supervisor"
-	"bellwether/appliance/workerproc"
+	"bellwether/appliance/node/frontproc"
+	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/sys/supervisor"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/joining"
 	"bellwether/controller/mesh"
+	"bellwether/controller/rpc"
 )
 
 // inUse names, in the environment of a child process, the file with the
@@ -125,7 +126,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if cfg.Console.Listen.IsValid() {
 		children = append(children, supervisor.Child{Name: "console", Args: []string{"console-process", "-c", n.File}, Env: env, Spare: true})
 	}
-	socket := filepath.Join(cfg.Node.RunDir, workerproc.SocketName)
+	socket := filepath.Join(cfg.Node.RunDir, rpc.SocketName)
 	reports := newExits(socket, n.log)
 	handOver := func() {
 		if isController(cfg) {
@@ -252,7 +253,7 @@ func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Ident
 		}
 		supervisor.Notify(n.log, daemon.SdNotifyStopping)
 		if isController(cfg) {
-			leave(filepath.Join(cfg.Node.RunDir, workerproc.SocketName), n.log)
+			leave(filepath.Join(cfg.Node.RunDir, rpc.SocketName), n.log)
 		}
 		return nil
 	})

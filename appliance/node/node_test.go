@@ -22,13 +22,13 @@ import (
 	"go.uber.org/goleak"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/identity"
-	"bellwether/appliance/localcluster"
-	"bellwether/appliance/localcluster/loopback"
-	"bellwether/appliance/supervisor"
-	"bellwether/appliance/workerlink"
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/sys/supervisor"
+	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 	"bellwether/controller/link"
+	"bellwether/controller/rpc"
 )
 
 const within = 15 * time.Second // for anything that must happen
@@ -464,15 +464,15 @@ func TestTheConfigurationInUseIsKeptWhole(t *testing.T) {
 // reports is a front that takes reports of ended processes.
 type reports struct {
 	nobody
-	got chan workerlink.ChildExitMsg
+	got chan rpc.ChildExitMsg
 }
 
 func (r reports) Call(_ *link.Conn, method string, payload []byte) ([]byte, error) {
-	var m workerlink.ChildExitMsg
-	if method != workerlink.ChildExit {
+	var m rpc.ChildExitMsg
+	if method != rpc.ChildExit {
 		return nil, errors.New(method)
 	}
-	err := workerlink.Decode(payload, &m)
+	err := rpc.Decode(payload, &m)
 	r.got <- m
 	return nil, err
 }
@@ -492,7 +492,7 @@ func TestEndsOfProcessesAreReportedWhenTheFrontIsBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := reports{got: make(chan workerlink.ChildExitMsg, 3*maxExits)}
+	r := reports{got: make(chan rpc.ChildExitMsg, 3*maxExits)}
 	wg.Go(func() {
 		for {
 			nc, err := l.Accept()

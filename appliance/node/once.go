@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/identity"
+	"bellwether/appliance/trust/identity"
 )
 
 // once keeps a second node from running in the same directories. The function

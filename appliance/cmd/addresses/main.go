@@ -12,7 +12,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"bellwether/appliance/hostaddr"
+	"bellwether/appliance/sys/hostaddr"
 )
 
 func main() {

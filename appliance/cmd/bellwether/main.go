@@ -15,12 +15,12 @@ import (
 	"slices"
 	"syscall"
 
-	"bellwether/appliance/bench"
-	"bellwether/appliance/bench/scale"
 	"bellwether/appliance/cli"
-	"bellwether/appliance/demo"
-	"bellwether/appliance/drill"
-	"bellwether/appliance/localcluster"
+	"bellwether/appliance/lab/bench"
+	"bellwether/appliance/lab/bench/scale"
+	"bellwether/appliance/lab/demo"
+	"bellwether/appliance/lab/drill"
+	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/node"
 	"bellwether/tui/app"
 )

@@ -1,0 +1,238 @@
+// Package bench measures what a registration, a call or a message costs a
+// cluster, and how long it takes. It starts a cluster of its own on loopback
+// addresses, plays all phones of its subscribers, and loads the cluster at a
+// fixed rate: an operation begins at its planned time, whatever became of those
+// before it, and its latency counts from then.
+//
+// It says nothing about a running cluster, and tunes nothing. The phones repeat
+// lost datagrams as RFC 3261 says, and an operation fails once; what the cluster
+// refuses or does not answer is counted by cause, and is no error of a run.
+//
+// Failure modes: a cluster that does not start, and phones that cannot register
+// before the measurement, are errors. Nothing is left of the cluster afterwards.
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/controller/api"
+	"bellwether/tui/statusline"
+)
+
+// Domain is the home domain of the subscribers.
+const Domain = "bench.bellwether.test"
+
+const (
+	readyWithin = 30 * time.Second
+	warmUp      = 3 * time.Second // at most; else as long as is measured
+	registering = 32              // phones at a time, before calls and messages
+	importing   = 10_000          // subscribers at a time
+	mostUsers   = 100_000         // beyond it users register again
+)
+
+// Options say what to measure.
+type Options struct {
+	Binary    string // the bellwether program
+	Kind      Kind
+	Rate      int           // operations a second
+	For       time.Duration // how long is measured, after the warm-up
+	Users     int           // subscribers; 0: one for each registration, 1000 for calls and messages
+	Isolation string        // of the nodes: process or none
+	Nodes     int           // 1 or 3
+	Err       io.Writer     // progress
+
+	Host func(n int) netip.Addr // address of node n; nil: 127.0.1.n
+}
+
+// Run measures. The error is that of ctx if it was interrupted.
+func Run(ctx context.Context, o Options) (r Result, err error) {
+	c, err := o.cluster()
+	if err != nil {
+		return r, err
+	}
+	defer func() {
+		if err = errors.Join(err, c.Stop(), os.RemoveAll(c.Spec.Dir)); ctx.Err() != nil {
+			err = ctx.Err() // not what the interruption made of it
+		}
+	}()
+	fmt.Fprintf(o.Err, "Starting %s ...\n", count(o.Nodes, "node"))
+	if err := o.start(ctx, c); err != nil {
+		return r, err
+	}
+	s, err := listen()
+	if err != nil {
+		return r, err
+	}
+	defer s.close()
+	g := &generator{socket: s}
+	phones, err := o.provision(ctx, c, s.port)
+	if err != nil {
+		return r, err
+	}
+	if o.Kind != Register {
+		fmt.Fprintf(o.Err, "Registering %s ...\n", count(len(phones), "phone"))
+		if err := register(ctx, g, phones); err != nil {
+			return r, err
+		}
+	}
+	return o.measure(ctx, c, g, phones)
+}
+
+func count(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}
+
+// cluster writes the files of the cluster: each node has a worker of each kind.
+func (o *Options) cluster() (*localcluster.Cluster, error) {
+	if o.Host == nil {
+		o.Host = func(n int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 1, byte(n)}) }
+	}
+	dir, err := os.MkdirTemp("", "bellwether-bench-")
+	if err != nil {
+		return nil, fmt.Errorf("make a directory for the cluster: %w", err)
+	}
+	spec := localcluster.Spec{
+		Dir: dir, Binary: o.Binary, Domain: Domain, Isolation: o.Isolation,
+		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9790,
+		// Phones that register are strangers, and all at once are a flood.
+		Flood: []string{"per_source: 0", "per_phone: 0", "failures: 0", "strangers: 0"},
+	}
+	for i := range o.Nodes {
+		n := fmt.Sprint(i + 1)
+		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{Name: "n" + n, Address: o.Host(i + 1), Workers: []string{"p" + n, "i" + n, "s" + n}})
+	}
+	c, err := localcluster.Create(spec)
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	return c, nil
+}
+
+// start starts the nodes and waits until they serve, and all standbys are in sync.
+func (o *Options) start(ctx context.Context, c *localcluster.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	defer cancel()
+	if err := c.Start(); err != nil {
+		return err
+	}
+	if err := c.WaitReady(ctx); err != nil {
+		return err
+	}
+	for o.Nodes > 1 {
+		all, err := c.Nodes[0].Admin.Workers(ctx)
+		if err == nil && !slices.ContainsFunc(all, func(w api.Worker) bool { return !w.Synced }) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return errors.New("the standbys are not in sync")
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+// users is how many subscribers there are to be.
+func (o *Options) users() int {
+	switch {
+	case o.Users > 0:
+		return o.Users
+	case o.Kind == Register:
+		return min(mostUsers, o.operations())
+	}
+	return 1000
+}
+
+func (o *Options) warmUp() time.Duration { return min(warmUp, o.For) }
+
+// operations is how many there are, those to warm up included.
+func (o *Options) operations() int {
+	return int((o.warmUp() + o.For).Seconds() * float64(o.Rate))
+}
+
+// provision makes the phones and their subscribers.
+func (o *Options) provision(ctx context.Context, c *localcluster.Cluster, port int) (phones []*phone, err error) {
+	var all []api.NewSubscriber
+	for i := range o.users() {
+		p := newPhone(i, port, net.UDPAddrFromAddrPort(c.Nodes[i%len(c.Nodes)].P()))
+		phones, all = append(phones, p), append(all, p.subscriber())
+	}
+	fmt.Fprintf(o.Err, "Adding %s ...\n", count(len(all), "subscriber"))
+	for part := range slices.Chunk(all, importing) {
+		if _, err := c.Nodes[0].Admin.ImportSubscribers(ctx, part); err != nil {
+			return nil, err
+		}
+	}
+	return phones, nil
+}
+
+// register registers all phones.
+func register(ctx context.Context, g *generator, phones []*phone) error {
+	y := newTally(time.Time{}, time.Now().Add(time.Hour))
+	err := <-g.run(ctx, schedule{number: len(phones), atOnce: registering}, y, func(n int) *operation {
+		return &operation{kind: Register, phone: phones[n]}
+	})
+	for cause, n := range y.failed {
+		return fmt.Errorf("register the phones: %d of %d failed; %s", n, len(phones), cause)
+	}
+	return err
+}
+
+// begin says which phones take part in an operation: of calls and messages, each
+// of the first half with all of the second half in turn.
+func (o *Options) begin(phones []*phone) func(n int) *operation {
+	return func(n int) *operation {
+		if o.Kind == Register {
+			return &operation{kind: Register, phone: phones[n%len(phones)]}
+		}
+		half := len(phones) / 2
+		return &operation{kind: o.Kind, phone: phones[n%half], peer: phones[half+(n+n/half)%half]}
+	}
+}
+
+// measure loads the cluster, and looks at it when the measured time begins and ends.
+func (o *Options) measure(ctx context.Context, c *localcluster.Cluster, g *generator, phones []*phone) (r Result, err error) {
+	first := time.Now().Add(10 * time.Millisecond)
+	from := first.Add(o.warmUp())
+	y := newTally(from, from.Add(o.For))
+	loaded := g.run(ctx, schedule{number: o.operations(), rate: o.Rate, first: first}, y, o.begin(phones))
+	line := statusline.New(o.Err)
+	show := func() { y.show(line, first) }
+	until(ctx, y.from, show)
+	before := look(c)
+	until(ctx, y.to, show)
+	after := look(c)
+	for loading := true; loading; {
+		select {
+		case err = <-loaded:
+			loading = false
+		case <-time.After(200 * time.Millisecond):
+			show()
+		}
+	}
+	_ = line.End() // nobody reads
+	if err != nil {
+		return r, err
+	}
+	return o.result(len(phones), y, before, after), nil
+}
+
+// until waits for a time, and shows now and then how it goes.
+func until(ctx context.Context, end time.Time, show func()) {
+	for left := time.Until(end); left > 0 && ctx.Err() == nil; left = time.Until(end) {
+		<-time.After(min(left, 200*time.Millisecond))
+		show()
+	}
+}

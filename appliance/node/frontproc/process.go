@@ -1,0 +1,406 @@
+// Package frontproc is the front process of a controller node: the Raft member
+// with the cluster state, the SIP front, the admin API, and the links to the
+// worker processes of the whole cluster.
+//
+// It holds no registrations, transactions or dialogs: those are the workers'.
+// It can die without a registration being lost; its phones on UDP are served
+// again when it is back.
+//
+// Failure modes: an address that cannot be bound, a data directory of another
+// cluster or node, a certificate that is missing or foreign stop it at the
+// start, with one line that says what to do. Without a leader it serves
+// registered users and holds back new assignments.
+package frontproc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/sys/loading"
+	"bellwether/appliance/sys/supervisor"
+	"bellwether/appliance/trust/access"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/joining"
+	"bellwether/appliance/trust/sipcert"
+	"bellwether/controller/admin"
+	"bellwether/controller/alarm"
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+	"bellwether/controller/front"
+	"bellwether/controller/guard"
+	"bellwether/controller/link"
+	"bellwether/controller/mesh"
+	"bellwether/controller/monitor/notify"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+	"bellwether/ha/lease"
+)
+
+const (
+	handOver        = time.Second // how long a stopping leader tries to hand the lead over
+	introduceWithin = 5 * time.Second
+	introduceAgain  = time.Second
+	patience        = 2 // failures in spite of a leader before they are worth a word
+)
+
+// Options are what the node gives beside its configuration.
+type Options struct {
+	Version string
+	Log     *slog.Logger
+	Ready   func() // called once the sockets are open
+	// Reload applies the configuration file again; nil where the node cannot.
+	Reload func() (applied, pending []config.Change, err error)
+
+	// Installation is nil where nobody would start the node again.
+	Installation Installation
+
+	made func(*Process) // of a benchmark
+}
+
+// Process is a running front process.
+type Process struct {
+	cfg       *config.Config
+	version   string
+	log       *slog.Logger
+	ctl       *consensus.Controller
+	mesh      *mesh.Mesh
+	front     *front.Front
+	guard     *guard.Guard
+	workers   *workers
+	overseer  *overseer
+	addresses *addresses
+	alarms    *alarms
+	alone     *alone
+	trials    *trials
+	troubles  troubles
+	elections elections
+	shown     fronts
+	joins     atomic.Pointer[joining.Server] // nil while the CA is not here
+	renewer   *joining.Renewer
+	sipcert   *sipcert.Keeper // nil without TLS
+	acme      *sipcert.ACME
+	leasing   sync.Mutex // held while the lease of upgrades changes
+	ready     *prober
+	notify    *notify.Sender
+	board     *board
+	stirs     atomic.Uint64          // see pulse
+	planning  atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
+	reload    func() (applied, pending []config.Change, err error)
+}
+
+// errStalled means that the disk of the controller is not in order.
+var errStalled = errors.New("the disk of the controller is not in order")
+
+const (
+	// stalledLeave is how long a process whose disk is not in order tries to have
+	// moved what its node holds.
+	stalledLeave = 2 * time.Second
+	// stalledExit is how long it may take to let go of the rest.
+	stalledExit = 500 * time.Millisecond
+)
+
+// stalled ends a process whose controller can write nothing any more: it would
+// learn nothing more either. Its workers and addresses go to other nodes before.
+func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelCauseFunc) {
+	if len(p.cfg.Cluster.Controllers) > 1 {
+		ctx, cancel := context.WithTimeout(ctx, stalledLeave)
+		if err := p.overseer.abandon(ctx); err != nil {
+			p.log.Warn("leave a node whose disk is not in order", "err", err)
+		}
+		cancel()
+	}
+	end(errStalled)
+	go m.Close() // a thread that hangs in a write would keep every connection open
+	time.AfterFunc(stalledExit, func() { os.Exit(3) })
+}
+
+// Run serves until ctx ends. It returns an error only when it cannot start, or
+// not close the log.
+func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
+	p := &Process{cfg: cfg, version: o.Version, log: o.Log, alarms: newAlarms(), board: newBoard(), reload: o.Reload, guard: guard.New(workerproc.Limits(cfg.Flood))}
+	p.notify = notify.New(cfg.Node.Name, targets(cfg), o.Log)
+	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
+	for _, c := range cfg.Cluster.Controllers {
+		mc.Peers = append(mc.Peers, c.Address.Addr().Unmap())
+		mc.Members = append(mc.Members, mesh.Member{Name: c.Name, Addr: c.Address.String()})
+	}
+	m, err := mesh.Listen(mc)
+	if err != nil {
+		return fmt.Errorf("open the cluster port: %w", bound("cluster.address", err))
+	}
+	defer m.Close()
+	p.mesh = m
+	remote := m.Handle(rpc.ALPN) // at once: workers dial while the controller starts
+	members := make([]consensus.Member, 0, len(cfg.Cluster.Controllers))
+	for _, c := range cfg.Cluster.Controllers {
+		members = append(members, consensus.Member{Name: c.Name, Addr: c.Address.String()})
+	}
+	inUse, err := possible(p)
+	if err != nil {
+		return err
+	}
+	stalled := make(chan struct{})
+	loaded := loading.Begin()
+	p.ctl, err = consensus.Start(ctx, consensus.Config{
+		Node: cfg.Node.Name, ClusterID: id.ClusterID, DataDir: filepath.Join(cfg.Node.DataDir, "raft"), Members: members, Mesh: m,
+		Init: &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
+		OnStall: func() { close(stalled) },
+	})
+	loaded()
+	if err != nil {
+		return fmt.Errorf("start the controller: %w", err)
+	}
+	defer func() { err = errors.Join(err, p.ctl.Close()) }()
+	if err := identity.MarkSchema(cfg.Node.DataDir); err != nil { // only now is it known to be this node's
+		return err
+	}
+	p.workers = &workers{p: p, greeted: make(chan struct{}, 1), conns: map[*link.Conn]*peer{}}
+	p.overseer = newOverseer(p)
+	p.alone = newAlone(p)
+	p.trials = newTrials(p)
+	p.addresses = newAddresses(p, nil)
+	p.front, err = front.New(front.Config{
+		Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard, Clock: lease.Clock(), TLS: p.secure(), Trunks: cfg.TLS.Trunks,
+	}, p.ctl)
+	if err != nil {
+		return fmt.Errorf("open the SIP ports: %w", err)
+	}
+	defer p.front.Close()
+	p.certificates(id.Dir(), m)
+	p.overseer.answers(cfg.Cluster.Controllers)
+	runs.serve(p)
+	changes.serve(p)
+	upgrades.serve(p)
+	p.ready = &prober{}
+	for _, a := range serviceAddrs(cfg) {
+		p.ready.entries = append(p.ready.entries, netip.AddrPortFrom(a, cfg.SIP.PCSCF))
+	}
+
+	// Everything that uses the above ends before it is closed.
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	p.addresses.failed = cancel
+	local, err := admin.ListenPrivate(filepath.Join(cfg.Node.RunDir, rpc.SocketName))
+	if err != nil {
+		return err
+	}
+	if o.made != nil {
+		o.made(p)
+	}
+	wg.Go(func() { p.workers.accept(ctx, local, cfg.Node.Name) })
+	wg.Go(func() { p.workers.accept(ctx, remote, "") })
+	wg.Go(func() { p.workers.tick(ctx) })
+	wg.Go(func() { p.workers.turned(ctx) })
+	wg.Go(func() {
+		p.board.run(ctx, p.pulse, func() api.Status {
+			st, _ := source{p}.Status(ctx) // it never fails
+			return st
+		})
+	})
+	wg.Go(func() { p.overseer.run(ctx) })
+	wg.Go(func() {
+		select {
+		case <-ctx.Done():
+		case err := <-p.ctl.Ousted():
+			cancel(err)
+		case <-stalled:
+			p.stalled(ctx, m, cancel)
+		}
+	})
+	wg.Go(func() { p.addresses.run(ctx) })
+	wg.Go(func() { p.alone.run(ctx) })
+	wg.Go(func() { p.ctl.WhileLeading(ctx, p.trials.lead) })
+	wg.Go(func() { p.renewer.Run(ctx) })
+	wg.Go(func() { p.notify.Run(ctx) })
+	wg.Go(func() { p.endAcks(ctx) })
+	wg.Go(func() { p.markBegun(ctx) })
+	wg.Go(func() { p.nightly(ctx) })
+	if o.Installation != nil {
+		wg.Go(func() { p.followInstallation(ctx, o.Installation) })
+	}
+	p.keepSecure(ctx, &wg)
+	wg.Go(func() { p.serveJoins(ctx, m) })
+	wg.Go(func() {
+		p.addresses.settled(ctx)
+		p.ready.run(ctx)
+	})
+	adm, err := admin.Listen(cfg.AdminSocket())
+	if err != nil {
+		return err
+	}
+	p.serve(ctx, &wg, adm, p.adminAPI())
+	visits := newVisits(m.HandlePeople(access.Protocol), p.ctl.State)
+	p.serve(ctx, &wg, visits, p.adminAPI()) // whose watches leave room for those at the socket
+	wg.Go(func() { visits.watch(ctx) })
+	if cfg.Metrics.Listen.IsValid() {
+		l, err := net.Listen("tcp", cfg.Metrics.Listen.String())
+		if err != nil {
+			return fmt.Errorf("open the metrics port: %w", bound("metrics.listen", err))
+		}
+		reg := prometheus.NewRegistry()
+		reg.MustRegister(newCollector(p), p.overseer.counts.total, p.overseer.counts.outage)
+		p.serve(ctx, &wg, l, admin.Health(promhttp.HandlerFor(reg, promhttp.HandlerOpts{}), p.live, p.serving))
+	}
+	wg.Go(func() { p.show(ctx, m) })
+	wg.Go(func() {
+		if err := p.introduce(ctx); err != nil {
+			cancel(err)
+		}
+	})
+	if inUse {
+		p.addresses.settled(ctx)
+	}
+	if o.Ready != nil && ctx.Err() == nil {
+		o.Ready()
+	}
+	<-ctx.Done()
+	// A leader that goes hands over first, which spares the others an election.
+	tctx, tcancel := context.WithTimeout(context.WithoutCancel(ctx), handOver)
+	defer tcancel()
+	if leader, _ := p.ctl.Leader(); leader == cfg.Node.Name && len(members) > 1 && !errors.Is(context.Cause(ctx), errStalled) {
+		if err := p.ctl.TransferLeadership(tctx, ""); err != nil {
+			p.log.Warn("hand the lead over", "err", err)
+		}
+	}
+	var refusal *state.Error
+	var unusable *addressError
+	switch err := context.Cause(ctx); {
+	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory):
+		return supervisor.Unfit{Why: err}
+	case errors.As(err, &unusable), errors.Is(err, errStalled):
+		return err
+	}
+	return nil
+}
+
+// heard is when this node last asked what a leader answered, or, while there is
+// none, what let the own worker process serve on without one.
+func (p *Process) heard() time.Duration {
+	return max(p.overseer.front.Ends(), p.addresses.lent()) - lease.Length
+}
+
+// targets are where alarms are sent.
+func targets(cfg *config.Config) []notify.Target {
+	var out []notify.Target
+	if u := cfg.Alarms.Webhook; u != "" {
+		out = append(out, notify.NewWebhook(u))
+	}
+	if to := cfg.Alarms.Syslog; to != "" {
+		out = append(out, notify.NewSyslog(to, cfg.Node.Name))
+	}
+	return out
+}
+
+func entries(cfg *config.Config) []front.Entry {
+	var out []front.Entry
+	for _, a := range serviceAddrs(cfg) {
+		out = append(out,
+			front.Entry{Kind: 'p', Addr: netip.AddrPortFrom(a, cfg.SIP.PCSCF)},
+			front.Entry{Kind: 'i', Addr: netip.AddrPortFrom(a, cfg.SIP.ICSCF)},
+			front.Entry{Kind: 's', Addr: netip.AddrPortFrom(a, cfg.SIP.SCSCF)},
+		)
+	}
+	return out
+}
+
+// serviceAddrs are the node's service addresses, the main one first.
+func serviceAddrs(cfg *config.Config) []netip.Addr {
+	out := []netip.Addr{cfg.SIP.Address}
+	if cfg.SIP.Address6.IsValid() {
+		out = append(out, cfg.SIP.Address6)
+	}
+	return out
+}
+
+// flowGone tells a worker process that a flow of this front is gone.
+func flowGone(to *link.Conn, flow sipmsg.Flow) {
+	// One that is lost is told again when something is sent over the flow.
+	_ = to.Notify(rpc.FlowGone, rpc.Encode(rpc.FlowGoneMsg{Flow: flow}))
+}
+
+// serve answers HTTP on l until ctx ends.
+func (p *Process) serve(ctx context.Context, wg *sync.WaitGroup, l net.Listener, h http.Handler) {
+	wg.Go(func() {
+		if err := admin.Serve(ctx, l, h, p.log); err != nil {
+			p.log.Error("serve HTTP", "err", err)
+		}
+	})
+}
+
+// introduce makes the state know this node. It returns an error if the cluster
+// refuses the node.
+func (p *Process) introduce(ctx context.Context) error {
+	want := workerproc.NodeOf(p.cfg, p.version)
+	said, failed := "", 0
+	for ctx.Err() == nil {
+		if have, ok := p.ctl.State().Node(want.Name); ok && have == want {
+			return nil
+		}
+		pctx, cancel := context.WithTimeout(ctx, introduceWithin)
+		_, err := p.ctl.Propose(pctx, state.Command{PutNode: &want})
+		cancel()
+		var refusal *state.Error
+		switch {
+		case err == nil:
+			return nil
+		case errors.As(err, &refusal):
+			return fmt.Errorf("the cluster does not take this node: %w; correct %s, then restart the node", err, p.cfg.File)
+		case ctx.Err() == nil:
+			// While the cluster begins, or chooses a leader, this is normal.
+			say, level := "this node waits until a majority of the controllers is up", slog.LevelInfo
+			if _, led := p.ctl.Leader(); led {
+				if failed++; failed > patience {
+					say, level = "introduce this node to the cluster: "+err.Error(), slog.LevelWarn
+				} else {
+					say = said
+				}
+			}
+			if say != said {
+				said = say
+				p.log.Log(ctx, level, say)
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(introduceAgain):
+		}
+	}
+	return nil
+}
+
+// live answers if the process works at all: a lock that is never released, or
+// a controller that hangs, keeps it from answering.
+func (p *Process) live() error {
+	p.workers.picture()
+	p.ctl.Status()
+	return nil
+}
+
+// childExit records what a node's supervisor saw.
+func (p *Process) childExit(node string, m rpc.ChildExitMsg) {
+	if m.Child == "worker" {
+		p.workers.ended(node, m.PID)
+		p.overseer.exited(node, m.PID)
+	}
+	p.alarms.raise(alarm.ChildCrashed.Alarm(m.Child, node,
+		fmt.Sprintf("%s process of node %s ended (%s) at %s, restart %d", m.Child, node, m.Reason, m.At.UTC().Format(time.DateTime), m.Restarts)), time.Now())
+	p.stirs.Add(1)
+}

@@ -1,0 +1,80 @@
+package frontproc
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"golang.org/x/net/netutil"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/trust/sipcert"
+	"bellwether/controller/alarm"
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+)
+
+// secure prepares SIP over TLS; nil if there is to be none.
+func (p *Process) secure() *tls.Config {
+	if p.cfg.TLS.Certificate == "" {
+		return nil
+	}
+	p.acme = sipcert.NewACME(p.cfg, p.ctl)
+	p.sipcert = sipcert.New(p.cfg, p.acme)
+	return p.sipcert.Config()
+}
+
+// keepSecure keeps its certificate up to date until ctx ends.
+func (p *Process) keepSecure(ctx context.Context, wg *sync.WaitGroup) {
+	if p.sipcert != nil {
+		wg.Go(func() { p.sipcert.Run(ctx) })
+	}
+	if p.cfg.TLS.Certificate != config.ACME {
+		return
+	}
+	wg.Go(func() { p.answerChallenges(ctx) })
+	wg.Go(func() {
+		p.ctl.WhileLeading(ctx, func(ctx context.Context, _ consensus.Leadership) {
+			p.acme.Lead(ctx, func(err error) { p.log.Error("ACME", "err", err) })
+		})
+	})
+}
+
+// answerChallenges serves a port that anybody can reach. Calls go on where it is taken.
+func (p *Process) answerChallenges(ctx context.Context) {
+	s := &http.Server{Handler: p.acme, ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second, MaxHeaderBytes: 8 << 10}
+	s.SetKeepAlivesEnabled(false)
+	context.AfterFunc(ctx, func() { s.Close() })
+	for {
+		if l, err := net.Listen("tcp", p.cfg.TLS.ACMEListen.String()); err != nil {
+			p.log.Error("open the port for ACME", "err", bound("tls.acme_listen", err))
+		} else {
+			_ = s.Serve(netutil.LimitListener(l, 64)) // until it is closed
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Minute):
+		}
+	}
+}
+
+// tlsAlarms tell what is wrong with it.
+func (p *Process) tlsAlarms(now time.Time) (out []api.Alarm) {
+	if p.sipcert == nil {
+		return nil
+	}
+	node := p.cfg.Node.Name
+	c, err := p.sipcert.Status()
+	switch {
+	case err != nil:
+		out = append(out, alarm.TLSUnusable.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s: %v", node, err)))
+	case sipcert.Ending(c, now):
+		out = append(out, alarm.TLSEnding.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s runs out on %s", node, c.NotAfter.UTC().Format(time.DateTime))))
+	}
+	return out
+}

@@ -1,0 +1,163 @@
+package workerproc
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"bellwether/controller/rpc"
+	"bellwether/cscf/cdr"
+)
+
+const (
+	maxCharges  = 20_000 // call records that wait to be written; more are lost and counted
+	chargeBatch = 1000
+	// chargeGather is how long a record waits for others: they share the disk's
+	// attention.
+	chargeGather = 100 * time.Millisecond
+	chargeRetry  = 2 * time.Second
+)
+
+// charge is a call record that is to be written.
+type charge struct {
+	record  cdr.Record
+	wanted  func() bool
+	written func()
+}
+
+// charges are the call records that wait for a file. They are in the store, too,
+// until they are written, so what waits here may be forgotten.
+type charges struct {
+	mu    sync.Mutex
+	queue []charge
+	lost  uint64 // for want of room
+	err   string // why nothing can be written; "": it can
+	wake  chan struct{}
+}
+
+func newCharges() *charges { return &charges{wake: make(chan struct{}, 1)} }
+
+// put takes a record. It does not block.
+func (c *charges) put(r cdr.Record, wanted func() bool, written func()) {
+	c.mu.Lock()
+	full := len(c.queue) >= maxCharges
+	if full {
+		c.lost++
+	} else {
+		c.queue = append(c.queue, charge{r, wanted, written})
+	}
+	c.mu.Unlock()
+	if full {
+		written() // the store is no place for them either
+		return
+	}
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// trouble says what is wrong with the call records, and how many were lost.
+func (c *charges) trouble() (err string, lost uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err, c.lost
+}
+
+// next is what is to be written now; it stays in the queue until done.
+func (c *charges) next() []charge {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.queue[:min(len(c.queue), chargeBatch)]
+}
+
+func (c *charges) done(n int, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err != nil {
+		c.err = err.Error()
+		return
+	}
+	c.err = ""
+	clear(c.queue[:n])
+	if c.queue = c.queue[n:]; len(c.queue) == 0 {
+		c.queue = nil
+	}
+}
+
+// writeCharges writes call records until ctx ends. A disk that takes none is
+// tried again: calls go on meanwhile.
+func (p *Process) writeCharges(ctx context.Context) {
+	var log *cdr.Log
+	defer func() {
+		if log != nil {
+			log.Close()
+		}
+	}()
+	write := func(batch []charge) (err error) {
+		if log == nil {
+			if log, err = cdr.Open(p.cdrDir(), p.cfg.CDR.KeepDays); err != nil {
+				return err
+			}
+		}
+		records := make([]cdr.Record, 0, len(batch))
+		for _, c := range batch {
+			if c.wanted() {
+				records = append(records, c.record)
+			}
+		}
+		return log.Append(records, time.Now())
+	}
+	said := ""
+	for {
+		pause := chargeGather
+		batch := p.charges.next()
+		if len(batch) > 0 {
+			err := write(batch)
+			switch {
+			case err == nil:
+				if said != "" {
+					p.log.Info("call records are written again")
+				}
+				said = ""
+				for _, c := range batch {
+					c.written()
+				}
+			case err.Error() != said:
+				said = err.Error()
+				p.log.Error("call records wait for the disk; calls go on", "err", err)
+			}
+			if p.charges.done(len(batch), err); err != nil {
+				pause = chargeRetry
+			}
+		} else {
+			select {
+			case <-ctx.Done():
+				return
+			case <-p.charges.wake:
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+// cdrDir is where the files of call records are.
+func (p *Process) cdrDir() string { return filepath.Join(p.cfg.Node.DataDir, "cdr") }
+
+// callRecords answers a question for call records from the files of this node.
+func (p *Process) callRecords(payload []byte) ([]byte, error) {
+	var q cdr.Query
+	if err := rpc.Decode(payload, &q); err != nil {
+		return nil, err
+	}
+	page, more, err := cdr.List(p.cdrDir(), q)
+	if err != nil {
+		return nil, err
+	}
+	return rpc.Encode(rpc.CDRsReply{Records: page, More: more}), nil
+}

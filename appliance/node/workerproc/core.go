@@ -1,0 +1,170 @@
+package workerproc
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"bellwether/controller/link"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// commitWithin bounds a proposal or reservation: an election and a phone's
+// first retransmissions fit in, Timer B and F do not run out.
+const commitWithin = 3 * time.Second
+
+// attemptWithin is how much of it one front may take before another is asked;
+// an election fits in.
+const attemptWithin = commitWithin / 2
+
+// core is what a role sees of the cluster; it is the engine's view.
+type core struct{ e *engine }
+
+func (c core) State() *state.State { return c.e.p.State() }
+
+// Propose commits a command; done runs on another goroutine after this
+// process's copy of the state contains it. A group can give up a user only in
+// the epoch in which it is served here.
+func (c core) Propose(cmd state.Command, done func(state.Result, error)) {
+	if cmd.Unassign != nil {
+		pinned := *cmd.Unassign
+		pinned.Epoch = c.e.epoch.Load()
+		cmd.Unassign = &pinned
+	}
+	c.e.p.background(func(ctx context.Context) {
+		res, err := c.e.p.propose(ctx, cmd)
+		if done != nil {
+			done(res, err)
+		}
+	})
+}
+
+// Reserve asks the leader for a soft reservation.
+func (c core) Reserve(kind state.Kind, user string, done func(state.GroupID, error)) {
+	c.e.p.background(func(ctx context.Context) {
+		g, err := c.e.p.reserve(ctx, kind, user)
+		done(g, err)
+	})
+}
+
+// Contacts asks the P- or S-CSCF of another group, wherever that is served.
+func (c core) Contacts(group state.GroupID, key string, done func([]byte, error)) {
+	c.e.p.background(func(ctx context.Context) {
+		done(c.e.p.ask(ctx, bySIP, rpc.Contacts, rpc.Encode(rpc.ContactsMsg{Group: group, Key: key})))
+	})
+}
+
+// background runs fn on a goroutine of its own with a deadline. At most
+// maxCalling of them are under way at a time; one that waits for longer than
+// its deadline runs with a context that has ended, and so ends at once.
+func (p *Process) background(fn func(context.Context)) {
+	p.crew.Go(func() {
+		ctx, cancel := context.WithTimeout(p.ctx, commitWithin)
+		defer cancel()
+		select {
+		case p.calling <- struct{}{}:
+			defer func() { <-p.calling }()
+		case <-ctx.Done():
+		}
+		fn(ctx)
+	})
+}
+
+// bySIP and byControl are the links to a front.
+func bySIP(f *front) *link.Conn     { return f.Conn }
+func byControl(f *front) *link.Conn { return f.control }
+
+// ask calls a method on the nearest front, and on the next one where that
+// fails or takes long, until ctx ends, each by one of its links. What is asked must have the same effect
+// once as twice. What the state refuses is an answer, so an error says that
+// this front cannot do it now.
+func (p *Process) ask(ctx context.Context, by func(*front) *link.Conn, method string, payload []byte) ([]byte, error) {
+	pause := 20 * time.Millisecond
+	last := errNoFront
+	for try := 0; ; try++ {
+		if fronts := p.links.fronts(); len(fronts) > 0 {
+			actx, cancel := context.WithTimeout(ctx, attemptWithin)
+			b, err := by(fronts[try%len(fronts)]).Call(actx, method, payload)
+			cancel()
+			if err == nil {
+				return b, nil
+			}
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%s: %w", method, last)
+		case <-time.After(pause):
+			pause = min(2*pause, 200*time.Millisecond)
+		}
+	}
+}
+
+func (p *Process) propose(ctx context.Context, cmd state.Command) (state.Result, error) {
+	if cmd.RequestID == "" {
+		cmd.RequestID = rand.Text() // the same one at each retry: it takes effect once
+	}
+	b, err := cmd.Encode()
+	if err != nil {
+		return state.Result{}, fmt.Errorf("propose: %w", err)
+	}
+	by := bySIP
+	if cmd.SetSynced != nil || cmd.Takeover != nil {
+		by = byControl // promises wait for it, and phones for those
+	}
+	out, err := p.ask(ctx, by, rpc.Propose, b)
+	if err != nil {
+		return state.Result{}, err
+	}
+	var r state.Result
+	if err := rpc.Decode(out, &r); err != nil {
+		return state.Result{}, err
+	}
+	// The copy of this process must hold what it acts on next.
+	if err := p.state.await(ctx, r.Index); err != nil {
+		return state.Result{}, err
+	}
+	return r, r.Check()
+}
+
+func (p *Process) reserve(ctx context.Context, kind state.Kind, user string) (state.GroupID, error) {
+	out, err := p.ask(ctx, bySIP, rpc.Reserve, rpc.Encode(rpc.ReserveMsg{Kind: string(kind), User: user}))
+	if err != nil {
+		return 0, err
+	}
+	var r rpc.ReserveReply
+	if err := rpc.Decode(out, &r); err != nil {
+		return 0, err
+	}
+	if r.Err != nil {
+		return 0, r.Err
+	}
+	return r.Group, nil
+}
+
+// Route finds the engine that a message goes to inside the cluster, by the
+// same rules as a front.
+func (c core) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error) {
+	g, err := c.e.p.tables.route(kind, m)
+	if err != nil {
+		return transaction.Peer{}, err
+	}
+	if c.e.p.engine(g) != nil {
+		return transaction.Peer{Group: g, InProcess: true}, nil
+	}
+	return transaction.Peer{Group: g, Flow: c.e.p.direct.way(c.e, g)}, nil
+}
+
+// After runs fn after d, or a little later (see timers), on a goroutine of its own,
+// unless the process has ended.
+func (c core) After(d time.Duration, fn func()) (stop func()) {
+	return c.e.p.timers.after(d, func() {
+		if c.e.p.ctx.Err() == nil {
+			go fn()
+		}
+	})
+}

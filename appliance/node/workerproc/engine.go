@@ -1,0 +1,292 @@
+package workerproc
+
+import (
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"bellwether/controller/link"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/scscf"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// maxPerShard bounds the server transactions of one engine in one shard; one
+// more is answered 503 by the transaction layer.
+const maxPerShard = 256
+
+// role is what an engine runs: the P-, I- or S-CSCF logic of one group.
+type role interface {
+	transaction.User
+	Stop()
+}
+
+// engine serves one group. Its layers, one a shard, are touched only by the
+// shard's runner.
+type engine struct {
+	p        *Process
+	group    state.Group // as it was at the start
+	began    time.Time
+	workerID string
+	entry    byte   // 'p', 'i', 's'
+	port     uint16 // at which its process takes messages for it by itself
+	role     role
+	figures  func() figures
+	found    rpc.Held                         // what the group had at the start
+	bindings func(rpc.UserMsg) []rpc.Binding  // nil for a role without users
+	refused  func(impi string) scscf.Refusal  // of an S-CSCF
+	calls    func() []rpc.Call                // nil for a role without calls
+	contacts func(key string) ([]byte, error) // nil for a role without users
+	layerCfg transaction.Config
+	layers   []*transaction.Layer // by shard; nil until first used
+	pending  []int                // requests in flight by shard, as counted in inFlight
+	messages atomic.Uint64        // SIP messages received
+	failed   atomic.Uint64        // requests answered 408 or 5xx
+	inFlight atomic.Int64
+	stopped  atomic.Bool
+
+	epoch    atomic.Uint64 // of the group; grows when the same server goes on
+	yielding atomic.Bool   // the group is being given up
+	held     held
+
+	awaited awaited
+
+	inherited [][]heritage // INVITEs in progress by shard, whose it is once the engine is published; nil: none
+	heirs     []int        // shards that had some
+
+	flowMu sync.Mutex
+	flows  flows // bound at fronts, for a front that comes back
+}
+
+// figures is what a role reports for the load message.
+type figures struct {
+	users, calls, begun, lost int
+	lostAt                    time.Time
+	rejected                  uint64
+	registered, started       uint64
+}
+
+func (f figures) held() rpc.Held { return rpc.Held{Users: f.users, Calls: f.calls} }
+
+// event is what the router orders: a message or a callback of an engine.
+type event struct {
+	eng  *engine
+	msg  *sipmsg.Message
+	from transaction.Peer
+	raw  []byte        // of msg
+	came time.Duration // when msg did, on the clock of leases: it goes on while the process stands still
+	at   time.Time     // the same for people, of what comes from the wire
+	fn   func()        // of the process itself if there is no engine
+	now  bool          // not to be held back
+}
+
+// handle runs one event in its shard.
+func handle(shard int, e event) {
+	switch {
+	case e.eng == nil:
+		e.fn()
+		return
+	case e.eng.held.take(shard, e):
+		return
+	}
+	p := e.eng.p
+	if p.waiting.Load() > 0 && !e.now {
+		p.catchUp(shard, e.eng.group.ID)
+	}
+	if e.fn != nil {
+		e.fn()
+		e.eng.count(shard)
+	} else if p.waits(shard, e.eng, e.from) || !p.hear(shard, e) {
+		late := e // only this one is to cost memory
+		p.putOff(shard, e.eng, e.from, func() bool { return p.hear(shard, late) })
+	}
+}
+
+// broke takes note of a defect that a message, or a timer, met. The process goes
+// on without it: whoever took over from it would be given the same message.
+func (p *Process) broke(_ int, what any, stack []byte) {
+	p.count(rpc.Defect)
+	p.log.Error("a defect of the program: what was under way for one message is given up", "what", fmt.Sprint(what), "stack", string(stack))
+}
+
+// count brings the number of requests in flight up to date.
+func (e *engine) count(shard int) {
+	if l := e.layers[shard]; l != nil {
+		n := l.Pending()
+		e.inFlight.Add(int64(n - e.pending[shard]))
+		e.pending[shard] = n
+	}
+}
+
+func (e *engine) layer(shard int) *transaction.Layer {
+	l := e.layers[shard]
+	if l == nil {
+		var env transaction.Env = &shardEnv{e, shard}
+		if e.group.Kind.HasUsers() {
+			env = keepingEnv{&shardEnv{e, shard}}
+		}
+		l = transaction.New(e.layerCfg, env, e.role)
+		e.layers[shard] = l
+		e.recoverIn(shard, l)
+	}
+	l.SetT1(e.p.now().SIP.T1)
+	return l
+}
+
+// answered counts the requests that failed for want of something. Those that a
+// P-CSCF has from another engine count there.
+func (e *engine) answered(from transaction.Peer, status int) {
+	if (status == 408 || status/100 == 5) && (e.group.Kind != state.PCSCF || from.Group == 0) {
+		e.failed.Add(1)
+	}
+}
+
+// shardEnv gives the layers of one shard their effects.
+type shardEnv struct {
+	e     *engine
+	shard int
+}
+
+func (v *shardEnv) Now() time.Time { return time.Now() }
+
+// Send sends a message out, after those that wait until the engine speaks.
+func (v *shardEnv) Send(to transaction.Peer, raw []byte) {
+	if p := v.e.p; p.waits(v.shard, v.e, to) || !v.say(to, raw) {
+		late := to // only this one is to cost memory
+		p.putOff(v.shard, v.e, to, func() bool { return v.say(late, raw) })
+	}
+}
+
+// carry sends a message of an engine that speaks. A request over a connection is
+// not repeated, so one that cannot even leave fails at once.
+func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
+	connected := to.Group == 0 && to.Flow.Transport.Reliable()
+	if connected {
+		v.e.awaited.note(to.Flow, v.shard, time.Now())
+	}
+	if !v.e.p.send(v.e, to, raw) && connected && isRequest(raw) {
+		v.e.unreachable(v.shard, to)
+	}
+}
+
+func (v *shardEnv) After(d time.Duration, fn func()) (stop func()) {
+	// A timer may have posted its event when it is stopped; fn is read and
+	// written in the shard only, so a stopped timer never runs.
+	run := func() {
+		if fn != nil {
+			fn()
+		}
+	}
+	t := v.e.p.timers.after(d, func() { v.Post(run) })
+	return func() { fn = nil; t() }
+}
+
+func (v *shardEnv) Post(fn func()) { v.e.p.router.Post(v.shard, event{eng: v.e, fn: fn}) }
+
+// send carries a message of engine e, which speaks, out: to the wire through the front that
+// owns the flow, to an engine of this process, or over a link to another one.
+// It is false if the message did not leave.
+func (p *Process) send(e *engine, to transaction.Peer, raw []byte) bool {
+	frame := &link.SIP{To: to.Group, From: e.group.ID, Epoch: e.epoch.Load(), Entry: e.entry, Raw: raw}
+	if to.Group == 0 {
+		frame.Flow = to.Flow
+		if p.direct.answer(e, frame) {
+			return true
+		}
+		to.Flow = p.direct.entry(e, to.Flow)
+		frame.Flow = to.Flow
+		node := p.owner(to.Flow)
+		if node == "" && !isRequest(raw) { // whoever has the address now can open a connection (RFC 3261 §18.2.2)
+			node = p.holder(to.Flow.Local.Addr())
+		}
+		if to.Flow.Transport.Reliable() && node != "" && node != p.cfg.Node.Name {
+			return p.overLink(p.links.front(node), node, frame)
+		}
+		return p.frame(p.links.front(node), frame)
+	}
+	from := transaction.Peer{Group: e.group.ID, InProcess: true}
+	if target := p.engine(to.Group); target != nil {
+		p.sent(time.Now(), frame)
+		p.deliver(target, raw, from, true)
+		return true
+	}
+	return p.direct.send(e, to.Flow, frame) || p.frame(p.links.toward(to.Group), frame)
+}
+
+// frame gives a frame to a front; nil: none is reachable.
+func (p *Process) frame(f *front, s *link.SIP) bool {
+	at := time.Now()
+	switch {
+	case f == nil:
+		p.count("front_unreachable")
+	case p.give(f.Conn, s) != nil:
+		p.count("link_full")
+	default:
+		p.sent(at, s)
+		return true
+	}
+	return false
+}
+
+// give gives a frame to a link. Where other calls wait for their turn, more frames are
+// about to follow, and its writer takes them together.
+func (p *Process) give(c *link.Conn, s *link.SIP) error {
+	if p.router.Backlog() {
+		return c.SendSIP(s)
+	}
+	defer c.Flush()
+	return c.QueueSIP(s)
+}
+
+// deliver parses a message and puts it into its shard. Messages from a link
+// are offered and may be shed; those from a hop of this process, which the
+// shard has already admitted, are not.
+func (p *Process) deliver(e *engine, raw []byte, from transaction.Peer, internal bool) {
+	m, err := sipmsg.Parse(raw)
+	if err != nil {
+		p.count("malformed")
+		p.log.Debug("drop a malformed message", "group", e.group.ID, "err", err)
+		return
+	}
+	key := eventrouter.Key(orderKey(m))
+	ev := event{eng: e, msg: m, from: from, raw: raw, came: p.clock()}
+	if internal {
+		p.router.Post(p.router.Shard(key), ev)
+		return
+	}
+	p.offer(key, ev)
+}
+
+// orderKey is the activity of a message: its Call-ID; for REGISTER and its
+// answers the AOR.
+func orderKey(m *sipmsg.Message) string {
+	if _, method := m.CSeq(); method == "REGISTER" {
+		if to, err := m.To(); err == nil {
+			if u, err := sipmsg.ParseURI(to.URI); err == nil {
+				return u.AOR()
+			}
+		}
+	}
+	return m.CallID()
+}
+
+// bound reports whether a flow is that of a registered phone.
+func (e *engine) bound(flow sipmsg.Flow) bool {
+	e.flowMu.Lock()
+	defer e.flowMu.Unlock()
+	_, ok := e.flows.get(flow)
+	return ok
+}
+
+func (e *engine) stop(log *slog.Logger) {
+	if e.stopped.Swap(true) {
+		return
+	}
+	e.role.Stop()
+	log.Info("group released", "group", e.group.ID, "worker", e.workerID)
+}

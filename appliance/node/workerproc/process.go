@@ -1,0 +1,409 @@
+// Package workerproc is the worker process of a node: it serves the groups that
+// the cluster state gives to this node's workers.
+//
+// Per group it runs an engine: the P-, I- or S-CSCF role on transaction layers,
+// one layer a shard of the event router, so that everything of one call runs in
+// order and without locks. It keeps a read-only mirror of the cluster state,
+// fed by a front process, and links to the fronts of all controllers.
+//
+// What goes to a phone leaves through the front that holds the phone's flow. To
+// other nodes it may send from sockets of its own, see direct. It decides nothing about who serves what: it starts
+// an engine when the state names one of its workers as serving, and stops it
+// when the state names another.
+//
+// Groups come in pairs: the store of the process that serves one replicates its
+// records to that of its standby (package ha), by any front, two at a time where
+// one is in doubt. A takeover is a commit of the cluster state; the standby then
+// starts an engine from the records that it has. A group can be given up: then
+// its events are held until its new server is known, and handed on.
+//
+// Always: nothing is handled, and nothing leaves, for a group without a lease of
+// the process and the epoch of the newest known state; a lease counts only for a
+// state as new as that of the leader who granted it. While no controller grants
+// anything a partner's promise not to serve stands in for a lease. So a process
+// that stood still, or was cut off, falls silent instead of speaking beside its
+// successor.
+//
+// Failure modes: without lease and promise it drops what comes, and goes on with
+// what the state still gives it when there is one; without any front it serves nothing new and keeps what it
+// knows; a front that knows no leader is asked last and feeds nothing while
+// another one does; a lost link is redialled; a full link or shard drops
+// messages, which is counted, and their retransmission is served. A store that
+// failed, or whose disk stalls, takes no registration: groups go to standbys
+// that are in sync; once the disk is in order again the process ends, to be
+// started anew. An event router that hangs ends the lease. A worker that the
+// cluster does not take, because another node has its id, is left out, logged
+// and reported to the fronts.
+//
+// Lock order: an engine's flowMu or Process.telling, then links.mu, then that
+// of copyOfState; held.mu, then countMu; no other two are held together.
+package workerproc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/sys/loading"
+	"bellwether/controller/crew"
+	"bellwether/controller/mesh"
+	"bellwether/controller/plan"
+	"bellwether/controller/state"
+	"bellwether/cscf/aka"
+	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/trace"
+	"bellwether/cscf/transaction"
+	"bellwether/ha"
+	"bellwether/ha/lease"
+)
+
+// Options are what the node gives beside its configuration.
+type Options struct {
+	Version   string
+	ClusterID string
+	Dialer    *mesh.Mesh // for links to other nodes
+	// Current is the configuration as reloads have left it; its SIP timers
+	// apply to what starts from then on. nil: it never changes.
+	Current func() *config.Config
+	Log     *slog.Logger
+	Ready   func() // called once the store is open; the groups follow with the cluster state
+}
+
+// Process is a running worker process.
+type Process struct {
+	cfg     *config.Config
+	now     func() *config.Config
+	version string
+	log     *slog.Logger
+	state   *copyOfState
+	router  *eventrouter.Router[event]
+	store   *ha.Replicated
+	timers  *timers
+	direct  *direct
+
+	restarted   bool          // another process has written to the store
+	loaded      func()        // told whenever engines are as the state wants them
+	storeFailed chan struct{} // capacity 1
+	stalled     atomic.Bool   // the disk of the store makes nothing safe
+	links       *links
+	tables      *tables
+	sims        *aka.Clock      // of the sequence numbers in challenges
+	ctx         context.Context // ends with the process; for proposals under way
+	calling     chan struct{}   // slots for proposals and reservations under way
+	crew        *crew.Crew      // runs them
+
+	registering, refusals, ringing *transaction.Budget
+	shares                         *transaction.Shares
+
+	overload *overload
+
+	engines atomic.Pointer[map[uint32]*engine] // written by follow only
+	refused atomic.Pointer[map[string]string]  // own workers that the state does not take, by id
+	holders atomic.Pointer[map[netip.Addr]string]
+
+	instance uint64               // of this process, as a holder of leases
+	clock    func() time.Duration // that leases are counted on
+	began    time.Time
+	lease    lease.Holder
+	granted  atomic.Int64   // on that clock: when the last grant of the controllers was asked for
+	syncs    atomic.Uint64  // of the proposals about standbys
+	promises lease.Promises // to partners
+	lonely   lonely
+	linked   chan struct{} // capacity 1: a link came up
+	partners partners
+	doubts   doubts
+	waiting  atomic.Int64                            // messages that wait until an engine speaks again
+	silent   [eventrouter.Shards]map[uint32]*silence // they themselves, by shard and group
+	roles    []ha.GroupRole                          // that the store was told last; of follow
+	told     bool                                    // it was told something
+	left     []uint32                                // groups without a role here whose records are kept until their pair has them; of follow
+
+	charges *charges
+	trace   *trace.Log
+
+	telling sync.Mutex // held while groups are told, so that the newest word is the last
+
+	countMu sync.Mutex
+	counts  map[string]uint64
+}
+
+const (
+	maxCalling = 4096 // proposals and reservations under way; more wait
+
+	maxRegistering = 8192     // registrations in progress; about 10 kB each
+	maxRefusals    = 16384    // refused requests whose repeats get the same answer; about 1 kB each
+	maxWaiting     = 64 << 20 // bytes of the requests from the wire that are in progress; each hop has as much
+	maxRinging     = 64 << 20 // bytes of INVITEs in progress; their records are as large again, here and at the standby
+
+	retryEvery   = time.Second // what could not be started or introduced
+	retrySlowest = 16 * time.Second
+)
+
+// Run serves until ctx ends. It returns an error when it cannot start, when the
+// cluster turns out to be another than the configuration is for, or with
+// ErrStore.
+func Run(ctx context.Context, cfg *config.Config, o Options) error {
+	loaded := loading.Begin()
+	defer loaded()
+	p, err := open(ctx, cfg, o)
+	if err != nil {
+		return err
+	}
+	p.loaded = loaded
+	return p.serve(ctx, o.Ready)
+}
+
+// ErrDomain means that the configuration's SIP domain is not the cluster's.
+var ErrDomain = errors.New("the SIP domain is not the cluster's")
+
+// agree returns ErrDomain if the configuration is for another domain.
+func agree(st *state.State, cfg *config.Config) error {
+	if have, ok := st.Setting(state.DomainSetting); ok && have != cfg.SIP.Domain {
+		return fmt.Errorf("%w: write sip.domain: %s instead of %s in %s, then restart the node", ErrDomain, have, cfg.SIP.Domain, cfg.File)
+	}
+	return nil
+}
+
+// open makes a process with its store.
+func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) {
+	p := &Process{
+		cfg: cfg, version: o.Version, log: o.Log,
+		state:   newCopy(),
+		timers:  newTimers(),
+		sims:    aka.NewClock(),
+		ctx:     ctx,
+		calling: make(chan struct{}, maxCalling),
+		crew:    crew.New(ctx.Done()),
+
+		registering: transaction.NewBudget(maxRegistering),
+		refusals:    transaction.NewBudget(maxRefusals),
+		ringing:     transaction.NewBudget(maxRinging),
+		shares:      transaction.NewShares(maxWaiting),
+		overload:    newOverload(),
+		counts:      map[string]uint64{},
+
+		loaded: func() {}, clock: lease.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
+	}
+	if p.now = o.Current; p.now == nil {
+		p.now = func() *config.Config { return cfg }
+	}
+	p.began = time.Now()
+	for p.instance == 0 {
+		p.instance = rand.Uint64()
+	}
+	p.holders.Store(&map[netip.Addr]string{})
+	p.engines.Store(&map[uint32]*engine{})
+	p.refused.Store(&map[string]string{})
+	p.tables = newTables(p)
+	p.direct = newDirect(p)
+	p.charges = newCharges()
+	p.trace = trace.New(cfg.Trace.MemoryMB)
+	p.links = &links{p: p, dial: dialer(cfg, o.Dialer), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer}, up: map[string]*front{}}
+	for _, c := range cfg.Cluster.Controllers {
+		if c.Name == cfg.Node.Name {
+			p.links.order = slices.Insert(p.links.order, 0, c.Name)
+		} else {
+			p.links.order = append(p.links.order, c.Name)
+		}
+	}
+	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
+		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(),
+		OnFail: func(error) { p.storeFailed <- struct{}{} }, // called once
+	})
+	if err != nil {
+		return nil, fmt.Errorf("open the store: %w", err)
+	}
+	p.restarted = journal.Recovery().LastSeq > 0
+	p.store = ha.NewReplicated(journal, ha.PairOptions{
+		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Commit: p.commitSynced, Log: o.Log,
+	})
+	p.router = eventrouter.New(eventrouter.Config{OnPanic: p.broke}, handle)
+	return p, nil
+}
+
+// serve works until ctx ends, and ends in the order in which things build on
+// each other: engines, links, what waits in the router, the store.
+func (p *Process) serve(ctx context.Context, ready func()) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var wg sync.WaitGroup
+	for _, node := range p.links.order {
+		wg.Go(func() { p.links.keep(ctx, node) })
+	}
+	wg.Go(func() { p.introduce(ctx) })
+	wg.Go(func() { p.report(ctx) })
+	wg.Go(func() { p.gate(ctx) })
+	wg.Go(func() { p.writeCharges(ctx) })
+	wg.Go(func() { p.renew(ctx) })
+	wg.Go(func() { p.leave(ctx) })
+	wg.Go(func() { watchStore(ctx, p.store, cancel) })
+	if ready != nil {
+		ready()
+	}
+	failed := p.follow(ctx)
+	for _, e := range *p.engines.Load() {
+		e.stop(p.log)
+	}
+	if cause := context.Cause(ctx); failed == nil && errors.Is(cause, ErrStore) {
+		failed = cause
+	}
+	cancel(nil)
+	wg.Wait()
+	p.direct.close()
+	p.router.Close()
+	if err := p.store.Close(); err != nil {
+		p.log.Error("close the store", "err", err)
+	}
+	return failed
+}
+
+// ErrStore means that the store had failed, its disk is in order again, and the
+// process has to begin anew to use it.
+var ErrStore = errors.New("the store failed and its disk is in order again: start anew")
+
+// probeEvery is how often the disk of a store that failed is tried.
+const probeEvery = 2 * time.Second
+
+// failing is a store that may fail: Err says why it did, Probe why it would again.
+type failing interface {
+	Err() error
+	Probe() error
+}
+
+// watchStore ends the process once a store that failed could be opened again.
+// Until then groups whose standby cannot take them are served on from memory:
+// with a disk that stays broken a new process could not do even that.
+func watchStore(ctx context.Context, store failing, end context.CancelCauseFunc) {
+	tick := time.NewTicker(probeEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if store.Err() != nil && store.Probe() == nil {
+			end(ErrStore)
+			return
+		}
+	}
+}
+
+// State returns the newest copy of the cluster state.
+func (p *Process) State() *state.State { return p.state.current() }
+
+// introduce makes the state know this node and its workers, until ctx ends.
+// Everything that is proposed is an entry in the log of the whole cluster, so
+// what is refused, or undone by somebody else, is not proposed again at once.
+func (p *Process) introduce(ctx context.Context) {
+	pause, said := retryEvery, ""
+	for ctx.Err() == nil {
+		st := p.State()
+		missing := p.unknown(st)
+		if len(missing) == 0 {
+			pause, said = retryEvery, ""
+			p.refused.Store(&map[string]string{})
+			_ = p.state.await(ctx, st.Index()+1) // the end of the wait is all that counts
+			continue
+		}
+		err := p.present(ctx, missing)
+		if err != nil && err.Error() != said && ctx.Err() == nil {
+			said = err.Error()
+			p.log.Error("the cluster does not take this node as it is", "err", strings.ReplaceAll(said, "\n", "; "))
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+			pause = min(2*pause, retrySlowest)
+		}
+	}
+}
+
+// present proposes commands one after the other and returns what was refused.
+func (p *Process) present(ctx context.Context, cmds []state.Command) error {
+	refused := map[string]string{}
+	var errs []error
+	for _, c := range cmds {
+		pctx, cancel := context.WithTimeout(ctx, commitWithin)
+		_, err := p.propose(pctx, c)
+		cancel()
+		var refusal *state.Error
+		switch {
+		case err == nil:
+		case !errors.As(err, &refusal):
+			return fmt.Errorf("introduce it: %w", err) // the others would fare alike
+		default:
+			errs = append(errs, err)
+			switch {
+			case c.PutWorker != nil:
+				refused[c.PutWorker.ID] = "it does not serve: " + err.Error()
+			case c.RemoveWorker != nil:
+				refused[c.RemoveWorker.ID] = "it is no longer in the configuration, but still serves: " + err.Error()
+			}
+		}
+	}
+	p.refused.Store(&refused)
+	return errors.Join(errs...)
+}
+
+// unknown lists the commands that bring the state in step with the
+// configuration of this node.
+func (p *Process) unknown(st *state.State) []state.Command {
+	if st.ClusterID() == "" {
+		return nil // no front has told anything yet
+	}
+	var out []state.Command
+	want := NodeOf(p.cfg, p.version)
+	// A controller's front keeps the entry of its node up to date itself.
+	if n, ok := st.Node(want.Name); !ok || !want.Controller && n != want {
+		out = append(out, state.Command{PutNode: &want})
+	}
+	decided := func(id string) string { v, _ := st.Setting(plan.WorkerSetting + id); return v }
+	for _, w := range p.cfg.Workers {
+		if decided(w.ID) == plan.Removed {
+			continue
+		}
+		services := state.ServicesOf(w.Services...)
+		if have, ok := st.Worker(w.ID); !ok || have.Node != want.Name || string(have.Kind) != string(w.Kind) || have.Services != services {
+			out = append(out, state.Command{PutWorker: &state.Worker{ID: w.ID, Kind: state.Kind(w.Kind), Node: want.Name, Services: services}})
+		}
+	}
+	// One that the configuration has lost is removed as soon as it has no users,
+	// unless an operator added it to the running cluster.
+	for w := range st.Workers() {
+		if w.Node == want.Name && decided(w.ID) != plan.Added && !slices.ContainsFunc(p.cfg.Workers, func(c config.Worker) bool { return c.ID == w.ID }) {
+			out = append(out, state.Command{RemoveWorker: &state.RemoveWorker{ID: w.ID}})
+		}
+	}
+	return out
+}
+
+// NodeOf is a node as its configuration describes it.
+func NodeOf(cfg *config.Config, version string) state.Node {
+	n := state.Node{
+		Name: cfg.Node.Name, ClusterAddr: cfg.Cluster.Address.String(), Service: cfg.SIP.Address, Service6: cfg.SIP.Address6,
+		P: cfg.SIP.PCSCF, I: cfg.SIP.ICSCF, S: cfg.SIP.SCSCF, Version: version, Domain: cfg.SIP.Domain,
+	}
+	for _, c := range cfg.Cluster.Controllers {
+		if c.Name == n.Name {
+			n.Controller = true
+		}
+	}
+	return n
+}
+
+func (p *Process) count(what string) {
+	p.countMu.Lock()
+	p.counts[what]++
+	p.countMu.Unlock()
+}

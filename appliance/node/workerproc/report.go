@@ -1,0 +1,153 @@
+package workerproc
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"syscall"
+	"time"
+
+	"bellwether/controller/link"
+	"bellwether/controller/rpc"
+	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/sipmsg"
+)
+
+const (
+	reportEvery = time.Second
+	fullPause   = 10 * time.Millisecond // before a full link is tried again
+)
+
+// report tells every front the load of this process's workers each second.
+func (p *Process) report(ctx context.Context) {
+	tick := time.NewTicker(reportEvery)
+	defer tick.Stop()
+	cpu, at := cpuTime(), time.Now()
+	var mem memory
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		nextCPU, now := cpuTime(), time.Now()
+		m := rpc.LoadMsg{CPU: (nextCPU - cpu).Seconds() / now.Sub(at).Seconds()}
+		cpu, at = nextCPU, now
+		mem.look(m.CPU, now)
+		engines := *p.engines.Load()
+		for _, id := range slices.Sorted(maps.Keys(engines)) {
+			e := engines[id]
+			f := e.figures()
+			l := rpc.GroupLoad{
+				Group: id, Load: float64(e.inFlight.Load()) + m.CPU, Users: f.users, Calls: f.calls, Begun: f.begun,
+				InFlight: int(e.inFlight.Load()), Messages: e.messages.Load(), Rejected: f.rejected,
+				Started: f.started, Registered: f.registered, Failed: e.failed.Load(),
+				Silent: !p.lease.ValidFor(id, p.clock()),
+			}
+			if f.lost > 0 {
+				l.Lost, l.LostAgo = f.lost, now.Sub(f.lostAt)
+			}
+			m.Groups = append(m.Groups, l)
+		}
+		m.Memory, m.StoreError = rpc.Memory(), p.storeTrouble()
+		m.CDRError, m.CDRLost = p.charges.trouble()
+		m.Pairs, m.Leased = p.pairLoads(), p.lease.Valid(p.clock())
+		rs := p.router.Stats()
+		m.Executors, m.Queued, m.Delay = rs.Executors, rs.Queued, rs.QueueDelay
+		m.Occupancy, m.CallerRuns, m.Shed = rs.Occupancy, rs.CallerRuns, make(map[string]uint64)
+		for c, n := range rs.Shed {
+			m.Shed[eventrouter.Class(c).String()] = n
+		}
+		m.Refused = *p.refused.Load()
+		p.countMu.Lock()
+		m.Dropped = maps.Clone(p.counts)
+		p.countMu.Unlock()
+		b := rpc.Encode(m)
+		for _, f := range p.links.fronts() {
+			_ = f.Notify(rpc.Load, b) // said again in a second
+		}
+	}
+}
+
+// cpuTime is the CPU time that the process has used, user and system.
+func cpuTime() time.Duration {
+	var ru syscall.Rusage
+	if syscall.Getrusage(syscall.RUSAGE_SELF, &ru) != nil {
+		return 0
+	}
+	return time.Duration(ru.Utime.Nano() + ru.Stime.Nano())
+}
+
+// Bind tells the front that owns a flow to whom it belongs, and remembers it
+// for when that front comes back.
+func (c core) Bind(flow sipmsg.Flow, until time.Time) {
+	e := c.e
+	e.flowMu.Lock()
+	defer e.flowMu.Unlock() // what the front hears last is what is so
+	e.flows.set(flow, until)
+	e.change(flow, until)
+}
+
+// Reconnected has the requests to and from a flow go on where its phone is now.
+func (c core) Reconnected(flow sipmsg.Flow) {
+	if flow.Transport.Reliable() {
+		c.e.moved(flow)
+	}
+}
+
+// Unbind forgets a flow.
+func (c core) Unbind(flow sipmsg.Flow) {
+	e := c.e
+	e.flowMu.Lock()
+	defer e.flowMu.Unlock()
+	e.flows.remove(flow)
+	e.change(flow, time.Time{})
+}
+
+// change tells the front of a flow what is new; one that is not linked hears
+// it when it is back. flowMu is held.
+func (e *engine) change(flow sipmsg.Flow, until time.Time) {
+	if f := e.p.links.front(e.p.owner(flow)); f != nil && e.tellFlow(f, flow, until) != nil {
+		e.p.count("link_full")
+	}
+}
+
+// tellFlow tells a front until when a flow of its own belongs to the engine;
+// the zero time ends that. flowMu is held.
+func (e *engine) tellFlow(f *front, flow sipmsg.Flow, until time.Time) error {
+	m := rpc.BindMsg{Flow: flow, Group: e.group.ID}
+	if !until.IsZero() {
+		m.Until = until.UnixMilli()
+	}
+	return f.Notify(rpc.Bind, rpc.Encode(m))
+}
+
+// tellFlows tells a front every flow that it holds, when it came, or holds more
+// addresses now. It waits while the
+// link is full, and ends with it.
+func (e *engine) tellFlows(f *front) {
+	e.flowMu.Lock()
+	own := e.flows.which(func(flow sipmsg.Flow) bool { return e.p.owner(flow) == f.node })
+	e.flowMu.Unlock()
+	for _, flow := range own {
+		for errors.Is(e.tellAgain(f, flow), link.ErrFull) {
+			select {
+			case <-f.Done():
+				return
+			case <-time.After(fullPause):
+			}
+		}
+	}
+}
+
+// tellAgain tells a flow if it is still bound.
+func (e *engine) tellAgain(f *front, flow sipmsg.Flow) error {
+	e.flowMu.Lock()
+	defer e.flowMu.Unlock()
+	until, ok := e.flows.get(flow)
+	if !ok {
+		return nil
+	}
+	return e.tellFlow(f, flow, until)
+}

@@ -1,0 +1,59 @@
+package workerproc
+
+import (
+	"context"
+
+	"bellwether/controller/cadence"
+	"bellwether/controller/rpc"
+	"bellwether/ha/lease"
+)
+
+// stillAfter is for how many ticks, of lease.RenewEvery each, the own front may owe an
+// answer. They are counted, not timed: a process that stood still itself accuses nobody.
+const stillAfter = 5
+
+// watch finds out whether the own front stands still, until its link ends. The leader
+// cannot tell that from one that is busy, or cut off from it alone.
+func (l *links) watch(ctx context.Context, f *front) {
+	answered := make(chan struct{}, 1)
+	for owed, tick := 0, cadence.After(lease.RenewEvery); ; {
+		select {
+		case <-f.Done():
+			return
+		case <-f.control.Done():
+			return
+		case <-answered:
+			owed = 0
+		case <-tick:
+			tick = cadence.After(lease.RenewEvery)
+			owed++
+			go f.ping(ctx, answered)
+		}
+		l.mu.Lock()
+		if still := owed > stillAfter; still != f.still {
+			f.still = still
+			l.refeed()
+		}
+		l.mu.Unlock()
+	}
+}
+
+// ping tells if the front answers in time, be it by a refusal.
+func (f *front) ping(ctx context.Context, answered chan<- struct{}) {
+	ctx, cancel := context.WithTimeout(ctx, lease.Length)
+	defer cancel()
+	if _, _ = f.control.Call(ctx, rpc.Ping, nil); ctx.Err() == nil {
+		select {
+		case answered <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// ownStandsStill reports whether the front of this node is linked and answers nothing.
+func (l *links) ownStandsStill() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f := l.up[l.p.cfg.Node.Name]
+	return f != nil && f.still
+}

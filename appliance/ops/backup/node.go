@@ -1,0 +1,79 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/pki"
+)
+
+// Node is what makes a machine the node that made a backup.
+type Node struct {
+	Config []byte            `json:"config"`
+	Files  map[string][]byte `json:"files"` // by their names in the data directory
+}
+
+// nodeFiles are all that are kept and brought back.
+func nodeFiles() []string {
+	names := []string{"authorized_keys", "sip.pem", "sip.key"}
+	for _, name := range []string{pki.CAFile, pki.CAKeyFile, pki.NodeKeyFile, pki.NodeFile, pki.LifetimeFile, pki.ClusterFile} {
+		names = append(names, filepath.Join(identity.CADir(""), name), filepath.Join(identity.Dir(""), name))
+	}
+	return names
+}
+
+func readNode(cfg *config.Config) (n Node, err error) {
+	n.Config = []byte(cfg.Text)
+	if now, err := config.Load(cfg.File); err == nil { // unless it is being edited
+		n.Config = []byte(now.Text)
+	}
+	n.Files = map[string][]byte{}
+	for _, name := range nodeFiles() {
+		b, err := os.ReadFile(filepath.Join(cfg.Node.DataDir, name))
+		if err == nil {
+			n.Files[name] = b
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// Settle writes those of the files that are not there, the configuration last: without
+// that the node does not start. Certificates that cannot be read are set aside first.
+func (n Node) Settle(cfg *config.Config) error {
+	write := func(file string, b []byte, mode fs.FileMode) error {
+		if _, err := os.Lstat(file); err == nil || b == nil {
+			return nil
+		}
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			return err
+		}
+		return durable.WriteFile(file, b, mode)
+	}
+	var err error
+	own, ca := identity.Dir(cfg.Node.DataDir), identity.CADir(cfg.Node.DataDir)
+	if _, damaged := pki.LoadNode(own); damaged != nil {
+		_, err = setAside(own)
+	}
+	if _, damaged := pki.LoadCA(ca); damaged != nil && err == nil {
+		_, err = setAside(ca)
+	}
+	for _, name := range nodeFiles() {
+		err = cmp.Or(err, write(filepath.Join(cfg.Node.DataDir, name), n.Files[name], 0o600))
+	}
+	if err == nil {
+		err = write(cfg.File, n.Config, 0o640)
+	}
+	if err != nil {
+		return fmt.Errorf("bring the node's files back: %w; mend that, and restore again", err)
+	}
+	return nil
+}

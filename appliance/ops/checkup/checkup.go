@@ -1,0 +1,213 @@
+// Package checkup looks whether a machine is fit to run its node, and says for each
+// finding what to do.
+//
+// It changes nothing, and needs no node to run. What it cannot look at is a finding, too.
+package checkup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/sys/hostaddr"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/pki"
+	"bellwether/appliance/trust/sipcert"
+)
+
+// Result says how bad a finding is.
+type Result string
+
+// The results.
+const (
+	OK      Result = "ok"
+	Warning Result = "warning" // the node runs, though not as well as it should
+	Failed  Result = "failed"
+)
+
+// Finding is what was seen of one thing.
+type Finding struct {
+	What   string `json:"what"`
+	Result Result `json:"result"`
+	Text   string `json:"text"`
+	Do     string `json:"what_to_do,omitempty"`
+}
+
+// Error is the finding in a line.
+func (f Finding) Error() string { return strings.TrimSuffix(f.Text+"; "+f.Do, "; ") }
+
+// failure is an error that says, behind a semicolon, what to do.
+func failure(what string, err error, otherwise string) Finding {
+	text, do, _ := strings.Cut(err.Error(), "; ")
+	return Finding{what, Failed, text, cmp.Or(do, otherwise)}
+}
+
+// All looks at the node of a configuration file.
+func All(file string) (all []Finding) {
+	cfg, err := config.Load(file)
+	if problems, ok := errors.AsType[config.Problems](err); ok {
+		for _, p := range problems {
+			all = append(all, failure("config", p, "mend the file"))
+		}
+		return append(all, Clock(), buffers())
+	}
+	if errors.Is(err, os.ErrNotExist) {
+		return []Finding{{"config", Failed, "there is no " + file, "run 'sudo bellwether setup'; with --confirm it keeps one that was taken back"}, Clock(), buffers()}
+	}
+	if err != nil {
+		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}
+	}
+	all = append([]Finding{{What: "config", Result: OK, Text: file}}, Machine(cfg)...)
+	all = append(all, certificate(cfg))
+	if c := cfg.TLS.Certificate; c != "" && c != config.ACME {
+		all = append(all, forPhones(cfg))
+	}
+	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
+		all = append(all, failure("data", err, ""))
+	}
+	return all
+}
+
+// Machine is what can be looked at before there is a node.
+func Machine(cfg *config.Config) []Finding {
+	return []Finding{addresses(cfg), ports(cfg), Clock(), disk(cfg.Node.DataDir), buffers()}
+}
+
+func addresses(cfg *config.Config) Finding {
+	for i, a := range []netip.Addr{cfg.Cluster.Address.Addr(), cfg.SIP.Address, cfg.SIP.Address6} {
+		switch p, err := hostaddr.Find(a, cfg.SIP.Interface); {
+		case !a.IsValid() || a.IsLoopback():
+		case err != nil:
+			return failure("addresses", err, "see 'ip address'")
+		case i == 0 && !p.Present:
+			return Finding{"addresses", Failed, fmt.Sprintf("this machine does not have %s", a), "give it that address, or write one of its own at cluster.address"}
+		case p.Interface == 0:
+			return Finding{"addresses", Failed, fmt.Sprintf("%s is in no subnet of this machine", a), "take a free address of one, or write sip.interface"}
+		case i > 0 && p.Lasting && len(cfg.Cluster.Controllers) > 1:
+			return Finding{"addresses", Warning, fmt.Sprintf("%s cannot move to another node", a), "take a free address for phones, which the machine does not have by itself"}
+		}
+	}
+	return Finding{What: "addresses", Result: OK, Text: fmt.Sprintf("%s for nodes, %s for phones", cfg.Cluster.Address.Addr(), cfg.SIP.Address)}
+}
+
+func ports(cfg *config.Config) Finding {
+	if c, err := net.DialTimeout("unix", cfg.AdminSocket(), time.Second); err == nil {
+		c.Close()
+		return Finding{What: "ports", Result: OK, Text: "the node runs and has them"}
+	}
+	wanted := map[int][]netip.AddrPort{unix.SOCK_STREAM: {cfg.Cluster.Address, cfg.Metrics.Listen, cfg.Console.Listen}}
+	if cfg.TLS.Certificate == config.ACME {
+		wanted[unix.SOCK_STREAM] = append(wanted[unix.SOCK_STREAM], cfg.TLS.ACMEListen)
+	}
+	for _, a := range []netip.Addr{cfg.SIP.Address, cfg.SIP.Address6} {
+		sip := []netip.AddrPort{netip.AddrPortFrom(a, cfg.SIP.PCSCF), netip.AddrPortFrom(a, cfg.SIP.ICSCF), netip.AddrPortFrom(a, cfg.SIP.SCSCF)}
+		wanted[unix.SOCK_DGRAM] = append(wanted[unix.SOCK_DGRAM], sip...)
+		wanted[unix.SOCK_STREAM] = append(wanted[unix.SOCK_STREAM], append(sip, cfg.Secured(a))...)
+	}
+	for kind, all := range wanted {
+		for _, at := range all {
+			if at.IsValid() && inUse(kind, at) {
+				return Finding{"ports", Failed, fmt.Sprintf("port %s is in use", at), "stop what uses it ('ss -lnptu' shows it)"}
+			}
+		}
+	}
+	return Finding{What: "ports", Result: OK, Text: "all are free"}
+}
+
+// inUse tries a port, also at an address that the machine does not have yet.
+func inUse(kind int, at netip.AddrPort) bool {
+	family, name := unix.AF_INET6, unix.Sockaddr(&unix.SockaddrInet6{Port: int(at.Port()), Addr: at.Addr().As16()})
+	if at.Addr().Is4() {
+		family, name = unix.AF_INET, &unix.SockaddrInet4{Port: int(at.Port()), Addr: at.Addr().As4()}
+	}
+	fd, err := unix.Socket(family, kind|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	_ = unix.SetsockoptInt(fd, unix.SOL_IP, unix.IP_FREEBIND, 1)
+	if kind == unix.SOCK_STREAM { // connections that have ended are in nobody's way
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
+	}
+	return errors.Is(unix.Bind(fd, name), unix.EADDRINUSE)
+}
+
+// Clock says whether something keeps the time of day right, and how right (adjtimex(2)).
+func Clock() Finding {
+	var t unix.Timex
+	now := time.Now().UTC().Format(time.DateTime) + " UTC"
+	if state, err := unix.Adjtimex(&t); err != nil || state == unix.TIME_ERROR {
+		return Finding{"clock", Warning, now + ", not synchronised", "install chrony: the clocks of nodes must be within a second"}
+	}
+	return Finding{What: "clock", Result: OK, Text: fmt.Sprintf("%s, off by %d ms at most", now, t.Maxerror/1000+1)}
+}
+
+func disk(dir string) Finding {
+	const least, enough = 64 << 20, 1 << 30
+	var s unix.Statfs_t
+	err := unix.Statfs(dir, &s)
+	if errors.Is(err, unix.ENOENT) && dir != filepath.Dir(dir) {
+		return disk(filepath.Dir(dir))
+	}
+	if err != nil {
+		return failure("disk", fmt.Errorf("%s: %w", dir, err), "run this as root")
+	}
+	free := int64(s.Bavail) * s.Bsize
+	f := Finding{"disk", Failed, fmt.Sprintf("%d MB are free in %s", free>>20, dir), "make room for 1024 MB at least"}
+	if free >= enough {
+		f.Result, f.Do = OK, ""
+	} else if free >= least {
+		f.Result = Warning
+	}
+	return f
+}
+
+// socketBuffer is what a front asks for.
+const socketBuffer = 4 << 20
+
+func buffers() Finding {
+	for _, name := range []string{"rmem_max", "wmem_max"} {
+		text, _ := os.ReadFile("/proc/sys/net/core/" + name)
+		if n, _ := strconv.Atoi(strings.TrimSpace(string(text))); n < socketBuffer {
+			return Finding{"buffers", Warning, fmt.Sprintf("net.core.%s is below %d, so bursts of datagrams are lost", name, socketBuffer),
+				fmt.Sprintf("run 'sysctl -w net.core.%s=%d', for a container on its host", name, socketBuffer)}
+		}
+	}
+	return Finding{What: "buffers", Result: OK, Text: "sockets may have 4 MB"}
+}
+
+func certificate(cfg *config.Config) Finding {
+	_, loaded := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
+	c, err := pki.ReadNode(identity.Dir(cfg.Node.DataDir))
+	if err = cmp.Or(loaded, err); err != nil {
+		return failure("certificate", err, "run this as root")
+	}
+	f := Finding{What: "certificate", Result: OK, Text: "good until " + c.NotAfter.Format(time.DateOnly)}
+	if c.Overdue(time.Now()) {
+		f.Result, f.Do = Warning, "run 'bellwether cluster renew' while the founder runs"
+	}
+	return f
+}
+
+func forPhones(cfg *config.Config) Finding {
+	const replace = "replace the files that the section tls names, which takes no restart"
+	c, err := sipcert.New(cfg, nil).Status()
+	if err != nil {
+		return Finding{"tls", Failed, err.Error(), replace}
+	}
+	f := Finding{"tls", Warning, "the certificate for phones ends on " + c.NotAfter.Format(time.DateOnly), replace}
+	if !sipcert.Ending(c, time.Now()) {
+		f.Result, f.Do = OK, ""
+	}
+	return f
+}

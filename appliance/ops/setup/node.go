@@ -1,0 +1,106 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/trust/joining"
+	"bellwether/tui/wizard"
+)
+
+// node is a node and its cluster, as answers or a token say.
+type node struct {
+	name string
+	joining.Setting
+}
+
+func invited(t joining.Token) node { return node{t.Node, t.Setting} }
+
+// nodeOf reads answers that were checked.
+func nodeOf(a wizard.Answers) node {
+	if t, err := joining.ParseToken(a[token]); err == nil {
+		return invited(t)
+	}
+	all, _ := members(a[name] + "=" + a[address] + " " + a[nodes])
+	return node{a[name], joining.Setting{Domain: a[domain], Controllers: all}}
+}
+
+func addrOf(m joining.Member) netip.AddrPort {
+	a, _ := netip.ParseAddrPort(m.Addr) // no machine has the zero value
+	return a
+}
+
+func (n node) own() netip.AddrPort {
+	for _, m := range n.Controllers {
+		if m.Name == n.name {
+			return addrOf(m)
+		}
+	}
+	return netip.AddrPort{}
+}
+
+// members reads a list of NAME=ADDRESS.
+func members(list string) (all []joining.Member, err error) {
+	seen := map[string]bool{}
+	for field := range strings.FieldsSeq(strings.ReplaceAll(strings.TrimSuffix(list, " "+none), ",", " ")) {
+		name, host, _ := strings.Cut(field, "=")
+		a, err := netip.ParseAddr(host)
+		if err != nil || !a.IsGlobalUnicast() {
+			return nil, fmt.Errorf("%.60q is no node; write its name and address, as n2=192.0.2.2", field)
+		}
+		if err := config.CheckName(name); err != nil {
+			return nil, err
+		}
+		for _, own := range []string{name, a.String()} {
+			if seen[own] {
+				return nil, fmt.Errorf("%s is there twice, this node included; give each node a name and an address of its own", own)
+			}
+			seen[own] = true
+		}
+		all = append(all, joining.Member{Name: name, Addr: netip.AddrPortFrom(a, clusterPort).String()})
+	}
+	if len(all)%2 == 0 || len(all) > 5 {
+		return nil, fmt.Errorf("a cluster cannot have %d nodes; name two or four others, or write none", len(all))
+	}
+	return all, nil
+}
+
+// Where a certificate that is imported goes: with the node's data, and so into its backups.
+const importedCertificate, importedKey = "/var/lib/bellwether/sip.pem", "/var/lib/bellwether/sip.key"
+
+// Config is the configuration file for answers.
+func Config(a wizard.Answers) []byte {
+	n := nodeOf(a)
+	b := fmt.Appendf(nil, "# Written by bellwether setup. All keys: man bellwether.yaml\nnode:\n  name: %q\ncluster:\n  address: %q\n  controllers:\n", n.name, n.own())
+	for _, m := range n.Controllers {
+		b = fmt.Appendf(b, "    - {name: %q, address: %q}\n", m.Name, m.Addr)
+	}
+	b = fmt.Appendf(b, "sip:\n  domain: %q\n  address: %q\n", n.Domain, a[service])
+	switch a[certificate] {
+	case config.BuiltIn:
+		b = fmt.Appendf(b, "tls:\n  certificate: %s\n", config.BuiltIn)
+	case imported:
+		b = fmt.Appendf(b, "tls:\n  certificate: %s\n  key: %s\n", importedCertificate, importedKey)
+	}
+	return b
+}
+
+// ParseAnswers reads a file of answers: YAML, a text for each key.
+func ParseAnswers(text []byte) (a wizard.Answers, err error) {
+	if yaml.Unmarshal(text, &a) != nil || len(a) == 0 { // its error might show a part of the token
+		return nil, errors.New("the answers are not lines of KEY: VALUE, each key once; 'bellwether setup --help' shows such files")
+	}
+	keys := []string{cluster, token, fingerprint, name, address, nodes, domain, service, administrator, certificate, certificateFile, keyFile}
+	for key := range a { // before the one that was meant is missed
+		if near, ok := config.Nearest(key, keys); ok && !slices.Contains(keys, key) {
+			return nil, fmt.Errorf("%.40q is not asked for; did you mean %s?", key, near)
+		}
+	}
+	return a, nil
+}

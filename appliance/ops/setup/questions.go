@@ -1,0 +1,233 @@
+// Package setup makes a machine on which the package is installed a node: it knows the
+// questions of the first boot, and carries the answers out.
+//
+// It shows nothing (package wizard), and changes no node that is set up. It leaves the
+// machine's own addresses, name and passwords alone.
+//
+// Invariants: nothing is changed before the last answer; the configuration, by which the
+// service starts, is written last and whole; nothing that a node has written is removed.
+//
+// Failure modes: where a step fails, those before it are undone, but a token that the
+// founder has taken is used. What is not confirmed in time is taken back, see Trial.
+package setup
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/user"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/ops/checkup"
+	"bellwether/appliance/sys/hostaddr"
+	"bellwether/appliance/trust/joining"
+	"bellwether/tui/wizard"
+)
+
+// Keys of the answers.
+const (
+	cluster, token, fingerprint           = "cluster", "token", "fingerprint"
+	name, address, nodes, domain          = "name", "address", "nodes", "domain"
+	service, administrator                = "service_address", "administrator"
+	certificate, certificateFile, keyFile = "certificate", "certificate_file", "key_file"
+	review                                = "review"
+)
+
+// Answers that have a meaning.
+const join, none, imported = "join", "none", "import"
+
+const clusterPort = 7400
+
+// Machine is what the questions know of where they are asked.
+type Machine struct {
+	Name      string
+	Addresses []netip.Prefix
+	Taken     func(netip.Addr) bool // by another machine
+	Check     func(*config.Config) []checkup.Finding
+	// Offset is that of the clock from the founder's of a token; an error if it is too large.
+	Offset func(joining.Token) (time.Duration, error)
+
+	offset time.Duration // of the last token
+}
+
+// Here is this machine.
+func Here(ctx context.Context) *Machine {
+	host, _ := os.Hostname() // then none is proposed
+	host, _, _ = strings.Cut(strings.ToLower(host), ".")
+	return &Machine{Name: host, Addresses: hostaddr.Own(), Taken: hostaddr.Taken, Check: checkup.Machine,
+		Offset: func(t joining.Token) (time.Duration, error) { return joining.Probe(ctx, t, time.Now) }}
+}
+
+// Next is the wizard.Script.
+func (m *Machine) Next(a wizard.Answers) (wizard.Question, bool) {
+	all := m.founding(a)
+	if a[cluster] == join {
+		all = m.joining(a)
+	}
+	for _, q := range slices.Concat([]wizard.Question{m.first()}, all, m.common(a)) {
+		if a[q.Key] == "" {
+			return q, true
+		}
+	}
+	return m.review(a), a[review] == ""
+}
+
+func (m *Machine) first() wizard.Question {
+	return wizard.Question{
+		Key: cluster, Title: "Cluster", Default: "new",
+		Text: []string{"This machine becomes a node of Bellwether. Nothing is changed before the last step.", "",
+			"Addresses: " + strings.Trim(fmt.Sprint(m.Addresses), "[]"), "Clock: " + checkup.Clock().Error()},
+		Choices: []wizard.Choice{{Value: "new", Means: "found a cluster: this is its first machine"}, {Value: join, Means: "join one, with a token of its first machine"}},
+		Check: func(string) error {
+			if len(m.Addresses) == 0 {
+				return errors.New("this machine has no address; set its network up, then run this again")
+			}
+			return nil
+		},
+	}
+}
+
+func (m *Machine) founding(a wizard.Answers) []wizard.Question {
+	own := wizard.Question{Key: address, Title: "Address", Text: []string{"At which address do the other nodes reach this machine? It must never change."}}
+	for _, p := range m.Addresses {
+		own.Choices, own.Default = append(own.Choices, wizard.Choice{Value: p.Addr().String(), Means: "in " + p.Masked().String()}), m.Addresses[0].Addr().String()
+	}
+	return []wizard.Question{
+		{Key: name, Title: "Name", Default: m.Name, Text: []string{"What is this node called?"}, Check: config.CheckName},
+		own,
+		{Key: nodes, Title: "Other nodes", Text: []string{
+			"Name the two or four other machines with their addresses, as in", "  n2=192.0.2.2 n3=192.0.2.3",
+			"A cluster keeps its nodes. Write none for one that stays alone, and survives no failure.",
+		}, Check: func(s string) error {
+			_, err := members(a[name] + "=" + a[address] + " " + s)
+			return err
+		}},
+		{Key: domain, Title: "SIP domain", Text: []string{"What stands behind the @ of your users, as example.org?"}, Check: config.CheckDomain},
+	}
+}
+
+func (m *Machine) joining(a wizard.Answers) []wizard.Question {
+	return []wizard.Question{
+		{Key: token, Title: "Token", Check: m.checkToken,
+			Text: []string{"Paste the token that the first machine printed for this one. 'bellwether cluster token NODE' there prints a new one."}},
+		{Key: fingerprint, Title: "Fingerprint", Text: []string{
+			fmt.Sprintf("The first machine answers; its clock and this one are %d ms apart.", m.offset.Abs().Milliseconds()), "",
+			"Write the fingerprint that was printed with the token: so a token that was swapped on its way is noticed."},
+			Check: func(s string) error {
+				if t, _ := joining.ParseToken(a[token]); !strings.EqualFold(strings.ReplaceAll(s, "-", ""), strings.ReplaceAll(joining.Short(t.Fingerprint), "-", "")) {
+					return errors.New("the token is of a cluster with another fingerprint; copy both again from 'bellwether cluster token' on the first machine")
+				}
+				return nil
+			}},
+	}
+}
+
+func (m *Machine) checkToken(text string) error {
+	t, err := joining.ParseToken(text)
+	if err != nil {
+		return fmt.Errorf("%w; 'bellwether cluster token NODE' on the first machine prints one", err)
+	}
+	if own := invited(t).own(); !m.has(own.Addr()) {
+		return fmt.Errorf("it is for node %s at %s, which is not this machine; take the token of this machine's node, or mend that address in the first machine's configuration", t.Node, own.Addr())
+	}
+	m.offset, err = m.Offset(t)
+	return err
+}
+
+func (m *Machine) has(a netip.Addr) bool {
+	return slices.ContainsFunc(m.Addresses, func(p netip.Prefix) bool { return p.Addr() == a })
+}
+
+func (m *Machine) common(a wizard.Answers) []wizard.Question {
+	all := []wizard.Question{
+		{Key: service, Title: "Service address", Default: nodeOf(a).Own, Check: func(s string) error { return m.checkService(nodeOf(a), s) }, Text: []string{
+			"Which address shall the phones of this node use? Take a free one of the machine's subnet, another one for each node: it moves to a partner when this node dies."}},
+		{Key: administrator, Title: "Administrator", Default: cmp.Or(os.Getenv("SUDO_USER"), "root"),
+			Text: []string{"Which account of this machine may run the cluster, beside root? It becomes a member of the group bellwether."},
+			Check: func(s string) error {
+				if _, err := user.Lookup(s); err != nil {
+					return fmt.Errorf("there is no account %.40q; make it with adduser, or write root", s)
+				}
+				return nil
+			}},
+		{Key: certificate, Title: "Certificate", Default: config.BuiltIn, Text: []string{"What are phones shown that use TLS, at port 5061? Choose the same on every node."},
+			Choices: []wizard.Choice{
+				{Value: config.BuiltIn, Means: "one of the cluster's own authority, renewed by itself"},
+				{Value: imported, Means: "one of yours, from two PEM files"}, {Value: none, Means: "no TLS"},
+			}},
+	}
+	if a[nodes] == none {
+		all[0].Default = a[address]
+	}
+	if a[certificate] != imported {
+		return all
+	}
+	return append(all,
+		wizard.Question{Key: certificateFile, Title: "Certificate file", Text: []string{"Which file has the certificate, and behind it its chain?"}},
+		wizard.Question{Key: keyFile, Title: "Key file", Text: []string{"Which file has its key?"}, Check: func(s string) error {
+			c, err := tls.LoadX509KeyPair(a[certificateFile], s)
+			if err == nil && time.Now().After(c.Leaf.NotAfter) {
+				err = fmt.Errorf("the certificate ran out on %s", c.Leaf.NotAfter.Format(time.DateOnly))
+			}
+			if err != nil {
+				return fmt.Errorf("%w; name a certificate that is good, and its key", err)
+			}
+			return nil
+		}})
+}
+
+func (m *Machine) checkService(n node, s string) error {
+	const free = "; take a free address of this machine's subnet"
+	a, err := netip.ParseAddr(s)
+	i := slices.IndexFunc(m.Addresses, func(p netip.Prefix) bool { return p.Contains(a) })
+	switch {
+	case err != nil:
+		return fmt.Errorf("%.50q is no IP address"+free, s)
+	case m.has(a):
+		return nil // the review says that it cannot move
+	case i < 0:
+		return fmt.Errorf("%s is in no subnet of this machine"+free, a)
+	case !m.Addresses[i].Contains(a.Prev()) || !m.Addresses[i].Contains(a.Next()):
+		return fmt.Errorf("%s stands for the whole subnet"+free, a)
+	case a.String() == n.Service || slices.ContainsFunc(n.Controllers, func(c joining.Member) bool { return addrOf(c).Addr() == a }):
+		return fmt.Errorf("%s is an address of another node"+free, a)
+	case a.String() != n.Own && m.Taken(a):
+		return fmt.Errorf("another machine answers at %s"+free, a)
+	}
+	return nil
+}
+
+func (m *Machine) review(a wizard.Answers) wizard.Question {
+	n := nodeOf(a)
+	look := func() (all []checkup.Finding) {
+		cfg, err := config.Parse("the answers", Config(a))
+		if err != nil {
+			return []checkup.Finding{{What: "config", Result: checkup.Failed, Text: err.Error()}}
+		}
+		return m.Check(cfg)
+	}
+	q := wizard.Question{
+		Key: review, Title: "Review", Default: "apply", Choices: []wizard.Choice{{Value: "apply", Means: "write the configuration and start the node"}},
+		Text: []string{fmt.Sprintf("Node %s of %s", n.name, joining.Lists(n.Controllers)),
+			fmt.Sprintf("Domain %s, administrator %s, certificate %s", n.Domain, a[administrator], a[certificate]), ""},
+		Check: func(string) error { // anew: it may have been mended meanwhile
+			for _, f := range look() {
+				if f.Result == checkup.Failed {
+					return f
+				}
+			}
+			return nil
+		},
+	}
+	for _, f := range look() {
+		q.Text = append(q.Text, fmt.Sprintf("%s (%s): %v", f.What, f.Result, f))
+	}
+	return q
+}

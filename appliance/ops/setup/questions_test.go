@@ -1,0 +1,82 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/ops/checkup"
+	"bellwether/appliance/trust/joining"
+	"bellwether/tui/wizard"
+)
+
+const founder = "nodes: n2=192.0.2.2 n3=192.0.2.3\ndomain: ims.test\nservice_address: 192.0.2.11\nadministrator: root\n"
+
+func answer(text string) (wizard.Answers, error) {
+	given, err := ParseAnswers([]byte(text))
+	if err != nil {
+		return nil, err
+	}
+	m := Machine{
+		Name: "n1", Addresses: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")},
+		Taken: func(a netip.Addr) bool { return a.String() == "192.0.2.50" }, Check: func(*config.Config) []checkup.Finding { return nil },
+		Offset: func(t joining.Token) (time.Duration, error) {
+			if t.ClusterID == "late" {
+				return 0, errors.New("the clock is off; set it")
+			}
+			return 0, nil
+		},
+	}
+	return wizard.Given(m.Next, given)
+}
+
+func joiner(cluster, own string) string {
+	text, _ := joining.Token{ClusterID: cluster, Node: "n1", Role: "controller", Founders: []netip.AddrPort{netip.MustParseAddrPort("192.0.2.2:7400")},
+		Setting: joining.Setting{Domain: "ims.test", Own: own, Controllers: []joining.Member{{Name: "n1", Addr: "192.0.2.1:7400"}}}}.Text()
+	return "cluster: join\nfingerprint: 0000-0000-0000-0000-0000\nservice_address: 192.0.2.50\nadministrator: root\ntoken: " + text
+}
+
+func TestAnswersAreRefusedByTheirKey(t *testing.T) {
+	with := func(old, new string) string { return strings.Replace(founder, old, new, 1) }
+	for text, want := range map[string]string{
+		founder:                          "<nil>",
+		with("n3=", "n1="):               "nodes: n1 is there twice",
+		with("2.3", "2.1"):               "nodes: 192.0.2.1 is there twice",
+		with(" n3=192.0.2.3", ""):        "nodes: a cluster cannot have 2",
+		with("2.11", "2.3"):              "service_address: 192.0.2.3 is an address of another node",
+		with("2.11", "2.50"):             "service_address: another machine answers",
+		with("2.11", "2.255"):            "service_address: 192.0.2.255 stands for the whole subnet",
+		with("2.11", "3.11"):             "service_address: 192.0.3.11 is in no subnet",
+		with("ims.test", "a b"):          "domain: ",
+		with("root", "nobody-at-all"):    "administrator: there is no account",
+		founder + "address: 192.0.2.9":   "address: ",
+		with("_address", "-address"):     `"service-address" is not asked for; did you mean service_address?`,
+		founder + "certifcate: none":     `"certifcate" is not asked for`,
+		founder + "certificate: import":  "certificate_file: an answer is needed",
+		founder + "domain: other.test":   "the answers are not",
+		joiner("late", ""):               "token: the clock is off",
+		joiner("c", ""):                  "service_address: another machine answers",
+		joiner("c", "192.0.2.50") + "\n": "<nil>", // a partner holds it for the machine that this one replaces
+	} {
+		if _, err := answer(text); !strings.HasPrefix(fmt.Sprint(err), want) || err != nil && !strings.Contains(err.Error(), "; ") {
+			t.Errorf("%s\ngives %v, want %s and what to do", text, err, want)
+		}
+	}
+}
+
+// FuzzAnswers: what is taken gives a configuration.
+func FuzzAnswers(f *testing.F) {
+	f.Add(founder)
+	f.Add(joiner("c", "192.0.2.50"))
+	f.Fuzz(func(t *testing.T, text string) {
+		if a, err := answer(text); err == nil {
+			if _, err := config.Parse("f", Config(a)); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}

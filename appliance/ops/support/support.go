@@ -1,0 +1,165 @@
+// Package support gathers what somebody needs who is to help with a node, in one file that
+// can be given away.
+//
+// It sends nothing. Only what Gather lists is in it: no file of the node as it is, no
+// subscribers, calls, traces or audit log.
+//
+// Invariants: identities, credentials, URLs and all addresses but those of nodes are masked;
+// what is left is searched for secrets, and if one is found nothing is written.
+//
+// Failure modes: what cannot be asked, as a node that is dead, leaves its error in its place.
+package support
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/ops/checkup"
+	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/pki"
+	"bellwether/controller/api"
+)
+
+const (
+	askWithin = 10 * time.Second
+	maxLines  = "50000" // of the log
+)
+
+// File is a part of a bundle.
+type File struct {
+	Name string `json:"name"`
+	Text string `json:"-"`
+}
+
+// Gather returns the parts for the node of a configuration file, with the log of so long.
+func Gather(ctx context.Context, file, version string, since time.Duration) ([]File, error) {
+	var all []File
+	add := func(name string, get func(context.Context) ([]byte, error)) {
+		ctx, cancel := context.WithTimeout(ctx, askWithin)
+		defer cancel()
+		text, err := get(ctx)
+		if err != nil {
+			text = fmt.Appendln(text, "not to be had:", err)
+		}
+		all = append(all, File{name, string(text)})
+	}
+	command := func(name string, args ...string) {
+		add(name, func(ctx context.Context) ([]byte, error) {
+			return exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
+		})
+	}
+	all = append(all, File{"version.txt", fmt.Sprintln("bellwether", version, runtime.Version(), runtime.GOARCH, runtime.NumCPU(), "cores")})
+	command("kernel.txt", "uname", "-srv")
+	command("units.txt", "systemctl", "show", "--property=Id,ActiveState,SubState,Result,NRestarts,ExecMainStartTimestamp", "bellwether", "bellwether-addresses")
+	command("log.txt", "journalctl", "--quiet", "--output=short-iso", "--unit=bellwether*", "--lines="+maxLines, fmt.Sprintf("--since=-%.0fs", since.Seconds()))
+	add("check.json", func(context.Context) ([]byte, error) { return indented(checkup.All(file), nil) })
+	cfg, err := config.Load(file)
+	if err != nil { // check.json tells
+		return clean(all, newMasker(), nil)
+	}
+	nodes := []netip.Addr{cfg.SIP.Address, cfg.SIP.Address6}
+	for _, c := range cfg.Cluster.Controllers {
+		nodes = append(nodes, c.Address.Addr())
+	}
+	admin := api.New(cfg.AdminSocket())
+	defer admin.Close()
+	cfg.Text = "" // nobody knows what its comments say
+	add("config.json", func(context.Context) ([]byte, error) { return indented(cfg, nil) })
+	add("settings.json", func(ctx context.Context) ([]byte, error) { return indented(admin.Settings(ctx)) })
+	add("metrics.txt", func(ctx context.Context) ([]byte, error) { return metrics(ctx, cfg.Metrics.Listen) })
+	add("status.json", func(ctx context.Context) ([]byte, error) {
+		s, err := admin.Status(ctx)
+		for _, n := range s.Nodes {
+			a, _ := netip.ParseAddr(n.Service)
+			nodes = append(nodes, a)
+		}
+		return indented(s, err)
+	})
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return clean(all, newMasker(nodes...), secrets(cfg))
+}
+
+func indented[T any](v T, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetIndent("", "  ")
+	e.SetEscapeHTML(false) // or a URL would end at its first &
+	err = e.Encode(v)
+	return b.Bytes(), err
+}
+
+func metrics(ctx context.Context, at netip.AddrPort) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+at.String()+"/metrics", nil)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	return io.ReadAll(io.LimitReader(resp.Body, 8<<20))
+}
+
+// secrets are the lines of a node's keys, and what may be secret of its webhook.
+func secrets(cfg *config.Config) (all []string) {
+	dir := cfg.Node.DataDir
+	for _, file := range []string{
+		filepath.Join(identity.Dir(dir), pki.NodeKeyFile), filepath.Join(identity.CADir(dir), pki.CAKeyFile), backup.KeyFile(dir), cfg.TLS.Key,
+	} {
+		text, _ := os.ReadFile(file) // not each node has each
+		all = append(all, strings.Fields(string(text))...)
+	}
+	if u, err := url.Parse(cfg.Alarms.Webhook); err == nil {
+		all = append(all, u.User.String(), u.RawQuery)
+	}
+	return slices.DeleteFunc(all, func(s string) bool { return len(s) < 12 })
+}
+
+func clean(all []File, m *masker, known []string) ([]File, error) {
+	for i, f := range all {
+		all[i].Text = m.mask(f.Text)
+		if line := secretIn(all[i].Text, known); line > 0 {
+			return nil, fmt.Errorf("line %d of %s holds a secret, so no bundle is written; report that, and for the log take a shorter --since", line, f.Name)
+		}
+	}
+	return all, nil
+}
+
+// Write writes the parts as a new .tar.gz.
+func Write(name string, all []File) error {
+	return durable.Create(name, 0o600, func(w io.Writer) (err error) {
+		z := gzip.NewWriter(w)
+		t := tar.NewWriter(z)
+		for _, f := range all {
+			err = cmp.Or(err, t.WriteHeader(&tar.Header{Name: "bellwether-support/" + f.Name, Mode: 0o600, Size: int64(len(f.Text)), ModTime: time.Now()}))
+			_, written := io.WriteString(t, f.Text)
+			err = cmp.Or(err, written)
+		}
+		return cmp.Or(err, t.Close(), z.Close())
+	})
+}

@@ -1,0 +1,80 @@
+package acceptance
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestRemoteAccessAsThePageSays runs the commands of the page as they are written,
+// but for the address of the second node.
+func TestRemoteAccessAsThePageSays(t *testing.T) {
+	c := sharedCluster(t)
+	page, err := os.ReadFile("../../../docs/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## Remote access and roles\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	blocks := regexp.MustCompile("(?s)```\n(.*?)```").FindAllStringSubmatch(section, -1)
+	if len(blocks) != 3 {
+		t.Fatalf("the page has %d blocks of commands, want 3", len(blocks))
+	}
+	dir := shortDir(t)
+	run := func(script string, env ...string) string {
+		t.Helper()
+		cmd := exec.CommandContext(within(t, 30*time.Second), "sh", "-ec", strings.ReplaceAll(script, "192.0.2.2", c.Nodes[1].Address.String()))
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), append(env, "HOME="+dir, "XDG_CONFIG_HOME=", "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))...)
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, out)
+		}
+		return string(out)
+	}
+	founder := "BELLWETHER_CONFIG=" + c.Nodes[0].ConfigFile()
+	if out := run(blocks[0][1], founder); !strings.Contains(out, "alice.pem lets alice work as operator until ") {
+		t.Errorf("grant prints %s", out)
+	}
+	if out := run(blocks[1][1]); !strings.Contains(out, "alice@n2, operator") && !strings.Contains(out, "alice@n1, operator") {
+		t.Errorf("outside, alice sees %s", out)
+	}
+	if out := run(blocks[2][1], founder); !strings.Contains(out, "alice") || !strings.Contains(out, "operator") || !strings.Contains(out, "alice has no access from other machines any more") {
+		t.Errorf("list and revoke print %s", out)
+	}
+	file := filepath.Join(dir, ".config", "bellwether", "access.pem")
+	if r := bellwether(t, "", "status", "--access", file); r.code != 1 || !strings.HasPrefix(r.err, "bellwether: you have no access to this cluster, or no longer; ") {
+		t.Errorf("once revoked: %+v", r)
+	}
+}
+
+// TestAViewerFromOutsideChangesNothing: what is refused is refused by the nodes.
+func TestAViewerFromOutsideChangesNothing(t *testing.T) {
+	c := sharedCluster(t)
+	file := filepath.Join(shortDir(t), "vera.pem")
+	does(t, "", "access", "grant", "vera", "--role", "viewer", "-c", c.Nodes[0].ConfigFile(), "-o", file)
+	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("the file is %v, %v, want mode 0600", info, err)
+	}
+	worker := c.Spec.Nodes[0].Workers[0]
+	if out := does(t, "", "worker", "pause", worker, "--dry-run", "--access", file); !strings.Contains(out, worker) {
+		t.Errorf("the plan that a viewer sees: %s", out)
+	}
+	for _, command := range []string{
+		"worker pause " + worker + " --yes",
+		"subscriber export", "settings set ha.giveback manual", "ban add 203.0.113.7", "backup create",
+		"reload", "access revoke vera",
+	} {
+		r := bellwether(t, "", append(strings.Fields(command), "--access", file, "--json")...)
+		if r.code != 1 || !strings.Contains(r.err, `"code":"forbidden"`) || !strings.Contains(r.err, "and yours is viewer") {
+			t.Errorf("%s: %+v", command, r)
+		}
+	}
+	if log := does(t, "", "audit", "--access", file); !strings.Contains(log, "access grant") || strings.Contains(log, "vera@") {
+		t.Errorf("by the audit log she did something:\n%s", log)
+	}
+}

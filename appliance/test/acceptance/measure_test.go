@@ -1,0 +1,52 @@
+package acceptance
+
+import (
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/bench"
+	"bellwether/appliance/lab/bench/relay"
+)
+
+// TestBench loads real clusters for a second: everything that is offered is done
+// and counted once.
+func TestBench(t *testing.T) {
+	const rate = 10
+	for _, o := range []bench.Options{
+		{Kind: bench.Register, Nodes: 1, Isolation: "process"},
+		{Kind: bench.Call, Nodes: 3, Isolation: "process", Users: 10},
+		{Kind: bench.Message, Nodes: 1, Isolation: "none", Users: 10},
+	} {
+		t.Run(string(o.Kind), func(t *testing.T) {
+			if err := makeRoom(atOnce); err != nil {
+				t.Error(err)
+			}
+			o.Binary, o.Rate, o.For, o.Host, o.Err = binary, rate, time.Second, freshNet(), t.Output()
+			r, err := bench.Run(t.Context(), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			users := 10
+			if o.Kind == bench.Register {
+				users = 2 * rate // warm-up included, each once
+			}
+			if r.Offered != rate || r.Done != rate || len(r.Failed) > 0 || r.Users != users {
+				t.Errorf("%d offered, %d done, %v failed, %d users; want %d, all done, %d users", r.Offered, r.Done, r.Failed, r.Users, rate, users)
+			}
+			if r.CPU <= 0 || r.Memory <= 0 || r.Latency.P50 <= 0 || r.Latency.P50 > r.Latency.Max {
+				t.Errorf("figures that cannot be: %+v", r)
+			}
+		})
+	}
+}
+
+// TestBenchFront fails where a message does not come back through either process.
+func TestBenchFront(t *testing.T) {
+	ran := bellwether(t, "", "bench", "front", "--messages", "500", "--json")
+	if ran.code != 0 {
+		t.Fatalf("%+v", ran)
+	}
+	if r := read[relay.Result](t, ran.out); r.Messages != 500 || r.Floor.CPU <= 0 || r.Front.CPU <= 0 {
+		t.Errorf("figures that cannot be: %+v", r)
+	}
+}

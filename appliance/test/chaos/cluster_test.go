@@ -1,0 +1,303 @@
+package chaos
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/digest"
+)
+
+const (
+	domain   = "chaos.test"
+	password = "pa55word"
+	upWithin = 30 * time.Second
+	// settleWithin is how long the cluster may take to be whole again after a
+	// fault: a process restarts, and the pair is in sync.
+	settleWithin = 2 * time.Minute
+)
+
+var (
+	binary string // the program under test, built with the race detector
+	tmp    string
+	logs   []string // of every node that ran
+)
+
+func runInside(m *testing.M) (code int) {
+	var err error
+	if tmp, err = os.MkdirTemp("", "bw-chaos-"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(tmp)
+	os.Setenv("GORACE", "atexit_sleep_ms=0")
+	binary = filepath.Join(tmp, "bellwether")
+	args := []string{"build", "-race", "-o", binary, "bellwether/appliance/cmd/bellwether"}
+	flag.Parse()
+	if asked() { // figures are those of a program without the race detector
+		if args[1], err = settableClock(tmp); err != nil {
+			fmt.Fprintln(os.Stderr, "make the clock of the program settable:", err)
+			return 1
+		}
+	}
+	build := exec.Command("go", args...)
+	build.Stdout, build.Stderr = os.Stderr, os.Stderr
+	if err := build.Run(); err != nil {
+		fmt.Fprintln(os.Stderr, "build the program under test:", err)
+		return 1
+	}
+	code = m.Run()
+	for _, f := range logs {
+		b, _ := os.ReadFile(f)
+		for _, bad := range []string{"DATA RACE", "panic:", "fatal error:", password} {
+			if at := strings.Index(string(b), bad); at >= 0 {
+				fmt.Fprintf(os.Stderr, "%s in %s:\n%.4000s\n", bad, f, b[max(0, at-200):])
+				code = 1
+			}
+		}
+	}
+	return code
+}
+
+// bed is a cluster with its crowd.
+type bed struct {
+	testing.TB
+	*localcluster.Cluster
+	crowd    *crowd.Crowd
+	verdicts map[string][]crowd.Verdict // by kind of fault and what of it happened
+}
+
+// size is how much there is to lose.
+type size struct{ users, calls, ringing int }
+
+var small = size{users: 48, calls: 8, ringing: 5}
+
+// start runs a cluster of three nodes whose phones are registered. Each of the
+// folders of a node's data directory is on a small disk of its own.
+func start(t testing.TB, s size, disks ...string) *bed {
+	t.Helper()
+	dir, err := os.MkdirTemp(tmp, "cluster-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	spec := localcluster.Spec{
+		Dir: dir, Binary: binary, Domain: domain,
+		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
+		// All phones are one source.
+		Flood: []string{"per_source: 100000"},
+	}
+	var proxies []netip.AddrPort
+	for i := range nodes {
+		n := i + 1
+		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
+			Name: nodeName(i), Address: address(n), Service: address(serviceAt + n),
+			Workers: []string{fmt.Sprintf("p%d", n), fmt.Sprintf("i%d", n), fmt.Sprintf("s%d", n)},
+			Within:  []string{"ip", "netns", "exec", namespace(nodeName(i))},
+		})
+		proxies = append(proxies, netip.AddrPortFrom(address(serviceAt+n), spec.PortP))
+		for _, d := range disks {
+			folder := filepath.Join(dir, nodeName(i), "data", d)
+			if err := mount(folder, asked()); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { // the nodes have ended by then; what is mounted cannot be removed
+				if err := sh("umount " + folder); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+	}
+	c, err := localcluster.Create(spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &bed{TB: t, Cluster: c, verdicts: map[string][]crowd.Verdict{}}
+	for _, n := range c.Nodes {
+		logs = append(logs, n.LogFile())
+		if err := forgetServices(n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Cleanup(func() {
+		if err := c.Stop(); err != nil {
+			t.Error(err)
+		}
+		oneServer(t, c.Nodes)
+		for _, n := range c.Nodes {
+			if dir := os.Getenv("CHAOS_LOGS"); dir != "" {
+				b, _ := os.ReadFile(n.LogFile())
+				if err := os.WriteFile(filepath.Join(dir, n.Name+".log"), b, 0o600); err != nil {
+					t.Error(err)
+				}
+			}
+			if t.Failed() {
+				t.Logf("end of the log of %s:\n%s", n.Name, n.LogTail(40))
+			}
+		}
+	})
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	b.ready(upWithin)
+
+	var users []string
+	var all []api.NewSubscriber
+	for i := range s.users {
+		u := fmt.Sprintf("chaos%04d", i)
+		impi := u + "@" + domain
+		users = append(users, u)
+		all = append(all, api.NewSubscriber{
+			IMPI: impi, Realm: domain, Identities: []api.Identity{{URI: "sip:" + impi}},
+			HA1: api.Credentials{MD5: digest.HA1(digest.MD5, impi, domain, password), SHA256: digest.HA1(digest.SHA256, impi, domain, password)},
+		})
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), upWithin)
+	defer cancel()
+	if _, err := c.Nodes[0].Admin.ImportSubscribers(ctx, all); err != nil {
+		t.Fatal(err)
+	}
+	// Far more than an operator would stand.
+	if _, err := c.Nodes[0].Admin.Set(ctx, "ha.takeovers_per_hour", "1000"); err != nil {
+		t.Fatal(err)
+	}
+	if method := os.Getenv("CHAOS_METHOD"); method != "" {
+		b.route(method)
+	}
+	b.crowd, err = crowd.Open(crowd.Config{
+		Domain: domain, Password: password, Users: users, Proxies: proxies, Local: address(phonesAt),
+		Calls: s.calls, Ringing: s.ringing,
+		Pace: 100 * time.Millisecond, // more would keep two processors busy, with the race detector
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(b.crowd.Close)
+	if err := b.crowd.Register(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.crowd.Cover(ctx, b.groups); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// route has all workers route by a method.
+func (b *bed) route(method string) {
+	for _, k := range state.Kinds {
+		if _, err := b.Nodes[0].Admin.Set(b.Context(), state.MethodSetting+string(k), method); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// forgetServices takes all addresses but a node's own from it, as its end would. The
+// service addresses are added by the nodes that hold them.
+func forgetServices(n *localcluster.Node) error {
+	ns := namespace(n.Name)
+	for _, line := range []string{
+		"ip -n " + ns + " addr flush dev eth0",
+		fmt.Sprintf("ip -n %s addr add %v/24 dev eth0", ns, n.Address),
+	} {
+		if err := sh(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// groups are those that serve a user.
+func (b *bed) groups(ctx context.Context, aor string) ([]string, error) {
+	u, err := b.Nodes[0].Admin.User(ctx, aor)
+	if err != nil {
+		return nil, err
+	}
+	return []string{u.PCSCF.Home, u.SCSCF.Home}, nil
+}
+
+func (b *bed) ready(d time.Duration) {
+	b.Helper()
+	ctx, cancel := context.WithTimeout(b.Context(), d)
+	defer cancel()
+	if err := b.WaitReady(ctx); err != nil {
+		b.Fatal(err)
+	}
+}
+
+// whole waits until the cluster is whole again: every node serves, every pair
+// is in sync, every phone is connected.
+func (b *bed) whole(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, settleWithin)
+	defer cancel()
+	if err := b.WaitReady(ctx); err != nil {
+		return err
+	}
+	if err := crowd.WaitWhole(ctx, b.Nodes[0].Admin); err != nil {
+		return err
+	}
+	return b.crowd.Settle(ctx)
+}
+
+// within runs f as a test of its own.
+func (b *bed) within(t *testing.T, name string, f func()) {
+	t.Run(name, func(t *testing.T) {
+		outer := b.TB
+		defer func() { b.TB = outer }()
+		b.TB = t
+		f()
+	})
+}
+
+// suffer lets a fault happen and judges each part of it. It reports what was
+// lost as an error of the test, and whether anything was.
+func (b *bed) suffer(f fault) (lost bool) {
+	b.Helper()
+	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
+	defer cancel()
+	if err := b.whole(ctx); err != nil {
+		b.Fatal(err)
+	}
+	healed := f.heal == nil
+	defer func() {
+		if !healed {
+			if err := f.heal(ctx); err != nil {
+				b.Error(err)
+			}
+		}
+	}()
+	for _, p := range f.parts {
+		name := strings.TrimSpace(f.name + " " + p.name)
+		if err := b.crowd.Prepare(ctx); err != nil {
+			b.Errorf("before %s: %v", name, err)
+			return true
+		}
+		v, err := b.crowd.Rehearse(ctx, name, p.do)
+		if err != nil {
+			b.Fatal(err)
+		}
+		kind := strings.TrimSpace(f.kind + " " + p.name)
+		lost = lost || v.Lost()
+		b.verdicts[kind] = append(b.verdicts[kind], v)
+		b.Logf("%-50s outage %5d ms, lost: %d registrations, %d confirmed, %d ringing", name, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost)
+		for _, f := range v.Failures[:min(len(v.Failures), 12)] {
+			b.Errorf("%s: %s", name, f)
+		}
+	}
+	if !healed {
+		healed = true
+		if err := f.heal(ctx); err != nil {
+			b.Fatal(err)
+		}
+	}
+	return lost
+}

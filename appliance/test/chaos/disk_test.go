@@ -1,0 +1,167 @@
+package chaos
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/localcluster"
+)
+
+// The folders of a node's data directory that nothing works without.
+const (
+	journal = "store"
+	raftLog = "raft"
+)
+
+const diskSize = "64M"
+
+// mount makes a small disk at a folder: one that can be stalled, or a part of the
+// memory, for which nothing is needed. It is there only in the mount namespace of
+// this process and those that it starts, and goes with them.
+func mount(folder string, stalls bool) error {
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		return err
+	}
+	if !stalls {
+		return sh("mount -t tmpfs -o size=" + diskSize + " tmpfs " + folder)
+	}
+	image := folder + ".disk"
+	for _, line := range []string{
+		"truncate -s " + diskSize + " " + image,
+		"mkfs.ext4 -q -m 0 -F " + image,
+		"mount -o loop,noatime " + image + " " + folder,
+	} {
+		if err := sh(line); err != nil {
+			return err
+		}
+	}
+	return os.Remove(filepath.Join(folder, "lost+found"))
+}
+
+// fillDisk writes into a folder of a node that is a disk of its own until
+// nothing more fits, and makes room again.
+func (b *bed) fillDisk(i int, folder string) fault {
+	n := b.Nodes[i]
+	file := filepath.Join(n.DataDir(), folder, "ballast")
+	free := func(context.Context) error {
+		if err := os.Remove(file); !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	return fault{
+		kind: "disk of " + folder,
+		name: fmt.Sprintf("disk of the %s of %s", folder, n.Name),
+		parts: []part{{"full", func(ctx context.Context) error {
+			if err := fill(file); err != nil || folder != raftLog {
+				return err
+			}
+			return b.press(ctx, i)
+		}}, {"free", free}},
+		heal: free,
+	}
+}
+
+// press lets the cluster write into its log until the front process of a node,
+// whose disk is full, ends: what the log's file has already got takes some.
+func (b *bed) press(ctx context.Context, i int) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	pids := b.Nodes[i].Processes("front")
+	for n := 0; slices.Equal(pids, b.Nodes[i].Processes("front")); n++ {
+		if ctx.Err() != nil {
+			return fmt.Errorf("the log of %s takes more than its disk has room for", b.Nodes[i].Name)
+		}
+		// An error is that of the node whose disk is full, or of the cluster without a leader.
+		_, _ = b.Nodes[(i+1)%nodes].Admin.Set(ctx, "ha.takeovers_per_hour", strconv.Itoa(1000+n%2))
+	}
+	return nil
+}
+
+// fill writes a file that takes all the room there is.
+func fill(name string) error {
+	f, err := os.Create(name)
+	if err != nil {
+		return err
+	}
+	block := make([]byte, 64<<10)
+	for size := len(block); size > 0 && err == nil; {
+		if _, err = f.Write(block[:size]); errors.Is(err, syscall.ENOSPC) {
+			size, err = size/2, f.Sync()
+		}
+	}
+	if errors.Is(err, syscall.ENOSPC) {
+		err = nil
+	}
+	return errors.Join(err, f.Close())
+}
+
+// stallDisk lets every write into a folder of a node that is a disk of its own
+// wait.
+func (b *bed) stallDisk(i int, folder string) fault {
+	n := b.Nodes[i]
+	dir := filepath.Join(n.DataDir(), folder)
+	stalled := false
+	thaw := func(context.Context) error {
+		if !stalled {
+			return nil
+		}
+		stalled = false
+		return sh("fsfreeze -u " + dir)
+	}
+	return fault{
+		kind: "disk of " + folder,
+		name: fmt.Sprintf("disk of the %s of %s", folder, n.Name),
+		parts: []part{
+			{"stalled", func(ctx context.Context) error {
+				stalled = true
+				if err := sh("fsfreeze -f " + dir); err != nil || folder != raftLog {
+					return err
+				}
+				return b.noticed(ctx, n) // what that costs begins only then
+			}},
+			{"goes on", thaw},
+		},
+		heal: thaw,
+	}
+}
+
+// noticed waits until a node has seen that its log hangs.
+func (b *bed) noticed(ctx context.Context, n *localcluster.Node) error {
+	const line = "the disk of this controller hangs"
+	ctx, cancel := context.WithTimeout(ctx, backWithin)
+	defer cancel()
+	before, err := os.ReadFile(n.LogFile())
+	for log := before; err == nil && bytes.Count(log, []byte(line)) == bytes.Count(before, []byte(line)); log, err = os.ReadFile(n.LogFile()) {
+		if err := wait(ctx, 10*time.Millisecond); err != nil {
+			return fmt.Errorf("%s does not see that its log hangs: %w", n.Name, err)
+		}
+	}
+	return err
+}
+
+// TestEachFaultOfADisk runs when CHAOS asks for more than the usual tests.
+func TestEachFaultOfADisk(t *testing.T) {
+	if _, long := chaosFor(t); !long {
+		return
+	}
+	b := start(t, small, journal, raftLog)
+	b.each(t, []named{
+		{"the journal stalls", func() fault { return b.stallDisk(0, journal) }},
+		{"the journal of another node stalls", func() fault { return b.stallDisk(1, journal) }},
+		{"the journal finds no room", func() fault { return b.fillDisk(1, journal) }},
+		{"the log of a follower stalls", func() fault { return b.stallDisk(b.follower(), raftLog) }},
+		{"the log of the leader stalls", func() fault { return b.stallDisk(b.leader(), raftLog) }},
+		{"the log of a follower finds no room", func() fault { return b.fillDisk(b.follower(), raftLog) }},
+		{"the log of the leader finds no room", func() fault { return b.fillDisk(b.leader(), raftLog) }},
+	})
+}

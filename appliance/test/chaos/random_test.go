@@ -1,0 +1,134 @@
+package chaos
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/crowd"
+)
+
+// shortly is how long the random part lasts without CHAOS.
+const shortly = 45 * time.Second
+
+// large is what is at stake in a run that is asked for by CHAOS.
+var large = size{users: 100, calls: 20, ringing: 10}
+
+// asked reports whether more was asked for than the usual tests.
+func asked() bool { return os.Getenv("CHAOS") != "" || os.Getenv("CHAOS_FAULTS") != "" }
+
+// chaosFor is how long random faults go on, and whether that was asked for.
+func chaosFor(t *testing.T) (time.Duration, bool) {
+	s := os.Getenv("CHAOS")
+	if s == "" {
+		return shortly, asked()
+	}
+	d, err := time.ParseDuration(s)
+	if err != nil {
+		t.Fatalf("CHAOS is %q, want a time such as 10m", s)
+	}
+	return d, true
+}
+
+// number reads a number that the environment may ask for.
+func number(t *testing.T, name string, otherwise uint64) uint64 {
+	s := os.Getenv(name)
+	if s == "" {
+		return otherwise
+	}
+	n, err := strconv.ParseUint(s, 10, 64)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return n
+}
+
+// report is what a run of random faults found.
+type report struct {
+	Seed uint64 `json:"seed"`
+	// Unharmed is how many faults in a row, the longest such row, cost nothing.
+	Unharmed int                      `json:"in_a_row_without_loss"`
+	All      crowd.Figures            `json:"all"`
+	Kinds    map[string]crowd.Figures `json:"kinds"`
+}
+
+// TestRandomFaults breaks one thing after the other, each when the cluster is
+// whole again: for a time, or as many as CHAOS_FAULTS says.
+func TestRandomFaults(t *testing.T) {
+	d, long := chaosFor(t)
+	r := report{Seed: number(t, "CHAOS_SEED", rand.Uint64()), Kinds: map[string]crowd.Figures{}}
+	t.Logf("CHAOS_SEED=%d", r.Seed)
+	random := rand.New(rand.NewPCG(r.Seed, 0))
+	var b *bed
+	var faults []func(r *rand.Rand) fault
+	if long {
+		b = start(t, large, journal, raftLog)
+		faults = append(b.processFaults(), b.nodeFaults()...)
+	} else {
+		b = start(t, small)
+		faults = b.processFaults()
+	}
+	row, wanted, until := 0, int(number(t, "CHAOS_FAULTS", 0)), time.Now().Add(d)
+	for n := 1; n <= wanted || wanted == 0 && time.Now().Before(until); n++ {
+		f := faults[random.IntN(len(faults))](random)
+		t.Logf("fault %d: %s", n, f.name)
+		row++
+		if b.suffer(f) {
+			row = 0
+		}
+		r.Unharmed = max(r.Unharmed, row)
+	}
+	var all []crowd.Verdict
+	for kind, verdicts := range b.verdicts {
+		r.Kinds[kind] = crowd.Sum(verdicts)
+		all = append(all, verdicts...)
+	}
+	r.All = crowd.Sum(all)
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%s", text)
+}
+
+// others are two different nodes.
+func others(r *rand.Rand) (i, j int) {
+	i = r.IntN(nodes)
+	return i, (i + 1 + r.IntN(nodes-1)) % nodes
+}
+
+// processFaults are those of single processes.
+func (b *bed) processFaults() []func(r *rand.Rand) fault {
+	return []func(r *rand.Rand) fault{
+		func(r *rand.Rand) fault { return b.killProcess(r.IntN(nodes), "worker") },
+		func(r *rand.Rand) fault { return b.killProcess(r.IntN(nodes), "front") },
+		func(r *rand.Rand) fault { return b.freezeProcesses(r.IntN(nodes), "worker") },
+	}
+}
+
+// nodeFaults are those of nodes, of the network, of disks and of several
+// processes.
+func (b *bed) nodeFaults() []func(r *rand.Rand) fault {
+	return []func(r *rand.Rand) fault{
+		func(r *rand.Rand) fault { return b.killNode(r.IntN(nodes)) },
+		func(*rand.Rand) fault { return b.killLeader() },
+		func(r *rand.Rand) fault { return b.freezeProcesses(r.IntN(nodes), "front") },
+		func(r *rand.Rand) fault { return b.freezeProcesses(r.IntN(nodes), "") },
+		func(r *rand.Rand) fault { i, j := others(r); return b.betweenNodes(i, j) },
+		func(r *rand.Rand) fault { i, j := others(r); return b.oneWay(i, j) },
+		func(r *rand.Rand) fault { return b.alone(r.IntN(nodes)) },
+		func(r *rand.Rand) fault { return b.unplugged(r.IntN(nodes)) },
+		func(r *rand.Rand) fault { i, j := others(r); return b.inTurn(i, j, r.IntN(2) == 0) },
+		func(r *rand.Rand) fault { return b.fillDisk(r.IntN(nodes), journal) },
+		func(r *rand.Rand) fault { return b.fillDisk(r.IntN(nodes), raftLog) },
+		func(r *rand.Rand) fault { return b.stallDisk(r.IntN(nodes), journal) },
+		func(r *rand.Rand) fault { return b.stallDisk(r.IntN(nodes), raftLog) },
+		func(r *rand.Rand) fault {
+			return b.jumpClock(r.IntN(nodes), time.Duration(r.IntN(1200)-600)*time.Second)
+		},
+		func(*rand.Rand) fault { return b.restartAll() },
+	}
+}

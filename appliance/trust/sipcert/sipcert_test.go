@@ -1,0 +1,162 @@
+package sipcert
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/trust/pki"
+	"bellwether/controller/state"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// issued is a certificate for localhost, of an authority of its own, in files.
+type issued struct {
+	ca, certificate, key string
+	pair                 tls.Certificate
+	trust                *x509.CertPool
+}
+
+func issue(t *testing.T) (c issued) {
+	ca := must(pki.CreateCA("c", "localhost"))
+	certificate, key, err := pki.IssueNode(ca, "n", nil)
+	must(0, err)
+	c = issued{file(t, ca.CertPEM()), file(t, certificate), file(t, key), must(tls.X509KeyPair(certificate, key)), x509.NewCertPool()}
+	c.trust.AppendCertsFromPEM(ca.CertPEM())
+	return c
+}
+
+func file(t *testing.T, content []byte) string {
+	name := filepath.Join(t.TempDir(), "f")
+	return must(name, os.WriteFile(name, content, 0o600))
+}
+
+// shakes reports whether a handshake from an address succeeds on both sides.
+func shakes(k *Keeper, from string, trusts issued, shows ...tls.Certificate) bool {
+	l := must(tls.Listen("tcp", "127.0.0.1:0", k.Config()))
+	defer l.Close()
+	server := make(chan error)
+	go func() {
+		c := must(l.Accept())
+		defer c.Close()
+		server <- c.(*tls.Conn).Handshake()
+	}()
+	c, err := tls.DialWithDialer(&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}, "tcp", l.Addr().String(),
+		&tls.Config{RootCAs: trusts.trust, ServerName: "localhost", Certificates: shows})
+	if err == nil {
+		defer c.Close()
+	}
+	return <-server == nil && err == nil
+}
+
+func TestFilesAreTakenUpWhenBothAreThere(t *testing.T) {
+	old, next := issue(t), issue(t)
+	k := New(&config.Config{TLS: config.TLS{Certificate: old.certificate, Key: old.key}}, nil)
+	must(0, os.Rename(next.certificate, old.certificate))
+	k.look()
+	if _, err := k.Status(); err == nil || !shakes(k, "127.0.0.1", old) {
+		t.Errorf("with half of a new one the old one is not shown, or nothing is wrong: %v", err)
+	}
+	must(0, os.Rename(next.key, old.key))
+	synctest.Test(t, func(*testing.T) { k.look() }) // in the year 2000
+	if _, err := k.Status(); err == nil || !shakes(k, "127.0.0.1", old) {
+		t.Errorf("one that is not good yet is shown, or nothing is wrong: %v", err)
+	}
+	k.look()
+	c, err := k.Status()
+	if err != nil || !shakes(k, "127.0.0.1", next) {
+		t.Errorf("the new one is not shown: %v", err)
+	}
+	if Ending(c, c.NotAfter.AddDate(0, 0, -31)) || !Ending(c, c.NotAfter.AddDate(0, 0, -29)) {
+		t.Error("one of a year does not count as ending from 30 days before")
+	}
+}
+
+func TestTrunksShowACertificateAndPhonesNone(t *testing.T) {
+	own, trunk, forged := issue(t), issue(t), issue(t)
+	cfg := &config.Config{TLS: config.TLS{Certificate: own.certificate, Key: own.key, TrunkCA: trunk.ca, Trunks: []netip.Prefix{netip.MustParsePrefix("127.0.0.2/32")}}}
+	k := New(cfg, nil)
+	cfg.TLS.TrunkCA += ".absent"
+	got := fmt.Sprint(shakes(k, "127.0.0.1", own), shakes(k, "127.0.0.2", own, trunk.pair), shakes(k, "127.0.0.2", own), shakes(k, "127.0.0.2", own, forged.pair), shakes(New(cfg, nil), "127.0.0.2", own, trunk.pair))
+	if got != "true true false false false" {
+		t.Errorf("a phone, a trunk, one without a certificate, with a forged one, and without authorities: %s", got)
+	}
+}
+
+// cluster is a state without Raft.
+type cluster struct{ atomic.Pointer[state.State] }
+
+func (c *cluster) State() *state.State { return c.Load() }
+
+func (c *cluster) Propose(_ context.Context, cmd state.Command) (state.Result, error) {
+	st, results := c.Load().Apply(c.Load().Index()+1, []state.Command{cmd})
+	c.Store(st)
+	return results[0], results[0].Check()
+}
+
+// The authority is Pebble, and asks another node than the one that orders.
+func TestACertificateIsOrderedForAllNodes(t *testing.T) {
+	c := new(cluster)
+	c.Store(state.New())
+	must(c.Propose(t.Context(), state.Command{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}}))
+	free := must(net.Listen("tcp", "127.0.0.1:0"))
+	cfg := &config.Config{SIP: config.SIP{Domain: "localhost"}, TLS: config.TLS{Certificate: config.ACME, ACMEDirectory: fmt.Sprintf("https://%s/dir", free.Addr())}}
+	leader, follower, own := NewACME(cfg, c), NewACME(cfg, c), issue(t)
+	leader.http = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
+	asked := httptest.NewUnstartedServer(follower)
+	asked.Listener.Close()
+	asked.Listener = must(net.Listen("tcp", ":0")) // whichever address localhost has
+	asked.Start()
+	defer asked.Close()
+	pebble := exec.Command("pebble", "-config", file(t, fmt.Appendf(nil, `{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d}}`,
+		free.Addr(), own.certificate, own.key, asked.Listener.Addr().(*net.TCPAddr).Port)))
+	pebble.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"}
+	free.Close()
+	must(0, pebble.Start())
+	defer func() { _, _ = pebble.Process.Kill(), pebble.Wait() }()
+
+	ctx, end := context.WithTimeout(t.Context(), time.Minute)
+	var lead sync.WaitGroup
+	defer lead.Wait()
+	defer end()
+	until := func(wrong func() error) {
+		for tick := time.Tick(50 * time.Millisecond); wrong() != nil; <-tick {
+			if ctx.Err() != nil {
+				t.Fatal(wrong())
+			}
+		}
+	}
+	until(func() error { _, err := leader.account(ctx); return err })
+	lead.Go(func() { leader.Lead(ctx, func(err error) { t.Error(err); end() }) })
+	k := New(cfg, follower)
+	until(func() error { k.look(); _, err := k.Status(); return err })
+	if cfg.TLS.ACMEDirectory += "/other"; follower.due() || !NewACME(cfg, c).due() {
+		t.Error("a fresh one is ordered again, or one of another authority is not")
+	}
+	first, _ := k.Status()
+	must(0, leader.order(ctx))
+	k.look()
+	if now := k.now.Load().certificate; now.Leaf.Equal(first) || len(now.Certificate) < 2 {
+		t.Errorf("a renewal is not taken up, or the chain has %d certificates", len(now.Certificate))
+	}
+}
