@@ -5,9 +5,10 @@ GO       ?= go
 PKG      ?= ./...
 FUZZTIME ?= 30s
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
+PREFIX   ?= /usr/local
 FOLDERS  := appliance controller cscf ha media tui
 
-.PHONY: help build deb demo test test-deb test-allocations test-race chaos lint fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-race chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -16,6 +17,12 @@ help: ## show this list
 build: have-go ## build bin/bellwether, one static program
 	@test -e bin/bellwether || echo "Building; the first time this takes a minute or so ..."
 	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION)' -o bin/bellwether ./appliance/cmd/bellwether
+
+install: build ## install the program under PREFIX (default: /usr/local), staged in DESTDIR if that is set
+	install -D -m 755 bin/bellwether "$(DESTDIR)$(PREFIX)/bin/bellwether"
+
+uninstall: ## remove what make install put there
+	rm -f "$(DESTDIR)$(PREFIX)/bin/bellwether"
 
 deb: have-go ## build the Debian packages in bin, for ARCH (default: amd64 arm64)
 	@packaging/deb.sh bin $(or $(ARCH),amd64 arm64)
@@ -26,7 +33,7 @@ test-deb: have-go ## try the package on three machines under systemd, from insta
 demo: build ## run a cluster of three nodes with calling phones, on this machine
 	bin/bellwether demo $(DEMO)
 
-test: deps lint test-allocations test-race ## install what the tests need, then lint and run all of them
+test: deps test-allocations test-race ## install what the tests need, and run them
 
 # The race detector makes pools allocate, so these tests are not among the others.
 test-allocations: have-go
@@ -47,10 +54,15 @@ test-race: have-go ## run the tests of PKG (default: all) with the race detector
 chaos: have-go ## break a cluster in namespaces for CHAOS (default: 10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -race -count=1 -v -timeout 0 $(if $(FAULTS),-run TestRandomFaults) ./appliance/test/chaos
 
-lint: have-go ## check formatting and run go vet
+conformance: have-go ## send the messages of RFC 4475, which are in the folder CORPUS, to the parser and to a cluster
+	@test -d "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }
+	CORPUS="$$(realpath "$(CORPUS)")" $(GO) test -tags conformance -count=1 -p 1 -run Corpus ./cscf/sipmsg ./appliance/test/acceptance
+
+lint: have-go ## check formatting, run go vet, and golangci-lint on files added after the first release
 	@unformatted=$$(gofmt -l $(FOLDERS)) || exit 1; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	CGO_ENABLED=1 $(GO) vet -race -tags deb ./...
+	CGO_ENABLED=1 $(GO) vet -race -tags deb,soak,conformance ./...
+	@GO=$(GO) packaging/lint.sh
 
 fuzz: have-go ## fuzz every fuzz target for FUZZTIME (default: 30s)
 	@set -e; grep -rl --include='*_test.go' '^func Fuzz' $(FOLDERS) | xargs -n 1 dirname | sort -u | while read -r dir; do \
