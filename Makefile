@@ -6,7 +6,7 @@ PKG      ?= ./...
 FUZZTIME ?= 30s
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
 PREFIX   ?= /usr/local
-FOLDERS  := appliance controller cscf ha media tui
+FOLDERS  := appliance controller cscf ha media packaging tui
 
 .PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-race chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help

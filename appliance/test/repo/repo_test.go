@@ -43,7 +43,7 @@ var imports = map[string][]string{
 	"appliance/console":   wing("appliance/cli", "appliance/trust/..."),
 	"appliance/node/...":  wing("appliance/node/...", "appliance/console", "appliance/kinds", "appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/cmd/...":   wing("appliance/..."),
-	"appliance/test/...":  wing("appliance/..."),
+	"appliance/test/...":  wing("appliance/...", "packaging/soak"),
 
 	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter"},
 	"controller/monitor/notify": {"controller/alarm", "controller/api"},
