@@ -20,7 +20,7 @@ const (
 )
 
 // Kinds lists every kind in a fixed order.
-var Kinds = []Kind{PCSCF, ICSCF, SCSCF}
+var Kinds = KindsWith(0)
 
 // Valid reports whether k is a known kind.
 func (k Kind) Valid() bool { return slices.Contains(Kinds, k) }
