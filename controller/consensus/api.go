@@ -75,6 +75,9 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+foundingPath, c.answerFounding)
 	c.mux.HandleFunc("POST "+rejoinPath, c.onlyMembers(c.answerRejoin))
 	c.mux.HandleFunc("POST "+votePath, c.onlyMembers(c.answerVote))
+	if !c.cfg.noVersionPath {
+		c.mux.HandleFunc("POST "+versionPath, c.onlyMembers(c.serveVersion))
+	}
 	c.server = &http.Server{
 		Handler: c.mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(c.log.Handler(), slog.LevelDebug),

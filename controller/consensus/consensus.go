@@ -30,6 +30,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,6 +115,10 @@ type Config struct {
 	diskTime               time.Duration                           // after which a write hangs
 	electionTimeout        time.Duration                           // also the leader lease
 	cut                    func(to string) bool                    // nothing gets to that member; nil: everything does
+	version                int                                     // that this member reports; 0: state.Version
+	noVersionPath          bool                                    // it reports none, like release 87528a0
+	versionTimeout         time.Duration                           // for the other members' reports
+	since                  func(state.Command) int                 // nil: Command.Since
 }
 
 // Controller is this member. Its methods may be called from any goroutine.
@@ -177,6 +182,8 @@ func start(cfg Config) (*Controller, error) {
 	if cfg.electionTimeout == 0 {
 		cfg.electionTimeout = electionTimeout
 	}
+	cfg.version = cmp.Or(cfg.version, state.Version)
+	cfg.versionTimeout = cmp.Or(cfg.versionTimeout, versionTimeout)
 	members, err := checkMembers(cfg.Node, cfg.Members)
 	if err != nil {
 		return nil, err

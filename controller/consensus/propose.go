@@ -37,6 +37,9 @@ type outcome struct {
 // the result), or says that ctx has ended or the controller is closed: then
 // the command may or may not take effect, and proposing it again with the same
 // RequestID is safe. A command without a RequestID is given one.
+//
+// A command that not every controller knows is not proposed: the result holds
+// the refusal, and the error is ErrUpgradePending.
 func (c *Controller) Propose(ctx context.Context, cmd state.Command) (state.Result, error) {
 	if cmd.RequestID == "" {
 		cmd.RequestID = requestID()
@@ -44,6 +47,9 @@ func (c *Controller) Propose(ctx context.Context, cmd state.Command) (state.Resu
 	if err := cmd.Validate(); err != nil {
 		var refusal *state.Error
 		errors.As(err, &refusal)
+		return state.Result{Err: refusal}, err
+	}
+	if refusal, err := c.checkVersion(ctx, &cmd); err != nil {
 		return state.Result{Err: refusal}, err
 	}
 	encoded, err := cmd.Encode()

@@ -127,8 +127,13 @@ func (c *Controller) WhileLeading(ctx context.Context, fn func(ctx context.Conte
 // CommitHere has this member commit commands, as one log entry, in its present
 // leadership or not at all: unlike Propose it never asks another leader. The
 // results are in the order of the commands. With an error they may or may not
-// take effect, unless it is ErrNoLeader.
+// take effect, unless it is ErrNoLeader or ErrUpgradePending.
 func (c *Controller) CommitHere(ctx context.Context, cmds []state.Command) ([]state.Result, error) {
+	for i := range cmds {
+		if _, err := c.checkVersion(ctx, &cmds[i]); err != nil {
+			return nil, fmt.Errorf("commit: %w", err)
+		}
+	}
 	data, err := state.EncodeBatch(cmds)
 	if err != nil {
 		return nil, fmt.Errorf("commit: %w", err)

@@ -445,20 +445,10 @@ func must[T any](v T, err error) T {
 // ErrTooLarge means that a command or batch exceeds its size limit.
 var ErrTooLarge = errors.New("too large")
 
-// since is the first version that knows the operation.
-func (c *Command) since() int {
-	if c.SetPartner != nil || c.SetSynced != nil || c.Takeover != nil || c.Unserve != nil || c.MoveAddress != nil ||
-		c.SetMode != nil || c.RemoveNode != nil || c.PutAudit != nil || c.AckAlarm != nil ||
-		c.RemoveWorker != nil && c.RemoveWorker.Unserved {
-		return 2
-	}
-	return 1
-}
-
 // Encode returns the command's CBOR form.
 func (c Command) Encode() ([]byte, error) {
 	if c.V == 0 {
-		c.V = c.since()
+		c.V = c.Since()
 	}
 	b, err := encMode.Marshal(c)
 	if err != nil {
