@@ -8,11 +8,11 @@ VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev
 PREFIX   ?= /usr/local
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-race chaos lint fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-race test-e2e soak chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
-	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{ printf "%-18s%s\n", $$1, $$2 }'
+	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{ printf "%-18s%s\n", $$1, $$2 }'
 
 build: have-go ## build bin/bellwether, one static program
 	@test -e bin/bellwether || echo "Building; the first time this takes a minute or so ..."
@@ -33,26 +33,52 @@ test-deb: have-go ## try the package on three machines under systemd, from insta
 demo: build ## run a cluster of three nodes with calling phones, on this machine
 	bin/bellwether demo $(DEMO)
 
-test: deps test-allocations test-race ## install what the tests need, and run them
+# Packages that run clusters of real nodes. Each runs alone and in its own folder,
+# where go test prints progress at once and caches no result.
+E2E := $(filter-out $(addprefix appliance/test/,e2e installed repo),$(patsubst %/,%,$(wildcard appliance/test/*/)))
+# These also have unit tests, so their test programs keep the race detector.
+LAB := appliance/lab/demo appliance/lab/drill
+# Unit tests with real Raft or real nodes, which must not run beside the compiler.
+RAFT := appliance/node appliance/node/frontproc controller/consensus
+# The other packages that have a part under the build tag soak.
+SOAK = $(filter-out $(E2E) $(LAB),$(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*_test.go' 'bellwether/packaging/soak"|^//go:build soak' $(FOLDERS))))))
+
+# $(call packages,FOLDERS) are those of FOLDERS that are in PKG.
+packages = $(filter $(addprefix bellwether/,$1),$(shell $(GO) list $(PKG)))
+# $(call each,FOLDERS,FLAGS) tests them one after the other, and sets failed.
+each = for p in $(call packages,$1); do echo "== $$p"; $(GO) test -C "$${p\#bellwether/}" $2 $(TESTFLAGS) || failed=1; done
+
+test: deps ## install what the tests need, and run those of PKG (default: all) that prove order and outcome
+	@failed=; for t in test-allocations test-race test-e2e; do $(MAKE) --no-print-directory $$t || failed=1; done; test -z "$$failed"
 
 # The race detector makes pools allocate, so these tests are not among the others.
 test-allocations: have-go
 	$(GO) test -run Allocat ./controller/front ./cscf/token
 
-# These tests run clusters in real time: alone, after all
-# others, with nothing of those left to write to the disk, and one test at a time.
-# They build the program themselves, so go test
-# cannot know whether an earlier result still holds.
-test-race: have-go ## run the tests of PKG (default: all) with the race detector
-	@set -e; all=$$($(GO) list $(PKG)); export CGO_ENABLED=1; \
-	alone=$$(echo "$$all" | grep -E '/appliance/(acceptance|chaos|demo|drill)$$' || true); \
-	others=$$(echo "$$all" | grep -vE '/appliance/(acceptance|chaos|demo|drill)$$' || true); \
-	failed=; test -z "$$others" || $(GO) test -race -timeout 8m $$others || failed=1; \
-	test -z "$$alone" || { sync; $(GO) test -race -count=1 -timeout 20m -p 1 -parallel 1 $$alone; } || failed=1; \
+test-race: have-go ## run the unit tests of PKG with the race detector
+	@export CGO_ENABLED=1; failed=; \
+	others="$(filter-out $(addprefix bellwether/,$(E2E) $(LAB) $(RAFT)),$(shell $(GO) list $(PKG)))"; raft="$(call packages,$(RAFT))"; \
+	test -z "$$others" || { echo "== unit tests"; $(GO) test -race -timeout 10m $(TESTFLAGS) $$others; } || failed=1; \
+	test -z "$$raft" || { echo "== unit tests with real Raft, one package at a time"; $(GO) test -race -timeout 10m -p 1 $(TESTFLAGS) $$raft; } || failed=1; \
+	test -z "$$failed"
+
+# After sync the nodes do not wait for the disk to write what the compiler left.
+test-e2e: have-go ## run the end-to-end tests of PKG on one program without the race detector; needs root
+	$(GO) build -o bin/e2e/bellwether ./appliance/cmd/bellwether
+	@sync; export E2E_BINARY="$(CURDIR)/bin/e2e/bellwether"; failed=; \
+	$(call each,$(E2E),-timeout 20m -parallel 4); \
+	export CGO_ENABLED=1; $(call each,$(LAB),-race -timeout 10m -parallel 2); \
+	test -z "$$failed"
+
+soak: deps ## run what make test leaves out: race-built clusters, random faults, real-time bounds; needs root
+	CGO_ENABLED=1 $(GO) build -race -o bin/soak/bellwether ./appliance/cmd/bellwether
+	@sync; export CGO_ENABLED=1 E2E_BINARY="$(CURDIR)/bin/soak/bellwether"; failed=; \
+	$(call each,$(SOAK),-tags soak -race -timeout 20m); \
+	$(call each,$(LAB) $(E2E),-tags soak -race -timeout 60m -parallel 1); \
 	test -z "$$failed"
 
 chaos: have-go ## break a cluster in namespaces for CHAOS (default: 10m), or FAULTS times; needs root
-	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -race -count=1 -v -timeout 0 $(if $(FAULTS),-run TestRandomFaults) ./appliance/test/chaos
+	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
 
 conformance: have-go ## send the messages of RFC 4475, which are in the folder CORPUS, to the parser and to a cluster
 	@test -d "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }

@@ -38,6 +38,8 @@ type Config struct {
 	Load     Load // what goes on all the time
 	Quiet    bool // no audio is sent in calls
 
+	AllowSlowCalls bool // a registration is not lost for a call that is answered after more than 2 s
+
 	Log *slog.Logger // of the phones; nil: none
 }
 

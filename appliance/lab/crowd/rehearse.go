@@ -216,7 +216,7 @@ func (c *Crowd) reach(ctx context.Context, from, to *member) (err error) {
 			err = fmt.Errorf("%s cannot be called: %w", to.user, rerr)
 		case r.Status != 200:
 			err = fmt.Errorf("%s cannot be called: answered %d %s", to.user, r.Status, r.Reason)
-		case r.Setup > callWithin:
+		case r.Setup > callWithin && !c.cfg.AllowSlowCalls:
 			err = fmt.Errorf("%s cannot be called: answered only after %v", to.user, r.Setup.Round(time.Millisecond))
 		default:
 			return nil

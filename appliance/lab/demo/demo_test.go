@@ -5,11 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -22,23 +20,11 @@ import (
 	"go.uber.org/goleak"
 
 	"bellwether/appliance/lab/localcluster/loopback"
-	"bellwether/appliance/node"
+	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/soak"
 )
 
-// TestMain is also the program that the demo and its nodes start.
-func TestMain(m *testing.M) {
-	if len(os.Args) == 4 && os.Args[2] == "-c" {
-		n := &node.Node{Version: "v1", File: os.Args[3], Log: os.Stderr}
-		run := map[string]func(context.Context) error{"node": n.Run, "front-process": n.Front, "worker-process": n.Worker}[os.Args[1]]
-		ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-		if err := run(ctx); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		os.Exit(0)
-	}
-	goleak.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(e2e.Runner{M: m}) }
 
 func TestGuestIsChallengedWithMD5Only(t *testing.T) {
 	g := guest("alice", "secret")
@@ -85,12 +71,8 @@ func options(t *testing.T) (o Options, tmp string, out *bytes.Buffer, said *prog
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(tmp) })
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	out, said = new(bytes.Buffer), new(progress)
-	return Options{Binary: self, Plain: true, Out: out, Err: said, host: loopback.Network(), tmp: tmp, phones: 12}, tmp, out, said
+	return Options{Binary: e2e.Binary(t), Plain: true, Out: out, Err: said, host: loopback.Network(), tmp: tmp, phones: 12}, tmp, out, said
 }
 
 // left lists what a demo left: files, and processes that were started with a
@@ -208,7 +190,7 @@ func TestAKeptDemoGoesOnAndCanBeStopped(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	end := time.After(15 * time.Second)
+	end := time.After(soak.Timeout(15 * time.Second))
 	for len(left(t, tmp)) > 1 { // the directory
 		select {
 		case <-end:

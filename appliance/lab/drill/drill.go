@@ -61,6 +61,8 @@ type Options struct {
 	// Guarded is read by Guard in another process, which cleans up if this one is
 	// killed; nil: nobody does.
 	Guarded io.Writer
+
+	allowSlowCalls bool // for tests: see crowd.Config
 }
 
 // Switch is one rehearsed switch.
@@ -185,6 +187,7 @@ func (d *drill) open(ctx context.Context) (*crowd.Crowd, error) {
 	}
 	phones, err := crowd.Open(crowd.Config{
 		Domain: d.domain, Password: d.password, Users: names, Proxies: d.proxies, Local: d.local, Calls: calls, Ringing: ringing, Lanes: d.lanes,
+		AllowSlowCalls: d.allowSlowCalls,
 	})
 	if err != nil {
 		return nil, err

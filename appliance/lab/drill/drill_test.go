@@ -23,8 +23,9 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/localcluster/loopback"
-	"bellwether/appliance/node"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/soak"
 )
 
 const (
@@ -32,11 +33,9 @@ const (
 	within  = time.Minute // for anything that must happen
 )
 
-// TestMain is also the program that nodes run, a drill and its guard.
+// TestMain is also a drill and its guard.
 func TestMain(m *testing.M) {
-	n := &node.Node{Version: "v1", File: os.Args[len(os.Args)-1], Log: os.Stderr}
 	run, ok := map[string]func(context.Context) error{
-		"node": n.Run, "front-process": n.Front, "worker-process": n.Worker,
 		"drill": func(ctx context.Context) error {
 			_, err := Run(ctx, Options{Admin: api.New(os.Args[2]), Port: sipPort, Guarded: os.NewFile(3, "guard"), Say: func(format string, args ...any) {
 				fmt.Printf(format+"\n", args...)
@@ -44,9 +43,9 @@ func TestMain(m *testing.M) {
 			return err
 		},
 		"drill-guard": func(ctx context.Context) error { return Guard(ctx, api.New(os.Args[2]), os.Stdin) },
-	}[os.Args[1]]
+	}[append(os.Args, "")[1]]
 	if !ok {
-		goleak.VerifyTestMain(m)
+		goleak.VerifyTestMain(e2e.Runner{M: m})
 	}
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	if err := run(ctx); err != nil {
@@ -59,46 +58,17 @@ func TestMain(m *testing.M) {
 // cluster is a real one, with two pairs of each kind.
 func cluster(t *testing.T) *localcluster.Cluster {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "bw-drill-") // short: it holds unix sockets
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	host := loopback.Network()
 	spec := localcluster.Spec{
-		Dir: dir, Binary: self, Domain: "drill.test", PortP: sipPort, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
+		Domain: "drill.test", PortP: sipPort, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
 		Flood: []string{"per_source: 100000"}, // all phones are one source
 	}
 	for i, w := range [][]string{{"p1", "i1", "s1"}, {"p2", "i2", "s2"}, nil} {
 		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{Name: fmt.Sprintf("n%d", i+1), Address: host(i + 1), Workers: w})
 	}
-	c, err := localcluster.Create(spec)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := c.Stop(); err != nil {
-			t.Error(err)
-		}
-		for _, n := range c.Nodes {
-			n.Admin.Close()
-			if t.Failed() {
-				t.Logf("end of the log of %s:\n%s", n.Name, n.LogTail(30))
-			}
-		}
-	})
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	c := e2e.Start(t, spec)
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
-	if err := c.WaitReady(ctx); err != nil {
-		t.Fatal(err)
-	}
 	if err := crowd.WaitWhole(ctx, c.Nodes[0].Admin); err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +95,7 @@ func untouched(ctx context.Context, admin *api.Client) error {
 
 // callsEnd waits until no call is listed.
 func callsEnd(ctx context.Context, admin *api.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, soak.Timeout(20*time.Second))
 	defer cancel()
 	for {
 		list, err := admin.Calls(ctx, api.CallQuery{})
@@ -153,7 +123,7 @@ func TestDrill(t *testing.T) {
 	}
 	run := func(ctx context.Context, o Options, on string, do func()) (Report, error, string) {
 		var said bytes.Buffer
-		o.Admin, o.Port = admin, sipPort
+		o.Admin, o.Port, o.allowSlowCalls = admin, sipPort, !soak.Enabled
 		o.Say = func(format string, args ...any) {
 			line := fmt.Sprintf(format, args...)
 			fmt.Fprintln(&said, line)

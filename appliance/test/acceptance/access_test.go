@@ -8,11 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"bellwether/appliance/test/e2e"
 )
 
 // TestRemoteAccessAsThePageSays runs the commands of the page as they are written,
 // but for the address of the second node.
 func TestRemoteAccessAsThePageSays(t *testing.T) {
+	t.Parallel()
 	c := sharedCluster(t)
 	page, err := os.ReadFile("../../../docs/configuration.md")
 	if err != nil {
@@ -29,7 +32,7 @@ func TestRemoteAccessAsThePageSays(t *testing.T) {
 		t.Helper()
 		cmd := exec.CommandContext(within(t, 30*time.Second), "sh", "-ec", strings.ReplaceAll(script, "192.0.2.2", c.Nodes[1].Address.String()))
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), append(env, "HOME="+dir, "XDG_CONFIG_HOME=", "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))...)
+		cmd.Env = append(os.Environ(), append(env, "HOME="+dir, "XDG_CONFIG_HOME=", "PATH="+filepath.Dir(e2e.Binary(t))+":"+os.Getenv("PATH"))...)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", script, err, out)
@@ -54,6 +57,7 @@ func TestRemoteAccessAsThePageSays(t *testing.T) {
 
 // TestAViewerFromOutsideChangesNothing: what is refused is refused by the nodes.
 func TestAViewerFromOutsideChangesNothing(t *testing.T) {
+	t.Parallel()
 	c := sharedCluster(t)
 	file := filepath.Join(shortDir(t), "vera.pem")
 	does(t, "", "access", "grant", "vera", "--role", "viewer", "-c", c.Nodes[0].ConfigFile(), "-o", file)

@@ -11,6 +11,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // TestCallsOverTCPGoOnWhileTheirAddressMoves drains a node and takes it back.
@@ -85,7 +86,7 @@ func changeAgainAndAgain(ctx context.Context, up <-chan *phone.Talk, rounds *ato
 		for _, k := range ends {
 			for _, change := range []func(context.Context) error{k.Hold, k.Resume} {
 				<-pace.C
-				limited, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+				limited, cancel := context.WithTimeout(context.Background(), soak.Timeout(10*time.Second))
 				err := change(limited)
 				cancel()
 				if err != nil {

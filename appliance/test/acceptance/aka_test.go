@@ -1,7 +1,7 @@
 package acceptance
 
 import (
-	"crypto/rand"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/cscf/aka"
 )
@@ -24,19 +25,18 @@ import (
 // usim is the secret of a SIM that the tests made.
 type usim struct{ k, opc aka.Key }
 
-// newUSIM draws the keys of a SIM. Nothing of the cluster may print them.
-func newUSIM() usim {
+// newUSIM derives the keys of a SIM from a seed. Nothing of the cluster may print them.
+func newUSIM(seed string) usim {
 	var u usim
-	rand.Read(u.k[:])
-	rand.Read(u.opc[:])
+	sum := sha256.Sum256([]byte(seed))
+	copy(u.k[:], sum[:16])
+	copy(u.opc[:], sum[16:])
 	u.hide()
 	return u
 }
 
 func (u usim) hide() {
-	secretsMu.Lock()
-	defer secretsMu.Unlock()
-	secrets[hex.EncodeToString(u.k[:])], secrets[hex.EncodeToString(u.opc[:])] = true, true
+	e2e.AddSecrets(hex.EncodeToString(u.k[:]), hex.EncodeToString(u.opc[:]))
 }
 
 func (u usim) keys() *api.AKA {
@@ -56,7 +56,7 @@ func (u usim) with(password string, change func(*phone.Config)) func(*phone.Conf
 // subscribeAKA stores a subscriber with a SIM and, if both is set, a password.
 func subscribeAKA(t testing.TB, c *localcluster.Cluster, user string, both bool) usim {
 	t.Helper()
-	u := newUSIM()
+	u := newUSIM(user)
 	s := subscriber(user)
 	if !both {
 		s.HA1 = api.Credentials{}
@@ -144,7 +144,7 @@ func TestSIMWithAnotherKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
 	u := subscribeAKA(t, c, "wrongk0000", false)
-	for name, key := range map[string]usim{"K": {newUSIM().k, u.opc}, "OPc": {u.k, newUSIM().opc}} {
+	for name, key := range map[string]usim{"K": {newUSIM("wrong").k, u.opc}, "OPc": {u.k, newUSIM("wrong").opc}} {
 		p := newPhone(t, c.Node("n1"), "wrongk0000", key.with("", nil))
 		err := p.Register(within(t, 20*time.Second))
 		var refused *phone.StatusError
@@ -173,7 +173,7 @@ func TestSubscriberWithASIMAndAPassword(t *testing.T) {
 		{"the SIM", u.with("", nil), true},
 		{"both", u.with(password, nil), true},
 		{"a wrong password", func(c *phone.Config) { c.Password = "guess" }, false},
-		{"the SIM of somebody else", newUSIM().with("", nil), false},
+		{"the SIM of somebody else", newUSIM("somebody else").with("", nil), false},
 	} {
 		p := newPhone(t, c.Node("n2"), "mixed0000", tt.change)
 		if err := p.Register(within(t, 20*time.Second)); (err == nil) != tt.ok {
@@ -219,7 +219,7 @@ func TestUSIMKeysAreStoredByTheCommandLine(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
 	n := c.Node("n3")
-	u := newUSIM()
+	u := newUSIM("typed0000")
 	k := u.keys()
 	impi := "typed0000@" + domain
 	stored := bellwether(t, "K="+k.K+"\nOPc="+k.OPc+"\n", "subscriber", "add", impi, "--aka-stdin", "--socket", n.AdminSocket())

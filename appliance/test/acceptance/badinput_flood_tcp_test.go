@@ -13,6 +13,7 @@ import (
 
 	"bellwether/appliance/lab/phone"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // overTCP makes the assault's caller a phone that speaks TCP.
@@ -45,7 +46,6 @@ func (s *assault) ended(t testing.TB, cause string) float64 {
 
 // Bad input (10,000 half-open TCP connections): from a hundred sources, each with the begin of a request and no more; the oldest give way, a phone on TCP registers and calls meanwhile.
 func TestBadInputHalfOpenConnections(t *testing.T) {
-	t.Parallel()
 	const connections = 10_000
 	files := syscall.Rlimit{Cur: connections + 5000, Max: connections + 5000}
 	var now syscall.Rlimit
@@ -98,7 +98,7 @@ func TestBadInputHalfOpenConnections(t *testing.T) {
 
 // Bad input (slow senders): three hundred connections that send a header byte by byte are closed after ten seconds; a phone on TCP registers and calls meanwhile.
 func TestBadInputSlowSenders(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // it mostly waits
 	const senders = 300
 	s := beset(t, "slow")
 	s.overTCP(t, "slow")
@@ -138,7 +138,6 @@ func TestBadInputSlowSenders(t *testing.T) {
 
 // Bad input (a flood of connections): one source that opens connections without end is limited and then banned; others connect.
 func TestBadInputConnectionFlood(t *testing.T) {
-	t.Parallel()
 	s := beset(t, "conns")
 	s.overTCP(t, "conns")
 	limited := s.refusals(t, "connection-limited")
@@ -161,14 +160,13 @@ func TestBadInputConnectionFlood(t *testing.T) {
 		t.Error(err)
 	}
 	other := dialWire(t, netip.AddrFrom4(soldier(90_001)), s.n.P())
-	if m := other.ask(t, text(other.request("OPTIONS", "sip:"+s.n.P().String(), "other"), ""), 10*time.Second); m == nil || m.status != 200 {
+	if m := other.ask(t, text(other.request("OPTIONS", "sip:"+s.n.P().String(), "other"), ""), soak.Timeout(10*time.Second)); m == nil || m.status != 200 {
 		t.Errorf("another one is answered %+v", m)
 	}
 }
 
 // Bad input (readers that do not read): connections that ping without end and never read the pongs are closed; what waits for them stays bounded.
 func TestBadInputReadersThatDoNotRead(t *testing.T) {
-	t.Parallel()
 	const readers = 50
 	s := beset(t, "deaf")
 	s.overTCP(t, "deaf")

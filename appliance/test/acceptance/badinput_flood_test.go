@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,21 +16,14 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/soak"
 )
 
 // growth is by how much a flood may make a process grow, in bytes: transactions
 // that end after 32 s, and what the collector lets pile up before it runs.
 const growth = 128 << 20
-
-// stormed is the cluster that the floods share, one after the other. What it
-// lets in is a tenth of what is usual, as the race detector makes it slow.
-var stormed = &common{name: "stormed", w: usual, alone: true, change: func(s *localcluster.Spec) {
-	s.Flood = []string{"per_source: 200", "per_phone: 200", "strangers: 200"}
-	s.Binary = withFewFiles()
-}}
-
-var stormMu sync.Mutex // one flood at a time
 
 // assault is a flood of node n1, and the phones that must not notice.
 type assault struct {
@@ -42,11 +34,15 @@ type assault struct {
 	before         map[string]int
 }
 
+// beset starts a cluster for a flood. What it lets in is a tenth of what is usual,
+// as the race detector makes it slow. Floods take all processors, so their tests
+// are not parallel.
 func beset(t *testing.T, prefix string) *assault {
 	t.Helper()
-	stormMu.Lock()
-	t.Cleanup(stormMu.Unlock)
-	c := stormed.use(t)
+	c := start(t, usual, func(s *localcluster.Spec) {
+		s.Flood = []string{"per_source: 200", "per_phone: 200", "strangers: 200"}
+		s.Binary = fewFiles(t)
+	})
 	s := &assault{c: c, n: c.Node("n1")}
 	users := subscribe(t, s.c, prefix, 2)
 	addr := freshNet()
@@ -66,11 +62,14 @@ func beset(t *testing.T, prefix string) *assault {
 // descriptors for each process: a front then has 6,000 connections at most,
 // 3,000 of strangers and 375 of one of them. The race detector bears no more than
 // 8,128 goroutines.
-func fewFiles() error {
-	return os.WriteFile(withFewFiles(), []byte("#!/bin/sh\nulimit -n 8000 && exec '"+binary+"' \"$@\"\n"), 0o700)
+func fewFiles(t testing.TB) (path string) {
+	t.Helper()
+	path = filepath.Join(shortDir(t), "few-files")
+	if err := os.WriteFile(path, []byte("#!/bin/sh\nulimit -n 8000 && exec '"+e2e.Binary(t)+"' \"$@\"\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
-
-func withFewFiles() string { return filepath.Join(tmp, "few-files") }
 
 // stand registers and calls while the flood lasts, then compares the memory of
 // n1's processes.
@@ -188,7 +187,6 @@ func (a *army) message(i int, method, user string) string {
 
 // Bad input (100,000 junk sources): each with a stranger's call, a guess at a user or plain junk; tables and memory stay as they are, a registered phone registers and calls meanwhile.
 func TestBadInputFloodOf100000Sources(t *testing.T) {
-	t.Parallel()
 	const sources = 100_000
 	s := beset(t, "junk")
 	a := s.army(t)
@@ -219,7 +217,6 @@ func TestBadInputFloodOf100000Sources(t *testing.T) {
 
 // Bad input (REGISTER flood without credentials): known and unknown users from thousands of sources; nobody is assigned and the cluster state does not change.
 func TestBadInputRegisterFlood(t *testing.T) {
-	t.Parallel()
 	s := beset(t, "regfl")
 	victims := subscribe(t, s.c, "victim", 500)
 	a := s.army(t)
@@ -241,7 +238,6 @@ func TestBadInputRegisterFlood(t *testing.T) {
 
 // Bad input (INVITE flood without credentials): in the names of registered and other users, from few and from many sources; the cluster state does not change, and the few are banned.
 func TestBadInputInviteFlood(t *testing.T) {
-	t.Parallel()
 	s := beset(t, "invfl")
 	a := s.army(t)
 	state := s.state(t)
@@ -270,7 +266,6 @@ func TestBadInputInviteFlood(t *testing.T) {
 
 // Bad input (a flood of invented dialogs): requests with made-up To tags and forged routing tokens, in the name of a registered user; he and others register and call meanwhile.
 func TestBadInputFloodOfInventedDialogs(t *testing.T) {
-	t.Parallel()
 	s := beset(t, "dlgfl")
 	a := s.army(t)
 	state := s.state(t)
@@ -338,7 +333,6 @@ func (s *assault) bans(t testing.TB, n *localcluster.Node) []api.Ban {
 
 // Bad input (a registered phone floods): its own flow is limited, a neighbour behind the same address goes on, and the phone itself is served again when it stops.
 func TestBadInputFloodOfARegisteredPhone(t *testing.T) {
-	t.Parallel()
 	s := beset(t, "phone")
 	users := subscribe(t, s.c, "mad", 2)
 	nat := freshNet()(1)
@@ -359,7 +353,7 @@ func TestBadInputFloodOfARegisteredPhone(t *testing.T) {
 	if s.refusals(t, "flow-limited") == 0 {
 		t.Error("the phone that flooded was not limited")
 	}
-	if m := mad.ask(t, text(mad.request("OPTIONS", "sip:"+s.n.P().String(), users[0]), ""), 20*time.Second); m == nil || m.status != 200 {
+	if m := mad.ask(t, text(mad.request("OPTIONS", "sip:"+s.n.P().String(), users[0]), ""), soak.Timeout(20*time.Second)); m == nil || m.status != 200 {
 		t.Errorf("afterwards it is answered %+v", m)
 	}
 	if list := s.bans(t, s.n); len(list) != 0 {
@@ -369,7 +363,7 @@ func TestBadInputFloodOfARegisteredPhone(t *testing.T) {
 
 // Bad input (bans by an operator): what bellwether ban adds holds on all nodes within a second, registered phones included, and so does its end; what is allowed is not limited.
 func TestBadInputBansHoldOnAllNodes(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // it sends no flood
 	s := beset(t, "banop")
 	user := subscribe(t, s.c, "outlaw", 1)[0]
 	addr := freshNet()

@@ -11,11 +11,8 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
-
-var besieged = &common{name: "besieged", w: alone}
-
-var siegeMu sync.Mutex // one siege at a time, or nobody knows whose memory it is
 
 // siege is a cluster of one node that is sent bad input, by strangers and by a
 // registered phone, while two others go on to talk.
@@ -24,12 +21,10 @@ type siege struct {
 	insider *wire
 }
 
+// besiege starts the cluster. A siege is a flood, so its test is not parallel.
 func besiege(t *testing.T, prefix string) *siege {
 	t.Helper()
-	t.Parallel()
-	siegeMu.Lock()
-	t.Cleanup(siegeMu.Unlock)
-	c := besieged.use(t)
+	c := start(t, alone, nil)
 	n := c.Nodes[0]
 	s := &siege{parties: partiesAt(t, c, n, n, prefix, "UDP", "UDP", func(m *sipmsg.Message) []int {
 		if m.Method() == "INVITE" {
@@ -40,6 +35,13 @@ func besiege(t *testing.T, prefix string) *siege {
 	s.insider = newWire(t, s.addr(3), n.P())
 	s.insider.register(t, subscribe(t, c, unique(prefix+"x", s.addr), 1)[0])
 	return s
+}
+
+// random is seeded by the wire's host and the number of its last request, so each
+// run sends the same.
+func (w *wire) random() *rand.Rand {
+	host := netip.MustParseAddrPort(w.local).Addr().As16()[15]
+	return rand.New(rand.NewPCG(uint64(host), uint64(w.number)))
 }
 
 // most is how much a process may grow by a siege: a registered phone that sends
@@ -132,7 +134,7 @@ func TestBadInputHeaderBombs(t *testing.T) {
 		w := newWire(t, s.addr(6), s.n.P())
 		begun := time.Now()
 		refused(t, w, kinds[i](w), 400)
-		if d := time.Since(begun); d > 2*time.Second {
+		if d := time.Since(begun); soak.Exceeds(d, 2*time.Second) {
 			t.Errorf("bomb %d takes %v", i, d)
 		}
 	}
@@ -202,21 +204,23 @@ func TestBadInputForgedTokens(t *testing.T) {
 	s := besiege(t, "forg")
 	genuine := s.insider.serviceRoute
 	user := strings.TrimSuffix(strings.TrimPrefix(forge(genuine), "<"), ";lr>")
-	route := func(r func() string) func(w *wire) string {
+	route := func(r func(*rand.Rand) string) func(w *wire) string {
 		return func(w *wire) string {
-			return text(append(w.request("MESSAGE", s.peer, "forg"), "Route: "+r()), "")
+			return text(append(w.request("MESSAGE", s.peer, "forg"), "Route: "+r(w.random())), "")
 		}
 	}
 	s.endure(t,
-		route(func() string { return forge(genuine) }),
-		route(func() string { return genuine }),
-		route(func() string { return fmt.Sprintf("<sip:%016x%016x@%s;lr>", rand.Uint64(), rand.Uint64(), s.n.P()) }),
-		route(func() string { return strings.Repeat(forge(genuine)+",", 50) + genuine }),
+		route(func(*rand.Rand) string { return forge(genuine) }),
+		route(func(*rand.Rand) string { return genuine }),
+		route(func(r *rand.Rand) string {
+			return fmt.Sprintf("<sip:%016x%016x@%s;lr>", r.Uint64(), r.Uint64(), s.n.P())
+		}),
+		route(func(*rand.Rand) string { return strings.Repeat(forge(genuine)+",", 50) + genuine }),
 		func(w *wire) string { return text(w.request("MESSAGE", user, "forg"), "") },
 		func(w *wire) string { // a response
 			l := w.request("MESSAGE", s.peer, "forg")
 			token := strings.TrimPrefix(user[:strings.IndexByte(user, '@')], "sip:")
-			l[0], l[1] = "SIP/2.0 200 OK", fmt.Sprintf("Via: SIP/2.0/UDP %s;branch=z9hG4bK%s.%x\r\nVia: SIP/2.0/UDP 192.0.2.1", w.to, token, rand.Uint64())
+			l[0], l[1] = "SIP/2.0 200 OK", fmt.Sprintf("Via: SIP/2.0/UDP %s;branch=z9hG4bK%s.%x\r\nVia: SIP/2.0/UDP 192.0.2.1", w.to, token, w.random().Uint64())
 			return text(l, "")
 		},
 	)
@@ -247,10 +251,10 @@ func TestBadInputRouteAndViaLoops(t *testing.T) {
 		request("INVITE", s.entry, routes(self)),
 		request("MESSAGE", "sip:x@"+s.n.P().String(), routes(self)),
 		request("MESSAGE", s.peer, func(w *wire, l []string) []string {
-			return append(l[:1:1], append([]string{fmt.Sprintf("Via: SIP/2.0/UDP %s;branch=z9hG4bKself%d", s.n.P(), rand.Uint64())}, l[1:]...)...)
+			return append(l[:1:1], append([]string{fmt.Sprintf("Via: SIP/2.0/UDP %s;branch=z9hG4bKself%d", s.n.P(), w.random().Uint64())}, l[1:]...)...)
 		}),
 		request("MESSAGE", s.peer, func(w *wire, l []string) []string {
-			l[1] = fmt.Sprintf("Via: SIP/2.0/UDP %s;branch=z9hG4bKself%d;rport", s.n.P(), rand.Uint64())
+			l[1] = fmt.Sprintf("Via: SIP/2.0/UDP %s;branch=z9hG4bKself%d;rport", s.n.P(), w.random().Uint64())
 			return append(l, slices.Repeat([]string{"Via: SIP/2.0/UDP " + s.n.P().String() + ";branch=z9hG4bKx"}, 90)...)
 		}),
 		request("REGISTER", "sip:"+domain, func(w *wire, l []string) []string { return append(l, "Route: "+strings.Repeat(self+",", 60)+self) }),
@@ -266,10 +270,10 @@ func TestBadInputRouteAndViaLoops(t *testing.T) {
 // identity that does is the sender's own.
 func TestBadInputSpoofedIdentity(t *testing.T) {
 	s := besiege(t, "spoof")
-	any := func(name string) string {
+	any := func(r *rand.Rand, name string) string {
 		b := []byte(name)
 		for i := range b {
-			if rand.IntN(2) == 0 && b[i] >= 'A' {
+			if r.IntN(2) == 0 && b[i] >= 'A' {
 				b[i] ^= 0x20
 			}
 		}
@@ -280,8 +284,9 @@ func TestBadInputSpoofedIdentity(t *testing.T) {
 		if w.serviceRoute != "" {
 			l = w.initial("MESSAGE", s.peer)
 		}
+		r := w.random()
 		for _, name := range []string{"P-Asserted-Identity", "P-Served-User", "P-Preferred-Identity", "P-Profile-Key"} {
-			l = append(l, any(name)+strings.Repeat(" ", rand.IntN(3))+": <sip:boss@"+domain+">", any(name)+":\r\n <sip:boss@"+domain+">")
+			l = append(l, any(r, name)+strings.Repeat(" ", r.IntN(3))+": <sip:boss@"+domain+">", any(r, name)+":\r\n <sip:boss@"+domain+">")
 		}
 		return text(l, "spoofed")
 	}

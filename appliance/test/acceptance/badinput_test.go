@@ -167,7 +167,6 @@ func forge(route string) string {
 // TestServiceGoesOnDuringAFlood sends what the network may send, as fast as the
 // node takes it, and registers and calls meanwhile. No process grows by it.
 func TestServiceGoesOnDuringAFlood(t *testing.T) {
-	t.Parallel()
 	const (
 		sources = 4
 		warmUp  = 1_000 // datagrams of each source

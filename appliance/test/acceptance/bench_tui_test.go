@@ -12,6 +12,7 @@ import (
 
 	"bellwether/appliance/cli/ptytest"
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 )
 
@@ -75,7 +76,7 @@ func BenchmarkTerminalUI(b *testing.B) {
 		alone := nodeFor(b, n, idle)
 		user, tty := ptytest.Open(b)
 		ptytest.Resize(b, tty, 120, 40)
-		cmd := exec.Command(binary, "tui", "--socket", n.AdminSocket())
+		cmd := exec.Command(e2e.Binary(b), "tui", "--socket", n.AdminSocket())
 		cmd.Env = append(os.Environ(), "TERM=xterm-256color", "LANG=C.UTF-8")
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
 		s := &seen{got: make(chan struct{}, 1)}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // survived proves that the core of a pair of phones goes on: somebody new
@@ -41,7 +42,7 @@ func (p *parties) survived(t *testing.T) {
 func (p *parties) variants(t *testing.T, method, uri string, at int, lines []string, statuses ...int) {
 	t.Helper()
 	s := p.stranger(t, 3)
-	patience := 3 * time.Second
+	patience := soak.Timeout(3 * time.Second)
 	if slices.Contains(statuses, 0) {
 		patience = 100 * time.Millisecond
 	}

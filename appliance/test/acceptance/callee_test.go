@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // callee answers what comes to a phone's wire, by a script, until the test
@@ -127,7 +128,7 @@ func (w *wire) reply(m *sipmsg.Message, status int) string {
 // take returns the next request of a method that came to the callee.
 func (c *callee) take(t testing.TB, method string) (m *sipmsg.Message, raw string) {
 	t.Helper()
-	end := time.After(20 * time.Second)
+	end := time.After(soak.Timeout(20 * time.Second))
 	for {
 		select {
 		case raw = <-c.requests:

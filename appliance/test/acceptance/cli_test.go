@@ -16,6 +16,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/cscf/digest"
 )
@@ -29,7 +30,7 @@ type ran struct {
 // bellwether runs the program under test to its end.
 func bellwether(t testing.TB, stdin string, args ...string) ran {
 	t.Helper()
-	cmd := exec.CommandContext(within(t, 30*time.Second), binary, args...)
+	cmd := exec.CommandContext(within(t, 30*time.Second), e2e.Binary(t), args...)
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	err := cmd.Run()
@@ -39,9 +40,11 @@ func bellwether(t testing.TB, stdin string, args ...string) ran {
 	}
 	r := ran{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
 	if r.code < 0 {
-		t.Fatalf("bellwether %s was still running after 30 s:\n%s%s", strings.Join(args, " "), r.out, r.err)
+		t.Fatalf("bellwether %s did not end:\n%s%s", strings.Join(args, " "), r.out, r.err)
 	}
-	complain(func(s string) (int, error) { t.Error(s); return 0, nil }, "the output of bellwether "+strings.Join(args, " "), r.out+r.err)
+	if err := e2e.Search("the output of bellwether "+strings.Join(args, " "), r.out+r.err); err != nil {
+		t.Error(err)
+	}
 	return r
 }
 

@@ -4,6 +4,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"bellwether/packaging/soak"
 )
 
 // RFC 5626 §5.3: a call to a phone whose connection ended fails at once; where
@@ -26,7 +28,7 @@ func TestConnectionThatEnded(t *testing.T) {
 	}
 	p.callee.w.conn.Close()
 	<-p.callee.closed
-	if d := request(480); d > 10*time.Second {
+	if d := request(480); soak.Exceeds(d, 10*time.Second) {
 		t.Errorf("the caller hears 480 after %v", d)
 	}
 

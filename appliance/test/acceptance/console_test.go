@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 )
 
@@ -36,7 +37,7 @@ func newPerson(t testing.TB, config string) person {
 		t.Fatal(err)
 	}
 	wrapper := fmt.Sprintf("#!/bin/sh\nexec %s -F none -i %s/alice -o IdentitiesOnly=yes -o BatchMode=yes -o LogLevel=ERROR -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=%s/known \"$@\"\n", ssh, p.dir, p.dir)
-	if err := errors.Join(os.WriteFile(filepath.Join(p.dir, "ssh"), []byte(wrapper), 0o700), os.Symlink(binary, filepath.Join(p.dir, "bellwether"))); err != nil {
+	if err := errors.Join(os.WriteFile(filepath.Join(p.dir, "ssh"), []byte(wrapper), 0o700), os.Symlink(e2e.Binary(t), filepath.Join(p.dir, "bellwether"))); err != nil {
 		t.Fatal(err)
 	}
 	if r := p.does(t, "ssh-keygen -q -t ed25519 -N '' -C alice -f alice"); r.code != 0 {

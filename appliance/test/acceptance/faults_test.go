@@ -17,6 +17,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/media/rtp"
+	"bellwether/packaging/soak"
 )
 
 // gone reports whether a process has ended, reaped or not.
@@ -212,7 +213,7 @@ func TestLeaderKilledDuringRegistrations(t *testing.T) {
 	wg.Wait()
 	var before, after time.Duration
 	for i, o := range outcomes {
-		if o.err != nil || o.took > limit {
+		if o.err != nil || soak.Exceeds(o.took, limit) {
 			t.Errorf("registration %d, begun %v after the leader's death: took %v, %v", i, o.began.Sub(killed), o.took, o.err)
 		}
 		if o.began.Add(o.took).Before(killed) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
@@ -21,31 +22,9 @@ import (
 // bare is a cluster of which only the configurations are written.
 func bare(t testing.TB, w workersOf) *localcluster.Cluster {
 	t.Helper()
-	if err := makeRoom(len(w)); err != nil {
-		t.Error(err)
-	}
-	spec := specOf(shortDir(t), w)
+	spec := specOf("", w)
 	spec.Bare = true
-	c, err := localcluster.Create(spec)
-	if err != nil {
-		t.Fatal(err)
-	}
-	logsMu.Lock()
-	for _, n := range c.Nodes {
-		logs = append(logs, n.LogFile())
-	}
-	logsMu.Unlock()
-	t.Cleanup(func() {
-		if err := c.Stop(); err != nil {
-			t.Error(err)
-		}
-		for _, n := range c.Nodes {
-			if t.Failed() {
-				t.Logf("end of the log of %s:\n%s", n.Name, n.LogTail(40))
-			}
-		}
-	})
-	return c
+	return e2e.Create(t, spec)
 }
 
 // does runs a command line that must work, and returns what it prints.

@@ -1,6 +1,7 @@
 package acceptance
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -35,7 +36,9 @@ func registerAgain(t testing.TB, phones []*phone.Phone) {
 	t.Helper()
 	for _, p := range phones {
 		eventually(t, 15*time.Second, func() string {
-			if err := p.Register(within(t, 4*time.Second)); err != nil {
+			attempt, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+			defer cancel()
+			if err := p.Register(attempt); err != nil {
 				return err.Error()
 			}
 			return ""
@@ -67,7 +70,9 @@ func TestALoneNodeGoesOn(t *testing.T) {
 		return ""
 	})
 	<-time.After(2 * time.Second) // every lease is over
-	if err := phones[0].Register(within(t, time.Second)); err == nil {
+	unanswered, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if err := phones[0].Register(unanswered); err == nil {
 		t.Fatal("it is served though nobody lets it")
 	}
 	if r := bellwether(t, "", "worker", "serve-alone", "p2", "--yes", "--socket", n1.AdminSocket()); r.code == 0 || !strings.Contains(r.err, "run this on node n2") {

@@ -6,6 +6,7 @@ import (
 
 	"bellwether/appliance/lab/bench"
 	"bellwether/appliance/lab/bench/relay"
+	"bellwether/appliance/test/e2e"
 )
 
 // TestBench loads real clusters for a second: everything that is offered is done
@@ -18,10 +19,8 @@ func TestBench(t *testing.T) {
 		{Kind: bench.Message, Nodes: 1, Isolation: "none", Users: 10},
 	} {
 		t.Run(string(o.Kind), func(t *testing.T) {
-			if err := makeRoom(atOnce); err != nil {
-				t.Error(err)
-			}
-			o.Binary, o.Rate, o.For, o.Host, o.Err = binary, rate, time.Second, freshNet(), t.Output()
+			e2e.Progress("%s", t.Name())
+			o.Binary, o.Rate, o.For, o.Host, o.Err = e2e.Binary(t), rate, time.Second, freshNet(), t.Output()
 			r, err := bench.Run(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)

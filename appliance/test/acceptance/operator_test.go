@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/soak"
 )
 
 // console is a terminal of tmux, with a shell in it.
@@ -79,7 +82,7 @@ func (c *console) sees(patterns ...string) []string {
 // and it is tried again as an operator would.
 func (c *console) moves(key, verb string) (worker, outage string) {
 	c.t.Helper()
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
+	for end := time.Now().Add(soak.Timeout(30 * time.Second)); time.Now().Before(end); {
 		c.press(key)
 		worker = c.sees(`─ worker `+verb+` (s\d) ─`, `▶\[ Cancel \]|wait until`)[1]
 		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`\(\d+ users, [1-9]\d* calls?\)`).MatchString(c.last) {
@@ -100,7 +103,7 @@ func (c *console) moves(key, verb string) (worker, outage string) {
 		c.press("Escape")
 		c.sees(`q quit`)
 	}
-	c.t.Fatalf("the %s of %s is not done within 30 s", verb, worker)
+	c.t.Fatalf("the %s of %s is not done in time", verb, worker)
 	return "", ""
 }
 
@@ -109,9 +112,7 @@ func (c *console) moves(key, verb string) (worker, outage string) {
 // users back, and the ladder of a call is written to files. Then the terminal is as
 // it was, and nothing is left.
 func TestAnOperatorsFirstHour(t *testing.T) {
-	if err := makeRoom(atOnce); err != nil { // the demo has a hundred phones
-		t.Error(err)
-	}
+	e2e.Progress("%s", t.Name())        // not parallel: the demo has a hundred phones
 	dir, err := os.MkdirTemp("", "bw-") // short: it holds unix sockets
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +126,7 @@ was=$(stty -g)
 code=$?
 [ "$(stty -g)" = "$was" ] && echo the terminal is set as before
 echo "ended with $code"
-exec cat`, dir, binary)
+exec cat`, dir, e2e.Binary(t))
 	if err := os.WriteFile(filepath.Join(dir, "work"), []byte(script), 0o600); err != nil {
 		t.Fatal(err)
 	}

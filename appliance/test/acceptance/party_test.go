@@ -11,6 +11,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // party is a registered phone that a test plays message by message. It keeps
@@ -124,7 +125,7 @@ func partyOf(t testing.TB, w *wire, user string, more ...string) *party {
 	w.user = user
 	p := w.listen(t)
 	resp := p.enrol(more...)
-	for end := time.Now().Add(5 * time.Second); resp.Status() == 401 && time.Now().Before(end); {
+	for end := time.Now().Add(soak.Timeout(5 * time.Second)); resp.Status() == 401 && time.Now().Before(end); {
 		<-time.After(100 * time.Millisecond) // a worker that has not heard of the subscriber yet
 		resp = p.enrol(more...)
 	}
@@ -238,7 +239,7 @@ func (p *party) within(d time.Duration, match func(*sipmsg.Message) bool) (arriv
 // take waits for a message that matches, and takes it.
 func (p *party) take(match func(*sipmsg.Message) bool) arrived {
 	p.t.Helper()
-	a, ok := p.within(30*time.Second, match)
+	a, ok := p.within(soak.Timeout(30*time.Second), match)
 	if !ok {
 		p.t.Fatalf("%s did not receive what it had to; it received %s", p.user, p.received())
 	}

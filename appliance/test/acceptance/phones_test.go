@@ -7,6 +7,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/packaging/soak"
 )
 
 // newPhone opens a built-in phone of a subscriber at a node.
@@ -27,8 +28,10 @@ func newPhone(t testing.TB, n *localcluster.Node, user string, change func(*phon
 	return p
 }
 
+// within returns a context for something that must happen. The limit is that of
+// soak.Timeout.
 func within(t testing.TB, d time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), d)
+	ctx, cancel := context.WithTimeout(context.Background(), soak.Timeout(d))
 	t.Cleanup(cancel)
 	return ctx
 }

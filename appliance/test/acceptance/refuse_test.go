@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/trust/identity"
 )
 
@@ -22,21 +23,13 @@ var alone = workersOf{"n1": {"p1", "i1", "s1"}}
 // shortDir is a temporary directory whose path is short enough for sockets.
 func shortDir(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp(tmp, "d-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
+	return e2e.Dir(t)
 }
 
 // written is a cluster whose files are written, and which never ran.
 func written(t testing.TB, w workersOf) *localcluster.Cluster {
 	t.Helper()
-	c, err := localcluster.Create(specOf(shortDir(t), w))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return e2e.Create(t, specOf("", w))
 }
 
 // configured returns a copy of a node's configuration file with replacements,

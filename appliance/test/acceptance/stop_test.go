@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"bellwether/packaging/soak"
 )
 
 // TestANodeThatStopsHandsOver stops a node in order, as its service manager does,
@@ -22,13 +24,16 @@ func TestANodeThatStopsHandsOver(t *testing.T) {
 
 	// From a phone of n1 to each of three users, ten a second.
 	ctx, cancel := context.WithCancel(t.Context())
-	var watch sync.WaitGroup
+	var watch, sending sync.WaitGroup
 	longest := make([]time.Duration, 3)
 	for i := range longest {
+		sending.Add(1)
 		watch.Go(func() {
+			sent := sync.OnceFunc(sending.Done)
+			defer sent()
 			last := time.Now()
 			for ctx.Err() == nil {
-				mctx, done := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+				mctx, done := context.WithTimeout(context.WithoutCancel(ctx), soak.Timeout(5*time.Second))
 				status, err := phones[0].Message(mctx, "sip:"+users[1+i]+"@"+domain, "probe")
 				done()
 				if err != nil || status != 200 {
@@ -36,18 +41,19 @@ func TestANodeThatStopsHandsOver(t *testing.T) {
 				}
 				longest[i] = max(longest[i], time.Since(last))
 				last = time.Now()
+				sent()
 				<-time.After(20 * time.Millisecond)
 			}
 		})
 	}
-	<-time.After(300 * time.Millisecond)
+	sending.Wait()
 	began := time.Now()
 	if err := n1.Stop(); err != nil {
 		t.Error(err)
 	}
 	t.Logf("it stopped after %v", time.Since(began))
 	took := servedBy(t, c.Node("n3"), map[string]string{"p1": "p2", "i1": "i2", "s1": "s2"})
-	if took > 500*time.Millisecond {
+	if soak.Exceeds(took, 500*time.Millisecond) {
 		t.Errorf("the partner serves %v after the node has stopped", took)
 	}
 	reachAll(t, phones, users, 2500*time.Millisecond)
@@ -55,7 +61,7 @@ func TestANodeThatStopsHandsOver(t *testing.T) {
 	watch.Wait()
 	t.Logf("messages took %v at most", longest)
 	for _, d := range longest { // a lost datagram costs T1
-		if d > time.Second {
+		if soak.Exceeds(d, time.Second) {
 			t.Errorf("a message took %v: as long as the end of a lease", d)
 		}
 	}

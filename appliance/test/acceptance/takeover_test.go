@@ -11,6 +11,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
+	"bellwether/packaging/soak"
 )
 
 // synced waits until every worker that keeps users has a standby that holds
@@ -66,7 +67,7 @@ func reachAll(t testing.TB, phones []*phone.Phone, users []string, limit time.Du
 			r, err := p.Call(within(t, limit+2*time.Second), "sip:"+to+"@"+domain, phone.CallOptions{Hold: 100 * time.Millisecond})
 			if err != nil || r.Status != 200 {
 				t.Errorf("call to %s: %+v, %v", to, r, err)
-			} else if took := time.Since(began); took > limit {
+			} else if took := time.Since(began); soak.Exceeds(took, limit) {
 				t.Errorf("call to %s took %v", to, took)
 			}
 		})
@@ -116,7 +117,7 @@ func TestAWorkerProcessStandsStill(t *testing.T) {
 	}
 	took := servedBy(t, c.Node("n3"), map[string]string{"p1": "p2", "s1": "s2"})
 	t.Logf("the partner serves after %v", took)
-	if took > 2500*time.Millisecond {
+	if soak.Exceeds(took, 2500*time.Millisecond) {
 		t.Errorf("the partner serves after %v", took)
 	}
 	reachAll(t, phones, users, 2500*time.Millisecond)
@@ -169,7 +170,7 @@ func TestWorkersGoOnWithoutAMajority(t *testing.T) {
 		}
 		return ""
 	})
-	<-time.After(2 * time.Second)
+	<-time.After(2 * time.Second) // longer than any lease
 	for range 3 {
 		reachAll(t, phones, users, 3*time.Second)
 		<-time.After(time.Second)
@@ -234,7 +235,7 @@ func TestAPlannedSwitchCostsNothing(t *testing.T) {
 				began := time.Now()
 				to := users[(i+1)%len(users)]
 				r, err := p.Call(within(t, 10*time.Second), "sip:"+to+"@"+domain, phone.CallOptions{Hold: 300 * time.Millisecond})
-				if took := time.Since(began); err != nil || r.Status != 200 || took > 3*time.Second {
+				if took := time.Since(began); err != nil || r.Status != 200 || soak.Exceeds(took, 3*time.Second) {
 					t.Errorf("call to %s after %v: %+v, %v", to, took, r, err)
 				}
 			}

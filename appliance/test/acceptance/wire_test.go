@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // wire is a UDP socket or a TCP connection of somebody who writes SIP, or
@@ -54,7 +55,7 @@ func newWireAt(t testing.TB, local, to netip.AddrPort) *wire {
 // dialWire opens a TCP connection from any port of an address.
 func dialWire(t testing.TB, local netip.Addr, to netip.AddrPort) *wire {
 	t.Helper()
-	d := net.Dialer{Timeout: 5 * time.Second, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(local, 0))}
+	d := net.Dialer{Timeout: soak.Timeout(5 * time.Second), LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(local, 0))}
 	c, err := d.Dial("tcp", to.String())
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"bellwether/appliance/test/e2e"
 )
 
 // The bed: a bridge in a namespace of its own, and on it a namespace for each
@@ -50,7 +52,7 @@ func within(name, line string) error { return sh("ip netns exec " + namespace(na
 // sockets must be in it.
 func TestMain(m *testing.M) {
 	if os.Getenv(inside) != "" {
-		os.Exit(runInside(m))
+		os.Exit(e2e.Main(m))
 	}
 	code, err := runInBed()
 	if err != nil {

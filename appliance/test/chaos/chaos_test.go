@@ -2,8 +2,6 @@ package chaos
 
 import (
 	"context"
-	"os"
-	"os/exec"
 	"testing"
 )
 
@@ -28,21 +26,6 @@ func TestEachFault(t *testing.T) {
 	})
 }
 
-// TestEachRareFault runs when CHAOS asks for more than the usual tests.
-func TestEachRareFault(t *testing.T) {
-	if _, long := chaosFor(t); !long {
-		return
-	}
-	b := start(t, small)
-	b.each(t, []named{
-		{"a front process stands still", func() fault { return b.freezeProcesses(1, "front") }},
-		{"the front process of the leader stands still", func() fault { return b.freezeProcesses(b.leader(), "front") }},
-		{"a node stands still", func() fault { return b.freezeProcesses(2, "") }},
-		{"a node is cut from the others", func() fault { return b.alone(0) }},
-		{"one is killed while the other takes over", func() fault { return b.inTurn(1, 2, false) }},
-	})
-}
-
 type named struct {
 	name string
 	make func() fault
@@ -57,34 +40,5 @@ func (b *bed) each(t *testing.T, all []named) {
 			}
 			b.suffer(f.make())
 		})
-	}
-}
-
-// TestTheDrillRehearsesAndRestores runs bellwether drill as an operator would,
-// when CHAOS asks for more than the usual tests.
-func TestTheDrillRehearsesAndRestores(t *testing.T) {
-	if _, long := chaosFor(t); !long {
-		return
-	}
-	b := start(t, small)
-	if err := b.whole(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	n := b.Nodes[0]
-	cmd := exec.CommandContext(t.Context(), binary, "drill", "-c", n.ConfigFile(), "--yes", "--json")
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
-	t.Logf("%s", out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	subscribers, err := n.Admin.Status(t.Context())
-	if err != nil || subscribers.Subscribers != small.users {
-		t.Errorf("%d subscribers are left, %v", subscribers.Subscribers, err)
-	}
-	for _, w := range subscribers.Workers {
-		if w.Serving != w.ID {
-			t.Errorf("the group of %s is left with %s", w.ID, w.Serving)
-		}
 	}
 }

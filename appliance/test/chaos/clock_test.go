@@ -14,11 +14,34 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
 )
+
+var settable struct {
+	sync.Once
+	binary string
+	err    error
+}
+
+// settableClockBinary returns the program with a settable clock, built at the first call.
+func settableClockBinary(t testing.TB) string {
+	t.Helper()
+	settable.Do(func() {
+		var flag string
+		if flag, settable.err = settableClock(e2e.Dir(t)); settable.err == nil {
+			settable.binary, settable.err = e2e.Build(flag)
+		}
+	})
+	if settable.err != nil {
+		t.Fatalf("make the clock of the program settable: %v", settable.err)
+	}
+	return settable.binary
+}
 
 // settableClock returns the flag that builds a program whose time of day is ahead by
 // the seconds in its variable time.ahead. No namespace has a time of day of its own.
@@ -44,7 +67,7 @@ func settableClock(dir string) (flag string, err error) {
 }
 
 // setClock makes the time of day of running processes wrong by so much.
-func setClock(pids []int, by time.Duration) error {
+func setClock(binary string, pids []int, by time.Duration) error {
 	program, err := elf.Open(binary)
 	if err != nil {
 		return err
@@ -89,7 +112,7 @@ func (b *bed) jumpClock(i int, by time.Duration) fault {
 	n := b.Nodes[i]
 	set := func(by time.Duration) func(context.Context) error {
 		return func(ctx context.Context) error {
-			if err := setClock(n.Processes(""), by); err != nil {
+			if err := setClock(b.Spec.Binary, n.Processes(""), by); err != nil {
 				return err
 			}
 			return clockIsOff(ctx, n, by)
@@ -100,20 +123,5 @@ func (b *bed) jumpClock(i int, by time.Duration) fault {
 		name:  fmt.Sprintf("clock of %s by %v", n.Name, by),
 		parts: []part{{"jumps", set(by)}, {"set right", set(0)}},
 		heal:  set(0),
-	}
-}
-
-// TestEachJumpOfAClock runs when CHAOS asks for more than the usual tests. Registrations
-// end at a time of day, here in two hours: a clock that jumps past it ends them.
-func TestEachJumpOfAClock(t *testing.T) {
-	if !asked() {
-		return
-	}
-	b := start(t, small)
-	for _, by := range []time.Duration{10 * time.Minute, -10 * time.Minute} {
-		b.each(t, []named{
-			{fmt.Sprint("the leader's by ", by), func() fault { return b.jumpClock(b.leader(), by) }},
-			{fmt.Sprint("a follower's by ", by), func() fault { return b.jumpClock(b.follower(), by) }},
-		})
 	}
 }

@@ -2,11 +2,9 @@ package chaos
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,61 +12,24 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/digest"
+	"bellwether/packaging/soak"
 )
 
 const (
 	domain   = "chaos.test"
-	password = "pa55word"
-	upWithin = 30 * time.Second
+	password = e2e.Password
 	// settleWithin is how long the cluster may take to be whole again after a
 	// fault: a process restarts, and the pair is in sync.
 	settleWithin = 2 * time.Minute
+	// backWithin is how long a process may take to be started again.
+	backWithin = 20 * time.Second
 )
 
-var (
-	binary string // the program under test, built with the race detector
-	tmp    string
-	logs   []string // of every node that ran
-)
-
-func runInside(m *testing.M) (code int) {
-	var err error
-	if tmp, err = os.MkdirTemp("", "bw-chaos-"); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(tmp)
-	os.Setenv("GORACE", "atexit_sleep_ms=0")
-	binary = filepath.Join(tmp, "bellwether")
-	args := []string{"build", "-race", "-o", binary, "bellwether/appliance/cmd/bellwether"}
-	flag.Parse()
-	if asked() { // figures are those of a program without the race detector
-		if args[1], err = settableClock(tmp); err != nil {
-			fmt.Fprintln(os.Stderr, "make the clock of the program settable:", err)
-			return 1
-		}
-	}
-	build := exec.Command("go", args...)
-	build.Stdout, build.Stderr = os.Stderr, os.Stderr
-	if err := build.Run(); err != nil {
-		fmt.Fprintln(os.Stderr, "build the program under test:", err)
-		return 1
-	}
-	code = m.Run()
-	for _, f := range logs {
-		b, _ := os.ReadFile(f)
-		for _, bad := range []string{"DATA RACE", "panic:", "fatal error:", password} {
-			if at := strings.Index(string(b), bad); at >= 0 {
-				fmt.Fprintf(os.Stderr, "%s in %s:\n%.4000s\n", bad, f, b[max(0, at-200):])
-				code = 1
-			}
-		}
-	}
-	return code
-}
+var upWithin = soak.Timeout(30 * time.Second)
 
 // bed is a cluster with its crowd.
 type bed struct {
@@ -83,14 +44,29 @@ type size struct{ users, calls, ringing int }
 
 var small = size{users: 48, calls: 8, ringing: 5}
 
+// requested reports whether make chaos has asked for a run and its figures.
+func requested() bool { return os.Getenv("CHAOS") != "" || os.Getenv("CHAOS_FAULTS") != "" }
+
 // start runs a cluster of three nodes whose phones are registered. Each of the
 // folders of a node's data directory is on a small disk of its own.
 func start(t testing.TB, s size, disks ...string) *bed {
 	t.Helper()
-	dir, err := os.MkdirTemp(tmp, "cluster-")
-	if err != nil {
-		t.Fatal(err)
+	if requested() {
+		return startFull(t, s, disks...)
 	}
+	return launch(t, e2e.Binary(t), false, s, disks)
+}
+
+// startFull is start for every kind of fault: disks can stall, and the program has a
+// settable clock and no race detector, so that its figures are the real ones.
+func startFull(t testing.TB, s size, disks ...string) *bed {
+	t.Helper()
+	return launch(t, settableClockBinary(t), true, s, disks)
+}
+
+func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *bed {
+	t.Helper()
+	dir := e2e.Dir(t)
 	spec := localcluster.Spec{
 		Dir: dir, Binary: binary, Domain: domain,
 		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
@@ -108,7 +84,7 @@ func start(t testing.TB, s size, disks ...string) *bed {
 		proxies = append(proxies, netip.AddrPortFrom(address(serviceAt+n), spec.PortP))
 		for _, d := range disks {
 			folder := filepath.Join(dir, nodeName(i), "data", d)
-			if err := mount(folder, asked()); err != nil {
+			if err := mount(folder, stalls); err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { // the nodes have ended by then; what is mounted cannot be removed
@@ -118,22 +94,15 @@ func start(t testing.TB, s size, disks ...string) *bed {
 			})
 		}
 	}
-	c, err := localcluster.Create(spec)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &bed{TB: t, Cluster: c, verdicts: map[string][]crowd.Verdict{}}
-	for _, n := range c.Nodes {
-		logs = append(logs, n.LogFile())
-		if err := forgetServices(n); err != nil {
-			t.Fatal(err)
+	var c *localcluster.Cluster
+	t.Cleanup(func() { // the nodes have ended by then
+		if c == nil {
+			return
 		}
-	}
-	t.Cleanup(func() {
-		if err := c.Stop(); err != nil {
-			t.Error(err)
+		failed := t.Failed()
+		if oneServer(t, c.Nodes); !failed {
+			e2e.PrintLogs(t, c)
 		}
-		oneServer(t, c.Nodes)
 		for _, n := range c.Nodes {
 			if dir := os.Getenv("CHAOS_LOGS"); dir != "" {
 				b, _ := os.ReadFile(n.LogFile())
@@ -141,11 +110,15 @@ func start(t testing.TB, s size, disks ...string) *bed {
 					t.Error(err)
 				}
 			}
-			if t.Failed() {
-				t.Logf("end of the log of %s:\n%s", n.Name, n.LogTail(40))
-			}
 		}
 	})
+	c = e2e.Create(t, spec)
+	b := &bed{TB: t, Cluster: c, verdicts: map[string][]crowd.Verdict{}}
+	for _, n := range c.Nodes {
+		if err := forgetServices(n); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -174,9 +147,10 @@ func start(t testing.TB, s size, disks ...string) *bed {
 	if method := os.Getenv("CHAOS_METHOD"); method != "" {
 		b.route(method)
 	}
+	var err error
 	b.crowd, err = crowd.Open(crowd.Config{
 		Domain: domain, Password: password, Users: users, Proxies: proxies, Local: address(phonesAt),
-		Calls: s.calls, Ringing: s.ringing,
+		Calls: s.calls, Ringing: s.ringing, AllowSlowCalls: !soak.Enabled,
 		Pace: 100 * time.Millisecond, // more would keep two processors busy, with the race detector
 	})
 	if err != nil {
@@ -254,6 +228,7 @@ func (b *bed) within(t *testing.T, name string, f func()) {
 		outer := b.TB
 		defer func() { b.TB = outer }()
 		b.TB = t
+		defer e2e.PrintLogs(t, b.Cluster) // before later faults fill them
 		f()
 	})
 }
@@ -277,6 +252,7 @@ func (b *bed) suffer(f fault) (lost bool) {
 	}()
 	for _, p := range f.parts {
 		name := strings.TrimSpace(f.name + " " + p.name)
+		e2e.Progress("    %s", name)
 		if err := b.crowd.Prepare(ctx); err != nil {
 			b.Errorf("before %s: %v", name, err)
 			return true

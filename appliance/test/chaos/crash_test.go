@@ -1,3 +1,5 @@
+//go:build soak
+
 package chaos
 
 import (
@@ -11,9 +13,6 @@ import (
 
 	"bellwether/controller/api"
 )
-
-// backWithin is how long a process may take to be started again.
-const backWithin = 20 * time.Second
 
 // again waits until a node has another process of a kind than those.
 func (b *bed) again(ctx context.Context, i int, kind string, than []int) ([]int, error) {
@@ -168,12 +167,9 @@ func (b *bed) givenBack(i int) fault {
 	return f
 }
 
-// TestEachCrashInBetween runs when CHAOS asks for more than the usual tests.
+// TestEachCrashInBetween kills a process while a takeover or a catch-up is in progress.
 func TestEachCrashInBetween(t *testing.T) {
-	if _, long := chaosFor(t); !long {
-		return
-	}
-	b := start(t, small)
+	b := startFull(t, small)
 	b.each(t, []named{
 		{"a worker process is killed while it catches up", func() fault { return b.killAgain(0, 0, 30*time.Millisecond, 120*time.Millisecond) }},
 		{"one is killed with the other", func() fault { return b.killBoth(0, 1, 0) }},

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
-	"testing"
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
@@ -147,21 +146,4 @@ func (b *bed) noticed(ctx context.Context, n *localcluster.Node) error {
 		}
 	}
 	return err
-}
-
-// TestEachFaultOfADisk runs when CHAOS asks for more than the usual tests.
-func TestEachFaultOfADisk(t *testing.T) {
-	if _, long := chaosFor(t); !long {
-		return
-	}
-	b := start(t, small, journal, raftLog)
-	b.each(t, []named{
-		{"the journal stalls", func() fault { return b.stallDisk(0, journal) }},
-		{"the journal of another node stalls", func() fault { return b.stallDisk(1, journal) }},
-		{"the journal finds no room", func() fault { return b.fillDisk(1, journal) }},
-		{"the log of a follower stalls", func() fault { return b.stallDisk(b.follower(), raftLog) }},
-		{"the log of the leader stalls", func() fault { return b.stallDisk(b.leader(), raftLog) }},
-		{"the log of a follower finds no room", func() fault { return b.fillDisk(b.follower(), raftLog) }},
-		{"the log of the leader finds no room", func() fault { return b.fillDisk(b.leader(), raftLog) }},
-	})
 }

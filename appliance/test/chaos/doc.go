@@ -4,10 +4,12 @@
 //
 // It holds only tests. They need root. The bed is made when the tests begin and
 // removed when they end; one that a killed run left behind is removed by the
-// next run. What is broken, and in which order, comes from a seed that is
-// printed: CHAOS_SEED=n repeats it. CHAOS=10m makes the random part last so long,
-// CHAOS_FAULTS=100 makes it count instead, and either adds the faults that cost
-// most time. The random part ends with a report, in JSON: what was lost, and the
+// next run. Without the build tag soak they inject fixed faults and judge only the
+// outcome. The tag adds the faults that cost most time, bounds on elapsed time, and
+// random faults from a seed that is printed: CHAOS_SEED=n repeats it. CHAOS=10m makes
+// the random part last so long, CHAOS_FAULTS=100 makes it count instead, and with
+// either no cluster has the race detector.
+// The random part ends with a report, in JSON: what was lost, and the
 // outages, by kind of fault. CHAOS_METHOD=two has all workers route by method two.
 // CHAOS_LOGS=dir keeps the logs of the nodes there.
 //

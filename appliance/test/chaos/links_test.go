@@ -34,26 +34,14 @@ func (b *bed) cuts() (all []named) {
 }
 
 // TestEachCutLink cuts each link, in each direction and in both, while all
-// nodes are there: calls go on, and nothing is taken over. With CHAOS each node
-// leads once meanwhile, and the mending is judged, too; without it the links are
-// cut one after the other.
+// nodes are there: calls go on, and nothing is taken over. The links are cut one
+// after the other.
 func TestEachCutLink(t *testing.T) {
-	_, long := chaosFor(t)
 	b := start(t, small)
-	if !long {
-		cutOnly := func(f fault) fault { f.parts = f.parts[:1]; return f }
-		b.cutEach(t, cutOnly)
-		b.route(state.MethodTwo) // whose datagrams cannot go round
-		b.within(t, "by method two", func() { b.suffer(cutOnly(b.oneWay(0, 1))) })
-		return
-	}
-	for _, n := range b.Nodes {
-		b.within(t, n.Name+" leads", func() {
-			b.lead(n.Name)
-			b.cutEach(b.TB.(*testing.T), func(f fault) fault { return f })
-			b.within(b.TB.(*testing.T), "a link comes and goes", func() { b.suffer(b.flapping(0, 1)) })
-		})
-	}
+	cutOnly := func(f fault) fault { f.parts = f.parts[:1]; return f }
+	b.cutEach(t, cutOnly)
+	b.route(state.MethodTwo) // whose datagrams cannot go round
+	b.within(t, "by method two", func() { b.suffer(cutOnly(b.oneWay(0, 1))) })
 }
 
 func (b *bed) cutEach(t *testing.T, judged func(fault) fault) {

@@ -1,3 +1,5 @@
+//go:build soak
+
 package chaos
 
 import (
@@ -9,28 +11,26 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/test/e2e"
 )
 
 // shortly is how long the random part lasts without CHAOS.
 const shortly = 45 * time.Second
 
-// large is what is at stake in a run that is asked for by CHAOS.
+// large is what is at stake in TestRandomFaults.
 var large = size{users: 100, calls: 20, ringing: 10}
 
-// asked reports whether more was asked for than the usual tests.
-func asked() bool { return os.Getenv("CHAOS") != "" || os.Getenv("CHAOS_FAULTS") != "" }
-
-// chaosFor is how long random faults go on, and whether that was asked for.
-func chaosFor(t *testing.T) (time.Duration, bool) {
+// chaosFor is how long random faults go on.
+func chaosFor(t *testing.T) time.Duration {
 	s := os.Getenv("CHAOS")
 	if s == "" {
-		return shortly, asked()
+		return shortly
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil {
 		t.Fatalf("CHAOS is %q, want a time such as 10m", s)
 	}
-	return d, true
+	return d
 }
 
 // number reads a number that the environment may ask for.
@@ -58,20 +58,24 @@ type report struct {
 // TestRandomFaults breaks one thing after the other, each when the cluster is
 // whole again: for a time, or as many as CHAOS_FAULTS says.
 func TestRandomFaults(t *testing.T) {
-	d, long := chaosFor(t)
+	d, wanted := chaosFor(t), int(number(t, "CHAOS_FAULTS", 0))
+	b := startFull(t, large, journal, raftLog)
+	b.atRandom(t, append(b.processFaults(), b.nodeFaults()...), d, wanted)
+}
+
+// TestRandomFaultsOfProcesses is for the race detector: fewer phones and milder faults.
+func TestRandomFaultsOfProcesses(t *testing.T) {
+	b := start(t, small)
+	b.atRandom(t, b.processFaults(), shortly, 0)
+}
+
+// atRandom draws as many faults as are wanted, or for 0 draws them for the time d.
+func (b *bed) atRandom(t *testing.T, faults []func(r *rand.Rand) fault, d time.Duration, wanted int) {
 	r := report{Seed: number(t, "CHAOS_SEED", rand.Uint64()), Kinds: map[string]crowd.Figures{}}
 	t.Logf("CHAOS_SEED=%d", r.Seed)
+	e2e.Progress("    CHAOS_SEED=%d", r.Seed)
 	random := rand.New(rand.NewPCG(r.Seed, 0))
-	var b *bed
-	var faults []func(r *rand.Rand) fault
-	if long {
-		b = start(t, large, journal, raftLog)
-		faults = append(b.processFaults(), b.nodeFaults()...)
-	} else {
-		b = start(t, small)
-		faults = b.processFaults()
-	}
-	row, wanted, until := 0, int(number(t, "CHAOS_FAULTS", 0)), time.Now().Add(d)
+	row, until := 0, time.Now().Add(d)
 	for n := 1; n <= wanted || wanted == 0 && time.Now().Before(until); n++ {
 		f := faults[random.IntN(len(faults))](random)
 		t.Logf("fault %d: %s", n, f.name)

@@ -1,3 +1,5 @@
+//go:build soak
+
 package chaos
 
 import (
@@ -131,13 +133,9 @@ func (r *sipp) figures() (made, good int, err error) {
 }
 
 // TestACallGeneratorNoticesNothing lets sipp register and call at a rate, as
-// subscribers who know nothing but MD5, while things break. It runs when CHAOS
-// asks for more than the usual tests.
+// subscribers who know nothing but MD5, while things break.
 func TestACallGeneratorNoticesNothing(t *testing.T) {
-	if _, long := chaosFor(t); !long {
-		return
-	}
-	b := start(t, small)
+	b := startFull(t, small)
 	const callerPort, calleePort, registrarPort, registrants = 5090, 5091, 5092, 20
 	users := []string{"sippcaller", "sippcallee"}
 	for i := range registrants {

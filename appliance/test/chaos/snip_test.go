@@ -117,16 +117,7 @@ func (b *bed) snipPair(i, j int) fault {
 	return b.snip("pair link", fmt.Sprintf("links of the workers of %s and %s", nodeName(i), nodeName(j)), link{i, j}, link{j, i})
 }
 
-// TestEachLinkOfAWorker cuts only the first unless CHAOS asks for more.
 func TestEachLinkOfAWorker(t *testing.T) {
 	b := start(t, small)
-	all := []named{
-		{"a worker process is cut from a front", func() fault { return b.snipLink(0, 1) }},
-		{"a worker process is cut from the leader", func() fault { return b.snipLink(b.follower(), b.leader()) }},
-		{"the workers of two nodes are cut from each other", func() fault { return b.snipPair(1, 2) }},
-	}
-	if !asked() {
-		all = all[:1]
-	}
-	b.each(t, all)
+	b.each(t, []named{{"a worker process is cut from a front", func() fault { return b.snipLink(0, 1) }}})
 }

@@ -1,3 +1,5 @@
+//go:build soak
+
 package chaos
 
 import (
@@ -15,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"bellwether/appliance/test/e2e"
 )
 
 // capture is what a node puts on its wire with a source address.
@@ -25,7 +29,7 @@ type capture struct {
 
 // watch begins a capture: outside of the node, at its port of the bridge.
 func (b *bed) watch(i int, from netip.Addr) (*capture, error) {
-	c := &capture{file: filepath.Join(tmp, fmt.Sprintf("%s-%d.pcap", nodeName(i), time.Now().UnixNano()))}
+	c := &capture{file: filepath.Join(e2e.Dir(b), fmt.Sprintf("%s-%d.pcap", nodeName(i), time.Now().UnixNano()))}
 	c.cmd = exec.Command("ip", "netns", "exec", namespace("bridge"), "tcpdump", "-Z", "root", "-i", nodeName(i), "-Q", "in", "-nn", "-U", "-w", c.file,
 		fmt.Sprintf("src host %v and (udp or tcp[tcpflags] & tcp-push != 0)", from))
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -149,12 +153,9 @@ func (b *bed) thawed(i int) fault {
 	return f
 }
 
-// TestAThawedNodeIsSilent runs when CHAOS asks for more than the usual tests.
+// TestAThawedNodeIsSilent wants no packet from an address that has moved meanwhile.
 func TestAThawedNodeIsSilent(t *testing.T) {
-	if _, long := chaosFor(t); !long {
-		return
-	}
-	b := start(t, small)
+	b := startFull(t, small)
 	b.each(t, []named{
 		{"a follower", func() fault { return b.thawed(b.follower()) }},
 		{"the leader", func() fault { return b.thawed(b.leader()) }},
