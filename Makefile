@@ -38,8 +38,8 @@ demo: build ## run a cluster of three nodes with calling phones, on this machine
 E2E := $(filter-out $(addprefix appliance/test/,e2e installed repo),$(patsubst %/,%,$(wildcard appliance/test/*/)))
 # These also have unit tests, so their test programs keep the race detector.
 LAB := appliance/lab/demo appliance/lab/drill
-# Unit tests with real Raft or real nodes, which must not run beside the compiler.
-RAFT := appliance/node appliance/node/frontproc controller/consensus
+# Unit tests with real Raft or short timers on real sockets, which must not run beside the compiler.
+REALTIME := appliance/node appliance/node/frontproc appliance/trust/joining controller/consensus controller/front controller/mesh
 # The other packages that have a part under the build tag soak.
 SOAK = $(filter-out $(E2E) $(LAB),$(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*_test.go' 'bellwether/packaging/soak"|^//go:build soak' $(FOLDERS))))))
 
@@ -57,9 +57,9 @@ test-allocations: have-go
 
 test-race: have-go ## run the unit tests of PKG with the race detector
 	@export CGO_ENABLED=1; failed=; \
-	others="$(filter-out $(addprefix bellwether/,$(E2E) $(LAB) $(RAFT)),$(shell $(GO) list $(PKG)))"; raft="$(call packages,$(RAFT))"; \
+	others="$(filter-out $(addprefix bellwether/,$(E2E) $(LAB) $(REALTIME)),$(shell $(GO) list $(PKG)))"; realtime="$(call packages,$(REALTIME))"; \
 	test -z "$$others" || { echo "== unit tests"; $(GO) test -race -timeout 10m $(TESTFLAGS) $$others; } || failed=1; \
-	test -z "$$raft" || { echo "== unit tests with real Raft, one package at a time"; $(GO) test -race -timeout 10m -p 1 $(TESTFLAGS) $$raft; } || failed=1; \
+	test -z "$$realtime" || { echo "== unit tests in real time, one package at a time"; $(GO) test -race -timeout 10m -p 1 $(TESTFLAGS) $$realtime; } || failed=1; \
 	test -z "$$failed"
 
 # After sync the nodes do not wait for the disk to write what the compiler left.

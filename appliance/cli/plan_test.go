@@ -10,6 +10,7 @@ import (
 
 	"bellwether/appliance/cli/ptytest"
 	"bellwether/controller/api"
+	"bellwether/packaging/soak"
 )
 
 // planned is a cluster that plans a failover of p1, and what was asked to be carried out.
@@ -124,7 +125,7 @@ func TestAPlanIsShownFirstAndDoneAfterAYes(t *testing.T) {
 		src.Ran = func(api.PlanRun) (api.PlanResult, error) {
 			select {
 			case <-out.there:
-			case <-time.After(10 * time.Second):
+			case <-time.After(soak.Timeout(10 * time.Second)):
 				return api.PlanResult{}, errors.New("the steps are not printed")
 			}
 			return api.PlanResult{Result: api.Stopped, Error: "no", OutageMS: 8, Steps: []api.StepResult{

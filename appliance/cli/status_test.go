@@ -3,7 +3,6 @@ package cli
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -151,8 +150,8 @@ func large() *admintest.Source {
 	}
 	for n := range 3 {
 		to := fmt.Sprintf("sip:somebody-%d@example.test", n)
-		src.CallList = append(src.CallList, api.Call{CallID: rand.Text(), From: src.Registered[0].Identity, To: to, State: "confirmed", Started: at(n), POrig: "p1", SOrig: "s1", I: "i1", STerm: "s1", PTerm: "p1"})
-		src.Records = append(src.Records, api.CallRecord{CallID: rand.Text(), From: src.Registered[0].Identity, To: to, Start: at(n), Status: 200, Outcome: "answered", EndedBy: "callee", Workers: []string{"s1", "s2"}})
+		src.CallList = append(src.CallList, api.Call{CallID: fmt.Sprintf("%026d", n), From: src.Registered[0].Identity, To: to, State: "confirmed", Started: at(n), POrig: "p1", SOrig: "s1", I: "i1", STerm: "s1", PTerm: "p1"})
+		src.Records = append(src.Records, api.CallRecord{CallID: fmt.Sprintf("%026d", 10+n), From: src.Registered[0].Identity, To: to, Start: at(n), Status: 200, Outcome: "answered", EndedBy: "callee", Workers: []string{"s1", "s2"}})
 		src.AuditTrail.Entries = append(src.AuditTrail.Entries, api.AuditEntry{Seq: 1, At: at(n), Who: "root@n1", What: "worker drain", Target: "p1", Detail: strings.Repeat("moves users ", 9), Result: "done"})
 	}
 	return src

@@ -29,9 +29,10 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/link"
 	"bellwether/controller/rpc"
+	"bellwether/packaging/soak"
 )
 
-const within = 15 * time.Second // for anything that must happen
+var within = soak.Timeout(15 * time.Second) // for anything that must happen
 
 // TestMain is also the program that the supervisor starts.
 func TestMain(m *testing.M) {

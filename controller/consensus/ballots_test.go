@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/soak"
 )
 
 // slowVotes is a disk on which each write of a term or a vote takes a time. That
@@ -97,7 +98,7 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 				// and not only because no ballot follows, which would take twice as long.
 				began := time.Now()
 				eventually(t, func() bool { return m.raft.ReloadableConfig().ElectionTimeout == electionTimeout })
-				if took := time.Since(began); took > rpcTimeout {
+				if took := time.Since(began); soak.Exceeds(took, rpcTimeout) {
 					t.Errorf("the ballots of %s stay long for %v", m.cfg.Node, took)
 				}
 			}

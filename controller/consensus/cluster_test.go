@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/controller/state"
+	"bellwether/packaging/soak"
 )
 
 func TestMain(m *testing.M) {
@@ -156,7 +157,7 @@ func (c *cluster) stop() {
 }
 
 func (c *cluster) ctx() context.Context {
-	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(c.t.Context(), soak.Timeout(20*time.Second))
 	c.t.Cleanup(cancel)
 	return ctx
 }
@@ -203,7 +204,7 @@ func eventually(t testing.TB, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	timeout := time.After(20 * time.Second)
+	timeout := time.After(soak.Timeout(20 * time.Second))
 	for !ok() {
 		select {
 		case <-tick.C:

@@ -7,12 +7,14 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/soak"
 )
 
 // asked is an operation on the assignment of one user.
@@ -94,14 +96,14 @@ var partitions = []string{
 func TestAssignmentsAreLinearizableUnderPartitions(t *testing.T) {
 	t.Parallel()
 	var net partition
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := soak.Seed(t)
 	c := newCluster(t, 3, func(cfg *Config) { cfg.electionTimeout, cfg.cut = electionTimeout, net.cut(cfg.Node) })
 	groups := c.populate(3)
-	ctx, cancel := context.WithTimeout(c.ctx(), 4*time.Second)
+	ctx, cancel := context.WithCancel(c.ctx())
 	defer cancel()
 	var mu sync.Mutex
 	var history []porcupine.Operation
+	var ended atomic.Int64
 	began := time.Now()
 	var wg sync.WaitGroup
 	for client := range 6 {
@@ -128,6 +130,8 @@ func TestAssignmentsAreLinearizableUnderPartitions(t *testing.T) {
 						t.Errorf("%+v is refused: %v", in, err)
 					}
 					out, op.Return = told{unknown: true}, int64(time.Hour)
+				} else {
+					ended.Add(1)
 				}
 				op.Output = out
 				mu.Lock()
@@ -137,13 +141,15 @@ func TestAssignmentsAreLinearizableUnderPartitions(t *testing.T) {
 		})
 	}
 	rnd := rand.New(rand.NewPCG(seed, 99))
-	for ctx.Err() == nil {
+	// A slow machine gets more than four seconds for its operations, except under soak.
+	for ctx.Err() == nil && (time.Since(began) < 4*time.Second || !soak.Enabled && ended.Load() < 100) {
 		net.set(strings.Fields(partitions[rnd.IntN(len(partitions))])...)
 		select {
 		case <-ctx.Done():
 		case <-time.After(200*time.Millisecond + time.Duration(rnd.Int64N(int64(500*time.Millisecond)))):
 		}
 	}
+	cancel()
 	net.set()
 	wg.Wait()
 	unknown := 0
@@ -157,7 +163,7 @@ func TestAssignmentsAreLinearizableUnderPartitions(t *testing.T) {
 	if len(history)-unknown < 100 {
 		t.Errorf("only %d operations ended", len(history)-unknown)
 	}
-	if result := porcupine.CheckOperationsTimeout(table, history, 30*time.Second); result != porcupine.Ok {
+	if result := porcupine.CheckOperationsTimeout(table, history, soak.Timeout(30*time.Second)); result != porcupine.Ok {
 		t.Errorf("seed %d: the history is %v", seed, result)
 	}
 	// All copies are the same in the end.

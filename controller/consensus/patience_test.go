@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/soak"
 )
 
 // A member that was away takes part at once when it is back: with another one
@@ -26,7 +27,7 @@ func TestAMemberThatIsBackIsNeededAtOnce(t *testing.T) {
 	began := time.Now()
 	r := c.propose(leader, state.Command{Set: &state.Set{Name: "a", Value: "last"}})
 	c.await(back, func(s *state.State) bool { return s.Index() >= r.Index })
-	if took := time.Since(began); took > 1500*time.Millisecond {
+	if took := time.Since(began); soak.Exceeds(took, 1500*time.Millisecond) {
 		t.Errorf("it heard of what was new after %v", took)
 	}
 }

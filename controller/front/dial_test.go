@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // peerAt accepts connections as another SIP element.
@@ -89,7 +90,7 @@ func TestRequestsOpenConnections(t *testing.T) {
 		if got.Remote.String() != l.Addr().String() || got.Conn != 0 {
 			t.Errorf("its connection ended before an answer: gone is %v", got)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(soak.Timeout(10 * time.Second)):
 		t.Error("nobody hears that its connection ended before an answer")
 	}
 	free := peerAt(t, "127.0.0.1:0")
@@ -106,7 +107,7 @@ func TestRequestsOpenConnections(t *testing.T) {
 			if got.Remote != own {
 				t.Errorf("%s: gone is %v", name, got)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(soak.Timeout(10 * time.Second)):
 			t.Errorf("%s: it is dialled", name)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
+	"bellwether/packaging/soak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -148,7 +149,7 @@ func (p *process) next(t testing.TB) link.SIP {
 	select {
 	case s := <-p.got:
 		return s
-	case <-time.After(10 * time.Second):
+	case <-time.After(soak.Timeout(10 * time.Second)):
 		t.Fatal("no frame came")
 	}
 	panic("unreachable")
@@ -191,7 +192,7 @@ func (p *phone) send(to netip.AddrPort, msg string) {
 // receive returns the next message that the phone gets, and from where.
 func (p *phone) receive() (*sipmsg.Message, netip.AddrPort) {
 	p.t.Helper()
-	if err := p.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
+	if err := p.SetReadDeadline(time.Now().Add(soak.Timeout(10 * time.Second))); err != nil {
 		p.t.Fatal(err)
 	}
 	buf := make([]byte, maxDatagram)
@@ -254,7 +255,7 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	late := time.After(10 * time.Second)
+	late := time.After(soak.Timeout(10 * time.Second))
 	for !ok() {
 		select {
 		case <-tick.C:

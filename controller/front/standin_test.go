@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
+	"bellwether/packaging/soak"
 )
 
 // TestTheFrontStandsInForAWorkerProcess that has a port of its own, as long as it is to,
@@ -30,7 +31,7 @@ func TestTheFrontStandsInForAWorkerProcess(t *testing.T) {
 	own := func() bool {
 		t.Helper()
 		ph.send(port, bye)
-		_ = pc.SetReadDeadline(time.Now().Add(time.Second))
+		_ = pc.SetReadDeadline(time.Now().Add(soak.Timeout(time.Second)))
 		n, _, err := pc.ReadFrom(make([]byte, 4096))
 		return err == nil && n == len(bye)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/guard"
 	"bellwether/cscf/token"
+	"bellwether/packaging/soak"
 )
 
 // FuzzStream: whatever a connection brings, in whatever pieces, the front goes
@@ -50,7 +51,7 @@ func FuzzStream(f *testing.F) {
 			s = s[k:]
 		}
 		_ = c.(*net.TCPConn).CloseWrite()
-		_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+		_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(10 * time.Second)))
 		if _, err := io.Copy(io.Discard, c); err != nil {
 			if ne, ok := err.(net.Error); ok && ne.Timeout() {
 				t.Fatal("the connection is not closed")

@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
+	"bellwether/packaging/soak"
 )
 
 // newStreamFront is a front with limits of TCP and what it says is gone.
@@ -75,7 +76,7 @@ func (c *caller) write(s string) {
 // message reads the next message.
 func (c *caller) message() *sipmsg.Message {
 	c.t.Helper()
-	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(10 * time.Second)))
 	var b strings.Builder
 	length := 0
 	for {
@@ -103,7 +104,7 @@ func (c *caller) message() *sipmsg.Message {
 // closed waits until the front has closed the connection.
 func (c *caller) closed() {
 	c.t.Helper()
-	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(10 * time.Second)))
 	if rest, err := io.ReadAll(c.br); errors.Is(err, os.ErrDeadlineExceeded) {
 		c.t.Fatalf("it is not closed; %q came", rest)
 	}
@@ -184,7 +185,7 @@ func TestPingsAreAnswered(t *testing.T) {
 	}
 	pongs, refused := 0, 0
 	for pongs < 44 || refused < 1 {
-		_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+		_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(10 * time.Second)))
 		switch line, err := c.br.ReadString('\n'); {
 		case err != nil:
 			t.Fatalf("%v after %d pongs and %d answers", err, pongs, refused)
@@ -299,7 +300,7 @@ func TestFlowEndsWithItsConnection(t *testing.T) {
 		if got != flow {
 			t.Errorf("gone is %v, want %v", got, flow)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(soak.Timeout(10 * time.Second)):
 		t.Error("nobody is told that the address went")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 // TestHalfOpenConnectionsAreBounded opens 10,000 connections that say nothing,
@@ -190,7 +191,7 @@ func TestLargestDatagramsOfIPv6(t *testing.T) {
 		t.Fatal(err)
 	}
 	buf := make([]byte, 1<<16)
-	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(10 * time.Second)))
 	if n, err := c.Read(buf); err != nil || string(buf[:n]) != msg {
 		t.Errorf("%d bytes came back, %v", n, err)
 	}
@@ -208,7 +209,7 @@ func TestABanEndsTheConnectionsThatThereAre(t *testing.T) {
 		if got != flow {
 			t.Errorf("gone is %v, want %v", got, flow)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(soak.Timeout(10 * time.Second)):
 		t.Error("nobody hears that the flow is gone")
 	}
 	if n := f.Stats().Ended["refused"]; n != 1 {

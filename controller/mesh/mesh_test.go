@@ -22,6 +22,7 @@ import (
 
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
+	"bellwether/packaging/soak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -45,7 +46,7 @@ func (l *lines) all() []string {
 }
 
 func context5(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), soak.Timeout(5*time.Second))
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -131,7 +132,7 @@ func TestWrongPeersAreRefusedOnBothSidesWithOneLine(t *testing.T) {
 				}
 				c := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"bw-api/1"},
 					GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return tt.cert, nil }})
-				_ = c.SetDeadline(time.Now().Add(5 * time.Second))
+				_ = c.SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 				if _, err := c.Read(make([]byte, 1)); err == nil || !strings.Contains(err.Error(), "bad certificate") {
 					t.Errorf("the client reads %v, want an alert", err)
 				}
@@ -150,7 +151,7 @@ func waitFor(t *testing.T, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	timeout := time.After(5 * time.Second)
+	timeout := time.After(soak.Timeout(5 * time.Second))
 	for !ok() {
 		select {
 		case <-tick.C:
@@ -248,7 +249,7 @@ func TestSilentClientsAreBoundedAndCutOff(t *testing.T) {
 	}
 	_ = c.Close()
 	for _, s := range silent {
-		_ = s.SetReadDeadline(time.Now().Add(5 * time.Second))
+		_ = s.SetReadDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 		if _, err := s.Read(make([]byte, 1)); err != io.EOF {
 			var ne net.Error
 			if errors.As(err, &ne) && ne.Timeout() {
@@ -362,7 +363,7 @@ func TestGarbageIsRefusedWithOneLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, _ = io.WriteString(c, "REGISTER sip:example.org SIP/2.0\r\n\r\n")
-		_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
+		_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 		if _, err := io.Copy(io.Discard, c); err != nil && !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("the connection does not end: %v", err)
 		}
@@ -406,7 +407,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	if err := a.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 	if _, err := io.Copy(io.Discard, c); err != nil {
 		var ne net.Error
 		if errors.As(err, &ne) && ne.Timeout() {

@@ -11,6 +11,7 @@ import (
 
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
+	"bellwether/packaging/soak"
 )
 
 // gateway is a node with an open protocol and a closed one.
@@ -67,7 +68,7 @@ func TestAStrangerSpeaksOpenProtocolsOnly(t *testing.T) {
 	}
 	defer raw.Close()
 	tc := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"closed/1", "open/1"}, MinVersion: tls.VersionTLS13})
-	_ = raw.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = raw.SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 	if err := tc.Handshake(); err == nil {
 		if _, err = tc.Read(make([]byte, 1)); err == nil {
 			t.Error("both protocols offered: a stranger is taken")
@@ -128,7 +129,7 @@ func TestConnectionsEndBeforeTheirCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, conn := range []net.Conn{c, in} {
-		_ = conn.SetReadDeadline(began.Add(left))
+		_ = conn.SetReadDeadline(began.Add(soak.Timeout(left)))
 		_, err := conn.Read(make([]byte, 1))
 		var timeout net.Error
 		if err == nil || errors.As(err, &timeout) && timeout.Timeout() {

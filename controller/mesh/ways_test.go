@@ -13,6 +13,7 @@ import (
 
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
+	"bellwether/packaging/soak"
 )
 
 // cable is what lies between two nodes, in the one direction in which
@@ -139,7 +140,7 @@ func (tr *triangle) ask(ctx context.Context, from, to string) (net.Conn, error) 
 	}
 	want := fmt.Sprintf("%s:%s:hello", to, from)
 	got := make([]byte, len(want))
-	_ = c.SetDeadline(time.Now().Add(2 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(soak.Timeout(2 * time.Second)))
 	if _, err = io.WriteString(c, "hello"); err == nil {
 		_, err = io.ReadFull(c, got)
 	}
@@ -178,7 +179,7 @@ func TestACutWayIsGoneRound(t *testing.T) {
 			tr.ab.Store(tt.ab)
 			tr.ba.Store(tt.ba)
 			for _, c := range open[:2] {
-				_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
+				_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 				if _, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {
 					t.Errorf("a connection over the cut way: %v, want its end", err)
 				}
@@ -195,7 +196,7 @@ func TestACutWayIsGoneRound(t *testing.T) {
 					t.Errorf("node %s says that %s is cut, want [{a b}]", n, got)
 				}
 			}
-			_ = open[2].SetDeadline(time.Now().Add(5 * time.Second))
+			_ = open[2].SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 			if _, err := io.WriteString(open[2], "x"); err != nil {
 				t.Errorf("the connection with the third node: %v", err)
 			} else if _, err := open[2].Read(make([]byte, 1)); err != nil {
@@ -317,7 +318,7 @@ func TestAMendedWayIsTakenAgain(t *testing.T) {
 		_ = c.Close()
 		return c.RemoteAddr().String() == tr.addr["a"]["b"]
 	})
-	_ = round.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = round.SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 	if _, err := io.WriteString(round, "x"); err != nil {
 		t.Errorf("what goes round ends at once: %v", err)
 	}
@@ -342,7 +343,7 @@ func TestARelayLeadsToMembersOnly(t *testing.T) {
 			if _, err := io.WriteString(c, tt.say); err != nil {
 				t.Fatal(err)
 			}
-			_ = c.SetDeadline(time.Now().Add(5 * time.Second))
+			_ = c.SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
 			if n, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {
 				t.Errorf("read %d bytes, %v, want the end", n, err)
 			}

@@ -2,9 +2,9 @@ package wire
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -108,7 +108,7 @@ func TestAStreamIsAConnection(t *testing.T) {
 	near, far := must(net.Dial("tcp", l.Addr().String())), must(l.Accept())
 	defer near.Close()
 	s, sent, got := NewStream(near), make([]byte, 48<<20), make([]byte, 48<<20) // more than the kernel holds
-	_, _ = rand.Read(sent)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(sent)
 	_ = s.SetWriteDeadline(time.Now().Add(50 * time.Millisecond))
 	n, err := s.Write(sent)
 	if !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"bellwether/packaging/soak"
 )
 
 // crlf makes wire text of readable text.
@@ -346,7 +348,7 @@ func TestHostileInputTakesLinearTime(t *testing.T) {
 				u.AOR()
 				u.Equal(u)
 			}
-			if d := time.Since(start); d > time.Second {
+			if d := time.Since(start); soak.Exceeds(d, time.Second) {
 				t.Errorf("took %v", d)
 			}
 		})

@@ -14,6 +14,7 @@ import (
 
 	"bellwether/media/g711"
 	"bellwether/media/tone"
+	"bellwether/packaging/soak"
 )
 
 var tones = []float64{440, 620, 1004, 1633}
@@ -256,7 +257,7 @@ func TestSessionsOverRealSockets(t *testing.T) {
 	sb := start(t, &c, Config{Conn: b, Remote: addrA, Law: g711.PCMA, ToneHz: 620})
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(10 * time.Second); sb.Stats().Received < 25; <-tick.C {
+	for deadline := time.Now().Add(soak.Timeout(10 * time.Second)); sb.Stats().Received < 25; <-tick.C {
 		if time.Now().After(deadline) {
 			t.Fatalf("25 packets did not come within 10 s: %+v", sb.Stats())
 		}

@@ -20,3 +20,14 @@ func TestBoundsHoldOnlyWithTheTag(t *testing.T) {
 		t.Errorf("Timeout(1h) = %v, want 1h", got)
 	}
 }
+
+func TestSeedIsFreshOnlyWithTheTag(t *testing.T) {
+	t.Setenv("CHAOS_SEED", "")
+	if a, b := Seed(t), Seed(t); (a != b) != Enabled {
+		t.Errorf("two seeds are %d and %d", a, b)
+	}
+	t.Setenv("CHAOS_SEED", "7")
+	if got := Seed(t); got != 7 {
+		t.Errorf("Seed = %d, want 7 from the environment", got)
+	}
+}

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/packaging/soak"
 )
 
 // The test binary is its own child: role says what it is to be.
@@ -66,7 +68,7 @@ func TestAKilledChildIsReportedAtOnceAndStartedAgain(t *testing.T) {
 	if e.Child != "worker" || e.PID != pid || e.Signal != syscall.SIGKILL || e.Code != -1 || e.Restarts != 1 || e.Pause != firstPause {
 		t.Errorf("exit = %+v", e)
 	}
-	if d := e.At.Sub(killed); d > 2*time.Second {
+	if d := e.At.Sub(killed); soak.Exceeds(d, 2*time.Second) {
 		t.Errorf("reported %v after the kill", d)
 	}
 	s.expect("end")

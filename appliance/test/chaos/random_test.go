@@ -12,6 +12,7 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/soak"
 )
 
 // shortly is how long the random part lasts without CHAOS.
@@ -71,8 +72,7 @@ func TestRandomFaultsOfProcesses(t *testing.T) {
 
 // atRandom draws as many faults as are wanted, or for 0 draws them for the time d.
 func (b *bed) atRandom(t *testing.T, faults []func(r *rand.Rand) fault, d time.Duration, wanted int) {
-	r := report{Seed: number(t, "CHAOS_SEED", rand.Uint64()), Kinds: map[string]crowd.Figures{}}
-	t.Logf("CHAOS_SEED=%d", r.Seed)
+	r := report{Seed: soak.Seed(t), Kinds: map[string]crowd.Figures{}}
 	e2e.Progress("    CHAOS_SEED=%d", r.Seed)
 	random := rand.New(rand.NewPCG(r.Seed, 0))
 	row, until := 0, time.Now().Add(d)

@@ -19,6 +19,7 @@ import (
 
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/mesh"
+	"bellwether/packaging/soak"
 )
 
 func newCA(t testing.TB, id string) *pki.CA {
@@ -70,7 +71,7 @@ func TestIssuedNodesMeet(t *testing.T) {
 		meshes[node] = m
 	}
 	l := meshes["a"].Handle("bw-api/1")
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), soak.Timeout(5*time.Second))
 	defer cancel()
 	c, err := meshes["b"].Dial(ctx, meshes["a"].Addr().String(), "a", "bw-api/1")
 	if err != nil {
