@@ -123,7 +123,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 }
 
 func TestKeysOfOneNameAreEqual(t *testing.T) {
-	if Key("a84b4c76e66710@pc33") != Key("a84b4c76e66710@"+"pc33") {
+	if Key("5be07d31c9f248@lobby") != Key("5be07d31c9f248@"+"lobby") {
 		t.Error("the same Call-ID has two keys")
 	}
 	r := New(Config{}, func(int, int) {})

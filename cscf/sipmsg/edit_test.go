@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"bellwether/cscf/sipmsg/torture"
 )
 
 // headersOf prints the header section of a message.
@@ -334,9 +336,9 @@ func editRandomly(rnd *rand.Rand, m *Message, r rival) rival {
 func TestAnySeriesOfEditsReparsesToTheSameHeaders(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	sources := [][]byte{register, invite}
-	for name, status := range torture {
-		if status < 0 {
-			sources = append(sources, tortureMessage(t, name))
+	for _, m := range torture.Own() {
+		if m.Parse == torture.Accepted {
+			sources = append(sources, m.Raw)
 		}
 	}
 	slices.SortFunc(sources, bytes.Compare)

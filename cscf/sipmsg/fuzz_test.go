@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"bellwether/cscf/sipmsg/torture"
 )
 
 func FuzzParse(f *testing.F) {
@@ -13,8 +15,8 @@ func FuzzParse(f *testing.F) {
 	f.Add(with())
 	f.Add([]byte("SIP/2.0 200 OK\r\nVia: SIP/2.0/UDP a,SIP/2.0/UDP b\r\nf:<sip:a@b>\r\nt:<sip:c@d>\r\ni:x\r\nCSeq:1 X\r\n\r\n"))
 	f.Add([]byte("\r\n\r\n"))
-	for name := range torture {
-		f.Add(tortureMessage(f, name))
+	for _, m := range torture.Own() {
+		f.Add(m.Raw)
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		before := bytes.Clone(raw)

@@ -20,7 +20,7 @@ Via: SIP/2.0/UDP 10.20.30.40:5060;rport=31021;received=203.0.113.77;branch=z9hG4
 Max-Forwards: 69
 Path: <sip:aebagbaf3q5c2mzr7xk4hdyn6wva2p4e7i@192.0.2.10:5060;lr>
 Require: path
-Contact: <sip:alice@10.20.30.40:5060;transport=udp>;+sip.instance="<urn:uuid:f81d4fae-7dec-11d0-a765-00a0c91e6bf6>";reg-id=1;+g.3gpp.icsi-ref="urn%3Aurn-7%3A3gpp-service.ims.icsi.mmtel";expires=600000
+Contact: <sip:alice@10.20.30.40:5060;transport=udp>;+sip.instance="<urn:uuid:3c9e52b7-08d1-4a6f-9b34-71e5d0c2a8f4>";reg-id=1;+g.3gpp.icsi-ref="urn%3Aurn-7%3A3gpp-service.ims.icsi.mmtel";expires=600000
 To: "Alice Example" <sip:alice@ims.example.org>
 From: "Alice Example" <sip:alice@ims.example.org>;tag=5e1d9c20
 Call-ID: 6q3Zy2bVfW0Yt8nL-1kR4w..@10.20.30.40
@@ -29,10 +29,10 @@ Expires: 600000
 Allow: INVITE, ACK, CANCEL, BYE, OPTIONS, NOTIFY, MESSAGE, PRACK, UPDATE, INFO, REFER
 Supported: path, outbound, gruu, sec-agree
 User-Agent: Example Phone 4.2.1/Linux (build 20260101)
-P-Access-Network-Info: 3GPP-E-UTRAN-FDD; utran-cell-id-3gpp=234151D0FCE11
+P-Access-Network-Info: 3GPP-E-UTRAN-FDD; utran-cell-id-3gpp=0010100A10C01
 P-Visited-Network-ID: "ims.example.org"
 P-Charging-Vector: icid-value="bw-7f3a6c1e-0000000000001f3b";icid-generated-at=192.0.2.10
-Authorization: Digest username="alice@ims.example.org",realm="ims.example.org",nonce="b7c9036dbf357f7683f054aea940e9703dc8f84c1108",uri="sip:ims.example.org",response="6629fae49393a05397450978507c4ef1",algorithm=MD5,cnonce="9d0c6b2a",qop=auth,nc=00000001
+Authorization: Digest username="alice@ims.example.org",realm="ims.example.org",nonce="52e81fa6c0973d4b18ae6f20d5c7493b0e6a1f8d72c4",uri="sip:ims.example.org",response="0d4b7e19c6a2f8355e90b1d7a3c48f62",algorithm=MD5,cnonce="9d0c6b2a",qop=auth,nc=00000001
 Content-Length: 0
 
 `)
@@ -116,7 +116,7 @@ func TestParseJudgesMessages(t *testing.T) {
 		{"a status of four digits", response("200 OK -> 2000 OK"), drop, false},
 		{"a status below 100", response("200 OK -> 099 OK"), drop, false},
 		{"a status above 699", response("200 OK -> 700 OK"), drop, false},
-		{"a status of 4294967301", response("200 OK -> 4294967301 OK"), drop, false},
+		{"a status of 2^32 + 200", response("200 OK -> 4294967496 OK"), drop, false},
 		{"a response without Via", response("Via -> X"), drop, false},
 		{"a response without CSeq", response("CSeq -> X"), drop, false},
 		{"a response with two Call-IDs", response("CSeq -> Call-ID: x\nCSeq"), drop, false},

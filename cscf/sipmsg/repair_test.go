@@ -10,7 +10,7 @@ func TestATopViaIsRepairedForTheAnswer(t *testing.T) {
 		name, via string
 		want      []string // the Vias of the answer; nil: there is none
 	}{
-		{"RFC 4475 §3.1.2.1", "SIP/2.0/UDP 192.0.2.15;;,;,,", []string{"SIP/2.0/UDP 192.0.2.15"}},
+		{"empty parameters and elements go", "SIP/2.0/UDP 198.51.100.61;;;,,;,", []string{"SIP/2.0/UDP 198.51.100.61"}},
 		{"the branch stays", "SIP/2.0/UDP a:5070;;branch=z9hG4bKx;rport;=", []string{"SIP/2.0/UDP a:5070;branch=z9hG4bKx;rport"}},
 		{"elements behind it stay", "SIP/2.0/UDP a;x=\x01, SIP/2.0/TCP b;branch=z9hG4bKy", []string{"SIP/2.0/UDP a", "SIP/2.0/TCP b;branch=z9hG4bKy"}},
 		{"a good one stays as it is", "SIP / 2.0/UDP a ;branch = z9hG4bKx", []string{"SIP / 2.0/UDP a ;branch = z9hG4bKx"}},

@@ -4,56 +4,23 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"bellwether/cscf/sipmsg/torture"
 )
 
-// torture gives what Parse must say about the messages of RFC 4475: status -1
-// for those it passes. Where the RFC lets an element refuse or tolerate, the
-// choice made here is noted.
-var torture = map[string]int{
-	// 3.1.1 valid messages
-	"wsinv": -1, "intmeth": -1, "esc01": -1, "escnull": -1, "esc02": -1, "lwsdisp": -1, "longreq": -1,
-	"dblreq": -1, "semiuri": -1, "transports": -1, "mpart01": -1, "unreason": -1, "noreason": -1,
-	// 3.1.2 invalid messages
-	"badinv01": 400, "clerr": 400, "ncl": 400, "scalar02": 400, "scalarlg": 0, "quotbal": 400,
-	"ltgtruri": 400, "lwsruri": 400,
-	"lwsstart":        400, // refused, 3.1.2.9 allows both
-	"trws":            400, // refused, 3.1.2.10 allows both
-	"escruri":         400, // refused, 3.1.2.11 allows both
-	"baddate":         -1,  // Date is of no interest to a proxy
-	"regbadct":        -1,  // Contact is the registrar's: ParseNameAddr refuses it
-	"badaspec":        400, // refused, 3.1.2.14 allows both
-	"baddn":           400, // refused, 3.1.2.15 allows both
-	"baddn-blankline": 400,
-	"badvers":         505, "mismatch01": 400, "mismatch02": 400, "bigcode": 0,
-	// 3.2 to 3.4: transactions, applications, old versions
-	"badbranch": -1, "insuf": 400, "unkscm": 416, "novelsc": 416, "unksm2": -1, "bext01": -1, "invut": -1,
-	"regaut01": -1, "multi01": 400, "mcl01": 400, "bcast": -1, "zeromf": -1, "cparam01": -1, "cparam02": -1,
-	"regescrt": -1, "sdp01": -1, "inv2543": -1,
-}
+// RFC 4475: the parser accepts our own message of each class and keeps its
+// bytes, or refuses it with the expected status.
+func TestTortureMessages(t *testing.T) { parseTorture(t, torture.Own()) }
 
-func tortureMessage(t testing.TB, name string) []byte {
-	t.Helper()
-	raw, err := os.ReadFile(filepath.Join("testdata", "rfc4475", name+".dat"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return raw
-}
-
-func TestTortureMessages(t *testing.T) {
-	files, err := filepath.Glob("testdata/rfc4475/*.dat")
-	if err != nil || len(files) != len(torture) {
-		t.Fatalf("%d files, %d expectations, %v", len(files), len(torture), err)
-	}
-	for name, want := range torture {
-		t.Run(name, func(t *testing.T) {
-			raw := tortureMessage(t, name)
+func parseTorture(t *testing.T, messages []torture.Message) {
+	for _, tt := range messages {
+		t.Run(tt.Name, func(t *testing.T) {
+			raw, want := tt.Raw, tt.Parse
 			m, err := Parse(raw)
-			if want >= 0 {
+			if want != torture.Accepted {
 				var e *Error
 				if !errors.As(err, &e) || e.Status != want {
 					t.Fatalf("got %v, want status %d", err, want)
@@ -68,7 +35,7 @@ func TestTortureMessages(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if name == "dblreq" {
+			if tt.Name == "two-requests" {
 				// A second request in the same datagram is not part of the first.
 				raw = raw[:bytes.Index(raw, []byte("\r\n\r\n"))+4]
 			}
@@ -90,7 +57,11 @@ func TestTortureMessages(t *testing.T) {
 }
 
 func TestTortureMeanings(t *testing.T) {
-	get := func(name string) *Message { return mustParse(t, tortureMessage(t, name)) }
+	raw := map[string][]byte{}
+	for _, m := range torture.Own() {
+		raw[m.Name] = m.Raw
+	}
+	get := func(name string) *Message { return mustParse(t, raw[name]) }
 	expect := func(what string, got, want any) {
 		t.Helper()
 		if g, w := fmt.Sprint(got), fmt.Sprint(want); g != w {
@@ -98,16 +69,16 @@ func TestTortureMeanings(t *testing.T) {
 		}
 	}
 
-	m := get("wsinv")
-	expect("From tag", m.FromTag(), "98asjd8")
-	expect("To tag", m.ToTag(), "1918181833n")
+	m := get("white-space")
+	expect("From tag", m.FromTag(), "spaced-f")
+	expect("To tag", m.ToTag(), "spacedT")
 	from, err := m.From()
 	expect("From error", err, nil)
-	expect("From display", from.Display, `J Rosenberg \"`)
+	expect("From display", from.Display, `Back\slash "Quote`)
 	num, method := m.CSeq()
-	expect("CSeq", fmt.Sprint(num, method), "9INVITE")
+	expect("CSeq", fmt.Sprint(num, method), "41INVITE")
 	mf, present := m.MaxForwards()
-	expect("Max-Forwards", fmt.Sprint(mf, present), "68 true")
+	expect("Max-Forwards", fmt.Sprint(mf, present), "52 true")
 	var vias []string
 	for e := range m.Elements(ViaHeader) {
 		v, err := ParseVia(e)
@@ -115,37 +86,36 @@ func TestTortureMeanings(t *testing.T) {
 		vias = append(vias, v.Transport+" "+v.SentBy()+" "+v.Branch())
 	}
 	expect("Vias", strings.Join(vias, "|"),
-		"UDP 192.0.2.2:5060 390skdjuw|TCP spindle.example.com:5060 z9hG4bK9ikj8|UDP 192.168.255.111:5060 z9hG4bK30239")
+		"UDP 198.51.100.61:5060 no-cookie-61|TCP hall.south.example:5060 z9hG4bK.hall|UDP 10.61.0.254:5060 z9hG4bK.yard")
 	route, ok := m.TopRoute()
-	expect("Route", fmt.Sprint(route.URI, ok), "sip:services.example.com;lr;unknownwith=value;unknown-no-valuetrue")
+	expect("Route", fmt.Sprint(route.URI, ok), "sip:relay.north.example;floor=3;lr;side-doortrue")
 	v, _ := m.Value(Contact)
 	contact, err := ParseNameAddr(v)
 	expect("Contact error", err, nil)
 	q, _ := contact.Params.Value("q")
-	expect("Contact", contact.Display+" "+contact.URI+" "+q, `Quoted string "" sip:jdrosen@example.com 0.33`)
-	for v := range m.Named("newfangledheader") {
-		expect("folded value", v, "newfangled value continued newfangled value")
-	}
-	expect("body length", len(m.Body()), 150)
+	expect("Contact", contact.Display+" "+contact.URI+" "+q, `"Lobby" phone sip:visitor@lobby.south.example 0.25`)
+	expect("folded value", slices.Collect(m.Named("x-wrapped")), "[first half and second half]")
+	_, body, _ := bytes.Cut(raw["white-space"], []byte("\r\n\r\n"))
+	expect("body", string(m.Body()), string(body))
 
-	m = get("intmeth")
-	expect("method", m.Method(), "!interesting-Method0123456789_*+`.%indeed'~")
+	m = get("every-character")
+	expect("method", m.Method(), "~Ring'9876543210`me+_*!%up.-")
 	_, method = m.CSeq()
 	expect("CSeq method", method, m.Method())
 	to, err := m.To()
 	expect("To error", err, nil)
-	expect("To display", to.Display, "BEL:\a NUL:\x00 DEL:\x7f")
-	expect("From tag", m.FromTag(), "_token~1'+`*%!-.")
+	expect("To display", to.Display, "nul\x00 bell\a delete\x7f")
+	expect("From tag", m.FromTag(), "~f'7`1+_*!%.-")
 
-	m = get("esc01")
+	m = get("escaped-uris")
 	uri, err := ParseURI(m.RequestURI())
 	expect("Request-URI error", err, nil)
-	expect("Request-URI user", uri.User, "sips%3Auser%40example.com")
+	expect("Request-URI user", uri.User, "tel%3Adesk%40west.example")
 	to, _ = m.To()
 	uri, _ = ParseURI(to.URI)
-	expect("To AOR", uri.AOR(), "sip:user@example.com")
+	expect("To AOR", uri.AOR(), "sip:desk@north.example")
 
-	m = get("escnull")
+	m = get("escaped-nul")
 	var aors []string
 	for e := range m.Elements(Contact) {
 		a, _ := ParseNameAddr(e)
@@ -153,21 +123,21 @@ func TestTortureMeanings(t *testing.T) {
 		expect("Contact error", err, nil)
 		aors = append(aors, u.AOR())
 	}
-	expect("contacts", strings.Join(aors, " "), "sip:%00@host5.example.com sip:%00%00@host5.example.com")
+	expect("contacts", strings.Join(aors, " "), "sip:%00%00%00@lobby.south.example sip:%00@lobby.south.example")
 
-	m = get("esc02")
-	expect("method", m.Method(), "RE%47IST%45R")
+	m = get("percent-outside-uris")
+	expect("method", m.Method(), "%52EGI%53TER")
 	var contacts []string
 	for e := range m.Elements(Contact) {
 		contacts = append(contacts, e)
 	}
-	expect("contacts", strings.Join(contacts, " "), "<sip:alias1@host1.example.com> <sip:alias3@host3.example.com>")
+	expect("contacts", strings.Join(contacts, " "), "<sip:first@lobby.south.example> <sip:third@lobby.south.example>")
 
-	m = get("semiuri")
+	m = get("semicolon-in-user")
 	uri, _ = ParseURI(m.RequestURI())
-	expect("user", uri.User, "user;par=u%40example.net")
+	expect("user", uri.User, "desk;for=guest%40west.example")
 
-	m = get("longreq")
+	m = get("long-values")
 	n := 0
 	for e := range m.Elements(ViaHeader) {
 		if _, err := ParseVia(e); err == nil {
@@ -176,36 +146,36 @@ func TestTortureMeanings(t *testing.T) {
 	}
 	expect("Vias", n, 34)
 
-	m = get("transports")
+	m = get("via-transports")
 	var transports []string
 	for e := range m.Elements(ViaHeader) {
 		v, _ := ParseVia(e)
 		transports = append(transports, v.Transport)
 	}
-	expect("transports", strings.Join(transports, " "), "UDP SCTP TLS UNKNOWN TCP")
+	expect("transports", strings.Join(transports, " "), "UDP TCP PIGEON TLS SCTP")
 
-	m = get("regbadct")
+	m = get("bare-contact-with-headers")
 	v, _ = m.Value(Contact)
 	if _, err := ParseNameAddr(v); err == nil {
-		t.Error("regbadct: contact accepted")
+		t.Error("a Contact with headers and without brackets is accepted")
 	}
 
-	m = get("noreason")
+	m = get("empty-reason")
 	expect("response", fmt.Sprint(m.Status(), m.Reason()), "100")
 
-	m = get("cparam01")
+	m = get("contact-header-parameter")
 	v, _ = m.Value(Contact)
 	contact, _ = ParseNameAddr(v)
-	expect("header parameter", contact.Params.Has("unknownparam"), true)
-	m = get("cparam02")
+	expect("header parameter", contact.Params.Has("cordless"), true)
+	m = get("contact-uri-parameter")
 	v, _ = m.Value(Contact)
 	contact, _ = ParseNameAddr(v)
 	uri, _ = ParseURI(contact.URI)
-	expect("URI parameter", fmt.Sprint(contact.Params.Has("unknownparam"), uri.Params.Has("unknownparam")), "false true")
+	expect("URI parameter", fmt.Sprint(contact.Params.Has("cordless"), uri.Params.Has("cordless")), "false true")
 
-	m = get("regescrt")
+	m = get("contact-with-headers")
 	v, _ = m.Value(Contact)
 	contact, _ = ParseNameAddr(v)
 	uri, _ = ParseURI(contact.URI)
-	expect("URI headers", uri.Headers, "Route=%3Csip:sip.example.com%3E")
+	expect("URI headers", uri.Headers, "Route=%3Csip:detour.west.example%3E")
 }

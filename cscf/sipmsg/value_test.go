@@ -141,34 +141,33 @@ func TestAORIsOneKeyForAllSpellings(t *testing.T) {
 	}
 }
 
-// The pairs are those of RFC 3261 §19.1.4 and RFC 3966 §4, and those that the
-// rules decide.
+// The pairs cover the rules of RFC 3261 §19.1.4 and RFC 3966 §4.
 func TestURIEquality(t *testing.T) {
 	tests := []struct {
 		a, b string
 		want bool
 	}{
-		{"sip:%61lice@atlanta.com;transport=TCP", "sip:alice@AtlanTa.CoM;Transport=tcp", true},
-		{"sip:carol@chicago.com", "sip:carol@chicago.com;newparam=5", true},
-		{"sip:carol@chicago.com;security=on", "sip:carol@chicago.com;newparam=5", true},
-		{"sip:biloxi.com;transport=tcp;method=REGISTER?to=sip:bob%40biloxi.com", "sip:biloxi.com;method=REGISTER;transport=tcp?to=sip:bob%40biloxi.com", true},
-		{"sip:alice@atlanta.com?subject=project%20x&priority=urgent", "sip:alice@atlanta.com?priority=urgent&subject=project%20x", true},
-		{"SIP:ALICE@AtLanTa.CoM;Transport=udp", "sip:alice@AtLanTa.CoM;Transport=UDP", false},
-		{"sip:bob@biloxi.com", "sip:bob@biloxi.com:5060", false},
-		{"sip:bob@biloxi.com", "sip:bob@biloxi.com;transport=udp", false},
-		{"sip:bob@biloxi.com", "sip:bob@biloxi.com:6000;transport=tcp", false},
-		{"sip:carol@chicago.com", "sip:carol@chicago.com?Subject=next%20meeting", false},
-		{"sip:bob@phone21.boxesbybob.com", "sip:bob@192.0.2.4", false},
-		{"sip:carol@chicago.com;security=on", "sip:carol@chicago.com;security=off", false},
+		{"sip:d%65sk@north.example;transport=SCTP", "sip:desk@NORTH.Example;TRANSPORT=sctp", true},
+		{"sip:desk@north.example", "sip:desk@north.example;floor=3", true},
+		{"sip:desk@north.example;wing=east", "sip:desk@north.example;floor=3", true},
+		{"sip:north.example;method=OPTIONS;transport=tls?from=sip:a%40b", "sip:north.example;transport=tls;method=OPTIONS?from=sip:a%40b", true},
+		{"sip:desk@north.example?a=late%20guest&b=2", "sip:desk@north.example?b=2&a=late%20guest", true},
+		{"SIP:Desk@North.example;TRANSPORT=tcp", "sip:desk@North.example;TRANSPORT=TCP", false},
+		{"sip:desk@north.example", "sip:desk@north.example:5060", false},
+		{"sip:desk@north.example", "sip:desk@north.example;transport=udp", false},
+		{"sip:desk@north.example", "sip:desk@north.example:7100;transport=tls", false},
+		{"sip:desk@north.example", "sip:desk@north.example?Priority=very%20low", false},
+		{"sip:desk@localhost", "sip:desk@127.0.0.1", false},
+		{"sip:desk@north.example;wing=east", "sip:desk@north.example;wing=west", false},
 		{"sip:a@b", "sips:a@b", false},
 		{"sip:a:x@b", "sip:a@b", false},
 		{"sip:a@b;maddr=1.2.3.4", "sip:a@b", false},
 		{"sip:a@b;%6C%72", "sip:a@b;lr", true},
-		{"sip:a@b;n%61me=v%61lue", "sip:a@b;name=other", false},
-		{"tel:+1-201-555-0123", "tel:+12015550123", true},
-		{"tel:+12015550123;b=1;a=2", "tel:+12015550123;a=2;b=1", true},
-		{"tel:+12015550123;a=2", "tel:+12015550123", false},
-		{"tel:7042;phone-context=a", "tel:7042;phone-context=b", false},
+		{"sip:a@b;fl%6For=t%6Fp", "sip:a@b;floor=other", false},
+		{"tel:+44-20-7946-0123", "tel:+442079460123", true},
+		{"tel:+442079460123;b=1;a=2", "tel:+442079460123;a=2;b=1", true},
+		{"tel:+442079460123;a=2", "tel:+442079460123", false},
+		{"tel:315;phone-context=a", "tel:315;phone-context=b", false},
 		{"urn:service:sos", "urn:service:sos", true},
 		{"urn:service:sos", "urn:service:sos.fire", false},
 		{"sip:a@b" + strings.Repeat(";x", 100), "sip:a@b" + strings.Repeat(";x", 100), true},
@@ -256,7 +255,7 @@ func TestParseNameAddr(t *testing.T) {
 		{`Jürgen <sip:a@b>`, "Jürgen", "sip:a@b", "", `"Jürgen" <sip:a@b>`},
 		{`sip:a@b;x="<y>"`, "", "sip:a@b", `;x="<y>"`, `<sip:a@b>;x="<y>"`},
 		{`"" <tel:+1>`, "", "tel:+1", "", `<tel:+1>`},
-		{`isbn:2983792873`, "", "isbn:2983792873", "", `<isbn:2983792873>`},
+		{`room:7041`, "", "room:7041", "", `<room:7041>`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.in, func(t *testing.T) {

@@ -118,9 +118,9 @@ func TestBranches(t *testing.T) {
 		{"ours", Branch(tok, "5f1c0d9a"), tok, true},
 		{"ours in lower case", strings.ToLower(Branch(tok, "5f1c0d9a")), tok, true},
 		{"a hash with dots", Branch("a", "b.c"), "a", true},
-		{"no dot", "z9hG4bK776asdhds", "", false},
+		{"no dot", "z9hG4bK61lobby", "", false},
 		{"no token", "z9hG4bK.x", "", false},
-		{"no magic cookie", "390skdjuw.x", "", false},
+		{"no magic cookie", "61lobby.x", "", false},
 		{"short", "z9h", "", false},
 		{"empty", "", "", false},
 	}

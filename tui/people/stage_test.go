@@ -141,7 +141,7 @@ func cluster(t *testing.T) *admintest.Source {
 	}
 	src.Registered[0].SCSCF.Serving = "s2"
 	src.CallList = []api.Call{
-		{CallID: "a84b4c76e66710", From: "sip:user000@example.org", To: "sip:user001@example.org", State: "confirmed", Started: viewtest.Now.Add(-3 * time.Minute)},
+		{CallID: "5be07d31c9f248", From: "sip:user000@example.org", To: "sip:user001@example.org", State: "confirmed", Started: viewtest.Now.Add(-3 * time.Minute)},
 		{CallID: "other", From: "sip:user002@example.org", To: "sip:user003@example.org", State: "ringing", Started: viewtest.Now},
 	}
 	return src

@@ -22,7 +22,7 @@ func TestUsersAreListedAndOneIsOpened(t *testing.T) {
 	st.do(key("enter"))
 	viewtest.Golden(t, "user", st.top(), st.c)
 	st.do(key("G"), key("enter"))
-	if asked.CallID != "a84b4c76e66710" {
+	if asked.CallID != "5be07d31c9f248" {
 		t.Errorf("%+v was opened", asked)
 	}
 	if st.do(key("t")); asked.User != "sip:user000@example.org" {

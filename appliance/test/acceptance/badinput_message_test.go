@@ -319,7 +319,7 @@ func TestBadInputSchemes(t *testing.T) {
 	s := besiege(t, "scheme")
 	uris := []string{
 		"tel:+4930123456", "tel:", "tel:x", "tel:110;phone-context=" + domain, "tel:" + strings.Repeat("1", 5000), "nobodyknows:x", "http://192.0.2.1/", "mailto:a@b",
-		"urn:service:sos", "urn:uuid:f81d4fae-7dec-11d0-a765-00a0c91e6bf6", "sips:a@" + domain, "im:a@b", "pres:a@b", ":", "x", "sip:", "sip:@", "javascript:alert(1)", "file:///etc/passwd",
+		"urn:service:sos", "urn:uuid:3c9e52b7-08d1-4a6f-9b34-71e5d0c2a8f4", "sips:a@" + domain, "im:a@b", "pres:a@b", ":", "x", "sip:", "sip:@", "javascript:alert(1)", "file:///etc/passwd",
 	}
 	var kinds []func(w *wire) string
 	for i, uri := range uris {

@@ -258,7 +258,7 @@ func TestCheck15WhiteSpaceAndFolding(t *testing.T) {
 func TestCheck16UnknownMethodIsForwarded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk16", "UDP", "UDP", always(200))
-	for _, method := range []string{"FROBNICATE", "invite", "Message", "re%47ister", "!interesting-Method0123456789_*+`.%indeed'~"} {
+	for _, method := range []string{"FROBNICATE", "invite", "Message", "re%47ister", "~Ring'9876543210`me+_*!%up.-"} {
 		m, raw := p.deliver(t, text(p.caller.initial(method, p.peer), "x"))
 		if _, c := m.CSeq(); c != method || !strings.HasPrefix(raw, method+" sip:") {
 			t.Errorf("%s came as\n%s", method, raw)
@@ -276,7 +276,7 @@ func TestCheck17UnknownHeadersAndBodyAreUntouched(t *testing.T) {
 	p := newParties(t, "chk17", "UDP", "UDP", always(200))
 	unknown := []string{
 		"X-First:   two  spaces , and a comma;tag = x",
-		"NewFangledHeader:   newfangled value\r\n continued newfangled value",
+		"X-Wrapped:   first half\r\n and second half",
 		"x-Umlaut: \xc3\xa4\xc3\xb6 \xff\xfe",
 		"X-Quoted: \"a \\\" b\" ; Q = \"\\\\\"",
 		"X-Empty:",

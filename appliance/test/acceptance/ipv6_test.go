@@ -38,7 +38,7 @@ func TestIPv6FormsThroughTheCore(t *testing.T) {
 			p.caller = w
 			me := netip.MustParseAddrPort(w.local)
 
-			for _, uri := range []string{"sip:2001:db8::10", "sip:user@2001:db8::10", "sip:user@[2001:db8:::192.0.2.1]", "sip:user@[2001:db8::10", "sip:user@[fe80::1%25lo]"} { // §4.2, §4.10
+			for _, uri := range []string{"sip:2001:db8:a::c", "sip:desk@2001:db8:a::c", "sip:desk@[2001:db8:a:::198.51.100.7]", "sip:desk@[2001:db8:a::c", "sip:desk@[fe80::1%25lo]"} { // §4.2, §4.10
 				refused(t, w, text(w.initial("MESSAGE", uri), ""), 400)
 			}
 
@@ -46,7 +46,7 @@ func TestIPv6FormsThroughTheCore(t *testing.T) {
 			second := subscribe(t, c, fmt.Sprintf("ports%d", i), 1)[0]
 			other := openWire(t, transport, netip.IPv6Loopback(), n.P6())
 			for k, contact := range []string{
-				"sip:a@[2001:db8::10:5070]", "sip:a@[2001:db8::10]:5070", "sip:a@[::ffff:192.0.2.10]", "sip:a@[2001:DB8:0:0::10]:5070",
+				"sip:a@[2001:db8:a::c:5062]", "sip:a@[2001:db8:a::c]:5062", "sip:a@[::ffff:198.51.100.7]", "sip:a@[2001:DB8:A:0::C]:5062",
 			} {
 				a := other.registration(t, second, "SHA-256", "Contact: <"+contact+">", "Expires: 600")
 				if got := slices.Collect(a.Elements(sipmsg.Contact)); a.status != 200 || len(got) != min(k+1, 3) {
@@ -55,8 +55,8 @@ func TestIPv6FormsThroughTheCore(t *testing.T) {
 			}
 
 			// §4.5, §4.7: Vias of both families, received with and without brackets.
-			vias := "SIP/2.0/UDP [2001:db8::9:1]:6050;received=[2001:db8::9:255];branch=z9hG4bKas3-111, " +
-				"SIP/2.0/TCP [2001:db8::9:1];received=2001:db8::9:255;branch=z9hG4bK451jj, SIP/2.0/UDP 192.0.2.1;branch=z9hG4bKjhja8781"
+			vias := "SIP/2.0/UDP [2001:db8:b::61]:7100;received=[2001:db8:b::fe];branch=z9hG4bK.six, " +
+				"SIP/2.0/TCP [2001:db8:b::61];received=2001:db8:b::fe;branch=z9hG4bK.hall, SIP/2.0/UDP 198.51.100.61;branch=z9hG4bK.yard"
 			l := w.initial("MESSAGE", p.peer)
 			l = slices.Insert(l, 2, "Via: "+vias)
 			m, raw := p.deliver(t, text(l, ""))
@@ -69,8 +69,8 @@ func TestIPv6FormsThroughTheCore(t *testing.T) {
 			}
 
 			// §4.6, §4.8: a session over IPv6.
-			body := "v=0\r\no=bob 280744730 28977631 IN IP6 2001:db8::20\r\ns=\r\nc=IN IP6 2001:db8::1\r\nt=0 0\r\n" +
-				"m=audio 22334 RTP/AVP 0\r\nc=IN IP6 ::ffff:192.0.2.10\r\nm=video 6024 RTP/AVP 107\r\nc=IN IP6 2001:db8::1\r\n"
+			body := "v=0\r\no=- 61 1 IN IP6 2001:db8:b::61\r\ns=\r\nc=IN IP6 2001:db8:b::62\r\nt=0 0\r\n" +
+				"m=audio 41000 RTP/AVP 8\r\nc=IN IP6 ::ffff:198.51.100.7\r\nm=video 41002 RTP/AVP 97\r\nc=IN IP6 2001:db8:b::63\r\n"
 			refused(t, w, text(w.initial("INVITE", p.peer, "Content-Type: application/sdp"), body), 486)
 			if m, _ := p.callee.take(t, "INVITE"); string(m.Body()) != body {
 				t.Errorf("the session description came as\n%s", m.Body())
@@ -78,10 +78,10 @@ func TestIPv6FormsThroughTheCore(t *testing.T) {
 
 			// received of ours has no brackets, and answers find their way.
 			l = w.initial("MESSAGE", p.peer)
-			l[1] = w.via(fmt.Sprintf("[2001:db8::9:1]:%d", me.Port()), "")
+			l[1] = w.via(fmt.Sprintf("[2001:db8:b::61]:%d", me.Port()), "")
 			a := refused(t, w, text(l, ""), 200)
 			p.callee.take(t, "MESSAGE")
-			if via, _ := a.TopVia(); via.Host != "[2001:db8::9:1]" || !strings.Contains(string(via.Params), "received=::1") {
+			if via, _ := a.TopVia(); via.Host != "[2001:db8:b::61]" || !strings.Contains(string(via.Params), "received=::1") {
 				t.Errorf("the Via came back as %q", via)
 			}
 		})

@@ -3,9 +3,8 @@ package acceptance
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,47 +14,49 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/torture"
 )
 
-const tortureDir = "../../../cscf/sipmsg/testdata/rfc4475/"
+// torment is a torture message, ours or a published one, and what must come of it.
+type torment struct{ torture.Message }
 
-// torment is a message of RFC 4475 and what must come of it; see expected.tsv.
-type torment struct {
-	name, section, stranger, phone, tcp, why string
-	raw                                      []byte
-}
-
-func torments(t testing.TB) (all []torment) {
-	t.Helper()
-	b, err := os.ReadFile(tortureDir + "expected.tsv")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for l := range strings.Lines(string(b)) {
-		if strings.HasPrefix(l, "#") {
-			continue
-		}
-		f := strings.Split(strings.TrimSpace(l), "\t")
-		m := torment{name: f[0], section: f[1], stranger: f[2], phone: f[3], tcp: f[4], why: f[5]}
-		if m.raw, err = os.ReadFile(tortureDir + m.name + ".dat"); err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, m)
-	}
-	if files, _ := filepath.Glob(tortureDir + "*.dat"); len(files) != len(all) {
-		t.Fatalf("%d messages, %d expectations", len(files), len(all))
+func torments(messages []torture.Message) (all []torment) {
+	for _, m := range messages {
+		all = append(all, torment{m})
 	}
 	return all
 }
 
+// tortureTimeout ends a test that hangs.
+const tortureTimeout = 30 * time.Second
+
+// headerValues reads the values of the headers whose names match a pattern,
+// without the parser under test. It does not unfold lines.
+func headerValues(raw []byte, names string) (values []string) {
+	head, _, _ := bytes.Cut(raw, []byte("\r\n\r\n"))
+	for _, m := range regexp.MustCompile(`(?im)^(?:`+names+`):[ \t]*([^\r]*)`).FindAllSubmatch(head, -1) {
+		values = append(values, string(m[1]))
+	}
+	return values
+}
+
+// responseKey is text that only a response to the message has: its Call-ID or,
+// without one, its branch.
+func responseKey(raw []byte) string {
+	if ids := headerValues(raw, "Call-ID|i"); len(ids) > 0 {
+		return ids[0]
+	}
+	return string(cookied.Find(raw))
+}
+
 // final sends the message and returns the final response, nil if none comes.
-// It is known by its Call-ID, where there is one. Without an answer it is
+// It is known by its responseKey. Without an answer it is
 // repeated, since a source gets only so many answers of the front itself.
 func (m torment) final(t testing.TB, w *wire, ear *wire, raw []byte) *answer {
 	t.Helper()
-	callID := regexp.MustCompile(`(?im)^(?:Call-ID|i):[ \t]*(\S+)`).FindSubmatch(raw)
+	key := responseKey(raw)
 	w.send(t, string(raw))
-	for end := time.Now().Add(15 * time.Second); time.Now().Before(end); {
+	for end := time.Now().Add(tortureTimeout); time.Now().Before(end); {
 		got := ear.receive(t, time.Second)
 		if got == "" && w.transport == "UDP" {
 			w.send(t, string(raw))
@@ -64,7 +65,7 @@ func (m torment) final(t testing.TB, w *wire, ear *wire, raw []byte) *answer {
 		if _, err := fmt.Sscanf(got, "SIP/2.0 %d ", &a.status); err != nil || a.status < 200 {
 			continue
 		}
-		if callID != nil && !strings.Contains(got, string(callID[1])) {
+		if !strings.Contains(got, key) {
 			continue // a repeat of an earlier one
 		}
 		_ = a.Parse([]byte(got)) // may be as wrong as the request
@@ -73,78 +74,111 @@ func (m torment) final(t testing.TB, w *wire, ear *wire, raw []byte) *answer {
 	return nil
 }
 
+// discarded sends the message and then an OPTIONS, and wants no response to the
+// message before the response to the OPTIONS.
+func (m torment) discarded(t testing.TB, w *wire) {
+	t.Helper()
+	w.send(t, string(m.Raw))
+	probe := text(w.request("OPTIONS", "sip:"+w.to.String(), "alive"), "")
+	branch := branchOf.FindStringSubmatch(probe)[1]
+	w.send(t, probe)
+	for end := time.Now().Add(tortureTimeout); time.Now().Before(end); {
+		switch got := w.receive(t, time.Second); {
+		case got == "":
+			w.send(t, probe)
+		case strings.Contains(got, responseKey(m.Raw)):
+			t.Errorf("answered: %.300q", got)
+		case strings.HasPrefix(got, "SIP/2.0 200 ") && strings.Contains(got, branch):
+			return
+		}
+	}
+	t.Error("an OPTIONS after the message is not answered 200")
+}
+
 // port is where an answer without rport goes.
 func (m torment) port() uint16 {
-	if m.name == "quotbal" {
+	if m.Name == "unclosed-quote" {
 		return 5050
 	}
 	return 5060
 }
 
-// RFC 4475: each of the 49 messages, as it is, from somebody who is not
-// registered, over UDP: it gets the answer that the RFC wants or allows, or is
-// discarded, and the core goes on.
+// RFC 4475: our own message for each of its 49 classes, over UDP from a sender
+// that is not registered, gets the response that the RFC requires or allows, or
+// is discarded, and the core keeps serving.
 func TestTortureFromAStranger(t *testing.T) {
 	t.Parallel()
+	tortureFromAStranger(t, torture.Own())
+}
+
+func tortureFromAStranger(t *testing.T, messages []torture.Message) {
 	n, addr := sharedCluster(t).Node("n1"), freshNet()
 	w := newWireAt(t, netip.AddrPortFrom(addr(1), 5060), n.P())
 	other := newWireAt(t, netip.AddrPortFrom(addr(1), 5050), n.P())
-	for _, m := range torments(t) {
-		t.Run(m.name, func(t *testing.T) {
-			if m.stranger == "none" {
-				silent(t, w, string(m.raw))
+	for _, m := range torments(messages) {
+		t.Run(m.Name, func(t *testing.T) {
+			if m.Stranger == torture.None {
+				m.discarded(t, w)
 				return
 			}
 			ear := w
 			if m.port() == 5050 {
 				ear = other
 			}
-			// The branch of cparam01 again would make it the same transaction.
-			raw := bytes.Replace(m.raw, []byte("saturn.example.com:5060;branch=z9hG4bK"), []byte("saturn.example.com:5060;branch=z9hG4bK"+m.name), 1)
+			raw := m.Raw
+			if m.Name == "contact-uri-parameter" {
+				// The published one has the branch of the message before it,
+				// and would be taken for a retransmission.
+				raw = cookied.ReplaceAll(raw, []byte("branch=z9hG4bK${1}again"))
+			}
 			a := m.final(t, w, ear, raw)
-			if a == nil || fmt.Sprint(a.status) != m.stranger {
-				t.Errorf("§%s, %s: answered %+v, want %s", m.section, m.why, a, m.stranger)
+			if a == nil || fmt.Sprint(a.status) != m.Stranger {
+				t.Errorf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.Stranger)
 			}
 		})
 	}
 	alive(t, w)
 }
 
-// RFC 4475: each of the 49 messages, as it is, over a TCP connection of its
-// own: an answer comes on the connection, and where nobody can know where the
-// next message begins the connection ends.
+// RFC 4475: our own message for each of its 49 classes, over a TCP connection
+// of its own, is answered on that connection; where the start of the next
+// message cannot be known, the connection is closed.
 func TestTortureOverTCP(t *testing.T) {
 	t.Parallel()
+	tortureOverTCP(t, torture.Own())
+}
+
+func tortureOverTCP(t *testing.T, messages []torture.Message) {
 	n, addr := sharedCluster(t).Node("n1"), freshNet()
-	for _, m := range torments(t) {
-		t.Run(m.name, func(t *testing.T) {
+	for _, m := range torments(messages) {
+		t.Run(m.Name, func(t *testing.T) {
 			w := dialWire(t, addr(1), n.P())
 			// With the branch that came over UDP it would be the same transaction.
-			m.raw = cookied.ReplaceAll(m.raw, []byte("branch=z9hG4bK${1}tcp"))
-			switch m.tcp {
-			case "none", "wait":
-				w.send(t, string(m.raw))
+			m.Raw = cookied.ReplaceAll(m.Raw, []byte("branch=z9hG4bK${1}tcp"))
+			switch m.TCP {
+			case torture.None, torture.Wait:
+				w.send(t, string(m.Raw))
 				if got, err := w.read(200 * time.Millisecond); got != "" {
 					t.Errorf("answered %q, %v", got, err)
 				}
-			case "close":
-				w.send(t, string(m.raw))
-				if got := w.closed(t, 10*time.Second); !strings.HasPrefix(got, "SIP/2.0 400 ") {
+			case torture.Close:
+				w.send(t, string(m.Raw))
+				if got := w.closed(t, tortureTimeout); !strings.HasPrefix(got, "SIP/2.0 400 ") {
 					t.Errorf("answered %q before the end, want 400", got)
 				}
-			case "two":
+			case torture.Two:
 				// Its second length is short by three bytes, which on a stream begin
 				// a third message.
-				w.send(t, strings.Replace(string(m.raw), "Content-Length: 150", "Content-Length: 153", 1))
-				one, _ := w.read(10 * time.Second)
-				two, _ := w.read(10 * time.Second)
+				w.send(t, string(m.Raw[:len(m.Raw)-3]))
+				one, _ := w.read(tortureTimeout)
+				two, _ := w.read(tortureTimeout)
 				if !strings.HasPrefix(one, "SIP/2.0 403 ") || !strings.HasPrefix(two, "SIP/2.0 403 ") {
 					t.Errorf("answered %q and %q", one, two)
 				}
 			default:
-				a := m.final(t, w, w, m.raw)
-				if a == nil || fmt.Sprint(a.status) != m.tcp {
-					t.Errorf("§%s, %s: answered %+v, want %s", m.section, m.why, a, m.tcp)
+				a := m.final(t, w, w, m.Raw)
+				if a == nil || fmt.Sprint(a.status) != m.TCP {
+					t.Errorf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.TCP)
 				}
 			}
 		})
@@ -152,130 +186,142 @@ func TestTortureOverTCP(t *testing.T) {
 	alive(t, dialWire(t, addr(1), n.P()))
 }
 
-// called are the users that the messages of RFC 4475 are for, as identities of
-// one phone; registrants are those who register.
 var (
-	called = []string{
-		"user", "t.watson", "1_unusual.URI~(to-be!sure)&isn't+it$/crazy?,/;;*:&it+has=1,weird!*pas$wo~d_too.(doesn't-it)",
-		"sips%3Auser%40example.com", "UserB", "kumiko", "user;par=u%40example.net", "remote-target", "vivekg",
-	}
-	registrants = []string{"watson", "j.user", "null-%00-null", "registering"}
+	sipURI    = regexp.MustCompile(`sip:(?:([^@ ]*)@)?[a-z][a-z.-]*`)
+	fromAndTo = regexp.MustCompile(`(?m)^(?:To|From): [^\r]*`)
+	toTag     = regexp.MustCompile(`(?im)^(to[ \t]*:\s*\S+)\s*;\s*tag\s*=\s*\w+`)
+	bareURI   = regexp.MustCompile(`^sip:[^;]*`)
+	fewHops   = regexp.MustCompile(`(?m)^Max-Forwards: [1-8]\r$`)
+	routes    = regexp.MustCompile(`(?m)^Route:[^\r]*\r\n([ \t][^\r]*\r\n)*`)
+	cookied   = regexp.MustCompile(`branch=z9hG4bK([^;,\s]+)`)
 )
 
-// tortureUsers stores both kinds of users.
-func tortureUsers(t *testing.T, c *localcluster.Cluster) {
+func (m torment) isRegister() bool { return bytes.HasPrefix(m.Raw, []byte("REGISTER ")) }
+
+// user is the user in the home domain that the message calls or registers, ""
+// if it has no SIP URI there. Users that register get a prefix, which keeps
+// them apart from those that are called.
+func (m torment) user() string {
+	line, _, _ := strings.Cut(string(m.Raw), "\n")
+	prefix := ""
+	if m.isRegister() {
+		line, prefix = headerValues(m.Raw, "To")[0], "registering."
+	}
+	switch uri := sipURI.FindStringSubmatch(line); {
+	case uri == nil:
+		return ""
+	case uri[1] == "":
+		return "host." + strings.TrimPrefix(uri[0], "sip:")
+	default:
+		return prefix + uri[1]
+	}
+}
+
+// tortureUsers stores the subscribers SET-caller, SET-called, who has every
+// identity that the messages call, and one for each user that they register. It
+// returns the names of the latter by user.
+func tortureUsers(t *testing.T, c *localcluster.Cluster, set string, all []torment) (registrants map[string]string) {
 	t.Helper()
-	aor := func(user string) api.Identity {
+	registrants = map[string]string{}
+	subs := []api.NewSubscriber{subscriber(set + "-caller")}
+	var called []api.Identity
+	seen := map[string]bool{"": true}
+	for _, m := range all {
+		user := m.user()
+		if seen[user] {
+			continue
+		}
+		seen[user] = true
 		u, err := sipmsg.ParseURI("sip:" + user + "@" + domain)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return api.Identity{URI: u.AOR()}
-	}
-	var ids []api.Identity
-	for _, u := range called {
-		ids = append(ids, aor(u))
-	}
-	subs := []api.NewSubscriber{subscriber("torture-called", ids...), subscriber("torture-caller")}
-	for i, u := range registrants {
-		subs = append(subs, subscriber(fmt.Sprintf("torture-reg%d", i), aor(u)))
-	}
-	if _, err := c.Nodes[0].Admin.ImportSubscribers(within(t, 10*time.Second), subs); err != nil {
-		t.Fatal(err)
-	}
-}
-
-var (
-	hostOf  = regexp.MustCompile(`([@:])(chair-dnrc\.example\.com|example\.(com|net|org)|company\.com)`)
-	fewHops = regexp.MustCompile(`(?m)^Max-Forwards: [1-8]\r$`)
-	routes  = regexp.MustCompile(`(?m)^Route:[^\r]*\r\n([ \t][^\r]*\r\n)*`)
-	cookied = regexp.MustCompile(`branch=z9hG4bK([^;,\s]+)`)
-)
-
-// adapted is the message as one of the home domain. Hosts of the Request-URI
-// are replaced, of a REGISTER those of From and To, too; the way is the phone's
-// own; five hops need as many; and branches that the messages share are made
-// different. Everything else stays as it is.
-func (m torment) adapted(w *wire, number int) []byte {
-	end := bytes.IndexByte(m.raw, '\n') + 1
-	line, rest := string(m.raw[:end]), string(m.raw[end:])
-	register := strings.HasPrefix(line, "REGISTER ")
-	line = strings.Replace(line, "registrar.example.com", "user@example.com", 1)
-	line = hostOf.ReplaceAllString(line, "${1}"+domain)
-	rest = fewHops.ReplaceAllLiteralString(rest, "Max-Forwards: 70\r")
-	rest = cookied.ReplaceAllString(rest, fmt.Sprintf("branch=z9hG4bK${1}%s%d", m.name, number))
-	if !register {
-		rest = routes.ReplaceAllLiteralString(rest, "")
-		rest = strings.Replace(rest, " ;   tag    = 1918181833n", "", 1) // wsinv: outside of a dialog
-		return []byte(line + "Route: <sip:" + w.to.String() + ";lr>, " + w.serviceRoute + "\r\n" + rest)
-	}
-	for _, h := range []string{"To", "From"} {
-		re := regexp.MustCompile(`(?m)^` + h + `: [^\r]*`)
-		rest = re.ReplaceAllStringFunc(rest, func(l string) string {
-			l = strings.Replace(l, "sip:user@", "sip:registering@", 1)
-			return hostOf.ReplaceAllString(l, "${1}"+domain)
-		})
-	}
-	return []byte(line + rest)
-}
-
-// registrant is the subscriber whose identity a REGISTER names.
-func registrant(raw []byte) string {
-	for i, u := range registrants {
-		if bytes.Contains(raw, []byte("sip:"+u+"@"+domain)) {
-			return fmt.Sprintf("torture-reg%d", i)
+		id := api.Identity{URI: u.AOR()}
+		if m.isRegister() {
+			registrants[user] = fmt.Sprintf("%s-reg%d", set, len(registrants))
+			subs = append(subs, subscriber(registrants[user], id))
+		} else {
+			called = append(called, id)
 		}
 	}
-	return ""
+	subs = append(subs, subscriber(set+"-called", called...))
+	if _, err := c.Nodes[0].Admin.ImportSubscribers(within(t, tortureTimeout), subs); err != nil {
+		t.Fatal(err)
+	}
+	return registrants
+}
+
+// adapted is the message as one of the home domain. The host of the Request-URI
+// is replaced, of a REGISTER also the URIs of From and To; the route is the
+// phone's own; five hops need as many; and branches that the messages share are
+// made different. Everything else stays as it is.
+func (m torment) adapted(w *wire, number int) []byte {
+	end := bytes.IndexByte(m.Raw, '\n') + 1
+	line, rest := string(m.Raw[:end]), string(m.Raw[end:])
+	home := func(s string) string { return sipURI.ReplaceAllLiteralString(s, "sip:"+m.user()+"@"+domain) }
+	rest = fewHops.ReplaceAllLiteralString(rest, "Max-Forwards: 70\r")
+	rest = cookied.ReplaceAllString(rest, fmt.Sprintf("branch=z9hG4bK${1}%s%d", m.File, number))
+	if m.isRegister() {
+		return []byte(sipURI.ReplaceAllLiteralString(line, "sip:"+domain) + fromAndTo.ReplaceAllStringFunc(rest, home))
+	}
+	rest = routes.ReplaceAllLiteralString(rest, "")
+	if m.Name == "white-space" {
+		rest = toTag.ReplaceAllString(rest, "$1") // outside of a dialog
+	}
+	return []byte(home(line) + "Route: <sip:" + w.to.String() + ";lr>, " + w.serviceRoute + "\r\n" + rest)
 }
 
 // tortureAnswer is what the phone that is called answers.
 func tortureAnswer(m *sipmsg.Message) []int {
 	contentType, _ := m.Value(sipmsg.ContentType)
 	for v := range m.Named("Accept") {
-		if m.Method() == "INVITE" && v == "text/nobodyKnowsThis" {
+		if m.Method() == "INVITE" && !strings.Contains(v, "application/sdp") {
 			return []int{406}
 		}
 	}
 	switch {
 	case m.Method() != "INVITE":
 		return []int{200}
-	case contentType == "application/unknownformat":
+	case contentType != "application/sdp":
 		return []int{415}
 	}
 	return []int{486}
 }
 
-// RFC 4475: each of the 49 messages for the home domain, from a phone that is
-// registered: a valid request reaches the phone that is called, or the
-// registrar, with its meaning and its body; an invalid one is refused as the
-// RFC wants and reaches nobody.
+// RFC 4475: our own message for each of its 49 classes, addressed to the home
+// domain and sent by a registered phone: a valid request reaches the called
+// phone or the registrar with its meaning and its body; an invalid one is
+// refused as the RFC requires and reaches nobody.
 func TestTortureFromAPhone(t *testing.T) {
 	t.Parallel()
+	tortureFromAPhone(t, "torture", torture.Own())
+}
+
+func tortureFromAPhone(t *testing.T, set string, messages []torture.Message) {
 	c := sharedCluster(t)
 	n, addr := c.Node("n1"), freshNet()
-	tortureUsers(t, c)
+	registrants := tortureUsers(t, c, set, torments(messages))
 	fresh := newWire(t, addr(4), n.P())
-	for _, user := range []string{"torture-called", "torture-caller", "torture-reg0", "torture-reg1", "torture-reg2", "torture-reg3"} {
+	for _, user := range append(slices.Sorted(maps.Values(registrants)), set+"-called", set+"-caller") {
 		fresh.registration(t, user, "SHA-256", "Contact: *", "Expires: 0") // the test may run again
 	}
 	w := newWireAt(t, netip.AddrPortFrom(addr(1), 5060), n.P())
 	other := newWireAt(t, netip.AddrPortFrom(addr(1), 5050), n.P())
-	w.register(t, "torture-caller")
+	w.register(t, set+"-caller")
 	far := newWire(t, addr(2), c.Node("n2").P())
-	far.register(t, "torture-called")
+	far.register(t, set+"-called")
 	callee := far.serve(t, tortureAnswer)
 	reg := newWireAt(t, netip.AddrPortFrom(addr(3), 5060), n.P())
 
-	for _, m := range torments(t) {
-		t.Run(m.name, func(t *testing.T) {
+	for _, m := range torments(messages) {
+		t.Run(m.Name, func(t *testing.T) {
 			raw := m.adapted(w, 1)
-			if bytes.HasPrefix(raw, []byte("REGISTER ")) {
-				m.register(t, reg, raw)
+			if m.isRegister() {
+				m.register(t, reg, registrants[m.user()], raw)
 				return
 			}
-			if m.phone == "none" {
-				silent(t, w, string(m.raw))
+			if m.Phone == torture.None {
+				m.discarded(t, w)
 				return
 			}
 			ear := w
@@ -283,15 +329,15 @@ func TestTortureFromAPhone(t *testing.T) {
 				ear = other
 			}
 			a := m.final(t, w, ear, raw)
-			if a == nil || fmt.Sprint(a.status) != m.phone {
-				t.Fatalf("§%s, %s: answered %+v, want %s", m.section, m.why, a, m.phone)
+			if a == nil || fmt.Sprint(a.status) != m.Phone {
+				t.Fatalf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.Phone)
 			}
-			if m.phone == "420" {
-				if v := value(&a.Message, sipmsg.Unsupported); v != "noProxiesSupportThis, norDoAnyProxiesSupportThis" {
+			if m.Phone == "420" {
+				if v := value(&a.Message, sipmsg.Unsupported); v != headerValues(raw, "Proxy-Require")[0] {
 					t.Errorf("Unsupported is %q", v)
 				}
 			}
-			if !slices.Contains([]string{"200", "486", "406", "415"}, m.phone) {
+			if !slices.Contains([]string{"200", "486", "406", "415"}, m.Phone) {
 				callee.nothing(t)
 				return
 			}
@@ -344,7 +390,7 @@ func (m torment) arrived(t *testing.T, callee *callee, raw []byte) {
 	}
 	same("Vias", vias[hops+1:], own[1:])
 	if called := strings.TrimPrefix(strings.Fields(string(raw))[1], "sip:"); !strings.Contains(value(got, sipmsg.PCalledPartyID), strings.SplitN(called, "@", 2)[0]) {
-		if sent.Method() == "INVITE" || m.name == "semiuri" {
+		if sent.Method() == "INVITE" || m.Name == "semicolon-in-user" {
 			t.Errorf("P-Called-Party-ID is %q, called was %s", value(got, sipmsg.PCalledPartyID), called)
 		}
 	}
@@ -352,39 +398,41 @@ func (m torment) arrived(t *testing.T, callee *callee, raw []byte) {
 
 // register sends a REGISTER, again with credentials if it is challenged, and
 // looks at what was stored.
-func (m torment) register(t *testing.T, w *wire, raw []byte) {
+func (m torment) register(t *testing.T, w *wire, user string, raw []byte) {
 	t.Helper()
 	a := m.final(t, w, w, raw)
 	if a == nil {
-		t.Fatalf("§%s, %s: no answer", m.section, m.why)
+		t.Fatalf("§%s, %s: no answer", m.Section, m.Description)
 	}
-	user := registrant(raw)
-	if m.phone != "401" && a.status == 401 {
+	if m.Phone != "401" && a.status == 401 {
 		auth := w.authorize(t, a, user, "SHA-256")
 		raw = m.adapted(w, 2)
 		line := bytes.IndexByte(raw, '\n') + 1
 		raw = slices.Concat(raw[:line], []byte(auth+"\r\n"), raw[line:])
 		a = m.final(t, w, w, raw)
 	}
-	if a == nil || fmt.Sprint(a.status) != m.phone {
-		t.Fatalf("§%s, %s: answered %+v, want %s", m.section, m.why, a, m.phone)
+	if a == nil || fmt.Sprint(a.status) != m.Phone {
+		t.Fatalf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.Phone)
 	}
 	var stored []string
 	for v := range a.Elements(sipmsg.Contact) {
 		stored = append(stored, regexp.MustCompile(`;expires=\d+`).ReplaceAllString(v, ""))
 	}
-	want := map[string][]string{
-		"cparam01": {"<sip:+19725552222@gw1.example.net>;unknownparam"},
-		"cparam02": {"<sip:+19725552222@gw1.example.net;unknownparam>"}, // the same URI as that of cparam01
-		"dblreq":   {"<sip:j.user@host.example.com>"},
-		"escnull":  {"<sip:%00@host5.example.com>", "<sip:%00%00@host5.example.com>"},
-		"regescrt": {"<sip:user@example.com?Route=%3Csip:sip.example.com%3E>"},
-	}[m.name]
+	// The user has exactly the contacts of the message: that of
+	// contact-uri-parameter replaces the equal URI of contact-header-parameter.
+	var want []string
+	if m.Phone == "200" {
+		for _, contact := range headerValues(raw, "Contact|m") {
+			want = append(want, bareURI.ReplaceAllString(contact, "<$0>"))
+		}
+		if len(want) == 0 {
+			t.Fatal("the message has no Contact")
+		}
+	}
 	if !slices.Equal(stored, want) {
 		t.Errorf("stored is %q, want %q", stored, want)
 	}
-	if m.name == "regbadct" { // a query of what is registered
-		user := registrant(raw)
+	if m.Name == "bare-contact-with-headers" { // a query of what is registered
 		if a := w.registration(t, user, "SHA-256"); len(slices.Collect(a.Elements(sipmsg.Contact))) != 0 {
 			t.Errorf("stored is\n%s", a.raw)
 		}

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"go/ast"
+	"go/build/constraint"
 	"go/parser"
 	"go/token"
 	"os"
@@ -16,11 +17,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"bellwether/cscf/sipmsg/torture"
 )
 
 const (
 	conformance = "docs/conformance.md"
-	torture     = "cscf/sipmsg/testdata/rfc4475/expected.tsv"
 	checks      = 50
 	bugClasses  = 34
 )
@@ -35,6 +37,7 @@ type claim struct {
 	text   string
 	test   string
 	pkg    string
+	tier   string // the command that runs the test
 }
 
 var claimed = regexp.MustCompile(`^(?:(Check|Bug class) (\d+)|(Bad input)|(RFC \d+|TS \d+\.\d+))(?: \(([^)]*)\))?: (.+)$`)
@@ -51,6 +54,30 @@ func parseClaim(comment string) (c claim, ok bool) {
 		c.number, _ = strconv.Atoi(m[2])
 	}
 	return c, true
+}
+
+// tier returns the first command whose build tags include the file.
+func tier(f *ast.File) (string, error) {
+	for _, group := range f.Comments {
+		for _, c := range group.List {
+			if c.Pos() > f.Package || !constraint.IsGoBuild(c.Text) {
+				continue
+			}
+			expr, err := constraint.Parse(c.Text)
+			if err != nil {
+				return "", err
+			}
+			for _, tier := range []struct{ command, tag string }{
+				{"make test", ""}, {"make test", "race"}, {"make soak", "soak"}, {"make conformance", "conformance"}, {"make test-deb", "deb"},
+			} {
+				if expr.Eval(func(tag string) bool { return tag == tier.tag || tag == "linux" }) {
+					return tier.command, nil
+				}
+			}
+			return "", fmt.Errorf("no make target builds %s", c.Text)
+		}
+	}
+	return "make test", nil
 }
 
 // claims reads the comments of all test functions.
@@ -72,6 +99,9 @@ func claims(t *testing.T) []claim {
 			}
 			if c, ok := parseClaim(fn.Doc.Text()); ok {
 				c.test, c.pkg = fn.Name.Name, path.Dir(name)
+				if c.tier, err = tier(f); err != nil {
+					t.Fatalf("%s: %v", name, err)
+				}
 				all = append(all, c)
 			}
 		}
@@ -96,7 +126,7 @@ func TestConformanceIsDocumented(t *testing.T) {
 			}
 		}
 	}
-	text := document(t, all)
+	text := document(all)
 	if *update {
 		if err := os.WriteFile(filepath.Join(root(t), conformance), text, 0o644); err != nil {
 			t.Fatal(err)
@@ -108,50 +138,57 @@ func TestConformanceIsDocumented(t *testing.T) {
 	}
 }
 
-func document(t *testing.T, all []claim) []byte {
+func document(all []claim) []byte {
 	var b bytes.Buffer
 	b.WriteString("# Conformance\n\n" +
 		"What is proved of SIP and IMS behaviour, and by which test. `make docs` makes this page of the tests' comments; a test fails when the two differ. " +
-		"Run one by its name: `go test -race -run TestCheck12 ./appliance/test/acceptance`. Tests in `appliance/test/acceptance` run the real program as a cluster and talk to it over real sockets.\n")
+		"The last column gives the command that runs the test. Run a single test by its name: `go test -run TestCheck12 ./appliance/test/acceptance`; add `-tags soak` for a test of `make soak`. " +
+		"Tests in `appliance/test/acceptance` run the real program as a cluster and talk to it over real sockets.\n")
 	table := func(title, intro, head string, rows []string) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n%s\n", title, intro, head, strings.Join(rows, "\n"))
 	}
 	var check, bug, bad, spec []string
 	for _, c := range all {
 		test := fmt.Sprintf("`%s` in `%s`", c.test, c.pkg)
+		tier := "`" + c.tier + "`"
 		switch c.kind {
 		case "Check":
-			check = append(check, row(strconv.Itoa(c.number), c.source, c.text, test))
+			check = append(check, row(strconv.Itoa(c.number), c.source, c.text, test, tier))
 		case "Bug class":
-			bug = append(bug, row(strconv.Itoa(c.number), c.source, c.text, test))
+			bug = append(bug, row(strconv.Itoa(c.number), c.source, c.text, test, tier))
 		case "Bad input":
-			bad = append(bad, row(c.source, c.text, test))
+			bad = append(bad, row(c.source, c.text, test, tier))
 		default:
-			spec = append(spec, row(strings.TrimSpace(c.kind+" "+c.source), c.text, test))
+			spec = append(spec, row(strings.TrimSpace(c.kind+" "+c.source), c.text, test, tier))
 		}
 	}
 	table("Fifty checks of a proxy and registrar", "Sections are those of RFC 3261 where no other RFC is named.",
-		"| check | source | what is proved | test |\n| --- | --- | --- | --- |", check)
+		"| check | source | what is proved | test | run by |\n| --- | --- | --- | --- | --- |", check)
 	table("Specifications and their test vectors", "Beside the checks above.",
-		"| source | what is proved | test |\n| --- | --- | --- |", spec)
+		"| source | what is proved | test | run by |\n| --- | --- | --- | --- |", spec)
 	var messages []string
-	for line := range strings.Lines(string(read(t, torture))) {
-		if strings.HasPrefix(line, "#") {
-			continue
+	for _, m := range torture.Own() {
+		parsed := strconv.Itoa(m.Parse)
+		switch m.Parse {
+		case torture.Accepted:
+			parsed = "accepted"
+		case 0:
+			parsed = torture.None
 		}
-		f := strings.Split(strings.TrimSpace(line), "\t")
-		if len(f) != 6 {
-			t.Fatalf("%s: a line of %d fields: %q", torture, len(f), line)
-		}
-		messages = append(messages, row("`"+f[0]+"`", "§"+f[1], f[2], f[3], f[4], f[5]))
+		messages = append(messages, row("`"+m.Name+"`", "§"+m.Section+" `"+m.File+"`", parsed, m.Stranger, m.Phone, m.TCP, m.Description))
 	}
-	table("Messages of RFC 4475", "Each is a subtest of the tests `TestTorture...` in `appliance/test/acceptance`: sent by somebody who is not registered, by a registered phone with its hosts replaced, and over TCP. "+
-		"A number is the status of the answer, `none` that there is none.",
-		"| message | section | from a stranger | from a phone | over TCP | why |\n| --- | --- | --- | --- | --- | --- |", messages)
+	table("Torture messages", "`make test` proves each row with a message of our own, from `cscf/sipmsg/torture` (the tests `TestTorture...`). "+
+		"`make conformance CORPUS=DIR` proves the same row with the message that RFC 4475 publishes (the tests `TestCorpus...`). "+
+		"The published messages are not part of this project: DIR, or its subfolder `rfc4475`, must hold the 49 `.dat` files of the RFC's archive, "+
+		"and `baddn-blankline.dat`, which is `baddn.dat` with one more CRLF at its end.\n\n"+
+		"Each message goes to the parser, and to a cluster in three ways: over UDP from a sender that is not registered, from a registered phone with the home domain as its host, and over TCP. "+
+		"A number is the status of the response; for a registered phone, 200, 406, 415 and 486 come from the called phone or the registrar. "+
+		"`none`: the message is discarded. `wait`: no response, because the message is incomplete. `close`: 400, then the connection is closed. `two`: both requests are answered.",
+		"| class | in RFC 4475 | parser | from a stranger | from a phone | over TCP | what is unusual |\n| --- | --- | --- | --- | --- | --- | --- |", messages)
 	table("Bad input", "Each with the memory of the front and worker processes before and after, and with service going on for others.",
-		"| input | what is proved | test |\n| --- | --- | --- |", bad)
+		"| input | what is proved | test | run by |\n| --- | --- | --- | --- |", bad)
 	table("Bug classes", "What brought other SIP servers down between 2018 and 2026, sent to this one.",
-		"| class | seen in | what is proved | test |\n| --- | --- | --- | --- |", bug)
+		"| class | seen in | what is proved | test | run by |\n| --- | --- | --- | --- | --- |", bug)
 	return b.Bytes()
 }
 
@@ -179,5 +216,26 @@ func TestCommentsAreReadAsClaims(t *testing.T) {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestTheBuildTagGivesTheTier(t *testing.T) {
+	for line, want := range map[string]string{
+		"":                         "make test",
+		"//go:build !race":         "make test",
+		"//go:build !soak":         "make test",
+		"//go:build soak":          "make soak",
+		"//go:build linux && soak": "make soak",
+		"//go:build conformance":   "make conformance",
+		"//go:build deb":           "make test-deb",
+		"//go:build ignore":        "",
+	} {
+		f, err := parser.ParseFile(token.NewFileSet(), "x_test.go", line+"\n\npackage x\n", parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := tier(f); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: got %q, %v, want %q", line, got, err, want)
+		}
 	}
 }
