@@ -30,7 +30,7 @@ func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
 	case err != nil:
 		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("name a file that the node may write, or none")
 	}
-	s.p.noted(ctx, "backup create", file, fmt.Sprintf("cluster state at index %d", m.Index))
+	s.Record(ctx, "backup create", file, fmt.Sprintf("cluster state at index %d", m.Index))
 	return api.Backup{
 		File: file, Key: backup.KeyFile(s.p.cfg.Node.DataDir), Made: m.Made, Cluster: m.ClusterID, Index: m.Index,
 		Nodes: m.Nodes, Workers: m.Workers, Subscribers: m.Subscribers, Bytes: m.Parts[0].Size, SHA256: m.Parts[0].SHA256,
@@ -46,7 +46,7 @@ func (p *Process) backUp(occasion string) error {
 	}
 	if err != nil {
 		p.log.Error("make a backup", "occasion", occasion, "err", err)
-		p.alarms.raise(alarm.BackupFailed.Alarm(p.cfg.Node.Name, p.cfg.Node.Name, err.Error()), now)
+		p.monitor.Raise(alarm.BackupFailed.Alarm(p.cfg.Node.Name, p.cfg.Node.Name, err.Error()), now)
 	}
 	return err
 }

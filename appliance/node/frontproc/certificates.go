@@ -3,14 +3,19 @@ package frontproc
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
+	"bellwether/appliance/trust/pki"
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/hub"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
@@ -64,7 +69,7 @@ func (p *Process) markBegun(ctx context.Context) {
 // certificateAlarms tell of a certificate that was not renewed in time.
 func (p *Process) certificateAlarms(now time.Time) []api.Alarm {
 	out := append(p.ownCertificate(now), p.tlsAlarms(now)...)
-	for node, end := range p.workers.stale(now) {
+	for node, end := range p.hub.StaleCertificates(now) {
 		out = append(out, alarm.CertificateNotRenewed.Alarm(node, node,
 			fmt.Sprintf("node %s still uses a certificate that runs out on %s", node, end.UTC().Format(time.DateTime))))
 	}
@@ -90,4 +95,43 @@ func (p *Process) ownCertificate(now time.Time) []api.Alarm {
 		return nil
 	}
 	return []api.Alarm{al}
+}
+
+// certificateEnd returns when this node's certificate expires.
+func (p *Process) certificateEnd() time.Time {
+	own, _, _ := p.renewer.Status() // an alarm says what is wrong with it
+	return own.NotAfter
+}
+
+// peerCertificate reads the certificate of a connection from another node.
+func peerCertificate(conn net.Conn) hub.Certificate {
+	c := pki.PeerCertificate(conn)
+	if c.Node == "" {
+		return hub.Certificate{}
+	}
+	return hub.Certificate{NotAfter: c.NotAfter, Stale: c.Stale}
+}
+
+var (
+	descJoin    = prometheus.NewDesc("bellwether_join_requests_total", "Requests of machines to join or to renew a certificate, by result.", []string{"result"}, nil)
+	descCertEnd = prometheus.NewDesc("bellwether_certificate_end_seconds", "When this node's certificate runs out, in seconds since 1970.", nil, nil)
+)
+
+// certificateCollector exports the metrics of joining and of this node's certificate.
+type certificateCollector struct{ p *Process }
+
+func (certificateCollector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- descJoin
+	ch <- descCertEnd
+}
+
+func (c certificateCollector) Collect(ch chan<- prometheus.Metric) {
+	if s := c.p.joins.Load(); s != nil {
+		for result, n := range s.Results() {
+			ch <- prometheus.MustNewConstMetric(descJoin, prometheus.CounterValue, float64(n), result)
+		}
+	}
+	if cert, _, err := c.p.renewer.Status(); err == nil {
+		ch <- prometheus.MustNewConstMetric(descCertEnd, prometheus.GaugeValue, float64(cert.NotAfter.Unix()))
+	}
 }

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend"
 )
 
 // TestWhatIsDoneForSomebodyWhoIsGoneIsInTheAuditLog: he looks there for whether it was.
 func TestWhatIsDoneForSomebodyWhoIsGoneIsInTheAuditLog(t *testing.T) {
-	var s source
-	n := start(t, Options{made: func(p *Process) { s.p = p }})
+	var s *backend.Backend
+	n := start(t, Options{made: func(p *Process) { s = p.backend }})
 	gone, leave := context.WithCancel(t.Context())
 	leave()
 	net := netip.MustParsePrefix("192.0.2.0/24")

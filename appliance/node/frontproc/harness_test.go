@@ -27,6 +27,7 @@ import (
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
 )
 
 func TestMain(m *testing.M) {
@@ -34,7 +35,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/raft.(*deferError).Error"))
 }
 
-const within = 10 * time.Second // for anything that must happen
+var within = soak.Timeout(10 * time.Second) // for anything that must happen
 
 // node is a front process that runs, the only controller of its cluster.
 type node struct {

@@ -357,12 +357,13 @@ func large(b *testing.B) (p *Process) {
 // calls.
 func BenchmarkLarge(b *testing.B) {
 	p := large(b)
-	s := source{p}
+	s := p.backend
 	b.Run("watch", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			st, _ := s.Status(b.Context())
-			outline(st)
+			if _, err := s.Status(b.Context()); err != nil {
+				b.Fatal(err)
+			}
 		}
 	})
 	for name, q := range map[string]api.CallQuery{"calls": {}, "newest": {Sort: "-started"}, "from": {Sort: "from"}, "workers": {Sort: "workers"}, "match": {Match: "u0017"}, "nothing": {Match: "nobody"}} {

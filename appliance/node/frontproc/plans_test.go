@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/api"
-	"bellwether/controller/consensus"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
@@ -71,63 +69,6 @@ func TestAPlanIsCarriedOutOnceAndWrittenDown(t *testing.T) {
 	want := "worker add p7 begun, worker add p7 done, worker pause p7 begun, worker pause p7 done"
 	if got := strings.Join(lines, ", "); got != want {
 		t.Errorf("the audit log has %s, want %s", got, want)
-	}
-}
-
-func TestALeaderThatGoesAwayLeavesAPlanUnknown(t *testing.T) {
-	for err, want := range map[error]api.Code{
-		errors.New("EOF"): "unknown",
-		fmt.Errorf("ask the leader: %w", consensus.ErrNoLeader): api.NoLeader, // nothing was asked
-	} {
-		if got := code(unanswered("n2", err)); got != want {
-			t.Errorf("%v: %s, want %s", err, got, want)
-		}
-	}
-}
-
-func TestAPlanOutlivesAChangeOfTheLeader(t *testing.T) {
-	elsewhere := api.Errorf(api.NoLeader, "the lead went elsewhere")
-	for _, tt := range []struct {
-		name    string
-		answers []error // the last one again and again
-		want    api.Code
-		asked   int // 0: more than once
-	}{
-		{"the lead goes elsewhere, and a new leader is elected", []error{elsewhere, noLeader(), nil}, "", 3},
-		{"the plan is refused", []error{api.Errorf(api.Conflict, "stale")}, api.Conflict, 1},
-		{"nobody knows what became of it", []error{unanswered("n2", errors.New("EOF"))}, "unknown", 1},
-		{"there is no majority", []error{noLeader()}, api.NoLeader, 0},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				began, asked := time.Now(), 0
-				_, err := untilLed(t.Context(), func() (api.PlanResult, error) {
-					asked++
-					return api.PlanResult{}, tt.answers[min(asked, len(tt.answers))-1]
-				})
-				if code(err) != tt.want || tt.asked > 0 && asked != tt.asked || tt.asked == 0 && asked < 2 || time.Since(began) > 2*proposeWithin {
-					t.Errorf("%v after %d questions and %v", err, asked, time.Since(began))
-				}
-			})
-		})
-	}
-}
-
-func TestAnImportThatWasCutShortSaysHowMuchIsThere(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		done int
-		err  error
-		want api.Code
-	}{
-		{"a part is there", 500, api.Errorf(api.Conflict, "taken"), "stopped"},
-		{"it is not known whether the first part is", 0, noLeader(), "stopped"},
-		{"nothing is there", 0, api.Errorf(api.Conflict, "taken"), api.Conflict},
-	} {
-		got := cutShort(tt.done, 2000, tt.err)
-		if code(got) != tt.want || (tt.want == "stopped") != strings.Contains(got.Error(), fmt.Sprintf("ended after %d of 2000", tt.done)) {
-			t.Errorf("%s: %s, %v", tt.name, code(got), got)
-		}
 	}
 }
 

@@ -1,6 +1,7 @@
-// Package frontproc is the front process of a controller node: the Raft member
-// with the cluster state, the SIP front, the admin API, and the links to the
-// worker processes of the whole cluster.
+// Package frontproc is the front process of a controller node. It wires the Raft
+// member, the SIP front and the parts of the controller (hub, coordinator, vip,
+// monitor, backend), and adds what needs the machine: certificates, backups,
+// profiles and remote access.
 //
 // It holds no registrations, transactions or dialogs: those are the workers'.
 // It can die without a registration being lost; its phones on UDP are served
@@ -19,7 +20,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"sync"
@@ -38,18 +38,16 @@ import (
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/sipcert"
 	"bellwether/controller/admin"
-	"bellwether/controller/alarm"
-	"bellwether/controller/api"
+	"bellwether/controller/backend"
 	"bellwether/controller/consensus"
+	"bellwether/controller/coordinator"
 	"bellwether/controller/front"
-	"bellwether/controller/guard"
-	"bellwether/controller/link"
+	"bellwether/controller/hub"
 	"bellwether/controller/mesh"
-	"bellwether/controller/monitor/notify"
+	"bellwether/controller/monitor"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/sipmsg"
-	"bellwether/ha/lease"
+	"bellwether/controller/vip"
 )
 
 const (
@@ -68,40 +66,29 @@ type Options struct {
 	Reload func() (applied, pending []config.Change, err error)
 
 	// Installation is nil where nobody would start the node again.
-	Installation Installation
+	Installation backend.Installation
 
 	made func(*Process) // of a benchmark
 }
 
 // Process is a running front process.
 type Process struct {
-	cfg       *config.Config
-	version   string
-	log       *slog.Logger
-	ctl       *consensus.Controller
-	mesh      *mesh.Mesh
-	front     *front.Front
-	guard     *guard.Guard
-	workers   *workers
-	overseer  *overseer
-	addresses *addresses
-	alarms    *alarms
-	alone     *alone
-	trials    *trials
-	troubles  troubles
-	elections elections
-	shown     fronts
-	joins     atomic.Pointer[joining.Server] // nil while the CA is not here
-	renewer   *joining.Renewer
-	sipcert   *sipcert.Keeper // nil without TLS
-	acme      *sipcert.ACME
-	leasing   sync.Mutex // held while the lease of upgrades changes
-	ready     *prober
-	notify    *notify.Sender
-	board     *board
-	stirs     atomic.Uint64          // see pulse
-	planning  atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
-	reload    func() (applied, pending []config.Change, err error)
+	cfg         *config.Config
+	version     string
+	log         *slog.Logger
+	ctl         *consensus.Controller
+	mesh        *mesh.Mesh
+	front       *front.Front
+	hub         *hub.Hub
+	coordinator *coordinator.Coordinator
+	addresses   *vip.Addresses
+	monitor     *monitor.Monitor
+	backend     *backend.Backend
+	joins       atomic.Pointer[joining.Server] // nil while the CA is not here
+	renewer     *joining.Renewer
+	sipcert     *sipcert.Keeper // nil without TLS
+	acme        *sipcert.ACME
+	reload      func() (applied, pending []config.Change, err error)
 }
 
 // errStalled means that the disk of the controller is not in order.
@@ -120,7 +107,7 @@ const (
 func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelCauseFunc) {
 	if len(p.cfg.Cluster.Controllers) > 1 {
 		ctx, cancel := context.WithTimeout(ctx, stalledLeave)
-		if err := p.overseer.abandon(ctx); err != nil {
+		if err := p.coordinator.Abandon(ctx); err != nil {
 			p.log.Warn("leave a node whose disk is not in order", "err", err)
 		}
 		cancel()
@@ -133,8 +120,7 @@ func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelC
 // Run serves until ctx ends. It returns an error only when it cannot start, or
 // not close the log.
 func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
-	p := &Process{cfg: cfg, version: o.Version, log: o.Log, alarms: newAlarms(), board: newBoard(), reload: o.Reload, guard: guard.New(workerproc.Limits(cfg.Flood))}
-	p.notify = notify.New(cfg.Node.Name, targets(cfg), o.Log)
+	p := &Process{cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload}
 	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
 	for _, c := range cfg.Cluster.Controllers {
 		mc.Peers = append(mc.Peers, c.Address.Addr().Unmap())
@@ -142,7 +128,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	}
 	m, err := mesh.Listen(mc)
 	if err != nil {
-		return fmt.Errorf("open the cluster port: %w", bound("cluster.address", err))
+		return fmt.Errorf("open the cluster port: %w", vip.ExplainBind("cluster.address", err))
 	}
 	defer m.Close()
 	p.mesh = m
@@ -151,7 +137,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	for _, c := range cfg.Cluster.Controllers {
 		members = append(members, consensus.Member{Name: c.Name, Addr: c.Address.String()})
 	}
-	inUse, err := possible(p)
+	inUse, err := vip.Possible(p.machine())
 	if err != nil {
 		return err
 	}
@@ -170,34 +156,17 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if err := identity.MarkSchema(cfg.Node.DataDir); err != nil { // only now is it known to be this node's
 		return err
 	}
-	p.workers = &workers{p: p, greeted: make(chan struct{}, 1), conns: map[*link.Conn]*peer{}}
-	p.overseer = newOverseer(p)
-	p.alone = newAlone(p)
-	p.trials = newTrials(p)
-	p.addresses = newAddresses(p, nil)
-	p.front, err = front.New(front.Config{
-		Node: cfg.Node.Name, Guard: p.guard, Log: o.Log, Gone: flowGone, Heard: p.heard, Clock: lease.Clock(), TLS: p.secure(), Trunks: cfg.TLS.Trunks,
-	}, p.ctl)
-	if err != nil {
-		return fmt.Errorf("open the SIP ports: %w", err)
+	p.certificates(id.Dir(), m)
+	if err := p.assemble(mc.Members); err != nil {
+		return err
 	}
 	defer p.front.Close()
-	p.certificates(id.Dir(), m)
-	p.overseer.answers(cfg.Cluster.Controllers)
-	runs.serve(p)
-	changes.serve(p)
-	upgrades.serve(p)
-	p.ready = &prober{}
-	for _, a := range serviceAddrs(cfg) {
-		p.ready.entries = append(p.ready.entries, netip.AddrPortFrom(a, cfg.SIP.PCSCF))
-	}
 
 	// Everything that uses the above ends before it is closed.
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	p.addresses.failed = cancel
 	local, err := admin.ListenPrivate(filepath.Join(cfg.Node.RunDir, rpc.SocketName))
 	if err != nil {
 		return err
@@ -205,17 +174,11 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if o.made != nil {
 		o.made(p)
 	}
-	wg.Go(func() { p.workers.accept(ctx, local, cfg.Node.Name) })
-	wg.Go(func() { p.workers.accept(ctx, remote, "") })
-	wg.Go(func() { p.workers.tick(ctx) })
-	wg.Go(func() { p.workers.turned(ctx) })
-	wg.Go(func() {
-		p.board.run(ctx, p.pulse, func() api.Status {
-			st, _ := source{p}.Status(ctx) // it never fails
-			return st
-		})
-	})
-	wg.Go(func() { p.overseer.run(ctx) })
+	wg.Go(func() { p.hub.Accept(ctx, local, cfg.Node.Name) })
+	wg.Go(func() { p.hub.Accept(ctx, remote, "") })
+	wg.Go(func() { p.hub.Run(ctx) })
+	wg.Go(func() { p.backend.Run(ctx) })
+	wg.Go(func() { p.coordinator.Run(ctx) })
 	wg.Go(func() {
 		select {
 		case <-ctx.Done():
@@ -225,48 +188,40 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 			p.stalled(ctx, m, cancel)
 		}
 	})
-	wg.Go(func() { p.addresses.run(ctx) })
-	wg.Go(func() { p.alone.run(ctx) })
-	wg.Go(func() { p.ctl.WhileLeading(ctx, p.trials.lead) })
+	wg.Go(func() { p.addresses.Run(ctx, cancel) })
 	wg.Go(func() { p.renewer.Run(ctx) })
-	wg.Go(func() { p.notify.Run(ctx) })
-	wg.Go(func() { p.endAcks(ctx) })
+	wg.Go(func() { p.monitor.Run(ctx) })
 	wg.Go(func() { p.markBegun(ctx) })
 	wg.Go(func() { p.nightly(ctx) })
 	if o.Installation != nil {
-		wg.Go(func() { p.followInstallation(ctx, o.Installation) })
+		wg.Go(func() { p.backend.FollowInstallation(ctx, o.Installation) })
 	}
 	p.keepSecure(ctx, &wg)
 	wg.Go(func() { p.serveJoins(ctx, m) })
-	wg.Go(func() {
-		p.addresses.settled(ctx)
-		p.ready.run(ctx)
-	})
 	adm, err := admin.Listen(cfg.AdminSocket())
 	if err != nil {
 		return err
 	}
-	p.serve(ctx, &wg, adm, p.adminAPI())
+	p.serve(ctx, &wg, adm, p.backend.Handler(source{p.backend, p}))
 	visits := newVisits(m.HandlePeople(access.Protocol), p.ctl.State)
-	p.serve(ctx, &wg, visits, p.adminAPI()) // whose watches leave room for those at the socket
+	p.serve(ctx, &wg, visits, p.backend.Handler(source{p.backend, p})) // whose watches leave room for those at the socket
 	wg.Go(func() { visits.watch(ctx) })
 	if cfg.Metrics.Listen.IsValid() {
 		l, err := net.Listen("tcp", cfg.Metrics.Listen.String())
 		if err != nil {
-			return fmt.Errorf("open the metrics port: %w", bound("metrics.listen", err))
+			return fmt.Errorf("open the metrics port: %w", vip.ExplainBind("metrics.listen", err))
 		}
 		reg := prometheus.NewRegistry()
-		reg.MustRegister(newCollector(p), p.overseer.counts.total, p.overseer.counts.outage)
-		p.serve(ctx, &wg, l, admin.Health(promhttp.HandlerFor(reg, promhttp.HandlerOpts{}), p.live, p.serving))
+		reg.MustRegister(append(p.coordinator.Collectors(), p.monitor.Collector(), certificateCollector{p})...)
+		p.serve(ctx, &wg, l, admin.Health(promhttp.HandlerFor(reg, promhttp.HandlerOpts{}), p.live, p.monitor.Ready))
 	}
-	wg.Go(func() { p.show(ctx, m) })
 	wg.Go(func() {
 		if err := p.introduce(ctx); err != nil {
 			cancel(err)
 		}
 	})
 	if inUse {
-		p.addresses.settled(ctx)
+		p.addresses.Settled(ctx)
 	}
 	if o.Ready != nil && ctx.Err() == nil {
 		o.Ready()
@@ -281,7 +236,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		}
 	}
 	var refusal *state.Error
-	var unusable *addressError
+	var unusable *vip.AddressError
 	switch err := context.Cause(ctx); {
 	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory):
 		return supervisor.Unfit{Why: err}
@@ -289,51 +244,6 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		return err
 	}
 	return nil
-}
-
-// heard is when this node last asked what a leader answered, or, while there is
-// none, what let the own worker process serve on without one.
-func (p *Process) heard() time.Duration {
-	return max(p.overseer.front.Ends(), p.addresses.lent()) - lease.Length
-}
-
-// targets are where alarms are sent.
-func targets(cfg *config.Config) []notify.Target {
-	var out []notify.Target
-	if u := cfg.Alarms.Webhook; u != "" {
-		out = append(out, notify.NewWebhook(u))
-	}
-	if to := cfg.Alarms.Syslog; to != "" {
-		out = append(out, notify.NewSyslog(to, cfg.Node.Name))
-	}
-	return out
-}
-
-func entries(cfg *config.Config) []front.Entry {
-	var out []front.Entry
-	for _, a := range serviceAddrs(cfg) {
-		out = append(out,
-			front.Entry{Kind: 'p', Addr: netip.AddrPortFrom(a, cfg.SIP.PCSCF)},
-			front.Entry{Kind: 'i', Addr: netip.AddrPortFrom(a, cfg.SIP.ICSCF)},
-			front.Entry{Kind: 's', Addr: netip.AddrPortFrom(a, cfg.SIP.SCSCF)},
-		)
-	}
-	return out
-}
-
-// serviceAddrs are the node's service addresses, the main one first.
-func serviceAddrs(cfg *config.Config) []netip.Addr {
-	out := []netip.Addr{cfg.SIP.Address}
-	if cfg.SIP.Address6.IsValid() {
-		out = append(out, cfg.SIP.Address6)
-	}
-	return out
-}
-
-// flowGone tells a worker process that a flow of this front is gone.
-func flowGone(to *link.Conn, flow sipmsg.Flow) {
-	// One that is lost is told again when something is sent over the flow.
-	_ = to.Notify(rpc.FlowGone, rpc.Encode(rpc.FlowGoneMsg{Flow: flow}))
 }
 
 // serve answers HTTP on l until ctx ends.
@@ -389,18 +299,7 @@ func (p *Process) introduce(ctx context.Context) error {
 // live answers if the process works at all: a lock that is never released, or
 // a controller that hangs, keeps it from answering.
 func (p *Process) live() error {
-	p.workers.picture()
+	p.hub.Picture()
 	p.ctl.Status()
 	return nil
-}
-
-// childExit records what a node's supervisor saw.
-func (p *Process) childExit(node string, m rpc.ChildExitMsg) {
-	if m.Child == "worker" {
-		p.workers.ended(node, m.PID)
-		p.overseer.exited(node, m.PID)
-	}
-	p.alarms.raise(alarm.ChildCrashed.Alarm(m.Child, node,
-		fmt.Sprintf("%s process of node %s ended (%s) at %s, restart %d", m.Child, node, m.Reason, m.At.UTC().Format(time.DateTime), m.Restarts)), time.Now())
-	p.stirs.Add(1)
 }

@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
+	"bellwether/packaging/soak"
 )
 
 // TestWhatCannotStartSaysWhy, leaves nothing running, and starts when the
@@ -94,7 +95,7 @@ func TestItComesBackAsItWas(t *testing.T) {
 	if err := n.stop(); err != nil {
 		t.Error(err)
 	}
-	if took := time.Since(began); took > 3*time.Second {
+	if took := time.Since(began); soak.Exceeds(took, 3*time.Second) {
 		t.Errorf("it took %v to stop", took)
 	}
 	<-ended

@@ -6,19 +6,20 @@ import (
 
 	"bellwether/appliance/sys/profile"
 	"bellwether/controller/api"
+	"bellwether/controller/hub"
 	"bellwether/controller/link"
 	"bellwether/controller/rpc"
 )
 
 // Profile takes a profile of a process of this node.
 func (s source) Profile(ctx context.Context, q api.ProfileQuery) (api.Profile, error) {
-	ctx, cancel := context.WithTimeout(ctx, q.For+askWithin)
+	ctx, cancel := context.WithTimeout(ctx, q.For+hub.AskTimeout)
 	defer cancel()
 	out := api.Profile{Process: q.Process, Kind: q.Kind}
 	var err error
 	if q.Process == api.FrontProcess {
 		out.Data, err = profile.Take(ctx, q.Kind, q.For)
-	} else if c := s.p.workers.own(); c == nil {
+	} else if c := s.p.hub.Own(); c == nil {
 		return out, api.Errorf(api.Unavailable, "this node has no worker process just now").Advise("ask a node that has workers")
 	} else {
 		out.Data, err = c.Call(ctx, rpc.Profile, rpc.Encode(rpc.ProfileMsg{Kind: q.Kind, For: q.For}))
@@ -27,19 +28,7 @@ func (s source) Profile(ctx context.Context, q api.ProfileQuery) (api.Profile, e
 	case errors.Is(err, profile.ErrBusy), errors.As(err, &remote) && remote.Error() == profile.ErrBusy.Error():
 		return out, api.Errorf(api.Conflict, "%v", profile.ErrBusy).Advise("wait for it to end")
 	case errors.Is(err, context.DeadlineExceeded):
-		return out, api.Errorf(api.Unavailable, "the %s process did not answer within %v", q.Process, q.For+askWithin).Advise("try again")
+		return out, api.Errorf(api.Unavailable, "the %s process did not answer within %v", q.Process, q.For+hub.AskTimeout).Advise("try again")
 	}
 	return out, err
-}
-
-// own returns the link of the node's own worker process, nil if there is none.
-func (w *workers) own() *link.Conn {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for c, pr := range w.conns {
-		if pr.local && pr.worker() {
-			return c
-		}
-	}
-	return nil
 }

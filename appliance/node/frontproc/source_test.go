@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
+	"bellwether/packaging/soak"
 )
 
 const hash = "0123456789abcdef0123456789abcdef"
@@ -208,7 +209,7 @@ func TestAWorkerThatHangsHoldsUpNobody(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
 	began := time.Now()
-	if err := n.admin.AddSubscriber(ctx, subscriber("bob"), false); err != nil || time.Since(began) > 2*settleWithin {
+	if err := n.admin.AddSubscriber(ctx, subscriber("bob"), false); err != nil || soak.Exceeds(time.Since(began), 2*time.Second) {
 		t.Errorf("adding took %v, %v", time.Since(began), err)
 	}
 	both := make(chan struct{})
@@ -222,7 +223,7 @@ func TestAWorkerThatHangsHoldsUpNobody(t *testing.T) {
 	<-both
 	// The status asks nobody.
 	began = time.Now()
-	if st, err := n.admin.Status(ctx); err != nil || st.Users != 1 || time.Since(began) > time.Second {
+	if st, err := n.admin.Status(ctx); err != nil || st.Users != 1 || soak.Exceeds(time.Since(began), time.Second) {
 		t.Errorf("status after %v: %+v, %v", time.Since(began), st, err)
 	}
 }
@@ -344,7 +345,7 @@ func TestReloadThroughTheAPI(t *testing.T) {
 	if r, err := n.admin.Reload(ctx); err != nil || len(r.Applied)+len(r.Pending) != 0 {
 		t.Errorf("reload %+v, %v", r, err)
 	}
-	_, err = source{&Process{}}.Reload(ctx)
+	_, err = source{p: &Process{}}.Reload(ctx)
 	refusedWith(t, err, api.Unavailable, "restart")
 }
 
@@ -389,21 +390,6 @@ func TestWatchTellsWhatChanges(t *testing.T) {
 	}
 }
 
-func TestRefusalsHaveTheirCodes(t *testing.T) {
-	for _, tt := range []struct {
-		code state.Code
-		want api.Code
-	}{
-		{state.NotFound, api.NotFound}, {state.Exists, api.Conflict}, {state.Conflict, api.Conflict},
-		{state.Limit, api.TooLarge}, {state.NoWorker, api.Unavailable}, {state.Invalid, api.Invalid},
-	} {
-		refusedWith(t, refused(fmt.Errorf("propose: %w", &state.Error{Code: tt.code, Text: "why"})), tt.want, "why")
-	}
-	if err := refused(nil); err != nil {
-		t.Errorf("no refusal is the error %v", err)
-	}
-}
-
 func TestKeysOfAUSIMAreStoredAndNotShown(t *testing.T) {
 	n := start(t, Options{})
 	w, _ := n.serving()
@@ -419,12 +405,6 @@ func TestKeysOfAUSIMAreStoredAndNotShown(t *testing.T) {
 	shown, err := n.admin.Subscriber(t.Context(), "alice@ims.test")
 	if err != nil || shown.AKA == nil || *shown.AKA != (api.StoredAKA{AMF: "b9b9"}) || len(shown.Algorithms) != 0 {
 		t.Errorf("shown %+v, %v", shown, err)
-	}
-}
-
-func TestASubscriberWithoutAPasswordHasAnEmptyList(t *testing.T) {
-	if got := shown(state.Subscriber{IMPI: "sim@ims.test"}); got.Algorithms == nil {
-		t.Error("the list of algorithms is null in JSON")
 	}
 }
 

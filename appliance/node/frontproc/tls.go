@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/vip"
 )
 
 // secure prepares SIP over TLS; nil if there is to be none.
@@ -51,7 +52,7 @@ func (p *Process) answerChallenges(ctx context.Context) {
 	context.AfterFunc(ctx, func() { s.Close() })
 	for {
 		if l, err := net.Listen("tcp", p.cfg.TLS.ACMEListen.String()); err != nil {
-			p.log.Error("open the port for ACME", "err", bound("tls.acme_listen", err))
+			p.log.Error("open the port for ACME", "err", vip.ExplainBind("tls.acme_listen", err))
 		} else {
 			_ = s.Serve(netutil.LimitListener(l, 64)) // until it is closed
 		}

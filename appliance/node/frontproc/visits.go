@@ -146,7 +146,7 @@ func (a *visits) watch(ctx context.Context) {
 }
 
 func (s source) Access(ctx context.Context) (api.Access, error) {
-	return api.Access{Who: s.p.who(ctx), Role: admin.Role(ctx)}, nil
+	return api.Access{Who: s.Caller(ctx), Role: admin.Role(ctx)}, nil
 }
 
 func (s source) Grants(context.Context) ([]api.Grant, error) {
@@ -165,10 +165,10 @@ func (s source) Grant(ctx context.Context, g api.Grant) error {
 	if err != nil {
 		return err
 	}
-	if err := s.propose(context.WithoutCancel(ctx), state.Command{Set: &state.Set{Name: grantSetting + g.Name, Value: string(text)}}); err != nil {
+	if err := s.Propose(context.WithoutCancel(ctx), state.Command{Set: &state.Set{Name: grantSetting + g.Name, Value: string(text)}}); err != nil {
 		return err
 	}
-	s.p.noted(ctx, "access grant", g.Name, string(g.Role)+" until "+g.Until.UTC().Format(time.DateTime))
+	s.Record(ctx, "access grant", g.Name, string(g.Role)+" until "+g.Until.UTC().Format(time.DateTime))
 	return nil
 }
 
@@ -176,9 +176,9 @@ func (s source) Revoke(ctx context.Context, name string) error {
 	if _, ok := s.p.ctl.State().Setting(grantSetting + name); !ok {
 		return api.Errorf(api.NotFound, "%.70q has no access", name).Advise("list who has with 'bellwether access list'")
 	}
-	if err := s.propose(context.WithoutCancel(ctx), state.Command{Set: &state.Set{Name: grantSetting + name}}); err != nil {
+	if err := s.Propose(context.WithoutCancel(ctx), state.Command{Set: &state.Set{Name: grantSetting + name}}); err != nil {
 		return err
 	}
-	s.p.noted(ctx, "access revoke", name, "")
+	s.Record(ctx, "access revoke", name, "")
 	return nil
 }

@@ -45,6 +45,11 @@ var imports = map[string][]string{
 	"appliance/cmd/...":   wing("appliance/..."),
 	"appliance/test/...":  wing("appliance/...", "packaging/soak"),
 
+	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/plan", "cscf/sipmsg", "cscf/cdr", "cscf/trace"),
+	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub"),
+	"controller/vip":            running("controller/hub"),
+	"controller/coordinator":    running("controller/hub", "controller/plan"),
+	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/mesh", "controller/rpc", "controller/state", "cscf/sipmsg", "ha/pair"},
 	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter"},
 	"controller/monitor/notify": {"controller/alarm", "controller/api"},
 
@@ -86,6 +91,12 @@ var imports = map[string][]string{
 // wing is the rule of a folder of appliance: everything outside appliance, and these.
 func wing(within ...string) []string {
 	return append(within, "controller/...", "cscf/...", "ha/...", "media/...", "tui/...")
+}
+
+// running is the rule of a part of the running controller: what all parts build on, and these.
+func running(more ...string) []string {
+	return append(more, "controller/alarm", "controller/api", "controller/cadence", "controller/consensus", "controller/failover",
+		"controller/front", "controller/guard", "controller/link", "controller/mesh", "controller/rpc", "controller/state", "ha/lease")
 }
 
 // source is one Go file.

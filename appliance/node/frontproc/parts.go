@@ -1,0 +1,122 @@
+package frontproc
+
+import (
+	"fmt"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/sys/hostaddr"
+	"bellwether/controller/api"
+	"bellwether/controller/backend"
+	"bellwether/controller/coordinator"
+	"bellwether/controller/front"
+	"bellwether/controller/guard"
+	"bellwether/controller/hub"
+	"bellwether/controller/mesh"
+	"bellwether/controller/monitor"
+	"bellwether/controller/monitor/notify"
+	"bellwether/controller/vip"
+	"bellwether/ha/lease"
+)
+
+// assemble builds the front and the parts of the controller, each from those
+// before it. Nothing runs yet but the front, which the caller closes.
+func (p *Process) assemble(controllers []mesh.Member) (err error) {
+	cfg, node := p.cfg, p.cfg.Node.Name
+	limits := guard.New(workerproc.Limits(cfg.Flood))
+	var addresses atomic.Pointer[vip.Addresses] // the front may ask before they are built
+	heard := func() time.Duration {
+		if a := addresses.Load(); a != nil {
+			return a.Heard()
+		}
+		return -lease.Length // never
+	}
+	p.front, err = front.New(front.Config{
+		Node: node, Guard: limits, Log: p.log, Gone: hub.FlowGone, Heard: heard, Clock: lease.Clock(),
+		TLS: p.secure(), Trunks: cfg.TLS.Trunks,
+	}, p.ctl)
+	if err != nil {
+		return fmt.Errorf("open the SIP ports: %w", err)
+	}
+	p.hub = hub.New(hub.Config{
+		Node: node, Version: p.version, Controllers: controllers, Direct: cfg.Node.Isolation == config.None,
+		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate,
+	})
+	p.coordinator = coordinator.New(coordinator.Config{
+		Node: node, Controllers: controllers, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log,
+	})
+	vc := p.machine()
+	vc.Front, vc.Hub, vc.State, vc.Wait, vc.LeaseEnds = p.front, p.hub, p.ctl.State, p.ctl.Wait, p.coordinator.LeaseEnds
+	p.addresses = vip.New(vc)
+	addresses.Store(p.addresses)
+	var probes []netip.AddrPort
+	for _, a := range serviceAddrs(cfg) {
+		probes = append(probes, netip.AddrPortFrom(a, cfg.SIP.PCSCF))
+	}
+	p.monitor = monitor.New(monitor.Config{
+		Node: node, Probes: probes, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
+		Addresses: p.addresses, Notify: notify.New(node, targets(cfg), p.log), Log: p.log,
+		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
+	})
+	p.backend = backend.New(backend.Config{
+		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Controllers: controllers, Controller: p.ctl,
+		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
+		CertificateEnd: p.certificateEnd, BackUp: p.backUp,
+	})
+	return nil
+}
+
+// machine describes the node and its machine to package vip.
+func (p *Process) machine() vip.Config {
+	vc := vip.Config{
+		Node: p.cfg.Node.Name, Own: entries(p.cfg), Interface: p.cfg.SIP.Interface, Host: host{hostaddr.Here()}, Log: p.log,
+	}
+	for _, c := range p.cfg.Cluster.Controllers {
+		vc.ClusterAddrs = append(vc.ClusterAddrs, c.Address.Addr().Unmap())
+	}
+	return vc
+}
+
+// host is this machine as a vip.Host.
+type host struct{ hostaddr.Host }
+
+func (host) Find(a netip.Addr, name string) (vip.Place, error) {
+	place, err := hostaddr.Find(a, name)
+	return vip.Place(place), err
+}
+
+// targets are where alarms are sent.
+func targets(cfg *config.Config) []notify.Target {
+	var out []notify.Target
+	if u := cfg.Alarms.Webhook; u != "" {
+		out = append(out, notify.NewWebhook(u))
+	}
+	if to := cfg.Alarms.Syslog; to != "" {
+		out = append(out, notify.NewSyslog(to, cfg.Node.Name))
+	}
+	return out
+}
+
+func entries(cfg *config.Config) []front.Entry {
+	var out []front.Entry
+	for _, a := range serviceAddrs(cfg) {
+		out = append(out,
+			front.Entry{Kind: 'p', Addr: netip.AddrPortFrom(a, cfg.SIP.PCSCF)},
+			front.Entry{Kind: 'i', Addr: netip.AddrPortFrom(a, cfg.SIP.ICSCF)},
+			front.Entry{Kind: 's', Addr: netip.AddrPortFrom(a, cfg.SIP.SCSCF)},
+		)
+	}
+	return out
+}
+
+// serviceAddrs are the node's service addresses, the main one first.
+func serviceAddrs(cfg *config.Config) []netip.Addr {
+	out := []netip.Addr{cfg.SIP.Address}
+	if cfg.SIP.Address6.IsValid() {
+		out = append(out, cfg.SIP.Address6)
+	}
+	return out
+}

@@ -1,0 +1,90 @@
+// Package backend answers the admin API: it reads the cluster state, asks worker
+// processes and fronts, and turns an operator's changes into commands and plans,
+// each with an entry in the audit log.
+//
+// It does not speak HTTP to operators (package admin does) and does not touch
+// the machine: backups, profiles, remote access and reloading are added by the
+// front process.
+//
+// Any controller may be asked; plans, settings and upgrades are forwarded to the
+// leader. An answer counts the processes that did not reply, and a change whose
+// outcome is unknown is reported as unknown.
+package backend
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+	"bellwether/controller/coordinator"
+	"bellwether/controller/front"
+	"bellwether/controller/guard"
+	"bellwether/controller/hub"
+	"bellwether/controller/mesh"
+	"bellwether/controller/monitor"
+	"bellwether/controller/rpc"
+)
+
+// Config is what a Backend uses.
+type Config struct {
+	Node        string
+	Version     string
+	Domain      string // the SIP home domain
+	Controllers []mesh.Member
+	Controller  *consensus.Controller
+	Front       *front.Front
+	Guard       *guard.Guard
+	Hub         *hub.Hub
+	Coordinator *coordinator.Coordinator
+	Monitor     *monitor.Monitor
+	Log         *slog.Logger
+	// CertificateEnd returns when the node's own certificate expires.
+	CertificateEnd func() time.Time
+	// BackUp makes a backup of the cluster state, named after its occasion.
+	BackUp func(occasion string) error
+}
+
+// Backend is what the admin API reads and changes: all of admin.Source that
+// does not need the machine.
+type Backend struct {
+	cfg      Config
+	alone    *alone
+	trials   *trials
+	board    *board
+	leasing  sync.Mutex             // held while the lease of upgrades changes
+	planning atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
+}
+
+// New returns a Backend that answers other controllers through cfg.Controller
+// and cfg.Hub.
+func New(cfg Config) *Backend {
+	s := &Backend{cfg: cfg, board: newBoard()}
+	s.alone = newAlone(s)
+	s.trials = &trials{ctl: cfg.Controller, log: cfg.Log, wake: make(chan struct{}, 1)}
+	runs.serve(s)
+	changes.serve(s)
+	upgrades.serve(s)
+	for _, method := range []string{rpc.Bans, rpc.Unban} {
+		cfg.Hub.Handle(method, func(_ context.Context, from hub.Peer, payload []byte) ([]byte, error) {
+			return s.bansAsked(from, method, payload)
+		})
+	}
+	return s
+}
+
+// Run feeds watchers, rolls back unconfirmed settings and renews the leases of
+// workers that serve alone, until ctx ends.
+func (s *Backend) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.alone.run(ctx) })
+	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.trials.lead) })
+	s.board.run(ctx, s.pulse, func() api.Status {
+		st, _ := s.Status(ctx) // it never fails
+		return st
+	})
+}

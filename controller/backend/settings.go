@@ -1,0 +1,144 @@
+package backend
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"bellwether/controller/alarm"
+	"bellwether/controller/api"
+	"bellwether/controller/hub"
+	"bellwether/controller/state"
+)
+
+// settings are what an operator may set for the whole cluster.
+var settings = []api.Setting{
+	{Name: state.DrainSetting, Value: "", Text: "users a second of drained workers who are moved elsewhere as they register, of each kind; empty: no limit"},
+	{Name: state.FillSetting, Value: "", Text: "users a second that a worker with fewer than the others is given; empty: no limit"},
+	{Name: state.GivebackSetting, Value: "auto", Text: "auto: a group goes back to its worker a minute after that is in order; manual: when an operator says so"},
+	{Name: state.RebalanceSetting, Value: "", Text: "users a second who are moved, as they register, to a worker with more than a tenth fewer; empty: none"},
+	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "automatic takeovers of a group in an hour, after which it is frozen"},
+	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
+}
+
+// routing is the setting of how workers of a kind send.
+func routing(k state.Kind) api.Setting {
+	return api.Setting{
+		Name: state.MethodSetting + string(k), Value: state.MethodOne,
+		Text: "how " + strings.ToUpper(string(k)) + "s send to other nodes; one: through a front; two: from an address of their own, unencrypted",
+	}
+}
+
+// inForce is the value of a setting, also where nobody has set it.
+func inForce(st *state.State, name string) string {
+	v, set := st.Setting(name)
+	if i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == name }); !set && i >= 0 {
+		return settings[i].Value
+	}
+	return v
+}
+
+func (s *Backend) Settings(context.Context) ([]api.Setting, error) {
+	st := s.cfg.Controller.State()
+	out := slices.Clone(settings)
+	for i := range out {
+		x := &out[i]
+		x.Otherwise = x.Value
+		values, _ := state.SettingValues(x.Name)
+		x.Words, x.Low, x.High = values.Words, values.Low, values.High
+		_, set := st.Setting(x.Name)
+		x.Value, x.Default = inForce(st, x.Name), !set
+		if t, tried := st.Trial(x.Name); tried {
+			x.Trial = &api.Trial{Old: cmp.Or(t.Old, x.Otherwise), Until: time.UnixMilli(t.Until).UTC(), By: t.By}
+		}
+	}
+	return out, nil
+}
+
+// changes has the leader change a setting.
+var changes = errand[settingChange, struct{}]{path: "/v1/setting", do: func(s *Backend, ctx context.Context, who string, c settingChange, _ func(api.PlanProgress)) (struct{}, error) {
+	return struct{}{}, s.trials.change(ctx, who, c)
+}}
+
+func (s *Backend) Set(ctx context.Context, name, value string, was *string, within time.Duration) (api.Setting, error) {
+	return s.change(ctx, settingChange{Name: name, Value: value, Was: was, Within: within})
+}
+
+func (s *Backend) EndTrial(ctx context.Context, name string, until time.Time, confirm bool) (api.Setting, error) {
+	return s.change(ctx, settingChange{Name: name, Until: until, Confirm: confirm, RollBack: !confirm})
+}
+
+func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, error) {
+	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == c.Name })
+	if i < 0 {
+		return api.Setting{}, api.Errorf(api.NotFound, "there is no setting %q", c.Name).Advise("list them with 'bellwether settings list'")
+	}
+	// Whoever asked may be gone before it is done.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*hub.ProposeTimeout)
+	defer cancel()
+	_, err := changes.ask(ctx, s, c, func(api.PlanProgress) {})
+	var e *api.Error
+	if errors.As(err, &e) && e.Code == api.Unsupported && c.Within == 0 && !c.Confirm && !c.RollBack {
+		// A leader of an earlier version takes what stays from any node.
+		if err = s.commit(ctx, state.Command{Set: &state.Set{Name: c.Name, Value: c.Value}}); err == nil {
+			s.Record(ctx, "settings set", c.Name, c.Name+" is "+valueText(c.Value))
+		}
+	}
+	if err != nil {
+		return api.Setting{}, err
+	}
+	s.settle(ctx)
+	all, err := s.Settings(ctx)
+	return all[i], err
+}
+
+// Record writes down what an operator changed. What is done stays done if that fails.
+func (s *Backend) Record(ctx context.Context, what, target, detail string) {
+	if err := s.audit(context.WithoutCancel(ctx), s.Caller(ctx), what, target, detail, string(api.Done)); err != nil {
+		s.cfg.Log.Error("write the audit log", "what", what, "target", target, "err", err)
+	}
+}
+
+// Audit checks what it returns and no more: a screen asks each second for what is new.
+func (s *Backend) Audit(_ context.Context, since time.Time) (api.AuditLog, error) {
+	st := s.cfg.Controller.State()
+	out := api.AuditLog{Entries: []api.AuditEntry{}}
+	asked := func(yield func(state.AuditEntry) bool) {
+		begun := false
+		for e := range st.Audit() {
+			begun = begun || !time.UnixMilli(e.At).Before(since)
+			if begun && !yield(e) {
+				return
+			}
+		}
+	}
+	if err := state.VerifyAudit(asked); err != nil {
+		out.Fault = strings.TrimPrefix(err.Error(), "verify audit log: ")
+	}
+	for e := range asked {
+		out.Entries = append(out.Entries, api.AuditEntry{
+			Seq: e.Seq, At: time.UnixMilli(e.At).UTC(), Who: e.Who, What: e.What, Target: e.Target, Reason: string(e.Reason), Detail: e.Detail, Result: e.Result, Hash: e.Hash,
+		})
+	}
+	return out, nil
+}
+
+func (s *Backend) Acknowledge(ctx context.Context, key string, known bool) error {
+	if known && !slices.ContainsFunc(s.cfg.Monitor.Alarms(time.Now()), func(a api.Alarm) bool { return alarm.Key(a) == key }) {
+		return api.Errorf(api.NotFound, "there is no alarm %q", key).Advise("list them with 'bellwether alarm list'")
+	}
+	ack := state.AckAlarm{Key: key, At: time.Now().UnixMilli()}
+	what := "alarm unack"
+	if known {
+		ack.By, what = s.Caller(ctx), "alarm ack"
+	}
+	if err := s.Propose(context.WithoutCancel(ctx), state.Command{AckAlarm: &ack}); err != nil {
+		return err
+	}
+	s.Record(ctx, what, key, "")
+	return nil
+}

@@ -1,0 +1,286 @@
+package backend
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/controller/admin"
+	"bellwether/controller/alarm"
+	"bellwether/controller/api"
+	"bellwether/controller/hub"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+)
+
+const settleWithin = time.Second // for a change to reach the worker processes
+
+// catchUpWithin is how long a question waits for what the leader knows.
+const catchUpWithin = 300 * time.Millisecond
+
+func (s *Backend) Version(context.Context) (api.Version, error) {
+	return api.Version{Version: s.cfg.Version, Go: runtime.Version(), Node: s.cfg.Node}, nil
+}
+
+func (s *Backend) Status(ctx context.Context) (api.Status, error) {
+	st, cs := s.cfg.Controller.State(), s.cfg.Controller.Status()
+	leader, ok := s.cfg.Controller.Leader()
+	out := api.Status{
+		Cluster: st.ClusterID(), Name: st.Name(), Domain: s.cfg.Domain, Node: s.cfg.Node, Version: s.cfg.Version,
+		Leader: leader, Term: cs.Term, Quorum: ok, Subscribers: st.SubscriberCount(),
+	}
+	out.Received = s.cfg.Front.Stats().Received
+	out.Refused, out.Bans = s.cfg.Monitor.Refusals(time.Now())
+	seen := s.cfg.Hub.Picture()
+	out.Nodes, out.Workers = s.nodes(seen), s.workers(seen)
+	for g := range st.Groups() {
+		if g.Kind == state.SCSCF {
+			out.Users += g.Users
+		}
+	}
+	for _, l := range seen.Loads {
+		out.Calls += l.Begun // each call once, at the S-CSCF of its caller
+	}
+	out.Traffic, out.Rates = seen.Traffic, seen.Rates
+	now := time.Now()
+	s.cfg.Monitor.Evaluate(now)
+	out.Alarms = s.cfg.Monitor.Alarms(now)
+	for i := range out.Alarms {
+		al := &out.Alarms[i]
+		al.Key = alarm.Key(*al)
+		ack, _ := st.Ack(al.Key)
+		al.Known = ack.By
+	}
+	return out, nil
+}
+
+func (s *Backend) Nodes(context.Context) ([]api.Node, error) {
+	return s.nodes(s.cfg.Hub.Picture()), nil
+}
+
+func (s *Backend) nodes(seen hub.Picture) []api.Node {
+	st := s.cfg.Controller.State()
+	leader, _ := s.cfg.Controller.Leader()
+	members := s.cfg.Controller.Members()
+	out := []api.Node{}
+	for n := range st.Nodes() {
+		node := api.Node{
+			Name: n.Name, Address: n.ClusterAddr, Service: n.Service.String(), Controller: n.Controller,
+			Leader: n.Name == leader, Votes: members[n.Name], Connected: seen.Nodes[n.Name], Version: n.Version, Installed: installed(st, n),
+			CPU: seen.Reports[n.Name].CPU, Memory: seen.Reports[n.Name].Memory, CertificateEnd: seen.Certs[n.Name],
+		}
+		if r := seen.Reports[n.Name]; r.Executors > 0 {
+			node.Router = &api.Router{Executors: r.Executors, Occupancy: r.Occupancy, DelayMS: r.Delay.Milliseconds(), Refused: r.Shed}
+		}
+		if n.Name == s.cfg.Node {
+			node.CertificateEnd = s.cfg.CertificateEnd()
+		}
+		if h := st.Holder(n.Name); h != n.Name {
+			node.Holder = h
+		}
+		if n.Service6.IsValid() {
+			node.Service6 = n.Service6.String()
+		}
+		out = append(out, node)
+	}
+	// Controllers that have never been there are missed as well.
+	for _, c := range s.cfg.Controllers {
+		votes, member := members[c.Name]
+		if member && !slices.ContainsFunc(out, func(n api.Node) bool { return n.Name == c.Name }) {
+			out = append(out, api.Node{Name: c.Name, Address: c.Addr, Controller: true, Votes: votes, Connected: seen.Nodes[c.Name]})
+		}
+	}
+	slices.SortFunc(out, func(a, b api.Node) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+func (s *Backend) Workers(context.Context) ([]api.Worker, error) {
+	return s.workers(s.cfg.Hub.Picture()), nil
+}
+
+func (s *Backend) workers(seen hub.Picture) []api.Worker {
+	st := s.cfg.Controller.State()
+	alone := s.alone.list()
+	out := []api.Worker{}
+	for w := range st.Workers() {
+		g, _ := st.Group(w.Group)
+		l, connected := seen.Loads[w.Group]
+		aw := api.Worker{
+			ID: w.ID, Kind: string(w.Kind), Node: w.Node, Group: w.Group, Serving: g.Serving,
+			Standby: g.Standby(), Epoch: g.Epoch,
+			Users: g.Users, Load: l.Load, Connected: connected, Silent: l.Silent,
+			Mode: string(w.Mode), Services: w.Services.Names(), Traffic: hub.Done(l),
+		}
+		_, aw.Alone = alone[w.ID]
+		aw.Sync, aw.Lag = hub.Synced(st, g, seen.Processes, seen.Pairs[w.Group])
+		aw.Synced = aw.Sync == hub.InSync
+		if keepsCalls(w.Kind) {
+			aw.Calls = &l.Calls
+		}
+		out = append(out, aw)
+	}
+	return out
+}
+
+// keepsCalls reports whether workers of a kind know the calls in progress: the
+// P-CSCF and the I-CSCF know transactions only.
+func keepsCalls(k state.Kind) bool { return k == state.SCSCF }
+
+func (s *Backend) Worker(ctx context.Context, id string) (api.Worker, error) {
+	all, _ := s.Workers(ctx)
+	for _, w := range all {
+		if w.ID == id {
+			return w, nil
+		}
+	}
+	return api.Worker{}, noWorker(id)
+}
+
+func noWorker(id string) error {
+	return api.Errorf(api.NotFound, "no worker is called %q", id).Advise("list them with 'bellwether worker list'")
+}
+
+// serving says whose a user is at workers of a kind.
+func serving(st *state.State, k state.Kind, user string) (api.Serving, bool) {
+	id, ok := st.Assignment(k, user)
+	if !ok {
+		return api.Serving{}, false
+	}
+	g, _ := st.Group(id)
+	return api.Serving{Home: g.Home, Serving: g.Serving}, true
+}
+
+// canonical accepts an identity as people write it, "alice" included.
+func (s *Backend) canonical(identity string) (string, error) {
+	text := strings.TrimSpace(identity)
+	if !strings.Contains(text, ":") {
+		switch {
+		case strings.HasPrefix(text, "+"):
+			text = "tel:" + text
+		case strings.Contains(text, "@"):
+			text = "sip:" + text
+		default:
+			text = "sip:" + text + "@" + s.cfg.Domain
+		}
+	}
+	u, err := sipmsg.ParseURI(text)
+	if err != nil {
+		return "", api.Errorf(api.Invalid, "%q is not an identity", identity).Advise("write it as sip:user@domain or tel:+number")
+	}
+	return u.AOR(), nil
+}
+
+func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
+	aor, err := s.canonical(identity)
+	if err != nil {
+		return api.User{}, err
+	}
+	st := s.cfg.Controller.State()
+	sub, ok := st.SubscriptionByIdentity(aor)
+	if !ok {
+		return api.User{}, api.Errorf(api.NotFound, "nobody has the identity %s", aor).Advise("list subscribers with 'bellwether subscriber list'")
+	}
+	sc, assigned := serving(st, state.SCSCF, sub.IMPI)
+	out := api.User{Identity: aor, IMPI: sub.IMPI, SCSCF: sc, Identities: []string{}, Contacts: []api.Contact{}, Path: []string{}, ServiceRoute: []string{}}
+	set := 0
+	for _, id := range sub.Identities {
+		if id.URI == aor {
+			set = id.Set
+		}
+	}
+	for _, id := range sub.ImplicitSet(set) {
+		if !id.Barred {
+			out.Identities = append(out.Identities, id.URI)
+		}
+		// The P-CSCF knows the user by the identity that the phone registered.
+		if pc, ok := serving(st, state.PCSCF, id.URI); ok {
+			out.PCSCF = pc
+		}
+	}
+	flows := map[string]string{}
+	var refused rpc.Refusal
+	missing := s.cfg.Hub.AskAll(ctx, rpc.User, rpc.Encode(rpc.UserMsg{AOR: aor, IMPI: sub.IMPI}), func(b []byte) error {
+		var m rpc.UserReply
+		if err := rpc.Decode(b, &m); err != nil {
+			return err
+		}
+		if m.Refused.At.After(refused.At) {
+			refused = m.Refused
+		}
+		for _, b := range m.Bindings {
+			if b.Kind == string(state.PCSCF) {
+				flows[b.Contact] = b.Flow
+				out.ServiceRoute = append([]string{}, b.ServiceRoute...)
+				continue
+			}
+			out.Contacts = append(out.Contacts, api.Contact{URI: b.Contact, Q: b.Q, Expires: b.Expires})
+			out.Path = append([]string{}, b.Path...)
+			if b.Expires.After(out.Expires) {
+				out.Expires = b.Expires
+			}
+		}
+		return nil
+	})
+	if !assigned {
+		return api.User{}, unregistered(aor, refused, "the subscriber exists; look at 'bellwether subscriber show "+sub.IMPI+"'")
+	}
+	if missing > 0 && len(out.Contacts) == 0 {
+		return api.User{}, silent(missing)
+	}
+	if len(out.Contacts) == 0 {
+		single := !slices.ContainsFunc(sub.Identities, func(id state.Identity) bool { return id.Set != set })
+		if w, err := s.Worker(ctx, sc.Serving); err == nil && !w.Connected {
+			return out, api.Errorf(api.Unavailable, "%s is registered at %s, which is not connected", aor, sc.Serving).Advise("look at 'bellwether status'")
+		}
+		if single {
+			return out, unregistered(aor, refused, "its registration at "+sc.Serving+" has ended or was lost; its phone has to register again")
+		}
+		return out, api.Errorf(api.NotFound, "%s is not registered", aor).Advise("another identity of " + sub.IMPI + " is; look at 'bellwether subscriber show " + sub.IMPI + "'")
+	}
+	for i := range out.Contacts {
+		out.Contacts[i].Flow = flows[out.Contacts[i].URI]
+	}
+	return out, nil
+}
+
+// unregistered says that a subscriber is not registered and, where an S-CSCF
+// knows it, why not.
+func unregistered(aor string, refused rpc.Refusal, advice string) *api.Error {
+	if refused.Why == "" {
+		return api.Errorf(api.NotFound, "%s is not registered", aor).Advise(advice)
+	}
+	return api.Errorf(api.NotFound, "%s is not registered: its phone was refused at %s, because %s", aor, refused.At.Local().Format("2006-01-02 15:04:05 MST"), refused.Why).Advise(advice)
+}
+
+// silent is the error where nothing is known because workers do not answer.
+func silent(missing int) error {
+	return api.Errorf(api.Unavailable, "%d worker processes did not answer", missing).Advise("look at 'bellwether worker list'")
+}
+
+// serves reports whether a worker serves a group of a kind.
+func serves(st *state.State, worker string, k state.Kind) bool {
+	for g := range st.Groups() {
+		if g.Kind == k && g.Serving == worker {
+			return true
+		}
+	}
+	return false
+}
+
+// Handler serves src, which embeds this Backend. It answers from a state that holds
+// what was done before the question, at whichever node.
+// Where the leader does not tell in time, this node says what it knows.
+func (s *Backend) Handler(src admin.Source) http.Handler {
+	h := admin.Handler(src)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), catchUpWithin)
+		_ = s.cfg.Controller.CatchUp(ctx)
+		cancel()
+		h.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,105 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"bellwether/controller/consensus"
+	"bellwether/ha/lease"
+)
+
+const (
+	leaveAgain    = 20 * time.Millisecond
+	leaveNoLeader = time.Second // without a leader there is nobody to hand anything over
+)
+
+type leaveRequest struct {
+	Instance uint64 `cbor:"1,keyasint"` // of the front process
+}
+
+// leaver is a node that is about to stop, until another front process of it is
+// heard.
+type leaver struct {
+	instance uint64
+	since    time.Duration
+}
+
+// leave has the groups and addresses of this node moved to others, as planned,
+// before the node stops. It returns when nothing more can be moved, or when ctx
+// ends; an error says why something may be left. Alone in its cluster a node
+// leaves nothing to anybody.
+func (o *Coordinator) leave(ctx context.Context) error {
+	others := false
+	for n := range o.ctl.State().Nodes() {
+		others = others || n.Name != o.node
+	}
+	if !others {
+		return nil
+	}
+	began := lease.Now()
+	for {
+		err := o.leaveHere(ctx, o.node, o.instance)
+		if errors.Is(err, consensus.ErrNoLeader) {
+			err = o.ctl.AskLeader(ctx, leavePath, leaveRequest{Instance: o.instance}, &struct{}{})
+		}
+		if err == nil {
+			return nil
+		}
+		_, led := o.ctl.Leader()
+		if ctx.Err() != nil || !led && lease.Now()-began > leaveNoLeader {
+			return fmt.Errorf("hand everything over before the node stops: %w", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(leaveAgain):
+		}
+	}
+}
+
+// Abandon is leave for a node whose controller can write nothing any more. The
+// others may have to choose a leader first.
+func (o *Coordinator) Abandon(ctx context.Context) error {
+	for {
+		err := o.ctl.AskOthers(ctx, leavePath, leaveRequest{Instance: o.instance}, &struct{}{})
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("hand everything over: %w", err)
+		case <-time.After(leaveAgain):
+		}
+	}
+}
+
+// leaveHere is leave of any node; without an error only if this controller leads.
+func (o *Coordinator) leaveHere(ctx context.Context, node string, instance uint64) error {
+	tick := time.NewTicker(leaveAgain)
+	defer tick.Stop()
+	for {
+		now := lease.Now()
+		o.mu.Lock()
+		r := o.reign
+		left := false
+		if r != nil {
+			if l, ok := r.leaving[node]; !ok || l.instance != instance {
+				r.leaving[node] = leaver{instance, now}
+			}
+			left = r.machine.Left(o.view(r, now), node)
+		}
+		o.mu.Unlock()
+		switch {
+		case r == nil:
+			return consensus.ErrNoLeader
+		case left:
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+	}
+}

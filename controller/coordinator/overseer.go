@@ -1,0 +1,533 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"bellwether/controller/cadence"
+	"bellwether/controller/consensus"
+	"bellwether/controller/failover"
+	"bellwether/controller/mesh"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/ha/lease"
+)
+
+const (
+	stepEvery   = 50 * time.Millisecond
+	maxRenewals = 1024 // that wait for one answer of a majority
+	// beatWithin bounds a front's question for its lease. Later ones do not wait
+	// for it: a busy leader is late with each of them, and must not lose them all.
+	beatWithin = 600 * time.Millisecond
+	maxBeats   = 8 // questions under way
+	// gatherFor is how long a question for a lease waits for the others, which are asked
+	// at the same instant, to share one answer of a majority. Since leases count from the
+	// question, nobody's is over later for that.
+	gatherFor    = 5 * time.Millisecond
+	letGoWithin  = 1500 * time.Millisecond
+	serveWithin  = 2 * time.Second // for a worker process to say that it serves what it was given
+	lookEvery    = time.Millisecond
+	maxProcesses = 4096 // worker processes of which the instance is remembered
+)
+
+// Coordinator watches over the worker processes of the cluster while this
+// controller leads: it grants leases, and decides who takes over from whom.
+// While another controller leads it passes questions on.
+type Coordinator struct {
+	ctl    *consensus.Controller
+	mesh   *mesh.Mesh
+	node   string
+	size   int // controllers
+	log    *slog.Logger
+	yield  func(ctx context.Context, node string, m rpc.YieldMsg) (rpc.YieldReply, error)
+	serves func(g state.GroupID) (node string, found rpc.Held)
+
+	counts   takeovers
+	instance uint64       // of this front process
+	front    lease.Holder // for the addresses that this node holds
+	wake     chan struct{}
+	ended    time.Duration // when this controller led last, 0 if it never did; lead's alone
+
+	// mu is held for looks and changes only, never while anything waits.
+	mu        sync.Mutex
+	reign     *reign             // nil while another controller leads
+	processes map[process]uint64 // instance, by the link's hello
+}
+
+// process is a worker process as its supervisor knows it.
+type process struct {
+	node string
+	pid  int
+}
+
+// reign is what this leader knows. It is guarded by the coordinator's mu.
+type reign struct {
+	ctx      context.Context
+	term     uint64
+	elected  time.Duration
+	cold     bool // no leader before this one is known
+	workers  *lease.Grantor
+	fronts   *lease.Grantor
+	machine  *failover.Machine
+	sight    sight
+	heard    map[string]hearing // by the node that says so
+	fenced   map[string]int     // nodes whose worker processes get no lease
+	silenced map[string]int     // nodes whose fronts get none
+	judged   map[string]bool    // nodes whose worker process ended, and the last step knew
+	busy     map[state.GroupID]bool
+	leaving  map[string]leaver // nodes that are about to stop
+	renewals chan *renewal
+	switches sync.WaitGroup
+}
+
+type hearing struct {
+	ages       map[string]int64
+	frontStill bool
+}
+
+// renewal is a question for a lease that waits for a majority.
+type renewal struct {
+	msg   rpc.RenewMsg
+	front bool
+	came  time.Duration
+	reply chan rpc.RenewReply // capacity 1
+}
+
+// Run works until ctx ends.
+func (o *Coordinator) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { o.beat(ctx) })
+	o.ctl.WhileLeading(ctx, o.lead)
+}
+
+// lead oversees while this controller leads.
+func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
+	now := lease.Now()
+	elected := now - time.Since(l.Elected)
+	cold := l.Contact.IsZero() && o.ended == 0
+	r := &reign{
+		ctx: ctx, term: l.Term, elected: elected, cold: cold, judged: map[string]bool{}, workers: lease.Begin(o.size, elected, o.ended), fronts: lease.Begin(o.size, elected, o.ended),
+		machine: failover.Begin(now, cold), sight: sight{last: now},
+		heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{}, renewals: make(chan *renewal, maxRenewals),
+	}
+	defer func() { o.ended = lease.Now() }()
+	o.mu.Lock()
+	o.reign = r
+	o.mu.Unlock()
+	o.followed(o.node, o.ctl.Followed())
+	var wg sync.WaitGroup
+	wg.Go(func() { o.grant(r) })
+	for ctx.Err() == nil {
+		o.step(r)
+		next := time.NewTimer(o.pause(r))
+		select {
+		case <-ctx.Done():
+		case <-next.C:
+		case <-o.wake:
+		}
+		next.Stop()
+	}
+	o.mu.Lock()
+	o.reign = nil
+	o.mu.Unlock()
+	wg.Wait()
+	r.switches.Wait()
+}
+
+// followed takes a controller's word that it has turned to this leader.
+func (o *Coordinator) followed(node string, f consensus.Followed) {
+	now := lease.Now()
+	votes := o.ctl.Members()[node]
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r := o.reign
+	if r == nil || !votes || f.Term < r.term {
+		return
+	}
+	r.fronts.Followed(node, now, f.Age)
+	if r.workers.Followed(node, now, f.Age) {
+		o.look()
+	}
+}
+
+// pause is how long the next step can wait: until a lease ends, or stepEvery.
+func (o *Coordinator) pause(r *reign) time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now, pause := lease.Now(), time.Until(cadence.Next(time.Now(), stepEvery))
+	for n := range o.ctl.State().Nodes() {
+		for _, g := range []*lease.Grantor{r.workers, r.fronts} {
+			if left := g.Ends(n.Name) - now; left > 0 {
+				pause = min(pause, left)
+			}
+		}
+	}
+	return pause
+}
+
+// sight is whether a leader can judge who is silent: not while a majority does
+// not answer it, nor until everybody has had the time to ask again. Nothing could
+// be promoted in the meantime anyway.
+type sight struct {
+	last  time.Duration // a majority answered something asked then
+	blind time.Duration // until then what was missed is caught up with
+}
+
+func (s *sight) confirmed(asked, now time.Duration) {
+	if now-s.last > failover.AliveWithin {
+		s.blind = now + 2*lease.RenewEvery
+	}
+	s.last = asked
+}
+
+func (s *sight) clear(now time.Duration) bool {
+	return now-s.last <= failover.AliveWithin && now >= s.blind
+}
+
+// switching reports whether a node serves a group that is being switched: the step
+// does not look at it before that is over. It is called with the coordinator's mu held.
+func (r *reign) switching(node string, st *state.State) bool {
+	for id := range r.busy {
+		g, _ := st.Group(id)
+		if server, ok := st.Worker(g.Serving); ok && server.Node == node {
+			return true
+		}
+	}
+	return false
+}
+
+// look wakes the step up.
+func (o *Coordinator) look() {
+	select {
+	case o.wake <- struct{}{}:
+	default:
+	}
+}
+
+// step decides, and has what was decided committed, until nothing is left to do.
+func (o *Coordinator) step(r *reign) {
+	for r.ctx.Err() == nil {
+		now := lease.Now()
+		o.mu.Lock()
+		if !r.sight.clear(now) {
+			o.mu.Unlock()
+			return
+		}
+		v := o.view(r, now)
+		act := r.machine.Step(v)
+		for name, n := range v.Nodes {
+			r.judged[name] = n.Ended && !r.switching(name, v.State)
+		}
+		r.fence(act, 1)
+		for _, sw := range act.Switches {
+			r.busy[sw.Group] = true
+			r.switches.Go(func() { o.carryOut(r, sw) })
+		}
+		o.mu.Unlock()
+		if len(act.Commands) == 0 {
+			return
+		}
+		results, err := o.ctl.CommitHere(r.ctx, act.Commands)
+		if err == nil || errors.Is(err, consensus.ErrNoLeader) {
+			o.mu.Lock()
+			r.fence(act, -1)
+			o.mu.Unlock()
+		} // else the nodes stay fenced: their groups may change their server at any moment of this leadership
+		if errors.Is(err, consensus.ErrBusy) {
+			continue
+		}
+		if err != nil {
+			if r.ctx.Err() == nil {
+				o.log.Error("commit a takeover", "err", err)
+			}
+			return
+		}
+		refused := false
+		for i, res := range results {
+			refused = refused || res.Err != nil
+			o.tell(&act.Commands[i], res, lease.Now()-now)
+		}
+		if refused {
+			return
+		}
+	}
+}
+
+// fence keeps the processes from which something is taken away without a lease
+// while it is committed; by -1 it lets them have one again. It is called with the
+// coordinator's mu held.
+func (r *reign) fence(act failover.Actions, by int) {
+	for _, n := range act.Fenced {
+		r.fenced[n] += by
+	}
+	for _, c := range act.Commands {
+		if c.MoveAddress != nil {
+			r.silenced[c.MoveAddress.From] += by
+		}
+	}
+}
+
+// tell logs what was decided.
+func (o *Coordinator) tell(c *state.Command, r state.Result, took time.Duration) {
+	log := o.log.With("took_ms", took.Milliseconds())
+	if r.Err != nil {
+		log = log.With("refused", r.Err.Text)
+	}
+	switch {
+	case c.Takeover != nil:
+		t := c.Takeover
+		if r.Err == nil {
+			o.counts.total.WithLabelValues(string(t.Reason)).Inc()
+		}
+		log.Warn("a group has another server", "group", t.Group, "from", t.From, "to", t.To, "epoch", t.Epoch+1, "reason", t.Reason, "evidence", t.Evidence)
+	case c.Unserve != nil:
+		log.Error("nobody serves a group any more", "group", c.Unserve.Group)
+	case c.MoveAddress != nil:
+		log.Warn("the service address of a node moves", "node", c.MoveAddress.Node, "from", c.MoveAddress.From, "to", c.MoveAddress.To)
+	case c.SetPartner != nil:
+		log.Info("a worker has another partner", "worker", c.SetPartner.Worker, "partner", c.SetPartner.Partner)
+	}
+}
+
+// view is called with mu held.
+func (o *Coordinator) view(r *reign, now time.Duration) failover.View {
+	v := failover.View{Now: now, Wall: time.Now(), State: o.ctl.State(), Nodes: map[string]failover.Node{}, Busy: r.busy}
+	for n := range v.State.Nodes() {
+		node := failover.Node{Age: -1, FrontAge: -1, Over: r.workers.Over(n.Name, now), Ended: r.workers.Ended(n.Name), FrontOver: r.fronts.Over(n.Name, now), Process: r.workers.Instance(n.Name)}
+		node.Reconnecting = o.mesh.Reconnecting(n.Name)
+		if age, ok := r.workers.Age(n.Name, now); ok {
+			node.Age = age
+		}
+		if age, ok := r.fronts.Age(n.Name, now); ok {
+			node.FrontAge = age
+		}
+		if r.leaves(n.Name) {
+			node.Leaving = max(now-r.leaving[n.Name].since, 1)
+		}
+		if h, ok := r.heard[n.Name]; ok {
+			node.FrontStill = h.frontStill
+			node.Heard = make(map[string]time.Duration, len(h.ages))
+			for other, ms := range h.ages {
+				node.Heard[other] = time.Duration(ms) * time.Millisecond
+			}
+		}
+		v.Nodes[n.Name] = node
+	}
+	return v
+}
+
+// grant answers questions for leases, as many as wait at once with one answer of
+// a majority that this controller leads.
+func (o *Coordinator) grant(r *reign) {
+	for {
+		var waiting []*renewal
+		select {
+		case first := <-r.renewals:
+			waiting = append(waiting, first)
+		case <-r.ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(gatherFor):
+		case <-r.ctx.Done():
+			return
+		}
+		for len(r.renewals) > 0 {
+			waiting = append(waiting, <-r.renewals)
+		}
+		asked := lease.Now()
+		if err := o.ctl.Verify(r.ctx); err != nil {
+			for _, w := range waiting {
+				w.reply <- rpc.RenewReply{}
+			}
+			continue
+		}
+		o.mu.Lock()
+		now := lease.Now()
+		r.sight.confirmed(asked, now)
+		st := o.ctl.State() // no takeover fits between it and the look at the fences
+		ended := false
+		for _, w := range waiting {
+			if !w.front && r.mustWait(w.msg, now, st) {
+				ended = ended || r.workers.Ended(w.msg.Node)
+				w.reply <- rpc.RenewReply{}
+				continue
+			}
+			w.reply <- r.answer(w, now, st)
+		}
+		o.mu.Unlock()
+		if ended {
+			o.look()
+		}
+	}
+}
+
+// answer is called with the coordinator's mu held.
+func (r *reign) answer(w *renewal, now time.Duration, st *state.State) rpc.RenewReply {
+	grantor, fenced := r.workers, r.fenced
+	if w.front {
+		grantor, fenced = r.fronts, r.silenced
+	}
+	if fenced[w.msg.Node] > 0 {
+		return rpc.RenewReply{}
+	}
+	valid, ok := grantor.Grant(w.msg.Node, w.msg.Instance, w.came, now)
+	if !ok {
+		return rpc.RenewReply{}
+	}
+	if !w.front {
+		r.heard[w.msg.Node] = hearing{w.msg.Heard, w.msg.FrontStill}
+	}
+	return rpc.RenewReply{Granted: true, ValidMS: valid.Milliseconds(), Index: st.Index()}
+}
+
+// renewHere asks this controller for a lease; without an error only if it leads.
+func (o *Coordinator) renewHere(ctx context.Context, m rpc.RenewMsg, front bool) (rpc.RenewReply, error) {
+	o.mu.Lock()
+	r := o.reign
+	o.mu.Unlock()
+	if r == nil {
+		return rpc.RenewReply{}, consensus.ErrNoLeader
+	}
+	w := &renewal{msg: m, front: front, came: lease.Now(), reply: make(chan rpc.RenewReply, 1)}
+	select {
+	case r.renewals <- w:
+	default:
+		return rpc.RenewReply{}, errors.New("too many ask for leases at once")
+	}
+	select {
+	case reply := <-w.reply:
+		return reply, nil
+	case <-ctx.Done():
+		return rpc.RenewReply{}, ctx.Err()
+	case <-r.ctx.Done():
+		return rpc.RenewReply{}, consensus.ErrNoLeader
+	}
+}
+
+// renew asks whoever leads for a lease of a worker process.
+func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply, error) {
+	if reply, err := o.renewHere(ctx, m, false); !errors.Is(err, consensus.ErrNoLeader) {
+		return reply, err
+	}
+	var reply rpc.RenewReply
+	err := o.ctl.AskLeader(ctx, renewPath, renewRequest{Msg: m}, &reply)
+	return reply, err
+}
+
+// beat keeps the lease by which this node holds addresses, and shows the leader
+// that this front is there.
+func (o *Coordinator) beat(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	slots := make(chan struct{}, maxBeats)
+	for {
+		select {
+		case slots <- struct{}{}:
+			wg.Go(func() {
+				defer func() { <-slots }()
+				o.hold(ctx)
+			})
+		default:
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-cadence.After(lease.RenewEvery):
+		}
+	}
+}
+
+// hold asks once for the lease of this front.
+func (o *Coordinator) hold(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, beatWithin)
+	defer cancel()
+	asked := lease.Now()
+	m := rpc.RenewMsg{Node: o.node, Instance: o.instance}
+	reply, err := o.renewHere(ctx, m, true)
+	if errors.Is(err, consensus.ErrNoLeader) {
+		err = o.ctl.AskLeader(ctx, renewPath, renewRequest{Msg: m, Front: true, Followed: o.ctl.Followed()}, &reply)
+	}
+	if err != nil || !reply.Granted {
+		return
+	}
+	// A state older than the leader's may give this node an address that it has
+	// no more.
+	if _, err := o.ctl.Wait(ctx, func(st *state.State) bool { return st.Index() >= reply.Index }); err == nil {
+		o.front.Granted(asked, time.Duration(reply.ValidMS)*time.Millisecond)
+	}
+}
+
+// met remembers which instance a worker process is.
+func (o *Coordinator) met(node string, pid int, instance uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.processes) >= maxProcesses {
+		clear(o.processes) // an exit of one of them is then found by its silence
+	}
+	o.processes[process{node, pid}] = instance
+}
+
+// exited takes a supervisor's report that a worker process of its node ended.
+func (o *Coordinator) exited(node string, pid int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	instance, known := o.processes[process{node, pid}]
+	delete(o.processes, process{node, pid})
+	r := o.reign
+	if r == nil {
+		return
+	}
+	if !known && pid == 0 {
+		instance, known = r.workers.Instance(node), true
+	}
+	if known && r.workers.Exited(node, instance) {
+		o.look()
+	}
+}
+
+// carryOut does a switch that was decided here.
+func (o *Coordinator) carryOut(r *reign, sw failover.Switch) {
+	done, err := o.change(r.ctx, sw.Group, sw.To, unheard)
+	o.mu.Lock()
+	delete(r.busy, sw.Group)
+	if err != nil {
+		r.machine.Switched(sw.Group, lease.Now())
+	}
+	o.mu.Unlock()
+	switch {
+	case err == nil:
+		o.log.Info("a group was switched", "group", sw.Group, "to", sw.To, "because", sw.Reason, "outage_ms", done.Outage.Milliseconds())
+	case r.ctx.Err() == nil:
+		o.log.Warn("switch a group", "group", sw.Group, "to", sw.To, "because", sw.Reason, "err", err)
+	}
+}
+
+// leaves reports whether a node is about to stop.
+func (o *Coordinator) leaves(node string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.reign != nil && o.reign.leaves(node)
+}
+
+// leaves is called with the coordinator's mu held.
+func (r *reign) leaves(node string) bool {
+	l, ok := r.leaving[node]
+	return ok && r.fronts.Instance(node) == l.instance
+}
+
+// lost reports whether the worker process of a node that was the given one, 0 if
+// nobody knows which, has ended.
+func (o *Coordinator) lost(node string, instance uint64) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.reign == nil {
+		return false
+	}
+	now := o.reign.workers.Instance(node)
+	return now != 0 && (o.reign.workers.Ended(node) || instance != 0 && now != instance)
+}

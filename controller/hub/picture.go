@@ -1,0 +1,89 @@
+package hub
+
+import (
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+)
+
+// Picture is what the linked processes are and last said, all of one moment: figures
+// that are shown together belong together.
+type Picture struct {
+	Nodes     map[string]bool          // of which a process is linked, and the own one
+	Certs     map[string]time.Time     // when the certificate of each linked node runs out
+	Processes map[string]uint64        // the instance of each node's worker process
+	Reports   map[string]rpc.LoadMsg   // of each worker process, by node
+	Loads     map[uint32]rpc.GroupLoad // of every linked group
+	Pairs     map[uint32]rpc.PairLoad  // of the groups by those that serve them
+	Traffic   api.Traffic              // in all
+	Rates     api.Rates
+}
+
+// Picture returns the present one.
+func (w *Hub) Picture() Picture {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := Picture{
+		Nodes: map[string]bool{w.cfg.Node: true}, Certs: map[string]time.Time{},
+		Processes: map[string]uint64{}, Reports: map[string]rpc.LoadMsg{},
+		Loads: map[uint32]rpc.GroupLoad{}, Pairs: map[uint32]rpc.PairLoad{},
+	}
+	youngest := map[string]*peer{}
+	for _, pr := range w.conns {
+		if pr.hello != nil {
+			s.Nodes[pr.node] = true
+			if pr.cert.NotAfter.After(s.Certs[pr.node]) { // a connection keeps the one that it began with
+				s.Certs[pr.node] = pr.cert.NotAfter
+			}
+		}
+		if pr.worker() {
+			s.Reports[pr.node] = pr.load
+		}
+		if best := youngest[pr.node]; pr.process() && (best == nil || pr.before(best)) {
+			youngest[pr.node] = pr
+			s.Processes[pr.node] = pr.hello.Instance
+		}
+		for _, g := range pr.groups {
+			if _, ok := s.Loads[g]; !ok {
+				s.Loads[g] = rpc.GroupLoad{Group: g}
+			}
+		}
+		for _, l := range pr.load.Groups {
+			if slices.Contains(pr.groups, l.Group) {
+				s.Loads[l.Group] = l
+			}
+		}
+		for _, l := range pr.load.Pairs {
+			if !l.Standby && slices.Contains(pr.groups, l.Group) {
+				s.Pairs[l.Group] = l
+			}
+		}
+	}
+	s.Traffic, s.Rates = w.traffic.total, w.traffic.rates()
+	return s
+}
+
+// InSync is what Synced says of a standby that holds every acknowledged record.
+const InSync = "synced"
+
+// Synced says how a group is backed up, and how many records its standby lacks.
+// processes are the worker processes that are linked here, by node: one that is not
+// there takes nothing over, whatever the state says.
+func Synced(st *state.State, g state.Group, processes map[string]uint64, l rpc.PairLoad) (string, uint64) {
+	standby, ok := st.Worker(g.Standby())
+	process, there := processes[standby.Node]
+	switch {
+	case !ok:
+		return "none", 0
+	case !there:
+		return "away", l.Seq - min(l.Seq, l.Acked)
+	case g.InSync(process):
+		return InSync, l.Seq - min(l.Seq, l.Acked)
+	case l.State == "" || l.State == InSync: // not said yet, or not committed yet
+		return "out", 0
+	}
+	return l.State, l.Seq - min(l.Seq, l.Acked)
+}

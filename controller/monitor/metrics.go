@@ -1,0 +1,189 @@
+package monitor
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"bellwether/controller/hub"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+)
+
+var (
+	descUsers     = prometheus.NewDesc("bellwether_users", "Registered users assigned to a worker.", []string{"worker", "kind", "node"}, nil)
+	descCalls     = prometheus.NewDesc("bellwether_calls", "Calls at a worker.", []string{"worker", "kind", "node"}, nil)
+	descLoad      = prometheus.NewDesc("bellwether_worker_load", "Requests in flight plus CPU cores in use, as min-load sees it.", []string{"worker", "kind", "node"}, nil)
+	descUp        = prometheus.NewDesc("bellwether_worker_connected", "1 while the worker is connected to this node.", []string{"worker", "kind", "node"}, nil)
+	descMessages  = prometheus.NewDesc("bellwether_worker_messages_total", "SIP messages that a worker received.", []string{"worker", "kind", "node"}, nil)
+	descRejected  = prometheus.NewDesc("bellwether_credentials_rejected_total", "REGISTERs that an S-CSCF did not take because of a wrong password or SIM.", []string{"worker", "node"}, nil)
+	descMemory    = prometheus.NewDesc("bellwether_memory_bytes", "Memory that this node's front process, or a node's worker process, has from the system.", []string{"node", "process"}, nil)
+	descCPU       = prometheus.NewDesc("bellwether_worker_cpu_cores", "CPU cores in use by a node's worker process.", []string{"node"}, nil)
+	descExecutors = prometheus.NewDesc("bellwether_router_executors", "Executors of a worker process's event router.", []string{"node"}, nil)
+	descQueued    = prometheus.NewDesc("bellwether_router_queued", "Events waiting in a worker process's event router.", []string{"node"}, nil)
+	descDelay     = prometheus.NewDesc("bellwether_router_delay_seconds", "How long events wait in a worker process's event router.", []string{"node"}, nil)
+	descOccupancy = prometheus.NewDesc("bellwether_router_occupancy_ratio", "Events that could begin now in a worker process's event router, as a part of what makes it full; from 0.4 on it takes more executors.", []string{"node"}, nil)
+	descCallers   = prometheus.NewDesc("bellwether_router_caller_runs_total", "Events of a worker process that whoever handed them in had to run.", []string{"node"}, nil)
+	descShed      = prometheus.NewDesc("bellwether_router_refused_total", "SIP messages that a worker process's event router refused, by class.", []string{"node", "class"}, nil)
+	descLost      = prometheus.NewDesc("bellwether_worker_dropped_total", "SIP messages that a worker process dropped, by cause.", []string{"node", "cause"}, nil)
+	descReceived  = prometheus.NewDesc("bellwether_front_received_total", "Datagrams and TCP messages that came to this node's SIP ports.", nil, nil)
+	descSent      = prometheus.NewDesc("bellwether_front_sent_total", "Datagrams and TCP messages that left this node's SIP ports.", nil, nil)
+	descRelayed   = prometheus.NewDesc("bellwether_front_relayed_total", "SIP messages that this node passed between workers.", nil, nil)
+	descDropped   = prometheus.NewDesc("bellwether_front_dropped_total", "SIP messages that this node's front could not pass on, by cause.", []string{"cause"}, nil)
+	descRefused   = prometheus.NewDesc("bellwether_front_refused_total", "Messages and connections that this node's front did not let in, by reason.", []string{"reason"}, nil)
+	descBans      = prometheus.NewDesc("bellwether_front_bans", "Sources that this node's front bans by itself.", nil, nil)
+	descReplied   = prometheus.NewDesc("bellwether_front_replied_total", "Stateless answers of this node's front, by status.", []string{"status"}, nil)
+	descConns     = prometheus.NewDesc("bellwether_front_connections", "TCP connections at this node's SIP ports; bound ones belong to registered phones.", []string{"state"}, nil)
+	descAccepted  = prometheus.NewDesc("bellwether_front_connections_accepted_total", "TCP connections that this node's SIP ports accepted.", nil, nil)
+	descDialled   = prometheus.NewDesc("bellwether_front_connections_dialled_total", "TCP connections that this node's front opened.", nil, nil)
+	descEnded     = prometheus.NewDesc("bellwether_front_connections_ended_total", "TCP connections of this node's front that ended or were refused, by cause.", []string{"cause"}, nil)
+	descBuffered  = prometheus.NewDesc("bellwether_front_connections_bytes", "Bytes of incomplete messages (held), and of those that wait to be sent (queued), over TCP.", []string{"what"}, nil)
+	descFlows     = prometheus.NewDesc("bellwether_front_flows", "Flows of phones that this node's front knows.", nil, nil)
+	descLeader    = prometheus.NewDesc("bellwether_leader", "1 while this node leads the controllers.", nil, nil)
+	descQuorum    = prometheus.NewDesc("bellwether_quorum", "1 while a leader is known.", nil, nil)
+	descTerm      = prometheus.NewDesc("bellwether_raft_term", "Raft term.", nil, nil)
+	descApplied   = prometheus.NewDesc("bellwether_raft_applied_index", "Last log index in this node's copy of the state.", nil, nil)
+	descSubs      = prometheus.NewDesc("bellwether_subscribers", "Provisioned subscribers.", nil, nil)
+	descStills    = prometheus.NewDesc("bellwether_front_stood_still_total", "Times that this node's front found that it had stood still.", nil, nil)
+	descRepeated  = prometheus.NewDesc("bellwether_front_repeated_total", "Requests over TCP that were handed to the new server of their group, too.", nil, nil)
+	descWaiting   = prometheus.NewDesc("bellwether_front_waiting", "Messages that wait for the server of a group (held), and requests over TCP without an answer yet (pending).", []string{"what"}, nil)
+	descSynced    = prometheus.NewDesc("bellwether_group_synced", "1 while the standby of a worker's group holds everything that was promised.", []string{"worker", "kind"}, nil)
+	descEpoch     = prometheus.NewDesc("bellwether_group_epoch", "Epoch of a worker's group; it grows at each change of its server.", []string{"worker", "kind"}, nil)
+	descHome      = prometheus.NewDesc("bellwether_group_at_home", "1 while a worker serves its own group.", []string{"worker", "kind"}, nil)
+	descLag       = prometheus.NewDesc("bellwether_group_lag_records", "Records of a worker's group that its standby does not hold yet.", []string{"worker", "kind"}, nil)
+	descResync    = prometheus.NewDesc("bellwether_group_resync_ratio", "How much of a resync of the standby is done, 0 to 1; 1 while there is none.", []string{"worker", "kind"}, nil)
+	descCDRLost   = prometheus.NewDesc("bellwether_call_records_lost_total", "Call records that a worker process lost for want of room.", []string{"node"}, nil)
+	descReady     = prometheus.NewDesc("bellwether_ready", "1 while SIP through this node's P-CSCF port is answered.", nil, nil)
+)
+
+// collector reads the figures when it is asked.
+type collector struct{ mon *Monitor }
+
+// Collector returns the metrics of the node, its front and the linked workers.
+func (mon *Monitor) Collector() prometheus.Collector { return collector{mon} }
+
+func (c collector) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, ch) }
+
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+	}
+	st, seen := c.mon.cfg.Controller.State(), c.mon.cfg.Hub.Picture()
+	for w := range st.Workers() {
+		g, _ := st.Group(w.Group)
+		l, up := seen.Loads[w.Group]
+		labels := []string{w.ID, string(w.Kind), w.Node}
+		if w.Kind != state.ICSCF {
+			gauge(descUsers, float64(g.Users), labels...)
+		}
+		if w.Kind == state.SCSCF {
+			gauge(descCalls, float64(l.Calls), labels...)
+		}
+		gauge(descLoad, l.Load, labels...)
+		gauge(descUp, number(up), labels...)
+		ch <- prometheus.MustNewConstMetric(descMessages, prometheus.CounterValue, float64(l.Messages), labels...)
+		if w.Kind == state.SCSCF {
+			ch <- prometheus.MustNewConstMetric(descRejected, prometheus.CounterValue, float64(l.Rejected), w.ID, w.Node)
+		}
+	}
+	for w := range st.Workers() {
+		if w.Kind == state.ICSCF {
+			continue // it keeps no records
+		}
+		g, _ := st.Group(w.Group)
+		l := seen.Pairs[w.Group]
+		labels := []string{w.ID, string(w.Kind)}
+		sync, lag := hub.Synced(st, g, seen.Processes, l)
+		gauge(descSynced, number(sync == hub.InSync), labels...)
+		gauge(descEpoch, float64(g.Epoch), labels...)
+		gauge(descHome, number(g.Serving == w.ID), labels...)
+		gauge(descLag, float64(lag), labels...)
+		done := 1.0
+		if l.State == "resync" {
+			done = l.Progress
+		}
+		gauge(descResync, done, labels...)
+	}
+	for node, r := range seen.Reports {
+		ch <- prometheus.MustNewConstMetric(descCDRLost, prometheus.CounterValue, float64(r.CDRLost), node)
+		gauge(descMemory, float64(r.Memory), node, "worker")
+		gauge(descCPU, r.CPU, node)
+		gauge(descExecutors, float64(r.Executors), node)
+		gauge(descQueued, float64(r.Queued), node)
+		gauge(descDelay, r.Delay.Seconds(), node)
+		gauge(descOccupancy, r.Occupancy, node)
+		ch <- prometheus.MustNewConstMetric(descCallers, prometheus.CounterValue, float64(r.CallerRuns), node)
+		for class, n := range r.Shed {
+			ch <- prometheus.MustNewConstMetric(descShed, prometheus.CounterValue, float64(n), node, class)
+		}
+		for why, n := range r.Dropped {
+			ch <- prometheus.MustNewConstMetric(descLost, prometheus.CounterValue, float64(n), node, why)
+		}
+	}
+	gauge(descMemory, float64(rpc.Memory()), c.mon.cfg.Node, "front")
+	fs := c.mon.cfg.Front.Stats()
+	count := func(d *prometheus.Desc, n uint64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
+	}
+	count(descReceived, fs.Received)
+	count(descSent, fs.Sent)
+	count(descRelayed, fs.Relayed)
+	count(descStills, fs.Stills)
+	count(descRepeated, fs.Repeated)
+	gauge(descWaiting, float64(fs.Holding), "held")
+	gauge(descWaiting, float64(fs.Pending), "pending")
+	refused, bans := c.mon.Refusals(time.Now())
+	for why, n := range fs.Dropped {
+		if _, other := refused[why]; !other {
+			count(descDropped, n, why)
+		}
+	}
+	for why, n := range refused {
+		count(descRefused, n, why)
+	}
+	gauge(descBans, float64(bans))
+	for status, n := range fs.Replied {
+		count(descReplied, n, strconv.Itoa(status))
+	}
+	gauge(descFlows, float64(fs.Flows))
+	gauge(descConns, float64(fs.Connections-fs.Unbound), "bound")
+	gauge(descConns, float64(fs.Unbound), "unbound")
+	count(descAccepted, fs.Accepted)
+	count(descDialled, fs.Dialled)
+	for why, n := range fs.Ended {
+		count(descEnded, n, why)
+	}
+	gauge(descBuffered, float64(fs.Held), "held")
+	gauge(descBuffered, float64(fs.Queued), "queued")
+	leader, ok := c.mon.cfg.Controller.Leader()
+	gauge(descLeader, number(leader == c.mon.cfg.Node))
+	gauge(descQuorum, number(ok))
+	cs := c.mon.cfg.Controller.Status()
+	gauge(descTerm, float64(cs.Term))
+	gauge(descApplied, float64(cs.AppliedIndex))
+	gauge(descSubs, float64(st.SubscriberCount()))
+	gauge(descReady, number(c.mon.ready.ready() == nil))
+}
+
+func number(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// outsiders are the causes for which the front drops a message whose sender is
+// to blame, beside the guard's verdicts.
+var outsiders = []string{"malformed", "reply-limited", "no-token", "forged-token", "unknown-group", "stray-ack"}
+
+// Refusals are what this node did not let in, by reason, and how many sources
+// it bans.
+func (mon *Monitor) Refusals(now time.Time) (map[string]uint64, int) {
+	fs := mon.cfg.Front.Stats()
+	out := fs.Refused
+	for _, cause := range outsiders {
+		out[cause] = fs.Dropped[cause]
+	}
+	return out, mon.cfg.Guard.Stats(now).Bans
+}

@@ -1,0 +1,115 @@
+// Package monitor watches a node and its cluster: it derives alarms from the
+// cluster state and the reports of processes, exports metrics, and probes the
+// node's own SIP port for readiness.
+//
+// It repairs nothing, and changes the cluster state only to end the
+// acknowledgement of an alarm that is over.
+//
+// Alarms live in memory, bounded; a front that restarts learns them from the
+// other fronts.
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"time"
+
+	"bellwether/controller/alarm"
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+	"bellwether/controller/front"
+	"bellwether/controller/guard"
+	"bellwether/controller/hub"
+	"bellwether/controller/mesh"
+	"bellwether/controller/monitor/notify"
+	"bellwether/controller/rpc"
+	"bellwether/controller/vip"
+)
+
+// Config is what a Monitor uses.
+type Config struct {
+	Node       string
+	Probes     []netip.AddrPort // the node's own P-CSCF ports
+	Controller *consensus.Controller
+	Mesh       *mesh.Mesh
+	Front      *front.Front
+	Guard      *guard.Guard
+	Hub        *hub.Hub
+	Addresses  *vip.Addresses
+	Notify     *notify.Sender
+	Log        *slog.Logger
+	// Conditions returns the alarms that only others know of, such as those of certificates.
+	Conditions func(now time.Time) []api.Alarm
+}
+
+// Monitor keeps the alarms, the metrics and the readiness of a node.
+type Monitor struct {
+	cfg       Config
+	alarms    *alarms
+	troubles  troubles
+	elections elections
+	ready     *prober
+}
+
+// New returns a Monitor that learns through cfg.Hub what supervisors and the
+// other fronts report.
+func New(cfg Config) *Monitor {
+	mon := &Monitor{cfg: cfg, alarms: newAlarms(), ready: &prober{entries: cfg.Probes}}
+	hub.Subscribe(cfg.Hub, hub.Supervisor, rpc.ChildExit, func(from hub.Peer, m rpc.ChildExitMsg) {
+		mon.Raise(alarm.ChildCrashed.Alarm(m.Child, from.Node, fmt.Sprintf("%s process of node %s ended (%s) at %s, restart %d",
+			m.Child, from.Node, m.Reason, m.At.UTC().Format(time.DateTime), m.Restarts)), time.Now())
+	})
+	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Trouble, func(from hub.Peer, m rpc.TroubleMsg) {
+		mon.troubles.note(from.Node, m, time.Now())
+	})
+	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Alarms, func(_ hub.Peer, m rpc.AlarmsMsg) {
+		mon.alarms.learn(m.Alarms)
+	})
+	return mon
+}
+
+// Run works until ctx ends.
+func (mon *Monitor) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { mon.cfg.Notify.Run(ctx) })
+	wg.Go(func() { mon.endAcks(ctx) })
+	wg.Go(func() {
+		mon.cfg.Addresses.Settled(ctx)
+		mon.ready.run(ctx)
+	})
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			mon.publish(time.Now())
+		}
+	}
+}
+
+// publish evaluates the alarms and sends them to the other fronts and to the
+// operator's targets.
+func (mon *Monitor) publish(now time.Time) {
+	mon.tellTrouble()
+	mon.Evaluate(now)
+	if known := mon.alarms.known(); len(known) > 0 {
+		mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(rpc.AlarmsMsg{Alarms: known}))
+	}
+	leader, _ := mon.cfg.Controller.Leader()
+	mon.cfg.Notify.See(mon.cfg.Controller.State().ClusterID(), mon.Alarms(now), leader, mon.cfg.Hub.Fronts(), now)
+}
+
+// Raise records an event; its alarm stays for ten minutes.
+func (mon *Monitor) Raise(al api.Alarm, now time.Time) { mon.alarms.raise(al, now) }
+
+// Evaluate finds the conditions that hold now. Run does so each second.
+func (mon *Monitor) Evaluate(now time.Time) { mon.alarms.hold(mon.conditions(now), now) }
+
+// Alarms lists the events and the conditions last found, the worst first.
+func (mon *Monitor) Alarms(now time.Time) []api.Alarm { return mon.alarms.current(now) }

@@ -1,0 +1,113 @@
+package monitor
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/soak"
+)
+
+// eventually waits until ok holds; is describes what holds instead.
+func eventually(t *testing.T, what string, ok func() bool, is func() any) {
+	t.Helper()
+	end := time.After(soak.HangTimeout)
+	for !ok() {
+		select {
+		case <-end:
+			t.Fatalf("not true: %s; it is %v", what, is())
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}
+
+// responder answers each datagram at a P-CSCF port with a status line and what
+// the request had; "" is no answer.
+func responder(t *testing.T) (entry netip.AddrPort, say func(line string)) {
+	t.Helper()
+	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.MustParseAddrPort("127.0.0.1:0")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var mu sync.Mutex
+	answer := ""
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		buf := make([]byte, 4096)
+		for {
+			n, from, err := c.ReadFromUDPAddrPort(buf)
+			if err != nil {
+				return
+			}
+			if m, err := sipmsg.Parse(buf[:n]); err != nil || m.Method() != "OPTIONS" {
+				t.Errorf("the probe is %q: %v", buf[:n], err)
+			}
+			mu.Lock()
+			if answer != "" {
+				_, rest, _ := strings.Cut(string(buf[:n]), "\r\n")
+				_, _ = c.WriteToUDPAddrPort([]byte(answer+"\r\n"+rest), from)
+			}
+			mu.Unlock()
+		}
+	}()
+	t.Cleanup(func() {
+		_ = c.Close()
+		<-done
+	})
+	return c.LocalAddr().(*net.UDPAddr).AddrPort(), func(line string) {
+		mu.Lock()
+		defer mu.Unlock()
+		answer = line
+	}
+}
+
+func TestProbe(t *testing.T) {
+	t.Parallel()
+	entry, say := responder(t)
+	for _, tt := range []struct{ answer, says string }{
+		{"SIP/2.0 200 OK", ""},
+		{"SIP/2.0 503 Service Unavailable", `answered "SIP/2.0 503 Service Unavailable"`},
+		{"nonsense", `answered "nonsense"`},
+		{"", "no answer"},
+	} {
+		say(tt.answer)
+		switch err := probe(t.Context(), entry, 1); {
+		case tt.says == "" && err != nil, tt.says != "" && (err == nil || !strings.Contains(err.Error(), tt.says)):
+			t.Errorf("%q: %v", tt.answer, err)
+		}
+	}
+}
+
+func TestReadinessGoesWithTheAnswers(t *testing.T) {
+	t.Parallel()
+	entry, say := responder(t)
+	p := &prober{entries: []netip.AddrPort{entry}}
+	if err := p.ready(); err == nil {
+		t.Error("ready before the first probe")
+	}
+	say("SIP/2.0 503 Not Yet")
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() { defer close(done); p.run(ctx) }()
+	eventually(t, "not ready for a reason", func() bool { err := p.ready(); return err != nil && strings.Contains(err.Error(), "Not Yet") }, func() any { return p.ready() })
+	say("SIP/2.0 200 OK")
+	eventually(t, "ready", func() bool { return p.ready() == nil }, func() any { return p.ready() })
+	say("")
+	p.mu.Lock()
+	p.last = p.last.Add(-probeFresh)
+	p.mu.Unlock()
+	eventually(t, "not ready any more", func() bool { return p.ready() != nil }, func() any { return p.ready() })
+	// In the middle of a probe that nobody answers.
+	began := time.Now()
+	cancel()
+	<-done
+	if took := time.Since(began); soak.Exceeds(took, probeWithin/2) {
+		t.Errorf("it took %v to stop", took)
+	}
+}

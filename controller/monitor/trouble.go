@@ -1,0 +1,64 @@
+package monitor
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"bellwether/controller/rpc"
+)
+
+const (
+	troubleFor  = 4 * time.Second // it is said each second
+	maxTroubles = 64              // nodes
+)
+
+// troubles are what other nodes say that they cannot do. The zero value has none.
+type troubles struct {
+	mu   sync.Mutex
+	said map[string]trouble // by node
+}
+
+type trouble struct {
+	address string
+	at      time.Time
+}
+
+func (t *troubles) note(node string, m rpc.TroubleMsg, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.said == nil {
+		t.said = map[string]trouble{}
+	}
+	if _, known := t.said[node]; known || len(t.said) < maxTroubles {
+		t.said[node] = trouble{m.Address, now}
+	}
+}
+
+// addresses tells which nodes cannot serve a service address, and why.
+func (t *troubles) addresses(now time.Time) map[string]string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.said, func(_ string, s trouble) bool { return now.Sub(s.at) > troubleFor })
+	out := map[string]string{}
+	for node, s := range t.said {
+		out[node] = s.address
+	}
+	return out
+}
+
+// addressTroubles is what is wrong with addresses anywhere; what is so here the other
+// nodes are told, since whoever leads sends alarms for the whole cluster.
+func (mon *Monitor) addressTroubles(now time.Time) map[string]string {
+	out := mon.troubles.addresses(now)
+	if why := mon.cfg.Addresses.Trouble(); why != "" {
+		out[mon.cfg.Node] = why
+	}
+	return out
+}
+
+func (mon *Monitor) tellTrouble() {
+	if why := mon.cfg.Addresses.Trouble(); why != "" {
+		mon.cfg.Hub.TellFronts(rpc.Trouble, rpc.Encode(rpc.TroubleMsg{Address: why}))
+	}
+}
