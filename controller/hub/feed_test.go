@@ -14,6 +14,7 @@ import (
 // taker is a worker process that takes parts of a snapshot when it is told to.
 type taker struct {
 	parts chan uint64 // index of each update that came
+	calls chan bool   // one for each call that came
 	take  chan bool   // true: taken
 }
 
@@ -27,6 +28,7 @@ func (tk *taker) Notify(_ *link.Conn, _ string, payload []byte) {
 }
 
 func (tk *taker) Call(*link.Conn, string, []byte) ([]byte, error) {
+	tk.calls <- true
 	if <-tk.take {
 		return nil, nil
 	}
@@ -38,7 +40,7 @@ func (tk *taker) Call(*link.Conn, string, []byte) ([]byte, error) {
 func TestASnapshotLargerThanTheLink(t *testing.T) {
 	beginAhead := func(t *testing.T, ahead int) (*feed, *taker) {
 		near, far := net.Pipe()
-		tk := &taker{parts: make(chan uint64, 9), take: make(chan bool)}
+		tk := &taker{parts: make(chan uint64, 9), calls: make(chan bool, 9), take: make(chan bool)}
 		front, w := link.New(near, &taker{}, link.Options{}), link.New(far, tk, link.Options{})
 		done := make(chan struct{}, 2)
 		for _, c := range []*link.Conn{front, w} {
@@ -132,7 +134,7 @@ func TestASnapshotLargerThanTheLink(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		sent := make(chan error, 1)
 		go func() { sent <- f.send(ctx, part(1)) }()
-		<-tk.parts
+		<-tk.calls // a call that is cancelled before it is sent never arrives
 		cancel()
 		if err := <-sent; !errors.Is(err, context.Canceled) {
 			t.Error(err)

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"testing"
 	"time"
 
-	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/controller/failover"
 	"bellwether/controller/front"
 	"bellwether/controller/hub"
@@ -23,7 +23,7 @@ import (
 // until another node has the address for certain, or for so long that it must be so.
 func TestConnectionsOutliveALeaseThatIsRenewedLate(t *testing.T) {
 	const ms = time.Millisecond
-	for _, tt := range []struct {
+	for i, tt := range []struct {
 		name  string
 		late  time.Duration // how long the lease has been over
 		moved bool          // another node has the address by then
@@ -39,7 +39,7 @@ func TestConnectionsOutliveALeaseThatIsRenewedLate(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			ip := loopback.Network()(1)
+			ip := netip.AddrFrom4([4]byte{127, 76, byte(os.Getpid()), byte(i + 1)}) // of this case alone
 			st, results := state.New().Apply(1, []state.Command{
 				{Init: &state.Init{ClusterID: "c1", Name: "test", Secret: make([]byte, 32)}},
 				{PutNode: &state.Node{Name: "n1", Service: ip, Controller: true}},
