@@ -18,7 +18,14 @@ build: have-go ## build bin/bellwether, one static program
 	@test -e bin/bellwether || echo "Building; the first time this takes a minute or so ..."
 	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION)' -o bin/bellwether ./appliance/cmd/bellwether
 
-install: build ## install the program under PREFIX (default: /usr/local), staged in DESTDIR if that is set
+# Root installs a program that is up to date without building, and so needs no Go.
+# Under sudo the owner of the clone builds, so that root leaves no files in it.
+install: ## install the program under PREFIX (default: /usr/local), staged in DESTDIR if that is set
+	@if [ "$$(id -u)" != 0 ]; then $(MAKE) --no-print-directory build; \
+	elif [ -x bin/bellwether ] && [ -z "$$(find $(FOLDERS) go.mod go.sum -newer bin/bellwether -print -quit)" ]; then :; \
+	elif [ "$$SUDO_UID" != "$$(stat -c %u .)" ]; then $(MAKE) --no-print-directory build; \
+	elif command -v $(GO) >/dev/null; then sudo -H -u "#$$SUDO_UID" env PATH="$$PATH" $(MAKE) build GO="$(GO)" VERSION="$(VERSION)"; \
+	else echo "install: Go is not in the PATH of sudo; run make build first, then sudo make install" >&2; exit 1; fi
 	install -D -m 755 bin/bellwether "$(DESTDIR)$(PREFIX)/bin/bellwether"
 
 uninstall: ## remove what make install put there
