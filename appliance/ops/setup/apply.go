@@ -27,7 +27,7 @@ func Possible(file string) error {
 		return fmt.Errorf("this node is set up already; 'bellwether check' looks at %s, and without that file this begins anew", file)
 	}
 	if run("systemctl", "cat", Unit) != nil {
-		return errors.New("setup needs the Debian package, under systemd; without them write a configuration as the README shows")
+		return errors.New("setup needs the Debian package, under systemd; without them write a configuration as docs/manual-setup.md shows")
 	}
 	if os.Geteuid() != 0 {
 		return errors.New("only root can set a node up; run 'sudo bellwether setup'")

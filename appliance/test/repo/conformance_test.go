@@ -142,7 +142,8 @@ func document(all []claim) []byte {
 	var b bytes.Buffer
 	b.WriteString("# Conformance\n\n" +
 		"What is proved of SIP and IMS behaviour, and by which test. `make docs` makes this page of the tests' comments; a test fails when the two differ. " +
-		"The last column gives the command that runs the test. Run a single test by its name: `go test -run TestCheck12 ./appliance/test/acceptance`; add `-tags soak` for a test of `make soak`. " +
+		"The last column gives the command that runs the test. `make test` checks order and outcome; where a row states a bound in real time, only `make soak` checks that bound. " +
+		"Run a single test by its name: `go test -run TestCheck12 ./appliance/test/acceptance`; add `-tags soak` for a test of `make soak`. " +
 		"Tests in `appliance/test/acceptance` run the real program as a cluster and talk to it over real sockets.\n")
 	table := func(title, intro, head string, rows []string) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n%s\n", title, intro, head, strings.Join(rows, "\n"))
