@@ -24,7 +24,7 @@ install: ## install the program under PREFIX (default: /usr/local), staged in DE
 	@if [ "$$(id -u)" != 0 ]; then $(MAKE) --no-print-directory build; \
 	elif [ -x bin/bellwether ] && [ -z "$$(find $(FOLDERS) go.mod go.sum -newer bin/bellwether -print -quit)" ]; then :; \
 	elif [ "$$SUDO_UID" != "$$(stat -c %u .)" ]; then $(MAKE) --no-print-directory build; \
-	elif command -v $(GO) >/dev/null; then sudo -H -u "#$$SUDO_UID" env PATH="$$PATH" $(MAKE) build GO="$(GO)" VERSION="$(VERSION)"; \
+	elif command -v $(GO) >/dev/null; then sudo -H -u "#$$SUDO_UID" env PATH="$$PATH" $(MAKE) build GO="$(GO)" $(if $(filter-out file,$(origin VERSION)),VERSION="$(VERSION)"); \
 	else echo "install: Go is not in the PATH of sudo; run make build first, then sudo make install" >&2; exit 1; fi
 	install -D -m 755 bin/bellwether "$(DESTDIR)$(PREFIX)/bin/bellwether"
 
