@@ -10,14 +10,14 @@ import (
 	"syscall"
 	"time"
 
-	"bellwether/appliance/node/frontproc"
+	"bellwether/controller/backend"
 )
 
 // restartsFrom names, in the environment, the program that a service manager starts
 // whenever the node has stopped.
 const restartsFrom = "BELLWETHER_RESTARTS_FROM"
 
-// installation implements frontproc.Installation.
+// installation implements backend.Installation.
 type installation struct {
 	file    string
 	config  string
@@ -28,7 +28,7 @@ type installation struct {
 }
 
 // installation returns nil where nobody would start the node again.
-func (n *Node) installation(main int) frontproc.Installation {
+func (n *Node) installation(main int) backend.Installation {
 	if file := os.Getenv(restartsFrom); file != "" {
 		return &installation{file: file, config: n.File, runs: n.Version, main: main}
 	}
