@@ -1,0 +1,70 @@
+package release
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/appliance/test/e2e"
+)
+
+var clockFlag = flag.String("clock", "", "run the stored nodes with their clock at this `date`, such as 2027-06-01")
+
+// shiftedBinaries holds the programs that shiftedBinary built, by their clock.
+var shiftedBinaries = map[time.Time]string{}
+
+// binary returns the program that runs on the stored data. Registrations and
+// certificates in that data expire. On a day when it is not all valid, the
+// program is built with its clock at the day after the release.
+func (r *release) binary(t *testing.T) string {
+	t.Helper()
+	if *clockFlag != "" {
+		date, err := time.Parse(time.DateOnly, *clockFlag)
+		check(t, err)
+		return shiftedBinary(t, date)
+	}
+	var audit struct{ Entries []struct{ At time.Time } }
+	convert(t, r.contents.State["audit"], &audit)
+	made := audit.Entries[len(audit.Entries)-1].At
+	until, err := time.Parse(time.DateOnly, r.contents.RegisteredUntil)
+	check(t, err)
+	if now := time.Now(); now.Before(made) || now.After(until.AddDate(0, 0, -1)) {
+		return shiftedBinary(t, made.AddDate(0, 0, 1))
+	}
+	return e2e.Binary(t)
+}
+
+// shiftedBinary builds the program with an overlay of package time that moves
+// the time of day from now to date. Linux has no namespace for that clock. The
+// offset is set by the linker, so the build cache keeps everything else.
+func shiftedBinary(t *testing.T, date time.Time) string {
+	t.Helper()
+	if path, ok := shiftedBinaries[date]; ok {
+		return path
+	}
+	root, err := output(exec.Command("go", "env", "GOROOT"))
+	check(t, err)
+	original := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
+	const reading = "func Now() Time {\n\tsec, nsec, mono := runtimeNow()\n"
+	before, after, ok := strings.Cut(readFile(t, original), reading)
+	if !ok {
+		t.Fatalf("%s does not contain %q", original, reading)
+	}
+	dir := e2e.Dir(t)
+	changed, overlay := filepath.Join(dir, "time.go"), filepath.Join(dir, "overlay.json")
+	source := before + reading + "\tsec += int64(shift)\n" + after + "\nvar shiftText string\nvar shift, _ = atoi(shiftText)\n"
+	check(t, os.WriteFile(changed, []byte(source), 0o600))
+	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: changed}})
+	check(t, err)
+	check(t, os.WriteFile(overlay, list, 0o600))
+	path, err := e2e.Build("-overlay="+overlay, fmt.Sprintf("-ldflags=-X time.shiftText=%d", int64(time.Until(date).Seconds())))
+	check(t, err)
+	shiftedBinaries[date] = path
+	return path
+}

@@ -1,0 +1,87 @@
+package release
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
+	"bellwether/controller/api"
+	"bellwether/cscf/digest"
+)
+
+const clusterDomain = "release.test"
+
+// TestKeepsTheSurfaceOfACluster covers what only three nodes show.
+func TestKeepsTheSurfaceOfACluster(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		c := e2e.Start(t, localSpec(clusterDomain, 3))
+		n := r.nodeOf(c, 0)
+		addSubscribers(t, n.Admin, []string{"alice", "bob"})
+		check(t, crowd.WaitWhole(hangContext(t), n.Admin))
+		var phones []*phone.Phone
+		for _, user := range []string{"alice@" + clusterDomain, "bob@" + clusterDomain} {
+			p := n.phone(t, account{AOR: "sip:" + user, User: user, Password: e2e.Password})
+			check(t, p.Register(hangContext(t)))
+			phones = append(phones, p)
+		}
+		talking, ended := make(chan *phone.Talk, 1), make(chan error, 1)
+		go func() {
+			_, err := phones[0].Call(t.Context(), "sip:bob@"+clusterDomain, phone.CallOptions{OnTalk: func(talk *phone.Talk) { talking <- talk }})
+			ended <- err
+		}()
+		select {
+		case talk := <-talking:
+			for _, e := range r.surface.Demo.JSON {
+				n.wantFields(t, e.key, e.value)
+			}
+			talk.HangUp()
+			check(t, <-ended)
+		case err := <-ended:
+			t.Fatalf("the call was not answered: %v", err)
+		}
+		wantMetrics(t, r.surface.Demo.Metrics, n, r.nodeOf(c, 1), r.nodeOf(c, 2))
+
+		codes := map[string]bool{}
+		provoke := func(line, body string) {
+			_, response := n.request(t, line, body)
+			codes[errorCode(t, response)] = true
+		}
+		provoke("GET /v1/worker?id=p9", "")
+		provoke("GET /v1/no-such-route", "")
+		provoke("POST /v1/plan", `{"kind":"`+strings.Repeat("x", 100<<10)+`"}`)
+		c.Nodes[1].Kill()
+		c.Nodes[2].Kill()
+		provoke("PUT /v1/settings", `{"name":"ha.giveback","value":"manual"}`)
+		if err := hasAll(codes, r.surface.Names["error code"]); err != nil {
+			t.Errorf("error codes: got %v: %v", codes, err)
+		}
+	})
+}
+
+// TestKeepsTheResultOfTheDemo checks the fields, not the verdict: on a busy
+// machine the demo may lose audio and exit with 1. Package demo tests that.
+func TestKeepsTheResultOfTheDemo(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		out, exit := output(exec.CommandContext(hangContext(t), e2e.Binary(t), "demo", "--no-tui", "--json", "--for", "1s"))
+		if err := hasFields(out, r.surface.Demo.Result); err != nil {
+			t.Errorf("%v\n%v", err, exit)
+		}
+	})
+}
+
+func addSubscribers(t *testing.T, admin *api.Client, users []string) {
+	t.Helper()
+	var all []api.NewSubscriber
+	for _, user := range users {
+		impi := user + "@" + clusterDomain
+		all = append(all, api.NewSubscriber{
+			IMPI: impi, Realm: clusterDomain, Identities: []api.Identity{{URI: "sip:" + impi}},
+			HA1: api.Credentials{MD5: digest.HA1(digest.MD5, impi, clusterDomain, e2e.Password)},
+		})
+	}
+	_, err := admin.ImportSubscribers(hangContext(t), all)
+	check(t, err)
+}

@@ -1,0 +1,101 @@
+package release
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"testing"
+)
+
+func TestStartsOnTheDataDirectory(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		n := r.unpack(t)
+		n.start(t)
+		n.wantOutput(t, r.contents.State)
+		n.wantOutput(t, r.contents.NodeOnly)
+		n.wantOutput(t, r.contents.Registered)
+
+		// These phones never register: calls reach them by the stored bindings.
+		t.Run("stored registrations take calls", func(t *testing.T) {
+			caller := n.phone(t, r.caller(t))
+			check(t, caller.Register(hangContext(t)))
+			registered := r.registered()
+			if len(registered) != len(r.contents.Registered) {
+				t.Fatalf("got %d phones with a port, want %d", len(registered), len(r.contents.Registered))
+			}
+			for _, a := range registered {
+				n.phone(t, a)
+				call(t, caller, a.AOR)
+			}
+		})
+		n.wantAuthenticated(t, r.contents.Phones)
+	})
+}
+
+func TestRestoresTheBackup(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		n := r.unpack(t)
+		check(t, os.RemoveAll(n.DataDir()))
+		if err := hasFields(n.mustRun(t, "backup verify --key backup.key backup.tar --json"), r.surface.BackupVerify); err != nil {
+			t.Errorf("backup verify: %v", err)
+		}
+		n.mustRun(t, "backup restore --key backup.key backup.tar --yes")
+		n.start(t)
+		n.wantOutput(t, r.contents.State)
+		n.wantAuthenticated(t, r.contents.Phones)
+	})
+}
+
+// wantOutput checks what commands print. A later version may know more
+// settings, and a restore adds to the audit log.
+func (n *node) wantOutput(t *testing.T, want map[string]any) {
+	t.Helper()
+	if len(want) == 0 {
+		t.Error("a section of contents.json is empty")
+	}
+	for _, line := range slices.Sorted(maps.Keys(want)) {
+		eventually(t, line, func() error {
+			out, err := n.run(t, line+" --json")
+			if err != nil {
+				return err
+			}
+			return hasValues(out, want[line], line == "settings list" || line == "audit")
+		})
+	}
+}
+
+// wantAuthenticated registers every account, and one with a wrong password.
+func (n *node) wantAuthenticated(t *testing.T, accounts []account) {
+	t.Helper()
+	for _, a := range accounts {
+		if a.Port = 0; a.K != "" {
+			if err := n.phone(t, a).Register(hangContext(t)); err != nil {
+				t.Errorf("register %s with AKA: %v", a.User, err)
+			}
+		} else if got := n.registerDigest(t, a); got != "200" {
+			t.Errorf("register %s with %s: got %s, want 200", a.User, a.Algorithm, got)
+		}
+	}
+	wrong := accounts[slices.IndexFunc(accounts, func(a account) bool { return a.Password != "" })]
+	wrong.Password += "x"
+	if got := n.registerDigest(t, wrong); got != "401" && got != "403" {
+		t.Errorf("register %s with a wrong password: got %s, want 401 or 403", wrong.User, got)
+	}
+}
+
+// registered returns the accounts that have a stored registration.
+func (r *release) registered() []account {
+	return slices.DeleteFunc(slices.Clone(r.contents.Phones), func(a account) bool { return a.Port == 0 })
+}
+
+// caller returns the last account with a password and no stored registration.
+func (r *release) caller(t *testing.T) account {
+	t.Helper()
+	for _, a := range slices.Backward(r.contents.Phones) {
+		if a.Port == 0 && a.Password != "" {
+			return a
+		}
+	}
+	t.Fatal("contents.json has no phone with a password and without a port")
+	return account{}
+}

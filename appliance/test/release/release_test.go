@@ -1,0 +1,218 @@
+package release
+
+import (
+	"context"
+	"encoding/json"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/soak"
+)
+
+var localhost = netip.MustParseAddr("127.0.0.1")
+
+// release is a folder of testdata. Its README.md describes the files.
+type release struct {
+	name     string // the commit
+	dir      string // absolute
+	contents contents
+	surface  surface
+}
+
+// contents is contents.json. The maps hold, by command, what it prints.
+type contents struct {
+	RegisteredUntil string `json:"registered_until"`
+	Phones          []account
+	State           map[string]any
+	NodeOnly        map[string]any `json:"node_only"`
+	Registered      map[string]any
+}
+
+// surface is surface.json. A list of fields has entries like ".workers[].lag: number".
+type surface struct {
+	Release     string
+	GlobalFlags []string `json:"global_flags"`
+	Commands    map[string]struct{ Flags, Aliases []string }
+	Config      struct {
+		Smallest, Defaults, Keys map[string]any
+		Needs                    map[string]map[string]any
+	}
+	JSON     ordered[[]string]
+	Settings []string
+	Errors   map[string]struct {
+		Exit int
+		Code string
+	}
+	ExportColumns []string       `json:"export_columns"`
+	CDRFile       []string       `json:"cdr_file"`
+	AdminAPI      ordered[route] `json:"admin_api"`
+	HTTP          []string
+	Metrics       []string
+	BackupVerify  []string `json:"backup_verify"`
+	Demo          struct {
+		JSON            ordered[[]string]
+		Metrics, Result []string
+	}
+	Names map[string][]string `json:"names_in_the_program"`
+}
+
+type route struct {
+	Query, Body string
+	Status      int
+	Fields      []string
+}
+
+// releaseNames lists the folders of testdata.
+func releaseNames() (names []string, err error) {
+	entries, err := os.ReadDir("testdata")
+	for _, e := range entries {
+		if e.IsDir() {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// eachRelease runs test as a subtest for every release.
+func eachRelease(t *testing.T, test func(*testing.T, *release)) {
+	names, err := releaseNames()
+	if len(names) == 0 {
+		t.Fatalf("no release in testdata: %v", err)
+	}
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			dir, err := filepath.Abs(filepath.Join("testdata", name))
+			check(t, err)
+			r := &release{name: name, dir: dir}
+			for file, into := range map[string]any{"contents.json": &r.contents, "surface.json": &r.surface} {
+				decoder := json.NewDecoder(strings.NewReader(readFile(t, filepath.Join(dir, file))))
+				decoder.DisallowUnknownFields() // a new section needs a test
+				check(t, decoder.Decode(into))
+			}
+			test(t, r)
+		})
+	}
+}
+
+// node is a node under test.
+type node struct {
+	*localcluster.Node
+	cluster *localcluster.Cluster
+	binary  string
+	dir     string // in which commands run
+	domain  string
+}
+
+// unpack returns the stored node, not started, with its files in a new directory.
+func (r *release) unpack(t *testing.T) *node {
+	t.Helper()
+	var workers []struct{ ID string }
+	convert(t, r.contents.State["worker list"], &workers)
+	var status struct{ Domain string }
+	convert(t, r.contents.State["status"], &status)
+	spec := localSpec(status.Domain, 1)
+	spec.Binary, spec.Bare, spec.Nodes[0].Workers = r.binary(t), true, nil
+	for _, w := range workers {
+		spec.Nodes[0].Workers = append(spec.Nodes[0].Workers, w.ID)
+	}
+	n := r.nodeOf(e2e.Create(t, spec), 0)
+	_, err := output(exec.Command("tar", "-xzpf", filepath.Join(r.dir, "node.tar.gz"), "--no-same-owner", "-C", filepath.Dir(n.ConfigFile())))
+	check(t, err)
+	config := readFile(t, n.ConfigFile())
+	for stored, own := range map[string]string{"/var/lib/bellwether": n.DataDir(), "/run/bellwether": n.RunDir()} {
+		if !strings.Contains(config, stored) {
+			t.Fatalf("the stored configuration does not name %s:\n%s", stored, config)
+		}
+		config = strings.ReplaceAll(config, stored, own)
+	}
+	check(t, os.WriteFile(n.ConfigFile(), []byte(config), 0o600))
+	return n
+}
+
+func (r *release) nodeOf(c *localcluster.Cluster, i int) *node {
+	return &node{Node: c.Nodes[i], cluster: c, binary: c.Spec.Binary, dir: r.dir, domain: c.Spec.Domain}
+}
+
+// localSpec is a cluster on 127.0.0.1 and the following addresses, with the default ports.
+func localSpec(domain string, nodes int) localcluster.Spec {
+	spec := localcluster.Spec{Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090}
+	address := localhost
+	for _, n := range "12345"[:nodes] {
+		id := string(n)
+		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{Name: "n" + id, Address: address, Workers: []string{"p" + id, "i" + id, "s" + id}})
+		address = address.Next()
+	}
+	return spec
+}
+
+func (n *node) start(t *testing.T) {
+	t.Helper()
+	check(t, n.cluster.Start())
+	check(t, n.cluster.WaitReady(hangContext(t)))
+}
+
+// run runs a command line of words, without quoting, against the node.
+func (n *node) run(t *testing.T, line string) ([]byte, error) {
+	cmd := exec.CommandContext(hangContext(t), n.binary, append(strings.Fields(line), "-c", n.ConfigFile())...)
+	cmd.Dir = n.dir
+	return output(cmd)
+}
+
+func (n *node) mustRun(t *testing.T, line string) []byte {
+	t.Helper()
+	out, err := n.run(t, line)
+	check(t, err)
+	return out
+}
+
+// hangContext ends when waiting any longer means a hang.
+func hangContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), soak.HangTimeout)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// eventually polls a condition that changes nothing. What workers report
+// reaches the admin API and the metrics a moment later. Once the test has
+// failed it does not wait, so that one removed field costs one timeout.
+func eventually(t *testing.T, what string, condition func() error) {
+	t.Helper()
+	ctx := hangContext(t)
+	for {
+		err := condition()
+		if err == nil {
+			return
+		}
+		if t.Failed() {
+			t.Errorf("%s: %v", what, err)
+			return
+		}
+		select {
+		case <-ctx.Done():
+			t.Errorf("%s: %v", what, err)
+			return
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	check(t, err)
+	return string(text)
+}

@@ -1,0 +1,245 @@
+//go:build soak
+
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
+	"bellwether/controller/api"
+)
+
+const todaysVersion = "today"
+
+// launcher starts a node from the program beside its configuration file, and
+// tells the node, as the package's unit does, that it is started again from there.
+const launcher = `#!/bin/sh
+export BELLWETHER_RESTARTS_FROM="$(dirname "$3")/bellwether"
+exec "$BELLWETHER_RESTARTS_FROM" "$@"
+`
+
+func init() {
+	fetchReleases = func(dir string) error {
+		names, err := releaseNames()
+		for _, name := range names {
+			err = errors.Join(err, fetchRelease(name, filepath.Join(dir, name)))
+		}
+		return err
+	}
+}
+
+func fetchRelease(commit, dir string) error {
+	if _, err := output(exec.Command("git", "-C", "../../..", "archive", "-o", dir+".tar", commit)); err != nil {
+		return fmt.Errorf("the upgrade test builds commit %s, so it needs a clone with the whole history (git fetch --unshallow): %w", commit, err)
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	if _, err := output(exec.Command("tar", "-xf", dir+".tar", "-C", dir)); err != nil {
+		return err
+	}
+	_, err := output(exec.Command("go", "list", "-C", dir, "-deps", "./appliance/cmd/bellwether"))
+	return err
+}
+
+// build builds the program of a source tree as make build does.
+func build(t *testing.T, tree, version string) string {
+	t.Helper()
+	e2e.Progress("building version %s", version)
+	path := filepath.Join(e2e.Dir(t), "bellwether")
+	cmd := exec.Command("go", "build", "-C", tree, "-trimpath", "-buildvcs=false",
+		"-ldflags", "-s -w -X main.version="+version, "-o", path, "./appliance/cmd/bellwether")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	_, err := output(cmd)
+	check(t, err)
+	return path
+}
+
+// TestRollingUpgradeLosesNothing upgrades three nodes one by one under calls.
+// In between, both versions serve their own groups, and a node of each version
+// is killed.
+func TestRollingUpgradeLosesNothing(t *testing.T) {
+	today := build(t, "../../..", todaysVersion)
+	eachRelease(t, func(t *testing.T, r *release) {
+		u := startUpgrade(t, r, build(t, filepath.Join(os.Getenv(insideVariable), r.name), r.name))
+		leader := u.cluster.Node(u.cluster.Leader(hangContext(t)))
+		followers := slices.DeleteFunc(slices.Clone(u.cluster.Nodes), func(n *localcluster.Node) bool { return n == leader })
+
+		u.upgrade(followers[0], today)
+		u.kill(leader)
+		u.upgrade(followers[1], today)
+		u.kill(followers[0])
+		u.upgrade(leader, today)
+
+		if done := u.crowd.Done(); done.Calls == 0 || done.Registrations == 0 {
+			t.Errorf("got the load %+v, want calls and registrations", done)
+		}
+	})
+}
+
+// upgrade is a cluster under a crowd. The test is its package manager and service manager.
+type upgrade struct {
+	t        *testing.T
+	cluster  *localcluster.Cluster
+	crowd    *crowd.Crowd
+	versions map[string]string // that each node must run
+}
+
+func startUpgrade(t *testing.T, r *release, binary string) *upgrade {
+	t.Helper()
+	spec := localSpec(clusterDomain, 3)
+	spec.Binary, spec.Flood = filepath.Join(e2e.Dir(t), "launcher"), []string{"per_source: 100000"} // all phones are one source
+	check(t, os.WriteFile(spec.Binary, []byte(launcher), 0o700))
+	u := &upgrade{t: t, cluster: e2e.Create(t, spec), versions: map[string]string{}}
+	cfg := crowd.Config{
+		Domain: clusterDomain, Password: e2e.Password, Local: localhost, Calls: 8, Ringing: 4,
+		Standing: true, Quiet: true, Pace: 100 * time.Millisecond, Load: crowd.Load{Registrations: 5, Calls: 2},
+	}
+	for _, n := range u.cluster.Nodes {
+		u.install(n, binary)
+		u.versions[n.Name], cfg.Proxies = r.name, append(cfg.Proxies, n.P())
+	}
+	check(t, u.cluster.Start())
+	check(t, u.cluster.WaitReady(hangContext(t)))
+
+	for i := range cfg.Needed() + 10 {
+		cfg.Users = append(cfg.Users, fmt.Sprintf("user%02d", i))
+	}
+	admin := u.cluster.Nodes[0].Admin
+	addSubscribers(t, admin, cfg.Users)
+	for name, value := range map[string]string{"ha.giveback": "manual", "ha.takeovers_per_hour": "1000"} {
+		_, err := admin.Set(hangContext(t), name, value)
+		check(t, err)
+	}
+	var err error
+	u.crowd, err = crowd.Open(cfg)
+	check(t, err)
+	t.Cleanup(u.crowd.Close)
+	check(t, u.crowd.Register(hangContext(t)))
+	check(t, u.crowd.Cover(hangContext(t), func(ctx context.Context, aor string) ([]string, error) {
+		user, err := admin.User(ctx, aor)
+		return []string{user.PCSCF.Home, user.SCSCF.Home}, err
+	}))
+	u.waitUntilHome()
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		u.crowd.Work(t.Context())
+	}()
+	t.Cleanup(func() { <-stopped })
+	return u
+}
+
+// install replaces a node's program by a rename, as dpkg does.
+func (u *upgrade) install(n *localcluster.Node, binary string) {
+	check(u.t, os.Link(binary, program(n)+".new"))
+	check(u.t, os.Rename(program(n)+".new", program(n)))
+}
+
+func program(n *localcluster.Node) string {
+	return filepath.Join(filepath.Dir(n.ConfigFile()), "bellwether")
+}
+
+// command runs a command on a node with the program that is installed there.
+func (u *upgrade) command(n *localcluster.Node, line string) error {
+	_, err := (&node{Node: n, binary: program(n)}).run(u.t, line)
+	return err
+}
+
+// upgrade installs a program on one node and runs "cluster upgrade" there.
+func (u *upgrade) upgrade(n *localcluster.Node, binary string) {
+	u.install(n, binary)
+	u.waitFor("the new version is seen", n, func(s api.Status) bool {
+		return slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Installed == todaysVersion })
+	})
+	u.versions[n.Name] = todaysVersion
+	u.rehearse("upgrade "+n.Name, func() error {
+		done := make(chan error, 1)
+		go func() { done <- u.command(n, "cluster upgrade --yes") }()
+		for pid := n.PID(); syscall.Kill(pid, 0) == nil; {
+			select {
+			case err := <-done:
+				return errors.Join(errors.New("the node did not stop"), err)
+			case <-time.After(20 * time.Millisecond):
+			}
+		}
+		return errors.Join(n.Stop(), n.Start(), <-done)
+	})
+	u.giveBack(n)
+}
+
+// kill cuts a node's power, and starts it again when the others serve.
+func (u *upgrade) kill(n *localcluster.Node) {
+	u.rehearse(fmt.Sprintf("kill %s (%s)", n.Name, u.versions[n.Name]), func() error { n.Kill(); return nil })
+	check(u.t, n.Start())
+	u.giveBack(n)
+}
+
+// giveBack returns a node's groups, so that its version serves.
+func (u *upgrade) giveBack(n *localcluster.Node) {
+	check(u.t, u.cluster.WaitReady(hangContext(u.t)))
+	check(u.t, crowd.WaitWhole(hangContext(u.t), n.Admin))
+	u.rehearse("give back to "+n.Name, func() error {
+		for _, id := range n.Workers {
+			w, err := n.Admin.Worker(hangContext(u.t), id)
+			if err == nil && w.Serving != id {
+				err = u.command(n, "worker giveback "+id+" --yes")
+			}
+			if err != nil {
+				return err
+			}
+		}
+		u.waitUntilHome()
+		return nil
+	})
+}
+
+// waitUntilHome waits until every node sees all nodes run their versions, hold
+// their addresses and serve their own groups with a standby in sync.
+func (u *upgrade) waitUntilHome() {
+	for _, n := range u.cluster.Nodes {
+		u.waitFor("every node serves its own groups", n, func(s api.Status) bool {
+			return len(s.Nodes) == len(u.versions) && crowd.Whole(s.Workers) == nil &&
+				!slices.ContainsFunc(s.Workers, func(w api.Worker) bool { return w.Serving != w.ID }) &&
+				!slices.ContainsFunc(s.Nodes, func(o api.Node) bool {
+					return o.Version != u.versions[o.Name] || o.Holder != "" && o.Holder != o.Name
+				})
+		})
+	}
+}
+
+func (u *upgrade) waitFor(what string, n *localcluster.Node, ok func(api.Status) bool) {
+	eventually(u.t, what, func() error {
+		s, err := n.Admin.Status(hangContext(u.t))
+		if err == nil && !ok(s) {
+			err = fmt.Errorf("%s has the nodes %+v and the workers %+v", n.Name, s.Nodes, s.Workers)
+		}
+		return err
+	})
+	if u.t.Failed() {
+		u.t.FailNow()
+	}
+}
+
+// rehearse does something under calls, and ends the test if anything is lost.
+func (u *upgrade) rehearse(name string, do func() error) {
+	check(u.t, u.crowd.Settle(hangContext(u.t)))
+	check(u.t, u.crowd.Prepare(hangContext(u.t)))
+	verdict, err := u.crowd.Rehearse(u.t.Context(), name, func(context.Context) error { return do() })
+	check(u.t, err)
+	e2e.Progress("%s: outage %v", name, verdict.Outage.Round(time.Millisecond))
+	if verdict.Lost() {
+		u.t.Fatalf("%s: %+v", name, verdict)
+	}
+}
