@@ -16,6 +16,7 @@ import (
 
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
+	"bellwether/packaging/soak"
 )
 
 // forgeToken changes a token's body and makes its checksum right again.
@@ -36,8 +37,8 @@ func forgeToken(t testing.TB, token string, change func(body []byte)) string {
 // nobody, are counted, and cost bounded memory; phones call, nodes renew
 // their certificates, and the cluster keeps its leader meanwhile.
 func TestBadInputForgedJoinTokens(t *testing.T) {
-	t.Parallel()
-	c := sharedCluster(t)
+	c := start(t, usual, nil) // a flood, so not parallel
+	synced(t, c.Nodes[0])
 	n1 := c.Nodes[0]
 	addr := n1.Address.String() + ":7400"
 	users := subscribe(t, c, "forged", 2)
@@ -112,7 +113,7 @@ func TestBadInputForgedJoinTokens(t *testing.T) {
 	talk(t, phones[1], users[0])
 
 	for _, s := range silent { // each is cut off
-		_ = s.SetReadDeadline(time.Now().Add(10 * time.Second))
+		_ = s.SetReadDeadline(time.Now().Add(soak.Timeout(10 * time.Second)))
 		var timeout net.Error
 		if _, err := s.Read(make([]byte, 1)); errors.As(err, &timeout) && timeout.Timeout() {
 			t.Error("a silent connection is still open")

@@ -276,12 +276,15 @@ func TestADrainedWorkerIsEmptied(t *testing.T) {
 // start another one.
 func spoilLog(t testing.TB, n *localcluster.Node) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(n.DataDir(), "raft", "raft.db"), make([]byte, 64<<10), 0o600); err != nil {
+	// Another file takes its place: zeros in the one that is open would crash the
+	// process at its next write, if that came before the signal.
+	log := filepath.Join(n.DataDir(), "raft", "raft.db")
+	if err := errors.Join(os.WriteFile(log+".new", make([]byte, 64<<10), 0o600), os.Rename(log+".new", log)); err != nil {
 		t.Fatal(err)
 	}
 	end(t, n, "front", syscall.SIGKILL)
 	eventually(t, 20*time.Second, func() string {
-		if s := n.LogTail(3); !strings.Contains(s, "5s") {
+		if s := n.LogTail(3); !strings.Contains(s, "pause=5s") {
 			return "the supervisor does not wait for long: " + s
 		}
 		return ""

@@ -195,7 +195,9 @@ func carryOut(t testing.TB, n *localcluster.Node, kind, target string) (res api.
 			res, err = n.Admin.RunPlan(within(t, 20*time.Second), api.PlanRun{Request: r, Basis: p.Basis}, nil)
 		}
 		if err != nil || res.Result != api.Done {
-			return fmt.Sprintf("%s %s: %s %s, %v", kind, target, res.Result, res.Error, err)
+			why := fmt.Sprintf("%s %s: %s %s, %v", kind, target, res.Result, res.Error, err)
+			t.Log(why)
+			return why
 		}
 		return ""
 	})
