@@ -28,6 +28,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/kinds"
 	"bellwether/appliance/node/frontproc"
 	"bellwether/appliance/node/workerproc"
 	"bellwether/appliance/sys/supervisor"
@@ -202,6 +203,7 @@ func (n *Node) worker(ctx context.Context, cfg *config.Config, id *identity.Iden
 	defer m.Close()
 	return workerproc.Run(ctx, cfg, workerproc.Options{
 		Version: n.Version, ClusterID: id.ClusterID, Dialer: m, Current: n.current.Load, Log: n.log, Ready: ready,
+		Kinds: kinds.All(n.current.Load),
 	})
 }
 

@@ -1,13 +1,16 @@
 package state
 
+import "strings"
+
 // Traits is a set of facts about a kind of worker.
-type Traits uint8
+type Traits uint16
 
 // The traits.
 const (
 	Assigned     Traits = 1 << iota // users are assigned to its groups; only the P-CSCF and the S-CSCF have a table for that
 	Replicated                      // its groups have records, which are replicated to a standby
 	Balanced                        // any group takes any request, so the least loaded one is chosen
+	SIPEntry                        // fronts listen for it at a port of their service addresses: see Node.Port
 	Public                          // its entry takes requests without a token from anybody
 	ReportsCalls                    // it reports calls
 	Direct                          // it may route by method two, at its entry port + 10
@@ -25,9 +28,9 @@ type KindInfo struct {
 // kinds is the only list of worker kinds. It is a literal, not filled by init
 // functions, so that Apply does not depend on which packages are linked.
 var kinds = [...]KindInfo{
-	{PCSCF, 'p', Assigned | Replicated | Public | Direct | Default, 1},
-	{ICSCF, 'i', Balanced | Direct | Default, 1},
-	{SCSCF, 's', Assigned | Replicated | ReportsCalls | Direct | Default, 1},
+	{PCSCF, 'p', Assigned | Replicated | SIPEntry | Public | Direct | Default, 1},
+	{ICSCF, 'i', Balanced | SIPEntry | Direct | Default, 1},
+	{SCSCF, 's', Assigned | Replicated | SIPEntry | ReportsCalls | Direct | Default, 1},
 }
 
 // Info returns the facts about k, and false for an unknown kind.
@@ -73,3 +76,28 @@ func KindsWith(t Traits) []Kind {
 	}
 	return out
 }
+
+// KindNames lists the kinds that have all the traits t, for a message:
+// "p-cscf, i-cscf or s-cscf".
+func KindNames(t Traits) string {
+	var b strings.Builder
+	all := KindsWith(t)
+	for i, k := range all {
+		switch {
+		case i == 0:
+		case i == len(all)-1:
+			b.WriteString(" or ")
+		default:
+			b.WriteString(", ")
+		}
+		b.WriteString(string(k))
+	}
+	return b.String()
+}
+
+// RecordsOnly reports whether groups of kind k have records but no assigned users.
+// The cluster state cannot tell whether such a group is empty.
+func (k Kind) RecordsOnly() bool { return k.Is(Replicated) && !k.Is(Assigned) }
+
+// MayHaveRecords reports whether anything may be lost with the group.
+func (g Group) MayHaveRecords() bool { return g.Users > 0 || g.Kind.RecordsOnly() }

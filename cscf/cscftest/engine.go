@@ -18,7 +18,7 @@ import (
 const shards = 2
 
 // Engine serves a group: with a role, or, without one, played by the test.
-// It is the Core of its role.
+// It is the role.Host of its role.
 type Engine struct {
 	c     *Cluster
 	Group state.GroupID
@@ -93,11 +93,11 @@ func (c *Cluster) Begin(engines ...*Engine) {
 			continue
 		}
 		group, _ := c.State().Group(e.Group)
-		if !group.Kind.HasUsers() {
+		if group.Kind.Is(state.Balanced) {
 			e.cfg.Recovery, e.cfg.Promiseless = -1, true
 		}
 		for _, q := range e.queues {
-			if group.Kind.HasUsers() {
+			if group.Kind.Is(state.Replicated) {
 				q.layer = transaction.New(e.cfg, keeper{q}, e.user)
 			} else {
 				q.layer = transaction.New(e.cfg, q, e.user)
@@ -361,7 +361,7 @@ func (e *Engine) Send(to *Engine, m *sipmsg.Message) {
 }
 
 // State, Propose, Reserve, Route, After, Bind, Unbind and Reconnected make an Engine the
-// Core of any role.
+// role.Host of any role.
 
 // State is the current state.
 func (e *Engine) State() *state.State { return e.c.State() }

@@ -22,7 +22,7 @@ import (
 	"bellwether/ha"
 )
 
-// rig runs roles on one goroutine and without a clock: it is their Core and
+// rig runs roles on one goroutine and without a clock: it is their role.Host and
 // the Env of their layers.
 type rig struct {
 	state  *state.State

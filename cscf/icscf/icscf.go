@@ -34,6 +34,7 @@ import (
 	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/nexthop"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
@@ -49,23 +50,10 @@ type Config struct {
 	Log         *slog.Logger
 }
 
-// Core is what an I-CSCF needs of the worker process. All methods may be
-// called from any goroutine and none may block.
-type Core interface {
-	// State is the current copy of the cluster state.
-	State() *state.State
-	// Reserve names a group of that kind for a user who is assigned to none,
-	// and holds the place for a while; done is called once, on any goroutine.
-	Reserve(kind state.Kind, user string, done func(state.GroupID, error))
-	// Route gives the next hop of m inside the cluster: the group that the
-	// token of its top Route names, for a response that of its top Via.
-	Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error)
-}
-
 // CSCF is the I-CSCF of one group. It is safe for use by many shards.
 type CSCF struct {
 	cfg    Config
-	core   Core
+	core   role.Host
 	log    *slog.Logger
 	digest *digest.Server
 }
@@ -73,7 +61,7 @@ type CSCF struct {
 var _ transaction.User = (*CSCF)(nil)
 
 // New returns an I-CSCF.
-func New(cfg Config, core Core) *CSCF {
+func New(cfg Config, core role.Host) *CSCF {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}

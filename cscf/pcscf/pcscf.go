@@ -42,6 +42,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/assignment"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
@@ -68,35 +69,10 @@ type Config struct {
 	WithoutIMSHeaders bool // P-Charging-Vector and P-Visited-Network-ID are not written
 }
 
-// Core is what a P-CSCF needs of the worker process. All methods may be called
-// from any goroutine and none may block.
-type Core interface {
-	// State is the current copy of the cluster state.
-	State() *state.State
-	// Propose changes the cluster state; done is called once, on any goroutine.
-	Propose(cmd state.Command, done func(state.Result, error))
-	// Route gives the next hop of m inside the cluster: the group that the
-	// token of its top Route names, for a response that of its top Via; without
-	// one, a group of that kind by the kind's policy.
-	Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error)
-	// Contacts asks the P-CSCF of another group, see [CSCF.Contacts]; done is called
-	// once, on any goroutine.
-	Contacts(group state.GroupID, key string, done func([]byte, error))
-	// After runs fn after d on any goroutine, unless stop was called before.
-	After(d time.Duration, fn func()) (stop func())
-	// Bind tells the front of the flow that it belongs to this group.
-	Bind(flow sipmsg.Flow, until time.Time)
-	// Unbind takes that back.
-	Unbind(flow sipmsg.Flow)
-	// Reconnected has the requests to and from a flow go on where its phone is now; see
-	// transaction.Layer.Reached.
-	Reconnected(was sipmsg.Flow)
-}
-
 // CSCF is the P-CSCF of one group. It is safe for use by many shards.
 type CSCF struct {
 	cfg   Config
-	core  Core
+	core  role.Host
 	store ha.Store
 	log   *slog.Logger
 	users *assignment.Table
@@ -107,7 +83,7 @@ type CSCF struct {
 var _ transaction.User = (*CSCF)(nil)
 
 // New returns the P-CSCF of a group, without any binding; see Load.
-func New(cfg Config, core Core, store ha.Store) *CSCF {
+func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	if cfg.DialogLinger == 0 {
 		cfg.DialogLinger = 2 * time.Hour
 	}

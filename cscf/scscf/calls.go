@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 )
 
 // The halves of a call that an S-CSCF can serve.
@@ -22,15 +23,7 @@ const (
 )
 
 // Call is the half of a call that this S-CSCF serves.
-type Call struct {
-	CallID  string
-	From    string // as in the From header
-	To      string // as called
-	Role    string // the half: Originating or Terminating
-	State   string
-	Started time.Time
-	PCSCF   state.GroupID // of the phone: of several that ring the one heard last; 0: not known
-}
+type Call = role.Call
 
 // Calls lists the calls in progress, the oldest first; a call whose two users
 // are both of this group comes once for each half.

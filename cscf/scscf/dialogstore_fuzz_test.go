@@ -6,14 +6,15 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )
 
-// alone is a Core without a cluster behind it.
-type alone struct{}
+// alone is a role.Host without a cluster behind it.
+type alone struct{ role.Host }
 
 func (alone) State() *state.State                                 { return state.New() }
 func (alone) Propose(state.Command, func(state.Result, error))    {}

@@ -4,16 +4,13 @@ import (
 	"fmt"
 	"hash/maphash"
 	"sync"
-	"time"
 
 	"bellwether/cscf/digest"
+	"bellwether/cscf/role"
 )
 
 // Refusal says why a phone of a subscriber was not let in.
-type Refusal struct {
-	At  time.Time
-	Why string // what the phone does, for an operator
-}
+type Refusal = role.Refusal
 
 const refusalEntries = 1024
 

@@ -44,6 +44,7 @@ import (
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
@@ -61,6 +62,7 @@ type Config struct {
 	Digest    *digest.Server // nil: one with the cluster's secret and the group's number
 
 	WithoutChallenge bool // anybody may register as any subscriber
+	WithoutQOP       bool // the challenges of the default Digest offer no qop
 
 	Intervals   func() Intervals // asked for each REGISTER; nil: the defaults
 	MaxContacts int              // of one user; 10
@@ -117,28 +119,10 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Core is what an S-CSCF needs of the worker process. All methods may be
-// called from any goroutine and none may block.
-type Core interface {
-	// State is the current copy of the cluster state.
-	State() *state.State
-	// Propose changes the cluster state; done is called once, on any goroutine.
-	Propose(cmd state.Command, done func(state.Result, error))
-	// Route gives the next hop of m inside the cluster: the group that the
-	// token of its top Route names, for a response that of its top Via; without
-	// one, a group of that kind by the kind's policy.
-	Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error)
-	// Contacts asks the S-CSCF of another group for what its Contacts says; done
-	// is called once, on any goroutine.
-	Contacts(group state.GroupID, impi string, done func([]byte, error))
-	// After runs fn after d on any goroutine, unless stop was called before.
-	After(d time.Duration, fn func()) (stop func())
-}
-
 // CSCF is the S-CSCF of one group. It is safe for use by many shards.
 type CSCF struct {
 	cfg      Config
-	core     Core
+	core     role.Host
 	store    ha.Store
 	log      *slog.Logger
 	live     hss.Live // nil: profiles are as old as the registration
@@ -160,10 +144,10 @@ type CSCF struct {
 var _ transaction.User = (*CSCF)(nil)
 
 // New returns the S-CSCF of a group, without any registration; see Load.
-func New(cfg Config, core Core, store ha.Store) *CSCF {
+func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c := &CSCF{cfg: cfg.withDefaults(), core: core, store: store}
 	if c.cfg.Digest == nil {
-		c.cfg.Digest = digest.NewServer(digest.Config{Secret: core.State().Secret(), Server: cfg.Group})
+		c.cfg.Digest = digest.NewServer(digest.Config{Secret: core.State().Secret(), Server: cfg.Group, WithoutQOP: cfg.WithoutQOP})
 	}
 	c.log = c.cfg.Log.With("role", "s-cscf", "group", cfg.Group)
 	c.live, _ = cfg.HSS.(hss.Live)

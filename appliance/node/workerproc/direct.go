@@ -251,7 +251,7 @@ func (d *direct) read(s datagrams, at netip.AddrPort, kind state.Kind) {
 		flow := sipmsg.Flow{Node: d.p.cfg.Node.Name, Transport: sipmsg.UDP, Local: at, Remote: from}
 		switch f, ok := d.seals.Load().Open(buf[:n]); {
 		case ok:
-			f.Entry, f.Flow, f.Raw = entryOf(kind), flow, bytes.Clone(f.Raw)
+			f.Entry, f.Flow, f.Raw = kind.Entry(), flow, bytes.Clone(f.Raw)
 			d.take(&f)
 		case kind == state.PCSCF && !link.Sealed(buf[:n]):
 			d.phone(buf[:n], flow)
@@ -297,5 +297,5 @@ func (d *direct) phone(raw []byte, flow sipmsg.Flow) {
 		d.p.count("stranger")
 		return
 	}
-	d.take(&link.SIP{To: t.Group, Entry: 'p', Flow: flow, Raw: raw})
+	d.take(&link.SIP{To: t.Group, Entry: state.PCSCF.Entry(), Flow: flow, Raw: raw})
 }

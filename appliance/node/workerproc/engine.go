@@ -11,7 +11,7 @@ import (
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
-	"bellwether/cscf/scscf"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -20,12 +20,6 @@ import (
 // more is answered 503 by the transaction layer.
 const maxPerShard = 256
 
-// role is what an engine runs: the P-, I- or S-CSCF logic of one group.
-type role interface {
-	transaction.User
-	Stop()
-}
-
 // engine serves one group. Its layers, one a shard, are touched only by the
 // shard's runner.
 type engine struct {
@@ -33,15 +27,11 @@ type engine struct {
 	group    state.Group // as it was at the start
 	began    time.Time
 	workerID string
-	entry    byte   // 'p', 'i', 's'
+	entry    byte   // see state.Kind.Entry
 	port     uint16 // at which its process takes messages for it by itself
-	role     role
-	figures  func() figures
-	found    rpc.Held                         // what the group had at the start
-	bindings func(rpc.UserMsg) []rpc.Binding  // nil for a role without users
-	refused  func(impi string) scscf.Refusal  // of an S-CSCF
-	calls    func() []rpc.Call                // nil for a role without calls
-	contacts func(key string) ([]byte, error) // nil for a role without users
+	role     role.Role
+	user     transaction.User // the role; nil if it takes no SIP messages
+	found    rpc.Held         // what the group had at the start
 	layerCfg transaction.Config
 	layers   []*transaction.Layer // by shard; nil until first used
 	pending  []int                // requests in flight by shard, as counted in inFlight
@@ -63,15 +53,11 @@ type engine struct {
 	flows  flows // bound at fronts, for a front that comes back
 }
 
-// figures is what a role reports for the load message.
-type figures struct {
-	users, calls, begun, lost int
-	lostAt                    time.Time
-	rejected                  uint64
-	registered, started       uint64
+// holding returns how many users and calls the group has.
+func (e *engine) holding() rpc.Held {
+	s := e.role.Stats()
+	return rpc.Held{Users: s.Users, Calls: s.Calls}
 }
-
-func (f figures) held() rpc.Held { return rpc.Held{Users: f.users, Calls: f.calls} }
 
 // event is what the router orders: a message or a callback of an engine.
 type event struct {
@@ -127,10 +113,10 @@ func (e *engine) layer(shard int) *transaction.Layer {
 	l := e.layers[shard]
 	if l == nil {
 		var env transaction.Env = &shardEnv{e, shard}
-		if e.group.Kind.HasUsers() {
+		if e.group.Kind.Is(state.Replicated) {
 			env = keepingEnv{&shardEnv{e, shard}}
 		}
-		l = transaction.New(e.layerCfg, env, e.role)
+		l = transaction.New(e.layerCfg, env, e.user)
 		e.layers[shard] = l
 		e.recoverIn(shard, l)
 	}
@@ -247,6 +233,10 @@ func (p *Process) give(c *link.Conn, s *link.SIP) error {
 // are offered and may be shed; those from a hop of this process, which the
 // shard has already admitted, are not.
 func (p *Process) deliver(e *engine, raw []byte, from transaction.Peer, internal bool) {
+	if e.user == nil {
+		p.count("not_ours")
+		return
+	}
 	m, err := sipmsg.Parse(raw)
 	if err != nil {
 		p.count("malformed")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/kinds"
 	"bellwether/controller/link"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
@@ -352,7 +353,7 @@ func (w *world) begin(cfg *config.Config) *process {
 	w.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	log := new(bytes.Buffer)
-	p, err := open(ctx, cfg, Options{Version: "v1", ClusterID: clusterID, Log: slog.New(slog.NewTextHandler(log, nil))})
+	p, err := open(ctx, cfg, Options{Version: "v1", ClusterID: clusterID, Kinds: kinds.All(func() *config.Config { return cfg }), Log: slog.New(slog.NewTextHandler(log, nil))})
 	if err != nil {
 		w.t.Fatal(err)
 	}

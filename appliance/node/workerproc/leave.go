@@ -115,7 +115,7 @@ func (p *Process) leaveGroup(ctx context.Context, e *engine, why string) error {
 	st := p.State()
 	g, _ := st.Group(e.group.ID)
 	w, ok := st.Worker(g.Standby())
-	if !g.Kind.HasUsers() || g.Epoch != e.epoch.Load() || !ok || !g.Synced || time.Since(p.store.Heard(w.Node)) > pathFresh {
+	if !g.Kind.Is(state.Replicated) || g.Epoch != e.epoch.Load() || !ok || !g.Synced || time.Since(p.store.Heard(w.Node)) > pathFresh {
 		return nil
 	}
 	if w.Mode == state.Drained || p.alone() {

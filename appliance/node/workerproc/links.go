@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
+	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 )
 
@@ -423,8 +424,10 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 		if err := rpc.Decode(payload, &m); err != nil {
 			return nil, err
 		}
-		if e := p.engine(m.Group); e != nil && e.contacts != nil {
-			return e.contacts(m.Key)
+		if e := p.engine(m.Group); e != nil {
+			if r, ok := e.role.(role.Registrar); ok {
+				return r.Contacts(m.Key)
+			}
 		}
 		return nil, fmt.Errorf("no P- or S-CSCF of group %d is here", m.Group)
 	case rpc.CDRs:

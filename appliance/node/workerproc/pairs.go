@@ -178,7 +178,7 @@ func rolesOf(st *state.State, node string) []ha.GroupRole {
 	}
 	var out []ha.GroupRole
 	for g := range st.Groups() {
-		if !g.Kind.HasUsers() || g.Serving == "" {
+		if !g.Kind.Is(state.Replicated) || g.Serving == "" {
 			continue
 		}
 		serving, standby := nodeOf(g.Serving), nodeOf(g.Standby())
@@ -302,7 +302,7 @@ func (p *Process) pairLoads() (out []rpc.PairLoad) {
 // recordsReady returns why a group cannot be served from the store. If the
 // store lost what the standby has, the standby is made to serve.
 func (p *Process) recordsReady(g state.Group) error {
-	if !g.Kind.HasUsers() {
+	if !g.Kind.Is(state.Replicated) {
 		return nil
 	}
 	err := p.store.Ready(g.ID)

@@ -1,7 +1,7 @@
 // Package workerproc is the worker process of a node: it serves the groups that
 // the cluster state gives to this node's workers.
 //
-// Per group it runs an engine: the P-, I- or S-CSCF role on transaction layers,
+// Per group it runs an engine: the role of the group's kind on transaction layers,
 // one layer a shard of the event router, so that everything of one call runs in
 // order and without locks. It keeps a read-only mirror of the cluster state,
 // fed by a front process, and links to the fronts of all controllers.
@@ -59,8 +59,8 @@ import (
 	"bellwether/controller/mesh"
 	"bellwether/controller/plan"
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/role"
 	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -71,7 +71,8 @@ import (
 type Options struct {
 	Version   string
 	ClusterID string
-	Dialer    *mesh.Mesh // for links to other nodes
+	Dialer    *mesh.Mesh  // for links to other nodes
+	Kinds     []role.Kind // that the process can run
 	// Current is the configuration as reloads have left it; its SIP timers
 	// apply to what starts from then on. nil: it never changes.
 	Current func() *config.Config
@@ -84,6 +85,7 @@ type Process struct {
 	cfg     *config.Config
 	now     func() *config.Config
 	version string
+	kinds   []role.Kind
 	log     *slog.Logger
 	state   *copyOfState
 	router  *eventrouter.Router[event]
@@ -97,7 +99,6 @@ type Process struct {
 	stalled     atomic.Bool   // the disk of the store makes nothing safe
 	links       *links
 	tables      *tables
-	sims        *aka.Clock      // of the sequence numbers in challenges
 	ctx         context.Context // ends with the process; for proposals under way
 	calling     chan struct{}   // slots for proposals and reservations under way
 	crew        *crew.Crew      // runs them
@@ -177,10 +178,9 @@ func agree(st *state.State, cfg *config.Config) error {
 // open makes a process with its store.
 func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) {
 	p := &Process{
-		cfg: cfg, version: o.Version, log: o.Log,
+		cfg: cfg, version: o.Version, kinds: o.Kinds, log: o.Log,
 		state:   newCopy(),
 		timers:  newTimers(),
-		sims:    aka.NewClock(),
 		ctx:     ctx,
 		calling: make(chan struct{}, maxCalling),
 		crew:    crew.New(ctx.Done()),
@@ -247,6 +247,11 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	wg.Go(func() { p.renew(ctx) })
 	wg.Go(func() { p.leave(ctx) })
 	wg.Go(func() { watchStore(ctx, p.store, cancel) })
+	for _, k := range p.kinds {
+		if k.Serve != nil {
+			wg.Go(func() { p.runServe(ctx, k) })
+		}
+	}
 	if ready != nil {
 		ready()
 	}

@@ -38,15 +38,15 @@ func (p *Process) report(ctx context.Context) {
 		engines := *p.engines.Load()
 		for _, id := range slices.Sorted(maps.Keys(engines)) {
 			e := engines[id]
-			f := e.figures()
+			f := e.role.Stats()
 			l := rpc.GroupLoad{
-				Group: id, Load: float64(e.inFlight.Load()) + m.CPU, Users: f.users, Calls: f.calls, Begun: f.begun,
-				InFlight: int(e.inFlight.Load()), Messages: e.messages.Load(), Rejected: f.rejected,
-				Started: f.started, Registered: f.registered, Failed: e.failed.Load(),
+				Group: id, Load: float64(e.inFlight.Load()) + m.CPU, Users: f.Users, Calls: f.Calls, Begun: f.Begun,
+				InFlight: int(e.inFlight.Load()), Messages: e.messages.Load(), Rejected: f.Rejected,
+				Started: f.Started, Registered: f.Registered, Failed: e.failed.Load(),
 				Silent: !p.lease.ValidFor(id, p.clock()),
 			}
-			if f.lost > 0 {
-				l.Lost, l.LostAgo = f.lost, now.Sub(f.lostAt)
+			if f.Lost > 0 {
+				l.Lost, l.LostAgo = f.Lost, now.Sub(f.LostAt)
 			}
 			m.Groups = append(m.Groups, l)
 		}

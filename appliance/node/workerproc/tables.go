@@ -46,7 +46,7 @@ func newTables(p *Process) *tables {
 // route decides where a message goes inside the cluster.
 func (t *tables) route(kind state.Kind, m *sipmsg.Message) (state.GroupID, error) {
 	d := dispatch.Decide(dispatch.Input{
-		Message: m, Entry: entryOf(kind), Flow: sipmsg.Flow{Node: t.p.cfg.Node.Name},
+		Message: m, Entry: kind.Entry(), Flow: sipmsg.Flow{Node: t.p.cfg.Node.Name},
 		State: t.p.State(), Sealer: t.sealer.Load(), Tables: t,
 	})
 	switch d.Verdict {
@@ -64,18 +64,6 @@ func (t *tables) route(kind state.Kind, m *sipmsg.Message) (state.GroupID, error
 // token is that which a request is routed by.
 func (t *tables) token(m *sipmsg.Message) (token.Token, bool) {
 	return dispatch.Token(m, t.sealer.Load())
-}
-
-func entryOf(k state.Kind) byte {
-	switch k {
-	case state.PCSCF:
-		return 'p'
-	case state.ICSCF:
-		return 'i'
-	case state.SCSCF:
-		return 's'
-	}
-	return 0
 }
 
 // Flow is unknown here: a worker's next hop towards a phone carries a token.

@@ -17,6 +17,7 @@ import (
 	icholy "github.com/icholy/digest"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/kinds"
 	"bellwether/controller/link"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
@@ -127,7 +128,7 @@ func (c *two) beginWith(node string, workers ...config.Worker) *process {
 	cfg.Workers = workers
 	ctx, cancel := context.WithCancel(context.Background())
 	log := new(bytes.Buffer)
-	p, err := open(ctx, cfg, Options{Version: "v1", ClusterID: clusterID, Log: slog.New(slog.NewTextHandler(log, nil))})
+	p, err := open(ctx, cfg, Options{Version: "v1", ClusterID: clusterID, Kinds: kinds.All(func() *config.Config { return cfg }), Log: slog.New(slog.NewTextHandler(log, nil))})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -366,7 +367,7 @@ func (c *two) send(group uint32, flow sipmsg.Flow, raw []byte, wait time.Duratio
 	c.mu.Lock()
 	c.wire = nil
 	g, _ := c.st.Group(group)
-	c.hubs["n3"].toGroup(&link.SIP{To: group, Epoch: g.Epoch, Entry: entryOf(g.Kind), Flow: flow, Raw: raw})
+	c.hubs["n3"].toGroup(&link.SIP{To: group, Epoch: g.Epoch, Entry: g.Kind.Entry(), Flow: flow, Raw: raw})
 	c.mu.Unlock()
 	sleep(wait)
 	c.mu.Lock()

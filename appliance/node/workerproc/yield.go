@@ -115,7 +115,7 @@ func (p *Process) yield(ctx context.Context, m rpc.YieldMsg) (rpc.YieldReply, er
 	}
 	p.log.Info("group given up", "group", m.Group, "worker", e.workerID, "epoch", m.Epoch)
 	go p.takeBack(e, m.Epoch)
-	return rpc.YieldReply{Held: e.figures().held(), Process: p.instance}, nil
+	return rpc.YieldReply{Held: e.holding(), Process: p.instance}, nil
 }
 
 // pass waits until each shard has handled what was put into it before.
@@ -140,7 +140,7 @@ func (p *Process) pass(ctx context.Context, e *engine) error {
 
 // flush waits until the standby of a group holds everything put before.
 func (p *Process) flush(ctx context.Context, g state.Group) error {
-	if !g.Kind.HasUsers() {
+	if !g.Kind.Is(state.Replicated) {
 		return nil
 	}
 	done := make(chan error, 1)

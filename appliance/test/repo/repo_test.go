@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/role", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -44,6 +44,12 @@ var imports = map[string][]string{
 	"appliance/node/...":  wing("appliance/node/...", "appliance/console", "appliance/kinds", "appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/cmd/...":   wing("appliance/..."),
 	"appliance/test/...":  wing("appliance/...", "packaging/soak"),
+
+	// The worker process knows kinds only through cscf/role.
+	"appliance/node/workerproc": {
+		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/role",
+		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/transaction",
+	},
 
 	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/plan", "cscf/sipmsg", "cscf/cdr", "cscf/trace"),
 	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub"),
@@ -73,13 +79,14 @@ var imports = map[string][]string{
 	"cscf/nexthop":     {"cscf/sipmsg", "cscf/transaction"},
 	"cscf/packed":      {"cscf/sipmsg"},
 	"cscf/pcscf":       role,
+	"cscf/role":        {"cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/cdr", "controller/state", "ha"},
 	"cscf/scscf":       role,
 	"cscf/sipmsg":      {},
 	"cscf/token":       {},
 	"cscf/transaction": {"cscf/sipmsg"},
 	"ha":               {"ha/pair"},
 	"ha/...":           {},
-	"media/...":        {"media/..."},
+	"media/...":        {"media/...", "cscf/role", "cscf/transaction", "cscf/sipmsg", "cscf/token", "cscf/cdr", "controller/state", "ha"},
 	"packaging/...":    {},
 	"tui/...":          {"tui/...", "controller/api"},
 	"tui/people":       {"tui/...", "controller/api", "controller/provisioning"},
@@ -172,6 +179,12 @@ func TestTheTableIsRead(t *testing.T) {
 		{"tui/screens", "controller/admin", false},
 		{"other", "ha", false},
 		{"appliance/node", "ha", true},
+		{"appliance/node/workerproc", "cscf/pcscf", false},
+		{"appliance/node/workerproc", "cscf/icscf", false},
+		{"appliance/node/workerproc", "cscf/scscf", false},
+		{"appliance/node/workerproc", "cscf/hss", false},
+		{"appliance/node/workerproc", "appliance/kinds", false},
+		{"media/webcall", "cscf/role", true},
 		{"appliance/node/frontproc", "appliance/lab/phone", false},
 		{"appliance/sys/hostaddr", "appliance/config", false},
 		{"appliance/cli", "appliance/lab/simulate", true},

@@ -11,11 +11,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/kinds"
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
+	"bellwether/cscf/role"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -69,8 +73,8 @@ func newState() (*state.State, error) {
 			Name: name, Service: netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), P: 5060, I: 4060, S: 6060, Domain: domain,
 		}})
 	}
-	for _, k := range state.Kinds {
-		cmds = append(cmds, state.Command{PutWorker: &state.Worker{ID: string(k[:1]) + "1", Kind: k, Node: self}})
+	for _, k := range state.KindsWith(state.Default) {
+		cmds = append(cmds, state.Command{PutWorker: &state.Worker{ID: string(k.Entry()) + "1", Kind: k, Node: self}})
 	}
 	st, results := state.New().Apply(1, cmds)
 	for _, r := range results {
@@ -104,7 +108,11 @@ func open(dir string, read func() (*state.State, error)) (*cluster, error) {
 	}
 	c.store.SetGroups(c.roles(ha.Serving, ""))
 	c.done.Go(c.apply)
-	c.play()
+	if err := c.play(); err != nil {
+		close(c.stop)
+		c.done.Wait()
+		return nil, errors.Join(err, c.store.Close())
+	}
 	return c, nil
 }
 
@@ -125,7 +133,7 @@ func openStore(dir, node string, send func(node string, msg []byte) bool) (*ha.R
 func (c *cluster) roles(role ha.Role, peer string) []ha.GroupRole {
 	var out []ha.GroupRole
 	for kind, id := range c.groups {
-		if kind.HasUsers() {
+		if kind.Is(state.Replicated) {
 			out = append(out, ha.GroupRole{Group: id, Epoch: 1, Role: role, Peer: peer})
 		}
 	}
@@ -133,26 +141,37 @@ func (c *cluster) roles(role ha.Role, peer string) []ha.GroupRole {
 }
 
 // play makes the roles, with what the store holds.
-func (c *cluster) play() {
-	addr := func(k state.Kind) netip.AddrPort {
-		at, _ := c.State().ServiceAddr(c.groups[k])
-		return at
-	}
+func (c *cluster) play() error {
 	c.home = hss.NewEmbedded(hss.Config{State: c.State, Realm: domain, Node: self, Propose: c.Propose})
-	c.p = pcscf.New(pcscf.Config{
-		Group: c.groups[state.PCSCF], Sealer: c.sealer, Domain: domain,
-		ServiceAddr: func(netip.Addr) netip.AddrPort { return addr(state.PCSCF) },
-		RouteAddr:   func(netip.Addr) netip.AddrPort { return addr(state.PCSCF) },
-	}, c, c.store)
-	c.i = icscf.New(icscf.Config{Group: c.groups[state.ICSCF], Sealer: c.sealer, ServiceAddr: addr(state.ICSCF), Domain: domain, HSS: c.home}, c)
-	c.s = scscf.New(scscf.Config{
-		Group: c.groups[state.SCSCF], Sealer: c.sealer, RouteAddr: func() netip.AddrPort { return addr(state.SCSCF) }, Domain: domain, HSS: c.home,
-		Digest: digest.NewServer(digest.Config{Secret: secret, Server: c.groups[state.SCSCF]}),
-	}, c, c.store)
-	var loads sync.WaitGroup
-	loads.Go(c.p.Load)
-	loads.Go(c.s.Load)
-	loads.Wait()
+	all := kinds.All(func() *config.Config {
+		return &config.Config{Node: config.Node{Name: self}, SIP: config.SIP{Domain: domain}}
+	})
+	roles := make([]role.Role, len(all))
+	var starts errgroup.Group
+	for i, k := range all {
+		g, ok := c.State().Group(c.groups[k.Name])
+		if !ok {
+			continue
+		}
+		at, _ := c.State().ServiceAddr(g.ID)
+		addr := func(netip.Addr) netip.AddrPort { return at }
+		starts.Go(func() (err error) {
+			roles[i], err = k.Start(role.Env{Host: c, Group: g, Sealer: c.sealer, Store: c.store, ServiceAddr: addr, RouteAddr: addr})
+			return err
+		})
+	}
+	err := starts.Wait()
+	for _, r := range roles {
+		switch r := r.(type) {
+		case *pcscf.CSCF:
+			c.p = r
+		case *icscf.CSCF:
+			c.i = r
+		case *scscf.CSCF:
+			c.s = r
+		}
+	}
+	return err
 }
 
 // close ends everything and leaves the files.
@@ -201,7 +220,7 @@ func (c *cluster) apply() {
 	}
 }
 
-// The methods from here on make a cluster the Core of all roles.
+// The methods from here on make a cluster the role.Host of all roles.
 
 func (c *cluster) State() *state.State { return c.state.Load() }
 

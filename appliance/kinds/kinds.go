@@ -1,0 +1,55 @@
+// Package kinds lists the kinds of workers that the program runs, and gives each
+// its part of a node's configuration.
+//
+// It is the only package of a node that imports the packages of the kinds. It
+// opens nothing and cannot fail. Every kind in the table of controller/state has
+// exactly one constructor here, which a test checks.
+package kinds
+
+import (
+	"bellwether/appliance/config"
+	"bellwether/cscf/aka"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/icscf"
+	"bellwether/cscf/pcscf"
+	"bellwether/cscf/role"
+	"bellwether/cscf/scscf"
+)
+
+// All returns the kinds for one process. current returns the configuration as of
+// the last reload.
+func All(current func() *config.Config) []role.Kind {
+	cfg := current()
+	newHSS := embeddedHSS(cfg)
+	return []role.Kind{
+		pcscf.Kind(pcscf.Config{Domain: cfg.SIP.Domain, WithoutIMSHeaders: cfg.SIP.WithoutIMSHeaders}),
+		icscf.Kind(icscf.Config{Domain: cfg.SIP.Domain}, newHSS),
+		scscf.Kind(scscfConfig(current), newHSS),
+	}
+}
+
+// embeddedHSS returns a constructor of HSSs that share one clock of AKA sequence
+// numbers, as those of one process must.
+func embeddedHSS(cfg *config.Config) func(role.Host) hss.HSS {
+	clock := aka.NewClock()
+	return func(h role.Host) hss.HSS {
+		return hss.NewEmbedded(hss.Config{
+			State: h.State, Propose: h.Propose, Realm: cfg.SIP.Domain, Node: cfg.Node.Name, Clock: clock,
+		})
+	}
+}
+
+func scscfConfig(current func() *config.Config) scscf.Config {
+	sip := current().SIP
+	return scscf.Config{
+		Domain: sip.Domain, WithoutChallenge: sip.WithoutChallenge, WithoutQOP: sip.DigestWithoutQOP,
+		Intervals: func() scscf.Intervals {
+			sip := current().SIP
+			return scscf.Intervals{Default: sip.DefaultExpires, Min: sip.MinExpires, Max: sip.MaxExpires}
+		},
+		Session: func() scscf.Session {
+			sip := current().SIP
+			return scscf.Session{Interval: sip.SessionExpires, Min: sip.MinSE}
+		},
+	}
+}

@@ -1,0 +1,38 @@
+package pcscf
+
+import (
+	"bellwether/controller/state"
+	"bellwether/cscf/role"
+)
+
+// Kind returns the P-CSCF as a kind of worker. Its roles are of type *CSCF. The
+// fields of cfg that role.Env also has are taken from there.
+func Kind(cfg Config) role.Kind {
+	return role.Kind{Name: state.PCSCF, Start: func(env role.Env) (role.Role, error) {
+		cfg := cfg
+		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
+		cfg.ServiceAddr, cfg.RouteAddr = env.ServiceAddr, env.RouteAddr
+		c := New(cfg, env.Host, env.Store)
+		c.Load()
+		return c, nil
+	}}
+}
+
+var _ role.Registrar = (*CSCF)(nil)
+
+// Stats implements role.Role.
+func (c *CSCF) Stats() role.Stats {
+	f := c.Figures()
+	return role.Stats{Users: f.Users, Lost: f.Lost, LostAt: f.LostAt}
+}
+
+// Lookup implements role.Registrar.
+func (c *CSCF) Lookup(aor string) []role.Binding {
+	var out []role.Binding
+	for _, b := range c.Bindings(aor) {
+		for _, contact := range b.Contacts {
+			out = append(out, role.Binding{Contact: contact, ServiceRoute: b.ServiceRoute, Expires: b.Expires, Flow: b.Flow})
+		}
+	}
+	return out
+}
