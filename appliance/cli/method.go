@@ -20,13 +20,13 @@ type kindMethod struct {
 func (a *app) clusterMethod() *cobra.Command {
 	c := &cobra.Command{
 		Use: "method [KIND [one|two]]", Short: "Show or change how workers send to other nodes",
-		Long: "Show how the workers of each KIND, p-cscf, i-cscf or s-cscf, send to those of other nodes, or change it.\n" +
+		Long: "Show how the workers of each KIND, " + state.KindNames(state.Direct) + ", send to those of other nodes, or change it.\n" +
 			"one: everything goes through the front of a node, and between nodes it is encrypted. two: straight from\n" +
 			"an address of their own, as plain SIP over UDP, so a private network should carry it. Calls go on.",
 		Example: "  bellwether cluster method\n  bellwether cluster method p-cscf two",
 		Args:    between(0, "a KIND", "one or two"),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-			words := [][]string{{string(state.PCSCF), string(state.ICSCF), string(state.SCSCF)}, {state.MethodOne, state.MethodTwo}, nil}
+			words := [][]string{kindWords(state.Direct), {state.MethodOne, state.MethodTwo}, nil}
 			return words[min(len(args), 2)], cobra.ShellCompDirectiveNoFileComp
 		},
 	}
@@ -53,14 +53,22 @@ func (a *app) clusterMethod() *cobra.Command {
 	})
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
-		case len(args) > 0 && !state.Kind(args[0]).Valid():
-			return usagef("there is no kind %q; it is p-cscf, i-cscf or s-cscf", args[0])
+		case len(args) > 0 && !state.Kind(args[0]).Is(state.Direct):
+			return usagef("there is no kind %q; it is %s", args[0], state.KindNames(state.Direct))
 		case len(args) > 1 && !slices.Contains([]string{state.MethodOne, state.MethodTwo}, args[1]):
 			return usagef("there is no method %q; it is one or two", args[1])
 		}
 		return ask(cmd, args)
 	}
 	return c
+}
+
+// kindWords returns the kinds of workers that have the traits t, for completion.
+func kindWords(t state.Traits) (words []string) {
+	for _, k := range state.KindsWith(t) {
+		words = append(words, string(k))
+	}
+	return words
 }
 
 // methods prints how the workers of a kind, or of each, route.

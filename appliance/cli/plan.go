@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 )
 
 // planIn is how long the node may take to make a plan, or to carry it out.
@@ -292,10 +293,10 @@ func (a *app) workerAdd() *cobra.Command {
 		Example:           "  bellwether worker add p4 --kind p-cscf --node n2",
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, "", func(r *api.PlanRequest) { r.WorkerKind, r.Node = kind, node })
-	c.Flags().StringVar(&kind, "kind", "", "`KIND` of the worker: p-cscf, i-cscf or s-cscf")
+	c.Flags().StringVar(&kind, "kind", "", "`KIND` of the worker: "+state.KindNames(0))
 	c.Flags().StringVar(&node, "node", "", "`NODE` that runs it")
 	_ = c.RegisterFlagCompletionFunc("kind", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return []string{"p-cscf", "i-cscf", "s-cscf"}, cobra.ShellCompDirectiveNoFileComp
+		return kindWords(0), cobra.ShellCompDirectiveNoFileComp
 	})
 	_ = c.RegisterFlagCompletionFunc("node", a.completed(nodeNames))
 	return c

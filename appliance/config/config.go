@@ -20,6 +20,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"bellwether/controller/state"
 )
 
 // MaxSize is the largest file that is read, in bytes.
@@ -36,17 +38,14 @@ const (
 )
 
 // Kind is the role of a worker.
-type Kind string
+type Kind = state.Kind
 
-// The kinds of worker there are.
+// The kinds that a node runs by default; controller/state lists all kinds.
 const (
-	PCSCF Kind = "p-cscf"
-	ICSCF Kind = "i-cscf"
-	SCSCF Kind = "s-cscf"
+	PCSCF = state.PCSCF
+	ICSCF = state.ICSCF
+	SCSCF = state.SCSCF
 )
-
-// Kinds are all kinds, in the order in which a call meets them.
-var Kinds = []Kind{PCSCF, ICSCF, SCSCF}
 
 // Config is everything that one node is told.
 type Config struct {

@@ -119,8 +119,8 @@ func (r *reader) config(root *yaml.Node) *Config {
 		}
 	}
 	if seen["workers"] == nil && c.Node.Name != "" {
-		for _, k := range Kinds {
-			c.Workers = append(c.Workers, Worker{ID: c.Node.Name + "-" + string(k[0]), Kind: k})
+		for _, k := range state.KindsWith(state.Default) {
+			c.Workers = append(c.Workers, Worker{ID: c.Node.Name + "-" + string(k.Entry()), Kind: k})
 		}
 	}
 	if c.Console.AuthorizedKeys == "" {
@@ -314,7 +314,7 @@ func (r *reader) workers(n *yaml.Node, c *Config) {
 		var w Worker
 		seen := r.mapping(item, path, fields{
 			"id":       parsed(r, path+".id", &w.ID, writeName, name),
-			"kind":     parsed(r, path+".kind", &w.Kind, "write p-cscf, i-cscf or s-cscf", oneOf(Kinds...)),
+			"kind":     parsed(r, path+".kind", &w.Kind, "write "+state.KindNames(0), oneOf(state.Kinds...)),
 			"services": func(n *yaml.Node) { w.Services = r.services(n, path+".services") },
 		})
 		if services := seen["services"]; services != nil && w.Kind != "" && w.Kind != ICSCF {

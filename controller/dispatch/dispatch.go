@@ -108,24 +108,11 @@ type Tables interface {
 // needed.
 type Input struct {
 	Message *sipmsg.Message
-	Entry   byte        // entry point it arrived at, or is meant for: 'p', 'i' or 's'
+	Entry   byte        // entry point it arrived at, or is meant for: see state.Kind.Entry
 	Flow    sipmsg.Flow // where it came from; Node is the node that decides
 	State   *state.State
 	Sealer  *token.Sealer
 	Tables  Tables
-}
-
-// KindOf returns the kind of worker behind an entry point.
-func KindOf(entry byte) (state.Kind, bool) {
-	switch entry {
-	case 'p':
-		return state.PCSCF, true
-	case 'i':
-		return state.ICSCF, true
-	case 's':
-		return state.SCSCF, true
-	}
-	return "", false
 }
 
 // Decide decides about a message that passed sipmsg's checks.
@@ -133,7 +120,7 @@ func Decide(in Input) Decision {
 	if in.State == nil || in.Sealer == nil {
 		return drop(NotReady)
 	}
-	kind, ok := KindOf(in.Entry)
+	kind, ok := state.KindOf(in.Entry)
 	if !ok {
 		return drop(NoWorker)
 	}
@@ -155,17 +142,25 @@ func Decide(in Input) Decision {
 	if method == "OPTIONS" && uri.User == "" && in.ours(uri.Host) && kind != state.ICSCF {
 		return in.local(kind)
 	}
+	info, _ := kind.Info()
+	return in.withoutToken(info, uri)
+}
+
+// withoutToken decides about a request that no token of ours routes.
+func (in *Input) withoutToken(entry state.KindInfo, uri sipmsg.URI) Decision {
 	switch {
-	case kind == state.ICSCF:
+	case entry.Kind == state.ICSCF:
 		return in.byLoad()
-	case kind == state.SCSCF:
-		// Nothing from the wire is served there. Where it would lead tells who
-		// is registered.
-		return in.refuse(403, "")
-	case method == "REGISTER":
+	case entry.Kind == state.PCSCF && in.Message.Method() == "REGISTER":
 		return in.registerP()
+	case entry.Kind == state.PCSCF:
+		return in.initialP(uri)
+	case entry.Traits&state.Public != 0:
+		return in.local(entry.Kind)
 	}
-	return in.initialP(uri)
+	// Nothing from the wire is served there. At the S-CSCF, where it would lead
+	// tells who is registered.
+	return in.refuse(403, "")
 }
 
 // response routes by the token in the branch of the top Via.
@@ -182,7 +177,7 @@ func (in *Input) response(kind state.Kind) Decision {
 	if !ok || tok.Mode != token.Via {
 		return drop(Forged)
 	}
-	if g, ok := in.shown(via); ok && tok.Group == 0 && kind != state.PCSCF {
+	if g, ok := in.shown(via); ok && tok.Group == 0 && !kind.Is(state.Public) {
 		return in.to(g)
 	}
 	d, admitted := in.byToken(tok, kind)
@@ -257,19 +252,19 @@ func Token(m *sipmsg.Message, sealer *token.Sealer) (token.Token, bool) {
 	return in(m.RequestURI())
 }
 
-// byToken hands over to a token's group. The P-CSCF's entry is open to
-// everyone, so there only tokens of P-CSCFs count: a phone that knows the
+// byToken hands over to a token's group. A public entry is open to
+// everyone, so there only tokens of its own kind count: a phone that knows the
 // token of an S-CSCF, which stands in its Service-Route and in every Via
 // below, must not reach it past the P-CSCF that asserts who it is.
 func (in *Input) byToken(tok token.Token, entry state.Kind) (d Decision, admitted bool) {
 	if tok.Group == 0 { // names the cluster only: any I-CSCF
-		return in.byLoad(), entry != state.PCSCF
+		return in.byLoad(), !entry.Is(state.Public)
 	}
 	g, ok := in.State.Group(tok.Group)
 	switch {
 	case !ok:
 		return drop(UnknownGroup), true
-	case entry == state.PCSCF && g.Kind != state.PCSCF:
+	case g.Kind != entry && entry.Is(state.Public):
 		return Decision{}, false
 	case g.Kind == state.ICSCF && !in.served(g):
 		return in.leastLoaded(), true
@@ -502,7 +497,7 @@ func (in *Input) to(g state.Group) Decision {
 	case in.served(g):
 	case g.Serving != "":
 		return Decision{Verdict: Drop, Drop: Unserved, Group: g.ID}
-	case in.Entry == 'p' && in.Message.IsRequest():
+	case in.Entry == state.PCSCF.Entry() && in.Message.IsRequest():
 		return in.refuse(504, "")
 	default:
 		return drop(Unserved)

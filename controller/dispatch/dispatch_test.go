@@ -442,7 +442,7 @@ func FuzzDecide(f *testing.F) {
 				t.Errorf("to a %s past the P-CSCF", g.Kind)
 			}
 		case Reserve:
-			if m.Method() != "REGISTER" || d.User == "" || !d.Kind.HasUsers() {
+			if m.Method() != "REGISTER" || d.User == "" || !d.Kind.Is(state.Assigned) {
 				t.Errorf("reserve %+v for %s", d, m.Method())
 			}
 		case Reply:

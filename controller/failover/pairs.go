@@ -43,7 +43,7 @@ func Pairs(workers []state.Worker) map[string]string {
 }
 
 // pairs gives each group a standby. A standby that is fit stays, unless the
-// group has no users, so that nobody is without one while another copy is made.
+// group has no records, so that nobody is without one while another copy is made.
 func (s *step) pairs() {
 	for _, k := range state.Kinds {
 		var fit []state.Worker
@@ -78,7 +78,7 @@ func (s *step) pair(g state.Group, home state.Worker, want map[string]string, fi
 	switch {
 	case g.Serving != g.Home && s.fit(home) && home.Node != server.Node:
 		to = home.ID // so that it can be given back
-	case stays && g.Users > 0:
+	case stays && g.MayHaveRecords():
 		return
 	default:
 		to = want[server.ID]

@@ -67,7 +67,7 @@ const (
 
 // Entry is an address at which a front listens.
 type Entry struct {
-	Kind byte           // 'p', 'i' or 's'
+	Kind byte           // see state.Kind.Entry
 	Addr netip.AddrPort // of this node, not unspecified; port 0: any, see Front.Addr
 }
 
@@ -76,7 +76,7 @@ type Config struct {
 	Node    string
 	Entries []Entry // as for Listen; New fails if one of them cannot be opened
 	// Sockets per entry that share its port, each with a reader of its own.
-	// 0: GOMAXPROCS for 'p', 1 for others.
+	// 0: GOMAXPROCS for a public entry, 1 for others.
 	Sockets int
 	Guard   *guard.Guard   // nil: one of guard.Default()
 	Streams Streams        // limits of TCP; zero fields mean the defaults

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"bellwether/controller/dispatch"
 	"bellwether/controller/state"
 )
 
@@ -102,7 +101,7 @@ func (f *Front) place(addr netip.AddrPort) (uint16, bool) {
 			continue
 		}
 		for _, k := range state.Kinds {
-			if n.Port(k) == addr.Port() {
+			if k.Is(state.SIPEntry) && n.Port(k) == addr.Port() {
 				return f.places.number(addr)
 			}
 		}
@@ -186,7 +185,8 @@ func (l *listening) with(order []Entry) *listening {
 
 // open opens the sockets of an entry. places.mu is held.
 func (f *Front) open(e Entry) (*listener, error) {
-	if _, ok := dispatch.KindOf(e.Kind); !ok {
+	kind, _ := state.KindOf(e.Kind)
+	if !kind.Is(state.SIPEntry) {
 		return nil, fmt.Errorf("no such kind of entry")
 	}
 	if !e.Addr.IsValid() || e.Addr.Addr().IsUnspecified() {
@@ -195,11 +195,11 @@ func (f *Front) open(e Entry) (*listener, error) {
 	sockets := f.places.sockets
 	if sockets <= 0 {
 		sockets = 1
-		if e.Kind == 'p' {
+		if kind.Is(state.Public) {
 			sockets = runtime.GOMAXPROCS(0)
 		}
 	}
-	l, err := listen(e, f.tls != nil && e.Kind == 'p', sockets, &f.count)
+	l, err := listen(e, f.tls != nil && kind == state.PCSCF, sockets, &f.count)
 	if err != nil {
 		return nil, err
 	}

@@ -291,11 +291,11 @@ func (r *receiver) here(id state.GroupID) bool {
 // Reachable implements dispatch.Tables.
 func (r *receiver) Reachable(g state.GroupID) bool { return r.route.conns[g] != nil }
 
-// callKey is the key of a Call-ID; at the P entry, where anybody may use that of
+// callKey is the key of a Call-ID; at a public entry, where anybody may use that of
 // somebody else, with the flow.
 func (r *receiver) callKey(callID string) uint64 {
 	key := maphash.String(r.seed, callID)
-	if r.at.kind == 'p' {
+	if kind, _ := state.KindOf(r.at.kind); kind.Is(state.Public) {
 		k, _ := r.flowKey(r.flow)
 		key ^= maphash.Comparable(r.seed, k)
 	}

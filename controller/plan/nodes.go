@@ -21,7 +21,7 @@ func (m *maker) on(node string) []state.Worker {
 func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 	workers := m.on(n.Name)
 	for _, w := range workers {
-		if !m.replaced(w, true) {
+		if !m.dispensable(w, true) {
 			return api.Errorf(api.Conflict, "no %s worker of another node is connected and in service: nobody could register any more", w.Kind).
 				Advise("start, add or resume one first")
 		}

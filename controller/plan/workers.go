@@ -146,9 +146,9 @@ func (m *maker) giveback(w state.Worker, force bool) error {
 	return m.leave(g, w.ID, force)
 }
 
-// spare refuses to do without the last worker of a kind.
+// spare refuses to do without the last worker of a kind that registrations need.
 func (m *maker) spare(w state.Worker) error {
-	if m.replaced(w, false) {
+	if m.dispensable(w, false) {
 		return nil
 	}
 	return api.Errorf(api.Conflict, "no %s worker but %s is connected and in service: nobody could register any more", w.Kind, w.ID).
@@ -235,7 +235,7 @@ func (m *maker) add(r api.PlanRequest) error {
 	kind := state.Kind(r.WorkerKind)
 	switch {
 	case !kind.Valid():
-		return api.Errorf(api.Invalid, "%q is no kind of worker", r.WorkerKind).Advise("write --kind p-cscf, i-cscf or s-cscf")
+		return api.Errorf(api.Invalid, "%q is no kind of worker", r.WorkerKind).Advise("write --kind " + state.KindNames(0))
 	case r.Node == "":
 		return api.Errorf(api.Invalid, "the worker %s needs a node", r.Target).Advise("write --node NODE")
 	}
@@ -244,7 +244,7 @@ func (m *maker) add(r api.PlanRequest) error {
 	}
 	m.p.Basis["worker "+r.Target] = "not there"
 	return m.node(r.Node, func(n state.Node) error {
-		if n.Port(kind) == 0 {
+		if kind.Is(state.SIPEntry) && n.Port(kind) == 0 {
 			return api.Errorf(api.Conflict, "node %s has no port for %s workers", n.Name, kind)
 		}
 		if !m.v.Up[n.Name] {
@@ -275,7 +275,12 @@ func (m *maker) remove(w state.Worker, force bool) error {
 // forget removes a worker that empty lets go.
 func (m *maker) forget(w state.Worker) {
 	g, _ := m.v.State.Group(w.Group)
-	c := &state.Command{RemoveWorker: &state.RemoveWorker{ID: w.ID, Unserved: g.Users > 0}}
+	c := &state.Command{RemoveWorker: &state.RemoveWorker{ID: w.ID, Unserved: g.MayHaveRecords()}}
+	if g.Kind.RecordsOnly() {
+		m.exposed = append(m.exposed, g.ID)
+		m.step(Step{Command: c}, "remove worker %s and its group, and delete the group's records", w.ID)
+		return
+	}
 	if g.Users == 0 {
 		m.step(Step{Command: c}, "remove worker %s and its empty group", w.ID)
 		return
@@ -299,6 +304,9 @@ func (m *maker) empty(w state.Worker, force bool) error {
 			return err.Advise("wait: each of them is assigned elsewhere when the phone registers next")
 		}
 		return err.Advise("drain it with 'bellwether worker drain " + w.ID + "' and wait until they have registered elsewhere")
+	}
+	if err := m.checkRecords(w, g, force); err != nil {
+		return err
 	}
 	for _, o := range m.served(w.ID) {
 		if o.ID != w.Group {

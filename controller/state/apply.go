@@ -250,6 +250,10 @@ func (c *change) removeWorker(r *RemoveWorker) Result {
 	if ok && g.Users > 0 && !(r.Unserved && g.Serving == "") {
 		return refused(Conflict, "worker %s still has %s", id, users(g.Users))
 	}
+	// A node that merely lost the worker from its configuration does not set Unserved.
+	if removable := r.Unserved && (g.Serving == "" || w.Mode == Drained); w.Kind.RecordsOnly() && !removable {
+		return refused(Conflict, "worker %s may have records: drain it, then remove it with 'bellwether worker remove %s'", id, id)
+	}
 	for g := range c.groups.values() {
 		if g.ID != w.Group && g.Serving == id {
 			return refused(Conflict, "worker %s serves the group of worker %s", id, g.Home)

@@ -79,7 +79,8 @@ type Init struct {
 }
 
 // RemoveWorker removes a worker and its group, which must have no users left, or
-// with Unserved none whom anybody serves: their assignments end.
+// with Unserved none whom anybody serves: their assignments end. A group of
+// a kind that is RecordsOnly needs Unserved, and must be drained or not served.
 // A worker that serves another one's group is refused.
 type RemoveWorker struct {
 	ID       string `cbor:"i"`
@@ -371,7 +372,7 @@ func (s *Set) validate() error {
 }
 
 func checkAssignment(k Kind, user string) error {
-	if !k.HasUsers() {
+	if !k.Is(Assigned) {
 		return invalid("users cannot be assigned to workers of kind %.40q", string(k))
 	}
 	return checkText("user", user, maxUser)

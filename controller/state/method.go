@@ -30,7 +30,7 @@ func (s *State) Direct(k Kind) bool {
 // none.
 func (n Node) DirectPort(k Kind) uint16 {
 	port := n.Port(k) + directPorts
-	if port <= directPorts || slices.ContainsFunc(Kinds, func(other Kind) bool { return n.Port(other) == port }) {
+	if !k.Is(Direct) || port <= directPorts || slices.ContainsFunc(Kinds, func(other Kind) bool { return n.Port(other) == port }) {
 		return 0
 	}
 	return port
@@ -50,7 +50,7 @@ func (s *State) DirectAddr(g GroupID, remote netip.Addr) (netip.AddrPort, bool) 
 // two that of its worker process. Requests for any I-CSCF come to its entry, where
 // the one with the least load is chosen.
 func (s *State) RouteAddr(g GroupID) (netip.AddrPort, bool) {
-	if group, _ := s.Group(g); group.Kind != ICSCF && s.Direct(group.Kind) {
+	if group, _ := s.Group(g); !group.Kind.Is(Balanced) && s.Direct(group.Kind) {
 		if at, ok := s.DirectAddr(g, netip.Addr{}); ok {
 			return at, true
 		}

@@ -131,7 +131,7 @@ func (g Group) InSync(process uint64) bool {
 
 // stateless reports whether nothing needs to be replicated for a standby of this
 // kind to be in sync.
-func (k Kind) stateless() bool { return k == ICSCF }
+func (k Kind) stateless() bool { return !k.Is(Replicated) }
 
 // Draining reports whether a group's users are to be moved elsewhere at their
 // next registration: its home worker is drained.

@@ -234,7 +234,7 @@ func minUser(groups iter.Seq[Group], k Kind, drained func(worker string) bool, e
 
 func groupKey(id GroupID) string { return string(binary.BigEndian.AppendUint32(nil, id)) }
 
-// place is where a kind has its users among the assignments.
+// place is where a kind that is Assigned has its users among the assignments.
 func (k Kind) place() int {
 	if k == PCSCF {
 		return 0
@@ -244,7 +244,7 @@ func (k Kind) place() int {
 
 // assigned is the users of a kind.
 func (s *State) assigned(k Kind) tree[GroupID] {
-	if !k.HasUsers() {
+	if !k.Is(Assigned) {
 		return tree[GroupID]{}
 	}
 	return s.assignments[k.place()]

@@ -23,7 +23,7 @@ const (
 var Kinds = KindsWith(0)
 
 // Valid reports whether k is a known kind.
-func (k Kind) Valid() bool { return slices.Contains(Kinds, k) }
+func (k Kind) Valid() bool { return k.Is(0) }
 
 // HasUsers reports whether users are assigned to groups of this kind. The
 // I-CSCF keeps no users: its requests are spread by load.

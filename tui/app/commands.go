@@ -171,9 +171,16 @@ func adjustable(ctx context.Context, c *api.Client, _ string) ([]string, error) 
 	return names, err
 }
 
-// kinds are those of workers.
-func kinds(context.Context, *api.Client, string) ([]string, error) {
-	return []string{"p-cscf", "i-cscf", "s-cscf"}, nil
+// kinds are those of workers for which the node has a routing method.
+func kinds(ctx context.Context, c *api.Client, _ string) ([]string, error) {
+	names, err := adjustable(ctx, c, "")
+	var out []string
+	for _, name := range names {
+		if kind, ok := strings.CutPrefix(name, "routing."); ok {
+			out = append(out, kind)
+		}
+	}
+	return out, err
 }
 
 // ladder shows the messages of a call, or the calls of a user.

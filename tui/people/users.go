@@ -125,7 +125,7 @@ func (s workers) Typing() bool { return s.list.Typing() }
 func (workers) items(c *view.Context) []view.Item {
 	var out []view.Item
 	for _, w := range c.Status.Workers {
-		if w.Kind != "i-cscf" {
+		if w.Kind == "p-cscf" || w.Kind == "s-cscf" { // the two columns of the list of users
 			out = append(out, view.Item{ID: w.ID, Cells: []draw.Cell{draw.Text(w.ID), draw.Text(w.Kind), draw.Text(w.Node), figure(w.Users)}, Order: []float64{3: float64(w.Users)}})
 		}
 	}

@@ -37,6 +37,7 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/digest"
 )
 
@@ -241,7 +242,7 @@ func (d *drill) all(ctx context.Context, phones *crowd.Crowd, workers []api.Work
 }
 
 // hasUsers reports whether a worker's group has users, whose messages pass it.
-func hasUsers(w api.Worker) bool { return w.Kind != "i-cscf" }
+func hasUsers(w api.Worker) bool { return state.Kind(w.Kind).Is(state.Assigned) }
 
 // unfit says why the failover of a worker cannot be rehearsed, "" if it can.
 func unfit(w api.Worker) string {

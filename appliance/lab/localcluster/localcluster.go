@@ -34,7 +34,7 @@ type NodeSpec struct {
 	Name     string
 	Address  netip.Addr // for everything: SIP, cluster port, metrics
 	Address6 netip.Addr // for SIP over IPv6 beside IPv4; may be left out
-	Workers  []string   // worker ids; the first letter tells the kind: p, i, s
+	Workers  []string   // worker ids; each begins with the state.Kind.Entry of its kind
 
 	Service netip.Addr // for SIP, in place of Address: one that may move to another node; may be left out
 	Within  []string   // a command that runs the node elsewhere, such as ip netns exec NAME; may be left out

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 )
 
 // stopLimit is how long a node may take to stop before it is killed.
@@ -45,8 +46,6 @@ func (n *Node) HTTP() string {
 	return "http://" + netip.AddrPortFrom(n.Address, n.spec.PortHTTP).String()
 }
 func (n *Node) AdminSocket() string { return filepath.Join(n.RunDir(), "admin.sock") }
-
-var kinds = map[byte]string{'p': "p-cscf", 'i': "i-cscf", 's': "s-cscf"}
 
 // config is the node's configuration file.
 func (n *Node) config() string {
@@ -82,9 +81,10 @@ func (n *Node) config() string {
 	}
 	var workers []string
 	for _, w := range n.Workers {
-		workers = append(workers, fmt.Sprintf("{id: %s, kind: %s}", w, kinds[w[0]]))
+		kind, _ := state.KindOf(w[0])
+		workers = append(workers, fmt.Sprintf("{id: %s, kind: %s}", w, kind))
 	}
-	// An empty list is not the same as none, which means one worker of each kind.
+	// An empty list is not the same as none, which means one worker of each default kind.
 	fmt.Fprintf(&b, "workers: [%s]\n", strings.Join(workers, ", "))
 	metrics := n.Address
 	if len(n.Within) > 0 {

@@ -379,8 +379,8 @@ func (p *Process) unknown(st *state.State) []state.Command {
 			continue
 		}
 		services := state.ServicesOf(w.Services...)
-		if have, ok := st.Worker(w.ID); !ok || have.Node != want.Name || string(have.Kind) != string(w.Kind) || have.Services != services {
-			out = append(out, state.Command{PutWorker: &state.Worker{ID: w.ID, Kind: state.Kind(w.Kind), Node: want.Name, Services: services}})
+		if have, ok := st.Worker(w.ID); !ok || have.Node != want.Name || have.Kind != w.Kind || have.Services != services {
+			out = append(out, state.Command{PutWorker: &state.Worker{ID: w.ID, Kind: w.Kind, Node: want.Name, Services: services}})
 		}
 	}
 	// One that the configuration has lost is removed as soon as it has no users,

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 )
 
 const (
@@ -77,11 +78,17 @@ func Unwell(s api.Status) error {
 		case len(s.Nodes) == 1:
 		case w.Mode == "paused":
 			return fmt.Errorf("worker %s is paused, so nothing of it would be handed over", w.ID)
-		case !w.Synced && (w.Standby != "" || w.Users > 0):
+		case !w.Synced && (w.Standby != "" || w.Users > 0 || mayHaveRecords(w)):
 			return fmt.Errorf("worker %s has no standby in sync", w.ID)
 		}
 	}
 	return nil
+}
+
+// mayHaveRecords reports whether a worker of a kind without users has something to
+// lose: calls, or records that the status does not count.
+func mayHaveRecords(w api.Worker) bool {
+	return state.Kind(w.Kind).RecordsOnly() && (w.Calls == nil || *w.Calls > 0)
 }
 
 // Run carries steps out. Each may take as long as patience.

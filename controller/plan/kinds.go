@@ -1,0 +1,43 @@
+package plan
+
+import (
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+)
+
+// dispensable reports whether the cluster can do without w, or without its whole
+// node. Registrations need a worker of each default kind; the last worker of another
+// kind may go, with a warning.
+func (m *maker) dispensable(w state.Worker, nodeGoes bool) bool {
+	if m.replaced(w, nodeGoes) {
+		return true
+	}
+	if w.Kind.Is(state.Default) {
+		return false
+	}
+	m.warn("without %s no %s worker is connected and in service", w.ID, w.Kind)
+	return true
+}
+
+// checkRecords refuses to remove a worker whose group has records but no users,
+// unless the worker is drained and has no calls. force overrides the calls, and the
+// drain if the group is not served.
+func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
+	if !g.Kind.RecordsOnly() {
+		return nil
+	}
+	calls := m.calls(g.ID)
+	switch {
+	case g.Serving != "" && w.Mode != state.Drained:
+		return api.Errorf(api.Conflict, "worker %s is in service and may have records", w.ID).
+			Advise("drain it first, with 'bellwether worker drain " + w.ID + "'")
+	case force:
+	case g.Serving == "":
+		return api.Errorf(api.Conflict, "the group of %s is not served and may have records", w.ID).
+			Advise("start the node of worker " + g.Last + ", which served it last").OrForce()
+	case calls > 0:
+		return api.Errorf(api.Conflict, "worker %s still has %s", w.ID, Plural(calls, "call")).
+			Advise("wait until the calls have ended").OrForce()
+	}
+	return nil
+}
