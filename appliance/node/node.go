@@ -177,7 +177,10 @@ func (n *Node) Front(ctx context.Context) error {
 		return err
 	}
 	defer n.reloads(ctx)()
-	return frontproc.Run(ctx, cfg, id, frontproc.Options{Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload, Installation: n.installation(os.Getppid())})
+	return frontproc.Run(ctx, cfg, id, frontproc.Options{
+		Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload,
+		Installation: n.installation(os.Getppid()), Kinds: kinds.All(n.current.Load),
+	})
 }
 
 // Worker runs the worker process.
@@ -222,7 +225,10 @@ func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Ident
 	}
 	if isController(cfg) {
 		part(func(ready func()) error {
-			return frontproc.Run(ctx, cfg, id, frontproc.Options{Version: n.Version, Log: n.log, Ready: ready, Reload: n.reload, Installation: n.installation(os.Getpid())})
+			return frontproc.Run(ctx, cfg, id, frontproc.Options{
+				Version: n.Version, Log: n.log, Ready: ready, Reload: n.reload,
+				Installation: n.installation(os.Getpid()), Kinds: kinds.All(n.current.Load),
+			})
 		})
 	}
 	if len(cfg.Workers) > 0 {

@@ -99,7 +99,7 @@ func (a *alone) end(ctx context.Context, marks map[string]mark) {
 	st := a.p.cfg.Controller.State()
 	for g := range st.Groups() {
 		m, ok := marks[g.Serving]
-		if !ok || !g.Kind.HasUsers() || g.Standby() == "" || !g.Synced {
+		if !ok || !g.Kind.Is(state.Replicated) || g.Standby() == "" || !g.Synced {
 			continue
 		}
 		err := a.p.Propose(ctx, state.Command{SetSynced: &state.SetSynced{Group: g.ID, Epoch: g.Epoch, Standby: g.Standby(), Seq: g.SyncSeq + 1}})

@@ -27,7 +27,7 @@ func (s *Backend) askCalls(ctx context.Context, m rpc.CallsMsg, got func(rpc.Cal
 		return nil
 	})
 	st := s.cfg.Controller.State()
-	return missing + s.unlinked(func(w state.Worker) bool { return serves(st, w.ID, state.SCSCF) })
+	return missing + s.unlinked(func(w state.Worker) bool { return w.Kind.Is(state.ReportsCalls) && serves(st, w.ID, w.Kind) })
 }
 
 // halves goes through what the S-CSCFs know of calls, each half of a call by

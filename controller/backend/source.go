@@ -119,17 +119,13 @@ func (s *Backend) workers(seen hub.Picture) []api.Worker {
 		_, aw.Alone = alone[w.ID]
 		aw.Sync, aw.Lag = hub.Synced(st, g, seen.Processes, seen.Pairs[w.Group])
 		aw.Synced = aw.Sync == hub.InSync
-		if keepsCalls(w.Kind) {
+		if w.Kind.Is(state.ReportsCalls) {
 			aw.Calls = &l.Calls
 		}
 		out = append(out, aw)
 	}
 	return out
 }
-
-// keepsCalls reports whether workers of a kind know the calls in progress: the
-// P-CSCF and the I-CSCF know transactions only.
-func keepsCalls(k state.Kind) bool { return k == state.SCSCF }
 
 func (s *Backend) Worker(ctx context.Context, id string) (api.Worker, error) {
 	all, _ := s.Workers(ctx)

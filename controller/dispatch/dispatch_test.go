@@ -44,7 +44,7 @@ func cluster(t testing.TB) *state.State {
 		}})
 	}
 	for _, node := range []string{"a", "b"} {
-		for _, k := range state.Kinds {
+		for _, k := range state.KindsWith(state.Default) {
 			cmds = append(cmds, state.Command{PutWorker: &state.Worker{ID: string(k[:1]) + "-" + node, Kind: k, Node: node}})
 		}
 	}

@@ -55,7 +55,7 @@ func newCluster(t testing.TB) *cluster {
 			Name: name, ClusterAddr: fmt.Sprintf("10.0.0.%d:7000", i+1),
 			Service: netip.AddrFrom4([4]byte{127, 0, 0, byte(i + 1)}), P: 5060, I: 4060, S: 6060, Controller: true,
 		}})
-		for _, k := range state.Kinds {
+		for _, k := range state.KindsWith(state.Default) {
 			cmds = append(cmds, state.Command{PutWorker: &state.Worker{ID: string(k[:1]) + "-" + name, Kind: k, Node: name}})
 		}
 	}

@@ -90,6 +90,15 @@ func (p *places) closeAll() {
 	}
 }
 
+// Entries returns the SIP entries of a node at one of its service addresses.
+func Entries(n state.Node, service netip.Addr) []Entry {
+	var out []Entry
+	for _, k := range state.KindsWith(state.SIPEntry) {
+		out = append(out, Entry{Kind: k.Entry(), Addr: netip.AddrPortFrom(service, n.Port(k))})
+	}
+	return out
+}
+
 // place returns the number of a local address of a flow: one of this front, or
 // any service address of the cluster.
 func (f *Front) place(addr netip.AddrPort) (uint16, bool) {

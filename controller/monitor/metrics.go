@@ -74,10 +74,10 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		g, _ := st.Group(w.Group)
 		l, up := seen.Loads[w.Group]
 		labels := []string{w.ID, string(w.Kind), w.Node}
-		if w.Kind != state.ICSCF {
+		if w.Kind.Is(state.Assigned) {
 			gauge(descUsers, float64(g.Users), labels...)
 		}
-		if w.Kind == state.SCSCF {
+		if w.Kind.Is(state.ReportsCalls) {
 			gauge(descCalls, float64(l.Calls), labels...)
 		}
 		gauge(descLoad, l.Load, labels...)
@@ -88,7 +88,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for w := range st.Workers() {
-		if w.Kind == state.ICSCF {
+		if !w.Kind.Is(state.Replicated) {
 			continue // it keeps no records
 		}
 		g, _ := st.Group(w.Group)

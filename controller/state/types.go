@@ -25,10 +25,6 @@ var Kinds = KindsWith(0)
 // Valid reports whether k is a known kind.
 func (k Kind) Valid() bool { return k.Is(0) }
 
-// HasUsers reports whether users are assigned to groups of this kind. The
-// I-CSCF keeps no users: its requests are spread by load.
-func (k Kind) HasUsers() bool { return k == PCSCF || k == SCSCF }
-
 // GroupID names a group. Ids start at 1 and are never reused; 0 is no group.
 type GroupID = uint32
 

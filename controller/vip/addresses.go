@@ -294,8 +294,7 @@ func (a *Addresses) wanted(st *state.State) []front.Entry {
 		}
 		for _, ip := range []netip.Addr{n.Service, n.Service6} {
 			if ip.IsValid() {
-				out = append(out, front.Entry{Kind: 'p', Addr: netip.AddrPortFrom(ip, n.P)},
-					front.Entry{Kind: 'i', Addr: netip.AddrPortFrom(ip, n.I)}, front.Entry{Kind: 's', Addr: netip.AddrPortFrom(ip, n.S)})
+				out = append(out, front.Entries(n, ip)...)
 			}
 		}
 	}

@@ -420,7 +420,7 @@ func (n *node) serving() (w *worker, groups map[state.Kind]uint32) {
 	w.hello("n1")
 	groups = map[state.Kind]uint32{}
 	var all []uint32
-	for _, k := range state.Kinds {
+	for _, k := range state.KindsWith(state.Default) {
 		r := w.propose(state.Command{PutWorker: &state.Worker{ID: string(k[0]) + "1", Kind: k, Node: "n1"}})
 		if r.Err != nil {
 			n.t.Fatal(r.Err)

@@ -103,11 +103,7 @@ func targets(cfg *config.Config) []notify.Target {
 func entries(cfg *config.Config) []front.Entry {
 	var out []front.Entry
 	for _, a := range serviceAddrs(cfg) {
-		out = append(out,
-			front.Entry{Kind: 'p', Addr: netip.AddrPortFrom(a, cfg.SIP.PCSCF)},
-			front.Entry{Kind: 'i', Addr: netip.AddrPortFrom(a, cfg.SIP.ICSCF)},
-			front.Entry{Kind: 's', Addr: netip.AddrPortFrom(a, cfg.SIP.SCSCF)},
-		)
+		out = append(out, front.Entries(workerproc.NodeOf(cfg, ""), a)...)
 	}
 	return out
 }

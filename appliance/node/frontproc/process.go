@@ -48,6 +48,7 @@ import (
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/controller/vip"
+	"bellwether/cscf/role"
 )
 
 const (
@@ -61,7 +62,8 @@ const (
 type Options struct {
 	Version string
 	Log     *slog.Logger
-	Ready   func() // called once the sockets are open
+	Kinds   []role.Kind // whose Front hooks the process runs
+	Ready   func()      // called once the sockets are open
 	// Reload applies the configuration file again; nil where the node cannot.
 	Reload func() (applied, pending []config.Change, err error)
 
@@ -197,6 +199,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		wg.Go(func() { p.backend.FollowInstallation(ctx, o.Installation) })
 	}
 	p.keepSecure(ctx, &wg)
+	p.startHooks(ctx, &wg, o.Kinds)
 	wg.Go(func() { p.serveJoins(ctx, m) })
 	adm, err := admin.Listen(cfg.AdminSocket())
 	if err != nil {

@@ -183,7 +183,7 @@ func (w *world) pair() {
 	cmds = append(cmds, state.Command{PutNode: &state.Node{
 		Name: "n2", ClusterAddr: "192.0.2.11:7400", Service: netip.AddrFrom4([4]byte{192, 0, 2, 100 + '2'}), P: 5060, I: 4060, S: 6060, Controller: true,
 	}})
-	for _, k := range state.Kinds {
+	for _, k := range state.KindsWith(state.Default) {
 		id := string(k)[:1]
 		cmds = append(cmds, state.Command{PutWorker: &state.Worker{ID: id + "2", Kind: k, Node: "n2"}},
 			state.Command{SetPartner: &state.SetPartner{Worker: id + "1", Partner: id + "2"}})

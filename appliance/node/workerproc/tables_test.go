@@ -172,7 +172,7 @@ func TestAResponseFindsTheEngineOfItsVia(t *testing.T) {
 		p := w.begin(configuration(w.dir))
 		sleep(2 * time.Second)
 		engines := *p.engines.Load()
-		if len(engines) != len(state.Kinds) {
+		if len(engines) != len(state.KindsWith(state.Default)) {
 			t.Fatalf("%d engines", len(engines))
 		}
 		req, err := sipmsg.Parse(request(flowAt("n1", 1), "INVITE", "call"))

@@ -80,7 +80,7 @@ func pairBy(t *testing.T, method string, story func(t *testing.T, c *two)) {
 		sleep(time.Second) // its groups come first, and so get the first users
 		c.begin("n2")
 		sleep(3 * time.Second)
-		for _, k := range state.Kinds {
+		for _, k := range state.KindsWith(state.Default) {
 			id := string(k)[:1]
 			for _, pair := range [][2]string{{id + "1", id + "2"}, {id + "2", id + "1"}} {
 				if err := c.commit(state.Command{SetPartner: &state.SetPartner{Worker: pair[0], Partner: pair[1]}}).Check(); err != nil {
@@ -107,7 +107,7 @@ func newTwo(t *testing.T, dir, method string) *two {
 
 // route has all workers route by a method.
 func (c *two) route(method string) {
-	for _, k := range state.Kinds {
+	for _, k := range state.KindsWith(state.Default) {
 		c.commit(state.Command{Set: &state.Set{Name: state.MethodSetting + string(k), Value: method}})
 	}
 }

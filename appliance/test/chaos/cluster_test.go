@@ -168,7 +168,7 @@ func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *b
 
 // route has all workers route by a method.
 func (b *bed) route(method string) {
-	for _, k := range state.Kinds {
+	for _, k := range state.KindsWith(state.Default) {
 		if _, err := b.Nodes[0].Admin.Set(b.Context(), state.MethodSetting+string(k), method); err != nil {
 			b.Fatal(err)
 		}
