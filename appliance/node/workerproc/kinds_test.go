@@ -50,7 +50,8 @@ func TestDoWaitsWhileAGroupIsGivenUp(t *testing.T) {
 func TestAnEngineDoesNotServeBeforeItIsPublished(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		p := w.begin(configuration(w.dir))
-		g, _ := w.state().Group(w.served(p)[state.ICSCF])
+		id := w.served(p)[state.ICSCF]
+		g, _ := w.state().Group(id)
 		e, err := p.start(w.state(), g, false)
 		if err != nil {
 			t.Fatal(err)
