@@ -40,9 +40,10 @@ test-deb: have-go ## try the package on three machines under systemd, from insta
 demo: build ## run a cluster of three nodes with calling phones, on this machine
 	bin/bellwether demo $(DEMO)
 
-# Packages that run clusters of real nodes. Each runs alone and in its own folder,
+# Packages that run clusters of real nodes. Each runs in its own folder,
 # where go test prints progress at once and caches no result.
 E2E := $(filter-out $(addprefix appliance/test/,e2e installed repo),$(patsubst %/,%,$(wildcard appliance/test/*/)))
+ACCEPTANCE := appliance/test/acceptance
 # These also have unit tests, so their test programs keep the race detector.
 LAB := appliance/lab/demo appliance/lab/drill
 # Unit tests with real Raft or short timers on real sockets, which must not run beside the compiler.
@@ -52,6 +53,8 @@ SOAK = $(filter-out $(E2E) $(LAB),$(sort $(patsubst %/,%,$(dir $(shell grep -rlE
 
 # $(call packages,FOLDERS) are those of FOLDERS that are in PKG.
 packages = $(filter $(addprefix bellwether/,$1),$(shell $(GO) list $(PKG)))
+# $(call compile,FLAGS PACKAGES) compiles their tests into the build cache.
+compile = $(GO) list -test -export $1 >/dev/null
 # $(call each,FOLDERS,FLAGS) tests them one after the other, and sets failed.
 each = for p in $(call packages,$1); do echo "== $$p"; $(GO) test -C "$${p\#bellwether/}" $2 $(TESTFLAGS) || failed=1; done
 
@@ -63,19 +66,22 @@ test-allocations: have-go
 	$(GO) test -run Allocat ./controller/front ./cscf/token
 
 test-race: have-go ## run the unit tests of PKG with the race detector
-	@export CGO_ENABLED=1; failed=; \
+	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; failed=; \
 	others="$(filter-out $(addprefix bellwether/,$(E2E) $(LAB) $(REALTIME)),$(shell $(GO) list $(PKG)))"; realtime="$(call packages,$(REALTIME))"; \
-	test -z "$$others" || { echo "== unit tests"; $(GO) test -race -timeout 10m $(TESTFLAGS) $$others; } || failed=1; \
-	test -z "$$realtime" || { echo "== unit tests in real time, one package at a time"; $(GO) test -race -timeout 10m -p 1 $(TESTFLAGS) $$realtime; } || failed=1; \
+	test -z "$$others" || { echo "== unit tests"; $(GO) test -race -timeout 10m -p 3 $(TESTFLAGS) $$others; } || failed=1; \
+	test -z "$$realtime" || { echo "== unit tests in real time"; $(call compile,-race $$realtime) && $(GO) test -race -timeout 10m -p 3 $(TESTFLAGS) $$realtime; } || failed=1; \
 	test -z "$$failed"
 
+# These tests mostly wait, so acceptance, the longest, runs beside the others.
 # After sync the nodes do not wait for the disk to write what the compiler left.
 test-e2e: have-go ## run the end-to-end tests of PKG on one program without the race detector; needs root
 	$(GO) build -o bin/e2e/bellwether ./appliance/cmd/bellwether
+	@echo "== compiling the end-to-end tests"; $(call compile,$(addprefix ./,$(E2E))) && CGO_ENABLED=1 $(call compile,-race $(addprefix ./,$(LAB)))
 	@sync; export E2E_BINARY="$(CURDIR)/bin/e2e/bellwether"; failed=; \
-	$(call each,$(E2E),-timeout 20m -parallel 4); \
-	export CGO_ENABLED=1; $(call each,$(LAB),-race -timeout 10m -parallel 2); \
-	test -z "$$failed"
+	( $(call each,$(filter-out $(ACCEPTANCE),$(E2E)),-timeout 20m -parallel 2); \
+	  export CGO_ENABLED=1; $(call each,$(LAB),-race -timeout 10m -parallel 2); test -z "$$failed" ) & \
+	$(call each,$(ACCEPTANCE),-timeout 20m -parallel 4); \
+	wait $$! && test -z "$$failed"
 
 soak: deps ## run what make test leaves out: race-built clusters, random faults, real-time bounds; needs root
 	CGO_ENABLED=1 $(GO) build -race -o bin/soak/bellwether ./appliance/cmd/bellwether

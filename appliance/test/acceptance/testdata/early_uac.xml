@@ -41,6 +41,8 @@ RAck: 17 1 INVITE
 Content-Length: 0
 
 ]]></send>
+<!-- The 183 is retransmitted until the callee has the PRACK (RFC 3262, section 3). -->
+<recv response="183" optional="true"/>
 <recv response="200">
   <action>
     <ereg regexp="2 PRACK" search_in="hdr" header="CSeq:" check_it="true" assign_to="seq"/>
@@ -66,6 +68,7 @@ c=IN IP4 [media_ip]
 t=0 0
 m=audio [media_port] RTP/AVP 8
 ]]></send>
+<recv response="183" optional="true"/>
 <recv response="200">
   <action>
     <ereg regexp="3 UPDATE" search_in="hdr" header="CSeq:" check_it="true" assign_to="seq"/>
