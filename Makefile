@@ -8,7 +8,7 @@ VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev
 PREFIX   ?= /usr/local
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-race test-e2e soak chaos lint fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sweeps test-race test-e2e soak chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -48,6 +48,9 @@ ACCEPTANCE := appliance/test/acceptance
 LAB := appliance/lab/demo appliance/lab/drill
 # Unit tests with real Raft or short timers on real sockets, which must not run beside the compiler.
 REALTIME := appliance/node appliance/node/frontproc appliance/trust/joining controller/consensus controller/front controller/mesh
+# Tests of cscf/cscftest that play every flow once for each message or seed. With
+# the race detector they take minutes, so only make soak runs them with it.
+SWEEPS := ^Test(OneMessageIsHarmed|AServerDiesAtAnyMessage|Storms)$$
 # The other packages that have a part under the build tag soak.
 SOAK = $(filter-out $(E2E) $(LAB),$(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*_test.go' 'bellwether/packaging/soak"|^//go:build soak' $(FOLDERS))))))
 
@@ -59,16 +62,19 @@ compile = $(GO) list -test -export $1 >/dev/null
 each = for p in $(call packages,$1); do echo "== $$p"; $(GO) test -C "$${p\#bellwether/}" $2 $(TESTFLAGS) || failed=1; done
 
 test: deps ## install what the tests need, and run those of PKG (default: all) that prove order and outcome
-	@failed=; for t in test-allocations test-race test-e2e; do $(MAKE) --no-print-directory $$t || failed=1; done; test -z "$$failed"
+	@failed=; for t in test-allocations test-sweeps test-race test-e2e; do $(MAKE) --no-print-directory $$t || failed=1; done; test -z "$$failed"
 
 # The race detector makes pools allocate, so these tests are not among the others.
 test-allocations: have-go
 	$(GO) test -run Allocat ./controller/front ./cscf/token
 
+test-sweeps: have-go
+	$(if $(call packages,cscf/cscftest),$(GO) test -run '$(SWEEPS)' $(TESTFLAGS) ./cscf/cscftest)
+
 test-race: have-go ## run the unit tests of PKG with the race detector
 	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; failed=; \
 	others="$(filter-out $(addprefix bellwether/,$(E2E) $(LAB) $(REALTIME)),$(shell $(GO) list $(PKG)))"; realtime="$(call packages,$(REALTIME))"; \
-	test -z "$$others" || { echo "== unit tests"; $(GO) test -race -timeout 10m -p 3 $(TESTFLAGS) $$others; } || failed=1; \
+	test -z "$$others" || { echo "== unit tests"; $(GO) test -race -timeout 10m -p 3 -skip '$(SWEEPS)' $(TESTFLAGS) $$others; } || failed=1; \
 	test -z "$$realtime" || { echo "== unit tests in real time"; $(call compile,-race $$realtime) && $(GO) test -race -timeout 10m -p 3 $(TESTFLAGS) $$realtime; } || failed=1; \
 	test -z "$$failed"
 
@@ -87,6 +93,7 @@ soak: deps ## run what make test leaves out: race-built clusters, random faults,
 	CGO_ENABLED=1 $(GO) build -race -o bin/soak/bellwether ./appliance/cmd/bellwether
 	@sync; export CGO_ENABLED=1 E2E_BINARY="$(CURDIR)/bin/soak/bellwether"; failed=; \
 	$(call each,$(SOAK),-tags soak -race -timeout 20m); \
+	$(call each,cscf/cscftest,-race -timeout 20m -run '$(SWEEPS)'); \
 	$(call each,$(LAB) $(E2E),-tags soak -race -timeout 60m -parallel 1); \
 	test -z "$$failed"
 
