@@ -19,17 +19,34 @@ func TestKeepsTheSurfaceOfACluster(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		c := e2e.Start(t, localSpec(clusterDomain, 3))
 		n := r.nodeOf(c, 0)
-		addSubscribers(t, n.Admin, []string{"alice", "bob"})
+		users := []string{"alice", "bob", "carol", "dave", "erin", "frank"}
+		addSubscribers(t, n.Admin, users)
 		check(t, crowd.WaitWhole(hangContext(t), n.Admin))
-		var phones []*phone.Phone
-		for _, user := range []string{"alice@" + clusterDomain, "bob@" + clusterDomain} {
-			p := n.phone(t, account{AOR: "sip:" + user, User: user, Password: e2e.Password})
+		// The recorded failover is that of s1, and reports a handover only if s1 has users.
+		var caller *phone.Phone
+		var callee string
+		for _, user := range users {
+			a := account{AOR: "sip:" + user + "@" + clusterDomain, User: user + "@" + clusterDomain, Password: e2e.Password}
+			p := n.phone(t, a)
 			check(t, p.Register(hangContext(t)))
-			phones = append(phones, p)
+			var home string
+			eventually(t, "the S-CSCF of "+user, func() error {
+				u, err := n.Admin.User(hangContext(t), a.AOR)
+				home = u.SCSCF.Home
+				return err
+			})
+			if home == "s1" && caller == nil {
+				caller = p
+			} else {
+				callee = a.AOR
+			}
+		}
+		if caller == nil {
+			t.Fatalf("none of %d users is assigned to s1", len(users))
 		}
 		talking, ended := make(chan *phone.Talk, 1), make(chan error, 1)
 		go func() {
-			_, err := phones[0].Call(t.Context(), "sip:bob@"+clusterDomain, phone.CallOptions{OnTalk: func(talk *phone.Talk) { talking <- talk }})
+			_, err := caller.Call(t.Context(), callee, phone.CallOptions{OnTalk: func(talk *phone.Talk) { talking <- talk }})
 			ended <- err
 		}()
 		select {
