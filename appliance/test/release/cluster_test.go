@@ -1,6 +1,7 @@
 package release
 
 import (
+	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
@@ -71,6 +72,14 @@ func TestKeepsTheSurfaceOfACluster(t *testing.T) {
 		provoke("POST /v1/plan", `{"kind":"`+strings.Repeat("x", 100<<10)+`"}`)
 		c.Nodes[1].Kill()
 		c.Nodes[2].Kill()
+		// A request that is still forwarded to the killed leader has an unknown outcome.
+		eventually(t, "the loss of the leader", func() error {
+			status, err := n.Admin.Status(hangContext(t))
+			if err == nil && status.Leader != "" {
+				err = fmt.Errorf("%s leads", status.Leader)
+			}
+			return err
+		})
 		provoke("PUT /v1/settings", `{"name":"ha.giveback","value":"manual"}`)
 		if err := hasAll(codes, r.surface.Names["error code"]); err != nil {
 			t.Errorf("error codes: got %v: %v", codes, err)
