@@ -55,7 +55,7 @@ type Config struct {
 	Cluster Cluster
 	SIP     SIP
 	TLS     TLS
-	Workers []Worker // without the key one of each kind, such as n1-p, n1-i and n1-s; none where the list is empty
+	Workers []Worker // without the key one of each default kind, such as n1-p, n1-i and n1-s; none where the list is empty
 	Flood   Flood
 	CDR     CDR
 	Trace   Trace
@@ -64,6 +64,10 @@ type Config struct {
 	Alarms  Alarms
 	Console Console
 }
+
+// sections returns the parts of the file that are each defined in one place. The
+// settings of a worker kind are a field of Config and an entry here.
+func sections() []section { return []section{cdrSection(), traceSection()} }
 
 // Node names this machine and its directories.
 type Node struct {

@@ -64,7 +64,7 @@ func values(c *Config) []value {
 	}
 	fixed := func(key string, v any) value { return value{key, fmt.Sprint(v), false} }
 	live := func(key string, v any) value { return value{key, fmt.Sprint(v), true} }
-	return []value{
+	all := []value{
 		fixed("node.name", c.Node.Name),
 		fixed("node.data_dir", c.Node.DataDir),
 		fixed("node.run_dir", c.Node.RunDir),
@@ -101,8 +101,11 @@ func values(c *Config) []value {
 		fixed("flood.connections", c.Flood.Connections),
 		fixed("flood.strangers", c.Flood.Strangers),
 		fixed("flood.ban", int64(c.Flood.Ban.Seconds())),
-		fixed("cdr.keep_days", c.CDR.KeepDays),
-		fixed("trace.memory_mb", c.Trace.MemoryMB),
+	}
+	for _, s := range sections() {
+		all = append(all, s.values(c)...)
+	}
+	return append(all,
 		fixed("alarms.webhook", c.Alarms.hook()),
 		fixed("alarms.syslog", c.Alarms.Syslog),
 		fixed("console.listen", listens(c.Console.Listen)),
@@ -111,7 +114,7 @@ func values(c *Config) []value {
 		fixed("metrics.listen", c.Metrics.Listen),
 		live("log.level", c.Log.Level),
 		fixed("log.format", c.Log.Format),
-	}
+	)
 }
 
 // hook is a webhook without what may be a secret in it.

@@ -37,15 +37,13 @@ var examples = map[string]string{
 	"metrics": "metrics: {listen: 127.0.0.1:9090}",
 	"log":     "log: {level: debug}",
 	"flood":   "flood: {per_source: 2000}",
-	"cdr":     "cdr: {keep_days: 30}",
-	"trace":   "trace: {memory_mb: 16}",
 	"alarms":  "alarms: {syslog: local}",
 	"console": "console: {listen: 10.0.0.1:2222}",
 }
 
 // defaults are the values of all keys that need not be written.
 func defaults() *Config {
-	return &Config{
+	c := &Config{
 		Node: Node{DataDir: "/var/lib/bellwether", RunDir: "/run/bellwether", Isolation: Process},
 		SIP: SIP{
 			PCSCF: 5060, ICSCF: 4060, SCSCF: 6060,
@@ -54,40 +52,26 @@ func defaults() *Config {
 			SessionExpires: 30 * time.Minute, MinSE: 90 * time.Second,
 		},
 		TLS:     TLS{ACMEListen: netip.MustParseAddrPort("0.0.0.0:80")},
-		CDR:     CDR{KeepDays: 30},
-		Trace:   Trace{MemoryMB: 16},
 		Flood:   Flood{PerSource: 2000, PerPhone: 2000, Failures: 20, Connections: 100, Strangers: 1000, Ban: time.Minute},
 		Metrics: Metrics{Listen: netip.MustParseAddrPort("127.0.0.1:9090")},
 		Log:     Log{Level: slog.LevelInfo, Format: "text"},
 		Console: Console{Idle: 30 * time.Minute},
 	}
+	for _, s := range sections() {
+		s.setDefaults(c)
+	}
+	return c
 }
 
 func (r *reader) config(root *yaml.Node) *Config {
 	c := defaults()
-	seen := r.mapping(root, "", fields{
+	top := fields{
 		"node":    func(n *yaml.Node) { r.node(n, c) },
 		"cluster": func(n *yaml.Node) { r.cluster(n, c) },
 		"sip":     func(n *yaml.Node) { r.sip(n, c) },
 		"tls":     func(n *yaml.Node) { r.tls(n, &c.TLS) },
 		"workers": func(n *yaml.Node) { r.workers(n, c) },
 		"flood":   func(n *yaml.Node) { r.flood(n, &c.Flood) },
-		"cdr": func(n *yaml.Node) {
-			r.mapping(n, "cdr", fields{
-				"keep_days": parsed(r, "cdr.keep_days", &c.CDR.KeepDays, "write how many days call records are kept, or 0 for no call records", func(s string) (int, error) {
-					n, err := number(0, 3650)(s)
-					return int(n), err
-				}),
-			})
-		},
-		"trace": func(n *yaml.Node) {
-			r.mapping(n, "trace", fields{
-				"memory_mb": parsed(r, "trace.memory_mb", &c.Trace.MemoryMB, "write how many megabytes of SIP messages are kept, or 0 for none", func(s string) (int, error) {
-					n, err := number(0, 4096)(s)
-					return int(n), err
-				}),
-			})
-		},
 		"alarms": func(n *yaml.Node) {
 			r.mapping(n, "alarms", fields{
 				"webhook": parsed(r, "alarms.webhook", &c.Alarms.Webhook, "write a URL, such as https://alerts.example.org/bellwether", webhook),
@@ -112,7 +96,11 @@ func (r *reader) config(root *yaml.Node) *Config {
 				"format": parsed(r, "log.format", &c.Log.Format, "write text or json", oneOf("text", "json")),
 			})
 		},
-	})
+	}
+	for _, s := range sections() {
+		top[s.key] = func(n *yaml.Node) { r.mapping(n, s.key, s.fields(r, c)) }
+	}
+	seen := r.mapping(root, "", top)
 	for _, need := range []string{"node", "cluster", "sip"} {
 		if root.Kind == yaml.MappingNode && seen[need] == nil {
 			r.problem(1, need+" is missing", "write "+examples[need])

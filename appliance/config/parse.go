@@ -145,7 +145,7 @@ func (r *reader) is(n *yaml.Node, kind yaml.Kind, path string) bool {
 	if path == "" {
 		path = "the file"
 	}
-	example, section := examples[path]
+	example, section := exampleOf(path)
 	switch {
 	case n.Kind == yaml.AliasNode || n.Anchor != "":
 		r.problem(n.Line, path+" uses a YAML anchor or alias", "write the value itself")
