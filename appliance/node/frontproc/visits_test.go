@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +28,7 @@ import (
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
+	"bellwether/packaging/soak"
 )
 
 // pass makes an access file, and has the cluster know it if granted.
@@ -283,7 +285,7 @@ func TestOneOfTheControllersIsEnough(t *testing.T) {
 	defer still.Close()
 	dead := net.JoinHostPort(n.host(2).String(), "7400")
 	c := client(t, n.pass(n.ca, "anna", api.Viewer, time.Hour, true), dead, still.Addr().String(), n.host(1).String())
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // less than one that stands still is given
+	ctx, cancel := context.WithTimeout(t.Context(), soak.Timeout(2*time.Second)) // less than one that stands still is given
 	defer cancel()
 	if st, err := c.Status(ctx); err != nil || st.Node != "n1" {
 		t.Errorf("status of %q, %v", st.Node, err)
@@ -301,14 +303,21 @@ func TestVisitsAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
+		// Dial returns before the node has accepted the connection, which a later one could overtake.
+		_ = c.SetDeadline(time.Now().Add(within))
+		_, err = io.WriteString(c, "GET / HTTP/1.1\r\nHost: n1\r\n\r\n")
+		if _, other := c.Read(make([]byte, 1)); err != nil || other != nil {
+			t.Fatalf("a connection within the limit: %v, %v", err, other)
+		}
 	}
 	c, err := v.Dial(t.Context(), addr, access.Protocol)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	_ = c.SetReadDeadline(time.Now().Add(2 * time.Second))
-	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+	_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nHost: n1\r\n\r\n") // fails if it is closed already
+	_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(2 * time.Second)))
+	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("one connection too many: %v, want its end", err)
 	}
 	if _, err := client(t, n.pass(n.ca, "anna", api.Viewer, time.Hour, true)).Status(t.Context()); err != nil {
