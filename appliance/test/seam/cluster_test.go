@@ -33,11 +33,12 @@ type cluster struct {
 	n3 *localcluster.Node
 }
 
-func start(t *testing.T) cluster {
+// create writes the files of three nodes without toy workers.
+func create(t *testing.T, binary string) *localcluster.Cluster {
 	t.Helper()
 	host := loopback.Network()
-	c := e2e.Create(t, localcluster.Spec{
-		Binary: buildWithToy(t), Domain: "ims.test",
+	return e2e.Create(t, localcluster.Spec{
+		Binary: binary, Domain: "ims.test",
 		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9400,
 		Nodes: []localcluster.NodeSpec{
 			{Name: "n1", Address: host(1), Workers: []string{"p1", "i1", "s1"}},
@@ -45,6 +46,11 @@ func start(t *testing.T) cluster {
 			{Name: "n3", Address: host(3)},
 		},
 	})
+}
+
+func start(t *testing.T) cluster {
+	t.Helper()
+	c := create(t, buildWithToy(t))
 	// This process is built without the toy kind, so localcluster cannot write it.
 	editConfig(t, c.Node("n1"), `workers: \[`, "workers: [{id: t1, kind: toy}, ")
 	editConfig(t, c.Node("n2"), `workers: \[`, "workers: [{id: t2, kind: toy}, ")
