@@ -8,7 +8,7 @@ VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev
 PREFIX   ?= /usr/local
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sweeps test-race test-e2e soak chaos lint fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -44,15 +44,21 @@ demo: build ## run a cluster of three nodes with calling phones, on this machine
 # where go test prints progress at once and caches no result.
 E2E := $(filter-out $(addprefix appliance/test/,e2e installed repo),$(patsubst %/,%,$(wildcard appliance/test/*/)))
 ACCEPTANCE := appliance/test/acceptance
+LONGEST := $(ACCEPTANCE) appliance/test/chaos appliance/lab/drill
 # These also have unit tests, so their test programs keep the race detector.
 LAB := appliance/lab/demo appliance/lab/drill
 # Unit tests with real Raft or short timers on real sockets, which must not run beside the compiler.
 REALTIME := appliance/node appliance/node/frontproc appliance/trust/joining controller/consensus controller/front controller/mesh
-# Tests of cscf/cscftest that play every flow once for each message or seed. With
-# the race detector they take minutes, so only make soak runs them with it.
-SWEEPS := ^Test(OneMessageIsHarmed|AServerDiesAtAnyMessage|Storms)$$
+# Tests that repeat a scenario for each message, byte or seed. With the race
+# detector they take minutes, so only make soak runs them with it.
+SWEEPS := ^Test(OneMessageIsHarmed|AServerDiesAtAnyMessage|Storms|DamageAnywhereIsFetchedFromThePartner|EveryFlippedByteIsNoticed)$$
+SWEPT  := cscf/cscftest ha
+# Slow under the race detector, which can find nothing in them: they start no goroutine.
+SEQUENTIAL := appliance/test/repo controller/failover $(addprefix tui/,calls cluster draw export form journal ladder plans policy rehearsal view)
+# Tests of acceptance that take all processors.
+FLOODS := ^TestBadInput|Flood
 # The other packages that have a part under the build tag soak.
-SOAK = $(filter-out $(E2E) $(LAB),$(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*_test.go' 'bellwether/packaging/soak"|^//go:build soak' $(FOLDERS))))))
+SOAK = packaging/soak $(filter-out $(E2E) $(LAB),$(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*_test.go' 'bellwether/packaging/soak"|^//go:build soak' $(FOLDERS))))))
 
 # $(call packages,FOLDERS) are those of FOLDERS that are in PKG.
 packages = $(filter $(addprefix bellwether/,$1),$(shell $(GO) list $(PKG)))
@@ -62,38 +68,51 @@ compile = $(GO) list -test -export $1 >/dev/null
 each = for p in $(call packages,$1); do echo "== $$p"; $(GO) test -C "$${p\#bellwether/}" $2 $(TESTFLAGS) || failed=1; done
 
 test: deps ## install what the tests need, and run those of PKG (default: all) that prove order and outcome
-	@failed=; for t in test-allocations test-sweeps test-race test-e2e; do $(MAKE) --no-print-directory $$t || failed=1; done; test -z "$$failed"
+	@failed=; for t in test-allocations test-sequential test-race test-e2e; do $(MAKE) --no-print-directory $$t || failed=1; done; test -z "$$failed"
 
 # The race detector makes pools allocate, so these tests are not among the others.
 test-allocations: have-go
 	$(GO) test -run Allocat ./controller/front ./cscf/token
 
-test-sweeps: have-go
-	$(if $(call packages,cscf/cscftest),$(GO) test -run '$(SWEEPS)' $(TESTFLAGS) ./cscf/cscftest)
+test-sequential: have-packages
+	@echo "== unit tests without the race detector"; $(MAKE) --no-print-directory -k -j 2 unit-sweeps unit-sequential
 
-test-race: have-go ## run the unit tests of PKG with the race detector
+unit-sweeps:
+	@set -- $(call packages,$(SWEPT)); test $$# = 0 || $(GO) test -run '$(SWEEPS)' $(TESTFLAGS) "$$@"
+
+unit-sequential:
+	@set -- $(call packages,$(SEQUENTIAL)); test $$# = 0 || $(GO) test $(TESTFLAGS) "$$@"
+
+test-race: have-packages ## run the unit tests of PKG with the race detector
 	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; failed=; \
-	others="$(filter-out $(addprefix bellwether/,$(E2E) $(LAB) $(REALTIME)),$(shell $(GO) list $(PKG)))"; realtime="$(call packages,$(REALTIME))"; \
+	others="$(filter-out $(addprefix bellwether/,$(E2E) $(LAB) $(REALTIME) $(SEQUENTIAL)),$(shell $(GO) list $(PKG)))"; realtime="$(call packages,$(REALTIME))"; \
 	test -z "$$others" || { echo "== unit tests"; $(GO) test -race -timeout 10m -p 3 -skip '$(SWEEPS)' $(TESTFLAGS) $$others; } || failed=1; \
 	test -z "$$realtime" || { echo "== unit tests in real time"; $(call compile,-race $$realtime) && $(GO) test -race -timeout 10m -p 3 $(TESTFLAGS) $$realtime; } || failed=1; \
 	test -z "$$failed"
 
-# These tests mostly wait, so acceptance, the longest, runs beside the others.
+# The floods run alone. The other tests mostly wait, so two packages run at a time, the longest first.
 # After sync the nodes do not wait for the disk to write what the compiler left.
-test-e2e: have-go ## run the end-to-end tests of PKG on one program without the race detector; needs root
+test-e2e: have-packages ## run the end-to-end tests of PKG on one program without the race detector; needs root
 	$(GO) build -o bin/e2e/bellwether ./appliance/cmd/bellwether
 	@echo "== compiling the end-to-end tests"; $(call compile,$(addprefix ./,$(E2E))) && CGO_ENABLED=1 $(call compile,-race $(addprefix ./,$(LAB)))
 	@sync; export E2E_BINARY="$(CURDIR)/bin/e2e/bellwether"; failed=; \
-	( $(call each,$(filter-out $(ACCEPTANCE),$(E2E)),-timeout 20m -parallel 2); \
-	  export CGO_ENABLED=1; $(call each,$(LAB),-race -timeout 10m -parallel 2); test -z "$$failed" ) & \
-	$(call each,$(ACCEPTANCE),-timeout 20m -parallel 4); \
-	wait $$! && test -z "$$failed"
+	$(call each,$(ACCEPTANCE),-timeout 20m -parallel 1 -run '$(FLOODS)'); \
+	$(MAKE) --no-print-directory -k -j 2 $(addprefix e2e/,$(LONGEST) $(filter-out $(LONGEST),$(E2E) $(LAB))) && test -z "$$failed"
 
-soak: deps ## run what make test leaves out: race-built clusters, random faults, real-time bounds; needs root
+e2e/$(ACCEPTANCE):
+	@failed=; $(call each,$(ACCEPTANCE),-timeout 20m -parallel 4 -skip '$(FLOODS)'); test -z "$$failed"
+
+e2e/appliance/test/%:
+	@failed=; $(call each,appliance/test/$*,-timeout 20m -parallel 2); test -z "$$failed"
+
+e2e/appliance/lab/%:
+	@failed=; export CGO_ENABLED=1; $(call each,appliance/lab/$*,-race -timeout 10m -parallel 2); test -z "$$failed"
+
+soak: deps have-packages ## run what make test leaves out: race-built clusters, random faults, real-time bounds; needs root
 	CGO_ENABLED=1 $(GO) build -race -o bin/soak/bellwether ./appliance/cmd/bellwether
 	@sync; export CGO_ENABLED=1 E2E_BINARY="$(CURDIR)/bin/soak/bellwether"; failed=; \
 	$(call each,$(SOAK),-tags soak -race -timeout 20m); \
-	$(call each,cscf/cscftest,-race -timeout 20m -run '$(SWEEPS)'); \
+	$(call each,$(SWEPT),-race -timeout 20m -run '$(SWEEPS)'); \
 	$(call each,$(LAB) $(E2E),-tags soak -race -timeout 60m -parallel 1); \
 	test -z "$$failed"
 
@@ -137,6 +156,10 @@ deps: ## install the programs that the tests run (Debian)
 
 clean: ## remove what was built
 	rm -rf bin
+
+# A wrong PKG or a broken import must not leave the lists of packages empty unnoticed.
+have-packages: have-go
+	@$(GO) list $(PKG) >/dev/null
 
 have-go:
 	@command -v $(GO) >/dev/null || { echo "Go is not here; install Go $$(sed -n 's/^go //p' go.mod) or later from https://go.dev/dl/, then run make again" >&2; exit 1; }
