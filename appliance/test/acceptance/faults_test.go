@@ -143,34 +143,18 @@ func sameWhereabouts(t testing.TB, got, want map[string]string) {
 	}
 }
 
-// lead makes the first node the leader: a front that is told to end hands the
-// lead over, to the first of those that know as much as it does.
+// lead makes the first node the leader.
 func lead(t *testing.T, c *localcluster.Cluster) {
 	t.Helper()
 	n := c.Nodes[0]
-	for range 10 {
-		st, err := n.Admin.Status(within(t, 5*time.Second))
-		if err != nil {
-			t.Fatal(err)
+	carryOut(t, n, api.ControllerTransfer, n.Name)
+	eventually(t, 10*time.Second, func() string {
+		if st, err := n.Admin.Status(within(t, 2*time.Second)); err != nil || st.Leader != n.Name {
+			return fmt.Sprintf("%q leads, %v", st.Leader, err)
 		}
-		if st.Leader == n.Name {
-			return
-		}
-		end(t, c.Node(st.Leader), "front", syscall.SIGTERM)
-		term := st.Term
-		eventually(t, 10*time.Second, func() string {
-			st, err := n.Admin.Status(within(t, 2*time.Second))
-			switch {
-			case err != nil:
-				return err.Error()
-			case st.Term == term || st.Leader == "":
-				return "no new leader"
-			}
-			return ""
-		})
-		ready(t, c)
-	}
-	t.Fatalf("%s never became leader", n.Name)
+		return ""
+	})
+	ready(t, c)
 }
 
 // TestLeaderKilledDuringRegistrations: the first node leads and serves no
