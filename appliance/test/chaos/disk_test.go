@@ -123,8 +123,13 @@ func (b *bed) stallDisk(i int, folder string) fault {
 		parts: []part{
 			{"stalled", func(ctx context.Context) error {
 				stalled = true
-				if err := sh("fsfreeze -f " + dir); err != nil || folder != raftLog {
+				if err := sh("fsfreeze -f " + dir); err != nil {
 					return err
+				}
+				if folder != raftLog {
+					// A journal stalls only at its next write. Without these the first
+					// one may come from a call that is to find the cluster recovered.
+					return b.crowd.Register(ctx)
 				}
 				return b.noticed(ctx, n) // what that costs begins only then
 			}},

@@ -36,9 +36,10 @@ type sipp struct {
 
 // amidFaults lets a scenario take what a takeover may bring: a challenge anew,
 // since the new server cannot know what the nonce was used for, provisional
-// responses once more, and a BYE whose answer was lost (RFC 3261 §17.2.2).
+// responses once more or, since they are unreliable, not at all, and a BYE whose answer was lost (RFC 3261 §17.2.2).
 var amidFaults = strings.NewReplacer("acceptance.test", domain,
 	`<recv request="BYE"/>`+"\n<send>", `<label id="9"/><recv request="BYE"/><send next="9">`,
+	`<recv response="180"/>`, `<recv response="180" optional="true"/>`,
 	`<recv response="200" next="2"/>`, `<recv response="401" optional="true" next="1"/><recv response="200" next="2"/>`,
 	`<recv response="200" rrs="true"/>`, `<recv response="100" optional="true"/><recv response="180" optional="true"/><recv response="200" rrs="true"/>`)
 
