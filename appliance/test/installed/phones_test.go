@@ -42,7 +42,7 @@ func firstCall(t *testing.T, from, to *machine) {
 	says("TLS", "200 OK")
 	to.do(t, "bellwether user show bob", fmt.Sprintf("tls %s:5061", to.service()))
 	for _, scenario := range []string{"register", "caller"} {
-		shell(t, "sipp -sf ../bench/peer/files/%s.xml -inf %s/fields -i %s -p 5090 -m 1 -timeout 20s -timeout_error -nostdin %s", scenario, dir, host(phonesAt), from.service())
+		shell(t, "sipp -sf ../../lab/bench/peer/files/%s.xml -inf %s/fields -i %s -p 5090 -m 1 -timeout 20s -timeout_error -nostdin %s", scenario, dir, host(phonesAt), from.service())
 	}
 	says("Call established")
 }
