@@ -31,7 +31,7 @@ func TestThePageOfKeysIsTrue(t *testing.T) {
 		if row[1] != want {
 			t.Errorf("a change of %s takes a %s, the page says %s", v.key, want, row[1])
 		}
-		if row[0] != "none" && row[0] != "one of each kind" && !strings.EqualFold(row[0], v.value) {
+		if row[0] != "none" && row[0] != "a P-, an I- and an S-CSCF" && !strings.EqualFold(row[0], v.value) {
 			t.Errorf("%s is %s by default, the page says %s", v.key, v.value, row[0])
 		}
 	}

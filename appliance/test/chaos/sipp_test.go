@@ -36,7 +36,8 @@ type sipp struct {
 
 // amidFaults lets a scenario take what a takeover may bring: a challenge anew,
 // since the new server cannot know what the nonce was used for, provisional
-// responses once more or, since they are unreliable, not at all, and a BYE whose answer was lost (RFC 3261 §17.2.2).
+// responses once more or not at all (ringing counts those), and a BYE whose
+// answer was lost (RFC 3261 §17.2.2).
 var amidFaults = strings.NewReplacer("acceptance.test", domain,
 	`<recv request="BYE"/>`+"\n<send>", `<label id="9"/><recv request="BYE"/><send next="9">`,
 	`<recv response="180"/>`, `<recv response="180" optional="true"/>`,
@@ -167,7 +168,7 @@ func TestACallGeneratorNoticesNothing(t *testing.T) {
 	}
 	// sipp has no transactions: it would end a call whose INVITE is repeated after its 200.
 	callee := b.sipp("answer_uas.xml", calleePort, nil, "-default_behaviors", "all,-abortunexp", "-trace_msg", "-message_file", "messages")
-	calls := b.sipp("answer_uac.xml", callerPort, []string{"sippcaller;sippcallee"}, "-r", "30", "-m", "100000")
+	calls := b.sipp("answer_uac.xml", callerPort, []string{"sippcaller;sippcallee"}, "-r", "30", "-m", "100000", "-trace_msg", "-message_file", "messages")
 	registrations := b.sipp("register.xml", registrarPort, rows, "-r", "5", "-m", "100000")
 	b.each(t, []named{
 		{"a worker process is killed", func() fault { return b.killProcess(0, "worker") }},
@@ -179,6 +180,24 @@ func TestACallGeneratorNoticesNothing(t *testing.T) {
 	b.finish(registrations, "registrations by sipp", true)
 	b.finish(calls, "calls by sipp", true)
 	b.eachOnce(callee)
+	b.ringing(calls)
+}
+
+var ringingResponse = regexp.MustCompile(`(?s)\nSIP/2.0 180 .*?\nCall-ID: (\S+)`)
+
+// ringing wants a 180 for 99 % of the calls. A 180 is not retransmitted (RFC 3261
+// §13.3.1.1), so one that is inside a process when that is killed is lost.
+func (b *bed) ringing(r *sipp) {
+	text, err := os.ReadFile(filepath.Join(r.dir, "messages"))
+	made, _, statsErr := r.figures()
+	rang := map[string]bool{}
+	for _, m := range ringingResponse.FindAllStringSubmatch(string(text), -1) {
+		rang[m[1]] = true
+	}
+	b.Logf("%d of %d calls had a 180", len(rang), made)
+	if err := errors.Join(err, statsErr); err != nil || len(rang)*100 < made*99 {
+		b.Errorf("%d of %d calls had a 180, want 99 %%: %v", len(rang), made, err)
+	}
 }
 
 var received = regexp.MustCompile(`(?s)\n(INVITE|BYE) sip:.*?\nVia: ([^\r]+).*?\nCall-ID: (\S+)`)
