@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +28,8 @@ func TestKeepsTheExportedNamesOfTheAPI(t *testing.T) {
 	})
 }
 
-// exportedNames returns entries like "func New", "method Client.Status" and "field Status.Leader".
+// exportedNames returns entries like "func New", "method Client.Status", "field Status.Leader"
+// and, for the field's JSON name, "json Status.Leader leader".
 func exportedNames(t *testing.T, dir string) map[string]bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
@@ -64,6 +66,9 @@ func exportedNames(t *testing.T, dir string) map[string]bool {
 						for _, member := range members(spec.Type) {
 							add("field", spec.Name.Name, member)
 						}
+						for field, key := range jsonNames(spec.Type) {
+							add("json", spec.Name.Name, field+" "+key)
+						}
 					}
 				}
 			}
@@ -90,6 +95,21 @@ func members(expr ast.Expr) (names []string) {
 		}
 	}
 	return names
+}
+
+// jsonNames returns the names that the tags of a struct type give its fields in JSON.
+func jsonNames(expr ast.Expr) map[string]string {
+	keys := map[string]string{}
+	if s, ok := expr.(*ast.StructType); ok {
+		for _, field := range s.Fields.List {
+			if field.Tag == nil || len(field.Names) == 0 {
+				continue
+			}
+			tag := reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Get("json")
+			keys[field.Names[0].Name], _, _ = strings.Cut(tag, ",")
+		}
+	}
+	return keys
 }
 
 // typeName returns T of *p.T[E].
