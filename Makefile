@@ -6,13 +6,14 @@ PKG      ?= ./...
 FUZZTIME ?= 30s
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
 PREFIX   ?= /usr/local
+override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 FOLDERS  := appliance controller cscf ha media packaging tui
 
 .PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
-	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{ printf "%-18s%s\n", $$1, $$2 }'
+	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{ printf "%-20s%s\n", $$1, $$2 }'
 
 build: have-go ## build bin/bellwether, one static program
 	@test -e bin/bellwether || echo "Building; the first time this takes a minute or so ..."
@@ -20,7 +21,7 @@ build: have-go ## build bin/bellwether, one static program
 
 # Root installs a program that is up to date without building, and so needs no Go.
 # Under sudo the owner of the clone builds, so that root leaves no files in it.
-install: ## install the program under PREFIX (default: /usr/local), staged in DESTDIR if that is set
+install: ## install the program under DESTDIR and PREFIX (/usr/local)
 	@if [ "$$(id -u)" != 0 ]; then $(MAKE) --no-print-directory build; \
 	elif [ -x bin/bellwether ] && [ -z "$$(find $(FOLDERS) go.mod go.sum -newer bin/bellwether -print -quit)" ]; then :; \
 	elif [ "$$SUDO_UID" != "$$(stat -c %u .)" ]; then $(MAKE) --no-print-directory build; \
@@ -31,13 +32,13 @@ install: ## install the program under PREFIX (default: /usr/local), staged in DE
 uninstall: ## remove what make install put there
 	rm -f "$(DESTDIR)$(PREFIX)/bin/bellwether"
 
-deb: have-go ## build the Debian packages in bin, for ARCH (default: amd64 arm64)
+deb: have-go ## build the Debian packages in bin, for ARCH (amd64 arm64)
 	@packaging/deb.sh bin $(or $(ARCH),amd64 arm64)
 
-test-deb: have-go ## try the package on three machines under systemd, from install to purge; needs root
+test-deb: have-go ## try the package on three machines under systemd; needs root
 	@packaging/test.sh
 
-demo: build ## run a cluster of three nodes with calling phones, on this machine
+demo: build ## run three nodes and calling phones on this machine
 	bin/bellwether demo $(DEMO)
 
 # Packages that run clusters of real nodes. Each runs in its own folder,
@@ -51,28 +52,33 @@ LAB := appliance/lab/demo appliance/lab/drill
 REALTIME := appliance/node appliance/node/frontproc appliance/trust/joining controller/consensus controller/front controller/mesh
 # Tests that repeat a scenario for each message, byte or seed. With the race
 # detector they take minutes, so only make soak runs them with it.
-SWEEPS := ^Test(OneMessageIsHarmed|AServerDiesAtAnyMessage|Storms|DamageAnywhereIsFetchedFromThePartner|EveryFlippedByteIsNoticed)$$
-SWEPT  := cscf/cscftest ha
+SWEEP_NAMES := OneMessageIsHarmed|AServerDiesAtAnyMessage|Storms|DamageAnywhereIsFetchedFromThePartner|EveryFlippedByteIsNoticed
+SWEEPS := ^Test($(SWEEP_NAMES))$$
+SWEPT = $(call folders,^func Test($(SWEEP_NAMES))\b)
 # Slow under the race detector, which can find nothing in them: they start no goroutine.
 SEQUENTIAL := appliance/test/repo controller/failover $(addprefix tui/,calls cluster draw export form journal ladder plans policy rehearsal view)
 # Tests of acceptance that take all processors.
 FLOODS := ^TestBadInput|Flood
 # The other packages that have a part under the build tag soak.
-SOAK = packaging/soak $(filter-out $(E2E) $(LAB),$(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*_test.go' 'bellwether/packaging/soak"|^//go:build soak' $(FOLDERS))))))
+SOAK = packaging/soak $(filter-out $(E2E) $(LAB),$(call folders,bellwether/packaging/soak"|^//go:build soak))
 
+# $(call folders,REGEXP) are the folders with a test file that matches.
+folders = $(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*_test.go' '$1' $(FOLDERS)))))
 # $(call packages,FOLDERS) are those of FOLDERS that are in PKG.
 packages = $(filter $(addprefix bellwether/,$1),$(shell $(GO) list $(PKG)))
 # $(call compile,FLAGS PACKAGES) compiles their tests into the build cache.
 compile = $(GO) list -test -export $1 >/dev/null
 # $(call each,FOLDERS,FLAGS) tests them one after the other, and sets failed.
 each = for p in $(call packages,$1); do echo "== $$p"; $(GO) test -C "$${p\#bellwether/}" $2 $(TESTFLAGS) || failed=1; done
+# verdict ends a recipe that sets failed.
+verdict = if [ -z "$$failed" ]; then echo "== make $@ passed"; else echo "== make $@ FAILED; see the lines with FAIL above"; exit 1; fi
 
-test: deps ## install what the tests need, and run those of PKG (default: all) that prove order and outcome
-	@failed=; for t in test-allocations test-sequential test-race test-e2e; do $(MAKE) --no-print-directory $$t || failed=1; done; test -z "$$failed"
+test: deps ## run the tests of PKG (all); installs their tools, needs root
+	@failed=; for t in test-allocations test-sequential test-race test-e2e; do $(MAKE) --no-print-directory $$t || failed=1; done; $(verdict)
 
 # The race detector makes pools allocate, so these tests are not among the others.
-test-allocations: have-go
-	$(GO) test -run Allocat ./controller/front ./cscf/token
+test-allocations: have-packages
+	@set -- $(call packages,$(call folders,^//go:build !race)); test $$# = 0 || $(GO) test -run Allocat $(TESTFLAGS) "$$@"
 
 test-sequential: have-packages
 	@echo "== unit tests without the race detector"; $(MAKE) --no-print-directory -k -j 2 unit-sweeps unit-sequential
@@ -92,10 +98,11 @@ test-race: have-packages ## run the unit tests of PKG with the race detector
 
 # The floods run alone. The other tests mostly wait, so two packages run at a time, the longest first.
 # After sync the nodes do not wait for the disk to write what the compiler left.
-test-e2e: have-packages ## run the end-to-end tests of PKG on one program without the race detector; needs root
-	$(GO) build -o bin/e2e/bellwether ./appliance/cmd/bellwether
-	@echo "== compiling the end-to-end tests"; $(call compile,$(addprefix ./,$(E2E))) && CGO_ENABLED=1 $(call compile,-race $(addprefix ./,$(LAB)))
-	@sync; export E2E_BINARY="$(CURDIR)/bin/e2e/bellwether"; failed=; \
+test-e2e: have-packages ## run the end-to-end tests of PKG; needs root
+	@test -n "$(call packages,$(E2E) $(LAB))" || exit 0; \
+	echo "== compiling the program and the end-to-end tests"; $(GO) build -o bin/e2e/bellwether ./appliance/cmd/bellwether && \
+	$(call compile,$(addprefix ./,$(E2E))) && CGO_ENABLED=1 $(call compile,-race $(addprefix ./,$(LAB))) || exit 1; \
+	sync; export E2E_BINARY="$(CURDIR)/bin/e2e/bellwether"; failed=; \
 	$(call each,$(ACCEPTANCE),-timeout 20m -parallel 1 -run '$(FLOODS)'); \
 	$(MAKE) --no-print-directory -k -j 2 $(addprefix e2e/,$(LONGEST) $(filter-out $(LONGEST),$(E2E) $(LAB))) && test -z "$$failed"
 
@@ -108,22 +115,23 @@ e2e/appliance/test/%:
 e2e/appliance/lab/%:
 	@failed=; export CGO_ENABLED=1; $(call each,appliance/lab/$*,-race -timeout 10m -parallel 2); test -z "$$failed"
 
-soak: deps have-packages ## run what make test leaves out: race-built clusters, random faults, real-time bounds; needs root
+soak: deps have-packages ## run race-built clusters, random faults, time bounds; root
 	CGO_ENABLED=1 $(GO) build -race -o bin/soak/bellwether ./appliance/cmd/bellwether
 	@sync; export CGO_ENABLED=1 E2E_BINARY="$(CURDIR)/bin/soak/bellwether"; failed=; \
 	$(call each,$(SOAK),-tags soak -race -timeout 20m); \
 	$(call each,$(SWEPT),-race -timeout 20m -run '$(SWEEPS)'); \
 	$(call each,$(LAB) $(E2E),-tags soak -race -timeout 60m -parallel 1); \
-	test -z "$$failed"
+	$(verdict)
 
-chaos: have-go ## break a cluster in namespaces for CHAOS (default: 10m), or FAULTS times; needs root
+chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
 
-conformance: have-go ## send the messages of RFC 4475, which are in the folder CORPUS, to the parser and to a cluster
-	@test -d "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }
+conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
+	@test -n "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }
+	@test -f "$(CORPUS)/wsinv.dat" -o -f "$(CORPUS)/rfc4475/wsinv.dat" || { echo "conformance: $(CORPUS) is no folder with the .dat files of RFC 4475; see docs/conformance.md, Torture messages" >&2; exit 1; }
 	CORPUS="$$(realpath "$(CORPUS)")" $(GO) test -tags conformance -count=1 -p 1 -run Corpus ./cscf/sipmsg ./appliance/test/acceptance
 
-lint: have-go ## check formatting, run go vet, and golangci-lint on files added after the first release
+lint: have-go ## run gofmt, go vet, and golangci-lint on new files
 	@unformatted=$$(gofmt -l $(FOLDERS)) || exit 1; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	CGO_ENABLED=1 $(GO) vet -race -tags deb,soak,conformance ./...
@@ -142,11 +150,11 @@ bench: have-go ## run the micro-benchmarks of PKG (default: all)
 
 KAMAILIO = /usr/lib/$(shell uname -m)-linux-gnu/kamailio/modules
 
-bench-peer: build ## compare the CPU of registrations and calls with Kamailio's, under load by sipp (PEER="-only call")
+bench-peer: build ## compare CPU with Kamailio's under sipp (PEER="-only call")
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
 	$(GO) run ./appliance/lab/bench/peer $(PEER)
 
-docs: have-go ## write what is made of docs/: conformance.md, alarms.md, screens.md, the pictures of operations.md
+docs: have-go ## write the generated pages and pictures of docs/
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/test/repo -update
 	$(GO) test -run TestTheHandbookShowsTheScreens -count=1 ./tui/app -update
 	$(GO) test -run TestAnOperatorsFirstHour -count=1 ./appliance/test/acceptance -update
