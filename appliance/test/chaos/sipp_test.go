@@ -166,9 +166,11 @@ func TestACallGeneratorNoticesNothing(t *testing.T) {
 	for _, u := range users[2:] {
 		rows = append(rows, row[u])
 	}
-	// sipp has no transactions: it would end a call whose INVITE is repeated after its 200.
-	callee := b.sipp("answer_uas.xml", calleePort, nil, "-default_behaviors", "all,-abortunexp", "-trace_msg", "-message_file", "messages")
-	calls := b.sipp("answer_uac.xml", callerPort, []string{"sippcaller;sippcallee"}, "-r", "30", "-m", "100000", "-trace_msg", "-message_file", "messages")
+	// sipp has no transactions: it would end a call in which the INVITE, or a response
+	// to it, is retransmitted after the 200. Its messages are judged afterwards.
+	absorb := []string{"-default_behaviors", "all,-abortunexp", "-trace_msg", "-message_file", "messages"}
+	callee := b.sipp("answer_uas.xml", calleePort, nil, absorb...)
+	calls := b.sipp("answer_uac.xml", callerPort, []string{"sippcaller;sippcallee"}, append(absorb, "-r", "30", "-m", "100000")...)
 	registrations := b.sipp("register.xml", registrarPort, rows, "-r", "5", "-m", "100000")
 	b.each(t, []named{
 		{"a worker process is killed", func() fault { return b.killProcess(0, "worker") }},
@@ -181,6 +183,17 @@ func TestACallGeneratorNoticesNothing(t *testing.T) {
 	b.finish(calls, "calls by sipp", true)
 	b.eachOnce(callee)
 	b.ringing(calls)
+	b.noFailureResponse(calls)
+}
+
+var failureResponse = regexp.MustCompile(`(?s)\nSIP/2.0 [3-6].*?\r\n\r\n`)
+
+// noFailureResponse wants no response of 300 or more among the messages of sipp.
+func (b *bed) noFailureResponse(r *sipp) {
+	text, err := os.ReadFile(filepath.Join(r.dir, "messages"))
+	if found := failureResponse.Find(text); err != nil || found != nil {
+		b.Errorf("a failure response, or %v:%s", err, found)
+	}
 }
 
 var ringingResponse = regexp.MustCompile(`(?s)\nSIP/2.0 180 .*?\nCall-ID: (\S+)`)
