@@ -184,12 +184,13 @@ type Call struct {
 	PCSCF   state.GroupID // of the phone, or of the last one that responded to a fork; 0: not known
 }
 
-// Refuser is a role that remembers why it refused a subscriber's registration.
+// Refuser is a role that remembers why it refused a subscriber's request; see
+// [Refusals].
 type Refuser interface {
 	Refused(impi string) Refusal
 }
 
-// Refusal is the last refused registration of a subscriber; zero if there is none.
+// Refusal is the last refused request of a subscriber; zero if there is none.
 type Refusal struct {
 	At  time.Time
 	Why string // for an operator

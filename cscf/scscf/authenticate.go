@@ -181,7 +181,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 		// §5.1.1.5.3); another one would fare no better.
 		if p.known && p.answer.Sent != nil {
 			c.log.Info("a SIM refuses challenges: K, OPc or the SIM is another one's", "user", p.answer.IMPI)
-			c.refusals.put(p.answer.IMPI, Refusal{At: time.Now(), Why: "its SIM refuses challenges: K, OPc or the SIM is another one's"})
+			c.refusals.Put(p.answer.IMPI, Refusal{At: time.Now(), Why: "its SIM refuses challenges: K, OPc or the SIM is another one's"})
 		}
 		r.ReplyStateless(403, "", nil)
 		return
@@ -190,7 +190,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 	switch {
 	case v == digest.Right:
 		c.attempts.forget(wrongAnswer, p.impu)
-		c.refusals.put(p.answer.IMPI, Refusal{})
+		c.refusals.Put(p.answer.IMPI, Refusal{})
 		then(p.answer.IMPI)
 	case resynced:
 		c.again(r, p, resync, p.impu, false)
@@ -200,7 +200,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 		c.rejected.Add(1)
 		if now := time.Now(); p.known {
 			why := p.wrong(cred)
-			c.refusals.put(p.answer.IMPI, Refusal{At: now, Why: why})
+			c.refusals.Put(p.answer.IMPI, Refusal{At: now, Why: why})
 			if c.tells(now) {
 				c.log.Info("a phone answers a challenge wrongly: "+why, "user", p.answer.IMPI, "identity", p.impu, "algorithm", string(cred.Algorithm))
 			}

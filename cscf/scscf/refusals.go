@@ -2,8 +2,6 @@ package scscf
 
 import (
 	"fmt"
-	"hash/maphash"
-	"sync"
 
 	"bellwether/cscf/digest"
 	"bellwether/cscf/role"
@@ -12,44 +10,9 @@ import (
 // Refusal says why a phone of a subscriber was not let in.
 type Refusal = role.Refusal
 
-const refusalEntries = 1024
-
-// refusals keeps the last refusal of a subscriber's phones, in bounded memory:
-// subscribers who fall to the same entry displace each other.
-type refusals struct {
-	seed maphash.Seed
-
-	mu      sync.Mutex
-	entries [refusalEntries]struct {
-		impi string
-		last Refusal
-	}
-}
-
-func newRefusals() *refusals { return &refusals{seed: maphash.MakeSeed()} }
-
-// put keeps a refusal; the zero one forgets what there was.
-func (r *refusals) put(impi string, last Refusal) {
-	e := &r.entries[maphash.String(r.seed, impi)%refusalEntries]
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if e.impi == impi || last.Why != "" {
-		e.impi, e.last = impi, last
-	}
-}
-
 // Refused says why a phone of a subscriber was refused last, if none was let in
 // since; Why is empty where that is not known.
-func (c *CSCF) Refused(impi string) Refusal {
-	r := c.refusals
-	e := &r.entries[maphash.String(r.seed, impi)%refusalEntries]
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if e.impi != impi {
-		return Refusal{}
-	}
-	return e.last
-}
+func (c *CSCF) Refused(impi string) Refusal { return c.refusals.Refused(impi) }
 
 // wrong says what is wrong with credentials that a subscriber's phone sent.
 func (p proof) wrong(cred digest.Credentials) string {

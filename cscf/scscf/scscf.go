@@ -130,7 +130,7 @@ type CSCF struct {
 	users    *registrar
 	dialogs  *dialogs
 	attempts *attempts
-	refusals *refusals
+	refusals role.Refusals
 	orig     string // token of our Service-Route
 	dialog   string // of our Record-Route
 
@@ -156,7 +156,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c.assigned = assignment.New(state.SCSCF, cfg.Group, core, c.log)
 	c.users = newRegistrar(c)
 	c.dialogs = newDialogs(c)
-	c.attempts, c.refusals = newAttempts(), newRefusals()
+	c.attempts = newAttempts()
 	return c
 }
 
