@@ -158,12 +158,12 @@ func (o *outgoing) dial(ctx context.Context, uri sip.Uri, opts CallOptions, r *R
 		defer timer.Stop()
 		giveUp = timer.C
 	}
-	var auth authorization
+	auth := challenged{p: p}
 	offer := o.audio.desc.offer()
 	for seq := uint32(1); ; seq++ {
 		invite := p.newRequest(sip.INVITE, uri, uri, o.callID, o.tag, seq)
 		p.initial(invite)
-		auth.apply(invite, p.password())
+		auth.apply(invite)
 		invite.AppendHeader(sip.NewHeader("Contact", p.contact()))
 		invite.AppendHeader(sip.NewHeader("Allow", allow))
 		invite.AppendHeader(sip.NewHeader("Supported", "100rel"))
@@ -177,7 +177,7 @@ func (o *outgoing) dial(ctx context.Context, uri sip.Uri, opts CallOptions, r *R
 		if err != nil {
 			return nil, err
 		}
-		if auth.again(res, p.password()) {
+		if auth.retry(ctx, res) {
 			continue
 		}
 		r.Status, r.Reason = res.StatusCode, res.Reason
@@ -295,7 +295,7 @@ func (o *outgoing) progress(res *sip.Response) {
 	}
 	b.rseq = uint32(n)
 	rack := fmt.Sprintf("%d %d INVITE", n, o.invite.CSeq().SeqNo)
-	o.p.deliver(b.dialog.request(sip.PRACK, sip.NewHeader("RAck", rack)), flow{o.p.ep, b.dialog.hop()})
+	b.dialog.deliver(b.dialog.request(sip.PRACK, sip.NewHeader("RAck", rack)))
 }
 
 // repeated is called by the reader for each further 2xx: a repetition, whose
@@ -312,9 +312,8 @@ func (o *outgoing) repeated(res *sip.Response) {
 		_ = to.WriteMsg(ack)
 	default:
 		d := o.p.dialOut(o.invite, res)
-		f := flow{o.p.ep, d.hop()}
-		_ = f.WriteMsg(d.numbered(sip.ACK, o.invite.CSeq().SeqNo))
-		o.p.deliver(d.request(sip.BYE), f)
+		_ = flow{o.p.ep, d.hop()}.WriteMsg(d.ack(o.invite))
+		d.deliver(d.request(sip.BYE))
 	}
 }
 
@@ -323,9 +322,9 @@ func (o *outgoing) talk(ctx context.Context, res *sip.Response, opts CallOptions
 	p := o.p
 	d := p.dialOut(o.invite, res)
 	if b := o.early[d.remoteTag]; b != nil {
-		d.seq.Store(b.dialog.seq.Load()) // of the PRACKs
+		d.seq = b.dialog.seq // of the PRACKs, one of which may yet be challenged
 	}
-	ack := d.numbered(sip.ACK, o.invite.CSeq().SeqNo)
+	ack := d.ack(o.invite)
 	to := flow{p.ep, d.hop()}
 	if err := to.WriteMsg(ack); err != nil {
 		return fmt.Errorf("ACK to %v: %w", to.to, err)
@@ -370,7 +369,7 @@ func (o *outgoing) talk(ctx context.Context, res *sip.Response, opts CallOptions
 
 // update sends an UPDATE without a new offer (RFC 3311).
 func (o *outgoing) update(ctx context.Context, d *dialog) error {
-	res, err := o.p.ep.exchange(ctx, d.request(sip.UPDATE, sip.NewHeader("Contact", o.p.contact())), d.hop())
+	res, err := d.exchange(ctx, d.request(sip.UPDATE, sip.NewHeader("Contact", o.p.contact())))
 	if err != nil {
 		return err
 	}
@@ -394,7 +393,7 @@ func (c *call) bye(ctx context.Context, d *dialog) error {
 		within, cancel = context.WithTimeout(p.ctx, lastWord)
 		defer cancel()
 	}
-	res, err := p.ep.exchange(within, req, d.hop())
+	res, err := d.exchange(within, req)
 	if err != nil {
 		return err
 	}

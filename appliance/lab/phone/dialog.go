@@ -23,12 +23,12 @@ type dialog struct {
 	remoteTag string
 	target    sip.Uri
 	routes    []string // in the order in which they are sent
-	seq       atomic.Uint32
+	seq       *atomic.Uint32
 }
 
 // dialOut makes the dialog of a response to invite (RFC 3261 §12.1.2).
 func (p *Phone) dialOut(invite *sip.Request, res *sip.Response) *dialog {
-	d := &dialog{p: p, callID: string(*invite.CallID()), local: *invite.From(), remote: *res.To()}
+	d := &dialog{p: p, callID: string(*invite.CallID()), local: *invite.From(), remote: *res.To(), seq: new(atomic.Uint32)}
 	d.remoteTag, _ = res.To().Params.Get("tag")
 	d.routes = elements(res, "Record-Route", 64)
 	slices.Reverse(d.routes)
@@ -39,7 +39,7 @@ func (p *Phone) dialOut(invite *sip.Request, res *sip.Response) *dialog {
 
 // dialIn makes the dialog of a request, with the phone's tag (RFC 3261 §12.1.1).
 func (p *Phone) dialIn(invite *sip.Request, tag string) *dialog {
-	d := &dialog{p: p, callID: string(*invite.CallID())}
+	d := &dialog{p: p, callID: string(*invite.CallID()), seq: new(atomic.Uint32)}
 	d.local = invite.To().AsFrom()
 	d.local.Params.Add("tag", tag)
 	d.remote = invite.From().AsTo()

@@ -6,6 +6,7 @@
 // 24.229 without IPsec, so it has no use for the keys CK and IK: Route from its
 // P-CSCF and Service-Route, P-Preferred-Identity, in-dialog requests by
 // Record-Route, reliable provisional responses (RFC 3262), UPDATE (RFC 3311).
+// It answers a challenge to any request, in a dialog or not (RFC 3261 §22.3).
 // Messages are parsed and written, and transactions run, by sipgo;
 // the sockets, the matching of messages to transactions, CANCEL and dialogs are
 // this package's. It has one socket for SIP, one for each call's audio, one

@@ -342,19 +342,19 @@ func (p *Phone) Message(ctx context.Context, target, text string) (status int, e
 	if err := p.ep.wire.online(ctx); err != nil {
 		return 0, fmt.Errorf("message to %q: %w", target, err)
 	}
-	var auth authorization
+	auth := challenged{p: p}
 	callID, tag := newCallID(p), sip.GenerateTagN(10)
 	for cseq := uint32(1); ; cseq++ {
 		req := p.newRequest(sip.MESSAGE, uri, uri, callID, tag, cseq)
 		p.initial(req)
-		auth.apply(req, p.password())
+		auth.apply(req)
 		req.AppendHeader(sip.NewHeader("Content-Type", "text/plain;charset=UTF-8"))
 		req.SetBody([]byte(text))
 		res, err := p.ep.exchange(ctx, req, p.cfg.Proxy)
 		if err != nil {
 			return 0, err
 		}
-		if !auth.again(res, p.password()) {
+		if !auth.retry(ctx, res) {
 			return res.StatusCode, nil
 		}
 	}

@@ -77,7 +77,7 @@ func (t *Talk) change(ctx context.Context, direction string) error {
 	req := t.dialog.request(sip.INVITE, sip.NewHeader("Contact", p.contact()), sip.NewHeader("Allow", allow),
 		sip.NewHeader("Supported", "100rel"), sip.NewHeader("Content-Type", "application/sdp"))
 	req.SetBody(body)
-	res, err := t.reinvite(ctx, req)
+	res, err := t.dialog.authenticated(ctx, req, t.reinvite)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (t *Talk) reinvite(ctx context.Context, req *sip.Request) (*sip.Response, e
 	if err := p.ep.online(ctx); err != nil {
 		return nil, fmt.Errorf("re-INVITE to %v: %w", f.to, err)
 	}
-	ack := t.dialog.numbered(sip.ACK, req.CSeq().SeqNo)
+	ack := t.dialog.ack(req)
 	tx, err := p.ep.start(req, f.to)
 	if err != nil {
 		return nil, err
