@@ -48,7 +48,7 @@ func (s NewSubscriber) Check() error {
 			return Errorf(Invalid, "every identity in the registration set of %s is barred", id.URI).Advise("leave one of them unbarred")
 		}
 	}
-	if s.HA1 == (Credentials{}) && s.AKA == nil && !s.Keep {
+	if !s.HasPassword() && s.AKA == nil && !s.Keep {
 		return Errorf(Invalid, "%s has no secret", s.IMPI).Advise("give a password, its HA1, or K and OPc of a USIM")
 	}
 	if s.AKA != nil {
@@ -56,7 +56,10 @@ func (s NewSubscriber) Check() error {
 			return err
 		}
 	}
-	return s.HA1.check(s.IMPI)
+	if err := s.HA1.check(s.IMPI); err != nil {
+		return err
+	}
+	return s.ShortHA1.check(ShortName(s.IMPI))
 }
 
 func (id Identity) check() error {

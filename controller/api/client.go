@@ -106,6 +106,10 @@ func (c *Client) Subscriber(ctx context.Context, name string) (Subscriber, error
 
 // AddSubscriber stores a subscriber. Without replace, one of the same IMPI is a Conflict.
 func (c *Client) AddSubscriber(ctx context.Context, s NewSubscriber, replace bool) error {
+	reveal, err := c.revealer(ctx, s)
+	if err != nil {
+		return err
+	}
 	body, err := json.Marshal(reveal(s))
 	if err != nil {
 		return fmt.Errorf("encode subscriber: %w", err)
@@ -121,8 +125,9 @@ func (c *Client) AddSubscriber(ctx context.Context, s NewSubscriber, replace boo
 // revealed is a NewSubscriber as it is sent: its secrets are not hidden.
 type revealed struct {
 	NewSubscriber
-	HA1 secrets `json:"ha1"`
-	AKA *keys   `json:"aka,omitempty"`
+	HA1      secrets `json:"ha1"`
+	ShortHA1 secrets `json:"short_ha1,omitzero"`
+	AKA      *keys   `json:"aka,omitempty"`
 }
 
 // secrets are Credentials, and keys AKA, without the methods that hide them.
@@ -131,7 +136,9 @@ type (
 	keys    AKA
 )
 
-func reveal(s NewSubscriber) revealed { return revealed{s, secrets(s.HA1), (*keys)(s.AKA)} }
+func reveal(s NewSubscriber) revealed {
+	return revealed{s, secrets(s.HA1), secrets(s.ShortHA1), (*keys)(s.AKA)}
+}
 
 // RemoveSubscriber deletes a subscriber.
 func (c *Client) RemoveSubscriber(ctx context.Context, impi string) error {
@@ -159,6 +166,10 @@ func (c *Client) RemoveSubscribers(ctx context.Context, impis []string) error {
 // ImportSubscribers stores all of them or, if one is refused, none.
 // Those whose IMPI exists are replaced.
 func (c *Client) ImportSubscribers(ctx context.Context, all []NewSubscriber) (ImportResult, error) {
+	reveal, err := c.revealer(ctx, all...)
+	if err != nil {
+		return ImportResult{}, err
+	}
 	body, w := io.Pipe()
 	go func() {
 		enc := json.NewEncoder(w)

@@ -211,8 +211,10 @@ type NewSubscriber struct {
 	IMPI       string      `json:"impi"`
 	Realm      string      `json:"realm"`
 	Identities []Identity  `json:"identities"`
-	HA1        Credentials `json:"ha1"`           // zero: no password
+	HA1        Credentials `json:"ha1"`           // for the IMPI as digest user name; zero: none
 	AKA        *AKA        `json:"aka,omitempty"` // nil: no USIM
+	// ShortHA1 is for the ShortName of the IMPI as digest user name; zero: none.
+	ShortHA1 Credentials `json:"short_ha1,omitzero"`
 	// Keep says that secrets which are not given stay as they are stored; a
 	// subscriber of this IMPI is replaced and has to exist, with the same realm
 	// where a password stays. AddSubscriber alone takes it.
@@ -224,7 +226,7 @@ type NewSubscriber struct {
 	Line int `json:"line,omitempty"`
 }
 
-// Credentials are the digest secrets of a subscriber, H(IMPI:realm:password)
+// Credentials are the digest secrets of a subscriber, H(user name:realm:password)
 // in lower-case hex (RFC 7616 §3.4.2). At least one is set, or AKA is. Printing,
 // logging and JSON hide them; only the client sends them, with ImportSubscribers
 // and AddSubscriber.
@@ -327,6 +329,7 @@ type Version struct {
 	Version string `json:"version"`
 	Go      string `json:"go"`
 	Node    string `json:"node,omitempty"`
+	Schema  int    `json:"schema,omitempty"` // the latest of the cluster state that the node knows; 0: before 3
 }
 
 // Event is one line of the watch: what Type names is set, the others are not.

@@ -53,6 +53,13 @@ func (a Algorithms) Credentials(impi, realm, password string) api.Credentials {
 	return c
 }
 
+// SetPassword gives s the hashes of a password for both digest user names: its IMPI,
+// and its IMPI without "@domain". IMPI and Realm of s must be set.
+func (a Algorithms) SetPassword(s *api.NewSubscriber, password string) {
+	s.HA1 = a.Credentials(s.IMPI, s.Realm, password)
+	s.ShortHA1 = a.Credentials(api.ShortName(s.IMPI), s.Realm, password)
+}
+
 // RealmOf is the realm of an IMPI, user@realm.
 func RealmOf(impi string) string {
 	_, realm, _ := strings.Cut(impi, "@")

@@ -298,10 +298,10 @@ func (s *Source) store(sub api.NewSubscriber) {
 	}
 	s.changes++
 	kept := api.Subscriber{IMPI: sub.IMPI, Realm: sub.Realm, Identities: sub.Identities, Revision: strconv.Itoa(s.changes)}
-	if sub.HA1.MD5 != "" {
+	if sub.HA1.MD5 != "" || sub.ShortHA1.MD5 != "" {
 		kept.Algorithms = append(kept.Algorithms, "MD5")
 	}
-	if sub.HA1.SHA256 != "" {
+	if sub.HA1.SHA256 != "" || sub.ShortHA1.SHA256 != "" {
 		kept.Algorithms = append(kept.Algorithms, "SHA-256")
 	}
 	if sub.AKA != nil {

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"strings"
+)
+
+// ShortNameSchema is the first schema of the cluster state that stores
+// NewSubscriber.ShortHA1.
+const ShortNameSchema = 3
+
+// ShortName returns the IMPI without "@domain": the digest user name of a phone
+// that was given only user, password and server.
+func ShortName(impi string) string {
+	user, _, _ := strings.Cut(impi, "@")
+	return user
+}
+
+// HasPassword reports whether s has an HA1 for either digest user name.
+func (s NewSubscriber) HasPassword() bool {
+	return s.HA1 != (Credentials{}) || s.ShortHA1 != (Credentials{})
+}
+
+// WithoutShortHA1 returns s as a schema before ShortNameSchema can store it. An
+// algorithm that has only a short hash keeps that hash, in HA1.
+func (s NewSubscriber) WithoutShortHA1() NewSubscriber {
+	if s.HA1.MD5 == "" {
+		s.HA1.MD5 = s.ShortHA1.MD5
+	}
+	if s.HA1.SHA256 == "" {
+		s.HA1.SHA256 = s.ShortHA1.SHA256
+	}
+	s.ShortHA1 = Credentials{}
+	return s
+}
+
+// revealer returns the function that gives subscribers their wire form. A node of
+// an earlier schema refuses a request with the field short_ha1, so it gets none.
+func (c *Client) revealer(ctx context.Context, all ...NewSubscriber) (func(NewSubscriber) revealed, error) {
+	if !slices.ContainsFunc(all, func(s NewSubscriber) bool { return s.ShortHA1 != (Credentials{}) }) {
+		return reveal, nil
+	}
+	v, err := c.Version(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if v.Schema >= ShortNameSchema {
+		return reveal, nil
+	}
+	return func(s NewSubscriber) revealed { return reveal(s.WithoutShortHA1()) }, nil
+}
