@@ -40,13 +40,14 @@ func NewEmbedded(c Config) *Embedded {
 }
 
 // owner finds the subscriber of a public identity and checks that it is the
-// one of the private identity, if that is given. The secrets are left out.
+// one of the private identity or its short name, if that is given. The secrets are
+// left out.
 func owner(s *state.State, impi, impu string) (state.Subscriber, state.Identity, error) {
 	sub, ok := s.SubscriptionByIdentity(impu)
 	if !ok {
 		return sub, state.Identity{}, ErrUserUnknown
 	}
-	if impi != "" && impi != sub.IMPI {
+	if impi != "" && !names(impi, sub.IMPI) {
 		return sub, state.Identity{}, ErrIdentitiesDontMatch
 	}
 	for _, id := range sub.Identities {

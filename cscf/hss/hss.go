@@ -102,6 +102,8 @@ type MultimediaAuthAnswer struct {
 	IMPI  string
 	Realm string
 	HA1   state.HA1
+	// ShortHA1 is for the IMPI without "@domain" as user name. Secret chooses between the two.
+	ShortHA1 state.HA1
 
 	Vector   *aka.Vector // for a new challenge; nil: the user has no SIM
 	Sent     *Sent       // nil: the question had none, or it is no challenge of this user

@@ -1,16 +1,11 @@
 package scscf
 
 import (
-	"crypto/hmac"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"strings"
 	"time"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/aka"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
@@ -37,13 +32,13 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 	}
 	q.Sent, q.AUTS = sent(creds, c.cfg.Domain)
 	c.ask(r, q, func(a hss.MultimediaAuthAnswer, err error) {
-		known := err == nil && (len(a.HA1) > 0 || a.Vector != nil) // a user without a secret is as good as none
+		known := err == nil && (len(a.HA1)+len(a.ShortHA1) > 0 || a.Vector != nil) // a user without a secret is as good as none
 		switch {
 		case known && c.cfg.WithoutChallenge:
 			then(a.IMPI)
 			return
 		case errors.Is(err, hss.ErrUserUnknown), err == nil && !known:
-			a = c.stranger(impu)
+			a = hss.Stranger(c.core.State(), c.cfg.Domain, impu)
 		case err != nil:
 			c.log.Warn("fetch the means to authenticate", "err", err)
 			r.Reply(504, "", nil)
@@ -109,31 +104,6 @@ func sent(creds []digest.Credentials, name string) (ch *hss.Challenge, auts *[ak
 	return ch, auts
 }
 
-// stranger is the answer of an HSS for somebody who is no subscriber. What
-// would be asked of them is drawn from what is asked of subscribers, by a keyed
-// hash of the identity, so that it stays the same and tells nothing.
-func (c *CSCF) stranger(impu string) hss.MultimediaAuthAnswer {
-	st := c.core.State()
-	mac := hmac.New(sha256.New, st.Secret())
-	mac.Write([]byte("schemes of a stranger "))
-	mac.Write([]byte(impu))
-	set := st.SchemesAt(binary.BigEndian.Uint64(mac.Sum(nil)))
-	a := hss.MultimediaAuthAnswer{Realm: c.cfg.Domain, HA1: state.HA1{}}
-	for alg, scheme := range map[digest.Algorithm]state.Schemes{digest.MD5: state.DigestMD5, digest.SHA256: state.DigestSHA256} {
-		if set&scheme != 0 {
-			a.HA1[string(alg)] = "unknown"
-		}
-	}
-	if set&state.AKAv1 != 0 {
-		a.Vector = new(aka.Vector)
-		for _, b := range [][]byte{a.Vector.RAND[:], a.Vector.AUTN[:], a.Vector.CK[:], a.Vector.IK[:]} {
-			rand.Read(b)
-		}
-		a.Vector.AUTN[6], a.Vector.AUTN[7] = 0x80, 0x00 // the AMF is not encrypted; this is the usual one
-	}
-	return a
-}
-
 // proof is what there is to judge a REGISTER by.
 type proof struct {
 	impu   string
@@ -153,7 +123,7 @@ func (p proof) chosen() int {
 		if first < 0 {
 			first = i
 		}
-		if p.answer.HA1[string(cred.Algorithm)] != "" || cred.Algorithm == digest.AKAv1MD5 && p.answer.Vector != nil {
+		if p.answer.Offers(string(cred.Algorithm)) || cred.Algorithm == digest.AKAv1MD5 && p.answer.Vector != nil {
 			return i
 		}
 	}
@@ -213,7 +183,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 func (c *CSCF) check(method string, p proof, cred digest.Credentials) (v digest.Verdict, resynced bool) {
 	now := time.Now()
 	a := p.answer
-	if !p.known || cred.Username != a.IMPI { // as much work as for others
+	if !p.known || !a.Accepts(cred.Username) { // as much work as for others
 		return c.cfg.Digest.Check(cred, method, "", new(digest.Uses), now), false
 	}
 	if cred.Algorithm == digest.AKAv1MD5 {
@@ -232,7 +202,7 @@ func (c *CSCF) check(method string, p proof, cred digest.Credentials) (v digest.
 		}), false
 	}
 	return c.users.check(a.IMPI, func(uses *digest.Uses) digest.Verdict {
-		return c.cfg.Digest.Check(cred, method, a.HA1[string(cred.Algorithm)], uses, now)
+		return c.cfg.Digest.Check(cred, method, a.Secret(cred.Username, string(cred.Algorithm)), uses, now)
 	}), false
 }
 
@@ -266,7 +236,7 @@ func (c *CSCF) again(r *transaction.Request, p proof, why attempt, of string, st
 // secret for: SHA-256 before MD5 (RFC 8760 §2.4), and AKA first where the
 // phone named it or there is nothing else, otherwise last.
 func (c *CSCF) challenge(r *transaction.Request, p proof, stale bool) {
-	has := func(alg digest.Algorithm) bool { return p.answer.HA1[string(alg)] != "" }
+	has := func(alg digest.Algorithm) bool { return p.answer.Offers(string(alg)) }
 	values := c.cfg.Digest.Challenges(p.answer.Realm, has, stale, time.Now())
 	if v := p.answer.Vector; v != nil {
 		sim := digest.AKAChallenge(p.answer.Realm, v.RAND, v.AUTN, v.CK, v.IK, stale)
