@@ -13,7 +13,8 @@
 // goroutine while it is idle, and two more per call. Over TCP it has one
 // connection to the P-CSCF for requests both ways, kept alive by CRLF (RFC 5626
 // §4.4.1), and another goroutine for that; it connects from the address in its
-// Contact and does not listen.
+// Contact and does not listen. With Config.Ordinary it is a desk phone behind a NAT
+// instead of a UE.
 //
 // It does not do: TLS, session timers, strict routing, DNS, more than one audio
 // stream, or NAT traversal. It is no load generator: each phone keeps real

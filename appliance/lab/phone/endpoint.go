@@ -391,7 +391,7 @@ func (e *endpoint) exchange(ctx context.Context, req *sip.Request, to netip.Addr
 
 // via is the header of a new transaction.
 func (e *endpoint) via() *sip.ViaHeader {
-	local := e.wire.local()
+	local := e.wire.sentBy()
 	return &sip.ViaHeader{
 		ProtocolName: "SIP", ProtocolVersion: "2.0", Transport: e.wire.transport(),
 		Host: local.Addr().String(), Port: int(local.Port()),

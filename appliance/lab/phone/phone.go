@@ -70,6 +70,12 @@ type Config struct {
 
 	Transport sipmsg.Transport // to the P-CSCF: UDP or TCP; 0 is UDP
 
+	// Ordinary makes it a desk phone behind a NAT that was given only user, password
+	// and server. Its Via and Contact do not name its source address, an empty IMPI
+	// means the user part of AOR, it sends no header of IMS, and over TCP, too, it
+	// follows the route set of a dialog.
+	Ordinary bool
+
 	ToneHz int                    // the tone played in calls, 1 to 3999; 0 is silence
 	Quiet  bool                   // no packets are sent in calls, though they are offered
 	Mode   Mode                   // what to do with calls
@@ -167,6 +173,9 @@ func New(cfg Config) (*Phone, error) {
 	}
 	if p.cfg.IMPI == "" {
 		p.cfg.IMPI = strings.TrimPrefix(cfg.AOR, "sip:")
+		if cfg.Ordinary {
+			p.cfg.IMPI = p.from.User
+		}
 	}
 	if p.cfg.Expires <= 0 {
 		p.cfg.Expires = 600 * time.Second
@@ -187,6 +196,9 @@ func New(cfg Config) (*Phone, error) {
 	wire, err := p.open()
 	if err != nil {
 		return nil, fmt.Errorf("new phone %s: %w", cfg.AOR, err)
+	}
+	if cfg.Ordinary {
+		wire = ordinary(wire)
 	}
 	p.ctx, p.stop = context.WithCancelCause(context.Background())
 	p.reg.init()
@@ -213,7 +225,7 @@ func (p *Phone) open() (wire, error) {
 
 // contact is where the phone is reached, as "<sip:alice@192.0.2.1:5070>".
 func (p *Phone) contact() string {
-	return "<sip:" + p.from.User + "@" + p.Addr().String() + transportParam(p.cfg.Transport) + ">"
+	return "<sip:" + p.from.User + "@" + p.ep.wire.sentBy().String() + transportParam(p.cfg.Transport) + ">"
 }
 
 // transportParam is what a URI needs to be reached by a transport; UDP is what
@@ -245,7 +257,7 @@ func (p *Phone) Addr() netip.AddrPort { return p.ep.wire.local() }
 // works; the phone makes another one at once and registers again over it. Over
 // UDP it does nothing.
 func (p *Phone) Reconnect() {
-	if s, ok := p.ep.wire.(*stream); ok {
+	if s, ok := p.ep.wire.(interface{ renew() }); ok {
 		s.renew()
 	}
 }
@@ -319,6 +331,9 @@ func (p *Phone) newRequest(method sip.RequestMethod, uri, to sip.Uri, callID, fr
 // initial adds what a UE adds to an initial request (TS 24.229 §5.1.2A.1.1):
 // its route through its own P-CSCF and S-CSCF, and who it prefers to be.
 func (p *Phone) initial(req *sip.Request) {
+	if p.cfg.Ordinary {
+		return
+	}
 	req.AppendHeader(sip.NewHeader("Route", "<sip:"+p.cfg.Proxy.String()+transportParam(p.cfg.Transport)+";lr>"))
 	for _, r := range p.reg.serviceRoute() {
 		req.AppendHeader(sip.NewHeader("Route", r))

@@ -185,7 +185,7 @@ func (p *Phone) exchangeRegister(ctx context.Context, expires time.Duration) (ti
 		r.cseq++
 		req := p.registerRequest(expires)
 		r.auth.apply(req, cred)
-		if req.GetHeader("Authorization") == nil {
+		if req.GetHeader("Authorization") == nil && !p.cfg.Ordinary {
 			// Names the user in the first request (TS 24.229 §5.1.1.2.3).
 			value := fmt.Sprintf(`Digest username=%s, realm=%s, uri="sip:%s", nonce="", response=""`,
 				sipmsg.Quote(p.cfg.IMPI), sipmsg.Quote(p.cfg.Domain), p.cfg.Domain)

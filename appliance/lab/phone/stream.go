@@ -122,6 +122,8 @@ func (s *stream) local() netip.AddrPort {
 	return s.addr
 }
 
+func (s *stream) sentBy() netip.AddrPort { return s.local() }
+
 func (s *stream) close() { s.stop() }
 
 // renew drops the connection, which read replaces.

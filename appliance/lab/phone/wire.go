@@ -22,6 +22,8 @@ type wire interface {
 	transport() string
 	// local is where the phone is reached.
 	local() netip.AddrPort
+	// sentBy is the address that the phone writes into Via and Contact.
+	sentBy() netip.AddrPort
 	// online returns when messages can be sent, or as soon as ctx ends.
 	online(ctx context.Context) error
 	// send sends one message, which it does not keep. A wire that has one peer
@@ -43,6 +45,7 @@ type datagrams struct {
 
 func (d *datagrams) transport() string            { return "UDP" }
 func (d *datagrams) local() netip.AddrPort        { return d.addr }
+func (d *datagrams) sentBy() netip.AddrPort       { return d.addr }
 func (d *datagrams) online(context.Context) error { return nil }
 func (d *datagrams) close()                       { d.conn.Close() } // read's only way out; nothing to do about an error
 
