@@ -21,6 +21,10 @@ func (c *Controller) answerRejoin(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, differs(c.cfg.Node, c.members, foundingMsg{Node: node, Members: req.Members}).Text, http.StatusConflict)
 		return
 	}
+	if err := c.checkRejoin(r.Context(), node); err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
 	answer(w, struct{}{}, c.readmit(r.Context(), node))
 }
 

@@ -16,10 +16,10 @@ import (
 //
 // The proposer checks, not the leader, because the leader may be the older one.
 // Only a program that knows a command can encode it, so every proposer of a new
-// command has the gate. Versions are queried for each such command and never
-// cached or stored: a member may have been downgraded since it last answered.
-// A downgrade after the check is refused by claim, which finds the later schema
-// in the data directory.
+// command has the gate. Versions are queried for each command that is later
+// than the cluster's schema (state.State.Schema), which the first such command
+// raises. A downgrade after that is refused by claim, which finds the later
+// schema in the data directory, and with an empty directory by checkRejoin.
 const (
 	versionPath    = "/v1/state-version"
 	versionTimeout = time.Second
@@ -44,7 +44,7 @@ func (c *Controller) checkVersion(ctx context.Context, cmd *state.Command) (*sta
 	if c.cfg.since != nil {
 		need = c.cfg.since(*cmd)
 	}
-	if need <= state.MinVersion {
+	if need <= c.State().Schema() {
 		return nil, nil
 	}
 	ctx, cancel := c.bound(ctx)

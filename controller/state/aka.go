@@ -129,10 +129,10 @@ const (
 // Schemes are those that the subscriber has secrets for.
 func (s Subscriber) Schemes() Schemes {
 	var out Schemes
-	if s.HA1["MD5"] != "" {
+	if s.HA1["MD5"] != "" || s.ShortHA1["MD5"] != "" {
 		out |= DigestMD5
 	}
-	if s.HA1["SHA-256"] != "" {
+	if s.HA1["SHA-256"] != "" || s.ShortHA1["SHA-256"] != "" {
 		out |= DigestSHA256
 	}
 	if s.AKA != nil {

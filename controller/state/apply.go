@@ -122,6 +122,7 @@ func (c *change) once(cmd *Command) Result {
 
 // run carries out a valid command.
 func (c *change) run(cmd *Command) Result {
+	c.s.raiseSchema(cmd.Since()) // all that RaiseSchema does
 	var r Result
 	switch {
 	case cmd.Init != nil:

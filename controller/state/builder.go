@@ -83,6 +83,7 @@ func (b *builder) head(h *head) error {
 		}
 	}
 	s := &b.c.s
+	s.raiseSchema(h.Version)
 	s.index, s.trace, s.clusterID, s.name, s.secret, s.lastGroup = h.Index, h.Trace, h.ClusterID, h.Name, h.Secret, h.LastGroup
 	return nil
 }
@@ -139,6 +140,9 @@ func (b *builder) audit(e AuditEntry) error {
 func (b *builder) subscriber(sub Subscriber) error {
 	if err := sub.Validate(); err != nil {
 		return err
+	}
+	if sub.hasShortHA1() && b.c.s.Schema() < ShortNameVersion {
+		return fmt.Errorf("subscriber %s has a field that snapshot version %d lacks", sub.IMPI, b.c.s.Schema())
 	}
 	if _, ok := b.c.subscribers.get(sub.IMPI); ok {
 		return fmt.Errorf("subscriber %s is there twice", sub.IMPI)

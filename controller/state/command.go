@@ -13,12 +13,13 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// Version is the version of commands and snapshots that this package writes.
+// Version is the latest version of commands and snapshots that this package knows.
 //
 //   - 1: everything up to bans and AKA.
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
-const Version = 2
+//   - 3: the cluster's schema, and hashes for the short digest user name.
+const Version = 3
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
 // from filling every machine's memory.
@@ -69,6 +70,8 @@ type Command struct {
 	RemoveNode  *RemoveNode  `cbor:"rmnode,omitempty"`
 	PutAudit    *PutAudit    `cbor:"audit,omitempty"`
 	AckAlarm    *AckAlarm    `cbor:"ack,omitempty"`
+
+	RaiseSchema *RaiseSchema `cbor:"schema,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -198,6 +201,7 @@ func (c *Command) op() string {
 		{"set partner", c.SetPartner != nil}, {"set synced", c.SetSynced != nil}, {"takeover", c.Takeover != nil},
 		{"unserve", c.Unserve != nil}, {"move address", c.MoveAddress != nil}, {"set mode", c.SetMode != nil},
 		{"remove node", c.RemoveNode != nil}, {"put audit", c.PutAudit != nil}, {"acknowledge alarm", c.AckAlarm != nil},
+		{"raise schema", c.RaiseSchema != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -276,6 +280,8 @@ func (c *Command) Validate() error {
 		return c.PutAudit.validate()
 	case c.AckAlarm != nil:
 		return c.AckAlarm.validate()
+	case c.RaiseSchema != nil:
+		return c.RaiseSchema.validate()
 	default:
 		return c.Set.validate()
 	}

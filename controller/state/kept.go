@@ -10,10 +10,11 @@ import (
 // kept is a subscriber as a State holds it: all of it in one string, a quarter of
 // what its parts would take. What is read of it shares its memory.
 //
-//	parts:1 since [impi] [realm] count identities [MD5:16] [SHA-256:32] [K:16 OPc:16 AMF:2 offset]
+//	parts:1 since [impi] [realm] count identities [HA1] [short HA1] [K:16 OPc:16 AMF:2 offset]
 //
 // Numbers are varints, texts and keys have their length in front, and an identity
-// is its set, doubled, with 1 for a barred one, and its URI.
+// is its set, doubled, with 1 for a barred one, and its URI. An HA1 is [MD5:16]
+// [SHA-256:32].
 type kept string
 
 // The parts of a kept subscriber.
@@ -23,6 +24,8 @@ const (
 	hasAKA
 	impiInURI   // the IMPI is what follows sip: in the first identity
 	realmInIMPI // the realm is what follows @ in the IMPI
+	hasShortMD5
+	hasShortSHA256
 )
 
 const sipScheme = "sip:"
@@ -38,7 +41,10 @@ func keep(s Subscriber) kept {
 	}
 	for i, alg := range algorithms {
 		if s.HA1[alg.name] != "" {
-			parts |= 1 << i
+			parts |= hasMD5 << i
+		}
+		if s.ShortHA1[alg.name] != "" {
+			parts |= hasShortMD5 << i
 		}
 	}
 	if s.AKA != nil {
@@ -59,16 +65,19 @@ func keep(s Subscriber) kept {
 		}
 		b = appendText(binary.AppendUvarint(b, set), id.URI)
 	}
-	for i, alg := range algorithms {
-		if parts&(1<<i) != 0 {
-			b = append(b, must(hex.DecodeString(s.HA1[alg.name]))...)
-		}
-	}
+	b = appendHA1(appendHA1(b, s.HA1), s.ShortHA1)
 	if a := s.AKA; a != nil {
 		b = append(appendText(appendText(b, string(a.K)), string(a.OPc)), a.AMF[:]...)
 		b = binary.AppendVarint(b, a.Offset)
 	}
 	return kept(b)
+}
+
+func appendHA1(b []byte, h HA1) []byte {
+	for _, alg := range algorithms {
+		b = must(hex.AppendDecode(b, []byte(h[alg.name])))
+	}
+	return b
 }
 
 func appendText(b []byte, s string) []byte {
@@ -95,6 +104,20 @@ func (r *reader) number() (n uint64) {
 }
 
 func (r *reader) text() string { return r.take(int(r.number())) }
+
+// ha1 reads the hashes that parts announces; md5 is the bit of the first algorithm.
+func (r *reader) ha1(parts, md5 byte) (h HA1) {
+	for i, alg := range algorithms {
+		if parts&(md5<<i) == 0 {
+			continue
+		}
+		if h == nil {
+			h = make(HA1, len(algorithms))
+		}
+		h[alg.name] = hex.EncodeToString([]byte(r.take(alg.size)))
+	}
+	return h
+}
 
 // subscriber is the whole subscriber. secrets is false where those are not asked
 // for, which saves most of the time.
@@ -126,14 +149,8 @@ func (k kept) subscriber(secrets bool) (s Subscriber) {
 }
 
 func (s *Subscriber) secrets(parts byte, r *reader) {
-	if parts&(hasMD5|hasSHA256) != 0 {
-		s.HA1 = make(HA1, 2)
-	}
-	for i, alg := range algorithms {
-		if parts&(1<<i) != 0 {
-			s.HA1[alg.name] = hex.EncodeToString([]byte(r.take(alg.size)))
-		}
-	}
+	s.HA1 = r.ha1(parts, hasMD5)
+	s.ShortHA1 = r.ha1(parts, hasShortMD5)
 	if parts&hasAKA == 0 {
 		return
 	}

@@ -87,7 +87,7 @@ func (s *State) records() iter.Seq[record] {
 	return func(yield func(record) bool) {
 		n := 0
 		emit := func(r record) bool { n++; return yield(r) }
-		ok := emit(record{Head: &head{Version, s.index, s.clusterID, s.name, s.secret, s.lastGroup, s.trace}})
+		ok := emit(record{Head: &head{s.Schema(), s.index, s.clusterID, s.name, s.secret, s.lastGroup, s.trace}})
 		for k, v := range s.Settings() {
 			ok = ok && emit(record{Setting: &Set{Name: k, Value: v}})
 		}

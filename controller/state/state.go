@@ -14,6 +14,7 @@ import (
 type State struct {
 	index     uint64
 	trace     uint64 // of the batches that led here: see Position
+	schema    int    // 0: MinVersion
 	clusterID string
 	name      string
 	secret    Secret

@@ -19,6 +19,8 @@ type Subscriber struct {
 	Identities []Identity `cbor:"p" json:"identities"`
 	HA1        HA1        `cbor:"h,omitempty" json:"ha1,omitempty"`
 	AKA        *AKA       `cbor:"a,omitempty" json:"aka,omitempty"`
+	// ShortHA1 is HA1 for the IMPI without "@domain" as digest user name.
+	ShortHA1 HA1 `cbor:"sh,omitempty" json:"short_ha1,omitempty"`
 	// Since is the index of the log entry that added the subscriber: one who was
 	// removed and added again is another. Apply sets it.
 	Since uint64 `cbor:"n,omitempty" json:"-"`
@@ -78,9 +80,11 @@ func (s *State) Revision(sub Subscriber) string {
 	return hex.EncodeToString(mac.Sum(nil)[:8])
 }
 
+func (s Subscriber) hasShortHA1() bool { return len(s.ShortHA1) > 0 }
+
 func (s Subscriber) clone() Subscriber {
 	s.Identities = slices.Clone(s.Identities)
-	s.HA1 = maps.Clone(s.HA1)
+	s.HA1, s.ShortHA1 = maps.Clone(s.HA1), maps.Clone(s.ShortHA1)
 	s.AKA = s.AKA.clone()
 	return s
 }
@@ -115,11 +119,13 @@ func (s Subscriber) Validate() error {
 			}
 		}
 	}
-	names := slices.AppendSeq(make([]string, 0, len(algorithms)), maps.Keys(s.HA1))
-	slices.Sort(names)
-	for _, alg := range names {
-		if err := checkHA1(alg, s.HA1[alg]); err != nil {
-			return invalid("subscriber %s: %v", s.IMPI, err)
+	for _, hashes := range [...]HA1{s.HA1, s.ShortHA1} {
+		names := slices.AppendSeq(make([]string, 0, len(algorithms)), maps.Keys(hashes))
+		slices.Sort(names)
+		for _, alg := range names {
+			if err := checkHA1(alg, hashes[alg]); err != nil {
+				return invalid("subscriber %s: %v", s.IMPI, err)
+			}
 		}
 	}
 	if s.AKA != nil {

@@ -16,6 +16,10 @@ const MinVersion = 2
 // names. testdata/commands.txt lists the version of every field.
 func (c *Command) Since() int {
 	switch {
+	case c.RaiseSchema != nil:
+		return max(ShortNameVersion, c.RaiseSchema.To)
+	case c.PutSubscribers != nil && slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasShortHA1):
+		return ShortNameVersion
 	case c.PutWorker != nil:
 		return kindSince(c.PutWorker.Kind)
 	case c.Assign != nil:

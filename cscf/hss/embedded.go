@@ -116,7 +116,7 @@ func (e *Embedded) MultimediaAuth(q MultimediaAuth, reply func(MultimediaAuthAns
 	if realm == "" {
 		realm = e.realm
 	}
-	a := MultimediaAuthAnswer{IMPI: sub.IMPI, Realm: realm, HA1: sub.HA1}
+	a := MultimediaAuthAnswer{IMPI: sub.IMPI, Realm: realm, HA1: sub.HA1, ShortHA1: sub.ShortHA1}
 	if sub.AKA == nil {
 		reply(a, nil)
 		return
