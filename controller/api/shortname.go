@@ -17,6 +17,19 @@ func ShortName(impi string) string {
 	return user
 }
 
+// QualifiedIMPI returns the IMPI for a name that an operator writes: with its domain
+// in lower case, or with the home domain if it has none and domain is not empty.
+func QualifiedIMPI(name, domain string) string {
+	user, own, ok := strings.Cut(name, "@")
+	switch {
+	case ok:
+		return user + "@" + strings.ToLower(own)
+	case name == "" || domain == "":
+		return name
+	}
+	return name + "@" + domain
+}
+
 // HasPassword reports whether s has an HA1 for either digest user name.
 func (s NewSubscriber) HasPassword() bool {
 	return s.HA1 != (Credentials{}) || s.ShortHA1 != (Credentials{})

@@ -189,6 +189,9 @@ type Subscriber struct {
 	Identities []Identity `json:"identities"`
 	Algorithms []string   `json:"algorithms"` // for which a secret is stored: MD5, SHA-256
 	AKA        *StoredAKA `json:"aka,omitempty"`
+	// UserNames are the digest user names for which a hash of the password is stored:
+	// the ShortName of the IMPI, the IMPI, or both.
+	UserNames []string `json:"user_names,omitempty"`
 	// Revision is another one when anything of it was changed, also a secret. An export
 	// has none.
 	Revision string `json:"revision,omitempty"`
@@ -274,6 +277,9 @@ func (AKA) MarshalJSON() ([]byte, error) { return json.Marshal(hidden) }
 type ImportResult struct {
 	Added    int `json:"added"`
 	Replaced int `json:"replaced"`
+	// WithoutShortName counts those stored without their ShortHA1, because an upgrade
+	// of the cluster is not finished.
+	WithoutShortName int `json:"without_short_name,omitempty"`
 }
 
 // Processes of a node that can be profiled. Where isolation is none there is only the

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"bellwether/controller/admin"
@@ -15,7 +14,6 @@ import (
 	"bellwether/controller/hub"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/sipmsg"
 )
 
 const settleWithin = time.Second // for a change to reach the worker processes
@@ -24,7 +22,7 @@ const settleWithin = time.Second // for a change to reach the worker processes
 const catchUpWithin = 300 * time.Millisecond
 
 func (s *Backend) Version(context.Context) (api.Version, error) {
-	return api.Version{Version: s.cfg.Version, Go: runtime.Version(), Node: s.cfg.Node}, nil
+	return api.Version{Version: s.cfg.Version, Go: runtime.Version(), Node: s.cfg.Node, Schema: state.Version}, nil
 }
 
 func (s *Backend) Status(ctx context.Context) (api.Status, error) {
@@ -151,32 +149,12 @@ func serving(st *state.State, k state.Kind, user string) (api.Serving, bool) {
 	return api.Serving{Home: g.Home, Serving: g.Serving}, true
 }
 
-// canonical accepts an identity as people write it, "alice" included.
-func (s *Backend) canonical(identity string) (string, error) {
-	text := strings.TrimSpace(identity)
-	if !strings.Contains(text, ":") {
-		switch {
-		case strings.HasPrefix(text, "+"):
-			text = "tel:" + text
-		case strings.Contains(text, "@"):
-			text = "sip:" + text
-		default:
-			text = "sip:" + text + "@" + s.cfg.Domain
-		}
-	}
-	u, err := sipmsg.ParseURI(text)
-	if err != nil {
-		return "", api.Errorf(api.Invalid, "%q is not an identity", identity).Advise("write it as sip:user@domain or tel:+number")
-	}
-	return u.AOR(), nil
-}
-
 func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
-	aor, err := s.canonical(identity)
+	st := s.cfg.Controller.State()
+	aor, err := resolveIdentity(st, s.cfg.Domain, identity)
 	if err != nil {
 		return api.User{}, err
 	}
-	st := s.cfg.Controller.State()
 	sub, ok := st.SubscriptionByIdentity(aor)
 	if !ok {
 		return api.User{}, api.Errorf(api.NotFound, "nobody has the identity %s", aor).Advise("list subscribers with 'bellwether subscriber list'")

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 
 	"bellwether/controller/api"
@@ -18,8 +17,7 @@ import (
 )
 
 func shown(sub state.Subscriber) api.Subscriber {
-	out := api.Subscriber{IMPI: sub.IMPI, Realm: sub.Realm, Identities: []api.Identity{}, Algorithms: slices.AppendSeq([]string{}, maps.Keys(sub.HA1))}
-	slices.Sort(out.Algorithms)
+	out := api.Subscriber{IMPI: sub.IMPI, Realm: sub.Realm, Identities: []api.Identity{}, Algorithms: digestAlgorithms(sub), UserNames: userNames(sub)}
 	for _, id := range sub.Identities {
 		out.Identities = append(out.Identities, api.Identity{URI: id.URI, Set: id.Set, Barred: id.Barred})
 	}
@@ -38,28 +36,17 @@ func revised(st *state.State, sub state.Subscriber) api.Subscriber {
 
 func (s *Backend) Subscriber(_ context.Context, name string) (api.Subscriber, error) {
 	st := s.cfg.Controller.State()
-	if sub, ok := st.Subscriber(name); ok {
+	if sub, ok := resolveSubscriber(st, s.cfg.Domain, name); ok {
 		return revised(st, sub), nil
-	}
-	if aor, err := s.canonical(name); err == nil {
-		if sub, ok := st.SubscriberByIdentity(aor); ok {
-			return revised(st, sub), nil
-		}
 	}
 	return api.Subscriber{}, noSubscriber(name)
 }
 
 // stored turns what an operator gives into what the state keeps.
 func (s *Backend) stored(n api.NewSubscriber) (state.Subscriber, *api.Error) {
-	out := state.Subscriber{IMPI: n.IMPI, Realm: n.Realm, HA1: state.HA1{}}
+	out := state.Subscriber{IMPI: n.IMPI, Realm: n.Realm, HA1: hashes(n.HA1), ShortHA1: hashes(n.ShortHA1)}
 	if out.Realm == "" {
 		out.Realm = s.cfg.Domain
-	}
-	if n.HA1.MD5 != "" {
-		out.HA1["MD5"] = n.HA1.MD5
-	}
-	if n.HA1.SHA256 != "" {
-		out.HA1["SHA-256"] = n.HA1.SHA256
 	}
 	if n.AKA != nil {
 		var err *api.Error
@@ -91,7 +78,11 @@ func keys(n api.NewSubscriber) (*state.AKA, *api.Error) {
 }
 
 func (s *Backend) AddSubscriber(ctx context.Context, n api.NewSubscriber, replace bool) error {
-	sub, err := s.stored(n)
+	one := []api.NewSubscriber{n}
+	if _, err := s.fitSchema(ctx, one); err != nil {
+		return err
+	}
+	sub, err := s.stored(one[0])
 	if err != nil {
 		return err
 	}
@@ -138,11 +129,11 @@ func keep(st *state.State, sub *state.Subscriber) error {
 	if !ok {
 		return noSubscriber(sub.IMPI)
 	}
-	if len(sub.HA1) == 0 && len(old.HA1) > 0 {
+	if len(userNames(*sub)) == 0 && len(userNames(old)) > 0 {
 		if sub.Realm != old.Realm {
 			return api.Errorf(api.Invalid, "the password of %s is stored for the realm %s", sub.IMPI, old.Realm).Advise("give the password again")
 		}
-		sub.HA1 = old.HA1
+		sub.HA1, sub.ShortHA1 = old.HA1, old.ShortHA1
 	}
 	if sub.AKA == nil {
 		sub.AKA = old.AKA
@@ -213,7 +204,11 @@ func noSubscriber(name string) error {
 }
 
 func (s *Backend) ImportSubscribers(ctx context.Context, all []api.NewSubscriber) (api.ImportResult, error) {
-	var res api.ImportResult
+	dropped, err := s.fitSchema(ctx, all)
+	if err != nil {
+		return api.ImportResult{}, err
+	}
+	res := api.ImportResult{WithoutShortName: dropped}
 	st := s.cfg.Controller.State()
 	subs := make([]state.Subscriber, 0, len(all))
 	for _, n := range all {

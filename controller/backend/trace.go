@@ -23,7 +23,7 @@ func (s *Backend) Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error
 	ask := trace.Query{CallID: q.CallID, Limit: q.Limit, Bytes: rpc.MaxTrace}
 	st := s.cfg.Controller.State()
 	if q.CallID == "" {
-		aor, err := s.canonical(q.User)
+		aor, err := resolveIdentity(st, s.cfg.Domain, q.User)
 		if err != nil {
 			return api.Trace{}, err
 		}

@@ -16,10 +16,10 @@ func WithScheme(identity string) string {
 	switch {
 	case strings.HasPrefix(identity, "sip:"), strings.HasPrefix(identity, "sips:"), strings.HasPrefix(identity, "tel:"):
 		return identity
-	case strings.HasPrefix(identity, "+"):
-		return "tel:" + identity
 	case strings.Contains(identity, "@"):
 		return "sip:" + identity
+	case strings.HasPrefix(identity, "+"):
+		return "tel:" + identity
 	}
 	return identity
 }

@@ -1,0 +1,77 @@
+package backend
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+	"bellwether/controller/hub"
+	"bellwether/controller/state"
+)
+
+// fitSchema changes subscribers in place so that the cluster's schema can store them:
+// during an upgrade they lose their short hashes. It returns how many did.
+func (s *Backend) fitSchema(ctx context.Context, all []api.NewSubscriber) (int, error) {
+	hasShort := func(n api.NewSubscriber) bool { return n.ShortHA1 != (api.Credentials{}) }
+	if !slices.ContainsFunc(all, hasShort) {
+		return 0, nil
+	}
+	// The leader raises the schema by itself, but a new cluster's first subscriber may come sooner.
+	ctx, cancel := context.WithTimeout(ctx, hub.ProposeTimeout)
+	defer cancel()
+	switch err := s.cfg.Controller.RaiseSchema(ctx, state.ShortNameVersion); {
+	case err == nil:
+		return 0, nil
+	case !errors.Is(err, consensus.ErrUpgradePending):
+		return 0, api.Errorf(api.NoLeader, "the controllers did not answer within %v; nothing was stored", hub.ProposeTimeout).
+			Advise("wait until 'bellwether status' shows a leader, then try again")
+	}
+	dropped := 0
+	for i, n := range all {
+		if hasShort(n) {
+			all[i] = n.WithoutShortHA1()
+			dropped++
+		}
+	}
+	return dropped, nil
+}
+
+// hashes returns credentials as the state keeps them; nil for none.
+func hashes(c api.Credentials) state.HA1 {
+	if c == (api.Credentials{}) {
+		return nil
+	}
+	h := state.HA1{}
+	if c.MD5 != "" {
+		h["MD5"] = c.MD5
+	}
+	if c.SHA256 != "" {
+		h["SHA-256"] = c.SHA256
+	}
+	return h
+}
+
+// digestAlgorithms lists the algorithms for which a subscriber has a hash, sorted.
+func digestAlgorithms(sub state.Subscriber) []string {
+	all := []string{}
+	if sub.Schemes()&state.DigestMD5 != 0 {
+		all = append(all, "MD5")
+	}
+	if sub.Schemes()&state.DigestSHA256 != 0 {
+		all = append(all, "SHA-256")
+	}
+	return all
+}
+
+// userNames lists the digest user names for which a subscriber has a hash.
+func userNames(sub state.Subscriber) (names []string) {
+	if len(sub.ShortHA1) > 0 {
+		names = append(names, api.ShortName(sub.IMPI))
+	}
+	if len(sub.HA1) > 0 {
+		names = append(names, sub.IMPI)
+	}
+	return names
+}
