@@ -48,7 +48,7 @@ func serving(s api.Serving) string {
 func (a *app) userShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show IDENTITY", Short: "Show a registered user", Args: exactly("the IDENTITY of a user, such as sip:alice@example.org"),
-		Long:    "Show a registered user; of one who is not registered, why its phone was refused last.",
+		Long:    "Show a registered user. If a phone of the user was refused since the last successful registration, show when\nand why, also for a user who is not registered.",
 		Example: "  bellwether user show sip:alice@example.org\n  bellwether user show tel:+4930123456",
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.User, error) {
 			id := provisioning.WithScheme(args[0])
@@ -75,6 +75,9 @@ func (a *app) printUser(u api.User) error {
 	t.add("Expires", stamp(u.Expires))
 	for _, c := range u.Contacts {
 		t.add("Contact", fmt.Sprintf("%s via %s, q=%g, until %s", c.URI, c.Flow, c.Q, stamp(c.Expires)))
+	}
+	if r := u.LastRefusal; r != nil {
+		t.add("Last refusal", stamp(r.At)+", because "+r.Cause)
 	}
 	return t.end()
 }

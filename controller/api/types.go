@@ -130,7 +130,14 @@ type User struct {
 	Contacts     []Contact `json:"contacts"`
 	Path         []string  `json:"path"`
 	ServiceRoute []string  `json:"service_route"`
-	Expires      time.Time `json:"expires"` // of the longest contact
+	Expires      time.Time `json:"expires"`                // of the longest contact
+	LastRefusal  *Refusal  `json:"last_refusal,omitempty"` // nil: none since the last successful registration
+}
+
+// Refusal says when and why a request of a user's phone was refused.
+type Refusal struct {
+	At    time.Time `json:"at"`
+	Cause string    `json:"cause"`
 }
 
 // Registration is a registered public identity in the list of users.

@@ -214,7 +214,10 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		if single {
 			return out, unregistered(aor, refused, "its registration at "+sc.Serving+" has ended or was lost; its phone has to register again")
 		}
-		return out, api.Errorf(api.NotFound, "%s is not registered", aor).Advise("another identity of " + sub.IMPI + " is; look at 'bellwether subscriber show " + sub.IMPI + "'")
+		return out, unregistered(aor, refused, "another identity of "+sub.IMPI+" is; look at 'bellwether subscriber show "+sub.IMPI+"'")
+	}
+	if refused.Why != "" {
+		out.LastRefusal = &api.Refusal{At: refused.At, Cause: refused.Why}
 	}
 	for i := range out.Contacts {
 		out.Contacts[i].Flow = flows[out.Contacts[i].URI]

@@ -360,7 +360,7 @@ type UserReply struct {
 }
 
 // Refusal is the last time that a phone of a user was refused; Why is empty if
-// none was, or one was let in since.
+// none was, or one was let in since: then At may be the time of that.
 type Refusal struct {
 	At  time.Time `cbor:"1,keyasint"`
 	Why string    `cbor:"2,keyasint"`

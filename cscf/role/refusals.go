@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"strings"
 	"sync"
+	"time"
 )
 
 const (
@@ -42,7 +43,22 @@ func (t *Refusals) Put(impi string, r Refusal) {
 	}
 }
 
-// Refused returns a subscriber's last refusal, or the zero Refusal.
+// Accepted records a successful registration, which outdates the subscriber's
+// earlier refusals, also those of other roles. It displaces no other
+// subscriber's refusal.
+func (t *Refusals) Accepted(impi string, at time.Time) {
+	e := &t.entries[maphash.String(refusalSeed, impi)%refusalEntries]
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case e.impi == impi && !e.last.At.After(at):
+		e.last = Refusal{At: at}
+	case e.impi != impi && e.last.Why == "":
+		e.impi, e.last = strings.Clone(impi), Refusal{At: at}
+	}
+}
+
+// Refused returns what was last recorded of a subscriber, or the zero Refusal.
 func (t *Refusals) Refused(impi string) Refusal {
 	e := &t.entries[maphash.String(refusalSeed, impi)%refusalEntries]
 	t.mu.Lock()

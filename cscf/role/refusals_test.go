@@ -36,3 +36,15 @@ func TestRefusalsTruncateALongCause(t *testing.T) {
 		t.Errorf("Why has %d bytes: %q", len(got), got)
 	}
 }
+
+func TestRegistrationsOfOthersDisplaceNoRefusal(t *testing.T) {
+	var table Refusals
+	want := Refusal{At: time.Unix(1, 0), Why: "barred"}
+	table.Put("alice", want)
+	for i := range 20 * refusalEntries {
+		table.Accepted("user"+strconv.Itoa(i), time.Unix(2, 0))
+	}
+	if got := table.Refused("alice"); got != want {
+		t.Errorf("Refused(alice) = %+v, want %+v", got, want)
+	}
+}

@@ -191,6 +191,8 @@ type Refuser interface {
 }
 
 // Refusal is the last refused request of a subscriber; zero if there is none.
+// One with At and without Why stands for a successful registration. Of the
+// refusals that the roles report, the one with the latest At counts.
 type Refusal struct {
 	At  time.Time
 	Why string // for an operator

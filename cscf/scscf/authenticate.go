@@ -2,6 +2,7 @@ package scscf
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,7 @@ import (
 func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi string)) {
 	creds, malformed := credentials(r.Message)
 	if malformed && len(creds) == 0 {
+		c.recordRefusal(c.subscriberOf(impu), "the Authorization header is malformed (400)")
 		r.ReplyStateless(400, "Malformed Credentials", nil)
 		return
 	}
@@ -38,10 +40,11 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 			then(a.IMPI)
 			return
 		case errors.Is(err, hss.ErrUserUnknown), err == nil && !known:
+			c.recordRefusal(a.IMPI, "the subscriber has neither a password nor SIM keys")
 			a = hss.Stranger(c.core.State(), c.cfg.Domain, impu)
 		case err != nil:
 			c.log.Warn("fetch the means to authenticate", "err", err)
-			r.Reply(504, "", nil)
+			c.reject(r, c.subscriberOf(impu), hssFailed(err))
 			return
 		}
 		c.judge(r, proof{impu: impu, creds: creds, answer: a, known: known}, then)
@@ -135,15 +138,18 @@ func (p proof) chosen() int {
 func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 	i := p.chosen()
 	if i < 0 || p.creds[i].Nonce == "" && p.creds[i].Response == "" { // TS 24.229 §5.1.1.2: the first REGISTER of a phone
+		c.recordForeignRealm(p)
 		c.challenge(r, p, false)
 		return
 	}
 	cred := p.creds[i]
 	switch {
 	case !c.meant(cred.URI, r.Message.RequestURI()):
+		c.recordRefusal(p.answer.IMPI, fmt.Sprintf("the digest URI %.100q is neither the Request-URI nor the home domain (400)", cred.URI))
 		r.ReplyStateless(400, "Digest URI Does Not Match", nil)
 		return
 	case cred.QOP != "" && !strings.EqualFold(cred.QOP, "auth"): // nobody offered it (RFC 7616 §3.4)
+		c.recordRefusal(p.answer.IMPI, fmt.Sprintf("the credentials have qop=%.20q, and only auth is offered (400)", cred.QOP))
 		r.ReplyStateless(400, "Digest qop Not Offered", nil)
 		return
 	case cred.Algorithm == digest.AKAv1MD5 && cred.Response == "" && cred.AUTS == "":
@@ -160,7 +166,6 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 	switch {
 	case v == digest.Right:
 		c.attempts.forget(wrongAnswer, p.impu)
-		c.refusals.Put(p.answer.IMPI, Refusal{})
 		then(p.answer.IMPI)
 	case resynced:
 		c.again(r, p, resync, p.impu, false)
@@ -169,10 +174,10 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 	default:
 		c.rejected.Add(1)
 		if now := time.Now(); p.known {
-			why := p.wrong(cred)
+			why := c.credentialsCause(p, cred)
 			c.refusals.Put(p.answer.IMPI, Refusal{At: now, Why: why})
 			if c.tells(now) {
-				c.log.Info("a phone answers a challenge wrongly: "+why, "user", p.answer.IMPI, "identity", p.impu, "algorithm", string(cred.Algorithm))
+				c.log.Info("a phone answers a challenge wrongly", "cause", why, "user", p.answer.IMPI, "identity", p.impu, "algorithm", string(cred.Algorithm))
 			}
 		}
 		c.again(r, p, wrongAnswer, p.impu, false)
@@ -226,6 +231,12 @@ func (c *CSCF) tells(now time.Time) bool {
 // anybody could lock a user out.
 func (c *CSCF) again(r *transaction.Request, p proof, why attempt, of string, stale bool) {
 	if c.attempts.count(why, of, time.Now()) > maxAttempts {
+		switch why {
+		case staleNonce:
+			c.recordRefusal(p.answer.IMPI, "the phone keeps using a stale nonce instead of answering the new challenge (403)")
+		case resync:
+			c.recordRefusal(p.answer.IMPI, "the SIM keeps asking for resynchronisation (403)")
+		}
 		r.ReplyStateless(403, "", nil)
 		return
 	}

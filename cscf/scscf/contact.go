@@ -2,7 +2,6 @@ package scscf
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -46,14 +45,6 @@ type wish struct {
 	lifetime time.Duration // 0: remove
 }
 
-// refusal is the answer to a REGISTER that cannot be granted.
-type refusal struct {
-	status int
-	reason string
-}
-
-func refuse(status int, reason string) *refusal { return &refusal{status, reason} }
-
 // wishes reads the contacts of a REGISTER; all means "*", that every contact
 // shall be removed (RFC 3261 §10.3).
 func (c *CSCF) wishes(m *sipmsg.Message) (list []wish, all bool, no *refusal) {
@@ -66,21 +57,23 @@ func (c *CSCF) wishes(m *sipmsg.Message) (list []wish, all bool, no *refusal) {
 	for v := range m.Elements(sipmsg.Contact) {
 		if strings.TrimSpace(v) == "*" {
 			if all {
-				return nil, false, refuse(400, "Contact * Not Alone or Without Expires 0")
+				return nil, false, misusedWildcard()
 			}
 			all = true
 			continue
 		}
 		a, err := sipmsg.ParseNameAddr(v)
 		if err != nil {
-			return nil, false, refuse(400, "Malformed Contact")
+			return nil, false, refuse(400, "Malformed Contact", "the Contact %.100q is malformed", v)
 		}
 		u, err := sipmsg.ParseURI(a.URI)
-		if err != nil || u.Scheme != "sip" && u.Scheme != "sips" || len(a.URI) > maxContactURI || len(a.Params) > maxContactParams {
-			return nil, false, refuse(400, "Unusable Contact")
-		}
-		if c.ours(u) {
-			return nil, false, refuse(400, "Unusable Contact")
+		switch {
+		case err != nil || u.Scheme != "sip" && u.Scheme != "sips":
+			return nil, false, refuse(400, "Unusable Contact", "the Contact %.100q is not a SIP URI", a.URI)
+		case len(a.URI) > maxContactURI || len(a.Params) > maxContactParams:
+			return nil, false, refuse(400, "Unusable Contact", "a Contact has more than %d bytes of URI or %d of parameters", maxContactURI, maxContactParams)
+		case c.ours(u):
+			return nil, false, refuse(400, "Unusable Contact", "the Contact %.100q is an address of the cluster, not of the phone", a.URI)
 		}
 		w := wish{contact: contact{URI: a.URI, Params: string(a.Params.Without("expires")), Q: 1000}, lifetime: header}
 		if text, ok := a.Params.Value("expires"); ok {
@@ -88,12 +81,12 @@ func (c *CSCF) wishes(m *sipmsg.Message) (list []wish, all bool, no *refusal) {
 		}
 		if text, ok := a.Params.Value("q"); ok {
 			if w.Q, ok = quality(text); !ok {
-				return nil, false, refuse(400, "Malformed q")
+				return nil, false, refuse(400, "Malformed q", "the Contact has q=%.20q, which is not a number from 0 to 1", text)
 			}
 		}
 		if reg, ok := a.Params.Value("reg-id"); ok && outbound && a.Params.Has("+sip.instance") {
 			if n, err := strconv.ParseUint(reg, 10, 31); err != nil || n == 0 {
-				return nil, false, refuse(400, "Malformed reg-id")
+				return nil, false, refuse(400, "Malformed reg-id", "the Contact has reg-id=%.20q, which is not a positive number", reg)
 			}
 			w.Outbound = true
 			if w.lifetime > 0 {
@@ -101,16 +94,20 @@ func (c *CSCF) wishes(m *sipmsg.Message) (list []wish, all bool, no *refusal) {
 			}
 		}
 		if list = append(list, w); len(list) > c.maxWishes() {
-			return nil, false, refuse(403, "Too Many Contacts")
+			return nil, false, refuse(403, "Too Many Contacts", "the REGISTER has more than %d contacts", c.maxWishes())
 		}
 	}
 	if flows > 1 { // one REGISTER is one flow (RFC 5626 §6)
-		return nil, false, refuse(400, "More Than One Flow")
+		return nil, false, refuse(400, "More Than One Flow", "the REGISTER has more than one Contact with a reg-id")
 	}
 	if all && (len(list) > 0 || header != 0) {
-		return nil, false, refuse(400, "Contact * Not Alone or Without Expires 0")
+		return nil, false, misusedWildcard()
 	}
 	return list, all, nil
+}
+
+func misusedWildcard() *refusal {
+	return refuse(400, "Contact * Not Alone or Without Expires 0", "the REGISTER has Contact: * with another Contact or without Expires: 0")
 }
 
 // ours reports whether a URI names an entry of the cluster, which is no phone:
@@ -184,6 +181,11 @@ func (a *contact) same(b *contact) bool {
 	case i == j:
 		return true
 	}
+	return a.sameURI(b)
+}
+
+// sameURI compares the URIs of two contacts (RFC 3261 §19.1.4).
+func (a *contact) sameURI(b *contact) bool {
 	if a.URI == b.URI {
 		return true
 	}
@@ -210,70 +212,4 @@ func (a *contact) target() string {
 func (a *contact) header(now time.Time) string {
 	left := (a.Expires.Sub(now) + time.Second - 1) / time.Second
 	return "<" + a.URI + ">" + a.Params + ";expires=" + strconv.Itoa(int(max(left, 0)))
-}
-
-// merge applies the wishes of a REGISTER for an implicit registration set to
-// the contacts of a user (RFC 3261 §10.3 steps 6 and 7) and returns the new
-// ones; old does not change. A REGISTER that came before, or is repeated,
-// changes nothing: the repeat is answered like the first, an older one refused.
-func (c *CSCF) merge(old []contact, list []wish, all bool, from contact, now time.Time) ([]contact, *refusal) {
-	before := slices.DeleteFunc(slices.Clone(old), func(a contact) bool { return !now.Before(a.Expires) })
-	next := slices.Clone(before)
-	repeated := false
-	// order checks that the REGISTER is newer than what set a contact.
-	order := func(a *contact) *refusal {
-		switch {
-		case a.CallID != from.CallID || from.CSeq > a.CSeq:
-		case from.CSeq == a.CSeq:
-			repeated = true
-		default:
-			return refuse(500, "REGISTER Out of Order")
-		}
-		return nil
-	}
-	if all {
-		for i := range next {
-			if next[i].Set == from.Set {
-				if no := order(&next[i]); no != nil {
-					return nil, no
-				}
-			}
-		}
-		if repeated {
-			return old, nil
-		}
-		return slices.DeleteFunc(next, func(a contact) bool { return a.Set == from.Set }), nil
-	}
-	granted := c.intervals()
-	for _, w := range list {
-		if w.lifetime != 0 && w.lifetime < granted.Min {
-			return nil, refuse(423, "")
-		}
-		matches := func(a contact) bool { return a.Set == from.Set && a.same(&w.contact) }
-		if known := slices.IndexFunc(before, matches); known >= 0 {
-			if no := order(&before[known]); no != nil {
-				return nil, no
-			}
-		}
-		i := slices.IndexFunc(next, matches)
-		a := w.contact
-		a.Set, a.CallID, a.CSeq, a.Path = from.Set, from.CallID, from.CSeq, from.Path
-		a.Expires, a.Since = now.Add(min(w.lifetime, granted.Max)), now
-		switch {
-		case w.lifetime == 0 && i >= 0:
-			next = slices.Delete(next, i, i+1)
-		case w.lifetime == 0:
-		case i >= 0:
-			next[i] = a
-		default:
-			next = append(next, a)
-		}
-	}
-	if repeated {
-		return old, nil
-	}
-	if len(next) > c.cfg.MaxContacts && len(next) > len(old) {
-		return nil, refuse(403, "Too Many Contacts")
-	}
-	return next, nil
 }

@@ -2,17 +2,110 @@ package scscf
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"bellwether/cscf/digest"
 	"bellwether/cscf/role"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
 )
 
 // Refusal says why a phone of a subscriber was not let in.
 type Refusal = role.Refusal
 
-// Refused says why a phone of a subscriber was refused last, if none was let in
-// since; Why is empty where that is not known.
-func (c *CSCF) Refused(impi string) Refusal { return c.refusals.Refused(impi) }
+// refusal is the response to a REGISTER that is not granted, with its cause.
+type refusal struct {
+	status int
+	reason string // "": the usual phrase
+	cause  string // for the operator; the phone is not told
+
+	header sipmsg.Header // of the response, if value is not empty
+	value  string
+}
+
+// refuse formats the cause, in which text from a phone takes the verb %q.
+func refuse(status int, reason, format string, args ...any) *refusal {
+	return &refusal{status: status, reason: reason, cause: fmt.Sprintf(format, args...)}
+}
+
+// with adds a header to the response.
+func (no *refusal) with(h sipmsg.Header, value string) *refusal {
+	no.header, no.value = h, value
+	return no
+}
+
+func assignedElsewhere() *refusal {
+	return refuse(504, "", "the user has just been assigned to another S-CSCF")
+}
+
+func hssFailed(err error) *refusal { return refuse(504, "", "the HSS query failed: %v", err) }
+
+// reject records a refusal for a subscriber and sends the response.
+func (c *CSCF) reject(r *transaction.Request, impi string, no *refusal) {
+	c.recordRefusal(impi, fmt.Sprintf("%s (%d)", no.cause, no.status))
+	r.Reply(no.status, no.reason, func(resp *sipmsg.Message) {
+		if no.value != "" {
+			resp.Set(no.header, no.value)
+		}
+	})
+}
+
+// recordRefusal records the cause of a refusal; an empty impi is no subscriber.
+func (c *CSCF) recordRefusal(impi, cause string) {
+	if impi != "" {
+		c.refusals.Put(impi, Refusal{At: time.Now(), Why: cause})
+	}
+}
+
+// subscriberOf returns the IMPI that has a public identity, or "". It serves
+// refusals that come before the HSS has answered.
+func (c *CSCF) subscriberOf(impu string) string {
+	sub, _ := c.core.State().SubscriptionByIdentity(impu)
+	return sub.IMPI
+}
+
+// Refused implements role.Refuser. The stored contacts count as successful
+// registrations too, so a failover does not bring an outdated refusal back.
+func (c *CSCF) Refused(impi string) Refusal {
+	last := c.refusals.Refused(impi)
+	c.users.mu.RLock()
+	defer c.users.mu.RUnlock()
+	if at := c.users.user(impi).lastRegistered(); at.After(last.At) {
+		return Refusal{At: at}
+	}
+	return last
+}
+
+// lastRegistered returns when a contact was last added or refreshed; zero
+// without contacts.
+func (u *user) lastRegistered() time.Time {
+	if len(u.Contacts) == 0 {
+		return time.Time{}
+	}
+	return slices.MaxFunc(u.Contacts, bySince).Since
+}
+
+// recordForeignRealm records a refusal if a phone has answered a challenge, but
+// for none of the subscriber's realm.
+func (c *CSCF) recordForeignRealm(p proof) {
+	if i := slices.IndexFunc(p.creds, func(cred digest.Credentials) bool { return cred.Response != "" }); i >= 0 && p.known && p.chosen() < 0 {
+		c.recordRefusal(p.answer.IMPI, fmt.Sprintf("the credentials are for the realm %.100q, not %q", p.creds[i].Realm, p.answer.Realm))
+	}
+}
+
+// credentialsCause returns why credentials were judged wrong.
+func (c *CSCF) credentialsCause(p proof, cred digest.Credentials) string {
+	switch {
+	case !slices.Contains([]digest.Algorithm{digest.MD5, digest.SHA256, digest.AKAv1MD5}, cred.Algorithm):
+		return fmt.Sprintf("the credentials have the algorithm %.40q, which is not supported", cred.Algorithm)
+	case cred.Algorithm == digest.AKAv1MD5 && p.answer.Vector == nil:
+		return "the phone authenticates with a SIM, and the subscriber has no SIM keys"
+	case cred.QOP == "" && cred.AUTS == "" && !c.cfg.WithoutQOP:
+		return "the credentials have no qop, and sip.digest_without_qop is false"
+	}
+	return p.wrong(cred)
+}
 
 // wrong says what is wrong with credentials that a subscriber's phone sent.
 func (p proof) wrong(cred digest.Credentials) string {

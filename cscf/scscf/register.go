@@ -3,7 +3,6 @@ package scscf
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -27,12 +26,12 @@ func (c *CSCF) register(r *transaction.Request) {
 		return
 	}
 	if list := unsupported(m); list != "" {
-		r.Reply(420, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.Unsupported, list) })
+		c.reject(r, c.subscriberOf(impu), refuse(420, "", "the REGISTER requires %.100q, which is not supported", list).with(sipmsg.Unsupported, list))
 		return
 	}
 	list, all, no := c.wishes(m)
 	if no != nil {
-		r.Reply(no.status, no.reason, nil)
+		c.reject(r, c.subscriberOf(impu), no)
 		return
 	}
 	c.authenticate(r, impu, func(impi string) { c.assign(r, impi, impu, list, all) })
@@ -53,12 +52,12 @@ func unsupported(m *sipmsg.Message) string {
 // assign fetches the profile of an authenticated user (TS 24.229 §5.4.1.2.2F)
 // and registers.
 func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, all bool) {
-	refuse := func(status int) {
+	reject := func(no *refusal) {
 		c.users.note(impi) // what proved who it is shall not prove it again
-		r.Reply(status, "", nil)
+		c.reject(r, impi, no)
 	}
 	if g, ok := c.core.State().Settled(state.SCSCF, impi); ok && g != c.cfg.Group {
-		refuse(504) // the I-CSCF and we have different news: the next try finds the right one
+		reject(assignedElsewhere()) // the I-CSCF and we have different news: the next try finds the right one
 		return
 	}
 	q := hss.ServerAssignment{IMPI: impi, IMPU: impu, Server: c.cfg.Group, Type: hss.Registration}
@@ -73,12 +72,13 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 		func(a hss.ServerAssignmentAnswer, err error) {
 			id, ok := a.Profile.Identity(impu)
 			switch {
-			case errors.Is(err, hss.ErrUserUnknown), errors.Is(err, hss.ErrIdentitiesDontMatch), err == nil && !ok,
-				err == nil && len(a.Profile.Associated(id.Set)) == 0: // barred as a whole
-				refuse(403)
+			case errors.Is(err, hss.ErrUserUnknown), errors.Is(err, hss.ErrIdentitiesDontMatch), err == nil && !ok:
+				reject(refuse(403, "", "%.100q is no longer an identity of the subscriber", impu))
+			case err == nil && len(a.Profile.Associated(id.Set)) == 0:
+				reject(refuse(403, "", "%.100q is barred, and so is every identity that is registered with it", impu))
 			case err != nil:
 				c.log.Warn("fetch a profile", "user", impi, "err", err)
-				refuse(504)
+				reject(hssFailed(err))
 			default:
 				c.inherit(r, a.Profile, func(inherited []contact) { c.bind(r, a.Profile, id.Set, list, all, inherited) })
 			}
@@ -97,18 +97,18 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, set int, list []wish,
 	switch {
 	case len(from.CallID) > maxCallID || len(from.Path) > maxPath:
 		c.users.note(p.IMPI)
-		r.Reply(400, "Call-ID or Path Too Long", nil)
+		c.reject(r, p.IMPI, refuse(400, "Call-ID or Path Too Long", "the Call-ID has more than %d bytes, or the Path more than %d entries", maxCallID, maxPath))
 		return
 	case adds && len(from.Path) == 0: // nobody could be reached
 		c.users.note(p.IMPI)
-		r.Reply(421, "", func(resp *sipmsg.Message) { resp.Add(sipmsg.Require, "path") })
+		c.reject(r, p.IMPI, refuse(421, "", "the REGISTER has no Path").with(sipmsg.Require, "path"))
 		return
 	}
 	flow := slices.ContainsFunc(list, func(w wish) bool { return w.Outbound && w.lifetime > 0 })
 	edge, keeps := firstHop(from.Path)
 	if flow && !keeps {
 		c.users.note(p.IMPI)
-		r.Reply(439, "First Hop Lacks Outbound Support", nil) // RFC 5626 §6
+		c.reject(r, p.IMPI, refuse(439, "First Hop Lacks Outbound Support", "the phone registers a flow through a proxy that does not support outbound (RFC 5626 §6)"))
 		return
 	}
 	post := r.Layer().Env().Post
@@ -124,11 +124,7 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, set int, list []wish,
 			post(func() { c.answer(r, p, set, flow, edge, err) })
 		})
 	if no != nil {
-		r.Reply(no.status, no.reason, func(resp *sipmsg.Message) {
-			if no.status == 423 {
-				resp.Set(sipmsg.MinExpires, strconv.Itoa(int(c.intervals().Min/time.Second)))
-			}
-		})
+		c.reject(r, p.IMPI, no)
 	}
 }
 
@@ -163,15 +159,16 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 	switch {
 	case errors.Is(err, errElsewhere):
 		c.users.drop(p.IMPI)
-		r.Reply(504, "", nil)
+		c.reject(r, p.IMPI, assignedElsewhere())
 		return
 	case err != nil:
 		c.log.Error("store a registration", "user", p.IMPI, "err", err)
-		r.Reply(500, "Registration Could Not Be Stored", nil)
+		c.reject(r, p.IMPI, refuse(500, "Registration Could Not Be Stored", "the registration could not be stored: %v", err))
 		return
 	}
 	c.registered.Add(1)
 	now := time.Now()
+	c.refusals.Accepted(p.IMPI, now)
 	m := r.Message
 	r.Reply(200, "", func(resp *sipmsg.Message) {
 		for v := range m.Values(sipmsg.Path) {

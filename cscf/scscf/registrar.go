@@ -242,12 +242,13 @@ func (g *registrar) look(impi string, now time.Time) {
 	k.due = 0
 	g.users[impi] = k
 	u := g.at(impi)
-	before := len(u.Contacts)
+	before, since := len(u.Contacts), u.lastRegistered()
 	u.Contacts = slices.DeleteFunc(u.Contacts, func(a contact) bool { return !now.Before(a.Expires) })
 	switch {
 	case len(u.Contacts) != before:
 		if g.put(u); len(u.Contacts) == 0 {
 			g.deregistered(u, hss.TimeoutDeregistration)
+			g.c.refusals.Accepted(impi, since) // no contact has that time any more
 		}
 	case len(u.Contacts) == 0 && !now.Before(g.end(u)):
 		g.forget(impi)

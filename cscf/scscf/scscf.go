@@ -65,7 +65,7 @@ type Config struct {
 	WithoutQOP       bool // the challenges of the default Digest offer no qop
 
 	Intervals   func() Intervals // asked for each REGISTER; nil: the defaults
-	MaxContacts int              // of one user; 10
+	MaxContacts int              // of one user, beyond which the oldest is removed; 10
 	MaxDialogs  int              // requests that began dialogs which last, or may; one more is answered 503; 100000
 	MaxOwned    int              // of those that one user began; 2000
 	Doubted     bool             // the store may lack records: who has none stays assigned for a while

@@ -370,7 +370,7 @@ func TestContacts(t *testing.T) {
 		{"contacts are limited", []step{
 			is(200, "<sip:1@x>;expires=60", "<sip:2@x>;expires=60", "<sip:3@x>;expires=60")("three",
 				"Expires: 60", "Contact: <sip:1@x>, <sip:2@x>, <sip:3@x>"),
-			is(403)("a fourth", "Expires: 60", "Contact: <sip:4@x>"),
+			is(403)("four at once", "Expires: 60", "Contact: <sip:1@x>, <sip:2@x>, <sip:3@x>, <sip:4@x>"),
 			is(200, "<sip:2@x>;expires=60", "<sip:3@x>;expires=60", "<sip:4@x>;expires=60")("for another",
 				"Expires: 60", "Contact: <sip:1@x>;expires=0, <sip:4@x>"),
 			is(403)("more than anybody has, even to be removed", "Expires: 0", "Contact: <sip:9@x>"+strings.Repeat(", <sip:9@x>", 32)),

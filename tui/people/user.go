@@ -180,6 +180,10 @@ func (s User) items(c *view.Context, w int) []view.Item {
 	is("State")
 	if s.is.absent == nil {
 		add(draw.Good, "registered, "+left(c.Now, u.Expires))
+		if r := u.LastRefusal; r != nil {
+			is("Last refusal")
+			add(draw.Warn, draw.Span(c.Now.Sub(r.At))+" ago, because "+r.Cause)
+		}
 	} else {
 		add(draw.Bad, "NOT REGISTERED: "+s.is.absent.Message)
 		if s.is.absent.WhatToDo != "" {
