@@ -68,8 +68,9 @@ func (w *Webhook) Send(ctx context.Context, m Message) error {
 	return fmt.Errorf("post an alarm: %s", resp.Status)
 }
 
-// Syslog sends messages as RFC 5424 says, over UDP (RFC 5426), TCP with octet
-// counting (RFC 6587 §3.4.1), or to /dev/log of this machine.
+// Syslog sends messages as RFC 5424 says, over UDP (RFC 5426) or TCP with octet
+// counting (RFC 6587 §3.4.1). To /dev/log of this machine it sends the BSD format
+// of syslog(3), since journald does not parse RFC 5424.
 type Syslog struct {
 	network, address string
 	host, node       string
@@ -123,7 +124,8 @@ const (
 	maxSyslog = 2048 // bytes: what every receiver should take (RFC 5424 §6.1)
 )
 
-// format makes a message of RFC 5424 §6.
+// format makes a message of RFC 5424 §6, or of RFC 3164 §4.1 without a host name
+// for the local socket.
 func (s *Syslog) format(m Message) string {
 	severity := warning
 	switch {
@@ -137,6 +139,10 @@ func (s *Syslog) format(m Message) string {
 		quote(m.Event), quote(m.Alarm.Key), quote(m.Alarm.Severity), quote(m.Alarm.Node), quote(m.Cluster))
 	text := fmt.Sprintf("<%d>1 %s %s bellwether %d %s %s %s: %s; %s", facility*8+severity, m.At.UTC().Format(time.RFC3339),
 		printable(s.host, 255), os.Getpid(), printable(code, 32), data, m.Event, m.Alarm.Text, m.Alarm.WhatToDo)
+	if s.network == "unixgram" {
+		text = fmt.Sprintf("<%d>%s bellwether[%d]: %s %s (%s): %s; %s", facility*8+severity, m.At.Local().Format(time.Stamp),
+			os.Getpid(), m.Event, m.Alarm.Key, m.Alarm.Severity, m.Alarm.Text, m.Alarm.WhatToDo)
+	}
 	text = strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return ' '
