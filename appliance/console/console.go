@@ -116,7 +116,10 @@ func (s *server) person(key gossh.PublicKey) (sshkey.Person, error) {
 // knows reports whether a key may log in. Somebody may offer several, so a refusal
 // is said only when the connection ends without a login.
 func (s *server) knows(ctx ssh.Context, key ssh.PublicKey) bool {
-	_, err := s.person(key)
+	person, err := s.person(key)
+	if err == nil && person.NoTouch { // the permissions are reset for each key
+		ctx.Permissions().Extensions = map[string]string{sshkey.NoTouchRequired: ""}
+	}
 	if err != nil {
 		if errors.Is(err, sshkey.ErrUnknown) {
 			err = fmt.Errorf("%s: %w", gossh.FingerprintSHA256(key), err)

@@ -31,6 +31,8 @@ type Person struct {
 	Role api.Role      // what the person may do
 	Key  ssh.PublicKey // by which the person is known
 	Line int           // in the file, from 1
+	// NoTouch is the option no-touch-required: a security key may sign without a touch.
+	NoTouch bool
 	// Fault says why the key lets nobody in, though it is in the file.
 	Fault error
 }
@@ -92,6 +94,7 @@ func parse(file string, text []byte) People {
 		if q.Name == "" {
 			q.Name = ssh.FingerprintSHA256(key)
 		}
+		q.NoTouch = slices.ContainsFunc(options, func(o string) bool { return strings.EqualFold(o, NoTouchRequired) })
 		q.Role, err = role(options)
 		if err == nil {
 			err = strong(key)
@@ -104,9 +107,13 @@ func parse(file string, text []byte) People {
 	return p
 }
 
-// moot are options that change nothing here: nobody can forward anything.
+// NoTouchRequired is the option of authorized_keys, and the extension of
+// ssh.Permissions, that waives a security key's test of user presence.
+const NoTouchRequired = "no-touch-required"
+
+// moot are options that change nothing of a role: nobody can forward anything.
 var moot = []string{
-	"no-port-forwarding", "no-agent-forwarding", "no-x11-forwarding", "no-user-rc", "no-touch-required",
+	"no-port-forwarding", "no-agent-forwarding", "no-x11-forwarding", "no-user-rc", NoTouchRequired,
 	"port-forwarding", "agent-forwarding", "x11-forwarding", "user-rc", "pty",
 }
 
