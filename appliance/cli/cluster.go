@@ -94,6 +94,7 @@ func found(cfg *config.Config, name string) (*pki.CA, error) {
 			return nil, fmt.Errorf("cluster %s (%s) is founded already; certify other nodes with bellwether cluster token NODE", ca.Name, ca.ID)
 		}
 	}
+	ca.Domain = cfg.SIP.Domain
 	b, err := pki.IssueBundle(ca, cfg.Node.Name, addresses(cfg.Cluster.Address.Addr(), cfg.SIP.Address))
 	if err != nil {
 		return nil, err
@@ -161,6 +162,7 @@ func issue(cfg *config.Config, node string) (*pki.Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
+	ca.Domain = cfg.SIP.Domain
 	return pki.IssueBundle(ca, node, []netip.Addr{m.Address.Addr()})
 }
 

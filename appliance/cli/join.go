@@ -349,6 +349,7 @@ func (a *app) clusterRenew() *cobra.Command {
 			}
 			r := &joining.Renewer{
 				Dir: identity.Dir(cfg.Node.DataDir), CADir: caDir(cfg), Node: cfg.Node.Name, Addresses: []netip.Addr{cfg.Cluster.Address.Addr()},
+				Domain: cfg.SIP.Domain,
 			}
 			// Where the CA is, also a certificate that is no longer good will do.
 			if !joining.Founder(r.CADir) {

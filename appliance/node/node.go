@@ -65,7 +65,7 @@ func (n *Node) load(process string) (*config.Config, *identity.Identity, error) 
 		return nil, nil, err
 	}
 	if process == "" {
-		joining.RenewHere(identity.Dir(cfg.Node.DataDir), identity.CADir(cfg.Node.DataDir), cfg.Node.Name, cfg.Cluster.Address.Addr())
+		joining.RenewHere(identity.Dir(cfg.Node.DataDir), identity.CADir(cfg.Node.DataDir), cfg.Node.Name, cfg.SIP.Domain, cfg.Cluster.Address.Addr())
 	}
 	id, err := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
 	if err != nil {

@@ -29,7 +29,7 @@ func (p *Process) certificates(dir string, m *mesh.Mesh) {
 	_, others := joining.Members(p.cfg)
 	p.renewer = &joining.Renewer{
 		Dir: dir, CADir: caDir, Node: p.cfg.Node.Name, Addresses: []netip.Addr{p.cfg.Cluster.Address.Addr()},
-		Others: others, Dial: m.Dial, Log: p.log,
+		Domain: p.cfg.SIP.Domain, Others: others, Dial: m.Dial, Log: p.log,
 	}
 }
 
@@ -46,7 +46,7 @@ func (p *Process) serveJoins(ctx context.Context, m *mesh.Mesh) {
 	}
 	known, _ := joining.Members(p.cfg)
 	s := &joining.Server{
-		Book: joining.Book{Dir: caDir}, Node: p.cfg.Node.Name, Known: known, Log: p.log,
+		Book: joining.Book{Dir: caDir}, Node: p.cfg.Node.Name, Known: known, Domain: p.cfg.SIP.Domain, Log: p.log,
 		Begun: func() bool { return p.ctl.State().ClusterID() != "" },
 	}
 	p.joins.Store(s)

@@ -48,7 +48,7 @@ func found(t testing.TB) *founder {
 	f := &founder{ca: ca, book: Book{Dir: identity.CADir(data)}}
 	f.mesh = f.node(t, data, "n1")
 	f.addr = f.mesh.Addr().(*net.TCPAddr).AddrPort()
-	f.server = &Server{Book: f.book, Node: "n1", Known: list, Begun: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
+	f.server = &Server{Book: f.book, Node: "n1", Known: list, Domain: "example.test", Begun: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	l := f.mesh.HandleOpen(Protocol)
@@ -332,7 +332,7 @@ func FuzzServer(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	s := &Server{Book: Book{Dir: data}, Node: "n1", Known: list, Begun: func() bool { return false }, Log: slog.New(slog.DiscardHandler)}
+	s := &Server{Book: Book{Dir: data}, Node: "n1", Known: list, Domain: "example.test", Begun: func() bool { return false }, Log: slog.New(slog.DiscardHandler)}
 	if _, err := s.Book.issue("n2", "controller", time.Hour, time.Now()); err != nil {
 		f.Fatal(err)
 	}

@@ -35,6 +35,7 @@ type Renewer struct {
 	Dir       string // the node's pki folder
 	CADir     string // where the CA is, on the founder
 	Node      string
+	Domain    string       // sip.domain, for a certificate that is signed here
 	Addresses []netip.Addr // informative
 	Others    []Member     // the controllers that may be the founder
 	Dial      func(ctx context.Context, addr, node, alpn string) (net.Conn, error)
@@ -70,6 +71,7 @@ func (r *Renewer) renew(ctx context.Context) error {
 	}
 	ca, err := pki.LoadCA(r.CADir)
 	if err == nil {
+		ca.Domain = r.Domain
 		cert, err := ca.Certify(csr.DER, r.Node, pki.Controller, r.Addresses)
 		if err != nil {
 			return err
@@ -169,11 +171,11 @@ func (r *Renewer) Status() (c pki.Certificate, last, err error) {
 
 // RenewHere renews, where the CA is, a certificate that has run out while the
 // node was off, or was made while its clock was ahead. What cannot be renewed is left as it is: loading it says more.
-func RenewHere(dir, caDir, node string, addr netip.Addr) {
+func RenewHere(dir, caDir, node, domain string, addr netip.Addr) {
 	c, err := pki.ReadNode(dir)
 	if err != nil || c.Node != node || !c.Due(time.Now()) || !Founder(caDir) {
 		return
 	}
-	r := &Renewer{Dir: dir, CADir: caDir, Node: node, Addresses: []netip.Addr{addr}}
+	r := &Renewer{Dir: dir, CADir: caDir, Node: node, Domain: domain, Addresses: []netip.Addr{addr}}
 	_, _ = r.Renew(context.Background())
 }

@@ -163,7 +163,7 @@ func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(3 * 365 * 24 * time.Hour)
-		RenewHere(dir, caDir, "n1", netip.MustParseAddr("127.0.0.1"))
+		RenewHere(dir, caDir, "n1", "example.test", netip.MustParseAddr("127.0.0.1"))
 		if _, err := identity.Load(data, "n1"); err != nil {
 			t.Fatal(err)
 		}
@@ -172,7 +172,7 @@ func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 		if _, err := identity.Load(data, "n1"); err == nil || !strings.Contains(err.Error(), "set the clock") {
 			t.Errorf("a certificate that is not good yet: %v", err)
 		}
-		RenewHere(dir, caDir, "n1", netip.MustParseAddr("127.0.0.1"))
+		RenewHere(dir, caDir, "n1", "example.test", netip.MustParseAddr("127.0.0.1"))
 		if _, err := identity.Load(data, "n1"); err != nil {
 			t.Error(err)
 		}

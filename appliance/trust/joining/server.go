@@ -27,11 +27,12 @@ const (
 
 // Server answers on the founder.
 type Server struct {
-	Book  Book     // in the CA's directory
-	Node  string   // the founder
-	Known []Member // cluster.controllers of the founder
-	Begun func() bool
-	Log   *slog.Logger
+	Book   Book     // in the CA's directory
+	Node   string   // the founder
+	Known  []Member // cluster.controllers of the founder
+	Domain string   // sip.domain, for the certificates
+	Begun  func() bool
+	Log    *slog.Logger
 
 	mu        sync.Mutex // nothing slow is done with it held
 	failures  failures
@@ -173,6 +174,7 @@ func (s *Server) join(req request, source netip.Addr, now time.Time) (reply, err
 		if err != nil {
 			return err
 		}
+		ca.Domain = s.Domain
 		cert, err := ca.Certify(req.CSR, req.Node, req.Role, addressOf(s.Known[i]))
 		if err != nil {
 			return refusef("bad_request", "%v", err)
@@ -206,6 +208,7 @@ func (s *Server) renew(req request, peer string, _ time.Time) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	ca.Domain = s.Domain
 	cert, err := ca.Certify(req.CSR, peer, pki.Controller, addressOf(s.Known[i]))
 	if err != nil {
 		return reply{}, refusef("bad_request", "%v", err)

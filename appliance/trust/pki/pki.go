@@ -63,6 +63,10 @@ const LifetimeFile = "lifetime"
 // CA signs the certificates of one cluster's nodes.
 type CA struct {
 	Cluster
+	// Domain is the SIP domain that node certificates name (RFC 5922 §7.1). It is
+	// not stored with the CA: whoever issues one sets it from the configuration.
+	Domain string
+
 	cert     *x509.Certificate
 	key      *ecdsa.PrivateKey
 	lifetime time.Duration // of the certificates that it issues

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/netip"
 	"regexp"
+	"slices"
 
 	"bellwether/controller/mesh"
 )
@@ -95,8 +96,10 @@ func (ca *CA) Certify(request []byte, node, role string, ips []netip.Addr) (cert
 	template.Subject.OrganizationalUnit = []string{role}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	if hostName.MatchString(ca.Name) { // the SIP domain, by which phones know a node (RFC 5922 §7.1)
-		template.DNSNames = []string{ca.Name}
+	for _, name := range slices.Compact([]string{ca.Domain, ca.Name}) { // phones may know a node by either
+		if hostName.MatchString(name) {
+			template.DNSNames = append(template.DNSNames, name)
+		}
 	}
 	for _, ip := range ips {
 		if !ip.IsValid() || ip.Zone() != "" {
