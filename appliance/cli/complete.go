@@ -36,10 +36,13 @@ func (a *app) completed(ask completer) cobra.CompletionFunc {
 	}
 }
 
+// beginning returns the names with a prefix that a shell and the flag parser take
+// literally. Some names come from phones: bash inserts the common prefix of the
+// candidates unquoted, and the completion script evaluates the line at the next Tab.
 func beginning(names []string, begun string) []string {
 	var out []string
 	for _, n := range names {
-		if strings.HasPrefix(n, begun) && clean(n) == n {
+		if strings.HasPrefix(n, begun) && api.ShellQuote(n) == n && !strings.HasPrefix(n, "-") {
 			out = append(out, n)
 		}
 	}

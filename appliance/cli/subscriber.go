@@ -65,7 +65,7 @@ func (a *app) subscriberAdd() *cobra.Command {
 			_, err = c.Subscriber(ctx, s.IMPI)
 			switch refusal, _ := errors.AsType[*api.Error](err); {
 			case err == nil && !replace:
-				return api.Errorf(api.Conflict, "%s exists already", s.IMPI).Advise("see 'bellwether subscriber show " + s.IMPI + "', or give --replace")
+				return api.Errorf(api.Conflict, "%s exists already", s.IMPI).Advise("see 'bellwether subscriber show " + api.ShellQuote(s.IMPI) + "', or give --replace")
 			case err != nil && attended && (refusal == nil || refusal.Code != api.NotFound):
 				return err
 			}

@@ -201,7 +201,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		return nil
 	})
 	if !assigned {
-		return api.User{}, unregistered(aor, refused, "the subscriber exists; look at 'bellwether subscriber show "+sub.IMPI+"'")
+		return api.User{}, unregistered(aor, refused, "the subscriber exists; look at 'bellwether subscriber show "+api.ShellQuote(sub.IMPI)+"'")
 	}
 	if missing > 0 && len(out.Contacts) == 0 {
 		return api.User{}, silent(missing)
@@ -214,7 +214,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		if single {
 			return out, unregistered(aor, refused, "its registration at "+sc.Serving+" has ended or was lost; its phone has to register again")
 		}
-		return out, unregistered(aor, refused, "another identity of "+sub.IMPI+" is; look at 'bellwether subscriber show "+sub.IMPI+"'")
+		return out, unregistered(aor, refused, "another identity of "+sub.IMPI+" is; look at 'bellwether subscriber show "+api.ShellQuote(sub.IMPI)+"'")
 	}
 	if refused.Why != "" {
 		out.LastRefusal = &api.Refusal{At: refused.At, Cause: refused.Why}

@@ -114,7 +114,7 @@ func (s *Backend) AddSubscriber(ctx context.Context, n api.NewSubscriber, replac
 	}
 	st = s.cfg.Controller.State()
 	if _, exists := st.Subscriber(sub.IMPI); exists && !replace {
-		return e.Advise("see 'bellwether subscriber show " + sub.IMPI + "', or give --replace")
+		return e.Advise("see 'bellwether subscriber show " + api.ShellQuote(sub.IMPI) + "', or give --replace")
 	}
 	if _, err := taken(st, []state.Subscriber{sub}); err != nil {
 		return err
@@ -152,7 +152,7 @@ func taken(st *state.State, subs []state.Subscriber) (int, *api.Error) {
 		for _, id := range sub.Identities {
 			if other, ok := st.SubscriberByIdentity(id.URI); ok && !among[other.IMPI] {
 				return i, api.Errorf(api.Conflict, "%s belongs to subscriber %s", id.URI, other.IMPI).
-					Advise("see 'bellwether subscriber show " + other.IMPI + "'; an identity has one subscriber")
+					Advise("see 'bellwether subscriber show " + api.ShellQuote(other.IMPI) + "'; an identity has one subscriber")
 			}
 		}
 	}

@@ -12,7 +12,6 @@ package view
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -88,15 +87,7 @@ type Legend interface {
 type Term struct{ Title, Means string }
 
 // Quote makes text one word for a shell, for the command of a Twin.
-func Quote(text string) string {
-	safe := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("@.:+_-=/%,", r)
-	}
-	if text != "" && strings.IndexFunc(text, func(r rune) bool { return !safe(r) }) < 0 {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
+func Quote(text string) string { return api.ShellQuote(text) }
 
 // Commander is a page with commands of its own, such as one for each thing that it
 // shows now. They can be typed on every page.
