@@ -46,7 +46,7 @@ import (
 // Algorithm is a digest algorithm as the algorithm parameter names it.
 type Algorithm string
 
-// The algorithms, best first: the order of challenges (RFC 8760 §2.4).
+// The algorithms for a password (RFC 8760 §2.1).
 const (
 	SHA256 Algorithm = "SHA-256"
 	MD5    Algorithm = "MD5"
@@ -56,8 +56,10 @@ const (
 // §3.1).
 const AKAv1MD5 Algorithm = "AKAv1-MD5"
 
-// Algorithms lists what a Server can challenge with by itself, best first.
-var Algorithms = []Algorithm{SHA256, MD5}
+// Algorithms lists what a Server can challenge with by itself, in the order of
+// the challenges (RFC 8760 §2.3). MD5 is first because many phones, and sipp, read
+// only the first challenge and know only MD5.
+var Algorithms = []Algorithm{MD5, SHA256}
 
 const scheme = "Digest"
 
@@ -234,7 +236,7 @@ func NewServer(c Config) *Server {
 func (s *Server) Lifetime() time.Duration { return s.lifetime }
 
 // Challenges returns WWW-Authenticate values, one per algorithm that has
-// allows, the best first; all with the same fresh nonce. realm must be free of
+// allows, in the order of Algorithms; all with the same fresh nonce. realm must be free of
 // quotes. stale tells the phone that its password was right.
 func (s *Server) Challenges(realm string, has func(Algorithm) bool, stale bool, now time.Time) []string {
 	nonce := s.nonce(realm, now)

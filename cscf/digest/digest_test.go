@@ -35,10 +35,10 @@ func TestResponseOfTheRFC(t *testing.T) {
 	}
 }
 
-func TestChallengesOfferSHA256First(t *testing.T) {
+func TestChallengesOfferMD5First(t *testing.T) {
 	s := NewServer(Config{Secret: secret})
 	got := s.Challenges("ims.test", every, false, start)
-	if len(got) != 2 || !strings.Contains(got[0], "algorithm=SHA-256,") || !strings.Contains(got[1], "algorithm=MD5,") {
+	if len(got) != 2 || !strings.Contains(got[0], "algorithm=MD5,") || !strings.Contains(got[1], "algorithm=SHA-256,") {
 		t.Fatalf("challenges %q", got)
 	}
 	if strings.Contains(got[0], "stale") {

@@ -115,6 +115,14 @@ type proof struct {
 	known  bool // the answer is a subscriber's
 }
 
+// has reports whether the user has a secret for an algorithm.
+func (p proof) has(alg digest.Algorithm) bool {
+	if alg == digest.AKAv1MD5 {
+		return p.answer.Vector != nil
+	}
+	return p.answer.Offers(string(alg))
+}
+
 // chosen is the index of the credentials that count: those for the realm and,
 // if there are several, the first that the user has a secret for.
 func (p proof) chosen() int {
@@ -126,7 +134,7 @@ func (p proof) chosen() int {
 		if first < 0 {
 			first = i
 		}
-		if p.answer.Offers(string(cred.Algorithm)) || cred.Algorithm == digest.AKAv1MD5 && p.answer.Vector != nil {
+		if p.has(cred.Algorithm) {
 			return i
 		}
 	}
@@ -244,12 +252,13 @@ func (c *CSCF) again(r *transaction.Request, p proof, why attempt, of string, st
 }
 
 // challenge answers 401 with a challenge for everything that the user has a
-// secret for: SHA-256 before MD5 (RFC 8760 §2.4), and AKA first where the
-// phone named it or there is nothing else, otherwise last.
+// secret for and digest.Offered allows: MD5 before SHA-256, and AKA first where
+// the phone named it or there is nothing else, otherwise last.
 func (c *CSCF) challenge(r *transaction.Request, p proof, stale bool) {
-	has := func(alg digest.Algorithm) bool { return p.answer.Offers(string(alg)) }
+	agent, _ := r.Message.Value(sipmsg.UserAgent)
+	has := digest.Offered(agent, p.has)
 	values := c.cfg.Digest.Challenges(p.answer.Realm, has, stale, time.Now())
-	if v := p.answer.Vector; v != nil {
+	if v := p.answer.Vector; has(digest.AKAv1MD5) {
 		sim := digest.AKAChallenge(p.answer.Realm, v.RAND, v.AUTN, v.CK, v.IK, stale)
 		if slices.ContainsFunc(p.creds, func(cred digest.Credentials) bool { return cred.Algorithm == digest.AKAv1MD5 }) {
 			values = slices.Insert(values, 0, sim)

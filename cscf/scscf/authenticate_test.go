@@ -213,17 +213,17 @@ func TestAKA(t *testing.T) {
 			t.Errorf("too late:\n%s", resp.Bytes())
 		}
 	})
-	run(t, "SHA-256 comes before MD5, and AKA first for who asks for it", func(t *testing.T, b *bench) {
+	run(t, "MD5 comes before SHA-256, and AKA first for who asks for it", func(t *testing.T, b *bench) {
 		b.sim("dave", true)
 		b.sim("erin", false)
 		for _, tt := range []struct {
 			name, impi, credentials string
 			want                    []string
 		}{
-			{"both, and no word of AKA", "dave", "", []string{"SHA-256", "MD5", "AKAv1-MD5"}},
-			{"both, and AKA is named", "dave", `Digest username="dave", realm="ims.test", nonce="", uri="sip:ims.test", response="", algorithm=akav1-md5`, []string{"AKAv1-MD5", "SHA-256", "MD5"}},
+			{"both, and no word of AKA", "dave", "", []string{"MD5", "SHA-256", "AKAv1-MD5"}},
+			{"both, and AKA is named", "dave", `Digest username="dave", realm="ims.test", nonce="", uri="sip:ims.test", response="", algorithm=akav1-md5`, []string{"AKAv1-MD5", "MD5", "SHA-256"}},
 			{"a SIM only", "erin", "", []string{"AKAv1-MD5"}},
-			{"a password only", "alice", `Digest username="alice", realm="ims.test", nonce="", uri="sip:ims.test", response="", algorithm=AKAv1-MD5`, []string{"SHA-256", "MD5"}},
+			{"a password only", "alice", `Digest username="alice", realm="ims.test", nonce="", uri="sip:ims.test", response="", algorithm=AKAv1-MD5`, []string{"MD5", "SHA-256"}},
 		} {
 			m := b.registerRequest(tt.impi, "sip:"+tt.impi+"@ims.test")
 			if tt.credentials != "" {
@@ -467,7 +467,7 @@ func TestStrangersAreAnsweredLikeSubscribers(t *testing.T) {
 			}
 			seen[strings.Join(first, " ")]++
 		}
-		if seen["AKAv1-MD5"] == 0 || seen["SHA-256 MD5"] == 0 || len(seen) != 2 {
+		if seen["AKAv1-MD5"] == 0 || seen["MD5 SHA-256"] == 0 || len(seen) != 2 {
 			t.Errorf("%v", seen)
 		}
 	})

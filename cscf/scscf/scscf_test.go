@@ -199,7 +199,7 @@ func TestAuthentication(t *testing.T) {
 		for range 3 {
 			resp := b.ask(b.i, b.registerRequest("alice", alice, "Contact: <sip:a@192.0.2.1>"))
 			got := slices.Collect(resp.Values(sipmsg.WWWAuthenticate))
-			if resp.Status() != 401 || len(got) != 2 || !strings.Contains(got[0], "SHA-256") || !strings.Contains(got[1], "MD5") {
+			if resp.Status() != 401 || len(got) != 2 || !strings.Contains(got[0], "MD5") || !strings.Contains(got[1], "SHA-256") {
 				t.Fatalf("%d %q", resp.Status(), got)
 			}
 		}

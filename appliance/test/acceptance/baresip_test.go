@@ -266,10 +266,7 @@ func TestBaresipPhonesHearEachOther(t *testing.T) {
 	ctx := within(t, time.Minute)
 	var users []string
 	for i := range 2 {
-		// Debian's baresip gives up at a SHA-256 challenge even if one for MD5
-		// stands beside it, so its subscribers have no such secret.
 		s := subscriber(fmt.Sprintf("baresip%d", i))
-		s.HA1.SHA256 = ""
 		if err := c.Nodes[0].Admin.AddSubscriber(ctx, s, false); err != nil {
 			t.Fatal(err)
 		}

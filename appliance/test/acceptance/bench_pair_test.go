@@ -45,7 +45,7 @@ func BenchmarkReplication(b *testing.B) {
 			host := freshNet()
 			n := 0
 			for b.Loop() {
-				users := subscribeMD5(b, c, fmt.Sprintf("repl%v%d-", with, n), rate*seconds)
+				users := subscribe(b, c, fmt.Sprintf("repl%v%d-", with, n), rate*seconds)
 				d := desk{at: netip.AddrPortFrom(host(10+n), 6000), node: c.Node("n1")}
 				n++
 				before := cpu(b, c)
@@ -65,7 +65,7 @@ func BenchmarkPairResync(b *testing.B) {
 	host := freshNet()
 	register := func(prefix string, n, rate, from int) sipp {
 		d := desk{at: netip.AddrPortFrom(host(from), 6000), node: c.Node("n1")}
-		return d.registration(subscribeMD5(b, c, prefix, n), 86_400, rate)
+		return d.registration(subscribe(b, c, prefix, n), 86_400, rate)
 	}
 	for i := range users / part {
 		register(fmt.Sprintf("mass%d-", i), part, rate, 10+i).start(b).finish(b)

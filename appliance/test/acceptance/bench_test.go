@@ -46,7 +46,7 @@ func BenchmarkRegistration(b *testing.B) {
 	host := freshNet()
 	n := 0
 	for b.Loop() {
-		users := subscribeMD5(b, c, fmt.Sprintf("reg%d-", n), rate*seconds)
+		users := subscribe(b, c, fmt.Sprintf("reg%d-", n), rate*seconds)
 		d := desk{at: netip.AddrPortFrom(host(10+n), 6000), node: c.Nodes[0]}
 		n++
 		before := cpu(b, c)
@@ -61,8 +61,8 @@ func BenchmarkCall(b *testing.B) {
 	const rate, seconds, users = 100, 10, 100
 	c := start(b, workersOf{"n1": {"p1", "i1", "s1"}}, nil)
 	host := freshNet()
-	caller := desk{at: netip.AddrPortFrom(host(1), 6000), node: c.Nodes[0], users: subscribeMD5(b, c, "from", users)}
-	callee := desk{at: netip.AddrPortFrom(host(2), 6000), node: c.Nodes[0], users: subscribeMD5(b, c, "to", users)}
+	caller := desk{at: netip.AddrPortFrom(host(1), 6000), node: c.Nodes[0], users: subscribe(b, c, "from", users)}
+	callee := desk{at: netip.AddrPortFrom(host(2), 6000), node: c.Nodes[0], users: subscribe(b, c, "to", users)}
 	caller.register(b)
 	callee.register(b)
 	caller.users = slices.Repeat(caller.users, rate*seconds/users) // a call each

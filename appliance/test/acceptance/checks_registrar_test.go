@@ -324,7 +324,7 @@ func stale(m *sipmsg.Message) bool {
 	return false
 }
 
-// Check 49 (RFC 8760 §2.4, RFC 7616 §3.3 to §3.4.6): SHA-256 is offered before MD5; a nonce count is good once; stale=true comes only where the hash is right; credentials without qop are refused; those for another realm are skipped; the digest-uri must name what the request is for.
+// Check 49 (RFC 8760 §2.4, RFC 7616 §3.3 to §3.4.6): SHA-256 is offered after MD5, for phones that read only the first challenge; a nonce count is good once; stale=true comes only where the hash is right; credentials without qop are refused; those for another realm are skipped; the digest-uri must name what the request is for.
 func TestCheck49Digest(t *testing.T) {
 	t.Parallel()
 	p := visitor(t, sharedCluster(t), "c49")
@@ -340,7 +340,7 @@ func TestCheck49Digest(t *testing.T) {
 			t.Errorf("challenge %s", v)
 		}
 	}
-	if !slices.Equal(order, []string{"SHA-256", "MD5"}) {
+	if !slices.Equal(order, []string{"MD5", "SHA-256"}) {
 		t.Errorf("offered are %q", order)
 	}
 	proof := p.proof(first, digest.Options{Count: 1})

@@ -213,28 +213,11 @@ func (d desk) calls(scenario string, callees []string, rate int, replace map[str
 	return s
 }
 
-// subscribeMD5 is subscribe for phones that know no SHA-256, as sipp does.
-func subscribeMD5(t testing.TB, c *localcluster.Cluster, prefix string, n int) []string {
-	t.Helper()
-	var users []string
-	var all []api.NewSubscriber
-	for i := range n {
-		s := subscriber(fmt.Sprintf("%s%04d", prefix, i))
-		s.HA1.SHA256 = ""
-		all = append(all, s)
-		users = append(users, strings.TrimSuffix(s.IMPI, "@"+domain))
-	}
-	if _, err := c.Nodes[0].Admin.ImportSubscribers(within(t, 20*time.Second), all); err != nil {
-		t.Fatal(err)
-	}
-	return users
-}
-
 func TestSippRegistersAThousandUsersWhoCallEachOther(t *testing.T) {
 	// Alone on the machine: the other tests run when it has ended.
 	const desks, each = 8, 125
 	c := start(t, usual, nil)
-	users := subscribeMD5(t, c, "thousand", desks*each)
+	users := subscribe(t, c, "thousand", desks*each)
 	at := freshNet()
 	var all []desk
 	for i := range desks {
@@ -353,7 +336,7 @@ func TestSippCalls(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := sharedCluster(t)
-			all := subscribeMD5(t, c, tt.prefix, 2*users)
+			all := subscribe(t, c, tt.prefix, 2*users)
 			at := freshNet()
 			caller := desk{netip.AddrPortFrom(at(1), 5060), c.Node("n1"), all[:users]}
 			callee := desk{netip.AddrPortFrom(at(2), 5060), c.Node("n2"), all[users:]}
@@ -380,7 +363,7 @@ func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
 	at := freshNet()
-	all := subscribeMD5(t, c, "refresh", 3)
+	all := subscribe(t, c, "refresh", 3)
 	caller := desk{netip.AddrPortFrom(at(1), 5060), c.Node("n1"), all[:1]}
 	callee := desk{netip.AddrPortFrom(at(2), 5060), c.Node("n2"), all[1:2]}
 	other := desk{netip.AddrPortFrom(at(3), 5060), c.Node("n3"), all[2:]}
@@ -427,7 +410,7 @@ func TestSippStrangersAreNotRegistered(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
 	at := freshNet()
-	user := subscribeMD5(t, c, "stranger", 1)[0]
+	user := subscribe(t, c, "stranger", 1)[0]
 	for i, tt := range []struct {
 		name, user, credentials string
 		scenario                string
