@@ -15,13 +15,13 @@ import (
 )
 
 // authenticate finds out who sent a REGISTER (TS 24.229 §5.4.1.2) and goes on
-// with the private identity, or answers.
+// with the private identity and whether a SIM proved it, or answers.
 //
 // Nobody must learn from an answer who is a subscriber: what is said, and what
 // is computed for it, is the same for those who are and those who are not. Nor
 // do answers to somebody unknown cost memory; a repeated REGISTER is judged
 // anew.
-func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi string)) {
+func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi string, sim bool)) {
 	creds, malformed := credentials(r.Message)
 	if malformed && len(creds) == 0 {
 		c.recordRefusal(c.subscriberOf(impu), "the Authorization header is malformed (400)")
@@ -37,10 +37,11 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 		known := err == nil && (len(a.HA1)+len(a.ShortHA1) > 0 || a.Vector != nil) // a user without a secret is as good as none
 		switch {
 		case known && c.cfg.WithoutChallenge:
-			then(a.IMPI)
+			then(a.IMPI, false)
 			return
 		case errors.Is(err, hss.ErrUserUnknown), err == nil && !known:
 			c.recordRefusal(a.IMPI, "the subscriber has neither a password nor SIM keys")
+			c.recordUnknownIdentity(q.IMPI, impu)
 			a = hss.Stranger(c.core.State(), c.cfg.Domain, impu)
 		case err != nil:
 			c.log.Warn("fetch the means to authenticate", "err", err)
@@ -143,7 +144,7 @@ func (p proof) chosen() int {
 
 // judge checks the proof. It goes on with a user who is proved, and answers
 // everybody else.
-func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
+func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string, sim bool)) {
 	i := p.chosen()
 	if i < 0 || p.creds[i].Nonce == "" && p.creds[i].Response == "" { // TS 24.229 §5.1.1.2: the first REGISTER of a phone
 		c.recordForeignRealm(p)
@@ -174,7 +175,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string)) {
 	switch {
 	case v == digest.Right:
 		c.attempts.forget(wrongAnswer, p.impu)
-		then(p.answer.IMPI)
+		then(p.answer.IMPI, cred.Algorithm == digest.AKAv1MD5)
 	case resynced:
 		c.again(r, p, resync, p.impu, false)
 	case v == digest.Stale:

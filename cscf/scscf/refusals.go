@@ -3,6 +3,7 @@ package scscf
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/cscf/digest"
@@ -94,6 +95,17 @@ func (c *CSCF) recordForeignRealm(p proof) {
 	}
 }
 
+// recordUnknownIdentity records a refusal if the user name of a REGISTER is a
+// subscriber's, and its public identity is no subscriber's.
+func (c *CSCF) recordUnknownIdentity(username, impu string) {
+	if !strings.Contains(username, "@") {
+		username += "@" + c.cfg.Domain
+	}
+	if sub, ok := c.core.State().Subscription(username); ok && c.subscriberOf(impu) == "" {
+		c.recordRefusal(sub.IMPI, fmt.Sprintf("the phone registers as %.100q, which is not an identity of the subscriber", impu))
+	}
+}
+
 // credentialsCause returns why credentials were judged wrong.
 func (c *CSCF) credentialsCause(p proof, cred digest.Credentials) string {
 	switch {
@@ -109,13 +121,17 @@ func (c *CSCF) credentialsCause(p proof, cred digest.Credentials) string {
 
 // wrong says what is wrong with credentials that a subscriber's phone sent.
 func (p proof) wrong(cred digest.Credentials) string {
+	a, alg := p.answer, string(cred.Algorithm)
+	short := !strings.Contains(cred.Username, "@") && cred.Username != a.IMPI
 	switch {
-	case cred.Username != p.answer.IMPI:
-		return fmt.Sprintf("it gives the user name %q for authentication, not %q", cred.Username, p.answer.IMPI)
-	case cred.Algorithm == digest.AKAv1MD5:
+	case a.Accepts(cred.Username) && cred.Algorithm == digest.AKAv1MD5:
 		return "its SIM has other keys than the subscriber"
-	case p.answer.HA1[string(cred.Algorithm)] == "":
-		return fmt.Sprintf("it answers with %s, for which the subscriber has no password", cred.Algorithm)
+	case !a.Accepts(cred.Username), !short && cred.Username != a.IMPI: // a hash is bound to the letter case
+		return fmt.Sprintf("it gives the user name %q for authentication, not %q", cred.Username, a.IMPI)
+	case !a.Offers(alg):
+		return fmt.Sprintf("it answers with %s, for which the subscriber has no password", alg)
+	case short && a.ShortHA1[alg] == "", !short && a.HA1[alg] == "":
+		return fmt.Sprintf("no hash is stored for the user name %q, or the password is wrong; set it again with 'bellwether subscriber password'", cred.Username)
 	}
 	return "it has another password than the subscriber"
 }

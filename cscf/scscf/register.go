@@ -34,7 +34,12 @@ func (c *CSCF) register(r *transaction.Request) {
 		c.reject(r, c.subscriberOf(impu), no)
 		return
 	}
-	c.authenticate(r, impu, func(impi string) { c.assign(r, impi, impu, list, all) })
+	c.authenticate(r, impu, func(impi string, sim bool) {
+		if sim {
+			c.limitForSIM(list)
+		}
+		c.assign(r, impi, impu, list, all)
+	})
 }
 
 // unsupported lists the options of Require that a registrar here does not know

@@ -3,6 +3,7 @@ package scscf_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"bellwether/controller/state"
@@ -100,6 +101,29 @@ func TestBaresipIsChallengedWithMD5Alone(t *testing.T) {
 			b.putExtension(hashesOf(extensionIMPI, digest.SHA256), nil)
 			if got := algorithms(b.ask(b.i, b.registerRequest("", tt.aor, tt.agent))); !slices.Equal(got, tt.want) {
 				t.Errorf("got the challenges %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestTheCauseOfARefusedUserName(t *testing.T) {
+	full, short := hashesOf(extensionIMPI, digest.MD5), hashesOf("1001", digest.MD5)
+	for _, tt := range []struct {
+		name                     string
+		full, short              state.HA1
+		username, password, want string
+	}{
+		{"a wrong password under the short name", full, short, "1001", "guess", "another password"},
+		{"a wrong password under the IMPI", full, nil, extensionIMPI, "guess", "another password"},
+		{"no hash for the short name", full, nil, "1001", "secret", `no hash is stored for the user name "1001"`},
+		{"no hash for the IMPI", nil, short, extensionIMPI, "secret", `no hash is stored for the user name "1001@ims.test"`},
+		{"a domain in capitals", full, short, "1001@IMS.test", "secret", `"1001@IMS.test" for authentication, not "1001@ims.test"`},
+	} {
+		run(t, tt.name, func(t *testing.T, b *bench) {
+			b.putExtension(tt.full, tt.short)
+			b.registerWithHA1(extensionAOR, tt.username, digest.MD5, digest.HA1(digest.MD5, tt.username, cscftest.Domain, tt.password))
+			if got := b.r.Refused(extensionIMPI).Why; !strings.Contains(got, tt.want) {
+				t.Errorf("got the cause %q, want %s", got, tt.want)
 			}
 		})
 	}
