@@ -131,7 +131,7 @@ func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain 
 	var err error
 	switch {
 	case file == "-":
-		text, err = io.ReadAll(io.LimitReader(in, config.MaxSize))
+		text, err = io.ReadAll(io.LimitReader(in, config.MaxSize+1))
 	case file != "":
 		text, err = os.ReadFile(file)
 	case plain || !a.interactive() || strings.HasPrefix(os.Getenv("TERM"), "vt"): // as on serial lines

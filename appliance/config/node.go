@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -130,8 +129,8 @@ func webhook(s string) (string, error) {
 
 // syslogTo reads where syslog messages go.
 func syslogTo(s string) (string, error) {
-	if s == "local" {
-		return s, nil
+	if strings.EqualFold(s, "local") {
+		return "local", nil
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "udp" && u.Scheme != "tcp" || u.Hostname() == "" || u.Port() == "" || u.Path != "" {
@@ -238,10 +237,10 @@ func (r *reader) sip(n *yaml.Node, c *Config) {
 		"default_expires":    r.span("sip.default_expires", &s.DefaultExpires, time.Second, 1, maxExpires),
 		"session_expires":    r.span("sip.session_expires", &s.SessionExpires, time.Second, 0, maxSession),
 		"min_se":             r.span("sip.min_se", &s.MinSE, time.Second, minSession, maxSession),
-		"digest_without_qop": parsed(r, "sip.digest_without_qop", &s.DigestWithoutQOP, "write true or false", strconv.ParseBool),
+		"digest_without_qop": parsed(r, "sip.digest_without_qop", &s.DigestWithoutQOP, "write true or false", boolean),
 
-		"without_challenge":   parsed(r, "sip.without_challenge", &s.WithoutChallenge, "write true or false", strconv.ParseBool),
-		"without_ims_headers": parsed(r, "sip.without_ims_headers", &s.WithoutIMSHeaders, "write true or false", strconv.ParseBool),
+		"without_challenge":   parsed(r, "sip.without_challenge", &s.WithoutChallenge, "write true or false", boolean),
+		"without_ims_headers": parsed(r, "sip.without_ims_headers", &s.WithoutIMSHeaders, "write true or false", boolean),
 	})
 	if n.Kind != yaml.MappingNode {
 		return

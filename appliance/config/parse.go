@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/netip"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -49,59 +50,13 @@ func (r *reader) sorted() Problems {
 	return r.problems
 }
 
-var syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-
-// grammarFault is what the YAML library says of a fault for which it counts
-// lines from 0; for others it counts from 1.
-var grammarFault = regexp.MustCompile(`^did not find expected (<|node content|key|'-' indicator|',' or )`)
-
-// document returns the root mapping, or nil when there is none.
+// document returns the root node, or nil after a problem.
 func (r *reader) document(data []byte) *yaml.Node {
-	if len(data) > MaxSize {
-		r.problem(1, "the file is larger than 1 MB", "write only the keys of a node")
-		return nil
-	}
-	dec := yaml.NewDecoder(strings.NewReader(string(data)))
-	var doc yaml.Node
-	switch err := dec.Decode(&doc); {
-	case errors.Is(err, io.EOF):
+	root, err := Document(r.file, data)
+	if !errors.As(err, &r.problems) && root == nil {
 		r.problem(1, "the file is empty", "write at least node.name, cluster, sip.domain and sip.address")
-		return nil
-	case err != nil:
-		r.syntax(data, err)
-		return nil
 	}
-	var next yaml.Node
-	switch err := dec.Decode(&next); {
-	case err == nil:
-		r.problem(next.Line, "a second document begins here", "write one document, without ---")
-	case !errors.Is(err, io.EOF):
-		r.syntax(data, err)
-		return nil
-	}
-	return doc.Content[0]
-}
-
-// bareAddress is an address that YAML does not take for a value.
-var bareAddress = regexp.MustCompile(`(?m)^[^#\n]*[\[{,:] *::[0-9a-fA-F]`)
-
-func (r *reader) syntax(data []byte, err error) {
-	text := err.Error()
-	line := 1
-	if m := syntaxLine.FindStringSubmatch(text); m != nil {
-		if n, err := strconv.Atoi(m[1]); err == nil {
-			line = n
-		}
-		text = text[len(m[0]):]
-		if grammarFault.MatchString(text) {
-			line++
-		}
-	}
-	write := "check the indentation and the colons around this line"
-	if bareAddress.Match(data) {
-		write = `put an IPv6 address that begins with a colon in quotes, such as "::1"`
-	}
-	r.problem(line, "this is not YAML: "+text, write)
+	return root
 }
 
 // fields maps the keys of a mapping to what reads them.
@@ -110,6 +65,10 @@ type fields map[string]func(*yaml.Node)
 // mapping reads the keys of n and returns which were there.
 func (r *reader) mapping(n *yaml.Node, path string, f fields) map[string]*yaml.Node {
 	seen := map[string]*yaml.Node{}
+	if p, found := mistake(n.Value); found && n.Kind == yaml.ScalarNode && n.Style == 0 { // its only key was not read as one
+		r.problem(n.Line, fmt.Sprintf("%s is %s: %s", path, describe(n), p.What), p.Write)
+		return seen
+	}
 	if !r.is(n, yaml.MappingNode, path) {
 		return seen
 	}
@@ -119,9 +78,10 @@ func (r *reader) mapping(n *yaml.Node, path string, f fields) map[string]*yaml.N
 		read, known := f[k.Value]
 		switch {
 		case k.Kind != yaml.ScalarNode || !known:
-			r.problem(k.Line, "unknown key "+show(k, key), suggest(k.Value, f))
+			r.problem(k.Line, "unknown key "+show(k, key), suggest(path, k.Value, f))
 		case seen[k.Value] != nil:
 			r.problem(k.Line, fmt.Sprintf("%s is written twice, first on line %d", key, seen[k.Value].Line), "write it once")
+		case path == "" && isNull(v): // a section without keys is as good as none
 		default:
 			seen[k.Value] = k
 			read(v)
@@ -198,6 +158,10 @@ func (r *reader) text(n *yaml.Node, path, write string) (string, bool) {
 		r.problem(n.Line, path+" is empty", write)
 		return "", false
 	}
+	if last, _ := utf8.DecodeLastRuneInString(n.Value); n.Style == 0 && unicode.In(last, unicode.Zs, unicode.Cf) {
+		r.problem(n.Line, fmt.Sprintf("%s ends with the invisible character %U", path, last), "remove it")
+		return "", false
+	}
 	r.lines[path] = n.Line
 	return n.Value, true
 }
@@ -211,7 +175,7 @@ func parsed[T any](r *reader, path string, dst *T, write string, f func(string) 
 		}
 		v, err := f(s)
 		if err != nil {
-			r.problem(n.Line, fmt.Sprintf("%s %q %v", path, clip(s), err), write)
+			r.problem(n.Line, fmt.Sprintf("%s %q %v%s", path, clip(s), err, nonASCII(s)), write)
 			return
 		}
 		*dst = v
@@ -220,11 +184,22 @@ func parsed[T any](r *reader, path string, dst *T, write string, f func(string) 
 
 func oneOf[T ~string](all ...T) func(string) (T, error) {
 	return func(s string) (T, error) {
-		if slices.Contains(all, T(s)) {
-			return T(s), nil
+		if keyword := T(strings.ToLower(s)); slices.Contains(all, keyword) {
+			return keyword, nil
 		}
 		return "", errors.New("does not exist")
 	}
+}
+
+// boolean also accepts the yes, no, on and off of YAML 1.1, in any case.
+func boolean(s string) (bool, error) {
+	switch strings.ToLower(s) {
+	case "true", "t", "yes", "y", "on", "1":
+		return true, nil
+	case "false", "f", "no", "n", "off", "0":
+		return false, nil
+	}
+	return false, errors.New("is neither true nor false")
 }
 
 func number(lo, hi int64) func(string) (int64, error) {
@@ -278,6 +253,8 @@ var (
 	hostPort = regexp.MustCompile(`^[A-Za-z0-9.-]*[A-Za-z][A-Za-z0-9.-]*:[0-9]+$`)
 )
 
+var prefixLength = regexp.MustCompile(`^[0-9A-Fa-f.:]+/[0-9]+$`)
+
 func endpoint(s string) (netip.AddrPort, error) {
 	a, err := netip.ParseAddrPort(s)
 	switch {
@@ -318,6 +295,8 @@ func serviceAddress(s string) (netip.Addr, error) {
 	switch {
 	case err != nil && hostName.MatchString(s):
 		return a, errors.New("is a name, and names are not looked up")
+	case err != nil && prefixLength.MatchString(s):
+		return a, errors.New("has a prefix length")
 	case err != nil:
 		return a, errors.New("is not an IP address")
 	case a.Zone() != "":
@@ -337,7 +316,7 @@ func serviceAddress(s string) (netip.Addr, error) {
 var domainLabel = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 func domain(s string) (string, error) {
-	s = strings.ToLower(s)
+	s = strings.TrimSuffix(strings.ToLower(s), ".")
 	if _, err := netip.ParseAddr(s); err == nil {
 		return "", errors.New("is an address")
 	}
@@ -353,12 +332,12 @@ func domain(s string) (string, error) {
 }
 
 func level(s string) (slog.Level, error) {
-	switch s {
+	switch strings.ToLower(s) {
 	case "debug":
 		return slog.LevelDebug, nil
 	case "info":
 		return slog.LevelInfo, nil
-	case "warn":
+	case "warn", "warning":
 		return slog.LevelWarn, nil
 	case "error":
 		return slog.LevelError, nil
@@ -369,7 +348,7 @@ func level(s string) (slog.Level, error) {
 // CheckName says what is wrong with the name of a node, and what to write.
 func CheckName(s string) error {
 	if _, err := name(s); err != nil {
-		return fmt.Errorf("%q is no name of a node; write 1 to 32 lower-case letters, digits and hyphens", clip(s))
+		return fmt.Errorf("%q is no name of a node%s; write 1 to 32 lower-case letters, digits and hyphens", clip(s), nonASCII(s))
 	}
 	return nil
 }
@@ -377,7 +356,7 @@ func CheckName(s string) error {
 // CheckDomain is the same for a SIP domain.
 func CheckDomain(s string) error {
 	if _, err := domain(s); err != nil {
-		return fmt.Errorf("%q is no SIP domain; write a name such as ims.example.org", clip(s))
+		return fmt.Errorf("%q is no SIP domain%s; write a name such as ims.example.org", clip(s), nonASCII(s))
 	}
 	return nil
 }

@@ -1,18 +1,47 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 )
 
-// suggest says which key was probably meant, or which there are.
-func suggest(key string, f fields) string {
+// suggest says what to write for an unknown key of the mapping at path: the key that
+// was probably meant, its right place, or which keys there are.
+func suggest(path, key string, f fields) string {
 	all := slices.Sorted(maps.Keys(f))
-	if near, ok := Nearest(key, all); ok {
+	if p, found := mistake(key); found {
+		return p.What + ": " + p.Write
+	}
+	if advice, found := misplaced(path, key); found {
+		return advice
+	}
+	if near, ok := Nearest(strings.ToLower(key), all); ok {
 		return "write " + near
 	}
 	return "remove it, or write one of " + strings.Join(all, ", ")
+}
+
+// misplaced recognises a key that exists, but with other nesting: one that is written
+// with a dot as in the manual, or indented wrongly.
+func misplaced(path, key string) (advice string, found bool) {
+	if strings.Contains(path, "[") { // the entries of a list have keys of their own
+		return "", false
+	}
+	var owners []string
+	for _, v := range values(defaults()) {
+		section, leaf, nested := strings.Cut(v.key, ".")
+		switch {
+		case key == section:
+			return "it is a section of its own, so write it without indentation", true
+		case nested && key == v.key:
+			return fmt.Sprintf("write %s: {%s: …}, or %s indented below %s", section, leaf, leaf, section), true
+		case nested && key == leaf:
+			owners = append(owners, section)
+		}
+	}
+	return "write it indented below " + strings.Join(owners, " or "), len(owners) > 0
 }
 
 // Nearest returns the one of the known words that a misspelt one probably

@@ -33,8 +33,8 @@ func (r *reader) tls(n *yaml.Node, t *TLS) {
 	file := directory(4000)
 	r.mapping(n, "tls", fields{
 		"certificate": parsed(r, "tls.certificate", &t.Certificate, "write built-in, acme, or a path such as /etc/bellwether/sip.pem", func(s string) (string, error) {
-			if s == BuiltIn || s == ACME {
-				return s, nil
+			if keyword, err := oneOf(BuiltIn, ACME)(s); err == nil {
+				return keyword, nil
 			}
 			return file(s)
 		}),
@@ -59,7 +59,7 @@ func (r *reader) tls(n *yaml.Node, t *TLS) {
 }
 
 func networks(s string) (all []netip.Prefix, err error) {
-	for field := range strings.FieldsSeq(s) {
+	for field := range strings.FieldsSeq(strings.ReplaceAll(s, ",", " ")) {
 		p, err := netip.ParsePrefix(field)
 		if err != nil {
 			return nil, errors.New("is no list of networks")

@@ -50,10 +50,13 @@ func (q Question) Take(answer string) (string, error) {
 	var values []string
 	for _, c := range q.Choices {
 		values = append(values, c.Value)
+		if strings.EqualFold(c.Value, answer) {
+			answer = c.Value
+		}
 	}
 	switch {
 	case len(values) > 0 && !slices.Contains(values, answer):
-		return "", fmt.Errorf("%.40q is no choice; write one of %s", answer, strings.Join(values, ", "))
+		return "", fmt.Errorf("%+.40q is no choice; write one of %s", answer, strings.Join(values, ", "))
 	case answer == "":
 		return "", errors.New("an answer is needed; write one")
 	case q.Check != nil:

@@ -1,13 +1,9 @@
 package setup
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/joining"
@@ -89,18 +85,4 @@ func Config(a wizard.Answers) []byte {
 		b = fmt.Appendf(b, "tls:\n  certificate: %s\n  key: %s\n", importedCertificate, importedKey)
 	}
 	return b
-}
-
-// ParseAnswers reads a file of answers: YAML, a text for each key.
-func ParseAnswers(text []byte) (a wizard.Answers, err error) {
-	if yaml.Unmarshal(text, &a) != nil || len(a) == 0 { // its error might show a part of the token
-		return nil, errors.New("the answers are not lines of KEY: VALUE, each key once; 'bellwether setup --help' shows such files")
-	}
-	keys := []string{cluster, token, fingerprint, name, address, nodes, domain, service, administrator, certificate, certificateFile, keyFile}
-	for key := range a { // before the one that was meant is missed
-		if near, ok := config.Nearest(key, keys); ok && !slices.Contains(keys, key) {
-			return nil, fmt.Errorf("%.40q is not asked for; did you mean %s?", key, near)
-		}
-	}
-	return a, nil
 }

@@ -57,7 +57,7 @@ func TestAnswersAreRefusedByTheirKey(t *testing.T) {
 		with("_address", "-address"):     `"service-address" is not asked for; did you mean service_address?`,
 		founder + "certifcate: none":     `"certifcate" is not asked for`,
 		founder + "certificate: import":  "certificate_file: an answer is needed",
-		founder + "domain: other.test":   "the answers are not",
+		founder + "domain: other.test":   "answers:5: domain is written twice, first on line 2",
 		joiner("late", ""):               "token: the clock is off",
 		joiner("c", ""):                  "service_address: another machine answers",
 		joiner("c", "192.0.2.50") + "\n": "<nil>", // a partner holds it for the machine that this one replaces
