@@ -92,6 +92,7 @@ type Controller struct {
 // SIP is what the node shows to phones and to other SIP networks.
 type SIP struct {
 	Domain  string     // home network domain, lower case
+	Aliases []string   // names and addresses that mean Domain
 	Address netip.Addr // service address of this node's groups, IPv4 or IPv6
 	// Second service address, IPv6, where Address is IPv4; the zero value if
 	// there is none.
@@ -103,6 +104,9 @@ type SIP struct {
 	ICSCF     uint16
 	SCSCF     uint16
 	T1        time.Duration // RFC 3261 §17.1.1.1
+	// NATKeepAlive is the interval of keep-alives for phones behind a NAT, 0 for none.
+	NATKeepAlive     time.Duration
+	EmergencyNumbers []string // answered 380 unless a subscriber has the number
 	// Registration intervals that the S-CSCF grants.
 	MinExpires     time.Duration
 	MaxExpires     time.Duration

@@ -49,6 +49,7 @@ func defaults() *Config {
 			T1:         500 * time.Millisecond,
 			MinExpires: time.Minute, MaxExpires: 600000 * time.Second, DefaultExpires: time.Hour,
 			SessionExpires: 30 * time.Minute, MinSE: 90 * time.Second,
+			NATKeepAlive: 25 * time.Second, EmergencyNumbers: []string{"112", "911"},
 		},
 		TLS:     TLS{ACMEListen: netip.MustParseAddrPort("0.0.0.0:80")},
 		Flood:   Flood{PerSource: 2000, PerPhone: 2000, Failures: 20, Connections: 100, Strangers: 1000, Ban: time.Minute},
@@ -225,6 +226,9 @@ func (r *reader) sip(n *yaml.Node, c *Config) {
 	}
 	seen := r.mapping(n, "sip", fields{
 		"domain":             parsed(r, "sip.domain", &s.Domain, "write the home domain, such as ims.example.org", domain),
+		"aliases":            wordList(parsed(r, "sip.aliases", &s.Aliases, "write a list such as [pbx.example.org, 203.0.113.5]", hosts)),
+		"emergency_numbers":  wordList(parsed(r, "sip.emergency_numbers", &s.EmergencyNumbers, "write a list such as [110, 112]", telephoneNumbers)),
+		"nat_keepalive":      r.span("sip.nat_keepalive", &s.NATKeepAlive, time.Second, 0, 3600),
 		"address":            parsed(r, "sip.address", &s.Address, "write this node's own IP address, such as 10.0.0.1", serviceAddress),
 		"address6":           parsed(r, "sip.address6", &s.Address6, "write this node's own IPv6 address, such as 2001:db8::1, or leave it out", serviceAddress),
 		"interface":          parsed(r, "sip.interface", &s.Interface, "write the name of a network interface, such as eth0, or leave it out", interfaceName),

@@ -22,8 +22,11 @@ func All(current func() *config.Config) []role.Kind {
 	cfg := current()
 	newHSS := embeddedHSS(cfg)
 	return []role.Kind{
-		pcscf.Kind(pcscf.Config{Domain: cfg.SIP.Domain, WithoutIMSHeaders: cfg.SIP.WithoutIMSHeaders}),
-		icscf.Kind(icscf.Config{Domain: cfg.SIP.Domain}, newHSS),
+		pcscf.Kind(pcscf.Config{
+			Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, EmergencyNumbers: cfg.SIP.EmergencyNumbers, KeepAlive: cfg.SIP.NATKeepAlive,
+			WithoutIMSHeaders: cfg.SIP.WithoutIMSHeaders, WithoutQOP: cfg.SIP.DigestWithoutQOP,
+		}, newHSS),
+		icscf.Kind(icscf.Config{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases}, newHSS),
 		scscf.Kind(scscfConfig(current), newHSS),
 	}
 }
@@ -42,7 +45,7 @@ func embeddedHSS(cfg *config.Config) func(role.Host) hss.HSS {
 func scscfConfig(current func() *config.Config) scscf.Config {
 	sip := current().SIP
 	return scscf.Config{
-		Domain: sip.Domain, WithoutChallenge: sip.WithoutChallenge, WithoutQOP: sip.DigestWithoutQOP,
+		Domain: sip.Domain, Aliases: current().Home().Aliases, WithoutChallenge: sip.WithoutChallenge, WithoutQOP: sip.DigestWithoutQOP,
 		Intervals: func() scscf.Intervals {
 			sip := current().SIP
 			return scscf.Intervals{Default: sip.DefaultExpires, Min: sip.MinExpires, Max: sip.MaxExpires}

@@ -26,6 +26,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 )
@@ -113,6 +114,7 @@ type Input struct {
 	State   *state.State
 	Sealer  *token.Sealer
 	Tables  Tables
+	Home    home.Network // needed at the P entry only
 }
 
 // Decide decides about a message that passed sipmsg's checks.
@@ -139,7 +141,8 @@ func Decide(in Input) Decision {
 			return d
 		}
 	}
-	if method == "OPTIONS" && uri.User == "" && in.ours(uri.Host) && kind != state.ICSCF {
+	if method == "OPTIONS" && uri.User == "" && kind != state.ICSCF &&
+		(in.ours(uri.Host) || kind == state.PCSCF && !in.known() && in.Home.Contains(in.State, uri.Host)) {
 		return in.local(kind)
 	}
 	info, _ := kind.Info()
@@ -315,10 +318,20 @@ func (in *Input) initialP(uri sipmsg.URI) Decision {
 	if uri.Scheme == "urn" {
 		return in.local(state.PCSCF)
 	}
-	if g, ok := in.claimed(); ok {
+	claim := in.Home.Claim(in.State, in.Message)
+	if g, ok := in.claimed(claim); ok {
 		return in.to(g)
 	}
-	return in.refuse(403, "") // as a P-CSCF says it of a user who is registered, but elsewhere
+	if claim.Foreign {
+		return in.refuse(403, "")
+	}
+	return in.local(state.PCSCF) // challenged like a user who is registered
+}
+
+// known reports whether the flow is that of a registered phone.
+func (in *Input) known() bool {
+	_, ok := in.flowGroup()
+	return ok
 }
 
 // bound: the group of a known flow, of two that of the user. A CANCEL and an ACK go
@@ -332,8 +345,10 @@ func (in *Input) bound(g state.Group) Decision {
 			}
 		}
 	}
-	if other, shared := in.Tables.Shared(in.Flow); shared {
-		if own, ok := in.claimed(); ok && own.ID == other {
+	// With credentials it may be of another user, to whom a NAT has given the port.
+	other, shared := in.Tables.Shared(in.Flow)
+	if _, answers := in.Message.Value(sipmsg.ProxyAuthorization); shared || answers {
+		if own, ok := in.claimed(in.Home.Claim(in.State, in.Message)); ok && (own.ID == other || answers) {
 			g = own
 		}
 	}
@@ -344,28 +359,18 @@ func (in *Input) bound(g state.Group) Decision {
 
 // claimed finds the P-CSCF's group of the user that a request claims to be from:
 // the preferred identity counts before From, as it does at the P-CSCF.
-func (in *Input) claimed() (state.Group, bool) {
-	for v := range in.Message.Elements(sipmsg.PPreferredIdentity) {
-		if as, err := sipmsg.ParseNameAddr(v); err == nil {
-			if g, ok := in.hinted(as.URI); ok {
-				return g, true
-			}
+func (in *Input) claimed(claim home.Claim) (state.Group, bool) {
+	for _, aor := range claim.Identities {
+		if g, ok := in.hinted(aor); ok {
+			return g, true
 		}
-	}
-	if from, err := in.Message.From(); err == nil {
-		return in.hinted(from.URI)
 	}
 	return state.Group{}, false
 }
 
 // hinted finds the group of a claimed identity, by itself or by one that was
 // registered together with it.
-func (in *Input) hinted(text string) (state.Group, bool) {
-	uri, err := sipmsg.ParseURI(text)
-	if err != nil {
-		return state.Group{}, false
-	}
-	aor := uri.AOR()
+func (in *Input) hinted(aor string) (state.Group, bool) {
 	if g, ok := in.assigned(aor); ok {
 		return g, true
 	}
@@ -478,6 +483,9 @@ func (in *Input) toAOR() (string, bool) {
 	to, err := in.Message.To()
 	if err != nil {
 		return "", false
+	}
+	if aor, ok := in.Home.Identity(in.State, to.URI); ok {
+		return aor, true
 	}
 	uri, err := sipmsg.ParseURI(to.URI)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 
@@ -272,10 +273,20 @@ func TestDecide(t *testing.T) {
 		{"or to that of an identity registered together with it", 'p', stranger,
 			message("INVITE sip:bob@ims.test SIP/2.0", "From: <tel:+49-5>;tag=f"), known, to(p2)},
 		{"but not to that of another set's identity", 'p', stranger,
-			message("INVITE sip:bob@ims.test SIP/2.0", "From: <sip:alice-other@ims.test>;tag=f"), known, forbidden},
+			message("INVITE sip:bob@ims.test SIP/2.0", "From: <sip:alice-other@ims.test>;tag=f"), known, to(p1)},
+		{"a service address in From means the home domain", 'p', stranger,
+			message("INVITE sip:bob@ims.test SIP/2.0", "From: <sip:alice@192.0.2.1>;tag=f"), known, to(p2)},
+		{"a caller who hides goes by the digest user name", 'p', stranger,
+			message("INVITE sip:bob@ims.test SIP/2.0", "From: <sip:anonymous@anonymous.invalid>;tag=f",
+				`Proxy-Authorization: Digest username="alice"`), known, to(p2)},
+		{"credentials over the flow of another user go to the group of their own", 'p', phone,
+			message("MESSAGE sip:bob@ims.test SIP/2.0", "From: <sip:alice@ims.test>;tag=f",
+				`Proxy-Authorization: Digest username="alice"`), known, to(p2)},
 		{"a stranger is refused", 'p', stranger, message("INVITE sip:alice@ims.test SIP/2.0"), known, forbidden},
-		{"so is a user without a group", 'p', stranger,
-			message("MESSAGE sip:bob@ims.test SIP/2.0", "From: <sip:dorothea@ims.test>;tag=f"), known, forbidden},
+		{"a user without a group is challenged by any P-CSCF", 'p', stranger,
+			message("MESSAGE sip:bob@ims.test SIP/2.0", "From: <sip:dorothea@ims.test>;tag=f"), known, to(p1)},
+		{"so is a name of the home domain that nobody has", 'p', stranger,
+			message("MESSAGE sip:bob@ims.test SIP/2.0", "From: <sip:nobody@ims.test>;tag=f"), known, to(p1)},
 		{"a stranger's CANCEL has nothing to cancel", 'p', stranger, message("CANCEL sip:alice@ims.test SIP/2.0"), known, noCall},
 		{"a stranger's ACK is not answered", 'p', stranger, message("ACK sip:alice@ims.test SIP/2.0"), known, dropped(StrayACK)},
 		{"a CANCEL goes where its INVITE went", 'p', phone, message("CANCEL sip:bob@ims.test SIP/2.0"), known, to(p1)},
@@ -313,7 +324,8 @@ func TestDecide(t *testing.T) {
 			message("BYE sip:x@y.test SIP/2.0", "Route: <sip:forged@[2001:DB8::A1];lr>"), known, dropped(Forged)},
 		{"another IPv6 address is not ours", 'p', stranger, message("OPTIONS sip:[2001:db8::ff] SIP/2.0"), known, forbidden},
 		{"OPTIONS to a user is an initial request", 'p', stranger, message("OPTIONS sip:alice@192.0.2.1 SIP/2.0"), known, forbidden},
-		{"OPTIONS to a domain is an initial request", 'p', stranger, message("OPTIONS sip:ims.test SIP/2.0"), known, forbidden},
+		{"OPTIONS to the home domain goes to a P-CSCF of this node", 'p', stranger, message("OPTIONS sip:ims.test SIP/2.0"), known, to(p1)},
+		{"OPTIONS to another domain is an initial request", 'p', stranger, message("OPTIONS sip:other.test SIP/2.0"), known, forbidden},
 
 		// The I-CSCF.
 		{"a new call goes to the I-CSCF with the least load", 'i', stranger,
@@ -347,7 +359,7 @@ func TestDecide(t *testing.T) {
 			if err != nil {
 				t.Fatalf("parse: %v\n%s", err, tc.msg)
 			}
-			got := Decide(Input{Message: m, Entry: tc.entry, Flow: tc.flow, State: st, Sealer: sealer, Tables: tc.tab})
+			got := Decide(Input{Message: m, Entry: tc.entry, Flow: tc.flow, State: st, Sealer: sealer, Tables: tc.tab, Home: home.Network{Domain: "ims.test"}})
 			if d := cmp.Diff(got, tc.want); d != "" {
 				t.Errorf("decision (-got +want):\n%s%s", d, tc.msg)
 			}

@@ -42,6 +42,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/policy"
 	"bellwether/controller/state"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 )
@@ -82,7 +83,8 @@ type Config struct {
 	Streams Streams        // limits of TCP; zero fields mean the defaults
 	TLS     *tls.Config    // of the port above each P entry; nil: there is none
 	Trunks  []netip.Prefix // networks that may use nothing but that
-	Log     *slog.Logger   // nil: slog.Default()
+	Home    home.Network
+	Log     *slog.Logger // nil: slog.Default()
 	// Gone tells a worker process that nothing can be sent over a flow any
 	// more: one that was bound to a group of that process when its connection
 	// ended, or one over which a request of that process could not be sent. It
@@ -112,6 +114,7 @@ type Front struct {
 	log      *slog.Logger
 	tls      *tls.Config
 	trunks   []netip.Prefix
+	home     home.Network
 	places   places
 	standing standing
 	gone     func(to *link.Conn, flow sipmsg.Flow)
@@ -152,7 +155,7 @@ type Front struct {
 func New(cfg Config, cl Cluster) (*Front, error) {
 	f := &Front{
 		node: cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
-		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks,
+		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks, home: cfg.Home,
 	}
 	if f.guard == nil {
 		f.guard = guard.New(guard.Default())

@@ -46,14 +46,13 @@ const (
 
 // answerable charges the source of a request for its answer, if that is a
 // refusal: who guesses at passwords, or at users, gets many of them. A 403 for
-// anything but a REGISTER is none: when a NAT has forgotten its phones, each of
-// them gets one for what it sends before it registers again, and thousands may
-// share an address.
+// anything but a REGISTER or wrong credentials is none: phones whose registration has
+// ended get one for what they send, and thousands may share an address.
 func (f *Front) answerable(s *link.SIP) bool {
 	switch {
 	case link.Sealed(s.Raw): // for an engine, which tells its phone
 		return true
-	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 404 ")):
+	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 404 ")), bytes.HasPrefix(s.Raw, []byte("SIP/2.0 403 "+sipmsg.WrongCredentials)):
 	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 403 ")):
 		if m, err := sipmsg.Parse(s.Raw); err == nil {
 			if _, method := m.CSeq(); method != "REGISTER" {

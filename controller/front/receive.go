@@ -172,7 +172,7 @@ func (r *receiver) malformed(err error, flow sipmsg.Flow) {
 func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 	r.newFlow, r.flow = false, flow
 	d := dispatch.Decide(dispatch.Input{
-		Message: &r.msg, Entry: r.at.kind, Flow: flow, State: r.state, Sealer: r.tokens(r.state), Tables: r,
+		Message: &r.msg, Entry: r.at.kind, Flow: flow, State: r.state, Sealer: r.tokens(r.state), Tables: r, Home: r.home,
 	})
 	if d.Drop == dispatch.Unserved && d.Group != 0 && (r.stream == nil || r.impatient) {
 		d.Verdict, d.Drop = dispatch.To, dispatch.NoReason // its server may be about to come
@@ -359,7 +359,7 @@ func (f *Front) answer(m *sipmsg.Message, status int, reason string, remote neti
 	// RFC 3261 §18.2.1, §18.2.2 and RFC 3581 §4. No header can carry a zone.
 	source := remote.Addr().WithZone("")
 	host, err := netip.ParseAddr(strings.Trim(via.Host, "[]"))
-	rport := via.Params.Has("rport")
+	rport := via.Params.Has("rport") || via.BehindNAT(source)
 	if rport || err != nil || host.Unmap() != source {
 		via.Params = via.Params.With("received", source.String())
 	}

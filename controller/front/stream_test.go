@@ -208,7 +208,7 @@ func TestStatelessAnswersOverTCP(t *testing.T) {
 	c := dialFront(t, f.Addr('p'))
 	for name, tc := range map[string]struct{ via, want string }{
 		"sent-by is the source": {"SIP/2.0/TCP 127.0.0.1:9;branch=z9hG4bKx", "SIP/2.0/TCP 127.0.0.1:9;branch=z9hG4bKx"},
-		"sent-by is another":    {"SIP/2.0/TCP 192.0.2.1:9;branch=z9hG4bKx", "SIP/2.0/TCP 192.0.2.1:9;branch=z9hG4bKx;received=127.0.0.1"},
+		"sent-by is another":    {"SIP/2.0/TCP 192.0.2.1:9;branch=z9hG4bKx", fmt.Sprintf("SIP/2.0/TCP 192.0.2.1:9;branch=z9hG4bKx;received=127.0.0.1;rport=%d", c.addr().Port())},
 		"rport":                 {"SIP/2.0/TCP phone.test;rport;branch=z9hG4bKx", fmt.Sprintf("SIP/2.0/TCP phone.test;rport=%d;branch=z9hG4bKx;received=127.0.0.1", c.addr().Port())},
 	} {
 		c.write(message("INVITE sip:bob@ims.test SIP/2.0", "Via: "+tc.via))

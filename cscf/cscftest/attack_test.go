@@ -218,9 +218,9 @@ func TestAConnectionIsNoOther(t *testing.T) {
 		invite, _, ok := talking(alice, bob)
 		alice.Reconnect("192.0.2.1:40000")
 		alice.Call("MESSAGE", "sip:bob@ims.test")
-		alice.Expect(403, "MESSAGE")
+		alice.Expect(407, "MESSAGE")
 		alice.Send(alice.InDialog("BYE", invite, ok))
-		alice.Expect(403, "BYE")
+		alice.Expect(407, "BYE")
 		bob.Silent()
 	})
 }

@@ -230,7 +230,7 @@ func TestCall(t *testing.T) {
 			bob.Send(bob.InDialog("BYE", got, ok))
 			alice.Answer(alice.Expect(0, "BYE"), 200)
 			bob.Expect(200, "BYE")
-			alice.Call("MESSAGE", "sip:bob@ims.test")
+			alice.SendChallenged(alice.Request("MESSAGE", "sip:bob@ims.test"))
 			alice.Expect(403, "MESSAGE")
 		})
 	}

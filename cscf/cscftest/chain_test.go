@@ -81,14 +81,14 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 	home := hss.NewEmbedded(hss.Config{State: c.State, Realm: Domain, Node: string("ab"[i]), Propose: e.Propose})
 	switch k {
 	case state.PCSCF:
-		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain}, e, e.Store())
+		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain, Aliases: []string{Alias}, EmergencyNumbers: []string{"112", "110"}, KeepAlive: 25 * time.Second, Do: e.Do}, e, e.Store())
 		r.Load()
 		c.p[i] = r
 		e.Play(r)
 	case state.ICSCF:
-		e.Play(icscf.New(icscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddr(g), Domain: Domain, HSS: home}, e))
+		e.Play(icscf.New(icscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddr(g), Domain: Domain, Aliases: []string{Alias}, HSS: home}, e))
 	case state.SCSCF:
-		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, RouteAddr: func() netip.AddrPort { return c.ServiceAddr(g) }, Domain: Domain, HSS: home}, e, e.Store())
+		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, RouteAddr: func() netip.AddrPort { return c.ServiceAddr(g) }, Domain: Domain, Aliases: []string{Alias}, HSS: home}, e, e.Store())
 		r.Load()
 		c.s[i] = r
 		e.Play(r)
@@ -147,7 +147,7 @@ func (c *ims) calls() (states []string) {
 func TestRegistration(t *testing.T) {
 	run(t, "a phone is challenged, then registered, and everything is known", func(t *testing.T, c *ims) {
 		alice := c.alice()
-		alice.Send(alice.RegisterRequest("Security-Client: ipsec-3gpp;alg=hmac-md5-96", "Require: sec-agree", "Proxy-Require: sec-agree"))
+		alice.Send(alice.RegisterRequest("Security-Client: ipsec-3gpp;alg=hmac-md5-96", "Supported: path, sec-agree"))
 		challenge := alice.Expect(401, "REGISTER")
 		if n := len(values(challenge, sipmsg.WWWAuthenticate)); n != 2 {
 			t.Errorf("%d challenges", n)

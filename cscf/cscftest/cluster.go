@@ -27,6 +27,9 @@ import (
 // Domain is the home network's.
 const Domain = "ims.test"
 
+// Alias is another name of the home network.
+const Alias = "pbx.test"
+
 // Secret is the cluster's.
 var Secret = []byte("0123456789abcdef0123456789abcdef")
 

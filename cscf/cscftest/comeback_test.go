@@ -107,7 +107,7 @@ func TestCallsOfAPhoneThatComesBack(t *testing.T) {
 			registered(carol)
 			bye := bob.InDialog("BYE", got, ok)
 			carol.Send(from(carol, bye.Clone(), "forged"))
-			carol.Expect(403, "BYE")
+			carol.Expect(407, "BYE")
 			bob.Send(bye)
 			alice.Answer(alice.Expect(0, "BYE"), 200)
 			bob.Expect(200, "BYE")

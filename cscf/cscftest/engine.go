@@ -449,6 +449,12 @@ func (e *Engine) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, er
 	return transaction.Peer{Group: g, InProcess: target.node == e.node}, nil
 }
 
+// Do implements role.Env.Do.
+func (e *Engine) Do(callID string, fn func(*transaction.Layer, error)) {
+	q := e.queues[shardOf(callID)]
+	q.Post(func() { fn(q.layer, nil) })
+}
+
 // After is time.AfterFunc.
 func (e *Engine) After(d time.Duration, fn func()) (stop func()) {
 	t := time.AfterFunc(d, func() {

@@ -17,7 +17,7 @@ func TestIdentity(t *testing.T) {
 			"p-asserted-identity: <sip:carol@ims.test>", "P-ASSERTED-IDENTITY: <tel:+1>",
 			"P-Charging-Vector: icid-value=x", "P-Charging-Function-Addresses: ccf=x", "p-served-user: <sip:carol@ims.test>",
 			"P-Called-Party-ID: <sip:carol@ims.test>", "P-Preferred-Identity: <sip:carol@ims.test>",
-			"P-Access-Network-Info: 3GPP-E-UTRAN-FDD;utran-cell-id-3gpp=1", "From: <sip:carol@ims.test>;tag=1")
+			"P-Access-Network-Info: 3GPP-E-UTRAN-FDD;utran-cell-id-3gpp=1")
 		got := bob.Expect(0, "MESSAGE")
 		want(t, got, sipmsg.PAssertedIdentity, "<sip:alice@ims.test>", "<tel:+4930111>")
 		want(t, got, sipmsg.PCalledPartyID, "<sip:bob@ims.test>")
@@ -135,6 +135,11 @@ func TestIdentity(t *testing.T) {
 				{"P-Asserted-Identity: <" + uri + ">", "From: \"sip:alice@ims.test\" <" + uri + ">;tag=1"},
 			} {
 				alice.Call("MESSAGE", "sip:bob@ims.test", headers...)
+				if strings.HasPrefix(headers[len(headers)-1], "From:") { // only carol's password would do
+					alice.Expect(407, "MESSAGE")
+					bob.Silent()
+					continue
+				}
 				got := bob.Expect(0, "MESSAGE")
 				want(t, got, sipmsg.PAssertedIdentity, "<sip:alice@ims.test>", "<tel:+4930111>")
 				want(t, got, sipmsg.PPreferredIdentity)
@@ -156,7 +161,7 @@ func TestIdentity(t *testing.T) {
 		bob.Answer(got, 200)
 		carol.Expect(200, "MESSAGE")
 		carol.Call("MESSAGE", "sip:bob@ims.test", "From: <sip:nobody@ims.test>;tag=1")
-		carol.Expect(403, "MESSAGE")
+		carol.Expect(407, "MESSAGE")
 	})
 	run(t, "nobody rides on another phone's dialog", func(t *testing.T, c *ims) {
 		alice, bob, carol := c.alice(), c.bob(), c.carol()
@@ -169,11 +174,11 @@ func TestIdentity(t *testing.T) {
 		bye := alice.InDialog("BYE", invite, ok)
 		bye.Set(sipmsg.ViaHeader, "SIP/2.0/UDP 192.0.2.3:5060;branch=z9hG4bKcarol")
 		carol.Send(bye)
-		carol.Expect(403, "BYE")
+		carol.Expect(407, "BYE")
 		stranger := c.NewPhone("a", "192.0.2.66:5060", "evil", "sip:evil@ims.test")
 		bye.Set(sipmsg.ViaHeader, "SIP/2.0/UDP 192.0.2.66:5060;branch=z9hG4bKevil")
 		stranger.Send(bye)
-		stranger.Expect(403, "BYE")
+		stranger.Expect(407, "BYE")
 		// The token of a phone that is no more is of use to nobody without a
 		// registration.
 		bye.Set(sipmsg.ViaHeader, "SIP/2.0/UDP 192.0.2.66:5060;branch=z9hG4bKevil2")
@@ -202,9 +207,9 @@ func TestIdentity(t *testing.T) {
 		registered(bob)
 		stranger := c.NewPhone("b", "192.0.2.66:5060", "evil", "sip:alice@ims.test")
 		stranger.Call("MESSAGE", "sip:bob@ims.test")
-		stranger.Expect(403, "MESSAGE")
+		stranger.Expect(407, "MESSAGE")
 		stranger.Call("MESSAGE", "sip:bob@ims.test", "Route: "+bob.ServiceRoute[0])
-		stranger.Expect(403, "MESSAGE")
+		stranger.Expect(407, "MESSAGE")
 		stranger.Call("OPTIONS", "sip:ims.test")
 		stranger.Expect(200, "OPTIONS")
 		stranger.Call("OPTIONS", "sip:127.0.0.1")

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/state"
 	bwdigest "bellwether/cscf/digest"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 )
@@ -231,12 +232,15 @@ func (c *Cluster) front(f sipmsg.Flow, m *sipmsg.Message) *Engine {
 			g = b.group
 		}
 	}
+	network := home.Network{Domain: Domain, Aliases: []string{Alias}}
 	if to, err := m.To(); g == 0 && m.Method() == "REGISTER" && err == nil {
-		if u, err := sipmsg.ParseURI(to.URI); err == nil {
-			if at, stays := c.state.Settled(state.PCSCF, u.AOR()); stays {
-				g = at
-			}
+		aor, _ := network.Identity(c.state, to.URI)
+		if at, stays := c.state.Settled(state.PCSCF, aor); stays {
+			g = at
 		}
+	}
+	if g == 0 && m.IsRequest() && m.Method() != "REGISTER" {
+		g, _ = c.state.Assignment(state.PCSCF, network.Claim(c.state, m).User())
 	}
 	if g == 0 {
 		g, _ = c.state.MinUser(state.PCSCF, nil)

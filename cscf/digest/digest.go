@@ -239,7 +239,10 @@ func (s *Server) Lifetime() time.Duration { return s.lifetime }
 // allows, in the order of Algorithms; all with the same fresh nonce. realm must be free of
 // quotes. stale tells the phone that its password was right.
 func (s *Server) Challenges(realm string, has func(Algorithm) bool, stale bool, now time.Time) []string {
-	nonce := s.nonce(realm, now)
+	return s.challenges(s.nonce(realm, now), realm, has, stale)
+}
+
+func (s *Server) challenges(nonce, realm string, has func(Algorithm) bool, stale bool) []string {
 	var out []string
 	for _, a := range Algorithms {
 		if !has(a) {

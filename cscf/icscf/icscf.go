@@ -32,6 +32,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/digest"
+	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/role"
@@ -46,6 +47,7 @@ type Config struct {
 	Sealer      *token.Sealer
 	ServiceAddr netip.AddrPort // of the group, with the port of the I entry
 	Domain      string         // home network domain
+	Aliases     []string       // see home.Network
 	HSS         hss.HSS
 	Log         *slog.Logger
 }
@@ -146,34 +148,17 @@ func (c *CSCF) myself(u sipmsg.URI) bool {
 	return ok && own.Addr() == addr.Addr().Unmap()
 }
 
-// home reports whether a REGISTER's Request-URI names the home network: by its
-// domain, or by the address that a phone was given for it.
-func (c *CSCF) home(u sipmsg.URI) bool {
-	if strings.EqualFold(strings.TrimSuffix(u.Host, "."), c.cfg.Domain) {
-		return true
-	}
-	at, ok := u.HostPort()
-	if !ok {
-		return false
-	}
-	for n := range c.core.State().Nodes() {
-		if at.Addr() == n.Service || at.Addr() == n.Service6 {
-			return true
-		}
-	}
-	return false
-}
-
 // register finds the S-CSCF of a user who registers (TS 24.229 §5.3.1).
 func (c *CSCF) register(r *transaction.Request) {
 	m := r.Message
 	to, err := m.To()
-	impu, ok := hss.Identity(to.URI)
+	network := home.Network{Domain: c.cfg.Domain, Aliases: c.cfg.Aliases}
+	impu, ok := network.Identity(c.core.State(), to.URI)
 	if err != nil || !ok {
 		r.Reply(400, "Malformed To", nil)
 		return
 	}
-	if u, err := sipmsg.ParseURI(m.RequestURI()); err != nil || !c.home(u) { // RFC 3261 §10.3 step 1
+	if u, err := sipmsg.ParseURI(m.RequestURI()); err != nil || !network.Contains(c.core.State(), u.Host) { // RFC 3261 §10.3 step 1
 		r.Reply(403, "", nil)
 		return
 	}

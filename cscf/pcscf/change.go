@@ -27,6 +27,7 @@ type registration struct {
 	granted      []grant // all contacts of the identity
 	serviceRoute []string
 	identities   []identity
+	keepsAlive   bool // the phone sends keep-alives
 }
 
 // grant is a contact that the S-CSCF holds.
@@ -50,7 +51,11 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 		if id == reg.id || b.Gone || slices.ContainsFunc(reg.granted, func(g grant) bool { return b.has(g.uri) }) {
 			continue
 		}
-		t.end(b, now)
+		if slices.ContainsFunc(reg.contacts, b.has) { // its phone names a new contact in its place
+			t.succeed(b, reg.flow, now)
+		} else {
+			t.end(b, now)
+		}
 		last = b
 		if b.AOR != reg.aor && !t.holds(b.AOR) {
 			t.c.users.Release(b.AOR)
@@ -75,6 +80,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 		switch {
 		case len(b.Contacts) > 0:
 			t.put(old, b)
+			t.keepsAlive(b.ID, reg.keepsAlive)
 			last = b
 		case old != nil && !old.Gone:
 			t.end(old, now)
@@ -147,7 +153,7 @@ func (t *table) lose(aor string) {
 	}
 }
 
-// put adds a live binding in the place of old, which may be nil.
+// put adds a binding in the place of old, which may be nil.
 func (t *table) put(old, b *binding) {
 	was := map[sipmsg.Flow]bool{}
 	var had kept
@@ -162,7 +168,9 @@ func (t *table) put(old, b *binding) {
 		}
 	}
 	t.add(b.pack(), had)
-	t.c.core.Bind(b.Flow, b.Expires)
+	if !b.Gone {
+		t.c.core.Bind(b.Flow, b.Expires)
+	}
 	for flow := range was {
 		if flow != b.Flow {
 			t.c.core.Reconnected(flow)

@@ -21,11 +21,11 @@ var (
 	networkOnlyNamed = [...]string{
 		"P-Asserted-Service", "P-Profile-Key", "P-User-Database", "P-Private-Network-Indication",
 		"Feature-Caps", "Restoration-Info", "Relayed-Charge", "Service-Interact-Info", "Cellular-Network-Info",
+		"Remote-Party-ID",
 	}
 )
 
-// cleanRequestFromPhone removes what an untrusted phone must not say, and the
-// security agreement, which ends here.
+// cleanRequestFromPhone removes what an untrusted phone must not say.
 func cleanRequestFromPhone(m *sipmsg.Message) {
 	for _, h := range networkOnly {
 		m.Remove(h)
@@ -34,8 +34,6 @@ func cleanRequestFromPhone(m *sipmsg.Message) {
 		m.RemoveNamed(name)
 	}
 	withoutNetworkProvided(m)
-	removeOption(m, sipmsg.Require, "sec-agree")
-	removeOption(m, sipmsg.ProxyRequire, "sec-agree")
 }
 
 // withoutNetworkProvided removes access information that pretends to come from
@@ -49,32 +47,17 @@ func withoutNetworkProvided(m *sipmsg.Message) {
 	}
 }
 
-// removeOption takes one option tag out of a list header.
-func removeOption(m *sipmsg.Message, h sipmsg.Header, tag string) {
-	var keep []string
-	found := false
-	for v := range m.Elements(h) {
-		if strings.EqualFold(v, tag) {
-			found = true
-		} else {
-			keep = append(keep, v)
-		}
-	}
-	switch {
-	case !found:
-	case len(keep) == 0:
-		m.Remove(h)
-	default:
-		m.Set(h, strings.Join(keep, ", "))
-	}
-}
+// secAgree is the option tag of the security agreement (RFC 3329), by which a
+// handset asks for IPsec.
+const secAgree = "sec-agree"
 
-// unsupported lists the Proxy-Require options that nobody here understands
-// (RFC 3261 §16.3 step 5); "" if there are none.
+// unsupported lists the options that a request requires of us and that nobody here
+// understands (RFC 3261 §16.3 step 5); "" if there are none.
 func unsupported(m *sipmsg.Message) string {
-	var list []string
-	for v := range m.Elements(sipmsg.ProxyRequire) {
-		if !strings.EqualFold(v, "sec-agree") {
+	list := slices.Collect(m.Elements(sipmsg.ProxyRequire))
+	isSecAgree := func(v string) bool { return strings.EqualFold(v, secAgree) }
+	for v := range m.Elements(sipmsg.Require) {
+		if isSecAgree(v) && !slices.ContainsFunc(list, isSecAgree) {
 			list = append(list, v)
 		}
 	}

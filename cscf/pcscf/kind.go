@@ -2,23 +2,28 @@ package pcscf
 
 import (
 	"bellwether/controller/state"
+	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
 )
 
 // Kind returns the P-CSCF as a kind of worker. Its roles are of type *CSCF. The
-// fields of cfg that role.Env also has are taken from there.
-func Kind(cfg Config) role.Kind {
+// fields of cfg that role.Env also has are taken from there, and the HSS from newHSS.
+func Kind(cfg Config, newHSS func(role.Host) hss.HSS) role.Kind {
 	return role.Kind{Name: state.PCSCF, Start: func(env role.Env) (role.Role, error) {
 		cfg := cfg
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.ServiceAddr, cfg.RouteAddr = env.ServiceAddr, env.RouteAddr
+		cfg.HSS, cfg.Do = newHSS(env.Host), env.Do
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
 		return c, nil
 	}}
 }
 
-var _ role.Registrar = (*CSCF)(nil)
+var (
+	_ role.Registrar = (*CSCF)(nil)
+	_ role.Refuser   = (*CSCF)(nil)
+)
 
 // Stats implements role.Role.
 func (c *CSCF) Stats() role.Stats {

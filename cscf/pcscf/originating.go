@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/home"
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -19,39 +20,119 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 		c.insideDialog(r, !r.Recovered())
 		return
 	}
-	m := r.Message.Clone()
-	b, as := c.table.sender(r.From.Flow, claimed(m), time.Now())
-	if b == nil {
+	flow, claim := r.From.Flow, c.home.Claim(c.core.State(), r.Message)
+	b, as := c.table.sender(flow, claim.Identities, time.Now())
+	switch {
+	case b != nil && (r.Recovered() || c.owns(b, claim)):
+		c.originate(r, b, as, true)
+	case r.Recovered():
 		c.refuse(r, 403)
+	default:
+		if b != nil {
+			from, _ := r.Message.From()
+			c.noteRefusal(b.AOR, "its From, %.128q, is neither an identity of the subscriber nor anonymous", from.URI)
+		}
+		if claim.Foreign {
+			c.refuse(r, 403)
+			return
+		}
+		c.authenticate(r, claim.User(), func() { c.authenticated(r, claim) })
+	}
+}
+
+// owns reports whether the From of a request is anonymous, or an identity of the
+// subscriber of a binding.
+func (c *CSCF) owns(b *binding, claim home.Claim) bool {
+	if _, asserted := b.asserted(claim.From); asserted || claim.Anonymous || claim.From == b.AOR {
+		return true
+	}
+	st := c.core.State()
+	own, _ := st.SubscriptionByIdentity(b.AOR)
+	claimed, ok := st.SubscriptionByIdentity(claim.From)
+	return ok && claimed.IMPI == own.IMPI
+}
+
+// authenticated handles an initial request with the right answer to a challenge.
+func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim) {
+	b, matches := c.table.phone(claim.User(), r.Message, time.Now())
+	if b == nil {
+		c.noteRefusal(claim.User(), "it sent a %.20q without being registered", r.Message.Method())
+		c.table.refused.Add(1)
+		r.ReplyStateless(403, "Not Registered", nil)
 		return
 	}
-	cleanRequestFromPhone(m)
+	if matches {
+		b = c.table.bind(b, r.From.Flow)
+	}
+	as := b.Identities[0]
+	for _, aor := range slices.Backward(claim.Identities) {
+		if id, ok := b.asserted(aor); ok {
+			as = id
+		}
+	}
+	c.originate(r, b, as, matches)
+}
+
+// originate sends an initial request on as that of a binding's user. registered tells
+// that the sender is the binding's phone; a dialog then stays on the registered flow.
+func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, registered bool) {
+	m, flow := r.Message.Clone(), r.From.Flow
+	c.cleanRequestOf(b, m)
 	m.Add(sipmsg.PAssertedIdentity, "<"+as.URI+">")
 	if !c.cfg.WithoutIMSHeaders {
-		m.Add(sipmsg.PChargingVector, c.chargingVector(r.From.Flow))
+		m.Add(sipmsg.PChargingVector, c.chargingVector(flow))
 	}
+	c.resolveTarget(m)
 	c.enforceRoute(m, b)
-	c.follow(r, b)
+	path := c.path(b.ID, b.Phone, b.Flow)
 	if dialogForming(m.Method()) {
-		flow := r.From.Flow
-		if flow.Transport != b.Flow.Transport { // once for a large request; the dialog stays where the phone is registered
-			flow = b.Flow
+		sips := isSIPS(m.RequestURI())
+		if !registered || sips && b.Flow.Transport != sipmsg.TLS {
+			b = c.table.dialogBinding(b, m, flow, time.Now())
 		}
-		m.Push(sipmsg.RecordRoute, c.recordRoute(b, flow))
+		m.Push(sipmsg.RecordRoute, c.recordRoute(b, sips))
 		c.table.talks(b.ID)
 	}
-	c.forwardFromPhone(r, m)
+	c.follow(r, b)
+	c.forwardFromPhone(r, m, path)
+}
+
+// cleanRequestOf is cleanRequestFromPhone that also removes the user's credentials.
+func (c *CSCF) cleanRequestOf(b *binding, m *sipmsg.Message) {
+	cleanRequestFromPhone(m)
+	for _, h := range [...]sipmsg.Header{sipmsg.ProxyAuthorization, sipmsg.Authorization} {
+		if _, ok := m.Value(h); ok {
+			withoutRealm(m, h, c.realm(b.AOR))
+		}
+	}
+}
+
+// resolveTarget writes an alias or a local number in the Request-URI as the core knows it.
+func (c *CSCF) resolveTarget(m *sipmsg.Message) {
+	if target := c.home.Target(c.core.State(), m.RequestURI()); target != m.RequestURI() {
+		m.SetRequestURI(target)
+	}
 }
 
 // insideDialog handles a phone's request inside a dialog. With ask, a flow that is not
 // known as the phone's may turn out to be.
 func (c *CSCF) insideDialog(r *transaction.Request, ask bool) {
 	m, env := r.Message.Clone(), r.Layer().Env()
-	switch b, refused := c.dialogFromPhone(m, r.From); {
+	switch b, refused := c.dialogFromPhone(m, r.From, nil); {
 	case refused == 0:
-		c.follow(r, b)
-		c.forwardFromPhone(r, m)
+		c.follow(r, c.table.latest(b))
+		c.forwardFromPhone(r, m, "")
 	case b != nil && ask && c.askSuccessor(b, func() { env.Post(func() { c.insideDialog(r, false) }) }):
+	case refused == 407 && !r.Recovered():
+		c.authenticate(r, b.AOR, func() {
+			m := r.Message.Clone()
+			if _, refused := c.dialogFromPhone(m, r.From, func(*binding, sipmsg.Flow) bool { return true }); refused != 0 {
+				c.refuse(r, refused)
+				return
+			}
+			c.follow(r, c.table.bind(b, r.From.Flow))
+			c.forwardFromPhone(r, m, "")
+		})
 	default:
 		c.refuse(r, refused)
 	}
@@ -79,31 +160,11 @@ func (c *CSCF) refuse(r *transaction.Request, status int) {
 		m := r.Message.Clone()
 		cleanRequestFromPhone(m)
 		m.Remove(sipmsg.Route)
-		c.forwardFromPhone(r, m)
+		c.forwardFromPhone(r, m, "")
 		return
 	}
 	c.table.refused.Add(1)
 	r.ReplyStateless(status, "", nil)
-}
-
-// claimed lists the identities that a request wants to be asserted, by
-// preference.
-func claimed(m *sipmsg.Message) []string {
-	var out []string
-	for v := range m.Elements(sipmsg.PPreferredIdentity) {
-		if a, err := sipmsg.ParseNameAddr(v); err == nil {
-			if aor, ok := canonical(a.URI); ok {
-				out = append(out, aor)
-			}
-		}
-		if len(out) == 2 { // one sip and one tel at most (RFC 3325 §9.2)
-			break
-		}
-	}
-	if aor, ok := addressOfRecord(m, sipmsg.From); ok {
-		out = append(out, aor)
-	}
-	return out
 }
 
 // stateWithin is how long our copy of the cluster state may not know yet where a
@@ -154,24 +215,31 @@ func (c *CSCF) enforceRoute(m *sipmsg.Message, b *binding) {
 // its route set must lead through us, by a token of the phone's own, and then
 // on to an S-CSCF, which knows whether there is such a dialog and is told whose
 // phone it is, so that it knows whether it is in it. refused is the status to
-// answer, 0 for none; b is the binding that the token names, if any.
-func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer) (b *binding, refused int) {
+// answer, 0 for none and 407 for a flow that is not the user's, unless accept, which
+// may be nil, is true for it; b is the binding that the token names, if any.
+func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer, accept func(*binding, sipmsg.Flow) bool) (b *binding, refused int) {
+	top, _ := m.TopRoute()
 	own, ok := c.popOwn(m)
-	if !ok {
+	if !ok || isSIPS(top.URI) && from.Flow.Transport != sipmsg.TLS {
 		return nil, 403
 	}
 	b = c.table.binding(own.Binding)
 	switch {
 	case b == nil && c.table.known(from.Flow, time.Now()):
 		return nil, 481 // its phone, and all its dialogs, are forgotten
-	case b == nil || !b.sends(from.Flow) && !c.table.owns(from.Flow, b.AOR):
-		return b, 403 // the token of somebody else's dialog
+	case b == nil:
+		return nil, 403
 	}
 	next, ok := c.nextToken(m)
 	if g, known := c.core.State().Group(next.Group); !ok || next.Mode != token.Dialog || !known || g.Kind != state.SCSCF {
 		return b, 403 // no phone may skip the S-CSCF, or begin a dialog in its middle
 	}
-	cleanRequestFromPhone(m)
+	if owner := c.table.owner(from.Flow, b); owner != nil {
+		c.table.retarget(b, owner, m, time.Now())
+	} else if accept == nil || !accept(b, from.Flow) {
+		return b, 407
+	}
+	c.cleanRequestOf(b, m)
 	m.Add(sipmsg.PAssertedIdentity, "<"+b.Identities[0].URI+">")
 	return b, 0
 }
@@ -242,8 +310,9 @@ func (c *CSCF) toSCSCF(m *sipmsg.Message) (transaction.Peer, error) {
 	return c.core.Route(state.SCSCF, m)
 }
 
-// forwardFromPhone sends a phone's request on; what comes back is cleaned.
-func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message) {
+// forwardFromPhone sends a phone's request on; what comes back is cleaned. path
+// is the phone's Path, for an initial request.
+func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, path string) {
 	nexthop.Send(r, nexthop.Hop{
 		Message: m,
 		Route:   c.toSCSCF,
@@ -254,7 +323,7 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message) {
 		Lost: func(err error) {
 			c.log.Warn("route a request", "flow", r.From.Flow, "err", err)
 			if r.Message.ToTag() == "" {
-				restore(r)
+				restore(r, path)
 			} else {
 				r.Reply(504, "", nil)
 			}
@@ -267,9 +336,15 @@ const restoration = `<?xml version="1.0" encoding="UTF-8"?>
 <ims-3gpp version="1"><alternative-service><type>restoration</type><reason>The serving node cannot be reached</reason><action>initial-registration</action></alternative-service></ims-3gpp>
 `
 
-// restore answers for an S-CSCF that cannot be reached.
-func restore(r *transaction.Request) {
-	r.Reply(504, "", func(resp *sipmsg.Message) { resp.SetBody(imsBody, []byte(restoration)) })
+// restore answers for an S-CSCF that cannot be reached. A phone acts on the body
+// only if P-Asserted-Identity is its Path (TS 24.229 §5.1.2A.1.6).
+func restore(r *transaction.Request, path string) {
+	r.Reply(504, "", func(resp *sipmsg.Message) {
+		if path != "" {
+			resp.Add(sipmsg.PAssertedIdentity, path)
+		}
+		resp.SetBody(imsBody, []byte(restoration))
+	})
 }
 
 const imsBody = "application/3gpp-ims+xml"
@@ -281,7 +356,34 @@ const alternative = `<?xml version="1.0" encoding="UTF-8"?>
 // alternativeService sends an emergency call elsewhere, registered or not: no
 // emergency service is connected (TS 24.229 §5.2.10).
 func (c *CSCF) alternativeService(r *transaction.Request) {
-	r.ReplyStateless(380, "", func(resp *sipmsg.Message) { resp.SetBody(imsBody, []byte(alternative)) })
+	flow := r.From.Flow
+	path := c.path(0, 0, flow)
+	if b, _ := c.table.sender(flow, c.home.Claim(c.core.State(), r.Message).Identities, time.Now()); b != nil {
+		path = c.path(b.ID, b.Phone, b.Flow)
+	}
+	r.ReplyStateless(380, "", func(resp *sipmsg.Message) {
+		resp.Add(sipmsg.PAssertedIdentity, path)
+		resp.SetBody(imsBody, []byte(alternative))
+	})
+}
+
+// emergency reports whether a request is for an emergency service: by its URN, or an
+// initial INVITE by an emergency number that is no subscriber's.
+func (c *CSCF) emergency(m *sipmsg.Message) bool {
+	if sipmsg.Emergency(m.RequestURI()) {
+		return true
+	}
+	u, err := sipmsg.ParseURI(m.RequestURI())
+	if err != nil || m.Method() != "INVITE" || m.ToTag() != "" {
+		return false
+	}
+	st := c.core.State()
+	if number, _ := c.home.LocalNumber(st, u); !slices.Contains(c.cfg.EmergencyNumbers, number) {
+		return false
+	}
+	aor, _ := c.home.Identity(st, m.RequestURI())
+	_, subscriber := st.SubscriptionByIdentity(aor)
+	return !subscriber
 }
 
 // toMyself reports whether a request is for the P-CSCF and not for anybody

@@ -93,7 +93,7 @@ func TestRequestsThatPretendToBeInsideADialog(t *testing.T) {
 	}{
 		{"with the token of somebody else's phone", func(b *bench, victim, mallory *Phone) []string {
 			return []string{b.dialog(victim), b.dialogRoute()}
-		}, 403},
+		}, 407},
 		{"with the token of a phone that is forgotten", func(b *bench, victim, mallory *Phone) []string {
 			path := b.path(victim)
 			forget(b, victim)
@@ -144,7 +144,7 @@ func TestRequestsThatPretendToBeInsideADialog(t *testing.T) {
 			m := stranger.Request(method, "sip:bob@192.0.2.9", "To: <sip:bob@ims.test>;tag=x")
 			m.Add(sipmsg.Route, own+", "+b.dialogRoute())
 			stranger.Send(m)
-			stranger.Expect(403, method)
+			stranger.Expect(407, method)
 		}
 		if n := b.s.Pending(); n != 0 {
 			t.Errorf("%d messages reach the S-CSCF", n)
@@ -232,22 +232,21 @@ func onlyInSubject(m *sipmsg.Message) bool {
 	return true
 }
 
-// A phone may send over a connection that it did not register by, if that can
-// be known to be its own: a request too large for a datagram (RFC 3261
-// §18.1.1), or any when its connection was lost.
+// A phone may send over a connection that it did not register by, once it has answered
+// a challenge there: a request too large for a datagram (RFC 3261 §18.1.1), or any when
+// its connection was lost.
 func TestConnectionThatIsNotTheBindings(t *testing.T) {
 	for _, c := range []struct {
 		name, contact, from string
 		tcp                 bool // how the phone is registered
-		want                int  // 0: it reaches the S-CSCF
 	}{
-		{"of a phone on UDP, from its host", "192.0.2.1:5060", "192.0.2.1:40000", false, 0},
-		{"of a phone on UDP, from another host", "192.0.2.1:5060", "192.0.2.66:40000", false, 403},
-		{"of a phone on UDP, from behind the same NAT", "10.0.0.7:5060", "192.0.2.1:40000", false, 403},
-		{"of a phone on UDP behind a NAT that kept the address but not the port", "192.0.2.1:5062", "192.0.2.1:40000", false, 403},
-		{"of a phone on TCP, from its host", "192.0.2.1:5060;transport=tcp", "192.0.2.1:40001", true, 0},
-		{"of a phone on TCP, from another host", "192.0.2.1:5060;transport=tcp", "192.0.2.66:40001", true, 403},
-		{"of a phone on TCP, from behind the same NAT", "10.0.0.7:5060;transport=tcp", "192.0.2.1:40001", true, 403},
+		{"of a phone on UDP, from its host", "192.0.2.1:5060", "192.0.2.1:40000", false},
+		{"of a phone on UDP, from another host", "192.0.2.1:5060", "192.0.2.66:40000", false},
+		{"of a phone on UDP, from behind the same NAT", "10.0.0.7:5060", "192.0.2.1:40000", false},
+		{"of a phone on UDP behind a NAT that kept the address but not the port", "192.0.2.1:5062", "192.0.2.1:40000", false},
+		{"of a phone on TCP, from its host", "192.0.2.1:5060;transport=tcp", "192.0.2.1:40001", true},
+		{"of a phone on TCP, from another host", "192.0.2.1:5060;transport=tcp", "192.0.2.66:40001", true},
+		{"of a phone on TCP, from behind the same NAT", "10.0.0.7:5060;transport=tcp", "192.0.2.1:40001", true},
 	} {
 		run(t, c.name, func(t *testing.T, b *bench) {
 			p := b.phone()
@@ -260,25 +259,24 @@ func TestConnectionThatIsNotTheBindings(t *testing.T) {
 			p.Drain()
 			other := b.NewPhone("a", c.from, "alice", aliceURI)
 			other.Reconnect(c.from)
-			other.Call("INVITE", "sip:bob@ims.test")
-			if c.want != 0 {
-				other.Expect(c.want, "INVITE")
-			} else {
-				m := b.nextOf("INVITE")
-				want(t, m, sipmsg.PAssertedIdentity, "<"+aliceURI+">")
-				if rr, _ := m.Value(sipmsg.RecordRoute); strings.Contains(rr, "tcp") != c.tcp {
-					t.Errorf("Record-Route %s; the dialog is not where the phone is registered", rr)
-				}
+			other.Contact = p.Contact
+			b.Subscriber("alice", aliceURI)
+			info := func() {
+				m := other.Request("INFO", "sip:bob@192.0.2.9", "To: <sip:bob@ims.test>;tag=x")
+				m.Add(sipmsg.Route, own+", "+b.dialogRoute())
+				other.Drain()
+				other.Send(m)
 			}
-			m := other.Request("INFO", "sip:bob@192.0.2.9", "To: <sip:bob@ims.test>;tag=x")
-			m.Add(sipmsg.Route, own+", "+b.dialogRoute())
-			other.Drain()
-			other.Send(m)
-			if c.want != 0 {
-				other.Expect(c.want, "INFO")
-			} else {
-				b.nextOf("INFO")
+			info()
+			other.Expect(407, "INFO")
+			other.SendChallenged(other.Request("INVITE", "sip:bob@ims.test"))
+			m := b.nextOf("INVITE")
+			want(t, m, sipmsg.PAssertedIdentity, "<"+aliceURI+">")
+			if rr, _ := m.Value(sipmsg.RecordRoute); strings.Contains(rr, "tcp") != c.tcp {
+				t.Errorf("Record-Route %s; the dialog is not where the phone is registered", rr)
 			}
+			info()
+			b.nextOf("INFO")
 		})
 	}
 }

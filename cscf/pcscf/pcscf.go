@@ -2,8 +2,8 @@
 // §5.2). It keeps the phones' bindings, asserts their identity, and relays
 // between their flows and the I- and S-CSCF.
 //
-// It does not authenticate (the S-CSCF does), does not choose where a phone
-// belongs (the front and the cluster state do), opens no socket and keeps no
+// It does not authenticate a REGISTER (the S-CSCF does), does not choose where a
+// phone belongs (the front and the cluster state do), opens no socket and keeps no
 // dialogs: a dialog's requests find their way by the tokens in its route set,
 // and whether the dialog exists is for the S-CSCF to say.
 //
@@ -11,11 +11,13 @@
 //   - Nothing that a phone claims about its identity, its charging or its way
 //     through the network goes on: those headers are removed, whatever their
 //     letter case, and written anew from the binding.
-//   - A request from a flow without a binding is refused, apart from REGISTER,
-//     OPTIONS to the P-CSCF itself and the ACK that nobody answers. A refusal
-//     leaves nothing in memory.
-//   - A request inside a dialog comes over the flow of a phone that the token
-//     in its Route belongs to, and goes on to an S-CSCF that has the dialog.
+//   - A request over a registered flow is that user's. Any other that claims to be
+//     a subscriber's is challenged, and with the right answer goes on and binds its
+//     flow. A challenge or a refusal leaves nothing in memory.
+//   - The From of an initial request is the user's or anonymous.
+//   - A request inside a dialog is of the user that the token in its Route belongs
+//     to, and goes on to an S-CSCF that has the dialog.
+//   - A sips request comes from a phone, and goes to one, only over TLS.
 //   - The 200 to a REGISTER leaves when the binding is durable and the user's
 //     assignment is committed, not before.
 //   - A binding's id is a hash of the public identity and the phone's instance,
@@ -42,6 +44,9 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/assignment"
+	"bellwether/cscf/digest"
+	"bellwether/cscf/home"
+	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -59,7 +64,15 @@ type Config struct {
 	// RouteAddr is the same for those who may reach the worker process itself: the
 	// core, and a phone on UDP with no NAT between.
 	RouteAddr func(remote netip.Addr) netip.AddrPort
-	Domain    string // home network domain
+	Domain    string   // home network domain
+	Aliases   []string // see home.Network
+	// EmergencyNumbers are answered 380 unless a subscriber has them.
+	EmergencyNumbers []string
+	HSS              hss.HSS // nil: the embedded one
+	// KeepAlive is the interval of keep-alives for phones behind a NAT, 0 for none.
+	// They are sent through Do, which is role.Env.Do.
+	KeepAlive time.Duration
+	Do        func(callID string, fn func(*transaction.Layer, error))
 	// DialogLinger is how long the flow of a phone that had dialogs is kept
 	// after its registration ended, so that its calls go on; 0 means 2 h.
 	DialogLinger time.Duration
@@ -67,6 +80,7 @@ type Config struct {
 	Log          *slog.Logger
 
 	WithoutIMSHeaders bool // P-Charging-Vector and P-Visited-Network-ID are not written
+	WithoutQOP        bool // credentials without qop are accepted
 }
 
 // CSCF is the P-CSCF of one group. It is safe for use by many shards.
@@ -78,6 +92,10 @@ type CSCF struct {
 	users *assignment.Table
 	table *table
 	asked questions
+
+	home     home.Network
+	digest   *digest.Server
+	refusals role.Refusals
 }
 
 var _ transaction.User = (*CSCF)(nil)
@@ -90,8 +108,13 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
+	if cfg.HSS == nil {
+		cfg.HSS = hss.NewEmbedded(hss.Config{State: core.State, Realm: cfg.Domain})
+	}
 	c := &CSCF{
-		cfg: cfg, core: core, store: store,
+		home:   home.Network{Domain: cfg.Domain, Aliases: cfg.Aliases},
+		digest: digest.NewServer(digest.Config{Secret: core.State().Secret(), Lifetime: nonceLifetime, WithoutQOP: cfg.WithoutQOP}),
+		cfg:    cfg, core: core, store: store,
 		log: cfg.Log.With("role", "p-cscf", "group", cfg.Group),
 	}
 	c.users = assignment.New(state.PCSCF, cfg.Group, core, c.log)
@@ -125,17 +148,36 @@ func (c *CSCF) Request(r *transaction.Request) {
 	}
 	m := r.Message
 	switch {
+	case r.Recovered(): // a predecessor let it in
+		c.fromPhone(r)
+	case isSIPS(m.RequestURI()) && r.From.Flow.Transport != sipmsg.TLS:
+		c.noteRefusal(c.sender(m), "it asks for a sips: URI over %s, not over TLS", r.From.Flow.Transport)
+		r.ReplyStateless(403, "SIPS Requires TLS", nil)
+	case unsupported(m) != "":
+		c.badExtension(r)
 	case m.Method() == "REGISTER":
 		c.register(r)
-	case unsupported(m) != "":
-		r.ReplyStateless(420, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.Unsupported, unsupported(m)) })
-	case sipmsg.Emergency(m.RequestURI()):
+	case c.emergency(m):
 		c.alternativeService(r)
 	case m.Method() == "OPTIONS" && c.toMyself(m):
 		c.options(r)
 	default:
 		c.fromPhone(r)
 	}
+}
+
+// sender returns the identity that a request claims to be from.
+func (c *CSCF) sender(m *sipmsg.Message) string { return c.home.Claim(c.core.State(), m).User() }
+
+// badExtension refuses a request that requires what the network does not support.
+func (c *CSCF) badExtension(r *transaction.Request) {
+	options := unsupported(r.Message)
+	if strings.Contains(strings.ToLower(options), secAgree) {
+		c.noteRefusal(c.sender(r.Message), "it requires IPsec (sec-agree), which is not supported; turn IPsec off in the phone")
+	} else {
+		c.noteRefusal(c.sender(r.Message), "it requires the extension %.64q, which is not supported", options)
+	}
+	r.ReplyStateless(420, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.Unsupported, options) })
 }
 
 // Ack relays the ACK of a 2xx along its route set; one that has no way is
@@ -148,7 +190,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		}
 		return
 	}
-	if b, refused := c.dialogFromPhone(m, from); refused != 0 {
+	if b, refused := c.dialogFromPhone(m, from, (*binding).sameHost); refused != 0 {
 		if b != nil {
 			c.askSuccessor(b, nil) // the 2xx is repeated, and so is its ACK
 		}
@@ -194,19 +236,16 @@ func (c *CSCF) mine(uri string) (token.Token, bool) {
 }
 
 // entry reports whether a URI without user names the cluster's P entry: any
-// node's addresses or the home domain, the way a phone's outbound proxy is set,
+// node's addresses, the home domain or an alias, the way a phone's outbound proxy is set,
 // whatever the transport.
 func (c *CSCF) entry(uri string) bool {
 	u, err := sipmsg.ParseURI(uri)
 	if err != nil || u.User != "" || u.Host == "" {
 		return false
 	}
-	if strings.EqualFold(u.Host, c.cfg.Domain) {
-		return true
-	}
 	at, ok := u.HostPort()
-	if !ok {
-		return false
+	if !ok || slices.Contains(c.cfg.Aliases, u.Host) {
+		return c.home.Contains(c.core.State(), u.Host)
 	}
 	addr := at.Addr().Unmap()
 	for n := range c.core.State().Nodes() {
@@ -217,17 +256,15 @@ func (c *CSCF) entry(uri string) bool {
 	return false
 }
 
-// routeURI is our entry in Path and Record-Route for a binding whose phone is
-// reached over a flow: it names the address and transport by which that phone
-// reaches us. The other side, an S-CSCF, goes by the token alone, so one entry
-// serves both (RFC 5658 has two where the sides differ). direct says that whoever
-// goes by it may reach the worker process itself, if that takes messages.
-func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow, direct bool) string {
+// routeURI names the group for a binding whose phone is reached over a flow: the
+// worker process itself if that takes messages, else the entry. An S-CSCF goes by
+// the token alone, so one entry serves both sides (RFC 5658 has two where they differ).
+func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow) string {
 	at, transport := c.cfg.ServiceAddr(flow.Remote.Addr()), ""
 	if flow.Transport.Reliable() {
 		transport = ";transport=" + strings.ToLower(flow.Transport.String())
 	}
-	if own := c.cfg.RouteAddr(flow.Remote.Addr()); direct && own != at {
+	if own := c.cfg.RouteAddr(flow.Remote.Addr()); own != at {
 		at, transport = own, ""
 	} else {
 		at = flow.Transport.At(at)
@@ -236,9 +273,30 @@ func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow, direct bool) string {
 	return "<sip:" + tok + "@" + at.String() + transport + ";lr>"
 }
 
-// recordRoute is our entry in the route set of a dialog of a phone that is reached
-// over a flow. A connection ends at the front, and a NAT lets in only what comes
-// from where the phone registered.
-func (c *CSCF) recordRoute(b *binding, flow sipmsg.Flow) string {
-	return c.routeURI(b.ID, flow, !flow.Transport.Reliable() && slices.ContainsFunc(b.Contacts, b.direct))
+// path is our entry in the Path of a binding; phone is binding.Phone.
+func (c *CSCF) path(binding, phone uint64, flow sipmsg.Flow) string {
+	path := c.routeURI(binding, flow)
+	if phone != 0 { // we keep its flow (RFC 5626 §5.1)
+		path = strings.TrimSuffix(path, ">") + ";ob>"
+	}
+	return path
+}
+
+// recordRoute is our entry in the route set of a dialog of a binding's phone: the
+// address and transport that the phone registered at, wherever the group is served,
+// since requests to any other address would not come over its flow. Only by method
+// two a UDP phone that is at its contact is shown the worker process.
+func (c *CSCF) recordRoute(b *binding, sips bool) string {
+	flow, remote := b.Flow, b.Flow.Remote.Addr()
+	if !flow.Transport.Reliable() && c.cfg.RouteAddr(remote) != c.cfg.ServiceAddr(remote) && slices.ContainsFunc(b.Contacts, b.direct) {
+		return c.routeURI(b.ID, flow)
+	}
+	uri := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: b.ID}) + "@" + flow.Local.String()
+	switch {
+	case sips: // RFC 3261 §16.6 step 4
+		return "<sips:" + uri + ";lr>"
+	case flow.Transport.Reliable():
+		return "<sip:" + uri + ";transport=" + strings.ToLower(flow.Transport.String()) + ";lr>"
+	}
+	return "<sip:" + uri + ";lr>"
 }

@@ -145,7 +145,7 @@ func TestRegister(t *testing.T) {
 	run(t, "what goes to the I-CSCF is what the network says", func(t *testing.T, b *bench) {
 		p := b.phone()
 		m := p.RegisterRequest(
-			"Security-Client: ipsec-3gpp;alg=x", "security-verify: y", "Require: sec-agree, gruu", "Proxy-Require: sec-agree",
+			"Security-Client: ipsec-3gpp;alg=x", "security-verify: y", "Require: gruu",
 			"Path: <sip:192.0.2.66;lr>", "P-Visited-Network-ID: evil", "P-Charging-Vector: icid-value=1",
 			"P-Asserted-Identity: <sip:bob@ims.test>", "P-Access-Network-Info: IEEE-802.11;network-provided",
 			`Authorization: Digest username="alice", realm="ims.test", nonce="", Integrity-Protected="tls-yes", uri="sip:ims.test", response=""`,
@@ -281,7 +281,7 @@ func TestRegister(t *testing.T) {
 		p.Send(p.RegisterRequest("To: <urn:x>"))
 		p.Expect(400, "REGISTER")
 		p.Send(p.RegisterRequest("Proxy-Require: sec-agree, foo"))
-		want(t, p.Expect(420, "REGISTER"), sipmsg.Unsupported, "foo")
+		want(t, p.Expect(420, "REGISTER"), sipmsg.Unsupported, "sec-agree, foo")
 		p.Call("MESSAGE", "sip:bob@ims.test", "Proxy-Require: foo, bar")
 		want(t, p.Expect(420, "MESSAGE"), sipmsg.Unsupported, "foo, bar")
 	})
@@ -464,9 +464,10 @@ func TestFromThePhone(t *testing.T) {
 	})
 	run(t, "a phone with an expired binding is refused", func(t *testing.T, b *bench) {
 		p := b.phone()
+		b.Subscriber("alice", aliceURI)
 		b.register(p)
 		b.Sleep(time.Hour)
-		p.Call("MESSAGE", "sip:bob@ims.test")
+		p.SendChallenged(p.Request("MESSAGE", "sip:bob@ims.test"))
 		p.Expect(403, "MESSAGE")
 		if f := b.p.Figures(); f.Refused != 1 || f.Users != 0 {
 			t.Errorf("figures %+v", f)

@@ -18,23 +18,22 @@ const maxIdentity = 512
 // register sends a phone's REGISTER on to an I-CSCF (TS 24.229 §5.2.2.1).
 func (c *CSCF) register(r *transaction.Request) {
 	m := r.Message.Clone()
-	aor, ok := addressOfRecord(m, sipmsg.To)
+	to, _ := m.To()
+	aor, ok := c.home.Identity(c.core.State(), to.URI)
 	if !ok {
 		r.ReplyStateless(400, "Malformed To", nil)
 		return
 	}
-	if option := unsupported(m); option != "" {
-		r.ReplyStateless(420, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.Unsupported, option) })
-		return
-	}
 	reg := registration{aor: strings.Clone(aor), flow: r.From.Flow}
 	outbound := supports(m, "outbound") && firstHop(m)
+	stays := false // the contact that names the binding is not being removed
 	for v := range m.Elements(sipmsg.Contact) {
 		contact, err := sipmsg.ParseNameAddr(v)
 		if err != nil {
 			continue // "*", or for the S-CSCF to refuse
 		}
-		if reg.id == 0 {
+		if reg.id == 0 || !stays && !removes(contact, m) {
+			stays = !removes(contact, m)
 			reg.id = bindingID(aor, contact)
 			if outbound {
 				reg.phone = phoneID(aor, contact)
@@ -46,11 +45,7 @@ func (c *CSCF) register(r *transaction.Request) {
 	cleanRequestFromPhone(m)
 	withoutIntegrity(m)
 	m.Remove(sipmsg.Route) // a phone's way in; from here the REGISTER goes to the home network
-	path := c.routeURI(reg.id, r.From.Flow, true)
-	if reg.phone != 0 { // we keep its flow (RFC 5626 §5.1)
-		path = strings.TrimSuffix(path, ">") + ";ob>"
-	}
-	m.Push(sipmsg.Path, path)
+	m.Push(sipmsg.Path, c.path(reg.id, reg.phone, r.From.Flow))
 	m.Add(sipmsg.Require, "path")
 	if !c.cfg.WithoutIMSHeaders {
 		m.Set(sipmsg.PVisitedNetworkID, sipmsg.Quote(c.cfg.Domain))
@@ -77,6 +72,7 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 		return transaction.Pass
 	}
 	reg := *t.Any.(*registration)
+	reg.keepsAlive = c.answerKeep(m, reg.flow)
 	now := time.Now()
 	for v := range m.Elements(sipmsg.Contact) {
 		contact, err := sipmsg.ParseNameAddr(v)
@@ -135,6 +131,16 @@ func firstHop(m *sipmsg.Message) bool {
 	return n == 1
 }
 
+// removes reports whether a contact of a REGISTER is to be removed.
+func removes(contact sipmsg.NameAddr, m *sipmsg.Message) bool {
+	text, ok := contact.Params.Value("expires")
+	if !ok {
+		text, _ = m.Value(sipmsg.Expires)
+	}
+	n, err := strconv.ParseUint(text, 10, 32)
+	return err == nil && n == 0
+}
+
 // granted is how long a contact of a 200 is registered.
 func granted(contact sipmsg.NameAddr, m *sipmsg.Message) time.Duration {
 	text, ok := contact.Params.Value("expires")
@@ -146,16 +152,6 @@ func granted(contact sipmsg.NameAddr, m *sipmsg.Message) time.Duration {
 		return 0
 	}
 	return time.Duration(n) * time.Second
-}
-
-// addressOfRecord gives the canonical identity in From or To.
-func addressOfRecord(m *sipmsg.Message, h sipmsg.Header) (string, bool) {
-	v, _ := m.Value(h)
-	a, err := sipmsg.ParseNameAddr(v)
-	if err != nil {
-		return "", false
-	}
-	return canonical(a.URI)
 }
 
 // canonical gives the identity that a URI names; false if it can name none.

@@ -25,16 +25,18 @@ type table struct {
 	c *CSCF
 
 	overwritten, refused atomic.Uint64
-	ends                 *deadline.Table[uint64]
+	ends, keepAlives     *deadline.Table[uint64]
 
-	mu         sync.RWMutex
-	bindings   map[uint64]kept
-	names      index[string]  // by the identity that was registered, and by those that may be used
-	flows      index[address] // live ones
-	gone       []uint64       // in the order in which they end
-	detours    map[uint64]sipmsg.Flow
-	registered int // users with a live binding
-	stopped    bool
+	mu          sync.RWMutex
+	bindings    map[uint64]kept
+	names       index[string]  // by the identity that was registered, and by those that may be used
+	flows       index[address] // live ones
+	gone        []uint64       // in the order in which they end
+	detours     map[uint64]sipmsg.Flow
+	secondFlows map[uint64]sipmsg.Flow // authenticated connections beside the registered flow, see bind
+	keptAlive   map[uint64]bool        // bindings in keepAlives; false for a phone that sends its own
+	registered  int                    // users with a live binding
+	stopped     bool
 }
 
 // kept is a binding at rest.
@@ -53,22 +55,6 @@ func sameFlow(a, b sipmsg.Flow) bool {
 	return a.Transport == b.Transport && a.Remote == b.Remote
 }
 
-// sends reports whether what comes over a flow comes from the binding's phone.
-// A phone may open a connection without registering by it: for a request that
-// is too large for a datagram (RFC 3261 §18.1.1), or because its own one was
-// lost. If its contact shows that no NAT is between us, a connection from that
-// address can only be its own (the IP association of TS 33.203 §N.2.1).
-func (b *binding) sends(flow sipmsg.Flow) bool {
-	if sameFlow(b.Flow, flow) {
-		return true
-	}
-	connection := sipmsg.TCP
-	if b.Flow.Transport == sipmsg.TLS {
-		connection = sipmsg.TLS
-	}
-	return flow.Transport == connection && b.Flow.Remote.Addr() == flow.Remote.Addr() && slices.ContainsFunc(b.Contacts, b.direct)
-}
-
 // direct reports whether a contact is the address that the binding's phone
 // registered from. The port of a connection says nothing: it is not the one
 // that the phone listens at.
@@ -85,9 +71,10 @@ func newTable(c *CSCF) *table {
 	g, _ := c.core.State().Group(c.cfg.Group) // so many are about to be loaded
 	t := &table{
 		c: c, bindings: make(map[uint64]kept, g.Users), names: newIndex[string](g.Users), flows: newIndex[address](g.Users),
-		detours: make(map[uint64]sipmsg.Flow),
+		detours: make(map[uint64]sipmsg.Flow), secondFlows: make(map[uint64]sipmsg.Flow), keptAlive: make(map[uint64]bool),
 	}
 	t.ends = deadline.New(c.core.After, t.expire)
+	t.keepAlives = deadline.New(c.core.After, t.keepAliveDue)
 	return t
 }
 
@@ -96,6 +83,7 @@ func (t *table) stop() {
 	t.stopped = true
 	t.mu.Unlock()
 	t.ends.Stop()
+	t.keepAlives.Stop()
 }
 
 // at returns the binding of that id, live or gone, nil if there is none, with mu
@@ -141,7 +129,7 @@ func (t *table) sender(flow sipmsg.Flow, claimed []string, now time.Time) (*bind
 	for _, aor := range claimed {
 		for id := range t.names.of(aor) {
 			b := t.at(id)
-			if as, ok := b.asserted(aor); ok && b.live(now) && b.sends(flow) {
+			if as, ok := b.asserted(aor); ok && b.live(now) && t.sends(b, flow) {
 				return b, as
 			}
 		}
@@ -177,16 +165,20 @@ func (t *table) known(flow sipmsg.Flow, now time.Time) bool {
 	return false
 }
 
-// owns reports whether a flow is that of a phone of that identity.
-func (t *table) owns(flow sipmsg.Flow, aor string) bool {
+// owner returns the binding whose phone a flow belongs to: that one, or another of
+// the same identity; nil if there is none.
+func (t *table) owner(flow sipmsg.Flow, b *binding) *binding {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for b := range t.owned(aor) {
-		if !b.Gone && b.sends(flow) {
-			return true
+	if t.sends(b, flow) {
+		return b
+	}
+	for other := range t.owned(b.AOR) {
+		if !other.Gone && t.sends(other, flow) {
+			return other
 		}
 	}
-	return false
+	return nil
 }
 
 // behind finds the flow of the phone that a Via names.
@@ -297,6 +289,7 @@ func (t *table) place(b *binding, piece packed.Piece, had kept) {
 		t.flows.add(addressOf(b.Flow), b.ID)
 	}
 	t.bindings[b.ID] = kept{piece: piece, due: t.arm(b, had.due), talks: had.talks || b.Gone}
+	t.scheduleKeepAlive(b)
 }
 
 // drop takes a binding out of the table, with mu held. It returns what the table
@@ -305,6 +298,7 @@ func (t *table) drop(b *binding) (was kept, unbind bool) {
 	was = t.bindings[b.ID]
 	delete(t.bindings, b.ID)
 	delete(t.detours, b.ID)
+	delete(t.secondFlows, b.ID)
 	for _, name := range b.names() {
 		t.names.remove(name, b.ID)
 	}

@@ -28,6 +28,9 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 			return transaction.Pass
 		}})
 		return
+	case refused == statusNoTLS:
+		c.refuseSIPS(r)
+		return
 	case refused != 0:
 		r.Reply(refused, "", nil)
 		return
@@ -40,12 +43,17 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 // then over the other flows that it registered (RFC 5626 §5.3), and reached there
 // until it registers again.
 func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow sipmsg.Flow, tried ...sipmsg.Flow) {
-	answered := b.called(m)
+	answered, sips := b.called(m), needsTLS(r.Message)
 	var looked search
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
 			Message: m.Clone(), To: transaction.Peer{Flow: flow},
-			Reach: func() transaction.Peer { return transaction.Peer{Flow: c.table.reach(c.table.latest(b))} },
+			Reach: func() transaction.Peer {
+				if now := c.table.reach(c.table.latest(b)); !sips || now.Transport == sipmsg.TLS {
+					return transaction.Peer{Flow: now}
+				}
+				return transaction.Peer{Flow: flow}
+			},
 		}}},
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			c.cleanResponseFromPhone(m, answered)
@@ -68,7 +76,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 				return
 			}
 			if next := c.table.sibling(b, append(tried, flow), time.Now()); next != nil {
-				c.insteadOf(next, m)
+				c.insteadOf(next, m, sips)
 				c.ring(r, m, next, next.Flow, append(tried, flow)...)
 				return
 			}
@@ -79,10 +87,10 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 }
 
 // insteadOf makes a request outside a dialog one for another flow of the same phone.
-func (c *CSCF) insteadOf(next *binding, m *sipmsg.Message) {
+func (c *CSCF) insteadOf(next *binding, m *sipmsg.Message, sips bool) {
 	m.SetRequestURI(next.Contacts[0])
 	if dialogForming(m.Method()) {
-		m.ReplaceTop(sipmsg.RecordRoute, c.recordRoute(next, next.Flow))
+		m.ReplaceTop(sipmsg.RecordRoute, c.recordRoute(next, sips))
 		c.table.talks(next.ID)
 	}
 }
@@ -150,7 +158,7 @@ func (c *CSCF) answerer(m *sipmsg.Message, flow sipmsg.Flow) string {
 		if !ok {
 			continue // of a proxy before the phone
 		}
-		if b := c.table.binding(own.Binding); b != nil && b.sends(flow) {
+		if b := c.table.binding(own.Binding); b != nil && (sameFlow(b.Flow, flow) || flow.Transport.Reliable() && b.sameHost(flow)) {
 			to, _ := m.Value(sipmsg.To)
 			return b.named(to)
 		}
@@ -181,10 +189,14 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer) (b *bindin
 	if b == nil || m.ToTag() == "" && !b.live(time.Now()) {
 		return b, 480
 	}
+	sips := needsTLS(m)
+	if sips && b.Flow.Transport != sipmsg.TLS {
+		return b, statusNoTLS
+	}
 	m.Pop(sipmsg.Route)
 	cleanTowardsPhone(m)
 	if m.ToTag() == "" && dialogForming(m.Method()) {
-		m.Push(sipmsg.RecordRoute, c.recordRoute(b, b.Flow))
+		m.Push(sipmsg.RecordRoute, c.recordRoute(b, sips))
 		c.table.talks(b.ID)
 	} else if m.Method() == "INVITE" {
 		m.Remove(sipmsg.RecordRoute) // it changes no route set (RFC 3261 §12.2), and would deceive answerer

@@ -25,14 +25,15 @@ func (c *CSCF) Way(_ *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		return true
 	}
 	if _, inside := c.popOwn(m.Clone()); inside {
-		if _, refused := c.dialogFromPhone(out, from); refused != 0 || m.Method() == "ACK" {
+		if _, refused := c.dialogFromPhone(out, from, (*binding).sameHost); refused != 0 || m.Method() == "ACK" {
 			return false
 		}
 	} else {
-		b, _ := c.table.sender(from.Flow, claimed(m), time.Now())
+		b, _ := c.table.sender(from.Flow, c.home.Claim(c.core.State(), m).Identities, time.Now())
 		if b == nil {
 			return false
 		}
+		c.resolveTarget(out)
 		c.enforceRoute(out, b)
 	}
 	if to, err := c.toSCSCF(out); err == nil {

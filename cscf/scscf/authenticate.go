@@ -290,23 +290,9 @@ func (c *CSCF) meant(digestURI, requestURI string) bool {
 	if err != nil {
 		return false
 	}
-	if u.User == "" && (u.Scheme == "sip" || u.Scheme == "sips") && (strings.EqualFold(strings.TrimSuffix(u.Host, "."), c.cfg.Domain) || c.serviceAddress(u)) {
+	if u.User == "" && (u.Scheme == "sip" || u.Scheme == "sips") && c.network().Contains(c.core.State(), u.Host) {
 		return true
 	}
 	v, err := sipmsg.ParseURI(requestURI)
 	return err == nil && u.Equal(v)
-}
-
-// serviceAddress reports whether a URI's host is an address of a node.
-func (c *CSCF) serviceAddress(u sipmsg.URI) bool {
-	at, ok := u.HostPort()
-	if !ok {
-		return false
-	}
-	for n := range c.core.State().Nodes() {
-		if at.Addr() == n.Service || at.Addr() == n.Service6 {
-			return true
-		}
-	}
-	return false
 }

@@ -20,7 +20,7 @@ var errElsewhere = errors.New("not the user's S-CSCF")
 func (c *CSCF) register(r *transaction.Request) {
 	m := r.Message
 	to, err := m.To()
-	impu, ok := hss.Identity(to.URI)
+	impu, ok := c.network().Identity(c.core.State(), to.URI)
 	if err != nil || !ok {
 		r.Reply(400, "Malformed To", nil)
 		return

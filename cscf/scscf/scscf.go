@@ -43,6 +43,7 @@ import (
 	"bellwether/cscf/assignment"
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/digest"
+	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
@@ -57,7 +58,8 @@ type Config struct {
 	Sealer *token.Sealer
 	// RouteAddr is the address of the group that routes show.
 	RouteAddr func() netip.AddrPort
-	Domain    string // home network domain
+	Domain    string   // home network domain
+	Aliases   []string // see home.Network
 	HSS       hss.HSS
 	Digest    *digest.Server // nil: one with the cluster's secret and the group's number
 
@@ -158,6 +160,10 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c.dialogs = newDialogs(c)
 	c.attempts = newAttempts()
 	return c
+}
+
+func (c *CSCF) network() home.Network {
+	return home.Network{Domain: c.cfg.Domain, Aliases: c.cfg.Aliases}
 }
 
 // Stop ends timers. Requests in progress may still end.

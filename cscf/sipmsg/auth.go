@@ -95,3 +95,7 @@ func (p AuthParams) Value(name string) (string, bool) {
 	}
 	return "", false
 }
+
+// WrongCredentials is the reason phrase of the 403 that answers wrong credentials in
+// a request other than REGISTER. Fronts count such responses as guessing.
+const WrongCredentials = "Wrong Credentials"

@@ -12,14 +12,14 @@ const defaultPort = 5060
 
 // stamp writes into the top Via of a request from the wire where it really
 // came from: received if sent-by is another address (RFC 3261 §18.2.1), and
-// both received and rport if the client asked for rport (RFC 3581 §4). Of a
-// connection both are always written, so that its response finds it even when
+// both received and rport if the client asked for rport (RFC 3581 §4). Behind
+// a NAT, and of a connection, both are always written, so that its response finds it even when
 // all else about the request is lost. A received parameter that the client
 // wrote itself is removed.
 func stamp(m *sipmsg.Message, via sipmsg.Via, from Peer) sipmsg.Via {
 	source := from.Flow.Remote
 	addr := source.Addr().Unmap().WithZone("")
-	rport := via.Params.Has("rport") || from.Flow.Transport.Reliable()
+	rport := via.Params.Has("rport") || from.Flow.Transport.Reliable() || via.BehindNAT(addr)
 	received := via.Params.Has("received")
 	same := sameHost(via.Host, addr)
 	if same && !rport && !received {

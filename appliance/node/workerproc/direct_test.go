@@ -240,8 +240,8 @@ func TestNobodyReachesAWorkerPastTheFront(t *testing.T) {
 		if got := other.sends(p, other.request("BYE")); len(got) > 0 {
 			t.Errorf("the BYE of somebody else goes on as %s", got[0].Bytes())
 		}
-		if got := c.lan.took(); !slices.Equal(got, []string{"5070 > 5060 403"}) {
-			t.Errorf("the BYE of somebody else is answered %q, want 403", got)
+		if got := c.lan.took(); !slices.Equal(got, []string{"5070 > 5060 407"}) {
+			t.Errorf("the BYE of somebody else is answered %q, want 407", got)
 		}
 		if find(k.sends(p, bye), "BYE", 0) == nil {
 			t.Error("after all that the caller's own BYE does not reach the callee")

@@ -92,19 +92,21 @@ func TestBugClass23HostsThatAreNone(t *testing.T) {
 }
 
 // Bug class 24 (Asterisk CVE-2025-47779): a MESSAGE whose From is somebody else
-// is asserted to come from the one who registered; one that claims a dialog
-// that does not exist reaches nobody.
+// is refused, and one that prefers somebody else's identity is asserted to come from
+// the one who registered; one that claims a dialog that does not exist reaches nobody.
 func TestBugClass24FromIsNotTheSender(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug24", "UDP", "UDP", always(200))
 	third := subscribe(t, sharedCluster(t), "bug24x", 1)[0]
 	for _, from := range []string{third + "@" + domain, "nobody@" + domain, "boss@example.com", p.callee.w.user + "@" + domain} {
 		l := p.caller.initial("MESSAGE", p.peer, "P-Preferred-Identity: <sip:"+from+">")
-		l[2] = "From: \"Boss\" <sip:" + from + ">;tag=1"
 		m, raw := p.deliver(t, text(l, ""))
 		if v := value(m, sipmsg.PAssertedIdentity); v != "<sip:"+p.caller.user+"@"+domain+">" {
 			t.Errorf("asserted is %q:\n%s", v, raw)
 		}
+		l = p.caller.initial("MESSAGE", p.peer)
+		l[2] = "From: \"Boss\" <sip:" + from + ">;tag=1"
+		refused(t, p.caller, text(l, ""), map[bool]int{true: 407, false: 403}[strings.HasSuffix(from, domain)])
 	}
 	l := p.caller.initial("MESSAGE", p.peer)
 	l[2], l[3] = "From: <sip:"+third+"@"+domain+">;tag=1", "To: <"+p.peer+">;tag=invented"
@@ -298,7 +300,7 @@ func TestBugClass31TruncatedEscapesAndSDP(t *testing.T) {
 }
 
 // Bug class 34 (FreeSWITCH CVE-2021-37624, CVE-2021-41157): MESSAGE, SUBSCRIBE
-// and the like of somebody who is not registered are answered 403, in whatever
+// and the like of somebody who is not registered are challenged, in whatever
 // name they come, and reach nobody.
 func TestBugClass34UnauthenticatedMessages(t *testing.T) {
 	t.Parallel()
@@ -306,7 +308,7 @@ func TestBugClass34UnauthenticatedMessages(t *testing.T) {
 	s := p.stranger(t, 3)
 	for _, method := range []string{"MESSAGE", "SUBSCRIBE", "PUBLISH", "NOTIFY", "REFER", "INFO", "INVITE", "UPDATE", "OPTIONS"} {
 		for _, from := range []string{p.caller.user, p.callee.w.user, "nobody"} {
-			refused(t, s, text(append(s.request(method, p.peer, from), "Event: presence", "P-Asserted-Identity: <sip:"+from+"@"+domain+">"), ""), 403)
+			refused(t, s, text(append(s.request(method, p.peer, from), "Event: presence", "P-Asserted-Identity: <sip:"+from+"@"+domain+">"), ""), 407)
 		}
 		p.callee.none(t, method)
 	}

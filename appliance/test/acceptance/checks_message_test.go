@@ -264,9 +264,9 @@ func TestCheck16UnknownMethodIsForwarded(t *testing.T) {
 			t.Errorf("%s came as\n%s", method, raw)
 		}
 	}
-	// register in lower case is no REGISTER: a stranger gets no challenge.
+	// register in lower case is no REGISTER: a stranger gets a proxy's challenge.
 	s := p.stranger(t, 3)
-	refused(t, s, text(s.request("register", "sip:"+domain, "x"), ""), 403)
+	refused(t, s, text(s.request("register", "sip:"+domain, "x"), ""), 407)
 }
 
 // Check 17 (RFC 3261 §16.6): headers that the core does not know, their order

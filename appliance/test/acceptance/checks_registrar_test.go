@@ -251,7 +251,7 @@ func TestCheck48Contacts(t *testing.T) {
 		called.expect(info, 200)
 		hangUp(caller, called, invite, ok)
 		m := caller.call("MESSAGE", called.uri())
-		caller.expect(m, 403)
+		caller.expect(m, 407)
 	})
 }
 

@@ -74,12 +74,14 @@ func TestCheck23LargeRequests(t *testing.T) {
 		users := []string{p.caller.user, p.caller.serviceRoute}
 		p.caller = dialWire(t, p.addr(1), p.n.P())
 		p.caller.user, p.caller.serviceRoute = users[0], users[1]
-		if m, raw := p.deliver(t, text(p.caller.initial("MESSAGE", p.peer), big)); string(m.Body()) != big {
+		challenge := refused(t, p.caller, text(p.caller.initial("MESSAGE", p.peer), big), 407)
+		proof := proxyAuthorization(t, challenge, "MESSAGE", p.peer, users[0])
+		if m, raw := p.deliver(t, text(p.caller.initial("MESSAGE", p.peer, proof), big)); string(m.Body()) != big {
 			t.Errorf("the callee gets\n%s", raw)
 		}
-		neighbour := dialWire(t, p.addr(9), p.n.P())
+		neighbour := dialWire(t, p.addr(1), p.n.P())
 		neighbour.user, neighbour.serviceRoute = users[0], users[1]
-		refused(t, neighbour, text(neighbour.initial("MESSAGE", p.peer), big), 403)
+		refused(t, neighbour, text(neighbour.initial("MESSAGE", p.peer, proof), big), 407)
 	})
 }
 

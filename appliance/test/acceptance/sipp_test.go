@@ -403,7 +403,7 @@ func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 	caller.calls("refused_uac.xml", other.users, 1, absent).start(t).finish(t)
 
 	// Who has removed its registration may not call either.
-	callee.calls("refused_uac.xml", caller.users, 1, map[string]string{"STATUS": "403"}).start(t).finish(t)
+	callee.calls("refused_uac.xml", caller.users, 1, map[string]string{"STATUS": "407"}).start(t).finish(t)
 }
 
 func TestSippStrangersAreNotRegistered(t *testing.T) {

@@ -52,12 +52,12 @@ func responseKey(raw []byte) string {
 // final sends the message and returns the final response, nil if none comes.
 // It is known by its responseKey. Without an answer it is
 // repeated, since a source gets only so many answers of the front itself.
-func (m torment) final(t testing.TB, w *wire, ear *wire, raw []byte) *answer {
+func (m torment) final(t testing.TB, w *wire, raw []byte) *answer {
 	t.Helper()
 	key := responseKey(raw)
 	w.send(t, string(raw))
 	for end := time.Now().Add(tortureTimeout); time.Now().Before(end); {
-		got := ear.receive(t, time.Second)
+		got := w.receive(t, time.Second)
 		if got == "" && w.transport == "UDP" {
 			w.send(t, string(raw))
 		}
@@ -95,14 +95,6 @@ func (m torment) discarded(t testing.TB, w *wire) {
 	t.Error("an OPTIONS after the message is not answered 200")
 }
 
-// port is where an answer without rport goes.
-func (m torment) port() uint16 {
-	if m.Name == "unclosed-quote" {
-		return 5050
-	}
-	return 5060
-}
-
 // RFC 4475: our own message for each of its 49 classes, over UDP from a sender
 // that is not registered, gets the response that the RFC requires or allows, or
 // is discarded, and the core keeps serving.
@@ -114,16 +106,11 @@ func TestTortureFromAStranger(t *testing.T) {
 func tortureFromAStranger(t *testing.T, messages []torture.Message) {
 	n, addr := sharedCluster(t).Node("n1"), freshNet()
 	w := newWireAt(t, netip.AddrPortFrom(addr(1), 5060), n.P())
-	other := newWireAt(t, netip.AddrPortFrom(addr(1), 5050), n.P())
 	for _, m := range torments(messages) {
 		t.Run(m.Name, func(t *testing.T) {
 			if m.Stranger == torture.None {
 				m.discarded(t, w)
 				return
-			}
-			ear := w
-			if m.port() == 5050 {
-				ear = other
 			}
 			raw := m.Raw
 			if m.Name == "contact-uri-parameter" {
@@ -131,7 +118,7 @@ func tortureFromAStranger(t *testing.T, messages []torture.Message) {
 				// and would be taken for a retransmission.
 				raw = cookied.ReplaceAll(raw, []byte("branch=z9hG4bK${1}again"))
 			}
-			a := m.final(t, w, ear, raw)
+			a := m.final(t, w, raw)
 			if a == nil || fmt.Sprint(a.status) != m.Stranger {
 				t.Errorf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.Stranger)
 			}
@@ -176,7 +163,7 @@ func tortureOverTCP(t *testing.T, messages []torture.Message) {
 					t.Errorf("answered %q and %q", one, two)
 				}
 			default:
-				a := m.final(t, w, w, m.Raw)
+				a := m.final(t, w, m.Raw)
 				if a == nil || fmt.Sprint(a.status) != m.TCP {
 					t.Errorf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.TCP)
 				}
@@ -189,6 +176,7 @@ func tortureOverTCP(t *testing.T, messages []torture.Message) {
 var (
 	sipURI    = regexp.MustCompile(`sip:(?:([^@ ]*)@)?[a-z][a-z.-]*`)
 	fromAndTo = regexp.MustCompile(`(?m)^(?:To|From): [^\r]*`)
+	fromURI   = regexp.MustCompile(`(?im)^((?:from|f)[ \t]*:(?:[^\r]|\r\n[ \t])*?)sip:[^@ ]*@[a-z][a-z.-]*`)
 	toTag     = regexp.MustCompile(`(?im)^(to[ \t]*:\s*\S+)\s*;\s*tag\s*=\s*\w+`)
 	bareURI   = regexp.MustCompile(`^sip:[^;]*`)
 	fewHops   = regexp.MustCompile(`(?m)^Max-Forwards: [1-8]\r$`)
@@ -252,7 +240,7 @@ func tortureUsers(t *testing.T, c *localcluster.Cluster, set string, all []torme
 }
 
 // adapted is the message as one of the home domain. The host of the Request-URI
-// is replaced, of a REGISTER also the URIs of From and To; the route is the
+// is replaced, and the URI of From, of a REGISTER also that of To; the route is the
 // phone's own; five hops need as many; and branches that the messages share are
 // made different. Everything else stays as it is.
 func (m torment) adapted(w *wire, number int) []byte {
@@ -265,6 +253,7 @@ func (m torment) adapted(w *wire, number int) []byte {
 		return []byte(sipURI.ReplaceAllLiteralString(line, "sip:"+domain) + fromAndTo.ReplaceAllStringFunc(rest, home))
 	}
 	rest = routes.ReplaceAllLiteralString(rest, "")
+	rest = fromURI.ReplaceAllString(rest, "${1}sip:"+w.user+"@"+domain)
 	if m.Name == "white-space" {
 		rest = toTag.ReplaceAllString(rest, "$1") // outside of a dialog
 	}
@@ -306,7 +295,6 @@ func tortureFromAPhone(t *testing.T, set string, messages []torture.Message) {
 		fresh.registration(t, user, "SHA-256", "Contact: *", "Expires: 0") // the test may run again
 	}
 	w := newWireAt(t, netip.AddrPortFrom(addr(1), 5060), n.P())
-	other := newWireAt(t, netip.AddrPortFrom(addr(1), 5050), n.P())
 	w.register(t, set+"-caller")
 	far := newWire(t, addr(2), c.Node("n2").P())
 	far.register(t, set+"-called")
@@ -324,11 +312,7 @@ func tortureFromAPhone(t *testing.T, set string, messages []torture.Message) {
 				m.discarded(t, w)
 				return
 			}
-			ear := w
-			if m.port() == 5050 {
-				ear = other
-			}
-			a := m.final(t, w, ear, raw)
+			a := m.final(t, w, raw)
 			if a == nil || fmt.Sprint(a.status) != m.Phone {
 				t.Fatalf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.Phone)
 			}
@@ -400,7 +384,7 @@ func (m torment) arrived(t *testing.T, callee *callee, raw []byte) {
 // looks at what was stored.
 func (m torment) register(t *testing.T, w *wire, user string, raw []byte) {
 	t.Helper()
-	a := m.final(t, w, w, raw)
+	a := m.final(t, w, raw)
 	if a == nil {
 		t.Fatalf("§%s, %s: no answer", m.Section, m.Description)
 	}
@@ -409,7 +393,7 @@ func (m torment) register(t *testing.T, w *wire, user string, raw []byte) {
 		raw = m.adapted(w, 2)
 		line := bytes.IndexByte(raw, '\n') + 1
 		raw = slices.Concat(raw[:line], []byte(auth+"\r\n"), raw[line:])
-		a = m.final(t, w, w, raw)
+		a = m.final(t, w, raw)
 	}
 	if a == nil || fmt.Sprint(a.status) != m.Phone {
 		t.Fatalf("§%s, %s: answered %+v, want %s", m.Section, m.Description, a, m.Phone)

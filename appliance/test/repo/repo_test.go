@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/role", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/role", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -59,12 +59,12 @@ var imports = map[string][]string{
 	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter"},
 	"controller/monitor/notify": {"controller/alarm", "controller/api"},
 
-	"controller/...":   {"controller/...", "cscf/sipmsg", "cscf/token"},
+	"controller/...":   {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token"},
 	"controller/admin": {"controller/api"},
 	"controller/api":   {},
 	"controller/link":  {"controller/cadence", "controller/crew", "controller/wire", "cscf/sipmsg"},
 	"controller/wire":  {},
-	"controller/front": {"controller/...", "cscf/sipmsg", "cscf/token", "cscf/admission", "cscf/eventrouter"},
+	"controller/front": {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token", "cscf/admission", "cscf/eventrouter"},
 	"controller/mesh":  {"controller/cadence", "controller/wire"},
 	"controller/state": {},
 	"cscf/...":         {"cscf/sipmsg", "controller/state"},

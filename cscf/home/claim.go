@@ -1,0 +1,82 @@
+package home
+
+import (
+	"strings"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+)
+
+// Claim is what a request says about its sender. Nothing in it is verified.
+type Claim struct {
+	// Identities are the public identities that the sender wants asserted, by
+	// preference (RFC 3325 §9.2): P-Preferred-Identity, then From. For an anonymous
+	// From, the digest user name of Proxy-Authorization takes the place of From.
+	Identities []string
+	// From is the identity in From; "" if From is anonymous or names no user.
+	From string
+	// Anonymous reports that From hides the sender (RFC 3323 §4.1.1.3).
+	Anonymous bool
+	// Foreign reports that From is not anonymous and cannot be a subscriber's.
+	Foreign bool
+}
+
+// User returns the identity whose password the sender has to know, "" if the
+// request names none.
+func (c Claim) User() string {
+	if c.From == "" && len(c.Identities) > 0 {
+		return c.Identities[0]
+	}
+	return c.From
+}
+
+// Claim reads the claim of a request.
+func (n Network) Claim(st *state.State, m *sipmsg.Message) Claim {
+	var c Claim
+	add := func(uri string) string {
+		aor, ok := n.Identity(st, uri)
+		if !ok {
+			return ""
+		}
+		c.Identities = append(c.Identities, aor)
+		return aor
+	}
+	for v := range m.Elements(sipmsg.PPreferredIdentity) {
+		if a, err := sipmsg.ParseNameAddr(v); err == nil {
+			add(a.URI)
+		}
+		if len(c.Identities) == 2 { // one sip and one tel at most
+			break
+		}
+	}
+	from, _ := m.From()
+	u, _ := sipmsg.ParseURI(from.URI) // a malformed one has no host, and is foreign
+	local := u.Scheme == "tel" || n.Contains(st, u.Host)
+	if c.Anonymous = strings.EqualFold(u.Host, "anonymous.invalid") || local && strings.EqualFold(u.User, "anonymous"); !c.Anonymous {
+		c.From = add(from.URI)
+		c.Foreign = c.From == "" || !local && !subscribed(st, c.From)
+		return c
+	}
+	if name := digestUser(m); name != "" {
+		if !strings.Contains(name, "@") {
+			name += "@" + n.Domain
+		}
+		if sub, ok := st.Subscription(name); ok {
+			add(sub.Identities[0].URI)
+		} else {
+			add("sip:" + name)
+		}
+	}
+	return c
+}
+
+// digestUser returns the user name of the first Proxy-Authorization.
+func digestUser(m *sipmsg.Message) string {
+	v, _ := m.Value(sipmsg.ProxyAuthorization)
+	_, params, err := sipmsg.ParseAuth(v)
+	if err != nil {
+		return ""
+	}
+	name, _ := params.Value("username")
+	return name
+}

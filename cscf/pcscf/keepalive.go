@@ -1,0 +1,110 @@
+package pcscf
+
+import (
+	"crypto/rand"
+	"slices"
+	"strconv"
+	"time"
+
+	"bellwether/cscf/deadline"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/token"
+	"bellwether/cscf/transaction"
+)
+
+// A NAT forgets an idle UDP mapping, some after 30 s, and only outgoing packets are
+// sure to refresh one (RFC 4787 REQ-6). So a phone behind a NAT either sends
+// keep-alives itself (RFC 6223), or gets an OPTIONS to which it responds.
+
+// connectionKeepAlive is the interval in seconds that a phone on TCP or TLS is told
+// (RFC 5626 §4.4.1).
+const connectionKeepAlive = 120
+
+// answerKeep gives the keep parameter in the Via of a 200 to REGISTER its value
+// (RFC 6223 §4.4), and reports whether the phone has offered keep-alives.
+func (c *CSCF) answerKeep(m *sipmsg.Message, flow sipmsg.Flow) bool {
+	via, _ := m.TopVia()
+	if c.cfg.KeepAlive <= 0 || !via.Params.Has("keep") {
+		return false
+	}
+	seconds := strconv.Itoa(int(c.cfg.KeepAlive / time.Second))
+	if flow.Transport.Reliable() {
+		seconds = strconv.Itoa(connectionKeepAlive)
+	}
+	for v := range m.Named("Flow-Timer") { // the two must agree (RFC 6223 §5)
+		seconds = v
+	}
+	via.Params = via.Params.With("keep", seconds)
+	m.ReplaceTop(sipmsg.ViaHeader, via.String())
+	return true
+}
+
+// needsKeepAlive reports whether a phone is on UDP and is not at its contact. A phone
+// that writes the NAT's address into its Contact knows of the NAT, and keeps the
+// mapping open itself.
+func (b *binding) needsKeepAlive() bool {
+	return !b.Flow.Transport.Reliable() && !slices.ContainsFunc(b.Contacts, b.direct)
+}
+
+// scheduleKeepAlive schedules the first OPTIONS for a binding that needs them, with
+// mu held. The binding's id spreads those of a group that is loaded at once.
+func (t *table) scheduleKeepAlive(b *binding) {
+	interval := t.c.cfg.KeepAlive
+	if _, scheduled := t.keptAlive[b.ID]; scheduled || interval <= 0 || b.Gone || !b.needsKeepAlive() {
+		return
+	}
+	t.keptAlive[b.ID] = true
+	t.keepAlives.Note(deadline.Of(time.Now().Add(interval/2+time.Duration(b.ID%uint64(interval/2)))), b.ID)
+}
+
+// keepsAlive notes whether a phone sends keep-alives itself, with mu held. The store
+// does not have that, so after a takeover every phone behind a NAT gets OPTIONS.
+func (t *table) keepsAlive(id uint64, itself bool) {
+	if _, scheduled := t.keptAlive[id]; scheduled {
+		t.keptAlive[id] = !itself
+	}
+}
+
+// keepAliveDue sends the OPTIONS that are due, and schedules the next ones.
+func (t *table) keepAliveDue(ids []uint64) {
+	for _, id := range ids {
+		if b := t.nextKeepAlive(id, time.Now()); b != nil {
+			t.c.sendKeepAlive(b)
+		}
+	}
+}
+
+// nextKeepAlive returns the binding if it gets an OPTIONS now.
+func (t *table) nextKeepAlive(id uint64, now time.Time) *binding {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	b := t.at(id)
+	if b == nil || !b.live(now) || !b.needsKeepAlive() {
+		delete(t.keptAlive, id)
+		return nil
+	}
+	t.keepAlives.Note(deadline.Second(now.Add(t.c.cfg.KeepAlive).Unix()), id)
+	if !t.keptAlive[id] {
+		return nil
+	}
+	return b
+}
+
+// sendKeepAlive sends one OPTIONS without a transaction. The response has no Via
+// below ours, so the transaction layer discards it.
+func (c *CSCF) sendKeepAlive(b *binding) {
+	id := rand.Text()
+	branch := token.Branch(c.cfg.Sealer.Seal(token.Token{Mode: token.Via, Group: c.cfg.Group}), id)
+	m := sipmsg.NewRequest("OPTIONS", b.Contacts[0])
+	m.Add(sipmsg.ViaHeader, "SIP/2.0/UDP "+b.Flow.Local.String()+";branch="+branch)
+	m.Add(sipmsg.MaxForwards, "70")
+	m.Add(sipmsg.From, "<sip:"+c.cfg.Domain+">;tag="+id[:8])
+	m.Add(sipmsg.To, "<"+b.Contacts[0]+">")
+	m.Add(sipmsg.CallID, id)
+	m.Add(sipmsg.CSeq, "1 OPTIONS")
+	c.cfg.Do(id, func(l *transaction.Layer, err error) {
+		if err == nil { // otherwise another worker serves the group, and sends the next one
+			l.Env().Send(transaction.Peer{Flow: b.Flow}, m.Bytes())
+		}
+	})
+}
