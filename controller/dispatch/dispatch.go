@@ -7,8 +7,9 @@
 // what a Decision says.
 //
 // Invariants: a message that carries a valid token of ours goes to the token's
-// group and nowhere else; a message with a forged token, and a response
-// without a token, goes nowhere; a group that nobody serves at the moment
+// group and nowhere else; a message with a forged token goes nowhere, but for a
+// registered phone's request, which goes to its P-CSCF; nor does a response
+// without a token; a group that nobody serves at the moment
 // never leads to an error response, because the retransmission will be served
 // (an I-CSCF keeps no state: any other takes over). Only where the cluster state
 // says that nobody is to serve a P-CSCF's group, both of its pair being gone, its
@@ -137,7 +138,9 @@ func Decide(in Input) Decision {
 	// Where a phone registers is the cluster's choice, not that of a token that
 	// it happens to know: its Route is only its way in.
 	if method != "REGISTER" || kind != state.PCSCF {
-		if d, ok := in.routed(kind, uri); ok {
+		// A registered phone with a wrong or outdated token is answered by its P-CSCF.
+		d, ok := in.routed(kind, uri)
+		if unusable := d.Drop == Forged || d.Drop == UnknownGroup; ok && (!unusable || kind != state.PCSCF || !in.known()) {
 			return d
 		}
 	}
