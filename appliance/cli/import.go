@@ -29,7 +29,7 @@ func (a *app) subscriberImport() *cobra.Command {
 			"  amf         of the USIM: 4 hex digits; may be left out: " + provisioning.DefaultAMF + "\n" +
 			"  realm       may be left out: the realm of the IMPI\n\n" +
 			"If any line is wrong, nothing is imported. If the cluster fails meanwhile, a part may be: import the\n" +
-			"same file again. Subscribers that exist are replaced.\n\n" + someKnowOnlyMD5,
+			"same file again. Subscribers that exist are replaced.",
 		Args: exactly("a FILE.csv"),
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {
 			all, err := a.readImport(args[0], keep)

@@ -50,34 +50,36 @@ func (f secretFlags) check() error {
 	return nil
 }
 
-// secret gets a password or HA1 values, and returns only hashes.
-func (a *app) secret(ctx context.Context, from secretFlags, impi, realm string) (api.Credentials, error) {
+// secret gets a password or HA1 values, and gives s only hashes.
+func (a *app) secret(ctx context.Context, from secretFlags, s *api.NewSubscriber) error {
 	if from.ha1 {
 		text, err := readSecret(a.in)
 		if err != nil {
-			return api.Credentials{}, err
+			return err
 		}
-		return parseHA1(text)
+		s.HA1, err = parseHA1(text)
+		return err
 	}
 	var password string
 	var err error
 	if from.password {
 		password, err = readSecret(a.in)
 	} else if tty, ok := a.terminal(); ok {
-		password, err = a.newPassword(ctx, tty, impi)
+		password, err = a.newPassword(ctx, tty, s.IMPI)
 	} else {
-		return api.Credentials{}, usagef("there is no terminal to ask for a password at; give --password-stdin or --ha1-stdin")
+		return usagef("there is no terminal to ask for a password at; give --password-stdin or --ha1-stdin")
 	}
 	if err != nil {
-		return api.Credentials{}, err
+		return err
 	}
 	if password == "" {
-		return api.Credentials{}, errors.New("the password is empty; give one")
+		return errors.New("the password is empty; give one")
 	}
 	if strings.ContainsAny(password, "\r\n\x00") {
-		return api.Credentials{}, errors.New("the password has more than one line; give one line")
+		return errors.New("the password has more than one line; give one line")
 	}
-	return from.algorithms.Credentials(impi, realm, password), nil
+	from.algorithms.SetPassword(s, password)
+	return nil
 }
 
 // readSecret reads all of r, without the end of its last line.

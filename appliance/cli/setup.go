@@ -203,7 +203,7 @@ func (a *app) printInstalled(cfg *config.Config, r installed) error {
 		return a.print(r)
 	}
 	fmt.Fprintf(a.out, "%s\nNext, with a majority of the nodes there:\n  sudo bellwether subscriber add alice@%s\n"+
-		"    (that whole name is the phone's for authentication; for old phones, such\n    as baresip 1.0, add --algorithm MD5)\n"+
+		"    (give the phone the user alice, the password and a service address)\n"+
 		"  sudo bellwether tui\n  copy %s to a safe place; backups need it\n",
 		&text, cfg.SIP.Domain, backup.KeyFile(cfg.Node.DataDir))
 	return nil

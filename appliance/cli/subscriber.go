@@ -16,11 +16,8 @@ import (
 
 func (a *app) subscribers() *cobra.Command {
 	return plural(group("subscriber", "Provision subscribers", []string{"hss"},
-		a.subscriberAdd(), a.subscriberShow(), a.subscriberRemove(), a.subscriberImport(), a.subscriberExport()), "subscribers", a.subscriberList())
+		a.subscriberAdd(), a.subscriberShow(), a.subscriberPassword(), a.subscriberRemove(), a.subscriberImport(), a.subscriberExport()), "subscribers", a.subscriberList())
 }
-
-const someKnowOnlyMD5 = "Some phones, such as baresip 1.0 of Debian 12, give up at a challenge with SHA-256 even if one\n" +
-	"with MD5 follows it: for those, store only MD5 with --algorithm MD5."
 
 const whichAlgorithms = "`NAME` of the digest to store a password for, MD5 or SHA-256 (default: both)"
 
@@ -32,26 +29,32 @@ func (a *app) subscriberAdd() *cobra.Command {
 		Use:   "add IMPI [IMPU...]",
 		Short: "Add a subscriber",
 		Long: "Add a subscriber: its private identity (IMPI) and its public ones (IMPU), by default sip:IMPI.\n" +
-			"The phone has to give the whole IMPI as its user name for authentication.\n" +
+			"An IMPI without @domain is of the home domain. The phone authenticates with the IMPI or with its\n" +
+			"short name, the part before the @.\n" +
 			"All public identities are registered together; | between them begins another registration set,\n" +
-			"! before one bars it. The password is asked for, and only hashes of it leave this command.\n\n" + someKnowOnlyMD5 + "\n\n" +
+			"! before one bars it. The password is asked for, and only hashes of it leave this command.\n" +
+			"A phone is offered MD5 first; for SHA-256 alone, give --algorithm SHA-256.\n\n" +
 			"With --aka the phone has a USIM instead of a password (AKAv1-MD5, Milenage): its key K is asked for,\n" +
-			"and OPc or the operator's OP, each of 32 hex digits.",
-		Example: "  bellwether subscriber add alice@example.org\n" +
+			"and OPc or the operator's OP, each of 32 hex digits. The IMPI is then IMSI@domain. A phone without an\n" +
+			"ISIM registers as sip:IMSI@domain: give that identity, barred, so that callees do not see it.",
+		Example: "  bellwether subscriber add 1001\n" +
 			"  bellwether subscriber add alice@example.org sip:alice@example.org \\\n    tel:+4930123456 '|' sip:desk@example.org\n" +
 			"  pass show alice | bellwether subscriber add alice@example.org --password-stdin\n" +
-			"  bellwether subscriber add 26201123456@example.org sip:al@example.org --aka\n" +
-			"  bellwether subscriber add 26201123456@example.org --aka-stdin < keys\n                                                            # K=... OPc=...",
+			"  bellwether subscriber add 001010123456789 sip:al@example.org \\\n    '!sip:001010123456789@example.org' --aka\n" +
+			"  bellwether subscriber add bob --aka-stdin < keys        # K=... OPc=...",
 		Args: atLeastIMPI,
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error { // time to type
 			if err := secret.check(); err != nil {
 				return err
 			}
-			s := api.NewSubscriber{IMPI: args[0], Realm: realm}
+			impi, err := newIMPI(ctx, c, args[0], secret.ha1)
+			if err != nil {
+				return err
+			}
+			s := api.NewSubscriber{IMPI: impi, Realm: realm}
 			if s.Realm == "" {
 				s.Realm = provisioning.RealmOf(s.IMPI)
 			}
-			var err error
 			if s.Identities, err = provisioning.Identities(strings.Join(args[1:], " "), s.IMPI); err != nil {
 				return &usageError{err.Error()}
 			}
@@ -62,17 +65,19 @@ func (a *app) subscriberAdd() *cobra.Command {
 				return &usageError{err.Error()}
 			}
 			_, attended := a.terminal()
-			_, err = c.Subscriber(ctx, s.IMPI)
+			old, err := c.Subscriber(ctx, s.IMPI) // best told before it is gone; empty if there is none
 			switch refusal, _ := errors.AsType[*api.Error](err); {
 			case err == nil && !replace:
 				return api.Errorf(api.Conflict, "%s exists already", s.IMPI).Advise("see 'bellwether subscriber show " + api.ShellQuote(s.IMPI) + "', or give --replace")
 			case err != nil && attended && (refusal == nil || refusal.Code != api.NotFound):
 				return err
+			case err == nil && api.QualifiedIMPI(old.IMPI, "") == api.QualifiedIMPI(s.IMPI, ""):
+				s.IMPI = old.IMPI // which may have its domain in another letter case
 			}
 			if secret.usim() {
 				s.AKA, err = a.usim(ctx, secret, s.IMPI)
 			} else {
-				s.HA1, err = a.secret(ctx, secret, s.IMPI, s.Realm)
+				err = a.secret(ctx, secret, &s)
 			}
 			if err != nil {
 				return err
@@ -82,10 +87,6 @@ func (a *app) subscriberAdd() *cobra.Command {
 			}
 			ctx, cancel := context.WithTimeout(ctx, changeIn)
 			defer cancel()
-			var old api.Subscriber // best told before it is gone; empty if there is none
-			if replace {
-				old, _ = c.Subscriber(ctx, s.IMPI)
-			}
 			if err := c.AddSubscriber(ctx, s, replace); err != nil {
 				return late(err, changeIn)
 			}
@@ -113,6 +114,19 @@ func (a *app) subscriberAdd() *cobra.Command {
 	return c
 }
 
+// newIMPI completes the name of a new subscriber with the home domain. A domain is
+// put in lower case, unless the operator's hashes were computed with it.
+func newIMPI(ctx context.Context, c *api.Client, name string, hashed bool) (string, error) {
+	switch qualified := strings.Contains(name, "@"); {
+	case qualified && hashed:
+		return name, nil
+	case qualified:
+		return api.QualifiedIMPI(name, ""), nil
+	}
+	st, err := c.Status(ctx)
+	return api.QualifiedIMPI(name, st.Domain), err
+}
+
 // remarks says what may not have been meant: that no phone can register as a
 // subscriber without a SIP identity of the home domain, and which identities
 // the one had that it took the place of.
@@ -123,6 +137,8 @@ func (a *app) remarks(ctx context.Context, c *api.Client, s api.NewSubscriber, o
 	if len(lost) > 0 {
 		fmt.Fprintf(a.err, "%s had other identities, which are gone: %s\n", clean(s.IMPI), clean(provisioning.Notation(lost)))
 	}
+	a.warn(provisioning.ShortNameWarning(ctx, c, s))
+	a.warn(provisioning.IMSIWarning(s))
 	st, err := c.Status(ctx)
 	if err != nil || st.Domain == "" {
 		return // it is stored, and that is what counts
@@ -174,20 +190,43 @@ func (a *app) subscriberShow() *cobra.Command {
 		Use: "show IMPI", Short: "Show a subscriber, named by its IMPI or a public identity", Args: exactly("the IMPI or a public identity of a subscriber"),
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Subscriber, error) {
 			return subscriber(ctx, c, args[0])
-		}, func(s api.Subscriber) error { return a.printSubscribers([]api.Subscriber{s}) }),
+		}, func(s api.Subscriber) error {
+			if err := a.printSubscribers([]api.Subscriber{s}); err != nil {
+				return err
+			}
+			return a.printUserNames(s)
+		}),
 		ValidArgsFunction: a.completed(impis),
 	}
 }
 
 // subscriber finds who an operator means.
 func subscriber(ctx context.Context, c *api.Client, name string) (api.Subscriber, error) {
-	if strings.HasPrefix(name, "+") || strings.Contains(name, ":") {
-		var err error
-		if name, err = provisioning.Canonical(provisioning.WithScheme(name)); err != nil {
-			return api.Subscriber{}, &usageError{err.Error()}
-		}
+	if strings.Contains(name, "@") && !strings.Contains(name, ":") {
+		return c.Subscriber(ctx, name) // an IMPI need not be valid in a URI
+	}
+	name, err := nameForNode(name)
+	if err != nil {
+		return api.Subscriber{}, err
 	}
 	return c.Subscriber(ctx, name)
+}
+
+// nameForNode checks the name of a subscriber or a user, and makes a URI canonical.
+// A name without a scheme has several readings, among which the node chooses.
+func nameForNode(name string) (string, error) {
+	uri := provisioning.WithScheme(name)
+	if !strings.Contains(uri, ":") {
+		return name, nil
+	}
+	uri, err := provisioning.Canonical(uri)
+	if err != nil {
+		return "", &usageError{err.Error()}
+	}
+	if !strings.Contains(name, ":") {
+		return name, nil
+	}
+	return uri, nil
 }
 
 func (a *app) subscriberRemove() *cobra.Command {

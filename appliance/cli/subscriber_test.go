@@ -24,7 +24,7 @@ const (
 // provision is a node that shows what it was given to store.
 func provision(t *testing.T) (do func(stdin string, args ...string) result, stored *[]api.NewSubscriber) {
 	stored = &[]api.NewSubscriber{}
-	socket := node(t, &admintest.Source{Stored: func(s api.NewSubscriber) { *stored = append(*stored, s) }})
+	socket := node(t, &admintest.Source{Release: api.Version{Schema: api.ShortNameSchema}, Stored: func(s api.NewSubscriber) { *stored = append(*stored, s) }})
 	return func(stdin string, args ...string) result {
 		t.Helper()
 		return run(t, Hooks{}, stdin, append(append([]string{"subscriber"}, args...), "--socket", socket)...)
@@ -44,8 +44,9 @@ func TestAPasswordBecomesHashesBeforeItLeaves(t *testing.T) {
 	}
 	do("secret", "add", "alice@example.test", "--replace", "--password-stdin", "--algorithm", "MD5").is(t, "alice@example.test is stored with sip:alice@example.test\n", "", OK)
 	do("secret", "add", "alice@example.test", "--replace", "--password-stdin", "--algorithm", "SHA-256,MD5").is(t, "alice@example.test is stored with sip:alice@example.test\n", "", OK)
+	want[0].ShortHA1 = provisioning.Algorithms(nil).Credentials("alice", "example.test", "secret")
 	want = append(want, want[0], want[0])
-	want[2].HA1.SHA256 = ""
+	want[2].HA1.SHA256, want[2].ShortHA1.SHA256 = "", ""
 	for i, w := range want {
 		if d := cmp.Diff((*stored)[i], w); d != "" {
 			t.Error(d)
@@ -75,8 +76,8 @@ bob@example.test    example.test  MD5 SHA-256  no   sip:bob@example.test tel:+49
 	do("secret", "add", "bob@example.test", "--password-stdin").is(t, "", "bellwether: bob@example.test exists already; see 'bellwether subscriber show bob@example.test', or give --replace\n", Failed)
 	do("secret", "add", "bob@example.test", "--password-stdin", "--replace").is(t, "bob@example.test is stored with sip:bob@example.test\n", "bob@example.test had other identities, which are gone: tel:+4918\n", OK)
 	do("", "export").is(t, "impi,impus,realm\nalice@example.test,sip:alice@example.test tel:+4917,example.test\nbob@example.test,sip:bob@example.test,example.test\n", "", OK)
-	do("", "export", "--json").is(t, `{"impi":"alice@example.test","realm":"example.test","identities":[{"uri":"sip:alice@example.test","set":0},{"uri":"tel:+4917","set":0}],"algorithms":["MD5","SHA-256"]}
-{"impi":"bob@example.test","realm":"example.test","identities":[{"uri":"sip:bob@example.test","set":0}],"algorithms":["MD5","SHA-256"]}
+	do("", "export", "--json").is(t, `{"impi":"alice@example.test","realm":"example.test","identities":[{"uri":"sip:alice@example.test","set":0},{"uri":"tel:+4917","set":0}],"algorithms":["MD5","SHA-256"],"user_names":["alice","alice@example.test"]}
+{"impi":"bob@example.test","realm":"example.test","identities":[{"uri":"sip:bob@example.test","set":0}],"algorithms":["MD5","SHA-256"],"user_names":["bob","bob@example.test"]}
 `, "", OK)
 	do("", "remove", "sip:bob@example.test").is(t, "bob@example.test is removed, with sip:bob@example.test\n", "", OK)
 	do("", "remove", "bob@example.test").is(t, "", "bellwether: there is no subscriber bob@example.test; see bellwether subscriber list\n", Failed)
@@ -218,7 +219,7 @@ func typed(t *testing.T, secret, lines string, args ...string) (result, []api.Ne
 	t.Helper()
 	user, tty := ptytest.Open(t)
 	var stored []api.NewSubscriber
-	socket := node(t, &admintest.Source{Stored: func(s api.NewSubscriber) { stored = append(stored, s) }})
+	socket := node(t, &admintest.Source{Release: api.Version{Schema: api.ShortNameSchema}, Stored: func(s api.NewSubscriber) { stored = append(stored, s) }})
 	var out strings.Builder
 	// The questions are written while the user types, so they tell when.
 	questions := make(questions, 16)

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
-	"bellwether/controller/provisioning"
 )
 
 func (a *app) users() *cobra.Command {
@@ -49,14 +48,11 @@ func (a *app) userShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show IDENTITY", Short: "Show a registered user", Args: exactly("the IDENTITY of a user, such as sip:alice@example.org"),
 		Long:    "Show a registered user. If a phone of the user was refused since the last successful registration, show when\nand why, also for a user who is not registered.",
-		Example: "  bellwether user show sip:alice@example.org\n  bellwether user show tel:+4930123456",
+		Example: "  bellwether user show 1001\n  bellwether user show sip:alice@example.org\n  bellwether user show tel:+4930123456",
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.User, error) {
-			id := provisioning.WithScheme(args[0])
-			if strings.Contains(id, ":") {
-				var err error
-				if id, err = provisioning.Canonical(id); err != nil {
-					return api.User{}, &usageError{err.Error()}
-				}
+			id, err := nameForNode(args[0])
+			if err != nil {
+				return api.User{}, err
 			}
 			return c.User(ctx, id)
 		}, a.printUser),

@@ -116,6 +116,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "subscriber list", Ask: subscribers},
 		{Words: "subscriber show", Takes: "IMPI", With: user, Find: provisioned},
 		{Words: "subscriber add", Takes: "IMPI", Role: api.Administrator, Ask: pressed(subscribers, "a")(""), With: pressed(subscribers, "a")},
+		{Words: "subscriber password", Takes: "IMPI", Role: api.Administrator, Ask: subscribers, With: searched(subscribers), Find: provisioned},
 		{Words: "subscriber remove", Takes: "IMPI", Role: api.Administrator, Find: provisioned, With: func(impi string) view.Ask { return view.Open{Screen: people.Remove(impi), Modal: true} }},
 		{Words: "ban list", Ask: bans},
 		{Words: "ban add", Takes: "ADDRESS", Role: api.Operator, Ask: pressed(bans, "b")(""), With: pressed(bans, "b")},

@@ -29,7 +29,7 @@ const (
 
 const (
 	both       = "MD5 and SHA-256"
-	onlyMD5    = "MD5 only, for old phones"
+	onlyMD5    = "MD5 only"
 	onlySHA256 = "SHA-256 only"
 )
 
@@ -58,6 +58,9 @@ func edit(s api.Subscriber, domain string) form.Spec {
 	hints := [2]string{"none", "none"}
 	if len(s.Algorithms) > 0 {
 		hints[0] = stays
+	}
+	if len(s.UserNames) == 1 {
+		hints[0] = stays + "; a new one enables the user name " + provisioning.MissingUserName(s)
 	}
 	if s.AKA != nil {
 		hints[1] = stays
@@ -98,9 +101,8 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 	}
 	// One after the other takes its place in a subscriber that is good.
 	s := api.NewSubscriber{IMPI: "a@b", Realm: "b", Identities: []api.Identity{{URI: "sip:a@b"}}, Keep: true, Was: old.Revision}
-	s.IMPI = strings.TrimSpace(v[impi])
-	if s.IMPI != "" && !strings.Contains(s.IMPI, "@") {
-		s.IMPI += "@" + domain
+	if s.IMPI = old.IMPI; s.IMPI == "" {
+		s.IMPI = api.QualifiedIMPI(strings.TrimSpace(v[impi]), domain)
 	}
 	if blame(impi, s.Check()); len(faults) > 0 {
 		return s, faults
@@ -120,7 +122,7 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 	case v[password] != v[again]:
 		faults[again] = "it differs from the password"
 	case v[password] != "":
-		s.HA1 = algorithms(v[stored]).Credentials(s.IMPI, s.Realm, v[password])
+		algorithms(v[stored]).SetPassword(&s, v[password])
 	case len(old.Algorithms) > 0 && (s.Realm != old.Realm || v[stored] != choice(old.Algorithms)):
 		faults[password] = "write it again: what is stored of it depends on what you changed"
 	}
@@ -140,7 +142,7 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 			blame(field, err)
 		}
 	}
-	if s.Keep = old.IMPI != ""; !s.Keep && s.HA1 == (api.Credentials{}) && s.AKA == nil && len(faults) == 0 {
+	if s.Keep = old.IMPI != ""; !s.Keep && !s.HasPassword() && s.AKA == nil && len(faults) == 0 {
 		faults[password] = "write a password, or K and OPc of a SIM"
 	}
 	return s, faults
@@ -187,6 +189,11 @@ func store(ctx context.Context, c *api.Client, v form.Values, old api.Subscriber
 	if !slices.ContainsFunc(s.Identities, func(id api.Identity) bool { return strings.HasSuffix(strings.ToLower(id.URI), "@"+domain) }) {
 		said += ", but no phone can register: none of the identities is of the domain " + domain
 	}
+	for _, warning := range []string{provisioning.ShortNameWarning(ctx, c, s), provisioning.IMSIWarning(s)} {
+		if warning != "" {
+			said += "; " + warning
+		}
+	}
 	return said, nil
 }
 
@@ -215,7 +222,11 @@ func Remove(who string) form.Form {
 			return nil
 		},
 		Send: func(ctx context.Context, c *api.Client, _ form.Values) (any, error) {
-			return who + " is removed", c.RemoveSubscriber(ctx, who)
+			sub, err := c.Subscriber(ctx, who)
+			if err != nil {
+				return nil, err
+			}
+			return sub.IMPI + " is removed", c.RemoveSubscriber(ctx, sub.IMPI)
 		},
 	})
 }

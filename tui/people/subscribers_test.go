@@ -18,6 +18,7 @@ func registry(t *testing.T) (*admintest.Source, *[]api.NewSubscriber) {
 	if err := src.AddSubscriber(t.Context(), provisioned("alice", "tel:+4930"), false); err != nil {
 		t.Fatal(err)
 	}
+	src.Release.Schema = api.ShortNameSchema
 	src.Stored = func(s api.NewSubscriber) { all = append(all, s) }
 	return src, &all
 }

@@ -204,7 +204,7 @@ func (s *Source) Users(_ context.Context, q api.UserQuery) (api.UserPage, error)
 // User finds by any identity of the implicit set.
 func (s *Source) User(_ context.Context, identity string) (api.User, error) {
 	for _, u := range s.Registered {
-		if u.Identity == identity || slices.Contains(u.Identities, identity) {
+		if slices.ContainsFunc(s.readings(identity), func(uri string) bool { return u.Identity == uri || slices.Contains(u.Identities, uri) }) {
 			return u, s.Err
 		}
 	}
@@ -249,10 +249,17 @@ func (s *Source) Subscriber(_ context.Context, name string) (api.Subscriber, err
 	if sub, ok := s.subscribers[name]; ok {
 		return sub, s.Err
 	}
-	if impi, ok := s.owner(name); ok {
-		return s.subscribers[impi], s.Err
+	for _, uri := range s.readings(name) {
+		if impi, ok := s.owner(uri); ok {
+			return s.subscribers[impi], s.Err
+		}
 	}
 	return api.Subscriber{}, s.or(api.Errorf(api.NotFound, "there is no subscriber %s", name).Advise("see bellwether subscriber list"))
+}
+
+// readings are the public identities that a name may mean.
+func (s *Source) readings(name string) []string {
+	return []string{name, "tel:" + name, "sip:" + api.QualifiedIMPI(name, s.State.Domain)}
 }
 
 func (s *Source) owner(uri string) (impi string, ok bool) {
@@ -304,12 +311,18 @@ func (s *Source) store(sub api.NewSubscriber) {
 	if sub.HA1.SHA256 != "" || sub.ShortHA1.SHA256 != "" {
 		kept.Algorithms = append(kept.Algorithms, "SHA-256")
 	}
+	if sub.ShortHA1 != (api.Credentials{}) {
+		kept.UserNames = []string{api.ShortName(sub.IMPI)}
+	}
+	if sub.HA1 != (api.Credentials{}) && s.Release.Schema >= api.ShortNameSchema {
+		kept.UserNames = append(kept.UserNames, sub.IMPI)
+	}
 	if sub.AKA != nil {
 		kept.AKA = &api.StoredAKA{AMF: sub.AKA.AMF}
 	}
 	if old := s.subscribers[sub.IMPI]; sub.Keep {
 		if kept.Algorithms == nil {
-			kept.Algorithms = old.Algorithms
+			kept.Algorithms, kept.UserNames = old.Algorithms, old.UserNames
 		}
 		if kept.AKA == nil {
 			kept.AKA = old.AKA
