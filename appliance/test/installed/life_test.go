@@ -168,7 +168,7 @@ func (l *life) join(t *testing.T) {
 }
 
 func (l *life) firstCall(t *testing.T) {
-	l.n1.do(t, "for u in alice bob; do echo pw | bellwether subscriber add $u@ims.test --algorithm MD5 --password-stdin; done")
+	l.n1.do(t, "for u in alice bob; do echo pw | bellwether subscriber add $u --password-stdin; done")
 	firstCall(t, l.n1, l.n2)
 }
 

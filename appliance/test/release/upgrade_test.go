@@ -77,10 +77,16 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		followers := slices.DeleteFunc(slices.Clone(u.cluster.Nodes), func(n *localcluster.Node) bool { return n == leader })
 
 		u.upgrade(followers[0], today)
+		upgraded := &node{Node: followers[0], binary: program(followers[0]), domain: clusterDomain}
+		early := account{AOR: "sip:1001@" + clusterDomain, User: "1001@" + clusterDomain, Password: e2e.Password, Algorithm: "MD5"}
+		upgraded.setPassword(t, "add", "1001", early.Password)
+		upgraded.wantShortName(t, early, false) // the older controllers could not store it
 		u.kill(leader)
 		u.upgrade(followers[1], today)
 		u.kill(followers[0])
 		u.upgrade(leader, today)
+		upgraded.setPassword(t, "password", "1001", early.Password)
+		upgraded.wantShortName(t, early, true)
 
 		if done := u.crowd.Done(); done.Calls == 0 || done.Registrations == 0 {
 			t.Errorf("got the load %+v, want calls and registrations", done)
