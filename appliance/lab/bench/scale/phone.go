@@ -3,6 +3,7 @@ package scale
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/digest"
@@ -71,9 +72,10 @@ func nonceOf(m *sipmsg.Message) string {
 func subscribers(from, to int) []state.Subscriber {
 	out := make([]state.Subscriber, 0, to-from)
 	for n := from; n < to; n++ {
-		s := state.Subscriber{IMPI: impiOf(n), Realm: domain, Identities: []state.Identity{{URI: aorOf(n)}}, HA1: state.HA1{}}
+		s := state.Subscriber{IMPI: impiOf(n), Realm: domain, Identities: []state.Identity{{URI: aorOf(n)}}, HA1: state.HA1{}, ShortHA1: state.HA1{}}
 		for _, a := range []digest.Algorithm{digest.MD5, digest.SHA256} {
 			s.HA1[string(a)] = digest.HA1(a, s.IMPI, domain, s.IMPI)
+			s.ShortHA1[string(a)] = digest.HA1(a, strings.TrimSuffix(s.IMPI, "@"+domain), domain, s.IMPI)
 		}
 		out = append(out, s)
 	}
