@@ -1,0 +1,69 @@
+package sheet
+
+import (
+	"encoding/csv"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var exponent = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d\d+$`)
+
+// Rounded reports whether text is a long number as a spreadsheet shortens it, such
+// as 4.91701E+11.
+func Rounded(text string) bool { return strings.Contains(text, "+") && exponent.MatchString(text) }
+
+var formulaErrors = []string{
+	"#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!", "#CALC!", "#ERROR!",
+	"#NV", "#BEZUG!", "#WERT!", "#ZAHL!", "#VALEUR!", "#NOM?", "#N/D", "#N/B", "#¡REF!", "#¡VALOR!", "#¿NOMBRE?",
+}
+
+// FormulaError reports whether text is what a spreadsheet shows in place of a value
+// that it cannot compute or fit, such as #N/A or #####.
+func FormulaError(text string) bool {
+	if len(text) == len("Err:502") && strings.HasPrefix(text, "Err:5") {
+		return true
+	}
+	return strings.HasPrefix(text, "#") && (slices.Contains(formulaErrors, text) || len(text) > 2 && strings.Trim(text, "#") == "")
+}
+
+// A spreadsheet may begin a formula at the start of a cell, and behind what it takes
+// for a separator in another locale. Apostrophes that are there already get one more,
+// which makes Unescape exact.
+var (
+	formula = regexp.MustCompile(`(^|[;\t\r\n])(['"\s]*[=+\-@])`)
+	escaped = regexp.MustCompile(`(^|[;\t\r\n])'(['"\s]*[=+\-@])`)
+)
+
+// Escape puts an apostrophe before what a spreadsheet would run as a formula.
+func Escape(text string) string { return formula.ReplaceAllString(text, "$1'$2") }
+
+// Unescape is the reverse of Escape.
+func Unescape(text string) string {
+	if !strings.Contains(text, "'") {
+		return text
+	}
+	return escaped.ReplaceAllString(text, "$1$2")
+}
+
+// Writer writes CSV (RFC 4180) with every cell escaped.
+type Writer struct{ csv *csv.Writer }
+
+// NewWriter returns a Writer that buffers until Flush.
+func NewWriter(w io.Writer) Writer { return Writer{csv.NewWriter(w)} }
+
+// Write writes one row.
+func (w Writer) Write(cells ...string) error {
+	row := make([]string, len(cells))
+	for i, text := range cells {
+		row[i] = Escape(text)
+	}
+	return w.csv.Write(row)
+}
+
+// Flush writes what is buffered.
+func (w Writer) Flush() error {
+	w.csv.Flush()
+	return w.csv.Error()
+}

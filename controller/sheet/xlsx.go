@@ -1,0 +1,133 @@
+package sheet
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// maxExpansion is how many times the limit of a file a workbook may have unpacked.
+const maxExpansion = 4
+
+const errDamaged = FormatError("this .xlsx workbook is damaged; save it again, or as CSV")
+
+// worksheets returns the visible worksheets of a workbook of at most limit bytes unpacked.
+func worksheets(data []byte, limit int64) (tables []Table, err error) {
+	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		return nil, errDamaged
+	}
+	if !slices.ContainsFunc(archive.File, func(f *zip.File) bool { return strings.HasSuffix(f.Name, "workbook.xml") }) {
+		return nil, FormatError("this is a ZIP archive, or a spreadsheet of another format than .xlsx; unpack it, or save it as CSV")
+	}
+	left := uint64(limit)
+	for _, f := range archive.File {
+		if f.UncompressedSize64 > left {
+			return nil, FormatError(fmt.Sprintf("this .xlsx workbook has more than %d MiB unpacked; save it as CSV", limit>>20))
+		}
+		left -= f.UncompressedSize64
+	}
+	err = guarded(func() error {
+		// With equal limits no part is unpacked into a temporary file, so there is
+		// nothing to close and no secret reaches the disk.
+		book, err := excelize.OpenReader(bytes.NewReader(data), excelize.Options{UnzipSizeLimit: limit, UnzipXMLSizeLimit: limit})
+		if err != nil {
+			return err
+		}
+		for _, name := range book.GetSheetList() {
+			if visible, err := book.GetSheetVisible(name); err != nil || !visible {
+				continue
+			}
+			tables = append(tables, Table{Worksheet: name, Rows: func(yield func(Row) bool) {
+				w := worksheet{shown: cursor{book: book, name: name}, stored: cursor{book: book, name: name, raw: true}}
+				for line := 1; ; line++ {
+					row, more := w.row(line)
+					if !more || !yield(row) || row.Err != nil {
+						return
+					}
+				}
+			}})
+		}
+		return nil
+	})
+	return tables, err
+}
+
+// guarded runs library code on a file's content. Every failure is errDamaged, since
+// the library's errors may quote a cell.
+func guarded(f func() error) (err error) {
+	defer func() {
+		if recover() != nil {
+			err = errDamaged
+		}
+	}()
+	if f() != nil {
+		return errDamaged
+	}
+	return nil
+}
+
+// worksheet reads cells as they are shown, with the leading zeros of their format.
+// A whole number that is only shown with an exponent is read as it is stored.
+type worksheet struct {
+	shown, stored cursor
+	cells         []Cell
+}
+
+// exactNumber matches a whole number within the 15 digits that a spreadsheet keeps.
+var exactNumber = regexp.MustCompile(`^\d{1,15}$`)
+
+func (w *worksheet) row(line int) (row Row, more bool) {
+	row.Line, w.cells = line, w.cells[:0]
+	row.Err = guarded(func() error {
+		shown, ok, err := w.shown.seek(line)
+		if more = ok; err != nil {
+			return err
+		}
+		var stored []string
+		if slices.ContainsFunc(shown, Rounded) {
+			if stored, _, err = w.stored.seek(line); err != nil {
+				return err
+			}
+		}
+		for i, text := range shown {
+			if i < len(stored) && Rounded(text) && exactNumber.MatchString(stored[i]) {
+				text = stored[i]
+			}
+			w.cells = append(w.cells, Cell{Text: Trim(text)})
+		}
+		return nil
+	})
+	row.Cells = w.cells
+	return row, more || row.Err != nil
+}
+
+// cursor moves forward through a worksheet.
+type cursor struct {
+	book *excelize.File
+	name string
+	raw  bool
+	rows *excelize.Rows
+	line int
+}
+
+// seek returns the row at a later line; ok is false behind the last one.
+func (c *cursor) seek(line int) (cells []string, ok bool, err error) {
+	if c.rows == nil {
+		if c.rows, err = c.book.Rows(c.name); err != nil {
+			return nil, false, err
+		}
+	}
+	for ; c.line < line && err == nil; c.line++ {
+		if !c.rows.Next() {
+			return nil, false, c.rows.Error()
+		}
+		cells, err = c.rows.Columns(excelize.Options{RawCellValue: c.raw})
+	}
+	return cells, true, err
+}
