@@ -43,6 +43,7 @@ var needs = map[string]api.Role{
 	"DELETE " + api.PathSubscriber:  api.Administrator,
 	"DELETE " + api.PathSubscribers: api.Administrator,
 	"POST " + api.PathImport:        api.Administrator,
+	"POST " + api.PathMerge:         api.Administrator,
 	"GET " + api.PathExport:         api.Administrator,
 	"PUT " + api.PathGrants:         api.Administrator,
 	"DELETE " + api.PathGrants:      api.Administrator,

@@ -58,6 +58,10 @@ type Source interface {
 	// ImportSubscribers stores all or none; each one has passed Check and has
 	// its Line, and no IMPI or identity comes twice in all.
 	ImportSubscribers(ctx context.Context, all []api.NewSubscriber) (api.ImportResult, error)
+	// MergeSubscribers applies all updates or none, and none in a dry run; each one
+	// has passed Check and has its Line. It calls progress one call at a time, and
+	// not after it has returned.
+	MergeSubscribers(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error)
 	// ExportSubscribers returns all, ordered by IMPI, as they are now.
 	ExportSubscribers(ctx context.Context) (iter.Seq[api.Subscriber], error)
 

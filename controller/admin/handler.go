@@ -131,6 +131,7 @@ func Handler(src Source) http.Handler {
 	}))
 	h.answer("POST "+api.PathReload, func(r *http.Request) (any, error) { return src.Reload(r.Context()) })
 	h.answer("POST "+api.PathImport, h.importSubscribers)
+	h.mux.HandleFunc("POST "+api.PathMerge, h.mergeSubscribers)
 	h.mux.HandleFunc("GET "+api.PathExport, h.exportSubscribers)
 	h.mux.HandleFunc("GET "+api.PathWatch, h.watch)
 	return h

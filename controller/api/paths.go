@@ -13,6 +13,7 @@ const (
 	PathSubscribers = "/v1/subscribers"       // ?match=&after=&before=&limit=
 	PathSubscriber  = "/v1/subscriber"        // ?impi= ; GET, PUT (&replace=true), DELETE
 	PathImport      = "/v1/import"            // POST, one NewSubscriber a line
+	PathMerge       = "/v1/import/merge"      // POST ?dry_run=, one SubscriberUpdate a line: one MergeLine a line
 	PathExport      = "/v1/export"            // one Subscriber a line
 	PathWatch       = "/v1/watch"             // one Event a line
 	PathReload      = "/v1/reload"            // POST

@@ -51,7 +51,7 @@ var imports = map[string][]string{
 		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/transaction",
 	},
 
-	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/plan", "cscf/sipmsg", "cscf/cdr", "cscf/trace"),
+	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/sipmsg", "cscf/cdr", "cscf/trace"),
 	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
@@ -92,7 +92,9 @@ var imports = map[string][]string{
 	"tui/people":       {"tui/...", "controller/api", "controller/provisioning"},
 
 	"controller/cadence":      {},
-	"controller/provisioning": {"controller/api", "cscf/sipmsg", "cscf/digest", "cscf/aka"},
+	"controller/merge":        {"controller/api", "cscf/sipmsg"},
+	"controller/sheet":        {},
+	"controller/provisioning": {"controller/api", "controller/sheet", "cscf/sipmsg", "cscf/digest", "cscf/aka"},
 }
 
 // wing is the rule of a folder of appliance: everything outside appliance, and these.

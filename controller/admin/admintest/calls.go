@@ -37,6 +37,7 @@ var Calls = []struct {
 	{api.Administrator, "DELETE /v1/subscriber?impi=x", ""},
 	{api.Administrator, "DELETE /v1/subscribers", "[]"},
 	{api.Administrator, "POST /v1/import", ""},
+	{api.Administrator, "POST /v1/import/merge", ""},
 	{api.Administrator, "GET /v1/export", ""},
 	{api.Administrator, "PUT /v1/settings", `{"name":"x","value":"y"}`},
 	{api.Administrator, "POST /v1/settings/confirm?name=x", ""},

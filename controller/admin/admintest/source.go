@@ -2,8 +2,7 @@
 // tests of what stands before it: the handler, the command line, the screens.
 //
 // It follows the Source's contract for subscribers; nodes, workers, users and
-// calls are what the test puts in. It is no cluster and keeps no secrets: it
-// stores only for which algorithms there is one.
+// calls are what the test puts in. It is no cluster.
 package admintest
 
 import (
@@ -48,6 +47,7 @@ type Source struct {
 
 	mu          sync.Mutex
 	subscribers map[string]api.Subscriber
+	secrets     map[string]api.NewSubscriber
 	changes     int // of them
 	granted     []api.Grant
 }
@@ -329,6 +329,7 @@ func (s *Source) store(sub api.NewSubscriber) {
 		}
 	}
 	s.subscribers[sub.IMPI] = kept
+	s.storeSecrets(sub)
 	if s.Stored != nil {
 		s.Stored(sub)
 	}

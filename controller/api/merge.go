@@ -1,0 +1,243 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Limits of a merge, beside MaxImport subscribers. A file within MaxImportBytes,
+// MaxImport and MaxImportIdentities makes a request within MaxMergeBytes.
+const (
+	MaxImportIdentities = 1_000_000
+	MaxMergeBytes       = 384 << 20 // of JSON
+	MaxMergeChanges     = 1000      // that a dry run lists
+)
+
+// SubscriberUpdate is what a row of a file says of a subscriber. What is empty
+// stays as it is stored: the realm, the identities, the password, the keys of the
+// USIM and their AMF. A new subscriber gets the realm of its IMPI, the identity
+// sip:IMPI and DefaultAMF. Keep and Was have no effect.
+type SubscriberUpdate struct {
+	NewSubscriber
+	UpdateOptions
+}
+
+// UpdateOptions is what a SubscriberUpdate has beyond a NewSubscriber.
+type UpdateOptions struct {
+	// Numbers are tel URIs to add to the first registration set.
+	Numbers []string `json:"numbers,omitempty"`
+	// KeepHashes says that the hashes may be only some of a password's. If one of them
+	// is stored already, the password is the same, and its other hashes stay.
+	KeepHashes bool `json:"keep_hashes,omitempty"`
+}
+
+// DefaultAMF has the separation bit set (TS 33.102 Annex H).
+const DefaultAMF = "8000"
+
+// Check reports the first thing that makes u unfit to be merged, whatever is stored.
+func (u SubscriberUpdate) Check() error {
+	for _, number := range u.Numbers {
+		if err := (Identity{URI: number}).check(); err != nil {
+			return err
+		}
+	}
+	if len(u.Numbers) > maxIdentities {
+		return Errorf(Invalid, "there are %d numbers", len(u.Numbers)).Advise(fmt.Sprintf("give at most %d", maxIdentities))
+	}
+	// Valid values stand in for those that are left out.
+	s := u.NewSubscriber
+	s.Keep, s.Realm = true, cmp.Or(s.Realm, "stored")
+	if len(s.Identities) == 0 {
+		s.Identities = []Identity{{URI: "tel:+1"}}
+	}
+	if s.AKA != nil && s.AKA.AMF == "" {
+		s.AKA = &AKA{K: s.AKA.K, OPc: s.AKA.OPc, AMF: DefaultAMF}
+	}
+	return s.Check()
+}
+
+// MergeResult says what a merge did, or in a dry run would do. Replaced counts the
+// subscribers that existed, whether they changed or not.
+type MergeResult struct {
+	ImportResult
+	Unchanged int `json:"unchanged,omitempty"` // of Replaced
+	// Of subscribers that existed: how many got another password or USIM, and how
+	// many identities they gained and lost.
+	Passwords         int `json:"passwords_changed,omitempty"`
+	USIMs             int `json:"usims_changed,omitempty"`
+	IdentitiesAdded   int `json:"identities_added,omitempty"`
+	IdentitiesRemoved int `json:"identities_removed,omitempty"`
+
+	DryRun   bool           `json:"dry_run,omitempty"`
+	Changes  []MergeChange  `json:"changes,omitempty"` // of a dry run: the first MaxMergeChanges
+	Warnings ImportWarnings `json:"warnings,omitempty"`
+}
+
+// Updated is how many subscribers existed and changed.
+func (r MergeResult) Updated() int { return r.Replaced - r.Unchanged }
+
+// Summary is the counts, as a line for people.
+func (r MergeResult) Summary() string {
+	count := func(n int, one, many string) string {
+		if n == 1 {
+			return "1 " + one
+		}
+		return strconv.Itoa(n) + " " + many
+	}
+	var details []string
+	detail := func(n int, one, many string) {
+		if n > 0 {
+			details = append(details, count(n, one, many))
+		}
+	}
+	detail(r.Passwords, "password", "passwords")
+	detail(r.USIMs, "SIM", "SIMs")
+	detail(r.IdentitiesAdded, "identity added", "identities added")
+	detail(r.IdentitiesRemoved, "identity removed", "identities removed")
+	text := fmt.Sprintf("%s added, %d updated", count(r.Added, "subscriber", "subscribers"), r.Updated())
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, ", ") + ")"
+	}
+	if r.Unchanged > 0 {
+		text += fmt.Sprintf(", %d unchanged", r.Unchanged)
+	}
+	return text
+}
+
+// MergeChange describes a subscriber that is added or updated, without its secrets.
+type MergeChange struct {
+	Line  int    `json:"line"`
+	IMPI  string `json:"impi"`
+	Added bool   `json:"added"`
+	What  string `json:"what"` // for people
+}
+
+// ImportWarning is something that does not stop an import but may not be meant.
+type ImportWarning struct {
+	Cause string `json:"cause"` // the same for all warnings of a kind
+	Line  int    `json:"line"`
+	Text  string `json:"text"`
+	More  int    `json:"more,omitempty"` // later warnings of this cause, which are not listed
+}
+
+// String is the text, and how many warnings like it are not listed.
+func (w ImportWarning) String() string {
+	if w.More == 0 {
+		return w.Text
+	}
+	return fmt.Sprintf("%s (and %d more like it)", w.Text, w.More)
+}
+
+// ImportWarnings has the first few warnings of each cause.
+type ImportWarnings []ImportWarning
+
+const warningsPerCause = 5
+
+// Add lists a warning, or counts it if enough of its cause are listed.
+func (all *ImportWarnings) Add(cause string, line int, format string, args ...any) {
+	listed := 0
+	for i := range *all {
+		if w := &(*all)[i]; w.Cause == cause {
+			if listed++; listed == warningsPerCause {
+				w.More++
+				return
+			}
+		}
+	}
+	*all = append(*all, ImportWarning{Cause: cause, Line: line, Text: fmt.Sprintf(format, args...)})
+}
+
+// With returns both lists as one, ordered by line.
+func (all ImportWarnings) With(others ImportWarnings) ImportWarnings {
+	both := slices.Concat(all, others)
+	slices.SortStableFunc(both, func(a, b ImportWarning) int { return a.Line - b.Line })
+	return both
+}
+
+// MergeProgress says how far a merge is. All subscribers are checked before the
+// first is stored.
+type MergeProgress struct {
+	Phase string `json:"phase"` // MergeChecked or MergeStored
+	Done  int    `json:"done"`
+	Total int    `json:"total"`
+}
+
+// The phases of a merge.
+const (
+	MergeChecked = "checked"
+	MergeStored  = "stored"
+)
+
+// String is a line for people.
+func (p MergeProgress) String() string {
+	return fmt.Sprintf("%s %d of %d subscribers", p.Phase, p.Done, p.Total)
+}
+
+// MergeLine is a line of the answer to a merge; one field is set.
+type MergeLine struct {
+	Progress *MergeProgress `json:"progress,omitempty"`
+	Result   *MergeResult   `json:"result,omitempty"`
+	Failed   *Error         `json:"failed,omitempty"`
+}
+
+// MergeSubscribers adds the subscribers that are new and updates the others; if one
+// is refused, nothing is stored. A dry run stores nothing either. It calls progress,
+// unless that is nil. A node that cannot merge answers Unsupported and changes nothing.
+func (c *Client) MergeSubscribers(ctx context.Context, all []SubscriberUpdate, dryRun bool, progress func(MergeProgress)) (MergeResult, error) {
+	// A node without the route hangs up on a long request, which could hide its answer.
+	if _, err := c.merge(ctx, nil, true, nil); isUnsupported(err) {
+		return MergeResult{}, Errorf(Unsupported, "the node runs an earlier version, whose import would drop what the file does not mention").
+			Advise("finish the upgrade of this node, or import at an upgraded one")
+	}
+	return c.merge(ctx, all, dryRun, progress)
+}
+
+func isUnsupported(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Code == Unsupported
+}
+
+func (c *Client) merge(ctx context.Context, all []SubscriberUpdate, dryRun bool, progress func(MergeProgress)) (MergeResult, error) {
+	body, w := io.Pipe()
+	go func() {
+		enc := json.NewEncoder(w)
+		var err error
+		for i := 0; i < len(all) && err == nil; i++ {
+			err = enc.Encode(struct {
+				revealed
+				UpdateOptions
+			}{reveal(all[i].NewSubscriber), all[i].UpdateOptions})
+		}
+		_ = w.CloseWithError(err) // never fails
+	}()
+	defer func() { _ = body.Close() }() // ends the goroutine; it never fails
+	resp, err := c.call(ctx, http.MethodPost, PathMerge, url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, body)
+	if err != nil {
+		return MergeResult{}, err
+	}
+	var last MergeLine
+	err = lines(ctx, resp, func(l MergeLine) error {
+		if last = l; l.Progress != nil && progress != nil {
+			progress(*l.Progress)
+		}
+		return nil
+	})
+	switch {
+	case last.Result != nil:
+		return *last.Result, nil
+	case last.Failed != nil:
+		return MergeResult{}, last.Failed
+	case err != nil:
+		return MergeResult{}, err
+	}
+	return MergeResult{}, broken()
+}

@@ -1,0 +1,149 @@
+package backend
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/controller/merge"
+	"bellwether/controller/state"
+)
+
+// mergeBatch is how many updates are merged at a time, and mostly fit one command.
+const mergeBatch = state.MaxSubscribers / 2
+
+// MergeSubscribers runs the whole import on a copy of the state, which shows every
+// conflict, and only then on the cluster.
+func (s *Backend) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error) {
+	warnings, withoutShortName, err := s.fitUpdates(ctx, all)
+	if err != nil {
+		return api.MergeResult{}, err
+	}
+	res, err := s.checkMerge(ctx, all, dryRun, progress)
+	if err == nil && !dryRun {
+		res, err = s.commitMerge(ctx, all, progress)
+	}
+	if err != nil {
+		return api.MergeResult{}, err
+	}
+	res.Warnings, res.WithoutShortName = res.Warnings.With(warnings), withoutShortName
+	return res, nil
+}
+
+// fitUpdates is fitSchema for updates.
+func (s *Backend) fitUpdates(ctx context.Context, all []api.SubscriberUpdate) (warnings api.ImportWarnings, dropped int, err error) {
+	hasShort := func(u api.SubscriberUpdate) bool { return u.ShortHA1 != (api.Credentials{}) }
+	first := slices.IndexFunc(all, hasShort)
+	if first < 0 {
+		return nil, 0, nil
+	}
+	if n, err := s.fitSchema(ctx, []api.NewSubscriber{all[first].NewSubscriber}); n == 0 {
+		return nil, 0, err
+	}
+	for i, u := range all {
+		if hasShort(u) {
+			all[i].NewSubscriber = u.WithoutShortHA1()
+			dropped++
+		}
+	}
+	warnings.Add("upgrade_pending", all[first].Line,
+		"until the cluster's upgrade is finished, passwords are stored for one user name only; import the file again afterwards")
+	return warnings, dropped, nil
+}
+
+func (s *Backend) checkMerge(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error) {
+	m, st, done := merge.New(s.cfg.Domain, dryRun), s.cfg.Controller.State(), 0
+	for batch := range slices.Chunk(all, mergeBatch) {
+		changed, cmds, err := s.mergeCommands(m, st, batch)
+		if err != nil {
+			return api.MergeResult{}, err
+		}
+		for _, c := range cmds {
+			if i, err := taken(st, c.PutSubscribers.Subscribers); err != nil {
+				return api.MergeResult{}, err.OnLine(changed[i].Line)
+			}
+			changed = changed[len(c.PutSubscribers.Subscribers):]
+			var results []state.Result
+			st, results = st.Apply(st.Index()+1, []state.Command{c})
+			if err := refused(results[0].Check()); err != nil {
+				return api.MergeResult{}, err
+			}
+		}
+		if err := ctx.Err(); err != nil {
+			return api.MergeResult{}, err
+		}
+		done += len(batch)
+		progress(api.MergeProgress{Phase: api.MergeChecked, Done: done, Total: len(all)})
+	}
+	return m.Result, nil
+}
+
+// commitMerge merges each batch anew with the current state, so that a long import
+// does not undo what was changed since it began.
+func (s *Backend) commitMerge(ctx context.Context, all []api.SubscriberUpdate, progress func(api.MergeProgress)) (api.MergeResult, error) {
+	m, done := merge.New(s.cfg.Domain, false), 0
+	for batch := range slices.Chunk(all, mergeBatch) {
+		_, cmds, err := s.mergeCommands(m, s.cfg.Controller.State(), batch)
+		stored := done
+		for i := 0; i < len(cmds) && err == nil; i++ {
+			if err = s.commit(ctx, cmds[i]); err == nil {
+				stored += len(cmds[i].PutSubscribers.Subscribers)
+			}
+		}
+		if err != nil {
+			if stored > 0 {
+				s.Record(context.WithoutCancel(ctx), "subscriber import", "", fmt.Sprintf("ended after %d of %d", stored, len(all)))
+			}
+			return api.MergeResult{}, cutShort(stored, len(all), err)
+		}
+		done += len(batch)
+		progress(api.MergeProgress{Phase: api.MergeStored, Done: done, Total: len(all)})
+	}
+	s.settle(ctx)
+	s.Record(ctx, "subscriber import", "", fmt.Sprintf("%d added, %d updated", m.Result.Added, m.Result.Updated()))
+	return m.Result, nil
+}
+
+// mergeCommands returns the subscribers that a batch changes, and the commands that
+// store them in that order.
+func (s *Backend) mergeCommands(m *merge.Import, st *state.State, batch []api.SubscriberUpdate) ([]api.NewSubscriber, []state.Command, error) {
+	changed, err := m.Merge(mergeStore{st}, batch)
+	if err != nil {
+		return nil, nil, err
+	}
+	subs := make([]state.Subscriber, 0, len(changed))
+	for _, n := range changed {
+		sub, err := s.stored(n)
+		if err != nil {
+			return nil, nil, err.OnLine(n.Line)
+		}
+		subs = append(subs, sub)
+	}
+	cmds, err := imports(subs)
+	return changed, cmds, err
+}
+
+// mergeStore is the cluster state as a merge.Store.
+type mergeStore struct{ st *state.State }
+
+func (s mergeStore) Owner(uri string) (string, bool) {
+	sub, ok := s.st.SubscriberByIdentity(uri)
+	return sub.IMPI, ok
+}
+
+// Subscriber leaves out the offset of the sequence numbers, which the state keeps
+// for as long as the keys are the same.
+func (s mergeStore) Subscriber(impi string) (api.NewSubscriber, bool) {
+	sub, ok := s.st.Subscriber(impi)
+	if !ok {
+		return api.NewSubscriber{}, false
+	}
+	credentials := func(h state.HA1) api.Credentials { return api.Credentials{MD5: h["MD5"], SHA256: h["SHA-256"]} }
+	out := api.NewSubscriber{IMPI: sub.IMPI, Realm: sub.Realm, Identities: shown(sub).Identities, HA1: credentials(sub.HA1), ShortHA1: credentials(sub.ShortHA1)}
+	if a := sub.AKA; a != nil {
+		out.AKA = &api.AKA{K: hex.EncodeToString(a.K), OPc: hex.EncodeToString(a.OPc), AMF: hex.EncodeToString(a.AMF[:])}
+	}
+	return out, true
+}
