@@ -17,7 +17,7 @@ const maxRecords = 100_000
 func (a *app) callRecords() *cobra.Command {
 	var q api.CallRecordQuery
 	var since time.Duration
-	limit, after := 100, ""
+	limit, after, asCSV := 100, "", false
 	list := &cobra.Command{
 		Use: "list", Short: "List calls that have ended, the newest first", Args: exactly(),
 		Long: "List calls that have ended, of all nodes, the newest first: each call once, also where workers died\n" +
@@ -25,15 +25,18 @@ func (a *app) callRecords() *cobra.Command {
 			"the list lacks calls of which only they have the record. SECONDS is the time from its answer to its end, STATUS the final response to it, and\n" +
 			"ENDED BY who hung up. Each node keeps its part as JSON lines in data_dir/cdr, one file a day, for as\n" +
 			"many days as cdr.keep_days in its configuration says.",
-		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000",
+		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
 	}
 	list.Flags().DurationVar(&since, "since", 0, "only calls that ended within this `TIME`, such as 24h")
 	list.Flags().StringVar(&q.User, "user", "", "only calls of this `USER`: an identity, or its name alone")
 	list.Flags().StringVar(&q.CallID, "call", "", "only the call with this `CALL-ID`")
 	list.Flags().StringVar(&after, "after", "", "go on behind a list that ended early: its `NEXT`, as its JSON says")
 	list.Flags().IntVar(&limit, "limit", limit, "at most this `NUMBER` of calls")
+	list.Flags().BoolVar(&asCSV, "csv", false, "print CSV with the fields of the JSON, safe to open in a spreadsheet")
 	list.RunE = a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 		switch {
+		case asCSV && a.json:
+			return usagef("--csv and --json exclude each other; give one of them")
 		case since < 0:
 			return usagef("--since is %v; write how far to look back, such as 24h", since)
 		case limit < 1 || limit > maxRecords:
@@ -58,6 +61,12 @@ func (a *app) callRecords() *cobra.Command {
 		}
 		if a.json {
 			return a.print(all)
+		}
+		if asCSV {
+			if all.Next != "" {
+				fmt.Fprintf(a.err, "bellwether: there are more calls; raise --limit, or go on with --after %s\n", clean(all.Next))
+			}
+			return writeCallRecords(a.out, all.Records)
 		}
 		return a.printCallRecords(all)
 	})

@@ -2,11 +2,11 @@ package cli
 
 import (
 	"context"
-	"encoding/csv"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,87 +14,124 @@ import (
 	"bellwether/controller/provisioning"
 )
 
+var importHelp = `Add and update subscribers from a file (- for standard input): CSV as a spreadsheet or a database saves
+it, an .xlsx workbook, or the JSON of Open5GS. One line names the columns; other columns are not used:
+
+  impi        alice@example.org; or username, with or without a column
+              domain; or imsi. Without a domain: the cluster's
+  impus       public identities, a space between them; | begins another
+              registration set, ! bars one; default: sip:IMPI
+  msisdn      a number with its country code, added as a tel URI
+  password    or its hashes: ha1_md5, ha1_sha256; Kamailio's ha1, ha1b
+  k, opc      of a USIM, instead of a password or beside it: 32 hex digits
+              each; ki in place of k, op in place of opc
+  amf         of the USIM: 4 hex digits; default: ` + provisioning.DefaultAMF + `
+  realm       default: the domain of the IMPI
+
+What the file leaves out, as a column or an empty cell, stays as it is stored. If any line is wrong, nothing
+is imported. If the cluster fails meanwhile, a part may be: import the same file again.
+
+` + fmt.Sprintf("A file has at most %d subscribers, %d identities and %d MiB. See docs/import.md.",
+	api.MaxImport, api.MaxImportIdentities, api.MaxImportBytes>>20)
+
 func (a *app) subscriberImport() *cobra.Command {
 	var keep provisioning.Algorithms
+	var dryRun bool
 	c := &cobra.Command{
-		Use:   "import FILE.csv",
-		Short: "Import subscribers from a file",
-		Long: "Import subscribers from a CSV file (- for standard input). Its first line names the columns:\n\n" +
-			"  impi        alice@example.org\n" +
-			"  impus       public identities, a space between them; | begins another\n" +
-			"              registration set, ! bars one; where there is none: sip:IMPI\n" +
-			"  password    or one of ha1_md5 and ha1_sha256, or both: hex digits\n" +
-			"  k, opc      of a USIM, instead of a password or beside it: 32 hex digits\n" +
-			"              each; op in place of opc\n" +
-			"  amf         of the USIM: 4 hex digits; may be left out: " + provisioning.DefaultAMF + "\n" +
-			"  realm       may be left out: the realm of the IMPI\n\n" +
-			"If any line is wrong, nothing is imported. If the cluster fails meanwhile, a part may be: import the\n" +
-			"same file again. Subscribers that exist are replaced.",
-		Args: exactly("a FILE.csv"),
+		Use:     "import FILE",
+		Short:   "Import subscribers from a file",
+		Long:    importHelp,
+		Example: "  bellwether subscriber import office.xlsx --dry-run\n  bellwether subscriber import sims.csv",
+		Args:    exactly("a FILE"),
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {
-			all, err := a.readImport(args[0], keep)
+			file, err := a.readImport(ctx, c, args[0], keep)
 			if err != nil {
 				return err
 			}
-			res, err := c.ImportSubscribers(ctx, all)
-			var e *api.Error
+			res, err := c.MergeSubscribers(ctx, file.Updates, dryRun, a.importProgress())
+			e, _ := errors.AsType[*api.Error](err)
 			switch {
-			case errors.As(err, &e) && e.Code == api.Code(api.Stopped):
+			case e != nil && e.Code == api.Code(api.Stopped):
 				return api.Errorf(e.Code, "%s: %s", args[0], e.Message).Advise(e.WhatToDo)
-			case errors.As(err, &e) && e.Code != api.Unreachable:
+			case e != nil && e.Code != api.Unreachable:
+				a.importWarnings(args[0], file.Warnings) // an unused column may be the cause
 				return api.Errorf(e.Code, "%s: nothing was imported: %s", args[0], e.Message).Advise(e.WhatToDo)
 			case err != nil:
 				return err
-			case a.json:
+			}
+			if res.Warnings = file.Warnings.With(res.Warnings); a.json {
 				return a.print(res)
 			}
-			s := "s"
-			if res.Added == 1 {
-				s = ""
-			}
-			fmt.Fprintf(a.out, "%d subscriber%s added, %d replaced\n", res.Added, s, res.Replaced)
-			return nil
+			a.importWarnings(args[0], res.Warnings)
+			_, err = io.WriteString(a.out, importSummary(res))
+			return err
 		}),
 	}
 	c.Flags().Var(&keep, "algorithm", whichAlgorithms)
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "check the file and show what would change, but store nothing")
 	return c
 }
 
-// readImport reads a CSV file of subscribers, or standard input for "-".
-func (a *app) readImport(path string, keep provisioning.Algorithms) ([]api.NewSubscriber, error) {
-	if path == "-" {
-		return provisioning.Read("standard input", a.in, keep)
+// readImport reads a file of subscribers, or standard input for "-".
+func (a *app) readImport(ctx context.Context, c *api.Client, path string, keep provisioning.Algorithms) (provisioning.File, error) {
+	name, in := "standard input", a.in
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return provisioning.File{}, fmt.Errorf("import subscribers: %w", err)
+		}
+		defer func() { _ = f.Close() }() // it was only read
+		name, in = path, f
 	}
-	f, err := os.Open(path)
+	st, err := c.Status(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("import subscribers: %w", err)
+		return provisioning.File{}, err
 	}
-	defer f.Close()
-	return provisioning.Read(path, f, keep)
+	return provisioning.Read(name, in, st.Domain, keep)
 }
 
-func (a *app) subscriberExport() *cobra.Command {
-	return &cobra.Command{
-		Use:   "export",
-		Short: "Print all subscribers as CSV, without their secrets",
-		Long: "Print all subscribers as CSV with the columns impi, impus and realm, or with --json one object\n" +
-			"a line (JSON lines; bellwether subscriber list --json is one array). Secrets never leave the\n" +
-			"cluster: add a password or HA1 column, or k and opc, before you import the file.",
-		Args: exactly(),
-		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
-			if a.json {
-				enc := json.NewEncoder(a.out)
-				return c.ExportSubscribers(ctx, func(s api.Subscriber) error { return enc.Encode(s) })
-			}
-			w := csv.NewWriter(a.out)
-			w.Write([]string{"impi", "impus", "realm"})
-			if err := c.ExportSubscribers(ctx, func(s api.Subscriber) error {
-				return w.Write([]string{s.IMPI, provisioning.Notation(s.Identities), s.Realm})
-			}); err != nil {
-				return err
-			}
-			w.Flush()
-			return w.Error()
-		}),
+// progressFrom is the number of subscribers from which an import shows its progress.
+const progressFrom = 5000
+
+// importProgress returns a function that prints a line for each tenth of a phase.
+func (a *app) importProgress() func(api.MergeProgress) {
+	var last api.MergeProgress
+	return func(p api.MergeProgress) {
+		if !a.json && p.Total >= progressFrom && (p.Phase != last.Phase || 10*p.Done/p.Total > 10*last.Done/p.Total) {
+			_, _ = fmt.Fprintln(a.err, clean(p.String())) // the import goes on without a terminal
+		}
+		last = p
 	}
+}
+
+func (a *app) importWarnings(path string, all api.ImportWarnings) {
+	if a.json {
+		return
+	}
+	for _, w := range all {
+		_, _ = fmt.Fprintln(a.err, clean(fmt.Sprintf("%s:%d: warning: %s", path, w.Line, w))) // as with progress
+	}
+}
+
+// maxChangesShown is how many subscribers a dry run prints; its JSON lists more.
+const maxChangesShown = 50
+
+func importSummary(res api.MergeResult) string {
+	var lines []string
+	shown := res.Changes[:min(len(res.Changes), maxChangesShown)]
+	for _, c := range shown {
+		verb := "update"
+		if c.Added {
+			verb = "add"
+		}
+		lines = append(lines, clean(fmt.Sprintf("line %d: %s %s: %s", c.Line, verb, c.IMPI, c.What)))
+	}
+	if more := res.Added + res.Updated() - len(shown); res.DryRun && more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more", more))
+	}
+	lines = append(lines, res.Summary())
+	if res.DryRun {
+		lines = append(lines, "This was a dry run: nothing was stored.")
+	}
+	return strings.Join(lines, "\n") + "\n"
 }

@@ -127,18 +127,18 @@ func TestImport(t *testing.T) {
 		"\r\n"+
 		`"bob@example.test","sip:bob@example.test | tel:+49301",,`+aliceMD5+"\r\n"+
 		`carol@example.test,sip:carol@example.test,"with, "" and space ",`+"\r\n")
-	do("", "import", file).is(t, "3 subscribers added, 0 replaced\n", "", OK)
+	do("", "import", file).is(t, "3 subscribers added, 0 updated\n", file+":5: warning: the password begins or ends with a space inside its quotes, which counts\n", OK)
 	if got := *stored; len(got) != 3 || got[0].HA1 != (api.Credentials{MD5: aliceMD5, SHA256: aliceSHA256}) ||
 		got[1].HA1 != (api.Credentials{MD5: aliceMD5}) || got[1].Identities[1].Set != 1 ||
 		got[2].HA1 != provisioning.Algorithms(nil).Credentials("carol@example.test", "example.test", `with, " and space `) || got[2].Line != 5 {
 		t.Errorf("stored %+v", got)
 	}
 	do("impi,impus,password,realm\nalice@example.test,sip:alice@example.test,secret,ims.test\n", "import", "-", "--json").is(t,
-		"{\n  \"added\": 0,\n  \"replaced\": 1\n}\n", "", OK)
+		"{\n  \"added\": 0,\n  \"replaced\": 1,\n  \"passwords_changed\": 1\n}\n", "", OK)
 	if got := (*stored)[3]; got.Realm != "ims.test" || got.HA1 != provisioning.Algorithms(nil).Credentials("alice@example.test", "ims.test", "secret") {
 		t.Errorf("stored %+v", got)
 	}
-	do("impi,password\nerin@example.test,secret\n", "import", "-", "--algorithm", "md5").is(t, "1 subscriber added, 0 replaced\n", "", OK)
+	do("impi,password\nerin@example.test,secret\n", "import", "-", "--algorithm", "md5").is(t, "1 subscriber added, 0 updated\n", "", OK)
 	if got := (*stored)[4]; got.HA1.MD5 == "" || got.HA1.SHA256 != "" || len(got.Identities) != 1 || got.Identities[0].URI != "sip:erin@example.test" {
 		t.Errorf("stored %+v", got)
 	}
@@ -155,28 +155,26 @@ func TestAnImportWithFaultsImportsNothing(t *testing.T) {
 		{"an empty file", "", []string{"1: there are no subscribers; write impi,impus,password and a line for each"}},
 		{"only a head", "impi,impus,password\n", []string{"1: there are no subscribers; write impi,impus,password and a line for each"}},
 		{"a misspelt column", "impi,impuss,password\n", []string{`1: there is no column "impuss"; write impus`}},
-		{"a foreign column", "impi,impus,password,colour\n", []string{`1: there is no column "colour"; write some of impi, impus, password, ha1_md5, ha1_sha256, realm, k, opc, op, amf`}},
 		{"a column twice", "impi,impus,password,impi\n", []string{"1: the column impi is there twice; write it once"}},
-		{"no impi", "impus,password\n", []string{"1: the column impi is missing; write impi,impus,password in the first line"}},
-		{"no secret column", "impi,impus\n", []string{"1: there is no secret; add a column password, ha1_md5 or ha1_sha256, or k and opc"}},
-		{"a row too short", "impi,impus,password\na@b.test,sip:a@b.test\n", []string{"2: there are 2 columns; write 3, as in the first line"}},
-		{"a stray quote", "impi,impus,password\na@b.test,sip:a@b.test,hu\"sh\n", []string{`2: this is not CSV (bare " in non-quoted-field); put a value with quotes in quotes, and double them`}},
+		{"no impi", "impus,password\n", []string{"1: the column impi is missing; add a column impi, username or imsi"}},
+		{"a row too short", "impi,impus,password\na@b.test,sip:a@b.test\n", []string{"2: there are 2 columns; write 3, as in line 1"}},
+		{"a stray quote", "impi,impus,password\na@b.test,sip:a@b.test,\"hu\"sh\n", []string{`2: text follows a closing quote; put a value with quotes in quotes, and double them`}},
 		{"faults on several lines", "impi,impus,password,ha1_md5\n" +
-			"alice,sip:alice@b.test,hush,\n" +
+			"al ice,sip:alice@b.test,hush,\n" +
 			"bob@b.test,tel:12,hush,\n" +
 			"good@b.test,sip:good@b.test,hush,\n" +
 			"carol@b.test,mailto:carol,hush,\n" +
-			"dave@b.test,sip:dave@b.test,,\n" +
+			",sip:dave@b.test,hush,\n" +
 			"erin@b.test,sip:erin@b.test,hush," + aliceMD5 + "\n" +
 			"frank@b.test,sip:good@B.test,hush,\n" +
 			"good@b.test,sip:other@b.test,hush,\n" +
 			"gina@b.test,sip:gina@b.test,,hush\n",
 			[]string{
-				`2: "alice" is not an IMPI; write it as user@realm, without spaces`,
+				"2: the column impi holds no IMPI; write it as user@domain, in ASCII, without spaces or a colon",
 				`3: "tel:12" is not a telephone number; write it as tel:+4930123456, or a local one as tel:12;phone-context=example.org`,
-				`5: "mailto:carol" is not a public identity; write it as sip:user@domain or tel:+number`,
-				"6: dave@b.test has no secret; give a password, its HA1, or K and OPc of a USIM",
-				"7: erin@b.test has both a password and an HA1; give one of them",
+				"5: word 1 in the column impus is not a public identity; write it as sip:user@domain or tel:+number",
+				"6: the IMPI is empty; write it as user@domain, or remove the line",
+				"7: erin@b.test has both a password and an HA1, and the column ha1_md5 is not a hash of that password for this user and realm; give one of them",
 				"8: sip:good@b.test is on line 4 already; give it once",
 				"9: IMPI good@b.test is on line 4 already; give it once",
 				"10: the MD5 HA1 of gina@b.test is malformed; write 32 lower-case hex digits",
@@ -200,8 +198,7 @@ func TestAnImportWithFaultsImportsNothing(t *testing.T) {
 }
 
 func TestAnImportThatWasCutShortDoesNotClaimThatNothingIsThere(t *testing.T) {
-	src := cluster()
-	src.Err = api.Errorf("stopped", "the import ended after 500 of 2000 subscribers: no leader").Advise("import the same file again")
+	src := failingMerge{cluster(), api.Errorf("stopped", "the import ended after 500 of 2000 subscribers: no leader").Advise("import the same file again")}
 	run(t, Hooks{}, "impi,password\nerin@example.test,secret\n", "subscriber", "import", "-", "--socket", node(t, src)).
 		is(t, "", "bellwether: -: the import ended after 500 of 2000 subscribers: no leader; import the same file again\n", Failed)
 }

@@ -100,7 +100,7 @@ func TestUSIMsAreImported(t *testing.T) {
 	do("impi,k,op,opc,amf,password\n"+
 		"a@example.test,"+testK+","+testOP+",,,\n"+
 		"b@example.test,"+strings.ToUpper(testK)+",, "+testOPc+" ,0000,secret\n"+
-		"c@example.test,,,,,secret\n", "import", "-").is(t, "3 subscribers added, 0 replaced\n", "", OK)
+		"c@example.test,,,,,secret\n", "import", "-").is(t, "3 subscribers added, 0 updated\n", "", OK)
 	got := *stored
 	if len(got) != 3 || got[0].AKA == nil || *got[0].AKA != (api.AKA{K: testK, OPc: testOPc, AMF: "8000"}) || got[0].HA1 != (api.Credentials{}) ||
 		got[1].AKA == nil || *got[1].AKA != (api.AKA{K: testK, OPc: testOPc, AMF: "0000"}) || got[1].HA1.MD5 == "" ||
@@ -114,8 +114,8 @@ func TestUSIMsAreImported(t *testing.T) {
 		{"AMF without K", "impi,k,opc,amf\na@b.test,,,8000\n", "2: K of the USIM of a@b.test is missing; write its 32 hex digits"},
 		{"both", "impi,k,opc,op\na@b.test," + testK + "," + testOPc + "," + testOP + "\n", "2: the USIM of a@b.test has both OPc and OP; give one of them"},
 		{"a bad K", "impi,k,opc\na@b.test," + testK + "00," + testOPc + "\n", "2: K of the USIM of a@b.test is malformed; write 32 hex digits"},
-		{"a bad AMF", "impi,k,opc,amf\na@b.test," + testK + "," + testOPc + ",8\n", `2: AMF "8" is malformed; write 4 hex digits, such as 8000`},
-		{"no secret at all", "impi,k,opc\na@b.test,,\n", "2: a@b.test has no secret; give a password, its HA1, or K and OPc of a USIM"},
+		{"a bad AMF", "impi,k,opc,amf\na@b.test," + testK + "," + testOPc + ",8g\n", "2: AMF of the USIM of a@b.test is malformed; write 4 hex digits, such as 8000"},
+		{"no secret at all", "impi,k,opc\na@b.test,,\n", " line 2: a@b.test has no secret; give a password, its HA1, or K and OPc of a USIM"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := do(tt.csv, "import", "-")

@@ -1,15 +1,15 @@
 package provisioning
 
 import (
-	"bufio"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/sheet"
 )
 
 // Faults has a line for each fault of an import file.
@@ -21,170 +21,170 @@ func (e Faults) Error() string { return strings.Join(e, "\n") }
 // MaxFaults is how many faults of a file are told.
 const MaxFaults = 20
 
-var columns = []string{"impi", "impus", "password", "ha1_md5", "ha1_sha256", "realm", "k", "opc", "op", "amf"}
+// File is what an import file says.
+type File struct {
+	Updates  []api.SubscriberUpdate
+	Warnings api.ImportWarnings
+}
 
-// Read reads subscribers from CSV, whose first line names the columns; of passwords
-// it keeps what is asked for. Its error is Faults, or that r broke. The name is that
+// Read reads subscribers from a table with a row of column names (CSV or .xlsx), or
+// from JSON. A user without a domain gets the given one; of passwords it keeps the
+// hashes that are asked for. Its error is Faults, or that r broke. The name is that
 // of the file, for errors.
-func Read(name string, r io.Reader, keep Algorithms) ([]api.NewSubscriber, error) {
-	p := &importer{name: name, keep: keep, seen: map[string]int{}, rows: csv.NewReader(skipBOM(io.LimitReader(r, api.MaxImportBytes)))}
-	p.rows.ReuseRecord = true
-	p.rows.TrimLeadingSpace = true
-	if err := p.read(); err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+func Read(name string, r io.Reader, domain string, keep Algorithms) (File, error) {
+	p := &importer{name: name, domain: strings.ToLower(domain), keep: keep, seen: map[string]int{}}
+	file, err := sheet.Read(r, api.MaxImportBytes)
+	if format, ok := errors.AsType[sheet.FormatError](err); ok {
+		p.errs = Faults{name + ": " + format.Error()}
+	} else if err != nil {
+		return File{}, fmt.Errorf("read %s: %w", name, err)
+	} else {
+		p.read(file)
+	}
+	if len(p.errs) >= MaxFaults {
+		p.errs = append(p.errs, name+": and perhaps more; mend these first")
 	}
 	if len(p.errs) > 0 {
-		return nil, append(p.errs, fmt.Sprintf("%s: nothing was imported", name))
+		return File{}, append(p.errs, name+": nothing was imported")
 	}
-	return p.all, nil
+	return p.File, nil
 }
 
 type importer struct {
-	name    string
-	keep    Algorithms
-	rows    *csv.Reader
-	columns map[string]int
-	seen    map[string]int // line of each IMPI and identity
-	all     []api.NewSubscriber
-	errs    Faults
+	File
+	name       string
+	domain     string
+	keep       Algorithms
+	seen       map[string]int // line of each IMPI and identity
+	identities int
+	errs       Faults
 }
 
-func (p *importer) fault(line int, text string) {
-	p.errs = append(p.errs, fmt.Sprintf("%s:%d: %s", p.name, line, text))
+// record is the cells of one subscriber, by column.
+type record struct {
+	line  int
+	cells [numColumns]sheet.Cell
+	width int   // how many cells its row has
+	err   error // why its row cannot be read
 }
 
-func (p *importer) read() error {
-	for len(p.errs) < MaxFaults {
-		row, err := p.rows.Read()
-		var bad *csv.ParseError
-		switch {
-		case errors.Is(err, io.EOF):
-			if len(p.errs) == 0 && len(p.all) == 0 {
-				p.fault(1, "there are no subscribers; write impi,impus,password and a line for each")
-			}
-			return nil
-		case errors.As(err, &bad) && errors.Is(bad.Err, csv.ErrFieldCount):
-			p.fault(bad.StartLine, fmt.Sprintf("there are %d columns; write %d, as in the first line", len(row), p.rows.FieldsPerRecord))
-			continue
-		case errors.As(err, &bad):
-			p.fault(bad.Line, fmt.Sprintf("this is not CSV (%v); put a value with quotes in quotes, and double them", bad.Err))
-			return nil // where the next row begins is anyone's guess
-		case err != nil:
-			return err
-		}
-		line, _ := p.rows.FieldPos(0)
-		switch {
-		case p.columns == nil:
-			p.head(line, row)
-			if len(p.errs) > 0 {
-				return nil
-			}
-		case len(p.all) == api.MaxImport:
-			p.fault(line, fmt.Sprintf("there are more than %d subscribers; import them in parts", api.MaxImport))
-			return nil
-		default:
-			p.subscriber(line, row)
-		}
+func (p *importer) fault(line int, format string, args ...any) {
+	if len(p.errs) < MaxFaults {
+		p.errs = append(p.errs, fmt.Sprintf("%s:%d: %s", p.name, line, fmt.Sprintf(format, args...)))
 	}
-	p.errs = append(p.errs, p.name+": and perhaps more; mend these first")
-	return nil
 }
 
-func (p *importer) head(line int, row []string) {
-	p.columns = map[string]int{}
-	for i, name := range row {
-		name = strings.ToLower(strings.TrimSpace(name))
-		if !slices.Contains(columns, name) {
-			hint := "write some of " + strings.Join(columns, ", ")
-			if i := slices.IndexFunc(columns, func(c string) bool {
-				return len(name) > 2 && (strings.HasPrefix(c, name) || strings.HasPrefix(name, c))
-			}); i >= 0 {
-				hint = "write " + columns[i]
-			}
-			p.fault(line, fmt.Sprintf("there is no column %q; %s", name, hint))
-			continue
-		}
-		if _, twice := p.columns[name]; twice {
-			p.fault(line, fmt.Sprintf("the column %s is there twice; write it once", name))
-		}
-		p.columns[name] = i
+const noSubscribers = "there are no subscribers; write impi,impus,password and a line for each"
+
+// read counts the records before it hashes any, so a file over the limit is refused early.
+func (p *importer) read(file sheet.File) {
+	var records []*record
+	if isJSON(file.Text) {
+		records = jsonRecords(file.Text)
+	} else if h, ok := p.header(file.Tables); ok {
+		records = p.records(h)
 	}
-	if len(p.errs) > 0 {
-		return
-	}
-	if _, ok := p.columns["impi"]; !ok {
-		p.fault(line, "the column impi is missing; write impi,impus,password in the first line")
-	}
-	_, password := p.columns["password"]
-	_, md5 := p.columns["ha1_md5"]
-	_, sha256 := p.columns["ha1_sha256"]
-	_, k := p.columns["k"]
-	_, opc := p.columns["opc"]
-	_, op := p.columns["op"]
 	switch {
-	case !password && !md5 && !sha256 && !k:
-		p.fault(line, "there is no secret; add a column password, ha1_md5 or ha1_sha256, or k and opc")
-	case k && !opc && !op:
-		p.fault(line, "there is a column k, but no opc; add a column opc, or op")
+	case len(p.errs) > 0:
+		return
+	case len(records) == 0:
+		p.fault(1, noSubscribers)
+	case len(records) > api.MaxImport:
+		p.fault(records[api.MaxImport].line, "there are more than %d subscribers; import them in parts", api.MaxImport)
+		return
+	}
+	p.Updates = make([]api.SubscriberUpdate, 0, len(records))
+	for i, r := range records {
+		records[i] = nil // lets the collector have the record
+		if p.subscriber(r); p.identities > api.MaxImportIdentities {
+			p.fault(r.line, "there are more than %d identities; import the subscribers in parts", api.MaxImportIdentities)
+			return
+		}
+		if len(p.errs) == MaxFaults {
+			return
+		}
 	}
 }
 
-func (p *importer) subscriber(line int, row []string) {
-	field := func(name string) string {
-		i, ok := p.columns[name]
-		if !ok {
-			return ""
+// records returns the rows below the header that hold a subscriber, at most one more
+// than the limit.
+func (p *importer) records(h header) []*record {
+	var records []*record
+	skipped := 0
+	used := make([]usage, len(h.names))
+	for row := range h.table.Rows {
+		switch {
+		case row.Line == h.line, row.Err == nil && isDecoration(row.Cells):
+		case row.Line < h.line:
+			if user, _ := h.user(row.Cells); looksLikeUser.MatchString(user) && !strings.HasPrefix(row.Cells[0].Text, "#") {
+				p.fault(row.Line, "this subscriber is above the column names of line %d; move that line to the top", h.line)
+			} else if skipped++; skipped == 1 {
+				p.Warnings.Add("skipped", row.Line, "skipped, like everything above the column names of line %d", h.line)
+			}
+		case row.Err != nil:
+			records = append(records, &record{line: row.Line, err: row.Err})
+		case h.repeatedBy(row.Cells):
+		case h.isRemark(row.Cells):
+			p.Warnings.Add("skipped", row.Line, "skipped: a comment or a total")
+		default:
+			records = append(records, h.record(row, used))
 		}
-		return row[i]
+		if len(records) > api.MaxImport {
+			break
+		}
 	}
-	trimmed := func(name string) string { return strings.TrimSpace(field(name)) }
-	s := api.NewSubscriber{IMPI: trimmed("impi"), Realm: trimmed("realm"), Line: line}
-	if s.Realm == "" {
-		s.Realm = RealmOf(s.IMPI)
+	// An empty cell too many is a separator at the end of each line only if each line
+	// has it. Otherwise a separator inside a value has shifted the cells behind it.
+	if h.table.Worksheet == "" && slices.ContainsFunc(records, func(r *record) bool { return r.err == nil && r.width != records[0].width }) {
+		for _, r := range records {
+			if r.err == nil && r.width > len(h.names) {
+				r.err = h.widthError(r.width)
+			}
+		}
 	}
-	var err error
-	if s.Identities, err = Identities(trimmed("impus"), s.IMPI); err != nil {
-		p.fault(line, err.Error())
+	if unused := h.unused(used); unused != "" {
+		p.Warnings.Add("unused_columns", h.line, "these columns are not used, and their values are not stored: %s", unused)
+	}
+	return records
+}
+
+var (
+	looksLikeUser = regexp.MustCompile(`^(\S+@\S+|\+?\d{3,15})$`)
+	total         = regexp.MustCompile(`^(?i:(grand |sub)?totals?|sum|summe|gesamt|count):?$`)
+	// What database clients print below a table, and the fence around pasted text.
+	footer = regexp.MustCompile("^(\\(\\d+ rows?\\)|\\d+ rows? in set.*|```\\w*)$")
+)
+
+// isDecoration reports whether a row is empty, a rule, or a footer.
+func isDecoration(cells []sheet.Cell) bool {
+	return len(cells) == 1 && footer.MatchString(cells[0].Text) ||
+		!slices.ContainsFunc(cells, func(c sheet.Cell) bool { return strings.Trim(c.Text, "-+=: \x1a") != "" })
+}
+
+// subscriber adds the update that a record gives, or its faults.
+func (p *importer) subscriber(r *record) {
+	if r.err != nil {
+		p.fault(r.line, "%v", r.err)
 		return
 	}
-	s.HA1 = api.Credentials{MD5: strings.ToLower(trimmed("ha1_md5")), SHA256: strings.ToLower(trimmed("ha1_sha256"))}
-	if password := field("password"); password != "" {
-		if s.HA1 != (api.Credentials{}) {
-			p.fault(line, fmt.Sprintf("%s has both a password and an HA1; give one of them", s.IMPI))
-			return
-		}
-		s.HA1 = p.keep.Credentials(s.IMPI, s.Realm, password)
+	u, errs := (&row{record: r, domain: p.domain, keep: p.keep, warnings: &p.Warnings}).update()
+	for _, err := range errs {
+		p.fault(r.line, "%v", err)
 	}
-	given := USIM{K: trimmed("k"), OPc: trimmed("opc"), OP: trimmed("op"), AMF: trimmed("amf")}
-	if given != (USIM{}) {
-		if s.AKA, err = given.Keys(s.IMPI); err != nil {
-			p.fault(line, err.Error())
-			return
-		}
-	}
-	if err := s.Check(); err != nil {
-		p.fault(line, err.Error())
+	if len(errs) > 0 {
 		return
 	}
-	names := []string{"IMPI " + s.IMPI}
-	for _, id := range s.Identities {
+	names := []string{"IMPI " + u.IMPI}
+	for _, id := range u.Identities {
 		names = append(names, id.URI)
 	}
-	for _, name := range names {
-		if first, twice := p.seen[name]; twice {
-			p.fault(line, fmt.Sprintf("%s is on line %d already; give it once", name, first))
+	for _, name := range append(names, u.Numbers...) {
+		if first, twice := p.seen[name]; twice && first != r.line {
+			p.fault(r.line, "%s is on line %d already; give it once", name, first)
 			return
 		}
-		p.seen[name] = line
+		p.seen[name] = r.line
 	}
-	p.all = append(p.all, s)
-}
-
-// skipBOM drops the mark that spreadsheets put before UTF-8.
-func skipBOM(r io.Reader) io.Reader {
-	b := bufio.NewReader(r)
-	if mark, err := b.Peek(3); err == nil && string(mark) == "\xef\xbb\xbf" {
-		b.Discard(3)
-	}
-	return b
+	p.identities += len(u.Identities) + len(u.Numbers)
+	p.Updates = append(p.Updates, u)
 }

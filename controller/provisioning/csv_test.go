@@ -14,8 +14,12 @@ func FuzzRead(f *testing.F) {
 	f.Add("impi,impus,ha1_md5\na@b,tel:+1 | !sip:a@b sip:c@d,0123456789abcdef0123456789abcdef\n")
 	f.Add("impi,k,op,amf\na@b,0396eb317b6d1c36f19c1c84cd6ffd16,ff53bade17df5d4e793073ce9d7579fa,8000\n")
 	f.Add("\"")
+	f.Add("Title\r\nIMSI;Ki;OPC;MSISDN\r\n001010000000001;0396eb317b6d1c36f19c1c84cd6ffd16;ff53bade 17df5d4e 793073ce 9d7579fa;4930\r\n")
+	f.Add("| username | ha1 |\n| 7 | 0123456789abcdef0123456789abcdef |\n")
+	f.Add(`[{"imsi":"001010000000001","msisdn":["4930"],"security":{"amf":null}}]`)
 	f.Fuzz(func(t *testing.T, text string) {
-		all, err := provisioning.Read("f", strings.NewReader(text), nil)
+		file, err := provisioning.Read("f", strings.NewReader(text), "b.test", nil)
+		all := file.Updates
 		if (len(all) == 0) == (err == nil) {
 			t.Fatalf("%d subscribers, error %v", len(all), err)
 		}

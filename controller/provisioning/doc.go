@@ -1,5 +1,6 @@
 // Package provisioning reads what operators write of subscribers: public identities
-// in their notation, passwords and the keys of a USIM, and CSV files of many.
+// in their notation, passwords and the keys of a USIM, and files of many. Package
+// sheet splits a file into cells; this one knows what its columns and values mean.
 //
 // Of a password only hashes come out. It stores nothing and asks nobody: whether an
 // identity belongs to somebody else is for the node to say. Whatever is written, an

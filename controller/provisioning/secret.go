@@ -68,7 +68,7 @@ func RealmOf(impi string) string {
 
 // DefaultAMF has the separation bit set, as LTE and IMS operators have it
 // (TS 33.102 Annex H).
-const DefaultAMF = "8000"
+const DefaultAMF = api.DefaultAMF
 
 // USIM is what an operator writes of a USIM: hex digits, in any letter case.
 type USIM struct {

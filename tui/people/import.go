@@ -17,29 +17,23 @@ import (
 	"bellwether/tui/view"
 )
 
-const (
-	// compared is how many subscribers of a file are looked up at most, to tell which
-	// of them exist.
-	compared = 2000
-	importIn = 5 * time.Minute
-)
+const importIn = 5 * time.Minute
 
 // batch is what a file holds.
 type batch struct {
-	file     string
-	all      []api.NewSubscriber
-	faults   []string // nothing can be imported where there are some
-	replaced []string // IMPIs that exist
-	unknown  bool     // they were not looked up
-	rows     []view.Item
+	file   string
+	all    []api.SubscriberUpdate
+	faults []string        // nothing can be imported where there are some
+	plan   api.MergeResult // of a dry run
+	rows   []view.Item
 }
 
 // choose is the form that names a file.
 func choose() form.Form {
 	const file = "file"
 	return form.New(form.Spec{
-		Title: "import subscribers", Verb: "read it", Within: time.Minute,
-		Note: "A CSV file; its first line names the columns: impi, impus, password or ha1_md5 and ha1_sha256, k and opc, realm. Nothing is sent before you have seen what is in it.",
+		Title: "import subscribers", Verb: "read it", Within: importIn,
+		Note: "A CSV or .xlsx file with a line that names the columns: impi or imsi, impus, password, k and opc. Nothing is stored before you have seen what would change.",
 		Fields: []form.Field{
 			{Name: file, Label: "File", Hint: "subscribers.csv"},
 			{Name: stored, Label: "Passwords as", Value: both, Choice: []string{both, onlyMD5, onlySHA256}},
@@ -70,7 +64,7 @@ func choose() form.Form {
 	})
 }
 
-// open reads a file and finds out which of its subscribers exist.
+// open reads a file and asks the node what it would change.
 func open(ctx context.Context, c *api.Client, name string, keep provisioning.Algorithms) (batch, error) {
 	b := batch{file: name}
 	if rest, ok := strings.CutPrefix(name, "~/"); ok {
@@ -90,7 +84,11 @@ func open(ctx context.Context, c *api.Client, name string, keep provisioning.Alg
 		return b, err
 	}
 	defer f.Close()
-	b.all, err = provisioning.Read("line", f, keep)
+	st, err := c.Status(ctx)
+	if err != nil {
+		return b, err
+	}
+	file, err := provisioning.Read("line", f, st.Domain, keep)
 	var faults provisioning.Faults
 	if errors.As(err, &faults) {
 		b.faults = faults
@@ -99,23 +97,17 @@ func open(ctx context.Context, c *api.Client, name string, keep provisioning.Alg
 	if err != nil {
 		return b, err
 	}
-	if b.unknown = len(b.all) > compared; b.unknown {
+	b.all = file.Updates
+	b.plan, err = c.MergeSubscribers(ctx, b.all, true, nil)
+	b.plan.Warnings = file.Warnings.With(b.plan.Warnings)
+	if e, ok := errors.AsType[*api.Error](err); ok && strings.HasPrefix(e.Message, "line ") {
+		b.faults = []string{"line:" + strings.TrimPrefix(e.Error(), "line ")}
 		return b, nil
 	}
-	for _, s := range b.all {
-		_, err := c.Subscriber(ctx, s.IMPI)
-		var e *api.Error
-		switch {
-		case err == nil:
-			b.replaced = append(b.replaced, s.IMPI)
-		case !errors.As(err, &e) || e.Code != api.NotFound:
-			return b, err
-		}
-	}
-	return b, nil
+	return b, err
 }
 
-// lines are the faults, or the subscribers.
+// lines are the faults, the warnings and the changes.
 func (b batch) lines() []view.Item {
 	var out []view.Item
 	for i, text := range b.faults {
@@ -125,16 +117,18 @@ func (b batch) lines() []view.Item {
 		}
 		out = append(out, view.Item{ID: fmt.Sprint(i), Cells: []draw.Cell{draw.Text(line), {Text: what, Style: draw.Bad}}})
 	}
-	exists := map[string]bool{}
-	for _, impi := range b.replaced {
-		exists[impi] = true
+	for i, w := range b.plan.Warnings {
+		out = append(out, view.Item{ID: fmt.Sprint("warning ", i), Cells: []draw.Cell{figure(w.Line), {Text: w.String(), Style: draw.Warn}}})
 	}
-	for _, s := range b.all {
-		what := draw.Text(s.IMPI + "  " + provisioning.Notation(s.Identities))
-		if exists[s.IMPI] {
-			what = draw.Cell{Text: "REPLACES " + what.Text, Style: draw.Warn}
+	for _, c := range b.plan.Changes {
+		what := draw.Text(c.IMPI + "  " + c.What)
+		if !c.Added {
+			what = draw.Cell{Text: "UPDATES " + what.Text, Style: draw.Warn}
 		}
-		out = append(out, view.Item{ID: s.IMPI, Cells: []draw.Cell{figure(s.Line), what}})
+		out = append(out, view.Item{ID: c.IMPI, Cells: []draw.Cell{figure(c.Line), what}})
+	}
+	if more := b.plan.Added + b.plan.Updated() - len(b.plan.Changes); more > 0 {
+		out = append(out, view.Item{ID: "more", Cells: []draw.Cell{{}, draw.Text(fmt.Sprintf("and %d more", more))}})
 	}
 	return out
 }
@@ -145,6 +139,7 @@ type preview struct {
 	list    view.List
 	at      int // the chosen button
 	sending bool
+	done    api.MergeProgress
 	err     error
 }
 
@@ -161,10 +156,8 @@ func (p preview) above(w int) []string {
 	switch {
 	case len(p.faults) > 0:
 		text, style = "Nothing can be imported: mend these lines, go back with esc and read the file again.", draw.Bad
-	case p.unknown:
-		text = fmt.Sprintf("%s; those who exist already are replaced, with all their identities and secrets.", count(len(p.all), "subscriber"))
 	default:
-		text = fmt.Sprintf("%s: %d new, %d replaced.", count(len(p.all), "subscriber"), len(p.all)-len(p.replaced), len(p.replaced))
+		text = "After the import: " + p.plan.Summary() + "."
 	}
 	var out []string
 	add := func(s draw.Style, text string) {
@@ -174,6 +167,8 @@ func (p preview) above(w int) []string {
 	}
 	add(style, text)
 	switch {
+	case p.sending && p.done.Total > 0:
+		add(draw.Strong, "The node has "+p.done.String()+" ...")
 	case p.sending:
 		add(draw.Strong, "Waiting for the node ...")
 	case p.err != nil:
@@ -191,9 +186,9 @@ func (p preview) buttons() view.Buttons {
 	}
 	sends := view.Key{Help: "import", Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
 		all := p.all
-		p.sending, p.err = true, nil
-		return p, []view.Ask{view.Call{Name: "import", Changes: api.Administrator, Within: importIn, Do: func(ctx context.Context, c *api.Client, _ func(any)) (any, error) {
-			return c.ImportSubscribers(ctx, all)
+		p.sending, p.done, p.err = true, api.MergeProgress{}, nil
+		return p, []view.Ask{view.Call{Name: "import", Changes: api.Administrator, Within: importIn, Do: func(ctx context.Context, c *api.Client, tell func(any)) (any, error) {
+			return c.MergeSubscribers(ctx, all, false, func(done api.MergeProgress) { tell(done) })
 		}}}
 	}}
 	if p.sending {
@@ -215,12 +210,15 @@ func (p preview) room(c *view.Context) int { return c.Height - len(p.above(c.Wid
 // Update takes the node's answer.
 func (p preview) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	if a, ok := m.(view.Answer); ok {
+		if a.More {
+			p.done = a.Value.(api.MergeProgress)
+			return p, nil
+		}
 		p.sending, p.err = false, a.Err
 		if a.Err != nil {
 			return p, nil
 		}
-		r := a.Value.(api.ImportResult)
-		return p, []view.Ask{view.Close{}, view.Say{Text: fmt.Sprintf("%s added, %d replaced", count(r.Added, "subscriber"), r.Replaced)}}
+		return p, []view.Ask{view.Close{}, view.Say{Text: a.Value.(api.MergeResult).Summary()}}
 	}
 	if click, ok := m.(view.Click); ok {
 		if next, asks := p.buttons().Click(p.View(c, c.Width, c.Height), click, p.choose); len(asks) > 0 {

@@ -194,10 +194,15 @@ func TestAFileIsSeenBeforeItIsImported(t *testing.T) {
 	st.do(key("i"), viewtest.Type(file+"x"), key("enter"), key("enter"), key("enter"))
 	st.shows("no such file")
 	st.do(key("backspace"))
-	write("impi,impus,password\nbob,sip:bob@example.org,hush\ncarol@example.org,,\n")
+	write("impi,impus,password\nb ob,sip:bob@example.org,hush\ncarol@example.org,,#N/A\n")
 	st.do(key("enter"), key("enter"), key("enter"))
-	st.shows("Nothing can be imported", `2  "bob" is not an IMPI`, "3  carol@example.org has no secret")
+	st.shows("Nothing can be imported", "2  the column impi holds no IMPI", "3  the column password has a spreadsheet's error mark")
 	st.hides("hush")
+
+	write("impi,impus,password\nalice@example.org,,\ncarol@example.org,,\n")
+	st.stack = st.stack[:len(st.stack)-1] // as esc does
+	st.do(key("enter"))
+	st.shows("Nothing can be imported", "3  carol@example.org has no secret")
 
 	write("impi,impus,password\nbob@example.org,,hush\nalice@example.org,,hush\n")
 	st.stack = st.stack[:len(st.stack)-1] // as esc does
@@ -207,7 +212,7 @@ func TestAFileIsSeenBeforeItIsImported(t *testing.T) {
 		t.Errorf("stored %v before it was agreed to", *stored)
 	}
 	st.do(key("right"), key("enter"))
-	if len(*stored) != 2 || st.said != "1 subscriber added, 1 replaced" {
+	if len(*stored) != 2 || st.said != "1 subscriber added, 1 updated (1 password)" {
 		t.Errorf("stored %d; it says %q", len(*stored), st.said)
 	}
 	st.shows("bob@example.org")

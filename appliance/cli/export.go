@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/controller/api"
+	"bellwether/controller/provisioning"
+	"bellwether/controller/sheet"
+)
+
+func (a *app) subscriberExport() *cobra.Command {
+	return &cobra.Command{
+		Use:   "export",
+		Short: "Print all subscribers as CSV, without their secrets",
+		Long: "Print all subscribers as CSV with the columns impi, impus and realm, or with --json one object\n" +
+			"a line (JSON lines; bellwether subscriber list --json is one array). A cell that a spreadsheet would\n" +
+			"take for a formula gets an apostrophe before it, which the import removes.\n\n" +
+			"Secrets never leave the cluster. Importing the file here keeps them; for another cluster, add a\n" +
+			"password or HA1 column, or k and opc.",
+		Args: exactly(),
+		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
+			if a.json {
+				enc := json.NewEncoder(a.out)
+				return c.ExportSubscribers(ctx, func(s api.Subscriber) error { return enc.Encode(s) })
+			}
+			w := sheet.NewWriter(a.out)
+			if err := w.Write("impi", "impus", "realm"); err != nil {
+				return err
+			}
+			if err := c.ExportSubscribers(ctx, func(s api.Subscriber) error {
+				return w.Write(s.IMPI, provisioning.Notation(s.Identities), s.Realm)
+			}); err != nil {
+				return err
+			}
+			return w.Flush()
+		}),
+	}
+}
+
+// writeCallRecords writes records as CSV, with the names of their JSON fields.
+func writeCallRecords(out io.Writer, records []api.CallRecord) error {
+	w := sheet.NewWriter(out)
+	if err := w.Write("id", "call_id", "from", "to", "caller", "callee", "half", "start", "answer", "end",
+		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch"); err != nil {
+		return err
+	}
+	for _, r := range records {
+		row := []string{r.ID, r.CallID, r.From, r.To, r.Caller, r.Callee, r.Half, csvTime(r.Start), csvTime(r.Answer), csvTime(r.End),
+			strconv.FormatFloat(r.Duration, 'f', 3, 64), strconv.Itoa(r.Status), r.Outcome, r.EndedBy, r.Reason,
+			strings.Join(r.Workers, " "), strconv.FormatUint(r.Epoch, 10)}
+		for i, text := range row {
+			row[i] = clean(text) // phones wrote it, and it may reach a terminal
+		}
+		if err := w.Write(row...); err != nil {
+			return err
+		}
+	}
+	return w.Flush()
+}
+
+// csvTime is RFC 3339 in UTC with milliseconds, or "" for the zero time.
+func csvTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z07:00")
+}

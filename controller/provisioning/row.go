@@ -1,0 +1,236 @@
+package provisioning
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"bellwether/controller/api"
+	"bellwether/controller/sheet"
+)
+
+// row turns a record into an update. Any cell may hold a secret that slipped out of
+// its column, so an error repeats a cell only when it has the form of an identity.
+type row struct {
+	*record
+	domain   string
+	keep     Algorithms
+	warnings *api.ImportWarnings
+
+	values [numColumns]string
+	errs   []error
+}
+
+func (r *row) fault(format string, args ...any) { r.errs = append(r.errs, fmt.Errorf(format, args...)) }
+
+const formatAsText = "format the column as text and enter the values again"
+
+// update returns the update, or every fault of the first step that has any.
+func (r *row) update() (api.SubscriberUpdate, []error) {
+	for c := range numColumns {
+		r.values[c] = r.value(c)
+	}
+	var u api.SubscriberUpdate
+	if len(r.errs) > 0 {
+		return u, r.errs
+	}
+	u.Line, u.IMPI = r.line, r.impi()
+	r.checkLeadingZeros()
+	if len(r.errs) > 0 {
+		return u, r.errs
+	}
+	if u.Realm = r.values[colRealm]; strings.EqualFold(u.Realm, RealmOf(u.IMPI)) {
+		u.Realm = RealmOf(u.IMPI)
+	}
+	u.Identities, u.Numbers = r.identities(u.IMPI), r.numbers()
+	r.setPassword(&u)
+	u.AKA = r.usim(u.IMPI)
+	if len(r.errs) == 0 {
+		if err := u.Check(); err != nil {
+			r.errs = append(r.errs, err)
+		}
+	}
+	return u, r.errs
+}
+
+// noValueMarks are what databases and data tools write for an empty cell.
+var noValueMarks = []string{"null", `\n`, "(null)", "<null>", "[null]", "none", "nil", "nan", "na", "n/a", "<na>", "undefined", "-"}
+
+// value returns a cell without the marks of spreadsheets and databases.
+func (r *row) value(c column) string {
+	text := r.cells[c].Text
+	if text == "" {
+		return ""
+	}
+	if len(text) > 2 && strings.HasPrefix(text, `="`) && strings.HasSuffix(text, `"`) {
+		text = text[2 : len(text)-1] // the formula that keeps leading zeros in CSV
+	}
+	trimmed := sheet.Trim(text)
+	user, _, _ := strings.Cut(trimmed, "@")
+	isNULL := trimmed == "NULL" || trimmed == `\N`
+	isName := slices.Contains(userColumns, c) && !isNULL // Nan and Na are names, too
+	switch {
+	case sheet.FormulaError(trimmed):
+		r.fault("the column %s has a spreadsheet's error mark in place of a value; correct the formula, or empty the cell", c)
+	case sheet.Rounded(trimmed), c != colPassword && sheet.Rounded(user):
+		r.fault("a spreadsheet has rounded the number in the column %s; %s", c, formatAsText)
+	case !isName && slices.ContainsFunc(noValueMarks, func(mark string) bool { return strings.EqualFold(mark, trimmed) }):
+		if c == colPassword || !isNULL {
+			r.warnings.Add("no_value", r.line, "the column %s has a mark for no value, such as NULL, and counts as empty", c)
+		}
+		return ""
+	}
+	if c == colPassword && trimmed != "" {
+		return text
+	}
+	trimmed = sheet.Unescape(trimmed)
+	if digits, marked := strings.CutPrefix(trimmed, "'"); marked && isHex(digits) {
+		return digits // the apostrophe that keeps leading zeros in a spreadsheet
+	}
+	return trimmed
+}
+
+var (
+	plainUser = regexp.MustCompile(`^[\w+*][\w.+*~-]*$`)
+	decimal   = regexp.MustCompile(`^\d+\.0+$`)
+	// The home domain that a phone derives from its IMSI (TS 23.003 §13.2).
+	derivedDomain = regexp.MustCompile(`^ims\.mnc(\d{3})\.mcc(\d{3})\.3gppnetwork\.org$`)
+)
+
+// impi returns user@domain with the domain in lower case.
+func (r *row) impi() string {
+	at := slices.IndexFunc(userColumns, func(c column) bool { return r.values[c] != "" })
+	if at < 0 {
+		r.fault("the IMPI is empty; write it as user@domain, or remove the line")
+		return ""
+	}
+	c := userColumns[at]
+	text := strings.TrimPrefix(r.values[c], "sip:")
+	if c == colIMSI {
+		text = compact(strings.TrimPrefix(text, "imsi-"))
+	}
+	user, domain, complete := strings.Cut(text, "@")
+	if complete && r.values[colDomain] != "" && !strings.EqualFold(domain, r.values[colDomain]) {
+		r.fault("the columns %s and domain give different domains; give one of them", c)
+	}
+	if !complete {
+		domain = cmp.Or(r.values[colDomain], r.domain)
+	}
+	if lower := strings.ToLower(domain); lower != domain {
+		if domain = lower; r.values[colPassword] == "" && r.hasHashes() {
+			r.warnings.Add("domain_case", r.line, "the domain is stored in lower case: an HA1 that was made with its capitals will not match")
+		}
+	}
+	impi := user + "@" + domain
+	// An IMSI of a test network, 001..., is the only one that can lose zeros.
+	shortened := isDigits(user) && (c == colIMSI && len(user) < 14 || !complete && len(user) == 13 && user[0] == '1' && r.values[colK] != "")
+	switch {
+	case shortened:
+		r.fault("the IMSI has %d digits, not 15: a spreadsheet has dropped the zeros before it; %s", len(user), formatAsText)
+	case decimal.MatchString(user) && !complete:
+		r.fault("the number in the column %s has a decimal point; %s", c, formatAsText)
+	case c == colIMSI && (!isDigits(user) || len(user) > 15):
+		r.fault("the column imsi holds no IMSI; write its 15 digits")
+	case !complete && (!plainUser.MatchString(user) || len(user) == 32 && isHex(user)),
+		api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: impi}}.Check() != nil:
+		r.fault("the column %s holds no IMPI; write it as user@domain, in ASCII, without spaces or a colon", c)
+	case c == colIMSI && !derives(user, domain):
+		r.warnings.Add("imsi_domain", r.line, "a phone without an ISIM derives another domain than %s from the IMSI %s (TS 23.003 §13.2)", domain, user)
+	}
+	return impi
+}
+
+// derives reports whether a domain is that of an IMSI with an MNC of two or three digits.
+func derives(imsi, domain string) bool {
+	m := derivedDomain.FindStringSubmatch(domain)
+	return m != nil && m[2] == imsi[:3] && (m[1] == imsi[3:6] || m[1] == "0"+imsi[3:5])
+}
+
+// maxExtension is the most digits of a bare number that is taken for an extension.
+const maxExtension = 7
+
+// listSeparator matches a comma or semicolon between identities; both also occur
+// inside a URI.
+var listSeparator = regexp.MustCompile(`[,;](\s|$|!?(sips?:|tel:|\+\d+([\s,;]|$)))`)
+
+// identities reads the column impus, where the scheme and the domain may be left out.
+func (r *row) identities(impi string) []api.Identity {
+	text := r.values[colIMPUs]
+	if strings.ContainsAny(text, ",;") {
+		text = listSeparator.ReplaceAllString(text, " $1")
+	}
+	fields := strings.Fields(text)
+	for i, field := range fields {
+		uri, barred := strings.CutPrefix(field, "!")
+		if field == "|" || uri == "" {
+			continue
+		}
+		uri = WithScheme(strings.TrimSuffix(strings.TrimPrefix(uri, "<"), ">"))
+		switch bare := !strings.Contains(uri, ":"); {
+		case bare && i > 0 && isDigits(uri) && strings.Contains(fields[i-1], "tel:"):
+			r.fault("digits follow a telephone number in the column impus; write a number without spaces, and an extension as sip:user@domain")
+			return nil
+		case bare && uri != api.ShortName(impi) && isDigits(uri) && len(uri) > maxExtension:
+			r.fault("a number in the column impus has no +, which a spreadsheet may have dropped; write tel:+number or sip:user@domain")
+			return nil
+		case bare && (uri == api.ShortName(impi) || isDigits(uri)):
+			uri = "sip:" + uri + "@" + cmp.Or(r.domain, RealmOf(impi))
+		case !slices.ContainsFunc([]string{"sip:", "sips:", "tel:"}, func(s string) bool { return strings.HasPrefix(strings.ToLower(uri), s) }):
+			r.fault("word %d in the column impus is not a public identity; write it as sip:user@domain or tel:+number", i+1)
+			return nil
+		}
+		if fields[i] = uri; barred {
+			fields[i] = "!" + uri
+		}
+	}
+	all, err := Identities(strings.Join(fields, " "), "")
+	if err != nil {
+		r.errs = append(r.errs, err)
+	}
+	return all
+}
+
+// numbers reads the column msisdn: international numbers (E.164), with or without +.
+// A database may write them as a JSON array.
+func (r *row) numbers() []string {
+	var all []string
+	for number := range strings.FieldsFuncSeq(r.values[colMSISDN], func(c rune) bool { return strings.ContainsRune(`,;[]"`, c) }) {
+		if number = strings.TrimPrefix(compact(number), "tel:"); number == "" {
+			continue
+		}
+		digits := strings.Map(func(c rune) rune {
+			if strings.ContainsRune("-./()", c) {
+				return -1
+			}
+			return c
+		}, strings.TrimPrefix(number, "+"))
+		switch {
+		case decimal.MatchString(number):
+			r.fault("the number in the column msisdn has a decimal point; %s", formatAsText)
+		case !isDigits(digits) || len(digits) > 15:
+			r.fault("the column msisdn holds no telephone number; write up to 15 digits, such as +4930123456")
+		case digits[0] == '0' || strings.Contains(number, "(0)"):
+			r.fault("the number in the column msisdn has a national or international prefix 0; write country code and number, such as +4930123456")
+		default:
+			all = append(all, "tel:+"+digits)
+		}
+	}
+	return all
+}
+
+// compact drops the white space between groups of digits.
+func compact(text string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.IsSpace(c) {
+			return -1
+		}
+		return c
+	}, text)
+}
+
+func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
+
+func isHex(s string) bool { return s != "" && strings.Trim(s, "0123456789abcdefABCDEF") == "" }
