@@ -51,7 +51,7 @@ func TestShortNamesWorkWhileANodeIsDown(t *testing.T) {
 			for _, tt := range []struct{ line, want string }{
 				{"subscriber show", user + " or " + impi},
 				{"user show", "sip:" + impi},
-				{"call trace --user", "REGISTER"},
+				{"call trace --user", "registration  sip:" + impi},
 			} {
 				if out := command("", append(strings.Fields(tt.line), name)...); !strings.Contains(out, tt.want) {
 					t.Errorf("%s %s: got\n%s\nwant %q in it", tt.line, name, out, tt.want)
