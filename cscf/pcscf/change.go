@@ -82,7 +82,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 			t.put(old, b)
 			t.keepsAlive(b.ID, reg.keepsAlive)
 			last = b
-		case old != nil && !old.Gone:
+		case old != nil && !old.Gone && !slices.ContainsFunc(reg.granted, func(g grant) bool { return old.has(g.uri) }):
 			t.end(old, now)
 			last = old
 		}
