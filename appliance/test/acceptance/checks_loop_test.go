@@ -26,7 +26,7 @@ func TestCheck04LoopIsAnswered482AndSpiralPasses(t *testing.T) {
 	third := w.serve(t, always(200))
 
 	// back makes of a request that came to the proxy what a proxy sends on to a
-	// user: nothing changes but what every hop changes.
+	// user: nothing changes but what every hop changes, and From, which must be its own.
 	laps := 0
 	back := func(m *sipmsg.Message, uri string) string {
 		laps++
@@ -34,6 +34,7 @@ func TestCheck04LoopIsAnswered482AndSpiralPasses(t *testing.T) {
 		mf, _ := m.MaxForwards()
 		m.Set(sipmsg.MaxForwards, strconv.Itoa(mf-1))
 		m.SetRequestURI(uri)
+		m.Set(sipmsg.From, "<sip:"+users[1]+"@"+domain+">;tag="+m.FromTag())
 		m.Remove(sipmsg.Route)
 		m.Add(sipmsg.Route, "<sip:"+n.P().String()+";lr>, "+proxy.serviceRoute)
 		m.Push(sipmsg.ViaHeader, fmt.Sprintf("SIP/2.0/UDP %s;branch=z9hG4bKlap%d;rport", proxy.local, laps))

@@ -383,13 +383,17 @@ func TestCheck20RportIsFilled(t *testing.T) {
 }
 
 // Check 21 (RFC 3261 §18.2.2): without rport an answer goes to the received
-// address and the port of the Via, 5060 if that has none.
+// address and the port of the Via, 5060 if that has none; but to the source port if
+// the Via has another address, as behind a NAT.
 func TestCheck21AnswerGoesToTheViaPort(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk21", "UDP", "UDP", always(200))
 	sender := newWire(t, p.addr(3), p.n.P())
-	for _, tt := range []struct{ port, sentBy string }{{"5099", "192.0.2.77:5099"}, {"5060", "phone.example"}} {
-		ear := newWireAt(t, netip.MustParseAddrPort(p.addr(3).String()+":"+tt.port), p.n.P())
+	for _, tt := range []struct{ port, sentBy string }{{"5099", p.addr(3).String() + ":5099"}, {"5060", "phone.example"}, {"", "192.0.2.77:5099"}} {
+		ear := sender
+		if tt.port != "" {
+			ear = newWireAt(t, netip.MustParseAddrPort(p.addr(3).String()+":"+tt.port), p.n.P())
+		}
 		for _, malformed := range []bool{false, true} {
 			l := sender.request("OPTIONS", p.entry, "x")
 			l[1] = sender.via(tt.sentBy, "")

@@ -56,7 +56,7 @@ func TestConnectionThatEnded(t *testing.T) {
 }
 
 // A phone that lost its connection calls over a new one before it registers by
-// it, and hears the answer there.
+// it, answers the challenge, and hears the answer there.
 func TestCallOverANewConnection(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "anew", "TCP", "UDP", always(200))
@@ -64,5 +64,6 @@ func TestCallOverANewConnection(t *testing.T) {
 	p.caller.conn.Close()
 	p.caller = dialWire(t, p.addr(1), p.n.P())
 	p.caller.user, p.caller.serviceRoute = user, route
-	p.deliver(t, text(p.caller.initial("MESSAGE", p.peer), "x"))
+	challenge := refused(t, p.caller, text(p.caller.initial("MESSAGE", p.peer), "x"), 407)
+	p.deliver(t, text(p.caller.initial("MESSAGE", p.peer, proxyAuthorization(t, challenge, "MESSAGE", p.peer, user)), "x"))
 }
