@@ -313,6 +313,7 @@ func (c *CSCF) toSCSCF(m *sipmsg.Message) (transaction.Peer, error) {
 // forwardFromPhone sends a phone's request on; what comes back is cleaned. path
 // is the phone's Path, for an initial request.
 func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, path string) {
+	r.ReplyBeforeTimeout()
 	nexthop.Send(r, nexthop.Hop{
 		Message: m,
 		Route:   c.toSCSCF,

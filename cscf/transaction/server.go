@@ -31,7 +31,7 @@ type server struct {
 	call     uint32 // callOf its request
 	last     []byte // answers a repeat of the request
 	interval time.Duration
-	retry    timer // the 200 ms for 100, then Timer G
+	retry    timer // the 200 ms for 100, then Timer G; or see ReplyBeforeTimeout
 	end      timer // the role's time, then Timer H, I, J or L
 	req      *Request
 	// cancelled: repeats of a CANCEL that was answered 200 may come.

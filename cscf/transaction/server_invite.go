@@ -106,7 +106,11 @@ func (s *server) acknowledged() bool {
 func (s *server) expireRetry() {
 	switch s.state {
 	case trying:
-		s.sendTrying()
+		if s.invite() {
+			s.sendTrying()
+		} else {
+			s.req.Reply(480, "", nil) // see ReplyBeforeTimeout
+		}
 	case completed:
 		s.interval = double(s.interval, s.layer.cfg.T2)
 		s.retry.set(s.layer, s.interval, s)
