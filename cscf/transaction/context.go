@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"slices"
+	"strings"
 
 	"bellwether/cscf/sipmsg"
 )
@@ -202,7 +203,7 @@ func (r *Request) decide() {
 		r.tx.terminate() // who sent it waits no longer than we did
 		return
 	}
-	best := slices.MinFunc(finals, func(a, b final) int { return rank(a.status) - rank(b.status) })
+	best := slices.MinFunc(finals, func(a, b final) int { return a.rank() - b.rank() })
 	m := best.m
 	switch {
 	case best.status == 503:
@@ -235,6 +236,17 @@ func rank(status int) int {
 		return class + 3
 	}
 	return class + 2
+}
+
+// rank puts a 480 with Warning 380 last in its class: that target was never
+// asked, because it has no TLS (RFC 5630 §5.3).
+func (f final) rank() int {
+	if f.status == 480 && f.m != nil {
+		if warning, _ := f.m.Value(sipmsg.Warning); strings.HasPrefix(warning, "380 ") {
+			return rank(408) + 1
+		}
+	}
+	return rank(f.status)
 }
 
 // gatherChallenges adds to m the challenges of all other 401 and 407.

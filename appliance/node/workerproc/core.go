@@ -156,6 +156,11 @@ func (c core) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error
 	if c.e.p.engine(g) != nil {
 		return transaction.Peer{Group: g, InProcess: true}, nil
 	}
+	// A peer without a flow is reached by a link, which has TLS, and answers by it.
+	// A response without a transaction does not show whether its request was secure.
+	if !m.IsRequest() || m.Secure() {
+		return transaction.Peer{Group: g}, nil
+	}
 	return transaction.Peer{Group: g, Flow: c.e.p.direct.way(c.e, g)}, nil
 }
 

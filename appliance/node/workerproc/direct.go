@@ -28,7 +28,8 @@ import (
 // takes such a datagram gives it to the worker process as if it had come over a link.
 //
 // A link carries what no datagram can: what is longer than one should be, keys of a
-// phone, and everything while a group is served away from its address, while the way to
+// phone, a request for a sips URI with its responses,
+// and everything while a group is served away from its address, while the way to
 // its node is cut, or where there is no socket. Nobody has to know: what comes by a
 // link names the way that its responses may take.
 type direct struct {
