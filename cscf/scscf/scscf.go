@@ -265,7 +265,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if mode := c.mode(m); !ok || sender.Kind == state.ICSCF || mode != token.Dialog {
 		return
 	}
-	m.Pop(sipmsg.Route)
+	popRoute(m)
 	to, err := c.next(m)
 	if err != nil {
 		return

@@ -40,6 +40,10 @@ func (c *CSCF) originating(r *transaction.Request) {
 		r.Reply(404, "", nil)
 		return
 	}
+	if addressedToNetwork(m) {
+		answerLocally(r)
+		return
+	}
 	if second := alias(s.profile, s.identity); second != "" && single(m, sipmsg.PAssertedIdentity) {
 		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
 	}
@@ -131,6 +135,10 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		r.Reply(404, "", nil)
 		return
 	}
+	if s.contacts = c.recipients(r.Message, s); len(s.contacts) == 0 && !r.Recovered() {
+		answerLocally(r)
+		return
+	}
 	m := r.Message.Clone()
 	m.Set(sipmsg.PCalledPartyID, "<"+m.RequestURI()+">")
 	m.Remove(sipmsg.Route)
@@ -172,7 +180,7 @@ func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Tar
 	for _, a := range contacts {
 		fork := m.Clone()
 		fork.SetRequestURI(a.target())
-		fork.Set(sipmsg.Route, strings.Join(a.Path, ", "))
+		fork.Set(sipmsg.Route, routeFor(m, strings.Join(a.Path, ", ")))
 		to, err := c.core.Route(state.PCSCF, fork)
 		if err != nil {
 			failed = err
@@ -237,7 +245,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		r.Reply(503, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.RetryAfter, "30") })
 		return nil, nil, false
 	}
-	m.Push(sipmsg.RecordRoute, c.route(c.dialog))
+	m.Push(sipmsg.RecordRoute, routeFor(m, c.route(c.dialog)))
 	if half == Originating {
 		c.dialogs.through(k, half, r.From.Group, false)
 	}
@@ -284,7 +292,7 @@ func (c *CSCF) inside(m *sipmsg.Message, from state.Kind) (hash, error) {
 // inDialog relays a request along its route set (RFC 3261 §16.4, §16.12).
 func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	m := r.Message.Clone()
-	m.Pop(sipmsg.Route)
+	popRoute(m)
 	_, further := c.token(m)
 	k, err := c.inside(m, from)
 	switch {

@@ -29,7 +29,7 @@ func (c *CSCF) Way(_ *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		out.Remove(sipmsg.Route)
 		to, err = c.core.Route(state.ICSCF, out)
 	case mode == token.Dialog && m.Method() == "CANCEL": // an ACK inside a dialog goes its way by itself
-		out.Pop(sipmsg.Route)
+		popRoute(out)
 		to, err = c.next(out)
 	case mode == token.Term && sender.Kind == state.ICSCF:
 		u, err := sipmsg.ParseURI(m.RequestURI())
