@@ -10,8 +10,8 @@
 // is about.
 //
 // Invariants:
-//   - The id of a record is computed from its call, so whoever writes it, and
-//     however often, writes the same id.
+//   - The id of a record is stored with its call from the INVITE on, so whoever
+//     writes it, and however often, writes the same id.
 //   - A record that Append accepted is on disk, in a whole line.
 //   - No id is written twice to one node's files as far as its memory reaches:
 //     the last [Remembered] lines. Two nodes may each hold a line of an id, where
@@ -25,12 +25,11 @@
 package cdr
 
 import (
-	"crypto/sha256"
+	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -50,6 +49,9 @@ const (
 	Callee  = "callee"
 	Network = "network" // nobody said BYE
 )
+
+// MaxText is how many bytes of a Call-ID or a URI a record has.
+const MaxText = 256
 
 // Record is one call. Times are UTC, to the millisecond in the file.
 type Record struct {
@@ -72,11 +74,12 @@ type Record struct {
 	Epoch    uint64    `json:"epoch" cbor:"17,keyasint"`                      // of the group when the call ended
 }
 
-// ID names the call that an INVITE began: its Call-ID, From tag and CSeq number
-// tell it from each other one.
-func ID(callID, fromTag string, cseq uint32) string {
-	sum := sha256.Sum256([]byte(callID + "\x00" + fromTag + "\x00" + strconv.FormatUint(uint64(cseq), 10)))
-	return hex.EncodeToString(sum[:12])
+// NewID returns the id of a new call: 96 random bits. It depends on nothing that a
+// phone chooses, since a record with the id of an earlier one is dropped.
+func NewID() string {
+	var id [12]byte
+	_, _ = rand.Read(id[:]) // never fails
+	return hex.EncodeToString(id[:])
 }
 
 // ErrRecord means that bytes are no record.

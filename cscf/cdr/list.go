@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"bellwether/cscf/sipmsg"
 )
 
 // MaxPage is the largest number of records that one question gets.
@@ -57,7 +59,7 @@ func (q Query) Wants(r Record) bool {
 	switch {
 	case !q.Since.IsZero() && r.End.Before(q.Since), !q.Until.IsZero() && !r.End.Before(q.Until):
 		return false
-	case q.CallID != "" && q.CallID != r.CallID:
+	case q.CallID != "" && q.CallID[:min(len(q.CallID), MaxText)] != r.CallID:
 		return false
 	case !q.After.End.IsZero() && compare(r.Cursor(), q.After) <= 0:
 		return false
@@ -68,14 +70,16 @@ func (q Query) Wants(r Record) bool {
 	return slices.ContainsFunc([]string{r.From, r.To, r.Caller, r.Callee}, func(uri string) bool { return is(uri, q.User) })
 }
 
-// is reports whether a URI is a user's: equal, or of that user part.
+// is reports whether a URI is a user's: equal, or of that user part, as it was
+// written or in canonical form.
 func is(uri, user string) bool {
-	if strings.EqualFold(uri, user) {
-		return true
+	matches := func(uri string) bool {
+		_, rest, _ := strings.Cut(uri, ":")
+		name, _, _ := strings.Cut(rest, "@")
+		return strings.EqualFold(uri, user) || name == user
 	}
-	_, rest, _ := strings.Cut(uri, ":")
-	name, _, _ := strings.Cut(rest, "@")
-	return name == user
+	u, err := sipmsg.ParseURI(uri)
+	return matches(uri) || err == nil && matches(u.AOR())
 }
 
 // Merge makes one page of the pages of several nodes: in order, each id once,

@@ -60,6 +60,7 @@ func (s *stage) play(t *testing.T, name string) (ended string) {
 	for _, a := range s.all {
 		a.check(t, name)
 	}
+	s.checkOneRecordPerCall(t, name)
 	if calls := s.calls(); len(calls) != 0 {
 		t.Errorf("%s: calls %v", name, calls)
 	}

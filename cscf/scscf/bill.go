@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/hss"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/ha"
@@ -53,13 +54,31 @@ func reasonOf(m *sipmsg.Message) string {
 
 // due makes a record due for an INVITE, if this half writes it.
 func (l *dialogs) due(e *dialogSet, m *sipmsg.Message, half string) {
-	if l.c.cfg.Charge == nil || e.Bill != "" || half == Terminating && l.c.viaSCSCF(m) {
+	if e.Bill != "" || len(e.Forks) > 0 || !l.c.bills(m, half) {
 		return
 	}
-	number, _ := m.CSeq()
-	e.Bill, e.BillHalf = cdr.ID(m.CallID(), m.FromTag(), number), half
-	e.Answerer, e.Workers = "", nil
+	e.Bill, e.BillHalf, e.Workers = cdr.NewID(), half, nil
 	l.serves(e)
+}
+
+// bills reports whether this half of an INVITE writes its record.
+func (c *CSCF) bills(m *sipmsg.Message, half string) bool {
+	return c.cfg.Charge != nil && (half == Originating || !c.viaSCSCF(m))
+}
+
+// calledIn is the Request-URI as a call record shows it. One that is too long is
+// shown in canonical form, so that padding does not push the callee out.
+func calledIn(m *sipmsg.Message) string {
+	uri, _ := cutTarget(m.RequestURI())
+	if len(uri) > maxCallText {
+		if u, err := sipmsg.ParseURI(uri); err == nil {
+			uri = u.AOR()
+			if ids := hss.Identities(u); len(uri) > maxCallText && len(ids) > 0 {
+				uri = ids[len(ids)-1]
+			}
+		}
+	}
+	return text(uri)
 }
 
 // serves notes which worker serves the billed half now.
@@ -90,31 +109,43 @@ func (c *CSCF) viaSCSCF(m *sipmsg.Message) bool {
 }
 
 // answered notes the first 2xx to an INVITE.
-func (e *dialogSet) answered(m *sipmsg.Message, now time.Time) {
+func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 	if !e.Answered.IsZero() {
 		return
 	}
 	e.Answered, e.unacked = now, true
 	by, _ := asserted(m)
 	e.Answerer = text(by)
+	if e.Owner != "" {
+		l.indexContacts(e, -1)
+		e.UAS = l.c.partyOf(m)
+		l.indexContacts(e, 1)
+	}
 }
 
 // refused writes the record of a call that a final response other than 2xx
 // ended; m is nil for one of our own.
 func (l *dialogs) refused(e *dialogSet, half string, status int, m *sipmsg.Message, now time.Time) {
-	if e.Bill == "" || half != e.BillHalf || !e.Answered.IsZero() {
+	if !e.billDue() || half != e.BillHalf || !e.Answered.IsZero() {
 		return
 	}
 	switch status {
 	case 401, 407, 422: // the caller tries again with what was missing
-		e.Bill = ""
-		return
+		if len(e.Dialogs) == 0 && len(e.Forks) == 0 { // else a phone has rung, or sent early media
+			e.Bill = ""
+			return
+		}
 	}
+	l.bill(e, status, rejection(status, m, now))
+}
+
+// rejection is how a final response other than 2xx ends a call.
+func rejection(status int, m *sipmsg.Message, now time.Time) farewell {
 	outcome := cdr.Refused
 	if status == 487 {
 		outcome = cdr.Cancelled
 	}
-	l.bill(e, status, farewell{at: now, outcome: outcome, reason: reasonOf(m)})
+	return farewell{at: now, outcome: outcome, reason: reasonOf(m)}
 }
 
 // parted writes the record of a call that a BYE ended.
@@ -128,10 +159,9 @@ func (l *dialogs) parted(e *dialogSet) {
 
 // expired writes the record of a call whose end was never heard.
 func (l *dialogs) expired(e *dialogSet, now time.Time) {
+	l.bill(e, 408, farewell{at: now, by: cdr.Network, outcome: cdr.Refused})
 	switch {
-	case e.Bill == "" || e.left != nil:
-	case e.Answered.IsZero():
-		l.bill(e, 408, farewell{at: now, by: cdr.Network, outcome: cdr.Refused})
+	case !e.billDue() || e.left != nil:
 	case e.unacked:
 		l.bill(e, 200, farewell{at: e.Answered, by: cdr.Network, outcome: cdr.Expired, reason: "no ACK"})
 	default:
@@ -146,21 +176,34 @@ func (l *dialogs) expired(e *dialogSet, now time.Time) {
 	}
 }
 
-// bill writes the record that is due. The set is to be settled next.
+// bill writes the records that are due: with status 200 those of INVITEs that
+// were answered, with any other those of the rest. The set is to be settled next.
 func (l *dialogs) bill(e *dialogSet, status int, f farewell) {
-	if e.Bill == "" {
-		return
+	write := func(invite *fork) {
+		if invite.Bill != "" && invite.Answered.IsZero() == (status != 200) {
+			l.billFork(e, invite, status, f)
+		}
 	}
+	first := e.first()
+	write(&first)
+	e.Bill = first.Bill
+	for i := range e.Forks {
+		write(&e.Forks[i])
+	}
+}
+
+// billFork writes the record of one INVITE.
+func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 	_, epoch := l.serves(e)
 	r := cdr.Record{
-		ID: e.Bill, CallID: e.CallID, From: e.From, To: e.Called, Caller: e.By, Callee: e.Answerer, Half: e.BillHalf,
-		Start: e.Started, Answer: e.Answered, End: f.at, Status: status,
+		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: e.By, Callee: invite.Answerer, Half: e.BillHalf,
+		Start: invite.Started, Answer: invite.Answered, End: f.at, Status: status,
 		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch,
 	}
-	if !e.Answered.IsZero() {
-		r.Duration = max(0, f.at.Sub(e.Answered).Round(time.Millisecond).Seconds())
+	if !invite.Answered.IsZero() {
+		r.Duration = max(0, f.at.Sub(invite.Answered).Round(time.Millisecond).Seconds())
 	}
-	e.Bill = ""
+	invite.Bill = ""
 	l.c.record(r)
 }
 

@@ -2,6 +2,7 @@ package scscf
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"maps"
@@ -30,8 +31,8 @@ const (
 	longestSub  = 600000 * time.Second
 	usualSub    = 2 * time.Hour // of a SUBSCRIBE that asks for no interval
 	referSub    = 10 * time.Minute
-	maxTags     = 16  // dialogs of one request
-	maxCallText = 256 // bytes kept of identities and Call-ID
+	maxTags     = 16          // dialogs of one request
+	maxCallText = cdr.MaxText // bytes kept of identities and Call-ID
 	sweepPause  = time.Second
 	sweepEvery  = 10 * time.Second
 	maxLooks    = 5000 // sets whose users a sweep looks up: others wait meanwhile
@@ -56,6 +57,9 @@ func hashOf(callID, tag string) hash {
 	sum := sha256.Sum256([]byte(callID + "\x00" + tag))
 	return hash(sum[:16])
 }
+
+// short is the first 64 bits of a hash.
+func (h hash) short() uint64 { return binary.BigEndian.Uint64(h[:]) }
 
 const dialogPrefix = "dialog/"
 
@@ -99,6 +103,12 @@ type dialogSet struct {
 	Asked refresh `cbor:"21,keyasint"` // what was asked for last, for an answer whose transaction was lost
 
 	Invite uint32 `cbor:"22,keyasint,omitempty"` // CSeq number of the INVITE
+	Branch uint64 `cbor:"23,keyasint,omitempty"` // of the INVITE, see branchOf
+	Forks  []fork `cbor:"24,keyasint,omitempty"` // all INVITEs, if there are several; then Bill is empty
+
+	UAC    party `cbor:"25,keyasint,omitempty"` // the caller's phone, if this group serves the callee
+	UAS    party `cbor:"26,keyasint,omitempty"` // the phone that answered, if this group serves the caller
+	Masked bool  `cbor:"27,keyasint,omitempty"` // the caller must not learn the callee's identity
 
 	asking map[string]int // INVITEs of each half without a final response: a caller's proxy may fork
 
@@ -121,12 +131,17 @@ type dialogs struct {
 
 	rung rung // whom calls ring
 
+	contacts map[contactKey]contactEntry // see indexContacts
+
 	timer   func() // stops the next sweep; nil: none is due
 	stopped bool
 }
 
 func newDialogs(c *CSCF) *dialogs {
-	return &dialogs{c: c, sets: make(map[hash]*dialogSet), owned: make(map[string]int), rung: rung{of: make(map[string]int)}}
+	return &dialogs{
+		c: c, sets: make(map[hash]*dialogSet), owned: make(map[string]int), rung: rung{of: make(map[string]int)},
+		contacts: make(map[contactKey]contactEntry),
+	}
 }
 
 func text(s string) string {
@@ -240,6 +255,7 @@ func (r *rung) all() []string {
 func (l *dialogs) keep(k hash, e *dialogSet) {
 	l.sets[k] = e
 	l.count(e, 1)
+	l.indexContacts(e, 1)
 	l.rung.move("", e.rings())
 	if e.Owner != "" {
 		l.owned[e.Owner]++
@@ -251,6 +267,7 @@ func (l *dialogs) keep(k hash, e *dialogSet) {
 func (l *dialogs) forget(k hash, e *dialogSet) {
 	delete(l.sets, k)
 	l.count(e, -1)
+	l.indexContacts(e, -1)
 	l.rung.move(e.rings(), "")
 	if l.owned[e.Owner]--; l.owned[e.Owner] <= 0 {
 		delete(l.owned, e.Owner)
@@ -264,8 +281,18 @@ func (l *dialogs) forget(k hash, e *dialogSet) {
 // errStranger if somebody else began one of the same Call-ID and tag, which is
 // no accident. It is errAnswered for an INVITE that has had its 2xx: who has not
 // heard it yet, or lost it in a takeover, repeats the INVITE, and no phone shall
-// ring for that.
+// ring for that. It is errMerged for an INVITE that cannot share the set.
 func (l *dialogs) begin(m *sipmsg.Message, half, user string, asked refresh, now time.Time) (hash, error) {
+	return l.admit(m, half, user, asked, now, false)
+}
+
+// resume is begin for a request that a predecessor began. Its set was stored before
+// its transaction, so a call record that is not due any more has been written.
+func (l *dialogs) resume(m *sipmsg.Message, half, user string, asked refresh, now time.Time) (hash, error) {
+	return l.admit(m, half, user, asked, now, true)
+}
+
+func (l *dialogs) admit(m *sipmsg.Message, half, user string, asked refresh, now time.Time, recovered bool) (hash, error) {
 	owner := ""
 	if half == Originating {
 		owner = user
@@ -281,9 +308,17 @@ func (l *dialogs) begin(m *sipmsg.Message, half, user string, asked refresh, now
 	if e != nil && e.By != text(by) {
 		return k, errStranger
 	}
-	number, _ := m.CSeq()
-	if e != nil && m.Method() == "INVITE" && e.Invite == number && !e.Answered.IsZero() {
-		return k, errAnswered
+	invite := m.Method() == "INVITE"
+	if e != nil && invite {
+		if err := e.checkInvite(m, recovered); err != nil {
+			return k, err
+		}
+	}
+	if e != nil && invite && len(e.Halves) == 0 { // a new call inherits nothing
+		l.expired(e, now)
+		l.clear(e)
+		l.settle(k, e, now, keeping{})
+		e = nil
 	}
 	if e == nil {
 		if l.full(owner) {
@@ -292,14 +327,18 @@ func (l *dialogs) begin(m *sipmsg.Message, half, user string, asked refresh, now
 		from, _ := m.From()
 		to, _ := m.To()
 		e = &dialogSet{
-			CallID: text(m.CallID()), From: text(from.URI), To: text(to.URI), Called: text(m.RequestURI()),
+			CallID: text(m.CallID()), From: text(from.URI), To: text(to.URI), Called: calledIn(m),
 			Halves: make(map[string]string), Started: now, Heard: now, Owner: strings.Clone(owner), By: text(by),
 		}
 		l.keep(k, e)
 	}
 	if half == Terminating && user != "" {
 		rang := e.rings()
-		e.Callee = strings.Clone(user)
+		l.indexContacts(e, -1)
+		if e.Callee = strings.Clone(user); invite {
+			e.UAC = l.c.partyOf(m)
+		}
+		l.indexContacts(e, 1)
 		l.rung.move(rang, e.rings())
 	}
 	switch m.Method() {
@@ -308,19 +347,24 @@ func (l *dialogs) begin(m *sipmsg.Message, half, user string, asked refresh, now
 			e.asking = make(map[string]int, 1)
 		}
 		e.asking[half]++
-		e.Asked, e.Invite = asked, number
+		e.Asked = asked
+		e.Invite, _ = m.CSeq()
+		if t, ok := l.c.targets.open(m.RequestURI(), now); ok && !t.Public {
+			e.Masked = true
+		}
+		if len(e.Halves) == 0 {
+			e.Branch = branchOf(m)
+		} else if !recovered {
+			l.addFork(e, m, half, now)
+		}
 		if e.Halves[half] == "" {
-			if len(e.Halves) == 0 {
-				if e.left != nil {
-					l.parted(e)
-				}
-				e.Started, e.Heard, e.Answered, e.Deadline, e.left = now, now, time.Time{}, time.Time{}, nil
-			}
 			if half == Originating {
 				l.c.started.Add(1)
 			}
 			l.half(e, half, Trying)
-			l.due(e, m, half)
+			if !recovered {
+				l.due(e, m, half)
+			}
 		}
 	case "REFER":
 		e.Sub, e.Open = max(e.Sub, referSub), now.Add(answerLife)
@@ -381,8 +425,19 @@ func (l *dialogs) heard(k hash, half string, m *sipmsg.Message, now time.Time, s
 	if e == nil {
 		return false
 	}
+	if e.Masked {
+		m.Set(sipmsg.Privacy, "id") // the caller's P-CSCF removes the asserted identity
+	}
 	_, method := m.CSeq()
 	changed, formed, over := false, false, false
+	if method == "INVITE" && status >= 200 {
+		if len(e.Halves) == 0 && e.Answered.IsZero() {
+			return false // no call waits for it
+		}
+		if changed = l.concludeFork(e, m, now); status < 300 {
+			l.answered(e, m, now)
+		}
+	}
 	if tag := m.ToTag(); tag != "" && status < 300 {
 		var d *dialog
 		if d, formed = e.add(hashOf("", tag)); d != nil {
@@ -393,9 +448,7 @@ func (l *dialogs) heard(k hash, half string, m *sipmsg.Message, now time.Time, s
 			case method == "INVITE" && status >= 200 && !d.Confirmed && !d.Ended:
 				d.Confirmed, formed = true, true
 				e.Heard = now
-				e.answered(m, now)
 			case method == "INVITE" && status >= 200 && d.Ended: // a BYE overtook it
-				e.answered(m, now)
 				over = !e.confirmed()
 			}
 		}

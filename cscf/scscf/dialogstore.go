@@ -64,7 +64,7 @@ func (l *dialogs) settle(k hash, e *dialogSet, now time.Time, how keeping) {
 		}
 		return
 	}
-	if e.Bill != "" {
+	if e.billDue() {
 		end = end.Add(billGrace)
 	}
 	if v, ok := l.c.store.(volatileStore); ok && how.volatile {
@@ -204,7 +204,7 @@ func (l *dialogs) load(r ha.Record, now time.Time) error {
 		l.c.store.Delete(l.c.cfg.Group, r.Key, nil)
 		return nil
 	}
-	if len(e.Dialogs) > maxTags || len(l.sets) >= l.c.cfg.MaxDialogs || l.sets[k] != nil {
+	if len(e.Dialogs) > maxTags || len(e.Forks) > maxTags || len(l.sets) >= l.c.cfg.MaxDialogs || l.sets[k] != nil {
 		return nil
 	}
 	l.keep(k, e)

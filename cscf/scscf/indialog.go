@@ -45,8 +45,12 @@ func (l *dialogs) inside(m *sipmsg.Message, sender string, now time.Time) (hash,
 	if !sameParty(party, from.URI) {
 		return hash{}, errStranger
 	}
+	if m.Method() == "INVITE" && (!d.Confirmed || len(e.Halves) == 0) {
+		return hash{}, errNoDialog // it would begin a call that has no record
+	}
 	e.unacked = false
-	if l.use(e, d, m, answerer, now) || added {
+	moved := l.refreshContact(e, m, answerer)
+	if l.use(e, d, m, answerer, now) || added || moved {
 		l.settle(k, e, now, keeping{})
 	}
 	return k, nil

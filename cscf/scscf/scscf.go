@@ -19,7 +19,10 @@
 //   - A response that makes a dialog, and the answer to a BYE, pass when what they
 //     say is stored, where a partner stands by also there; so who takes over
 //     knows every dialog that a phone knows.
-//   - Each call has one record (package cdr), written by the caller's S-CSCF.
+//   - Each call has one record (package cdr), written by the caller's S-CSCF,
+//     whatever Call-ID, tags and CSeq the phones choose.
+//   - A request that is addressed to the network is answered here, and a
+//     Request-URI leads to a registered phone or nowhere.
 //   - Requests come from engines of the cluster only, each mode of our Route
 //     from the kind that may use it; what arrives from the wire is refused.
 //
@@ -131,6 +134,7 @@ type CSCF struct {
 	assigned *assignment.Table
 	users    *registrar
 	dialogs  *dialogs
+	targets  targetSealer
 	attempts *attempts
 	refusals role.Refusals
 	orig     string // token of our Service-Route
@@ -157,7 +161,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c.dialog = cfg.Sealer.Seal(token.Token{Mode: token.Dialog, Group: cfg.Group})
 	c.assigned = assignment.New(state.SCSCF, cfg.Group, core, c.log)
 	c.users = newRegistrar(c)
-	c.dialogs = newDialogs(c)
+	c.dialogs, c.targets = newDialogs(c), newTargetSealer(core.State().Secret())
 	c.attempts = newAttempts()
 	return c
 }

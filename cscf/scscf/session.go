@@ -36,13 +36,16 @@ func (c *CSCF) originating(r *transaction.Request) {
 		r.Reply(403, "", nil)
 		return
 	}
-	if !c.home(m.RequestURI()) {
+	if c.retarget(m, s.profile.IMPI, time.Now()); !c.home(m.RequestURI()) && !r.Recovered() {
 		r.Reply(404, "", nil)
 		return
 	}
 	if addressedToNetwork(m) {
 		answerLocally(r)
 		return
+	}
+	if m.Method() == "REFER" {
+		c.rewriteReferTo(m, caller, time.Now())
 	}
 	if second := alias(s.profile, s.identity); second != "" && single(m, sipmsg.PAssertedIdentity) {
 		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
@@ -140,7 +143,8 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		return
 	}
 	m := r.Message.Clone()
-	m.Set(sipmsg.PCalledPartyID, "<"+m.RequestURI()+">")
+	called, _ := cutTarget(m.RequestURI())
+	m.Set(sipmsg.PCalledPartyID, "<"+called+">")
 	m.Remove(sipmsg.Route)
 	follow, done, ok := c.follow(r, m, Terminating, s.profile.IMPI)
 	if !ok {
@@ -172,7 +176,7 @@ func (c *CSCF) terminating(r *transaction.Request) {
 // those of equal q, one group after the other from the highest q on (RFC 3261
 // §16.6). The error says why there is none.
 func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Target, error) {
-	contacts = newestFlows(contacts)
+	contacts = newestFlows(c.targetContacts(m, contacts))
 	slices.SortStableFunc(contacts, func(a, b contact) int { return b.Q - a.Q })
 	var groups [][]transaction.Target
 	var failed error
@@ -231,8 +235,15 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 			return nil, nil, false
 		}
 	}
-	k, err := c.dialogs.begin(m, half, user, timer, time.Now())
+	begin := c.dialogs.begin
+	if r.Recovered() {
+		begin = c.dialogs.resume
+	}
+	k, err := begin(m, half, user, timer, time.Now())
 	switch {
+	case errors.Is(err, errMerged):
+		r.Reply(482, "Call-ID and Tag in Use", nil)
+		return nil, nil, false
 	case errors.Is(err, errStranger):
 		r.Reply(403, "", nil)
 		return nil, nil, false
@@ -305,6 +316,10 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	case !further:
 		r.Reply(404, "", nil) // the route set leads out of the cluster: nowhere
 		return
+	}
+	if m.Method() == "REFER" && from == state.PCSCF {
+		sender, _ := asserted(r.Message)
+		c.rewriteReferTo(m, sender, time.Now())
 	}
 	var timer refresh
 	if method := m.Method(); method == "INVITE" || method == "UPDATE" {

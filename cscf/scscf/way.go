@@ -27,6 +27,7 @@ func (c *CSCF) Way(_ *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	switch mode := c.mode(m); {
 	case mode == token.Orig && sender.Kind == state.PCSCF:
 		out.Remove(sipmsg.Route)
+		c.retarget(out, "", time.Now())
 		to, err = c.core.Route(state.ICSCF, out)
 	case mode == token.Dialog && m.Method() == "CANCEL": // an ACK inside a dialog goes its way by itself
 		popRoute(out)

@@ -70,7 +70,7 @@ var imports = map[string][]string{
 	"cscf/...":         {"cscf/sipmsg", "controller/state"},
 	"cscf/admission":   {"cscf/sipmsg", "cscf/eventrouter"},
 	"cscf/aka":         {},
-	"cscf/cdr":         {},
+	"cscf/cdr":         {"cscf/sipmsg"},
 	"cscf/cscftest":    role,
 	"cscf/eventrouter": {},
 	"cscf/hss":         {"cscf/sipmsg", "cscf/digest", "cscf/aka", "controller/state"},
