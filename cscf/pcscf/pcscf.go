@@ -219,7 +219,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 			return
 		}
 	}
-	if to, ok := c.table.behind(via); ok && from.Group != 0 {
+	if to, ok := c.callerFlow(m, via); ok && from.Group != 0 {
 		cleanTowardsPhone(m)
 		l.RelayResponse(m, transaction.Peer{Flow: to})
 	}
