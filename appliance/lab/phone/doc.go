@@ -31,8 +31,8 @@
 // not answer ends a call or REGISTER after 32 s (RFC 3261, Timers B and F), and
 // refreshes of a registration are tried again until they work. A broken
 // connection ends the requests outside dialogs that wait for their answers, not the
-// calls; it is made again with growing pauses, and over it the phone registers again,
-// and then repeats what waits inside dialogs.
+// calls, nor an INVITE; it is made again with growing pauses, and over it the phone
+// registers again, and then retransmits the INVITE and what waits inside dialogs.
 //
 // Locks: none is held while another is taken, or while a message is sent, but
 // call.audioMu, under which the clock and the session of the audio take theirs.

@@ -87,10 +87,11 @@ func (f flow) WriteMsg(m sip.Message) error {
 }
 
 // lasting reports whether the transaction of a message outlives its connection: that
-// of a response, whose request comes again, and that of a request inside a dialog.
+// of a response, whose request comes again, and that of a request inside a dialog, of
+// an INVITE and of its CANCEL.
 func lasting(m sip.Message) bool {
-	_, request := m.(*sip.Request)
-	return !request || m.To().Params.Has("tag")
+	req, request := m.(*sip.Request)
+	return !request || m.To().Params.Has("tag") || req.IsInvite() || req.IsCancel()
 }
 
 func (f flow) LocalAddr() net.Addr    { return net.UDPAddrFromAddrPort(f.e.wire.local()) }
