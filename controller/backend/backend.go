@@ -73,6 +73,7 @@ func New(cfg Config) *Backend {
 			return s.bansAsked(from, method, payload)
 		})
 	}
+	cfg.Hub.Handle(rpc.CallSetups, s.handleCallSetups)
 	return s
 }
 

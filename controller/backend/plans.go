@@ -176,6 +176,9 @@ type planner struct {
 }
 
 func (e planner) Commit(ctx context.Context, c state.Command) error {
+	if c.MoveAddress != nil {
+		e.p.awaitCallSetups(ctx, c.MoveAddress.Node)
+	}
 	err := e.p.commit(ctx, c)
 	var refusal *api.Error
 	if errors.As(err, &refusal) && refusal.Code == api.NoLeader {

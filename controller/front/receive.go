@@ -202,6 +202,7 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 		l := r.deliver(&r.frame)
 		if r.stream != nil && !l.lost {
 			r.pending.add(&r.frame, &r.msg, r.now)
+			r.stream.noteSetup(&r.msg, r.now)
 		}
 		r.frame.Raw = nil
 		return l

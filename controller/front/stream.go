@@ -76,6 +76,8 @@ type stream struct {
 	writing   bool
 	finishing bool
 	ended     bool
+
+	setups map[uint64]time.Time // see noteSetup: by hash of the Call-ID, until when each counts
 }
 
 func (s *stream) flow() sipmsg.Flow {

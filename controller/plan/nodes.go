@@ -111,7 +111,7 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 
 func (m *maker) addressMoves(node string) {
 	m.p.Effects.Addresses = append(m.p.Effects.Addresses, node)
-	m.warn("phones on TCP lose their connections: a call that one is just dialling fails, and one behind a NAT is not reached until it connects anew")
+	m.warn("phones on TCP lose their connections: calls that they are dialling get 10 s to be answered first; one behind a NAT is reached after it reconnects")
 }
 
 // replaced reports whether another worker can take new users of w's kind, on

@@ -77,6 +77,8 @@ const (
 	Bans  = "bans"  // front to front, call: empty, BansReply
 	Unban = "unban" // front to front, call: UnbanMsg, UnbanReply
 
+	CallSetups = "call-setups" // front to front, call: the name of a node, the number of call setups at its service addresses
+
 	Trouble = "trouble" // front to front, notification: TroubleMsg
 	Alarms  = "alarms"  // front to front, notification: AlarmsMsg
 

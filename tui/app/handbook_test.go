@@ -217,7 +217,7 @@ func planned(c *view.Context, r api.PlanRequest) api.Plan {
 	}
 	if r.Kind == api.NodeDrain {
 		step("move the service address 192.0.2.102 of node n2 from n2 to n3")
-		p.Warnings = append(p.Warnings, "phones on TCP lose their connections: a call that one is just dialling fails, and one behind a NAT is not reached until it connects anew")
+		p.Warnings = append(p.Warnings, "phones on TCP lose their connections: calls that they are dialling get 10 s to be answered first; one behind a NAT is reached after it reconnects")
 		p.Effects.Addresses, p.Effects.Quorum.Up = []string{"n2"}, 2
 	}
 	return p
