@@ -3,7 +3,6 @@ package cscftest_test
 import (
 	"testing"
 	"time"
-
 )
 
 // A drain first gives the groups of a node to their standbys, and then moves its

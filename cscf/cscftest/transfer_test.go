@@ -174,6 +174,7 @@ func TestTransferToAWithheldIdentity(t *testing.T) {
 			s.bob.Call("MESSAGE", invite.RequestURI())
 			s.bob.Expect(604, "MESSAGE")
 			s.Sleep(11 * time.Minute)
+			s.carol.Drain() // NAT keep-alives
 			wantRejected(s.bob, s.follow(referTo), 604)
 		})
 	}
