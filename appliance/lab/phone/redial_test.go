@@ -33,6 +33,7 @@ func TestAnInviteOutlivesItsConnection(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := board(t)
 				p := b.phone(t)
+				p.cfg.listen = newNetwork().listen // for its audio
 				first := b.answer()
 				first.registers(p)
 				result := make(chan Result, 1)

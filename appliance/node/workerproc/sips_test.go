@@ -39,6 +39,7 @@ func TestASIPSCallGoesByLinks(t *testing.T) {
 		}
 		initial := func(method, callID string) []byte {
 			raw := request(alice, method, callID, "Contact: <sip:alice@"+alice.Remote.String()+">")
+			raw = bytes.Replace(raw, []byte("SIP/2.0/UDP"), []byte("SIP/2.0/TLS"), 1)
 			return bytes.Replace(raw, []byte(method+" sip:ims.test"), []byte(method+" sips:bob@ims.test"), 1)
 		}
 
