@@ -38,6 +38,10 @@ type Config struct {
 	Load     Load // what goes on all the time
 	Quiet    bool // no audio is sent in calls
 
+	// Ordinary gives a third of the users desk phones behind a NAT (phone.Config.Ordinary).
+	// The cluster must have stored their short user names.
+	Ordinary bool
+
 	AllowSlowCalls bool // a registration is not lost for a call that is answered after more than 2 s
 
 	Log *slog.Logger // of the phones; nil: none
@@ -131,7 +135,7 @@ func Open(cfg Config) (*Crowd, error) {
 		}
 		for n, instance := range instances {
 			pc := phone.Config{
-				AOR: m.aor, IMPI: u + "@" + cfg.Domain, Password: cfg.Password, Domain: cfg.Domain, Instance: instance,
+				AOR: m.aor, Ordinary: cfg.ordinary(i), Password: cfg.Password, Domain: cfg.Domain, Instance: instance,
 				Proxy: cfg.Proxies[(i+n)%len(cfg.Proxies)], LocalIP: cfg.Local, Clock: clock, Log: cfg.Log,
 				ToneHz: 400 + 50*(i%40), Quiet: cfg.Quiet, Expires: 2 * time.Hour,
 				Decide: func(ctx context.Context, from string) phone.Mode { return c.decide(ctx, pair{from, m.aor}, n == 0) },

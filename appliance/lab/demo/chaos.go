@@ -14,7 +14,6 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
-	"bellwether/controller/api"
 )
 
 // Havoc says what Chaos does.
@@ -232,17 +231,12 @@ func (h Havoc) plan(until time.Time, random *rand.Rand) func() (k *kind, left st
 func (o Options) crowd(ctx context.Context, c *localcluster.Cluster, s stake) (*crowd.Crowd, error) {
 	const password = "of nobody else"
 	cfg := s.crowd()
-	cfg.Domain, cfg.Password, cfg.Local = Domain, password, o.host(1)
-	var all []api.NewSubscriber
+	cfg.Domain, cfg.Password, cfg.Local, cfg.Ordinary = Domain, password, o.host(1), true
 	for i := range s.users {
-		impi := user(i) + "@" + Domain
 		cfg.Users = append(cfg.Users, user(i))
-		all = append(all, api.NewSubscriber{
-			IMPI: impi, Realm: Domain, HA1: credentials(impi, Domain, password), Identities: []api.Identity{{URI: "sip:" + impi}},
-		})
 	}
 	admin := c.Nodes[0].Admin
-	if _, err := admin.ImportSubscribers(ctx, all); err != nil {
+	if _, err := admin.ImportSubscribers(ctx, cfg.Subscribers()); err != nil {
 		return nil, err
 	}
 	for name, value := range map[string]string{

@@ -26,6 +26,8 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/controller/provisioning"
+	"bellwether/cscf/digest"
 	"bellwether/tui/statusline"
 )
 
@@ -267,7 +269,7 @@ func provision(ctx context.Context, c *localcluster.Cluster, phones int, passwor
 		if hasSIM(i) {
 			n.AKA = simOf(i, password).keys()
 		} else {
-			n.HA1 = credentials(impi, Domain, password)
+			provisioning.Algorithms{}.SetPassword(&n, password)
 		}
 		all = append(all, n)
 	}
@@ -287,9 +289,9 @@ var guests = []string{"alice", "bob"}
 // tells them to ignore it.
 func guest(name, password string) api.NewSubscriber {
 	impi := name + "@" + Domain
-	ha1 := credentials(impi, Domain, password)
-	ha1.SHA256 = ""
-	return api.NewSubscriber{IMPI: impi, Realm: Domain, HA1: ha1, Identities: []api.Identity{{URI: "sip:" + impi}}}
+	n := api.NewSubscriber{IMPI: impi, Realm: Domain, Identities: []api.Identity{{URI: "sip:" + impi}}}
+	provisioning.Algorithms{digest.MD5}.SetPassword(&n, password)
+	return n
 }
 
 func user(i int) string   { return fmt.Sprintf("u%03d", i) }
@@ -372,9 +374,9 @@ func kept(w io.Writer, c *localcluster.Cluster, dir, password string) {
 	}
 	fmt.Fprintf(w, `
 The cluster goes on running in %[1]s.
-Register phones:   alice and bob (user alice@%[2]s and so on), password %[3]s, MD5 digest,
+Register phones:   users alice and bob, domain %[2]s, password %[3]s, MD5 digest,
                    outbound proxy %[4]s, %[8]s or %[9]s over UDP or TCP
-  with baresip:    <sip:alice@%[2]s>;auth_user=alice@%[2]s;auth_pass=%[3]s;outbound="sip:%[4]s";regint=600
+  with baresip:    <sip:alice@%[2]s>;auth_pass=%[3]s;outbound="sip:%[4]s";regint=600
                    (a line of ~/.baresip/accounts; a second phone as bob, then dial sip:bob@%[2]s)
 Look at it:        export BELLWETHER_CONFIG=%[6]s
                    %[5]s status

@@ -18,7 +18,6 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/aka"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
 )
@@ -35,18 +34,15 @@ const (
 	seenWithin     = 3 * time.Second // until the callee, too, knows that the call is over
 )
 
-func credentials(impi, realm, password string) api.Credentials {
-	return api.Credentials{
-		MD5:    digest.HA1(digest.MD5, impi, realm, password),
-		SHA256: digest.HA1(digest.SHA256, impi, realm, password),
-	}
-}
-
 // hasSIM says whether a phone has a SIM in place of a password: half of them.
 func hasSIM(i int) bool { return i%2 == 1 }
 
 // overTCP says whether a phone uses TCP: a quarter of them, with SIM and without.
 func overTCP(i int) bool { return i%8 == 3 || i%8 == 6 }
+
+// isOrdinary says whether a phone is a desk phone behind a NAT: half of those with a
+// password, over UDP and TCP.
+func isOrdinary(i int) bool { return i%4 == 2 }
 
 // sim is the secret of a phone's SIM.
 type sim struct{ k, opc aka.Key }
@@ -105,10 +101,9 @@ func newFleet(c *localcluster.Cluster, phones int, password string, log *slog.Lo
 	f := &fleet{admin: c.Nodes[0].Admin, why: map[string]int{}}
 	clock := new(rtp.Clock)
 	for i := range phones {
-		impi := user(i) + "@" + Domain
-		m := newMember("sip:" + impi)
+		m := newMember("sip:" + user(i) + "@" + Domain)
 		cfg := phone.Config{
-			AOR: m.aor, IMPI: impi, Domain: Domain,
+			AOR: m.aor, Domain: Domain, Ordinary: isOrdinary(i),
 			Proxy: c.Nodes[i%len(c.Nodes)].P(), LocalIP: c.Nodes[0].Address,
 			ToneHz: 400 + 50*(i%40), Ring: ring, Clock: clock, Log: log,
 			OnCall: m.over,

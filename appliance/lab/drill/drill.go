@@ -38,7 +38,6 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
 )
 
 const (
@@ -168,28 +167,25 @@ func entries(nodes []api.Node, port uint16) (all []netip.AddrPort, local netip.A
 
 // open stores the subscribers and registers their phones.
 func (d *drill) open(ctx context.Context) (*crowd.Crowd, error) {
-	var all []api.NewSubscriber
-	var names []string
+	cfg := crowd.Config{
+		Domain: d.domain, Password: d.password, Proxies: d.proxies, Local: d.local, Calls: calls, Ringing: ringing, Lanes: d.lanes,
+		AllowSlowCalls: d.allowSlowCalls,
+	}
 	for i := range users {
 		name := fmt.Sprintf("%s%04d", d.prefix, i)
-		impi := name + "@" + d.domain
-		names, d.impis = append(names, name), append(d.impis, impi)
-		all = append(all, api.NewSubscriber{
-			IMPI: impi, Realm: d.domain, Identities: []api.Identity{{URI: "sip:" + impi}},
-			HA1: api.Credentials{
-				MD5:    digest.HA1(digest.MD5, impi, d.domain, d.password),
-				SHA256: digest.HA1(digest.SHA256, impi, d.domain, d.password),
-			},
-		})
+		cfg.Users, d.impis = append(cfg.Users, name), append(d.impis, name+"@"+d.domain)
 	}
-	d.tell(wordSubscriber, d.impis...)
-	if _, err := d.Admin.ImportSubscribers(ctx, all); err != nil {
+	ordinary, err := servesOrdinaryPhones(ctx, d.Admin)
+	if err != nil {
 		return nil, err
 	}
-	phones, err := crowd.Open(crowd.Config{
-		Domain: d.domain, Password: d.password, Users: names, Proxies: d.proxies, Local: d.local, Calls: calls, Ringing: ringing, Lanes: d.lanes,
-		AllowSlowCalls: d.allowSlowCalls,
-	})
+	d.tell(wordSubscriber, d.impis...)
+	stored, err := d.Admin.ImportSubscribers(ctx, cfg.Subscribers())
+	if err != nil {
+		return nil, err
+	}
+	cfg.Ordinary = ordinary && stored.WithoutShortName == 0
+	phones, err := crowd.Open(cfg)
 	if err != nil {
 		return nil, err
 	}

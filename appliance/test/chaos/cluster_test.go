@@ -13,9 +13,7 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
-	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
 	"bellwether/packaging/soak"
 )
 
@@ -124,20 +122,17 @@ func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *b
 	}
 	b.ready(upWithin)
 
-	var users []string
-	var all []api.NewSubscriber
+	cfg := crowd.Config{
+		Domain: domain, Password: password, Proxies: proxies, Local: address(phonesAt),
+		Calls: s.calls, Ringing: s.ringing, AllowSlowCalls: !soak.Enabled, Ordinary: true,
+		Pace: 100 * time.Millisecond, // more would keep two processors busy, with the race detector
+	}
 	for i := range s.users {
-		u := fmt.Sprintf("chaos%04d", i)
-		impi := u + "@" + domain
-		users = append(users, u)
-		all = append(all, api.NewSubscriber{
-			IMPI: impi, Realm: domain, Identities: []api.Identity{{URI: "sip:" + impi}},
-			HA1: api.Credentials{MD5: digest.HA1(digest.MD5, impi, domain, password), SHA256: digest.HA1(digest.SHA256, impi, domain, password)},
-		})
+		cfg.Users = append(cfg.Users, fmt.Sprintf("chaos%04d", i))
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), upWithin)
 	defer cancel()
-	if _, err := c.Nodes[0].Admin.ImportSubscribers(ctx, all); err != nil {
+	if _, err := c.Nodes[0].Admin.ImportSubscribers(ctx, cfg.Subscribers()); err != nil {
 		t.Fatal(err)
 	}
 	// Far more than an operator would stand.
@@ -148,11 +143,7 @@ func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *b
 		b.route(method)
 	}
 	var err error
-	b.crowd, err = crowd.Open(crowd.Config{
-		Domain: domain, Password: password, Users: users, Proxies: proxies, Local: address(phonesAt),
-		Calls: s.calls, Ringing: s.ringing, AllowSlowCalls: !soak.Enabled,
-		Pace: 100 * time.Millisecond, // more would keep two processors busy, with the race detector
-	})
+	b.crowd, err = crowd.Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
