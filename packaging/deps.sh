@@ -5,7 +5,7 @@
 set -eu
 
 # command or file:Debian package
-wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble}
+wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble}
 
 PATH=$PATH:/usr/sbin:/sbin
 missing=

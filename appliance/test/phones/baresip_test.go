@@ -1,0 +1,144 @@
+package phones
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"sync"
+	"testing"
+)
+
+// baresipConfig replaces the sound card and the keyboard. Of the modules that
+// Debian's default loads, uuid shapes SIP; those for STUN, TURN and ICE are left out.
+const baresipConfig = `module_path /usr/lib/baresip/modules
+module g711.so
+module aubridge.so
+module_tmp uuid.so
+module_tmp account.so
+module_app menu.so
+module_app debug_cmd.so
+module_app ctrl_tcp.so
+audio_source aubridge,microphone
+audio_player aubridge,speaker
+audio_alert aubridge,bell
+ctrl_tcp_listen ` + baresipControl + "\n"
+
+const baresipControl = "127.0.0.1:4444"
+
+var baresipRegistered = regexp.MustCompile(`\} 200 OK .*\[1 binding\]`)
+
+// baresip drives baresip by its module ctrl_tcp: netstrings of JSON.
+type baresip struct {
+	phone   *phone
+	control net.Conn
+
+	mu      sync.Mutex
+	callIDs map[string]string // by peer
+	states  map[string]state  // of established calls, by Call-ID
+}
+
+func startBaresip(t *testing.T, ns netns, a account) *phone {
+	t.Helper()
+	p := newPhone("baresip", a)
+	b := &baresip{phone: p, callIDs: map[string]string{}, states: map[string]state{}}
+	p.driver = b
+	dir := t.TempDir()
+	writeFile(t, dir, "config", baresipConfig)
+	writeFile(t, dir, "accounts", fmt.Sprintf("<sip:%s@%s;transport=%s>;auth_pass=%s\n", a.user, a.server, a.transport, a.password))
+	p.start(t, ns.command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
+		p.log(line)
+		if baresipRegistered.MatchString(line) { // may come before the control connection is open
+			p.report(registered, "")
+		}
+	})
+	eventually(t, func() (err error) {
+		b.control, err = ns.dial(baresipControl)
+		return err
+	})
+	var reader sync.WaitGroup
+	reader.Go(b.readEvents)
+	t.Cleanup(func() {
+		must(t, b.control.Close())
+		reader.Wait()
+	})
+	return p
+}
+
+func (b *baresip) readEvents() {
+	in := bufio.NewReader(b.control)
+	for {
+		var length int
+		if _, err := fmt.Fscanf(in, "%d:", &length); err != nil {
+			return
+		}
+		text := make([]byte, length+len(","))
+		if _, err := io.ReadFull(in, text); err != nil {
+			return
+		}
+		b.phone.log(string(text))
+		var e struct{ Type, Param, ID, PeerURI string }
+		if json.Unmarshal(text[:length], &e) == nil && e.ID != "" {
+			b.handle(e.Type, e.Param, e.ID, userOf(e.PeerURI))
+		}
+	}
+}
+
+func (b *baresip) handle(kind, param, callID, peer string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.callIDs[peer] = callID
+	switch kind {
+	case "CALL_INCOMING":
+		b.phone.report(incoming, peer)
+	case "CALL_RINGING":
+		b.phone.report(ringing, peer)
+	case "CALL_ESTABLISHED":
+		b.states[callID] = established
+		b.phone.report(established, peer)
+	case "CALL_REMOTE_SDP": // of a re-INVITE, and these alternate between hold and resume
+		switch was := b.states[callID]; {
+		case was == "":
+			return
+		case was != established:
+			b.states[callID] = established
+		case param == "offer":
+			b.states[callID] = held
+		default:
+			b.states[callID] = holding
+		}
+		b.phone.report(b.states[callID], peer)
+	case "CALL_CLOSED":
+		b.phone.report(ended, peer)
+	}
+}
+
+func (b *baresip) send(t *testing.T, command, params string) {
+	t.Helper()
+	text, err := json.Marshal(map[string]string{"command": command, "params": params})
+	must(t, err)
+	_, err = fmt.Fprintf(b.control, "%d:%s,", len(text), text)
+	must(t, err)
+}
+
+// sendFor makes the call with peer the current one, and sends a command.
+func (b *baresip) sendFor(t *testing.T, peer, command, params string) {
+	t.Helper()
+	b.mu.Lock()
+	id := b.callIDs[peer]
+	b.mu.Unlock()
+	b.send(t, "callfind", id)
+	b.send(t, command, params)
+}
+
+func (b *baresip) dial(t *testing.T, peer string)   { b.send(t, "dial", peer) }
+func (b *baresip) answer(t *testing.T, peer string) { b.sendFor(t, peer, "accept", "") }
+func (b *baresip) hold(t *testing.T, peer string)   { b.sendFor(t, peer, "hold", "") }
+func (b *baresip) resume(t *testing.T, peer string) { b.sendFor(t, peer, "resume", "") }
+func (b *baresip) hangUp(t *testing.T, peer string) { b.sendFor(t, peer, "hangup", "") }
+
+func (b *baresip) transfer(t *testing.T, peer, target string) {
+	b.sendFor(t, peer, "transfer", target)
+}

@@ -1,0 +1,10 @@
+// Package phones tests a cluster with real phones: Debian's baresip and linphonec,
+// configured with user, password and server, each in a network namespace behind a
+// NAT, and sipp. The phones talk to a node that runs none of their workers.
+//
+// It holds only tests, which need root. They judge signalling, by what the phones
+// report; no audio crosses the NATs. All namespaces are private to the test process,
+// have no route to any other network, and end with it. The build tag soak adds
+// every combination of transport and NAT, and the loss of the phones' own node.
+// A failed test prints each phone's output with its SIP messages.
+package phones
