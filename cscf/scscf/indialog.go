@@ -72,7 +72,9 @@ func (l *dialogs) of(m *sipmsg.Message, now time.Time) (k hash, e *dialogSet, ta
 	return began, nil, hash{}, false
 }
 
-// sameParty compares the URI of a From header with what was kept of another.
+// sameParty compares the URI of a From header with what was kept of another, as
+// identities: a phone may drop the port and the parameters, which do not belong in
+// From and To (RFC 3261 §19.1.1).
 func sameParty(kept, uri string) bool {
 	if kept == text(uri) {
 		return true
@@ -82,7 +84,7 @@ func sameParty(kept, uri string) bool {
 		return false
 	}
 	v, err := sipmsg.ParseURI(uri)
-	return err == nil && u.Equal(v)
+	return err == nil && u.AOR() == v.AOR()
 }
 
 // use notes what a request does to its dialog; false if that is nothing to
