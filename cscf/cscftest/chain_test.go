@@ -176,7 +176,8 @@ func TestRegistration(t *testing.T) {
 			t.Errorf("registration %+v", r)
 		}
 		b := c.p[0].Bindings("sip:alice@ims.test")
-		if len(b) != 1 || b[0].Flow != alice.Flow || !slices.Equal(b[0].ServiceRoute, alice.ServiceRoute) || b[0].Identities[0] != "sip:alice@ims.test" {
+		stored := []string{strings.Replace(alice.ServiceRoute[0], ":5060;", ":6060;", 1)} // the phone is shown its P-CSCF's port
+		if len(b) != 1 || b[0].Flow != alice.Flow || !slices.Equal(b[0].ServiceRoute, stored) || b[0].Identities[0] != "sip:alice@ims.test" {
 			t.Errorf("bindings %+v", b)
 		}
 		if f := c.p[0].Figures(); f.Users != 1 || f.Bindings != 1 {

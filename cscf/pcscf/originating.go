@@ -202,7 +202,7 @@ func (c *CSCF) enforceRoute(m *sipmsg.Message, b *binding) {
 		}
 		routes = routes[1:]
 	}
-	if !slices.Equal(routes, b.ServiceRoute) && len(routes) > 0 {
+	if len(routes) > 0 && !slices.EqualFunc(routes, b.ServiceRoute, sameHop) {
 		c.table.overwritten.Add(1)
 	}
 	m.Remove(sipmsg.Route)

@@ -84,6 +84,9 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 		}
 	}
 	reg.serviceRoute = clones(slices.Collect(m.Elements(sipmsg.ServiceRoute)))
+	if len(reg.serviceRoute) > 0 {
+		m.Set(sipmsg.ServiceRoute, strings.Join(c.routeVia(reg.flow, reg.serviceRoute), ", "))
+	}
 	for v := range m.Elements(sipmsg.PAssociatedURI) {
 		if a, err := sipmsg.ParseNameAddr(v); err == nil {
 			if aor, ok := canonical(a.URI); ok {

@@ -345,8 +345,8 @@ func TestACaptureShowsServiceAddressesOnly(t *testing.T) {
 		if got, want := ok.values(sipmsg.PAssociatedURI), []string{"<sip:" + v.phones[p.Addr()] + "@" + domain + ">"}; !slices.Equal(got, want) {
 			t.Errorf("P-Associated-URI: %q, want %q", got, want)
 		}
-		if got := ok.ports(sipmsg.ServiceRoute); !slices.Equal(got, []int{6060}) {
-			t.Errorf("ports of the Service-Route: %v, want that of an S-CSCF", got)
+		if got := ok.ports(sipmsg.ServiceRoute); !slices.Equal(got, []int{5060}) {
+			t.Errorf("ports of the Service-Route: %v, want that of a P-CSCF", got)
 		}
 		if got := ok.ports(sipmsg.Path); !slices.Equal(got, []int{5060}) {
 			t.Errorf("ports of the Path: %v, want that of a P-CSCF", got)
