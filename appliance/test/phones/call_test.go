@@ -62,7 +62,7 @@ func blindTransfer(t *testing.T, transferor, transferee, target *phone) {
 	t.Helper()
 	call(t, transferee, transferor)
 	forget(transferee, target)
-	transferor.transfer(t, transferee.user, target.user)
+	transferor.transfer(t, transferee.user, "sip:"+target.user+"@"+transferee.server) // there is no DNS
 	answer(t, transferee, target)
 	transferor.await(t, ended, transferee.user) // at the NOTIFY that reports the answer
 	transferee.await(t, ended, transferor.user)
