@@ -4,7 +4,6 @@
 //
 // It holds only tests, which need root. They judge signalling, by what the phones
 // report; no audio crosses the NATs. All namespaces are private to the test process,
-// have no route to any other network, and end with it. The build tag soak adds
-// every combination of transport and NAT, and the loss of the phones' own node.
+// have no route to any other network, and end with it.
 // A failed test prints each phone's output with its SIP messages.
 package phones

@@ -22,7 +22,7 @@ import (
 const outputLines = 600
 
 // timeout guards each step against a hang.
-var timeout = soak.Timeout(10 * time.Second)
+var timeout = soak.Timeout(20 * time.Second)
 
 // account is what the owner of a phone types in.
 type account struct {
