@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"slices"
+	"strconv"
 	"strings"
 
 	"bellwether/cscf/sipmsg"
@@ -140,8 +141,12 @@ func (c *CSCF) chargingVector(flow sipmsg.Flow) string {
 // cleanTowardsPhone removes what no phone may see: charging, where the other
 // phone is (RFC 7315 §5.4), and the asserted identity if its owner asked for
 // privacy (RFC 3325 §7, TS 24.229 §5.2.6.4). P-Called-Party-ID is for the
-// phone.
+// phone. A message that came in a datagram may lack the Content-Length that a
+// stream needs (RFC 3261 §16.6 step 9), and gets one.
 func cleanTowardsPhone(m *sipmsg.Message) {
+	if _, ok := m.Value(sipmsg.ContentLength); !ok {
+		m.Add(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
+	}
 	m.Remove(sipmsg.PAccessNetworkInfo)
 	m.Remove(sipmsg.PChargingVector)
 	m.Remove(sipmsg.PChargingFunctionAddresses)
