@@ -4,6 +4,7 @@
 //
 // It holds only tests, which need root. They judge signalling, by what the phones
 // report; no audio crosses the NATs. All namespaces are private to the test process,
-// have no route to any other network, and end with it.
+// have no route to any other network, and end with it. The build tag soak adds
+// every pair of phones, both layouts of the NATs, and the loss of the phones' own node.
 // A failed test prints each phone's output with its SIP messages.
 package phones

@@ -61,6 +61,7 @@ func (o *office) callsAndTransfers(t *testing.T) {
 		second, third := o.linphone[(i+1)%3], o.linphone[(i+2)%3]
 		step(t, transport+": baresip calls", func(t *testing.T) { calls(t, b, l) })
 		step(t, transport+": linphonec calls", func(t *testing.T) { calls(t, l, b) })
+		step(t, transport+": linphonec is called over another transport", func(t *testing.T) { calls(t, o.baresip[(i+1)%3], l) })
 		step(t, transport+": baresip transfers", func(t *testing.T) { blindTransfer(t, b, l, second) })
 		step(t, transport+": linphonec transfers", func(t *testing.T) { blindTransfer(t, l, b, o.baresip[(i+1)%3]) })
 		step(t, transport+": linphonec transfers after consulting", func(t *testing.T) { attendedTransfer(t, l, second, third) })
