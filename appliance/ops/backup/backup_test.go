@@ -122,7 +122,7 @@ func TestABackupOfALaterVersionOrAnotherClusterIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	later := bytes.Replace(whole, []byte(`"schema": 2`), []byte(`"schema": 9`), 1)
+	later := bytes.Replace(whole, fmt.Appendf(nil, `"schema": %d`, state.Version), []byte(`"schema": 9`), 1)
 	if _, err := read(bytes.NewReader(later), int64(len(later)), ""); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), `use version "v1" or a later one`) {
 		t.Errorf("a later schema: %v", err)
 	}
