@@ -206,7 +206,7 @@ func TestAnImportThatWasCutShortDoesNotClaimThatNothingIsThere(t *testing.T) {
 func TestAFileFullOfFaultsIsNotPrintedWhole(t *testing.T) {
 	do, _ := provision(t)
 	r := do("impi,impus,password\n"+strings.Repeat("x,y,z\n", 1000), "import", "-")
-	if n := strings.Count(r.err, "\n"); n != provisioning.MaxFaults+2 || !strings.Contains(r.err, "standard input: and perhaps more; mend these first\n") {
+	if n := strings.Count(r.err, "\n"); n != provisioning.MaxFaults+2 || !strings.Contains(r.err, "standard input: and perhaps more; fix these first\n") {
 		t.Errorf("%d lines: %q", n, r.err)
 	}
 }

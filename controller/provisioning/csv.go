@@ -42,7 +42,7 @@ func Read(name string, r io.Reader, domain string, keep Algorithms) (File, error
 		p.read(file)
 	}
 	if len(p.errs) >= MaxFaults {
-		p.errs = append(p.errs, name+": and perhaps more; mend these first")
+		p.errs = append(p.errs, name+": and perhaps more; fix these first")
 	}
 	if len(p.errs) > 0 {
 		return File{}, append(p.errs, name+": nothing was imported")

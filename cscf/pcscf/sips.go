@@ -18,8 +18,7 @@ func isSIPS(uri string) bool {
 func needsTLS(m *sipmsg.Message) bool {
 	v, _ := m.Value(sipmsg.PCalledPartyID)
 	called, _ := sipmsg.ParseNameAddr(v)
-	route, _ := m.TopRoute()
-	return isSIPS(m.RequestURI()) || isSIPS(called.URI) || isSIPS(route.URI)
+	return m.Secure() || isSIPS(called.URI)
 }
 
 // statusNoTLS stands for the refusal of a sips request for a phone without a TLS flow.
