@@ -7,7 +7,8 @@
 // what a Decision says.
 //
 // Invariants: a message that carries a valid token of ours goes to the token's
-// group and nowhere else; a message with a forged token goes nowhere, but for a
+// group and nowhere else, or to a P-CSCF if that group is gone and the message is a
+// phone's request; a message with a forged token goes nowhere, but for a
 // registered phone's request, which goes to its P-CSCF; nor does a response
 // without a token; a group that nobody serves at the moment
 // never leads to an error response, because the retransmission will be served
@@ -138,9 +139,9 @@ func Decide(in Input) Decision {
 	// Where a phone registers is the cluster's choice, not that of a token that
 	// it happens to know: its Route is only its way in.
 	if method != "REGISTER" || kind != state.PCSCF {
-		// A registered phone with a wrong or outdated token is answered by its P-CSCF.
+		// A P-CSCF answers a phone whose token is outdated, and a registered one whose token is wrong.
 		d, ok := in.routed(kind, uri)
-		if unusable := d.Drop == Forged || d.Drop == UnknownGroup; ok && (!unusable || kind != state.PCSCF || !in.known()) {
+		if answered := kind == state.PCSCF && (d.Drop == UnknownGroup || d.Drop == Forged && in.known()); ok && !answered {
 			return d
 		}
 	}

@@ -74,7 +74,7 @@ func TestDispatch(t *testing.T) {
 		{"REGISTER at the S-CSCF without a group", 's', stranger, message("REGISTER sip:ims.test SIP/2.0", dora), nil, 403, ""},
 		{"request at the S-CSCF", 's', stranger, message("INVITE sip:alice@ims.test SIP/2.0"), nil, 403, ""},
 		{"request at the S-CSCF for nobody", 's', stranger, message("INVITE sip:bob@ims.test SIP/2.0"), nil, 403, ""},
-		{"group that is gone", 'p', stranger, message("BYE sip:x@127.0.0.9 SIP/2.0", route(token.Dialog, 99)), nil, 0, "unknown-group"},
+		{"group that is gone", 's', stranger, message("BYE sip:x@127.0.0.9 SIP/2.0", route(token.Dialog, 99)), nil, 0, "unknown-group"},
 
 		{"line breaks", 'p', stranger, "\r\n\r\n", nil, 0, ""},
 		{"a datagram of no bytes", 'p', stranger, "", nil, 0, ""},
