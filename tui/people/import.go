@@ -155,7 +155,7 @@ func (p preview) above(w int) []string {
 	text, style := "", draw.Normal
 	switch {
 	case len(p.faults) > 0:
-		text, style = "Nothing can be imported: mend these lines, go back with esc and read the file again.", draw.Bad
+		text, style = "Nothing can be imported: correct these lines, go back with esc and read the file again.", draw.Bad
 	default:
 		text = "After the import: " + p.plan.Summary() + "."
 	}
