@@ -195,7 +195,7 @@ func TestCall(t *testing.T) {
 	run(t, "a MESSAGE and unknown methods pass without Record-Route", func(t *testing.T, c *ims) {
 		alice, bob := c.alice(), c.bob()
 		registered(alice, bob)
-		for _, method := range []string{"MESSAGE", "OPTIONS", "FROBNICATE", "invite"} {
+		for _, method := range []string{"MESSAGE", "OPTIONS", "FROBNICATE", "subscribe"} {
 			m := alice.Request(method, "sip:bob@ims.test")
 			m.SetBody("text/plain", []byte("hello\x00\xff"))
 			alice.Send(m)

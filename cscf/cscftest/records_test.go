@@ -211,6 +211,13 @@ func TestNoPhoneKeepsACallOutOfTheRecords(t *testing.T) {
 		wantRejected(alice, alice.InDialog("INVITE", invite, talk(c, alice, bob, invite)), 481)
 		c.wantRecords(t, bobTalked)
 	})
+	threePhones(t, "an INVITE in lower case, which a lenient phone would answer", func(t *testing.T, c *ims, alice, bob, _ *Phone) {
+		for _, method := range []string{"invite", "Invite"} {
+			alice.Call(method, bob.AOR)
+			alice.Expect(501, method)
+		}
+		c.wantRecords(t)
+	})
 	threePhones(t, "early media that ends with a challenge", func(t *testing.T, c *ims, alice, bob, _ *Phone) {
 		invite := alice.Call("INVITE", bob.AOR)
 		rings := bob.Expect(0, "INVITE")

@@ -86,7 +86,7 @@ func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, regist
 	c.enforceRoute(m, b)
 	path := c.path(b.ID, b.Phone, b.Flow)
 	if dialogForming(m.Method()) {
-		sips := isSIPS(m.RequestURI())
+		sips := sipmsg.IsSIPS(m.RequestURI())
 		if !registered || sips && b.Flow.Transport != sipmsg.TLS {
 			b = c.table.dialogBinding(b, m, flow, time.Now())
 		}
@@ -220,7 +220,7 @@ func (c *CSCF) enforceRoute(m *sipmsg.Message, b *binding) {
 func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer, accept func(*binding, sipmsg.Flow) bool) (b *binding, refused int) {
 	top, _ := m.TopRoute()
 	own, ok := c.popOwn(m)
-	if !ok || isSIPS(top.URI) && from.Flow.Transport != sipmsg.TLS {
+	if !ok || sipmsg.IsSIPS(top.URI) && from.Flow.Transport != sipmsg.TLS {
 		return nil, 403
 	}
 	b = c.table.binding(own.Binding)

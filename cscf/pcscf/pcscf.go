@@ -150,9 +150,13 @@ func (c *CSCF) Request(r *transaction.Request) {
 	switch {
 	case r.Recovered(): // a predecessor let it in
 		c.fromPhone(r)
-	case isSIPS(m.RequestURI()) && r.From.Flow.Transport != sipmsg.TLS:
+	case sipmsg.IsSIPS(m.RequestURI()) && r.From.Flow.Transport != sipmsg.TLS:
 		c.noteRefusal(c.sender(m), "it asks for a sips: URI over %s, not over TLS", r.From.Flow.Transport)
 		r.ReplyStateless(403, "SIPS Requires TLS", nil)
+	case m.Method() != "INVITE" && strings.EqualFold(m.Method(), "INVITE"):
+		// An extension method (RFC 3261 §7.1), but a lenient phone would ring, without a call record.
+		c.noteRefusal(c.sender(m), "it writes the method %q, not INVITE", m.Method())
+		r.ReplyStateless(501, "", nil)
 	case unsupported(m) != "":
 		c.badExtension(r)
 	case m.Method() == "REGISTER":
@@ -260,10 +264,7 @@ func (c *CSCF) entry(uri string) bool {
 // worker process itself if that takes messages, else the entry. An S-CSCF goes by
 // the token alone, so one entry serves both sides (RFC 5658 has two where they differ).
 func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow) string {
-	at, transport := c.cfg.ServiceAddr(flow.Remote.Addr()), ""
-	if flow.Transport.Reliable() {
-		transport = ";transport=" + strings.ToLower(flow.Transport.String())
-	}
+	at, transport := c.cfg.ServiceAddr(flow.Remote.Addr()), transportParam(flow)
 	if own := c.cfg.RouteAddr(flow.Remote.Addr()); own != at {
 		at, transport = own, ""
 	} else {
@@ -292,11 +293,16 @@ func (c *CSCF) recordRoute(b *binding, sips bool) string {
 		return c.routeURI(b.ID, flow)
 	}
 	uri := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: b.ID}) + "@" + flow.Local.String()
-	switch {
-	case sips: // RFC 3261 §16.6 step 4
+	if sips { // RFC 3261 §16.6 step 4
 		return "<sips:" + uri + ";lr>"
-	case flow.Transport.Reliable():
-		return "<sip:" + uri + ";transport=" + strings.ToLower(flow.Transport.String()) + ";lr>"
 	}
-	return "<sip:" + uri + ";lr>"
+	return "<sip:" + uri + transportParam(flow) + ";lr>"
+}
+
+// transportParam is the URI parameter for the transport of a flow; "" for UDP.
+func transportParam(flow sipmsg.Flow) string {
+	if !flow.Transport.Reliable() {
+		return ""
+	}
+	return ";transport=" + strings.ToLower(flow.Transport.String())
 }

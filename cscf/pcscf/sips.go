@@ -1,16 +1,9 @@
 package pcscf
 
 import (
-	"strings"
-
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
-
-// isSIPS reports whether a URI has the scheme sips.
-func isSIPS(uri string) bool {
-	return len(uri) > len("sips:") && strings.EqualFold(uri[:len("sips:")], "sips:")
-}
 
 // needsTLS reports whether a request from the core may reach a phone only over TLS:
 // the caller asked for a sips URI, or the contact or the dialog's route is one
@@ -18,7 +11,7 @@ func isSIPS(uri string) bool {
 func needsTLS(m *sipmsg.Message) bool {
 	v, _ := m.Value(sipmsg.PCalledPartyID)
 	called, _ := sipmsg.ParseNameAddr(v)
-	return m.Secure() || isSIPS(called.URI)
+	return m.Secure() || sipmsg.IsSIPS(called.URI)
 }
 
 // statusNoTLS stands for the refusal of a sips request for a phone without a TLS flow.

@@ -130,7 +130,7 @@ func (c *CSCF) sipURI(identity string) string {
 
 // withSchemeOf makes a sips URI of a sip URI if the original is one.
 func withSchemeOf(original, uri string) string {
-	if u, err := sipmsg.ParseURI(original); err == nil && u.Scheme == "sips" {
+	if sipmsg.IsSIPS(original) {
 		return "sips:" + strings.TrimPrefix(uri, "sip:")
 	}
 	return uri

@@ -3,14 +3,15 @@ package sipmsg
 // Secure reports whether a request may travel over TLS only: its Request-URI or
 // its topmost Route is a sips URI (RFC 3261 §16.6 step 4, §26.2.2).
 func (m *Message) Secure() bool {
-	if isSIPS(m.RequestURI()) {
+	if IsSIPS(m.RequestURI()) {
 		return true
 	}
 	top, ok := m.TopRoute()
-	return ok && isSIPS(top.URI)
+	return ok && IsSIPS(top.URI)
 }
 
-func isSIPS(uri string) bool {
+// IsSIPS reports whether a URI has the scheme sips.
+func IsSIPS(uri string) bool {
 	scheme, _, _ := cutScheme(uri)
 	return equalFold(scheme, "sips")
 }
