@@ -113,9 +113,11 @@ func (n *Node) Start() error {
 	args := append(slices.Clone(n.Within), n.spec.Binary, "node", "-c", n.ConfigFile())
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
-	// A process group of its own, so that an interrupt at the terminal ends
-	// the demo in order and not the nodes under it.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	// A session of its own, so that an interrupt at the terminal ends the demo in
+	// order and not the nodes under it. Linux also shares the processors among
+	// sessions first (autogroup, sched(7)): in one session all nodes together would
+	// get no more than one busy program, and lose their leases beside it.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if !n.spec.Detached {
 		cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
 	}
