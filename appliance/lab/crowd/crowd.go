@@ -42,9 +42,22 @@ type Config struct {
 	// The cluster must have stored their short user names.
 	Ordinary bool
 
-	AllowSlowCalls bool // a registration is not lost for a call that is answered after more than 2 s
+	// AllowSlowCalls judges by outcome alone: a registration is not lost for a call that
+	// is answered after more than 2 s, and no deadline is shorter than hangTimeout.
+	AllowSlowCalls bool
 
 	Log *slog.Logger // of the phones; nil: none
+}
+
+// hangTimeout is longer than a phone waits for a response (64·T1).
+const hangTimeout = time.Minute
+
+// timeout returns how long to wait for what should happen within limit.
+func (c *Crowd) timeout(limit time.Duration) time.Duration {
+	if c.cfg.AllowSlowCalls {
+		return max(limit, hangTimeout)
+	}
+	return limit
 }
 
 // Needed is how many users the calls of a configuration take; with a load there
@@ -171,7 +184,7 @@ func (c *Crowd) Close() {
 func (c *Crowd) Register(ctx context.Context) error {
 	return c.each(func(m *member) error {
 		for _, p := range m.phones {
-			ctx, cancel := context.WithTimeout(ctx, registerWithin)
+			ctx, cancel := context.WithTimeout(ctx, c.timeout(registerWithin))
 			err := p.Register(ctx)
 			cancel()
 			if err != nil {

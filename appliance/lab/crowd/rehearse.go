@@ -111,7 +111,7 @@ func (c *Crowd) Rehearse(ctx context.Context, name string, fault func(ctx contex
 	for i, k := range c.ringing {
 		if k.late(i) {
 			late.Go(func() {
-				_ = k.to.reconnect(ctx) // judged below
+				_ = c.reconnect(ctx, k.to) // judged below
 				k.decide()
 			})
 		}
@@ -137,8 +137,8 @@ func (c *Crowd) flow(ctx context.Context, from time.Time, least time.Duration) e
 		if dead == nil && took >= least {
 			return nil
 		}
-		if dead != nil && took > serveWithin {
-			return fmt.Errorf("messages from %s to %s do not arrive after %v; the last one: %s", dead.from.user, dead.to.user, serveWithin, dead.trouble())
+		if dead != nil && took > c.timeout(serveWithin) {
+			return fmt.Errorf("messages from %s to %s do not arrive after %v; the last one: %s", dead.from.user, dead.to.user, c.timeout(serveWithin), dead.trouble())
 		}
 		select {
 		case <-ctx.Done():
@@ -163,7 +163,7 @@ func (c *Crowd) judge(ctx context.Context, v *Verdict) {
 	var wg sync.WaitGroup
 	for _, k := range c.ringing {
 		wg.Go(func() {
-			lost(&v.RingingLost, k.judge(ctx))
+			lost(&v.RingingLost, k.judge(ctx, c.timeout(ringWithin)))
 			c.forget(k.from, k.to)
 		})
 	}
@@ -172,9 +172,9 @@ func (c *Crowd) judge(ctx context.Context, v *Verdict) {
 		wg.Go(func() {
 			changes <- struct{}{}
 			defer func() { <-changes }()
-			_, _ = k.from.reconnect(ctx), k.to.reconnect(ctx) // judged by the call
+			_, _ = c.reconnect(ctx, k.from), c.reconnect(ctx, k.to) // judged by the call
 			ends := !c.cfg.Standing || i%endEach == c.judged%endEach
-			err := k.judge(ctx, ends)
+			err := k.judge(ctx, ends, c.timeout(stepWithin))
 			lost(&v.ConfirmedLost, err)
 			if err != nil || ends {
 				c.confirmed[i] = nil
@@ -206,9 +206,9 @@ func (c *Crowd) judge(ctx context.Context, v *Verdict) {
 
 // reach calls a user once, and one whose phone uses TCP until it has connected.
 func (c *Crowd) reach(ctx context.Context, from, to *member) (err error) {
-	until := time.Now().Add(reconnectWithin)
+	until := time.Now().Add(c.timeout(reconnectWithin))
 	for {
-		cctx, cancel := context.WithTimeout(ctx, callWithin+stepWithin)
+		cctx, cancel := context.WithTimeout(ctx, c.timeout(callWithin+stepWithin))
 		r, rerr := from.phones[0].Call(cctx, to.aor, phone.CallOptions{Hold: time.Millisecond})
 		cancel()
 		switch {
@@ -224,6 +224,6 @@ func (c *Crowd) reach(ctx context.Context, from, to *member) (err error) {
 		if !to.tcp || ctx.Err() != nil || time.Now().After(until) {
 			return err
 		}
-		_ = to.reconnect(ctx) // judged by the next call
+		_ = c.reconnect(ctx, to) // judged by the next call
 	}
 }

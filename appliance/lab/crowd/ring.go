@@ -56,7 +56,7 @@ func (c *Crowd) ring(ctx context.Context, from, to *member, o outcome) (*ringing
 		})
 		k.result <- r
 	}()
-	late := time.NewTimer(stepWithin)
+	late := time.NewTimer(c.timeout(stepWithin))
 	defer late.Stop()
 	for _, ch := range []<-chan struct{}{heard, k.in.rang} {
 		select {
@@ -64,7 +64,7 @@ func (c *Crowd) ring(ctx context.Context, from, to *member, o outcome) (*ringing
 		case r := <-k.result:
 			return nil, fmt.Errorf("set up a %v: %d %s, %v", k, r.Status, r.Reason, r.Err)
 		case <-late.C:
-			return nil, fmt.Errorf("set up a %v: it does not ring within %v", k, stepWithin)
+			return nil, fmt.Errorf("set up a %v: it does not ring within %v", k, c.timeout(stepWithin))
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -96,8 +96,8 @@ func (k *ringing) decide() {
 }
 
 // judge waits for the end, after decide.
-func (k *ringing) judge(ctx context.Context) error {
-	late := time.NewTimer(ringWithin)
+func (k *ringing) judge(ctx context.Context, timeout time.Duration) error {
+	late := time.NewTimer(timeout)
 	defer late.Stop()
 	var callID string
 	select {
@@ -107,7 +107,7 @@ func (k *ringing) judge(ctx context.Context) error {
 			return fmt.Errorf("%v: ended with %d %s, %v", k, r.Status, r.Reason, r.Err)
 		}
 	case <-late.C:
-		return fmt.Errorf("%v: no end at the caller within %v", k, ringWithin)
+		return fmt.Errorf("%v: no end at the caller within %v", k, timeout)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -123,7 +123,7 @@ func (k *ringing) judge(ctx context.Context) error {
 				return fmt.Errorf("%v: at the callee it ended with %d %s, %v", k, r.Status, r.Reason, r.Err)
 			}
 		case <-late.C:
-			return fmt.Errorf("%v: no end at the callee within %v", k, ringWithin)
+			return fmt.Errorf("%v: no end at the callee within %v", k, timeout)
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -13,7 +13,7 @@ import (
 // that they have now or have to make: between two faults nobody is to be on the
 // way to a node that has just given its address back.
 func (c *Crowd) Settle(ctx context.Context) error {
-	return c.each(func(m *member) error { return m.reconnect(ctx) })
+	return c.each(func(m *member) error { return c.reconnect(ctx, m) })
 }
 
 // answerIn is how long a user's phone that uses TCP waits for an answer before it
@@ -23,7 +23,7 @@ const answerIn = 3 * time.Second
 
 // reconnect makes a user's phones that use TCP register, over another connection
 // if there is no answer over the one that they have.
-func (m *member) reconnect(ctx context.Context) (err error) {
+func (c *Crowd) reconnect(ctx context.Context, m *member) (err error) {
 	if !m.tcp {
 		return nil
 	}
@@ -33,7 +33,7 @@ func (m *member) reconnect(ctx context.Context) (err error) {
 		cancel()
 		if failed != nil && ctx.Err() == nil {
 			p.Reconnect()
-			ctx, cancel := context.WithTimeout(ctx, registerWithin)
+			ctx, cancel := context.WithTimeout(ctx, c.timeout(registerWithin))
 			failed = p.Register(ctx)
 			cancel()
 		}

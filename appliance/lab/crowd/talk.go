@@ -32,7 +32,8 @@ func (c *Crowd) call(ctx context.Context, from, to *member, fromFar bool) (*conf
 		r, _ := from.phones[0].Call(lasting, to.aor, phone.CallOptions{OnTalk: func(t *phone.Talk) { up <- t }})
 		k.result <- r
 	}()
-	ctx, cancel := context.WithTimeout(ctx, stepWithin)
+	timeout := c.timeout(stepWithin)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for k.near == nil || k.far == nil {
 		select {
@@ -41,7 +42,7 @@ func (c *Crowd) call(ctx context.Context, from, to *member, fromFar bool) (*conf
 		case r := <-k.result:
 			return nil, fmt.Errorf("set up a %v: %d %s, %v", k, r.Status, r.Reason, r.Err)
 		case <-ctx.Done():
-			return nil, fmt.Errorf("set up a %v: within %v it is up at the caller: %v, at the callee: %v", k, stepWithin, k.near != nil, k.far != nil)
+			return nil, fmt.Errorf("set up a %v: within %v it is up at the caller: %v, at the callee: %v", k, timeout, k.near != nil, k.far != nil)
 		}
 	}
 	return k, nil
@@ -49,7 +50,7 @@ func (c *Crowd) call(ctx context.Context, from, to *member, fromFar bool) (*conf
 
 // judge changes the call from both sides, and ends it if it is to end; the error
 // says what failed.
-func (k *confirmed) judge(ctx context.Context, ends bool) (err error) {
+func (k *confirmed) judge(ctx context.Context, ends bool, timeout time.Duration) (err error) {
 	defer func() {
 		if err != nil { // nothing of it is to stay
 			k.near.HangUp()
@@ -63,7 +64,7 @@ func (k *confirmed) judge(ctx context.Context, ends bool) (err error) {
 		{"the caller holds", k.near.Hold}, {"the caller resumes", k.near.Resume},
 		{"the callee holds", k.far.Hold}, {"the callee resumes", k.far.Resume},
 	} {
-		ctx, cancel := context.WithTimeout(ctx, stepWithin)
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		err := s.do(ctx)
 		cancel()
 		if err != nil {
@@ -80,7 +81,7 @@ func (k *confirmed) judge(ctx context.Context, ends bool) (err error) {
 	} else {
 		k.near.HangUp()
 	}
-	late := time.NewTimer(stepWithin)
+	late := time.NewTimer(timeout)
 	defer late.Stop()
 	for _, end := range []struct {
 		of string
@@ -92,7 +93,7 @@ func (k *confirmed) judge(ctx context.Context, ends bool) (err error) {
 			case r = <-end.ch:
 				continue
 			case <-late.C:
-				return fmt.Errorf("%v: the %s hung up: not over at the %s within %v", k, who, end.of, stepWithin)
+				return fmt.Errorf("%v: the %s hung up: not over at the %s within %v", k, who, end.of, timeout)
 			case <-ctx.Done():
 			}
 		}
