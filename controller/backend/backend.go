@@ -33,7 +33,8 @@ import (
 type Config struct {
 	Node        string
 	Version     string
-	Domain      string // the SIP home domain
+	Domain      string   // the SIP home domain
+	Aliases     []string // see home.Network
 	Controllers []mesh.Member
 	Controller  *consensus.Controller
 	Front       *front.Front

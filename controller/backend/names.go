@@ -5,17 +5,22 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 )
 
+func (s *Backend) home() home.Network {
+	return home.Network{Domain: s.cfg.Domain, Aliases: s.cfg.Aliases}
+}
+
 // resolveIdentity returns the public identity that an operator means by a name: a
-// URI, a URI without its scheme, a user of the home domain, a global number, or the
-// IMPI of a subscriber, also without the home domain. An IMPI stands for the
-// subscriber's default identity. For a name that is no subscriber's, the result is
-// the likeliest reading.
-func resolveIdentity(st *state.State, domain, name string) (string, error) {
+// URI as a phone may write it, a URI without its scheme, a user of the home domain, a
+// global number, or the IMPI of a subscriber, also without the home domain. An IMPI
+// stands for the subscriber's default identity. For a name that is no subscriber's,
+// the result is the likeliest reading.
+func resolveIdentity(st *state.State, network home.Network, name string) (string, error) {
 	name = strings.TrimSpace(name)
-	qualified := api.QualifiedIMPI(name, domain)
+	qualified := api.QualifiedIMPI(name, network.Domain)
 	readings := []string{"sip:" + qualified}
 	switch {
 	case strings.Contains(name, ":"):
@@ -39,6 +44,11 @@ func resolveIdentity(st *state.State, domain, name string) (string, error) {
 	if sub, ok := byIMPI(st, name, qualified); ok {
 		return defaultIdentity(sub), nil
 	}
+	if aor, ok := network.Identity(st, readings[0]); ok { // as a phone writes it
+		if _, ok := st.SubscriptionByIdentity(aor); ok {
+			return aor, nil
+		}
+	}
 	if likeliest == "" {
 		return "", api.Errorf(api.Invalid, "%q is not an identity", name).Advise("write it as sip:user@domain or tel:+number")
 	}
@@ -47,11 +57,11 @@ func resolveIdentity(st *state.State, domain, name string) (string, error) {
 
 // resolveSubscriber returns the subscriber that an operator means by a name. A whole
 // IMPI comes before the readings of resolveIdentity.
-func resolveSubscriber(st *state.State, domain, name string) (state.Subscriber, bool) {
+func resolveSubscriber(st *state.State, network home.Network, name string) (state.Subscriber, bool) {
 	if sub, ok := byIMPI(st, name, api.QualifiedIMPI(name, "")); ok {
 		return sub, true
 	}
-	aor, err := resolveIdentity(st, domain, name)
+	aor, err := resolveIdentity(st, network, name)
 	if err != nil {
 		return state.Subscriber{}, false
 	}

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/home"
 )
 
 func stateWith(t *testing.T, subs ...state.Subscriber) *state.State {
@@ -36,7 +37,9 @@ func TestNamesOfASubscriber(t *testing.T) {
 		sub("1002@example.org", "sip:sales@example.org"),
 		sub("other@example.org", "sip:1002@example.org"),
 	)
+	network := home.Network{Domain: "example.org", Aliases: []string{"pbx.example"}}
 	for _, tt := range []struct{ name, impi, identity string }{
+		{"1001@pbx.example", "1001@example.org", "sip:1001@example.org"},
 		{"1001", "1001@example.org", "sip:1001@example.org"},
 		{"1001@EXAMPLE.org", "1001@example.org", "sip:1001@example.org"},
 		{"+49-30-111", "1001@example.org", "tel:+4930111"},
@@ -52,14 +55,14 @@ func TestNamesOfASubscriber(t *testing.T) {
 		{"Desk", "", "sip:Desk@example.org"},
 		{"+4930999", "", "tel:+4930999"},
 	} {
-		got, _ := resolveSubscriber(st, "example.org", tt.name)
-		identity, err := resolveIdentity(st, "example.org", tt.name)
+		got, _ := resolveSubscriber(st, network, tt.name)
+		identity, err := resolveIdentity(st, network, tt.name)
 		if got.IMPI != tt.impi || identity != tt.identity || err != nil {
 			t.Errorf("%s: got subscriber %q and identity %q, %v; want %q and %q", tt.name, got.IMPI, identity, err, tt.impi, tt.identity)
 		}
 	}
 	for _, name := range []string{"", "two words", "+"} {
-		_, err := resolveIdentity(st, "example.org", name)
+		_, err := resolveIdentity(st, network, name)
 		refusedWith(t, err, api.Invalid, "is not an identity")
 	}
 }

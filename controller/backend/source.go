@@ -151,7 +151,7 @@ func serving(st *state.State, k state.Kind, user string) (api.Serving, bool) {
 
 func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 	st := s.cfg.Controller.State()
-	aor, err := resolveIdentity(st, s.cfg.Domain, identity)
+	aor, err := resolveIdentity(st, s.home(), identity)
 	if err != nil {
 		return api.User{}, err
 	}

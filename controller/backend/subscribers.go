@@ -36,7 +36,7 @@ func revised(st *state.State, sub state.Subscriber) api.Subscriber {
 
 func (s *Backend) Subscriber(_ context.Context, name string) (api.Subscriber, error) {
 	st := s.cfg.Controller.State()
-	if sub, ok := resolveSubscriber(st, s.cfg.Domain, name); ok {
+	if sub, ok := resolveSubscriber(st, s.home(), name); ok {
 		return revised(st, sub), nil
 	}
 	return api.Subscriber{}, noSubscriber(name)

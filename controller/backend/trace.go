@@ -23,11 +23,11 @@ func (s *Backend) Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error
 	ask := trace.Query{CallID: q.CallID, Limit: q.Limit, Bytes: rpc.MaxTrace}
 	st := s.cfg.Controller.State()
 	if q.CallID == "" {
-		aor, err := resolveIdentity(st, s.cfg.Domain, q.User)
+		aor, err := resolveIdentity(st, s.home(), q.User)
 		if err != nil {
 			return api.Trace{}, err
 		}
-		ask.Users = identities(st, aor)
+		ask.Users = s.home().Spellings(st, identities(st, aor))
 	}
 	var lists [][]trace.Message
 	out := api.Trace{}

@@ -54,6 +54,31 @@ func (n Network) Contains(st *state.State, host string) bool {
 	return false
 }
 
+// Spellings returns canonical identities, and those of the home domain also with each
+// alias and service address in its place.
+func (n Network) Spellings(st *state.State, identities []string) []string {
+	hosts := slices.Clone(n.Aliases)
+	for node := range st.Nodes() {
+		if node.Service.Is4() {
+			hosts = append(hosts, node.Service.String())
+		}
+		for _, addr := range []netip.Addr{node.Service, node.Service6} {
+			if addr.Is6() {
+				hosts = append(hosts, "["+addr.String()+"]")
+			}
+		}
+	}
+	all := slices.Clone(identities)
+	for _, aor := range identities {
+		if user, ok := strings.CutSuffix(aor, "@"+n.Domain); ok {
+			for _, host := range hosts {
+				all = append(all, user+"@"+host)
+			}
+		}
+	}
+	return all
+}
+
 // Identity returns the public identity that a URI means, in canonical form. For a
 // URI that means no subscriber, that is the URI with the home domain in place of an
 // alias. The result is false if the URI names no user.

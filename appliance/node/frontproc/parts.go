@@ -62,7 +62,7 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 	})
 	p.backend = backend.New(backend.Config{
-		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Controllers: controllers, Controller: p.ctl,
+		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controllers: controllers, Controller: p.ctl,
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
 		CertificateEnd: p.certificateEnd, BackUp: p.backUp,
 	})

@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/trust/identity"
+	"bellwether/controller/api"
 )
 
 const domain = "phones.test"
@@ -106,6 +107,19 @@ func (o *office) checkFlow(t *testing.T, a account) {
 			return fmt.Errorf("%s has contacts %+v, want one over %s from a NAT", a.user, u.Contacts, a.transport)
 		}
 		return nil
+	})
+}
+
+// checkTrace checks that the trace of an account's user has its REGISTER, in which
+// the server's address stands for the domain.
+func (o *office) checkTrace(t *testing.T, a account) {
+	t.Helper()
+	eventually(t, func() error {
+		trace, err := o.server().Admin.Trace(t.Context(), api.TraceQuery{User: a.user + "@" + a.server, Limit: 100})
+		if err == nil && !slices.ContainsFunc(trace.Messages, func(m api.TraceMessage) bool { return strings.HasPrefix(m.Raw, "REGISTER ") }) {
+			return fmt.Errorf("the trace of %s has %d messages, and no REGISTER", a.user, len(trace.Messages))
+		}
+		return err
 	})
 }
 

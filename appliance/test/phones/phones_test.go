@@ -36,6 +36,7 @@ func (o *office) sippRegisters(t *testing.T) {
 		run(t, ns.command("sipp", "-sf", "testdata/register.xml", "-m", "1", "-nostdin", "-timeout", fmt.Sprint(timeout.Seconds()), "-timeout_error",
 			"-i", behind.private.addr(20+o.users).String(), "-s", a.user, "-ap", a.password, a.server))
 		o.checkFlow(t, a)
+		o.checkTrace(t, a)
 	}
 }
 

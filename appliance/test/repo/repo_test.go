@@ -51,7 +51,7 @@ var imports = map[string][]string{
 		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/transaction",
 	},
 
-	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/sipmsg", "cscf/cdr", "cscf/trace"),
+	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/trace"),
 	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
