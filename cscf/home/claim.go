@@ -51,8 +51,13 @@ func (n Network) Claim(st *state.State, m *sipmsg.Message) Claim {
 	}
 	from, _ := m.From()
 	u, _ := sipmsg.ParseURI(from.URI) // a malformed one has no host, and is foreign
-	local := u.Scheme == "tel" || n.Contains(st, u.Host)
-	if c.Anonymous = strings.EqualFold(u.Host, "anonymous.invalid") || local && strings.EqualFold(u.User, "anonymous"); !c.Anonymous {
+	hidden := strings.EqualFold(u.Host, "anonymous.invalid")
+	local := hidden || u.Scheme == "tel" || n.Contains(st, u.Host)
+	if c.Anonymous = local && strings.EqualFold(u.User, "anonymous") || hidden && (u.User == "" || u.User == "thisis"); !c.Anonymous {
+		if hidden { // the callee's display shows the user part, so that must be the sender's
+			u.Host = n.Domain
+			from.URI = u.String()
+		}
 		c.From = add(from.URI)
 		c.Foreign = c.From == "" || !local && !subscribed(st, c.From)
 		return c
