@@ -168,6 +168,22 @@ func TestANeighbourCannotSpeakForAUser(t *testing.T) {
 		alice.Expect(407, "MESSAGE")
 		bob.Silent()
 	})
+	run(t, "credentials are good once, also for a host that inherits the NAT's port", func(t *testing.T, c *ims) {
+		alice, bob := c.behindNAT(), c.bob()
+		registered(alice, bob)
+		alice.Rebind("192.0.2.1:30002")
+		credentials, _ := alice.SendChallenged(alice.Request("MESSAGE", bobAOR)).Value(sipmsg.ProxyAuthorization)
+		bob.Answer(bob.Expect(0, "MESSAGE"), 200)
+		alice.Expect(200, "MESSAGE")
+		alice.Rebind("192.0.2.1:30001")
+		registered(alice)
+		neighbour := c.NewPhone("a", "10.0.0.7:5062", "alice", aliceAOR)
+		neighbour.Rebind("192.0.2.1:30002")
+		neighbour.Call("MESSAGE", bobAOR, "Call-ID: replay", "Via: SIP/2.0/UDP 10.0.0.7:5062;branch=z9hG4bKreplay", "Proxy-Authorization: "+credentials)
+		neighbour.Expect(407, "MESSAGE")
+		bob.Silent()
+		reaches(bob, alice, aliceAOR)
+	})
 	run(t, "the other party gets no answer to a challenge that it passes on", func(t *testing.T, c *ims) {
 		alice, bob := c.behindNAT(), c.bob()
 		registered(alice, bob)
@@ -213,6 +229,10 @@ func TestFromIsTheUsersOrAnonymous(t *testing.T) {
 		"sip:alice@pbx.test":               0,
 		"sip:anonymous@anonymous.invalid":  0,
 		"sip:Anonymous@ims.test":           0,
+		"sip:thisis@anonymous.invalid":     0,
+		"sip:alice@anonymous.invalid":      0,
+		"sip:carol@anonymous.invalid":      407,
+		"sip:+4930999@anonymous.invalid":   407,
 		"sip:carol@ims.test":               407,
 		"tel:+4930999":                     407,
 		"sip:alice@bank.example":           403,

@@ -14,8 +14,8 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// nonceLifetime is how long the answer to a 407 is accepted. It is short because a
-// NAT may give the flow, which alone limits a replay, to another host.
+// nonceLifetime is how long the answer to a 407 is accepted. It is short because
+// nonce counts do not survive a takeover.
 const nonceLifetime = 64 * time.Second
 
 // authenticate challenges a request that did not come over a registered flow of the
@@ -47,16 +47,23 @@ func (c *CSCF) verify(r *transaction.Request, a hss.MultimediaAuthAnswer, then f
 		c.challenge(r, a, false)
 		return
 	}
-	switch c.digest.CheckFrom(source(flow), cred, m.Method(), a.Secret(cred.Username, string(cred.Algorithm)), time.Now()) {
+	now := time.Now()
+	verdict := c.counts.check(a.IMPI, now, func(uses *digest.Uses) digest.Verdict {
+		return c.digest.CheckFrom(source(flow), cred, m.Method(), a.Secret(cred.Username, string(cred.Algorithm)), uses, now)
+	})
+	switch verdict {
 	case digest.Right:
 		then()
 	case digest.Stale:
 		c.challenge(r, a, true)
 	default:
+		fault := fmt.Sprintf("a wrong password or user name (%.64q)", cred.Username)
+		if cred.QOP == "" && !c.cfg.WithoutQOP {
+			fault = "credentials without qop, and sip.digest_without_qop is false"
+		}
 		if a.IMPI != "" {
-			c.refusals.Put(a.IMPI, role.Refusal{At: time.Now(), Why: fmt.Sprintf(
-				"its %.20q came from %s, where it is not registered, with a wrong password or user name (%.64q)",
-				m.Method(), flow.Remote, cred.Username)})
+			c.refusals.Put(a.IMPI, role.Refusal{At: now, Why: fmt.Sprintf(
+				"its %.20q came from %s, where it is not registered, with %s", m.Method(), flow.Remote, fault)})
 		}
 		c.table.refused.Add(1)
 		r.ReplyStateless(403, sipmsg.WrongCredentials, nil)
@@ -133,6 +140,21 @@ func (c *CSCF) noteRefusal(impu, format string, args ...any) {
 	if sub, ok := c.core.State().SubscriptionByIdentity(impu); ok {
 		c.refusals.Put(sub.IMPI, role.Refusal{At: time.Now(), Why: fmt.Sprintf(format, args...)})
 	}
+}
+
+// noteForeignDomain records the cause of the I-CSCF's 403 to a REGISTER for another
+// domain. The subscriber is that of aor, or else the home domain's user of that name.
+func (c *CSCF) noteForeignDomain(m *sipmsg.Message, aor string) {
+	st := c.core.State()
+	target, err := sipmsg.ParseURI(m.RequestURI())
+	if err != nil || c.home.Contains(st, target.Host) {
+		return
+	}
+	if _, ok := st.SubscriptionByIdentity(aor); !ok {
+		user, _, _ := strings.Cut(aor, "@")
+		aor = user + "@" + c.cfg.Domain
+	}
+	c.noteRefusal(aor, "it registers at %.100q, not at %s; correct its server, or add that name to sip.aliases", target.Host, c.cfg.Domain)
 }
 
 // Refused implements role.Refuser.

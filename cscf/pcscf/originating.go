@@ -134,6 +134,9 @@ func (c *CSCF) insideDialog(r *transaction.Request, ask bool) {
 			c.forwardFromPhone(r, m, "")
 		})
 	default:
+		if refused == 403 && !r.Recovered() {
+			c.noteRefusal(c.sender(r.Message), "its %.20q does not follow the route set (Record-Route) of a dialog", r.Message.Method())
+		}
 		c.refuse(r, refused)
 	}
 }

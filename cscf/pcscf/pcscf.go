@@ -95,6 +95,7 @@ type CSCF struct {
 
 	home     home.Network
 	digest   *digest.Server
+	counts   nonceCounts
 	refusals role.Refusals
 }
 

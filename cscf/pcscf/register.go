@@ -24,6 +24,7 @@ func (c *CSCF) register(r *transaction.Request) {
 		r.ReplyStateless(400, "Malformed To", nil)
 		return
 	}
+	c.noteForeignDomain(m, aor)
 	reg := registration{aor: strings.Clone(aor), flow: r.From.Flow}
 	outbound := supports(m, "outbound") && firstHop(m)
 	stays := false // the contact that names the binding is not being removed

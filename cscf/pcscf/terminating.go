@@ -29,6 +29,7 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 		}})
 		return
 	case refused == statusNoTLS:
+		c.noteRefusal(b.AOR, "a sips: request for it needs TLS, and it is registered over %s", b.Flow.Transport)
 		c.refuseSIPS(r)
 		return
 	case refused != 0:
