@@ -3,7 +3,6 @@ package sheet
 import (
 	"archive/zip"
 	"bytes"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,12 +24,8 @@ func worksheets(data []byte, limit int64) (tables []Table, err error) {
 	if !slices.ContainsFunc(archive.File, func(f *zip.File) bool { return strings.HasSuffix(f.Name, "workbook.xml") }) {
 		return nil, FormatError("this is a ZIP archive, or a spreadsheet of another format than .xlsx; unpack it, or save it as CSV")
 	}
-	left := uint64(limit)
-	for _, f := range archive.File {
-		if f.UncompressedSize64 > left {
-			return nil, FormatError(fmt.Sprintf("this .xlsx workbook has more than %d MiB unpacked; save it as CSV", limit>>20))
-		}
-		left -= f.UncompressedSize64
+	if err := verify(archive.File, limit); err != nil {
+		return nil, err
 	}
 	err = guarded(func() error {
 		// With equal limits no part is unpacked into a temporary file, so there is
@@ -39,9 +34,15 @@ func worksheets(data []byte, limit int64) (tables []Table, err error) {
 		if err != nil {
 			return err
 		}
+		if len(book.GetSheetList()) == 0 {
+			return errDamaged
+		}
 		for _, name := range book.GetSheetList() {
 			if visible, err := book.GetSheetVisible(name); err != nil || !visible {
 				continue
+			}
+			if _, err := book.Rows(name); err != nil {
+				return err
 			}
 			tables = append(tables, Table{Worksheet: name, Rows: func(yield func(Row) bool) {
 				w := worksheet{shown: cursor{book: book, name: name}, stored: cursor{book: book, name: name, raw: true}}
