@@ -3,6 +3,7 @@ package provisioning_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -237,5 +238,25 @@ func TestTooManyRowsAreRefusedBeforeAnyIsJudged(t *testing.T) {
 	_, err := read("impi,password\n" + strings.Repeat("a,#N/A\n", api.MaxImport+1))
 	if want := "f:200002: there are more than 200000 subscribers; import them in parts\nf: nothing was imported"; fmt.Sprint(err) != want {
 		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func TestQuotesAroundRowsAreAWarning(t *testing.T) {
+	for _, tt := range []struct {
+		name, text string
+		warned     bool
+	}{
+		{"stray quotes enclose two rows", "username,password,name\n8,hush,\"Bob\n9,hush,Al\n10,hush,27\"", true},
+		{"stray quotes join two rows in the first column", "name;username;password\r\"Bob;8;hush\r27\";9;hush", true},
+		{"an address has two lines", "username,password,address\n8,hush,\"1 High St\nLeeds, UK\"", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			file, err := read(tt.text)
+			check(t, err)
+			warned := slices.ContainsFunc(file.Warnings, func(w api.ImportWarning) bool { return w.Cause == "quotes" && w.Line == 2 })
+			if warned != tt.warned || strings.Contains(fmt.Sprint(file.Warnings), "hush") {
+				t.Errorf("warnings %+v", file.Warnings)
+			}
+		})
 	}
 }

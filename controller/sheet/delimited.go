@@ -2,6 +2,7 @@ package sheet
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -67,6 +68,9 @@ func (s *scanner) row() Row {
 	s.rest = s.rest[lineEnd(s.rest):]
 	s.line++
 	row.Cells = s.cells
+	row.SpansRows = s.line > row.Line+1 && slices.ContainsFunc(s.cells, func(c Cell) bool {
+		return strings.ContainsAny(c.Text, "\r\n") && strings.Count(c.Text, string(s.sep)) >= len(s.cells)-1
+	})
 	return row
 }
 

@@ -36,6 +36,9 @@ type Row struct {
 	Line  int    // where the row begins, from 1
 	Cells []Cell // valid until the next row is read
 	Err   error  // why the row cannot be read
+	// SpansRows is true if a quoted cell has a line break and the separators of a
+	// whole row, as when two stray quotes enclose rows.
+	SpansRows bool
 }
 
 // Table is one way to read a file: a worksheet, or text split at one separator.
