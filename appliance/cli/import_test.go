@@ -128,3 +128,24 @@ func TestCallRecordsAsCSVKeepAPhonesTextAsText(t *testing.T) {
 		t.Errorf("with --json: %+v", r)
 	}
 }
+
+func TestWhateverAddAcceptsImportsAgainFromAnExport(t *testing.T) {
+	for _, tt := range []struct{ name, args string }{
+		{"a name looks like a rounded number", "1E+10@example.test"},
+		{"a name looks like a comment", "#h@example.test sip:h@example.test"},
+		{"a name begins with an apostrophe", "'#h@example.test sip:h@example.test"},
+		{"a name has an apostrophe before a formula", "'=a@example.test"},
+		{"a realm looks like a formula's error", "a@example.test --realm #N/A"},
+		{"identities have separators in their user part", "a@example.test sip:a,+49@example.test !sip:a;+49;b@example.test sip:a,+49,b@example.test"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			do, _ := importNode(t)
+			if r := do("pw", append([]string{"add", "--password-stdin"}, strings.Fields(tt.args)...)...); r.code != OK {
+				t.Fatalf("add: %+v", r)
+			}
+			for _, file := range []string{do("", "export").out, do("", "export", "--json").out} {
+				do(file, "import", "-").is(t, "0 subscribers added, 0 updated, 1 unchanged\n", "", OK)
+			}
+		})
+	}
+}

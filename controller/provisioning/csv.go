@@ -66,12 +66,23 @@ type record struct {
 	cells [numColumns]sheet.Cell
 	width int   // how many cells its row has
 	err   error // why its row cannot be read
+	// exported is true for the JSON of an export, which no spreadsheet has touched.
+	exported bool
 }
 
 func (p *importer) fault(line int, format string, args ...any) {
 	if len(p.errs) < MaxFaults {
-		p.errs = append(p.errs, fmt.Sprintf("%s:%d: %s", p.name, line, fmt.Sprintf(format, args...)))
+		p.errs = append(p.errs, fmt.Sprintf("%s:%d: %s", p.name, line, shorten(fmt.Sprintf(format, args...))))
 	}
+}
+
+// shorten cuts the middle out of a message that repeats a long cell.
+func shorten(message string) string {
+	const kept = 300 // bytes at each end
+	if len(message) <= 2*kept {
+		return message
+	}
+	return strings.ToValidUTF8(message[:kept]+"..."+message[len(message)-kept:], "")
 }
 
 const noSubscribers = "there are no subscribers; write impi,impus,password and a line for each"

@@ -62,6 +62,7 @@ func jsonRecords(text string) []*record {
 			r.err = errJSON // the decoder's own error may quote a key
 			return records
 		}
+		r.exported = d.IMPI != "" && d.IMSI == ""
 		for c, value := range map[column]string{
 			colIMSI: d.IMSI, colMSISDN: strings.Join(d.MSISDN, ","),
 			colK: d.Security.K, colOPc: d.Security.OPc, colOP: d.Security.OP, colAMF: d.Security.AMF,

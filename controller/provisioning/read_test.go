@@ -260,3 +260,16 @@ func TestQuotesAroundRowsAreAWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestAnErrorDoesNotRepeatALongCell(t *testing.T) {
+	for _, tt := range []struct{ name, text string }{
+		{"an identity is long", "impi,impus\nann,sip:" + strings.Repeat("a", 1<<16)},
+		{"a realm has many words", "impi,realm\nann," + strings.Repeat("ä ", 1<<16)},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			if _, err := read(tt.text); err == nil || len(err.Error()) > 1000 || !strings.Contains(err.Error(), "; write ") {
+				t.Errorf("got %.1000v", err)
+			}
+		})
+	}
+}

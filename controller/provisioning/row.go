@@ -62,8 +62,8 @@ var noValueMarks = []string{"null", `\n`, "(null)", "<null>", "[null]", "none", 
 // value returns a cell without the marks of spreadsheets and databases.
 func (r *row) value(c column) string {
 	text := r.cells[c].Text
-	if text == "" {
-		return ""
+	if text == "" || r.exported {
+		return text
 	}
 	if len(text) > 2 && strings.HasPrefix(text, `="`) && strings.HasSuffix(text, `"`) {
 		text = text[2 : len(text)-1] // the formula that keeps leading zeros in CSV
@@ -156,13 +156,18 @@ const maxExtension = 7
 // inside a URI.
 var listSeparator = regexp.MustCompile(`[,;](\s|$|!?(sips?:|tel:|\+\d+([\s,;]|$)))`)
 
+// oneSIPURI matches a word whose commas and semicolons are all in its user part.
+var oneSIPURI = regexp.MustCompile(`^!?sips?:[^@:]*@[^@,;]*$`)
+
 // identities reads the column impus, where the scheme and the domain may be left out.
 func (r *row) identities(impi string) []api.Identity {
-	text := r.values[colIMPUs]
-	if strings.ContainsAny(text, ",;") {
-		text = listSeparator.ReplaceAllString(text, " $1")
+	var fields []string
+	for word := range strings.FieldsSeq(r.values[colIMPUs]) {
+		if strings.ContainsAny(word, ",;") && !oneSIPURI.MatchString(word) {
+			word = listSeparator.ReplaceAllString(word, " $1")
+		}
+		fields = slices.AppendSeq(fields, strings.FieldsSeq(word))
 	}
-	fields := strings.Fields(text)
 	for i, field := range fields {
 		uri, barred := strings.CutPrefix(field, "!")
 		if field == "|" || uri == "" {

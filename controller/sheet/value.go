@@ -30,13 +30,17 @@ func FormulaError(text string) bool {
 
 // A spreadsheet may begin a formula at the start of a cell, and behind what it takes
 // for a separator in another locale. Apostrophes that are there already get one more,
-// which makes Unescape exact.
+// which makes Unescape exact. The same mark protects text that would be read back as
+// a comment or as a rounded number.
+const special = `(['"\s]*(?:[=+\-@#]|\d(?:[.,]\d+)?[Ee]\+\d\d))`
+
 var (
-	formula = regexp.MustCompile(`(^|[;\t\r\n])(['"\s]*[=+\-@])`)
-	escaped = regexp.MustCompile(`(^|[;\t\r\n])'(['"\s]*[=+\-@])`)
+	formula = regexp.MustCompile(`(^|[;\t\r\n])` + special)
+	escaped = regexp.MustCompile(`(^|[;\t\r\n])'` + special)
 )
 
-// Escape puts an apostrophe before what a spreadsheet would run as a formula.
+// Escape puts an apostrophe before what a spreadsheet would run as a formula, and
+// before # and a number with an exponent.
 func Escape(text string) string { return formula.ReplaceAllString(text, "$1'$2") }
 
 // Unescape is the reverse of Escape.
