@@ -156,7 +156,7 @@ func TestAnImportWithFaultsImportsNothing(t *testing.T) {
 		{"only a head", "impi,impus,password\n", []string{"1: there are no subscribers; write impi,impus,password and a line for each"}},
 		{"a misspelt column", "impi,impuss,password\n", []string{`1: there is no column "impuss"; write impus`}},
 		{"a column twice", "impi,impus,password,impi\n", []string{"1: the column impi is there twice; write it once"}},
-		{"no impi", "impus,password\n", []string{"1: the column impi is missing; add a column impi, username or imsi"}},
+		{"no impi", "impus,password\n", []string{"1: the column that names the user is missing; name it extension, username, impi or imsi"}},
 		{"a row too short", "impi,impus,password\na@b.test,sip:a@b.test\n", []string{"2: there are 2 columns; write 3, as in line 1"}},
 		{"a stray quote", "impi,impus,password\na@b.test,sip:a@b.test,\"hu\"sh\n", []string{`2: text follows a closing quote; put a value with quotes in quotes, and double them`}},
 		{"faults on several lines", "impi,impus,password,ha1_md5\n" +

@@ -55,10 +55,15 @@ type importer struct {
 	name       string
 	domain     string
 	keep       Algorithms
+	headings   headings
+	warnedIMSI bool
 	seen       map[string]int // line of each IMPI and identity
 	identities int
 	errs       Faults
 }
+
+// headings has the file's own name for each of its columns.
+type headings [numColumns]string
 
 // record is the cells of one subscriber, by column.
 type record struct {
@@ -87,12 +92,19 @@ func shorten(message string) string {
 
 const noSubscribers = "there are no subscribers; write impi,impus,password and a line for each"
 
+var sqlDump = regexp.MustCompile(`(?m)^((?i:INSERT INTO \S+ ?(\(|VALUES)|CREATE TABLE .*\()|-- (MySQL|MariaDB|PostgreSQL database) dump)`)
+
 // read counts the records before it hashes any, so a file over the limit is refused early.
 func (p *importer) read(file sheet.File) {
 	var records []*record
 	if isJSON(file.Text) {
 		records = jsonRecords(file.Text)
+	} else if sqlDump.MatchString(file.Text[:min(len(file.Text), 1<<16)]) {
+		p.fault(1, "this is an SQL dump; save the table as CSV, with a line that names the columns")
 	} else if h, ok := p.header(file.Tables); ok {
+		for c, i := range h.index {
+			p.headings[c] = h.heading(i)
+		}
 		records = p.records(h)
 	}
 	switch {
@@ -157,6 +169,9 @@ func (p *importer) records(h header) []*record {
 		}
 	}
 	if unused := h.unused(used); unused != "" {
+		if i, ok := h.index[colExtension]; ok && used[i].filled && !used[i].namesUser && !h.has(colIMPUs) {
+			unused += fmt.Sprintf("; to make %s the user's number, name that column impus", h.heading(i))
+		}
 		p.Warnings.Add("unused_columns", h.line, "these columns are not used, and their values are not stored: %s", unused)
 	}
 	return records
@@ -181,7 +196,7 @@ func (p *importer) subscriber(r *record) {
 		p.fault(r.line, "%v", r.err)
 		return
 	}
-	u, errs := (&row{record: r, domain: p.domain, keep: p.keep, warnings: &p.Warnings}).update()
+	u, errs := (&row{record: r, headings: &p.headings, domain: p.domain, keep: p.keep, warnings: &p.Warnings}).update()
 	for _, err := range errs {
 		p.fault(r.line, "%v", err)
 	}
@@ -201,4 +216,21 @@ func (p *importer) subscriber(r *record) {
 	}
 	p.identities += len(u.Identities) + len(u.Numbers)
 	p.Updates = append(p.Updates, u)
+	p.warnOfIMSI(u)
+}
+
+// warnOfIMSI gives the IMSIWarning of the first row that has one. Only the node knows
+// whether a row without identities is a new subscriber, who gets the default.
+func (p *importer) warnOfIMSI(u api.SubscriberUpdate) {
+	if p.warnedIMSI || u.AKA == nil {
+		return
+	}
+	s, condition := u.NewSubscriber, ""
+	if len(s.Identities) == 0 {
+		s.Identities, condition = []api.Identity{{URI: "sip:" + s.IMPI}}, "for a new subscriber without identities in a column impus, "
+	}
+	if warning := IMSIWarning(s); warning != "" {
+		p.warnedIMSI = true
+		p.Warnings.Add("imsi_identity", u.Line, "%s%s (later rows are not reported)", condition, warning)
+	}
 }

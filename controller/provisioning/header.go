@@ -94,8 +94,8 @@ type header struct {
 	line  int
 	names []string
 	index map[column]int
-	twice []column
-	empty bool // the table has no value at all
+	twice []int // indexes of names whose column has an earlier name
+	empty bool  // the table has no value at all
 }
 
 // maxTitleRows is how many rows with text may stand above a header.
@@ -113,7 +113,7 @@ func findHeader(t sheet.Table) header {
 		for i, cell := range row.Cells {
 			h.names = append(h.names, sheet.Trim(cell.Text))
 			if c, known := columnByName[fold(cell.Text)]; known && h.has(c) {
-				h.twice = append(h.twice, c)
+				h.twice = append(h.twice, i)
 			} else if known {
 				h.index[c] = i
 			}
@@ -161,6 +161,8 @@ func (p *importer) header(tables []sheet.Table) (h header, ok bool) {
 	switch {
 	case h.empty:
 		p.fault(1, noSubscribers)
+	case len(h.index) == 1 && !h.has(userColumns...) && !slices.ContainsFunc(h.names, looksLikeUser.MatchString):
+		p.fault(h.line, noUserColumn)
 	case len(h.index) == 0, len(h.index) == 1 && !h.has(colIMPI, colIMSI):
 		// One ordinary word may be a value of a subscriber, so no cell is repeated.
 		p.fault(1, "the line with the names of the columns is missing, or too few of them are known; begin the file with a line such as impi,password or imsi,k,opc")
@@ -170,9 +172,23 @@ func (p *importer) header(tables []sheet.Table) (h header, ok bool) {
 	return h, len(p.errs) == 0
 }
 
+const noUserColumn = "the column that names the user is missing; name it extension, username, impi or imsi"
+
+// heading returns the name of a column as the file has it, on one line and without a
+// remark in brackets.
+func (h header) heading(i int) string {
+	name, _, _ := strings.Cut(h.names[i], "(")
+	return strings.Join(strings.FieldsFunc(name, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
+}
+
 func (p *importer) checkHeader(h header) {
-	for _, c := range h.twice {
-		p.fault(h.line, "the column %s is there twice; write it once", c)
+	for _, i := range h.twice {
+		c := columnByName[fold(h.names[i])]
+		if first, second := h.heading(h.index[c]), h.heading(i); first == second {
+			p.fault(h.line, "the column %s is there twice; write it once", first)
+		} else {
+			p.fault(h.line, "the columns %s and %s both mean %s; remove or rename one of them", first, second, c)
+		}
 	}
 	for _, name := range h.names {
 		if c, ok := misspelt(name); ok && !h.has(c) {
@@ -182,9 +198,9 @@ func (p *importer) checkHeader(h header) {
 	switch {
 	case len(p.errs) > 0:
 	case !h.has(userColumns...):
-		p.fault(h.line, "the column impi is missing; add a column impi, username or imsi")
+		p.fault(h.line, noUserColumn)
 	case h.has(colK) && !h.has(colOPc, colOP):
-		p.fault(h.line, "there is a column k, but no opc; add a column opc, or op")
+		p.fault(h.line, "there is a column %s, but no opc; add a column opc, or op", h.heading(h.index[colK]))
 	}
 }
 

@@ -161,7 +161,7 @@ func TestAWorkbookIsImportedFromTheWorksheetWithSubscribers(t *testing.T) {
 func TestAMarkForNoValueNeverBecomesAPassword(t *testing.T) {
 	for _, mark := range []string{"NULL", `"NULL"`, "null", `\N`, "None", "NaN", "n/a", "-"} {
 		file := wantUpdates(t, "imsi,password,k,opc\n"+imsi+","+mark+","+k+","+opc, withSIM(""))
-		if len(file.Warnings) != 1 || file.Warnings[0].Cause != "no_value" || file.Warnings[0].Line != 2 {
+		if len(file.Warnings) == 0 || file.Warnings[0].Cause != "no_value" || file.Warnings[0].Line != 2 {
 			t.Errorf("%s: warnings %+v", mark, file.Warnings)
 		}
 	}
@@ -176,7 +176,10 @@ func TestWhatMayNotBeMeantIsAWarning(t *testing.T) {
 		{"impi,password\na,hushÃ¤", "2: the password looks like UTF-8 that was opened as Windows-1252"},
 		{"impi,password\na,12345678901234500000", "2: the password looks like a number that a spreadsheet has changed"},
 		{"impi,ha1\na@B.test," + k, "2: the domain is stored in lower case"},
-		{"imsi,k,opc\n262010000000001," + k + "," + opc, "2: a phone without an ISIM derives another domain"},
+		{"User Name;Extension;Password\nanna;1002;hush", "1: these columns are not used, and their values are not stored: Extension; to make Extension the user's number, name that column impus"},
+		{"imsi,k,opc\n" + imsi + "," + k + "," + opc + "\n001010000000008," + k + "," + opc, "2: for a new subscriber without identities in a column impus, callees will see the IMSI"},
+		{"imsi,impus,k,opc\n" + imsi + "," + imsi + " +4930," + k + "," + opc, "2: callees will see the IMSI"},
+		{"imsi,impus,k,opc\n262010000000001,+4930 !sip:262010000000001@" + home + "," + k + "," + opc, "2: a phone without an ISIM derives another domain"},
 	} {
 		file, err := read(tt.text)
 		check(t, err)
@@ -195,7 +198,14 @@ func TestAnAmbiguousFileIsRefusedWithLineAndCause(t *testing.T) {
 		{"no header, and a user named like a column", "user,hush", "f:1: the line with the names of the columns is missing"},
 		{"a header that was sorted among the rows", "ann@b.test,hush\nimpi,password\nzoe@b.test,hush", "f:1: this subscriber is above the column names of line 2"},
 		{"a misspelt column", "impi,pasword\nann,hush", `f:1: there is no column "pasword"; write password`},
-		{"two names of one column", "impi,secret,password\nann,hush,hush", "f:1: the column password is there twice"},
+		{"two names of one column", "impi,secret,password\nann,hush,hush", "f:1: the columns secret and password both mean password"},
+		{"no column names the user", "Name;Phone number;Password\nAnna;1002;hush", "f:1: the column that names the user is missing; name it extension"},
+		{"no header, and a password named like a column", "1001,secret\n1002,hush", "f:1: the line with the names of the columns is missing"},
+		{"a row is the title of a section", "Name;Extension;Password\nSales;;", "f:2: the column Extension is empty"},
+		{"a full name is given as the user", "User;Password\nAnna Adler;hush", "f:2: the column User holds no user name"},
+		{"a heading has two lines and a remark", "Ext;\"SIP\nPassword (or hush)\"\n1;#REF!", "f:3: the column SIP Password has a spreadsheet's error mark"},
+		{"an SQL dump has no column names", "INSERT INTO `subscriber` VALUES (1,'ann','hush');", "f:1: this is an SQL dump; save the table as CSV"},
+		{"an SQL dump has column names", "BEGIN;\ninsert into s (id,username,password,x) values (1,'ann','hush',2);", "f:1: this is an SQL dump"},
 		{"a rounded password", "impi,password\nann,\"4,91701E+11\"", "f:2: a spreadsheet has rounded the number in the column password"},
 		{"a rounded user", "impi,password\n2.6201E+14@b.test,hush", "f:2: a spreadsheet has rounded the number in the column impi"},
 		{"a failed formula", "impi,password\nann,#REF!", "f:2: the column password has a spreadsheet's error mark"},

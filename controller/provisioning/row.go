@@ -16,6 +16,7 @@ import (
 // its column, so an error repeats a cell only when it has the form of an identity.
 type row struct {
 	*record
+	headings *headings
 	domain   string
 	keep     Algorithms
 	warnings *api.ImportWarnings
@@ -25,6 +26,9 @@ type row struct {
 }
 
 func (r *row) fault(format string, args ...any) { r.errs = append(r.errs, fmt.Errorf(format, args...)) }
+
+// heading names a column as the file does.
+func (r *row) heading(c column) string { return cmp.Or(r.headings[c], c.String()) }
 
 const formatAsText = "format the column as text and enter the values again"
 
@@ -74,12 +78,12 @@ func (r *row) value(c column) string {
 	isName := slices.Contains(userColumns, c) && !isNULL // Nan and Na are names, too
 	switch {
 	case sheet.FormulaError(trimmed):
-		r.fault("the column %s has a spreadsheet's error mark in place of a value; correct the formula, or empty the cell", c)
+		r.fault("the column %s has a spreadsheet's error mark in place of a value; correct the formula, or empty the cell", r.heading(c))
 	case sheet.Rounded(trimmed), c != colPassword && sheet.Rounded(user):
-		r.fault("a spreadsheet has rounded the number in the column %s; %s", c, formatAsText)
+		r.fault("a spreadsheet has rounded the number in the column %s; %s", r.heading(c), formatAsText)
 	case !isName && slices.ContainsFunc(noValueMarks, func(mark string) bool { return strings.EqualFold(mark, trimmed) }):
 		if c == colPassword || !isNULL {
-			r.warnings.Add("no_value", r.line, "the column %s has a mark for no value, such as NULL, and counts as empty", c)
+			r.warnings.Add("no_value", r.line, "the column %s has a mark for no value, such as NULL, and counts as empty", r.heading(c))
 		}
 		return ""
 	}
@@ -104,7 +108,11 @@ var (
 func (r *row) impi() string {
 	at := slices.IndexFunc(userColumns, func(c column) bool { return r.values[c] != "" })
 	if at < 0 {
-		r.fault("the IMPI is empty; write it as user@domain, or remove the line")
+		if first := slices.IndexFunc(userColumns, func(c column) bool { return r.headings[c] != "" }); first > 0 {
+			r.fault("the column %s is empty; fill it in, or remove the line", r.heading(userColumns[first]))
+		} else {
+			r.fault("the IMPI is empty; write it as user@domain, or remove the line")
+		}
 		return ""
 	}
 	c := userColumns[at]
@@ -114,7 +122,7 @@ func (r *row) impi() string {
 	}
 	user, domain, complete := strings.Cut(text, "@")
 	if complete && r.values[colDomain] != "" && !strings.EqualFold(domain, r.values[colDomain]) {
-		r.fault("the columns %s and domain give different domains; give one of them", c)
+		r.fault("the columns %s and %s give different domains; give one of them", r.heading(c), r.heading(colDomain))
 	}
 	if !complete {
 		domain = cmp.Or(r.values[colDomain], r.domain)
@@ -131,12 +139,16 @@ func (r *row) impi() string {
 	case shortened:
 		r.fault("the IMSI has %d digits, not 15: a spreadsheet has dropped the zeros before it; %s", len(user), formatAsText)
 	case decimal.MatchString(user) && !complete:
-		r.fault("the number in the column %s has a decimal point; %s", c, formatAsText)
+		r.fault("the number in the column %s has a decimal point; %s", r.heading(c), formatAsText)
 	case c == colIMSI && (!isDigits(user) || len(user) > 15):
-		r.fault("the column imsi holds no IMSI; write its 15 digits")
+		r.fault("the column %s holds no IMSI; write its 15 digits", r.heading(colIMSI))
 	case !complete && (!plainUser.MatchString(user) || len(user) == 32 && isHex(user)),
 		api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: impi}}.Check() != nil:
-		r.fault("the column %s holds no IMPI; write it as user@domain, in ASCII, without spaces or a colon", c)
+		what := "user name; write it"
+		if c == colIMPI {
+			what = "IMPI; write it as user@domain,"
+		}
+		r.fault("the column %s holds no %s in ASCII, without spaces or a colon", r.heading(c), what)
 	case c == colIMSI && !derives(user, domain):
 		r.warnings.Add("imsi_domain", r.line, "a phone without an ISIM derives another domain than %s from the IMSI %s (TS 23.003 §13.2)", domain, user)
 	}
@@ -176,15 +188,15 @@ func (r *row) identities(impi string) []api.Identity {
 		uri = WithScheme(strings.TrimSuffix(strings.TrimPrefix(uri, "<"), ">"))
 		switch bare := !strings.Contains(uri, ":"); {
 		case bare && i > 0 && isDigits(uri) && strings.Contains(fields[i-1], "tel:"):
-			r.fault("digits follow a telephone number in the column impus; write a number without spaces, and an extension as sip:user@domain")
+			r.fault("digits follow a telephone number in the column %s; write a number without spaces, and an extension as sip:user@domain", r.heading(colIMPUs))
 			return nil
 		case bare && uri != api.ShortName(impi) && isDigits(uri) && len(uri) > maxExtension:
-			r.fault("a number in the column impus has no +, which a spreadsheet may have dropped; write tel:+number or sip:user@domain")
+			r.fault("a number in the column %s has no +, which a spreadsheet may have dropped; write tel:+number or sip:user@domain", r.heading(colIMPUs))
 			return nil
 		case bare && (uri == api.ShortName(impi) || isDigits(uri)):
 			uri = "sip:" + uri + "@" + cmp.Or(r.domain, RealmOf(impi))
 		case !slices.ContainsFunc([]string{"sip:", "sips:", "tel:"}, func(s string) bool { return strings.HasPrefix(strings.ToLower(uri), s) }):
-			r.fault("word %d in the column impus is not a public identity; write it as sip:user@domain or tel:+number", i+1)
+			r.fault("word %d in the column %s is not a public identity; write it as sip:user@domain or tel:+number", i+1, r.heading(colIMPUs))
 			return nil
 		}
 		if fields[i] = uri; barred {
@@ -214,11 +226,11 @@ func (r *row) numbers() []string {
 		}, strings.TrimPrefix(number, "+"))
 		switch {
 		case decimal.MatchString(number):
-			r.fault("the number in the column msisdn has a decimal point; %s", formatAsText)
+			r.fault("the number in the column %s has a decimal point; %s", r.heading(colMSISDN), formatAsText)
 		case !isDigits(digits) || len(digits) > 15:
-			r.fault("the column msisdn holds no telephone number; write up to 15 digits, such as +4930123456")
+			r.fault("the column %s holds no telephone number; write up to 15 digits, such as +4930123456", r.heading(colMSISDN))
 		case digits[0] == '0' || strings.Contains(number, "(0)"):
-			r.fault("the number in the column msisdn has a national or international prefix 0; write country code and number, such as +4930123456")
+			r.fault("the number in the column %s has a national or international prefix 0; write country code and number, such as +4930123456", r.heading(colMSISDN))
 		default:
 			all = append(all, "tel:+"+digits)
 		}

@@ -32,7 +32,7 @@ func (r *row) checkLeadingZeros() {
 	for _, c := range hexColumns {
 		// A spreadsheet keeps 15 digits of a number.
 		if text := r.values[c.column]; isDigits(text) && len(text) < min(c.digits, 16) {
-			r.fault("the column %s has %d of %d digits: a spreadsheet has dropped the zeros before them; %s", c.column, len(text), c.digits, formatAsText)
+			r.fault("the column %s has %d of %d digits: a spreadsheet has dropped the zeros before them; %s", r.heading(c.column), len(text), c.digits, formatAsText)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func (r *row) setPassword(u *api.SubscriberUpdate) {
 			switch r.hex(c) {
 			case "", s.HA1.MD5, s.HA1.SHA256, s.ShortHA1.MD5, s.ShortHA1.SHA256:
 			default:
-				r.fault("%s has both a password and an HA1, and the column %s is not a hash of that password for this user and realm; give one of them", u.IMPI, c)
+				r.fault("%s has both a password and an HA1, and the column %s is not a hash of that password for this user and realm; give one of them", u.IMPI, r.heading(c))
 				return
 			}
 		}
