@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,9 +16,42 @@ import (
 // maxRecords is the most that one command lists.
 const maxRecords = 100_000
 
+// sinceFlag is a moment, given as a time to look back or as a date in the local zone.
+type sinceFlag struct {
+	text string
+	at   time.Time // zero: no bound
+}
+
+func (f *sinceFlag) String() string { return f.text }
+
+func (f *sinceFlag) Type() string { return "time" }
+
+func (f *sinceFlag) Set(text string) error {
+	*f = sinceFlag{text: text}
+	for _, layout := range []string{time.DateOnly, time.DateTime, "2006-01-02 15:04", time.RFC3339} {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			f.at = at
+			return nil
+		}
+	}
+	if number, ok := strings.CutSuffix(text, "d"); ok {
+		if days, err := strconv.ParseInt(number, 10, 16); err == nil {
+			text = strconv.FormatInt(24*days, 10) + "h"
+		}
+	}
+	back, err := time.ParseDuration(text)
+	if err != nil || back < 0 {
+		return errors.New("write how far to look back, such as 24h or 7d, or a date such as 2026-11-30")
+	}
+	if back > 0 {
+		f.at = time.Now().Add(-back)
+	}
+	return nil
+}
+
 func (a *app) callRecords() *cobra.Command {
 	var q api.CallRecordQuery
-	var since time.Duration
+	var since sinceFlag
 	limit, after, asCSV := 100, "", false
 	list := &cobra.Command{
 		Use: "list", Short: "List calls that have ended, the newest first", Args: exactly(),
@@ -27,7 +62,7 @@ func (a *app) callRecords() *cobra.Command {
 			"many days as cdr.keep_days in its configuration says.",
 		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
 	}
-	list.Flags().DurationVar(&since, "since", 0, "only calls that ended within this `TIME`, such as 24h")
+	list.Flags().Var(&since, "since", "only calls that ended since this `TIME`, such as 24h, 7d or 2026-11-30")
 	list.Flags().StringVar(&q.User, "user", "", "only calls of this `USER`: an identity, or its name alone")
 	list.Flags().StringVar(&q.CallID, "call", "", "only the call with this `CALL-ID`")
 	list.Flags().StringVar(&after, "after", "", "go on behind a list that ended early: its `NEXT`, as its JSON says")
@@ -37,13 +72,10 @@ func (a *app) callRecords() *cobra.Command {
 		switch {
 		case asCSV && a.json:
 			return usagef("--csv and --json exclude each other; give one of them")
-		case since < 0:
-			return usagef("--since is %v; write how far to look back, such as 24h", since)
 		case limit < 1 || limit > maxRecords:
 			return usagef("--limit is %d; write a number from 1 to %d", limit, maxRecords)
-		case since > 0:
-			q.Since = time.Now().Add(-since)
 		}
+		q.Since = since.at
 		all := api.CallRecordPage{Records: []api.CallRecord{}, Next: after}
 		for {
 			q.After, q.Limit = all.Next, min(limit-len(all.Records), api.MaxPage)

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"bellwether/controller/api"
 )
@@ -34,5 +36,24 @@ func TestCallRecords(t *testing.T) {
 				t.Errorf("%s list %v: %+v", list, args, r)
 			}
 		}
+	}
+}
+
+func TestSinceIsATimeToLookBackOrADate(t *testing.T) {
+	for _, tt := range []struct{ name, text, want string }{
+		{"hours count back", "24h", "1999-12-31 00:00:00"},
+		{"days count back", "7d", "1999-12-25 00:00:00"},
+		{"zero is no bound", "0", "0001-01-01 00:00:00"},
+		{"a date begins at midnight", "2026-11-30", "2026-11-30 00:00:00"},
+		{"a time may have a zone", "2026-11-30T12:00:00+01:00", "2026-11-30 11:00:00"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { // it is 2000-01-01
+				var since sinceFlag
+				if err := since.Set(tt.text); err != nil || since.at.UTC().Format(time.DateTime) != tt.want {
+					t.Errorf("got %v, %v; want %s", since.at, err, tt.want)
+				}
+			})
+		})
 	}
 }

@@ -68,7 +68,7 @@ func (a *app) subscriberImport() *cobra.Command {
 		}),
 	}
 	c.Flags().Var(&keep, "algorithm", whichAlgorithms)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "check the file and show what would change, but store nothing")
+	c.Flags().BoolVarP(&dryRun, "dry-run", "n", false, "check the file and show what would change, but store nothing")
 	return c
 }
 

@@ -46,7 +46,7 @@ func TestADryRunShowsWhatASecondImportChangesAndKeeps(t *testing.T) {
 		"-:3: warning: sip:bob@exmaple.test is not of this cluster's domain example.test: no phone can register with it\n"
 	do(second, "import", "-", "--dry-run").is(t, "line 2: update alice@example.test: new password; keeps SIM keys, identities\n"+
 		"line 3: add bob@exmaple.test: sip:bob@exmaple.test\n"+summary+"This was a dry run: nothing was stored.\n", warnings, OK)
-	if r := do(second, "import", "-", "--dry-run", "--json"); r.err != "" || !strings.Contains(r.out, `"dry_run": true`) || !strings.Contains(r.out, `"cause": "foreign_domain"`) {
+	if r := do(second, "import", "-", "-n", "--json"); r.err != "" || !strings.Contains(r.out, `"dry_run": true`) || !strings.Contains(r.out, `"cause": "foreign_domain"`) {
 		t.Errorf("with --json: %+v", r)
 	}
 	if len(*stored) != 2 {

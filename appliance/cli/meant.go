@@ -3,6 +3,17 @@ package cli
 // meant answers guesses that are reasonable and wrong.
 var meant = map[string]string{
 	"user add":      "write bellwether subscriber add",
+	"user password": "write bellwether subscriber password IMPI",
+	"user passwd":   "write bellwether subscriber password IMPI",
+	"user import":   "write bellwether subscriber import FILE.csv",
+	"user export":   "write bellwether subscriber export",
+	"extension":     aboutExtensions,
+	"extensions":    aboutExtensions,
+	"call history":  aboutEndedCalls,
+	"call log":      aboutEndedCalls,
+	"history":       aboutEndedCalls,
+	"call export":   "write bellwether cdr list --csv",
+	"cdr export":    "write bellwether cdr list --csv",
 	"user delete":   noDeregistration,
 	"user remove":   noDeregistration,
 	"user kick":     noDeregistration,
@@ -104,6 +115,9 @@ const (
 	aboutCertificates = "bellwether cluster renew renews this node's certificate; cluster token and cluster issue certify another"
 	fixedMembers      = "write bellwether node remove NAME for one that is gone for good, else bellwether node drain NAME; a machine in its place joins under its name with bellwether cluster token NAME"
 	aboutTraces       = "write bellwether call trace CALL-ID, or bellwether call trace --user IDENTITY"
+	aboutExtensions   = "an extension is a subscriber: write bellwether subscriber add NUMBER, or bellwether subscriber list"
+	aboutEndedCalls   = "write bellwether cdr list"
+	aboutPasswords    = "the password is asked for, or read with --password-stdin"
 	whereLogsGo       = "a node logs to standard error; as a service: journalctl -u bellwether"
 )
 
@@ -112,4 +126,14 @@ var meantFlag = map[string]string{
 	"sim": "aka", "usim": "aka", "milenage": "aka",
 	"remote": "cluster", "host": "cluster", "out": "output",
 	"j": "json", "f": "config", "follow": "watch", "dry": "dry-run", "check": "dry-run", "no-ask": "yes",
+}
+
+// meantInstead answers flags for which a command has no other name.
+var meantInstead = map[string]string{
+	"bellwether subscriber list --csv":          "write bellwether subscriber export",
+	"bellwether user list --csv":                "write --json, or bellwether subscriber export for all subscribers",
+	"bellwether call list --csv":                "write --json, or bellwether cdr list --csv for calls that have ended",
+	"bellwether subscriber export --csv":        "leave it out: the export is CSV",
+	"bellwether subscriber add --password":      aboutPasswords,
+	"bellwether subscriber password --password": aboutPasswords,
 }

@@ -18,7 +18,12 @@ func (a *app) subscriberPassword() *cobra.Command {
 		Long: "Set the password of a subscriber, named by its IMPI, its short name or a public identity. Its identities\n" +
 			"and its SIM stay as they are. The password is asked for, and only hashes of it leave this command.",
 		Example: "  bellwether subscriber password 1001\n  pass show 1001 | bellwether subscriber password 1001 --password-stdin",
-		Args:    exactly("the IMPI or a public identity of a subscriber"),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > 1 { // probably the password, so it is not repeated
+				return usagef("%s takes only the subscriber; %s", c.CommandPath(), aboutPasswords)
+			}
+			return exactly("the IMPI or a public identity of a subscriber")(c, args)
+		},
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error { // time to type
 			return a.setPassword(ctx, c, args[0], secret)
 		}),

@@ -152,6 +152,13 @@ func atLeastIMPI(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return usagef("%s needs the IMPI of a subscriber, such as alice@example.org; see %s --help", c.CommandPath(), c.CommandPath())
 	}
+	// A word without a scheme may be a password, so it is not repeated.
+	for i, word := range strings.Fields(strings.Join(args[1:], " ")) {
+		scheme, _, _ := strings.Cut(strings.ToLower(strings.TrimPrefix(word, "!")), ":")
+		if word != "|" && word != "!" && !slices.Contains([]string{"sip", "sips", "tel"}, scheme) {
+			return usagef("word %d after the IMPI is not a public identity; write it as sip:user@domain or tel:+number; %s", i+1, aboutPasswords)
+		}
+	}
 	return nil
 }
 

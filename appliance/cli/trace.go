@@ -66,7 +66,11 @@ func (a *app) trace() *cobra.Command {
 			fmt.Fprintf(a.err, "bellwether: nodes that did not answer, whose messages may be missing: %d\n", t.Silent)
 		}
 		if len(t.Messages) == 0 {
-			return api.Errorf(api.NotFound, "no message of %s is held", what).Advise("bellwether call list and cdr list have the Call-IDs of calls; only the newest messages are kept, and none of phones that are not registered: what those ask for is refused at once")
+			advice := ""
+			if q.CallID != "" {
+				advice = "if that is a user, write bellwether call trace --user " + api.ShellQuote(q.CallID) + "; "
+			}
+			return api.Errorf(api.NotFound, "no message of %s is held", what).Advise(advice + "bellwether call list and cdr list have the Call-IDs of calls; only the newest messages are kept, and none of phones that are not registered: what those ask for is refused at once")
 		}
 		if t.More {
 			fmt.Fprintf(a.err, "bellwether: there are older messages than these %d\n", len(t.Messages))

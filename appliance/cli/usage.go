@@ -143,8 +143,14 @@ var shorthand = regexp.MustCompile(`^unknown shorthand flag: '(.)'`)
 
 // flagError says which flag was probably meant.
 func flagError(c *cobra.Command, err error) error {
+	if args := c.Flags().Args(); c.HasSubCommands() && len(args) > 0 && c.ValidateArgs(args) != nil {
+		return c.ValidateArgs(args) // the flag is one of the command that was meant
+	}
 	text := err.Error()
 	if name, unknown := strings.CutPrefix(text, "unknown flag: --"); unknown {
+		if hint, ok := meantInstead[c.CommandPath()+" --"+name]; ok {
+			return usagef("%s has no flag --%s; %s", c.CommandPath(), name, hint)
+		}
 		var all []string
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			if !f.Hidden {
