@@ -15,7 +15,7 @@ import (
 // of a REGISTER, with or without a wrong password, and of other requests are
 // the same for a registered user, one who is not, and one who does not exist.
 func TestBugClass20Enumeration(t *testing.T) {
-	t.Parallel()
+	// Not parallel: the challenges of strangers change when other tests add subscribers.
 	p := newParties(t, "bug20", "UDP", "UDP", always(200))
 	users := []string{p.caller.user, subscribe(t, sharedCluster(t), "bug20x", 1)[0]}
 	w := p.stranger(t, 3)
