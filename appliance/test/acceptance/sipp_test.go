@@ -407,7 +407,7 @@ func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 }
 
 func TestSippStrangersAreNotRegistered(t *testing.T) {
-	t.Parallel()
+	// Not parallel: once other tests have added SIMs, a stranger may be offered AKA alone.
 	c := sharedCluster(t)
 	at := freshNet()
 	user := subscribe(t, c, "stranger", 1)[0]
