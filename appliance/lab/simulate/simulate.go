@@ -50,7 +50,7 @@ var (
 		Call:         7500 * time.Microsecond, // bellwether bench call --nodes 3 --rate 200
 		Peer:         0.027,                   // an idle node: 5.4 % of a core with two others
 
-		Subscriber: 230,       // bellwether bench scale: HSS and assignment
+		Subscriber: 280,       // bellwether bench scale: HSS and assignment
 		User:       1100,      // the same: store, P-CSCF and S-CSCF
 		Copy:       900,       // the same: what a partner's users add
 		Process:    200 << 20, // bellwether status of an idle node
