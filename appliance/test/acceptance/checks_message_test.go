@@ -254,7 +254,7 @@ func TestCheck15WhiteSpaceAndFolding(t *testing.T) {
 }
 
 // Check 16 (RFC 3261 §7.1): methods are case-sensitive, and one that nobody
-// knows is forwarded as it is, but for "invite": see cscftest.
+// knows is forwarded as it is, but for INVITE in another letter case (501).
 func TestCheck16UnknownMethodIsForwarded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk16", "UDP", "UDP", always(200))
