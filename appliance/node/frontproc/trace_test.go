@@ -87,7 +87,12 @@ func TestATraceIsPutTogetherFromAllNodes(t *testing.T) {
 	if got, err = n.admin.Trace(t.Context(), api.TraceQuery{User: "alice", Limit: 2}); err != nil || len(got.Messages) != 2 || !got.More || got.Messages[0].From.Worker != "p1" {
 		t.Errorf("the newest two are %+v, %v", got, err)
 	}
-	if ids := []string{"sip:alice@ims.test", "tel:+4930111"}; !slices.Equal(asked.Users, ids) || asked.Limit != 2 || asked.CallID != "" {
+	ids := []string{"sip:alice@ims.test", "tel:+4930111"}
+	nodes, _ := n.admin.Nodes(t.Context())
+	for _, node := range nodes { // a phone may write a service address for the domain
+		ids = append(ids, "sip:alice@"+node.Service)
+	}
+	if !slices.Equal(asked.Users, ids) || asked.Limit != 2 || asked.CallID != "" {
 		t.Errorf("the worker processes are asked for %+v", asked)
 	}
 	_, err = n.admin.Trace(t.Context(), api.TraceQuery{User: "sip:"})
