@@ -64,18 +64,26 @@ func damaged(d *fakeDisk, try func(what string, d *fakeDisk)) {
 // opened with what can be read, says so, and gets the rest from its partner.
 func TestDamageAnywhereIsFetchedFromThePartner(t *testing.T) {
 	d := newFakeDisk()
-	o := Options{fs: d, CompactAt: 900, SegmentSize: 500, Gather: -1}
-	j := mustOpen(t, "d", o)
 	server := mustOpen(t, "s", Options{fs: newFakeDisk()})
-	for i := 0; j.Stats().Compactions == 0 || i%8 != 0; i++ {
-		key, value := fmt.Sprint("key", i%7), fmt.Sprint("value", i)
-		must(t, put(j, 1, key, value, time.Time{}))
-		must(t, put(server, 1, key, value, time.Time{}))
+	var keys, values []string
+	// In a bubble each compaction ends before the next record, so the files are always the same.
+	synctest.Test(t, func(t *testing.T) {
+		j := mustOpen(t, "d", Options{fs: d, CompactAt: 900, SegmentSize: 500, Gather: -1})
+		for i, tail := 0, 0; tail < 8; i++ {
+			keys, values = append(keys, fmt.Sprint("key", i%7)), append(values, fmt.Sprint("value", i))
+			must(t, put(j, 1, keys[i], values[i], time.Time{}))
+			if synctest.Wait(); j.Stats().Compactions > 0 {
+				tail++
+			}
+		}
+		must(t, remove(j, 1, "key3"))
+		must(t, j.Close())
+	})
+	for i, key := range keys {
+		must(t, put(server, 1, key, values[i], time.Time{}))
 	}
-	must(t, remove(j, 1, "key3"))
 	must(t, remove(server, 1, "key3"))
 	want := content(server, 1)
-	must(t, j.Close())
 	count := 0
 	damaged(d, func(what string, bad *fakeDisk) {
 		o := Options{Identity: "cluster/a", fs: bad, Log: quiet, Salvage: true}
