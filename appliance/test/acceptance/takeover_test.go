@@ -190,6 +190,9 @@ func carryOut(t testing.TB, n *localcluster.Node, kind, target string) (res api.
 		if kind != api.NodeResume { // a drained node stands by for nobody
 			synced(t, n)
 		}
+		if res.Result == api.Unknown && tookEffect(t, n, r) {
+			return ""
+		}
 		p, err := n.Admin.Plan(within(t, 10*time.Second), r)
 		if err == nil {
 			res, err = n.Admin.RunPlan(within(t, 20*time.Second), api.PlanRun{Request: r, Basis: p.Basis}, nil)
@@ -202,6 +205,16 @@ func carryOut(t testing.TB, n *localcluster.Node, kind, target string) (res api.
 		return ""
 	})
 	return res
+}
+
+// tookEffect reports whether a worker's group is where a failover or a giveback was to
+// move it. The result of a plan is unknown if the leader changed meanwhile.
+func tookEffect(t testing.TB, n *localcluster.Node, r api.PlanRequest) bool {
+	w, err := n.Admin.Worker(within(t, 10*time.Second), r.Target)
+	if err != nil || w.Serving == "" {
+		return false
+	}
+	return r.Kind == api.WorkerFailover && w.Serving != r.Target || r.Kind == api.WorkerGiveback && w.Serving == r.Target
 }
 
 // TestAPlannedSwitchCostsNothing moves every group of a node to its partner and
