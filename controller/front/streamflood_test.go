@@ -2,12 +2,14 @@ package front
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"runtime"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -107,7 +109,9 @@ func TestIncompleteMessagesAreBounded(t *testing.T) {
 	for range 2 * maxHeld / len(half) {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 7)}}
 		c, err := d.Dial("tcp", f.Addr('p').String())
-		if err != nil {
+		if errors.Is(err, syscall.ECONNRESET) { // the front's refusal can overtake the end of the dial
+			continue
+		} else if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
