@@ -114,6 +114,8 @@ func (c cluster) remove(t *testing.T) {
 	refused("may have records")
 	c.synced(t, "t3")
 	c.mustRun(t, "worker drain t3 --yes")
+	// A plan is stale if the group's standby changes while it is carried out.
+	c.waitWorker(t, "t3", "has another standby in sync", func(w api.Worker) bool { return w.Synced && w.Standby != "t3" })
 	c.request(t, http.MethodGet, "/t3/call", "")
 	refused("still has 1 call")
 	c.request(t, http.MethodDelete, "/t3/call", "")
