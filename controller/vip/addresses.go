@@ -1,6 +1,7 @@
 package vip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ const (
 	// front. It is less than FrontAlone, after which they give them away.
 	withoutLeader = failover.FrontAlone - 500*time.Millisecond
 	// inUseFor is how long an own address may be in use by somebody else when
-	// the process starts.
+	// it is first given to this process: a node on the same machine may hold it still.
 	inUseFor = 5 * time.Second
 )
 
@@ -79,7 +80,7 @@ type Addresses struct {
 	served   atomic.Bool               // own addresses were bound once
 
 	// Of the goroutine of Run.
-	began   time.Duration
+	failing time.Duration // since when an address cannot be served; 0: all can
 	lost    time.Duration // since when nothing may be held; 0: it may
 	entries []front.Entry // that the front was told
 	stale   bool          // and could not open all of
@@ -387,6 +388,9 @@ func (a *Addresses) say(err error, now time.Duration) {
 	why := ""
 	if err != nil {
 		why = ExplainBind("sip.address or sip.address6", err).Error()
+		a.failing = cmp.Or(a.failing, now)
+	} else {
+		a.failing = 0
 	}
 	if err == nil && len(a.entries) > 0 && !a.stale {
 		a.served.Store(true)
@@ -398,7 +402,7 @@ func (a *Addresses) say(err error, now time.Duration) {
 	if changed && why != "" {
 		a.cfg.Log.Error("serve a service address", "err", why)
 	}
-	if err != nil && !a.served.Load() && now-a.began > inUseFor {
+	if err != nil && !a.served.Load() && now-a.failing > inUseFor {
 		a.failed(&AddressError{fmt.Errorf("open the SIP ports: %w", ExplainBind("sip.address or sip.address6", err))})
 	}
 }

@@ -90,6 +90,49 @@ func TestConnectionsOutliveALeaseThatIsRenewedLate(t *testing.T) {
 	}
 }
 
+// A node that gets its own address long after its start waits for the previous holder,
+// on the same machine, to close the ports. Ports that stay in use end the process.
+func TestAnOwnAddressThatIsStillInUse(t *testing.T) {
+	for i, tt := range []struct {
+		name  string
+		inUse time.Duration
+		fails bool
+	}{
+		{"the previous holder closes its ports", inUseFor - time.Second, false},
+		{"another program has the ports", inUseFor + time.Second, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			ip := netip.AddrFrom4([4]byte{127, 76, byte(os.Getpid()), byte(i + 101)})
+			st, _ := state.New().Apply(1, []state.Command{{PutNode: &state.Node{Name: "n1", Service: ip, Controller: true}}})
+			holder, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 5060)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer holder.Close()
+			f, err := front.New(front.Config{Node: "n1"}, nobody{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer f.Close()
+			a, given := onNode(ip, f), lease.Now()+time.Hour
+			a.cfg.State, a.cfg.LeaseEnds = func() *state.State { return st }, func() time.Duration { return given + time.Hour }
+			var failure error
+			a.failed = func(err error) { failure = err }
+			for now := given; now < given+tt.inUse; now += settleEvery {
+				a.settle(now)
+			}
+			if (failure != nil) != tt.fails {
+				t.Fatalf("the process ends with %v, want an end: %v", failure, tt.fails)
+			}
+			holder.Close()
+			a.settle(given + tt.inUse)
+			if why := a.Trouble(); why != "" {
+				t.Errorf("the free ports are not served: %s", why)
+			}
+		})
+	}
+}
+
 // willing is a machine that keeps any address.
 type willing struct{}
 

@@ -65,7 +65,7 @@ type Config struct {
 func New(cfg Config) *Addresses {
 	a := &Addresses{
 		cfg:     cfg,
-		changed: make(chan struct{}, 1), began: lease.Now(), lost: lease.Now(), added: map[netip.Addr]*addition{},
+		changed: make(chan struct{}, 1), lost: lease.Now(), added: map[netip.Addr]*addition{},
 	}
 	hub.Subscribe(cfg.Hub, hub.WorkerProcess, rpc.Lease, func(from hub.Peer, m rpc.LeaseMsg) {
 		if from.Local {
