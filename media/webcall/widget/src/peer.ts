@@ -1,0 +1,96 @@
+// One RTCPeerConnection to an ICE-lite proxy, which only ever answers.
+
+import { TICK } from "./liveness";
+
+export interface PeerEvents {
+  track(track: MediaStreamTrack): void;
+  connected(): void;
+  failed(): void;
+  /** More RTP has arrived. */
+  media(): void;
+}
+
+export class Peer {
+  private readonly pc: RTCPeerConnection;
+  private readonly senders = new Map<string, RTCRtpSender>();
+  private answers = Promise.resolve();
+  private bytes = 0;
+  private retired = false;
+
+  constructor(
+    iceServers: RTCIceServer[],
+    tracks: MediaStreamTrack[],
+    private readonly events: PeerEvents,
+  ) {
+    const pc = new RTCPeerConnection({ bundlePolicy: "max-bundle", rtcpMuxPolicy: "require" });
+    try {
+      pc.setConfiguration({ ...pc.getConfiguration(), iceServers });
+    } catch {
+      // Most calls connect without STUN or TURN, so a malformed server is not fatal.
+    }
+    this.pc = pc;
+    const stream = new MediaStream(tracks);
+    for (const track of tracks) this.senders.set(track.kind, pc.addTrack(track, stream));
+    pc.ontrack = ({ track }) => events.track(track);
+    pc.oniceconnectionstatechange = pc.onconnectionstatechange = () => {
+      if (this.retired) return;
+      if (pc.connectionState === "failed" || /disconnected|failed/.test(pc.iceConnectionState)) this.fail();
+      else if (/^connected|completed/.test(pc.iceConnectionState)) events.connected();
+    };
+    void this.poll();
+  }
+
+  /** Returns the offer without waiting for candidates: the proxy learns them from the checks. */
+  async offer(): Promise<string | undefined> {
+    const offer = await this.pc.createOffer();
+    await this.pc.setLocalDescription(offer);
+    return offer.sdp;
+  }
+
+  answer(sdp: string): void {
+    this.answers = this.answers
+      .then(async () => {
+        // A further answer needs a local offer, which the proxy need not see.
+        if (this.pc.signalingState === "stable") await this.offer();
+        await this.pc.setRemoteDescription({ type: "answer", sdp });
+      })
+      .catch((error: unknown) => {
+        if (!this.retired) console.warn("bellwether-call: apply the answer:", error);
+        this.fail();
+      });
+  }
+
+  async replace(track: MediaStreamTrack): Promise<void> {
+    await this.senders.get(track.kind)?.replaceTrack(track);
+  }
+
+  /** Stops the reports; media flows until close. */
+  retire(): void {
+    this.retired = true;
+  }
+
+  close(): void {
+    this.retire();
+    this.pc.close();
+  }
+
+  private fail(): void {
+    if (this.retired) return;
+    this.retire();
+    this.events.failed();
+  }
+
+  private async poll(): Promise<void> {
+    while (!this.retired) {
+      const pause = new Promise((resolve) => setTimeout(resolve, TICK));
+      let bytes = 0;
+      const stats = await this.pc.getStats().catch(() => undefined);
+      stats?.forEach((report: RTCInboundRtpStreamStats) => {
+        if (report.type === "inbound-rtp") bytes += report.bytesReceived ?? 0;
+      });
+      if (bytes !== this.bytes && !this.retired) this.events.media();
+      this.bytes = bytes;
+      await pause;
+    }
+  }
+}

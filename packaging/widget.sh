@@ -1,0 +1,56 @@
+#!/bin/sh
+# widget.sh build writes media/webcall/widget/widget.js from its sources.
+# widget.sh lint checks types and style, runs the unit tests, and fails if widget.js is stale.
+# Both work on a copy in the user's cache, so node_modules never enters the tree.
+set -eu
+cd "$(dirname "$0")/.."
+widget=$PWD/media/webcall/widget
+
+case ${1:-} in
+build | lint) ;;
+*)
+	echo "usage: packaging/widget.sh build|lint" >&2
+	exit 2
+	;;
+esac
+
+packaging/deps.sh node:nodejs npm:npm
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/bellwether
+tools=$cache/widget-$(cat "$widget/package.json" "$widget/package-lock.json" | sha256sum | cut -c 1-16)
+mkdir -p "$cache"
+work=$(mktemp -d "$cache/widget-work.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+cp -R "$widget/src" "$widget"/*.json "$widget/eslint.config.js" .
+
+if ! [ -d "$tools/node_modules" ]; then
+	echo "widget: installing the packages of package-lock.json, once" >&2
+	npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error >&2
+	mkdir -p "$tools"
+	# Another run may have installed the same packages meanwhile.
+	mv node_modules "$tools/" 2>/dev/null || rm -rf node_modules
+fi
+ln -s "$tools/node_modules" node_modules
+PATH=$tools/node_modules/.bin:$PATH
+
+esbuild src/*.css --minify --log-level=warning --outdir=src --allow-overwrite
+esbuild src/main.ts --bundle --minify --format=iife --target=es2020 --loader:.css=text --log-level=warning --outfile=widget.js
+
+if [ "$1" = build ]; then
+	cp widget.js "$widget/widget.js"
+	exit
+fi
+
+echo "lint: tsc, ESLint and unit tests of the widget"
+tsc --noEmit
+eslint --max-warnings 0 src
+esbuild src/*.test.ts --bundle --platform=node --format=esm --log-level=warning --outdir=tests
+if ! node --test tests/*.test.js >tests.log 2>&1; then
+	cat tests.log
+	exit 1
+fi
+if ! cmp -s widget.js "$widget/widget.js"; then
+	echo "lint: media/webcall/widget/widget.js differs from a fresh build; run make widget and commit the result" >&2
+	exit 1
+fi
