@@ -26,6 +26,12 @@ type CallRecord struct {
 	Reason   string    `json:"reason,omitempty"`   // RFC 3326
 	Workers  []string  `json:"workers"`            // that served the half, in order
 	Epoch    uint64    `json:"epoch"`              // of their group at the end
+
+	// The audio of a web call.
+	Codec       string  `json:"codec,omitempty"`
+	LossPercent float64 `json:"loss_percent,omitempty"` // of the worse direction
+	JitterMS    float64 `json:"jitter_ms,omitempty"`    // of the worse direction
+	MOS         float64 `json:"mos,omitempty"`          // estimated, 1 to 4.5
 }
 
 // CallRecordQuery asks for call records. Zero values ask for all.

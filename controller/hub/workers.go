@@ -262,6 +262,12 @@ func (w *Hub) CallContext(ctx context.Context, c *link.Conn, method string, payl
 			return nil, err
 		}
 		return rpc.Encode(r), nil
+	case rpc.Query:
+		var m rpc.QueryMsg
+		if err := rpc.Decode(payload, &m); err != nil {
+			return nil, err
+		}
+		return w.Query(ctx, m.Group, m.Query)
 	case rpc.Contacts:
 		var m rpc.ContactsMsg
 		if err := rpc.Decode(payload, &m); err != nil {

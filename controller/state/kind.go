@@ -31,6 +31,7 @@ var kinds = [...]KindInfo{
 	{PCSCF, 'p', Assigned | Replicated | SIPEntry | Public | Direct | Default, 1},
 	{ICSCF, 'i', Balanced | SIPEntry | Direct | Default, 1},
 	{SCSCF, 's', Assigned | Replicated | SIPEntry | ReportsCalls | Direct | Default, 1},
+	{WebCall, 'w', Replicated | ReportsCalls, 3},
 }
 
 // Info returns the facts about k, and false for an unknown kind.

@@ -72,6 +72,12 @@ type Record struct {
 	Reason   string    `json:"reason,omitempty" cbor:"15,keyasint,omitempty"` // Reason header of what ended it (RFC 3326)
 	Workers  []string  `json:"workers" cbor:"16,keyasint"`                    // that served the half, in order
 	Epoch    uint64    `json:"epoch" cbor:"17,keyasint"`                      // of the group when the call ended
+
+	// The audio of a web call; other calls' media does not pass through the cluster.
+	Codec       string  `json:"codec,omitempty" cbor:"18,keyasint,omitempty"`
+	LossPercent float64 `json:"loss_percent,omitempty" cbor:"19,keyasint,omitempty"` // of the worse direction
+	JitterMS    float64 `json:"jitter_ms,omitempty" cbor:"20,keyasint,omitempty"`    // of the worse direction
+	MOS         float64 `json:"mos,omitempty" cbor:"21,keyasint,omitempty"`          // estimated, 1 to 4.5
 }
 
 // NewID returns the id of a new call: 96 random bits. It depends on nothing that a

@@ -27,6 +27,7 @@ import (
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
+	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )
@@ -41,11 +42,22 @@ type Kind struct {
 
 	// Serve, if not nil, runs the kind's own listeners until ctx ends. A worker
 	// process runs it while its node has a worker of the kind, serving or standby.
-	Serve func(ctx context.Context) error
+	Serve func(ctx context.Context, p Process) error
 
 	// Front, if not nil, runs until ctx ends, for example as a load balancer. Every
 	// front process runs it while the cluster has a worker of the kind.
 	Front func(ctx context.Context, c Cluster) error
+}
+
+// Process is what [Kind.Serve] sees of the worker process. Its functions are safe
+// for concurrent use.
+type Process struct {
+	Log   *slog.Logger
+	State func() *state.State
+	// Propose changes the cluster state, and waits until that is committed.
+	Propose func(ctx context.Context, cmd state.Command) (state.Result, error)
+	// Trace keeps a message of the kind's own sockets for bellwether call trace.
+	Trace func(m *trace.Message)
 }
 
 // Cluster is what [Kind.Front] sees of the cluster. Its methods are safe for
@@ -56,6 +68,15 @@ type Cluster interface {
 	// Load returns the load last reported for a group: requests in flight plus CPU
 	// cores in use. It returns false if no connected worker serves the group.
 	Load(g state.GroupID) (load float64, ok bool)
+	// Query calls [Responder.Respond] on the role of a group.
+	Query(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+	// Broadcast sends a message to the kind's hooks in the other front processes. It
+	// does not block, and the message may be lost.
+	Broadcast(message []byte)
+	// Broadcasts delivers the messages of the other front processes.
+	Broadcasts() <-chan []byte
+	// Log returns the logger of the process.
+	Log() *slog.Logger
 }
 
 // Host is what a role needs of the worker process. All methods may be called from
@@ -123,12 +144,15 @@ type Env struct {
 	// err is ErrNotServing if Serving is false. l is nil then, and also if the role
 	// is no transaction.User. fn may not run at all once the process is ending.
 	Do func(callID string, fn func(l *transaction.Layer, err error))
+	// Query calls [Responder.Respond] on the role of a group, wherever that is served,
+	// and blocks until the reply. The query may be delivered more than once.
+	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
 }
 
 // Role serves one group. It must be safe for concurrent use.
 //
 // A role that is a transaction.User gets the group's SIP messages. A role may also
-// be a [Registrar], a [CallLister] or a [Refuser].
+// be a [Registrar], a [CallLister], a [Refuser] or a [Responder].
 type Role interface {
 	Stats() Stats
 	// Stop ends the role's timers and goroutines. Requests in progress may still end.
@@ -182,6 +206,11 @@ type Call struct {
 	State   string
 	Started time.Time
 	PCSCF   state.GroupID // of the phone, or of the last one that responded to a fork; 0: not known
+}
+
+// Responder is a role that answers queries, in an encoding of its kind's own.
+type Responder interface {
+	Respond(query []byte) ([]byte, error)
 }
 
 // Refuser is a role that remembers why it refused a subscriber's request; see

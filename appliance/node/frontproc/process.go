@@ -82,6 +82,7 @@ type Process struct {
 	mesh        *mesh.Mesh
 	front       *front.Front
 	hub         *hub.Hub
+	broadcasts  map[state.Kind]chan []byte // for the Front hooks
 	coordinator *coordinator.Coordinator
 	addresses   *vip.Addresses
 	monitor     *monitor.Monitor

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/role"
@@ -24,7 +25,7 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 	env := role.Env{
 		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: p.store, Doubted: doubted,
 		ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr),
-		Serving: e.serving, Do: e.do,
+		Serving: e.serving, Do: e.do, Query: p.query,
 	}
 	if p.cfg.CDR.KeepDays != 0 {
 		env.Charge = p.charges.put
@@ -63,7 +64,27 @@ func (e *engine) do(callID string, fn func(*transaction.Layer, error)) {
 // until ctx ends.
 func (p *Process) runServe(ctx context.Context, k role.Kind) {
 	wanted := func() bool { return hasWorker(p.State(), p.cfg.Node.Name, k.Name) }
-	role.RunHook(ctx, p.log.With("kind", k.Name), wanted, k.Serve)
+	view := role.Process{Log: p.log.With("kind", k.Name), State: p.State, Propose: p.propose, Trace: p.trace.Add}
+	role.RunHook(ctx, view.Log, wanted, func(ctx context.Context) error { return k.Serve(ctx, view) })
+}
+
+// query is role.Env.Query.
+func (p *Process) query(ctx context.Context, g state.GroupID, query []byte) ([]byte, error) {
+	m := rpc.QueryMsg{Group: g, Query: query}
+	if p.engine(g) != nil {
+		return p.respond(m)
+	}
+	return p.ask(ctx, bySIP, rpc.Query, rpc.Encode(m))
+}
+
+// respond has the role of a group answer a query.
+func (p *Process) respond(m rpc.QueryMsg) ([]byte, error) {
+	if e := p.engine(m.Group); e != nil && e.serving() {
+		if r, ok := e.role.(role.Responder); ok {
+			return r.Respond(m.Query)
+		}
+	}
+	return nil, fmt.Errorf("query group %d: %w", m.Group, role.ErrNotServing)
 }
 
 func hasWorker(st *state.State, node string, kind state.Kind) bool {

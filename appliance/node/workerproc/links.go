@@ -430,6 +430,12 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 			}
 		}
 		return nil, fmt.Errorf("no P- or S-CSCF of group %d is here", m.Group)
+	case rpc.Query:
+		var m rpc.QueryMsg
+		if err := rpc.Decode(payload, &m); err != nil {
+			return nil, err
+		}
+		return p.respond(m)
 	case rpc.CDRs:
 		return p.callRecords(payload)
 	case rpc.Trace:

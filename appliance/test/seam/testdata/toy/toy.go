@@ -40,7 +40,7 @@ func Kind(addr netip.Addr) role.Kind {
 			groups.Store(env.Group.Home, g)
 			return g, nil
 		},
-		Serve: func(ctx context.Context) error {
+		Serve: func(ctx context.Context, _ role.Process) error {
 			return listen(ctx, netip.AddrPortFrom(addr, WorkerPort), func(w http.ResponseWriter, r *http.Request) {
 				if g, ok := groups.Load(r.PathValue("worker")); ok {
 					g.(*group).serve(w, r)

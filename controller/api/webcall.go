@@ -1,0 +1,67 @@
+package api
+
+import "time"
+
+// WebCallStatus is what the web-call proxies do now. The role of each proxy answers
+// WebCallQuery with its own part, as JSON.
+type WebCallStatus struct {
+	Proxies []WebProxy `json:"proxies"`
+	Calls   []WebCall  `json:"calls"` // the oldest first; at most MaxWebCalls of each proxy
+	Agents  []Agent    `json:"agents"`
+	Silent  int        `json:"silent,omitempty"` // proxies that did not answer
+}
+
+// WebCallQuery is the query that a proxy's role answers with a WebCallStatus.
+const WebCallQuery = `{"status":true}`
+
+// MaxWebCalls is how many calls a proxy lists.
+const MaxWebCalls = 1000
+
+// WebProxy is one group of the kind webcall. Its counters begin at 0 after a failover.
+type WebProxy struct {
+	Worker  string `json:"worker"`  // the group's home
+	Serving string `json:"serving"` // worker
+	Node    string `json:"node"`
+	URL     string `json:"url"` // of the page; "": the node's ports are not open
+	// Registration is "registered", why the registration failed, or "" if there is to be none.
+	Registration string `json:"registration,omitempty"`
+	Connections  int    `json:"connections"` // calls of any state: the load that balancers poll
+	Queued       int    `json:"queued"`
+	Redirected   uint64 `json:"redirected"` // calls that came with a balancer's ticket
+	Started      uint64 `json:"started"`
+	Answered     uint64 `json:"answered"`
+	Refused      uint64 `json:"refused"` // before they started: origin, token, limits
+	Resumed      uint64 `json:"resumed"`
+	// Means over the established calls; 0 without any.
+	LossPercent float64 `json:"loss_percent"`
+	JitterMS    float64 `json:"jitter_ms"`
+	MOS         float64 `json:"mos"`
+}
+
+// WebCall is a visitor's call. From and Subject are what the visitor typed.
+type WebCall struct {
+	CallID      string    `json:"call_id"` // of SIP
+	Worker      string    `json:"worker"`
+	Group       string    `json:"group"`
+	From        string    `json:"from"`
+	Subject     string    `json:"subject,omitempty"`
+	Agent       string    `json:"agent,omitempty"`
+	State       string    `json:"state"`    // calling, queued, waiting (ringing), answered, established
+	Detached    bool      `json:"detached"` // the page is gone and may resume
+	Position    int       `json:"position,omitempty"`
+	Started     time.Time `json:"started"`
+	Codec       string    `json:"codec,omitempty"`
+	Hold        bool      `json:"hold"`
+	LossPercent float64   `json:"loss_percent"` // of the worse direction
+	JitterMS    float64   `json:"jitter_ms"`    // of the worse direction
+	MOS         float64   `json:"mos"`          // estimated, 1 to 4.5; 0 without audio
+}
+
+// Agent is a member of one or more agent groups.
+type Agent struct {
+	URI    string   `json:"uri"`
+	Groups []string `json:"groups"`
+	// Presence is open, busy, closed, pending or unknown; "" where no group asks for it.
+	Presence string `json:"presence,omitempty"`
+	Calls    int    `json:"calls"` // web calls, ringing ones too
+}
