@@ -1,0 +1,91 @@
+package bridge
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+
+	"bellwether/media/webrtc"
+)
+
+// delivery is what a packet of the SIP peer leaves for the callbacks.
+type delivery struct {
+	events [2]event // one whose end was lost, and one that ends now
+	ts     uint32
+	frame  []byte
+}
+
+// read serves a socket towards SIP until it is closed.
+func (b *Bridge) read(k int, conn *net.UDPConn, control bool) {
+	buf := make([]byte, webrtc.MaxPacket+1)
+	for {
+		n, from, err := conn.ReadFromUDPAddrPort(buf)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil || n > webrtc.MaxPacket {
+			continue
+		}
+		d := b.fromSIP(k, control, buf[:n], netip.AddrPortFrom(from.Addr().WithZone(""), from.Port()), time.Now())
+		for _, e := range d.events {
+			if e.digit != 0 && b.config.OnDTMF != nil {
+				b.config.OnDTMF(e.digit, e.duration)
+			}
+		}
+		if len(d.frame) > 0 && b.config.OnFrame != nil {
+			b.config.OnFrame(d.ts, d.frame)
+		}
+	}
+}
+
+func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, now time.Time) (d delivery) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s, m := &b.streams[k], &b.sip.media[k]
+	if b.closed {
+		return d
+	}
+	if isRTCP := webrtc.IsRTCP(data); isRTCP || control {
+		multiplexed := !control && from == s.rtp.destination()
+		if isRTCP && (multiplexed || control && s.rtcp.accept(from, true, from.Addr() == s.rtp.source.Addr(), now)) {
+			b.sipRTCP(k, data, now)
+		}
+		return d
+	}
+
+	p, valid := parsePacket(data)
+	r, negotiated := s.down.lookup(p.pt)
+	before := s.rtp.destination()
+	if !valid || !s.rtp.accept(from, negotiated, isPrivate(s.rtp.signalled.Addr()), now) {
+		s.strays++
+		return d
+	}
+	if from != before {
+		s.up.needsKeyFrame = true
+		b.config.Log.Debug("RTP latched", "signalled", s.rtp.signalled, "source", from)
+	}
+	if r.event {
+		d.events = b.events.receive(p, r.rate, now)
+	} else if k == audio {
+		d.events[0] = b.events.expire(now)
+	}
+	if (r.event || !negotiated) && s.down.in.active && p.ssrc != s.down.in.ssrc {
+		return d // some gateways send events and keep-alives with an SSRC of their own
+	}
+
+	// The peer's direction is not enforced: some play music on an inactive stream.
+	t := b.page.transport
+	open := m.page.direction.Receives() && (b.page.frames || t != nil && t.Ready())
+	switch {
+	case !s.down.pass(k, &p, r, open, now):
+	case b.page.frames:
+		d.ts, d.frame = p.ts, p.payload
+	default:
+		_ = t.Write(p.append(b.buf[:0])) // an error is a lost packet
+		if k == video {
+			b.requestSIPKeyFrame(now)
+		}
+	}
+	return d
+}

@@ -1,0 +1,198 @@
+package webrtc
+
+import (
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pion/rtcp"
+	"github.com/pion/rtp"
+	"github.com/pion/srtp/v3"
+)
+
+// ErrNotReady means that a transport has no keys or no consent to send.
+var ErrNotReady = errors.New("transport is not ready")
+
+var errTooLarge = errors.New("write packet: too large")
+
+// maxSources bounds the SSRCs for which a peer can make a transport keep SRTP state.
+const maxSources = 32
+
+// Parameters are what one end of a transport announces in SDP.
+type Parameters struct {
+	Ufrag, Pwd  string
+	Fingerprint string // as in "sha-256 AB:CD:..." (RFC 8122 §5); SHA-256, SHA-384 or SHA-512
+}
+
+// Handler receives a decrypted RTP or RTCP packet (see IsRTCP), which it may
+// change and must not keep. It runs on the goroutine that reads for all
+// transports, or on that of a TCP connection, so it must not block. A call may
+// still be under way when Transport.Close returns.
+type Handler func(t *Transport, packet []byte)
+
+// Transport is the connection to one peer. It is safe for concurrent use, and
+// none of its methods waits for the peer.
+type Transport struct {
+	listener    *Listener
+	handler     Handler
+	certificate tls.Certificate
+	peer        fingerprint
+
+	mu          sync.Mutex
+	closed      bool
+	local       Parameters
+	remoteUfrag string
+	pairs       []*pair
+	selected    *pair
+	records     *recordConn   // nil until the first DTLS record
+	in, out     *srtp.Context // nil without keys
+	sources     []uint32
+	rtpHeader   rtp.Header
+	rtcpHeader  rtcp.Header
+	buf         [bufferSize]byte
+}
+
+// NewTransport returns a transport, with credentials and a certificate of its
+// own, that waits for the peer's connectivity checks.
+func (l *Listener) NewTransport(remote Parameters, h Handler) (*Transport, error) {
+	peer, err := parseFingerprint(remote.Fingerprint)
+	if err != nil {
+		return nil, fmt.Errorf("create transport: %w", err)
+	}
+	t := &Transport{listener: l, handler: h, peer: peer}
+	if t.certificate, t.local.Fingerprint, err = newCertificate(); err != nil {
+		return nil, fmt.Errorf("create transport: %w", err)
+	}
+	if err := t.Restart(remote.Ufrag); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// Restart restarts ICE (RFC 8445 §9) with new local credentials. The keys stay,
+// and media uses the old pair until the peer nominates another.
+func (t *Transport) Restart(remoteUfrag string) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.listener
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t.closed || l.closed {
+		return fmt.Errorf("start ICE: %w", net.ErrClosed)
+	}
+	delete(l.transports, t.local.Ufrag)
+	t.local.Ufrag, t.local.Pwd, t.remoteUfrag = rand.Text()[:16], rand.Text(), remoteUfrag
+	l.transports[t.local.Ufrag] = t
+	return nil
+}
+
+// Local returns the parameters for the answer.
+func (t *Transport) Local() Parameters {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.local
+}
+
+// Ready reports whether the transport has keys and the peer's consent to send.
+func (t *Transport) Ready() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.ready()
+}
+
+func (t *Transport) ready() bool {
+	return t.out != nil && t.selected != nil && time.Since(t.selected.checked) < consentTimeout
+}
+
+// Write encrypts and sends an RTP or RTCP packet of at most MaxPacket bytes.
+// The caller must not use a sequence number of an SSRC for two packets, because
+// both would be encrypted with the same key stream.
+func (t *Transport) Write(packet []byte) (err error) {
+	if len(packet) > MaxPacket {
+		return errTooLarge
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.ready() {
+		return ErrNotReady
+	}
+	if IsRTCP(packet) {
+		packet, err = t.out.EncryptRTCP(t.buf[:0], packet, &t.rtcpHeader)
+	} else {
+		packet, err = t.out.EncryptRTP(t.buf[:0], packet, &t.rtpHeader)
+	}
+	if err != nil {
+		return fmt.Errorf("encrypt packet: %w", err)
+	}
+	return t.selected.write(packet)
+}
+
+// Close ends the transport. It sends no close_notify, which would close a peer
+// that is about to continue with another transport.
+func (t *Transport) Close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return
+	}
+	t.closed, t.in, t.out = true, nil, nil
+	for len(t.pairs) > 0 {
+		t.removePair(t.pairs[0])
+	}
+	if t.records != nil {
+		t.records.cancel()
+	}
+	t.listener.mu.Lock()
+	defer t.listener.mu.Unlock()
+	delete(t.listener.transports, t.local.Ufrag)
+}
+
+// receive takes a packet other than STUN from a checked pair.
+func (t *Transport) receive(p *pair, b []byte) {
+	if isDTLS(b) {
+		t.receiveRecord(p, b)
+	} else if packet := t.decrypt(p, b); packet != nil {
+		t.handler(t, packet)
+	}
+}
+
+// decrypt works in place, and returns nil for a packet that must be dropped.
+func (t *Transport) decrypt(p *pair, b []byte) []byte {
+	if len(b) < 12 || b[0]>>6 != 2 {
+		return nil
+	}
+	control := IsRTCP(b)
+	ssrc := binary.BigEndian.Uint32(b[8:])
+	if control {
+		ssrc = binary.BigEndian.Uint32(b[4:])
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known := slices.Contains(t.sources, ssrc)
+	if t.in == nil || !known && len(t.sources) == maxSources {
+		return nil
+	}
+	var err error
+	if control {
+		b, err = t.in.DecryptRTCP(b, b, &t.rtcpHeader)
+	} else {
+		b, err = t.in.DecryptRTP(b, b, &t.rtpHeader)
+	}
+	if err != nil {
+		return nil
+	}
+	if !known {
+		t.sources = append(t.sources, ssrc)
+	}
+	// A peer may nominate several pairs; its media shows which one it uses.
+	if p != t.selected && p.nominated && slices.Contains(t.pairs, p) {
+		t.selected = p
+	}
+	return b
+}
