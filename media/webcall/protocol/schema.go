@@ -1,7 +1,5 @@
 package protocol
 
-import "math"
-
 // The longest strings, in characters.
 const (
 	maxShort = 256
@@ -91,7 +89,7 @@ func newSchema() map[Type]*element {
 		}},
 		Queue: {attributes: []attribute{
 			call,
-			required("position", integer(1, math.MaxInt32, 1, func(m *Message) *int { return &m.Position })),
+			required("position", positiveInteger(func(m *Message) *int { return &m.Position })),
 			optional("eta", unsigned(func(m *Message) *uint32 { return &m.ETA })),
 		}},
 		Wait: {attributes: []attribute{call, required("code", code), token, backup}},

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -92,8 +93,22 @@ func integer(low, high, fallback int, field func(*Message) *int) simpleType {
 	}
 }
 
+// positiveInteger, unlike the unsigned types, may have a plus sign.
+func positiveInteger(field func(*Message) *int) simpleType {
+	digits := integer(1, math.MaxInt32, 1, field)
+	return simpleType{
+		parse: func(m *Message, s string) error {
+			if rest, ok := strings.CutPrefix(trim(s), "+"); ok && rest == trim(rest) {
+				s = rest
+			}
+			return digits.parse(m, s)
+		},
+		format: digits.format,
+	}
+}
+
 func parseNumber(s string, low, high uint64) (uint64, error) {
-	n, err := strconv.ParseUint(strings.TrimPrefix(trim(s), "+"), 10, 64)
+	n, err := strconv.ParseUint(trim(s), 10, 64)
 	if err != nil || n < low || n > high {
 		return 0, fmt.Errorf("is not a number from %d to %d", low, high)
 	}
