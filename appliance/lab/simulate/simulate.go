@@ -1,9 +1,15 @@
-// Package simulate turns what things cost into how many machines a number of
-// subscribers takes, and says which limit of a cluster is met first.
+// Package simulate answers questions of sizing without a cluster: how many machines
+// a number of subscribers takes (Capacity), how long calls wait with separate queues
+// and with a shared queue (Queueing), and how evenly a redirect balancer spreads
+// calls over web-call proxies (Balancing).
 //
-// It is arithmetic on constants that were measured, each beside the command that
-// measures it; docs/scaling.md explains them. It starts nothing and knows nothing
-// of a running cluster. A cluster is taken for even: as many users at each node.
+// Capacity is arithmetic on constants that were measured, each beside the command that
+// measures it; docs/scaling.md explains them. A cluster is taken for even: as many
+// users at each node. Balancing is a discrete-event simulation in virtual time, and
+// equal seeds give equal results.
+//
+// The package starts nothing and knows nothing of a running cluster. Queueing and
+// Balancing return an error for input out of range and for an unstable system.
 package simulate
 
 import (
