@@ -9,7 +9,7 @@ PREFIX   ?= /usr/local
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint widget fuzz bench bench-peer docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -131,11 +131,15 @@ conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
 	@test -f "$(CORPUS)/wsinv.dat" -o -f "$(CORPUS)/rfc4475/wsinv.dat" || { echo "conformance: $(CORPUS) is no folder with the .dat files of RFC 4475; see docs/conformance.md, Torture messages" >&2; exit 1; }
 	CORPUS="$$(realpath "$(CORPUS)")" $(GO) test -tags conformance -count=1 -p 1 -run Corpus ./cscf/sipmsg ./appliance/test/acceptance
 
-lint: have-go ## run gofmt, go vet, and golangci-lint on new files
+lint: have-go ## run gofmt, go vet, golangci-lint, and check the widget
 	@unformatted=$$(gofmt -l $(FOLDERS)) || exit 1; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	CGO_ENABLED=1 $(GO) vet -race -tags deb,soak,conformance ./...
 	@GO=$(GO) packaging/lint.sh
+	@packaging/widget.sh lint
+
+widget: ## build the web-call widget.js from its TypeScript
+	@packaging/widget.sh build
 
 fuzz: have-go ## fuzz every fuzz target for FUZZTIME (default: 30s)
 	@set -e; grep -rl --include='*_test.go' '^func Fuzz' $(FOLDERS) | xargs -n 1 dirname | sort -u | while read -r dir; do \

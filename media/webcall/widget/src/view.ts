@@ -165,7 +165,7 @@ export class View implements Output {
     setIcon(b.camera, cameraOff ? "cameraOff" : "camera");
     set(b.send, "aria-disabled", state !== "connected");
     set(b.chat, "aria-label", unread ? this.t("unread", unread) : undefined);
-    setText(this.badge, unread > 9 ? "9+" : unread ? String(unread) : "");
+    set(this.badge, "data-count", unread > 9 ? "9+" : String(unread));
     for (const name of ["keypad", "chat", "devices"] as const) {
       this.drawers[name].hidden = this.drawer !== name;
       set(b[name], "aria-expanded", this.drawer === name);

@@ -15,7 +15,7 @@ const named: Record<string, string> = { amp: "&", lt: "<", gt: ">", quot: '"', a
 export function escape(text: string): string {
   return text
     .replace(/[^\t\n\r -\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu, "")
-    .replace(/[&<>"\r\n]/g, (c) => `&#${c.charCodeAt(0)};`);
+    .replace(/[&<>"\r]/g, (c) => `&${Object.keys(named).find((name) => named[name] === c) ?? "#13"};`);
 }
 
 function unescape(text: string): string {

@@ -1,0 +1,393 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Call, Client } from "./client";
+import type { Platform, Socket, SocketEvents } from "./link";
+import { type Attributes, child, type Element, field, parse, write } from "./xml";
+
+const SDP = "v=0\r\nm=audio 9\r\na=sendrecv\r\n";
+
+class FakeSocket implements Socket {
+  readonly sent: Element[] = [];
+  closed = false;
+  bufferedAmount = 0;
+  /** Answers each message that the page sends. */
+  serve?: (message: Element) => void;
+
+  constructor(
+    readonly uri: string,
+    readonly events: SocketEvents,
+  ) {}
+
+  send(data: string): void {
+    const message = parse(data);
+    assert.ok(message && !this.closed);
+    this.sent.push(message);
+    this.serve?.(message);
+  }
+
+  close(): void {
+    this.closed = true;
+  }
+
+  open(): this {
+    this.events.open();
+    return this;
+  }
+
+  say(name: string, attrs: Attributes = {}, content = ""): void {
+    this.events.message(write(name, { v: 1, seq: 1, ...attrs }, content));
+  }
+
+  all(name: string): Element[] {
+    return this.sent.filter((message) => message.name === name);
+  }
+}
+
+/** A client with a fake clock and fake sockets. */
+class World implements Platform {
+  time = 0;
+  readonly sockets: FakeSocket[] = [];
+  readonly timers = new Set<{ at: number; run: () => void }>();
+  readonly log: string[] = [];
+  readonly client: Client;
+  /** Whether RTP arrives. */
+  rtp = false;
+  microphone = Promise.resolve();
+  private ids = 0;
+  private offers = 0;
+
+  constructor(stored: Partial<Call> = {}) {
+    const call = { id: "stored-call", group: "sales", video: false, frames: false, ...stored };
+    const note = (what: string) => (value: string) => void this.log.push(`${what} ${value}`);
+    this.client = new Client(this, "balancer", call, {
+      offer: () => this.microphone.then(() => (call.frames ? undefined : `offer ${++this.offers}`)),
+      visitor: () => Promise.resolve("signed"),
+      answer: note("answer"),
+      frame: note("frame"),
+      text: note("text"),
+      undelivered: note("undelivered"),
+      dtmf: note("dtmf"),
+      changed() {},
+    });
+  }
+
+  now = () => this.time;
+  randomId = () => `call-id-${++this.ids}`;
+
+  after(ms: number, run: () => void): () => void {
+    const timer = { at: this.time + ms, run };
+    this.timers.add(timer);
+    return () => this.timers.delete(timer);
+  }
+
+  connect(uri: string, events: SocketEvents): Socket {
+    const socket = new FakeSocket(uri, events);
+    this.sockets.push(socket);
+    return socket;
+  }
+
+  /** The latest socket to a URI. */
+  to(uri: string): FakeSocket {
+    const socket = this.sockets.filter((s) => s.uri === uri).pop();
+    assert.ok(socket, `no socket to ${uri}`);
+    return socket;
+  }
+
+  async pass(ms = 0): Promise<void> {
+    const end = this.time + ms;
+    for (;;) {
+      await new Promise(setImmediate);
+      const timer = [...this.timers].sort((a, b) => a.at - b.at)[0];
+      if (!timer || timer.at > end) break;
+      this.timers.delete(timer);
+      this.time = Math.max(this.time, timer.at);
+      if (this.rtp) this.client.mediaArrived();
+      timer.run();
+    }
+    this.time = end;
+  }
+
+  echo(socket: FakeSocket, delay = 10): void {
+    socket.serve = ({ name, attrs }) => name === "KeepAlive" && this.after(delay, () => socket.say(name, { seq: attrs.seq }));
+  }
+
+  async dial(): Promise<FakeSocket> {
+    this.client.start();
+    await this.pass();
+    this.to("balancer").open().say("Redirect", { uri: "a", ticket: "ticket" });
+    return this.to("a").open();
+  }
+
+  assertOver(outcome: string): void {
+    assert.equal(this.client.outcome, outcome);
+    assert.deepEqual(this.sockets.filter((s) => !s.closed), []);
+    assert.equal(this.timers.size, 0);
+  }
+}
+
+async function connected(): Promise<[World, FakeSocket]> {
+  const w = new World();
+  const a = await w.dial();
+  a.say("OK", { agent: "Ann", token: "t1", backup: "b" }, field("sdp", SDP));
+  w.client.iceConnected();
+  return [w, a];
+}
+
+async function reconnecting(): Promise<World> {
+  const [w, a] = await connected();
+  a.events.close();
+  await w.pass();
+  assert.equal(w.client.state, "reconnecting");
+  return w;
+}
+
+const body = (message: Element | undefined, name: string) => message && child(message, name)?.text;
+
+test("a call is redirected, rings, is queued, and every OK is confirmed", async () => {
+  const w = new World();
+  const a = await w.dial();
+  assert.deepEqual(a.sent[0]?.attrs, { v: "1", seq: "1", call: "call-id-1", ticket: "ticket", visitor: "signed" });
+  assert.deepEqual(a.sent[0].children, w.to("balancer").sent[0]?.children);
+  a.say("Media", {}, field("sdp", SDP));
+  a.say("Wait", { code: 183, token: "t" });
+  assert.deepEqual([w.client.state, w.client.earlyMedia], ["ringing", true]);
+  a.say("Queue", { position: 2, eta: 90 });
+  assert.deepEqual([w.client.state, w.client.queue], ["queued", { position: 2, eta: 90 }]);
+  a.say("OK", { agent: "Ann" }, field("sdp", SDP));
+  a.say("OK", { agent: "Bo" });
+  assert.deepEqual([w.client.state, w.client.agentName, w.log], ["connected", "Bo", [`answer ${SDP}`]]);
+  w.client.hangUp();
+  assert.deepEqual(a.sent.map((m) => `${m.attrs.seq} ${m.name}`), ["1 WebCall", "2 ACK", "3 ACK", "4 EndCall"]);
+  w.assertOver("ended");
+});
+
+for (const [name, code, outcome] of [
+  ["Reject", 401, "unverified"], ["Reject", 403, "forbidden"], ["Reject", 404, "unknown"], ["Reject", 429, "tooMany"],
+  ["Reject", 480, "nobody"], ["Reject", 488, "noMedia"], ["Reject", 500, "failed"], ["Error", 503, "unavailable"],
+  ["Busy", 486, "busy"], ["EndCall", 200, "ended"], ["EndCall", 408, "timeout"], ["EndCall", 409, "moved"],
+] as const) {
+  test(`${name} ${code} ends the call as ${outcome}`, async () => {
+    const w = new World();
+    (await w.dial()).say(name, { code });
+    w.assertOver(outcome);
+  });
+}
+
+test("a silent balancer is tried four times", async () => {
+  const w = new World();
+  w.client.start();
+  await w.pass(20_000);
+  assert.equal(w.sockets.length, 4);
+  w.assertOver("unreachable");
+});
+
+test("the balancer is asked again after a proxy closes or stays silent", async () => {
+  const w = new World();
+  (await w.dial()).events.close();
+  await w.pass(300);
+  w.to("balancer").open().say("Redirect", { uri: "b", ticket: "2" });
+  await w.pass(4600);
+  assert.deepEqual(w.sockets.map((s) => s.uri), ["balancer", "a", "balancer", "b", "balancer"]);
+});
+
+test("a slow permission prompt costs no attempt", async () => {
+  const w = new World();
+  w.microphone = new Promise((resolve) => w.after(60_000, resolve));
+  w.client.start();
+  w.to("balancer").open().events.close();
+  await w.pass(60_000);
+  assert.equal(w.to("balancer").open().all("WebCall").length, 1);
+});
+
+test("a refused microphone ends the call", async () => {
+  const w = new World();
+  w.microphone = Promise.reject(new Error("refused"));
+  w.client.start();
+  await w.pass();
+  w.assertOver("failed");
+});
+
+test("a sendonly or inactive audio answer means hold", async () => {
+  const [w, a] = await connected();
+  for (const [sdp, held] of [["m=audio\na=sendonly", true], ["m=audio\nm=video\na=inactive", false], ["a=inactive\nm=audio", true]] as const) {
+    a.say("Media", {}, field("sdp", sdp));
+    assert.equal(w.client.held, held, sdp);
+  }
+});
+
+test("an Error marks only the Text that it names, and is not fatal", async () => {
+  const [w, a] = await connected();
+  w.client.sendText("one", "1", "en");
+  w.client.sendText("two", "2", "en");
+  a.say("Error", { code: 415, ref: a.all("Text")[1]?.attrs.seq });
+  a.say("Error", { code: 501, ref: 1 });
+  assert.deepEqual([w.client.state, w.log.slice(1)], ["connected", ["undelivered two"]]);
+});
+
+test("while RTP flows a KeepAlive goes every 15 s, and a dead socket is noticed", async () => {
+  const [w, a] = await connected();
+  w.rtp = true;
+  w.echo(a);
+  await w.pass(61_000);
+  assert.equal(a.all("KeepAlive").length, 4);
+  a.serve = undefined;
+  await w.pass(25_000);
+  assert.equal(w.client.state, "reconnecting");
+});
+
+test("400 ms without RTP and 500 ms without an echo mean a dead proxy", async () => {
+  const [w, a] = await connected();
+  await w.pass(899);
+  assert.deepEqual([w.client.state, a.all("KeepAlive").length], ["connected", 1]);
+  await w.pass(1);
+  assert.equal(w.client.state, "reconnecting");
+});
+
+test("a silent call is probed each second, a ringing call every two", async () => {
+  const [w, a] = await connected();
+  w.echo(a);
+  await w.pass(10_000);
+  assert.equal(a.all("KeepAlive").length, 10);
+  a.say("Wait", { code: 180 });
+  await w.pass(10_000);
+  assert.equal(a.all("KeepAlive").length, 15);
+  a.serve = undefined;
+  await w.pass(2500);
+  assert.equal(w.client.state, "reconnecting");
+});
+
+test("the echo timeout grows with the round trip", async () => {
+  const [w, a] = await connected();
+  w.echo(a, 400);
+  await w.pass(3000);
+  w.echo(a, 1100);
+  await w.pass(10_000);
+  assert.equal(w.client.state, "connected");
+});
+
+test("a frozen page does not blame the proxy", async () => {
+  const [w] = await connected();
+  await w.pass(400);
+  w.time += 10_000;
+  await w.pass(100);
+  assert.equal(w.client.state, "connected");
+});
+
+test("a resume connects to all candidates, asks one at a time, and takes the new token", async () => {
+  const w = await reconnecting();
+  const b = w.to("b").open();
+  const balancer = w.to("balancer").open();
+  assert.deepEqual(b.sent[0]?.attrs, { v: "1", seq: "1", call: "call-id-1", resume: "t1" });
+  assert.deepEqual([body(b.sent[0], "sdp"), balancer.sent.length], ["offer 2", 0]);
+  b.say("Error", { code: 503 });
+  balancer.say("Redirect", { uri: "a", ticket: "x" });
+  await w.pass(99);
+  assert.equal(b.sent.length, 1);
+  await w.pass(1);
+  assert.equal(b.sent[1]?.attrs.seq, "2");
+  b.say("Media", {}, field("sdp", SDP));
+  b.say("OK", { token: "t2", backup: "c" });
+  const { token, backup, proxy } = w.client.call;
+  assert.deepEqual([w.client.state, token, backup, proxy, w.log.length, b.all("ACK").length], ["connected", "t2", "c", "b", 2, 1]);
+  assert.deepEqual(w.sockets.filter((s) => !s.closed), [b]);
+  w.client.iceConnected();
+  w.echo(b);
+  await w.pass(40_000);
+  assert.equal(w.client.state, "connected");
+});
+
+test("a silent candidate gives way after a growing timeout, and its answer is dropped", async () => {
+  const w = await reconnecting();
+  const [b, a, balancer] = ["b", "a", "balancer"].map((uri) => w.to(uri).open());
+  b?.say("Media", {}, field("sdp", "stale"));
+  await w.pass(1000);
+  assert.deepEqual([b?.closed, a?.sent.length, w.log.length], [true, 1, 1]);
+  await w.pass(1499);
+  assert.equal(balancer?.sent.length, 0);
+  await w.pass(1);
+  assert.equal(balancer.sent.length, 1);
+});
+
+test("a stored call resumes at the proxy that the balancer names", async () => {
+  const w = new World({ token: "t", proxy: "a", backup: "b" });
+  w.client.start();
+  await w.pass();
+  w.to("balancer").open().say("Redirect", { uri: "c", ticket: "x" });
+  const c = w.to("c").open();
+  assert.deepEqual(c.sent[0]?.attrs, { v: "1", seq: "1", call: "stored-call", ticket: "x", resume: "t" });
+  c.say("Wait", { code: 182, token: "t2" });
+  assert.equal(w.client.state, "queued");
+});
+
+test("a candidate that refuses the connection is tried again", async () => {
+  const w = await reconnecting();
+  w.to("b").events.close();
+  await w.pass(250);
+  assert.equal(w.to("b").open().sent.length, 1);
+});
+
+for (const code of [481, 403]) {
+  test(`Error ${code} ends a resume`, async () => {
+    const w = await reconnecting();
+    w.to("b").open().say("Error", { code });
+    w.assertOver("ended");
+  });
+}
+
+test("a resume is given up after 30 s, even if the network changes meanwhile", async () => {
+  const w = await reconnecting();
+  await w.pass(20_000);
+  w.client.networkChanged();
+  await w.pass(9999);
+  assert.equal(w.client.state, "reconnecting");
+  await w.pass(1);
+  w.assertOver("lost");
+});
+
+test("a hang-up while reconnecting ends the call at once", async () => {
+  const w = await reconnecting();
+  w.client.hangUp();
+  w.assertOver("ended");
+});
+
+test("the old link's 409 is ignored during a resume, but not the agent's hang-up", async () => {
+  const [w, a] = await connected();
+  w.client.networkChanged();
+  a.say("EndCall", { code: 409 });
+  assert.equal(w.client.state, "reconnecting");
+  a.say("EndCall", { code: 200 });
+  await w.pass();
+  w.assertOver("ended");
+});
+
+test("ICE that has not connected in 4 s leads to frame mode once there is a token", async () => {
+  const w = new World({ video: true });
+  const a = await w.dial();
+  w.echo(a);
+  a.say("Media", {}, field("sdp", SDP));
+  await w.pass(5000);
+  assert.equal(w.client.state, "connecting");
+  a.say("Wait", { code: 180, token: "t" });
+  await w.pass(100);
+  const [request] = w.to("a").open().sent;
+  assert.deepEqual([request?.attrs.resume, body(request, "media"), body(request, "sdp")], ["t", "audio text", undefined]);
+});
+
+test("the first failure of ICE resumes with an offer, the second without", async () => {
+  const [w] = await connected();
+  for (const sdp of ["offer 2", undefined]) {
+    w.client.iceFailed();
+    await w.pass();
+    const a = w.to("a").open();
+    assert.deepEqual([a.sent.length, body(a.sent[0], "sdp")], [1, sdp]);
+    a.say("OK");
+  }
+});
+
+test("frames are dropped while the socket has a backlog", async () => {
+  const [w, a] = await connected();
+  w.client.sendFrame("AAAA", 0);
+  a.bufferedAmount = 10_000;
+  w.client.sendFrame("AAAA", 160);
+  assert.deepEqual(a.all("Media").map((m) => m.children[0]?.attrs), [{ kind: "audio", pt: "0", ts: "0" }]);
+});
