@@ -30,6 +30,9 @@ var needs = map[string]api.Role{
 	"GET " + api.PathSettings:    api.Viewer,
 	"GET " + api.PathWatch:       api.Viewer,
 	"GET " + api.PathGrants:      api.Viewer,
+	"GET " + api.PathWebCalls:    api.Viewer,
+	"GET " + api.PathAgentGroups: api.Viewer,
+	"GET " + api.PathAgentGroup:  api.Viewer,
 	"POST " + api.PathPlan:       api.Viewer, // it does nothing
 
 	"GET " + api.PathTrace:    api.Operator, // it shows what people write to each other
@@ -47,6 +50,8 @@ var needs = map[string]api.Role{
 	"GET " + api.PathExport:         api.Administrator,
 	"PUT " + api.PathGrants:         api.Administrator,
 	"DELETE " + api.PathGrants:      api.Administrator,
+	"PUT " + api.PathAgentGroup:     api.Administrator,
+	"DELETE " + api.PathAgentGroup:  api.Administrator,
 	"PUT " + api.PathSettings:       api.Administrator,
 	"POST " + api.PathConfirm:       api.Administrator,
 	"POST " + api.PathRollBack:      api.Administrator,

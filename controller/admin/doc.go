@@ -72,6 +72,15 @@ type Source interface {
 	// RemoveBan ends one, given as api.ParsePrefix gives it.
 	RemoveBan(ctx context.Context, p netip.Prefix) (api.Unban, error)
 
+	// WebCalls returns the web-call proxies with their calls, and the agents.
+	WebCalls(ctx context.Context) (api.WebCallStatus, error)
+	// AgentGroups lists the agent groups, by name.
+	AgentGroups(ctx context.Context) ([]api.AgentGroup, error)
+	AgentGroup(ctx context.Context, name string) (api.AgentGroup, error)
+	// PutAgentGroup checks and stores g; without replace, a group of the same name is a Conflict.
+	PutAgentGroup(ctx context.Context, g api.AgentGroup, replace bool) error
+	RemoveAgentGroup(ctx context.Context, name string) error
+
 	// Plan computes what a change would do, and does nothing.
 	Plan(ctx context.Context, r api.PlanRequest) (api.Plan, error)
 	// RunPlan carries a plan out, whether ctx ends or not; one whose basis has

@@ -117,6 +117,7 @@ func Handler(src Source) http.Handler {
 		page.Records = notNil(page.Records)
 		return page, err
 	}))
+	h.routeWebCalls()
 	h.get(api.PathTrace, h.trace)
 	h.get(api.PathProfile, h.profile)
 	h.get(api.PathSettings, func(r *http.Request) (any, error) { return listed(src.Settings(r.Context())) })

@@ -31,6 +31,9 @@ const (
 	PathGrants      = "/v1/grants"            // GET, PUT a Grant, DELETE ?name=
 	PathProfile     = "/v1/profile"           // ?process= &kind= &for=, a duration as 10s: a Profile
 	PathAlarm       = "/v1/alarm"             // PUT and DELETE ?key=: acknowledge, and take that back
+	PathWebCalls    = "/v1/webcall/status"    // a WebCallStatus
+	PathAgentGroups = "/v1/webcall/groups"    // every AgentGroup
+	PathAgentGroup  = "/v1/webcall/group"     // GET and DELETE ?name= ; PUT an AgentGroup (?replace=true)
 )
 
 // MaxPage is the largest limit of a list of calls, subscribers or users.

@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // WebCallStatus is what the web-call proxies do now. The role of each proxy answers
 // WebCallQuery with its own part, as JSON.
@@ -13,6 +16,9 @@ type WebCallStatus struct {
 
 // WebCallQuery is the query that a proxy's role answers with a WebCallStatus.
 const WebCallQuery = `{"status":true}`
+
+// WebCallBriefQuery is WebCallQuery without the calls and the agents.
+const WebCallBriefQuery = `{"status":true,"brief":true}`
 
 // MaxWebCalls is how many calls a proxy lists.
 const MaxWebCalls = 1000
@@ -64,4 +70,9 @@ type Agent struct {
 	// Presence is open, busy, closed, pending or unknown; "" where no group asks for it.
 	Presence string `json:"presence,omitempty"`
 	Calls    int    `json:"calls"` // web calls, ringing ones too
+}
+
+// WebCalls returns the web-call proxies with their calls, and the agents.
+func (c *Client) WebCalls(ctx context.Context) (WebCallStatus, error) {
+	return get[WebCallStatus](ctx, c, PathWebCalls, nil)
 }

@@ -105,6 +105,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		gauge(descResync, done, labels...)
 	}
+	collectWebCalls(ch, st, c.mon.cfg.Hub.Query)
 	for node, r := range seen.Reports {
 		ch <- prometheus.MustNewConstMetric(descCDRLost, prometheus.CounterValue, float64(r.CDRLost), node)
 		gauge(descMemory, float64(r.Memory), node, "worker")

@@ -36,6 +36,8 @@ type Source struct {
 	AuditTrail api.AuditLog
 	Records    []api.CallRecord
 	Traced     func(api.TraceQuery) api.Trace // nil: there is nothing
+	Web        api.WebCallStatus
+	Groups     []api.AgentGroup // ordered by name; changes with PutAgentGroup and RemoveAgentGroup
 
 	SilentWorkers int
 	Steps         []api.PlanProgress // of a plan that is carried out

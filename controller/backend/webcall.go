@@ -1,0 +1,120 @@
+package backend
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+)
+
+// WebCalls returns the web-call proxies with their calls, and the agents.
+func (s *Backend) WebCalls(ctx context.Context) (api.WebCallStatus, error) {
+	return s.cfg.Monitor.WebCalls(ctx), nil
+}
+
+// AgentGroups lists the agent groups, by name.
+func (s *Backend) AgentGroups(context.Context) ([]api.AgentGroup, error) {
+	all := []api.AgentGroup{}
+	for _, g := range s.cfg.Controller.State().AgentGroups() {
+		all = append(all, api.AgentGroup(g))
+	}
+	return all, nil
+}
+
+// AgentGroup returns one agent group.
+func (s *Backend) AgentGroup(_ context.Context, name string) (api.AgentGroup, error) {
+	g, ok := s.cfg.Controller.State().AgentGroup(name)
+	if !ok {
+		return api.AgentGroup{}, api.Errorf(api.NotFound, "there is no agent group %.64q", name).
+			Advise("list the groups with 'bellwether webcall group list'")
+	}
+	return api.AgentGroup(g), nil
+}
+
+// PutAgentGroup stores a group, and returns when the proxies have the group. The check
+// for an existing group is not atomic with the write: of two concurrent adds the later wins.
+func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace bool) error {
+	g, put, err := checkAgentGroup(g)
+	if err != nil {
+		return err
+	}
+	what := "webcall group add"
+	if _, exists := s.cfg.Controller.State().AgentGroup(g.Name); exists {
+		if !replace {
+			return api.Errorf(api.Conflict, "agent group %s exists already", g.Name).
+				Advise("see 'bellwether webcall group show " + g.Name + "', or give --replace")
+		}
+		what += " --replace"
+	}
+	if err := s.Propose(context.WithoutCancel(ctx), put); err != nil {
+		return err
+	}
+	s.Record(ctx, what, g.Name, fmt.Sprintf(
+		"%s, presence %t, direct %t, calls per agent %d, ring %ds, wrap-up %ds, max queue %d, max wait %ds: %s",
+		g.Strategy, g.Presence, g.Direct, g.CallsPerAgent, g.RingSeconds, g.WrapUpSeconds, g.MaxQueue, g.WaitSeconds,
+		strings.Join(g.Agents, " ")))
+	return nil
+}
+
+// RemoveAgentGroup deletes a group.
+func (s *Backend) RemoveAgentGroup(ctx context.Context, name string) error {
+	if _, err := s.AgentGroup(ctx, name); err != nil {
+		return err
+	}
+	if err := s.Propose(context.WithoutCancel(ctx), state.RemoveAgentGroup(name)); err != nil {
+		return err
+	}
+	s.Record(ctx, "webcall group remove", name, "")
+	return nil
+}
+
+// checkAgentGroup returns g with complete URIs, and the command that stores the group.
+func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
+	agents := make([]string, len(g.Agents))
+	for i, text := range g.Agents {
+		var err error
+		if agents[i], err = agentURI(text); err != nil {
+			return g, state.Command{}, err
+		}
+	}
+	g.Agents = agents
+	put, err := state.AgentGroup(g).Put()
+	if err != nil {
+		return g, put, refused(err)
+	}
+	return g, put, nil
+}
+
+// agentURI returns an agent's SIP or SIPS URI (RFC 3261 §19.1); user@host is
+// completed to sip:user@host. An error never quotes what may be a password.
+func agentURI(text string) (string, error) {
+	const example = "write a SIP URI, such as sip:1001@pbx.example.org"
+	scheme, rest, _ := strings.Cut(text, ":")
+	if !strings.EqualFold(scheme, "sip") && !strings.EqualFold(scheme, "sips") {
+		scheme, rest = "sip", text
+		if !strings.Contains(text, "@") {
+			rest = ""
+		}
+	}
+	if strings.Count(rest, "@") > 1 {
+		return "", api.Errorf(api.Invalid, "an agent has more than one @").Advise("give each agent separately")
+	}
+	if user, host, ok := strings.Cut(rest, "@"); ok && strings.Contains(user, ":") {
+		return "", api.Errorf(api.Invalid, "the agent at %.80q has a password, or a scheme other than sip and sips", host).
+			Advise(example)
+	}
+	u, err := sipmsg.ParseURI(scheme + ":" + rest)
+	switch {
+	case rest == "", err == nil && strings.Trim(u.Host, "0123456789") == "": // sip:1001 parses as a host
+		return "", api.Errorf(api.Invalid, "agent %.80q is not a SIP URI with a host", text).Advise(example)
+	case err != nil:
+		return "", api.Errorf(api.Invalid, "agent %.80q is not a valid SIP URI", text).Advise(example)
+	case u.Headers != "":
+		u.Headers = ""
+		return "", api.Errorf(api.Invalid, "agent %.80q has URI headers", u.String()).Advise("leave out the ? and what follows")
+	}
+	return u.String(), nil
+}
