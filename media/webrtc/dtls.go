@@ -15,6 +15,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"slices"
@@ -142,9 +143,8 @@ func (t *Transport) serveDTLS(ctx context.Context, c *recordConn) error {
 	t.setKeys(in, out)
 	defer t.setKeys(nil, nil)
 	for buf := make([]byte, bufferSize); ; {
-		// The errors of single records, such as a forged one, are temporary.
-		var temporary *dtls.TemporaryError
-		if _, err := conn.Read(buf); err != nil && (!errors.As(err, &temporary) || ctx.Err() != nil) {
+		// Any other error is that of one record, which may be forged.
+		if _, err := conn.Read(buf); errors.Is(err, io.EOF) || errors.Is(err, dtls.ErrConnClosed) || ctx.Err() != nil {
 			return nil
 		}
 	}
