@@ -95,8 +95,10 @@ func (b *Bridge) route() {
 		for _, c := range pageCodecs {
 			s.up.routes = append(s.up.routes, newRoute(c, m.peer.codecs, b.page.frames))
 		}
-		// The peer should send with our payload types; some phones use their own.
-		for _, c := range slices.Concat(m.bound, m.peer.codecs, m.peer.events) {
+		// The peer should send the agreed codecs with our payload types. Some
+		// phones use their own, or send another codec of the offer.
+		agreed := slices.Concat(m.peer.codecs, m.peer.events)
+		for _, c := range slices.Concat(offer.Common(m.bound, agreed), agreed, m.bound) {
 			s.down.routes = append(s.down.routes, newRoute(c, pageCodecs, b.page.frames))
 		}
 		s.rtcp.signal(m.peer.rtcp)

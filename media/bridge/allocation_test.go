@@ -1,0 +1,71 @@
+//go:build !race
+
+package bridge
+
+import (
+	"encoding/binary"
+	"runtime"
+	"testing"
+
+	"github.com/pion/dtls/v3"
+)
+
+// exchange returns a function that has one packet forwarded in each direction.
+func exchange(t testing.TB, profile dtls.SRTPProtectionProfile) func() {
+	c := newCall(t)
+	page := c.connectPage(false, profile)
+	phone := c.dial("0").rtp[audio]
+	c.Talk()
+	data := packet{ssrc: 1, payload: make([]byte, 160)}.append(nil)
+	var seq uint32
+	return func() {
+		seq++
+		binary.BigEndian.PutUint16(data[2:], uint16(seq))
+		binary.BigEndian.PutUint32(data[4:], 160*seq)
+		page.Send(data)
+		phone.Receive()
+		phone.Send(data)
+		for len(page.Receive()) != len(data) {
+			continue // RTCP
+		}
+	}
+}
+
+func TestForwardingDoesNotAllocate(t *testing.T) {
+	equal(t, "allocations with GCM", testing.AllocsPerRun(500, exchange(t, gcm)), 0)
+	equal(t, "allocations with AES-CM", testing.AllocsPerRun(500, exchange(t, dtls.SRTP_AES128_CM_HMAC_SHA1_80)), 0)
+}
+
+func TestCallAllocatesLittleMemory(t *testing.T) {
+	const calls = 20
+	measure := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc + m.StackInuse)
+	}
+	first := newCall(t)
+	first.connectPage(false, gcm)
+	before, goroutines := measure(), runtime.NumGoroutine()
+	for range calls {
+		c := &call{Bridge: New(first.config), t: t}
+		defer c.Close()
+		c.connectPage(false, gcm)
+		c.offer()
+	}
+	size := (measure() - before) / calls
+	t.Logf("%d bytes and %d goroutines for a call", size, (runtime.NumGoroutine()-goroutines)/calls)
+	if size > 100_000 {
+		t.Errorf("got %d bytes for a call, want at most 100 kB", size)
+	}
+}
+
+// BenchmarkForward measures two forwarded packets, with the work of the page and the phone.
+func BenchmarkForward(b *testing.B) {
+	step := exchange(b, gcm)
+	b.ReportAllocs()
+	for b.Loop() {
+		step()
+	}
+}
