@@ -215,6 +215,14 @@ test("a sendonly or inactive audio answer means hold", async () => {
   }
 });
 
+test("a rejected or inactive video stream means no far picture", async () => {
+  const [w, a] = await connected();
+  for (const [video, none] of [["m=video 0 UDP", true], ["m=video 9 UDP", false], ["m=video 9 UDP\na=inactive", true]] as const) {
+    a.say("Media", {}, field("sdp", SDP + video));
+    assert.equal(w.client.noFarVideo, none, video);
+  }
+});
+
 test("an Error marks only the Text that it names, and is not fatal", async () => {
   const [w, a] = await connected();
   w.client.sendText("one", "1", "en");

@@ -2,6 +2,7 @@
 
 import { Link, type Platform } from "./link";
 import { Liveness, TICK } from "./liveness";
+import { direction } from "./sdp";
 import { Search } from "./search";
 import { child, type Element, escape, field, write } from "./xml";
 
@@ -53,13 +54,6 @@ export interface ClientEvents {
   changed(): void;
 }
 
-function onHold(sdp: string): boolean {
-  const sections = sdp.split(/^m=/m);
-  const direction = (section = "") => /^a=(sendrecv|sendonly|recvonly|inactive)\b/m.exec(section)?.[1];
-  const audio = direction(sections.find((s) => s.startsWith("audio"))) ?? direction(sections[0]);
-  return audio === "sendonly" || audio === "inactive";
-}
-
 export class Client {
   state: State = "connecting";
   outcome?: Outcome;
@@ -94,7 +88,12 @@ export class Client {
   ) {}
 
   get held(): boolean {
-    return this.state === "connected" && onHold(this.lastAnswer ?? "");
+    return this.state === "connected" && !!this.lastAnswer && /sendonly|inactive/.test(direction(this.lastAnswer, "audio"));
+  }
+
+  /** The agent has answered, and sends no picture. */
+  get noFarVideo(): boolean {
+    return this.state === "connected" && !!this.lastAnswer && /recvonly|inactive/.test(direction(this.lastAnswer, "video"));
   }
 
   get over(): boolean {

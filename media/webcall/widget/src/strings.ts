@@ -63,6 +63,7 @@ const phrases = {
   unsupported: ["This browser cannot make calls. Use a current Chrome, Edge, Firefox or Safari.", "此浏览器不支持通话，请使用新版 Chrome、Edge、Firefox 或 Safari。"],
   soundBlocked: ["Your browser has paused the sound.", "浏览器已暂停声音播放。"],
   noCamera: ["The camera is unavailable, so this is a voice call.", "摄像头不可用，已改为语音通话。"],
+  noFarVideo: ["The agent is not sending video.", "客服未开启视频。"],
   audioOnly: ["Video is not possible on this connection, so this is a voice call.", "当前连接不支持视频，已改为语音通话。"],
   deviceFailed: ["That device is unavailable. Choose another under Devices.", "该设备不可用，请在“设备”中另选一个。"],
 } as const;

@@ -145,12 +145,18 @@ export class View implements Output {
     setIcon(this.avatar, state === "error" ? "alert" : answered ? "person" : "handset");
     setText(this.title, phone ? (phone.client.agentName ?? this.look.label ?? this.t("title")) : "");
     setText(this.status, phone ? this.describe(phone, state) : "");
-    const notice = live && (phone.soundBlocked ? "soundBlocked" : phone.devices.tracks.audio ? phone.notice : "allowMic");
+    const noFarVideo = video && phone.client.noFarVideo;
+    let notice = phone?.notice;
+    if (!live) notice = undefined;
+    else if (phone.soundBlocked) notice = "soundBlocked";
+    else if (!phone.devices.tracks.audio) notice = "allowMic";
+    else if (noFarVideo && !phone.client.held) notice ??= "noFarVideo";
     setText(this.notice, notice ? this.t(notice) : "");
     this.renderTimer();
 
     this.stage.hidden = b.camera.hidden = !video;
     this.selfVideo.hidden = cameraOff;
+    this.remoteVideo.hidden = noFarVideo;
     this.controls.hidden = !live;
     this.launcher.hidden = live;
     b.close.hidden = !over;
