@@ -129,7 +129,7 @@ func TestSendDTMFWhileThePageIsSilent(t *testing.T) {
 	c.Talk()
 	must(t, c.WriteFrame(0, 0, []byte{1}))
 	last := receive(t, s)
-	equal(t, "queued", c.SendDTMF('*', 0) && c.SendDTMF('*', 0) && !c.SendDTMF('x', 0), true)
+	equal(t, "queued", c.SendDTMF('*', 0) && c.SendDTMF('*', minEvent) && !c.SendDTMF('x', 0), true)
 	for range 2 {
 		for i, want := range [][]byte{{10, 10, 0, 160}, {10, 0x8a, 1, 64}, {10, 0x8a, 1, 64}, {10, 0x8a, 1, 64}} {
 			got := receive(t, s)
