@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -59,7 +60,8 @@ func (a *app) callRecords() *cobra.Command {
 			"while it went on. How many nodes did not answer is said on standard error, and in silent of the JSON;\n" +
 			"the list lacks calls of which only they have the record. SECONDS is the time from its answer to its end, STATUS the final response to it, and\n" +
 			"ENDED BY who hung up. Each node keeps its part as JSON lines in data_dir/cdr, one file a day, for as\n" +
-			"many days as cdr.keep_days in its configuration says.",
+			"many days as cdr.keep_days in its configuration says.\n\n" +
+			"A list with web calls also has their CODEC, LOSS, JITTER and estimated MOS.",
 		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
 	}
 	list.Flags().Var(&since, "since", "only calls that ended since this `TIME`, such as 24h, 7d or 2026-11-30")
@@ -106,9 +108,17 @@ func (a *app) callRecords() *cobra.Command {
 }
 
 func (a *app) printCallRecords(l api.CallRecordPage) error {
-	t := a.table(a.out, "START", "FROM", "TO", "SECONDS", "STATUS", "OUTCOME", "ENDED BY", "WORKERS", "CALL-ID").spared("WORKERS", "CALL-ID", "STATUS", "ENDED BY")
+	heads := []string{"START", "FROM", "TO", "SECONDS", "STATUS", "OUTCOME", "ENDED BY", "WORKERS", "CALL-ID"}
+	spare := []string{"WORKERS", "CALL-ID", "STATUS", "ENDED BY"}
+	if slices.ContainsFunc(l.Records, func(r api.CallRecord) bool { return r.Codec != "" }) {
+		heads, spare = append(heads, "CODEC", "LOSS", "JITTER", "MOS"), append(spare, "CODEC", "JITTER", "LOSS")
+	}
+	t := a.table(a.out, heads...).spared(spare...)
 	for _, r := range l.Records {
-		t.add(r.Start, r.From, r.To, fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID)
+		loss, jitter, mos := audioQuality(r.LossPercent, r.JitterMS, r.MOS)
+		cells := []any{r.Start, r.From, r.To, fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID,
+			r.Codec, loss, jitter, mos}
+		t.add(cells[:len(heads)]...)
 	}
 	if err := t.end(); err != nil {
 		return err

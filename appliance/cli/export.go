@@ -48,13 +48,20 @@ func (a *app) subscriberExport() *cobra.Command {
 func writeCallRecords(out io.Writer, records []api.CallRecord) error {
 	w := sheet.NewWriter(out)
 	if err := w.Write("id", "call_id", "from", "to", "caller", "callee", "half", "start", "answer", "end",
-		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch"); err != nil {
+		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch", "codec", "loss_percent", "jitter_ms", "mos"); err != nil {
 		return err
 	}
 	for _, r := range records {
 		row := []string{r.ID, r.CallID, r.From, r.To, r.Caller, r.Callee, r.Half, csvTime(r.Start), csvTime(r.Answer), csvTime(r.End),
 			strconv.FormatFloat(r.Duration, 'f', 3, 64), strconv.Itoa(r.Status), r.Outcome, r.EndedBy, r.Reason,
-			strings.Join(r.Workers, " "), strconv.FormatUint(r.Epoch, 10)}
+			strings.Join(r.Workers, " "), strconv.FormatUint(r.Epoch, 10), r.Codec}
+		for _, figure := range []float64{r.LossPercent, r.JitterMS, r.MOS} {
+			text := ""
+			if r.MOS != 0 { // a call without audio statistics has empty cells, not zeros
+				text = strconv.FormatFloat(figure, 'f', 2, 64)
+			}
+			row = append(row, text)
+		}
 		for i, text := range row {
 			row[i] = clean(text) // phones wrote it, and it may reach a terminal
 		}

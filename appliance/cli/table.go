@@ -1,25 +1,35 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"bellwether/tui/draw"
 )
 
 // print writes v as JSON.
 func (a *app) print(v any) error {
-	enc := json.NewEncoder(a.out)
+	var text bytes.Buffer
+	enc := json.NewEncoder(&text)
 	enc.SetIndent("", "  ")
 	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	_, err := a.out.Write(c1Controls.ReplaceAllFunc(text.Bytes(), func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, c[1]) }))
+	return err
 }
+
+// c1Controls are left unescaped by encoding/json, though U+009B begins an escape
+// sequence. In UTF-8 the second byte of each is its code point.
+var c1Controls = regexp.MustCompile(`[\x{80}-\x{9f}]`)
 
 // table aligns rows under their heads. Where it is wider than its terminal no row
 // is broken: times are shortened, columns that can be spared go, and the widest
@@ -95,7 +105,7 @@ func (t *table) end() error {
 		for i, c := range row {
 			out.WriteString(c)
 			if i < len(row)-1 {
-				out.WriteString(strings.Repeat(" ", wide[i]-utf8.RuneCountInString(c)))
+				out.WriteString(strings.Repeat(" ", wide[i]-draw.Width(c)))
 			}
 		}
 		out.WriteByte('\n')
@@ -155,12 +165,7 @@ func (t *table) narrow(rows [][]string) [][]string {
 }
 
 // cut makes text at most as wide as there is room.
-func cut(s string, room int) string {
-	if utf8.RuneCountInString(s) <= room {
-		return s
-	}
-	return string([]rune(s)[:max(room-1, 0)]) + "…"
-}
+func cut(s string, room int) string { return draw.Cut(s, max(room, 1)) }
 
 const gap = 2 // columns between cells
 
@@ -169,7 +174,7 @@ func widths(rows [][]string) []int {
 	wide := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, c := range row {
-			n := utf8.RuneCountInString(c)
+			n := draw.Width(c)
 			if i < len(row)-1 {
 				n += gap
 			}
