@@ -15,6 +15,7 @@ import (
 	"bellwether/tui/policy"
 	"bellwether/tui/rehearsal"
 	"bellwether/tui/view"
+	"bellwether/tui/webcalls"
 )
 
 // CommandLine is what the palette knows of the program's command line, whose grammar it
@@ -95,6 +96,7 @@ func commands(c *view.Context) []view.Command {
 		return view.Say{Text: "there is no alarm " + key + " now", Bad: true}
 	}
 	subscribers, settings, bans := view.Go{Page: "subscribers"}, view.Go{Page: "settings"}, view.Open{Screen: policy.NewBans()}
+	agentGroups := view.Open{Screen: webcalls.New(ladder).AtGroups()}
 	out := []view.Command{
 		{Words: "status", Also: "overview", Ask: view.Go{Page: "overview"}},
 		{Words: "find", Takes: "USER", Does: "Look for a user: where he is registered, or why he is not", With: user, Find: registered},
@@ -122,6 +124,11 @@ func commands(c *view.Context) []view.Command {
 		{Words: "ban add", Takes: "ADDRESS", Role: api.Operator, Ask: pressed(bans, "b")(""), With: pressed(bans, "b")},
 		{Words: "ban add --allow", Takes: "ADDRESS", Does: "Never limit nor ban an address or a network", Role: api.Operator, Ask: pressed(bans, "a")(""), With: pressed(bans, "a")},
 		{Words: "ban remove", Takes: "ADDRESS", Role: api.Operator, Ask: bans, With: searched(bans)},
+		{Words: "webcall status", Ask: view.Open{Screen: webcalls.New(ladder)}},
+		{Words: "webcall group list", Ask: agentGroups},
+		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
+		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},
+		{Words: "webcall group remove", Takes: "NAME", Role: api.Administrator, Ask: agentGroups, With: webcalls.RemoveGroup, Find: agentGroupNames},
 		{Words: "settings list", Ask: settings},
 		{Words: "settings set", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 		{Words: "cluster method", Takes: "KIND", Ask: settings, With: searched(settings), Find: kinds},
@@ -168,6 +175,15 @@ func adjustable(ctx context.Context, c *api.Client, _ string) ([]string, error) 
 	var names []string
 	for _, s := range all {
 		names = append(names, s.Name)
+	}
+	return names, err
+}
+
+func agentGroupNames(ctx context.Context, c *api.Client, _ string) ([]string, error) {
+	groups, err := c.AgentGroups(ctx)
+	var names []string
+	for _, g := range groups {
+		names = append(names, g.Name)
 	}
 	return names, err
 }

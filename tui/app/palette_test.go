@@ -29,6 +29,10 @@ func TestALineOfThePaletteOpensItsScreen(t *testing.T) {
 		"`settings set ha.take` `tab` `enter` `enter`": "ha.takeovers_per_hour",
 		"`controller transfer n2` `enter`":             "controller transfer n2",
 		"`worker show ` `down` `down` `enter`":         "s1",
+		"`webcall status` `enter`":                     "web calls",
+		"`webcall group add billing` `enter`":          "new agent group",
+		"`webcall group remove sa` `tab` `enter`":      "remove sales",
+		"`webcall group show support` `enter` `e`":     "agent group support",
 		"`events` `enter`":                             "events",
 	} {
 		w := sit(t, "")

@@ -3,12 +3,14 @@ package calls
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
+	"bellwether/tui/webcalls"
 )
 
 // Calls is the list of the calls in progress (view.Screen).
@@ -99,12 +101,17 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 	if !ok {
 		off = "there is no call"
 	}
+	hasProxies := slices.ContainsFunc(c.Status.Workers, func(w api.Worker) bool { return w.Kind == "webcall" })
 	keys := []view.Key{
 		{On: []string{"enter"}, Help: "ladder of its messages", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewTrace(k.CallID)}}
 		}},
 		{On: []string{"e"}, Help: "calls that have ended", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newEnded()}}
+		}},
+		{On: []string{"w"}, Help: "web calls", Hint: hasProxies, Do: func() (view.Screen, []view.Ask) {
+			ladder := func(q api.TraceQuery) view.Ask { return view.Open{Screen: NewTrace(q.CallID)} }
+			return s, []view.Ask{view.Open{Screen: webcalls.New(ladder)}}
 		}},
 	}
 	return append(keys, s.list.Keys(c, c.Height, func(l view.Window[api.Call]) view.Screen { s.list = l; return s })...)
