@@ -4,8 +4,9 @@
 # With arguments it installs those in place of them.
 set -eu
 
+kamailio=/usr/lib/$(uname -m)-linux-gnu/kamailio/modules
 # command or file:Debian package
-wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble}
+wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules}
 
 PATH=$PATH:/usr/sbin:/sbin
 missing=

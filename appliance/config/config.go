@@ -63,11 +63,12 @@ type Config struct {
 	Log     Log
 	Alarms  Alarms
 	Console Console
+	WebCall WebCall
 }
 
 // sections returns the parts of the file that are each defined in one place. The
 // settings of a worker kind are a field of Config and an entry here.
-func sections() []section { return []section{cdrSection(), traceSection()} }
+func sections() []section { return []section{cdrSection(), traceSection(), webCallSection()} }
 
 // Node names this machine and its directories.
 type Node struct {

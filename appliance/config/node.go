@@ -116,6 +116,11 @@ func (r *reader) config(root *yaml.Node) *Config {
 	}
 	r.membership(c)
 	r.clashes(c)
+	for _, s := range sections() {
+		if s.check != nil {
+			s.check(r, c)
+		}
+	}
 	return c
 }
 

@@ -9,6 +9,7 @@ type section struct {
 	setDefaults func(c *Config)
 	fields      func(r *reader, c *Config) fields // how each key is read into c
 	values      func(c *Config) []value           // every key with its value, for Diff
+	check       func(r *reader, c *Config)        // against the whole file; may be nil
 }
 
 // exampleOf shows how a top-level key is written; false for any other key.

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"bellwether/controller/state"
 )
 
 const (
@@ -23,6 +25,7 @@ const (
 // answer.
 type prober struct {
 	entries []netip.AddrPort
+	idle    func() bool // nothing is to be probed now; may be nil
 
 	mu   sync.Mutex
 	last time.Time // when the last good answer came
@@ -34,6 +37,9 @@ func (p *prober) run(ctx context.Context) {
 	for n := 1; ctx.Err() == nil; n++ {
 		var err error
 		for _, e := range p.entries {
+			if p.idle != nil && p.idle() {
+				break
+			}
 			if err = probe(ctx, e, n); err != nil {
 				break
 			}
@@ -109,4 +115,16 @@ func (mon *Monitor) Ready() error {
 		return errors.New(why)
 	}
 	return mon.ready.ready()
+}
+
+// withoutSIPEntries reports whether the cluster has workers, and the fronts take SIP
+// for none of them, as where it only carries web calls.
+func withoutSIPEntries(st *state.State) bool {
+	found := false
+	for w := range st.Workers() {
+		if found = true; w.Kind.Is(state.SIPEntry) {
+			return false
+		}
+	}
+	return found
 }

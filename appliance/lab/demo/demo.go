@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -76,6 +75,11 @@ type Result struct {
 	AudioOK        bool   `json:"audio_ok"` // in every call both sides heard the other's tone and got at least 95 % of the packets
 	UpMS           int64  `json:"up_ms"`    // from the start until all nodes served
 
+	WebCallURL     string `json:"webcall_url"`  // of the page from which a browser can call
+	WebCallsOK     int    `json:"web_calls_ok"` // by built-in visitors
+	WebCallsFailed int    `json:"web_calls_failed"`
+	WebAudioOK     bool   `json:"web_audio_ok"` // each visitor heard the echo of its tone
+
 	Failures []string `json:"failures"` // what failed and how often, the most frequent first
 }
 
@@ -132,38 +136,22 @@ func (o *Options) cluster(pairs bool) (c *localcluster.Cluster, done func() erro
 			{Name: "n2", Address: o.host(2), Workers: []string{"p2", "i2"}},
 			{Name: "n3", Address: o.host(3), Workers: []string{"s2"}},
 		},
-		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: metricsPort(*o),
+		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400,
 	}
+	spec.PortHTTP = freePort(spec.Nodes, 9090) // also Prometheus' own, and nobody needs it to find the demo
 	if pairs {
 		for i := range spec.Nodes {
 			n := strconv.Itoa(i + 1)
 			spec.Nodes[i].Workers = []string{"p" + n, "i" + n, "s" + n}
 		}
 		spec.Flood = []string{"per_source: 100000"} // all phones are one source
+	} else {
+		addProxies(&spec)
 	}
 	if c, err = localcluster.Create(spec); err != nil {
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	return c, func() error { return errors.Join(c.Stop(), os.RemoveAll(dir)) }, nil
-}
-
-// metricsPort is one that is free at all nodes, the usual one if it is: that is
-// also Prometheus' own, and nobody needs it to find the demo.
-func metricsPort(o Options) uint16 {
-	const usual, last = 9090, 9190
-	for port := uint16(usual); port < last; port++ {
-		free := true
-		for n := 1; n <= 3 && free; n++ {
-			l, err := net.Listen("tcp", netip.AddrPortFrom(o.host(n), port).String())
-			if free = err == nil; free {
-				_ = l.Close()
-			}
-		}
-		if free {
-			return port
-		}
-	}
-	return usual
 }
 
 // play starts the nodes, registers the phones and lets them call each other.
@@ -190,6 +178,12 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	if err := provision(ctx, c, o.phones, password); err != nil {
 		return res, err
 	}
+	web, err := newWeb(ctx, c)
+	if err != nil {
+		return res, err
+	}
+	defer web.close()
+	say("Call from a browser at %s", web.url)
 	f, err := newFleet(c, o.phones, password, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return res, err
@@ -215,11 +209,12 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	case o.Screen != nil:
 		wg.Go(func() {
 			defer quit()
-			screen = o.Screen(cctx, c.Nodes[0], f.figures)
+			screen = o.Screen(cctx, c.Nodes[0], func() string { return f.figures() + " · " + web.url })
 		})
 	case !o.Plain:
 		wg.Go(func() { show(cctx, o.Err, f, time.Now()) })
 	}
+	wg.Go(func() { web.callUntil(cctx) })
 	f.callUntil(cctx)
 	quit()
 	cancel()
@@ -233,6 +228,7 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	defer cancel()
 	res = f.result()
 	res.UpMS = up.Milliseconds()
+	web.addTo(&res)
 	if st, err := c.Nodes[0].Admin.Status(ending); err == nil {
 		res.Leader = st.Leader
 		for _, n := range st.Nodes {
@@ -249,7 +245,7 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 
 // verdict is ErrFailed with all that failed, nil if nothing did.
 func (r Result) verdict(nodes, phones int) error {
-	if r.CallsFailed == 0 && r.Registered == phones && r.AudioOK && r.Nodes == nodes {
+	if r.CallsFailed == 0 && r.Registered == phones && r.AudioOK && r.Nodes == nodes && r.WebCallsFailed == 0 {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", ErrFailed, strings.Join(append([]string{
@@ -353,6 +349,7 @@ func print(o Options, r Result) error {
 	}
 	_, err := fmt.Fprintf(o.Out, "%d nodes, %s leads, %d phones registered (%d with AKA, %d over TCP)\n%d calls succeeded (%d across nodes), %d failed\n%d of %d audio packets arrived (%s); %s\n",
 		r.Nodes, r.Leader, r.Registered, r.AKA, r.TCP, r.CallsOK, r.CrossNodeCalls, r.CallsFailed, r.RTPReceived, r.RTPExpected, share(r.RTPReceived, r.RTPExpected), audio)
+	fmt.Fprintf(o.Out, "%d web calls succeeded, %d failed\n", r.WebCallsOK, r.WebCallsFailed)
 	for _, s := range r.Failures {
 		fmt.Fprintln(o.Out, " ", s)
 	}

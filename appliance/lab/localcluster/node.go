@@ -140,6 +140,9 @@ func (n *Node) Start() error {
 	return nil
 }
 
+// Done is closed when the node's process, once started, has ended.
+func (n *Node) Done() <-chan struct{} { return n.done }
+
 func (n *Node) running() bool {
 	if n.cmd == nil {
 		return false

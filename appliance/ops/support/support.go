@@ -83,7 +83,9 @@ func Gather(ctx context.Context, file, version string, since time.Duration) ([]F
 	admin := api.New(cfg.AdminSocket())
 	defer admin.Close()
 	cfg.Text = "" // nobody knows what its comments say
-	add("config.json", func(context.Context) ([]byte, error) { return indented(cfg, nil) })
+	shown := *cfg
+	shown.WebCall.Password, shown.WebCall.VisitorSecret, shown.WebCall.TURNSecret = "", "", ""
+	add("config.json", func(context.Context) ([]byte, error) { return indented(shown, nil) })
 	add("settings.json", func(ctx context.Context) ([]byte, error) { return indented(admin.Settings(ctx)) })
 	add("metrics.txt", func(ctx context.Context) ([]byte, error) { return metrics(ctx, cfg.Metrics.Listen) })
 	add("status.json", func(ctx context.Context) ([]byte, error) {
@@ -125,7 +127,7 @@ func metrics(ctx context.Context, at netip.AddrPort) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(resp.Body, 8<<20))
 }
 
-// secrets are the lines of a node's keys, and what may be secret of its webhook.
+// secrets are the lines of a node's keys, its passwords, and what may be secret of its webhook.
 func secrets(cfg *config.Config) (all []string) {
 	dir := cfg.Node.DataDir
 	for _, file := range []string{
@@ -134,6 +136,7 @@ func secrets(cfg *config.Config) (all []string) {
 		text, _ := os.ReadFile(file) // not each node has each
 		all = append(all, strings.Fields(string(text))...)
 	}
+	all = append(all, cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret)
 	if u, err := url.Parse(cfg.Alarms.Webhook); err == nil {
 		all = append(all, u.User.String(), u.RawQuery)
 	}

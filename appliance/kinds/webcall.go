@@ -1,0 +1,46 @@
+package kinds
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/trust/sipcert"
+	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/media/webcall"
+)
+
+func webCall(cfg *config.Config) role.Kind {
+	w := cfg.WebCall
+	c := webcall.Config{
+		Node: cfg.Node.Name, Address: cfg.WebCallAddress(), PublicAddress: w.PublicAddress,
+		Port: w.Port, BalancerPort: w.BalancerPort, URL: w.URL, Policy: w.Policy,
+		Origins: w.Origins, TrustedProxies: w.TrustedProxies, VisitorSecret: w.VisitorSecret,
+		MaxCalls: w.MaxCalls, VisitorCalls: w.VisitorCalls, VisitorRate: w.VisitorRate,
+		TURN: w.TURN, TURNSecret: w.TURNSecret,
+		SIP: webcall.SIP{
+			Port: w.SIPPort, Server: w.Server.HostPort, Transport: w.Server.Transport, CA: w.SIPCA,
+			User: w.User, AuthUser: w.AuthUser, Domain: w.Domain, Password: w.Password, Register: w.Register,
+		},
+		RTPLow: w.RTPPorts.Low, RTPHigh: w.RTPPorts.High, Codecs: w.Codecs,
+	}
+	if w.TLS {
+		c.TLS = func(ctx context.Context, current func() *state.State) *tls.Config {
+			keeper := sipcert.New(cfg, sipcert.NewACME(cfg, readOnly(current)))
+			go keeper.Run(ctx)
+			return keeper.Config()
+		}
+	}
+	return webcall.Kind(c)
+}
+
+// readOnly lets sipcert read the certificate that the leader has ordered.
+type readOnly func() *state.State
+
+func (r readOnly) State() *state.State { return r() }
+
+func (readOnly) Propose(context.Context, state.Command) (state.Result, error) {
+	return state.Result{}, errors.ErrUnsupported
+}

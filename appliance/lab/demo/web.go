@@ -1,0 +1,129 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/lab/echo"
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/lab/visitor"
+	"bellwether/controller/api"
+)
+
+const (
+	webGroup       = "echo"
+	webTalk        = 2 * time.Second
+	webCallTimeout = 30 * time.Second
+)
+
+// addProxies gives the first two nodes a web-call proxy.
+func addProxies(spec *localcluster.Spec) {
+	proxy := freePort(spec.Nodes, 8080)
+	balancer := freePort(spec.Nodes, max(proxy+1, 8090))
+	for i := range spec.Nodes {
+		n := &spec.Nodes[i]
+		if i < 2 {
+			n.Workers = append(n.Workers, fmt.Sprint("w", i+1))
+		}
+		// The built-in visitors and the user's browser have one address.
+		n.Setup = append(n.Setup, fmt.Sprintf("webcall: {port: %d, balancer_port: %d, visitor_calls: 0, visitor_rate: 0}", proxy, balancer))
+	}
+}
+
+// freePort returns the first TCP port from usual on that is free at every node, or
+// usual if none of the next hundred is.
+func freePort(nodes []localcluster.NodeSpec, usual uint16) uint16 {
+next:
+	for port := usual; port < usual+100; port++ {
+		for _, n := range nodes {
+			l, err := net.Listen("tcp", netip.AddrPortFrom(n.Address, port).String())
+			if err != nil {
+				continue next
+			}
+			_ = l.Close()
+		}
+		return port
+	}
+	return usual
+}
+
+// web is the demo's agents and visitors.
+type web struct {
+	url    string // of the first node's balancer
+	agents []*echo.Agent
+
+	ok, silent int
+	failures   []string
+}
+
+// newWeb starts the agents, and waits until both proxies take calls.
+func newWeb(ctx context.Context, c *localcluster.Cluster) (_ *web, err error) {
+	first := c.Nodes[0]
+	cfg, err := config.Load(first.ConfigFile())
+	if err != nil {
+		return nil, err
+	}
+	w := &web{url: fmt.Sprintf("http://%s/", netip.AddrPortFrom(first.Address, cfg.WebCall.BalancerPort))}
+	defer func() {
+		if err != nil {
+			w.close()
+		}
+	}()
+	group := api.NewAgentGroup(webGroup)
+	group.CallsPerAgent = 10
+	for _, name := range []string{"echo1", "echo2"} {
+		agent, err := echo.Listen(name, first.Address)
+		if err != nil {
+			return nil, err
+		}
+		w.agents, group.Agents = append(w.agents, agent), append(group.Agents, agent.URI())
+	}
+	if err := first.Admin.PutAgentGroup(ctx, group, false); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	defer cancel()
+	return w, c.WaitWebCalls(ctx)
+}
+
+func (w *web) close() {
+	for _, agent := range w.agents {
+		_ = agent.Close() // the demo is over
+	}
+}
+
+// callUntil has one visitor after the other call. The last call is judged to its end.
+func (w *web) callUntil(ctx context.Context) {
+	for n := 0; ctx.Err() == nil; n++ {
+		v := visitor.Visitor{
+			URL: "ws" + strings.TrimPrefix(w.url, "http") + "ws", Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}),
+			Group: webGroup, From: fmt.Sprint("Visitor ", n+1), Hz: float64(1000 + 50*(n%20)),
+		}
+		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), webCallTimeout)
+		err := v.CallEcho(call, ctx.Done(), webTalk)
+		cancel()
+		if errors.Is(err, visitor.ErrSilent) {
+			w.silent++
+		}
+		if err == nil {
+			w.ok++
+			continue
+		}
+		w.failures = append(w.failures, "a web call failed: "+err.Error())
+		select {
+		case <-ctx.Done():
+		case <-time.After(webTalk):
+		}
+	}
+}
+
+func (w *web) addTo(r *Result) {
+	r.WebCallURL, r.WebCallsOK, r.WebCallsFailed, r.WebAudioOK = w.url, w.ok, len(w.failures), w.ok > 0 && w.silent == 0
+	r.Failures = append(r.Failures, w.failures[:min(len(w.failures), 3)]...)
+}

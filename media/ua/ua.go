@@ -1,0 +1,386 @@
+// Package ua is the transport and transaction layer of a SIP user agent, on sipgo:
+// UDP, TCP and TLS. It also keeps a registration and a subscription alive.
+//
+// It knows no calls. Messages enter and leave as sipmsg values, so whatever reaches
+// a handler has passed sipmsg's checks.
+//
+// Invariants: Send and Respond do not block; the messages of one Call-ID leave in
+// order; every request but an ACK gets a final response, if only a 408 or 503.
+//
+// Failure modes: there is no TLS listener, so a peer must use the connection that
+// the user agent opened. Received requests may overtake each other.
+package ua
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/emiago/sipgo/sip"
+	"golang.org/x/net/netutil"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/trace"
+	"bellwether/media/dialog"
+)
+
+const (
+	transactionTimeout = 32 * time.Second // 64 × T1
+	dialTimeout        = 5 * time.Second
+	maxConnections     = 512 // accepted over TCP
+	// maxSources bounds the addresses that sipgo remembers, for ever, of received
+	// datagrams. Beyond it only hosts that were sent a request are heard.
+	maxSources = 10_000
+)
+
+// Many PBXs listen on UDP alone, and an INVITE with video and credentials exceeds
+// sipgo's limit of 1300 bytes.
+func init() { sip.UDPMTUSize = sipmsg.MaxSize }
+
+// Config describes a user agent.
+type Config struct {
+	Account dialog.Account // Addr is bound for UDP and TCP; its port may be 0
+	Proxy   string         // host:port of the outbound proxy; "": requests go to their Request-URI
+	TLS     *tls.Config    // nil: the system's roots
+	// Handle gets each received request on a goroutine of its own, and must have it
+	// answered.
+	Handle func(dialog.Request)
+	// Trace, if not nil, gets each message but retransmissions and the ACKs of failures.
+	// From and To are not set.
+	Trace func(m *trace.Message, sent bool)
+	Log   *slog.Logger
+}
+
+// UA is a user agent. Its methods are safe for concurrent use.
+type UA struct {
+	cfg          Config
+	transport    *sip.TransportLayer
+	transactions *sip.TransactionLayer
+	ctx          context.Context
+	close        func() error
+
+	mu          sync.Mutex
+	last        map[string]chan struct{} // by Call-ID: closed when the last queued message has left
+	invites     map[string]*time.Timer   // by branch: ends an INVITE's transaction
+	sources     map[netip.AddrPort]bool
+	peers       map[netip.Addr]bool
+	subscribers map[string]*subscriber // by Call-ID
+
+	notifying sync.Mutex // orders NOTIFYs; taken before mu
+}
+
+// Listen opens the sockets of a user agent.
+func Listen(cfg Config) (*UA, error) {
+	tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(cfg.Account.Addr))
+	if err != nil {
+		return nil, fmt.Errorf("open the SIP port: %w", err)
+	}
+	cfg.Account.Addr = netip.AddrPortFrom(cfg.Account.Addr.Addr(), tcp.Addr().(*net.TCPAddr).AddrPort().Port())
+	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(cfg.Account.Addr))
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("open the SIP port: %w", err), tcp.Close())
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	u := &UA{
+		cfg: cfg, ctx: ctx, last: map[string]chan struct{}{}, invites: map[string]*time.Timer{},
+		sources: map[netip.AddrPort]bool{}, peers: map[netip.Addr]bool{}, subscribers: map[string]*subscriber{},
+	}
+	quiet := slog.New(slog.DiscardHandler) // sipgo logs whole messages, with their credentials
+	u.transport = sip.NewTransportLayer(net.DefaultResolver, sip.NewParser(), cfg.TLS, sip.WithTransportLayerLogger(quiet))
+	u.transactions = sip.NewTransactionLayer(u.transport,
+		sip.WithTransactionLayerLogger(quiet), sip.WithTransactionLayerUnhandledResponseHandler(func(*sip.Response) {}))
+	u.transactions.OnRequest(u.receive)
+	socket := &socket{UDPConn: udp, admit: u.admit, reading: make(chan struct{})}
+	var wg sync.WaitGroup
+	wg.Go(func() { _ = u.transport.ServeUDP(socket) })
+	wg.Go(func() { _ = u.transport.ServeTCP(netutil.LimitListener(tcp, maxConnections)) })
+	<-socket.reading // sipgo sends from the socket only once it reads from it
+	u.close = func() error {
+		cancel()
+		err := errors.Join(udp.Close(), tcp.Close())
+		wg.Wait()
+		u.transactions.Close()
+		return errors.Join(err, u.transport.Close())
+	}
+	return u, nil
+}
+
+// Account returns the account, with the port that is bound.
+func (u *UA) Account() dialog.Account { return u.cfg.Account }
+
+// Close closes the sockets. Requests in progress end with 503.
+func (u *UA) Close() error { return u.close() }
+
+// socket drops the datagrams of sources that are not admitted.
+type socket struct {
+	*net.UDPConn
+	admit   func(netip.AddrPort) bool
+	once    sync.Once
+	reading chan struct{}
+}
+
+func (s *socket) ReadFrom(b []byte) (int, net.Addr, error) {
+	s.once.Do(func() { close(s.reading) })
+	for {
+		n, from, err := s.ReadFromUDPAddrPort(b)
+		if err != nil || s.admit(from) {
+			return n, net.UDPAddrFromAddrPort(from), err
+		}
+	}
+}
+
+func (u *UA) admit(source netip.AddrPort) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if len(u.sources) < maxSources {
+		u.sources[source] = true
+	}
+	return u.sources[source] || u.peers[source.Addr().Unmap()]
+}
+
+// inOrder runs send on a new goroutine after the earlier sends of the Call-ID, and
+// then what send returns.
+func (u *UA) inOrder(callID string, send func() (then func())) {
+	sent := make(chan struct{})
+	u.mu.Lock()
+	before := u.last[callID]
+	u.last[callID] = sent
+	u.mu.Unlock()
+	go func() {
+		if before != nil {
+			<-before
+		}
+		then := send()
+		close(sent)
+		u.mu.Lock()
+		if u.last[callID] == sent {
+			delete(u.last, callID)
+		}
+		u.mu.Unlock()
+		if then != nil {
+			then()
+		}
+	}()
+}
+
+// Send sends a request in a client transaction, or an ACK without one. respond,
+// which may be nil, gets the responses; for an INVITE also every further 2xx. A
+// first INVITE with a provisional response stays open until it is cancelled.
+func (u *UA) Send(m *sipmsg.Message, respond func(dialog.Response)) {
+	m = m.Clone()
+	if respond == nil {
+		respond = func(dialog.Response) {}
+	}
+	u.inOrder(m.CallID(), func() func() {
+		tx, err := u.start(m)
+		switch {
+		case err != nil:
+			u.cfg.Log.Debug("send a SIP request", "method", m.Method(), "call_id", m.CallID(), "err", err)
+			return func() { respond(failure(m, err)) }
+		case tx == nil:
+			return nil
+		}
+		release := u.bound(m, tx)
+		return func() {
+			defer release()
+			u.collect(m, tx, respond)
+		}
+	})
+}
+
+// failure is the response that stands for an error; its reason phrase is the error.
+func failure(request *sipmsg.Message, err error) dialog.Response {
+	if err == nil || errors.Is(err, sip.ErrTransactionTimeout) {
+		return dialog.Response{Message: request.Response(408, "no response", "")}
+	}
+	return dialog.Response{Message: request.Response(503, dialog.Text(err.Error(), 200), "")}
+}
+
+func (u *UA) start(m *sipmsg.Message) (*sip.ClientTx, error) {
+	parsed, err := sip.ParseMessage(m.Bytes())
+	if err != nil {
+		return nil, fmt.Errorf("build the request: %w", err)
+	}
+	request := parsed.(*sip.Request)
+	via, _ := m.TopVia()
+	transport, _ := sipmsg.ParseTransport(via.Transport)
+	if transport != sipmsg.UDP && transport != sipmsg.TCP && transport != sipmsg.TLS {
+		return nil, fmt.Errorf("transport %s is not supported", via.Transport)
+	}
+	request.SetTransport(transport.String())
+	if u.cfg.Proxy != "" && m.ToTag() == "" {
+		request.SetDestination(u.cfg.Proxy)
+	}
+	request.Laddr.IP = u.cfg.Account.Addr.Addr().AsSlice()
+	if transport == sipmsg.UDP {
+		request.Laddr.Port = int(u.cfg.Account.Addr.Port())
+	}
+	ctx, cancel := context.WithTimeout(u.ctx, dialTimeout)
+	defer cancel()
+	if err := ctx.Err(); err != nil {
+		return nil, net.ErrClosed
+	}
+	conn, err := u.transport.ClientRequestConnection(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _, _ = conn.TryClose() }() // releases the reference
+	remote := u.resolved(ctx, request.Destination())
+	if contact := request.Contact(); contact != nil && transport == sipmsg.TLS {
+		contact.Address.Port = conn.LocalAddr().(*net.TCPAddr).Port
+	}
+	u.trace([]byte(request.String()), transport.String(), remote, true)
+	if request.IsAck() {
+		return nil, conn.WriteMsg(request)
+	}
+	return u.transactions.Request(ctx, request)
+}
+
+// resolved returns an address of a destination, and admits the destination's host.
+func (u *UA) resolved(ctx context.Context, destination string) netip.AddrPort {
+	host, port, _ := sip.ParseAddr(destination)
+	addrs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", strings.Trim(host, "[]"))
+	if len(addrs) == 0 {
+		return netip.AddrPort{}
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if len(u.peers) >= maxSources {
+		clear(u.peers)
+	}
+	for _, addr := range addrs {
+		u.peers[addr.Unmap()] = true
+	}
+	return netip.AddrPortFrom(addrs[0].Unmap(), uint16(port))
+}
+
+// bound limits the life of an INVITE's transaction, which has no timer after a
+// provisional response: from its start inside a dialog, else from its CANCEL (RFC
+// 3261 §9.1).
+func (u *UA) bound(m *sipmsg.Message, tx *sip.ClientTx) (release func()) {
+	via, _ := m.TopVia()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if timer := u.invites[via.Branch()]; timer != nil && m.Method() == "CANCEL" {
+		timer.Reset(transactionTimeout)
+	}
+	if m.Method() != "INVITE" {
+		return func() {}
+	}
+	timer := time.AfterFunc(transactionTimeout, tx.Terminate)
+	if m.ToTag() == "" {
+		timer.Stop()
+	}
+	u.invites[via.Branch()] = timer
+	return func() {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		timer.Stop()
+		delete(u.invites, via.Branch())
+	}
+}
+
+// collect passes on the responses of a transaction, up to the final one.
+func (u *UA) collect(request *sipmsg.Message, tx *sip.ClientTx, respond func(dialog.Response)) {
+	pass := func(r *sip.Response) {
+		raw := []byte(r.String())
+		source, _ := netip.ParseAddrPort(r.Source())
+		u.trace(raw, r.Transport(), source, false)
+		m, err := sipmsg.Parse(raw)
+		switch {
+		case err == nil:
+			respond(dialog.Response{Message: m, Source: source.Addr().Unmap()})
+		case !r.IsProvisional():
+			respond(failure(request, fmt.Errorf("read the response: %w", err)))
+		}
+	}
+	tx.OnRetransmission(pass)
+	for {
+		select {
+		case r := <-tx.Responses():
+			if pass(r); !r.IsProvisional() {
+				return
+			}
+		case <-tx.Done():
+			err := tx.Err()
+			if u.ctx.Err() != nil {
+				err = net.ErrClosed
+			} else if !errors.Is(err, sip.ErrTransactionTransport) {
+				err = nil
+			}
+			respond(failure(request, err))
+			return
+		}
+	}
+}
+
+func (u *UA) receive(request *sip.Request, tx *sip.ServerTx) {
+	raw := []byte(request.String())
+	source, _ := netip.ParseAddrPort(request.Source())
+	u.trace(raw, request.Transport(), source, false)
+	m, err := sipmsg.Parse(raw)
+	if request.IsAck() || err != nil {
+		if !request.IsAck() {
+			_ = tx.Respond(sip.NewResponseFromRequest(request, 400, "Bad Request", nil))
+		}
+		tx.Terminate()
+	}
+	if err != nil {
+		return
+	}
+	callID := m.CallID()
+	received := dialog.Request{Message: m, Source: source.Addr().Unmap(), Respond: func(r *sipmsg.Message) {
+		response := convert(request, r)
+		if contact := response.Contact(); contact != nil && request.Transport() == "TLS" {
+			contact.Address.Port = tx.Connection().LocalAddr().(*net.TCPAddr).Port
+		}
+		// What a stranger gets must cost no memory.
+		stateless := r.Status() == 481 || r.ToTag() == "" && (r.Status() != 200 || request.Method == sip.OPTIONS)
+		u.inOrder(callID, func() func() {
+			u.trace([]byte(response.String()), request.Transport(), source, true)
+			_ = tx.Respond(response) // the peer retransmits, or times out
+			if stateless {
+				tx.Terminate()
+			}
+			return nil
+		})
+	}}
+	if !u.notified(received) {
+		u.cfg.Handle(received)
+	}
+}
+
+// convert makes sipgo's response of ours. sipgo fills in the Via and the destination.
+func convert(request *sip.Request, m *sipmsg.Message) *sip.Response {
+	response := sip.NewResponseFromRequest(request, m.Status(), m.Reason(), m.Body())
+	if tag := m.ToTag(); tag != "" {
+		response.To().Params.Add("tag", tag)
+	}
+	for name, value := range m.Headers() {
+		switch sipmsg.HeaderNamed(name) {
+		case sipmsg.ViaHeader, sipmsg.From, sipmsg.To, sipmsg.CallID, sipmsg.CSeq, sipmsg.ContentLength:
+		case sipmsg.Contact:
+			contact := &sip.ContactHeader{}
+			if _, err := sip.ParseAddressValue(value, &contact.Address, nil); err == nil {
+				response.AppendHeader(contact)
+			}
+		default:
+			response.AppendHeader(sip.NewHeader(name, value))
+		}
+	}
+	return response
+}
+
+func (u *UA) trace(raw []byte, transport string, remote netip.AddrPort, sent bool) {
+	if u.cfg.Trace != nil {
+		t, _ := sipmsg.ParseTransport(transport)
+		u.cfg.Trace(&trace.Message{At: time.Now(), Transport: t, Local: u.cfg.Account.Addr, Remote: remote, Raw: raw}, sent)
+	}
+}

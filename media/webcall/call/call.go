@@ -1,0 +1,333 @@
+// Package call is the state machine of one web call: between the page's messages on
+// one side, and the SIP dialog with an agent on the other.
+//
+// It holds no sockets, goroutines or clocks; its effects go through Env. It does not
+// choose agents (package agents does) and does not read SDP (Media does).
+//
+// Invariants:
+//   - An INVITE is saved before it is sent, and a dialog before the page gets OK, so
+//     that the standby can cancel or continue them.
+//   - Every 2xx to an INVITE is acknowledged, and every dialog gets or sends a BYE.
+//   - An agent is held until the last transaction with the agent has ended.
+//
+// Failure modes: if a record cannot be saved the call goes on, and does not survive
+// a failover. A 2xx that was on its way to a proxy that died is never acknowledged;
+// the agent's phone hangs up after 32 s.
+package call
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"bellwether/cscf/cdr"
+	"bellwether/cscf/sipmsg"
+	"bellwether/media/bridge"
+	"bellwether/media/dialog"
+	"bellwether/media/webcall/agents"
+	"bellwether/media/webcall/protocol"
+)
+
+const (
+	// ACKTimeout is how long the page has to confirm an OK.
+	ACKTimeout = 10 * time.Second
+	// ResumeTimeout is how long a call waits for a page whose connection is lost.
+	ResumeTimeout = 30 * time.Second
+)
+
+// State is the progress of a call. Its values are stored.
+type State string
+
+// The states.
+const (
+	Calling     State = "calling" // an agent is sought, or has not rung yet
+	Queued      State = "queued"
+	Waiting     State = "waiting"  // an agent's phone rings
+	Answered    State = "answered" // the page's ACK is awaited
+	Established State = "established"
+	Ended       State = "ended"
+)
+
+// Env carries out a call's effects. No method blocks, and each callback runs later,
+// in turn with the call's other events.
+type Env interface {
+	Now() time.Time
+	After(d time.Duration, fn func()) (stop func())
+	// Page sends a message to the page, if one is attached. Env fills in Seq, Call,
+	// Token and Backup.
+	Page(m protocol.Message)
+	// Send sends a request; see ua.UA.Send.
+	Send(m *sipmsg.Message, respond func(dialog.Response))
+	// Save replaces the call's record, and calls saved, if not nil, once the record is
+	// replicated or cannot be.
+	Save(record []byte, saved func())
+	// Failed reports why an agent was not reached.
+	Failed(agent string, status int, reason string)
+	// Ended reports the end of the call, once. The record is obsolete.
+	Ended(r cdr.Record)
+}
+
+// Media is the call's bridge.Bridge.
+type Media interface {
+	SetPage(p bridge.Page) (reoffer bool, err error)
+	PageAnswer() string
+	NeedsOffer() bool
+	Offer() ([]byte, error)
+	SetAnswer(sdp []byte) error
+	Answer(offer []byte) ([]byte, error)
+	Detach()
+	Talk()
+	SendDTMF(digit byte, d time.Duration) bool
+	State() []byte
+}
+
+// Call is not safe for concurrent use.
+type Call struct {
+	record
+	env     Env
+	media   Media
+	account dialog.Account
+
+	detached  bool
+	resumable bool   // the page has a token
+	answer    string // the last SDP sent to the page
+	progress  int    // the code of the last Wait
+	queue     agents.Assignment
+
+	attempts []*attempt // INVITEs without a final response
+	tried    []string
+	status   int      // why the agents that were tried failed
+	closing  []string // agents with a BYE in progress
+
+	session // of the dialog with the agent
+
+	wait, ring, retry, ack, resume timer
+}
+
+// timer is a timer that is running or not.
+type timer struct{ cancel func() }
+
+func (t *timer) start(env Env, d time.Duration, fn func()) {
+	t.stop()
+	t.cancel = env.After(d, fn)
+}
+
+func (t *timer) stop() {
+	if t.cancel != nil {
+		t.cancel()
+		t.cancel = nil
+	}
+}
+
+// Start begins a call with the page's WebCall.
+func Start(env Env, media Media, account dialog.Account, p Params, m protocol.Message) *Call {
+	c := &Call{env: env, media: media, account: account, record: record{Params: p, State: Calling, Since: env.Now()}}
+	if _, err := media.SetPage(pageOf(m)); err != nil {
+		c.refuse(488, err.Error())
+		return c
+	}
+	c.sendAnswer()
+	c.startWaiting()
+	return c
+}
+
+func pageOf(m protocol.Message) bridge.Page {
+	return bridge.Page{SDP: m.SDP, Audio: m.Audio, Video: m.Video}
+}
+
+// startWaiting bounds the time until an agent answers.
+func (c *Call) startWaiting() {
+	c.wait.start(c.env, c.Since.Add(c.MaxWait).Sub(c.env.Now()), func() { c.refuse(480, "no agent answered in time") })
+}
+
+// sendAnswer gives the page the answer to its offer, if that has changed.
+func (c *Call) sendAnswer() {
+	if answer := c.media.PageAnswer(); answer != c.answer && answer != "" && !c.detached {
+		c.answer = answer
+		c.env.Page(protocol.Message{Type: protocol.Media, SDP: answer})
+	}
+}
+
+func (c *Call) sendWait(code int) {
+	if code != c.progress {
+		c.progress, c.resumable = code, true
+		c.env.Page(protocol.Message{Type: protocol.Wait, Code: code})
+	}
+}
+
+func (c *Call) sendOK() {
+	c.answer, c.resumable, c.progress = c.media.PageAnswer(), true, 0
+	c.env.Page(protocol.Message{Type: protocol.OK, Agent: c.Leg.Agent, SDP: c.answer})
+}
+
+func (c *Call) sendError(to protocol.Message, code int, format string, args ...any) {
+	c.env.Page(protocol.Message{Type: protocol.Error, Code: code, Reason: fmt.Sprintf(format, args...), Ref: to.Seq})
+}
+
+// Receive handles a message of the page, other than KeepAlive and frames.
+func (c *Call) Receive(m protocol.Message) {
+	switch {
+	case c.State == Ended, m.Type == protocol.Error:
+	case m.Type == protocol.EndCall:
+		c.end(cdr.Caller, 487, "")
+	case m.Type == protocol.ACK && c.State == Answered && c.ack.cancel != nil:
+		c.establish()
+	case m.Type == protocol.ACK && c.State == Established: // of the OK after a resume or a transfer
+	case m.Type == protocol.Media && m.SDP != "":
+		if c.setPage(m, bridge.Page{SDP: m.SDP, Audio: true, Video: c.Video}) {
+			c.sendAnswer()
+		}
+	case m.Type == protocol.Media: // ICE-lite needs no candidates
+	case m.Type == protocol.Text && c.State == Established:
+		c.sendText(m)
+	case m.Type == protocol.DTMF && c.State == Established:
+		c.sendDTMF(m)
+	default:
+		c.sendError(m, 400, "%s is not expected while the call is %s", m.Type, c.State)
+	}
+}
+
+// setPage takes a new offer of the page, and reports whether that is acceptable.
+func (c *Call) setPage(m protocol.Message, p bridge.Page) bool {
+	if _, err := c.media.SetPage(p); err != nil {
+		c.sendError(m, 488, "%v", err)
+		return false
+	}
+	c.answer = ""
+	c.nextReinvite()
+	return true
+}
+
+// Resume attaches the page that sent a WebCall with the call's token. It reports
+// false, after an Error, if the page's offer is not acceptable.
+func (c *Call) Resume(m protocol.Message) bool {
+	if !c.setPage(m, pageOf(m)) {
+		return false
+	}
+	c.detached = false
+	c.resume.stop()
+	if c.State == Established || c.State == Answered && c.ack.cancel != nil {
+		c.sendOK()
+		return true
+	}
+	c.sendAnswer()
+	code := c.progress
+	if c.progress, c.queue = 0, (agents.Assignment{}); code == 0 {
+		code = 182
+	}
+	c.sendWait(code)
+	return true
+}
+
+// Lost reports that the page's connection has ended.
+func (c *Call) Lost() {
+	switch {
+	case c.State == Ended || c.detached:
+	case !c.resumable:
+		c.end(cdr.Network, 487, "the connection to the page was lost")
+	default:
+		c.detached = true
+		c.resume.start(c.env, ResumeTimeout, func() { c.end(cdr.Network, 487, "the page did not resume") })
+	}
+}
+
+// Silent reports that the page has sent nothing for too long.
+func (c *Call) Silent() { c.hangUp(408, "the page was silent for too long") }
+
+// hangUp ends the call for a cause of the proxy's own.
+func (c *Call) hangUp(code int, reason string) {
+	if c.State != Ended {
+		c.env.Page(protocol.Message{Type: protocol.EndCall, Code: code, Reason: reason})
+		c.end(cdr.Network, code, reason)
+	}
+}
+
+// refuse ends a call that has no agent.
+func (c *Call) refuse(code int, reason string) {
+	m := protocol.Message{Type: protocol.Reject, Code: code, Reason: reason}
+	switch {
+	case !c.Answer.IsZero(): // a transfer failed after the transferor had left
+		m.Type = protocol.EndCall
+	case code == 486 || code == 600:
+		m.Type = protocol.Busy
+	}
+	c.env.Page(m)
+	c.end("", code, reason)
+}
+
+// end ends the SIP side. by is who ended the call, "" for a refusal; status counts
+// only if no agent answered.
+func (c *Call) end(by string, status int, reason string) {
+	if c.State == Ended {
+		return
+	}
+	for _, t := range []*timer{&c.wait, &c.ring, &c.retry, &c.ack, &c.resume} {
+		t.stop()
+	}
+	c.cancelAttempts()
+	r := cdr.Record{
+		ID: c.ID, CallID: c.callID(), From: c.account.AOR(), To: c.called(), Callee: c.Callee, Half: "orig",
+		Start: c.Since, Answer: c.Answer, End: c.env.Now(), Status: status, Outcome: cdr.Cancelled, Reason: reason,
+	}
+	switch {
+	case !c.Answer.IsZero():
+		r.Status, r.Outcome, r.EndedBy, r.Duration = 200, cdr.Answered, by, r.End.Sub(r.Answer).Seconds()
+		if by == "" {
+			r.EndedBy = cdr.Callee
+		}
+	case by == "":
+		r.Outcome = cdr.Refused
+	}
+	if c.Leg != nil {
+		if c.State == Answered {
+			c.acknowledge()
+		}
+		c.bye(c.leave())
+	}
+	c.State = Ended
+	c.env.Ended(r)
+}
+
+// called is the URI that stands for what the visitor called.
+func (c *Call) called() string {
+	if c.Agent != "" {
+		return c.Agent
+	}
+	return "sip:" + c.Group + "@webcall.invalid"
+}
+
+// Snapshot is what the shell and the dispatcher need to know of a call.
+type Snapshot struct {
+	Params
+	CallID   string
+	State    State
+	Since    time.Time
+	Detached bool
+	Position int
+	To       string         // the agent, or before an answer a URI that stands for the group
+	Callee   string         // the last agent who answered
+	Peer     string         // the agent of the confirmed dialog
+	Source   netip.Addr     // the host from which the dialog's messages come
+	Caller   *agents.Caller // nil unless the call waits for an agent
+	Holds    []string       // agents; an ended call without any may be forgotten
+}
+
+// Snapshot returns the state after the last event.
+func (c *Call) Snapshot() Snapshot {
+	s := Snapshot{
+		Params: c.Params, CallID: c.callID(), State: c.State, Since: c.Since, Detached: c.detached,
+		Position: c.queue.Position, To: cmp.Or(c.Callee, c.called()), Callee: c.Callee, Holds: slices.Clone(c.closing),
+	}
+	for _, a := range c.attempts {
+		s.Holds = append(s.Holds, a.Agent)
+	}
+	if c.Leg != nil {
+		s.Peer, s.Source, s.Holds = c.Leg.Agent, c.Leg.Source, append(s.Holds, c.Leg.Agent)
+	}
+	if c.seeking() {
+		s.Caller = &agents.Caller{ID: c.ID, Group: c.Group, Agent: c.Agent, Since: c.Since, Tried: c.tried, Queued: c.resumable}
+	}
+	return s
+}

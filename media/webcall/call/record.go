@@ -1,0 +1,121 @@
+package call
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/media/dialog"
+)
+
+// cseqJump is added to the CSeq of a restored dialog, to pass the requests that were
+// sent and not yet saved.
+const cseqJump = 100
+
+// Params are what is fixed when a call starts. Its CBOR keys are stored.
+type Params struct {
+	ID      string        `cbor:"1,keyasint"` // random, without "-"; begins every Call-ID of the call
+	Group   string        `cbor:"2,keyasint"`
+	Agent   string        `cbor:"3,keyasint"` // the only member that will do; "": any
+	From    string        `cbor:"4,keyasint"` // as the visitor typed it
+	Subject string        `cbor:"5,keyasint"`
+	Video   bool          `cbor:"6,keyasint"`
+	Ring    time.Duration `cbor:"7,keyasint"` // of one agent
+	MaxWait time.Duration `cbor:"8,keyasint"` // until an agent answers
+	Visitor string        `cbor:"9,keyasint"` // against whose limits the call counts
+}
+
+// leg is the SIP side of a call towards one agent.
+type leg struct {
+	Agent  string        `cbor:"1,keyasint"`
+	Dialog dialog.Dialog `cbor:"2,keyasint"`
+	Source netip.Addr    `cbor:"3,keyasint"` // of the 2xx
+}
+
+// record is what another node needs to continue a call.
+type record struct {
+	Params  `cbor:"1,keyasint"`
+	State   State     `cbor:"2,keyasint"`
+	Since   time.Time `cbor:"3,keyasint"`
+	Answer  time.Time `cbor:"4,keyasint"`  // of the first agent
+	Callee  string    `cbor:"5,keyasint"`  // the last agent who answered
+	Dialled int       `cbor:"6,keyasint"`  // Call-IDs used
+	Leg     *leg      `cbor:"7,keyasint"`  // the confirmed dialog
+	CallID  string    `cbor:"10,keyasint"` // of the dialog with Callee
+
+	// Set by save.
+	Cancels [][]byte `cbor:"8,keyasint"` // for the INVITEs in progress
+	Media   []byte   `cbor:"9,keyasint"`
+}
+
+var encoding, _ = cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode()
+
+// IDOf returns the ID of the call to which a Call-ID would belong.
+func IDOf(callID string) string {
+	id, _, _ := strings.Cut(callID, "-")
+	return id
+}
+
+// callID returns the Call-ID of the last dialog, else that of the last attempt.
+func (c *Call) callID() string { return cmp.Or(c.CallID, c.nthCallID(c.Dialled)) }
+
+func (c *Call) nthCallID(n int) string {
+	if n <= 1 {
+		return c.ID
+	}
+	return fmt.Sprint(c.ID, "-", n)
+}
+
+// save stores the record, and then calls saved unless that is nil.
+func (c *Call) save(saved func()) {
+	if c.State == Ended {
+		return
+	}
+	r := c.record
+	r.Media = c.media.State()
+	for _, a := range c.attempts {
+		r.Cancels = append(r.Cancels, dialog.Cancel(a.invite).Bytes())
+	}
+	b, _ := encoding.Marshal(r) // its types always encode
+	c.env.Save(b, saved)
+}
+
+// Restore continues a call from its record, as after a failover. open makes the
+// call's Media from its state. The agent is re-INVITEd to the new media address;
+// phones that still ring are cancelled, and ring again when the page has resumed.
+func Restore(env Env, open func(state []byte) (Media, error), account dialog.Account, saved []byte) (*Call, error) {
+	c := &Call{env: env, account: account, resumable: true}
+	if err := cbor.Unmarshal(saved, &c.record); err != nil {
+		return nil, fmt.Errorf("read the record of a web call: %w", err)
+	}
+	var err error
+	if c.media, err = open(c.Media); err != nil {
+		return nil, fmt.Errorf("restore web call %s: %w", c.ID, err)
+	}
+	for _, raw := range c.Cancels {
+		if cancel, err := sipmsg.Parse(raw); err == nil {
+			env.Send(cancel, nil)
+		}
+	}
+	c.Cancels, c.Media = nil, nil
+	c.Lost()
+	if c.Leg == nil {
+		c.State = Calling
+		c.media.Detach()
+		c.startWaiting()
+		return c, nil
+	}
+	if c.State == Answered {
+		c.env.Send(account.ACK(&c.Leg.Dialog, c.Leg.Dialog.CSeq), nil)
+		c.media.Talk()
+		c.State = Established
+	}
+	c.Leg.Dialog.CSeq += cseqJump
+	c.reinvite()
+	return c, nil
+}

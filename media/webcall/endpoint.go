@@ -1,0 +1,72 @@
+package webcall
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/netip"
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/role"
+)
+
+// endpointSetting, followed by a node's name, is the setting that holds the node's
+// endpoint as JSON.
+const endpointSetting = "webcall.node."
+
+// endpoint is where pages reach the proxy of a node.
+type endpoint struct {
+	Page string `json:"page"` // http or https URL, ending in "/"
+	Raw  string `json:"raw"`  // tcp or tls URI
+}
+
+func (c Config) endpoint() endpoint {
+	host := netip.AddrPortFrom(cmp.Or(c.PublicAddress, c.Address), c.Port).String()
+	if c.TLS != nil {
+		return endpoint{cmp.Or(c.URL, "https://"+host+"/"), "tls://" + host}
+	}
+	return endpoint{cmp.Or(c.URL, "http://"+host+"/"), "tcp://" + host}
+}
+
+// uriOf returns the URI of a worker's proxy for a client of either transport; "" if
+// it is not known.
+func uriOf(st *state.State, worker string, raw bool) string {
+	w, _ := st.Worker(worker)
+	value, _ := st.Setting(endpointSetting + w.Node)
+	var e endpoint
+	switch {
+	case json.Unmarshal([]byte(value), &e) != nil:
+		return ""
+	case raw:
+		return e.Raw
+	}
+	return "ws" + strings.TrimPrefix(e.Page, "http") + "ws"
+}
+
+// publish keeps the node's endpoint in the cluster state until ctx ends.
+func (c Config) publish(ctx context.Context, p role.Process) {
+	value, _ := json.Marshal(c.endpoint()) // of two strings
+	set := &state.Set{Name: endpointSetting + c.Node, Value: string(value)}
+	for {
+		if stored, _ := p.State().Setting(set.Name); stored != set.Value {
+			attempt, cancel := context.WithTimeout(ctx, 3*time.Second)
+			_, _ = p.Propose(attempt, state.Command{Set: set}) // until it is there
+			cancel()
+		}
+		if !sleep(ctx, time.Second) {
+			return
+		}
+	}
+}
+
+// sleep waits, and reports false if ctx has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,270 @@
+package webcall
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/trace"
+	"bellwether/media/bridge"
+	"bellwether/media/dialog"
+	"bellwether/media/ua"
+	"bellwether/media/webcall/call"
+	"bellwether/media/webcall/protocol"
+	"bellwether/media/webrtc"
+)
+
+// Registering is api.WebProxy.Registration until the first response.
+const Registering = "no response yet"
+
+// sockets are the open ports of a node's proxy.
+type sockets struct {
+	ua           *ua.UA
+	webrtc       *webrtc.Listener
+	ports        *bridge.Ports
+	registration atomic.Value // string, as api.WebProxy.Registration
+}
+
+// serve is role.Kind.Serve.
+func (n *node) serve(ctx context.Context, p role.Process) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	cfg := n.cfg
+	s := &sockets{ports: bridge.NewPorts(cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
+	s.registration.Store("")
+	s.webrtc, err = webrtc.Listen(webrtc.Config{Addr: netip.AddrPortFrom(cfg.Address, cfg.Port), Public: cfg.PublicAddress, TCP: true, Log: p.Log})
+	if err != nil {
+		return fmt.Errorf("open webcall.port: %w", err)
+	}
+	defer func() { err = errors.Join(err, s.webrtc.Close()) }()
+	if s.ua, err = n.openUA(p); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.ua.Close()) }()
+	handle := func(c *conn, m protocol.Message) { n.handle(p.State(), c, m) }
+	l, err := site{cfg, p.State, handle}.listen(ctx, cfg.Port)
+	if err != nil {
+		return fmt.Errorf("open webcall.port: %w", err)
+	}
+	l.ice = s.webrtc.ServeTCP
+	n.sockets.Store(s)
+	defer n.sockets.Store(nil)
+	p.Log.Info("web calls are served", "url", cfg.endpoint().Page)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { cfg.publish(ctx, p) })
+	if cfg.SIP.Register {
+		s.registration.Store(Registering)
+		wg.Go(func() { s.ua.Register(ctx, func(err error) { s.registered(p.Log, err) }) })
+	}
+	l.run(ctx)
+	return nil
+}
+
+func (s *sockets) registered(log *slog.Logger, err error) {
+	now := "registered"
+	if err != nil {
+		now = err.Error()
+	}
+	switch {
+	case s.registration.Swap(now) == now:
+	case err != nil:
+		log.Error("register the web-call proxy", "user", s.ua.Account().AOR(), "err", err)
+	default:
+		log.Info("the web-call proxy is registered", "user", s.ua.Account().AOR())
+	}
+}
+
+func (n *node) openUA(p role.Process) (*ua.UA, error) {
+	sip := n.cfg.SIP
+	addr := netip.AddrPortFrom(n.cfg.Address, sip.Port)
+	domain := cmp.Or(sip.Domain, hostOf(sip.Server), hostOf(addr.String()))
+	cfg := ua.Config{
+		Account: dialog.Account{User: sip.User, AuthUser: sip.AuthUser, Domain: domain, Password: sip.Password, Addr: addr},
+		Proxy:   sip.Server, Handle: n.request, Log: p.Log,
+		Trace: func(m *trace.Message, sent bool) {
+			if worker := n.worker(p.State()); sent {
+				m.From = worker
+			} else {
+				m.To = worker
+			}
+			p.Trace(m)
+		},
+	}
+	if sip.Server != "" {
+		cfg.Account.Transport = sip.Transport
+	}
+	if sip.CA != "" {
+		pem, err := os.ReadFile(sip.CA)
+		if err != nil {
+			return nil, fmt.Errorf("read webcall.sip_ca: %w", err)
+		}
+		cfg.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		if !cfg.TLS.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("read webcall.sip_ca: %s holds no PEM certificate", sip.CA)
+		}
+	}
+	return ua.Listen(cfg)
+}
+
+// hostOf returns host:port without the port. An IPv6 address keeps its brackets.
+func hostOf(hostPort string) string { return hostPort[:max(strings.LastIndexByte(hostPort, ':'), 0)] }
+
+// worker returns the first web-call worker of the node.
+func (n *node) worker(st *state.State) string {
+	for w := range st.Workers() {
+		if w.Node == n.cfg.Node && w.Kind == state.WebCall {
+			return w.ID
+		}
+	}
+	return n.cfg.Node
+}
+
+// group returns a group that is ready for pages here, or nil.
+func (n *node) group(id state.GroupID) *group {
+	n.mu.Lock()
+	g := n.groups[id]
+	n.mu.Unlock()
+	if g == nil || !g.restored.Load() || !g.env.Serving() {
+		return nil
+	}
+	return g
+}
+
+func (n *node) session(id string) *session {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.sessions[id]
+}
+
+// allSessions returns the sessions of a group, or of all groups for nil.
+func (n *node) allSessions(g *group) []*session {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.DeleteFunc(slices.Collect(maps.Values(n.sessions)), func(s *session) bool { return g != nil && s.group != g })
+}
+
+// handle takes a message of a page.
+func (n *node) handle(st *state.State, c *conn, m protocol.Message) {
+	switch s := c.session.Load(); {
+	case m.Type == protocol.Error:
+	case s != nil && m.Call == c.call && m.Type != protocol.WebCall:
+		s.receive(c, m)
+	case s != nil && m.Type == protocol.WebCall:
+		c.fault(m, 400, "a connection carries one call")
+	case m.Type != protocol.WebCall:
+		c.fault(m, 481, "this connection carries no call %s", m.Call)
+	case m.Resume != "":
+		n.resume(st, c, m)
+	default:
+		if r := n.begin(st, c, m); r != nil {
+			if g := n.group(open(st)[n.cfg.Node]); g != nil {
+				g.refused.Add(1)
+			}
+			c.reject(m, r)
+		}
+	}
+}
+
+// begin starts a call, or returns why not.
+func (n *node) begin(st *state.State, c *conn, m protocol.Message) *refusal {
+	var ticket *claims
+	id := open(st)[n.cfg.Node]
+	if m.Ticket != "" {
+		t, err := verify(keyFor(st, ticketUse), m.Ticket, jwt.WithExpirationRequired())
+		if err != nil {
+			return refuse(403, "the ticket %v", err)
+		}
+		ticket, id = &t, t.Proxy
+	}
+	a, r := n.cfg.admit(st, c, m, ticket)
+	if r != nil {
+		return r
+	}
+	g, sockets := n.group(id), n.sockets.Load()
+	if g == nil || sockets == nil {
+		return errNoProxy
+	}
+	if r := n.limits.take(n.cfg, time.Now(), a); r != nil {
+		return r
+	}
+	if g.started.Add(1); ticket != nil {
+		g.redirected.Add(1)
+	}
+	g.newSession(a.ID, sockets).start(c, a.Params, m)
+	return nil
+}
+
+func (n *node) resume(st *state.State, c *conn, m protocol.Message) {
+	token, err := verify(keyFor(st, callUse), m.Resume)
+	if err != nil {
+		c.fault(m, 403, "the call token %v", err)
+		return
+	}
+	g := n.group(token.Proxy)
+	switch s := n.session(token.Subject); {
+	case g == nil: // no fault: the page asks again until the takeover is committed
+		c.send(protocol.Message{Type: protocol.Error, Call: m.Call, Code: 503, Reason: "the call is not served here", Ref: m.Seq})
+	case s == nil || s.group != g:
+		c.fault(m, 481, "the call has ended")
+	default:
+		s.resume(c, m)
+	}
+}
+
+// request takes a SIP request that no subscription wanted.
+func (n *node) request(r dialog.Request) {
+	switch s := n.session(call.IDOf(r.CallID())); {
+	case s != nil && r.ToTag() != "":
+		s.request(r, (*call.Call).Request)
+	case r.ToTag() != "" || r.Method() == "CANCEL" || r.Method() == "NOTIFY":
+		r.Reply(481)
+	case r.Method() == "OPTIONS":
+		r.Reply(200)
+	case r.Method() == "MESSAGE":
+		n.message(r)
+	default:
+		r.Reply(480) // nobody can call a visitor
+	}
+}
+
+// message passes a MESSAGE outside a dialog to the visitor whom its sender talks to.
+// It must come from the host from which the dialog's messages come. If the sender has
+// several calls, no visitor gets it.
+func (n *node) message(r dialog.Request) {
+	from, _ := r.From()
+	sender, _ := sipmsg.ParseURI(from.URI)
+	found := slices.DeleteFunc(n.allSessions(nil), func(s *session) bool {
+		v := s.view()
+		agent, _ := sipmsg.ParseURI(v.Peer)
+		return v.Peer == "" || v.Source != r.Source || agent.User != sender.User
+	})
+	if len(found) > 1 {
+		found = slices.DeleteFunc(found, func(s *session) bool {
+			agent, _ := sipmsg.ParseURI(s.view().Peer)
+			return agent.AOR() != sender.AOR()
+		})
+	}
+	if len(found) != 1 {
+		r.Reply(480)
+		return
+	}
+	found[0].request(r, (*call.Call).Message)
+}

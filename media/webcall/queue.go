@@ -1,0 +1,197 @@
+package webcall
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/media/ua"
+	"bellwether/media/webcall/agents"
+)
+
+const (
+	idleReport    = time.Second
+	waitingReport = 200 * time.Millisecond // while a caller waits
+	minReport     = 5 * time.Millisecond   // between two reports
+	queryTimeout  = time.Second
+	// presenceTimeout is how long callers wait for the first NOTIFY of an agent.
+	presenceTimeout = 2 * time.Second
+)
+
+func (g *group) wakeReporter() {
+	select {
+	case g.wake <- struct{}{}:
+	default:
+	}
+}
+
+// report sends the group's callers and held agents to the dispatcher, and passes the
+// assignments on to the calls, until the role stops. The dispatcher is that of the
+// served group with the lowest ID.
+func (g *group) report() {
+	// A process that is restarted serves in the same epoch.
+	for seq := uint64(time.Now().UnixNano()); ; seq++ {
+		st := g.env.State()
+		proxies := served(st)
+		g.arbiter.watch(g, st, len(proxies) > 0 && proxies[0].ID == g.env.Group.ID)
+		r, waiting := g.collect()
+		current, _ := st.Group(g.env.Group.ID)
+		r.Epoch, r.Seq = current.Epoch, seq
+		if len(proxies) > 0 && g.env.Serving() {
+			g.exchange(proxies[0].ID, r, waiting)
+		}
+		interval := idleReport
+		if len(waiting) > 0 {
+			interval = waitingReport
+		}
+		if !sleep(g.ctx, minReport) {
+			return
+		}
+		select {
+		case <-g.ctx.Done():
+		case <-g.wake:
+		case <-time.After(interval):
+		}
+	}
+}
+
+func (g *group) collect() (r agents.Report, waiting map[string]*session) {
+	r, waiting = agents.Report{Proxy: g.env.Group.ID, Holds: map[string]int{}}, map[string]*session{}
+	for _, s := range g.node.allSessions(g) {
+		v := s.view()
+		for _, agent := range v.Holds {
+			r.Holds[agent]++
+		}
+		if v.Caller != nil {
+			r.Callers, waiting[s.id] = append(r.Callers, *v.Caller), s
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	r.Talked, g.talked = g.talked, nil
+	return r, waiting
+}
+
+// exchange returns when the calls have taken their assignments: the next report must
+// show the agents that they got.
+func (g *group) exchange(dispatcher state.GroupID, r agents.Report, waiting map[string]*session) {
+	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
+	defer cancel()
+	var assignments map[string]agents.Assignment
+	if err := ask(ctx, g.env.Query, dispatcher, query{Report: &r}, &assignments); err != nil {
+		g.env.Log.Debug("report to the dispatcher of web calls", "err", err)
+		return
+	}
+	var wg sync.WaitGroup
+	for id, a := range assignments {
+		if s := waiting[id]; s != nil {
+			wg.Go(func() { s.do(func() { s.call.Assign(a) }) })
+		}
+	}
+	wg.Wait()
+}
+
+// ask sends a query to a group and decodes the reply.
+func ask(ctx context.Context, send func(context.Context, state.GroupID, []byte) ([]byte, error), to state.GroupID, q query, reply any) error {
+	b, err := json.Marshal(q)
+	if err == nil {
+		b, err = send(ctx, to, b)
+	}
+	if err == nil {
+		err = json.Unmarshal(b, reply)
+	}
+	return err
+}
+
+// arbiter is the dispatcher of a group, with its presence subscriptions. It is in use
+// only while the group has the lowest ID.
+type arbiter struct {
+	mu         sync.Mutex
+	active     bool
+	dispatcher agents.Dispatcher
+	watched    map[string]*watched // by the agent's URI
+	groupsOf   *state.State        // the state that watched follows
+}
+
+// watched is the subscription to one agent.
+type watched struct {
+	since    time.Time
+	presence agents.Presence
+	cancel   context.CancelFunc
+}
+
+// watch subscribes to the agents of the groups that go by presence, or to none.
+func (a *arbiter) watch(g *group, st *state.State, active bool) {
+	sockets := g.node.sockets.Load()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if active == a.active && st == a.groupsOf || sockets == nil {
+		a.active = active
+		return
+	}
+	a.active, a.groupsOf = active, st
+	before := a.watched
+	a.watched = map[string]*watched{}
+	for _, group := range st.AgentGroups() {
+		for _, uri := range group.Agents {
+			if !active || !group.Presence || a.watched[uri] != nil {
+				continue
+			}
+			if a.watched[uri] = before[uri]; before[uri] == nil {
+				a.watched[uri] = a.subscribe(g, sockets.ua, uri)
+			}
+			delete(before, uri)
+		}
+	}
+	for _, w := range before {
+		w.cancel()
+	}
+}
+
+func (a *arbiter) subscribe(g *group, agent *ua.UA, uri string) *watched {
+	ctx, cancel := context.WithCancel(g.ctx)
+	w := &watched{since: time.Now(), presence: agents.Pending, cancel: cancel}
+	go agent.Subscribe(ctx, ua.Subscription{URI: uri, Event: "presence", Accept: "application/pidf+xml", Notify: func(body []byte, err error) {
+		presence := agents.Unknown
+		if err == nil {
+			presence = agents.ParsePresence(body)
+		}
+		a.mu.Lock()
+		before := w.presence
+		w.presence = presence
+		a.mu.Unlock()
+		if err != nil && before != agents.Unknown {
+			g.env.Log.Warn("an agent's presence is unknown, so the agent is simply called", "agent", uri, "err", err)
+		}
+		g.wakeReporter()
+	}})
+	return w
+}
+
+// presence is called with a.mu held.
+func (a *arbiter) presence(uri string) agents.Presence {
+	w := a.watched[uri]
+	if w == nil || w.presence == agents.Pending && time.Since(w.since) > presenceTimeout {
+		return agents.Unknown
+	}
+	return w.presence
+}
+
+// dispatch answers the report of a group.
+func (g *group) dispatch(r agents.Report) (map[string]agents.Assignment, error) {
+	st, a := g.env.State(), &g.arbiter
+	c := agents.Cluster{Group: st.AgentGroup, Presence: a.presence}
+	for _, proxy := range served(st) {
+		c.Proxies = append(c.Proxies, proxy.ID)
+	}
+	if len(c.Proxies) == 0 || c.Proxies[0] != g.env.Group.ID {
+		return nil, errors.New("another group has the dispatcher")
+	}
+	a.watch(g, st, true)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.dispatcher.Report(time.Now(), r, c)
+}

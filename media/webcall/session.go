@@ -1,0 +1,375 @@
+package webcall
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"bellwether/cscf/cdr"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/media/bridge"
+	"bellwether/media/dialog"
+	"bellwether/media/webcall/call"
+	"bellwether/media/webcall/protocol"
+)
+
+const (
+	// leaseRetry is how often a session's events are tried while the process has no lease.
+	leaseRetry = 50 * time.Millisecond
+	// maxRequests is how many events may wait before SIP requests are refused.
+	maxRequests = 64
+)
+
+// session runs one call.Call: it orders the call's events and is its call.Env.
+type session struct {
+	id      string
+	group   *group
+	sockets *sockets
+	page    atomic.Pointer[conn] // nil while no page is attached
+	call    *call.Call           // touched only by events
+
+	mu       sync.Mutex
+	events   []event
+	posted   bool // run is on its way
+	media    *bridge.Bridge
+	snapshot call.Snapshot
+	visitor  string // against whose limits the call counts
+	released bool
+}
+
+// event is called with false instead if the group is no longer served here.
+type event func(served bool)
+
+// post queues fn as an event of the call.
+func (s *session) post(fn func()) {
+	s.enqueue(func(served bool) {
+		if served && s.call != nil {
+			fn()
+		}
+	})
+}
+
+// do runs fn as an event, and waits until its effects show in the snapshot. It
+// reports whether fn ran.
+func (s *session) do(fn func()) bool {
+	done := make(chan bool, 1)
+	s.enqueue(func(served bool) {
+		if served {
+			fn()
+			s.observe()
+		}
+		done <- served
+	})
+	select {
+	case served := <-done:
+		return served
+	case <-s.group.ctx.Done():
+		return false
+	}
+}
+
+func (s *session) enqueue(e event) {
+	s.mu.Lock()
+	s.events = append(s.events, e)
+	posted := s.posted
+	s.posted = true
+	s.mu.Unlock()
+	if !posted {
+		s.group.env.Do(s.id, s.run)
+	}
+}
+
+// run is called in the call's shard.
+func (s *session) run(_ *transaction.Layer, err error) {
+	served := s.group.ctx.Err() == nil
+	if err != nil && served {
+		time.AfterFunc(leaseRetry, func() { s.group.env.Do(s.id, s.run) })
+		return
+	}
+	s.mu.Lock()
+	events := s.events
+	s.events, s.posted = nil, false
+	s.mu.Unlock()
+	for _, e := range events {
+		e(served)
+	}
+	if served {
+		s.observe()
+	}
+}
+
+// observe publishes the call's state, and acts on its changes.
+func (s *session) observe() {
+	if s.call == nil {
+		return
+	}
+	now := s.call.Snapshot()
+	s.mu.Lock()
+	before := s.snapshot
+	s.snapshot = now
+	s.mu.Unlock()
+	if before.Callee == "" && now.Callee != "" && before.ID != "" {
+		s.group.answered.Add(1)
+	}
+	if (now.Caller == nil) != (before.Caller == nil) || !slices.Equal(now.Holds, before.Holds) {
+		s.group.wakeReporter()
+	}
+	if now.State == call.Ended {
+		s.release()
+		if len(now.Holds) == 0 {
+			s.group.forget(s)
+		}
+	}
+}
+
+func (s *session) view() call.Snapshot {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.snapshot
+}
+
+func (s *session) bridge() *bridge.Bridge {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.media
+}
+
+// release closes the page's connection and the media. It may be called again.
+func (s *session) release() {
+	if c := s.page.Swap(nil); c != nil {
+		c.close()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.media != nil {
+		s.media.Close()
+	}
+	if s.visitor != "" {
+		s.group.node.limits.count(s.visitor, -1)
+	}
+	s.media, s.visitor, s.released = nil, "", true
+}
+
+// own hands the session what release gives back.
+func (s *session) own(media *bridge.Bridge, visitor string) {
+	s.mu.Lock()
+	s.media, s.visitor = media, visitor
+	late := s.released || s.group.ctx.Err() != nil
+	s.mu.Unlock()
+	if late {
+		s.release()
+	}
+}
+
+func (s *session) bridgeConfig() bridge.Config {
+	cfg := s.group.node.cfg
+	return bridge.Config{
+		Listener: s.sockets.webrtc, Ports: s.sockets.ports, Advertise: cfg.Address, Codecs: cfg.Codecs, Log: s.group.env.Log,
+		OnDTMF: func(digit byte, d time.Duration) {
+			s.Page(protocol.Message{Type: protocol.DTMF, Digit: digit, MS: uint16(d.Milliseconds())})
+		},
+		OnFrame: func(ts uint32, pcmu []byte) {
+			s.Page(protocol.Message{Type: protocol.Media, Frame: &protocol.Frame{Kind: "audio", TS: ts, Payload: pcmu}})
+		},
+	}
+}
+
+// attach makes a connection the call's page, and returns the previous one. Only the
+// connection's reader causes it, and waits for it.
+func (s *session) attach(c *conn, name string) (previous *conn) {
+	c.mu.Lock()
+	c.call = name
+	c.mu.Unlock()
+	c.session.Store(s)
+	return s.page.Swap(c)
+}
+
+// start begins a call that the node's limits have counted.
+func (s *session) start(c *conn, p call.Params, m protocol.Message) {
+	media := bridge.New(s.bridgeConfig())
+	s.own(media, p.Visitor)
+	c.socket.keep()
+	if !s.do(func() {
+		s.attach(c, m.Call)
+		s.call = call.Start(s, media, s.sockets.ua.Account(), p, m)
+	}) {
+		s.release()
+		s.group.forget(s)
+		c.reject(m, errNoProxy)
+	}
+}
+
+// restore continues a call of the group's previous server.
+func (s *session) restore(record []byte) {
+	s.do(func() {
+		var media *bridge.Bridge
+		var err error
+		s.call, err = call.Restore(s, func(state []byte) (_ call.Media, err error) {
+			media, err = bridge.Restore(s.bridgeConfig(), state)
+			return media, err
+		}, s.sockets.ua.Account(), record)
+		if err != nil {
+			s.group.env.Log.Error("continue a web call", "err", err)
+			s.group.env.Store.Delete(s.group.env.Group.ID, callKey+s.id, nil)
+			s.group.forget(s)
+			return
+		}
+		visitor := s.call.Visitor
+		s.group.node.limits.count(visitor, 1)
+		s.own(media, visitor)
+	})
+}
+
+func (s *session) resume(c *conn, m protocol.Message) {
+	if !s.do(func() {
+		if s.call == nil || s.call.State == call.Ended {
+			c.send(protocol.Message{Type: protocol.Error, Call: m.Call, Code: 481, Reason: "the call has ended", Ref: m.Seq})
+			return
+		}
+		previous := s.attach(c, m.Call)
+		if !s.call.Resume(m) {
+			s.page.Store(previous)
+			c.close()
+			return
+		}
+		c.socket.keep()
+		s.group.resumed.Add(1)
+		if previous != nil {
+			previous.send(protocol.Message{Type: protocol.EndCall, Code: 409, Reason: "the call was resumed on another connection"})
+			previous.close()
+		}
+	}) {
+		c.close()
+	}
+}
+
+// receive takes a message of the attached page. It blocks until the message is
+// handled, so that a page cannot queue events.
+func (s *session) receive(c *conn, m protocol.Message) {
+	if m.Frame == nil {
+		s.do(func() {
+			if s.page.Load() == c {
+				s.call.Receive(m)
+			}
+		})
+		return
+	}
+	if media := s.bridge(); m.Frame.Kind != "audio" {
+		c.fault(m, 488, "only audio is carried in frames")
+	} else if media != nil && s.page.Load() == c {
+		if err := media.WriteFrame(m.Frame.PT, m.Frame.TS, m.Frame.Payload); err != nil {
+			c.fault(m, 488, "%v", err)
+		}
+	}
+}
+
+// lost reports the end of a page's connection.
+func (s *session) lost(c *conn) {
+	s.post(func() {
+		if s.page.CompareAndSwap(c, nil) {
+			s.call.Lost()
+		}
+	})
+}
+
+// silent reports that a page has sent nothing for silenceTimeout.
+func (s *session) silent(c *conn) {
+	s.post(func() {
+		if s.page.Load() == c {
+			s.call.Silent()
+		}
+	})
+}
+
+// request has a method of the call answer a SIP request.
+func (s *session) request(r dialog.Request, handle func(*call.Call, dialog.Request)) {
+	s.mu.Lock()
+	full := len(s.events) >= maxRequests
+	s.mu.Unlock()
+	if full {
+		r.Reply(503)
+		return
+	}
+	s.enqueue(func(served bool) {
+		if served && s.call != nil {
+			handle(s.call, r)
+		} else {
+			r.Reply(503)
+		}
+	})
+}
+
+// Now is call.Env.Now.
+func (s *session) Now() time.Time { return time.Now() }
+
+// After is call.Env.After.
+func (s *session) After(d time.Duration, fn func()) (stop func()) {
+	stopped := false // touched only by events
+	t := time.AfterFunc(d, func() {
+		s.post(func() {
+			if !stopped {
+				fn()
+			}
+		})
+	})
+	return func() {
+		stopped = true
+		t.Stop()
+	}
+}
+
+// Page is call.Env.Page. It is safe for concurrent use.
+func (s *session) Page(m protocol.Message) {
+	c := s.page.Load()
+	if c == nil {
+		return
+	}
+	if m.Type == protocol.Wait || m.Type == protocol.OK {
+		st := s.group.env.State()
+		g, _ := st.Group(s.group.env.Group.ID)
+		m.Token, m.Backup = newCallToken(st, g.ID, s.id), uriOf(st, g.Standby(), c.raw)
+	}
+	c.send(m)
+}
+
+// Send is call.Env.Send.
+func (s *session) Send(m *sipmsg.Message, respond func(dialog.Response)) {
+	if respond == nil {
+		s.sockets.ua.Send(m, nil)
+		return
+	}
+	s.sockets.ua.Send(m, func(r dialog.Response) { s.post(func() { respond(r) }) })
+}
+
+// Save is call.Env.Save.
+func (s *session) Save(record []byte, saved func()) {
+	env := s.group.env
+	env.Store.Share(env.Group.ID, callKey+s.id, record, time.Time{}, func(err error) {
+		if err != nil {
+			env.Log.Debug("a web call is not replicated", "call_id", s.id, "err", err)
+		}
+		if saved != nil {
+			s.post(saved)
+		}
+	})
+}
+
+// Failed is call.Env.Failed.
+func (s *session) Failed(agent string, status int, reason string) {
+	log := s.group.env.Log.Warn
+	if status == 480 || status == 486 || status >= 600 {
+		log = s.group.env.Log.Debug
+	}
+	log("a web call did not reach an agent", "agent", agent, "status", status, "reason", dialog.Text(reason, 200), "call_id", s.id)
+}
+
+// Ended is call.Env.Ended.
+func (s *session) Ended(r cdr.Record) {
+	if media := s.bridge(); media != nil && !r.Answer.IsZero() {
+		q := audioOf(media.Quality())
+		r.Codec, r.LossPercent, r.JitterMS, r.MOS = q.Codec, q.LossPercent, q.JitterMS, q.MOS
+	}
+	s.group.ended(s.view().Group, r)
+}

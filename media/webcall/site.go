@@ -1,0 +1,198 @@
+package webcall
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha1"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"bellwether/controller/state"
+	"bellwether/media/webcall/protocol"
+	"bellwether/media/webcall/widget"
+)
+
+// turnLifetime is how long the credentials for a TURN server are valid. A TURN server
+// checks them at each refresh, so it is longer than a call.
+const turnLifetime = 6 * time.Hour
+
+// site is what the port of a proxy and that of a balancer have in common: the page,
+// the widget, and connections that carry the protocol.
+type site struct {
+	cfg    Config
+	state  func() *state.State
+	handle func(*conn, protocol.Message)
+}
+
+// listen opens a TCP port of the node.
+func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
+	tcp, err := net.Listen("tcp", netip.AddrPortFrom(s.cfg.Address, port).String())
+	if err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /{$}", s.page)
+	mux.HandleFunc("GET /widget.js", serveScript)
+	mux.HandleFunc("GET /config", s.config)
+	mux.HandleFunc("GET /ws", s.webSocket)
+	l := &listener{Listener: tcp, raw: s.raw}
+	l.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		if l.tls != nil && !socketOf(r).secure {
+			http.Redirect(w, r, "https://"+r.Host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
+	if s.cfg.TLS != nil {
+		l.tls = s.cfg.TLS(ctx, s.state)
+	}
+	return l, nil
+}
+
+func socketOf(r *http.Request) *socket { return r.Context().Value(socketKey{}).(*socket) }
+
+func remoteOf(c net.Conn) netip.Addr {
+	addr, _ := netip.ParseAddrPort(c.RemoteAddr().String())
+	return addr.Addr().Unmap()
+}
+
+func (s site) raw(socket *socket) {
+	c := newConn(socket, rawTransport{socket, bufio.NewReaderSize(socket, 1024)}, remoteOf(socket))
+	if s.cfg.TLS != nil && !socket.secure {
+		c.fault(protocol.Message{}, 403, "this port takes TLS only")
+		c.close()
+	}
+	c.serve(s.handle)
+}
+
+func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
+	// The origin is checked at the WebCall, where the page can be told.
+	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true})
+	if err != nil {
+		return // Accept has responded
+	}
+	defer func() { _ = ws.CloseNow() }()
+	ws.SetReadLimit(-1) // webSocket.read has the limit
+	socket := socketOf(r)
+	_ = socket.SetDeadline(time.Time{})
+	c := newConn(socket, webSocket{ws}, s.cfg.visitorAddress(remoteOf(socket), r.Header.Values("X-Forwarded-For")))
+	if origin := r.Header.Get("Origin"); !s.cfg.allowedOrigin(origin, r.Host) {
+		c.foreign = origin
+	}
+	c.serve(s.handle)
+}
+
+func (c Config) trusts(addr netip.Addr) bool {
+	return slices.ContainsFunc(c.TrustedProxies, func(p netip.Prefix) bool { return p.Contains(addr) })
+}
+
+// visitorAddress returns the nearest address that is not a trusted reverse proxy.
+func (c Config) visitorAddress(peer netip.Addr, forwardedFor []string) netip.Addr {
+	for _, hop := range slices.Backward(strings.Split(strings.Join(forwardedFor, ","), ",")) {
+		addr, err := netip.ParseAddr(strings.TrimSpace(hop))
+		if err != nil || !c.trusts(peer) {
+			break
+		}
+		peer = addr.Unmap()
+	}
+	return peer
+}
+
+// allowedOrigin reports whether a page may call: one of the node's own, or one of
+// Origins, in which "*" is any site and "https://*.example.org" any subdomain. A
+// client that is no browser sends no origin.
+func (c Config) allowedOrigin(origin, host string) bool {
+	origin = strings.ToLower(origin)
+	if u, err := url.Parse(origin); origin == "" || err == nil && strings.EqualFold(u.Host, host) || strings.HasPrefix(c.URL, origin+"/") {
+		return true
+	}
+	return slices.ContainsFunc(c.Origins, func(pattern string) bool {
+		before, after, wildcard := strings.Cut(pattern, "*")
+		return pattern == origin || wildcard && strings.HasPrefix(origin, before) && strings.HasSuffix(origin, after)
+	})
+}
+
+func (s site) page(w http.ResponseWriter, r *http.Request) {
+	data := widget.PageData{Group: r.URL.Query().Get("group")}
+	for _, g := range s.state().AgentGroups() {
+		data.Groups = append(data.Groups, g.Name)
+	}
+	base := "http://" + r.Host + "/"
+	if socket := socketOf(r); socket.secure || s.cfg.trusts(remoteOf(socket)) && r.Header.Get("X-Forwarded-Proto") == "https" {
+		base = "https://" + r.Host + "/"
+	}
+	if s.cfg.BalancerPort == 0 {
+		base = cmp.Or(s.cfg.URL, base)
+	}
+	data.ScriptURL = base + "widget.js"
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Content-Security-Policy", "default-src 'self'; connect-src 'self' ws: wss:; img-src 'self' data:; frame-ancestors 'none'")
+	w.Header().Set("Cache-Control", "no-store")
+	_ = widget.Page(w, data) // the visitor has left
+}
+
+var script = sync.OnceValues(func() (compressed []byte, etag string) {
+	var b bytes.Buffer
+	z := gzip.NewWriter(&b)
+	_, _ = z.Write(widget.Script()) // to memory
+	_ = z.Close()
+	sum := sha256.Sum256(widget.Script())
+	return b.Bytes(), fmt.Sprintf(`W/"%x"`, sum[:8])
+})
+
+func serveScript(w http.ResponseWriter, r *http.Request) {
+	body, etag := script()
+	h := w.Header()
+	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+		h.Set("Content-Encoding", "gzip")
+	} else {
+		body = widget.Script()
+	}
+	h.Set("Content-Type", "text/javascript; charset=utf-8")
+	h.Set("Access-Control-Allow-Origin", "*")
+	h.Set("Cache-Control", "max-age=300")
+	h.Set("Vary", "Accept-Encoding")
+	h.Set("ETag", etag)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
+}
+
+// iceServer is an RTCIceServer of the WebRTC API.
+type iceServer struct {
+	URLs       []string `json:"urls"`
+	Username   string   `json:"username"`
+	Credential string   `json:"credential"`
+}
+
+// config gives a page the TURN servers, with credentials as coturn's use-auth-secret
+// checks them.
+func (s site) config(w http.ResponseWriter, r *http.Request) {
+	servers := []iceServer{}
+	if len(s.cfg.TURN) > 0 && s.cfg.allowedOrigin(r.Header.Get("Origin"), r.Host) {
+		username := fmt.Sprint(time.Now().Add(turnLifetime).Unix(), ":", rand.Text()[:8])
+		mac := hmac.New(sha1.New, []byte(s.cfg.TURNSecret))
+		mac.Write([]byte(username))
+		servers = append(servers, iceServer{s.cfg.TURN, username, base64.StdEncoding.EncodeToString(mac.Sum(nil))})
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	w.Header().Set("Cache-Control", "no-store")
+	_ = json.NewEncoder(w).Encode(map[string][]iceServer{"ice_servers": servers}) // the visitor has left
+}

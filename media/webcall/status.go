@@ -1,0 +1,126 @@
+package webcall
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/media/bridge"
+	"bellwether/media/webcall/agents"
+	"bellwether/media/webcall/call"
+)
+
+// query is what a group's role is asked, as JSON.
+type query struct {
+	Status bool           `json:"status,omitempty"` // for an api.WebCallStatus
+	Brief  bool           `json:"brief,omitempty"`  // without calls and agents
+	Load   bool           `json:"load,omitempty"`   // for the number of the node's calls
+	Report *agents.Report `json:"report,omitempty"` // for the assignments
+}
+
+// Respond is role.Responder.Respond.
+func (g *group) Respond(b []byte) ([]byte, error) {
+	var q query
+	if err := json.Unmarshal(b, &q); err != nil {
+		return nil, fmt.Errorf("read the query: %w", err)
+	}
+	switch {
+	case q.Status:
+		return json.Marshal(g.status(q.Brief))
+	case q.Load && g.node.sockets.Load() == nil:
+		return nil, errors.New("the proxy's ports are not open")
+	case q.Load:
+		return json.Marshal(g.node.limits.connections())
+	case q.Report != nil:
+		assignments, err := g.dispatch(*q.Report)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(assignments)
+	}
+	return nil, errors.New("the query is unknown")
+}
+
+// audioOf returns a call with nothing but the figures of its audio.
+func audioOf(q bridge.Quality) api.WebCall {
+	c := api.WebCall{Codec: q.Codec, Hold: q.Hold, MOS: round(q.MOS)}
+	for _, leg := range []bridge.Leg{q.Page, q.SIP} {
+		c.LossPercent = max(c.LossPercent, round(100*float64(leg.Lost)/float64(max(leg.Received+leg.Lost, 1))))
+		c.JitterMS = max(c.JitterMS, round(leg.Jitter.Seconds()*1000))
+	}
+	return c
+}
+
+func round(f float64) float64 { return math.Round(f*100) / 100 }
+
+func (g *group) status(brief bool) api.WebCallStatus {
+	current, _ := g.env.State().Group(g.env.Group.ID)
+	p := api.WebProxy{
+		Worker: current.Home, Serving: current.Serving, Node: g.node.cfg.Node,
+		Redirected: g.redirected.Load(), Started: g.started.Load(), Answered: g.answered.Load(),
+		Refused: g.refused.Load(), Resumed: g.resumed.Load(),
+	}
+	if sockets := g.node.sockets.Load(); sockets != nil && uriOf(g.env.State(), current.Serving, false) != "" {
+		p.URL, p.Registration = g.node.cfg.endpoint().Page, sockets.registration.Load().(string)
+	}
+	var status api.WebCallStatus
+	heard := 0.0
+	for _, s := range g.node.allSessions(g) {
+		v, media := s.view(), s.bridge()
+		if media == nil || v.ID == "" {
+			continue
+		}
+		c := audioOf(media.Quality())
+		c.CallID, c.Worker, c.Group, c.From, c.Subject = v.CallID, current.Serving, v.Group, v.From, v.Subject
+		c.State, c.Detached, c.Position, c.Started = string(v.State), v.Detached, v.Position, v.Since
+		if c.Agent = v.Peer; v.Peer == "" && len(v.Holds) > 0 {
+			c.Agent = v.Holds[len(v.Holds)-1]
+		}
+		if p.Connections++; v.State == call.Queued {
+			p.Queued++
+		}
+		if c.MOS > 0 {
+			heard++
+			p.LossPercent, p.JitterMS, p.MOS = p.LossPercent+c.LossPercent, p.JitterMS+c.JitterMS, p.MOS+c.MOS
+		}
+		status.Calls = append(status.Calls, c)
+	}
+	if heard > 0 {
+		p.LossPercent, p.JitterMS, p.MOS = round(p.LossPercent/heard), round(p.JitterMS/heard), round(p.MOS/heard)
+	}
+	if brief {
+		return api.WebCallStatus{Proxies: []api.WebProxy{p}}
+	}
+	slices.SortFunc(status.Calls, func(a, b api.WebCall) int { return a.Started.Compare(b.Started) })
+	status.Proxies, status.Calls, status.Agents = []api.WebProxy{p}, status.Calls[:min(len(status.Calls), api.MaxWebCalls)], g.agents()
+	return status
+}
+
+// agents lists the agents, if the group has the dispatcher.
+func (g *group) agents() []api.Agent {
+	a := &g.arbiter
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.active {
+		return nil
+	}
+	var all []api.Agent
+	holds, index := a.dispatcher.Holds(), map[string]int{}
+	for _, group := range g.env.State().AgentGroups() {
+		for _, uri := range group.Agents {
+			key := agents.Key(uri)
+			if _, ok := index[key]; !ok {
+				index[key] = len(all)
+				all = append(all, api.Agent{URI: uri, Calls: holds[key]})
+			}
+			agent := &all[index[key]]
+			if agent.Groups = append(agent.Groups, group.Name); group.Presence {
+				agent.Presence = string(a.presence(uri))
+			}
+		}
+	}
+	return all
+}
