@@ -202,7 +202,7 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"an entry on the cluster's port", edit("s_cscf: 6070", "s_cscf: 7400"), "f:14: cluster.address and sip.s_cscf both want 10.0.0.2:7400; write a different port for one of them"},
 		{"a console on the port of phones", edit("[::]:2222", "[::]:5070"), "f:30: console.listen wants port 5070 of every address, and sip.p_cscf has it at one; write a different port, such as 2222"},
 		{"a console by name", edit("\"[::]:2222\"", "console.example.org:2222"), `f:30: console.listen "console.example.org:2222" is a name with a port, and names are not looked up; write an address of this machine and a port, such as 10.0.0.1:2222, or 0.0.0.0:2222 for all of them`},
-		{"a worker kind that does not exist", edit("kind: s-cscf", "kind: x-cscf"), `f:24: workers[1].kind "x-cscf" does not exist; write p-cscf, i-cscf or s-cscf`},
+		{"a worker kind that does not exist", edit("kind: s-cscf", "kind: x-cscf"), `f:24: workers[1].kind "x-cscf" does not exist; write p-cscf, i-cscf, s-cscf or webcall`},
 		{"a worker id used twice", edit("id: s1", "id: p1"), "f:24: worker id p1 is used twice, first on line 23; give each worker an id of its own, unique in the cluster"},
 		{"a worker without kind", edit("{id: p1, kind: p-cscf}", "{id: p1}"), "f:23: workers[0] needs an id and a kind; write {id: p1, kind: p-cscf}"},
 		{"a webhook that is no URL", edit("metrics:", "alarms: {webhook: here}\nmetrics:"), `f:25: alarms.webhook "here" is not a URL with http or https; write a URL, such as https://alerts.example.org/bellwether`},
