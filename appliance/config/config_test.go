@@ -52,7 +52,7 @@ cluster: {address: 10.0.0.1:7400, controllers: [{name: n1, address: 10.0.0.1:740
 sip: {domain: example.test, address: 10.0.0.1}
 `
 
-var comparers = cmp.Options{cmpopts.EquateComparable(netip.Addr{}, netip.AddrPort{})}
+var comparers = cmp.Options{cmpopts.EquateComparable(netip.Addr{}, netip.AddrPort{}, netip.Prefix{})}
 
 func TestEveryKeyIsRead(t *testing.T) {
 	got, err := Parse("n2.yaml", []byte(full))
@@ -85,6 +85,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		Log:     Log{Level: slog.LevelDebug, Format: "json"},
 		Flood:   Flood{PerSource: 1, PerPhone: 2, Failures: 3, Connections: 4, Strangers: 5, Ban: 6 * time.Second},
 		Console: Console{Listen: netip.MustParseAddrPort("[::]:2222"), AuthorizedKeys: "/etc/bw/keys", Idle: time.Minute},
+		WebCall: defaults().WebCall,
 	}
 	if d := cmp.Diff(got, want, comparers); d != "" {
 		t.Error(d)

@@ -115,6 +115,9 @@ func (c *conn) send(m protocol.Message) {
 			m.Call = c.call
 		}
 	}
+	if s := c.session.Load(); s != nil {
+		s.trace(c, m, true)
+	}
 	select {
 	case c.unsent <- m.Append(nil):
 	default:

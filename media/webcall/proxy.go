@@ -39,6 +39,7 @@ type sockets struct {
 	ua           *ua.UA
 	webrtc       *webrtc.Listener
 	ports        *bridge.Ports
+	trace        func(m *trace.Message, sent bool)
 	registration atomic.Value // string, as api.WebProxy.Registration
 }
 
@@ -49,12 +50,20 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	cfg := n.cfg
 	s := &sockets{ports: bridge.NewPorts(cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
 	s.registration.Store("")
+	s.trace = func(m *trace.Message, sent bool) {
+		if worker := n.worker(p.State()); sent {
+			m.From = worker
+		} else {
+			m.To = worker
+		}
+		p.Trace(m)
+	}
 	s.webrtc, err = webrtc.Listen(webrtc.Config{Addr: netip.AddrPortFrom(cfg.Address, cfg.Port), Public: cfg.PublicAddress, TCP: true, Log: p.Log})
 	if err != nil {
 		return fmt.Errorf("open webcall.port: %w", err)
 	}
 	defer func() { err = errors.Join(err, s.webrtc.Close()) }()
-	if s.ua, err = n.openUA(p); err != nil {
+	if s.ua, err = n.openUA(p.Log, s.trace); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.ua.Close()) }()
@@ -92,21 +101,13 @@ func (s *sockets) registered(log *slog.Logger, err error) {
 	}
 }
 
-func (n *node) openUA(p role.Process) (*ua.UA, error) {
+func (n *node) openUA(log *slog.Logger, trace func(*trace.Message, bool)) (*ua.UA, error) {
 	sip := n.cfg.SIP
 	addr := netip.AddrPortFrom(n.cfg.Address, sip.Port)
 	domain := cmp.Or(sip.Domain, hostOf(sip.Server), hostOf(addr.String()))
 	cfg := ua.Config{
 		Account: dialog.Account{User: sip.User, AuthUser: sip.AuthUser, Domain: domain, Password: sip.Password, Addr: addr},
-		Proxy:   sip.Server, Handle: n.request, Log: p.Log,
-		Trace: func(m *trace.Message, sent bool) {
-			if worker := n.worker(p.State()); sent {
-				m.From = worker
-			} else {
-				m.To = worker
-			}
-			p.Trace(m)
-		},
+		Proxy:   sip.Server, Handle: n.request, Trace: trace, Log: log,
 	}
 	if sip.Server != "" {
 		cfg.Account.Transport = sip.Transport

@@ -1,6 +1,7 @@
 package webcall
 
 import (
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 	"bellwether/media/bridge"
 	"bellwether/media/dialog"
@@ -178,11 +180,12 @@ func (s *session) bridgeConfig() bridge.Config {
 
 // attach makes a connection the call's page, and returns the previous one. Only the
 // connection's reader causes it, and waits for it.
-func (s *session) attach(c *conn, name string) (previous *conn) {
+func (s *session) attach(c *conn, m protocol.Message) (previous *conn) {
 	c.mu.Lock()
-	c.call = name
+	c.call = m.Call
 	c.mu.Unlock()
 	c.session.Store(s)
+	s.trace(c, m, false)
 	return s.page.Swap(c)
 }
 
@@ -192,7 +195,7 @@ func (s *session) start(c *conn, p call.Params, m protocol.Message) {
 	s.own(media, p.Visitor)
 	c.socket.keep()
 	if !s.do(func() {
-		s.attach(c, m.Call)
+		s.attach(c, m)
 		s.call = call.Start(s, media, s.sockets.ua.Account(), p, m)
 	}) {
 		s.release()
@@ -228,7 +231,7 @@ func (s *session) resume(c *conn, m protocol.Message) {
 			c.send(protocol.Message{Type: protocol.Error, Call: m.Call, Code: 481, Reason: "the call has ended", Ref: m.Seq})
 			return
 		}
-		previous := s.attach(c, m.Call)
+		previous := s.attach(c, m)
 		if !s.call.Resume(m) {
 			s.page.Store(previous)
 			c.close()
@@ -251,6 +254,7 @@ func (s *session) receive(c *conn, m protocol.Message) {
 	if m.Frame == nil {
 		s.do(func() {
 			if s.page.Load() == c {
+				s.trace(c, m, false)
 				s.call.Receive(m)
 			}
 		})
@@ -299,6 +303,25 @@ func (s *session) request(r dialog.Request, handle func(*call.Call, dialog.Reque
 			r.Reply(503)
 		}
 	})
+}
+
+// trace keeps a message of the page for bellwether call trace, without its tokens.
+func (s *session) trace(c *conn, m protocol.Message, sent bool) {
+	if m.Type == protocol.KeepAlive || m.Frame != nil {
+		return
+	}
+	for _, secret := range []*string{&m.Ticket, &m.Visitor, &m.Resume, &m.Token} {
+		if *secret != "" {
+			*secret = "xxxx"
+		}
+	}
+	t := trace.Message{At: time.Now(), Transport: sipmsg.WS, Raw: trace.PageMessage(m.Append(nil), s.id)}
+	if c.raw {
+		t.Transport = sipmsg.TCP
+	}
+	t.Local, _ = netip.ParseAddrPort(c.socket.tcp.LocalAddr().String())
+	t.Remote, _ = netip.ParseAddrPort(c.socket.tcp.RemoteAddr().String())
+	s.sockets.trace(&t, sent)
 }
 
 // Now is call.Env.Now.

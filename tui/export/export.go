@@ -14,6 +14,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/ladder"
 )
 
 // Step is a line of a ladder: a message on one hop, or something that happened to
@@ -64,6 +65,9 @@ func Name(p api.Party) string {
 // Summary is the request line without its version, or the status line with the
 // method that it answers.
 func Summary(raw string) string {
+	if page := ladder.PageSummary(raw); page != "" {
+		return draw.Clean(page)
+	}
 	start, rest, _ := strings.Cut(raw, "\n")
 	start = strings.TrimSpace(start)
 	status, isStatus := strings.CutPrefix(start, "SIP/2.0 ")

@@ -109,9 +109,15 @@ func (f *fold) id(what string, at time.Time, text string) string {
 }
 
 func (f *fold) message(m api.TraceMessage) {
-	h := read(m.Raw)
-	f.learn(h)
-	from, to := f.ends(h, m)
+	var from, to int
+	h := head{text: PageSummary(m.Raw)}
+	if h.text != "" {
+		from, to = f.pageEnds(m)
+	} else {
+		h = read(m.Raw)
+		f.learn(h)
+		from, to = f.ends(h, m)
+	}
 	r := Row{What: Hop, ID: f.id(m.Node+" "+m.From.Worker+m.From.Address+">"+m.To.Worker+m.To.Address, m.At, m.Raw), At: m.At, Way: []int{from, to},
 		Text: h.text, More: h.more, Status: h.status, Message: m}
 	r.words = strings.ToLower(strings.Join([]string{h.text, h.more, h.callID, h.fromURI, h.toURI, m.From.Worker, m.From.Address, m.To.Worker, m.To.Address}, "\n"))

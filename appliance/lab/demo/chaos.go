@@ -77,6 +77,9 @@ type Toll struct {
 	Seconds     float64                  `json:"seconds"` // in which it did
 	Kinds       map[string]crowd.Figures `json:"kinds"`   // by kind of fault
 	Interrupted bool                     `json:"interrupted"`
+
+	WebCallsLost int   `json:"web_calls_lost"`
+	WebGapMSP95  int64 `json:"web_gap_ms_p95"` // of each fault's longest gap in a visitor's audio
 }
 
 // Chaos runs a cluster of three nodes and breaks it, one fault after the
@@ -126,6 +129,7 @@ func (o Options) printToll(t Toll) error {
 	}
 	_, err := fmt.Fprintf(o.Out, "%d faults (seed %d): nobody was served for %d ms (median), %d ms (99th percentile), %d ms at most\nlost: %d registrations, %d confirmed calls, %d ringing calls\n",
 		t.Faults, t.Seed, t.OutageMSP50, t.OutageMSP99, t.OutageMSMax, t.RegistrationsLost, t.ConfirmedLost, t.RingingLost)
+	fmt.Fprintf(o.Out, "web calls: %d lost; gap in the sound %d ms (95th percentile)\n", t.WebCallsLost, t.WebGapMSP95)
 	for _, k := range kinds {
 		if f, ok := t.Kinds[k.name]; ok {
 			fmt.Fprintf(o.Out, "  %-7s %3d: %d, %d, %d ms; lost: %d, %d, %d\n",
@@ -163,6 +167,12 @@ func (o Options) havoc(ctx context.Context, c *localcluster.Cluster) (t Toll, er
 		return t, err
 	}
 	defer phones.Close()
+	web, err := newWeb(ctx, c)
+	if err != nil {
+		return t, err
+	}
+	visitors := &webStake{web: web}
+	defer visitors.close()
 	var work sync.WaitGroup
 	defer work.Wait()
 	lctx, stop := context.WithCancel(ctx)
@@ -172,7 +182,7 @@ func (o Options) havoc(ctx context.Context, c *localcluster.Cluster) (t Toll, er
 
 	var verdicts []crowd.Verdict
 	by := map[string][]crowd.Verdict{}
-	b := &breaker{Cluster: c, phones: phones, random: rand.New(rand.NewPCG(o.Chaos.Seed, 0))}
+	b := &breaker{Cluster: c, phones: phones, visitors: visitors, random: rand.New(rand.NewPCG(o.Chaos.Seed, 0))}
 	next := o.Chaos.plan(began.Add(o.For), b.random)
 	for n := 1; ctx.Err() == nil; n++ {
 		k, left := next()
@@ -194,6 +204,7 @@ func (o Options) havoc(ctx context.Context, c *localcluster.Cluster) (t Toll, er
 	stop()
 	work.Wait()
 	t.Figures, t.Work, t.Seconds = crowd.Sum(verdicts), phones.Done(), time.Since(began).Seconds()
+	visitors.addTo(&t)
 	for name, all := range by {
 		t.Kinds[name] = crowd.Sum(all)
 	}

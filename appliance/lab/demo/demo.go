@@ -145,8 +145,9 @@ func (o *Options) cluster(pairs bool) (c *localcluster.Cluster, done func() erro
 			spec.Nodes[i].Workers = []string{"p" + n, "i" + n, "s" + n}
 		}
 		spec.Flood = []string{"per_source: 100000"} // all phones are one source
+		addProxies(&spec, len(spec.Nodes))
 	} else {
-		addProxies(&spec)
+		addProxies(&spec, 2)
 	}
 	if c, err = localcluster.Create(spec); err != nil {
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))

@@ -129,6 +129,9 @@ func TestAnInterruptedDemoLeavesNothing(t *testing.T) {
 			if jerr := json.Unmarshal(out.Bytes(), &res); jerr != nil || res.Registered != o.phones || res.Nodes != 3 || res.Leader == "" || res.UpMS == 0 {
 				t.Errorf("result %q, %v; Run: %v", out, jerr, err)
 			}
+			if res.WebCallsOK != 1 || !res.WebAudioOK || !strings.Contains(said.String(), "browser at "+res.WebCallURL+"\n") {
+				t.Errorf("the visitor's call: %q; it said:\n%s", out, said)
+			}
 		})
 	}
 }
@@ -209,6 +212,7 @@ func TestVerdict(t *testing.T) {
 		"a failed call":        func(r *Result) { r.CallsFailed = 1 },
 		"a missing phone":      func(r *Result) { r.Registered-- },
 		"a call without audio": func(r *Result) { r.AudioOK = false },
+		"a failed web call":    func(r *Result) { r.WebCallsFailed = 1 },
 		"a missing node":       func(r *Result) { r.Nodes-- },
 	} {
 		r := good

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"time"
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 )
 
 // kind is a kind of fault.
@@ -59,8 +61,9 @@ func Kinds() (names []string) {
 // breaker breaks a cluster.
 type breaker struct {
 	*localcluster.Cluster
-	phones *crowd.Crowd
-	random *rand.Rand
+	phones   *crowd.Crowd
+	visitors *webStake
+	random   *rand.Rand
 }
 
 func (b *breaker) any() *localcluster.Node { return b.Nodes[b.random.IntN(len(b.Nodes))] }
@@ -73,7 +76,7 @@ func (b *breaker) suffer(ctx context.Context, k *kind) (v crowd.Verdict, err err
 	if err := b.whole(wctx); err != nil {
 		return v, err
 	}
-	if err := errors.Join(b.phones.Settle(wctx), b.phones.Prepare(wctx)); err != nil {
+	if err := errors.Join(b.phones.Settle(wctx), b.phones.Prepare(wctx), b.visitors.prepare(wctx)); err != nil {
 		return v, err
 	}
 	f, err := k.prepare(wctx, b)
@@ -81,6 +84,7 @@ func (b *breaker) suffer(ctx context.Context, k *kind) (v crowd.Verdict, err err
 		return v, err
 	}
 	v, err = b.phones.Rehearse(ctx, f.name, f.do)
+	v.Failures = append(v.Failures, b.visitors.judge(ctx)...)
 	if f.mend != nil {
 		err = errors.Join(err, f.mend())
 	}
@@ -188,6 +192,8 @@ func (b *breaker) killNode(n *localcluster.Node, which string) fault {
 func (b *breaker) switchOver(ctx context.Context) (fault, error) {
 	admin := b.Nodes[0].Admin
 	workers, err := admin.Workers(ctx)
+	// The switch of a proxy would count as one that costs the phones nothing.
+	workers = slices.DeleteFunc(workers, func(w api.Worker) bool { return w.Kind == string(state.WebCall) })
 	if err != nil || len(workers) == 0 {
 		return fault{}, errors.Join(errors.New("plan a switch: no workers"), err)
 	}

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,13 +23,13 @@ const (
 	webCallTimeout = 30 * time.Second
 )
 
-// addProxies gives the first two nodes a web-call proxy.
-func addProxies(spec *localcluster.Spec) {
+// addProxies gives the first nodes a web-call proxy each.
+func addProxies(spec *localcluster.Spec, proxies int) {
 	proxy := freePort(spec.Nodes, 8080)
 	balancer := freePort(spec.Nodes, max(proxy+1, 8090))
 	for i := range spec.Nodes {
 		n := &spec.Nodes[i]
-		if i < 2 {
+		if i < proxies {
 			n.Workers = append(n.Workers, fmt.Sprint("w", i+1))
 		}
 		// The built-in visitors and the user's browser have one address.
@@ -62,7 +63,7 @@ type web struct {
 	failures   []string
 }
 
-// newWeb starts the agents, and waits until both proxies take calls.
+// newWeb starts the agents, and waits until the proxies take calls.
 func newWeb(ctx context.Context, c *localcluster.Cluster) (_ *web, err error) {
 	first := c.Nodes[0]
 	cfg, err := config.Load(first.ConfigFile())
@@ -98,16 +99,39 @@ func (w *web) close() {
 	}
 }
 
-// callUntil has one visitor after the other call. The last call is judged to its end.
+// visitor returns the nth visitor, with a tone of its own.
+func (w *web) visitor(n int) visitor.Visitor {
+	return visitor.Visitor{
+		URL: "ws" + strings.TrimPrefix(w.url, "http") + "ws", Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}),
+		Group: webGroup, From: fmt.Sprint("Visitor ", n+1), Hz: float64(1000 + 50*(n%20)),
+	}
+}
+
+// call makes one call, which is judged to its end even if ctx ends.
+func (w *web) call(ctx context.Context, v visitor.Visitor) error {
+	judging, cancel := context.WithTimeout(context.WithoutCancel(ctx), webCallTimeout)
+	defer cancel()
+	c, err := v.Dial(judging)
+	if err != nil {
+		return err
+	}
+	if err = c.Echo(judging); err == nil {
+		pause(ctx)
+	}
+	return cmp.Or(c.HangUp(), err)
+}
+
+func pause(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(webTalk):
+	}
+}
+
+// callUntil has one visitor after the other call, and at least one.
 func (w *web) callUntil(ctx context.Context) {
-	for n := 0; ctx.Err() == nil; n++ {
-		v := visitor.Visitor{
-			URL: "ws" + strings.TrimPrefix(w.url, "http") + "ws", Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}),
-			Group: webGroup, From: fmt.Sprint("Visitor ", n+1), Hz: float64(1000 + 50*(n%20)),
-		}
-		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), webCallTimeout)
-		err := v.CallEcho(call, ctx.Done(), webTalk)
-		cancel()
+	for n := 0; n == 0 || ctx.Err() == nil; n++ {
+		err := w.call(ctx, w.visitor(n))
 		if errors.Is(err, visitor.ErrSilent) {
 			w.silent++
 		}
@@ -116,10 +140,7 @@ func (w *web) callUntil(ctx context.Context) {
 			continue
 		}
 		w.failures = append(w.failures, "a web call failed: "+err.Error())
-		select {
-		case <-ctx.Done():
-		case <-time.After(webTalk):
-		}
+		pause(ctx)
 	}
 }
 

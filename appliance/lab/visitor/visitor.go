@@ -1,132 +1,103 @@
 // Package visitor is a built-in visitor of a web page: it places a web call with
-// pion's WebRTC, sends a tone, and listens.
+// pion's WebRTC, sends a tone, and listens for its echo.
 //
-// It speaks PCMU over the WebSocket protocol of docs/webcall.md. It does not resume a
-// call whose connection is lost.
+// It speaks PCMU and the WebSocket protocol of docs/webcall.md. Like the widget it
+// resumes a call whose connection ends or whose audio stops, and gives up after 30 s.
 package visitor
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/coder/websocket"
-	"github.com/pion/ice/v4"
-	"github.com/pion/interceptor"
-	"github.com/pion/webrtc/v4"
-	"github.com/pion/webrtc/v4/pkg/media"
-
-	"bellwether/media/g711"
-	"bellwether/media/tone"
 	"bellwether/media/webcall/protocol"
 )
 
 const (
-	frameTime = 20 * time.Millisecond
-	minSNR    = 10 // dB
+	audioTimeout  = 500 * time.Millisecond // then the proxy counts as down
+	setupTimeout  = 5 * time.Second        // for the first audio of a connection
+	resumeTimeout = 30 * time.Second
+	keepAlive     = 15 * time.Second
 )
 
-// ErrSilent means that the call was answered and the tone did not come back.
+// ErrSilent means that the call is up and the tone did not come back.
 var ErrSilent = errors.New("the echo of the tone was not heard")
 
-// Visitor is the page's side of a call.
+// Visitor describes a call.
 type Visitor struct {
 	URL   string     // ws://HOST:PORT/ws of a balancer or a proxy
 	Local netip.Addr // for media
 	Group string
 	From  string
-	Hz    float64 // of the tone
+	Hz    float64 // of the tone; 0: the call has no media
 }
 
-// page is the connection to a proxy.
-type page struct {
-	ws   *websocket.Conn
-	call string
-	seq  uint32
+// Call is an answered call. Its methods are safe for concurrent use.
+type Call struct {
+	Visitor
+	id     string
+	ear    ear
+	hangUp context.CancelFunc
+	ended  chan struct{}
+	err    error // why the call ended by itself; set before ended is closed
+
+	// Of the goroutine that keeps the call.
+	page  *page
+	media *media
+	ok    protocol.Message
 }
 
-func (p *page) send(ctx context.Context, m protocol.Message) error {
-	p.seq++
-	m.Seq, m.Call = p.seq, p.call
-	return p.ws.Write(ctx, websocket.MessageText, m.Append(nil))
-}
-
-func (p *page) receive(ctx context.Context) (protocol.Message, error) {
-	_, b, err := p.ws.Read(ctx)
-	if err != nil {
-		return protocol.Message{}, fmt.Errorf("read from the proxy: %w", err)
+// Dial places a call and returns when it is answered and confirmed.
+func (v Visitor) Dial(ctx context.Context) (*Call, error) {
+	c := &Call{Visitor: v, id: rand.Text(), ended: make(chan struct{})}
+	c.ear.hz = v.Hz
+	if err := c.connect(ctx, func(sdp string) (*page, protocol.Message, error) { return c.request(ctx, v.URL, sdp) }); err != nil {
+		return nil, err
 	}
-	m, err := protocol.Parse(b)
-	switch m.Type {
-	case protocol.Reject, protocol.Busy, protocol.EndCall, protocol.Error:
-		err = fmt.Errorf("the proxy sent %s %d %s", m.Type, m.Code, m.Reason)
-	}
-	return m, err
+	ctx, c.hangUp = context.WithCancel(context.Background())
+	go func() {
+		defer close(c.ended)
+		for c.err == nil && c.talk(ctx) {
+			c.err = c.resume(ctx)
+		}
+	}()
+	return c, nil
 }
 
-// CallEcho calls an agent that returns the audio. Once the tone has come back it
-// talks for a while, or until hangUp is closed.
-func (v Visitor) CallEcho(ctx context.Context, hangUp <-chan struct{}, talk time.Duration) error {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer cancel()
-	heard := make(chan struct{})
-	pc, track, err := v.peerConnection(heard)
+// connect makes an offer, has ask get the OK for it, and confirms that.
+func (c *Call) connect(ctx context.Context, ask func(sdp string) (*page, protocol.Message, error)) error {
+	m, err := newMedia(c.Local, c.Hz, &c.ear)
 	if err != nil {
 		return fmt.Errorf("set up WebRTC: %w", err)
 	}
-	defer func() { _ = pc.GracefulClose() }()
-	p, ok, err := v.dial(ctx, pc.LocalDescription().SDP)
+	p, ok, err := ask(m.offer())
+	if err == nil {
+		if err = errors.Join(m.start(ok.SDP), p.send(ctx, protocol.Message{Type: protocol.ACK})); err != nil {
+			p.close()
+		}
+	}
 	if err != nil {
+		m.close()
 		return err
 	}
-	defer func() { _ = p.ws.CloseNow() }()
-	if err := errors.Join(
-		pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: ok.SDP}),
-		p.send(ctx, protocol.Message{Type: protocol.ACK}),
-	); err != nil {
-		return fmt.Errorf("confirm the call: %w", err)
-	}
-	wg.Go(func() { v.play(ctx, track) })
-	ended := make(chan error, 1)
-	wg.Go(func() {
-		var err error
-		for err == nil {
-			_, err = p.receive(context.WithoutCancel(ctx)) // until the connection is closed
-		}
-		ended <- err
-	})
-	select {
-	case <-heard:
-		select {
-		case <-time.After(talk):
-		case <-hangUp:
-		case err := <-ended:
-			return err
-		}
-	case <-ctx.Done():
-		err = ErrSilent
-	case err := <-ended:
-		return err
-	}
-	return errors.Join(err, p.send(context.WithoutCancel(ctx), protocol.Message{Type: protocol.EndCall, Code: 200}))
+	c.page, c.media, c.ok = p, m, ok
+	return nil
 }
 
-// dial sends the WebCall, follows a Redirect, and waits for the OK.
-func (v Visitor) dial(ctx context.Context, sdp string) (*page, protocol.Message, error) {
-	request := protocol.Message{Type: protocol.WebCall, Group: v.Group, From: v.From, Audio: true, SDP: sdp}
-	for uri, call := v.URL, rand.Text(); ; {
-		ws, _, err := websocket.Dial(ctx, uri, nil)
+// request sends the WebCall, follows a Redirect, and waits for the OK.
+func (c *Call) request(ctx context.Context, uri, sdp string) (*page, protocol.Message, error) {
+	request := protocol.Message{Type: protocol.WebCall, Group: c.Group, From: c.From, Audio: sdp != "", Chat: true, SDP: sdp, Resume: c.ok.Token}
+	for {
+		p, err := dial(ctx, uri, c.id)
 		if err != nil {
-			return nil, protocol.Message{}, fmt.Errorf("connect to %s: %w", uri, err)
+			return nil, protocol.Message{}, err
 		}
-		p := &page{ws: ws, call: call}
 		var m protocol.Message
 		for err = p.send(ctx, request); err == nil && m.Type != protocol.OK && m.Type != protocol.Redirect; {
 			m, err = p.receive(ctx)
@@ -134,8 +105,7 @@ func (v Visitor) dial(ctx context.Context, sdp string) (*page, protocol.Message,
 		if err == nil && m.Type == protocol.OK {
 			return p, m, nil
 		}
-		_ = ws.CloseNow()
-		if err == nil && request.Ticket != "" {
+		if p.close(); err == nil && request.Ticket != "" {
 			err = errors.New("the proxy sent another Redirect")
 		}
 		if err != nil {
@@ -145,70 +115,123 @@ func (v Visitor) dial(ctx context.Context, sdp string) (*page, protocol.Message,
 	}
 }
 
-// peerConnection returns a connection with its offer set. heard is closed when the
-// visitor's tone arrives.
-func (v Visitor) peerConnection(heard chan struct{}) (*webrtc.PeerConnection, *webrtc.TrackLocalStaticSample, error) {
-	pcmu := webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypePCMU, ClockRate: g711.Rate}
-	var codecs webrtc.MediaEngine
-	if err := codecs.RegisterCodec(webrtc.RTPCodecParameters{RTPCodecCapability: pcmu}, webrtc.RTPCodecTypeAudio); err != nil {
-		return nil, nil, err
-	}
-	var settings webrtc.SettingEngine
-	settings.SetIncludeLoopbackCandidate(true)
-	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
-	settings.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
-	settings.SetIPFilter(func(ip net.IP) bool { return ip.Equal(v.Local.AsSlice()) })
-	api := webrtc.NewAPI(webrtc.WithMediaEngine(&codecs), webrtc.WithSettingEngine(settings), webrtc.WithInterceptorRegistry(&interceptor.Registry{}))
-	track, err := webrtc.NewTrackLocalStaticSample(pcmu, "audio", "visitor")
-	if err != nil {
-		return nil, nil, err
-	}
-	pc, err := api.NewPeerConnection(webrtc.Configuration{BundlePolicy: webrtc.BundlePolicyMaxBundle})
-	if err != nil {
-		return nil, nil, err
-	}
-	hear := sync.OnceFunc(func() { close(heard) })
-	pc.OnTrack(func(remote *webrtc.TrackRemote, _ *webrtc.RTPReceiver) { v.listen(remote, hear) })
-	var offer webrtc.SessionDescription
-	if _, err = pc.AddTrack(track); err == nil {
-		offer, err = pc.CreateOffer(nil)
-	}
-	if err == nil {
-		err = pc.SetLocalDescription(offer)
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, pc.Close())
-	}
-	return pc, track, nil
-}
-
-func (v Visitor) play(ctx context.Context, track *webrtc.TrackLocalStaticSample) {
-	generator, pcm := tone.NewGenerator(v.Hz, 12000), make([]int16, g711.Rate*frameTime/time.Second)
-	tick := time.NewTicker(frameTime)
+// talk keeps the connection until the call ends, or reports true when the call is to
+// be resumed. It closes the connection and the media.
+func (c *Call) talk(ctx context.Context) (resume bool) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer c.media.close()
+	defer c.page.close()
+	failed := make(chan error, 1)
+	wg.Go(func() {
+		var err error
+		for err == nil {
+			_, err = c.page.receive(context.Background()) // until the connection is closed
+		}
+		failed <- err
+	})
+	tick := time.NewTicker(audioTimeout / 5)
 	defer tick.Stop()
-	for {
+	for began, kept := time.Now(), time.Now(); ; {
 		select {
 		case <-ctx.Done():
-			return
-		case <-tick.C:
-			generator.Fill(pcm)
-			_ = track.WriteSample(media.Sample{Data: g711.PCMU.Encode(nil, pcm), Duration: frameTime}) // then no echo is heard
+			_ = c.page.send(context.Background(), protocol.Message{Type: protocol.EndCall, Code: 200}) // else the proxy times out
+			select {
+			case <-failed: // the proxy has closed the connection, so it has read that
+			case <-time.After(setupTimeout):
+			}
+			return false
+		case err := <-failed:
+			if errors.As(err, new(*refusal)) {
+				c.err = err
+			}
+			return c.err == nil
+		case now := <-tick.C:
+			last := c.ear.lastPacket()
+			if c.Hz != 0 && (last.After(began) && now.Sub(last) > audioTimeout || now.Sub(began) > setupTimeout && last.Before(began)) {
+				return true
+			}
+			if now.Sub(kept) > keepAlive {
+				kept = now
+				_ = c.page.send(ctx, protocol.Message{Type: protocol.KeepAlive}) // the reader notices a failure
+			}
 		}
 	}
 }
 
-func (v Visitor) listen(remote *webrtc.TrackRemote, hear func()) {
-	var pcm []int16
-	for {
-		p, _, err := remote.ReadRTP()
-		if err != nil {
-			return
-		}
-		if pcm = g711.PCMU.Decode(pcm, p.Payload); len(pcm) >= 2*tone.Block {
-			if d, ok := tone.Detect(pcm, []float64{v.Hz}); ok && d.SNR >= minSNR {
-				hear()
+// resume asks the standby, the last proxy and the balancer in turn.
+func (c *Call) resume(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resumeTimeout)
+	defer cancel()
+	return c.connect(ctx, func(sdp string) (*page, protocol.Message, error) {
+		for timeout := 150 * time.Millisecond; ; timeout += timeout / 4 {
+			for _, uri := range []string{c.ok.Backup, c.page.uri, c.URL} {
+				attempt, cancel := context.WithTimeout(ctx, timeout)
+				p, m, err := c.request(attempt, uri, sdp)
+				cancel()
+				if err == nil || ctx.Err() != nil || m.Code != 0 && m.Code != 503 {
+					return p, m, err
+				}
 			}
-			pcm = pcm[:0]
+			select {
+			case <-ctx.Done():
+			case <-time.After(30 * time.Millisecond):
+			}
 		}
+	})
+}
+
+// Echo waits until the tone comes back. It returns ErrSilent when ctx ends, or why the
+// call has ended.
+func (c *Call) Echo(ctx context.Context) error {
+	tick := time.NewTicker(frameTime)
+	defer tick.Stop()
+	// The first block may have begun earlier.
+	for before := c.ear.heard.Load(); c.ear.heard.Load() < before+2; {
+		select {
+		case <-c.ended:
+			return cmp.Or(c.err, errors.New("the visitor has hung up"))
+		case <-ctx.Done():
+			return ErrSilent
+		case <-tick.C:
+		}
+	}
+	return nil
+}
+
+// Gap returns the longest time between two packets of audio since the last Gap.
+func (c *Call) Gap() time.Duration { return time.Duration(c.ear.gap.Swap(0)) }
+
+// Packets returns how many packets of audio have arrived.
+func (c *Call) Packets() uint64 { return c.ear.packets.Load() }
+
+// HangUp ends the call, and returns why if it had ended before.
+func (c *Call) HangUp() error {
+	c.hangUp()
+	<-c.ended
+	return c.err
+}
+
+// ear is what a call has received over all its connections.
+type ear struct {
+	hz      float64
+	last    atomic.Pointer[time.Time]
+	gap     atomic.Int64
+	packets atomic.Uint64
+	heard   atomic.Uint64 // blocks with the tone
+}
+
+func (e *ear) lastPacket() time.Time {
+	if last := e.last.Load(); last != nil {
+		return *last
+	}
+	return time.Time{}
+}
+
+func (e *ear) packet() {
+	now := time.Now()
+	e.packets.Add(1)
+	if last := e.last.Swap(&now); last != nil && int64(now.Sub(*last)) > e.gap.Load() {
+		e.gap.Store(int64(now.Sub(*last)))
 	}
 }

@@ -2,6 +2,7 @@ package webcall
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -97,8 +98,8 @@ func (o office) conversation(t *testing.T) {
 	visitor.hears(t, o.alice.hz)
 	o.alice.expect(t, `audio=\d+/\d{5} `)
 	call := o.status(t, "the call has a MOS", func(s api.WebCallStatus) bool { return len(s.Calls) == 1 && s.Calls[0].MOS >= 1 }).Calls[0]
-	if out := o.run(t, "call trace "+call.CallID); !strings.Contains(out, "INVITE") {
-		t.Errorf("the trace has no INVITE:\n%s", out)
+	if out := o.run(t, "call trace "+call.CallID); !regexp.MustCompile(`(?s)WebCall.*INVITE.*Wait 180.*ACK`).MatchString(out) {
+		t.Errorf("the trace lacks messages of the page or of SIP:\n%s", out)
 	}
 
 	o.alice.command(t, "hangup", "")

@@ -159,7 +159,7 @@ func (c *Call) sendWait(code int) {
 
 func (c *Call) sendOK() {
 	c.answer, c.resumable, c.progress = c.media.PageAnswer(), true, 0
-	c.env.Page(protocol.Message{Type: protocol.OK, Agent: c.Leg.Agent, SDP: c.answer})
+	c.env.Page(protocol.Message{Type: protocol.OK, Agent: c.Leg.Name, SDP: c.answer})
 }
 
 func (c *Call) sendError(to protocol.Message, code int, format string, args ...any) {

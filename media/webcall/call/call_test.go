@@ -174,7 +174,7 @@ func TestOfAgentsWhoAllRingTheFirstGetsTheCall(t *testing.T) {
 	w.respond("INVITE", alice, 200, "alice")
 	w.respondAs("fork", w.last("INVITE", bob), 200, "fork")
 	w.want("INVITE alice", "INVITE bob", "page Wait 180", "CANCEL alice", "page OK", "ACK alice", "BYE alice", "ACK fork", "BYE fork")
-	if ok := w.page[len(w.page)-1]; ok.Agent != bob || w.media.peer != "bob" {
+	if ok := w.page[len(w.page)-1]; ok.Agent != "bob" || w.media.peer != "bob" {
 		t.Errorf("the page talks to %s with the media of %s", ok.Agent, w.media.peer)
 	}
 }

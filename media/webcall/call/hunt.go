@@ -257,7 +257,7 @@ func (c *Call) successResponse(a *attempt, r dialog.Response) {
 	unwanted := a.cancelled || len(a.acks) > 0
 	a.acks[tag] = nil
 	c.forget(a)
-	l := &leg{Agent: a.Agent, Dialog: a.Dialog.Confirm(r.Message), Source: r.Source}
+	l := &leg{Agent: a.Agent, Dialog: a.Dialog.Confirm(r.Message), Source: r.Source, Name: nameOf(a.Agent, r.Message)}
 	acknowledge := func() {
 		ack := c.account.ACK(&l.Dialog, a.Dialog.CSeq)
 		for _, h := range []sipmsg.Header{sipmsg.Authorization, sipmsg.ProxyAuthorization} { // RFC 3261 §13.2.2.4
@@ -299,6 +299,15 @@ func (c *Call) successResponse(a *attempt, r dialog.Response) {
 			c.ack.start(c.env, ACKTimeout, func() { c.hangUp(408, "the page did not confirm the call") })
 		}
 	})
+}
+
+// nameOf returns the display name that the SIP system asserts of an agent, else the
+// user part of the agent's URI.
+func nameOf(agent string, ok *sipmsg.Message) string {
+	value, _ := ok.Value(sipmsg.PAssertedIdentity)
+	asserted, _ := sipmsg.ParseNameAddr(value)
+	uri, _ := sipmsg.ParseURI(agent)
+	return dialog.Text(cmp.Or(asserted.Display, uri.User), 64)
 }
 
 // establish acknowledges the agent's 2xx after the page's ACK.

@@ -35,6 +35,7 @@ type leg struct {
 	Agent  string        `cbor:"1,keyasint"`
 	Dialog dialog.Dialog `cbor:"2,keyasint"`
 	Source netip.Addr    `cbor:"3,keyasint"` // of the 2xx
+	Name   string        `cbor:"4,keyasint"` // for the page, which is not told the URI
 }
 
 // record is what another node needs to continue a call.

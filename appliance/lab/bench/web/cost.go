@@ -1,0 +1,95 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/lab/visitor"
+	"bellwether/media/webcall/balance"
+)
+
+// Cost is what bridged G.711 calls cost the worker process of one proxy.
+type Cost struct {
+	Calls            int     `json:"calls"`
+	CPUPercent       float64 `json:"cpu_percent_per_call"` // of a core, at 50 packets a second each way
+	CallsPerCore     int     `json:"calls_per_core"`       // at 70 % load
+	KBPerCall        float64 `json:"kb_per_call"`
+	PacketsPerSecond float64 `json:"packets_per_second"` // that came back to each visitor; 50 if all keep up
+	AnswerMSP50      float64 `json:"answer_ms_p50"`      // from the offer to the OK, by way of the balancer
+}
+
+// MeasureCost keeps calls up for a while. It fails if one of them has no sound.
+func MeasureCost(ctx context.Context, binary string, calls int, d time.Duration) (cost Cost, err error) {
+	err = withCluster(ctx, binary, []balance.Policy{balance.LeastConnection}, func(c *localcluster.Cluster) (err error) {
+		cost, err = measureCost(ctx, c.Nodes[0], calls, d)
+		return err
+	})
+	return cost, err
+}
+
+func measureCost(ctx context.Context, n *localcluster.Node, count int, d time.Duration) (cost Cost, err error) {
+	workers := n.Processes("worker")
+	if len(workers) != 1 {
+		return cost, errors.New("the node has no worker process")
+	}
+	idle, err := localcluster.Memory(workers[0])
+	if err != nil {
+		return cost, err
+	}
+	var calls []*visitor.Call
+	defer func() {
+		for _, c := range calls {
+			err = cmp.Or(err, c.HangUp())
+		}
+	}()
+	var answers []time.Duration
+	for i := range count {
+		began := time.Now()
+		c, err := dial(ctx, n, float64(1000+20*(i%50)))
+		if err != nil {
+			return cost, fmt.Errorf("place call %d: %w", i+1, err)
+		}
+		calls, answers = append(calls, c), append(answers, time.Since(began))
+	}
+	heard, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	var echoes errgroup.Group
+	for _, c := range calls {
+		echoes.Go(func() error { return c.Echo(heard) })
+	}
+	if err := echoes.Wait(); err != nil {
+		return cost, err
+	}
+	packets := func() (sum uint64) {
+		for _, c := range calls {
+			sum += c.Packets()
+		}
+		return sum
+	}
+	before := packets()
+	cpuBefore, errBefore := localcluster.CPU(workers[0])
+	errSleep := sleep(ctx, d)
+	cpu, errCPU := localcluster.CPU(workers[0])
+	returned := float64(packets() - before)
+	memory, errMemory := localcluster.Memory(workers[0])
+	if err := errors.Join(errBefore, errSleep, errCPU, errMemory); err != nil {
+		return cost, err
+	}
+	if returned == 0 || cpu == cpuBefore {
+		return cost, errors.New("too little happened to measure; use more calls or more time")
+	}
+	// By packets, so that visitors who fall behind do not make the proxy look cheap.
+	share := (cpu - cpuBefore).Seconds() / returned * 50
+	slices.Sort(answers)
+	return Cost{
+		Calls: count, CPUPercent: 100 * share, CallsPerCore: int(0.7 / share), KBPerCall: float64(memory-idle) / 1000 / float64(count),
+		PacketsPerSecond: returned / d.Seconds() / float64(count), AnswerMSP50: 1000 * answers[count/2].Seconds(),
+	}, nil
+}
