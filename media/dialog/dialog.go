@@ -157,6 +157,22 @@ func Cancel(invite *sipmsg.Message) *sipmsg.Message {
 	return m
 }
 
+// Dismiss returns the ACK and the BYE for a 2xx to a first INVITE whose dialog is not
+// wanted; nothing for any other response or request.
+func (a Account) Dismiss(invite, response *sipmsg.Message) []*sipmsg.Message {
+	if invite.Method() != "INVITE" || invite.ToTag() != "" || response.Status()/100 != 2 {
+		return nil
+	}
+	to, _ := invite.To()
+	d := Dialog{CallID: invite.CallID(), To: to.URI}
+	d.From, _ = invite.Value(sipmsg.From)
+	d.CSeq, _ = invite.CSeq()
+	a.Retarget(&d, invite.RequestURI())
+	d = d.Confirm(response)
+	ack := a.ACK(&d, d.CSeq)
+	return []*sipmsg.Message{ack, a.Request(&d, "BYE")}
+}
+
 // Confirm returns the dialog that a 2xx to the first request creates.
 func (d Dialog) Confirm(response *sipmsg.Message) Dialog {
 	d.RemoteTag = strings.Clone(response.ToTag())

@@ -33,6 +33,7 @@ import (
 
 const (
 	transactionTimeout = 32 * time.Second // 64 × T1
+	maxRinging         = 4 * time.Minute  // of a first INVITE
 	dialTimeout        = 5 * time.Second
 	maxConnections     = 512 // accepted over TCP
 	// maxSources bounds the addresses that sipgo remembers, for ever, of received
@@ -100,7 +101,16 @@ func Listen(cfg Config) (*UA, error) {
 	socket := &socket{UDPConn: udp, admit: u.admit, reading: make(chan struct{})}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = u.transport.ServeUDP(socket) })
-	wg.Go(func() { _ = u.transport.ServeTCP(netutil.LimitListener(tcp, maxConnections)) })
+	wg.Go(func() {
+		// sipgo returns at any error of Accept, also when descriptors are short.
+		for limited := netutil.LimitListener(tcp, maxConnections); ctx.Err() == nil; {
+			_ = u.transport.ServeTCP(limited)
+			select {
+			case <-ctx.Done():
+			case <-time.After(time.Second):
+			}
+		}
+	})
 	<-socket.reading // sipgo sends from the socket only once it reads from it
 	u.close = func() error {
 		cancel()
@@ -171,14 +181,16 @@ func (u *UA) inOrder(callID string, send func() (then func())) {
 }
 
 // Send sends a request in a client transaction, or an ACK without one. respond,
-// which may be nil, gets the responses; for an INVITE also every further 2xx. A
-// first INVITE with a provisional response stays open until it is cancelled.
+// which may be nil, gets the responses; for an INVITE also every further 2xx.
 func (u *UA) Send(m *sipmsg.Message, respond func(dialog.Response)) {
 	m = m.Clone()
 	if respond == nil {
 		respond = func(dialog.Response) {}
 	}
 	u.inOrder(m.CallID(), func() func() {
+		if m.Method() == "CANCEL" { // also if it cannot be sent
+			u.cancelled(m)
+		}
 		tx, err := u.start(m)
 		switch {
 		case err != nil:
@@ -261,23 +273,30 @@ func (u *UA) resolved(ctx context.Context, destination string) netip.AddrPort {
 	return netip.AddrPortFrom(addrs[0].Unmap(), uint16(port))
 }
 
-// bound limits the life of an INVITE's transaction, which has no timer after a
-// provisional response: from its start inside a dialog, else from its CANCEL (RFC
-// 3261 §9.1).
-func (u *UA) bound(m *sipmsg.Message, tx *sip.ClientTx) (release func()) {
-	via, _ := m.TopVia()
+// cancelled ends an INVITE's transaction 64 × T1 after its CANCEL (RFC 3261 §9.1).
+func (u *UA) cancelled(cancel *sipmsg.Message) {
+	via, _ := cancel.TopVia()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if timer := u.invites[via.Branch()]; timer != nil && m.Method() == "CANCEL" {
+	if timer := u.invites[via.Branch()]; timer != nil {
 		timer.Reset(transactionTimeout)
 	}
+}
+
+// bound limits the life of an INVITE's transaction, which has no timer after a
+// provisional response.
+func (u *UA) bound(m *sipmsg.Message, tx *sip.ClientTx) (release func()) {
 	if m.Method() != "INVITE" {
 		return func() {}
 	}
-	timer := time.AfterFunc(transactionTimeout, tx.Terminate)
+	limit := transactionTimeout
 	if m.ToTag() == "" {
-		timer.Stop()
+		limit = maxRinging
 	}
+	via, _ := m.TopVia()
+	timer := time.AfterFunc(limit, tx.Terminate)
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	u.invites[via.Branch()] = timer
 	return func() {
 		u.mu.Lock()
@@ -342,7 +361,7 @@ func (u *UA) receive(request *sip.Request, tx *sip.ServerTx) {
 			contact.Address.Port = tx.Connection().LocalAddr().(*net.TCPAddr).Port
 		}
 		// What a stranger gets must cost no memory.
-		stateless := r.Status() == 481 || r.ToTag() == "" && (r.Status() != 200 || request.Method == sip.OPTIONS)
+		stateless := r.Status() == 481 || r.Status() == 500 || r.ToTag() == "" && (r.Status() != 200 || request.Method == sip.OPTIONS)
 		u.inOrder(callID, func() func() {
 			u.trace([]byte(response.String()), request.Transport(), source, true)
 			_ = tx.Respond(response) // the peer retransmits, or times out

@@ -137,6 +137,7 @@ func (g *group) charge(r cdr.Record) {
 // Stop lets go of the calls without ending them: the pages resume at the next server.
 func (g *group) Stop() {
 	g.stop()
+	g.node.moved()
 	for _, s := range g.node.allSessions(g) {
 		s.release()
 		g.forget(s)

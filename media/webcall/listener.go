@@ -76,6 +76,17 @@ func (s *socket) peek() (byte, error) {
 	return first[0], err
 }
 
+// iceSocket is kept from the first response on, which only a valid check gets.
+type iceSocket struct {
+	*socket
+	checked sync.Once
+}
+
+func (s *iceSocket) Write(b []byte) (int, error) {
+	s.checked.Do(s.keep)
+	return s.socket.Write(b)
+}
+
 type socketKey struct{}
 
 // handoff is a net.Listener of connections that were accepted already.
@@ -147,8 +158,7 @@ func (l *listener) dispatch(s *socket, web handoff) {
 	case err != nil, first == tlsHandshake:
 		_ = s.Close()
 	case first <= 1 && l.ice != nil: // the length of a STUN request (RFC 4571)
-		s.keep()
-		l.ice(s)
+		l.ice(&iceSocket{socket: s})
 	case first >= 'A' && first <= 'Z':
 		select {
 		case web.sockets <- s:

@@ -63,6 +63,7 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 		return fmt.Errorf("open webcall.port: %w", err)
 	}
 	defer func() { err = errors.Join(err, s.webrtc.Close()) }()
+	n.moved()
 	if s.ua, err = n.openUA(p.Log, s.trace); err != nil {
 		return err
 	}
@@ -230,12 +231,32 @@ func (n *node) resume(st *state.State, c *conn, m protocol.Message) {
 	}
 }
 
+// moved notes that calls may have left this process, or not have arrived yet.
+func (n *node) moved() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.lastMove = time.Now()
+}
+
+func (n *node) moving() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return time.Since(n.lastMove) < call.ResumeTimeout
+}
+
 // request takes a SIP request that no subscription wanted.
 func (n *node) request(r dialog.Request) {
 	switch s := n.session(call.IDOf(r.CallID())); {
 	case s != nil && r.ToTag() != "":
 		s.request(r, (*call.Call).Request)
-	case r.ToTag() != "" || r.Method() == "CANCEL" || r.Method() == "NOTIFY":
+	case r.Method() == "ACK" || r.Method() == "BYE" || r.Method() == "CANCEL" || r.Method() == "NOTIFY":
+		r.Reply(481)
+	case r.ToTag() != "" && n.moving():
+		// A 481 would end a dialog that is about to be continued (RFC 3261 §12.2.1.2).
+		m := r.Response(500, "", "")
+		m.Add(sipmsg.RetryAfter, "1")
+		r.Respond(m)
+	case r.ToTag() != "":
 		r.Reply(481)
 	case r.Method() == "OPTIONS":
 		r.Reply(200)
@@ -263,7 +284,7 @@ func (n *node) message(r dialog.Request) {
 			return agent.AOR() != sender.AOR()
 		})
 	}
-	if len(found) != 1 {
+	if len(found) != 1 || !found[0].group.onlyCall(found[0].view().Peer) {
 		r.Reply(480)
 		return
 	}

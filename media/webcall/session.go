@@ -206,7 +206,7 @@ func (s *session) start(c *conn, p call.Params, m protocol.Message) {
 
 // restore continues a call of the group's previous server.
 func (s *session) restore(record []byte) {
-	s.do(func() {
+	if !s.do(func() {
 		var media *bridge.Bridge
 		var err error
 		s.call, err = call.Restore(s, func(state []byte) (_ call.Media, err error) {
@@ -215,14 +215,17 @@ func (s *session) restore(record []byte) {
 		}, s.sockets.ua.Account(), record)
 		if err != nil {
 			s.group.env.Log.Error("continue a web call", "err", err)
+		}
+		if s.call == nil {
 			s.group.env.Store.Delete(s.group.env.Group.ID, callKey+s.id, nil)
 			s.group.forget(s)
 			return
 		}
-		visitor := s.call.Visitor
-		s.group.node.limits.count(visitor, 1)
-		s.own(media, visitor)
-	})
+		s.group.node.limits.count(s.call.Visitor, 1)
+		s.own(media, s.call.Visitor)
+	}) {
+		s.group.forget(s)
+	}
 }
 
 func (s *session) resume(c *conn, m protocol.Message) {
@@ -363,7 +366,21 @@ func (s *session) Send(m *sipmsg.Message, respond func(dialog.Response)) {
 		s.sockets.ua.Send(m, nil)
 		return
 	}
-	s.sockets.ua.Send(m, func(r dialog.Response) { s.post(func() { respond(r) }) })
+	answered := false // touched only by events
+	s.sockets.ua.Send(m, func(r dialog.Response) {
+		s.enqueue(func(served bool) {
+			switch {
+			case s.group.node.sockets.Load() != s.sockets: // the 503 of a process that is ending
+			case served:
+				answered = answered || r.Status()/100 == 2
+				respond(r)
+			case !answered: // the standby knows nothing of this dialog
+				for _, request := range s.sockets.ua.Account().Dismiss(m, r.Message) {
+					s.sockets.ua.Send(request, nil)
+				}
+			}
+		})
+	})
 }
 
 // Save is call.Env.Save.

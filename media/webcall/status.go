@@ -15,10 +15,11 @@ import (
 
 // query is what a group's role is asked, as JSON.
 type query struct {
-	Status bool           `json:"status,omitempty"` // for an api.WebCallStatus
-	Brief  bool           `json:"brief,omitempty"`  // without calls and agents
-	Load   bool           `json:"load,omitempty"`   // for the number of the node's calls
-	Report *agents.Report `json:"report,omitempty"` // for the assignments
+	Status  bool           `json:"status,omitempty"`   // for an api.WebCallStatus
+	Brief   bool           `json:"brief,omitempty"`    // without calls and agents
+	Load    bool           `json:"load,omitempty"`     // for the number of the node's calls
+	Report  *agents.Report `json:"report,omitempty"`   // for the assignments
+	CallsOf string         `json:"calls_of,omitempty"` // for the number of an agent's calls in the cluster
 }
 
 // Respond is role.Responder.Respond.
@@ -34,6 +35,10 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return nil, errors.New("the proxy's ports are not open")
 	case q.Load:
 		return json.Marshal(g.node.limits.connections())
+	case q.CallsOf != "":
+		g.arbiter.mu.Lock()
+		defer g.arbiter.mu.Unlock()
+		return json.Marshal(g.arbiter.dispatcher.Holds()[agents.Key(q.CallsOf)])
 	case q.Report != nil:
 		assignments, err := g.dispatch(*q.Report)
 		if err != nil {

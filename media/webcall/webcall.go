@@ -26,6 +26,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
@@ -81,6 +82,7 @@ type node struct {
 	mu       sync.Mutex
 	groups   map[state.GroupID]*group
 	sessions map[string]*session // by the call's ID
+	lastMove time.Time
 }
 
 // Kind returns the worker kind webcall for one process.

@@ -57,7 +57,7 @@ func TestWhatAProxyRefuses(t *testing.T) {
 	t.Cleanup(func() { must(t, agent.Close()) })
 	g := guarded{proxy: fmt.Sprintf("http://%s:8080/", host(1)), agent: agent.URI()}
 	g.cluster = startCluster(t, host, "visitor_secret: "+visitorSecret+", visitor_calls: 1, visitor_rate: 0, rtp_ports: 20000-20003", false)
-	g.run(t, "webcall group add echo --calls-per-agent 10 --agent "+g.agent)
+	g.addGroup(t, "echo", "--calls-per-agent 10 --agent "+g.agent)
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
@@ -196,6 +196,10 @@ func (g guarded) tooManyCalls(t *testing.T) {
 	dial("c").refused(t, protocol.Reject, 503, "no free media port")
 	first.hangUp(t)
 	second.hangUp(t)
+	g.idle(t)
+	again := dial("a")
+	again.confirm(t)
+	again.hangUp(t)
 }
 
 func (g guarded) descriptors(t *testing.T) int {

@@ -72,6 +72,15 @@ func (c cluster) run(t *testing.T, command string) string {
 	return string(out)
 }
 
+// addGroup runs webcall group add, and waits until the dispatcher has the group.
+func (c cluster) addGroup(t *testing.T, name, options string) {
+	t.Helper()
+	c.run(t, "webcall group add "+name+" "+options)
+	c.status(t, "the group has agents", func(s api.WebCallStatus) bool {
+		return slices.ContainsFunc(s.Agents, func(a api.Agent) bool { return slices.Contains(a.Groups, name) })
+	})
+}
+
 // status waits for a status that satisfies ok.
 func (c cluster) status(t *testing.T, what string, ok func(api.WebCallStatus) bool) (s api.WebCallStatus) {
 	t.Helper()

@@ -32,7 +32,7 @@ func startOffice(t *testing.T) office {
 	o.alice = startPhone(t, "alice", host(11), 1000, pbx, "pubint=600")
 	o.bob = startPhone(t, "bob", host(12), 1500, pbx, "pubint=600")
 	o.registered(t)
-	o.run(t, "webcall group add sales --strategy linear --wrap-up 0s --agent "+o.alice.uri+" --agent "+o.bob.uri)
+	o.addGroup(t, "sales", "--strategy linear --wrap-up 0s --agent "+o.alice.uri+" --agent "+o.bob.uri)
 	return o
 }
 
@@ -137,7 +137,7 @@ func (o office) transfer(t *testing.T) {
 
 func (o office) hunting(t *testing.T) {
 	nobody := strings.Replace(o.alice.uri, "alice", "nobody", 1)
-	o.run(t, "webcall group add hunt --strategy linear --wrap-up 0s --agent "+nobody+" --agent "+o.bob.uri+" --agent "+o.alice.uri)
+	o.addGroup(t, "hunt", "--strategy linear --wrap-up 0s --agent "+nobody+" --agent "+o.bob.uri+" --agent "+o.alice.uri)
 	visitor := o.browser.open(t, o.url, "data-group=hunt")
 	visitor.press(t, "call")
 	o.bob.event(t, "CALL_INCOMING")
@@ -158,7 +158,7 @@ func (o office) presence(t *testing.T) {
 			return is(o.alice, alice) && is(o.bob, bob)
 		})
 	}
-	o.run(t, "webcall group add online --presence --strategy linear --agent "+o.alice.uri+" --agent "+o.bob.uri)
+	o.addGroup(t, "online", "--presence --strategy linear --agent "+o.alice.uri+" --agent "+o.bob.uri)
 	o.alice.command(t, "presence_offline", "")
 	o.bob.command(t, "presence_online", "")
 	has("closed", "open")
@@ -180,12 +180,13 @@ func (o office) presence(t *testing.T) {
 	o.run(t, "webcall group remove online")
 }
 
-// queue has two callers for one agent. The second one keeps its place when its proxy
-// fails over, and rings only after the first call.
+// queue has two callers for one agent. The second one keeps its place when the proxy
+// of either fails over, and rings only after the first call.
 func (o office) queue(t *testing.T) {
-	o.run(t, "webcall group add one --agent "+o.bob.uri)
-	first := o.dialRaw(t, "one")
-	o.bob.answer(t, first.confirm)
+	o.addGroup(t, "one", "--agent "+o.bob.uri)
+	first := o.browser.open(t, o.url, "data-group=one")
+	first.press(t, "call")
+	o.bob.answer(t)
 	calls := o.bob.count("CALL_INCOMING")
 	second := o.browser.open(t, o.url, "data-group=one")
 	second.press(t, "call")
@@ -194,10 +195,15 @@ func (o office) queue(t *testing.T) {
 	queued := func(s api.WebCallStatus) bool {
 		return len(s.Calls) == 2 && s.Calls[1].Position == 1 && !s.Calls[1].Detached
 	}
-	o.server(t)
-	before := o.status(t, "the second caller is first in the queue", queued).Calls[1].Worker
-	o.run(t, "worker failover "+before+" --yes")
-	o.status(t, "the second caller is queued at the standby", func(s api.WebCallStatus) bool { return queued(s) && s.Calls[1].Worker != before })
+	for caller := range 2 {
+		o.server(t)
+		before := o.status(t, "the second caller is first in the queue", queued).Calls[caller].Worker
+		o.run(t, "worker failover "+before+" --yes")
+		o.status(t, "the caller is at the standby", func(s api.WebCallStatus) bool {
+			return queued(s) && s.Calls[caller].Worker != before && !s.Calls[0].Detached
+		})
+	}
+	talk(t, first, o.bob)
 	if got := o.bob.count("CALL_INCOMING"); got != calls {
 		t.Fatalf("bob was given %d more callers during his call", got-calls)
 	}

@@ -31,7 +31,7 @@ func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 	}
 	alice := startPhone(t, "alice", host(11), 1000, domain, fmt.Sprintf(`outbound="sip:%s"`, host(3)))
 	c.registered(t)
-	c.run(t, "webcall group add default --agent "+alice.uri)
+	c.addGroup(t, "default", "--agent "+alice.uri)
 	visitor := browser.open(t, c.url)
 	visitor.press(t, "call")
 	alice.answer(t)

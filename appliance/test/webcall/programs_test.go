@@ -212,14 +212,10 @@ func (p *phone) command(t *testing.T, command, params string) {
 
 func (p *phone) event(t *testing.T, name string) { t.Helper(); p.expect(t, `"type":"`+name+`"`) }
 
-// answer accepts the next call. confirm is for a visitor that needs help with its ACK.
-func (p *phone) answer(t *testing.T, confirm ...func(*testing.T)) {
+func (p *phone) answer(t *testing.T) {
 	t.Helper()
 	p.event(t, "CALL_INCOMING")
 	p.command(t, "accept", "")
-	for _, f := range confirm {
-		f(t)
-	}
 	p.event(t, "CALL_ESTABLISHED")
 }
 

@@ -69,16 +69,3 @@ func (c *client) confirm(t *testing.T) {
 	c.expect(t, protocol.OK)
 	c.send(t, protocol.Message{Type: protocol.ACK})
 }
-
-// dialRaw calls a group by way of the balancer.
-func (c cluster) dialRaw(t *testing.T, group string) *client {
-	t.Helper()
-	m := protocol.Message{Type: protocol.WebCall, Group: group, Audio: true}
-	balancer := connect(t, c.url)
-	balancer.send(t, m)
-	redirect := balancer.expect(t, protocol.Redirect)
-	proxy := connect(t, redirect.URI)
-	m.Ticket = redirect.Ticket
-	proxy.send(t, m)
-	return proxy
-}

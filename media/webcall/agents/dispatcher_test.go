@@ -222,7 +222,7 @@ func pidf(status, activity string) string {
 func TestParsePresence(t *testing.T) {
 	for document, want := range map[string]Presence{
 		pidf("open", ""): Open, pidf("closed", ""): Closed, pidf("unknown", ""): Closed, "": Closed,
-		pidf("open", "<r:on-the-phone/>"): Busy, pidf("open", "<r:away/>"): Closed, "<presence><basic>open": Unknown,
+		pidf("closed", "<r:on-the-phone/>"): Busy, pidf("open", "<r:busy/>"): Busy, pidf("open", "<r:away/>"): Closed, "<presence><basic>open": Unknown,
 	} {
 		if got := ParsePresence([]byte(document)); got != want {
 			t.Errorf("got %s, want %s: %s", got, want, document)

@@ -27,7 +27,7 @@ const (
 func ParsePresence(document []byte) Presence {
 	decoder := xml.NewDecoder(bytes.NewReader(document))
 	decoder.CharsetReader = charset.NewReaderLabel
-	var open, busy, away bool
+	var open, busy, talking, away bool
 	var element string
 	for {
 		token, err := decoder.Token()
@@ -35,8 +35,10 @@ func ParsePresence(document []byte) Presence {
 		case xml.StartElement:
 			element = t.Name.Local
 			switch element {
-			case "busy", "on-the-phone":
+			case "busy":
 				busy = true
+			case "on-the-phone": // some servers then also say closed
+				talking = true
 			case "away", "vacation", "holiday", "permanent-absence":
 				away = true
 			}
@@ -49,6 +51,8 @@ func ParsePresence(document []byte) Presence {
 		case err == nil:
 		case !errors.Is(err, io.EOF):
 			return Unknown
+		case talking:
+			return Busy
 		case !open || away:
 			return Closed
 		case busy:

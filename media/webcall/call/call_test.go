@@ -8,6 +8,7 @@ import (
 
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/bridge"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/protocol"
 )
@@ -136,6 +137,7 @@ func TestWhatThePageHearsWhenNoAgentIsLeft(t *testing.T) {
 		{"both are busy", 486, 486, "page Busy 486"},
 		{"one is busy and one declines", 603, 486, "page Reject 603"},
 		{"one declines and one is busy", 486, 603, "page Reject 603"},
+		{"neither is registered", 404, 404, "page Reject 480"},
 		{"the PBX refuses the proxy's account", 403, 403, "page Reject 502"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -176,6 +178,18 @@ func TestOfAgentsWhoAllRingTheFirstGetsTheCall(t *testing.T) {
 	w.want("INVITE alice", "INVITE bob", "page Wait 180", "CANCEL alice", "page OK", "ACK alice", "BYE alice", "ACK fork", "BYE fork")
 	if ok := w.page[len(w.page)-1]; ok.Agent != "bob" || w.media.peer != "bob" {
 		t.Errorf("the page talks to %s with the media of %s", ok.Agent, w.media.peer)
+	}
+}
+
+func TestASecondFailureOfAnAgentLeavesTheCallAlone(t *testing.T) {
+	w := start(t)
+	w.assign(bob)
+	w.respond("INVITE", bob, 503, "")
+	w.assign(alice)
+	w.respond("INVITE", alice, 200, "alice")
+	w.respond("INVITE", bob, 503, "")
+	if s := w.call.Snapshot(); s.State != Answered || w.media.peer != "alice" {
+		t.Errorf("the call is %s with %q", s.State, w.media.peer)
 	}
 }
 
@@ -309,6 +323,14 @@ func TestFailover(t *testing.T) {
 			t.Errorf("the caller is %+v, want its old place", caller)
 		}
 	})
+	t.Run("the standby has no ports, and tells the agent", func(t *testing.T) {
+		w := newWorld(t)
+		noPorts := func([]byte) (Media, error) { return nil, bridge.ErrNoPorts }
+		w.call, _ = Restore(w, noPorts, accountAt("192.0.2.2:7060"), established(t).record)
+		w.want("BYE alice")
+		w.respond("BYE", alice, 200, "")
+		w.wantEnd(cdr.Answered, cdr.Network, 200)
+	})
 	t.Run("the agent has hung up meanwhile", func(t *testing.T) {
 		w := established(t).failOver()
 		w.respond("INVITE", alice, 481, "")
@@ -404,8 +426,9 @@ func TestTransfer(t *testing.T) {
 	})
 	t.Run("the target is busy, and the call stays", func(t *testing.T) {
 		w := refer(t)
+		w.request("INVITE", "hold")
 		w.respond("INVITE", bob, 486, "")
-		w.want("NOTIFY alice")
+		w.want("491", "NOTIFY alice")
 		if body := string(w.last("NOTIFY", alice).Body()); !strings.HasPrefix(body, "SIP/2.0 486") {
 			t.Errorf("the NOTIFY has %q", body)
 		}

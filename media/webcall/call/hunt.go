@@ -170,7 +170,7 @@ func (c *Call) inviteResponse(a *attempt, invite *sipmsg.Message, r dialog.Respo
 		c.provisionalResponse(a, r)
 	case status < 300:
 		c.successResponse(a, r)
-	case a.cancelled:
+	case a.cancelled || !slices.Contains(c.attempts, a):
 		c.forget(a)
 	case !c.sendAgain(a, r):
 		c.forget(a)
@@ -227,8 +227,12 @@ func (c *Call) failed(a *attempt, status int, reason string) {
 		c.transferFailed(a.transfer, status)
 		return
 	}
-	if status < 400 || status == 401 || status == 403 || status == 407 {
-		status = 502 // a fault of the proxy's account, not of the visitor
+	// To the page these codes would be about the visitor or the group.
+	switch {
+	case status < 400 || status == 401 || status == 403 || status == 407:
+		status = 502
+	case status == 404 || status == 429:
+		status = 480
 	}
 	// The page hears Busy only if every agent was.
 	if c.status == 0 || status != 486 && status != 600 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/cscf/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/dialog"
 )
@@ -89,34 +90,38 @@ func (c *Call) save(saved func()) {
 // Restore continues a call from its record, as after a failover. open makes the
 // call's Media from its state. The agent is re-INVITEd to the new media address;
 // phones that still ring are cancelled, and ring again when the page has resumed.
+// If open fails, Restore returns the error and a call that is ending.
 func Restore(env Env, open func(state []byte) (Media, error), account dialog.Account, saved []byte) (*Call, error) {
 	c := &Call{env: env, account: account, resumable: true}
 	if err := cbor.Unmarshal(saved, &c.record); err != nil {
 		return nil, fmt.Errorf("read the record of a web call: %w", err)
-	}
-	var err error
-	if c.media, err = open(c.Media); err != nil {
-		return nil, fmt.Errorf("restore web call %s: %w", c.ID, err)
 	}
 	for _, raw := range c.Cancels {
 		if cancel, err := sipmsg.Parse(raw); err == nil {
 			env.Send(cancel, nil)
 		}
 	}
+	unacknowledged := c.State == Answered
+	if c.State = Calling; c.Leg != nil {
+		if unacknowledged {
+			env.Send(account.ACK(&c.Leg.Dialog, c.Leg.Dialog.CSeq), nil)
+		}
+		c.State = Established
+		c.Leg.Dialog.CSeq += cseqJump
+	}
+	var err error
+	if c.media, err = open(c.Media); err != nil {
+		c.end(cdr.Network, 503, "the standby could not continue the call")
+		return c, fmt.Errorf("restore web call %s: %w", c.ID, err)
+	}
 	c.Cancels, c.Media = nil, nil
 	c.Lost()
 	if c.Leg == nil {
-		c.State = Calling
 		c.media.Detach()
 		c.startWaiting()
-		return c, nil
-	}
-	if c.State == Answered {
-		c.env.Send(account.ACK(&c.Leg.Dialog, c.Leg.Dialog.CSeq), nil)
+	} else {
 		c.media.Talk()
-		c.State = Established
+		c.reinvite()
 	}
-	c.Leg.Dialog.CSeq += cseqJump
-	c.reinvite()
 	return c, nil
 }

@@ -217,7 +217,7 @@ func (c *Call) receiveOffer(r dialog.Request) {
 		r.Reply(415)
 		return
 	case offer == nil && !invite: // a session refresh
-	case c.offering || c.State != Established:
+	case c.offering || c.ringing() || c.State != Established: // an offer of ours is open
 		r.Reply(491)
 		return
 	case offer == nil:

@@ -216,7 +216,11 @@ export class Client {
 
   private request(uri: string, ticket?: string, early?: Link): void {
     const events = {
-      open: () => this.ask(link, ticket),
+      open: () => {
+        this.ask(link, ticket);
+        // Without an offer nothing comes until a phone rings; the echo shows that the proxy has the call.
+        if (!this.sdp) link.send("KeepAlive", {});
+      },
       close: () => this.redial(),
       message: (message: Element) => {
         if (message.name === "Redirect") {
