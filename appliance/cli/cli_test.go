@@ -302,7 +302,7 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"demo --chaos --kinds worker", "--kills is 0; write how many faults of each kind there are to be, such as 100"},
 		{"demo --chaos --kills 3 --for 9s", "--kills and --for both say when to end; leave one of them out"},
 		{"demo --for -1s", "--for is -1s; write how long to run, such as 20s"},
-		{"bench", "bellwether bench needs a command; write one of call, front, message, register, router, scale"},
+		{"bench", "bellwether bench needs a command; write one of call, front, message, register, router, scale, webcall, webcall-lb"},
 		{"bench call --rate 0", "--rate is 0; write how many are to begin each second, such as 100"},
 		{"bench call --for 1ms", "--for is 1ms; write how long to measure, at least 1s"},
 		{"bench call --users 1", "--users is 1; write at least 2, or leave it out"},

@@ -42,7 +42,7 @@ func (a *app) webcallServe() *cobra.Command {
 		Long: "Run one web-call proxy in front of an existing SIP system, until it is interrupted, and print the\n" +
 			"address of its page and the tag to embed. It needs no cluster and no configuration, and keeps nothing.\n" +
 			"With a password it registers. docs/webcall.md has the rest.",
-		Example: "  bellwether webcall serve --server pbx.example.org --user web --agent 1001 --agent 1002\n" +
+		Example: "  bellwether webcall serve --server pbx.example.org --user web --agent 1001\n" +
 			"  bellwether webcall serve --agent sip:alice@192.0.2.7",
 		SuggestFor: []string{"run", "start"},
 		RunE: func(c *cobra.Command, _ []string) (err error) {

@@ -399,3 +399,17 @@ test("frames are dropped while the socket has a backlog", async () => {
   w.client.sendFrame("AAAA", 160);
   assert.deepEqual(a.all("Media").map((m) => m.children[0]?.attrs), [{ kind: "audio", pt: "0", ts: "0" }]);
 });
+
+test("a call without an offer waits for a phone that is slow to ring", async () => {
+  const w = new World({ frames: true });
+  w.client.start();
+  await w.pass();
+  w.to("balancer").open().say("Redirect", { uri: "a", ticket: "ticket" });
+  const a = w.to("a");
+  w.echo(a);
+  a.open();
+  await w.pass(20_000);
+  assert.equal(w.client.state, "connecting");
+  assert.equal(w.sockets.length, 2);
+  assert.deepEqual(a.all("EndCall"), []);
+});
