@@ -122,13 +122,13 @@ func (c *Call) talk(ctx context.Context) (resume bool) {
 	defer wg.Wait()
 	defer c.media.close()
 	defer c.page.close()
-	failed := make(chan error, 1)
+	var err error
+	failed := make(chan struct{})
 	wg.Go(func() {
-		var err error
+		defer close(failed)
 		for err == nil {
 			_, err = c.page.receive(context.Background()) // until the connection is closed
 		}
-		failed <- err
 	})
 	tick := time.NewTicker(audioTimeout / 5)
 	defer tick.Stop()
@@ -141,7 +141,7 @@ func (c *Call) talk(ctx context.Context) (resume bool) {
 			case <-time.After(setupTimeout):
 			}
 			return false
-		case err := <-failed:
+		case <-failed:
 			if errors.As(err, new(*refusal)) {
 				c.err = err
 			}
