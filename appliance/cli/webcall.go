@@ -28,7 +28,8 @@ func (a *app) webcallStatus() *cobra.Command {
 		Use: "status", Short: "Show the proxies, the queue, the calls and the agents", Args: exactly(),
 		Long: "Show the web-call proxies, the queue, the calls and the agents.\n\n" +
 			"CONNECTIONS is the load by which the balancer picks a proxy, and REDIRECTED counts the calls that the\n" +
-			"balancer sent there. A proxy's counters begin at 0 after a failover. LOSS and JITTER are those of a\n" +
+			"balancer sent there. REFUSED counts those refused for their origin, token, group or a limit.\n" +
+			"A proxy's counters begin at 0 after a failover. LOSS and JITTER are those of a\n" +
 			"call's worse direction; MOS is an estimate from 1 (bad) to 4.5. A call is detached while its page is\n" +
 			"gone and may resume.",
 		SuggestFor:        []string{"list", "show", "calls", "agents", "queue"},

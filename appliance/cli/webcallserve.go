@@ -55,7 +55,7 @@ func (a *app) webcallServe() *cobra.Command {
 				}
 			}
 			if len(origins) > 0 {
-				o.WebCall["origins"] = origins
+				o.WebCall["origins"] = strings.Join(origins, " ")
 			}
 			if err := completeServe(&o, os.Getenv(sipPasswordVariable), c.Flag("register").Value.String() == "true"); err != nil {
 				return err
@@ -76,7 +76,7 @@ func (a *app) webcallServe() *cobra.Command {
 	for _, key := range keys {
 		f.String(key.flag, "", key.usage)
 	}
-	f.StringArrayVar(&o.Group.Agents, "agent", nil, "SIP `URI` or extension of an agent; give it once for each")
+	f.StringSliceVar(&o.Group.Agents, "agent", nil, "SIP `URI` or extension of an agent; give it once for each")
 	f.StringVar(&o.Group.Strategy, "strategy", o.Group.Strategy, "`NAME` of how an agent is chosen: "+strings.Join(api.Strategies(), ", "))
 	f.BoolVar(&o.Group.Presence, "presence", false, "call only agents whose presence at the PBX is open")
 	f.Bool("register", false, "register also without a password")
@@ -136,7 +136,7 @@ func (a *app) printServing(out io.Writer, n standalone.Node, origins bool) error
 	var b strings.Builder
 	fmt.Fprintf(&b, "Call from a browser:  %s\n", n.URL)
 	if n.SelfSigned {
-		b.WriteString("                      Browsers warn of this certificate; for a site, add --tls-certificate or --url.\n")
+		b.WriteString("                      Browsers warn of this certificate, and a site needs another: add --tls-certificate or --url.\n")
 	}
 	fmt.Fprintf(&b, "Embed in a page:      %s\n", n.Snippet)
 	if !origins {

@@ -176,7 +176,11 @@ func (a Account) Dismiss(invite, response *sipmsg.Message) []*sipmsg.Message {
 // Confirm returns the dialog that a 2xx to the first request creates.
 func (d Dialog) Confirm(response *sipmsg.Message) Dialog {
 	d.RemoteTag = strings.Clone(response.ToTag())
-	d.Routes = slices.Collect(response.Elements(sipmsg.RecordRoute))
+	d.Routes = slices.DeleteFunc(slices.Collect(response.Elements(sipmsg.RecordRoute)), func(element string) bool {
+		route, _ := sipmsg.ParseNameAddr(element)
+		u, err := sipmsg.ParseURI(route.URI)
+		return err != nil || u.Host == ""
+	})
 	slices.Reverse(d.Routes)
 	d.Refresh(response)
 	return d
@@ -216,14 +220,6 @@ func (d *Dialog) InOrder(request *sipmsg.Message) bool {
 	}
 	d.RemoteCSeq = cseq
 	return true
-}
-
-// ContentType returns the media type of a message's body, in lower case and without
-// parameters.
-func ContentType(m *sipmsg.Message) string {
-	value, _ := m.Value(sipmsg.ContentType)
-	value, _, _ = strings.Cut(value, ";")
-	return strings.ToLower(strings.TrimSpace(value))
 }
 
 // Request is a received request.

@@ -1,6 +1,7 @@
 package ua
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -57,7 +58,7 @@ func (u *UA) refresh(ctx context.Context, d *dialog.Dialog, method string, expir
 		}
 		minimum, _ := r.Value(sipmsg.MinExpires)
 		if r.Status() != 423 || seconds(minimum, 0) <= *expires {
-			return r, refusal(r)
+			return r, u.refusal(r)
 		}
 		*expires = seconds(minimum, 0)
 	}
@@ -70,10 +71,10 @@ func (u *UA) terminate(d *dialog.Dialog, method string, add func(*sipmsg.Message
 	_, _ = u.refresh(ctx, d, method, new(time.Duration), add) // else it expires
 }
 
-func refusal(r dialog.Response) error {
+func (u *UA) refusal(r dialog.Response) error {
 	switch {
 	case !r.Source.IsValid():
-		return fmt.Errorf("the server cannot be reached: %s", r.Reason())
+		return fmt.Errorf("%s cannot be reached: %s", cmp.Or(u.cfg.Proxy, "the server"), r.Reason())
 	case r.Status() == 401 || r.Status() == 403 || r.Status() == 407:
 		return fmt.Errorf("the server answers %d %s; check the user and the password", r.Status(), dialog.Text(r.Reason(), 80))
 	}

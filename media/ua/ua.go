@@ -103,7 +103,7 @@ func Listen(cfg Config) (*UA, error) {
 	wg.Go(func() { _ = u.transport.ServeUDP(socket) })
 	wg.Go(func() {
 		// sipgo returns at any error of Accept, also when descriptors are short.
-		for limited := netutil.LimitListener(tcp, maxConnections); ctx.Err() == nil; {
+		for limited := netutil.LimitListener(peersOnly{tcp, u}, maxConnections); ctx.Err() == nil; {
 			_ = u.transport.ServeTCP(limited)
 			select {
 			case <-ctx.Done():
@@ -143,6 +143,29 @@ func (s *socket) ReadFrom(b []byte) (int, net.Addr, error) {
 		if err != nil || s.admit(from) {
 			return n, net.UDPAddrFromAddrPort(from), err
 		}
+	}
+}
+
+// peersOnly closes the connections of hosts that were never sent a request, so that
+// strangers cannot use up maxConnections.
+type peersOnly struct {
+	net.Listener
+	u *UA
+}
+
+func (l peersOnly) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		l.u.mu.Lock()
+		known := l.u.peers[c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()]
+		l.u.mu.Unlock()
+		if known {
+			return c, nil
+		}
+		_ = c.Close()
 	}
 }
 
@@ -306,6 +329,21 @@ func (u *UA) bound(m *sipmsg.Message, tx *sip.ClientTx) (release func()) {
 	}
 }
 
+// salvage keeps of a malformed response what is needed to end its dialog.
+func salvage(request *sipmsg.Message, r *sip.Response) *sipmsg.Message {
+	tag := "none"
+	if to := r.To(); to != nil {
+		tag = to.Params.GetOr("tag", tag)
+	}
+	m := request.Response(r.StatusCode, "malformed response", tag)
+	for _, h := range []sipmsg.Header{sipmsg.Contact, sipmsg.RecordRoute} {
+		for _, header := range r.GetHeaders(h.String()) {
+			m.Add(h, header.Value())
+		}
+	}
+	return m
+}
+
 // collect passes on the responses of a transaction, up to the final one.
 func (u *UA) collect(request *sipmsg.Message, tx *sip.ClientTx, respond func(dialog.Response)) {
 	pass := func(r *sip.Response) {
@@ -313,12 +351,10 @@ func (u *UA) collect(request *sipmsg.Message, tx *sip.ClientTx, respond func(dia
 		source, _ := netip.ParseAddrPort(r.Source())
 		u.trace(raw, r.Transport(), source, false)
 		m, err := sipmsg.Parse(raw)
-		switch {
-		case err == nil:
-			respond(dialog.Response{Message: m, Source: source.Addr().Unmap()})
-		case !r.IsProvisional():
-			respond(failure(request, fmt.Errorf("read the response: %w", err)))
+		if err != nil {
+			m = salvage(request, r)
 		}
+		respond(dialog.Response{Message: m, Source: source.Addr().Unmap()})
 	}
 	tx.OnRetransmission(pass)
 	for {

@@ -2,7 +2,10 @@ package ua
 
 import (
 	"context"
+	"errors"
+	"io"
 	"log/slog"
+	"net"
 	"net/netip"
 	"strings"
 	"testing"
@@ -134,6 +137,34 @@ func TestAnUnwantedAnswerIsDismissed(t *testing.T) {
 	}
 	if cseqs["ACK"] != 1 || cseqs["BYE"] != 2 {
 		t.Errorf("got %v", cseqs)
+	}
+}
+
+func TestAMalformedAnswerCanStillBeDismissed(t *testing.T) {
+	phone, requests := server(t)
+	u := listen(t, nil, nil)
+	d := u.Account().New("call", "", "sip:alice@"+phone.Account().Addr.String())
+	responses := make(chan dialog.Response, 8)
+	u.Send(u.Account().Request(&d, "INVITE"), func(r dialog.Response) { responses <- r })
+	respond(next(t, requests), 200, "Contact: <sip:desk@192.0.2.9>", "Content-Type: application/sdp", "Content-Type: application/sdp")
+	r := next(t, responses)
+	for r.Status() == 100 {
+		r = next(t, responses)
+	}
+	if got := d.Confirm(r.Message); r.Status() != 200 || got.RemoteTag != "server" || got.Target != "sip:desk@192.0.2.9" {
+		t.Errorf("got\n%s", r.Bytes())
+	}
+}
+
+func TestAStrangersConnectionIsClosed(t *testing.T) {
+	c, err := net.Dial("tcp", listen(t, nil, nil).Account().Addr.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	_ = c.SetDeadline(time.Now().Add(soak.HangTimeout))
+	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("got %v, want EOF", err)
 	}
 }
 

@@ -47,7 +47,7 @@ func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *c
 	if ticket != nil {
 		a.once = append(a.once, *ticket)
 	} else if from.foreign != "" {
-		return a, refuse(403, "the origin %s is not among webcall.origins", dialog.Text(from.foreign, 100))
+		return a, refuse(403, "the origin %s is not allowed by webcall.origins or --origin", dialog.Text(from.foreign, 100))
 	}
 	var visitor claims
 	if c.VisitorSecret != "" {

@@ -86,8 +86,9 @@ type conn struct {
 	address   netip.Addr // of the visitor
 	foreign   string     // the page's origin, if that may not call
 
-	session atomic.Pointer[session] // nil until a call is attached
-	faults  int                     // of the reader
+	session  atomic.Pointer[session] // nil until a call is attached
+	faults   int                     // of the reader
+	rejected *refusal                // likewise
 
 	mu     sync.Mutex
 	call   string // the page's name for the call
@@ -151,6 +152,7 @@ func (c *conn) fault(to protocol.Message, code int, format string, args ...any) 
 
 // reject refuses a WebCall and ends the connection.
 func (c *conn) reject(to protocol.Message, r *refusal) {
+	c.rejected = r
 	c.send(protocol.Message{Type: protocol.Reject, Call: to.Call, Code: r.code, Reason: r.reason, Retry: r.retry})
 	c.close()
 }

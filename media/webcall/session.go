@@ -402,6 +402,9 @@ func (s *session) Failed(agent string, status int, reason string) {
 	if status == 480 || status == 486 || status >= 600 {
 		log = s.group.env.Log.Debug
 	}
+	if status == 401 || status == 407 {
+		reason += "; check the proxy's user and password"
+	}
 	log("a web call did not reach an agent", "agent", agent, "status", status, "reason", dialog.Text(reason, 200), "call_id", s.id)
 }
 

@@ -13,6 +13,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -23,6 +24,7 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+	"golang.org/x/time/rate"
 
 	"bellwether/controller/state"
 	"bellwether/media/webcall/protocol"
@@ -37,6 +39,7 @@ const turnLifetime = 6 * time.Hour
 // the widget, and connections that carry the protocol.
 type site struct {
 	cfg    Config
+	log    *slog.Logger
 	state  func() *state.State
 	handle func(*conn, protocol.Message)
 }
@@ -50,6 +53,7 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.page)
 	mux.HandleFunc("GET /widget.js", serveScript)
+	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("GET /config", s.config)
 	mux.HandleFunc("GET /ws", s.webSocket)
 	l := &listener{Listener: tcp, raw: s.raw}
@@ -98,7 +102,13 @@ func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
 		c.foreign = origin
 	}
 	c.serve(s.handle)
+	if r := c.rejected; r != nil && r.code != 429 {
+		refusalLog.Do(func() { s.log.Warn("a page's web call is refused", "code", r.code, "reason", r.reason) })
+	}
 }
+
+// refusalLog tells an operator why a site cannot call, and bounds what strangers can log.
+var refusalLog = rate.Sometimes{First: 5, Interval: 10 * time.Second}
 
 func (c Config) trusts(addr netip.Addr) bool {
 	return slices.ContainsFunc(c.TrustedProxies, func(p netip.Prefix) bool { return p.Contains(addr) })

@@ -290,13 +290,8 @@ func (c *Call) end(by string, status int, reason string) {
 	c.env.Ended(r)
 }
 
-// called is the URI that stands for what the visitor called.
-func (c *Call) called() string {
-	if c.Agent != "" {
-		return c.Agent
-	}
-	return "sip:" + c.Group + "@webcall.invalid"
-}
+// called returns the agent, or before an answer a URI that stands for the group.
+func (c *Call) called() string { return cmp.Or(c.Callee, c.Agent, "sip:"+c.Group+"@webcall.invalid") }
 
 // Snapshot is what the shell and the dispatcher need to know of a call.
 type Snapshot struct {
@@ -318,7 +313,7 @@ type Snapshot struct {
 func (c *Call) Snapshot() Snapshot {
 	s := Snapshot{
 		Params: c.Params, CallID: c.callID(), State: c.State, Since: c.Since, Detached: c.detached,
-		Position: c.queue.Position, To: cmp.Or(c.Callee, c.called()), Callee: c.Callee, Holds: slices.Clone(c.closing),
+		Position: c.queue.Position, To: c.called(), Callee: c.Callee, Holds: slices.Clone(c.closing),
 	}
 	for _, a := range c.attempts {
 		s.Holds = append(s.Holds, a.Agent)

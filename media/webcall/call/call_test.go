@@ -168,6 +168,14 @@ func TestAnAgentWhoNeverAnswersIsPassedOver(t *testing.T) {
 	w.wantHolds(alice, bob)
 }
 
+func TestAServerThatNeverRespondsIsNoAbsentAgent(t *testing.T) {
+	w := start(t)
+	w.assign(alice)
+	w.wait(20 * time.Second)
+	w.call.Assign(agents.Assignment{Refusal: 480})
+	w.want("INVITE alice", "page Reject 503")
+}
+
 func TestOfAgentsWhoAllRingTheFirstGetsTheCall(t *testing.T) {
 	w := start(t)
 	w.assign(alice, bob)
@@ -412,6 +420,11 @@ func TestTransfer(t *testing.T) {
 		w.want("202", "NOTIFY alice", "INVITE bob")
 		return w
 	}
+	t.Run("only an INVITE can be asked for", func(t *testing.T) {
+		w := established(t)
+		w.request("REFER", "", "Refer-To: <"+bob+";method=BYE>")
+		w.want("403")
+	})
 	t.Run("the target answers", func(t *testing.T) {
 		w := refer(t)
 		invite := w.last("INVITE", bob)

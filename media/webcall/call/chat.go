@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	maxOutbox    = 32 // chat lines and digits that wait for the agent's phone
+	maxOutbox    = 32       // chat lines and digits that wait for the agent's phone
+	maxLine      = 10 << 10 // bytes of an agent's line, which must fit a message when escaped
 	defaultDigit = 100 * time.Millisecond
 	dtmfType     = "application/dtmf-relay"
 )
@@ -76,7 +77,7 @@ func (c *Call) Message(r dialog.Request) {
 		m := r.Response(415, "", "")
 		m.AddNamed("Accept", "text/plain")
 		r.Respond(m)
-	case len(r.Body()) > 16<<10:
+	case len(r.Body()) > maxLine:
 		r.Reply(413)
 	case c.detached || c.Leg == nil:
 		r.Reply(480)

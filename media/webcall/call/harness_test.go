@@ -264,7 +264,7 @@ func (w *world) respondAs(user string, r sent, status int, sdp string, headers .
 
 func addHeaders(m *sipmsg.Message, body string, headers []string) {
 	if body != "" {
-		m.SetBody(sdpType, []byte(body))
+		m.SetBody(dialog.SDPType, []byte(body))
 	}
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")

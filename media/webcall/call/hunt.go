@@ -19,7 +19,6 @@ const (
 	// are tried again.
 	retryAgents = 30 * time.Second
 	allow       = "INVITE, ACK, CANCEL, BYE, UPDATE, OPTIONS, INFO, MESSAGE, REFER, NOTIFY"
-	sdpType     = "application/sdp"
 )
 
 // attempt is the INVITE to one agent, with its repetitions after a challenge or a
@@ -113,7 +112,7 @@ func (c *Call) newInvite(d *dialog.Dialog, offer []byte) *sipmsg.Message {
 	if subject := dialog.Text(c.Subject, 128); subject != "" && d.RemoteTag == "" {
 		m.Add(sipmsg.Subject, subject)
 	}
-	m.SetBody(sdpType, offer)
+	m.SetBody(dialog.SDPType, offer)
 	return m
 }
 
@@ -136,7 +135,11 @@ func (c *Call) ringTimeout() {
 	for _, a := range slices.Clone(c.attempts) {
 		if !a.cancelled {
 			c.cancel(a)
-			c.failed(a, 480, "no answer")
+			if a.provisional {
+				c.failed(a, 480, "no answer")
+			} else {
+				c.failed(a, 503, "no response from the SIP server or the phone")
+			}
 		}
 	}
 }
@@ -188,19 +191,12 @@ func (c *Call) provisionalResponse(a *attempt, r dialog.Response) {
 	}
 	c.State = Waiting
 	// Of several ringing phones none is heard.
-	if sdp := sdpOf(r.Message); sdp != nil && len(c.attempts) == 1 && c.media.SetAnswer(sdp) == nil {
+	if sdp := dialog.SDP(r.Message); sdp != nil && len(c.attempts) == 1 && c.media.SetAnswer(sdp) == nil {
 		c.sendAnswer()
 		c.sendWait(183)
 	} else if c.progress != 183 {
 		c.sendWait(180)
 	}
-}
-
-func sdpOf(m *sipmsg.Message) []byte {
-	if dialog.ContentType(m) != sdpType || len(m.Body()) == 0 {
-		return nil
-	}
-	return m.Body()
 }
 
 // sendAgain answers a challenge or follows a redirection, and reports whether it did.
@@ -274,7 +270,7 @@ func (c *Call) successResponse(a *attempt, r dialog.Response) {
 	}
 	var err error
 	// A 2xx without SDP leaves the answer of the 183 in force.
-	if sdp := sdpOf(r.Message); !unwanted && (sdp != nil || c.progress != 183) {
+	if sdp := dialog.SDP(r.Message); !unwanted && (sdp != nil || c.progress != 183) {
 		err = c.media.SetAnswer(sdp)
 	}
 	if unwanted || err != nil {

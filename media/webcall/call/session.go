@@ -124,7 +124,7 @@ func (c *Call) nextReinvite() {
 func (c *Call) reinviteResponse(r dialog.Response) {
 	switch status := r.Status(); {
 	case status < 300:
-		if err := c.media.SetAnswer(sdpOf(r.Message)); err != nil {
+		if err := c.media.SetAnswer(dialog.SDP(r.Message)); err != nil {
 			c.hangUp(488, err.Error())
 			return
 		}
@@ -209,7 +209,7 @@ func (c *Call) Request(r dialog.Request) {
 
 // receiveOffer answers a re-INVITE or an UPDATE.
 func (c *Call) receiveOffer(r dialog.Request) {
-	offer, invite := sdpOf(r.Message), r.Method() == "INVITE"
+	offer, invite := dialog.SDP(r.Message), r.Method() == "INVITE"
 	var body []byte
 	var err error
 	switch {
@@ -234,7 +234,7 @@ func (c *Call) receiveOffer(r dialog.Request) {
 	m.Add(sipmsg.Contact, c.account.Contact(c.Leg.Dialog.NextHop()))
 	m.Add(sipmsg.Allow, allow)
 	if body != nil {
-		m.SetBody(sdpType, body)
+		m.SetBody(dialog.SDPType, body)
 	}
 	r.Respond(m)
 	c.sendAnswer()
@@ -271,7 +271,7 @@ func (c *Call) receiveACK(r dialog.Request) {
 		return
 	}
 	c.stopResponding()
-	if sdp := sdpOf(r.Message); pending.offered && sdp != nil {
+	if sdp := dialog.SDP(r.Message); pending.offered && sdp != nil {
 		if err := c.media.SetAnswer(sdp); err != nil {
 			c.hangUp(488, err.Error())
 			return

@@ -35,7 +35,11 @@ func (c *Call) receiveRefer(r dialog.Request) {
 	value, _ := r.Value(sipmsg.ReferTo)
 	referTo, _ := sipmsg.ParseNameAddr(value)
 	target, err := sipmsg.ParseURI(referTo.URI)
+	method, _ := target.Params.Value("method")
 	switch {
+	case method != "" && method != "INVITE":
+		r.Reply(403)
+		return
 	case err != nil:
 		r.Reply(400)
 		return
@@ -59,7 +63,7 @@ func (c *Call) receiveRefer(r dialog.Request) {
 			t.replaces, _ = url.PathUnescape(value)
 		}
 	}
-	target.Headers = ""
+	target.Headers, target.Params = "", target.Params.Without("method")
 	accepted := r.Response(202, "", "")
 	accepted.Add(sipmsg.Contact, c.account.Contact(c.Leg.Dialog.NextHop()))
 	r.Respond(accepted)
