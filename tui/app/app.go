@@ -32,6 +32,9 @@ type Config struct {
 	Env []string
 	// Aside is shown among the figures at the top, asked anew each second. Optional.
 	Aside func() string
+	// WebPage is the address of a page for web calls, shown at the top also where
+	// there is little room. Optional.
+	WebPage string
 	// NoFiles says why the operator may write no files where this runs, such as on a
 	// node that is somebody else's; empty: it may.
 	NoFiles string
@@ -89,10 +92,11 @@ type layer struct {
 
 // Model is the UI's state (tea.Model). It is used as a value by one goroutine.
 type Model struct {
-	aside func() string
-	line  CommandLine
-	feed  *feed
-	calls *calls
+	aside   func() string
+	webPage string
+	line    CommandLine
+	feed    *feed
+	calls   *calls
 
 	c      view.Context
 	w, h   int // of the window
@@ -115,7 +119,7 @@ type Model struct {
 // New returns the UI in its first state. What it starts ends with ctx.
 func New(ctx context.Context, cfg Config) Model {
 	m := Model{
-		aside: cfg.Aside, line: cfg.CommandLine,
+		aside: cfg.Aside, webPage: cfg.WebPage, line: cfg.CommandLine,
 		feed: newFeed(ctx, cfg.Client), calls: newCalls(ctx, cfg.Client),
 		tabs: tabs(), ascii: !unicodeIn(cfg.Env), mouse: true, w: 80, h: 24,
 	}

@@ -126,6 +126,9 @@ func (m Model) header() string {
 	add(1, statusline.Item{Value: strconv.Itoa(open), Label: alarms, Bad: critical > 0})
 	add(3, statusline.Item{Value: strconv.Itoa(s.Users), Label: "users"})
 	add(2, statusline.Item{Value: strconv.Itoa(s.Calls), Label: "calls"})
+	if m.webPage != "" {
+		add(3, statusline.Item{Value: m.webPage, Label: "to call"})
+	}
 	if m.beside != "" {
 		add(6, statusline.Item{Value: m.beside})
 	}

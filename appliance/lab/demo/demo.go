@@ -47,7 +47,7 @@ type Options struct {
 	Plain  bool          // no live line
 	// Screen shows the cluster in place of the live line, with the demo's own
 	// figures beside it. The demo ends when it returns. Optional.
-	Screen func(ctx context.Context, node *localcluster.Node, figures func() string) error
+	Screen func(ctx context.Context, node *localcluster.Node, webPage string, figures func() string) error
 	Keep   bool      // leave the cluster running at the end
 	Chaos  Havoc     // of Chaos
 	Out    io.Writer // the result
@@ -210,7 +210,7 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	case o.Screen != nil:
 		wg.Go(func() {
 			defer quit()
-			screen = o.Screen(cctx, c.Nodes[0], func() string { return f.figures() + " · " + web.url })
+			screen = o.Screen(cctx, c.Nodes[0], web.url, f.figures)
 		})
 	case !o.Plain:
 		wg.Go(func() { show(cctx, o.Err, f, time.Now()) })
