@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/netip"
 	"time"
+
+	"bellwether/appliance/config"
 )
 
-// WaitWebCalls returns when every web-call proxy has opened its ports and is known to
-// the balancers.
+// WaitWebCalls returns when every web-call proxy and every balancer has opened its
+// ports.
 func (c *Cluster) WaitWebCalls(ctx context.Context) error {
 	for {
 		err := c.webCallsReady(ctx)
@@ -36,5 +40,22 @@ func (c *Cluster) webCallsReady(ctx context.Context) error {
 			return fmt.Errorf("the ports of %s are not open", p.Serving)
 		}
 	}
+	for _, n := range c.Nodes {
+		if err := n.balancerListens(ctx); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+func (n *Node) balancerListens(ctx context.Context) error {
+	cfg, err := config.Load(n.ConfigFile())
+	if err != nil || cfg.WebCall.BalancerPort == 0 {
+		return err
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", netip.AddrPortFrom(cfg.WebCallAddress(), cfg.WebCall.BalancerPort).String())
+	if err != nil {
+		return fmt.Errorf("the balancer of %s: %w", n.Name, err)
+	}
+	return conn.Close()
 }
