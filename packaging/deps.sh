@@ -50,3 +50,7 @@ if ! apt install --no-install-recommends $packages; then
 		refuse "apt-get could not install them, as shown above"
 	fi
 fi
+# Debian starts Kamailio as a service, on the port that the demo needs.
+case " $packages " in *" kamailio "*)
+	if [ -d /run/systemd/system ]; then $as systemctl disable --now kamailio >>"$log" 2>&1 || true; fi ;;
+esac

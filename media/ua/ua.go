@@ -61,11 +61,12 @@ type Config struct {
 
 // UA is a user agent. Its methods are safe for concurrent use.
 type UA struct {
-	cfg          Config
-	transport    *sip.TransportLayer
-	transactions *sip.TransactionLayer
-	ctx          context.Context
-	close        func() error
+	cfg           Config
+	transport     *sip.TransportLayer
+	transactions  *sip.TransactionLayer
+	ctx           context.Context
+	cancelTimeout time.Duration
+	close         func() error
 
 	mu          sync.Mutex
 	last        map[string]chan struct{} // by Call-ID: closed when the last queued message has left
@@ -77,20 +78,33 @@ type UA struct {
 	notifying sync.Mutex // orders NOTIFYs; taken before mu
 }
 
+// bind opens one port for both protocols. For port 0 it looks for one that is free for both.
+func bind(addr netip.AddrPort) (*net.TCPListener, *net.UDPConn, error) {
+	for tries := 1; ; tries++ {
+		udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(addr))
+		if err != nil {
+			return nil, nil, err
+		}
+		tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(udp.LocalAddr().(*net.UDPAddr).AddrPort()))
+		if err == nil {
+			return tcp, udp, nil
+		}
+		if _ = udp.Close(); addr.Port() != 0 || tries == 100 {
+			return nil, nil, err
+		}
+	}
+}
+
 // Listen opens the sockets of a user agent.
 func Listen(cfg Config) (*UA, error) {
-	tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(cfg.Account.Addr))
+	tcp, udp, err := bind(cfg.Account.Addr)
 	if err != nil {
 		return nil, fmt.Errorf("open the SIP port: %w", err)
 	}
 	cfg.Account.Addr = netip.AddrPortFrom(cfg.Account.Addr.Addr(), tcp.Addr().(*net.TCPAddr).AddrPort().Port())
-	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(cfg.Account.Addr))
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open the SIP port: %w", err), tcp.Close())
-	}
 	ctx, cancel := context.WithCancel(context.Background())
 	u := &UA{
-		cfg: cfg, ctx: ctx, last: map[string]chan struct{}{}, invites: map[string]*time.Timer{},
+		cfg: cfg, ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*time.Timer{},
 		sources: map[netip.AddrPort]bool{}, peers: map[netip.Addr]bool{}, subscribers: map[string]*subscriber{},
 	}
 	quiet := slog.New(slog.DiscardHandler) // sipgo logs whole messages, with their credentials
@@ -302,7 +316,7 @@ func (u *UA) cancelled(cancel *sipmsg.Message) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if timer := u.invites[via.Branch()]; timer != nil {
-		timer.Reset(transactionTimeout)
+		timer.Reset(u.cancelTimeout)
 	}
 }
 

@@ -156,6 +156,26 @@ func TestAMalformedAnswerCanStillBeDismissed(t *testing.T) {
 	}
 }
 
+func TestAnInviteEndsAlsoIfItsCancelCannotBeSent(t *testing.T) {
+	phone, requests := server(t)
+	u := listen(t, nil, nil)
+	u.cancelTimeout = time.Millisecond
+	d := u.Account().New("call", "", "sip:alice@"+phone.Account().Addr.String())
+	invite, statuses := u.Account().Request(&d, "INVITE"), make(chan int, 16)
+	u.Send(invite, func(r dialog.Response) { statuses <- r.Status() })
+	respond(next(t, requests), 180)
+	status := next(t, statuses)
+	cancel := dialog.Cancel(invite)
+	via, _ := cancel.Value(sipmsg.ViaHeader)
+	cancel.Set(sipmsg.ViaHeader, strings.Replace(via, "UDP", "WS", 1))
+	for u.Send(cancel, nil); status < 200; {
+		status = next(t, statuses)
+	}
+	if status != 408 {
+		t.Errorf("got %d, want 408", status)
+	}
+}
+
 func TestAStrangersConnectionIsClosed(t *testing.T) {
 	c, err := net.Dial("tcp", listen(t, nil, nil).Account().Addr.String())
 	if err != nil {

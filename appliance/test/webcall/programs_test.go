@@ -147,6 +147,7 @@ const baresipConfig = `module_path /usr/lib/baresip/modules
 net_interface 127.0.0.1
 sip_listen %[1]s:5060
 ctrl_tcp_listen %[1]s:4444
+rtp_ports 30000-32000
 module stdio.so
 module g711.so
 module vp8.so

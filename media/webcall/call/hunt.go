@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -100,7 +101,7 @@ func (c *Call) dial(uris []string) {
 func (c *Call) newAttempt(uri string, offer []byte) *attempt {
 	c.Dialled++
 	a := &attempt{acks: map[string]*sipmsg.Message{}}
-	a.leg = leg{Agent: uri, Dialog: c.account.New(c.nthCallID(c.Dialled), cmp.Or(dialog.Text(c.From, 64), "Web visitor"), uri)}
+	a.leg = leg{Agent: uri, Dialog: c.account.New(c.nthCallID(c.Dialled), cmp.Or(strings.TrimSpace(c.From), "Web visitor"), uri)}
 	a.invite = c.newInvite(&a.Dialog, offer)
 	c.attempts = append(c.attempts, a)
 	return a
