@@ -130,7 +130,7 @@ func (m Model) header() string {
 		add(3, statusline.Item{Value: m.webPage, Label: "to call"})
 	}
 	if m.beside != "" {
-		add(6, statusline.Item{Value: m.beside})
+		add(3, statusline.Item{Value: m.beside})
 	}
 	add(7, statusline.Item{Value: string(m.c.Access.Role), Label: "at " + s.Node})
 	add(8, statusline.Item{Value: "term", Label: strconv.FormatUint(s.Term, 10)})
