@@ -60,12 +60,3 @@ func TestCallAllocatesLittleMemory(t *testing.T) {
 		t.Errorf("got %d bytes for a call, want at most 100 kB", size)
 	}
 }
-
-// BenchmarkForward measures two forwarded packets, with the work of the page and the phone.
-func BenchmarkForward(b *testing.B) {
-	step := exchange(b, gcm)
-	b.ReportAllocs()
-	for b.Loop() {
-		step()
-	}
-}

@@ -51,8 +51,8 @@ type Config struct {
 	// OnDTMF is called once for each RFC 4733 event of the SIP peer, at its end.
 	OnDTMF func(digit byte, d time.Duration)
 	// OnFrame is called in frame mode with the SIP peer's audio, which is valid
-	// until OnFrame returns. Both callbacks run on the goroutine that reads the
-	// call's audio, without a lock, and one may still run after Close.
+	// until OnFrame returns. Both callbacks run on the goroutine of the udp.Loop,
+	// without a lock, and must not block. One may still run after Close.
 	OnFrame func(ts uint32, pcmu []byte)
 
 	Log *slog.Logger // nil: no log
@@ -215,7 +215,7 @@ func (b *Bridge) open(local offer.Session) error {
 			continue
 		}
 		var err error
-		if taken[k], err = b.config.Ports.take(); err != nil {
+		if taken[k], err = b.config.Ports.take(b.handler(k, false), b.handler(k, true)); err != nil {
 			taken[audio].close()
 			return err
 		}
@@ -223,8 +223,6 @@ func (b *Bridge) open(local offer.Session) error {
 	for k, s := range taken {
 		if s != nil {
 			b.streams[k].sockets = s
-			go b.read(k, s.rtp, false)
-			go b.read(k, s.rtcp, true)
 			b.startReports()
 		}
 	}

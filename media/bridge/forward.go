@@ -179,7 +179,7 @@ func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 
 func (b *Bridge) writeRTP(s *stream, p packet) {
 	if to := s.rtp.destination(); s.sockets != nil && mayReach(to, b.config.Advertise) {
-		_, _ = s.sockets.rtp.WriteToUDPAddrPort(p.append(b.buf[:0]), to) // an error is a lost packet
+		_ = s.sockets.rtp.WriteTo(p.append(b.buf[:0]), to) // an error is a lost packet
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"bellwether/media/offer"
+	"bellwether/media/udp"
 	"bellwether/media/webrtc"
 	"bellwether/media/webrtc/webrtctest"
 	"bellwether/packaging/soak"
@@ -92,8 +93,15 @@ type call struct {
 	heard  chan []byte
 }
 
+func newLoop(t testing.TB) *udp.Loop {
+	loop, err := udp.NewLoop()
+	must(t, err)
+	t.Cleanup(func() { must(t, loop.Close()) })
+	return loop
+}
+
 func newCall(t testing.TB) *call {
-	l, err := webrtc.Listen(webrtc.Config{Addr: netip.MustParseAddrPort("127.0.0.1:0")})
+	l, err := webrtc.Listen(webrtc.Config{Loop: newLoop(t), Addr: netip.MustParseAddrPort("127.0.0.1:0")})
 	must(t, err)
 	return newCallOn(t, l)
 }
@@ -101,13 +109,13 @@ func newCall(t testing.TB) *call {
 func newCallOn(t testing.TB, l *webrtc.Listener) *call {
 	c := &call{t: t, digits: make(chan event, 64), heard: make(chan []byte, 64)}
 	c.Bridge = New(Config{
-		Listener: l, Ports: NewPorts(local, 61000, 61099), Advertise: local,
+		Listener: l, Ports: NewPorts(newLoop(t), local, 61000, 61099), Advertise: local,
 		OnDTMF:  func(digit byte, d time.Duration) { c.digits <- event{digit, d} },
 		OnFrame: func(_ uint32, pcmu []byte) { c.heard <- append([]byte(nil), pcmu...) },
 	})
 	t.Cleanup(func() {
 		c.Close()
-		must(t, l.Close())
+		l.Close()
 		equal(t, "ports in use", c.config.Ports.InUse(), 0)
 	})
 	return c

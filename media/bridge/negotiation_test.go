@@ -176,7 +176,7 @@ func TestPortsSkipRotateAndRunOut(t *testing.T) {
 	defer func() { must(t, busy.Close()) }()
 	c := newCall(t)
 	config := c.config
-	config.Ports = NewPorts(local, 61199, 61206)
+	config.Ports = NewPorts(newLoop(t), local, 61199, 61206)
 	for _, want := range []uint16{61200, 61204, 61200} {
 		c.Close()
 		c.Bridge = New(config)

@@ -1,11 +1,10 @@
 package bridge
 
 import (
-	"errors"
-	"net"
 	"net/netip"
 	"time"
 
+	"bellwether/media/udp"
 	"bellwether/media/webrtc"
 )
 
@@ -16,18 +15,13 @@ type delivery struct {
 	frame  []byte
 }
 
-// read serves a socket towards SIP until it is closed.
-func (b *Bridge) read(k int, conn *net.UDPConn, control bool) {
-	buf := make([]byte, webrtc.MaxPacket+1)
-	for {
-		n, from, err := conn.ReadFromUDPAddrPort(buf)
-		if errors.Is(err, net.ErrClosed) {
+// handler serves a socket towards SIP.
+func (b *Bridge) handler(k int, control bool) udp.Handler {
+	return func(data []byte, from netip.AddrPort) {
+		if len(data) > webrtc.MaxPacket {
 			return
 		}
-		if err != nil || n > webrtc.MaxPacket {
-			continue
-		}
-		d := b.fromSIP(k, control, buf[:n], netip.AddrPortFrom(from.Addr().WithZone(""), from.Port()), time.Now())
+		d := b.fromSIP(k, control, data, from, time.Now())
 		for _, e := range d.events {
 			if e.digit != 0 && b.config.OnDTMF != nil {
 				b.config.OnDTMF(e.digit, e.duration)

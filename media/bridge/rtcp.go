@@ -55,7 +55,7 @@ func (b *Bridge) reportToSIP(k int, now time.Time, feedback ...rtcp.Packet) {
 		conn, to = s.sockets.rtp, s.rtp.destination()
 	}
 	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && mayReach(to, b.config.Advertise) {
-		_, _ = conn.WriteToUDPAddrPort(data, to) // an error is a lost packet
+		_ = conn.WriteTo(data, to) // an error is a lost packet
 	}
 }
 

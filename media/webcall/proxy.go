@@ -26,6 +26,7 @@ import (
 	"bellwether/media/bridge"
 	"bellwether/media/dialog"
 	"bellwether/media/ua"
+	"bellwether/media/udp"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/protocol"
 	"bellwether/media/webrtc"
@@ -48,7 +49,12 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	cfg := n.cfg
-	s := &sockets{ports: bridge.NewPorts(cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
+	loop, err := udp.NewLoop()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, loop.Close()) }()
+	s := &sockets{ports: bridge.NewPorts(loop, cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
 	s.registration.Store("")
 	s.trace = func(m *trace.Message, sent bool) {
 		if worker := n.worker(p.State()); sent {
@@ -58,11 +64,11 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 		}
 		p.Trace(m)
 	}
-	s.webrtc, err = webrtc.Listen(webrtc.Config{Addr: netip.AddrPortFrom(cfg.Address, cfg.Port), Public: cfg.PublicAddress, TCP: true, Log: p.Log})
+	s.webrtc, err = webrtc.Listen(webrtc.Config{Loop: loop, Addr: netip.AddrPortFrom(cfg.Address, cfg.Port), Public: cfg.PublicAddress, TCP: true, Log: p.Log})
 	if err != nil {
 		return fmt.Errorf("open webcall.port: %w", err)
 	}
-	defer func() { err = errors.Join(err, s.webrtc.Close()) }()
+	defer s.webrtc.Close()
 	n.moved()
 	if s.ua, err = n.openUA(p.Log, s.trace); err != nil {
 		return err

@@ -234,7 +234,9 @@ func (c *recordConn) SetReadDeadline(deadline time.Time) error {
 
 func (c *recordConn) SetDeadline(deadline time.Time) error { return c.SetReadDeadline(deadline) }
 func (c *recordConn) SetWriteDeadline(time.Time) error     { return nil }
-func (c *recordConn) LocalAddr() net.Addr                  { return c.transport.listener.conn.LocalAddr() }
+func (c *recordConn) LocalAddr() net.Addr {
+	return net.UDPAddrFromAddrPort(c.transport.listener.Addr())
+}
 
 func (c *recordConn) Close() error {
 	c.cancel()

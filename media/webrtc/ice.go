@@ -29,8 +29,7 @@ func (p *pair) write(b []byte) error {
 	if p.tcp != nil {
 		return p.tcp.enqueue(b)
 	}
-	_, err := p.transport.listener.conn.WriteToUDPAddrPort(b, p.remote)
-	return err
+	return p.transport.listener.socket.WriteTo(b, p.remote)
 }
 
 // check answers a connectivity check (RFC 8445 §7.3) and returns its pair. For

@@ -18,12 +18,12 @@
 package webrtc
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 	"sync"
+
+	"bellwether/media/udp"
 )
 
 // MaxPacket is the size in bytes of the largest RTP or RTCP packet that a
@@ -32,13 +32,14 @@ const MaxPacket = 1500
 
 const (
 	// bufferSize has room for MaxPacket and the trailer of SRTP or SRTCP.
-	bufferSize = MaxPacket + 36
+	bufferSize = udp.MaxDatagram
 	// socketBuffer is requested for the shared port; the kernel may grant less.
 	socketBuffer = 4 << 20
 )
 
 // Config configures a Listener.
 type Config struct {
+	Loop   *udp.Loop
 	Addr   netip.AddrPort // of the UDP socket; port 0 picks a free one
 	Public netip.Addr     // the address in candidates, behind a 1:1 NAT; zero: that of Addr
 	TCP    bool           // also advertise a passive TCP candidate at the same port number
@@ -47,11 +48,11 @@ type Config struct {
 
 // Listener is the UDP port that all transports share. It is safe for concurrent use.
 type Listener struct {
-	conn         *net.UDPConn
-	addr, public netip.AddrPort
-	tcp          bool
-	log          *slog.Logger
-	wg           sync.WaitGroup
+	socket *udp.Socket
+	public netip.AddrPort
+	tcp    bool
+	log    *slog.Logger
+	wg     sync.WaitGroup
 
 	mu         sync.RWMutex
 	closed     bool
@@ -69,30 +70,20 @@ func Listen(c Config) (*Listener, error) {
 	if !ip.IsValid() || public.IsUnspecified() {
 		return nil, fmt.Errorf("listen for WebRTC on %s: no address to advertise", c.Addr)
 	}
-	network := "udp4"
-	if ip.Is6() {
-		network = "udp6"
-	}
-	conn, err := net.ListenUDP(network, net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, c.Addr.Port())))
-	if err != nil {
-		return nil, fmt.Errorf("listen for WebRTC: %w", err)
-	}
-	_ = conn.SetReadBuffer(socketBuffer)
-	_ = conn.SetWriteBuffer(socketBuffer)
-	port := conn.LocalAddr().(*net.UDPAddr).AddrPort().Port()
-	l := &Listener{
-		conn: conn, addr: netip.AddrPortFrom(ip, port), public: netip.AddrPortFrom(public, port), tcp: c.TCP, log: c.Log,
-		transports: map[string]*Transport{}, pairs: map[netip.AddrPort]*pair{}, conns: map[*tcpConn]struct{}{},
-	}
+	l := &Listener{tcp: c.TCP, log: c.Log, transports: map[string]*Transport{}, pairs: map[netip.AddrPort]*pair{}, conns: map[*tcpConn]struct{}{}}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
 	}
-	l.wg.Go(l.read)
+	var err error
+	if l.socket, err = c.Loop.Listen(c.Addr, socketBuffer, l.receive); err != nil {
+		return nil, fmt.Errorf("listen for WebRTC: %w", err)
+	}
+	l.public = netip.AddrPortFrom(public, l.Addr().Port())
 	return l, nil
 }
 
 // Addr returns the address of the UDP socket.
-func (l *Listener) Addr() netip.AddrPort { return l.addr }
+func (l *Listener) Addr() netip.AddrPort { return l.socket.Addr() }
 
 // Public returns the address in the candidates.
 func (l *Listener) Public() netip.AddrPort { return l.public }
@@ -109,46 +100,32 @@ func (l *Listener) Candidates() []string {
 
 // Close closes the port, all transports and all TCP connections, and waits for
 // the goroutines of the package. A Handler must not call it.
-func (l *Listener) Close() error {
+func (l *Listener) Close() {
 	l.mu.Lock()
-	closed, transports, conns := l.closed, l.transports, l.conns
+	transports, conns := l.transports, l.conns
 	l.closed, l.transports, l.conns = true, nil, nil
 	l.mu.Unlock()
-	if closed {
-		return nil
-	}
 	for _, t := range transports {
 		t.Close()
 	}
 	for c := range conns {
 		c.close()
 	}
-	err := l.conn.Close()
+	l.socket.Close()
 	l.wg.Wait()
-	if err != nil {
-		return fmt.Errorf("close WebRTC port: %w", err)
-	}
-	return nil
 }
 
-func (l *Listener) read() {
-	buf := make([]byte, bufferSize+1)
-	for {
-		n, from, err := l.conn.ReadFromUDPAddrPort(buf)
-		switch {
-		case errors.Is(err, net.ErrClosed):
-			return
-		case err != nil || n == 0 || n > bufferSize:
-		case isSTUN(buf):
-			l.check(buf[:n], from, nil)
-		default:
-			l.mu.RLock()
-			p := l.pairs[from]
-			l.mu.RUnlock()
-			if p != nil {
-				p.transport.receive(p, buf[:n])
-			}
-		}
+// receive is the udp.Handler.
+func (l *Listener) receive(b []byte, from netip.AddrPort) {
+	if isSTUN(b) {
+		l.check(b, from, nil)
+		return
+	}
+	l.mu.RLock()
+	p := l.pairs[from]
+	l.mu.RUnlock()
+	if p != nil {
+		p.transport.receive(p, b)
 	}
 }
 

@@ -31,8 +31,8 @@ type Parameters struct {
 }
 
 // Handler receives a decrypted RTP or RTCP packet (see IsRTCP), which it may
-// change and must not keep. It runs on the goroutine that reads for all
-// transports, or on that of a TCP connection, so it must not block. A call may
+// change and must not keep. It runs on the goroutine of the
+// udp.Loop, or on that of a TCP connection, so it must not block. A call may
 // still be under way when Transport.Close returns.
 type Handler func(t *Transport, packet []byte)
 

@@ -15,6 +15,7 @@ import (
 	"github.com/pion/dtls/v3"
 	"go.uber.org/goleak"
 
+	"bellwether/media/udp"
 	"bellwether/media/webrtc/webrtctest"
 	"bellwether/packaging/soak"
 )
@@ -36,9 +37,12 @@ type echo struct {
 }
 
 func newEcho(t testing.TB) *echo {
-	l, err := Listen(Config{Addr: netip.MustParseAddrPort("127.0.0.1:0")})
+	loop, err := udp.NewLoop()
 	must(t, err)
-	t.Cleanup(func() { must(t, l.Close()) })
+	t.Cleanup(func() { must(t, loop.Close()) })
+	l, err := Listen(Config{Loop: loop, Addr: netip.MustParseAddrPort("127.0.0.1:0")})
+	must(t, err)
+	t.Cleanup(l.Close)
 	e := &echo{Peer: webrtctest.NewPeer(t, l.Addr()), listener: l}
 	e.transport, err = l.NewTransport(Parameters{Ufrag: e.Ufrag, Fingerprint: e.Fingerprint},
 		func(t *Transport, packet []byte) { _ = t.Write(packet) })

@@ -1,0 +1,119 @@
+package udp
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+// MaxDatagram is the size in bytes of the largest datagram that a Handler gets.
+const MaxDatagram = 1536
+
+// Handler receives a datagram that is not empty, which it may change and must not keep.
+// It runs on the goroutine of the Loop, so it must not block. A call may still be under
+// way when Socket.Close returns.
+type Handler func(datagram []byte, from netip.AddrPort)
+
+// Socket is a UDP socket that cannot send to a broadcast address. It is safe for
+// concurrent use, and none of its methods blocks.
+type Socket struct {
+	loop    *Loop
+	addr    netip.AddrPort
+	handler Handler
+
+	mu sync.RWMutex // held for reading while fd is in use
+	fd int          // -1 after Close
+}
+
+// Listen opens a socket; port 0 picks a free one. buffer, unless 0, is the size in
+// bytes that is requested for its buffers; the kernel may grant less. The error wraps
+// that of the system, such as unix.EADDRINUSE.
+func (l *Loop) Listen(addr netip.AddrPort, buffer int, h Handler) (*Socket, error) {
+	s := &Socket{loop: l, addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), handler: h}
+	err := s.open(buffer)
+	if err == nil {
+		err = l.add(s)
+	}
+	if err != nil {
+		_ = unix.Close(s.fd) // which may be -1
+		return nil, fmt.Errorf("listen udp %s: %w", addr, err)
+	}
+	return s, nil
+}
+
+func (s *Socket) open(buffer int) (err error) {
+	var local sockaddr
+	local.set(s.addr)
+	if s.fd, err = unix.Socket(int(local.Family), unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0); err != nil {
+		return err
+	}
+	if buffer > 0 {
+		_ = unix.SetsockoptInt(s.fd, unix.SOL_SOCKET, unix.SO_RCVBUF, buffer)
+		_ = unix.SetsockoptInt(s.fd, unix.SOL_SOCKET, unix.SO_SNDBUF, buffer)
+	}
+	if err := bind(s.fd, &local); err != nil {
+		return err
+	}
+	s.addr = local.addrPort()
+	return nil
+}
+
+func (l *Loop) add(s *Socket) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sockets == nil {
+		return net.ErrClosed
+	}
+	if err := l.watch(s.fd); err != nil {
+		return err
+	}
+	l.sockets[int32(s.fd)] = s
+	return nil
+}
+
+// Addr returns the local address.
+func (s *Socket) Addr() netip.AddrPort { return s.addr }
+
+// WriteTo sends a datagram.
+func (s *Socket) WriteTo(datagram []byte, to netip.AddrPort) error {
+	var remote sockaddr
+	remote.set(to)
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.fd < 0 {
+		return net.ErrClosed
+	}
+	return sendTo(s.fd, datagram, &remote)
+}
+
+// serve handles one batch, and returns its size.
+func (s *Socket) serve(b *batch) (n int) {
+	s.mu.RLock()
+	if s.fd >= 0 {
+		n = b.receive(s.fd)
+	}
+	s.mu.RUnlock()
+	for i := range n {
+		if datagram, from := b.datagram(i); len(datagram) > 0 {
+			s.handler(datagram, from)
+		}
+	}
+	return n
+}
+
+// Close frees the port. It may be called again.
+func (s *Socket) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.fd < 0 {
+		return
+	}
+	s.loop.mu.Lock()
+	delete(s.loop.sockets, int32(s.fd))
+	s.loop.mu.Unlock()
+	_ = unix.Close(s.fd) // which also ends the watch
+	s.fd = -1
+}
