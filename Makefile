@@ -9,7 +9,7 @@ PREFIX   ?= /usr/local
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint widget fuzz bench bench-peer docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint widget fuzz bench bench-peer bench-janus docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -154,9 +154,16 @@ bench: have-go ## run the micro-benchmarks of PKG (default: all)
 
 KAMAILIO = /usr/lib/$(shell uname -m)-linux-gnu/kamailio/modules
 
-bench-peer: build ## compare CPU with Kamailio's under sipp (PEER="-only call")
+bench-peer: build $(if $(PEER),,bench-janus) ## compare CPU with Janus's and Kamailio's (PEER="-only call")
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
 	$(GO) run ./appliance/lab/bench/peer $(PEER)
+
+# Janus offers no candidate on loopback, so it gets a network namespace with an address.
+bench-janus: build ## compare CPU of web calls with Janus's (JANUS="-calls 50")
+	@packaging/deps.sh janus:janus ip:iproute2
+	$(GO) build -o bin/bench/janus ./appliance/lab/bench/janus
+	unshare --map-root-user --net sh -ec 'ip link set lo up; ip link add v0 up type veth peer name v1; ip link set v1 up; \
+		ip addr add 192.0.2.1/24 dev v0; exec bin/bench/janus -address 192.0.2.1 $(JANUS)'
 
 docs: have-go ## write the generated pages and pictures of docs/
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/test/repo -update

@@ -70,6 +70,32 @@ func (v Visitor) Dial(ctx context.Context) (*Call, error) {
 	return c, nil
 }
 
+// DialWith places a call at another gateway, and does not resume it. signal returns the
+// answer to the offer, and a function that ends the call. URL, Group and From are not used.
+func (v Visitor) DialWith(signal func(offer string) (answer string, hangUp func(), err error)) (*Call, error) {
+	c := &Call{Visitor: v, ended: make(chan struct{})}
+	c.ear.hz = v.Hz
+	m, err := newMedia(v.Local, v.Hz, &c.ear)
+	if err != nil {
+		return nil, fmt.Errorf("set up WebRTC: %w", err)
+	}
+	answer, hangUp, err := signal(m.offer())
+	if err != nil {
+		m.close()
+		return nil, err
+	}
+	c.hangUp = sync.OnceFunc(func() {
+		hangUp()
+		m.close()
+		close(c.ended)
+	})
+	if err := m.start(answer); err != nil {
+		c.hangUp()
+		return nil, err
+	}
+	return c, nil
+}
+
 // connect makes an offer, has ask get the OK for it, and confirms that.
 func (c *Call) connect(ctx context.Context, ask func(sdp string) (*page, protocol.Message, error)) error {
 	m, err := newMedia(c.Local, c.Hz, &c.ear)

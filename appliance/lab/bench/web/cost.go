@@ -15,7 +15,7 @@ import (
 	"bellwether/media/webcall/balance"
 )
 
-// Cost is what bridged G.711 calls cost the worker process of one proxy.
+// Cost is what bridged G.711 calls cost all processes of a gateway.
 type Cost struct {
 	Calls            int     `json:"calls"`
 	CPUPercent       float64 `json:"cpu_percent_per_call"` // of a core, at 50 packets a second each way
@@ -25,21 +25,40 @@ type Cost struct {
 	AnswerMSP50      float64 `json:"answer_ms_p50"`      // from the offer to the OK, by way of the balancer
 }
 
-// MeasureCost keeps calls up for a while. It fails if one of them has no sound.
+// Gateway bridges calls to an agent that echoes.
+type Gateway struct {
+	Processes []int
+	Dial      func(ctx context.Context, hz float64) (*visitor.Call, error)
+}
+
+// MeasureCost is Measure for a node with one proxy.
 func MeasureCost(ctx context.Context, binary string, calls int, d time.Duration) (cost Cost, err error) {
 	err = withCluster(ctx, binary, []balance.Policy{balance.LeastConnection}, func(c *localcluster.Cluster) (err error) {
-		cost, err = measureCost(ctx, c.Nodes[0], calls, d)
+		n := c.Nodes[0]
+		cost, err = Gateway{
+			Processes: append(n.Processes(""), n.PID()),
+			Dial:      func(ctx context.Context, hz float64) (*visitor.Call, error) { return dial(ctx, n, hz) },
+		}.Measure(ctx, calls, d)
 		return err
 	})
 	return cost, err
 }
 
-func measureCost(ctx context.Context, n *localcluster.Node, count int, d time.Duration) (cost Cost, err error) {
-	workers := n.Processes("worker")
-	if len(workers) != 1 {
-		return cost, errors.New("the node has no worker process")
+// total adds up a figure of processes.
+func total[T ~int64](pids []int, of func(pid int) (T, error)) (sum T, err error) {
+	for _, pid := range pids {
+		one, err := of(pid)
+		if err != nil {
+			return 0, err
+		}
+		sum += one
 	}
-	idle, err := localcluster.Memory(workers[0])
+	return sum, nil
+}
+
+// Measure keeps calls up for a while. It fails if one of them has no sound.
+func (g Gateway) Measure(ctx context.Context, count int, d time.Duration) (cost Cost, err error) {
+	idle, err := total(g.Processes, localcluster.Memory)
 	if err != nil {
 		return cost, err
 	}
@@ -52,7 +71,7 @@ func measureCost(ctx context.Context, n *localcluster.Node, count int, d time.Du
 	var answers []time.Duration
 	for i := range count {
 		began := time.Now()
-		c, err := dial(ctx, n, float64(1000+20*(i%50)))
+		c, err := g.Dial(ctx, float64(1000+20*(i%50)))
 		if err != nil {
 			return cost, fmt.Errorf("place call %d: %w", i+1, err)
 		}
@@ -74,11 +93,11 @@ func measureCost(ctx context.Context, n *localcluster.Node, count int, d time.Du
 		return sum
 	}
 	before := packets()
-	cpuBefore, errBefore := localcluster.CPU(workers[0])
+	cpuBefore, errBefore := total(g.Processes, localcluster.CPU)
 	errSleep := sleep(ctx, d)
-	cpu, errCPU := localcluster.CPU(workers[0])
+	cpu, errCPU := total(g.Processes, localcluster.CPU)
 	returned := float64(packets() - before)
-	memory, errMemory := localcluster.Memory(workers[0])
+	memory, errMemory := total(g.Processes, localcluster.Memory)
 	if err := errors.Join(errBefore, errSleep, errCPU, errMemory); err != nil {
 		return cost, err
 	}
