@@ -15,7 +15,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"slices"
@@ -86,7 +85,7 @@ func newCertificate() (tls.Certificate, string, error) {
 func (t *Transport) receiveRecord(p *pair, b []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !slices.Contains(t.pairs, p) {
+	if !slices.Contains(t.pairs, p) || len(t.sources) > 0 {
 		return
 	}
 	if !t.selected.nominated {
@@ -111,8 +110,7 @@ func (t *Transport) receiveRecord(p *pair, b []byte) {
 	}
 }
 
-// serveDTLS runs the handshake and then keeps the association, which
-// retransmits the last flight and notices the peer's close_notify.
+// serveDTLS runs the handshake, and retransmits the last flight until ctx ends.
 func (t *Transport) serveDTLS(ctx context.Context, c *recordConn) error {
 	conn, err := dtls.ServerWithOptions(c, c.LocalAddr(),
 		dtls.WithCertificates(t.certificate),
@@ -140,21 +138,20 @@ func (t *Transport) serveDTLS(ctx context.Context, c *recordConn) error {
 	if err != nil {
 		return fmt.Errorf("derive SRTP keys: %w", err)
 	}
-	t.setKeys(in, out)
-	defer t.setKeys(nil, nil)
-	for buf := make([]byte, bufferSize); ; {
-		// Any other error is that of one record, which may be forged.
-		if _, err := conn.Read(buf); errors.Is(err, io.EOF) || errors.Is(err, dtls.ErrConnClosed) || ctx.Err() != nil {
-			return nil
-		}
-	}
-}
-
-func (t *Transport) setKeys(in, out *srtp.Context) {
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	if !t.closed {
 		t.in, t.out = in, out
+	}
+	t.mu.Unlock()
+	<-ctx.Done()
+	return nil
+}
+
+// endDTLS ends the association without a close_notify. t.mu is held.
+func (t *Transport) endDTLS() {
+	if t.records != nil {
+		t.records.cancel()
+		t.records = nil
 	}
 }
 
@@ -215,7 +212,7 @@ func (c *recordConn) WriteTo(b []byte, _ net.Addr) (int, error) {
 	t := c.transport
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.selected != nil {
+	if t.records == c && t.selected != nil {
 		_ = t.selected.write(b) // DTLS retransmits
 	}
 	return len(b), nil

@@ -11,7 +11,9 @@
 // peer has shown the certificate of its fingerprint. A packet that is
 // malformed, replayed or not authentic is dropped silently, as is one that a
 // TCP peer is too slow to read. A transport whose handshake fails logs the
-// reason and never becomes ready; its owner replaces it.
+// reason and never becomes ready; its owner replaces it. The DTLS association,
+// which is most of a transport's memory, is kept only until the peer's first SRTP
+// packet. So a close_notify goes unnoticed, and sending stops with the checks.
 //
 // Lock order: Transport.mu, then Listener.mu. No lock is held during a call of
 // a Handler.

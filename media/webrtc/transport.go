@@ -50,7 +50,7 @@ type Transport struct {
 	remoteUfrag string
 	pairs       []*pair
 	selected    *pair
-	records     *recordConn   // nil until the first DTLS record
+	records     *recordConn   // from the first DTLS record to the first SRTP packet
 	in, out     *srtp.Context // nil without keys
 	sources     []uint32
 	rtpHeader   rtp.Header
@@ -145,9 +145,7 @@ func (t *Transport) Close() {
 	for len(t.pairs) > 0 {
 		t.removePair(t.pairs[0])
 	}
-	if t.records != nil {
-		t.records.cancel()
-	}
+	t.endDTLS()
 	t.listener.mu.Lock()
 	defer t.listener.mu.Unlock()
 	delete(t.listener.transports, t.local.Ufrag)
@@ -189,6 +187,7 @@ func (t *Transport) decrypt(p *pair, b []byte) []byte {
 	}
 	if !known {
 		t.sources = append(t.sources, ssrc)
+		t.endDTLS() // the peer has the keys
 	}
 	// A peer may nominate several pairs; its media shows which one it uses.
 	if p != t.selected && p.nominated && slices.Contains(t.pairs, p) {
