@@ -1,5 +1,5 @@
 // Package echo is a built-in SIP agent for web calls. It answers every call with a
-// chime and a line of chat, and then returns the caller's audio and chat.
+// spoken greeting and a line of chat, and then returns the caller's audio and chat.
 //
 // It speaks PCMU over UDP, is called directly, and registers nowhere. It is meant for
 // one machine: a response is not retransmitted. A call without audio for a minute is
@@ -8,9 +8,9 @@ package echo
 
 import (
 	"crypto/rand"
+	_ "embed"
 	"errors"
 	"log/slog"
-	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -27,7 +27,7 @@ import (
 )
 
 // Greeting is the first line of chat.
-const Greeting = "Welcome to Bellwether. After the chime you hear your own echo, and what you type comes back."
+const Greeting = "Welcome to Bellwether. After the greeting you hear your own echo, and what you type comes back."
 
 const (
 	idleTimeout = time.Minute
@@ -154,17 +154,12 @@ func (a *Agent) answer(c *call, r dialog.Request) error {
 	return nil
 }
 
-// chime is three rising notes that fade.
-var chime = sync.OnceValue(func() []byte {
-	const note = g711.Rate / 4
-	var pcm []int16
-	for _, hz := range []float64{523.25, 659.25, 783.99} {
-		for i := range note {
-			pcm = append(pcm, int16(9000*(1-float64(i)/note)*math.Sin(2*math.Pi*hz*float64(i)/g711.Rate)))
-		}
-	}
-	return g711.PCMU.Encode(nil, pcm)
-})
+// speech is the spoken greeting in PCMU, made by:
+//
+//	espeak-ng -v en-us -s 165 --stdout "Hello! Speak, and you hear your echo." | sox - -r 8000 greeting.ul vol 0.7
+//
+//go:embed greeting.ul
+var speech []byte
 
 // echo sends a packet for each one of the caller, until the call's socket is closed.
 func (a *Agent) echo(c *call) {
@@ -174,7 +169,7 @@ func (a *Agent) echo(c *call) {
 		_ = c.socket.Close()
 		delete(a.calls, c.dialog.CallID)
 	}()
-	unplayed := slices.Clone(chime())
+	unplayed := slices.Clone(speech)
 	for buf := make([]byte, 1500); ; {
 		_ = c.socket.SetReadDeadline(time.Now().Add(idleTimeout))
 		n, err := c.socket.Read(buf)
