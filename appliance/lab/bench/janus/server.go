@@ -76,7 +76,7 @@ func measureJanus(ctx context.Context, o options, eventLoops int) (cost web.Cost
 	if err := awaitAPI(ctx); err != nil {
 		return cost, err
 	}
-	return web.Gateway{Processes: []int{cmd.Process.Pid}, Dial: func(ctx context.Context, hz float64) (*visitor.Call, error) {
+	return web.Gateway{Processes: []int{cmd.Process.Pid}, Bridge: cmd.Process.Pid, Dial: func(ctx context.Context, hz float64) (*visitor.Call, error) {
 		return visitor.Visitor{Local: o.address, Hz: hz}.DialWith(func(offer string) (string, func(), error) {
 			return call(ctx, "sip:web@"+o.address.String(), agent.URI(), offer)
 		})

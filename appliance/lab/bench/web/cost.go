@@ -15,7 +15,8 @@ import (
 	"bellwether/media/webcall/balance"
 )
 
-// Cost is what bridged G.711 calls cost all processes of a gateway.
+// Cost is what bridged G.711 calls cost a gateway: the CPU time of all its processes, and
+// the memory of the one that keeps the calls.
 type Cost struct {
 	Calls            int     `json:"calls"`
 	CPUPercent       float64 `json:"cpu_percent_per_call"` // of a core, at 50 packets a second each way
@@ -28,6 +29,7 @@ type Cost struct {
 // Gateway bridges calls to an agent that echoes.
 type Gateway struct {
 	Processes []int
+	Bridge    int // the process that keeps the calls
 	Dial      func(ctx context.Context, hz float64) (*visitor.Call, error)
 }
 
@@ -35,30 +37,33 @@ type Gateway struct {
 func MeasureCost(ctx context.Context, binary string, calls int, d time.Duration) (cost Cost, err error) {
 	err = withCluster(ctx, binary, []balance.Policy{balance.LeastConnection}, func(c *localcluster.Cluster) (err error) {
 		n := c.Nodes[0]
+		workers := n.Processes("worker")
+		if len(workers) != 1 {
+			return errors.New("the node has no worker process")
+		}
 		cost, err = Gateway{
-			Processes: append(n.Processes(""), n.PID()),
-			Dial:      func(ctx context.Context, hz float64) (*visitor.Call, error) { return dial(ctx, n, hz) },
+			Processes: append(n.Processes(""), n.PID()), Bridge: workers[0],
+			Dial: func(ctx context.Context, hz float64) (*visitor.Call, error) { return dial(ctx, n, hz) },
 		}.Measure(ctx, calls, d)
 		return err
 	})
 	return cost, err
 }
 
-// total adds up a figure of processes.
-func total[T ~int64](pids []int, of func(pid int) (T, error)) (sum T, err error) {
-	for _, pid := range pids {
-		one, err := of(pid)
+func (g Gateway) cpu() (sum time.Duration, err error) {
+	for _, pid := range g.Processes {
+		used, err := localcluster.CPU(pid)
 		if err != nil {
 			return 0, err
 		}
-		sum += one
+		sum += used
 	}
 	return sum, nil
 }
 
 // Measure keeps calls up for a while. It fails if one of them has no sound.
 func (g Gateway) Measure(ctx context.Context, count int, d time.Duration) (cost Cost, err error) {
-	idle, err := total(g.Processes, localcluster.Memory)
+	idle, err := localcluster.Memory(g.Bridge)
 	if err != nil {
 		return cost, err
 	}
@@ -93,11 +98,11 @@ func (g Gateway) Measure(ctx context.Context, count int, d time.Duration) (cost 
 		return sum
 	}
 	before := packets()
-	cpuBefore, errBefore := total(g.Processes, localcluster.CPU)
+	cpuBefore, errBefore := g.cpu()
 	errSleep := sleep(ctx, d)
-	cpu, errCPU := total(g.Processes, localcluster.CPU)
+	cpu, errCPU := g.cpu()
 	returned := float64(packets() - before)
-	memory, errMemory := total(g.Processes, localcluster.Memory)
+	memory, errMemory := localcluster.Memory(g.Bridge)
 	if err := errors.Join(errBefore, errSleep, errCPU, errMemory); err != nil {
 		return cost, err
 	}
