@@ -210,7 +210,7 @@ func (d *Dispatcher) assign(now time.Time, to *proxy, c Cluster) {
 		default:
 			ahead[w.Group]++
 			a.Position = ahead[w.Group]
-			a.ETA = erlang.Wait(a.Position, busy*g.CallsPerAgent, cmp.Or(d.meanCall[w.Group], initialMeanCall))
+			a.ETA = erlang.Wait(a.Position, busy*g.CallsPerAgent, cmp.Or(d.meanCall[w.Group], initialMeanCall)+g.wrapUp())
 		}
 		if w.at == to {
 			to.reply[w.ID] = a
@@ -245,16 +245,23 @@ func (d *Dispatcher) group(name string, c Cluster) *group {
 	return g
 }
 
+// wrapUp returns an agent's pause between two calls.
+func (g *group) wrapUp() time.Duration {
+	if g.CallsPerAgent != 1 {
+		return 0
+	}
+	return time.Duration(g.WrapUpSeconds) * time.Second
+}
+
 // candidates returns the agents to ring for a caller, how many are worth waiting
 // for, and whether the presence of one is about to be known.
 func (g *group) candidates(now time.Time, caller Caller, holds map[string]int) (free []member, busy int, pending bool) {
-	wrapUp := time.Duration(g.WrapUpSeconds) * time.Second
 	for _, m := range g.members {
 		switch {
 		case caller.Agent != "" && caller.Agent != m.uri, slices.Contains(caller.Tried, m.uri), m.presence == Closed:
 		case m.presence == Pending:
 			pending = true
-		case m.presence == Busy, holds[m.key] >= g.CallsPerAgent, g.CallsPerAgent == 1 && now.Sub(m.idle) < wrapUp:
+		case m.presence == Busy, holds[m.key] >= g.CallsPerAgent, now.Sub(m.idle) < g.wrapUp():
 			busy++
 		default:
 			free = append(free, m)
