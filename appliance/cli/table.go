@@ -23,13 +23,13 @@ func (a *app) print(v any) error {
 	if err := enc.Encode(v); err != nil {
 		return err
 	}
-	_, err := a.out.Write(c1Controls.ReplaceAllFunc(text.Bytes(), func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, c[1]) }))
+	_, err := a.out.Write(controls.ReplaceAllFunc(text.Bytes(), func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, bytes.Runes(c)[0]) }))
 	return err
 }
 
-// c1Controls are left unescaped by encoding/json, though U+009B begins an escape
-// sequence. In UTF-8 the second byte of each is its code point.
-var c1Controls = regexp.MustCompile(`[\x{80}-\x{9f}]`)
+// controls are left unescaped by encoding/json, though U+009B begins an escape
+// sequence, and the bidirectional ones reorder the rest of a line.
+var controls = regexp.MustCompile(`[\x{7f}-\x{9f}\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
 // table aligns rows under their heads. Where it is wider than its terminal no row
 // is broken: times are shortened, columns that can be spared go, and the widest

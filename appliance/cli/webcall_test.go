@@ -120,12 +120,12 @@ func TestWebCallStatusSaysWhatIsMissing(t *testing.T) {
 }
 
 func TestJSONEscapesWhatControlsATerminal(t *testing.T) {
-	const typed = "\x1b[2J\u009b2J é"
+	const typed = "\x1b[2J\u009b2J\x7f\u202e é"
 	src := cluster()
 	src.Web.Calls = []api.WebCall{{From: typed}}
 	r := run(t, Hooks{}, "", "webcall", "status", "--json", "--socket", node(t, src))
 	var got api.WebCallStatus
-	if err := json.Unmarshal([]byte(r.out), &got); err != nil || got.Calls[0].From != typed || strings.ContainsAny(r.out, "\x1b\u009b") {
+	if err := json.Unmarshal([]byte(r.out), &got); err != nil || got.Calls[0].From != typed || strings.ContainsAny(r.out, "\x1b\u009b\x7f\u202e") {
 		t.Errorf("got %q, %v", r.out, err)
 	}
 }
