@@ -37,6 +37,7 @@ type listener struct {
 type socket struct {
 	net.Conn // tcp, or TLS over it
 	tcp      net.Conn
+	accepted time.Time
 	secure   bool
 	l        *listener
 	place    *list.Element
@@ -126,7 +127,7 @@ func (l *listener) run(ctx context.Context) {
 			sleep(ctx, 50*time.Millisecond)
 			continue
 		}
-		s := &socket{Conn: tcp, tcp: tcp, l: l}
+		s := &socket{Conn: tcp, tcp: tcp, accepted: time.Now(), l: l}
 		l.mu.Lock()
 		s.place = l.pending.PushBack(s)
 		l.mu.Unlock()

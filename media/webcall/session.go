@@ -234,6 +234,11 @@ func (s *session) resume(c *conn, m protocol.Message) {
 			c.send(protocol.Message{Type: protocol.Error, Call: m.Call, Code: 481, Reason: "the call has ended", Ref: m.Seq})
 			return
 		}
+		// A page that gave up this connection may have resumed on a later one.
+		if current := s.page.Load(); current != nil && current.socket.accepted.After(c.socket.accepted) {
+			c.send(protocol.Message{Type: protocol.Error, Call: m.Call, Code: 409, Reason: "the call is on a later connection", Ref: m.Seq})
+			return
+		}
 		previous := s.attach(c, m)
 		if !s.call.Resume(m) {
 			s.page.Store(previous)

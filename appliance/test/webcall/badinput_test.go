@@ -164,12 +164,15 @@ func (g guarded) replays(t *testing.T) {
 	token := first.expect(t, protocol.OK).Token
 	first.send(t, protocol.Message{Type: protocol.ACK})
 
-	second := connect(t, redirect.URI)
+	late, second := connect(t, redirect.URI), connect(t, redirect.URI)
 	second.send(t, protocol.Message{Type: protocol.WebCall, Group: "echo", Audio: true, Resume: token + "x"})
 	second.refused(t, protocol.Error, 403, "call token")
 	second.send(t, protocol.Message{Type: protocol.WebCall, Group: "echo", Audio: true, Resume: token})
 	second.confirm(t)
 	first.refused(t, protocol.EndCall, 409, "another connection")
+	late.send(t, protocol.Message{Type: protocol.WebCall, Group: "echo", Audio: true, Resume: token})
+	late.refused(t, protocol.Error, 409, "a later connection")
+	second.echoes(t, "still here")
 	second.hangUp(t)
 
 	c := connect(t, redirect.URI)
