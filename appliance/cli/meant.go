@@ -12,6 +12,8 @@ var meant = map[string]string{
 	"call history":  aboutEndedCalls,
 	"call log":      aboutEndedCalls,
 	"history":       aboutEndedCalls,
+	"webcall agent": "write bellwether webcall status for the agents, or bellwether webcall group to change them",
+	"webcall url":   "write bellwether webcall status, which shows each proxy's page",
 	"call export":   "write bellwether cdr list --csv",
 	"cdr export":    "write bellwether cdr list --csv",
 	"user delete":   noDeregistration,

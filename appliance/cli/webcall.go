@@ -20,7 +20,7 @@ const (
 
 func (a *app) webcall() *cobra.Command {
 	return group("webcall", "Manage calls from web pages to SIP agents", []string{"web", "webrtc", "agent", "agents", "queue"},
-		a.webcallServe(), a.webcallStatus(), a.agentGroups())
+		a.webcallServe(), a.webcallStatus(), a.webcallHangUp(), a.agentGroups())
 }
 
 func (a *app) webcallStatus() *cobra.Command {

@@ -114,6 +114,27 @@ Proxies that did not answer, whose calls are missing: 1; see 'bellwether worker 
 	}
 }
 
+func TestWebCallHangUp(t *testing.T) {
+	src := cluster()
+	src.Web.Calls, src.Web.Silent = []api.WebCall{{CallID: "c1"}, {CallID: "c2"}}, 1
+	socket := node(t, src)
+	for _, tt := range []struct {
+		args, out, err string // err: a part of the error
+		code           int
+	}{
+		{"c2", "ended calls: 1\n", "", OK},
+		{"c3", "", "ended calls: 0; proxies that did not answer: 1", Failed},
+		{"--all", "", "ended calls: 2; proxies that did not answer: 1", Failed},
+		{"", "", "one Call-ID, or --all", Usage},
+		{"c1 --all", "", "one Call-ID, or --all", Usage},
+	} {
+		r := run(t, Hooks{}, "", append(strings.Fields("webcall hangup "+tt.args), "--socket", socket)...)
+		if r.code != tt.code || r.out != tt.out || !strings.Contains(r.err, tt.err) {
+			t.Errorf("hangup %s: %+v", tt.args, r)
+		}
+	}
+}
+
 func TestWebCallStatusSaysWhatIsMissing(t *testing.T) {
 	run(t, Hooks{}, "", "webcall", "status", "--socket", node(t, cluster())).is(t,
 		"The cluster has no webcall worker; "+adviseWebWorker+".\nThere is no agent group; "+adviseAgentGroup+".\n", "", OK)

@@ -42,6 +42,8 @@ var needs = map[string]api.Role{
 	"PUT " + api.PathAlarm:    api.Operator,
 	"DELETE " + api.PathAlarm: api.Operator,
 
+	"DELETE " + api.PathWebCall: api.Operator,
+
 	"PUT " + api.PathSubscriber:     api.Administrator,
 	"DELETE " + api.PathSubscriber:  api.Administrator,
 	"DELETE " + api.PathSubscribers: api.Administrator,

@@ -74,6 +74,8 @@ type Source interface {
 
 	// WebCalls returns the web-call proxies with their calls, and the agents.
 	WebCalls(ctx context.Context) (api.WebCallStatus, error)
+	// EndWebCall is that of api.Client.
+	EndWebCall(ctx context.Context, callID string) (api.WebCallStatus, error)
 	// AgentGroups lists the agent groups, by name.
 	AgentGroups(ctx context.Context) ([]api.AgentGroup, error)
 	AgentGroup(ctx context.Context, name string) (api.AgentGroup, error)

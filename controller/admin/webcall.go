@@ -16,6 +16,9 @@ func (h *handler) routeWebCalls() {
 		s.Proxies, s.Calls, s.Agents = notNil(s.Proxies), notNil(s.Calls), notNil(s.Agents)
 		return s, err
 	})
+	h.answer("DELETE "+api.PathWebCall, named("call_id", func(r *http.Request, callID string) (any, error) {
+		return h.src.EndWebCall(r.Context(), callID)
+	}))
 	h.get(api.PathAgentGroups, func(r *http.Request) (any, error) { return listed(h.src.AgentGroups(r.Context())) })
 	h.get(api.PathAgentGroup, named("name", func(r *http.Request, name string) (any, error) {
 		return h.src.AgentGroup(r.Context(), name)

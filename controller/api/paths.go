@@ -32,6 +32,7 @@ const (
 	PathProfile     = "/v1/profile"           // ?process= &kind= &for=, a duration as 10s: a Profile
 	PathAlarm       = "/v1/alarm"             // PUT and DELETE ?key=: acknowledge, and take that back
 	PathWebCalls    = "/v1/webcall/status"    // a WebCallStatus
+	PathWebCall     = "/v1/webcall/call"      // DELETE ?call_id= ; a WebCallStatus with the calls that were ended
 	PathAgentGroups = "/v1/webcall/groups"    // every AgentGroup
 	PathAgentGroup  = "/v1/webcall/group"     // GET and DELETE ?name= ; PUT an AgentGroup (?replace=true)
 )

@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"net/http"
+	"net/url"
 	"time"
 )
 
@@ -19,6 +21,9 @@ const WebCallQuery = `{"status":true}`
 
 // WebCallBriefQuery is WebCallQuery without the calls and the agents.
 const WebCallBriefQuery = `{"status":true,"brief":true}`
+
+// AllWebCalls stands for every Call-ID in EndWebCall.
+const AllWebCalls = "*"
 
 // MaxWebCalls is how many calls a proxy lists.
 const MaxWebCalls = 1000
@@ -75,4 +80,14 @@ type Agent struct {
 // WebCalls returns the web-call proxies with their calls, and the agents.
 func (c *Client) WebCalls(ctx context.Context) (WebCallStatus, error) {
 	return get[WebCallStatus](ctx, c, PathWebCalls, nil)
+}
+
+// EndWebCall hangs up on both sides of the web call with a Call-ID, or returns NotFound.
+// The result lists the calls that were ended, and counts the proxies that did not answer.
+func (c *Client) EndWebCall(ctx context.Context, callID string) (WebCallStatus, error) {
+	resp, err := c.call(ctx, http.MethodDelete, PathWebCall, url.Values{"call_id": {callID}}, nil)
+	if err != nil {
+		return WebCallStatus{}, err
+	}
+	return decode[WebCallStatus](resp)
 }

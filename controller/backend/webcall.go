@@ -15,6 +15,15 @@ func (s *Backend) WebCalls(ctx context.Context) (api.WebCallStatus, error) {
 	return s.cfg.Monitor.WebCalls(ctx), nil
 }
 
+// EndWebCall is that of api.Client.
+func (s *Backend) EndWebCall(ctx context.Context, callID string) (api.WebCallStatus, error) {
+	ended := s.cfg.Monitor.EndWebCall(ctx, callID)
+	if len(ended.Calls) == 0 && ended.Silent == 0 && callID != api.AllWebCalls {
+		return ended, api.Errorf(api.NotFound, "there is no web call %.64q", callID).Advise("see bellwether webcall status")
+	}
+	return ended, nil
+}
+
 // AgentGroups lists the agent groups, by name.
 func (s *Backend) AgentGroups(context.Context) ([]api.AgentGroup, error) {
 	all := []api.AgentGroup{}

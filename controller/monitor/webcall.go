@@ -26,6 +26,12 @@ func (mon *Monitor) WebCalls(ctx context.Context) api.WebCallStatus {
 	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, api.WebCallQuery)
 }
 
+// EndWebCall has the proxies end a call, or api.AllWebCalls. The result lists those calls.
+func (mon *Monitor) EndWebCall(ctx context.Context, callID string) api.WebCallStatus {
+	query, _ := json.Marshal(map[string]string{"end": callID})
+	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, string(query))
+}
+
 func queryProxies(ctx context.Context, st *state.State, send queryFunc, query string) api.WebCallStatus {
 	ctx, cancel := context.WithTimeout(ctx, proxyTimeout)
 	defer cancel()

@@ -17,6 +17,7 @@ import (
 type query struct {
 	Status  bool           `json:"status,omitempty"`   // for an api.WebCallStatus
 	Brief   bool           `json:"brief,omitempty"`    // without calls and agents
+	End     string         `json:"end,omitempty"`      // a Call-ID or api.AllWebCalls; for an api.WebCallStatus of the ended calls
 	Load    bool           `json:"load,omitempty"`     // for the number of the node's calls
 	Report  *agents.Report `json:"report,omitempty"`   // for the assignments
 	CallsOf string         `json:"calls_of,omitempty"` // for the number of an agent's calls in the cluster
@@ -31,6 +32,8 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 	switch {
 	case q.Status:
 		return json.Marshal(g.status(q.Brief))
+	case q.End != "":
+		return json.Marshal(g.end(q.End))
 	case q.Load && g.node.sockets.Load() == nil:
 		return nil, errors.New("the proxy's ports are not open")
 	case q.Load:
@@ -47,6 +50,19 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return json.Marshal(assignments)
 	}
 	return nil, errors.New("the query is unknown")
+}
+
+// end hangs up the calls with a Call-ID, and returns them as they were.
+func (g *group) end(callID string) api.WebCallStatus {
+	named := func(id string) bool { return callID == id || callID == api.AllWebCalls }
+	status := g.status(false)
+	status.Calls, status.Agents = slices.DeleteFunc(status.Calls, func(c api.WebCall) bool { return !named(c.CallID) }), nil
+	for _, s := range g.node.allSessions(g) {
+		if named(s.view().CallID) {
+			s.post(func() { s.call.Terminate() })
+		}
+	}
+	return status
 }
 
 // audioOf returns a call with nothing but the figures of its audio.

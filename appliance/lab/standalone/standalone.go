@@ -19,6 +19,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,6 +35,7 @@ const (
 	readyTimeout = time.Minute
 	// registerTimeout is how long the first result of the registration is waited for.
 	registerTimeout = 5 * time.Second
+	hangUpTimeout   = 3 * time.Second
 )
 
 // Options describe the node.
@@ -98,7 +100,23 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := o.Ready(Node{proxy.URL, snippet, proxy.Registration, selfSigned, node.ConfigFile()}); err != nil {
 		return err
 	}
+	defer hangUp(node.Admin)
 	return follow(ctx, node, bufio.NewReader(log), o.Log)
+}
+
+// hangUp ends all calls, and waits until the agents' phones have responded.
+func hangUp(admin *api.Client) {
+	ctx, cancel := context.WithTimeout(context.Background(), hangUpTimeout)
+	defer cancel()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for ; ; <-tick.C {
+		ended, errEnd := admin.EndWebCall(ctx, api.AllWebCalls)
+		status, err := admin.WebCalls(ctx)
+		if errEnd != nil || err != nil || len(ended.Calls) == 0 && !slices.ContainsFunc(status.Agents, func(a api.Agent) bool { return a.Calls > 0 }) {
+			return
+		}
+	}
 }
 
 // setup returns the node's further lines of configuration. Browsers give a microphone
@@ -155,13 +173,21 @@ func localAddress(server, agent string) (netip.Addr, error) {
 	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), conn.Close()
 }
 
+// adviceForFlag replaces advice that is about the syntax of the configuration file.
+func adviceForFlag(p config.Problem) string {
+	if strings.HasPrefix(p.What, "webcall.origins") {
+		return "write --origin https://www.example.org"
+	}
+	return p.Write
+}
+
 // check reports a wrong option, an unusable certificate or a port in use, before the
 // node would only log it.
 func check(file string) error {
 	cfg, err := config.Load(file)
 	var problems config.Problems
 	if errors.As(err, &problems) {
-		return fmt.Errorf("%s; %s", strings.TrimPrefix(problems[0].What, "webcall."), problems[0].Write)
+		return fmt.Errorf("%s; %s", strings.TrimPrefix(problems[0].What, "webcall."), adviceForFlag(problems[0]))
 	} else if err != nil {
 		return err
 	}

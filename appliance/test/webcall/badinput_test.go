@@ -67,6 +67,7 @@ func TestWhatAProxyRefuses(t *testing.T) {
 		{"a foreign origin", g.foreignOrigin},
 		{"replayed tickets and tokens", g.replays},
 		{"too many calls", g.tooManyCalls},
+		{"an operator ends one of two calls", g.operatorHangsUp},
 		{"idle sockets", g.idleSockets},
 		{"calls leave nothing behind", g.manyCalls},
 	} {
@@ -203,6 +204,23 @@ func (g guarded) tooManyCalls(t *testing.T) {
 	again := dial("a")
 	again.confirm(t)
 	again.hangUp(t)
+}
+
+func (g guarded) operatorHangsUp(t *testing.T) {
+	first, second := connect(t, g.proxy), connect(t, g.proxy)
+	for i, c := range []*client{first, second} {
+		c.send(t, webCall(t, fmt.Sprint("operator", i)))
+		c.confirm(t)
+	}
+	status, err := g.admin.WebCalls(t.Context())
+	must(t, err)
+	g.run(t, "webcall hangup "+status.Calls[0].CallID)
+	first.refused(t, protocol.EndCall, 200, "the operator")
+	second.echoes(t, "still here")
+	if _, err := g.admin.EndWebCall(t.Context(), "nothing"); err == nil || !strings.Contains(err.Error(), "no web call") {
+		t.Errorf("an unknown Call-ID: got %v", err)
+	}
+	second.hangUp(t)
 }
 
 func (g guarded) descriptors(t *testing.T) int {

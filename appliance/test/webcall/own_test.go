@@ -64,10 +64,10 @@ func TestServe(t *testing.T) {
 	visitor.press(t, "call")
 	alice.answer(t)
 	talk(t, visitor, alice)
-	visitor.press(t, "hangup")
-	alice.event(t, "CALL_CLOSED")
 
 	must(t, cmd.Process.Signal(syscall.SIGINT))
+	alice.event(t, "CALL_CLOSED")
+	visitor.state(t, "ended")
 	eventually(t, "the node's directory is gone", func() error {
 		if left, _ := filepath.Glob(filepath.Join(tmp, "*")); len(left) > 0 {
 			return fmt.Errorf("%s is left", left[0])

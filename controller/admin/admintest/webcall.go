@@ -12,6 +12,13 @@ import (
 // WebCalls returns Web.
 func (s *Source) WebCalls(context.Context) (api.WebCallStatus, error) { return s.Web, s.Err }
 
+// EndWebCall returns the calls of Web that it would end.
+func (s *Source) EndWebCall(_ context.Context, callID string) (api.WebCallStatus, error) {
+	ended := s.Web
+	ended.Calls = slices.DeleteFunc(slices.Clone(ended.Calls), func(c api.WebCall) bool { return callID != api.AllWebCalls && c.CallID != callID })
+	return ended, s.Err
+}
+
 // AgentGroups lists Groups.
 func (s *Source) AgentGroups(context.Context) ([]api.AgentGroup, error) {
 	s.mu.Lock()

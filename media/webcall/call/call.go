@@ -236,6 +236,15 @@ func (c *Call) Lost() {
 // Silent reports that the page has sent nothing for too long.
 func (c *Call) Silent() { c.hangUp(408, "the page was silent for too long") }
 
+// Terminate ends the call at an operator's request.
+func (c *Call) Terminate() {
+	code := 200
+	if c.Answer.IsZero() {
+		code = 503
+	}
+	c.hangUp(code, "the operator ended the call")
+}
+
 // hangUp ends the call for a cause of the proxy's own.
 func (c *Call) hangUp(code int, reason string) {
 	if c.State != Ended {
