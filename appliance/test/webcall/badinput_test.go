@@ -223,9 +223,9 @@ func (g guarded) operatorHangsUp(t *testing.T) {
 	second.hangUp(t)
 }
 
-func (g guarded) descriptors(t *testing.T) int {
+func (c cluster) descriptors(t *testing.T) int {
 	t.Helper()
-	all, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", g.Node("n1").Processes("worker")[0]))
+	all, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.Node("n1").Processes("worker")[0]))
 	must(t, err)
 	return len(all)
 }
@@ -264,20 +264,20 @@ func (g guarded) idleSockets(t *testing.T) {
 	}
 }
 
-// manyCalls makes 10,000 of them in the soak.
 func (g guarded) manyCalls(t *testing.T) {
-	calls := 100
-	if soak.Enabled {
-		calls = 10_000
-	}
-	for i := range calls {
+	for i := range 100 {
 		c := connect(t, g.proxy)
 		c.send(t, webCall(t, fmt.Sprint(i)))
 		c.confirm(t)
 		c.hangUp(t)
 	}
+	g.descriptorsAreClosed(t)
+}
+
+func (c cluster) descriptorsAreClosed(t *testing.T) {
+	t.Helper()
 	eventually(t, "the calls' descriptors are closed", func() error {
-		if n := g.descriptors(t); n > 60 {
+		if n := c.descriptors(t); n > 60 {
 			return fmt.Errorf("%d are open", n)
 		}
 		return nil

@@ -1,0 +1,99 @@
+//go:build soak
+
+package webcall
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"bellwether/appliance/lab/echo"
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/lab/visitor"
+	"bellwether/appliance/test/e2e"
+	"bellwether/controller/api"
+	"bellwether/media/webcall/protocol"
+)
+
+// profiled returns the total of a profile of a node's worker process, without the trace
+// log, which fills up to its limit.
+func profiled(t *testing.T, n *localcluster.Node, kind, unit string) int {
+	t.Helper()
+	p, err := n.Admin.Profile(t.Context(), api.ProfileQuery{Process: "worker", Kind: kind})
+	must(t, err)
+	file := filepath.Join(t.TempDir(), kind)
+	must(t, os.WriteFile(file, p.Data, 0o600))
+	out, err := exec.Command("go", "tool", "pprof", "-top", "-nodefraction=0", "-unit="+unit, "-ignore=cscf/trace", file).CombinedOutput()
+	match := regexp.MustCompile(`accounting for (\d+)`).FindSubmatch(out)
+	if err != nil || match == nil {
+		t.Fatalf("pprof: %v\n%s", err, out)
+	}
+	total, err := strconv.Atoi(string(match[1]))
+	must(t, err)
+	return total
+}
+
+// Of ten calls one has WebRTC, one is refused, and one loses its connection and resumes.
+// A heap profile has a sample for each 512 kB, so a leak of 500 bytes a call fails.
+func TestTenThousandCallsLeaveNothingBehind(t *testing.T) {
+	host := loopback.Network()
+	agent, err := echo.Listen("echo", host(11))
+	must(t, err)
+	t.Cleanup(func() { must(t, agent.Close()) })
+	c := startCluster(t, host, "visitor_calls: 0, visitor_rate: 0", false)
+	c.addGroup(t, "echo", "--calls-per-agent 10 --agent "+agent.URI())
+	proxy, pair := fmt.Sprintf("ws://%s:8080/ws", host(1)), c.Nodes[:2]
+	var goroutines, heap [2]int
+	for i, n := range pair {
+		goroutines[i], heap[i] = profiled(t, n, "goroutine", "count"), profiled(t, n, "heap", "B")
+	}
+	for i := range 10_000 {
+		if i%10 == 0 {
+			call, err := visitor.Visitor{URL: proxy, Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Group: "echo", Hz: 1000}.Dial(t.Context())
+			must(t, err)
+			eventually(t, "audio arrives", func() error {
+				if call.Packets() == 0 {
+					return visitor.ErrSilent
+				}
+				return nil
+			})
+			must(t, call.HangUp())
+			continue
+		}
+		page, m := connect(t, proxy), protocol.Message{Type: protocol.WebCall, Group: "echo", Audio: true}
+		switch i % 10 {
+		case 1:
+			m.SDP = "v=0"
+			page.send(t, m)
+			page.refused(t, protocol.Reject, 488, "")
+			must(t, page.Close())
+			continue
+		case 2:
+			page.send(t, m)
+			m.Resume = page.expect(t, protocol.OK).Token
+			must(t, page.Close())
+			page = connect(t, proxy)
+		}
+		page.send(t, m)
+		page.confirm(t)
+		page.hangUp(t)
+	}
+	c.idle(t)
+	c.descriptorsAreClosed(t)
+	for i, n := range pair {
+		eventually(t, "the last transactions have ended at "+n.Name, func() error {
+			more, grown := profiled(t, n, "goroutine", "count")-goroutines[i], profiled(t, n, "heap", "B")-heap[i]
+			if more > 20 || grown > 5e6 {
+				return fmt.Errorf("it has %d more goroutines and %d more bytes", more, grown)
+			}
+			e2e.Progress("%s has %d more goroutines and %d kB more heap", n.Name, more, grown/1000)
+			return nil
+		})
+	}
+}
