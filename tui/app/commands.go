@@ -125,6 +125,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "ban add --allow", Takes: "ADDRESS", Does: "Never limit nor ban an address or a network", Role: api.Operator, Ask: pressed(bans, "a")(""), With: pressed(bans, "a")},
 		{Words: "ban remove", Takes: "ADDRESS", Role: api.Operator, Ask: bans, With: searched(bans)},
 		{Words: "webcall status", Ask: view.Open{Screen: webcalls.New(ladder)}},
+		{Words: "webcall hangup", Takes: "CALL-ID", Role: api.Operator, Ask: view.Open{Screen: webcalls.New(ladder)}, With: webcalls.HangUp},
 		{Words: "webcall group list", Ask: agentGroups},
 		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
 		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},

@@ -9,6 +9,7 @@ package webcalls
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/form"
 	"bellwether/tui/view"
 )
 
@@ -114,13 +116,16 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 			Do: func() (view.Screen, []view.Ask) { return s.show(c, groups), []view.Ask{addGroup()} }},
 	}
 	switch s.section {
-	case calls:
-		ladder := view.Key{On: []string{"enter"}, Help: "ladder", Hint: true,
-			Do: open(func() view.Ask { return s.ladder(api.TraceQuery{CallID: id}) })}
+	case calls, queue:
+		off := ""
 		if id == "" {
-			ladder.Off = "no call is selected"
+			off = "no call is selected"
 		}
-		keys = append(keys, ladder)
+		keys = append(keys,
+			view.Key{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off,
+				Do: open(func() view.Ask { return s.ladder(api.TraceQuery{CallID: id}) })},
+			view.Key{On: []string{"d"}, Help: "hang up", Hint: true, Off: off, Role: api.Operator,
+				Do: open(func() view.Ask { return HangUp(id) })})
 	case groups:
 		g, ok := s.group(id)
 		off := ""
@@ -139,6 +144,21 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		next.lists[s.section] = l
 		return next
 	})...)
+}
+
+// HangUp opens the dialog that ends a web call.
+func HangUp(callID string) view.Ask {
+	return dialog(form.Spec{
+		Title: "end a web call", Verb: "hang up", Changes: api.Operator,
+		Note: "The call " + draw.Clean(callID) + " ends for the visitor and the agent.",
+		Send: func(ctx context.Context, c *api.Client, _ form.Values) (any, error) {
+			ended, err := c.EndWebCall(ctx, callID)
+			if err == nil && len(ended.Calls) == 0 {
+				err = errors.New("no proxy that answered has the call")
+			}
+			return "the call is ended", err
+		},
+	})
 }
 
 // show switches to a list. Its first row is selected if the selected one has gone.

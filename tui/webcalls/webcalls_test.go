@@ -175,3 +175,15 @@ func TestTheSelectedGroupIsRemoved(t *testing.T) {
 		t.Errorf("got %+v, %v, want only sales", got, err)
 	}
 }
+
+func TestTheSelectedCallIsHungUp(t *testing.T) {
+	c, src := viewtest.Small(), busy()
+	s, node := open(t, &c, src)
+	form := dialog(t, s, &c, press("d"))
+	shows(t, form, c, src.Web.Calls[0].CallID)
+	_, asks := viewtest.Fold(t, form, &c, viewtest.Point("[ Hang up"))
+	if _, asks = viewtest.Answer(t, form, &c, node, asks); !strings.Contains(fmt.Sprint(asks), "the call is ended") {
+		t.Errorf("the dialog asks for %v", asks)
+	}
+	shows(t, submit(t, webcalls.HangUp("gone").(view.Open).Screen, &c, node, "Hang up"), c, "no proxy that answered has the call")
+}

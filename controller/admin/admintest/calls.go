@@ -47,6 +47,7 @@ var Calls = []struct {
 	{api.Administrator, "POST /v1/settings/rollback?name=x", ""},
 	{api.Administrator, "PUT /v1/grants", `{"name":"eve","role":"administrator"}`},
 	{api.Administrator, "DELETE /v1/grants?name=eve", ""},
+	{api.Operator, "DELETE /v1/webcall/call?call_id=x", ""},
 	{api.Administrator, "PUT /v1/webcall/group", `{"name":"x","agents":["sip:1001@pbx.example.org"]}`},
 	{api.Administrator, "DELETE /v1/webcall/group?name=x", ""},
 	{api.Administrator, "POST /v1/backup", "{}"},

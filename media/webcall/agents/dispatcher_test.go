@@ -125,7 +125,10 @@ func TestWrapUp(t *testing.T) {
 	o := newOffice(t, state.Linear, a)
 	o.group.WrapUpSeconds = 2
 	o.call(1)
-	next, _ := o.call(1)
+	next, got := o.call(1)
+	if want := 3*time.Minute + 2*time.Second; got.ETA != want {
+		t.Errorf("the estimated wait is %v, want %v", got.ETA, want)
+	}
 	o.want(o.hangUp(1, a)[next])
 	o.now = o.now.Add(2 * time.Second)
 	o.want(o.report(1)[next], a)
