@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"sync"
 	"testing"
+
+	"bellwether/appliance/test/e2e/netns"
 )
 
 // baresipConfig replaces the sound card and the keyboard. Of the modules that
@@ -40,7 +42,7 @@ type baresip struct {
 	states  map[string]state  // of established calls, by Call-ID
 }
 
-func startBaresip(t *testing.T, ns netns, a account) *phone {
+func startBaresip(t *testing.T, ns netns.Namespace, a account) *phone {
 	t.Helper()
 	p := newPhone("baresip", a)
 	b := &baresip{phone: p, callIDs: map[string]string{}, states: map[string]state{}}
@@ -48,14 +50,14 @@ func startBaresip(t *testing.T, ns netns, a account) *phone {
 	dir := t.TempDir()
 	writeFile(t, dir, "config", baresipConfig)
 	writeFile(t, dir, "accounts", fmt.Sprintf("<sip:%s@%s;transport=%s>;auth_pass=%s\n", a.user, a.server, a.transport, a.password))
-	p.start(t, ns.command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
+	p.start(t, ns.Command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
 		p.log(line)
 		if baresipRegistered.MatchString(line) { // may come before the control connection is open
 			p.report(registered, "")
 		}
 	})
 	eventually(t, func() (err error) {
-		b.control, err = ns.dial(baresipControl)
+		ns.Do(t, func() { b.control, err = net.Dial("tcp", baresipControl) })
 		return err
 	})
 	var reader sync.WaitGroup

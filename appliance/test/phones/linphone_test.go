@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"sync"
 	"testing"
+
+	"bellwether/appliance/test/e2e/netns"
 )
 
 // linphoneConfig names the authority that the phone trusts. No audio arrives, so
@@ -44,7 +46,7 @@ type linphone struct {
 }
 
 // startLinphone starts linphonec with hosts as its /etc/hosts, and ca as its trusted authority.
-func startLinphone(t *testing.T, ns netns, a account, hosts, ca string) *phone {
+func startLinphone(t *testing.T, ns netns.Namespace, a account, hosts, ca string) *phone {
 	t.Helper()
 	p := newPhone("linphonec", a)
 	l := &linphone{phone: p, callIDs: map[string]string{}}
@@ -52,8 +54,7 @@ func startLinphone(t *testing.T, ns netns, a account, hosts, ca string) *phone {
 	home := t.TempDir()
 	must(t, os.MkdirAll(home+"/.local/share/linphone", 0o700))
 	config := writeFile(t, home, "linphonerc", fmt.Sprintf(linphoneConfig, ca))
-	// ip netns exec gives each command a mount namespace of its own.
-	cmd := ns.command("sh", "-c", `mount --bind "$0" /etc/hosts && exec stdbuf -oL linphonec -d 1 -c "$1"`, writeFile(t, home, "hosts", hosts), config)
+	cmd := ns.Command("unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec stdbuf -oL linphonec -d 1 -c "$1"`, writeFile(t, home, "hosts", hosts), config)
 	cmd.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH")}
 	var err error
 	l.console, err = cmd.StdinPipe()

@@ -12,6 +12,7 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/netns"
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 )
@@ -24,24 +25,25 @@ var transports = []string{"udp", "tcp", "tls"}
 // is the first node, which runs no worker.
 type office struct {
 	cluster  *localcluster.Cluster
-	nodeNS   []netns
-	nats     [2]nat   // the second one chooses random ports
-	baresip  []*phone // one for each of transports
-	linphone []*phone // likewise
+	nodeNS   []netns.Namespace
+	nats     [2]netns.NAT // the second one chooses random ports
+	baresip  []*phone     // one for each of transports
+	linphone []*phone     // likewise
 	users    int
 }
 
 func newOffice(t *testing.T) *office {
 	t.Helper()
-	public := newLAN(t, newNetns(t), [3]byte{10, 89, 0})
-	o := &office{nats: [2]nat{newNAT(t, public, 201, ""), newNAT(t, public, 202, "fully-random")}}
+	public := netns.NewLAN(t, [3]byte{10, 89, 0})
+	private := [3]byte{192, 168, 1}
+	o := &office{nats: [2]netns.NAT{netns.NewNAT(t, public, 201, private, ""), netns.NewNAT(t, public, 202, private, "fully-random")}}
 	spec := localcluster.Spec{Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090}
 	for i, workers := range [][]string{nil, {"p2", "i2", "s2"}, {"p3", "i3", "s3"}} {
-		ns := public.newHost(t, i+1)
+		ns := public.NewHost(t, i+1)
 		o.nodeNS = append(o.nodeNS, ns)
 		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
-			Name: fmt.Sprint("n", i+1), Address: public.addr(i + 1), Service: public.addr(i + 11),
-			Workers: workers, Within: ns.prefix(), Setup: []string{"tls:", "  certificate: built-in"},
+			Name: fmt.Sprint("n", i+1), Address: public.Addr(i + 1), Service: public.Addr(i + 11),
+			Workers: workers, Within: ns.Prefix(), Setup: []string{"tls:", "  certificate: built-in"},
 		})
 	}
 	o.cluster = e2e.Start(t, spec)
@@ -60,14 +62,14 @@ func (o *office) awaitStandbys(t *testing.T) {
 
 // subscribe adds the next extension as an operator does, and returns its account
 // with a namespace behind a NAT.
-func (o *office) subscribe(t *testing.T, transport string, behind nat) (account, netns) {
+func (o *office) subscribe(t *testing.T, transport string, behind netns.NAT) (account, netns.Namespace) {
 	t.Helper()
 	o.users++
 	a := account{fmt.Sprint(1000 + o.users), e2e.Password, o.server().Service.String(), transport}
 	cmd := exec.Command(e2e.Binary(t), "-c", o.server().ConfigFile(), "subscriber", "add", a.user, "--password-stdin")
 	cmd.Stdin = strings.NewReader(a.password + "\n")
 	run(t, cmd)
-	return a, behind.newHost(t, 20+o.users)
+	return a, behind.NewHost(t, 20+o.users)
 }
 
 // startPhones starts both phones for each transport, behind different NATs, and
@@ -103,7 +105,7 @@ func (o *office) checkFlow(t *testing.T, a account) {
 			return err
 		}
 		if len(u.Contacts) != 1 || !strings.HasPrefix(strings.ToLower(u.Contacts[0].Flow), a.transport+" ") ||
-			!slices.ContainsFunc(o.nats[:], func(n nat) bool { return strings.Contains(u.Contacts[0].Flow, n.public.String()) }) {
+			!slices.ContainsFunc(o.nats[:], func(n netns.NAT) bool { return strings.Contains(u.Contacts[0].Flow, n.Public.String()) }) {
 			return fmt.Errorf("%s has contacts %+v, want one over %s from a NAT", a.user, u.Contacts, a.transport)
 		}
 		return nil
@@ -129,7 +131,7 @@ func (o *office) powerOff(t *testing.T, i int) {
 	t.Helper()
 	lost := o.cluster.Nodes[i]
 	e2e.Progress("    power off %s", lost.Name)
-	o.nodeNS[i].run(t, "ip link set eth0 down")
+	o.nodeNS[i].Run(t, "ip link set eth0 down")
 	lost.Kill()
 	eventually(t, func() error {
 		st, err := o.cluster.Nodes[2].Admin.Status(t.Context())

@@ -2,8 +2,13 @@ package phones
 
 import (
 	"fmt"
+	"os"
 	"testing"
+
+	"bellwether/appliance/test/e2e"
 )
+
+func TestMain(m *testing.M) { os.Exit(e2e.Main(m)) }
 
 // TestRealPhonesBehindNATs has baresip and linphonec register, call, hold, transfer
 // and hang up over each transport, before and after the loss of a node with workers.
@@ -19,13 +24,13 @@ func TestRealPhonesBehindNATs(t *testing.T) {
 // a call and in it. Each next request is challenged, and then the peer reaches the
 // phone at the new port. The TCP and TLS connections through that NAT are lost.
 func (o *office) newPorts(t *testing.T, p, peer *phone) {
-	o.nats[1].forgetMappings(t)
+	o.nats[1].ForgetMappings(t)
 	call(t, p, peer)
-	o.nats[1].forgetMappings(t)
+	o.nats[1].ForgetMappings(t)
 	holdAndResume(t, p, peer)
 	hangUp(t, peer, p)
 	call(t, peer, p)
-	o.nats[1].forgetMappings(t)
+	o.nats[1].ForgetMappings(t)
 	hangUp(t, p, peer)
 }
 
@@ -33,8 +38,8 @@ func (o *office) newPorts(t *testing.T, p, peer *phone) {
 func (o *office) sippRegisters(t *testing.T) {
 	for _, behind := range o.nats {
 		a, ns := o.subscribe(t, "udp", behind)
-		run(t, ns.command("sipp", "-sf", "testdata/register.xml", "-m", "1", "-nostdin", "-timeout", fmt.Sprint(timeout.Seconds()), "-timeout_error",
-			"-i", behind.private.addr(20+o.users).String(), "-s", a.user, "-ap", a.password, a.server))
+		run(t, ns.Command("sipp", "-sf", "testdata/register.xml", "-m", "1", "-nostdin", "-timeout", fmt.Sprint(timeout.Seconds()), "-timeout_error",
+			"-i", behind.Private.Addr(20+o.users).String(), "-s", a.user, "-ap", a.password, a.server))
 		o.checkFlow(t, a)
 		o.checkTrace(t, a)
 	}
