@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -32,12 +33,17 @@ type browser struct {
 }
 
 // listen is part of the site's page. It keeps in heard the loudest frequency that the
-// widget plays, and the longest time between two moments with sound.
+// widget plays, and the longest time between two moments with sound; in peers the
+// widget's connections.
 const listen = `
 window.widget = () => document.querySelector("bellwether-call");
 window.part = (selector) => widget()?.shadowRoot.querySelector(selector);
 window.heard = {hz: 0, last: 0, gap: 0};
 window.prompts = 0;
+window.peers = [];
+window.RTCPeerConnection = class extends RTCPeerConnection {
+	constructor(configuration) { super(configuration); peers.push(this); }
+};
 const getUserMedia = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 navigator.mediaDevices.getUserMedia = (c) => (prompts++, getUserMedia(c));
 const context = new AudioContext({sampleRate: 8000});
@@ -60,14 +66,21 @@ setInterval(() => {
 }, 20);
 `
 
-func startBrowser(t *testing.T) *browser {
+// startBrowser starts Chromium, by way of the command within if there is one.
+func startBrowser(t *testing.T, within ...string) *browser {
 	t.Helper()
 	dir := e2e.Dir(t)
 	microphone := filepath.Join(dir, "microphone.wav")
 	must(t, os.WriteFile(microphone, toneFile(visitorHz), 0o600))
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.UserDataDir(filepath.Join(dir, "profile")), chromedp.WindowSize(900, 700), chromedp.WSURLReadTimeout(time.Minute),
-		chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }),
+		chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
+			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+			if len(within) > 0 {
+				cmd.Args = slices.Concat(within, cmd.Args)
+				cmd.Path, cmd.Err = exec.LookPath(within[0])
+			}
+		}),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), chromedp.DisableGPU, chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-component-update", true), chromedp.IgnoreCertErrors,
 		chromedp.Flag("autoplay-policy", "no-user-gesture-required"), chromedp.Flag("mute-audio", false),
@@ -130,7 +143,7 @@ func (b *browser) open(t *testing.T, base string, attributes ...string) *tab {
 
 func evaluate[T any](t *testing.T, p *tab, expression string) T {
 	t.Helper()
-	result, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](expression))
+	result, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	must(t, err)
 	return result
 }

@@ -33,7 +33,7 @@ type cluster struct {
 // and n2 have the three CSCFs, too, and SIP and the pages use TLS.
 func startCluster(t *testing.T, host func(int) netip.Addr, keys string, cscf bool) cluster {
 	t.Helper()
-	spec := localcluster.Spec{Dir: e2e.Dir(t), Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9400}
+	spec := newSpec(t)
 	for i := 1; i <= 3; i++ {
 		n := localcluster.NodeSpec{Name: fmt.Sprint("n", i), Address: host(i)}
 		n.Setup = []string{"webcall: {" + keys + "}"}
@@ -53,12 +53,23 @@ func startCluster(t *testing.T, host func(int) netip.Addr, keys string, cscf boo
 	if cscf {
 		c.url = strings.Replace(c.url, "http", "https", 1)
 	}
+	c.prepare(t)
+	return c
+}
+
+// newSpec returns a cluster without nodes.
+func newSpec(t *testing.T) localcluster.Spec {
+	return localcluster.Spec{Dir: e2e.Dir(t), Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9400}
+}
+
+// prepare waits for the ports of web calls, and lets groups move often and stay.
+func (c cluster) prepare(t *testing.T) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), soak.HangTimeout)
 	defer cancel()
 	must(t, c.WaitWebCalls(ctx))
 	c.run(t, "settings set ha.giveback manual")
 	c.run(t, "settings set ha.takeovers_per_hour 1000")
-	return c
 }
 
 // run runs a command of the program against n3, and returns its output.

@@ -142,9 +142,9 @@ type phone struct {
 	control net.Conn
 }
 
-// baresip sends RTP from 127.0.0.1 whatever its SIP address is, so its SDP must say so.
+// On loopback baresip sends RTP from 127.0.0.1 whatever its SIP address is, so its SDP must say so.
 const baresipConfig = `module_path /usr/lib/baresip/modules
-net_interface 127.0.0.1
+net_interface %[4]s
 sip_listen %[1]s:5060
 ctrl_tcp_listen %[1]s:4444
 rtp_ports 30000-32000
@@ -182,8 +182,12 @@ func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, 
 		p.uri += addr.String()
 		account = fmt.Sprintf("<%s>;regint=0;%s\n", p.uri, parameters)
 	}
+	media := addr.String()
+	if addr.IsLoopback() {
+		media = "127.0.0.1"
+	}
 	for name, text := range map[string]string{
-		"config": fmt.Sprintf(baresipConfig, addr, hz, p.dir), "accounts": account, "contacts": "<sip:web@" + cmp.Or(domain, addr.String()) + ">\n",
+		"config": fmt.Sprintf(baresipConfig, addr, hz, p.dir, media), "accounts": account, "contacts": "<sip:web@" + cmp.Or(domain, addr.String()) + ">\n",
 	} {
 		must(t, os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o600))
 	}

@@ -1,0 +1,58 @@
+package webcall
+
+import (
+	"testing"
+
+	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/netns"
+)
+
+// TestAWebCallCrossesNATs has the visitor and the nodes behind NATs of their own.
+func TestAWebCallCrossesNATs(t *testing.T) {
+	t.Parallel()
+	w := startDirect(t)
+	step(t, "media goes by ICE-TCP where UDP is blocked", func(t *testing.T) {
+		w.home.Block(t, "meta l4proto udp")
+		visitor := w.call(t)
+		w.talksOver(t, visitor, "tcp", w.home.Public)
+		w.hangUp(t, visitor, w.alice)
+	})
+
+	visitor := w.call(t)
+	closed := w.alice.count("CALL_CLOSED")
+	step(t, "media goes by UDP to the public address", func(t *testing.T) {
+		w.talksOver(t, visitor, "udp", w.home.Public)
+	})
+	step(t, "the call goes on when its node is unplugged, and when that is back", func(t *testing.T) {
+		visitor.gap(t)
+		plug := w.unplugNode(t)
+		talk(t, visitor, w.alice)
+		e2e.Progress("unplugged node: the sound had a gap of %v", visitor.gap(t))
+		plug()
+		w.server(t)
+		w.talksOver(t, visitor, "udp", w.home.Public)
+	})
+	mobile := netns.NewNAT(t, w.public, 102, [3]byte{172, 16, 0}, "fully-random")
+	step(t, "the call goes on when the visitor changes to another network", func(t *testing.T) {
+		visitor.gap(t)
+		w.laptop.Run(t, "ip link set eth0 down")
+		mobile.Connect(t, w.laptop, "eth1", 2)
+		w.talksOver(t, visitor, "udp", mobile.Public)
+		e2e.Progress("another network: the sound had a gap of %v", visitor.gap(t))
+	})
+	if prompts := evaluate[int](t, visitor, "prompts"); prompts != 1 {
+		t.Errorf("the page asked for the microphone %d times, want once", prompts)
+	}
+	if w.alice.count("CALL_CLOSED") != closed {
+		t.Fatal("alice's call has ended")
+	}
+	w.hangUp(t, visitor, w.alice)
+}
+
+// step runs a subtest whose failure ends the test.
+func step(t *testing.T, name string, f func(*testing.T)) {
+	t.Helper()
+	if !t.Run(name, f) {
+		t.FailNow()
+	}
+}
