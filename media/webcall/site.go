@@ -3,7 +3,6 @@ package webcall
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/hmac"
@@ -18,6 +17,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -140,19 +140,30 @@ func (c Config) allowedOrigin(origin, host string) bool {
 	})
 }
 
+// pageURL returns the URL from which a site should load the widget, ending in "/". Only
+// a trusted reverse proxy can add a path or say that it has taken off TLS.
+func (c Config) pageURL(r *http.Request, peer netip.Addr, secure bool) string {
+	if c.BalancerPort == 0 && c.URL != "" {
+		return c.URL
+	}
+	scheme, prefix := "http://", ""
+	if c.trusts(peer) {
+		secure = secure || r.Header.Get("X-Forwarded-Proto") == "https"
+		prefix = strings.Trim(r.Header.Get("X-Forwarded-Prefix"), "/")
+	}
+	if secure {
+		scheme = "https://"
+	}
+	return scheme + path.Join(r.Host, prefix) + "/"
+}
+
 func (s site) page(w http.ResponseWriter, r *http.Request) {
 	data := widget.PageData{Group: r.URL.Query().Get("group")}
 	for _, g := range s.state().AgentGroups() {
 		data.Groups = append(data.Groups, g.Name)
 	}
-	base := "http://" + r.Host + "/"
-	if socket := socketOf(r); socket.secure || s.cfg.trusts(remoteOf(socket)) && r.Header.Get("X-Forwarded-Proto") == "https" {
-		base = "https://" + r.Host + "/"
-	}
-	if s.cfg.BalancerPort == 0 {
-		base = cmp.Or(s.cfg.URL, base)
-	}
-	data.ScriptURL = base + "widget.js"
+	socket := socketOf(r)
+	data.ScriptURL = s.cfg.pageURL(r, remoteOf(socket), socket.secure) + "widget.js"
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Security-Policy", "default-src 'self'; connect-src 'self' ws: wss:; img-src 'self' data:; frame-ancestors 'none'")
 	w.Header().Set("Cache-Control", "no-store")
