@@ -6,7 +6,7 @@ set -eu
 
 kamailio=/usr/lib/$(uname -m)-linux-gnu/kamailio/modules
 # command or file:Debian package
-wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules}
+wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules nginx:nginx-light turnserver:coturn}
 
 PATH=$PATH:/usr/sbin:/sbin
 missing=
@@ -50,7 +50,9 @@ if ! apt install --no-install-recommends $packages; then
 		refuse "apt-get could not install them, as shown above"
 	fi
 fi
-# Debian starts Kamailio as a service, on the port that the demo needs.
-case " $packages " in *" kamailio "*)
-	if [ -d /run/systemd/system ]; then $as systemctl disable --now kamailio >>"$log" 2>&1 || true; fi ;;
-esac
+# Debian starts these as services that listen to the network, Kamailio on the port that the demo needs.
+for package in $packages; do
+	case $package in kamailio | nginx-light | coturn)
+		if [ -d /run/systemd/system ]; then $as systemctl disable --now "${package%-light}" >>"$log" 2>&1 || true; fi ;;
+	esac
+done
