@@ -33,12 +33,12 @@ type browser struct {
 }
 
 // listen is part of the site's page. It keeps in heard the loudest frequency that the
-// widget plays, and the longest time between two moments with sound; in peers the
-// widget's connections.
+// widget plays, the time of day of the first sound, and the longest time between two
+// moments with sound; in peers the widget's connections.
 const listen = `
 window.widget = () => document.querySelector("bellwether-call");
 window.part = (selector) => widget()?.shadowRoot.querySelector(selector);
-window.heard = {hz: 0, last: 0, gap: 0};
+window.heard = {hz: 0, first: 0, last: 0, gap: 0};
 window.prompts = 0;
 window.peers = [];
 window.RTCPeerConnection = class extends RTCPeerConnection {
@@ -61,6 +61,7 @@ setInterval(() => {
 	heard.hz = peak > -45 ? levels.indexOf(peak) * 8000 / 256 : 0;
 	if (heard.hz) {
 		heard.gap = Math.max(heard.gap, heard.last ? now - heard.last : 0);
+		heard.first ||= Date.now();
 		heard.last = now;
 	}
 }, 20);

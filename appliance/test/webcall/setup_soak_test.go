@@ -1,0 +1,35 @@
+//go:build soak
+
+package webcall
+
+import (
+	"testing"
+	"time"
+)
+
+// clickToRinging presses the button, and yields the milliseconds until the widget rings.
+const clickToRinging = `new Promise((resolve) => {
+	const clicked = performance.now();
+	new MutationObserver(() => /ringing|error/.test(widget().dataset.state) && resolve(performance.now() - clicked)).observe(widget(), {attributes: true});
+	part("[data-action=call]").click();
+})`
+
+// TestCallSetupTimes measures how long a visitor waits, each time on a new page.
+func TestCallSetupTimes(t *testing.T) {
+	w := startDirect(t)
+	var ringing, sound []time.Duration
+	for range trials {
+		visitor := w.browser.open(t, w.url, "data-group=sales")
+		ringing = append(ringing, time.Duration(evaluate[float64](t, visitor, clickToRinging)*float64(time.Millisecond)))
+		visitor.state(t, "ringing")
+		w.alice.event(t, "CALL_INCOMING")
+		accepted := time.Now()
+		w.alice.command(t, "accept", "")
+		talk(t, visitor, w.alice)
+		sound = append(sound, time.UnixMilli(evaluate[int64](t, visitor, "heard.first")).Sub(accepted))
+		w.hangUp(t, visitor, w.alice)
+		visitor.close()
+	}
+	judge(t, "click to ringing", ringing, 700*time.Millisecond)
+	judge(t, "answer to sound", sound, 300*time.Millisecond)
+}
