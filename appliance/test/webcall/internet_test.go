@@ -1,10 +1,12 @@
 package webcall
 
 import (
+	"fmt"
 	"testing"
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/controller/api"
 )
 
 // TestAWebCallCrossesNATs has the visitor and the nodes behind NATs of their own.
@@ -46,7 +48,18 @@ func TestAWebCallCrossesNATs(t *testing.T) {
 	if w.alice.count("CALL_CLOSED") != closed {
 		t.Fatal("alice's call has ended")
 	}
-	w.hangUp(t, visitor, w.alice)
+	step(t, "a hang-up arrives though the NAT has forgotten the WebSocket", func(t *testing.T) {
+		id := w.status(t, "the call is listed", func(s api.WebCallStatus) bool { return len(s.Calls) == 1 }).Calls[0].CallID
+		mobile.ForgetMappings(t)
+		w.hangUp(t, visitor, w.alice)
+		eventually(t, "the record says that the visitor has hung up", func() error {
+			page, err := w.admin.CallRecords(t.Context(), api.CallRecordQuery{CallID: id})
+			if r := page.Records; err == nil && (len(r) != 1 || r[0].EndedBy != "caller") {
+				err = fmt.Errorf("the records are %+v", r)
+			}
+			return err
+		})
+	})
 }
 
 // step runs a subtest whose failure ends the test.

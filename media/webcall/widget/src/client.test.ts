@@ -157,7 +157,8 @@ test("a call is redirected, rings, is queued, and every OK is confirmed", async 
   a.say("OK", { agent: "Bo" });
   assert.deepEqual([w.client.state, w.client.agentName, w.log], ["connected", "Bo", [`answer ${SDP}`]]);
   w.client.hangUp();
-  assert.deepEqual(a.sent.map((m) => `${m.attrs.seq} ${m.name}`), ["1 WebCall", "2 ACK", "3 ACK", "4 EndCall"]);
+  assert.deepEqual(a.sent.map((m) => `${m.attrs.seq} ${m.name}`), ["1 WebCall", "2 ACK", "3 ACK", "4 KeepAlive", "5 EndCall"]);
+  a.say("KeepAlive", { seq: 4 });
   w.assertOver("ended");
 });
 
@@ -352,9 +353,34 @@ test("a resume is given up after 30 s, even if the network changes meanwhile", a
   w.assertOver("lost");
 });
 
-test("a hang-up while reconnecting ends the call at once", async () => {
+test("a hang-up while reconnecting ends the call at once, and seeks the proxy for 30 s", async () => {
   const w = await reconnecting();
   w.client.hangUp();
+  assert.equal(w.client.state, "ended");
+  await w.pass(30_000);
+  w.assertOver("ended");
+});
+
+for (const [name, fail] of [
+  ["is reset", (_: World, a: FakeSocket) => a.events.close()],
+  ["stays silent", (w: World) => w.pass(1000)],
+] as const) {
+  test(`a hang-up on a link that ${name} is repeated where the call is served`, async () => {
+    const [w, a] = await connected();
+    w.client.hangUp();
+    await fail(w, a);
+    const b = w.to("b").open();
+    assert.deepEqual([b.sent[0]?.attrs.resume, body(b.sent[0], "sdp")], ["t1", undefined]);
+    b.say("OK");
+    assert.equal(b.all("EndCall").length, 1);
+    w.assertOver("ended");
+  });
+}
+
+test("a hang-up is not repeated for a call that has ended", async () => {
+  const w = await reconnecting();
+  w.client.hangUp();
+  w.to("b").open().say("Error", { code: 481 });
   w.assertOver("ended");
 });
 

@@ -1,5 +1,6 @@
 // The state machine of one call. It knows neither the DOM nor WebRTC.
 
+import { deliver } from "./hangup";
 import { Link, type Platform } from "./link";
 import { Liveness, TICK } from "./liveness";
 import { direction } from "./sdp";
@@ -100,6 +101,11 @@ export class Client {
     return this.state === "ended" || this.state === "error";
   }
 
+  /** Where the call may be served. */
+  private get candidates(): (string | undefined)[] {
+    return [this.call.backup, this.call.proxy, this.balancer];
+  }
+
   /** Places the call, or resumes a call that has a token. */
   start(): void {
     if (this.call.token) this.resume();
@@ -108,8 +114,14 @@ export class Client {
 
   hangUp(): void {
     if (this.over) return;
-    const links = this.state === "connecting" && !this.call.proxy ? [] : [this.link, this.search?.outstanding];
-    for (const link of links) link?.send("EndCall", { call: this.call.id, code: 200 });
+    const end = (link?: Link) => link?.send("EndCall", { call: this.call.id, code: 200 });
+    end(this.search?.outstanding);
+    if (this.call.token) {
+      deliver(this.platform, { link: this.link, uris: this.candidates, resume: (link, ticket) => this.ask(link, ticket), end });
+      this.link = this.sdp = undefined;
+    } else if (this.call.proxy) {
+      end(this.link);
+    }
     this.finish("ended");
   }
 
@@ -260,7 +272,7 @@ export class Client {
     this.cancelGiveUp ??= this.platform.after(RESUME_TIMEOUT, () => this.finish("lost"));
     // The old link stays open until another replaces it, because its proxy may be alive.
     if (this.link) this.link.events = { message: (message) => this.receiveOnOldLink(message), close() {} };
-    const search = new Search(this.platform, [this.call.backup, this.call.proxy, this.balancer], {
+    const search = new Search(this.platform, this.candidates, {
       ask: (link, ticket) => this.ask(link, ticket),
       found: (link, messages) => {
         this.link?.close();
