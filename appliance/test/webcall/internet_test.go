@@ -42,6 +42,15 @@ func TestAWebCallCrossesNATs(t *testing.T) {
 		w.talksOver(t, visitor, "udp", mobile.Public)
 		e2e.Progress("another network: the sound had a gap of %v", visitor.gap(t))
 	})
+	step(t, "a line of chat is marked that is lost because the NAT has forgotten the WebSocket", func(t *testing.T) {
+		visitor.press(t, "chat")
+		lift := mobile.Block(t, "meta l4proto tcp")
+		visitor.say(t, "lost")
+		mobile.ForgetMappings(t)
+		lift()
+		visitor.shows(t, "Not delivered")
+		w.talksOver(t, visitor, "udp", mobile.Public)
+	})
 	if prompts := evaluate[int](t, visitor, "prompts"); prompts != 1 {
 		t.Errorf("the page asked for the microphone %d times, want once", prompts)
 	}

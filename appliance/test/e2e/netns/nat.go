@@ -3,6 +3,7 @@ package netns
 import (
 	"net/netip"
 	"os"
+	"sync"
 	"testing"
 )
 
@@ -62,9 +63,11 @@ func (n NAT) ForgetMappings(t testing.TB) {
 }
 
 // Block drops the packets to the public LAN that an nft expression matches, until
-// the test ends. One Block holds at a time.
-func (n NAT) Block(t testing.TB, match string) {
+// lift is called or the test ends. One Block holds at a time.
+func (n NAT) Block(t testing.TB, match string) (lift func()) {
 	t.Helper()
 	n.Router.Run(t, "nft table ip firewall { chain out { type filter hook forward priority filter; oifname eth0 %s drop; }; }", match)
-	t.Cleanup(func() { n.Router.Run(t, "nft delete table ip firewall") })
+	lift = sync.OnceFunc(func() { n.Router.Run(t, "nft delete table ip firewall") })
+	t.Cleanup(lift)
+	return lift
 }

@@ -233,6 +233,18 @@ test("an Error marks only the Text that it names, and is not fatal", async () =>
   assert.deepEqual([w.client.state, w.log.slice(1)], ["connected", ["undelivered two"]]);
 });
 
+test("a Text that went into a dead socket is marked after the resume", async () => {
+  const [w, a] = await connected();
+  w.echo(a);
+  w.client.sendText("one", "1", "en");
+  await w.pass(10);
+  w.client.sendText("two", "2", "en");
+  a.events.close();
+  await w.pass();
+  w.to("b").open().say("OK");
+  assert.deepEqual(w.log.slice(1), ["undelivered two"]);
+});
+
 test("while RTP flows a KeepAlive goes every 15 s, and a dead socket is noticed", async () => {
   const [w, a] = await connected();
   w.rtp = true;

@@ -80,6 +80,8 @@ export class Client {
   private wantFrames = false;
   /** The ids of the Texts sent on the link, by seq. */
   private readonly texts = new Map<number, string>();
+  /** The seq of the last echo on the link; the proxy has all messages before it. */
+  private echoed = 0;
 
   constructor(
     private readonly platform: Platform,
@@ -128,8 +130,11 @@ export class Client {
   /** Returns false if the line cannot be sent now. */
   sendText(id: string, text: string, lang: string): boolean {
     const seq = this.state === "connected" && this.link?.send("Text", { call: this.call.id, id, lang }, escape(text));
-    if (seq) this.texts.set(seq, id);
-    return !!seq;
+    if (!seq) return false;
+    this.texts.set(seq, id);
+    // Text has no reply, and a socket can be dead while media flows.
+    this.link?.send("KeepAlive", {});
+    return true;
   }
 
   sendDigit(digit: string): boolean {
@@ -290,7 +295,9 @@ export class Client {
     this.search = this.cancelGiveUp = undefined;
     this.link = link;
     this.call.proxy = link.uri;
+    for (const [seq, id] of this.texts) if (seq > this.echoed) this.events.undelivered(id);
     this.texts.clear();
+    this.echoed = 0;
     link.events = { message: (message) => this.receive(message), close: () => this.recover() };
     const liveness = new Liveness(
       () => this.platform.now(),
@@ -345,6 +352,9 @@ export class Client {
         this.mediaArrived();
         return this.events.frame(frame.text);
       }
+      case "KeepAlive":
+        this.echoed = Number(attrs.seq);
+        return;
       case "Text":
         return this.events.text(message.text);
       case "DTMF":
