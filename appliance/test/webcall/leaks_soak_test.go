@@ -10,7 +10,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"sync"
 	"testing"
+	"time"
 
 	"bellwether/appliance/lab/echo"
 	"bellwether/appliance/lab/localcluster"
@@ -25,7 +27,7 @@ import (
 // log, which fills up to its limit.
 func profiled(t *testing.T, n *localcluster.Node, kind, unit string) int {
 	t.Helper()
-	p, err := n.Admin.Profile(t.Context(), api.ProfileQuery{Process: "worker", Kind: kind})
+	p, err := n.Admin.Profile(t.Context(), api.ProfileQuery{Process: "worker", Kind: kind, For: time.Second})
 	must(t, err)
 	file := filepath.Join(t.TempDir(), kind)
 	must(t, os.WriteFile(file, p.Data, 0o600))
@@ -39,7 +41,40 @@ func profiled(t *testing.T, n *localcluster.Node, kind, unit string) int {
 	return total
 }
 
-// Of ten calls one has WebRTC, one is refused, and one loses its connection and resumes.
+// variedCall makes a call. Of ten, one has WebRTC, one is refused, and one loses its
+// connection and resumes.
+func variedCall(t *testing.T, proxy string, i int) {
+	if i%10 == 0 {
+		call, err := visitor.Visitor{URL: proxy, Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Group: "echo", Hz: 1000}.Dial(t.Context())
+		must(t, err)
+		eventually(t, "audio arrives", func() error {
+			if call.Packets() == 0 {
+				return visitor.ErrSilent
+			}
+			return nil
+		})
+		must(t, call.HangUp())
+		return
+	}
+	page, m := connect(t, proxy), protocol.Message{Type: protocol.WebCall, Group: "echo", Audio: true}
+	switch i % 10 {
+	case 1:
+		m.SDP = "v=0"
+		page.send(t, m)
+		page.refused(t, protocol.Reject, 488, "")
+		must(t, page.Close())
+		return
+	case 2:
+		page.send(t, m)
+		m.Resume = page.expect(t, protocol.OK).Token
+		must(t, page.Close())
+		page = connect(t, proxy)
+	}
+	page.send(t, m)
+	page.confirm(t)
+	page.hangUp(t)
+}
+
 // A heap profile has a sample for each 512 kB, so a leak of 500 bytes a call fails.
 func TestTenThousandCallsLeaveNothingBehind(t *testing.T) {
 	host := loopback.Network()
@@ -53,37 +88,17 @@ func TestTenThousandCallsLeaveNothingBehind(t *testing.T) {
 	for i, n := range pair {
 		goroutines[i], heap[i] = profiled(t, n, "goroutine", "count"), profiled(t, n, "heap", "B")
 	}
-	for i := range 10_000 {
-		if i%10 == 0 {
-			call, err := visitor.Visitor{URL: proxy, Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Group: "echo", Hz: 1000}.Dial(t.Context())
-			must(t, err)
-			eventually(t, "audio arrives", func() error {
-				if call.Packets() == 0 {
-					return visitor.ErrSilent
+	var wg sync.WaitGroup
+	for range 8 {
+		wg.Go(func() {
+			t.Run("calls", func(t *testing.T) {
+				for i := range 10_000 / 8 {
+					variedCall(t, proxy, i)
 				}
-				return nil
 			})
-			must(t, call.HangUp())
-			continue
-		}
-		page, m := connect(t, proxy), protocol.Message{Type: protocol.WebCall, Group: "echo", Audio: true}
-		switch i % 10 {
-		case 1:
-			m.SDP = "v=0"
-			page.send(t, m)
-			page.refused(t, protocol.Reject, 488, "")
-			must(t, page.Close())
-			continue
-		case 2:
-			page.send(t, m)
-			m.Resume = page.expect(t, protocol.OK).Token
-			must(t, page.Close())
-			page = connect(t, proxy)
-		}
-		page.send(t, m)
-		page.confirm(t)
-		page.hangUp(t)
+		})
 	}
+	wg.Wait()
 	c.idle(t)
 	c.descriptorsAreClosed(t)
 	for i, n := range pair {
