@@ -23,15 +23,15 @@ import (
 	"bellwether/media/webcall/protocol"
 )
 
-// profiled returns the total of a profile of a node's worker process, without the trace
-// log, which fills up to its limit.
+// profiled returns the total of a profile of a node's worker process, without what fills up
+// to a limit: the trace log, the IDs of the last call records, and the event router's queues.
 func profiled(t *testing.T, n *localcluster.Node, kind, unit string) int {
 	t.Helper()
 	p, err := n.Admin.Profile(t.Context(), api.ProfileQuery{Process: "worker", Kind: kind, For: time.Second})
 	must(t, err)
 	file := filepath.Join(t.TempDir(), kind)
 	must(t, os.WriteFile(file, p.Data, 0o600))
-	out, err := exec.Command("go", "tool", "pprof", "-top", "-nodefraction=0", "-unit="+unit, "-ignore=cscf/trace", file).CombinedOutput()
+	out, err := exec.Command("go", "tool", "pprof", "-top", "-nodefraction=0", "-unit="+unit, "-ignore=cscf/trace|cscf/cdr|mailbox", file).CombinedOutput()
 	match := regexp.MustCompile(`accounting for (\d+)`).FindSubmatch(out)
 	if err != nil || match == nil {
 		t.Fatalf("pprof: %v\n%s", err, out)
