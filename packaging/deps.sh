@@ -52,7 +52,7 @@ if ! apt install --no-install-recommends $packages; then
 fi
 # Debian starts these as services that listen to the network, Kamailio on the port that the demo needs.
 for package in $packages; do
-	case $package in kamailio | nginx-light | coturn)
+	case $package in kamailio | nginx-light | coturn | janus)
 		if [ -d /run/systemd/system ]; then $as systemctl disable --now "${package%-light}" >>"$log" 2>&1 || true; fi ;;
 	esac
 done

@@ -42,7 +42,7 @@ func (a *app) benchWebCall() *cobra.Command {
 			return t.end()
 		},
 	}
-	c.Flags().IntVar(&calls, "calls", 250, "`NUMBER` of calls")
+	c.Flags().IntVar(&calls, "calls", 400, "`NUMBER` of calls")
 	c.Flags().DurationVar(&d, "for", 10*time.Second, "measure for this `TIME`")
 	return c
 }
