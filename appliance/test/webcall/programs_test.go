@@ -113,7 +113,8 @@ func (p *program) count(text string) int {
 	return strings.Count(p.output.String(), text)
 }
 
-func startKamailio(t *testing.T, addr netip.Addr) *program {
+// startKamailio runs testdata/kamailio.cfg, with further arguments such as its defines.
+func startKamailio(t *testing.T, addr netip.Addr, args ...string) *program {
 	t.Helper()
 	dir := e2e.Dir(t)
 	database := filepath.Join(dir, "database")
@@ -122,7 +123,8 @@ func startKamailio(t *testing.T, addr netip.Addr) *program {
 	must(t, err)
 	config := strings.NewReplacer("@ADDRESS@", addr.String(), "@DATABASE@", database, "@PASSWORD@", e2e.Password).Replace(string(template))
 	must(t, os.WriteFile(filepath.Join(dir, "kamailio.cfg"), []byte(config), 0o600))
-	p := run(t, "Kamailio", exec.Command("/usr/sbin/kamailio", "-f", filepath.Join(dir, "kamailio.cfg"), "-DD", "-E", "-m", "32", "-M", "8", "-Y", dir))
+	args = append(args, "-f", filepath.Join(dir, "kamailio.cfg"), "-DD", "-E", "-m", "32", "-M", "8", "-Y", dir)
+	p := run(t, "Kamailio", exec.Command("/usr/sbin/kamailio", args...))
 	eventually(t, "Kamailio listens", func() error {
 		c, err := net.Dial("tcp", netip.AddrPortFrom(addr, 5060).String())
 		if err != nil {
@@ -131,6 +133,15 @@ func startKamailio(t *testing.T, addr netip.Addr) *program {
 		return c.Close()
 	})
 	return p
+}
+
+// freePort returns a TCP port that nothing listens on.
+func freePort(t *testing.T, addr netip.Addr) netip.AddrPort {
+	t.Helper()
+	l, err := net.Listen("tcp", netip.AddrPortFrom(addr, 0).String())
+	must(t, err)
+	must(t, l.Close())
+	return netip.MustParseAddrPort(l.Addr().String())
 }
 
 // phone is a baresip that sends a tone and records what it hears.
@@ -145,10 +156,11 @@ type phone struct {
 // On loopback baresip sends RTP from 127.0.0.1 whatever its SIP address is, so its SDP must say so.
 const baresipConfig = `module_path /usr/lib/baresip/modules
 net_interface %[4]s
-sip_listen %[1]s:5060
-ctrl_tcp_listen %[1]s:4444
+sip_listen %[1]s
+ctrl_tcp_listen %[5]s
 rtp_ports 30000-32000
 module stdio.so
+%[6]s
 module g711.so
 module vp8.so
 module ausine.so
@@ -174,20 +186,26 @@ snd_path %[3]s
 `
 
 // startPhone starts an agent's phone. Without a domain it is called at its address.
-func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, parameters string) *phone {
+// parameters are those of its account, config further lines of its configuration.
+func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, parameters string, config ...string) *phone {
 	t.Helper()
+	sip, control, media := netip.AddrPortFrom(addr, 5060), netip.AddrPortFrom(addr, 4444), "127.0.0.1"
+	host := addr.String()
+	if addr.Is6() { // all tests share ::1
+		sip, control, media = freePort(t, addr), freePort(t, addr), addr.String()
+		host = sip.String()
+	} else if !addr.IsLoopback() {
+		media = host
+	}
 	p := &phone{uri: "sip:" + user + "@" + domain, hz: hz, dir: e2e.Dir(t)}
 	account := fmt.Sprintf("<%s>;auth_pass=%s;regint=600;%s\n", p.uri, e2e.Password, parameters)
 	if domain == "" {
-		p.uri += addr.String()
+		p.uri += host
 		account = fmt.Sprintf("<%s>;regint=0;%s\n", p.uri, parameters)
 	}
-	media := addr.String()
-	if addr.IsLoopback() {
-		media = "127.0.0.1"
-	}
 	for name, text := range map[string]string{
-		"config": fmt.Sprintf(baresipConfig, addr, hz, p.dir, media), "accounts": account, "contacts": "<sip:web@" + cmp.Or(domain, addr.String()) + ">\n",
+		"config":   fmt.Sprintf(baresipConfig, sip, hz, p.dir, media, control, strings.Join(config, "\n")),
+		"accounts": account, "contacts": "<sip:web@" + cmp.Or(domain, host) + ">\n",
 	} {
 		must(t, os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o600))
 	}
@@ -196,7 +214,7 @@ func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, 
 	must(t, err)
 	p.program = run(t, "baresip "+user, cmd)
 	eventually(t, "baresip listens", func() (err error) {
-		p.control, err = net.Dial("tcp", netip.AddrPortFrom(addr, 4444).String())
+		p.control, err = net.Dial("tcp", control.String())
 		return err
 	})
 	t.Cleanup(func() { _ = p.control.Close() })
@@ -225,35 +243,57 @@ func (p *phone) answer(t *testing.T) {
 }
 
 // recorded returns what the phone has heard in its last call.
-func (p *phone) recorded() []byte {
+func (p *phone) recorded() []int16 {
 	files, _ := filepath.Glob(filepath.Join(p.dir, "*-dec.wav"))
 	if len(files) == 0 {
 		return nil
 	}
 	b, _ := os.ReadFile(slices.Max(files))
-	return b
+	if len(b) < wavHeader {
+		return nil
+	}
+	return samples(b, int(binary.LittleEndian.Uint32(b[28:])))
+}
+
+const wavHeader = 44 // bytes
+
+// samples returns the first channel of a WAV file, at tone.Rate.
+func samples(wav []byte, bytesPerSecond int) (pcm []int16) {
+	for i := wavHeader; i+2 <= len(wav); i += max(2, bytesPerSecond/tone.Rate) {
+		pcm = append(pcm, int16(binary.LittleEndian.Uint16(wav[i:])))
+	}
+	return pcm
 }
 
 // hears waits until the phone has recorded the visitor's tone from now on.
 func (p *phone) hears(t *testing.T) {
 	t.Helper()
-	const window = 2 * 3 * tone.Block // bytes
-	from := len(p.recorded())
-	eventually(t, p.name+" hears the visitor", func() error {
-		b := p.recorded()
-		if len(b) < from { // another file
-			from = 0
-		}
-		if len(b) < from+window+44 {
-			return fmt.Errorf("it has recorded %d bytes", len(b)-from)
-		}
-		pcm := make([]int16, window/2)
-		if _, err := binary.Decode(b[len(b)&^1-window:], binary.LittleEndian, pcm); err != nil {
-			return err
-		}
-		if d, ok := tone.Detect(pcm, []float64{visitorHz, p.hz}); !ok || d.Hz != visitorHz || d.SNR < 6 {
+	records(t, p.name+" hears the visitor", p.recorded, isVisitor(p.hz))
+}
+
+// isVisitor tells the visitor's tone from a phone's own.
+func isVisitor(own float64) func([]int16) error {
+	return func(pcm []int16) error {
+		if d, ok := tone.Detect(pcm, []float64{visitorHz, own}); !ok || d.Hz != visitorHz || d.SNR < 6 {
 			return fmt.Errorf("it hears %+v", d)
 		}
 		return nil
+	}
+}
+
+// records waits until check accepts 300 ms that are recorded from now on.
+func records(t *testing.T, what string, recorded func() []int16, check func([]int16) error) {
+	t.Helper()
+	const window = 3 * tone.Block
+	from := len(recorded())
+	eventually(t, what, func() error {
+		pcm := recorded()
+		if len(pcm) < from { // another file
+			from = 0
+		}
+		if len(pcm) < from+window {
+			return fmt.Errorf("it has recorded %d samples", len(pcm)-from)
+		}
+		return check(pcm[len(pcm)-window:])
 	})
 }
