@@ -209,6 +209,16 @@ func TestEarlyMedia(t *testing.T) {
 	w.want("page Media", "page Wait 183", "page OK")
 }
 
+func TestARedirectionEndsEarlyMedia(t *testing.T) {
+	w := ringing(t)
+	w.respond("INVITE", alice, 183, "announcement")
+	w.respond("INVITE", alice, 302, "", "Contact: <"+bob+">")
+	w.want("page Media", "page Wait 183", "page Wait 180", "INVITE bob")
+	if w.media.peer != "" {
+		t.Errorf("the page still hears %s", w.media.peer)
+	}
+}
+
 func TestAnAnswerWithoutUsableMediaIsEnded(t *testing.T) {
 	w := ringing(t)
 	w.respond("INVITE", alice, 200, "bad")

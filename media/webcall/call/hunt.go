@@ -213,8 +213,20 @@ func (c *Call) sendAgain(a *attempt, r dialog.Response) bool {
 	} else {
 		return false
 	}
+	if c.progress == 183 {
+		c.endEarlyMedia()
+	}
 	c.invite(a)
 	return true
+}
+
+// endEarlyMedia forgets the answer of an early dialog that has ended (RFC 3261 §12.3),
+// so that the page plays its own ringing tone again.
+func (c *Call) endEarlyMedia() {
+	c.media.Detach()
+	if c.progress == 183 {
+		c.sendWait(180)
+	}
 }
 
 // failed notes that an agent was not reached. The dispatcher names the next one.
@@ -239,10 +251,7 @@ func (c *Call) failed(a *attempt, status int, reason string) {
 	if !c.ringing() {
 		c.State = Calling
 		c.ring.stop()
-		c.media.Detach()
-		if c.progress == 183 { // the early media has ended
-			c.sendWait(180)
-		}
+		c.endEarlyMedia()
 	}
 }
 
