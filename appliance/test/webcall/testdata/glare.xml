@@ -1,5 +1,5 @@
 <?xml version="1.0"?>
-<!-- Its re-INVITE crosses the proxy's. Both get 491 and are sent again, its own first (RFC 3261 section 14). -->
+<!-- Its re-INVITE crosses the proxy's. Both get 491 and are sent again, the proxy's first (RFC 3261 section 14). -->
 <scenario name="glare">
   <recv request="INVITE" rrs="true"/>
   <send><![CDATA[
@@ -81,6 +81,27 @@
   ]]></send>
   <recv request="ACK"/>
 
+  <recv request="INVITE"/>
+  <send><![CDATA[
+      SIP/2.0 200 OK
+      [last_Via:]
+      [last_From:]
+      [last_To:]
+      [last_Call-ID:]
+      [last_CSeq:]
+      Contact: <sip:agent@[local_ip]:[local_port]>
+      Content-Type: application/sdp
+      Content-Length: [len]
+
+      v=0
+      o=- 1 2 IN IP4 [media_ip]
+      s=-
+      c=IN IP4 [media_ip]
+      t=0 0
+      m=audio [media_port] RTP/AVP 0
+  ]]></send>
+  <recv request="ACK"/>
+
   <send><![CDATA[
       INVITE [next_url] SIP/2.0
       Via: SIP/2.0/UDP [local_ip]:[local_port];branch=z9hG4bK-again
@@ -111,32 +132,11 @@
       Call-ID: [call_id]
       CSeq: 2 ACK
       Content-Length: 0
-  ]]></send>
-
-  <recv request="INVITE"/>
-  <send><![CDATA[
-      SIP/2.0 200 OK
-      [last_Via:]
-      [last_From:]
-      [last_To:]
-      [last_Call-ID:]
-      [last_CSeq:]
-      Contact: <sip:agent@[local_ip]:[local_port]>
-      Content-Type: application/sdp
-      Content-Length: [len]
-
-      v=0
-      o=- 1 2 IN IP4 [media_ip]
-      s=-
-      c=IN IP4 [media_ip]
-      t=0 0
-      m=audio [media_port] RTP/AVP 0
-  ]]></send>
-  <recv request="ACK">
+  ]]>
     <action>
       <log message="both offers are answered"/>
     </action>
-  </recv>
+  </send>
   <recv request="BYE"/>
   <send><![CDATA[
       SIP/2.0 200 OK
