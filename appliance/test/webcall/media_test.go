@@ -58,6 +58,12 @@ func (d direct) codec(t *testing.T, name, codec, module string) {
 	visitor.press(t, "call")
 	agent.answer(t)
 	talk(t, visitor, agent)
+	evaluate[bool](t, visitor, `addEventListener("bellwether-dtmf", (e) => window.digit = e.detail.digit), true`)
+	visitor.press(t, "keypad")
+	visitor.click(t, `[data-digit="7"]`)
+	agent.expect(t, `"type":"CALL_DTMF_START".*"param":"7"`)
+	agent.command(t, "sndcode", "5")
+	visitor.until(t, "the page has the agent's digit", `window.digit === "5"`)
 	if out := d.run(t, "webcall status"); !strings.Contains(out, " "+name+" ") {
 		t.Errorf("the status lacks the codec %s:\n%s", name, out)
 	}

@@ -12,12 +12,13 @@ import (
 )
 
 // One Kamailio is the PBX, and another its presence server. That one grants short
-// subscriptions, since only a refresh shows that it is gone.
+// subscriptions, since only a refresh shows that it is gone. Without the PBX a call
+// is refused.
 func TestAgentsAreCalledWhileThePresenceServerIsDown(t *testing.T) {
 	t.Parallel()
 	host := loopback.Network()
 	pbx := host(10).String()
-	startKamailio(t, host(10), "-A", fmt.Sprintf(`PRESENCE_SERVER="sip:%s"`, host(9)))
+	kamailio := startKamailio(t, host(10), "-A", fmt.Sprintf(`PRESENCE_SERVER="sip:%s"`, host(9)))
 	server := startKamailio(t, host(9), "-A", "MAX_EXPIRES=4")
 	p := startProxy(t, host(1), "--server", pbx, "--user", "web", "--password", e2e.Password)
 	alice := startPhone(t, "alice", host(11), 1000, pbx, "answermode=auto") // publishes nothing
@@ -41,4 +42,8 @@ func TestAgentsAreCalledWhileThePresenceServerIsDown(t *testing.T) {
 	startKamailio(t, host(9))
 	is("closed")
 	p.dial(t, "online").refused(t, protocol.Reject, 480, "no agent is available")
+
+	kamailio.stop()
+	p.addGroup(t, "any", "--ring 1s", alice.uri)
+	p.dial(t, "any").refused(t, protocol.Reject, 503, "Service Unavailable")
 }
