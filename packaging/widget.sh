@@ -1,15 +1,16 @@
 #!/bin/sh
 # widget.sh build writes media/webcall/widget/widget.js from its sources.
 # widget.sh lint checks types and style, runs the unit tests, and fails if widget.js is stale.
-# Both work on a copy in the user's cache, so node_modules never enters the tree.
+# widget.sh axe prints the path of axe-core's script, which the end-to-end tests run in the page.
+# All work on a copy in the user's cache, so node_modules never enters the tree.
 set -eu
 cd "$(dirname "$0")/.."
 widget=$PWD/media/webcall/widget
 
 case ${1:-} in
-build | lint) ;;
+build | lint | axe) ;;
 *)
-	echo "usage: packaging/widget.sh build|lint" >&2
+	echo "usage: packaging/widget.sh build|lint|axe" >&2
 	exit 2
 	;;
 esac
@@ -30,6 +31,10 @@ if ! [ -d "$tools/node_modules" ]; then
 	mkdir -p "$tools"
 	# Another run may have installed the same packages meanwhile.
 	mv node_modules "$tools/" 2>/dev/null || rm -rf node_modules
+fi
+if [ "$1" = axe ]; then
+	echo "$tools/node_modules/axe-core/axe.min.js"
+	exit
 fi
 ln -s "$tools/node_modules" node_modules
 PATH=$tools/node_modules/.bin:$PATH

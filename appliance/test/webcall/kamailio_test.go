@@ -84,7 +84,6 @@ func (o office) conversation(t *testing.T) {
 	o.alice.expect(t, `Is it <b>in stock</b> & 有货吗\?`)
 	o.alice.command(t, "message", "Yes, <i>two</i> of them")
 	visitor.shows(t, "Yes, <i>two</i> of them")
-	visitor.screenshot(t, "chat")
 	visitor.press(t, "keypad")
 	visitor.click(t, `[data-digit="7"]`)
 	o.alice.expect(t, `"type":"CALL_DTMF_START".*"param":"7"`)
@@ -121,7 +120,6 @@ func (o office) video(t *testing.T) {
 	o.alice.answer(t)
 	visitor.until(t, "the agent's frames are shown", `part("[data-role=remote-video]")?.getVideoPlaybackQuality().totalVideoFrames > 5`)
 	o.alice.expect(t, `video: receiving with resolution \d+ x \d+`)
-	visitor.screenshot(t, "video")
 	o.hangUp(t, visitor, o.alice)
 }
 
@@ -142,7 +140,6 @@ func (o office) hunting(t *testing.T) {
 	visitor.press(t, "call")
 	o.bob.event(t, "CALL_INCOMING")
 	visitor.state(t, "ringing")
-	visitor.screenshot(t, "ringing")
 	o.bob.command(t, "hangup", "")
 	o.alice.event(t, "CALL_INCOMING")
 	o.hangUp(t, visitor, o.alice)
@@ -173,7 +170,6 @@ func (o office) presence(t *testing.T) {
 	visitor = o.browser.open(t, o.url, "data-group=online")
 	visitor.press(t, "call")
 	visitor.state(t, "error")
-	visitor.screenshot(t, "nobody")
 	if got := o.alice.count("CALL_INCOMING"); got != calls {
 		t.Errorf("alice was called %d times while she was offline", got-calls)
 	}
@@ -191,7 +187,6 @@ func (o office) queue(t *testing.T) {
 	second := o.browser.open(t, o.url, "data-group=one")
 	second.press(t, "call")
 	second.state(t, "queued")
-	second.screenshot(t, "queued")
 	queued := func(s api.WebCallStatus) bool {
 		return len(s.Calls) == 2 && s.Calls[1].Position == 1 && !s.Calls[1].Detached
 	}
