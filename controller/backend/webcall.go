@@ -18,7 +18,11 @@ func (s *Backend) WebCalls(ctx context.Context) (api.WebCallStatus, error) {
 // EndWebCall is that of api.Client.
 func (s *Backend) EndWebCall(ctx context.Context, callID string) (api.WebCallStatus, error) {
 	ended := s.cfg.Monitor.EndWebCall(ctx, callID)
-	if len(ended.Calls) == 0 && ended.Silent == 0 && callID != api.AllWebCalls {
+	switch {
+	case len(ended.Calls) > 0 || ended.Silent > 0:
+	case len(ended.Proxies) == 0:
+		return ended, api.Errorf(api.Unavailable, "this node knows of no webcall worker").Advise("see bellwether worker list")
+	case callID != api.AllWebCalls:
 		return ended, api.Errorf(api.NotFound, "there is no web call %.64q", callID).Advise("see bellwether webcall status")
 	}
 	return ended, nil

@@ -277,6 +277,16 @@ func (s *session) receive(c *conn, m protocol.Message) {
 	}
 }
 
+// terminate ends the call, and waits until its record is deleted at the standby, too.
+func (s *session) terminate() error {
+	env, deleted := s.group.env, make(chan error, 1)
+	s.post(func() { s.call.Terminate() })
+	if !s.do(func() { env.Store.Delete(env.Group.ID, callKey+s.id, func(err error) { deleted <- err }) }) {
+		return errMoving
+	}
+	return <-deleted
+}
+
 // lost reports the end of a page's connection.
 func (s *session) lost(c *conn) {
 	s.post(func() {

@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
 	"bellwether/media/bridge"
@@ -30,10 +33,12 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return nil, fmt.Errorf("read the query: %w", err)
 	}
 	switch {
+	case (q.Status || q.End != "") && !g.restored.Load():
+		return nil, errMoving
 	case q.Status:
-		return json.Marshal(g.status(q.Brief))
+		return g.ifServed(g.status(q.Brief))
 	case q.End != "":
-		return json.Marshal(g.end(q.End))
+		return g.end(q.End)
 	case q.Load && g.node.sockets.Load() == nil:
 		return nil, errors.New("the proxy's ports are not open")
 	case q.Load:
@@ -52,17 +57,32 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 	return nil, errors.New("the query is unknown")
 }
 
-// end hangs up the calls with a Call-ID, and returns them as they were.
-func (g *group) end(callID string) api.WebCallStatus {
+// errMoving keeps a part of a group's calls from being taken for all of them.
+var errMoving = errors.New("the proxy's calls are being moved")
+
+func (g *group) ifServed(status api.WebCallStatus) ([]byte, error) {
+	if g.ctx.Err() != nil {
+		return nil, errMoving
+	}
+	return json.Marshal(status)
+}
+
+// end hangs up the calls with a Call-ID. It returns them as they were, once the standby
+// would not continue them.
+func (g *group) end(callID string) ([]byte, error) {
 	named := func(id string) bool { return callID == id || callID == api.AllWebCalls }
 	status := g.status(false)
 	status.Calls, status.Agents = slices.DeleteFunc(status.Calls, func(c api.WebCall) bool { return !named(c.CallID) }), nil
+	var ends errgroup.Group
 	for _, s := range g.node.allSessions(g) {
 		if named(s.view().CallID) {
-			s.post(func() { s.call.Terminate() })
+			ends.Go(s.terminate)
 		}
 	}
-	return status
+	if err := ends.Wait(); err != nil {
+		return nil, err
+	}
+	return g.ifServed(status)
 }
 
 // audioOf returns a call with nothing but the figures of its audio.
@@ -141,6 +161,11 @@ func (g *group) agents() []api.Agent {
 			if agent.Groups = append(agent.Groups, group.Name); group.Presence {
 				agent.Presence = string(a.presence(uri))
 			}
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(holds)) {
+		if _, listed := index[key]; !listed { // the target of a transfer, or of a group that was removed
+			all = append(all, api.Agent{URI: key, Groups: []string{}, Calls: holds[key]})
 		}
 	}
 	return all

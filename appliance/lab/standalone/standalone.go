@@ -19,7 +19,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -100,23 +99,31 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := o.Ready(Node{proxy.URL, snippet, proxy.Registration, selfSigned, node.ConfigFile()}); err != nil {
 		return err
 	}
-	defer hangUp(node.Admin)
-	return follow(ctx, node, bufio.NewReader(log), o.Log)
+	if err := follow(ctx, node, bufio.NewReader(log), o.Log); err != nil {
+		return err
+	}
+	if !hangUp(node.Admin, o.Group.Name) {
+		_, _ = fmt.Fprintln(o.Log, "An agent's phone has not confirmed the end of its call, and may stay in it.")
+	}
+	return nil
 }
 
-// hangUp ends all calls, and waits until the agents' phones have responded.
-func hangUp(admin *api.Client) {
+// hangUp refuses new calls, ends all others, and waits until the agents' phones have
+// responded. It reports whether they have.
+func hangUp(admin *api.Client, group string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), hangUpTimeout)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
-	for ; ; <-tick.C {
+	for removed := false; ctx.Err() == nil; <-tick.C {
+		removed = removed || admin.RemoveAgentGroup(ctx, group) == nil
 		ended, errEnd := admin.EndWebCall(ctx, api.AllWebCalls)
 		status, err := admin.WebCalls(ctx)
-		if errEnd != nil || err != nil || len(ended.Calls) == 0 && !slices.ContainsFunc(status.Agents, func(a api.Agent) bool { return a.Calls > 0 }) {
-			return
+		if removed && errEnd == nil && err == nil && ended.Silent+status.Silent+len(ended.Calls)+len(status.Agents) == 0 {
+			return true
 		}
 	}
+	return false
 }
 
 // setup returns the node's further lines of configuration. Browsers give a microphone

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"bellwether/appliance/lab/echo"
 	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/controller/api"
 	"bellwether/media/webcall/protocol"
 	"bellwether/packaging/soak"
 )
@@ -67,9 +69,9 @@ func TestWhatAProxyRefuses(t *testing.T) {
 		{"a foreign origin", g.foreignOrigin},
 		{"replayed tickets and tokens", g.replays},
 		{"too many calls", g.tooManyCalls},
-		{"an operator ends one of two calls", g.operatorHangsUp},
 		{"idle sockets", g.idleSockets},
 		{"calls leave nothing behind", g.manyCalls},
+		{"an operator ends calls", g.operatorHangsUp},
 	} {
 		if !t.Run(step.name, step.run) {
 			t.FailNow()
@@ -220,7 +222,20 @@ func (g guarded) operatorHangsUp(t *testing.T) {
 	if _, err := g.admin.EndWebCall(t.Context(), "nothing"); err == nil || !strings.Contains(err.Error(), "no web call") {
 		t.Errorf("an unknown Call-ID: got %v", err)
 	}
-	second.hangUp(t)
+
+	// While the call moves, no proxy may answer as if there were none.
+	_, node := g.server(t)
+	must(t, syscall.Kill(node.Processes("worker")[0], syscall.SIGKILL))
+	for hang := time.Now().Add(soak.HangTimeout); ; {
+		ended, err := g.admin.EndWebCall(t.Context(), api.AllWebCalls)
+		must(t, err)
+		if len(ended.Calls) == 1 {
+			break
+		}
+		if ended.Silent == 0 || time.Now().After(hang) {
+			t.Fatalf("the call was not found: %+v", ended)
+		}
+	}
 }
 
 func (c cluster) descriptors(t *testing.T) int {

@@ -382,7 +382,7 @@ for (const [name, fail] of [
     w.client.hangUp();
     await fail(w, a);
     const b = w.to("b").open();
-    assert.deepEqual([b.sent[0]?.attrs.resume, body(b.sent[0], "sdp")], ["t1", undefined]);
+    assert.deepEqual([b.sent[0]?.attrs.resume, body(b.sent[0], "sdp")], ["t1", body(a.sent[0], "sdp")]);
     b.say("OK");
     assert.equal(b.all("EndCall").length, 1);
     w.assertOver("ended");

@@ -120,7 +120,7 @@ export class Client {
     end(this.search?.outstanding);
     if (this.call.token) {
       deliver(this.platform, { link: this.link, uris: this.candidates, resume: (link, ticket) => this.ask(link, ticket), end });
-      this.link = this.sdp = undefined;
+      this.link = undefined;
     } else if (this.call.proxy) {
       end(this.link);
     }
@@ -207,13 +207,15 @@ export class Client {
 
   private ask(link: Link, ticket?: string): void {
     const { id, group, agent, from, subject, video, frames, token } = this.call;
+    // A hang-up may resume the call before there is an offer, and "audio" would then mean frames.
+    const media = frames ? "audio text" : !this.sdp ? "text" : video ? "audio video text" : "audio text";
     link.send(
       "WebCall",
       { call: id, ticket, visitor: this.visitor, resume: token },
       (agent ? field("agent", agent) : field("group", group)) +
         field("from", from) +
         field("subject", subject) +
-        field("media", video && !frames ? "audio video text" : "audio text") +
+        field("media", media) +
         field("sdp", this.sdp),
     );
   }
