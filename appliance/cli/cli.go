@@ -33,6 +33,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/lab/standalone"
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/controller/api"
 )
@@ -215,6 +216,9 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 		if demo := demoConfig(os.TempDir()); demo != "" && !exists(socket) {
 			return nil, api.Errorf(api.Unreachable, "no node runs here but those of a demo").Advise("to use these, export BELLWETHER_CONFIG=" + demo)
 		}
+		if serve := runningConfig(os.TempDir(), standalone.DirPattern); serve != "" && !exists(socket) {
+			return nil, api.Errorf(api.Unreachable, "no node runs here but that of webcall serve").Advise("to use it, export BELLWETHER_CONFIG=" + serve)
+		}
 	}
 	var problems config.Problems
 	if errors.As(err, &problems) {
@@ -229,8 +233,11 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 }
 
 // demoConfig is the configuration of a node of a running demo, "" if there is none.
-func demoConfig(dir string) string {
-	sockets, _ := filepath.Glob(filepath.Join(dir, "bellwether-demo-*", "*", "run", "admin.sock"))
+func demoConfig(dir string) string { return runningConfig(dir, "bellwether-demo-*") }
+
+// runningConfig is the configuration of a running node under a directory that matches pattern.
+func runningConfig(dir, pattern string) string {
+	sockets, _ := filepath.Glob(filepath.Join(dir, pattern, "*", "run", "admin.sock"))
 	for _, s := range sockets {
 		c, err := net.Dial("unix", s) // a demo that was killed leaves its files
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,7 @@ const sipPasswordVariable = "BELLWETHER_SIP_PASSWORD"
 func (a *app) webcallServe() *cobra.Command {
 	o := standalone.Options{Group: api.NewAgentGroup("default"), WebCall: map[string]any{}}
 	var origins []string
+	ring := time.Duration(o.Group.RingSeconds) * time.Second
 	// The flags that are keys of the section webcall, with "-" for "_".
 	keys := []struct{ flag, usage string }{
 		{"server", "the PBX, as `HOST`[:PORT][;transport=tcp|tls] (default: call the agents' phones directly)"},
@@ -54,6 +56,7 @@ func (a *app) webcallServe() *cobra.Command {
 					o.WebCall[strings.ReplaceAll(key.flag, "-", "_")] = value
 				}
 			}
+			o.Group.RingSeconds = int(ring.Round(time.Second) / time.Second)
 			if len(origins) > 0 {
 				o.WebCall["origins"] = strings.Join(origins, " ")
 			}
@@ -65,7 +68,9 @@ func (a *app) webcallServe() *cobra.Command {
 			}
 			ctx, out, log, end := a.attended(c.Context())
 			defer end()
-			o.Log, o.Ready = log, func(n standalone.Node) error { return a.printServing(out, n, len(origins) > 0) }
+			o.Log, o.Ready = log, func(n standalone.Node) error {
+				return a.printServing(out, n, c.Flag("server").Value.String(), len(origins) > 0)
+			}
 			if err := standalone.Run(ctx, o); !errors.Is(err, context.Canceled) {
 				return err
 			}
@@ -79,6 +84,7 @@ func (a *app) webcallServe() *cobra.Command {
 	f.StringSliceVar(&o.Group.Agents, "agent", nil, "SIP `URI` or extension of an agent; give it once for each")
 	f.StringVar(&o.Group.Strategy, "strategy", o.Group.Strategy, "`NAME` of how an agent is chosen: "+strings.Join(api.Strategies(), ", "))
 	f.BoolVar(&o.Group.Presence, "presence", false, "call only agents whose presence at the PBX is open")
+	f.DurationVar(&ring, "ring", ring, "`TIME` that an agent rings before the next is tried")
 	f.Bool("register", false, "register also without a password")
 	f.StringArrayVar(&origins, "origin", nil, "`ORIGIN` of a site that may embed the widget, such as https://www.example.org; give it once for each")
 	f.StringVar(&o.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for HTTPS")
@@ -127,7 +133,7 @@ func completeServe(o *standalone.Options, password string, register bool) (err e
 	return err
 }
 
-func (a *app) printServing(out io.Writer, n standalone.Node, origins bool) error {
+func (a *app) printServing(out io.Writer, n standalone.Node, server string, origins bool) error {
 	if a.json {
 		encoder := json.NewEncoder(out) // at once, not when the command ends
 		encoder.SetEscapeHTML(false)
@@ -144,6 +150,12 @@ func (a *app) printServing(out io.Writer, n standalone.Node, origins bool) error
 	}
 	if n.Registration != "" {
 		fmt.Fprintf(&b, "At the PBX:           %s\n", n.Registration)
+	}
+	if n.Unanswered {
+		b.WriteString("                      Calls fail until it responds; check the host, port and transport of --server.\n")
+	}
+	if server != "" && n.Registration == "" {
+		fmt.Fprintf(&b, "At the PBX:           not registered; if %s asks for a password, set %s\n", server, sipPasswordVariable)
 	}
 	fmt.Fprintf(&b, "Watch the calls:      bellwether webcall status -c %s\nCtrl+C ends.\n", n.Config)
 	_, err := io.WriteString(out, b.String())

@@ -106,7 +106,7 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 		{On: []string{"enter"}, Help: "ladder of its messages", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewTrace(k.CallID)}}
 		}},
-		{On: []string{"e"}, Help: "calls that have ended", Hint: true, Do: func() (view.Screen, []view.Ask) {
+		{On: []string{"e"}, Help: "ended calls", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newEnded()}}
 		}},
 		{On: []string{"w"}, Help: "web calls", Hint: hasProxies, Do: func() (view.Screen, []view.Ask) {

@@ -28,6 +28,9 @@ var compact = map[string]string{
 func Parse(raw string) Message {
 	var m Message
 	raw = strings.TrimLeft(raw, "\r\n")
+	if PageSummary(raw) != "" { // XML, which has no headers
+		raw = strings.Replace(strings.ReplaceAll(raw, "&#13;\n", "\n"), ">", ">\n\n", 1)
+	}
 	m.Start, raw = line(raw)
 	for raw != "" {
 		var l string

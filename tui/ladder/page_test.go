@@ -28,3 +28,10 @@ func TestThePagesMessagesStandBesideSIP(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAPagesMessageHasNoHeaders(t *testing.T) {
+	m := Parse("<OK v=\"1\"><sdp>v=0&#13;\na=mid:0&#13;\n</sdp></OK>")
+	if want := []string{"<sdp>v=0", "a=mid:0", "</sdp></OK>"}; m.Start != `<OK v="1">` || len(m.Headers) > 0 || !slices.Equal(m.Body, want) {
+		t.Errorf("got %+v", m)
+	}
+}

@@ -125,7 +125,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 			view.Key{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off,
 				Do: open(func() view.Ask { return s.ladder(api.TraceQuery{CallID: id}) })},
 			view.Key{On: []string{"d"}, Help: "hang up", Hint: true, Off: off, Role: api.Operator,
-				Do: open(func() view.Ask { return HangUp(id) })})
+				Do: open(func() view.Ask { return hangUp(id, s.details(c)) })})
 	case groups:
 		g, ok := s.group(id)
 		off := ""
@@ -147,10 +147,12 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 }
 
 // HangUp opens the dialog that ends a web call.
-func HangUp(callID string) view.Ask {
+func HangUp(callID string) view.Ask { return hangUp(callID, callID) }
+
+func hangUp(callID, description string) view.Ask {
 	return dialog(form.Spec{
 		Title: "end a web call", Verb: "hang up", Changes: api.Operator,
-		Note: "The call " + draw.Clean(callID) + " ends for the visitor and the agent.",
+		Note: "This call ends for the visitor and the agent: " + draw.Clean(description),
 		Send: func(ctx context.Context, c *api.Client, _ form.Values) (any, error) {
 			ended, err := c.EndWebCall(ctx, callID)
 			if err == nil && len(ended.Calls) == 0 {

@@ -180,7 +180,7 @@ func TestTheSelectedCallIsHungUp(t *testing.T) {
 	c, src := viewtest.Small(), busy()
 	s, node := open(t, &c, src)
 	form := dialog(t, s, &c, press("d"))
-	shows(t, form, c, src.Web.Calls[0].CallID)
+	shows(t, form, c, src.Web.Calls[0].From)
 	_, asks := viewtest.Fold(t, form, &c, viewtest.Point("[ Hang up"))
 	if _, asks = viewtest.Answer(t, form, &c, node, asks); !strings.Contains(fmt.Sprint(asks), "the call is ended") {
 		t.Errorf("the dialog asks for %v", asks)

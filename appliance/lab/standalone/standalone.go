@@ -30,6 +30,9 @@ import (
 	"bellwether/media/webcall"
 )
 
+// DirPattern matches the name of the node's temporary directory.
+const DirPattern = "bellwether-webcall-*"
+
 const (
 	readyTimeout = time.Minute
 	// registerTimeout is how long the first result of the registration is waited for.
@@ -55,13 +58,14 @@ type Node struct {
 	URL          string `json:"url"` // of the page
 	Snippet      string `json:"snippet"`
 	Registration string `json:"registration,omitempty"` // as api.WebProxy has it
+	Unanswered   bool   `json:"-"`                      // the registration has no result yet
 	SelfSigned   bool   `json:"self_signed"`            // browsers warn of the certificate
 	Config       string `json:"config"`                 // for other commands
 }
 
 // Run serves until ctx ends.
 func Run(ctx context.Context, o Options) (err error) {
-	dir, err := os.MkdirTemp("", "bellwether-webcall-")
+	dir, err := os.MkdirTemp("", DirPattern)
 	if err != nil {
 		return fmt.Errorf("make a directory for the node: %w", err)
 	}
@@ -96,7 +100,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	snippet := fmt.Sprintf(`<script src="%swidget.js" data-group="%s" async></script>`, proxy.URL, o.Group.Name)
-	if err := o.Ready(Node{proxy.URL, snippet, proxy.Registration, selfSigned, node.ConfigFile()}); err != nil {
+	if err := o.Ready(Node{proxy.URL, snippet, proxy.Registration, proxy.Registration == webcall.Registering, selfSigned, node.ConfigFile()}); err != nil {
 		return err
 	}
 	if err := follow(ctx, node, bufio.NewReader(log), o.Log); err != nil {
@@ -247,7 +251,7 @@ func start(ctx context.Context, c *localcluster.Cluster, group api.AgentGroup) (
 
 // follow copies warnings, errors and the registration's recovery from the node's log.
 func follow(ctx context.Context, node *localcluster.Node, log *bufio.Reader, to io.Writer) error {
-	for line := ""; ; {
+	for line, ended := "", false; ; {
 		part, err := log.ReadString('\n')
 		if line += part; err == nil {
 			if !strings.Contains(line, " level=INFO ") || strings.Contains(line, "registered") {
@@ -256,9 +260,12 @@ func follow(ctx context.Context, node *localcluster.Node, log *bufio.Reader, to 
 			line = ""
 			continue
 		}
+		if ended {
+			return nil
+		}
 		select {
 		case <-ctx.Done():
-			return nil
+			ended = true
 		case <-node.Done():
 			return fmt.Errorf("the node has ended; its last log lines:\n%s", node.LogTail(8))
 		case <-time.After(200 * time.Millisecond):

@@ -184,6 +184,8 @@ func (c *Call) Receive(m protocol.Message) {
 		c.sendText(m)
 	case m.Type == protocol.DTMF && c.State == Established:
 		c.sendDTMF(m)
+	case c.State == Answered && (m.Type == protocol.Text || m.Type == protocol.DTMF):
+		c.sendError(m, 400, "%s is not expected before the ACK", m.Type)
 	default:
 		c.sendError(m, 400, "%s is not expected while the call is %s", m.Type, c.State)
 	}
