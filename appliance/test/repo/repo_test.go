@@ -85,6 +85,8 @@ var imports = map[string][]string{
 	"cscf/token":       {},
 	"cscf/transaction": {"cscf/sipmsg"},
 	"ha":               {"ha/pair"},
+	"ha/chord/overlay": {"ha", "ha/chord"},
+	"ha/chord/sim":     {"ha/chord"},
 	"ha/...":           {},
 	"media/...":        {"media/...", "cscf/role", "cscf/transaction", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/cdr", "controller/api", "controller/state", "ha"},
 	"packaging/...":    {},

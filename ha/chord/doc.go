@@ -1,0 +1,23 @@
+// Package chord is the state machine of one peer of a Chord ring (Stoica et al., 2001),
+// with the repairs of Zave (arXiv 1610.01140): virtual nodes, successor lists, fingers,
+// lookups, and records that are replicated to the next two distinct peers.
+//
+// It holds no sockets, goroutines, clocks or files. A [Node] is driven by messages, ticks
+// and reports of peers that are down; [Node.Flush] returns what has to be sent and
+// stored. Links must keep the order of messages, and may lose some only when they
+// report the peer down. Package overlay is the shell, and package sim a network in memory.
+//
+// Invariants, as long as every member keeps a successor that is up:
+//   - The best successors form one ring, and every other member reaches it.
+//   - A virtual node adopts a successor only from that node's own answer, and shows its
+//     state to nobody while a query of its own is pending.
+//   - A Put succeeds only when the owner's first two distinct successors have the record.
+//   - A virtual node whose arc is new or has grown serves no key before it has the arc's
+//     records: as a replica that was in sync, or by a copy from its successors.
+//
+// Failure modes: each side of a partition becomes a ring of its own, with the records
+// that its peers hold. The rings merge when a peer that was down answers again, and of
+// two versions of a record the later one stays. Where two peers cannot reach each other
+// and both reach a third, the lookups of one for the other's keys time out. Peers are
+// trusted not to lie: a message is checked for form, not for truth.
+package chord

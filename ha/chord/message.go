@@ -1,0 +1,84 @@
+package chord
+
+import "time"
+
+// Type says what a message is. Its values are on the wire; a node ignores one that it
+// does not know.
+type Type uint8
+
+// The types, with the fields that they use beside Src and Dst.
+const (
+	// The ring.
+	MsgQuery     Type = 1 + iota // Seq
+	MsgState                     // Seq, Node: the predecessor, List: the successors
+	MsgBusy                      // Seq; a MsgStabilize follows
+	MsgNotify                    // Src may be the predecessor of Dst
+	MsgStabilize                 // the successor of Dst has changed; Node, if any, was its predecessor
+	MsgPing                      // answered only by MsgNotMember
+	MsgNotMember                 // Src is not in the ring
+
+	// These travel towards Key, with Final and Path.
+	MsgLookup   // Origin, Seq
+	MsgHandOver // Origin, Seq, Records: for the owner to store
+	MsgMerge    // Node, whose ID is Key: for the node before Key to query
+
+	MsgFound // Seq, Path; Src is the owner
+
+	// The records.
+	MsgStore  // Records; Seq, unless 0, asks for MsgStored
+	MsgStored // Seq
+	MsgSync   // Seq, Digest of the arc (Key, Src], Replica
+	MsgSynced // Seq, Match; the records of a different arc came before
+
+	// The peers.
+	MsgProbe // to a peer that was down
+	MsgAlive
+	MsgLeave
+)
+
+// Message goes from one peer to another. Its CBOR keys are on the wire.
+type Message struct {
+	From Peer `cbor:"-"` // as the link has authenticated it
+	To   Peer `cbor:"-"`
+
+	Type    Type     `cbor:"1,keyasint"`
+	Src     VNode    `cbor:"2,keyasint,omitzero"` // of From
+	Dst     VNode    `cbor:"3,keyasint,omitzero"` // of To; none: any
+	Seq     uint64   `cbor:"4,keyasint,omitzero"`
+	Key     ID       `cbor:"5,keyasint,omitzero"`
+	Node    VNode    `cbor:"6,keyasint,omitzero"`
+	List    []VNode  `cbor:"7,keyasint,omitempty"`
+	Origin  Peer     `cbor:"8,keyasint,omitzero"`
+	Final   bool     `cbor:"9,keyasint,omitzero"`   // Dst should be the owner
+	Path    []VNode  `cbor:"10,keyasint,omitempty"` // the hops so far
+	Records []Record `cbor:"11,keyasint,omitempty"`
+	Digest  uint64   `cbor:"12,keyasint,omitzero"`
+	Replica bool     `cbor:"13,keyasint,omitzero"` // To is to keep the arc
+	Match   bool     `cbor:"14,keyasint,omitzero"`
+}
+
+// Record is one value under a key, such as one contact of a user. The records of a key
+// have one owner. Its times are relative, so the peers' clocks need not agree.
+type Record struct {
+	Key   string        `cbor:"1,keyasint"`
+	Name  string        `cbor:"2,keyasint,omitzero"`
+	Value []byte        `cbor:"3,keyasint,omitempty"` // not to be modified; empty: deleted
+	TTL   time.Duration `cbor:"4,keyasint,omitzero"`  // 0: for ever
+
+	// Set by Put.
+	Version uint64 `cbor:"5,keyasint"`
+	// Retain is how long the record is kept to outlast the versions before it; 0: for ever.
+	Retain time.Duration `cbor:"6,keyasint,omitzero"`
+}
+
+// MaxRecord is the size in bytes of the largest record: key, name and value.
+const MaxRecord = 64 << 10
+
+// MaxName is the size in bytes of the longest key, and of the longest name.
+const MaxName = 1024
+
+func (r Record) size() int { return len(r.Key) + len(r.Name) + len(r.Value) }
+
+func (r Record) valid() bool {
+	return r.size() <= MaxRecord && len(r.Key) <= MaxName && len(r.Name) <= MaxName && r.TTL >= 0 && r.Retain >= 0
+}

@@ -1,0 +1,249 @@
+package chord
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+)
+
+// TickInterval is how often Tick is to be called.
+const TickInterval = 250 * time.Millisecond
+
+// Periods and timeouts, in ticks.
+const (
+	// RoundTicks is the period of stabilization and of fixing a finger. A change of the
+	// ring does not wait for it.
+	RoundTicks = 8
+	// RepublishTicks is the period at which an owner compares its arc with its successors.
+	RepublishTicks = 15 * RoundTicks
+	// timeoutTicks ends a query, a lookup, a Put or a comparison without an answer.
+	timeoutTicks = 2 * RoundTicks
+)
+
+// Errors of lookups and of Get and Put.
+var (
+	ErrTimeout  = errors.New("the ring did not answer in time")
+	ErrNotOwner = errors.New("this peer does not serve the key now")
+	ErrTooLarge = errors.New("the record is too large")
+)
+
+// Config is the same at every peer of a ring, but for Self.
+type Config struct {
+	Self         Peer
+	VirtualNodes int // 1 to 256; 0: 64
+	Successors   int // r, the distinct peers in a successor list; 0: 8
+	// ListsAnswer lets a lookup go to any entry of a successor list as its owner, which
+	// saves hops. Without it only the predecessor of a key names the owner.
+	ListsAnswer bool
+	// FirstSeq numbers the first request. After a restart it must be another one, so that
+	// a late answer is not taken for that of a new request.
+	FirstSeq uint64
+}
+
+// Output is what a Node asks of its shell. A MsgStored, and the Result of a Put, may
+// leave only when the Changes so far are on disk.
+type Output struct {
+	Messages []Message
+	Changes  []Change
+	Results  []Result
+}
+
+// Result ends a Lookup or a Put.
+type Result struct {
+	Seq   uint64
+	Err   error
+	Owner VNode   // of a lookup
+	Path  []VNode // its hops; empty if this peer is the owner
+}
+
+// Node is one peer. It is not safe for concurrent use.
+type Node struct {
+	cfg       Config
+	vnodes    []*vnode // by ID
+	byIndex   []*vnode
+	bootstrap Peer
+	leaving   bool
+	left      bool
+
+	now   time.Time
+	ticks int
+	seq   uint64
+	local []Message // between this peer's own virtual nodes
+	out   Output
+
+	requests map[uint64]*request
+	writes   map[uint64]*write
+	absent   []*absence
+	store    store
+	copies   map[ID]arcCopy // by the arc's owner
+	strays   []ID           // keys to hand over
+}
+
+// New returns a peer that is in no ring yet.
+func New(cfg Config) *Node {
+	cfg.VirtualNodes, cfg.Successors = cmp.Or(cfg.VirtualNodes, 64), cmp.Or(cfg.Successors, 8)
+	n := &Node{cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{}, copies: map[ID]arcCopy{}}
+	for i := range cfg.VirtualNodes {
+		n.byIndex = append(n.byIndex, &vnode{VNode: NewVNode(cfg.Self, uint8(i)), nextFinger: bits - 1})
+	}
+	n.vnodes = slices.SortedFunc(slices.Values(n.byIndex), func(a, b *vnode) int { return a.ID.Compare(b.ID) })
+	for i, v := range n.vnodes {
+		v.sibling = n.vnodes[(i+1)%len(n.vnodes)]
+	}
+	return n
+}
+
+// Found makes the peer a ring of its own, which merges with the ring of any of former
+// when that peer is up.
+func (n *Node) Found(former ...Peer) {
+	for _, v := range n.vnodes {
+		v.member, v.ready = true, true
+		v.sibling.predecessor, v.sibling.served = v.VNode, v.ID
+		n.setSuccessors(v, []VNode{v.sibling.VNode})
+	}
+	for _, p := range former {
+		n.Down(p)
+	}
+}
+
+// Join has the virtual nodes that are not members yet join the ring of a peer. They keep
+// trying, and Join may be called again with another peer.
+func (n *Node) Join(bootstrap Peer) {
+	n.bootstrap = bootstrap
+	n.markUp(bootstrap)
+	n.join()
+}
+
+// Step takes a message of another peer.
+func (n *Node) Step(now time.Time, m Message) {
+	n.now = now
+	if n.left || m.From == n.cfg.Self || !m.Src.IsZero() && m.Src.Peer != m.From {
+		return
+	}
+	if m.Type != MsgLeave {
+		n.markUp(m.From)
+	}
+	n.step(m)
+}
+
+func (n *Node) step(m Message) {
+	switch m.Type {
+	case MsgFound:
+		n.found(m)
+	case MsgStore:
+		n.receiveStore(m)
+	case MsgStored:
+		n.receiveStored(m)
+	case MsgSync:
+		n.receiveSync(m)
+	case MsgNotMember:
+		n.remove(func(x VNode) bool { return x == m.Src })
+	case MsgProbe:
+		n.send(Message{Type: MsgAlive, To: m.From})
+	case MsgLeave:
+		n.markDown(m.From).left = true
+	case MsgLookup, MsgHandOver, MsgMerge:
+		if m.Dst.IsZero() || n.member(m) != nil {
+			n.route(m)
+		}
+	case MsgQuery, MsgNotify, MsgStabilize, MsgPing:
+		if v := n.member(m); v != nil && !m.Src.IsZero() {
+			n.receiveRing(v, m)
+		}
+	case MsgState, MsgBusy:
+		if v := n.own(m.Dst); v != nil && v.query.seq == m.Seq && v.query.to == m.Src && v.pending() {
+			n.receiveState(v, m)
+		}
+	case MsgSynced:
+		if v := n.own(m.Dst); v != nil {
+			n.receiveSynced(v, m)
+		}
+	}
+}
+
+// own returns the state of one of this peer's virtual nodes, or nil.
+func (n *Node) own(x VNode) *vnode {
+	if x.Peer != n.cfg.Self || int(x.Index) >= len(n.byIndex) {
+		return nil
+	}
+	return n.byIndex[x.Index]
+}
+
+// member returns the Dst of a message if that is in the ring, and else tells the sender.
+func (n *Node) member(m Message) *vnode {
+	if v := n.own(m.Dst); v != nil && v.member {
+		return v
+	}
+	if m.Dst.Peer == n.cfg.Self && m.Type != MsgStabilize { // which also goes to a node that is joining
+		n.send(Message{Type: MsgNotMember, To: m.From, Src: m.Dst})
+	}
+	return nil
+}
+
+func (n *Node) send(m Message) {
+	m.From, m.To = n.cfg.Self, cmp.Or(m.To, m.Dst.Peer)
+	if m.To == n.cfg.Self {
+		n.local = append(n.local, m)
+	} else {
+		n.out.Messages = append(n.out.Messages, m)
+	}
+}
+
+func (n *Node) nextSeq() uint64 {
+	n.seq++
+	return n.seq
+}
+
+// Tick drives retransmissions, timeouts and the periodic repairs.
+func (n *Node) Tick(now time.Time) {
+	if n.now = now; n.left {
+		return
+	}
+	n.ticks++
+	if n.finishLeaving(); n.left {
+		return
+	}
+	n.retransmit()
+	if n.ticks%RoundTicks == 0 {
+		n.round()
+	}
+	if n.ticks%RepublishTicks == 0 {
+		n.republish()
+	}
+	for _, v := range n.vnodes {
+		n.watchQuery(v)
+		n.syncIfDue(v)
+	}
+	n.join()
+	n.handOverStrays()
+}
+
+func (n *Node) round() {
+	for _, v := range n.vnodes {
+		n.stabilize(v)
+		n.fixFinger(v)
+	}
+	n.probe()
+}
+
+// retransmit sends again what has no answer yet, by the way that there is now.
+func (n *Node) retransmit() {
+	for _, seq := range slices.Sorted(maps.Keys(n.requests)) {
+		n.sendRequest(seq)
+	}
+	for _, seq := range slices.Sorted(maps.Keys(n.writes)) {
+		n.advanceWrite(seq)
+	}
+}
+
+// Flush completes the work on the input so far, and returns the output since the last Flush.
+func (n *Node) Flush() Output {
+	for i := 0; i < len(n.local); i++ {
+		n.step(n.local[i])
+	}
+	out := n.out
+	n.local, n.out = nil, Output{}
+	return out
+}

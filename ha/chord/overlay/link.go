@@ -1,0 +1,236 @@
+package overlay
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"bellwether/ha/chord"
+)
+
+// A link carries messages one way, from the peer that dialled, and heartbeats back.
+const (
+	heartbeatTimeout = 4 * chord.TickInterval
+	idleTimeout      = 2 * time.Minute // of a link without messages
+	maxUnsent        = 100_000         // messages; a peer that reads no more is down
+	maxHandshakes    = 64              // at a time; one more ends the oldest
+	maxReported      = 64              // peers whose outage is logged once
+)
+
+var errIdle = errors.New("the link is idle")
+
+// outbound is a link that this peer has dialled. Overlay.mu guards its fields.
+type outbound struct {
+	queue  []chord.Message
+	unsent int // in queue, or being written
+	used   time.Time
+	wake   chan struct{} // capacity 1
+	fail   context.CancelCauseFunc
+}
+
+// inbound is a link of another peer.
+type inbound struct {
+	beat  chan struct{} // capacity 1
+	close context.CancelFunc
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// send queues a message, and opens its link if need be. o.mu is held.
+func (o *Overlay) send(m chord.Message) {
+	l := o.outbound[m.To]
+	if l == nil {
+		ctx, fail := context.WithCancelCause(o.ctx)
+		l = &outbound{wake: make(chan struct{}, 1), fail: fail}
+		o.outbound[m.To] = l
+		o.wg.Go(func() {
+			fail(o.serveOutbound(ctx, m.To, l))
+			o.step(func(time.Time) { o.linkEnded(m.To, l, context.Cause(ctx)) })
+		})
+	}
+	if l.unsent >= maxUnsent {
+		l.fail(errors.New("it does not read its messages"))
+		return
+	}
+	l.queue, l.unsent, l.used = append(l.queue, m), l.unsent+1, time.Now()
+	signal(l.wake)
+}
+
+// linkEnded takes a peer for down. o.mu is held.
+func (o *Overlay) linkEnded(p chord.Peer, l *outbound, cause error) {
+	if o.outbound[p] != l {
+		return
+	}
+	delete(o.outbound, p)
+	o.node.Down(p)
+	if slices.Contains(o.node.DownPeers(), p) && !slices.Contains(o.reported, p) {
+		o.reported = append(o.reported[max(0, len(o.reported)+1-maxReported):], p)
+		o.cfg.Log.Warn("a peer of the ring is down", "peer", p, "cause", cause)
+	}
+}
+
+// tendLinks sends the heartbeats, and closes idle links. o.mu is held.
+func (o *Overlay) tendLinks(now time.Time) {
+	for _, l := range o.inbound {
+		signal(l.beat)
+	}
+	for p, l := range o.outbound {
+		if now.Sub(l.used) > idleTimeout && l.unsent == 0 {
+			delete(o.outbound, p)
+			l.fail(errIdle)
+		}
+	}
+}
+
+func (o *Overlay) serveOutbound(ctx context.Context, p chord.Peer, l *outbound) error {
+	conn, remote, err := o.dial(ctx, string(p))
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.NetConn().Close() })
+	if remote.Self != p {
+		return fmt.Errorf("%s answers at its address", remote.Self)
+	}
+	o.wg.Go(func() { l.fail(awaitHeartbeats(conn)) })
+	for w := bufio.NewWriter(conn); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-l.wake:
+		}
+		o.mu.Lock()
+		queue := l.queue
+		l.queue = nil
+		o.mu.Unlock()
+		for _, m := range queue {
+			if err := writeFrame(w, m); err != nil {
+				return err
+			}
+		}
+		if err := w.Flush(); err != nil {
+			return err
+		}
+		o.mu.Lock()
+		l.unsent -= len(queue)
+		o.mu.Unlock()
+	}
+}
+
+func awaitHeartbeats(conn net.Conn) error {
+	for beats := make([]byte, 16); ; {
+		_ = conn.SetReadDeadline(time.Now().Add(heartbeatTimeout)) // if this fails, so does the read
+		if _, err := conn.Read(beats); err != nil {
+			return fmt.Errorf("wait for a heartbeat: %w", err)
+		}
+	}
+}
+
+func (o *Overlay) accept() {
+	var handshakes []context.CancelFunc
+	for o.ctx.Err() == nil {
+		raw, err := o.cfg.Listener.Accept()
+		if err != nil { // closed, or out of descriptors
+			select {
+			case <-o.ctx.Done():
+			case <-time.After(chord.TickInterval):
+			}
+			continue
+		}
+		handshake, abort := context.WithTimeout(o.ctx, handshakeTimeout)
+		if handshakes = append(handshakes, abort); len(handshakes) > maxHandshakes {
+			handshakes[0]()
+			handshakes = handshakes[1:]
+		}
+		o.wg.Go(func() {
+			defer func() { _ = raw.Close() }()
+			if err := o.serveInbound(handshake, raw); err != nil && o.ctx.Err() == nil {
+				o.refusal.Do(func() { o.cfg.Log.Warn("a link of the ring is refused", "from", raw.RemoteAddr(), "cause", err) })
+			}
+		})
+	}
+}
+
+// serveInbound returns an error only if the other end is at fault.
+func (o *Overlay) serveInbound(handshake context.Context, raw net.Conn) error {
+	closeRaw := func() { _ = raw.Close() }
+	stop := context.AfterFunc(handshake, closeRaw)
+	conn := tls.Server(raw, o.tlsConfig())
+	remote, err := o.readHello(conn)
+	if err == nil {
+		err = o.writeHello(conn)
+	}
+	if !stop() || err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(o.ctx)
+	defer cancel()
+	context.AfterFunc(ctx, closeRaw)
+	l := &inbound{make(chan struct{}, 1), cancel}
+	o.step(func(time.Time) {
+		if former := o.inbound[remote.Self]; former != nil {
+			former.close()
+		}
+		o.inbound[remote.Self] = l
+	})
+	defer o.step(func(time.Time) {
+		if o.inbound[remote.Self] == l {
+			delete(o.inbound, remote.Self)
+		}
+	})
+	o.wg.Go(func() { l.sendHeartbeats(ctx, conn) })
+	if err := o.receive(ctx, remote.Self, conn); errors.Is(err, errMalformed) {
+		return err
+	}
+	return nil
+}
+
+func (l *inbound) sendHeartbeats(ctx context.Context, conn net.Conn) {
+	defer l.close()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-l.beat:
+		}
+		if _, err := conn.Write([]byte{0}); err != nil {
+			return
+		}
+	}
+}
+
+// receive passes a peer's messages to the node, those that came together in one step.
+func (o *Overlay) receive(ctx context.Context, from chord.Peer, conn io.Reader) error {
+	const maxBatch = 256
+	var batch []chord.Message
+	for r := bufio.NewReader(conn); ; {
+		m := chord.Message{From: from, To: o.cfg.Self}
+		if err := readFrame(r, &m); err != nil {
+			return err
+		}
+		if joins := m.Type == chord.MsgLookup && m.Dst.IsZero(); !joins || o.joins.Allow() {
+			batch = append(batch, m)
+		}
+		if r.Buffered() > 0 && len(batch) < maxBatch && len(m.Records) == 0 {
+			continue
+		}
+		o.step(func(now time.Time) {
+			for _, m := range batch {
+				if ctx.Err() == nil { // else a later link has overtaken this one
+					o.node.Step(now, m)
+				}
+			}
+		})
+		batch = nil
+	}
+}

@@ -1,0 +1,130 @@
+package overlay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"bellwether/ha/chord"
+)
+
+// joinTimeout is how long a join may make no progress by way of one peer.
+const joinTimeout = 30 * time.Second
+
+// ErrNoRing means that no bootstrap peer let this peer join.
+var ErrNoRing = errors.New("no bootstrap peer answers")
+
+// parseBootstrap splits a bootstrap setting into its host:port values and the others.
+func parseBootstrap(setting string) (addresses, malformed []string) {
+	for _, word := range strings.Fields(setting) {
+		host, port, err := net.SplitHostPort(word)
+		if n, errPort := strconv.ParseUint(port, 10, 16); err != nil || errPort != nil || n == 0 || host == "" {
+			malformed = append(malformed, word)
+		} else {
+			addresses = append(addresses, word)
+		}
+	}
+	return addresses, malformed
+}
+
+// enter joins the ring of the first peer that answers, of the setting or of the last run.
+// A peer that was in a ring before goes on alone if none does, as in a partition.
+func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
+	addresses, malformed := parseBootstrap(o.cfg.Bootstrap)
+	for _, word := range malformed {
+		o.cfg.Log.Warn("a bootstrap value is not host:port, and is ignored", "value", word)
+	}
+	founder := len(addresses)+len(malformed) == 0 || o.cfg.NewRing || len(former) > 0
+	for _, p := range former {
+		if !slices.Contains(addresses, string(p)) {
+			addresses = append(addresses, string(p))
+		}
+	}
+	var causes []string
+	for _, address := range addresses {
+		err := o.join(ctx, address)
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		causes = append(causes, fmt.Sprintf("%s: %v", address, err))
+	}
+	if !founder {
+		return fmt.Errorf("join the ring: %w (%s)", ErrNoRing, strings.Join(slices.Concat(causes, malformed), "; "))
+	}
+	if len(causes) > 0 {
+		o.cfg.Log.Warn("no peer of the ring answers, so this one starts alone", "causes", strings.Join(causes, "; "))
+	}
+	o.step(func(time.Time) {
+		for _, address := range addresses {
+			former = append(former, chord.Peer(address))
+		}
+		o.node.Found(former...)
+	})
+	return nil
+}
+
+func (o *Overlay) join(ctx context.Context, address string) error {
+	conn, remote, err := o.dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	_ = conn.NetConn().Close()
+	if !remote.Joined {
+		return errors.New("it is in no ring yet")
+	}
+	o.step(func(time.Time) { o.node.Join(remote.Self) })
+	serving, since := 0, time.Now()
+	return o.await(ctx, func(now time.Time) (bool, error) {
+		if n := len(slices.DeleteFunc(o.node.VNodes(), func(v chord.VNodeStatus) bool { return !v.Serving })); n > serving {
+			serving, since = n, now
+		}
+		switch {
+		case o.node.Joined():
+			return true, nil
+		case now.Sub(since) > joinTimeout || slices.Contains(o.node.DownPeers(), remote.Self):
+			return true, errors.New("it stopped answering")
+		}
+		return false, nil
+	})
+}
+
+// await polls a condition on the node.
+func (o *Overlay) await(ctx context.Context, condition func(now time.Time) (done bool, err error)) error {
+	ticker := time.NewTicker(20 * time.Millisecond)
+	defer ticker.Stop()
+	for {
+		done, err := true, net.ErrClosed
+		if o.step(func(now time.Time) { done, err = condition(now) }); done {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-ticker.C:
+		}
+	}
+}
+
+// Leave hands the peer's records over, tells the ring, and closes the peer. If ctx ends
+// before, the peer goes on leaving.
+func (o *Overlay) Leave(ctx context.Context) error {
+	o.step(func(time.Time) { o.node.Leave() })
+	err := o.await(ctx, func(time.Time) (bool, error) {
+		for _, l := range o.outbound {
+			if l.unsent > 0 {
+				return false, nil
+			}
+		}
+		return o.node.Left(), nil
+	})
+	if err != nil {
+		return fmt.Errorf("leave the ring: %w", err)
+	}
+	o.Close()
+	return nil
+}

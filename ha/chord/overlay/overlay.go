@@ -1,0 +1,249 @@
+// Package overlay runs one peer of a Chord ring: the shell of package chord, with links
+// over mutual TLS, heartbeats, and the records in a journal.
+//
+// It knows nothing of SIP or of what the records mean, and issues no certificates.
+//
+// Invariants:
+//   - A peer is its address, and its certificate names that host. So its places on the
+//     circle are not its own choice, but for the port.
+//   - A record is acknowledged only when it is in the journal.
+//   - A new peer founds no ring because its bootstrap peers are down, unless told to.
+//
+// Failure modes: a peer without a heartbeat for a second is down. While the journal
+// fails, a Put that needs this peer fails, and lookups go on.
+//
+// No lock is held during a callback, which must not block.
+package overlay
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"bellwether/ha"
+	"bellwether/ha/chord"
+)
+
+// Config describes a peer.
+type Config struct {
+	Self        chord.Peer   // where the others reach Listener
+	Listener    net.Listener // the Overlay closes it
+	Certificate tls.Certificate
+	Roots       *x509.CertPool // of the ring
+	Bootstrap   string         // host:port values, separated by spaces; "": found a ring
+	NewRing     bool           // found a ring also if no bootstrap peer answers
+	Store       ha.Store       // of this peer alone
+	Log         *slog.Logger
+	// Dial opens a connection to a peer; nil: by TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+const (
+	virtualNodes = 64
+	joinRate     = 2 // peers a second that may join by way of one peer
+)
+
+// Overlay is a running peer. It is safe for concurrent use.
+type Overlay struct {
+	cfg     Config
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+	journal *journal
+	joins   *rate.Limiter
+	refusal rate.Sometimes // bounds what strangers can log
+
+	mu       sync.Mutex
+	node     *chord.Node
+	joined   bool // Start has returned
+	lookups  map[uint64]func(chord.Result)
+	puts     map[uint64]func(error)
+	outbound map[chord.Peer]*outbound
+	inbound  map[chord.Peer]*inbound
+	reported []chord.Peer // as down
+}
+
+// Start returns when the peer is in a ring and has the records of its keys, or when ctx ends.
+func Start(ctx context.Context, cfg Config) (*Overlay, error) {
+	if cfg.Dial == nil {
+		cfg.Dial = new(net.Dialer).DialContext
+	}
+	cfg.Log = cmp.Or(cfg.Log, slog.Default())
+	o := &Overlay{
+		cfg: cfg, journal: newJournal(cfg.Store, cfg.Log), joins: rate.NewLimiter(joinRate*virtualNodes, 2*joinRate*virtualNodes),
+		refusal: rate.Sometimes{First: 5, Interval: 10 * time.Second},
+		node:    chord.New(chord.Config{Self: cfg.Self, VirtualNodes: virtualNodes, FirstSeq: rand.Uint64() >> 1}),
+		lookups: map[uint64]func(chord.Result){}, puts: map[uint64]func(error){},
+		outbound: map[chord.Peer]*outbound{}, inbound: map[chord.Peer]*inbound{},
+	}
+	o.ctx, o.cancel = context.WithCancel(context.Background())
+	former, err := o.journal.load(o.node.Restore)
+	if err == nil {
+		o.wg.Go(func() { o.journal.run(o.ctx) })
+		o.wg.Go(o.accept)
+		o.wg.Go(o.tick)
+		err = o.enter(ctx, former)
+	}
+	if err != nil {
+		o.Close()
+		return nil, err
+	}
+	o.step(func(time.Time) {
+		o.joined = true
+		o.rememberPeers()
+	})
+	return o, nil
+}
+
+// Close stops the peer without a word to the others, and ends pending requests with
+// net.ErrClosed. It leaves Config.Store open.
+func (o *Overlay) Close() {
+	o.mu.Lock()
+	o.cancel()
+	lookups, puts := o.lookups, o.puts
+	o.lookups, o.puts = nil, nil
+	o.mu.Unlock()
+	_ = o.cfg.Listener.Close()
+	o.wg.Wait()
+	for _, done := range lookups {
+		done(chord.Result{Err: net.ErrClosed})
+	}
+	for _, done := range puts {
+		done(net.ErrClosed)
+	}
+}
+
+// step runs f on the node and carries out the node's output. It reports false after Close.
+func (o *Overlay) step(f func(now time.Time)) bool {
+	o.mu.Lock()
+	if o.ctx.Err() != nil {
+		o.mu.Unlock()
+		return false
+	}
+	f(time.Now())
+	out := o.node.Flush()
+	o.journal.add(out.Changes)
+	for _, m := range out.Messages {
+		if m.Type == chord.MsgStored {
+			o.acknowledge(m)
+		} else {
+			o.send(m)
+		}
+	}
+	var callbacks []func()
+	for _, r := range out.Results {
+		if done := o.lookups[r.Seq]; done != nil {
+			callbacks = append(callbacks, func() { done(r) })
+		} else if done := o.puts[r.Seq]; done != nil {
+			o.journal.afterWrite(func(err error) { done(cmp.Or(r.Err, err)) })
+		}
+		delete(o.lookups, r.Seq)
+		delete(o.puts, r.Seq)
+	}
+	o.mu.Unlock()
+	for _, callback := range callbacks {
+		callback()
+	}
+	return true
+}
+
+// acknowledge sends a MsgStored when the journal has the records.
+func (o *Overlay) acknowledge(m chord.Message) {
+	o.journal.afterWrite(func(err error) {
+		if err == nil {
+			o.step(func(time.Time) { o.send(m) })
+		}
+	})
+}
+
+func (o *Overlay) tick() {
+	ticker := time.NewTicker(chord.TickInterval)
+	defer ticker.Stop()
+	for ticks := 1; ; ticks++ {
+		select {
+		case <-o.ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		o.step(func(now time.Time) {
+			o.node.Tick(now)
+			o.tendLinks(now)
+			o.reportPeers()
+			if ticks%chord.RoundTicks == 0 && o.joined {
+				o.rememberPeers()
+			}
+		})
+	}
+}
+
+// rememberPeers stores the peers that a restart may turn to.
+func (o *Overlay) rememberPeers() {
+	o.journal.setPeers(slices.Concat(o.node.Peers(), o.node.DownPeers()))
+}
+
+// reportPeers logs the peers that are up again.
+func (o *Overlay) reportPeers() {
+	down := o.node.DownPeers()
+	o.reported = slices.DeleteFunc(o.reported, func(p chord.Peer) bool {
+		if !slices.Contains(down, p) && slices.Contains(o.node.Peers(), p) {
+			o.cfg.Log.Info("a peer of the ring is up", "peer", p)
+			return true
+		}
+		return false
+	})
+}
+
+// Lookup finds the owner of a key. done is called once, perhaps before Lookup returns.
+func (o *Overlay) Lookup(key string, done func(chord.Result)) {
+	if !o.step(func(now time.Time) { o.lookups[o.node.Lookup(now, chord.Hash(key))] = done }) {
+		done(chord.Result{Err: net.ErrClosed})
+	}
+}
+
+// Get is chord.Node.Get.
+func (o *Overlay) Get(key string) (records []chord.Record, err error) {
+	err = net.ErrClosed
+	o.step(func(now time.Time) { records, err = o.node.Get(now, key) })
+	return records, err
+}
+
+// Put changes records of a key that this peer owns; see chord.Node.Put. done is called
+// once, perhaps before Put returns, and without an error only when this peer and the
+// replicas have the records in their journals.
+func (o *Overlay) Put(key string, records []chord.Record, done func(error)) {
+	err := net.ErrClosed
+	o.step(func(now time.Time) {
+		var seq uint64
+		if seq, err = o.node.Put(now, key, records...); err == nil {
+			o.puts[seq] = done
+		}
+	})
+	if err != nil {
+		done(err)
+	}
+}
+
+// Status is what a peer knows of the ring.
+type Status struct {
+	VNodes            []chord.VNodeStatus
+	Peers, Down       []chord.Peer
+	Owned, Replicated int // keys
+}
+
+// Status returns the zero value after Close.
+func (o *Overlay) Status() (s Status) {
+	o.step(func(time.Time) {
+		s.VNodes, s.Peers, s.Down = o.node.VNodes(), o.node.Peers(), o.node.DownPeers()
+		s.Owned, s.Replicated = o.node.Keys()
+	})
+	return s
+}

@@ -1,0 +1,183 @@
+package chord
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// Replicas is how many peers beside the owner have a record.
+	Replicas = 2
+	// tombstoneTTL is how long a deletion of a record without a TTL is kept. A peer that
+	// was down for longer brings the record back.
+	tombstoneTTL = 30 * 24 * time.Hour
+)
+
+// write is records that wait for their replicas.
+type write struct {
+	owner   *vnode
+	records []Record
+	since   int
+	sent    map[Peer]int // the tick of the last MsgStore
+	stored  []Peer
+	done    func(Result)
+}
+
+// Restore takes a record from the disk, before the peer joins a ring.
+func (n *Node) Restore(c Change) { n.store.merge(c, n.ticks) }
+
+// serving returns the virtual node that serves a key, or nil.
+func (n *Node) serving(key ID) *vnode {
+	if _, v := n.around(key); v != nil && v.ready && v.owns(key) {
+		return v
+	}
+	return nil
+}
+
+// Get returns the records of a key that this peer owns, by name, or ErrNotOwner.
+func (n *Node) Get(now time.Time, key string) ([]Record, error) {
+	id := Hash(key)
+	if n.serving(id) == nil {
+		return nil, ErrNotOwner
+	}
+	var current []Record
+	if e := n.store.get(id); e != nil {
+		for _, it := range e.items {
+			if len(it.Value) > 0 && !passed(it.Expires, now) {
+				current = append(current, it.record(now))
+			}
+		}
+	}
+	return current, nil
+}
+
+// Put changes records of a key that this peer owns, each given by Name, Value and TTL.
+// Get shows them at once. The Result with the returned Seq says whether the replicas have
+// them; after an error they may still stay. One Put takes 256 kB at most.
+func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, err error) {
+	n.now = now
+	id := Hash(key)
+	v := n.serving(id)
+	if v == nil {
+		return 0, ErrNotOwner
+	}
+	records = slices.Clone(records)
+	size := 0
+	for i := range records {
+		records[i].Key = key
+		if size += records[i].size() + recordOverhead; !records[i].valid() || size > batchBytes {
+			return 0, ErrTooLarge
+		}
+	}
+	for i, r := range records {
+		var old *item
+		if e := n.store.get(id); e != nil {
+			if at, ok := e.find(r.Name); ok {
+				old = &e.items[at]
+			}
+		}
+		records[i] = supersede(old, r, now)
+		n.mergeAll(records[i : i+1])
+	}
+	return n.replicate(v, records, n.report), nil
+}
+
+// supersede gives r a version above that of old, which may be nil, whatever the clocks
+// say. Between versions that know nothing of each other, the clocks decide.
+func supersede(old *item, r Record, now time.Time) Record {
+	r.Version = uint64(max(0, now.UnixMicro()))
+	outlast := time.Duration(0)
+	if old != nil {
+		r.Version = max(r.Version, old.Version+1)
+		if outlast = remaining(old.Forgotten, now); outlast == 0 {
+			outlast = tombstoneTTL
+		}
+	}
+	switch {
+	case len(r.Value) == 0:
+		r.TTL, r.Retain = 0, max(outlast, time.Minute)
+	case r.TTL == 0:
+		r.Retain = 0
+	default:
+		r.Retain = max(outlast, r.TTL)
+	}
+	return r
+}
+
+// mergeAll keeps the records that are later than this peer's, and reports whether one was.
+func (n *Node) mergeAll(records []Record) (changed bool) {
+	for _, r := range records {
+		if c := r.change(n.now); r.valid() && n.store.merge(c, n.ticks) {
+			n.out.Changes, changed = append(n.out.Changes, c), true
+		}
+	}
+	return changed
+}
+
+// others returns the peers in v's successor list, without this one.
+func (n *Node) others(v *vnode) (peers []Peer) {
+	for _, x := range v.successors {
+		if x.Peer != n.cfg.Self {
+			peers = append(peers, x.Peer)
+		}
+	}
+	return peers
+}
+
+// replicas returns the peers that keep v's arc. A peer that leaves needs one more, to
+// take its own place.
+func (n *Node) replicas(v *vnode) []Peer {
+	peers, count := n.others(v), Replicas
+	if n.leaving {
+		count++
+	}
+	return peers[:min(len(peers), count)]
+}
+
+func (n *Node) replicate(v *vnode, records []Record, done func(Result)) uint64 {
+	seq := n.nextSeq()
+	n.writes[seq] = &write{owner: v, records: records, since: n.ticks, sent: map[Peer]int{}, done: done}
+	n.advanceWrite(seq)
+	return seq
+}
+
+// advanceWrite sends a write to those of the current replicas that lack it, or ends it.
+func (n *Node) advanceWrite(seq uint64) {
+	w := n.writes[seq]
+	missing := slices.DeleteFunc(n.replicas(w.owner), func(p Peer) bool { return slices.Contains(w.stored, p) })
+	if len(missing) == 0 || n.ticks-w.since > timeoutTicks {
+		result := Result{Seq: seq}
+		if len(missing) > 0 {
+			result.Err = ErrTimeout
+		}
+		delete(n.writes, seq)
+		w.done(result)
+		return
+	}
+	for _, p := range missing {
+		if last, sent := w.sent[p]; !sent || n.ticks-last >= RoundTicks/2 {
+			w.sent[p] = n.ticks
+			n.send(Message{Type: MsgStore, To: p, Seq: seq, Records: w.records})
+		}
+	}
+}
+
+func (n *Node) receiveStore(m Message) {
+	for i, r := range m.Records {
+		if n.mergeAll(m.Records[i : i+1]) {
+			if _, v := n.around(Hash(r.Key)); v != nil && v.owns(Hash(r.Key)) {
+				v.sync.due = true // the replicas may lack it
+			}
+		}
+	}
+	if m.Seq != 0 {
+		n.send(Message{Type: MsgStored, To: m.From, Seq: m.Seq})
+	}
+}
+
+func (n *Node) receiveStored(m Message) {
+	if w := n.writes[m.Seq]; w != nil && !slices.Contains(w.stored, m.From) {
+		w.stored = append(w.stored, m.From)
+		n.advanceWrite(m.Seq)
+	}
+}

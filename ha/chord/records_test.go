@@ -1,0 +1,270 @@
+package chord_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/ha/chord"
+	"bellwether/ha/chord/sim"
+)
+
+const keys = 200
+
+func key(i int) string { return fmt.Sprintf("sip:%d@example.org", i) }
+
+func put(t *testing.T, w *sim.Network, name, value string, ttl time.Duration) {
+	t.Helper()
+	for i := range keys {
+		must(t, w.Put(key(i), chord.Record{Name: name, Value: []byte(value), TTL: ttl}))
+	}
+}
+
+func show(records []chord.Record) string {
+	var all []string
+	for _, r := range records {
+		all = append(all, r.Name+"="+string(r.Value))
+	}
+	return strings.Join(all, " ")
+}
+
+// has checks the records of every key.
+func has(t *testing.T, w *sim.Network, want string) {
+	t.Helper()
+	for i := range keys {
+		if records, err := w.Get(key(i)); err != nil || show(records) != want {
+			t.Fatalf("%s has %q, %v, want %q", key(i), show(records), err, want)
+		}
+	}
+}
+
+func copies(w *sim.Network) (n int) {
+	for _, p := range w.Live() {
+		owned, replicated := p.Keys()
+		n += owned + replicated
+	}
+	return n
+}
+
+func TestAnyTwoOfFiveMayDieAtOnce(t *testing.T) {
+	for a := range 5 {
+		for b := range a {
+			w := ring(t, 5, 64, 8, 1)
+			put(t, w, "desk", "1", time.Hour)
+			w.Kill(w.Live()[a], w.Live()[b])
+			has(t, w, "desk=1")
+			w.Run(chord.RoundTicks)
+			w.Kill(w.Live()[0], w.Live()[1]) // the replicas have been replaced
+			has(t, w, "desk=1")
+		}
+	}
+}
+
+func TestTwoMayDieBeforeANewPeerHasItsReplicas(t *testing.T) {
+	seeds(t, "the founder and another", 4, func(t *testing.T, seed uint64) {
+		w := ring(t, 4, 16, 8, seed)
+		put(t, w, "desk", "1", time.Hour)
+		w.Grow(5)
+		w.Kill(w.Live()[0], w.Live()[1+seed%3])
+		has(t, w, "desk=1")
+	})
+}
+
+func TestAPutEndsOnlyWhenTheReplicasHaveTheRecord(t *testing.T) {
+	seeds(t, "killed at the result", 10, func(t *testing.T, seed uint64) {
+		w := ring(t, 5, 16, 8, seed)
+		owner := w.Owner(chord.Hash(key(0)))
+		p := w.Peer(owner.Peer)
+		if seed%2 == 1 { // a replica is dead, and the owner does not know
+			w.Kill(w.Peer(successor(p, owner)))
+		}
+		seq, err := p.Put(w.Now(p), key(0), chord.Record{Value: []byte("1")})
+		must(t, err)
+		for w.Flush(p); len(p.Results) == 0 && w.Step(); {
+		}
+		if r, ok := p.Results[seq]; !ok || r.Err != nil {
+			t.Fatalf("got %+v", p.Results)
+		}
+		w.Kill(p, w.Peer(successor(p, owner)))
+		if records, err := w.Get(key(0)); show(records) != "=1" {
+			t.Fatalf("got %v, %v", records, err)
+		}
+	})
+}
+
+// successor returns the first other peer after one of p's virtual nodes.
+func successor(p *sim.Peer, of chord.VNode) chord.Peer {
+	for _, v := range p.VNodes() {
+		for _, s := range v.Successors {
+			if v.VNode == of && s.Peer != p.Name {
+				return s.Peer
+			}
+		}
+	}
+	return ""
+}
+
+// Between any two messages of a join or a leave, a peer that serves a key must have its
+// last acknowledged value.
+func TestReadsStayCurrentWhilePeersJoinAndLeave(t *testing.T) {
+	for _, vnodes := range []int{1, 16} {
+		seeds(t, fmt.Sprint(vnodes, " virtual nodes"), 10, func(t *testing.T, seed uint64) {
+			w := ring(t, 3, vnodes, 8, seed)
+			put(t, w, "n", "000000", 0)
+			type write struct {
+				peer  *sim.Peer
+				seq   uint64
+				value string
+			}
+			first := w.Live()
+			acknowledged, pending := map[string]string{}, map[string]write{}
+			for step := range 12_000 {
+				if step%3000 == 0 {
+					if step%6000 == 0 {
+						w.Add(first[2])
+						w.Add(first[2])
+					} else {
+						first[step/6000].Leave()
+					}
+				}
+				if !w.Step() || step%500 == 0 {
+					w.Tick()
+				}
+				k := key(w.Rand.IntN(keys))
+				if last, ok := pending[k]; ok {
+					if r, ended := last.peer.Results[last.seq]; ended {
+						must(t, r.Err)
+						acknowledged[k] = last.value
+						delete(pending, k)
+					}
+				}
+				for _, p := range w.Live() {
+					records, err := p.Get(w.Now(p), k)
+					if err != nil {
+						continue
+					}
+					if got := show(records); got == "" || got < "n="+acknowledged[k] {
+						t.Fatalf("step %d: %s has %q for %s, and %q was acknowledged", step, p.Name, got, k, acknowledged[k])
+					}
+					if _, busy := pending[k]; !busy && step%5 == 0 {
+						value := fmt.Sprintf("%06d", step)
+						seq, err := p.Put(w.Now(p), k, chord.Record{Name: "n", Value: []byte(value)})
+						must(t, err)
+						pending[k] = write{p, seq, value}
+						w.Flush(p)
+					}
+				}
+			}
+			w.Run(chord.RoundTicks)
+			if settle(t, w); len(w.Live()) != 5 || len(acknowledged) < keys/2 {
+				t.Fatalf("%d peers are left, and %d keys were written", len(w.Live()), len(acknowledged))
+			}
+		})
+	}
+}
+
+func TestTheLastPeersKeepEverythingThatTheOthersLeave(t *testing.T) {
+	w := ring(t, 6, 16, 8, 1)
+	put(t, w, "password", "x", 0)
+	for len(w.Live()) > 1 {
+		p := w.Live()[0]
+		for p.Leave(); !p.Left(); {
+			w.Run(1)
+		}
+	}
+	has(t, w, "password=x")
+	if down := w.Any().DownPeers(); len(down) > 0 {
+		t.Errorf("%v count as down", down)
+	}
+}
+
+func TestCopiesThatAreNoLongerNeededGo(t *testing.T) {
+	w := ring(t, 3, 8, 8, 1)
+	put(t, w, "password", "x", 0)
+	w.Grow(8)
+	w.Run(5 * chord.RepublishTicks)
+	if has(t, w, "password=x"); copies(w) != 3*keys {
+		t.Errorf("there are %d copies of %d keys", copies(w), keys)
+	}
+}
+
+func TestBothSidesOfAPartitionKeepTheirWrites(t *testing.T) {
+	for _, c := range []struct{ peers, vnodes, r, ticks int }{{5, 64, 8, 2 * chord.RoundTicks}, {30, 1, 3, 5 * chord.RepublishTicks}} {
+		w := ring(t, c.peers, c.vnodes, c.r, 1)
+		put(t, w, "old", "1", time.Hour)
+		put(t, w, "kept", "1", 0)
+		put(t, w, "old", "", 0)
+		for i, p := range w.Live() {
+			p.Side = min(i%5, 2) / 2
+		}
+		w.Run(10 * chord.RoundTicks)
+		for side := range 2 {
+			for i := range keys {
+				p := w.Peer(w.Lookup(w.Live()[2*side], chord.Hash(key(i))).Owner.Peer)
+				seq, err := p.Put(w.Now(p), key(i), chord.Record{Name: fmt.Sprint("side", side), Value: []byte("1")}, chord.Record{Name: "both", Value: fmt.Append(nil, 9-side)})
+				must(t, errors.Join(err, w.Await(p, seq).Err))
+			}
+			w.Run(1)
+		}
+		for _, p := range w.Live() {
+			p.Side = 0
+		}
+		w.Run(c.ticks)
+		has(t, w, "both=8 kept=1 side0=1 side1=1")
+	}
+}
+
+func TestClocksMayBeHoursApart(t *testing.T) {
+	w := ring(t, 5, 16, 8, 1)
+	for i, p := range w.Live() {
+		p.Skew = time.Duration(-i) * time.Hour
+	}
+	put(t, w, "desk", "9", 20*time.Second)
+	w.Kill(w.Live()[0], w.Live()[1])
+	has(t, w, "desk=9")
+	put(t, w, "desk", "2", 10*time.Second) // by owners whose clocks are behind
+	w.Run(8 * 4)
+	has(t, w, "desk=2")
+	w.Run(3 * 4)
+	has(t, w, "")
+	if w.Run(2 * chord.RepublishTicks); copies(w) != 0 {
+		t.Errorf("%d copies are left", copies(w))
+	}
+}
+
+func TestAPeerThatWasCutOffBringsNoOldRecordBack(t *testing.T) {
+	w := ring(t, 4, 16, 8, 1)
+	put(t, w, "deleted", "1", 0)
+	put(t, w, "shortened", "1", time.Hour)
+	for round := range 4 { // it flaps
+		away := w.Live()[0]
+		away.Side = 1
+		w.Run(2 * chord.RoundTicks)
+		for i := range keys {
+			p := w.Peer(w.Lookup(w.Live()[1], chord.Hash(key(i))).Owner.Peer)
+			seq, err := p.Put(w.Now(p), key(i), chord.Record{Name: "deleted"}, chord.Record{Name: "shortened", Value: []byte("2"), TTL: time.Second},
+				chord.Record{Name: "round", Value: fmt.Append(nil, round)})
+			must(t, errors.Join(err, w.Await(p, seq).Err))
+		}
+		w.Run(chord.RoundTicks)
+		away.Side = 0
+		w.Run(2 * chord.RoundTicks)
+		has(t, w, fmt.Sprint("round=", round))
+	}
+}
+
+func TestAPeerRestartsBeforeAnybodyHasNoticed(t *testing.T) {
+	seeds(t, "each in turn", 3, func(t *testing.T, seed uint64) {
+		w := ring(t, 5, 16, 8, seed)
+		put(t, w, "desk", "1", time.Hour)
+		for _, p := range w.Live() {
+			w.Kill(p)
+			w.Start(p.Name, w.Any())
+			has(t, w, "desk=1")
+			w.Run(chord.RepublishTicks)
+			must(t, w.Ideal())
+		}
+	})
+}

@@ -1,0 +1,81 @@
+package chord_test
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+
+	"bellwether/ha/chord"
+	"bellwether/ha/chord/sim"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func settle(t *testing.T, w *sim.Network) {
+	t.Helper()
+	_, err := w.Settle(40)
+	must(t, err)
+}
+
+// ring returns an ideal ring.
+func ring(t *testing.T, peers, vnodes, r int, seed uint64) *sim.Network {
+	t.Helper()
+	w := sim.New(chord.Config{VirtualNodes: vnodes, Successors: r}, seed)
+	w.Grow(peers)
+	settle(t, w)
+	return w
+}
+
+var times = flag.Int("times", 1, "multiplies the number of seeds")
+
+// seeds runs a test for each of so many seeds.
+func seeds(t *testing.T, name string, n int, test func(t *testing.T, seed uint64)) {
+	for seed := range uint64(n * *times) {
+		if !t.Run(fmt.Sprintf("%s, seed %d", name, seed), func(t *testing.T) { test(t, seed) }) {
+			break
+		}
+	}
+}
+
+func TestInvariantsHoldUnderChurn(t *testing.T) {
+	for _, c := range []struct{ start, vnodes, r, seeds int }{{3, 1, 2, 10}, {4, 1, 3, 10}, {5, 1, 4, 10}, {1, 1, 3, 10}, {1, 4, 3, 5}} {
+		seeds(t, fmt.Sprintf("%+v", c), c.seeds, func(t *testing.T, seed uint64) {
+			w := ring(t, c.start, c.vnodes, c.r, seed)
+			w.Watch(func(err error) { must(t, err) })
+			w.Churn(10_000, 16)
+			settle(t, w)
+			for i := range 50 {
+				key := chord.Hash(fmt.Sprint(i))
+				if r := w.Lookup(w.Any(), key); r.Owner != w.Owner(key) {
+					t.Fatalf("got %+v, want %v", r, w.Owner(key))
+				}
+			}
+		})
+	}
+}
+
+func TestSplitRingsMerge(t *testing.T) {
+	for _, c := range []struct{ peers, vnodes, r, sides, seeds int }{{2, 1, 2, 2, 5}, {12, 1, 3, 2, 20}, {40, 1, 4, 3, 10}, {5, 64, 8, 2, 2}, {12, 8, 4, 3, 5}} {
+		seeds(t, fmt.Sprintf("%+v", c), c.seeds, func(t *testing.T, seed uint64) {
+			w := ring(t, c.peers, c.vnodes, c.r, seed)
+			for i, p := range w.Live() {
+				p.Side = i % c.sides
+			}
+			w.Run(10 * chord.RoundTicks)
+			for _, p := range w.Live() {
+				if r := w.Lookup(p, chord.Hash(string(p.Name))); r.Err != nil || w.Peer(r.Owner.Peer).Side != p.Side {
+					t.Fatalf("in the partition %s finds %+v", p.Name, r)
+				}
+			}
+			for _, p := range w.Live() {
+				p.Side = 0
+			}
+			settle(t, w)
+		})
+	}
+}
