@@ -10,7 +10,7 @@ import (
 )
 
 func (a *app) simulations() *cobra.Command {
-	return group("simulate", "Calculate what a network would take", []string{"plan", "size"}, a.capacity(), a.simulateLB(), a.simulateQueue())
+	return group("simulate", "Calculate what a network would take", []string{"plan", "size"}, a.capacity(), a.simulateChord(), a.simulateLB(), a.simulateQueue())
 }
 
 func (a *app) capacity() *cobra.Command {

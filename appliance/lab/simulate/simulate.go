@@ -1,11 +1,11 @@
 // Package simulate answers questions of sizing without a cluster: how many machines
 // a number of subscribers takes (Capacity), how long calls wait with separate queues
-// and with a shared queue (Queueing), and how evenly a redirect balancer spreads
-// calls over web-call proxies (Balancing).
+// and with a shared queue (Queueing), how evenly a redirect balancer spreads
+// calls over web-call proxies (Balancing), and how a Chord ring behaves (Chord).
 //
 // Capacity is arithmetic on constants that were measured, each beside the command that
 // measures it; docs/scaling.md explains them. A cluster is taken for even: as many
-// users at each node. Balancing is a discrete-event simulation in virtual time, and
+// users at each node. Balancing and Chord are simulations in virtual time, and
 // equal seeds give equal results.
 //
 // The package starts nothing and knows nothing of a running cluster. Queueing and
