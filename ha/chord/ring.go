@@ -259,7 +259,12 @@ func (n *Node) remove(failed func(VNode) bool) {
 			if len(list) == 0 {
 				list = v.fallback()
 			}
+			former := v.successor()
 			n.setSuccessors(v, list)
+			// The keys of the failed node wait for this, and a query may have to wait long.
+			if s := v.successor(); s != former && s != v.VNode {
+				n.send(Message{Type: MsgNotify, Src: v.VNode, Dst: s})
+			}
 			v.again = true
 		}
 		if v.again = v.again || len(v.successors) == 0; !v.pending() || failed(v.query.to) {

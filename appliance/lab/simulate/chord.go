@@ -188,7 +188,10 @@ func (r *ChordResult) fivePeers() error {
 		}
 		w := sim.New(chord.Config{VirtualNodes: 64, Successors: 8}, r.Seed)
 		for i := range users {
-			w.Grow(1 + 5*i/users)
+			if i%(users/5) == 0 {
+				w.Grow(1 + 5*i/users)
+				w.Run(chord.RoundTicks)
+			}
 			if err := w.Put(user(i), chord.Record{Value: []byte("contact")}); err != nil {
 				return fmt.Errorf("register %s: %w", user(i), err)
 			}

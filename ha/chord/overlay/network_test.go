@@ -131,17 +131,16 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error   { l.close(); return nil }
 func (l *listener) Addr() net.Addr { return nil }
 
-// network is eight hosts in memory, with 5 ms between any two. It is for a synctest bubble.
+// network is eight hosts in memory, with one latency between any two. It is for a synctest bubble.
 type network struct {
-	t     *testing.T
-	ca    *authority
-	hosts [8]*host
+	t       *testing.T
+	ca      *authority
+	hosts   [8]*host
+	latency time.Duration
 }
 
-const latency = 5 * time.Millisecond
-
 func newNetwork(t *testing.T) *network {
-	w := &network{t: t, ca: newAuthority(t)}
+	w := &network{t: t, ca: newAuthority(t), latency: 5 * time.Millisecond}
 	for i := range w.hosts {
 		w.hosts[i] = &host{name: chord.Peer(fmt.Sprintf("10.0.%d.1:7500", i)), disk: &disk{Store: ha.Memory()}}
 	}
@@ -203,13 +202,13 @@ func (w *network) dial(ctx context.Context, from, to *host) (net.Conn, error) {
 		}
 		return cut.Load()
 	}
-	carry(near, far, lost)
-	carry(far, near, lost)
+	w.carry(near, far, lost)
+	w.carry(far, near, lost)
 	return client, nil
 }
 
 // carry delays what one end sends, and its close.
-func carry(from io.Reader, to io.WriteCloser, lost func() bool) {
+func (w *network) carry(from io.Reader, to io.WriteCloser, lost func() bool) {
 	type segment struct {
 		data []byte
 		due  time.Time
@@ -222,7 +221,7 @@ func carry(from io.Reader, to io.WriteCloser, lost func() bool) {
 			if err != nil {
 				return
 			}
-			segments <- segment{bytes.Clone(b[:n]), time.Now().Add(latency)}
+			segments <- segment{bytes.Clone(b[:n]), time.Now().Add(w.latency)}
 		}
 	}()
 	go func() {

@@ -40,6 +40,27 @@ func TestEveryKeyIsServedSoonAfterTwoOfFiveAreUnplugged(t *testing.T) {
 	})
 }
 
+func TestARingSpansContinents(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		w.latency = 100 * time.Millisecond
+		began := time.Now()
+		ring := w.ring(5)
+		joined := time.Since(began)
+		w.put(ring[1], "desk")
+		time.Sleep(time.Minute)
+		ring[0].side.Store(1)
+		ring[3].side.Store(2)
+		unplugged := time.Now()
+		w.has(ring[2], "desk")
+		outage := time.Since(unplugged)
+		time.Sleep(time.Minute)
+		w.put(ring[4], "mobile")
+		if joined > time.Minute || outage > 2500*time.Millisecond || ring[2].log.count("is down") != 2 {
+			t.Errorf("the peers joined in %v, the outage was %v, and one logs\n%s", joined, outage, &ring[2].log.b)
+		}
+	})
+}
+
 func TestAPartitionHeals(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(5)
