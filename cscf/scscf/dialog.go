@@ -13,6 +13,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -386,7 +387,7 @@ func interval(m *sipmsg.Message) time.Duration {
 	if !ok {
 		return usualSub
 	}
-	return min(lifetime(v, usualSub), longestSub)
+	return min(registration.Lifetime(v, usualSub), longestSub)
 }
 
 // half sets the state of a half of a session, "" for none.

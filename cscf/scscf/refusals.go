@@ -7,34 +7,13 @@ import (
 	"time"
 
 	"bellwether/cscf/digest"
+	"bellwether/cscf/registration"
 	"bellwether/cscf/role"
-	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
 // Refusal says why a phone of a subscriber was not let in.
 type Refusal = role.Refusal
-
-// refusal is the response to a REGISTER that is not granted, with its cause.
-type refusal struct {
-	status int
-	reason string // "": the usual phrase
-	cause  string // for the operator; the phone is not told
-
-	header sipmsg.Header // of the response, if value is not empty
-	value  string
-}
-
-// refuse formats the cause, in which text from a phone takes the verb %q.
-func refuse(status int, reason, format string, args ...any) *refusal {
-	return &refusal{status: status, reason: reason, cause: fmt.Sprintf(format, args...)}
-}
-
-// with adds a header to the response.
-func (no *refusal) with(h sipmsg.Header, value string) *refusal {
-	no.header, no.value = h, value
-	return no
-}
 
 func assignedElsewhere() *refusal {
 	return refuse(504, "", "the user has just been assigned to another S-CSCF")
@@ -44,12 +23,8 @@ func hssFailed(err error) *refusal { return refuse(504, "", "the HSS query faile
 
 // reject records a refusal for a subscriber and sends the response.
 func (c *CSCF) reject(r *transaction.Request, impi string, no *refusal) {
-	c.recordRefusal(impi, fmt.Sprintf("%s (%d)", no.cause, no.status))
-	r.Reply(no.status, no.reason, func(resp *sipmsg.Message) {
-		if no.value != "" {
-			resp.Set(no.header, no.value)
-		}
-	})
+	c.recordRefusal(impi, fmt.Sprintf("%s (%d)", no.Cause, no.Status))
+	r.Reply(no.Status, no.Reason, no.Edit)
 }
 
 // recordRefusal records the cause of a refusal; an empty impi is no subscriber.
@@ -84,7 +59,7 @@ func (u *user) lastRegistered() time.Time {
 	if len(u.Contacts) == 0 {
 		return time.Time{}
 	}
-	return slices.MaxFunc(u.Contacts, bySince).Since
+	return slices.MaxFunc(u.Contacts, registration.BySince).Since
 }
 
 // recordForeignRealm records a refusal if a phone has answered a challenge, but

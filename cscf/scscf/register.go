@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -25,11 +26,11 @@ func (c *CSCF) register(r *transaction.Request) {
 		r.Reply(400, "Malformed To", nil)
 		return
 	}
-	if list := unsupported(m); list != "" {
-		c.reject(r, c.subscriberOf(impu), refuse(420, "", "the REGISTER requires %.100q, which is not supported", list).with(sipmsg.Unsupported, list))
+	if list := registration.Unsupported(m); list != "" {
+		c.reject(r, c.subscriberOf(impu), refuse(420, "", "the REGISTER requires %.100q, which is not supported", list).With(sipmsg.Unsupported, list))
 		return
 	}
-	list, all, no := c.wishes(m)
+	list, all, no := c.rules().Wishes(m)
 	if no != nil {
 		c.reject(r, c.subscriberOf(impu), no)
 		return
@@ -40,18 +41,6 @@ func (c *CSCF) register(r *transaction.Request) {
 		}
 		c.assign(r, impi, impu, list, all)
 	})
-}
-
-// unsupported lists the options of Require that a registrar here does not know
-// (RFC 3261 §8.2.2.3).
-func unsupported(m *sipmsg.Message) string {
-	var list []string
-	for option := range m.Elements(sipmsg.Require) {
-		if !strings.EqualFold(option, "path") && !strings.EqualFold(option, "outbound") {
-			list = append(list, option)
-		}
-	}
-	return strings.Join(list, ", ")
 }
 
 // assign fetches the profile of an authenticated user (TS 24.229 §5.4.1.2.2F)
@@ -67,7 +56,7 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 	}
 	q := hss.ServerAssignment{IMPI: impi, IMPU: impu, Server: c.cfg.Group, Type: hss.Registration}
 	switch {
-	case all || len(list) > 0 && !slices.ContainsFunc(list, func(w wish) bool { return w.lifetime > 0 }):
+	case all || len(list) > 0 && !slices.ContainsFunc(list, func(w wish) bool { return w.Lifetime > 0 }):
 		q.Type = hss.UserDeregistration
 	case c.users.registered(impu):
 		q.Type = hss.ReRegistration
@@ -98,18 +87,18 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, set int, list []wish,
 	for v := range m.Elements(sipmsg.Path) {
 		from.Path = append(from.Path, v)
 	}
-	adds := slices.ContainsFunc(list, func(w wish) bool { return w.lifetime > 0 })
+	adds := slices.ContainsFunc(list, func(w wish) bool { return w.Lifetime > 0 })
 	switch {
-	case len(from.CallID) > maxCallID || len(from.Path) > maxPath:
+	case len(from.CallID) > registration.MaxCallID || len(from.Path) > registration.MaxPath:
 		c.users.note(p.IMPI)
-		c.reject(r, p.IMPI, refuse(400, "Call-ID or Path Too Long", "the Call-ID has more than %d bytes, or the Path more than %d entries", maxCallID, maxPath))
+		c.reject(r, p.IMPI, refuse(400, "Call-ID or Path Too Long", "the Call-ID has more than %d bytes, or the Path more than %d entries", registration.MaxCallID, registration.MaxPath))
 		return
 	case adds && len(from.Path) == 0: // nobody could be reached
 		c.users.note(p.IMPI)
-		c.reject(r, p.IMPI, refuse(421, "", "the REGISTER has no Path").with(sipmsg.Require, "path"))
+		c.reject(r, p.IMPI, refuse(421, "", "the REGISTER has no Path").With(sipmsg.Require, "path"))
 		return
 	}
-	flow := slices.ContainsFunc(list, func(w wish) bool { return w.Outbound && w.lifetime > 0 })
+	flow := slices.ContainsFunc(list, func(w wish) bool { return w.Outbound && w.Lifetime > 0 })
 	edge, keeps := firstHop(from.Path)
 	if flow && !keeps {
 		c.users.note(p.IMPI)
@@ -123,7 +112,7 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, set int, list []wish,
 			if !all && len(list) == 0 { // a question
 				return old, nil
 			}
-			return c.merge(old, list, all, from, now)
+			return c.rules().Merge(old, list, all, from, now)
 		},
 		func(err error) {
 			post(func() { c.answer(r, p, set, flow, edge, err) })
@@ -181,7 +170,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 		}
 		contacts := c.users.bound(p.IMPI, set, now)
 		for i := range contacts {
-			resp.Add(sipmsg.Contact, contacts[i].header(now))
+			resp.Add(sipmsg.Contact, contacts[i].Header(now))
 		}
 		if len(contacts) > 0 {
 			resp.Add(sipmsg.ServiceRoute, c.route(c.orig))

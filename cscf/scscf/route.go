@@ -42,10 +42,10 @@ func (c *CSCF) splitByPhone(contacts []contact, binding uint64) (phone, others [
 	bound := func(a contact) bool { return binding != 0 && len(a.Path) > 0 && c.bindingIn(a.Path[0]) == binding }
 	instance := ""
 	if i := slices.IndexFunc(contacts, bound); i >= 0 {
-		instance = contacts[i].instance()
+		instance = contacts[i].Instance()
 	}
 	for _, a := range contacts {
-		if bound(a) || instance != "" && a.instance() == instance {
+		if bound(a) || instance != "" && a.Instance() == instance {
 			phone = append(phone, a)
 		} else {
 			others = append(others, a)

@@ -183,7 +183,7 @@ func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Tar
 	last := 0
 	for _, a := range contacts {
 		fork := m.Clone()
-		fork.SetRequestURI(a.target())
+		fork.SetRequestURI(a.Target())
 		fork.Set(sipmsg.Route, routeFor(m, strings.Join(a.Path, ", ")))
 		to, err := c.core.Route(state.PCSCF, fork)
 		if err != nil {
@@ -211,7 +211,7 @@ func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Tar
 func newestFlows(contacts []contact) []contact {
 	return slices.DeleteFunc(slices.Clone(contacts), func(a contact) bool {
 		return a.Outbound && slices.ContainsFunc(contacts, func(b contact) bool {
-			return b.Outbound && b.Set == a.Set && b.instance() == a.instance() && b.Since.After(a.Since)
+			return b.Outbound && b.Set == a.Set && b.Instance() == a.Instance() && b.Since.After(a.Since)
 		})
 	})
 }

@@ -19,6 +19,6 @@ const _ = uint64(1<<28*aka.Unit - maxSIMExpires)
 func (c *CSCF) limitForSIM(list []wish) {
 	limit := max(maxSIMExpires, c.intervals().Min)
 	for i := range list {
-		list[i].lifetime = min(list[i].lifetime, limit)
+		list[i].Lifetime = min(list[i].Lifetime, limit)
 	}
 }

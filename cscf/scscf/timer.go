@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -68,22 +69,12 @@ func withSeconds(v string, d time.Duration) string {
 	return out
 }
 
-// lists reports whether a header lists an option.
-func lists(m *sipmsg.Message, h sipmsg.Header, option string) bool {
-	for v := range m.Elements(h) {
-		if strings.EqualFold(strings.TrimSpace(v), option) {
-			return true
-		}
-	}
-	return false
-}
-
 // wishInterval puts the interval that we want into m, an INVITE or UPDATE on its way (RFC
 // 4028 §8.1). It is false if the request has to be refused with 422, which says
 // tooSmall.
 func (c *CSCF) wishInterval(m *sipmsg.Message) (f refresh, ok bool) {
 	want := c.session()
-	f.UAC = lists(m, sipmsg.Supported, "timer")
+	f.UAC = registration.Lists(m, sipmsg.Supported, "timer")
 	least := time.Duration(0)
 	for v := range m.Named(minSE) {
 		if d, ok := seconds(v); ok {
@@ -135,7 +126,7 @@ func (f refresh) agreed(m *sipmsg.Message) time.Duration {
 		return 0
 	}
 	m.Set(sipmsg.SessionExpires, strconv.Itoa(int(f.Interval/time.Second))+";refresher=uac")
-	if !lists(m, sipmsg.Require, "timer") {
+	if !registration.Lists(m, sipmsg.Require, "timer") {
 		m.Add(sipmsg.Require, "timer")
 	}
 	return min(f.Interval, longestInterval)

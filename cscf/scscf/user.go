@@ -42,7 +42,7 @@ func (u *user) pack() packed.Piece {
 	w.Number(u.Profile.Since)
 	w.Number(uint64(len(u.Contacts)))
 	for i := range u.Contacts {
-		u.Contacts[i].pack(&w)
+		packContact(&w, &u.Contacts[i])
 	}
 	w.Number(uint64(len(u.Uses.Seen)))
 	for _, s := range u.Uses.Seen {
@@ -62,7 +62,7 @@ func usual(p hss.Profile) string {
 	return strings.TrimPrefix(p.Identities[0].URI, "sip:")
 }
 
-func (a *contact) pack(w *packed.Writer) {
+func packContact(w *packed.Writer, a *contact) {
 	w.Number(uint64(a.Set))
 	w.Text(a.URI)
 	w.Text(a.Params)

@@ -1,4 +1,4 @@
-package scscf
+package registration
 
 import (
 	"errors"
@@ -9,9 +9,9 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// contact is one phone of a user: an address and how to get there. Its strings
+// Contact is one phone of a user: an address and how to get there. Its strings
 // are its own.
-type contact struct {
+type Contact struct {
 	Set     int    // implicit registration set that it serves
 	URI     string // as registered
 	Params  string // of the Contact header, less expires
@@ -31,29 +31,29 @@ type contact struct {
 const (
 	maxContactURI    = 1024
 	maxContactParams = 1024
-	maxCallID        = 512
-	maxPath          = 8 // entries
+	MaxCallID        = 512
+	MaxPath          = 8 // entries
 )
 
 // maxWishes bounds the contacts of one REGISTER: comparing them costs their
 // square.
-func (c *CSCF) maxWishes() int { return max(32, 2*c.cfg.MaxContacts) }
+func (c Rules) maxWishes() int { return max(32, 2*c.MaxContacts) }
 
-// wish is what a REGISTER asks for one contact.
-type wish struct {
-	contact
-	lifetime time.Duration // 0: remove
+// Wish is what a REGISTER asks for one contact.
+type Wish struct {
+	Contact
+	Lifetime time.Duration // 0: remove
 }
 
-// wishes reads the contacts of a REGISTER; all means "*", that every contact
+// Wishes reads the contacts of a REGISTER; all means "*", that every contact
 // shall be removed (RFC 3261 §10.3).
-func (c *CSCF) wishes(m *sipmsg.Message) (list []wish, all bool, no *refusal) {
-	otherwise := c.intervals().Default
+func (c Rules) Wishes(m *sipmsg.Message) (list []Wish, all bool, no *Refusal) {
+	otherwise := c.Default
 	header := otherwise
 	if v, ok := m.Value(sipmsg.Expires); ok {
-		header = lifetime(v, header)
+		header = Lifetime(v, header)
 	}
-	outbound, flows := lists(m, sipmsg.Supported, "outbound"), 0
+	outbound, flows := Lists(m, sipmsg.Supported, "outbound"), 0
 	for v := range m.Elements(sipmsg.Contact) {
 		if strings.TrimSpace(v) == "*" {
 			if all {
@@ -64,41 +64,41 @@ func (c *CSCF) wishes(m *sipmsg.Message) (list []wish, all bool, no *refusal) {
 		}
 		a, err := sipmsg.ParseNameAddr(v)
 		if err != nil {
-			return nil, false, refuse(400, "Malformed Contact", "the Contact %.100q is malformed", v)
+			return nil, false, Refuse(400, "Malformed Contact", "the Contact %.100q is malformed", v)
 		}
 		u, err := sipmsg.ParseURI(a.URI)
 		switch {
 		case err != nil || u.Scheme != "sip" && u.Scheme != "sips":
-			return nil, false, refuse(400, "Unusable Contact", "the Contact %.100q is not a SIP URI", a.URI)
+			return nil, false, Refuse(400, "Unusable Contact", "the Contact %.100q is not a SIP URI", a.URI)
 		case len(a.URI) > maxContactURI || len(a.Params) > maxContactParams:
-			return nil, false, refuse(400, "Unusable Contact", "a Contact has more than %d bytes of URI or %d of parameters", maxContactURI, maxContactParams)
-		case c.ours(u):
-			return nil, false, refuse(400, "Unusable Contact", "the Contact %.100q is an address of the cluster, not of the phone", a.URI)
+			return nil, false, Refuse(400, "Unusable Contact", "a Contact has more than %d bytes of URI or %d of parameters", maxContactURI, maxContactParams)
+		case c.Ours(u):
+			return nil, false, Refuse(400, "Unusable Contact", "the Contact %.100q is an address of the cluster, not of the phone", a.URI)
 		}
-		w := wish{contact: contact{URI: a.URI, Params: string(a.Params.Without("expires")), Q: 1000}, lifetime: header}
+		w := Wish{Contact: Contact{URI: a.URI, Params: string(a.Params.Without("expires")), Q: 1000}, Lifetime: header}
 		if text, ok := a.Params.Value("expires"); ok {
-			w.lifetime = lifetime(text, otherwise)
+			w.Lifetime = Lifetime(text, otherwise)
 		}
 		if text, ok := a.Params.Value("q"); ok {
 			if w.Q, ok = quality(text); !ok {
-				return nil, false, refuse(400, "Malformed q", "the Contact has q=%.20q, which is not a number from 0 to 1", text)
+				return nil, false, Refuse(400, "Malformed q", "the Contact has q=%.20q, which is not a number from 0 to 1", text)
 			}
 		}
 		if reg, ok := a.Params.Value("reg-id"); ok && outbound && a.Params.Has("+sip.instance") {
 			if n, err := strconv.ParseUint(reg, 10, 31); err != nil || n == 0 {
-				return nil, false, refuse(400, "Malformed reg-id", "the Contact has reg-id=%.20q, which is not a positive number", reg)
+				return nil, false, Refuse(400, "Malformed reg-id", "the Contact has reg-id=%.20q, which is not a positive number", reg)
 			}
 			w.Outbound = true
-			if w.lifetime > 0 {
+			if w.Lifetime > 0 {
 				flows++
 			}
 		}
 		if list = append(list, w); len(list) > c.maxWishes() {
-			return nil, false, refuse(403, "Too Many Contacts", "the REGISTER has more than %d contacts", c.maxWishes())
+			return nil, false, Refuse(403, "Too Many Contacts", "the REGISTER has more than %d contacts", c.maxWishes())
 		}
 	}
 	if flows > 1 { // one REGISTER is one flow (RFC 5626 §6)
-		return nil, false, refuse(400, "More Than One Flow", "the REGISTER has more than one Contact with a reg-id")
+		return nil, false, Refuse(400, "More Than One Flow", "the REGISTER has more than one Contact with a reg-id")
 	}
 	if all && (len(list) > 0 || header != 0) {
 		return nil, false, misusedWildcard()
@@ -106,29 +106,13 @@ func (c *CSCF) wishes(m *sipmsg.Message) (list []wish, all bool, no *refusal) {
 	return list, all, nil
 }
 
-func misusedWildcard() *refusal {
-	return refuse(400, "Contact * Not Alone or Without Expires 0", "the REGISTER has Contact: * with another Contact or without Expires: 0")
+func misusedWildcard() *Refusal {
+	return Refuse(400, "Contact * Not Alone or Without Expires 0", "the REGISTER has Contact: * with another Contact or without Expires: 0")
 }
 
-// ours reports whether a URI names an entry of the cluster, which is no phone:
-// requests for it would come back to us. Names are not looked up.
-func (c *CSCF) ours(u sipmsg.URI) bool {
-	addr, ok := u.HostPort()
-	if !ok {
-		return false
-	}
-	at := addr.Addr().Unmap()
-	for n := range c.core.State().Nodes() {
-		if (at == n.Service || at == n.Service6) && (addr.Port() == n.P || addr.Port() == n.I || addr.Port() == n.S) {
-			return true
-		}
-	}
-	return false
-}
-
-// lifetime reads delta-seconds; a malformed value means the default (RFC 3261
+// Lifetime reads delta-seconds; a malformed value means the default (RFC 3261
 // §10.3 step 7, §20.19), one that is too large the largest.
-func lifetime(text string, otherwise time.Duration) time.Duration {
+func Lifetime(text string, otherwise time.Duration) time.Duration {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil && !errors.Is(err, strconv.ErrRange) {
 		return otherwise
@@ -158,8 +142,8 @@ func quality(text string) (int, bool) {
 	return n, true
 }
 
-// instance is the phone that a contact is an address of, "" if it does not say.
-func (a *contact) instance() string {
+// Instance is the phone that a contact is an address of, "" if it does not say.
+func (a *Contact) Instance() string {
 	v, _ := sipmsg.Params(a.Params).Value("+sip.instance")
 	return v
 }
@@ -168,7 +152,7 @@ func (a *contact) instance() string {
 // reg-id where both are flows of RFC 5626 (§6); by instance where neither is,
 // since a phone that does not register flows has only moved, and its
 // P-CSCF knows one way to it; else by the URI (RFC 3261 §10.3, §19.1.4).
-func (a *contact) same(b *contact) bool {
+func (a *Contact) same(b *Contact) bool {
 	p, q := sipmsg.Params(a.Params), sipmsg.Params(b.Params)
 	i, ok := p.Value("+sip.instance")
 	j, also := q.Value("+sip.instance")
@@ -185,7 +169,7 @@ func (a *contact) same(b *contact) bool {
 }
 
 // sameURI compares the URIs of two contacts (RFC 3261 §19.1.4).
-func (a *contact) sameURI(b *contact) bool {
+func (a *Contact) sameURI(b *Contact) bool {
 	if a.URI == b.URI {
 		return true
 	}
@@ -197,9 +181,9 @@ func (a *contact) sameURI(b *contact) bool {
 	return err == nil && u.Equal(v)
 }
 
-// target is the Request-URI that reaches the contact: headers are for other
+// Target is the Request-URI that reaches the contact: headers are for other
 // places (RFC 3261 §19.1.1).
-func (a *contact) target() string {
+func (a *Contact) Target() string {
 	u, err := sipmsg.ParseURI(a.URI)
 	if err != nil || u.Headers == "" {
 		return a.URI
@@ -208,8 +192,8 @@ func (a *contact) target() string {
 	return u.String()
 }
 
-// header writes a contact as in the 200 to REGISTER.
-func (a *contact) header(now time.Time) string {
+// Header writes a contact as in the 200 to REGISTER.
+func (a *Contact) Header(now time.Time) string {
 	left := (a.Expires.Sub(now) + time.Second - 1) / time.Second
 	return "<" + a.URI + ">" + a.Params + ";expires=" + strconv.Itoa(int(max(left, 0)))
 }

@@ -1,0 +1,90 @@
+package registration
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+)
+
+// Merge applies the contacts of a REGISTER for one implicit registration set to
+// those of a user (RFC 3261 §10.3 steps 6 and 7) and returns the result; old does
+// not change. from holds the set, Call-ID, CSeq and Path of the REGISTER, and all
+// stands for Contact: *.
+//
+// The order of list makes no difference: each entry is compared with old, so no
+// entry removes what another one adds. Beyond MaxContacts, the contacts that were
+// refreshed least recently are removed. A retransmitted REGISTER changes nothing,
+// and one with a lower CSeq is refused.
+func (c Rules) Merge(old []Contact, list []Wish, all bool, from Contact, now time.Time) ([]Contact, *Refusal) {
+	var added []Contact
+	for _, w := range additions(list) {
+		if w.Lifetime < c.Min {
+			minimum := strconv.Itoa(int(c.Min / time.Second))
+			return nil, Refuse(423, "", "the phone asks to register for %d s, and sip.min_expires is %s", w.Lifetime/time.Second, minimum).
+				With(sipmsg.MinExpires, minimum)
+		}
+		a := w.Contact
+		a.Set, a.CallID, a.CSeq, a.Path = from.Set, from.CallID, from.CSeq, from.Path
+		a.Expires, a.Since = now.Add(min(w.Lifetime, c.Max)), now
+		added = append(added, a)
+	}
+	if len(added) > c.MaxContacts {
+		return nil, Refuse(403, "Too Many Contacts", "the REGISTER adds %d contacts, and a subscriber may have %d", len(added), c.MaxContacts)
+	}
+
+	var next []Contact
+	retransmitted := false
+	for _, a := range old {
+		switch {
+		case !now.Before(a.Expires):
+		case a.Set != from.Set || !all && !slices.ContainsFunc(list, func(w Wish) bool { return w.replaces(&a) }):
+			next = append(next, a)
+		case a.CallID == from.CallID && from.CSeq < a.CSeq:
+			return nil, Refuse(500, "REGISTER Out of Order", "the REGISTER has CSeq %d, and an earlier one with the same Call-ID had %d", from.CSeq, a.CSeq)
+		case a.CallID == from.CallID && from.CSeq == a.CSeq:
+			retransmitted = true
+		}
+	}
+	if retransmitted {
+		return old, nil
+	}
+	if excess := len(next) + len(added) - c.MaxContacts; excess > 0 && len(added) > 0 {
+		slices.SortStableFunc(next, BySince)
+		next = next[excess:]
+	}
+	return append(next, added...), nil
+}
+
+// BySince orders contacts by their last refresh.
+func BySince(a, b Contact) int { return a.Since.Compare(b.Since) }
+
+// replaces reports whether w refreshes or removes a stored contact. A removal
+// names its contact by URI, unless both are flows (RFC 5626 §6): a phone that has
+// moved removes its old address with the instance ID that the new one has too.
+func (w *Wish) replaces(a *Contact) bool {
+	if w.Lifetime == 0 && (!w.Outbound || !a.Outbound) {
+		return a.sameURI(&w.Contact)
+	}
+	return a.same(&w.Contact)
+}
+
+// additions returns the entries that add or refresh a contact. Of entries with
+// equal URIs it keeps the one with the longest lifetime.
+func additions(list []Wish) []Wish {
+	var out []Wish
+	for _, w := range list {
+		if w.Lifetime == 0 {
+			continue
+		}
+		switch i := slices.IndexFunc(out, func(o Wish) bool { return o.sameURI(&w.Contact) }); {
+		case i < 0:
+			out = append(out, w)
+		case cmp.Or(cmp.Compare(w.Lifetime, out[i].Lifetime), cmp.Compare(w.Params, out[i].Params), cmp.Compare(w.URI, out[i].URI)) > 0:
+			out[i] = w
+		}
+	}
+	return out
+}
