@@ -11,13 +11,14 @@
 //   - The best successors form one ring, and every other member reaches it.
 //   - A virtual node adopts a successor only from that node's own answer, and shows its
 //     state to nobody while a query of its own is pending.
-//   - A Put succeeds only when the owner's first two distinct successors have the record.
-//   - A virtual node whose arc is new or has grown serves no key before it has the arc's
-//     records: as a replica that was in sync, or by a copy from its successors.
+//   - A Put succeeds only when the next two distinct peers that are up have the record.
+//   - A virtual node serves a key that is new to it only after it has copied the key's
+//     records from its successors.
 //
-// Failure modes: each side of a partition becomes a ring of its own, with the records
-// that its peers hold. The rings merge when a peer that was down answers again, and of
-// two versions of a record the later one stays. Where two peers cannot reach each other
-// and both reach a third, the lookups of one for the other's keys time out. Peers are
-// trusted not to lie: a message is checked for form, not for truth.
+// Failure modes: each side of a partition, also a single peer, becomes a ring of its own,
+// with the records that its peers hold, and goes on taking Puts. The rings merge when a
+// peer that was down answers again, and of two versions of a record the later one stays.
+// Where two peers cannot reach each other and both reach a third, the keys between their
+// virtual nodes may not be served. Peers are trusted not to lie: a message is checked for
+// form, not for truth.
 package chord

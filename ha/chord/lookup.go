@@ -40,6 +40,10 @@ func (n *Node) request(m Message, done func(Result)) uint64 {
 
 func (n *Node) sendRequest(seq uint64) {
 	r := n.requests[seq]
+	if n.left {
+		n.endRequest(Result{Seq: seq, Err: ErrLeft})
+		return
+	}
 	if n.ticks-r.since > timeoutTicks {
 		n.endRequest(Result{Seq: seq, Err: ErrTimeout})
 		return
@@ -126,7 +130,7 @@ func (n *Node) forward(m Message, to VNode, final bool) {
 func (n *Node) arrive(v *vnode, m Message) {
 	found := Message{Type: MsgFound, To: m.Origin, Src: v.VNode, Seq: m.Seq, Path: m.Path}
 	switch {
-	case m.Origin == "":
+	case m.Origin == "" || m.Type == MsgHandOver && n.leaving:
 	case m.Type == MsgLookup:
 		n.send(found)
 	default:

@@ -40,12 +40,21 @@ func (n *Node) isDown(p Peer) bool {
 	return a != nil && a.down
 }
 
-func (n *Node) markDown(p Peer) *absence {
+// Forget takes a peer for one that has left.
+func (n *Node) Forget(p Peer) { n.markDown(p).left = true }
+
+// remember returns the absence of a peer, a new one if need be.
+func (n *Node) remember(p Peer) *absence {
 	a := n.absence(p)
 	if a == nil {
 		a = &absence{peer: p}
 		n.absent = append(n.absent[max(0, len(n.absent)+1-maxAbsent):], a)
 	}
+	return a
+}
+
+func (n *Node) markDown(p Peer) *absence {
+	a := n.remember(p)
 	if !a.down {
 		a.down, a.rounds = true, 0
 		n.remove(func(x VNode) bool { return x.Peer == p })

@@ -27,13 +27,15 @@ const (
 	// The records.
 	MsgStore  // Records; Seq, unless 0, asks for MsgStored
 	MsgStored // Seq
-	MsgSync   // Seq, Digest of the arc (Key, Src], Replica
+	MsgSync   // Seq, Digest of the arc (Key, End], Replica
 	MsgSynced // Seq, Match; the records of a different arc came before
 
 	// The peers.
 	MsgProbe // to a peer that was down
 	MsgAlive
 	MsgLeave
+
+	MsgPayload // Payload, for the application; a Node only notes that the sender is up
 )
 
 // Message goes from one peer to another. Its CBOR keys are on the wire.
@@ -55,6 +57,8 @@ type Message struct {
 	Digest  uint64   `cbor:"12,keyasint,omitzero"`
 	Replica bool     `cbor:"13,keyasint,omitzero"` // To is to keep the arc
 	Match   bool     `cbor:"14,keyasint,omitzero"`
+	End     ID       `cbor:"15,keyasint,omitzero"`
+	Payload []byte   `cbor:"16,keyasint,omitempty"`
 }
 
 // Record is one value under a key, such as one contact of a user. The records of a key

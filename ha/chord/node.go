@@ -18,7 +18,8 @@ const (
 	RoundTicks = 8
 	// RepublishTicks is the period at which an owner compares its arc with its successors.
 	RepublishTicks = 15 * RoundTicks
-	// timeoutTicks ends a query, a lookup, a Put or a comparison without an answer.
+	// timeoutTicks ends a lookup or a Put. A query or a comparison may wait behind whole
+	// arcs on a slow link, and has RepublishTicks.
 	timeoutTicks = 2 * RoundTicks
 )
 
@@ -26,6 +27,7 @@ const (
 var (
 	ErrTimeout  = errors.New("the ring did not answer in time")
 	ErrNotOwner = errors.New("this peer does not serve the key now")
+	ErrLeft     = errors.New("this peer has left the ring")
 	ErrTooLarge = errors.New("the record is too large")
 )
 
@@ -60,12 +62,14 @@ type Result struct {
 
 // Node is one peer. It is not safe for concurrent use.
 type Node struct {
-	cfg       Config
-	vnodes    []*vnode // by ID
-	byIndex   []*vnode
-	bootstrap Peer
-	leaving   bool
-	left      bool
+	cfg          Config
+	vnodes       []*vnode // by ID
+	byIndex      []*vnode
+	bootstrap    Peer
+	leaving      bool
+	leavingSince int
+	handedOver   bool // it serves no more, and waits for its last writes
+	left         bool
 
 	now   time.Time
 	ticks int
@@ -77,14 +81,13 @@ type Node struct {
 	writes   map[uint64]*write
 	absent   []*absence
 	store    store
-	copies   map[ID]arcCopy // by the arc's owner
-	strays   []ID           // keys to hand over
+	strays   []ID // keys to hand over
 }
 
 // New returns a peer that is in no ring yet.
 func New(cfg Config) *Node {
 	cfg.VirtualNodes, cfg.Successors = cmp.Or(cfg.VirtualNodes, 64), cmp.Or(cfg.Successors, 8)
-	n := &Node{cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{}, copies: map[ID]arcCopy{}}
+	n := &Node{cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{}}
 	for i := range cfg.VirtualNodes {
 		n.byIndex = append(n.byIndex, &vnode{VNode: NewVNode(cfg.Self, uint8(i)), nextFinger: bits - 1})
 	}
@@ -99,7 +102,7 @@ func New(cfg Config) *Node {
 // when that peer is up.
 func (n *Node) Found(former ...Peer) {
 	for _, v := range n.vnodes {
-		v.member, v.ready = true, true
+		v.member, v.serves = true, true
 		v.sibling.predecessor, v.sibling.served = v.VNode, v.ID
 		n.setSuccessors(v, []VNode{v.sibling.VNode})
 	}
@@ -143,7 +146,7 @@ func (n *Node) step(m Message) {
 	case MsgProbe:
 		n.send(Message{Type: MsgAlive, To: m.From})
 	case MsgLeave:
-		n.markDown(m.From).left = true
+		n.Forget(m.From)
 	case MsgLookup, MsgHandOver, MsgMerge:
 		if m.Dst.IsZero() || n.member(m) != nil {
 			n.route(m)

@@ -24,11 +24,11 @@ type write struct {
 }
 
 // Restore takes a record from the disk, before the peer joins a ring.
-func (n *Node) Restore(c Change) { n.store.merge(c, n.ticks) }
+func (n *Node) Restore(c Change) { n.store.merge(c, n.now, n.ticks) }
 
 // serving returns the virtual node that serves a key, or nil.
 func (n *Node) serving(key ID) *vnode {
-	if _, v := n.around(key); v != nil && v.ready && v.owns(key) {
+	if _, v := n.around(key); v != nil && v.serves && key.In(v.served, v.ID) && v.owns(key) && !n.handedOver {
 		return v
 	}
 	return nil
@@ -53,7 +53,7 @@ func (n *Node) Get(now time.Time, key string) ([]Record, error) {
 
 // Put changes records of a key that this peer owns, each given by Name, Value and TTL.
 // Get shows them at once. The Result with the returned Seq says whether the replicas have
-// them; after an error they may still stay. One Put takes 256 kB at most.
+// them; after an error they may still stay. The records of a key take 256 kB at most.
 func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, err error) {
 	n.now = now
 	id := Hash(key)
@@ -62,12 +62,24 @@ func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, er
 		return 0, ErrNotOwner
 	}
 	records = slices.Clone(records)
-	size := 0
+	sizes, before := map[string]int{}, 0
+	if e := n.store.get(id); e != nil {
+		for _, r := range e.records(now) {
+			sizes[r.Name], before = r.size(), before+r.size()+recordOverhead
+		}
+	}
 	for i := range records {
-		records[i].Key = key
-		if size += records[i].size() + recordOverhead; !records[i].valid() || size > batchBytes {
+		if records[i].Key = key; !records[i].valid() {
 			return 0, ErrTooLarge
 		}
+		sizes[records[i].Name] = records[i].size()
+	}
+	after := 0
+	for _, size := range sizes {
+		after += size + recordOverhead
+	}
+	if after > max(batchBytes, before) {
+		return 0, ErrTooLarge
 	}
 	for i, r := range records {
 		var old *item
@@ -107,7 +119,7 @@ func supersede(old *item, r Record, now time.Time) Record {
 // mergeAll keeps the records that are later than this peer's, and reports whether one was.
 func (n *Node) mergeAll(records []Record) (changed bool) {
 	for _, r := range records {
-		if c := r.change(n.now); r.valid() && n.store.merge(c, n.ticks) {
+		if c := r.change(n.now); r.valid() && n.store.merge(c, n.now, n.ticks) {
 			n.out.Changes, changed = append(n.out.Changes, c), true
 		}
 	}
@@ -151,7 +163,9 @@ func (n *Node) advanceWrite(seq uint64) {
 			result.Err = ErrTimeout
 		}
 		delete(n.writes, seq)
-		w.done(result)
+		if w.done(result); n.handedOver {
+			n.finishLeaving()
+		}
 		return
 	}
 	for _, p := range missing {

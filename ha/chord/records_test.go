@@ -255,6 +255,50 @@ func TestAPeerThatWasCutOffBringsNoOldRecordBack(t *testing.T) {
 	}
 }
 
+// Once its successor has stopped serving its keys, a peer that is back must have what was written.
+func TestAPeerThatComesBackServesNothingStale(t *testing.T) {
+	seeds(t, "one virtual node", 10, func(t *testing.T, seed uint64) {
+		w := ring(t, 4, 1, 8, seed)
+		away, other := w.Live()[0], w.Live()[1]
+		away.Side = 1
+		w.Run(2 * chord.RoundTicks)
+		for i := range keys {
+			p := w.Peer(w.Lookup(other, chord.Hash(key(i))).Owner.Peer)
+			seq, err := p.Put(w.Now(p), key(i), chord.Record{Value: []byte("1")})
+			must(t, errors.Join(err, w.Await(p, seq).Err))
+		}
+		away.Side = 0
+		self := away.VNodes()[0].VNode
+		successor := w.Peer(w.Owner(self.ID.Plus(0)).Peer)
+		for range 500 {
+			if !w.Step() {
+				w.Tick()
+			}
+			for i := 0; i < keys && successor.VNodes()[0].Predecessor == self; i++ {
+				if records, err := away.Get(w.Now(away), key(i)); err == nil && w.Owner(chord.Hash(key(i))) == self && len(records) == 0 {
+					t.Fatalf("it serves %s without its record", key(i))
+				}
+			}
+		}
+		settle(t, w)
+		has(t, w, "=1")
+	})
+}
+
+func TestTwoMayDieRightAfterAKeysOwnerHasLeft(t *testing.T) {
+	w := ring(t, 5, 1, 8, 1)
+	must(t, w.Put(key(0), chord.Record{Value: []byte("1")}))
+	owner := w.Peer(w.Owner(chord.Hash(key(0))).Peer)
+	for owner.Leave(); !owner.Left(); w.Tick() {
+		w.Drain()
+	}
+	next := owner.VNodes()[0].Successors
+	w.Kill(w.Peer(next[0].Peer), w.Peer(next[1].Peer))
+	if records, err := w.Get(key(0)); show(records) != "=1" {
+		t.Fatalf("got %v, %v", records, err)
+	}
+}
+
 func TestAPeerRestartsBeforeAnybodyHasNoticed(t *testing.T) {
 	seeds(t, "each in turn", 3, func(t *testing.T, seed uint64) {
 		w := ring(t, 5, 16, 8, seed)

@@ -27,8 +27,8 @@ type vnode struct {
 	nextFinger int
 	joining    bool // a lookup of the node's place is pending
 
-	ready  bool // it has the records of (served, ID]
-	served ID   // that of the last predecessor
+	serves bool // it has the records of (served, ID]
+	served ID
 	sync   syncState
 }
 
@@ -51,6 +51,11 @@ func (v *vnode) successor() VNode {
 
 func (v *vnode) owns(key ID) bool {
 	return v.member && !v.predecessor.IsZero() && key.In(v.predecessor.ID, v.ID)
+}
+
+// ready reports whether v has the records of its whole arc.
+func (v *vnode) ready() bool {
+	return v.member && v.serves && (v.predecessor.IsZero() || v.predecessor.ID == v.served)
 }
 
 // join looks up the successor of each virtual node that is not a member.
@@ -84,7 +89,7 @@ func (n *Node) stabilize(v *vnode) {
 	case len(v.successors) > 0:
 		n.sendQuery(v, v.successors[0])
 	case v.predecessor.IsZero() || v.predecessor == v.VNode:
-		v.predecessor = v.VNode
+		v.predecessor, v.sync.due = v.VNode, v.sync.due || v.predecessor.IsZero()
 	default:
 		n.sendQuery(v, v.predecessor)
 	}
@@ -126,9 +131,11 @@ func (n *Node) refuse(v *vnode, m Message) Message {
 func (n *Node) watchQuery(v *vnode) {
 	switch mute, waited := v.query.to, n.ticks-v.query.since; {
 	case !v.pending():
-	case waited > timeoutTicks:
+	case waited > RepublishTicks:
+		n.remember(mute.Peer)
 		n.remove(func(x VNode) bool { return x == mute })
 	case waited > 1:
+		n.send(Message{Type: MsgPing, To: mute.Peer})
 		for i, m := range v.delayed {
 			if m.Type == MsgQuery {
 				v.delayed[i] = n.refuse(v, m)
@@ -160,6 +167,9 @@ func (n *Node) receiveState(v *vnode, m Message) {
 	if !v.member && (m.Node.IsZero() || !v.ID.Between(m.Node.ID, s.ID) && m.Node != v.VNode) {
 		n.endQuery(v, closer) // a list that begins with s could skip a member
 		return
+	}
+	if v.serves && !m.Node.IsZero() && v.ID.Between(m.Node.ID, s.ID) {
+		n.distrustRecords() // s has been serving v's keys
 	}
 	v.member = true
 	n.setSuccessors(v, append([]VNode{s}, m.List...))
@@ -214,7 +224,9 @@ func (n *Node) setSuccessors(v *vnode, list []VNode) {
 		}
 	}
 	if !slices.Equal(next, v.successors) {
+		former := v.successor()
 		v.successors, v.sync.due = next, true
+		v.confirmed = v.confirmed && v.successor() == former
 		n.prompt(v.predecessor, v)
 	}
 }
@@ -233,7 +245,9 @@ func (n *Node) rectify(v *vnode, x VNode) {
 	case x == former:
 	case former.IsZero() || x.ID.Between(former.ID, v.ID):
 		v.predecessor, v.sync.due = x, true
-		v.ready, v.served = v.ready && n.covers(v, x.ID), x.ID
+		if x.ID.Between(v.served, v.ID) {
+			v.served = x.ID
+		}
 		n.prompt(former, v)
 		// x must not serve the keys up to former, even before former has notified it.
 		n.send(Message{Type: MsgStabilize, Src: v.VNode, Dst: x, Node: former})

@@ -98,7 +98,7 @@ func (s *store) get(id ID) *entry {
 }
 
 // merge keeps c if it is later than the stored version, and reports whether it was.
-func (s *store) merge(c Change, tick int) bool {
+func (s *store) merge(c Change, now time.Time, tick int) bool {
 	id := Hash(c.Key)
 	if s.buckets == nil {
 		s.buckets = make([][]*entry, 256)
@@ -112,7 +112,7 @@ func (s *store) merge(c Change, tick int) bool {
 	i, ok := e.find(c.Name)
 	if !ok {
 		e.items = slices.Insert(e.items, i, item{})
-	} else if old := e.items[i]; cmp.Or(cmp.Compare(c.Version, old.Version), bytes.Compare(c.Value, old.Value)) <= 0 {
+	} else if old := e.items[i]; !passed(old.Forgotten, now) && cmp.Or(cmp.Compare(c.Version, old.Version), bytes.Compare(c.Value, old.Value)) <= 0 {
 		return false
 	}
 	sum := sha1.Sum(slices.Concat(id[:], binary.BigEndian.AppendUint64(nil, c.Version), []byte(c.Name), []byte{0}, c.Value))

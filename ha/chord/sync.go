@@ -1,7 +1,6 @@
 package chord
 
 import (
-	"maps"
 	"slices"
 )
 
@@ -15,58 +14,60 @@ const (
 	maxHandOvers = 256
 )
 
-// syncState is the comparison of a virtual node's arc with the peers of its successor
-// list. It copies the arc at a join, replaces lost replicas, and unites the records of
-// rings that merge: a peer with other records sends them, and a replica gets the owner's.
+// syncState is the comparison of an arc with the peers of a virtual node's successor list.
+// It copies the arc at a join, replaces lost replicas, and unites the records of rings
+// that merge: a peer with other records sends them, and a replica gets the owner's.
 type syncState struct {
-	due     bool // the arc or its replicas may differ from the last comparison
-	seq     uint64
-	since   int
-	start   ID
-	waiting []Peer
-	settled bool // the last one began while the node had its place
+	due        bool // the arc or its replicas may differ from the last comparison
+	seq        uint64
+	since      int
+	start, end ID
+	filling    bool // it is of the keys that the node does not serve yet, and copies only to it
+	waiting    []Peer
 }
 
-// arcCopy is an arc of which this peer is a replica, and in sync.
-type arcCopy struct {
-	start ID
-	since int
-}
-
-// covers reports whether this peer has the records of v's arc if that begins at start: as
-// their owner, or as a replica of the arcs before.
-func (n *Node) covers(v *vnode, start ID) bool {
-	for have, arcs := v.served, 0; start != have && !start.Between(have, v.ID); arcs++ {
-		c, ok := n.copies[have]
-		if !ok || arcs == len(n.copies) {
-			return false
+// distrustRecords stops serving until the arcs are copied again, as after a partition.
+func (n *Node) distrustRecords() {
+	for _, v := range n.vnodes {
+		if v.serves {
+			v.serves, v.sync = false, syncState{}
 		}
-		have = c.start
 	}
-	return true
 }
 
-// syncToServe begins a comparison that keys wait for, without waiting for a tick.
+// syncToServe begins a comparison that keys wait for. A new arc is complete at the
+// successors only when the first of them has stopped serving it.
 func (n *Node) syncToServe(v *vnode) {
-	if !v.ready && v.confirmed {
-		v.sync.due = v.sync.due || !v.sync.settled
-		n.syncIfDue(v)
+	placed := v.serves || v.confirmed || len(v.successors) == 0
+	if !v.member || v.ready() || v.predecessor.IsZero() || !placed || v.sync.filling && len(v.sync.waiting) > 0 {
+		return
 	}
+	end := v.ID
+	if v.serves {
+		end = v.served
+	}
+	n.startSync(v, end, true)
 }
 
 func (n *Node) syncIfDue(v *vnode) {
 	s := &v.sync
-	if len(s.waiting) > 0 && n.ticks-s.since > timeoutTicks {
+	if waited := n.ticks - s.since; len(s.waiting) > 0 && waited > RepublishTicks {
 		s.waiting, s.due = nil, true
+	} else if len(s.waiting) > 0 && waited > 1 {
+		n.send(Message{Type: MsgPing, To: s.waiting[0]})
 	}
-	if !s.due || len(s.waiting) > 0 || v.predecessor.IsZero() || !v.member {
-		return
+	if n.syncToServe(v); s.due && len(s.waiting) == 0 && v.ready() && !v.predecessor.IsZero() {
+		n.startSync(v, v.ID, false)
 	}
-	*s = syncState{seq: n.nextSeq(), since: n.ticks, start: v.predecessor.ID, waiting: n.others(v), settled: v.confirmed || len(v.successors) == 0}
-	digest, replicas := n.store.digest(s.start, v.ID, n.now), n.replicas(v)
-	n.claim(s.start, v.ID)
+}
+
+func (n *Node) startSync(v *vnode, end ID, filling bool) {
+	s := &v.sync
+	*s = syncState{due: filling, seq: n.nextSeq(), since: n.ticks, start: v.predecessor.ID, end: end, filling: filling, waiting: n.others(v)}
+	digest, replicas := n.store.digest(s.start, end, n.now), n.replicas(v)
+	n.claim(s.start, end)
 	for _, p := range s.waiting {
-		n.send(Message{Type: MsgSync, To: p, Src: v.VNode, Seq: s.seq, Key: s.start, Digest: digest, Replica: slices.Contains(replicas, p)})
+		n.send(Message{Type: MsgSync, To: p, Src: v.VNode, Seq: s.seq, Key: s.start, End: end, Digest: digest, Replica: slices.Contains(replicas, p)})
 	}
 	n.endSync(v)
 }
@@ -81,15 +82,12 @@ func (n *Node) receiveSync(m Message) {
 	if m.Src.IsZero() {
 		return
 	}
-	match := n.store.digest(m.Key, m.Src.ID, n.now) == m.Digest
+	match := n.store.digest(m.Key, m.End, n.now) == m.Digest
 	if !match {
-		n.sendArc(m.From, m.Key, m.Src.ID)
+		n.sendArc(m.From, m.Key, m.End)
 	}
 	if m.Replica {
-		n.claim(m.Key, m.Src.ID)
-	}
-	if delete(n.copies, m.Src.ID); m.Replica && match {
-		n.copies[m.Src.ID] = arcCopy{m.Key, n.ticks}
+		n.claim(m.Key, m.End)
 	}
 	n.send(Message{Type: MsgSynced, Dst: m.Src, Seq: m.Seq, Match: match})
 }
@@ -117,8 +115,8 @@ func (n *Node) receiveSynced(v *vnode, m Message) {
 		return
 	}
 	s.waiting = slices.Delete(s.waiting, i, i+1)
-	if !m.Match && slices.Contains(n.replicas(v), m.From) {
-		n.sendArc(m.From, s.start, v.ID)
+	if !m.Match && !s.filling && slices.Contains(n.replicas(v), m.From) {
+		n.sendArc(m.From, s.start, s.end)
 		s.due = true
 	}
 	n.endSync(v)
@@ -133,11 +131,14 @@ func (n *Node) abandonSync(v *vnode, p Peer) {
 }
 
 func (n *Node) endSync(v *vnode) {
-	if s := &v.sync; len(s.waiting) == 0 && !v.ready {
-		v.ready = s.settled && s.start == v.predecessor.ID
-		s.due = s.due || !v.ready
-		n.syncToServe(v)
+	s := &v.sync
+	if len(s.waiting) > 0 || !s.filling {
+		return
 	}
+	if s.filling = false; s.start == v.predecessor.ID {
+		v.serves, v.served = true, s.start
+	}
+	n.syncToServe(v)
 }
 
 // republish has every arc compared, forgets the records whose time is over, and notes the
@@ -146,7 +147,6 @@ func (n *Node) republish() {
 	for _, v := range n.vnodes {
 		v.sync.due = true
 	}
-	maps.DeleteFunc(n.copies, func(_ ID, c arcCopy) bool { return n.ticks-c.since > RepublishTicks+timeoutTicks })
 	n.strays = nil
 	for _, e := range slices.Collect(n.store.all()) {
 		n.forget(e, func(it item) bool { return passed(it.Forgotten, n.now) })
@@ -184,27 +184,4 @@ func (n *Node) handOverStrays() {
 			}
 		})
 	}
-}
-
-// Leave copies the peer's arcs to one more successor, and then tells the ring. The peer
-// serves until Status shows that it has left.
-func (n *Node) Leave() {
-	n.leaving = true
-	for _, v := range n.vnodes {
-		v.sync.due = true
-	}
-}
-
-func (n *Node) finishLeaving() {
-	unsynced := func(v *vnode) bool { return v.member && (v.sync.due || len(v.sync.waiting) > 0) }
-	if !n.leaving || len(n.writes) > 0 || slices.ContainsFunc(n.vnodes, unsynced) {
-		return
-	}
-	for _, p := range n.Peers() {
-		n.send(Message{Type: MsgLeave, To: p})
-	}
-	for _, v := range n.vnodes {
-		v.member = false
-	}
-	n.left = true
 }

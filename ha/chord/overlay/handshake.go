@@ -82,7 +82,7 @@ func (o *Overlay) tlsConfig() *tls.Config {
 
 func (o *Overlay) writeHello(conn *tls.Conn) error {
 	h := hello{Self: o.cfg.Self}
-	o.step(func(time.Time) { h.Joined = o.joined })
+	o.step(func(time.Time) { h.Joined = o.joined && !o.node.Left() })
 	return writeFrame(conn, h)
 }
 

@@ -19,7 +19,7 @@ const (
 	heartbeatTimeout = 4 * chord.TickInterval
 	idleTimeout      = 2 * time.Minute // of a link without messages
 	maxUnsent        = 100_000         // messages; a peer that reads no more is down
-	maxHandshakes    = 64              // at a time; one more ends the oldest
+	maxHandshakes    = 512             // at a time; one more ends the oldest
 	maxReported      = 64              // peers whose outage is logged once
 )
 
@@ -31,13 +31,15 @@ type outbound struct {
 	unsent int // in queue, or being written
 	used   time.Time
 	wake   chan struct{} // capacity 1
+	ctx    context.Context
 	fail   context.CancelCauseFunc
 }
 
 // inbound is a link of another peer.
 type inbound struct {
-	beat  chan struct{} // capacity 1
-	close context.CancelFunc
+	beat   chan struct{} // capacity 1
+	close  context.CancelFunc
+	opened time.Time
 }
 
 func signal(c chan<- struct{}) {
@@ -52,11 +54,14 @@ func (o *Overlay) send(m chord.Message) {
 	l := o.outbound[m.To]
 	if l == nil {
 		ctx, fail := context.WithCancelCause(o.ctx)
-		l = &outbound{wake: make(chan struct{}, 1), fail: fail}
+		l = &outbound{wake: make(chan struct{}, 1), ctx: ctx, fail: fail}
 		o.outbound[m.To] = l
 		o.wg.Go(func() {
 			fail(o.serveOutbound(ctx, m.To, l))
-			o.step(func(time.Time) { o.linkEnded(m.To, l, context.Cause(ctx)) })
+			cause := context.Cause(ctx)
+			if cause != errIdle && o.step(func(time.Time) { o.linkEnded(m.To, cause) }) && o.cfg.Down != nil {
+				o.cfg.Down(m.To)
+			}
 		})
 	}
 	if l.unsent >= maxUnsent {
@@ -68,10 +73,7 @@ func (o *Overlay) send(m chord.Message) {
 }
 
 // linkEnded takes a peer for down. o.mu is held.
-func (o *Overlay) linkEnded(p chord.Peer, l *outbound, cause error) {
-	if o.outbound[p] != l {
-		return
-	}
+func (o *Overlay) linkEnded(p chord.Peer, cause error) {
 	delete(o.outbound, p)
 	o.node.Down(p)
 	if slices.Contains(o.node.DownPeers(), p) && !slices.Contains(o.reported, p) {
@@ -87,8 +89,9 @@ func (o *Overlay) tendLinks(now time.Time) {
 	}
 	for p, l := range o.outbound {
 		if now.Sub(l.used) > idleTimeout && l.unsent == 0 {
-			delete(o.outbound, p)
-			l.fail(errIdle)
+			if l.fail(errIdle); context.Cause(l.ctx) == errIdle {
+				delete(o.outbound, p)
+			}
 		}
 	}
 }
@@ -100,9 +103,23 @@ func (o *Overlay) serveOutbound(ctx context.Context, p chord.Peer, l *outbound) 
 	}
 	context.AfterFunc(ctx, func() { _ = conn.NetConn().Close() })
 	if remote.Self != p {
+		o.step(func(time.Time) { // p is a bootstrap value, or the old address of that peer
+			if o.node.Forget(p); !slices.Contains(o.node.Peers(), remote.Self) {
+				o.node.Down(remote.Self)
+			}
+		})
 		return fmt.Errorf("%s answers at its address", remote.Self)
 	}
-	o.wg.Go(func() { l.fail(awaitHeartbeats(conn)) })
+	o.wg.Go(func() {
+		heard, err := awaitHeartbeats(conn)
+		l.fail(err)
+		// The peer's answers may be lost, too, so it must take this peer for down as well.
+		o.step(func(time.Time) {
+			if in := o.inbound[p]; in != nil && in.opened.Before(heard) && context.Cause(ctx) != errIdle {
+				in.close()
+			}
+		})
+	})
 	for w := bufio.NewWriter(conn); ; {
 		select {
 		case <-ctx.Done():
@@ -127,17 +144,23 @@ func (o *Overlay) serveOutbound(ctx context.Context, p chord.Peer, l *outbound) 
 	}
 }
 
-func awaitHeartbeats(conn net.Conn) error {
+// awaitHeartbeats returns when the last one came, and why no more did.
+func awaitHeartbeats(conn net.Conn) (time.Time, error) {
 	for beats := make([]byte, 16); ; {
-		_ = conn.SetReadDeadline(time.Now().Add(heartbeatTimeout)) // if this fails, so does the read
+		heard := time.Now()
+		_ = conn.SetReadDeadline(heard.Add(heartbeatTimeout)) // if this fails, so does the read
 		if _, err := conn.Read(beats); err != nil {
-			return fmt.Errorf("wait for a heartbeat: %w", err)
+			return heard, fmt.Errorf("wait for a heartbeat: %w", err)
 		}
 	}
 }
 
 func (o *Overlay) accept() {
-	var handshakes []context.CancelFunc
+	type handshake struct {
+		ctx context.Context
+		end context.CancelFunc
+	}
+	var handshakes []handshake
 	for o.ctx.Err() == nil {
 		raw, err := o.cfg.Listener.Accept()
 		if err != nil { // closed, or out of descriptors
@@ -147,14 +170,14 @@ func (o *Overlay) accept() {
 			}
 			continue
 		}
-		handshake, abort := context.WithTimeout(o.ctx, handshakeTimeout)
-		if handshakes = append(handshakes, abort); len(handshakes) > maxHandshakes {
-			handshakes[0]()
-			handshakes = handshakes[1:]
+		ctx, end := context.WithTimeout(o.ctx, handshakeTimeout)
+		handshakes = slices.DeleteFunc(handshakes, func(h handshake) bool { return h.ctx.Err() != nil })
+		if handshakes = append(handshakes, handshake{ctx, end}); len(handshakes) > maxHandshakes {
+			handshakes[0].end()
 		}
 		o.wg.Go(func() {
 			defer func() { _ = raw.Close() }()
-			if err := o.serveInbound(handshake, raw); err != nil && o.ctx.Err() == nil {
+			if err := o.serveInbound(ctx, end, raw); err != nil && o.ctx.Err() == nil {
 				o.refusal.Do(func() { o.cfg.Log.Warn("a link of the ring is refused", "from", raw.RemoteAddr(), "cause", err) })
 			}
 		})
@@ -162,7 +185,7 @@ func (o *Overlay) accept() {
 }
 
 // serveInbound returns an error only if the other end is at fault.
-func (o *Overlay) serveInbound(handshake context.Context, raw net.Conn) error {
+func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc, raw net.Conn) error {
 	closeRaw := func() { _ = raw.Close() }
 	stop := context.AfterFunc(handshake, closeRaw)
 	conn := tls.Server(raw, o.tlsConfig())
@@ -170,13 +193,14 @@ func (o *Overlay) serveInbound(handshake context.Context, raw net.Conn) error {
 	if err == nil {
 		err = o.writeHello(conn)
 	}
-	if !stop() || err != nil {
+	inTime := stop()
+	if end(); !inTime || err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(o.ctx)
 	defer cancel()
 	context.AfterFunc(ctx, closeRaw)
-	l := &inbound{make(chan struct{}, 1), cancel}
+	l := &inbound{make(chan struct{}, 1), cancel, time.Now()}
 	o.step(func(time.Time) {
 		if former := o.inbound[remote.Self]; former != nil {
 			former.close()
@@ -231,6 +255,11 @@ func (o *Overlay) receive(ctx context.Context, from chord.Peer, conn io.Reader) 
 				}
 			}
 		})
+		for _, m := range batch {
+			if m.Type == chord.MsgPayload && o.cfg.Receive != nil {
+				o.cfg.Receive(from, m.Payload)
+			}
+		}
 		batch = nil
 	}
 }

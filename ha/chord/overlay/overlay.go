@@ -20,6 +20,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -43,6 +44,10 @@ type Config struct {
 	NewRing     bool           // found a ring also if no bootstrap peer answers
 	Store       ha.Store       // of this peer alone
 	Log         *slog.Logger
+	// Receive, if not nil, gets what another peer has given to Send, in order.
+	Receive func(from chord.Peer, payload []byte)
+	// Down, if not nil, hears that messages to a peer may have been lost.
+	Down func(chord.Peer)
 	// Dial opens a connection to a peer; nil: by TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -74,6 +79,9 @@ type Overlay struct {
 
 // Start returns when the peer is in a ring and has the records of its keys, or when ctx ends.
 func Start(ctx context.Context, cfg Config) (*Overlay, error) {
+	if cfg.Roots == nil { // which would mean those of the system
+		return nil, errors.Join(errors.New("start a peer: it has no roots to check certificates against"), cfg.Listener.Close())
+	}
 	if cfg.Dial == nil {
 		cfg.Dial = new(net.Dialer).DialContext
 	}
@@ -99,6 +107,11 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 	}
 	o.step(func(time.Time) {
 		o.joined = true
+		for _, p := range former { // it may be on the other side of a partition
+			if !slices.Contains(o.node.Peers(), p) {
+				o.node.Down(p)
+			}
+		}
 		o.rememberPeers()
 	})
 	return o, nil
@@ -160,7 +173,11 @@ func (o *Overlay) step(f func(now time.Time)) bool {
 func (o *Overlay) acknowledge(m chord.Message) {
 	o.journal.afterWrite(func(err error) {
 		if err == nil {
-			o.step(func(time.Time) { o.send(m) })
+			o.step(func(time.Time) {
+				if !o.node.Left() {
+					o.send(m)
+				}
+			})
 		}
 	})
 }
@@ -230,6 +247,23 @@ func (o *Overlay) Put(key string, records []chord.Record, done func(error)) {
 	if err != nil {
 		done(err)
 	}
+}
+
+// Send passes a payload of up to 1 MB to another peer. It does not block.
+func (o *Overlay) Send(to chord.Peer, payload []byte) {
+	o.step(func(time.Time) { o.send(chord.Message{Type: chord.MsgPayload, To: to, Payload: payload}) })
+}
+
+// IsDown is chord.Node.IsDown.
+func (o *Overlay) IsDown(p chord.Peer) (down bool) {
+	o.step(func(time.Time) { down = o.node.IsDown(p) })
+	return down
+}
+
+// Complete is chord.Node.Complete.
+func (o *Overlay) Complete() (complete bool) {
+	o.step(func(time.Time) { complete = o.node.Complete() })
+	return complete
 }
 
 // Status is what a peer knows of the ring.

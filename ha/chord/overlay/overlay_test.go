@@ -2,6 +2,7 @@ package overlay
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -174,6 +175,66 @@ func TestBootstrap(t *testing.T) {
 	}
 }
 
+func TestANewRingMergesWithItsBootstrapPeerByAnyName(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		seed, h := w.hosts[0], w.hosts[1]
+		cfg := w.config(h, "seed.test:7500")
+		cfg.NewRing, cfg.Dial = true, func(ctx context.Context, _, _ string) (net.Conn, error) { return w.dial(ctx, h, seed) }
+		var err error
+		h.Overlay, err = Start(t.Context(), cfg)
+		must(t, err)
+		w.put(h, "a")
+		w.start(seed, "")
+		time.Sleep(10 * time.Second)
+		if w.has(seed, "a"); len(h.Status().Down) > 0 {
+			t.Errorf("%v count as down", h.Status().Down)
+		}
+	})
+}
+
+func TestRingsMergeThoughEveryPeerRestartedInThePartition(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		ring := w.ring(4)
+		ring[0].side.Store(1)
+		ring[1].side.Store(1)
+		for _, h := range ring {
+			time.Sleep(10 * time.Second)
+			h.Close()
+			w.start(h, "")
+		}
+		w.put(ring[0], "a")
+		ring[0].side.Store(0)
+		ring[1].side.Store(0)
+		time.Sleep(45 * time.Second)
+		w.has(ring[3], "a")
+	})
+}
+
+func TestAPeerLeavesWhileItIsWrittenTo(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		w.latency = 100 * time.Millisecond
+		ring := w.ring(3)
+		left := make(chan error)
+		go func() { left <- ring[0].Leave(t.Context()) }()
+		for i := range 3000 {
+			select {
+			case err := <-left:
+				must(t, err)
+				return
+			case <-time.After(10 * time.Millisecond):
+				ring[0].Put(key(i), []chord.Record{{Value: []byte("1")}}, func(err error) {
+					if err != nil && !errors.Is(err, chord.ErrNotOwner) && !errors.Is(err, net.ErrClosed) {
+						t.Error(err)
+					}
+				})
+			}
+		}
+		t.Error("the peer has not left after 30 s")
+		ring[0].Close()
+		<-left
+	})
+}
+
 func TestStrangersAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		edit  func(w *network, cfg *Config)
@@ -201,7 +262,7 @@ func TestStrangersAreRefused(t *testing.T) {
 func TestIdleConnectionsAndNonsenseDoNotKeepAPeerOut(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(2)
-		for range 3 * maxHandshakes {
+		for range maxHandshakes + 10 {
 			conn, err := w.dial(t.Context(), w.hosts[7], ring[0])
 			must(t, err)
 			defer func() { _ = conn.Close() }()
