@@ -1,0 +1,103 @@
+package pn
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/digest"
+	"bellwether/cscf/registration"
+	"bellwether/cscf/sipmsg"
+	"bellwether/ha/chord"
+)
+
+// The names of a user's records in the ring, whose values are CBOR. Each contact is a
+// record, so both sides of a partition keep theirs.
+const (
+	passwordName  = "password" // a Password
+	contactPrefix = "contact/" // a storedContact
+)
+
+// Password is the hashes (HA1) of a user's password, by algorithm and digest user name.
+type Password map[digest.Algorithm]map[string]string
+
+func newPassword(aor, realm, text string) Password {
+	long := strings.TrimPrefix(aor, "sip:")
+	hashes := Password{}
+	for _, a := range digest.Algorithms {
+		hashes[a] = map[string]string{}
+		for _, name := range []string{long, strings.TrimSuffix(long, "@"+realm)} {
+			hashes[a][name] = digest.HA1(a, name, realm, text)
+		}
+	}
+	return hashes
+}
+
+type storedContact struct {
+	URI      string        `cbor:"1,keyasint"`
+	Params   string        `cbor:"2,keyasint,omitzero"`
+	Q        int           `cbor:"3,keyasint"`
+	CallID   string        `cbor:"4,keyasint"`
+	CSeq     uint32        `cbor:"5,keyasint"`
+	Path     string        `cbor:"6,keyasint"`
+	Outbound bool          `cbor:"7,keyasint,omitzero"`
+	Lifetime time.Duration `cbor:"8,keyasint"` // as granted
+}
+
+// decoding takes the text of phones that is not UTF-8.
+var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
+
+// account is what the ring has of a user.
+type account struct {
+	aor      string
+	password Password // nil: the user is no subscriber
+	contacts []registration.Contact
+}
+
+// readAccount passes over a record that it does not know.
+func readAccount(aor string, records []chord.Record) account {
+	a, now := account{aor: aor}, time.Now()
+	for _, r := range records {
+		var c storedContact
+		if r.Name == passwordName {
+			_ = decoding.Unmarshal(r.Value, &a.password)
+		} else if strings.HasPrefix(r.Name, contactPrefix) && decoding.Unmarshal(r.Value, &c) == nil {
+			a.contacts = append(a.contacts, registration.Contact{
+				URI: c.URI, Params: c.Params, Q: c.Q, CallID: c.CallID, CSeq: c.CSeq, Path: []string{c.Path}, Outbound: c.Outbound,
+				Expires: now.Add(r.TTL), Since: now.Add(r.TTL - c.Lifetime),
+			})
+		}
+	}
+	if a.password == nil { // it was removed on the other side of a partition
+		a.contacts = nil
+	}
+	return a
+}
+
+func contactName(c registration.Contact) string {
+	reg, _ := sipmsg.Params(c.Params).Value("reg-id")
+	sum := sha256.Sum256([]byte(c.URI + " " + c.Instance() + " " + reg))
+	return contactPrefix + base64.RawStdEncoding.EncodeToString(sum[:9])
+}
+
+// changes returns the records that make next of the account's contacts: the removed ones,
+// and those that the REGISTER with a Call-ID and CSeq has set.
+func (a account) changes(next []registration.Contact, callID string, cseq uint32, now time.Time) (records []chord.Record) {
+	var kept []string
+	for _, c := range next {
+		if kept = append(kept, contactName(c)); c.CallID == callID && c.CSeq == cseq {
+			value, _ := cbor.Marshal(storedContact{c.URI, c.Params, c.Q, c.CallID, c.CSeq, c.Path[0], c.Outbound, c.Expires.Sub(c.Since)})
+			records = append(records, chord.Record{Name: contactName(c), Value: value, TTL: max(c.Expires.Sub(now), 1)})
+		}
+	}
+	for _, c := range a.contacts {
+		if !slices.Contains(kept, contactName(c)) {
+			records = append(records, chord.Record{Name: contactName(c)})
+		}
+	}
+	return records
+}

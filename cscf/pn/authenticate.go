@@ -1,0 +1,98 @@
+package pn
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/cscf/digest"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// credentials returns a request's digest credentials for the domain.
+func (p *PN) credentials(m *sipmsg.Message, h sipmsg.Header) (digest.Credentials, bool) {
+	for v := range m.Values(h) {
+		if c, err := digest.Parse(v); err == nil && strings.EqualFold(c.Realm, p.cfg.Home.Domain) && c.Response != "" {
+			return c, true
+		}
+	}
+	return digest.Credentials{}, false
+}
+
+func anonymous(from string) bool {
+	u, _ := sipmsg.ParseURI(from)
+	return strings.EqualFold(u.User, "anonymous")
+}
+
+// sender returns the user who must have sent an initial request: that of From, or for an
+// anonymous one that of the credentials.
+func (p *PN) sender(m *sipmsg.Message) string {
+	from, _ := m.From()
+	if !anonymous(from.URI) {
+		return p.identity(from.URI)
+	}
+	name := "anonymous"
+	if c, ok := p.credentials(m, sipmsg.ProxyAuthorization); ok {
+		name, _, _ = strings.Cut(c.Username, "@")
+	}
+	return p.identity("sip:" + name + "@" + p.cfg.Home.Domain)
+}
+
+// authenticate reports whether a request is the user's, and else answers it. Somebody
+// who is no subscriber gets the same answers as one with a wrong password.
+func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) bool {
+	status, challenge, answer := 407, sipmsg.ProxyAuthenticate, sipmsg.ProxyAuthorization
+	if m.Method() == "REGISTER" {
+		status, challenge, answer = 401, sipmsg.WWWAuthenticate, sipmsg.Authorization
+	}
+	c, answered := p.credentials(m, answer)
+	now := time.Now()
+	if answered {
+		uses := p.uses[a.aor]
+		if uses == nil {
+			uses = new(digest.Uses)
+		}
+		switch verdict := p.digest.Check(c, m.Method(), a.password[c.Algorithm][c.Username], uses, now); {
+		case verdict == digest.Right:
+			p.uses[a.aor] = uses
+			return true
+		case verdict == digest.Stale:
+		case !p.ring.Complete(): // the password may be with the PNs that are down
+			p.reply(r, 480, "", (*sipmsg.Message).RetryLater)
+			return false
+		default:
+			p.reply(r, 403, sipmsg.WrongCredentials, nil)
+			return false
+		}
+	}
+	agent, _ := m.Value(sipmsg.UserAgent)
+	offered := digest.Offered(agent, func(digest.Algorithm) bool { return true })
+	r.ReplyStateless(status, "", func(resp *sipmsg.Message) {
+		for _, v := range p.digest.Challenges(p.cfg.Home.Domain, offered, answered, now) {
+			resp.Add(challenge, v)
+		}
+	})
+	return false
+}
+
+func (p *PN) forgetNonces(now time.Time) {
+	maps.DeleteFunc(p.uses, func(_ string, u *digest.Uses) bool { return u.Until(p.digest.Lifetime()).Before(now) })
+}
+
+// originate authenticates an initial request at the owner of its sender.
+func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
+	if j.r == nil || !p.authenticate(j.r, m, a) {
+		return
+	}
+	m.Remove(sipmsg.ProxyAuthorization)
+	m.Remove(sipmsg.PPreferredIdentity)
+	privacy, _ := m.Value(sipmsg.Privacy)
+	hidden := slices.ContainsFunc(strings.Split(privacy, ";"), func(v string) bool { return strings.EqualFold(strings.TrimSpace(v), "id") })
+	if from, _ := m.From(); !anonymous(from.URI) && !hidden {
+		m.Add(sipmsg.PAssertedIdentity, "<"+a.aor+">")
+	}
+	p.setStage(m, terminating)
+	p.route(j, m)
+}

@@ -1,0 +1,112 @@
+package pn
+
+import (
+	"container/list"
+	"crypto/tls"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+const (
+	// maxStrangers is how many connections without a registration are kept; one more ends the oldest.
+	maxStrangers = 1024
+	maxUnsent    = 64 // messages; a phone that reads no more is disconnected
+	writeTimeout = 10 * time.Second
+)
+
+// conn is a phone's connection.
+type conn struct {
+	tcp    net.Conn
+	unsent chan []byte   // capacity maxUnsent
+	place  *list.Element // among the strangers, or last there
+}
+
+func (c *conn) enqueue(raw []byte) bool {
+	select {
+	case c.unsent <- raw:
+		return true
+	default:
+		_ = c.tcp.Close()
+		return false
+	}
+}
+
+// addStranger makes a connection one that may be closed for a newer one. s.mu is held.
+func (s *sockets) addStranger(c *conn) {
+	if c.place = s.strangers.PushBack(c); s.strangers.Len() > maxStrangers {
+		_ = s.strangers.Remove(s.strangers.Front()).(*conn).tcp.Close()
+	}
+}
+
+func (s *sockets) accept(t sipmsg.Transport, l net.Listener) {
+	for {
+		tcp, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // no descriptor is left
+			<-time.After(100 * time.Millisecond)
+			continue
+		}
+		f := sipmsg.Flow{Transport: t, Remote: unmapped(tcp.RemoteAddr().(*net.TCPAddr).AddrPort()), Conn: rand.Uint64() | 1}
+		c := &conn{tcp: tcp, unsent: make(chan []byte, maxUnsent)}
+		s.mu.Lock()
+		if s.conns == nil || !s.pn.guard.Connect(f.Remote.Addr(), time.Now()).Passes() {
+			_ = tcp.Close()
+		} else {
+			s.conns[f.Conn] = c
+			s.addStranger(c)
+			s.wg.Go(func() { s.serveConn(f, c) })
+		}
+		s.mu.Unlock()
+	}
+}
+
+func (s *sockets) serveConn(f sipmsg.Flow, c *conn) {
+	stream := c.tcp
+	if f.Transport == sipmsg.TLS {
+		stream = tls.Server(c.tcp, s.pn.cfg.TLS)
+	}
+	s.wg.Go(func() {
+		for raw := range c.unsent {
+			_ = stream.SetWriteDeadline(time.Now().Add(writeTimeout)) // if this fails, so does the write
+			if _, err := stream.Write(raw); err != nil {
+				break
+			}
+		}
+		_ = c.tcp.Close()
+	})
+	s.readStream(f, stream)
+	s.mu.Lock()
+	delete(s.conns, f.Conn)
+	delete(s.flows, f)
+	s.strangers.Remove(c.place)
+	close(c.unsent)
+	s.mu.Unlock()
+	s.pn.post(func() { s.pn.layer.Unreachable(transaction.Peer{Flow: f}) })
+}
+
+func (s *sockets) readStream(f sipmsg.Flow, stream net.Conn) {
+	var framer sipmsg.Framer
+	for buf := make([]byte, 4096); ; {
+		switch unit, raw, err := framer.Next(); {
+		case err != nil:
+			return
+		case unit == sipmsg.Whole:
+			s.receive(f, raw)
+		case unit == sipmsg.Ping:
+			s.send(f, []byte("\r\n"))
+		default:
+			n, err := stream.Read(buf)
+			if err != nil {
+				return
+			}
+			framer.Push(buf[:n])
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package pn
+
+import (
+	"slices"
+	"strings"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// noCluster stands for the cluster that package home would ask for addresses and subscribers.
+var noCluster = state.New()
+
+// identity returns the canonical URI of the user of the domain whom a URI means, or "".
+// No PN knows the addresses of all the others, so any IP address means the domain.
+func (p *PN) identity(uri string) string {
+	u, err := sipmsg.ParseURI(uri)
+	if _, literal := u.HostPort(); literal {
+		u.Host = p.cfg.Home.Domain
+	}
+	if digits, local := p.cfg.Home.LocalNumber(noCluster, u); local {
+		u = sipmsg.URI{Scheme: "sip", User: digits, Host: p.cfg.Home.Domain}
+	}
+	aor, ok := p.cfg.Home.Identity(noCluster, u.String())
+	if err != nil || !ok || !strings.HasPrefix(aor, "sip:") || !strings.HasSuffix(aor, "@"+p.cfg.Home.Domain) {
+		return ""
+	}
+	return aor
+}
+
+// user is the transaction.User.
+type user struct{ *PN }
+
+func (u user) Request(r *transaction.Request) {
+	m := r.Message.Clone()
+	if r.From.Group == 0 {
+		if status, edit := u.refusal(m); status != 0 {
+			r.ReplyStateless(status, "", edit)
+			return
+		}
+		if !u.admit(m, r.From.Flow) {
+			r.ReplyStateless(403, "", nil)
+			return
+		}
+	}
+	u.route(&job{r: r}, m)
+}
+
+func (u user) Ack(_ *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
+	if m.ToTag() != "" && (from.Group != 0 || u.admit(m, from.Flow)) {
+		u.route(&job{}, m)
+	}
+}
+
+func (user) Stray(*transaction.Layer, *sipmsg.Message, transaction.Peer) {}
+
+// refusal returns the status with which this PN answers a phone's request itself, or 0.
+func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message)) {
+	target, _ := sipmsg.ParseURI(m.RequestURI())
+	event, _, _ := strings.Cut(top(m, sipmsg.Event), ";")
+	switch required := slices.Collect(m.Elements(sipmsg.ProxyRequire)); {
+	case len(required) > 0:
+		return 420, func(resp *sipmsg.Message) { resp.Add(sipmsg.Unsupported, strings.Join(required, ", ")) }
+	case m.ToTag() != "":
+	case m.Method() == "OPTIONS" && target.User == "":
+		return 200, nil
+	case m.Method() == "PUBLISH", m.Method() == "SUBSCRIBE" && slices.Contains([]string{"reg", "message-summary"}, strings.ToLower(strings.TrimSpace(event))):
+		return 489, nil
+	}
+	return 0, nil
+}
+
+// admit replaces what a phone may not claim, and gives the request its first Route in the
+// ring. It reports false for a request that may not enter.
+func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
+	var tokens []string
+	for entry := range m.Elements(sipmsg.Route) {
+		if _, ok := p.sealer.open(m.CallID(), entry); ok {
+			tokens = append(tokens, entry)
+		}
+	}
+	secure, own := m.Secure(), p.tokenOf(m, f)
+	m.Remove(sipmsg.Route)
+	m.Remove(sipmsg.Path)
+	m.Remove(sipmsg.PAssertedIdentity)
+	m.RemoveNamed("Remote-Party-ID")
+	switch {
+	case secure && f.Transport != sipmsg.TLS:
+		return false
+	case m.Method() == "REGISTER":
+		m.Add(sipmsg.Path, p.entry(pathScope, own, false))
+		p.setStage(m, registrar)
+	case m.ToTag() == "":
+		m.Push(sipmsg.RecordRoute, p.entry(m.CallID(), own, secure))
+		p.setStage(m, originating)
+	case len(tokens) == 2: // the sender's own, and that of the other phone
+		m.Add(sipmsg.Route, tokens[1])
+	default:
+		p.setStage(m, inDialog)
+	}
+	return true
+}
+
+// deliver returns the next hop towards a flow, and makes m what that is to get. The
+// result is false if the flow is gone.
+func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
+	if t.PN != p.self && !p.ring.IsDown(t.PN) {
+		return p.peerOf(t.PN), true
+	}
+	// A phone without a NAT takes the datagrams of another PN, and some NATs let them in.
+	flow := sipmsg.Flow{Transport: t.Transport, Remote: t.Remote, Conn: t.Conn}
+	if !p.sockets.has(flow) {
+		return transaction.Peer{}, false
+	}
+	m.Remove(sipmsg.Route)
+	if m.ToTag() == "" {
+		routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
+		if caller, _ := p.sealer.open(m.CallID(), top(m, sipmsg.RecordRoute)); caller.Direct && t.Direct && len(routes) == 1 {
+			m.Remove(sipmsg.RecordRoute) // the dialog needs no PN
+		} else {
+			t.PN = p.self
+			m.Push(sipmsg.RecordRoute, p.entry(m.CallID(), t, m.Secure()))
+		}
+	}
+	return transaction.Peer{Flow: flow}, true
+}

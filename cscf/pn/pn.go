@@ -1,0 +1,208 @@
+// Package pn is a P2P-SIP node: a SIP registrar and proxy whose location service is a
+// Chord ring. Phones use any PN. docs/p2p.md has the way of a request.
+//
+// It opens its own SIP sockets and needs no controller. It keeps no dialogs and no call
+// records, relays no media, and reaches nobody outside its domain.
+//
+// Invariants:
+//   - findResponsiblePN is all that the SIP layer knows of the ring's shape.
+//   - A REGISTER gets its 200 when the owner and its replicas have stored the contacts.
+//   - A request leaves the ring only to a flow that a phone has registered or called
+//     from. An initial one has been authenticated by then.
+//   - Everything runs on one goroutine, but for the readers and writers of sockets.
+//
+// Failure modes: a request whose next PN goes down is routed anew unless it has had a
+// response. A phone behind a NAT or on a connection needs the PN that holds its flow, for
+// new calls until it has registered elsewhere, and for the requests of its dialogs.
+package pn
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"log/slog"
+	mathrand "math/rand/v2"
+	"net/netip"
+	"sync"
+	"time"
+
+	"bellwether/controller/guard"
+	"bellwether/cscf/digest"
+	"bellwether/cscf/home"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/ha/chord"
+	"bellwether/ha/chord/overlay"
+)
+
+const (
+	maxTransactions = 100_000
+	maxWaiting      = 4096 // messages of phones that are read and not yet handled
+)
+
+// Config describes a PN.
+type Config struct {
+	Home   home.Network
+	Secret []byte         // of the ring
+	SIP    netip.AddrPort // for UDP and TCP; TLS is one port above
+	Public netip.Addr     // what phones reach, behind a 1:1 NAT; zero: the address of SIP
+	TLS    *tls.Config    // nil: phones cannot use TLS
+	Ring   overlay.Config // without Receive and Down
+	Log    *slog.Logger
+}
+
+// PN is a running node. Its exported methods are safe for concurrent use.
+type PN struct {
+	cfg     Config
+	self    chord.Peer
+	public  netip.AddrPort
+	ring    *overlay.Overlay
+	sockets *sockets
+	guard   *guard.Guard
+	sealer  sealer
+	digest  *digest.Server
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+
+	mu     sync.Mutex
+	events []func()
+	wake   chan struct{} // capacity 1
+
+	// Of the goroutine that runs the events.
+	layer   *transaction.Layer
+	groups  map[chord.Peer]uint32 // a transaction.Peer names a PN by a number
+	peers   []chord.Peer          // by that number less one
+	uses    map[string]*digest.Uses
+	queries map[uint64]func(reply)
+}
+
+// Start opens the SIP ports and enters the ring. It returns when phones are served, or
+// when ctx ends.
+func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
+	p := &PN{
+		cfg: cfg, self: cfg.Ring.Self, public: netip.AddrPortFrom(cmp.Or(cfg.Public, cfg.SIP.Addr()), cfg.SIP.Port()),
+		guard: guard.New(guard.Default()), sealer: sealer{cfg.Secret}, wake: make(chan struct{}, 1),
+		// The counts of nonces are in memory, so a nonce is good only in this run of this PN.
+		digest: digest.NewServer(digest.Config{Secret: cfg.Secret, Server: mathrand.Uint32()}),
+		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, queries: map[uint64]func(reply){},
+	}
+	if p.sockets, err = listen(p); err != nil {
+		_ = cfg.Ring.Listener.Close()
+		return nil, err
+	}
+	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
+	cfg.Ring.Down = func(peer chord.Peer) { p.post(func() { p.layer.Unreachable(p.peerOf(peer)) }) }
+	if p.ring, err = overlay.Start(ctx, cfg.Ring); err != nil {
+		p.sockets.close()
+		return nil, err
+	}
+	p.layer = transaction.New(transaction.Config{
+		SentBy: func(to transaction.Peer) string { return to.Flow.Transport.At(p.public).String() },
+		Token:  rand.Text()[:8], Secret: cfg.Secret, Max: maxTransactions,
+		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384),
+	}, env{p}, user{p})
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.wg.Go(p.run)
+	p.sockets.serve()
+	return p, nil
+}
+
+// Leave hands the PN's users over and tells the ring. Close must follow.
+func (p *PN) Leave(ctx context.Context) error { return p.ring.Leave(ctx) }
+
+// Close stops the PN, which is then down for the others.
+func (p *PN) Close() {
+	p.cancel()
+	p.sockets.close()
+	p.ring.Close()
+	p.wg.Wait()
+}
+
+// post has fn run on the PN's goroutine. It does not block.
+func (p *PN) post(fn func()) {
+	p.mu.Lock()
+	p.events = append(p.events, fn)
+	p.mu.Unlock()
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (p *PN) after(d time.Duration, fn func()) (stop func()) {
+	t := time.AfterFunc(d, func() { p.post(fn) })
+	return func() { t.Stop() }
+}
+
+func (p *PN) run() {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for seconds := 0; ; {
+		select {
+		case <-p.ctx.Done():
+			return
+		case now := <-tick.C:
+			if seconds++; seconds%60 == 0 {
+				p.forgetNonces(now)
+			}
+			p.sockets.keepAlive(now)
+		case <-p.wake:
+		}
+		p.mu.Lock()
+		events := p.events
+		p.events = nil
+		p.mu.Unlock()
+		for _, fn := range events {
+			fn()
+		}
+	}
+}
+
+// peerOf returns another PN as a next hop.
+func (p *PN) peerOf(pn chord.Peer) transaction.Peer {
+	if p.groups[pn] == 0 {
+		p.peers = append(p.peers, pn)
+		p.groups[pn] = uint32(len(p.peers))
+	}
+	return transaction.Peer{Group: p.groups[pn]}
+}
+
+// The first byte of a payload between PNs.
+const (
+	sipPayload byte = 1 + iota
+	queryPayload
+	replyPayload
+)
+
+func (p *PN) fromRing(from chord.Peer, payload []byte) {
+	if len(payload) == 0 {
+		return
+	}
+	switch kind, body := payload[0], payload[1:]; kind {
+	case sipPayload:
+		if m, err := sipmsg.Parse(body); err == nil {
+			p.layer.Receive(m, p.peerOf(from))
+		}
+	case queryPayload:
+		p.receiveQuery(from, body)
+	case replyPayload:
+		p.receiveReply(body)
+	}
+}
+
+// env is the transaction.Env.
+type env struct{ *PN }
+
+func (e env) Now() time.Time                                 { return time.Now() }
+func (e env) After(d time.Duration, fn func()) (stop func()) { return e.after(d, fn) }
+func (e env) Post(fn func())                                 { e.post(fn) }
+
+func (e env) Send(to transaction.Peer, raw []byte) {
+	if to.Group != 0 {
+		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
+	} else if !e.sockets.send(to.Flow, raw) {
+		e.post(func() { e.layer.Unreachable(to) })
+	}
+}

@@ -1,0 +1,106 @@
+package pn
+
+import (
+	"time"
+
+	"bellwether/controller/guard"
+	"bellwether/cscf/registration"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// rules grant ten minutes at most, so that a phone soon notices that its PN is down.
+func (p *PN) rules() registration.Rules {
+	return registration.Rules{Default: 10 * time.Minute, Min: time.Minute, Max: 10 * time.Minute, MaxContacts: 10, Ours: func(u sipmsg.URI) bool {
+		addr, ok := u.HostPort()
+		return ok && addr == p.public
+	}}
+}
+
+// register changes a user's contacts at the user's owner (RFC 3261 §10.3).
+func (p *PN) register(j *job, m *sipmsg.Message, a account) {
+	r := j.r
+	if r == nil || !p.authenticate(r, m, a) {
+		return
+	}
+	now := time.Now()
+	cseq, _ := m.CSeq()
+	from := registration.Contact{CallID: m.CallID(), CSeq: cseq, Path: []string{top(m, sipmsg.Path)}}
+	next, outbound, no := p.apply(m, a.contacts, from, now)
+	if no != nil {
+		p.cfg.Log.Debug("a REGISTER is refused", "user", a.aor, "cause", no.Cause)
+		r.Reply(no.Status, no.Reason, no.Edit)
+		return
+	}
+	granted := func(resp *sipmsg.Message) {
+		for _, c := range next {
+			resp.Add(sipmsg.Contact, c.Header(now))
+		}
+		if outbound {
+			resp.Add(sipmsg.Require, "outbound")
+		}
+	}
+	p.ring.Put(a.aor, a.changes(next, from.CallID, cseq, now), func(err error) {
+		p.post(func() {
+			if err != nil {
+				r.Reply(500, "Registration Could Not Be Stored", (*sipmsg.Message).RetryLater)
+			} else {
+				p.reply(r, 200, "", granted)
+			}
+		})
+	})
+}
+
+// apply returns the contacts after a REGISTER, and whether that registers a flow (RFC 5626).
+func (p *PN) apply(m *sipmsg.Message, old []registration.Contact, from registration.Contact, now time.Time) (next []registration.Contact, outbound bool, no *registration.Refusal) {
+	if list := registration.Unsupported(m); list != "" {
+		return nil, false, registration.Refuse(420, "", "it requires %.100q", list).With(sipmsg.Unsupported, list)
+	}
+	if len(from.CallID) > registration.MaxCallID {
+		return nil, false, registration.Refuse(400, "Call-ID Too Long", "the Call-ID has more than %d bytes", registration.MaxCallID)
+	}
+	rules := p.rules()
+	list, all, no := rules.Wishes(m)
+	if no != nil {
+		return nil, false, no
+	}
+	for _, w := range list {
+		outbound = outbound || w.Outbound && w.Lifetime > 0
+	}
+	next, no = rules.Merge(old, list, all, from, now)
+	return next, outbound, no
+}
+
+// reply answers a request here. A refusal of a stranger leaves no state.
+func (p *PN) reply(r *transaction.Request, status int, reason string, edit func(*sipmsg.Message)) {
+	send := r.Reply
+	if status >= 300 {
+		send = r.ReplyStateless
+	}
+	send(status, reason, func(resp *sipmsg.Message) {
+		if edit != nil {
+			edit(resp)
+		}
+		p.observe(r, resp)
+	})
+}
+
+// observe sees a response before a phone of this PN gets it.
+func (p *PN) observe(r *transaction.Request, resp *sipmsg.Message) {
+	switch _, method := resp.CSeq(); {
+	case r.From.Group != 0:
+	case resp.Status() == 403 && resp.Reason() == sipmsg.WrongCredentials:
+		p.guard.Charge(guard.Source{Addr: r.From.Flow.Remote.Addr()}, guard.Refused, time.Now())
+	case resp.Status() == 200 && method == "REGISTER" && top(r.Message, sipmsg.Contact) != "":
+		p.sockets.registered(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, time.Now().Add(longestLifetime(resp)))
+	}
+}
+
+func longestLifetime(ok *sipmsg.Message) (longest time.Duration) {
+	for element := range ok.Elements(sipmsg.Contact) {
+		contact, _ := sipmsg.ParseNameAddr(element)
+		expires, _ := contact.Params.Value("expires")
+		longest = max(longest, registration.Lifetime(expires, 0))
+	}
+	return longest
+}

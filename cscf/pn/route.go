@@ -1,0 +1,224 @@
+package pn
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"bellwether/cscf/registration"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/ha/chord"
+)
+
+// stage says what the owner of a user is to do with a request. Between PNs it is the user
+// part of the top Route.
+type stage string
+
+const (
+	registrar   stage = "reg"    // the owner of To: authenticate, and change the contacts
+	originating stage = "orig"   // the owner of the sender: authenticate
+	terminating stage = "term"   // the owner of the Request-URI: fork to the contacts
+	inDialog    stage = "dialog" // the owner of To: pass on a request without a route set
+)
+
+const (
+	// While the ring changes, the owner of a user is sought again after retryDelay, and
+	// maxTries times in all.
+	retryDelay = 50 * time.Millisecond
+	maxTries   = 60
+)
+
+// job is a request on its way through this PN.
+type job struct {
+	r     *transaction.Request // nil for an ACK
+	tries int
+}
+
+func (j *job) reply(status int) {
+	if j.r != nil {
+		j.r.Reply(status, "", nil)
+	}
+}
+
+// setStage replaces the Route. The count of hops keeps a request that walks back to an
+// earlier PN from being taken for a loop; Max-Forwards bounds that.
+func (p *PN) setStage(m *sipmsg.Message, s stage) {
+	hops, _ := m.MaxForwards()
+	m.Set(sipmsg.Route, fmt.Sprintf("<sip:%s@%s;lr;hops=%d>", s, p.cfg.Home.Domain, hops))
+}
+
+// findResponsiblePN finds the PN that owns a user. done runs on this PN's goroutine.
+func (p *PN) findResponsiblePN(user string, done func(chord.Result)) {
+	p.ring.Lookup(user, func(r chord.Result) { p.post(func() { done(r) }) })
+}
+
+// route takes a request one step further by its top Route.
+func (p *PN) route(j *job, m *sipmsg.Message) {
+	if j.r != nil && j.r.Finished() {
+		return
+	}
+	if t, ok := p.flowOf(m); ok {
+		p.toFlows(j, m, [][]hop{{{m.RequestURI(), t}}})
+		return
+	}
+	route, _ := m.TopRoute()
+	u, _ := sipmsg.ParseURI(route.URI)
+	s := stage(u.User)
+	name := p.userOf(s, m)
+	if name == "" {
+		p.refuseStranger(j, s)
+		return
+	}
+	records, err := p.ring.Get(name)
+	if err != nil {
+		p.toOwner(j, m, s, name)
+		return
+	}
+	switch a := readAccount(name, records); s {
+	case registrar:
+		p.register(j, m, a)
+	case originating:
+		p.originate(j, m, a)
+	default:
+		p.locate(j, m, a, s)
+	}
+}
+
+// flowOf reads the flow that the top Route names.
+func (p *PN) flowOf(m *sipmsg.Message) (flowToken, bool) {
+	return p.sealer.open(m.CallID(), top(m, sipmsg.Route))
+}
+
+// userOf returns the user whose owner handles a stage, or "".
+func (p *PN) userOf(s stage, m *sipmsg.Message) string {
+	switch to, _ := m.To(); s {
+	case registrar, inDialog:
+		return p.identity(to.URI)
+	case originating:
+		return p.sender(m)
+	case terminating:
+		return p.identity(m.RequestURI())
+	}
+	return ""
+}
+
+// refuseStranger answers a request that names no user of the domain.
+func (p *PN) refuseStranger(j *job, s stage) {
+	if j.r != nil {
+		j.r.ReplyStateless(cmp.Or(map[stage]int{terminating: 404, inDialog: 481}[s], 403), "", nil)
+	}
+}
+
+// retry routes a request again in a moment.
+func (p *PN) retry(j *job, m *sipmsg.Message) {
+	if j.tries++; j.tries >= maxTries {
+		j.reply(504)
+		return
+	}
+	p.after(retryDelay, func() { p.route(j, m) })
+}
+
+func (p *PN) toOwner(j *job, m *sipmsg.Message, s stage, name string) {
+	p.findResponsiblePN(name, func(found chord.Result) {
+		switch {
+		case found.Err != nil:
+			j.reply(504)
+		case found.Owner.Peer == p.self: // and its records are being copied
+			p.retry(j, m)
+		default:
+			next := m.Clone()
+			p.setStage(next, s)
+			p.forward(j, m, [][]transaction.Target{{{Message: next, To: p.peerOf(found.Owner.Peer)}}})
+		}
+	})
+}
+
+// hop is a phone that a request goes to.
+type hop struct {
+	uri  string
+	flow flowToken
+}
+
+// locate sends a request to the contacts of its user, those of the highest q first.
+func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
+	slices.SortStableFunc(a.contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
+	target, _ := sipmsg.ParseURI(m.RequestURI())
+	var groups [][]hop
+	q := -1
+	for _, c := range a.contacts {
+		flow, _ := p.sealer.open(pathScope, c.Path[0])
+		uri, _ := sipmsg.ParseURI(c.Target())
+		switch {
+		// Nobody has authenticated such a request, and the phone could be sent it anyway.
+		case s == inDialog && (!flow.Direct || uri.Host != target.Host || uri.Port != target.Port):
+			continue
+		case s == inDialog:
+			p.toFlows(j, m, [][]hop{{{m.RequestURI(), flow}}})
+			return
+		case m.Secure() && flow.Transport != sipmsg.TLS:
+			continue
+		case m.Secure():
+			uri.Scheme = "sips"
+		}
+		if c.Q != q {
+			groups, q = append(groups, nil), c.Q
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
+	}
+	switch {
+	case s == inDialog:
+		p.refuseStranger(j, s)
+	case a.password == nil && p.ring.Complete():
+		j.reply(404)
+	default:
+		p.toFlows(j, m, groups)
+	}
+}
+
+func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {
+	var all [][]transaction.Target
+	for _, group := range groups {
+		var targets []transaction.Target
+		for _, h := range group {
+			next := m.Clone()
+			next.SetRequestURI(h.uri)
+			next.Set(sipmsg.Route, p.entry(m.CallID(), h.flow, false))
+			if to, ok := p.deliver(next, h.flow); ok {
+				targets = append(targets, transaction.Target{Message: next, To: to})
+			}
+		}
+		if len(targets) > 0 {
+			all = append(all, targets)
+		}
+	}
+	if len(all) == 0 {
+		j.reply(480)
+		return
+	}
+	p.forward(j, m, all)
+}
+
+// forward sends a request on, and routes m anew if that fails for a PN that is down.
+func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
+	if j.r == nil {
+		p.layer.Relay(groups[0][0].Message, groups[0][0].To)
+		return
+	}
+	down := false
+	j.r.Forward(transaction.Forward{
+		Groups: groups,
+		Failed: func(_ *transaction.Request, t *transaction.Target, status int) {
+			down = down || status == 503 && t.To.Group != 0
+		},
+		Response: func(r *transaction.Request, _ *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+			if down && resp.Status() == 500 {
+				p.retry(j, m)
+				return transaction.Drop
+			}
+			p.observe(r, resp)
+			return transaction.Pass
+		},
+	})
+}

@@ -1,0 +1,189 @@
+package pn
+
+import (
+	"bytes"
+	"container/list"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	mathrand "math/rand/v2"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"bellwether/controller/guard"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// keepAliveInterval is how often a UDP phone behind a NAT gets an OPTIONS.
+const keepAliveInterval = 25 * time.Second
+
+// sockets are the PN's ends of the phones' flows.
+type sockets struct {
+	pn        *PN
+	udp       *net.UDPConn
+	listeners map[sipmsg.Transport]net.Listener
+	waiting   chan struct{} // a place for each message that the PN has not handled yet
+	wg        sync.WaitGroup
+
+	mu        sync.Mutex
+	flows     map[sipmsg.Flow]*registered
+	conns     map[uint64]*conn // nil after close
+	strangers list.List        // of *conn over which no phone has registered, the oldest first
+}
+
+// registered is a flow over which a phone has registered.
+type registered struct {
+	id        uint64 // for the guard
+	until     time.Time
+	keepAlive time.Time // of the next one; zero: it needs none
+}
+
+func listen(p *PN) (_ *sockets, err error) {
+	s := &sockets{
+		pn: p, listeners: map[sipmsg.Transport]net.Listener{}, waiting: make(chan struct{}, maxWaiting),
+		flows: map[sipmsg.Flow]*registered{}, conns: map[uint64]*conn{},
+	}
+	if s.udp, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(p.cfg.SIP)); err != nil {
+		return nil, fmt.Errorf("open the SIP port: %w", err)
+	}
+	_ = s.udp.SetReadBuffer(4 << 20) // the kernel may grant less
+	for _, t := range []sipmsg.Transport{sipmsg.TCP, sipmsg.TLS} {
+		if t == sipmsg.TLS && p.cfg.TLS == nil {
+			continue
+		}
+		l, err := net.Listen("tcp", t.At(p.cfg.SIP).String())
+		if err != nil {
+			s.close()
+			return nil, fmt.Errorf("open the SIP port: %w", err)
+		}
+		s.listeners[t] = l
+	}
+	return s, nil
+}
+
+func (s *sockets) serve() {
+	s.wg.Go(s.readUDP)
+	for t, l := range s.listeners {
+		s.wg.Go(func() { s.accept(t, l) })
+	}
+}
+
+func (s *sockets) close() {
+	_ = s.udp.Close()
+	for _, l := range s.listeners {
+		_ = l.Close()
+	}
+	s.mu.Lock()
+	for _, c := range s.conns {
+		_ = c.tcp.Close()
+	}
+	s.conns = nil
+	s.mu.Unlock()
+	s.wg.Wait()
+}
+
+func unmapped(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
+
+func (s *sockets) readUDP() {
+	for buf := make([]byte, sipmsg.MaxSize); ; {
+		n, from, err := s.udp.ReadFromUDPAddrPort(buf)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err == nil && len(bytes.Trim(buf[:n], "\r\n\x00 ")) > 0 { // else a keep-alive
+			s.receive(sipmsg.Flow{Transport: sipmsg.UDP, Remote: unmapped(from)}, buf[:n])
+		}
+	}
+}
+
+// receive passes a message to the PN, and waits while that is too far behind.
+func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
+	p, now, source := s.pn, time.Now(), guard.Source{Addr: f.Remote.Addr()}
+	s.mu.Lock()
+	if r := s.flows[f]; r != nil {
+		source.Flow = r.id
+	}
+	s.mu.Unlock()
+	if !p.guard.Admit(source, now).Passes() {
+		return
+	}
+	m := new(sipmsg.Message)
+	var malformed *sipmsg.Error
+	if err := m.Parse(bytes.Clone(raw)); err != nil {
+		if errors.As(err, &malformed) && malformed.Status != 0 && m.Answerable() && p.guard.Charge(source, guard.Malformed, now) {
+			s.send(f, m.Response(malformed.Status, malformed.Reason, rand.Text()[:8]).Bytes())
+		}
+		return
+	}
+	select {
+	case s.waiting <- struct{}{}:
+		p.post(func() {
+			<-s.waiting
+			p.layer.Receive(m, transaction.Peer{Flow: f})
+		})
+	case <-p.ctx.Done():
+	}
+}
+
+// has reports whether something can be sent over a flow.
+func (s *sockets) has(f sipmsg.Flow) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return f.Transport == sipmsg.UDP && f.Remote.Addr().Is4() == s.pn.cfg.SIP.Addr().Is4() || s.conns[f.Conn] != nil
+}
+
+// send does not block. It reports false if the flow is gone.
+func (s *sockets) send(f sipmsg.Flow, raw []byte) bool {
+	if f.Transport == sipmsg.UDP {
+		_, _ = s.udp.WriteToUDPAddrPort(raw, f.Remote) // an error is a lost datagram
+		return true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.conns[f.Conn]
+	return c != nil && c.enqueue(raw)
+}
+
+// registered notes that a phone has registered over a flow.
+func (s *sockets) registered(f sipmsg.Flow, behindNAT bool, until time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.flows[f]
+	if r == nil {
+		r = &registered{id: mathrand.Uint64() | 1}
+		s.flows[f] = r
+	}
+	if until.After(r.until) { // several users may share a flow
+		r.until = until
+	}
+	if behindNAT && f.Transport == sipmsg.UDP {
+		r.keepAlive = time.Now().Add(keepAliveInterval)
+	}
+	if c := s.conns[f.Conn]; c != nil {
+		s.strangers.Remove(c.place)
+	}
+}
+
+// keepAlive keeps the NATs' mappings open, and forgets the flows whose registrations have ended.
+func (s *sockets) keepAlive(now time.Time) {
+	var due []sipmsg.Flow
+	s.mu.Lock()
+	for f, r := range s.flows {
+		if now.After(r.until) {
+			delete(s.flows, f)
+			if c := s.conns[f.Conn]; c != nil {
+				s.addStranger(c)
+			}
+		} else if !r.keepAlive.IsZero() && now.After(r.keepAlive) {
+			r.keepAlive, due = now.Add(keepAliveInterval), append(due, f)
+		}
+	}
+	s.mu.Unlock()
+	for _, f := range due {
+		s.send(f, fmt.Appendf(nil, "OPTIONS sip:%[1]v SIP/2.0\r\nVia: SIP/2.0/UDP %[2]v;branch=z9hG4bK%[3]s\r\nMax-Forwards: 70\r\n"+
+			"From: <sip:%[2]v>;tag=%[3]s\r\nTo: <sip:%[1]v>\r\nCall-ID: %[3]s\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n", f.Remote, s.pn.public, rand.Text()))
+	}
+}
