@@ -53,7 +53,7 @@ func (a *app) process(name string, run func(context.Context, string) error) func
 
 func (a *app) demo() *cobra.Command {
 	var o DemoOptions
-	var none bool
+	var none, ring bool
 	c := &cobra.Command{
 		Use:   "demo",
 		Short: "Run three nodes here, with phones that call each other",
@@ -81,6 +81,12 @@ func (a *app) demo() *cobra.Command {
 			if o.For < 0 {
 				return usagef("--for is %v; write how long to run, such as 20s", o.For)
 			}
+			if ring && (o.Chaos || o.Keep) {
+				return usagef("--chaos and --keep are for the cluster; leave them out, or --p2p")
+			}
+			if ring {
+				return a.ringDemo(c.Context(), o.For)
+			}
 			ctx, out, err, end := a.attended(c.Context())
 			defer end()
 			o.JSON, o.Out, o.Err = a.json, out, err
@@ -90,6 +96,7 @@ func (a *app) demo() *cobra.Command {
 	}
 	c.Flags().BoolVar(&none, "no-tui", false, "print plain lines instead of the terminal UI")
 	c.Flags().DurationVar(&o.For, "for", 0, "run for this `TIME`, such as 20s (default: until interrupted)")
+	c.Flags().BoolVar(&ring, "p2p", false, "run a P2P-SIP ring of five PNs instead, in plain lines, and kill two")
 	c.Flags().BoolVar(&o.Keep, "keep", false, "leave the cluster running and print how to register a phone")
 	c.Flags().BoolVar(&o.Chaos, "chaos", false, "kill worker processes and nodes at random, and print what that cost")
 	c.Flags().IntVar(&o.Kills, "kills", 0, "with --chaos: `NUMBER` of faults of each kind, one after the other, in place of --for")

@@ -60,26 +60,33 @@ func (a *app) secret(ctx context.Context, from secretFlags, s *api.NewSubscriber
 		s.HA1, err = parseHA1(text)
 		return err
 	}
-	var password string
-	var err error
-	if from.password {
+	password, err := a.password(ctx, s.IMPI, from.password, "--password-stdin or --ha1-stdin")
+	if err == nil {
+		from.algorithms.SetPassword(s, password)
+	}
+	return err
+}
+
+// password reads a user's new password from standard input, or asks for it. flags are
+// those that do without a terminal.
+func (a *app) password(ctx context.Context, user string, stdin bool, flags string) (password string, err error) {
+	if stdin {
 		password, err = readSecret(a.in)
 	} else if tty, ok := a.terminal(); ok {
-		password, err = a.newPassword(ctx, tty, s.IMPI)
+		password, err = a.newPassword(ctx, tty, user)
 	} else {
-		return usagef("there is no terminal to ask for a password at; give --password-stdin or --ha1-stdin")
+		return "", usagef("there is no terminal to ask for a password at; give %s", flags)
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
 	if password == "" {
-		return errors.New("the password is empty; give one")
+		return "", errors.New("the password is empty; give one")
 	}
 	if strings.ContainsAny(password, "\r\n\x00") {
-		return errors.New("the password has more than one line; give one line")
+		return "", errors.New("the password has more than one line; give one line")
 	}
-	from.algorithms.SetPassword(s, password)
-	return nil
+	return password, nil
 }
 
 // readSecret reads all of r, without the end of its last line.

@@ -1,0 +1,197 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/cscf/pn"
+)
+
+const (
+	pnDirVariable = "BELLWETHER_PN_DIR"
+	defaultPNDir  = "/var/lib/bellwether-pn"
+	pnUserArg     = "a user, such as 1001"
+)
+
+func (a *app) pn() *cobra.Command {
+	dir := new(string)
+	c := group("pn", "Run a P2P-SIP ring, which needs no controllers", []string{"p2p", "ring", "chord"},
+		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir),
+		group("subscriber", "Add and remove the ring's subscribers", []string{"user"}, a.pnSubscriberAdd(dir), a.pnSubscriberRemove(dir)))
+	c.PersistentFlags().StringVar(dir, "dir", cmp.Or(os.Getenv(pnDirVariable), defaultPNDir), "the PN's `DIRECTORY`; also $"+pnDirVariable)
+	return c
+}
+
+func advisePN(err error) error {
+	if errors.Is(err, p2p.ErrNoPN) {
+		return fmt.Errorf("%w; make one with bellwether pn found or pn join, or give its --dir", err)
+	}
+	return err
+}
+
+// askPN completes a command that asks the running PN. With --json the result is printed,
+// and else show is called with it.
+func askPN[T any](a *app, dir *string, c *cobra.Command, ask func(context.Context, p2p.Client, []string) (T, error), show func(T) error) *cobra.Command {
+	c.ValidArgsFunction = cobra.NoFileCompletions
+	c.RunE = func(c *cobra.Command, args []string) error {
+		ctx, cancel := context.WithTimeout(c.Context(), moveIn)
+		defer cancel()
+		result, err := ask(ctx, p2p.Client{Dir: *dir}, args)
+		switch {
+		case err != nil:
+			return advisePN(err)
+		case a.json:
+			return a.print(result)
+		}
+		return show(result)
+	}
+	return c
+}
+
+func (a *app) printLine(format string, args ...any) error {
+	_, err := fmt.Fprintf(a.out, format+"\n", args...)
+	return err
+}
+
+func (a *app) pnToken(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{
+		Use: "token", Short: "Print the token with which a machine joins the ring", Args: exactly(),
+		Long: "Print the token for 'bellwether pn join'. It holds the ring's secret and does not expire: keep it like a password.",
+	}, func(ctx context.Context, c p2p.Client, _ []string) (string, error) { return c.Token(ctx) },
+		func(token string) error { return a.printLine("%s", token) })
+}
+
+func listPNs(ctx context.Context, c p2p.Client, _ []string) (p2p.Listing, error) { return c.List(ctx) }
+
+func (a *app) pnList(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{
+		Use: "list", Short: "List the PNs, with their share of the users", Args: exactly(), SuggestFor: []string{"status", "show"},
+		Long: "List the PNs that this one knows. SHARE is a PN's part of the circle, USERS are those that it owns, and\n" +
+			"REPLICAS those that it keeps for other PNs.",
+	}, listPNs, func(l p2p.Listing) error {
+		t := a.table(a.out, "PN", "STATE", "SIP", "SHARE", "USERS", "REPLICAS")
+		for _, m := range l.PNs {
+			if m.Up {
+				t.add(string(m.Address), "up", m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicated)
+			} else {
+				t.add(string(m.Address), "down", "", "", "", "")
+			}
+		}
+		return t.end()
+	})
+}
+
+func (a *app) pnSRV(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{
+		Use: "srv", Short: "Print the DNS records by which phones find the PNs", Args: exactly(), SuggestFor: []string{"dns", "zone"},
+	}, func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) {
+		l, err := c.List(ctx)
+		return zoneLines(l), err
+	}, func(lines []string) error { return a.printLine("%s", strings.Join(lines, "\n")) })
+}
+
+// zoneLines returns the SRV records (RFC 3263) and address records of the PNs that are up.
+func zoneLines(l p2p.Listing) (lines []string) {
+	for _, m := range l.PNs {
+		if !m.Up {
+			continue
+		}
+		addr, kind := m.SIP.Addr(), "A"
+		if addr.Is6() {
+			kind = "AAAA"
+		}
+		host := fmt.Sprintf("pn-%s.%s.", strings.NewReplacer(".", "-", ":", "-").Replace(addr.StringExpanded()), l.Domain)
+		srv := func(service string, port uint16) string {
+			return fmt.Sprintf("%s.%s. 300 IN SRV 10 10 %d %s", service, l.Domain, port, host)
+		}
+		lines = append(lines, fmt.Sprintf("%s 300 IN %s %v", host, kind, addr), srv("_sip._udp", m.SIP.Port()), srv("_sip._tcp", m.SIP.Port()))
+		if m.TLS {
+			lines = append(lines, srv("_sips._tcp", m.SIP.Port()+1))
+		}
+	}
+	return lines
+}
+
+func (a *app) pnLookup(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{
+		Use: "lookup USER", Short: "Show a user's owner, the way there, and its phones", Args: exactly(pnUserArg), SuggestFor: []string{"find"},
+	}, func(ctx context.Context, c p2p.Client, args []string) (pn.User, error) { return c.Lookup(ctx, args[0]) },
+		func(u pn.User) error {
+			way := "this PN"
+			for _, hop := range u.Hops {
+				way += " → " + string(hop)
+			}
+			if err := a.printLine("User   %s\nOwner  %s, SIP at %v\nHops   %s\n", clean(u.AOR), u.Owner, u.SIP, way); err != nil {
+				return err
+			}
+			switch {
+			case !u.Subscriber:
+				return a.printLine("The user is no subscriber.")
+			case len(u.Contacts) == 0:
+				return a.printLine("No phone is registered.")
+			}
+			t := a.table(a.out, "CONTACT", "FLOW AT", "TRANSPORT", "SOURCE", "EXPIRES")
+			for _, c := range u.Contacts {
+				t.add(c.URI, string(c.PN), c.Transport, c.Source.String(), fmt.Sprint(c.Expires, "s"))
+			}
+			return t.end()
+		})
+}
+
+func (a *app) pnLeave(dir *string) *cobra.Command {
+	var force bool
+	c := askPN(a, dir, &cobra.Command{
+		Use: "leave", Short: "Hand this PN's users over, and leave the ring for good", Args: exactly(),
+		Long: "Hand this PN's users to the others, stop it, and remove its files. Phones that have registered through it\n" +
+			"must register at another PN.",
+	}, func(ctx context.Context, c p2p.Client, _ []string) (string, error) { return c.Leave(ctx, force) },
+		func(address string) error { return a.printLine("%s has left the ring", address) })
+	c.Flags().BoolVar(&force, "force", false, "leave also as the last PN that is up, and lose its subscribers")
+	return c
+}
+
+func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
+	var stdin, existed bool
+	c := askPN(a, dir, &cobra.Command{
+		Use: "add USER", Short: "Add a subscriber, or set its password", Args: exactly(pnUserArg), SuggestFor: []string{"password"},
+		Long:    "Add a subscriber to the ring, at any PN, or set its password. The password is asked for; only hashes are stored.",
+		Example: "  bellwether pn subscriber add 1001",
+	}, func(ctx context.Context, c p2p.Client, args []string) (pn.User, error) {
+		u, err := c.Lookup(ctx, args[0])
+		if err != nil {
+			return u, err
+		}
+		password, err := a.password(ctx, u.AOR, stdin, "--password-stdin")
+		if err == nil {
+			u, err = c.SetPassword(ctx, u.AOR, password)
+		}
+		existed, u.Subscriber = u.Subscriber, true
+		return u, err
+	}, func(u pn.User) error {
+		if existed {
+			return a.printLine("%s has a new password", clean(u.AOR))
+		}
+		return a.printLine("%s is added", clean(u.AOR))
+	})
+	c.Flags().BoolVar(&stdin, "password-stdin", false, "read the password from standard input")
+	return c
+}
+
+func (a *app) pnSubscriberRemove(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{
+		Use: "remove USER", Short: "Remove a subscriber and its registrations", Args: exactly(pnUserArg),
+	}, func(ctx context.Context, c p2p.Client, args []string) (pn.User, error) {
+		u, err := c.Remove(ctx, args[0])
+		if err == nil && !u.Subscriber {
+			err = fmt.Errorf("%s is no subscriber", clean(u.AOR))
+		}
+		return u, err
+	}, func(u pn.User) error { return a.printLine("%s is removed", clean(u.AOR)) })
+}

@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"bellwether/appliance/lab/ringdemo"
+)
+
+// ringDemo is demo --p2p.
+func (a *app) ringDemo(ctx context.Context, d time.Duration) error {
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find the program: %w", err)
+	}
+	ctx, _, progress, end := a.attended(ctx)
+	defer end()
+	r, err := ringdemo.Run(ctx, ringdemo.Options{Binary: self, For: d, Progress: progress})
+	if err != nil {
+		return err
+	}
+	if a.json {
+		err = a.print(r)
+	} else {
+		for _, failure := range r.Failures {
+			err = a.printLine("%s", failure)
+		}
+		err = errors.Join(err, a.printLine("Calls: %d succeeded, %d failed. Registrations lost: %d.", r.CallsOK, r.CallsFailed, r.RegistrationsLost))
+	}
+	if r.RegistrationsLost > 0 {
+		return fmt.Errorf("%d phones could not be reached after the kill", r.RegistrationsLost)
+	}
+	return err
+}

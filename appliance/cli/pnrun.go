@@ -1,0 +1,146 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/ha/chord/overlay"
+)
+
+const pnTokenVariable = "BELLWETHER_PN_TOKEN"
+
+// pnFlags adds the flags of a new PN to a command. The result completes the settings from them.
+func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
+	var address, public string
+	f := c.Flags()
+	f.StringVar(&address, "address", "", "this machine's IP `ADDRESS`, for phones and other PNs")
+	f.StringVar(&public, "public-address", "", "the `ADDRESS` that they reach, behind a 1:1 NAT")
+	f.Uint16Var(&s.SIPPort, "sip-port", 5060, "`PORT` for phones, UDP and TCP; TLS is one above")
+	f.Uint16Var(&s.RingPort, "ring-port", 7500, "TCP `PORT` for other PNs")
+	f.StringVar(&s.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for phones that use TLS")
+	f.StringVar(&s.Key, "tls-key", "", "PEM `FILE` with its key")
+	parse := func(flag, text string) (netip.Addr, error) {
+		a, err := netip.ParseAddr(text)
+		if err != nil || a.IsUnspecified() || a.IsMulticast() || a.Zone() != "" {
+			return a, usagef("--%s is %q; write one IP address, such as 192.0.2.1", flag, text)
+		}
+		return a.Unmap(), nil
+	}
+	return func() (err error) {
+		switch {
+		case s.SIPPort == 0 || s.SIPPort == 65535 || s.RingPort == 0:
+			return usagef("--sip-port is %d and --ring-port is %d; write ports from 1 to 65534", s.SIPPort, s.RingPort)
+		case (s.Certificate == "") != (s.Key == ""):
+			return usagef("--tls-certificate and --tls-key belong together; write both")
+		}
+		if s.Address, err = parse("address", address); err == nil && public != "" {
+			s.Public, err = parse("public-address", public)
+		}
+		for _, file := range []*string{&s.Certificate, &s.Key} {
+			if *file != "" && err == nil {
+				*file, err = filepath.Abs(*file)
+			}
+		}
+		return err
+	}
+}
+
+// runPN runs a PN in the foreground: a new one with settings, else that of the directory.
+func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error) {
+	ctx, out, log, end := a.attended(ctx)
+	defer end()
+	node := p2p.Node{Dir: dir, Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(s p2p.Settings) {
+		if a.json { // at once, not when the command ends
+			_ = json.NewEncoder(out).Encode(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": dir})
+			return
+		}
+		_, _ = fmt.Fprintf(out, "This PN serves %s at %s.\n"+
+			"Add a phone:  bellwether pn subscriber add 1001 --dir %[3]s\nAdd a PN:     bellwether pn token --dir %[3]s\n"+
+			"Ctrl+C stops it, and 'bellwether pn run --dir %[3]s' starts it again.\n", s.Ring.Domain, s.SIP(), dir)
+	}}
+	if s == nil {
+		err = node.Run(ctx)
+	} else {
+		err = node.Create(ctx, *s)
+	}
+	switch {
+	case errors.Is(err, context.Canceled):
+		return nil
+	case errors.Is(err, overlay.ErrNoRing):
+		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or give --bootstrap", err)
+	}
+	return advisePN(err)
+}
+
+func (a *app) pnFound(dir *string) *cobra.Command {
+	var s p2p.Settings
+	var aliases []string
+	c := &cobra.Command{
+		Use: "found DOMAIN", Short: "Found a ring, and run its first PN", Args: exactly("the SIP domain, such as example.org"),
+		Long:       "Found a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. docs/p2p.md has the rest.",
+		Example:    "  bellwether pn found example.org --address 192.0.2.1",
+		SuggestFor: []string{"init", "create", "new"}, ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	complete := pnFlags(c, &s)
+	c.Flags().StringSliceVar(&aliases, "alias", nil, "another `NAME` that phones are given as their server; give it once for each")
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if s.Ring, err = p2p.NewRing(args[0], aliases); err != nil {
+			return usagef("%v; write a name such as example.org", err)
+		}
+		if err := complete(); err != nil {
+			return err
+		}
+		return a.runPN(c.Context(), *dir, &s)
+	}
+	return c
+}
+
+func (a *app) pnJoin(dir *string) *cobra.Command {
+	var s p2p.Settings
+	c := &cobra.Command{
+		Use: "join [TOKEN]", Short: "Join a ring with a token, and run this PN", Args: between(0, "the token"),
+		Long: "Join the ring whose token 'bellwether pn token' has printed, and run this PN until it is interrupted.\n" +
+			"Other users of this machine can see an argument, so better set " + pnTokenVariable + ".",
+		Example:           "  bellwether pn join --address 198.51.100.1",
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	complete := pnFlags(c, &s)
+	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "`PNS` to join by, as host:port with spaces between (default: those in the token)")
+	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "start alone if no PN answers, and merge when one does")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		token := append(args, os.Getenv(pnTokenVariable))[0]
+		if token == "" {
+			return usagef("%s needs a token; set %s to what 'bellwether pn token' prints at a PN of the ring", c.CommandPath(), pnTokenVariable)
+		}
+		ring, bootstrap, err := p2p.ParseToken(token)
+		if err != nil {
+			return usagef("%v; copy all that 'bellwether pn token' prints at a PN of the ring", err)
+		}
+		s.Ring, s.Bootstrap = ring, cmp.Or(strings.TrimSpace(s.Bootstrap), bootstrap)
+		if err := complete(); err != nil {
+			return err
+		}
+		return a.runPN(c.Context(), *dir, &s)
+	}
+	return c
+}
+
+func (a *app) pnRun(dir *string) *cobra.Command {
+	return &cobra.Command{
+		Use: "run", Short: "Run a PN that has founded or joined a ring before", Args: exactly(),
+		Long:       "Run the PN of --dir until it is interrupted. If no other PN answers it starts alone, and merges with them later.",
+		SuggestFor: []string{"start", "serve"}, ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(c *cobra.Command, _ []string) error { return a.runPN(c.Context(), *dir, nil) },
+	}
+}

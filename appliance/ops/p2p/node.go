@@ -1,0 +1,183 @@
+package p2p
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+
+	"bellwether/appliance/sys/durable"
+	"bellwether/cscf/home"
+	"bellwether/cscf/pn"
+	"bellwether/ha"
+	"bellwether/ha/chord"
+	"bellwether/ha/chord/overlay"
+)
+
+// The files of a PN's directory.
+const (
+	settingsFile = "pn.json"
+	journalDir   = "journal"
+	socketFile   = "admin.sock"
+)
+
+// settingsVersion is the format of the directory.
+const settingsVersion = 1
+
+// ErrNoPN means that a directory has no PN.
+var ErrNoPN = errors.New("has no PN")
+
+// Settings describe one PN. Their JSON is stored.
+type Settings struct {
+	Version   int        `json:"version"`
+	Ring      Ring       `json:"ring"`
+	Address   netip.Addr `json:"address"`
+	Public    netip.Addr `json:"public_address,omitzero"` // behind a 1:1 NAT
+	SIPPort   uint16     `json:"sip_port"`
+	RingPort  uint16     `json:"ring_port"`
+	Bootstrap string     `json:"bootstrap,omitempty"`
+	NewRing   bool       `json:"new_ring,omitempty"` // found a ring if no bootstrap peer answers
+	// PEM files for the phones' TLS; "": there is none.
+	Certificate string `json:"tls_certificate,omitempty"`
+	Key         string `json:"tls_key,omitempty"`
+}
+
+func (s Settings) reached(port uint16) netip.AddrPort {
+	return netip.AddrPortFrom(cmp.Or(s.Public, s.Address), port)
+}
+
+// SIP is where phones reach the PN.
+func (s Settings) SIP() netip.AddrPort { return s.reached(s.SIPPort) }
+
+// Peer is the PN's name in the ring.
+func (s Settings) Peer() chord.Peer { return chord.Peer(s.reached(s.RingPort).String()) }
+
+// Load reads the settings of a directory's PN.
+func Load(dir string) (s Settings, err error) {
+	file := filepath.Join(dir, settingsFile)
+	b, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return s, fmt.Errorf("%s %w", dir, ErrNoPN)
+	} else if err != nil {
+		return s, err
+	}
+	switch err := json.Unmarshal(b, &s); {
+	case err != nil:
+		return s, fmt.Errorf("read %s: %w", file, err)
+	case s.Version != settingsVersion:
+		return s, fmt.Errorf("read %s: it has version %d, and this program knows %d", file, s.Version, settingsVersion)
+	case len(s.Ring.Secret) != secretSize || s.Ring.Domain == "" || !s.Address.IsValid():
+		return s, fmt.Errorf("read %s: the ring's secret or domain, or the address, is missing", file)
+	}
+	return s, nil
+}
+
+// Node is a PN that is to run.
+type Node struct {
+	Dir string
+	Log *slog.Logger
+	// Ready is called once phones are served.
+	Ready func(Settings)
+}
+
+// Create is Run for a new PN. The settings are stored once it is in the ring.
+func (n Node) Create(ctx context.Context, s Settings) error {
+	if _, err := Load(n.Dir); !errors.Is(err, ErrNoPN) {
+		return cmp.Or(err, fmt.Errorf("%s has a PN already; start it with bellwether pn run, or choose another --dir", n.Dir))
+	}
+	if err := os.MkdirAll(n.Dir, 0o700); err != nil {
+		return fmt.Errorf("make the PN's directory: %w", err)
+	}
+	journal := filepath.Join(n.Dir, journalDir)
+	if err := os.Mkdir(journal, 0o700); err != nil {
+		return fmt.Errorf("%w; if no PN is joining there, remove it or choose another --dir", err)
+	}
+	s.Version = settingsVersion
+	stored := false
+	err := n.serve(ctx, s, func() error {
+		text, _ := json.MarshalIndent(s, "", "  ") // its types always encode
+		err := durable.WriteFile(filepath.Join(n.Dir, settingsFile), append(text, '\n'), 0o600)
+		stored = err == nil
+		return err
+	})
+	if !stored {
+		err = errors.Join(err, os.RemoveAll(journal))
+	}
+	return err
+}
+
+// Run serves the directory's PN until ctx ends, or until it has left the ring. Then its
+// files are removed.
+func (n Node) Run(ctx context.Context) error {
+	s, err := Load(n.Dir)
+	if err != nil {
+		return err
+	}
+	return n.serve(ctx, s, func() error { return nil })
+}
+
+func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err error) {
+	journal := filepath.Join(n.Dir, journalDir)
+	store, err := ha.OpenJournal(journal, ha.Options{Identity: fmt.Sprintf("pn %x", s.Ring.key("journal")[:8]), Log: n.Log})
+	if errors.Is(err, ha.ErrLocked) {
+		return fmt.Errorf("the PN of %s runs already", n.Dir)
+	} else if err != nil {
+		return fmt.Errorf("open %s: %w", journal, err)
+	}
+	left := false
+	defer func() {
+		if err = errors.Join(err, store.Close()); left {
+			err = errors.Join(err, os.Remove(filepath.Join(n.Dir, settingsFile)), os.RemoveAll(journal))
+		}
+	}()
+	socket, err := listenAdmin(n.Dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = socket.Close() }()
+	p, err := n.start(ctx, s, store)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	if err := joined(); err != nil {
+		return err
+	}
+	n.Ready(s)
+	left = serveAdmin(ctx, socket, p, s)
+	return nil
+}
+
+func (n Node) start(ctx context.Context, s Settings, store ha.Store) (*pn.PN, error) {
+	cfg := pn.Config{
+		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
+		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log,
+		Ring: overlay.Config{
+			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Store: store, Log: n.Log,
+			Dial: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}).DialContext,
+		},
+	}
+	if s.Certificate != "" {
+		certificate, err := tls.LoadX509KeyPair(s.Certificate, s.Key)
+		if err != nil {
+			return nil, fmt.Errorf("read the certificate for phones: %w", err)
+		}
+		cfg.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12}
+	}
+	var err error
+	if cfg.Ring.Certificate, cfg.Ring.Roots, err = s.Ring.certify(s.SIP().Addr()); err != nil {
+		return nil, fmt.Errorf("make the PN's certificate: %w", err)
+	}
+	if cfg.Ring.Listener, err = net.Listen("tcp", netip.AddrPortFrom(s.Address, s.RingPort).String()); err != nil {
+		return nil, fmt.Errorf("open the ring port: %w", err)
+	}
+	return pn.Start(ctx, cfg)
+}
