@@ -23,7 +23,7 @@ const (
 func (a *app) pn() *cobra.Command {
 	dir := new(string)
 	c := group("pn", "Run a P2P-SIP ring, which needs no controllers", []string{"p2p", "ring", "chord"},
-		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir),
+		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnForget(dir),
 		group("subscriber", "Add and remove the ring's subscribers", []string{"user"}, a.pnSubscriberAdd(dir), a.pnSubscriberRemove(dir)))
 	c.PersistentFlags().StringVar(dir, "dir", cmp.Or(os.Getenv(pnDirVariable), defaultPNDir), "the PN's `DIRECTORY`; also $"+pnDirVariable)
 	return c
@@ -149,12 +149,21 @@ func (a *app) pnLeave(dir *string) *cobra.Command {
 	var force bool
 	c := askPN(a, dir, &cobra.Command{
 		Use: "leave", Short: "Hand this PN's users over, and leave the ring for good", Args: exactly(),
-		Long: "Hand this PN's users to the others, stop it, and remove its files. Phones that have registered through it\n" +
+		Long: "Hand this PN's users to the others, stop it, and remove its settings. Phones that have registered through it\n" +
 			"must register at another PN.",
 	}, func(ctx context.Context, c p2p.Client, _ []string) (string, error) { return c.Leave(ctx, force) },
 		func(address string) error { return a.printLine("%s has left the ring", address) })
 	c.Flags().BoolVar(&force, "force", false, "leave also as the last PN that is up, and lose its subscribers")
 	return c
+}
+
+func (a *app) pnForget(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{
+		Use: "forget ADDRESS", Short: "Stop waiting for a PN that is down for good", Args: exactly("a PN as pn list shows it"),
+		Long:       "Have all PNs that are up forget one that is down. It keeps the ring's secret, and joins again if it is started.",
+		SuggestFor: []string{"remove"},
+	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) { return c.Forget(ctx, args[0]) },
+		func(address string) error { return a.printLine("%s is forgotten", address) })
 }
 
 func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {

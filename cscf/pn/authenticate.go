@@ -26,7 +26,7 @@ func anonymous(from string) bool {
 	return strings.EqualFold(u.User, "anonymous")
 }
 
-// sender returns the user who must have sent an initial request: that of From, or for an
+// sender returns the user who must have sent a request: that of From, or for an
 // anonymous one that of the credentials.
 func (p *PN) sender(m *sipmsg.Message) string {
 	from, _ := m.From()
@@ -44,9 +44,12 @@ func (p *PN) sender(m *sipmsg.Message) string {
 // who is no subscriber gets the same answers as one with a wrong password.
 func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) bool {
 	status, challenge, answer := 407, sipmsg.ProxyAuthenticate, sipmsg.ProxyAuthorization
+	flow, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
 	if m.Method() == "REGISTER" {
 		status, challenge, answer = 401, sipmsg.WWWAuthenticate, sipmsg.Authorization
+		flow, _ = p.sealer.open(pathScope, top(m, sipmsg.Path))
 	}
+	source := flow.Remote.String() // a nonce proves that the phone receives there
 	c, answered := p.credentials(m, answer)
 	now := time.Now()
 	if answered {
@@ -54,13 +57,13 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 		if uses == nil {
 			uses = new(digest.Uses)
 		}
-		switch verdict := p.digest.Check(c, m.Method(), a.password[c.Algorithm][c.Username], uses, now); {
+		switch verdict := p.digest.CheckFrom(source, c, m.Method(), a.password[c.Algorithm][c.Username], uses, now); {
 		case verdict == digest.Right:
 			p.uses[a.aor] = uses
 			return true
 		case verdict == digest.Stale:
 		case !p.ring.Complete(): // the password may be with the PNs that are down
-			p.reply(r, 480, "", (*sipmsg.Message).RetryLater)
+			p.reply(r, 480, sipmsg.WrongCredentials, (*sipmsg.Message).RetryLater)
 			return false
 		default:
 			p.reply(r, 403, sipmsg.WrongCredentials, nil)
@@ -70,7 +73,7 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 	agent, _ := m.Value(sipmsg.UserAgent)
 	offered := digest.Offered(agent, func(digest.Algorithm) bool { return true })
 	r.ReplyStateless(status, "", func(resp *sipmsg.Message) {
-		for _, v := range p.digest.Challenges(p.cfg.Home.Domain, offered, answered, now) {
+		for _, v := range p.digest.ChallengesFor(source, p.cfg.Home.Domain, offered, answered, now) {
 			resp.Add(challenge, v)
 		}
 	})
@@ -81,18 +84,19 @@ func (p *PN) forgetNonces(now time.Time) {
 	maps.DeleteFunc(p.uses, func(_ string, u *digest.Uses) bool { return u.Until(p.digest.Lifetime()).Before(now) })
 }
 
-// originate authenticates an initial request at the owner of its sender.
+// originate authenticates a request at the owner of its sender.
 func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 	if j.r == nil || !p.authenticate(j.r, m, a) {
 		return
 	}
-	m.Remove(sipmsg.ProxyAuthorization)
 	m.Remove(sipmsg.PPreferredIdentity)
 	privacy, _ := m.Value(sipmsg.Privacy)
 	hidden := slices.ContainsFunc(strings.Split(privacy, ";"), func(v string) bool { return strings.EqualFold(strings.TrimSpace(v), "id") })
 	if from, _ := m.From(); !anonymous(from.URI) && !hidden {
 		m.Add(sipmsg.PAssertedIdentity, "<"+a.aor+">")
 	}
-	p.setStage(m, terminating)
+	if p.setStage(m, terminating); m.ToTag() != "" {
+		p.setStage(m, inDialog)
+	}
 	p.route(j, m)
 }

@@ -15,7 +15,8 @@ import (
 const (
 	// maxStrangers is how many connections without a registration are kept; one more ends the oldest.
 	maxStrangers = 1024
-	maxUnsent    = 64 // messages; a phone that reads no more is disconnected
+	maxPerSource = 512 // connections of one address
+	maxUnsent    = 64  // messages; a phone that reads no more is disconnected
 	writeTimeout = 10 * time.Second
 )
 
@@ -56,10 +57,11 @@ func (s *sockets) accept(t sipmsg.Transport, l net.Listener) {
 		f := sipmsg.Flow{Transport: t, Remote: unmapped(tcp.RemoteAddr().(*net.TCPAddr).AddrPort()), Conn: rand.Uint64() | 1}
 		c := &conn{tcp: tcp, unsent: make(chan []byte, maxUnsent)}
 		s.mu.Lock()
-		if s.conns == nil || !s.pn.guard.Connect(f.Remote.Addr(), time.Now()).Passes() {
+		if s.conns == nil || s.bySource[f.Remote.Addr()] == maxPerSource || !s.pn.guard.Connect(f.Remote.Addr(), time.Now()).Passes() {
 			_ = tcp.Close()
 		} else {
 			s.conns[f.Conn] = c
+			s.bySource[f.Remote.Addr()]++
 			s.addStranger(c)
 			s.wg.Go(func() { s.serveConn(f, c) })
 		}
@@ -85,6 +87,9 @@ func (s *sockets) serveConn(f sipmsg.Flow, c *conn) {
 	s.mu.Lock()
 	delete(s.conns, f.Conn)
 	delete(s.flows, f)
+	if s.bySource[f.Remote.Addr()]--; s.bySource[f.Remote.Addr()] == 0 {
+		delete(s.bySource, f.Remote.Addr())
+	}
 	s.strangers.Remove(c.place)
 	close(c.unsent)
 	s.mu.Unlock()

@@ -76,28 +76,26 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	var tokens []string
 	for entry := range m.Elements(sipmsg.Route) {
-		if _, ok := p.sealer.open(m.CallID(), entry); ok {
+		if _, ok := p.sealer.open(scopeOf(m), entry); ok {
 			tokens = append(tokens, entry)
 		}
 	}
 	secure, own := m.Secure(), p.tokenOf(m, f)
 	m.Remove(sipmsg.Route)
 	m.Remove(sipmsg.Path)
-	m.Remove(sipmsg.PAssertedIdentity)
-	m.RemoveNamed("Remote-Party-ID")
 	switch {
+	case m.ToTag() != "" && len(tokens) == 2 && tokens[0] != tokens[1]: // the sender's own, and that of the other phone
+		m.Add(sipmsg.Route, tokens[1])
 	case secure && f.Transport != sipmsg.TLS:
 		return false
 	case m.Method() == "REGISTER":
 		m.Add(sipmsg.Path, p.entry(pathScope, own, false))
 		p.setStage(m, registrar)
-	case m.ToTag() == "":
-		m.Push(sipmsg.RecordRoute, p.entry(m.CallID(), own, secure))
-		p.setStage(m, originating)
-	case len(tokens) == 2: // the sender's own, and that of the other phone
-		m.Add(sipmsg.Route, tokens[1])
-	default:
+	case m.Method() == "ACK": // which cannot be challenged
 		p.setStage(m, inDialog)
+	default:
+		m.Push(sipmsg.RecordRoute, p.entry(scopeOf(m), own, secure))
+		p.setStage(m, originating)
 	}
 	return true
 }
@@ -113,15 +111,16 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	if !p.sockets.has(flow) {
 		return transaction.Peer{}, false
 	}
-	m.Remove(sipmsg.Route)
-	if m.ToTag() == "" {
-		routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
-		if caller, _ := p.sealer.open(m.CallID(), top(m, sipmsg.RecordRoute)); caller.Direct && t.Direct && len(routes) == 1 {
-			m.Remove(sipmsg.RecordRoute) // the dialog needs no PN
-		} else {
-			t.PN = p.self
-			m.Push(sipmsg.RecordRoute, p.entry(m.CallID(), t, m.Secure()))
-		}
+	// A phone that challenges its caller must not get an answer that the ring would take.
+	for _, h := range []sipmsg.Header{sipmsg.Route, sipmsg.Authorization, sipmsg.ProxyAuthorization} {
+		m.Remove(h)
+	}
+	routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
+	if caller, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute)); m.ToTag() != "" || caller.Direct && t.Direct && len(routes) == 1 {
+		m.Remove(sipmsg.RecordRoute) // the dialog has its route set, or needs no PN
+	} else {
+		t.PN = p.self
+		m.Push(sipmsg.RecordRoute, p.entry(scopeOf(m), t, m.Secure()))
 	}
 	return transaction.Peer{Flow: flow}, true
 }

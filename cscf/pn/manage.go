@@ -51,10 +51,11 @@ type Contact struct {
 
 // query asks a PN about itself, or with AOR about a user that it owns. Its CBOR keys are on the wire.
 type query struct {
-	ID       uint64   `cbor:"1,keyasint"`
-	AOR      string   `cbor:"2,keyasint,omitzero"`
-	Password Password `cbor:"3,keyasint,omitempty"` // to be stored
-	Remove   bool     `cbor:"4,keyasint,omitzero"`
+	ID       uint64     `cbor:"1,keyasint"`
+	AOR      string     `cbor:"2,keyasint,omitzero"`
+	Password Password   `cbor:"3,keyasint,omitempty"` // to be stored
+	Remove   bool       `cbor:"4,keyasint,omitzero"`
+	Forget   chord.Peer `cbor:"5,keyasint,omitzero"` // that is down
 }
 
 type reply struct {
@@ -110,6 +111,7 @@ func (p *PN) receiveQuery(from chord.Peer, b []byte) {
 	}
 	r := reply{ID: q.ID}
 	if q.AOR == "" {
+		p.ring.Forget(q.Forget)
 		r.Member = p.member()
 		p.sendTo(from, replyPayload, r)
 		return
@@ -125,6 +127,8 @@ func (p *PN) receiveQuery(from chord.Peer, b []byte) {
 	switch {
 	case err != nil || q.Password == nil && !q.Remove:
 		done(err)
+	case q.Remove && !p.ring.Complete():
+		done(errors.New("three or more PNs are down, which would bring the subscriber back; wait for them, or have them forgotten"))
 	case q.Remove:
 		for i := range records {
 			records[i].Value = nil
@@ -171,6 +175,21 @@ func (p *PN) Members(ctx context.Context) []Member {
 	}
 	wg.Wait()
 	return all
+}
+
+// Forget has the PNs that are up stop waiting for one that is down.
+func (p *PN) Forget(ctx context.Context, address chord.Peer) (err error) {
+	members := p.Members(ctx)
+	if !slices.ContainsFunc(members, func(m Member) bool { return m.Address == address && !m.Up }) {
+		return fmt.Errorf("%.100q is no PN that is down; see bellwether pn list", address)
+	}
+	for _, m := range members {
+		if m.Up {
+			_, errAsk := p.ask(ctx, m.Address, query{Forget: address})
+			err = errors.Join(err, errAsk)
+		}
+	}
+	return err
 }
 
 // ErrNoUser means that a name is no user of the ring's domain.

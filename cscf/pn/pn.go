@@ -8,7 +8,7 @@
 //   - findResponsiblePN is all that the SIP layer knows of the ring's shape.
 //   - A REGISTER gets its 200 when the owner and its replicas have stored the contacts.
 //   - A request leaves the ring only to a flow that a phone has registered or called
-//     from. An initial one has been authenticated by then.
+//     from. It has been authenticated by then, or has the tokens of a dialog, or is an ACK.
 //   - Everything runs on one goroutine, but for the readers and writers of sockets.
 //
 // Failure modes: a request whose next PN goes down is routed anew unless it has had a
@@ -101,7 +101,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.layer = transaction.New(transaction.Config{
 		SentBy: func(to transaction.Peer) string { return to.Flow.Transport.At(p.public).String() },
 		Token:  rand.Text()[:8], Secret: cfg.Secret, Max: maxTransactions,
-		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384),
+		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.wg.Go(p.run)

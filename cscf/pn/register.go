@@ -3,7 +3,6 @@ package pn
 import (
 	"time"
 
-	"bellwether/controller/guard"
 	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -89,8 +88,8 @@ func (p *PN) reply(r *transaction.Request, status int, reason string, edit func(
 func (p *PN) observe(r *transaction.Request, resp *sipmsg.Message) {
 	switch _, method := resp.CSeq(); {
 	case r.From.Group != 0:
-	case resp.Status() == 403 && resp.Reason() == sipmsg.WrongCredentials:
-		p.guard.Charge(guard.Source{Addr: r.From.Flow.Remote.Addr()}, guard.Refused, time.Now())
+	case resp.Reason() == sipmsg.WrongCredentials:
+		p.sockets.guessed(r.From.Flow)
 	case resp.Status() == 200 && method == "REGISTER" && top(r.Message, sipmsg.Contact) != "":
 		p.sockets.registered(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, time.Now().Add(longestLifetime(resp)))
 	}

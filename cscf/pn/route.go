@@ -20,7 +20,7 @@ const (
 	registrar   stage = "reg"    // the owner of To: authenticate, and change the contacts
 	originating stage = "orig"   // the owner of the sender: authenticate
 	terminating stage = "term"   // the owner of the Request-URI: fork to the contacts
-	inDialog    stage = "dialog" // the owner of To: pass on a request without a route set
+	inDialog    stage = "dialog" // the owner of To: pass on a request of a dialog without a route set
 )
 
 const (
@@ -88,7 +88,7 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 
 // flowOf reads the flow that the top Route names.
 func (p *PN) flowOf(m *sipmsg.Message) (flowToken, bool) {
-	return p.sealer.open(m.CallID(), top(m, sipmsg.Route))
+	return p.sealer.open(scopeOf(m), top(m, sipmsg.Route))
 }
 
 // userOf returns the user whose owner handles a stage, or "".
@@ -144,15 +144,15 @@ type hop struct {
 // locate sends a request to the contacts of its user, those of the highest q first.
 func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 	slices.SortStableFunc(a.contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
-	target, _ := sipmsg.ParseURI(m.RequestURI())
+	requestURI, _ := sipmsg.ParseURI(m.RequestURI())
+	target, _ := requestURI.HostPort()
 	var groups [][]hop
 	q := -1
 	for _, c := range a.contacts {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])
 		uri, _ := sipmsg.ParseURI(c.Target())
 		switch {
-		// Nobody has authenticated such a request, and the phone could be sent it anyway.
-		case s == inDialog && (!flow.Direct || uri.Host != target.Host || uri.Port != target.Port):
+		case s == inDialog && (!flow.Direct || flow.Remote != target):
 			continue
 		case s == inDialog:
 			p.toFlows(j, m, [][]hop{{{m.RequestURI(), flow}}})
@@ -161,6 +161,8 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 			continue
 		case m.Secure():
 			uri.Scheme = "sips"
+		default:
+			uri.Scheme = "sip" // RFC 5630 §5.3
 		}
 		if c.Q != q {
 			groups, q = append(groups, nil), c.Q
@@ -184,7 +186,7 @@ func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {
 		for _, h := range group {
 			next := m.Clone()
 			next.SetRequestURI(h.uri)
-			next.Set(sipmsg.Route, p.entry(m.CallID(), h.flow, false))
+			next.Set(sipmsg.Route, p.entry(scopeOf(m), h.flow, false))
 			if to, ok := p.deliver(next, h.flow); ok {
 				targets = append(targets, transaction.Target{Message: next, To: to})
 			}

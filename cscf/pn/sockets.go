@@ -9,6 +9,7 @@ import (
 	mathrand "math/rand/v2"
 	"net"
 	"net/netip"
+	"strconv"
 	"sync"
 	"time"
 
@@ -17,8 +18,13 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// keepAliveInterval is how often a UDP phone behind a NAT gets an OPTIONS.
-const keepAliveInterval = 25 * time.Second
+const (
+	// keepAliveInterval is how often a UDP phone behind a NAT gets an OPTIONS.
+	keepAliveInterval = 25 * time.Second
+	// maxStrangerSize bounds a request from outside the registered flows, in bytes: its
+	// transaction is kept while another PN challenges it.
+	maxStrangerSize = 16 << 10
+)
 
 // sockets are the PN's ends of the phones' flows.
 type sockets struct {
@@ -30,21 +36,23 @@ type sockets struct {
 
 	mu        sync.Mutex
 	flows     map[sipmsg.Flow]*registered
-	conns     map[uint64]*conn // nil after close
-	strangers list.List        // of *conn over which no phone has registered, the oldest first
+	conns     map[uint64]*conn   // nil after close
+	bySource  map[netip.Addr]int // connections
+	strangers list.List          // of *conn over which no phone has registered, the oldest first
 }
 
 // registered is a flow over which a phone has registered.
 type registered struct {
 	id        uint64 // for the guard
 	until     time.Time
+	guessed   time.Time // wrong credentials came last; for a minute the flow is a stranger's
 	keepAlive time.Time // of the next one; zero: it needs none
 }
 
 func listen(p *PN) (_ *sockets, err error) {
 	s := &sockets{
 		pn: p, listeners: map[sipmsg.Transport]net.Listener{}, waiting: make(chan struct{}, maxWaiting),
-		flows: map[sipmsg.Flow]*registered{}, conns: map[uint64]*conn{},
+		flows: map[sipmsg.Flow]*registered{}, conns: map[uint64]*conn{}, bySource: map[netip.Addr]int{},
 	}
 	if s.udp, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(p.cfg.SIP)); err != nil {
 		return nil, fmt.Errorf("open the SIP port: %w", err)
@@ -103,7 +111,7 @@ func (s *sockets) readUDP() {
 func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 	p, now, source := s.pn, time.Now(), guard.Source{Addr: f.Remote.Addr()}
 	s.mu.Lock()
-	if r := s.flows[f]; r != nil {
+	if r := s.flows[f]; r != nil && now.Sub(r.guessed) > time.Minute {
 		source.Flow = r.id
 	}
 	s.mu.Unlock()
@@ -118,6 +126,19 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		}
 		return
 	}
+	if source.Flow == 0 && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
+		if !p.guard.Stranger(source, now).Passes() {
+			return
+		}
+		if len(raw) > maxStrangerSize {
+			s.send(f, m.Response(513, "", rand.Text()[:8]).Bytes())
+			return
+		}
+	}
+	// A datagram may lack the Content-Length that a stream needs (RFC 3261 §16.6 step 9).
+	m.Set(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
+	m.Remove(sipmsg.PAssertedIdentity) // no phone is trusted (RFC 3325 §5)
+	m.RemoveNamed("Remote-Party-ID")
 	select {
 	case s.waiting <- struct{}{}:
 		p.post(func() {
@@ -125,6 +146,16 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 			p.layer.Receive(m, transaction.Peer{Flow: f})
 		})
 	case <-p.ctx.Done():
+	}
+}
+
+// guessed charges the source of wrong credentials.
+func (s *sockets) guessed(f sipmsg.Flow) {
+	s.pn.guard.Charge(guard.Source{Addr: f.Remote.Addr()}, guard.Refused, time.Now())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.flows[f]; r != nil {
+		r.guessed = time.Now()
 	}
 }
 

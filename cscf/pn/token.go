@@ -6,6 +6,7 @@ import (
 	"encoding/base32"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -21,17 +22,32 @@ type flowToken struct {
 	Transport sipmsg.Transport
 	Remote    netip.AddrPort
 	Conn      uint64
-	// Direct says that the phone takes UDP from anybody at its Contact.
-	Direct bool
+	// Direct says that the phone takes UDP at its Contact, with no NAT in front.
+	Direct  bool
+	Expires int64 // in Unix seconds
 }
 
-// sealer signs tokens, each for one scope: a Call-ID, or pathScope.
+// sealer signs tokens, each for one scope: a dialog, or pathScope.
 type sealer struct{ secret []byte }
 
-// pathScope is no Call-ID, so the token of a registration opens no dialog.
-const pathScope = "\n"
+const (
+	// pathScope is that of no dialog, so the token of a registration opens none.
+	pathScope = "\n"
+	// tokenLifetime bounds a dialog, with room for clocks that differ.
+	tokenLifetime = 48 * time.Hour
+	macSize       = 10
+)
 
-const macSize = 10
+// scopeOf is equal for the requests of a dialog in both directions.
+func scopeOf(m *sipmsg.Message) string {
+	var parties []string
+	for _, h := range []sipmsg.Header{sipmsg.From, sipmsg.To} {
+		a, _ := sipmsg.ParseNameAddr(top(m, h))
+		u, _ := sipmsg.ParseURI(a.URI)
+		parties = append(parties, u.AOR())
+	}
+	return m.CallID() + " " + min(parties[0], parties[1]) + " " + max(parties[0], parties[1])
+}
 
 var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
@@ -43,6 +59,7 @@ func (s sealer) mac(scope string, b []byte) []byte {
 }
 
 func (s sealer) seal(scope string, t flowToken) string {
+	t.Expires = time.Now().Add(tokenLifetime).Unix()
 	b, _ := cbor.Marshal(t) // its types always encode
 	return tokenEncoding.EncodeToString(append(s.mac(scope, b), b...))
 }
@@ -53,7 +70,7 @@ func (s sealer) open(scope, entry string) (t flowToken, ok bool) {
 	u, _ := sipmsg.ParseURI(a.URI)
 	b, err := tokenEncoding.DecodeString(strings.ToLower(u.User))
 	ok = err == nil && len(b) > macSize && hmac.Equal(b[:macSize], s.mac(scope, b[macSize:])) && cbor.Unmarshal(b[macSize:], &t) == nil
-	return t, ok
+	return t, ok && (scope == pathScope || time.Now().Unix() < t.Expires)
 }
 
 // entry returns the URI by which a phone, or another PN, reaches a flow by way of this PN.
@@ -72,7 +89,11 @@ func (p *PN) tokenOf(m *sipmsg.Message, f sipmsg.Flow) flowToken {
 	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))
 	u, _ := sipmsg.ParseURI(contact.URI)
 	addr, _ := u.HostPort()
-	return flowToken{PN: p.self, Transport: f.Transport, Remote: f.Remote, Conn: f.Conn, Direct: f.Transport == sipmsg.UDP && addr == f.Remote}
+	// Behind a NAT, STUN or the router may have put the public address into the Contact.
+	private := f.Remote.Addr().IsPrivate() || f.Remote.Addr().IsLoopback()
+	via, _ := m.TopVia()
+	direct := f.Transport == sipmsg.UDP && private && addr == f.Remote && !via.BehindNAT(f.Remote.Addr())
+	return flowToken{PN: p.self, Transport: f.Transport, Remote: f.Remote, Conn: f.Conn, Direct: direct}
 }
 
 // top returns the first element of a header, or "".

@@ -20,7 +20,7 @@ func (n *Node) Left() bool { return n.left }
 func (n *Node) finishLeaving() {
 	unsynced := func(v *vnode) bool {
 		arcless := v.predecessor.IsZero() && n.ticks-n.leavingSince > timeoutTicks
-		return v.member && !arcless && (v.sync.due || len(v.sync.waiting) > 0)
+		return v.member && !arcless && (!v.ready() || v.sync.due || len(v.sync.waiting) > 0)
 	}
 	n.handedOver = n.handedOver || n.leaving && !slices.ContainsFunc(n.vnodes, unsynced)
 	if !n.handedOver || n.left || len(n.writes) > 0 {

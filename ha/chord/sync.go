@@ -30,7 +30,7 @@ type syncState struct {
 func (n *Node) distrustRecords() {
 	for _, v := range n.vnodes {
 		if v.serves {
-			v.serves, v.sync = false, syncState{}
+			v.serves, v.sync = false, syncState{due: true}
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"bellwether/cscf/pn"
+	"bellwether/ha/chord"
 )
 
 // maxBootstrap is how many PNs a token names.
@@ -39,9 +40,10 @@ func listenAdmin(dir string) (net.Listener, error) {
 
 // request is the body of each call on the socket.
 type request struct {
-	User     string `json:"user,omitempty"`
-	Password string `json:"password,omitempty"`
-	Force    bool   `json:"force,omitempty"`
+	User     string     `json:"user,omitempty"`
+	Password string     `json:"password,omitempty"`
+	PN       chord.Peer `json:"pn,omitempty"`
+	Force    bool       `json:"force,omitempty"`
 }
 
 // Listing is the ring as one PN knows it.
@@ -64,6 +66,7 @@ func serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settings) bool 
 		"lookup": func(ctx context.Context, r request) (any, error) { return p.Lookup(ctx, r.User) },
 		"add":    func(ctx context.Context, r request) (any, error) { return p.SetPassword(ctx, r.User, r.Password) },
 		"remove": func(ctx context.Context, r request) (any, error) { return p.Remove(ctx, r.User) },
+		"forget": func(ctx context.Context, r request) (any, error) { return r.PN, p.Forget(ctx, r.PN) },
 		"token": func(ctx context.Context, _ request) (any, error) {
 			bootstrap := []string{string(s.Peer())}
 			for _, m := range others(ctx) {
@@ -152,6 +155,11 @@ func (c Client) SetPassword(ctx context.Context, user, password string) (pn.User
 // Remove is pn.PN.Remove.
 func (c Client) Remove(ctx context.Context, user string) (pn.User, error) {
 	return call[pn.User](ctx, c, "remove", request{User: user})
+}
+
+// Forget is pn.PN.Forget.
+func (c Client) Forget(ctx context.Context, address string) (string, error) {
+	return call[string](ctx, c, "forget", request{PN: chord.Peer(address)})
 }
 
 // Token returns a token that names this PN and others that are up.

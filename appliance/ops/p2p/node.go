@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"time"
 
 	"bellwether/appliance/sys/durable"
 	"bellwether/cscf/home"
@@ -115,7 +116,7 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 }
 
 // Run serves the directory's PN until ctx ends, or until it has left the ring. Then its
-// files are removed.
+// settings are removed, and its journal is set aside: the other PNs may fail meanwhile.
 func (n Node) Run(ctx context.Context) error {
 	s, err := Load(n.Dir)
 	if err != nil {
@@ -135,7 +136,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err e
 	left := false
 	defer func() {
 		if err = errors.Join(err, store.Close()); left {
-			err = errors.Join(err, os.Remove(filepath.Join(n.Dir, settingsFile)), os.RemoveAll(journal))
+			err = errors.Join(err, os.Remove(filepath.Join(n.Dir, settingsFile)), os.Rename(journal, journal+".left-"+time.Now().UTC().Format("20060102T150405.000")))
 		}
 	}()
 	socket, err := listenAdmin(n.Dir)

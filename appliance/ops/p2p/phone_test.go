@@ -139,7 +139,9 @@ func (p *phone) request(method, uri string, headers ...string) *sipmsg.Message {
 
 func (p *phone) via() string { return "SIP/2.0/UDP " + p.contact + ";branch=z9hG4bK" + rand.Text() }
 
+// send leaves Content-Length out, as a phone may over UDP.
 func (p *phone) send(m *sipmsg.Message) {
+	m.Remove(sipmsg.ContentLength)
 	_, err := p.udp.WriteToUDPAddrPort(m.Bytes(), p.server)
 	must(p.t, err)
 }
@@ -154,6 +156,9 @@ func (p *phone) receive() *sipmsg.Message {
 		must(p.t, err)
 		m, err := sipmsg.Parse(b[:n])
 		must(p.t, err)
+		if _, ok := m.Value(sipmsg.ContentLength); !ok {
+			p.t.Errorf("a phone on a connection could not read\n%s", b[:n])
+		}
 		if m.IsRequest() {
 			p.server = from
 		}
@@ -212,6 +217,7 @@ func (p *phone) register(status int, headers ...string) *sipmsg.Message {
 
 func (p *phone) respond(m *sipmsg.Message, status int) {
 	resp := m.Response(status, "", p.user)
+	resp.Add(sipmsg.PAssertedIdentity, "<sip:boss@example.org>")
 	for route := range m.Values(sipmsg.RecordRoute) {
 		resp.Add(sipmsg.RecordRoute, route)
 	}

@@ -61,6 +61,15 @@ func anyToAny(t *testing.T, ring []*node, alice, bob *phone) {
 			if _, routed := m.Value(sipmsg.Route); routed || bob.server != at.SIP() || asserted != "<"+uriOf(alice)+">" || strings.Contains(string(m.Bytes()), "response=") {
 				t.Errorf("by way of %v, bob got\n%s", bob.server, m.Bytes())
 			}
+			alice.call("INVITE", uriOf(bob))
+			m = bob.expect("INVITE")
+			bob.respond(m, 180)
+			if claimed, ok := alice.expect(180).Value(sipmsg.PAssertedIdentity); ok {
+				t.Errorf("bob could claim to be %s", claimed)
+			}
+			bob.respond(m, 200)
+			alice.send(inDialog(alice, "ACK", "sip:"+bob.contact, alice.expect(200), true))
+			bob.expect("ACK")
 		}
 	}
 }
@@ -111,7 +120,14 @@ func credentialRules(t *testing.T, ring []*node, alice, bob *phone) {
 	alice.send(alice.request("MESSAGE", uriOf(bob), "Route: <sip:term@example.org;lr>"))
 	alice.expect(407)
 	alice.send(alice.request("MESSAGE", "sip:"+bob.user+"@"+bob.contact, "To: <"+uriOf(bob)+">;tag=1"))
-	alice.expect(481)
+	alice.expect(407)
+
+	forged := newPhone(t, alice.user, ring[0], true)
+	forged.send(alice.authorized(alice.request("MESSAGE", uriOf(bob))))
+	forged.expect(407)
+	if m := alice.reaches(bob, uriOf(bob), `Authorization: Digest realm="example.org", response="0"`); strings.Contains(string(m.Bytes()), "response=") {
+		t.Errorf("bob got credentials:\n%s", m.Bytes())
+	}
 
 	stranger := newPhone(t, "nobody", ring[0], true)
 	alice.password = "guessed"
@@ -146,10 +162,12 @@ func callThroughPNs(t *testing.T, ring []*node, alice, bob *phone) {
 	alice.send(inDialog(alice, "ACK", "sip:"+bob.contact, ok, true))
 	bob.expect("ACK")
 
-	other := inDialog(alice, "INFO", "sip:"+bob.contact, ok, true)
-	other.Set(sipmsg.CallID, "another")
-	alice.send(other)
-	alice.expect(481)
+	for h, value := range map[sipmsg.Header]string{sipmsg.CallID: "another", sipmsg.From: "<sip:boss@example.org>;tag=1"} {
+		other := inDialog(alice, "INFO", "sip:"+bob.contact, ok, true)
+		other.Set(h, value)
+		alice.send(other)
+		alice.expect(407)
+	}
 
 	moved := newPhone(t, bob.user, ring[2], true) // with a new port, at any PN
 	moved.send(inDialog(moved, "BYE", "sip:"+alice.contact, ok, false))
@@ -170,10 +188,10 @@ func directCall(t *testing.T, _ []*node, alice, bob *phone) {
 	// A phone with an outbound proxy sends these to its PN all the same.
 	alice.send(inDialog(alice, "ACK", "sip:"+bob.contact, ok, true))
 	bob.expect("ACK")
-	alice.send(inDialog(alice, "BYE", "sip:"+bob.contact, ok, true))
+	alice.send(alice.authorized(inDialog(alice, "BYE", "sip:"+bob.contact, ok, true)))
 	bob.respond(bob.expect("BYE"), 200)
 	alice.expect(200)
-	alice.send(inDialog(alice, "BYE", "sip:192.0.2.1", ok, true))
+	alice.send(alice.authorized(inDialog(alice, "BYE", "sip:192.0.2.1", ok, true)))
 	alice.expect(481)
 }
 
@@ -212,6 +230,7 @@ func ownAnswers(_ *testing.T, _ []*node, alice, bob *phone) {
 		{alice.request("MESSAGE", "sips:"+bob.user+"@"+domain), 403},
 		{alice.request("MESSAGE", uriOf(bob), "From: <sip:a@other.example>;tag=1"), 403},
 		{alice.request("MESSAGE", uriOf(bob), "Max-Forwards: many"), 400},
+		{alice.request("MESSAGE", uriOf(bob), "Subject: "+strings.Repeat("x", 17_000)), 513},
 	} {
 		alice.send(tt.m)
 		alice.expect(tt.status)
@@ -233,5 +252,13 @@ func TestRegistrationsOutliveTwoOfFivePNs(t *testing.T) {
 	ring[1].stop()
 	for _, p := range phones[3:] {
 		phones[2].reaches(p, uriOf(p))
+	}
+	if _, err := ring[2].Forget(t.Context(), string(ring[3].Peer())); err == nil {
+		t.Error("a PN that is up is forgotten")
+	}
+	_, err := ring[2].Forget(t.Context(), string(ring[0].Peer()))
+	must(t, err)
+	if l, err := ring[4].List(t.Context()); err != nil || len(l.PNs) != 4 {
+		t.Errorf("got %+v, %v, want three PNs up and one down", l, err)
 	}
 }

@@ -254,6 +254,16 @@ func (o *Overlay) Send(to chord.Peer, payload []byte) {
 	o.step(func(time.Time) { o.send(chord.Message{Type: chord.MsgPayload, To: to, Payload: payload}) })
 }
 
+// Forget takes a peer that is down for one that has left, and reports whether it was down.
+func (o *Overlay) Forget(p chord.Peer) (down bool) {
+	o.step(func(time.Time) {
+		if down = slices.Contains(o.node.DownPeers(), p); down {
+			o.node.Forget(p)
+		}
+	})
+	return down
+}
+
 // IsDown is chord.Node.IsDown.
 func (o *Overlay) IsDown(p chord.Peer) (down bool) {
 	o.step(func(time.Time) { down = o.node.IsDown(p) })
