@@ -231,7 +231,7 @@ func TestAPeerLeavesWhileItIsWrittenTo(t *testing.T) {
 		}
 		t.Error("the peer has not left after 30 s")
 		ring[0].Close()
-		<-left
+		t.Log(<-left)
 	})
 }
 
