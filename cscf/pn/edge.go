@@ -85,6 +85,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	m.Remove(sipmsg.Path)
 	switch {
 	case m.ToTag() != "" && len(tokens) == 2 && tokens[0] != tokens[1]: // the sender's own, and that of the other phone
+		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
 	case secure && f.Transport != sipmsg.TLS:
 		return false

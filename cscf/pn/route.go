@@ -20,7 +20,7 @@ const (
 	registrar   stage = "reg"    // the owner of To: authenticate, and change the contacts
 	originating stage = "orig"   // the owner of the sender: authenticate
 	terminating stage = "term"   // the owner of the Request-URI: fork to the contacts
-	inDialog    stage = "dialog" // the owner of To: pass on a request of a dialog without a route set
+	inDialog    stage = "dialog" // the owner of To: pass on a request of a dialog
 )
 
 const (
@@ -42,11 +42,12 @@ func (j *job) reply(status int) {
 	}
 }
 
-// setStage replaces the Route. The count of hops keeps a request that walks back to an
+// setStage replaces the top Route. The count of hops keeps a request that walks back to an
 // earlier PN from being taken for a loop; Max-Forwards bounds that.
 func (p *PN) setStage(m *sipmsg.Message, s stage) {
 	hops, _ := m.MaxForwards()
-	m.Set(sipmsg.Route, fmt.Sprintf("<sip:%s@%s;lr;hops=%d>", s, p.cfg.Home.Domain, hops))
+	m.Pop(sipmsg.Route)
+	m.Push(sipmsg.Route, fmt.Sprintf("<sip:%s@%s;lr;hops=%d>", s, p.cfg.Home.Domain, hops))
 }
 
 // findResponsiblePN finds the PN that owns a user. done runs on this PN's goroutine.
@@ -60,7 +61,7 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 		return
 	}
 	if t, ok := p.flowOf(m); ok {
-		p.toFlows(j, m, [][]hop{{{m.RequestURI(), t}}})
+		p.toFlow(j, m, t)
 		return
 	}
 	route, _ := m.TopRoute()
@@ -68,7 +69,9 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	s := stage(u.User)
 	name := p.userOf(s, m)
 	if name == "" {
-		p.refuseStranger(j, s)
+		if !p.toRecordedFlow(j, m) {
+			p.refuseStranger(j, s)
+		}
 		return
 	}
 	records, err := p.ring.Get(name)
@@ -81,8 +84,10 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 		p.register(j, m, a)
 	case originating:
 		p.originate(j, m, a)
+	case inDialog:
+		p.continueDialog(j, m, a)
 	default:
-		p.locate(j, m, a, s)
+		p.locate(j, m, a)
 	}
 }
 
@@ -114,17 +119,24 @@ func (p *PN) refuseStranger(j *job, s stage) {
 // retry routes a request again in a moment.
 func (p *PN) retry(j *job, m *sipmsg.Message) {
 	if j.tries++; j.tries >= maxTries {
-		j.reply(504)
+		p.withoutOwner(j, m)
 		return
 	}
 	p.after(retryDelay, func() { p.route(j, m) })
+}
+
+// withoutOwner ends the search for an owner. A dialog goes on without one.
+func (p *PN) withoutOwner(j *job, m *sipmsg.Message) {
+	if !p.toRecordedFlow(j, m) {
+		j.reply(504)
+	}
 }
 
 func (p *PN) toOwner(j *job, m *sipmsg.Message, s stage, name string) {
 	p.findResponsiblePN(name, func(found chord.Result) {
 		switch {
 		case found.Err != nil:
-			j.reply(504)
+			p.withoutOwner(j, m)
 		case found.Owner.Peer == p.self: // and its records are being copied
 			p.retry(j, m)
 		default:
@@ -142,21 +154,14 @@ type hop struct {
 }
 
 // locate sends a request to the contacts of its user, those of the highest q first.
-func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
+func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 	slices.SortStableFunc(a.contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
-	requestURI, _ := sipmsg.ParseURI(m.RequestURI())
-	target, _ := requestURI.HostPort()
 	var groups [][]hop
 	q := -1
 	for _, c := range a.contacts {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])
 		uri, _ := sipmsg.ParseURI(c.Target())
 		switch {
-		case s == inDialog && (!flow.Direct || flow.Remote != target):
-			continue
-		case s == inDialog:
-			p.toFlows(j, m, [][]hop{{{m.RequestURI(), flow}}})
-			return
 		case m.Secure() && flow.Transport != sipmsg.TLS:
 			continue
 		case m.Secure():
@@ -169,14 +174,16 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
-	switch {
-	case s == inDialog:
-		p.refuseStranger(j, s)
-	case a.password == nil && p.ring.Complete():
+	if a.password == nil && p.ring.Complete() {
 		j.reply(404)
-	default:
-		p.toFlows(j, m, groups)
+		return
 	}
+	p.toFlows(j, m, groups)
+}
+
+// toFlow sends a request to one phone, and leaves its Request-URI as it is.
+func (p *PN) toFlow(j *job, m *sipmsg.Message, t flowToken) {
+	p.toFlows(j, m, [][]hop{{{m.RequestURI(), t}}})
 }
 
 func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {

@@ -35,6 +35,7 @@ func TestSIP(t *testing.T) {
 		{"contacts", contactRules},
 		{"credentials", credentialRules},
 		{"a call between phones behind NATs", callThroughPNs},
+		{"a call follows a phone to another network", movedCall},
 		{"a call between phones without NATs", directCall},
 		{"a call is forked and cancelled", forkedCall},
 		{"what a PN answers itself", ownAnswers},
@@ -173,6 +174,20 @@ func callThroughPNs(t *testing.T, ring []*node, alice, bob *phone) {
 	moved.send(inDialog(moved, "BYE", "sip:"+alice.contact, ok, false))
 	alice.respond(alice.expect("BYE"), 200)
 	moved.expect(200)
+}
+
+func movedCall(t *testing.T, ring []*node, alice, bob *phone) {
+	alice.call("INVITE", uriOf(bob))
+	bob.respond(bob.expect("INVITE"), 200)
+	ok := alice.expect(200)
+	for i, contact := range []string{bob.contact, "192.168.7.7:5060"} { // a new port at the NAT, then a new address
+		moved := newPhone(t, bob.user, ring[2-i], true)
+		moved.contact = contact
+		moved.register(200)
+		alice.send(inDialog(alice, "INFO", "sip:"+bob.user+"@"+contact, ok, true))
+		moved.respond(moved.expect("INFO"), 200)
+		alice.expect(200)
+	}
 }
 
 func directCall(t *testing.T, _ []*node, alice, bob *phone) {

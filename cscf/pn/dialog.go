@@ -1,0 +1,47 @@
+package pn
+
+import (
+	"slices"
+
+	"bellwether/cscf/sipmsg"
+)
+
+// recordedFlow returns the flow in a dialog's route set, which is the Route below the stage.
+func (p *PN) recordedFlow(m *sipmsg.Message) (flowToken, bool) {
+	routes := slices.Collect(m.Elements(sipmsg.Route))
+	if len(routes) != 2 {
+		return flowToken{}, false
+	}
+	return p.sealer.open(scopeOf(m), routes[1])
+}
+
+// toRecordedFlow sends a request to the flow in its route set, and reports whether it has one.
+func (p *PN) toRecordedFlow(j *job, m *sipmsg.Message) bool {
+	t, ok := p.recordedFlow(m)
+	if ok {
+		p.toFlow(j, m, t)
+	}
+	return ok
+}
+
+// continueDialog passes a request of a dialog on, at the owner of To. A phone that has
+// registered the Request-URI since the dialog began gets it over that registration's flow.
+// Without a route set only a registered phone without a NAT is reached.
+func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
+	recorded, routed := p.recordedFlow(m)
+	requestURI, _ := sipmsg.ParseURI(m.RequestURI())
+	target, _ := requestURI.HostPort()
+	for _, c := range a.contacts {
+		flow, _ := p.sealer.open(pathScope, c.Path[0])
+		uri, _ := sipmsg.ParseURI(c.Target())
+		asSecure := flow.Transport == sipmsg.TLS || recorded.Transport != sipmsg.TLS
+		moved := routed && uri.Equal(requestURI) && flow.Expires >= recorded.Expires && asSecure
+		if moved || !routed && flow.Direct && flow.Remote == target {
+			p.toFlow(j, m, flow)
+			return
+		}
+	}
+	if !p.toRecordedFlow(j, m) {
+		p.refuseStranger(j, inDialog)
+	}
+}
