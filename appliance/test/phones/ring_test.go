@@ -85,7 +85,7 @@ func writeCertificate(t *testing.T) (certificate, key string) {
 }
 
 // TestRealPhonesAtARing has five PNs in five subnets. Three have the phones, and the other
-// two are lost at once, come back, and leave.
+// two are lost at once, come back, are cut off for a while, and leave.
 func TestRealPhonesAtARing(t *testing.T) {
 	e2e.Progress("%s", t.Name())
 	public := netns.NewLAN(t, [3]byte{10, 90, 0})
@@ -153,6 +153,18 @@ func TestRealPhonesAtARing(t *testing.T) {
 	}
 	ring[0].sees(t, 5)
 	step(t, "the PNs are back", everybodyCalls)
+	for _, s := range ring[3:] {
+		s.lan.Unplug(t, 1)
+	}
+	ring[3].sees(t, 1)
+	step(t, "the ring is split", everybodyCalls)
+	for _, s := range ring[3:] {
+		s.lan.Plug(t, 1)
+	}
+	for _, s := range ring {
+		s.sees(t, 5)
+	}
+	step(t, "the ring has merged", everybodyCalls)
 	for _, s := range ring[3:] {
 		s.pn(t, new(string), "leave")
 	}
