@@ -246,6 +246,13 @@ func (c *Cluster) ready(ctx context.Context, n *Node) error {
 	case len(up) < want:
 		return fmt.Errorf("%d of %d workers are connected", len(up), want)
 	}
+	// A controller that starts after the first election votes only when it has caught up.
+	// Until then the loss of another one can cost the majority.
+	for _, o := range st.Nodes {
+		if o.Controller && o.Connected && !o.Votes {
+			return fmt.Errorf("controller %s has no vote yet", o.Name)
+		}
+	}
 	// A node that was away for a second or more gets its address back when its
 	// groups are home, after a minute; until then another one answers there.
 	if slices.ContainsFunc(st.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Holder != "" && o.Holder != n.Name }) {
