@@ -97,7 +97,7 @@ func (n *Node) consider(v *vnode, m Message) {
 }
 
 // probe asks the peers that are down whether they still are. It also has one virtual
-// node sought from its successor on, which mends a ring that winds twice round the circle.
+// node sought from its successor on, which repairs a ring that winds twice round the circle.
 func (n *Node) probe() {
 	for _, a := range n.absent {
 		switch a.rounds++; {

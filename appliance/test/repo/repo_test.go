@@ -35,7 +35,7 @@ var role = []string{"cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg"
 var imports = map[string][]string{
 	"appliance/sys/...":   wing("appliance/sys/..."),
 	"appliance/config":    wing(),
-	"appliance/kinds":     wing("appliance/trust/sipcert", "appliance/config"),
+	"appliance/kinds":     wing("appliance/ops/p2p", "appliance/trust/sipcert", "appliance/config"),
 	"appliance/trust/...": wing("appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/ops/...":   wing("appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/lab/...":   wing("appliance/lab/...", "appliance/ops/p2p", "appliance/kinds", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
@@ -79,7 +79,7 @@ var imports = map[string][]string{
 	"cscf/nexthop":      {"cscf/sipmsg", "cscf/transaction"},
 	"cscf/packed":       {"cscf/sipmsg"},
 	"cscf/pcscf":        role,
-	"cscf/pn":           {"cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "controller/guard", "controller/state", "ha/chord", "ha/chord/overlay"},
+	"cscf/pn":           {"cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/cdr", "controller/api", "controller/guard", "controller/state", "ha", "ha/chord", "ha/chord/overlay"},
 	"cscf/registration": {"cscf/sipmsg"},
 	"cscf/role":         {"cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/trace", "cscf/cdr", "controller/state", "ha"},
 	"cscf/scscf":        role,

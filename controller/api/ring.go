@@ -1,0 +1,86 @@
+package api
+
+import (
+	"context"
+	"net/netip"
+)
+
+// RingSource reads and changes a P2P-SIP ring by way of one PN. A PN is named by the
+// address of its ring port.
+type RingSource interface {
+	Ring(ctx context.Context) (Ring, error)
+	// VirtualNodes returns the routing tables of a PN; an ordinary node has none.
+	VirtualNodes(ctx context.Context, pn string) ([]VirtualNode, error)
+	// LookupUser takes "1001", "1001@domain" or a SIP URI.
+	LookupUser(ctx context.Context, user string) (RingUser, error)
+	// LeaveRing has a PN hand its users over and stop. Without force the last super node
+	// that is up refuses.
+	LeaveRing(ctx context.Context, pn string, force bool) error
+	// Promote makes an ordinary node a super node, and returns when that serves its users.
+	Promote(ctx context.Context, pn string) error
+}
+
+// Ring is a ring as one PN knows it.
+type Ring struct {
+	Domain string `json:"domain"`
+	Self   string `json:"self"`
+	PNs    []PN   `json:"pns"` // by address
+}
+
+// The tiers of PNs.
+const (
+	SuperNode    = "super"    // is on the circle, and keeps users
+	OrdinaryNode = "ordinary" // serves phones, and is attached to a super node
+)
+
+// PN is a node of a ring as it describes itself. Of one that is down only Address is known.
+type PN struct {
+	Address     string         `json:"address"`
+	Up          bool           `json:"up"`
+	Tier        string         `json:"tier,omitempty"`
+	AttachedTo  string         `json:"attached_to,omitempty"` // of an ordinary node
+	Cluster     bool           `json:"cluster"`               // it is a worker of a cluster
+	SIP         netip.AddrPort `json:"sip"`
+	TLS         bool           `json:"tls"`
+	Share       float64        `json:"share"`                // of the circle
+	Positions   []float64      `json:"positions,omitempty"`  // of its virtual nodes on the circle, from 0 to 1; each ends an arc
+	Users       int            `json:"users"`                // that it owns
+	Replicas    int            `json:"replicas"`             // users of other owners
+	CallRecords int            `json:"waiting_call_records"` // on its disk, for the cluster
+}
+
+// VirtualNode is one place of a PN on the circle.
+type VirtualNode struct {
+	ID          string   `json:"id"` // 40 hexadecimal digits
+	Share       float64  `json:"share"`
+	Predecessor string   `json:"predecessor"` // PN
+	Successors  []string `json:"successors"`  // PNs
+	Fingers     []Finger `json:"fingers"`
+}
+
+// Finger points to the successor of the virtual node's ID + 2^Exponent.
+type Finger struct {
+	Exponent int    `json:"exponent"`
+	ID       string `json:"id"`
+	PN       string `json:"pn"`
+}
+
+// RingUser is what a ring has of a user.
+type RingUser struct {
+	AOR        string         `json:"aor"`
+	Position   float64        `json:"position"` // of its key on the circle
+	Owner      string         `json:"owner"`
+	SIP        netip.AddrPort `json:"sip"`  // of the owner
+	Hops       []string       `json:"hops"` // the PNs that the lookup passed
+	Subscriber bool           `json:"subscriber"`
+	Contacts   []RingContact  `json:"contacts"`
+}
+
+// RingContact is a phone that is registered at a ring.
+type RingContact struct {
+	URI       string         `json:"uri"`
+	PN        string         `json:"pn"` // that holds the flow
+	Transport string         `json:"transport"`
+	Source    netip.AddrPort `json:"source"`
+	Expires   int            `json:"expires"` // in seconds
+}

@@ -1,0 +1,50 @@
+package api
+
+import (
+	"context"
+	"time"
+)
+
+// VoicemailSource reads and changes the mailboxes of a cluster or a ring. A user is
+// "1001", "1001@domain" or a SIP URI.
+type VoicemailSource interface {
+	// Mailbox does not fail for a user without one: Enabled is false then.
+	Mailbox(ctx context.Context, user string) (Mailbox, error)
+	// SetMailbox makes the mailbox if there is none.
+	SetMailbox(ctx context.Context, user string, change MailboxChange) (Mailbox, error)
+	// RemoveMailbox deletes a mailbox with its messages.
+	RemoveMailbox(ctx context.Context, user string) error
+	// VoiceMessage returns a recording as a WAV file.
+	VoiceMessage(ctx context.Context, user, id string) ([]byte, error)
+	DeleteVoiceMessage(ctx context.Context, user, id string) error
+}
+
+// Mailbox is a user's voicemail.
+type Mailbox struct {
+	User          string         `json:"user"` // canonical SIP URI
+	Enabled       bool           `json:"enabled"`
+	RingSeconds   int            `json:"ring_seconds"` // until a call counts as not answered
+	MaxMessages   int            `json:"max_messages"`
+	RetentionDays int            `json:"retention_days"`
+	OwnGreeting   bool           `json:"own_greeting"`
+	Messages      []VoiceMessage `json:"messages"` // the newest first
+}
+
+// MailboxChange leaves a setting as it is, or at its default, where its field is zero.
+type MailboxChange struct {
+	PIN           string `json:"pin,omitempty"`
+	RingSeconds   int    `json:"ring_seconds,omitempty"`
+	MaxMessages   int    `json:"max_messages,omitempty"`
+	RetentionDays int    `json:"retention_days,omitempty"`
+	Greeting      []byte `json:"greeting,omitempty"` // a WAV file
+	StockGreeting bool   `json:"stock_greeting,omitempty"`
+}
+
+// VoiceMessage is a recording in a mailbox.
+type VoiceMessage struct {
+	ID       string    `json:"id"`
+	From     string    `json:"from"` // text from the caller's phone
+	Received time.Time `json:"received"`
+	Seconds  float64   `json:"seconds"`
+	Heard    bool      `json:"heard"`
+}
