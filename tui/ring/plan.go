@@ -1,0 +1,209 @@
+package ring
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+)
+
+// fullCopies is how many super nodes keep a user if there are enough.
+const fullCopies = 3
+
+// The actions of plans.
+const (
+	Leave   = "leave"
+	Promote = "promote"
+)
+
+// Plan says what a change of the ring would do, without doing it.
+type Plan struct {
+	Action     string   `json:"action"`
+	PN         string   `json:"pn"`
+	Moves      []Move   `json:"moves"`              // the largest first
+	Users      int      `json:"users"`              // that get another owner
+	Reattach   []string `json:"reattach,omitempty"` // ordinary nodes that need another super node
+	SuperNodes int      `json:"super_nodes"`        // that are up afterwards
+	Copies     int      `json:"copies"`             // of each user afterwards
+	Warnings   []string `json:"warnings,omitempty"`
+	// Refusal is why the ring does this only by force; empty: it needs none.
+	Refusal string `json:"refusal,omitempty"`
+}
+
+// Move is a part of the circle that gets another owner.
+type Move struct {
+	From  string  `json:"from"`
+	To    string  `json:"to"`
+	Share float64 `json:"share"`
+	Users int     `json:"users"` // estimated from Share
+}
+
+func planned(r api.Ring, address string) (api.PN, error) {
+	p, ok := find(r, address)
+	switch {
+	case !ok:
+		return p, fmt.Errorf("the ring has no PN %.100q; bellwether pn list shows the addresses", address)
+	case !p.Up:
+		return p, fmt.Errorf("%s is down; start it, or drop it with bellwether pn forget %[1]s", address)
+	}
+	return p, nil
+}
+
+// PlanLeave plans the leave of a PN. It fails for one that is unknown or down.
+func PlanLeave(r api.Ring, pn string) (Plan, error) {
+	leaver, err := planned(r, pn)
+	if err != nil {
+		return Plan{}, err
+	}
+	staying := filter(r.PNs, func(p api.PN) bool { return isSuper(p) && p.Address != pn })
+	plan := newPlan(r, Leave, pn, len(staying))
+	for _, p := range r.PNs {
+		if p.Up && p.AttachedTo == pn {
+			plan.Reattach = append(plan.Reattach, p.Address)
+		}
+	}
+	if isSuper(leaver) && len(staying) == 0 {
+		plan.Refusal = fmt.Sprintf("%s is the last super node that is up: the ring would lose %s", pn, count(leaver.Users, "user"))
+		if len(plan.Reattach) > 0 {
+			plan.Refusal += "; promote " + plan.Reattach[0] + " first"
+		}
+	} else {
+		plan.Moves = handOver(leaver, arcsOf(r.PNs), arcsOf(staying))
+		plan.Users = leaver.Users
+	}
+	if leaver.CallRecords > 0 {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has not sent %s to the cluster yet.", pn, count(leaver.CallRecords, "call record")))
+	}
+	return plan, nil
+}
+
+// handOver gives each arc of a PN to its successor among the arcs that remain.
+func handOver(leaver api.PN, before, after arcs) []Move {
+	shares, total := map[string]float64{}, 0.0
+	for _, a := range before {
+		if a.pn == leaver.Address && len(after) > 0 {
+			shares[after.successor(a.end).pn] += a.length
+			total += a.length
+		}
+	}
+	moves := []Move{}
+	for _, to := range slices.Sorted(maps.Keys(shares)) {
+		moves = append(moves, Move{From: leaver.Address, To: to, Share: shares[to]})
+	}
+	sortMoves(moves)
+	share, users := 0.0, 0 // rounding the running total keeps the sum exact
+	for i := range moves {
+		if share += moves[i].Share; total > 0 {
+			moves[i].Users = int(math.Round(float64(leaver.Users)*share/total)) - users
+			users += moves[i].Users
+		}
+	}
+	return moves
+}
+
+// PlanPromote plans the promotion of an ordinary node, which is expected to get an equal
+// share of the circle. It fails for a PN that is unknown, down or a super node.
+func PlanPromote(r api.Ring, pn string) (Plan, error) {
+	promoted, err := planned(r, pn)
+	if err != nil {
+		return Plan{}, err
+	}
+	if isSuper(promoted) {
+		return Plan{}, fmt.Errorf("%s is a super node already", pn)
+	}
+	supers := filter(r.PNs, isSuper)
+	plan := newPlan(r, Promote, pn, len(supers)+1)
+	part := 1 / float64(plan.SuperNodes)
+	for _, p := range supers {
+		move := Move{From: p.Address, To: pn, Share: p.Share * part, Users: int(math.Round(float64(p.Users) * part))}
+		plan.Moves, plan.Users = append(plan.Moves, move), plan.Users+move.Users
+	}
+	sortMoves(plan.Moves)
+	return plan, nil
+}
+
+func newPlan(r api.Ring, action, pn string, superNodes int) Plan {
+	plan := Plan{Action: action, PN: pn, Moves: []Move{}, SuperNodes: superNodes, Copies: min(superNodes, fullCopies)}
+	switch plan.Copies {
+	case 1:
+		plan.Warnings = append(plan.Warnings, "With one super node, its failure stops the ring.")
+	case 2:
+		plan.Warnings = append(plan.Warnings, "With two super nodes, the ring survives one failure, not two.")
+	}
+	if down := filter(r.PNs, func(p api.PN) bool { return !p.Up }); len(down) > 0 {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("The plan leaves out %s down.", counted(len(down), "PN that is", "PNs that are")))
+	}
+	return plan
+}
+
+func sortMoves(moves []Move) {
+	slices.SortStableFunc(moves, func(a, b Move) int { return cmp.Compare(b.Share, a.Share) })
+}
+
+// maxMoves is how many moves the text of a plan lists.
+const maxMoves = 5
+
+// cells are the lines of the plan's text.
+func (p Plan) cells() (lines []draw.Cell) {
+	add := func(style draw.Style, format string, args ...any) {
+		lines = append(lines, draw.Cell{Text: draw.Clean(fmt.Sprintf(format, args...)), Style: style})
+	}
+	switch {
+	case p.Action == Promote:
+		add(draw.Strong, "%s becomes a super node and takes over about %s.", p.PN, count(p.Users, "user"))
+	case len(p.Moves) > 0:
+		add(draw.Strong, "%s hands over %s and stops.", p.PN, count(p.Users, "user"))
+	default:
+		add(draw.Strong, "%s stops and hands over no users.", p.PN)
+	}
+	for _, m := range p.Moves[:min(len(p.Moves), maxMoves)] {
+		other := "to " + m.To
+		if p.Action == Promote {
+			other = "from " + m.From
+		}
+		add(draw.Normal, "  %s of the circle %s, about %s", percent(m.Share), other, count(m.Users, "user"))
+	}
+	if more := len(p.Moves) - maxMoves; more > 0 {
+		add(draw.Normal, "  smaller parts: %s", count(more, "more PN"))
+	}
+	if p.Action == Leave {
+		add(draw.Normal, "Its phones must register at another PN.")
+	}
+	if p.Refusal != "" {
+		add(draw.Bad, "Refused without force: %s.", p.Refusal)
+	} else {
+		if len(p.Reattach) > 0 {
+			add(draw.Normal, "Attach to another super node: %s.", strings.Join(p.Reattach, ", "))
+		}
+		add(draw.Normal, "Afterwards: %s, %s of each user.", count(p.SuperNodes, "super node"), counted(p.Copies, "copy", "copies"))
+	}
+	for _, w := range p.Warnings {
+		add(draw.Warn, "Warning: %s", w)
+	}
+	return lines
+}
+
+// String returns the plan as lines of text, without a newline at the end.
+func (p Plan) String() string {
+	var lines []string
+	for _, c := range p.cells() {
+		lines = append(lines, c.Text)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func percent(share float64) string { return fmt.Sprintf("%4.1f%%", 100*share) }
+
+func count(n int, noun string) string { return counted(n, noun, noun+"s") }
+
+func counted(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
