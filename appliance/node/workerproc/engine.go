@@ -189,6 +189,10 @@ func (p *Process) send(e *engine, to transaction.Peer, raw []byte) bool {
 		node := p.owner(to.Flow)
 		if node == "" && !isRequest(raw) { // whoever has the address now can open a connection (RFC 3261 §18.2.2)
 			node = p.holder(to.Flow.Local.Addr())
+			// The state may be older than the connection: then the flow's front is the new holder.
+			if f := p.links.front(to.Flow.Node); f != nil {
+				p.frame(f, frame)
+			}
 		}
 		if to.Flow.Transport.Reliable() && node != "" && node != p.cfg.Node.Name {
 			return p.overLink(p.links.front(node), node, frame)

@@ -275,3 +275,18 @@ func TestConnectionsOfANodeThatIsGone(t *testing.T) {
 		})
 	}
 }
+
+// A phone connects to the new holder of an address before the worker's copy of the state
+// has the move. Over TCP the phone does not retransmit its request.
+func TestAResponseReachesAConnectionThatIsNewerThanTheState(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		g := w.served(p)[state.PCSCF]
+		flow := connection("n1", 40000, 5)
+		flow.Node = "n2"
+		w.send("n2", frame(g, flow, "OPTIONS", "asked"))
+		if got := statuses(w.sentOver(flow)); len(got) != 1 {
+			t.Errorf("the front that has the connection got the responses %v, want one", got)
+		}
+	})
+}
