@@ -64,11 +64,15 @@ type Config struct {
 	Alarms  Alarms
 	Console Console
 	WebCall WebCall
+
+	Voicemail Voicemail
 }
 
 // sections returns the parts of the file that are each defined in one place. The
 // settings of a worker kind are a field of Config and an entry here.
-func sections() []section { return []section{cdrSection(), traceSection(), webCallSection()} }
+func sections() []section {
+	return []section{cdrSection(), traceSection(), webCallSection(), voicemailSection()}
+}
 
 // Node names this machine and its directories.
 type Node struct {

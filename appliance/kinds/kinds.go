@@ -29,6 +29,7 @@ func All(current func() *config.Config) []role.Kind {
 		icscf.Kind(icscf.Config{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases}, newHSS),
 		scscf.Kind(scscfConfig(current), newHSS),
 		webCall(cfg),
+		voicemail(cfg),
 	}
 }
 

@@ -32,6 +32,7 @@ var kinds = [...]KindInfo{
 	{ICSCF, 'i', Balanced | SIPEntry | Direct | Default, 1},
 	{SCSCF, 's', Assigned | Replicated | SIPEntry | ReportsCalls | Direct | Default, 1},
 	{WebCall, 'w', Replicated | ReportsCalls, 3},
+	{Voicemail, 'v', Replicated, 3},
 }
 
 // Info returns the facts about k, and false for an unknown kind.
