@@ -6,7 +6,7 @@ import (
 )
 
 // Leave copies the peer's arcs to one more successor, and then tells the ring. The peer
-// serves until its arcs are copied; Left reports the end.
+// serves until its arcs are copied; Left reports the end. An ordinary node only detaches.
 func (n *Node) Leave() {
 	n.leaving, n.leavingSince = true, n.ticks
 	for _, v := range n.vnodes {
@@ -26,8 +26,11 @@ func (n *Node) finishLeaving() {
 	if !n.handedOver || n.left || len(n.writes) > 0 {
 		return
 	}
-	for _, p := range n.Peers() {
-		n.send(Message{Type: MsgLeave, To: p})
+	n.detach(n.Super())
+	if !n.ordinary {
+		for _, p := range n.otherPeers(append(n.Peers(), n.Attached()...)) {
+			n.send(Message{Type: MsgLeave, To: p})
+		}
 	}
 	for _, v := range n.vnodes {
 		v.member = false

@@ -30,7 +30,7 @@ func (n *Node) Lookup(now time.Time, key ID) uint64 {
 
 func (n *Node) report(r Result) { n.out.Results = append(n.out.Results, r) }
 
-// request sends m by way of m.To, or without that from this peer.
+// request sends m by way of m.To, or without that of the super node, or else from this peer.
 func (n *Node) request(m Message, done func(Result)) uint64 {
 	m.Origin, m.Seq = n.cfg.Self, n.nextSeq()
 	n.requests[m.Seq] = &request{m, n.ticks, done}
@@ -44,13 +44,16 @@ func (n *Node) sendRequest(seq uint64) {
 		n.endRequest(Result{Seq: seq, Err: ErrLeft})
 		return
 	}
-	if n.ticks-r.since > timeoutTicks {
-		n.endRequest(Result{Seq: seq, Err: ErrTimeout})
-		return
+	m, timeout := r.Message, ErrTimeout
+	if m.To = cmp.Or(m.To, n.Super()); m.To == "" && n.ordinary {
+		timeout = ErrNoSuper
 	}
-	m := r.Message
-	m.To = cmp.Or(m.To, n.cfg.Self)
-	n.send(m)
+	if n.ticks-r.since > timeoutTicks {
+		n.endRequest(Result{Seq: seq, Err: timeout})
+	} else if m.To != "" || !n.ordinary {
+		m.To = cmp.Or(m.To, n.cfg.Self)
+		n.send(m)
+	}
 }
 
 func (n *Node) endRequest(result Result) {
@@ -85,6 +88,9 @@ func (n *Node) around(key ID) (before, after *vnode) {
 // message is dropped, and its origin retransmits it.
 func (n *Node) route(m Message) {
 	before, after := n.around(m.Key)
+	if m.Ordinary && len(m.Path) == 0 && after != nil {
+		m.Path = []VNode{after.VNode} // the hop to the super node
+	}
 	switch {
 	case before == nil || len(m.Path) >= maxHops:
 	case m.Type == MsgMerge && m.Key.In(before.ID, before.successor().ID):
@@ -133,6 +139,8 @@ func (n *Node) arrive(v *vnode, m Message) {
 	case m.Origin == "" || m.Type == MsgHandOver && n.leaving:
 	case m.Type == MsgLookup:
 		n.send(found)
+	case m.Type == MsgLoad:
+		n.coordinate(m)
 	default:
 		n.mergeAll(m.Records)
 		n.replicate(v, m.Records, func(r Result) {

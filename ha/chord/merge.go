@@ -19,13 +19,6 @@ type absence struct {
 	rounds int  // since down changed
 }
 
-// Down reports that a peer cannot be reached, and that messages to it may be lost.
-func (n *Node) Down(p Peer) {
-	if p != n.cfg.Self && !n.left {
-		n.markDown(p)
-	}
-}
-
 func (n *Node) absence(p Peer) *absence {
 	for _, a := range n.absent {
 		if a.peer == p {
@@ -39,9 +32,6 @@ func (n *Node) isDown(p Peer) bool {
 	a := n.absence(p)
 	return a != nil && a.down
 }
-
-// Forget takes a peer for one that has left.
-func (n *Node) Forget(p Peer) { n.markDown(p).left = true }
 
 // remember returns the absence of a peer, a new one if need be.
 func (n *Node) remember(p Peer) *absence {
@@ -67,6 +57,7 @@ func (n *Node) markDown(p Peer) *absence {
 }
 
 func (n *Node) markUp(p Peer) {
+	delete(n.unreachable, p)
 	if a := n.absence(p); a != nil && a.down {
 		if !a.left {
 			n.merge(p)
@@ -103,7 +94,7 @@ func (n *Node) probe() {
 		switch a.rounds++; {
 		case !a.down:
 			n.merge(a.peer)
-		case !a.left && (a.rounds <= eagerRounds || a.rounds%eagerRounds == 0):
+		case !a.left && probeDue(a.rounds):
 			n.send(Message{Type: MsgProbe, To: a.peer})
 		}
 	}

@@ -36,6 +36,13 @@ const (
 	MsgLeave
 
 	MsgPayload // Payload, for the application; a Node only notes that the sender is up
+
+	// The tiers.
+	MsgAttach   // Seq, which changes when the sender has lost an attachment
+	MsgAttached // Peers and Down: the super nodes; no Peers: refused
+	MsgDetach
+	MsgLoad    // travels towards Key, with Origin, Overload, Candidate, Joining
+	MsgPromote // Overload; from the coordinator to a super node, and from that to its candidate
 )
 
 // Message goes from one peer to another. Its CBOR keys are on the wire.
@@ -59,6 +66,13 @@ type Message struct {
 	Match   bool     `cbor:"14,keyasint,omitzero"`
 	End     ID       `cbor:"15,keyasint,omitzero"`
 	Payload []byte   `cbor:"16,keyasint,omitempty"`
+
+	Ordinary  bool     `cbor:"17,keyasint,omitzero"` // From is an ordinary node
+	Joining   bool     `cbor:"18,keyasint,omitzero"` // Origin is, or in a MsgLoad a node attached to Origin
+	Peers     []Peer   `cbor:"19,keyasint,omitempty"`
+	Down      []Peer   `cbor:"20,keyasint,omitempty"`
+	Overload  Overload `cbor:"21,keyasint,omitzero"`
+	Candidate bool     `cbor:"22,keyasint,omitzero"` // Origin has an ordinary node to promote
 }
 
 // Record is one value under a key, such as one contact of a user. The records of a key

@@ -29,6 +29,7 @@ var (
 	ErrNotOwner = errors.New("this peer does not serve the key now")
 	ErrLeft     = errors.New("this peer has left the ring")
 	ErrTooLarge = errors.New("the record is too large")
+	ErrNoSuper  = errors.New("no super node answers")
 )
 
 // Config is the same at every peer of a ring, but for Self.
@@ -42,6 +43,12 @@ type Config struct {
 	// FirstSeq numbers the first request. After a restart it must be another one, so that
 	// a late answer is not taken for that of a new request.
 	FirstSeq uint64
+	// IsUser reports whether a record, unless deleted or expired, makes its key count as a
+	// user; nil: every record does.
+	IsUser func(key, name string) bool
+	// PromoteAbove is how many users the peer may own before it has an ordinary node
+	// promoted; 0: any number.
+	PromoteAbove int
 }
 
 // Output is what a Node asks of its shell. A MsgStored, and the Result of a Put, may
@@ -50,6 +57,8 @@ type Output struct {
 	Messages []Message
 	Changes  []Change
 	Results  []Result
+	// Promote, unless zero, is why the shell is to call Node.Promote.
+	Promote Overload
 }
 
 // Result ends a Lookup or a Put.
@@ -82,12 +91,23 @@ type Node struct {
 	absent   []*absence
 	store    store
 	strays   []ID // keys to hand over
+
+	contacted   map[Peer]int // members, with the tick of the last message to each
+	unreachable map[Peer]int // other peers that are down, with the rounds since
+
+	ordinary    bool
+	attachment  *attachment // nil at a super node
+	attached    map[Peer]*attached
+	coordinator coordinator
 }
 
 // New returns a peer that is in no ring yet.
 func New(cfg Config) *Node {
 	cfg.VirtualNodes, cfg.Successors = cmp.Or(cfg.VirtualNodes, 64), cmp.Or(cfg.Successors, 8)
-	n := &Node{cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{}}
+	n := &Node{
+		cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{},
+		contacted: map[Peer]int{}, unreachable: map[Peer]int{}, attached: map[Peer]*attached{},
+	}
 	for i := range cfg.VirtualNodes {
 		n.byIndex = append(n.byIndex, &vnode{VNode: NewVNode(cfg.Self, uint8(i)), nextFinger: bits - 1})
 	}
@@ -107,7 +127,7 @@ func (n *Node) Found(former ...Peer) {
 		n.setSuccessors(v, []VNode{v.sibling.VNode})
 	}
 	for _, p := range former {
-		n.Down(p)
+		n.Expect(p)
 	}
 }
 
@@ -125,6 +145,9 @@ func (n *Node) Step(now time.Time, m Message) {
 	if n.left || m.From == n.cfg.Self || !m.Src.IsZero() && m.Src.Peer != m.From {
 		return
 	}
+	if m.Ordinary {
+		n.noteOrdinary(m.From)
+	}
 	if m.Type != MsgLeave {
 		n.markUp(m.From)
 	}
@@ -132,6 +155,9 @@ func (n *Node) Step(now time.Time, m Message) {
 }
 
 func (n *Node) step(m Message) {
+	if n.ordinary && (m.Type == MsgStore || m.Type == MsgSync) {
+		m.Type = MsgProbe // the answer tells the sender that this peer keeps no records
+	}
 	switch m.Type {
 	case MsgFound:
 		n.found(m)
@@ -147,7 +173,15 @@ func (n *Node) step(m Message) {
 		n.send(Message{Type: MsgAlive, To: m.From})
 	case MsgLeave:
 		n.Forget(m.From)
-	case MsgLookup, MsgHandOver, MsgMerge:
+	case MsgAttach:
+		n.receiveAttach(m)
+	case MsgAttached:
+		n.receiveAttached(m)
+	case MsgDetach:
+		delete(n.attached, m.From)
+	case MsgPromote:
+		n.receivePromote(m)
+	case MsgLookup, MsgHandOver, MsgMerge, MsgLoad:
 		if m.Dst.IsZero() || n.member(m) != nil {
 			n.route(m)
 		}
@@ -186,10 +220,11 @@ func (n *Node) member(m Message) *vnode {
 }
 
 func (n *Node) send(m Message) {
-	m.From, m.To = n.cfg.Self, cmp.Or(m.To, m.Dst.Peer)
+	m.From, m.To, m.Ordinary = n.cfg.Self, cmp.Or(m.To, m.Dst.Peer), n.ordinary
 	if m.To == n.cfg.Self {
 		n.local = append(n.local, m)
 	} else {
+		n.noteContact(m)
 		n.out.Messages = append(n.out.Messages, m)
 	}
 }
@@ -209,6 +244,13 @@ func (n *Node) Tick(now time.Time) {
 		return
 	}
 	n.retransmit()
+	if n.ticks%RoundTicks == 0 {
+		n.probeUnreachable()
+	}
+	if n.tickAttachment(); n.ordinary {
+		return
+	}
+	n.tickAttached()
 	if n.ticks%RoundTicks == 0 {
 		n.round()
 	}

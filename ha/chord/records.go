@@ -43,7 +43,7 @@ func (n *Node) Get(now time.Time, key string) ([]Record, error) {
 	var current []Record
 	if e := n.store.get(id); e != nil {
 		for _, it := range e.items {
-			if len(it.Value) > 0 && !passed(it.Expires, now) {
+			if it.current(now) {
 				current = append(current, it.record(now))
 			}
 		}

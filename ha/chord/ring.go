@@ -60,12 +60,15 @@ func (v *vnode) ready() bool {
 
 // join looks up the successor of each virtual node that is not a member.
 func (n *Node) join() {
+	if n.ordinary || n.bootstrap == "" && n.attachment == nil {
+		return
+	}
 	for _, v := range n.vnodes {
-		if v.member || v.joining || v.pending() || n.bootstrap == "" {
+		if v.member || v.joining || v.pending() {
 			continue
 		}
 		v.joining = true
-		n.request(Message{Type: MsgLookup, To: n.bootstrap, Key: v.ID}, func(r Result) {
+		n.request(Message{Type: MsgLookup, To: n.bootstrap, Key: v.ID, Joining: true}, func(r Result) {
 			if v.joining = false; r.Err == nil && r.Owner != v.VNode && !v.member {
 				n.sendQuery(v, r.Owner)
 			}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"time"
 )
 
 // VNodeStatus is the state of one virtual node. Its slices are not to be modified.
@@ -39,20 +40,32 @@ func (n *Node) Joined() bool {
 	return !slices.ContainsFunc(n.vnodes, func(v *vnode) bool { return !v.ready() })
 }
 
-// Peers returns the other peers that the virtual nodes point to, sorted.
+// Peers returns the other peers that the virtual nodes point to, sorted. At an
+// ordinary node they are the super nodes that are up.
 func (n *Node) Peers() (peers []Peer) {
+	if n.attachment != nil {
+		peers, _ = n.supers()
+	}
 	for _, v := range n.vnodes {
 		peers = append(append(peers, v.predecessor.Peer), n.others(v)...)
 		for _, f := range v.fingers {
 			peers = append(peers, f.Node.Peer)
 		}
 	}
-	slices.Sort(peers)
+	return n.otherPeers(peers)
+}
+
+// otherPeers returns a list sorted, without duplicates and without this peer.
+func (n *Node) otherPeers(list []Peer) []Peer {
+	peers := slices.Sorted(slices.Values(list))
 	return slices.DeleteFunc(slices.Compact(peers), func(p Peer) bool { return p == "" || p == n.cfg.Self })
 }
 
-// DownPeers returns the peers that are down and have not left, the earliest first.
+// DownPeers returns the super nodes that are down and have not left.
 func (n *Node) DownPeers() (peers []Peer) {
+	if n.ordinary {
+		_, peers = n.supers()
+	}
 	for _, a := range n.absent {
 		if a.down && !a.left {
 			peers = append(peers, a.peer)
@@ -79,12 +92,23 @@ func (n *Node) Complete() bool {
 	return true
 }
 
-// IsDown reports whether a peer is known to be down, or to have left.
-func (n *Node) IsDown(p Peer) bool { return n.isDown(p) }
-
 // Keys returns how many keys the peer owns, and how many more it keeps.
-func (n *Node) Keys() (owned, replicated int) {
+func (n *Node) Keys() (owned, replicated int) { return n.count(func(*entry) bool { return true }) }
+
+// Users is Keys for the keys that are users by Config.IsUser.
+func (n *Node) Users(now time.Time) (owned, replicated int) {
+	return n.count(func(e *entry) bool {
+		return slices.ContainsFunc(e.items, func(it item) bool {
+			return it.current(now) && (n.cfg.IsUser == nil || n.cfg.IsUser(it.Key, it.Name))
+		})
+	})
+}
+
+func (n *Node) count(counts func(*entry) bool) (owned, replicated int) {
 	for e := range n.store.all() {
+		if !counts(e) {
+			continue
+		}
 		if _, v := n.around(e.id); v != nil && v.owns(e.id) {
 			owned++
 		} else {

@@ -55,6 +55,9 @@ func (c Change) record(now time.Time) Record {
 	return Record{Key: c.Key, Name: c.Name, Value: c.Value, Version: c.Version, TTL: remaining(c.Expires, now), Retain: remaining(c.Forgotten, now)}
 }
 
+// current reports whether the record is neither deleted nor expired.
+func (c Change) current(now time.Time) bool { return len(c.Value) > 0 && !passed(c.Expires, now) }
+
 // entry is the records of one key.
 type entry struct {
 	id    ID

@@ -22,6 +22,7 @@ const (
 	storeGroup   = 0
 	recordPrefix = "record/" // a chord.Change
 	peersKey     = "peers"   // the peers that this one knew last
+	superKey     = "super"   // true: this peer is a super node
 )
 
 const (
@@ -46,12 +47,14 @@ func newJournal(store ha.Store, log *slog.Logger) *journal {
 	return &journal{store: store, log: log, wake: make(chan struct{}, 1), dirty: map[string]any{}}
 }
 
-// load passes the stored records to restore, and returns the stored peers.
-func (j *journal) load(restore func(chord.Change)) (peers []chord.Peer, err error) {
+// load passes the stored records to restore, and returns the stored peers and tier.
+func (j *journal) load(restore func(chord.Change)) (peers []chord.Peer, super bool, err error) {
 	j.store.Range(storeGroup, func(r ha.Record) bool {
 		var c chord.Change
 		if r.Key == peersKey {
 			err = decoding.Unmarshal(r.Value, &peers)
+		} else if r.Key == superKey {
+			err = decoding.Unmarshal(r.Value, &super)
 		} else if strings.HasPrefix(r.Key, recordPrefix) {
 			if err = decoding.Unmarshal(r.Value, &c); err == nil {
 				restore(c)
@@ -62,7 +65,7 @@ func (j *journal) load(restore func(chord.Change)) (peers []chord.Peer, err erro
 		}
 		return err == nil
 	})
-	return peers, err
+	return peers, super, err
 }
 
 func (j *journal) add(changes []chord.Change) {
@@ -81,6 +84,13 @@ func (j *journal) setPeers(peers []chord.Peer) {
 		j.peers, j.dirty[peersKey] = peers, peers
 		signal(j.wake)
 	}
+}
+
+func (j *journal) setSuper(super bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.dirty[superKey] = super
+	signal(j.wake)
 }
 
 // afterWrite calls done on another goroutine, when what was added so far is durable, or

@@ -105,7 +105,7 @@ func (o *Overlay) serveOutbound(ctx context.Context, p chord.Peer, l *outbound) 
 	if remote.Self != p {
 		o.step(func(time.Time) { // p is a bootstrap value, or the old address of that peer
 			if o.node.Forget(p); !slices.Contains(o.node.Peers(), remote.Self) {
-				o.node.Down(remote.Self)
+				o.node.Expect(remote.Self)
 			}
 		})
 		return fmt.Errorf("%s answers at its address", remote.Self)
@@ -242,7 +242,7 @@ func (o *Overlay) receive(ctx context.Context, from chord.Peer, conn io.Reader) 
 		if err := readFrame(r, &m); err != nil {
 			return err
 		}
-		if joins := m.Type == chord.MsgLookup && m.Dst.IsZero(); !joins || o.joins.Allow() {
+		if joins := m.Type == chord.MsgLookup && m.Joining && m.Dst.IsZero(); !joins || o.joins.Allow() {
 			batch = append(batch, m)
 		}
 		if r.Buffered() > 0 && len(batch) < maxBatch && len(m.Records) == 0 {

@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,13 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 	for _, word := range malformed {
 		o.cfg.Log.Warn("a bootstrap value is not host:port, and is ignored", "value", word)
 	}
-	founder := len(addresses)+len(malformed) == 0 || o.cfg.NewRing || len(former) > 0
+	var ordinary bool
+	o.step(func(time.Time) { ordinary = o.node.Ordinary() })
+	unset := len(addresses)+len(malformed) == 0
+	if ordinary && unset && len(former) == 0 {
+		return errors.New("start an ordinary node: it cannot found a ring, and needs a bootstrap peer")
+	}
+	alone := len(former) > 0 || !ordinary && (unset || o.cfg.NewRing)
 	for _, p := range former {
 		if !slices.Contains(addresses, string(p)) {
 			addresses = append(addresses, string(p))
@@ -53,7 +60,7 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 		}
 		causes = append(causes, fmt.Sprintf("%s: %v", address, err))
 	}
-	if !founder {
+	if !alone {
 		return fmt.Errorf("join the ring: %w (%s)", ErrNoRing, strings.Join(slices.Concat(causes, malformed), "; "))
 	}
 	if len(causes) > 0 {
@@ -63,7 +70,11 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 		for _, address := range addresses {
 			former = append(former, chord.Peer(address))
 		}
-		o.node.Found(former...)
+		if ordinary {
+			o.node.Attach(former...)
+		} else {
+			o.node.Found(former...)
+		}
 	})
 	return nil
 }
@@ -74,10 +85,20 @@ func (o *Overlay) join(ctx context.Context, address string) error {
 		return err
 	}
 	_ = conn.NetConn().Close()
-	if !remote.Joined {
+	if !remote.Joined && remote.Super == "" {
 		return errors.New("it is in no ring yet")
 	}
-	o.step(func(time.Time) { o.node.Join(remote.Self) })
+	super, ordinary := cmp.Or(remote.Super, remote.Self), false
+	o.step(func(time.Time) {
+		if ordinary = o.node.Ordinary(); ordinary {
+			o.node.Attach(super)
+		} else {
+			o.node.Join(super)
+		}
+	})
+	if ordinary {
+		return o.awaitAttachment(ctx)
+	}
 	serving, since := 0, time.Now()
 	return o.await(ctx, func(now time.Time) (bool, error) {
 		if n := len(slices.DeleteFunc(o.node.VNodes(), func(v chord.VNodeStatus) bool { return !v.Serving })); n > serving {
@@ -86,7 +107,7 @@ func (o *Overlay) join(ctx context.Context, address string) error {
 		switch {
 		case o.node.Joined():
 			return true, nil
-		case now.Sub(since) > joinTimeout || slices.Contains(o.node.DownPeers(), remote.Self):
+		case now.Sub(since) > joinTimeout || slices.Contains(o.node.DownPeers(), super):
 			return true, errors.New("it stopped answering")
 		}
 		return false, nil

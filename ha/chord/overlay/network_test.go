@@ -236,10 +236,14 @@ func (w *network) carry(from io.Reader, to io.WriteCloser, lost func() bool) {
 	}()
 }
 
-func (w *network) start(h *host, bootstrap string) {
+func (w *network) start(h *host, bootstrap string, edits ...func(*Config)) {
 	w.t.Helper()
+	cfg := w.config(h, bootstrap)
+	for _, edit := range edits {
+		edit(&cfg)
+	}
 	var err error
-	h.Overlay, err = Start(w.t.Context(), w.config(h, bootstrap))
+	h.Overlay, err = Start(w.t.Context(), cfg)
 	must(w.t, err)
 }
 
@@ -274,8 +278,12 @@ func atOwner(from *Overlay, find func(chord.Peer) *Overlay, key string, f func(*
 }
 
 func put(o *Overlay, key, name string) error {
+	return store(o, key, chord.Record{Name: name, Value: []byte(key)})
+}
+
+func store(o *Overlay, key string, records ...chord.Record) error {
 	done := make(chan error, 1)
-	o.Put(key, []chord.Record{{Name: name, Value: []byte(key)}}, func(err error) { done <- err })
+	o.Put(key, records, func(err error) { done <- err })
 	return <-done
 }
 

@@ -12,7 +12,7 @@
 // Failure modes: a peer without a heartbeat for a second is down. While the journal
 // fails, a Put that needs this peer fails, and lookups go on.
 //
-// No lock is held during a callback, which must not block.
+// No lock is held during a callback but IsUser, which must not block.
 package overlay
 
 import (
@@ -44,6 +44,15 @@ type Config struct {
 	NewRing     bool           // found a ring also if no bootstrap peer answers
 	Store       ha.Store       // of this peer alone
 	Log         *slog.Logger
+	// Ordinary has the peer attach to a super node and take no place on the circle, unless
+	// Store says that it has been a super node. An ordinary node founds no ring.
+	Ordinary bool
+	// PromoteAbove is how many users this peer may own before it has an ordinary node of
+	// the ring promoted; 0: any number.
+	PromoteAbove int
+	// IsUser reports whether a record, unless deleted or expired, makes its key count as a
+	// user; nil: every record does. It is called with a lock held.
+	IsUser func(key, name string) bool
 	// Receive, if not nil, gets what another peer has given to Send, in order.
 	Receive func(from chord.Peer, payload []byte)
 	// Down, if not nil, hears that messages to a peer may have been lost.
@@ -75,9 +84,11 @@ type Overlay struct {
 	outbound map[chord.Peer]*outbound
 	inbound  map[chord.Peer]*inbound
 	reported []chord.Peer // as down
+	super    chord.Peer   // as logged
 }
 
-// Start returns when the peer is in a ring and has the records of its keys, or when ctx ends.
+// Start returns when the peer is in a ring and has the records of its keys, or as an
+// ordinary node is attached, or when ctx ends.
 func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 	if cfg.Roots == nil { // which would mean those of the system
 		return nil, errors.Join(errors.New("start a peer: it has no roots to check certificates against"), cfg.Listener.Close())
@@ -89,13 +100,18 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 	o := &Overlay{
 		cfg: cfg, journal: newJournal(cfg.Store, cfg.Log), joins: rate.NewLimiter(joinRate*virtualNodes, 2*joinRate*virtualNodes),
 		refusal: rate.Sometimes{First: 5, Interval: 10 * time.Second},
-		node:    chord.New(chord.Config{Self: cfg.Self, VirtualNodes: virtualNodes, FirstSeq: rand.Uint64() >> 1}),
+		node: chord.New(chord.Config{
+			Self: cfg.Self, VirtualNodes: virtualNodes, FirstSeq: rand.Uint64() >> 1, IsUser: cfg.IsUser, PromoteAbove: cfg.PromoteAbove,
+		}),
 		lookups: map[uint64]func(chord.Result){}, puts: map[uint64]func(error){},
 		outbound: map[chord.Peer]*outbound{}, inbound: map[chord.Peer]*inbound{},
 	}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
-	former, err := o.journal.load(o.node.Restore)
+	former, super, err := o.journal.load(o.node.Restore)
 	if err == nil {
+		if cfg.Ordinary && !super {
+			o.node.Attach()
+		}
 		o.wg.Go(func() { o.journal.run(o.ctx) })
 		o.wg.Go(o.accept)
 		o.wg.Go(o.tick)
@@ -109,8 +125,11 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		o.joined = true
 		for _, p := range former { // it may be on the other side of a partition
 			if !slices.Contains(o.node.Peers(), p) {
-				o.node.Down(p)
+				o.node.Expect(p)
 			}
+		}
+		if !o.node.Ordinary() {
+			o.journal.setSuper(true)
 		}
 		o.rememberPeers()
 	})
@@ -151,6 +170,9 @@ func (o *Overlay) step(f func(now time.Time)) bool {
 		} else {
 			o.send(m)
 		}
+	}
+	if why := out.Promote; why.Peer != "" {
+		o.wg.Go(func() { o.promoteFor(why) })
 	}
 	var callbacks []func()
 	for _, r := range out.Results {
@@ -195,6 +217,7 @@ func (o *Overlay) tick() {
 			o.node.Tick(now)
 			o.tendLinks(now)
 			o.reportPeers()
+			o.reportSuper()
 			if ticks%chord.RoundTicks == 0 && o.joined {
 				o.rememberPeers()
 			}
@@ -251,7 +274,9 @@ func (o *Overlay) Put(key string, records []chord.Record, done func(error)) {
 
 // Send passes a payload of up to 1 MB to another peer. It does not block.
 func (o *Overlay) Send(to chord.Peer, payload []byte) {
-	o.step(func(time.Time) { o.send(chord.Message{Type: chord.MsgPayload, To: to, Payload: payload}) })
+	o.step(func(time.Time) {
+		o.send(chord.Message{Type: chord.MsgPayload, To: to, Payload: payload, Ordinary: o.node.Ordinary()})
+	})
 }
 
 // Forget takes a peer that is down for one that has left, and reports whether it was down.
@@ -279,15 +304,24 @@ func (o *Overlay) Complete() (complete bool) {
 // Status is what a peer knows of the ring.
 type Status struct {
 	VNodes            []chord.VNodeStatus
-	Peers, Down       []chord.Peer
-	Owned, Replicated int // keys
+	Peers, Down       []chord.Peer // super nodes
+	Owned, Replicated int          // users
+
+	Ordinary bool         // it has no VNodes then
+	Super    chord.Peer   // that an ordinary node is attached to; "": none answers
+	Attached []chord.Peer // the ordinary nodes of a super node
 }
 
 // Status returns the zero value after Close.
 func (o *Overlay) Status() (s Status) {
-	o.step(func(time.Time) {
-		s.VNodes, s.Peers, s.Down = o.node.VNodes(), o.node.Peers(), o.node.DownPeers()
-		s.Owned, s.Replicated = o.node.Keys()
+	o.step(func(now time.Time) {
+		s.Peers, s.Down, s.Attached = o.node.Peers(), o.node.DownPeers(), o.node.Attached()
+		s.Owned, s.Replicated = o.node.Users(now)
+		if s.Ordinary = o.node.Ordinary(); s.Ordinary {
+			s.Super = o.node.Super()
+		} else {
+			s.VNodes = o.node.VNodes()
+		}
 	})
 	return s
 }

@@ -194,7 +194,7 @@ func (w *Network) Owner(key chord.ID) chord.VNode { return w.liveFrom(w.circle.s
 // liveFrom returns the first virtual node of a live peer from a rank on, in a direction.
 func (w *Network) liveFrom(rank, direction int) *vnode {
 	for all := w.circle.vnodes; ; rank += direction {
-		if v := all[(rank%len(all)+len(all))%len(all)]; !w.byName[v.Peer].dead {
+		if v := all[(rank%len(all)+len(all))%len(all)]; !w.byName[v.Peer].dead && !w.byName[v.Peer].Ordinary() {
 			return v
 		}
 	}

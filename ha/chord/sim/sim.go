@@ -39,13 +39,14 @@ type link struct {
 type Network struct {
 	Rand *rand.Rand
 
-	cfg    chord.Config
-	now    time.Time
-	live   []*Peer
-	byName map[chord.Peer]*Peer
-	links  map[[2]chord.Peer]*link
-	busy   []*link // those with messages
-	circle circle
+	cfg      chord.Config
+	now      time.Time
+	live     []*Peer
+	ordinary []*Peer
+	byName   map[chord.Peer]*Peer
+	links    map[[2]chord.Peer]*link
+	busy     []*link // those with messages
+	circle   circle
 
 	watch      func(error)
 	principals int // that I2 demands
@@ -63,35 +64,47 @@ func New(cfg chord.Config, seed uint64) *Network {
 // Now returns the time on a peer's clock.
 func (w *Network) Now(p *Peer) time.Time { return w.now.Add(p.Skew) }
 
-// Live returns the peers that run. The slice is not to be modified.
+// Live returns the super nodes that run. The slice is not to be modified.
 func (w *Network) Live() []*Peer { return w.live }
 
 // Peer returns the last peer that had a name.
 func (w *Network) Peer(name chord.Peer) *Peer { return w.byName[name] }
 
-// Any returns a random peer that runs.
+// Any returns a random super node that runs.
 func (w *Network) Any() *Peer { return w.live[w.Rand.IntN(len(w.live))] }
 
 // Add starts a peer with a new address, which joins by way of bootstrap, or without one
 // founds a ring.
-func (w *Network) Add(bootstrap *Peer) *Peer {
+func (w *Network) Add(bootstrap *Peer) *Peer { return w.Start(w.newName(), bootstrap) }
+
+func (w *Network) newName() chord.Peer {
 	for {
 		r := w.Rand.Uint32()
 		if name := chord.Peer(fmt.Sprintf("10.%d.%d.%d:7500", byte(r), byte(r>>8), byte(r>>16))); w.byName[name] == nil {
-			return w.Start(name, bootstrap)
+			return name
 		}
 	}
 }
 
-// Start is Add with the address of a dead peer or a new one.
-func (w *Network) Start(name chord.Peer, bootstrap *Peer) *Peer {
+func (w *Network) newPeer(name chord.Peer) *Peer {
 	cfg := w.cfg
 	cfg.Self, cfg.FirstSeq = name, w.Rand.Uint64()>>1
-	p := &Peer{Node: chord.New(cfg), Name: name, Results: map[uint64]chord.Result{}}
+	w.byName[name] = &Peer{Node: chord.New(cfg), Name: name, Results: map[uint64]chord.Result{}}
+	return w.byName[name]
+}
+
+// place puts a super node on the circle.
+func (w *Network) place(p *Peer) {
 	for _, v := range p.VNodes() {
 		p.vnodes = append(p.vnodes, w.circle.add(v.VNode))
 	}
-	w.live, w.byName[name] = append(w.live, p), p
+	w.live = append(w.live, p)
+}
+
+// Start is Add with the address of a dead peer or a new one.
+func (w *Network) Start(name chord.Peer, bootstrap *Peer) *Peer {
+	p := w.newPeer(name)
+	w.place(p)
 	if bootstrap == nil {
 		p.Found()
 	} else {
@@ -119,10 +132,14 @@ func (w *Network) Kill(peers ...*Peer) {
 
 func (w *Network) stop(p *Peer) {
 	p.dead = true
-	w.live = slices.DeleteFunc(slices.Clone(w.live), func(q *Peer) bool { return q == p })
+	w.live, w.ordinary = without(w.live, p), without(w.ordinary, p)
 	for _, v := range p.vnodes {
 		v.member = false
 	}
+}
+
+func without(peers []*Peer, p *Peer) []*Peer {
+	return slices.DeleteFunc(slices.Clone(peers), func(q *Peer) bool { return q == p })
 }
 
 func (w *Network) changed() {
@@ -148,8 +165,11 @@ func (w *Network) Flush(p *Peer) {
 	if p.Left() {
 		w.stop(p)
 	}
-	if w.watch != nil && w.circle.observe(p) {
+	if w.watch != nil && p.vnodes != nil && w.circle.observe(p) {
 		w.changed()
+	}
+	if out.Promote.Peer != "" {
+		w.Promote(p)
 	}
 }
 
@@ -185,7 +205,7 @@ func (w *Network) Drain() {
 // Tick advances the time, ticks every peer, and delivers nothing.
 func (w *Network) Tick() {
 	w.now = w.now.Add(chord.TickInterval)
-	for _, p := range w.live {
+	for _, p := range slices.Concat(w.live, w.ordinary) {
 		p.Tick(w.Now(p))
 		w.Flush(p)
 	}
