@@ -11,22 +11,34 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/ops/p2p"
-	"bellwether/cscf/pn"
+	"bellwether/controller/api"
 )
 
 const (
 	pnDirVariable = "BELLWETHER_PN_DIR"
 	defaultPNDir  = "/var/lib/bellwether-pn"
+	workerPNDir   = "/var/lib/bellwether/" + p2p.WorkerDir
 	pnUserArg     = "a user, such as 1001"
 )
 
 func (a *app) pn() *cobra.Command {
 	dir := new(string)
 	c := group("pn", "Run a P2P-SIP ring, which needs no controllers", []string{"p2p", "ring", "chord"},
-		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnForget(dir),
+		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir),
 		group("subscriber", "Add and remove the ring's subscribers", []string{"user"}, a.pnSubscriberAdd(dir), a.pnSubscriberRemove(dir)))
-	c.PersistentFlags().StringVar(dir, "dir", cmp.Or(os.Getenv(pnDirVariable), defaultPNDir), "the PN's `DIRECTORY`; also $"+pnDirVariable)
+	c.PersistentFlags().StringVar(dir, "dir", pnDir(), "the PN's `DIRECTORY`; also $"+pnDirVariable)
 	return c
+}
+
+// pnDir returns the directory of this machine's PN, which may be a worker of its node.
+func pnDir() string {
+	dir := defaultPNDir
+	if _, err := p2p.Load(dir); errors.Is(err, p2p.ErrNoPN) {
+		if _, err := os.Stat(workerPNDir); err == nil {
+			dir = workerPNDir
+		}
+	}
+	return cmp.Or(os.Getenv(pnDirVariable), dir)
 }
 
 func advisePN(err error) error {
@@ -68,20 +80,26 @@ func (a *app) pnToken(dir *string) *cobra.Command {
 		func(token string) error { return a.printLine("%s", token) })
 }
 
-func listPNs(ctx context.Context, c p2p.Client, _ []string) (p2p.Listing, error) { return c.List(ctx) }
+func listPNs(ctx context.Context, c p2p.Client, _ []string) (api.Ring, error) { return c.Ring(ctx) }
 
 func (a *app) pnList(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "list", Short: "List the PNs, with their share of the users", Args: exactly(), SuggestFor: []string{"status", "show"},
 		Long: "List the PNs that this one knows. SHARE is a PN's part of the circle, USERS are those that it owns, and\n" +
-			"REPLICAS those that it keeps for other PNs.",
-	}, listPNs, func(l p2p.Listing) error {
-		t := a.table(a.out, "PN", "STATE", "SIP", "SHARE", "USERS", "REPLICAS")
+			"REPLICAS those that it keeps for other PNs. CALL RECORDS wait on its disk for the cluster.",
+	}, listPNs, func(l api.Ring) error {
+		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS")
 		for _, m := range l.PNs {
+			tier := m.Tier
+			if m.AttachedTo != "" {
+				tier += ", at " + m.AttachedTo
+			} else if m.Cluster {
+				tier += ", of the cluster"
+			}
 			if m.Up {
-				t.add(string(m.Address), "up", m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicated)
+				t.add(m.Address, "up", tier, m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicas, m.CallRecords)
 			} else {
-				t.add(string(m.Address), "down", "", "", "", "")
+				t.add(m.Address, "down", "", "", "", "", "", "")
 			}
 		}
 		return t.end()
@@ -92,13 +110,13 @@ func (a *app) pnSRV(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "srv", Short: "Print the DNS records by which phones find the PNs", Args: exactly(), SuggestFor: []string{"dns", "zone"},
 	}, func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) {
-		l, err := c.List(ctx)
+		l, err := c.Ring(ctx)
 		return zoneLines(l), err
 	}, func(lines []string) error { return a.printLine("%s", strings.Join(lines, "\n")) })
 }
 
 // zoneLines returns the SRV records (RFC 3263) and address records of the PNs that are up.
-func zoneLines(l p2p.Listing) (lines []string) {
+func zoneLines(l api.Ring) (lines []string) {
 	for _, m := range l.PNs {
 		if !m.Up {
 			continue
@@ -122,11 +140,13 @@ func zoneLines(l p2p.Listing) (lines []string) {
 func (a *app) pnLookup(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "lookup USER", Short: "Show a user's owner, the way there, and its phones", Args: exactly(pnUserArg), SuggestFor: []string{"find"},
-	}, func(ctx context.Context, c p2p.Client, args []string) (pn.User, error) { return c.Lookup(ctx, args[0]) },
-		func(u pn.User) error {
+	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
+		return c.LookupUser(ctx, args[0])
+	},
+		func(u api.RingUser) error {
 			way := "this PN"
 			for _, hop := range u.Hops {
-				way += " → " + string(hop)
+				way += " → " + hop
 			}
 			if err := a.printLine("User   %s\nOwner  %s, SIP at %v\nHops   %s\n", clean(u.AOR), u.Owner, u.SIP, way); err != nil {
 				return err
@@ -139,22 +159,10 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 			}
 			t := a.table(a.out, "CONTACT", "FLOW AT", "TRANSPORT", "SOURCE", "EXPIRES")
 			for _, c := range u.Contacts {
-				t.add(c.URI, string(c.PN), c.Transport, c.Source.String(), fmt.Sprint(c.Expires, "s"))
+				t.add(c.URI, c.PN, c.Transport, c.Source.String(), fmt.Sprint(c.Expires, "s"))
 			}
 			return t.end()
 		})
-}
-
-func (a *app) pnLeave(dir *string) *cobra.Command {
-	var force bool
-	c := askPN(a, dir, &cobra.Command{
-		Use: "leave", Short: "Hand this PN's users over, and leave the ring for good", Args: exactly(),
-		Long: "Hand this PN's users to the others, stop it, and remove its settings. Phones that have registered through it\n" +
-			"must register at another PN.",
-	}, func(ctx context.Context, c p2p.Client, _ []string) (string, error) { return c.Leave(ctx, force) },
-		func(address string) error { return a.printLine("%s has left the ring", address) })
-	c.Flags().BoolVar(&force, "force", false, "leave also as the last PN that is up, and lose its subscribers")
-	return c
 }
 
 func (a *app) pnForget(dir *string) *cobra.Command {
@@ -162,7 +170,9 @@ func (a *app) pnForget(dir *string) *cobra.Command {
 		Use: "forget ADDRESS", Short: "Stop waiting for a PN that is down for good", Args: exactly("a PN as pn list shows it"),
 		Long:       "Have all PNs that are up forget one that is down. It keeps the ring's secret, and joins again if it is started.",
 		SuggestFor: []string{"remove"},
-	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) { return c.Forget(ctx, args[0]) },
+	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) {
+		return args[0], c.Forget(ctx, args[0])
+	},
 		func(address string) error { return a.printLine("%s is forgotten", address) })
 }
 
@@ -172,8 +182,8 @@ func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
 		Use: "add USER", Short: "Add a subscriber, or set its password", Args: exactly(pnUserArg), SuggestFor: []string{"password"},
 		Long:    "Add a subscriber to the ring, at any PN, or set its password. The password is asked for; only hashes are stored.",
 		Example: "  bellwether pn subscriber add 1001",
-	}, func(ctx context.Context, c p2p.Client, args []string) (pn.User, error) {
-		u, err := c.Lookup(ctx, args[0])
+	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
+		u, err := c.LookupUser(ctx, args[0])
 		if err != nil {
 			return u, err
 		}
@@ -183,7 +193,7 @@ func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
 		}
 		existed, u.Subscriber = u.Subscriber, true
 		return u, err
-	}, func(u pn.User) error {
+	}, func(u api.RingUser) error {
 		if existed {
 			return a.printLine("%s has a new password", clean(u.AOR))
 		}
@@ -196,11 +206,11 @@ func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
 func (a *app) pnSubscriberRemove(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "remove USER", Short: "Remove a subscriber and its registrations", Args: exactly(pnUserArg),
-	}, func(ctx context.Context, c p2p.Client, args []string) (pn.User, error) {
+	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
 		u, err := c.Remove(ctx, args[0])
 		if err == nil && !u.Subscriber {
 			err = fmt.Errorf("%s is no subscriber", clean(u.AOR))
 		}
 		return u, err
-	}, func(u pn.User) error { return a.printLine("%s is removed", clean(u.AOR)) })
+	}, func(u api.RingUser) error { return a.printLine("%s is removed", clean(u.AOR)) })
 }

@@ -30,6 +30,7 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 	f.Uint16Var(&s.RingPort, "ring-port", 7500, "TCP `PORT` for other PNs")
 	f.StringVar(&s.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for phones that use TLS")
 	f.StringVar(&s.Key, "tls-key", "", "PEM `FILE` with its key")
+	f.IntVar(&s.PromoteAbove, "promote-above", p2p.DefaultPromoteAbove, "have an ordinary node promoted when this PN owns more `USERS`; 0: never")
 	parse := func(flag, text string) (netip.Addr, error) {
 		a, err := netip.ParseAddr(text)
 		if err != nil || a.IsUnspecified() || a.IsMulticast() || a.Zone() != "" {
@@ -41,6 +42,8 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 		switch {
 		case s.SIPPort == 0 || s.SIPPort == 65535 || s.RingPort == 0:
 			return usagef("--sip-port is %d and --ring-port is %d; write ports from 1 to 65534", s.SIPPort, s.RingPort)
+		case s.PromoteAbove < 0:
+			return usagef("--promote-above is %d; write a number of users, or 0", s.PromoteAbove)
 		case (s.Certificate == "") != (s.Key == ""):
 			return usagef("--tls-certificate and --tls-key belong together; write both")
 		}
@@ -118,6 +121,8 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 	complete := pnFlags(c, &s)
 	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "`PNS` to join by, as host:port with spaces between (default: those in the token)")
 	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "start alone if no PN answers, and merge when one does")
+	c.Flags().BoolVar(&s.Ordinary, "ordinary", false, "serve phones but keep no users, until this PN is promoted")
+	c.MarkFlagsMutuallyExclusive("ordinary", "new-ring")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		token := append(args, os.Getenv(pnTokenVariable))[0]
 		if token == "" {

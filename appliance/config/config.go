@@ -66,12 +66,13 @@ type Config struct {
 	WebCall WebCall
 
 	Voicemail Voicemail
+	PN        PN
 }
 
 // sections returns the parts of the file that are each defined in one place. The
 // settings of a worker kind are a field of Config and an entry here.
 func sections() []section {
-	return []section{cdrSection(), traceSection(), webCallSection(), voicemailSection()}
+	return []section{cdrSection(), traceSection(), webCallSection(), voicemailSection(), pnSection()}
 }
 
 // Node names this machine and its directories.

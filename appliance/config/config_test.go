@@ -88,6 +88,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		WebCall: defaults().WebCall,
 
 		Voicemail: defaults().Voicemail,
+		PN:        defaults().PN,
 	}
 	if d := cmp.Diff(got, want, comparers); d != "" {
 		t.Error(d)
@@ -158,7 +159,7 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"no challenge at an address that others reach", edit("p_cscf: 5070", "without_challenge: true"), "f:12: sip.without_challenge would let anybody register as any subscriber; remove it; it is for measuring, on loopback addresses"},
 		{"a key written twice", edit("p_cscf: 5070", "domain: other.test"), "f:12: sip.domain is written twice, first on line 10; write it once"},
 		{"an anchor", edit("IMS.Example.test", "&d IMS.Example.test"), "f:10: sip.domain uses a YAML anchor or alias; write the value itself"},
-		{"an alias", edit("node: {name: n2,", "node: {name: &n n2,") + "x: *n\n", "f:1: node.name uses a YAML anchor or alias; write the value itself\nf:31: unknown key \"x\"; remove it, or write one of alarms, cdr, cluster, console, flood, log, metrics, node, sip, tls, trace, voicemail, webcall, workers"},
+		{"an alias", edit("node: {name: n2,", "node: {name: &n n2,") + "x: *n\n", "f:1: node.name uses a YAML anchor or alias; write the value itself\nf:31: unknown key \"x\"; remove it, or write one of alarms, cdr, cluster, console, flood, log, metrics, node, pn, sip, tls, trace, voicemail, webcall, workers"},
 		{"a list for a scalar", edit("p_cscf: 5070", "p_cscf: [5070]"), "f:12: sip.p_cscf is a list; write one value"},
 		{"a scalar for a list", edit("metrics:", "log: {}\nmetrics:"), "f:27: log is written twice, first on line 25; write it once"},
 		{"a scalar for a mapping", edit("{listen: 127.0.0.2:9100}", "here"), `f:25: metrics is the value "here"; write metrics: {listen: 127.0.0.1:9090}`},
@@ -205,7 +206,7 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"an entry on the cluster's port", edit("s_cscf: 6070", "s_cscf: 7400"), "f:14: cluster.address and sip.s_cscf both want 10.0.0.2:7400; write a different port for one of them"},
 		{"a console on the port of phones", edit("[::]:2222", "[::]:5070"), "f:30: console.listen wants port 5070 of every address, and sip.p_cscf has it at one; write a different port, such as 2222"},
 		{"a console by name", edit("\"[::]:2222\"", "console.example.org:2222"), `f:30: console.listen "console.example.org:2222" is a name with a port, and names are not looked up; write an address of this machine and a port, such as 10.0.0.1:2222, or 0.0.0.0:2222 for all of them`},
-		{"a worker kind that does not exist", edit("kind: s-cscf", "kind: x-cscf"), `f:24: workers[1].kind "x-cscf" does not exist; write p-cscf, i-cscf, s-cscf, webcall or voicemail`},
+		{"a worker kind that does not exist", edit("kind: s-cscf", "kind: x-cscf"), `f:24: workers[1].kind "x-cscf" does not exist; write p-cscf, i-cscf, s-cscf, webcall, voicemail or pn`},
 		{"a worker id used twice", edit("id: s1", "id: p1"), "f:24: worker id p1 is used twice, first on line 23; give each worker an id of its own, unique in the cluster"},
 		{"a worker without kind", edit("{id: p1, kind: p-cscf}", "{id: p1}"), "f:23: workers[0] needs an id and a kind; write {id: p1, kind: p-cscf}"},
 		{"a webhook that is no URL", edit("metrics:", "alarms: {webhook: here}\nmetrics:"), `f:25: alarms.webhook "here" is not a URL with http or https; write a URL, such as https://alerts.example.org/bellwether`},

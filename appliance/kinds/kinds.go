@@ -30,6 +30,7 @@ func All(current func() *config.Config) []role.Kind {
 		scscf.Kind(scscfConfig(current), newHSS),
 		webCall(cfg),
 		voicemail(cfg),
+		pn(cfg),
 	}
 }
 

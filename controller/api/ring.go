@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"net/netip"
 )
 
@@ -18,6 +20,46 @@ type RingSource interface {
 	LeaveRing(ctx context.Context, pn string, force bool) error
 	// Promote makes an ordinary node a super node, and returns when that serves its users.
 	Promote(ctx context.Context, pn string) error
+}
+
+// RingQuery is a call of a RingSource, on its way to the process of a PN.
+type RingQuery struct {
+	Op    string `json:"op"`
+	PN    string `json:"pn,omitempty"`
+	User  string `json:"user,omitempty"`
+	Force bool   `json:"force,omitempty"`
+}
+
+// RingReply answers a RingQuery.
+type RingReply struct {
+	Result  json.RawMessage `json:"result,omitempty"`
+	Refusal string          `json:"refusal,omitempty"`
+}
+
+// The operations of a RingQuery.
+const (
+	RingOp         = "ring"
+	VirtualNodesOp = "virtual-nodes"
+	LookupOp       = "lookup"
+	LeaveOp        = "leave"
+	PromoteOp      = "promote"
+)
+
+// Ask makes the call.
+func (q RingQuery) Ask(ctx context.Context, s RingSource) (any, error) {
+	switch q.Op {
+	case RingOp:
+		return s.Ring(ctx)
+	case VirtualNodesOp:
+		return s.VirtualNodes(ctx, q.PN)
+	case LookupOp:
+		return s.LookupUser(ctx, q.User)
+	case LeaveOp:
+		return nil, s.LeaveRing(ctx, q.PN, q.Force)
+	case PromoteOp:
+		return nil, s.Promote(ctx, q.PN)
+	}
+	return nil, fmt.Errorf("the PN knows no operation %.64q", q.Op)
 }
 
 // Ring is a ring as one PN knows it.
@@ -73,6 +115,7 @@ type RingUser struct {
 	SIP        netip.AddrPort `json:"sip"`  // of the owner
 	Hops       []string       `json:"hops"` // the PNs that the lookup passed
 	Subscriber bool           `json:"subscriber"`
+	Cluster    bool           `json:"cluster"` // the subscriber is the cluster's
 	Contacts   []RingContact  `json:"contacts"`
 }
 

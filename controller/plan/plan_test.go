@@ -204,7 +204,7 @@ func TestPlansSayWhatTheyDo(t *testing.T) {
 		{"a worker that exists is not added", api.PlanRequest{Kind: api.WorkerAdd, Target: "p1", WorkerKind: "p-cscf", Node: "n2"}, nil,
 			"worker p1 exists, as p-cscf on node n1; choose another ID", 0, 0, 0},
 		{"a kind that there is not", api.PlanRequest{Kind: api.WorkerAdd, Target: "p9", WorkerKind: "q", Node: "n2"}, nil,
-			`"q" is no kind of worker; write --kind p-cscf, i-cscf, s-cscf, webcall or voicemail`, 0, 0, 0},
+			`"q" is no kind of worker; write --kind p-cscf, i-cscf, s-cscf, webcall, voicemail or pn`, 0, 0, 0},
 		{"a controller that is there is not removed", api.PlanRequest{Kind: api.NodeRemove, Target: "n1"}, nil,
 			"controller n1 is connected; this is for one that is gone for good; else empty it with 'bellwether node drain n1', stop it, then remove it", 0, 0, 0},
 		{"the lead goes to a controller", api.PlanRequest{Kind: api.ControllerTransfer, Target: "n3"}, nil, "hand the lead over from n1 to n3", 0, 0, 0},

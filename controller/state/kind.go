@@ -17,6 +17,9 @@ const (
 	Default                         // a node whose configuration lists no workers runs one
 )
 
+// PN is the kind of a node of a P2P-SIP ring. The ring keeps its records.
+const PN Kind = "pn"
+
 // KindInfo is what every controller knows about a kind of worker.
 type KindInfo struct {
 	Kind   Kind
@@ -33,6 +36,7 @@ var kinds = [...]KindInfo{
 	{SCSCF, 's', Assigned | Replicated | SIPEntry | ReportsCalls | Direct | Default, 1},
 	{WebCall, 'w', Replicated | ReportsCalls, 3},
 	{Voicemail, 'v', Replicated, 3},
+	{PN, 'r', 0, 3},
 }
 
 // Info returns the facts about k, and false for an unknown kind.

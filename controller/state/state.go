@@ -63,6 +63,12 @@ func (s *State) Name() string { return s.name }
 // Secret returns a copy of the cluster's 32-byte secret, nil before Init.
 func (s *State) Secret() []byte { return slices.Clone([]byte(s.secret)) }
 
+// SameSubscribers reports, in constant time, that no subscriber has changed between two
+// states. It may be false although none has.
+func (s *State) SameSubscribers(other *State) bool {
+	return s.subscribers.root == other.subscribers.root
+}
+
 // String describes the state without its content.
 func (s *State) String() string {
 	return fmt.Sprintf("{cluster %s index %d nodes %d workers %d subscribers %d}",

@@ -13,25 +13,33 @@ import (
 	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
+	"bellwether/media/kv"
 )
 
 // The names of a user's records in the ring, whose values are CBOR. Each contact is a
 // record, so both sides of a partition keep theirs.
 const (
-	passwordName  = "password" // a Password
-	contactPrefix = "contact/" // a storedContact
+	passwordName        = "password"         // a Password
+	clusterPasswordName = "cluster-password" // a Password that the cluster has set
+	contactPrefix       = "contact/"         // a storedContact
 )
 
 // Password is the hashes (HA1) of a user's password, by algorithm and digest user name.
 type Password map[digest.Algorithm]map[string]string
 
+func (p Password) set(a digest.Algorithm, name, ha1 string) {
+	if p[a] == nil {
+		p[a] = map[string]string{}
+	}
+	p[a][name] = ha1
+}
+
 func newPassword(aor, realm, text string) Password {
 	long := strings.TrimPrefix(aor, "sip:")
 	hashes := Password{}
 	for _, a := range digest.Algorithms {
-		hashes[a] = map[string]string{}
 		for _, name := range []string{long, strings.TrimSuffix(long, "@"+realm)} {
-			hashes[a][name] = digest.HA1(a, name, realm, text)
+			hashes.set(a, name, digest.HA1(a, name, realm, text))
 		}
 	}
 	return hashes
@@ -53,17 +61,20 @@ var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 
 // account is what the ring has of a user.
 type account struct {
-	aor      string
-	password Password // nil: the user is no subscriber
-	contacts []registration.Contact
+	aor       string
+	password  Password // nil: the user is no subscriber
+	ofCluster bool     // the password is the cluster's
+	contacts  []registration.Contact
+	records   []kv.Record
 }
 
 // readAccount passes over a record that it does not know.
-func readAccount(aor string, records []chord.Record) account {
-	a, now := account{aor: aor}, time.Now()
+func readAccount(aor string, records []kv.Record) account {
+	a, now := account{aor: aor, records: records}, time.Now()
 	for _, r := range records {
 		var c storedContact
-		if r.Name == passwordName {
+		if r.Name == clusterPasswordName || r.Name == passwordName && !a.ofCluster {
+			a.password, a.ofCluster = nil, r.Name == clusterPasswordName
 			_ = decoding.Unmarshal(r.Value, &a.password)
 		} else if strings.HasPrefix(r.Name, contactPrefix) && decoding.Unmarshal(r.Value, &c) == nil {
 			a.contacts = append(a.contacts, registration.Contact{

@@ -71,7 +71,7 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 		}
 	}
 	agent, _ := m.Value(sipmsg.UserAgent)
-	offered := digest.Offered(agent, func(digest.Algorithm) bool { return true })
+	offered := digest.Offered(agent, func(alg digest.Algorithm) bool { return a.password == nil || a.password[alg] != nil })
 	r.ReplyStateless(status, "", func(resp *sipmsg.Message) {
 		for _, v := range p.digest.ChallengesFor(source, p.cfg.Home.Domain, offered, answered, now) {
 			resp.Add(challenge, v)
@@ -89,6 +89,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 	if j.r == nil || !p.authenticate(j.r, m, a) {
 		return
 	}
+	j.caller = a.aor
 	m.Remove(sipmsg.PPreferredIdentity)
 	privacy, _ := m.Value(sipmsg.Privacy)
 	hidden := slices.ContainsFunc(strings.Split(privacy, ";"), func(v string) bool { return strings.EqualFold(strings.TrimSpace(v), "id") })

@@ -3,6 +3,7 @@ package pn
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
@@ -44,7 +45,11 @@ func (u user) Request(r *transaction.Request) {
 			return
 		}
 	}
-	u.route(&job{r: r}, m)
+	now := time.Now()
+	if m.Method() == "BYE" {
+		u.calls.bye(m, now)
+	}
+	u.route(&job{r: r, start: now}, m)
 }
 
 func (u user) Ack(_ *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
@@ -117,7 +122,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 		m.Remove(h)
 	}
 	routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
-	if caller, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute)); m.ToTag() != "" || caller.Direct && t.Direct && len(routes) == 1 {
+	if caller, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute)); m.ToTag() != "" || caller.Direct && t.Direct && len(routes) == 1 && p.calls == nil {
 		m.Remove(sipmsg.RecordRoute) // the dialog has its route set, or needs no PN
 	} else {
 		t.PN = p.self

@@ -28,10 +28,12 @@ import (
 	"time"
 
 	"bellwether/controller/guard"
+	"bellwether/cscf/cdr"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/ha"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
 )
@@ -48,7 +50,13 @@ type Config struct {
 	SIP    netip.AddrPort // for UDP and TCP; TLS is one port above
 	Public netip.Addr     // what phones reach, behind a 1:1 NAT; zero: the address of SIP
 	TLS    *tls.Config    // nil: phones cannot use TLS
-	Ring   overlay.Config // without Receive and Down
+	Ring   overlay.Config // without Receive, Down and IsUser
+	// Accounts, if not nil, says that the ring is beside a cluster. It keeps call records,
+	// and what Provision has copied.
+	Accounts ha.Store
+	// Charge, if not nil, makes the PN one of the cluster. It returns when the cluster has
+	// call records on disk.
+	Charge func(context.Context, []cdr.Record) error
 	Log    *slog.Logger
 }
 
@@ -65,17 +73,20 @@ type PN struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
+	calls   *calls
+	queries queries
+	left    chan struct{}
+	hasLeft func() // closes left
 
 	mu     sync.Mutex
 	events []func()
 	wake   chan struct{} // capacity 1
 
 	// Of the goroutine that runs the events.
-	layer   *transaction.Layer
-	groups  map[chord.Peer]uint32 // a transaction.Peer names a PN by a number
-	peers   []chord.Peer          // by that number less one
-	uses    map[string]*digest.Uses
-	queries map[uint64]func(reply)
+	layer  *transaction.Layer
+	groups map[chord.Peer]uint32 // a transaction.Peer names a PN by a number
+	peers  []chord.Peer          // by that number less one
+	uses   map[string]*digest.Uses
 }
 
 // Start opens the SIP ports and enters the ring. It returns when phones are served, or
@@ -86,14 +97,22 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		guard: guard.New(guard.Default()), sealer: sealer{cfg.Secret}, wake: make(chan struct{}, 1),
 		// The counts of nonces are in memory, so a nonce is good only in this run of this PN.
 		digest: digest.NewServer(digest.Config{Secret: cfg.Secret, Server: mathrand.Uint32()}),
-		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, queries: map[uint64]func(reply){},
+		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{},
+		calls: loadCalls(cfg.Accounts, cfg.Log), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
+	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
 	if p.sockets, err = listen(p); err != nil {
 		_ = cfg.Ring.Listener.Close()
 		return nil, err
 	}
+	cfg.Ring.IsUser = func(_, name string) bool { return name == passwordName || name == clusterPasswordName }
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
-	cfg.Ring.Down = func(peer chord.Peer) { p.post(func() { p.layer.Unreachable(p.peerOf(peer)) }) }
+	cfg.Ring.Down = func(peer chord.Peer) {
+		p.post(func() { // behind what the peer has sent
+			p.queries.down(peer)
+			p.layer.Unreachable(p.peerOf(peer))
+		})
+	}
 	if p.ring, err = overlay.Start(ctx, cfg.Ring); err != nil {
 		p.sockets.close()
 		return nil, err
@@ -105,12 +124,12 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.wg.Go(p.run)
+	if p.calls != nil {
+		p.wg.Go(p.deliverCalls)
+	}
 	p.sockets.serve()
 	return p, nil
 }
-
-// Leave hands the PN's users over and tells the ring. Close must follow.
-func (p *PN) Leave(ctx context.Context) error { return p.ring.Leave(ctx) }
 
 // Close stops the PN, which is then down for the others.
 func (p *PN) Close() {
@@ -188,7 +207,7 @@ func (p *PN) fromRing(from chord.Peer, payload []byte) {
 	case queryPayload:
 		p.receiveQuery(from, body)
 	case replyPayload:
-		p.receiveReply(body)
+		p.receiveReply(from, body)
 	}
 }
 

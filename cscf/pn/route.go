@@ -32,13 +32,15 @@ const (
 
 // job is a request on its way through this PN.
 type job struct {
-	r     *transaction.Request // nil for an ACK
-	tries int
+	r      *transaction.Request // nil for an ACK
+	start  time.Time
+	tries  int
+	caller string // that this PN has authenticated
 }
 
-func (j *job) reply(status int) {
+func (p *PN) refuse(j *job, status int) {
 	if j.r != nil {
-		j.r.Reply(status, "", nil)
+		j.r.Reply(status, "", func(resp *sipmsg.Message) { p.account(j, resp) })
 	}
 }
 
@@ -74,7 +76,7 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 		}
 		return
 	}
-	records, err := p.ring.Get(name)
+	records, err := p.get(name)
 	if err != nil {
 		p.toOwner(j, m, s, name)
 		return
@@ -128,7 +130,7 @@ func (p *PN) retry(j *job, m *sipmsg.Message) {
 // withoutOwner ends the search for an owner. A dialog goes on without one.
 func (p *PN) withoutOwner(j *job, m *sipmsg.Message) {
 	if !p.toRecordedFlow(j, m) {
-		j.reply(504)
+		p.refuse(j, 504)
 	}
 }
 
@@ -175,7 +177,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
 	if a.password == nil && p.ring.Complete() {
-		j.reply(404)
+		p.refuse(j, 404)
 		return
 	}
 	p.toFlows(j, m, groups)
@@ -203,7 +205,7 @@ func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {
 		}
 	}
 	if len(all) == 0 {
-		j.reply(480)
+		p.refuse(j, 480)
 		return
 	}
 	p.forward(j, m, all)
@@ -227,6 +229,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 				return transaction.Drop
 			}
 			p.observe(r, resp)
+			p.account(j, resp)
 			return transaction.Pass
 		},
 	})

@@ -13,6 +13,8 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	"bellwether/appliance/sys/durable"
@@ -27,7 +29,15 @@ import (
 const (
 	settingsFile = "pn.json"
 	journalDir   = "journal"
+	accountsDir  = "accounts"
 	socketFile   = "admin.sock"
+)
+
+const (
+	// WorkerDir is the directory of a cluster node's PN, in the node's data directory.
+	WorkerDir = "pn"
+	// DefaultPromoteAbove is that of Settings.PromoteAbove.
+	DefaultPromoteAbove = 5000
 )
 
 // settingsVersion is the format of the directory.
@@ -46,6 +56,9 @@ type Settings struct {
 	RingPort  uint16     `json:"ring_port"`
 	Bootstrap string     `json:"bootstrap,omitempty"`
 	NewRing   bool       `json:"new_ring,omitempty"` // found a ring if no bootstrap peer answers
+	Ordinary  bool       `json:"ordinary,omitempty"` // the PN joins as an ordinary node
+	// PromoteAbove is how many users this PN owns before it has an ordinary node promoted; 0: never.
+	PromoteAbove int `json:"promote_above,omitempty"`
 	// PEM files for the phones' TLS; "": there is none.
 	Certificate string `json:"tls_certificate,omitempty"`
 	Key         string `json:"tls_key,omitempty"`
@@ -87,6 +100,8 @@ type Node struct {
 	Log *slog.Logger
 	// Ready is called once phones are served.
 	Ready func(Settings)
+
+	worker *worker // nil: the node is no worker of a cluster
 }
 
 // Create is Run for a new PN. The settings are stored once it is in the ring.
@@ -110,7 +125,7 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 		return err
 	})
 	if !stored {
-		err = errors.Join(err, os.RemoveAll(journal))
+		err = errors.Join(err, os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, accountsDir)))
 	}
 	return err
 }
@@ -125,26 +140,51 @@ func (n Node) Run(ctx context.Context) error {
 	return n.serve(ctx, s, func() error { return nil })
 }
 
-func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err error) {
-	journal := filepath.Join(n.Dir, journalDir)
-	store, err := ha.OpenJournal(journal, ha.Options{Identity: fmt.Sprintf("pn %x", s.Ring.key("journal")[:8]), Log: n.Log})
+func (n Node) openJournal(s Settings, name string) (*ha.Journal, error) {
+	dir := filepath.Join(n.Dir, name)
+	j, err := ha.OpenJournal(dir, ha.Options{Identity: fmt.Sprintf("pn %x", s.Ring.key(name)[:8]), Log: n.Log})
 	if errors.Is(err, ha.ErrLocked) {
-		return fmt.Errorf("the PN of %s runs already", n.Dir)
+		return nil, fmt.Errorf("the PN of %s runs already", n.Dir)
 	} else if err != nil {
-		return fmt.Errorf("open %s: %w", journal, err)
+		return nil, fmt.Errorf("open %s: %w", dir, err)
+	}
+	return j, nil
+}
+
+// retire removes the settings of a PN that has left, and sets its journals aside.
+func (n Node) retire() error {
+	suffix := ".left-" + time.Now().UTC().Format("20060102T150405.000")
+	errs := []error{os.Remove(filepath.Join(n.Dir, settingsFile))}
+	for _, name := range []string{journalDir, accountsDir} {
+		errs = append(errs, os.Rename(filepath.Join(n.Dir, name), filepath.Join(n.Dir, name+suffix)))
+	}
+	return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, fs.ErrNotExist) })...)
+}
+
+func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err error) {
+	store, err := n.openJournal(s, journalDir)
+	if err != nil {
+		return err
 	}
 	left := false
 	defer func() {
 		if err = errors.Join(err, store.Close()); left {
-			err = errors.Join(err, os.Remove(filepath.Join(n.Dir, settingsFile)), os.Rename(journal, journal+".left-"+time.Now().UTC().Format("20060102T150405.000")))
+			err = errors.Join(err, n.retire())
 		}
 	}()
+	cfg := n.config(s, store)
+	if s.Ring.Cluster {
+		if cfg.Accounts, err = n.openJournal(s, accountsDir); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, cfg.Accounts.Close()) }()
+	}
 	socket, err := listenAdmin(n.Dir)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = socket.Close() }()
-	p, err := n.start(ctx, s, store)
+	p, err := startPN(ctx, s, cfg)
 	if err != nil {
 		return err
 	}
@@ -153,19 +193,39 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err e
 		return err
 	}
 	n.Ready(s)
-	left = serveAdmin(ctx, socket, p, s)
+	if n.worker != nil {
+		var wg sync.WaitGroup
+		wg.Go(func() { serveAdmin(ctx, socket, p, s) })
+		n.worker.run(ctx, p)
+		wg.Wait()
+	} else {
+		serveAdmin(ctx, socket, p, s)
+	}
+	select {
+	case <-p.Left():
+		left = true
+	default:
+	}
 	return nil
 }
 
-func (n Node) start(ctx context.Context, s Settings, store ha.Store) (*pn.PN, error) {
+func (n Node) config(s Settings, store ha.Store) pn.Config {
 	cfg := pn.Config{
 		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
 		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log,
 		Ring: overlay.Config{
-			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Store: store, Log: n.Log,
+			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
 			Dial: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}).DialContext,
 		},
 	}
+	if n.worker != nil {
+		cfg.Charge = n.worker.charge
+	}
+	return cfg
+}
+
+// startPN adds the certificates and the ring's port to a configuration, and starts its PN.
+func startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, error) {
 	if s.Certificate != "" {
 		certificate, err := tls.LoadX509KeyPair(s.Certificate, s.Key)
 		if err != nil {

@@ -56,7 +56,7 @@ func TestAnotherRingsTokenLeavesNothingBehind(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	_, err = founder.List(t.Context())
+	_, err = founder.Client.Ring(t.Context())
 	must(t, err)
 }
 
@@ -64,12 +64,11 @@ func TestTheLastPNKeepsEverythingOverARestart(t *testing.T) {
 	ring := newRing(t, 2, "1001", "1002")
 	alice, bob := newPhone(t, "1001", ring[1], true), newPhone(t, "1002", ring[1], true)
 	bob.register(200)
-	_, err := ring[0].Leave(t.Context(), false)
-	must(t, err)
+	must(t, ring[1].LeaveRing(t.Context(), string(ring[0].Peer()), false))
 	if ring[0].stop(); !errors.Is(Node{Dir: ring[0].Dir}.Run(t.Context()), ErrNoPN) {
 		t.Error("the PN that has left is still there")
 	}
-	if _, err := ring[1].Leave(t.Context(), false); err == nil || !strings.Contains(err.Error(), "--force") {
+	if err := ring[1].LeaveRing(t.Context(), string(ring[1].Peer()), false); err == nil || !strings.Contains(err.Error(), "--force") {
 		t.Errorf("the last PN leaves: %v", err)
 	}
 	ring[1].stop()

@@ -40,6 +40,8 @@ type Ring struct {
 	Domain  string   `json:"domain"`
 	Aliases []string `json:"aliases,omitempty"`
 	Secret  []byte   `json:"secret"`
+	// Cluster says that the ring is beside a cluster, which gets its call records.
+	Cluster bool `json:"cluster,omitempty"`
 }
 
 // NewRing returns a ring with a new secret. Aliases are other names that phones use for the domain.

@@ -268,12 +268,11 @@ func TestRegistrationsOutliveTwoOfFivePNs(t *testing.T) {
 	for _, p := range phones[3:] {
 		phones[2].reaches(p, uriOf(p))
 	}
-	if _, err := ring[2].Forget(t.Context(), string(ring[3].Peer())); err == nil {
+	if err := ring[2].Forget(t.Context(), string(ring[3].Peer())); err == nil {
 		t.Error("a PN that is up is forgotten")
 	}
-	_, err := ring[2].Forget(t.Context(), string(ring[0].Peer()))
-	must(t, err)
-	if l, err := ring[4].List(t.Context()); err != nil || len(l.PNs) != 4 {
+	must(t, ring[2].Forget(t.Context(), string(ring[0].Peer())))
+	if l, err := ring[4].Client.Ring(t.Context()); err != nil || len(l.PNs) != 4 {
 		t.Errorf("got %+v, %v, want three PNs up and one down", l, err)
 	}
 }

@@ -18,10 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
-	"bellwether/cscf/pn"
+	"bellwether/controller/api"
 )
 
 // site is a PN in a subnet of its own, behind a 1:1 NAT.
@@ -60,9 +59,9 @@ func (s *site) pn(t *testing.T, result any, command string) {
 func (s *site) sees(t *testing.T, up int) {
 	t.Helper()
 	eventually(t, func() error {
-		var l p2p.Listing
+		var l api.Ring
 		s.pn(t, &l, "list")
-		if got := slices.DeleteFunc(l.PNs, func(m pn.Member) bool { return !m.Up }); len(got) != up {
+		if got := slices.DeleteFunc(l.PNs, func(m api.PN) bool { return !m.Up }); len(got) != up {
 			return fmt.Errorf("%v sees %+v, want %d PNs", s.public, got, up)
 		}
 		return nil
@@ -108,7 +107,7 @@ func TestRealPhonesAtARing(t *testing.T) {
 	subscribe := func(transport string, server *site) account {
 		for {
 			o.users++
-			var u pn.User
+			var u api.RingUser
 			if ring[o.users%5].pn(t, &u, fmt.Sprint("subscriber add --password-stdin ", 1000+o.users)); u.SIP.Addr() == ring[3].public || u.SIP.Addr() == ring[4].public {
 				return account{fmt.Sprint(1000 + o.users), e2e.Password, server.public.String(), transport}
 			}

@@ -79,7 +79,7 @@ var imports = map[string][]string{
 	"cscf/nexthop":      {"cscf/sipmsg", "cscf/transaction"},
 	"cscf/packed":       {"cscf/sipmsg"},
 	"cscf/pcscf":        role,
-	"cscf/pn":           {"cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/cdr", "controller/api", "controller/guard", "controller/state", "ha", "ha/chord", "ha/chord/overlay"},
+	"cscf/pn":           {"cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "ha", "ha/chord", "ha/chord/overlay"},
 	"cscf/registration": {"cscf/sipmsg"},
 	"cscf/role":         {"cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/trace", "cscf/cdr", "controller/state", "ha"},
 	"cscf/scscf":        role,

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/controller/api"
+	"bellwether/tui/ring"
+)
+
+// pnChange completes a command that changes one PN, by default this one, after its plan.
+func (a *app) pnChange(dir *string, c *cobra.Command, done string,
+	plan func(api.Ring, string) (ring.Plan, error), change func(context.Context, p2p.Client, string) error,
+) *cobra.Command {
+	var dryRun bool
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan, and change nothing")
+	c.Args = between(0, "a PN as pn list shows it")
+	return askPN(a, dir, c, func(ctx context.Context, client p2p.Client, args []string) (ring.Plan, error) {
+		r, err := client.Ring(ctx)
+		if err != nil {
+			return ring.Plan{}, err
+		}
+		p, err := plan(r, append(args, r.Self)[0])
+		if err != nil {
+			return p, fmt.Errorf("%w; see bellwether pn list", err)
+		}
+		if dryRun {
+			return p, nil
+		}
+		return p, change(ctx, client, p.PN)
+	}, func(p ring.Plan) error {
+		if dryRun {
+			return a.printLine("%s", p)
+		}
+		for _, warning := range p.Warnings {
+			if err := a.printLine("Warning: %s", warning); err != nil {
+				return err
+			}
+		}
+		return a.printLine("%s %s", p.PN, done)
+	})
+}
+
+func (a *app) pnLeave(dir *string) *cobra.Command {
+	var force bool
+	c := a.pnChange(dir, &cobra.Command{
+		Use: "leave [PN]", Short: "Have a PN hand its users over, and leave the ring for good",
+		Long: "Have a PN, by default this one, hand its users to the others, stop, and remove its settings. Phones that\n" +
+			"have registered through it must register at another PN.",
+	}, "has left the ring", ring.PlanLeave, func(ctx context.Context, c p2p.Client, pn string) error { return c.LeaveRing(ctx, pn, force) })
+	c.Flags().BoolVar(&force, "force", false, "leave also as the last super node, or while call records wait, and lose them")
+	return c
+}
+
+func (a *app) pnPromote(dir *string) *cobra.Command {
+	return a.pnChange(dir, &cobra.Command{
+		Use: "promote [PN]", Short: "Make an ordinary node a super node",
+		Long: "Have an ordinary node, by default this one, take its share of the ring's users. Its phones and calls go on.",
+	}, "is a super node", ring.PlanPromote, func(ctx context.Context, c p2p.Client, pn string) error { return c.Promote(ctx, pn) })
+}

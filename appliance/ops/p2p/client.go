@@ -1,0 +1,116 @@
+package p2p
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/media/kv"
+)
+
+// Client reaches the running PN of a directory. It is an api.RingSource and a kv.Store.
+type Client struct{ Dir string }
+
+func call[T any](ctx context.Context, c Client, r request) (result T, err error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(c.Dir, socketFile))
+	if err != nil {
+		if _, err := Load(c.Dir); err != nil {
+			return result, err
+		}
+		return result, fmt.Errorf("the PN of %s does not run; start it with bellwether pn run", c.Dir)
+	}
+	defer func() { _ = conn.Close() }()
+	body, _ := json.Marshal(r) // its types always encode
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://pn/", bytes.NewReader(body))
+	if err != nil {
+		return result, err
+	}
+	resp, err := (&http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}).RoundTrip(req)
+	if err != nil {
+		return result, fmt.Errorf("ask the PN of %s: %w", c.Dir, err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		text, _ := io.ReadAll(resp.Body)
+		return result, errors.New(strings.TrimSpace(string(text)))
+	}
+	err = json.NewDecoder(resp.Body).Decode(&result)
+	return result, err
+}
+
+func (c Client) do(ctx context.Context, r request) error {
+	_, err := call[any](ctx, c, r)
+	return err
+}
+
+func ask(op, pn, user string) request {
+	return request{RingQuery: api.RingQuery{Op: op, PN: pn, User: user}}
+}
+
+// Ring is that of api.RingSource.
+func (c Client) Ring(ctx context.Context) (api.Ring, error) {
+	return call[api.Ring](ctx, c, ask(api.RingOp, "", ""))
+}
+
+// VirtualNodes is that of api.RingSource.
+func (c Client) VirtualNodes(ctx context.Context, pn string) ([]api.VirtualNode, error) {
+	return call[[]api.VirtualNode](ctx, c, ask(api.VirtualNodesOp, pn, ""))
+}
+
+// LookupUser is that of api.RingSource.
+func (c Client) LookupUser(ctx context.Context, user string) (api.RingUser, error) {
+	return call[api.RingUser](ctx, c, ask(api.LookupOp, "", user))
+}
+
+// LeaveRing is that of api.RingSource.
+func (c Client) LeaveRing(ctx context.Context, pn string, force bool) error {
+	return c.do(ctx, request{RingQuery: api.RingQuery{Op: api.LeaveOp, PN: pn, Force: force}})
+}
+
+// Promote is that of api.RingSource.
+func (c Client) Promote(ctx context.Context, pn string) error {
+	return c.do(ctx, ask(api.PromoteOp, pn, ""))
+}
+
+// SetPassword is pn.PN.SetPassword.
+func (c Client) SetPassword(ctx context.Context, user, password string) (api.RingUser, error) {
+	r := ask(addOp, "", user)
+	r.Password = password
+	return call[api.RingUser](ctx, c, r)
+}
+
+// Remove is pn.PN.Remove.
+func (c Client) Remove(ctx context.Context, user string) (api.RingUser, error) {
+	return call[api.RingUser](ctx, c, ask(removeOp, "", user))
+}
+
+// Forget is pn.PN.Forget.
+func (c Client) Forget(ctx context.Context, pn string) error { return c.do(ctx, ask(forgetOp, pn, "")) }
+
+// Token returns what lets a machine join the ring.
+func (c Client) Token(ctx context.Context) (string, error) {
+	return call[string](ctx, c, ask(tokenOp, "", ""))
+}
+
+// Domain returns the ring's SIP domain.
+func (c Client) Domain(ctx context.Context) (string, error) {
+	return call[string](ctx, c, ask(domainOp, "", ""))
+}
+
+// Get is that of kv.Store.
+func (c Client) Get(ctx context.Context, key string) ([]kv.Record, error) {
+	return call[[]kv.Record](ctx, c, request{RingQuery: api.RingQuery{Op: getOp}, Key: key})
+}
+
+// Put is that of kv.Store.
+func (c Client) Put(ctx context.Context, key string, records ...kv.Record) error {
+	return c.do(ctx, request{RingQuery: api.RingQuery{Op: putOp}, Key: key, Records: records})
+}

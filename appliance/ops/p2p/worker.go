@@ -1,0 +1,161 @@
+package p2p
+
+import (
+	"context"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/cdr"
+	"bellwether/cscf/pn"
+	"bellwether/cscf/role"
+)
+
+const (
+	// maxWorkers is how many PNs may fail at once, as those of a cluster can.
+	maxWorkers = 2
+	// peerSetting, with a node's name, is the setting that has the address of that node's PN.
+	peerSetting = "pn.node."
+	// maxCharging bounds the call records that wait for the node's disk.
+	maxCharging = 2000
+	// respondTimeout ends a query of the admin API.
+	respondTimeout = time.Minute
+)
+
+// worker is the PN of a cluster's node. It runs whether or not the cluster has a majority.
+type worker struct {
+	node     string
+	dir      string
+	settings Settings // without the ring's secret, and without bootstrap peers
+
+	pn       atomic.Pointer[pn.PN]    // nil while none runs
+	env      atomic.Pointer[role.Env] // of the latest role
+	charging atomic.Int32
+}
+
+// Kind returns the worker kind pn of a node: a PN in dir, of the ring whose secret is
+// derived from the cluster's.
+func Kind(node, dir string, s Settings) role.Kind {
+	w := &worker{node: node, dir: dir, settings: s}
+	return role.Kind{Name: state.PN, Serve: w.serve, Start: func(env role.Env) (role.Role, error) {
+		w.env.Store(&env)
+		return w, nil
+	}}
+}
+
+// workerNodes returns the nodes that have workers of the kind, that of the oldest first.
+func workerNodes(st *state.State) (nodes []string) {
+	for g := range st.Groups() {
+		if home, _ := st.Worker(g.Home); g.Kind == state.PN && !slices.Contains(nodes, home.Node) {
+			nodes = append(nodes, home.Node)
+		}
+	}
+	return nodes
+}
+
+func (w *worker) serve(ctx context.Context, process role.Process) error {
+	s, st := w.settings, process.State()
+	if nodes := workerNodes(st); slices.Index(nodes, w.node) >= maxWorkers {
+		return fmt.Errorf("%s have pn workers already, and a ring survives the loss of two PNs; remove this one", strings.Join(nodes[:maxWorkers], " and "))
+	}
+	// Of two nodes that start together, the later one finds the address of the other.
+	if published, _ := st.Setting(peerSetting + w.node); published != string(s.Peer()) {
+		_, err := process.Propose(ctx, state.Command{Set: &state.Set{Name: peerSetting + w.node, Value: string(s.Peer())}})
+		return err // the hook is called again
+	}
+	for _, node := range workerNodes(st) {
+		if peer, ok := st.Setting(peerSetting + node); ok && node != w.node {
+			s.Bootstrap += peer + " "
+		}
+	}
+	s.NewRing, s.Ring.Cluster = true, true
+	s.Ring.Secret, _ = hkdf.Key(sha256.New, st.Secret(), nil, "bellwether ring", secretSize) // fails only for a longer key
+	if err := os.MkdirAll(w.dir, 0o700); err != nil {
+		return fmt.Errorf("make the PN's directory: %w", err)
+	}
+	n := Node{Dir: w.dir, Log: process.Log, worker: w, Ready: func(s Settings) { process.Log.Info("the PN serves", "sip", s.SIP()) }}
+	return n.serve(ctx, s, func() error { return nil })
+}
+
+// run makes a PN the worker's until ctx ends.
+func (w *worker) run(ctx context.Context, p *pn.PN) {
+	w.pn.Store(p)
+	defer w.pn.Store(nil)
+	p.Provision(ctx, func() *state.State {
+		if env := w.env.Load(); env != nil && env.Serving() {
+			return env.State()
+		}
+		return nil
+	})
+}
+
+// charge returns when the records are in the node's files.
+func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
+	env := w.env.Load()
+	switch {
+	case env == nil:
+		return errors.New("the worker has not started")
+	case env.Charge == nil:
+		return errors.New("the node keeps no call records")
+	case w.charging.Load() >= maxCharging:
+		return errors.New("the node's disk takes no call records")
+	}
+	var wg sync.WaitGroup
+	var lost atomic.Bool
+	for _, r := range records {
+		wg.Add(1)
+		w.charging.Add(1)
+		var attempted atomic.Bool // a full queue reports a record as written without asking for it
+		env.Charge(r, func() bool { attempted.Store(true); return true }, func() {
+			lost.CompareAndSwap(false, !attempted.Load())
+			w.charging.Add(-1)
+			wg.Done()
+		})
+	}
+	written := make(chan struct{})
+	go func() { wg.Wait(); close(written) }()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-written:
+	}
+	if lost.Load() {
+		return errors.New("too many call records wait for the node's disk")
+	}
+	return nil
+}
+
+// Respond answers an api.RingQuery in JSON with an api.RingReply.
+func (w *worker) Respond(query []byte) ([]byte, error) {
+	var q api.RingQuery
+	if err := json.Unmarshal(query, &q); err != nil {
+		return nil, err
+	}
+	p := w.pn.Load()
+	if p == nil {
+		return nil, fmt.Errorf("the PN of node %s does not run; see its log", w.node)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), respondTimeout)
+	defer cancel()
+	var reply api.RingReply
+	if result, err := q.Ask(ctx, p); err != nil {
+		reply.Refusal = err.Error()
+	} else {
+		reply.Result, _ = json.Marshal(result) // its types always encode
+	}
+	return json.Marshal(reply)
+}
+
+// Stats and Stop are those of role.Role. The ring's users and calls are not the cluster's.
+func (*worker) Stats() role.Stats { return role.Stats{} }
+func (*worker) Stop()             {}

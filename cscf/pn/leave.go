@@ -1,0 +1,59 @@
+package pn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/ha/chord"
+)
+
+// LeaveRing is that of api.RingSource. The PN goes on leaving if ctx ends.
+func (p *PN) LeaveRing(ctx context.Context, pn string, force bool) error {
+	if _, err := p.askMember(ctx, pn, query{Op: leaveOp, Force: force}); err != nil {
+		return err
+	}
+	if chord.Peer(pn) == p.self {
+		select {
+		case <-p.left:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	// A PN that has left has no links over which it could say so.
+	for sleep(ctx, retryDelay) {
+		if r, _ := p.ask(ctx, chord.Peer(pn), query{Op: describeOp}); r.Retry {
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
+// beginLeaving refuses a leave that would lose something, unless it is forced.
+func (p *PN) beginLeaving(ctx context.Context, force bool) error {
+	ring, err := p.Ring(ctx)
+	self, _ := p.describe()
+	others := slices.ContainsFunc(ring.PNs, func(m api.PN) bool { return m.Tier == api.SuperNode && m.Address != self.Address })
+	switch {
+	case err != nil:
+		return err
+	case self.Cluster:
+		return errors.New("the PN is a worker of the cluster; remove the worker, and then have the ring forget the PN")
+	case !force && !others && self.Tier == api.SuperNode:
+		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave all the same")
+	case !force && self.CallRecords > 0:
+		return fmt.Errorf("call records wait there for the cluster (%d); give --force to leave all the same", self.CallRecords)
+	}
+	p.wg.Go(func() {
+		if p.ring.Leave(p.ctx) == nil {
+			p.hasLeft()
+		}
+	})
+	return nil
+}
+
+// Left is closed when the PN has left the ring. Close must follow.
+func (p *PN) Left() <-chan struct{} { return p.left }

@@ -1,0 +1,62 @@
+package pn
+
+import (
+	"context"
+	"errors"
+
+	"bellwether/ha/chord"
+	"bellwether/media/kv"
+)
+
+// Get is that of kv.Store, for any key of the ring.
+func (p *PN) Get(ctx context.Context, key string) ([]kv.Record, error) {
+	r, _, err := p.askOwner(ctx, query{Op: getOp, Key: key})
+	return r.Records, err
+}
+
+// Put is that of kv.Store.
+func (p *PN) Put(ctx context.Context, key string, records ...kv.Record) error {
+	_, _, err := p.askOwner(ctx, query{Op: putOp, Key: key, Records: records})
+	return err
+}
+
+// get returns the records of a key that this PN owns.
+func (p *PN) get(key string) ([]kv.Record, error) {
+	stored, err := p.ring.Get(key)
+	records := make([]kv.Record, len(stored))
+	for i, r := range stored {
+		records[i] = kv.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
+	}
+	return records, err
+}
+
+// put changes records of a key that this PN owns.
+func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
+	changes := make([]chord.Record, len(records))
+	for i, r := range records {
+		changes[i] = chord.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
+	}
+	stored := make(chan error, 1)
+	p.ring.Put(key, changes, func(err error) { stored <- err })
+	select {
+	case err := <-stored:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// remove deletes all records of a key that this PN owns.
+func (p *PN) remove(ctx context.Context, key string) error {
+	records, err := p.get(key)
+	if err != nil {
+		return err
+	}
+	if !p.ring.Complete() {
+		return errors.New("three or more PNs are down, which would bring the subscriber back; wait for them, or have them forgotten")
+	}
+	for i := range records {
+		records[i] = kv.Record{Name: records[i].Name}
+	}
+	return p.put(ctx, key, records)
+}

@@ -1,0 +1,90 @@
+package pn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/controller/api"
+	"bellwether/ha/chord"
+	"bellwether/media/kv"
+)
+
+// ErrNoUser means that a name is no user of the ring's domain.
+var ErrNoUser = errors.New("is no user name of the domain")
+
+// aorOf reads "1001", "1001@domain" or a SIP URI.
+func (p *PN) aorOf(name string) (string, error) {
+	uri := name
+	if !strings.HasPrefix(strings.ToLower(uri), "sip:") {
+		uri = "sip:" + uri
+	}
+	if !strings.Contains(uri, "@") {
+		uri += "@" + p.cfg.Home.Domain
+	}
+	aor := p.identity(uri)
+	if aor == "" || anonymous(aor) || strings.Contains(uri[len("sip:"):strings.IndexByte(uri, '@')], ":") {
+		return "", fmt.Errorf("%.100q %w %s", name, ErrNoUser, p.cfg.Home.Domain)
+	}
+	return aor, nil
+}
+
+// LookupUser is that of api.RingSource.
+func (p *PN) LookupUser(ctx context.Context, name string) (api.RingUser, error) {
+	aor, err := p.aorOf(name)
+	if err != nil {
+		return api.RingUser{}, err
+	}
+	r, found, err := p.askOwner(ctx, query{Op: getOp, Key: aor})
+	if err != nil {
+		return api.RingUser{}, err
+	}
+	a := readAccount(aor, r.Records)
+	u := api.RingUser{
+		AOR: aor, Position: position(chord.Hash(aor)), Owner: string(found.Owner.Peer), SIP: r.PN.SIP, Hops: []string{},
+		Subscriber: a.password != nil, Cluster: a.ofCluster, Contacts: []api.RingContact{},
+	}
+	for _, hop := range found.Path {
+		u.Hops = append(u.Hops, string(hop.Peer))
+	}
+	for _, c := range a.contacts {
+		t, _ := p.sealer.open(pathScope, c.Path[0])
+		u.Contacts = append(u.Contacts, api.RingContact{
+			URI: c.URI, PN: string(t.PN), Transport: strings.ToLower(t.Transport.String()), Source: t.Remote,
+			Expires: int(time.Until(c.Expires).Round(time.Second).Seconds()),
+		})
+	}
+	return u, nil
+}
+
+// ownUser is LookupUser for a user that may be changed at the ring.
+func (p *PN) ownUser(ctx context.Context, name string) (api.RingUser, error) {
+	u, err := p.LookupUser(ctx, name)
+	if u.Cluster {
+		err = fmt.Errorf("%s is a subscriber of the cluster; change it there, with bellwether subscriber", u.AOR)
+	}
+	return u, err
+}
+
+// SetPassword adds a subscriber or changes its password, and returns the user as before.
+func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUser, error) {
+	u, err := p.ownUser(ctx, name)
+	if err != nil {
+		return u, err
+	}
+	value, _ := cbor.Marshal(newPassword(u.AOR, p.cfg.Home.Domain, password)) // its types always encode
+	return u, p.Put(ctx, u.AOR, kv.Record{Name: passwordName, Value: value})
+}
+
+// Remove deletes a subscriber with its contacts and its mailbox, and returns the user as before.
+func (p *PN) Remove(ctx context.Context, name string) (api.RingUser, error) {
+	u, err := p.ownUser(ctx, name)
+	if err == nil && u.Subscriber {
+		_, _, err = p.askOwner(ctx, query{Op: removeOp, Key: u.AOR})
+	}
+	return u, err
+}
