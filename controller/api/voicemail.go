@@ -26,6 +26,7 @@ type Mailbox struct {
 	RingSeconds   int            `json:"ring_seconds"` // until a call counts as not answered
 	MaxMessages   int            `json:"max_messages"`
 	RetentionDays int            `json:"retention_days"`
+	HasPIN        bool           `json:"has_pin"` // without one, only the user's own phones open the mailbox
 	OwnGreeting   bool           `json:"own_greeting"`
 	Messages      []VoiceMessage `json:"messages"` // the newest first
 }
@@ -47,4 +48,34 @@ type VoiceMessage struct {
 	Received time.Time `json:"received"`
 	Seconds  float64   `json:"seconds"`
 	Heard    bool      `json:"heard"`
+}
+
+// AttendantSource reads and changes the auto-attendants of a cluster or a ring. A number
+// is written like a user of VoicemailSource.
+type AttendantSource interface {
+	// Attendant fails with NotFound for a number without a menu.
+	Attendant(ctx context.Context, number string) (Attendant, error)
+	// SetAttendant replaces the menu of a number, with all its prompts.
+	SetAttendant(ctx context.Context, number string, change AttendantChange) (Attendant, error)
+	RemoveAttendant(ctx context.Context, number string) error
+}
+
+// Attendant is the menu that answers a number.
+type Attendant struct {
+	Number  string            `json:"number"` // canonical SIP URI
+	Menu    string            `json:"menu"`   // YAML
+	Open    bool              `json:"open"`   // now, by the opening hours
+	Prompts []AttendantPrompt `json:"prompts"`
+}
+
+// AttendantPrompt is a stored WAV file of a menu.
+type AttendantPrompt struct {
+	Name    string  `json:"name"`
+	Seconds float64 `json:"seconds"`
+}
+
+// AttendantChange is a menu with its prompts.
+type AttendantChange struct {
+	Menu  []byte            `json:"menu"`            // a YAML file
+	Files map[string][]byte `json:"files,omitempty"` // the WAV files, by their names in the menu
 }

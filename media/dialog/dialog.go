@@ -31,6 +31,16 @@ type Account struct {
 	Addr     netip.AddrPort
 	// Transport is that of the outbound proxy; 0 if there is none.
 	Transport sipmsg.Transport
+	// Pinned sends the requests inside a dialog like first ones, over Transport and to
+	// the outbound proxy, whatever the route set says.
+	Pinned bool
+}
+
+func (a Account) nextHop(d *Dialog) sipmsg.Transport {
+	if a.Pinned {
+		return a.Transport
+	}
+	return d.NextHop()
 }
 
 // AOR returns the account's address-of-record.
@@ -133,15 +143,15 @@ func (a Account) request(d *Dialog, method string, cseq uint32) *sipmsg.Message 
 	m.Add(sipmsg.CallID, d.CallID)
 	m.Add(sipmsg.CSeq, fmt.Sprint(cseq, " ", method))
 	switch method {
-	case "INVITE", "NOTIFY", "REGISTER", "SUBSCRIBE":
-		m.Add(sipmsg.Contact, a.Contact(d.NextHop()))
+	case "INVITE", "NOTIFY", "REFER", "REGISTER", "SUBSCRIBE", "UPDATE":
+		m.Add(sipmsg.Contact, a.Contact(a.nextHop(d)))
 		m.Add(sipmsg.UserAgent, "Bellwether")
 	}
 	return m
 }
 
 func (a Account) via(d *Dialog) string {
-	return fmt.Sprintf("SIP/2.0/%s %s;branch=z9hG4bK%s;rport", d.NextHop(), a.Addr, rand.Text())
+	return fmt.Sprintf("SIP/2.0/%s %s;branch=z9hG4bK%s;rport", a.nextHop(d), a.Addr, rand.Text())
 }
 
 // Cancel returns the CANCEL of an INVITE (RFC 3261 §9.1).
@@ -183,6 +193,20 @@ func (d Dialog) Confirm(response *sipmsg.Message) Dialog {
 	})
 	slices.Reverse(d.Routes)
 	d.Refresh(response)
+	return d
+}
+
+// Accept returns the dialog that a 2xx to a received first request creates (RFC 3261 §12.1.1).
+func Accept(request *sipmsg.Message) Dialog {
+	from, _ := request.From()
+	to, _ := request.To()
+	tag := strings.ToLower(rand.Text()[:16])
+	d := Dialog{
+		CallID: request.CallID(), From: sipmsg.NameAddr{URI: to.URI, Params: sipmsg.Params(";tag=" + tag)}.String(),
+		To: from.URI, LocalTag: tag, RemoteTag: from.Tag(), Target: Contact(request),
+		Routes: slices.Collect(request.Elements(sipmsg.RecordRoute)), Transport: sipmsg.UDP,
+	}
+	d.RemoteCSeq, _ = request.CSeq()
 	return d
 }
 

@@ -1,7 +1,7 @@
 // Package kv is the contract between the media server and whatever keeps its mailboxes,
 // recordings and menus: a ring, or the store of a group.
 //
-// It stores nothing itself.
+// It stores nothing itself. A Blob spreads audio over many records.
 //
 // Invariants: a key that is a user's canonical SIP URI has that user's small records, and
 // may have records of others, such as contacts. Audio is under keys that are no SIP URI.

@@ -50,6 +50,9 @@ type Config struct {
 	Account dialog.Account // Addr is bound for UDP and TCP; its port may be 0
 	Proxy   string         // host:port of the outbound proxy; "": requests go to their Request-URI
 	TLS     *tls.Config    // nil: the system's roots
+	// Admit, if not nil, selects the sources whose datagrams are read. No TCP connection
+	// is accepted then.
+	Admit func(source netip.AddrPort) bool
 	// Handle gets each received request on a goroutine of its own, and must have it
 	// answered.
 	Handle func(dialog.Request)
@@ -176,7 +179,7 @@ func (l peersOnly) Accept() (net.Conn, error) {
 		l.u.mu.Lock()
 		known := l.u.peers[c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()]
 		l.u.mu.Unlock()
-		if known {
+		if known && l.u.cfg.Admit == nil {
 			return c, nil
 		}
 		_ = c.Close()
@@ -184,6 +187,9 @@ func (l peersOnly) Accept() (net.Conn, error) {
 }
 
 func (u *UA) admit(source netip.AddrPort) bool {
+	if u.cfg.Admit != nil {
+		return u.cfg.Admit(netip.AddrPortFrom(source.Addr().Unmap(), source.Port()))
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.sources) < maxSources {
@@ -264,7 +270,7 @@ func (u *UA) start(m *sipmsg.Message) (*sip.ClientTx, error) {
 		return nil, fmt.Errorf("transport %s is not supported", via.Transport)
 	}
 	request.SetTransport(transport.String())
-	if u.cfg.Proxy != "" && m.ToTag() == "" {
+	if u.cfg.Proxy != "" && (m.ToTag() == "" || u.cfg.Account.Pinned) {
 		request.SetDestination(u.cfg.Proxy)
 	}
 	request.Laddr.IP = u.cfg.Account.Addr.Addr().AsSlice()
@@ -435,6 +441,7 @@ func convert(request *sip.Request, m *sipmsg.Message) *sip.Response {
 	for name, value := range m.Headers() {
 		switch sipmsg.HeaderNamed(name) {
 		case sipmsg.ViaHeader, sipmsg.From, sipmsg.To, sipmsg.CallID, sipmsg.CSeq, sipmsg.ContentLength:
+		case sipmsg.RecordRoute: // sipgo has copied those of the request
 		case sipmsg.Contact:
 			contact := &sip.ContactHeader{}
 			if _, err := sip.ParseAddressValue(value, &contact.Address, nil); err == nil {

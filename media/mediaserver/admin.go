@@ -1,0 +1,196 @@
+package mediaserver
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/media/attendant"
+	"bellwether/media/g711"
+	"bellwether/media/ivr"
+	"bellwether/media/kv"
+	"bellwether/media/voicemail"
+	"bellwether/media/wav"
+)
+
+// Admin manages the mailboxes and attendants in a store. It needs no Server, and tells
+// none: its host calls Server.MailboxChanged. It does not check that a user is a
+// subscriber. Its errors are *api.Error.
+type Admin struct {
+	Store  kv.Store
+	Domain string // of a user who is given without one
+}
+
+var (
+	_ api.VoicemailSource = Admin{}
+	_ api.AttendantSource = Admin{}
+)
+
+// Resolve returns the canonical URI of "1001", "1001@domain" or a SIP URI.
+func (a Admin) Resolve(user string) (string, error) {
+	aor, err := attendant.Resolve(user, a.Domain)
+	return aor, coded(api.Invalid, err)
+}
+
+// coded gives an error a code, unless it has one.
+func coded(code api.Code, err error) error {
+	if err == nil {
+		return nil
+	}
+	if known, ok := errors.AsType[*api.Error](err); ok {
+		return known
+	}
+	return api.Errorf(code, "%v", err)
+}
+
+func (a Admin) open(ctx context.Context, user string) (*voicemail.Mailbox, error) {
+	aor, err := a.Resolve(user)
+	if err != nil {
+		return nil, err
+	}
+	b, err := voicemail.Open(ctx, a.Store, aor)
+	return b, coded(api.Unavailable, err)
+}
+
+// Mailbox implements api.VoicemailSource.
+func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
+	b, err := a.open(ctx, user)
+	if err != nil {
+		return api.Mailbox{}, err
+	}
+	view := api.Mailbox{
+		User: b.User, Enabled: b.Enabled, RingSeconds: b.RingSeconds, MaxMessages: b.MaxMessages, RetentionDays: b.RetentionDays,
+		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{},
+	}
+	for _, m := range slices.Backward(b.Messages) {
+		view.Messages = append(view.Messages, api.VoiceMessage{
+			ID: m.ID, From: m.From, Received: m.Received, Seconds: ivr.Seconds(m.Audio.Size), Heard: m.Heard,
+		})
+	}
+	return view, nil
+}
+
+// SetMailbox implements api.VoicemailSource. A change that is refused changes nothing.
+func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
+	c := voicemail.Change{
+		Settings: voicemail.Settings{RingSeconds: change.RingSeconds, MaxMessages: change.MaxMessages, RetentionDays: change.RetentionDays},
+		PIN:      change.PIN, StockGreeting: change.StockGreeting,
+	}
+	if change.Greeting != nil {
+		pcm, err := wav.Decode(change.Greeting, voicemail.MaxGreeting)
+		if err != nil {
+			return api.Mailbox{}, api.Errorf(api.Invalid, "greeting: %v", err)
+		}
+		c.Greeting = g711.PCMU.Encode(nil, pcm)
+	}
+	if err := c.Check(); err != nil {
+		return api.Mailbox{}, coded(api.Invalid, err)
+	}
+	b, err := a.open(ctx, user)
+	if err == nil {
+		err = b.Apply(ctx, c)
+	}
+	if err != nil {
+		return api.Mailbox{}, coded(api.Unavailable, err)
+	}
+	return a.Mailbox(ctx, user)
+}
+
+// RemoveMailbox implements api.VoicemailSource.
+func (a Admin) RemoveMailbox(ctx context.Context, user string) error {
+	b, err := a.open(ctx, user)
+	if err != nil {
+		return err
+	}
+	if !b.Enabled && len(b.Messages) == 0 {
+		return api.Errorf(api.NotFound, "%s has no mailbox", b.User)
+	}
+	return coded(api.Unavailable, b.Remove(ctx))
+}
+
+func (a Admin) message(ctx context.Context, user, id string) (*voicemail.Mailbox, voicemail.Message, error) {
+	b, err := a.open(ctx, user)
+	if err != nil {
+		return nil, voicemail.Message{}, err
+	}
+	for _, m := range b.Messages {
+		if m.ID == id {
+			return b, m, nil
+		}
+	}
+	return nil, voicemail.Message{}, api.Errorf(api.NotFound, "%s has no message %.40q", b.User, id)
+}
+
+// VoiceMessage implements api.VoicemailSource. The message stays new.
+func (a Admin) VoiceMessage(ctx context.Context, user, id string) ([]byte, error) {
+	_, m, err := a.message(ctx, user, id)
+	if err != nil {
+		return nil, err
+	}
+	audio, err := m.Audio.Read(ctx, a.Store)
+	if err != nil {
+		return nil, coded(api.Unavailable, err)
+	}
+	return wav.Encode(g711.PCMU.Decode(nil, audio)), nil
+}
+
+// DeleteVoiceMessage implements api.VoicemailSource.
+func (a Admin) DeleteVoiceMessage(ctx context.Context, user, id string) error {
+	b, m, err := a.message(ctx, user, id)
+	if err != nil {
+		return err
+	}
+	return coded(api.Unavailable, b.Delete(ctx, m))
+}
+
+// Attendant implements api.AttendantSource.
+func (a Admin) Attendant(ctx context.Context, number string) (api.Attendant, error) {
+	aor, err := a.Resolve(number)
+	if err != nil {
+		return api.Attendant{}, err
+	}
+	stored, err := attendant.Load(ctx, a.Store, aor)
+	if err != nil {
+		return api.Attendant{}, attendantError(aor, err)
+	}
+	view := api.Attendant{Number: aor, Menu: stored.Text, Open: stored.Open(time.Now()), Prompts: []api.AttendantPrompt{}}
+	for _, name := range slices.Sorted(maps.Keys(stored.Prompts)) {
+		view.Prompts = append(view.Prompts, api.AttendantPrompt{Name: name, Seconds: ivr.Seconds(stored.Prompts[name].Size)})
+	}
+	return view, nil
+}
+
+// SetAttendant implements api.AttendantSource. attendant.Files names the files that it needs.
+func (a Admin) SetAttendant(ctx context.Context, number string, change api.AttendantChange) (api.Attendant, error) {
+	aor, err := a.Resolve(number)
+	if err != nil {
+		return api.Attendant{}, err
+	}
+	draft, err := attendant.NewDraft(change.Menu, change.Files)
+	if err != nil {
+		return api.Attendant{}, coded(api.Invalid, err)
+	}
+	if err := draft.Save(ctx, a.Store, aor); err != nil {
+		return api.Attendant{}, coded(api.Unavailable, err)
+	}
+	return a.Attendant(ctx, aor)
+}
+
+// RemoveAttendant implements api.AttendantSource.
+func (a Admin) RemoveAttendant(ctx context.Context, number string) error {
+	aor, err := a.Resolve(number)
+	if err != nil {
+		return err
+	}
+	return attendantError(aor, attendant.Remove(ctx, a.Store, aor))
+}
+
+func attendantError(aor string, err error) error {
+	if errors.Is(err, attendant.ErrNone) {
+		return api.Errorf(api.NotFound, "%s has no attendant", aor)
+	}
+	return coded(api.Unavailable, err)
+}
