@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -332,7 +333,9 @@ func (c *Cluster) ServiceAddrs(g state.GroupID) func(remote netip.Addr) netip.Ad
 
 func (c *Cluster) sentBy(g state.GroupID) func(transaction.Peer) string {
 	at := c.ServiceAddrs(g)
-	return func(to transaction.Peer) string { return at(to.Flow.Remote.Addr()).String() }
+	return func(to transaction.Peer) string {
+		return strings.TrimSuffix(at(to.Flow.Remote.Addr()).String(), ":0") // a kind without an entry has no port
+	}
 }
 
 // Route is a Route entry with a token.

@@ -26,6 +26,9 @@ type Phone struct {
 	Flow    sipmsg.Flow
 	Contact string // URI, with the header's parameters behind >
 
+	// Direct, if not nil, gets what the phone sends, in place of a front.
+	Direct func(m *sipmsg.Message)
+
 	ServiceRoute []string // learnt by Register
 	nonce        *digest.Challenge
 	count        int
@@ -209,6 +212,10 @@ func (p *Phone) Post(m *sipmsg.Message) {
 		p.c.t.Fatalf("%s sends a malformed message: %v\n%s", p.Addr, err, raw)
 	}
 	p.c.sending(parsed)
+	if p.Direct != nil {
+		p.Direct(parsed)
+		return
+	}
 	flow := p.Flow
 	p.c.carry(parsed, func(m *sipmsg.Message) { p.c.arrive(flow, m) })
 }

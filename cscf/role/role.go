@@ -159,6 +159,16 @@ type Role interface {
 	Stop()
 }
 
+// Transport is a role that is a transaction.User and has a socket of its own, in
+// place of the fronts, for the peers that are no groups. It hands what it receives
+// there to the layer of [Env.Do].
+type Transport interface {
+	// SentBy returns the host:port of the role's Via.
+	SentBy() string
+	// Send does not block. It is called only while the group is served here.
+	Send(to sipmsg.Flow, raw []byte)
+}
+
 // Stats is a role's part of its worker's load report.
 type Stats struct {
 	Users int // registered

@@ -2,8 +2,8 @@
 // session control for the users that the group serves (TS 24.229 §5.4).
 //
 // It does not choose its users (the I-CSCF and the cluster state do), does not
-// touch flows (it reaches a phone by the Path it registered with), holds no
-// media and runs no services yet.
+// touch flows (it reaches a phone by the Path it registered with), and holds no
+// media: voicemail and attendants are the media server's.
 //
 // Invariants:
 //   - A REGISTER changes something only after a digest or AKA check; a challenge

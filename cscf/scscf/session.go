@@ -40,7 +40,8 @@ func (c *CSCF) originating(r *transaction.Request) {
 		r.Reply(404, "", nil)
 		return
 	}
-	if addressedToNetwork(m) {
+	media := c.serveMedia(r, m, caller)
+	if !media.direct() && addressedToNetwork(m) {
 		answerLocally(r)
 		return
 	}
@@ -55,16 +56,20 @@ func (c *CSCF) originating(r *transaction.Request) {
 	if !ok {
 		return
 	}
-	nexthop.Send(r, nexthop.Hop{
-		Message:  m,
-		Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.ICSCF, m) },
-		Response: follow,
-		Lost: func(err error) {
-			c.log.Warn("route to an I-CSCF", "err", err)
-			r.Reply(504, "", nil)
-			done(ended(err, 504))
-		},
-	})
+	if media.direct() {
+		media.send(follow, done)
+	} else {
+		nexthop.Send(r, nexthop.Hop{
+			Message:  m,
+			Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.ICSCF, m) },
+			Response: media.watch(follow, done),
+			Lost: func(err error) {
+				c.log.Warn("route to an I-CSCF", "err", err)
+				r.Reply(504, "", nil)
+				done(ended(err, 504))
+			},
+		})
+	}
 	if !r.Recovered() { // that may be finished because it was answered
 		done(483)
 	}

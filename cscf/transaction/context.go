@@ -215,7 +215,9 @@ func (r *Request) decide() {
 	case best.status == 401 || best.status == 407:
 		gatherChallenges(m, finals)
 	}
+	r.deciding = finals
 	r.deliver(best.forward, best.target, m)
+	r.deciding = nil
 }
 
 // rank orders final responses, the best first: 6xx, then the lowest class,

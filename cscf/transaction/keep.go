@@ -95,7 +95,7 @@ func (r *Request) write(done func(error)) {
 // record is what has become of the request, as a successor needs it.
 func (r *Request) record() *record {
 	rec := &record{
-		V: recordVersion, Targets: r.targets, Cancelled: r.cancelled, Reason: r.reason, Answered: r.answered,
+		V: recordVersion, Targets: r.targets, Cancelled: r.cancelled, Reason: r.reason, Answered: r.answered, Forked: r.forked,
 	}
 	for _, f := range r.finals {
 		rec.Finals = append(rec.Finals, keptFinalOf(f.target, f.status, f.m, f.ack))

@@ -34,6 +34,7 @@ type record struct {
 	Answered  bool         `cbor:"9,keyasint,omitempty"` // a 2xx went upstream
 
 	Number uint64 `cbor:"10,keyasint,omitempty"` // grows with each: the highest counts
+	Forked bool   `cbor:"11,keyasint,omitempty"` // see Request.forked
 }
 
 // keptBranch is a branch that was sent, or was about to be.

@@ -142,7 +142,8 @@ func (r *Request) resume(f *Forward) {
 		r.waiting = append(r.waiting, g)
 	}
 	r.cancelled, r.reason = rec.Cancelled, rec.Reason
-	refused := slices.ContainsFunc(r.finals, func(f final) bool { return f.status >= 600 })
+	r.forked = rec.Forked
+	refused := !r.forked && slices.ContainsFunc(r.finals, func(f final) bool { return f.status >= 600 })
 	if refused {
 		r.waiting = nil
 	}

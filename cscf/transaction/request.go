@@ -23,6 +23,8 @@ type Request struct {
 	waiting   []group   // serial groups not begun
 	live      []*branch // without a final response yet
 	finals    []final   // of those that ended
+	deciding  []final   // the finals, while the role sees the best one
+	forked    bool      // Fork has added a branch, which an earlier 6xx does not cancel
 	targets   int       // so far: the fork index
 	decided   bool      // a final response was chosen
 	held      bool      // and the role has it

@@ -36,6 +36,9 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 	}
 	e.role = r
 	e.user, _ = r.(transaction.User)
+	if e.wire, _ = r.(role.Transport); e.wire != nil {
+		e.layerCfg.SentBy = func(transaction.Peer) string { return e.wire.SentBy() }
+	}
 	return nil
 }
 

@@ -1,0 +1,251 @@
+package scscf
+
+import (
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// The caller's S-CSCF decides which requests go to the media server, since a callee
+// who is not registered has no S-CSCF. serveMedia is the only entry to this file.
+
+// mediaTimeout is how long the media server has for its final response: longer than
+// a failover.
+const mediaTimeout = 5 * time.Second
+
+type responseFunc = func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict
+
+// mediaRoute is what the media server has to do with a request. The zero value is nothing.
+type mediaRoute struct {
+	uri      string // the request goes straight to this service, if not ""
+	identity string // asserted in place of the caller's, if not ""
+
+	mailbox  string // takes the call if no phone does
+	ringTime time.Duration
+}
+
+// routeToMedia decides about an initial request of a caller.
+func routeToMedia(st *state.State, m *sipmsg.Message, caller, domain string) mediaRoute {
+	u, err := sipmsg.ParseURI(m.RequestURI())
+	if err != nil {
+		return mediaRoute{}
+	}
+	if m.Method() == "SUBSCRIBE" {
+		event, _ := m.Value(sipmsg.Event)
+		name, _, _ := strings.Cut(event, ";")
+		if own, _ := mailboxOf(st, caller); own != "" && strings.EqualFold(strings.TrimSpace(name), "message-summary") {
+			return mediaRoute{uri: own, identity: own}
+		}
+		return mediaRoute{}
+	}
+	for _, id := range hss.Identities(u) {
+		if st.MediaServices(id).Attendant {
+			return mediaRoute{uri: "sip:attendant@" + domain + ";target=" + url.QueryEscape(id)}
+		}
+		if mailbox, ringTime := mailboxOf(st, id); mailbox != "" && takesVoicemail(m) {
+			return mediaRoute{mailbox: mailbox, ringTime: ringTime}
+		}
+	}
+	return retrieval(st, u, caller, domain)
+}
+
+// retrieval decides about a call to a feature code, unless that is a subscriber's number.
+func retrieval(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute {
+	code, _, _ := strings.Cut(u.User, ";")
+	if code, _ = url.PathUnescape(code); code != "*97" && code != "*98" {
+		return mediaRoute{}
+	}
+	if _, taken := st.SubscriptionByIdentity(u.AOR()); taken {
+		return mediaRoute{}
+	}
+	own, _ := mailboxOf(st, caller)
+	return mediaRoute{uri: "sip:voicemail@" + domain, identity: own}
+}
+
+// mailboxOf returns the mailbox of an identity, or else of another one in its implicit
+// registration set; "" if there is none, or the identity is barred.
+func mailboxOf(st *state.State, identity string) (mailbox string, ringTime time.Duration) {
+	sub, _ := st.SubscriptionByIdentity(identity)
+	i := slices.IndexFunc(sub.Identities, func(id state.Identity) bool { return id.URI == identity })
+	if i < 0 || sub.Identities[i].Barred {
+		return "", 0
+	}
+	for _, id := range sub.Identities {
+		if id.Set != sub.Identities[i].Set || mailbox != "" && id.URI != identity {
+			continue
+		}
+		if seconds := st.MediaServices(id.URI).RingSeconds; seconds > 0 {
+			mailbox, ringTime = id.URI, time.Duration(seconds)*time.Second
+		}
+	}
+	return mailbox, ringTime
+}
+
+// takesVoicemail is false for an INVITE that is for one phone or one dialog, or whose
+// caller wants no voicemail (RFC 3841 §9.2, RFC 4596 §3.8).
+func takesVoicemail(m *sipmsg.Message) bool {
+	for range m.Named("Replaces") {
+		return false
+	}
+	for v := range m.Named("Reject-Contact") {
+		if strings.Contains(v, "msg-taker") {
+			return false
+		}
+	}
+	_, sealed := cutTarget(m.RequestURI())
+	return sealed == ""
+}
+
+// causeOf is the cause (RFC 4458 §2.2) with which a refusal goes to voicemail; 0 if it does not.
+func causeOf(status int) int {
+	switch status {
+	case 486, 600, 603:
+		return 486
+	case 408, 480:
+		return status
+	}
+	return 0
+}
+
+// mediaCall is an originating request that the media server may get. It is used in the
+// request's shard.
+type mediaCall struct {
+	mediaRoute
+	c      *CSCF
+	r      *transaction.Request
+	m      *sipmsg.Message // as it goes to the I-CSCF
+	group  state.GroupID
+	follow responseFunc
+	done   func(status int)
+
+	refusal *sipmsg.Message // the callee's, while the media server is tried
+	stop    func()          // of the timer that runs
+}
+
+// serveMedia returns nil for a request that the media server has nothing to do with.
+func (c *CSCF) serveMedia(r *transaction.Request, m *sipmsg.Message, caller string) *mediaCall {
+	if method := m.Method(); method != "INVITE" && method != "SUBSCRIBE" {
+		return nil
+	}
+	st := c.core.State()
+	g, ok := st.VoicemailGroup()
+	if !ok {
+		return nil
+	}
+	route := routeToMedia(st, m, caller, c.cfg.Domain)
+	if route == (mediaRoute{}) {
+		return nil
+	}
+	return &mediaCall{mediaRoute: route, c: c, r: r, m: m, group: g.ID, stop: func() {}}
+}
+
+// direct reports whether the request is for the media server alone. v may be nil.
+func (v *mediaCall) direct() bool { return v != nil && v.uri != "" }
+
+// send forwards a direct request; follow and done are those of CSCF.follow.
+func (v *mediaCall) send(follow responseFunc, done func(int)) {
+	v.follow, v.done = follow, done
+	if !v.c.core.State().Served(v.group) && !v.r.Recovered() {
+		v.giveUp()
+		return
+	}
+	v.after(mediaTimeout, v.giveUp)
+	v.r.Forward(transaction.Forward{Groups: [][]transaction.Target{{v.target(v.uri)}}, Response: v.response})
+}
+
+// watch returns the response function for a request that goes to the callee first. v may be nil.
+func (v *mediaCall) watch(follow responseFunc, done func(int)) responseFunc {
+	if v == nil {
+		return follow
+	}
+	v.follow, v.done = follow, done
+	rung := v.c.dialogs.age(hashOf(v.m.CallID(), v.m.FromTag()))
+	// The phones ring on until the mailbox answers, and so also if it does not.
+	v.after(max(0, v.ringTime-rung), func() { v.deposit(408) })
+	return v.response
+}
+
+func (v *mediaCall) after(d time.Duration, fn func()) {
+	v.stop()
+	v.stop = v.r.Layer().Env().After(d, fn)
+}
+
+func (v *mediaCall) target(uri string) transaction.Target {
+	m := v.m.Clone()
+	m.SetRequestURI(uri)
+	if v.identity != "" {
+		m.Set(sipmsg.PAssertedIdentity, "<"+v.identity+">")
+	}
+	if !v.direct() && !v.c.partyOf(m).Public {
+		m.Remove(sipmsg.PAssertedIdentity) // the mailbox would show it to the callee
+	}
+	return transaction.Target{Message: m, To: transaction.Peer{Group: v.group}}
+}
+
+// deposit forks the call to the mailbox, once, and reports whether it did.
+func (v *mediaCall) deposit(cause int) bool {
+	if !v.c.core.State().Served(v.group) || v.r.SentTo(v.group) {
+		return false
+	}
+	uri := "sip:voicemail@" + v.c.cfg.Domain + ";target=" + url.QueryEscape(v.mailbox) + ";cause=" + strconv.Itoa(cause)
+	return v.r.Fork(v.target(uri), v.response)
+}
+
+func (v *mediaCall) response(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+	status := m.Status()
+	if status < 200 {
+		return v.follow(r, t, m)
+	}
+	v.stop()
+	switch cause := causeOf(status); {
+	case v.direct():
+	case status < 300 && t.To.Group == v.group:
+		r.CancelPending()
+		v.c.dialogs.diverted(hashOf(m.CallID(), m.FromTag()))
+	case cause != 0 && v.deposit(cause):
+		v.refusal = m
+		v.after(mediaTimeout, v.giveUp)
+		return transaction.Drop
+	}
+	return v.follow(r, t, m)
+}
+
+// giveUp ends a request that the media server does not answer: with the callee's refusal,
+// or with 480 if there was none.
+func (v *mediaCall) giveUp() {
+	switch {
+	case v.r.Finished():
+	case v.refusal == nil:
+		v.r.Reply(480, "", nil)
+		v.done(480)
+	case v.follow(v.r, nil, v.refusal) == transaction.Pass:
+		v.r.Pass(v.refusal)
+	}
+}
+
+// diverted ends the terminating half of a call that a mailbox has answered, if that half
+// is here, too. A successor takes the call as answered, and would not see the half's 487.
+func (l *dialogs) diverted(k hash) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := l.sets[k]; e != nil && e.rings() != "" {
+		l.half(e, Terminating, "")
+	}
+}
+
+// age is the time since a request began its set, also at a predecessor.
+func (l *dialogs) age(k hash) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := l.sets[k]; e != nil {
+		return time.Since(e.Started)
+	}
+	return 0
+}
