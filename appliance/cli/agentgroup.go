@@ -81,6 +81,7 @@ func (a *app) agentGroupAdd() *cobra.Command {
 	f.BoolVar(&g.Direct, "direct", false, "let a page call one agent of the group by URI")
 	f.IntVar(&g.CallsPerAgent, "calls-per-agent", g.CallsPerAgent, "`NUMBER` of calls that an agent takes at once")
 	f.IntVar(&g.MaxQueue, "max-queue", g.MaxQueue, "`NUMBER` of callers who may wait; 0: no queue")
+	f.StringVar(&g.Voicemail, "voicemail", "", "SIP `URI` of a mailbox that takes the calls that no agent takes")
 	f.BoolVar(&replace, "replace", false, "replace a group of the same name")
 	for i := range times {
 		t := &times[i]
@@ -88,7 +89,7 @@ func (a *app) agentGroupAdd() *cobra.Command {
 	}
 	// Registration fails only for a flag that does not exist.
 	_ = c.RegisterFlagCompletionFunc("strategy", cobra.FixedCompletions(api.Strategies(), cobra.ShellCompDirectiveNoFileComp))
-	for _, flag := range []string{"agent", "calls-per-agent", "max-queue", "ring", "wrap-up", "max-wait"} {
+	for _, flag := range []string{"agent", "calls-per-agent", "max-queue", "ring", "wrap-up", "max-wait", "voicemail"} {
 		_ = c.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions)
 	}
 	return c
@@ -144,6 +145,9 @@ func (a *app) printAgentGroup(g api.AgentGroup) error {
 	row("Wrap-up", flagTime(g.WrapUpSeconds))
 	row("Max queue", g.MaxQueue)
 	row("Max wait", flagTime(g.WaitSeconds))
+	if g.Voicemail != "" {
+		row("Voicemail", g.Voicemail)
+	}
 	_, err := a.out.WriteString(out.String())
 	return err
 }

@@ -22,6 +22,8 @@ type AgentGroup struct {
 	WrapUpSeconds int      `json:"wrap_up_seconds"` // of an agent between two calls
 	MaxQueue      int      `json:"max_queue"`       // callers; 0: no queue
 	WaitSeconds   int      `json:"wait_seconds"`    // until an unanswered call is given up
+
+	Voicemail string `json:"voicemail,omitempty"` // SIP URI that is called when no agent takes a call
 }
 
 // Strategies lists the strategies by which a caller is given an agent, the default first.

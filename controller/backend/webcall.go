@@ -65,10 +65,14 @@ func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace b
 	if err := s.Propose(context.WithoutCancel(ctx), put); err != nil {
 		return err
 	}
+	voicemail := ""
+	if g.Voicemail != "" {
+		voicemail = ", voicemail " + g.Voicemail
+	}
 	s.Record(ctx, what, g.Name, fmt.Sprintf(
-		"%s, presence %t, direct %t, calls per agent %d, ring %ds, wrap-up %ds, max queue %d, max wait %ds: %s",
+		"%s, presence %t, direct %t, calls per agent %d, ring %ds, wrap-up %ds, max queue %d, max wait %ds%s: %s",
 		g.Strategy, g.Presence, g.Direct, g.CallsPerAgent, g.RingSeconds, g.WrapUpSeconds, g.MaxQueue, g.WaitSeconds,
-		strings.Join(g.Agents, " ")))
+		voicemail, strings.Join(g.Agents, " ")))
 	return nil
 }
 
@@ -94,6 +98,14 @@ func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
 		}
 	}
 	g.Agents = agents
+	if g.Voicemail != "" {
+		uri, err := agentURI(g.Voicemail)
+		if err != nil {
+			return g, state.Command{}, api.Errorf(api.Invalid, "the voicemail is not a plain SIP URI with a host").
+				Advise("write one such as sip:1000@pbx.example.org")
+		}
+		g.Voicemail = uri
+	}
 	put, err := state.AgentGroup(g).Put()
 	if err != nil {
 		return g, put, refused(err)

@@ -39,6 +39,8 @@ type AgentGroup struct {
 	WrapUpSeconds int      `json:"wrap_up_seconds"` // of an agent between two calls
 	MaxQueue      int      `json:"max_queue"`       // callers; 0: no queue
 	WaitSeconds   int      `json:"wait_seconds"`    // until an unanswered call is given up
+
+	Voicemail string `json:"voicemail,omitempty"` // SIP URI that is called when no agent takes a call
 }
 
 // NewAgentGroup returns a group with the default settings.
@@ -82,6 +84,11 @@ func (g AgentGroup) Put() (Command, error) {
 		}
 		if slices.Contains(g.Agents[:i], agent) {
 			return Command{}, invalid("agent %s is listed twice", agent)
+		}
+	}
+	if g.Voicemail != "" {
+		if err := checkText("voicemail", g.Voicemail, maxName); err != nil {
+			return Command{}, err
 		}
 	}
 	value, err := json.Marshal(g)

@@ -74,7 +74,7 @@ func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *c
 	case visitor.Group != "" && visitor.Group != g.Name:
 		return a, refuse(403, "the visitor token is for another group")
 	}
-	a.Group, a.Agent = g.Name, agent
+	a.Group, a.Agent, a.Voicemail = g.Name, agent, g.Voicemail
 	a.Ring, a.MaxWait = time.Duration(g.RingSeconds)*time.Second, time.Duration(g.WaitSeconds)*time.Second
 	return a, nil
 }

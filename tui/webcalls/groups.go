@@ -64,6 +64,7 @@ func editSpec(seen api.AgentGroup) form.Spec {
 			}
 		}
 		g, _ := parseGroup(v)
+		g.Voicemail = current.Voicemail // the form has no field for it
 		return "agent group " + g.Name + " is saved", c.PutAgentGroup(ctx, g, true)
 	}
 	return spec

@@ -100,6 +100,7 @@ type Call struct {
 	tried    []string
 	status   int      // why the agents that were tried failed
 	closing  []string // agents with a BYE in progress
+	fallback func()   // refuses the call if the voicemail fails; nil while agents are sought
 
 	session // of the dialog with the agent
 
@@ -139,7 +140,7 @@ func pageOf(m protocol.Message) bridge.Page {
 
 // startWaiting bounds the time until an agent answers.
 func (c *Call) startWaiting() {
-	c.wait.start(c.env, c.Since.Add(c.MaxWait).Sub(c.env.Now()), func() { c.refuse(480, "no agent answered in time") })
+	c.wait.start(c.env, c.Since.Add(c.MaxWait).Sub(c.env.Now()), func() { c.unanswered(480, "no agent answered in time") })
 }
 
 // sendAnswer gives the page the answer to its offer, if that has changed.

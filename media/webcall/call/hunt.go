@@ -54,11 +54,11 @@ func (c *Call) Assign(a agents.Assignment) {
 	case a.Position > 0:
 		c.enqueue(a)
 	case a.Refusal == 486:
-		c.refuse(486, "all agents are busy")
+		c.unanswered(486, "all agents are busy")
 	case a.Refusal == 480 && c.status != 0:
-		c.refuse(c.status, sipmsg.ReasonPhrase(c.status))
+		c.unanswered(c.status, sipmsg.ReasonPhrase(c.status))
 	case a.Refusal == 480:
-		c.refuse(480, "no agent is available")
+		c.unanswered(480, "no agent is available")
 	default:
 		c.refuse(a.Refusal, "the group was removed")
 	}
@@ -112,6 +112,9 @@ func (c *Call) newInvite(d *dialog.Dialog, offer []byte) *sipmsg.Message {
 	m.Add(sipmsg.Allow, allow)
 	if subject := dialog.Text(c.Subject, 128); subject != "" && d.RemoteTag == "" {
 		m.Add(sipmsg.Subject, subject)
+	}
+	if c.fallback == nil && c.Answer.IsZero() { // an agent's own mailbox must not end the hunt (RFC 4596 §3.8)
+		m.AddNamed("Reject-Contact", `*;actor="msg-taker"`)
 	}
 	m.SetBody(dialog.SDPType, offer)
 	return m
@@ -234,6 +237,10 @@ func (c *Call) failed(a *attempt, status int, reason string) {
 	c.env.Failed(a.Agent, status, reason)
 	if a.transfer != nil {
 		c.transferFailed(a.transfer, status)
+		return
+	}
+	if c.fallback != nil {
+		c.fallback()
 		return
 	}
 	// To the page these codes would be about the visitor or the group.

@@ -29,6 +29,8 @@ type Params struct {
 	Ring    time.Duration `cbor:"7,keyasint"` // of one agent
 	MaxWait time.Duration `cbor:"8,keyasint"` // until an agent answers
 	Visitor string        `cbor:"9,keyasint"` // against whose limits the call counts
+
+	Voicemail string `cbor:"10,keyasint,omitempty"` // URI that is called when no agent takes the call
 }
 
 // leg is the SIP side of a call towards one agent.
