@@ -27,6 +27,11 @@ import (
 // Config is what New needs.
 type Config struct {
 	Client *api.Client
+	// Ring and Voicemail take the place of Client at a PN without a cluster. The ring is then
+	// the only page, and Name is shown in the first line.
+	Ring      api.RingSource
+	Voicemail api.VoicemailSource
+	Name      string
 	// Env is the terminal's environment, as os.Environ gives it: LANG and the like
 	// say whether it shows more than ASCII.
 	Env []string
@@ -94,6 +99,7 @@ type layer struct {
 type Model struct {
 	aside   func() string
 	webPage string
+	name    string
 	line    CommandLine
 	feed    *feed
 	calls   *calls
@@ -105,8 +111,9 @@ type Model struct {
 	layers []layer // the lowest one is that of the tab
 	ids    int
 
-	ascii bool
-	mouse bool
+	ascii   bool
+	noColor bool
+	mouse   bool
 
 	ending bool   // the operator has quit, and something is still being changed
 	beside string // what aside said last
@@ -123,6 +130,8 @@ func New(ctx context.Context, cfg Config) Model {
 		feed: newFeed(ctx, cfg.Client), calls: newCalls(ctx, cfg.Client),
 		tabs: tabs(), ascii: !unicodeIn(cfg.Env), mouse: true, w: 80, h: 24,
 	}
+	m.name, m.noColor = cfg.Name, variables(cfg.Env)["NO_COLOR"] != ""
+	m.connect(cfg)
 	m.c.Drill = cfg.Drill
 	m.c.Loads = map[string][]float64{}
 	m.c.Now = time.Now()
@@ -160,7 +169,11 @@ func tick(ctx context.Context) tea.Cmd {
 
 // Init begins to listen to the node.
 func (m Model) Init() tea.Cmd {
-	return tea.Batch(m.feed.start(), tick(m.feed.ctx), func() tea.Msg { return openedMsg{} })
+	var news tea.Cmd
+	if !m.c.NoCluster {
+		news = m.feed.start()
+	}
+	return tea.Batch(news, tick(m.feed.ctx), func() tea.Msg { return openedMsg{} })
 }
 
 // openedMsg comes once, when the program runs.
@@ -300,6 +313,7 @@ func (m *Model) put(id int, s view.Screen, asks []view.Ask) tea.Cmd {
 // context is what a screen looks at: the room is its own.
 func (m Model) context(l layer) view.Context {
 	c := m.c
+	c.Plain = m.ascii || m.noColor
 	c.Width, c.Height = m.room(l.modal)
 	return c
 }

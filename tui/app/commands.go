@@ -70,6 +70,9 @@ func searched(page view.Ask) func(text string) view.Ask {
 
 // commands are all that have a screen, in the order in which they are offered.
 func commands(c *view.Context) []view.Command {
+	if c.NoCluster {
+		return append(ringCommands(), frameCommands("PN")...)
+	}
 	var workers, nodes, voters, alarms []string
 	for _, w := range c.Status.Workers {
 		workers = append(workers, w.ID)
@@ -142,10 +145,15 @@ func commands(c *view.Context) []view.Command {
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})
 	}
-	return append(out,
-		view.Command{Words: "help", Also: "keys", Does: "What the keys do on this page", Ask: act((*Model).help)},
-		view.Command{Words: "quit", Also: "exit", Does: "Leave the screens; the cluster goes on", Ask: act((*Model).quit)},
-	)
+	return slices.Concat(out, ringCommands(), frameCommands("cluster"))
+}
+
+// frameCommands are those of the UI itself, at a cluster or a PN.
+func frameCommands(at string) []view.Command {
+	return []view.Command{
+		{Words: "help", Also: "keys", Does: "What the keys do on this page", Ask: act((*Model).help)},
+		{Words: "quit", Also: "exit", Does: "Leave the screens; the " + at + " goes on", Ask: act((*Model).quit)},
+	}
 }
 
 // enough is how many names are offered.

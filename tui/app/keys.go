@@ -18,6 +18,7 @@ func (m *Model) global() []globalKey {
 		{view.Key{On: []string{":"}, Help: "type a command"}, func(m *Model) tea.Cmd { return m.open(newPalette(m), true) }},
 		{view.Key{On: []string{"tab"}, Help: "next page"}, func(m *Model) tea.Cmd { return m.turn((m.tab + 1) % len(m.tabs)) }},
 		{view.Key{On: []string{"shift+tab"}, Help: "page before"}, func(m *Model) tea.Cmd { return m.turn((m.tab + len(m.tabs) - 1) % len(m.tabs)) }},
+		{view.Key{On: []string{"r"}, Help: "the P2P-SIP ring"}, (*Model).showRing},
 		{view.Key{On: []string{"u"}, Help: "ASCII only, or not"}, func(m *Model) tea.Cmd { m.ascii = !m.ascii; return nil }},
 		{view.Key{On: []string{"m"}, Help: "mouse off, to select text, or on"}, func(m *Model) tea.Cmd {
 			m.mouse = !m.mouse

@@ -64,7 +64,9 @@ func dim(lines []string) {
 }
 
 // old reports whether the cluster may be otherwise than it is shown.
-func (m Model) old() bool { return m.c.Lost != "" || m.c.Now.Sub(m.c.At) >= stale }
+func (m Model) old() bool {
+	return !m.c.NoCluster && (m.c.Lost != "" || m.c.Now.Sub(m.c.At) >= stale)
+}
 
 // lowest is the place of the highest screen that covers those below it.
 func (m Model) lowest() int {
@@ -86,6 +88,9 @@ func (m Model) boxAt(l layer) (x, y int) {
 
 // header tells how the cluster is, the most important first.
 func (m Model) header() string {
+	if m.c.NoCluster {
+		return m.pnHeader()
+	}
 	s := m.c.Status
 	if m.c.At.IsZero() {
 		if m.c.Lost != "" {

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
@@ -41,30 +39,17 @@ func newExport(t api.Trace) form.Form {
 			return nil
 		},
 		Does: func(v form.Values) []draw.Cell {
-			at := place(v[file])
+			at := export.Path(v[file])
 			return []draw.Cell{draw.Text("Two new files, for Wireshark and to read:"), {Text: at + ".pcap", Style: draw.Strong}, {Text: at + ".txt", Style: draw.Strong}}
 		},
 		Send: func(_ context.Context, _ *api.Client, v form.Values) (any, error) {
 			if err := write(v[file], t); err != nil {
 				return nil, form.Fault{Field: file, Text: err.Error()}
 			}
-			at := place(v[file])
+			at := export.Path(v[file])
 			return fmt.Sprintf("%d messages are in %s.pcap and %s.txt", len(t.Messages), at, filepath.Base(at)), nil
 		},
 	})
-}
-
-// place is the whole path of a file that somebody names.
-func place(name string) string {
-	if rest, ok := strings.CutPrefix(name, "~/"); ok {
-		if home, err := os.UserHomeDir(); err == nil {
-			return filepath.Join(home, rest)
-		}
-	}
-	if path, err := filepath.Abs(name); err == nil && name != "" && !strings.HasSuffix(name, "/") {
-		return path
-	}
-	return name
 }
 
 const noName = "the files need a name"
@@ -84,7 +69,7 @@ func write(name string, t api.Trace) error {
 		var b bytes.Buffer
 		err := f.of(&b, t)
 		if err == nil {
-			err = create(place(name)+f.end, b.Bytes())
+			err = export.Create(export.Path(name)+f.end, b.Bytes())
 		}
 		if err != nil {
 			for _, d := range done {
@@ -92,29 +77,7 @@ func write(name string, t api.Trace) error {
 			}
 			return err
 		}
-		done = append(done, place(name)+f.end)
-	}
-	return nil
-}
-
-// create writes a new file; only its owner may read what people said.
-func create(path string, data []byte) error {
-	folder := filepath.Dir(path)
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	switch {
-	case errors.Is(err, fs.ErrExist):
-		return fmt.Errorf("%s is there already; choose another name", path)
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("there is no folder %s; choose another one", folder)
-	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("you may not write into %s; choose another folder, as in %s", folder, filepath.Join(os.TempDir(), filepath.Base(path)))
-	case err != nil:
-		return fmt.Errorf("write the trace: %w", err)
-	}
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Close()); err != nil {
-		os.Remove(path)
-		return fmt.Errorf("write the trace: %w", err)
+		done = append(done, export.Path(name)+f.end)
 	}
 	return nil
 }

@@ -21,7 +21,15 @@ const (
 	Chosen // the selected row
 	KeyCap // a key in a hint
 	Title  // of a screen or box
+
+	series // the first of Series
 )
+
+// seriesColors are of the 256, and show on dark and light terminals. None is red.
+var seriesColors = [...]lipgloss.ANSIColor{39, 170, 71, 214, 105, 37, 173, 143, 211, 30, 68, 136}
+
+// Series is the colour of the nth of several things in one picture. The colours repeat.
+func Series(n int) Style { return series + Style(n%len(seriesColors)) }
 
 // Basic colours only: every terminal has them, and shows them in its own palette.
 var styles = [...]lipgloss.Style{
@@ -38,9 +46,12 @@ var styles = [...]lipgloss.Style{
 
 // around is what each style puts before and after a line: screens have thousands
 // of cells, and asking lipgloss for each takes most of the time of drawing.
-var around = func() (all [len(styles)][2]string) {
+var around = func() (all [len(styles) + len(seriesColors)][2]string) {
 	for i, s := range styles {
 		all[i][0], all[i][1], _ = strings.Cut(s.Render("x"), "x")
+	}
+	for i, c := range seriesColors {
+		all[Series(i)][0], all[Series(i)][1], _ = strings.Cut(lipgloss.NewStyle().Foreground(c).Render("x"), "x")
 	}
 	return all
 }()

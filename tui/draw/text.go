@@ -175,6 +175,15 @@ func Wrap(text string, w int) []string {
 	return strings.Split(ansi.Wrap(text, w, ""), "\n")
 }
 
+// Paragraph is text, made harmless, in as many lines as it takes.
+func Paragraph(s Style, text string, w int) []string {
+	lines := Wrap(Clean(text), w)
+	for i, l := range lines {
+		lines[i] = s.In(l)
+	}
+	return lines
+}
+
 // Span is a time in words, to one unit: "14 s", "9 min", "3 h", "2 days".
 func Span(d time.Duration) string {
 	d = d.Abs()
@@ -194,6 +203,7 @@ var glyphs = map[rune]byte{
 	'─': '-', '│': '|', '┌': '+', '┐': '+', '└': '+', '┘': '+', '├': '+', '┤': '+', '┬': '+', '┴': '+', '┼': '+', '═': '=',
 	'▶': '>', '◀': '<', '→': '>', '←': '<', '↑': '^', '↓': 'v', '▲': '^', '▼': 'v', '…': '~', '·': '.', '●': '*', '○': 'o', '✓': '+', '✗': 'x', '⇄': '=',
 	'▁': '_', '▂': '.', '▃': ':', '▄': '-', '▅': '=', '▆': '+', '▇': '*', '█': '#', '░': '.',
+	'╭': '+', '╮': '+', '╰': '+', '╯': '+', '■': '#', '◆': '@',
 }
 
 // ASCII replaces everything that is not ASCII, for terminals that cannot show

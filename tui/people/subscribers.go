@@ -7,6 +7,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
+	"bellwether/tui/voicemail"
 )
 
 // Subscribers is the page of those who may register.
@@ -52,7 +53,14 @@ func (s Subscribers) Keys(c *view.Context) []view.Key {
 		{On: []string{"enter"}, Help: "is he registered?", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewUser(sub.IMPI, s.ladder)}}
 		}},
-	}, s.changes(c)...), s.list.Keys(c, c.Height, func(l view.Window[api.Subscriber]) view.Screen { s.list = l; return s })...)
+	}, append(s.changes(c), voicemail.Key(c, s, firstIdentity(sub)))...), s.list.Keys(c, c.Height, func(l view.Window[api.Subscriber]) view.Screen { s.list = l; return s })...)
+}
+
+func firstIdentity(s api.Subscriber) string {
+	if len(s.Identities) == 0 {
+		return ""
+	}
+	return s.Identities[0].URI
 }
 
 // Update folds what comes.

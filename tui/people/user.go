@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
+	"bellwether/tui/voicemail"
 )
 
 // User is the screen of one user: where he is registered and who serves him, or
@@ -130,6 +131,7 @@ func (s User) Keys(c *view.Context) []view.Key {
 		{On: []string{"t"}, Help: "what his phones did", Hint: true, Off: none, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{s.ladder(api.TraceQuery{User: identity})}
 		}},
+		voicemail.Key(c, s, identity),
 	}, s.table().Keys(items, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 

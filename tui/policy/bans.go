@@ -16,7 +16,7 @@ import (
 // Bans is the page of the addresses that are refused, and of those that never are.
 type Bans struct {
 	list view.List
-	reader[api.BanList]
+	view.Reader[api.BanList]
 }
 
 // NewBans returns it.
@@ -46,8 +46,8 @@ func short(p netip.Prefix) string {
 func banID(b api.Ban) string { return b.Prefix.String() + "@" + b.Node }
 
 func (s Bans) items(c *view.Context) []view.Item {
-	out := make([]view.Item, 0, len(s.value.Bans))
-	for _, b := range s.value.Bans {
+	out := make([]view.Item, 0, len(s.Value.Bans))
+	for _, b := range s.Value.Bans {
 		is, by, ends, rest := draw.Cell{Text: "banned", Style: draw.Bad}, "an operator", "when it is removed", float64(1<<40)
 		if b.Allow {
 			is = draw.Cell{Text: "allowed", Style: draw.Good}
@@ -67,11 +67,11 @@ func (s Bans) items(c *view.Context) []view.Item {
 }
 
 func (s Bans) above(w, h int) []string {
-	lines := s.state(w)
-	if len(s.value.Silent) > 0 {
-		lines = append(lines, paragraph(draw.Warn, "Not known is what these nodes ban by themselves: "+strings.Join(s.value.Silent, ", "), w)...)
+	lines := s.State(w)
+	if len(s.Value.Silent) > 0 {
+		lines = append(lines, draw.Paragraph(draw.Warn, "Not known is what these nodes ban by themselves: "+strings.Join(s.Value.Silent, ", "), w)...)
 	}
-	if s.read && len(s.value.Bans) == 0 {
+	if s.Read && len(s.Value.Bans) == 0 {
 		lines = append(lines, "Nobody is banned.")
 	}
 	return draw.Crop(lines, w, h/2)
@@ -87,7 +87,7 @@ func (s Bans) Keys(c *view.Context) []view.Key {
 		}}
 	}
 	remove := view.Key{On: []string{"d"}, Help: "remove", Hint: true, Role: api.Operator, Off: "nothing is chosen"}
-	for _, b := range s.value.Bans {
+	for _, b := range s.Value.Bans {
 		if banID(b) == id {
 			remove.Off = ""
 			remove.Do = func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: unban(b), Modal: true}} }
@@ -172,7 +172,7 @@ func unban(b api.Ban) form.Form {
 // Update reads the bans, and moves in the list.
 func (s Bans) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
-	s.reader, asks = s.update(c, m, func(ctx context.Context, c *api.Client) (api.BanList, error) { return c.Bans(ctx) })
+	s.Reader, asks = s.Poll(c, m, func(ctx context.Context, c *api.Client) (api.BanList, error) { return c.Bans(ctx) })
 	n := len(s.above(c.Width, c.Height))
 	s.list = s.list.Update(s.items(c), n, c.Height-n, m)
 	return s, asks
@@ -181,7 +181,7 @@ func (s Bans) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 // View draws the list.
 func (s Bans) View(c *view.Context, w, h int) []string {
 	lines := s.above(w, h)
-	if len(s.value.Bans) > 0 {
+	if len(s.Value.Bans) > 0 {
 		lines = append(lines, s.list.View(s.items(c), w, h-len(lines))...)
 	}
 	return draw.Crop(lines, w, h)

@@ -21,7 +21,7 @@ const confirmWithin = time.Minute
 // Settings is the page of what holds for the whole cluster.
 type Settings struct {
 	list view.List
-	reader[[]api.Setting]
+	view.Reader[[]api.Setting]
 }
 
 // NewSettings returns it.
@@ -53,8 +53,8 @@ func left(c *view.Context, t *api.Trial) string {
 }
 
 func (s Settings) items(c *view.Context) []view.Item {
-	out := make([]view.Item, 0, len(s.value))
-	for _, x := range s.value {
+	out := make([]view.Item, 0, len(s.Value))
+	for _, x := range s.Value {
 		state := draw.Cell{Text: "default", Style: draw.Dim}
 		value := draw.Text(valueText(x.Value))
 		switch {
@@ -71,7 +71,7 @@ func (s Settings) items(c *view.Context) []view.Item {
 // chosen is the setting of the marked row.
 func (s Settings) chosen(items []view.Item) (api.Setting, bool) {
 	id := s.list.Chosen(items)
-	for _, x := range s.value {
+	for _, x := range s.Value {
 		if x.Name == id {
 			return x, true
 		}
@@ -81,10 +81,10 @@ func (s Settings) chosen(items []view.Item) (api.Setting, bool) {
 
 // above are the lines over the list.
 func (s Settings) above(c *view.Context, w, h int) []string {
-	lines := s.state(w)
-	for _, x := range s.value {
+	lines := s.State(w)
+	for _, x := range s.Value {
 		if t := x.Trial; t != nil {
-			lines = append(lines, paragraph(draw.Warn, fmt.Sprintf("%s is %s since %s changed it. It goes back to %s in %s unless somebody confirms it.",
+			lines = append(lines, draw.Paragraph(draw.Warn, fmt.Sprintf("%s is %s since %s changed it. It goes back to %s in %s unless somebody confirms it.",
 				x.Name, valueText(x.Value), t.By, valueText(t.Old), left(c, t)), w)...)
 		}
 	}
@@ -207,7 +207,7 @@ func meant(x api.Setting, text string) (value, fault string) {
 
 // Update reads the settings, and moves in the list.
 func (s Settings) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
-	if a, ok := m.(view.Answer); ok && a.Name != reads {
+	if a, ok := m.(view.Answer); ok && !s.Reads(a) {
 		if a.Err != nil {
 			return s, []view.Ask{view.Say{Text: a.Name + ": " + a.Err.Error(), Bad: true}}
 		}
@@ -216,7 +216,7 @@ func (s Settings) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) 
 		return next, append(asks, view.Say{Text: said})
 	}
 	var asks []view.Ask
-	s.reader, asks = s.update(c, m, func(ctx context.Context, c *api.Client) ([]api.Setting, error) { return c.Settings(ctx) })
+	s.Reader, asks = s.Poll(c, m, func(ctx context.Context, c *api.Client) ([]api.Setting, error) { return c.Settings(ctx) })
 	n := len(s.above(c, c.Width, c.Height))
 	s.list = s.list.Update(s.items(c), n, c.Height-n, m)
 	return s, asks
@@ -225,13 +225,13 @@ func (s Settings) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) 
 // View draws the list, and below it all that is known of the chosen one.
 func (s Settings) View(c *view.Context, w, h int) []string {
 	lines := s.above(c, w, h)
-	if len(s.value) == 0 {
+	if len(s.Value) == 0 {
 		return draw.Crop(lines, w, h)
 	}
 	items := s.items(c)
 	lines = append(lines, s.list.View(items, w, h-len(lines))...)
 	if x, ok := s.chosen(items); ok {
-		lines = append(append(lines, "", draw.Dim.In(strings.Repeat("─", w))), paragraph(draw.Normal, x.Text, w)...)
+		lines = append(append(lines, "", draw.Dim.In(strings.Repeat("─", w))), draw.Paragraph(draw.Normal, x.Text, w)...)
 	}
 	return draw.Crop(lines, w, h)
 }

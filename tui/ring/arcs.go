@@ -22,7 +22,9 @@ func arcsOf(pns []api.PN) (all arcs) {
 	for _, p := range pns {
 		if isSuper(p) {
 			for _, at := range p.Positions {
-				all = append(all, arc{end: at, pn: p.Address})
+				if at >= 0 && at <= 1 {
+					all = append(all, arc{end: at, pn: p.Address})
+				}
 			}
 		}
 	}
@@ -56,4 +58,20 @@ func find(r api.Ring, address string) (api.PN, bool) {
 
 func filter(pns []api.PN, keep func(api.PN) bool) []api.PN {
 	return slices.DeleteFunc(slices.Clone(pns), func(p api.PN) bool { return !keep(p) })
+}
+
+// sectors cuts the circle into n equal sectors, and returns for each PN the part of each
+// sector that it owns.
+func (all arcs) sectors(n int) map[string][]float64 {
+	owned := map[string][]float64{}
+	for _, a := range all {
+		if owned[a.pn] == nil {
+			owned[a.pn] = make([]float64, max(n, 0))
+		}
+		from, to := (a.end-a.length+1)*float64(n), (a.end+1)*float64(n) // a turn ahead, so that none is negative
+		for i := int(from); float64(i) < to; i++ {
+			owned[a.pn][i%n] += min(to, float64(i+1)) - max(from, float64(i))
+		}
+	}
+	return owned
 }

@@ -15,8 +15,9 @@ import (
 // fullCopies is how many super nodes keep a user if there are enough.
 const fullCopies = 3
 
-// The actions of plans.
+// The actions of a Request. All but Lookup have a Plan.
 const (
+	Lookup  = "lookup"
 	Leave   = "leave"
 	Promote = "promote"
 )

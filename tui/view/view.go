@@ -35,6 +35,14 @@ type Context struct {
 	// it measured. It tells each step by say. Where ctx ends it takes back what it
 	// did before it returns. nil: it cannot be done from here.
 	Drill func(ctx context.Context, say func(string)) (result string, err error)
+	// Ring and Voicemail are what those screens read and change; nil: there is none.
+	Ring      api.RingSource
+	Voicemail api.VoicemailSource
+	// NoCluster is true at a PN that runs without one. Status is zero then, and a Call
+	// gets no client.
+	NoCluster bool
+	// Plain is true where the terminal shows no colours, or only ASCII.
+	Plain bool
 	// Width and Height are the room of the screen's own lines.
 	Width, Height int
 }

@@ -1,0 +1,52 @@
+package ring
+
+import (
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+)
+
+// maxEvents is how many events a screen keeps.
+const maxEvents = 100
+
+// event is a change of a PN that the screen has seen.
+type event struct {
+	at    time.Time
+	pn    string
+	text  string
+	style draw.Style
+}
+
+// addEvents returns events, the newest first, with the differences between two rings.
+func addEvents(events []event, before, after api.Ring, now time.Time) []event {
+	var added []event
+	for _, p := range after.PNs {
+		add := func(text string, style draw.Style) { added = append(added, event{now, p.Address, text, style}) }
+		switch was, known := find(before, p.Address); {
+		case !p.Up && (was.Up || !known):
+			add("down", draw.Bad)
+		case !p.Up:
+		case !known:
+			add("joined", draw.Good)
+		case !was.Up:
+			add("up", draw.Good)
+		case isSuper(p) && !isSuper(was):
+			add("promoted", draw.Good)
+		case p.AttachedTo != "" && p.AttachedTo != was.AttachedTo:
+			add("attached", draw.Normal)
+		}
+	}
+	for _, p := range before.PNs {
+		if _, known := find(after, p.Address); !known {
+			added = append(added, event{now, p.Address, "left", draw.Warn})
+		}
+	}
+	events = slices.Concat(added, events)
+	return events[:min(len(events), maxEvents)]
+}
+
+func (e event) line(w int) string {
+	return draw.Dim.In(e.at.Format(time.TimeOnly)) + " " + e.style.In(e.text) + " " + draw.Cut(draw.Clean(e.pn), w-len(time.TimeOnly)-len(e.text)-2)
+}

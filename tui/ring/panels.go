@@ -1,0 +1,255 @@
+package ring
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+	"bellwether/tui/view"
+)
+
+// layout is the room of each panel, with its frame.
+type layout struct {
+	top                 int // lines above the panels
+	left, right         int // widths
+	circle, events      int // heights at the left
+	table, detail, arcs int // heights at the right
+}
+
+func (s Screen) layout(w, h int) (l layout) {
+	const frame, minTable, minArcs = 2, 4, 4
+	l.top = len(s.ring.State(w))
+	h -= l.top
+	l.left, l.circle = circleSize(w, h)
+	l.right, l.events = w-l.left, h-l.circle
+	l.detail = frame + 4
+	if s.user != "" {
+		l.detail = frame + max(4, len(s.lookupLines(l.right-frame-1)))
+	}
+	l.detail = max(0, min(l.detail, h-max(minTable, h/3)))
+	l.table = min(h-l.detail, frame+1+len(s.ring.Value.PNs))
+	if filter, _ := s.list.Filter(); filter != "" || s.list.Typing() {
+		l.table = min(h-l.detail, l.table+1)
+	}
+	if l.arcs = h - l.table - l.detail; l.arcs < minArcs {
+		l.table, l.arcs = l.table+l.arcs, 0
+	}
+	return l
+}
+
+// View draws the circle and the events at the left, and the PNs at the right.
+func (s Screen) View(c *view.Context, w, h int) []string {
+	lines := s.ring.State(w)
+	if !s.ring.Read {
+		return draw.Crop(lines, w, h)
+	}
+	m, l := s.ring.Value, s.layout(w, h)
+	pn, _ := s.chosen()
+	var left []string
+	if l.left > 0 {
+		var picture []string
+		if s.found() {
+			picture = newCircle(m, s.lookup.Value.Owner, c.Plain, l.left-2, l.circle-2).lookup(s.lookup.Value)
+		} else {
+			picture = newCircle(m, pn.Address, c.Plain, l.left-2, l.circle-2).overview(pn.Address)
+		}
+		left = append(draw.Panel(m.Domain, "", picture, l.left, l.circle), draw.Panel("Events", "", s.eventLines(l.left-2), l.left, l.events)...)
+	}
+	t := m.totals()
+	list, meter := s.table(), min(l.right-tableWidth(m), 60)
+	if meter >= 8 {
+		list.Columns = append(list.Columns, draw.Column{Spare: 9})
+	}
+	right := slices.Concat(
+		draw.Panel(fmt.Sprintf("PNs: %d of %d up", t.up, len(m.PNs)), m.health(), list.View(s.items(meter), l.right-2, l.table-2), l.right, l.table),
+		s.detail(pn, l.right, l.detail),
+		s.arcsPanel(pn, l.right, l.arcs))
+	return draw.Crop(append(lines, draw.Beside(left, right, l.left)...), w, h)
+}
+
+func (s Screen) found() bool { return s.user != "" && s.lookup.Read }
+
+func (s Screen) table() view.List {
+	s.list.Columns = []draw.Column{
+		{Title: "PN"}, {Title: "STATE"}, {Title: "TIER", Spare: 3}, {Title: "USERS", Right: true},
+		{Title: "REPLICAS", Right: true, Spare: 2}, {Title: "CDRS", Right: true, Spare: 4}, {Title: "SHARE", Right: true, Spare: 1},
+	}
+	return s.list
+}
+
+// tableWidth is the width of the table's panel without the meters.
+func tableWidth(m model) (w int) {
+	const others = 60
+	for _, p := range m.PNs {
+		w = max(w, len(p.Address))
+	}
+	return w + others
+}
+
+// items are the rows of the table, with meters of some columns.
+func (s Screen) items(meter int) (items []view.Item) {
+	m, largest := s.ring.Value, 0.0
+	for _, p := range m.PNs {
+		largest = max(largest, p.Share)
+	}
+	for _, p := range m.tree {
+		name, state := m.name(p.Address), draw.Cell{Text: "up", Style: draw.Good}
+		switch {
+		case !p.Up:
+			state = draw.Cell{Text: "down", Style: draw.Bad}
+		case m.isAttached(p):
+			name = "└ " + name
+		case !isSuper(p):
+			state = draw.Cell{Text: "detached", Style: draw.Warn}
+		}
+		cells := []draw.Cell{{Text: name, Style: m.style(p.Address)}, state, draw.Text(p.Tier), {}, {}, {}, {}, {}}
+		if p.Up {
+			cells[5] = draw.Cell{Text: strconv.Itoa(p.CallRecords), Style: draw.Dim}
+		}
+		if p.CallRecords > 0 {
+			cells[5].Style = draw.Warn
+		}
+		if isSuper(p) {
+			cells[3].Text, cells[4].Text, cells[6].Text = strconv.Itoa(p.Users), strconv.Itoa(p.Replicas), percent(p.Share)
+		}
+		if p.Share > 0 {
+			cells[7] = draw.Cell{Text: draw.Meter(p.Share/largest, meter), Style: m.style(p.Address)}
+		}
+		items = append(items, view.Item{ID: p.Address, Cells: cells, Order: []float64{0, 0, 0, float64(p.Users), float64(p.Replicas), float64(p.CallRecords), p.Share}})
+	}
+	return items
+}
+
+func (s Screen) eventLines(w int) (lines []string) {
+	for _, e := range s.events {
+		lines = append(lines, e.line(w))
+	}
+	return append(lines, draw.Dim.In(s.since.Format(time.TimeOnly)+" this screen opened"))
+}
+
+// detail is the panel of the prompt, of the lookup or of the selected PN.
+func (s Screen) detail(p api.PN, w, h int) []string {
+	m := s.ring.Value
+	var title, note string
+	var lines []string
+	switch {
+	case s.prompt != "":
+		title, lines = "Lookup", []string{field("User", s.input.Draw(w-12)), draw.Dim.In("such as 1001, or a SIP URI")}
+		if s.prompt == mailbox {
+			title = "Mailbox"
+		}
+	case s.user != "":
+		title, lines = "Lookup of "+s.user, s.lookupLines(w-3)
+	case p.Address == "":
+		title = "No PN is selected"
+	default:
+		title, lines = m.name(p.Address), m.describe(p, w-3)
+		if p.Address == m.Self {
+			note = draw.Dim.In("this PN")
+		}
+	}
+	return draw.Panel(title, note, draw.Indent(lines), w, h)
+}
+
+func field(label, value string) string { return draw.Dim.In(draw.Fit(label, 8)) + value }
+
+func (m model) describe(p api.PN, w int) []string {
+	if !p.Up {
+		return draw.Paragraph(draw.Warn, "This PN is down. Start it, or if it is gone for good: bellwether pn forget "+p.Address, w)
+	}
+	tier, keeps := "ordinary node without a super node", "no users"
+	switch ordinary := len(m.attachedTo(p.Address)); {
+	case isSuper(p):
+		tier, keeps = "super node", count(p.Users, "user")+", "+count(p.Replicas, "replica")
+		if ordinary > 0 {
+			tier += " with " + count(ordinary, "ordinary node")
+		}
+	case m.isAttached(p):
+		tier = "ordinary node of " + m.styledName(p.AttachedTo)
+	}
+	sip, records := p.SIP.String(), "none is waiting"
+	if p.TLS {
+		sip += ", and TLS"
+	}
+	if p.Cluster {
+		sip += ", in a cluster"
+	}
+	if p.CallRecords > 0 {
+		records = draw.Warn.In(fmt.Sprint(p.CallRecords, " waiting for the cluster"))
+	}
+	return []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Keeps", keeps), field("CDRs", records)}
+}
+
+func (s Screen) lookupLines(w int) []string {
+	lines := s.lookup.State(w)
+	if !s.lookup.Read {
+		return lines
+	}
+	m, u := s.ring.Value, s.lookup.Value
+	var hops []string
+	for _, pn := range route(m.Self, u) {
+		hops = append(hops, m.style(pn).In(m.letter(pn)))
+	}
+	lines = append(lines,
+		field("Key", fmt.Sprintf("◆ %s  %s", strings.TrimSpace(percent(u.Position)), draw.Clean(u.AOR))),
+		field("Owner", m.styledName(u.Owner)),
+		field("Route", strings.Join(hops, " → ")+draw.Dim.In("  "+count(len(hops)-1, "hop"))))
+	switch {
+	case !u.Subscriber:
+		return append(lines, draw.Warn.In("The user is no subscriber."))
+	case len(u.Contacts) == 0:
+		return append(lines, draw.Warn.In("No phone is registered."))
+	}
+	for _, k := range u.Contacts {
+		lines = append(lines, field("Phone", draw.Clean(k.URI)),
+			field("", fmt.Sprintf("at %s by %s, %d s, from %s", m.style(k.PN).In(m.letter(k.PN)), draw.Clean(k.Transport), k.Expires, draw.Clean(k.Source.String()))))
+	}
+	return lines
+}
+
+// arcsPanel draws the circle unrolled, in a lane for each super node that there is room for.
+func (s Screen) arcsPanel(chosen api.PN, w, h int) []string {
+	const label = 3
+	m := s.ring.Value
+	supers := filter(m.PNs, isSuper)
+	room, columns := h-2, w-2-label-1
+	if room < 1 || columns < 1 || len(supers) == 0 {
+		return draw.Panel("Arcs", "", nil, w, h)
+	}
+	note := count(len(m.arcs), "arc")
+	if len(supers) > room {
+		last := slices.IndexFunc(supers, func(p api.PN) bool { return p.Address == chosen.Address })
+		note, supers = fmt.Sprintf("%d of %d PNs", room, len(supers)), supers[max(0, last+1-room):][:room]
+	}
+	height, owned := max(1, (room-1)/len(supers)), m.arcs.sectors(columns)
+	var lines []string
+	if room > height*len(supers) {
+		lines = append(make([]string, room-height*len(supers)-1), strings.Repeat(" ", label)+s.axis(columns))
+	}
+	for _, p := range supers {
+		for i, bars := range draw.Graph(owned[p.Address], height) {
+			name := ""
+			if i == height-1 {
+				name = " " + m.letter(p.Address)
+			}
+			lines = append(lines, m.style(p.Address).In(draw.Fit(name, label)+bars))
+		}
+	}
+	return draw.Panel("Arcs", draw.Dim.In(note), lines, w, h)
+}
+
+// axis marks the quarters of the circle, and the key of a lookup.
+func (s Screen) axis(w int) string {
+	c := draw.NewCanvas(w, 1, true)
+	for quarter := 1; quarter < 4; quarter++ {
+		c.Text(draw.Point{X: float64(w * quarter / 2)}, fmt.Sprint(25*quarter, "%"), draw.Dim)
+	}
+	if s.found() {
+		c.Text(draw.Point{X: 2 * float64(w) * s.lookup.Value.Position}, "◆", draw.Strong)
+	}
+	return c.Lines()[0]
+}

@@ -1,0 +1,137 @@
+package voicemail
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+	"bellwether/tui/export"
+	"bellwether/tui/form"
+	"bellwether/tui/view"
+)
+
+func modal(s form.Spec) view.Open { return view.Open{Screen: form.New(s), Modal: true} }
+
+// Names of the fields.
+const pin, ringTime, maxMessages, retention, file = "pin", "ring", "messages", "days", "file"
+
+// settings makes a mailbox or changes it. The limits of the values are the source's to check.
+func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
+	number := func(name, label string, value int) form.Field {
+		if !box.Enabled {
+			return form.Field{Name: name, Label: label, Hint: "the default"}
+		}
+		return form.Field{Name: name, Label: label, Value: strconv.Itoa(value), Hint: "stays as it is"}
+	}
+	s := form.Spec{
+		Title: "mailbox of " + box.User, Verb: "store", Changes: api.Administrator,
+		Fields: []form.Field{
+			{Name: pin, Label: "PIN", Secret: true, Hint: "stays as it is"},
+			number(ringTime, "Ring time, seconds", box.RingSeconds),
+			number(maxMessages, "Messages at most", box.MaxMessages),
+			number(retention, "Days to keep them", box.RetentionDays),
+		},
+		Check: func(v form.Values) map[string]string { _, faults := parseChange(v); return faults },
+		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
+			change, _ := parseChange(v)
+			_, err := source.SetMailbox(ctx, box.User, change)
+			return "the mailbox of " + box.User + " is stored", err
+		},
+	}
+	if !box.Enabled {
+		s.Verb, s.Fields[0].Hint = "make", "digits, to hear the messages by phone"
+	}
+	return modal(s)
+}
+
+func parseChange(v form.Values) (change api.MailboxChange, faults map[string]string) {
+	faults = map[string]string{}
+	if change.PIN = strings.TrimSpace(v[pin]); strings.Trim(change.PIN, "0123456789") != "" {
+		faults[pin] = "write digits only"
+	}
+	for name, to := range map[string]*int{ringTime: &change.RingSeconds, maxMessages: &change.MaxMessages, retention: &change.RetentionDays} {
+		text := strings.TrimSpace(v[name])
+		if n, err := strconv.Atoi(text); err == nil && n > 0 {
+			*to = n
+		} else if text != "" {
+			faults[name] = "write a whole number above 0"
+		}
+	}
+	return change, faults
+}
+
+func deleteMessage(c *view.Context, box api.Mailbox, m api.VoiceMessage) view.Open {
+	source := c.Voicemail
+	return modal(form.Spec{
+		Title: "delete a message", Verb: "delete", Changes: api.Administrator,
+		Note: fmt.Sprintf("From %s, %s, %s long.\nIt cannot be brought back.", draw.Cut(draw.Clean(m.From), 100), m.Received.In(c.Now.Location()).Format(time.DateTime), length(m)),
+		Send: func(ctx context.Context, _ *api.Client, _ form.Values) (any, error) {
+			return "the message is deleted", source.DeleteVoiceMessage(ctx, box.User, m.ID)
+		},
+	})
+}
+
+func removeMailbox(source api.VoicemailSource, box api.Mailbox) view.Open {
+	return modal(form.Spec{
+		Title: "remove a mailbox", Verb: "remove", Changes: api.Administrator,
+		Note: fmt.Sprintf("The mailbox of %s is removed with its messages (%d).\nThey cannot be brought back.", draw.Clean(box.User), len(box.Messages)),
+		Send: func(ctx context.Context, _ *api.Client, _ form.Values) (any, error) {
+			return "the mailbox is removed", source.RemoveMailbox(ctx, box.User)
+		},
+	})
+}
+
+// save writes a message into a new file. The proposed name holds nothing that a caller chose.
+func save(c *view.Context, box api.Mailbox, m api.VoiceMessage) view.Open {
+	source, name := c.Voicemail, m.Received.In(c.Now.Location()).Format("voicemail-20060102-150405.wav")
+	if c.NoFiles != "" {
+		command := "voicemail get " + view.Argument(box.User) + " " + view.Quote(m.ID) + " -"
+		return view.Open{Screen: fetch{c.NoFiles, []string{c.Shell + " \\", "  " + view.Quote(command) + " \\", "  > " + name}}}
+	}
+	return modal(form.Spec{
+		Title: "save a message", Verb: "save", Within: time.Minute,
+		Fields: []form.Field{{Name: file, Label: "File", Value: name}},
+		Check: func(v form.Values) map[string]string {
+			if strings.TrimSpace(v[file]) == "" || strings.HasSuffix(v[file], "/") {
+				return map[string]string{file: "write the name of a new file"}
+			}
+			return nil
+		},
+		Does: func(v form.Values) []draw.Cell { return []draw.Cell{{Text: export.Path(v[file]), Style: draw.Strong}} },
+		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
+			wav, err := source.VoiceMessage(ctx, box.User, m.ID)
+			if err != nil {
+				return nil, err
+			}
+			path := export.Path(v[file])
+			if err := export.Create(path, wav); err != nil {
+				return nil, form.Fault{Field: file, Text: err.Error()}
+			}
+			return "the message is in " + path, nil
+		},
+	})
+}
+
+// fetch shows the command that gets a message onto the operator's own machine. It has no
+// frame, so that the command can be copied.
+type fetch struct {
+	why     string
+	command []string
+}
+
+func (fetch) Title() string                 { return "save" }
+func (fetch) Keys(*view.Context) []view.Key { return nil }
+
+func (s fetch) Update(*view.Context, view.Msg) (view.Screen, []view.Ask) { return s, nil }
+
+func (s fetch) View(_ *view.Context, w, h int) []string {
+	lines := append(draw.Paragraph(draw.Normal, "No file is written: "+s.why+". Or run this there (m lets the mouse select text):", w), "")
+	for _, l := range s.command {
+		lines = append(lines, draw.Strong.In(draw.Clean(l)))
+	}
+	return draw.Crop(lines, w, h)
+}
