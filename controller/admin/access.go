@@ -44,6 +44,15 @@ var needs = map[string]api.Role{
 
 	"DELETE " + api.PathWebCall: api.Operator,
 
+	"GET " + api.PathMailbox:         api.Viewer,
+	"GET " + api.PathAttendant:       api.Viewer,
+	"GET " + api.PathVoiceMessage:    api.Operator, // as a trace
+	"DELETE " + api.PathVoiceMessage: api.Operator,
+	"PUT " + api.PathMailbox:         api.Administrator,
+	"DELETE " + api.PathMailbox:      api.Administrator,
+	"PUT " + api.PathAttendant:       api.Administrator,
+	"DELETE " + api.PathAttendant:    api.Administrator,
+
 	"PUT " + api.PathSubscriber:     api.Administrator,
 	"DELETE " + api.PathSubscriber:  api.Administrator,
 	"DELETE " + api.PathSubscribers: api.Administrator,

@@ -82,6 +82,8 @@ type Source interface {
 	// PutAgentGroup checks and stores g; without replace, a group of the same name is a Conflict.
 	PutAgentGroup(ctx context.Context, g api.AgentGroup, replace bool) error
 	RemoveAgentGroup(ctx context.Context, name string) error
+	// Media returns the result of a call of api.MediaSource, to be encoded as JSON.
+	Media(ctx context.Context, q api.MediaQuery) (any, error)
 
 	// Plan computes what a change would do, and does nothing.
 	Plan(ctx context.Context, r api.PlanRequest) (api.Plan, error)

@@ -118,6 +118,7 @@ func Handler(src Source) http.Handler {
 		return page, err
 	}))
 	h.routeWebCalls()
+	h.routeMedia()
 	h.get(api.PathTrace, h.trace)
 	h.get(api.PathProfile, h.profile)
 	h.get(api.PathSettings, func(r *http.Request) (any, error) { return listed(src.Settings(r.Context())) })

@@ -37,6 +37,13 @@ const (
 	PathAgentGroup  = "/v1/webcall/group"     // GET and DELETE ?name= ; PUT an AgentGroup (?replace=true)
 )
 
+// The paths of the media server. Each takes ?user=, which is also an attendant's number.
+const (
+	PathMailbox      = "/v1/voicemail/mailbox" // GET a Mailbox, PUT a MailboxChange, DELETE
+	PathVoiceMessage = "/v1/voicemail/message" // &id= : GET a WAV file as a JSON string in base64, DELETE
+	PathAttendant    = "/v1/attendant"         // GET an Attendant, PUT an AttendantChange, DELETE
+)
+
 // MaxPage is the largest limit of a list of calls, subscribers or users.
 const MaxPage = 1000
 

@@ -188,10 +188,14 @@ func TestRequestsForTheMediaServer(t *testing.T) {
 		got := expectAt(t, server, "INVITE", "sip:voicemail@ims.test")
 		want(t, got, sipmsg.PAssertedIdentity, "<sip:bob@ims.test>")
 		alice.Call("INVITE", "sip:%2A97@ims.test;target=sip:bob%40ims.test", "P-Asserted-Identity: <sip:bob@ims.test>")
-		got = expectAt(t, server, "INVITE", "sip:voicemail@ims.test")
+		got = expectAt(t, server, "INVITE", "sip:voicemail@ims.test;prompt=mailbox") // alice has none
 		if ids := values(got, sipmsg.PAssertedIdentity); slices.Contains(ids, "<sip:bob@ims.test>") {
 			t.Errorf("alice is asserted as %q", ids)
 		}
+	})
+	withMediaServer(t, "*98 asks for a mailbox", func(t *testing.T, _ *ims, _, bob, server *Phone) {
+		bob.Call("INVITE", "sip:*98@ims.test;user=phone")
+		expectAt(t, server, "INVITE", "sip:voicemail@ims.test;prompt=mailbox")
 	})
 	withMediaServer(t, "the media server's own URI reaches nothing", func(t *testing.T, _ *ims, alice, _, server *Phone) {
 		wantRejected(alice, alice.Request("INVITE", bobsBox+"486"), 604)
@@ -206,8 +210,10 @@ func TestRequestsForTheMediaServer(t *testing.T) {
 	withMediaServer(t, "the message lamp", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
 		alice.Call("SUBSCRIBE", bobsNumber, "Event: message-summary")
 		alice.Expect(489, "SUBSCRIBE")
+		bob.Call("SUBSCRIBE", "sip:alice@ims.test", "Event: message-summary")
+		bob.Expect(489, "SUBSCRIBE")
 		bob.Call("SUBSCRIBE", bobsNumber, "Event: message-summary")
-		got := expectAt(t, server, "SUBSCRIBE", bobsNumber)
+		got := expectAt(t, server, "SUBSCRIBE", "sip:voicemail@ims.test;target=sip%3Abob%40ims.test")
 		ok := server.Answer(got, 200)
 		bob.Expect(200, "SUBSCRIBE")
 		server.Send(server.InDialog("NOTIFY", got, ok, "Event: message-summary", "Subscription-State: active;expires=600"))

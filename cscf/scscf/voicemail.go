@@ -40,10 +40,10 @@ func routeToMedia(st *state.State, m *sipmsg.Message, caller, domain string) med
 	if m.Method() == "SUBSCRIBE" {
 		event, _ := m.Value(sipmsg.Event)
 		name, _, _ := strings.Cut(event, ";")
-		if own, _ := mailboxOf(st, caller); own != "" && strings.EqualFold(strings.TrimSpace(name), "message-summary") {
-			return mediaRoute{uri: own, identity: own}
+		if !strings.EqualFold(strings.TrimSpace(name), "message-summary") {
+			return mediaRoute{}
 		}
-		return mediaRoute{}
+		return messageSummary(st, u, caller, domain)
 	}
 	for _, id := range hss.Identities(u) {
 		if st.MediaServices(id).Attendant {
@@ -66,7 +66,21 @@ func retrieval(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute 
 		return mediaRoute{}
 	}
 	own, _ := mailboxOf(st, caller)
+	if code == "*98" || own == "" {
+		return mediaRoute{uri: "sip:voicemail@" + domain + ";prompt=mailbox"}
+	}
 	return mediaRoute{uri: "sip:voicemail@" + domain, identity: own}
+}
+
+// messageSummary decides about a subscription (RFC 3842). Phones address it to their own
+// identity or to any voicemail number; another subscriber's mailbox is not shown.
+func messageSummary(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute {
+	own, _ := mailboxOf(st, caller)
+	named, _ := mailboxOf(st, u.AOR())
+	if _, subscriber := st.SubscriptionByIdentity(u.AOR()); own == "" || subscriber && named != own {
+		return mediaRoute{}
+	}
+	return mediaRoute{uri: "sip:voicemail@" + domain + ";target=" + url.QueryEscape(own), identity: own}
 }
 
 // mailboxOf returns the mailbox of an identity, or else of another one in its implicit

@@ -89,7 +89,9 @@ func (s *store) users() []string {
 }
 
 // Get implements kv.Store.
-func (s *store) Get(_ context.Context, key string) ([]kv.Record, error) {
+func (s *store) Get(_ context.Context, key string) ([]kv.Record, error) { return s.records(key), nil }
+
+func (s *store) records(key string) []kv.Record {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var all []kv.Record
@@ -105,7 +107,7 @@ func (s *store) Get(_ context.Context, key string) ([]kv.Record, error) {
 		all = append(all, record)
 	}
 	slices.SortFunc(all, func(a, b kv.Record) int { return strings.Compare(a.Name, b.Name) })
-	return all, nil
+	return all
 }
 
 // Put implements kv.Store. It returns when the journal and the standby have the records.

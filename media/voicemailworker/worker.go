@@ -16,11 +16,28 @@
 package voicemailworker
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
 	"net/netip"
+	"sync"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/media/mediaserver"
 )
+
+const (
+	pollInterval  = 250 * time.Millisecond
+	sweepInterval = time.Minute
+	maxQueued     = 1024 // messages of the media server that wait for their shard
+)
+
+var loopback = netip.MustParseAddrPort("127.0.0.1:0")
 
 // Config is the part of a node's configuration that is about voicemail.
 type Config struct {
@@ -33,13 +50,121 @@ type Config struct {
 }
 
 // Kind returns the worker kind voicemail for one process.
-func Kind(cfg Config) role.Kind {
-	return role.Kind{Name: state.Voicemail, Start: func(env role.Env) (role.Role, error) {
-		return &group{store: loadStore(env, cfg.MaxBytes)}, nil
-	}}
+func Kind(cfg Config) role.Kind { return role.Kind{Name: state.Voicemail, Start: cfg.start} }
+
+// group is the role of one group.
+type group struct {
+	Relay
+	env    role.Env
+	store  *store
+	admin  mediaserver.Admin
+	server *mediaserver.Server
+	socket *net.UDPConn    // the relay's
+	ctx    context.Context // ends with the role
+	stop   context.CancelFunc
+
+	changing sync.Mutex // held while mailboxes and attendants are made, removed or published
 }
 
-type group struct{ store *store }
+var (
+	_ transaction.User = (*group)(nil)
+	_ role.Transport   = (*group)(nil)
+	_ role.Responder   = (*group)(nil)
+)
 
-func (g *group) Stats() role.Stats { return role.Stats{} }
-func (g *group) Stop()             {}
+func (cfg Config) start(env role.Env) (role.Role, error) {
+	socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(loopback))
+	if err != nil {
+		return nil, fmt.Errorf("open the socket towards the media server: %w", err)
+	}
+	addr := socket.LocalAddr().(*net.UDPAddr).AddrPort()
+	g := &group{env: env, socket: socket, store: loadStore(env, cfg.MaxBytes)}
+	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain}
+	g.server, err = mediaserver.Start(mediaserver.Config{
+		SIP: loopback, Proxy: addr.String(), Trusted: func(source netip.AddrPort) bool { return source == addr },
+		Domain: cfg.Domain, RTP: cfg.Address, Public: cfg.PublicAddress, RTPLow: cfg.RTPLow, RTPHigh: cfg.RTPHigh,
+		MaxCalls: cfg.MaxCalls, Store: g.store, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
+	})
+	if err != nil {
+		return nil, errors.Join(err, socket.Close())
+	}
+	g.Relay = Relay{
+		Host: env.Host, Group: env.Group.ID, Sealer: env.Sealer, Addr: addr,
+		Server: sipmsg.Flow{Transport: sipmsg.UDP, Local: addr, Remote: g.server.Addr()},
+	}
+	g.ctx, g.stop = context.WithCancel(context.Background())
+	go g.receive()
+	go g.maintain()
+	return g, nil
+}
+
+// SentBy implements role.Transport.
+func (g *group) SentBy() string { return g.Addr.String() }
+
+// Send implements role.Transport. A datagram that is lost is retransmitted.
+func (g *group) Send(_ sipmsg.Flow, raw []byte) {
+	_, _ = g.socket.WriteToUDPAddrPort(raw, g.Server.Remote)
+}
+
+// receive hands the media server's messages to the relay until the socket is closed.
+func (g *group) receive() {
+	queued, buffer := make(chan struct{}, maxQueued), make([]byte, sipmsg.MaxSize)
+	for {
+		n, from, err := g.socket.ReadFromUDPAddrPort(buffer)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil || from != g.Server.Remote {
+			continue
+		}
+		m, err := sipmsg.Parse(append([]byte(nil), buffer[:n]...))
+		if err != nil {
+			continue
+		}
+		select {
+		case queued <- struct{}{}:
+		default:
+			continue
+		}
+		g.env.Do(m.CallID(), func(l *transaction.Layer, err error) {
+			if <-queued; err == nil {
+				l.Receive(m, transaction.Peer{Flow: g.Server})
+			}
+		})
+	}
+}
+
+// maintain sweeps the store, and keeps the cluster state in step with the store while
+// this group has the mailboxes.
+func (g *group) maintain() {
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	for due := time.Now(); ; {
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if holder, _ := g.env.State().VoicemailGroup(); holder.ID != g.Group || !g.env.Serving() || time.Now().Before(due) {
+			continue
+		}
+		g.store.dropExpired()
+		if err := g.publishAll(); err != nil {
+			g.env.Log.Warn("publish who has a mailbox or an attendant; retrying in a minute", "err", err)
+		}
+		due = time.Now().Add(sweepInterval)
+	}
+}
+
+// Stats implements role.Role. The calls began, and are listed, at the S-CSCFs.
+func (g *group) Stats() role.Stats { return role.Stats{Calls: g.server.Stats().Calls} }
+
+// Stop implements role.Role. Closing the media server takes seconds when nothing answers
+// it, and must not delay the group's next role.
+func (g *group) Stop() {
+	g.stop()
+	go func() {
+		g.server.Close()
+		_ = g.socket.Close() // nothing is left to send
+	}()
+}

@@ -39,6 +39,8 @@ type Source struct {
 	Web        api.WebCallStatus
 	Groups     []api.AgentGroup // ordered by name; changes with PutAgentGroup and RemoveAgentGroup
 
+	MediaServer api.MediaSource // nil: there is no voicemail worker
+
 	SilentWorkers int
 	Steps         []api.PlanProgress // of a plan that is carried out
 	TrialEnd      time.Time
