@@ -103,8 +103,8 @@ func callerOf(m *sipmsg.Message) voicemail.Caller {
 	if name := dialog.Text(sipmsg.Unquote(from.Display), 64); name != "" {
 		c.From = name + " <" + c.From + ">"
 	}
-	if len(u.User) <= 20 && strings.Trim(u.User, "+0123456789") == "" {
-		c.Number = u.User
+	if number := strings.ReplaceAll(u.User, "-", ""); len(number) <= 20 && strings.Trim(number, "+0123456789") == "" {
+		c.Number = number
 	}
 	return c
 }

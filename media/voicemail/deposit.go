@@ -34,17 +34,15 @@ func (s *Service) Recorded() uint64 { return s.recorded.Load() }
 func retry(op func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel()
-	for {
-		err := op(ctx)
-		if err == nil {
-			return nil
-		}
+	first := op(ctx) // names the cause; the last error may be the timeout
+	for err := first; err != nil; err = op(ctx) {
 		select {
 		case <-ctx.Done():
-			return err
+			return first
 		case <-time.After(retryInterval):
 		}
 	}
+	return nil
 }
 
 // once runs an operation with the timeout of retry.
