@@ -64,7 +64,7 @@ func withPhone(t *testing.T, test func(*phone)) {
 		test(p)
 		p.session.Hangup("the test has ended")
 		time.Sleep(time.Minute)
-		if !p.closed {
+		if synctest.Wait(); !p.closed {
 			t.Error("the RTP socket is still open")
 		}
 	})

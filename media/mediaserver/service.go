@@ -99,7 +99,7 @@ func callerOf(m *sipmsg.Message) voicemail.Caller {
 		from.URI = identity
 	}
 	u, _ := sipmsg.ParseURI(from.URI)
-	c := voicemail.Caller{From: dialog.Text(u.AOR(), 128)}
+	c := voicemail.Caller{From: dialog.Text(u.AOR(), 80)}
 	if name := dialog.Text(sipmsg.Unquote(from.Display), 64); name != "" {
 		c.From = name + " <" + c.From + ">"
 	}

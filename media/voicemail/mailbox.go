@@ -170,7 +170,7 @@ func (c Change) Check() error {
 	for _, s := range []struct {
 		name       string
 		value, max int
-	}{{"ring time in seconds", c.RingSeconds, 170}, {"number of messages", c.MaxMessages, 200}, {"retention in days", c.RetentionDays, 365}} {
+	}{{"ring time in seconds", c.RingSeconds, 170}, {"number of messages", c.MaxMessages, 100}, {"retention in days", c.RetentionDays, 365}} {
 		if s.value < 0 || s.value > s.max {
 			return fmt.Errorf("the %s is %d; give 1 to %d", s.name, s.value, s.max)
 		}
