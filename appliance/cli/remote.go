@@ -18,6 +18,7 @@ var distant = []string{
 	"tui", "user list", "user show", "version", "worker add", "worker drain", "worker failover", "worker giveback", "worker list", "worker pause",
 	"worker remove", "worker resume", "worker serve-alone", "worker show",
 	"webcall group add", "webcall group list", "webcall group remove", "webcall group show", "webcall status",
+	"attendant remove", "attendant show", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set", "voicemail show",
 }
 
 // Remote runs one command line for somebody who is not at this machine, and for

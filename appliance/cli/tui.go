@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -80,6 +81,9 @@ func CommandLine() screens.CommandLine {
 		}
 	}
 	walk(root)
+	slices.SortStableFunc(line.Commands, func(a, b screens.Command) int { // "check" before "attendant check"
+		return min(strings.Count(a.Words, " "), 1) - min(strings.Count(b.Words, " "), 1)
+	})
 	return line
 }
 

@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/controller/api"
+	"bellwether/media/attendant"
+)
+
+const (
+	attendantArg = "the attendant's NUMBER, such as 100"
+	menuArg      = "a menu FILE in YAML"
+	// longestPrompt only bounds what is converted; attendant.NewDraft has the limit.
+	longestPrompt = 10 * time.Minute
+)
+
+func (a *app) attendant() *cobra.Command {
+	return a.withDir(group("attendant", "Manage the auto-attendants", []string{"ivr", "menu"},
+		a.attendantSet(), a.attendantCheck(), a.attendantShow(), a.attendantRemove()))
+}
+
+// readMenu reads and checks a menu file with the prompts beside it.
+func readMenu(file string) (change api.AttendantChange, err error) {
+	if change.Menu, err = readUpTo(file, attendant.MaxSize); err != nil {
+		return change, err
+	}
+	names, err := attendant.Files(change.Menu)
+	if err != nil {
+		return change, fmt.Errorf("%s: %w", file, err)
+	}
+	change.Files = map[string][]byte{}
+	for _, name := range names {
+		if change.Files[name], err = readAudio(filepath.Join(filepath.Dir(file), name), longestPrompt); err != nil {
+			return change, fmt.Errorf("a prompt of %s: %w", file, err)
+		}
+	}
+	if _, err := attendant.NewDraft(change.Menu, change.Files); err != nil {
+		return change, fmt.Errorf("%s: %w", file, err)
+	}
+	return change, nil
+}
+
+func menuFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return []string{"yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
+}
+
+func (a *app) attendantSet() *cobra.Command {
+	return askMedia(a, &cobra.Command{
+		Use: "set NUMBER FILE", Short: "Let a menu answer a number", Args: exactly(attendantArg, menuArg),
+		Long: "Let a menu answer a number, in place of the menu or the phones that it has. The WAV files that the menu\n" +
+			"names are read from the menu's folder, converted and stored. A menu looks like this:\n\n" +
+			"  menus:\n    main:\n      keys:\n        1: transfer 1001\n        2: mailbox 1002\n      extensions: 1xxx",
+		Example:           "  bellwether attendant set 100 menu.yaml",
+		SuggestFor:        []string{"add", "load", "import"},
+		ValidArgsFunction: menuFiles,
+	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
+		change, err := readMenu(args[1])
+		if err != nil {
+			return api.Attendant{}, err
+		}
+		return s.SetAttendant(ctx, args[0], change)
+	}, func(at api.Attendant) error {
+		return a.printLine("the attendant answers %s, with %d prompt%s of its own", clean(at.Number), len(at.Prompts), ending(len(at.Prompts)))
+	})
+}
+
+func (a *app) attendantCheck() *cobra.Command {
+	return &cobra.Command{
+		Use: "check FILE", Short: "Check a menu and its prompts, and store nothing", Args: exactly(menuArg),
+		SuggestFor: []string{"validate", "test"}, ValidArgsFunction: menuFiles,
+		RunE: func(_ *cobra.Command, args []string) error {
+			change, err := readMenu(args[0])
+			if err != nil {
+				return err
+			}
+			n := len(change.Files)
+			if a.json {
+				return a.print(map[string]any{"file": args[0], "prompts": n})
+			}
+			return a.printLine("%s is a valid menu, with %d prompt%s of its own", clean(args[0]), n, ending(n))
+		},
+	}
+}
+
+func (a *app) attendantShow() *cobra.Command {
+	return askMedia(a, &cobra.Command{
+		Use: "show NUMBER", Short: "Show the menu of a number", Args: exactly(attendantArg), SuggestFor: []string{"get", "list"},
+		Long: "Show the menu of a number. The output is a menu file; its first lines are comments.",
+	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
+		return s.Attendant(ctx, args[0])
+	}, func(at api.Attendant) error {
+		var out strings.Builder
+		fmt.Fprintf(&out, "# %s; open now: %s\n", clean(at.Number), yes(at.Open))
+		for _, p := range at.Prompts {
+			fmt.Fprintf(&out, "# %s: %.1fs\n", clean(p.Name), p.Seconds)
+		}
+		return a.printLine("%s%s", &out, strings.TrimRight(at.Menu, "\n")) // a stored menu has no control characters
+	})
+}
+
+func (a *app) attendantRemove() *cobra.Command {
+	return askMedia(a, &cobra.Command{
+		Use: "remove NUMBER", Short: "Remove the menu of a number, with its prompts", Args: exactly(attendantArg),
+	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
+		at, err := s.Attendant(ctx, args[0])
+		if err != nil {
+			return at, err
+		}
+		return at, s.RemoveAttendant(ctx, args[0])
+	}, func(at api.Attendant) error { return a.printLine("the attendant of %s is removed", clean(at.Number)) })
+}

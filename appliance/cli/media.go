@@ -1,0 +1,137 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/controller/api"
+	"bellwether/media/mediaserver"
+	"bellwether/media/wav"
+)
+
+const aboutRings = "With --dir, or on a machine with a PN and no node, the commands are about the ring of that PN."
+
+// withDir gives the commands of a group the flag that selects a ring.
+func (a *app) withDir(c *cobra.Command) *cobra.Command {
+	c.Long = c.Short + " of a cluster, which needs a worker of the kind voicemail.\n" + aboutRings
+	if a.distant == nil {
+		c.PersistentFlags().String("dir", "", "the `DIRECTORY` of a PN, for a ring; also $"+pnDirVariable)
+	}
+	return c
+}
+
+// ringDir returns the directory of the PN that a command is about; "" for a cluster.
+func (a *app) ringDir(c *cobra.Command) (string, error) {
+	if a.distant != nil {
+		return "", nil
+	}
+	named := c.Flags().Changed
+	cluster := named("config") || named("socket") || named("cluster") || named("access")
+	dir, _ := c.Flags().GetString("dir") // withDir has added the flag
+	switch {
+	case named("dir") && dir == "":
+		return "", usagef("--dir is empty; give the directory of a PN")
+	case dir != "" && cluster:
+		return "", usagef("--dir is of a ring, and --config, --socket, --cluster and --access are of a cluster; give one of them")
+	case dir != "" || cluster:
+		return dir, nil
+	case os.Getenv(pnDirVariable) != "":
+		return pnDir(), nil
+	case a.config != DefaultConfig || os.Getenv(accessVariable) != "" || exists(DefaultConfig) || exists(defaultSocket):
+		return "", nil
+	}
+	if _, err := p2p.Load(defaultPNDir); errors.Is(err, p2p.ErrNoPN) {
+		return "", nil
+	}
+	return defaultPNDir, nil
+}
+
+// ringMedia is the media server of a ring. Like a cluster, it gives mailboxes only to subscribers.
+type ringMedia struct {
+	mediaserver.Admin
+	pn p2p.Client
+}
+
+func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
+	u, err := r.pn.LookupUser(ctx, user)
+	if err != nil {
+		return api.Mailbox{}, err
+	}
+	if !u.Subscriber {
+		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is no subscriber", u.AOR).Advise("add it with bellwether pn subscriber add")
+	}
+	return r.Admin.SetMailbox(ctx, u.AOR, change)
+}
+
+// askMedia completes a command that asks the media server of a cluster or a ring. With
+// --json the result is printed, and else show is called with it.
+func askMedia[T any](a *app, c *cobra.Command, ask func(context.Context, api.MediaSource, []string) (T, error), show func(T) error) *cobra.Command {
+	if c.ValidArgsFunction == nil {
+		c.ValidArgsFunction = cobra.NoFileCompletions
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		ctx, cancel := context.WithTimeout(c.Context(), changeIn)
+		defer cancel()
+		source, done, err := a.mediaSource(ctx, c)
+		if err != nil {
+			return err
+		}
+		defer done()
+		result, err := ask(ctx, source, args)
+		switch {
+		case err != nil:
+			return late(err, changeIn)
+		case a.json:
+			return a.print(result)
+		}
+		return show(result)
+	}
+	return c
+}
+
+func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaSource, done func(), _ error) {
+	dir, err := a.ringDir(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	if dir != "" {
+		pn := p2p.Client{Dir: dir}
+		domain, err := pn.Domain(ctx)
+		return ringMedia{mediaserver.Admin{Store: pn, Domain: domain}, pn}, func() {}, advisePN(err)
+	}
+	client, err := a.client(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	return client, client.Close, nil
+}
+
+// readUpTo reads a file, but no more than one byte beyond limit.
+func readUpTo(name string, limit int64) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	return io.ReadAll(io.LimitReader(f, limit+1))
+}
+
+// readAudio returns a WAV file as 8 kHz mono, which is small enough to be sent.
+func readAudio(name string, longest time.Duration) ([]byte, error) {
+	file, err := readUpTo(name, wav.MaxSize)
+	if err != nil {
+		return nil, err
+	}
+	pcm, err := wav.Decode(file, longest)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return wav.Encode(pcm), nil
+}
