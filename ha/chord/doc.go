@@ -1,6 +1,7 @@
 // Package chord is the state machine of one peer of a Chord ring (Stoica et al., 2001),
 // with the repairs of Zave (arXiv 1610.01140): virtual nodes, successor lists, fingers,
-// lookups, and records that are replicated to the next two distinct peers.
+// lookups, and records that are replicated to the next two distinct peers. The peers on
+// the circle are super nodes; an ordinary node attaches to one, which routes its lookups.
 //
 // It holds no sockets, goroutines, clocks or files. A [Node] is driven by messages, ticks
 // and reports of peers that are down; [Node.Flush] returns what has to be sent and
@@ -14,6 +15,8 @@
 //   - A Put succeeds only when the next two distinct peers that are up have the record.
 //   - A virtual node serves a key that is new to it only after it has copied the key's
 //     records from its successors.
+//   - What is under way to a peer for the copying of arcs is bounded by a window.
+//   - An ordinary node keeps no records, and the ring does not wait for one that is down.
 //
 // Failure modes: each side of a partition, also a single peer, becomes a ring of its own,
 // with the records that its peers hold, and goes on taking Puts. The rings merge when a

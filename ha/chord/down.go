@@ -69,7 +69,7 @@ func (n *Node) markUnreachable(p Peer) {
 
 // noteContact notes the receiver of a message that only members get.
 func (n *Node) noteContact(m Message) {
-	if !n.ordinary && (!m.Dst.IsZero() || m.Joining || m.Type == MsgSync || m.Type == MsgStore) {
+	if !n.ordinary && (!m.Dst.IsZero() || m.Joining || slices.Contains([]Type{MsgSync, MsgStore, MsgBatch, MsgFetch}, m.Type)) {
 		n.contacted[m.To] = n.ticks
 	}
 }

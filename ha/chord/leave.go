@@ -6,7 +6,7 @@ import (
 )
 
 // Leave copies the peer's arcs to one more successor, and then tells the ring. The peer
-// serves until its arcs are copied; Left reports the end. An ordinary node only detaches.
+// serves until its arcs are on their disks; Left reports the end. An ordinary node only detaches.
 func (n *Node) Leave() {
 	n.leaving, n.leavingSince = true, n.ticks
 	for _, v := range n.vnodes {
@@ -20,7 +20,7 @@ func (n *Node) Left() bool { return n.left }
 func (n *Node) finishLeaving() {
 	unsynced := func(v *vnode) bool {
 		arcless := v.predecessor.IsZero() && n.ticks-n.leavingSince > timeoutTicks
-		return v.member && !arcless && (!v.ready() || v.sync.due || len(v.sync.waiting) > 0)
+		return v.member && !arcless && (!v.ready() || v.sync.due || v.sync.unconfirmed || len(v.sync.waiting) > 0)
 	}
 	n.handedOver = n.handedOver || n.leaving && !slices.ContainsFunc(n.vnodes, unsynced)
 	if !n.handedOver || n.left || len(n.writes) > 0 {

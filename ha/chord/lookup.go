@@ -50,7 +50,7 @@ func (n *Node) sendRequest(seq uint64) {
 	}
 	if n.ticks-r.since > timeoutTicks {
 		n.endRequest(Result{Seq: seq, Err: timeout})
-	} else if m.To != "" || !n.ordinary {
+	} else if (m.To != "" || !n.ordinary) && (m.Type != MsgHandOver || (n.ticks-r.since)%retransmitTicks == 0) {
 		m.To = cmp.Or(m.To, n.cfg.Self)
 		n.send(m)
 	}
@@ -64,7 +64,7 @@ func (n *Node) endRequest(result Result) {
 }
 
 func (n *Node) found(m Message) {
-	if n.usable(m.Src) {
+	if n.usable(m.Src) && !m.Incomplete {
 		n.endRequest(Result{Seq: m.Seq, Owner: m.Src, Path: m.Path})
 	}
 }
@@ -92,7 +92,11 @@ func (n *Node) route(m Message) {
 		m.Path = []VNode{after.VNode} // the hop to the super node
 	}
 	switch {
-	case before == nil || len(m.Path) >= maxHops:
+	case before == nil:
+	case len(m.Path) >= maxHops:
+		if m.Type == MsgLookup {
+			n.fault(m.From, "a lookup goes in circles, and is dropped")
+		}
 	case m.Type == MsgMerge && m.Key.In(before.ID, before.successor().ID):
 		n.consider(before, m)
 	case m.Type != MsgMerge && after.owns(m.Key):
@@ -142,8 +146,11 @@ func (n *Node) arrive(v *vnode, m Message) {
 	case m.Type == MsgLoad:
 		n.coordinate(m)
 	default:
-		n.mergeAll(m.Records)
-		n.replicate(v, m.Records, func(r Result) {
+		if n.mergeAll(m.Records); !n.want(m.Origin, m.Offers) {
+			return
+		}
+		found.Durable = true
+		n.replicate(v, m, func(r Result) {
 			if r.Err == nil {
 				n.send(found)
 			}

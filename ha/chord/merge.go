@@ -51,6 +51,11 @@ func (n *Node) markDown(p Peer) *absence {
 		for _, v := range n.vnodes {
 			n.abandonSync(v, p)
 		}
+		for _, w := range n.writes {
+			delete(w.sent, p)
+		}
+		delete(n.streams, p)
+		n.abandonFetch(p)
 		n.retransmit()
 	}
 	return a

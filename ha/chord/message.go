@@ -1,6 +1,11 @@
 package chord
 
-import "time"
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+)
 
 // Type says what a message is. Its values are on the wire; a node ignores one that it
 // does not know.
@@ -19,16 +24,16 @@ const (
 
 	// These travel towards Key, with Final and Path.
 	MsgLookup   // Origin, Seq
-	MsgHandOver // Origin, Seq, Records: for the owner to store
+	MsgHandOver // Origin, Seq, Records, Offers: for the owner to store
 	MsgMerge    // Node, whose ID is Key: for the node before Key to query
 
 	MsgFound // Seq, Path; Src is the owner
 
 	// The records.
-	MsgStore  // Records; Seq, unless 0, asks for MsgStored
-	MsgStored // Seq
-	MsgSync   // Seq, Digest of the arc (Key, End], Replica
-	MsgSynced // Seq, Match; the records of a different arc came before
+	MsgStore  // Seq, Records, Offers
+	MsgStored // Seq of a MsgStore or a MsgBatch, Incomplete
+	MsgSync   // Seq, Digest and LargeDigest of the arc (Key, End], Replica, Filling, Incomplete
+	MsgSynced // Seq, Match, LargeMatch, Incomplete; the batches of a different arc came before
 
 	// The peers.
 	MsgProbe // to a peer that was down
@@ -43,12 +48,20 @@ const (
 	MsgDetach
 	MsgLoad    // travels towards Key, with Origin, Overload, Candidate, Joining
 	MsgPromote // Overload; from the coordinator to a super node, and from that to its candidate
+
+	// The copying of arcs.
+	MsgBatch   // Seq, Records, Offers
+	MsgFetch   // Seq, Offers
+	MsgFetched // Seq; the batches with the records came before
 )
 
 // Message goes from one peer to another. Its CBOR keys are on the wire.
 type Message struct {
 	From Peer `cbor:"-"` // as the link has authenticated it
 	To   Peer `cbor:"-"`
+	// Durable has the shell hold the message until the Changes so far are on disk, and set
+	// Incomplete if that fails.
+	Durable bool `cbor:"-"`
 
 	Type    Type     `cbor:"1,keyasint"`
 	Src     VNode    `cbor:"2,keyasint,omitzero"` // of From
@@ -73,6 +86,42 @@ type Message struct {
 	Down      []Peer   `cbor:"20,keyasint,omitempty"`
 	Overload  Overload `cbor:"21,keyasint,omitzero"`
 	Candidate bool     `cbor:"22,keyasint,omitzero"` // Origin has an ordinary node to promote
+
+	Offers      []Offer `cbor:"23,keyasint,omitempty"`
+	LargeDigest uint64  `cbor:"24,keyasint,omitzero"`
+	LargeMatch  bool    `cbor:"25,keyasint,omitzero"`
+	Filling     bool    `cbor:"26,keyasint,omitzero"` // Src waits to serve the arc
+	Incomplete  bool    `cbor:"27,keyasint,omitzero"` // From has records yet to fetch or to write
+}
+
+// size returns about how many bytes the records and offers take.
+func (m Message) size() (size int) {
+	for _, r := range m.Records {
+		size += r.size() + recordOverhead
+	}
+	for _, o := range m.Offers {
+		size += len(o.Key) + len(o.Name) + recordOverhead
+	}
+	return size
+}
+
+// valid reports whether a peer that follows the protocol could have sent the records and offers.
+func (m Message) valid() bool {
+	return !slices.ContainsFunc(m.Records, func(r Record) bool { return !r.valid() }) &&
+		!slices.ContainsFunc(m.Offers, func(o Offer) bool { return !Record{Key: o.Key, Name: o.Name, Version: o.Version}.valid() })
+}
+
+// Offer names a version of a large record. Its CBOR keys are on the wire.
+type Offer struct {
+	Key     string `cbor:"1,keyasint"`
+	Name    string `cbor:"2,keyasint,omitzero"`
+	Version uint64 `cbor:"3,keyasint"`
+	Sum     uint64 `cbor:"4,keyasint"`
+}
+
+// after orders the versions of a record alike at all peers.
+func (o Offer) after(old Offer) bool {
+	return cmp.Or(cmp.Compare(o.Version, old.Version), cmp.Compare(o.Sum, old.Sum)) > 0
 }
 
 // Record is one value under a key, such as one contact of a user. The records of a key
@@ -95,8 +144,19 @@ const MaxRecord = 64 << 10
 // MaxName is the size in bytes of the longest key, and of the longest name.
 const MaxName = 1024
 
+const (
+	// maxSmall is the size in bytes of the longest value that is copied with its arc.
+	maxSmall = 4 << 10
+	// maxKey is the most bytes that the records of a key take, with recordOverhead for each.
+	maxKey         = 256 << 10
+	recordOverhead = 64
+)
+
+func (r Record) large() bool { return len(r.Value) > maxSmall }
+
 func (r Record) size() int { return len(r.Key) + len(r.Name) + len(r.Value) }
 
 func (r Record) valid() bool {
-	return r.size() <= MaxRecord && len(r.Key) <= MaxName && len(r.Name) <= MaxName && r.TTL >= 0 && r.Retain >= 0
+	return r.size() <= MaxRecord && len(r.Key) <= MaxName && len(r.Name) <= MaxName && r.TTL >= 0 && r.Retain >= 0 &&
+		r.Version <= math.MaxInt64
 }

@@ -18,9 +18,10 @@ const (
 	RoundTicks = 8
 	// RepublishTicks is the period at which an owner compares its arc with its successors.
 	RepublishTicks = 15 * RoundTicks
-	// timeoutTicks ends a lookup or a Put. A query or a comparison may wait behind whole
-	// arcs on a slow link, and has RepublishTicks.
+	// timeoutTicks ends a lookup or a Put. A query or a comparison has RepublishTicks.
 	timeoutTicks = 2 * RoundTicks
+	// retransmitTicks is the period at which records are sent again.
+	retransmitTicks = RoundTicks / 2
 )
 
 // Errors of lookups and of Get and Put.
@@ -51,15 +52,24 @@ type Config struct {
 	PromoteAbove int
 }
 
-// Output is what a Node asks of its shell. A MsgStored, and the Result of a Put, may
-// leave only when the Changes so far are on disk.
+// Output is what a Node asks of its shell. A Durable message, and the Result of a Put,
+// may leave only when the Changes so far are on disk.
 type Output struct {
 	Messages []Message
 	Changes  []Change
 	Results  []Result
+	Faults   []Fault
 	// Promote, unless zero, is why the shell is to call Node.Promote.
 	Promote Overload
 }
+
+// Fault is a message that was refused, for the log.
+type Fault struct {
+	Peer  Peer
+	Cause string
+}
+
+func (n *Node) fault(p Peer, cause string) { n.out.Faults = append(n.out.Faults, Fault{p, cause}) }
 
 // Result ends a Lookup or a Put.
 type Result struct {
@@ -86,11 +96,16 @@ type Node struct {
 	local []Message // between this peer's own virtual nodes
 	out   Output
 
-	requests map[uint64]*request
-	writes   map[uint64]*write
-	absent   []*absence
-	store    store
-	strays   []ID // keys to hand over
+	requests  map[uint64]*request
+	writes    map[uint64]*write
+	absent    []*absence
+	store     store
+	strays    []ID // keys to hand over
+	handOvers int  // pending
+
+	streams map[Peer]*stream
+	fetch   fetchState
+	copied  int // bytes of small records that have come in batches
 
 	contacted   map[Peer]int // members, with the tick of the last message to each
 	unreachable map[Peer]int // other peers that are down, with the rounds since
@@ -107,6 +122,7 @@ func New(cfg Config) *Node {
 	n := &Node{
 		cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{},
 		contacted: map[Peer]int{}, unreachable: map[Peer]int{}, attached: map[Peer]*attached{},
+		streams: map[Peer]*stream{}, fetch: fetchState{wanted: map[ID][]*want{}},
 	}
 	for i := range cfg.VirtualNodes {
 		n.byIndex = append(n.byIndex, &vnode{VNode: NewVNode(cfg.Self, uint8(i)), nextFinger: bits - 1})
@@ -142,7 +158,14 @@ func (n *Node) Join(bootstrap Peer) {
 // Step takes a message of another peer.
 func (n *Node) Step(now time.Time, m Message) {
 	n.now = now
-	if n.left || m.From == n.cfg.Self || !m.Src.IsZero() && m.Src.Peer != m.From {
+	switch {
+	case n.left || m.From == n.cfg.Self:
+		return
+	case !m.Src.IsZero() && (m.Src.Peer != m.From || int(m.Src.Index) >= n.cfg.VirtualNodes):
+		n.fault(m.From, "a peer claims a place on the circle that is not its own, and is ignored")
+		return
+	case !m.valid():
+		n.fault(m.From, "a peer sends a malformed record, which is refused")
 		return
 	}
 	if m.Ordinary {
@@ -155,7 +178,7 @@ func (n *Node) Step(now time.Time, m Message) {
 }
 
 func (n *Node) step(m Message) {
-	if n.ordinary && (m.Type == MsgStore || m.Type == MsgSync) {
+	if n.ordinary && (m.Type == MsgStore || m.Type == MsgSync || m.Type == MsgBatch) {
 		m.Type = MsgProbe // the answer tells the sender that this peer keeps no records
 	}
 	switch m.Type {
@@ -167,6 +190,12 @@ func (n *Node) step(m Message) {
 		n.receiveStored(m)
 	case MsgSync:
 		n.receiveSync(m)
+	case MsgBatch:
+		n.receiveBatch(m)
+	case MsgFetch:
+		n.receiveFetch(m)
+	case MsgFetched:
+		n.receiveFetched(m)
 	case MsgNotMember:
 		n.remove(func(x VNode) bool { return x == m.Src })
 	case MsgProbe:
@@ -251,11 +280,9 @@ func (n *Node) Tick(now time.Time) {
 		return
 	}
 	n.tickAttached()
-	if n.ticks%RoundTicks == 0 {
-		n.round()
-	}
+	n.round()
 	if n.ticks%RepublishTicks == 0 {
-		n.republish()
+		n.sweep()
 	}
 	for _, v := range n.vnodes {
 		n.watchQuery(v)
@@ -263,14 +290,21 @@ func (n *Node) Tick(now time.Time) {
 	}
 	n.join()
 	n.handOverStrays()
+	n.tickStreams()
+	n.tickFetch()
 }
 
+// round takes the virtual nodes in turns, since all at once would fill a slow link.
 func (n *Node) round() {
-	for _, v := range n.vnodes {
+	for i := n.ticks % RoundTicks; i < len(n.byIndex); i += RoundTicks {
+		v := n.byIndex[i]
 		n.stabilize(v)
 		n.fixFinger(v)
+		v.sync.due = v.sync.due || (n.ticks-i)%RepublishTicks == 0 || n.leaving && v.sync.unconfirmed
 	}
-	n.probe()
+	if n.ticks%RoundTicks == 0 {
+		n.probe()
+	}
 }
 
 // retransmit sends again what has no answer yet, by the way that there is now.

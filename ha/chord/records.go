@@ -15,12 +15,12 @@ const (
 
 // write is records that wait for their replicas.
 type write struct {
-	owner   *vnode
-	records []Record
-	since   int
-	sent    map[Peer]int // the tick of the last MsgStore
-	stored  []Peer
-	done    func(Result)
+	owner  *vnode
+	store  Message // a MsgStore
+	since  int
+	sent   map[Peer]int // the tick of the last MsgStore
+	stored []Peer
+	done   func(Result)
 }
 
 // Restore takes a record from the disk, before the peer joins a ring.
@@ -28,7 +28,7 @@ func (n *Node) Restore(c Change) { n.store.merge(c, n.now, n.ticks) }
 
 // serving returns the virtual node that serves a key, or nil.
 func (n *Node) serving(key ID) *vnode {
-	if _, v := n.around(key); v != nil && v.serves && key.In(v.served, v.ID) && v.owns(key) && !n.handedOver {
+	if _, v := n.around(key); v != nil && v.serves && key.In(v.served, v.ID) && v.owns(key) && !n.handedOver && !n.awaited(key) {
 		return v
 	}
 	return nil
@@ -69,7 +69,7 @@ func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, er
 		}
 	}
 	for i := range records {
-		if records[i].Key = key; !records[i].valid() {
+		if records[i].Key, records[i].Version = key, 0; !records[i].valid() {
 			return 0, ErrTooLarge
 		}
 		sizes[records[i].Name] = records[i].size()
@@ -78,20 +78,16 @@ func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, er
 	for _, size := range sizes {
 		after += size + recordOverhead
 	}
-	if after > max(batchBytes, before) {
+	if after > max(maxKey, before) {
 		return 0, ErrTooLarge
 	}
 	for i, r := range records {
-		var old *item
-		if e := n.store.get(id); e != nil {
-			if at, ok := e.find(r.Name); ok {
-				old = &e.items[at]
-			}
+		if records[i] = supersede(n.store.item(key, r.Name), r, now); !records[i].valid() {
+			return 0, ErrTooLarge // its version
 		}
-		records[i] = supersede(old, r, now)
 		n.mergeAll(records[i : i+1])
 	}
-	return n.replicate(v, records, n.report), nil
+	return n.replicate(v, Message{Records: records}, n.report), nil
 }
 
 // supersede gives r a version above that of old, which may be nil, whatever the clocks
@@ -119,8 +115,11 @@ func supersede(old *item, r Record, now time.Time) Record {
 // mergeAll keeps the records that are later than this peer's, and reports whether one was.
 func (n *Node) mergeAll(records []Record) (changed bool) {
 	for _, r := range records {
-		if c := r.change(n.now); r.valid() && n.store.merge(c, n.now, n.ticks) {
+		if c := r.change(n.now); n.store.merge(c, n.now, n.ticks) {
 			n.out.Changes, changed = append(n.out.Changes, c), true
+			if n.Fetching() > 0 {
+				n.pruneWants(Hash(r.Key))
+			}
 		}
 	}
 	return changed
@@ -146,9 +145,11 @@ func (n *Node) replicas(v *vnode) []Peer {
 	return peers[:min(len(peers), count)]
 }
 
-func (n *Node) replicate(v *vnode, records []Record, done func(Result)) uint64 {
+// replicate has v's replicas store the records and offers of m.
+func (n *Node) replicate(v *vnode, m Message, done func(Result)) uint64 {
 	seq := n.nextSeq()
-	n.writes[seq] = &write{owner: v, records: records, since: n.ticks, sent: map[Peer]int{}, done: done}
+	m = Message{Type: MsgStore, Seq: seq, Records: m.Records, Offers: m.Offers}
+	n.writes[seq] = &write{owner: v, store: m, since: n.ticks, sent: map[Peer]int{}, done: done}
 	n.advanceWrite(seq)
 	return seq
 }
@@ -169,14 +170,16 @@ func (n *Node) advanceWrite(seq uint64) {
 		return
 	}
 	for _, p := range missing {
-		if last, sent := w.sent[p]; !sent || n.ticks-last >= RoundTicks/2 {
-			w.sent[p] = n.ticks
-			n.send(Message{Type: MsgStore, To: p, Seq: seq, Records: w.records})
+		// A large record that is late is on a slow link, where a second copy would do harm.
+		if last, sent := w.sent[p]; !sent || n.ticks-last >= retransmitTicks && !slices.ContainsFunc(w.store.Records, Record.large) {
+			w.sent[p], w.store.To = n.ticks, p
+			n.send(w.store)
 		}
 	}
 }
 
-func (n *Node) receiveStore(m Message) {
+// accept takes the records and offers of a message, and reports whether this peer has them all now.
+func (n *Node) accept(source Peer, m Message) (complete bool) {
 	for i, r := range m.Records {
 		if n.mergeAll(m.Records[i : i+1]) {
 			if _, v := n.around(Hash(r.Key)); v != nil && v.owns(Hash(r.Key)) {
@@ -184,13 +187,17 @@ func (n *Node) receiveStore(m Message) {
 			}
 		}
 	}
-	if m.Seq != 0 {
-		n.send(Message{Type: MsgStored, To: m.From, Seq: m.Seq})
-	}
+	return n.want(source, m.Offers)
+}
+
+func (n *Node) receiveStore(m Message) {
+	n.send(Message{Type: MsgStored, To: m.From, Seq: m.Seq, Incomplete: !n.accept(m.From, m), Durable: true})
 }
 
 func (n *Node) receiveStored(m Message) {
-	if w := n.writes[m.Seq]; w != nil && !slices.Contains(w.stored, m.From) {
+	if w := n.writes[m.Seq]; w == nil {
+		n.acknowledgeBatch(m)
+	} else if !m.Incomplete && !slices.Contains(w.stored, m.From) {
 		w.stored = append(w.stored, m.From)
 		n.advanceWrite(m.Seq)
 	}

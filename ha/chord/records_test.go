@@ -216,6 +216,7 @@ func TestBothSidesOfAPartitionKeepTheirWrites(t *testing.T) {
 	}
 }
 
+// Bad input (P2P ring): with clocks hours apart, the last write wins and records expire on time.
 func TestClocksMayBeHoursApart(t *testing.T) {
 	w := ring(t, 5, 16, 8, 1)
 	for i, p := range w.Live() {
@@ -311,4 +312,49 @@ func TestAPeerRestartsBeforeAnybodyHasNoticed(t *testing.T) {
 			must(t, w.Ideal())
 		}
 	})
+}
+
+// Large records are offered and fetched, where small ones are sent.
+func TestLargeRecordsFollowTheRing(t *testing.T) {
+	seeds(t, "joins, deaths and leaves", 3, func(t *testing.T, seed uint64) {
+		w := ring(t, 2, 4, 8, seed)
+		value := strings.Repeat("x", 5000)
+		put(t, w, "audio", value, 0)
+		put(t, w, "deleted", value, 0)
+		w.Grow(7)
+		put(t, w, "deleted", "", 0)
+		w.Run(6 * chord.RepublishTicks)
+		if copies(w) != 3*keys {
+			t.Errorf("there are %d copies of %d keys", copies(w), keys)
+		}
+		w.Kill(w.Live()[0], w.Live()[1])
+		w.Run(3 * chord.RoundTicks)
+		w.Kill(w.Live()[0], w.Live()[1])
+		for len(w.Live()) > 1 {
+			p := w.Live()[0]
+			for p.Leave(); !p.Left(); {
+				w.Run(1)
+			}
+		}
+		has(t, w, "audio="+value)
+	})
+}
+
+func TestAPeerThatAcknowledgesNothingIsSentLittle(t *testing.T) {
+	w := ring(t, 1, 4, 8, 1)
+	put(t, w, "password", strings.Repeat("x", 4000), 0)
+	first, sent := w.Live()[0], 0
+	first.Tamper = func(m *chord.Message) { sent += len(m.Records) }
+	p := w.Add(first)
+	p.Tamper = func(m *chord.Message) {
+		if m.Type == chord.MsgStored {
+			m.Seq = 0
+		}
+	}
+	if w.Run(3 * chord.RoundTicks); sent == 0 || sent > 4 {
+		t.Errorf("%d of %d records were sent", sent, keys)
+	}
+	p.Tamper = nil
+	settle(t, w)
+	has(t, w, "password="+strings.Repeat("x", 4000))
 }

@@ -5,6 +5,10 @@ import "slices"
 // maxDelayed bounds the messages that wait for the end of a virtual node's query.
 const maxDelayed = 64
 
+// joinBytes is about how much is copied for the virtual nodes that join at one time. Nobody
+// serves their keys meanwhile.
+const joinBytes = 128 << 10
+
 // vnode is the state of one of this peer's virtual nodes.
 type vnode struct {
 	VNode
@@ -63,17 +67,34 @@ func (n *Node) join() {
 	if n.ordinary || n.bootstrap == "" && n.attachment == nil {
 		return
 	}
+	room := n.joinRoom()
 	for _, v := range n.vnodes {
-		if v.member || v.joining || v.pending() {
+		if v.member || v.joining || v.pending() || room <= 0 {
 			continue
 		}
-		v.joining = true
+		v.joining, room = true, room-1
 		n.request(Message{Type: MsgLookup, To: n.bootstrap, Key: v.ID, Joining: true}, func(r Result) {
 			if v.joining = false; r.Err == nil && r.Owner != v.VNode && !v.member {
 				n.sendQuery(v, r.Owner)
 			}
 		})
 	}
+}
+
+// joinRoom returns how many more virtual nodes may begin to join, by the size of the arcs so far.
+func (n *Node) joinRoom() int {
+	done, begun := 0, 0
+	for _, v := range n.vnodes {
+		if v.member && v.serves {
+			done++
+		} else if v.member || v.joining || v.pending() {
+			begun++
+		}
+	}
+	if done == 0 {
+		return 2 - begun
+	}
+	return max(1, done*joinBytes/(n.copied+1)) - begun
 }
 
 func (n *Node) sendQuery(v *vnode, to VNode) {
@@ -135,6 +156,7 @@ func (n *Node) watchQuery(v *vnode) {
 	switch mute, waited := v.query.to, n.ticks-v.query.since; {
 	case !v.pending():
 	case waited > RepublishTicks:
+		n.fault(mute.Peer, "a successor does not answer queries, and is skipped")
 		n.remember(mute.Peer)
 		n.remove(func(x VNode) bool { return x == mute })
 	case waited > 1:
@@ -163,6 +185,10 @@ func (n *Node) receiveState(v *vnode, m Message) {
 		n.endQuery(v, VNode{})
 		return
 	}
+	if !n.wellFormed(s, m.List) {
+		n.fault(s.Peer, "a successor answers with a malformed list, which is ignored")
+		m.Node, m.List = VNode{}, nil
+	}
 	var closer VNode
 	if n.usable(m.Node) && m.Node.ID.Between(v.ID, s.ID) {
 		closer = m.Node
@@ -184,6 +210,18 @@ func (n *Node) receiveState(v *vnode, m Message) {
 	}
 	n.endQuery(v, closer)
 	n.syncToServe(v)
+}
+
+// wellFormed reports whether setSuccessors could have made a list at s.
+func (n *Node) wellFormed(s VNode, list []VNode) bool {
+	last := s
+	for _, x := range list {
+		if x.IsZero() || int(x.Index) >= n.cfg.VirtualNodes || !x.ID.Between(last.ID, s.ID) {
+			return false
+		}
+		last = x
+	}
+	return len(list) <= n.cfg.Successors
 }
 
 // endQuery answers the queries that have waited, and then queries next, if that is one.

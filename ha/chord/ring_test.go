@@ -3,6 +3,8 @@ package chord_test
 import (
 	"flag"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"bellwether/ha/chord"
@@ -76,6 +78,42 @@ func TestSplitRingsMerge(t *testing.T) {
 				p.Side = 0
 			}
 			settle(t, w)
+		})
+	}
+}
+
+// Bad input (P2P ring): a successor that answers with a malformed list, or not at all, is
+// reported, and the ring is ideal again with all records when it stops.
+func TestASuccessorThatAnswersNonsenseIsSurvived(t *testing.T) {
+	for want, tamper := range map[string]func(*chord.Message){
+		"malformed list": func(m *chord.Message) {
+			m.Node, m.List = chord.NewVNode("nowhere:1", 0), []chord.VNode{chord.NewVNode("nowhere:2", 0), m.Src, {}}
+		},
+		"does not answer": func(m *chord.Message) { m.Seq = 0 },
+	} {
+		t.Run(want, func(t *testing.T) {
+			w := ring(t, 4, 4, 8, 1)
+			put(t, w, "desk", "1", 0)
+			faulty := w.Live()[0]
+			faulty.Tamper = func(m *chord.Message) {
+				if m.Type == chord.MsgState {
+					tamper(m)
+				}
+			}
+			w.Run(chord.RepublishTicks + 2*chord.RoundTicks)
+			has(t, w, "desk=1")
+			var faults []chord.Fault
+			for _, p := range w.Live() {
+				faults = append(faults, p.Faults...)
+			}
+			if !slices.ContainsFunc(faults, func(f chord.Fault) bool { return f.Peer == faulty.Name && strings.Contains(f.Cause, want) }) {
+				t.Errorf("the faults are %v", faults)
+			}
+			faulty.Tamper = nil
+			settle(t, w)
+			if has(t, w, "desk=1"); len(w.Live()[1].DownPeers()) > 0 {
+				t.Errorf("%v count as down", w.Live()[1].DownPeers())
+			}
 		})
 	}
 }

@@ -58,6 +58,10 @@ func (c Change) record(now time.Time) Record {
 // current reports whether the record is neither deleted nor expired.
 func (c Change) current(now time.Time) bool { return len(c.Value) > 0 && !passed(c.Expires, now) }
 
+func (it item) large() bool { return Record{Value: it.Value}.large() }
+
+func (it item) offer() Offer { return Offer{it.Key, it.Name, it.Version, it.sum} }
+
 // entry is the records of one key.
 type entry struct {
 	id    ID
@@ -81,6 +85,20 @@ func (e *entry) records(now time.Time) (all []Record) {
 	return all
 }
 
+// contents returns the small ones of those records, or offers of the large ones, or both.
+func (e *entry) contents(now time.Time, small, offer bool) (m Message) {
+	for _, it := range e.items {
+		switch {
+		case passed(it.Forgotten, now):
+		case it.large() && offer:
+			m.Offers = append(m.Offers, it.offer())
+		case !it.large() && small:
+			m.Records = append(m.Records, it.record(now))
+		}
+	}
+	return m
+}
+
 // store keeps entries in the order of their IDs, in buckets by the first byte so that an
 // insertion moves few. The zero value is empty.
 type store struct {
@@ -100,6 +118,16 @@ func (s *store) get(id ID) *entry {
 	return nil
 }
 
+// item returns a record, also a forgotten one, or nil.
+func (s *store) item(key, name string) *item {
+	if e := s.get(Hash(key)); e != nil {
+		if i, ok := e.find(name); ok {
+			return &e.items[i]
+		}
+	}
+	return nil
+}
+
 // merge keeps c if it is later than the stored version, and reports whether it was.
 func (s *store) merge(c Change, now time.Time, tick int) bool {
 	id := Hash(c.Key)
@@ -113,13 +141,20 @@ func (s *store) merge(c Change, now time.Time, tick int) bool {
 	e := s.buckets[id[0]][at]
 	e.claimed = tick
 	i, ok := e.find(c.Name)
-	if !ok {
-		e.items = slices.Insert(e.items, i, item{})
-	} else if old := e.items[i]; !passed(old.Forgotten, now) && cmp.Or(cmp.Compare(c.Version, old.Version), bytes.Compare(c.Value, old.Value)) <= 0 {
+	held := ok && !passed(e.items[i].Forgotten, now)
+	if held && (c.Version < e.items[i].Version || c.Version == e.items[i].Version && bytes.Equal(c.Value, e.items[i].Value)) {
 		return false
 	}
 	sum := sha1.Sum(slices.Concat(id[:], binary.BigEndian.AppendUint64(nil, c.Version), []byte(c.Name), []byte{0}, c.Value))
-	e.items[i] = item{c, binary.BigEndian.Uint64(sum[:])}
+	next := item{c, binary.BigEndian.Uint64(sum[:])}
+	switch {
+	case !ok:
+		e.items = slices.Insert(e.items, i, next)
+	case held && !next.offer().after(e.items[i].offer()):
+		return false
+	default:
+		e.items[i] = next
+	}
 	return true
 }
 
@@ -129,16 +164,16 @@ func (s *store) delete(id ID) {
 	}
 }
 
-// arc yields the entries in (start, end].
+// arc yields the entries in (start, end], in that order.
 func (s *store) arc(start, end ID) iter.Seq[*entry] {
 	return func(yield func(*entry) bool) {
 		last := int(end[0] - start[0])
 		if last == 0 && start.Compare(end) >= 0 {
-			last = 255
+			last = 256 // the first bucket once more
 		}
 		for i := 0; i <= last && s.buckets != nil; i++ {
 			for _, e := range s.buckets[start[0]+byte(i)] {
-				if e.id.In(start, end) && !yield(e) {
+				if (i > 0 || e.id.Compare(start) > 0) && (i < last || e.id.Compare(end) <= 0) && !yield(e) {
 					return
 				}
 			}
@@ -148,14 +183,19 @@ func (s *store) arc(start, end ID) iter.Seq[*entry] {
 
 func (s *store) all() iter.Seq[*entry] { return s.arc(ID{}, ID{}) }
 
-// digest is equal at two peers if they have the same records in an arc, and 0 for none.
-func (s *store) digest(start, end ID, now time.Time) (sum uint64) {
+// digests are equal at two peers if they have the same small, or large, records in an arc.
+// They read no value: each record was hashed when it was stored.
+func (s *store) digests(start, end ID, now time.Time) (small, large uint64) {
 	for e := range s.arc(start, end) {
 		for _, it := range e.items {
-			if !passed(it.Forgotten, now) {
-				sum += it.sum
+			switch {
+			case passed(it.Forgotten, now):
+			case it.large():
+				large += it.sum
+			default:
+				small += it.sum
 			}
 		}
 	}
-	return sum
+	return small, large
 }

@@ -5,25 +5,24 @@ import (
 )
 
 const (
-	// batchBytes is about the most that one MsgStore carries, with recordOverhead for each record.
-	batchBytes     = 256 << 10
-	recordOverhead = 64
 	// A key that no owner has claimed for strayTicks is handed over.
 	strayTicks = 3 * RepublishTicks
 	// maxHandOvers bounds the requests that are pending while keys are handed over.
-	maxHandOvers = 256
+	maxHandOvers = 4
 )
 
 // syncState is the comparison of an arc with the peers of a virtual node's successor list.
 // It copies the arc at a join, replaces lost replicas, and unites the records of rings
 // that merge: a peer with other records sends them, and a replica gets the owner's.
+// Large records are only offered, and not to a peer that is still fetching some of the arc.
 type syncState struct {
-	due        bool // the arc or its replicas may differ from the last comparison
-	seq        uint64
-	since      int
-	start, end ID
-	filling    bool // it is of the keys that the node does not serve yet, and copies only to it
-	waiting    []Peer
+	due         bool // the arc or its replicas may differ from the last comparison
+	seq         uint64
+	since       int
+	start, end  ID
+	filling     bool // it is of the keys that the node does not serve yet, and copies only to it
+	waiting     []Peer
+	unconfirmed bool // a replica may not have the whole arc on disk
 }
 
 // distrustRecords stops serving until the arcs are copied again, as after a partition.
@@ -56,7 +55,7 @@ func (n *Node) syncIfDue(v *vnode) {
 	} else if len(s.waiting) > 0 && waited > 1 {
 		n.send(Message{Type: MsgPing, To: s.waiting[0]})
 	}
-	if n.syncToServe(v); s.due && len(s.waiting) == 0 && v.ready() && !v.predecessor.IsZero() {
+	if n.syncToServe(v); s.due && len(s.waiting) == 0 && v.ready() && !v.predecessor.IsZero() && !n.copying(v) {
 		n.startSync(v, v.ID, false)
 	}
 }
@@ -64,10 +63,13 @@ func (n *Node) syncIfDue(v *vnode) {
 func (n *Node) startSync(v *vnode, end ID, filling bool) {
 	s := &v.sync
 	*s = syncState{due: filling, seq: n.nextSeq(), since: n.ticks, start: v.predecessor.ID, end: end, filling: filling, waiting: n.others(v)}
-	digest, replicas := n.store.digest(s.start, end, n.now), n.replicas(v)
+	m := Message{Type: MsgSync, Src: v.VNode, Seq: s.seq, Key: s.start, End: end, Filling: filling, Incomplete: !filling && n.fetchesIn(s.start, end)}
+	m.Digest, m.LargeDigest = n.store.digests(s.start, end, n.now)
+	replicas := n.replicas(v)
 	n.claim(s.start, end)
 	for _, p := range s.waiting {
-		n.send(Message{Type: MsgSync, To: p, Src: v.VNode, Seq: s.seq, Key: s.start, End: end, Digest: digest, Replica: slices.Contains(replicas, p)})
+		m.To, m.Replica = p, slices.Contains(replicas, p)
+		n.send(m)
 	}
 	n.endSync(v)
 }
@@ -82,30 +84,18 @@ func (n *Node) receiveSync(m Message) {
 	if m.Src.IsZero() {
 		return
 	}
-	match := n.store.digest(m.Key, m.End, n.now) == m.Digest
-	if !match {
-		n.sendArc(m.From, m.Key, m.End)
-	}
 	if m.Replica {
 		n.claim(m.Key, m.End)
 	}
-	n.send(Message{Type: MsgSynced, Dst: m.Src, Seq: m.Seq, Match: match})
-}
-
-func (n *Node) sendArc(to Peer, start, end ID) {
-	m, size := Message{Type: MsgStore, To: to}, 0
-	for e := range n.store.arc(start, end) {
-		for _, r := range e.records(n.now) {
-			if size >= batchBytes {
-				n.send(m)
-				m.Records, size = nil, 0
-			}
-			m.Records, size = append(m.Records, r), size+r.size()+recordOverhead
-		}
+	small, large := n.store.digests(m.Key, m.End, n.now)
+	answer := Message{Type: MsgSynced, Dst: m.Src, Seq: m.Seq, Match: small == m.Digest, LargeMatch: large == m.LargeDigest}
+	t := &transfer{purpose: toFill, owner: m.Src, start: m.Key, end: m.End, small: !answer.Match}
+	if !m.Filling {
+		t.purpose, answer.Durable = toCompare, m.Replica
+		answer.Incomplete = !answer.LargeMatch && (m.Incomplete || n.fetchesIn(m.Key, m.End))
 	}
-	if size > 0 {
-		n.send(m)
-	}
+	t.offer, t.last = !answer.LargeMatch && !answer.Incomplete, answer
+	n.startTransfer(m.From, t)
 }
 
 func (n *Node) receiveSynced(v *vnode, m Message) {
@@ -115,9 +105,11 @@ func (n *Node) receiveSynced(v *vnode, m Message) {
 		return
 	}
 	s.waiting = slices.Delete(s.waiting, i, i+1)
-	if !m.Match && !s.filling && slices.Contains(n.replicas(v), m.From) {
-		n.sendArc(m.From, s.start, s.end)
-		s.due = true
+	if !s.filling && slices.Contains(n.replicas(v), m.From) {
+		if offer := !m.LargeMatch && !m.Incomplete; offer || !m.Match {
+			n.startTransfer(m.From, &transfer{purpose: toReplica, owner: v.VNode, start: s.start, end: s.end, small: !m.Match, offer: offer})
+		}
+		s.due, s.unconfirmed = s.due || !m.Match, s.unconfirmed || !m.LargeMatch || m.Incomplete
 	}
 	n.endSync(v)
 }
@@ -137,16 +129,14 @@ func (n *Node) endSync(v *vnode) {
 	}
 	if s.filling = false; s.start == v.predecessor.ID {
 		v.serves, v.served = true, s.start
+		n.join()
 	}
 	n.syncToServe(v)
 }
 
-// republish has every arc compared, forgets the records whose time is over, and notes the
-// keys that no owner has asked this peer to keep.
-func (n *Node) republish() {
-	for _, v := range n.vnodes {
-		v.sync.due = true
-	}
+// sweep forgets the records whose time is over, and notes the keys that no owner has asked
+// this peer to keep.
+func (n *Node) sweep() {
 	n.strays = nil
 	for _, e := range slices.Collect(n.store.all()) {
 		n.forget(e, func(it item) bool { return passed(it.Forgotten, n.now) })
@@ -173,14 +163,20 @@ func (n *Node) forget(e *entry, gone func(item) bool) {
 // handOverStrays sends records to their owners, and forgets them when those have
 // replicated them to other peers.
 func (n *Node) handOverStrays() {
-	for len(n.strays) > 0 && len(n.requests) < maxHandOvers {
+	for len(n.strays) > 0 && n.handOvers < maxHandOvers {
 		id := n.strays[0]
 		if n.strays = n.strays[1:]; !n.stray(n.store.get(id)) {
 			continue
 		}
-		n.request(Message{Type: MsgHandOver, Key: id, Records: n.store.get(id).records(n.now)}, func(r Result) {
+		m := n.store.get(id).contents(n.now, true, true)
+		m.Type, m.Key = MsgHandOver, id
+		n.handOvers++
+		n.request(m, func(r Result) {
 			if e := n.store.get(id); r.Err == nil && n.stray(e) {
 				n.forget(e, func(item) bool { return true })
+			}
+			if n.handOvers--; r.Err == nil {
+				n.handOverStrays()
 			}
 		})
 	}

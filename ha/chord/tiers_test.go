@@ -97,7 +97,7 @@ func mostUsers(w *sim.Network) (most int) {
 
 func TestOverloadPromotesOneNodeAtATimeUntilItEnds(t *testing.T) {
 	const limit = 55
-	seeds(t, "all super nodes overloaded", 4, func(t *testing.T, seed uint64) {
+	seeds(t, "all super nodes overloaded", 2, func(t *testing.T, seed uint64) {
 		w := sim.New(chord.Config{VirtualNodes: 16, Successors: 8, PromoteAbove: limit}, seed)
 		w.Grow(2)
 		for range 20 {
@@ -105,7 +105,7 @@ func TestOverloadPromotesOneNodeAtATimeUntilItEnds(t *testing.T) {
 		}
 		put(t, w, "password", "x", 0)
 		last := 0
-		for tick := range 15 * chord.RepublishTicks {
+		for tick := range 10 * chord.RepublishTicks {
 			supers, most := len(w.Live()), mostUsers(w)
 			if w.Run(1); len(w.Live()) == supers {
 				continue

@@ -28,6 +28,7 @@ type hello struct {
 	Self   chord.Peer `cbor:"1,keyasint"`
 	Joined bool       `cbor:"2,keyasint"`
 	Super  chord.Peer `cbor:"3,keyasint,omitzero"` // that an ordinary node is attached to
+	Clock  int64      `cbor:"4,keyasint,omitzero"` // in Unix seconds
 }
 
 // writeFrame writes a value as CBOR, behind its length.
@@ -82,7 +83,7 @@ func (o *Overlay) tlsConfig() *tls.Config {
 }
 
 func (o *Overlay) writeHello(conn *tls.Conn) error {
-	h := hello{Self: o.cfg.Self}
+	h := hello{Self: o.cfg.Self, Clock: time.Now().Unix()}
 	o.step(func(time.Time) { h.Joined, h.Super = o.joined && !o.node.Left() && !o.node.Ordinary(), o.node.Super() })
 	return writeFrame(conn, h)
 }

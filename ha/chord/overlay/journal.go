@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -33,9 +34,10 @@ const (
 
 // journal writes the node's changes to the store, and keeps them until that has worked.
 type journal struct {
-	store ha.Store
-	log   *slog.Logger
-	wake  chan struct{} // capacity 1
+	store   ha.Store
+	log     *slog.Logger
+	wake    chan struct{} // capacity 1
+	failing atomic.Bool   // the last write has failed
 
 	mu      sync.Mutex
 	dirty   map[string]any // by key in the store
@@ -104,10 +106,10 @@ func (j *journal) afterWrite(done func(error)) {
 
 // run writes until ctx ends, and then once more. Nothing may be added after that.
 func (j *journal) run(ctx context.Context) {
-	for failing, last := false, false; !last; {
+	for last := false; !last; {
 		var retry <-chan time.Time
 		wake := j.wake
-		if failing {
+		if j.failing.Load() {
 			retry, wake = time.After(retryDelay), nil
 		}
 		select {
@@ -117,12 +119,11 @@ func (j *journal) run(ctx context.Context) {
 		case <-retry:
 		}
 		err := j.flush()
-		if err != nil && !failing {
+		if failing := j.failing.Swap(err != nil); err != nil && !failing {
 			j.log.Error("the ring's records cannot be stored, so changes to them fail", "err", err)
 		} else if err == nil && failing {
 			j.log.Info("the ring's records are stored again")
 		}
-		failing = err != nil
 	}
 }
 

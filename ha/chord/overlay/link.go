@@ -20,7 +20,6 @@ const (
 	idleTimeout      = 2 * time.Minute // of a link without messages
 	maxUnsent        = 100_000         // messages; a peer that reads no more is down
 	maxHandshakes    = 512             // at a time; one more ends the oldest
-	maxReported      = 64              // peers whose outage is logged once
 )
 
 var errIdle = errors.New("the link is idle")
@@ -76,10 +75,7 @@ func (o *Overlay) send(m chord.Message) {
 func (o *Overlay) linkEnded(p chord.Peer, cause error) {
 	delete(o.outbound, p)
 	o.node.Down(p)
-	if slices.Contains(o.node.DownPeers(), p) && !slices.Contains(o.reported, p) {
-		o.reported = append(o.reported[max(0, len(o.reported)+1-maxReported):], p)
-		o.cfg.Log.Warn("a peer of the ring is down", "peer", p, "cause", cause)
-	}
+	o.reportDown(p, cause)
 }
 
 // tendLinks sends the heartbeats, and closes idle links. o.mu is held.
@@ -201,7 +197,8 @@ func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc
 	defer cancel()
 	context.AfterFunc(ctx, closeRaw)
 	l := &inbound{make(chan struct{}, 1), cancel, time.Now()}
-	o.step(func(time.Time) {
+	o.step(func(now time.Time) {
+		o.reportClock(remote, now)
 		if former := o.inbound[remote.Self]; former != nil {
 			former.close()
 		}
@@ -244,6 +241,10 @@ func (o *Overlay) receive(ctx context.Context, from chord.Peer, conn io.Reader) 
 		}
 		if joins := m.Type == chord.MsgLookup && m.Joining && m.Dst.IsZero(); !joins || o.joins.Allow() {
 			batch = append(batch, m)
+		} else {
+			o.step(func(time.Time) {
+				o.reportFault(chord.Fault{Peer: o.cfg.Self, Cause: "too many peers join by way of this one, so some wait"})
+			})
 		}
 		if r.Buffered() > 0 && len(batch) < maxBatch && len(m.Records) == 0 {
 			continue

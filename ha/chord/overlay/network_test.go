@@ -12,6 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -72,7 +73,8 @@ func (a *authority) issue(t *testing.T, p chord.Peer) tls.Certificate {
 // disk is a store that can be full.
 type disk struct {
 	ha.Store
-	full atomic.Bool
+	full  atomic.Bool
+	delay atomic.Int64 // of a write, in nanoseconds
 }
 
 var errFull = errors.New("no space left on device")
@@ -80,6 +82,8 @@ var errFull = errors.New("no space left on device")
 func (d *disk) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
 	if d.full.Load() {
 		go durable(errFull)
+	} else if delay := d.delay.Load(); delay > 0 {
+		time.AfterFunc(time.Duration(delay), func() { d.Store.Share(group, key, value, expires, durable) })
 	} else {
 		d.Store.Share(group, key, value, expires, durable)
 	}
@@ -88,12 +92,44 @@ func (d *disk) Share(group uint32, key string, value []byte, expires time.Time, 
 // host is a machine of a network. Hosts of different sides hear nothing of each other.
 type host struct {
 	*Overlay
-	name chord.Peer
-	disk *disk
-	side atomic.Int32
-	log  lockedBuffer
+	name     chord.Peer
+	disk     *disk
+	side     atomic.Int32
+	up, down line
+	log      lockedBuffer
 
 	listener atomic.Pointer[listener]
+}
+
+// line is one direction of a host's access link. All its connections share one queue.
+type line struct {
+	mu      sync.Mutex
+	rate    int // bytes a second; 0: no limit
+	free    time.Time
+	bytes   int
+	longest time.Duration // wait in the queue
+}
+
+// pass queues a segment, and returns when that has been sent.
+func (l *line) pass(size int) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	if l.bytes += size; l.rate == 0 {
+		return now
+	}
+	wait := max(0, l.free.Sub(now)) + time.Duration(size)*time.Second/time.Duration(l.rate)
+	l.free, l.longest = now.Add(wait), max(l.longest, wait)
+	return l.free
+}
+
+// reset sets the rate, and returns the counts since the last call.
+func (l *line) reset(rate int) (bytes int, longest time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	bytes, longest = l.bytes, l.longest
+	l.rate, l.bytes, l.longest = rate, 0, 0
+	return bytes, longest
 }
 
 type lockedBuffer struct {
@@ -202,13 +238,13 @@ func (w *network) dial(ctx context.Context, from, to *host) (net.Conn, error) {
 		}
 		return cut.Load()
 	}
-	w.carry(near, far, lost)
-	w.carry(far, near, lost)
+	w.carry(near, far, &from.up, &to.down, lost)
+	w.carry(far, near, &to.up, &from.down, lost)
 	return client, nil
 }
 
 // carry delays what one end sends, and its close.
-func (w *network) carry(from io.Reader, to io.WriteCloser, lost func() bool) {
+func (w *network) carry(from io.Reader, to io.WriteCloser, up, down *line, lost func() bool) {
 	type segment struct {
 		data []byte
 		due  time.Time
@@ -221,7 +257,8 @@ func (w *network) carry(from io.Reader, to io.WriteCloser, lost func() bool) {
 			if err != nil {
 				return
 			}
-			segments <- segment{bytes.Clone(b[:n]), time.Now().Add(w.latency)}
+			sent, received := up.pass(n), down.pass(n)
+			segments <- segment{bytes.Clone(b[:n]), slices.MaxFunc([]time.Time{sent, received}, time.Time.Compare).Add(w.latency)}
 		}
 	}()
 	go func() {

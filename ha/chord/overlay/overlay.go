@@ -83,12 +83,13 @@ type Overlay struct {
 	puts     map[uint64]func(error)
 	outbound map[chord.Peer]*outbound
 	inbound  map[chord.Peer]*inbound
-	reported []chord.Peer // as down
-	super    chord.Peer   // as logged
+	outages  map[chord.Peer]outages
+	faults   map[chord.Fault]time.Time // when each was logged
+	super    chord.Peer                // as logged
 }
 
 // Start returns when the peer is in a ring and has the records of its keys, or as an
-// ordinary node is attached, or when ctx ends.
+// ordinary node is attached, or when ctx ends. Records of more than 4 kB follow; see Status.Fetching.
 func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 	if cfg.Roots == nil { // which would mean those of the system
 		return nil, errors.Join(errors.New("start a peer: it has no roots to check certificates against"), cfg.Listener.Close())
@@ -105,6 +106,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		}),
 		lookups: map[uint64]func(chord.Result){}, puts: map[uint64]func(error){},
 		outbound: map[chord.Peer]*outbound{}, inbound: map[chord.Peer]*inbound{},
+		outages: map[chord.Peer]outages{}, faults: map[chord.Fault]time.Time{},
 	}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
 	former, super, err := o.journal.load(o.node.Restore)
@@ -165,11 +167,14 @@ func (o *Overlay) step(f func(now time.Time)) bool {
 	out := o.node.Flush()
 	o.journal.add(out.Changes)
 	for _, m := range out.Messages {
-		if m.Type == chord.MsgStored {
-			o.acknowledge(m)
+		if m.Durable {
+			o.sendAfterWrite(m)
 		} else {
 			o.send(m)
 		}
+	}
+	for _, f := range out.Faults {
+		o.reportFault(f)
 	}
 	if why := out.Promote; why.Peer != "" {
 		o.wg.Go(func() { o.promoteFor(why) })
@@ -191,16 +196,20 @@ func (o *Overlay) step(f func(now time.Time)) bool {
 	return true
 }
 
-// acknowledge sends a MsgStored when the journal has the records.
-func (o *Overlay) acknowledge(m chord.Message) {
+// sendAfterWrite sends a Durable message when the journal has the changes so far, or has failed.
+func (o *Overlay) sendAfterWrite(m chord.Message) {
+	if o.journal.failing.Load() { // the next attempt would hold up the copying of arcs
+		m.Incomplete = true
+		o.send(m)
+		return
+	}
 	o.journal.afterWrite(func(err error) {
-		if err == nil {
-			o.step(func(time.Time) {
-				if !o.node.Left() {
-					o.send(m)
-				}
-			})
-		}
+		m.Incomplete = m.Incomplete || err != nil
+		o.step(func(time.Time) {
+			if !o.node.Left() {
+				o.send(m)
+			}
+		})
 	})
 }
 
@@ -216,7 +225,7 @@ func (o *Overlay) tick() {
 		o.step(func(now time.Time) {
 			o.node.Tick(now)
 			o.tendLinks(now)
-			o.reportPeers()
+			o.reportPeers(now)
 			o.reportSuper()
 			if ticks%chord.RoundTicks == 0 && o.joined {
 				o.rememberPeers()
@@ -228,18 +237,6 @@ func (o *Overlay) tick() {
 // rememberPeers stores the peers that a restart may turn to.
 func (o *Overlay) rememberPeers() {
 	o.journal.setPeers(slices.Concat(o.node.Peers(), o.node.DownPeers()))
-}
-
-// reportPeers logs the peers that are up again.
-func (o *Overlay) reportPeers() {
-	down := o.node.DownPeers()
-	o.reported = slices.DeleteFunc(o.reported, func(p chord.Peer) bool {
-		if !slices.Contains(down, p) && slices.Contains(o.node.Peers(), p) {
-			o.cfg.Log.Info("a peer of the ring is up", "peer", p)
-			return true
-		}
-		return false
-	})
 }
 
 // Lookup finds the owner of a key. done is called once, perhaps before Lookup returns.
@@ -306,6 +303,7 @@ type Status struct {
 	VNodes            []chord.VNodeStatus
 	Peers, Down       []chord.Peer // super nodes
 	Owned, Replicated int          // users
+	Fetching          int          // keys whose large records are still to be copied to this peer
 
 	Ordinary bool         // it has no VNodes then
 	Super    chord.Peer   // that an ordinary node is attached to; "": none answers
@@ -317,6 +315,7 @@ func (o *Overlay) Status() (s Status) {
 	o.step(func(now time.Time) {
 		s.Peers, s.Down, s.Attached = o.node.Peers(), o.node.DownPeers(), o.node.Attached()
 		s.Owned, s.Replicated = o.node.Users(now)
+		s.Fetching = o.node.Fetching()
 		if s.Ordinary = o.node.Ordinary(); s.Ordinary {
 			s.Super = o.node.Super()
 		} else {

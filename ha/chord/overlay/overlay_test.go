@@ -82,10 +82,11 @@ func TestAPartitionHeals(t *testing.T) {
 	})
 }
 
+// Bad input (P2P ring): a peer that flaps every 5 s costs no record, and one line says that it flaps.
 func TestAPeerThatFlapsLosesNothing(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(4)
-		names := strings.Fields("a b c d e f")
+		names := strings.Fields("a b c d e f g h")
 		for i, name := range names {
 			ring[0].side.Store(int32(1 - i%2))
 			w.put(ring[1], name)
@@ -93,6 +94,9 @@ func TestAPeerThatFlapsLosesNothing(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		w.has(ring[0], strings.Join(names, " "))
+		if log := &ring[1].log; log.count("is down") != flapOutages-1 || log.count("flaps") != 1 {
+			t.Errorf("the log is\n%s", &log.b)
+		}
 	})
 }
 
@@ -139,6 +143,8 @@ func TestPeersLeaveWithoutAnOutage(t *testing.T) {
 	})
 }
 
+// Bad input (P2P ring): a malformed bootstrap value is logged and ignored, and no answer is an
+// error, not a new ring.
 func TestBootstrap(t *testing.T) {
 	for _, c := range []struct {
 		name, setting string
@@ -235,6 +241,8 @@ func TestAPeerLeavesWhileItIsWrittenTo(t *testing.T) {
 	})
 }
 
+// Bad input (P2P ring): a foreign certificate, or an address that the certificate does not name,
+// is refused with one line.
 func TestStrangersAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		edit  func(w *network, cfg *Config)
@@ -286,6 +294,7 @@ func TestIdleConnectionsAndNonsenseDoNotKeepAPeerOut(t *testing.T) {
 	})
 }
 
+// Bad input (P2P ring): a full disk is logged once, and no write that needs it is acknowledged.
 func TestAFullDiskAcknowledgesNothing(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(3)
@@ -343,12 +352,12 @@ func TestOverTCPWithJournalsOnDisk(t *testing.T) {
 func FuzzFrames(f *testing.F) {
 	const self, other = "10.0.0.1:7500", "10.0.0.2:7500"
 	own, theirs := chord.NewVNode(self, 1), chord.NewVNode(other, 1)
-	for kind := range chord.MsgLeave + 1 {
+	for kind := range chord.MsgFetched + 1 {
 		var b bytes.Buffer
 		for _, kind := range []chord.Type{chord.MsgNotify, kind, chord.MsgState} {
 			_ = writeFrame(&b, chord.Message{
 				Type: kind, Src: theirs, Dst: own, Seq: 1, Key: theirs.ID, Node: theirs, List: []chord.VNode{own, theirs}, Origin: other,
-				Records: []chord.Record{{Key: "k", Value: []byte("v"), Version: 1}},
+				Records: []chord.Record{{Key: "k", Value: []byte("v"), Version: 1}}, Offers: []chord.Offer{{Key: "k", Version: 2}}, Peers: []chord.Peer{other},
 			})
 		}
 		f.Add(b.Bytes())

@@ -24,6 +24,9 @@ type Peer struct {
 	Skew    time.Duration // of its clock
 	Side    int           // peers of different sides cannot reach each other
 	Results map[uint64]chord.Result
+	Faults  []chord.Fault
+	// Tamper, if not nil, changes each message that the peer sends.
+	Tamper func(*chord.Message)
 
 	dead   bool
 	vnodes []*vnode // by ID
@@ -152,6 +155,11 @@ func (w *Network) changed() {
 func (w *Network) Flush(p *Peer) {
 	out := p.Flush()
 	for _, m := range out.Messages {
+		if p.Tamper != nil {
+			tampered := m // m itself stays on the stack
+			p.Tamper(&tampered)
+			m = tampered
+		}
 		ends := [2]chord.Peer{m.From, m.To}
 		if w.links[ends] == nil {
 			w.links[ends] = &link{ends: ends}
@@ -159,6 +167,7 @@ func (w *Network) Flush(p *Peer) {
 		}
 		w.links[ends].queue = append(w.links[ends].queue, m)
 	}
+	p.Faults = append(p.Faults, out.Faults...)
 	for _, r := range out.Results {
 		p.Results[r.Seq] = r
 	}
