@@ -126,8 +126,10 @@ func TestRegistrationsDoNotWaitForBulkTransfers(t *testing.T) {
 			}
 		}
 		phase("join", 0, func() {
-			w.start(slow, string(first.name), ordinary)
-			must(t, slow.Promote(t.Context()))
+			cfg := w.config(slow, string(first.name))
+			cfg.Entering = func(o *Overlay) { slow.Overlay = o }
+			_, err := Start(t.Context(), cfg)
+			must(t, err)
 			w.awaitCopies(w.hosts[:4]...)
 		})
 		phase("repair", 2, func() {

@@ -12,6 +12,16 @@ import (
 	"bellwether/ha/chord"
 )
 
+// link opens a link as another peer on the machine of from, whose clock is ahead.
+func (w *network) link(from, to *host, ahead time.Duration) *tls.Conn {
+	raw, err := w.dial(w.t.Context(), from, to)
+	must(w.t, err)
+	conn := tls.Client(raw, from.tlsConfig())
+	must(w.t, writeFrame(conn, hello{Self: from.name[:len(from.name)-1], Clock: time.Now().Add(ahead).Unix()}))
+	must(w.t, readFrame(conn, new(hello)))
+	return conn
+}
+
 // inject sends a message that the host's node has not made.
 func (h *host) inject(to *host, m chord.Message) {
 	m.To = to.name
@@ -81,13 +91,9 @@ func TestAClockThatDiffersIsLogged(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(2)
 		for range 3 {
-			raw, err := w.dial(t.Context(), ring[1], ring[0])
-			must(t, err)
-			conn := tls.Client(raw, ring[1].tlsConfig())
-			must(t, writeFrame(conn, hello{Self: "10.0.1.1:7501", Clock: time.Now().Add(time.Hour).Unix()}))
-			must(t, readFrame(conn, new(hello)))
+			conn := w.link(ring[1], ring[0], time.Hour)
 			time.Sleep(time.Second)
-			must(t, raw.Close())
+			must(t, conn.NetConn().Close())
 		}
 		if log := &ring[0].log; log.count("clock") != 1 || log.count("ahead=1h0m0s") != 1 {
 			t.Errorf("the log is\n%s", &log.b)

@@ -57,6 +57,9 @@ type Config struct {
 	Receive func(from chord.Peer, payload []byte)
 	// Down, if not nil, hears that messages to a peer may have been lost.
 	Down func(chord.Peer)
+	// Entering, if not nil, gets the Overlay before Start enters a ring. A joining peer takes
+	// its keys over one arc after the other, and can so serve each before Start returns.
+	Entering func(*Overlay)
 	// Dial opens a connection to a peer; nil: by TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -113,6 +116,9 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 	if err == nil {
 		if cfg.Ordinary && !super {
 			o.node.Attach()
+		}
+		if cfg.Entering != nil {
+			cfg.Entering(o)
 		}
 		o.wg.Go(func() { o.journal.run(o.ctx) })
 		o.wg.Go(o.accept)

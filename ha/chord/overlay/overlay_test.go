@@ -278,9 +278,8 @@ func TestIdleConnectionsAndNonsenseDoNotKeepAPeerOut(t *testing.T) {
 		w.start(w.hosts[2], string(ring[0].name))
 		for _, frame := range []string{"\xff\xff\xff\xff", "\x00\x00\x00\x02no"} {
 			time.Sleep(10 * time.Second)
-			conn, _, err := ring[1].dial(t.Context(), string(ring[0].name))
-			must(t, err)
-			_, err = io.WriteString(conn, frame)
+			conn := w.link(ring[1], ring[0], 0)
+			_, err := io.WriteString(conn, frame)
 			must(t, err)
 			_, _ = io.Copy(io.Discard, conn) // until it is closed
 			_ = conn.NetConn().Close()
