@@ -52,6 +52,11 @@ var needs = map[string]api.Role{
 	"DELETE " + api.PathMailbox:      api.Administrator,
 	"PUT " + api.PathAttendant:       api.Administrator,
 	"DELETE " + api.PathAttendant:    api.Administrator,
+	"GET " + api.PathRing:            api.Viewer,
+	"GET " + api.PathVirtualNodes:    api.Viewer,
+	"GET " + api.PathRingUser:        api.Viewer,
+	"POST " + api.PathRingLeave:      api.Administrator,
+	"POST " + api.PathRingPromote:    api.Administrator,
 
 	"PUT " + api.PathSubscriber:     api.Administrator,
 	"DELETE " + api.PathSubscriber:  api.Administrator,

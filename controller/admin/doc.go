@@ -14,6 +14,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"iter"
 	"net/netip"
 	"time"
@@ -71,6 +72,9 @@ type Source interface {
 	AddBan(ctx context.Context, b api.NewBan) (api.Ban, error)
 	// RemoveBan ends one, given as api.ParsePrefix gives it.
 	RemoveBan(ctx context.Context, p netip.Prefix) (api.Unban, error)
+
+	// AskRing returns the result of a query to the ring beside the cluster.
+	AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error)
 
 	// WebCalls returns the web-call proxies with their calls, and the agents.
 	WebCalls(ctx context.Context) (api.WebCallStatus, error)

@@ -91,8 +91,13 @@ func readAccount(aor string, records []kv.Record) account {
 
 func contactName(c registration.Contact) string {
 	reg, _ := sipmsg.Params(c.Params).Value("reg-id")
-	sum := sha256.Sum256([]byte(c.URI + " " + c.Instance() + " " + reg))
-	return contactPrefix + base64.RawStdEncoding.EncodeToString(sum[:9])
+	return recordName(contactPrefix, c.URI+" "+c.Instance()+" "+reg)
+}
+
+// recordName returns a short name for a phone's text.
+func recordName(prefix, text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return prefix + base64.RawStdEncoding.EncodeToString(sum[:9])
 }
 
 // changes returns the records that make next of the account's contacts: the removed ones,

@@ -90,7 +90,14 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 		return
 	}
 	j.caller = a.aor
+	if subscribes(m, "reg") {
+		p.subscribe(j, m, a)
+		return
+	}
 	m.Remove(sipmsg.PPreferredIdentity)
+	if p.toOwnMailbox(j, m, a) {
+		return
+	}
 	privacy, _ := m.Value(sipmsg.Privacy)
 	hidden := slices.ContainsFunc(strings.Split(privacy, ";"), func(v string) bool { return strings.EqualFold(strings.TrimSpace(v), "id") })
 	if from, _ := m.From(); !anonymous(from.URI) && !hidden {

@@ -63,14 +63,13 @@ func (user) Stray(*transaction.Layer, *sipmsg.Message, transaction.Peer) {}
 // refusal returns the status with which this PN answers a phone's request itself, or 0.
 func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message)) {
 	target, _ := sipmsg.ParseURI(m.RequestURI())
-	event, _, _ := strings.Cut(top(m, sipmsg.Event), ";")
 	switch required := slices.Collect(m.Elements(sipmsg.ProxyRequire)); {
 	case len(required) > 0:
 		return 420, func(resp *sipmsg.Message) { resp.Add(sipmsg.Unsupported, strings.Join(required, ", ")) }
 	case m.ToTag() != "":
 	case m.Method() == "OPTIONS" && target.User == "":
 		return 200, nil
-	case m.Method() == "PUBLISH", m.Method() == "SUBSCRIBE" && slices.Contains([]string{"reg", "message-summary"}, strings.ToLower(strings.TrimSpace(event))):
+	case m.Method() == "PUBLISH":
 		return 489, nil
 	}
 	return 0, nil
@@ -92,6 +91,9 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	case m.ToTag() != "" && len(tokens) == 2 && tokens[0] != tokens[1]: // the sender's own, and that of the other phone
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
+		if m.Method() == "NOTIFY" { // which may form the dialog (RFC 6665 §4.3)
+			m.Set(sipmsg.RecordRoute, p.entry(scopeOf(m), own, secure))
+		}
 	case secure && f.Transport != sipmsg.TLS:
 		return false
 	case m.Method() == "REGISTER":
@@ -114,6 +116,9 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	}
 	// A phone without a NAT takes the datagrams of another PN, and some NATs let them in.
 	flow := sipmsg.Flow{Transport: t.Transport, Remote: t.Remote, Conn: t.Conn}
+	if !t.Remote.IsValid() {
+		flow.Remote = p.media.Addr()
+	}
 	if !p.sockets.has(flow) {
 		return transaction.Peer{}, false
 	}
@@ -122,7 +127,8 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 		m.Remove(h)
 	}
 	routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
-	if caller, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute)); m.ToTag() != "" || caller.Direct && t.Direct && len(routes) == 1 && p.calls == nil {
+	caller, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
+	if direct := caller.Direct && t.Direct && len(routes) == 1 && p.calls == nil; direct || m.ToTag() != "" && m.Method() != "NOTIFY" {
 		m.Remove(sipmsg.RecordRoute) // the dialog has its route set, or needs no PN
 	} else {
 		t.PN = p.self

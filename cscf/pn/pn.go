@@ -1,15 +1,17 @@
 // Package pn is a P2P-SIP node: a SIP registrar and proxy whose location service is a
 // Chord ring. Phones use any PN. docs/p2p.md has the way of a request.
 //
-// It opens its own SIP sockets and needs no controller. It keeps no dialogs and no call
-// records, relays no media, and reaches nobody outside its domain.
+// It opens its own SIP sockets and needs no controller. It runs a media server for
+// voicemail and attendants, and beside a cluster it keeps call records. It keeps no
+// dialogs of calls, relays no media, and reaches nobody outside its domain.
 //
 // Invariants:
 //   - findResponsiblePN is all that the SIP layer knows of the ring's shape.
 //   - A REGISTER gets its 200 when the owner and its replicas have stored the contacts.
 //   - A request leaves the ring only to a flow that a phone has registered or called
 //     from. It has been authenticated by then, or has the tokens of a dialog, or is an ACK.
-//   - Everything runs on one goroutine, but for the readers and writers of sockets.
+//   - All SIP runs on one goroutine, but for the readers and writers of sockets. Each query
+//     of another PN has its own.
 //
 // Failure modes: a request whose next PN goes down is routed anew unless it has had a
 // response. A phone behind a NAT or on a connection needs the PN that holds its flow, for
@@ -21,6 +23,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"fmt"
 	"log/slog"
 	mathrand "math/rand/v2"
 	"net/netip"
@@ -36,6 +39,7 @@ import (
 	"bellwether/ha"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
+	"bellwether/media/mediaserver"
 )
 
 const (
@@ -73,6 +77,7 @@ type PN struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
+	media   *mediaserver.Server
 	calls   *calls
 	queries queries
 	left    chan struct{}
@@ -123,6 +128,10 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	if p.media, err = p.startMedia(); err != nil {
+		p.stop()
+		return nil, fmt.Errorf("start the media server: %w", err)
+	}
 	p.wg.Go(p.run)
 	if p.calls != nil {
 		p.wg.Go(p.deliverCalls)
@@ -133,6 +142,11 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 
 // Close stops the PN, which is then down for the others.
 func (p *PN) Close() {
+	p.media.Close()
+	p.stop()
+}
+
+func (p *PN) stop() {
 	p.cancel()
 	p.sockets.close()
 	p.ring.Close()
@@ -219,9 +233,11 @@ func (e env) After(d time.Duration, fn func()) (stop func()) { return e.after(d,
 func (e env) Post(fn func())                                 { e.post(fn) }
 
 func (e env) Send(to transaction.Peer, raw []byte) {
-	if to.Group != 0 {
+	switch {
+	case to.Group != 0 && e.peers[to.Group-1] == e.self: // the response to a NOTIFY of this PN
+	case to.Group != 0:
 		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
-	} else if !e.sockets.send(to.Flow, raw) {
+	case !e.sockets.send(to.Flow, raw):
 		e.post(func() { e.layer.Unreachable(to) })
 	}
 }

@@ -27,10 +27,11 @@ const (
 	forgetOp // Peer
 	leaveOp  // with Force
 	promoteOp
-	getOp    // Key, at its owner
-	putOp    // Records of Key, at its owner
-	removeOp // all records of Key, at its owner
-	chargeOp // Calls, at a PN of the cluster
+	getOp     // Key, at its owner
+	putOp     // Records of Key, at its owner
+	removeOp  // all records of Key, at its owner
+	mailboxOp // the mailbox of Key has changed
+	chargeOp  // Calls, at a PN of the cluster
 )
 
 // query is what one PN asks of another. Its CBOR keys are on the wire.
@@ -191,6 +192,8 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		err = p.put(ctx, q.Key, q.Records)
 	case removeOp:
 		err = p.remove(ctx, q.Key)
+	case mailboxOp:
+		p.media.MailboxChanged(q.Key)
 	case chargeOp:
 		err = p.charge(ctx, q.Calls)
 	default:

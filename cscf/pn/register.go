@@ -39,12 +39,17 @@ func (p *PN) register(j *job, m *sipmsg.Message, a account) {
 			resp.Add(sipmsg.Require, "outbound")
 		}
 	}
-	p.ring.Put(a.aor, a.changes(next, from.CallID, cseq, now), func(err error) {
+	changes := a.changes(next, from.CallID, cseq, now)
+	changed := len(a.subscriptions()) > 0 && len(changes) > 0
+	p.ring.Put(a.aor, changes, func(err error) {
 		p.post(func() {
 			if err != nil {
 				r.Reply(500, "Registration Could Not Be Stored", (*sipmsg.Message).RetryLater)
 			} else {
 				p.reply(r, 200, "", granted)
+			}
+			if changed {
+				p.notifyAll(a.aor)
 			}
 		})
 	})

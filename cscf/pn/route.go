@@ -6,10 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/diversion"
 	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
+	"bellwether/media/mediaserver"
 )
 
 // stage says what the owner of a user is to do with a request. Between PNs it is the user
@@ -32,10 +34,11 @@ const (
 
 // job is a request on its way through this PN.
 type job struct {
-	r      *transaction.Request // nil for an ACK
-	start  time.Time
-	tries  int
-	caller string // that this PN has authenticated
+	r       *transaction.Request // nil for an ACK
+	start   time.Time
+	tries   int
+	deposit *deposit // nil: the callee has no mailbox
+	caller  string   // that this PN has authenticated
 }
 
 func (p *PN) refuse(j *job, status int) {
@@ -176,11 +179,20 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
-	if a.password == nil && p.ring.Complete() {
-		p.refuse(j, 404)
-		return
+	var services mediaserver.Service
+	if m.Method() == "INVITE" && j.r != nil {
+		services = mediaserver.Services(a.records)
 	}
-	p.toFlows(j, m, groups)
+	switch {
+	case services.Attendant:
+		p.toFlows(j, m, p.mediaHop(m, mediaserver.AttendantURI(p.cfg.Home.Domain, a.aor)))
+	case a.password == nil && p.ring.Complete():
+		p.refuse(j, 404)
+	case services.Mailbox && diversion.Allowed(m):
+		p.callWithMailbox(j, m, a, groups)
+	default:
+		p.toFlows(j, m, groups)
+	}
 }
 
 // toFlow sends a request to one phone, and leaves its Request-URI as it is.
@@ -189,7 +201,15 @@ func (p *PN) toFlow(j *job, m *sipmsg.Message, t flowToken) {
 }
 
 func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {
-	var all [][]transaction.Target
+	if all := p.targets(m, groups); len(all) > 0 {
+		p.forward(j, m, all)
+	} else {
+		p.refuse(j, 480)
+	}
+}
+
+// targets returns a request for each flow that is not gone.
+func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Target) {
 	for _, group := range groups {
 		var targets []transaction.Target
 		for _, h := range group {
@@ -204,11 +224,7 @@ func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {
 			all = append(all, targets)
 		}
 	}
-	if len(all) == 0 {
-		p.refuse(j, 480)
-		return
-	}
-	p.forward(j, m, all)
+	return all
 }
 
 // forward sends a request on, and routes m anew if that fails for a PN that is down.
@@ -223,14 +239,22 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		Failed: func(_ *transaction.Request, t *transaction.Target, status int) {
 			down = down || status == 503 && t.To.Group != 0
 		},
-		Response: func(r *transaction.Request, _ *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+		Response: func(_ *transaction.Request, _ *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 			if down && resp.Status() == 500 {
 				p.retry(j, m)
 				return transaction.Drop
 			}
-			p.observe(r, resp)
-			p.account(j, resp)
-			return transaction.Pass
+			if p.diverts(j, resp) {
+				return transaction.Drop
+			}
+			return p.pass(j, resp)
 		},
 	})
+}
+
+// pass lets a response go upstream.
+func (p *PN) pass(j *job, resp *sipmsg.Message) transaction.Verdict {
+	p.observe(j.r, resp)
+	p.account(j, resp)
+	return transaction.Pass
 }

@@ -115,7 +115,8 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		source.Flow = r.id
 	}
 	s.mu.Unlock()
-	if !p.guard.Admit(source, now).Passes() {
+	own := f.Remote == p.media.Addr()
+	if !own && !p.guard.Admit(source, now).Passes() {
 		return
 	}
 	m := new(sipmsg.Message)
@@ -126,7 +127,7 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		}
 		return
 	}
-	if source.Flow == 0 && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
+	if !own && source.Flow == 0 && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
 		if !p.guard.Stranger(source, now).Passes() {
 			return
 		}

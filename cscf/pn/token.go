@@ -20,7 +20,7 @@ type flowToken struct {
 	_         struct{} `cbor:",toarray"`
 	PN        chord.Peer
 	Transport sipmsg.Transport
-	Remote    netip.AddrPort
+	Remote    netip.AddrPort // zero: the PN's media server
 	Conn      uint64
 	// Direct says that the phone takes UDP at its Contact, with no NAT in front.
 	Direct  bool
@@ -86,6 +86,9 @@ func (p *PN) entry(scope string, t flowToken, secure bool) string {
 
 // tokenOf returns the flow of a phone's request.
 func (p *PN) tokenOf(m *sipmsg.Message, f sipmsg.Flow) flowToken {
+	if f.Remote == p.media.Addr() {
+		return flowToken{PN: p.self, Transport: f.Transport}
+	}
 	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))
 	u, _ := sipmsg.ParseURI(contact.URI)
 	addr, _ := u.HostPort()

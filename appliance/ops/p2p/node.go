@@ -140,14 +140,29 @@ func (n Node) Run(ctx context.Context) error {
 	return n.serve(ctx, s, func() error { return nil })
 }
 
-func (n Node) openJournal(s Settings, name string) (*ha.Journal, error) {
-	dir := filepath.Join(n.Dir, name)
-	j, err := ha.OpenJournal(dir, ha.Options{Identity: fmt.Sprintf("pn %x", s.Ring.key(name)[:8]), Log: n.Log})
+// errDiskIsBack ends a run of a PN, since a journal that has failed must be opened anew.
+var errDiskIsBack = errors.New("the disk takes writes again")
+
+// openJournal opens a journal, and ends ctx by restart when that has failed and would work again.
+func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, s Settings, name string) (*ha.Journal, error) {
+	dir, failed := filepath.Join(n.Dir, name), make(chan struct{})
+	j, err := ha.OpenJournal(dir, ha.Options{Identity: fmt.Sprintf("pn %x", s.Ring.key(name)[:8]), Log: n.Log, OnFail: func(error) { close(failed) }})
 	if errors.Is(err, ha.ErrLocked) {
 		return nil, fmt.Errorf("the PN of %s runs already", n.Dir)
 	} else if err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
 	}
+	go func() {
+		for ctx.Err() == nil {
+			select {
+			case <-ctx.Done():
+			case <-failed:
+				if time.Sleep(time.Second); j.Probe() == nil {
+					restart(errDiskIsBack)
+				}
+			}
+		}
+	}()
 	return j, nil
 }
 
@@ -161,8 +176,27 @@ func (n Node) retire() error {
 	return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, fs.ErrNotExist) })...)
 }
 
-func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err error) {
-	store, err := n.openJournal(s, journalDir)
+// serve runs a PN, and calls joined and Ready when it is in the ring for the first time.
+func (n Node) serve(ctx context.Context, s Settings, joined func() error) error {
+	started := sync.OnceValue(func() error {
+		err := joined()
+		if err == nil {
+			n.Ready(s)
+		}
+		return err
+	})
+	for {
+		run, restart := context.WithCancelCause(ctx)
+		err := n.runOnce(run, restart, s, started)
+		if restart(nil); !errors.Is(context.Cause(run), errDiskIsBack) || ctx.Err() != nil {
+			return err
+		}
+		n.Log.Warn("the PN starts again", "cause", errDiskIsBack)
+	}
+}
+
+func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Settings, started func() error) (err error) {
+	store, err := n.openJournal(ctx, restart, s, journalDir)
 	if err != nil {
 		return err
 	}
@@ -174,7 +208,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err e
 	}()
 	cfg := n.config(s, store)
 	if s.Ring.Cluster {
-		if cfg.Accounts, err = n.openJournal(s, accountsDir); err != nil {
+		if cfg.Accounts, err = n.openJournal(ctx, restart, s, accountsDir); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, cfg.Accounts.Close()) }()
@@ -189,10 +223,9 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) (err e
 		return err
 	}
 	defer p.Close()
-	if err := joined(); err != nil {
+	if err := started(); err != nil {
 		return err
 	}
-	n.Ready(s)
 	if n.worker != nil {
 		var wg sync.WaitGroup
 		wg.Go(func() { serveAdmin(ctx, socket, p, s) })

@@ -239,7 +239,6 @@ func ownAnswers(_ *testing.T, _ []*node, alice, bob *phone) {
 		status int
 	}{
 		{alice.request("OPTIONS", "sip:"+domain), 200},
-		{alice.request("SUBSCRIBE", uriOf(alice), "Event: message-summary"), 489},
 		{alice.request("PUBLISH", uriOf(alice), "Event: presence"), 489},
 		{alice.request("MESSAGE", uriOf(bob), "Proxy-Require: sec-agree"), 420},
 		{alice.request("MESSAGE", "sips:"+bob.user+"@"+domain), 403},

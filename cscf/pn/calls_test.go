@@ -1,0 +1,84 @@
+package pn
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/cscf/cdr"
+	"bellwether/cscf/sipmsg"
+	"bellwether/ha"
+)
+
+func request(method, callID, fromTag, toTag string) *sipmsg.Message {
+	m := sipmsg.NewRequest(method, "sip:bob@example.org")
+	m.Add(sipmsg.From, "<sip:alice@example.org>;tag="+fromTag)
+	m.Add(sipmsg.To, strings.TrimSuffix("<sip:bob@example.org>;tag="+toTag, ";tag="))
+	m.Add(sipmsg.CallID, callID)
+	return m
+}
+
+func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
+	dir, start := t.TempDir(), time.Unix(1e9, 0)
+	var c *calls
+	restart := func() {
+		if c != nil {
+			if err := c.store.Close(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		store, err := ha.OpenJournal(dir, ha.Options{Identity: "test"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = store.Close() })
+		c = loadCalls(store, slog.New(slog.DiscardHandler))
+	}
+	final := func(callID string, status int) {
+		invite := request("INVITE", callID, "a", "")
+		c.answered(invite, invite.Response(status, "", "b"), "sip:alice@example.org", "sip:bob@example.org", "pn", start, start.Add(time.Second))
+	}
+	want := func(want ...string) {
+		t.Helper()
+		var got []string
+		for _, value := range c.oldest(100) {
+			r, err := cdr.Decode(value)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, fmt.Sprintf("%.8s %s %s %v", r.CallID, r.Outcome, r.EndedBy, r.Duration))
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+
+	restart()
+	long := strings.Repeat("6\xff", 1000)
+	for callID, status := range map[string]int{"1": 200, "2": 200, "3": 200, "4": 486, "5": 487, long: 200} {
+		final(callID, status)
+	}
+	want("4 refused  0", "5 cancelled  0")
+	c.delivered(2)
+
+	restart()
+	want()
+	end := start.Add(time.Minute + time.Second)
+	for range 2 {
+		c.bye(request("BYE", "1", "a", "b"), end)
+		c.bye(request("BYE", "2", "b", "a"), end)
+		c.bye(request("BYE", "3", "a", "other"), end)
+		c.bye(request("BYE", long, "a", "b"), end)
+	}
+	c.expire(start.Add(callTimeout))
+
+	restart()
+	want("1 answered caller 60", "2 answered callee 60", "6?6?6?6? answered caller 60")
+	c.delivered(3)
+	final("3", 200) // with the Call-ID and the tags of a call in progress
+	c.expire(start.Add(callTimeout + time.Minute))
+	want("3 expired network 0", "3 expired network 0")
+}
