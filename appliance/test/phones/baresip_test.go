@@ -44,11 +44,16 @@ type baresip struct {
 
 func startBaresip(t *testing.T, ns netns.Namespace, a account) *phone {
 	t.Helper()
+	return startBaresipWith(t, ns, a, baresipConfig)
+}
+
+func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config string) *phone {
+	t.Helper()
 	p := newPhone("baresip", a)
 	b := &baresip{phone: p, callIDs: map[string]string{}, states: map[string]state{}}
 	p.driver = b
 	dir := t.TempDir()
-	writeFile(t, dir, "config", baresipConfig)
+	writeFile(t, dir, "config", config)
 	writeFile(t, dir, "accounts", fmt.Sprintf("<sip:%s@%s;transport=%s>;auth_pass=%s\n", a.user, a.server, a.transport, a.password))
 	p.start(t, ns.Command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
 		p.log(line)
@@ -84,6 +89,8 @@ func (b *baresip) readEvents() {
 		var e struct{ Type, Param, ID, PeerURI string }
 		if json.Unmarshal(text[:length], &e) == nil && e.ID != "" {
 			b.handle(e.Type, e.Param, e.ID, userOf(e.PeerURI))
+		} else if e.Type == "MWI_NOTIFY" {
+			b.phone.report(notified, voiceMessages.FindString(e.Param))
 		}
 	}
 }
