@@ -1,0 +1,120 @@
+// Package localring runs PNs as processes of this machine, for tests and benchmarks.
+//
+// It makes no network and plays no phones. A PN runs in a session of its own, and is
+// killed when the thread that started it ends. If a PN does not come to serve, the error
+// has the end of its log.
+package localring
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+
+	"bellwether/appliance/ops/p2p"
+)
+
+// PN is one PN, running or not. Its methods are not safe for concurrent use, but for
+// those of Client.
+type PN struct {
+	p2p.Client
+	Binary string   // the bellwether program
+	Prefix []string // a command that executes the program in its own process, such as nsenter
+	Flags  []string // of pn found and pn join
+
+	cmd  *exec.Cmd
+	wait func() error
+}
+
+// Found starts the first PN of a ring, and returns when it serves.
+func (p *PN) Found(domain string) error {
+	return p.start("", append([]string{"found", domain}, p.Flags...))
+}
+
+// Join starts a new PN with the token of a member, and returns when it serves.
+func (p *PN) Join(ctx context.Context, member *PN) error {
+	token, err := member.Token(ctx)
+	if err != nil {
+		return err
+	}
+	return p.start(token, append([]string{"join"}, p.Flags...))
+}
+
+// Run starts a PN again, and returns when it serves.
+func (p *PN) Run() error { return p.start("", []string{"run"}) }
+
+func (p *PN) start(token string, args []string) error {
+	if err := os.MkdirAll(p.Dir, 0o700); err != nil {
+		return err
+	}
+	log, err := os.OpenFile(p.LogFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }() // only the PN writes
+	args = slices.Concat(p.Prefix, []string{p.Binary, "pn", "--json", "--dir", p.Dir}, args)
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env, cmd.Stderr = append(os.Environ(), "BELLWETHER_PN_TOKEN="+token), log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return fmt.Errorf("start a PN: %w", err)
+	}
+	p.cmd, p.wait = cmd, sync.OnceValue(cmd.Wait)
+	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
+		return fmt.Errorf("start a PN: %w\n%s", errors.Join(err, p.Wait()), p.LogTail())
+	}
+	return nil
+}
+
+// LogFile has the standard error of all runs of the PN.
+func (p *PN) LogFile() string { return filepath.Join(p.Dir, "pn.log") }
+
+// LogTail returns the last 4 kB of the log.
+func (p *PN) LogTail() string {
+	text, _ := os.ReadFile(p.LogFile()) // there is none before the first start
+	return string(text[max(0, len(text)-4096):])
+}
+
+// PID is that of the last run.
+func (p *PN) PID() int { return p.cmd.Process.Pid }
+
+// Signal does nothing to a PN that does not run.
+func (p *PN) Signal(s syscall.Signal) {
+	if p.cmd != nil {
+		_ = p.cmd.Process.Signal(s)
+	}
+}
+
+// Wait returns how the last run ended.
+func (p *PN) Wait() error {
+	if p.cmd == nil {
+		return nil
+	}
+	return p.wait()
+}
+
+// Stop ends the PN as a service manager does.
+func (p *PN) Stop() error {
+	p.Signal(syscall.SIGTERM)
+	return p.Wait()
+}
+
+// Kill ends PNs at once, by SIGKILL.
+func Kill(pns ...*PN) {
+	for _, p := range pns {
+		p.Signal(syscall.SIGKILL)
+	}
+	for _, p := range pns {
+		_ = p.Wait() // names the signal
+	}
+}
