@@ -9,7 +9,7 @@ PREFIX   ?= /usr/local
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint widget fuzz bench bench-peer bench-janus docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint widget fuzz bench bench-peer bench-ring bench-janus docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -157,6 +157,12 @@ KAMAILIO = /usr/lib/$(shell uname -m)-linux-gnu/kamailio/modules
 bench-peer: build $(if $(PEER),,bench-janus) ## compare CPU with Janus's and Kamailio's (PEER="-only call")
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
 	$(GO) run ./appliance/lab/bench/peer $(PEER)
+
+bench-ring: build ## measure CPU, memory and outage of a ring of five PNs; needs root
+	@packaging/deps.sh sipp:sip-tester ip:iproute2 nft:nftables
+	$(GO) run ./appliance/lab/bench/peer -ring cpu
+	$(GO) run ./appliance/lab/bench/peer -ring memory
+	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags soak -count=1 -v -run TestEverybodyIsCalledSoon ./appliance/test/ring
 
 # Janus offers no candidate on loopback, so it gets a network namespace with an address.
 bench-janus: build ## compare CPU of web calls with Janus's (JANUS="-calls 50")

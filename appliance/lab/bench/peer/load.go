@@ -35,7 +35,10 @@ const (
 
 // jobs are what sipp does of a load, in this order. The last one counts.
 func (l load) jobs(register string) []job {
-	n := l.rate * lasts
+	n, caller := l.rate*lasts, "caller.xml"
+	if register == digestRegister {
+		caller = "digest_caller.xml"
+	}
 	if l.operation == registration {
 		return []job{
 			{scenario: register, port: callerPort, first: n, phones: warming, rate: 50, times: warming},
@@ -46,8 +49,8 @@ func (l load) jobs(register string) []job {
 		{scenario: register, port: callerPort, phones: talkers, rate: 200, times: talkers},
 		{scenario: register, port: calleePort, first: talkers, phones: talkers, rate: 200, times: talkers},
 		{scenario: "callee.xml", port: calleePort, first: talkers, phones: talkers},
-		{scenario: "caller.xml", port: callerPort, phones: talkers, rate: 50, times: warming},
-		{scenario: "caller.xml", port: callerPort, phones: talkers, rate: l.rate, times: n},
+		{scenario: caller, port: callerPort, phones: talkers, rate: 50, times: warming},
+		{scenario: caller, port: callerPort, phones: talkers, rate: l.rate, times: n},
 	}
 }
 
@@ -68,9 +71,13 @@ func measure(ctx context.Context, s system, l load) (each time.Duration, failed 
 		return 0, 0, err
 	}
 	p := sipp{dir: dir, to: s.proxy()}
+	run := p.run
+	if r, ok := s.(*ring); ok && r.profile != lonePN {
+		run = r.servers.registrations(dir)
+	}
 	defer p.end()
 	for _, j := range jobs[:len(jobs)-1] {
-		if failed, err = p.run(ctx, j); failed > 0 {
+		if failed, err = run(ctx, j); failed > 0 {
 			err = fmt.Errorf("%d of %d failed before it counts:\n%s", failed, j.times, logs(dir))
 		}
 		if err != nil {
@@ -81,7 +88,7 @@ func measure(ctx context.Context, s system, l load) (each time.Duration, failed 
 	if err != nil {
 		return 0, 0, err
 	}
-	if failed, err = p.run(ctx, last); err != nil {
+	if failed, err = run(ctx, last); err != nil {
 		return 0, 0, err
 	}
 	select {

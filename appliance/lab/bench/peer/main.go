@@ -8,6 +8,9 @@
 // records in memory. Each run begins with fresh servers. What counts is the
 // CPU time of all processes of the servers, without the HSS and sipp.
 //
+// A lone PN of a P2P-SIP ring is measured beside that plain Kamailio with digest. With -ring
+// only a ring of five is measured: registrations at their owners and at other PNs, or memory.
+//
 // A run in which something fails is measured all the same, and its row says so.
 package main
 
@@ -65,6 +68,12 @@ func plan(binary string) (runs []*run, rows []row) {
 			rows = append(rows, row{isolation, ours.profile, add(func() system { return new(ours) }, peer.load), peer})
 		}
 	}
+	withDigest := func() system {
+		return &kamailio{name: "plain Kamailio with digest", instances: []string{"digest"}, register: digestRegister}
+	}
+	for _, peer := range []*run{add(withDigest, load{registration, pnRate}), add(withDigest, load{call, 200})} {
+		rows = append(rows, row{"-", lonePN, add(func() system { return &ring{binary: binary, profile: lonePN} }, peer.load), peer})
+	}
 	return runs, rows
 }
 
@@ -72,16 +81,17 @@ func main() {
 	binary := flag.String("bellwether", "bin/bellwether", "the program that is measured")
 	rounds := flag.Int("rounds", 3, "how often each run is made")
 	only := flag.String("only", "", "part of the names of the runs to make, such as \"call\" or \"isolation: none\"")
+	ofRing := flag.String("ring", "", "measure \"cpu\" or \"memory\" of a ring of five, and nothing else")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, *binary, *rounds, *only); err != nil {
+	if err := compare(ctx, *binary, *rounds, *only, *ofRing); err != nil {
 		fmt.Fprintln(os.Stderr, "peer:", err)
 		os.Exit(1)
 	}
 }
 
-func compare(ctx context.Context, binary string, rounds int, only string) error {
+func compare(ctx context.Context, binary string, rounds int, only, ofRing string) error {
 	binary, err := filepath.Abs(binary)
 	if err != nil {
 		return err
@@ -96,6 +106,15 @@ func compare(ctx context.Context, binary string, rounds int, only string) error 
 		return err
 	}
 	runs, rows := plan(binary)
+	switch ofRing {
+	case "":
+	case "cpu":
+		runs, rows = ringPlan(binary)
+	case "memory":
+		return printRingMemory(ctx, os.Stdout)
+	default:
+		return fmt.Errorf("-ring is %q; write cpu or memory", ofRing)
+	}
 	for round := range rounds {
 		for _, r := range runs {
 			if !strings.Contains(r.String(), only) {

@@ -20,13 +20,15 @@ func TestTheTableComparesMedians(t *testing.T) {
 	if err := print(&b, rows); err != nil {
 		t.Fatal(err)
 	}
-	want := `load                   profile    isolation  CPU       compared with      CPU      ratio  failed
-registration at 500/s  full       process    5000 µs   Kamailio IMS core  1000 µs  5.00   0; 0
-call at 200/s          full       process    6000 µs   Kamailio IMS core  2000 µs  3.00   0; 3
-call at 500/s          same work  process    8000 µs   plain Kamailio     4000 µs  2.00   0; 0
-registration at 500/s  full       none       9000 µs   Kamailio IMS core  1000 µs  9.00   0; 0
-call at 200/s          full       none       10000 µs  Kamailio IMS core  2000 µs  5.00   0; 3
-call at 500/s          same work  none       12000 µs  plain Kamailio     4000 µs  3.00   0; 0
+	want := `load                   profile    isolation  CPU       compared with               CPU       ratio  failed
+registration at 500/s  full       process    5000 µs   Kamailio IMS core           1000 µs   5.00   0; 0
+call at 200/s          full       process    6000 µs   Kamailio IMS core           2000 µs   3.00   0; 3
+call at 500/s          same work  process    8000 µs   plain Kamailio              4000 µs   2.00   0; 0
+registration at 500/s  full       none       9000 µs   Kamailio IMS core           1000 µs   9.00   0; 0
+call at 200/s          full       none       10000 µs  Kamailio IMS core           2000 µs   5.00   0; 3
+call at 500/s          same work  none       12000 µs  plain Kamailio              4000 µs   3.00   0; 0
+registration at 400/s  lone PN    -          15000 µs  plain Kamailio with digest  13000 µs  1.15   0; 0
+call at 200/s          lone PN    -          16000 µs  plain Kamailio with digest  14000 µs  1.14   0; 0
 `
 	if b.String() != want {
 		t.Errorf("got\n%swant\n%s", &b, want)

@@ -22,11 +22,12 @@ const (
 
 // job is one run of sipp.
 type job struct {
-	scenario      string // file
-	port          int    // of the phones
-	first, phones int    // the first one, and how many there are
-	rate          int    // a second
-	times         int    // 0: it answers calls until everything has ended
+	scenario      string          // file
+	port          int             // of the phones
+	first, phones int             // the first one, and how many there are
+	rate          int             // a second
+	times         int             // 0: it answers calls until everything has ended
+	only          map[string]bool // if not nil, the users that take part
 }
 
 // sipp plays phones against a proxy.
@@ -52,6 +53,9 @@ func (j job) fields(file string) error {
 	b.WriteString("SEQUENTIAL\n")
 	for i := j.first; i < j.first+j.phones; i++ {
 		u := user(i)
+		if j.only != nil && !j.only[u] {
+			continue
+		}
 		fmt.Fprintf(&b, "%s;127.%d.%d.%d;%d;[authentication username=%s@%s password=%s];%s\n",
 			u, 64+i>>14, i>>7&127, 1+i&127, j.port, u, realm, password(u), user(i+talkers))
 	}
@@ -60,11 +64,12 @@ func (j job) fields(file string) error {
 
 // run has phones do what a scenario says, and says how often that failed.
 func (p *sipp) run(ctx context.Context, j job) (failed int, err error) {
-	fields, figures := filepath.Join(p.dir, j.scenario+".csv"), filepath.Join(p.dir, "figures.csv")
+	name := filepath.Join(p.dir, p.to.Addr().String()+"-"+j.scenario)
+	fields, figures := name+".csv", name+".figures.csv"
 	if err := j.fields(fields); err != nil {
 		return 0, err
 	}
-	args := []string{"-sf", j.scenario, "-inf", fields, "-p", strconv.Itoa(j.port), "-nostdin", "-trace_err", "-error_file", j.scenario + ".log"}
+	args := []string{"-sf", j.scenario, "-inf", fields, "-p", strconv.Itoa(j.port), "-nostdin", "-trace_err", "-error_file", name + ".log"}
 	args = append(args, "-t", "ui", "-ip_field", "1", "-max_socket", strconv.Itoa(sockets+100))
 	if j.times > 0 {
 		args = append(args, "-r", strconv.Itoa(j.rate), "-m", strconv.Itoa(j.times), "-l", strconv.Itoa(sockets),

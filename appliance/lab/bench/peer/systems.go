@@ -139,7 +139,13 @@ func (k *kamailio) processes() (all []int) {
 	return all
 }
 
-func (k *kamailio) start(ctx context.Context, dir string, _ []string) error {
+func (k *kamailio) start(ctx context.Context, dir string, users []string) error {
+	if where, err := filepath.Glob(modules); err != nil || len(where) != 1 {
+		return errors.New("the modules of Kamailio are not in " + modules + "; install its packages")
+	}
+	if err := writeHashes(dir, users); err != nil {
+		return err
+	}
 	l, err := net.Listen("tcp", "127.0.0.10:3868")
 	if err != nil {
 		return fmt.Errorf("start the HSS: %w", err)
@@ -174,13 +180,20 @@ func (k *kamailio) start(ctx context.Context, dir string, _ []string) error {
 	return nil
 }
 
+// writeHashes writes the table of db_text that digest.cfg loads at its start.
+func writeHashes(dir string, users []string) error {
+	var b strings.Builder
+	b.WriteString("key_name(str) key_type(int) value_type(int) key_value(str) expires(int)\n")
+	for _, u := range users {
+		fmt.Fprintf(&b, "%s:0:0:%s:0\n", u, digest.HA1(digest.MD5, u+"@"+realm, realm, password(u)))
+	}
+	return os.WriteFile(filepath.Join(dir, "ha1"), []byte(b.String()), 0o600)
+}
+
 // unpack writes the configurations and the scenarios.
 func unpack(dir string) error {
-	where, err := filepath.Glob(modules)
-	if err != nil || len(where) != 1 {
-		return errors.New("the modules of Kamailio are not in " + modules + "; install its packages")
-	}
-	r := strings.NewReplacer("@DIR@", dir, "@MODULES@", where[0])
+	where, _ := filepath.Glob(modules) // kamailio.start checks it
+	r := strings.NewReplacer("@DIR@", dir, "@MODULES@", strings.Join(where, ":"))
 	all, err := files.ReadDir("files")
 	if err != nil {
 		return err
