@@ -29,7 +29,6 @@ const (
 	promoteOp
 	getOp     // Key, at its owner
 	putOp     // Records of Key, at its owner
-	removeOp  // all records of Key, at its owner
 	mailboxOp // the mailbox of Key has changed
 	chargeOp  // Calls, at a PN of the cluster
 )
@@ -190,8 +189,6 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		r.Records, err = p.get(q.Key)
 	case putOp:
 		err = p.put(ctx, q.Key, q.Records)
-	case removeOp:
-		err = p.remove(ctx, q.Key)
 	case mailboxOp:
 		p.media.MailboxChanged(q.Key)
 	case chargeOp:

@@ -2,7 +2,6 @@ package pn
 
 import (
 	"context"
-	"errors"
 
 	"bellwether/ha/chord"
 	"bellwether/media/kv"
@@ -45,19 +44,4 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// remove deletes all records of a key that this PN owns.
-func (p *PN) remove(ctx context.Context, key string) error {
-	records, err := p.get(key)
-	if err != nil {
-		return err
-	}
-	if !p.ring.Complete() {
-		return errors.New("three or more PNs are down, which would bring the subscriber back; wait for them, or have them forgotten")
-	}
-	for i := range records {
-		records[i] = kv.Record{Name: records[i].Name}
-	}
-	return p.put(ctx, key, records)
 }

@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
 	"bellwether/media/kv"
+	"bellwether/media/mediaserver"
 )
 
 // ErrNoUser means that a name is no user of the ring's domain.
@@ -83,8 +84,26 @@ func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUs
 // Remove deletes a subscriber with its contacts and its mailbox, and returns the user as before.
 func (p *PN) Remove(ctx context.Context, name string) (api.RingUser, error) {
 	u, err := p.ownUser(ctx, name)
-	if err == nil && u.Subscriber {
-		_, _, err = p.askOwner(ctx, query{Op: removeOp, Key: u.AOR})
+	if err != nil || !u.Subscriber {
+		return u, err
 	}
-	return u, err
+	if !p.ring.Complete() {
+		return u, errors.New("three or more PNs are down, which would bring the subscriber back; wait for them, or have them forgotten")
+	}
+	admin := mediaserver.Admin{Store: p, Domain: p.cfg.Home.Domain}
+	box, err := admin.Mailbox(ctx, u.AOR)
+	if box.Enabled {
+		err = admin.RemoveMailbox(ctx, u.AOR) // with its audio, which is under other keys
+	}
+	if err != nil {
+		return u, err
+	}
+	records, err := p.Get(ctx, u.AOR)
+	if err != nil {
+		return u, err
+	}
+	for i, r := range records {
+		records[i] = kv.Record{Name: r.Name}
+	}
+	return u, p.Put(ctx, u.AOR, records...)
 }

@@ -1,6 +1,7 @@
 package p2p
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -16,6 +17,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"bellwether/appliance/sys/durable"
 	"bellwether/cscf/home"
@@ -83,13 +87,18 @@ func Load(dir string) (s Settings, err error) {
 	} else if err != nil {
 		return s, err
 	}
-	switch err := json.Unmarshal(b, &s); {
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), b) // as editors on Windows save it
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	switch err := decoder.Decode(&s); {
+	case s.Version > settingsVersion || err == nil && s.Version != settingsVersion:
+		return s, fmt.Errorf("read %s: it has version %d, and this program knows %d", file, s.Version, settingsVersion)
 	case err != nil:
 		return s, fmt.Errorf("read %s: %w", file, err)
-	case s.Version != settingsVersion:
-		return s, fmt.Errorf("read %s: it has version %d, and this program knows %d", file, s.Version, settingsVersion)
 	case len(s.Ring.Secret) != secretSize || s.Ring.Domain == "" || !s.Address.IsValid():
 		return s, fmt.Errorf("read %s: the ring's secret or domain, or the address, is missing", file)
+	case s.SIPPort == 0 || s.SIPPort == 65535 || s.RingPort == 0:
+		return s, fmt.Errorf("read %s: sip_port is %d and ring_port is %d; write ports from 1 to 65534", file, s.SIPPort, s.RingPort)
 	}
 	return s, nil
 }

@@ -155,6 +155,18 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 	}
 }
 
+func TestASubscriberIsRemovedWithItsMailbox(t *testing.T) {
+	n := newRing(t, 1, "1001")[0]
+	admin := mediaserver.Admin{Store: n.Client, Domain: domain}
+	_, err := admin.SetMailbox(t.Context(), "1001", api.MailboxChange{PIN: "4711"})
+	must(t, err)
+	_, err = n.Remove(t.Context(), "1001")
+	must(t, err)
+	if left, err := n.Get(t.Context(), "sip:1001@"+domain); err != nil || len(left) > 0 {
+		t.Errorf("got %v, %v", left, err)
+	}
+}
+
 func TestAnOrdinaryNodeServesPhonesAndIsPromoted(t *testing.T) {
 	ring := newRing(t, 3, "1001", "1002")
 	s := newSettings(ring[0].Settings.Ring, string(ring[0].Peer()))
