@@ -24,7 +24,7 @@ type flowToken struct {
 	Conn      uint64
 	// Direct says that the phone takes UDP at its Contact, with no NAT in front.
 	Direct  bool
-	Expires int64 // in Unix seconds
+	Expires int64 // in Unix microseconds
 }
 
 // sealer signs tokens, each for one scope: a dialog, or pathScope.
@@ -59,7 +59,7 @@ func (s sealer) mac(scope string, b []byte) []byte {
 }
 
 func (s sealer) seal(scope string, t flowToken) string {
-	t.Expires = time.Now().Add(tokenLifetime).Unix()
+	t.Expires = time.Now().Add(tokenLifetime).UnixMicro()
 	b, _ := cbor.Marshal(t) // its types always encode
 	return tokenEncoding.EncodeToString(append(s.mac(scope, b), b...))
 }
@@ -70,7 +70,7 @@ func (s sealer) open(scope, entry string) (t flowToken, ok bool) {
 	u, _ := sipmsg.ParseURI(a.URI)
 	b, err := tokenEncoding.DecodeString(strings.ToLower(u.User))
 	ok = err == nil && len(b) > macSize && hmac.Equal(b[:macSize], s.mac(scope, b[macSize:])) && cbor.Unmarshal(b[macSize:], &t) == nil
-	return t, ok && (scope == pathScope || time.Now().Unix() < t.Expires)
+	return t, ok && (scope == pathScope || time.Now().UnixMicro() < t.Expires)
 }
 
 // entry returns the URI by which a phone, or another PN, reaches a flow by way of this PN.
