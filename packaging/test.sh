@@ -29,7 +29,7 @@ lintian --allow-root --fail-on error,warning "$deb"
 size=$(dpkg-deb --field "$deb" Installed-Size)
 echo "installed size: $size kB"
 [ "$size" -le 58000 ]
-for unit in bellwether bellwether-addresses; do
+for unit in bellwether bellwether-addresses bellwether-pn; do
 	systemd-analyze security --offline=true --threshold=20 "packaging/debian/units/$unit.service" >"$work/score" || { cat "$work/score"; exit 1; }
 	tail -n 1 "$work/score"
 done

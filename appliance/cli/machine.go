@@ -129,6 +129,9 @@ func (a *app) bannerText(ctx context.Context) string {
 		for _, al := range s.Alarms[:min(len(s.Alarms), 5)] {
 			fmt.Fprintln(b, clean(fmt.Sprintf("Alarm        %s (%s)", al.Key, al.Severity)))
 		}
+	case !exists(a.config) && setup.HasPN(setup.PNDir):
+		fmt.Fprintln(b, pnBanner(ctx))
+		next = "sudo bellwether"
 	case !exists(a.config):
 		fmt.Fprintln(b, "This machine is not set up.")
 		next = "sudo bellwether"
@@ -145,6 +148,9 @@ func (a *app) bannerText(ctx context.Context) string {
 // giveBack lets the node read what a command of root's has written into its data directory.
 func (a *app) giveBack(c *cobra.Command) error {
 	words := append(strings.Fields(c.CommandPath()), "")
+	if dir := c.Flag("dir"); a.distant == nil && dir != nil && dir.Value.String() == setup.PNDir {
+		return identity.GiveBack(setup.PNDir) // a PN that root ran by hand
+	}
 	if a.distant != nil || !slices.Contains([]string{"", "setup", "cluster", "backup", "access", "console", "node"}, words[1]) {
 		return nil
 	}

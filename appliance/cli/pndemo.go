@@ -10,15 +10,19 @@ import (
 	"bellwether/appliance/lab/ringdemo"
 )
 
-// ringDemo is demo --p2p.
-func (a *app) ringDemo(ctx context.Context, d time.Duration) error {
+// ringDemo is demo --p2p; with tui it shows the ring.
+func (a *app) ringDemo(ctx context.Context, d time.Duration, tui bool) error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find the program: %w", err)
 	}
 	ctx, _, progress, end := a.attended(ctx)
 	defer end()
-	r, err := ringdemo.Run(ctx, ringdemo.Options{Binary: self, For: d, Progress: progress})
+	o := ringdemo.Options{Binary: self, For: d, Progress: progress}
+	if tui {
+		o.Show = showPN
+	}
+	r, err := ringdemo.Run(ctx, o)
 	if err != nil {
 		return err
 	}

@@ -35,11 +35,15 @@ func (a *app) setup() *cobra.Command {
 		Long: "Make this machine the first node of a new cluster, or one more: ask what is needed, check the machine, write\n" +
 			"the configuration, start the service and say how it is. What was set up by hand is taken back after 120 s\n" +
 			"unless it is confirmed, in case the service address cuts you off.\n\n" +
-			"With --answers nothing is asked, and a node that has started counts as confirmed. Both kinds of file may have\n" +
-			"administrator, and certificate (built-in, none, or import with certificate_file and key_file).",
+			"Or make it a PN that founds or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
+			"With --answers nothing is asked, and a node that has started counts as confirmed. The files of a cluster may have\n" +
+			"administrator, and certificate (built-in, none, or import with certificate_file and key_file); those of a ring\n" +
+			"address, public_address, certificate (none or import), and to join tier (super or ordinary).",
 		Example: "  bellwether setup\n  bellwether setup --answers - <<END\n  cluster: new\n  name: n1\n  address: 192.0.2.1\n  nodes: n2=192.0.2.2 n3=192.0.2.3\n" +
 			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
-			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END",
+			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END\n" +
+			"  bellwether setup --answers - <<END\n  cluster: new-ring\n  domain: example.org\n  END\n" +
+			"  bellwether setup --answers - <<END\n  cluster: join-ring\n  token: bwpn1-...\n  END",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case a.config != DefaultConfig:
@@ -66,11 +70,13 @@ func (a *app) setup() *cobra.Command {
 	return c
 }
 
-// welcome is what the program does without a command: at the first boot, the wizard.
+// welcome is what the program does without a command: at the first boot, the wizard; at a PN, its ring.
 func (a *app) welcome(c *cobra.Command, _ []string) error {
 	_, attended := a.terminal()
-	switch {
+	switch dir := a.lonePN(c); {
 	case a.distant != nil || !attended || a.json || a.config != DefaultConfig:
+	case dir != "":
+		return a.runPNTUI(c, dir, false)
 	case setup.Reverted(a.config):
 		return errors.New("the setup was taken back; 'bellwether setup --confirm' starts the node again, 'bellwether setup' begins anew")
 	case setup.Possible(a.config) == nil:
@@ -94,6 +100,9 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 	answers, err := a.answers(ctx, in, file, plain)
 	if err != nil {
 		return err
+	}
+	if setup.IsRing(answers) {
+		return a.setUpPN(ctx, answers)
 	}
 	began := time.Now()
 	cfg, err := setup.Job{File: a.config, Answers: answers, Trial: file == "", Say: a.progress, Certify: func(cfg *config.Config, token string) (err error) {

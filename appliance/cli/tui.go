@@ -34,6 +34,9 @@ func (a *app) tui() *cobra.Command {
 			"is shown before it is done. ? lists the keys. With --plain, or where the terminal has lines only, each change is\n" +
 			"one line, as with bellwether status --watch.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if dir := a.lonePN(cmd); dir != "" {
+				return a.runPNTUI(cmd, dir, plain)
+			}
 			if plain || a.json || !a.interactive() {
 				return a.watchLines(cmd)
 			}

@@ -48,18 +48,21 @@ func planned(r api.Ring, address string) (api.PN, error) {
 	p, ok := find(r, address)
 	switch {
 	case !ok:
-		return p, fmt.Errorf("the ring has no PN %.100q; bellwether pn list shows the addresses", address)
+		return p, fmt.Errorf("the ring has no PN %.100q", address)
 	case !p.Up:
 		return p, fmt.Errorf("%s is down; start it, or drop it with bellwether pn forget %[1]s", address)
 	}
 	return p, nil
 }
 
-// PlanLeave plans the leave of a PN. It fails for one that is unknown or down.
+// PlanLeave plans the leave of a PN. It fails for one that is unknown, down or a worker of a cluster.
 func PlanLeave(r api.Ring, pn string) (Plan, error) {
 	leaver, err := planned(r, pn)
 	if err != nil {
 		return Plan{}, err
+	}
+	if leaver.Cluster {
+		return Plan{}, fmt.Errorf("%s is a worker of the cluster; remove the worker, and then have the ring forget the PN", pn)
 	}
 	staying := filter(r.PNs, func(p api.PN) bool { return isSuper(p) && p.Address != pn })
 	plan := newPlan(r, Leave, pn, len(staying))
@@ -68,18 +71,20 @@ func PlanLeave(r api.Ring, pn string) (Plan, error) {
 			plan.Reattach = append(plan.Reattach, p.Address)
 		}
 	}
+	var refusals []string
 	if isSuper(leaver) && len(staying) == 0 {
-		plan.Refusal = fmt.Sprintf("%s is the last super node that is up: the ring would lose %s", pn, count(leaver.Users, "user"))
+		refusals = append(refusals, fmt.Sprintf("%s is the last super node that is up: the ring would lose %s", pn, count(leaver.Users, "user")))
 		if len(plan.Reattach) > 0 {
-			plan.Refusal += "; promote " + plan.Reattach[0] + " first"
+			refusals = append(refusals, "promote "+plan.Reattach[0]+" first")
 		}
 	} else {
 		plan.Moves = handOver(leaver, arcsOf(r.PNs), arcsOf(staying))
 		plan.Users = leaver.Users
 	}
 	if leaver.CallRecords > 0 {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has not sent %s to the cluster yet.", pn, count(leaver.CallRecords, "call record")))
+		refusals = append(refusals, fmt.Sprintf("%s would lose %s that the cluster does not have yet", pn, count(leaver.CallRecords, "call record")))
 	}
+	plan.Refusal = strings.Join(refusals, "; ")
 	return plan, nil
 }
 
@@ -177,7 +182,8 @@ func (p Plan) cells() (lines []draw.Cell) {
 	}
 	if p.Refusal != "" {
 		add(draw.Bad, "Refused without force: %s.", p.Refusal)
-	} else {
+	}
+	if p.SuperNodes > 0 {
 		if len(p.Reattach) > 0 {
 			add(draw.Normal, "Attach to another super node: %s.", strings.Join(p.Reattach, ", "))
 		}

@@ -35,10 +35,10 @@ Its phones must register at another PN.
 Attach to another super node: o.
 Afterwards: 2 super nodes, 2 copies of each user.
 Warning: With two super nodes, the ring survives one failure, not two.`},
-		{"an ordinary node moves no user", PlanLeave, square(), "o", `o stops and hands over no users.
+		{"an ordinary node moves no user, and its call records need force", PlanLeave, square(), "o", `o stops and hands over no users.
 Its phones must register at another PN.
-Afterwards: 3 super nodes, 3 copies of each user.
-Warning: o has not sent 2 call records to the cluster yet.`},
+Refused without force: o would lose 2 call records that the cluster does not have yet.
+Afterwards: 3 super nodes, 3 copies of each user.`},
 		{"the last super node needs force", PlanLeave, alone, "a", `a stops and hands over no users.
 Its phones must register at another PN.
 Refused without force: a is the last super node that is up: the ring would lose 101 users; promote o first.
@@ -50,7 +50,9 @@ Warning: The plan leaves out 2 PNs that are down.`},
 Afterwards: 4 super nodes, 3 copies of each user.`},
 		{"a super node is not promoted", PlanPromote, square(), "a", "a is a super node already"},
 		{"a PN that is down cannot leave", PlanLeave, alone, "b", "b is down; start it, or drop it with bellwether pn forget b"},
-		{"an unknown PN is quoted", PlanLeave, alone, "\x1b[2J", `the ring has no PN "\x1b[2J"; bellwether pn list shows the addresses`},
+		{"a worker of a cluster cannot leave", PlanLeave, api.Ring{PNs: []api.PN{{Address: "w", Up: true, Cluster: true}}}, "w",
+			"w is a worker of the cluster; remove the worker, and then have the ring forget the PN"},
+		{"an unknown PN is quoted", PlanLeave, alone, "\x1b[2J", `the ring has no PN "\x1b[2J"`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			plan, err := tt.plan(tt.ring, tt.pn)

@@ -17,7 +17,7 @@ type Voicemail struct {
 
 // NewVoicemail returns a mailbox with a new and a heard message.
 func NewVoicemail() *Voicemail {
-	return &Voicemail{Box: api.Mailbox{Enabled: true, RingSeconds: 20, MaxMessages: 10, RetentionDays: 30, Messages: []api.VoiceMessage{
+	return &Voicemail{Box: api.Mailbox{Enabled: true, HasPIN: true, RingSeconds: 20, MaxMessages: 10, RetentionDays: 30, Messages: []api.VoiceMessage{
 		{ID: "m2", From: "sip:1002@example.org", Received: Now.Add(-9 * time.Minute), Seconds: 74.6},
 		{ID: "m1", From: "sip:1003@example.org", Received: Now.Add(-26 * time.Hour), Seconds: 8, Heard: true},
 	}}}

@@ -43,7 +43,10 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 		},
 	}
 	if !box.Enabled {
-		s.Verb, s.Fields[0].Hint = "make", "digits, to hear the messages by phone"
+		s.Verb = "make"
+	}
+	if !box.HasPIN {
+		s.Fields[0].Hint = "digits, to hear the messages by phone"
 	}
 	return modal(s)
 }

@@ -137,7 +137,11 @@ func (s Screen) head(w int) []string {
 	if len(box.Messages) >= box.MaxMessages {
 		used = draw.Cell{Text: used.Text + ", full", Style: draw.Bad}
 	}
-	return append(lines, draw.Panel(box.User, "", draw.Indent([]string{
+	note := ""
+	if !box.HasPIN {
+		note = draw.Warn.In("no PIN")
+	}
+	return append(lines, draw.Panel(box.User, note, draw.Indent([]string{
 		used.Style.In(draw.Meter(float64(len(box.Messages))/float64(max(1, box.MaxMessages)), w/4)) + used.Text,
 		fmt.Sprintf("answers after %d s, %s, keeps %d days", box.RingSeconds, greeting, box.RetentionDays),
 	}), w, 4)...)

@@ -1,7 +1,7 @@
 // Package ringdemo is bellwether demo --p2p: five PNs as processes on loopback, without
 // controllers, and built-in phones that call each other while two PNs are killed at once.
 //
-// It has no terminal UI. The phones have no NAT and know one PN each, so those of a killed
+// It draws nothing itself. The phones have no NAT and know one PN each, so those of a killed
 // PN place no more calls, and are still called. It leaves no process and no file behind.
 // A call that fails is counted, and not tried again.
 package ringdemo
@@ -44,6 +44,9 @@ type Options struct {
 	Binary   string        // the bellwether program
 	For      time.Duration // of the calls; 0: until ctx ends
 	Progress io.Writer
+	// Show, if given, shows the ring of a PN that is not killed, and a line of figures, in
+	// place of Progress. The demo ends when it returns.
+	Show func(ctx context.Context, pn p2p.Client, figures func() string) error
 }
 
 // Result is what the phones saw.
@@ -102,6 +105,7 @@ type demo struct {
 
 	mu     sync.Mutex
 	result Result
+	killAt time.Time
 }
 
 func aor(i int) string { return fmt.Sprintf("sip:%d@%s", 1000+i, domain) }
@@ -130,22 +134,46 @@ func Run(ctx context.Context, o Options) (_ Result, err error) {
 		return Result{}, err
 	}
 	d.say("%d PNs are a ring, and %d phones have registered and call each other.\nLook at it: bellwether pn list --dir %s", pns, phones, d.ring[pns-1].Dir)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	if o.For > 0 {
-		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, o.For)
 		defer cancel()
 	}
+	d.killAt = time.Now().Add(cmp.Or(o.For/2, 10*time.Second))
 	var wg sync.WaitGroup
+	if o.Show != nil {
+		d.Progress = io.Discard
+		wg.Go(func() {
+			defer cancel()
+			err = o.Show(ctx, d.ring[pns-1].Client, d.figures)
+		})
+	}
 	for i := range phones / 2 {
 		wg.Go(func() { d.callUntil(ctx, i) })
 	}
 	select {
 	case <-ctx.Done():
-	case <-time.After(cmp.Or(o.For/2, 10*time.Second)):
+	case <-time.After(time.Until(d.killAt)):
 		d.kill(context.WithoutCancel(ctx))
 	}
 	wg.Wait()
-	return d.result, nil
+	return d.result, err
+}
+
+// figures is what the phones have seen so far.
+func (d *demo) figures() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := d.result
+	calls := fmt.Sprintf("%d calls ok, %d failed", r.CallsOK, r.CallsFailed)
+	switch left := time.Until(d.killAt); {
+	case left > 0:
+		return fmt.Sprintf("%s; %d PNs are killed in %.0f s", calls, killed, left.Seconds())
+	case r.Killed == 0:
+		return fmt.Sprintf("%s; %d PNs killed", calls, killed)
+	}
+	return fmt.Sprintf("%s; %d PNs killed, %d/%d phones back in %d ms", calls, killed, phones-r.RegistrationsLost, phones, r.OutageMSMax)
 }
 
 func (d *demo) setUp(ctx context.Context, dir string) error {

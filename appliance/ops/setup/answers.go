@@ -14,7 +14,7 @@ import (
 )
 
 var answerKeys = []string{
-	cluster, token, fingerprint, name, address, nodes, domain, service, administrator, certificate, certificateFile, keyFile,
+	cluster, token, fingerprint, name, address, nodes, domain, service, administrator, certificate, certificateFile, keyFile, publicAddress, tier,
 }
 
 // ParseAnswers reads a file of answers: YAML as [config.Document] accepts it, with a
@@ -54,7 +54,7 @@ func ParseAnswers(text []byte) (wizard.Answers, error) {
 		a[key], lines[key] = value, line
 	}
 	if a[token] != "" && a[cluster] == "" {
-		return nil, errors.New("cluster: a token is given, and the default is a new cluster; write cluster: join")
+		return nil, errors.New("cluster: a token is given, and the default is a new cluster; write cluster: join, or cluster: join-ring")
 	}
 	return a, nil
 }

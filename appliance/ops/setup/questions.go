@@ -1,4 +1,4 @@
-// Package setup makes a machine on which the package is installed a node: it knows the
+// Package setup makes a machine on which the package is installed a node or a PN: it knows the
 // questions of the first boot, and carries the answers out.
 //
 // It shows nothing (package wizard), and changes no node that is set up. It leaves the
@@ -67,14 +67,22 @@ func Here(ctx context.Context) *Machine {
 
 // Next is the wizard.Script.
 func (m *Machine) Next(a wizard.Answers) (wizard.Question, bool) {
-	all := m.founding(a)
-	if a[cluster] == join {
-		all = m.joining(a)
+	var all []wizard.Question
+	switch {
+	case IsRing(a):
+		all = m.ringQuestions(a)
+	case a[cluster] == join:
+		all = append(m.joining(a), m.common(a)...)
+	default:
+		all = append(m.founding(a), m.common(a)...)
 	}
-	for _, q := range slices.Concat([]wizard.Question{m.first()}, all, m.common(a)) {
+	for _, q := range slices.Concat([]wizard.Question{m.first()}, all) {
 		if a[q.Key] == "" {
 			return q, true
 		}
+	}
+	if IsRing(a) {
+		return wizard.Question{}, false
 	}
 	return m.review(a), a[review] == ""
 }
@@ -84,7 +92,10 @@ func (m *Machine) first() wizard.Question {
 		Key: cluster, Title: "Cluster", Default: "new",
 		Text: []string{"This machine becomes a node of Bellwether. Nothing is changed before the last step.", "",
 			"Addresses: " + strings.Trim(fmt.Sprint(m.Addresses), "[]"), "Clock: " + checkup.Clock().Error()},
-		Choices: []wizard.Choice{{Value: "new", Means: "found a cluster: this is its first machine"}, {Value: join, Means: "join one, with a token of its first machine"}},
+		Choices: []wizard.Choice{
+			{Value: "new", Means: "found a cluster: this is its first machine"}, {Value: join, Means: "join one, with a token of its first machine"},
+			{Value: newRing, Means: "found a P2P-SIP ring, which needs no quorum or common subnet"}, {Value: joinRing, Means: "join a ring, with a token of any of its PNs"},
+		},
 		Check: func(string) error {
 			if len(m.Addresses) == 0 {
 				return errors.New("this machine has no address; set its network up, then run this again")
@@ -95,13 +106,9 @@ func (m *Machine) first() wizard.Question {
 }
 
 func (m *Machine) founding(a wizard.Answers) []wizard.Question {
-	own := wizard.Question{Key: address, Title: "Address", Text: []string{"At which address do the other nodes reach this machine? It must never change."}}
-	for _, p := range m.Addresses {
-		own.Choices, own.Default = append(own.Choices, wizard.Choice{Value: p.Addr().String(), Means: "in " + p.Masked().String()}), m.Addresses[0].Addr().String()
-	}
 	return []wizard.Question{
 		{Key: name, Title: "Name", Default: m.Name, Text: []string{"What is this node called?"}, Check: config.CheckName},
-		own,
+		m.addressQuestion("At which address do the other nodes reach this machine? It must never change."),
 		{Key: nodes, Title: "Other nodes", Text: []string{
 			"Name the two or four other machines with their addresses, as in", "  n2=192.0.2.2 n3=192.0.2.3",
 			"A cluster keeps its nodes. Write none for one that stays alone, and survives no failure.",
@@ -109,8 +116,20 @@ func (m *Machine) founding(a wizard.Answers) []wizard.Question {
 			_, err := members(a[name] + "=" + a[address] + " " + s)
 			return err
 		}},
-		{Key: domain, Title: "SIP domain", Text: []string{"What stands behind the @ of your users, as example.org?"}, Check: config.CheckDomain},
+		domainQuestion(),
 	}
+}
+
+func domainQuestion() wizard.Question {
+	return wizard.Question{Key: domain, Title: "SIP domain", Text: []string{"What stands behind the @ of your users, as example.org?"}, Check: config.CheckDomain}
+}
+
+func (m *Machine) addressQuestion(text string) wizard.Question {
+	own := wizard.Question{Key: address, Title: "Address", Text: []string{text}}
+	for _, p := range m.Addresses {
+		own.Choices, own.Default = append(own.Choices, wizard.Choice{Value: p.Addr().String(), Means: "in " + p.Masked().String()}), m.Addresses[0].Addr().String()
+	}
+	return own
 }
 
 func (m *Machine) joining(a wizard.Answers) []wizard.Question {
@@ -166,12 +185,17 @@ func (m *Machine) common(a wizard.Answers) []wizard.Question {
 	if a[nodes] == none {
 		all[0].Default = a[address]
 	}
+	return append(all, importQuestions(a)...)
+}
+
+// importQuestions ask for the files of a certificate that is imported.
+func importQuestions(a wizard.Answers) []wizard.Question {
 	if a[certificate] != imported {
-		return all
+		return nil
 	}
-	return append(all,
-		wizard.Question{Key: certificateFile, Title: "Certificate file", Text: []string{"Which file has the certificate, and behind it its chain?"}},
-		wizard.Question{Key: keyFile, Title: "Key file", Text: []string{"Which file has its key?"}, Check: func(s string) error {
+	return []wizard.Question{
+		{Key: certificateFile, Title: "Certificate file", Text: []string{"Which file has the certificate, and behind it its chain?"}},
+		{Key: keyFile, Title: "Key file", Text: []string{"Which file has its key?"}, Check: func(s string) error {
 			c, err := tls.LoadX509KeyPair(a[certificateFile], s)
 			if err == nil && time.Now().After(c.Leaf.NotAfter) {
 				err = fmt.Errorf("the certificate ran out on %s", c.Leaf.NotAfter.Format(time.DateOnly))
@@ -180,7 +204,8 @@ func (m *Machine) common(a wizard.Answers) []wizard.Question {
 				return fmt.Errorf("%w; name a certificate that is good, and its key", err)
 			}
 			return nil
-		}})
+		}},
+	}
 }
 
 func (m *Machine) checkService(n node, s string) error {

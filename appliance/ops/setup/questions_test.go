@@ -71,9 +71,14 @@ func TestAnswersAreRefusedByTheirKey(t *testing.T) {
 // FuzzAnswers: what is taken gives a configuration.
 func FuzzAnswers(f *testing.F) {
 	f.Add(founder)
+	f.Add(ringFounder)
 	f.Add(joiner("c", "192.0.2.50"))
 	f.Fuzz(func(t *testing.T, text string) {
-		if a, err := answer(text); err == nil {
+		if a, err := answer(text); err == nil && IsRing(a) {
+			if _, err := pnSettings(a); err != nil {
+				t.Error(err)
+			}
+		} else if err == nil {
 			if _, err := config.Parse("f", Config(a)); err != nil {
 				t.Error(err)
 			}

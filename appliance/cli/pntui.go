@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/appliance/ops/setup"
+	"bellwether/controller/api"
+	"bellwether/media/mediaserver"
+	screens "bellwether/tui/app"
+)
+
+func (a *app) pnTUI(dir *string) *cobra.Command {
+	return &cobra.Command{
+		Use: "tui", Short: "Show the ring on one screen", Args: exactly(), ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Show the ring of this machine's PN: arcs, PNs, fingers, lookups and mailboxes. A PN leaves or is promoted only\n" +
+			"after its plan was shown. ? lists the keys. Without a terminal this prints what 'bellwether pn list' does.",
+		RunE: func(c *cobra.Command, _ []string) error { return a.runPNTUI(c, *dir, false) },
+	}
+}
+
+// runPNTUI shows a PN's ring, or with plain or without a terminal lists it.
+func (a *app) runPNTUI(c *cobra.Command, dir string, plain bool) error {
+	if plain || a.json || !a.interactive() {
+		return a.pnList(&dir).RunE(c, nil)
+	}
+	return showPN(c.Context(), p2p.Client{Dir: dir}, nil)
+}
+
+// showPN runs the terminal UI at a PN without a cluster; figures is optional.
+func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
+	asking, cancel := context.WithTimeout(ctx, changeIn)
+	defer cancel()
+	r, err := pn.Ring(asking)
+	if errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("you may not use the PN of %s; run this with sudo", pn.Dir)
+	} else if err != nil {
+		return advisePN(err)
+	}
+	line := CommandLine()
+	line.Commands = slices.DeleteFunc(line.Commands, func(c screens.Command) bool {
+		return !strings.HasPrefix(c.Words, "pn ") && !strings.HasPrefix(c.Words, "voicemail ")
+	})
+	return screens.Run(ctx, screens.Config{
+		Ring: pn, Voicemail: mediaserver.Admin{Store: pn, Domain: r.Domain},
+		Name: "at PN " + r.Self, Aside: figures, CommandLine: line,
+	})
+}
+
+// lonePN returns the directory of this machine's PN if the machine has no node of a cluster
+// and the command line names none; else "".
+func (a *app) lonePN(c *cobra.Command) string {
+	if a.distant != nil || a.socket != "" || a.config != DefaultConfig || exists(defaultSocket) || exists(a.config) {
+		return ""
+	}
+	dir := pnDir()
+	if file, err := a.remoteFile(c); err != nil || file != "" || !setup.HasPN(dir) {
+		return ""
+	}
+	return dir
+}
+
+// pnBanner is the console's line about the package's PN.
+func pnBanner(ctx context.Context) string {
+	r, err := p2p.Client{Dir: setup.PNDir}.Ring(ctx)
+	if err != nil {
+		return "The PN does not answer; 'journalctl -u bellwether-pn' says why."
+	}
+	known := len(r.PNs)
+	up := len(slices.DeleteFunc(r.PNs, func(p api.PN) bool { return !p.Up }))
+	return clean(fmt.Sprintf("PN %s of the ring %s; %d of %d PNs are up.", r.Self, r.Domain, up, known))
+}

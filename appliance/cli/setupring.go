@@ -1,0 +1,22 @@
+package cli
+
+import (
+	"context"
+
+	"bellwether/appliance/ops/setup"
+	"bellwether/tui/wizard"
+)
+
+// setUpPN carries out the wizard's answers for a ring. The token never expires, so it is not printed.
+func (a *app) setUpPN(ctx context.Context, answers wizard.Answers) error {
+	s, err := setup.Job{File: a.config, Answers: answers, Say: a.progress}.ApplyRing(ctx)
+	if err != nil {
+		return err
+	}
+	a.progress("PN %s serves the phones of %s at %s.", s.Peer(), s.Ring.Domain, s.SIP())
+	if a.json {
+		return a.print(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": setup.PNDir})
+	}
+	return a.printLine("\nNext:\n  sudo bellwether pn subscriber add 1001\n    (give the phone the user 1001, the password and %s)\n"+
+		"  sudo bellwether pn token\n    (another machine joins with it, in its own wizard)\n  sudo bellwether\n    (shows the ring)", s.SIP().Addr())
+}
