@@ -129,7 +129,7 @@ func (a *app) bannerText(ctx context.Context) string {
 		for _, al := range s.Alarms[:min(len(s.Alarms), 5)] {
 			fmt.Fprintln(b, clean(fmt.Sprintf("Alarm        %s (%s)", al.Key, al.Severity)))
 		}
-	case !exists(a.config) && setup.HasPN(setup.PNDir):
+	case !exists(a.config) && setup.HasPN():
 		fmt.Fprintln(b, pnBanner(ctx))
 		next = "sudo bellwether"
 	case !exists(a.config):

@@ -46,25 +46,12 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 	}
 	line := CommandLine()
 	line.Commands = slices.DeleteFunc(line.Commands, func(c screens.Command) bool {
-		return !strings.HasPrefix(c.Words, "pn ") && !strings.HasPrefix(c.Words, "voicemail ")
+		return !slices.Contains([]string{"pn", "voicemail", "attendant"}, strings.Fields(c.Words)[0])
 	})
 	return screens.Run(ctx, screens.Config{
-		Ring: pn, Voicemail: mediaserver.Admin{Store: pn, Domain: r.Domain},
+		Ring: pn, Voicemail: ringMedia{mediaserver.Admin{Store: pn, Domain: r.Domain}, pn},
 		Name: "at PN " + r.Self, Aside: figures, CommandLine: line,
 	})
-}
-
-// lonePN returns the directory of this machine's PN if the machine has no node of a cluster
-// and the command line names none; else "".
-func (a *app) lonePN(c *cobra.Command) string {
-	if a.distant != nil || a.socket != "" || a.config != DefaultConfig || exists(defaultSocket) || exists(a.config) {
-		return ""
-	}
-	dir := pnDir()
-	if file, err := a.remoteFile(c); err != nil || file != "" || !setup.HasPN(dir) {
-		return ""
-	}
-	return dir
 }
 
 // pnBanner is the console's line about the package's PN.

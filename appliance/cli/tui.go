@@ -32,9 +32,9 @@ func (a *app) tui() *cobra.Command {
 		Use: "tui", Short: "Run the cluster from one screen", Args: exactly(),
 		Long: "Run the cluster from one screen: look at nodes, workers, users and calls, and fail over with a plan that\n" +
 			"is shown before it is done. ? lists the keys. With --plain, or where the terminal has lines only, each change is\n" +
-			"one line, as with bellwether status --watch.",
+			"one line, as with bellwether status --watch.\n\nOn a machine with a PN and no node, this is bellwether pn tui.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if dir := a.lonePN(cmd); dir != "" {
+			if dir, _ := a.ringDir(cmd); dir != "" {
 				return a.runPNTUI(cmd, dir, plain)
 			}
 			if plain || a.json || !a.interactive() {

@@ -16,8 +16,7 @@ import (
 // connect gives the screens the ring and the mailboxes of the cluster, or of a PN without one.
 func (m *Model) connect(cfg Config) {
 	if cfg.Ring == nil {
-		m.c.Ring, _ = any(cfg.Client).(api.RingSource)
-		m.c.Voicemail, _ = any(cfg.Client).(api.VoicemailSource)
+		m.c.Ring, m.c.Voicemail = cfg.Client, cfg.Client
 		return
 	}
 	m.c.Ring, m.c.Voicemail, m.c.NoCluster = cfg.Ring, cfg.Voicemail, true
@@ -64,6 +63,6 @@ func ringCommands() []view.Command {
 		{Words: "pn lookup", Takes: "USER", With: request(ring.Lookup)},
 		{Words: "pn leave", Takes: "PN", Role: api.Operator, Ask: request(ring.Leave)(""), With: request(ring.Leave)},
 		{Words: "pn promote", Takes: "PN", Role: api.Operator, Ask: request(ring.Promote)(""), With: request(ring.Promote)},
-		{Words: "voicemail show", Takes: "USER", Does: "Show a user's mailbox", With: func(user string) view.Ask { return view.Open{Screen: voicemail.New(user)} }},
+		{Words: "voicemail show", Takes: "USER", With: func(user string) view.Ask { return view.Open{Screen: voicemail.New(user)} }},
 	}
 }

@@ -174,15 +174,20 @@ func (c circle) lookup(u api.RingUser) []string {
 	return c.Lines()
 }
 
-// fingers draws a chord from a virtual node to each of its fingers.
+// fingers draws lines from a virtual node to the PNs of its successor and its fingers. The
+// fingers themselves are too near on the circle to be told apart.
 func (c circle) fingers(v api.VirtualNode) []string {
 	from := c.at(position(v.ID), c.inner-2)
+	targets := slices.Clone(v.Successors[:min(1, len(v.Successors))])
 	for _, f := range v.Fingers {
-		c.Line(from, c.at(position(f.ID), c.inner-2), c.style(f.PN))
+		targets = append(targets, f.PN)
 	}
-	for _, f := range v.Fingers {
-		c.Text(c.at(position(f.ID), c.inner-2), c.letter(f.PN), c.style(f.PN))
+	for _, pn := range targets {
+		if to, ok := c.nodeAt(pn); ok {
+			c.Line(from, to, c.style(pn))
+		}
 	}
+	c.nodes("", targets...)
 	c.Text(from, "◆", draw.Strong)
 	return c.Lines()
 }

@@ -14,6 +14,7 @@ type model struct {
 	api.Ring
 	arcs  arcs
 	index map[string]int // in PNs, by address
+	slots map[string]int // of letters and colours, by address
 	tree  []api.PN       // with each ordinary node after its super node
 }
 
@@ -27,22 +28,43 @@ func newModel(r api.Ring) model {
 			m.tree = append(append(m.tree, p), m.attachedTo(p.Address)...)
 		}
 	}
+	return m.withSlots(nil)
+}
+
+// withSlots keeps the slots that PNs had before, and gives each new PN the first free one.
+func (m model) withSlots(before map[string]int) model {
+	m.slots = map[string]int{}
+	taken, free := map[int]bool{}, 0
+	for _, p := range m.PNs {
+		if slot, ok := before[p.Address]; ok {
+			m.slots[p.Address], taken[slot] = slot, true
+		}
+	}
+	for _, p := range m.PNs {
+		if _, ok := m.slots[p.Address]; !ok {
+			for taken[free] {
+				free++
+			}
+			m.slots[p.Address], taken[free] = free, true
+		}
+	}
 	return m
 }
 
-func readModel(ctx context.Context, source api.RingSource) (model, error) {
+// readModel reads the ring, whose PNs keep their slots.
+func readModel(ctx context.Context, source api.RingSource, slots map[string]int) (model, error) {
 	if source == nil {
 		return model{}, errors.New("this node has no ring")
 	}
 	r, err := source.Ring(ctx)
-	return newModel(r), err
+	return newModel(r).withSlots(slots), err
 }
 
 const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 // letter stands for a PN in the pictures, as its style does.
 func (m model) letter(address string) string {
-	if i, ok := m.index[address]; ok && i < len(letters) {
+	if i, ok := m.slots[address]; ok && i < len(letters) {
 		return letters[i : i+1]
 	}
 	return "?"
@@ -56,7 +78,7 @@ func (m model) style(address string) draw.Style {
 	case !m.PNs[i].Up:
 		return draw.Bad
 	}
-	return draw.Series(i)
+	return draw.Series(m.slots[address])
 }
 
 // name is a PN's letter and address.

@@ -226,10 +226,7 @@ func (s Screen) arcsPanel(chosen api.PN, w, h int) []string {
 		note, supers = fmt.Sprintf("%d of %d PNs", room, len(supers)), supers[max(0, last+1-room):][:room]
 	}
 	height, owned := max(1, (room-1)/len(supers)), m.arcs.sectors(columns)
-	var lines []string
-	if room > height*len(supers) {
-		lines = append(make([]string, room-height*len(supers)-1), strings.Repeat(" ", label)+s.axis(columns))
-	}
+	lines := make([]string, max(0, room-height*len(supers)-1))
 	for _, p := range supers {
 		for i, bars := range draw.Graph(owned[p.Address], height) {
 			name := ""
@@ -239,6 +236,7 @@ func (s Screen) arcsPanel(chosen api.PN, w, h int) []string {
 			lines = append(lines, m.style(p.Address).In(draw.Fit(name, label)+bars))
 		}
 	}
+	lines = append(lines, strings.Repeat(" ", label)+s.axis(columns)) // left out where the lanes fill the room
 	return draw.Panel("Arcs", draw.Dim.In(note), lines, w, h)
 }
 

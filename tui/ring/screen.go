@@ -102,7 +102,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	}
 	keys := []view.Key{
 		{On: []string{"enter"}, Help: "fingers", Hint: true, Off: cmp.Or(unselected, noTables), Do: func() (view.Screen, []view.Ask) {
-			return s, []view.Ask{view.Open{Screen: newTables(pn.Address)}}
+			return s, []view.Ask{view.Open{Screen: newTables(s.ring.Value, pn.Address)}}
 		}},
 		{On: []string{"f"}, Help: "find a user", Hint: true, Off: unread, Do: prompt(Lookup)},
 		plan("L", Leave), plan("P", Promote), messages,
@@ -136,7 +136,9 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	}
 	var asks, more []view.Ask
 	source, before := c.Ring, s.ring
-	s.ring, asks = s.ring.Poll(c, m, func(ctx context.Context, _ *api.Client) (model, error) { return readModel(ctx, source) })
+	s.ring, asks = s.ring.Poll(c, m, func(ctx context.Context, _ *api.Client) (model, error) {
+		return readModel(ctx, source, before.Value.slots)
+	})
 	if a, ok := m.(view.Answer); ok && s.ring.Reads(a) {
 		if before.Read {
 			s.events = addEvents(s.events, before.Value.Ring, s.ring.Value.Ring, c.Now)

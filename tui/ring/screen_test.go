@@ -104,7 +104,7 @@ func TestChangesAreListedAndAnErrorKeepsThePicture(t *testing.T) {
 	pns := s.ring.PNs
 	pns[1].Up, pns[3].Tier, pns[3].AttachedTo = false, api.SuperNode, ""
 	s.ring.PNs = slices.Delete(pns, 2, 3)
-	s.Do(view.Tick{}).Shows("▲ degraded", "down 192.0.2.2:7500", "left 192.0.2.3:7500", "promoted 192.0.2.4:7500", "detached")
+	s.Do(view.Tick{}).Shows("▲ degraded", "down 192.0.2.2:7500", "left 192.0.2.3:7500", "promoted 192.0.2.4:7500", "detached", "D 192.0.2.4:7500")
 	s.ring.Err = errors.New("the PN does not run")
 	s.Do(view.Tick{}).Shows("the PN does not run", "PNs: 3 of 4 up")
 	if s.Do(Request{Action: Leave}, view.Tick{}); s.Said != "leave: the PN does not run" {

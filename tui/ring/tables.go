@@ -24,9 +24,9 @@ type routing struct {
 	nodes []api.VirtualNode // clockwise
 }
 
-func newTables(pn string) tables {
-	return tables{pn: pn, list: view.List{Sort: -1, Fixed: true, Columns: []draw.Column{
-		{Title: "ID"}, {Title: "AT", Right: true, Spare: 2}, {Title: "ARC", Right: true, Spare: 1}, {Title: "PRED"}, {Title: "SUCCESSORS"},
+func newTables(m model, pn string) tables {
+	return tables{pn: pn, read: view.Reader[routing]{Value: routing{model: m}}, list: view.List{Sort: -1, Fixed: true, Columns: []draw.Column{
+		{Title: "ID"}, {Title: "AT", Right: true, Spare: 2}, {Title: "ARC", Right: true, Spare: 1}, {Title: "FINGERS", Right: true}, {Title: "PRED"}, {Title: "SUCCESSORS"},
 	}}}
 }
 
@@ -43,11 +43,11 @@ func (s tables) Title() string { return s.pn }
 
 func (tables) Legend() []view.Term {
 	return []view.Term{
-		{Title: "◆", Means: "the selected virtual node. The lines lead to its fingers."},
+		{Title: "◆", Means: "the selected virtual node. The lines lead to the PNs of its successor and its fingers."},
 		{Title: "AT", Means: "the place on the circle, clockwise from the top."},
 		{Title: "ARC", Means: "the part of the circle between the predecessor and the virtual node."},
 		{Title: "PRED", Means: "the PN of the predecessor."},
-		{Title: "SUCCESSORS", Means: "the next PNs on the circle. The first two keep the replicas."},
+		{Title: "SUCCESSORS", Means: "the next PNs on the circle. The first two other PNs keep the replicas."},
 		{Title: "START", Means: "the finger is the successor of the virtual node's ID plus this."},
 	}
 }
@@ -60,7 +60,7 @@ func (s tables) items() (items []view.Item) {
 			successors = append(successors, r.letter(pn))
 		}
 		items = append(items, view.Item{ID: v.ID, Cells: []draw.Cell{
-			draw.Text(shortID(v.ID)), draw.Text(percent(position(v.ID))), draw.Text(fmt.Sprintf("%.2f%%", 100*v.Share)),
+			draw.Text(shortID(v.ID)), draw.Text(percent(position(v.ID))), draw.Text(fmt.Sprintf("%.2f%%", 100*v.Share)), draw.Text(strconv.Itoa(len(v.Fingers))),
 			{Text: r.letter(v.Predecessor), Style: r.style(v.Predecessor)}, draw.Text(strings.Join(successors, " ")),
 		}})
 	}
@@ -73,7 +73,7 @@ func (s tables) heights(w, h int) (top, list, fingers int) {
 	for _, v := range s.read.Value.nodes {
 		fingers = max(fingers, len(v.Fingers))
 	}
-	fingers = max(0, min(fingers+3, (h-top)*3/5))
+	fingers = max(0, min(max(fingers, 2)+3, (h-top)*3/5))
 	return top, h - top - fingers, fingers
 }
 
@@ -86,9 +86,9 @@ func (s tables) Keys(c *view.Context) []view.Key {
 
 func (s tables) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
-	source, pn := c.Ring, s.pn
+	source, pn, slots := c.Ring, s.pn, s.read.Value.slots
 	s.read, asks = s.read.Poll(c, m, func(ctx context.Context, _ *api.Client) (r routing, err error) {
-		if r.model, err = readModel(ctx, source); err == nil {
+		if r.model, err = readModel(ctx, source, slots); err == nil {
 			r.nodes, err = source.VirtualNodes(ctx, pn)
 		}
 		r.nodes = slices.SortedFunc(slices.Values(r.nodes), func(a, b api.VirtualNode) int { return strings.Compare(a.ID, b.ID) })
@@ -128,8 +128,12 @@ func (s tables) View(c *view.Context, w, h int) []string {
 			draw.Text(fmt.Sprint("2^", f.Exponent)), draw.Text(shortID(f.ID)), draw.Text(percent(position(f.ID))), {Text: r.name(f.PN), Style: r.style(f.PN)},
 		}})
 	}
+	table := t.Lines(w - 2)
+	if len(t.Rows) == 0 {
+		table = draw.Indent(draw.Paragraph(draw.Dim, "None. A virtual node keeps fingers only between its successor and its PN's next virtual node.", w-3))
+	}
 	right := append(
 		draw.Panel("Virtual nodes of "+r.letter(s.pn), draw.Dim.In(strconv.Itoa(len(r.nodes))), s.list.View(items, w-2, list-2), w, list),
-		draw.Panel("Fingers of "+shortID(v.ID), draw.Dim.In(strconv.Itoa(len(v.Fingers))), t.Lines(w-2), w, fingers)...)
+		draw.Panel("Fingers of "+shortID(v.ID), draw.Dim.In(strconv.Itoa(len(v.Fingers))), table, w, fingers)...)
 	return draw.Crop(append(lines, draw.Beside(left, right, width)...), w+width, h)
 }

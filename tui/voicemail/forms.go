@@ -92,7 +92,7 @@ func removeMailbox(source api.VoicemailSource, box api.Mailbox) view.Open {
 func save(c *view.Context, box api.Mailbox, m api.VoiceMessage) view.Open {
 	source, name := c.Voicemail, m.Received.In(c.Now.Location()).Format("voicemail-20060102-150405.wav")
 	if c.NoFiles != "" {
-		command := "voicemail get " + view.Argument(box.User) + " " + view.Quote(m.ID) + " -"
+		command := "voicemail get -o - " + view.Argument(box.User) + " " + view.Quote(m.ID)
 		return view.Open{Screen: fetch{c.NoFiles, []string{c.Shell + " \\", "  " + view.Quote(command) + " \\", "  > " + name}}}
 	}
 	return modal(form.Spec{

@@ -55,6 +55,9 @@ func (s Screen) Title() string {
 	return "voicemail of " + draw.Cut(draw.Clean(strings.TrimPrefix(s.user, "sip:")), 30)
 }
 
+// Command shows the same.
+func (s Screen) Command() string { return "bellwether voicemail show " + view.Argument(s.user) }
+
 // Typing reports whether the filter is being written.
 func (s Screen) Typing() bool { return s.list.Typing() }
 

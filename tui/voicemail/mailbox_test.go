@@ -50,7 +50,7 @@ func TestAMessageIsSavedAndReplacesNoFile(t *testing.T) {
 func TestTheConsoleWritesNoFile(t *testing.T) {
 	s := open(t, viewtest.NewVoicemail())
 	s.Context.NoFiles, s.Context.Shell = "this runs on the node", "ssh ops@n1"
-	s.Do(viewtest.Press("w")).Shows("No file is written", "ssh ops@n1", "'voicemail get sip:1001@example.org m2 -'", "> voicemail-20260504-025301.wav")
+	s.Do(viewtest.Press("w")).Shows("No file is written", "ssh ops@n1", "'voicemail get -o - sip:1001@example.org m2'", "> voicemail-20260504-025301.wav")
 }
 
 func TestNothingIsDeletedWithoutConfirmation(t *testing.T) {

@@ -87,11 +87,18 @@ func start(binary, dir string, addr netip.Addr, token string) (*process, error) 
 		return nil, fmt.Errorf("start a PN: %w", err)
 	}
 	p := &process{Client: p2p.Client{Dir: dir}, sip: netip.AddrPortFrom(addr, sipPort)}
-	p.kill = sync.OnceFunc(func() {
-		p.dead.Store(true)
-		_, _ = cmd.Process.Kill(), cmd.Wait()
+	_, err = bufio.NewReader(out).ReadString('\n')
+	wait := sync.OnceFunc(func() {
+		_ = cmd.Wait()
+		p.dead.Store(true) // also one that the operator has had leave
 	})
-	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
+	go wait()
+	p.kill = func() {
+		p.dead.Store(true)
+		_ = cmd.Process.Kill()
+		wait()
+	}
+	if err != nil {
 		p.kill()
 		return nil, fmt.Errorf("start a PN: %s", strings.TrimSpace(log.String()))
 	}

@@ -32,7 +32,7 @@ func Possible(file string) error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can set a node up; run 'sudo bellwether setup'")
 	}
-	if HasPN(PNDir) {
+	if HasPN() {
 		return errors.New("this machine is a PN already; 'bellwether pn leave' takes it out of its ring, and then this begins anew")
 	}
 	if run("systemctl", "is-active", Unit) == nil {

@@ -38,11 +38,10 @@ const (
 // IsRing reports whether answers make the machine a PN, and not a node of a cluster.
 func IsRing(a wizard.Answers) bool { return a[cluster] == newRing || a[cluster] == joinRing }
 
-// HasPN reports whether a directory has a PN's settings, also ones that this user cannot read.
-func HasPN(dir string) bool {
-	_, err := p2p.Load(dir)
-	_, closed := os.Lstat(dir + "/.")
-	return closed == nil && !errors.Is(err, p2p.ErrNoPN)
+// HasPN reports whether the package's PN has settings, also damaged ones.
+func HasPN() bool {
+	_, err := p2p.Load(PNDir)
+	return !errors.Is(err, p2p.ErrNoPN)
 }
 
 func (m *Machine) ringQuestions(a wizard.Answers) []wizard.Question {
