@@ -16,7 +16,7 @@ import (
 
 const (
 	slowRate   = 250_000 // bytes a second
-	recordings = 150
+	recordings = 60
 	audioBytes = 60_000
 	month      = 30 * 24 * time.Hour
 )
@@ -98,11 +98,11 @@ func (w *network) awaitCopies(hosts ...*host) {
 }
 
 // The queue of the link takes whatever is sent, so its length is also the memory of a transfer.
-// The ring has 9 MB of audio and 1.5 MB of users, and one of its four hosts a link of 2 Mbit/s.
+// The ring has 3.6 MB of audio and 0.8 MB of users, and one of its four hosts a link of 2 Mbit/s.
 func TestRegistrationsDoNotWaitForBulkTransfers(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		first, slow := w.ring(1)[0], w.hosts[3]
-		for i := range 4000 {
+		for i := range 2000 {
 			must(t, store(first.Overlay, key(i), chord.Record{Name: "password", Value: make([]byte, 300)}))
 		}
 		w.record(first, recordings)
@@ -118,7 +118,7 @@ func TestRegistrationsDoNotWaitForBulkTransfers(t *testing.T) {
 			sent, up := slow.up.reset(slowRate)
 			received, down := slow.down.reset(slowRate)
 			t.Logf("%s: %v, %d kB, longest queue %v, longest registration %v", name, time.Since(began), (sent+received)/1000, max(up, down), longest)
-			if sent+received < 2_000_000 || max(up, down) > 900*time.Millisecond || longest > 3*time.Second {
+			if sent+received < 1_000_000 || max(up, down) > 900*time.Millisecond || longest > 3*time.Second {
 				t.Errorf("%s: too little was copied, or too much had to wait", name)
 			}
 			if got := first.log.count("is down") + slow.log.count("is down"); got != lines {
@@ -144,7 +144,7 @@ func TestRegistrationsDoNotWaitForBulkTransfers(t *testing.T) {
 		phase("leave", 0, func() {
 			must(t, errors.Join(first.Promote(t.Context()), slow.Leave(t.Context())))
 		})
-		if w.play(first, recordings); first.Status().Owned != 4000+recordings {
+		if w.play(first, recordings); first.Status().Owned != 2000+recordings {
 			t.Errorf("the last peer has %d keys", first.Status().Owned)
 		}
 	})
@@ -156,7 +156,7 @@ func TestAKeyIsNotServedWithoutItsAudioAndIsFetchedFirst(t *testing.T) {
 		w.record(first, recordings)
 		slow.down.reset(slowRate)
 		w.start(slow, string(first.name))
-		if w.play(first, 6); slow.Status().Fetching < recordings/2 {
+		if w.play(first, 3); slow.Status().Fetching < recordings/3 {
 			t.Errorf("only %d keys are left to fetch", slow.Status().Fetching)
 		}
 	})

@@ -146,6 +146,12 @@ func (o *Overlay) Leave(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("leave the ring: %w", err)
 	}
+	// MsgLeave and the end of a peer's own link come on different connections, and the
+	// end must be second, or the peer logs an outage.
+	select {
+	case <-ctx.Done():
+	case <-time.After(chord.TickInterval):
+	}
 	o.Close()
 	return nil
 }
