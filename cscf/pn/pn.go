@@ -54,7 +54,9 @@ type Config struct {
 	SIP    netip.AddrPort // for UDP and TCP; TLS is one port above
 	Public netip.Addr     // what phones reach, behind a 1:1 NAT; zero: the address of SIP
 	TLS    *tls.Config    // nil: phones cannot use TLS
-	Ring   overlay.Config // without Receive, Down and IsUser
+	Ring   overlay.Config // without its callbacks
+	// Stored, if not nil, returns the size of Ring.Store in bytes.
+	Stored func() int64
 	// Accounts, if not nil, says that the ring is beside a cluster. It keeps call records,
 	// and what Provision has copied.
 	Accounts ha.Store
@@ -110,6 +112,11 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		_ = cfg.Ring.Listener.Close()
 		return nil, err
 	}
+	if p.media, err = p.startMedia(); err != nil {
+		p.sockets.close()
+		_ = cfg.Ring.Listener.Close()
+		return nil, fmt.Errorf("start the media server: %w", err)
+	}
 	cfg.Ring.IsUser = func(_, name string) bool { return name == passwordName || name == clusterPasswordName }
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
 	cfg.Ring.Down = func(peer chord.Peer) {
@@ -118,21 +125,21 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 			p.layer.Unreachable(p.peerOf(peer))
 		})
 	}
-	if p.ring, err = overlay.Start(ctx, cfg.Ring); err != nil {
-		p.sockets.close()
-		return nil, err
-	}
 	p.layer = transaction.New(transaction.Config{
 		SentBy: func(to transaction.Peer) string { return to.Flow.Transport.At(p.public).String() },
 		Token:  rand.Text()[:8], Secret: cfg.Secret, Max: maxTransactions,
 		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	if p.media, err = p.startMedia(); err != nil {
-		p.stop()
-		return nil, fmt.Errorf("start the media server: %w", err)
+	// A joining PN owns its first users long before its last, and serves them meanwhile.
+	cfg.Ring.Entering = func(o *overlay.Overlay) {
+		p.ring = o
+		p.wg.Go(p.run)
 	}
-	p.wg.Go(p.run)
+	if _, err = overlay.Start(ctx, cfg.Ring); err != nil {
+		p.Close()
+		return nil, err
+	}
 	if p.calls != nil {
 		p.wg.Go(p.deliverCalls)
 	}
@@ -143,13 +150,11 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 // Close stops the PN, which is then down for the others.
 func (p *PN) Close() {
 	p.media.Close()
-	p.stop()
-}
-
-func (p *PN) stop() {
 	p.cancel()
 	p.sockets.close()
-	p.ring.Close()
+	if p.ring != nil { // else Start has failed early
+		p.ring.Close()
+	}
 	p.wg.Wait()
 }
 

@@ -126,7 +126,7 @@ func (p *PN) ask(ctx context.Context, to chord.Peer, q query) (r reply, err erro
 
 // askOwner sends a query to the owner of its key, and returns the lookup, too.
 func (p *PN) askOwner(ctx context.Context, q query) (reply, chord.Result, error) {
-	for tries := 1; ; tries++ {
+	for deadline := time.Now().Add(queryTimeout); ; { // audio reaches a new owner later than users do
 		lookup := make(chan chord.Result, 1)
 		p.ring.Lookup(q.Key, func(r chord.Result) { lookup <- r })
 		var found chord.Result
@@ -139,7 +139,7 @@ func (p *PN) askOwner(ctx context.Context, q query) (reply, chord.Result, error)
 			return reply{}, found, fmt.Errorf("find the owner of %s: %w", q.Key, found.Err)
 		}
 		r, err := p.ask(ctx, found.Owner.Peer, q)
-		if !r.Retry || tries == maxTries || !sleep(ctx, retryDelay) {
+		if !r.Retry || time.Now().After(deadline) || !sleep(ctx, retryDelay) {
 			return r, found, err
 		}
 	}

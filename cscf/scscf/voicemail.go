@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/diversion"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -102,30 +103,10 @@ func mailboxOf(st *state.State, identity string) (mailbox string, ringTime time.
 	return mailbox, ringTime
 }
 
-// takesVoicemail is false for an INVITE that is for one phone or one dialog, or whose
-// caller wants no voicemail (RFC 3841 §9.2, RFC 4596 §3.8).
+// takesVoicemail is also false for the INVITE of a transfer to one phone.
 func takesVoicemail(m *sipmsg.Message) bool {
-	for range m.Named("Replaces") {
-		return false
-	}
-	for v := range m.Named("Reject-Contact") {
-		if strings.Contains(v, "msg-taker") {
-			return false
-		}
-	}
 	_, sealed := cutTarget(m.RequestURI())
-	return sealed == ""
-}
-
-// causeOf is the cause (RFC 4458 §2.2) with which a refusal goes to voicemail; 0 if it does not.
-func causeOf(status int) int {
-	switch status {
-	case 486, 600, 603:
-		return 486
-	case 408, 480:
-		return status
-	}
-	return 0
+	return sealed == "" && diversion.Allowed(m)
 }
 
 // mediaCall is an originating request that the media server may get. It is used in the
@@ -218,7 +199,7 @@ func (v *mediaCall) response(r *transaction.Request, t *transaction.Target, m *s
 		return v.follow(r, t, m)
 	}
 	v.stop()
-	switch cause := causeOf(status); {
+	switch cause := diversion.Cause(status); {
 	case v.direct():
 	case status < 300 && t.To.Group == v.group:
 		r.CancelPending()

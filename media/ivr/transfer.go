@@ -15,6 +15,22 @@ import (
 // transferTimeout exceeds the three minutes for which a proxy lets the target ring.
 const transferTimeout = 200 * time.Second
 
+// asDialled writes the domain in a URI as the caller has written it in To. A phone that
+// knows only a server's address may be unable to resolve the domain.
+func asDialled(uri, domain, to string) string {
+	target, err := sipmsg.ParseURI(uri)
+	called, _ := sipmsg.ParseNameAddr(to)
+	dialled, _ := sipmsg.ParseURI(called.URI)
+	if err != nil || !strings.EqualFold(target.Host, domain) || dialled.Host == "" {
+		return uri
+	}
+	target.Scheme, target.Host, target.Port = dialled.Scheme, dialled.Host, dialled.Port
+	if transport, ok := dialled.Params.Value("transport"); ok {
+		target.Params = target.Params.With("transport", transport)
+	}
+	return target.String()
+}
+
 // Transfer implements Line, by a blind transfer (RFC 3515, RFC 5589 §6). A phone that
 // hangs up has taken the transfer over, so that is no error.
 func (s *Session) Transfer(uri string) error {
@@ -22,7 +38,7 @@ func (s *Session) Transfer(uri string) error {
 	s.mu.Lock()
 	if s.ended == "" {
 		m := s.request("REFER")
-		m.Add(sipmsg.ReferTo, sipmsg.NameAddr{URI: uri}.String())
+		m.Add(sipmsg.ReferTo, sipmsg.NameAddr{URI: asDialled(uri, s.endpoint.Account.Domain, s.dialog.From)}.String())
 		s.transfer = result
 		s.endpoint.Send(m, func(r dialog.Response) {
 			if r.Status() >= 300 {

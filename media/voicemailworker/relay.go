@@ -16,7 +16,6 @@ type Relay struct {
 	Host   role.Host
 	Group  state.GroupID
 	Sealer *token.Sealer
-	Domain string
 	Addr   netip.AddrPort // at which the media server reaches the relay
 	Server sipmsg.Flow
 }
@@ -29,9 +28,6 @@ func (p *Relay) Request(r *transaction.Request) {
 		r.Reply(403, "", nil)
 		return
 	}
-	if r.From.Group == 0 && m.Method() == "REFER" {
-		p.referAsDialled(m)
-	}
 	f := transaction.Forward{Groups: [][]transaction.Target{{{Message: m, To: to}}}}
 	if m.ToTag() == "" {
 		route := p.Sealer.Seal(token.Token{Mode: token.Dialog, Group: p.Group})
@@ -39,23 +35,6 @@ func (p *Relay) Request(r *transaction.Request) {
 		f.Response = answerAs(m)
 	}
 	r.Forward(f)
-}
-
-// referAsDialled writes the home domain in a Refer-To as the caller wrote it. A phone that
-// knows only a server's address may be unable to resolve the domain.
-func (p *Relay) referAsDialled(m *sipmsg.Message) {
-	value, _ := m.Value(sipmsg.ReferTo)
-	referTo, _ := sipmsg.ParseNameAddr(value)
-	target, _ := sipmsg.ParseURI(referTo.URI)
-	from, _ := m.From()
-	if dialled, _ := sipmsg.ParseURI(from.URI); target.Host == p.Domain && dialled.Host != "" {
-		target.Scheme, target.Host, target.Port = dialled.Scheme, dialled.Host, dialled.Port
-		if transport, ok := dialled.Params.Value("transport"); ok {
-			target.Params = target.Params.With("transport", transport)
-		}
-		referTo.URI = target.String()
-		m.Set(sipmsg.ReferTo, referTo.String())
-	}
 }
 
 // answerAs asserts the service of an initial request in its responses, for the call record.

@@ -89,7 +89,7 @@ func (cfg Config) start(env role.Env) (role.Role, error) {
 		return nil, errors.Join(err, socket.Close())
 	}
 	g.Relay = Relay{
-		Host: env.Host, Group: env.Group.ID, Sealer: env.Sealer, Domain: cfg.Domain, Addr: addr,
+		Host: env.Host, Group: env.Group.ID, Sealer: env.Sealer, Addr: addr,
 		Server: sipmsg.Flow{Transport: sipmsg.UDP, Local: addr, Remote: g.server.Addr()},
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())

@@ -251,10 +251,10 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	return nil
 }
 
-func (n Node) config(s Settings, store ha.Store) pn.Config {
+func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 	cfg := pn.Config{
 		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
-		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log,
+		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log, Stored: func() int64 { return store.Stats().Bytes },
 		Ring: overlay.Config{
 			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
 			Dial: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}).DialContext,
