@@ -22,6 +22,15 @@ func (s *State) VoicemailGroup() (oldest Group, ok bool) {
 	return oldest, ok
 }
 
+// HasMailboxes reports whether a group has any mailbox or attendant.
+func (s *State) HasMailboxes(g GroupID) bool {
+	holder, _ := s.VoicemailGroup()
+	return holder.ID == g && slices.ContainsFunc(mediaSettings[:], func(name string) bool {
+		_, listed := s.Setting(name)
+		return listed
+	})
+}
+
 // MediaServices is what the media server has for an identity. The media server
 // publishes them in settings, so that an S-CSCF needs no query.
 type MediaServices struct {

@@ -241,9 +241,18 @@ func TestVoicemailInACluster(t *testing.T) {
 		},
 		fail: func(t *testing.T, _ string) {
 			o.awaitStandbys(t)
+			first, err1 := o.server().Admin.Worker(t.Context(), "v2")
+			second, err2 := o.server().Admin.Worker(t.Context(), "v3")
+			if must(t, errors.Join(err1, err2)); first.Group > second.Group || first.Serving != "v2" {
+				t.Fatalf("v2 does not serve the mailboxes: %+v, %+v", first, second)
+			}
 			o.powerOff(t, 1)
 		},
 	}.voicemailAndAttendant(t)
+	run(t, exec.Command(e2e.Binary(t), append(flags, "worker", "drain", "v2", "--yes")...))
+	if _, err := o.server().Admin.Plan(t.Context(), api.PlanRequest{Kind: api.WorkerRemove, Target: "v2"}); err == nil || !strings.Contains(err.Error(), "all mailboxes") {
+		t.Errorf("the removal of the worker with the mailboxes: %v", err)
+	}
 	log, err := o.server().Admin.Audit(t.Context(), time.Time{})
 	must(t, err)
 	text := fmt.Sprintf("%+v", log.Entries)
