@@ -12,7 +12,6 @@ import (
 
 // TestVoicemailAtARing has its phones behind NATs at two PNs, and the mailbox at the two others.
 func TestVoicemailAtARing(t *testing.T) {
-	e2e.Progress("%s", t.Name())
 	public := netns.NewLAN(t, [3]byte{10, 91, 0})
 	nats := []netns.NAT{netns.NewNAT(t, public, 201, [3]byte{192, 168, 1}, "fully-random"), netns.NewNAT(t, public, 202, [3]byte{192, 168, 1}, "")}
 	r := sites.Start(t, public, domain, 4)
