@@ -46,7 +46,7 @@ type ring struct {
 
 func pnAddress(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 2, byte(1 + i)}) }
 
-func (r *ring) String() string        { return "Bellwether with digest, " + string(r.profile) }
+func (r *ring) String() string        { return "Bellwether, " + string(r.profile) + ", with digest" }
 func (r *ring) proxy() netip.AddrPort { return netip.AddrPortFrom(pnAddress(0), 5060) }
 func (r *ring) registers() string     { return digestRegister }
 
