@@ -2,6 +2,7 @@ package ring
 
 import (
 	"crypto/x509"
+	"encoding/xml"
 	"fmt"
 	"net/netip"
 	"os"
@@ -63,6 +64,7 @@ func TestWhatOrdinaryPhonesDo(t *testing.T) {
 		{"OPTIONS to the domain does not tell who is registered", o.optionsToDomain},
 		{"an extension is dialled as a local number", o.localNumber},
 		{"a phone does not get its own PUBLISH", o.ownPresence},
+		{"a phone subscribes to its own registration", o.ownRegistration},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			alice, bob := o.newPhone(t, o.subscribe(t), o.outside, "UDP", o.alicesPN), o.newPhone(t, o.subscribe(t), o.outside, "UDP", o.bobsPN)
@@ -200,4 +202,24 @@ func (o *office) localNumber(_ *testing.T, alice, bob *phone) {
 func (o *office) ownPresence(_ *testing.T, _, bob *phone) {
 	bob.write(bob.request("PUBLISH", bob.aor(), "Event: presence", "Contact: "))
 	bob.expect(489)
+}
+
+// ownRegistration is RFC 3680. The NOTIFY may overtake the 200 (RFC 6665 §4.1.2.4).
+func (o *office) ownRegistration(t *testing.T, _, bob *phone) {
+	bob.send(bob.request("SUBSCRIBE", bob.aor(), "Event: reg", "Accept: application/reginfo+xml", "Expires: 3600"))
+	ok, notify := bob.read(), bob.read()
+	if ok.IsRequest() {
+		ok, notify = notify, ok
+	}
+	if ok.Status() != 200 || notify.Method() != "NOTIFY" || notify.CallID() != ok.CallID() || notify.FromTag() != ok.ToTag() || notify.ToTag() != ok.FromTag() {
+		t.Fatalf("want 200 and a NOTIFY in its dialog, got\n%s\n%s", ok.Bytes(), notify.Bytes())
+	}
+	bob.write(notify.Response(200, "", ""))
+	var info struct {
+		State    string   `xml:"state,attr"`
+		Contacts []string `xml:"registration>contact>uri"`
+	}
+	if err := xml.Unmarshal(notify.Body(), &info); err != nil || info.State != "full" || !slices.Equal(info.Contacts, []string{bob.contact}) {
+		t.Errorf("want the full state with %s, got %v:\n%s", bob.contact, err, notify.Body())
+	}
 }
