@@ -119,6 +119,7 @@ func (o *office) newPorts(t *testing.T, alice, bob *phone) {
 	remap := func() { alice.conn = o.newPhone(t, alice.user, o.inside, "UDP", o.alicesPN).conn }
 	remap()
 	d := alice.calls(bob, alice.request("INVITE", bob.aor()))
+	d.send(bob, "INFO", alice)
 	remap()
 	d.send(alice, "BYE", bob)
 }
