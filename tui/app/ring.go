@@ -61,8 +61,8 @@ func ringCommands() []view.Command {
 	return []view.Command{
 		{Words: "pn list", Also: "ring", Ask: show},
 		{Words: "pn lookup", Takes: "USER", With: request(ring.Lookup)},
-		{Words: "pn leave", Takes: "PN", Role: api.Operator, Ask: request(ring.Leave)(""), With: request(ring.Leave)},
-		{Words: "pn promote", Takes: "PN", Role: api.Operator, Ask: request(ring.Promote)(""), With: request(ring.Promote)},
+		{Words: "pn leave", Takes: "PN", Role: api.Administrator, Ask: request(ring.Leave)(""), With: request(ring.Leave)},
+		{Words: "pn promote", Takes: "PN", Role: api.Administrator, Ask: request(ring.Promote)(""), With: request(ring.Promote)},
 		{Words: "voicemail show", Takes: "USER", With: func(user string) view.Ask { return view.Open{Screen: voicemail.New(user)} }},
 	}
 }

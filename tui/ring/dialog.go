@@ -27,7 +27,7 @@ func newDialog(source api.RingSource, p Plan) form.Form { return form.New(dialog
 // dialog shows a plan and carries it out. A leave cannot be undone, so the address must be typed.
 func dialog(source api.RingSource, p Plan) form.Spec {
 	const address = "address"
-	spec := form.Spec{Title: "pn " + p.Action + " " + p.PN, Verb: p.Action, Changes: api.Operator, Within: changeTimeout}
+	spec := form.Spec{Title: "pn " + p.Action + " " + p.PN, Verb: p.Action, Changes: api.Administrator, Within: changeTimeout}
 	var warnings []draw.Cell
 	for _, c := range p.cells() {
 		if c.Style == draw.Warn || c.Style == draw.Bad {

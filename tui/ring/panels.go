@@ -59,13 +59,16 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 		}
 		left = append(draw.Panel(m.Domain, "", picture, l.left, l.circle), draw.Panel("Events", "", s.eventLines(l.left-2), l.left, l.events)...)
 	}
-	t := m.totals()
+	t, health := m.totals(), m.health()
+	if s.ring.Err != nil {
+		health = draw.Bad.In("✗ no answer")
+	}
 	list, meter := s.table(), min(l.right-tableWidth(m), 60)
 	if meter >= 8 {
 		list.Columns = append(list.Columns, draw.Column{Spare: 9})
 	}
 	right := slices.Concat(
-		draw.Panel(fmt.Sprintf("PNs: %d of %d up", t.up, len(m.PNs)), m.health(), list.View(s.items(meter), l.right-2, l.table-2), l.right, l.table),
+		draw.Panel(fmt.Sprintf("PNs: %d of %d up", t.up, len(m.PNs)), health, list.View(s.items(meter), l.right-2, l.table-2), l.right, l.table),
 		s.detail(pn, l.right, l.detail),
 		s.arcsPanel(pn, l.right, l.arcs))
 	return draw.Crop(append(lines, draw.Beside(left, right, l.left)...), w, h)

@@ -79,7 +79,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		noTables = "only a super node that is up has any"
 	}
 	plan := func(on, action string) view.Key {
-		k := view.Key{On: []string{on}, Help: action, Hint: true, Role: api.Operator, Off: unselected}
+		k := view.Key{On: []string{on}, Help: action, Hint: true, Role: api.Administrator, Off: unselected}
 		k.Do = func() (view.Screen, []view.Ask) { return s, s.plan(c, Request{action, pn.Address}) }
 		if _, err := s.planOf(Request{action, pn.Address}); ok && err != nil {
 			k.Off = err.Error()

@@ -106,7 +106,7 @@ func TestChangesAreListedAndAnErrorKeepsThePicture(t *testing.T) {
 	s.ring.PNs = slices.Delete(pns, 2, 3)
 	s.Do(view.Tick{}).Shows("▲ degraded", "down 192.0.2.2:7500", "left 192.0.2.3:7500", "promoted 192.0.2.4:7500", "detached", "D 192.0.2.4:7500")
 	s.ring.Err = errors.New("the PN does not run")
-	s.Do(view.Tick{}).Shows("the PN does not run", "PNs: 3 of 4 up")
+	s.Do(view.Tick{}).Shows("the PN does not run", "✗ no answer", "PNs: 3 of 4 up")
 	if s.Do(Request{Action: Leave}, view.Tick{}); s.Said != "leave: the PN does not run" {
 		t.Errorf("a leave says %q", s.Said)
 	}
