@@ -39,7 +39,7 @@ func Create(path string, data []byte) error {
 	}
 	_, err = f.Write(data)
 	if err = errors.Join(err, f.Close()); err != nil {
-		os.Remove(path)
+		_ = os.Remove(path) // the first error is the cause
 		return fmt.Errorf("write the file: %w", err)
 	}
 	return nil
