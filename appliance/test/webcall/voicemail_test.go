@@ -41,7 +41,9 @@ func TestAWebCallThatNobodyTakesLeavesAMessage(t *testing.T) {
 			return err
 		})
 	}
-	c.status(t, "the proxy is registered", func(s api.WebCallStatus) bool { return len(s.Proxies) == 1 && s.Proxies[0].Registration == "registered" })
+	c.status(t, "the proxy is registered", func(s api.WebCallStatus) bool {
+		return len(s.Proxies) == 1 && s.Proxies[0].Registration == "registered"
+	})
 	c.addGroup(t, "sales", "--agent alice@"+domain+" --voicemail sales@"+domain)
 
 	call, err := visitor.Visitor{URL: fmt.Sprintf("ws://%s:8080/ws", host(1)), Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Group: "sales", From: "Visitor 7", Hz: hz}.Dial(t.Context())
