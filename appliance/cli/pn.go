@@ -16,7 +16,7 @@ import (
 
 const (
 	pnDirVariable = "BELLWETHER_PN_DIR"
-	defaultPNDir  = "/var/lib/bellwether-pn"
+	defaultPNDir  = p2p.DefaultDir
 	workerPNDir   = "/var/lib/bellwether/" + p2p.WorkerDir
 	pnUserArg     = "a user, such as 1001"
 )

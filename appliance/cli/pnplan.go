@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -15,8 +14,8 @@ import (
 func (a *app) pnChange(dir *string, c *cobra.Command, done string,
 	plan func(api.Ring, string) (ring.Plan, error), change func(context.Context, p2p.Client, string) error,
 ) *cobra.Command {
-	var dryRun bool
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan, and change nothing")
+	var f consent
+	f.flags(c)
 	c.Args = between(0, "a PN as pn list shows it")
 	return askPN(a, dir, c, func(ctx context.Context, client p2p.Client, args []string) (ring.Plan, error) {
 		r, err := client.Ring(ctx)
@@ -25,20 +24,23 @@ func (a *app) pnChange(dir *string, c *cobra.Command, done string,
 		}
 		p, err := plan(r, append(args, r.Self)[0])
 		if err != nil {
-			return p, fmt.Errorf("%w; see bellwether pn list", err)
+			return p, err
 		}
-		if dryRun {
+		if !a.json {
+			if err := a.printLine("%s", p); err != nil {
+				return p, err
+			}
+		}
+		if f.dry {
 			return p, nil
+		}
+		if err := a.agree(ctx, f); err != nil {
+			return p, err
 		}
 		return p, change(ctx, client, p.PN)
 	}, func(p ring.Plan) error {
-		if dryRun {
-			return a.printLine("%s", p)
-		}
-		for _, warning := range p.Warnings {
-			if err := a.printLine("Warning: %s", warning); err != nil {
-				return err
-			}
+		if f.dry {
+			return nil
 		}
 		return a.printLine("%s %s", p.PN, done)
 	})

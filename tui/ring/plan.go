@@ -48,7 +48,7 @@ func planned(r api.Ring, address string) (api.PN, error) {
 	p, ok := find(r, address)
 	switch {
 	case !ok:
-		return p, fmt.Errorf("the ring has no PN %.100q", address)
+		return p, fmt.Errorf("the ring has no PN %.100q; see bellwether pn list", address)
 	case !p.Up:
 		return p, fmt.Errorf("%s is down; start it, or drop it with bellwether pn forget %[1]s", address)
 	}

@@ -7,7 +7,6 @@
 package ringdemo
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -16,16 +15,14 @@ import (
 	"io"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/lab/localring"
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/ops/p2p"
 )
@@ -63,46 +60,32 @@ type Result struct {
 
 // process is a running PN.
 type process struct {
-	p2p.Client
+	localring.PN
 	sip  netip.AddrPort
-	kill func()
 	dead atomic.Bool
 }
 
-// start founds the ring, or with a token joins it.
-func start(binary, dir string, addr netip.Addr, token string) (*process, error) {
-	args := []string{"pn", "--json", "--dir", dir, "found", domain}
-	if token != "" {
-		args = append(args[:4], "join")
+func (p *process) kill() {
+	p.dead.Store(true)
+	localring.Kill(&p.PN)
+}
+
+// start founds the ring, or joins it.
+func (d *demo) start(ctx context.Context, dir string, addr netip.Addr) (p *process, err error) {
+	p = &process{sip: netip.AddrPortFrom(addr, sipPort), PN: localring.PN{
+		Client: p2p.Client{Dir: dir}, Binary: d.Binary,
+		Flags: []string{"--address", addr.String(), "--sip-port", fmt.Sprint(sipPort), "--ring-port", fmt.Sprint(ringPort)},
+	}}
+	if len(d.ring) == 0 {
+		err = p.Found(domain)
+	} else {
+		err = p.Join(ctx, &d.ring[len(d.ring)-1].PN)
 	}
-	cmd := exec.Command(binary, append(args, "--address", addr.String(), "--sip-port", fmt.Sprint(sipPort), "--ring-port", fmt.Sprint(ringPort))...)
-	var log strings.Builder
-	cmd.Env, cmd.Stderr = append(os.Environ(), "BELLWETHER_PN_TOKEN="+token), &log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("start a PN: %w", err)
-	}
-	p := &process{Client: p2p.Client{Dir: dir}, sip: netip.AddrPortFrom(addr, sipPort)}
-	_, err = bufio.NewReader(out).ReadString('\n')
-	wait := sync.OnceFunc(func() {
-		_ = cmd.Wait()
+	go func() {
+		_ = p.Wait()
 		p.dead.Store(true) // also one that the operator has had leave
-	})
-	go wait()
-	p.kill = func() {
-		p.dead.Store(true)
-		_ = cmd.Process.Kill()
-		wait()
-	}
-	if err != nil {
-		p.kill()
-		return nil, fmt.Errorf("start a PN: %s", strings.TrimSpace(log.String()))
-	}
-	return p, nil
+	}()
+	return p, err
 }
 
 type demo struct {
@@ -184,16 +167,13 @@ func (d *demo) figures() string {
 }
 
 func (d *demo) setUp(ctx context.Context, dir string) error {
-	host, token, password := loopback.Network(), "", rand.Text()
+	host, password := loopback.Network(), rand.Text()
 	for i := range pns {
-		p, err := start(d.Binary, filepath.Join(dir, fmt.Sprint("pn", i+1)), host(i+1), token)
+		p, err := d.start(ctx, filepath.Join(dir, fmt.Sprint("pn", i+1)), host(i+1))
 		if err != nil {
 			return err
 		}
 		d.ring = append(d.ring, p)
-		if token, err = p.Token(ctx); err != nil {
-			return err
-		}
 	}
 	for i := range phones {
 		if _, err := d.ring[i%pns].SetPassword(ctx, aor(i), password); err != nil {

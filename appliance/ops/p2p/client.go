@@ -25,7 +25,11 @@ func call[T any](ctx context.Context, c Client, r request) (result T, err error)
 		if _, err := Load(c.Dir); err != nil {
 			return result, err
 		}
-		return result, fmt.Errorf("the PN of %s does not run; start it with bellwether pn run", c.Dir)
+		how := "bellwether pn run"
+		if c.Dir == DefaultDir {
+			how = "systemctl start bellwether-pn, or without the package with " + how
+		}
+		return result, fmt.Errorf("the PN of %s does not run; start it with %s", c.Dir, how)
 	}
 	defer func() { _ = conn.Close() }()
 	body, _ := json.Marshal(r) // its types always encode

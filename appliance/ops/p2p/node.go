@@ -38,6 +38,8 @@ const (
 )
 
 const (
+	// DefaultDir is the directory of the PN that the package runs as a service.
+	DefaultDir = "/var/lib/bellwether-pn"
 	// WorkerDir is the directory of a cluster node's PN, in the node's data directory.
 	WorkerDir = "pn"
 	// DefaultPromoteAbove is that of Settings.PromoteAbove.

@@ -22,7 +22,7 @@ import (
 // The service of a PN, and its directory.
 const (
 	PNUnit = "bellwether-pn.service"
-	PNDir  = "/var/lib/bellwether-pn"
+	PNDir  = p2p.DefaultDir
 )
 
 const (

@@ -90,7 +90,7 @@ func (l *life) ring(t *testing.T) {
 	l.n1.do(t, "bellwether pn lookup alice; "+pnState, host(phonesAt).String()+":5090", "NRestarts=1")
 
 	for _, m := range l.all[:2] {
-		m.do(t, "bellwether pn leave")
+		m.do(t, "bellwether pn leave --yes")
 		eventually(t, "the service ends", func() error { return has(m.do(t, pnState), "ActiveState=inactive", "Result=success") })
 	}
 	l.n3.do(t, "pid="+pid+"; dpkg --purge bellwether; test ! -e /proc/$pid; test ! -e /var/lib/bellwether-pn; dpkg --install /srv/this.deb")

@@ -89,7 +89,7 @@ func (r *Ring) Join(t testing.TB) *Site {
 // Leave has a PN leave the ring, and waits for the end of its process.
 func (r *Ring) Leave(t testing.TB, s *Site) {
 	t.Helper()
-	if out, err := exec.Command(s.Binary, "pn", "--dir", s.Dir, "leave").CombinedOutput(); err != nil {
+	if out, err := exec.Command(s.Binary, "pn", "--dir", s.Dir, "leave", "--yes").CombinedOutput(); err != nil {
 		t.Fatalf("%v cannot leave: %v: %s", s, err, out)
 	}
 	must(t, s.Wait())
