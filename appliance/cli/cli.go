@@ -34,6 +34,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/lab/standalone"
+	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/controller/api"
 )
@@ -213,6 +214,9 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 	socket, err := config.Socket(a.config)
 	if err != nil && !c.Flags().Changed("config") && a.config == DefaultConfig {
 		socket, err = defaultSocket, nil // a file that nobody named need not be there
+		if _, err := p2p.Load(pnDir()); !errors.Is(err, p2p.ErrNoPN) && !exists(socket) && !exists(DefaultConfig) {
+			return nil, api.Errorf(api.Unreachable, "no node runs here but a PN").Advise("its commands are in bellwether pn --help")
+		}
 		if demo := demoConfig(os.TempDir()); demo != "" && !exists(socket) {
 			return nil, api.Errorf(api.Unreachable, "no node runs here but those of a demo").Advise("to use these, export BELLWETHER_CONFIG=" + demo)
 		}

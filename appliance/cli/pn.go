@@ -25,7 +25,7 @@ func (a *app) pn() *cobra.Command {
 	dir := new(string)
 	c := group("pn", "Run a P2P-SIP ring, which needs no controllers", []string{"p2p", "ring", "chord"},
 		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir), a.pnTUI(dir),
-		group("subscriber", "Add and remove the ring's subscribers", []string{"user"}, a.pnSubscriberAdd(dir), a.pnSubscriberRemove(dir)))
+		group("subscriber", "Add, list and remove the ring's subscribers", []string{"user"}, a.pnSubscriberAdd(dir), a.pnSubscriberList(dir), a.pnSubscriberRemove(dir)))
 	c.PersistentFlags().StringVar(dir, "dir", pnDir(), "the PN's `DIRECTORY`; also $"+pnDirVariable)
 	return c
 }
@@ -43,7 +43,7 @@ func pnDir() string {
 
 func advisePN(err error) error {
 	if errors.Is(err, p2p.ErrNoPN) {
-		return fmt.Errorf("%w; make one with bellwether pn found or pn join, or give its --dir", err)
+		return fmt.Errorf("%w; give its --dir, which for a pn worker is the folder pn in node.data_dir, or make one with bellwether pn found or pn join", err)
 	}
 	return err
 }
@@ -204,13 +204,28 @@ func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
 }
 
 func (a *app) pnSubscriberRemove(dir *string) *cobra.Command {
-	return askPN(a, dir, &cobra.Command{
-		Use: "remove USER", Short: "Remove a subscriber and its registrations", Args: exactly(pnUserArg),
+	var force bool
+	c := askPN(a, dir, &cobra.Command{
+		Use: "remove USER", Short: "Remove a subscriber with its registrations and its mailbox", Args: exactly(pnUserArg),
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
-		u, err := c.Remove(ctx, args[0])
+		u, err := c.Remove(ctx, args[0], force)
 		if err == nil && !u.Subscriber {
 			err = fmt.Errorf("%s is no subscriber", clean(u.AOR))
 		}
 		return u, err
 	}, func(u api.RingUser) error { return a.printLine("%s is removed", clean(u.AOR)) })
+	c.Flags().BoolVar(&force, "force", false, "also if its mailbox has messages")
+	return c
+}
+
+func (a *app) pnSubscriberList(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{Use: "list", Short: "List the subscribers", Args: exactly()},
+		func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) { return c.Subscribers(ctx) },
+		func(users []string) error {
+			t := a.table(a.out, "SUBSCRIBER")
+			for _, user := range users {
+				t.add(user)
+			}
+			return t.end()
+		})
 }

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"net"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -9,6 +11,18 @@ import (
 	"bellwether/controller/api"
 	"bellwether/tui/ring"
 )
+
+// pnNamed adds the port to an IP address that only one PN has.
+func pnNamed(r api.Ring, name string) string {
+	matches := slices.DeleteFunc(slices.Clone(r.PNs), func(m api.PN) bool {
+		host, _, _ := net.SplitHostPort(m.Address)
+		return host != name
+	})
+	if len(matches) == 1 {
+		return matches[0].Address
+	}
+	return name
+}
 
 // pnChange completes a command that changes one PN, by default this one, after its plan.
 func (a *app) pnChange(dir *string, c *cobra.Command, done string,
@@ -22,7 +36,7 @@ func (a *app) pnChange(dir *string, c *cobra.Command, done string,
 		if err != nil {
 			return ring.Plan{}, err
 		}
-		p, err := plan(r, append(args, r.Self)[0])
+		p, err := plan(r, pnNamed(r, append(args, r.Self)[0]))
 		if err != nil {
 			return p, err
 		}

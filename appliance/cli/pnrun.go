@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -80,6 +81,10 @@ func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error
 	switch {
 	case errors.Is(err, context.Canceled):
 		return nil
+	case err == nil && ctx.Err() == nil && !a.json:
+		_, err = fmt.Fprintln(out, "This PN has left the ring; 'bellwether pn join' makes a new one.")
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return fmt.Errorf("%w; --address must be one of this machine, and that of a NAT in front of it is --public-address", err)
 	case errors.Is(err, overlay.ErrNoRing):
 		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or give --bootstrap", err)
 	}

@@ -20,44 +20,70 @@ const (
 	callsGroup  = 1
 )
 
-// calls keeps the records of the calls that phones begin at this PN, from the final
+// Calls keeps the records of the calls that phones begin at this PN, from the final
 // response until the cluster has them. In the store, a record's key is its ID, followed
-// for a call in progress by a space and the dialog's ID. A nil *calls keeps nothing.
-type calls struct {
-	store ha.Store
+// for a call in progress by a space and the dialog's ID. A nil *Calls keeps nothing.
+type Calls struct {
 	log   *slog.Logger
 	ended chan struct{} // capacity 1
 
 	mu       sync.Mutex
+	store    ha.Store
 	open     map[string]cdr.Record // by dialogID
 	complete [][]byte              // encoded, the oldest first
 	trouble  string                // that was logged last
 }
 
-func loadCalls(store ha.Store, log *slog.Logger) *calls {
-	if store == nil {
-		return nil
+// NewCalls returns no records. Open must follow.
+func NewCalls(log *slog.Logger) *Calls {
+	return &Calls{log: log, ended: make(chan struct{}, 1), open: map[string]cdr.Record{}}
+}
+
+// Open reads the records of a store. A later call replaces a store that has failed, and
+// writes what that has missed.
+func (c *Calls) Open(store ha.Store) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.store == nil {
+		c.load(store)
 	}
-	c := &calls{store: store, log: log, ended: make(chan struct{}, 1), open: map[string]cdr.Record{}}
-	ended := map[string]bool{}
+	c.store, c.trouble = store, ""
+	missing := map[string]cdr.Record{}
+	for _, value := range c.complete {
+		r, _ := cdr.Decode(value)
+		missing[r.ID] = r
+	}
+	for dialog, r := range c.open {
+		if _, ended := missing[r.ID]; ended { // the PN stopped between the two writes of end
+			delete(c.open, dialog)
+		} else {
+			missing[r.ID+" "+dialog] = r
+		}
+	}
+	store.Range(callsGroup, func(stored ha.Record) bool {
+		if _, ok := missing[stored.Key]; !ok {
+			store.Delete(callsGroup, stored.Key, nil)
+		}
+		delete(missing, stored.Key)
+		return true
+	})
+	for key, r := range missing {
+		c.write(key, r)
+	}
+}
+
+func (c *Calls) load(store ha.Store) {
 	store.Range(callsGroup, func(stored ha.Record) bool {
 		r, err := cdr.Decode(stored.Value)
 		if _, dialog, open := strings.Cut(stored.Key, " "); err != nil {
-			log.Error("read a call record", "err", err)
+			c.log.Error("read a call record", "err", err)
 		} else if open {
 			c.open[dialog] = r
 		} else {
-			c.complete, ended[r.ID] = append(c.complete, stored.Value), true
+			c.complete = append(c.complete, stored.Value)
 		}
 		return true
 	})
-	for dialog, r := range c.open {
-		if ended[r.ID] { // the PN stopped between the two writes of end
-			delete(c.open, dialog)
-			store.Delete(callsGroup, r.ID+" "+dialog, nil)
-		}
-	}
-	return c
 }
 
 func dialogID(callID, callerTag, calleeTag string) string {
@@ -70,7 +96,7 @@ func clip(s string) string {
 }
 
 // answered records an INVITE by its first final response. callee may be "".
-func (c *calls) answered(invite, resp *sipmsg.Message, caller, callee, pn string, start, now time.Time) {
+func (c *Calls) answered(invite, resp *sipmsg.Message, caller, callee, pn string, start, now time.Time) {
 	from, _ := invite.From()
 	r := cdr.Record{
 		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(caller),
@@ -96,7 +122,7 @@ func (c *calls) answered(invite, resp *sipmsg.Message, caller, callee, pn string
 }
 
 // bye ends the record of a BYE's dialog, if it is here.
-func (c *calls) bye(m *sipmsg.Message, now time.Time) {
+func (c *Calls) bye(m *sipmsg.Message, now time.Time) {
 	if c == nil {
 		return
 	}
@@ -107,7 +133,7 @@ func (c *calls) bye(m *sipmsg.Message, now time.Time) {
 }
 
 // expire ends the records whose BYE is overdue.
-func (c *calls) expire(now time.Time) {
+func (c *Calls) expire(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for dialog, r := range c.open {
@@ -118,7 +144,7 @@ func (c *calls) expire(now time.Time) {
 }
 
 // end completes the record of a call in progress. Without a BYE its duration is 0.
-func (c *calls) end(dialog, by string, now time.Time) {
+func (c *Calls) end(dialog, by string, now time.Time) {
 	r, ok := c.open[dialog]
 	if !ok {
 		return
@@ -132,7 +158,7 @@ func (c *calls) end(dialog, by string, now time.Time) {
 	c.store.Delete(callsGroup, r.ID+" "+dialog, nil)
 }
 
-func (c *calls) finish(r cdr.Record) {
+func (c *Calls) finish(r cdr.Record) {
 	c.complete = append(c.complete, c.write(r.ID, r))
 	select {
 	case c.ended <- struct{}{}:
@@ -140,7 +166,7 @@ func (c *calls) finish(r cdr.Record) {
 	}
 }
 
-func (c *calls) write(key string, r cdr.Record) []byte {
+func (c *Calls) write(key string, r cdr.Record) []byte {
 	value, _ := r.Encode() // its types always encode
 	c.store.Share(callsGroup, key, value, time.Time{}, func(err error) {
 		if err != nil {
@@ -152,32 +178,32 @@ func (c *calls) write(key string, r cdr.Record) []byte {
 	return value
 }
 
-func (c *calls) report(cause string) {
+func (c *Calls) report(cause string) {
 	if cause != c.trouble {
 		c.trouble = cause
 		c.log.Error("call records are not stored", "cause", cause)
 	}
 }
 
-// waiting counts the complete records.
-func (c *calls) waiting() int {
+// count counts the records of calls in progress, and the complete ones.
+func (c *Calls) count() (open, complete int) {
 	if c == nil {
-		return 0
+		return 0, 0
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.complete)
+	return len(c.open), len(c.complete)
 }
 
 // oldest returns up to n complete records.
-func (c *calls) oldest(n int) [][]byte {
+func (c *Calls) oldest(n int) [][]byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.complete[:min(n, len(c.complete))]
 }
 
 // delivered forgets the n oldest complete records.
-func (c *calls) delivered(n int) {
+func (c *Calls) delivered(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, value := range c.complete[:n] {

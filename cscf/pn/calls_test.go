@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -23,19 +24,22 @@ func request(method, callID, fromTag, toTag string) *sipmsg.Message {
 
 func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	dir, start := t.TempDir(), time.Unix(1e9, 0)
-	var c *calls
-	restart := func() {
-		if c != nil {
-			if err := c.store.Close(); err != nil {
-				t.Fatal(err)
-			}
+	var c *Calls
+	var store *ha.Journal
+	reopen := func() {
+		if store != nil {
+			_ = store.Close() // one that has failed says so
 		}
-		store, err := ha.OpenJournal(dir, ha.Options{Identity: "test"})
-		if err != nil {
+		var err error
+		if store, err = ha.OpenJournal(dir, ha.Options{Identity: "test", Log: slog.New(slog.DiscardHandler)}); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = store.Close() })
-		c = loadCalls(store, slog.New(slog.DiscardHandler))
+		c.Open(store)
+	}
+	t.Cleanup(func() { _ = store.Close() })
+	restart := func() {
+		c = NewCalls(slog.New(slog.DiscardHandler))
+		reopen()
 	}
 	final := func(callID string, status int) {
 		invite := request("INVITE", callID, "a", "")
@@ -81,4 +85,14 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	final("3", 200) // with the Call-ID and the tags of a call in progress
 	c.expire(start.Add(callTimeout + time.Minute))
 	want("3 expired network 0", "3 expired network 0")
+
+	restart()
+	store.Abandon(syscall.ENOSPC)
+	c.delivered(2)
+	final("7", 486)
+	final("8", 200)
+	reopen()
+	restart()
+	c.bye(request("BYE", "8", "a", "b"), end)
+	want("7 refused  0", "8 answered caller 60")
 }

@@ -1,6 +1,7 @@
 package pn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,19 +29,28 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 	if _, method := resp.CSeq(); p.calls == nil || method != "INVITE" {
 		return
 	}
-	if j.caller != "" {
-		resp.RemoveNamed(servedUser)
-		resp.AddNamed(servedUser, "<"+j.caller+">")
-	}
-	if j.r.From.Group != 0 {
+	j.caller = cmp.Or(j.caller, strings.Trim(strings.Join(slices.Collect(resp.Named(servedUser)), ""), "<>"))
+	if resp.RemoveNamed(servedUser); j.caller == "" {
 		return
 	}
-	caller := strings.Trim(strings.Join(slices.Collect(resp.Named(servedUser)), ""), "<>")
-	resp.RemoveNamed(servedUser)
-	again := slices.Contains([]int{401, 407, 422}, resp.Status()) // the phone sends the INVITE again
-	if caller != "" && resp.Status() >= 200 && !again && !j.r.Finished() && j.r.Message.ToTag() == "" {
-		p.calls.answered(j.r.Message, resp, caller, p.identity(j.r.Message.RequestURI()), string(p.self), j.start, time.Now())
+	if j.r.From.Group != 0 {
+		resp.AddNamed(servedUser, "<"+j.caller+">")
+		return
 	}
+	again := slices.Contains([]int{401, 407, 422}, resp.Status()) // the phone sends the INVITE again
+	if resp.Status() >= 200 && !again && !j.r.Finished() && j.r.Message.ToTag() == "" {
+		p.calls.answered(j.r.Message, resp, j.caller, p.callee(j.r.Message, resp), string(p.self), j.start, time.Now())
+	}
+}
+
+// callee returns the identity that has answered an INVITE.
+func (p *PN) callee(invite, resp *sipmsg.Message) string {
+	contact, _ := sipmsg.ParseNameAddr(top(resp, sipmsg.Contact))
+	u, _ := sipmsg.ParseURI(contact.URI)
+	if addr, _ := u.HostPort(); addr == p.media.Addr() {
+		return "sip:" + u.User + "@" + p.cfg.Home.Domain
+	}
+	return p.identity(invite.RequestURI())
 }
 
 // deliverCalls sends the complete call records to the cluster until the PN is closed.

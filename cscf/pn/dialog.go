@@ -15,6 +15,13 @@ func (p *PN) recordedFlow(m *sipmsg.Message) (flowToken, bool) {
 	return p.sealer.open(scopeOf(m), routes[1])
 }
 
+// followsDialog reports whether a request has the token of a flow in its dialog.
+func (p *PN) followsDialog(m *sipmsg.Message) bool {
+	_, toOwner := p.recordedFlow(m)
+	_, toFlow := p.flowOf(m)
+	return toOwner || toFlow
+}
+
 // toRecordedFlow sends a request to the flow in its route set, and reports whether it has one.
 func (p *PN) toRecordedFlow(j *job, m *sipmsg.Message) bool {
 	t, ok := p.recordedFlow(m)

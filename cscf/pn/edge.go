@@ -46,7 +46,7 @@ func (u user) Request(r *transaction.Request) {
 		}
 	}
 	now := time.Now()
-	if m.Method() == "BYE" {
+	if m.Method() == "BYE" && u.followsDialog(m) {
 		u.calls.bye(m, now)
 	}
 	u.route(&job{r: r, start: now}, m)

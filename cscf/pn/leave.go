@@ -36,6 +36,7 @@ func (p *PN) LeaveRing(ctx context.Context, pn string, force bool) error {
 func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 	ring, err := p.Ring(ctx)
 	self, _ := p.describe()
+	inProgress, _ := p.calls.count()
 	others := slices.ContainsFunc(ring.PNs, func(m api.PN) bool { return m.Tier == api.SuperNode && m.Address != self.Address })
 	switch {
 	case err != nil:
@@ -46,8 +47,11 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave all the same")
 	case !force && self.CallRecords > 0:
 		return fmt.Errorf("call records wait there for the cluster (%d); give --force to leave all the same", self.CallRecords)
+	case !force && inProgress > 0:
+		return fmt.Errorf("calls are in progress there, whose records would be lost (%d); wait, or give --force", inProgress)
 	}
 	p.wg.Go(func() {
+		p.media.Close() // which stores its recordings in the ring
 		if p.ring.Leave(p.ctx) == nil {
 			p.hasLeft()
 		}

@@ -24,8 +24,9 @@ func (p *PN) describe() (api.PN, []chord.Peer) {
 	s := p.ring.Status()
 	m := api.PN{
 		Address: string(p.self), Up: true, Tier: api.SuperNode, Cluster: p.cfg.Charge != nil, SIP: p.public, TLS: p.cfg.TLS != nil,
-		Users: s.Owned, Replicas: s.Replicated, CallRecords: p.calls.waiting(),
+		Users: s.Owned, Replicas: s.Replicated,
 	}
+	_, m.CallRecords = p.calls.count()
 	if s.Ordinary {
 		m.Tier, m.AttachedTo = api.OrdinaryNode, string(s.Super)
 	}
@@ -86,6 +87,12 @@ func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 	}
 	slices.SortFunc(ring.PNs, func(a, b api.PN) int { return cmp.Compare(a.Address, b.Address) })
 	return ring, ctx.Err()
+}
+
+// superNodes returns those that are up.
+func (p *PN) superNodes(ctx context.Context) ([]api.PN, error) {
+	ring, err := p.Ring(ctx)
+	return slices.DeleteFunc(ring.PNs, func(m api.PN) bool { return m.Tier != api.SuperNode }), err
 }
 
 // askMember sends a query to a PN that an operator has named.

@@ -30,13 +30,14 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"bellwether/controller/guard"
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/ha"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
 	"bellwether/media/mediaserver"
@@ -57,9 +58,8 @@ type Config struct {
 	Ring   overlay.Config // without its callbacks
 	// Stored, if not nil, returns the size of Ring.Store in bytes.
 	Stored func() int64
-	// Accounts, if not nil, says that the ring is beside a cluster. It keeps call records,
-	// and what Provision has copied.
-	Accounts ha.Store
+	// Calls, if not nil, says that the ring is beside a cluster. It has been opened.
+	Calls *Calls
 	// Charge, if not nil, makes the PN one of the cluster. It returns when the cluster has
 	// call records on disk.
 	Charge func(context.Context, []cdr.Record) error
@@ -80,7 +80,8 @@ type PN struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	media   *mediaserver.Server
-	calls   *calls
+	calls   *Calls
+	entered chan struct{} // closed when ring and media are set
 	queries queries
 	left    chan struct{}
 	hasLeft func() // closes left
@@ -90,10 +91,11 @@ type PN struct {
 	wake   chan struct{} // capacity 1
 
 	// Of the goroutine that runs the events.
-	layer  *transaction.Layer
-	groups map[chord.Peer]uint32 // a transaction.Peer names a PN by a number
-	peers  []chord.Peer          // by that number less one
-	uses   map[string]*digest.Uses
+	layer    *transaction.Layer
+	groups   map[chord.Peer]uint32 // a transaction.Peer names a PN by a number
+	peers    []chord.Peer          // by that number less one
+	logGuess rate.Sometimes
+	uses     map[string]*digest.Uses
 }
 
 // Start opens the SIP ports and enters the ring. It returns when phones are served, or
@@ -104,8 +106,8 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		guard: guard.New(guard.Default()), sealer: sealer{cfg.Secret}, wake: make(chan struct{}, 1),
 		// The counts of nonces are in memory, so a nonce is good only in this run of this PN.
 		digest: digest.NewServer(digest.Config{Secret: cfg.Secret, Server: mathrand.Uint32()}),
-		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{},
-		calls: loadCalls(cfg.Accounts, cfg.Log), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
+		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
+		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
 	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
 	if p.sockets, err = listen(p); err != nil {
@@ -134,6 +136,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	// A joining PN owns its first users long before its last, and serves them meanwhile.
 	cfg.Ring.Entering = func(o *overlay.Overlay) {
 		p.ring = o
+		close(p.entered)
 		p.wg.Go(p.run)
 	}
 	if _, err = overlay.Start(ctx, cfg.Ring); err != nil {

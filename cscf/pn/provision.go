@@ -2,7 +2,11 @@ package pn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,22 +14,22 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"golang.org/x/sync/errgroup"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
-	"bellwether/ha"
+	"bellwether/ha/chord"
 	"bellwether/media/kv"
 )
 
 const (
 	provisionInterval = 250 * time.Millisecond
-	provisionRetry    = 2 * time.Second
-	// auditInterval is how often all subscribers are compared with the ring, which may
-	// have lost some with three PNs.
-	auditInterval = time.Hour
-	// provisionedGroup has a key for each user that this PN may have copied to the ring.
-	provisionedGroup = 2
-	provisionWidth   = 32 // users at a time
+	// auditInterval is how often the ring is compared with the cluster. It differs when
+	// PNs come back, or when a change was missed or has failed.
+	auditInterval  = 30 * time.Second
+	auditRetry     = 3 * time.Second
+	auditPage      = 2000 // users in a reply
+	provisionWidth = 32   // users that are written at a time
 )
 
 // passwordEncoding makes equal passwords equal bytes.
@@ -57,88 +61,146 @@ func clusterPasswords(st *state.State, domain string) map[string][]byte {
 	return all
 }
 
+// checksums has a checksum of each user with its password record.
+type checksums map[string]uint64
+
+func checksum(user string, password []byte) uint64 {
+	sum := sha256.Sum256(append([]byte(user+"\x00"), password...))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+func (c checksums) total() (sum uint64) {
+	for _, one := range c {
+		sum += one
+	}
+	return sum
+}
+
+// differences returns the users that are not the same in both, those that wanted lacks first.
+func differences(have, wanted checksums) (users []string) {
+	for user := range have {
+		if _, ok := wanted[user]; !ok {
+			users = append(users, user)
+		}
+	}
+	for user, sum := range wanted {
+		if have[user] != sum {
+			users = append(users, user)
+		}
+	}
+	return users
+}
+
 // Provision keeps a copy of the cluster's subscribers in the ring, and has the ring send
 // call records here, until ctx ends. current is nil while the state may be stale. Every PN
 // of the cluster does this; they write the same.
 func (p *PN) Provision(ctx context.Context, current func() *state.State) {
-	copied := map[string][]byte{} // what the ring is known to have; nil: not known
-	p.cfg.Accounts.Range(provisionedGroup, func(r ha.Record) bool { copied[r.Key] = nil; return true })
 	var last *state.State
-	var audited time.Time
-	for pause, failing := time.Duration(0), false; sleep(ctx, pause); {
-		pause = provisionInterval
-		st, audit := current(), time.Since(audited) > auditInterval
-		if st == nil || !audit && last != nil && st.SameSubscribers(last) {
+	var passwords map[string][]byte
+	var wanted checksums
+	var audit time.Time // the next one
+	for pause, failing := time.Duration(0), false; sleep(ctx, pause); pause = provisionInterval {
+		st := current()
+		changed, due := st != nil && (last == nil || !st.SameSubscribers(last)), st != nil && time.Now().After(audit)
+		if !changed && !due {
 			continue
 		}
-		var err error
-		if audit {
-			for user := range copied {
-				copied[user] = nil
-			}
-			if err = p.Put(ctx, clusterKey, kv.Record{Name: string(p.self), Value: []byte{1}}); err == nil {
-				audited = time.Now()
+		have := wanted
+		if last = st; changed {
+			passwords, wanted = clusterPasswords(st, p.cfg.Home.Domain), checksums{}
+			for user, password := range passwords {
+				wanted[user] = checksum(user, password)
 			}
 		}
-		if last = nil; err == nil {
-			err = p.copyPasswords(ctx, clusterPasswords(st, p.cfg.Home.Domain), copied)
+		var errAnnounce, errAudit error
+		if due {
+			errAnnounce = p.announce(ctx)
+			if have, errAudit = p.audit(ctx, wanted); errAudit != nil {
+				have = wanted
+			}
+			audit = time.Now().Add(auditInterval)
 		}
-		if err == nil {
-			last = st
-		} else if pause = provisionRetry; !failing && ctx.Err() == nil {
-			p.cfg.Log.Warn("the cluster's subscribers are not all copied to the ring yet", "err", err)
+		var copies errgroup.Group
+		copies.SetLimit(provisionWidth)
+		for _, user := range differences(have, wanted) {
+			copies.Go(func() error { return p.copyPassword(ctx, user, passwords[user]) })
+		}
+		err := cmp.Or(errAudit, copies.Wait(), errAnnounce)
+		if err != nil {
+			if audit = time.Now().Add(auditRetry); !failing && ctx.Err() == nil {
+				p.cfg.Log.Warn("the cluster's subscribers are not all copied to the ring yet", "err", err)
+			}
 		}
 		failing = err != nil
 	}
 }
 
-// copyPasswords makes the ring have the wanted passwords, and brings copied up to date.
-func (p *PN) copyPasswords(ctx context.Context, wanted, copied map[string][]byte) error {
-	var changed []string
-	for user, value := range wanted {
-		if !bytes.Equal(value, copied[user]) {
-			changed = append(changed, user)
-		}
+// announce lists this PN among those that take call records.
+func (p *PN) announce(ctx context.Context) error {
+	pns, err := p.Get(ctx, clusterKey)
+	if err != nil || slices.ContainsFunc(pns, func(r kv.Record) bool { return r.Name == string(p.self) }) {
+		return err
 	}
-	for user := range copied {
-		if wanted[user] == nil {
-			changed = append(changed, user)
-		}
-	}
-	for users := range slices.Chunk(changed, provisionWidth) {
-		var g errgroup.Group
-		for _, user := range users {
-			_, noted := copied[user]
-			copied[user] = nil
-			g.Go(func() error { return p.copyPassword(ctx, user, wanted[user], noted) })
-		}
-		if err := g.Wait(); err != nil {
-			return err
-		}
-		for _, user := range users {
-			if copied[user] = wanted[user]; wanted[user] == nil {
-				delete(copied, user)
-				p.cfg.Accounts.Delete(provisionedGroup, user, nil)
-			}
-		}
-	}
-	return nil
+	return p.Put(ctx, clusterKey, kv.Record{Name: string(p.self), Value: []byte{1}})
 }
 
-// copyPassword stores a user's password, or removes it if that is nil. The user is noted
-// on disk first, so that a removal is not missed while this PN is down.
-func (p *PN) copyPassword(ctx context.Context, user string, password []byte, noted bool) error {
-	if !noted {
-		durable := make(chan error, 1)
-		p.cfg.Accounts.Put(provisionedGroup, user, []byte{1}, time.Time{}, func(err error) { durable <- err })
-		if err := <-durable; err != nil {
-			return err
+// audit returns what the super nodes have of the cluster. While their totals add up to
+// that of wanted, no list is fetched.
+func (p *PN) audit(ctx context.Context, wanted checksums) (checksums, error) {
+	supers, err := p.superNodes(ctx)
+	var total uint64
+	for _, m := range supers {
+		r, errAsk := p.ask(ctx, chord.Peer(m.Address), query{Op: totalOp})
+		total, err = total+r.Total, cmp.Or(err, errAsk)
+	}
+	if err != nil || total == wanted.total() {
+		return wanted, err
+	}
+	return p.checksumsOf(ctx, supers, clusterPasswordName)
+}
+
+// checksumsOf returns the users of some PNs that have a record of a name.
+func (p *PN) checksumsOf(ctx context.Context, pns []api.PN, name string) (checksums, error) {
+	have := checksums{}
+	for _, m := range pns {
+		for q := (query{Op: checksumsOp, Name: name}); ; {
+			r, err := p.ask(ctx, chord.Peer(m.Address), q)
+			if err != nil {
+				return nil, err
+			}
+			if maps.Copy(have, r.Checksums); len(r.Checksums) < auditPage {
+				break
+			}
+			q.Key = slices.Max(slices.Collect(maps.Keys(r.Checksums)))
 		}
 	}
+	return have, nil
+}
+
+// ownChecksums returns those of this PN's users that have a record of a name: the first
+// limit of them after a user.
+func (p *PN) ownChecksums(name, after string, limit int) checksums {
+	records := slices.DeleteFunc(p.ring.Owned(name), func(r chord.Record) bool { return r.Key <= after })
+	slices.SortFunc(records, func(a, b chord.Record) int { return cmp.Compare(a.Key, b.Key) })
+	own := checksums{}
+	for _, r := range records[:min(limit, len(records))] {
+		own[r.Key] = checksum(r.Key, r.Value)
+	}
+	return own
+}
+
+// copyPassword stores a user's password. If that is nil, the user's registrations end, too.
+func (p *PN) copyPassword(ctx context.Context, user string, password []byte) error {
 	records, err := p.Get(ctx, user)
 	if err != nil || slices.ContainsFunc(records, func(r kv.Record) bool { return r.Name == clusterPasswordName && bytes.Equal(r.Value, password) }) {
 		return err
 	}
 	// A password that was set at the ring must not come back when the cluster's is removed.
-	return p.Put(ctx, user, kv.Record{Name: clusterPasswordName, Value: password}, kv.Record{Name: passwordName})
+	changes := []kv.Record{{Name: clusterPasswordName, Value: password}}
+	for _, r := range records {
+		if r.Name == passwordName || password == nil && (strings.HasPrefix(r.Name, contactPrefix) || strings.HasPrefix(r.Name, subscriptionPrefix)) {
+			changes = append(changes, kv.Record{Name: r.Name})
+		}
+	}
+	return p.Put(ctx, user, changes...)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -27,10 +28,12 @@ const (
 	forgetOp // Peer
 	leaveOp  // with Force
 	promoteOp
-	getOp     // Key, at its owner
-	putOp     // Records of Key, at its owner
-	mailboxOp // the mailbox of Key has changed
-	chargeOp  // Calls, at a PN of the cluster
+	getOp       // Key, at its owner
+	putOp       // Records of Key, at its owner
+	mailboxOp   // the mailbox of Key has changed
+	totalOp     // of the checksums of the cluster's users
+	checksumsOp // of a page of the users with a record Name, after Key
+	chargeOp    // Calls, at a PN of the cluster
 )
 
 // query is what one PN asks of another. Its CBOR keys are on the wire.
@@ -42,6 +45,7 @@ type query struct {
 	Peer    chord.Peer  `cbor:"5,keyasint,omitzero"`
 	Force   bool        `cbor:"6,keyasint,omitzero"`
 	Calls   [][]byte    `cbor:"7,keyasint,omitempty"` // as cdr.Record.Encode writes them
+	Name    string      `cbor:"8,keyasint,omitzero"`
 }
 
 type reply struct {
@@ -52,6 +56,8 @@ type reply struct {
 	Attached     []chord.Peer      `cbor:"5,keyasint,omitempty"`
 	VirtualNodes []api.VirtualNode `cbor:"6,keyasint,omitempty"`
 	Records      []kv.Record       `cbor:"7,keyasint,omitempty"`
+	Total        uint64            `cbor:"8,keyasint,omitzero"`
+	Checksums    checksums         `cbor:"9,keyasint,omitempty"`
 }
 
 // queries are those that wait for their replies.
@@ -126,6 +132,7 @@ func (p *PN) ask(ctx context.Context, to chord.Peer, q query) (r reply, err erro
 
 // askOwner sends a query to the owner of its key, and returns the lookup, too.
 func (p *PN) askOwner(ctx context.Context, q query) (reply, chord.Result, error) {
+	<-p.entered
 	for deadline := time.Now().Add(queryTimeout); ; { // audio reaches a new owner later than users do
 		lookup := make(chan chord.Result, 1)
 		p.ring.Lookup(q.Key, func(r chord.Result) { lookup <- r })
@@ -191,6 +198,10 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		err = p.put(ctx, q.Key, q.Records)
 	case mailboxOp:
 		p.media.MailboxChanged(q.Key)
+	case totalOp:
+		r.Total = p.ownChecksums(clusterPasswordName, "", math.MaxInt).total()
+	case checksumsOp:
+		r.Checksums = p.ownChecksums(q.Name, q.Key, auditPage)
 	case chargeOp:
 		err = p.charge(ctx, q.Calls)
 	default:

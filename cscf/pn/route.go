@@ -38,7 +38,7 @@ type job struct {
 	start   time.Time
 	tries   int
 	deposit *deposit // nil: the callee has no mailbox
-	caller  string   // that this PN has authenticated
+	caller  string   // whom this PN has authenticated, or a response has named
 }
 
 func (p *PN) refuse(j *job, status int) {

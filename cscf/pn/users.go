@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,6 +64,24 @@ func (p *PN) LookupUser(ctx context.Context, name string) (api.RingUser, error) 
 	return u, nil
 }
 
+// Subscribers lists the ring's subscribers, and those of the cluster, in order.
+func (p *PN) Subscribers(ctx context.Context) ([]string, error) {
+	supers, err := p.superNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	users := []string{}
+	for _, name := range []string{passwordName, clusterPasswordName} {
+		found, err := p.checksumsOf(ctx, supers, name)
+		if err != nil {
+			return nil, err
+		}
+		users = slices.AppendSeq(users, maps.Keys(found))
+	}
+	slices.Sort(users)
+	return slices.Compact(users), nil
+}
+
 // ownUser is LookupUser for a user that may be changed at the ring.
 func (p *PN) ownUser(ctx context.Context, name string) (api.RingUser, error) {
 	u, err := p.LookupUser(ctx, name)
@@ -81,8 +101,9 @@ func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUs
 	return u, p.Put(ctx, u.AOR, kv.Record{Name: passwordName, Value: value})
 }
 
-// Remove deletes a subscriber with its contacts and its mailbox, and returns the user as before.
-func (p *PN) Remove(ctx context.Context, name string) (api.RingUser, error) {
+// Remove deletes a subscriber with its contacts and its mailbox, and returns the user as
+// before. Without force the mailbox must be empty.
+func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser, error) {
 	u, err := p.ownUser(ctx, name)
 	if err != nil || !u.Subscriber {
 		return u, err
@@ -92,6 +113,9 @@ func (p *PN) Remove(ctx context.Context, name string) (api.RingUser, error) {
 	}
 	admin := mediaserver.Admin{Store: p, Domain: p.cfg.Home.Domain}
 	box, err := admin.Mailbox(ctx, u.AOR)
+	if len(box.Messages) > 0 && !force {
+		return u, fmt.Errorf("the mailbox of %s has messages (%d); give --force to delete them, too", u.AOR, len(box.Messages))
+	}
 	if box.Enabled {
 		err = admin.RemoveMailbox(ctx, u.AOR) // with its audio, which is under other keys
 	}

@@ -104,6 +104,16 @@ func (n *Node) Users(now time.Time) (owned, replicated int) {
 	})
 }
 
+// Owned returns the records of one name among the keys that the peer serves.
+func (n *Node) Owned(now time.Time, name string) (all []Record) {
+	for e := range n.store.all() {
+		if at, ok := e.find(name); ok && e.items[at].current(now) && n.serving(e.id) != nil {
+			all = append(all, e.items[at].record(now))
+		}
+	}
+	return all
+}
+
 func (n *Node) count(counts func(*entry) bool) (owned, replicated int) {
 	for e := range n.store.all() {
 		if !counts(e) {

@@ -52,7 +52,7 @@ Afterwards: 4 super nodes, 3 copies of each user.`},
 		{"a PN that is down cannot leave", PlanLeave, alone, "b", "b is down; start it, or drop it with bellwether pn forget b"},
 		{"a worker of a cluster cannot leave", PlanLeave, api.Ring{PNs: []api.PN{{Address: "w", Up: true, Cluster: true}}}, "w",
 			"w is a worker of the cluster; remove the worker, and then have the ring forget the PN"},
-		{"an unknown PN is quoted", PlanLeave, alone, "\x1b[2J", `the ring has no PN "\x1b[2J"`},
+		{"an unknown PN is quoted", PlanLeave, alone, "\x1b[2J", `the ring has no PN "\x1b[2J"; see bellwether pn list`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			plan, err := tt.plan(tt.ring, tt.pn)

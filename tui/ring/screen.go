@@ -100,6 +100,9 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	if s.user == "" && c.Voicemail != nil {
 		messages.Off, messages.Do = unread, prompt(mailbox)
 	}
+	if !c.NoCluster { // c.Voicemail has the cluster's mailboxes
+		messages.Off = "the ring's mailboxes are in bellwether pn tui, at a PN"
+	}
 	keys := []view.Key{
 		{On: []string{"enter"}, Help: "fingers", Hint: true, Off: cmp.Or(unselected, noTables), Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newTables(s.ring.Value, pn.Address)}}

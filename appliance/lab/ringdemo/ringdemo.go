@@ -123,6 +123,9 @@ func Run(ctx context.Context, o Options) (_ Result, err error) {
 	if err := d.setUp(ctx, dir); err != nil {
 		return Result{}, err
 	}
+	if o.Show != nil {
+		d.Progress = io.Discard
+	}
 	d.say("%d PNs are a ring, and %d phones have registered and call each other.\nLook at it: bellwether pn list --dir %s", pns, phones, d.ring[pns-1].Dir)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -133,7 +136,6 @@ func Run(ctx context.Context, o Options) (_ Result, err error) {
 	d.killAt = time.Now().Add(cmp.Or(o.For/2, 10*time.Second))
 	var wg sync.WaitGroup
 	if o.Show != nil {
-		d.Progress = io.Discard
 		wg.Go(func() {
 			defer cancel()
 			err = o.Show(ctx, d.ring[pns-1].Client, d.figures)

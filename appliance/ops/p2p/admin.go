@@ -50,6 +50,7 @@ const (
 	domainOp = "domain"
 	tokenOp  = "token"
 	forgetOp = "forget"
+	listOp   = "list"
 	addOp    = "add"
 	removeOp = "remove"
 	getOp    = "get"
@@ -65,10 +66,12 @@ func answer(ctx context.Context, p *pn.PN, s Settings, r request) (any, error) {
 		return token(s, ring), err
 	case forgetOp:
 		return nil, p.Forget(ctx, r.PN)
+	case listOp:
+		return p.Subscribers(ctx)
 	case addOp:
 		return p.SetPassword(ctx, r.User, r.Password)
 	case removeOp:
-		return p.Remove(ctx, r.User)
+		return p.Remove(ctx, r.User, r.Force)
 	case getOp:
 		return p.Get(ctx, r.Key)
 	case putOp:

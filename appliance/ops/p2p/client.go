@@ -92,8 +92,13 @@ func (c Client) SetPassword(ctx context.Context, user, password string) (api.Rin
 }
 
 // Remove is pn.PN.Remove.
-func (c Client) Remove(ctx context.Context, user string) (api.RingUser, error) {
-	return call[api.RingUser](ctx, c, ask(removeOp, "", user))
+func (c Client) Remove(ctx context.Context, user string, force bool) (api.RingUser, error) {
+	return call[api.RingUser](ctx, c, request{RingQuery: api.RingQuery{Op: removeOp, User: user, Force: force}})
+}
+
+// Subscribers is pn.PN.Subscribers.
+func (c Client) Subscribers(ctx context.Context) ([]string, error) {
+	return call[[]string](ctx, c, ask(listOp, "", ""))
 }
 
 // Forget is pn.PN.Forget.

@@ -33,7 +33,7 @@ import (
 const (
 	settingsFile = "pn.json"
 	journalDir   = "journal"
-	accountsDir  = "accounts"
+	callsDir     = "calls"
 	socketFile   = "admin.sock"
 )
 
@@ -136,7 +136,7 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 		return err
 	})
 	if !stored {
-		err = errors.Join(err, os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, accountsDir)))
+		err = errors.Join(err, os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, callsDir)))
 	}
 	return err
 }
@@ -181,7 +181,7 @@ func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, 
 func (n Node) retire() error {
 	suffix := ".left-" + time.Now().UTC().Format("20060102T150405.000")
 	errs := []error{os.Remove(filepath.Join(n.Dir, settingsFile))}
-	for _, name := range []string{journalDir, accountsDir} {
+	for _, name := range []string{journalDir, callsDir} {
 		errs = append(errs, os.Rename(filepath.Join(n.Dir, name), filepath.Join(n.Dir, name+suffix)))
 	}
 	return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, fs.ErrNotExist) })...)
@@ -196,9 +196,9 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 		}
 		return err
 	})
-	for {
+	for calls := pn.NewCalls(n.Log); ; {
 		run, restart := context.WithCancelCause(ctx)
-		err := n.runOnce(run, restart, s, started)
+		err := n.runOnce(run, restart, s, calls, started)
 		if restart(nil); !errors.Is(context.Cause(run), errDiskIsBack) || ctx.Err() != nil {
 			return err
 		}
@@ -206,7 +206,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 	}
 }
 
-func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Settings, started func() error) (err error) {
+func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Settings, calls *pn.Calls, started func() error) (err error) {
 	store, err := n.openJournal(ctx, restart, s, journalDir)
 	if err != nil {
 		return err
@@ -219,10 +219,13 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	}()
 	cfg := n.config(s, store)
 	if s.Ring.Cluster {
-		if cfg.Accounts, err = n.openJournal(ctx, restart, s, accountsDir); err != nil {
-			return err
+		records, errOpen := n.openJournal(ctx, restart, s, callsDir)
+		if errOpen != nil {
+			return errOpen
 		}
-		defer func() { err = errors.Join(err, cfg.Accounts.Close()) }()
+		defer func() { err = errors.Join(err, records.Close()) }()
+		calls.Open(records)
+		cfg.Calls = calls
 	}
 	socket, err := listenAdmin(n.Dir)
 	if err != nil {

@@ -66,6 +66,9 @@ func TestTheLastPNKeepsEverythingOverARestart(t *testing.T) {
 	alice, bob := newPhone(t, "1001", ring[1], true), newPhone(t, "1002", ring[1], true)
 	bob.register(200)
 	must(t, ring[1].LeaveRing(t.Context(), string(ring[0].Peer()), false))
+	if r, err := ring[1].Client.Ring(t.Context()); err != nil || len(r.PNs) != 1 {
+		t.Errorf("after the leave %d PNs are listed, %v", len(r.PNs), err)
+	}
 	if ring[0].stop(); !errors.Is(Node{Dir: ring[0].Dir}.Run(t.Context()), ErrNoPN) {
 		t.Error("the PN that has left is still there")
 	}

@@ -38,8 +38,8 @@ type worker struct {
 	dir      string
 	settings Settings // without the ring's secret, and without bootstrap peers
 
-	pn       atomic.Pointer[pn.PN]    // nil while none runs
-	env      atomic.Pointer[role.Env] // of the latest role
+	pn       atomic.Pointer[pn.PN] // nil while none runs
+	groups   sync.Map              // with each *group that is served here as a key
 	charging atomic.Int32
 }
 
@@ -48,9 +48,33 @@ type worker struct {
 func Kind(node, dir string, s Settings) role.Kind {
 	w := &worker{node: node, dir: dir, settings: s}
 	return role.Kind{Name: state.PN, Serve: w.serve, Start: func(env role.Env) (role.Role, error) {
-		w.env.Store(&env)
-		return w, nil
+		g := &group{w, env}
+		w.groups.Store(g, nil)
+		return g, nil
 	}}
+}
+
+// group is the role of one group. All groups of a node have the same PN.
+type group struct {
+	*worker
+	env role.Env
+}
+
+// Stats is that of role.Role. The ring's users and calls are not the cluster's.
+func (*group) Stats() role.Stats { return role.Stats{} }
+
+// Stop is that of role.Role.
+func (g *group) Stop() { g.groups.Delete(g) }
+
+// serving returns the Env of a group that is served here, or nil. Without one the copy of
+// the cluster state may be stale.
+func (w *worker) serving() *role.Env {
+	for key := range w.groups.Range {
+		if g := key.(*group); g.env.Serving() {
+			return &g.env
+		}
+	}
+	return nil
 }
 
 // workerNodes returns the nodes that have workers of the kind, that of the oldest first.
@@ -92,7 +116,7 @@ func (w *worker) run(ctx context.Context, p *pn.PN) {
 	w.pn.Store(p)
 	defer w.pn.Store(nil)
 	p.Provision(ctx, func() *state.State {
-		if env := w.env.Load(); env != nil && env.Serving() {
+		if env := w.serving(); env != nil {
 			return env.State()
 		}
 		return nil
@@ -101,10 +125,10 @@ func (w *worker) run(ctx context.Context, p *pn.PN) {
 
 // charge returns when the records are in the node's files.
 func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
-	env := w.env.Load()
+	env := w.serving()
 	switch {
 	case env == nil:
-		return errors.New("the worker has not started")
+		return errors.New("the worker does not serve")
 	case env.Charge == nil:
 		return errors.New("the node keeps no call records")
 	case w.charging.Load() >= maxCharging:
@@ -155,7 +179,3 @@ func (w *worker) Respond(query []byte) ([]byte, error) {
 	}
 	return json.Marshal(reply)
 }
-
-// Stats and Stop are those of role.Role. The ring's users and calls are not the cluster's.
-func (*worker) Stats() role.Stats { return role.Stats{} }
-func (*worker) Stop()             {}

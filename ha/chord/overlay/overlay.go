@@ -259,6 +259,12 @@ func (o *Overlay) Get(key string) (records []chord.Record, err error) {
 	return records, err
 }
 
+// Owned is chord.Node.Owned.
+func (o *Overlay) Owned(name string) (records []chord.Record) {
+	o.step(func(now time.Time) { records = o.node.Owned(now, name) })
+	return records
+}
+
 // Put changes records of a key that this peer owns; see chord.Node.Put. done is called
 // once, perhaps before Put returns, and without an error only when this peer and the
 // replicas have the records in their journals.
@@ -278,7 +284,9 @@ func (o *Overlay) Put(key string, records []chord.Record, done func(error)) {
 // Send passes a payload of up to 1 MB to another peer. It does not block.
 func (o *Overlay) Send(to chord.Peer, payload []byte) {
 	o.step(func(time.Time) {
-		o.send(chord.Message{Type: chord.MsgPayload, To: to, Payload: payload, Ordinary: o.node.Ordinary()})
+		if !o.node.Left() { // or the receiver would take this peer for one that is back
+			o.send(chord.Message{Type: chord.MsgPayload, To: to, Payload: payload, Ordinary: o.node.Ordinary()})
+		}
 	})
 }
 
