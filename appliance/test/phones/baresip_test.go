@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -55,10 +56,17 @@ func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config string
 	dir := t.TempDir()
 	writeFile(t, dir, "config", config)
 	writeFile(t, dir, "accounts", fmt.Sprintf("<sip:%s@%s;transport=%s>;auth_pass=%s\n", a.user, a.server, a.transport, a.password))
+	inSummary := false // the SIP trace has the same lines
 	p.start(t, ns.Command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
 		p.log(line)
-		if baresipRegistered.MatchString(line) { // may come before the control connection is open
+		switch { // these may come before the control connection is open
+		case baresipRegistered.MatchString(line):
 			p.report(registered, "")
+		case strings.HasPrefix(line, "----- MWI for "):
+			inSummary = true
+		case inSummary && strings.HasPrefix(line, "Voice-Message:"):
+			inSummary = false
+			p.report(notified, voiceMessages.FindString(line))
 		}
 	})
 	eventually(t, func() (err error) {
@@ -89,8 +97,6 @@ func (b *baresip) readEvents() {
 		var e struct{ Type, Param, ID, PeerURI string }
 		if json.Unmarshal(text[:length], &e) == nil && e.ID != "" {
 			b.handle(e.Type, e.Param, e.ID, userOf(e.PeerURI))
-		} else if e.Type == "MWI_NOTIFY" {
-			b.phone.report(notified, voiceMessages.FindString(e.Param))
 		}
 	}
 }
