@@ -30,6 +30,8 @@ const (
 	WorkerAdd          = "worker add"          //
 	WorkerRemove       = "worker remove"       //
 	WorkerServeAlone   = "worker serve-alone"  // the answering node's worker, or without a target each of them, goes on without controllers and standby; with Off it ends that
+	NodeFailover       = "node failover"       // what a node serves goes to the standbys, and its service addresses to another node
+	NodeGiveback       = "node giveback"       // its groups and service addresses come back to a node
 	NodeDrain          = "node drain"          // workers, lead and service addresses off a node
 	NodeResume         = "node resume"         // the end of that
 	NodeRemove         = "node remove"         // forget a node that is gone

@@ -46,6 +46,7 @@ type Config struct {
 	Shell   string // that of view.Context
 	// Drill is that of view.Context. Optional.
 	Drill func(ctx context.Context, say func(string)) (result string, err error)
+	Demo  view.Demo // optional
 	// CommandLine is that of the program, for the palette.
 	CommandLine CommandLine
 }
@@ -132,7 +133,7 @@ func New(ctx context.Context, cfg Config) Model {
 	}
 	m.name, m.noColor = cfg.Name, variables(cfg.Env)["NO_COLOR"] != ""
 	m.connect(cfg)
-	m.c.Drill = cfg.Drill
+	m.c.Drill, m.c.Demo = cfg.Drill, cfg.Demo
 	m.c.Loads = map[string][]float64{}
 	m.c.Now = time.Now()
 	m.c.NoFiles, m.c.Shell = cfg.NoFiles, cfg.Shell

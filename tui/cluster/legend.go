@@ -20,5 +20,8 @@ func (Overview) Legend() []view.Term { return legend }
 // Legend explains the columns.
 func (Workers) Legend() []view.Term { return legend }
 
+// NewNode returns the page of one node.
+func NewNode(name string) Node { return Node{name: name, list: workers()} }
+
 // NewPair returns the page of one worker.
 func NewPair(id string) Pair { return Pair{id: id} }

@@ -26,6 +26,8 @@ type Context struct {
 	Access api.Access // who the operator is to the node
 	// Loads are the last loads of each worker, the oldest first, a second each.
 	Loads map[string][]float64
+	// History has the node's samples, the oldest first; none where the node is too old.
+	History []api.Sample
 	// NoFiles says why the UI may write no files where it runs; empty: it may.
 	NoFiles string
 	// Shell is the beginning of a line by which the operator's own machine runs a
@@ -35,6 +37,8 @@ type Context struct {
 	// it measured. It tells each step by say. Where ctx ends it takes back what it
 	// did before it returns. nil: it cannot be done from here.
 	Drill func(ctx context.Context, say func(string)) (result string, err error)
+	// Demo kills and restarts nodes; nil: the cluster is no demo.
+	Demo Demo
 	// Ring and Voicemail are what those screens read and change; nil: there is none.
 	Ring      api.RingSource
 	Voicemail api.VoicemailSource
@@ -45,6 +49,12 @@ type Context struct {
 	Plain bool
 	// Width and Height are the room of the screen's own lines.
 	Width, Height int
+}
+
+// Demo controls the processes of a demo's nodes.
+type Demo interface {
+	Kill(node string) error
+	Restart(ctx context.Context, node string) error
 }
 
 // History is how many loads are kept: those of a minute.

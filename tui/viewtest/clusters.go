@@ -100,5 +100,5 @@ func cluster(n int) view.Context {
 			s.Workers = append(s.Workers, w)
 		}
 	}
-	return view.Context{Now: Now, Status: s, At: Now, Access: api.Access{Who: "root@n1", Role: api.Administrator}, Loads: loads, Width: 116, Height: 37}
+	return view.Context{Now: Now, Status: s, At: Now, Access: api.Access{Who: "root@n1", Role: api.Administrator}, Loads: loads, History: history(s), Width: 116, Height: 37}
 }

@@ -1,0 +1,76 @@
+package api
+
+// State is the word by which screens and commands show a node, a worker or a standby.
+// It is derived from a Status, and is no JSON value.
+type State string
+
+// The states.
+const (
+	StateUp         State = "up"
+	StateDown       State = "down"
+	StateDraining   State = "draining" // drained, but still the leader or the holder of its address
+	StateDrained    State = "drained"
+	StateActive     State = "active"      // a worker serves its own group
+	StateFailedOver State = "failed over" // other workers serve in its place
+	StateNoService  State = "no service"  // no worker serves its group
+	StateInSync     State = "in sync"
+	StateSyncing    State = "syncing"
+	StateOutOfSync  State = "out of sync"
+	StateNoStandby  State = "no standby"
+)
+
+// NodeState is up, down, draining, drained or failed over.
+func (s Status) NodeState(n Node) State {
+	var workers, drained, failedOver int
+	for _, w := range s.Workers {
+		if w.Node != n.Name {
+			continue
+		}
+		workers++
+		if w.Mode == "drained" {
+			drained++
+		}
+		if w.Serving != w.ID && w.Serving != "" {
+			failedOver++
+		}
+	}
+	switch {
+	case !n.Connected:
+		return StateDown
+	case workers == 0 && n.Holder == "":
+		return StateUp
+	case drained == workers && (n.Leader || n.Service != "" && n.Holder == ""):
+		return StateDraining
+	case drained == workers:
+		return StateDrained
+	case failedOver == workers:
+		return StateFailedOver
+	}
+	return StateUp
+}
+
+// State is active, failed over or no service, and is that of the worker's own group.
+func (w Worker) State() State {
+	switch {
+	case w.Serving == "" || w.Silent || !w.Connected:
+		return StateNoService
+	case w.Serving != w.ID:
+		return StateFailedOver
+	}
+	return StateActive
+}
+
+// StandbyState is in sync, syncing, out of sync, down or no standby.
+func (w Worker) StandbyState() State {
+	switch {
+	case w.Standby == "":
+		return StateNoStandby
+	case w.Synced:
+		return StateInSync
+	case w.Sync == "away":
+		return StateDown
+	case w.Sync == "out" || w.Sync == "alone":
+		return StateOutOfSync
+	}
+	return StateSyncing
+}
