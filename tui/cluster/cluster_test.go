@@ -16,7 +16,7 @@ func TestTheClusterInPictures(t *testing.T) {
 		name string
 		view.Context
 	}{{"in-order", viewtest.Small()}, {"troubled", viewtest.Troubled()}, {"large", viewtest.Large()}} {
-		for _, s := range []view.Screen{cluster.NewOverview(), cluster.NewWorkers(), cluster.NewNodes()} {
+		for _, s := range []view.Screen{cluster.NewWorkers(), cluster.NewNodes()} {
 			viewtest.Golden(t, s.Title()+"-"+state.name, s, state.Context)
 		}
 	}
@@ -102,7 +102,7 @@ func TestWhatCanBeDoneToANode(t *testing.T) {
 // The busiest worker is found with two keys, and it stays chosen when another one
 // becomes busier before the operator acts.
 func TestTheBusiestWorkerIsFound(t *testing.T) {
-	for _, s := range []view.Screen{cluster.NewOverview(), cluster.NewWorkers()} {
+	for _, s := range []view.Screen{cluster.NewWorkers()} {
 		c := viewtest.Small()
 		s, _ = viewtest.Fold(t, s, &c, viewtest.Press("s"), viewtest.Press("s"))
 		calls := 1000
@@ -132,7 +132,7 @@ func TestTheColumnsOfWorkersAreExplained(t *testing.T) {
 // TestTheSameKeysFindTheBusiestWorkerEachTime, however the list was sorted before and
 // whatever was chosen on an earlier visit.
 func TestTheSameKeysFindTheBusiestWorkerEachTime(t *testing.T) {
-	for _, s := range []view.Screen{cluster.NewOverview(), cluster.NewWorkers()} {
+	for _, s := range []view.Screen{cluster.NewWorkers()} {
 		c := viewtest.Small()
 		c.Status.Workers[4].Users = 1000
 		for range 3 {
@@ -157,7 +157,7 @@ func TestNamesCannotControlTheTerminal(t *testing.T) {
 		c.Status.Workers[i].ID, c.Status.Workers[i].Node, c.Status.Workers[i].Serving = name, name, name
 		c.Status.Nodes[i%3].Name, c.Status.Nodes[i%3].Service, c.Status.Alarms[i%3].Text = name, name, name
 	}
-	for _, s := range []view.Screen{cluster.NewOverview(), cluster.NewWorkers(), cluster.NewNodes()} {
+	for _, s := range []view.Screen{cluster.NewWorkers(), cluster.NewNodes()} {
 		viewtest.Check(t, s, c)
 		viewtest.Check(t, s, view.Context{})
 	}

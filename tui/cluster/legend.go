@@ -14,9 +14,6 @@ var legend = []view.Term{
 	{Title: "MODE", Means: "what an operator said: drained, paused, or alone, where it may serve without controllers and standby."},
 }
 
-// Legend explains the workers.
-func (Overview) Legend() []view.Term { return legend }
-
 // Legend explains the columns.
 func (Workers) Legend() []view.Term { return legend }
 

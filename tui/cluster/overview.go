@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"bellwether/controller/api"
@@ -42,26 +41,6 @@ func (s Overview) above(c *view.Context, w, h int) []string {
 	}
 	lines = append(lines, alarms(c, "", max(1, h/4), w)...)
 	return append(lines, "")
-}
-
-// alarms are those of a node, or of all, in some lines.
-func alarms(c *view.Context, node string, room, w int) []string {
-	var lines []string
-	all := slices.DeleteFunc(slices.Clone(c.Status.Alarms), func(a api.Alarm) bool { return node != "" && a.Node != node })
-	for i, a := range all {
-		if i == room-1 && len(all) > room {
-			return append(lines, draw.Warn.In(fmt.Sprintf("... and %d more alarms", len(all)-i)))
-		}
-		style := draw.Warn
-		if a.Severity == "critical" {
-			style = draw.Bad
-		}
-		if a.Known != "" {
-			style = draw.Dim
-		}
-		lines = append(lines, style.In(draw.Cut(draw.Clean("▲ "+a.Severity+": "+a.Text), w)))
-	}
-	return lines
 }
 
 // traffic is what comes in each second.
@@ -128,3 +107,6 @@ func (s Overview) View(c *view.Context, w, h int) []string {
 	lines := s.above(c, w, h)
 	return draw.Crop(append(lines, s.list.View(items(c), w, h-len(lines))...), w, h)
 }
+
+// Legend explains the workers.
+func (Overview) Legend() []view.Term { return legend }
