@@ -17,11 +17,11 @@ import (
 func TestRemoteAccessAsThePageSays(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
-	page, err := os.ReadFile("../../../docs/configuration.md")
+	page, err := os.ReadFile("../../../docs/remote-access.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Remote access and roles\n")
+	_, section, _ := strings.Cut(string(page), "\n## Access files\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := regexp.MustCompile("(?s)```\n(.*?)```").FindAllStringSubmatch(section, -1)
 	if len(blocks) != 3 {

@@ -98,7 +98,7 @@ func withConsole(t testing.TB, s *localcluster.Spec) net.Listener {
 	return l
 }
 
-// TestTheConsoleBySSH does what docs/configuration.md says, with OpenSSH.
+// TestTheConsoleBySSH does what docs/remote-access.md says, with OpenSSH.
 func TestTheConsoleBySSH(t *testing.T) {
 	t.Parallel()
 	var taken net.Listener
@@ -119,11 +119,11 @@ func TestTheConsoleBySSH(t *testing.T) {
 	eventually(t, time.Minute, crashed) // the node is up, and its console is not
 	taken.Close()
 
-	text, err := os.ReadFile("../../../docs/configuration.md")
+	text, err := os.ReadFile("../../../docs/remote-access.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(text), "## By SSH\n")
+	_, section, _ := strings.Cut(string(text), "## SSH console\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	section = strings.NewReplacer("192.0.2.1", n.Address.String(), "/var/lib/bellwether", n.DataDir()).Replace(section)
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)
