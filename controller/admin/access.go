@@ -15,6 +15,7 @@ import (
 var needs = map[string]api.Role{
 	"GET " + api.PathAccess:      api.Viewer,
 	"GET " + api.PathStatus:      api.Viewer,
+	"GET " + api.PathHistory:     api.Viewer,
 	"GET " + api.PathVersion:     api.Viewer,
 	"GET " + api.PathNodes:       api.Viewer,
 	"GET " + api.PathWorkers:     api.Viewer,

@@ -34,6 +34,8 @@ type Source interface {
 	Grant(ctx context.Context, g api.Grant) error
 	Revoke(ctx context.Context, name string) error
 	Status(ctx context.Context) (api.Status, error)
+	// History returns the samples after a time; the zero time: all.
+	History(ctx context.Context, since time.Time) (api.History, error)
 	Version(ctx context.Context) (api.Version, error)
 	Nodes(ctx context.Context) ([]api.Node, error)
 	Workers(ctx context.Context) ([]api.Worker, error)

@@ -33,6 +33,15 @@ func Handler(src Source) http.Handler {
 		return struct{}{}, src.Revoke(r.Context(), name)
 	}))
 	h.get(api.PathStatus, func(r *http.Request) (any, error) { return src.Status(r.Context()) })
+	h.get(api.PathHistory, func(r *http.Request) (any, error) {
+		since, err := timed(r, "since")
+		if err != nil {
+			return nil, err
+		}
+		history, err := src.History(r.Context(), since)
+		history.Samples = notNil(history.Samples)
+		return history, err
+	})
 	h.get(api.PathVersion, func(r *http.Request) (any, error) { return src.Version(r.Context()) })
 	h.get(api.PathNodes, func(r *http.Request) (any, error) { return listed(src.Nodes(r.Context())) })
 	h.get(api.PathWorkers, func(r *http.Request) (any, error) { return listed(src.Workers(r.Context())) })

@@ -74,6 +74,7 @@ type Hub struct {
 	conns   map[*link.Conn]*peer
 	refused map[string]refusals // by node: its own, at most one for each
 	traffic traffic
+	history history
 }
 
 // New returns a Hub without links.

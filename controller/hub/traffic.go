@@ -28,20 +28,28 @@ func Done(l rpc.GroupLoad) api.Traffic {
 	return api.Traffic{Calls: l.Started, Registrations: l.Registered, Failures: l.Failed, Messages: l.Messages}
 }
 
-// add takes what a worker process reports after what it reported before.
-func (t *traffic) add(before, now rpc.LoadMsg, st *state.State) {
+func addTraffic(sum *api.Traffic, t api.Traffic) {
+	sum.Calls += t.Calls
+	sum.Registrations += t.Registrations
+	sum.Failures += t.Failures
+	sum.Messages += t.Messages
+}
+
+// trafficBetween is what a worker process counted between two reports.
+func trafficBetween(before, now rpc.LoadMsg, st *state.State) (t api.Traffic) {
 	for _, l := range now.Groups {
 		old := rpc.GroupLoad{}
 		if i := slices.IndexFunc(before.Groups, func(o rpc.GroupLoad) bool { return o.Group == l.Group }); i >= 0 && before.Groups[i].Messages <= l.Messages {
 			old = before.Groups[i]
 		}
-		t.total.Calls += l.Started - min(old.Started, l.Started)
-		t.total.Registrations += l.Registered - min(old.Registered, l.Registered)
-		t.total.Messages += l.Messages - old.Messages
+		t.Calls += l.Started - min(old.Started, l.Started)
+		t.Registrations += l.Registered - min(old.Registered, l.Registered)
+		t.Messages += l.Messages - old.Messages
 		if g, _ := st.Group(l.Group); g.Kind == state.PCSCF {
-			t.total.Failures += l.Failed - min(old.Failed, l.Failed)
+			t.Failures += l.Failed - min(old.Failed, l.Failed)
 		}
 	}
+	return t
 }
 
 // tock notes the sum, once a second.

@@ -37,7 +37,9 @@ type peer struct {
 	found  map[uint32]rpc.Held // what each group had when it was taken up
 	ended  bool                // its supervisor saw the process end
 
-	reported bool // load is one
+	reported bool        // load is one
+	counted  rpc.LoadMsg // load with all groups, also those that it has not announced yet
+	meter    meter
 
 	unfeed context.CancelFunc // ends the state feed; nil: there is none
 	feeds  sync.WaitGroup
@@ -192,12 +194,8 @@ func (w *Hub) notify(c *link.Conn, method string, payload []byte) error {
 			return err
 		}
 		w.mu.Lock()
-		// What it does not serve is not its to report.
-		m.Groups = slices.DeleteFunc(m.Groups, func(g rpc.GroupLoad) bool { return !slices.Contains(pr.groups, g.Group) })
-		if pr.reported { // else it is not known how much is new
-			w.traffic.add(pr.load, m, w.cfg.Controller.State())
-		}
-		pr.load, pr.reported = m, true
+		w.report(pr, m)
+		m = pr.load
 		w.mu.Unlock()
 		for _, g := range m.Groups {
 			w.cfg.Front.Load(g.Group, g.Load)
@@ -321,8 +319,10 @@ func (w *Hub) tick(ctx context.Context) {
 		m := rpc.LoadsMsg{Loads: map[uint32]float64{}}
 		_, m.Leader = w.cfg.Controller.Leader()
 		st := w.cfg.Controller.State()
-		w.tock(time.Now())
-		for g, l := range w.Picture().Loads {
+		now, loads := time.Now(), w.Picture().Loads
+		w.tock(now)
+		w.sample(now, st, loads, m.Leader)
+		for g, l := range loads {
 			if gr, ok := st.Group(g); ok && gr.Kind == state.ICSCF {
 				m.Loads[g] = l.Load
 			}

@@ -287,6 +287,11 @@ type LoadMsg struct {
 	Occupancy  float64           `cbor:"14,keyasint,omitempty"` // events that an executor could begin with now, as a part of what makes them full
 	CallerRuns uint64            `cbor:"15,keyasint,omitempty"` // events that whoever handed them in had to run, since the start
 	Shed       map[string]uint64 `cbor:"16,keyasint,omitempty"` // messages that the event router refused since the start, by class
+
+	Uptime time.Duration `cbor:"17,keyasint,omitempty"` // of the process, on its monotonic clock
+	Setups Histogram     `cbor:"18,keyasint,omitzero"`  // call setup times at its P-CSCFs, since the start
+	// Responses counts the final responses of its P-CSCFs to phones since the start, by class: 2xx to 6xx.
+	Responses [5]uint64 `cbor:"19,keyasint,omitzero"`
 }
 
 // PairLoad is how one side of a pair keeps a group.

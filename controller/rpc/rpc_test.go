@@ -39,6 +39,7 @@ var messages = []any{
 		Dropped: map[string]uint64{"shed": 1}, Executors: 2, Queued: 3, Delay: time.Second, Refused: map[string]string{"p1": "why"},
 		Pairs:  []PairLoad{{Group: 1, Standby: true, Peer: "n2", State: "synced", Seq: 4, Acked: 3, Heard: time.Second, Since: time.Unix(4, 0)}},
 		Leased: true, CDRError: "full", CDRLost: 5, Occupancy: 0.5, CallerRuns: 6, Shed: map[string]uint64{"invite": 7},
+		Uptime: time.Minute, Setups: Histogram{Counts: [22]uint64{1: 8, 21: 9}, Sum: time.Hour}, Responses: [5]uint64{3: 1},
 	},
 	LoadsMsg{Loads: map[uint32]float64{1: 0.5}, Leader: true},
 	ReserveMsg{Kind: "s-cscf", User: "u"},

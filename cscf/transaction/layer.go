@@ -26,6 +26,8 @@ type Layer struct {
 	inbox   []arrival
 	acking  string // loopPart of the ACK that the role has, as it came
 	peak    int    // of len(servers) since it was last empty
+
+	arrived time.Time // of the message that ReceiveAt handles
 }
 
 type arrival struct {
@@ -73,6 +75,13 @@ func (l *Layer) Receive(m *sipmsg.Message, from Peer) {
 	}
 	defer l.leave(l.enter())
 	l.receive(m, from)
+}
+
+// ReceiveAt is Receive for a message that has waited in a queue since it arrived.
+func (l *Layer) ReceiveAt(m *sipmsg.Message, from Peer, arrived time.Time) {
+	l.arrived = arrived
+	l.Receive(m, from)
+	l.arrived = time.Time{}
 }
 
 // enter marks the layer busy, so that what a synchronous Env delivers
@@ -183,6 +192,9 @@ func (l *Layer) request(k key, method string, m *sipmsg.Message, via sipmsg.Via,
 	}
 	r := l.open(k, method, m, via, from)
 	r.tx.counted, r.tx.space, r.tx.giveBack = place, space, giveBack
+	if l.cfg.SetupDelay != nil && method == "INVITE" && from.Group == 0 && r.tx.call == 0 {
+		r.arrived = l.arrived
+	}
 	l.user.Request(r)
 	r.handed()
 }

@@ -31,6 +31,7 @@ type Request struct {
 	cancelled bool      // from upstream
 	loop      string    // loopPart of Message
 	breadth   int       // branches that it may have at a time
+	arrived   time.Time // while Config.SetupDelay is due; else zero
 
 	answered  bool   // a 2xx to an INVITE went upstream
 	reason    string // of the CANCEL from upstream
@@ -173,6 +174,12 @@ func (r *Request) send(m *sipmsg.Message) {
 	reason := ""
 	if status >= 200 && s.open() {
 		r.layer.answered(r.From, status)
+	}
+	if status > 100 && !r.arrived.IsZero() {
+		if status < 300 {
+			r.layer.cfg.SetupDelay(r.layer.env.Now().Sub(r.arrived))
+		}
+		r.arrived = time.Time{}
 	}
 	switch {
 	case status < 200:

@@ -97,6 +97,10 @@ type Config struct {
 	// Answered, if not nil, hears the status of each final response to a request, in
 	// the layer's shard, before it is sent: of one that is not repeated, once.
 	Answered func(from Peer, status int)
+	// SetupDelay, if not nil, is given the session request delay (RFC 6076) of each
+	// successful call from the wire: from the arrival of its INVITE, see ReceiveAt,
+	// to the first response from 101 to 299.
+	SetupDelay func(time.Duration)
 	// SentBy is the host:port of our Via towards a peer, of the peer's address
 	// family; an IPv6 host stands in brackets.
 	SentBy func(to Peer) string

@@ -131,6 +131,9 @@ func (e *engine) answered(from transaction.Peer, status int) {
 	if (status == 408 || status/100 == 5) && (e.group.Kind != state.PCSCF || from.Group == 0) {
 		e.failed.Add(1)
 	}
+	if e.group.Kind == state.PCSCF && from.Group == 0 && status >= 200 && status < 700 {
+		e.p.responses[status/100-2].Add(1)
+	}
 }
 
 // shardEnv gives the layers of one shard their effects.

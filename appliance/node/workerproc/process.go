@@ -58,6 +58,7 @@ import (
 	"bellwether/controller/crew"
 	"bellwether/controller/mesh"
 	"bellwether/controller/plan"
+	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/role"
@@ -133,6 +134,9 @@ type Process struct {
 	trace   *trace.Log
 
 	telling sync.Mutex // held while groups are told, so that the newest word is the last
+
+	setups    rpc.Recorder     // call setup times
+	responses [5]atomic.Uint64 // see rpc.LoadMsg.Responses
 
 	countMu sync.Mutex
 	counts  map[string]uint64

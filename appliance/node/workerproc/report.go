@@ -24,6 +24,7 @@ func (p *Process) report(ctx context.Context) {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
 	cpu, at := cpuTime(), time.Now()
+	started := at
 	var mem memory
 	for {
 		select {
@@ -33,6 +34,10 @@ func (p *Process) report(ctx context.Context) {
 		}
 		nextCPU, now := cpuTime(), time.Now()
 		m := rpc.LoadMsg{CPU: (nextCPU - cpu).Seconds() / now.Sub(at).Seconds()}
+		m.Uptime, m.Setups = now.Sub(started), p.setups.Histogram()
+		for class := range m.Responses {
+			m.Responses[class] = p.responses[class].Load()
+		}
 		cpu, at = nextCPU, now
 		mem.look(m.CPU, now)
 		engines := *p.engines.Load()

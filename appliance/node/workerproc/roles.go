@@ -54,6 +54,9 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 		},
 	}
 	e.layerCfg.Answered, e.layerCfg.Loss = e.answered, p.router.Loss
+	if g.Kind == state.PCSCF {
+		e.layerCfg.SetupDelay = p.setups.Observe
+	}
 	if g.Kind.Is(state.Balanced) {
 		e.layerCfg.Recovery = -1 // any I-CSCF may get the response to another one's request
 		e.layerCfg.Promiseless, e.layerCfg.Inherits = true, true

@@ -116,7 +116,7 @@ func (p *Process) hear(shard int, e event) bool {
 	default:
 		p.received(&e)
 		e.eng.messages.Add(1)
-		e.eng.layer(shard).Receive(e.msg, e.from)
+		e.eng.layer(shard).ReceiveAt(e.msg, e.from, e.at)
 		e.eng.count(shard)
 	}
 	return true

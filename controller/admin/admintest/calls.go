@@ -11,6 +11,7 @@ var Calls = []struct {
 }{
 	{api.Viewer, "GET /v1/access", ""},
 	{api.Viewer, "GET /v1/status", ""},
+	{api.Viewer, "GET /v1/history", ""},
 	{api.Viewer, "GET /v1/version", ""},
 	{api.Viewer, "GET /v1/nodes", ""},
 	{api.Viewer, "GET /v1/workers", ""},

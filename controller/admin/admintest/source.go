@@ -27,6 +27,7 @@ type Source struct {
 	State      api.Status // its Subscribers, Users and Calls are counted
 	Registered []api.User // ordered by IMPI
 	CallList   []api.Call
+	Samples    []api.Sample // the oldest first
 	Reloaded   api.Reload
 	Release    api.Version
 	Banned     []api.Ban // changes with AddBan and RemoveBan
