@@ -193,7 +193,7 @@ func (a *app) calls() *cobra.Command {
 		return a.printCalls(out)
 	})
 	calls := plural(group("call", "Look at calls", []string{"dialog"}), "calls", list)
-	calls.AddCommand(a.trace())
+	calls.AddCommand(a.trace(), a.failures())
 	return calls
 }
 

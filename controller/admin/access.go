@@ -24,6 +24,7 @@ var needs = map[string]api.Role{
 	"GET " + api.PathUser:        api.Viewer,
 	"GET " + api.PathCalls:       api.Viewer,
 	"GET " + api.PathCallRecords: api.Viewer,
+	"GET " + api.PathFailures:    api.Viewer,
 	"GET " + api.PathSubscribers: api.Viewer,
 	"GET " + api.PathSubscriber:  api.Viewer,
 	"GET " + api.PathBans:        api.Viewer,

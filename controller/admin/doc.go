@@ -106,6 +106,8 @@ type Source interface {
 	// CallRecords returns calls that have ended, at most q.Limit (1 to
 	// api.MaxPage), the newest first. q.After is what the page before named, or "".
 	CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error)
+	// Failures returns failed or refused requests, at most q.Limit (1 to api.MaxPage).
+	Failures(ctx context.Context, q api.FailureQuery) (api.FailurePage, error)
 	// Trace returns the messages of a call or a user, of which q names one, at most
 	// q.Limit (1 to api.MaxTrace).
 	Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error)

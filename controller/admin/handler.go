@@ -129,6 +129,7 @@ func Handler(src Source) http.Handler {
 	h.routeWebCalls()
 	h.routeMedia()
 	h.routeRing()
+	h.get(api.PathFailures, paged(h.failures))
 	h.get(api.PathTrace, h.trace)
 	h.get(api.PathProfile, h.profile)
 	h.get(api.PathSettings, func(r *http.Request) (any, error) { return listed(src.Settings(r.Context())) })

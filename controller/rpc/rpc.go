@@ -66,6 +66,8 @@ const (
 	Alone = "alone" // own front to worker, notification or call: AloneMsg, empty answer
 	Ways  = "ways"  // own front to worker, notification: WaysMsg
 
+	Failures = "failures" // front to worker, call: failure.Query, failure.Page
+
 	Profile = "profile" // own front to worker, call: ProfileMsg, a profile as pprof has it
 
 	Overload = "overload" // worker to front, notification: OverloadMsg

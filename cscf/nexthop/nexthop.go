@@ -56,6 +56,7 @@ func Until(r *transaction.Request, try func() error, lost func(error)) {
 		case env.Now().Before(deadline):
 			env.After(pause, look)
 		default:
+			r.NoRoute()
 			lost(err)
 		}
 	}
@@ -98,6 +99,7 @@ func Send(r *transaction.Request, h Hop) {
 					err = forward()
 				}
 				if err != nil {
+					r.NoRoute()
 					h.Lost(err)
 				}
 			},

@@ -150,6 +150,7 @@ func (r *Request) refused(b *branch, m *sipmsg.Message) {
 // failed takes the end of a branch that had no final response.
 func (r *Request) failed(b *branch, status int) {
 	r.end(b)
+	r.outcome.rangOut = r.outcome.rangOut || b.timedOut
 	if r.cancelled { // that is what ended the branch, whatever else did
 		status = 487
 	}
@@ -204,6 +205,7 @@ func (r *Request) decide() {
 		return
 	}
 	best := slices.MinFunc(finals, func(a, b final) int { return a.rank() - b.rank() })
+	r.outcome.chose(best)
 	m := best.m
 	switch {
 	case best.status == 503:

@@ -240,14 +240,14 @@ func (l *Layer) forget(s *server) {
 // answer responds without state: every repeat of the request gets the same
 // answer, and ack knows the ACK of an INVITE's by its To tag.
 func (l *Layer) answer(m *sipmsg.Message, via sipmsg.Via, from Peer, status int) {
-	l.answered(from, status)
+	l.answered(Answer{Request: m, From: from, Status: status})
 	resp := m.Response(status, "", l.digest(forTag, m, via, 0))
 	l.env.Send(responsePeer(via, from), l.advised(resp, via, from))
 }
 
-func (l *Layer) answered(from Peer, status int) {
+func (l *Layer) answered(a Answer) {
 	if l.cfg.Answered != nil {
-		l.cfg.Answered(from, status)
+		l.cfg.Answered(a)
 	}
 }
 

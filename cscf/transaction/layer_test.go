@@ -328,7 +328,7 @@ func TestEnginesThatCallEachOtherSynchronously(t *testing.T) {
 func TestEachRequestIsToldOnceHowItWasAnswered(t *testing.T) {
 	cfg := testConfig
 	var told []string
-	cfg.Answered = func(from Peer, status int) { told = append(told, fmt.Sprint(nameOf(from), " ", status)) }
+	cfg.Answered = func(a Answer) { told = append(told, fmt.Sprint(nameOf(a.From), " ", a.Status)) }
 	simulate(t, cfg, func(w *world) {
 		w.request = to(tom)
 		invite := call{branch: "z9hG4bKi"}.String()

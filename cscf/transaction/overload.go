@@ -30,7 +30,7 @@ func (l *Layer) advised(resp *sipmsg.Message, asked sipmsg.Via, to Peer) []byte 
 // offers overload control is told there how much less to send; any other one when
 // to come again. Each repeat gets the same answer.
 func (l *Layer) refuse(m *sipmsg.Message, via sipmsg.Via, from Peer) {
-	l.answered(from, 503)
+	l.answered(Answer{Request: m, From: from, Status: 503, Origin: Overload})
 	tag := l.digest(forTag, m, via, 0)
 	resp := m.Response(503, "", tag)
 	if l.cfg.Loss == nil || !via.OffersLoss() || l.cfg.Loss() == 0 {

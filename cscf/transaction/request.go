@@ -42,6 +42,7 @@ type Request struct {
 	keptBody  []byte  // that the whole record has
 	successor bool    // a predecessor began it
 	recovered *record // what the predecessor did; nil once it goes on
+	outcome   outcome
 }
 
 // group is one serial group of a Forward and the fork index of its first
@@ -74,6 +75,9 @@ func (r *Request) Reply(status int, reason string, edit func(resp *sipmsg.Messag
 		return
 	}
 	resp := r.respond(status, reason)
+	if status >= 200 {
+		r.outcome.replied()
+	}
 	if edit != nil {
 		edit(resp)
 	}
@@ -101,7 +105,8 @@ func (r *Request) ReplyStateless(status int, reason string, edit func(resp *sipm
 	if edit != nil {
 		edit(resp)
 	}
-	r.layer.answered(r.From, status)
+	r.outcome.replied()
+	r.report(resp)
 	s := r.tx
 	s.terminate()
 	s.send(r.layer.advised(resp, r.via, r.From))
@@ -173,7 +178,7 @@ func (r *Request) send(m *sipmsg.Message) {
 	status, s, raw := m.Status(), r.tx, r.layer.advised(m, r.via, r.From)
 	reason := ""
 	if status >= 200 && s.open() {
-		r.layer.answered(r.From, status)
+		r.report(m)
 	}
 	if status > 100 && !r.arrived.IsZero() {
 		if status < 300 {

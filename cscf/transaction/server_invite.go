@@ -109,7 +109,7 @@ func (s *server) expireRetry() {
 		if s.invite() {
 			s.sendTrying()
 		} else {
-			s.req.Reply(480, "", nil) // see ReplyBeforeTimeout
+			s.req.replyTimeout()
 		}
 	case completed:
 		s.interval = double(s.interval, s.layer.cfg.T2)

@@ -96,7 +96,7 @@ type Config struct {
 	Loss func() int
 	// Answered, if not nil, hears the status of each final response to a request, in
 	// the layer's shard, before it is sent: of one that is not repeated, once.
-	Answered func(from Peer, status int)
+	Answered func(Answer)
 	// SetupDelay, if not nil, is given the session request delay (RFC 6076) of each
 	// successful call from the wire: from the arrival of its INVITE, see ReceiveAt,
 	// to the first response from 101 to 299.

@@ -106,6 +106,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "user list", Ask: view.Go{Page: "users"}},
 		{Words: "user show", Takes: "IDENTITY", With: user, Find: registered},
 		{Words: "call list", Ask: view.Go{Page: "calls"}},
+		{Words: "call failures", Ask: view.Open{Screen: callpages.NewFailed()}},
 		{Words: "cdr list", Ask: pressed(view.Go{Page: "calls"}, "e")("")},
 		{Words: "worker list", Ask: view.Go{Page: "workers"}},
 		{Words: "worker show", Takes: "ID", Names: workers, With: func(id string) view.Ask { return view.Open{Screen: cluster.NewPair(id)} }},

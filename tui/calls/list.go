@@ -109,6 +109,9 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 		{On: []string{"e"}, Help: "ended calls", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newEnded()}}
 		}},
+		{On: []string{"f"}, Help: "failed requests", Hint: true, Do: func() (view.Screen, []view.Ask) {
+			return s, []view.Ask{view.Open{Screen: NewFailed()}}
+		}},
 		{On: []string{"w"}, Help: "web calls", Hint: hasProxies, Do: func() (view.Screen, []view.Ask) {
 			ladder := func(q api.TraceQuery) view.Ask { return view.Open{Screen: NewTrace(q.CallID)} }
 			return s, []view.Ask{view.Open{Screen: webcalls.New(ladder)}}

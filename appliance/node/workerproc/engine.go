@@ -125,17 +125,6 @@ func (e *engine) layer(shard int) *transaction.Layer {
 	return l
 }
 
-// answered counts the requests that failed for want of something. Those that a
-// P-CSCF has from another engine count there.
-func (e *engine) answered(from transaction.Peer, status int) {
-	if (status == 408 || status/100 == 5) && (e.group.Kind != state.PCSCF || from.Group == 0) {
-		e.failed.Add(1)
-	}
-	if e.group.Kind == state.PCSCF && from.Group == 0 && status >= 200 && status < 700 {
-		e.p.responses[status/100-2].Add(1)
-	}
-}
-
 // shardEnv gives the layers of one shard their effects.
 type shardEnv struct {
 	e     *engine

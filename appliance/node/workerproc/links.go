@@ -438,6 +438,8 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 		return p.respond(m)
 	case rpc.CDRs:
 		return p.callRecords(payload)
+	case rpc.Failures:
+		return p.findFailures(payload)
 	case rpc.Trace:
 		return p.traced(payload)
 	case rpc.Profile:

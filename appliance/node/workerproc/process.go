@@ -61,6 +61,7 @@ import (
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/failure"
 	"bellwether/cscf/role"
 	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
@@ -132,6 +133,8 @@ type Process struct {
 
 	charges *charges
 	trace   *trace.Log
+
+	failures failure.Log
 
 	telling sync.Mutex // held while groups are told, so that the newest word is the last
 

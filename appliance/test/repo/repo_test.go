@@ -48,10 +48,10 @@ var imports = map[string][]string{
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
 		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/role",
-		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/transaction",
+		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/failure", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/transaction",
 	},
 
-	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/trace"),
+	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
 	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
@@ -71,6 +71,7 @@ var imports = map[string][]string{
 	"cscf/admission":    {"cscf/sipmsg", "cscf/eventrouter"},
 	"cscf/aka":          {},
 	"cscf/cdr":          {"cscf/sipmsg"},
+	"cscf/failure":      {"cscf/transaction", "controller/state"},
 	"cscf/cscftest":     role,
 	"cscf/eventrouter":  {},
 	"cscf/hss":          {"cscf/sipmsg", "cscf/digest", "cscf/aka", "controller/state"},

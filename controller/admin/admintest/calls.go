@@ -20,6 +20,7 @@ var Calls = []struct {
 	{api.Viewer, "GET /v1/user?identity=tel:%2B491", ""},
 	{api.Viewer, "GET /v1/calls", ""},
 	{api.Viewer, "GET /v1/call-records", ""},
+	{api.Viewer, "GET /v1/failures", ""},
 	{api.Viewer, "GET /v1/subscribers", ""},
 	{api.Viewer, "GET /v1/subscriber?impi=x", ""},
 	{api.Viewer, "GET /v1/bans", ""},

@@ -36,6 +36,8 @@ type Source struct {
 	Ran        func(api.PlanRun) (api.PlanResult, error)
 	AuditTrail api.AuditLog
 	Records    []api.CallRecord
+	Failed     []api.Failure
+	Refused    []api.Failure
 	Traced     func(api.TraceQuery) api.Trace // nil: there is nothing
 	Web        api.WebCallStatus
 	Groups     []api.AgentGroup // ordered by name; changes with PutAgentGroup and RemoveAgentGroup

@@ -1,0 +1,58 @@
+package workerproc
+
+import (
+	"cmp"
+	"time"
+
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/cscf/failure"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// answered counts a final response, and records a failure or refusal. A P-CSCF counts only the
+// requests of phones: the other ones are counted where they entered.
+func (e *engine) answered(a transaction.Answer) {
+	if e.group.Kind == state.PCSCF && a.From.Group == 0 && a.Status >= 200 && a.Status < 700 {
+		e.p.responses[a.Status/100-2].Add(1)
+	}
+	failed := failure.Failed(a.Status)
+	if !failed && !failure.Refused(a.Status) {
+		return
+	}
+	m := a.Request
+	from, _ := m.From() // a malformed header leaves its URI empty
+	to, _ := m.To()
+	cseq, _ := m.CSeq()
+	e.p.failures.Add(failure.Record{
+		Cursor: failure.Cursor{At: time.Now().UnixNano()},
+		CallID: m.CallID(), CSeq: cseq, Method: m.Method(), From: from.URI, To: to.URI,
+		Status: a.Status, Reason: cmp.Or(a.Reason, sipmsg.ReasonPhrase(a.Status)), Origin: a.Origin, Received: a.Received,
+		Previous: e.p.party(a.From), Next: e.p.party(a.Next),
+		Worker: failure.Party{Group: e.group.ID, Kind: e.group.Kind, Name: e.workerID},
+	})
+	if failed && (e.group.Kind != state.PCSCF || a.From.Group == 0) {
+		e.failed.Add(1)
+	}
+}
+
+func (p *Process) party(peer transaction.Peer) failure.Party {
+	switch {
+	case peer.Group != 0:
+		g, _ := p.State().Group(peer.Group)
+		return failure.Party{Group: peer.Group, Kind: g.Kind, Name: p.serverOf(peer.Group)}
+	case peer.Flow.Remote.IsValid():
+		return failure.Party{Name: peer.Flow.Remote.String()}
+	}
+	return failure.Party{}
+}
+
+// findFailures answers rpc.Failures.
+func (p *Process) findFailures(payload []byte) ([]byte, error) {
+	var q failure.Query
+	if err := rpc.Decode(payload, &q); err != nil {
+		return nil, err
+	}
+	return rpc.Encode(p.failures.Find(q)), nil
+}
