@@ -13,6 +13,7 @@ package app
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/overview"
 	"bellwether/tui/view"
 )
 
@@ -35,10 +37,9 @@ type Config struct {
 	// Env is the terminal's environment, as os.Environ gives it: LANG and the like
 	// say whether it shows more than ASCII.
 	Env []string
-	// Aside is shown among the figures at the top, asked anew each second. Optional.
+	// Aside is shown above the keys, asked anew each second. Optional.
 	Aside func() string
-	// WebPage is the address of a page for web calls, shown at the top also where
-	// there is little room. Optional.
+	// WebPage is the address of a page for web calls, shown with Aside. Optional.
 	WebPage string
 	// NoFiles says why the operator may write no files where this runs, such as on a
 	// node that is somebody else's; empty: it may.
@@ -134,7 +135,6 @@ func New(ctx context.Context, cfg Config) Model {
 	m.name, m.noColor = cfg.Name, variables(cfg.Env)["NO_COLOR"] != ""
 	m.connect(cfg)
 	m.c.Drill, m.c.Demo = cfg.Drill, cfg.Demo
-	m.c.Loads = map[string][]float64{}
 	m.c.Now = time.Now()
 	m.c.NoFiles, m.c.Shell = cfg.NoFiles, cfg.Shell
 	m.layers = []layer{{screen: m.tabs[0].screen}}
@@ -190,7 +190,6 @@ func (m Model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		m.w, m.h = max(0, msg.Width), max(0, msg.Height)
 	case tickMsg:
 		m.c.Now = time.Time(msg)
-		m.remember()
 		if m.aside != nil {
 			m.beside = m.aside()
 		}
@@ -243,29 +242,26 @@ func (m *Model) say(text string, bad bool) {
 	m.said, m.badly, m.saidAt, m.unread = text, bad, m.c.Now, bad
 }
 
+// keptEvents is more than a window shows.
+const keptEvents = 100
+
 // take notes what the node said.
 func (m *Model) take(n newsMsg) {
 	m.c.Lost = n.Lost
+	if n.History != nil {
+		m.c.History, m.c.Loads = n.History, loads(n.History)
+	}
 	if n.Status != nil {
+		if !m.c.At.IsZero() {
+			events := slices.Concat(m.c.Events, overview.Changes(m.c.Status, *n.Status, n.At))
+			m.c.Events = events[max(0, len(events)-keptEvents):]
+		}
 		m.c.Status, m.c.At = *n.Status, n.At
 		m.c.Now = n.At
 	}
 	if n.Access.Role != "" {
 		m.c.Access = n.Access
 	}
-}
-
-// remember notes the loads of this second.
-func (m *Model) remember() {
-	if m.c.Lost != "" {
-		return
-	}
-	loads := make(map[string][]float64, len(m.c.Status.Workers))
-	for _, w := range m.c.Status.Workers {
-		l := append(m.c.Loads[w.ID][max(0, len(m.c.Loads[w.ID])+1-view.History):], w.Load)
-		loads[w.ID] = l[:len(l):len(l)]
-	}
-	m.c.Loads = loads
 }
 
 func (m Model) top() layer { return m.layers[len(m.layers)-1] }
@@ -315,16 +311,9 @@ func (m *Model) put(id int, s view.Screen, asks []view.Ask) tea.Cmd {
 func (m Model) context(l layer) view.Context {
 	c := m.c
 	c.Plain = m.ascii || m.noColor
-	c.Width, c.Height = m.room(l.modal)
+	g := m.geometry(l)
+	c.Width, c.Height, c.Detail = g.w, g.h, g.detail
 	return c
-}
-
-func (m Model) room(modal bool) (w, h int) {
-	w, h = m.w, m.h-above-below-len(m.message())
-	if modal {
-		w, h = min(w, dialogWidth)-4, h-2
-	}
-	return max(0, w), max(0, h)
 }
 
 const (

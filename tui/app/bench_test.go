@@ -48,7 +48,7 @@ func crowded(t testing.TB) *window {
 func BenchmarkKey(b *testing.B) {
 	w := crowded(b)
 	for i, t := range tabs() {
-		b.Run(t.name, func(b *testing.B) {
+		b.Run(t.name(), func(b *testing.B) {
 			w.t = b
 			w.press(fmt.Sprint(i + 1))
 			w.answer()
@@ -92,7 +92,7 @@ func BenchmarkKey(b *testing.B) {
 func BenchmarkSecond(b *testing.B) {
 	w := crowded(b)
 	for i, t := range tabs() {
-		b.Run(t.name, func(b *testing.B) {
+		b.Run(t.name(), func(b *testing.B) {
 			w.t = b
 			w.press(fmt.Sprint(i + 1))
 			w.answer()

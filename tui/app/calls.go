@@ -141,7 +141,7 @@ func (q *calls) begin(layer int, a view.Call) tea.Cmd {
 func doubtful(err error) error {
 	var e *api.Error
 	if errors.As(err, &e) && e.Code == api.Unreachable {
-		return e.Advise("it is not known whether it was done: look at the events before you do it again")
+		return e.Advise("the outcome is unknown: check the events before you try again")
 	}
 	return err
 }
@@ -151,7 +151,7 @@ func doubtful(err error) error {
 func attempt(ctx context.Context, c *api.Client, a view.Call, tell func(any)) (v any, err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
-			v, err = nil, api.Errorf(api.Internal, "a fault of this program: %v", fault).Advise("report it, with what you did")
+			v, err = nil, api.Errorf(api.Internal, "internal error: %v", fault).Advise("report it, with what you did")
 		}
 	}()
 	return a.Do(ctx, c, tell)
@@ -213,7 +213,7 @@ func (m *Model) quit() tea.Cmd {
 		return tea.Quit
 	}
 	m.ending = true
-	m.say("a change is still under way: this ends when the node has answered; q or ctrl+c ends it at once", false)
+	m.say("a change is in progress: quitting when the node has answered; q or ctrl+c quits now", false)
 	return nil
 }
 
@@ -231,7 +231,7 @@ func (m *Model) do(id int, a view.Ask) tea.Cmd {
 	case view.Plan:
 		return m.open(plans.New(a.Request), true)
 	case view.Go:
-		if i := slices.IndexFunc(m.tabs, func(t tab) bool { return t.name == a.Page }); i >= 0 {
+		if i := slices.IndexFunc(m.tabs, func(t tab) bool { return t.name() == a.Page }); i >= 0 {
 			return m.turn(i)
 		}
 	case view.Close:
@@ -279,7 +279,7 @@ func (m *Model) close(id int) tea.Cmd {
 	}
 	for _, l := range m.layers[i:] {
 		if m.calls.drop(l) && l.modal {
-			m.say(l.screen.Title()+" is still under way: what becomes of it will be said here", false)
+			m.say(l.screen.Title()+" is still in progress: its result will appear here", false)
 		}
 	}
 	m.layers = append([]layer(nil), m.layers[:i]...)

@@ -102,7 +102,7 @@ func commands(c *view.Context) []view.Command {
 	agentGroups := view.Open{Screen: webcalls.New(ladder).AtGroups()}
 	out := []view.Command{
 		{Words: "status", Also: "overview", Ask: view.Go{Page: "overview"}},
-		{Words: "find", Takes: "USER", Does: "Look for a user: where he is registered, or why he is not", With: user, Find: registered},
+		{Words: "find", Takes: "USER", Does: "Find a user: the registration, or why there is none", With: user, Find: registered},
 		{Words: "user list", Ask: view.Go{Page: "users"}},
 		{Words: "user show", Takes: "IDENTITY", With: user, Find: registered},
 		{Words: "call list", Ask: view.Go{Page: "calls"}},
@@ -113,6 +113,7 @@ func commands(c *view.Context) []view.Command {
 		plan(api.WorkerFailover, "ID", workers), plan(api.WorkerGiveback, "ID", workers), plan(api.WorkerDrain, "ID", workers), plan(api.WorkerPause, "ID", workers),
 		plan(api.WorkerResume, "ID", workers), plan(api.WorkerRemove, "ID", workers), plan(api.WorkerServeAlone, "ID", workers),
 		{Words: "node list", Ask: view.Go{Page: "nodes"}},
+		plan(api.NodeFailover, "NAME", nodes), plan(api.NodeGiveback, "NAME", nodes),
 		plan(api.NodeDrain, "NAME", nodes), plan(api.NodeResume, "NAME", nodes), plan(api.NodeRemove, "NAME", nodes),
 		{Words: "controller list", Ask: view.Go{Page: "nodes"}},
 		plan(api.ControllerTransfer, "NAME", voters), plan(api.ControllerRemove, "NAME", voters),
@@ -128,8 +129,8 @@ func commands(c *view.Context) []view.Command {
 		{Words: "ban add", Takes: "ADDRESS", Role: api.Operator, Ask: pressed(bans, "b")(""), With: pressed(bans, "b")},
 		{Words: "ban add --allow", Takes: "ADDRESS", Does: "Never limit nor ban an address or a network", Role: api.Operator, Ask: pressed(bans, "a")(""), With: pressed(bans, "a")},
 		{Words: "ban remove", Takes: "ADDRESS", Role: api.Operator, Ask: bans, With: searched(bans)},
-		{Words: "webcall status", Ask: view.Open{Screen: webcalls.New(ladder)}},
-		{Words: "webcall hangup", Takes: "CALL-ID", Role: api.Operator, Ask: view.Open{Screen: webcalls.New(ladder)}, With: webcalls.HangUp},
+		{Words: "webcall status", Ask: view.Go{Page: "web calls"}},
+		{Words: "webcall hangup", Takes: "CALL-ID", Role: api.Operator, Ask: view.Go{Page: "web calls"}, With: webcalls.HangUp},
 		{Words: "webcall group list", Ask: agentGroups},
 		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
 		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},
@@ -152,8 +153,8 @@ func commands(c *view.Context) []view.Command {
 // frameCommands are those of the UI itself, at a cluster or a PN.
 func frameCommands(at string) []view.Command {
 	return []view.Command{
-		{Words: "help", Also: "keys", Does: "What the keys do on this page", Ask: act((*Model).help)},
-		{Words: "quit", Also: "exit", Does: "Leave the screens; the " + at + " goes on", Ask: act((*Model).quit)},
+		{Words: "help", Also: "keys", Does: "List the keys of this page", Ask: act((*Model).help)},
+		{Words: "quit", Also: "exit", Does: "Quit the UI; the " + at + " keeps running", Ask: act((*Model).quit)},
 	}
 }
 

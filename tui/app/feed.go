@@ -18,10 +18,11 @@ const (
 
 // newsMsg is what is known of the cluster now.
 type newsMsg struct {
-	Status *api.Status // nil: nothing new
-	At     time.Time
-	Lost   string
-	Access api.Access
+	Status  *api.Status // nil: nothing new
+	At      time.Time
+	History []api.Sample // nil: nothing new
+	Lost    string
+	Access  api.Access
 }
 
 // feed listens to the node and keeps the newest: a slow terminal gets fewer
@@ -57,14 +58,19 @@ func (f *feed) next() tea.Msg {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	n := f.newest
-	f.newest.Status = nil
+	f.newest.Status, f.newest.History = nil, nil
 	return n
 }
 
-func (f *feed) put(change func(*newsMsg)) {
+func (f *feed) put(change func(*newsMsg)) { f.store(true, change) }
+
+func (f *feed) store(wake bool, change func(*newsMsg)) {
 	f.mu.Lock()
 	change(&f.newest)
 	f.mu.Unlock()
+	if !wake {
+		return
+	}
 	select {
 	case f.wake <- struct{}{}:
 	default:
@@ -97,6 +103,7 @@ func (f *feed) listen() error {
 		return errors.Join(context.Cause(ctx), err)
 	}
 	silent.Reset(patience) // it did answer
+	go f.followHistory(ctx)
 	err = f.client.Watch(ctx, func(e api.Event) error {
 		silent.Reset(patience)
 		f.put(func(n *newsMsg) {
@@ -111,12 +118,12 @@ func (f *feed) listen() error {
 		return cause
 	}
 	if err == nil {
-		err = errors.New("the node ended")
+		err = errors.New("the node closed the connection")
 	}
 	return err
 }
 
-var errSilent = errors.New("the node does not answer")
+var errSilent = errors.New("the node does not respond")
 
 // reason is an error in a few words.
 func reason(err error) string {

@@ -87,7 +87,7 @@ func (h help) items(w int) []view.Item {
 func (h help) above(w int) []string {
 	top := "What the keys do now."
 	if h.legend {
-		top += " What is shown is explained at the end: press end."
+		top += " The legend is at the end: press end."
 	}
 	lines := draw.Wrap(top, w)
 	if h.command != "" {

@@ -2,7 +2,7 @@ package app
 
 import (
 	"slices"
-	"strconv"
+	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -15,12 +15,11 @@ func (m *Model) global() []globalKey {
 	keys := []globalKey{
 		{view.Key{On: []string{"esc"}, Help: "back"}, (*Model).back},
 		{view.Key{On: []string{"?"}, Help: "help"}, (*Model).help},
-		{view.Key{On: []string{":"}, Help: "type a command"}, func(m *Model) tea.Cmd { return m.open(newPalette(m), true) }},
-		{view.Key{On: []string{"tab"}, Help: "next page"}, func(m *Model) tea.Cmd { return m.turn((m.tab + 1) % len(m.tabs)) }},
-		{view.Key{On: []string{"shift+tab"}, Help: "page before"}, func(m *Model) tea.Cmd { return m.turn((m.tab + len(m.tabs) - 1) % len(m.tabs)) }},
-		{view.Key{On: []string{"r"}, Help: "the P2P-SIP ring"}, (*Model).showRing},
-		{view.Key{On: []string{"u"}, Help: "ASCII only, or not"}, func(m *Model) tea.Cmd { m.ascii = !m.ascii; return nil }},
-		{view.Key{On: []string{"m"}, Help: "mouse off, to select text, or on"}, func(m *Model) tea.Cmd {
+		{view.Key{On: []string{":"}, Help: "command"}, func(m *Model) tea.Cmd { return m.open(newPalette(m), true) }},
+		{view.Key{On: []string{"tab"}, Help: "next page"}, func(m *Model) tea.Cmd { return m.turn(m.neighbour(1)) }},
+		{view.Key{On: []string{"shift+tab"}, Help: "previous page"}, func(m *Model) tea.Cmd { return m.turn(m.neighbour(-1)) }},
+		{view.Key{On: []string{"u"}, Help: "toggle ASCII"}, func(m *Model) tea.Cmd { m.ascii = !m.ascii; return nil }},
+		{view.Key{On: []string{"m"}, Help: "toggle the mouse, to select text"}, func(m *Model) tea.Cmd {
 			m.mouse = !m.mouse
 			m.say("mouse "+map[bool]string{true: "on", false: "off: the terminal selects text"}[m.mouse], false)
 			return nil
@@ -28,7 +27,7 @@ func (m *Model) global() []globalKey {
 		{view.Key{On: []string{"q"}, Help: "quit"}, (*Model).quit},
 	}
 	for i, t := range m.tabs {
-		keys = append(keys, globalKey{view.Key{On: []string{strconv.Itoa(i + 1)}, Help: t.name}, func(m *Model) tea.Cmd { return m.turn(i) }})
+		keys = append(keys, globalKey{view.Key{On: []string{t.key}, Help: t.name()}, func(m *Model) tea.Cmd { return m.turn(i) }})
 	}
 	return keys
 }
@@ -46,6 +45,9 @@ type globalKey struct {
 	do func(*Model) tea.Cmd
 }
 
+// unbound is in the answer to a key without a meaning, which lasts until the next key.
+const unbound = " does nothing here; "
+
 // key does what a key means here: to a field that takes text, to the top screen,
 // to the UI. A modal screen swallows the rest.
 func (m *Model) key(k tea.KeyPressMsg) tea.Cmd {
@@ -54,6 +56,9 @@ func (m *Model) key(k tea.KeyPressMsg) tea.Cmd {
 		return m.quit()
 	}
 	m.unread = false
+	if strings.Contains(m.said, unbound) {
+		m.said = ""
+	}
 	if name != "q" {
 		m.ending = false // he stays
 	}
@@ -84,6 +89,11 @@ func (m *Model) key(k tea.KeyPressMsg) tea.Cmd {
 			return g.do(m)
 		}
 	}
+	hint := "? lists the keys"
+	if top.modal {
+		hint = "esc closes the dialog"
+	}
+	m.say(name+unbound+hint, false)
 	return nil
 }
 
@@ -132,12 +142,13 @@ func (m *Model) click(at tea.Mouse) tea.Cmd {
 		}
 		return nil
 	}
-	x, y := at.X, at.Y-above
+	g := m.geometry(top)
 	if top.modal {
-		left, up := m.boxAt(top)
-		x, y = at.X-left-2, at.Y-up-1
+		_, g.x, g.y = m.dialog(top)
+		g.x, g.y = g.x+2, g.y+1
 	}
-	if _, h := m.room(top.modal); x < 0 || y < 0 || y >= h {
+	x, y := at.X-g.x, at.Y-above-g.y
+	if x < 0 || y < 0 || x >= g.w || y >= g.h {
 		return nil
 	}
 	return m.tell(len(m.layers)-1, view.Click{X: x, Y: y})

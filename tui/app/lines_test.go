@@ -20,7 +20,7 @@ func TestWhatMattersIsSeenAtEachWidth(t *testing.T) {
 		for i, tab := range w.m.tabs {
 			w.press(fmt.Sprint(i + 1))
 			w.answer()
-			w.shows(fmt.Sprintf("%d %s", i+1, tab.name), "0 alarms", "942 users", "36 calls", "? help", "q quit")
+			w.shows(fmt.Sprintf("%d %s", i+1, tab.name()), "0 alarms", "942 users", "36 calls", "? help", "q quit")
 		}
 		for keys, title := range map[string]string{
 			"`1` `enter`": "p1", "`4` `enter`": "alice@example.org", "`5` `enter`": "call c0ffee@192.0.2.7", "`5` `e` `enter`": "call 5ad@192.0.2.7",
@@ -83,7 +83,7 @@ func TestAClickOpensThePageThatIsUnderIt(t *testing.T) {
 		for i, tab := range w.m.tabs {
 			line := strings.Split(w.text(), "\n")[1]
 			w.tell(tea.MouseClickMsg{X: strings.Index(line, fmt.Sprint(i+1)), Y: 1, Button: tea.MouseLeft})
-			if got := w.m.top().screen.Title(); got != tab.name {
+			if got := w.m.top().screen.Title(); got != tab.name() {
 				t.Errorf("%d columns: a click on %d opens %s", size.Width, i+1, got)
 			}
 		}

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"slices"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -21,7 +20,7 @@ func (m *Model) connect(cfg Config) {
 	}
 	m.c.Ring, m.c.Voicemail, m.c.NoCluster = cfg.Ring, cfg.Voicemail, true
 	m.c.Access.Role = api.Administrator // a PN's socket has no roles
-	m.tabs = []tab{{"ring", ring.New()}}
+	m.tabs = []tab{ringTab()}
 }
 
 // pnHeader is the first line at a PN without a cluster.
@@ -35,17 +34,8 @@ func (m Model) pnHeader() string {
 	return draw.Fit(line, room) + draw.Dim.In(clock)
 }
 
-// showRing goes back to the ring's screen, or opens it.
-func (m *Model) showRing() tea.Cmd {
-	i := slices.IndexFunc(m.layers, func(l layer) bool { _, ok := l.screen.(ring.Screen); return ok })
-	switch {
-	case i < 0:
-		return m.open(ring.New(), false)
-	case i+1 < len(m.layers):
-		return m.close(m.layers[i+1].id)
-	}
-	return nil
-}
+// showRing shows the ring's page.
+func (m *Model) showRing() tea.Cmd { return m.do(0, view.Go{Page: ring.New().Title()}) }
 
 // ringCommands are the commands with a screen both at a cluster and at a PN without one.
 func ringCommands() []view.Command {

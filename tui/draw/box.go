@@ -9,38 +9,19 @@ import (
 // Box draws a frame with a title, which is made harmless, around lines, w columns
 // wide in all.
 func Box(title string, lines []string, w int) []string {
-	if w < 4 {
-		return nil
-	}
-	inner := w - 4
-	title = Cut(Clean(title), w-6)
-	top := "┌─"
-	if title != "" {
-		top += " " + Title.In(title) + " "
-	}
-	top += strings.Repeat("─", max(0, w-1-Width(top))) + "┐"
-	out := []string{top}
-	for _, l := range lines {
-		out = append(out, "│ "+Fit(l, inner)+" │")
-	}
-	return append(out, "└"+strings.Repeat("─", w-2)+"┘")
+	return Frame(Title, Title.In(Cut(Clean(title), w-6)), "", Indent(Crop(lines, w-4, len(lines))), w, len(lines)+2)
 }
 
-// Over lays a box over the middle of a screen. Both are lists of lines; what
-// the box does not cover stays.
-func Over(screen, box []string, w int) []string {
+// Over lays a box over a screen of w columns, with its corner at left and top. Both are
+// lists of lines; what the box does not cover stays.
+func Over(screen, box []string, left, top, w int) []string {
 	out := append([]string(nil), screen...)
-	if len(box) == 0 {
-		return out
-	}
-	wide := Width(box[0])
-	left, top := max(0, (w-wide)/2), max(0, (len(screen)-len(box))/2)
 	for i, l := range box {
 		if top+i >= len(out) {
 			break
 		}
 		under := Fit(out[top+i], w)
-		out[top+i] = ansi.Cut(under, 0, left) + l + ansi.Cut(under, left+wide, w)
+		out[top+i] = ansi.Cut(under, 0, left) + l + ansi.Cut(under, left+Width(l), w)
 	}
 	return out
 }

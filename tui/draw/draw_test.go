@@ -137,10 +137,10 @@ func TestTheChosenRowIsSeenWithoutColours(t *testing.T) {
 	}
 }
 
-func TestABoxLiesOverTheMiddle(t *testing.T) {
+func TestABoxLiesOverAScreen(t *testing.T) {
 	screen := []string{"aaaaaaaaaa", Bad.In("bbbbbbbbbb"), "cccccccccc", "dddddddddd", "eeeeeeeeee"}
-	got := Over(screen, Box("", []string{"X"}, 6), 10)
-	want := []string{"aaaaaaaaaa", "bb┌────┐bb", "cc│ X  │cc", "dd└────┘dd", "eeeeeeeeee"}
+	got := Over(screen, Box("", []string{"X"}, 6), 2, 1, 10)
+	want := []string{"aaaaaaaaaa", "bb╭────╮bb", "cc│ X  │cc", "dd╰────╯dd", "eeeeeeeeee"}
 	for i := range want {
 		if Plain(got[i]) != want[i] {
 			t.Errorf("line %d is %q, want %q", i, Plain(got[i]), want[i])

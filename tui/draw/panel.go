@@ -8,10 +8,17 @@ import (
 // Panel draws lines in a frame of exactly w columns and h lines, or nothing if there is no
 // room for a frame. The title is made harmless; the note, at the right, may have styles.
 func Panel(title, note string, lines []string, w, h int) []string {
+	return Frame(Dim, Title.In(Cut(Clean(title), w-6)), note, lines, w, h)
+}
+
+// Frame is a Panel with a border in a style, and a title that has its styles already.
+func Frame(border Style, title, note string, lines []string, w, h int) []string {
 	if w < 6 || h < 2 {
 		return nil
 	}
-	title = " " + Title.In(Cut(Clean(title), w-6)) + " "
+	if title = Cut(title, w-6); title != "" {
+		title = " " + title + " "
+	}
 	if note != "" {
 		note = " " + note + " "
 	}
@@ -19,8 +26,8 @@ func Panel(title, note string, lines []string, w, h int) []string {
 	if Width(note) > room {
 		note = ""
 	}
-	out := []string{Dim.In("╭─") + title + Dim.In(strings.Repeat("─", room-Width(note))) + note + Dim.In("─╮")}
-	side := Dim.In("│")
+	out := []string{border.In("╭─") + title + border.In(strings.Repeat("─", room-Width(note))) + note + border.In("─╮")}
+	side := border.In("│")
 	for i := range h - 2 {
 		line := ""
 		if i < len(lines) {
@@ -28,7 +35,7 @@ func Panel(title, note string, lines []string, w, h int) []string {
 		}
 		out = append(out, side+Fit(line, w-2)+side)
 	}
-	return append(out, Dim.In("╰"+strings.Repeat("─", w-2)+"╯"))
+	return append(out, border.In("╰"+strings.Repeat("─", w-2)+"╯"))
 }
 
 // Beside puts two columns of lines side by side. The left one is w columns wide.

@@ -39,7 +39,7 @@ var styles = [...]lipgloss.Style{
 	Good:   lipgloss.NewStyle().Foreground(lipgloss.Green),
 	Warn:   lipgloss.NewStyle().Foreground(lipgloss.Yellow),
 	Bad:    lipgloss.NewStyle().Foreground(lipgloss.Red).Bold(true),
-	Chosen: lipgloss.NewStyle().Reverse(true),
+	Chosen: lipgloss.NewStyle().Foreground(lipgloss.Cyan).Reverse(true),
 	KeyCap: lipgloss.NewStyle().Foreground(lipgloss.Cyan).Bold(true),
 	Title:  lipgloss.NewStyle().Foreground(lipgloss.Cyan).Bold(true),
 }
@@ -55,6 +55,20 @@ var around = func() (all [len(styles) + len(seriesColors)][2]string) {
 	}
 	return all
 }()
+
+// Badge renders text on a ground of the style's colour, with a space at each side.
+func (s Style) Badge(text string) string { return s.In("\x1b[1;7m " + text + " ") }
+
+// Load is the style of a part from 0 to 1 of something that can run out.
+func Load(part float64) Style {
+	switch {
+	case part >= 0.9:
+		return Bad
+	case part >= 0.7:
+		return Warn
+	}
+	return Good
+}
 
 // In renders text, which is no more than a line, in a style.
 func (s Style) In(text string) string {

@@ -100,10 +100,37 @@ var disputed = &unicode.RangeTable{R16: []unicode.Range16{{Lo: 0x1160, Hi: 0x11f
 
 // Width is how many columns a line takes.
 func Width(line string) int {
-	if plain(line) {
-		return len(line)
+	w := 0
+	for i := 0; i < len(line); w++ {
+		switch r, n := utf8.DecodeRuneInString(line[i:]); {
+		case r >= ' ' && r <= '~', narrow(r):
+			i += n
+		case sgr(line[i:]) > 0:
+			i += sgr(line[i:])
+			w--
+		default:
+			return ansi.StringWidth(line) // ten times slower
+		}
 	}
-	return ansi.StringWidth(line)
+	return w
+}
+
+// narrow reports whether r is a frame, a bar or a mark of the screens: one column wide.
+func narrow(r rune) bool { return r >= '─' && r <= '█' || r > '~' && glyphs[r] != 0 }
+
+// sgr is the length of the SGR sequence at the start of s; 0 if there is none.
+func sgr(s string) int {
+	if !strings.HasPrefix(s, "\x1b[") {
+		return 0
+	}
+	i := 2
+	for i < len(s) && (s[i] >= '0' && s[i] <= '9' || s[i] == ';') {
+		i++
+	}
+	if i == len(s) || s[i] != 'm' {
+		return 0
+	}
+	return i + 1
 }
 
 // Cut makes a line at most w columns wide; one that was cut ends in "…".
@@ -203,7 +230,7 @@ var glyphs = map[rune]byte{
 	'─': '-', '│': '|', '┌': '+', '┐': '+', '└': '+', '┘': '+', '├': '+', '┤': '+', '┬': '+', '┴': '+', '┼': '+', '═': '=',
 	'▶': '>', '◀': '<', '→': '>', '←': '<', '↑': '^', '↓': 'v', '▲': '^', '▼': 'v', '…': '~', '·': '.', '●': '*', '○': 'o', '✓': '+', '✗': 'x', '⇄': '=',
 	'▁': '_', '▂': '.', '▃': ':', '▄': '-', '▅': '=', '▆': '+', '▇': '*', '█': '#', '░': '.',
-	'╭': '+', '╮': '+', '╰': '+', '╯': '+', '■': '#', '◆': '@',
+	'╭': '+', '╮': '+', '╰': '+', '╯': '+', '■': '#', '–': '-', '◆': '@',
 }
 
 // ASCII replaces everything that is not ASCII, for terminals that cannot show

@@ -1,6 +1,8 @@
 package view
 
 import (
+	"time"
+
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 )
@@ -15,6 +17,12 @@ type Detailer interface {
 
 // Tiled is a screen that draws panels of its own. The app frames every other screen.
 type Tiled interface{ Tiled() }
+
+// Event is something that happened to the cluster.
+type Event struct {
+	At time.Time
+	draw.Cell
+}
 
 // StateCell is a state with its mark and its colour.
 func StateCell(s api.State) draw.Cell {

@@ -28,6 +28,8 @@ type Context struct {
 	Loads map[string][]float64
 	// History has the node's samples, the oldest first; none where the node is too old.
 	History []api.Sample
+	// Events are the changes of Status that the UI has seen, the oldest first.
+	Events []Event
 	// NoFiles says why the UI may write no files where it runs; empty: it may.
 	NoFiles string
 	// Shell is the beginning of a line by which the operator's own machine runs a
@@ -45,6 +47,8 @@ type Context struct {
 	// NoCluster is true at a PN that runs without one. Status is zero then, and a Call
 	// gets no client.
 	NoCluster bool
+	// Detail is true where the detail of a Detailer can be visible.
+	Detail bool
 	// Plain is true where the terminal shows no colours, or only ASCII.
 	Plain bool
 	// Width and Height are the room of the screen's own lines.

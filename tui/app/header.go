@@ -1,0 +1,108 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+)
+
+// stale is the age from which a picture is called old: the node speaks each second.
+const stale = 3 * time.Second
+
+// header tells how the cluster is, and at its right who looks at it and when.
+func (m Model) header() string {
+	if m.c.NoCluster {
+		return m.pnHeader()
+	}
+	s := m.c.Status
+	if m.c.At.IsZero() {
+		if m.c.Lost != "" {
+			return draw.Bad.In(draw.Cut("NO CONNECTION: "+draw.Clean(m.c.Lost), m.w))
+		}
+		return draw.Dim.In("connecting ...")
+	}
+	state := health(s)
+	if age := m.c.Now.Sub(m.c.At).Truncate(time.Second); m.c.Lost != "" {
+		state = draw.Cell{Text: fmt.Sprint("LOST ", age, " ago"), Style: draw.Bad}
+	} else if age >= stale {
+		state = draw.Cell{Text: fmt.Sprint("STALE ", age), Style: draw.Bad}
+	}
+	parts := []draw.Part{
+		{Text: draw.Title.In(" bellwether"), Spare: 7},
+		{Text: draw.Strong.In(draw.Clean(cmp.Or(s.Name, s.Cluster))), Spare: 6},
+		{Text: state.Style.Badge(state.Text)},
+	}
+	if s.Quorum {
+		parts = append(parts, draw.Part{Text: draw.Dim.In("leader ") + draw.Clean(s.Leader), Spare: 4})
+	}
+	left := draw.Join(m.w, append(parts,
+		draw.Part{Text: quorum(s), Spare: 5},
+		draw.Part{Text: alarmCount(s.Alarms), Spare: 1},
+		draw.Part{Text: count(draw.Strong, s.Users, "user"), Spare: 3},
+		draw.Part{Text: count(draw.Strong, s.Calls, "call"), Spare: 2},
+	)...)
+	room := m.w - draw.Width(left) - 2
+	right := draw.Join(room,
+		draw.Part{Text: draw.Clean(string(m.c.Access.Role) + "@" + s.Node), Spare: 1},
+		draw.Part{Text: m.c.Now.Format(time.TimeOnly), Spare: 2},
+		draw.Part{})
+	return left + draw.Dim.In(draw.Right(right, room+2))
+}
+
+// health is CRITICAL where users have no service, and DEGRADED where one more fault could bring that.
+func health(s api.Status) draw.Cell {
+	noService := func(w api.Worker) bool { // any I-CSCF or PN stands in for another
+		return w.State() == api.StateNoService && w.Kind != "i-cscf" && w.Kind != "pn" && w.Mode != "drained"
+	}
+	impaired := func(w api.Worker) bool { return w.State() != api.StateActive || w.Standby != "" && !w.Synced }
+	switch {
+	case !s.Quorum:
+		return draw.Cell{Text: "✗ NO QUORUM", Style: draw.Bad}
+	case slices.ContainsFunc(s.Workers, noService):
+		return draw.Cell{Text: "✗ CRITICAL", Style: draw.Bad}
+	case slices.ContainsFunc(s.Workers, impaired),
+		slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return !n.Connected || n.Holder != "" }),
+		slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Severity == "critical" }):
+		return draw.Cell{Text: "▲ DEGRADED", Style: draw.Warn}
+	}
+	return draw.Cell{Text: "● HEALTHY", Style: draw.Good}
+}
+
+// quorum counts the voters that are up.
+func quorum(s api.Status) string {
+	up, voters := 0, 0
+	for _, n := range s.Nodes {
+		if n.Votes {
+			voters++
+		}
+		if n.Votes && n.Connected {
+			up++
+		}
+	}
+	return draw.Dim.In("quorum ") + fmt.Sprintf("%d/%d", up, voters)
+}
+
+// alarmCount counts the alarms that are not acknowledged.
+func alarmCount(alarms []api.Alarm) string {
+	open, style := 0, draw.Strong
+	for _, a := range alarms {
+		if a.Known != "" {
+			continue
+		}
+		if open, style = open+1, max(style, draw.Warn); a.Severity == "critical" {
+			style = draw.Bad
+		}
+	}
+	return count(style, open, "alarm")
+}
+
+func count(style draw.Style, n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return style.In(fmt.Sprint(n)) + " " + draw.Dim.In(noun)
+}

@@ -1,0 +1,52 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+	"bellwether/tui/view"
+)
+
+// urgency is the style of an alarm; the order of the styles is that of the alarms.
+func urgency(a api.Alarm) draw.Style {
+	switch {
+	case a.Known != "":
+		return draw.Dim
+	case a.Severity == "critical":
+		return draw.Bad
+	}
+	return draw.Warn
+}
+
+// alarms draws the most urgent alarms, as many of them with their remedies as there is room for.
+func alarms(c *view.Context, w, h int) []string {
+	all := slices.SortedStableFunc(slices.Values(c.Status.Alarms), func(a, b api.Alarm) int { return cmp.Compare(urgency(b), urgency(a)) })
+	if len(all) == 0 {
+		return draw.Panel("Alarms", "", []string{draw.Good.In(" ✓ No alarms")}, w, h)
+	}
+	room, note := max(0, h-2), ""
+	if len(all) > room {
+		all, note = all[:room], draw.Warn.In(fmt.Sprint(len(all)-room, " more"))
+	}
+	spare := room - len(all)
+	var lines []string
+	for _, a := range all {
+		text := draw.Paragraph(urgency(a), a.Text, w-6)
+		if len(text) == 0 || len(text)-1 > spare {
+			text, spare = []string{urgency(a).In(draw.Cut(draw.Clean(a.Text), w-6))}, 0
+		}
+		if remedy := draw.Paragraph(draw.Dim, a.WhatToDo, w-6); a.Known == "" && len(text)-1+len(remedy) <= spare {
+			text = append(text, remedy...)
+		}
+		spare -= len(text) - 1
+		mark := " ▲"
+		if a.Severity == "critical" {
+			mark = " ✗"
+		}
+		lines = append(lines, draw.Beside([]string{urgency(a).In(mark)}, text, 3)...)
+	}
+	return draw.Panel("Alarms", note, lines, w, h)
+}

@@ -1,0 +1,223 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+	"bellwether/tui/view"
+)
+
+// cards draws the nodes side by side.
+func cards(c *view.Context, selected, w, h int) []string {
+	return columns(w, len(c.Status.Nodes), func(i, w int) []string {
+		n := c.Status.Nodes[i]
+		border, name := draw.Dim, draw.Title.In(draw.Cut(draw.Clean(n.Name), w/3))
+		if i == selected {
+			border, name = draw.Title, draw.Chosen.In("▶ "+draw.Plain(name)+" ")
+		}
+		if !n.Connected {
+			border = draw.Bad
+		}
+		state, role := nodeState(c, n), ""
+		if n.Leader && n.Connected {
+			role = draw.Strong.In("leader")
+		}
+		return draw.Frame(border, name+" "+state.Style.In(state.Text), role, draw.Indent(card(c, n, w-4, h-2)), w, h)
+	})
+}
+
+// nodeState is the state of a node, and for how long one has been down.
+func nodeState(c *view.Context, n api.Node) draw.Cell {
+	cell := view.StateCell(c.Status.NodeState(n))
+	i := slices.IndexFunc(c.Status.Alarms, func(a api.Alarm) bool { return a.Code == "node_down:"+n.Name })
+	if i >= 0 && !n.Connected {
+		cell.Text += " " + draw.Span(c.Now.Sub(c.Status.Alarms[i].Since))
+	}
+	return cell
+}
+
+// card is the content of a node's card: addresses, workers, and its CPU in the lines that are left.
+func card(c *view.Context, n api.Node, w, h int) []string {
+	var own, guests []api.Worker
+	for _, x := range c.Status.Workers {
+		if server, _ := c.Worker(x.Serving); x.Node == n.Name {
+			own = append(own, x)
+		} else if server.Node == n.Name {
+			guests = append(guests, x)
+		}
+	}
+	address := addresses(c.Status, n)
+	lines := []string{address.Style.In(draw.Clean(address.Text))}
+	if h > len(own)+len(guests)+5 {
+		lines = append(lines, "")
+	}
+	rows := make([][]string, 0, len(own)+len(guests))
+	for _, x := range slices.Concat(own, guests) {
+		rows = append(rows, workerRow(c, n, x, w))
+	}
+	if len(lines)+len(rows) > h && len(guests) > 1 {
+		var ids []string
+		for _, x := range guests {
+			ids = append(ids, draw.Clean(x.ID))
+		}
+		lines = append(append(lines, align(rows[:len(own)], w)...), draw.Warn.In("+ "+strings.Join(ids, " ")))
+	} else {
+		lines = append(lines, align(rows, w)...)
+	}
+	return draw.Crop(append(lines, cpu(c, n, w, h-len(lines))...), w, h)
+}
+
+// addresses are the service addresses that a node holds, or where its own one went.
+func addresses(s api.Status, n api.Node) draw.Cell {
+	if n.Holder != "" {
+		return draw.Cell{Text: n.Service + " → " + n.Holder, Style: draw.Warn}
+	}
+	cell := draw.Text(cmp.Or(n.Service, n.Service6, "no service address"))
+	for _, other := range s.Nodes {
+		if other.Holder == n.Name {
+			cell.Text += " + " + other.Service
+		}
+	}
+	return cell
+}
+
+var kinds = map[string]string{"p-cscf": "P-CSCF", "i-cscf": "I-CSCF", "s-cscf": "S-CSCF", "webcall": "web", "voicemail": "mail", "pn": "ring"}
+
+// The fields of a worker's row.
+const (
+	idField = iota
+	kindField
+	stateField
+	usersField
+	callsField
+	standbyField
+	loadField
+)
+
+// spareFields are left out in this order where a card is narrow.
+var spareFields = []int{loadField, kindField, callsField, usersField}
+
+// workerRow is a worker as the card of node n shows it: its own, or one that it serves for.
+func workerRow(c *view.Context, n api.Node, x api.Worker, w int) []string {
+	id, state := draw.Cut(draw.Clean(x.ID), w/3), x.State()
+	row := make([]string, loadField+1)
+	row[idField], row[kindField] = draw.Strong.In(id), draw.Dim.In(draw.Clean(cmp.Or(kinds[x.Kind], x.Kind)))
+	server, _ := c.Worker(x.Serving)
+	switch {
+	case state == api.StateNoService:
+		row[stateField] = draw.Bad.In(string(state))
+		return row
+	case x.Node != n.Name:
+		row[idField], row[stateField] = draw.Warn.In("+ "+id), draw.Good.In(string(api.StateActive))
+	case state == api.StateFailedOver && server.Node != n.Name:
+		row[stateField] = draw.Warn.In(cmp.Or(draw.Clean(x.Mode), string(state)) + " → " + draw.Clean(x.Serving))
+		return row
+	case x.Mode != "":
+		row[stateField] = draw.Warn.In(draw.Clean(x.Mode))
+	default:
+		row[stateField] = view.StateCell(state).Style.In(string(state))
+	}
+	users, calls := " users", " calls"
+	if w < 44 {
+		users, calls = "u", "c"
+	}
+	if x.Users > 0 || x.Kind == "p-cscf" || x.Kind == "s-cscf" {
+		row[usersField] = strconv.Itoa(x.Users) + draw.Dim.In(users)
+	}
+	if x.Calls != nil {
+		row[callsField] = strconv.Itoa(*x.Calls) + draw.Dim.In(calls)
+	}
+	row[standbyField] = standby(x, w)
+	row[loadField] = draw.Series(0).In(draw.Spark(c.Loads[x.ID], view.History, 10))
+	return row
+}
+
+func standby(x api.Worker, w int) string {
+	partner := draw.Cut(draw.Clean(x.Standby), w/3)
+	switch state := x.StandbyState(); {
+	case x.Kind == "pn": // the ring has the replicas
+		return ""
+	case state == api.StateInSync:
+		return draw.Dim.In("⇄ ") + partner
+	case state == api.StateNoStandby:
+		return draw.Warn.In(string(state))
+	case w < 44:
+		return draw.Warn.In("✗ " + partner)
+	default:
+		return draw.Warn.In("✗ " + partner + " " + string(state))
+	}
+}
+
+// align puts the fields of rows into columns. A row's last field does not widen its column.
+func align(rows [][]string, w int) []string {
+	widths := make([]int, loadField+1)
+	for _, row := range rows {
+		for i, field := range row {
+			if i != stateField || row[loadField] != "" {
+				widths[i] = max(widths[i], draw.Width(field))
+			}
+		}
+	}
+	total := func(gap int) (sum int) {
+		for _, width := range widths {
+			if width > 0 {
+				sum += width + gap
+			}
+		}
+		return sum - gap
+	}
+	for _, spare := range spareFields {
+		if total(1) > w {
+			widths[spare] = 0
+		}
+	}
+	gap := " "
+	if total(2) <= w {
+		gap = "  "
+	}
+	lines := make([]string, len(rows))
+	for y, row := range rows {
+		var fields []string
+		for i, field := range row {
+			switch {
+			case i == stateField && row[loadField] == "":
+				fields = append(fields, field)
+			case widths[i] == 0:
+			case i == usersField || i == callsField:
+				fields = append(fields, draw.Right(field, widths[i]))
+			default:
+				fields = append(fields, draw.Fit(field, widths[i]))
+			}
+		}
+		lines[y] = strings.TrimRight(strings.Join(fields, gap), " ")
+	}
+	return lines
+}
+
+// cpu fills h lines with the CPU use of a node: a chart, and under it the figure with a meter.
+func cpu(c *view.Context, n api.Node, w, h int) []string {
+	if h < 1 {
+		return nil
+	}
+	chart := series(c.History, w, func(s api.Sample) float64 { return 100 * s.Nodes[n.Name].CPU })
+	chart.Least, chart.Style = 10, draw.Load(n.CPU)
+	footer := draw.Dim.In("cpu -")
+	if n.Connected {
+		figure := fmt.Sprintf("%3.0f %%", 100*n.CPU)
+		footer = draw.Join(w,
+			draw.Part{Text: draw.Dim.In("cpu ") + draw.Load(n.CPU).In(draw.Meter(n.CPU, max(5, w/4))) + " " + figure},
+			draw.Part{Text: draw.Dim.In("mem ") + fmt.Sprint(n.Memory>>20, " MB"), Spare: 1})
+	} else {
+		chart.Style = draw.Dim
+	}
+	if h < 3 {
+		return append(make([]string, h-1), footer)
+	}
+	scale := draw.Dim.In(draw.Right(fmt.Sprintf("%.0f %%", chart.Top(w)), w))
+	return slices.Concat([]string{scale}, chart.Lines(w, h-2), []string{footer})
+}

@@ -1,0 +1,147 @@
+// Package overview is the first page of the terminal UI: graphs of the traffic, a card
+// for each node, events and alarms. It fills its room at every size.
+//
+// It changes nothing by itself: the keys of a node open plans. Without the node's history
+// or audit log the graphs or the events are empty, and the rest is shown.
+package overview
+
+import (
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/tui/cluster"
+	"bellwether/tui/draw"
+	"bellwether/tui/rehearsal"
+	"bellwether/tui/view"
+)
+
+// Screen is the overview.
+type Screen struct {
+	failures view.Screen // opened from the graph that counts them
+	selected string      // node; "": the first
+	audit    audit
+}
+
+// New returns the overview; failures lists the failed requests.
+func New(failures view.Screen) Screen { return Screen{failures: failures} }
+
+// Title is the name of the page.
+func (Screen) Title() string { return "overview" }
+
+// Command shows the same.
+func (Screen) Command() string { return "bellwether status" }
+
+// Tiled marks the screen as one with panels of its own.
+func (Screen) Tiled() {}
+
+// selection is the index of the selected node; -1 if that is gone.
+func (s Screen) selection(c *view.Context) int {
+	if s.selected == "" && len(c.Status.Nodes) > 0 {
+		return 0
+	}
+	return slices.IndexFunc(c.Status.Nodes, func(n api.Node) bool { return n.Name == s.selected })
+}
+
+func (s Screen) move(c *view.Context, by int) Screen {
+	if n := len(c.Status.Nodes); n > 0 {
+		s.selected = c.Status.Nodes[(s.selection(c)+by+2*n)%n].Name
+	}
+	return s
+}
+
+// Keys select a node and act on it.
+func (s Screen) Keys(c *view.Context) []view.Key {
+	name, off := "", "no node is selected"
+	if i := s.selection(c); i >= 0 {
+		name, off = c.Status.Nodes[i].Name, ""
+	}
+	move := func(by int) func() (view.Screen, []view.Ask) {
+		return func() (view.Screen, []view.Ask) { return s.move(c, by), nil }
+	}
+	open := func(a view.Open) func() (view.Screen, []view.Ask) {
+		return func() (view.Screen, []view.Ask) { return s, []view.Ask{a} }
+	}
+	keys := slices.Concat(
+		[]view.Key{{On: []string{"right", "l", "down", "j"}, Show: "→", Help: "next node", Hint: true, Do: move(1)}},
+		cluster.NodeKeys(c, s, name),
+		[]view.Key{
+			{On: []string{"enter"}, Help: "details", Hint: true, Off: off, Do: open(view.Open{Screen: cluster.NewNode(name)})},
+			{On: []string{"f"}, Help: "failures", Hint: true, Do: open(view.Open{Screen: s.failures})},
+			{On: []string{"left", "h", "up", "k"}, Show: "←", Help: "previous node", Do: move(-1)},
+		})
+	if c.Drill != nil {
+		keys = append(keys, view.Key{
+			On: []string{"T"}, Help: "drill: rehearse every failover", Role: rehearsal.Needs,
+			Do: open(view.Open{Screen: rehearsal.New(), Modal: true}),
+		})
+	}
+	return keys
+}
+
+// Update reads the audit log, and follows the mouse.
+func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
+	if i := s.selection(c); i >= 0 {
+		s.selected = c.Status.Nodes[i].Name // stays, whatever joins before it
+	}
+	switch m := m.(type) {
+	case view.Click:
+		return s.click(c, m)
+	case view.Wheel:
+		return s.move(c, max(-1, min(1, m.Lines))), nil
+	}
+	var asks []view.Ask
+	s.audit, asks = s.audit.update(c, m)
+	return s, asks
+}
+
+func (s Screen) click(c *view.Context, at view.Click) (view.Screen, []view.Ask) {
+	l := newLayout(c.Status, c.Width, c.Height)
+	switch y := at.Y - l.graphs; {
+	case y < 0:
+		if all := shownGraphs(c.Width); all[column(at.X, c.Width, len(all))].failures {
+			return s, []view.Ask{view.Open{Screen: s.failures}}
+		}
+	case y >= l.nodes && at.X < l.events:
+		return s, []view.Ask{view.Go{Page: "events"}}
+	case y >= l.nodes:
+		return s, []view.Ask{view.Go{Page: "alarms"}}
+	case l.cards:
+		s.selected = c.Status.Nodes[column(at.X, c.Width, len(c.Status.Nodes))].Name
+	default:
+		if i := firstRow(s.selection(c), l.nodes) + y - rowsAbove; y >= rowsAbove && i < len(c.Status.Nodes) {
+			s.selected = c.Status.Nodes[i].Name
+		}
+	}
+	return s, nil
+}
+
+// View draws the panels.
+func (s Screen) View(c *view.Context, w, h int) []string {
+	if c.At.IsZero() {
+		return nil
+	}
+	l := newLayout(c.Status, w, h)
+	nodes := nodeTable
+	if l.cards {
+		nodes = cards
+	}
+	bottom := h - l.graphs - l.nodes
+	return draw.Crop(slices.Concat(
+		graphs(c, w, l.graphs),
+		nodes(c, s.selection(c), w, l.nodes),
+		draw.Beside(s.audit.panel(c, l.events, bottom), alarms(c, w-l.events, bottom), l.events),
+	), w, h)
+}
+
+// Legend explains the panels.
+func (Screen) Legend() []view.Term {
+	return []view.Term{
+		{Title: "Graphs", Means: "one bar a second, the newest at the right. The bottom edge has the time span and the scale; ▲ marks a failover."},
+		{Title: "Failures/s", Means: "requests of phones that were answered 408 or 5xx. f lists them."},
+		{Title: "Setup p99", Means: "the time from an INVITE to its first response other than 100, which 99 % of the calls stay below."},
+		{Title: "cpu", Means: "the worker process of a node; 100 % is one core."},
+		{Title: "⇄ s2", Means: "the standby, in sync: a failover loses nothing. Otherwise its state follows."},
+		{Title: "→ s1", Means: "the worker that serves these users since a failover."},
+		{Title: "+ s3", Means: "a group that this node serves for another node's worker."},
+	}
+}
