@@ -238,9 +238,11 @@ func (a *app) ofWorker(kind, verb, short, long, force string, also ...string) *c
 // unserved is what --force does where something is removed.
 const unserved = "also with users whom nobody serves"
 
+// lossy is what --force does where groups move.
+const lossy = "proceed even if registrations or calls may be lost"
+
 // worker shows workers and says what they shall do.
 func (a *app) worker() *cobra.Command {
-	const lossy = "also if users or calls may be lost"
 	return plural(group("worker", "Look at the workers, and move what they serve", nil,
 		a.workerShow(),
 		a.ofWorker(api.WorkerFailover, "failover", "Let the standby serve what a worker serves",
@@ -300,39 +302,6 @@ func (a *app) workerAdd() *cobra.Command {
 	})
 	_ = c.RegisterFlagCompletionFunc("node", a.completed(nodeNames))
 	return c
-}
-
-func (a *app) nodeDrain() *cobra.Command {
-	var to string
-	c := a.plans(api.NodeDrain, &cobra.Command{
-		Use: "drain NAME", Short: "Move everything off a node, so that it can be stopped",
-		Long: "Move everything off a node, so that it can be stopped: what its workers serve goes to their standbys,\n" +
-			"its service addresses to another controller, and the lead too if it has it. Its workers stay drained\n" +
-			"until bellwether node resume.",
-		Args: exactly("the NAME of a node"), Example: "  bellwether node drain n2\n  bellwether node drain n2 --to n3 --dry-run",
-		SuggestFor: []string{"evacuate", "stop", "maintenance"}, ValidArgsFunction: a.completed(nodeNames),
-	}, "also if users or calls may be lost", func(r *api.PlanRequest) { r.To = to })
-	c.Flags().StringVar(&to, "to", "", "`NODE` that holds its service addresses meanwhile (default: that of most of its users)")
-	_ = c.RegisterFlagCompletionFunc("to", a.completed(nodeNames))
-	return c
-}
-
-func (a *app) nodeResume() *cobra.Command {
-	return a.plans(api.NodeResume, &cobra.Command{
-		Use: "resume NAME", Short: "Take a drained node back into service", Args: exactly("the NAME of a node"),
-		Long:       "Take the workers of a drained node back into service, and give it its service addresses back.",
-		SuggestFor: []string{"undrain", "enable"}, ValidArgsFunction: a.completed(nodeNames),
-	}, "", nil)
-}
-
-func (a *app) nodeRemove() *cobra.Command {
-	return a.plans(api.NodeRemove, &cobra.Command{
-		Use: "remove NAME", Short: "Forget a node that is gone for good", Args: exactly("the NAME of a node"),
-		Long: "Remove the workers of a node that is gone for good, which must have no users left, and forget the node.\n" +
-			"Drain it first, so that its users are assigned elsewhere when they register. A controller must be stopped,\n" +
-			"and no longer counts for a majority; see bellwether controller remove --help.",
-		SuggestFor: []string{"forget"}, ValidArgsFunction: a.completed(nodeNames),
-	}, unserved, nil)
 }
 
 func (a *app) controllers() *cobra.Command {

@@ -84,6 +84,7 @@ var needs = map[string]api.Role{
 var planNeeds = map[string]api.Role{
 	api.WorkerFailover: api.Operator, api.WorkerGiveback: api.Operator,
 	api.WorkerDrain: api.Operator, api.WorkerResume: api.Operator, api.WorkerPause: api.Operator,
+	api.NodeFailover: api.Operator, api.NodeGiveback: api.Operator,
 	api.NodeDrain: api.Operator, api.NodeResume: api.Operator, api.ControllerTransfer: api.Operator,
 }
 

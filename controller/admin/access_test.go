@@ -22,7 +22,7 @@ import (
 var planRole = map[string]api.Role{
 	api.WorkerFailover: api.Operator, api.WorkerGiveback: api.Operator, api.WorkerDrain: api.Operator,
 	api.WorkerResume: api.Operator, api.WorkerPause: api.Operator, api.NodeDrain: api.Operator,
-	api.NodeResume: api.Operator, api.ControllerTransfer: api.Operator,
+	api.NodeResume: api.Operator, api.ControllerTransfer: api.Operator, api.NodeFailover: api.Operator, api.NodeGiveback: api.Operator,
 	api.WorkerAdd: api.Administrator, api.WorkerRemove: api.Administrator, api.WorkerServeAlone: api.Administrator,
 	api.NodeRemove: api.Administrator, api.ControllerRemove: api.Administrator,
 	"worker upgrade": api.Administrator, // what nobody knows is nothing for operators

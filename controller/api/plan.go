@@ -42,7 +42,7 @@ const (
 // PlanKinds lists every kind.
 var PlanKinds = []string{
 	WorkerFailover, WorkerGiveback, WorkerDrain, WorkerResume, WorkerPause, WorkerAdd, WorkerRemove, WorkerServeAlone,
-	NodeDrain, NodeResume, NodeRemove, ControllerRemove, ControllerTransfer,
+	NodeFailover, NodeGiveback, NodeDrain, NodeResume, NodeRemove, ControllerRemove, ControllerTransfer,
 }
 
 // Plan says what a change would do, before anything is done.
@@ -60,6 +60,19 @@ type Plan struct {
 // PlanStep is one thing that a plan does, in words.
 type PlanStep struct {
 	Text string `json:"text"`
+	Move *Move  `json:"move,omitempty"` // nil: the step moves nothing
+}
+
+// Move is a step that moves something, in fields that fit a table.
+type Move struct {
+	What string `json:"what"`           // the group's own worker, a service address, or "leader"
+	Kind string `json:"kind,omitempty"` // of the group; empty: What is no group
+	// From and To are workers for a group, else nodes. From is empty if the group is
+	// not served, and To if the cluster chooses.
+	From  string `json:"from"`
+	To    string `json:"to"`
+	Users int    `json:"users,omitempty"`
+	Calls int    `json:"calls,omitempty"`
 }
 
 // Effects are what a plan does to users and calls.

@@ -37,6 +37,8 @@ func (s Status) NodeState(n Node) State {
 	switch {
 	case !n.Connected:
 		return StateDown
+	case n.FailedOver && (workers == 0 || drained < workers):
+		return StateFailedOver
 	case workers == 0 && n.Holder == "":
 		return StateUp
 	case drained == workers && (n.Leader || n.Service != "" && n.Holder == ""):

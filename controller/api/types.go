@@ -68,6 +68,8 @@ type Node struct {
 	// Node that holds the service addresses, where they were moved away.
 	Holder  string `json:"holder,omitempty"`
 	Version string `json:"version"`
+	// FailedOver says that an operator failed the node over, and has not given it back.
+	FailedOver bool `json:"failed_over,omitempty"`
 	// Installed is the version that it runs after an upgrade, where that is another one.
 	Installed string `json:"installed,omitempty"`
 	// Of its worker process, where that is linked to the answering node: CPU cores in

@@ -73,7 +73,18 @@ func (s *Backend) RunPlan(ctx context.Context, r api.PlanRun, tell func(api.Plan
 	if r.Request.Kind == api.WorkerServeAlone {
 		return s.runAlone(ctx, s.Caller(ctx), r, tell)
 	}
-	return runs.ask(ctx, s, r, tell)
+	res, err := runs.ask(ctx, s, r, tell)
+	return res, olderLeader(r.Request, err)
+}
+
+// olderLeader explains a leader's refusal of a kind of plan that this node knows.
+func olderLeader(r api.PlanRequest, err error) error {
+	var e *api.Error
+	if errors.As(err, &e) && e.Code == api.Invalid && strings.HasPrefix(e.Message, "there is no plan ") && slices.Contains(api.PlanKinds, r.Kind) {
+		return api.Errorf(api.Unsupported, "the leader runs an older version, which has no %s; nothing was changed", r.Kind).
+			Advise("upgrade the leader, or make an upgraded node the leader with 'bellwether controller transfer NAME'")
+	}
+	return err
 }
 
 // runPlan carries a plan out on the leader, one at a time, and writes it down.

@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/failover"
 	"bellwether/controller/hub"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
@@ -78,6 +79,7 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 		if n.Name == s.cfg.Node {
 			node.CertificateEnd = s.cfg.CertificateEnd()
 		}
+		node.FailedOver = failover.Manual(st, n.Name)
 		if h := st.Holder(n.Name); h != n.Name {
 			node.Holder = h
 		}

@@ -141,7 +141,7 @@ func (s *step) serving(g state.Group) string {
 // been back for a moment, and the groups at home there are served there, save
 // those of drained workers. A node whose workers are all drained does not get them.
 func (s *step) returned(n state.Node) bool {
-	if !s.node(n.Name).FrontAlive() || !s.node(n.Name).stays() {
+	if !s.node(n.Name).FrontAlive() || !s.node(n.Name).stays() || Manual(s.State, n.Name) {
 		delete(s.settle, n.Name)
 		return false
 	}

@@ -305,7 +305,7 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 		s.change(g, standby, fmt.Sprintf("worker %s is drained", server.ID))
 	case from.leaves():
 		s.change(g, standby, fmt.Sprintf("node %s is about to stop", server.Node))
-	case g.Serving == g.Home || standby.ID != home.ID || giveBack == "manual":
+	case g.Serving == g.Home || standby.ID != home.ID || giveBack == "manual" || Manual(s.State, home.Node):
 		delete(s.ready, g.ID)
 	default:
 		since, ok := s.ready[g.ID]

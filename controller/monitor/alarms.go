@@ -326,6 +326,8 @@ func stays(st *state.State, g state.Group, home state.Worker, processes map[stri
 		return fmt.Sprintf("as %s is %s", home.ID, home.Mode)
 	case server.Mode == state.Paused:
 		return fmt.Sprintf("as %s is paused", server.ID)
+	case failover.Manual(st, home.Node):
+		return "until 'bellwether node giveback " + home.Node + "'"
 	case giveback == "manual":
 		return "until an operator gives it back, as ha.giveback is manual"
 	case !there:

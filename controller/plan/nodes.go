@@ -51,24 +51,29 @@ func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 			return err
 		}
 	}
-	lead := false
 	if _, member := m.v.Controllers[n.Name]; member {
 		m.p.Effects.Quorum = m.quorum(n.Name)
 		if q := m.p.Effects.Quorum; q.Up < q.Needed {
 			m.warn("without node %s there is no majority of the controllers (%d of %d): nobody new can register while it is stopped", n.Name, q.Up, q.Controllers)
 		}
-		m.p.Basis["the leader"] = m.v.Leader
-		if m.v.Leader == n.Name && m.quorum(n.Name).Up > 0 && len(m.v.Controllers) > 1 {
-			lead = true
-		}
 	}
 	if err := m.moveAddresses(n, r.To, heirs); err != nil {
 		return err
 	}
-	if lead { // last: who leads takes the steps
-		m.step(Step{Transfer: &Transfer{}}, "hand the lead over from %s to another controller", n.Name)
-	}
+	m.stepDown(n)
 	return nil
+}
+
+// stepDown transfers the leadership if n has it. It comes last in a plan, because
+// the leader runs the steps.
+func (m *maker) stepDown(n state.Node) {
+	if _, member := m.v.Controllers[n.Name]; !member {
+		return
+	}
+	m.p.Basis["the leader"] = m.v.Leader
+	if m.v.Leader == n.Name && m.quorum(n.Name).Up > 0 {
+		m.step(Step{Transfer: &Transfer{}, move: &api.Move{What: "leader", From: n.Name}}, "hand the lead over from %s to another controller", n.Name)
+	}
 }
 
 // moveAddresses gives the service addresses that a node holds to another one.
@@ -99,18 +104,21 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 			m.warn("no other node is there to take the service address of node %s", held.Name)
 			return nil
 		}
-		m.p.Basis["service address of "+held.Name] = "held by " + n.Name
-		m.addressMoves(held.Name)
-		m.step(Step{
-			Command: &state.Command{MoveAddress: &state.MoveAddress{Node: held.Name, From: n.Name, To: to}},
-			undo:    &state.Command{MoveAddress: &state.MoveAddress{Node: held.Name, From: to, To: n.Name}},
-		}, "move the service address %s of node %s from %s to %s", held.Service, held.Name, n.Name, to)
+		m.moveAddress(held, to)
 	}
 	return nil
 }
 
-func (m *maker) addressMoves(node string) {
-	m.p.Effects.Addresses = append(m.p.Effects.Addresses, node)
+// moveAddress moves the service addresses of n from their holder to another node.
+func (m *maker) moveAddress(n state.Node, to string) {
+	from := m.v.State.Holder(n.Name)
+	m.p.Basis["service address of "+n.Name] = "held by " + from
+	m.p.Effects.Addresses = append(m.p.Effects.Addresses, n.Name)
+	m.step(Step{
+		Command: &state.Command{MoveAddress: &state.MoveAddress{Node: n.Name, From: from, To: to}},
+		undo:    &state.Command{MoveAddress: &state.MoveAddress{Node: n.Name, From: to, To: from}},
+		move:    &api.Move{What: n.Service.String(), From: from, To: to},
+	}, "move the service address %s of node %s from %s to %s", n.Service, n.Name, from, to)
 	m.warn("phones on TCP lose their connections: calls that they are dialling get 10 s to be answered first; one behind a NAT is reached after it reconnects")
 }
 
@@ -127,17 +135,13 @@ func (m *maker) replaced(w state.Worker, nodeGoes bool) bool {
 
 // resumeNode takes the workers of a node back, and its service addresses.
 func (m *maker) resumeNode(n state.Node) error {
-	if holder := m.v.State.Holder(n.Name); holder != n.Name {
+	if m.v.State.Holder(n.Name) != n.Name {
 		if !m.v.Up[n.Name] {
 			return api.Errorf(api.Conflict, "node %s is not connected", n.Name).Advise("start it first")
 		}
-		m.p.Basis["service address of "+n.Name] = "held by " + holder
-		m.addressMoves(n.Name)
-		m.step(Step{
-			Command: &state.Command{MoveAddress: &state.MoveAddress{Node: n.Name, From: holder, To: n.Name}},
-			undo:    &state.Command{MoveAddress: &state.MoveAddress{Node: n.Name, From: n.Name, To: holder}},
-		}, "move the service address %s back to node %s", n.Service, n.Name)
+		m.moveAddress(n, n.Name)
 	}
+	m.endManual(n)
 	for _, w := range m.on(n.Name) {
 		if err := m.mode(w, ""); err != nil {
 			return err
@@ -177,6 +181,7 @@ func (m *maker) removeNode(n state.Node, force bool) error {
 				Advise("drain it first, with 'bellwether node drain " + n.Name + "'")
 		}
 	}
+	m.endManual(n)
 	m.p.Basis["node "+n.Name] = "there with " + Plural(len(workers), "worker")
 	m.step(Step{Command: &state.Command{RemoveNode: &state.RemoveNode{Name: n.Name, Out: n.Controller}}}, "forget node %s", n.Name)
 	return nil

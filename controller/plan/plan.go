@@ -52,6 +52,7 @@ type Step struct {
 	Remove   *Remove
 
 	undo *state.Command // takes Command back; nil: nothing does
+	move *api.Move
 }
 
 // Switch has another worker serve a group.
@@ -139,6 +140,10 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 			break
 		}
 		err = m.worker(r.Target, func(w state.Worker) error { return m.alone(w, !r.Off) })
+	case api.NodeFailover:
+		err = m.node(r.Target, func(n state.Node) error { return m.failoverNode(n, r) })
+	case api.NodeGiveback:
+		err = m.node(r.Target, func(n state.Node) error { return m.givebackNode(n, r.Force) })
 	case api.NodeDrain:
 		err = m.node(r.Target, func(n state.Node) error { return m.drainNode(n, r) })
 	case api.NodeResume:
@@ -196,7 +201,7 @@ func Stale(shown map[string]string, now *Plan) error {
 func (m *maker) step(s Step, format string, args ...any) {
 	s.Text = fmt.Sprintf(format, args...)
 	m.p.Actions = append(m.p.Actions, s)
-	m.p.Steps = append(m.p.Steps, api.PlanStep{Text: s.Text})
+	m.p.Steps = append(m.p.Steps, api.PlanStep{Text: s.Text, Move: s.move})
 }
 
 func (m *maker) warn(format string, args ...any) {

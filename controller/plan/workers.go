@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/failover"
 	"bellwether/controller/state"
 )
 
@@ -16,7 +17,7 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	if !ok {
 		return api.Errorf(api.Conflict, "worker %s is unknown", to)
 	}
-	safe, calls := g.Synced, Plural(m.calls(g.ID), "call")
+	safe, calls := g.Synced && g.Standby() == to, Plural(m.calls(g.ID), "call")
 	switch {
 	case target.Mode == state.Drained && !force:
 		return api.Errorf(api.Conflict, "worker %s, which would serve the group of %s, is drained", to, g.Home).
@@ -41,7 +42,8 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	if from == "" {
 		from = "nobody"
 	}
-	m.step(Step{Switch: &Switch{Group: g.ID, From: g.Serving, To: to, Epoch: g.Epoch, Forced: force}},
+	move := &api.Move{What: g.Home, Kind: string(g.Kind), From: g.Serving, To: to, Users: g.Users, Calls: m.calls(g.ID)}
+	m.step(Step{Switch: &Switch{Group: g.ID, From: g.Serving, To: to, Epoch: g.Epoch, Forced: force}, move: move},
 		"switch the group of %s (%s, %s) from %s to %s on node %s", g.Home, users(g.Users), calls, from, to, target.Node)
 	return nil
 }
@@ -51,7 +53,7 @@ func (m *maker) absent(g state.Group, to state.Worker) error {
 	server, _ := m.v.State.Worker(cmp.Or(g.Serving, g.Last))
 	if server.ID == to.ID || m.v.Workers[server.Node] {
 		err := api.Errorf(api.Conflict, "worker %s, which would serve the group of %s, is not connected", to.ID, g.Home).Advise("start node " + to.Node)
-		if m.p.Request.Kind == api.WorkerDrain || m.p.Request.Kind == api.NodeDrain {
+		if slices.Contains([]string{api.WorkerDrain, api.NodeDrain, api.NodeFailover}, m.p.Request.Kind) {
 			err = err.OrForce()
 			err.WhatToDo += ", and " + server.ID + " goes on with it"
 		}
@@ -122,7 +124,7 @@ func (m *maker) failover(w state.Worker, force bool) error {
 
 // returns warns that the cluster gives a group back by itself.
 func (m *maker) returns(w state.Worker) {
-	if v, _ := m.v.State.Setting(state.GivebackSetting); v != "manual" && w.Mode == "" {
+	if v, _ := m.v.State.Setting(state.GivebackSetting); v != "manual" && w.Mode == "" && !failover.Manual(m.v.State, w.Node) {
 		m.warn("its group goes back to %s by itself when it has been in order for a minute; 'bellwether worker pause %s' or the setting %s=manual keeps it away", w.ID, w.ID, state.GivebackSetting)
 	}
 }
@@ -324,8 +326,9 @@ func (m *maker) empty(w state.Worker, force bool) error {
 
 // decide notes what an operator says about a worker, whatever the configuration
 // of its node lists.
-func (m *maker) decide(worker, what, text string) {
-	name := WorkerSetting + worker
+func (m *maker) decide(worker, what, text string) { m.set(WorkerSetting+worker, what, text) }
+
+func (m *maker) set(name, what, text string) {
 	old, _ := m.v.State.Setting(name)
 	m.step(Step{
 		Command: &state.Command{Set: &state.Set{Name: name, Value: what}},
@@ -357,6 +360,6 @@ func (m *maker) transfer(to string) error {
 	if whom == "" {
 		whom = "the controller that is most up to date"
 	}
-	m.step(Step{Transfer: &Transfer{To: to}}, "hand the lead over from %s to %s", m.v.Leader, whom)
+	m.step(Step{Transfer: &Transfer{To: to}, move: &api.Move{What: "leader", From: m.v.Leader, To: to}}, "hand the lead over from %s to %s", m.v.Leader, whom)
 	return nil
 }

@@ -90,6 +90,14 @@ func (d Dialog) Keys(c *view.Context) []view.Key {
 		}, d.scroll(c)...)
 	}
 	keys := d.buttons(c).Press(d.choose)
+	if b := d.buttons(c); d.phase == shown && len(b.Keys) > 1 {
+		yes := b.Keys[1]
+		yes.On, yes.Hint = []string{"y"}, true
+		if d.grave() {
+			yes.Do = func() (view.Screen, []view.Ask) { return d.choose(1), nil }
+		}
+		keys = append(keys, yes)
+	}
 	if next := d.next(); next != nil {
 		keys = append(keys, *next)
 	}
@@ -144,6 +152,8 @@ func (d Dialog) next() *view.Key {
 		r.Kind, k.On, k.Help = api.WorkerGiveback, []string{"B"}, "give back"
 	case d.request.Kind == api.WorkerDrain, d.request.Kind == api.WorkerPause:
 		r.Kind, k.On, k.Help = api.WorkerResume, []string{"R"}, "resume"
+	case d.request.Kind == api.NodeFailover:
+		r.Kind, k.On, k.Help = api.NodeGiveback, []string{"B"}, "give back"
 	case d.request.Kind == api.NodeDrain:
 		r.Kind, k.On, k.Help = api.NodeResume, []string{"R"}, "resume"
 	default:
