@@ -29,10 +29,10 @@ func (a *app) drill() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "drill",
-		Short: "Rehearse the failover of every worker, judged by phones",
+		Short: "Rehearse the failover of every worker, measured by phones",
 		Long: "Rehearse the failover of every worker of the running cluster: its group is switched to its standby\n" +
 			"and given back, while synthetic subscribers are registered, ring, talk and send messages. Phones\n" +
-			"in this process say how long nobody was served, and what was lost. It kills nothing; users of the\n" +
+			"in this process measure the outage and the losses. It kills nothing; users of the\n" +
 			"cluster notice as much as at a planned failover. The report is stored in data_dir/drills. It must\n" +
 			"run on a node, or where the phones are, with the configuration of a node (-c).",
 		Example: "  bellwether drill --yes\n  bellwether drill --yes --json",
@@ -62,7 +62,7 @@ func (a *app) drill() *cobra.Command {
 			return a.hooks.Drill(cmd.Context(), o)
 		},
 	}
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do it: each group of the cluster is switched twice")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "start the drill: each group of the cluster is switched twice")
 	return c
 }
 

@@ -23,13 +23,13 @@ type consent struct {
 }
 
 func (f *consent) flags(c *cobra.Command) {
-	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do it without asking")
-	c.Flags().BoolVarP(&f.dry, "dry-run", "n", false, "only show what it would do")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "run the plan without asking")
+	c.Flags().BoolVarP(&f.dry, "dry-run", "n", false, "only show the plan")
 }
 
-const planHelp = "\n\nWhat it will do is shown first, and done after a yes: at the terminal, or by --yes. It is refused\n" +
-	"if something that it depends on has changed in between. The outage is how long a group was served by\n" +
-	"nobody; messages that come in that time are held or repeated, and answered afterwards."
+const planHelp = "\n\nThe plan is shown first, and runs after a confirmation at the terminal or with --yes. It is refused if\n" +
+	"the state that it depends on has changed since. The outage is the time in which a group had no active\n" +
+	"worker; messages that arrive then are queued or retransmitted, and answered afterwards."
 
 // plans makes a command of a change that is shown before it is made. fill
 // completes its request, if there is more than its kind and target.
@@ -117,8 +117,8 @@ const whereToLook = "see 'bellwether audit' and 'bellwether worker list'"
 // Its code is the outcome.
 func notDone(r api.PlanRequest, res api.PlanResult) error {
 	do := map[api.Outcome]string{
-		api.RolledBack: "nothing has changed, so look at the plan with --dry-run, then try again",
-		api.Stopped:    "what was done stays, and the same command does the rest",
+		api.RolledBack: "nothing has changed; check the plan with --dry-run, then try again",
+		api.Stopped:    "completed steps remain, and the same command runs the rest",
 		api.Unknown:    whereToLook,
 	}[res.Result]
 	code := api.Code(strings.ReplaceAll(string(res.Result), " ", "_"))
@@ -131,9 +131,9 @@ func outOfSight(err error) error {
 	var of *api.Error
 	switch {
 	case errors.Is(err, context.Canceled):
-		return api.Errorf(interrupted, "interrupted, but the plan that was begun is carried out").Advise(whereToLook)
+		return api.Errorf(interrupted, "interrupted, but the plan keeps running in the cluster").Advise(whereToLook)
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &of) && of.Code == api.Unreachable:
-		return api.Errorf(api.Code(api.Unknown), "the node went away before it said what became of the plan").Advise(whereToLook)
+		return api.Errorf(api.Code(api.Unknown), "the connection to the node was lost before the result arrived").Advise(whereToLook)
 	}
 	return err
 }
@@ -141,7 +141,7 @@ func outOfSight(err error) error {
 // shows refuses to ask about a plan that is not shown: JSON has its result only.
 func (a *app) shows(f consent) error {
 	if a.json && !f.yes && !f.dry {
-		return usagef("with --json nothing is asked; look with --dry-run, then give --yes")
+		return usagef("--json cannot ask for confirmation; check with --dry-run, then give --yes")
 	}
 	return nil
 }
@@ -157,9 +157,9 @@ func (a *app) agree(ctx context.Context, f consent) error {
 	}
 	tty, ok := a.terminal()
 	if !ok {
-		return usagef("there is no terminal to ask at; look with --dry-run, then give --yes")
+		return usagef("there is no terminal to ask for confirmation; check with --dry-run, then give --yes")
 	}
-	fmt.Fprint(a.err, "Do it? [y/N] ")
+	fmt.Fprint(a.err, "Proceed? [y/N] ")
 	line, err := readLine(ctx, bufio.NewReader(tty))
 	if err != nil {
 		return fmt.Errorf("ask: %w", err)
@@ -173,7 +173,7 @@ func (a *app) agree(ctx context.Context, f consent) error {
 
 func (a *app) printPlan(p api.Plan) {
 	if len(p.Steps) == 0 {
-		fmt.Fprintln(a.out, "nothing to do: it is so already")
+		fmt.Fprintln(a.out, "nothing to do: the cluster is already in that state")
 		return
 	}
 	fmt.Fprintf(a.out, "Plan: %s\n", clean(strings.TrimSpace(p.Request.Kind+" "+p.Request.Target)))
@@ -191,7 +191,7 @@ func (a *app) printPlan(p api.Plan) {
 		fmt.Fprintf(a.out, "Address:  of node %s\n", clean(strings.Join(e.Addresses, ", ")))
 	}
 	if q := e.Quorum; q.Controllers > 0 {
-		fmt.Fprintf(a.out, "Quorum:   %d of %d controllers are there afterwards, %d are needed\n", q.Up, q.Controllers, q.Needed)
+		fmt.Fprintf(a.out, "Quorum:   %d of %d controllers up afterwards, %d needed\n", q.Up, q.Controllers, q.Needed)
 	}
 	for _, w := range p.Warnings {
 		fmt.Fprintf(a.out, "Note:     %s\n", clean(w))
@@ -222,7 +222,7 @@ func (a *app) printResult(r api.PlanResult, shown map[int]api.Outcome) {
 	}
 	fmt.Fprintln(a.out)
 	if r.Handover != nil {
-		fmt.Fprintf(a.out, "Kept:   %s, as counted before and after\n", r.Handover)
+		fmt.Fprintf(a.out, "Kept:   %s\n", r.Handover)
 	}
 }
 
@@ -236,28 +236,28 @@ func (a *app) ofWorker(kind, verb, short, long, force string, also ...string) *c
 }
 
 // unserved is what --force does where something is removed.
-const unserved = "also with users whom nobody serves"
+const unserved = "proceed even if users are assigned to a group without service"
 
 // lossy is what --force does where groups move.
 const lossy = "proceed even if registrations or calls may be lost"
 
 // worker shows workers and says what they shall do.
 func (a *app) worker() *cobra.Command {
-	return plural(group("worker", "Look at the workers, and move what they serve", nil,
+	return plural(group("worker", "List, fail over and drain workers", nil,
 		a.workerShow(),
-		a.ofWorker(api.WorkerFailover, "failover", "Let the standby serve what a worker serves",
-			"Let the standby serve every group that the worker serves now. Nothing is lost if they are in sync.\n"+
-				"By force also what nobody serves since the worker is gone, with what the standby holds.", lossy, "switch", "switchover", "fail", "takeover", "move"),
+		a.ofWorker(api.WorkerFailover, "failover", "Fail a worker over to its standby",
+			"Switch every group that the worker serves to its standby. Nothing is lost if the standby is in sync.\n"+
+				"With --force the standby also takes a group whose worker is down, with the records that it has.", lossy, "switch", "switchover", "fail", "takeover", "move"),
 		a.ofWorker(api.WorkerGiveback, "giveback", "Give its own group back to a worker",
 			"Give its own group, which another worker serves, back to a worker.", lossy, "failback", "return", "restore"),
 		a.ofWorker(api.WorkerDrain, "drain", "Take a worker out of service, for maintenance",
-			"Take a worker out of service: what it serves goes to the standbys, it gets no new users and takes\n"+
-				"nothing over, until bellwether worker resume. Its own users are assigned to other workers when they\n"+
-				"register next.", lossy, "disable", "stop", "evacuate"),
-		a.ofWorker(api.WorkerResume, "resume", "Take a worker back into service",
-			"End what bellwether worker drain or pause began.", "", "undrain", "enable", "unpause", "start"),
-		a.ofWorker(api.WorkerPause, "pause", "Decide nothing by itself about a worker",
-			"Decide nothing by itself about a worker until bellwether worker resume: its groups stay where they\n"+
+			"Take a worker out of service: its groups go to their standbys, and it gets no new users and is no\n"+
+				"standby until bellwether worker resume. Its own users are assigned to other workers when they\n"+
+				"re-register.", lossy, "disable", "stop", "evacuate"),
+		a.ofWorker(api.WorkerResume, "resume", "Put a worker back into service",
+			"Undo bellwether worker drain or bellwether worker pause.", "", "undrain", "enable", "unpause", "start"),
+		a.ofWorker(api.WorkerPause, "pause", "Pause automatic failover for a worker",
+			"Pause automatic failover for a worker until bellwether worker resume: its groups stay where they\n"+
 				"are even if it fails, and it takes nothing over. An operator can still move them.", "", "freeze", "hold"),
 		a.workerServeAlone(),
 		a.workerAdd(),
@@ -270,17 +270,17 @@ func (a *app) worker() *cobra.Command {
 func (a *app) workerServeAlone() *cobra.Command {
 	var off bool
 	c := a.plans(api.WorkerServeAlone, &cobra.Command{
-		Use: "serve-alone [ID]", Short: "Let the workers of a node serve on when all others are gone",
-		Long: "Let the workers of this node, or one of them, go on when a majority of the controllers is gone, and with\n" +
-			"it the standbys: else they fall silent, since others could serve their users. Run it on their own node,\n" +
-			"and only if the other nodes are down. Registered users of their groups can call and register again; new\n" +
-			"ones cannot. It ends by itself when a majority is back, or with --off. If the others are lost for good,\n" +
+		Use: "serve-alone [ID]", Short: "Keep a node in service without a quorum",
+		Long: "Keep the workers of this node, or one of them, active when both the quorum and their standbys are lost.\n" +
+			"Normally they stop serving then, to prevent a split brain. Run it on their own node, and only if the\n" +
+			"other nodes are down. Registered users of their groups can call and re-register; new users cannot\n" +
+			"register. It ends when the quorum returns, or with --off. If the other nodes are lost permanently,\n" +
 			"see bellwether cluster recover --help.",
 		Args: between(0, "the ID of a worker of this node"), SuggestFor: []string{"alone", "override"},
 		Example:           "  bellwether worker serve-alone --yes\n  bellwether worker serve-alone p1 --off --yes",
 		ValidArgsFunction: a.completed(workerIDs),
 	}, "", func(r *api.PlanRequest) { r.Off = off })
-	c.Flags().BoolVar(&off, "off", false, "end it")
+	c.Flags().BoolVar(&off, "off", false, "stop serving alone")
 	return c
 }
 
@@ -288,7 +288,7 @@ func (a *app) workerAdd() *cobra.Command {
 	var kind, node string
 	c := a.plans(api.WorkerAdd, &cobra.Command{
 		Use: "add ID --kind KIND --node NODE", Short: "Add a worker to the running cluster",
-		Long: "Add a worker to a node that runs. It begins to serve at once, is paired by itself, and gets new users\n" +
+		Long: "Add a worker to a running node. It is active at once, is paired automatically, and gets new users\n" +
 			"by min-user; the setting ha.fill_per_second bounds how fast. Its node starts it again after a restart,\n" +
 			"even if its configuration does not list it.",
 		Args:              exactly("the ID of the new worker"),
@@ -306,18 +306,18 @@ func (a *app) workerAdd() *cobra.Command {
 
 func (a *app) controllers() *cobra.Command {
 	transfer := a.plans(api.ControllerTransfer, &cobra.Command{
-		Use: "transfer [NAME]", Short: "Hand the lead over to another controller", Args: between(0, "the NAME of a controller"),
-		Long:       "Hand the lead over to a controller, or to the one that is most up to date. Users and calls notice nothing.",
+		Use: "transfer [NAME]", Short: "Transfer the leadership to another controller", Args: between(0, "the NAME of a controller"),
+		Long:       "Transfer the leadership to the named controller, or to the most up-to-date one. Calls are not affected.",
 		SuggestFor: []string{"move", "switch", "handover", "promote"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
 	remove := a.plans(api.ControllerRemove, &cobra.Command{
-		Use: "remove NAME", Short: "Let a controller that is gone for good count no more", Args: exactly("the NAME of a controller"),
-		Long: "Take a controller that is gone for good out of those of which a majority must be there. It must not be\n" +
-			"connected. A machine in its place comes back as a controller under its name, with a new token (see\n" +
-			"bellwether cluster token --help); the old machine does, too, without raft and store in its data directory.",
+		Use: "remove NAME", Short: "Remove a permanently lost controller from the quorum", Args: exactly("the NAME of a controller"),
+		Long: "Remove a permanently lost controller, so that it no longer counts for the quorum. It must be down.\n" +
+			"A replacement joins under the same name with a new token (see bellwether cluster token --help). The old\n" +
+			"machine can rejoin too, once raft and store are deleted from its data directory.",
 		SuggestFor: []string{"kick", "drop", "forget"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
-	return plural(group("controller", "Look at the controllers, and choose which leads", []string{"leader", "raft", "quorum"}, transfer, remove), "controllers", a.controllerList())
+	return plural(group("controller", "List the controllers, and choose the leader", []string{"leader", "raft", "quorum"}, transfer, remove), "controllers", a.controllerList())
 }
 
 func (a *app) controllerList() *cobra.Command {
@@ -333,7 +333,7 @@ func (a *app) controllerList() *cobra.Command {
 			}
 			return list, err
 		}, func(l []api.Node) error {
-			t := a.table(a.out, "CONTROLLER", "CLUSTER ADDRESS", "LEADS", "VOTES", "CONNECTED", "VERSION").spared("VERSION", "CLUSTER ADDRESS")
+			t := a.table(a.out, "CONTROLLER", "CLUSTER ADDRESS", "LEADER", "VOTES", "UP", "VERSION").spared("VERSION", "CLUSTER ADDRESS")
 			for _, n := range l {
 				t.add(n.Name, n.Address, yes(n.Leader), yes(n.Votes), yes(n.Connected), n.Versions())
 			}

@@ -30,8 +30,8 @@ func (a *app) tui() *cobra.Command {
 	var plain bool
 	c := &cobra.Command{
 		Use: "tui", Short: "Run the cluster from one screen", Args: exactly(),
-		Long: "Run the cluster from one screen: look at nodes, workers, users and calls, and fail over with a plan that\n" +
-			"is shown before it is done. ? lists the keys. With --plain, or where the terminal has lines only, each change is\n" +
+		Long: "Run the cluster from one screen: watch nodes, workers, users and calls, and fail over with a plan that\n" +
+			"is shown first. ? lists the keys. With --plain, or on a dumb terminal, each change is\n" +
 			"one line, as with bellwether status --watch.\n\nOn a machine with a PN and no node, this is bellwether pn tui.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dir, _ := a.ringDir(cmd); dir != "" {

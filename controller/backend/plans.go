@@ -92,7 +92,7 @@ func (s *Backend) runPlan(ctx context.Context, who string, r api.PlanRun, tell f
 	what := fmt.Sprintf("%.40s %.80s, by %s", r.Request.Kind, r.Request.Target, who)
 	for !s.planning.CompareAndSwap(nil, &what) {
 		if other := s.planning.Load(); other != nil {
-			return api.PlanResult{}, api.Errorf(api.Conflict, "another plan is being carried out: %s", *other).Advise("wait for it, then look at the plan anew")
+			return api.PlanResult{}, api.Errorf(api.Conflict, "another plan is running: %s", *other).Advise("wait for it to end, then try again")
 		}
 	}
 	defer s.planning.Store(nil)
@@ -223,7 +223,7 @@ func (e planner) Remove(ctx context.Context, controller string) error {
 // not there by then never will be.
 func (e planner) Switch(ctx context.Context, s plan.Switch, now func(api.Outcome)) (done plan.Switched, err error) {
 	if g, ok := e.p.cfg.Controller.State().Group(s.Group); !ok || g.Epoch != s.Epoch || g.Serving != s.From {
-		return done, errors.New("the group has another server than when the plan began")
+		return done, errors.New("the active worker of the group changed while the plan ran")
 	}
 	if s.Forced {
 		done, err = e.p.cfg.Coordinator.Force(ctx, s.Group, s.To, now)

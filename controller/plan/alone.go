@@ -12,8 +12,8 @@ func (m *maker) alone(w state.Worker, on bool) error {
 	id := w.ID
 	switch {
 	case on && m.v.Leader != "":
-		return api.Errorf(api.Conflict, "the controllers work, led by %s, and say who serves", m.v.Leader).
-			Advise("move what a worker serves with 'bellwether worker failover " + id + "'")
+		return api.Errorf(api.Conflict, "the cluster has a quorum, and %s is the leader", m.v.Leader).
+			Advise("move its groups with 'bellwether worker failover " + id + "'")
 	case w.Node != m.v.Self: // which knows only whether its own workers serve alone
 		return api.Errorf(api.Conflict, "worker %s is on node %s, this is %s", id, w.Node, m.v.Self).Advise("run this on node " + w.Node)
 	}
@@ -24,7 +24,7 @@ func (m *maker) alone(w state.Worker, on bool) error {
 	m.p.Basis["worker "+id] = is
 	if !on {
 		if m.v.Alone[id] {
-			m.step(Step{Alone: &Alone{Worker: id}}, "let %s serve only what the controllers or its standby let it", id)
+			m.step(Step{Alone: &Alone{Worker: id}}, "make %s depend on the quorum or its standby again", id)
 		}
 		return nil
 	}
@@ -32,19 +32,19 @@ func (m *maker) alone(w state.Worker, on bool) error {
 	g, _ := m.v.State.Group(w.Group)
 	switch {
 	case len(groups) == 0:
-		return api.Errorf(api.Conflict, "worker %s serves nothing; its group is served by %s", id, server(g)).
-			Advise("if the other nodes are lost for good, see 'bellwether cluster recover --help'")
+		return api.Errorf(api.Conflict, "worker %s is not active; its group is served by %s", id, server(g)).
+			Advise("if the other nodes are lost permanently, see 'bellwether cluster recover --help'")
 	case m.v.Alone[id]:
 		return nil
 	}
 	for _, g := range groups {
 		m.depends(g)
 		m.p.Effects.Exposed += g.Users
-		m.warn("what phones of the group of %s register, and the calls they make, are on this node only until the others are back", g.Home)
+		m.warn("registrations and calls of the group of %s are not replicated until the other nodes are up", g.Home)
 	}
-	m.warn("be sure that the other nodes are down: if they still work together, another worker serves the same users, and each side knows nothing of what the other one promises")
-	m.warn("it ends by itself when a majority of the controllers is back, or when this node's front process ends")
-	m.step(Step{Alone: &Alone{Worker: id, On: true}}, "let %s on node %s serve on alone", id, w.Node)
+	m.warn("make sure that the other nodes are down: if they still have a quorum, two workers serve the same users (split brain)")
+	m.warn("this ends automatically when the quorum returns, or when this node's front process exits")
+	m.step(Step{Alone: &Alone{Worker: id, On: true}}, "let %s on node %s serve alone", id, w.Node)
 	return nil
 }
 
@@ -61,7 +61,7 @@ func (m *maker) allAlone(on bool) error {
 		}
 	}
 	if none && on {
-		return api.Errorf(api.Conflict, "no worker of node %s serves anything", m.v.Self).Advise("look at 'bellwether worker list'")
+		return api.Errorf(api.Conflict, "no worker of node %s is active", m.v.Self).Advise("see 'bellwether worker list'")
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ func (m *maker) dispensable(w state.Worker, nodeGoes bool) bool {
 	if w.Kind.Is(state.Default) {
 		return false
 	}
-	m.warn("without %s no %s worker is connected and in service", w.ID, w.Kind)
+	m.warn("without %s no %s worker is up and in service", w.ID, w.Kind)
 	return true
 }
 

@@ -22,7 +22,7 @@ func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 	workers := m.on(n.Name)
 	for _, w := range workers {
 		if !m.dispensable(w, true) {
-			return api.Errorf(api.Conflict, "no %s worker of another node is connected and in service: nobody could register any more", w.Kind).
+			return api.Errorf(api.Conflict, "no other node has a %s worker that is up and in service, and registrations need one", w.Kind).
 				Advise("start, add or resume one first")
 		}
 	}
@@ -35,7 +35,7 @@ func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 				m.depends(g)
 				m.p.Effects.Exposed += g.Users
 				m.exposed = append(m.exposed, g.ID)
-				m.warn("the group of %s has no standby that is connected: its %s have to register again once node %s is stopped", g.Home, users(g.Users), n.Name)
+				m.warn("the group of %s has no standby that is up: its %s have to register again once node %s is stopped", g.Home, users(g.Users), n.Name)
 				continue
 			}
 			if err := m.leave(g, to, r.Force); err != nil {
@@ -54,7 +54,7 @@ func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 	if _, member := m.v.Controllers[n.Name]; member {
 		m.p.Effects.Quorum = m.quorum(n.Name)
 		if q := m.p.Effects.Quorum; q.Up < q.Needed {
-			m.warn("without node %s there is no majority of the controllers (%d of %d): nobody new can register while it is stopped", n.Name, q.Up, q.Controllers)
+			m.warn("without node %s there is no quorum (%d of %d controllers): new users cannot register while it is stopped", n.Name, q.Up, q.Controllers)
 		}
 	}
 	if err := m.moveAddresses(n, r.To, heirs); err != nil {
@@ -72,7 +72,7 @@ func (m *maker) stepDown(n state.Node) {
 	}
 	m.p.Basis["the leader"] = m.v.Leader
 	if m.v.Leader == n.Name && m.quorum(n.Name).Up > 0 {
-		m.step(Step{Transfer: &Transfer{}, move: &api.Move{What: "leader", From: n.Name}}, "hand the lead over from %s to another controller", n.Name)
+		m.step(Step{Transfer: &Transfer{}, move: &api.Move{What: "leader", From: n.Name}}, "transfer the leadership from %s to another controller", n.Name)
 	}
 }
 
@@ -84,8 +84,8 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 			if fit(o) {
 				return nil
 			}
-			return api.Errorf(api.Conflict, "node %s cannot hold the service addresses of node %s: that takes another controller, which is connected", to, n.Name).
-				Advise("name another one, or leave --to out")
+			return api.Errorf(api.Conflict, "node %s cannot hold the service addresses of node %s: they need another controller that is up", to, n.Name).
+				Advise("name another one, or omit --to")
 		})
 		if err != nil {
 			return err
@@ -101,7 +101,7 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 	}
 	for held := range m.v.State.HeldBy(n.Name) {
 		if to == "" {
-			m.warn("no other node is there to take the service address of node %s", held.Name)
+			m.warn("no other controller is up to take the service address of node %s", held.Name)
 			return nil
 		}
 		m.moveAddress(held, to)
@@ -119,7 +119,7 @@ func (m *maker) moveAddress(n state.Node, to string) {
 		undo:    &state.Command{MoveAddress: &state.MoveAddress{Node: n.Name, From: to, To: from}},
 		move:    &api.Move{What: n.Service.String(), From: from, To: to},
 	}, "move the service address %s of node %s from %s to %s", n.Service, n.Name, from, to)
-	m.warn("phones on TCP lose their connections: calls that they are dialling get 10 s to be answered first; one behind a NAT is reached after it reconnects")
+	m.warn("TCP phones must reconnect; their ringing calls get up to 10 s first, and a phone behind a NAT is unreachable until it reconnects")
 }
 
 // replaced reports whether another worker can take new users of w's kind, on
@@ -137,7 +137,7 @@ func (m *maker) replaced(w state.Worker, nodeGoes bool) bool {
 func (m *maker) resumeNode(n state.Node) error {
 	if m.v.State.Holder(n.Name) != n.Name {
 		if !m.v.Up[n.Name] {
-			return api.Errorf(api.Conflict, "node %s is not connected", n.Name).Advise("start it first")
+			return api.Errorf(api.Conflict, "node %s is down", n.Name).Advise("start it first")
 		}
 		m.moveAddress(n, n.Name)
 	}
@@ -149,7 +149,7 @@ func (m *maker) resumeNode(n state.Node) error {
 	}
 	for _, w := range m.on(n.Name) {
 		if g, ok := m.v.State.Group(w.Group); ok && g.Serving != w.ID {
-			m.warn("the group of %s is served by %s; it goes back by itself, or with 'bellwether worker giveback %s'", w.ID, server(g), w.ID)
+			m.warn("the group of %s is served by %s; it returns automatically, or with 'bellwether worker giveback %s'", w.ID, server(g), w.ID)
 		}
 	}
 	return nil
@@ -164,14 +164,14 @@ func (m *maker) removeNode(n state.Node, force bool) error {
 			return err
 		}
 	case m.v.Up[n.Name]:
-		m.warn("node %s is connected: stop it, else it introduces itself again", n.Name)
+		m.warn("node %s is up: stop it, or it will join again", n.Name)
 	}
 	for _, w := range workers {
 		if err := m.empty(w, force); err != nil {
 			return err
 		}
 		if _, said := m.v.State.Setting(WorkerSetting + w.ID); said { // a machine in its place has the workers of its configuration
-			m.decide(w.ID, "", "forget what an operator said about worker "+w.ID)
+			m.decide(w.ID, "", "clear the override of worker "+w.ID)
 		}
 		m.forget(w)
 	}
@@ -183,7 +183,7 @@ func (m *maker) removeNode(n state.Node, force bool) error {
 	}
 	m.endManual(n)
 	m.p.Basis["node "+n.Name] = "there with " + Plural(len(workers), "worker")
-	m.step(Step{Command: &state.Command{RemoveNode: &state.RemoveNode{Name: n.Name, Out: n.Controller}}}, "forget node %s", n.Name)
+	m.step(Step{Command: &state.Command{RemoveNode: &state.RemoveNode{Name: n.Name, Out: n.Controller}}}, "remove node %s", n.Name)
 	return nil
 }
 
@@ -197,8 +197,8 @@ func (m *maker) removeController(name string) error {
 	case len(m.v.Controllers) == 1:
 		return api.Errorf(api.Conflict, "%s is the only controller", name)
 	case m.v.Up[name]:
-		return api.Errorf(api.Conflict, "controller %s is connected", name).
-			Advise("this is for one that is gone for good; else empty it with 'bellwether node drain " + name + "', stop it, then remove it")
+		return api.Errorf(api.Conflict, "controller %s is up", name).
+			Advise("run 'bellwether node drain " + name + "' and stop it first")
 	}
 	left := m.quorum(name)
 	if m.v.Controllers[name] {
@@ -209,9 +209,9 @@ func (m *maker) removeController(name string) error {
 	m.p.Basis["the leader"] = m.v.Leader
 	m.p.Basis["controller "+name] = "away"
 	if left.Up-left.Needed < 1 {
-		m.warn("with %s there, %d needed, none of them may fail until another one is back", Plural(left.Up, "controller"), left.Needed)
+		m.warn("with %s up and a quorum of %d, none may fail until another one joins", Plural(left.Up, "controller"), left.Needed)
 	}
-	m.warn("never start %s again with what is in its data directory; without the folders raft and store there it comes back as a controller", name)
-	m.step(Step{Remove: &Remove{Controller: name}}, "take %s out of the controllers: it counts for no majority any more", name)
+	m.warn("never start %s again with its old data; it can rejoin as a controller once raft and store are deleted from its data directory", name)
+	m.step(Step{Remove: &Remove{Controller: name}}, "remove controller %s: it no longer counts for the quorum", name)
 	return nil
 }

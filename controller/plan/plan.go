@@ -159,7 +159,7 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 	}
 	p.Effects.Calls, p.Effects.Lost = m.calls(m.moved...), m.calls(m.exposed...)
 	if len(m.moved)+len(m.exposed) > 0 && m.v.Silent > 0 {
-		m.warn("%s did not answer: there may be more calls than are counted here", Plural(m.v.Silent, "worker process"))
+		m.warn("%s did not answer, so the call counts may be too low", Plural(m.v.Silent, "worker process"))
 	}
 	for _, a := range p.Actions {
 		if err != nil || a.Command == nil {
@@ -181,9 +181,9 @@ func Stale(shown map[string]string, now *Plan) error {
 	var changed []string
 	for k, was := range shown {
 		if is, ok := now.Basis[k]; !ok {
-			changed = append(changed, fmt.Sprintf("%s was %s and no longer matters", k, cmp.Or(was, "nobody")))
+			changed = append(changed, fmt.Sprintf("%s was %s and no longer matters", k, cmp.Or(was, "none")))
 		} else if is != was {
-			changed = append(changed, fmt.Sprintf("%s was %s, now it is %s", k, cmp.Or(was, "nobody"), cmp.Or(is, "nobody")))
+			changed = append(changed, fmt.Sprintf("%s was %s, now it is %s", k, cmp.Or(was, "none"), cmp.Or(is, "none")))
 		}
 	}
 	for k, is := range now.Basis {
@@ -195,7 +195,7 @@ func Stale(shown map[string]string, now *Plan) error {
 		return nil
 	}
 	slices.Sort(changed)
-	return api.Errorf(api.Conflict, "the plan is stale: %s", strings.Join(changed, "; ")).Advise("look at the plan as it is now, then decide again")
+	return api.Errorf(api.Conflict, "the plan is stale: %s", strings.Join(changed, "; ")).Advise("review the current plan and confirm again")
 }
 
 func (m *maker) step(s Step, format string, args ...any) {
@@ -222,7 +222,7 @@ func (m *maker) depends(g state.Group) {
 	}
 	server := g.Serving
 	if server == "" {
-		server = "nobody"
+		server = "nobody" // Basis is compared between versions
 	}
 	m.p.Basis["group of "+g.Home] = fmt.Sprintf("served by %s in epoch %d %s", server, g.Epoch, standby)
 }

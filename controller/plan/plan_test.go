@@ -79,9 +79,9 @@ func TestNothingIsMovedToAWorkerThatIsNotConnected(t *testing.T) {
 	unserved := state.Command{Unserve: &state.Unserve{Group: 3, Epoch: 1}}
 	moved := state.Command{Takeover: &state.Takeover{Group: 1, From: "p1", To: "p2", Epoch: 1, Reason: state.Exit}}
 	const (
-		away    = "worker p3, which would serve the group of p2, is not connected; start node n3"
-		neither = "neither worker p2 nor p3, which back each other up for the group of p2, is connected: nobody can serve it; " +
-			"start node n2 or n3; if both are lost its users are assigned to other workers when their phones register again"
+		away    = "worker p3, which would serve the group of p2, is down; start node n3"
+		neither = "worker p2 and its standby p3 are both down, so the group of p2 has no service; " +
+			"start node n2 or n3; if both are lost, its users are assigned to other workers when their phones register again"
 	)
 	for _, tt := range []struct {
 		name, kind, target string
@@ -93,10 +93,10 @@ func TestNothingIsMovedToAWorkerThatIsNotConnected(t *testing.T) {
 		{"a failover whose pair is gone", api.WorkerFailover, "p2", []string{"n2", "n3"}, nil, neither},
 		{"and whose group nobody serves any more", api.WorkerFailover, "p2", []string{"n2", "n3"}, []state.Command{unserved}, neither},
 		{"a give-back to a home that is gone", api.WorkerGiveback, "p1", []string{"n1"}, []state.Command{moved},
-			"worker p1, which would serve the group of p1, is not connected; start node n1"},
-		{"a worker is drained, and serves on", api.WorkerDrain, "p2", []string{"n3"}, nil, "give p2 no new users, and let it take nothing over"},
+			"worker p1, which would serve the group of p1, is down; start node n1"},
+		{"a worker is drained, and serves on", api.WorkerDrain, "p2", []string{"n3"}, nil, "drain p2: it gets no new users and is no standby"},
 		{"a node is drained", api.NodeDrain, "n2", []string{"n3"}, nil,
-			"give p2 no new users, and let it take nothing over | give s2 no new users, and let it take nothing over | " +
+			"drain p2: it gets no new users and is no standby | drain s2: it gets no new users and is no standby | " +
 				"move the service address 10.0.0.2 of node n2 from n2 to n1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -170,52 +170,52 @@ func TestPlansSayWhatTheyDo(t *testing.T) {
 		{"a drained standby is refused", api.PlanRequest{Kind: api.WorkerFailover, Target: "p1"}, []state.Command{drained},
 			"worker p2, which would serve the group of p1, is drained; resume it with 'bellwether worker resume p2', or give --force", 0, 0, 0},
 		{"nobody serves alone while there is a leader", api.PlanRequest{Kind: api.WorkerServeAlone, Target: "p1"}, nil,
-			"the controllers work, led by n1, and say who serves; move what a worker serves with 'bellwether worker failover p1'", 0, 0, 0},
+			"the cluster has a quorum, and n1 is the leader; move its groups with 'bellwether worker failover p1'", 0, 0, 0},
 		{"a give-back brings the group home", api.PlanRequest{Kind: api.WorkerGiveback, Target: "p1"}, []state.Command{moved, back},
 			"switch the group of p1 (1 user, 1 call) from p2 to p1 on node n1", 1, 1, 0},
 		{"a give-back of what is at home is nothing", api.PlanRequest{Kind: api.WorkerGiveback, Target: "p1"}, nil, "", 0, 0, 0},
 		{"a group that nobody serves waits for its last server", api.PlanRequest{Kind: api.WorkerFailover, Target: "p1"}, []state.Command{unserved},
-			"nobody serves the group of p1, and worker p2 may not hold all of it: 1 user and their calls might be lost; start the node of worker p1, which served it last, or give --force", 0, 0, 0},
+			"the group of p1 has no active worker, and worker p2 may be out of sync: 1 user and their calls might be lost; start the node of worker p1, which served it last, or give --force", 0, 0, 0},
 		{"by force the other one of the pair serves it", api.PlanRequest{Kind: api.WorkerFailover, Target: "p1", Force: true}, []state.Command{unserved},
-			"switch the group of p1 (1 user, 1 call) from nobody to p2 on node n2", 1, 1, 1},
+			"switch the group of p1 (1 user, 1 call) from no worker to p2 on node n2", 1, 1, 1},
 		{"a failover of a worker that serves nothing is refused", api.PlanRequest{Kind: api.WorkerFailover, Target: "p1"}, []state.Command{moved, back},
-			"worker p1 serves nothing now; its group is served by p2; bring it back with 'bellwether worker giveback p1'", 0, 0, 0},
+			"worker p1 is not active; its group is served by p2; bring it back with 'bellwether worker giveback p1'", 0, 0, 0},
 		{"a drain moves first and takes out of service then", api.PlanRequest{Kind: api.WorkerDrain, Target: "p1"}, nil,
-			"switch the group of p1 (1 user, 1 call) from p1 to p2 on node n2 | give p1 no new users, and let it take nothing over", 1, 1, 0},
-		{"a pause", api.PlanRequest{Kind: api.WorkerPause, Target: "p1"}, nil, "decide nothing by itself about p1: no takeover of its groups, none to it", 0, 0, 0},
+			"switch the group of p1 (1 user, 1 call) from p1 to p2 on node n2 | drain p1: it gets no new users and is no standby", 1, 1, 0},
+		{"a pause", api.PlanRequest{Kind: api.WorkerPause, Target: "p1"}, nil, "pause automatic failover from and to p1", 0, 0, 0},
 		{"a resume of what is in service is nothing", api.PlanRequest{Kind: api.WorkerResume, Target: "p1"}, nil, "", 0, 0, 0},
 		{"a node is drained with workers, address and lead", api.PlanRequest{Kind: api.NodeDrain, Target: "n1"}, nil,
 			"switch the group of p1 (1 user, 1 call) from p1 to p2 on node n2 | switch the group of s1 (1 user, 4 calls) from s1 to s2 on node n2 | " +
-				"give p1 no new users, and let it take nothing over | give s1 no new users, and let it take nothing over | " +
-				"move the service address 10.0.0.1 of node n1 from n1 to n2 | hand the lead over from n1 to another controller", 2, 4, 0},
+				"drain p1: it gets no new users and is no standby | drain s1: it gets no new users and is no standby | " +
+				"move the service address 10.0.0.1 of node n1 from n1 to n2 | transfer the leadership from n1 to another controller", 2, 4, 0},
 		{"a worker with users is not removed", api.PlanRequest{Kind: api.WorkerRemove, Target: "p1"}, nil,
 			"worker p1 still has 1 user; drain it with 'bellwether worker drain p1' and wait until they have registered elsewhere", 0, 0, 0},
 		{"a worker with users whom nobody serves is removed by force only", api.PlanRequest{Kind: api.WorkerRemove, Target: "p1"}, []state.Command{unserved},
-			"worker p1 still has 1 user; nobody serves them: wait until they have registered elsewhere, or give --force", 0, 0, 0},
+			"worker p1 still has 1 user; their group has no service: wait until they have registered elsewhere, or give --force", 0, 0, 0},
 		{"and by force", api.PlanRequest{Kind: api.WorkerRemove, Target: "p1", Force: true}, []state.Command{unserved},
-			"keep node n1 from running p1 again, also if its configuration lists it | end the assignments of the 1 user of p1, whom nobody serves, and remove the worker and its group", 0, 0, 1},
+			"keep node n1 from running p1 again, even if its configuration lists it | unassign the 1 user of p1, whose group has no service, and remove the worker and its group", 0, 0, 1},
 		{"users who are served stay, also by force", api.PlanRequest{Kind: api.WorkerRemove, Target: "p1", Force: true}, nil,
 			"worker p1 still has 1 user; drain it with 'bellwether worker drain p1' and wait until they have registered elsewhere", 0, 0, 0},
 		{"a worker without users is removed", api.PlanRequest{Kind: api.WorkerRemove, Target: "p1"},
 			[]state.Command{{Unassign: &state.Unassign{Kind: state.PCSCF, User: "sip:p1@x", Group: 1}}},
-			"keep node n1 from running p1 again, also if its configuration lists it | remove worker p1 and its empty group", 0, 0, 0},
+			"keep node n1 from running p1 again, even if its configuration lists it | remove worker p1 and its empty group", 0, 0, 0},
 		{"a worker is added", api.PlanRequest{Kind: api.WorkerAdd, Target: "p9", WorkerKind: "p-cscf", Node: "n2"}, nil,
-			"let node n2 run p9, also if its configuration does not list it | add worker p9 (p-cscf) on node n2; its process begins to serve at once", 0, 0, 0},
+			"let node n2 run p9, even if its configuration does not list it | add worker p9 (p-cscf) on node n2; it becomes active at once", 0, 0, 0},
 		{"a worker that exists is not added", api.PlanRequest{Kind: api.WorkerAdd, Target: "p1", WorkerKind: "p-cscf", Node: "n2"}, nil,
 			"worker p1 exists, as p-cscf on node n1; choose another ID", 0, 0, 0},
 		{"a kind that there is not", api.PlanRequest{Kind: api.WorkerAdd, Target: "p9", WorkerKind: "q", Node: "n2"}, nil,
-			`"q" is no kind of worker; write --kind p-cscf, i-cscf, s-cscf, webcall, voicemail or pn`, 0, 0, 0},
+			`"q" is not a kind of worker; write --kind p-cscf, i-cscf, s-cscf, webcall, voicemail or pn`, 0, 0, 0},
 		{"a controller that is there is not removed", api.PlanRequest{Kind: api.NodeRemove, Target: "n1"}, nil,
-			"controller n1 is connected; this is for one that is gone for good; else empty it with 'bellwether node drain n1', stop it, then remove it", 0, 0, 0},
-		{"the lead goes to a controller", api.PlanRequest{Kind: api.ControllerTransfer, Target: "n3"}, nil, "hand the lead over from n1 to n3", 0, 0, 0},
-		{"the lead goes where it is said", api.PlanRequest{Kind: api.ControllerTransfer, To: "n3"}, nil, "hand the lead over from n1 to n3", 0, 0, 0},
+			"controller n1 is up; run 'bellwether node drain n1' and stop it first", 0, 0, 0},
+		{"the lead goes to a controller", api.PlanRequest{Kind: api.ControllerTransfer, Target: "n3"}, nil, "transfer the leadership from n1 to n3", 0, 0, 0},
+		{"the lead goes where it is said", api.PlanRequest{Kind: api.ControllerTransfer, To: "n3"}, nil, "transfer the leadership from n1 to n3", 0, 0, 0},
 		{"the lead is there already", api.PlanRequest{Kind: api.ControllerTransfer, Target: "n1"}, nil, "", 0, 0, 0},
 		{"a worker that is drained is not paused, for it would get users again", api.PlanRequest{Kind: api.WorkerPause, Target: "p2"}, []state.Command{drained},
-			"worker p2 is drained: paused it would get new users again; if it is to serve, first 'bellwether worker resume p2'", 0, 0, 0},
+			"worker p2 is drained, and pausing it would give it new users again; run 'bellwether worker resume p2' first", 0, 0, 0},
 		{"a worker that nobody has has a name", api.PlanRequest{Kind: api.WorkerAdd, Target: "p 9", WorkerKind: "p-cscf", Node: "n2"}, nil,
 			`setting "worker.p 9" may hold only letters, digits and, after the first, - . _`, 0, 0, 0},
 		{"addresses do not stay on the node that is drained", api.PlanRequest{Kind: api.NodeDrain, Target: "n2", To: "n2"}, nil,
-			"node n2 cannot hold the service addresses of node n2: that takes another controller, which is connected; name another one, or leave --to out", 0, 0, 0},
+			"node n2 cannot hold the service addresses of node n2: they need another controller that is up; name another one, or omit --to", 0, 0, 0},
 		{"nor go to one that there is not", api.PlanRequest{Kind: api.NodeDrain, Target: "n2", To: "n9"}, nil, `no node is called "n9"; list them with 'bellwether node list'`, 0, 0, 0},
 		{"an unknown controller", api.PlanRequest{Kind: api.ControllerTransfer, Target: "n7"}, nil, `no controller is called "n7"; list them with 'bellwether controller list'`, 0, 0, 0},
 		{"an unknown worker", api.PlanRequest{Kind: api.WorkerDrain, Target: "x"}, nil, `no worker is called "x"; list them with 'bellwether worker list'`, 0, 0, 0},
@@ -247,10 +247,10 @@ func TestPlansSayWhatTheyDo(t *testing.T) {
 func TestTheLastWorkerOfAKindStaysInService(t *testing.T) {
 	drained := state.Command{SetMode: &state.SetMode{Worker: "p2", Mode: state.Drained}}
 	nobody := state.Command{Unassign: &state.Unassign{Kind: state.PCSCF, User: "sip:p1@x", Group: 1}}
-	const worker = "no p-cscf worker but p1 is connected and in service: nobody could register any more; start, add or resume another one first"
+	const worker = "p1 is the only p-cscf worker that is up and in service, and registrations need one; start, add or resume another one first"
 	for kind, want := range map[string]string{
 		api.WorkerDrain: worker, api.WorkerRemove: worker,
-		api.NodeDrain: "no p-cscf worker of another node is connected and in service: nobody could register any more; start, add or resume one first",
+		api.NodeDrain: "no other node has a p-cscf worker that is up and in service, and registrations need one; start, add or resume one first",
 	} {
 		v := view(three(t, drained, nobody))
 		r := api.PlanRequest{Kind: kind, Target: "p1", Force: true}
@@ -271,7 +271,7 @@ func TestTheLastWorkerOfAKindStaysInService(t *testing.T) {
 // standby.
 func TestAPlanTellsWhoHasNoStandbyAfterwards(t *testing.T) {
 	drained := state.Command{SetMode: &state.SetMode{Worker: "s2", Mode: state.Drained, By: "root"}}
-	const alone = "until it is resumed nobody backs up s1: do not stop the nodes they are on"
+	const alone = "this leaves s1 without a standby until the resume: keep the remaining nodes up"
 	for _, r := range []api.PlanRequest{{Kind: api.WorkerDrain, Target: "s3"}, {Kind: api.NodeDrain, Target: "n3"}} {
 		for _, tt := range []struct {
 			s    *state.State
@@ -289,7 +289,7 @@ func TestTheLeadGoesToNobodyWhoCannotHaveIt(t *testing.T) {
 	v := view(three(t))
 	v.Controllers["n3"] = false
 	p, err := Make(v, api.PlanRequest{Kind: api.ControllerTransfer, Target: "n3"})
-	const want = "controller n3 has no vote: it is still fetching what it missed; wait until 'bellwether controller list' shows that it votes"
+	const want = "controller n3 has no vote: it is still catching up; wait until 'bellwether controller list' shows that it votes"
 	if err == nil || err.Error() != want {
 		t.Errorf("%+v, %v\nwant %s", p, err, want)
 	}
@@ -321,7 +321,7 @@ func TestAPlanIsStaleOnceWhatItDependsOnHasChanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "the plan is stale: group of p1 was served by p1 in epoch 1 with standby p2 in sync, now it is served by p1 in epoch 1 with standby p2 out of sync; look at the plan as it is now, then decide again"
+	const want = "the plan is stale: group of p1 was served by p1 in epoch 1 with standby p2 in sync, now it is served by p1 in epoch 1 with standby p2 out of sync; review the current plan and confirm again"
 	if err := Stale(shown.Basis, now); err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
@@ -446,15 +446,15 @@ func TestAWorkerServesAloneOnItsOwnNodeOnly(t *testing.T) {
 		alone              map[string]bool
 		want               string
 	}{
-		{"one of this node", "p1", "n1", false, nil, "let p1 on node n1 serve on alone"},
+		{"one of this node", "p1", "n1", false, nil, "let p1 on node n1 serve alone"},
 		{"one of another node", "p2", "n1", false, nil, "worker p2 is on node n2, this is n1; run this on node n2"},
 		{"one that does so already", "p1", "n1", false, map[string]bool{"p1": true}, ""},
-		{"the end of it", "p1", "n1", true, map[string]bool{"p1": true}, "let p1 serve only what the controllers or its standby let it"},
+		{"the end of it", "p1", "n1", true, map[string]bool{"p1": true}, "make p1 depend on the quorum or its standby again"},
 		{"the end of nothing", "p1", "n1", true, nil, ""},
-		{"each of this node", "", "n1", false, nil, "let p1 on node n1 serve on alone | let s1 on node n1 serve on alone"},
-		{"each that does not do so yet", "", "n1", false, map[string]bool{"p1": true}, "let s1 on node n1 serve on alone"},
-		{"the end of it for each", "", "n1", true, map[string]bool{"p1": true}, "let p1 serve only what the controllers or its standby let it"},
-		{"each of a node that has none", "", "n9", false, nil, "no worker of node n9 serves anything; look at 'bellwether worker list'"},
+		{"each of this node", "", "n1", false, nil, "let p1 on node n1 serve alone | let s1 on node n1 serve alone"},
+		{"each that does not do so yet", "", "n1", false, map[string]bool{"p1": true}, "let s1 on node n1 serve alone"},
+		{"the end of it for each", "", "n1", true, map[string]bool{"p1": true}, "make p1 depend on the quorum or its standby again"},
+		{"each of a node that has none", "", "n9", false, nil, "no worker of node n9 is active; see 'bellwether worker list'"},
 		{"the end of it on another node", "p2", "n1", true, nil, "worker p2 is on node n2, this is n1; run this on node n2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrUnknown means that an action may or may not have taken effect.
-var ErrUnknown = errors.New("it is not known whether it took effect")
+var ErrUnknown = errors.New("the outcome is unknown")
 
 // Executor does what steps say. An error that is not ErrUnknown means that the
 // action changed nothing.

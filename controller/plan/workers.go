@@ -25,7 +25,7 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	case !m.v.Workers[target.Node]: // by force, too: nobody would serve it
 		return m.absent(g, target)
 	case g.Serving == "" && !force:
-		return api.Errorf(api.Conflict, "nobody serves the group of %s, and worker %s may not hold all of it: %s and their calls might be lost", g.Home, to, users(g.Users)).
+		return api.Errorf(api.Conflict, "the group of %s has no active worker, and worker %s may be out of sync: %s and their calls might be lost", g.Home, to, users(g.Users)).
 			Advise("start the node of worker " + g.Last + ", which served it last").OrForce()
 	case !safe && !force:
 		return api.Errorf(api.Conflict, "worker %s is not in sync with the group of %s: %s and %s might be lost", to, g.Home, users(g.Users), calls).
@@ -36,15 +36,11 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	if !safe {
 		m.p.Effects.Exposed += g.Users
 		m.exposed = append(m.exposed, g.ID)
-		m.warn("worker %s is not in sync with the group of %s: what it does not hold is lost", to, g.Home)
-	}
-	from := g.Serving
-	if from == "" {
-		from = "nobody"
+		m.warn("worker %s is not in sync with the group of %s: records that were not replicated are lost", to, g.Home)
 	}
 	move := &api.Move{What: g.Home, Kind: string(g.Kind), From: g.Serving, To: to, Users: g.Users, Calls: m.calls(g.ID)}
 	m.step(Step{Switch: &Switch{Group: g.ID, From: g.Serving, To: to, Epoch: g.Epoch, Forced: force}, move: move},
-		"switch the group of %s (%s, %s) from %s to %s on node %s", g.Home, users(g.Users), calls, from, to, target.Node)
+		"switch the group of %s (%s, %s) from %s to %s on node %s", g.Home, users(g.Users), calls, server(g), to, target.Node)
 	return nil
 }
 
@@ -52,15 +48,15 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 func (m *maker) absent(g state.Group, to state.Worker) error {
 	server, _ := m.v.State.Worker(cmp.Or(g.Serving, g.Last))
 	if server.ID == to.ID || m.v.Workers[server.Node] {
-		err := api.Errorf(api.Conflict, "worker %s, which would serve the group of %s, is not connected", to.ID, g.Home).Advise("start node " + to.Node)
+		err := api.Errorf(api.Conflict, "worker %s, which would serve the group of %s, is down", to.ID, g.Home).Advise("start node " + to.Node)
 		if slices.Contains([]string{api.WorkerDrain, api.NodeDrain, api.NodeFailover}, m.p.Request.Kind) {
 			err = err.OrForce()
-			err.WhatToDo += ", and " + server.ID + " goes on with it"
+			err.WhatToDo += ", and " + server.ID + " keeps the group"
 		}
 		return err
 	}
-	return api.Errorf(api.Conflict, "neither worker %s nor %s, which back each other up for the group of %s, is connected: nobody can serve it", server.ID, to.ID, g.Home).
-		Advise("start node " + server.Node + " or " + to.Node + "; if both are lost its users are assigned to other workers when their phones register again")
+	return api.Errorf(api.Conflict, "worker %s and its standby %s are both down, so the group of %s has no service", server.ID, to.ID, g.Home).
+		Advise("start node " + server.Node + " or " + to.Node + "; if both are lost, its users are assigned to other workers when their phones register again")
 }
 
 // heir is the standby of a group whose server is drained. By force the group stays
@@ -102,7 +98,7 @@ func (m *maker) failover(w state.Worker, force bool) error {
 	}
 	if len(groups) == 0 {
 		g, _ := m.v.State.Group(w.Group)
-		return api.Errorf(api.Conflict, "worker %s serves nothing now; its group is served by %s", w.ID, server(g)).
+		return api.Errorf(api.Conflict, "worker %s is not active; its group is served by %s", w.ID, server(g)).
 			Advise("bring it back with 'bellwether worker giveback " + w.ID + "'")
 	}
 	for _, g := range groups {
@@ -112,7 +108,7 @@ func (m *maker) failover(w state.Worker, force bool) error {
 		}
 		to := was.Standby()
 		if to == "" {
-			return api.Errorf(api.Conflict, "the group of %s has no standby", g.Home).Advise("look at 'bellwether worker list'; a pair needs two nodes with workers of a kind")
+			return api.Errorf(api.Conflict, "the group of %s has no standby", g.Home).Advise("add a worker of the same kind on another node; see 'bellwether worker list'")
 		}
 		if err := m.leave(g, to, force); err != nil {
 			return err
@@ -125,13 +121,13 @@ func (m *maker) failover(w state.Worker, force bool) error {
 // returns warns that the cluster gives a group back by itself.
 func (m *maker) returns(w state.Worker) {
 	if v, _ := m.v.State.Setting(state.GivebackSetting); v != "manual" && w.Mode == "" && !failover.Manual(m.v.State, w.Node) {
-		m.warn("its group goes back to %s by itself when it has been in order for a minute; 'bellwether worker pause %s' or the setting %s=manual keeps it away", w.ID, w.ID, state.GivebackSetting)
+		m.warn("the group returns automatically once %s has been in sync for a minute; 'bellwether worker pause %s' or the setting %s=manual prevents that", w.ID, w.ID, state.GivebackSetting)
 	}
 }
 
 func server(g state.Group) string {
 	if g.Serving == "" {
-		return "nobody"
+		return "no worker"
 	}
 	return g.Serving
 }
@@ -153,7 +149,7 @@ func (m *maker) spare(w state.Worker) error {
 	if m.dispensable(w, false) {
 		return nil
 	}
-	return api.Errorf(api.Conflict, "no %s worker but %s is connected and in service: nobody could register any more", w.Kind, w.ID).
+	return api.Errorf(api.Conflict, "%[2]s is the only %[1]s worker that is up and in service, and registrations need one", w.Kind, w.ID).
 		Advise("start, add or resume another one first")
 }
 
@@ -179,7 +175,7 @@ func (m *maker) unpaired(gone ...state.Worker) {
 	}
 	slices.Sort(alone)
 	if alone = slices.Compact(alone); len(alone) > 0 {
-		m.warn("until it is resumed nobody backs up %s: do not stop the nodes they are on", strings.Join(alone, ", "))
+		m.warn("this leaves %s without a standby until the resume: keep the remaining nodes up", strings.Join(alone, ", "))
 	}
 }
 
@@ -194,7 +190,7 @@ func (m *maker) drain(w state.Worker, force bool) error {
 		to := m.heir(g, force)
 		if to == "" {
 			m.depends(g)
-			m.warn("the group of %s has no standby that is connected: %s stays its server until its users have registered elsewhere", g.Home, w.ID)
+			m.warn("the group of %s has no standby that is up: %s stays active until its users have registered elsewhere", g.Home, w.ID)
 			continue
 		}
 		if err := m.leave(g, to, force); err != nil {
@@ -203,7 +199,7 @@ func (m *maker) drain(w state.Worker, force bool) error {
 	}
 	g, _ := m.v.State.Group(w.Group)
 	if g.Users > 0 && w.Mode != state.Drained {
-		m.warn("%s of %s are assigned to other workers when they register next", users(g.Users), w.ID)
+		m.warn("%s of %s are assigned to other workers when they re-register", users(g.Users), w.ID)
 	}
 	return m.mode(w, state.Drained)
 }
@@ -215,16 +211,16 @@ func (m *maker) mode(w state.Worker, mode state.Mode) error {
 	case w.Mode == mode:
 		return nil
 	case mode == state.Paused && w.Mode == state.Drained:
-		return api.Errorf(api.Conflict, "worker %s is drained: paused it would get new users again", w.ID).
-			Advise("if it is to serve, first 'bellwether worker resume " + w.ID + "'")
+		return api.Errorf(api.Conflict, "worker %s is drained, and pausing it would give it new users again", w.ID).
+			Advise("run 'bellwether worker resume " + w.ID + "' first")
 	}
 	text := map[state.Mode]string{
-		state.Drained: "give %s no new users, and let it take nothing over",
-		state.Paused:  "decide nothing by itself about %s: no takeover of its groups, none to it",
-		"":            "take %s back into service",
+		state.Drained: "drain %s: it gets no new users and is no standby",
+		state.Paused:  "pause automatic failover from and to %s",
+		"":            "put %s back into service",
 	}[mode]
 	if mode == state.Paused {
-		m.warn("while %s is paused, nobody takes its users over when it fails", w.ID)
+		m.warn("while %s is paused, its standby does not take over if it fails", w.ID)
 	}
 	m.step(Step{
 		Command: &state.Command{SetMode: &state.SetMode{Worker: w.ID, Mode: mode, By: m.v.By, At: m.v.At}},
@@ -237,7 +233,7 @@ func (m *maker) add(r api.PlanRequest) error {
 	kind := state.Kind(r.WorkerKind)
 	switch {
 	case !kind.Valid():
-		return api.Errorf(api.Invalid, "%q is no kind of worker", r.WorkerKind).Advise("write --kind " + state.KindNames(0))
+		return api.Errorf(api.Invalid, "%q is not a kind of worker", r.WorkerKind).Advise("write --kind " + state.KindNames(0))
 	case r.Node == "":
 		return api.Errorf(api.Invalid, "the worker %s needs a node", r.Target).Advise("write --node NODE")
 	}
@@ -250,11 +246,11 @@ func (m *maker) add(r api.PlanRequest) error {
 			return api.Errorf(api.Conflict, "node %s has no port for %s workers", n.Name, kind)
 		}
 		if !m.v.Up[n.Name] {
-			m.warn("node %s is not connected: the worker begins when it is", n.Name)
+			m.warn("node %s is down: the worker starts when the node is up", n.Name)
 		}
-		m.decide(r.Target, Added, "let node "+n.Name+" run "+r.Target+", also if its configuration does not list it")
+		m.decide(r.Target, Added, "let node "+n.Name+" run "+r.Target+", even if its configuration does not list it")
 		m.step(Step{Command: &state.Command{PutWorker: &state.Worker{ID: r.Target, Kind: kind, Node: n.Name}}},
-			"add worker %s (%s) on node %s; its process begins to serve at once", r.Target, kind, n.Name)
+			"add worker %s (%s) on node %s; it becomes active at once", r.Target, kind, n.Name)
 		return nil
 	})
 }
@@ -269,7 +265,7 @@ func (m *maker) remove(w state.Worker, force bool) error {
 		return err
 	}
 	// First, since a node whose configuration lists it would add it again at once.
-	m.decide(w.ID, Removed, "keep node "+w.Node+" from running "+w.ID+" again, also if its configuration lists it")
+	m.decide(w.ID, Removed, "keep node "+w.Node+" from running "+w.ID+" again, even if its configuration lists it")
 	m.forget(w)
 	return nil
 }
@@ -287,7 +283,7 @@ func (m *maker) forget(w state.Worker) {
 		m.step(Step{Command: c}, "remove worker %s and its empty group", w.ID)
 		return
 	}
-	m.step(Step{Command: c}, "end the assignments of the %s of %s, whom nobody serves, and remove the worker and its group", users(g.Users), w.ID)
+	m.step(Step{Command: c}, "unassign the %s of %s, whose group has no service, and remove the worker and its group", users(g.Users), w.ID)
 	m.p.Effects.Exposed += g.Users
 }
 
@@ -301,9 +297,9 @@ func (m *maker) empty(w state.Worker, force bool) error {
 		err := api.Errorf(api.Conflict, "worker %s still has %s", w.ID, users(g.Users))
 		switch {
 		case g.Serving == "":
-			return err.Advise("nobody serves them: wait until they have registered elsewhere").OrForce()
+			return err.Advise("their group has no service: wait until they have registered elsewhere").OrForce()
 		case w.Mode == state.Drained:
-			return err.Advise("wait: each of them is assigned elsewhere when the phone registers next")
+			return err.Advise("wait: each of them is assigned elsewhere when the phone re-registers")
 		}
 		return err.Advise("drain it with 'bellwether worker drain " + w.ID + "' and wait until they have registered elsewhere")
 	}
@@ -318,7 +314,7 @@ func (m *maker) empty(w state.Worker, force bool) error {
 	for o := range m.v.State.Groups() {
 		if o.Standby() == w.ID && o.ID != w.Group {
 			m.depends(o)
-			m.warn("the group of %s loses its standby until it is paired anew", o.Home)
+			m.warn("the group of %s loses its standby until it is paired again", o.Home)
 		}
 	}
 	return nil
@@ -338,28 +334,28 @@ func (m *maker) set(name, what, text string) {
 
 func (m *maker) transfer(to string) error {
 	if m.v.Leader == "" {
-		return api.Errorf(api.NoLeader, "there is no leader to hand over").Advise("look at 'bellwether status'")
+		return api.Errorf(api.NoLeader, "there is no leader").Advise("see 'bellwether status'")
 	}
 	m.p.Basis["the leader"] = m.v.Leader
 	votes, known := m.v.Controllers[to]
 	switch {
 	case len(m.v.Controllers) == 1:
-		return api.Errorf(api.Conflict, "%s is the only controller: there is none to hand the lead to", m.v.Leader)
+		return api.Errorf(api.Conflict, "%s is the only controller", m.v.Leader)
 	case to == m.v.Leader:
 		return nil
 	case to != "" && !known:
 		return api.Errorf(api.NotFound, "no controller is called %q", to).Advise("list them with 'bellwether controller list'")
 	case to != "" && !m.v.Up[to]:
-		return api.Errorf(api.Conflict, "controller %s is not connected", to).Advise("look at 'bellwether controller list'")
+		return api.Errorf(api.Conflict, "controller %s is down", to).Advise("see 'bellwether controller list'")
 	case to != "" && !votes:
-		return api.Errorf(api.Conflict, "controller %s has no vote: it is still fetching what it missed", to).Advise("wait until 'bellwether controller list' shows that it votes")
+		return api.Errorf(api.Conflict, "controller %s has no vote: it is still catching up", to).Advise("wait until 'bellwether controller list' shows that it votes")
 	case m.p.Effects.Quorum.Up < 2:
-		return api.Errorf(api.Conflict, "no other controller is connected").Advise("look at 'bellwether controller list'")
+		return api.Errorf(api.Conflict, "no other controller is up").Advise("see 'bellwether controller list'")
 	}
 	whom := to
 	if whom == "" {
-		whom = "the controller that is most up to date"
+		whom = "the most up-to-date controller"
 	}
-	m.step(Step{Transfer: &Transfer{To: to}, move: &api.Move{What: "leader", From: m.v.Leader, To: to}}, "hand the lead over from %s to %s", m.v.Leader, whom)
+	m.step(Step{Transfer: &Transfer{To: to}, move: &api.Move{What: "leader", From: m.v.Leader, To: to}}, "transfer the leadership from %s to %s", m.v.Leader, whom)
 	return nil
 }

@@ -175,7 +175,9 @@ func (m *Model) answered(a answerMsg) tea.Cmd {
 	if !m.calls.takes(a) {
 		return more
 	}
-	if i := m.find(a.layer); i >= 0 {
+	if say, ok := a.Value.(view.Say); ok {
+		m.say(say.Text, say.Bad)
+	} else if i := m.find(a.layer); i >= 0 {
 		more = tea.Batch(more, m.tell(i, a.Answer))
 	} else if a.of.left != nil {
 		m.late(a)

@@ -186,7 +186,8 @@ type (
 	// and what its screen says of the Answer (Say) is shown also where that is gone.
 	Call struct {
 		Name string
-		// Do asks. What it tells meanwhile comes as Answers with More.
+		// Do asks. What it tells meanwhile comes as Answers with More. A value that is a
+		// Say is shown instead.
 		Do func(ctx context.Context, c *api.Client, tell func(any)) (any, error)
 		// Changes says that it changes something: it is not sent while the
 		// connection is lost, and the role that it needs.
