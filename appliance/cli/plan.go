@@ -159,7 +159,7 @@ func (a *app) agree(ctx context.Context, f consent) error {
 	if !ok {
 		return usagef("there is no terminal to ask for confirmation; check with --dry-run, then give --yes")
 	}
-	fmt.Fprint(a.err, "Proceed? [y/N] ")
+	fmt.Fprint(a.err, "Do it? [y/N] ")
 	line, err := readLine(ctx, bufio.NewReader(tty))
 	if err != nil {
 		return fmt.Errorf("ask: %w", err)

@@ -43,7 +43,7 @@ const shownPlan = `Plan: worker failover p1
   1. switch the group of p1 from p1 to p2
 Moved:    3 users, 1 call
 Lost:     nothing
-Quorum:   3 of 3 controllers are there afterwards, 2 are needed
+Quorum:   3 of 3 controllers up afterwards, 2 needed
 Note:     mind the gap
 `
 
@@ -92,7 +92,7 @@ func TestAPlanIsShownFirstAndDoneAfterAYes(t *testing.T) {
 	t.Run("with --yes it is pinned to what was shown, and says the outage", func(t *testing.T) {
 		socket, ran := planned(t, done, nil)
 		run(t, Hooks{}, "", "worker", "failover", "p1", "--yes", "--force", "--socket", socket).
-			is(t, shownPlan+"1. done, outage 12.3 ms\nResult: done, outage 12.3 ms\nKept:   5 of 5 registrations and 2 of 3 calls, as counted before and after\n", "", OK)
+			is(t, shownPlan+"1. done, outage 12.3 ms\nResult: done, outage 12.3 ms\nKept:   5 of 5 registrations and 2 of 3 calls\n", "", OK)
 		if len(*ran) != 1 || (*ran)[0].Basis["group of p1"] == "" || !(*ran)[0].Request.Force {
 			t.Errorf("carried out: %+v", *ran)
 		}
@@ -143,14 +143,14 @@ func TestAPlanIsShownFirstAndDoneAfterAYes(t *testing.T) {
 		for _, args := range [][]string{{"worker", "failover", "p1", "--socket", socket}, {"cluster", "recover"}, {"backup", "restore", "x"}} {
 			var out, err strings.Builder
 			code := Run(t.Context(), append(args, "--json"), IO{tty, &out, &err}, Hooks{})
-			if code != Usage || out.Len() > 0 || !strings.Contains(err.String(), "look with --dry-run, then give --yes") || len(*ran) > 0 {
+			if code != Usage || out.Len() > 0 || !strings.Contains(err.String(), "check with --dry-run, then give --yes") || len(*ran) > 0 {
 				t.Errorf("%v: %d, %q, %q, carried out %v", args, code, &out, &err, *ran)
 			}
 		}
 	})
 	t.Run("nothing to do is no failure", func(t *testing.T) {
 		socket, _ := planned(t, done, nil)
-		run(t, Hooks{}, "", "worker", "resume", "p9", "--yes", "--socket", socket).is(t, "nothing to do: it is so already\n", "", OK)
+		run(t, Hooks{}, "", "worker", "resume", "p9", "--yes", "--socket", socket).is(t, "nothing to do: the cluster is already in that state\n", "", OK)
 		if r := run(t, Hooks{}, "", "worker", "resume", "p9", "--yes", "--json", "--socket", socket); r.code != OK || !strings.Contains(r.out, `"result": "done"`) || !strings.Contains(r.out, `"steps": []`) {
 			t.Errorf("%+v", r)
 		}
@@ -159,8 +159,8 @@ func TestAPlanIsShownFirstAndDoneAfterAYes(t *testing.T) {
 		result api.Outcome
 		want   string
 	}{
-		{api.RolledBack, `{"code":"rolled_back","message":"worker drain p1: rolled back: p2 is gone","what_to_do":"nothing has changed, so look at the plan with --dry-run, then try again"}`},
-		{api.Stopped, `{"code":"stopped","message":"worker drain p1: stopped: p2 is gone","what_to_do":"what was done stays, and the same command does the rest"}`},
+		{api.RolledBack, `{"code":"rolled_back","message":"worker drain p1: rolled back: p2 is gone","what_to_do":"nothing has changed; check the plan with --dry-run, then try again"}`},
+		{api.Stopped, `{"code":"stopped","message":"worker drain p1: stopped: p2 is gone","what_to_do":"completed steps remain, and the same command runs the rest"}`},
 		{api.Unknown, `{"code":"unknown","message":"worker drain p1: unknown: p2 is gone","what_to_do":"see 'bellwether audit' and 'bellwether worker list'"}`},
 	} {
 		t.Run("what was "+string(tt.result)+" fails", func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestAPlanIsShownFirstAndDoneAfterAYes(t *testing.T) {
 	t.Run("a node that goes away leaves it open", func(t *testing.T) {
 		socket, _ := planned(t, done, http.ErrAbortHandler)
 		r := run(t, Hooks{}, "", "worker", "drain", "p1", "--yes", "--socket", socket)
-		if want := "bellwether: the node went away before it said what became of the plan; see 'bellwether audit' and 'bellwether worker list'\n"; r.code != Failed || r.err != want {
+		if want := "bellwether: the connection to the node was lost before the result arrived; see 'bellwether audit' and 'bellwether worker list'\n"; r.code != Failed || r.err != want {
 			t.Errorf("%+v, want %s", r, want)
 		}
 	})

@@ -162,7 +162,7 @@ func TestASwitchIsToldStepByStepAndASecondPlanWaits(t *testing.T) {
 	res, err := n.admin.RunPlan(t.Context(), run, func(s api.PlanProgress) {
 		hear(s)
 		if s.State == api.Draining {
-			if _, err := n.admin.RunPlan(t.Context(), run, nil); code(err) != api.Conflict || !strings.Contains(err.Error(), "being carried out: worker failover s1, by ") || !strings.Contains(err.Error(), "@n1") {
+			if _, err := n.admin.RunPlan(t.Context(), run, nil); code(err) != api.Conflict || !strings.Contains(err.Error(), "is running: worker failover s1, by ") || !strings.Contains(err.Error(), "@n1") {
 				t.Errorf("a second operator is told %v", err)
 			}
 			close(goes)

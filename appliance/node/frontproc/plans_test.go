@@ -186,6 +186,6 @@ func TestAForcedFailoverIsDoneWhenTheGroupIsServed(t *testing.T) {
 	force.Target = "s2"
 	eventually(t, "nothing goes to the process that is gone", func() bool {
 		p, err = n.admin.Plan(ctx, force)
-		return code(err) == api.Conflict && strings.Contains(err.Error(), "is not connected; start node n1")
+		return code(err) == api.Conflict && strings.Contains(err.Error(), "is down; start node n1")
 	}, func() any { return err })
 }

@@ -58,7 +58,7 @@ func TestALoneNodeGoesOn(t *testing.T) {
 	synced(t, n1)
 	register(t, phones...)
 	users, phones = homeAt(t, n1, "p1", "s1", users, phones)
-	if r := bellwether(t, "", "worker", "serve-alone", "p1", "--yes", "--socket", n1.AdminSocket()); r.code == 0 || !strings.Contains(r.err, "the controllers work") {
+	if r := bellwether(t, "", "worker", "serve-alone", "p1", "--yes", "--socket", n1.AdminSocket()); r.code == 0 || !strings.Contains(r.err, "the cluster has a quorum") {
 		t.Errorf("with a majority: %+v", r)
 	}
 	cutPower(t, n2, n3)

@@ -199,7 +199,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 		}
 		return ""
 	})
-	if r := bellwether(t, "", "controller", "remove", "n3", "--yes", "--socket", n1.AdminSocket()); r.code == 0 || !strings.Contains(r.err, "n3 is connected") {
+	if r := bellwether(t, "", "controller", "remove", "n3", "--yes", "--socket", n1.AdminSocket()); r.code == 0 || !strings.Contains(r.err, "n3 is up") {
 		t.Errorf("a controller that is there: %+v", r)
 	}
 	cutPower(t, n3)
