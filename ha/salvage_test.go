@@ -60,8 +60,8 @@ func damaged(d *fakeDisk, try func(what string, d *fakeDisk)) {
 	}
 }
 
-// Bad input: a journal or snapshot that is cut or flipped at any byte is
-// opened with what can be read, says so, and gets the rest from its partner.
+// Bad input (a damaged journal): a journal or snapshot that is truncated or altered at any byte
+// opens with its readable records, reports the damage, and fetches the rest from the partner.
 func TestDamageAnywhereIsFetchedFromThePartner(t *testing.T) {
 	d := newFakeDisk()
 	server := mustOpen(t, "s", Options{fs: newFakeDisk()})
@@ -120,8 +120,8 @@ func TestDamageAnywhereIsFetchedFromThePartner(t *testing.T) {
 	}
 }
 
-// Bad input: without a partner, a flipped byte costs the record that it is in
-// and none behind it, in a segment as in a snapshot.
+// Bad input (a flipped byte in a journal): without a partner, only the record with that byte is
+// lost, in a segment and in a snapshot.
 func TestAFlippedByteCostsOneRecord(t *testing.T) {
 	for _, kind := range []string{segmentName, snapshotName} {
 		t.Run(kind, func(t *testing.T) {
@@ -159,8 +159,8 @@ func TestAFlippedByteCostsOneRecord(t *testing.T) {
 	}
 }
 
-// Bad input: a file that the disk cannot read any more is damage like any other,
-// and does not keep the process from starting for ever.
+// Bad input (an unreadable journal file): a read error is treated as damage, and does not keep the
+// process from starting.
 func TestAFileThatCannotBeReadIsFetchedFromThePartner(t *testing.T) {
 	f, err := disk{}.Open("/proc/self/mem") // nothing is at its beginning
 	must(t, err)

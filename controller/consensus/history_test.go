@@ -19,7 +19,9 @@ func TestOfTwoHistoriesNeverBothYield(t *testing.T) {
 	}
 }
 
-// Bad input (a restore or a recovery beside controllers that keep their logs): the two never mix; who comes to a cluster that serves ends, and gets in without its log.
+// Bad input (a restore or a recovery beside controllers that keep their logs): the two histories
+// never mix; a controller that meets a running cluster with another history exits, and can rejoin
+// without its log.
 func TestHistoriesDoNotMix(t *testing.T) {
 	for _, way := range []string{"restored, and the others run", "restored", "recovered"} {
 		t.Run(way, func(t *testing.T) {

@@ -30,8 +30,8 @@ func (c *cluster) spoil(name string, change func([]byte) []byte) {
 	}
 }
 
-// Bad input: a controller whose log is cut, or altered in one bit, sets it aside
-// and gets the cluster state from the others.
+// Bad input (a damaged Raft log): a controller whose log is truncated or has a flipped bit sets the
+// log aside and fetches the cluster state from the others.
 //
 // It must neither apply what nobody proposed nor end at each start.
 func TestADamagedLogIsFetchedFromTheOthers(t *testing.T) {

@@ -102,7 +102,8 @@ func TestOverloadIsRefusedBeforeALinkIsUsed(t *testing.T) {
 	check("a call when the process says nothing more", fate(known, "INVITE", "mute"), "delivered")
 }
 
-// Bad input (a worker that stops reading its link): what waits for it is bounded, what belongs to calls has room until last, and other workers are served.
+// Bad input (a worker that stops reading its link): its queue is bounded, messages of established
+// calls are dropped last, and other workers are served.
 func TestAWorkerThatDoesNotReadHoldsUpNobody(t *testing.T) {
 	f := newFront(t, newCluster(t))
 	const room = 64 << 10

@@ -179,7 +179,7 @@ func TestNewestClaimToAGroupCounts(t *testing.T) {
 	eventually(t, "nobody is left", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
 }
 
-// Bad input (a worker that reads nothing): the phones of others are served meanwhile, without delay.
+// Bad input (a worker that reads nothing): the phones of other workers are served without delay.
 func TestAWorkerThatReadsNothingHoldsUpNobody(t *testing.T) {
 	f := newFront(t, newCluster(t))
 	near, far := net.Pipe() // nobody reads the far end

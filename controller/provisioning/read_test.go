@@ -189,8 +189,8 @@ func TestWhatMayNotBeMeantIsAWarning(t *testing.T) {
 	}
 }
 
-// Bad input (a subscriber file that a spreadsheet has damaged): it is refused with line
-// and cause, and no secret is repeated, also from a wrong column.
+// Bad input (a subscriber file that a spreadsheet has damaged): the file is refused with line and
+// cause, and the error shows no secret, even from a wrong column.
 func TestAnAmbiguousFileIsRefusedWithLineAndCause(t *testing.T) {
 	keys := "," + k + "," + opc
 	for _, tt := range []struct{ name, text, want string }{

@@ -17,7 +17,7 @@ func next(t *testing.T, c *Clock, user string, offset int64, at time.Time) uint6
 	return seq
 }
 
-// TS 33.102: SEQ is the time, plus the user's difference (§C.1.1.3).
+// TS 33.102: SEQ is the time plus the subscriber's offset (§C.1.1.3).
 func TestSEQIsTheTime(t *testing.T) {
 	c := NewClock()
 	if got, want := next(t, c, "alice", 0, start), uint64(start.UnixMilli()); got != want {
@@ -79,8 +79,8 @@ func TestAVectorTellsItsAge(t *testing.T) {
 	}
 }
 
-// TS 33.102: after a resynchronisation numbers go on above those of the SIM
-// (§6.3.5, §C.1.1.3).
+// TS 33.102: after a resynchronisation, sequence numbers continue above the SIM's (§6.3.5,
+// §C.1.1.3).
 func TestResynchronisation(t *testing.T) {
 	for name, seq := range map[string]uint64{"a new SIM": 0, "a SIM ahead of the time": uint64(start.UnixMilli()) + 1<<40} {
 		c := NewClock()

@@ -23,8 +23,8 @@ func TestSequenceNumbersAreSEQAndIND(t *testing.T) {
 	}
 }
 
-// TS 33.102: a SIM accepts what is newer than the last of the same IND, within
-// its limits (§C.2).
+// TS 33.102: a SIM accepts a sequence number newer than the last one with the same IND, within its
+// limits (§C.2).
 func TestFreshness(t *testing.T) {
 	type step struct {
 		seq   uint64

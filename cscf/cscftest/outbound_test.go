@@ -11,7 +11,8 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// RFC 5626 (§5.1, §5.3): a phone with two connections rings once, over the newest, and where that is gone over the other.
+// RFC 5626 (§5.1, §5.3): a phone with two connections rings once, over the newer one, or over the
+// other if the newer one has closed.
 func TestFlowsOfAPhone(t *testing.T) {
 	// flows registers two connections of bob's only phone; the second is newer.
 	flows := func(t *testing.T, c *ims, secure ...string) (first, second *Phone) {

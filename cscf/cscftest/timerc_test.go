@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Check 40 (RFC 3261 §16.6 step 11, §16.7 step 2, §16.8): a call that rings for more than three minutes without news is cancelled and answered 408; each of 101 to 199 begins the three minutes anew, a 100 does not.
+// Check 40 (RFC 3261 §16.6 step 11, §16.7 step 2, §16.8): Timer C cancels a call and answers 408
+// after three minutes without a provisional response; 101 to 199 restart the timer, 100 does not.
 func TestCheck40TimerC(t *testing.T) {
 	const timerC = 181 * time.Second
 	for _, c := range []struct {

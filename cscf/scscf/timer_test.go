@@ -29,7 +29,8 @@ func timed(b *bench) {
 	b.start()
 }
 
-// RFC 4028 (§8.1, §8.2): a session interval is asked for, shortened, or refused with 422, as a proxy may; the caller refreshes where only it can.
+// RFC 4028 (§8.1, §8.2): the proxy requests a session interval, shortens it, or refuses it with
+// 422; the caller is the refresher if only the caller supports timers.
 func TestSessionIntervals(t *testing.T) {
 	for _, c := range []struct {
 		name          string

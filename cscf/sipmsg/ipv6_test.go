@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// RFC 5118: the forms in which an IPv6 address may stand in a message, and
-// those in which it may not, section by section.
+// RFC 5118: the parser accepts the valid IPv6 forms of each section and refuses the invalid ones.
 func TestIPv6Forms(t *testing.T) {
 	request := func(uri, via string, more ...string) string {
 		lines := append([]string{

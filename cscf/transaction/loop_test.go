@@ -20,7 +20,8 @@ func returned(m *sipmsg.Message, edit func(m *sipmsg.Message)) string {
 	return string(m.Bytes())
 }
 
-// Check 4: RFC 5393 §4.
+// Check 4 (RFC 5393 §4): the transaction layer tells a loop from a spiral by the Request-URI and
+// Route, and ignores other headers.
 func TestLoops(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -97,7 +98,8 @@ func TestEnginesSeeALoopOnlyInWhatTheyReceived(t *testing.T) {
 	})
 }
 
-// Check 5: RFC 5393 §5.
+// Check 5 (RFC 5393 §5): the transaction layer divides Max-Breadth, 60 by default, among the
+// branches, and answers 440 if that leaves less than 1 for each.
 func TestMaxBreadth(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -156,7 +158,8 @@ func TestBreadthIsFreeAgainForTheNextGroup(t *testing.T) {
 	})
 }
 
-// Check 41: RFC 3261 §16.6 step 6.
+// Check 41 (RFC 3261 §16.6 step 6): the transaction layer rewrites Request-URI and Route for a
+// strict router, and not for a loose router or another worker.
 func TestStrictRouterAsNextHop(t *testing.T) {
 	const strict, loose = "<sip:strict.test:5070>", "<sip:loose.test;lr>"
 	for _, c := range []struct {

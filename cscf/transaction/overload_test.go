@@ -11,7 +11,8 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// RFC 7339 (§4): a client that offers overload control by loss is told in its Via by how much to send less; any other offer, and what a client says itself, is not repeated.
+// RFC 7339 (§4): a client that offers loss-based overload control gets the reduction in its Via;
+// other algorithms, and values that the client sets itself, are not echoed.
 func TestOverloadControlIsAnsweredOnlyWhereItIsOffered(t *testing.T) {
 	const answer = `;oc=20;oc-algo="loss";oc-validity=500;oc-seq=946684800.00000`
 	for _, c := range []struct {
@@ -47,7 +48,8 @@ func TestOverloadControlIsAnsweredOnlyWhereItIsOffered(t *testing.T) {
 	}
 }
 
-// RFC 7339 (§5.4, §5.6): overload control is between neighbours: the called party sees nothing of it and cannot speak for us, and a late response tells how it is by then.
+// RFC 7339 (§5.4, §5.6): overload control is hop by hop: the callee neither sees nor sets its
+// parameters, and a late response carries the current value.
 func TestOverloadControlIsNotPassedOn(t *testing.T) {
 	for offer, want := range map[string]string{`;oc;oc-algo="loss"`: "30", "": ""} {
 		cfg, loss := testConfig, 10

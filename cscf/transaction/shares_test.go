@@ -21,7 +21,8 @@ func asker(w *world) func(from Peer, method, callID, toTag string) bool {
 	}
 }
 
-// Bad input (a flood towards a phone that does not answer): its sender gets a share of the memory and no more, others are served, and it can still end its own calls.
+// Bad input (a flood towards a phone that does not answer): the sender is limited to its share of
+// memory and can still end its own calls; other senders are served.
 func TestOneSenderGetsOnlyItsShare(t *testing.T) {
 	for _, method := range []string{"MESSAGE", "INVITE"} {
 		cfg := testConfig
@@ -46,7 +47,8 @@ func TestOneSenderGetsOnlyItsShare(t *testing.T) {
 	}
 }
 
-// Bad input (a flood inside one call): the other calls of its shard go on, new ones begin, and it can be ended.
+// Bad input (a flood inside one call): other calls of the same shard continue, new calls start, and
+// the flooded call can still be ended.
 func TestOneCallDoesNotFillItsLayer(t *testing.T) {
 	cfg := testConfig
 	cfg.Max = 8

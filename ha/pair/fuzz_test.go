@@ -53,8 +53,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// Bad input: a message of another cluster or protocol version, or cut short,
-// is refused.
+// Bad input (a bad replication message): a message that is truncated, or from another cluster or
+// protocol version, is refused.
 func TestForeignMessagesAreRefused(t *testing.T) {
 	a := Ack{Group: 1}
 	good := AppendAck(AppendHeader(nil, Tag("one"), 2), &a)

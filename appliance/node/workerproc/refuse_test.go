@@ -118,7 +118,8 @@ func TestWhatFindsNoRoomIsAnswered(t *testing.T) {
 	})
 }
 
-// Bad input (a flood of one kind, or with forged To tags and tokens): what belongs to others, and to calls, is read at once and served, and the process keeps its lease.
+// Bad input (a flood of one kind, or with forged To tags and tokens): other senders and established
+// calls are served without delay, and the process keeps its lease.
 func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
 	tagged := func(s *link.SIP) *link.SIP {
 		s.Raw = bytes.Replace(s.Raw, []byte("To: <sip:alice@ims.test>"), []byte("To: <sip:alice@ims.test>;tag=b"), 1)

@@ -94,7 +94,8 @@ func TestABackupHoldsTheClusterState(t *testing.T) {
 	}
 }
 
-// Bad input: a backup that is cut or changed anywhere is refused as a whole.
+// Bad input (a damaged backup): a backup that is truncated or altered anywhere is refused as a
+// whole.
 func TestADamagedBackupIsRefused(t *testing.T) {
 	path, _ := made(t)
 	whole, err := os.ReadFile(path)

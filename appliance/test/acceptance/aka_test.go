@@ -242,8 +242,8 @@ func TestUSIMKeysAreStoredByTheCommandLine(t *testing.T) {
 // or 5b: with those, sipp computes nonsense.
 var testSet2 = struct{ k, op string }{"0396eb317b6d1c36f19c1c84cd6ffd16", "ff53bade17df5d4e793073ce9d7579fa"}
 
-// TS 35.208: stock sipp registers with AKA, again and again. Where RES has a
-// byte 00, sipp answers wrongly, and only there.
+// TS 35.208: unmodified sipp registers with AKA repeatedly. It fails only when RES contains a zero
+// byte, for which sipp computes a wrong response.
 //
 // sipp reads hex digits into memory that it has not cleared, and takes what
 // follows for text up to the next byte 00: an address with a byte 5b in it, a

@@ -44,7 +44,8 @@ func (s *assault) ended(t testing.TB, cause string) float64 {
 	return s.labelled(t, `bellwether_front_connections_ended_total{cause="`+cause+`"}`)
 }
 
-// Bad input (10,000 half-open TCP connections): from a hundred sources, each with the begin of a request and no more; the oldest give way, a phone on TCP registers and calls meanwhile.
+// Bad input (10,000 half-open TCP connections): 100 sources each send only the start of a request;
+// the oldest connections are closed, and a phone on TCP registers and calls meanwhile.
 func TestBadInputHalfOpenConnections(t *testing.T) {
 	const connections = 10_000
 	files := syscall.Rlimit{Cur: connections + 5000, Max: connections + 5000}
@@ -165,7 +166,8 @@ func TestBadInputConnectionFlood(t *testing.T) {
 	}
 }
 
-// Bad input (readers that do not read): connections that ping without end and never read the pongs are closed; what waits for them stays bounded.
+// Bad input (clients that do not read): connections that keep sending pings and never read the
+// pongs are closed; their send queues stay bounded.
 func TestBadInputReadersThatDoNotRead(t *testing.T) {
 	const readers = 50
 	s := beset(t, "deaf")

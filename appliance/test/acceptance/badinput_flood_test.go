@@ -185,7 +185,8 @@ func (a *army) message(i int, method, user string) string {
 	}, "")
 }
 
-// Bad input (100,000 junk sources): each with a stranger's call, a guess at a user or plain junk; tables and memory stay as they are, a registered phone registers and calls meanwhile.
+// Bad input (100,000 junk sources): each source sends a call, a guessed user or junk; tables and
+// memory do not grow, and a registered phone re-registers and calls meanwhile.
 func TestBadInputFloodOf100000Sources(t *testing.T) {
 	const sources = 100_000
 	s := beset(t, "junk")
@@ -236,7 +237,9 @@ func TestBadInputRegisterFlood(t *testing.T) {
 	}
 }
 
-// Bad input (INVITE flood without credentials): in the names of registered and other users, from few and from many sources; the cluster state does not change, and the few are banned.
+// Bad input (INVITE flood without credentials): the INVITEs use registered and other users' names,
+// from few and from many sources; the cluster state does not change, and the few sources are
+// banned.
 func TestBadInputInviteFlood(t *testing.T) {
 	s := beset(t, "invfl")
 	a := s.army(t)
@@ -264,7 +267,8 @@ func TestBadInputInviteFlood(t *testing.T) {
 	}
 }
 
-// Bad input (a flood of invented dialogs): requests with made-up To tags and forged routing tokens, in the name of a registered user; he and others register and call meanwhile.
+// Bad input (a flood of invented dialogs): requests carry made-up To tags and forged routing tokens
+// in a registered user's name; that user and others register and call meanwhile.
 func TestBadInputFloodOfInventedDialogs(t *testing.T) {
 	s := beset(t, "dlgfl")
 	a := s.army(t)
@@ -331,7 +335,8 @@ func (s *assault) bans(t testing.TB, n *localcluster.Node) []api.Ban {
 	return l.Bans
 }
 
-// Bad input (a registered phone floods): its own flow is limited, a neighbour behind the same address goes on, and the phone itself is served again when it stops.
+// Bad input (a flood from a registered phone): only its own flow is limited; another phone behind
+// the same address is served, and so is the phone itself when it stops.
 func TestBadInputFloodOfARegisteredPhone(t *testing.T) {
 	s := beset(t, "phone")
 	users := subscribe(t, s.c, "mad", 2)
@@ -361,7 +366,8 @@ func TestBadInputFloodOfARegisteredPhone(t *testing.T) {
 	}
 }
 
-// Bad input (bans by an operator): what bellwether ban adds holds on all nodes within a second, registered phones included, and so does its end; what is allowed is not limited.
+// Bad input (bans by an operator): a ban, and its removal, apply on all nodes within a second, also
+// to registered phones; an allowed source is not limited.
 func TestBadInputBansHoldOnAllNodes(t *testing.T) {
 	t.Parallel() // it sends no flood
 	s := beset(t, "banop")

@@ -141,8 +141,8 @@ func TestBadInputHeaderBombs(t *testing.T) {
 	s.endure(t, kinds...)
 }
 
-// Bad input (line ends): a bare LF, a bare CR or a NUL in the headers, and a
-// request line of each, are answered 400 or by silence and reach nobody.
+// Bad input (line ends): a bare LF, a bare CR or a NUL in the request line or the headers is
+// answered 400 or dropped, and reaches no phone.
 func TestBadInputLineEndsAndNUL(t *testing.T) {
 	s := besiege(t, "ends")
 	change := func(old, new string) func(w *wire) string {
@@ -173,8 +173,8 @@ func TestBadInputLineEndsAndNUL(t *testing.T) {
 	s.callee.none(t, "INVITE")
 }
 
-// Bad input (two lengths): a second Content-Length, equal or not, is answered
-// 400, and what is hidden behind a length reaches nobody.
+// Bad input (two lengths): a second Content-Length, equal or not, is answered 400, and a message
+// smuggled after the body reaches no phone.
 func TestBadInputTwoLengths(t *testing.T) {
 	s := besiege(t, "lens")
 	hidden := "INVITE " + s.peer + " SIP/2.0\r\nVia: SIP/2.0/UDP 192.0.2.1;branch=z9hG4bKhidden\r\nFrom: <sip:evil@" + domain + ">;tag=1\r\nTo: <" + s.peer + ">\r\nCall-ID: hidden\r\nCSeq: 1 INVITE\r\nContent-Length: 0\r\n\r\n"
@@ -198,8 +198,8 @@ func TestBadInputTwoLengths(t *testing.T) {
 	s.callee.none(t, "INVITE")
 }
 
-// Bad input (forged tokens): routes, Vias and Request-URIs with tokens that are
-// not genuine, or genuine and used by somebody else, lead nowhere.
+// Bad input (forged tokens): a Route, Via or Request-URI with a forged token, or with another
+// user's token, is not routed.
 func TestBadInputForgedTokens(t *testing.T) {
 	s := besiege(t, "forg")
 	genuine := s.insider.serviceRoute
@@ -226,8 +226,8 @@ func TestBadInputForgedTokens(t *testing.T) {
 	)
 }
 
-// Bad input (loops): routes and Vias that name the core itself, once or a
-// hundred times, end: with an answer, with 482 or 483, or with nothing.
+// Bad input (loops): a request whose Routes or Vias name the core itself, once or a hundred times,
+// terminates: it is answered, with 482 or 483 for a loop, or dropped.
 func TestBadInputRouteAndViaLoops(t *testing.T) {
 	s := besiege(t, "loop")
 	self := "<sip:" + s.n.P().String() + ";lr>"
@@ -313,8 +313,8 @@ func TestBadInputSpoofedIdentity(t *testing.T) {
 	}
 }
 
-// Bad input (schemes): tel and unknown schemes where an address may stand are
-// answered, and nothing is looked up or sent for them.
+// Bad input (schemes): a request with a tel URI or an unknown scheme in place of an address is
+// answered, without a lookup or forwarding.
 func TestBadInputSchemes(t *testing.T) {
 	s := besiege(t, "scheme")
 	uris := []string{
@@ -356,9 +356,8 @@ func TestBadInputSchemes(t *testing.T) {
 	s.endure(t, kinds...)
 }
 
-// Bad input (SDP bombs): session descriptions of 60 kB, with thousands of
-// lines, streams or attributes, cost what their bytes cost, and the phone gets
-// them as they are.
+// Bad input (SDP bombs): an SDP body of 60 kB with thousands of lines, streams or attributes costs
+// no more than its size, and reaches the phone unchanged.
 func TestBadInputSDPBombs(t *testing.T) {
 	s := besiege(t, "sdp")
 	bodies := []string{

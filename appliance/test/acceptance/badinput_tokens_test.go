@@ -32,10 +32,9 @@ func forgeToken(t testing.TB, token string, change func(body []byte)) string {
 	return joining.Prefix + base64.RawURLEncoding.EncodeToString(append(body, sum[:4]...))
 }
 
-// Bad input (forged join tokens): five hundred forged tokens, garbage, huge lengths
-// and connections that say nothing at the founder's cluster port certify
-// nobody, are counted, and cost bounded memory; phones call, nodes renew
-// their certificates, and the cluster keeps its leader meanwhile.
+// Bad input (forged join tokens): 500 forged tokens, garbage, huge lengths and silent connections
+// at the founder's cluster port obtain no certificate, are counted, and use bounded memory; calls,
+// renewals and the leader are unaffected.
 func TestBadInputForgedJoinTokens(t *testing.T) {
 	c := start(t, usual, nil) // a flood, so not parallel
 	synced(t, c.Nodes[0])

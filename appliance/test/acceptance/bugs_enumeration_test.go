@@ -10,10 +10,9 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// Bug class 20 (Asterisk CVE-2018-12227): who is a subscriber, and who is
-// registered, shows in no answer to a stranger: status, headers and challenges
-// of a REGISTER, with or without a wrong password, and of other requests are
-// the same for a registered user, one who is not, and one who does not exist.
+// Bug class 20 (Asterisk CVE-2018-12227): responses do not reveal subscribers: status, headers and
+// challenges are the same for a registered, an unregistered and an unknown user, for REGISTER with
+// or without a wrong password and for other requests.
 func TestBugClass20Enumeration(t *testing.T) {
 	// Not parallel: the challenges of strangers change when other tests add subscribers.
 	p := newParties(t, "bug20", "UDP", "UDP", always(200))

@@ -51,8 +51,8 @@ func TestBugClass02ContentLengthOf4GB(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 3 (sipgo commit 769e4bc): no WebSocket is served yet: a frame of
-// one, with whatever length it claims, is not SIP and ends its connection.
+// Bug class 3 (sipgo commit 769e4bc): the SIP ports do not speak WebSocket: a WebSocket frame
+// closes the connection, whatever length it claims.
 func TestBugClass03WebSocketFrames(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug03", "TCP", "UDP", always(200))
@@ -85,8 +85,8 @@ func TestBugClass12HugeLengthAndOddURI(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 18 (Asterisk CVE-2018-7286): connections that break off in bulk, in
-// the middle of a message or while an answer is under way, do no harm to others.
+// Bug class 18 (Asterisk CVE-2018-7286): many connections that are reset in the middle of a request
+// or a response do not affect other connections.
 func TestBugClass18AbruptCloses(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug18", "TCP", "TCP", always(200))
@@ -117,9 +117,8 @@ func TestBugClass18AbruptCloses(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 19 (Asterisk CVE-2018-17281): a WebSocket upgrade with crafted
-// headers is no SIP: the connection ends, at the SIP entry and at the port of
-// the metrics, which upgrades nothing.
+// Bug class 19 (Asterisk CVE-2018-17281): a WebSocket upgrade with crafted headers closes the
+// connection at the SIP port, and is not performed at the metrics port.
 func TestBugClass19WebSocketUpgrades(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug19", "TCP", "UDP", always(200))
@@ -148,10 +147,10 @@ func TestBugClass19WebSocketUpgrades(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 26 (pjsip CVE-2020-15260): a connection is used for the phone that
-// registered over it and nobody else: a user whose contact names another's
-// connection is reached over the own flow. (No TLS is served yet, so there is
-// no certificate to compare.)
+// Bug class 26 (pjsip CVE-2020-15260): a connection carries only requests for the phone that
+// registered over it: a user whose Contact names another user's connection is still reached over
+// its own flow. The test uses TCP; the core opens no TLS connections to phones, so it has none to
+// reuse.
 func TestBugClass26ConnectionOfAnother(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug26", "UDP", "UDP", always(200))
@@ -182,9 +181,9 @@ func TestBugClass26ConnectionOfAnother(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 32 (drachtio CVE-2022-47515, resiprocate CVE-2018-12584): a giant
-// message on a stream, in large or in small pieces, with or without an end of
-// its headers, is answered 400, 413 or 513 at most, and ends its connection.
+// Bug class 32 (drachtio CVE-2022-47515, resiprocate CVE-2018-12584): a huge message on a stream,
+// in large or small pieces, with or without an end of headers, closes the connection; any response
+// is 400, 413 or 513.
 func TestBugClass32GiantStreamMessages(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug32", "TCP", "TCP", always(200))
@@ -218,10 +217,9 @@ func TestBugClass32GiantStreamMessages(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 33 (FreeSWITCH CVE-2021-41145): a flood of requests, responses and
-// connections from many sources leaves the memory where it was and the service
-// going on; TestServiceGoesOnDuringAFlood and the tests of bad input measure it
-// at length.
+// Bug class 33 (FreeSWITCH CVE-2021-41145): a flood of requests, responses and connections from
+// many sources neither exhausts memory nor stops the service. TestServiceGoesOnDuringAFlood and the
+// tests of bad input measure this for longer.
 func TestBugClass33FloodsExhaustNoMemory(t *testing.T) {
 	s := besiege(t, "bug33")
 	s.endure(t,

@@ -95,8 +95,8 @@ func TestBugClass04TwoTosAndAnEmptyTag(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 5 (Kamailio CVE-2018-16657): an invalid Via is answered 400 where
-// the way back can be read, else by silence.
+// Bug class 5 (Kamailio CVE-2018-16657): an invalid Via is answered 400 if a return address can be
+// read from it, and is dropped otherwise.
 func TestBugClass05InvalidVia(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug05", "UDP", "UDP", always(200))
@@ -109,8 +109,8 @@ func TestBugClass05InvalidVia(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 6 (Kamailio CVE-2018-8828): a REGISTER with a malformed branch or
-// From tag is answered, and neither is taken for what it is not.
+// Bug class 6 (Kamailio CVE-2018-8828): a REGISTER with a malformed branch or From tag is answered,
+// and neither value is misinterpreted.
 func TestBugClass06MalformedBranchAndTag(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug06", "UDP", "UDP", always(200))
@@ -149,9 +149,8 @@ func TestBugClass07DuplicatesWithAnOverlongTag(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 8 (Kamailio CVE-2020-28361, Asterisk 2016-9938): white space or a
-// control character before the colon, folding, letter case and repetition do
-// not carry a header past its removal.
+// Bug class 8 (Kamailio CVE-2020-28361, Asterisk 2016-9938): white space or a control character
+// before the colon, folding, letter case and duplication do not let a header escape removal.
 func TestBugClass08HeadersThatEvadeRemoval(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug08", "UDP", "UDP", always(200))
@@ -181,8 +180,8 @@ func TestBugClass08HeadersThatEvadeRemoval(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 9 (Kamailio #4204): a correct request with bytes changed, cut out,
-// doubled or moved at random does no harm, wherever it is.
+// Bug class 9 (Kamailio #4204): valid requests with bytes randomly changed, removed, duplicated or
+// moved do no harm.
 func TestBugClass09MutatedMessages(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug09", "UDP", "UDP", always(486))
@@ -277,8 +276,8 @@ func TestBugClass13CraftedAuthorization(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 14 (OpenSIPS CVE-2023-27596): a broken session description, again
-// and again, is the called phone's business and comes to it as it is.
+// Bug class 14 (OpenSIPS CVE-2023-27596): malformed SDP bodies are forwarded unchanged to the
+// called phone.
 func TestBugClass14BrokenSDP(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug14", "UDP", "UDP", always(488))
@@ -297,8 +296,8 @@ func TestBugClass14BrokenSDP(t *testing.T) {
 	p2.survived(t)
 }
 
-// Bug class 15 (OpenSIPS #2338): a route token that was tampered with, made
-// longer, shorter or filled with lengths, leads nowhere.
+// Bug class 15 (OpenSIPS #2338): a routing token that is altered, extended, truncated or filled
+// with length fields is not routed.
 func TestBugClass15TamperedRouteTokens(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug15", "UDP", "UDP", always(200))
@@ -323,9 +322,8 @@ func TestBugClass15TamperedRouteTokens(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 16 (OpenSIPS CVE-2026-45538): what a message holds of control
-// characters, quotes and bytes that are no text breaks nothing that is written
-// about it: the admin API gives correct JSON of a registration made of them.
+// Bug class 16 (OpenSIPS CVE-2026-45538): the admin API returns valid JSON for a registration that
+// contains control characters, quotes and invalid UTF-8.
 func TestBugClass16TextThatBreaksJSON(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug16", "UDP", "UDP", always(200))
@@ -349,8 +347,8 @@ func TestBugClass16TextThatBreaksJSON(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 17 (Asterisk CVE-2018-7284): many Accept headers do no harm: up to
-// the bound of headers they go to the phone, above it the answer is 400.
+// Bug class 17 (Asterisk CVE-2018-7284): many Accept headers are forwarded up to the limit on
+// headers, and answered 400 above it.
 func TestBugClass17ManyAcceptHeaders(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug17", "UDP", "UDP", always(200))

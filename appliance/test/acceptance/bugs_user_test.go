@@ -36,9 +36,9 @@ func TestBugClass21UnauthenticatedRebinding(t *testing.T) {
 	}
 }
 
-// Bug class 22 (Asterisk CVE-2020-28242): challenges end. The core answers none
-// itself: what the called phone asks for goes to the caller, once; and wrong
-// credentials are answered once each.
+// Bug class 22 (Asterisk CVE-2020-28242): challenges cannot loop. The core answers none itself: a
+// called phone's challenge is forwarded to the caller once, and each wrong credential is answered
+// once.
 func TestBugClass22EndlessChallenges(t *testing.T) {
 	t.Parallel()
 	challenge := func(m *sipmsg.Message) []int {
@@ -72,8 +72,8 @@ func TestBugClass22EndlessChallenges(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 23 (Asterisk CVE-2024-42491): a host such as .1 in Contact, Via,
-// Route or Record-Route is never looked up: it is refused, or carried along.
+// Bug class 23 (Asterisk CVE-2024-42491): an invalid host such as .1 in Contact, Via, Route or
+// Record-Route is refused or forwarded, but never resolved.
 func TestBugClass23HostsThatAreNone(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug23", "UDP", "UDP", always(200))
@@ -91,9 +91,9 @@ func TestBugClass23HostsThatAreNone(t *testing.T) {
 	q.survived(t)
 }
 
-// Bug class 24 (Asterisk CVE-2025-47779): a MESSAGE whose From is somebody else
-// is refused, and one that prefers somebody else's identity is asserted to come from
-// the one who registered; one that claims a dialog that does not exist reaches nobody.
+// Bug class 24 (Asterisk CVE-2025-47779): a MESSAGE with another user's From is refused; one with
+// another user's preferred identity is asserted as the registered sender's; one for a dialog that
+// does not exist reaches no phone.
 func TestBugClass24FromIsNotTheSender(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug24", "UDP", "UDP", always(200))
@@ -117,8 +117,8 @@ func TestBugClass24FromIsNotTheSender(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 25 (Asterisk CVE-2025-57767): credentials for a realm that nobody
-// challenged count as none: a REGISTER is challenged, other requests go on.
+// Bug class 25 (Asterisk CVE-2025-57767): credentials for a realm that was not challenged are
+// ignored: a REGISTER is challenged, and other requests are forwarded.
 func TestBugClass25CredentialsForAnotherRealm(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug25", "UDP", "UDP", always(200))
@@ -251,9 +251,8 @@ func TestBugClass29OversizedDigest(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 30 (pjsip CVE-2026-28799): a SUBSCRIBE with Expires 0, first or
-// after another, repeated or with a dialog that ended, is answered by the phone
-// or by the core, and breaks nothing.
+// Bug class 30 (pjsip CVE-2026-28799): a SUBSCRIBE with Expires 0, whether initial, a refresh,
+// repeated or in an ended dialog, is answered by the phone or the core and does no harm.
 func TestBugClass30SubscribeWithExpires0(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug30", "UDP", "UDP", always(200))
@@ -276,9 +275,8 @@ func TestBugClass30SubscribeWithExpires0(t *testing.T) {
 	p.survived(t)
 }
 
-// Bug class 31 (Sofia CVE-2022-31002, CVE-2022-31003): a URI that ends with a
-// percent sign or a cut escape is refused where it matters; a session
-// description cut anywhere is carried.
+// Bug class 31 (Sofia CVE-2022-31002, CVE-2022-31003): a URI that ends in a percent sign or a
+// truncated escape is refused where the core interprets it; a truncated SDP body is forwarded.
 func TestBugClass31TruncatedEscapesAndSDP(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug31", "UDP", "UDP", always(488))
@@ -299,9 +297,8 @@ func TestBugClass31TruncatedEscapesAndSDP(t *testing.T) {
 	q.survived(t)
 }
 
-// Bug class 34 (FreeSWITCH CVE-2021-37624, CVE-2021-41157): MESSAGE, SUBSCRIBE
-// and the like of somebody who is not registered are challenged, in whatever
-// name they come, and reach nobody.
+// Bug class 34 (FreeSWITCH CVE-2021-37624, CVE-2021-41157): MESSAGE, SUBSCRIBE and other requests
+// from an unregistered source are challenged, whatever their From, and reach no phone.
 func TestBugClass34UnauthenticatedMessages(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug34", "UDP", "UDP", always(200))

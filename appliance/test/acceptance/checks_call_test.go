@@ -43,7 +43,8 @@ func TestCheck27TryingInTime(t *testing.T) {
 	})
 }
 
-// Check 28 (RFC 4320 §4.1, §4.2): a request other than INVITE gets neither 100 nor 408, only what the called phone answers, or 480 before its client gives up.
+// Check 28 (RFC 4320 §4.1, §4.2): a non-INVITE request gets neither 100 nor 408, only the called
+// phone's response, or 480 before the client times out.
 func TestCheck28NonInvite(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -61,7 +62,8 @@ func TestCheck28NonInvite(t *testing.T) {
 	})
 }
 
-// Check 29 (RFC 3261 §17.2.1): a final response other than 2xx to an INVITE is repeated over UDP at growing intervals until its ACK comes, at most for 64*T1; over TCP it is sent once.
+// Check 29 (RFC 3261 §17.2.1): a non-2xx final response to an INVITE is retransmitted over UDP at
+// growing intervals until the ACK, for at most 64*T1; over TCP it is sent once.
 func TestCheck29FinalRepeated(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -108,7 +110,8 @@ func TestCheck29FinalRepeated(t *testing.T) {
 	})
 }
 
-// Check 30 (RFC 3261 §17.1.1.3): the ACK of a refused INVITE is made and absorbed hop by hop: the called phone gets one for its own response, with the branch of its INVITE, and never the caller's.
+// Check 30 (RFC 3261 §17.1.1.3): a non-2xx response is acknowledged hop by hop: the called phone
+// gets an ACK with the branch of its INVITE, never the caller's ACK.
 func TestCheck30AckOfRefusal(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -133,7 +136,8 @@ func TestCheck30AckOfRefusal(t *testing.T) {
 	})
 }
 
-// Check 31 (RFC 3261 §13.2.2.4): the ACK of a 2xx goes along the route set to the phone that answered, as a transaction of its own, each time it is sent, and nobody answers it.
+// Check 31 (RFC 3261 §13.2.2.4): each ACK of a 2xx follows the route set to the phone that
+// answered, as its own transaction, and gets no response.
 func TestCheck31AckOfSuccess(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -165,7 +169,8 @@ func TestCheck31AckOfSuccess(t *testing.T) {
 	})
 }
 
-// Check 32 (RFC 6026 §7.1, §8.3): every repeat of a 2xx reaches the caller, repeats of the INVITE behind it are absorbed, and a refusal that comes after it reaches nobody.
+// Check 32 (RFC 6026 §7.1, §8.3): after a 2xx, its retransmissions reach the caller,
+// retransmissions of the INVITE are absorbed, and a later failure response is dropped.
 func TestCheck32AfterSuccess(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil) // who took over from somebody lets pass for a while what it does not know
@@ -221,7 +226,8 @@ func TestCheck33TwoSuccesses(t *testing.T) {
 	}
 }
 
-// Check 34 (RFC 3261 §16.7 steps 6 and 7): of the refusals of several phones a 6xx is chosen first, else one of the lowest class; the challenges of all go upstream together.
+// Check 34 (RFC 3261 §16.7 steps 6 and 7): among the failure responses of a fork, a 6xx is chosen
+// first, else one of the lowest class; the challenges of all branches are merged.
 func TestCheck34BestResponse(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -276,7 +282,8 @@ func TestCheck35LoneServiceUnavailable(t *testing.T) {
 	})
 }
 
-// Check 36 (RFC 3261 §16.10): a CANCEL is answered 200 at once; the INVITE ends only by what its branch answers, a 487 or a 200 that crossed the CANCEL.
+// Check 36 (RFC 3261 §16.10): a CANCEL is answered 200 at once; the INVITE ends with its branch's
+// response, a 487 or a 200 that crossed the CANCEL.
 func TestCheck36Cancel(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -394,7 +401,9 @@ func TestCheck39OthersCancelled(t *testing.T) {
 	}
 }
 
-// Check 41 (RFC 3261 §16.4, §16.6 step 6): a request of a strict router, whose Request-URI is our own route, gets its target back from the last Route entry; towards a next hop without lr the Request-URI and Route are written as that hop wants them.
+// Check 41 (RFC 3261 §16.4, §16.6 step 6): a request from a strict router gets its Request-URI back
+// from the last Route entry; towards a next hop without lr, Request-URI and Route are rewritten for
+// strict routing.
 func TestCheck41StrictRouters(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -433,7 +442,8 @@ func TestCheck41StrictRouters(t *testing.T) {
 	})
 }
 
-// Check 42 (RFC 3261 §16.4, RFC 5658): a Route entry of ours is removed under every name, address, port and transport that leads to us, and where a call passes the same proxy twice, each entry once.
+// Check 42 (RFC 3261 §16.4, RFC 5658): the core removes its own Route entry under any of its names,
+// addresses, ports and transports, and one entry at a time if a call passes the same proxy twice.
 func TestCheck42OwnRoutes(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {

@@ -89,8 +89,8 @@ func TestCheck04LoopIsAnswered482AndSpiralPasses(t *testing.T) {
 	third.take(t, "MESSAGE")
 }
 
-// Check 05 (RFC 5393 §5): a request whose Max-Breadth is exhausted is answered
-// 440; two phones of one user share what is left of it.
+// Check 05 (RFC 5393 §5): a request whose Max-Breadth is exhausted is answered 440; the branches of
+// a fork share the remaining breadth.
 func TestCheck05ExhaustedBreadthIsAnswered440(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk05", "UDP", "UDP", always(180))

@@ -11,9 +11,8 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// Check 01 (RFC 3261 §16.3): a request with Max-Forwards 0 is answered 483 with
-// a To tag, by the first hop or by the one that its hops end at, and reaches no
-// phone.
+// Check 01 (RFC 3261 §16.3): a request whose Max-Forwards reaches 0, at the first hop or a later
+// one, is answered 483 with a To tag and reaches no phone.
 func TestCheck01NoHopLeftIsAnswered483(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk01", "UDP", "UDP", always(200))
@@ -34,8 +33,7 @@ func TestCheck01NoHopLeftIsAnswered483(t *testing.T) {
 	p.callee.none(t, "INVITE")
 }
 
-// Check 02 (RFC 3261 §16.6): a hop that gets Max-Forwards 1 forwards it as 0:
-// what starts with as many as there are hops reaches the phone with 0.
+// Check 02 (RFC 3261 §16.6): a hop that receives Max-Forwards 1 forwards the request with 0.
 func TestCheck02LastHopIsForwardedWithZero(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk02", "UDP", "UDP", always(200))
@@ -58,9 +56,8 @@ func TestCheck03MissingMaxForwardsIsAdded(t *testing.T) {
 	}
 }
 
-// Check 06 (RFC 3261 §16.3): Proxy-Require with an unknown option is answered
-// 420 that names it in Unsupported; Require is the business of the phone that
-// is called.
+// Check 06 (RFC 3261 §16.3): an unknown option in Proxy-Require is answered 420 and listed in
+// Unsupported; Require is left to the called phone.
 func TestCheck06ProxyRequireIsOursAndRequireIsNot(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk06", "UDP", "UDP", always(200))
@@ -105,8 +102,8 @@ func TestCheck08UnknownVersionIsAnswered505(t *testing.T) {
 	p.callee.none(t, "MESSAGE")
 }
 
-// Check 09 (RFC 3261 §8.1.1): a request without From, To, Call-ID or CSeq is
-// answered 400, without all of them too, and the core goes on.
+// Check 09 (RFC 3261 §8.1.1): a request that lacks From, To, Call-ID, CSeq or all of them is
+// answered 400, and the core keeps serving.
 func TestCheck09MissingHeaderIsAnswered400(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk09", "UDP", "UDP", always(200))
@@ -137,8 +134,8 @@ func TestCheck10OtherMethodInCSeqIsAnswered400(t *testing.T) {
 	p.callee.none(t, "MESSAGE")
 }
 
-// Check 11 (RFC 3261 §7.3.1): a second From, To, Call-ID or CSeq is answered
-// 400, also in compact form, and also if it says the same.
+// Check 11 (RFC 3261 §7.3.1): a second From, To, Call-ID or CSeq is answered 400, also in compact
+// form or with the same value.
 func TestCheck11SecondFromToCallIDOrCSeqIsAnswered400(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk11", "UDP", "UDP", always(200))
@@ -152,9 +149,8 @@ func TestCheck11SecondFromToCallIDOrCSeqIsAnswered400(t *testing.T) {
 	p.callee.none(t, "MESSAGE")
 }
 
-// Check 12 (RFC 3261 §18.3): of a datagram, a Content-Length that is too long is
-// answered 400, one that is short cuts what follows off, and without one the
-// body goes to the end.
+// Check 12 (RFC 3261 §18.3): in a datagram, a Content-Length that is too large is answered 400, a
+// smaller one truncates the body, and without one the body extends to the end.
 func TestCheck12ContentLengthOfADatagram(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk12", "UDP", "UDP", always(200))
@@ -177,9 +173,8 @@ func TestCheck12ContentLengthOfADatagram(t *testing.T) {
 	}
 }
 
-// Check 14 (RFC 3261 §7.3): a header's name counts the same in any letter case,
-// in compact form and with white space before its colon, also where the core
-// removes it.
+// Check 14 (RFC 3261 §7.3): a header name is recognised in any letter case, in compact form and
+// with white space before the colon, also when the core removes the header.
 func TestCheck14NamesOfHeaders(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk14", "UDP", "UDP", always(200))
@@ -253,8 +248,8 @@ func TestCheck15WhiteSpaceAndFolding(t *testing.T) {
 	}
 }
 
-// Check 16 (RFC 3261 §7.1): methods are case-sensitive, and one that nobody
-// knows is forwarded as it is, but for INVITE in another letter case (501).
+// Check 16 (RFC 3261 §7.1): methods are case-sensitive and an unknown one is forwarded unchanged;
+// INVITE in another letter case is answered 501.
 func TestCheck16UnknownMethodIsForwarded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk16", "UDP", "UDP", always(200))
@@ -293,9 +288,8 @@ func TestCheck17UnknownHeadersAndBodyAreUntouched(t *testing.T) {
 	}
 }
 
-// Check 18 (RFC 3261 §19.1.4): bindings are compared as URIs: an escaped letter,
-// the case of the host and the order of parameters make no other phone, a
-// port, a transport or the case of the user do.
+// Check 18 (RFC 3261 §19.1.4): contacts are compared as URIs: escapes, the case of the host and the
+// order of parameters do not matter; the port, the transport and the case of the user do.
 func TestCheck18URIsOfBindingsAreCompared(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -328,9 +322,8 @@ func (w *wire) via(sentBy string, more string) string {
 	return fmt.Sprintf("Via: SIP/2.0/%s %s;branch=z9hG4bK-%d%s", w.transport, sentBy, w.number, more)
 }
 
-// Check 19 (RFC 3261 §18.2.1): a top Via whose sent-by is not where the request
-// came from gets received, in answers and on the way to the phone; one that is
-// right does not need it.
+// Check 19 (RFC 3261 §18.2.1): the top Via gets a received parameter if its sent-by differs from
+// the source address, in responses and in the forwarded request.
 func TestCheck19ReceivedIsAdded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk19", "UDP", "UDP", always(200))
@@ -356,8 +349,8 @@ func TestCheck19ReceivedIsAdded(t *testing.T) {
 	}
 }
 
-// Check 20 (RFC 3581 §4): rport is filled in, with received, and the answer
-// comes from the socket that the request went to, to the one it came from.
+// Check 20 (RFC 3581 §4): rport and received are filled in, and the response goes to the request's
+// source port from the socket that received it.
 func TestCheck20RportIsFilled(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk20", "UDP", "UDP", always(200))
@@ -382,9 +375,8 @@ func TestCheck20RportIsFilled(t *testing.T) {
 	}
 }
 
-// Check 21 (RFC 3261 §18.2.2): without rport an answer goes to the received
-// address and the port of the Via, 5060 if that has none; but to the source port if
-// the Via has another address, as behind a NAT.
+// Check 21 (RFC 3261 §18.2.2): without rport, a response goes to the received address and the Via's
+// port (default 5060); if the Via has another address, as behind a NAT, it goes to the source port.
 func TestCheck21AnswerGoesToTheViaPort(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk21", "UDP", "UDP", always(200))
@@ -434,9 +426,8 @@ func TestCheck22ForeignResponseIsDiscarded(t *testing.T) {
 	}
 }
 
-// Check 24 (RFC 3261 §18.1.1): a request as large as a datagram can be, which
-// IP carries in fragments, is handled: at the core itself, and on to a phone as
-// long as the result fits into a datagram.
+// Check 24 (RFC 3261 §18.1.1): a request of the maximum datagram size is handled, and is forwarded
+// if the result still fits into a datagram.
 func TestCheck24RequestsOf65kB(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk24", "UDP", "UDP", always(200))

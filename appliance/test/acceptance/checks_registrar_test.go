@@ -65,7 +65,9 @@ func (p *party) enrols(status int, more ...string) *sipmsg.Message {
 	return resp
 }
 
-// Check 44 (RFC 3327 §5.3, RFC 3608 §6.2): the Path of a registration, the proxy's and nothing that the phone wrote itself, is stored, told in the 200 and is the way of requests for the user; the Service-Route in the 200 is the way of the user's own requests.
+// Check 44 (RFC 3327 §5.3, RFC 3608 §6.2): the registrar stores the proxy's Path but none written
+// by the phone, returns it in the 200, and routes requests for the user by it; the user's own
+// requests follow the Service-Route.
 func TestCheck44PathAndServiceRoute(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -111,7 +113,9 @@ func TestCheck44PathAndServiceRoute(t *testing.T) {
 	}
 }
 
-// Check 45 (RFC 3261 §10.3 step 7): the expires parameter counts before the Expires header; an interval below the minimum is refused with 423 and Min-Expires and changes nothing, one above the maximum is shortened.
+// Check 45 (RFC 3261 §10.3 step 7): the expires parameter overrides the Expires header; an interval
+// below the minimum is answered 423 with Min-Expires and changes nothing, and one above the maximum
+// is shortened.
 func TestCheck45Intervals(t *testing.T) {
 	t.Parallel()
 	p := visitor(t, quickCluster(t), "c45") // 60, 600 and 7200 s
@@ -148,7 +152,8 @@ func TestCheck45Intervals(t *testing.T) {
 	p.registered()
 }
 
-// Check 46 (RFC 3261 §10.3 step 6): "Contact: *" is taken alone and with Expires 0 only, and then removes all; otherwise it is answered 400 and removes nothing.
+// Check 46 (RFC 3261 §10.3 step 6): "Contact: *" removes all contacts if it stands alone with
+// Expires 0; otherwise it is answered 400 and removes nothing.
 func TestCheck46Star(t *testing.T) {
 	t.Parallel()
 	p := visitor(t, sharedCluster(t), "c46")
@@ -324,7 +329,9 @@ func stale(m *sipmsg.Message) bool {
 	return false
 }
 
-// Check 49 (RFC 8760 §2.4, RFC 7616 §3.3 to §3.4.6): SHA-256 is offered after MD5, for phones that read only the first challenge; a nonce count is good once; stale=true comes only where the hash is right; credentials without qop are refused; those for another realm are skipped; the digest-uri must name what the request is for.
+// Check 49 (RFC 8760 §2.4, RFC 7616 §3.3 to §3.4.6): SHA-256 is offered after MD5; a nonce count is
+// accepted once; stale=true requires a correct hash; credentials without qop are refused, and those
+// for another realm ignored; the digest-uri must match the request's target.
 func TestCheck49Digest(t *testing.T) {
 	t.Parallel()
 	p := visitor(t, sharedCluster(t), "c49")
@@ -369,7 +376,8 @@ func TestCheck49Digest(t *testing.T) {
 	}
 }
 
-// Check 50 (RFC 3261 §22.1): ACK and CANCEL are never challenged, from registered phones or strangers; a REGISTER is challenged in the same way whether its user exists or not, also after a wrong password.
+// Check 50 (RFC 3261 §22.1): ACK and CANCEL are never challenged; a REGISTER is challenged in the
+// same way whether or not its user exists, also after a wrong password.
 func TestCheck50NeverChallenged(t *testing.T) {
 	t.Parallel()
 	c := quickCluster(t) // whose subscribers all have the same kinds of secrets

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// Check 13 (RFC 3261 §18.3): on a stream a negative, malformed or missing
-// Content-Length, or two that differ, is answered 400 and ends the connection;
-// nothing behind it is taken for a message.
+// Check 13 (RFC 3261 §18.3): on a stream, a negative, malformed, missing or conflicting
+// Content-Length is answered 400 and closes the connection; the bytes after it are not parsed.
 func TestCheck13ContentLengthOfAStream(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk13", "UDP", "UDP", always(200))
@@ -36,11 +35,9 @@ func TestCheck13ContentLengthOfAStream(t *testing.T) {
 	}
 }
 
-// Check 23 (RFC 3261 §18.1.1): a request above 1,300 bytes goes over TCP, with
-// TCP in its Via, to a phone that is registered over TCP; towards a phone that
-// is registered over UDP its flow wins; the answer to a request over UDP stays
-// on UDP whatever its size; and a phone that is registered over UDP may send a
-// large request over TCP.
+// Check 23 (RFC 3261 §18.1.1): a request above 1,300 bytes uses TCP, also in its Via, towards a
+// phone registered over TCP, and the registered flow towards a phone on UDP. A response to a UDP
+// request stays on UDP at any size. A phone registered over UDP may send a large request over TCP.
 func TestCheck23LargeRequests(t *testing.T) {
 	t.Parallel()
 	big := strings.Repeat("x", 2500)

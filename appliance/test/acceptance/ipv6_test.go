@@ -12,10 +12,9 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// RFC 5118: the IPv6 forms of its sections 4.1 to 4.10, from phones over IPv6,
-// UDP and TCP, to a phone over IPv4: a reference in brackets counts as the RFC
-// says in Request-URI, Via, Contact and session description, and an address
-// without brackets or with a colon too many is answered 400.
+// RFC 5118: the forms of sections 4.1 to 4.10 pass from IPv6 phones, over UDP and TCP, to an IPv4
+// phone. A bracketed reference is accepted in Request-URI, Via, Contact and SDP; an address without
+// brackets or with an extra colon is answered 400.
 func TestIPv6FormsThroughTheCore(t *testing.T) {
 	t.Parallel()
 	c := start(t, alone, func(s *localcluster.Spec) {

@@ -141,10 +141,11 @@ func TestConformanceIsDocumented(t *testing.T) {
 func document(all []claim) []byte {
 	var b bytes.Buffer
 	b.WriteString("# Conformance\n\n" +
-		"What is proved of SIP and IMS behaviour, and by which test. `make docs` makes this page of the tests' comments; a test fails when the two differ. " +
-		"The last column gives the command that runs the test. `make test` checks order and outcome; where a row states a bound in real time, only `make soak` checks that bound. " +
-		"Run a single test by its name: `go test -run TestCheck12 ./appliance/test/acceptance`; add `-tags soak` for a test of `make soak`. " +
-		"Tests in `appliance/test/acceptance` run the real program as a cluster and talk to it over real sockets.\n")
+		"The SIP and IMS behaviour that the tests verify. The [README](../README.md#limits) lists what is not implemented. " +
+		"`make docs` generates this page from the comments of the tests.\n\n" +
+		"Tests in `appliance/test/acceptance` run a cluster of the real program, over real sockets. " +
+		"`make test` checks order and outcome; a time limit in a row is checked only by `make soak`. To run one test:\n\n" +
+		"```\ngo test -run TestCheck12 ./appliance/test/acceptance\n```\n")
 	table := func(title, intro, head string, rows []string) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n%s\n", title, intro, head, strings.Join(rows, "\n"))
 	}
@@ -163,10 +164,10 @@ func document(all []claim) []byte {
 			spec = append(spec, row(strings.TrimSpace(c.kind+" "+c.source), c.text, test, tier))
 		}
 	}
-	table("Fifty checks of a proxy and registrar", "Sections are those of RFC 3261 where no other RFC is named.",
-		"| check | source | what is proved | test | run by |\n| --- | --- | --- | --- | --- |", check)
-	table("Specifications and their test vectors", "Beside the checks above.",
-		"| source | what is proved | test | run by |\n| --- | --- | --- | --- |", spec)
+	table("Proxy and registrar", "Fifty checks of the behaviour that RFC 3261 and its extensions require.",
+		"| check | source | verified behaviour | test | run by |\n| --- | --- | --- | --- | --- |", check)
+	table("Other specifications", "Further RFCs and 3GPP specifications, with their test vectors where they have any.",
+		"| source | verified behaviour | test | run by |\n| --- | --- | --- | --- |", spec)
 	var messages []string
 	for _, m := range torture.Own() {
 		parsed := strconv.Itoa(m.Parse)
@@ -178,18 +179,18 @@ func document(all []claim) []byte {
 		}
 		messages = append(messages, row("`"+m.Name+"`", "§"+m.Section+" `"+m.File+"`", parsed, m.Stranger, m.Phone, m.TCP, m.Description))
 	}
-	table("Torture messages", "`make test` proves each row with a message of our own, from `cscf/sipmsg/torture` (the tests `TestTorture...`). "+
-		"`make conformance CORPUS=DIR` proves the same row with the message that RFC 4475 publishes (the tests `TestCorpus...`). "+
+	table("Torture messages", "`make test` checks each row with a message written for this project, from `cscf/sipmsg/torture` (the tests `TestTorture...`). "+
+		"`make conformance CORPUS=DIR` checks the same row with the message published in RFC 4475 (the tests `TestCorpus...`). "+
 		"The published messages are not part of this project: DIR, or its subfolder `rfc4475`, must hold the 49 `.dat` files of the RFC's archive, "+
 		"and `baddn-blankline.dat`, which is `baddn.dat` with one more CRLF at its end.\n\n"+
 		"Each message goes to the parser, and to a cluster in three ways: over UDP from a sender that is not registered, from a registered phone with the home domain as its host, and over TCP. "+
 		"A number is the status of the response; for a registered phone, 200, 406, 415 and 486 come from the called phone or the registrar. "+
 		"`none`: the message is discarded. `wait`: no response, because the message is incomplete. `close`: 400, then the connection is closed. `two`: both requests are answered.",
-		"| class | in RFC 4475 | parser | from a stranger | from a phone | over TCP | what is unusual |\n| --- | --- | --- | --- | --- | --- | --- |", messages)
-	table("Bad input", "Each with the memory of the front and worker processes before and after, and with service going on for others.",
-		"| input | what is proved | test | run by |\n| --- | --- | --- | --- |", bad)
-	table("Bug classes", "What brought other SIP servers down between 2018 and 2026, sent to this one.",
-		"| class | seen in | what is proved | test | run by |\n| --- | --- | --- | --- | --- |", bug)
+		"| class | in RFC 4475 | parser | unregistered, UDP | registered phone | TCP | message |\n| --- | --- | --- | --- | --- | --- | --- |", messages)
+	table("Bad input", "Floods, malformed messages, damaged files and faulty peers.",
+		"| input | verified behaviour | test | run by |\n| --- | --- | --- | --- |", bad)
+	table("Bug classes", "Inputs of the kinds that caused published vulnerabilities and crashes in other SIP software.",
+		"| class | seen in | verified behaviour | test | run by |\n| --- | --- | --- | --- | --- |", bug)
 	return b.Bytes()
 }
 

@@ -122,8 +122,8 @@ func TestANodeRenewsByItself(t *testing.T) {
 	<-done
 }
 
-// Bad input (forged tokens): strangers who hold connections to the founder
-// keep neither its nodes nor strangers from elsewhere out.
+// Bad input (idle connections to the founder): unauthenticated clients that hold connections open
+// block neither nodes nor clients from other addresses.
 func TestSilentStrangersDoNotKeepOthersOut(t *testing.T) {
 	f := found(t)
 	token := f.token(t, time.Minute, time.Now())

@@ -28,8 +28,8 @@ func (h *host) inject(to *host, m chord.Message) {
 	h.step(func(time.Time) { h.send(m) })
 }
 
-// Bad input (P2P ring): a forged ID, a malformed record and a lookup that loops are each dropped
-// with one line, and the records stay as they are.
+// Bad input (P2P ring): a forged ID, a malformed record and a looping lookup are each dropped and
+// logged once, and no record changes.
 func TestFaultyMessagesAreDroppedWithOneLine(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(2)
@@ -86,7 +86,7 @@ func TestReplayedRecordsChangeNothing(t *testing.T) {
 	})
 }
 
-// Bad input (P2P ring): a peer whose clock is an hour ahead is let in, with one line.
+// Bad input (P2P ring): a peer whose clock is an hour ahead is admitted, and one line is logged.
 func TestAClockThatDiffersIsLogged(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(2)
@@ -101,7 +101,8 @@ func TestAClockThatDiffersIsLogged(t *testing.T) {
 	})
 }
 
-// Bad input (P2P ring): joins beyond the rate wait, with one line, and lookups do not.
+// Bad input (P2P ring): joins above the rate limit are delayed and logged once; lookups are not
+// delayed.
 func TestJoinsAreRateLimited(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		first, h, joiner := w.ring(1)[0], w.hosts[1], w.hosts[2]

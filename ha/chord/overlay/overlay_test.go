@@ -82,7 +82,7 @@ func TestAPartitionHeals(t *testing.T) {
 	})
 }
 
-// Bad input (P2P ring): a peer that flaps every 5 s costs no record, and one line says that it flaps.
+// Bad input (P2P ring): a peer that flaps every 5 s loses no record, and one line is logged.
 func TestAPeerThatFlapsLosesNothing(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(4)
@@ -143,8 +143,8 @@ func TestPeersLeaveWithoutAnOutage(t *testing.T) {
 	})
 }
 
-// Bad input (P2P ring): a malformed bootstrap value is logged and ignored, and no answer is an
-// error, not a new ring.
+// Bad input (P2P ring): a malformed bootstrap value is logged and ignored; if no peer answers, the
+// join fails and founds no new ring.
 func TestBootstrap(t *testing.T) {
 	for _, c := range []struct {
 		name, setting string
@@ -241,8 +241,8 @@ func TestAPeerLeavesWhileItIsWrittenTo(t *testing.T) {
 	})
 }
 
-// Bad input (P2P ring): a foreign certificate, or an address that the certificate does not name,
-// is refused with one line.
+// Bad input (P2P ring): a foreign certificate, or an address that the certificate does not name, is
+// refused and logged once.
 func TestStrangersAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		edit  func(w *network, cfg *Config)
