@@ -55,19 +55,19 @@ func (a *app) callRecords() *cobra.Command {
 	var since sinceFlag
 	limit, after, asCSV := 100, "", false
 	list := &cobra.Command{
-		Use: "list", Short: "List calls that have ended, the newest first", Args: exactly(),
-		Long: "List calls that have ended, of all nodes, the newest first: each call once, also where workers died\n" +
-			"while it went on. How many nodes did not answer is said on standard error, and in silent of the JSON;\n" +
-			"the list lacks calls of which only they have the record. SECONDS is the time from its answer to its end, STATUS the final response to it, and\n" +
-			"ENDED BY who hung up. Each node keeps its part as JSON lines in data_dir/cdr, one file a day, for as\n" +
-			"many days as cdr.keep_days in its configuration says.\n\n" +
+		Use: "list", Short: "List call records, newest first", Args: exactly(),
+		Long: "List the call records of all nodes, newest first. Each call appears once, also after a failover.\n" +
+			"SECONDS is the time from answer to end, STATUS the final response to the INVITE, and ENDED BY the party\n" +
+			"that hung up. The records of nodes that did not answer are missing; standard error and silent in the JSON\n" +
+			"give their number. Each node stores its records as JSON lines in data_dir/cdr, one file a day, for\n" +
+			"cdr.keep_days days.\n\n" +
 			"A list with web calls also has their CODEC, LOSS, JITTER and estimated MOS.",
 		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
 	}
 	list.Flags().Var(&since, "since", "only calls that ended since this `TIME`, such as 24h, 7d or 2026-11-30")
 	list.Flags().StringVar(&q.User, "user", "", "only calls of this `USER`: an identity, or its name alone")
 	list.Flags().StringVar(&q.CallID, "call", "", "only the call with this `CALL-ID`")
-	list.Flags().StringVar(&after, "after", "", "go on behind a list that ended early: its `NEXT`, as its JSON says")
+	list.Flags().StringVar(&after, "after", "", "continue a list at the `NEXT` of its JSON")
 	list.Flags().IntVar(&limit, "limit", limit, "at most this `NUMBER` of calls")
 	list.Flags().BoolVar(&asCSV, "csv", false, "print CSV with the fields of the JSON, safe to open in a spreadsheet")
 	list.RunE = a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
@@ -98,13 +98,13 @@ func (a *app) callRecords() *cobra.Command {
 		}
 		if asCSV {
 			if all.Next != "" {
-				fmt.Fprintf(a.err, "bellwether: there are more calls; raise --limit, or go on with --after %s\n", clean(all.Next))
+				fmt.Fprintf(a.err, "bellwether: there are more calls; raise --limit, or continue with --after %s\n", clean(all.Next))
 			}
 			return writeCallRecords(a.out, all.Records)
 		}
 		return a.printCallRecords(all)
 	})
-	return group("cdr", "Look at the records of calls that have ended", []string{"record", "billing"}, list)
+	return group("cdr", "Show the records of ended calls", []string{"record", "billing"}, list)
 }
 
 func (a *app) printCallRecords(l api.CallRecordPage) error {

@@ -20,30 +20,30 @@ func (a *app) trace() *cobra.Command {
 	whole, file := false, ""
 	c := &cobra.Command{
 		Use: "trace [CALL-ID]", Short: "Show the SIP messages of a call, or the calls of a user",
-		Long: "Show the SIP messages of a call over all hops: from the phone through the P-, S- and I-CSCFs to the other\n" +
-			"phone, also those that were in TLS, and takeovers and changes of the leader between them. AFTER is the time\n" +
-			"since the line before.\n\n" +
-			"With --user it lists the calls and registrations of a user instead, the newest first; their Call-IDs are for\n" +
-			"this command. With --messages, --pcap or --json it gives all messages of them.\n\n" +
-			"Each worker process holds its last messages in some memory\n" +
-			"(trace.memory_mb), so under much load only calls of the last seconds are there, and what a process held is\n" +
-			"gone when it ends. Passwords' hashes and keys are overwritten with x.\n\n" +
-			"--pcap writes a file for Wireshark, tshark or sngrep, and - to standard output: each message as a UDP datagram between the\n" +
-			"addresses of its parties, whatever carried it. A party without a known address has one of 192.0.2.0/24.",
+		Long: "Show the SIP messages of a call on every hop, from the phone through the P-, S- and I-CSCFs to the other\n" +
+			"phone, including those sent over TLS, with the failovers and leader changes between them. AFTER is the time\n" +
+			"since the previous line.\n\n" +
+			"With --user, list a user's calls and registrations with their Call-IDs instead, newest first. With --messages,\n" +
+			"--pcap or --json, print all their messages.\n\n" +
+			"Each worker process keeps its newest messages in memory (trace.memory_mb) until it restarts; under heavy\n" +
+			"load that is a few seconds. Messages of failed requests are kept longer. Password hashes and keys are\n" +
+			"overwritten with x.\n\n" +
+			"--pcap writes a capture for Wireshark, tshark or sngrep (- is standard output). Each message is a UDP datagram,\n" +
+			"whatever its transport was. A party without a known address gets one from 192.0.2.0/24.",
 		Example:    "  bellwether call trace --user alice\n  bellwether call trace 3c26700f1aa2\n  bellwether call trace 3c26700f1aa2 --messages\n  bellwether call trace --user alice --pcap alice.pcap",
 		SuggestFor: []string{"ladder", "flow", "messages", "sip", "pcap", "capture", "debug", "show"},
 	}
 	f := c.Flags()
 	f.StringVar(&q.User, "user", "", "calls and registrations of this `IDENTITY`")
 	f.IntVar(&q.Limit, "limit", q.Limit, "the newest messages, at most this `NUMBER`")
-	f.BoolVar(&whole, "messages", false, "print whole messages")
+	f.BoolVar(&whole, "messages", false, "print full messages")
 	f.StringVar(&file, "pcap", "", "write the messages to `FILE` as a capture; - is standard output")
 	c.Args = func(_ *cobra.Command, args []string) error {
 		switch {
 		case len(args) > 1:
 			return usagef("there is one Call-ID too many: %q", args[1])
 		case len(args) == 0 && q.User == "":
-			return usagef("it is not said which call; give its Call-ID, as bellwether call list shows it, or a user with --user")
+			return usagef("no call is given; give a Call-ID, as bellwether call list shows it, or a user with --user")
 		case len(args) == 1 && q.User != "":
 			return usagef("give a Call-ID or --user, not both")
 		case a.distant != nil && file != "" && file != "-":
@@ -70,7 +70,7 @@ func (a *app) trace() *cobra.Command {
 			if q.CallID != "" {
 				advice = "if that is a user, write bellwether call trace --user " + api.ShellQuote(q.CallID) + "; "
 			}
-			return api.Errorf(api.NotFound, "no message of %s is held", what).Advise(advice + "bellwether call list and cdr list have the Call-IDs of calls; only the newest messages are kept, and none of phones that are not registered: what those ask for is refused at once")
+			return api.Errorf(api.NotFound, "no message of %s is held", what).Advise(advice + "bellwether call list and cdr list have the Call-IDs of calls; only the newest messages are kept, and none of unregistered phones")
 		}
 		if t.More {
 			fmt.Fprintf(a.err, "bellwether: there are older messages than these %d\n", len(t.Messages))
@@ -131,7 +131,7 @@ func (a *app) printSteps(steps []export.Step) error {
 
 // printExchanges prints a line for each call and registration.
 func (a *app) printExchanges(all []ladder.Exchange) error {
-	t := a.table(a.out, "LAST", "WHAT", "FROM", "TO", "STATE", "TOOK", "MESSAGES", "CALL-ID").spared("MESSAGES", "TOOK").keyed("CALL-ID")
+	t := a.table(a.out, "LAST", "TYPE", "FROM", "TO", "STATE", "DURATION", "MESSAGES", "CALL-ID").spared("MESSAGES", "DURATION").keyed("CALL-ID")
 	for _, x := range all {
 		t.add(x.Last, x.What(), x.From, x.To, x.State, x.Last.Sub(x.Began).Round(time.Second).String(), strconv.Itoa(x.Messages), x.CallID)
 	}

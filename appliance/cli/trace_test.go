@@ -43,7 +43,7 @@ func TestTrace(t *testing.T) {
 12:00:01.000  0.999  *                          n2 leads the controllers
 12:00:02.000  1.000  s1                 ->  p1  486 Busy\x1b[2J (INVITE)
 `, "", OK)
-	trace("--user", "alice").is(t, "LAST                     WHAT  FROM  TO  STATE            TOOK  MESSAGES  CALL-ID\n2026-11-30 12:00:02 UTC  call  -     -   486 Busy\\x1b[2J  2s    3         -\n", "", OK)
+	trace("--user", "alice").is(t, "LAST                     TYPE  FROM  TO  STATE            DURATION  MESSAGES  CALL-ID\n2026-11-30 12:00:02 UTC  call  -     -   486 Busy\\x1b[2J  2s        3         -\n", "", OK)
 	if r := trace("--user", "alice", "--limit", "3", "--messages"); r.code != OK || !strings.Contains(r.out, "198.51.100.7:5060 -> p1  tls\n  INVITE sip:bob@example.test SIP/2.0\n  CSeq: 1 INVITE\n\n") ||
 		r.err != "bellwether: there are older messages than these 3\n" {
 		t.Errorf("whole messages: %+v", r)

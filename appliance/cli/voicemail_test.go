@@ -63,7 +63,7 @@ func TestAMailboxIsSetShownAndRemoved(t *testing.T) {
 		t.Errorf("the message is shown as %q", r.out)
 	}
 	bw("", "voicemail get 1001 m1 -o m.wav").is(t, "message m1 is in m.wav\n", "", OK)
-	bw("", "voicemail get 1001 m1 -o m.wav").is(t, "", "bellwether: m.wav is there already; choose another name\n", Failed)
+	bw("", "voicemail get 1001 m1 -o m.wav").is(t, "", "bellwether: m.wav already exists; choose another name\n", Failed)
 	if saved, _ := os.ReadFile("m.wav"); len(saved) != 44+2*16000 || bw("", "voicemail get 1001 m1 -o -").out != string(saved) {
 		t.Errorf("the file has %d bytes, or standard output has other ones", len(saved))
 	}

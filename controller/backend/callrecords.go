@@ -19,7 +19,7 @@ func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.C
 		at, id, ok := strings.Cut(q.After, " ")
 		end, err := time.Parse(time.RFC3339Nano, at)
 		if !ok || err != nil {
-			return api.CallRecordPage{}, api.Errorf(api.Invalid, "after is %q", q.After).Advise("give what the page before named as next")
+			return api.CallRecordPage{}, api.Errorf(api.Invalid, "after is %q", q.After).Advise("give the next of the previous page")
 		}
 		ask.After = cdr.Cursor{End: end, ID: id}
 	}

@@ -124,7 +124,7 @@ func asked(st *state.State, q api.CallQuery) (rpc.CallsMsg, error) {
 }
 
 func noPlace(what, text string) error {
-	return api.Errorf(api.Invalid, "%s is %q, which no page has named", what, text).Advise("give what the page before named as next or prev")
+	return api.Errorf(api.Invalid, "%s is %q, which is not a page cursor", what, text).Advise("give the next or prev of the previous page")
 }
 
 // window is what the worker processes know of a page.

@@ -129,13 +129,13 @@ func tellLeaders(all []consensus.Change, tell func(time.Time, string)) {
 	for i, c := range all {
 		switch {
 		case c.Leader == "" && i == len(all)-1:
-			tell(c.At, "the controllers have no leader")
+			tell(c.At, "no leader")
 		case c.Leader == "": // told with the next one
 		case i > 0 && all[i-1].Leader == "":
 			gone := all[i-1].At
-			tell(gone, fmt.Sprintf("no leader for %d ms, then %s leads the controllers", c.At.Sub(gone).Milliseconds(), c.Leader))
+			tell(gone, fmt.Sprintf("no leader for %d ms, then %s is the leader", c.At.Sub(gone).Milliseconds(), c.Leader))
 		default:
-			tell(c.At, c.Leader+" leads the controllers")
+			tell(c.At, c.Leader+" is the leader")
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (s *Backend) meanwhile(first, last time.Time) (out []api.TraceEvent) {
 		switch {
 		case e.Group == 0: // it is not about who serves
 		case e.What == "takeover":
-			add(time.UnixMilli(e.At), "group of "+e.Target+" goes "+e.Detail)
+			add(time.UnixMilli(e.At), "group of "+e.Target+" failed over "+e.Detail)
 		default:
 			add(time.UnixMilli(e.At), e.Detail)
 		}

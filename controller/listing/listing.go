@@ -22,7 +22,7 @@ import (
 )
 
 // ErrPlace means that a place to go on is none that a page has named.
-var ErrPlace = errors.New("it is no place in the list")
+var ErrPlace = errors.New("invalid page cursor")
 
 // End is the place behind everything.
 const End = "end"

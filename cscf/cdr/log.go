@@ -58,18 +58,18 @@ func Open(dir string, keep int) (*Log, error) {
 func mend(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
-		return fmt.Errorf("mend the call records: %w", err)
+		return fmt.Errorf("repair the call records: %w", err)
 	}
 	defer f.Close()
 	end, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
-		return fmt.Errorf("mend the call records: %w", err)
+		return fmt.Errorf("repair the call records: %w", err)
 	}
 	whole, tail := int64(0), make([]byte, MaxLine)
 	for to := end; to > 0 && whole == 0; {
 		from := max(0, to-MaxLine)
 		if _, err := f.ReadAt(tail[:to-from], from); err != nil {
-			return fmt.Errorf("mend the call records: %w", err)
+			return fmt.Errorf("repair the call records: %w", err)
 		}
 		if i := bytes.LastIndexByte(tail[:to-from], '\n'); i >= 0 {
 			whole = from + int64(i) + 1
@@ -83,7 +83,7 @@ func mend(path string) error {
 		err = f.Sync()
 	}
 	if err != nil {
-		return fmt.Errorf("mend the call records: %w", err)
+		return fmt.Errorf("repair the call records: %w", err)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func cluster() *admintest.Source {
 
 func TestCallsAreListed(t *testing.T) {
 	st := newStage(t, cluster(), New())
-	st.shows("alice", "bob", "talking", "1:02:05", "p1 s1 i1 s2 p2", "carol@example.net", "0:07", "0:00")
+	st.shows("alice", "bob", "confirmed", "1:02:05", "p1 s1 i1 s2 p2", "carol@example.net", "0:07", "0:00")
 	viewtest.Golden(t, "calls", st.top(), st.c)
 
 	st.c.Now = st.c.Now.Add(5 * time.Second)
@@ -47,14 +47,14 @@ func TestEndedCallsTellWhy(t *testing.T) {
 
 func TestNoCalls(t *testing.T) {
 	st := newStage(t, &admintest.Source{}, New())
-	st.shows("There are no calls now")
+	st.shows("No calls in progress")
 	for _, k := range st.top().Keys(&st.c) {
 		if k.On[0] == "enter" && k.Off == "" {
 			t.Error("the ladder of no call can be opened")
 		}
 	}
 	st.do(viewtest.Press("e"))
-	st.shows("No call has ended yet")
+	st.shows("No call records")
 }
 
 func TestCommandsOpenLadders(t *testing.T) {
@@ -87,7 +87,7 @@ func TestManyCallsAreWindowed(t *testing.T) {
 	}
 	st.shows("▶ u0700")
 	st.do(viewtest.Press("S"))
-	st.shows("FOR▲", "▶ u1999")
+	st.shows("DURATION▲", "▶ u1999")
 	st.do(viewtest.Press("/"), viewtest.Type("U0042"))
 	st.shows("▶ u0042", "1 in all")
 }

@@ -14,16 +14,17 @@ import (
 
 // ended is the list of the calls that have ended, the newest first.
 type ended struct {
-	list view.Window[api.CallRecord]
+	list    view.Window[api.CallRecord]
+	preview preview
 }
 
 func newEnded() ended {
-	return ended{list: view.Window[api.CallRecord]{
+	return ended{preview: newPreview(10 * time.Second), list: view.Window[api.CallRecord]{
 		Columns: []draw.Column{
-			{Title: "ENDED"}, {Title: "FROM", Least: nameWidth, Max: 30}, {Title: "TO", Least: nameWidth, Max: 30}, {Title: "TALKED", Right: true, Spare: 2}, {Title: "OUTCOME", Spare: 1}, {Title: "ENDED BY", Spare: 3},
-			{Title: "WHY", Spare: 4, Max: 40}, {Title: "BY WAY OF", Spare: 5, Max: 30}, {Title: "CALL-ID", Spare: 6, Max: 40},
+			{Title: "ENDED"}, {Title: "FROM", Least: nameWidth, Max: 30}, {Title: "TO", Least: nameWidth, Max: 30}, {Title: "DURATION", Right: true, Spare: 2}, {Title: "OUTCOME", Spare: 1}, {Title: "ENDED BY", Spare: 3},
+			{Title: "REASON", Spare: 4, Max: 40}, {Title: "WORKERS", Spare: 5, Max: 30}, {Title: "CALL-ID", Spare: 6, Max: 40},
 		},
-		Item: record, Load: records, Forward: true, About: "the newest first; search for a whole identity or Call-ID", Empty: "No call has ended yet.",
+		Item: record, Load: records, Forward: true, About: "newest first; search by full identity or Call-ID", Empty: "No call records.",
 	}}
 }
 
@@ -33,17 +34,20 @@ func record(c *view.Context, r api.CallRecord) view.Item {
 	if !r.Answer.IsZero() {
 		talked = span(time.Duration(r.Duration * float64(time.Second)))
 	}
-	outcome := draw.Cell{Text: r.Outcome}
-	switch r.Outcome {
-	case "answered":
-		outcome.Style = draw.Good
-	case "refused", "expired":
-		outcome = draw.Cell{Text: fmt.Sprintf("%s %d", r.Outcome, r.Status), Style: draw.Warn}
-	}
 	return view.Item{ID: r.ID, Cells: []draw.Cell{
-		draw.Text(clock(c, r.End)), draw.Text(who(c, cmp.Or(r.Caller, r.From))), draw.Text(who(c, cmp.Or(r.Callee, r.To))), draw.Text(talked), outcome, draw.Text(r.EndedBy), draw.Text(r.Reason),
+		draw.Text(clock(c, r.End)), draw.Text(who(c, cmp.Or(r.Caller, r.From))), draw.Text(who(c, cmp.Or(r.Callee, r.To))), draw.Text(talked), outcome(r), draw.Text(r.EndedBy), draw.Text(r.Reason),
 		draw.Text(way(r.Workers...)), draw.Text(r.CallID),
 	}}
+}
+
+func outcome(r api.CallRecord) draw.Cell {
+	switch r.Outcome {
+	case "answered":
+		return draw.Cell{Text: r.Outcome, Style: draw.Good}
+	case "refused", "expired":
+		return draw.Cell{Text: fmt.Sprintf("%s %d", r.Outcome, r.Status), Style: statusStyle(r.Status)}
+	}
+	return draw.Text(r.Outcome)
 }
 
 func (ended) Title() string { return "ended calls" }
@@ -56,16 +60,29 @@ func (s ended) Keys(c *view.Context) []view.Key {
 	r, ok := s.list.Chosen(c)
 	off := ""
 	if !ok {
-		off = "there is no call"
+		off = "no call is selected"
 	}
-	return append([]view.Key{{On: []string{"enter"}, Help: "ladder, while its messages are held", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
+	return append([]view.Key{{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 		return s, []view.Ask{view.Open{Screen: NewTrace(r.CallID)}}
-	}}}, s.list.Keys(c, c.Height, func(l view.Window[api.CallRecord]) view.Screen { s.list = l; return s })...)
+	}}}, s.listKeys(c)...)
 }
 
 func (s ended) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
 	s.list, asks = s.list.Update(c, 0, c.Height, m)
+	next, more := s.updateDetail(c, m)
+	return next, append(asks, more...)
+}
+
+func (s ended) listKeys(c *view.Context) []view.Key {
+	keys := s.list.Keys(c, c.Height, func(l view.Window[api.CallRecord]) view.Screen { s.list = l; return s })
+	return view.AfterKeys(keys, func(s ended) (view.Screen, []view.Ask) { return s.updateDetail(c, nil) })
+}
+
+func (s ended) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
+	row, _ := s.list.Chosen(c)
+	var asks []view.Ask
+	s.preview, asks = s.preview.update(c, m, row.CallID)
 	return s, asks
 }
 

@@ -31,7 +31,7 @@ func newExport(t api.Trace) form.Form {
 	const file = "file"
 	return form.New(form.Spec{
 		Title: "export", Verb: "write",
-		Fields: []form.Field{{Name: file, Label: "File", Value: fileName(t), Hint: "of both, without what they end in"}},
+		Fields: []form.Field{{Name: file, Label: "File", Value: fileName(t), Hint: "base name, without extension"}},
 		Check: func(v form.Values) map[string]string {
 			if unnamed(v[file]) {
 				return map[string]string{file: noName}
@@ -40,7 +40,7 @@ func newExport(t api.Trace) form.Form {
 		},
 		Does: func(v form.Values) []draw.Cell {
 			at := export.Path(v[file])
-			return []draw.Cell{draw.Text("Two new files, for Wireshark and to read:"), {Text: at + ".pcap", Style: draw.Strong}, {Text: at + ".txt", Style: draw.Strong}}
+			return []draw.Cell{draw.Text("Creates a capture and a text file:"), {Text: at + ".pcap", Style: draw.Strong}, {Text: at + ".txt", Style: draw.Strong}}
 		},
 		Send: func(_ context.Context, _ *api.Client, v form.Values) (any, error) {
 			if err := write(v[file], t); err != nil {
@@ -52,7 +52,7 @@ func newExport(t api.Trace) form.Form {
 	})
 }
 
-const noName = "the files need a name"
+const noName = "enter a file name"
 
 func unnamed(name string) bool { return strings.TrimSpace(name) == "" || strings.HasSuffix(name, "/") }
 
@@ -103,7 +103,7 @@ func (s fetching) Update(*view.Context, view.Msg) (view.Screen, []view.Ask) { re
 
 // View has no frame, so that the commands can be copied.
 func (s fetching) View(_ *view.Context, w, h int) []string {
-	lines := words(draw.Normal, "No file is written: "+s.why+". Or run these there, for Wireshark and to read (m lets the mouse select text):", w)
+	lines := words(draw.Normal, "No file is written: "+s.why+". Or run these commands on your machine for a capture and a text file (m lets the mouse select text):", w)
 	for _, l := range s.lines {
 		lines = append(lines, draw.Strong.In(draw.Clean(l)))
 	}

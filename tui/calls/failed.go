@@ -13,6 +13,7 @@ import (
 // Failed is the list of failed requests, or of refused ones (view.Screen).
 type Failed struct {
 	list    view.Window[api.Failure]
+	preview preview
 	refused bool
 }
 
@@ -20,7 +21,7 @@ type Failed struct {
 func NewFailed() Failed { return newFailed(false) }
 
 func newFailed(refused bool) Failed {
-	s := Failed{refused: refused, list: view.Window[api.Failure]{
+	s := Failed{refused: refused, preview: newPreview(10 * time.Second), list: view.Window[api.Failure]{
 		Columns: []draw.Column{
 			{Title: "TIME"}, {Title: "METHOD", Spare: 1}, {Title: "FROM", Least: 8, Max: 30}, {Title: "TO", Least: 8, Max: 30},
 			{Title: "STATUS"}, {Title: "CAUSE", Least: 18}, {Title: "CALL-ID", Spare: 2, Max: 40},
@@ -86,15 +87,28 @@ func (s Failed) Keys(c *view.Context) []view.Key {
 			return s, []view.Ask{view.Open{Screen: NewTrace(f.CallID)}}
 		}},
 		{On: []string{"f"}, Help: other.Title(), Hint: true, Do: func() (view.Screen, []view.Ask) {
-			return s, []view.Ask{view.Close{}, view.Open{Screen: other}}
+			return other.Update(c, view.Opened{})
 		}},
-	}, s.list.Keys(c, c.Height, func(l view.Window[api.Failure]) view.Screen { s.list = l; return s })...)
+	}, s.listKeys(c)...)
 }
 
 // Update folds a message.
 func (s Failed) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
 	s.list, asks = s.list.Update(c, 0, c.Height, m)
+	next, more := s.updateDetail(c, m)
+	return next, append(asks, more...)
+}
+
+func (s Failed) listKeys(c *view.Context) []view.Key {
+	keys := s.list.Keys(c, c.Height, func(l view.Window[api.Failure]) view.Screen { s.list = l; return s })
+	return view.AfterKeys(keys, func(s Failed) (view.Screen, []view.Ask) { return s.updateDetail(c, nil) })
+}
+
+func (s Failed) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
+	row, _ := s.list.Chosen(c)
+	var asks []view.Ask
+	s.preview, asks = s.preview.update(c, m, row.CallID)
 	return s, asks
 }
 

@@ -3,29 +3,28 @@ package calls
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
-	"bellwether/tui/webcalls"
 )
 
 // Calls is the list of the calls in progress (view.Screen).
 type Calls struct {
-	list view.Window[api.Call]
+	list    view.Window[api.Call]
+	preview preview
 }
 
 // New returns the page of all calls.
 func New() Calls {
-	return Calls{list: view.Window[api.Call]{
+	return Calls{preview: newPreview(2 * time.Second), list: view.Window[api.Call]{
 		Columns: []draw.Column{
-			{Title: "FROM", Least: nameWidth, Max: 30}, {Title: "TO", Least: nameWidth, Max: 30}, {Title: "STATE", Spare: 1}, {Title: "FOR", Right: true, Spare: 2}, {Title: "BY WAY OF", Spare: 3, Max: 30}, {Title: "CALL-ID", Spare: 4, Max: 40},
+			{Title: "FROM", Least: nameWidth, Max: 30}, {Title: "TO", Least: nameWidth, Max: 30}, {Title: "STATE", Spare: 1}, {Title: "DURATION", Right: true, Spare: 2}, {Title: "PATH", Spare: 3, Max: 30}, {Title: "CALL-ID", Spare: 4, Max: 40},
 		},
 		Orders: []api.Sort{"from", "to", "state", "-started", "workers", "call-id"}, Usual: "started",
-		Item: call, Gone: hungUp, Load: running, Forward: true, Every: time.Second, Empty: "There are no calls now. Press e for those that have ended.",
+		Item: call, Gone: hungUp, Load: running, Forward: true, Every: time.Second, Empty: "No calls in progress. Press e for ended calls.",
 	}}
 }
 
@@ -39,17 +38,23 @@ func hungUp(k api.Call) api.Call {
 // for more of it.
 const nameWidth = 14
 
-// call is the row of a call.
-func call(c *view.Context, k api.Call) view.Item {
-	state, lasts := draw.Cell{Text: k.State}, span(c.Now.Sub(k.Started))
+// callState is the state of a call, and its duration if it has not ended.
+func callState(c *view.Context, k api.Call) (state draw.Cell, duration string) {
+	state = draw.Text(k.State)
 	switch k.State {
 	case "ended":
-		state.Style, lasts = draw.Strong, ""
+		return draw.Cell{Text: k.State, Style: draw.Strong}, ""
 	case "confirmed":
-		state = draw.Cell{Text: "talking", Style: draw.Good}
+		state.Style = draw.Good
 	case "ringing":
 		state.Style = draw.Warn
 	}
+	return state, span(c.Now.Sub(k.Started))
+}
+
+// call is the row of a call.
+func call(c *view.Context, k api.Call) view.Item {
+	state, lasts := callState(c, k)
 	return view.Item{ID: k.CallID, Cells: []draw.Cell{
 		draw.Text(who(c, k.From)), draw.Text(who(c, k.To)), state, draw.Text(lasts), draw.Text(way(k.POrig, k.SOrig, k.I, k.STerm, k.PTerm)), draw.Text(k.CallID),
 	}}
@@ -99,11 +104,10 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 	k, ok := s.list.Chosen(c)
 	off := ""
 	if !ok {
-		off = "there is no call"
+		off = "no call is selected"
 	}
-	hasProxies := slices.ContainsFunc(c.Status.Workers, func(w api.Worker) bool { return w.Kind == "webcall" })
 	keys := []view.Key{
-		{On: []string{"enter"}, Help: "ladder of its messages", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
+		{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewTrace(k.CallID)}}
 		}},
 		{On: []string{"e"}, Help: "ended calls", Hint: true, Do: func() (view.Screen, []view.Ask) {
@@ -112,12 +116,8 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 		{On: []string{"f"}, Help: "failed requests", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewFailed()}}
 		}},
-		{On: []string{"w"}, Help: "web calls", Hint: hasProxies, Do: func() (view.Screen, []view.Ask) {
-			ladder := func(q api.TraceQuery) view.Ask { return view.Open{Screen: NewTrace(q.CallID)} }
-			return s, []view.Ask{view.Open{Screen: webcalls.New(ladder)}}
-		}},
 	}
-	return append(keys, s.list.Keys(c, c.Height, func(l view.Window[api.Call]) view.Screen { s.list = l; return s })...)
+	return append(keys, s.listKeys(c)...)
 }
 
 // Commands show the ladder of any call or user. Each listed call is offered.
@@ -137,13 +137,26 @@ func (s Calls) Commands(c *view.Context) []view.Command {
 func (s Calls) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
 	s.list, asks = s.list.Update(c, 0, c.Height, m)
+	next, more := s.updateDetail(c, m)
+	return next, append(asks, more...)
+}
+
+func (s Calls) listKeys(c *view.Context) []view.Key {
+	keys := s.list.Keys(c, c.Height, func(l view.Window[api.Call]) view.Screen { s.list = l; return s })
+	return view.AfterKeys(keys, func(s Calls) (view.Screen, []view.Ask) { return s.updateDetail(c, nil) })
+}
+
+func (s Calls) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
+	row, _ := s.list.Chosen(c)
+	var asks []view.Ask
+	s.preview, asks = s.preview.update(c, m, row.CallID)
 	return s, asks
 }
 
 // View draws the list.
 func (s Calls) View(c *view.Context, w, h int) []string {
 	if !s.list.Sorted() {
-		s.list.About = "the oldest first"
+		s.list.About = "oldest first"
 	}
 	return s.list.View(c, w, h)
 }
@@ -154,9 +167,9 @@ func silent(nodes int, what string) string {
 	case 0:
 		return ""
 	case 1:
-		return "1 node is silent: " + what + " may be missing"
+		return "1 node did not answer: " + what + " may be missing"
 	}
-	return fmt.Sprintf("%d nodes are silent: %s may be missing", nodes, what)
+	return fmt.Sprintf("%d nodes did not answer: %s may be missing", nodes, what)
 }
 
 // running asks for calls in progress.

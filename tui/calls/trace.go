@@ -25,7 +25,7 @@ type Trace struct {
 
 // NewTrace returns the ladder of a call.
 func NewTrace(callID string) Trace {
-	return Trace{traced: traced{query: api.TraceQuery{CallID: callID}}, filter: view.Field("")}
+	return Trace{traced: traced{query: api.TraceQuery{CallID: callID}, liveKey: "r"}, filter: view.Field("")}
 }
 
 // Title names the call.
@@ -38,8 +38,8 @@ func (s Trace) Command() string { return "bellwether call trace " + view.Argumen
 func (Trace) Legend() []view.Term {
 	return []view.Term{
 		{Title: "P S I", Means: "a P-, S- or I-CSCF, with the worker's name below"},
-		{Title: "AFTER", Means: "the time since the row above"},
-		{Title: "dotted arrow", Means: "a message that was sent again"},
+		{Title: "AFTER", Means: "time since the previous row"},
+		{Title: "dotted arrow", Means: "a retransmission"},
 		{Title: "●", Means: "the message to compare with"},
 	}
 }
@@ -91,10 +91,10 @@ func (s Trace) Keys(c *view.Context) []view.Key {
 		empty = "there are no messages"
 	}
 	if r.What != ladder.Hop || !there {
-		message = "no message is chosen"
+		message = "no message is selected"
 	}
 	if s.picture.Fits(w) {
-		aside = "all lanes are in sight"
+		aside = "all lanes are visible"
 	}
 	do := func(f func(Trace) Trace) func() (view.Screen, []view.Ask) {
 		return func() (view.Screen, []view.Ask) { return f(s), nil }
@@ -106,10 +106,10 @@ func (s Trace) Keys(c *view.Context) []view.Key {
 		return do(func(s Trace) Trace { s.picture = s.picture.Slide(n, w); return s })
 	}
 	keys := []view.Key{
-		{On: []string{"enter"}, Help: "whole message", Hint: true, Off: message, Do: func() (view.Screen, []view.Ask) {
+		{On: []string{"enter"}, Help: "full message", Hint: true, Off: message, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newMessage(r)}}
 		}},
-		{On: []string{"f"}, Help: map[bool]string{false: "each hop", true: "hops in one row"}[s.each], Hint: true, Off: empty, Do: do(func(s Trace) Trace {
+		{On: []string{"f"}, Help: map[bool]string{false: "each hop", true: "merge hops"}[s.each], Hint: true, Off: empty, Do: do(func(s Trace) Trace {
 			s.each = !s.each
 			return s.fold()
 		})},
@@ -122,8 +122,8 @@ func (s Trace) Keys(c *view.Context) []view.Key {
 			return s, []view.Ask{view.Open{Screen: newExport(s.trace), Modal: true}}
 		}},
 		{On: []string{"/"}, Help: "filter", Do: do(func(s Trace) Trace { s.filter, s.typing = s.filter.Mark(true), true; return s })},
-		{On: []string{"right", "l"}, Help: "lanes to the right", Off: aside, Do: slide(1)},
-		{On: []string{"left", "h"}, Help: "lanes to the left", Off: aside, Do: slide(-1)},
+		{On: []string{"right", "l"}, Help: "scroll right", Off: aside, Do: slide(1)},
+		{On: []string{"left", "h"}, Help: "scroll left", Off: aside, Do: slide(-1)},
 	}
 	if s.filter.Value() != "" {
 		keys = append(keys, view.Key{On: []string{"esc"}, Help: "show all", Hint: true, Do: do(func(s Trace) Trace { s.filter = view.Field(""); return s.fold() })})
@@ -138,7 +138,7 @@ func (s Trace) compares(r ladder.Row) string {
 	case s.whole.Find(s.picture.Marked) < 0:
 		return "mark to compare"
 	case r.ID == s.picture.Marked:
-		return "remove the mark"
+		return "unmark"
 	}
 	return "compare with ●"
 }
@@ -188,7 +188,7 @@ func (s Trace) put() Trace {
 func (s Trace) View(c *view.Context, w, h int) []string {
 	r, there := s.row()
 	if !there && len(s.whole.Rows) > 0 {
-		return draw.Crop(append([]string{s.search(w), ""}, words(draw.Normal, "Nothing contains that. Esc ends the filter.", w)...), w, h)
+		return draw.Crop(append([]string{s.search(w), ""}, words(draw.Normal, "No message matches. Esc clears the filter.", w)...), w, h)
 	}
 	if !there {
 		return s.nothing(w, h)
@@ -254,7 +254,7 @@ func pane(r ladder.Row, w int) (about string, lines []string) {
 	case ladder.Event:
 		return "cluster at " + at, draw.Wrap(draw.Clean(r.Text), w)
 	case ladder.Handed:
-		return "from " + at, draw.Wrap(draw.Clean("Here the lane goes on with "+r.Text+"."), w)
+		return "from " + at, draw.Wrap(draw.Clean("From here on, this lane is "+r.Text+"."), w)
 	}
 	if about = hop(r); len(r.Way) > 2 {
 		about = "first hop " + about
@@ -279,5 +279,5 @@ func party(p api.Party) string {
 	case p.Address != "":
 		return p.Address
 	}
-	return "nobody"
+	return "unknown"
 }

@@ -68,7 +68,7 @@ func TestARunningCallIsFollowed(t *testing.T) {
 	now.Messages = whole.Messages[2:] // the oldest are forgotten
 	now.More = true
 	st.do(view.Tick{}, viewtest.Press("r"))
-	st.shows("1 of 47", "newest ones only", "s1 → i1")
+	st.shows("1 of 47", "truncated", "s1 → i1")
 }
 
 func TestMessagesAreFiltered(t *testing.T) {
@@ -81,7 +81,7 @@ func TestMessagesAreFiltered(t *testing.T) {
 	st.shows("/bYe", "2 of 3", "BYE", "200 OK")
 	st.hides("180 Ringing")
 	st.do(viewtest.Press("end"), viewtest.Type("s"))
-	st.shows("/bYes", "Nothing contains that")
+	st.shows("/bYes", "No message matches")
 	st.do(viewtest.Press("enter"), viewtest.Press("esc"))
 	st.shows("of 12")
 }
@@ -89,7 +89,7 @@ func TestMessagesAreFiltered(t *testing.T) {
 func TestATraceThatIsNotThere(t *testing.T) {
 	src := cluster()
 	st := newStage(t, src, NewTrace("gone"))
-	st.shows("No node holds messages of this")
+	st.shows("No messages: the trace buffer")
 	src.Err = api.Errorf(api.Unavailable, "nobody answers").Advise("wait")
 	st.do(viewtest.Press("r"))
 	st.shows("nobody answers: wait")
@@ -124,17 +124,17 @@ func TestATraceIsExported(t *testing.T) {
 		}
 	}
 
-	// What is there already is not replaced, and no half of an export stays.
+	// What is already exists is not replaced, and no half of an export stays.
 	if err := os.WriteFile("mine.txt", []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := write("mine", all); err == nil || !strings.Contains(err.Error(), filepath.Join(dir, "mine.txt")+" is there already") {
+	if err := write("mine", all); err == nil || !strings.Contains(err.Error(), filepath.Join(dir, "mine.txt")+" already exists") {
 		t.Errorf("over a file that is there: %v", err)
 	}
 	if left, _ := filepath.Glob("mine*"); len(left) != 1 {
 		t.Errorf("there are %v", left)
 	}
-	for name, want := range map[string]string{"nowhere/call": "there is no folder " + dir + "/nowhere", "~/call": "there is no folder " + dir + "/home", "/sys/call": "you may not write into /sys; choose another folder, as in ", "": "need a name", "here/": "need a name"} {
+	for name, want := range map[string]string{"nowhere/call": dir + "/nowhere does not exist", "~/call": dir + "/home does not exist", "/sys/call": "no permission to write to /sys; choose another directory, as in ", "": "enter a file name", "here/": "enter a file name"} {
 		t.Setenv("HOME", dir+"/home")
 		if err := write(name, all); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", name, err, want)
@@ -173,7 +173,7 @@ func TestWhatAUserDidIsListed(t *testing.T) {
 		return now
 	}
 	st := newStage(t, src, NewUser("alice"))
-	st.shows("3 calls and registrations", "▶ 12:02:00  call          bob    alice  talking", "call          alice  bob    486 Busy Here", "registration  alice  alice  200 OK")
+	st.shows("3 calls and registrations", "▶ 12:02:00  call          bob    alice  confirmed", "call          alice  bob    486 Busy Here", "registration  alice  alice  200 OK")
 	viewtest.Golden(t, "user", st.top(), st.c)
 
 	// A ladder shows one of them, though the nodes do not hold it any more.

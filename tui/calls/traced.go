@@ -2,7 +2,6 @@ package calls
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"bellwether/controller/api"
@@ -12,12 +11,13 @@ import (
 
 // traced is what the nodes said of a call or a user, for a screen that shows it.
 type traced struct {
-	query  api.TraceQuery
-	trace  api.Trace
-	live   bool // it is asked for each second
-	asking bool
-	at     time.Time // when the nodes answered last; zero: they have not
-	err    error     // why there is no newer one
+	query   api.TraceQuery
+	trace   api.Trace
+	live    bool   // it is asked for each second
+	liveKey string // toggles live
+	asking  bool
+	at      time.Time // when the nodes answered last; zero: they have not
+	err     error     // why there is no newer one
 }
 
 func (t traced) ask() (traced, []view.Ask) {
@@ -61,7 +61,7 @@ func local(t api.Trace, zone *time.Location) api.Trace {
 
 // follow is the key that asks each second. put stores it in a copy of the screen.
 func (t traced) follow(put func(traced) view.Screen) view.Key {
-	return view.Key{On: []string{"r"}, Help: map[bool]string{false: "follow live", true: "stop following"}[t.live], Hint: true, Do: func() (view.Screen, []view.Ask) {
+	return view.Key{On: []string{t.liveKey}, Help: map[bool]string{false: "follow live", true: "stop following"}[t.live], Hint: true, Do: func() (view.Screen, []view.Ask) {
 		var asks []view.Ask
 		if t.live = !t.live; t.live && !t.asking {
 			t, asks = t.ask()
@@ -78,25 +78,25 @@ func (t traced) state(c *view.Context) draw.Cell {
 	case t.err != nil:
 		return draw.Cell{Text: draw.Span(c.Now.Sub(t.at)) + " old: no answer", Style: draw.Bad}
 	case t.trace.Silent > 0:
-		return draw.Cell{Text: fmt.Sprintf("%d silent: gaps", t.trace.Silent), Style: draw.Warn}
+		return draw.Cell{Text: "incomplete", Style: draw.Warn}
 	case t.live:
 		return draw.Cell{Text: "LIVE", Style: draw.Good}
 	case t.trace.More:
-		return draw.Cell{Text: "newest ones only", Style: draw.Warn}
+		return draw.Cell{Text: "truncated", Style: draw.Warn}
 	}
 	return draw.Cell{}
 }
 
 // nothing is drawn where there are no messages.
 func (t traced) nothing(w, h int) []string {
-	style, text := draw.Dim, "Asking the nodes for the messages ..."
+	style, text := draw.Dim, "loading ..."
 	switch {
 	case t.err != nil:
 		style, text = draw.Bad, told(t.err)
 	case !t.at.IsZero():
-		style, text = draw.Normal, "No node holds messages of this any more, or yet. Nodes keep their newest ones only. Press r to look again each second."
+		style, text = draw.Normal, "No messages: the trace buffer keeps only the newest (trace.memory_mb). Press "+t.liveKey+" to follow live."
 		if t.live {
-			text = "There are no messages yet; they are shown when they come."
+			text = "Waiting for messages."
 		}
 	}
 	return draw.Crop(words(style, text, w), w, h)

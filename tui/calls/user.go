@@ -22,8 +22,8 @@ type User struct {
 
 // NewUser returns it for who has an identity.
 func NewUser(identity string) User {
-	return User{traced: traced{query: api.TraceQuery{User: identity}}, list: view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "LAST"}, {Title: "WHAT"}, {Title: "FROM", Least: nameWidth, Max: 30}, {Title: "TO", Least: nameWidth, Max: 30}, {Title: "STATE"}, {Title: "TOOK", Right: true, Spare: 2},
+	return User{traced: traced{query: api.TraceQuery{User: identity}, liveKey: "L"}, list: view.List{Sort: -1, Columns: []draw.Column{
+		{Title: "LAST"}, {Title: "TYPE"}, {Title: "FROM", Least: nameWidth, Max: 30}, {Title: "TO", Least: nameWidth, Max: 30}, {Title: "STATE"}, {Title: "DURATION", Right: true, Spare: 2},
 		{Title: "MESSAGES", Right: true, Spare: 3}, {Title: "CALL-ID", Spare: 4, Max: 40},
 	}}}
 }
@@ -43,7 +43,7 @@ func row(c *view.Context, x ladder.Exchange) view.Item {
 	switch {
 	case x.Status >= 300, x.State == "ringing":
 		state.Style = draw.Warn
-	case x.Status >= 200, x.State == "talking":
+	case x.Status >= 200, x.State == "confirmed":
 		state.Style = draw.Good
 	}
 	took := x.Last.Sub(x.Began)
@@ -64,7 +64,7 @@ func clock(c *view.Context, t time.Time) string {
 func (s User) Keys(c *view.Context) []view.Key {
 	id, off := s.list.Chosen(s.items), ""
 	if id == "" {
-		off = "nothing is chosen"
+		off = "no row is selected"
 	}
 	return append([]view.Key{
 		{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
@@ -103,7 +103,7 @@ func (s User) View(c *view.Context, w, h int) []string {
 		return s.nothing(w, h)
 	}
 	state := s.state(c)
-	about := strconv.Itoa(len(s.items)) + " calls and registrations, the newest first"
+	about := strconv.Itoa(len(s.items)) + " calls and registrations, newest first"
 	room := max(1, w-draw.Width(state.Text)-2)
 	lines := []string{draw.Cut(draw.Dim.In(draw.Fit(about, room))+"  "+state.Style.In(state.Text), w)}
 	return draw.Crop(append(lines, s.list.View(s.items, w, h-1)...), w, h)

@@ -29,11 +29,11 @@ func Create(path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return fmt.Errorf("%s is there already; choose another name", path)
+		return fmt.Errorf("%s already exists; choose another name", path)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("there is no folder %s; choose another one", folder)
+		return fmt.Errorf("directory %s does not exist; choose another one", folder)
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("you may not write into %s; choose another folder, as in %s", folder, filepath.Join(os.TempDir(), filepath.Base(path)))
+		return fmt.Errorf("no permission to write to %s; choose another directory, as in %s", folder, filepath.Join(os.TempDir(), filepath.Base(path)))
 	case err != nil:
 		return fmt.Errorf("write the file: %w", err)
 	}

@@ -16,7 +16,7 @@ type Exchange struct {
 	Began    time.Time
 	Last     time.Time // when the last message was sent
 	Messages int       // on all hops
-	// State is trying, ringing, talking or ended, or else the status and reason of the
+	// State is trying, ringing, confirmed or ended, or else the status and reason of the
 	// last answer. Status is that of the answer, 0 without one.
 	State  string
 	Status int
@@ -60,19 +60,19 @@ func (x *Exchange) take(h head) {
 	if inCall {
 		x.Method = "INVITE"
 	}
-	switch up := x.State == "talking" || x.State == "ended"; {
+	switch up := x.State == "confirmed" || x.State == "ended"; {
 	case h.text == "BYE":
 		x.State, x.Status = "ended", 0
 	case up, h.method == "ACK", h.method == "CANCEL", x.Method == "INVITE" && !inCall:
 	case h.status == 0 && h.toTag != "" && h.method == "INVITE": // the older messages are forgotten
-		x.State = "talking"
+		x.State = "confirmed"
 	case h.status == 0:
 		x.State, x.Status = "trying", 0
 	case h.status < 200 && h.method == "INVITE" && h.status > 100:
 		x.State = "ringing"
 	case h.status < 200:
 	case h.status < 300 && h.method == "INVITE":
-		x.State = "talking"
+		x.State = "confirmed"
 	default:
 		x.State, x.Status = h.text, h.status
 	}

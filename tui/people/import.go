@@ -32,15 +32,15 @@ type batch struct {
 func choose() form.Form {
 	const file = "file"
 	return form.New(form.Spec{
-		Title: "import subscribers", Verb: "read it", Within: importIn,
-		Note: "A CSV or .xlsx file with a line that names the columns: impi or imsi, impus, password, k and opc. Nothing is stored before you have seen what would change.",
+		Title: "import subscribers", Verb: "preview", Within: importIn,
+		Note: "A CSV or .xlsx file with a header row: impi or imsi, impus, password, k and opc. A preview is shown before anything is stored.",
 		Fields: []form.Field{
 			{Name: file, Label: "File", Hint: "subscribers.csv"},
 			{Name: stored, Label: "Passwords as", Value: both, Choice: []string{both, onlyMD5, onlySHA256}},
 		},
 		Check: func(v form.Values) map[string]string {
 			if strings.TrimSpace(v[file]) == "" {
-				return map[string]string{file: "write the name of a file"}
+				return map[string]string{file: "enter a file name"}
 			}
 			return nil
 		},
@@ -77,7 +77,7 @@ func open(ctx context.Context, c *api.Client, name string, keep provisioning.Alg
 		return b, err
 	}
 	if !info.Mode().IsRegular() { // a pipe would keep us waiting
-		return b, &fs.PathError{Op: "open", Path: name, Err: errors.New("this is no file")}
+		return b, &fs.PathError{Op: "open", Path: name, Err: errors.New("not a regular file")}
 	}
 	f, err := os.Open(name)
 	if err != nil {
@@ -192,7 +192,7 @@ func (p preview) buttons() view.Buttons {
 		}}}
 	}}
 	if p.sending {
-		sends.Off = "it is under way"
+		sends.Off = "the import is in progress"
 	}
 	return view.Buttons{Keys: []view.Key{closes, sends}, At: p.at}
 }

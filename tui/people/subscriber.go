@@ -42,8 +42,8 @@ func add(domain string) form.Form {
 		Title: "new subscriber", Verb: "add", Changes: api.Administrator,
 		Fields: append([]form.Field{
 			{Name: impi, Label: "IMPI", Hint: "alice@" + domain},
-			{Name: identities, Label: "Identities", Hint: "sip:IMPI; several with spaces, | begins a new set, ! bars one"},
-			{Name: realm, Label: "Realm", Hint: "that of the IMPI"},
+			{Name: identities, Label: "Identities", Hint: "sip:IMPI; space-separated, | starts a new set, ! bars one"},
+			{Name: realm, Label: "Realm", Hint: "domain of the IMPI"},
 		}, secretFields("", "", both)...),
 		Check: func(v form.Values) map[string]string { _, faults := read(v, api.Subscriber{}, domain); return faults },
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
@@ -54,7 +54,7 @@ func add(domain string) form.Form {
 
 // edit is the form that changes a subscriber; what is left empty of the secrets stays.
 func edit(s api.Subscriber, domain string) form.Spec {
-	const stays = "stays as it is"
+	const stays = "unchanged"
 	hints := [2]string{"none", "none"}
 	if len(s.Algorithms) > 0 {
 		hints[0] = stays
@@ -66,11 +66,11 @@ func edit(s api.Subscriber, domain string) form.Spec {
 		hints[1] = stays
 	}
 	return form.Spec{
-		Title: "change a subscriber", Verb: "store", Changes: api.Administrator,
+		Title: "edit subscriber", Verb: "save", Changes: api.Administrator,
 		Fields: append([]form.Field{
 			{Name: impi, Label: "IMPI", Value: s.IMPI, Fixed: true},
 			{Name: identities, Label: "Identities", Value: provisioning.Notation(s.Identities), Hint: "sip:IMPI", List: true},
-			{Name: realm, Label: "Realm", Value: s.Realm, Hint: "that of the IMPI"},
+			{Name: realm, Label: "Realm", Value: s.Realm, Hint: "domain of the IMPI"},
 		}, secretFields(hints[0], hints[1], choice(s.Algorithms))...),
 		Check: func(v form.Values) map[string]string { _, faults := read(v, s, domain); return faults },
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
@@ -82,7 +82,7 @@ func edit(s api.Subscriber, domain string) form.Spec {
 func secretFields(secret, sim, algorithms string) []form.Field {
 	return []form.Field{
 		{Name: password, Label: "Password", Hint: secret, Secret: true},
-		{Name: again, Label: "Password again", Secret: true},
+		{Name: again, Label: "Repeat password", Secret: true},
 		{Name: stored, Label: "Stored as", Value: algorithms, Choice: []string{both, onlyMD5, onlySHA256}},
 		{Name: simK, Label: "SIM: K", Hint: sim, Secret: true},
 		{Name: simOPc, Label: "SIM: OPc", Hint: "or OP= and the operator's OP", Secret: true},
@@ -120,15 +120,15 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 	}
 	switch {
 	case v[password] != v[again]:
-		faults[again] = "it differs from the password"
+		faults[again] = "the passwords do not match"
 	case v[password] != "":
 		algorithms(v[stored]).SetPassword(&s, v[password])
 	case len(old.Algorithms) > 0 && (s.Realm != old.Realm || v[stored] != choice(old.Algorithms)):
-		faults[password] = "write it again: what is stored of it depends on what you changed"
+		faults[password] = "enter the password again: its hash depends on the realm and algorithms"
 	}
 	switch {
 	case v[simK]+v[simOPc] == "" && strings.TrimSpace(v[simAMF]) != "":
-		faults[simK] = "write K and OPc, too: the AMF is stored with them"
+		faults[simK] = "enter K and OPc too: the AMF is stored with them"
 	case v[simK]+v[simOPc] != "":
 		sim := provisioning.USIM{K: strings.TrimSpace(v[simK]), AMF: strings.TrimSpace(v[simAMF])}
 		sim.OPc, sim.OP = provisioning.OPcOrOP(v[simOPc])
@@ -143,7 +143,7 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 		}
 	}
 	if s.Keep = old.IMPI != ""; !s.Keep && !s.HasPassword() && s.AKA == nil && len(faults) == 0 {
-		faults[password] = "write a password, or K and OPc of a SIM"
+		faults[password] = "enter a password, or K and OPc of a SIM"
 	}
 	return s, faults
 }
@@ -174,7 +174,7 @@ func store(ctx context.Context, c *api.Client, v form.Values, old api.Subscriber
 	switch {
 	case errors.As(err, &e) && e.Code == api.Conflict && !s.Keep:
 		if _, missing := c.Subscriber(ctx, s.IMPI); missing == nil {
-			return nil, form.Fault{Field: impi, Text: s.IMPI + " exists already; e in the list changes it"}
+			return nil, form.Fault{Field: impi, Text: s.IMPI + " already exists; press e in the list to edit it"}
 		}
 		return nil, form.Fault{Field: identities, Text: e.Message}
 	case errors.As(err, &e) && e.Code == api.Conflict:
@@ -199,11 +199,11 @@ func store(ctx context.Context, c *api.Client, v form.Values, old api.Subscriber
 
 // changed says that a subscriber is not the one any more whom somebody has changed.
 func changed(old, now api.Subscriber) error {
-	differs := "what is new is told beside it"
+	differs := "the new values are shown beside the fields"
 	if old.Revision = now.Revision; reflect.DeepEqual(old, now) {
-		differs = "his password or SIM is another one"
+		differs = "the password or SIM has changed"
 	}
-	return api.Errorf(api.Conflict, "Somebody else changed %s meanwhile: %s.", now.IMPI, differs).Advise("Nothing of yours is stored. Look at it again, then store it.")
+	return api.Errorf(api.Conflict, "Somebody else changed %s meanwhile: %s.", now.IMPI, differs).Advise("Your changes are not saved. Review them and save again.")
 }
 
 // Remove is the form that takes a subscriber away, named by his IMPI or an identity, and
@@ -212,7 +212,7 @@ func Remove(who string) form.Form {
 	const name = "name"
 	return form.New(form.Spec{
 		Title: "remove " + who, Verb: "remove", Changes: api.Administrator,
-		Note:   who + " may not register any more. This cannot be taken back.",
+		Note:   who + " will no longer be able to register. This cannot be undone.",
 		Fields: []form.Field{{Name: name, Label: "Type the IMPI"}},
 		About:  func(ctx context.Context, c *api.Client) (string, error) { return losses(ctx, c, who) },
 		Check: func(v form.Values) map[string]string {
@@ -240,7 +240,7 @@ func losses(ctx context.Context, c *api.Client, name string) (string, error) {
 	if p.sub.IMPI == "" {
 		return "", api.Errorf(api.NotFound, "there is no subscriber %s", name)
 	}
-	text := "Gone are " + secrets(p.sub) + " and the identities"
+	text := "Deletes the credentials, " + secrets(p.sub) + ", and the identities"
 	for _, id := range p.sub.Identities {
 		text += " " + id.URI
 	}
@@ -262,7 +262,7 @@ func (s Subscribers) changes(c *view.Context) []view.Key {
 	sub, ok := s.list.Chosen(c)
 	off := ""
 	if !ok {
-		off = "nobody is chosen"
+		off = "no subscriber is selected"
 	}
 	opens := func(f func() view.Screen) func() (view.Screen, []view.Ask) {
 		return func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: f(), Modal: true}} }
@@ -270,7 +270,7 @@ func (s Subscribers) changes(c *view.Context) []view.Key {
 	domain := c.Status.Domain
 	return []view.Key{
 		{On: []string{"a"}, Help: "add", Hint: true, Role: api.Administrator, Do: opens(func() view.Screen { return add(domain) })},
-		{On: []string{"e"}, Help: "change", Hint: true, Role: api.Administrator, Off: off, Do: opens(func() view.Screen { return form.New(edit(sub, domain)) })},
+		{On: []string{"e"}, Help: "edit", Hint: true, Role: api.Administrator, Off: off, Do: opens(func() view.Screen { return form.New(edit(sub, domain)) })},
 		{On: []string{"d"}, Help: "remove", Hint: true, Role: api.Administrator, Off: off, Do: opens(func() view.Screen { return Remove(sub.IMPI) })},
 		{On: []string{"i"}, Help: "import a file", Hint: true, Role: api.Administrator, Off: c.NoFiles, Do: opens(func() view.Screen { return choose() })},
 	}

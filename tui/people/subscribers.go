@@ -12,14 +12,15 @@ import (
 
 // Subscribers is the page of those who may register.
 type Subscribers struct {
-	list   view.Window[api.Subscriber]
-	ladder Ladder
+	list      view.Window[api.Subscriber]
+	selection view.Selection[person]
+	ladder    Ladder
 }
 
 // NewSubscribers returns it.
 func NewSubscribers(l Ladder) Subscribers {
-	return Subscribers{ladder: l, list: view.Window[api.Subscriber]{
-		Columns: []draw.Column{{Title: "SUBSCRIBER"}, {Title: "SECRET"}, {Title: "IDENTITIES", Spare: 1}},
+	return Subscribers{ladder: l, selection: newSelection(), list: view.Window[api.Subscriber]{
+		Columns: []draw.Column{{Title: "SUBSCRIBER"}, {Title: "CREDENTIALS"}, {Title: "IDENTITIES", Spare: 1}},
 		Item: func(_ *view.Context, s api.Subscriber) view.Item {
 			var ids []string
 			for _, id := range s.Identities {
@@ -29,7 +30,7 @@ func NewSubscribers(l Ladder) Subscribers {
 		},
 		Orders: []api.Sort{"impi", "secret", "identities"}, Usual: "impi", First: 1,
 		Load:  subscribers,
-		Empty: "There are no subscribers.",
+		Empty: "No subscribers.",
 	}}
 }
 
@@ -47,13 +48,13 @@ func (s Subscribers) Keys(c *view.Context) []view.Key {
 	sub, ok := s.list.Chosen(c)
 	off := ""
 	if !ok {
-		off = "nobody is chosen"
+		off = "no subscriber is selected"
 	}
 	return append(append([]view.Key{
-		{On: []string{"enter"}, Help: "is he registered?", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
+		{On: []string{"enter"}, Help: "details", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewUser(sub.IMPI, s.ladder)}}
 		}},
-	}, append(s.changes(c), voicemail.Key(c, s, firstIdentity(sub)))...), s.list.Keys(c, c.Height, func(l view.Window[api.Subscriber]) view.Screen { s.list = l; return s })...)
+	}, append(s.changes(c), voicemail.Key(c, s, firstIdentity(sub)))...), s.listKeys(c)...)
 }
 
 func firstIdentity(s api.Subscriber) string {
@@ -67,11 +68,24 @@ func firstIdentity(s api.Subscriber) string {
 func (s Subscribers) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
 	s.list, asks = s.list.Update(c, 0, c.Height, m)
+	next, more := s.updateDetail(c, m)
+	return next, append(asks, more...)
+}
+
+func (s Subscribers) listKeys(c *view.Context) []view.Key {
+	keys := s.list.Keys(c, c.Height, func(l view.Window[api.Subscriber]) view.Screen { s.list = l; return s })
+	return view.AfterKeys(keys, func(s Subscribers) (view.Screen, []view.Ask) { return s.updateDetail(c, nil) })
+}
+
+func (s Subscribers) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
+	row, _ := s.list.Chosen(c)
+	var asks []view.Ask
+	s.selection, asks = selectUser(c, s.selection, m, row.IMPI)
 	return s, asks
 }
 
 // View draws the list.
 func (s Subscribers) View(c *view.Context, w, h int) []string {
-	s.list.About = strconv.Itoa(c.Status.Subscribers) + " may register"
+	s.list.About = strconv.Itoa(c.Status.Subscribers) + " provisioned"
 	return s.list.View(c, w, h)
 }

@@ -54,10 +54,10 @@ func TestWhatCannotBeASubscriberIsToldAtItsField(t *testing.T) {
 		{"nothing", "", "", "", "", "the IMPI is empty"},
 		{"300 characters", strings.Repeat("x", 300) + "@example.org", "", "a", "a", "is not an IMPI"},
 		{"a name that is not ASCII", "jürgen@example.org", "", "a", "a", "is not an IMPI"},
-		{"no password", "bob@example.org", "", "", "", "write a password, or K and OPc of a SIM"},
-		{"two passwords", "bob@example.org", "", "a", "b", "it differs from the password"},
+		{"no password", "bob@example.org", "", "", "", "enter a password, or K and OPc of a SIM"},
+		{"two passwords", "bob@example.org", "", "a", "b", "the passwords do not match"},
 		{"a foreign identity", "bob@example.org", "mailto:bob", "a", "a", `"mailto:bob" is not a public identity`},
-		{"an IMPI that exists", "alice@example.org", "sip:a2@example.org", "a", "a", "alice@example.org exists already"},
+		{"an IMPI that exists", "alice@example.org", "sip:a2@example.org", "a", "a", "alice@example.org already exists"},
 		{"an identity of another one", "bob@example.org", "tel:+4930", "a", "a", "tel:+4930 belongs to alice@example.org"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestAChangedSubscriberKeepsHisPassword(t *testing.T) {
 	for range 8 {
 		st.do(key("enter"))
 	}
-	st.shows("write it again")
+	st.shows("enter the password again")
 }
 
 // TestTwoWhoChangeASubscriberUndoNothingOfEachOther: the second one sees what the first
@@ -137,7 +137,7 @@ func TestTwoWhoChangeASubscriberUndoNothingOfEachOther(t *testing.T) {
 	for range 9 {
 		st.do(key("enter"))
 	}
-	st.shows("his password or SIM is another one")
+	st.shows("the password or SIM has changed")
 	for range 9 {
 		st.do(key("enter"))
 	}
@@ -161,7 +161,7 @@ func TestAnAMFWithoutASIMIsNotThrownAway(t *testing.T) {
 		st.do(key("tab"))
 	}
 	st.do(viewtest.Type("9000"), key("enter"), key("enter"))
-	st.shows("▶ SIM: K", "write K and OPc, too: the AMF is stored with them")
+	st.shows("▶ SIM: K", "enter K and OPc too: the AMF is stored with them")
 	if len(*stored) > 0 {
 		t.Errorf("stored %+v", *stored)
 	}

@@ -3,7 +3,7 @@ package people
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -116,19 +116,19 @@ func (s User) Keys(c *view.Context) []view.Key {
 	off, none, identity := "", "", s.identity()
 	switch {
 	case s.ladder == nil:
-		off = "there is no screen of a call's messages"
+		off = "traces are not available here"
 		none = off
 	case !isCall:
-		off = "choose one of the calls first"
+		off = "select a call first"
 	}
 	if identity == "" {
-		none = "nothing is known of him"
+		none = "unknown user"
 	}
 	return append([]view.Key{
-		{On: []string{"enter"}, Help: "messages of the call", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
+		{On: []string{"enter"}, Help: "ladder of the call", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{s.ladder(api.TraceQuery{CallID: id})}
 		}},
-		{On: []string{"t"}, Help: "what his phones did", Hint: true, Off: none, Do: func() (view.Screen, []view.Ask) {
+		{On: []string{"t"}, Help: "SIP trace", Hint: true, Off: none, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{s.ladder(api.TraceQuery{User: identity})}
 		}},
 		voicemail.Key(c, s, identity),
@@ -157,95 +157,43 @@ func (s User) View(c *view.Context, w, h int) []string {
 	return s.table().View(s.items(c, w), w, h)
 }
 
-const labelWidth = 14
+const labelWidth = 15
 
 // items are the rows for w columns.
 func (s User) items(c *view.Context, w int) []view.Item {
-	var out []view.Item
-	label, n := "", 0
-	add := func(style draw.Style, text string) {
-		for _, l := range draw.Wrap(draw.Clean(text), max(1, w-labelWidth-6)) {
-			out = append(out, view.Item{ID: "row " + strconv.Itoa(n), Cells: []draw.Cell{{Text: draw.Fit(label, labelWidth), Style: draw.Dim}, {Text: l, Style: style}}})
-			label = ""
-			n++
-		}
-	}
-	is := func(what string) { label = what }
 	if !s.known {
 		return nil
 	}
-	u, sub := s.is.user, s.is.sub
+	var rows []view.Property
 	if s.err != nil {
-		is("NOT NEW")
-		add(draw.Bad, draw.Span(c.Now.Sub(s.at))+" old: "+s.err.Error())
+		rows = append(rows, styled("Stale", draw.Bad, draw.Span(c.Now.Sub(s.at))+" old: "+s.err.Error()))
 	}
-	is("State")
+	rows = slices.Concat(rows, s.is.state(c), subscription(s.is.sub))
 	if s.is.absent == nil {
-		add(draw.Good, "registered, "+left(c.Now, u.Expires))
-		if r := u.LastRefusal; r != nil {
-			is("Last refusal")
-			add(draw.Warn, draw.Span(c.Now.Sub(r.At))+" ago, because "+r.Cause)
-		}
-	} else {
-		add(draw.Bad, "NOT REGISTERED: "+s.is.absent.Message)
-		if s.is.absent.WhatToDo != "" {
-			is("What to do")
-			add(draw.Normal, s.is.absent.WhatToDo)
-		}
+		rows = slices.Concat(rows, s.is.contacts(c), s.is.routing())
 	}
-	if sub.IMPI != "" {
-		is("Subscriber")
-		add(draw.Normal, sub.IMPI+", "+secrets(sub))
-		is("Identities")
-		for _, id := range sub.Identities {
-			text := id.URI
-			if id.Set > 0 {
-				text += fmt.Sprintf(" (registration set %d)", id.Set+1)
-			}
-			if id.Barred {
-				text += " (barred)"
-			}
-			add(draw.Normal, text)
+	var out []view.Item
+	add := func(id, label string, value draw.Cell) {
+		out = append(out, view.Item{ID: id, Cells: []draw.Cell{{Text: draw.Fit(label, labelWidth-2), Style: draw.Dim}, value}})
+	}
+	for _, p := range rows {
+		if p.Value.Text == "" {
+			continue
+		}
+		for _, line := range draw.Wrap(draw.Clean(p.Value.Text), max(1, w-labelWidth-4)) {
+			add("row "+strconv.Itoa(len(out)), p.Label, draw.Cell{Text: line, Style: p.Value.Style})
+			p.Label = ""
 		}
 	}
 	if s.is.absent != nil {
 		return out
 	}
-	for _, x := range []struct {
-		kind string
-		api.Serving
-	}{{"P-CSCF", u.PCSCF}, {"S-CSCF", u.SCSCF}} {
-		is(x.kind)
-		cell := at(c, x.Serving)
-		add(cell.Style, cell.Text)
-	}
-	for _, k := range u.Contacts {
-		is("Phone")
-		add(draw.Normal, k.URI)
-		text := left(c.Now, k.Expires) + ", q " + strconv.FormatFloat(k.Q, 'g', 3, 64)
-		if k.Flow != "" {
-			text += ", by " + k.Flow
+	for i, p := range s.is.callRows(c) {
+		id := "no calls"
+		if i < len(s.is.calls) {
+			id = callRow + s.is.calls[i].CallID
 		}
-		add(draw.Dim, text)
-	}
-	is("Path")
-	for _, r := range u.Path {
-		add(draw.Normal, r)
-	}
-	is("Service-Route")
-	for _, r := range u.ServiceRoute {
-		add(draw.Normal, r)
-	}
-	if is("Calls"); len(s.is.calls) == 0 {
-		add(draw.Dim, "none now")
-	}
-	for _, k := range s.is.calls {
-		text := "from " + k.From
-		if among(u.Identities, k.From) {
-			text = "to " + k.To
-		}
-		out = append(out, view.Item{ID: callRow + k.CallID, Cells: []draw.Cell{{Text: draw.Fit(label, labelWidth), Style: draw.Dim}, draw.Text(k.State + " for " + draw.Span(c.Now.Sub(k.Started)) + ", " + text)}})
-		label = ""
+		add(id, p.Label, p.Value)
 	}
 	return out
 }
@@ -253,9 +201,9 @@ func (s User) items(c *view.Context, w int) []view.Item {
 // left says when a registration ends.
 func left(now, ends time.Time) string {
 	if d := ends.Sub(now); d > 0 {
-		return "ends in " + draw.Span(d)
+		return "expires in " + draw.Span(d)
 	}
-	return "ended " + draw.Span(now.Sub(ends)) + " ago"
+	return "expired " + draw.Span(now.Sub(ends)) + " ago"
 }
 
 // at says on which nodes a user is served.
@@ -268,11 +216,11 @@ func at(c *view.Context, s api.Serving) draw.Cell {
 	}
 	switch {
 	case s.Home == "":
-		return draw.Cell{Text: "none of ours", Style: draw.Warn}
+		return draw.Cell{Text: "none", Style: draw.Warn}
 	case s.Serving == "":
-		return draw.Cell{Text: "NOBODY serves him; home is " + on(s.Home), Style: draw.Bad}
+		return draw.Cell{Text: "no service; home is " + on(s.Home), Style: draw.Bad}
 	case s.Serving != s.Home:
-		return draw.Cell{Text: on(s.Serving) + ", in place of " + on(s.Home), Style: draw.Warn}
+		return draw.Cell{Text: on(s.Serving) + ", failed over from " + on(s.Home), Style: draw.Warn}
 	}
 	return draw.Text(on(s.Home))
 }
@@ -287,7 +235,7 @@ func secrets(s api.Subscriber) string {
 		kinds = append(kinds, "SIM")
 	}
 	if len(kinds) == 0 {
-		return "no secret"
+		return "none"
 	}
 	return strings.Join(kinds, " and ")
 }

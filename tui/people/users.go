@@ -14,9 +14,10 @@ type Ladder func(api.TraceQuery) view.Ask
 
 // Users is the page of those who are registered.
 type Users struct {
-	list   view.Window[api.Registration]
-	worker string // only its users; empty: all
-	ladder Ladder
+	list      view.Window[api.Registration]
+	selection view.Selection[person]
+	worker    string // only its users; empty: all
+	ladder    Ladder
 }
 
 // NewUsers returns it.
@@ -26,7 +27,7 @@ func NewUsers(l Ladder) Users { return usersOf("", l) }
 func UsersOf(worker string, l Ladder) Users { return usersOf(worker, l) }
 
 func usersOf(worker string, l Ladder) Users {
-	return Users{worker: worker, ladder: l, list: view.Window[api.Registration]{
+	return Users{worker: worker, ladder: l, selection: newSelection(), list: view.Window[api.Registration]{
 		Columns: []draw.Column{{Title: "IDENTITY"}, {Title: "SUBSCRIBER", Spare: 1}, {Title: "P-CSCF"}, {Title: "S-CSCF"}},
 		Item: func(_ *view.Context, r api.Registration) view.Item {
 			return view.Item{ID: r.Identity, Cells: []draw.Cell{draw.Text(r.Identity), draw.Text(r.IMPI), serving(r.PCSCF), serving(r.SCSCF)}}
@@ -34,7 +35,7 @@ func usersOf(worker string, l Ladder) Users {
 		Gone:   func(r api.Registration) api.Registration { return api.Registration{Identity: r.Identity, IMPI: r.IMPI} },
 		Orders: []api.Sort{"identity", "impi", "p-cscf", "s-cscf"}, Usual: "impi", First: 3,
 		Load:  users(worker),
-		Empty: "Nobody is registered.", Else: "Enter says why somebody is not registered.",
+		Empty: "No users are registered.", Else: "Enter shows why that user is not registered.",
 	}}
 }
 
@@ -44,7 +45,7 @@ func serving(s api.Serving) draw.Cell {
 	case s.Home == "":
 		return draw.Cell{Text: "-", Style: draw.Dim}
 	case s.Serving == "":
-		return draw.Cell{Text: s.Home + ": NOBODY", Style: draw.Bad}
+		return draw.Cell{Text: s.Home + ": no service", Style: draw.Bad}
 	case s.Serving != s.Home:
 		return draw.Cell{Text: s.Home + " → " + s.Serving, Style: draw.Warn}
 	}
@@ -79,7 +80,7 @@ func (s Users) Keys(c *view.Context) []view.Key {
 	case !ok && s.list.Filter() != "":
 		name = s.list.Filter() // who is not registered may be a subscriber
 	case !ok:
-		off = "nobody is chosen"
+		off = "no user is selected"
 	}
 	keys := []view.Key{
 		{On: []string{"enter"}, Help: "details", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
@@ -87,24 +88,37 @@ func (s Users) Keys(c *view.Context) []view.Key {
 		}},
 	}
 	if s.worker == "" {
-		keys = append(keys, view.Key{On: []string{"w"}, Help: "users of one worker", Hint: true, Do: func() (view.Screen, []view.Ask) {
+		keys = append(keys, view.Key{On: []string{"W"}, Help: "by worker", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newWorkers(s.ladder), Modal: true}}
 		}})
 	}
-	return append(keys, s.list.Keys(c, c.Height, func(l view.Window[api.Registration]) view.Screen { s.list = l; return s })...)
+	return append(keys, s.listKeys(c)...)
 }
 
 // Update folds what comes.
 func (s Users) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
 	s.list, asks = s.list.Update(c, 0, c.Height, m)
+	next, more := s.updateDetail(c, m)
+	return next, append(asks, more...)
+}
+
+func (s Users) listKeys(c *view.Context) []view.Key {
+	keys := s.list.Keys(c, c.Height, func(l view.Window[api.Registration]) view.Screen { s.list = l; return s })
+	return view.AfterKeys(keys, func(s Users) (view.Screen, []view.Ask) { return s.updateDetail(c, nil) })
+}
+
+func (s Users) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
+	row, _ := s.list.Chosen(c)
+	var asks []view.Ask
+	s.selection, asks = selectUser(c, s.selection, m, row.Identity)
 	return s, asks
 }
 
 // View draws the list.
 func (s Users) View(c *view.Context, w, h int) []string {
 	if s.worker == "" {
-		s.list.About = strconv.Itoa(c.Status.Users) + " subscribers are registered"
+		s.list.About = strconv.Itoa(c.Status.Users) + " registered"
 	}
 	return s.list.View(c, w, h)
 }
@@ -119,7 +133,7 @@ func newWorkers(l Ladder) workers {
 	return workers{view.List{Sort: -1, Columns: []draw.Column{{Title: "WORKER"}, {Title: "KIND", Spare: 1}, {Title: "NODE", Spare: 2}, {Title: "USERS", Right: true}}}, l}
 }
 
-func (workers) Title() string  { return "users of which worker?" }
+func (workers) Title() string  { return "select a worker" }
 func (s workers) Typing() bool { return s.list.Typing() }
 
 func (workers) items(c *view.Context) []view.Item {
@@ -136,9 +150,9 @@ func (s workers) Keys(c *view.Context) []view.Key {
 	items := s.items(c)
 	id, off := s.list.Chosen(items), ""
 	if id == "" {
-		off = "there is no such worker"
+		off = "no worker is selected"
 	}
-	return append([]view.Key{{On: []string{"enter"}, Help: "show its users", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
+	return append([]view.Key{{On: []string{"enter"}, Help: "show users", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 		return s, []view.Ask{view.Close{}, view.Open{Screen: UsersOf(id, s.ladder)}}
 	}}}, s.list.Keys(items, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }

@@ -36,10 +36,10 @@ func TestWhyNobodyIsRegistered(t *testing.T) {
 		t.Fatal(err)
 	}
 	st := newStage(t, src, NewUsers(nil))
-	st.shows("Nobody is registered.")
+	st.shows("No users are registered.")
 	st.do(key("/"), viewtest.Type("carol@example.org"), key("enter"))
 	st.do(key("enter"))
-	st.shows("NOT REGISTERED: sip:carol@example.org is not registered", "tel:+4930", "password (MD5)")
+	st.shows("▲ not registered", "sip:carol@example.org is not registered", "tel:+4930", "password (MD5)")
 }
 
 func TestNamesOfAnEnemyStayInTheirCells(t *testing.T) {
@@ -68,7 +68,7 @@ func TestAUserStaysOnTheScreenWhileTheNodeIsAway(t *testing.T) {
 	st.node = api.New(filepath.Join(t.TempDir(), "nobody"))
 	st.c.Now = st.c.Now.Add(12 * time.Second)
 	st.do(view.Tick{})
-	st.shows("NOT NEW", "12 s old: no node runs here", "s2 on n2, in place of s1 on n1")
+	st.shows("Stale", "12 s old: no node runs here", "s2 on n2, failed over from s1 on n1")
 }
 
 func TestUsersAreFoundByAPartOfAnIdentity(t *testing.T) {
@@ -76,7 +76,7 @@ func TestUsersAreFoundByAPartOfAnIdentity(t *testing.T) {
 	st.do(key("/"), viewtest.Type("ER29"), key("enter"))
 	st.shows("sip:user290@example.org", "sip:user299@example.org", "10 in all")
 	st.hides("user000")
-	st.do(key("/"), key("esc"), key("w"))
+	st.do(key("/"), key("esc"), key("W"))
 	for range 3 { // p1, s1, p2, s2
 		st.do(key("j"))
 	}

@@ -174,7 +174,7 @@ func TestCallsArePaged(t *testing.T) {
 	}
 	for _, after := range []string{"x", "5", "5 ", " c", "1e3 c", "c001"} {
 		_, err := n.admin.Calls(t.Context(), api.CallQuery{After: after})
-		refusedWith(t, err, api.Invalid, "no page has named")
+		refusedWith(t, err, api.Invalid, "not a page cursor")
 	}
 	_, err := n.admin.Calls(t.Context(), api.CallQuery{Worker: "s9"})
 	refusedWith(t, err, api.NotFound, "worker list")

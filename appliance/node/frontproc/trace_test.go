@@ -80,7 +80,7 @@ func TestATraceIsPutTogetherFromAllNodes(t *testing.T) {
 	if !slices.Equal(lines, want) {
 		t.Errorf("the hops are\n%s\nwant\n%s", strings.Join(lines, "\n"), strings.Join(want, "\n"))
 	}
-	if i := slices.IndexFunc(got.Events, func(e api.TraceEvent) bool { return strings.HasPrefix(e.Text, "group of s1 goes from s1 to s2") }); i < 0 {
+	if i := slices.IndexFunc(got.Events, func(e api.TraceEvent) bool { return strings.HasPrefix(e.Text, "group of s1 failed over from s1 to s2") }); i < 0 {
 		t.Errorf("the events are %+v", got.Events)
 	}
 
@@ -113,7 +113,7 @@ func TestATraceTellsWhoLed(t *testing.T) {
 	w, _ := n.serving()
 	w.answers(hops("n1", new(trace.Query), trace.Message{At: before, From: "p1", To: "s1"}, trace.Message{At: time.Now(), From: "s1", To: "p1"}))
 	got, err := n.admin.Trace(t.Context(), api.TraceQuery{CallID: "c"})
-	if err != nil || !slices.ContainsFunc(got.Events, func(e api.TraceEvent) bool { return strings.HasSuffix(e.Text, "n1 leads the controllers") }) {
+	if err != nil || !slices.ContainsFunc(got.Events, func(e api.TraceEvent) bool { return strings.HasSuffix(e.Text, "n1 is the leader") }) {
 		t.Errorf("the events are %+v, %v", got.Events, err)
 	}
 }

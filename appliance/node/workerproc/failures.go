@@ -32,6 +32,9 @@ func (e *engine) answered(a transaction.Answer) {
 		Previous: e.p.party(a.From), Next: e.p.party(a.Next),
 		Worker: failure.Party{Group: e.group.ID, Kind: e.group.Kind, Name: e.workerID},
 	})
+	if failed && a.Origin != transaction.Overload { // an overloaded process has no time for it
+		e.p.retained.add(m.CallID())
+	}
 	if failed && (e.group.Kind != state.PCSCF || a.From.Group == 0) {
 		e.failed.Add(1)
 	}

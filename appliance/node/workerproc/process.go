@@ -135,6 +135,7 @@ type Process struct {
 	trace   *trace.Log
 
 	failures failure.Log
+	retained *retained
 
 	telling sync.Mutex // held while groups are told, so that the newest word is the last
 
@@ -215,6 +216,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.direct = newDirect(p)
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)
+	p.retained = newRetained(p.trace)
 	p.links = &links{p: p, dial: dialer(cfg, o.Dialer), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer}, up: map[string]*front{}}
 	for _, c := range cfg.Cluster.Controllers {
 		if c.Name == cfg.Node.Name {

@@ -153,7 +153,7 @@ exec cat`, dir, e2e.Binary(t))
 
 	c.tour()
 	c.press("5")
-	for c.sees(`▶ (?:webcall|u\d+ .*(talking|ended))`)[1] != "talking" { // the oldest has ended, or is a web call
+	for c.sees(`▶ (?:webcall|u\d+ .*(confirmed|ended))`)[1] != "confirmed" { // the oldest has ended, or is a web call
 		c.press("Down")
 	}
 	c.keep("Calls")
