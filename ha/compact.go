@@ -39,7 +39,7 @@ func (j *Journal) settle(c compacted) {
 		j.log.bytes -= c.before
 	} else if c.err != errStopped {
 		j.retryAt = j.log.bytes + j.o.CompactAt
-		j.o.Log.Warn("journal: compaction failed, the segments stay", "dir", j.dir, "err", c.err)
+		j.o.Log.Warn("journal: compaction failed, keeping the segments", "dir", j.dir, "err", c.err)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -101,7 +101,7 @@ func (j *Journal) compact(c compaction) error {
 func (j *Journal) room(c compaction) error {
 	free, err := j.o.fs.Free(j.dir)
 	if need := 2 * c.bytes; err == nil && free < need {
-		err = fmt.Errorf("the disk has %d MB free and it takes %d MB: make room, or the journal fills the disk", free>>20, need>>20+1)
+		err = fmt.Errorf("the disk has %d MB free and compaction needs %d MB: free space, or the journal will fill the disk", free>>20, need>>20+1)
 	}
 	return err
 }

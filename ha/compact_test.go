@@ -164,7 +164,7 @@ func compactsWhenThereIsRoom(t *testing.T) {
 	for j.Stats().Uncompacted == 0 {
 		write()
 	}
-	if !strings.Contains(log.String(), "make room") {
+	if !strings.Contains(log.String(), "free space") {
 		t.Errorf("log %q", log.String())
 	}
 	resize(0)

@@ -186,7 +186,7 @@ func (r *Replicated) commit(now time.Time, m *member) {
 	if m.recv != nil {
 		if r.mistaken(m) && now.Sub(m.asked) >= askAgain {
 			m.asked = now
-			r.o.Log.Warn("began anew as a standby: not in sync", "group", m.Group, "epoch", m.Epoch, "server", m.Peer)
+			r.o.Log.Warn("restarted as standby: not in sync", "group", m.Group, "epoch", m.Epoch, "server", m.Peer)
 			go r.o.Commit(m.Group, m.Epoch, r.o.Self, 0, func(error) {})
 		}
 		return
@@ -257,7 +257,7 @@ func (r *Replicated) Receive(from string, msg []byte) {
 	}
 	for _, refusal := range m.Refusals {
 		if g := r.members[refusal.Group]; g != nil && g.send != nil && g.Peer == from && g.send.Refused(refusal.Epoch) {
-			r.o.Log.Warn("the standby knows a later epoch: nothing more is promised in this one", "group", g.Group,
+			r.o.Log.Warn("the standby has a later epoch: no more writes are acknowledged in this one", "group", g.Group,
 				"epoch", g.Epoch, "present", refusal.Epoch, "by", from)
 		}
 	}

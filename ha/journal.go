@@ -158,7 +158,7 @@ func openJournal(dir string, o Options) (*Journal, error) {
 	}
 	j.stats.LogBytes = j.log.bytes
 	if c := rec.report; c.CutFile != "" {
-		o.Log.Warn("journal: cut off an incomplete write", "file", c.CutFile,
+		o.Log.Warn("journal: truncated an incomplete write", "file", c.CutFile,
 			"offset", c.CutOffset, "bytes", c.CutBytes, "reason", c.CutReason)
 	}
 	j.late = time.AfterFunc(syncWithin, j.hurry)
@@ -192,7 +192,7 @@ func (j *Journal) begin(rec *recovered) error {
 		j.file.Close()
 		return fmt.Errorf("set aside what is damaged: %w", err)
 	}
-	j.o.Log.Error("journal: damaged, going on with what can be read", "dir", j.dir, "damage", rec.report.Damage,
+	j.o.Log.Error("journal: damaged, continuing with the readable entries", "dir", j.dir, "damage", rec.report.Damage,
 		"records", rec.report.Records, "set aside as", damagedPrefix+"*")
 	return nil
 }

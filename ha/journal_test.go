@@ -439,7 +439,7 @@ func TestDiskErrorTurnsTheJournalFailedAndEverybodyIsTold(t *testing.T) {
 			if err := j.Close(); !errors.Is(err, errInjected) {
 				t.Errorf("close: %v, want the disk's error", err)
 			}
-			if !strings.Contains(out.String(), "nothing more is stored") || len(failed) != 0 {
+			if !strings.Contains(out.String(), "no more writes are stored") || len(failed) != 0 {
 				t.Errorf("log %q, %d more calls of OnFail", out.String(), len(failed))
 			}
 			again := mustOpen(t, "d", Options{fs: d.afterPowerCut(nil)})

@@ -172,7 +172,7 @@ func (rec *recovered) readSnapshot(fs fileSystem, dir string, seq uint64) error 
 		switch {
 		case e.kind == endEntry && e.Seq == seq && e.count() == n:
 			if _, err := s.next(); err != io.EOF {
-				return fmt.Errorf("%s goes on after its end: %w", name, ErrCorrupt)
+				return fmt.Errorf("%s has data after its end: %w", name, ErrCorrupt)
 			}
 			rec.report.Snapshot, rec.report.LastSeq = seq, seq
 			return nil
@@ -249,7 +249,7 @@ func (rec *recovered) cut(fs fileSystem, dir, name string, bad *badEntry, seq ui
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	if damaged {
-		return fmt.Errorf("%s: %v, with whole entries behind it: %w", name, bad, ErrCorrupt)
+		return fmt.Errorf("%s: %v, followed by intact entries: %w", name, bad, ErrCorrupt)
 	}
 	rec.report.CutFile, rec.report.CutOffset = name, bad.offset
 	rec.report.CutBytes, rec.report.CutReason = size, bad.cause.Error()

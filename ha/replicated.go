@@ -210,7 +210,7 @@ func (r *Replicated) SetGroups(groups []GroupRole) {
 					gone = append(gone, m.Peer)
 				}
 				if pos, _ := m.recv.Position(); m.Synced && m.Process != r.instance && pos == 0 {
-					r.o.Log.Error("serve a group whose standby had just begun anew: what was promised last may be missing",
+					r.o.Log.Error("serving a group whose standby had just restarted: the last acknowledged writes may be missing",
 						"group", g.Group, "epoch", g.Epoch, "before", m.Peer)
 				}
 			}
@@ -241,7 +241,7 @@ func (r *Replicated) begin(now time.Time, g GroupRole, before *member) *member {
 	case r.suspect && g.Synced && !given(g, before):
 		// The standby holds everything that was promised, and we may not.
 		// To go on would make it throw away what only it has.
-		r.o.Log.Error("the store is new or damaged and the standby is in sync: the group has to be taken over by it",
+		r.o.Log.Error("the store is new or damaged and the standby is in sync: the standby must take over the group",
 			"group", g.Group, "epoch", g.Epoch, "standby", g.Peer)
 	default:
 		m.send = pair.NewSender(r.clock.Now(now), g.Epoch, g.Peer != "", g.Synced, random)

@@ -105,15 +105,15 @@ func (r *Replicated) observe(now time.Time, m *member) {
 	if full := m.send != nil && m.send.StandbyFull() || m.recv != nil && m.recv.Err() != nil; full != m.full {
 		m.full = full
 		if full && m.recv != nil {
-			r.o.Log.Error("the store takes nothing more as a standby", "group", m.Group, "server", m.Peer, "err", m.recv.Err())
+			r.o.Log.Error("the store accepts no more records as standby", "group", m.Group, "server", m.Peer, "err", m.recv.Err())
 		} else if full {
-			r.o.Log.Error("the standby's store takes nothing more", "group", m.Group, "standby", m.Peer)
+			r.o.Log.Error("the standby's store accepts no more records", "group", m.Group, "standby", m.Peer)
 		}
 	}
 	if m.send != nil {
 		if n := m.send.Mismatches(); n > m.mismatches {
 			m.mismatches = n
-			r.o.Log.Error("the standby's records differed although it was in sync: they are sent again",
+			r.o.Log.Error("the standby's records diverged although it was in sync; resending them",
 				"group", m.Group, "epoch", m.Epoch, "standby", m.Peer)
 		}
 		return
@@ -124,7 +124,7 @@ func (r *Replicated) observe(now time.Time, m *member) {
 	if number, ok := m.recv.Check(); ok && number != m.checked {
 		m.checked, m.verified = number, now
 		if replaced, removed := m.recv.Divergence(); replaced+removed > 0 {
-			r.o.Log.Warn("records here were not the server's", "group", m.Group, "epoch", m.Epoch,
+			r.o.Log.Warn("local records differed from the active worker's", "group", m.Group, "epoch", m.Epoch,
 				"server", m.Peer, "replaced", replaced, "removed", removed)
 		}
 	}

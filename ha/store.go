@@ -10,7 +10,7 @@ var (
 	// ErrClosed means that the store was closed before the call.
 	ErrClosed = errors.New("store is closed")
 	// ErrBacklog means that the disk is too far behind to take more.
-	ErrBacklog = errors.New("too much is waiting for the disk")
+	ErrBacklog = errors.New("the disk write queue is full")
 	// ErrFull means that the records would exceed the memory they may use.
 	ErrFull = errors.New("store is full")
 	// ErrTooLarge means that a key exceeds MaxKey or a value MaxValue.

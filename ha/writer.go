@@ -276,7 +276,7 @@ func (j *Journal) fail(err error) {
 	if !first {
 		return
 	}
-	j.o.Log.Error("journal: failed, nothing more is stored", "dir", j.dir, "err", err)
+	j.o.Log.Error("journal: failed, no more writes are stored", "dir", j.dir, "err", err)
 	if j.o.OnFail != nil {
 		go j.o.OnFail(err)
 	}

@@ -42,7 +42,7 @@ func (a *app) remoteFile(c *cobra.Command) (string, error) {
 	remote := named("cluster") || named("access")
 	switch variable := os.Getenv(accessVariable); {
 	case remote && named("socket"):
-		return "", usagef("--socket is of a node on this machine, --cluster and --access are of another; write one of them")
+		return "", usagef("--socket is for a local node, --cluster and --access for a remote one; use only one of them")
 	case a.pass != "":
 		return a.pass, nil
 	case !remote && (named("socket") || named("config")):
@@ -72,7 +72,7 @@ func (a *app) remote(file string) (*api.Client, error) {
 }
 
 func (a *app) accesses() *cobra.Command {
-	return group("access", "Let people work with the cluster from other machines", []string{"role", "roles", "login"},
+	return group("access", "Manage remote access to the cluster", []string{"role", "roles", "login"},
 		a.accessGrant(), a.accessRevoke(), a.accessList(), a.accessShow())
 }
 
@@ -80,11 +80,11 @@ func (a *app) accessGrant() *cobra.Command {
 	var role, out string
 	var days int
 	c := &cobra.Command{
-		Use: "grant NAME", Short: "Make a file with which somebody can use --cluster", Args: exactly("the NAME of somebody"),
-		Long: "Make a file with which somebody can work with the cluster from another machine, on the node that\n" +
-			"founded it. A viewer can look; an operator can also fail over, drain, ban and see the messages of\n" +
-			"calls; an administrator can do everything. The file holds a key: bring it there by a safe way, and\n" +
-			"delete it here. What somebody of that name had before ends.",
+		Use: "grant NAME", Short: "Create an access file for use with --cluster", Args: exactly("the NAME of an operator"),
+		Long: "Create an access file for working with the cluster from another machine. Run this on the first node.\n" +
+			"A viewer can only read; an operator can also fail over, drain, ban and see the SIP messages of\n" +
+			"calls; an administrator can do everything. The file contains a private key: transfer it securely,\n" +
+			"and delete it here. Any earlier access under that name is revoked.",
 		Example: "  bellwether access grant alice --role operator\n  bellwether access grant bob --role viewer --days 30 -o bob.pem",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
@@ -95,7 +95,7 @@ func (a *app) accessGrant() *cobra.Command {
 				return usagef("there is no role %q; write --role viewer, operator or administrator", role)
 			}
 			if days < 1 || days > longestAccess {
-				return usagef("access cannot last %d days; write --days with 1 to %d", days, longestAccess)
+				return usagef("access cannot last %d days; use --days with 1 to %d", days, longestAccess)
 			}
 			cfg, err := config.Load(a.config)
 			if err != nil {
@@ -132,7 +132,7 @@ func (a *app) accessGrant() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&role, "role", string(api.Viewer), "`ROLE`: viewer, operator or administrator")
-	c.Flags().IntVar(&days, "days", 365, "how many days it lasts")
+	c.Flags().IntVar(&days, "days", 365, "validity in days")
 	c.Flags().StringVarP(&out, "output", "o", "", "write to this `FILE` (default: NAME.pem)")
 	return c
 }
@@ -155,7 +155,7 @@ func (a *app) grant(cmd *cobra.Command, of pki.Cluster, g api.Grant, text []byte
 				return err
 			}
 			if st.Cluster != "" && st.Cluster != of.ID {
-				return api.Errorf(api.Conflict, "the node that answers is of cluster %s (%s), and the authority here is of cluster %s (%s)", st.Name, st.Cluster, of.Name, of.ID).
+				return api.Errorf(api.Conflict, "the running node belongs to cluster %s (%s), but the local certificate authority to cluster %s (%s)", st.Name, st.Cluster, of.Name, of.ID).
 					Advise("name the node of this machine with -c FILE")
 			}
 			return c.Grant(ctx, g)
@@ -169,9 +169,9 @@ func (a *app) grant(cmd *cobra.Command, of pki.Cluster, g api.Grant, text []byte
 
 func (a *app) accessRevoke() *cobra.Command {
 	return &cobra.Command{
-		Use: "revoke NAME", Short: "End somebody's access from other machines", Args: exactly("the NAME of somebody"),
-		Long: "End somebody's access from other machines: what is open ends within a second on every node that\n" +
-			"hears from a majority of the controllers.",
+		Use: "revoke NAME", Short: "Revoke an operator's remote access", Args: exactly("the NAME of an operator"),
+		Long: "Revoke an operator's remote access. Open connections close within a second on every node that\n" +
+			"reaches a quorum.",
 		SuggestFor: []string{"remove", "delete"},
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			if err := c.Revoke(ctx, args[0]); err != nil {
@@ -182,7 +182,7 @@ func (a *app) accessRevoke() *cobra.Command {
 					Name string `json:"name"`
 				}{args[0]})
 			}
-			fmt.Fprintf(a.out, "%s has no access from other machines any more\n", clean(args[0]))
+			fmt.Fprintf(a.out, "remote access of %s is revoked\n", clean(args[0]))
 			return nil
 		}),
 		ValidArgsFunction: a.completed(func(ctx context.Context, c *api.Client, _ string) ([]string, error) {
@@ -198,7 +198,7 @@ func (a *app) accessRevoke() *cobra.Command {
 
 func (a *app) accessList() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List who has access from other machines", Args: exactly(),
+		Use: "list", Short: "List the operators with remote access", Args: exactly(),
 		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			all, err := c.Grants(ctx)
 			if err != nil {
@@ -218,7 +218,7 @@ func (a *app) accessList() *cobra.Command {
 
 func (a *app) accessShow() *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Short: "Show who you are to the cluster, and your role", Args: exactly(),
+		Use: "show", Short: "Show your identity and role", Args: exactly(),
 		SuggestFor: []string{"whoami", "who", "me"},
 		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			is, err := c.Access(ctx)

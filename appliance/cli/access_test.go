@@ -26,15 +26,15 @@ func TestWhichClusterIsMeant(t *testing.T) {
 	socket := node(t, cluster())
 	const here = "n1" // the status of the node behind the socket
 	for _, tt := range []struct{ name, args, variable, want string }{
-		{"nothing is named, and no node is configured", "status", "", own + " is no access file"},
+		{"nothing is named, and no node is configured", "status", "", own + " is not an access file"},
 		{"a file", "status --access /a.pem", "/b.pem", "there is no /a.pem; name the file"},
 		{"a file by the environment", "status", "/b.pem", "there is no /b.pem; name the file"},
 		{"a host, and a file by the environment", "status --cluster h", "/b.pem", "there is no /b.pem; name the file"},
-		{"a host", "status --cluster h", "", own + " is no access file"},
-		{"a host, and a configuration", "status --cluster h -c /c.yaml", "", own + " is no access file"},
+		{"a host", "status --cluster h", "", own + " is not an access file"},
+		{"a host, and a configuration", "status --cluster h -c /c.yaml", "", own + " is not an access file"},
 		{"a socket", "status --socket " + socket, "/b.pem", here},
 		{"a configuration", "status -c /c.yaml", "/b.pem", "/c.yaml"},
-		{"a socket and a host", "status --cluster h --socket " + socket, "", "write one of them"},
+		{"a socket and a host", "status --cluster h --socket " + socket, "", "use only one of them"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Setenv(accessVariable, tt.variable)
@@ -46,7 +46,7 @@ func TestWhichClusterIsMeant(t *testing.T) {
 	if err := os.Chmod(own, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	run(t, Hooks{}, "", "status", "--cluster", "h").is(t, "", "bellwether: others can read "+own+", which holds a key; write chmod 600 "+own+"\n", Failed)
+	run(t, Hooks{}, "", "status", "--cluster", "h").is(t, "", "bellwether: others can read "+own+", which contains a private key; run chmod 600 "+own+"\n", Failed)
 }
 
 func TestAccessIsGrantedListedAndRevoked(t *testing.T) {
@@ -61,7 +61,7 @@ func TestAccessIsGrantedListedAndRevoked(t *testing.T) {
 	grant := func(more ...string) result {
 		return run(t, Hooks{}, "", append([]string{"access", "grant", "alice", "-c", config, "-o", file}, more...)...)
 	}
-	if r := grant(); r.code != Failed || !strings.Contains(r.err, "this node did not found the cluster") {
+	if r := grant(); r.code != Failed || !strings.Contains(r.err, "this node did not create the cluster") {
 		t.Errorf("without the authority: %+v", r)
 	}
 	if r := run(t, Hooks{}, "", "cluster", "init", "-c", config); r.code != OK {
@@ -70,7 +70,7 @@ func TestAccessIsGrantedListedAndRevoked(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"--role root", `there is no role "root"; write --role viewer, operator or administrator`},
 		{"--days 0", "access cannot last 0 days"},
-		{"", "no node runs here"}, // and no file is left that looks as if it were good
+		{"", "no node is running here"}, // and no file is left that looks as if it were good
 	} {
 		if r := grant(strings.Fields(tt.args)...); r.code == OK || !strings.Contains(r.err, tt.want) {
 			t.Errorf("grant %s: %+v, want %q", tt.args, r, tt.want)
@@ -80,7 +80,7 @@ func TestAccessIsGrantedListedAndRevoked(t *testing.T) {
 		}
 	}
 	other := node(t, &admintest.Source{State: api.Status{Cluster: "c9", Name: "other"}})
-	if r := grant("--socket", other); r.code != Failed || !strings.Contains(r.err, "is of cluster other (c9), and the authority here is of cluster ") {
+	if r := grant("--socket", other); r.code != Failed || !strings.Contains(r.err, "belongs to cluster other (c9), but the local certificate authority to cluster ") {
 		t.Errorf("grant in another cluster: %+v", r)
 	}
 	if all, err := api.New(other).Grants(t.Context()); err != nil || len(all) > 0 {
@@ -103,7 +103,7 @@ func TestAccessIsGrantedListedAndRevoked(t *testing.T) {
 	if r := run(t, Hooks{}, "", "access", "list", "--socket", socket); r.code != OK || !strings.Contains(r.out, "alice  operator") {
 		t.Errorf("list: %+v", r)
 	}
-	run(t, Hooks{}, "", "access", "revoke", "alice", "--socket", socket).is(t, "alice has no access from other machines any more\n", "", OK)
+	run(t, Hooks{}, "", "access", "revoke", "alice", "--socket", socket).is(t, "remote access of alice is revoked\n", "", OK)
 	if r := run(t, Hooks{}, "", "access", "revoke", "alice", "--socket", socket); r.code != Failed {
 		t.Errorf("revoke again: %+v", r)
 	}

@@ -29,7 +29,7 @@ func (a *app) agentGroupAdd() *cobra.Command {
 	}{
 		{flag: "ring", usage: "`TIME` that an agent rings before the next is tried", seconds: &g.RingSeconds},
 		{flag: "wrap-up", usage: "`TIME` that an agent gets between two calls", seconds: &g.WrapUpSeconds},
-		{flag: "max-wait", usage: "`TIME` after which an unanswered call is given up", seconds: &g.WaitSeconds},
+		{flag: "max-wait", usage: "`TIME` after which an unanswered call is abandoned", seconds: &g.WaitSeconds},
 	}
 	c := &cobra.Command{
 		Use: "add NAME --agent URI", Short: "Add or replace an agent group", Args: exactly(agentGroupArg),
@@ -79,7 +79,7 @@ func (a *app) agentGroupAdd() *cobra.Command {
 	f.StringVar(&g.Strategy, "strategy", g.Strategy, "`STRATEGY` that picks the agent")
 	f.BoolVar(&g.Presence, "presence", false, "subscribe to the agents' presence, and call only available agents")
 	f.BoolVar(&g.Direct, "direct", false, "let a page call one agent of the group by URI")
-	f.IntVar(&g.CallsPerAgent, "calls-per-agent", g.CallsPerAgent, "`NUMBER` of calls that an agent takes at once")
+	f.IntVar(&g.CallsPerAgent, "calls-per-agent", g.CallsPerAgent, "`NUMBER` of concurrent calls per agent")
 	f.IntVar(&g.MaxQueue, "max-queue", g.MaxQueue, "`NUMBER` of callers who may wait; 0: no queue")
 	f.StringVar(&g.Voicemail, "voicemail", "", "SIP `URI` of a mailbox that takes the calls that no agent takes")
 	f.BoolVar(&replace, "replace", false, "replace a group of the same name")

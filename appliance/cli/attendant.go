@@ -52,10 +52,15 @@ func menuFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirec
 
 func (a *app) attendantSet() *cobra.Command {
 	return askMedia(a, &cobra.Command{
-		Use: "set NUMBER FILE", Short: "Let a menu answer a number", Args: exactly(attendantArg, menuArg),
-		Long: "Let a menu answer a number, in place of the menu or the phones that it has. The WAV files that the menu\n" +
+		Use: "set NUMBER FILE", Short: "Assign a menu to a number", Args: exactly(attendantArg, menuArg),
+		Long: "Assign a menu to a number, in place of its current menu or phones. The WAV files that the menu\n" +
 			"names are read from the menu's folder, converted and stored. A menu looks like this:\n\n" +
-			"  menus:\n    main:\n      keys:\n        1: transfer 1001\n        2: mailbox 1002\n      extensions: 1xxx",
+			"  menus:\n" +
+			"    main:\n" +
+			"      keys:\n" +
+			"        1: transfer 1001\n" +
+			"        2: mailbox 1002\n" +
+			"      extensions: 1xxx",
 		Example:           "  bellwether attendant set 100 menu.yaml",
 		SuggestFor:        []string{"add", "load", "import"},
 		ValidArgsFunction: menuFiles,

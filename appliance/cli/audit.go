@@ -15,15 +15,14 @@ import (
 func (a *app) audit() *cobra.Command {
 	var since time.Duration
 	c := &cobra.Command{
-		Use: "audit", Short: "List what was done to the cluster, and by whom", Args: exactly(),
-		Long: "List what operators changed, which plans were carried out and with what result, and which groups\n" +
-			"changed their server, oldest first. WHO is a user of a node's machine, or \"cluster\" for what was done\n" +
-			"without being asked. The cluster keeps the last 10,000 entries; each is chained to the one before by\n" +
-			"its hash, and the command fails if one of those that it lists was changed or is missing.",
+		Use: "audit", Short: "Show the audit log", Args: exactly(),
+		Long: "Show the audit log, oldest first: changes by operators, plans and their results, and failovers.\n" +
+			"WHO is a user of a node's machine, or \"cluster\" for automatic actions. The cluster keeps the last\n" +
+			"10,000 entries in a hash chain; the command fails if a listed entry was altered or is missing.",
 		Example:    "  bellwether audit --since 24h\n  bellwether audit --json",
 		SuggestFor: []string{"history", "events", "journal"},
 	}
-	c.Flags().DurationVar(&since, "since", 0, "only what was done within this `TIME`, such as 24h")
+	c.Flags().DurationVar(&since, "since", 0, "only entries within this `TIME`, such as 24h")
 	c.RunE = a.askWithin(lookIn, func(ctx context.Context, client *api.Client, _ []string) error {
 		if since < 0 {
 			return usagef("--since is %v; write how far to look back, such as 24h", since)
@@ -42,7 +41,7 @@ func (a *app) audit() *cobra.Command {
 			err = a.printAudit(log)
 		}
 		if err == nil && log.Fault != "" {
-			return errors.New("the audit log is not whole: " + log.Fault)
+			return errors.New("the audit log failed verification: " + log.Fault)
 		}
 		return err
 	})
@@ -105,7 +104,7 @@ func (a *app) alarmCommands() *cobra.Command {
 	}
 	list := &cobra.Command{
 		Use: "list", Short: "List the alarms", Args: exactly(),
-		Long: "List the alarms as the node that answers sees them, the worst first. What each code means and what to\ndo is in docs/alarms.md.",
+		Long: "List the alarms known to this node, most severe first. docs/alarms.md gives the meaning and the\nremedy of each code.",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Alarm, error) {
 			st, err := c.Status(ctx)
 			if st.Alarms == nil {
@@ -126,6 +125,6 @@ func (a *app) alarmCommands() *cobra.Command {
 			return nil
 		}),
 	}
-	return plural(group("alarm", "Look at alarms and acknowledge them", []string{"alert", "warning"},
-		one("ack", "Say that somebody knows of an alarm", true), one("unack", "Take that back", false)), "alarms", list)
+	return plural(group("alarm", "List and acknowledge alarms", []string{"alert", "warning"},
+		one("ack", "Acknowledge an alarm", true), one("unack", "Remove the acknowledgement of an alarm", false)), "alarms", list)
 }

@@ -26,18 +26,18 @@ import (
 )
 
 func (a *app) backups() *cobra.Command {
-	return group("backup", "Keep the cluster state in a file, and bring it back", []string{"dump", "snapshot"},
+	return group("backup", "Back up and restore the cluster state", []string{"dump", "snapshot"},
 		a.backupCreate(), a.backupList(), a.backupVerify(), a.backupRestore())
 }
 
 func (a *app) backupCreate() *cobra.Command {
 	return &cobra.Command{
-		Use: "create [FILE]", Short: "Write the cluster state into a new file", Args: between(0, "a FILE"),
-		Long: "Have the node write the cluster state into a new file on its machine (by default in backups of its\n" +
-			"data directory): nodes, workers, subscribers with their secrets, settings, bans, the audit log, and\n" +
-			"the node's configuration and certificates, on the first node the certificate authority. Registrations\n" +
-			"and calls are not in it: phones register again. It is encrypted: keep a copy of backup.key of the data\n" +
-			"directory, which is the same on every node. Each node also makes one each night, and keeps 14.",
+		Use: "create [FILE]", Short: "Write the cluster state to a new backup file", Args: between(0, "a FILE"),
+		Long: "Write the cluster state to a new file on the node (by default under backups in its data directory):\n" +
+			"nodes, workers, subscribers with their secrets, settings, bans, the audit log, the node's\n" +
+			"configuration and certificates and, on the first node, the certificate authority. Registrations and\n" +
+			"calls are not included: phones re-register. The file is encrypted: keep a copy of backup.key from the\n" +
+			"data directory, which is the same on every node. Each node also makes a nightly backup, and keeps 14.",
 		Example:    "  bellwether backup create\n  bellwether backup create /var/backups/bellwether-monday.tar",
 		SuggestFor: []string{"make", "save", "write", "export"},
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {
@@ -57,7 +57,7 @@ func (a *app) backupCreate() *cobra.Command {
 			}
 			fmt.Fprintf(a.out, "%s holds %d subscriber%s, %d worker%s and %d node%s, at index %d\n", clean(b.File),
 				b.Subscribers, ending(b.Subscribers), b.Workers, ending(b.Workers), b.Nodes, ending(b.Nodes), b.Index)
-			fmt.Fprintf(a.out, "nobody can read it without %s; keep a copy of that elsewhere\n", clean(b.Key))
+			fmt.Fprintf(a.out, "it cannot be read without %s; keep a copy of that key elsewhere\n", clean(b.Key))
 			return nil
 		}),
 	}
@@ -70,7 +70,7 @@ func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Bac
 		return c.Backup(ctx, file)
 	}
 	if os.Geteuid() != 0 {
-		return b, errors.New("only root can take a backup out of the node's folder; use sudo, or name no file")
+		return b, errors.New("only root can write a backup outside the node's directory; use sudo, or name no file")
 	}
 	err = durable.Create(file, 0o600, func(w io.Writer) error {
 		if b, err = c.Backup(ctx, ""); err != nil {
@@ -90,7 +90,7 @@ func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Bac
 		return cmp.Or(err, own.Remove(filepath.Base(b.File)))
 	})
 	if errors.Is(err, fs.ErrExist) {
-		return b, fmt.Errorf("%s exists; name a file that does not", file)
+		return b, fmt.Errorf("%s exists; choose another file name", file)
 	}
 	b.File = file
 	return b, err
@@ -125,7 +125,7 @@ func (a *app) backupList() *cobra.Command {
 	}
 }
 
-const keyFlag = "`FILE` with the key of the cluster's backups (default: backup.key of the data directory)"
+const keyFlag = "`FILE` with the cluster's backup key (default: backup.key in the data directory)"
 
 // openBackup verifies one with the key in a file.
 func (a *app) openBackup(file, keyFile string) (backup.Backup, error) {
@@ -135,7 +135,7 @@ func (a *app) openBackup(file, keyFile string) (backup.Backup, error) {
 		err = fmt.Errorf("%w; name your copy of backup.key of cluster %s with --key", cmp.Or(unread, err), b.Manifest.Cluster)
 	}
 	if _, missing := os.Stat(file); err != nil && errors.Is(missing, fs.ErrNotExist) {
-		err = fmt.Errorf("%w; give the whole path, as 'bellwether backup list' shows it", err)
+		err = fmt.Errorf("%w; give the full path, as 'bellwether backup list' shows it", err)
 	}
 	return b, err
 }
@@ -143,8 +143,8 @@ func (a *app) openBackup(file, keyFile string) (backup.Backup, error) {
 func (a *app) backupVerify() *cobra.Command {
 	var key string
 	c := &cobra.Command{
-		Use: "verify FILE", Short: "Read a backup whole and say what it would bring back", Args: exactly("a FILE"),
-		Long:       "Read a backup whole, check its sums, and say what it would bring back. No node is asked.",
+		Use: "verify FILE", Short: "Verify a backup and show its contents", Args: exactly("a FILE"),
+		Long:       "Verify the checksums of a backup and show what it would restore. No running node is needed.",
 		SuggestFor: []string{"check", "test", "show"},
 		RunE: func(_ *cobra.Command, args []string) error {
 			b, err := a.openBackup(args[0], key)
@@ -155,7 +155,7 @@ func (a *app) backupVerify() *cobra.Command {
 				return a.print(b.Manifest)
 			}
 			a.printManifest(b.Manifest)
-			fmt.Fprintln(a.out, "The file is whole.")
+			fmt.Fprintln(a.out, "The backup is intact.")
 			return nil
 		},
 	}
@@ -192,10 +192,10 @@ func controllersOf(cfg *config.Config) (names []string) {
 func stopped(cfg *config.Config) (*os.File, error) {
 	f, err := identity.Hold(cfg.Node.DataDir)
 	if errors.Is(err, identity.ErrHeld) {
-		return nil, fmt.Errorf("look whether node %s is stopped: the node is running; stop it first", cfg.Node.Name)
+		return nil, fmt.Errorf("check that node %s is stopped: the node is running; stop it first", cfg.Node.Name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look whether node %s is stopped: %w", cfg.Node.Name, err)
+		return nil, fmt.Errorf("check that node %s is stopped: %w", cfg.Node.Name, err)
 	}
 	return f, nil
 }
@@ -209,9 +209,9 @@ func (a *app) others(cfg *config.Config, controllers []string) {
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(a.out, "On %s: stop the node and move raft and store away from its data directory BEFORE it starts again.\n"+
-			"Two that keep their old logs could go on as the old cluster. They come back by themselves then.\n"+
-			"One that was installed anew joins with a new token: 'bellwether cluster token NODE'.\n", clean(strings.Join(names, ", ")))
+		fmt.Fprintf(a.out, "On %s: stop the node and move raft and store out of its data directory BEFORE it starts again.\n"+
+			"Two nodes with their old logs could continue as the old cluster. Without them they rejoin automatically.\n"+
+			"A reinstalled node joins with a new token: 'bellwether cluster token NODE'.\n", clean(strings.Join(names, ", ")))
 	}
 }
 
@@ -226,11 +226,11 @@ func (a *app) restorable(b backup.Backup) (cfg *config.Config, err error) {
 	}
 	m, at := b.Manifest, cfg.Cluster.Address.Addr()
 	if p, err := hostaddr.Find(at, ""); err == nil && !p.Present && !at.IsLoopback() {
-		return nil, fmt.Errorf("node %s has the address %s, and this machine has not; restore the backup on the one that has", cfg.Node.Name, at)
+		return nil, fmt.Errorf("node %s has the address %s, which this machine lacks; restore the backup on the machine with that address", cfg.Node.Name, at)
 	}
 	switch own, err := pki.LoadCluster(identity.Dir(cfg.Node.DataDir)); {
 	case err == nil && own.ID != m.ClusterID:
-		return nil, fmt.Errorf("the backup is of cluster %s (%s), this node belongs to %s (%s); nothing was changed", m.Cluster, m.ClusterID, own.Name, own.ID)
+		return nil, fmt.Errorf("the backup belongs to cluster %s (%s), this node to %s (%s); nothing was changed", m.Cluster, m.ClusterID, own.Name, own.ID)
 	case err != nil && cfg.Node.Name != m.Node:
 		return nil, fmt.Errorf("node %s has no certificate, and the backup has that of %s; restore it on that machine", cfg.Node.Name, m.Node)
 	}
@@ -245,7 +245,7 @@ func othersStopped(cfg *config.Config) error {
 		}
 		if c, err := net.DialTimeout("tcp", other.Address.String(), time.Second); err == nil {
 			c.Close()
-			return fmt.Errorf("node %s still runs; stop all nodes to go back to the backup, or give --node-only to bring just this machine back into the cluster as it is", other.Name)
+			return fmt.Errorf("node %s is still running; stop all nodes to roll back to the backup, or give --node-only to rejoin only this machine to the running cluster", other.Name)
 		}
 	}
 	return nil
@@ -254,10 +254,10 @@ func othersStopped(cfg *config.Config) error {
 // restoreNode brings back what makes a machine its node, and nothing of the cluster state.
 func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Config, f consent) error {
 	if b.Manifest.Node != cfg.Node.Name {
-		return fmt.Errorf("the backup has the files of node %s, and this is %s; take one that this node has made", b.Manifest.Node, cfg.Node.Name)
+		return fmt.Errorf("the backup has the files of node %s, and this is %s; use a backup made by this node", b.Manifest.Node, cfg.Node.Name)
 	}
 	if !a.json {
-		fmt.Fprintf(a.out, "Plan: node %s gets the configuration and certificates that it lacks; the rest comes from the others\n", cfg.Node.Name)
+		fmt.Fprintf(a.out, "Plan: node %s gets its missing configuration and certificates; the rest is replicated from the other nodes\n", cfg.Node.Name)
 	}
 	if !f.dry {
 		if err := a.agree(ctx, f); err != nil {
@@ -279,11 +279,11 @@ func (a *app) backupRestore() *cobra.Command {
 	var key string
 	var f consent
 	c := &cobra.Command{
-		Use: "restore FILE", Short: "Bring the cluster state of a backup back, on a stopped node", Args: exactly("a FILE"),
-		Long: "Bring the cluster state of a backup back, on a node that is stopped. The file is verified whole before\n" +
-			"anything is touched. The node then begins alone with that state; its log and its store as they were are\n" +
-			"set aside, under names that are printed. The other controllers come back without their logs, see what\n" +
-			"is printed. Phones register again. A machine without a configuration becomes the node that made the backup.",
+		Use: "restore FILE", Short: "Restore the cluster state from a backup, on a stopped node", Args: exactly("a FILE"),
+		Long: "Restore the cluster state from a backup, on a stopped node. The whole file is verified before anything\n" +
+			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
+			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
+			"Phones re-register. A machine without a configuration becomes the node that made the backup.",
 		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml",
 		SuggestFor: []string{"load", "import"},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -318,7 +318,7 @@ func (a *app) backupRestore() *cobra.Command {
 			}
 			if !a.json {
 				a.printManifest(m)
-				fmt.Fprintf(a.out, "Plan         node %s begins alone with this state; raft and store in %s are set aside\n", cfg.Node.Name, clean(cfg.Node.DataDir))
+				fmt.Fprintf(a.out, "Plan         node %s starts alone with this state; raft and store in %s are set aside\n", cfg.Node.Name, clean(cfg.Node.DataDir))
 				a.others(cfg, controllers)
 			}
 			if f.dry {
@@ -345,7 +345,7 @@ func (a *app) backupRestore() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&key, "key", "", keyFlag)
-	c.Flags().BoolVar(&nodeOnly, "node-only", false, "only the configuration and certificates, for a machine that was lost while the others serve")
+	c.Flags().BoolVar(&nodeOnly, "node-only", false, "restore only the configuration and certificates, to replace a lost machine in a running cluster")
 	f.flags(c)
 	return c
 }
@@ -353,11 +353,11 @@ func (a *app) backupRestore() *cobra.Command {
 func (a *app) clusterRecover() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
-		Use: "recover", Short: "Go on with one controller when the majority is lost for good", Args: exactly(),
-		Long: "Go on with this controller alone when the majority of the controllers is lost for good. This node must\n" +
-			"be stopped, and the others must be gone. What is in its log counts as agreed on, also what may never\n" +
-			"have been acknowledged; where several controllers are left, look on each with --dry-run and take the\n" +
-			"one with the highest term, then the highest index. Its log as it was is kept beside it.",
+		Use: "recover", Short: "Recover with one controller after permanent loss of quorum", Args: exactly(),
+		Long: "Continue with this controller alone after a majority of the controllers is permanently lost. This node\n" +
+			"must be stopped, and the others must stay down. Every entry of its log counts as committed, even if it\n" +
+			"was never acknowledged. If several controllers are left, run --dry-run on each and choose the one with\n" +
+			"the highest term, then the highest index. A copy of the original log is kept.",
 		Example:    "  bellwether cluster recover --dry-run -c n2.yaml\n  bellwether cluster recover -c n2.yaml",
 		SuggestFor: []string{"rescue", "force", "quorum"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -379,10 +379,10 @@ func (a *app) clusterRecover() *cobra.Command {
 				return err
 			}
 			if !a.json {
-				fmt.Fprintf(a.out, "Cluster      %s (%s)\nHas          term %d, index %d; %d subscriber%s\nPlan         node %s goes on alone; its log is copied first\n",
+				fmt.Fprintf(a.out, "Cluster      %s (%s)\nHas          term %d, index %d; %d subscriber%s\nPlan         node %s continues alone; its log is copied first\n",
 					clean(id.ClusterName), clean(id.ClusterID), r.Term, r.Index, r.State.SubscriberCount(), ending(r.State.SubscriberCount()), cfg.Node.Name)
 				if r.Out > 0 {
-					fmt.Fprintf(a.out, "Lost         what stood in %d of the log's entries, which the disk has altered\n", r.Out)
+					fmt.Fprintf(a.out, "Lost         %d corrupt log entries\n", r.Out)
 				}
 				a.others(cfg, controllers)
 			}
@@ -404,7 +404,7 @@ func (a *app) clusterRecover() *cobra.Command {
 				}{r.Term, r.Index, r.State.SubscriberCount(), r.Backup, r.Out})
 			}
 			if r.Backup != "" {
-				fmt.Fprintf(a.out, "its log as it was: %s\ndone; start it: %s\n", clean(r.Backup), a.starter())
+				fmt.Fprintf(a.out, "original log: %s\ndone; start it: %s\n", clean(r.Backup), a.starter())
 			}
 			return nil
 		},

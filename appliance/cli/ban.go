@@ -17,7 +17,7 @@ func (a *app) bans() *cobra.Command {
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			if _, err := api.ParsePrefix(args[0]); err == nil {
-				return usagef("there is no command %q; write bellwether ban add %s", "ban "+args[0], args[0])
+				return usagef("there is no command %q; use bellwether ban add %s", "ban "+args[0], args[0])
 			}
 		}
 		return noSuchCommand(c, args)
@@ -27,9 +27,9 @@ func (a *app) bans() *cobra.Command {
 
 func (a *app) banList() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List what is banned and allowed", Args: exactly(),
-		Long: "List what operators banned and allowed on all nodes, then what each node bans by itself because it\n" +
-			"exceeded a limit. HITS are the messages and connections that a ban refused.",
+		Use: "list", Short: "List banned and allowed addresses", Args: exactly(),
+		Long: "List the addresses that operators banned or allowed on all nodes, then each node's automatic bans for\n" +
+			"exceeding a limit. HITS counts the messages and connections that a ban refused.",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) (api.BanList, error) { return c.Bans(ctx) }, a.printBans),
 	}
 }
@@ -50,7 +50,7 @@ func (a *app) printBans(l api.BanList) error {
 		return err
 	}
 	if len(l.Silent) > 0 {
-		fmt.Fprintf(a.out, "\nNot known is what is banned by itself, and the hits, of: %s\n", clean(strings.Join(l.Silent, ", ")))
+		fmt.Fprintf(a.out, "\nAutomatic bans and hits are unknown for: %s\n", clean(strings.Join(l.Silent, ", ")))
 	}
 	return nil
 }
@@ -68,10 +68,10 @@ func (a *app) banAdd() *cobra.Command {
 	var lasts time.Duration
 	c := &cobra.Command{
 		Use: "add ADDRESS", Short: "Ban an address or a network, or allow it", Args: exactly("an address or a network, such as 192.0.2.7 or 2001:db8::/32"),
-		Long: "Ban an address or a network on all nodes, registered phones there included: nothing from it is\n" +
-			"looked at any more. With --allow it is never limited nor banned instead, as is right for trunks,\n" +
-			"load generators and addresses that many phones share. Where the two overlap, what is allowed wins.\n" +
-			"An address that is given again takes the new settings.",
+		Long: "Ban an address or a network on all nodes: all its traffic is dropped, including that of registered\n" +
+			"phones. With --allow it is exempt from rate limits and bans instead, which suits trunks, load\n" +
+			"generators and addresses that many phones share. Where the two overlap, --allow wins.\n" +
+			"Adding an address again replaces its settings.",
 		Example: "  bellwether ban add 192.0.2.7 --for 1h --reason \"guesses passwords\"\n" +
 			"  bellwether ban add 2001:db8::/32\n  bellwether ban add --allow 198.51.100.0/24",
 		SuggestFor: []string{"put", "set", "allow"},
@@ -107,18 +107,18 @@ func (a *app) banAdd() *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	f := c.Flags()
-	f.BoolVar(&b.Allow, "allow", false, "never limit or ban it")
-	f.DurationVar(&lasts, "for", 0, "how long it lasts, a `TIME` such as 30m or 24h (default: until it is removed)")
+	f.BoolVar(&b.Allow, "allow", false, "exempt it from rate limits and bans")
+	f.DurationVar(&lasts, "for", 0, "duration, a `TIME` such as 30m or 24h (default: until removed)")
 	f.StringVar(&b.Reason, "reason", "", "a `TEXT` that the list shows")
-	f.BoolVar(&b.Force, "force", false, "also for everybody, or to ban a node of the cluster")
+	f.BoolVar(&b.Force, "force", false, "allow a very large network, or the ban of a cluster node")
 	return c
 }
 
 func (a *app) banRemove() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove ADDRESS", Short: "End a ban or an allowance", Args: exactly("an address or a network, as bellwether ban list shows it"),
-		Long: "End what an operator banned or allowed for exactly this address or network, and what nodes banned\n" +
-			"within it by themselves.",
+		Use: "remove ADDRESS", Short: "Remove a ban or an allow entry", Args: exactly("an address or a network, as bellwether ban list shows it"),
+		Long: "Remove the operator's ban or allow entry for exactly this address or network, and lift the automatic\n" +
+			"bans within it.",
 		SuggestFor: []string{"lift", "clear", "unban"},
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			p, err := api.ParsePrefix(args[0])
@@ -137,7 +137,7 @@ func (a *app) banRemove() *cobra.Command {
 				did = append(did, "the operator's entry is removed")
 			}
 			if u.Automatic > 0 {
-				did = append(did, fmt.Sprintf("%d automatic ban%s ended", u.Automatic, ending(u.Automatic)))
+				did = append(did, fmt.Sprintf("%d automatic ban%s lifted", u.Automatic, ending(u.Automatic)))
 			}
 			fmt.Fprintf(a.out, "%s: %s\n", short(u.Prefix), strings.Join(did, ", "))
 			return nil

@@ -28,7 +28,7 @@ func TestBanCommands(t *testing.T) {
 198.51.100.7   allowed  operator  2026-11-30 12:00:01 UTC  -                        -     -
 2001:db8::/64  banned   node n2   2026-11-30 12:00:02 UTC  2026-11-30 12:01:02 UTC  1200  source-limited
 
-Not known is what is banned by itself, and the hits, of: n3
+Automatic bans and hits are unknown for: n3
 `, "", OK},
 		{"ban add 203.0.113.7", "203.0.113.7 is banned on all nodes until it is removed\n", "", OK},
 		{"ban add 203.0.113.0/24 --allow --reason trunk", "203.0.113.0/24 is allowed on all nodes until it is removed\n", "", OK},
@@ -41,12 +41,12 @@ Not known is what is banned by itself, and the hits, of: n3
 		{"ban add 1.2.3", "", `bellwether: "1.2.3" is neither an address nor a network; write an address or a network, such as`, Usage},
 		{"ban add 1.2.3.4 --for 1", "", `bellwether: --for is "1"; write 1s`, Usage},
 		{"ban add 1.2.3.4 --for -1s", "", "bellwether: --for is -1s; write whole seconds", Usage},
-		{"ban add 1.2.3.4 --for 1000000h", "", "bellwether: 3600000000 seconds are no time to ban for; give at most ten years", Usage},
+		{"ban add 1.2.3.4 --for 1000000h", "", "bellwether: a ban duration of 3600000000 seconds is out of range; give at most ten years", Usage},
 		{"ban", "", "bellwether: bellwether ban needs a command; write one of add, list, remove", Usage},
-		{"ban show", "", `bellwether: there is no command "ban show"; write bellwether ban list`, Usage},
+		{"ban show", "", `bellwether: there is no command "ban show"; use bellwether ban list`, Usage},
 		{"ban delete 1.2.3.4", "", `bellwether: there is no command "ban delete"; did you mean remove?`, Usage},
-		{"ban 1.2.3.4", "", `bellwether: there is no command "ban 1.2.3.4"; write bellwether ban add 1.2.3.4`, Usage},
-		{"unban 1.2.3.4", "", `bellwether: there is no command "unban"; write bellwether ban remove ADDRESS`, Usage},
+		{"ban 1.2.3.4", "", `bellwether: there is no command "ban 1.2.3.4"; use bellwether ban add 1.2.3.4`, Usage},
+		{"unban 1.2.3.4", "", `bellwether: there is no command "unban"; use bellwether ban remove ADDRESS`, Usage},
 		{"bans extra", "", `bellwether: there is no command "ban extra"`, Usage},
 	} {
 		r := run(t, Hooks{}, "", append(strings.Fields(tt.command), "--socket", socket)...)

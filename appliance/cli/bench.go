@@ -23,7 +23,7 @@ type BenchOptions struct {
 
 // bench is for those who want to know what their machine can do.
 func (a *app) bench() *cobra.Command {
-	return group("bench", "Measure what this machine can do", []string{"benchmark"},
+	return group("bench", "Run benchmarks on this machine", []string{"benchmark"},
 		// What begins each second where nobody says: what a small machine carries with room to spare.
 		a.benchLoad("register", "Measure registrations (REGISTER 401 REGISTER 200)", 200),
 		a.benchLoad("call", "Measure calls (INVITE 100 180 200 ACK BYE 200)", 100),
@@ -36,20 +36,21 @@ func (a *app) benchLoad(kind, short string, rate int) *cobra.Command {
 	o := BenchOptions{Kind: kind}
 	c := &cobra.Command{
 		Use: kind, Short: short, Args: exactly(),
-		Long: short + ".\n\nStart a cluster of its own on 127.0.1.1 and so on, load it at a fixed rate, and print what was done,\n" +
-			"what failed and why, how long it took, and the CPU and memory of all processes of the nodes.\n" +
-			"Each begins at its planned time, whatever becomes of those before.",
+		Long: short + ".\n\n" +
+			"Start a temporary cluster on 127.0.1.1 and up, load it at a fixed rate, and print the throughput,\n" +
+			"the failures with their causes, the latency, and the CPU and memory of all node processes.\n" +
+			"The load is open-loop: each operation starts on schedule, whether or not earlier ones have finished.",
 		Example: "  bellwether bench " + kind + " --rate 50 --for 30s --isolation none --json",
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case o.Rate < 1:
-				return usagef("--rate is %d; write how many are to begin each second, such as 100", o.Rate)
+				return usagef("--rate is %d; write the operations per second, such as 100", o.Rate)
 			case o.For < time.Second:
 				return usagef("--for is %v; write how long to measure, at least 1s", o.For)
 			case o.Users < 0 || o.Users == 1:
 				return usagef("--users is %d; write at least 2, or leave it out", o.Users)
 			case o.Users > mostScaled || float64(o.Rate)*o.For.Seconds() > mostOperations:
-				return usagef("that is too much; write at most %d --users, and a --rate and --for that make at most %d operations", mostScaled, mostOperations)
+				return usagef("the load is too large; use at most %d --users, and a --rate and --for that make at most %d operations", mostScaled, mostOperations)
 			case o.Isolation != "process" && o.Isolation != "none":
 				return usagef("--isolation is %q; write process or none", o.Isolation)
 			case o.Nodes != 1 && o.Nodes != 3:
@@ -63,10 +64,10 @@ func (a *app) benchLoad(kind, short string, rate int) *cobra.Command {
 			return a.hooks.Bench(ctx, o)
 		},
 	}
-	c.Flags().IntVar(&o.Rate, "rate", rate, "begin `NUMBER` each second")
+	c.Flags().IntVar(&o.Rate, "rate", rate, "`NUMBER` of operations per second")
 	c.Flags().DurationVar(&o.For, "for", 10*time.Second, "measure for this `TIME`, after a warm-up")
 	c.Flags().IntVar(&o.Users, "users", 0, "`NUMBER` of subscribers (default: one for each registration, or 1000)")
-	c.Flags().StringVar(&o.Isolation, "isolation", "process", "`MODE` of the nodes: process (front and workers apart) or none (all in one)")
+	c.Flags().StringVar(&o.Isolation, "isolation", "process", "isolation `MODE`: process (separate front and worker processes) or none (one process)")
 	c.Flags().IntVar(&o.Nodes, "nodes", 1, "`NUMBER` of nodes: 1 or 3")
 	return c
 }

@@ -18,10 +18,10 @@ func (a *app) benchFront() *cobra.Command {
 	var messages int
 	c := &cobra.Command{
 		Use:   "front",
-		Short: "Measure a front beside a bare relay of datagrams",
-		Long: "Measure the CPU that a front uses to take a datagram to a worker and one back to the phone, and\n" +
-			"in turn with it that of a process which only reads and sends datagrams, many at a time.\n" +
-			"It takes some seconds and needs no node.",
+		Short: "Compare a front with a bare datagram relay",
+		Long: "Measure the CPU that a front uses to forward a datagram to a worker and one back to the phone,\n" +
+			"alternating with a process that only reads and sends datagrams in batches.\n" +
+			"It takes a few seconds and needs no node.",
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if messages < 1 {
@@ -31,7 +31,7 @@ func (a *app) benchFront() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("find the program: %w", err)
 			}
-			fmt.Fprintf(a.err, "Relaying %d messages, %d times by each ...\n", messages, relayRuns)
+			fmt.Fprintf(a.err, "Relaying %d messages, %d runs each ...\n", messages, relayRuns)
 			r, err := relay.Measure(c.Context(), []string{self, "bench", relayCommand}, relayRuns, messages)
 			if err != nil {
 				return err

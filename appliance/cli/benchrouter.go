@@ -17,11 +17,11 @@ func (a *app) benchRouter() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "router",
 		Short: "Measure the event router; it needs no node",
-		Long: "Measure the event router, which runs the events of each call in order: whether it does while its\n" +
-			"executors grow and shrink, and what an event costs. It takes some seconds and needs no node.\n\n" +
-			"With --paper simulate the published design that it takes the place of (executor = hash mod n,\n" +
-			"doubled when a queue is 40 % full, what finds no room run by the caller), beside what was\n" +
-			"published. No clock is read, so the figures are the same on every machine.",
+		Long: "Measure the event router, which runs the events of each call in order: the cost of an event, and\n" +
+			"whether order holds while executors are added and removed. It takes a few seconds and needs no node.\n\n" +
+			"With --paper, simulate the published design that it replaces (executor = hash mod n, doubled when\n" +
+			"a queue is 40 % full, caller-runs on overflow) and compare with the published figures. The\n" +
+			"simulation uses virtual time, so the figures are the same on every machine.",
 		Args: exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if paper {
@@ -49,14 +49,14 @@ func (a *app) measureRouter(cmd *cobra.Command) error {
 	} else {
 		t := a.table(a.out, "WHAT", "GOAL", "MEASURED")
 		t.add(fmt.Sprintf("events out of order, of %d in %d activities", r.Events, r.Activities), 0, r.Violations)
-		t.add("events that ran beside another one of their activity", 0, r.Overlaps)
+		t.add("events that overlapped another of their activity", 0, r.Overlaps)
 		t.add("executors: idle, at most, idle again", "50, 400, 50", fmt.Sprintf("%d, %d, %d", r.Floor, r.Peak, r.After))
 		t.add("time of an event", "400 ns", fmt.Sprintf("%.0f ns", r.Nanoseconds))
 		t.add("allocations of an event", 0, fmt.Sprintf("%.2f", r.Allocations))
 		err = t.end()
 	}
 	if err == nil && r.Violations+r.Overlaps > 0 {
-		err = errors.New("the event router broke the order of events; report it as a defect of the program")
+		err = errors.New("the event router reordered events; report this as a bug")
 	}
 	return err
 }
@@ -72,15 +72,15 @@ func (a *app) printPaper(p router.Paper) error {
 		return fmt.Sprintf(format+" ("+format+" to "+format+")", s.Mean, s.Low, s.High)
 	}
 	t := a.table(a.out, "400 REQUESTS AT ONCE TO 50 EXECUTORS", "PUBLISHED", "SIMULATED")
-	t.add("done where a full queue refuses", "382", figure("%.0f", p.Aborted))
-	t.add("done with growth and caller-runs", "400", figure("%.0f", p.CallerRuns))
-	t.add("time until all are done, with growth to without", "0.71", figure("%.2f", p.Ratio))
+	t.add("completed when a full queue rejects", "382", figure("%.0f", p.Aborted))
+	t.add("completed with growth and caller-runs", "400", figure("%.0f", p.CallerRuns))
+	t.add("completion time, ratio with growth to without", "0.71", figure("%.2f", p.Ratio))
 	t.add("executors after growth", "400", figure("%.0f", p.Executors))
 	t.add("steps of growth", "3", figure("%.0f", p.Steps))
-	t.add("out of order, where they are of 100 activities", "-", figure("%.0f", p.Violations))
+	t.add("out of order, with 100 activities", "-", figure("%.0f", p.Violations))
 	if err := t.end(); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.out, "\nMeans of %d seeds, and where 95 of 100 lie.\n", p.Seeds)
+	fmt.Fprintf(a.out, "\nMeans of %d seeds, with 95 %% intervals.\n", p.Seeds)
 	return nil
 }

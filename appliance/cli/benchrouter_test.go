@@ -18,7 +18,7 @@ func TestBenchRouterShowsTheGoalsBesideWhatItFound(t *testing.T) {
 			"allocations of an event|0|0.00",
 		}},
 		{"the published design", []string{"bench", "router", "--paper"}, []string{
-			"done with growth and caller-runs|400|400",
+			"completed with growth and caller-runs|400|400",
 			"steps of growth|3|3",
 		}},
 	} {

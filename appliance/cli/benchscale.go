@@ -28,10 +28,10 @@ func (a *app) benchScale() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scale",
 		Short: "Measure memory, disk and restart for very many users",
-		Long: "Register users at a P-, I- and S-CSCF with their store and HSS, in this process and without a\n" +
-			"network, and print what a user takes in memory and on disk, alone and with the copy for a partner,\n" +
-			"how long a restart from disk takes, and how long it takes to look a user up.\n\n" +
-			"A million users take some minutes on two cores, 6 GB of memory and 2 GB of disk. Nothing is left of it.",
+		Long: "Register users at an in-process P-, I- and S-CSCF with their store and HSS, without a network. Print\n" +
+			"the memory and disk per user, with and without the standby's replica, the time to restart from disk,\n" +
+			"and the time to look up a user.\n\n" +
+			"A million users take a few minutes on two cores, 6 GB of memory and 2 GB of disk. All files are removed.",
 		Example: "  bellwether bench scale --users 100000\n  bellwether bench scale --users 1000000 --json",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -49,7 +49,7 @@ func (a *app) benchScale() *cobra.Command {
 		},
 	}
 	c.Flags().IntVar(&o.Users, "users", 1_000_000, "`NUMBER` of users")
-	c.Flags().StringVar(&o.Dir, "dir", "", "make files in this `FOLDER` (default: that for temporary files)")
+	c.Flags().StringVar(&o.Dir, "dir", "", "create files in this `FOLDER` (default: the temporary directory)")
 	return c
 }
 

@@ -19,8 +19,8 @@ func (a *app) configCheck() *cobra.Command {
 	return &cobra.Command{
 		Use:   "check",
 		Short: "Check a configuration without starting anything",
-		Long: "Check a configuration without starting anything: say what it means, or what is wrong in which\n" +
-			"line and what to write instead. Whether addresses are this machine's shows when the node starts.",
+		Long: "Validate a configuration without starting anything. Print a summary, or each error with its line and\n" +
+			"a fix. Whether the addresses belong to this machine is checked when the node starts.",
 		Example:    "  bellwether config check -c n1.yaml",
 		SuggestFor: []string{"test", "validate", "lint", "verify", "show"},
 		Args:       exactly(),

@@ -160,8 +160,8 @@ func (a *app) root() *cobra.Command {
 		Use:   "bellwether",
 		Short: "A SIP/IMS core that runs as a cluster of small machines",
 		Long: "Bellwether is a SIP/IMS core (P-, I- and S-CSCF) that runs as a cluster of small machines.\n\n" +
-			"See it work with bellwether demo; make this machine a node with sudo bellwether setup, or without the package run one with bellwether node -c FILE.\n\n" +
-			"On a terminal, tables leave out or cut what has no room; through a pipe, and with --json, they are whole.",
+			"Try it with bellwether demo. Make this machine a node with sudo bellwether setup, or without the package run one with bellwether node -c FILE.\n\n" +
+			"On a terminal, tables are truncated to fit; through a pipe, and with --json, they are complete.",
 		Version:       a.hooks.Version,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -175,9 +175,9 @@ func (a *app) root() *cobra.Command {
 	f := root.PersistentFlags()
 	if a.distant == nil {
 		f.StringVarP(&a.config, "config", "c", cmp.Or(os.Getenv(configVariable), DefaultConfig), "the node's configuration `FILE`; also $"+configVariable)
-		f.StringVar(&a.socket, "socket", "", "`PATH` of the node's admin socket (default: as the configuration says)")
-		f.StringSliceVar(&a.at, "cluster", nil, "reach a cluster at `HOST[:PORT]` from another machine (default: as the access file says)")
-		f.StringVar(&a.pass, "access", "", "the `FILE` that lets you in from another machine; also $"+accessVariable)
+		f.StringVar(&a.socket, "socket", "", "`PATH` of the node's admin socket (default: from the configuration)")
+		f.StringSliceVar(&a.at, "cluster", nil, "connect to a remote cluster at `HOST[:PORT]` (default: from the access file)")
+		f.StringVar(&a.pass, "access", "", "access `FILE` for a remote cluster; also $"+accessVariable)
 	}
 	f.BoolVar(&a.json, "json", false, "print JSON")
 	root.AddCommand(
@@ -215,19 +215,19 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 	if err != nil && !c.Flags().Changed("config") && a.config == DefaultConfig {
 		socket, err = defaultSocket, nil // a file that nobody named need not be there
 		if _, err := p2p.Load(pnDir()); !errors.Is(err, p2p.ErrNoPN) && !exists(socket) && !exists(DefaultConfig) {
-			return nil, api.Errorf(api.Unreachable, "no node runs here but a PN").Advise("its commands are in bellwether pn --help")
+			return nil, api.Errorf(api.Unreachable, "no node is running here, only a PN").Advise("its commands are in bellwether pn --help")
 		}
 		if demo := demoConfig(os.TempDir()); demo != "" && !exists(socket) {
-			return nil, api.Errorf(api.Unreachable, "no node runs here but those of a demo").Advise("to use these, export BELLWETHER_CONFIG=" + demo)
+			return nil, api.Errorf(api.Unreachable, "no node is running here, except those of a demo").Advise("to use these, export BELLWETHER_CONFIG=" + demo)
 		}
 		if serve := runningConfig(os.TempDir(), standalone.DirPattern); serve != "" && !exists(socket) {
-			return nil, api.Errorf(api.Unreachable, "no node runs here but that of webcall serve").Advise("to use it, export BELLWETHER_CONFIG=" + serve)
+			return nil, api.Errorf(api.Unreachable, "no node is running here, except that of webcall serve").Advise("to use it, export BELLWETHER_CONFIG=" + serve)
 		}
 	}
 	var problems config.Problems
 	if errors.As(err, &problems) {
 		last := problems[len(problems)-1]
-		last.What, last.Write = "so it is not known where its node answers", "mend the file, or name the node's socket with --socket"
+		last.What, last.Write = "so the node's admin socket is unknown", "fix the file, or name the node's socket with --socket"
 		return nil, append(problems, last)
 	}
 	if err != nil {
@@ -270,7 +270,7 @@ func (a *app) askWithin(limit time.Duration, f func(ctx context.Context, c *api.
 // late says that the node took too long, where that is the error.
 func late(err error, limit time.Duration) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return api.Errorf(api.Unavailable, "the node did not answer within %v", limit).Advise("see its log, then try again")
+		return api.Errorf(api.Unavailable, "the node did not answer within %v", limit).Advise("check its log, then try again")
 	}
 	return err
 }

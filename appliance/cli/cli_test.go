@@ -240,33 +240,33 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"statsu", `there is no command "statsu"; did you mean status?`},
 		{"wrkr list", `there is no command "wrkr"; did you mean worker?`},
 		{"frobnicate", `there is no command "frobnicate"; see bellwether --help`},
-		{"stop", `there is no command "stop"; end bellwether node with SIGTERM, or stop its service`},
+		{"stop", `there is no command "stop"; stop bellwether node with SIGTERM, or stop its service`},
 		{"subscribers ad", `there is no command "subscriber ad"; did you mean add?`},
 		{"worker lst", `there is no command "worker lst"; did you mean list?`},
 		{"logs", `there is no command "logs"; a node logs to standard error; as a service: journalctl -u bellwether`},
-		{"failover", `there is no command "failover"; write bellwether worker failover ID, or bellwether node failover NAME`},
-		{"node show n1", `there is no command "node show"; write bellwether node list`},
+		{"failover", `there is no command "failover"; use bellwether worker failover ID, or bellwether node failover NAME`},
+		{"node show n1", `there is no command "node show"; use bellwether node list`},
 		{"node ls", `there is no command "node ls"; did you mean list?`},
 		{"subscriber del x", `there is no command "subscriber del"; did you mean remove?`},
 		{"user info x", `there is no command "user info"; did you mean show?`},
 		{"settings get x", `there is no command "settings get"; did you mean list?`},
 		{"worker new x", `there is no command "worker new"; did you mean add?`},
 		{"demo --for 2d", `--for is "2d"; write 48h`},
-		{"user password 1001", `there is no command "user password"; write bellwether subscriber password IMPI`},
-		{"extension add 1001", `there is no command "extension"; an extension is a subscriber: write bellwether subscriber add NUMBER, or bellwether subscriber list`},
-		{"call history", `there is no command "call history"; write bellwether cdr list`},
-		{"cdr export --csv", `there is no command "cdr export"; write bellwether cdr list --csv`},
-		{"subscriber list --csv", "bellwether subscriber list has no flag --csv; write bellwether subscriber export"},
+		{"user password 1001", `there is no command "user password"; use bellwether subscriber password IMPI`},
+		{"extension add 1001", `there is no command "extension"; an extension is a subscriber: use bellwether subscriber add NUMBER, or bellwether subscriber list`},
+		{"call history", `there is no command "call history"; use bellwether cdr list`},
+		{"cdr export --csv", `there is no command "cdr export"; use bellwether cdr list --csv`},
+		{"subscriber list --csv", "bellwether subscriber list has no flag --csv; use bellwether subscriber export"},
 		{"subscriber export --csv", "bellwether subscriber export has no flag --csv; leave it out: the export is CSV"},
 		{"subscriber add 1004 --password=hush", "bellwether subscriber add has no flag --password; the password is asked for, or read with --password-stdin"},
 		{"subscriber add 1004 hush", "word 1 after the IMPI is not a public identity; write it as sip:user@domain or tel:+number; the password is asked for, or read with --password-stdin"},
 		{"subscriber password 1004 hush", "bellwether subscriber password takes only the subscriber; the password is asked for, or read with --password-stdin"},
 		{"worker fail p1", `there is no command "worker fail"; did you mean failover?`},
 		{"worker move p1", `there is no command "worker move"; did you mean failover?`},
-		{"worker p1 failover", `there is no command "worker p1"; write bellwether worker failover p1`},
-		{"node n2 drain", `there is no command "node n2"; write bellwether node drain n2`},
-		{"failover worker p1", `there is no command "failover"; write bellwether worker failover ID, or bellwether node failover NAME`},
-		{"resume p1", `there is no command "resume"; write bellwether worker resume ID, or bellwether node resume NAME`},
+		{"worker p1 failover", `there is no command "worker p1"; use bellwether worker failover p1`},
+		{"node n2 drain", `there is no command "node n2"; use bellwether node drain n2`},
+		{"failover worker p1", `there is no command "failover"; use bellwether worker failover ID, or bellwether node failover NAME`},
+		{"resume p1", `there is no command "resume"; use bellwether worker resume ID, or bellwether node resume NAME`},
 		{"worker failover p1 --dry", "bellwether worker failover has no flag --dry; write --dry-run"},
 		{"worker failover", "bellwether worker failover needs the ID of a worker; see bellwether worker failover --help"},
 		{"config", "bellwether config needs a command; write one of check"},
@@ -286,24 +286,24 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"status -j", "bellwether status has no flag -j; write --json"},
 		{"status --josn", "bellwether status has no flag --josn; did you mean --json?"},
 		{"subscriber add a@b.test --sim", "bellwether subscriber add has no flag --sim; write --aka"},
-		{"deny 192.0.2.1", `there is no command "deny"; write bellwether ban add ADDRESS`},
-		{"run", `there is no command "run"; write bellwether node -c FILE`},
-		{"man", `there is no command "man"; write bellwether help COMMAND`},
-		{"token n2", `there is no command "token"; write bellwether cluster token NODE`},
+		{"deny 192.0.2.1", `there is no command "deny"; use bellwether ban add ADDRESS`},
+		{"run", `there is no command "run"; use bellwether node -c FILE`},
+		{"man", `there is no command "man"; use bellwether help COMMAND`},
+		{"token n2", `there is no command "token"; use bellwether cluster token NODE`},
 		{"node remove", "bellwether node remove needs the NAME of a node; see bellwether node remove --help"},
-		{"subscriber passwd a@b.test", `there is no command "subscriber passwd"; write bellwether subscriber password IMPI`},
+		{"subscriber passwd a@b.test", `there is no command "subscriber passwd"; use bellwether subscriber password IMPI`},
 		{"user alice", `there is no command "user alice"; write one of list, show, such as bellwether user show alice`},
-		{"ban help", `there is no command "ban help"; write bellwether ban --help`},
+		{"ban help", `there is no command "ban help"; use bellwether ban --help`},
 		{"ab", `there is no command "ab"; see bellwether --help`},
 		{"status --socket", "flag needs an argument: --socket; see bellwether status --help"},
 		{"demo --for soon", `--for is "soon"; write a time with its unit, such as 20s`},
 		{"demo --for 20", `--for is "20"; write 20s`},
 		{"demo --kills 3", "--kills, --kinds, --load and --seed are for --chaos; add it"},
 		{"demo --chaos --kinds worker", "--kills is 0; write how many faults of each kind there are to be, such as 100"},
-		{"demo --chaos --kills 3 --for 9s", "--kills and --for both say when to end; leave one of them out"},
+		{"demo --chaos --kills 3 --for 9s", "--kills and --for are mutually exclusive; leave one of them out"},
 		{"demo --for -1s", "--for is -1s; write how long to run, such as 20s"},
 		{"bench", "bellwether bench needs a command; write one of call, front, message, register, router, scale, webcall, webcall-lb"},
-		{"bench call --rate 0", "--rate is 0; write how many are to begin each second, such as 100"},
+		{"bench call --rate 0", "--rate is 0; write the operations per second, such as 100"},
 		{"bench call --for 1ms", "--for is 1ms; write how long to measure, at least 1s"},
 		{"bench call --users 1", "--users is 1; write at least 2, or leave it out"},
 		{"bench call --isolation some", `--isolation is "some"; write process or none`},
@@ -314,7 +314,7 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"completion nushell", `there is no command "completion nushell"; see bellwether completion --help`},
 		{"node --now", "bellwether node has no flag --now; see bellwether node --help"},
 		{"subscriber add", "bellwether subscriber add needs the IMPI of a subscriber, such as alice@example.org; see bellwether subscriber add --help"},
-		{"subscriber add al:ice@b.test tel:+1", `the IMPI "al:ice@b.test" holds a colon, which digest reserves; write it as user@realm`},
+		{"subscriber add al:ice@b.test tel:+1", `the IMPI "al:ice@b.test" contains a colon, which digest authentication reserves; write it as user@realm`},
 		{"subscriber add alice@ tel:+1", `"alice@" is not an IMPI; write it as user@realm, without spaces`},
 		{"subscriber add a@b.test sip:a@b.test | ", "a registration set is empty; write | only between identities"},
 		{"subscriber add a@b.test ! sip:a@b.test", "! stands alone; write it right before the identity that it bars, such as '!sip:desk@example.org'"},
@@ -349,20 +349,20 @@ func TestARunningDemoIsFound(t *testing.T) {
 	if err := os.Symlink(filepath.Join(tmp, "nobody"), socket); err != nil {
 		t.Fatal(err)
 	}
-	const absent = "bellwether: no node runs here: there is no /run/bellwether/admin.sock; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket\n"
+	const absent = "bellwether: no node is running here: there is no /run/bellwether/admin.sock; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket\n"
 	run(t, Hooks{}, "", "status").is(t, "", absent, Failed)
 	_ = os.Remove(socket)
 	if err := os.Symlink(node(t, cluster()), socket); err != nil {
 		t.Fatal(err)
 	}
-	run(t, Hooks{}, "", "status").is(t, "", "bellwether: no node runs here but those of a demo; to use these, export BELLWETHER_CONFIG="+filepath.Join(dir, "bellwether.yaml")+"\n", Failed)
+	run(t, Hooks{}, "", "status").is(t, "", "bellwether: no node is running here, except those of a demo; to use these, export BELLWETHER_CONFIG="+filepath.Join(dir, "bellwether.yaml")+"\n", Failed)
 }
 
 func TestFailuresAreOneLineAndTellWhatToDo(t *testing.T) {
 	dir := t.TempDir()
 	absent := filepath.Join(dir, "absent.sock")
 	run(t, Hooks{}, "", "status", "--socket", absent).is(t, "",
-		"bellwether: no node runs here: there is no "+absent+"; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket\n", Failed)
+		"bellwether: no node is running here: there is no "+absent+"; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket\n", Failed)
 	run(t, Hooks{}, "", "worker", "show", "p9", "--socket", node(t, cluster())).is(t, "",
 		`bellwether: there is no worker "p9"; see bellwether worker list`+"\n", Failed)
 	run(t, Hooks{}, "", "status", "--socket", node(t, &admintest.Source{Err: errors.New("disk\n\x1b[2Jfull")})).is(t, "",
@@ -372,7 +372,7 @@ func TestFailuresAreOneLineAndTellWhatToDo(t *testing.T) {
 	}}
 	run(t, h, "", "node").is(t, "",
 		"bellwether: there is no /etc/bellwether/bellwether.yaml; name a configuration with -c FILE or $BELLWETHER_CONFIG, or write that file as docs/manual-setup.md shows\n", Failed)
-	for op, want := range map[string]string{"open": "as a user who may", "mkdir": "name a directory of your own in the configuration"} {
+	for op, want := range map[string]string{"open": "as a user with permission", "mkdir": "name a directory of your own in the configuration"} {
 		h.Node = func(context.Context, string) error {
 			return fmt.Errorf("save it: %w", &fs.PathError{Op: op, Path: "/var/lib/x", Err: fs.ErrPermission})
 		}
@@ -397,7 +397,7 @@ func TestWithJSONAnErrorIsOneObject(t *testing.T) {
 		message, do   string // the beginning of the message
 		exit          int
 	}{
-		{"no node", "status --socket " + absent, api.Unreachable, "no node runs here: there is no " + absent, "start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket", Failed},
+		{"no node", "status --socket " + absent, api.Unreachable, "no node is running here: there is no " + absent, "start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket", Failed},
 		{"an answer of the node", "worker show p9 --socket " + node(t, cluster()), api.NotFound, `there is no worker "p9"`, "see bellwether worker list", Failed},
 		{"a command that there is not", "wrkr list", api.Invalid, `there is no command "wrkr"`, "did you mean worker?", Usage},
 		{"a flag that there is not, before --json", "status --colour", api.Invalid, "bellwether status has no flag --colour", "see bellwether status --help", Usage},

@@ -21,7 +21,7 @@ import (
 func (a *app) cluster() *cobra.Command {
 	status := a.status() // where some look for it first
 	status.Hidden = true
-	return group("cluster", "Found a cluster and certify its nodes", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), a.clusterMethod(), a.clusterUpgrade(), status)
+	return group("cluster", "Create a cluster and issue node certificates", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), a.clusterMethod(), a.clusterUpgrade(), status)
 }
 
 // caDir holds the cluster's own certificate authority, on the node that founded it.
@@ -31,9 +31,9 @@ func (a *app) clusterInit() *cobra.Command {
 	var name string
 	c := &cobra.Command{
 		Use:   "init",
-		Short: "Found a cluster on its first node",
-		Long: "Found a cluster on its first node: make the cluster's certificate authority and this node's\n" +
-			"certificate, in the data directory that the configuration names. Nothing that exists is overwritten.",
+		Short: "Create a cluster on its first node",
+		Long: "Create a cluster on its first node: generate the cluster's certificate authority and this node's\n" +
+			"certificate in the configured data directory. Existing files are never overwritten.",
 		Example: "  bellwether cluster init -c n1.yaml",
 		Args:    exactly(),
 		RunE: func(*cobra.Command, []string) error {
@@ -57,7 +57,7 @@ func (a *app) clusterInit() *cobra.Command {
 					PKI     string      `json:"pki_dir"`
 				}{ca.Cluster, cfg.Node.Name, caDir(cfg), identity.Dir(cfg.Node.DataDir)})
 			}
-			fmt.Fprintf(a.out, "cluster %s (%s) is founded; its key is in %s, keep a copy in a safe place\n", clean(ca.Name), ca.ID, caDir(cfg))
+			fmt.Fprintf(a.out, "cluster %s (%s) is created; its key is in %s, keep a copy in a safe place\n", clean(ca.Name), ca.ID, caDir(cfg))
 			for _, m := range cfg.Cluster.Controllers {
 				if m.Name != cfg.Node.Name {
 					fmt.Fprintf(a.out, "next: bellwether cluster token %s -c %s\n", m.Name, a.config)
@@ -67,7 +67,7 @@ func (a *app) clusterInit() *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&name, "name", "", "`NAME` of the cluster, for people (default: the SIP domain)")
+	c.Flags().StringVar(&name, "name", "", "display `NAME` of the cluster (default: the SIP domain)")
 	return c
 }
 
@@ -79,7 +79,7 @@ func found(cfg *config.Config, name string) (*pki.CA, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if there, err := pki.LoadCluster(dir); err == nil {
-			return nil, fmt.Errorf("this node belongs to cluster %s (%s) already; give it another node.data_dir, or remove %s, to found a new one", there.Name, there.ID, dir)
+			return nil, fmt.Errorf("this node already belongs to cluster %s (%s); give it another node.data_dir, or remove %s, to create a new one", there.Name, there.ID, dir)
 		}
 		if ca, err = pki.CreateCA(strings.ToLower(rand.Text()), name); err != nil {
 			return nil, err
@@ -91,7 +91,7 @@ func found(cfg *config.Config, name string) (*pki.CA, error) {
 		return nil, err
 	default:
 		if _, err := pki.LoadCluster(dir); err == nil {
-			return nil, fmt.Errorf("cluster %s (%s) is founded already; certify other nodes with bellwether cluster token NODE", ca.Name, ca.ID)
+			return nil, fmt.Errorf("cluster %s (%s) already exists; add other nodes with bellwether cluster token NODE", ca.Name, ca.ID)
 		}
 	}
 	ca.Domain = cfg.SIP.Domain
@@ -119,11 +119,11 @@ func (a *app) clusterIssue() *cobra.Command {
 	var out string
 	c := &cobra.Command{
 		Use:   "issue NODE",
-		Short: "Certify another node without a network",
-		Long: "Certify another node of the configuration's cluster.controllers, on the node that founded the\n" +
-			"cluster, where the machines cannot reach each other yet; else use bellwether cluster token. The\n" +
-			"file that it writes holds the node's key: bring it there by a safe way, run\n" +
-			"bellwether cluster join FILE there, and delete it.",
+		Short: "Issue a certificate for another node, offline",
+		Long: "Issue a certificate for another node in cluster.controllers. Run this on the first node when the\n" +
+			"machines cannot reach each other yet; otherwise use bellwether cluster token. The output file\n" +
+			"contains the node's private key: transfer it securely, run bellwether cluster join FILE there,\n" +
+			"and delete it.",
 		Example:           "  bellwether cluster issue n2 -c n1.yaml\n  scp n2.tar n2:\n  ssh n2 bellwether cluster join n2.tar",
 		Args:              exactly("the name of a NODE"),
 		ValidArgsFunction: a.otherNodes,
@@ -149,7 +149,7 @@ func (a *app) clusterIssue() *cobra.Command {
 					File    string      `json:"file"`
 				}{b.Cluster, b.Node, out})
 			}
-			fmt.Fprintf(a.out, "%s holds the certificate and key of %s\nnext: bring it to %s and run there: bellwether cluster join %s\n", clean(out), args[0], args[0], clean(filepath.Base(out)))
+			fmt.Fprintf(a.out, "%s holds the certificate and key of %s\nnext: copy it to %s and run there: bellwether cluster join %s\n", clean(out), args[0], args[0], clean(filepath.Base(out)))
 			return nil
 		},
 	}
@@ -170,7 +170,7 @@ func issue(cfg *config.Config, node string) (*pki.Bundle, error) {
 func founded(cfg *config.Config, node string) (config.Controller, *pki.CA, error) {
 	i := slices.IndexFunc(cfg.Cluster.Controllers, func(m config.Controller) bool { return m.Name == node })
 	if i < 0 {
-		return config.Controller{}, nil, fmt.Errorf("%q is not among cluster.controllers of %s; name one that is: a cluster keeps its nodes", node, cfg.File)
+		return config.Controller{}, nil, fmt.Errorf("%q is not among cluster.controllers of %s; name one that is: the list of nodes is fixed", node, cfg.File)
 	}
 	ca, err := pki.LoadCA(caDir(cfg))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -180,7 +180,7 @@ func founded(cfg *config.Config, node string) (config.Controller, *pki.CA, error
 }
 
 func notFounder(cfg *config.Config) error {
-	return fmt.Errorf("this node did not found the cluster: there is no %s; run this on the first node, which founded it, or put your copy of its ca here if it is lost for good", caDir(cfg))
+	return fmt.Errorf("this node did not create the cluster: there is no %s; run this on the first node, or if that node is permanently lost, put your copy of its ca here", caDir(cfg))
 }
 
 func writeBundle(b *pki.Bundle, path string) error {

@@ -18,18 +18,18 @@ func TestAClusterIsFoundedAndJoined(t *testing.T) {
 	bundle := filepath.Join(dir, "n2.tar")
 
 	r := run(t, Hooks{}, "", "cluster", "issue", "n2", "-c", n1, "-o", bundle)
-	r.is(t, "", "bellwether: this node did not found the cluster: there is no "+filepath.Join(dir, "n1", "ca")+"; run this on the first node, which founded it, or put your copy of its ca here if it is lost for good\n", Failed)
+	r.is(t, "", "bellwether: this node did not create the cluster: there is no "+filepath.Join(dir, "n1", "ca")+"; run this on the first node, or if that node is permanently lost, put your copy of its ca here\n", Failed)
 
 	r = run(t, Hooks{}, "", "cluster", "init", "-c", n1)
-	m := regexp.MustCompile(`^cluster example\.test \(([a-z0-9]+)\) is founded; its key is in (\S+), keep a copy in a safe place\n` +
+	m := regexp.MustCompile(`^cluster example\.test \(([a-z0-9]+)\) is created; its key is in (\S+), keep a copy in a safe place\n` +
 		`next: bellwether cluster token n2 -c \S+\nnext: bellwether cluster token n3 -c \S+\nthen: bellwether node -c \S+\n$`).FindStringSubmatch(r.out)
 	if m == nil || r.code != OK {
 		t.Fatalf("init = %+v", r)
 	}
 	id := m[1]
-	run(t, Hooks{}, "", "cluster", "init", "-c", n1).is(t, "", "bellwether: cluster example.test ("+id+") is founded already; certify other nodes with bellwether cluster token NODE\n", Failed)
+	run(t, Hooks{}, "", "cluster", "init", "-c", n1).is(t, "", "bellwether: cluster example.test ("+id+") already exists; add other nodes with bellwether cluster token NODE\n", Failed)
 
-	run(t, Hooks{}, "", "cluster", "issue", "n9", "-c", n1).is(t, "", `bellwether: "n9" is not among cluster.controllers of `+n1+"; name one that is: a cluster keeps its nodes\n", Failed)
+	run(t, Hooks{}, "", "cluster", "issue", "n9", "-c", n1).is(t, "", `bellwether: "n9" is not among cluster.controllers of `+n1+"; name one that is: the list of nodes is fixed\n", Failed)
 	r = run(t, Hooks{}, "", "cluster", "issue", "n2", "-c", n1, "-o", bundle, "--json")
 	var issued struct{ Node, File string }
 	if err := json.Unmarshal([]byte(r.out), &issued); err != nil || issued.Node != "n2" || issued.File != bundle {
@@ -53,7 +53,7 @@ func TestAClusterIsFoundedAndJoined(t *testing.T) {
 	}
 	for _, args := range [][]string{{"init"}, {"join", bundle}} {
 		r := run(t, Hooks{}, "", append(append([]string{"cluster"}, args...), "-c", n2)...)
-		if r.code != Failed || !strings.HasPrefix(r.err, "bellwether: this node belongs to cluster example.test ("+id+") already; ") {
+		if r.code != Failed || !strings.HasPrefix(r.err, "bellwether: this node already belongs to cluster example.test ("+id+"); ") {
 			t.Errorf("%v on a node of the cluster = %+v", args, r)
 		}
 	}
@@ -98,12 +98,12 @@ func TestACopyOfTheCALetsAnotherNodeMakeTokens(t *testing.T) {
 func TestTokensAreMadeListedAndRevoked(t *testing.T) {
 	dir := t.TempDir()
 	n1 := configFile(t, dir, "n1", dir)
-	run(t, Hooks{}, "", "cluster", "token", "n2", "-c", n1).is(t, "", "bellwether: this node did not found the cluster: there is no "+filepath.Join(dir, "n1", "ca")+"; run this on the first node, which founded it, or put your copy of its ca here if it is lost for good\n", Failed)
+	run(t, Hooks{}, "", "cluster", "token", "n2", "-c", n1).is(t, "", "bellwether: this node did not create the cluster: there is no "+filepath.Join(dir, "n1", "ca")+"; run this on the first node, or if that node is permanently lost, put your copy of its ca here\n", Failed)
 	if r := run(t, Hooks{}, "", "cluster", "init", "-c", n1); r.code != OK {
 		t.Fatalf("init = %+v", r)
 	}
 	r := run(t, Hooks{}, "", "cluster", "token", "n2", "--for", "2h", "-c", n1)
-	if r.code != OK || !regexp.MustCompile(`^bwjoin1-\S+\n$`).MatchString(r.out) || !strings.Contains(r.err, "good once, for node n2, until ") {
+	if r.code != OK || !regexp.MustCompile(`^bwjoin1-\S+\n$`).MatchString(r.out) || !strings.Contains(r.err, "valid once, for node n2, until ") {
 		t.Errorf("token = %+v", r)
 	}
 	r = run(t, Hooks{}, "", "cluster", "token", "n3", "--json", "-c", n1)
@@ -115,15 +115,15 @@ func TestTokensAreMadeListedAndRevoked(t *testing.T) {
 		t.Errorf("token --json = %+v, %v", r, err)
 	}
 	r = run(t, Hooks{}, "", "cluster", "token", "n3", "-c", n1)
-	if !strings.HasPrefix(r.err, "the token that node n3 had is useless now; this one takes its place\n") {
+	if !strings.HasPrefix(r.err, "the previous token of node n3 is revoked; this one replaces it\n") {
 		t.Errorf("a second token = %+v", r)
 	}
 	r = run(t, Hooks{}, "", "cluster", "token", "--list", "--json", "-c", n1)
 	if strings.Count(r.out, `"state": "open"`) != 2 || r.code != OK || strings.Contains(r.out, "hash") || strings.Count(r.out, `"node"`) != 2 {
 		t.Errorf("list = %+v", r)
 	}
-	run(t, Hooks{}, "", "cluster", "token", "--revoke", "n3", "-c", n1).is(t, "the token of node n3 is useless now\n", "", OK)
-	run(t, Hooks{}, "", "cluster", "token", "--revoke", "n3", "-c", n1).is(t, "", "bellwether: node n3 has no token that is still good; 'bellwether cluster token --list' shows all\n", Failed)
+	run(t, Hooks{}, "", "cluster", "token", "--revoke", "n3", "-c", n1).is(t, "the token of node n3 is revoked\n", "", OK)
+	run(t, Hooks{}, "", "cluster", "token", "--revoke", "n3", "-c", n1).is(t, "", "bellwether: node n3 has no token that is still valid; 'bellwether cluster token --list' shows all\n", Failed)
 	for _, args := range [][]string{{}, {"n2", "--list"}, {"--list", "--revoke", "n2"}, {"n2", "--for", "0s"}, {"n2", "--for", "999h"}, {"n2", "--role", "king"}} {
 		if r := run(t, Hooks{}, "", append([]string{"cluster", "token", "-c", n1}, args...)...); r.code != Usage {
 			t.Errorf("token %v = %+v", args, r)

@@ -32,9 +32,9 @@ type consolePerson struct {
 
 func (a *app) console() *cobra.Command {
 	return &cobra.Command{
-		Use: "console", Short: "Show who may log in by SSH, and the host key", Args: exactly(),
-		Long: "Show where this node answers SSH, the fingerprint of its host key, which ssh asks about the first time,\n" +
-			"and who may log in with which role. It reads the files of this machine; the node need not run.",
+		Use: "console", Short: "Show the SSH console's users and host key", Args: exactly(),
+		Long: "Show the address of this node's SSH console, the fingerprint of its host key, which ssh shows at the first\n" +
+			"login, and the authorized users with their roles. It reads local files; the node need not be running.",
 		SuggestFor: []string{"ssh"},
 		RunE: func(*cobra.Command, []string) error {
 			cfg, err := config.Load(a.config)
@@ -87,10 +87,10 @@ func accessOf(cfg *config.Config) (consoleAccess, error) {
 func (a *app) printConsole(s consoleAccess) error {
 	listen, key := s.Listen, s.HostKey
 	if listen == "" {
-		listen = "nowhere; write console.listen into the configuration, then restart the node"
+		listen = "disabled; set console.listen in the configuration, then restart the node"
 	}
 	if key == "" {
-		key = "none yet; it is made when the console first starts"
+		key = "none yet; it is generated when the console first starts"
 	}
 	fmt.Fprintf(a.out, "Listens at  %s\nHost key    %s\nPeople      %s\n", listen, key, clean(s.Keys))
 	if len(s.People) > 0 {

@@ -22,8 +22,8 @@ func TestConsoleShowsWhoMayLogIn(t *testing.T) {
 	}
 	write(file, fmt.Sprintf(text, dir))
 	run(t, Hooks{}, "", "console", "-c", file).is(t,
-		"Listens at  nowhere; write console.listen into the configuration, then restart the node\nHost key    none yet; it is made when the console first starts\nPeople      "+keys+"\n",
-		"bellwether: nobody may log in: there is no "+keys+"; write a line into it for each person, such as environment=\"ROLE=operator\" ssh-ed25519 AAAA... alice\n", OK)
+		"Listens at  disabled; set console.listen in the configuration, then restart the node\nHost key    none yet; it is generated when the console first starts\nPeople      "+keys+"\n",
+		"bellwether: all logins are refused: there is no "+keys+"; write a line into it for each person, such as environment=\"ROLE=operator\" ssh-ed25519 AAAA... alice\n", OK)
 
 	write(file, fmt.Sprintf(text, dir)+"console: {listen: 127.0.0.1:2222}\n")
 	if _, err := sshkey.Host(dir); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // debug is for those who want to know what the program does.
 func (a *app) debug() *cobra.Command {
-	c := &cobra.Command{Use: "debug", Short: "See where a node spends its time and memory"}
+	c := &cobra.Command{Use: "debug", Short: "Profile a node's CPU and memory"}
 	c.AddCommand(a.profile())
 	return c
 }
@@ -31,7 +31,7 @@ func (a *app) profile() *cobra.Command {
 			}
 			file := cmp.Or(file, fmt.Sprintf("bellwether-%s-%s.pprof", q.Process, q.Kind))
 			if q.Kind == "cpu" {
-				fmt.Fprintf(a.err, "watching the %s process for %v ...\n", q.Process, q.For)
+				fmt.Fprintf(a.err, "profiling the %s process for %v ...\n", q.Process, q.For)
 			}
 			p, err := c.Profile(ctx, q)
 			if err != nil {
@@ -43,14 +43,14 @@ func (a *app) profile() *cobra.Command {
 			if err := os.WriteFile(file, p.Data, 0o600); err != nil {
 				return err
 			}
-			fmt.Fprintf(a.out, "%s: see it with go tool pprof -http=: %s\n", file, file)
+			fmt.Fprintf(a.out, "%s: view it with go tool pprof -http=: %s\n", file, file)
 			return nil
 		}),
 	}
 	f := c.Flags()
-	f.StringVar(&q.Process, "process", api.FrontProcess, "`PROCESS` of the node: front or worker; with isolation none, front is all of it")
-	f.StringVar(&q.Kind, "kind", "cpu", "`WHAT` to see: cpu, heap or goroutine")
-	f.DurationVar(&q.For, "for", 10*time.Second, "`TIME` to watch the CPU, up to 1m")
+	f.StringVar(&q.Process, "process", api.FrontProcess, "`PROCESS` of the node: front or worker; with isolation none, front is the whole node")
+	f.StringVar(&q.Kind, "kind", "cpu", "`KIND` of profile: cpu, heap or goroutine")
+	f.DurationVar(&q.For, "for", 10*time.Second, "`TIME` to profile the CPU, up to 1m")
 	f.StringVar(&file, "out", "", "`FILE` to write (default bellwether-PROCESS-KIND.pprof)")
 	return c
 }

@@ -43,7 +43,7 @@ func TestADryRunShowsWhatASecondImportChangesAndKeeps(t *testing.T) {
 	const second = "Name;User;Password\nAlice;alice;secret\nBob;bob@exmaple.test;pw\nCarol;carol;same\n"
 	const summary = "1 subscriber added, 1 updated (1 password), 1 unchanged\n"
 	const warnings = "-:1: warning: these columns are not used, and their values are not stored: Name\n" +
-		"-:3: warning: sip:bob@exmaple.test is not of this cluster's domain example.test: no phone can register with it\n"
+		"-:3: warning: sip:bob@exmaple.test is not in this cluster's domain example.test: no phone can register with it\n"
 	do(second, "import", "-", "--dry-run").is(t, "line 2: update alice@example.test: new password; keeps SIM keys, identities\n"+
 		"line 3: add bob@exmaple.test: sip:bob@exmaple.test\n"+summary+"This was a dry run: nothing was stored.\n", warnings, OK)
 	if r := do(second, "import", "-", "-n", "--json"); r.err != "" || !strings.Contains(r.out, `"dry_run": true`) || !strings.Contains(r.out, `"cause": "foreign_domain"`) {

@@ -36,12 +36,12 @@ func (a *app) clusterToken() *cobra.Command {
 	var list bool
 	c := &cobra.Command{
 		Use:   "token NODE",
-		Short: "Make a token with which another machine joins the cluster",
-		Long: "Make a token with which another machine becomes a node of the cluster, on the node that founded\n" +
-			"it. The token is good once, for this node and role, for the given time, at this node while it runs;\n" +
-			"it ends an earlier one of the same node.\n" +
-			"It tells the new machine which certificate authority to trust, so bring it there by a way that\n" +
-			"nobody can change or read.",
+		Short: "Create a join token for another machine",
+		Long: "Create a token with which another machine joins the cluster. Run this on the first node, which must\n" +
+			"be running when the token is used. The token is valid once, for the named node and role, for the\n" +
+			"given time; it replaces any earlier token for that node.\n" +
+			"It tells the new machine which certificate authority to trust, so transfer it over a confidential,\n" +
+			"authenticated channel.",
 		Example:           "  bellwether cluster token n2 -c n1.yaml\n  bellwether cluster token n2 --for 2h\n  bellwether cluster token --list\n  bellwether cluster token --revoke n2",
 		Args:              between(0, "the name of a NODE"),
 		ValidArgsFunction: a.otherNodes,
@@ -69,10 +69,10 @@ func (a *app) clusterToken() *cobra.Command {
 			return a.makeToken(cfg, book, args[0], role, good)
 		},
 	}
-	c.Flags().DurationVar(&good, "for", tokenGood, "how long the token is good, such as 30m or 2h, at most 168h")
+	c.Flags().DurationVar(&good, "for", tokenGood, "how long the token is valid, such as 30m or 2h, at most 168h")
 	c.Flags().StringVar(&role, "role", pki.Controller, "`ROLE` of the node; every node is a controller")
 	c.Flags().BoolVar(&list, "list", false, "list the tokens, without their secrets")
-	c.Flags().StringVar(&revoke, "revoke", "", "make the tokens of a `NODE` useless")
+	c.Flags().StringVar(&revoke, "revoke", "", "revoke the tokens of a `NODE`")
 	return c
 }
 
@@ -81,14 +81,14 @@ func (a *app) makeToken(cfg *config.Config, book joining.Book, node, role string
 		return usagef("there is no role %q; write --role controller", role)
 	}
 	if good <= 0 || good > joining.Longest {
-		return usagef("a token cannot be good for %v; write --for with at most %v", good, joining.Longest)
+		return usagef("a token cannot be valid for %v; use --for with at most %v", good, joining.Longest)
 	}
 	_, ca, err := founded(cfg, node)
 	if err != nil {
 		return err
 	}
 	if node == cfg.Node.Name {
-		return fmt.Errorf("node %s is this one, and is in the cluster; name another of cluster.controllers", node)
+		return fmt.Errorf("node %s is this node, and is already in the cluster; name another of cluster.controllers", node)
 	}
 	before, err := book.List()
 	if err != nil {
@@ -112,9 +112,9 @@ func (a *app) makeToken(cfg *config.Config, book joining.Book, node, role string
 	}
 	fmt.Fprintln(a.out, text)
 	if replaced {
-		fmt.Fprintf(a.err, "the token that node %s had is useless now; this one takes its place\n", node)
+		fmt.Fprintf(a.err, "the previous token of node %s is revoked; this one replaces it\n", node)
 	}
-	fmt.Fprintf(a.err, "good once, for node %s, until %s, while this node runs\nnext, on %s: bellwether cluster join - -c FILE\n(it reads the token from standard input)\n", node, stamp(expires), node)
+	fmt.Fprintf(a.err, "valid once, for node %s, until %s, while this node runs\nnext, on %s: bellwether cluster join - -c FILE\n(it reads the token from standard input)\n", node, stamp(expires), node)
 	fmt.Fprintf(a.err, "or there, with the package: bellwether setup; the fingerprint is %s\n", joining.Short(ca.Fingerprint()))
 	return nil
 }
@@ -165,7 +165,7 @@ func (a *app) revokeToken(book joining.Book, node string) error {
 		return err
 	}
 	if n == 0 {
-		return fmt.Errorf("node %s has no token that is still good; 'bellwether cluster token --list' shows all", node)
+		return fmt.Errorf("node %s has no token that is still valid; 'bellwether cluster token --list' shows all", node)
 	}
 	if a.json {
 		return a.print(struct {
@@ -173,19 +173,19 @@ func (a *app) revokeToken(book joining.Book, node string) error {
 			Revoked int    `json:"revoked"`
 		}{node, n})
 	}
-	fmt.Fprintf(a.out, "the token of node %s is useless now\n", node)
+	fmt.Fprintf(a.out, "the token of node %s is revoked\n", node)
 	return nil
 }
 
 func (a *app) clusterJoin() *cobra.Command {
 	return &cobra.Command{
 		Use:   "join TOKEN|FILE|-",
-		Short: "Make this machine a node of a cluster",
-		Long: "Make this machine a node of a cluster, with a token that bellwether cluster token printed on the\n" +
-			"founder, or with a file that bellwether cluster issue wrote there. With a token, the founder must\n" +
-			"run; its identity and this machine's clock are checked first, and the key is made here.\n" +
-			"The list of processes shows the command line: give - to read the token from standard input, or the\n" +
-			"name of a file that holds it.",
+		Short: "Join this machine to a cluster",
+		Long: "Join this machine to a cluster, with a token from bellwether cluster token or a file from\n" +
+			"bellwether cluster issue, both run on the first node. With a token, the first node must be running;\n" +
+			"its identity and this machine's clock are checked first, and the key is generated locally.\n" +
+			"Arguments are visible in the process list: give - to read the token from standard input, or the\n" +
+			"name of a file that contains it.",
 		Example: "  bellwether cluster join - -c n2.yaml < token\n  bellwether cluster join n2.tar -c n2.yaml",
 		Args:    exactly("a TOKEN, a FILE that holds one or that bellwether cluster issue wrote, or -"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -243,14 +243,14 @@ func (a *app) joinFrom(arg string) (joinSource, error) {
 			return joinSource{}, fmt.Errorf("%q is neither a token, which begins with %s, nor a file", arg, joining.Prefix)
 		}
 		if err != nil {
-			return joinSource{}, fmt.Errorf("read what to join with: %w", err)
+			return joinSource{}, fmt.Errorf("read the token or bundle: %w", err)
 		}
 		defer f.Close()
 		in = f
 	}
 	text, err := io.ReadAll(io.LimitReader(in, maxJoined))
 	if err != nil {
-		return joinSource{}, fmt.Errorf("read what to join with: %w", err)
+		return joinSource{}, fmt.Errorf("read the token or bundle: %w", err)
 	}
 	if len(bytes.TrimSpace(text)) == 0 {
 		if arg == "-" {
@@ -271,13 +271,13 @@ func present(cfg *config.Config) (*pki.Cluster, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look for a certificate that is there: %w", err)
+		return nil, fmt.Errorf("look for an existing certificate: %w", err)
 	}
 	cert, err := pki.ReadNode(dir)
 	if now := time.Now(); err == nil && cert.Node == cfg.Node.Name && (cert.Expired(now) || cert.Early(now)) {
 		return &there, nil
 	}
-	return nil, fmt.Errorf("this node belongs to cluster %s (%s) already; give it another node.data_dir to join a new one", clean(there.Name), there.ID)
+	return nil, fmt.Errorf("this node already belongs to cluster %s (%s); give it another node.data_dir to join a new one", clean(there.Name), there.ID)
 }
 
 // keep writes a bundle, in the place of an old one of the same cluster.
@@ -287,7 +287,7 @@ func keep(cfg *config.Config, b *pki.Bundle, old *pki.Cluster) error {
 		return b.WriteDir(dir)
 	}
 	if *old != b.Cluster {
-		return fmt.Errorf("this node belongs to cluster %s (%s) already, not to %s (%s); give it another node.data_dir to join a new one", clean(old.Name), old.ID, clean(b.Cluster.Name), b.Cluster.ID)
+		return fmt.Errorf("this node already belongs to cluster %s (%s), not to %s (%s); give it another node.data_dir to join a new one", clean(old.Name), old.ID, clean(b.Cluster.Name), b.Cluster.ID)
 	}
 	return b.Replace(dir)
 }
@@ -298,12 +298,12 @@ func joinByToken(ctx context.Context, cfg *config.Config, text string, old *pki.
 		return nil, err
 	}
 	if old != nil && old.ID != t.ClusterID {
-		return nil, fmt.Errorf("this node belongs to cluster %s (%s) already; give it another node.data_dir to join a new one", clean(old.Name), old.ID)
+		return nil, fmt.Errorf("this node already belongs to cluster %s (%s); give it another node.data_dir to join a new one", clean(old.Name), old.ID)
 	}
 	// Found out now, a folder that cannot be used costs no token.
 	if old == nil {
 		if err := pki.Vacant(identity.Dir(cfg.Node.DataDir)); err != nil {
-			return nil, fmt.Errorf("look for room for the certificate: %w; move it away if no node needs it", err)
+			return nil, fmt.Errorf("check the certificate directory: %w; move it away if no node needs it", err)
 		}
 	}
 	if err := os.MkdirAll(identity.Dir(cfg.Node.DataDir), 0o700); err != nil {
@@ -338,8 +338,8 @@ func (a *app) clusterRenew() *cobra.Command {
 	return &cobra.Command{
 		Use:   "renew",
 		Short: "Renew this node's certificate now",
-		Long: "Renew this node's certificate now. A node does so by itself when two thirds of its lifetime are\n" +
-			"over; the node that founded the cluster must run. Connections change over by themselves.",
+		Long: "Renew this node's certificate now. A node renews it automatically after two thirds of its lifetime.\n" +
+			"The first node must be running. Connections switch to the new certificate automatically.",
 		Example: "  bellwether cluster renew -c n2.yaml",
 		Args:    exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -375,7 +375,7 @@ func (a *app) clusterRenew() *cobra.Command {
 					Expires time.Time `json:"expires"`
 				}{cert.Node, cert.NotAfter})
 			}
-			fmt.Fprintf(a.out, "the certificate of node %s is good until %s\n", cert.Node, stamp(cert.NotAfter))
+			fmt.Fprintf(a.out, "the certificate of node %s is valid until %s\n", cert.Node, stamp(cert.NotAfter))
 			return nil
 		},
 	}

@@ -43,7 +43,7 @@ func list[T any](a *app, page func(ctx context.Context, c *api.Client, after str
 
 // sorted gives a list the flag that chooses its order.
 func sorted(c *cobra.Command, to *api.Sort, columns []string) {
-	c.Flags().StringVar((*string)(to), "sort", "", "sort by this `COLUMN`: "+strings.Join(columns, ", ")+"; -COLUMN: the other way round")
+	c.Flags().StringVar((*string)(to), "sort", "", "sort by this `COLUMN`: "+strings.Join(columns, ", ")+"; -COLUMN: reverse order")
 	_ = c.RegisterFlagCompletionFunc("sort", cobra.FixedCompletions(columns, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
 
@@ -80,13 +80,13 @@ func (a *app) printNodes(w io.Writer, list []api.Node) error {
 func (a *app) workerList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the workers", Args: exactly(),
-		Long: "List the workers. USERS are those assigned to it, CALLS those in progress (- where its kind keeps\n" +
-			"none), LOAD its requests in flight plus the CPU cores that its process uses, by which min-load\n" +
-			"chooses an I-CSCF, and CONNECTED says whether this node has a link to who serves its group. STANDBY is\n" +
-			"who takes the group over, with how well it follows: synced, so that nothing is lost, or resync, out or\n" +
-			"alone. Who is away has no link to this node. LAG is the records that the standby does not hold yet, and\n" +
-			"MODE what an operator said: drained, paused, or alone where the node that answers lets it serve without\n" +
-			"controllers and standby.",
+		Long: "List the workers.\n\n" +
+			"SERVED BY is the active worker of the group, and CONNECTED says whether this node has a link to it.\n" +
+			"USERS counts assigned users, and CALLS calls in progress (- if the kind keeps none). LOAD is requests\n" +
+			"in flight plus the CPU cores that the process uses; min-load chooses an I-CSCF by it. STANDBY is the\n" +
+			"worker that takes over, and its state: in sync (a failover loses nothing), syncing, out of sync, or\n" +
+			"down (no link to this node). LAG counts records not yet replicated to the standby. MODE is set by\n" +
+			"an operator: drained, paused, or alone (this node lets it serve without quorum and standby).",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Worker, error) { return c.Workers(ctx) },
 			func(l []api.Worker) error { return a.printWorkers(a.out, l) }),
 	}
@@ -101,7 +101,7 @@ func (a *app) workerShow() *cobra.Command {
 			func(w api.Worker) error {
 				err := a.printWorkers(a.out, []api.Worker{w})
 				if len(w.Services) > 0 {
-					fmt.Fprintln(a.out, "It is only for "+clean(strings.Join(w.Services, ", "))+".")
+					fmt.Fprintln(a.out, "Restricted to the services: "+clean(strings.Join(w.Services, ", "))+".")
 				}
 				return err
 			}),
@@ -125,9 +125,9 @@ func (a *app) printWorkers(w io.Writer, list []api.Worker) error {
 func servedBy(w api.Worker) string {
 	switch {
 	case w.Serving == "", w.Silent:
-		return "nobody"
+		return "none"
 	case !w.Connected:
-		return w.Serving + " away"
+		return w.Serving + " down"
 	}
 	return w.Serving
 }
@@ -137,7 +137,7 @@ func standby(w api.Worker) string {
 	if w.Standby == "" {
 		return ""
 	}
-	return w.Standby + " " + w.Sync
+	return w.Standby + " " + string(w.StandbyState())
 }
 
 // mode is what an operator said about a worker.
@@ -153,8 +153,8 @@ func (a *app) calls() *cobra.Command {
 	limit := 0
 	list := &cobra.Command{
 		Use: "list", Short: "List the calls in progress", Args: exactly(),
-		Long: "List the calls in progress, the oldest first unless --sort says otherwise. How many nodes did not answer is said on standard error,\n" +
-			"and in silent of the JSON; the list may lack calls that only they know.",
+		Long: "List the calls in progress, oldest first unless --sort is given. If nodes do not answer, their calls may be\n" +
+			"missing; the number of such nodes is printed on standard error, and is the JSON field silent.",
 		Example: "  bellwether call list --match alice\n  bellwether call list --newest --limit 20\n  bellwether call list --sort state",
 	}
 	list.Flags().StringVar(&q.Match, "match", "", "only calls with this `TEXT` in the Call-ID or an identity")
@@ -162,7 +162,7 @@ func (a *app) calls() *cobra.Command {
 	list.Flags().StringVar(&q.Worker, "worker", "", "only calls through this `WORKER`")
 	sorted(list, &q.Sort, api.CallColumns)
 	list.Flags().BoolFunc("newest", "the newest first, as with --sort -started", func(string) error { q.Sort = "-started"; return nil })
-	list.Flags().StringVar(&q.After, "after", "", "go on behind a list that ended early: its `NEXT`, as its JSON says")
+	list.Flags().StringVar(&q.After, "after", "", "continue a truncated list from the `NEXT` value of its JSON")
 	list.Flags().IntVar(&limit, "limit", 0, "at most this `NUMBER` of calls; 0: all")
 	list.RunE = a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 		if limit < 0 {
@@ -192,7 +192,7 @@ func (a *app) calls() *cobra.Command {
 		}
 		return a.printCalls(out)
 	})
-	calls := plural(group("call", "Look at calls", []string{"dialog"}), "calls", list)
+	calls := plural(group("call", "List and trace calls", []string{"dialog"}), "calls", list)
 	calls.AddCommand(a.trace(), a.failures())
 	return calls
 }
@@ -212,15 +212,15 @@ func (a *app) printCalls(list api.CallList) error {
 		return err
 	}
 	if list.Next != "" {
-		fmt.Fprintf(a.out, "These are %d of %d; --limit lists more.\n", len(list.Calls), max(list.Total, len(list.Calls)+1))
+		fmt.Fprintf(a.out, "Showing %d of %d; --limit lists more.\n", len(list.Calls), max(list.Total, len(list.Calls)+1))
 	}
 	return nil
 }
 
 func (a *app) reload() *cobra.Command {
 	return &cobra.Command{
-		Use: "reload", Short: "Make the node read its configuration again", Args: exactly(),
-		Long: "Make the node read its configuration again. The log level and the SIP timers are applied;\nwhat needs a restart is named.",
+		Use: "reload", Short: "Reload the node's configuration", Args: exactly(),
+		Long: "Reload the node's configuration. The log level and the SIP timers are applied at once;\nchanges that need a restart are listed.",
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			r, err := c.Reload(ctx)
 			if err != nil {

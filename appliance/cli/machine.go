@@ -26,9 +26,9 @@ import (
 
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{
-		Use: "check", Short: "Look whether this machine is fit for its node", Args: exactly(), SuggestFor: []string{"doctor", "preflight"},
-		Long: "Look at the configuration, addresses, ports, clock, disk, kernel buffers and certificates of this node, which\n" +
-			"need not run, and say for each finding what to do. Warnings leave the exit code at 0.",
+		Use: "check", Short: "Check that this machine is ready to run its node", Args: exactly(), SuggestFor: []string{"doctor", "preflight"},
+		Long: "Check this node's configuration, addresses, ports, clock, disk, kernel buffers and certificates, and print\n" +
+			"a remedy for each finding. The node need not be running. Warnings leave the exit code at 0.",
 		PreRunE: a.readsData,
 		RunE: func(*cobra.Command, []string) (err error) {
 			all := checkup.All(a.config)
@@ -38,7 +38,7 @@ func (a *app) check() *cobra.Command {
 				findings(a.out, all)
 			}
 			if slices.ContainsFunc(all, func(f checkup.Finding) bool { return f.Result == checkup.Failed }) {
-				return errors.New("this node is not in order; do what is said of each check that failed")
+				return errors.New("some checks failed; apply the remedy shown for each")
 			}
 			return err
 		},
@@ -57,7 +57,7 @@ func findings(w io.Writer, all []checkup.Finding) {
 func (a *app) supportBundle() *cobra.Command {
 	var since time.Duration
 	c := &cobra.Command{
-		Use: "support-bundle [FILE]", Short: "Gather what somebody needs who is to help, without secrets", Args: between(0, "a FILE"),
+		Use: "support-bundle [FILE]", Short: "Collect diagnostics for support, without secrets", Args: between(0, "a FILE"),
 		Long: "Write the version, checks, configuration, status, metrics and log of this node into a new .tar.gz. Identities,\n" +
 			"credentials, URLs and all addresses but those of nodes are masked. If a secret is found in what is left,\n" +
 			"nothing is written. Nothing is sent anywhere.",
@@ -77,11 +77,11 @@ func (a *app) supportBundle() *cobra.Command {
 			for _, f := range all {
 				fmt.Fprintf(a.out, "%-14s %8d bytes\n", f.Name, len(f.Text))
 			}
-			fmt.Fprintf(a.out, "%s holds these; read them before you give it away\n", clean(name))
+			fmt.Fprintf(a.out, "%s contains these files; review them before you share it\n", clean(name))
 			return nil
 		},
 	}
-	c.Flags().DurationVar(&since, "since", 24*time.Hour, "`TIME` for which the log is taken")
+	c.Flags().DurationVar(&since, "since", 24*time.Hour, "`TIME` span of the log to include")
 	return c
 }
 
@@ -177,7 +177,7 @@ func (a *app) starter() string {
 // readsData refuses a command that would see only a part of the node's files.
 func (a *app) readsData(c *cobra.Command, _ []string) error {
 	if _, err := os.ReadDir(identity.Dir(a.dataDir())); errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("this reads the files of the node, which you may not; run 'sudo %s'", c.CommandPath())
+		return fmt.Errorf("permission denied for the node's files; run 'sudo %s'", c.CommandPath())
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 	"bellwether/media/wav"
 )
 
-const aboutRings = "With --dir, or on a machine with a PN and no node, the commands are about the ring of that PN."
+const aboutRings = "With --dir, or on a machine with a PN and no node, the commands apply to the ring of that PN."
 
 // withDir gives the commands of a group the flag that selects a ring.
 func (a *app) withDir(c *cobra.Command) *cobra.Command {
@@ -39,7 +39,7 @@ func (a *app) ringDir(c *cobra.Command) (string, error) {
 	case named("dir") && dir == "":
 		return "", usagef("--dir is empty; give the directory of a PN")
 	case dir != "" && cluster:
-		return "", usagef("--dir is of a ring, and --config, --socket, --cluster and --access are of a cluster; give one of them")
+		return "", usagef("--dir is for a ring, and --config, --socket, --cluster and --access are for a cluster; give one of them")
 	case dir != "" || cluster:
 		return dir, nil
 	case os.Getenv(pnDirVariable) != "":
@@ -65,7 +65,7 @@ func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.Mailb
 		return api.Mailbox{}, err
 	}
 	if !u.Subscriber {
-		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is no subscriber", u.AOR).Advise("add it with bellwether pn subscriber add")
+		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is not a subscriber", u.AOR).Advise("add it with bellwether pn subscriber add")
 	}
 	return r.Admin.SetMailbox(ctx, u.AOR, change)
 }

@@ -20,9 +20,9 @@ type kindMethod struct {
 func (a *app) clusterMethod() *cobra.Command {
 	c := &cobra.Command{
 		Use: "method [KIND [one|two]]", Short: "Show or change how workers send to other nodes",
-		Long: "Show how the workers of each KIND, " + state.KindNames(state.Direct) + ", send to those of other nodes, or change it.\n" +
-			"one: everything goes through the front of a node, and between nodes it is encrypted. two: straight from\n" +
-			"an address of their own, as plain SIP over UDP, so a private network should carry it. Calls go on.",
+		Long: "Show how the workers of each KIND, " + state.KindNames(state.Direct) + ", send to workers on other nodes, or change it.\n" +
+			"one: through a node's front, encrypted between nodes. two: directly from the worker's own address, as\n" +
+			"plain SIP over UDP, so use a private network. Calls are not interrupted.",
 		Example: "  bellwether cluster method\n  bellwether cluster method p-cscf two",
 		Args:    between(0, "a KIND", "one or two"),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
@@ -41,7 +41,7 @@ func (a *app) clusterMethod() *cobra.Command {
 			}
 			fmt.Fprintf(a.out, "each %s sends by method %s from now on\n", args[0], clean(s.Value))
 			if s.Value == state.MethodTwo {
-				fmt.Fprintln(a.out, "that is plain SIP between the nodes: a private network should carry it")
+				fmt.Fprintln(a.out, "this is unencrypted SIP between the nodes: use a private network")
 			}
 			return nil
 		}

@@ -16,7 +16,7 @@ func (a *app) subscriberPassword() *cobra.Command {
 	c := &cobra.Command{
 		Use: "password IMPI", Short: "Set the password of a subscriber",
 		Long: "Set the password of a subscriber, named by its IMPI, its short name or a public identity. Its identities\n" +
-			"and its SIM stay as they are. The password is asked for, and only hashes of it leave this command.",
+			"and its SIM are unchanged. The command prompts for the password, and sends only its hashes.",
 		Example: "  bellwether subscriber password 1001\n  pass show 1001 | bellwether subscriber password 1001 --password-stdin",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 { // probably the password, so it is not repeated
@@ -30,7 +30,7 @@ func (a *app) subscriberPassword() *cobra.Command {
 		ValidArgsFunction: a.completed(impis),
 	}
 	c.Flags().BoolVar(&secret.password, "password-stdin", false, "read the password from standard input")
-	c.Flags().Var(&secret.algorithms, "algorithm", "`NAME` of the digest to store it for, MD5 or SHA-256 (default: as before)")
+	c.Flags().Var(&secret.algorithms, "algorithm", "`NAME` of the digest algorithm, MD5 or SHA-256 (default: unchanged)")
 	return c
 }
 

@@ -85,8 +85,8 @@ func listPNs(ctx context.Context, c p2p.Client, _ []string) (api.Ring, error) { 
 func (a *app) pnList(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "list", Short: "List the PNs, with their share of the users", Args: exactly(), SuggestFor: []string{"status", "show"},
-		Long: "List the PNs that this one knows. SHARE is a PN's part of the circle, USERS are those that it owns, and\n" +
-			"REPLICAS those that it keeps for other PNs. CALL RECORDS wait on its disk for the cluster.",
+		Long: "List the PNs that this one knows. SHARE is a PN's part of the identifier space, USERS are those that it owns,\n" +
+			"and REPLICAS those that it stores for other PNs. CALL RECORDS are queued on its disk for the cluster.",
 	}, listPNs, func(l api.Ring) error {
 		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS")
 		for _, m := range l.PNs {
@@ -139,7 +139,7 @@ func zoneLines(l api.Ring) (lines []string) {
 
 func (a *app) pnLookup(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
-		Use: "lookup USER", Short: "Show a user's owner, the way there, and its phones", Args: exactly(pnUserArg), SuggestFor: []string{"find"},
+		Use: "lookup USER", Short: "Show a user's owner, the lookup path, and the user's phones", Args: exactly(pnUserArg), SuggestFor: []string{"find"},
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
 		return c.LookupUser(ctx, args[0])
 	},
@@ -153,7 +153,7 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 			}
 			switch {
 			case !u.Subscriber:
-				return a.printLine("The user is no subscriber.")
+				return a.printLine("The user is not a subscriber.")
 			case len(u.Contacts) == 0:
 				return a.printLine("No phone is registered.")
 			}
@@ -167,8 +167,8 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 
 func (a *app) pnForget(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
-		Use: "forget ADDRESS", Short: "Stop waiting for a PN that is down for good", Args: exactly("a PN as pn list shows it"),
-		Long:       "Have all PNs that are up forget one that is down. It keeps the ring's secret, and joins again if it is started.",
+		Use: "forget ADDRESS", Short: "Forget a PN that is permanently down", Args: exactly("a PN as pn list shows it"),
+		Long:       "Remove a PN that is down from the member lists of all running PNs. It keeps the ring's secret, and rejoins if started.",
 		SuggestFor: []string{"remove"},
 	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) {
 		return args[0], c.Forget(ctx, args[0])
@@ -210,11 +210,11 @@ func (a *app) pnSubscriberRemove(dir *string) *cobra.Command {
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
 		u, err := c.Remove(ctx, args[0], force)
 		if err == nil && !u.Subscriber {
-			err = fmt.Errorf("%s is no subscriber", clean(u.AOR))
+			err = fmt.Errorf("%s is not a subscriber", clean(u.AOR))
 		}
 		return u, err
 	}, func(u api.RingUser) error { return a.printLine("%s is removed", clean(u.AOR)) })
-	c.Flags().BoolVar(&force, "force", false, "also if its mailbox has messages")
+	c.Flags().BoolVar(&force, "force", false, "even if its mailbox has messages")
 	return c
 }
 

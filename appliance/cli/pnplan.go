@@ -63,17 +63,17 @@ func (a *app) pnChange(dir *string, c *cobra.Command, done string,
 func (a *app) pnLeave(dir *string) *cobra.Command {
 	var force bool
 	c := a.pnChange(dir, &cobra.Command{
-		Use: "leave [PN]", Short: "Have a PN hand its users over, and leave the ring for good",
-		Long: "Have a PN, by default this one, hand its users to the others, stop, and remove its settings. Phones that\n" +
-			"have registered through it must register at another PN.",
+		Use: "leave [PN]", Short: "Hand over a PN's users and remove it from the ring",
+		Long: "Make a PN, by default this one, hand its users over to the others, stop, and delete its settings. Phones that\n" +
+			"registered through it must register at another PN.",
 	}, "has left the ring", ring.PlanLeave, func(ctx context.Context, c p2p.Client, pn string) error { return c.LeaveRing(ctx, pn, force) })
-	c.Flags().BoolVar(&force, "force", false, "leave also as the last super node, or while call records wait, and lose them")
+	c.Flags().BoolVar(&force, "force", false, "leave even as the last super node or with queued call records, and lose that data")
 	return c
 }
 
 func (a *app) pnPromote(dir *string) *cobra.Command {
 	return a.pnChange(dir, &cobra.Command{
 		Use: "promote [PN]", Short: "Make an ordinary node a super node",
-		Long: "Have an ordinary node, by default this one, take its share of the ring's users. Its phones and calls go on.",
+		Long: "Promote an ordinary node, by default this one, to own a share of the ring's users. Phones and calls are not interrupted.",
 	}, "is a super node", ring.PlanPromote, func(ctx context.Context, c p2p.Client, pn string) error { return c.Promote(ctx, pn) })
 }

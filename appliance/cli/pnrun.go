@@ -26,12 +26,12 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 	var address, public string
 	f := c.Flags()
 	f.StringVar(&address, "address", "", "this machine's IP `ADDRESS`, for phones and other PNs")
-	f.StringVar(&public, "public-address", "", "the `ADDRESS` that they reach, behind a 1:1 NAT")
+	f.StringVar(&public, "public-address", "", "the public `ADDRESS`, behind a 1:1 NAT")
 	f.Uint16Var(&s.SIPPort, "sip-port", 5060, "`PORT` for phones, UDP and TCP; TLS is one above")
 	f.Uint16Var(&s.RingPort, "ring-port", 7500, "TCP `PORT` for other PNs")
 	f.StringVar(&s.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for phones that use TLS")
 	f.StringVar(&s.Key, "tls-key", "", "PEM `FILE` with its key")
-	f.IntVar(&s.PromoteAbove, "promote-above", p2p.DefaultPromoteAbove, "have an ordinary node promoted when this PN owns more `USERS`; 0: never")
+	f.IntVar(&s.PromoteAbove, "promote-above", p2p.DefaultPromoteAbove, "promote an ordinary node when this PN owns more than `USERS`; 0: never")
 	parse := func(flag, text string) (netip.Addr, error) {
 		a, err := netip.ParseAddr(text)
 		if err != nil || a.IsUnspecified() || a.IsMulticast() || a.Zone() != "" {
@@ -84,7 +84,7 @@ func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error
 	case err == nil && ctx.Err() == nil && !a.json:
 		_, err = fmt.Fprintln(out, "This PN has left the ring; 'bellwether pn join' makes a new one.")
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w; --address must be one of this machine, and that of a NAT in front of it is --public-address", err)
+		return fmt.Errorf("%w; --address must be an address of this machine, and that of a NAT in front of it is --public-address", err)
 	case errors.Is(err, overlay.ErrNoRing):
 		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or give --bootstrap", err)
 	}
@@ -95,13 +95,13 @@ func (a *app) pnFound(dir *string) *cobra.Command {
 	var s p2p.Settings
 	var aliases []string
 	c := &cobra.Command{
-		Use: "found DOMAIN", Short: "Found a ring, and run its first PN", Args: exactly("the SIP domain, such as example.org"),
-		Long:       "Found a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. docs/p2p.md has the rest.",
+		Use: "found DOMAIN", Short: "Create a ring, and run its first PN", Args: exactly("the SIP domain, such as example.org"),
+		Long:       "Create a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. See docs/p2p.md.",
 		Example:    "  bellwether pn found example.org --address 192.0.2.1",
 		SuggestFor: []string{"init", "create", "new"}, ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	complete := pnFlags(c, &s)
-	c.Flags().StringSliceVar(&aliases, "alias", nil, "another `NAME` that phones are given as their server; give it once for each")
+	c.Flags().StringSliceVar(&aliases, "alias", nil, "another server `NAME` that phones use; repeatable")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if s.Ring, err = p2p.NewRing(args[0], aliases); err != nil {
 			return usagef("%v; write a name such as example.org", err)
@@ -124,7 +124,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	complete := pnFlags(c, &s)
-	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "`PNS` to join by, as host:port with spaces between (default: those in the token)")
+	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "bootstrap `PNS`, as space-separated host:port (default: those in the token)")
 	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "start alone if no PN answers, and merge when one does")
 	c.Flags().BoolVar(&s.Ordinary, "ordinary", false, "serve phones but keep no users, until this PN is promoted")
 	c.MarkFlagsMutuallyExclusive("ordinary", "new-ring")
@@ -148,7 +148,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 
 func (a *app) pnRun(dir *string) *cobra.Command {
 	return &cobra.Command{
-		Use: "run", Short: "Run a PN that has founded or joined a ring before", Args: exactly(),
+		Use: "run", Short: "Run a PN that has already created or joined a ring", Args: exactly(),
 		Long:       "Run the PN of --dir until it is interrupted. If no other PN answers it starts alone, and merges with them later.",
 		SuggestFor: []string{"start", "serve"}, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(c *cobra.Command, _ []string) error { return a.runPN(c.Context(), *dir, nil) },

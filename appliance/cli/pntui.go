@@ -40,7 +40,7 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 	defer cancel()
 	r, err := pn.Ring(asking)
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("you may not use the PN of %s; run this with sudo", pn.Dir)
+		return fmt.Errorf("permission denied for the PN of %s; run this with sudo", pn.Dir)
 	} else if err != nil {
 		return advisePN(err)
 	}

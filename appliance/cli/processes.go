@@ -17,7 +17,7 @@ func (a *app) node() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "node",
 		Short:      "Run a node in the foreground; list, drain, remove nodes",
-		Long:       "Run a node in the foreground, as its configuration says. It tells systemd when it is ready,\nreads the configuration again at SIGHUP and ends at SIGTERM.",
+		Long:       "Run a node in the foreground. It notifies systemd when it is ready, reloads the\nconfiguration on SIGHUP and stops on SIGTERM.",
 		Example:    "  bellwether node -c n1.yaml\n  bellwether node list",
 		SuggestFor: []string{"run", "serve", "daemon"},
 		Args:       noSuchCommand,
@@ -67,7 +67,7 @@ func (a *app) demo() *cobra.Command {
 				return errors.New("this program has no demo; use a complete build of bellwether")
 			}
 			if o.Chaos && o.Keep {
-				return usagef("--chaos leaves nothing that could be kept; leave one of them out")
+				return usagef("--chaos and --keep are mutually exclusive; leave one of them out")
 			}
 			if !o.Chaos && (o.Kills != 0 || o.Kinds != nil || o.Load != "" || o.Seed != 0) {
 				return usagef("--kills, --kinds, --load and --seed are for --chaos; add it")
@@ -76,7 +76,7 @@ func (a *app) demo() *cobra.Command {
 				return usagef("--kills is %d; write how many faults of each kind there are to be, such as 100", o.Kills)
 			}
 			if o.Kills > 0 && o.For > 0 {
-				return usagef("--kills and --for both say when to end; leave one of them out")
+				return usagef("--kills and --for are mutually exclusive; leave one of them out")
 			}
 			if o.For < 0 {
 				return usagef("--for is %v; write how long to run, such as 20s", o.For)
@@ -98,11 +98,11 @@ func (a *app) demo() *cobra.Command {
 	c.Flags().DurationVar(&o.For, "for", 0, "run for this `TIME`, such as 20s (default: until interrupted)")
 	c.Flags().BoolVar(&ring, "p2p", false, "run a P2P-SIP ring of five PNs instead, and kill two")
 	c.Flags().BoolVar(&o.Keep, "keep", false, "leave the cluster running and print how to register a phone")
-	c.Flags().BoolVar(&o.Chaos, "chaos", false, "kill worker processes and nodes at random, and print what that cost")
+	c.Flags().BoolVar(&o.Chaos, "chaos", false, "kill worker processes and nodes at random, and print the impact")
 	c.Flags().IntVar(&o.Kills, "kills", 0, "with --chaos: `NUMBER` of faults of each kind, one after the other, in place of --for")
 	c.Flags().StringSliceVar(&o.Kinds, "kinds", nil, "with --kills: `KINDS` of faults of worker, node, leader, frozen, switch, none (default: all but none)")
 	c.Flags().StringVar(&o.Load, "load", "", "with --chaos: `LOAD` of the phones, light or standard (50 registrations and 20 calls per second, 200 calls up, 20 ringing)")
-	c.Flags().Uint64Var(&o.Seed, "seed", 0, "with --chaos: choose what to break as the run with this `SEED` did")
+	c.Flags().Uint64Var(&o.Seed, "seed", 0, "with --chaos: repeat the faults of the run with this `SEED`")
 	return c
 }
 

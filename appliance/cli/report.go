@@ -80,7 +80,7 @@ func explain(err error) (api.Code, []string) {
 	case denied && file.Op == "mkdir":
 		text += "; run this as root, or name a directory of your own in the configuration"
 	case denied:
-		text += "; run this as root, or as a user who may"
+		text += "; run this as root, or as a user with permission"
 	}
 	code := failed
 	if of := new(api.Error); errors.As(err, &of) {

@@ -39,23 +39,23 @@ func (a *app) settings() *cobra.Command {
 		return c
 	}
 	set := changes(&cobra.Command{
-		Use: "set NAME VALUE", Short: "Set a value for the whole cluster", Args: exactly("the NAME of a setting", `a VALUE, or "" for the default`),
-		Long: "Set a value for the whole cluster. With --confirm it holds at once, and the cluster goes back to the old\n" +
-			"one by itself unless bellwether settings confirm is given in time: also if the connection to it is lost.",
+		Use: "set NAME VALUE", Short: "Change a cluster-wide setting", Args: exactly("the NAME of a setting", `a VALUE, or "" for the default`),
+		Long: "Change a cluster-wide setting. With --confirm the value applies at once, and is rolled back automatically\n" +
+			"unless bellwether settings confirm is run in time, even if your connection to the cluster is lost.",
 		Example: "  bellwether settings set ha.giveback manual\n  bellwether settings set ha.giveback \"\"\n" +
 			"  bellwether settings set ha.drain_per_second 50 --confirm 60s",
 		SuggestFor: []string{"put", "change"},
 	}, func(ctx context.Context, c *api.Client, args []string) (api.Setting, error) {
 		return c.TrySetting(ctx, args[0], args[1], confirm)
 	})
-	set.Flags().DurationVar(&confirm, "confirm", 0, "go back unless it is confirmed within this `TIME`, 5s to 1h")
+	set.Flags().DurationVar(&confirm, "confirm", 0, "roll back unless confirmed within this `TIME`, 5s to 1h")
 	keep := changes(&cobra.Command{
 		Use: "confirm NAME", Short: "Keep a value that was set with --confirm", Args: exactly("the NAME of a setting"), SuggestFor: []string{"keep", "commit"},
 	}, func(ctx context.Context, c *api.Client, args []string) (api.Setting, error) {
 		return c.ConfirmSetting(ctx, args[0], time.Time{})
 	})
 	back := changes(&cobra.Command{
-		Use: "rollback NAME", Short: "Go back at once from a value that was set with --confirm", Args: exactly("the NAME of a setting"), SuggestFor: []string{"revert", "undo"},
+		Use: "rollback NAME", Short: "Roll back a value that was set with --confirm", Args: exactly("the NAME of a setting"), SuggestFor: []string{"revert", "undo"},
 	}, func(ctx context.Context, c *api.Client, args []string) (api.Setting, error) {
 		return c.RollBackSetting(ctx, args[0], time.Time{})
 	})
@@ -69,7 +69,7 @@ func (a *app) settings() *cobra.Command {
 			return t.end()
 		}),
 	}
-	return group("settings", "Look at and change what holds for the whole cluster", []string{"setting", "option"}, list, set, keep, back)
+	return group("settings", "List and change cluster-wide settings", []string{"setting", "option"}, list, set, keep, back)
 }
 
 func shownValue(s api.Setting) string {

@@ -30,15 +30,15 @@ func (a *app) setup() *cobra.Command {
 	var answers string
 	var plain, confirm, revert bool
 	c := &cobra.Command{
-		Use: "setup", Short: "Make this machine a node: the wizard of the first boot", Args: exactly(),
+		Use: "setup", Short: "Set up this machine as a node (first-boot wizard)", Args: exactly(),
 		SuggestFor: []string{"wizard", "install", "configure"},
-		Long: "Make this machine the first node of a new cluster, or one more: ask what is needed, check the machine, write\n" +
-			"the configuration, start the service and say how it is. What was set up by hand is taken back after 120 s\n" +
-			"unless it is confirmed, in case the service address cuts you off.\n\n" +
-			"Or make it a PN that founds or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
-			"With --answers nothing is asked, and a node that has started counts as confirmed. The files of a cluster may have\n" +
-			"administrator, and certificate (built-in, none, or import with certificate_file and key_file); those of a ring\n" +
-			"address, public_address, certificate (none or import), and to join tier (super or ordinary).",
+		Long: "Make this machine the first node of a new cluster, or join it to one: ask for the settings, check the machine,\n" +
+			"write the configuration, start the service and report its status. An interactive setup is rolled back after\n" +
+			"120 s unless it is confirmed, in case the service address cuts you off.\n\n" +
+			"Or make it a PN that creates or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
+			"With --answers nothing is asked, and a node that has started counts as confirmed. For a cluster the file may also\n" +
+			"set administrator and certificate (built-in, none, or import with certificate_file and key_file); for a ring,\n" +
+			"address, public_address, certificate (none or import) and, when joining, tier (super or ordinary).",
 		Example: "  bellwether setup\n  bellwether setup --answers - <<END\n  cluster: new\n  name: n1\n  address: 192.0.2.1\n  nodes: n2=192.0.2.2 n3=192.0.2.3\n" +
 			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END\n" +
@@ -52,10 +52,10 @@ func (a *app) setup() *cobra.Command {
 				if err := setup.Confirm(a.config); err != nil {
 					return err
 				}
-				a.progress("The node runs. On the first one, 'bellwether cluster token NODE' prints what another needs to join.")
+				a.progress("The node is running. On the first node, 'bellwether cluster token NODE' prints a join token for another.")
 				return nil
 			case revert:
-				a.progress("setup: taken back; 'bellwether setup --confirm' starts the node again")
+				a.progress("setup: rolled back; 'bellwether setup --confirm' starts the node again")
 				return setup.Revert(a.config)
 			case a.json && answers == "":
 				return usagef("with --json nothing is asked; give --answers FILE")
@@ -63,10 +63,10 @@ func (a *app) setup() *cobra.Command {
 			return a.setUp(cmd.Context(), answers, plain)
 		},
 	}
-	c.Flags().StringVar(&answers, "answers", "", "take the answers from a `FILE`, - for standard input")
-	c.Flags().BoolVar(&plain, "plain", false, "ask by lines with numbered menus, as on a serial console")
-	c.Flags().BoolVar(&confirm, "confirm", false, "keep the last setup, also if it was taken back")
-	c.Flags().BoolVar(&revert, "revert", false, "take it back: stop the node, and keep its data")
+	c.Flags().StringVar(&answers, "answers", "", "read the answers from a `FILE`, - for standard input")
+	c.Flags().BoolVar(&plain, "plain", false, "use line-mode prompts with numbered menus, as on a serial console")
+	c.Flags().BoolVar(&confirm, "confirm", false, "confirm the last setup, even if it was rolled back")
+	c.Flags().BoolVar(&revert, "revert", false, "roll back the setup: stop the node, and keep its data")
 	return c
 }
 
@@ -78,12 +78,12 @@ func (a *app) welcome(c *cobra.Command, _ []string) error {
 	case dir != "":
 		return a.runPNTUI(c, dir, false)
 	case setup.Reverted(a.config):
-		return errors.New("the setup was taken back; 'bellwether setup --confirm' starts the node again, 'bellwether setup' begins anew")
+		return errors.New("the setup was rolled back; 'bellwether setup --confirm' starts the node again, 'bellwether setup' starts over")
 	case setup.Possible(a.config) == nil:
 		return a.setUp(c.Context(), "", false)
 	case a.packaged() && os.Geteuid() != 0:
 		if _, err := os.Lstat(a.config); errors.Is(err, os.ErrNotExist) {
-			return errors.New("this machine is no node yet; run 'sudo bellwether setup', or see 'bellwether --help'")
+			return errors.New("this machine is not a node yet; run 'sudo bellwether setup', or see 'bellwether --help'")
 		}
 	}
 	return c.Help()
@@ -94,7 +94,7 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 		return err
 	}
 	if setup.Reverted(a.config) {
-		a.progress("An earlier setup was taken back; 'bellwether setup --confirm' would start its node again.")
+		a.progress("An earlier setup was rolled back; 'bellwether setup --confirm' would start its node again.")
 	}
 	in := bufio.NewReader(a.in)
 	answers, err := a.answers(ctx, in, file, plain)
@@ -118,12 +118,12 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 	}
 	r := installed{Node: cfg.Node.Name, Health: health(ctx, cfg), Tokens: map[string]string{}}
 	if r.Health == "" {
-		return errors.New("the node has started, and does not answer; 'journalctl -u bellwether' says why")
+		return errors.New("the node has started, but does not answer; 'journalctl -u bellwether' says why")
 	}
 	a.progress("Node %s %s.", r.Node, r.Health)
 	if file == "" {
 		left := setup.Trial - time.Since(began)
-		fmt.Fprintf(a.err, "Press Enter within %.0f s to keep this; else it is taken back: ", left.Seconds())
+		fmt.Fprintf(a.err, "Press Enter within %.0f s to keep this setup, or it is rolled back: ", left.Seconds())
 		if _, err := readLine(ctx, in); err != nil {
 			return errors.New("the setup is not confirmed; 'bellwether setup --confirm' keeps it")
 		}
@@ -161,7 +161,7 @@ func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain 
 // health waits until a node serves, unless that takes others, and says how it is; "" if it
 // does not answer.
 func health(ctx context.Context, cfg *config.Config) string {
-	const waits = "runs, and serves when a majority of the nodes is there"
+	const waits = "is running, and will serve once a quorum of the nodes is up"
 	if joining.Founder(caDir(cfg)) && len(cfg.Cluster.Controllers) > 1 {
 		return waits
 	}
@@ -172,10 +172,10 @@ func health(ctx context.Context, cfg *config.Config) string {
 	for how := ""; ; {
 		if s, err := c.Status(ctx); err == nil {
 			serving := slices.DeleteFunc(s.Workers, func(w api.Worker) bool { return w.Node != cfg.Node.Name || !w.Connected })
-			if how = "runs, but not all of its workers serve yet; see 'bellwether status'"; !s.Quorum {
+			if how = "is running, but not all of its workers are active yet; see 'bellwether status'"; !s.Quorum {
 				how = waits
 			} else if len(serving) == len(cfg.Workers) {
-				return fmt.Sprintf("serves phones at %s; 'bellwether node list' shows which others are there", cfg.SIP.Address)
+				return fmt.Sprintf("serves phones at %s; 'bellwether node list' shows which other nodes are up", cfg.SIP.Address)
 			}
 		} else if ctx.Err() == nil {
 			how = ""
@@ -211,9 +211,12 @@ func (a *app) printInstalled(cfg *config.Config, r installed) error {
 	if a.json {
 		return a.print(r)
 	}
-	fmt.Fprintf(a.out, "%s\nNext, with a majority of the nodes there:\n  sudo bellwether subscriber add alice@%s\n"+
+	fmt.Fprintf(a.out, "%s\n"+
+		"Next, once a quorum of the nodes is up:\n"+
+		"  sudo bellwether subscriber add alice@%s\n"+
 		"    (give the phone the user alice, the password and a service address)\n"+
-		"  sudo bellwether tui\n  copy %s to a safe place; backups need it\n",
+		"  sudo bellwether tui\n"+
+		"  copy %s to a safe place; backups need it\n",
 		&text, cfg.SIP.Domain, backup.KeyFile(cfg.Node.DataDir))
 	return nil
 }

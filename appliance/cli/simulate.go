@@ -10,7 +10,7 @@ import (
 )
 
 func (a *app) simulations() *cobra.Command {
-	return group("simulate", "Calculate what a network would take", []string{"plan", "size"}, a.capacity(), a.simulateChord(), a.simulateLB(), a.simulateQueue())
+	return group("simulate", "Calculate capacity and simulate algorithms", []string{"plan", "size"}, a.capacity(), a.simulateChord(), a.simulateLB(), a.simulateQueue())
 }
 
 func (a *app) capacity() *cobra.Command {
@@ -18,10 +18,10 @@ func (a *app) capacity() *cobra.Command {
 	load, machine, costs := simulate.Usual, simulate.Small, simulate.Measured
 	c := &cobra.Command{
 		Use:   "capacity",
-		Short: "Say how many nodes a number of subscribers takes",
-		Long: "Say how many nodes, in how many clusters, a number of subscribers takes, and which limit is met\n" +
-			"first, when each node also has room for the users of its partner. It calculates with measured costs\n" +
-			"(docs/scaling.md) or with yours; nothing is started.",
+		Short: "Estimate the nodes needed for a number of subscribers",
+		Long: "Estimate how many nodes and clusters a number of subscribers needs, and which limit is reached\n" +
+			"first, with room on each node for its partner's users. It uses measured costs (docs/scaling.md)\n" +
+			"or yours; nothing is started.",
 		Example: "  bellwether simulate capacity\n  bellwether simulate capacity --subscribers 3000000 --cores 16 --json",
 		Args:    exactly(),
 		RunE: func(*cobra.Command, []string) error {
@@ -30,10 +30,10 @@ func (a *app) capacity() *cobra.Command {
 				sizes = []int{subscribers}
 			}
 			if subscribers < 0 || most < 3 || memory < 1 || machine.Cores <= 0 || load.Peak <= 0 || load.Calls < 0 || load.Registrations < 0 || costs.Call < 0 || costs.Registration < 0 {
-				return usagef("that is no network; write numbers above 0, and at least 3 for --nodes")
+				return usagef("a value is out of range; write numbers above 0, and at least 3 for --nodes")
 			}
 			if sum := machine.Cores + load.Peak + load.Calls + load.Registrations + float64(memory); math.IsNaN(sum) || sum > 1e6 || most > 1000 || subscribers > 1e12 {
-				return usagef("that is no network; write smaller numbers")
+				return usagef("a value is out of range; write smaller numbers")
 			}
 			machine.Memory = memory << 30
 			plans := make([]simulate.Plan, len(sizes))
@@ -61,7 +61,7 @@ func (a *app) capacity() *cobra.Command {
 	f.Float64Var(&load.Peak, "peak", load.Peak, "the busiest minute of that hour is `TIMES` its mean")
 	f.Float64Var(&machine.Cores, "cores", machine.Cores, "`NUMBER` of cores of a node")
 	f.Int64Var(&memory, "memory", memory, "memory of a node, in `GB`")
-	f.IntVar(&most, "nodes", most, "most `NODES` of a cluster; more than 5 is not possible today")
+	f.IntVar(&most, "nodes", most, "maximum `NODES` per cluster; more than 5 is not supported")
 	f.DurationVar(&costs.Call, "call-cpu", costs.Call, "CPU `TIME` of a call, of all nodes together")
 	f.DurationVar(&costs.Registration, "registration-cpu", costs.Registration, "CPU `TIME` of a registration")
 	f.Int64Var(&costs.User, "user-bytes", costs.User, "`BYTES` of memory of a registered user at its node")

@@ -37,7 +37,7 @@ func (a *app) simulateChord() *cobra.Command {
 	f.IntVar(&s.LargeNodes, "large-nodes", s.LargeNodes, "`NUMBER` of nodes of one more ring whose hops are counted")
 	f.IntVar(&s.Steps, "steps", s.Steps, "`NUMBER` of random steps with joins and deaths, for each r")
 	f.IntVar(&s.Lookups, "lookups", s.Lookups, "`NUMBER` of lookups in each ring")
-	f.Uint64Var(&s.Seed, "seed", s.Seed, "`NUMBER` that decides all that is random")
+	f.Uint64Var(&s.Seed, "seed", s.Seed, "`NUMBER` that seeds the random draws")
 	return c
 }
 

@@ -45,5 +45,5 @@ func TestListsAreSortedByAnyColumn(t *testing.T) {
 		}
 	}
 	run(t, Hooks{}, "", "call", "list", "--sort", "users", "--socket", socket).is(t, "",
-		"bellwether: the list cannot be sorted by \"users\"; write call-id, from, to, state, started or workers, with - before it for the other direction\n", Failed)
+		"bellwether: the list cannot be sorted by \"users\"; write call-id, from, to, state, started or workers, with a leading - to reverse the order\n", Failed)
 }

@@ -48,7 +48,7 @@ func TestAWatchPrintsALineForEachChange(t *testing.T) {
 			t.Errorf("line %d is %q, want %q at its end", i, lines[i], w)
 		}
 	}
-	if r.err != "bellwether: the node ended, or was restarted; waiting for it\n" || r.code != OK {
+	if r.err != "bellwether: the node stopped or restarted; waiting for it\n" || r.code != OK {
 		t.Errorf("ended as %+v", r)
 	}
 
@@ -270,6 +270,6 @@ func TestANodeThatHangsIsGivenUp(t *testing.T) {
 	}
 	for range commands {
 		r := <-results
-		r.is(t, "", "bellwether: the node did not answer within 3s; see its log, then try again\n", Failed)
+		r.is(t, "", "bellwether: the node did not answer within 3s; check its log, then try again\n", Failed)
 	}
 }

@@ -32,7 +32,7 @@ func (a *app) subscriberAdd() *cobra.Command {
 			"An IMPI without @domain is of the home domain. The phone authenticates with the IMPI or with its\n" +
 			"short name, the part before the @.\n" +
 			"All public identities are registered together; | between them begins another registration set,\n" +
-			"! before one bars it. The password is asked for, and only hashes of it leave this command.\n" +
+			"! before one bars it. The command prompts for the password, and sends only its hashes.\n" +
 			"A phone is offered MD5 first; for SHA-256 alone, give --algorithm SHA-256.\n\n" +
 			"With --aka the phone has a USIM instead of a password (AKAv1-MD5, Milenage): its key K is asked for,\n" +
 			"and OPc or the operator's OP, each of 32 hex digits. The IMPI is then IMSI@domain. A phone without an\n" +
@@ -68,7 +68,7 @@ func (a *app) subscriberAdd() *cobra.Command {
 			old, err := c.Subscriber(ctx, s.IMPI) // best told before it is gone; empty if there is none
 			switch refusal, _ := errors.AsType[*api.Error](err); {
 			case err == nil && !replace:
-				return api.Errorf(api.Conflict, "%s exists already", s.IMPI).Advise("see 'bellwether subscriber show " + api.ShellQuote(s.IMPI) + "', or give --replace")
+				return api.Errorf(api.Conflict, "%s already exists", s.IMPI).Advise("see 'bellwether subscriber show " + api.ShellQuote(s.IMPI) + "', or give --replace")
 			case err != nil && attended && (refusal == nil || refusal.Code != api.NotFound):
 				return err
 			case err == nil && api.QualifiedIMPI(old.IMPI, "") == api.QualifiedIMPI(s.IMPI, ""):
@@ -135,7 +135,7 @@ func (a *app) remarks(ctx context.Context, c *api.Client, s api.NewSubscriber, o
 		return slices.ContainsFunc(s.Identities, func(id api.Identity) bool { return id.URI == had.URI })
 	})
 	if len(lost) > 0 {
-		fmt.Fprintf(a.err, "%s had other identities, which are gone: %s\n", clean(s.IMPI), clean(provisioning.Notation(lost)))
+		fmt.Fprintf(a.err, "%s had other identities, which are removed: %s\n", clean(s.IMPI), clean(provisioning.Notation(lost)))
 	}
 	a.warn(provisioning.ShortNameWarning(ctx, c, s))
 	a.warn(provisioning.IMSIWarning(s))
@@ -144,7 +144,7 @@ func (a *app) remarks(ctx context.Context, c *api.Client, s api.NewSubscriber, o
 		return // it is stored, and that is what counts
 	}
 	if !slices.ContainsFunc(s.Identities, func(id api.Identity) bool { return strings.HasSuffix(strings.ToLower(id.URI), "@"+st.Domain) }) {
-		fmt.Fprintf(a.err, "no phone can register as %s: none of its identities is of the domain %s, which this cluster serves\n", clean(s.IMPI), clean(st.Domain))
+		fmt.Fprintf(a.err, "no phone can register as %s: none of its identities is in the domain %s, which this cluster serves\n", clean(s.IMPI), clean(st.Domain))
 	}
 }
 

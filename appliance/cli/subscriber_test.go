@@ -74,7 +74,7 @@ bob@example.test    example.test  MD5 SHA-256  no   sip:bob@example.test tel:+49
 		}
 	}
 	do("secret", "add", "bob@example.test", "--password-stdin").is(t, "", "bellwether: bob@example.test exists already; see 'bellwether subscriber show bob@example.test', or give --replace\n", Failed)
-	do("secret", "add", "bob@example.test", "--password-stdin", "--replace").is(t, "bob@example.test is stored with sip:bob@example.test\n", "bob@example.test had other identities, which are gone: tel:+4918\n", OK)
+	do("secret", "add", "bob@example.test", "--password-stdin", "--replace").is(t, "bob@example.test is stored with sip:bob@example.test\n", "bob@example.test had other identities, which are removed: tel:+4918\n", OK)
 	do("", "export").is(t, "impi,impus,realm\nalice@example.test,sip:alice@example.test tel:+4917,example.test\nbob@example.test,sip:bob@example.test,example.test\n", "", OK)
 	do("", "export", "--json").is(t, `{"impi":"alice@example.test","realm":"example.test","identities":[{"uri":"sip:alice@example.test","set":0},{"uri":"tel:+4917","set":0}],"algorithms":["MD5","SHA-256"],"user_names":["alice","alice@example.test"]}
 {"impi":"bob@example.test","realm":"example.test","identities":[{"uri":"sip:bob@example.test","set":0}],"algorithms":["MD5","SHA-256"],"user_names":["bob","bob@example.test"]}
@@ -127,7 +127,7 @@ func TestImport(t *testing.T) {
 		"\r\n"+
 		`"bob@example.test","sip:bob@example.test | tel:+49301",,`+aliceMD5+"\r\n"+
 		`carol@example.test,sip:carol@example.test,"with, "" and space ",`+"\r\n")
-	do("", "import", file).is(t, "3 subscribers added, 0 updated\n", file+":5: warning: the password begins or ends with a space inside its quotes, which counts\n", OK)
+	do("", "import", file).is(t, "3 subscribers added, 0 updated\n", file+":5: warning: the password begins or ends with a space inside its quotes; the space is part of the password\n", OK)
 	if got := *stored; len(got) != 3 || got[0].HA1 != (api.Credentials{MD5: aliceMD5, SHA256: aliceSHA256}) ||
 		got[1].HA1 != (api.Credentials{MD5: aliceMD5}) || got[1].Identities[1].Set != 1 ||
 		got[2].HA1 != provisioning.Algorithms(nil).Credentials("carol@example.test", "example.test", `with, " and space `) || got[2].Line != 5 {
@@ -155,7 +155,7 @@ func TestAnImportWithFaultsImportsNothing(t *testing.T) {
 		{"an empty file", "", []string{"1: there are no subscribers; write impi,impus,password and a line for each"}},
 		{"only a head", "impi,impus,password\n", []string{"1: there are no subscribers; write impi,impus,password and a line for each"}},
 		{"a misspelt column", "impi,impuss,password\n", []string{`1: there is no column "impuss"; write impus`}},
-		{"a column twice", "impi,impus,password,impi\n", []string{"1: the column impi is there twice; write it once"}},
+		{"a column twice", "impi,impus,password,impi\n", []string{"1: the column impi appears twice; write it once"}},
 		{"no impi", "impus,password\n", []string{"1: the column that names the user is missing; name it extension, username, impi or imsi"}},
 		{"a row too short", "impi,impus,password\na@b.test,sip:a@b.test\n", []string{"2: there are 2 columns; write 3, as in line 1"}},
 		{"a stray quote", "impi,impus,password\na@b.test,sip:a@b.test,\"hu\"sh\n", []string{`2: text follows a closing quote; put a value with quotes in quotes, and double them`}},
@@ -198,9 +198,9 @@ func TestAnImportWithFaultsImportsNothing(t *testing.T) {
 }
 
 func TestAnImportThatWasCutShortDoesNotClaimThatNothingIsThere(t *testing.T) {
-	src := failingMerge{cluster(), api.Errorf("stopped", "the import ended after 500 of 2000 subscribers: no leader").Advise("import the same file again")}
+	src := failingMerge{cluster(), api.Errorf("stopped", "the import stopped after 500 of 2000 subscribers: no leader").Advise("import the same file again")}
 	run(t, Hooks{}, "impi,password\nerin@example.test,secret\n", "subscriber", "import", "-", "--socket", node(t, src)).
-		is(t, "", "bellwether: -: the import ended after 500 of 2000 subscribers: no leader; import the same file again\n", Failed)
+		is(t, "", "bellwether: -: the import stopped after 500 of 2000 subscribers: no leader; import the same file again\n", Failed)
 }
 
 func TestAFileFullOfFaultsIsNotPrintedWhole(t *testing.T) {
@@ -305,13 +305,13 @@ func TestWhatMayNotHaveBeenMeantIsSaid(t *testing.T) {
 	add := func(args ...string) result {
 		return run(t, Hooks{}, "secret", append([]string{"subscriber", "add", "--password-stdin", "--socket", socket}, args...)...)
 	}
-	if r := add("bob@other.org"); r.code != OK || r.err != "no phone can register as bob@other.org: none of its identities is of the domain example.test, which this cluster serves\n" {
+	if r := add("bob@other.org"); r.code != OK || r.err != "no phone can register as bob@other.org: none of its identities is in the domain example.test, which this cluster serves\n" {
 		t.Errorf("a domain that is not served: %+v", r)
 	}
 	if r := add("carl@example.test", "sip:carl@example.test", "tel:+49300004"); r.code != OK || r.err != "" {
 		t.Errorf("a domain that is served: %+v", r)
 	}
-	if r := add("--replace", "carl@example.test"); r.code != OK || r.err != "carl@example.test had other identities, which are gone: tel:+49300004\n" {
+	if r := add("--replace", "carl@example.test"); r.code != OK || r.err != "carl@example.test had other identities, which are removed: tel:+49300004\n" {
 		t.Errorf("an identity that is replaced: %+v", r)
 	}
 }

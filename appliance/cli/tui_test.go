@@ -100,7 +100,7 @@ func TestThePaletteHasTheGrammarOfTheCommandLine(t *testing.T) {
 		"worker drain p1 --yes\n": "in a shell: bellwether worker drain p1 --yes", "call trace --user alice\n": "messages of alice", "drain n2\n": "node drain n2",
 		"call trace -evil3\n": "call -evil3", "call trace --pcap x c@1\n": "in a shell: bellwether call trace --pcap x c@1", "call list -h\n": "in a shell: bellwether call list -h",
 		"help\n": "keys of p1", "subscriber add erin@example.org\n": "IMPI            erin@example.org", "ban add 192.0.2.7\n": "192.0.2.7",
-		"usr": `there is no command "usr"; did you mean user?`, "worker failovr p1": `did you mean failover?`, "registrations": "write bellwether user list", "status now": `takes no "now"`,
+		"usr": `there is no command "usr"; did you mean user?`, "worker failovr p1": `did you mean failover?`, "registrations": "use bellwether user list", "status now": `takes no "now"`,
 		"worker failover p9": "there is no p9",
 	} {
 		if got := pictured(keys(m, ":"+line)); !strings.Contains(got, want) {

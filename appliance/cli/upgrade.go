@@ -20,10 +20,10 @@ func (a *app) clusterUpgrade() *cobra.Command {
 	var force bool
 	var patience time.Duration
 	c := &cobra.Command{
-		Use: "upgrade", Short: "Restart the nodes one by one with the version that is installed", Args: exactly(),
-		Long: "Restart the nodes at which a new package is installed, one by one and the leader last. Each makes a backup, hands\n" +
-			"its users, calls and addresses over, and has to be back and in sync before the next one. It stops at the first\n" +
-			"that is not. If it is broken off, run it again. Groups go home by themselves afterwards, as ha.giveback says.",
+		Use: "upgrade", Short: "Restart the nodes one by one with the installed version", Args: exactly(),
+		Long: "Restart the nodes that have a new package installed, one by one and the leader last. Each node makes a backup and\n" +
+			"hands over its users, calls and addresses, and must be up and in sync before the next one restarts; otherwise the\n" +
+			"upgrade stops. If it is interrupted, run it again. Afterwards groups are given back according to ha.giveback.",
 		Example: "  apt install ./bellwether_NEW_amd64.deb    # on each node\n  bellwether cluster upgrade                # on any one",
 		RunE: a.askWithin(24*time.Hour, func(ctx context.Context, c *api.Client, _ []string) error {
 			if err := a.shows(f); err != nil {
@@ -40,15 +40,15 @@ func (a *app) clusterUpgrade() *cobra.Command {
 				}
 				fmt.Fprintf(a.out, "Plan: restart %d node%s\n", len(steps), ending(len(steps)))
 				if len(steps) < len(s.Nodes) {
-					fmt.Fprintln(a.out, "The others stay as they are. Where one is to run another version, 'apt install --reinstall ./FILE.deb' there first.")
+					fmt.Fprintln(a.out, "The other nodes are unchanged. To change the version of one, first run 'apt install --reinstall ./FILE.deb' on it.")
 				}
 			}
 			switch unwell := upgrade.Unwell(s); {
 			case len(steps) == 0 || f.dry:
 			case unwell != nil:
-				return api.Errorf(api.Conflict, "no node can be spared: %v", unwell).Advise("mend what 'bellwether status' shows, then run this again")
+				return api.Errorf(api.Conflict, "no node can be restarted safely: %v", unwell).Advise("fix what 'bellwether status' shows, then run this again")
 			case len(s.Nodes) == 1 && !force:
-				return errors.New("nobody serves while the only node restarts; give --force to do it all the same")
+				return errors.New("restarting the only node interrupts service; give --force to do it anyway")
 			default:
 				if err = a.agree(ctx, f); err == nil {
 					err = upgrade.Run(ctx, c, steps, patience, a.progress)
@@ -61,8 +61,8 @@ func (a *app) clusterUpgrade() *cobra.Command {
 		}),
 	}
 	f.flags(c)
-	c.Flags().BoolVar(&force, "force", false, "also where the cluster has one node")
-	c.Flags().DurationVar(&patience, "within", 5*time.Minute, "`TIME` that each node has to be back")
+	c.Flags().BoolVar(&force, "force", false, "upgrade a single-node cluster, with an outage")
+	c.Flags().DurationVar(&patience, "within", 5*time.Minute, "`TIME` allowed for each node to come back up")
 	return c
 }
 

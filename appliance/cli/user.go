@@ -13,9 +13,9 @@ import (
 func (a *app) users() *cobra.Command {
 	var q api.UserQuery
 	users := &cobra.Command{
-		Use: "list", Short: "List who is registered", Args: exactly(),
-		Long: "List who is registered, with the public identity that the phone registered and the workers whose\n" +
-			"user it is. With --match those come first whose name begins with the text, unless --sort says otherwise.",
+		Use: "list", Short: "List registered users", Args: exactly(),
+		Long: "List registered users, with the public identity that each phone registered and the assigned workers.\n" +
+			"With --match, names that begin with the text come first, unless --sort is given.",
 		RunE: list(a, func(ctx context.Context, c *api.Client, after string) ([]api.Registration, string, error) {
 			q.After, q.Limit = after, api.MaxPage
 			page, err := c.Users(ctx, q)
@@ -23,9 +23,9 @@ func (a *app) users() *cobra.Command {
 		}, a.printUsers),
 	}
 	users.Flags().StringVar(&q.Match, "match", "", "only users with this `TEXT` in the IMPI or an identity")
-	users.Flags().StringVar(&q.Worker, "worker", "", "only users of this `WORKER`, or whom it serves")
+	users.Flags().StringVar(&q.Worker, "worker", "", "only users assigned to or served by this `WORKER`")
 	sorted(users, &q.Sort, api.UserColumns)
-	return plural(group("user", "Look at registered users", []string{"registration"}, a.userShow()), "users", users)
+	return plural(group("user", "List and show registered users", []string{"registration"}, a.userShow()), "users", users)
 }
 
 func (a *app) printUsers(all []api.Registration) error {

@@ -30,7 +30,7 @@ func (a *app) voicemailSet() *cobra.Command {
 	var ring time.Duration
 	c := askMedia(a, &cobra.Command{
 		Use: "set USER", Short: "Give a subscriber a mailbox, or change it", Args: exactly(pnUserArg),
-		Long: "Give a subscriber a mailbox, or change it. What no flag names stays as it is. The mailbox takes a call when\n" +
+		Long: "Give a subscriber a mailbox, or change it. Options that are not given are unchanged. The mailbox takes a call when\n" +
 			"the user is busy, does not answer, or is not registered. The user's phones reach it at *97; with a PIN any\n" +
 			"phone does, at *98.",
 		Example:    "  bellwether voicemail set 1001 --pin\n  bellwether voicemail set 1001 --ring 15s --greeting hello.wav",
@@ -58,11 +58,11 @@ func (a *app) voicemailSet() *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&askPIN, "pin", false, "ask for a new PIN of 4 to 12 digits")
 	f.BoolVar(&pinStdin, "pin-stdin", false, "read the new PIN from standard input")
-	f.DurationVar(&ring, "ring", 0, "`TIME` that the phones ring before the mailbox answers (at first 20s)")
-	f.IntVar(&change.MaxMessages, "max-messages", 0, "`NUMBER` of messages at which the mailbox is full (at first 20)")
-	f.IntVar(&change.RetentionDays, "keep-days", 0, "`DAYS` after which a new message is deleted (at first 30)")
+	f.DurationVar(&ring, "ring", 0, "`TIME` that the phones ring before the mailbox answers (initially 20s)")
+	f.IntVar(&change.MaxMessages, "max-messages", 0, "`NUMBER` of messages at which the mailbox is full (initially 20)")
+	f.IntVar(&change.RetentionDays, "keep-days", 0, "`DAYS` after which a new message is deleted (initially 30)")
 	f.StringVar(&greeting, "greeting", "", "WAV `FILE` that callers hear")
-	f.BoolVar(&change.StockGreeting, "stock-greeting", false, "go back to the stock greeting")
+	f.BoolVar(&change.StockGreeting, "stock-greeting", false, "restore the stock greeting")
 	return c
 }
 

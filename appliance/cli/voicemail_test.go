@@ -89,7 +89,7 @@ func TestBadMailboxesAndMenusGetOneLineAndStoreNothing(t *testing.T) {
 		{"", "voicemail set 1001 --ring 1h", "give 1 to 170"},
 		{"", "voicemail set 1001 --keep-days 0", "begin at 1"},
 		{"", "voicemail set 1001 --greeting song.wav", "song.wav: "},
-		{"", "voicemail set 1001 --dir ring", "--dir is of a ring"},
+		{"", "voicemail set 1001 --dir ring", "--dir is for a ring"},
 		{"", "voicemail get 1001 m1", `has no message "m1"`},
 		{"", "attendant set 100 tabs.yaml", "tabs.yaml: line 2: "},
 		{"", "attendant check missing.yaml", "gone.wav"},

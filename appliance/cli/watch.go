@@ -76,7 +76,7 @@ func watchOnce(ctx context.Context, c *api.Client, draw func(api.Event) error) e
 	case ctx.Err() != nil:
 		return late(context.Cause(ctx), lookIn)
 	case err == nil:
-		return errors.New("the node ended; see its log")
+		return errors.New("the node stopped; check its log")
 	}
 	return err
 }
@@ -87,7 +87,7 @@ type watcher struct {
 	lost func() error // says that the node does not answer any more
 }
 
-const goesOn = "the node ended, or was restarted; waiting for it"
+const goesOn = "the node stopped or restarted; waiting for it"
 
 func (a *app) watcher() watcher {
 	tty, ok := a.direct.(*os.File)
@@ -139,7 +139,7 @@ func (a *app) redraw(tty *os.File, e api.Event) error {
 		}
 	}
 	if over := len(lines) - (height - 1); over > 0 {
-		lines = append(lines[:height-2], fmt.Sprintf("... and %d more lines: make the window higher", over+1))
+		lines = append(lines[:height-2], fmt.Sprintf("... and %d more lines: enlarge the window", over+1))
 	}
 	_, err := fmt.Fprintf(a.out, "\x1b[H\x1b[2J%s\n", strings.Join(lines, "\n"))
 	return err
@@ -175,7 +175,7 @@ func (a *app) lines() func(api.Event) error {
 		}
 		for _, al := range sortedAlarms(alarms) {
 			if _, still := now[al.Key]; !still {
-				say("over: %s", clean(al.Text))
+				say("cleared: %s", clean(al.Text))
 			}
 		}
 		alarms = now

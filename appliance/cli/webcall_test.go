@@ -27,7 +27,7 @@ func TestAgentGroupCommands(t *testing.T) {
 		{add + "--wrap-up 1.5s", "", "--wrap-up is 1.5s; write whole seconds", Usage},
 		{add + "--ring 1h", "", "not 1 to 170", Failed},
 		{add, "agent group sales is stored, with 1 agent\n", "", OK},
-		{add, "", "exists already", Failed},
+		{add, "", "already exists", Failed},
 		{"webcall group list", `GROUP  AGENTS  STRATEGY      PRESENCE  DIRECT  RING  MAX QUEUE  MAX WAIT
 sales  1       longest-idle  no        no      20s   50         10m
 `, "", OK},

@@ -81,12 +81,12 @@ func (a *app) webcallServe() *cobra.Command {
 	for _, key := range keys {
 		f.String(key.flag, "", key.usage)
 	}
-	f.StringSliceVar(&o.Group.Agents, "agent", nil, "SIP `URI` or extension of an agent; give it once for each")
-	f.StringVar(&o.Group.Strategy, "strategy", o.Group.Strategy, "`NAME` of how an agent is chosen: "+strings.Join(api.Strategies(), ", "))
+	f.StringSliceVar(&o.Group.Agents, "agent", nil, "SIP `URI` or extension of an agent; repeatable")
+	f.StringVar(&o.Group.Strategy, "strategy", o.Group.Strategy, "`NAME` of the strategy that picks an agent: "+strings.Join(api.Strategies(), ", "))
 	f.BoolVar(&o.Group.Presence, "presence", false, "call only agents whose presence at the PBX is open")
 	f.DurationVar(&ring, "ring", ring, "`TIME` that an agent rings before the next is tried")
-	f.Bool("register", false, "register also without a password")
-	f.StringArrayVar(&origins, "origin", nil, "`ORIGIN` of a site that may embed the widget, such as https://www.example.org; give it once for each")
+	f.Bool("register", false, "register even without a password")
+	f.StringArrayVar(&origins, "origin", nil, "`ORIGIN` of a site that may embed the widget, such as https://www.example.org; repeatable")
 	f.StringVar(&o.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for HTTPS")
 	f.StringVar(&o.Key, "tls-key", "", "PEM `FILE` with its key")
 	return c

@@ -39,7 +39,7 @@ func TestMetricsMayListenAtIPv6Loopback(t *testing.T) {
 func TestPortsClashAtTheSecondAddress(t *testing.T) {
 	text := strings.ReplaceAll(minimal, "10.0.0.1:7400", `"[2001:db8::1]:5060"`)
 	_, err := Parse("f", []byte(strings.Replace(text, "address: 10.0.0.1}", "address: 10.0.0.1, address6: 2001:db8::1}", 1)))
-	if err == nil || !strings.Contains(err.Error(), "cluster.address and sip.p_cscf both want [2001:db8::1]:5060") {
+	if err == nil || !strings.Contains(err.Error(), "cluster.address and sip.p_cscf both use [2001:db8::1]:5060") {
 		t.Errorf("got %v", err)
 	}
 }

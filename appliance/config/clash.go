@@ -28,7 +28,7 @@ func (r *reader) clashes(c *Config) {
 	if all := c.Console.Listen; all.IsValid() && all.Addr().IsUnspecified() {
 		for _, w := range wants {
 			if w.key != "console.listen" && w.at.Port() == all.Port() {
-				r.problem(r.lines["console.listen"], fmt.Sprintf("console.listen wants port %d of every address, and %s has it at one", all.Port(), w.key), "write a different port, such as 2222")
+				r.problem(r.lines["console.listen"], fmt.Sprintf("console.listen binds port %d on every address, but %s already uses that port", all.Port(), w.key), "write a different port, such as 2222")
 				break
 			}
 		}
@@ -50,6 +50,6 @@ func (r *reader) clashes(c *Config) {
 			told[pair] = true
 		}
 		// The later line is the one to change; a default has no line.
-		r.problem(max(r.lines[w.key], r.lines[other]), fmt.Sprintf("%s and %s both want %s", other, w.key, w.at), "write a different port for one of them")
+		r.problem(max(r.lines[w.key], r.lines[other]), fmt.Sprintf("%s and %s both use %s", other, w.key, w.at), "write a different port for one of them")
 	}
 }

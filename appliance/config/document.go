@@ -123,7 +123,7 @@ var mistakes = []struct {
 }{
 	{regexp.MustCompile(`^ *\t\s*[^\s#]`), "this line is indented with a tab", "indent it with spaces"},
 	{regexp.MustCompile(`^[ \t]*\t[ \t]*(#|$)`), "this line begins with a tab", "remove the tab"},
-	{regexp.MustCompile(`^ *(- +)?[A-Za-z][\w.]*:(/?[^\s:/])`), "the colon after the key has no space behind it", "write key: value"},
+	{regexp.MustCompile(`^ *(- +)?[A-Za-z][\w.]*:(/?[^\s:/])`), "the colon after the key is not followed by a space", "write key: value"},
 	{regexp.MustCompile(`^ *[A-Za-z][\w.]* *=`), "the key is followed by = instead of a colon", "write key: value"},
 	{regexp.MustCompile(`^ *(- +)?[A-Za-z][\w.]* *：`), "the key is followed by a full-width colon", "write key: value with an ASCII colon"},
 	{regexp.MustCompile(`^\[[A-Za-z]+\] *$`), "this is a section of an INI file", "write section: and indent its keys below it"},

@@ -83,8 +83,8 @@ func TestOrdinaryMistakesAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		edited("  format", "\tformat"):                "f:20: this line is indented with a tab; indent it with spaces",
 		edited("\n  level", "\n\t\n  level"):          "f:19: this line begins with a tab",
-		edited("domain: ", "domain:"):                 "f:10: the colon after the key has no space behind it",
-		edited("data_dir: ", "data_dir:"):             "f:3: the colon after the key has no space behind it",
+		edited("domain: ", "domain:"):                 "f:10: the colon after the key is not followed by a space",
+		edited("data_dir: ", "data_dir:"):             "f:3: the colon after the key is not followed by a space",
 		edited("syslog: ", "syslog:"):                 `f:17: alarms is the value "syslog:local": the colon after the key has no space`,
 		blockStyle + "cdr: {keep_days:7}\n":           `f:21: unknown key "cdr.keep_days:7"; the colon after the key has no space`,
 		edited("format: ", "format = "):               "f:20: the key is followed by = instead of a colon",

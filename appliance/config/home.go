@@ -45,7 +45,7 @@ func hosts(s string) (all []string, err error) {
 		switch {
 		case err != nil:
 			if field, err = domain(field); err != nil {
-				return nil, errors.New("is no list of host names and addresses")
+				return nil, errors.New("is not a list of host names and addresses")
 			}
 		case addr.Is6():
 			field = "[" + addr.String() + "]"
@@ -59,7 +59,7 @@ func hosts(s string) (all []string, err error) {
 func telephoneNumbers(s string) ([]string, error) {
 	all := words(s)
 	if strings.Trim(strings.Join(all, ""), "0123456789") != "" {
-		return nil, errors.New("is no list of numbers")
+		return nil, errors.New("is not a list of numbers")
 	}
 	return all, nil
 }

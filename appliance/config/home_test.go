@@ -26,8 +26,8 @@ func TestListsOfAliasesAndEmergencyNumbers(t *testing.T) {
 		t.Errorf("an empty list: got %+v, %v", c, err)
 	}
 	for keys, want := range map[string]string{
-		"aliases: [pbx.example.org:5060]": "is no list of host names and addresses",
-		"emergency_numbers: [sos]":        "is no list of numbers",
+		"aliases: [pbx.example.org:5060]": "is not a list of host names and addresses",
+		"emergency_numbers: [sos]":        "is not a list of numbers",
 	} {
 		if _, err := parse(keys); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", keys, err, want)

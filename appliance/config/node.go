@@ -140,7 +140,7 @@ func syslogTo(s string) (string, error) {
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "udp" && u.Scheme != "tcp" || u.Hostname() == "" || u.Port() == "" || u.Path != "" {
-		return "", errors.New("is no place for syslog messages")
+		return "", errors.New("is not a syslog destination")
 	}
 	return s, nil
 }
@@ -218,7 +218,7 @@ func (r *reader) membership(c *Config) {
 		return
 	}
 	r.problem(r.lines["node.name"], fmt.Sprintf("this node, %s, is not among cluster.controllers", c.Node.Name),
-		fmt.Sprintf("add {name: %s, address: %s} or mend node.name", c.Node.Name, c.Cluster.Address))
+		fmt.Sprintf("add {name: %s, address: %s} or fix node.name", c.Node.Name, c.Cluster.Address))
 }
 
 func (r *reader) sip(n *yaml.Node, c *Config) {
@@ -281,7 +281,7 @@ func (r *reader) sip(n *yaml.Node, c *Config) {
 
 func (r *reader) flood(n *yaml.Node, f *Flood) {
 	limit := func(key string, dst *int) func(*yaml.Node) {
-		return parsed(r, "flood."+key, dst, "write how many a second, or 0 for no limit", func(s string) (int, error) {
+		return parsed(r, "flood."+key, dst, "write a rate per second, or 0 for no limit", func(s string) (int, error) {
 			n, err := number(0, maxPerSecond)(s)
 			return int(n), err
 		})
@@ -314,7 +314,7 @@ func (r *reader) workers(n *yaml.Node, c *Config) {
 			"services": func(n *yaml.Node) { w.Services = r.services(n, path+".services") },
 		})
 		if services := seen["services"]; services != nil && w.Kind != "" && w.Kind != ICSCF {
-			r.problem(services.Line, path+".services is for an i-cscf only: this worker serves everything that its users do", "leave it out")
+			r.problem(services.Line, path+".services applies only to an i-cscf: this worker handles all requests of its users", "leave it out")
 		}
 		if item.Kind == yaml.MappingNode && (seen["id"] == nil || seen["kind"] == nil) {
 			r.problem(item.Line, path+" needs an id and a kind", "write {id: p1, kind: p-cscf}")
@@ -334,7 +334,7 @@ func (r *reader) services(n *yaml.Node, path string) []string {
 		return nil
 	}
 	if len(n.Content) == 0 {
-		r.problem(n.Line, path+" names none", "leave it out, or "+write)
+		r.problem(n.Line, path+" is empty", "leave it out, or "+write)
 	}
 	var out []string
 	for i, item := range n.Content {
@@ -355,7 +355,7 @@ func interfaceName(s string) (string, error) {
 		return "", fmt.Errorf("has %d characters instead of 1 to 15", len(s))
 	}
 	if strings.ContainsFunc(s, func(c rune) bool { return c <= ' ' || c > '~' || c == '/' || c == ':' }) {
-		return "", errors.New("is no name of an interface")
+		return "", errors.New("is not an interface name")
 	}
 	return s, nil
 }

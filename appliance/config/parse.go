@@ -239,7 +239,7 @@ func directory(limit int) func(string) (string, error) {
 		case !filepath.IsAbs(s):
 			return "", errors.New("is not an absolute path")
 		case strings.ContainsRune(s, 0):
-			return "", errors.New("holds a NUL")
+			return "", errors.New("contains a NUL")
 		case len(s) > limit:
 			return "", fmt.Errorf("is longer than %d characters", limit)
 		}
@@ -267,7 +267,7 @@ func endpoint(s string) (netip.AddrPort, error) {
 	case a.Addr().Zone() != "":
 		return a, errors.New("has a zone")
 	case a.Addr().IsUnspecified():
-		return a, errors.New("means every address, and others must reach this one")
+		return a, errors.New("is the wildcard address, but other nodes need a specific one")
 	case a.Addr().IsMulticast():
 		return a, errors.New("is a multicast address")
 	}
@@ -304,11 +304,11 @@ func serviceAddress(s string) (netip.Addr, error) {
 	}
 	switch a = a.Unmap(); {
 	case a.IsUnspecified():
-		return a, errors.New("means every address, and phones need this one")
+		return a, errors.New("is the wildcard address, but phones need a specific one")
 	case a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		return a, errors.New("is not the address of one machine")
+		return a, errors.New("is not a unicast address")
 	case a.Is6() && a.IsLinkLocalUnicast():
-		return a, errors.New("is a link-local address, which is good for one link only")
+		return a, errors.New("is a link-local address, which is valid on one link only")
 	}
 	return a, nil
 }
@@ -348,7 +348,7 @@ func level(s string) (slog.Level, error) {
 // CheckName says what is wrong with the name of a node, and what to write.
 func CheckName(s string) error {
 	if _, err := name(s); err != nil {
-		return fmt.Errorf("%q is no name of a node%s; write 1 to 32 lower-case letters, digits and hyphens", clip(s), nonASCII(s))
+		return fmt.Errorf("%q is not a valid node name%s; write 1 to 32 lower-case letters, digits and hyphens", clip(s), nonASCII(s))
 	}
 	return nil
 }
@@ -356,7 +356,7 @@ func CheckName(s string) error {
 // CheckDomain is the same for a SIP domain.
 func CheckDomain(s string) error {
 	if _, err := domain(s); err != nil {
-		return fmt.Errorf("%q is no SIP domain%s; write a name such as ims.example.org", clip(s), nonASCII(s))
+		return fmt.Errorf("%q is not a SIP domain%s; write a name such as ims.example.org", clip(s), nonASCII(s))
 	}
 	return nil
 }

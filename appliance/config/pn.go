@@ -21,7 +21,7 @@ func pnSection() section {
 				return uint16(n), err
 			}
 			return fields{
-				"address":        parsed(r, "pn.address", &c.PN.Address, "write an address that stays on this machine, such as 10.0.0.1", serviceAddress),
+				"address":        parsed(r, "pn.address", &c.PN.Address, "write an address that is fixed to this machine, such as 10.0.0.1", serviceAddress),
 				"public_address": parsed(r, "pn.public_address", &c.PN.PublicAddress, "write the address that phones and PNs reach, such as 203.0.113.5", serviceAddress),
 				"sip_port":       parsed(r, "pn.sip_port", &c.PN.SIPPort, "write a port such as 5160", port),
 				"ring_port":      parsed(r, "pn.ring_port", &c.PN.RingPort, "write a port such as 7500", port),

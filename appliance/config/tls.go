@@ -50,11 +50,11 @@ func (r *reader) tls(n *yaml.Node, t *TLS) {
 	case t.Certificate == "":
 		r.problem(n.Line, "tls.certificate is missing", "write "+examples["tls"])
 	case (t.Certificate != BuiltIn && t.Certificate != ACME) != (t.Key != ""):
-		r.problem(n.Line, "tls.key belongs to a file at tls.certificate", "write both, or neither")
+		r.problem(n.Line, "tls.key requires a file at tls.certificate", "write both, or neither")
 	case (t.Certificate == ACME) != (t.ACMEDirectory != ""):
-		r.problem(n.Line, "tls.acme_directory belongs to tls.certificate: acme", "write both, or neither")
+		r.problem(n.Line, "tls.acme_directory requires tls.certificate: acme", "write both, or neither")
 	case (len(t.Trunks) > 0) != (t.TrunkCA != ""):
-		r.problem(n.Line, "tls.trunk_ca belongs to tls.trunks", "write both, or neither")
+		r.problem(n.Line, "tls.trunk_ca requires tls.trunks", "write both, or neither")
 	}
 }
 
@@ -62,7 +62,7 @@ func networks(s string) (all []netip.Prefix, err error) {
 	for field := range strings.FieldsSeq(strings.ReplaceAll(s, ",", " ")) {
 		p, err := netip.ParsePrefix(field)
 		if err != nil {
-			return nil, errors.New("is no list of networks")
+			return nil, errors.New("is not a list of networks")
 		}
 		all = append(all, p)
 	}

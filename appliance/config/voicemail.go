@@ -26,7 +26,7 @@ func voicemailSection() section {
 				return int(n), err
 			}
 			return fields{
-				"address":        parsed(r, "voicemail.address", &v.Address, "write an address that stays on this machine, such as 10.0.0.1", serviceAddress),
+				"address":        parsed(r, "voicemail.address", &v.Address, "write an address that is fixed to this machine, such as 10.0.0.1", serviceAddress),
 				"public_address": parsed(r, "voicemail.public_address", &v.PublicAddress, "write the address that phones reach, such as 203.0.113.5", serviceAddress),
 				"rtp_ports":      parsed(r, "voicemail.rtp_ports", &v.RTPPorts, "write a range such as 30000-31999", portRange),
 				"max_calls":      parsed(r, "voicemail.max_calls", &v.MaxCalls, "write how many calls the node takes at a time", positive),

@@ -104,7 +104,7 @@ func (r *reader) webCallFields(w *WebCall) fields {
 		}
 	}
 	return fields{
-		"address":        parsed(r, "webcall.address", &w.Address, "write an address that stays on this machine, such as 10.0.0.1", serviceAddress),
+		"address":        parsed(r, "webcall.address", &w.Address, "write an address that is fixed to this machine, such as 10.0.0.1", serviceAddress),
 		"public_address": parsed(r, "webcall.public_address", &w.PublicAddress, "write the address that browsers reach, such as 203.0.113.5", serviceAddress),
 		"port":           port("port", &w.Port, 1),
 		"balancer_port":  port("balancer_port", &w.BalancerPort, 0),
@@ -190,7 +190,7 @@ func (r *reader) checkWebCall(c *Config) {
 		port uint16
 	}{{"port", w.Port}, {"balancer_port", w.BalancerPort}, {"sip_port", w.SIPPort}} {
 		if other, clash := taken[at(want.port)]; clash && want.port != 0 && (used || r.lines["webcall."+want.key] != 0) {
-			problem(want.key, fmt.Sprintf("and %s both want %s", other, at(want.port)), "write a different port for one of them")
+			problem(want.key, fmt.Sprintf("and %s both use %s", other, at(want.port)), "write a different port for one of them")
 		}
 		taken[at(want.port)] = "webcall." + want.key
 	}
@@ -258,7 +258,7 @@ func origins(s string) (all []string, err error) {
 func turnURIs(s string) ([]string, error) {
 	for _, uri := range words(s) {
 		if scheme, host, _ := strings.Cut(uri, ":"); scheme != "turn" && scheme != "turns" || host == "" || host[0] == '/' {
-			return nil, errors.New("is no list of turn: and turns: URIs")
+			return nil, errors.New("is not a list of turn: and turns: URIs")
 		}
 	}
 	return words(s), nil

@@ -26,15 +26,15 @@ func (s *server) session(_ *ssh.Server, conn *gossh.ServerConn, opened gossh.New
 	}
 	who, err := s.person(key)
 	if err != nil {
-		s.cfg.Log.Warn("a session of the console was refused", "from", g.RemoteAddr(), "err", err)
-		refuse(gossh.Prohibited, "your key may not log in any more")
+		s.cfg.Log.Warn("console session refused", "from", g.RemoteAddr(), "err", err)
+		refuse(gossh.Prohibited, "your key is no longer authorized")
 		return
 	}
 	select {
 	case s.seats <- struct{}{}:
 		defer func() { <-s.seats }()
 	default:
-		refuse(gossh.ResourceShortage, fmt.Sprintf("%d sessions are open already; end one, or try again later", maxSessions))
+		refuse(gossh.ResourceShortage, fmt.Sprintf("%d sessions are already open; close one, or try again later", maxSessions))
 		return
 	}
 	s.sit(g, 1)

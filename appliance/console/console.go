@@ -65,7 +65,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("listen at console.listen: %w; free the address and port, or write others", err)
 	}
-	cfg.Log.Info("the console listens", "address", l.Addr(), "host_key", gossh.FingerprintSHA256(host.PublicKey()))
+	cfg.Log.Info("console listening", "address", l.Addr(), "host_key", gossh.FingerprintSHA256(host.PublicKey()))
 	if _, err := sshkey.Read(cfg.Keys, os.Geteuid()); err != nil {
 		cfg.Log.Warn(err.Error())
 	}

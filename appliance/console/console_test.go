@@ -260,7 +260,7 @@ func TestTheScreensFollowTheWindowAndLeaveTheTerminalAsItWas(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.ended(t)
-	p.log.has(t, "a session of the console ended")
+	p.log.has(t, "console session ended")
 }
 
 func TestAStopEndsSessionsCleanly(t *testing.T) {
@@ -268,7 +268,7 @@ func TestAStopEndsSessionsCleanly(t *testing.T) {
 	s := screens(t, p.login(api.Viewer), 80, 24)
 	go p.stop()
 	s.ended(t)
-	s.screen.has(t, "the console of this node stops")
+	s.screen.has(t, "the console of this node is stopping")
 }
 
 func TestASessionWithoutAKeyPressEnds(t *testing.T) {
@@ -323,7 +323,7 @@ func TestOnlyAKeyInTheFileLetsIn(t *testing.T) {
 	}
 	p.let(line(other, api.Viewer, "bob"))
 	refused("the key is not in the file", ssh.PublicKeys(k))
-	if _, err := c.NewSession(); err == nil || !strings.Contains(err.Error(), "may not log in any more") {
+	if _, err := c.NewSession(); err == nil || !strings.Contains(err.Error(), "is no longer authorized") {
 		t.Errorf("a session of a removed key over its old connection: %v", err)
 	}
 	if err := os.Chmod(p.keys, 0o666); err != nil {
@@ -394,7 +394,7 @@ func TestACommandRunsWithTheRoleOfThePerson(t *testing.T) {
 		{"config check", "", "works on the machine itself", 2},
 		{"status --socket /tmp/other.sock", "", "no flag --socket", 2},
 		{"status -c /etc/passwd", "", "no flag -c", 2},
-		{`"`, "", "see to its quotes", 2},
+		{`"`, "", "check its quoting", 2},
 		{"sh", "", "there is no command", 2},
 	} {
 		out, errs, code := run(t, c, tt.command)
@@ -482,7 +482,7 @@ func TestThereIsRoomForSoManySessions(t *testing.T) {
 		}
 		last = s
 	}
-	if _, err := c.NewSession(); err == nil || !strings.Contains(err.Error(), "16 sessions are open already") {
+	if _, err := c.NewSession(); err == nil || !strings.Contains(err.Error(), "16 sessions are already open") {
 		t.Errorf("one more: %v", err)
 	}
 	last.Close()
@@ -556,7 +556,7 @@ func TestATakenPortAndADamagedHostKeyAreSaid(t *testing.T) {
 	if err := os.WriteFile(sshkey.HostFile(cfg.DataDir), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Run(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "is no private key") {
+	if err := Run(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "is not a private key") {
 		t.Errorf("Run = %v", err)
 	}
 }

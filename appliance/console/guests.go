@@ -74,7 +74,7 @@ func (s *server) serve(l net.Listener) error {
 			break
 		}
 		if err != nil { // such as too many open files
-			s.cfg.Log.Error("take a connection", "err", err)
+			s.cfg.Log.Error("accept a connection", "err", err)
 			select {
 			case <-s.ctx.Done():
 			case <-time.After(time.Second):
@@ -106,7 +106,7 @@ func (s *server) empty() error {
 		select {
 		case s.seats <- struct{}{}:
 		case <-late:
-			return errors.New("a session of the console does not end; report it")
+			return errors.New("console session does not terminate; report this as a bug")
 		}
 	}
 	return nil
@@ -145,7 +145,7 @@ func (s *server) leave(g *guest) {
 		g.sitting.Stop()
 	}
 	if !g.known && len(g.reasons) > 0 {
-		s.cfg.Log.Warn("a login to the console was refused", "from", g.RemoteAddr(), "err", errors.Join(g.reasons...))
+		s.cfg.Log.Warn("console login refused", "from", g.RemoteAddr(), "err", errors.Join(g.reasons...))
 	}
 }
 

@@ -49,7 +49,7 @@ type visit struct {
 // serve runs what the client asks for, and returns when that has ended.
 func (v *visit) serve(sess ssh.Session) {
 	log := v.server.cfg.Log.With("who", v.Name, "role", v.Role, "from", v.guest.RemoteAddr())
-	log.Info("a session of the console begins", "command", sess.RawCommand() != "")
+	log.Info("console session started", "command", sess.RawCommand() != "")
 	began := time.Now()
 	over := make(chan struct{})
 	defer close(over)
@@ -74,10 +74,10 @@ func (v *visit) serve(sess ssh.Session) {
 	case errors.Is(why, errIdle):
 		fmt.Fprintln(say, "bellwether: the session ended: no key was pressed for", v.server.cfg.Idle)
 	case v.server.ctx.Err() != nil:
-		fmt.Fprintln(say, "bellwether: the session ended: the console of this node stops; connect again, or to another node")
+		fmt.Fprintln(say, "bellwether: the session ended: the console of this node is stopping; connect again, or to another node")
 	}
 	_ = sess.Exit(code) // the client may be gone
-	log.Info("a session of the console ended", "took", time.Since(began).Round(time.Second), "why", why)
+	log.Info("console session ended", "took", time.Since(began).Round(time.Second), "why", why)
 }
 
 // hurry closes the connection of a client that does not take the last that it is
@@ -116,8 +116,8 @@ func (v *visit) screen(sess ssh.Session, pty ssh.Pty, client *api.Client) int {
 		}
 	}()
 	if _, err := p.Run(); err != nil && v.ctx.Err() == nil {
-		v.server.cfg.Log.Error("the screens of a session ended", "who", v.Name, "err", err)
-		fmt.Fprintln(sess.Stderr(), "bellwether: the screens ended by a fault; connect again, and report it with the log of the node")
+		v.server.cfg.Log.Error("terminal UI of a console session failed", "who", v.Name, "err", err)
+		fmt.Fprintln(sess.Stderr(), "bellwether: the terminal UI failed; connect again, and report this with the node's log")
 		return cli.Failed
 	}
 	return cli.OK
@@ -147,7 +147,7 @@ func (v *visit) command(sess ssh.Session, terminal bool, client *api.Client) int
 	case sess.RawCommand() == "":
 		args = []string{"status"}
 	case len(args) == 0:
-		fmt.Fprintln(sess.Stderr(), "bellwether: the command cannot be read; see to its quotes")
+		fmt.Fprintln(sess.Stderr(), "bellwether: cannot parse the command; check its quoting")
 		return cli.Usage
 	case args[0] == "bellwether":
 		args = args[1:]
@@ -222,4 +222,4 @@ func shell(sess ssh.Session) string {
 }
 
 // noFiles is why visitors write no files: those would be on the node, and its own.
-const noFiles = "this runs on the node, which keeps no files of visitors; use 'bellwether tui' on your machine"
+const noFiles = "this session runs on the node, which stores no files for SSH users; use 'bellwether tui' on your machine"

@@ -33,10 +33,10 @@ func (n *Node) Console(ctx context.Context) error {
 func (n *Node) yield() {
 	const nice, first = 10, "1000"
 	if err := unix.Setpriority(unix.PRIO_PGRP, 0, nice); err != nil {
-		n.log.Warn("the console runs with the priority of calls", "err", err)
+		n.log.Warn("cannot lower the console's CPU priority", "err", err)
 	}
 	if err := os.WriteFile("/proc/self/oom_score_adj", []byte(first), 0); err != nil {
-		n.log.Warn("the console is not the first to end where memory runs out", "err", err)
+		n.log.Warn("cannot raise the console's OOM score", "err", err)
 	}
 }
 
@@ -56,7 +56,7 @@ func (n *Node) consoles(ctx context.Context, cfg *config.Config) {
 		if ctx.Err() != nil {
 			return
 		}
-		n.log.Error("the console ended and is started again; the node goes on", "pause", consoleAgain, "err", err)
+		n.log.Error("console exited and is restarting; the node is not affected", "pause", consoleAgain, "err", err)
 		select {
 		case <-ctx.Done():
 			return

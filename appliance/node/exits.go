@@ -70,7 +70,7 @@ func (x *exits) tell(ctx context.Context, e supervisor.Exit) {
 		select {
 		case <-within.Done():
 			if ctx.Err() == nil {
-				x.log.Warn("report the end of a process to the front", "child", e.Child, "err", err)
+				x.log.Warn("report a process exit to the front", "child", e.Child, "err", err)
 			}
 			return
 		case <-time.After(tellAgain):
@@ -89,10 +89,10 @@ func leave(socket string, log *slog.Logger) {
 	defer cancel()
 	began := time.Now()
 	if err := ask(ctx, socket, rpc.Leave, nil); err != nil {
-		log.Warn("not everything was handed over before the node stops", "err", err)
+		log.Warn("handover before shutdown is incomplete", "err", err)
 		return
 	}
-	log.Info("what this node served was handed over", "took_ms", time.Since(began).Milliseconds())
+	log.Info("handover before shutdown is complete", "took_ms", time.Since(began).Milliseconds())
 }
 
 // ask asks the node's own front.
@@ -117,5 +117,5 @@ type nobody struct{}
 func (nobody) SIP(*link.Conn, *link.SIP)         {}
 func (nobody) Notify(*link.Conn, string, []byte) {}
 func (nobody) Call(*link.Conn, string, []byte) ([]byte, error) {
-	return nil, errors.New("a supervisor answers no calls")
+	return nil, errors.New("the supervisor accepts no RPCs")
 }

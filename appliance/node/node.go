@@ -163,7 +163,7 @@ func (n *Node) Front(ctx context.Context) error {
 			}
 			// The supervisor passes the signal on to every process.
 			if os.Getppid() != supervisor {
-				return nil, nil, errors.New("the supervisor is gone")
+				return nil, nil, errors.New("the supervisor has exited")
 			}
 			if err := syscall.Kill(supervisor, syscall.SIGHUP); err != nil {
 				return nil, nil, fmt.Errorf("signal the supervisor: %w", err)

@@ -223,7 +223,7 @@ func TestANodeServesAndStopsInBothIsolations(t *testing.T) {
 		t.Run(string(isolation), func(t *testing.T) {
 			n := prepare(t, isolation)
 			n.begin()
-			if err := n.node().Run(t.Context()); err == nil || !strings.Contains(err.Error(), "a node runs already in node.data_dir") {
+			if err := n.node().Run(t.Context()); err == nil || !strings.Contains(err.Error(), "a node is already running in node.data_dir") {
 				t.Errorf("a second one on the same data: %v", err)
 			}
 			if err := n.stop(); err != nil {
@@ -263,7 +263,7 @@ func TestANodeWaitsForWhatIsLeftOfAKilledOne(t *testing.T) {
 		}{
 			{0, ""},
 			{3 * time.Second, ""},
-			{time.Hour, "processes of an earlier run still run in node.run_dir " + n.RunDir()},
+			{time.Hour, "processes of an earlier run are still running in node.run_dir " + n.RunDir()},
 		} {
 			left, err := identity.Hold(file)
 			if err != nil {

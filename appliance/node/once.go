@@ -47,11 +47,11 @@ func remains(ctx context.Context, cfg *config.Config, log *slog.Logger) (*os.Fil
 			return f, err
 		}
 		if !said {
-			log.Warn("processes of this node that were killed are still ending; wait for them")
+			log.Warn("killed processes of this node are still exiting; wait for them")
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("processes of an earlier run still run in node.run_dir %s; end them (pgrep -af bellwether lists them), then start the node again", cfg.Node.RunDir)
+			return nil, fmt.Errorf("processes of an earlier run are still running in node.run_dir %s; stop them (pgrep -af bellwether lists them), then start the node again", cfg.Node.RunDir)
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -70,7 +70,7 @@ func lockFile(cfg *config.Config) (string, error) {
 
 func refused(err error, cfg *config.Config, key, dir string) error {
 	if errors.Is(err, identity.ErrHeld) {
-		return fmt.Errorf("a node runs already in %s %s; bellwether status -c %s shows it", key, dir, cfg.File)
+		return fmt.Errorf("a node is already running in %s %s; bellwether status -c %s shows it", key, dir, cfg.File)
 	}
 	return fmt.Errorf("lock %s: %w", key, err)
 }

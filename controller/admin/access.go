@@ -154,7 +154,7 @@ func (c caller) speaksFor(h http.Header) (caller, error) {
 		return c, nil
 	}
 	if len(who) > maxWho || !utf8.ValidString(who) || strings.TrimSpace(who) != who || strings.ContainsFunc(who, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return c, api.Errorf(api.Invalid, "%.40q is no name", who).Advise(fmt.Sprintf("write at most %d bytes of plain text", maxWho))
+		return c, api.Errorf(api.Invalid, "%.40q is not a valid name", who).Advise(fmt.Sprintf("write at most %d bytes of plain text", maxWho))
 	}
 	if c.vouches {
 		c.who = who
@@ -184,7 +184,7 @@ func permit(r *http.Request, need api.Role) error {
 		return nil
 	}
 	if has == "" {
-		return api.Errorf(api.Forbidden, "you have no access to this cluster, or no longer").Advise("ask an administrator for it: bellwether access grant")
+		return api.Errorf(api.Forbidden, "you have no access to this cluster, or it has expired or been revoked").Advise("ask an administrator to run: bellwether access grant")
 	}
-	return api.Errorf(api.Forbidden, "this takes the role %s, and yours is %s", need, has).Advise("ask somebody who has that role")
+	return api.Errorf(api.Forbidden, "this requires the role %s, and yours is %s", need, has).Advise("ask a user who has that role")
 }

@@ -267,7 +267,7 @@ func TestQueriesArriveAsTheyAreAsked(t *testing.T) {
 	wantCode(t, err, api.Invalid)
 	_, err = c.Users(ctx, api.UserQuery{Sort: "-"})
 	wantCode(t, err, api.Invalid)
-	if want := "write identity, impi, p-cscf or s-cscf, with - before it for the other direction"; !strings.Contains(fmt.Sprint(err), want) {
+	if want := "write identity, impi, p-cscf or s-cscf, with a leading - to reverse the order"; !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("it says %v, and not %s", err, want)
 	}
 }
@@ -442,9 +442,9 @@ func TestBadRequestsAreRefusedPlainly(t *testing.T) {
 		{"no body", put, "", 400, api.Invalid, "the request is malformed: EOF"},
 		{"not JSON", put, "impi=alice", 400, api.Invalid, "the request is malformed: invalid character 'i' looking for beginning of value"},
 		{"an unknown field", put, `{"password":"x"}`, 400, api.Invalid, `the request is malformed: json: unknown field "password"`},
-		{"two bodies", put, good + "{}", 400, api.Invalid, "the request is malformed: something follows the subscriber"},
+		{"two bodies", put, good + "{}", 400, api.Invalid, "the request is malformed: unexpected data after the subscriber"},
 		{"a body over the limit", put, `{"impi":"` + strings.Repeat("x", 70000), 413, api.TooLarge, "the request has more than 65536 bytes"},
-		{"another IMPI in the body", "PUT /v1/subscriber?impi=bob@example.test", good, 400, api.Invalid, `the body names "alice@example.test", the address "bob@example.test"`},
+		{"another IMPI in the body", "PUT /v1/subscriber?impi=bob@example.test", good, 400, api.Invalid, `the body names "alice@example.test", but the URL names "bob@example.test"`},
 		{"replace that is no truth value", put + "&replace=maybe", good, 400, api.Invalid, `replace is "maybe"`},
 		{"a number without its context", "PUT /v1/subscriber?impi=alice@example.test", strings.Replace(good, "sip:alice@example.test", "tel:12", 1), 400, api.Invalid, `"tel:12" is not a telephone number`},
 		{"an import with a number without its context", "POST /v1/import", strings.Replace(good, "sip:alice@example.test", "tel:12", 1), 400, api.Invalid, `line 1: "tel:12" is not a telephone number`},

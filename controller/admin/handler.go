@@ -162,7 +162,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, pattern := h.mux.Handler(r)
 	need, ok := needs[pattern]
 	if !ok {
-		fail(w, api.Errorf(api.Unsupported, "the API has no %s %q", r.Method, r.URL.Path).Advise("see whether client and node are of the same version"))
+		fail(w, api.Errorf(api.Unsupported, "the API has no %s %q", r.Method, r.URL.Path).Advise("check that client and node run the same version"))
 		return
 	}
 	r, err := admit(r, need)
@@ -249,7 +249,7 @@ func received[T any](f func(*http.Request, T) (any, error)) func(*http.Request) 
 			return nil, malformed(err)
 		}
 		if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-			return nil, malformed(errors.New("something follows the request"))
+			return nil, malformed(errors.New("unexpected data after the request"))
 		}
 		return f(r, v)
 	}
@@ -284,10 +284,10 @@ func (h *handler) addSubscriber(r *http.Request, impi string) (any, error) {
 		return nil, malformed(err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformed(errors.New("something follows the subscriber"))
+		return nil, malformed(errors.New("unexpected data after the subscriber"))
 	}
 	if s.IMPI != impi {
-		return nil, api.Errorf(api.Invalid, "the body names %q, the address %q", s.IMPI, impi).Advise("write the same IMPI in both")
+		return nil, api.Errorf(api.Invalid, "the body names %q, but the URL names %q", s.IMPI, impi).Advise("write the same IMPI in both")
 	}
 	if err := s.Check(); err != nil {
 		return nil, err
@@ -297,7 +297,7 @@ func (h *handler) addSubscriber(r *http.Request, impi string) (any, error) {
 
 func (h *handler) set(r *http.Request, s api.Setting) (any, error) {
 	if w := s.ConfirmWithin; w != 0 && (w < api.MinConfirm || w > api.MaxConfirm) {
-		return nil, api.Errorf(api.Invalid, "%d seconds are no time to confirm a setting in", w).
+		return nil, api.Errorf(api.Invalid, "a confirmation timeout of %d seconds is out of range", w).
 			Advise(fmt.Sprintf("write %d to %d, or none", api.MinConfirm, api.MaxConfirm))
 	}
 	return h.src.Set(r.Context(), s.Name, s.Value, s.Was, time.Duration(s.ConfirmWithin)*time.Second)
@@ -372,7 +372,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 	case h.watchers <- struct{}{}:
 		defer func() { <-h.watchers }()
 	default:
-		fail(w, api.Errorf(api.Unavailable, "%d watches run already", maxWatchers).Advise("end one of them"))
+		fail(w, api.Errorf(api.Unavailable, "too many watches: %d are running", maxWatchers).Advise("close one of them"))
 		return
 	}
 	out := lines{w: w}
@@ -398,7 +398,7 @@ func malformed(err error) error {
 		return api.Errorf(api.TooLarge, "the request has more than %d bytes", large.Limit).Advise("send it in parts")
 	}
 	// The decoder names offsets, fields and types, never the values of strings.
-	return api.Errorf(api.Invalid, "the request is malformed: %v", err).Advise("see whether client and node are of the same version")
+	return api.Errorf(api.Invalid, "the request is malformed: %v", err).Advise("check that client and node run the same version")
 }
 
 var statuses = map[api.Code]int{
@@ -420,7 +420,7 @@ func told(err error) *api.Error {
 	case errors.As(err, &e):
 		return e
 	case errors.Is(err, context.DeadlineExceeded):
-		return api.Errorf(api.Unavailable, "the cluster did not answer in time").Advise("try again, and look at bellwether status")
+		return api.Errorf(api.Unavailable, "the cluster did not answer in time").Advise("try again, and check bellwether status")
 	}
 	return api.Errorf(api.Internal, "%v", err)
 }

@@ -42,7 +42,7 @@ func (h *handler) putAgentGroup(r *http.Request) (any, error) {
 		return nil, malformed(err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformed(errors.New("something follows the group"))
+		return nil, malformed(errors.New("unexpected data after the group"))
 	}
 	return struct{}{}, h.src.PutAgentGroup(r.Context(), g, replace)
 }

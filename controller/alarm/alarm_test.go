@@ -23,7 +23,7 @@ func TestEveryCodeSaysWhatItMeansAndWhatToDo(t *testing.T) {
 
 func TestAnAlarmNamesWhatItIsAbout(t *testing.T) {
 	a := Drained.Alarm("p1", "n2", "worker p1 is drained")
-	if a.Code != "drained:p1" || a.WhatToDo != "when the maintenance is over, 'bellwether worker resume p1'" || Key(a) != "drained:p1@n2" {
+	if a.Code != "drained:p1" || a.WhatToDo != "after maintenance, run 'bellwether worker resume p1'" || Key(a) != "drained:p1@n2" {
 		t.Errorf("%+v", a)
 	}
 	if d, ok := Find(a.Code); !ok || d.Code != "drained" {

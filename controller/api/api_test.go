@@ -44,7 +44,7 @@ func TestCheckRefusesWhatCannotBeStored(t *testing.T) {
 		{"an IMPI with a space", impi("al ice@x"), `"al ice@x" is not an IMPI; write it as user@realm, without spaces`},
 		{"an IMPI with a control character", impi("a\x1b@x"), `"a\x1b@x" is not an IMPI; write it as user@realm, without spaces`},
 		{"an IMPI that is too long", impi(strings.Repeat("a", 300) + "@x"), `"` + strings.Repeat("a", 300) + `@x" is not an IMPI; write it as user@realm, without spaces`},
-		{"a SIP URI for an IMPI", impi("sip:alice@x"), `the IMPI "sip:alice@x" holds a colon, which digest reserves; write it as user@realm`},
+		{"a SIP URI for an IMPI", impi("sip:alice@x"), `the IMPI "sip:alice@x" contains a colon, which digest authentication reserves; write it as user@realm`},
 		{"no realm", with(func(s *NewSubscriber) { s.Realm = "" }), `"" is not a realm; write the home domain`},
 		{"no identity", with(func(s *NewSubscriber) { s.Identities = nil }), "alice@example.test has no public identity; give at least one, such as sip:alice@example.test"},
 		{"too many identities", with(func(s *NewSubscriber) { s.Identities = make([]Identity, 65) }), "alice@example.test has 65 public identities; give at most 64"},
@@ -120,8 +120,8 @@ func TestAClientThatReachesNobodySaysWhatToDo(t *testing.T) {
 	l.Close()
 	absent := filepath.Join(dir, "absent.sock")
 	for _, tt := range []struct{ path, want string }{
-		{absent, "no node runs here: there is no " + absent + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
-		{dead, "no node runs here: nobody answers at " + dead + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
+		{absent, "no node is running here: there is no " + absent + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
+		{dead, "no node is running here: nothing listens at " + dead + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
 	} {
 		_, err := New(tt.path).Status(t.Context())
 		var e *Error

@@ -47,7 +47,7 @@ func (b NewBan) Check() error {
 		return err
 	}
 	if b.Seconds < 0 || b.Seconds > MaxBanSeconds {
-		return Errorf(Invalid, "%d seconds are no time to ban for", b.Seconds).Advise("give at most ten years, or no time at all")
+		return Errorf(Invalid, "a ban duration of %d seconds is out of range", b.Seconds).Advise("give at most ten years, or no duration")
 	}
 	if len(b.Reason) > maxReason || strings.TrimSpace(b.Reason) != b.Reason || strings.ContainsFunc(b.Reason, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return Errorf(Invalid, "the reason is not a line of at most %d bytes", maxReason).Advise("shorten it")
@@ -82,7 +82,7 @@ func ParsePrefix(s string) (netip.Prefix, error) {
 		switch {
 		case err != nil:
 			if ap, err := netip.ParseAddrPort(s); err == nil {
-				return netip.Prefix{}, Errorf(Invalid, "%q has a port, and bans hold for all ports", s).Advise("write " + ap.Addr().String())
+				return netip.Prefix{}, Errorf(Invalid, "%q has a port, but bans apply to all ports", s).Advise("write " + ap.Addr().String())
 			}
 			return netip.Prefix{}, bad("is neither an address nor a network")
 		case a.Zone() != "":
@@ -102,7 +102,7 @@ func ParsePrefix(s string) (netip.Prefix, error) {
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 	}
 	if p != p.Masked() {
-		return netip.Prefix{}, Errorf(Invalid, "%s has bits beyond its length", p).
+		return netip.Prefix{}, Errorf(Invalid, "%s has host bits set", p).
 			Advise(fmt.Sprintf("write %s for the network, or %s for the address", p.Masked(), p.Addr()))
 	}
 	return p, nil

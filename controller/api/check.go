@@ -23,7 +23,7 @@ func (s NewSubscriber) Check() error {
 	case !ok || user == "" || realm == "" || strings.Contains(realm, "@") || !printable(s.IMPI):
 		return Errorf(Invalid, "%q is not an IMPI", s.IMPI).Advise("write it as user@realm, without spaces")
 	case strings.Contains(user, ":"):
-		return Errorf(Invalid, "the IMPI %q holds a colon, which digest reserves", s.IMPI).Advise("write it as user@realm")
+		return Errorf(Invalid, "the IMPI %q contains a colon, which digest authentication reserves", s.IMPI).Advise("write it as user@realm")
 	case s.Realm == "" || !printable(s.Realm):
 		return Errorf(Invalid, "%q is not a realm", s.Realm).Advise("write the home domain")
 	case len(s.Identities) == 0:

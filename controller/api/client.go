@@ -382,7 +382,7 @@ func lines[T any](ctx context.Context, resp *http.Response, fn func(T) error) er
 }
 
 func broken() error {
-	return &Error{Code: Unreachable, Message: "the connection to the node broke", WhatToDo: "see whether it still runs, then try again"}
+	return &Error{Code: Unreachable, Message: "the connection to the node was lost", WhatToDo: "check that the node is running, then try again"}
 }
 
 // call sends a request and returns its response if the status is 2xx.
@@ -406,7 +406,7 @@ func (c *Client) call(ctx context.Context, method, path string, q url.Values, bo
 	defer resp.Body.Close()
 	var e Error
 	if json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&e) != nil || e.Code == "" {
-		return nil, Errorf(Internal, "the node answered %s", resp.Status).Advise("see whether " + c.socket + " is the socket of a bellwether node")
+		return nil, Errorf(Internal, "the node answered %s", resp.Status).Advise("check that " + c.socket + " is the socket of a bellwether node")
 	}
 	return nil, &e
 }
@@ -421,15 +421,15 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 	e := &Error{Code: Unreachable, WhatToDo: "start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		e.Message = "no node runs here: there is no " + c.socket
+		e.Message = "no node is running here: there is no " + c.socket
 	case errors.Is(err, syscall.ECONNREFUSED):
-		e.Message = "no node runs here: nobody answers at " + c.socket
+		e.Message = "no node is running here: nothing listens at " + c.socket
 	case errors.Is(err, fs.ErrPermission):
-		e.Message = "you may not use " + c.socket
+		e.Message = "permission denied for " + c.socket
 		e.WhatToDo = "run this as " + allowed(c.socket)
 	default:
 		e.Message = fmt.Sprintf("the node does not answer at %s: %v", c.socket, errors.Unwrap(err))
-		e.WhatToDo = "see whether it still runs, then try again"
+		e.WhatToDo = "check that the node is running, then try again"
 	}
 	return e
 }

@@ -25,7 +25,7 @@ var (
 // CheckGrantee reports whether access can be given to a name.
 func CheckGrantee(name string) error {
 	if !grantName.MatchString(name) {
-		return Errorf(Invalid, "%.70q is no name for access", name).Advise("write 1 to 63 letters, digits, dots, dashes or underscores, such as alice")
+		return Errorf(Invalid, "%.70q is not a valid name for access", name).Advise("write 1 to 63 letters, digits, dots, dashes or underscores, such as alice")
 	}
 	return nil
 }
@@ -41,7 +41,7 @@ func (g Grant) Check(now time.Time) error {
 	case !sha256Hex.MatchString(g.Certificate):
 		return Errorf(Invalid, "the certificate of %s is not given by its SHA-256", g.Name).Advise("write 64 lower-case hex digits")
 	case !g.Until.After(now):
-		return Errorf(Invalid, "the access of %s would be over already", g.Name).Advise("see whether the clocks of both machines are right")
+		return Errorf(Invalid, "the access of %s would already have expired", g.Name).Advise("check the clocks of both machines")
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (s Sort) check(columns []string) error {
 	}
 	last := len(columns) - 1
 	return Errorf(Invalid, "the list cannot be sorted by %q", s).
-		Advise("write " + strings.Join(columns[:last], ", ") + " or " + columns[last] + ", with - before it for the other direction")
+		Advise("write " + strings.Join(columns[:last], ", ") + " or " + columns[last] + ", with a leading - to reverse the order")
 }
 
 // CallQuery says which of the calls in progress are wanted. Its zero value asks
@@ -158,7 +158,7 @@ func ParseSubscriberQuery(v url.Values) (SubscriberQuery, error) {
 
 func oneWay(v url.Values) error {
 	if v.Get("before") != "" && v.Get("after") != "" {
-		return Errorf(Invalid, "a page cannot both follow one and come before one").Advise("give either after or before")
+		return Errorf(Invalid, "after and before are mutually exclusive").Advise("give either after or before")
 	}
 	return nil
 }

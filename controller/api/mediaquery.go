@@ -71,7 +71,7 @@ func (q MediaQuery) Ask(ctx context.Context, s MediaSource) (any, error) {
 	case RemoveAttendant:
 		return struct{}{}, s.RemoveAttendant(ctx, q.User)
 	}
-	return nil, Errorf(Unsupported, "the voicemail worker knows no operation %.64q", q.Op)
+	return nil, Errorf(Unsupported, "the voicemail worker does not support the operation %.64q", q.Op)
 }
 
 // Mailbox implements VoicemailSource.

@@ -59,7 +59,7 @@ func (q RingQuery) Ask(ctx context.Context, s RingSource) (any, error) {
 	case PromoteOp:
 		return nil, s.Promote(ctx, q.PN)
 	}
-	return nil, fmt.Errorf("the PN knows no operation %.64q", q.Op)
+	return nil, fmt.Errorf("the PN does not support the operation %.64q", q.Op)
 }
 
 // Ring is a ring as one PN knows it.

@@ -313,7 +313,7 @@ func (q ProfileQuery) Check() error {
 	case q.Kind != "cpu" && q.Kind != "heap" && q.Kind != "goroutine":
 		return Errorf(Invalid, "there is no profile of %q", q.Kind).Advise("ask for cpu, heap or goroutine")
 	case q.For <= 0 || q.For > time.Minute:
-		return Errorf(Invalid, "the CPU cannot be watched for that time").Advise("give a time up to a minute, such as 10s")
+		return Errorf(Invalid, "the CPU profile duration is out of range").Advise("give a time up to a minute, such as 10s")
 	}
 	return nil
 }

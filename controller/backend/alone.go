@@ -44,7 +44,7 @@ func (a *alone) list() map[string]mark {
 // put lets a worker serve alone, or ends that.
 func (a *alone) put(ctx context.Context, worker, by string, on bool) error {
 	if _, led := a.p.cfg.Controller.Leader(); on && led {
-		return api.Errorf(api.Conflict, "a majority of the controllers is there again").Advise("look at 'bellwether status'")
+		return api.Errorf(api.Conflict, "quorum is restored").Advise("see 'bellwether status'")
 	}
 	a.mu.Lock()
 	if on {
@@ -58,7 +58,7 @@ func (a *alone) put(ctx context.Context, worker, by string, on bool) error {
 		ctx, cancel := context.WithTimeout(ctx, lease.Length)
 		defer cancel()
 		if _, err := c.Call(ctx, rpc.Alone, rpc.Encode(a.msg())); err != nil {
-			a.p.cfg.Log.Warn("tell the worker process that it may serve alone", "err", err) // it is told again
+			a.p.cfg.Log.Warn("allow the worker process to serve alone", "err", err) // it is told again
 		}
 	}
 	return nil
@@ -115,7 +115,7 @@ func (a *alone) end(ctx context.Context, marks map[string]mark) {
 	a.mu.Unlock()
 	for _, w := range slices.Sorted(maps.Keys(marks)) {
 		m := marks[w]
-		detail := fmt.Sprintf("without a majority of the controllers since %s, until there was one again", m.since.UTC().Format(time.RFC3339))
+		detail := fmt.Sprintf("no quorum from %s until it was restored", m.since.UTC().Format(time.RFC3339))
 		if err := a.p.audit(ctx, m.by, api.WorkerServeAlone, w, detail, string(api.Done)); err != nil {
 			a.p.cfg.Log.Error("write the audit log", "err", err)
 		}
@@ -145,7 +145,7 @@ func (e planner) ServeAlone(ctx context.Context, worker string, on bool) error {
 // Alarms returns an alarm for each worker of this node that serves alone.
 func (s *Backend) Alarms() (out []api.Alarm) {
 	for id, m := range s.alone.list() {
-		text := fmt.Sprintf("worker %s serves without controllers and without its standby, as %s said", id, m.by)
+		text := fmt.Sprintf("worker %s serves without quorum and standby, as requested by %s", id, m.by)
 		out = append(out, alarm.ServingAlone.Alarm(id, s.cfg.Node, text))
 	}
 	return out

@@ -92,13 +92,13 @@ func (s *Backend) AddBan(ctx context.Context, n api.NewBan) (api.Ban, error) {
 // harmful refuses rules that an operator hardly means.
 func (s *Backend) harmful(r api.NewBan) error {
 	p := r.Prefix
-	force := fmt.Sprintf("if you mean it: 'bellwether ban add %s --force'", p)
+	force := fmt.Sprintf("to do it anyway: 'bellwether ban add %s --force'", p)
 	if r.Allow {
-		force = fmt.Sprintf("if you mean it: 'bellwether ban add %s --allow --force'", p)
+		force = fmt.Sprintf("to do it anyway: 'bellwether ban add %s --allow --force'", p)
 	}
 	switch {
 	case p.IsValid() && p.Bits() < 8: // two halves are the whole
-		return api.Errorf(api.Conflict, "%s is everybody, or much of it", p).Advise(force)
+		return api.Errorf(api.Conflict, "%s covers all or a large part of the address space", p).Advise(force)
 	case r.Allow:
 		return nil
 	}
@@ -109,7 +109,7 @@ func (s *Backend) harmful(r api.NewBan) error {
 		}
 		for _, a := range addrs {
 			if a.IsValid() && p.Contains(a.Unmap()) {
-				return api.Errorf(api.Conflict, "%s holds %s, an address of node %s", p, a, n.Name).Advise(force)
+				return api.Errorf(api.Conflict, "%s contains %s, an address of node %s", p, a, n.Name).Advise(force)
 			}
 		}
 	}
@@ -135,15 +135,15 @@ func (s *Backend) RemoveBan(ctx context.Context, p netip.Prefix) (api.Unban, err
 		return err
 	})
 	if !out.Removed && out.Automatic == 0 {
-		err := api.Errorf(api.NotFound, "%s is neither banned nor allowed", p).Advise("list what is with 'bellwether ban list'")
+		err := api.Errorf(api.NotFound, "%s is neither banned nor allowed", p).Advise("list the entries with 'bellwether ban list'")
 		for b := range st.Bans() {
 			if !b.Allow && b.Prefix.Bits() < p.Bits() && b.Prefix.Contains(p.Addr()) && !b.Ended(time.Now()) {
-				err = err.Advise(fmt.Sprintf("%s is banned around it: remove that, or allow it with 'bellwether ban add --allow %s'", b.Prefix, short(p)))
+				err = err.Advise(fmt.Sprintf("the enclosing network %s is banned: remove that ban, or add an exception with 'bellwether ban add --allow %s'", b.Prefix, short(p)))
 			}
 		}
 		return out, err
 	}
-	s.Record(ctx, "ban remove", p.String(), fmt.Sprintf("automatic bans ended: %d", out.Automatic))
+	s.Record(ctx, "ban remove", p.String(), fmt.Sprintf("automatic bans lifted: %d", out.Automatic))
 	return out, nil
 }
 
@@ -170,7 +170,7 @@ func (s *Backend) bans() rpc.BansReply {
 // bansAsked answers another front.
 func (s *Backend) bansAsked(from hub.Peer, method string, payload []byte) ([]byte, error) {
 	if from.Sender() != hub.FrontProcess {
-		return nil, errors.New("only other fronts ask for bans")
+		return nil, errors.New("only other fronts may query bans")
 	}
 	switch method {
 	case rpc.Bans:
@@ -186,5 +186,5 @@ func (s *Backend) bansAsked(from hub.Peer, method string, payload []byte) ([]byt
 		}
 		return rpc.Encode(rpc.UnbanReply{Ended: s.cfg.Guard.Lift(prefix, time.Now())}), nil
 	}
-	return nil, errors.New("no such question about bans")
+	return nil, errors.New("unknown ban query")
 }

@@ -81,14 +81,14 @@ func untilLed[A any](ctx context.Context, ask func() (A, error)) (A, error) {
 }
 
 func noLeader() error {
-	return api.Errorf(api.NoLeader, "no majority of the controllers works together, so nothing can be changed").Advise("look at 'bellwether status'")
+	return api.Errorf(api.NoLeader, "no quorum, so nothing can be changed").Advise("see 'bellwether status'")
 }
 
 // here does it if this controller leads.
 func (e errand[Q, A]) here(ctx context.Context, s *Backend, who string, q Q, tell func(api.PlanProgress)) (A, error) {
 	if leader, _ := s.cfg.Controller.Leader(); leader != s.cfg.Node {
 		var none A
-		return none, api.Errorf(api.NoLeader, "the lead of the controllers went elsewhere just now, and nothing was done").Advise("try again")
+		return none, api.Errorf(api.NoLeader, "the leader has just changed, and nothing was done").Advise("try again")
 	}
 	tell, told := later(tell)
 	defer told()
@@ -128,7 +128,7 @@ func (e errand[Q, A]) there(ctx context.Context, s *Backend, leader, who string,
 	wctx, done := context.WithTimeout(ctx, settleWithin)
 	defer done()
 	if _, err := s.cfg.Controller.Wait(wctx, func(st *state.State) bool { return st.Index() >= last.Index }); err != nil {
-		s.cfg.Log.Warn("wait for what the leader did", "err", err)
+		s.cfg.Log.Warn("wait for the leader's change to apply", "err", err)
 	}
 	if last.Failed != nil {
 		return out, last.Failed
@@ -145,9 +145,9 @@ func unanswered(leader string, err error) error {
 		return noLeader()
 	}
 	if errors.Is(err, consensus.ErrNoSuchPath) {
-		return api.Errorf(api.Unsupported, "the leader %s is of a version that cannot do this", leader).Advise("upgrade that node first")
+		return api.Errorf(api.Unsupported, "the leader %s runs a version that does not support this", leader).Advise("upgrade that node first")
 	}
-	return api.Errorf(api.Code(api.Unknown), "the leader %s did not answer, and it is not known what it has done: %v", leader, err).
+	return api.Errorf(api.Code(api.Unknown), "the leader %s did not answer, so the outcome is unknown: %v", leader, err).
 		Advise("see 'bellwether audit' and 'bellwether worker list'")
 }
 
@@ -164,7 +164,7 @@ func (e errand[Q, A]) serve(s *Backend) {
 			err = json.Unmarshal(m.Body, &q)
 		}
 		if err != nil || !s.controller(consensus.PeerNode(r)) {
-			http.Error(w, "no question of a controller", http.StatusBadRequest)
+			http.Error(w, "unknown controller request", http.StatusBadRequest)
 			return
 		}
 		// Who names a user of the peer's own machine and no other.

@@ -94,7 +94,7 @@ func (s *Backend) commitMerge(ctx context.Context, all []api.SubscriberUpdate, p
 		}
 		if err != nil {
 			if stored > 0 {
-				s.Record(context.WithoutCancel(ctx), "subscriber import", "", fmt.Sprintf("ended after %d of %d", stored, len(all)))
+				s.Record(context.WithoutCancel(ctx), "subscriber import", "", fmt.Sprintf("stopped after %d of %d", stored, len(all)))
 			}
 			return api.MergeResult{}, cutShort(stored, len(all), err)
 		}

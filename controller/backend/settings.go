@@ -17,11 +17,11 @@ import (
 
 // settings are what an operator may set for the whole cluster.
 var settings = []api.Setting{
-	{Name: state.DrainSetting, Value: "", Text: "users a second of drained workers who are moved elsewhere as they register, of each kind; empty: no limit"},
-	{Name: state.FillSetting, Value: "", Text: "users a second that a worker with fewer than the others is given; empty: no limit"},
-	{Name: state.GivebackSetting, Value: "auto", Text: "auto: a group goes back to its worker a minute after that is in order; manual: when an operator says so"},
-	{Name: state.RebalanceSetting, Value: "", Text: "users a second who are moved, as they register, to a worker with more than a tenth fewer; empty: none"},
-	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "automatic takeovers of a group in an hour, after which it is frozen"},
+	{Name: state.DrainSetting, Value: "", Text: "Maximum users per second, of each kind, moved off drained workers at re-registration; empty: no limit"},
+	{Name: state.FillSetting, Value: "", Text: "Maximum users per second assigned to a worker that has fewer than the others; empty: no limit"},
+	{Name: state.GivebackSetting, Value: "auto", Text: "auto: a group moves back after its worker has been healthy for a minute; manual: only by giveback"},
+	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
+	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
 }
 
@@ -29,7 +29,7 @@ var settings = []api.Setting{
 func routing(k state.Kind) api.Setting {
 	return api.Setting{
 		Name: state.MethodSetting + string(k), Value: state.MethodOne,
-		Text: "how " + strings.ToUpper(string(k)) + "s send to other nodes; one: through a front; two: from an address of their own, unencrypted",
+		Text: "How " + strings.ToUpper(string(k)) + "s send to other nodes; one: through a front; two: directly from their own address, unencrypted",
 	}
 }
 

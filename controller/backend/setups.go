@@ -35,7 +35,7 @@ func (s *Backend) awaitCallSetups(ctx context.Context, node string) {
 		}
 		select {
 		case <-ctx.Done():
-			s.cfg.Log.Warn("a service address moves although calls may be ringing over its connections", "node", node)
+			s.cfg.Log.Warn("moving a service address although calls may be ringing on its connections", "node", node)
 			return
 		case <-time.After(setupPollInterval):
 		}

@@ -138,7 +138,7 @@ func (s *Backend) Worker(ctx context.Context, id string) (api.Worker, error) {
 }
 
 func noWorker(id string) error {
-	return api.Errorf(api.NotFound, "no worker is called %q", id).Advise("list them with 'bellwether worker list'")
+	return api.Errorf(api.NotFound, "there is no worker %q", id).Advise("list them with 'bellwether worker list'")
 }
 
 // serving says whose a user is at workers of a kind.
@@ -159,7 +159,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 	}
 	sub, ok := st.SubscriptionByIdentity(aor)
 	if !ok {
-		return api.User{}, api.Errorf(api.NotFound, "nobody has the identity %s", aor).Advise("list subscribers with 'bellwether subscriber list'")
+		return api.User{}, api.Errorf(api.NotFound, "no subscriber has the identity %s", aor).Advise("list subscribers with 'bellwether subscriber list'")
 	}
 	sc, assigned := serving(st, state.SCSCF, sub.IMPI)
 	out := api.User{Identity: aor, IMPI: sub.IMPI, SCSCF: sc, Identities: []string{}, Contacts: []api.Contact{}, Path: []string{}, ServiceRoute: []string{}}
@@ -203,7 +203,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		return nil
 	})
 	if !assigned {
-		return api.User{}, unregistered(aor, refused, "the subscriber exists; look at 'bellwether subscriber show "+api.ShellQuote(sub.IMPI)+"'")
+		return api.User{}, unregistered(aor, refused, "the subscriber exists; see 'bellwether subscriber show "+api.ShellQuote(sub.IMPI)+"'")
 	}
 	if missing > 0 && len(out.Contacts) == 0 {
 		return api.User{}, silent(missing)
@@ -211,12 +211,12 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 	if len(out.Contacts) == 0 {
 		single := !slices.ContainsFunc(sub.Identities, func(id state.Identity) bool { return id.Set != set })
 		if w, err := s.Worker(ctx, sc.Serving); err == nil && !w.Connected {
-			return out, api.Errorf(api.Unavailable, "%s is registered at %s, which is not connected", aor, sc.Serving).Advise("look at 'bellwether status'")
+			return out, api.Errorf(api.Unavailable, "%s is registered at %s, which is down", aor, sc.Serving).Advise("see 'bellwether status'")
 		}
 		if single {
-			return out, unregistered(aor, refused, "its registration at "+sc.Serving+" has ended or was lost; its phone has to register again")
+			return out, unregistered(aor, refused, "its registration at "+sc.Serving+" has expired or was lost; its phone must re-register")
 		}
-		return out, unregistered(aor, refused, "another identity of "+sub.IMPI+" is; look at 'bellwether subscriber show "+api.ShellQuote(sub.IMPI)+"'")
+		return out, unregistered(aor, refused, "another identity of "+sub.IMPI+" is registered; see 'bellwether subscriber show "+api.ShellQuote(sub.IMPI)+"'")
 	}
 	if refused.Why != "" {
 		out.LastRefusal = &api.Refusal{At: refused.At, Cause: refused.Why}
@@ -238,7 +238,7 @@ func unregistered(aor string, refused rpc.Refusal, advice string) *api.Error {
 
 // silent is the error where nothing is known because workers do not answer.
 func silent(missing int) error {
-	return api.Errorf(api.Unavailable, "%d worker processes did not answer", missing).Advise("look at 'bellwether worker list'")
+	return api.Errorf(api.Unavailable, "%d worker processes did not answer", missing).Advise("see 'bellwether worker list'")
 }
 
 // serves reports whether a worker serves a group of a kind.

@@ -90,11 +90,11 @@ func (s *Backend) AddSubscriber(ctx context.Context, n api.NewSubscriber, replac
 	// nodes, both may pass.
 	st := s.cfg.Controller.State()
 	if old, ok := st.Subscriber(n.IMPI); ok && n.Was != "" && n.Was != st.Revision(old) {
-		return api.Errorf(api.Conflict, "%s was changed by somebody else meanwhile", n.IMPI).Advise("look at what is there now, and see 'bellwether audit'")
+		return api.Errorf(api.Conflict, "%s was changed concurrently", n.IMPI).Advise("review the current values, and see 'bellwether audit'")
 	}
 	if n.Keep {
 		if !replace {
-			return api.Errorf(api.Invalid, "only a subscriber who is replaced has secrets to keep").Advise("give replace, or no keep")
+			return api.Errorf(api.Invalid, "secrets can be kept only when replacing a subscriber").Advise("set replace, or omit keep")
 		}
 		if err := keep(st, &sub); err != nil {
 			return err
@@ -200,7 +200,7 @@ func (s *Backend) RemoveSubscribers(ctx context.Context, impis []string) error {
 }
 
 func noSubscriber(name string) error {
-	return api.Errorf(api.NotFound, "no subscriber is called %q", name).Advise("list them with 'bellwether subscriber list'")
+	return api.Errorf(api.NotFound, "there is not a subscriber %q", name).Advise("list them with 'bellwether subscriber list'")
 }
 
 func (s *Backend) ImportSubscribers(ctx context.Context, all []api.NewSubscriber) (api.ImportResult, error) {
@@ -258,7 +258,7 @@ func cutShort(done, all int, err error) error {
 	if !errors.As(err, &e) || done == 0 && e.Code != api.NoLeader {
 		return err
 	}
-	return api.Errorf(api.Code(api.Stopped), "the import ended after %d of %d subscribers: %s", done, all, e.Message).Advise("import the same file again")
+	return api.Errorf(api.Code(api.Stopped), "the import stopped after %d of %d subscribers: %s", done, all, e.Message).Advise("import the same file again")
 }
 
 // imports puts subscribers into as many commands as it takes.
@@ -314,8 +314,8 @@ func (s *Backend) commit(ctx context.Context, c state.Command) error {
 		return refused(res.Err)
 	}
 	if err != nil {
-		return api.Errorf(api.NoLeader, "the controllers did not commit the change within %v, and it is not known whether it took effect", hub.ProposeTimeout).
-			Advise("wait until 'bellwether status' shows a leader, then see whether the change is there")
+		return api.Errorf(api.NoLeader, "the controllers did not commit the change within %v, so its outcome is unknown", hub.ProposeTimeout).
+			Advise("wait until 'bellwether status' shows a leader, then check whether the change was applied")
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestAnImportThatWasCutShortSaysHowMuchIsThere(t *testing.T) {
 		{"nothing is there", 0, api.Errorf(api.Conflict, "taken"), api.Conflict},
 	} {
 		got := cutShort(tt.done, 2000, tt.err)
-		if code(got) != tt.want || (tt.want == "stopped") != strings.Contains(got.Error(), fmt.Sprintf("ended after %d of 2000", tt.done)) {
+		if code(got) != tt.want || (tt.want == "stopped") != strings.Contains(got.Error(), fmt.Sprintf("stopped after %d of 2000", tt.done)) {
 			t.Errorf("%s: %s, %v", tt.name, code(got), got)
 		}
 	}

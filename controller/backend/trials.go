@@ -16,7 +16,7 @@ import (
 const (
 	trialsAgain   = 200 * time.Millisecond // after a commit that failed
 	trialsLook    = 10 * time.Second       // the clock may be set meanwhile
-	onlyUntilThen = "confirm it with 'bellwether settings confirm %s', or take it back with 'bellwether settings rollback %s'"
+	onlyUntilThen = "confirm it with 'bellwether settings confirm %s', or roll it back with 'bellwether settings rollback %s'"
 )
 
 // trials changes settings on the leader, one after the other, and takes back
@@ -60,20 +60,20 @@ func (t *trials) change(ctx context.Context, who string, c settingChange) error 
 	trial, tried := st.Trial(c.Name)
 	switch {
 	case !c.Confirm && !c.RollBack && tried:
-		return api.Errorf(api.Conflict, "%s is tried by %s, and goes back to %s at %s", c.Name, trial.By, valueText(trial.Old), until(trial)).
+		return api.Errorf(api.Conflict, "%s has an unconfirmed change by %s, and reverts to %s at %s", c.Name, trial.By, valueText(trial.Old), until(trial)).
 			Advise(fmt.Sprintf(onlyUntilThen, c.Name, c.Name))
 	case !c.Confirm && !c.RollBack && c.Was != nil && *c.Was != inForce(st, c.Name):
-		return api.Errorf(api.Conflict, "%s was changed by somebody else meanwhile, to %s", c.Name, valueText(inForce(st, c.Name))).Advise("look at it again")
+		return api.Errorf(api.Conflict, "%s was changed concurrently, to %s", c.Name, valueText(inForce(st, c.Name))).Advise("review the current value")
 	case !c.Confirm && !c.RollBack:
 		return t.set(ctx, st, who, c)
 	case !tried:
-		return api.Errorf(api.Conflict, "%s does not wait to be confirmed", c.Name).Advise("see 'bellwether settings list' and 'bellwether audit'")
+		return api.Errorf(api.Conflict, "%s has no unconfirmed change", c.Name).Advise("see 'bellwether settings list' and 'bellwether audit'")
 	case !c.Until.IsZero() && c.Until.UnixMilli() != trial.Until:
-		return api.Errorf(api.Conflict, "%s is tried with another value by now: %s, by %s", c.Name, valueText(trial.Value), trial.By).Advise("look at it again")
+		return api.Errorf(api.Conflict, "%s now has a different unconfirmed value: %s, by %s", c.Name, valueText(trial.Value), trial.By).Advise("review the current value")
 	case c.RollBack:
 		return t.takeBack(ctx, who, c.Name, trial, "")
 	case !time.Now().Before(time.UnixMilli(trial.Until)):
-		return api.Errorf(api.Conflict, "the time to confirm %s is over, and it goes back to %s", c.Name, valueText(trial.Old)).Advise("set it again")
+		return api.Errorf(api.Conflict, "the confirmation timeout of %s has expired, and it reverts to %s", c.Name, valueText(trial.Old)).Advise("set it again")
 	}
 	return t.commit(ctx, state.EndTrial(c.Name), entry(who, "settings confirm", c.Name, c.Name+" stays "+valueText(trial.Value), string(api.Done)))
 }
@@ -102,7 +102,7 @@ func (t *trials) set(ctx context.Context, st *state.State, who string, c setting
 			return err
 		}
 		defer t.look()
-		said += fmt.Sprintf("; unless it is confirmed until %s it goes back to %s", until(trial), valueText(old))
+		said += fmt.Sprintf("; unless confirmed by %s it reverts to %s", until(trial), valueText(old))
 	}
 	return t.commit(ctx, set, entry(who, "settings set", c.Name, said, string(api.Done)))
 }
@@ -119,7 +119,7 @@ func (t *trials) commit(ctx context.Context, cmds ...state.Command) error {
 		return noLeader()
 	}
 	if err != nil {
-		return api.Errorf(api.Code(api.Unknown), "it is not known whether the change took effect: %v", err).Advise("see 'bellwether settings list'")
+		return api.Errorf(api.Code(api.Unknown), "the outcome of the change is unknown: %v", err).Advise("see 'bellwether settings list'")
 	}
 	for _, r := range results {
 		if r.Err != nil {
@@ -162,12 +162,12 @@ func (t *trials) sweep(ctx context.Context) (pause time.Duration) {
 		}
 		var err error
 		if _, stands := st.Trial(name); stands {
-			err = t.takeBack(ctx, "cluster", name, trial, "nobody confirmed it in time: ")
+			err = t.takeBack(ctx, "cluster", name, trial, "not confirmed in time: ")
 		} else {
 			err = t.commit(ctx, state.EndTrial(name))
 		}
 		if err != nil && ctx.Err() == nil {
-			t.log.Warn("take a setting back that nobody confirmed", "setting", name, "err", err) // it is tried again
+			t.log.Warn("roll back an unconfirmed setting", "setting", name, "err", err) // it is tried again
 			pause = min(pause, trialsAgain)
 		}
 	}

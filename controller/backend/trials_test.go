@@ -76,14 +76,14 @@ func TestASettingStaysOnlyIfItIsConfirmed(t *testing.T) {
 		{"who confirms or takes back saw another trial", "auto", func(t *testing.T, l *ledger, tr *trials, _ func()) {
 			for _, c := range []settingChange{{Name: name, Confirm: true}, {Name: name, RollBack: true}} {
 				c.Until = time.Now().Add(time.Hour)
-				if err := tr.change(t.Context(), "eve@n2", c); code(err) != api.Conflict || !strings.Contains(err.Error(), "with another value by now: manual, by root@n1") {
+				if err := tr.change(t.Context(), "eve@n2", c); code(err) != api.Conflict || !strings.Contains(err.Error(), "now has a different unconfirmed value: manual, by root@n1") {
 					t.Errorf("%+v: %v", c, err)
 				}
 			}
 		}, "manual auto", "settings set done root@n1, settings rollback rolled back cluster"},
 		{"somebody else wants another value meanwhile", "auto", func(t *testing.T, _ *ledger, tr *trials, _ func()) {
 			for _, c := range []settingChange{{Name: name, Value: "auto"}, manual} {
-				if err := tr.change(t.Context(), "eve@n2", c); code(err) != api.Conflict || !strings.Contains(err.Error(), "is tried by root@n1, and goes back to auto at") {
+				if err := tr.change(t.Context(), "eve@n2", c); code(err) != api.Conflict || !strings.Contains(err.Error(), "has an unconfirmed change by root@n1, and reverts to auto at") {
 					t.Errorf("%+v: %v", c, err)
 				}
 			}
@@ -93,7 +93,7 @@ func TestASettingStaysOnlyIfItIsConfirmed(t *testing.T) {
 				t.Error(err)
 			}
 			seen := "auto"
-			if err := tr.change(t.Context(), "eve@n2", settingChange{Name: name, Was: &seen}); code(err) != api.Conflict || !strings.Contains(err.Error(), "by somebody else meanwhile, to manual") {
+			if err := tr.change(t.Context(), "eve@n2", settingChange{Name: name, Was: &seen}); code(err) != api.Conflict || !strings.Contains(err.Error(), "concurrently, to manual") {
 				t.Error(err)
 			}
 			seen = "manual"

@@ -74,10 +74,10 @@ func (s *Backend) leaseUpgrade(ctx context.Context, who string, u api.Upgrade, _
 	st := s.cfg.Controller.State()
 	held := upgrading(st)
 	if held.ID != "" && held.ID != u.ID {
-		return none, api.Errorf(api.Conflict, "%s is upgrading the cluster", held.By).Advise("wait for that; one that was broken off ends within 15 s")
+		return none, api.Errorf(api.Conflict, "%s is upgrading the cluster", held.By).Advise("wait for it to finish; an interrupted upgrade expires within 15 s")
 	}
 	if why, refused := refusedUpgrade(st, u.ID); refused && !u.End {
-		return none, api.Errorf(api.Conflict, "it runs on as it is: %s", why).Advise("mend that, then upgrade again")
+		return none, api.Errorf(api.Conflict, "the node keeps running unchanged: %s", why).Advise("fix that, then upgrade again")
 	}
 	if n, _ := st.Node(u.Restart); u.Restart != held.Restart && installed(st, n) != "" {
 		if err := s.audit(ctx, who, "cluster upgrade", n.Name, n.Version+" to "+installed(st, n), "begun"); err != nil {
@@ -129,6 +129,6 @@ func (s *Backend) restart(ctx context.Context, in Installation, version string) 
 	if err != nil || upgrading(s.cfg.Controller.State()).Restart != s.cfg.Node {
 		return false, err
 	}
-	s.cfg.Log.Info("this node restarts for an upgrade", "from", s.cfg.Version, "to", version)
+	s.cfg.Log.Info("restarting for an upgrade", "from", s.cfg.Version, "to", version)
 	return true, in.Restart()
 }

@@ -77,7 +77,7 @@ func sipAlias(sub state.Subscriber, tel string) (string, error) {
 			}
 		}
 	}
-	return "", api.Errorf(api.Invalid, "%.80q is no SIP identity, and has none beside it", tel).Advise("write it as sip:NUMBER@DOMAIN")
+	return "", api.Errorf(api.Invalid, "%.80q is not a SIP identity, and its subscriber has none", tel).Advise("write it as sip:NUMBER@DOMAIN")
 }
 
 // mediaDetail describes a query for the audit log, without the PIN.

@@ -57,7 +57,7 @@ func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace b
 	what := "webcall group add"
 	if _, exists := s.cfg.Controller.State().AgentGroup(g.Name); exists {
 		if !replace {
-			return api.Errorf(api.Conflict, "agent group %s exists already", g.Name).
+			return api.Errorf(api.Conflict, "agent group %s already exists", g.Name).
 				Advise("see 'bellwether webcall group show " + g.Name + "', or give --replace")
 		}
 		what += " --replace"

@@ -95,7 +95,7 @@ func (c *Controller) Verify(ctx context.Context) error {
 	c.beats.follow(term, asked) // before the look at the term: whoever hears of a newer one from here knows of this, too
 	for {
 		if !c.leader.serving.Load() || c.raft.State() != raft.Leader || c.raft.CurrentTerm() != term {
-			return fmt.Errorf("verify the lead: %w", errNotServing)
+			return fmt.Errorf("verify leadership: %w", errNotServing)
 		}
 		ok, heard := c.beats.confirm(c.Members(), c.cfg.Node, term, asked)
 		if ok {
@@ -105,7 +105,7 @@ func (c *Controller) Verify(ctx context.Context) error {
 		case <-heard:
 		case <-time.After(beatEvery): // the lead may be lost
 		case <-ctx.Done():
-			return fmt.Errorf("verify the lead: %w", c.reason(ctx.Err()))
+			return fmt.Errorf("verify leadership: %w", c.reason(ctx.Err()))
 		}
 	}
 }

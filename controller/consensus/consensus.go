@@ -196,13 +196,13 @@ func start(cfg Config) (*Controller, error) {
 	}
 	if err := examine(cfg.DataDir, len(members) == 1); errors.Is(err, ErrDamaged) {
 		if len(members) == 1 {
-			return nil, fmt.Errorf("%w; no other controller has its state: with the node stopped, bring a backup back with 'bellwether backup restore', or go on without what is damaged with 'bellwether cluster recover'", err)
+			return nil, fmt.Errorf("%w; no other controller has its state: stop the node, then restore a backup with 'bellwether backup restore', or discard the damaged entries with 'bellwether cluster recover'", err)
 		}
 		aside, moved := setAside(cfg.DataDir)
 		if moved != nil {
 			return nil, errors.Join(err, moved)
 		}
-		cfg.Log.Error("the log of this controller is damaged: it is set aside, and everything is fetched from the others", "aside", aside, "err", err)
+		cfg.Log.Error("controller log is damaged; moved it aside and resyncing from the other controllers", "aside", aside, "err", err)
 		if err := claim(cfg.DataDir, cfg.ClusterID, cfg.Node, members); err != nil {
 			return nil, err
 		}
@@ -296,7 +296,7 @@ func (c *Controller) open() (err error) {
 		votes = c.cfg.voteStore(votes)
 	}
 	c.disk = newDisk(c.ctx, logs, votes, func(err error) {
-		c.stall("the disk of this controller takes nothing: it ends until that does", "err", err)
+		c.stall("controller disk is not writable; stopping until it recovers", "err", err)
 	})
 	logs, err = raft.NewLogCache(512, c.disk)
 	if err != nil {
@@ -326,10 +326,10 @@ func (c *Controller) open() (err error) {
 	}
 	if !exists && len(c.members) == 1 {
 		if c.cfg.Begun {
-			return fmt.Errorf("%s is empty, but the cluster has begun, and no other controller has its state: restore a backup, or remove the file pki/begun in node.data_dir to begin with nothing", filepath.Join(c.cfg.DataDir, "raft.db"))
+			return fmt.Errorf("%s is empty, but the cluster is already bootstrapped, and no other controller has its state: restore a backup, or remove the file pki/begun in node.data_dir to start empty", filepath.Join(c.cfg.DataDir, "raft.db"))
 		}
 		if err := raft.BootstrapCluster(conf, logs, c.disk, snapshots, transport, c.configuration()); err != nil {
-			return fmt.Errorf("begin log: %w", err)
+			return fmt.Errorf("bootstrap log: %w", err)
 		}
 		exists = true
 	}

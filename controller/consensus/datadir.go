@@ -14,10 +14,10 @@ import (
 )
 
 // ErrNewer means that a data directory was written by a later version.
-var ErrNewer = errors.New("data directory is of a later version of bellwether")
+var ErrNewer = errors.New("data directory was written by a later version of bellwether")
 
 // ErrForeign means that a data directory belongs to another node or cluster.
-var ErrForeign = errors.New("data directory is not this node's")
+var ErrForeign = errors.New("data directory belongs to another node")
 
 const ownerFile = "member.json"
 
@@ -60,15 +60,15 @@ func claim(dir, clusterID, node string, members []Member) error {
 	}
 	switch {
 	case have.ClusterID != want.ClusterID:
-		return fmt.Errorf("%w: %s is of cluster %s, this is cluster %s", ErrForeign, dir, have.ClusterID, want.ClusterID)
+		return fmt.Errorf("%w: %s belongs to cluster %s, this is cluster %s", ErrForeign, dir, have.ClusterID, want.ClusterID)
 	case have.Node != want.Node:
-		return fmt.Errorf("%w: %s is node %s's, this is node %s", ErrForeign, dir, have.Node, want.Node)
+		return fmt.Errorf("%w: %s belongs to node %s, this is node %s", ErrForeign, dir, have.Node, want.Node)
 	case have.Schema > state.Version:
-		return fmt.Errorf("%w: %s has schema %d, this program knows up to %d; run the version that wrote it, or a later one", ErrNewer, dir, have.Schema, state.Version)
+		return fmt.Errorf("%w: %s has schema %d, this program supports up to %d; run the version that wrote it, or a later one", ErrNewer, dir, have.Schema, state.Version)
 	case have.Waiting && !slices.Equal(have.Members, want.Members):
 		return write(dir, path, want)
 	case !slices.Equal(have.Members, want.Members):
-		return fmt.Errorf("%s was begun with the controllers %v, the configuration says %v", dir, have.Members, want.Members)
+		return fmt.Errorf("%s was bootstrapped with the controllers %v, but the configuration lists %v", dir, have.Members, want.Members)
 	case have.Schema < state.Version:
 		have.Schema = state.Version
 		return write(dir, path, have)

@@ -29,7 +29,7 @@ func probe(dir string) error {
 		err = errors.Join(err, f.Sync(), f.Close(), os.Remove(f.Name()))
 	}
 	if err != nil {
-		return fmt.Errorf("try the disk: %w", err)
+		return fmt.Errorf("probe the disk: %w", err)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (c *Controller) watchDisk() {
 			return
 		case now := <-tick.C:
 			if d := h.look(now, c.disk.oldest()); d >= c.cfg.diskTime {
-				c.stall("the disk of this controller hangs: it ends until the disk is in order", "for", d)
+				c.stall("controller disk is stalled; stopping until it recovers", "for", d)
 				return
 			}
 		}

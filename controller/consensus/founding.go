@@ -206,20 +206,20 @@ func decide(self string, members []Member, mayBegin bool, answers []foundingMsg)
 	switch {
 	case begun && lost(members, answers):
 		return stepReturn, Standing{Phase: PhaseReturning,
-			Text:     fmt.Sprintf("the log of controller %s is empty, as are those of so many others that no leader can be chosen: all controllers answer, and only %s kept its log", self, keepers(answers)),
-			WhatToDo: "stop one of those that lost its log, restore its node.data_dir from a copy, and start it; the cluster cannot go on without a majority of the logs"}
+			Text:     fmt.Sprintf("the log of controller %s is empty, and too many others are empty to elect a leader: all controllers answer, and only %s kept its log", self, keepers(answers)),
+			WhatToDo: "stop a controller that lost its log, restore its node.data_dir from a copy, and start it; the cluster needs a majority of the logs"}
 	case begun:
 		return stepReturn, Standing{Phase: PhaseReturning,
-			Text:     fmt.Sprintf("the log of controller %s is empty, but the cluster has begun: it waits for a leader to let it in again", self),
-			WhatToDo: "nothing, while a majority of the other controllers runs; else start " + missing}
+			Text:     fmt.Sprintf("the log of controller %s is empty, but the cluster is already bootstrapped: waiting for a leader to re-add it", self),
+			WhatToDo: "wait if a majority of the other controllers is up; otherwise start " + missing}
 	case !mayBegin:
 		return stepWait, Standing{Phase: PhaseReturning,
-			Text:     fmt.Sprintf("the log of controller %s is empty, but the cluster has begun, and no controller that answers has its state", self),
-			WhatToDo: fmt.Sprintf("start %s; if all of them lost their disks, restore a backup, or remove the file pki/begun in every node.data_dir to begin with nothing", missing)}
+			Text:     fmt.Sprintf("the log of controller %s is empty, but the cluster is already bootstrapped, and no reachable controller has its state", self),
+			WhatToDo: fmt.Sprintf("start %s; if all of them lost their disks, restore a backup, or remove the file pki/begun in every node.data_dir to start empty", missing)}
 	case agree <= len(members)/2:
 		return stepWait, Standing{Phase: PhaseWaiting,
-			Text:     fmt.Sprintf("controller %s waits for a majority: there are %d of %d, %s", self, agree, len(members), listing(members)),
-			WhatToDo: "start " + missing + ", or mend the network to them"}
+			Text:     fmt.Sprintf("controller %s is waiting for quorum: %d of %d are up, %s", self, agree, len(members), listing(members)),
+			WhatToDo: "start " + missing + ", or restore connectivity"}
 	}
 	return stepBegin, Standing{Phase: PhaseMember}
 }
@@ -227,7 +227,7 @@ func decide(self string, members []Member, mayBegin bool, answers []foundingMsg)
 func differs(self string, members []Member, other foundingMsg) Standing {
 	return Standing{Phase: PhaseDiffers,
 		Text:     fmt.Sprintf("controller %s lists the controllers %s, but %s lists %s", self, listing(members), other.Node, listing(other.Members)),
-		WhatToDo: "write the same cluster.controllers on every node, then restart those that were changed; until then this node does not begin"}
+		WhatToDo: "set the same cluster.controllers on every node, then restart the changed nodes; until then this node does not bootstrap"}
 }
 
 func listing(members []Member) string {
@@ -352,7 +352,7 @@ func (c *Controller) begin() error {
 	}
 	err := await(c.ctx, c.raft.BootstrapCluster(c.configuration()))
 	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
-		return fmt.Errorf("begin log: %w", err)
+		return fmt.Errorf("bootstrap log: %w", err)
 	}
 	c.takePart()
 	return nil
@@ -377,7 +377,7 @@ func (c *Controller) comeBack(answers []foundingMsg) error {
 		cancel()
 		if err == nil {
 			c.stand(Standing{Phase: PhaseReturning})
-			c.log.Info("this controller had no log; it is let in, and catches up", "node", c.cfg.Node)
+			c.log.Info("controller rejoined with an empty log and is catching up", "node", c.cfg.Node)
 			c.takePart()
 			return nil
 		}
@@ -416,7 +416,7 @@ func (c *Controller) keepStanding() {
 				pause = quickStand
 				if listed && s == raft.Voter && target != 0 && c.raft.AppliedIndex() >= target {
 					c.stand(Standing{Phase: PhaseMember})
-					c.log.Info("this controller has caught up and votes", "node", c.cfg.Node)
+					c.log.Info("controller has caught up and is a voter", "node", c.cfg.Node)
 					target = 0
 				} else if err := c.seekVote(&target); err != nil {
 					pause = askAtMost
@@ -446,15 +446,15 @@ func (c *Controller) compare() {
 		}
 		if !slices.Equal(a.Members, c.members) {
 			s := differs(c.cfg.Node, c.members, a)
-			s.WhatToDo = "write the same cluster.controllers on every node, then restart those that were changed"
+			s.WhatToDo = "set the same cluster.controllers on every node, then restart the changed nodes"
 			c.stand(s)
 			return
 		}
 		// Whoever hears a leader knows who counts, also if that is not this one.
 		if a.Leader != "" && len(a.In) > 0 && !slices.Contains(a.In, c.cfg.Node) {
 			c.stand(Standing{Phase: PhaseRemoved,
-				Text:     fmt.Sprintf("controller %s was removed from the cluster while it was away, says %s", c.cfg.Node, a.Node),
-				WhatToDo: "leave it stopped; to bring it back, move the folders raft and store away from its node.data_dir while it is stopped, then start it"})
+				Text:     fmt.Sprintf("controller %s was removed from the cluster while it was down, according to %s", c.cfg.Node, a.Node),
+				WhatToDo: "leave it stopped; to rejoin, move the directories raft and store out of its node.data_dir while it is stopped, then start it"})
 			return
 		}
 	}

@@ -40,14 +40,14 @@ func TestWhatAMemberWithAnEmptyLogDoes(t *testing.T) {
 		{"with one of four others it waits", five, false, []foundingMsg{fresh("n3", five)}, stepWait, PhaseWaiting, "there are 2", "start n2 and n4 and n5"},
 		{"with two of four others it begins", five, false, []foundingMsg{fresh("n3", five), fresh("n5", five)}, stepBegin, PhaseMember, "", ""},
 		{"with one other of another list it waits, whatever the rest says", three, false, []foundingMsg{fresh("n2", three), fresh("n3", five)}, stepWait, PhaseDiffers,
-			"n1 lists the controllers [n1 127.0.0.1:1, n2 127.0.0.2:1, n3 127.0.0.3:1], but n3 lists [n1 127.0.0.1:1, n2 127.0.0.2:1, n3 127.0.0.3:1, n4", "write the same cluster.controllers on every node"},
+			"n1 lists the controllers [n1 127.0.0.1:1, n2 127.0.0.2:1, n3 127.0.0.3:1], but n3 lists [n1 127.0.0.1:1, n2 127.0.0.2:1, n3 127.0.0.3:1, n4", "set the same cluster.controllers on every node"},
 		{"with one other that knows another address it waits", three, false, []foundingMsg{fresh("n3", moved)}, stepWait, PhaseDiffers, "n3 lists [n1 127.0.0.1:1, n2 127.0.0.2:2", "restart"},
-		{"when another has begun it comes back", three, false, []foundingMsg{fresh("n2", three), begun("n3", three)}, stepReturn, PhaseReturning, "the cluster has begun", "start a majority"},
+		{"when another has begun it comes back", three, false, []foundingMsg{fresh("n2", three), begun("n3", three)}, stepReturn, PhaseReturning, "the cluster is already bootstrapped", "start a majority"},
 		{"when all answer and too few have their logs it says that no wait helps", three, true, []foundingMsg{fresh("n2", three), leaderless("n3", three)}, stepReturn, PhaseReturning, "only n3 kept its log", "restore its node.data_dir"},
-		{"when one does not answer it may have its log", three, true, []foundingMsg{leaderless("n3", three)}, stepReturn, PhaseReturning, "waits for a leader", "start n2"},
-		{"when two others have their logs they will choose a leader", three, true, []foundingMsg{leaderless("n2", three), leaderless("n3", three)}, stepReturn, PhaseReturning, "waits for a leader", "nothing"},
-		{"when it knows that the cluster has begun it waits for who knows more", three, true, []foundingMsg{fresh("n2", three), fresh("n3", three)}, stepWait, PhaseReturning, "no controller that answers has its state", "restore a backup"},
-		{"when another has begun with other members it waits", three, true, []foundingMsg{begun("n2", moved)}, stepWait, PhaseDiffers, "n2 lists", "write the same"},
+		{"when one does not answer it may have its log", three, true, []foundingMsg{leaderless("n3", three)}, stepReturn, PhaseReturning, "waiting for a leader", "start n2"},
+		{"when two others have their logs they will choose a leader", three, true, []foundingMsg{leaderless("n2", three), leaderless("n3", three)}, stepReturn, PhaseReturning, "waiting for a leader", "wait if"},
+		{"when it knows that the cluster has begun it waits for who knows more", three, true, []foundingMsg{fresh("n2", three), fresh("n3", three)}, stepWait, PhaseReturning, "no reachable controller has its state", "restore a backup"},
+		{"when another has begun with other members it waits", three, true, []foundingMsg{begun("n2", moved)}, stepWait, PhaseDiffers, "n2 lists", "set the same"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, s := decide("n1", tt.members, !tt.returns, tt.answers)

@@ -12,7 +12,7 @@ import (
 // within a history, and where two histories meet, the members of one end.
 
 // ErrOtherHistory means that the cluster goes on with another log than this member has.
-var ErrOtherHistory = errors.New("the cluster goes on with another history")
+var ErrOtherHistory = errors.New("the cluster's history has diverged")
 
 // history is when it began, in Unix milliseconds; 0: with the cluster.
 type history int64
@@ -38,14 +38,14 @@ func (c *Controller) rival(other foundingMsg) bool {
 // with a leader goes before one without. Of two with leaders the older one stays: its
 // majority was never stopped.
 func yields(own, rival foundingMsg) error {
-	const rejoin = "move the folders raft and store away from its node.data_dir, then start it"
+	const rejoin = "move the directories raft and store out of its node.data_dir, then start it"
 	switch {
 	case rival.Leader == "", own.Leader != "" && own.History < rival.History:
 		return nil
 	case own.History < rival.History:
-		return fmt.Errorf("%w: %s has one that was restored or recovered, this node the one before; %s", ErrOtherHistory, rival.Node, rejoin)
+		return fmt.Errorf("%w: %s was restored or recovered, and this node has the earlier history; %s", ErrOtherHistory, rival.Node, rejoin)
 	}
-	return fmt.Errorf("%w: this node was restored or recovered, but %s serves on as before; stop all other nodes and start this one first, or to give that up %s", ErrOtherHistory, rival.Node, rejoin)
+	return fmt.Errorf("%w: this node was restored or recovered, but %s still runs the earlier history; stop all other nodes and start this one first, or to abandon the restore %s", ErrOtherHistory, rival.Node, rejoin)
 }
 
 // Ousted has an ErrOtherHistory when this member has to end, with all that serves by its state.

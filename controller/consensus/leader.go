@@ -176,10 +176,10 @@ func (c *Controller) followLeadership() {
 			elected, contact := time.Now(), c.raft.LastContact()
 			c.local.forget()
 			if !leads {
-				c.log.Info("this controller no longer leads", "node", c.cfg.Node)
+				c.log.Info("lost leadership", "node", c.cfg.Node)
 				continue
 			}
-			c.log.Info("this controller leads", "node", c.cfg.Node, "term", c.raft.CurrentTerm())
+			c.log.Info("became leader", "node", c.cfg.Node, "term", c.raft.CurrentTerm())
 			c.serve(Leadership{Term: c.raft.CurrentTerm(), Elected: elected, Contact: contact})
 		case <-c.ctx.Done():
 			c.leader.term.end()

@@ -34,7 +34,7 @@ func (c *Controller) Remove(ctx context.Context, node string) error {
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
 	if node == c.cfg.Node {
-		return fmt.Errorf("remove controller %s: it leads", node)
+		return fmt.Errorf("remove controller %s: it is the leader", node)
 	}
 	if !c.leader.serving.Load() {
 		return fmt.Errorf("remove controller %s: %w", node, ErrNoLeader)

@@ -75,7 +75,7 @@ func (p *patient) SetHeartbeatHandler(take func(raft.RPC)) {
 
 var (
 	errCut  = errors.New("cut off") // by a test
-	errMute = errors.New("this controller gives up the lead")
+	errMute = errors.New("stepping down as leader")
 )
 
 func (p *patient) reach(id raft.ServerID) error {

@@ -26,7 +26,7 @@ type Recovery struct {
 }
 
 // ErrNothingToRecover means that a data directory holds no log.
-var ErrNothingToRecover = errors.New("there is no log to go on with")
+var ErrNothingToRecover = errors.New("there is no log to recover from")
 
 // Survey says what Recover would go on with. It works on a copy, in a folder
 // beside dir that it removes again, and changes nothing.
@@ -84,7 +84,7 @@ func recoverAlone(dir, node, clusterID string) (Recovery, error) {
 	r, err := alone(dir, node)
 	r.Backup = backup
 	if err != nil {
-		return r, fmt.Errorf("%w (the folder as it was is %s)", err, backup)
+		return r, fmt.Errorf("%w (the original directory is %s)", err, backup)
 	}
 	return r, nil
 }
@@ -99,7 +99,7 @@ func owned(dir, node, clusterID string) error {
 		return err
 	}
 	if have.Node != node || have.ClusterID != clusterID {
-		return fmt.Errorf("%w: it is of node %s in cluster %s", ErrForeign, have.Node, have.ClusterID)
+		return fmt.Errorf("%w: it belongs to node %s in cluster %s", ErrForeign, have.Node, have.ClusterID)
 	}
 	return nil
 }

@@ -45,16 +45,16 @@ func (c *Controller) readmit(ctx context.Context, node string) error {
 	if listed && suffrage == raft.Voter {
 		// Taken out and in again, it is also asked at once, however long it was away.
 		if err := await(ctx, c.raft.RemoveServer(id, 0, attemptTimeout)); err != nil {
-			return fmt.Errorf("take the vote of controller %s: %w", node, err)
+			return fmt.Errorf("demote controller %s to non-voter: %w", node, err)
 		}
 		listed = false
 	}
 	if !listed {
 		if err := await(ctx, c.raft.AddNonvoter(id, raft.ServerAddress(m.Addr), 0, attemptTimeout)); err != nil {
-			return fmt.Errorf("let controller %s in: %w", node, err)
+			return fmt.Errorf("add controller %s: %w", node, err)
 		}
 	}
-	c.log.Info("a controller with an empty log is let in, without a vote until it has caught up", "controller", node)
+	c.log.Info("added a controller with an empty log as non-voter until it catches up", "controller", node)
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (c *Controller) answerVote(w http.ResponseWriter, r *http.Request) {
 		err = fmt.Errorf("controller %s is not in the cluster", node)
 	case suffrage != raft.Voter:
 		if err = await(ctx, c.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(m.Addr), 0, attemptTimeout)); err == nil {
-			c.log.Info("a controller has caught up and votes again", "controller", node)
+			c.log.Info("a controller has caught up and is a voter again", "controller", node)
 		}
 	}
 	answer(w, voteReply{}, err)

@@ -82,7 +82,7 @@ func (r *reservations) take(now time.Time, s *state.State, k state.Kind, user st
 		return r.users[id]
 	})
 	if !ok {
-		return 0, &state.Error{Code: state.NoWorker, Text: fmt.Sprintf("no %s worker is there to take user %s", k, user)}
+		return 0, &state.Error{Code: state.NoWorker, Text: fmt.Sprintf("no %s worker is available for user %s", k, user)}
 	}
 	r.hold(&reservation{key, g, from, now.Add(reservationTime)})
 	r.fill.count(now, g)

@@ -24,7 +24,7 @@ import (
 var ErrDamaged = errors.New("the log of this controller is damaged")
 
 // errAltered is ErrDamaged where only the content of entries is.
-var errAltered = fmt.Errorf("%w: an entry is not as it was written", ErrDamaged)
+var errAltered = fmt.Errorf("%w: an entry is corrupt", ErrDamaged)
 
 // errInUse means that a process has the log open.
 var errInUse = errors.New("another process uses it")
@@ -236,7 +236,7 @@ func setAside(dir string) (aside string, err error) {
 		err = errors.Join(err, os.RemoveAll(old))
 	}
 	if err != nil {
-		return "", fmt.Errorf("remove a damaged log of an earlier time: %w", err)
+		return "", fmt.Errorf("remove an earlier damaged log: %w", err)
 	}
 	aside = fmt.Sprintf("%s.damaged-%s", dir, time.Now().UTC().Format("20060102T150405.000"))
 	if err := os.Rename(dir, aside); err != nil {

@@ -20,11 +20,11 @@ const enqueueWithin = 50 * time.Millisecond
 
 // ErrBusy is an ErrNoLeader of a member that leads, but whose log has taken
 // nothing for a moment: what was to be committed was not begun.
-var ErrBusy = fmt.Errorf("%w that takes anything: the log is being written", ErrNoLeader)
+var ErrBusy = fmt.Errorf("%w accepting changes: the log is being written", ErrNoLeader)
 
 // ErrNoSuchPath means that the one who was asked, of an earlier version, does not
 // know what it was asked for, and has done nothing.
-var ErrNoSuchPath = errors.New("it cannot do that yet")
+var ErrNoSuchPath = errors.New("it does not support this yet")
 
 // Leadership is a time during which this member leads.
 type Leadership struct {

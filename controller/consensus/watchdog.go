@@ -52,7 +52,7 @@ func (c *Controller) guard() {
 		case now := <-tick.C:
 			leads := c.raft.State() == raft.Leader
 			if p.stalled(now, leads, c.raft.CommitIndex()) {
-				c.stall("this controller leads but cannot commit; its disk hangs?", "for", now.Sub(p.since))
+				c.stall("leader cannot commit; its disk may be stalled", "for", now.Sub(p.since))
 				return
 			}
 			if !leads {

@@ -69,7 +69,7 @@ func (o *Coordinator) handleRenew(ctx context.Context, from hub.Peer, payload []
 		return nil, err
 	}
 	if from.Sender() != hub.WorkerProcess || from.Hello.Instance != m.Instance || m.Node != from.Node {
-		return nil, errors.New("only a worker process asks for a lease, for itself")
+		return nil, errors.New("only a worker process may request a lease, and only for itself")
 	}
 	r, err := o.renew(ctx, m)
 	if err != nil {
@@ -81,7 +81,7 @@ func (o *Coordinator) handleRenew(ctx context.Context, from hub.Peer, payload []
 // handleLeave answers the supervisor of a node that is about to stop.
 func (o *Coordinator) handleLeave(ctx context.Context, from hub.Peer, _ []byte) ([]byte, error) {
 	if !from.Local {
-		return nil, errors.New("only the own supervisor stops the node")
+		return nil, errors.New("only the node's own supervisor may stop it")
 	}
 	return nil, o.leave(ctx)
 }

@@ -49,7 +49,7 @@ func (o *Coordinator) leave(ctx context.Context) error {
 		}
 		_, led := o.ctl.Leader()
 		if ctx.Err() != nil || !led && lease.Now()-began > leaveNoLeader {
-			return fmt.Errorf("hand everything over before the node stops: %w", err)
+			return fmt.Errorf("hand over before shutdown: %w", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -68,7 +68,7 @@ func (o *Coordinator) Abandon(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("hand everything over: %w", err)
+			return fmt.Errorf("hand over: %w", err)
 		case <-time.After(leaveAgain):
 		}
 	}

@@ -13,9 +13,9 @@ type takeovers struct {
 
 func newTakeovers() takeovers {
 	return takeovers{
-		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "bellwether_takeovers_total", Help: "Takeovers that this node committed while it led, by reason."}, []string{"reason"}),
+		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "bellwether_takeovers_total", Help: "Takeovers that this node committed as leader, by reason."}, []string{"reason"}),
 		prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "bellwether_planned_outage_seconds", Help: "For how long nobody served a group at a planned takeover, of those that this node carried out.",
+			Name: "bellwether_planned_outage_seconds", Help: "Outage of a group during the planned takeovers that this node ran.",
 			Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5},
 		}),
 	}

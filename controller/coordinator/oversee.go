@@ -39,7 +39,7 @@ func (o *Coordinator) answers(controllers []mesh.Member) {
 		o.ctl.Mux().HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
 			node := consensus.PeerNode(r)
 			if !slices.ContainsFunc(controllers, func(c mesh.Member) bool { return c.Name == node }) {
-				http.Error(w, "only controllers are answered", http.StatusForbidden)
+				http.Error(w, "only controllers may send this request", http.StatusForbidden)
 				return
 			}
 			body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxAsked))
@@ -105,7 +105,7 @@ func (o *Coordinator) Groups(ctx context.Context) ([]failover.Group, error) {
 		err = o.ctl.AskLeader(ctx, groupsPath, struct{}{}, &groups)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("ask how the groups are: %w", err)
+		return nil, fmt.Errorf("query group status: %w", err)
 	}
 	return groups, nil
 }

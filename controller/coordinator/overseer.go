@@ -283,13 +283,13 @@ func (o *Coordinator) tell(c *state.Command, r state.Result, took time.Duration)
 		if r.Err == nil {
 			o.counts.total.WithLabelValues(string(t.Reason)).Inc()
 		}
-		log.Warn("a group has another server", "group", t.Group, "from", t.From, "to", t.To, "epoch", t.Epoch+1, "reason", t.Reason, "evidence", t.Evidence)
+		log.Warn("group failed over", "group", t.Group, "from", t.From, "to", t.To, "epoch", t.Epoch+1, "reason", t.Reason, "evidence", t.Evidence)
 	case c.Unserve != nil:
-		log.Error("nobody serves a group any more", "group", c.Unserve.Group)
+		log.Error("group has no service", "group", c.Unserve.Group)
 	case c.MoveAddress != nil:
-		log.Warn("the service address of a node moves", "node", c.MoveAddress.Node, "from", c.MoveAddress.From, "to", c.MoveAddress.To)
+		log.Warn("service address moved", "node", c.MoveAddress.Node, "from", c.MoveAddress.From, "to", c.MoveAddress.To)
 	case c.SetPartner != nil:
-		log.Info("a worker has another partner", "worker", c.SetPartner.Worker, "partner", c.SetPartner.Partner)
+		log.Info("worker's partner changed", "worker", c.SetPartner.Worker, "partner", c.SetPartner.Partner)
 	}
 }
 
@@ -397,7 +397,7 @@ func (o *Coordinator) renewHere(ctx context.Context, m rpc.RenewMsg, front bool)
 	select {
 	case r.renewals <- w:
 	default:
-		return rpc.RenewReply{}, errors.New("too many ask for leases at once")
+		return rpc.RenewReply{}, errors.New("too many concurrent lease requests")
 	}
 	select {
 	case reply := <-w.reply:

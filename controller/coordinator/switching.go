@@ -67,7 +67,7 @@ func (o *Coordinator) switchHere(ctx context.Context, q switchRequest) (plan.Swi
 	}
 	if r.busy[q.Group] {
 		o.mu.Unlock()
-		return plan.Switched{}, errors.New("it is being switched already")
+		return plan.Switched{}, errors.New("a switchover is already in progress")
 	}
 	r.busy[q.Group] = true
 	r.switches.Add(1)
@@ -151,7 +151,7 @@ func (o *Coordinator) waitOut(ctx context.Context, r *reign, node string) error 
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("the worker process of node %s still holds its lease, and does not give the group up", node)
+			return fmt.Errorf("the worker process of node %s still holds its lease and has not released the group", node)
 		}
 	}
 }
@@ -177,7 +177,7 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 	case g.Serving == to:
 		return done, nil
 	case g.Standby() != to:
-		return done, fmt.Errorf("worker %s does not back up the group of %s", to, g.Home)
+		return done, fmt.Errorf("worker %s is not the standby of the group of %s", to, g.Home)
 	case !g.Synced:
 		return done, fmt.Errorf("worker %s is not in sync with the group of %s", to, g.Home)
 	}
@@ -190,7 +190,7 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 		return done, err
 	}
 	if o.lost(standby.Node, g.Process) {
-		return done, fmt.Errorf("the process of worker %s ended just now", to)
+		return done, fmt.Errorf("the process of worker %s has just exited", to)
 	}
 	now(api.Switching)
 	cmds := []state.Command{{Takeover: &state.Takeover{
@@ -237,12 +237,12 @@ func (o *Coordinator) given(ctx context.Context, g state.Group, to string) (rpc.
 			return found, nil
 		}
 		if o.lost(server.Node, process) { // a planned takeover can go back to who let the group go
-			return found, fmt.Errorf("worker %s was given the group of %s, and its process ended", to, g.Home)
+			return found, fmt.Errorf("worker %s was given the group of %s, but its process exited", to, g.Home)
 		}
 		select {
 		case <-tick.C:
 		case <-deadline.C:
-			return found, fmt.Errorf("worker %s was given the group of %s, but does not say that it serves it", to, g.Home)
+			return found, fmt.Errorf("worker %s was given the group of %s, but has not reported it active", to, g.Home)
 		case <-ctx.Done():
 			return found, ctx.Err()
 		}

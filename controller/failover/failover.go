@@ -218,7 +218,7 @@ func (s *step) group(g state.Group) {
 	home, _ := s.worker(g.Home)
 	if g.Serving == "" {
 		if last, node := s.worker(g.Last); node.Alive() {
-			s.takeover(g, last, state.Resume, fmt.Sprintf("node %s is back", last.Node))
+			s.takeover(g, last, state.Resume, fmt.Sprintf("node %s is up again", last.Node))
 		}
 		return
 	}
@@ -230,16 +230,16 @@ func (s *step) group(g state.Group) {
 	var evidence string
 	switch {
 	case node.Ended:
-		reason, evidence = state.Exit, fmt.Sprintf("the worker process of node %s ended", server.Node)
+		reason, evidence = state.Exit, fmt.Sprintf("worker process on %s exited", server.Node)
 	case s.silent(server.Node):
-		reason, evidence = state.Silent, fmt.Sprintf("the lease of node %s was waited out", server.Node)
+		reason, evidence = state.Silent, fmt.Sprintf("lease of node %s expired", server.Node)
 	}
 	if reason == "" {
 		if _, was := s.down[g.ID]; was && node.Alive() {
 			// It is served by the same worker, but most likely by another process,
 			// which knows only what was recorded. By the next epoch everybody
 			// learns that, and says again what is under way.
-			s.takeover(g, server, state.Resume, fmt.Sprintf("node %s is back", server.Node))
+			s.takeover(g, server, state.Resume, fmt.Sprintf("node %s is up again", server.Node))
 			return
 		} else if was {
 			return
@@ -269,7 +269,7 @@ func (s *step) group(g state.Group) {
 		// Either the group was taken over too often, and once in this time does no
 		// harm, or the standby began anew, so it may lack what its process before had
 		// not written yet: less than would be lost with nobody to serve the group.
-		s.takeover(g, standby, reason, fmt.Sprintf("%s, and did not come back within %v", evidence, UnserveAfter))
+		s.takeover(g, standby, reason, fmt.Sprintf("%s, no recovery within %v", evidence, UnserveAfter))
 		s.act.Fenced = append(s.act.Fenced, server.Node)
 	case !paused && s.Now-since >= UnserveAfter:
 		delete(s.down, g.ID)
@@ -304,7 +304,7 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 	case server.Mode == state.Drained:
 		s.change(g, standby, fmt.Sprintf("worker %s is drained", server.ID))
 	case from.leaves():
-		s.change(g, standby, fmt.Sprintf("node %s is about to stop", server.Node))
+		s.change(g, standby, fmt.Sprintf("node %s is stopping", server.Node))
 	case g.Serving == g.Home || standby.ID != home.ID || giveBack == "manual" || Manual(s.State, home.Node):
 		delete(s.ready, g.ID)
 	default:
@@ -314,7 +314,7 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 		case !ok:
 			s.ready[g.ID] = s.Now - s.back(g, home)
 		case s.Now-since >= HoldDown:
-			s.change(g, home, fmt.Sprintf("worker %s has been back for %v", home.ID, HoldDown))
+			s.change(g, home, fmt.Sprintf("worker %s has been up for %v", home.ID, HoldDown))
 		}
 	}
 }

@@ -262,7 +262,7 @@ func readHello(br *bufio.Reader) (id string, err error) {
 	}
 	n := int64(binary.BigEndian.Uint32(h)) - (headerLen - 4)
 	if h[5] != frameHello || n < int64(len(helloMagic))+2 || n > maxHello {
-		return "", fmt.Errorf("first frame is no hello: %w", ErrGarbage)
+		return "", fmt.Errorf("first frame is not a hello: %w", ErrGarbage)
 	}
 	body, err := readBody(br, headerLen+int(n))
 	if err != nil {
@@ -270,7 +270,7 @@ func readHello(br *bufio.Reader) (id string, err error) {
 	}
 	body = body[headerLen:]
 	if string(body[:len(helloMagic)]) != helloMagic {
-		return "", fmt.Errorf("first frame is no hello: %w", ErrGarbage)
+		return "", fmt.Errorf("first frame is not a hello: %w", ErrGarbage)
 	}
 	lowest, highest := body[len(helloMagic)], body[len(helloMagic)+1]
 	if lowest > versionMax || highest < versionMin {

@@ -138,7 +138,7 @@ func TestTheResultIsBounded(t *testing.T) {
 	if _, err := m.Merge(store{}, rows); err != nil {
 		t.Fatal(err)
 	}
-	const last = "sip:u4@foreign.test is not of this cluster's domain a.test: no phone can register with it (and 996 more like it)"
+	const last = "sip:u4@foreign.test is not in this cluster's domain a.test: no phone can register with it (and 996 more like it)"
 	if r := m.Result; r.Added != len(rows) || len(r.Changes) != api.MaxMergeChanges || len(r.Warnings) != 5 || r.Warnings[4].String() != last {
 		t.Errorf("%d added, %d changes, warnings %v", r.Added, len(r.Changes), r.Warnings)
 	}

@@ -14,7 +14,7 @@ func (m *Import) record(old, next api.NewSubscriber, exists bool) bool {
 	gained, lost := missing(next.Identities, old.Identities), missing(old.Identities, next.Identities)
 	for _, uri := range gained {
 		if m.domain != "" && strings.HasPrefix(uri, "sip:") && !strings.HasSuffix(uri, "@"+strings.ToLower(m.domain)) {
-			res.Warnings.Add("foreign_domain", next.Line, "%s is not of this cluster's domain %s: no phone can register with it", uri, m.domain)
+			res.Warnings.Add("foreign_domain", next.Line, "%s is not in this cluster's domain %s: no phone can register with it", uri, m.domain)
 		}
 	}
 	if !exists {

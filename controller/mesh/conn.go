@@ -118,7 +118,7 @@ type handshake struct {
 	gaveWay atomic.Bool
 }
 
-var errGaveWay = errors.New("its handshake took long while others waited")
+var errGaveWay = errors.New("slow handshake evicted while others waited")
 
 // enter counts an inbound handshake in, nil if there is no room for it. Who has
 // most of those under way gives way to who has fewer, and nobody takes the room

@@ -104,7 +104,7 @@ func admitted(ctx context.Context, conn *tls.Conn, alpn string) error {
 		err = ctx.Err()
 	}
 	if err == nil && answer[0] != accepted {
-		err = fmt.Errorf("%w: the peer has no room for another %s connection", ErrRefused, alpn)
+		err = fmt.Errorf("%w: the peer is at its limit of %s connections", ErrRefused, alpn)
 	}
 	return err
 }
@@ -123,7 +123,7 @@ func describe(err error) error {
 		if op.Err.Error() == notServed {
 			return fmt.Errorf("%w: %w", ErrRefused, ErrNotServed)
 		}
-		return fmt.Errorf("%w by it: %w; its log says why", ErrRefused, err)
+		return fmt.Errorf("%w by the peer: %w; check its log", ErrRefused, err)
 	}
 	return err
 }

@@ -63,7 +63,7 @@ func (m *Mesh) verify(chain []*x509.Certificate, role, name string, usage x509.E
 		return err
 	}
 	if id.cluster != m.cfg.ClusterID {
-		return fmt.Errorf("%s %s is of cluster %s, this is cluster %s", id.role, id.name, id.cluster, m.cfg.ClusterID)
+		return fmt.Errorf("%s %s belongs to cluster %s, this is cluster %s", id.role, id.name, id.cluster, m.cfg.ClusterID)
 	}
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {

@@ -113,7 +113,7 @@ func (r *refusals) log(log *slog.Logger, remote net.Addr, err error, now time.Ti
 	r.mu.Unlock()
 	if strings.HasPrefix(err.Error(), notServedByUs) {
 		// Nodes that start ask for what this one does not serve yet.
-		log.Info("mesh is asked for a protocol that it does not serve", "remote", host)
+		log.Info("mesh connection requested an unsupported protocol", "remote", host)
 		return
 	}
 	log.Warn("mesh refuses a connection", "remote", host, "err", err)

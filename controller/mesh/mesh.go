@@ -307,7 +307,7 @@ func (m *Mesh) serve(h *handshake) {
 	}
 	_ = conn.SetDeadline(time.Now().Add(m.cfg.HandshakeTimeout))
 	if _, err = conn.Write([]byte{answer}); err == nil && answer != accepted {
-		err = fmt.Errorf("no room for a %s connection of node %s", state.NegotiatedProtocol, NodeOf(&state))
+		err = fmt.Errorf("too many %s connections from node %s", state.NegotiatedProtocol, NodeOf(&state))
 	}
 	if err != nil {
 		_ = tc.Close()
@@ -341,7 +341,7 @@ func (m *Mesh) serverConfig(own *usedCert) *tls.Config {
 		},
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			if cs.NegotiatedProtocol == "" {
-				return fmt.Errorf("%w: it asks for no protocol", ErrRefused)
+				return fmt.Errorf("%w: no protocol requested", ErrRefused)
 			}
 			if open[cs.NegotiatedProtocol] && len(cs.PeerCertificates) == 0 {
 				return nil

@@ -197,7 +197,7 @@ func TestDialRefusesWhoIsNotThatNode(t *testing.T) {
 		defer c.Close()
 		use.Store(ca.Issue(t, role, time.Now()))
 		_, err = c.Dial(context5(t), a.Addr().String(), "a", "bw-api/1")
-		if !errors.Is(err, mesh.ErrRefused) || !strings.Contains(err.Error(), "its log says why") {
+		if !errors.Is(err, mesh.ErrRefused) || !strings.Contains(err.Error(), "check its log") {
 			t.Errorf("dial: %v, want a refusal", err)
 		}
 		use.Store(good)
@@ -384,7 +384,7 @@ func TestAProtocolNobodyAcceptsRefusesTheOverflow(t *testing.T) {
 	for ; err == nil && n < 1000; n++ {
 		_, err = b.Dial(context5(t), a.Addr().String(), "a", "bw-api/1")
 	}
-	if !errors.Is(err, mesh.ErrRefused) || !strings.Contains(err.Error(), "no room") {
+	if !errors.Is(err, mesh.ErrRefused) || !strings.Contains(err.Error(), "at its limit") {
 		t.Errorf("after %d connections: %v, want a refusal for want of room", n, err)
 	}
 	if err := l.Close(); err != nil {

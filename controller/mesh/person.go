@@ -11,7 +11,7 @@ import (
 )
 
 // ErrForeign means that whoever answers is no node of the visitor's cluster.
-var ErrForeign = errors.New("it is no node of this cluster")
+var ErrForeign = errors.New("the peer is not a node of this cluster")
 
 // PersonURI is the URI name that the certificate of somebody who works with the
 // cluster carries.

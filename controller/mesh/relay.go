@@ -22,7 +22,7 @@ const (
 )
 
 // errNoWay is a peer's answer that it cannot relay just now.
-var errNoWay = errors.New("it has no way there just now")
+var errNoWay = errors.New("the relay has no route to the node")
 
 // serveRelays connects nodes that cannot reach each other. It carries bytes:
 // the two ends make their own TLS connection over it, so that each proves to
@@ -95,7 +95,7 @@ func (m *Mesh) relayTo(from net.Conn) (*tracked, error) {
 		return nil, fmt.Errorf("node %q has no port", node)
 	}
 	if via, _ := w.now(); via != "" {
-		return nil, fmt.Errorf("the way to node %s is cut here, too", node)
+		return nil, fmt.Errorf("the relay's link to node %s is down too", node)
 	}
 	raw, err := m.dialer.DialContext(ctx, "tcp", w.addr)
 	if err != nil {
@@ -163,11 +163,11 @@ func readName(r io.Reader) (string, error) {
 func (m *Mesh) dialRound(ctx context.Context, via, node string) (net.Conn, error) {
 	w := m.ways[via]
 	if w == nil || len(node) > maxNodeName {
-		return nil, fmt.Errorf("no way to node %s round by %q", node, via)
+		return nil, fmt.Errorf("no route to node %s via %q", node, via)
 	}
 	c, err := m.dialDirect(ctx, w.addr, via, relayProtocol)
 	if err != nil {
-		return nil, fmt.Errorf("by way of node %s: %w", via, err)
+		return nil, fmt.Errorf("via node %s: %w", via, err)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	_, err = c.Write(append([]byte{byte(len(node))}, node...))
@@ -185,7 +185,7 @@ func (m *Mesh) dialRound(ctx context.Context, via, node string) (net.Conn, error
 	}
 	if err != nil {
 		_ = c.Close()
-		return nil, fmt.Errorf("by way of node %s: %w", via, err)
+		return nil, fmt.Errorf("via node %s: %w", via, err)
 	}
 	return c, nil
 }

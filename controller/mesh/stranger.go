@@ -12,7 +12,7 @@ import (
 
 // ErrFingerprint means that the other side does not belong to the CA that was
 // asked for.
-var ErrFingerprint = errors.New("the other side shows another certificate authority")
+var ErrFingerprint = errors.New("the peer presents a different certificate authority")
 
 // Stranger opens a connection for a HandleOpen protocol from a machine that
 // has no certificate. The other side must have one of the cluster, signed by

@@ -99,7 +99,7 @@ func TestAStrangerKnowsTheAuthorityByItsFingerprint(t *testing.T) {
 	if _, err := mesh.Stranger(context5(t), addr(liar), "c1", sum, "open/1"); !errors.Is(err, mesh.ErrRefused) {
 		t.Errorf("a node that only shows the authority: %v", err)
 	}
-	if _, err := mesh.Stranger(context5(t), addr(gateway(t, ca)), "c2", sum, "open/1"); err == nil || !strings.Contains(err.Error(), "is of cluster c1, this is cluster c2") {
+	if _, err := mesh.Stranger(context5(t), addr(gateway(t, ca)), "c2", sum, "open/1"); err == nil || !strings.Contains(err.Error(), "belongs to cluster c1, this is cluster c2") {
 		t.Errorf("another cluster of the authority: %v", err)
 	}
 }

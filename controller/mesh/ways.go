@@ -147,11 +147,11 @@ func (w *way) turned(via string) {
 	default:
 	}
 	if via == "" {
-		w.m.log.Info("the way to a node is mended", "to", w.node)
+		w.m.log.Info("direct link to a node is restored", "to", w.node)
 		w.m.comeBack(w.node)
 		return
 	}
-	w.m.log.Warn("the way to a node is cut, in one direction or both: going round", "to", w.node, "by", via)
+	w.m.log.Warn("direct link to a node is down in one or both directions; relaying", "to", w.node, "by", via)
 	w.m.cut(w.node)
 }
 

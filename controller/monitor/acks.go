@@ -76,7 +76,7 @@ func (mon *Monitor) endAcks(ctx context.Context) {
 			_, err := mon.cfg.Controller.Propose(pctx, state.Command{AckAlarm: &state.AckAlarm{Key: key}})
 			cancel()
 			if err != nil {
-				mon.cfg.Log.Warn("end the acknowledgement of an alarm that is over", "key", key, "err", err) // it is tried again
+				mon.cfg.Log.Warn("clear the acknowledgement of a cleared alarm", "key", key, "err", err) // it is tried again
 			}
 		}
 	}

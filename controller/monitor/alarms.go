@@ -163,7 +163,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	standing := mon.cfg.Controller.Standing()
 	leader, led := mon.cfg.Controller.Leader()
 	if n := mon.elections.see(leader, now); n > unstableAfter {
-		say(alarm.UnstableLeader, "", own, "the controllers chose a leader %d times within a minute", n)
+		say(alarm.UnstableLeader, "", own, "%d leader elections within a minute", n)
 	}
 	missing := false
 	for name := range mon.cfg.Controller.Members() {
@@ -176,26 +176,26 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 		al.WhatToDo = standing.WhatToDo
 		out = append(out, al)
 	case !led && missing:
-		say(alarm.NoQuorum, "", own, "no majority of the controllers works together")
+		say(alarm.NoQuorum, "", own, "no quorum: a majority of the controllers is unreachable")
 	case !led:
-		say(alarm.NoLeader, "", own, "the controllers are there, but have no leader just now")
+		say(alarm.NoLeader, "", own, "the controllers are up but have no leader")
 	}
 	down := map[string]bool{}
 	for _, n := range mon.members() {
 		if !up[n] {
 			down[n] = true
-			say(alarm.NodeDown, n, n, "node %s is not there", n)
+			say(alarm.NodeDown, n, n, "node %s is down", n)
 		}
 	}
 	for w := range mon.cfg.Controller.State().Workers() {
 		if _, ok := seen.Loads[w.Group]; !ok && !down[w.Node] {
-			say(alarm.WorkerDown, w.ID, w.Node, "worker %s is not connected", w.ID)
+			say(alarm.WorkerDown, w.ID, w.Node, "worker %s is down", w.ID)
 		}
 	}
 	for id, l := range seen.Loads {
 		if g, ok := mon.cfg.Controller.State().Group(id); ok && l.Lost > 0 && l.LostAgo < lostFor {
 			w, _ := mon.cfg.Controller.State().Worker(g.Serving)
-			say(alarm.RegistrationsLost, w.ID, w.Node, "worker %s has no registration of %s who had one there: lost with its disk, or ended while it was down", w.ID, users(l.Lost))
+			say(alarm.RegistrationsLost, w.ID, w.Node, "worker %s lost the registrations of %s: its disk was lost, or they expired while it was down", w.ID, users(l.Lost))
 		}
 	}
 	for node, r := range seen.Reports {
@@ -204,12 +204,12 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 		}
 		switch {
 		case r.CDRError != "":
-			say(alarm.CallRecordsFailed, node, node, "node %s cannot write call records: %s; %d were lost since its worker process began", node, r.CDRError, r.CDRLost)
+			say(alarm.CallRecordsFailed, node, node, "node %s cannot write call records: %s; %d lost since its worker process started", node, r.CDRError, r.CDRLost)
 		case r.CDRLost > 0:
-			say(alarm.CallRecordsFailed, node, node, "node %s lost %d call records since its worker process began", node, r.CDRLost)
+			say(alarm.CallRecordsFailed, node, node, "node %s lost %d call records since its worker process started", node, r.CDRLost)
 		}
 		if n := r.Dropped[rpc.Defect]; n > 0 {
-			say(alarm.Defect, node, node, "the worker process of node %s met a defect of the program %d times since it began", node, n)
+			say(alarm.Defect, node, node, "the worker process of node %s has hit %d internal errors since it started", node, n)
 		}
 		for id, why := range r.Refused {
 			say(alarm.WorkerRefused, node+"/"+id, node, "worker %s of node %s: %s", id, node, why)
@@ -222,10 +222,10 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 		out = append(out, silentAlarms(mon.cfg.Controller.State(), seen.Reports)...)
 	}
 	for _, c := range mon.cfg.Mesh.Cuts() {
-		say(alarm.WayCut, c.One+"/"+c.Other, c.One, "nodes %s and %s reach each other only by way of a third one", c.One, c.Other)
+		say(alarm.WayCut, c.One+"/"+c.Other, c.One, "the direct link between nodes %s and %s is down; a third node relays", c.One, c.Other)
 	}
 	for _, node := range mon.cfg.Hub.Doubled(now) {
-		say(alarm.NodeTwice, node, node, "two machines say that they are node %s", node)
+		say(alarm.NodeTwice, node, node, "two machines claim to be node %s", node)
 	}
 	out = append(out, pairAlarms(mon.cfg.Controller.State(), seen.Processes, now)...)
 	out = append(out, familyAlarms(mon.cfg.Controller.State())...)
@@ -244,7 +244,7 @@ func silentAlarms(st *state.State, reports map[string]rpc.LoadMsg) []api.Alarm {
 			}
 		}
 		if slices.Sort(silent); len(silent) > 0 {
-			out = append(out, alarm.Silenced.Alarm(node, node, fmt.Sprintf("%s on node %s serve nobody for want of a majority of the controllers, and their users are cut off", strings.Join(silent, ", "), node)))
+			out = append(out, alarm.Silenced.Alarm(node, node, fmt.Sprintf("%s on node %s stopped serving: no quorum, so their users have no service", strings.Join(silent, ", "), node)))
 		}
 	}
 	return out
@@ -272,25 +272,25 @@ func pairAlarms(st *state.State, processes map[string]uint64, now time.Time) []a
 		g, _ := st.Group(w.Group)
 		switch w.Mode {
 		case state.Drained:
-			say(alarm.Drained, w, "worker %s is drained, by %s", w.ID, w.ModeBy)
+			say(alarm.Drained, w, "worker %s was drained by %s", w.ID, w.ModeBy)
 		case state.Paused:
-			say(alarm.Paused, w, "worker %s is paused, by %s", w.ID, w.ModeBy)
+			say(alarm.Paused, w, "worker %s was paused by %s", w.ID, w.ModeBy)
 		}
 		if n := spent[g.ID]; n >= limit {
-			say(alarm.Frozen, w, "the group of %s was taken over %d times within an hour", w.ID, n)
+			say(alarm.Frozen, w, "the group of %s failed over %d times within an hour", w.ID, n)
 		}
 		switch {
 		case g.Serving == "":
-			say(alarm.Unserved, w, "nobody serves the group of %s (%s)", w.ID, users(g.Users))
+			say(alarm.Unserved, w, "the group of %s has no service (%s)", w.ID, users(g.Users))
 			if do := unservable(st, g, processes); do != "" {
 				out[len(out)-1].WhatToDo = do
 			}
 		case g.Standby() != "" && !g.Synced:
-			say(alarm.OutOfSync, w, "worker %s, which backs up the group of %s, does not hold everything", g.Standby(), w.ID)
+			say(alarm.OutOfSync, w, "standby %s of the group of %s is out of sync", g.Standby(), w.ID)
 		case g.Standby() == "" && len(elsewhere[w.Kind]) > 1:
 			say(alarm.Unpaired, w, "the group of %s has no standby", w.ID)
 		case g.Standby() == "" && len(nodes) > 1:
-			say(alarm.NoStandby, w, "no other node has a %s worker that could take over from %s", w.Kind, w.ID)
+			say(alarm.NoStandby, w, "no other node has a %s worker as standby for %s", w.Kind, w.ID)
 		}
 		if g.Serving != "" && g.Serving != w.ID {
 			say(alarm.TakenOver, w, "worker %s serves the group of %s, %s", g.Serving, w.ID, stays(st, g, w, processes, spent[g.ID] >= limit))
@@ -312,7 +312,7 @@ func unservable(st *state.State, g state.Group, processes map[string]uint64) str
 	if ok {
 		nodes += ", or node " + other.Node
 	}
-	return "start " + nodes + "; if that is lost for good, nothing: its users are assigned to other workers when their phones register again"
+	return "start " + nodes + "; if it is permanently lost, its users are reassigned to other workers when their phones re-register"
 }
 
 // stays says until when a group stays away from its home, as package failover
@@ -323,21 +323,21 @@ func stays(st *state.State, g state.Group, home state.Worker, processes map[stri
 	giveback, _ := st.Setting(state.GivebackSetting)
 	switch {
 	case home.Mode != "":
-		return fmt.Sprintf("as %s is %s", home.ID, home.Mode)
+		return fmt.Sprintf("because %s is %s", home.ID, home.Mode)
 	case server.Mode == state.Paused:
-		return fmt.Sprintf("as %s is paused", server.ID)
+		return fmt.Sprintf("because %s is paused", server.ID)
 	case failover.Manual(st, home.Node):
 		return "until 'bellwether node giveback " + home.Node + "'"
 	case giveback == "manual":
-		return "until an operator gives it back, as ha.giveback is manual"
+		return "until a manual giveback (ha.giveback is manual)"
 	case !there:
-		return fmt.Sprintf("as %s is not connected", home.ID)
+		return fmt.Sprintf("because %s is down", home.ID)
 	case often:
-		return "until an operator gives it back, or an hour has passed, as it was taken over too often"
+		return "until a manual giveback or for an hour (too many failovers)"
 	case g.Standby() != home.ID || !g.InSync(process):
-		return fmt.Sprintf("as %s does not hold everything yet", home.ID)
+		return fmt.Sprintf("because %s is not in sync yet", home.ID)
 	}
-	return fmt.Sprintf("until %s has been back for a minute", home.ID)
+	return fmt.Sprintf("until %s has been up for a minute", home.ID)
 }
 
 func users(n int) string {

@@ -109,7 +109,7 @@ func TestWorkersThatServeNobodyForWantOfAMajorityAreTold(t *testing.T) {
 // What is said about a group that is away from its home, or that nobody serves, is
 // what will happen, and no command is named that is refused.
 func TestWhatAGroupWaitsForIsTold(t *testing.T) {
-	const nobody = "its users are assigned to other workers when their phones register again"
+	const nobody = "its users are reassigned to other workers when their phones re-register"
 	pause := state.Command{SetMode: &state.SetMode{Worker: "s1", Mode: state.Paused}}
 	drain := state.Command{SetMode: &state.SetMode{Worker: "s1", Mode: state.Drained}}
 	manual := state.Command{Set: &state.Set{Name: state.GivebackSetting, Value: "manual"}}
@@ -123,15 +123,15 @@ func TestWhatAGroupWaitsForIsTold(t *testing.T) {
 		there map[string]uint64
 		want  string
 	}{
-		{"it is about to go back", []state.Command{away, back}, map[string]uint64{"n1": 11, "n2": 22}, "until s1 has been back for a minute"},
-		{"its home began anew", []state.Command{away, back}, map[string]uint64{"n1": 12, "n2": 22}, "s1 does not hold everything yet"},
-		{"its home is gone", []state.Command{away, back}, map[string]uint64{"n2": 22}, "s1 is not connected"},
+		{"it is about to go back", []state.Command{away, back}, map[string]uint64{"n1": 11, "n2": 22}, "until s1 has been up for a minute"},
+		{"its home began anew", []state.Command{away, back}, map[string]uint64{"n1": 12, "n2": 22}, "s1 is not in sync yet"},
+		{"its home is gone", []state.Command{away, back}, map[string]uint64{"n2": 22}, "s1 is down"},
 		{"its home is drained", []state.Command{away, back, drain}, map[string]uint64{"n1": 11, "n2": 22}, "s1 is drained"},
 		{"its home is paused", []state.Command{away, back, pause}, map[string]uint64{"n1": 11, "n2": 22}, "s1 is paused"},
 		{"by hand only", []state.Command{away, back, manual}, map[string]uint64{"n1": 11, "n2": 22}, "ha.giveback is manual"},
-		{"it was taken over too often", []state.Command{away, back, once}, map[string]uint64{"n1": 11, "n2": 22}, "taken over too often"},
+		{"it was taken over too often", []state.Command{away, back, once}, map[string]uint64{"n1": 11, "n2": 22}, "too many failovers"},
 		{"nobody serves it, and its standby is there", []state.Command{unserved}, map[string]uint64{"n2": 22}, "'bellwether worker failover s1 --force'"},
-		{"nobody serves it, and both are gone", []state.Command{unserved}, nil, "start node n1, or node n2; if that is lost for good, nothing: " + nobody},
+		{"nobody serves it, and both are gone", []state.Command{unserved}, nil, "start node n1, or node n2; if it is permanently lost, " + nobody},
 	} {
 		st := state.New()
 		for _, c := range append([]state.Command{

@@ -60,7 +60,7 @@ func New(cfg Config) *Monitor {
 	mon := &Monitor{cfg: cfg, alarms: newAlarms(), ready: &prober{entries: cfg.Probes}}
 	mon.ready.idle = func() bool { return withoutSIPEntries(cfg.Controller.State()) }
 	hub.Subscribe(cfg.Hub, hub.Supervisor, rpc.ChildExit, func(from hub.Peer, m rpc.ChildExitMsg) {
-		mon.Raise(alarm.ChildCrashed.Alarm(m.Child, from.Node, fmt.Sprintf("%s process of node %s ended (%s) at %s, restart %d",
+		mon.Raise(alarm.ChildCrashed.Alarm(m.Child, from.Node, fmt.Sprintf("%s process of node %s exited (%s) at %s, restart %d",
 			m.Child, from.Node, m.Reason, m.At.UTC().Format(time.DateTime), m.Restarts)), time.Now())
 	})
 	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Trouble, func(from hub.Peer, m rpc.TroubleMsg) {

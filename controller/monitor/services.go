@@ -25,7 +25,7 @@ func serviceAlarms(st *state.State) []api.Alarm {
 	var out []api.Alarm
 	for _, name := range state.ServiceNames {
 		if node != "" && taken&state.ServicesOf(name) == 0 {
-			out = append(out, alarm.ServiceUntaken.Alarm(name, node, fmt.Sprintf("no i-cscf is for the service %s: those for others take it, too", name)))
+			out = append(out, alarm.ServiceUntaken.Alarm(name, node, fmt.Sprintf("no i-cscf is configured for the service %s: those for other services handle it", name)))
 		}
 	}
 	return out

@@ -137,7 +137,7 @@ func (p *importer) records(h header) []*record {
 	used := make([]usage, len(h.names))
 	for row := range h.table.Rows {
 		if row.SpansRows {
-			p.Warnings.Add("quotes", row.Line, "a quoted cell goes on over lines that look like rows, and these are not imported; if they are subscribers, remove the stray quotes")
+			p.Warnings.Add("quotes", row.Line, "a quoted cell spans lines that look like rows, and these are not imported; if they are subscribers, remove the stray quotes")
 		}
 		switch {
 		case row.Line == h.line, row.Err == nil && isDecoration(row.Cells):

@@ -185,7 +185,7 @@ func (p *importer) checkHeader(h header) {
 	for _, i := range h.twice {
 		c := columnByName[fold(h.names[i])]
 		if first, second := h.heading(h.index[c]), h.heading(i); first == second {
-			p.fault(h.line, "the column %s is there twice; write it once", first)
+			p.fault(h.line, "the column %s appears twice; write it once", first)
 		} else {
 			p.fault(h.line, "the columns %s and %s both mean %s; remove or rename one of them", first, second, c)
 		}

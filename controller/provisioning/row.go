@@ -141,7 +141,7 @@ func (r *row) impi() string {
 	case decimal.MatchString(user) && !complete:
 		r.fault("the number in the column %s has a decimal point; %s", r.heading(c), formatAsText)
 	case c == colIMSI && (!isDigits(user) || len(user) > 15):
-		r.fault("the column %s holds no IMSI; write its 15 digits", r.heading(colIMSI))
+		r.fault("the column %s is not an IMSI; write its 15 digits", r.heading(colIMSI))
 	case !complete && (!plainUser.MatchString(user) || len(user) == 32 && isHex(user)),
 		api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: impi}}.Check() != nil:
 		what := "user name; write it"

@@ -95,7 +95,7 @@ func (r *row) password() string {
 	case zeroFilled.MatchString(text), decimal.MatchString(text):
 		r.warnings.Add("number", r.line, "the password looks like a number that a spreadsheet has changed; it is stored as it is written")
 	case text != sheet.Trim(text):
-		r.warnings.Add("spaces", r.line, "the password begins or ends with a space inside its quotes, which counts")
+		r.warnings.Add("spaces", r.line, "the password begins or ends with a space inside its quotes; the space is part of the password")
 	}
 	return norm.NFC.String(text)
 }

@@ -178,7 +178,7 @@ func refused(code Code, format string, args ...any) Result {
 
 func (c *change) init(i *Init) Result {
 	if c.s.clusterID != "" {
-		return refused(Exists, "the cluster is initialised already, as %s (%s)", c.s.name, c.s.clusterID)
+		return refused(Exists, "the cluster is already initialised, as %s (%s)", c.s.name, c.s.clusterID)
 	}
 	c.s.clusterID, c.s.name, c.s.secret = i.ClusterID, i.Name, slices.Clone(i.Secret)
 	return Result{N: 1}
@@ -189,7 +189,7 @@ func (c *change) putNode(n Node) Result {
 	if old, ok := c.nodes.get(key); ok && old == n {
 		return Result{}
 	} else if !ok && c.nodes.n >= maxNodes {
-		return refused(Limit, "the cluster has %d nodes, the most it can have", maxNodes)
+		return refused(Limit, "the cluster has reached its limit of %d nodes", maxNodes)
 	}
 	for other := range c.nodes.values() {
 		for _, a := range []netip.Addr{n.Service, n.Service6} {
@@ -229,7 +229,7 @@ func (c *change) putWorker(w Worker) Result {
 		return refused(NotFound, "worker %s: node %s is unknown", w.ID, w.Node)
 	}
 	if c.workers.n >= maxWorkers {
-		return refused(Limit, "the cluster has %d workers, the most it can have", maxWorkers)
+		return refused(Limit, "the cluster has reached its limit of %d workers", maxWorkers)
 	}
 	if c.s.lastGroup == ^GroupID(0) {
 		return refused(Limit, "all group ids are used up")
@@ -311,13 +311,13 @@ func (c *change) assign(a *Assign) Result {
 	}
 	if !ok {
 		if id, ok = minUser(c.groups.values(), a.Kind, c.drained, nil); !ok {
-			return refused(NoWorker, "no %s worker is there to take user %s", a.Kind, a.User)
+			return refused(NoWorker, "no %s worker is available for user %s", a.Kind, a.User)
 		}
 	}
 	if assigned {
 		c.countUser(now, -1)
 	} else if c.assignments[0].n+c.assignments[1].n >= maxAssignments {
-		return refused(Limit, "the cluster has %d assignments, the most it can have", maxAssignments)
+		return refused(Limit, "the cluster has reached its limit of %d assignments", maxAssignments)
 	}
 	users.put(c.own(a.Kind, a.User), id)
 	c.countUser(id, 1)
@@ -399,7 +399,7 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 		if _, ok := c.subscribers.get(sub.IMPI); !ok {
 			added++
 		} else if p.New {
-			return refused(Exists, "subscriber %s exists already", sub.IMPI)
+			return refused(Exists, "subscriber %s already exists", sub.IMPI)
 		}
 		for _, id := range sub.Identities {
 			if other, ok := owner[id.URI]; ok {
@@ -486,7 +486,7 @@ func (c *change) set(s *Set) Result {
 	case old == s.Value:
 		return Result{}
 	case !ok && c.settings.n >= maxSettings:
-		return refused(Limit, "the cluster has %d settings, the most it can have", maxSettings)
+		return refused(Limit, "the cluster has reached its limit of %d settings", maxSettings)
 	default:
 		c.settings.put(key, s.Value)
 	}

@@ -138,7 +138,7 @@ func TestRefusedCommandsSayWhyAndChangeNothing(t *testing.T) {
 		{"no operation", state.Command{}, state.Unsupported, "no single known operation"},
 		{"two operations", state.Command{Set: &state.Set{Name: "a", Value: "b"}, RemoveWorker: &state.RemoveWorker{ID: "s2"}}, state.Unsupported, "no single known operation"},
 		{"a later version", state.Command{V: 99, Set: &state.Set{Name: "a", Value: "b"}}, state.Unsupported, "version 99"},
-		{"a second init", state.Command{Init: &state.Init{ClusterID: "c2", Name: "x", Secret: make([]byte, 32)}}, state.Exists, "initialised already, as lab (c1)"},
+		{"a second init", state.Command{Init: &state.Init{ClusterID: "c2", Name: "x", Secret: make([]byte, 32)}}, state.Exists, "already initialised, as lab (c1)"},
 		{"a short secret", state.Command{Init: &state.Init{ClusterID: "c2", Name: "x", Secret: make([]byte, 31)}}, state.Invalid, "31 bytes, not 32"},
 		{"a node without an address", state.Command{PutNode: &state.Node{Name: "c"}}, state.Invalid, "not a plain unicast IP address"},
 		{"a node with a zone", state.Command{PutNode: &state.Node{Name: "c", Service: netip.MustParseAddr("fe80::1%eth0")}}, state.Invalid, "not a plain unicast IP address"},

@@ -108,7 +108,7 @@ func (c *change) ackAlarm(a *AckAlarm) Result {
 	case a.By == "":
 		c.acks.remove(a.Key)
 	case !there && c.acks.n >= maxAcks:
-		return refused(Limit, "%d alarms are acknowledged, the most that can be", maxAcks)
+		return refused(Limit, "the limit of %d acknowledged alarms is reached", maxAcks)
 	default:
 		c.acks.put(a.Key, *a)
 	}

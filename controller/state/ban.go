@@ -59,7 +59,7 @@ func (c *change) putBan(b Ban) Result {
 	}
 	key := banKey(b.Prefix)
 	if _, ok := c.bans.get(key); !ok && c.bans.n >= maxBans {
-		return refused(Limit, "the cluster has %d bans, the most it can have", maxBans)
+		return refused(Limit, "the cluster has reached its limit of %d bans", maxBans)
 	}
 	c.bans.put(key, b)
 	return Result{N: 1}

@@ -231,7 +231,7 @@ func (c *change) setPartner(p *SetPartner) Result {
 		return Result{Group: g.ID}
 	}
 	if g.Serving == "" {
-		return refused(Conflict, "nobody serves group %d of worker %s: its pair stays as it is", g.ID, w.ID)
+		return refused(Conflict, "group %d of worker %s has no service, so its pair cannot change", g.ID, w.ID)
 	}
 	server, _ := c.workers.get(g.Serving)
 	if p.Partner != "" {
@@ -263,7 +263,7 @@ func (c *change) setSynced(s *SetSynced) Result {
 		return refused(Conflict, "group %d is in epoch %d with standby %q, not in epoch %d with %q", g.ID, g.Epoch, g.Standby(), s.Epoch, s.Standby)
 	}
 	if s.Seq != 0 && s.Seq <= g.SyncSeq {
-		return refused(Conflict, "group %d: whether its standby is in sync was said later already (%d, this is %d)", g.ID, g.SyncSeq, s.Seq)
+		return refused(Conflict, "group %d: a newer sync report exists (%d, this is %d)", g.ID, g.SyncSeq, s.Seq)
 	}
 	n := 0
 	if (g.Synced != s.Synced || g.Process != s.Process) && !g.Kind.stateless() {
@@ -290,7 +290,7 @@ func (c *change) takeover(t *Takeover) Result {
 		return refused(Conflict, "group %d was served last by %s: %s does not hold its records", g.ID, g.Last, t.To)
 	case t.From == "" || t.From == t.To:
 	case t.To != g.Standby():
-		return refused(Conflict, "worker %s does not back up group %d: %q does", t.To, g.ID, g.Standby())
+		return refused(Conflict, "worker %s is not the standby of group %d: %q is", t.To, g.ID, g.Standby())
 	case !t.Forced && !g.Synced:
 		return refused(Conflict, "worker %s is not in sync with group %d", t.To, g.ID)
 	case !t.Forced && to.Mode == Drained:
@@ -343,7 +343,7 @@ func (c *change) moveAddress(m *MoveAddress) Result {
 	case m.To == m.Node:
 		c.holders.remove(m.Node)
 	case !to.Controller:
-		return refused(Conflict, "node %s is no controller: it has no front to hold the service address of %s", m.To, m.Node)
+		return refused(Conflict, "node %s is not a controller: it has no front to hold the service address of %s", m.To, m.Node)
 	default:
 		c.holders.put(m.Node, m.To)
 	}

@@ -66,7 +66,7 @@ func (c *Command) CheckVersions(need int, versions map[string]int) *Error {
 		advice = append(advice, "install the new version on every node and run 'bellwether cluster upgrade'")
 	}
 	if down {
-		advice = append(advice, "start a controller that is down, or take it out with 'bellwether controller remove'")
+		advice = append(advice, "start a controller that is down, or remove it with 'bellwether controller remove'")
 	}
 	return refuse(Unsupported, "%s needs schema %d on every controller, but %s; %s",
 		what, need, strings.Join(behind, " and "), strings.Join(advice, "; "))

@@ -13,7 +13,7 @@ import (
 func TestCheckVersions(t *testing.T) {
 	const (
 		upgrade = "install the new version on every node and run 'bellwether cluster upgrade'"
-		start   = "start a controller that is down, or take it out with 'bellwether controller remove'"
+		start   = "start a controller that is down, or remove it with 'bellwether controller remove'"
 	)
 	set := Command{Set: &Set{Name: "a"}}
 	worker := Command{PutWorker: &Worker{ID: "w1", Kind: "webcall"}}

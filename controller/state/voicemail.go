@@ -84,7 +84,7 @@ func (s *State) PublishMediaServices(shard int, all map[string]MediaServices) (c
 		}
 	}
 	if lines.Len() > maxValue {
-		return Command{}, false, refuse(Limit, "the cluster has as many mailboxes and attendants as it can list")
+		return Command{}, false, refuse(Limit, "the cluster has reached its limit of mailboxes and attendants")
 	}
 	published, _ := s.Setting(mediaSettings[shard])
 	return Command{Set: &Set{Name: mediaSettings[shard], Value: lines.String()}}, published != lines.String(), nil

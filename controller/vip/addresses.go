@@ -226,7 +226,7 @@ func (a *Addresses) settle(now time.Duration) {
 	} else {
 		if a.lost == 0 {
 			a.lost = now
-			a.cfg.Log.Warn("no leader is heard: this node says nothing from its service addresses")
+			a.cfg.Log.Warn("no contact with a leader; not sending from the service addresses")
 		}
 		a.cfg.Front.SetSilent(true)
 		if now-a.lost < closeAfter && a.served.Load() {
@@ -253,9 +253,9 @@ func (a *Addresses) settle(now time.Duration) {
 			errs = append(errs, err)
 			a.stale = true
 		} else if a.stale = false; len(ready) > 0 {
-			a.cfg.Log.Info("service addresses are served here", "addresses", ips(ready))
+			a.cfg.Log.Info("serving service addresses", "addresses", ips(ready))
 		} else {
-			a.cfg.Log.Info("no service address is served here")
+			a.cfg.Log.Info("serving no service address")
 		}
 		a.entries = ready
 	}
@@ -323,7 +323,7 @@ func (a *Addresses) vacate(keep map[netip.Addr]bool) {
 	for ip, at := range a.added {
 		if !keep[ip] {
 			if err := a.cfg.Host.Drop(ip, at.index); err != nil {
-				a.cfg.Log.Warn("take a service address away", "err", err) // it goes by itself
+				a.cfg.Log.Warn("remove a service address", "err", err) // it goes by itself
 			}
 			delete(a.added, ip)
 		}
@@ -342,13 +342,13 @@ func (a *Addresses) place(ip netip.Addr, now time.Duration) error {
 	case p.Present && p.Lasting:
 		return nil
 	case a.mesh(ip):
-		return fmt.Errorf("address %s is the cluster address of a node, too: it cannot move; give that node a sip.address of its own", ip)
+		return fmt.Errorf("address %s is also the cluster address of a node, so it cannot move; give that node a separate sip.address", ip)
 	case p.Interface == 0:
 		return fmt.Errorf("address %s is in no subnet of this machine: %w", ip, syscall.EADDRNOTAVAIL)
 	}
 	if err := a.cfg.Host.Keep(ip, p.Interface, keepFor); err != nil {
 		if errors.Is(err, syscall.EPERM) {
-			err = fmt.Errorf("%w; give the program CAP_NET_ADMIN and CAP_NET_RAW, or set the address up yourself", err)
+			err = fmt.Errorf("%w; grant CAP_NET_ADMIN and CAP_NET_RAW, or configure the address yourself", err)
 		}
 		return err
 	}
@@ -367,7 +367,7 @@ func (a *Addresses) renew(now time.Duration) {
 	for ip, at := range a.added {
 		if now-at.kept >= keepEvery {
 			if err := a.cfg.Host.Keep(ip, at.index, keepFor); err != nil {
-				a.cfg.Log.Warn("keep a service address", "err", err)
+				a.cfg.Log.Warn("renew a service address", "err", err)
 				delete(a.added, ip) // it is placed anew, or that raises an alarm
 				a.at = nil
 				continue
@@ -376,7 +376,7 @@ func (a *Addresses) renew(now time.Duration) {
 		}
 		if at.tell(now) {
 			if err := a.cfg.Host.Announce(ip, at.index); err != nil {
-				a.cfg.Log.Warn("tell the neighbours of a service address", "err", err)
+				a.cfg.Log.Warn("announce a service address", "err", err)
 			}
 		}
 	}

@@ -16,9 +16,9 @@ func ExplainBind(key string, err error) error {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%w; this machine has no such address: write one of %s at %s", err, strings.Join(unicast(), ", "), key)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w; stop what uses it ('ss -lnptu' shows it), or write another one at %s", err, key)
+		return fmt.Errorf("%w; stop the process that uses it ('ss -lnptu' shows it), or write another one at %s", err, key)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%w; ports below 1024 need the right to bind them: write a higher one at %s", err, key)
+		return fmt.Errorf("%w; ports below 1024 need CAP_NET_BIND_SERVICE: write a higher one at %s", err, key)
 	}
 	return err
 }

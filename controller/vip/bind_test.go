@@ -14,7 +14,7 @@ func TestAnAddressThatCannotBeBoundIsExplained(t *testing.T) {
 	defer taken.Close()
 	for _, tt := range []struct{ name, addr, want string }{
 		{"an address of another machine", "192.0.2.1:0", "this machine has no such address: write one of 127.0.0.1"},
-		{"a port in use", taken.LocalAddr().String(), "stop what uses it"},
+		{"a port in use", taken.LocalAddr().String(), "stop the process that uses it"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, err := net.ListenPacket("udp", tt.addr)

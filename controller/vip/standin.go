@@ -27,7 +27,7 @@ func (a *Addresses) standIn(now time.Duration) {
 	}
 	a.stands = want
 	if err := a.cfg.Front.StandIn(want); err != nil {
-		a.cfg.Log.Warn("take what comes for the worker process", "err", err)
+		a.cfg.Log.Warn("receive on behalf of the worker process", "err", err)
 	}
 }
 

@@ -33,7 +33,7 @@ const (
 
 var (
 	// ErrEnded means that a request ended while it waited for its next hop.
-	ErrEnded = errors.New("request ended before its next hop was there")
+	ErrEnded = errors.New("request ended before its next hop was available")
 
 	errGone = errors.New("next hop is gone")
 )

@@ -22,7 +22,7 @@ import (
 )
 
 // ErrPiece means that a piece does not hold what is read from it.
-var ErrPiece = errors.New("not what was packed")
+var ErrPiece = errors.New("malformed packed record")
 
 // Piece is what was packed. It never changes.
 type Piece string

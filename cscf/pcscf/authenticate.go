@@ -32,7 +32,7 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func()) {
 			case errors.Is(err, hss.ErrUserUnknown):
 				a = hss.Stranger(c.core.State(), c.cfg.Domain, impu)
 			case err != nil:
-				c.log.Warn("fetch the means to authenticate", "err", err)
+				c.log.Warn("fetch authentication data", "err", err)
 				r.ReplyStateless(504, "", nil)
 				return
 			}

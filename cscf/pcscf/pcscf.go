@@ -152,11 +152,11 @@ func (c *CSCF) Request(r *transaction.Request) {
 	case r.Recovered(): // a predecessor let it in
 		c.fromPhone(r)
 	case sipmsg.IsSIPS(m.RequestURI()) && r.From.Flow.Transport != sipmsg.TLS:
-		c.noteRefusal(c.sender(m), "it asks for a sips: URI over %s, not over TLS", r.From.Flow.Transport)
+		c.noteRefusal(c.sender(m), "it requests a sips: URI over %s, not over TLS", r.From.Flow.Transport)
 		r.ReplyStateless(403, "SIPS Requires TLS", nil)
 	case m.Method() != "INVITE" && strings.EqualFold(m.Method(), "INVITE"):
 		// An extension method (RFC 3261 §7.1), but a lenient phone would ring, without a call record.
-		c.noteRefusal(c.sender(m), "it writes the method %q, not INVITE", m.Method())
+		c.noteRefusal(c.sender(m), "it spells the method %q, not INVITE", m.Method())
 		r.ReplyStateless(501, "", nil)
 	case unsupported(m) != "":
 		c.badExtension(r)

@@ -106,7 +106,7 @@ func (c *Calls) answered(invite, resp *sipmsg.Message, caller, callee, pn string
 	defer c.mu.Unlock()
 	switch dialog := dialogID(r.CallID, invite.FromTag(), resp.ToTag()); {
 	case len(c.open)+len(c.complete) >= maxCalls:
-		c.report("too many wait for the cluster")
+		c.report("too many are queued for the cluster")
 	case r.Status == 487:
 		r.End, r.Outcome = now, cdr.Cancelled
 		c.finish(r)

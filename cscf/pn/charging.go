@@ -63,7 +63,7 @@ func (p *PN) deliverCalls() {
 			if err == nil {
 				p.calls.delivered(len(batch))
 			} else if !away && p.ctx.Err() == nil {
-				p.cfg.Log.Warn("call records wait on disk for the cluster", "err", err)
+				p.cfg.Log.Warn("call records are queued on disk for the cluster", "err", err)
 			}
 			if away = err != nil; away && !sleep(p.ctx, chargeRetry) {
 				return
@@ -101,7 +101,7 @@ func (p *PN) sendToCluster(batch [][]byte) error {
 // charge takes call records at a PN of the cluster.
 func (p *PN) charge(ctx context.Context, batch [][]byte) (err error) {
 	if p.cfg.Charge == nil {
-		return errors.New("the PN is no worker of the cluster")
+		return errors.New("the PN is not a worker of the cluster")
 	}
 	records := make([]cdr.Record, len(batch))
 	for i, value := range batch {

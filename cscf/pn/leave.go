@@ -42,11 +42,11 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 	case err != nil:
 		return err
 	case self.Cluster:
-		return errors.New("the PN is a worker of the cluster; remove the worker, and then have the ring forget the PN")
+		return errors.New("the PN is a worker of the cluster; remove the worker, then run bellwether pn forget")
 	case !force && !others && self.Tier == api.SuperNode:
-		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave all the same")
+		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave anyway")
 	case !force && self.CallRecords > 0:
-		return fmt.Errorf("call records wait there for the cluster (%d); give --force to leave all the same", self.CallRecords)
+		return fmt.Errorf("call records are queued there for the cluster (%d); give --force to leave anyway", self.CallRecords)
 	case !force && inProgress > 0:
 		return fmt.Errorf("calls are in progress there, whose records would be lost (%d); wait, or give --force", inProgress)
 	}

@@ -102,7 +102,7 @@ func (p *PN) askMember(ctx context.Context, pn string, q query) (reply, error) {
 		return reply{}, err
 	}
 	if !slices.ContainsFunc(ring.PNs, func(m api.PN) bool { return m.Address == pn && m.Up }) {
-		return reply{}, fmt.Errorf("%.100q is no PN that is up; see bellwether pn list", pn)
+		return reply{}, fmt.Errorf("%.100q is not a PN that is up; see bellwether pn list", pn)
 	}
 	return p.ask(ctx, chord.Peer(pn), q)
 }
@@ -123,7 +123,7 @@ func (p *PN) Promote(ctx context.Context, pn string) error {
 func (p *PN) Forget(ctx context.Context, pn string) error {
 	ring, err := p.Ring(ctx)
 	if err == nil && !slices.ContainsFunc(ring.PNs, func(m api.PN) bool { return m.Address == pn && !m.Up }) {
-		return fmt.Errorf("%.100q is no PN that is down; see bellwether pn list", pn)
+		return fmt.Errorf("%.100q is not a PN that is down; see bellwether pn list", pn)
 	}
 	for _, m := range ring.PNs {
 		if m.Up {

@@ -205,7 +205,7 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 	case chargeOp:
 		err = p.charge(ctx, q.Calls)
 	default:
-		err = errors.New("the query is of a later version")
+		err = errors.New("the query is from a later version")
 	}
 	if err != nil {
 		r.Err, r.Retry = err.Error(), errors.Is(err, chord.ErrNotOwner)

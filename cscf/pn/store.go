@@ -40,7 +40,7 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	changes := make([]chord.Record, len(records))
 	for i, r := range records {
 		if r.Value != nil && strings.HasPrefix(key, kv.BlobPrefix) && p.cfg.Stored != nil && p.cfg.Stored() > maxStoredWithAudio {
-			return fmt.Errorf("the PN has %d MB of records, and takes no more audio; delete messages, or add PNs", maxStoredWithAudio>>20)
+			return fmt.Errorf("the PN has %d MB of records, and accepts no more audio; delete messages, or add PNs", maxStoredWithAudio>>20)
 		}
 		changes[i] = chord.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
 	}

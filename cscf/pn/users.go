@@ -18,7 +18,7 @@ import (
 )
 
 // ErrNoUser means that a name is no user of the ring's domain.
-var ErrNoUser = errors.New("is no user name of the domain")
+var ErrNoUser = errors.New("is not a user name in the domain")
 
 // aorOf reads "1001", "1001@domain" or a SIP URI.
 func (p *PN) aorOf(name string) (string, error) {
@@ -109,7 +109,7 @@ func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser,
 		return u, err
 	}
 	if !p.ring.Complete() {
-		return u, errors.New("three or more PNs are down, which would bring the subscriber back; wait for them, or have them forgotten")
+		return u, errors.New("three or more PNs are down, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
 	}
 	admin := mediaserver.Admin{Store: p, Domain: p.cfg.Home.Domain}
 	box, err := admin.Mailbox(ctx, u.AOR)

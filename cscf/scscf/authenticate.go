@@ -44,7 +44,7 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 			c.recordUnknownIdentity(q.IMPI, impu)
 			a = hss.Stranger(c.core.State(), c.cfg.Domain, impu)
 		case err != nil:
-			c.log.Warn("fetch the means to authenticate", "err", err)
+			c.log.Warn("fetch authentication data", "err", err)
 			c.reject(r, c.subscriberOf(impu), hssFailed(err))
 			return
 		}
@@ -165,8 +165,8 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string, sim
 		// The SIM takes the challenge for somebody else's (TS 24.229
 		// §5.1.1.5.3); another one would fare no better.
 		if p.known && p.answer.Sent != nil {
-			c.log.Info("a SIM refuses challenges: K, OPc or the SIM is another one's", "user", p.answer.IMPI)
-			c.refusals.Put(p.answer.IMPI, Refusal{At: time.Now(), Why: "its SIM refuses challenges: K, OPc or the SIM is another one's"})
+			c.log.Info("a SIM rejects challenges: K or OPc does not match the SIM", "user", p.answer.IMPI)
+			c.refusals.Put(p.answer.IMPI, Refusal{At: time.Now(), Why: "its SIM rejects challenges: K or OPc does not match the SIM"})
 		}
 		r.ReplyStateless(403, "", nil)
 		return
@@ -186,7 +186,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string, sim
 			why := c.credentialsCause(p, cred)
 			c.refusals.Put(p.answer.IMPI, Refusal{At: now, Why: why})
 			if c.tells(now) {
-				c.log.Info("a phone answers a challenge wrongly", "cause", why, "user", p.answer.IMPI, "identity", p.impu, "algorithm", string(cred.Algorithm))
+				c.log.Info("wrong response to a challenge", "cause", why, "user", p.answer.IMPI, "identity", p.impu, "algorithm", string(cred.Algorithm))
 			}
 		}
 		c.again(r, p, wrongAnswer, p.impu, false)

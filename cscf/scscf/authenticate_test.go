@@ -315,7 +315,7 @@ func TestTheDigestURIMayNameAnAddressOfTheCluster(t *testing.T) {
 
 func TestTheLastRefusalIsKnown(t *testing.T) {
 	for _, tt := range []struct{ name, user, password, want string }{
-		{"a wrong password", "alice", "guess", "another password"},
+		{"a wrong password", "alice", "guess", "its password is wrong"},
 		{"a user name without the realm or of somebody else", "al", "alice", `the user name "al" for authentication, not "alice"`},
 	} {
 		run(t, tt.name, func(t *testing.T, b *bench) {

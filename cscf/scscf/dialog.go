@@ -45,7 +45,7 @@ const (
 // Why a request is in no dialog of ours.
 var (
 	errNoDialog = errors.New("there is no such dialog")
-	errStranger = errors.New("sender is no party of the dialog")
+	errStranger = errors.New("sender is not a party to the dialog")
 	errTooMany  = errors.New("too many dialogs")
 
 	errAnswered = errors.New("it was answered before")

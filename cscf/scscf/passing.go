@@ -61,7 +61,7 @@ func (c *CSCF) withheld(err error) bool {
 		return true
 	}
 	if err != nil && c.quiet() {
-		c.log.Error("store a dialog; it would not outlive this process", "err", err)
+		c.log.Error("store a dialog; it would not survive a restart", "err", err)
 	}
 	return false
 }

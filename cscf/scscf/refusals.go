@@ -100,7 +100,7 @@ func (p proof) wrong(cred digest.Credentials) string {
 	short := !strings.Contains(cred.Username, "@") && cred.Username != a.IMPI
 	switch {
 	case a.Accepts(cred.Username) && cred.Algorithm == digest.AKAv1MD5:
-		return "its SIM has other keys than the subscriber"
+		return "its SIM keys do not match the subscriber's"
 	case !a.Accepts(cred.Username), !short && cred.Username != a.IMPI: // a hash is bound to the letter case
 		return fmt.Sprintf("it gives the user name %q for authentication, not %q", cred.Username, a.IMPI)
 	case !a.Offers(alg):
@@ -108,5 +108,5 @@ func (p proof) wrong(cred digest.Credentials) string {
 	case short && a.ShortHA1[alg] == "", !short && a.HA1[alg] == "":
 		return fmt.Sprintf("no hash is stored for the user name %q, or the password is wrong; set it again with 'bellwether subscriber password'", cred.Username)
 	}
-	return "it has another password than the subscriber"
+	return "its password is wrong"
 }

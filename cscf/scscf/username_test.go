@@ -113,8 +113,8 @@ func TestTheCauseOfARefusedUserName(t *testing.T) {
 		full, short              state.HA1
 		username, password, want string
 	}{
-		{"a wrong password under the short name", full, short, "1001", "guess", "another password"},
-		{"a wrong password under the IMPI", full, nil, extensionIMPI, "guess", "another password"},
+		{"a wrong password under the short name", full, short, "1001", "guess", "its password is wrong"},
+		{"a wrong password under the IMPI", full, nil, extensionIMPI, "guess", "its password is wrong"},
 		{"no hash for the short name", full, nil, "1001", "secret", `no hash is stored for the user name "1001"`},
 		{"no hash for the IMPI", nil, short, extensionIMPI, "secret", `no hash is stored for the user name "1001@ims.test"`},
 		{"a domain in capitals", full, short, "1001@IMS.test", "secret", `"1001@IMS.test" for authentication, not "1001@ims.test"`},

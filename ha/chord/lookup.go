@@ -95,7 +95,7 @@ func (n *Node) route(m Message) {
 	case before == nil:
 	case len(m.Path) >= maxHops:
 		if m.Type == MsgLookup {
-			n.fault(m.From, "a lookup goes in circles, and is dropped")
+			n.fault(m.From, "lookup loop detected; dropped")
 		}
 	case m.Type == MsgMerge && m.Key.In(before.ID, before.successor().ID):
 		n.consider(before, m)

@@ -162,10 +162,10 @@ func (n *Node) Step(now time.Time, m Message) {
 	case n.left || m.From == n.cfg.Self:
 		return
 	case !m.Src.IsZero() && (m.Src.Peer != m.From || int(m.Src.Index) >= n.cfg.VirtualNodes):
-		n.fault(m.From, "a peer claims a place on the circle that is not its own, and is ignored")
+		n.fault(m.From, "ignored a peer that claims a ring position that is not its own")
 		return
 	case !m.valid():
-		n.fault(m.From, "a peer sends a malformed record, which is refused")
+		n.fault(m.From, "refused a malformed record from a peer")
 		return
 	}
 	if m.Ordinary {

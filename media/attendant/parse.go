@@ -49,7 +49,7 @@ var mistakes = []struct {
 }{
 	{regexp.MustCompile(`^ *\t`), "this line is indented with a tab; indent it with spaces"},
 	{regexp.MustCompile(`^ +[*#] *: `), `the keys * and # need quotes; write "*": or "#":`},
-	{regexp.MustCompile(`^ *[A-Za-z0-9_-]+:[A-Za-z]`), "the colon has no space behind it; write key: value"},
+	{regexp.MustCompile(`^ *[A-Za-z0-9_-]+:[A-Za-z]`), "the colon is not followed by a space; write key: value"},
 }
 
 // decode returns a file as UTF-8 with line feeds, and without what editors add.

@@ -68,18 +68,18 @@ func TestARefusedChangeNamesItsCauseAndStoresNothing(t *testing.T) {
 	broken := Admin{Store: &kvtest.Store{}, Domain: domain}
 	broken.Store.(*kvtest.Store).Fail(errors.New("down"), nil)
 	for want, err := range map[string]error{
-		`invalid: "" is not a user`:                    set("", api.MailboxChange{}),
-		`invalid: "tel:+49" is not a user`:             set("tel:+49", api.MailboxChange{}),
-		"invalid: a PIN must have 4 to 12 digits":      set("1001", api.MailboxChange{PIN: "12a4", Greeting: greeting}),
-		"invalid: the retention in days is -1":         set("1001", api.MailboxChange{RetentionDays: -1}),
-		"invalid: greeting: the file is MP3":           set("1001", api.MailboxChange{Greeting: []byte("ID3\x03")}),
-		"invalid: line 1: unknown key":                 attend("menu: 1", nil),
-		`invalid: prompt "a.wav": the file is missing`: attend(menu, nil),
-		`invalid: prompt "a.wav": the WAV file is cut`: attend(menu, map[string][]byte{"a.wav": greeting[:100]}),
-		"not_found: " + owner + " has no mailbox":      a.RemoveMailbox(ctx, "1001"),
-		"not_found: " + owner + " has no message":      a.DeleteVoiceMessage(ctx, "1001", "x"),
-		"not_found: " + owner + " has no attendant":    a.RemoveAttendant(ctx, "1001"),
-		"unavailable: read the mailbox":                broken.RemoveMailbox(ctx, "1001"),
+		`invalid: "" is not a user`:                          set("", api.MailboxChange{}),
+		`invalid: "tel:+49" is not a user`:                   set("tel:+49", api.MailboxChange{}),
+		"invalid: a PIN must have 4 to 12 digits":            set("1001", api.MailboxChange{PIN: "12a4", Greeting: greeting}),
+		"invalid: the retention in days is -1":               set("1001", api.MailboxChange{RetentionDays: -1}),
+		"invalid: greeting: the file is MP3":                 set("1001", api.MailboxChange{Greeting: []byte("ID3\x03")}),
+		"invalid: line 1: unknown key":                       attend("menu: 1", nil),
+		`invalid: prompt "a.wav": the file is missing`:       attend(menu, nil),
+		`invalid: prompt "a.wav": the WAV file is truncated`: attend(menu, map[string][]byte{"a.wav": greeting[:100]}),
+		"not_found: " + owner + " has no mailbox":            a.RemoveMailbox(ctx, "1001"),
+		"not_found: " + owner + " has no message":            a.DeleteVoiceMessage(ctx, "1001", "x"),
+		"not_found: " + owner + " has no attendant":          a.RemoveAttendant(ctx, "1001"),
+		"unavailable: read the mailbox":                      broken.RemoveMailbox(ctx, "1001"),
 	} {
 		if e, ok := errors.AsType[*api.Error](err); !ok || !strings.HasPrefix(string(e.Code)+": "+e.Message, want) {
 			t.Errorf("got %v, want %s", err, want)

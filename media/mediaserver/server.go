@@ -95,7 +95,7 @@ func Start(cfg Config) (*Server, error) {
 	case !cfg.SIP.IsValid() || cfg.SIP.Addr().IsUnspecified() || cfg.Public.IsUnspecified():
 		return nil, errors.New("start the media server: SIP and SDP need the address of an interface")
 	case cfg.RTPLow > cfg.RTPHigh || cfg.RTPLow == 0 && cfg.RTPHigh != 0:
-		return nil, fmt.Errorf("start the media server: %d to %d is no range of RTP ports", cfg.RTPLow, cfg.RTPHigh)
+		return nil, fmt.Errorf("start the media server: %d to %d is not a range of RTP ports", cfg.RTPLow, cfg.RTPHigh)
 	}
 	s := &Server{cfg: cfg, ready: make(chan struct{}), sessions: map[string]*ivr.Session{}, warnBusy: rate.Sometimes{Interval: time.Minute}}
 	var err error
@@ -123,7 +123,7 @@ func admit(cfg Config) func(netip.AddrPort) bool {
 	return func(source netip.AddrPort) bool {
 		trusted := cfg.Trusted(source)
 		if !trusted {
-			warn.Do(func() { cfg.Log.Warn("the media server drops SIP from a source that is no proxy", "source", source) })
+			warn.Do(func() { cfg.Log.Warn("the media server drops SIP from a source that is not a proxy", "source", source) })
 		}
 		return trusted
 	}

@@ -150,7 +150,7 @@ func (g *group) maintain() {
 		}
 		g.store.dropExpired()
 		if err := g.publishAll(); err != nil {
-			g.env.Log.Warn("publish who has a mailbox or an attendant; retrying in a minute", "err", err)
+			g.env.Log.Warn("publish the list of mailboxes and attendants; retrying in a minute", "err", err)
 		}
 		due = time.Now().Add(sweepInterval)
 	}

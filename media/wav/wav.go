@@ -106,7 +106,7 @@ func chunks(file []byte) (header, data []byte, err error) {
 			size = int64(len(rest))
 		}
 		if size > int64(len(rest)) {
-			return nil, nil, fmt.Errorf("the WAV file is cut off: %d bytes are missing", size-int64(len(rest)))
+			return nil, nil, fmt.Errorf("the WAV file is truncated: %d bytes are missing", size-int64(len(rest)))
 		}
 		switch id {
 		case "fmt ":

@@ -137,7 +137,7 @@ func (l *limits) take(cfg Config, now time.Time, a admission) *refusal {
 		retry := uint32(l.minute.Add(time.Minute).Sub(now).Seconds()) + 1
 		return &refusal{429, fmt.Sprintf("a visitor may start %d calls a minute", cfg.VisitorRate), retry}
 	case l.total >= cfg.MaxCalls || len(l.starts) >= maxRemembered || len(l.used) >= maxRemembered:
-		return &refusal{503, "the proxy has as many calls as it may", 10}
+		return &refusal{503, "the proxy is at its call limit", 10}
 	}
 	if l.used == nil {
 		l.used = map[[sha256.Size]byte]time.Time{}

@@ -172,7 +172,7 @@ func (a *arbiter) subscribe(g *group, agent *ua.UA, uri string) *watched {
 		w.presence = presence
 		a.mu.Unlock()
 		if err != nil && before != agents.Unknown {
-			g.env.Log.Warn("an agent's presence is unknown, so the agent is simply called", "agent", uri, "err", err)
+			g.env.Log.Warn("an agent's presence is unknown; treating the agent as available", "agent", uri, "err", err)
 		}
 		g.wakeReporter()
 	}})

@@ -81,7 +81,7 @@ func remoteOf(c net.Conn) netip.Addr {
 func (s site) raw(socket *socket) {
 	c := newConn(socket, rawTransport{socket, bufio.NewReaderSize(socket, 1024)}, remoteOf(socket))
 	if s.cfg.TLS != nil && !socket.secure {
-		c.fault(protocol.Message{}, 403, "this port takes TLS only")
+		c.fault(protocol.Message{}, 403, "this port accepts TLS only")
 		c.close()
 	}
 	c.serve(s.handle)

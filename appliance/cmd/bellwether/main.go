@@ -121,7 +121,7 @@ func runDrill(ctx context.Context, o cli.DrillOptions) error {
 		return err
 	}
 	if !r.Passed() {
-		return errors.New("the drill was not passed: what was lost or not rehearsed is shown above")
+		return errors.New("the drill failed: see above for what was lost or not tested")
 	}
 	return nil
 }

@@ -85,8 +85,11 @@ func commands(root *cobra.Command) string {
 		}
 	}
 	walk(root)
-	b.WriteString(".SH EXIT STATUS\n0: all went well. 1: something failed. 2: the command line makes no sense. 78: the cluster refuses this node as it is.\n" +
-		".SH SEE ALSO\n.BR bellwether.yaml (5),\n.I /usr/share/doc/bellwether/install.md\n")
+	b.WriteString(".SH EXIT STATUS\n" +
+		"0: success. 1: failure. 2: usage error. 78: the cluster rejects this node's configuration.\n" +
+		".SH SEE ALSO\n" +
+		".BR bellwether.yaml (5),\n" +
+		".I /usr/share/doc/bellwether/install.md\n")
 	return b.String()
 }
 
@@ -104,7 +107,7 @@ func keys(doc string) (string, error) {
 	fmt.Fprintf(b, head, "BELLWETHER.YAML", 5, "bellwether.yaml", "configuration of a node")
 	fmt.Fprintf(b, ".SH DESCRIPTION\n%s\n.SH EXAMPLE\n.nf\n%s\n.fi\n.SH KEYS\n", roff(about), roff(example))
 	for _, r := range rows {
-		fmt.Fprintf(b, ".TP\n\\fB%s\\fR (default: %s; a change takes a %s)\n%s\n", r[1], roff(r[2]), r[3], roff(r[4]))
+		fmt.Fprintf(b, ".TP\n\\fB%s\\fR (default: %s; a change needs a %s)\n%s\n", r[1], roff(r[2]), r[3], roff(r[4]))
 	}
 	b.WriteString(".SH SEE ALSO\n.BR bellwether (8)\n")
 	return b.String(), nil

@@ -150,7 +150,7 @@ func (c *Crowd) Cover(ctx context.Context, where func(ctx context.Context, aor s
 		spare = spare[1:]
 	}
 	if len(c.lanes) == 0 {
-		return errors.New("choose who sends messages to whom: there is nobody")
+		return errors.New("choose message senders and recipients: there are no phones")
 	}
 	return nil
 }

@@ -48,13 +48,13 @@ func Whole(workers []api.Worker) error {
 	for _, w := range workers {
 		switch {
 		case !w.Connected:
-			return fmt.Errorf("worker %s is not connected", w.ID)
+			return fmt.Errorf("worker %s is down", w.ID)
 		case w.Serving == "":
-			return fmt.Errorf("nobody serves the group of %s", w.ID)
+			return fmt.Errorf("the group of %s has no service", w.ID)
 		case w.Standby == "":
 			return fmt.Errorf("the group of %s has no standby", w.ID)
 		case !w.Synced:
-			return fmt.Errorf("%s does not hold everything of the group of %s yet", w.Standby, w.ID)
+			return fmt.Errorf("standby %s of the group of %s is not in sync yet", w.Standby, w.ID)
 		}
 	}
 	return nil
@@ -74,7 +74,7 @@ func WaitWhole(ctx context.Context, c *api.Client) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the cluster is not whole again: %w", err)
+			return fmt.Errorf("the cluster has not recovered: %w", err)
 		case <-tick.C:
 		}
 	}

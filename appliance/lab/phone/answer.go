@@ -294,10 +294,10 @@ func (in *incoming) alert(mode Mode, from string) error {
 		case Busy:
 			return errBusy
 		}
-		return errors.New("nobody answered")
+		return errors.New("no answer")
 	case <-timer.C:
 		if mode == NoAnswer {
-			return errors.New("nobody answered")
+			return errors.New("no answer")
 		}
 		return nil
 	case <-in.cancelled:

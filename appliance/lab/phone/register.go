@@ -200,7 +200,7 @@ func (p *Phone) exchangeRegister(ctx context.Context, expires time.Duration) (ti
 		}
 		if r.auth.again(res, cred) {
 			if r.auth.failure != nil {
-				p.log.Info("the SIM does not take the challenge", "err", r.auth.failure)
+				p.log.Info("the SIM rejects the challenge", "err", r.auth.failure)
 			}
 			continue
 		}

@@ -179,7 +179,7 @@ func localAddress(server, agent string) (netip.Addr, error) {
 		conn, err = net.Dial("udp", to.HostPort)
 	}
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("find the way to %s: %w", server, err)
+		return netip.Addr{}, fmt.Errorf("find the route to %s: %w", server, err)
 	}
 	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), conn.Close()
 }
@@ -267,7 +267,7 @@ func follow(ctx context.Context, node *localcluster.Node, log *bufio.Reader, to 
 		case <-ctx.Done():
 			ended = true
 		case <-node.Done():
-			return fmt.Errorf("the node has ended; its last log lines:\n%s", node.LogTail(8))
+			return fmt.Errorf("the node has exited; its last log lines:\n%s", node.LogTail(8))
 		case <-time.After(200 * time.Millisecond):
 		}
 	}

@@ -16,7 +16,7 @@ import (
 func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
 	now, st := time.Now(), s.p.ctl.State()
 	if st.ClusterID() == "" {
-		return api.Backup{}, api.Errorf(api.Unavailable, "the cluster has not begun, so there is nothing to keep").Advise("look at 'bellwether status'")
+		return api.Backup{}, api.Errorf(api.Unavailable, "the cluster is not bootstrapped yet, so there is nothing to back up").Advise("see 'bellwether status'")
 	}
 	if file == "" {
 		file = backup.Name(s.p.cfg, "", now)
@@ -26,7 +26,7 @@ func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
 	case errors.Is(err, fs.ErrExist):
 		return api.Backup{}, api.Errorf(api.Conflict, "%s exists", file).Advise("name another file")
 	case errors.Is(err, syscall.ENOSPC):
-		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("make room there, as by removing old backups")
+		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("free space there, for example by removing old backups")
 	case err != nil:
 		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("name a file that the node may write, or none")
 	}

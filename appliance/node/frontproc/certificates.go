@@ -59,10 +59,10 @@ func (p *Process) markBegun(ctx context.Context) {
 		return // this process ends
 	}
 	if err := identity.MarkBegun(p.cfg.Node.DataDir); err != nil {
-		p.log.Error("remember that the cluster has begun", "err", err)
+		p.log.Error("mark the cluster as bootstrapped", "err", err)
 	}
 	if err := backup.KeyOf(p.ctl.State()).Save(p.cfg.Node.DataDir); err != nil {
-		p.log.Error("write down the key of backups", "err", err)
+		p.log.Error("write the backup key", "err", err)
 	}
 }
 
@@ -71,7 +71,7 @@ func (p *Process) certificateAlarms(now time.Time) []api.Alarm {
 	out := append(p.ownCertificate(now), p.tlsAlarms(now)...)
 	for node, end := range p.hub.StaleCertificates(now) {
 		out = append(out, alarm.CertificateNotRenewed.Alarm(node, node,
-			fmt.Sprintf("node %s still uses a certificate that runs out on %s", node, end.UTC().Format(time.DateTime))))
+			fmt.Sprintf("node %s still uses a certificate that expires on %s", node, end.UTC().Format(time.DateTime))))
 	}
 	return out
 }
@@ -88,9 +88,9 @@ func (p *Process) ownCertificate(now time.Time) []api.Alarm {
 	case err != nil:
 		al = alarm.CertificateUnreadable.Alarm(node, node, err.Error())
 	case c.Expired(now):
-		al = alarm.CertificateExpired.Alarm(node, node, fmt.Sprintf("the certificate of node %s ran out on %s%s", node, c.NotAfter.UTC().Format(time.DateTime), why))
+		al = alarm.CertificateExpired.Alarm(node, node, fmt.Sprintf("the certificate of node %s expired on %s%s", node, c.NotAfter.UTC().Format(time.DateTime), why))
 	case c.Overdue(now):
-		al = alarm.CertificateNotRenewed.Alarm(node, node, fmt.Sprintf("the certificate of node %s runs out on %s and was not renewed%s", node, c.NotAfter.UTC().Format(time.DateTime), why))
+		al = alarm.CertificateNotRenewed.Alarm(node, node, fmt.Sprintf("the certificate of node %s expires on %s and was not renewed%s", node, c.NotAfter.UTC().Format(time.DateTime), why))
 	default:
 		return nil
 	}
@@ -114,7 +114,7 @@ func peerCertificate(conn net.Conn) hub.Certificate {
 
 var (
 	descJoin    = prometheus.NewDesc("bellwether_join_requests_total", "Requests of machines to join or to renew a certificate, by result.", []string{"result"}, nil)
-	descCertEnd = prometheus.NewDesc("bellwether_certificate_end_seconds", "When this node's certificate runs out, in seconds since 1970.", nil, nil)
+	descCertEnd = prometheus.NewDesc("bellwether_certificate_end_seconds", "When this node's certificate expires, in seconds since 1970.", nil, nil)
 )
 
 // certificateCollector exports the metrics of joining and of this node's certificate.

@@ -136,13 +136,13 @@ func start(t testing.TB, o Options) *node {
 
 func (n *node) begin(o Options) {
 	n.t.Helper()
-	before := strings.Count(n.log.String(), "service addresses are served here")
+	before := strings.Count(n.log.String(), "serving service addresses")
 	n.launch(o)()
 	n.status("it leads and is known", func(st api.Status) bool {
 		return st.Leader == "n1" && len(st.Nodes) == 1 && st.Nodes[0].Version != ""
 	})
 	eventually(n.t, "it listens at its service address", func() bool {
-		return strings.Count(n.log.String(), "service addresses are served here") > before
+		return strings.Count(n.log.String(), "serving service addresses") > before
 	}, func() any { return n.log })
 }
 

@@ -33,7 +33,7 @@ func TestASubscriberWhoIsChangedKeepsTheSecretsThatAreNotGiven(t *testing.T) {
 		t.Errorf("the revision is %q, and was %q", got, seen.Revision)
 	}
 	change.Was = seen.Revision
-	refusedWith(t, n.admin.AddSubscriber(ctx, change, true), api.Conflict, "changed by somebody else")
+	refusedWith(t, n.admin.AddSubscriber(ctx, change, true), api.Conflict, "changed concurrently")
 	change.Was = sub.Revision
 	if err := n.admin.AddSubscriber(ctx, change, true); err != nil {
 		t.Error(err)

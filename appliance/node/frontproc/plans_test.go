@@ -179,7 +179,7 @@ func TestAForcedFailoverIsDoneWhenTheGroupIsServed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if res, err := n.admin.RunPlan(ctx, api.PlanRun{Request: force, Basis: p.Basis}, nil); err != nil || res.Result != api.Unknown || !strings.Contains(res.Error, "does not say that it serves it") {
+	if res, err := n.admin.RunPlan(ctx, api.PlanRun{Request: force, Basis: p.Basis}, nil); err != nil || res.Result != api.Unknown || !strings.Contains(res.Error, "has not reported it active") {
 		t.Errorf("s2 says nothing: %+v, %v", res, err)
 	}
 	one.c.Close()

@@ -95,7 +95,7 @@ type Process struct {
 }
 
 // errStalled means that the disk of the controller is not in order.
-var errStalled = errors.New("the disk of the controller is not in order")
+var errStalled = errors.New("the controller's disk is unhealthy")
 
 const (
 	// stalledLeave is how long a process whose disk is not in order tries to have
@@ -111,7 +111,7 @@ func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelC
 	if len(p.cfg.Cluster.Controllers) > 1 {
 		ctx, cancel := context.WithTimeout(ctx, stalledLeave)
 		if err := p.coordinator.Abandon(ctx); err != nil {
-			p.log.Warn("leave a node whose disk is not in order", "err", err)
+			p.log.Warn("hand over from a node with an unhealthy disk", "err", err)
 		}
 		cancel()
 	}
@@ -236,7 +236,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	defer tcancel()
 	if leader, _ := p.ctl.Leader(); leader == cfg.Node.Name && len(members) > 1 && !errors.Is(context.Cause(ctx), errStalled) {
 		if err := p.ctl.TransferLeadership(tctx, ""); err != nil {
-			p.log.Warn("hand the lead over", "err", err)
+			p.log.Warn("transfer leadership", "err", err)
 		}
 	}
 	var refusal *state.Error
@@ -276,13 +276,13 @@ func (p *Process) introduce(ctx context.Context) error {
 		case err == nil:
 			return nil
 		case errors.As(err, &refusal):
-			return fmt.Errorf("the cluster does not take this node: %w; correct %s, then restart the node", err, p.cfg.File)
+			return fmt.Errorf("the cluster rejects this node: %w; correct %s, then restart the node", err, p.cfg.File)
 		case ctx.Err() == nil:
 			// While the cluster begins, or chooses a leader, this is normal.
-			say, level := "this node waits until a majority of the controllers is up", slog.LevelInfo
+			say, level := "waiting for a quorum of the controllers", slog.LevelInfo
 			if _, led := p.ctl.Leader(); led {
 				if failed++; failed > patience {
-					say, level = "introduce this node to the cluster: "+err.Error(), slog.LevelWarn
+					say, level = "register this node with the cluster: "+err.Error(), slog.LevelWarn
 				} else {
 					say = said
 				}

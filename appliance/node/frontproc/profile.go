@@ -20,7 +20,7 @@ func (s source) Profile(ctx context.Context, q api.ProfileQuery) (api.Profile, e
 	if q.Process == api.FrontProcess {
 		out.Data, err = profile.Take(ctx, q.Kind, q.For)
 	} else if c := s.p.hub.Own(); c == nil {
-		return out, api.Errorf(api.Unavailable, "this node has no worker process just now").Advise("ask a node that has workers")
+		return out, api.Errorf(api.Unavailable, "this node has no running worker process").Advise("ask a node that has workers")
 	} else {
 		out.Data, err = c.Call(ctx, rpc.Profile, rpc.Encode(rpc.ProfileMsg{Kind: q.Kind, For: q.For}))
 	}

@@ -234,7 +234,7 @@ func TestUsersAndCalls(t *testing.T) {
 	ctx := t.Context()
 	n.add(subscriber("alice", "tel:+4930111"), subscriber("bob"))
 	_, err := n.admin.User(ctx, "nobody")
-	refusedWith(t, err, api.NotFound, "nobody has the identity sip:nobody@ims.test")
+	refusedWith(t, err, api.NotFound, "no subscriber has the identity sip:nobody@ims.test")
 	_, err = n.admin.User(ctx, "alice")
 	refusedWith(t, err, api.NotFound, "not registered")
 	w.answers(reply(rpc.UserReply{Refused: rpc.Refusal{At: time.Now(), Why: "it has another password"}}, rpc.CallsReply{}))

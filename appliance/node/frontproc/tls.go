@@ -75,7 +75,7 @@ func (p *Process) tlsAlarms(now time.Time) (out []api.Alarm) {
 	case err != nil:
 		out = append(out, alarm.TLSUnusable.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s: %v", node, err)))
 	case sipcert.Ending(c, now):
-		out = append(out, alarm.TLSEnding.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s runs out on %s", node, c.NotAfter.UTC().Format(time.DateTime))))
+		out = append(out, alarm.TLSEnding.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s expires on %s", node, c.NotAfter.UTC().Format(time.DateTime))))
 	}
 	return out
 }

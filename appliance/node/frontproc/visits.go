@@ -174,7 +174,7 @@ func (s source) Grant(ctx context.Context, g api.Grant) error {
 
 func (s source) Revoke(ctx context.Context, name string) error {
 	if _, ok := s.p.ctl.State().Setting(grantSetting + name); !ok {
-		return api.Errorf(api.NotFound, "%.70q has no access", name).Advise("list who has with 'bellwether access list'")
+		return api.Errorf(api.NotFound, "%.70q has no access", name).Advise("list the grants with 'bellwether access list'")
 	}
 	if err := s.Propose(context.WithoutCancel(ctx), state.Command{Set: &state.Set{Name: grantSetting + name}}); err != nil {
 		return err

@@ -126,7 +126,7 @@ func (p *Process) writeCharges(ctx context.Context) {
 				}
 			case err.Error() != said:
 				said = err.Error()
-				p.log.Error("call records wait for the disk; calls go on", "err", err)
+				p.log.Error("call records are queued until the disk recovers; calls are not affected", "err", err)
 			}
 			if p.charges.done(len(batch), err); err != nil {
 				pause = chargeRetry

@@ -117,7 +117,7 @@ func (d *direct) settle(st *state.State) (again bool) {
 			again = true
 			if d.failing[a] != err.Error() {
 				d.failing[a] = err.Error()
-				d.p.log.Warn("open a port of workers; what would use it goes through a front", "addr", a, "err", err)
+				d.p.log.Warn("open a direct worker port; falling back to a front", "addr", a, "err", err)
 			}
 			continue
 		}

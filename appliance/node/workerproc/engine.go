@@ -98,7 +98,7 @@ func handle(shard int, e event) {
 // on without it: whoever took over from it would be given the same message.
 func (p *Process) broke(_ int, what any, stack []byte) {
 	p.count(rpc.Defect)
-	p.log.Error("a defect of the program: what was under way for one message is given up", "what", fmt.Sprint(what), "stack", string(stack))
+	p.log.Error("internal error: dropped one message", "what", fmt.Sprint(what), "stack", string(stack))
 }
 
 // count brings the number of requests in flight up to date.

@@ -68,7 +68,7 @@ func (p *Process) renew(ctx context.Context) {
 			if leased = now; leased {
 				p.log.Info("lease granted")
 			} else {
-				p.log.Warn("no lease: the workers of this node serve only what their partners let them, until the controllers grant one")
+				p.log.Warn("no lease: until the controllers grant one, workers serve only with their partners' consent")
 			}
 		}
 		if p.alone() && !hung {
@@ -97,7 +97,7 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 	}
 	var r rpc.RenewReply
 	if err := rpc.Decode(b, &r); err != nil {
-		p.log.Error("a front sent nonsense", "method", rpc.Renew, "front", f.node, "err", err)
+		p.log.Error("malformed message from a front", "method", rpc.Renew, "front", f.node, "err", err)
 		return false
 	}
 	if !r.Granted {

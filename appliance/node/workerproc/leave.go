@@ -24,7 +24,7 @@ const (
 )
 
 // errStalled means that the disk has made nothing safe for deadAfter.
-var errStalled = fmt.Errorf("the disk has made nothing safe for %v", deadAfter)
+var errStalled = fmt.Errorf("the disk has completed no sync for %v", deadAfter)
 
 // stall watches whether a journal makes records safe.
 type stall struct {
@@ -65,20 +65,20 @@ func (p *Process) leave(ctx context.Context) {
 		why := ""
 		waited := disk.look(p.store.Stats(), now)
 		if waited >= stalledAfter {
-			why = fmt.Sprintf("the disk of its server has made nothing safe for %v", waited.Round(time.Millisecond))
+			why = fmt.Sprintf("disk of the active worker stalled for %v", waited.Round(time.Millisecond))
 		}
 		if waited >= deadAfter {
 			p.store.Abandon(errStalled)
 		}
 		if err := p.store.Err(); err != nil {
-			why = "the store of its server failed: " + err.Error()
+			why = "store of the active worker failed: " + err.Error()
 		}
 		p.stalled.Store(waited >= stalledAfter)
 		switch {
 		case why == "" && said:
-			p.log.Info("the disk of the store is in order again")
+			p.log.Info("store disk has recovered")
 		case why != "" && !said:
-			p.log.Error("the disk of the store is not in order: groups whose standbys are in sync go there", "why", why)
+			p.log.Error("store disk is unhealthy; failing over groups whose standbys are in sync", "why", why)
 		}
 		said = why != ""
 		if why == "" || now.Before(again) {
@@ -89,7 +89,7 @@ func (p *Process) leave(ctx context.Context) {
 		for _, e := range *p.engines.Load() {
 			wg.Go(func() {
 				if err := p.leaveGroup(ctx, e, why); err != nil {
-					p.log.Warn("give a group to its standby", "group", e.group.ID, "why", why, "err", err)
+					p.log.Warn("hand a group over to its standby", "group", e.group.ID, "why", why, "err", err)
 				}
 			})
 		}
@@ -103,7 +103,7 @@ func (p *Process) storeTrouble() string {
 		return err.Error()
 	}
 	if p.stalled.Load() {
-		return "its disk has made nothing safe for more than a second"
+		return "its disk has completed no sync for more than a second"
 	}
 	return ""
 }

@@ -385,7 +385,7 @@ func (p *Process) Notify(c *link.Conn, method string, payload []byte) {
 		}
 	}
 	if err != nil {
-		p.log.Error("a front sent nonsense", "method", method, "err", err)
+		p.log.Error("malformed message from a front", "method", method, "err", err)
 		c.Close() // a fresh link begins with a snapshot
 	}
 }

@@ -284,7 +284,7 @@ func (p *Process) syncSeq(committed uint64) uint64 {
 }
 
 // errDeposed means that the group has another pair or epoch by now.
-var errDeposed = errors.New("the group has another pair or epoch now")
+var errDeposed = errors.New("the group's pair or epoch has changed")
 
 // pairLoads is what the store says about its groups, for the load message.
 func (p *Process) pairLoads() (out []rpc.PairLoad) {
@@ -312,7 +312,7 @@ func (p *Process) recordsReady(g state.Group) error {
 	p.background(func(ctx context.Context) {
 		_, err := p.propose(ctx, state.Command{Takeover: &state.Takeover{
 			Group: g.ID, From: g.Serving, To: g.Standby(), Epoch: g.Epoch, Reason: state.Yield,
-			Evidence: "the store of its server is new or was damaged", At: time.Now().UnixMilli(),
+			Evidence: "store of the active worker is new or damaged", At: time.Now().UnixMilli(),
 		}})
 		if err != nil {
 			p.log.Warn("hand a group over to its standby, since the store here is incomplete", "group", g.ID, "err", err)

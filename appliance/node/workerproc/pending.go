@@ -131,7 +131,7 @@ func (e *engine) recoverIn(shard int, l *transaction.Layer) {
 	e.inherited[shard] = nil
 	for _, h := range list {
 		if err := l.Recover(h.whole, h.update); err != nil {
-			e.p.log.Error("go on with a call", "group", e.group.ID, "key", h.key, "err", err)
+			e.p.log.Error("resume a call", "group", e.group.ID, "key", h.key, "err", err)
 			e.forget(h)
 		}
 	}

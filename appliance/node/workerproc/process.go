@@ -283,7 +283,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 
 // ErrStore means that the store had failed, its disk is in order again, and the
 // process has to begin anew to use it.
-var ErrStore = errors.New("the store failed and its disk is in order again: start anew")
+var ErrStore = errors.New("store disk has recovered after a failure; restarting")
 
 // probeEvery is how often the disk of a store that failed is tried.
 const probeEvery = 2 * time.Second
@@ -333,7 +333,7 @@ func (p *Process) introduce(ctx context.Context) {
 		err := p.present(ctx, missing)
 		if err != nil && err.Error() != said && ctx.Err() == nil {
 			said = err.Error()
-			p.log.Error("the cluster does not take this node as it is", "err", strings.ReplaceAll(said, "\n", "; "))
+			p.log.Error("the cluster rejects this node's configuration", "err", strings.ReplaceAll(said, "\n", "; "))
 		}
 		select {
 		case <-ctx.Done():
@@ -355,14 +355,14 @@ func (p *Process) present(ctx context.Context, cmds []state.Command) error {
 		switch {
 		case err == nil:
 		case !errors.As(err, &refusal):
-			return fmt.Errorf("introduce it: %w", err) // the others would fare alike
+			return fmt.Errorf("register the node: %w", err) // the others would fare alike
 		default:
 			errs = append(errs, err)
 			switch {
 			case c.PutWorker != nil:
-				refused[c.PutWorker.ID] = "it does not serve: " + err.Error()
+				refused[c.PutWorker.ID] = "not in service: " + err.Error()
 			case c.RemoveWorker != nil:
-				refused[c.RemoveWorker.ID] = "it is no longer in the configuration, but still serves: " + err.Error()
+				refused[c.RemoveWorker.ID] = "removed from the configuration, but still in service: " + err.Error()
 			}
 		}
 	}

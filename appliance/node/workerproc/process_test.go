@@ -221,7 +221,7 @@ func TestARefusedWorker(t *testing.T) {
 		}
 		contains(t, p.log, "i1 exists as i-cscf on node n9", 1)
 		loads := heard[rpc.LoadMsg](w, "n1", rpc.Load)
-		if got := loads[len(loads)-1].Refused["i1"]; got != "it does not serve: worker i1 exists as i-cscf on node n9" {
+		if got := loads[len(loads)-1].Refused["i1"]; got != "not in service: worker i1 exists as i-cscf on node n9" {
 			t.Errorf("the fronts hear %q", got)
 		}
 		// The operator mends it.
@@ -374,7 +374,7 @@ func TestAWorkerThatLeftTheConfigurationGoesWhenItHasNoUsers(t *testing.T) {
 			t.Error("the user of the other one is not served")
 		}
 		loads := heard[rpc.LoadMsg](w, "n1", rpc.Load)
-		if got := loads[len(loads)-1].Refused["old"]; !strings.Contains(got, "no longer in the configuration") || !strings.Contains(got, "1 user") {
+		if got := loads[len(loads)-1].Refused["old"]; !strings.Contains(got, "removed from the configuration") || !strings.Contains(got, "1 user") {
 			t.Errorf("the fronts hear %q", got)
 		}
 		w.apply(state.Command{Unassign: &state.Unassign{Kind: state.SCSCF, User: "alice", Group: old.Group}})

@@ -93,7 +93,7 @@ func (p *Process) yield(ctx context.Context, m rpc.YieldMsg) (rpc.YieldReply, er
 		return rpc.YieldReply{}, fmt.Errorf("yield group %d: it is not served here in epoch %d", m.Group, m.Epoch)
 	}
 	if !e.yielding.CompareAndSwap(false, true) {
-		return rpc.YieldReply{}, fmt.Errorf("yield group %d: it is being given up already", m.Group)
+		return rpc.YieldReply{}, fmt.Errorf("yield group %d: a handover is already in progress", m.Group)
 	}
 	ctx, cancel := context.WithTimeout(ctx, yieldWithin)
 	defer cancel()
@@ -113,7 +113,7 @@ func (p *Process) yield(ctx context.Context, m rpc.YieldMsg) (rpc.YieldReply, er
 			return rpc.YieldReply{}, fmt.Errorf("yield group %d: %w", m.Group, err)
 		}
 	}
-	p.log.Info("group given up", "group", m.Group, "worker", e.workerID, "epoch", m.Epoch)
+	p.log.Info("group yielded", "group", m.Group, "worker", e.workerID, "epoch", m.Epoch)
 	go p.takeBack(e, m.Epoch)
 	return rpc.YieldReply{Held: e.holding(), Process: p.instance}, nil
 }
@@ -134,7 +134,7 @@ func (p *Process) pass(ctx context.Context, e *engine) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("wait for what is under way: %w", ctx.Err())
+		return fmt.Errorf("wait for requests in flight: %w", ctx.Err())
 	}
 }
 
@@ -176,12 +176,12 @@ func (p *Process) takeBack(e *engine, epoch uint64) {
 		ctx, cancel := context.WithTimeout(p.ctx, commitWithin)
 		cmd := state.Command{RequestID: id, Takeover: &state.Takeover{
 			Group: e.group.ID, From: e.workerID, To: e.workerID, Epoch: epoch, Reason: state.Resume,
-			Evidence: "the group was given up and no takeover followed", At: time.Now().UnixMilli(),
+			Evidence: "the group was yielded, but no takeover followed", At: time.Now().UnixMilli(),
 		}}
 		_, err := p.propose(ctx, cmd)
 		cancel()
 		if err != nil && p.ctx.Err() == nil {
-			p.log.Warn("go on with a group that was given up", "group", e.group.ID, "err", err)
+			p.log.Warn("resume a yielded group", "group", e.group.ID, "err", err)
 			select {
 			case <-p.ctx.Done():
 			case <-time.After(resumeAgain):

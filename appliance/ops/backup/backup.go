@@ -51,8 +51,8 @@ const (
 var (
 	ErrDamaged = errors.New("the backup is damaged")
 	ErrNewer   = errors.New("the backup was made by a later version of bellwether")
-	ErrKey     = errors.New("the key is not that of the backup's cluster")
-	ErrForeign = errors.New("the backup is of another cluster")
+	ErrKey     = errors.New("the key does not belong to the backup's cluster")
+	ErrForeign = errors.New("the backup belongs to another cluster")
 )
 
 // Manifest says what a backup holds.
@@ -200,7 +200,7 @@ func Verify(path string, key Key) (b Backup, err error) {
 }
 
 func damaged(format string, args ...any) error {
-	return fmt.Errorf("%w: "+format+"; take another one, as 'bellwether backup list' shows on each node", append([]any{ErrDamaged}, args...)...)
+	return fmt.Errorf("%w: "+format+"; use another backup, as 'bellwether backup list' shows on each node", append([]any{ErrDamaged}, args...)...)
 }
 
 func manifest(t *tar.Reader) (m Manifest, err error) {
@@ -212,7 +212,7 @@ func manifest(t *tar.Reader) (m Manifest, err error) {
 		return m, damaged("its manifest: %w", err)
 	}
 	if m.Format > Format || m.Schema > state.Version {
-		return m, fmt.Errorf("%w: it has format %d and schema %d, this program knows up to %d and %d; use version %.40q or a later one", ErrNewer, m.Format, m.Schema, Format, state.Version, m.Version)
+		return m, fmt.Errorf("%w: it has format %d and schema %d, this program supports up to %d and %d; use version %.40q or a later one", ErrNewer, m.Format, m.Schema, Format, state.Version, m.Version)
 	}
 	return m, nil
 }
@@ -239,7 +239,7 @@ func read(f io.ReaderAt, size int64, key Key) (b Backup, err error) {
 		return b, damaged("%w", err)
 	}
 	if id := b.State.ClusterID(); id == "" || id != b.Manifest.ClusterID {
-		return b, damaged("its cluster had not begun, or is not that of its manifest")
+		return b, damaged("its cluster was not bootstrapped, or does not match its manifest")
 	}
 	if r, err = part(nodeName); err != nil {
 		return b, err
@@ -255,7 +255,7 @@ func whole(f io.ReaderAt, size int64) error {
 	sum := sha256.New()
 	n := size - int64(len(ending(sum)))
 	if n < 0 {
-		return errors.New("it is cut short")
+		return errors.New("it is truncated")
 	}
 	if _, err := io.Copy(sum, io.NewSectionReader(f, 0, n)); err != nil {
 		return err
@@ -266,7 +266,7 @@ func whole(f io.ReaderAt, size int64) error {
 		return err
 	}
 	if !bytes.Equal(got, want) {
-		return errors.New("it is cut short, or a part of it has changed: its sum is another one")
+		return errors.New("it is truncated or altered: checksum mismatch")
 	}
 	return nil
 }
@@ -302,7 +302,7 @@ func (b Backup) Restore(dataDir, node, clusterID string, controllers []string) (
 	m, st := b.Manifest, b.State
 	out := Restored{Manifest: m, Aside: []string{}}
 	if m.ClusterID != clusterID {
-		return out, fmt.Errorf("restore a backup: %w: it is of cluster %s (%s), this node has a certificate of %s", ErrForeign, m.ClusterID, m.Cluster, clusterID)
+		return out, fmt.Errorf("restore a backup: %w: it belongs to cluster %s (%s), this node has a certificate of %s", ErrForeign, m.ClusterID, m.Cluster, clusterID)
 	}
 	aside, err := consensus.Restore(filepath.Join(dataDir, "raft"), node, controllers, unassigned(st))
 	if err != nil {
@@ -317,7 +317,7 @@ func (b Backup) Restore(dataDir, node, clusterID string, controllers []string) (
 	case to != "":
 		out.Aside = append(out.Aside, to)
 	case err != nil:
-		return out, fmt.Errorf("restore a backup: the cluster state is restored, but %s is still there; move it away: %w", store, err)
+		return out, fmt.Errorf("restore a backup: the cluster state is restored, but %s still exists; move it away: %w", store, err)
 	}
 	if err := os.RemoveAll(identity.SchemaFile(dataDir)); err != nil { // what a later version wrote is set aside
 		return out, fmt.Errorf("restore a backup: %w", err)

@@ -73,7 +73,7 @@ func (n Node) Settle(cfg *config.Config) error {
 		err = write(cfg.File, n.Config, 0o640)
 	}
 	if err != nil {
-		return fmt.Errorf("bring the node's files back: %w; mend that, and restore again", err)
+		return fmt.Errorf("restore the node's files: %w; fix that, and restore again", err)
 	}
 	return nil
 }

@@ -57,12 +57,12 @@ func All(file string) (all []Finding) {
 	cfg, err := config.Load(file)
 	if problems, ok := errors.AsType[config.Problems](err); ok {
 		for _, p := range problems {
-			all = append(all, failure("config", p, "mend the file"))
+			all = append(all, failure("config", p, "fix the file"))
 		}
 		return append(all, Clock(), buffers())
 	}
 	if errors.Is(err, os.ErrNotExist) {
-		return []Finding{{"config", Failed, "there is no " + file, "run 'sudo bellwether setup'; with --confirm it keeps one that was taken back"}, Clock(), buffers()}
+		return []Finding{{"config", Failed, "there is no " + file, "run 'sudo bellwether setup'; --confirm keeps a setup that was rolled back"}, Clock(), buffers()}
 	}
 	if err != nil {
 		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}
@@ -90,11 +90,11 @@ func addresses(cfg *config.Config) Finding {
 		case err != nil:
 			return failure("addresses", err, "see 'ip address'")
 		case i == 0 && !p.Present:
-			return Finding{"addresses", Failed, fmt.Sprintf("this machine does not have %s", a), "give it that address, or write one of its own at cluster.address"}
+			return Finding{"addresses", Failed, fmt.Sprintf("this machine does not have %s", a), "add that address, or set cluster.address to an address of this machine"}
 		case p.Interface == 0:
-			return Finding{"addresses", Failed, fmt.Sprintf("%s is in no subnet of this machine", a), "take a free address of one, or write sip.interface"}
+			return Finding{"addresses", Failed, fmt.Sprintf("%s is in no subnet of this machine", a), "use a free address in one of its subnets, or set sip.interface"}
 		case i > 0 && p.Lasting && len(cfg.Cluster.Controllers) > 1:
-			return Finding{"addresses", Warning, fmt.Sprintf("%s cannot move to another node", a), "take a free address for phones, which the machine does not have by itself"}
+			return Finding{"addresses", Warning, fmt.Sprintf("%s cannot move to another node", a), "use a free address for phones that is not configured on the machine"}
 		}
 	}
 	return Finding{What: "addresses", Result: OK, Text: fmt.Sprintf("%s for nodes, %s for phones", cfg.Cluster.Address.Addr(), cfg.SIP.Address)}
@@ -103,7 +103,7 @@ func addresses(cfg *config.Config) Finding {
 func ports(cfg *config.Config) Finding {
 	if c, err := net.DialTimeout("unix", cfg.AdminSocket(), time.Second); err == nil {
 		c.Close()
-		return Finding{What: "ports", Result: OK, Text: "the node runs and has them"}
+		return Finding{What: "ports", Result: OK, Text: "in use by the running node"}
 	}
 	wanted := map[int][]netip.AddrPort{unix.SOCK_STREAM: {cfg.Cluster.Address, cfg.Metrics.Listen, cfg.Console.Listen}}
 	if cfg.TLS.Certificate == config.ACME {
@@ -117,7 +117,7 @@ func ports(cfg *config.Config) Finding {
 	for kind, all := range wanted {
 		for _, at := range all {
 			if at.IsValid() && inUse(kind, at) {
-				return Finding{"ports", Failed, fmt.Sprintf("port %s is in use", at), "stop what uses it ('ss -lnptu' shows it)"}
+				return Finding{"ports", Failed, fmt.Sprintf("port %s is in use", at), "stop the process that uses it ('ss -lnptu' shows it)"}
 			}
 		}
 	}
@@ -163,7 +163,7 @@ func disk(dir string) Finding {
 		return failure("disk", fmt.Errorf("%s: %w", dir, err), "run this as root")
 	}
 	free := int64(s.Bavail) * s.Bsize
-	f := Finding{"disk", Failed, fmt.Sprintf("%d MB are free in %s", free>>20, dir), "make room for 1024 MB at least"}
+	f := Finding{"disk", Failed, fmt.Sprintf("%d MB are free in %s", free>>20, dir), "free at least 1024 MB"}
 	if free >= enough {
 		f.Result, f.Do = OK, ""
 	} else if free >= least {
@@ -183,7 +183,7 @@ func buffers() Finding {
 				fmt.Sprintf("run 'sysctl -w net.core.%s=%d', for a container on its host", name, socketBuffer)}
 		}
 	}
-	return Finding{What: "buffers", Result: OK, Text: "sockets may have 4 MB"}
+	return Finding{What: "buffers", Result: OK, Text: "socket buffers of 4 MB are allowed"}
 }
 
 func certificate(cfg *config.Config) Finding {
@@ -192,20 +192,20 @@ func certificate(cfg *config.Config) Finding {
 	if err = cmp.Or(loaded, err); err != nil {
 		return failure("certificate", err, "run this as root")
 	}
-	f := Finding{What: "certificate", Result: OK, Text: "good until " + c.NotAfter.Format(time.DateOnly)}
+	f := Finding{What: "certificate", Result: OK, Text: "valid until " + c.NotAfter.Format(time.DateOnly)}
 	if c.Overdue(time.Now()) {
-		f.Result, f.Do = Warning, "run 'bellwether cluster renew' while the founder runs"
+		f.Result, f.Do = Warning, "run 'bellwether cluster renew' while the first node is up"
 	}
 	return f
 }
 
 func forPhones(cfg *config.Config) Finding {
-	const replace = "replace the files that the section tls names, which takes no restart"
+	const replace = "replace the files named in the tls section (no restart needed)"
 	c, err := sipcert.New(cfg, nil).Status()
 	if err != nil {
 		return Finding{"tls", Failed, err.Error(), replace}
 	}
-	f := Finding{"tls", Warning, "the certificate for phones ends on " + c.NotAfter.Format(time.DateOnly), replace}
+	f := Finding{"tls", Warning, "the certificate for phones expires on " + c.NotAfter.Format(time.DateOnly), replace}
 	if !sipcert.Ending(c, time.Now()) {
 		f.Result, f.Do = OK, ""
 	}

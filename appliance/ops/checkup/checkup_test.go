@@ -23,7 +23,7 @@ func TestEachFailureSaysWhatToDo(t *testing.T) {
 	for _, tt := range []struct{ name, config, what, do string }{
 		{"there is no file", "", "config", "bellwether setup"},
 		{"it is half written", "node: {na", "config", "indentation"},
-		{"a port is taken", at(taken.Addr()), "ports", "stop what uses it"},
+		{"a port is taken", at(taken.Addr()), "ports", "stop the process that uses it"},
 		{"the node has not joined", at(taken.Addr()), "certificate", "bellwether cluster"},
 		{"the address is another machine's", at("203.0.113.9:7400"), "addresses", "cluster.address"},
 		{"the certificate for phones is not there", at(taken.Addr()) + "tls: {certificate: /absent, key: /absent}\n", "tls", "replace the files"},

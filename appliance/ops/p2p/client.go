@@ -29,7 +29,7 @@ func call[T any](ctx context.Context, c Client, r request) (result T, err error)
 		if c.Dir == DefaultDir {
 			how = "systemctl start bellwether-pn, or without the package with " + how
 		}
-		return result, fmt.Errorf("the PN of %s does not run; start it with %s", c.Dir, how)
+		return result, fmt.Errorf("the PN of %s is not running; start it with %s", c.Dir, how)
 	}
 	defer func() { _ = conn.Close() }()
 	body, _ := json.Marshal(r) // its types always encode

@@ -94,7 +94,7 @@ func Load(dir string) (s Settings, err error) {
 	decoder.DisallowUnknownFields()
 	switch err := decoder.Decode(&s); {
 	case s.Version > settingsVersion || err == nil && s.Version != settingsVersion:
-		return s, fmt.Errorf("read %s: it has version %d, and this program knows %d", file, s.Version, settingsVersion)
+		return s, fmt.Errorf("read %s: it has version %d, and this program supports %d", file, s.Version, settingsVersion)
 	case err != nil:
 		return s, fmt.Errorf("read %s: %w", file, err)
 	case len(s.Ring.Secret) != secretSize || s.Ring.Domain == "" || !s.Address.IsValid():
@@ -152,14 +152,14 @@ func (n Node) Run(ctx context.Context) error {
 }
 
 // errDiskIsBack ends a run of a PN, since a journal that has failed must be opened anew.
-var errDiskIsBack = errors.New("the disk takes writes again")
+var errDiskIsBack = errors.New("the disk is writable again")
 
 // openJournal opens a journal, and ends ctx by restart when that has failed and would work again.
 func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, s Settings, name string) (*ha.Journal, error) {
 	dir, failed := filepath.Join(n.Dir, name), make(chan struct{})
 	j, err := ha.OpenJournal(dir, ha.Options{Identity: fmt.Sprintf("pn %x", s.Ring.key(name)[:8]), Log: n.Log, OnFail: func(error) { close(failed) }})
 	if errors.Is(err, ha.ErrLocked) {
-		return nil, fmt.Errorf("the PN of %s runs already", n.Dir)
+		return nil, fmt.Errorf("the PN of %s is already running", n.Dir)
 	} else if err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
 	}
@@ -202,7 +202,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 		if restart(nil); !errors.Is(context.Cause(run), errDiskIsBack) || ctx.Err() != nil {
 			return err
 		}
-		n.Log.Warn("the PN starts again", "cause", errDiskIsBack)
+		n.Log.Warn("restarting the PN", "cause", errDiskIsBack)
 	}
 }
 

@@ -48,11 +48,11 @@ func TestAnotherRingsTokenLeavesNothingBehind(t *testing.T) {
 	must(t, err)
 	n := Node{Dir: newDir(t), Log: slog.New(slog.DiscardHandler)}
 	err = n.Create(t.Context(), newSettings(other, string(founder.Peer())))
-	if left, _ := os.ReadDir(n.Dir); !errors.Is(err, overlay.ErrNoRing) || !strings.Contains(err.Error(), "not one of this ring") || len(left) > 0 {
+	if left, _ := os.ReadDir(n.Dir); !errors.Is(err, overlay.ErrNoRing) || !strings.Contains(err.Error(), "does not belong to this ring") || len(left) > 0 {
 		t.Errorf("got %v, and %v is left", err, left)
 	}
 	n.Dir = founder.Dir
-	for want, err := range map[string]error{"has a PN already": n.Create(t.Context(), founder.Settings), "runs already": n.Run(t.Context())} {
+	for want, err := range map[string]error{"has a PN already": n.Create(t.Context(), founder.Settings), "is already running": n.Run(t.Context())} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -51,7 +51,7 @@ func NewRing(domain string, aliases []string) (Ring, error) {
 	for i, name := range append([]string{domain}, aliases...) {
 		name = strings.TrimSuffix(strings.ToLower(name), ".")
 		if u, err := sipmsg.ParseURI("sip:" + name); err != nil || u.Host != name || len(name) > 253 {
-			return Ring{}, fmt.Errorf("%.100q is no domain", name)
+			return Ring{}, fmt.Errorf("%.100q is not a domain", name)
 		}
 		if i == 0 {
 			r.Domain = name
@@ -87,7 +87,7 @@ func ParseToken(token string) (r Ring, bootstrap string, err error) {
 	end := len(b) - crc32.Size
 	if err != nil || end < 0 || binary.BigEndian.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) ||
 		json.Unmarshal(b[:end], &in) != nil || len(in.Secret) != secretSize || in.Domain == "" {
-		return r, "", errors.New("the token is damaged or cut short")
+		return r, "", errors.New("the token is damaged or truncated")
 	}
 	return in.Ring, in.Bootstrap, nil
 }

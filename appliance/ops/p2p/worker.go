@@ -107,7 +107,7 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return fmt.Errorf("make the PN's directory: %w", err)
 	}
-	n := Node{Dir: w.dir, Log: process.Log, worker: w, Ready: func(s Settings) { process.Log.Info("the PN serves", "sip", s.SIP()) }}
+	n := Node{Dir: w.dir, Log: process.Log, worker: w, Ready: func(s Settings) { process.Log.Info("PN is serving", "sip", s.SIP()) }}
 	return n.serve(ctx, s, func() error { return nil })
 }
 
@@ -128,11 +128,11 @@ func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
 	env := w.serving()
 	switch {
 	case env == nil:
-		return errors.New("the worker does not serve")
+		return errors.New("the worker is not active")
 	case env.Charge == nil:
 		return errors.New("the node keeps no call records")
 	case w.charging.Load() >= maxCharging:
-		return errors.New("the node's disk takes no call records")
+		return errors.New("the node cannot write call records to disk")
 	}
 	var wg sync.WaitGroup
 	var lost atomic.Bool
@@ -154,7 +154,7 @@ func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
 	case <-written:
 	}
 	if lost.Load() {
-		return errors.New("too many call records wait for the node's disk")
+		return errors.New("the node's call record queue is full")
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (w *worker) Respond(query []byte) ([]byte, error) {
 	}
 	p := w.pn.Load()
 	if p == nil {
-		return nil, fmt.Errorf("the PN of node %s does not run; see its log", w.node)
+		return nil, fmt.Errorf("the PN of node %s is not running; check its log", w.node)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), respondTimeout)
 	defer cancel()

@@ -24,7 +24,7 @@ const Unit = "bellwether.service"
 // Possible returns why this machine cannot be set up, with a configuration at file.
 func Possible(file string) error {
 	if _, err := os.Lstat(file); err == nil {
-		return fmt.Errorf("this node is set up already; 'bellwether check' looks at %s, and without that file this begins anew", file)
+		return fmt.Errorf("this node is already set up; 'bellwether check' checks %s; remove that file to start over", file)
 	}
 	if run("systemctl", "cat", Unit) != nil {
 		return errors.New("setup needs the Debian package, under systemd; without them write a configuration as docs/manual-setup.md shows")
@@ -33,10 +33,10 @@ func Possible(file string) error {
 		return errors.New("only root can set a node up; run 'sudo bellwether setup'")
 	}
 	if HasPN() {
-		return errors.New("this machine is a PN already; 'bellwether pn leave' takes it out of its ring, and then this begins anew")
+		return errors.New("this machine is already a PN; run 'bellwether pn leave' to remove it from its ring, then start over")
 	}
 	if run("systemctl", "is-active", Unit) == nil {
-		return errors.New("a node runs here; stop it with 'systemctl stop bellwether' to begin anew")
+		return errors.New("a node is running here; stop it with 'systemctl stop bellwether' to start over")
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (j Job) Apply() (cfg *config.Config, err error) {
 		return nil, errors.Join(err, os.RemoveAll(j.File), putBack(cfg.Node.DataDir, aside))
 	}
 	if os.Remove(aside) != nil { // unless it is empty
-		j.Say("What an earlier node left is in %s.", aside)
+		j.Say("The data of an earlier node is in %s.", aside)
 	}
 	return cfg, os.RemoveAll(j.File + takenBack)
 }
@@ -97,7 +97,7 @@ func (j Job) steps(cfg *config.Config, text []byte) error {
 		}
 	}
 	if err := durable.WriteFile(j.File, text, 0o640); err != nil {
-		return fmt.Errorf("write %s: %w; mend that, then run this again", j.File, err)
+		return fmt.Errorf("write %s: %w; fix that, then run this again", j.File, err)
 	}
 	j.Say("%s is written; starting the node ...", j.File)
 	if err := start(); err != nil || a[administrator] == "root" {
@@ -139,7 +139,7 @@ var ofANode = []string{"ca", "pki", "raft", "store", "schema", "backup.key", "si
 // setAside moves that into a new folder there.
 func setAside(dir string) (aside string, err error) {
 	if aside, err = os.MkdirTemp(dir, "before-setup-"); err != nil {
-		return "", fmt.Errorf("%w; mend that, then run this again", err)
+		return "", fmt.Errorf("%w; fix that, then run this again", err)
 	}
 	if err := move(dir, aside); err != nil {
 		return "", errors.Join(err, move(aside, dir), os.Remove(aside))

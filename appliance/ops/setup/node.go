@@ -48,14 +48,14 @@ func members(list string) (all []joining.Member, err error) {
 		name, host, _ := strings.Cut(field, "=")
 		a, err := netip.ParseAddr(host)
 		if err != nil || !a.IsGlobalUnicast() {
-			return nil, fmt.Errorf("%.60q is no node; write its name and address, as n2=192.0.2.2", field)
+			return nil, fmt.Errorf("%.60q is not a valid node; write its name and address, as n2=192.0.2.2", field)
 		}
 		if err := config.CheckName(name); err != nil {
 			return nil, err
 		}
 		for _, own := range []string{name, a.String()} {
 			if seen[own] {
-				return nil, fmt.Errorf("%s is there twice, this node included; give each node a name and an address of its own", own)
+				return nil, fmt.Errorf("%s appears twice, counting this node; give each node a unique name and address", own)
 			}
 			seen[own] = true
 		}

@@ -93,12 +93,12 @@ func (m *Machine) first() wizard.Question {
 		Text: []string{"This machine becomes a node of Bellwether. Nothing is changed before the last step.", "",
 			"Addresses: " + strings.Trim(fmt.Sprint(m.Addresses), "[]"), "Clock: " + checkup.Clock().Error()},
 		Choices: []wizard.Choice{
-			{Value: "new", Means: "found a cluster: this is its first machine"}, {Value: join, Means: "join one, with a token of its first machine"},
-			{Value: newRing, Means: "found a P2P-SIP ring, which needs no quorum or common subnet"}, {Value: joinRing, Means: "join a ring, with a token of any of its PNs"},
+			{Value: "new", Means: "create a cluster, with this machine as its first node"}, {Value: join, Means: "join a cluster, with a token from its first node"},
+			{Value: newRing, Means: "create a P2P-SIP ring, which needs no quorum or common subnet"}, {Value: joinRing, Means: "join a ring, with a token from any of its PNs"},
 		},
 		Check: func(string) error {
 			if len(m.Addresses) == 0 {
-				return errors.New("this machine has no address; set its network up, then run this again")
+				return errors.New("this machine has no address; configure its network, then run this again")
 			}
 			return nil
 		},
@@ -111,7 +111,7 @@ func (m *Machine) founding(a wizard.Answers) []wizard.Question {
 		m.addressQuestion("At which address do the other nodes reach this machine? It must never change."),
 		{Key: nodes, Title: "Other nodes", Text: []string{
 			"Name the two or four other machines with their addresses, as in", "  n2=192.0.2.2 n3=192.0.2.3",
-			"A cluster keeps its nodes. Write none for one that stays alone, and survives no failure.",
+			"The list of nodes is fixed. Enter none for a single node, without failover.",
 		}, Check: func(s string) error {
 			_, err := members(a[name] + "=" + a[address] + " " + s)
 			return err
@@ -121,7 +121,7 @@ func (m *Machine) founding(a wizard.Answers) []wizard.Question {
 }
 
 func domainQuestion() wizard.Question {
-	return wizard.Question{Key: domain, Title: "SIP domain", Text: []string{"What stands behind the @ of your users, as example.org?"}, Check: config.CheckDomain}
+	return wizard.Question{Key: domain, Title: "SIP domain", Text: []string{"What is the domain after the @ in your users' addresses, such as example.org?"}, Check: config.CheckDomain}
 }
 
 func (m *Machine) addressQuestion(text string) wizard.Question {
@@ -135,13 +135,13 @@ func (m *Machine) addressQuestion(text string) wizard.Question {
 func (m *Machine) joining(a wizard.Answers) []wizard.Question {
 	return []wizard.Question{
 		{Key: token, Title: "Token", Check: m.checkToken,
-			Text: []string{"Paste the token that the first machine printed for this one. 'bellwether cluster token NODE' there prints a new one."}},
+			Text: []string{"Paste the token that the first node printed for this one. 'bellwether cluster token NODE' there prints a new one."}},
 		{Key: fingerprint, Title: "Fingerprint", Text: []string{
-			fmt.Sprintf("The first machine answers; its clock and this one are %d ms apart.", m.offset.Abs().Milliseconds()), "",
-			"Write the fingerprint that was printed with the token: so a token that was swapped on its way is noticed."},
+			fmt.Sprintf("The first node answers; the clocks differ by %d ms.", m.offset.Abs().Milliseconds()), "",
+			"Enter the fingerprint that was printed with the token. It detects a token that was replaced in transit."},
 			Check: func(s string) error {
 				if t, _ := joining.ParseToken(a[token]); !strings.EqualFold(strings.ReplaceAll(s, "-", ""), strings.ReplaceAll(joining.Short(t.Fingerprint), "-", "")) {
-					return errors.New("the token is of a cluster with another fingerprint; copy both again from 'bellwether cluster token' on the first machine")
+					return errors.New("the token belongs to a cluster with another fingerprint; copy both again from 'bellwether cluster token' on the first node")
 				}
 				return nil
 			}},
@@ -151,10 +151,10 @@ func (m *Machine) joining(a wizard.Answers) []wizard.Question {
 func (m *Machine) checkToken(text string) error {
 	t, err := joining.ParseToken(text)
 	if err != nil {
-		return fmt.Errorf("%w; 'bellwether cluster token NODE' on the first machine prints one", err)
+		return fmt.Errorf("%w; 'bellwether cluster token NODE' on the first node prints one", err)
 	}
 	if own := invited(t).own(); !m.has(own.Addr()) {
-		return fmt.Errorf("it is for node %s at %s, which is not this machine; take the token of this machine's node, or mend that address in the first machine's configuration", t.Node, own.Addr())
+		return fmt.Errorf("it is for node %s at %s, which is not this machine; use the token for this machine's node, or fix that address in the first node's configuration", t.Node, own.Addr())
 	}
 	m.offset, err = m.Offset(t)
 	return err
@@ -167,19 +167,19 @@ func (m *Machine) has(a netip.Addr) bool {
 func (m *Machine) common(a wizard.Answers) []wizard.Question {
 	all := []wizard.Question{
 		{Key: service, Title: "Service address", Default: nodeOf(a).Own, Check: func(s string) error { return m.checkService(nodeOf(a), s) }, Text: []string{
-			"Which address shall the phones of this node use? Take a free one of the machine's subnet, another one for each node: it moves to a partner when this node dies."}},
+			"Which address will this node's phones use? Choose a free address in the machine's subnet, a different one for each node. It moves to a partner when this node fails."}},
 		{Key: administrator, Title: "Administrator", Default: cmp.Or(os.Getenv("SUDO_USER"), "root"),
-			Text: []string{"Which account of this machine may run the cluster, beside root? It becomes a member of the group bellwether."},
+			Text: []string{"Which local account may manage the cluster, besides root? It is added to the group bellwether."},
 			Check: func(s string) error {
 				if _, err := user.Lookup(s); err != nil {
-					return fmt.Errorf("there is no account %.40q; make it with adduser, or write root", s)
+					return fmt.Errorf("there is no account %.40q; create it with adduser, or write root", s)
 				}
 				return nil
 			}},
-		{Key: certificate, Title: "Certificate", Default: config.BuiltIn, Text: []string{"What are phones shown that use TLS, at port 5061? Choose the same on every node."},
+		{Key: certificate, Title: "Certificate", Default: config.BuiltIn, Text: []string{"Which certificate should SIP over TLS (port 5061) use? Choose the same on every node."},
 			Choices: []wizard.Choice{
-				{Value: config.BuiltIn, Means: "one of the cluster's own authority, renewed by itself"},
-				{Value: imported, Means: "one of yours, from two PEM files"}, {Value: none, Means: "no TLS"},
+				{Value: config.BuiltIn, Means: "issued by the cluster's CA, renewed automatically"},
+				{Value: imported, Means: "your own, from two PEM files"}, {Value: none, Means: "no TLS"},
 			}},
 	}
 	if a[nodes] == none {
@@ -194,14 +194,14 @@ func importQuestions(a wizard.Answers) []wizard.Question {
 		return nil
 	}
 	return []wizard.Question{
-		{Key: certificateFile, Title: "Certificate file", Text: []string{"Which file has the certificate, and behind it its chain?"}},
+		{Key: certificateFile, Title: "Certificate file", Text: []string{"Which file has the certificate, followed by its chain?"}},
 		{Key: keyFile, Title: "Key file", Text: []string{"Which file has its key?"}, Check: func(s string) error {
 			c, err := tls.LoadX509KeyPair(a[certificateFile], s)
 			if err == nil && time.Now().After(c.Leaf.NotAfter) {
-				err = fmt.Errorf("the certificate ran out on %s", c.Leaf.NotAfter.Format(time.DateOnly))
+				err = fmt.Errorf("the certificate expired on %s", c.Leaf.NotAfter.Format(time.DateOnly))
 			}
 			if err != nil {
-				return fmt.Errorf("%w; name a certificate that is good, and its key", err)
+				return fmt.Errorf("%w; name a valid certificate and its key", err)
 			}
 			return nil
 		}},
@@ -209,18 +209,18 @@ func importQuestions(a wizard.Answers) []wizard.Question {
 }
 
 func (m *Machine) checkService(n node, s string) error {
-	const free = "; take a free address of this machine's subnet"
+	const free = "; use a free address in this machine's subnet"
 	a, err := netip.ParseAddr(s)
 	i := slices.IndexFunc(m.Addresses, func(p netip.Prefix) bool { return p.Contains(a) })
 	switch {
 	case err != nil:
-		return fmt.Errorf("%.50q is no IP address"+free, s)
+		return fmt.Errorf("%.50q is not an IP address"+free, s)
 	case m.has(a):
 		return nil // the review says that it cannot move
 	case i < 0:
 		return fmt.Errorf("%s is in no subnet of this machine"+free, a)
 	case !m.Addresses[i].Contains(a.Prev()) || !m.Addresses[i].Contains(a.Next()):
-		return fmt.Errorf("%s stands for the whole subnet"+free, a)
+		return fmt.Errorf("%s is the subnet's network or broadcast address"+free, a)
 	case a.String() == n.Service || slices.ContainsFunc(n.Controllers, func(c joining.Member) bool { return addrOf(c).Addr() == a }):
 		return fmt.Errorf("%s is an address of another node"+free, a)
 	case a.String() != n.Own && m.Taken(a):

@@ -57,19 +57,19 @@ func (m *Machine) ringQuestions(a wizard.Answers) []wizard.Question {
 	all := []wizard.Question{
 		first,
 		m.addressQuestion("At which address do phones and other PNs reach this machine? It must never change."),
-		{Key: publicAddress, Title: "Public address", Default: none, Text: []string{"Behind a 1:1 NAT, as in a cloud, write the address that they see. Otherwise write none."}, Check: func(s string) error {
+		{Key: publicAddress, Title: "Public address", Default: none, Text: []string{"Behind a 1:1 NAT, as in a cloud, enter the public address. Otherwise enter none."}, Check: func(s string) error {
 			if ip, err := netip.ParseAddr(s); !strings.EqualFold(s, none) && (err != nil || !ip.IsGlobalUnicast() || ip.Zone() != "") {
-				return fmt.Errorf("%.50q is no public address; write one IP address, or none", s)
+				return fmt.Errorf("%.50q is not a public address; write one IP address, or none", s)
 			}
 			return nil
 		}},
-		{Key: certificate, Title: "Certificate", Default: none, Text: []string{"Which certificate do phones get that use TLS, at port 5061?"},
-			Choices: []wizard.Choice{{Value: none, Means: "no TLS"}, {Value: imported, Means: "one of yours, from two PEM files"}}},
+		{Key: certificate, Title: "Certificate", Default: none, Text: []string{"Which certificate should SIP over TLS (port 5061) use?"},
+			Choices: []wizard.Choice{{Value: none, Means: "no TLS"}, {Value: imported, Means: "your own, from two PEM files"}}},
 	}
 	all = append(all, importQuestions(a)...)
 	if a[cluster] == joinRing {
 		all = append(all, wizard.Question{Key: tier, Title: "Tier", Default: api.SuperNode, Text: []string{"Both kinds of PN serve phones. A ring needs three super nodes to survive two failures."},
-			Choices: []wizard.Choice{{Value: api.SuperNode, Means: "keeps a share of the users"}, {Value: api.OrdinaryNode, Means: "keeps none until it is promoted"}}})
+			Choices: []wizard.Choice{{Value: api.SuperNode, Means: "stores a share of the users"}, {Value: api.OrdinaryNode, Means: "stores no users until it is promoted"}}})
 	}
 	s, _ := pnSettings(a) // complete by the time that the review is shown
 	return append(all, wizard.Question{
@@ -130,7 +130,7 @@ func (j Job) ApplyRing(ctx context.Context) (s p2p.Settings, err error) {
 		}
 		select {
 		case <-ctx.Done():
-			return s, errors.New("the PN's service has started, and does not answer; 'journalctl -u bellwether-pn' says why")
+			return s, errors.New("the PN's service has started, but does not answer; 'journalctl -u bellwether-pn' says why")
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
@@ -152,7 +152,7 @@ func (j Job) createPN(ctx context.Context, s p2p.Settings) (err error) {
 	defer stop()
 	switch err := (p2p.Node{Dir: PNDir, Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { stop() }}).Create(ctx, s); {
 	case errors.Is(err, overlay.ErrNoRing):
-		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or take a new token", err)
+		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or get a new token", err)
 	case err != nil:
 		return fmt.Errorf("%w; fix that, then run this again", err)
 	}

@@ -19,12 +19,12 @@ func TestAnswersForARing(t *testing.T) {
 		joiner:      `joined.test 192.0.2.1:7500 192.0.2.1:5060 "192.0.2.9:7500"`,
 		ringFounder + "public_address: 198.51.100.1": `p2p.test 198.51.100.1:7500 198.51.100.1:5060 ""`,
 		ringFounder + "public_address: None":         `p2p.test 192.0.2.1:7500 192.0.2.1:5060 ""`,
-		ringFounder + "public_address: 0.0.0.0":      `public_address: "0.0.0.0" is no public address`,
+		ringFounder + "public_address: 0.0.0.0":      `public_address: "0.0.0.0" is not a public address`,
 		ringFounder + "certificate: built-in":        `certificate: "built-in" is no choice`,
 		ringFounder + "certificate: import":          "certificate_file: an answer is needed",
-		ringFounder + "service_address: 192.0.2.11":  `"service_address" is not asked for`,
+		ringFounder + "service_address: 192.0.2.11":  `"service_address" is not an expected key`,
 		"cluster: new-ring":                          "domain: an answer is needed",
-		joiner[:len(joiner)-9]:                       "token: the token is damaged or cut short",
+		joiner[:len(joiner)-9]:                       "token: the token is damaged or truncated",
 		"token: " + secret:                           "cluster: a token is given",
 	} {
 		a, err := answer(text)

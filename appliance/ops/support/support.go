@@ -58,7 +58,7 @@ func Gather(ctx context.Context, file, version string, since time.Duration) ([]F
 		defer cancel()
 		text, err := get(ctx)
 		if err != nil {
-			text = fmt.Appendln(text, "not to be had:", err)
+			text = fmt.Appendln(text, "unavailable:", err)
 		}
 		all = append(all, File{name, string(text)})
 	}
@@ -147,7 +147,7 @@ func clean(all []File, m *masker, known []string) ([]File, error) {
 	for i, f := range all {
 		all[i].Text = m.mask(f.Text)
 		if line := secretIn(all[i].Text, known); line > 0 {
-			return nil, fmt.Errorf("line %d of %s holds a secret, so no bundle is written; report that, and for the log take a shorter --since", line, f.Name)
+			return nil, fmt.Errorf("line %d of %s contains a secret, so no bundle is written; report that, and for the log use a shorter --since", line, f.Name)
 		}
 	}
 	return all, nil

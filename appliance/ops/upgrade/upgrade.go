@@ -61,23 +61,23 @@ func Plan(s api.Status) []Step {
 // Unwell says why a cluster could not do without a node now; nil if it could, or has only one.
 func Unwell(s api.Status) error {
 	if !s.Quorum {
-		return errors.New("no majority of the controllers works together")
+		return errors.New("no quorum")
 	}
 	for _, n := range s.Nodes {
 		if !n.Connected || n.Controller && !n.Votes {
-			return fmt.Errorf("node %s is away, or does not vote", n.Name)
+			return fmt.Errorf("node %s is down, or is not a voter", n.Name)
 		}
 	}
 	if len(s.Nodes) == 2 {
-		return errors.New("one of two nodes is no majority")
+		return errors.New("one of two nodes is not a quorum")
 	}
 	for _, w := range s.Workers {
 		switch {
 		case !w.Connected || w.Silent:
-			return fmt.Errorf("nobody serves for worker %s", w.ID)
+			return fmt.Errorf("the group of worker %s has no service", w.ID)
 		case len(s.Nodes) == 1:
 		case w.Mode == "paused":
-			return fmt.Errorf("worker %s is paused, so nothing of it would be handed over", w.ID)
+			return fmt.Errorf("worker %s is paused, so it would not be handed over", w.ID)
 		case !w.Synced && (w.Standby != "" || w.Users > 0 || mayHaveRecords(w)):
 			return fmt.Errorf("worker %s has no standby in sync", w.ID)
 		}
@@ -115,7 +115,7 @@ func Run(ctx context.Context, c Cluster, steps []Step, patience time.Duration, s
 		}
 		say("%s: runs %s and is in sync, after %.0f s", step.Node, step.To, time.Since(began).Seconds())
 	}
-	say("Done. Groups and addresses go home as ha.giveback says, by default in a minute or two; until then there are taken_over alarms.")
+	say("Done. Groups and addresses are given back according to ha.giveback, by default in a minute or two; until then there are taken_over alarms.")
 	return nil
 }
 
@@ -137,7 +137,7 @@ func (w *walk) lease(ctx context.Context, u api.Upgrade) error {
 func (w *walk) until(ctx context.Context, restart string, calm time.Duration, wrong func(api.Status) error) error {
 	var leased time.Time
 	var told api.Upgrade
-	why := errors.New("there was too little time")
+	why := errors.New("timed out")
 	for began, bad := time.Now(), time.Now(); time.Since(began) < w.patience; {
 		within, cancel := context.WithTimeout(ctx, askWithin)
 		s, unanswered := w.c.Status(within)

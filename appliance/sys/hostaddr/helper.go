@@ -105,7 +105,7 @@ func (h *helper) hold(a netip.Addr, c claim) error {
 	had, known := h.held[a]
 	if !known {
 		if p, err := h.find(a, ""); err != nil || p.Lasting {
-			return errors.Join(fmt.Errorf("add address %s: somebody else may have set it up", a), err)
+			return errors.Join(fmt.Errorf("add address %s: another program may have configured it", a), err)
 		}
 	}
 	if c.until != had.until {

@@ -64,7 +64,7 @@ func (l *leases) Keep(a netip.Addr, index int, lifetime time.Duration) error {
 			return nil
 		}
 	}
-	return errors.Join(fmt.Errorf("add address %s: the helper did not; see 'systemctl status bellwether-addresses'", a), l.Drop(a, index))
+	return errors.Join(fmt.Errorf("add address %s: the helper did not add it; see 'systemctl status bellwether-addresses'", a), l.Drop(a, index))
 }
 
 func (l *leases) Drop(a netip.Addr, _ int) error {

@@ -37,7 +37,7 @@ func Take(ctx context.Context, kind string, d time.Duration) ([]byte, error) {
 	}
 	p := pprof.Lookup(kind)
 	if p == nil {
-		return nil, fmt.Errorf("no profile is called %q", kind)
+		return nil, fmt.Errorf("there is no profile %q", kind)
 	}
 	if kind == "heap" {
 		runtime.GC() // else it shows what was there at the last collection

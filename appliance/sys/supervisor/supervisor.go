@@ -145,7 +145,7 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 			// The machine may have no memory for it just now, or the program is being
 			// replaced. That must not end the processes that serve.
 			pause := b.pause(0)
-			s.cfg.Log.Error("a process of the node cannot be started; it is tried again", "child", c.Name, "pause", pause, "err", err)
+			s.cfg.Log.Error("cannot start a node process; retrying", "child", c.Name, "pause", pause, "err", err)
 			wait(ctx, pause)
 			continue
 		}
@@ -154,16 +154,16 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 		e.At, e.Output, e.Restarts = time.Now(), output, restarts
 		e.Ran = e.At.Sub(began)
 		if state.ExitCode() == UnfitCode {
-			return Unfit{fmt.Errorf("%w: %s must not run as it is; its reason is above", ErrStart, c.Name)}
+			return Unfit{fmt.Errorf("%w: %s cannot run with this configuration; see the error above", ErrStart, c.Name)}
 		}
 		if e.Signal == 0 && !c.Spare && !s.isUp() {
-			return fmt.Errorf("%w: %s ended with %s before it was ready; its reason is above", ErrStart, c.Name, e.Cause())
+			return fmt.Errorf("%w: %s exited with %s before it was ready; see the error above", ErrStart, c.Name, e.Cause())
 		}
 		e.Pause = b.pause(e.Ran)
 		if s.cfg.Exited != nil {
 			s.cfg.Exited(e)
 		}
-		s.cfg.Log.Error("a process of the node ended and is started again", "exit", e)
+		s.cfg.Log.Error("node process exited; restarting", "exit", e)
 		wait(ctx, e.Pause)
 	}
 }
@@ -209,7 +209,7 @@ func (s *supervisor) run(ctx context.Context, c Child) (*os.ProcessState, []stri
 	if err != nil {
 		return nil, nil, err
 	}
-	s.cfg.Log.Info("a process of the node was started", "child", c.Name, "pid", cmd.Process.Pid)
+	s.cfg.Log.Info("node process started", "child", c.Name, "pid", cmd.Process.Pid)
 
 	heard := make(chan struct{})
 	go func() {
@@ -240,7 +240,7 @@ func (s *supervisor) listen(c Child, p *os.Process, said *os.File) {
 	first := !s.up && len(s.ready) == s.needed()
 	s.up = s.up || first
 	s.mu.Unlock()
-	s.cfg.Log.Info("a process of the node is ready", "child", c.Name, "pid", p.Pid)
+	s.cfg.Log.Info("node process ready", "child", c.Name, "pid", p.Pid)
 	if first {
 		Notify(s.cfg.Log, daemon.SdNotifyReady)
 		if s.cfg.Ready != nil {

@@ -126,7 +126,7 @@ func TestAChildThatRefusesToStartEndsTheNode(t *testing.T) {
 		Output:   &out,
 	})
 	err := wait()
-	if want := "a process of the node could not start: front ended with exit code 3 before it was ready; its reason is above"; !errors.Is(err, ErrStart) || err.Error() != want {
+	if want := "a process of the node could not start: front exited with exit code 3 before it was ready; see the error above"; !errors.Is(err, ErrStart) || err.Error() != want {
 		t.Errorf("Run = %v, want %s", err, want)
 	}
 	if out.String() != "the data directory is of another cluster\n" {
@@ -389,7 +389,7 @@ func TestANodeThatIsUpOutlivesAProcessThatCannotBeStarted(t *testing.T) {
 		t.Fatalf("the supervisor ended, and never said %q", text)
 	}
 	pid := s.pid()
-	until("is ready")
+	until("process ready")
 	if err := errors.Join(os.Chmod(program, 0o600), os.Rename(program, program+".away")); err != nil {
 		t.Fatal(err)
 	}
@@ -397,12 +397,12 @@ func TestANodeThatIsUpOutlivesAProcessThatCannotBeStarted(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.expect("end")
-	until("cannot be started")
+	until("cannot start")
 	if err := os.Chmod(program+".away", 0o700); err != nil {
 		t.Fatal(err)
 	}
 	s.pid()
-	until("is ready")
+	until("process ready")
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func Notify(log *slog.Logger, state string) {
 func Watchdog(ctx context.Context, log *slog.Logger, alive func() bool) {
 	interval, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
-		log.Warn("systemd's watchdog is not served", "error", err)
+		log.Warn("cannot notify systemd's watchdog", "error", err)
 		return
 	}
 	if interval <= 0 {

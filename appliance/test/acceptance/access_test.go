@@ -46,11 +46,11 @@ func TestRemoteAccessAsThePageSays(t *testing.T) {
 	if out := run(blocks[1][1]); !strings.Contains(out, "alice@n2, operator") && !strings.Contains(out, "alice@n1, operator") {
 		t.Errorf("outside, alice sees %s", out)
 	}
-	if out := run(blocks[2][1], founder); !strings.Contains(out, "alice") || !strings.Contains(out, "operator") || !strings.Contains(out, "alice has no access from other machines any more") {
+	if out := run(blocks[2][1], founder); !strings.Contains(out, "alice") || !strings.Contains(out, "operator") || !strings.Contains(out, "remote access of alice is revoked") {
 		t.Errorf("list and revoke print %s", out)
 	}
 	file := filepath.Join(dir, ".config", "bellwether", "access.pem")
-	if r := bellwether(t, "", "status", "--access", file); r.code != 1 || !strings.HasPrefix(r.err, "bellwether: you have no access to this cluster, or no longer; ") {
+	if r := bellwether(t, "", "status", "--access", file); r.code != 1 || !strings.HasPrefix(r.err, "bellwether: you have no access to this cluster, or it has expired or been revoked; ") {
 		t.Errorf("once revoked: %+v", r)
 	}
 }

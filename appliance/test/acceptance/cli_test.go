@@ -294,8 +294,8 @@ func TestAChangeWithoutAMajority(t *testing.T) {
 	})
 	subscriber("solo")
 	r := bellwether(t, password, "subscriber", "add", "solo@"+domain, "--password-stdin", "--socket", n.AdminSocket())
-	want := ran{err: "bellwether: the controllers did not commit the change within 4s, and it is not known whether it took effect; " +
-		"wait until 'bellwether status' shows a leader, then see whether the change is there\n", code: 1}
+	want := ran{err: "bellwether: the controllers did not commit the change within 4s, so its outcome is unknown; " +
+		"wait until 'bellwether status' shows a leader, then check whether the change was applied\n", code: 1}
 	if r != want {
 		t.Errorf("%+v, want %+v", r, want)
 	}

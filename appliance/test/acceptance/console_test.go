@@ -209,7 +209,7 @@ func TestTheConsoleInTheOneProcessOfANode(t *testing.T) {
 		taken = withConsole(t, s)
 	})
 	n := c.Nodes[0]
-	if !strings.Contains(n.LogTail(100), "the console ended and is started again; the node goes on") {
+	if !strings.Contains(n.LogTail(100), "console exited and is restarting; the node is not affected") {
 		t.Error("the log does not say that the console cannot start")
 	}
 	taken.Close()

@@ -114,7 +114,7 @@ func TestAClusterIsBuiltByTokens(t *testing.T) {
 	t.Parallel()
 	c := bare(t, usual)
 	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	if r := bellwether(t, "", "cluster", "token", "n2", "-c", n1.ConfigFile()); r.code != 1 || !strings.Contains(r.err, "this node did not found the cluster") {
+	if r := bellwether(t, "", "cluster", "token", "n2", "-c", n1.ConfigFile()); r.code != 1 || !strings.Contains(r.err, "this node did not create the cluster") {
 		t.Errorf("a token before the cluster is founded: %+v", r)
 	}
 	gather(t, c, "")
@@ -125,7 +125,7 @@ func TestAClusterIsBuiltByTokens(t *testing.T) {
 
 	// The whole disk of n3 is lost.
 	cutPower(t, n3)
-	const votes = "this controller has caught up and votes"
+	const votes = "controller has caught up and is a voter"
 	before := strings.Count(n3.LogTail(1000), votes) // it may have come late the first time, too
 	if err := os.RemoveAll(n3.DataDir()); err != nil {
 		t.Fatal(err)
@@ -182,7 +182,7 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 	}
 	does(t, "", "cluster", "init", "-c", n1.ConfigFile())
 	token := tokenFor(t, c, "n2")
-	refused(token, n2.ConfigFile(), "nothing answers at the founder's address "+n1.Address.String()+":7400; start 'bellwether node' there first")
+	refused(token, n2.ConfigFile(), "nothing answers at the first node's address "+n1.Address.String()+":7400; start 'bellwether node' there first")
 
 	// Another cluster was founded on a machine that says it has this address.
 	impostor := configured(t, n1, n1.DataDir(), filepath.Join(shortDir(t), "data"))
@@ -193,16 +193,16 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 		t.Fatal(err)
 	}
 	answers(t, n1)
-	refused(foreign, n2.ConfigFile(), "shows another certificate authority than the token names", "nothing was sent")
+	refused(foreign, n2.ConfigFile(), "presents a different certificate authority than the token names", "nothing was sent")
 	refused(token, n3.ConfigFile(), "this token is for node n2, but this machine is configured as node n3")
-	refused(tokenFor(t, c, "n3", "--for", "1ms"), n3.ConfigFile(), "this token was good until", "cluster token n3")
+	refused(tokenFor(t, c, "n3", "--for", "1ms"), n3.ConfigFile(), "this token expired at", "cluster token n3")
 	refused(token[:len(token)-4], n2.ConfigFile(), "this is not a join token: a part of it is missing or changed; copy the whole line")
 	forged := []byte(token)
 	forged[len(forged)-12] ^= 1
 	refused(string(forged), n2.ConfigFile(), "a part of it is missing or changed")
 	refused("hello", n2.ConfigFile(), "it does not begin with bwjoin1-")
 	newer := tokenFor(t, c, "n2")
-	refused(token, n2.ConfigFile(), "the founder does not know this token", "replaced by a newer one")
+	refused(token, n2.ConfigFile(), "the first node does not know this token", "was replaced")
 	moved := configured(t, n2, n3.Address.String()+":7400", n3.Address.String()+":7401")
 	refused(newer, moved, "node n1 lists the controllers [n1 "+n1.Address.String()+":7400", "node n2 lists", n3.Address.String()+":7401", "write the same cluster.controllers on every node")
 	even := configured(t, n2, fmt.Sprintf("    - {name: n3, address: %s}\n", n3.Address.String()+":7400"), "")
@@ -211,7 +211,7 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 		t.Error("a refusal left a key behind")
 	}
 	does(t, newer, "cluster", "join", "-", "-c", n2.ConfigFile())
-	refused(newer, n2.ConfigFile(), "this node belongs to cluster", "already")
+	refused(newer, n2.ConfigFile(), "this node already belongs to cluster", "already")
 	again := configured(t, n2, n2.DataDir(), filepath.Join(shortDir(t), "data"))
 	refused(newer, again, "this token was used at", "cluster token n2")
 
@@ -220,7 +220,7 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 	}
 	last := tokenFor(t, c, "n3")
 	does(t, "", "cluster", "token", "--revoke", "n3", "-c", n1.ConfigFile())
-	refused(last, n3.ConfigFile(), "the founder does not know this token: it was revoked")
+	refused(last, n3.ConfigFile(), "the first node does not know this token: it was revoked")
 	for _, args := range [][]string{{"n9"}, {"n1"}} {
 		if r := bellwether(t, "", append([]string{"cluster", "token", "-c", n1.ConfigFile()}, args...)...); r.code != 1 {
 			t.Errorf("token for %v: %+v", args, r)
@@ -375,7 +375,7 @@ func TestCertificatesRotateUnderTraffic(t *testing.T) {
 	}
 	alarmed(t, n3, "certificate_expired:n3")
 	n3.Kill()
-	refuses(t, n3.ConfigFile(), "the certificate of node n3 ran out on")
+	refuses(t, n3.ConfigFile(), "the certificate of node n3 expired on")
 	for _, pid := range append(n1.Processes("front"), n1.PID()) {
 		if err := syscall.Kill(pid, syscall.SIGCONT); err != nil {
 			t.Fatal(err)

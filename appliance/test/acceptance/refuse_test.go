@@ -139,8 +139,8 @@ func TestWrongConfigurationsAreRefused(t *testing.T) {
 	for _, tt := range []struct{ name, old, new, wrong, says string }{
 		{"an unknown key", "  domain:", "  domian: x.test\n  domain:", "domian", `unknown key "sip.domian"; write domain`},
 		{"an address that is none", "  address: " + a + "\n", "  address: 10.0.0\n", "10.0.0\n", `sip.address "10.0.0"`},
-		{"two entries on one port", "i_cscf: 4060", "i_cscf: 5060", "i_cscf", "sip.p_cscf and sip.i_cscf both want " + a + ":5060; write a different port"},
-		{"metrics on the cluster's port", "listen: " + a + ":9090", "listen: " + a + ":7400", "listen", "cluster.address and metrics.listen both want " + a + ":7400"},
+		{"two entries on one port", "i_cscf: 4060", "i_cscf: 5060", "i_cscf", "sip.p_cscf and sip.i_cscf both use " + a + ":5060; write a different port"},
+		{"metrics on the cluster's port", "listen: " + a + ":9090", "listen: " + a + ":7400", "listen", "cluster.address and metrics.listen both use " + a + ":7400"},
 		{"not YAML", "  p_cscf: 5060", "  p_cscf: [5060", "p_cscf", "this is not YAML"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -199,7 +199,7 @@ func TestForeignDataDirectoriesAreLeftAlone(t *testing.T) {
 		copyDir(t, identity.Dir(dir), identity.Dir(other.DataDir()))
 		file := configured(t, other, other.DataDir(), dir)
 		before := contents(t, dir)
-		refuses(t, file, "is of cluster "+ran.ID, `it belongs to "`+ran.ID+`/n1"`)
+		refuses(t, file, "belongs to cluster "+ran.ID, `it belongs to "`+ran.ID+`/n1"`)
 		unchanged(t, dir, before)
 	})
 	t.Run("of another node", func(t *testing.T) {
@@ -221,7 +221,7 @@ func TestForeignDataDirectoriesAreLeftAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := contents(t, dir)
-		refuses(t, configured(t, second, second.DataDir(), dir), "is node n1's, this is node n2", `it belongs to "`+ran.ID+`/n1"`)
+		refuses(t, configured(t, second, second.DataDir(), dir), "belongs to node n1, this is node n2", `it belongs to "`+ran.ID+`/n1"`)
 		unchanged(t, dir, before)
 	})
 	t.Run("with the certificate of another node", func(t *testing.T) {
@@ -248,7 +248,7 @@ func TestForeignDataDirectoriesAreLeftAlone(t *testing.T) {
 			controllers+"    - {name: n2, address: 127.1.1.2:7400}\n    - {name: n3, address: 127.1.1.3:7400}\n")
 		raft := filepath.Join(dir, "raft") // the rest is this node's, whose worker may have been quicker
 		before := contents(t, raft)
-		refuses(t, file, "was begun with the controllers [n1]")
+		refuses(t, file, "was bootstrapped with the controllers [n1]")
 		unchanged(t, raft, before)
 	})
 	t.Run("and the owner finds it as it was", func(t *testing.T) {
@@ -307,13 +307,13 @@ func TestSecondNodeIsRefused(t *testing.T) {
 		file func(t *testing.T, host int) string
 		says []string
 	}{
-		{"the same configuration again", func(*testing.T, int) string { return n.ConfigFile() }, []string{"a node runs already in node.data_dir " + n.DataDir()}},
+		{"the same configuration again", func(*testing.T, int) string { return n.ConfigFile() }, []string{"a node is already running in node.data_dir " + n.DataDir()}},
 		{"the same data directory", func(t *testing.T, host int) string {
 			return configured(t, n, elsewhere(host, n.RunDir(), shortDir(t))...)
-		}, []string{"a node runs already in node.data_dir " + n.DataDir()}},
+		}, []string{"a node is already running in node.data_dir " + n.DataDir()}},
 		{"the same run directory", func(t *testing.T, host int) string {
 			return configured(t, n, elsewhere(host, n.DataDir(), other(t))...)
-		}, []string{"a node runs already in node.run_dir " + n.RunDir()}},
+		}, []string{"a node is already running in node.run_dir " + n.RunDir()}},
 		{"a port for phones that is in use", func(t *testing.T, _ int) string {
 			busy(t, "udp", 5060)
 			return configured(t, n, elsewhere(200, n.DataDir(), other(t), n.RunDir(), shortDir(t))...)
@@ -347,7 +347,7 @@ func TestFoundingTwiceIsRefused(t *testing.T) {
 		t.Fatalf("cluster init: %+v", r)
 	}
 	before := contents(t, dir)
-	if r := bellwether(t, "", "cluster", "init", "-c", file); r.code != 1 || !strings.Contains(r.err, "is founded already") {
+	if r := bellwether(t, "", "cluster", "init", "-c", file); r.code != 1 || !strings.Contains(r.err, "already exists") {
 		t.Errorf("second cluster init: %+v", r)
 	}
 	unchanged(t, dir, before)

@@ -117,7 +117,7 @@ func TestARingBesideACluster(t *testing.T) {
 		})
 	}
 	waiting(len(users))
-	if r := bellwether(t, "", "pn", "leave", "--yes", "--dir", ordinary.dir); r.code == 0 || !strings.Contains(r.err, "call records wait") {
+	if r := bellwether(t, "", "pn", "leave", "--yes", "--dir", ordinary.dir); r.code == 0 || !strings.Contains(r.err, "call records are queued") {
 		t.Errorf("a PN leaves with its call records: %+v", r)
 	}
 	if _, err := ordinary.cmd.Process.Kill(), ordinary.cmd.Wait(); err == nil {

@@ -93,7 +93,7 @@ func waiting(pid int, at netip.Addr) (n int, err error) {
 	return n, nil
 }
 
-var servedHere = regexp.MustCompile(`(?m)^time=(\S+) .*service addresses are served here.*addresses=(.*)$`)
+var servedHere = regexp.MustCompile(`(?m)^time=(\S+) .*serving service addresses.*addresses=(.*)$`)
 
 // servedSince is when a node first served an address again after a time; the
 // zero time if it does not.

@@ -40,7 +40,7 @@ func TestALifeOfThreeMachines(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
-		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"ring", l.ring}, {"taken back", l.takenBack}, {"wizard", l.wizard},
+		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"ring", l.ring}, {"rolled back", l.takenBack}, {"wizard", l.wizard},
 		{"bad answers", l.badAnswers}, {"join", l.join}, {"first call", l.firstCall}, {"tools", l.tools},
 		{"power cut", l.powerCut}, {"new package", l.newPackage}, {"refused upgrade", l.refusedUpgrade}, {"upgrade", l.upgrade}, {"downgrade", l.downgrade},
 		{"backup and purge", l.purge}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},
@@ -91,7 +91,7 @@ func (l *life) takenBack(t *testing.T) {
 	m.do(t, "systemctl show bellwether-revert.timer", "OnActiveUSec=2min", "ActiveState=active")
 	for _, then := range []string{"bellwether setup --confirm; bellwether status; bellwether setup --revert", "test ! -e /etc/bellwether/bellwether.yaml"} {
 		_, _ = m.try("systemctl start bellwether-revert.service") // as the timer would
-		eventually(t, "it is taken back", func() error {
+		eventually(t, "it is rolled back", func() error {
 			_, err := m.try(`test "$(systemctl is-active bellwether bellwether-revert | uniq)" = inactive; ! ip address | grep 192.0.2.77`)
 			return err
 		})
@@ -106,7 +106,7 @@ func (l *life) wizard(t *testing.T) {
 	tty.at("2. Name", "Enter")
 	tty.at("3. Address", "Enter")
 	tty.at("4. Other nodes", "'n2=192.0.2.2 n2=192.0.2.3' Enter")
-	tty.at("n2 is there twice", "Escape")
+	tty.at("n2 appears twice", "Escape")
 	tty.at("3. Address", "Enter")
 	tty.at("4. Other nodes", "'n2=192.0.2.2 n3=192.0.2.3' Enter")
 	tty.at("5. SIP domain", domain+" Enter")
@@ -287,7 +287,7 @@ func (l *life) staleLease(t *testing.T) {
 		return present(true)()
 	})
 	eventually(t, "it goes", present(false))
-	m.do(t, "ip address; journalctl --sync; journalctl --unit bellwether-addresses", "192.0.2.2/24", "somebody else")
+	m.do(t, "ip address; journalctl --sync; journalctl --unit bellwether-addresses", "192.0.2.2/24", "another program")
 }
 
 func (l *life) hungHelper(t *testing.T) {

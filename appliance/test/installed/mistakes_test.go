@@ -12,7 +12,7 @@ func (l *life) refusedUpgrade(t *testing.T) {
 		before := m.do(t, "cp -p "+configFile+" /srv/whole; truncate --size 150 "+configFile+"; "+mainPID)
 		defer m.do(t, "cp -p /srv/whole "+configFile+"; "+mainPID, before)
 	}
-	t.Log(l.n2.do(t, "! bellwether cluster upgrade --yes --within 1m", "it runs on as it is", configFile))
+	t.Log(l.n2.do(t, "! bellwether cluster upgrade --yes --within 1m", "the node keeps running unchanged", configFile))
 }
 
 // lostFounder comes back from its backup, and the cluster loses nothing that it has got since.
@@ -20,7 +20,7 @@ func (l *life) lostFounder(t *testing.T) {
 	const restore = "bellwether backup restore --yes --key /srv/key /srv/last.tar"
 	l.n1.do(t, "bellwether backup create /srv/last.tar; cp /var/lib/bellwether/backup.key /srv/key; bellwether ban add 198.51.100.7; apt-get purge --yes bellwether; "+install+"/srv/this.deb")
 	l.n1.refuses(t, restore, "--node-only")
-	l.n1.refuses(t, "unshare --net "+restore, "this machine has not")
+	l.n1.refuses(t, "unshare --net "+restore, "which this machine lacks")
 	l.n1.do(t, restore+" --node-only; systemctl start bellwether")
 	well(t, l.all)
 	l.n1.do(t, "bellwether ban list; bellwether cluster token n2", "198.51.100.7", "bwjoin1-")
@@ -42,7 +42,7 @@ func (l *life) oldLog(t *testing.T) {
 	l.n1.do(t, "bellwether backup restore --yes /srv/last.tar; systemctl start bellwether")
 	eventually(t, "it leads", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
 	for _, m := range l.all[1:] {
-		m.staysDown(t, "move the folders raft and store away")
+		m.staysDown(t, "move the directories raft and store out")
 	}
 	for _, m := range l.all[1:] {
 		m.do(t, "cd /var/lib/bellwether; mv raft store /srv; systemctl start bellwether")

@@ -58,7 +58,7 @@ func (l *life) ring(t *testing.T) {
 	l.n2.do(t, "systemd-run --unit taken --socket-property ListenDatagram=0.0.0.0:5060 true")
 	l.n2.refuses(t, answers, "5060")
 	l.n2.do(t, `systemctl stop taken.socket; test -z "$(ls -A /var/lib/bellwether-pn)"; `+answers, `"192.0.2.2:7500"`)
-	l.n2.refuses(t, answers, "is a PN already")
+	l.n2.refuses(t, answers, "is already a PN")
 	l.n3.do(t, `printf '4\n`+token+`\n\n\n\n2\n\n' | bellwether setup --plain`, "4) join-ring", "serves the phones of "+domain)
 	t.Log("\n" + tty.at("└ C 192.0.2.3:7500", ": 'pn promote 192.0.2.3:7500' Enter"))
 	tty.at("becomes a super node", "Right Enter")

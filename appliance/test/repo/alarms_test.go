@@ -18,11 +18,11 @@ const alarmPage = "docs/alarms.md"
 func TestAlarmsAreDocumented(t *testing.T) {
 	var b bytes.Buffer
 	b.WriteString("# Alarms\n\n" +
-		"Every alarm that a cluster can raise, by its code. `make docs` makes this page of the registry in `controller/alarm`; a test fails when the two differ.\n\n" +
-		"`bellwether alarm list` shows the alarms, and `bellwether alarm ack KEY` notes for everybody that somebody knows of one, until a minute after it ends. `alarms.webhook` and `alarms.syslog` in the " +
-		"configuration send each one where you want it, when it begins and when it ends, once for the whole cluster. Codes are stable. What a code is about follows a colon, as in `node_down:n2`.\n\n" +
-		"critical: users are affected, or will be at the next failure. warning: look at it soon.\n\n" +
-		"| code | about | severity | what it means | what to do |\n| --- | --- | --- | --- | --- |\n")
+		"Every alarm that a cluster can raise, by code. `make docs` generates this page from the registry in `controller/alarm`.\n\n" +
+		"`bellwether alarm list` shows the active alarms. `bellwether alarm ack KEY` acknowledges one for all operators, until a minute after it clears. `alarms.webhook` and `alarms.syslog` in the " +
+		"configuration send a notification when an alarm is raised and when it clears, once for the whole cluster. Codes are stable. The subject follows a colon, as in `node_down:n2`.\n\n" +
+		"critical: users are affected, or will be at the next failure. warning: needs attention soon.\n\n" +
+		"| code | subject | severity | meaning | remedy |\n| --- | --- | --- | --- | --- |\n")
 	for _, d := range alarm.All() {
 		about := d.About
 		if about == "" {
@@ -30,7 +30,7 @@ func TestAlarmsAreDocumented(t *testing.T) {
 		}
 		means := d.Means
 		if d.After > 0 {
-			means += fmt.Sprintf(" (shown after %v)", d.After)
+			means += fmt.Sprintf(" (raised after %v)", d.After)
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", d.Code, about, d.Severity, means, strings.NewReplacer("|", `\|`).Replace(d.Do))
 	}

@@ -66,7 +66,7 @@ func Issue(ca *pki.CA, name string, role api.Role, validity time.Duration, addre
 	}
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "# %s, %s of cluster %s, until %s\n", name, role, ca.Name, cert.NotAfter.UTC().Format(time.DateTime))
-	fmt.Fprintf(&b, "# Whoever has this file can do what %s may. Keep it to yourself.\n", name)
+	fmt.Fprintf(&b, "# This file grants the access of %s. Keep it secret.\n", name)
 	fmt.Fprintf(&b, "%s %s\n", controllers, strings.Join(addresses, " "))
 	for _, part := range [][]byte{certPEM, keyPEM, ca.CertPEM()} {
 		b.Write(part)
@@ -95,7 +95,7 @@ func Load(path string) (*Pass, error) {
 		return nil, fmt.Errorf("read the access file: %w", err)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return nil, refusal("others can read %s, which holds a key", path).Advise("write chmod 600 " + path)
+		return nil, refusal("others can read %s, which contains a private key", path).Advise("run chmod 600 " + path)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err != nil {
@@ -103,7 +103,7 @@ func Load(path string) (*Pass, error) {
 	}
 	p, err := parse(text)
 	if err != nil {
-		return nil, refusal("%s is no access file: %v", path, err).Advise("name the one that bellwether access grant wrote")
+		return nil, refusal("%s is not an access file: %v", path, err).Advise("name the one that bellwether access grant wrote")
 	}
 	p.file = path
 	return p, nil
@@ -156,7 +156,7 @@ func (p *Pass) good(now time.Time) error {
 	clock := now.UTC().Format(time.DateTime)
 	switch c := p.cert.Leaf; {
 	case now.After(c.NotAfter):
-		return refusal("the access of %s ran out on %s", p.Name, c.NotAfter.UTC().Format(time.DateTime)).
+		return refusal("the access of %s expired on %s", p.Name, c.NotAfter.UTC().Format(time.DateTime)).
 			Advise(fmt.Sprintf("ask an administrator for a new file: bellwether access grant %s (is the clock right? it is %s)", p.Name, clock))
 	case now.Before(c.NotBefore):
 		return refusal("the access of %s begins on %s, and the clock of this machine says %s", p.Name, c.NotBefore.UTC().Format(time.DateTime), clock).
@@ -172,7 +172,7 @@ func (p *Pass) Client(at ...string) (*api.Client, error) {
 		at = p.Addresses
 	}
 	if len(at) == 0 {
-		return nil, refusal("%s names no controller", p.file).Advise("say where one is with --cluster HOST")
+		return nil, refusal("%s names no controller", p.file).Advise("name one with --cluster HOST")
 	}
 	d := &dialer{pass: p}
 	for _, a := range at {

@@ -119,17 +119,17 @@ func (p *Pass) explain(all []dialled) error {
 	for _, r := range all {
 		switch {
 		case errors.Is(r.err, mesh.ErrForeign):
-			return api.Errorf(api.Unreachable, "what answers at %s is not of cluster %s (%s), which %s is for", r.addr, p.Cluster.Name, p.Cluster.ID, p.file).
+			return api.Errorf(api.Unreachable, "the server at %s is not a node of cluster %s (%s), which %s is for", r.addr, p.Cluster.Name, p.Cluster.ID, p.file).
 				Advise("name a node of that cluster with --cluster, or another file with --access")
 		case errors.Is(r.err, mesh.ErrNotServed):
-			return api.Errorf(api.Unreachable, "the node at %s does not serve operators on its cluster port", r.addr).Advise("see whether it has just started, or is of an older version")
+			return api.Errorf(api.Unreachable, "the node at %s does not serve operators on its cluster port", r.addr).Advise("check whether it has just started, or runs an older version")
 		case errors.Is(r.err, mesh.ErrRefused):
-			return api.Errorf(api.Unreachable, "the node at %s refuses the certificate in %s", r.addr, p.file).Advise("see whether the clocks of both machines are right; the node's log says why")
+			return api.Errorf(api.Unreachable, "the node at %s refuses the certificate in %s", r.addr, p.file).Advise("check the clocks of both machines, and the node's log")
 		}
 		silent = append(silent, r.addr+": "+reason(r.err))
 	}
 	return api.Errorf(api.Unreachable, "no controller of cluster %s answers (%s)", p.Cluster.Name, strings.Join(silent, "; ")).
-		Advise("see whether they run and a firewall lets you reach the port of cluster.address, or name another one with --cluster HOST:PORT")
+		Advise("check that they are running and that no firewall blocks the port of cluster.address, or name another one with --cluster HOST:PORT")
 }
 
 func reason(err error) string {

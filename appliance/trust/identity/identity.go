@@ -67,11 +67,11 @@ func Load(dataDir, node string) (*Identity, error) {
 		return nil, fmt.Errorf("the certificate in %s makes this node a %s, but cluster.controllers lists it as a controller; get one with 'bellwether cluster token %s --role controller' on the first node", dir, cert.Role, node)
 	}
 	if now := time.Now(); cert.Expired(now) {
-		return nil, fmt.Errorf("the certificate of node %s ran out on %s; run 'bellwether cluster token %s' on the first node and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",
+		return nil, fmt.Errorf("the certificate of node %s expired on %s; run 'bellwether cluster token %s' on the first node and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",
 			node, cert.NotAfter.UTC().Format(time.DateTime), node, now.UTC().Format(time.DateTime))
 	}
 	if now := time.Now(); cert.Early(now) {
-		return nil, fmt.Errorf("the certificate of node %s is good only from %s, and this machine's clock says %s; set the clock, or, if it is right, run 'bellwether cluster renew' where the cluster was founded, elsewhere 'bellwether cluster join' with what 'bellwether cluster token %s' prints there",
+		return nil, fmt.Errorf("the certificate of node %s is valid only from %s, and this machine's clock says %s; set the clock, or, if it is right, run 'bellwether cluster renew' on the first node, or on another node 'bellwether cluster join' with a token from 'bellwether cluster token %s' on the first node",
 			node, cert.NotBefore.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime), node)
 	}
 	root, err := pki.LoadCACert(dir)
@@ -102,7 +102,7 @@ func MarkBegun(dataDir string) error {
 		return nil
 	}
 	if err := durable.WriteFile(filepath.Join(Dir(dataDir), begunFile), nil, 0o600); err != nil {
-		return fmt.Errorf("mark the cluster as begun: %w", err)
+		return fmt.Errorf("mark the cluster as bootstrapped: %w", err)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func schema(dataDir string) int {
 // CheckSchema returns an error if a later version may have written what this one cannot read.
 func CheckSchema(dataDir string) error {
 	if n := schema(dataDir); n > state.Version {
-		return fmt.Errorf("%s has schema %d, this version knows up to %d; install the later version again, or go back to before the upgrade with 'bellwether backup list' and 'backup restore'", dataDir, n, state.Version)
+		return fmt.Errorf("%s has schema %d, this version supports up to %d; reinstall the later version, or restore a pre-upgrade backup with 'bellwether backup list' and 'backup restore'", dataDir, n, state.Version)
 	}
 	return nil
 }
@@ -37,7 +37,7 @@ func MarkSchema(dataDir string) error {
 		return CheckSchema(dataDir)
 	}
 	if err := durable.WriteFile(SchemaFile(dataDir), fmt.Appendln(nil, state.Version), 0o600); err != nil {
-		return fmt.Errorf("note the schema: %w", err)
+		return fmt.Errorf("record the schema: %w", err)
 	}
 	return nil
 }

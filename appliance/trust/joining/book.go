@@ -80,7 +80,7 @@ type Book struct{ Dir string }
 // the node has and did not use is replaced.
 func (b Book) issue(node, role string, good time.Duration, now time.Time) (secret [secretSize]byte, err error) {
 	if good <= 0 || good > Longest {
-		return secret, fmt.Errorf("issue token: it can be good for at most %v", Longest)
+		return secret, fmt.Errorf("issue token: it can be valid for at most %v", Longest)
 	}
 	if _, err := rand.Read(secret[:]); err != nil {
 		return secret, fmt.Errorf("issue token: %w", err)
@@ -136,18 +136,18 @@ func (b Book) redeem(secret []byte, node, role string, now time.Time, use func()
 			}
 		}
 		if found < 0 {
-			return nil, refusef(unknownToken, "the founder does not know this token: it was revoked, replaced by a newer one, is over since yesterday, or is none of its tokens; make one there with 'bellwether cluster token %s'", node)
+			return nil, refusef(unknownToken, "the first node does not know this token: it was revoked, was replaced, expired over a day ago, or was issued elsewhere; make one there with 'bellwether cluster token %s'", node)
 		}
 		e := &all[found]
 		switch {
 		case e.Node != node:
-			return nil, refusef(otherNode, "this token is for node %s, not for node %s; make one on the founder with 'bellwether cluster token %s'", e.Node, node, node)
+			return nil, refusef(otherNode, "this token is for node %s, not for node %s; make one on the first node with 'bellwether cluster token %s'", e.Node, node, node)
 		case e.Role != role:
 			return nil, refusef(otherRole, "this token is for a %s, not for a %s", e.Role, role)
 		case e.State(now) == "used":
-			return nil, refusef(usedToken, "this token was used at %s, and each is good for one time; make a new one on the founder with 'bellwether cluster token %s'", e.Used.Format(time.DateTime)+" UTC", node)
+			return nil, refusef(usedToken, "this token was used at %s, and is valid only once; make a new one on the first node with 'bellwether cluster token %s'", e.Used.Format(time.DateTime)+" UTC", node)
 		case e.State(now) == "expired":
-			return nil, refusef(expiredToken, "this token was good until %s; make a new one on the founder with 'bellwether cluster token %s'", e.Expires.Format(time.DateTime)+" UTC", node)
+			return nil, refusef(expiredToken, "this token expired at %s; make a new one on the first node with 'bellwether cluster token %s'", e.Expires.Format(time.DateTime)+" UTC", node)
 		}
 		if err := use(); err != nil {
 			return nil, err

@@ -50,7 +50,7 @@ func Join(ctx context.Context, t Token, m Machine) (Joined, error) {
 	}
 	switch {
 	case t.Node != m.Node:
-		return Joined{}, refusef(otherNode, "this token is for node %s, but this machine is configured as node %s; write node.name: %s, or make a token for %s on the founder", t.Node, m.Node, t.Node, m.Node)
+		return Joined{}, refusef(otherNode, "this token is for node %s, but this machine is configured as node %s; write node.name: %s, or make a token for %s on the first node", t.Node, m.Node, t.Node, m.Node)
 	case t.Role != m.Role:
 		return Joined{}, refusef(otherRole, "this token is for a %s, but the configuration makes this machine a %s", t.Role, m.Role)
 	}
@@ -88,10 +88,10 @@ func joinAt(ctx context.Context, addr string, t Token, m Machine) (Joined, error
 	}
 	b, err := csr.Bundle(rep.CA, rep.Cert)
 	if err != nil {
-		return Joined{}, fmt.Errorf("check the founder's answer: %w", err)
+		return Joined{}, fmt.Errorf("check the first node's answer: %w", err)
 	}
 	if sum, err := b.Fingerprint(); err != nil || sum != t.Fingerprint {
-		return Joined{}, errors.New("the founder's answer names another certificate authority than the token")
+		return Joined{}, errors.New("the first node's answer names another certificate authority than the token")
 	}
 	return Joined{Bundle: b, Begun: rep.Begun, Offset: offset}, nil
 }
@@ -136,7 +136,7 @@ func checkOffset(offset, sure time.Duration) error {
 	if offset < 0 {
 		way = "behind"
 	}
-	return refusef("clock", "the clock of this machine is %v %s the founder's, and at most %v is allowed; set it ('timedatectl set-ntp true', then 'timedatectl' must say that the clock is synchronized) and join again",
+	return refusef("clock", "the clock of this machine is %v %s the first node's, and at most %v is allowed; set it ('timedatectl set-ntp true', then 'timedatectl' must say that the clock is synchronized) and join again",
 		offset.Abs().Round(10*time.Millisecond), way, MaxOffset)
 }
 
@@ -144,15 +144,15 @@ func checkOffset(offset, sure time.Duration) error {
 func unreachable(addr string, err error) error {
 	switch {
 	case errors.Is(err, mesh.ErrFingerprint):
-		return refusef("fingerprint", "what answers at %s shows another certificate authority than the token names: somebody is in between, or the token is of another cluster; nothing was sent", addr)
+		return refusef("fingerprint", "the server at %s presents a different certificate authority than the token names: the connection is intercepted, or the token is for another cluster; nothing was sent", addr)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("nothing answers at the founder's address %s; start 'bellwether node' there first", addr)
+		return fmt.Errorf("nothing answers at the first node's address %s; start 'bellwether node' there first", addr)
 	case errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH):
-		return fmt.Errorf("the founder's address %s is not reachable: %w; is the machine on, and does a firewall between let the port through", addr, err)
+		return fmt.Errorf("the first node's address %s is not reachable: %w; check that the machine is up and that no firewall blocks the port", addr, err)
 	case errors.Is(err, mesh.ErrRefused):
-		return fmt.Errorf("connect to the founder at %s: %w; a node that does not hold the cluster's certificate authority certifies nobody", addr, err)
+		return fmt.Errorf("connect to the first node at %s: %w; only a node with the cluster's certificate authority can issue certificates", addr, err)
 	}
-	return fmt.Errorf("connect to the founder at %s: %w", addr, err)
+	return fmt.Errorf("connect to the first node at %s: %w", addr, err)
 }
 
 // lost tells a refusal from a connection that broke.
@@ -160,7 +160,7 @@ func lost(addr string, err error) error {
 	if refusal := new(Refusal); errors.As(err, &refusal) {
 		return err
 	}
-	return fmt.Errorf("the founder at %s broke off: %w; try again, with a new token if this one is used", addr, err)
+	return fmt.Errorf("the first node at %s closed the connection: %w; try again, with a new token if this one is used", addr, err)
 }
 
 // meet finds the founder at an address, and compares the clocks. The connection ends with ctx.

@@ -165,14 +165,14 @@ func TestJoiningIsRefused(t *testing.T) {
 	}{
 		{"with a token that is too old", func(f *founder, token *Token, _ *Machine) {
 			*token = f.token(t, time.Minute, now.Add(-2*time.Minute))
-		}, expiredToken, "was good until", true},
-		{"with a token that a newer one replaced", func(f *founder, _ *Token, _ *Machine) { f.token(t, time.Minute, now) }, unknownToken, "replaced by a newer one", true},
+		}, expiredToken, "expired at", true},
+		{"with a token that a newer one replaced", func(f *founder, _ *Token, _ *Machine) { f.token(t, time.Minute, now) }, unknownToken, "was replaced", true},
 		{"with a token that was revoked", func(f *founder, _ *Token, _ *Machine) {
 			if n, err := f.book.Revoke("n2", now); n != 1 || err != nil {
 				t.Error(n, err)
 			}
 		}, unknownToken, "it was revoked", true},
-		{"with a forged secret", func(_ *founder, token *Token, _ *Machine) { token.secret[0] ^= 1 }, unknownToken, "none of its tokens", false},
+		{"with a forged secret", func(_ *founder, token *Token, _ *Machine) { token.secret[0] ^= 1 }, unknownToken, "was issued elsewhere", false},
 		{"as another node", func(_ *founder, _ *Token, m *Machine) { m.Node = "n3" }, otherNode, "is for node n2, but this machine is configured as node n3", false},
 		{"as another node, with a token that was changed to it", func(_ *founder, token *Token, m *Machine) { token.Node, m.Node = "n3", "n3" }, otherNode, "is for node n2, not for node n3", false},
 		{"in another role", func(_ *founder, _ *Token, m *Machine) { m.Role = "worker" }, otherRole, "is for a controller", false},
@@ -183,10 +183,10 @@ func TestJoiningIsRefused(t *testing.T) {
 		{"with another controller's address", func(_ *founder, _ *Token, m *Machine) {
 			m.Controllers = []Member{list[0], list[1], {"n3", "127.0.0.3:7401"}}
 		}, "controllers_differ", "n3 127.0.0.3:7401", false},
-		{"where another cluster answers", func(_ *founder, token *Token, _ *Machine) { token.Fingerprint[0] ^= 1 }, "fingerprint", "somebody is in between", false},
+		{"where another cluster answers", func(_ *founder, token *Token, _ *Machine) { token.Fingerprint[0] ^= 1 }, "fingerprint", "the connection is intercepted", false},
 		{"with a clock that is behind", func(_ *founder, _ *Token, m *Machine) {
 			m.Now = func() time.Time { return time.Now().Add(-90 * time.Second) }
-		}, "clock", "1m30s behind the founder's, and at most 1s is allowed; set it ('timedatectl", false},
+		}, "clock", "1m30s behind the first node's, and at most 1s is allowed; set it ('timedatectl", false},
 		{"with a clock that is ahead", func(_ *founder, _ *Token, m *Machine) {
 			m.Now = func() time.Time { return time.Now().Add(1500 * time.Millisecond) }
 		}, "clock", "1.5s ahead of the founder's", false},
@@ -213,13 +213,13 @@ func TestAFounderThatIsNotThere(t *testing.T) {
 	f := found(t)
 	token := f.token(t, time.Minute, time.Now())
 	_ = f.mesh.Close()
-	if _, err := Join(t.Context(), token, machine()); err == nil || !strings.Contains(err.Error(), "nothing answers at the founder's address "+f.addr.String()+"; start 'bellwether node' there first") {
+	if _, err := Join(t.Context(), token, machine()); err == nil || !strings.Contains(err.Error(), "nothing answers at the first node's address "+f.addr.String()+"; start 'bellwether node' there first") {
 		t.Errorf("error %v", err)
 	}
 	// A node without the CA is no founder.
 	plain := f.node(t, t.TempDir(), "n3")
 	token.Founders = []netip.AddrPort{plain.Addr().(*net.TCPAddr).AddrPort()}
-	if _, err := Join(t.Context(), token, machine()); err == nil || !strings.Contains(err.Error(), "does not hold the cluster's certificate authority") {
+	if _, err := Join(t.Context(), token, machine()); err == nil || !strings.Contains(err.Error(), "only a node with the cluster's certificate authority") {
 		t.Errorf("error %v", err)
 	}
 }

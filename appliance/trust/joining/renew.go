@@ -92,7 +92,7 @@ func (r *Renewer) renew(ctx context.Context) error {
 		why = append(why, m.Name+" "+unwilling(err))
 	}
 	if len(why) == 0 {
-		return fmt.Errorf("there is no other controller that could have the certificate authority, and %s is not there", r.CADir)
+		return fmt.Errorf("there is no other controller that could have the certificate authority, and %s does not exist", r.CADir)
 	}
 	return fmt.Errorf("%w (%s); start the one where bellwether cluster init was run, or put a copy of its folder ca at %s", ErrNoFounder, strings.Join(why, ", "), r.CADir)
 }

@@ -124,12 +124,12 @@ func (s *Server) serve(c net.Conn, remote netip.Addr) {
 		switch {
 		case errors.As(err, &refusal):
 			s.count(refusal.Code)
-			s.Log.Warn("a request to join is refused", "remote", remote.String(), "node", clip(req.Node), "code", refusal.Code)
+			s.Log.Warn("join request refused", "remote", remote.String(), "node", clip(req.Node), "code", refusal.Code)
 			rep = reply{Refused: refusal}
 		case err != nil:
 			s.count("failed")
 			s.Log.Error("answer a request to join", "remote", remote.String(), "node", clip(req.Node), "err", err)
-			rep = reply{Refused: &Refusal{Code: "failed", Text: fmt.Sprintf("the founder could not do it; the log of node %s says why", s.Node)}}
+			rep = reply{Refused: &Refusal{Code: "failed", Text: fmt.Sprintf("the request failed on the first node; check the log of node %s", s.Node)}}
 		}
 		if send(c, rep) != nil || rep.Refused != nil {
 			return
@@ -154,7 +154,7 @@ func (s *Server) answer(req request, peer string, source netip.Addr, now time.Ti
 	case askRenew:
 		return s.renew(req, peer, now)
 	}
-	return reply{}, refusef("no_such_request", "the founder does not know this request; do both machines run the same release?")
+	return reply{}, refusef("no_such_request", "the first node does not support this request; check that both machines run the same release")
 }
 
 func (s *Server) join(req request, source netip.Addr, now time.Time) (reply, error) {
@@ -162,7 +162,7 @@ func (s *Server) join(req request, source netip.Addr, now time.Time) (reply, err
 	allowed := s.failures.allowed(source, now)
 	s.mu.Unlock()
 	if !allowed {
-		return reply{}, refusef("too_many", "the founder refused too many tokens from this address; wait for a minute")
+		return reply{}, refusef("too_many", "the first node refused too many tokens from this address; wait for a minute")
 	}
 	var rep reply
 	err := s.Book.redeem(req.Secret, req.Node, req.Role, now, func() error {
@@ -198,7 +198,7 @@ func (s *Server) join(req request, source netip.Addr, now time.Time) (reply, err
 // renew certifies a new key of a node that shows a certificate which is good.
 func (s *Server) renew(req request, peer string, _ time.Time) (reply, error) {
 	if peer == "" {
-		return reply{}, refusef("no_certificate", "a certificate is renewed for who shows the present one")
+		return reply{}, refusef("no_certificate", "renewal requires the node's current certificate")
 	}
 	i := slices.IndexFunc(s.Known, func(m Member) bool { return m.Name == peer })
 	if i < 0 {

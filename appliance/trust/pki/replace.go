@@ -61,7 +61,7 @@ func (b *Bundle) replace(dir string) error {
 		return err
 	}
 	if !bytes.Equal(ca, b.CA) {
-		return fmt.Errorf("%s is of another CA", filepath.Join(dir, CAFile))
+		return fmt.Errorf("%s is from another CA", filepath.Join(dir, CAFile))
 	}
 	name, err := NodeName(dir)
 	if err == nil && name != b.Node {

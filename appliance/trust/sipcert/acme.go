@@ -83,7 +83,7 @@ func (a *ACME) certificate() (*tls.Certificate, error) {
 	if why := a.failed.Load(); why != nil {
 		return nil, *why
 	}
-	return nil, fmt.Errorf("the leader has not got one for %s by ACME yet", a.name)
+	return nil, fmt.Errorf("the leader has not obtained one for %s by ACME yet", a.name)
 }
 
 // ServeHTTP answers the challenge that is under way (RFC 8555 §8.3).
@@ -129,7 +129,7 @@ func (a *ACME) Lead(ctx context.Context, warn func(error)) {
 func (a *ACME) account(ctx context.Context) (*acme.Client, error) {
 	secret := a.cluster.State().Secret()
 	if len(secret) == 0 {
-		return nil, errors.New("the cluster has not begun")
+		return nil, errors.New("the cluster is not bootstrapped yet")
 	}
 	raw, err := hkdf.Key(sha256.New, []byte(secret), nil, "acme account", 32)
 	if err != nil {

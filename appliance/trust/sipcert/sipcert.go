@@ -81,7 +81,7 @@ func (k *Keeper) look() {
 	c, err := k.load()
 	read := err == nil
 	if now := time.Now(); read && (now.Before(c.Leaf.NotBefore) || now.After(c.Leaf.NotAfter)) {
-		err = fmt.Errorf("it is good from %s to %s only", c.Leaf.NotBefore.Format(time.DateTime), c.Leaf.NotAfter.Format(time.DateTime))
+		err = fmt.Errorf("it is valid only from %s to %s", c.Leaf.NotBefore.Format(time.DateTime), c.Leaf.NotAfter.Format(time.DateTime))
 	}
 	if next.err = err; err == nil || read && next.certificate == nil {
 		next.certificate = c

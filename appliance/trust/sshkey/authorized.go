@@ -54,15 +54,15 @@ func Read(file string, owner int) (People, error) {
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return People{}, fmt.Errorf("read who may log in: %w", err)
+		return People{}, fmt.Errorf("read the authorized keys: %w", err)
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err != nil {
-		return People{}, fmt.Errorf("read who may log in: %w", err)
+		return People{}, fmt.Errorf("read the authorized keys: %w", err)
 	}
 	if len(text) > maxFile {
-		return People{}, fmt.Errorf("%s is larger than 1 MB; keep only the keys of those who may log in", file)
+		return People{}, fmt.Errorf("%s is larger than 1 MB; remove the keys that are not needed", file)
 	}
 	return parse(file, text), nil
 }
@@ -87,7 +87,7 @@ func parse(file string, text []byte) People {
 		}
 		key, comment, options, _, err := ssh.ParseAuthorizedKey(l)
 		if err != nil {
-			p.Faults = append(p.Faults, fmt.Errorf("%s:%d is no public key; write it as ssh-keygen does, such as ssh-ed25519 AAAA... alice", file, line))
+			p.Faults = append(p.Faults, fmt.Errorf("%s:%d is not a public key; write it as ssh-keygen does, such as ssh-ed25519 AAAA... alice", file, line))
 			continue
 		}
 		q := Person{Name: name(comment), Key: key, Line: line}
@@ -127,14 +127,14 @@ func role(options []string) (api.Role, error) {
 			continue
 		}
 		if option != "environment" {
-			return "", fmt.Errorf("the option %q is not known, so this key lets nobody in; write only environment=\"ROLE=operator\" before the key, or nothing", option)
+			return "", fmt.Errorf("the option %q is unknown, so this key is ignored; write only environment=\"ROLE=operator\" before the key, or nothing", option)
 		}
 		variable, text, _ := strings.Cut(strings.Trim(value, `"`), "=")
 		if variable != "ROLE" {
 			continue
 		}
 		if !slices.Contains(api.Roles, api.Role(text)) || found != "" {
-			return "", fmt.Errorf("ROLE is %q, or is there twice, so this key lets nobody in; write viewer, operator or administrator", text)
+			return "", fmt.Errorf("ROLE is %q, or appears twice, so this key is ignored; write viewer, operator or administrator", text)
 		}
 		found = api.Role(text)
 	}
@@ -153,7 +153,7 @@ func strong(key ssh.PublicKey) error {
 	if !slices.Contains([]string{
 		ssh.KeyAlgoED25519, ssh.KeyAlgoSKED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoSKECDSA256, ssh.KeyAlgoRSA,
 	}, key.Type()) {
-		return fmt.Errorf("keys of the type %s are not taken; make one with ssh-keygen -t ed25519", key.Type())
+		return fmt.Errorf("keys of the type %s are not accepted; make one with ssh-keygen -t ed25519", key.Type())
 	}
 	return nil
 }
@@ -182,22 +182,22 @@ func name(comment string) string {
 func trusted(file string, owner int) error {
 	path, err := filepath.EvalSymlinks(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("nobody may log in: there is no %s; write a line into it for each person, such as environment=\"ROLE=operator\" ssh-ed25519 AAAA... alice", file)
+		return fmt.Errorf("all logins are refused: there is no %s; write a line into it for each person, such as environment=\"ROLE=operator\" ssh-ed25519 AAAA... alice", file)
 	}
 	if err != nil {
-		return fmt.Errorf("read who may log in: %w", err)
+		return fmt.Errorf("read the authorized keys: %w", err)
 	}
 	for {
 		info, err := os.Lstat(path)
 		if err != nil {
-			return fmt.Errorf("read who may log in: %w", err)
+			return fmt.Errorf("read the authorized keys: %w", err)
 		}
 		uid := int(info.Sys().(*syscall.Stat_t).Uid)
 		if uid != 0 && uid != owner {
-			return fmt.Errorf("nobody may log in: %s belongs to another user, who could add keys to %s; run 'chown root %s'", path, file, path)
+			return fmt.Errorf("all logins are refused: %s belongs to another user, who could add keys to %s; run 'chown root %s'", path, file, path)
 		}
 		if info.Mode()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0 {
-			return fmt.Errorf("nobody may log in: others may write %s, and so add keys to %s; run 'chmod go-w %s'", path, file, path)
+			return fmt.Errorf("all logins are refused: others may write %s, and so add keys to %s; run 'chmod go-w %s'", path, file, path)
 		}
 		if path == filepath.Dir(path) {
 			return nil

@@ -50,7 +50,7 @@ func readHost(dataDir string) (ssh.Signer, error) {
 	}
 	key, err := ssh.ParsePrivateKey(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no private key; bring it back from a backup, or remove it: then a new one is made, and everybody's ssh warns once", file)
+		return nil, fmt.Errorf("%s is not a private key; restore it from a backup, or remove it to generate a new one, about which every ssh client warns once", file)
 	}
 	return key, nil
 }

@@ -67,7 +67,7 @@ func TestALineSaysWhoMayDoWhat(t *testing.T) {
 		{"a name with an escape sequence", line(k) + " \x1b[31m eve\u202e\x07 <root>", k, "31m eve root", api.Viewer, ""},
 		{"a long name", line(k) + " " + strings.Repeat("é", 200), k, strings.Repeat("é", 64), api.Viewer, ""},
 		{"a role that does not exist", `environment="ROLE=root" ` + line(k) + " bob", k, "bob", "", `:2: ROLE is "root"`},
-		{"two roles", `environment="ROLE=viewer",environment="ROLE=operator" ` + line(k) + " bob", k, "bob", "", "or is there twice"},
+		{"two roles", `environment="ROLE=viewer",environment="ROLE=operator" ` + line(k) + " bob", k, "bob", "", "or appears twice"},
 		{"an option that limits a key", `from="10.0.0.0/8" ` + line(k) + " bob", k, "bob", "", `:2: the option "from" is not known`},
 		{"a short RSA key", line(short) + " bob", short, "bob", api.Viewer, "1024 bits is too short"},
 	} {
@@ -99,7 +99,7 @@ func TestAnUnreadableLineIsSaidAndKeepsNobodyElseOut(t *testing.T) {
 	if p, err := people.Find(k); err != nil || p.Name != "bob" || p.Line != 2 {
 		t.Errorf("Find = %+v, %v", p, err)
 	}
-	if _, err := people.Find(newKey(t)); !errors.Is(err, ErrUnknown) || !strings.Contains(err.Error(), ":1 is no public key") {
+	if _, err := people.Find(newKey(t)); !errors.Is(err, ErrUnknown) || !strings.Contains(err.Error(), ":1 is not a public key") {
 		t.Errorf("a stranger: %v", err)
 	}
 }
@@ -124,7 +124,7 @@ func TestAFileThatOthersMayChangeLetsNobodyIn(t *testing.T) {
 			if err := tt.spoil(file); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := Read(file, os.Geteuid()); err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), "nobody may log in") {
+			if _, err := Read(file, os.Geteuid()); err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), "all logins are refused") {
 				t.Errorf("Read = %v, want %s", err, tt.want)
 			}
 		})
@@ -172,7 +172,7 @@ func TestTheHostKeyIsMadeOnce(t *testing.T) {
 	if err := os.WriteFile(HostFile(dir), []byte("nothing"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Host(dir); err == nil || !strings.Contains(err.Error(), "is no private key") {
+	if _, err := Host(dir); err == nil || !strings.Contains(err.Error(), "is not a private key") {
 		t.Errorf("a damaged key: %v", err)
 	}
 }

@@ -137,7 +137,7 @@ func (s *Sender) speaker(leader string, reached []string, now time.Time) bool {
 func (s *Sender) put(m Message) {
 	for _, q := range s.queues {
 		if dropped := q.put(m); dropped {
-			s.log.Warn("alarms wait to be sent, and the oldest was dropped", "to", q.target.String())
+			s.log.Warn("alarm queue is full; dropped the oldest notification", "to", q.target.String())
 		}
 	}
 }
@@ -220,9 +220,9 @@ func (q *queue) send(ctx context.Context, m Message, log *slog.Logger) error {
 		case errors.Is(err, ErrRefused):
 			return err
 		case time.Since(begun) > giveUp:
-			return fmt.Errorf("given up after %v: %w", giveUp, err)
+			return fmt.Errorf("gave up after %v: %w", giveUp, err)
 		case pause == firstPause:
-			log.Warn("an alarm waits until it can be sent", "to", q.target.String(), "code", m.Alarm.Code, "event", m.Event, "err", err)
+			log.Warn("alarm notification delayed; retrying", "to", q.target.String(), "code", m.Alarm.Code, "event", m.Event, "err", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -38,7 +38,7 @@ func (k *kept) Send(_ context.Context, m Message) error {
 func (*kept) String() string { return "a test" }
 
 func TestAnAlarmIsSentWhenItBeginsAndWhenItEndsByWhoLeads(t *testing.T) {
-	down := alarm.NodeDown.Alarm("n2", "n2", "node n2 is not there")
+	down := alarm.NodeDown.Alarm("n2", "n2", "node n2 is down")
 	disk := alarm.StoreFailed.Alarm("n3", "n3", "no space left")
 	quorum := alarm.NoQuorum.Alarm("", "n1", "no majority")
 	// span is what n1 is told each second for some seconds.

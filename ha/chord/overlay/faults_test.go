@@ -38,7 +38,7 @@ func TestFaultyMessagesAreDroppedWithOneLine(t *testing.T) {
 		for line, m := range map[string]chord.Message{
 			"not its own":      {Type: chord.MsgNotify, Src: stranger, Dst: own},
 			"malformed record": {Type: chord.MsgStore, Records: []chord.Record{{Key: key(0), Name: "a", Version: math.MaxUint64}}},
-			"goes in circles":  {Type: chord.MsgLookup, Dst: own, Origin: stranger.Peer, Path: slices.Repeat([]chord.VNode{own}, 64)},
+			"lookup loop":      {Type: chord.MsgLookup, Dst: own, Origin: stranger.Peer, Path: slices.Repeat([]chord.VNode{own}, 64)},
 		} {
 			for range 10 {
 				ring[1].inject(ring[0], m)
@@ -132,7 +132,7 @@ func TestJoinsAreRateLimited(t *testing.T) {
 		}
 		mu.Unlock()
 		w.start(joiner, string(first.name))
-		if w.has(joiner, "a"); first.log.count("too many peers join") != 1 {
+		if w.has(joiner, "a"); first.log.count("too many peers are joining") != 1 {
 			t.Errorf("the log is\n%s", &first.log.b)
 		}
 	})

@@ -72,7 +72,7 @@ func (o *Overlay) tlsConfig() *tls.Config {
 		ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true, SessionTicketsDisabled: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if _, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: o.cfg.Roots}); err != nil {
-				return fmt.Errorf("its certificate is not one of this ring: %w", err)
+				return fmt.Errorf("its certificate does not belong to this ring: %w", err)
 			}
 			if s.NegotiatedProtocol != protocol {
 				return errors.New("it does not speak " + protocol)

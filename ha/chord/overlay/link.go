@@ -243,7 +243,7 @@ func (o *Overlay) receive(ctx context.Context, from chord.Peer, conn io.Reader) 
 			batch = append(batch, m)
 		} else {
 			o.step(func(time.Time) {
-				o.reportFault(chord.Fault{Peer: o.cfg.Self, Cause: "too many peers join by way of this one, so some wait"})
+				o.reportFault(chord.Fault{Peer: o.cfg.Self, Cause: "too many peers are joining through this one; some must wait"})
 			})
 		}
 		if r.Buffered() > 0 && len(batch) < maxBatch && len(m.Records) == 0 {

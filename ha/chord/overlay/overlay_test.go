@@ -248,7 +248,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		edit  func(w *network, cfg *Config)
 		cause string // in the log of the ring
 	}{
-		"a foreign certificate": {func(w *network, cfg *Config) { cfg.Certificate = newAuthority(w.t).issue(w.t, cfg.Self) }, "not one of this ring"},
+		"a foreign certificate": {func(w *network, cfg *Config) { cfg.Certificate = newAuthority(w.t).issue(w.t, cfg.Self) }, "does not belong to this ring"},
 		"another's address":     {func(w *network, cfg *Config) { cfg.Self = w.hosts[2].name }, "its certificate does not name"},
 		"a foreign ring":        {func(w *network, cfg *Config) { cfg.Roots = newAuthority(w.t).roots }, "bad certificate"},
 	} {

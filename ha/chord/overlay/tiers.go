@@ -17,7 +17,7 @@ func (o *Overlay) awaitAttachment(ctx context.Context) error {
 	since := time.Now()
 	return o.await(ctx, func(now time.Time) (bool, error) {
 		if o.node.Super() == "" && now.Sub(since) > attachTimeout {
-			return true, errors.New("it takes no ordinary node")
+			return true, errors.New("it accepts no ordinary nodes")
 		}
 		return o.node.Super() != "", nil
 	})
