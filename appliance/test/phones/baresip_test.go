@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"bellwether/appliance/test/e2e/netns"
 )
@@ -45,21 +46,39 @@ type baresip struct {
 
 func startBaresip(t *testing.T, ns netns.Namespace, a account) *phone {
 	t.Helper()
-	return startBaresipWith(t, ns, a, baresipConfig)
+	return startBaresipWith(t, ns, a, baresipConfig, a.baresipLine()).phone
 }
 
-func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config string) *phone {
+func (a account) baresipLine() string {
+	return fmt.Sprintf("<sip:%s@%s;transport=%s>;auth_pass=%s", a.user, a.server, a.transport, a.password)
+}
+
+// startBaresipWithLamp loads the module mwi, and adds the account later. In baresip 1.0 that
+// module sends SUBSCRIBEs in an endless loop if a registration succeeds before the module's
+// start timer of 1 ms has fired. Timers that are due run right after a command.
+func startBaresipWithLamp(t *testing.T, ns netns.Namespace, a account, config string) *phone {
+	t.Helper()
+	b := startBaresipWith(t, ns, a, config+"module_app mwi.so\n", "")
+	b.phone.await(t, ready, "")
+	<-time.After(5 * time.Millisecond)
+	b.send(t, "uanew", a.baresipLine())
+	return b.phone
+}
+
+func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accounts string) *baresip {
 	t.Helper()
 	p := newPhone("baresip", a)
 	b := &baresip{phone: p, callIDs: map[string]string{}, states: map[string]state{}}
 	p.driver = b
 	dir := t.TempDir()
 	writeFile(t, dir, "config", config)
-	writeFile(t, dir, "accounts", fmt.Sprintf("<sip:%s@%s;transport=%s>;auth_pass=%s\n", a.user, a.server, a.transport, a.password))
+	writeFile(t, dir, "accounts", accounts+"\n")
 	inSummary := false // the SIP trace has the same lines
 	p.start(t, ns.Command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
 		p.log(line)
 		switch { // these may come before the control connection is open
+		case strings.Contains(line, "baresip is ready"):
+			p.report(ready, "")
 		case baresipRegistered.MatchString(line):
 			p.report(registered, "")
 		case strings.HasPrefix(line, "----- MWI for "):
@@ -79,7 +98,7 @@ func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config string
 		must(t, b.control.Close())
 		reader.Wait()
 	})
-	return p
+	return b
 }
 
 func (b *baresip) readEvents() {

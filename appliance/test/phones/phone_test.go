@@ -34,6 +34,7 @@ type account struct {
 type state string
 
 const (
+	ready        state = "ready" // the program has started
 	registered   state = "registered"
 	incoming     state = "incoming"
 	ringing      state = "ringing"

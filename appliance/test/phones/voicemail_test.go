@@ -52,8 +52,8 @@ func startListener(t *testing.T, ns netns.Namespace, a account, hz float64) list
 	dir := t.TempDir()
 	microphone := writeFile(t, dir, "microphone.wav", toneFile(hz, 300*g711.Rate)) // baresip hangs up at its end
 	config := strings.Replace(baresipConfig, "aubridge,microphone", "aufile,"+microphone, 1) +
-		"module aufile.so\nmodule sndfile.so\nmodule_app mwi.so\nsnd_path " + dir + "\n"
-	l := listener{startBaresipWith(t, ns, a, config), dir}
+		"module aufile.so\nmodule sndfile.so\nsnd_path " + dir + "\n"
+	l := listener{startBaresipWithLamp(t, ns, a, config), dir}
 	l.await(t, registered, "")
 	return l
 }
