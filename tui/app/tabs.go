@@ -32,7 +32,7 @@ func ringTab() tab { return tab{"r", "Ring", "Ring", "pn", ring.New()} }
 
 func tabs() []tab {
 	return []tab{
-		{"1", "Overview", "Home", "", overview.New(callpages.New())},
+		{"1", "Overview", "Home", "", overview.New(callpages.NewFailed())},
 		{"2", "Workers", "Workers", "", cluster.NewWorkers()},
 		{"3", "Nodes", "Nodes", "", cluster.NewNodes()},
 		{"4", "Users", "Users", "", people.NewUsers(ladder)},

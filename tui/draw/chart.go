@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
-// Chart is a series of values over time, one column each, the newest at the right.
+// Chart is a series of values, one a second, drawn as an area of braille dots with the
+// newest at the right.
 type Chart struct {
 	Values []float64
 	Marks  []bool  // of the values at which something happened; may be nil
@@ -15,38 +17,59 @@ type Chart struct {
 	Style  Style
 }
 
-// Top is the value of a full bar in a chart of w columns: 1, 2 or 5 times a power of ten.
-func (c Chart) Top(w int) float64 {
+// span is how many seconds the chart shows: the most that its values nearly fill.
+func (c Chart) span() int {
+	for _, seconds := range []int{300, 120, 60} {
+		if len(c.Values) >= seconds*9/10 {
+			return seconds
+		}
+	}
+	return 30
+}
+
+// Top is the value at the upper edge: 1, 2, 3 or 5 times a power of ten.
+func (c Chart) Top() float64 {
 	high := max(c.Least, 1)
-	for _, v := range last(c.Values, w) {
+	for _, v := range c.Values[max(0, len(c.Values)-c.span()):] {
 		high = max(high, v)
 	}
 	decade := math.Pow(10, math.Floor(math.Log10(high)))
-	steps := []float64{1, 2, 5, 10}
+	steps := []float64{1, 2, 3, 5, 10}
 	return decade * steps[max(0, slices.IndexFunc(steps, func(s float64) bool { return s*decade >= high }))]
 }
 
-// Lines draws the chart into w columns and h lines. A value above zero always has a bar.
+// at is the part of all that falls into the ith of n columns over a span of seconds.
+func at[T any](all []T, span, i, n int) []T {
+	first := len(all) - span + i*span/n
+	end := max(first+1, len(all)-span+(i+1)*span/n)
+	return all[max(0, first):max(0, end)]
+}
+
+// Lines draws the chart into w columns and h lines. A column of dots shows the peak of its
+// seconds. Zero is a faint baseline, and any other value is higher.
 func (c Chart) Lines(w, h int) []string {
 	if w <= 0 || h <= 0 {
 		return nil
 	}
-	values, top := last(c.Values, w), c.Top(w)
-	parts := make([]float64, w)
-	for i, v := range values {
-		if v > 0 {
-			parts[w-len(values)+i] = max(v/top, 1/float64(h*len(bars)))
+	canvas, top, dots := NewCanvas(w, h, false), c.Top(), 4*h
+	for x := range 2 * w {
+		canvas.Dot(Point{float64(x), float64(dots - 1)}, Dim)
+	}
+	for x := range 2 * w {
+		values := at(c.Values, c.span(), x, 2*w)
+		if len(values) == 0 || slices.Max(values) <= 0 {
+			continue
+		}
+		high := max(2, min(dots, 1+int(math.Round(slices.Max(values)/top*float64(dots-1)))))
+		for y := dots - high; y < dots; y++ {
+			canvas.Dot(Point{float64(x), float64(y)}, c.Style)
 		}
 	}
-	lines := Graph(parts, h)
-	for i, l := range lines {
-		lines[i] = c.Style.In(l)
-	}
-	return lines
+	return canvas.Lines()
 }
 
-// Panel draws the chart in a frame of w columns and h lines, with the scale at the top and
-// the marks and the time span, at a value a second, on the bottom edge.
+// Panel draws the chart in a frame of w columns and h lines. The bottom edge has the time
+// span, the scale and the marks.
 func (c Chart) Panel(title, value string, w, h int) []string {
 	inner := w - 2
 	lines := Panel(title, value, c.Lines(inner, h-2), w, h)
@@ -54,13 +77,16 @@ func (c Chart) Panel(title, value string, w, h int) []string {
 		return nil
 	}
 	axis := []rune(strings.Repeat("─", inner))
-	if label := []rune("─ " + strconv.Itoa(inner) + " s · 0–" + strconv.FormatFloat(c.Top(inner), 'f', -1, 64) + " "); len(label) < inner {
-		copy(axis, label)
+	for x := range axis {
+		if slices.Contains(at(c.Marks, c.span(), x, inner), true) && (x == 0 || !slices.Contains(at(c.Marks, c.span(), x-1, inner), true)) {
+			axis[x] = '▲'
+		}
 	}
-	marks := last(c.Marks, inner)
-	for i, marked := range marks {
-		if marked {
-			axis[inner-len(marks)+i] = '▲'
+	label := []rune(" " + Span(time.Duration(c.span())*time.Second) + " · 0–" + strconv.FormatFloat(c.Top(), 'f', -1, 64) + " ")
+	for x := 1; x+len(label) < inner; x++ { // the first place without a mark
+		if !slices.Contains(axis[x:x+len(label)], '▲') {
+			copy(axis[x:], label)
+			break
 		}
 	}
 	stretches := strings.Split("╰"+string(axis)+"╯", "▲")
@@ -70,5 +96,3 @@ func (c Chart) Panel(title, value string, w, h int) []string {
 	lines[len(lines)-1] = strings.Join(stretches, Warn.In("▲"))
 	return lines
 }
-
-func last[T any](all []T, n int) []T { return all[max(0, len(all)-max(0, n)):] }

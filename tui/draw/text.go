@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,7 +117,9 @@ func Width(line string) int {
 }
 
 // narrow reports whether r is a frame, a bar or a mark of the screens: one column wide.
-func narrow(r rune) bool { return r >= '─' && r <= '█' || r > '~' && glyphs[r] != 0 }
+func narrow(r rune) bool { return r >= '─' && r <= '█' || braille(r) || r > '~' && glyphs[r] != 0 }
+
+func braille(r rune) bool { return r >= 0x2800 && r <= 0x28ff }
 
 // sgr is the length of the SGR sequence at the start of s; 0 if there is none.
 func sgr(s string) int {
@@ -253,6 +256,8 @@ func ASCII(line string) string {
 		for _, r := range seq {
 			if g, ok := glyphs[r]; ok {
 				c = g
+			} else if braille(r) {
+				c = " __..::##"[bits.OnesCount8(uint8(r))]
 			}
 			break
 		}

@@ -12,10 +12,20 @@ import (
 	"bellwether/tui/view"
 )
 
-// cards draws the nodes side by side.
+// cards draws the nodes side by side. Their CPU charts have one height and one scale.
 func cards(c *view.Context, selected, w, h int) []string {
-	return columns(w, len(c.Status.Nodes), func(i, w int) []string {
-		n := c.Status.Nodes[i]
+	nodes := c.Status.Nodes
+	texts, charts := make([][]string, len(nodes)), make([]draw.Chart, len(nodes))
+	high, top := 0, 10.0
+	for i, n := range nodes {
+		texts[i] = card(c, n, w/len(nodes)-4, h-2)
+		charts[i] = c.Chart(draw.Load(n.CPU), func(s api.Sample) float64 { return 100 * s.Nodes[n.Name].CPU })
+		high, top = max(high, len(texts[i])), max(top, charts[i].Top())
+	}
+	return columns(w, len(nodes), func(i, w int) []string {
+		n := nodes[i]
+		charts[i].Least = top
+		lines := slices.Concat(texts[i], make([]string, high-len(texts[i])), cpu(n, charts[i], w-4, h-2-high))
 		border, name := draw.Dim, draw.Title.In(draw.Cut(draw.Clean(n.Name), w/3))
 		if i == selected {
 			border, name = draw.Title, draw.Chosen.In("▶ "+draw.Plain(name)+" ")
@@ -27,7 +37,7 @@ func cards(c *view.Context, selected, w, h int) []string {
 		if n.Leader && n.Connected {
 			role = draw.Strong.In("leader")
 		}
-		return draw.Frame(border, name+" "+state.Style.In(state.Text), role, draw.Indent(card(c, n, w-4, h-2)), w, h)
+		return draw.Frame(border, name+" "+state.Style.In(state.Text), role, draw.Indent(lines), w, h)
 	})
 }
 
@@ -41,7 +51,7 @@ func nodeState(c *view.Context, n api.Node) draw.Cell {
 	return cell
 }
 
-// card is the content of a node's card: addresses, workers, and its CPU in the lines that are left.
+// card is the content of a node's card: its addresses and its workers.
 func card(c *view.Context, n api.Node, w, h int) []string {
 	var own, guests []api.Worker
 	for _, x := range c.Status.Workers {
@@ -53,23 +63,19 @@ func card(c *view.Context, n api.Node, w, h int) []string {
 	}
 	address := addresses(c.Status, n)
 	lines := []string{address.Style.In(draw.Clean(address.Text))}
-	if h > len(own)+len(guests)+5 {
-		lines = append(lines, "")
-	}
-	rows := make([][]string, 0, len(own)+len(guests))
+	rows := [][]string{heads}
 	for _, x := range slices.Concat(own, guests) {
 		rows = append(rows, workerRow(c, n, x, w))
 	}
-	if len(lines)+len(rows) > h && len(guests) > 1 {
-		var ids []string
-		for _, x := range guests {
-			ids = append(ids, draw.Clean(x.ID))
-		}
-		lines = append(append(lines, align(rows[:len(own)], w)...), draw.Warn.In("+ "+strings.Join(ids, " ")))
-	} else {
-		lines = append(lines, align(rows, w)...)
+	if len(lines)+len(rows) <= h {
+		return draw.Crop(append(lines, align(rows, w)...), w, h)
 	}
-	return draw.Crop(append(lines, cpu(c, n, w, h-len(lines))...), w, h)
+	ids := "+" // no room for a row each
+	for _, x := range guests {
+		ids += " " + draw.Clean(x.ID)
+	}
+	lines = append(append(lines, align(rows[:1+len(own)], w)...), draw.Warn.In(ids))
+	return draw.Crop(lines, w, h)
 }
 
 // addresses are the service addresses that a node holds, or where its own one went.
@@ -99,6 +105,10 @@ const (
 	loadField
 )
 
+var heads = []string{
+	usersField: draw.Dim.In("users"), callsField: draw.Dim.In("calls"), standbyField: draw.Dim.In("pair"), loadField: draw.Dim.In("load"),
+}
+
 // spareFields are left out in this order where a card is narrow.
 var spareFields = []int{loadField, kindField, callsField, usersField}
 
@@ -113,7 +123,7 @@ func workerRow(c *view.Context, n api.Node, x api.Worker, w int) []string {
 		row[stateField] = draw.Bad.In(string(state))
 		return row
 	case x.Node != n.Name:
-		row[idField], row[stateField] = draw.Warn.In("+ "+id), draw.Good.In(string(api.StateActive))
+		row[idField], row[stateField] = draw.Warn.In("+"+id), draw.Good.In(string(api.StateActive))
 	case state == api.StateFailedOver && server.Node != n.Name:
 		row[stateField] = draw.Warn.In(cmp.Or(draw.Clean(x.Mode), string(state)) + " → " + draw.Clean(x.Serving))
 		return row
@@ -122,15 +132,11 @@ func workerRow(c *view.Context, n api.Node, x api.Worker, w int) []string {
 	default:
 		row[stateField] = view.StateCell(state).Style.In(string(state))
 	}
-	users, calls := " users", " calls"
-	if w < 44 {
-		users, calls = "u", "c"
-	}
 	if x.Users > 0 || x.Kind == "p-cscf" || x.Kind == "s-cscf" {
-		row[usersField] = strconv.Itoa(x.Users) + draw.Dim.In(users)
+		row[usersField] = strconv.Itoa(x.Users)
 	}
 	if x.Calls != nil {
-		row[callsField] = strconv.Itoa(*x.Calls) + draw.Dim.In(calls)
+		row[callsField] = strconv.Itoa(*x.Calls)
 	}
 	row[standbyField] = standby(x, w)
 	row[loadField] = draw.Series(0).In(draw.Spark(c.Loads[x.ID], view.History, 10))
@@ -146,7 +152,7 @@ func standby(x api.Worker, w int) string {
 		return draw.Dim.In("⇄ ") + partner
 	case state == api.StateNoStandby:
 		return draw.Warn.In(string(state))
-	case w < 44:
+	case w < 34:
 		return draw.Warn.In("✗ " + partner)
 	default:
 		return draw.Warn.In("✗ " + partner + " " + string(state))
@@ -172,7 +178,7 @@ func align(rows [][]string, w int) []string {
 		return sum - gap
 	}
 	for _, spare := range spareFields {
-		if total(1) > w {
+		if total(1) > w || spare == kindField && w < 30 {
 			widths[spare] = 0
 		}
 	}
@@ -200,24 +206,18 @@ func align(rows [][]string, w int) []string {
 }
 
 // cpu fills h lines with the CPU use of a node: a chart, and under it the figure with a meter.
-func cpu(c *view.Context, n api.Node, w, h int) []string {
+func cpu(n api.Node, chart draw.Chart, w, h int) []string {
 	if h < 1 {
 		return nil
 	}
-	chart := series(c.History, w, func(s api.Sample) float64 { return 100 * s.Nodes[n.Name].CPU })
-	chart.Least, chart.Style = 10, draw.Load(n.CPU)
-	footer := draw.Dim.In("cpu -")
-	if n.Connected {
-		figure := fmt.Sprintf("%3.0f %%", 100*n.CPU)
-		footer = draw.Join(w,
-			draw.Part{Text: draw.Dim.In("cpu ") + draw.Load(n.CPU).In(draw.Meter(n.CPU, max(5, w/4))) + " " + figure},
-			draw.Part{Text: draw.Dim.In("mem ") + fmt.Sprint(n.Memory>>20, " MB"), Spare: 1})
-	} else {
+	if !n.Connected {
 		chart.Style = draw.Dim
+		return append(chart.Lines(w, h-1), draw.Dim.In("cpu -"))
 	}
-	if h < 3 {
-		return append(make([]string, h-1), footer)
+	meter := draw.Dim.In("cpu ") + chart.Style.In(draw.Meter(n.CPU, max(5, w/6))) + fmt.Sprintf(" %.0f %%", 100*n.CPU)
+	footer := draw.Join(w, draw.Part{Text: meter}, draw.Part{Text: draw.Dim.In("mem ") + fmt.Sprint(n.Memory>>20, " MB"), Spare: 1})
+	if scale := fmt.Sprintf(" 0–%.0f %%", chart.Top()); h > 1 && draw.Width(footer+scale) <= w {
+		footer += draw.Dim.In(draw.Right(scale, w-draw.Width(footer)))
 	}
-	scale := draw.Dim.In(draw.Right(fmt.Sprintf("%.0f %%", chart.Top(w)), w))
-	return slices.Concat([]string{scale}, chart.Lines(w, h-2), []string{footer})
+	return append(chart.Lines(w, h-1), footer)
 }

@@ -45,8 +45,7 @@ func graphs(c *view.Context, w, h int) []string {
 	all := shownGraphs(w)
 	return columns(w, len(all), func(i, w int) []string {
 		g := all[i]
-		chart, figure := series(c.History, w, g.sample), g.figure(c)
-		chart.Style = g.style
+		chart, figure := c.Chart(g.style, g.sample), g.figure(c)
 		title := g.title
 		if len(title)+draw.Width(figure)+8 > w {
 			title = g.short
@@ -78,14 +77,4 @@ func (g graph) figure(c *view.Context) string {
 		decimals = 0
 	}
 	return style.In(strconv.FormatFloat(now, 'f', decimals, 64) + g.unit)
-}
-
-// series is a chart of the newest n samples, with the failovers as marks.
-func series(history []api.Sample, n int, value func(api.Sample) float64) draw.Chart {
-	history = history[max(0, len(history)-max(0, n)):]
-	c := draw.Chart{Values: make([]float64, len(history)), Marks: make([]bool, len(history))}
-	for i, s := range history {
-		c.Values[i], c.Marks[i] = value(s), s.Failovers > 0
-	}
-	return c
 }

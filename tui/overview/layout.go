@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	maxCards     = 5  // more nodes are rows of a table
-	minCardWidth = 26 // "s1 active  100  ⇄ s2"
-	minPanel     = 3  // lines of a panel with any content
+	maxCards     = 5 // more nodes are rows of a table
+	minCardWidth = 26
+	minPanel     = 3 // lines of a panel with any content
 )
 
 // layout divides the room into three bands: graphs, nodes, and events beside alarms.
@@ -22,14 +22,14 @@ func newLayout(s api.Status, w, h int) layout {
 	n := len(s.Nodes)
 	l := layout{graphs: 1, events: w * 3 / 5}
 	if h >= 18 {
-		l.graphs = h / 4
+		l.graphs = h * 27 / 100
 	}
 	rest := max(0, h-l.graphs)
-	most := rest - min(rest/3, 2*minPanel) // for the nodes
+	most := rest - min(rest/3, minPanel+2) // for the nodes
 	l.cards = n > 0 && n <= maxCards && w/n >= minCardWidth && cardHeight(s) <= most
 	l.nodes = min(most, n+rowsAbove+1)
 	if l.cards {
-		l.nodes = min(most, max(cardHeight(s), rest*3/5))
+		l.nodes = min(most, max(cardHeight(s), rest*2/3))
 	}
 	if rest-l.nodes < minPanel {
 		l.nodes = rest
@@ -37,14 +37,14 @@ func newLayout(s api.Status, w, h int) layout {
 	return l
 }
 
-// cardHeight has room for the frame, the address and the workers of every node.
+// cardHeight has room for the frame, the address, the heads, the workers and one more line.
 func cardHeight(s api.Status) int {
 	workers, most := map[string]int{}, 0
 	for _, w := range s.Workers {
 		workers[w.Node]++
 		most = max(most, workers[w.Node])
 	}
-	return most + 3
+	return most + 5
 }
 
 // columns draws n panels side by side, w columns wide in all.

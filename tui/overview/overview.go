@@ -136,12 +136,12 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 // Legend explains the panels.
 func (Screen) Legend() []view.Term {
 	return []view.Term{
-		{Title: "Graphs", Means: "one bar a second, the newest at the right. The bottom edge has the time span and the scale; ▲ marks a failover."},
+		{Title: "Graphs", Means: "up to five minutes, the newest at the right; a column shows the peak of its seconds. The bottom edge has the time span and the scale; ▲ marks a failover."},
 		{Title: "Failures/s", Means: "requests of phones that were answered 408 or 5xx. f lists them."},
 		{Title: "Setup p99", Means: "the time from an INVITE to its first response other than 100, which 99 % of the calls stay below."},
 		{Title: "cpu", Means: "the worker process of a node; 100 % is one core."},
-		{Title: "⇄ s2", Means: "the standby, in sync: a failover loses nothing. Otherwise its state follows."},
+		{Title: "⇄ s2", Means: "the standby, in sync: a failover loses nothing. ✗ s2: the standby is down or not in sync."},
 		{Title: "→ s1", Means: "the worker that serves these users since a failover."},
-		{Title: "+ s3", Means: "a group that this node serves for another node's worker."},
+		{Title: "+s3", Means: "a group that this node serves for another node's worker."},
 	}
 }
