@@ -75,7 +75,7 @@ func cluster() *admintest.Source {
 		State: api.Status{
 			Cluster: "k7", Name: "lab", Domain: "example.test", Node: "n1", Version: "1.2", Leader: "n2", Term: 7, Quorum: true,
 			Nodes: []api.Node{
-				{Name: "n1", Address: "10.0.0.1:7400", Service: "10.0.0.1", Controller: true, Connected: true, Version: "1.2"},
+				{Name: "n1", Address: "10.0.0.1:7400", Service: "10.0.0.1", Controller: true, Votes: true, Connected: true, Version: "1.2"},
 				{Name: "n2", Address: "10.0.0.2:7400", Service: "10.0.0.2", Controller: true, Leader: true, Version: "1.2"},
 			},
 			Workers: []api.Worker{
@@ -109,28 +109,28 @@ Answered by  n1, version 1.2
 Users        1 registered, 0 subscribers
 Calls        1
 Traffic      0.0 calls/s, 0.0 registrations/s, 0.0 failures/s
-Refused      17 of 99 messages since n1 began: source-limited 12, malformed 5; 1 source banned, see bellwether ban list
+Refused      17 of 99 messages since n1 started: source-limited 12, malformed 5; 1 source banned, see bellwether ban list
 
-NODE  CLUSTER ADDRESS  SERVICE ADDRESS  ROLE        CONNECTED  VERSION
-n1    10.0.0.1:7400    10.0.0.1         controller  yes        1.2
-n2    10.0.0.2:7400    10.0.0.2         leader      no         1.2
+NODE  CLUSTER ADDRESS  SERVICE ADDRESS  ROLE      STATE  VERSION
+n1    10.0.0.1:7400    10.0.0.1         follower  up     1.2
+n2    10.0.0.2:7400    10.0.0.2         leader    down   1.2
 
-WORKER  KIND    NODE  GROUP  SERVED BY  USERS  CALLS  LOAD  CONNECTED  STANDBY  LAG  MODE
-p1      p-cscf  n1    1      p1         3      -      0.25  yes        -        0    -
-s1      s-cscf  n2    2      s1 away    0      0      0.00  no         -        0    -
+WORKER  KIND    NODE  GROUP  STATE       ACTIVE  USERS  CALLS  LOAD  STANDBY  LAG  MODE
+p1      p-cscf  n1    1      active      p1      3      -      0.25  -        0    -
+s1      s-cscf  n2    2      no service  s1      0      0      0.00  -        0    -
 
 WARNING: the worker process ended with signal SIGKILL (node n2, since 2026-11-30 12:00:00 UTC); see its log
 `},
-		{"node list", `NODE  CLUSTER ADDRESS  SERVICE ADDRESS  ROLE        CONNECTED  VERSION
-n1    10.0.0.1:7400    10.0.0.1         controller  yes        1.2
-n2    10.0.0.2:7400    10.0.0.2         leader      no         1.2
+		{"node list", `NODE  CLUSTER ADDRESS  SERVICE ADDRESS  ROLE      STATE  VERSION
+n1    10.0.0.1:7400    10.0.0.1         follower  up     1.2
+n2    10.0.0.2:7400    10.0.0.2         leader    down   1.2
 `},
-		{"worker list", `WORKER  KIND    NODE  GROUP  SERVED BY  USERS  CALLS  LOAD  CONNECTED  STANDBY  LAG  MODE
-p1      p-cscf  n1    1      p1         3      -      0.25  yes        -        0    -
-s1      s-cscf  n2    2      s1 away    0      0      0.00  no         -        0    -
+		{"worker list", `WORKER  KIND    NODE  GROUP  STATE       ACTIVE  USERS  CALLS  LOAD  STANDBY  LAG  MODE
+p1      p-cscf  n1    1      active      p1      3      -      0.25  -        0    -
+s1      s-cscf  n2    2      no service  s1      0      0      0.00  -        0    -
 `},
-		{"worker show p1", `WORKER  KIND    NODE  GROUP  SERVED BY  USERS  CALLS  LOAD  CONNECTED  STANDBY  LAG  MODE
-p1      p-cscf  n1    1      p1         3      -      0.25  yes        -        0    -
+		{"worker show p1", `WORKER  KIND    NODE  GROUP  STATE   ACTIVE  USERS  CALLS  LOAD  STANDBY  LAG  MODE
+p1      p-cscf  n1    1      active  p1      3      -      0.25  -        0    -
 `},
 		{"user list", `IDENTITY                IMPI                P-CSCF  S-CSCF
 sip:alice@example.test  alice@example.test  p1      s1, served by s2
@@ -558,10 +558,12 @@ func TestTheListOfWorkersSaysWhoIsNotThere(t *testing.T) {
 		{ID: "p1", Kind: "p-cscf", Node: "n1", Group: 1, Serving: "p1", Connected: true, Silent: true, Standby: "p2", Sync: "away"},
 		{ID: "p2", Kind: "p-cscf", Node: "n2", Group: 2, Serving: "p2", Standby: "p1", Sync: "out"},
 		{ID: "p3", Kind: "p-cscf", Node: "n3", Group: 3, Sync: "none"},
+		{ID: "p4", Kind: "p-cscf", Node: "n4", Group: 4, Serving: "p1", Connected: true, Sync: "none"},
 	}
-	run(t, Hooks{}, "", "worker", "list", "--socket", node(t, src)).is(t, `WORKER  KIND    NODE  GROUP  SERVED BY  USERS  CALLS  LOAD  CONNECTED  STANDBY  LAG  MODE
-p1      p-cscf  n1    1      nobody     0      -      0.00  yes        p2 away  0    -
-p2      p-cscf  n2    2      p2 away    0      -      0.00  no         p1 out   0    -
-p3      p-cscf  n3    3      nobody     0      -      0.00  no         -        0    -
+	run(t, Hooks{}, "", "worker", "list", "--socket", node(t, src)).is(t, `WORKER  KIND    NODE  GROUP  STATE        ACTIVE  USERS  CALLS  LOAD  STANDBY         LAG  MODE
+p1      p-cscf  n1    1      no service   p1      0      -      0.00  p2 down         0    -
+p2      p-cscf  n2    2      no service   p2      0      -      0.00  p1 out of sync  0    -
+p3      p-cscf  n3    3      no service   -       0      -      0.00  -               0    -
+p4      p-cscf  n4    4      failed over  p1      0      -      0.00  -               0    -
 `, "", OK)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
+	screens "bellwether/tui/cluster"
 )
 
 // show makes the function of a command that gets something and prints it.
@@ -50,21 +51,22 @@ func sorted(c *cobra.Command, to *api.Sort, columns []string) {
 func (a *app) nodeList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the nodes", Args: exactly(),
-		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Node, error) { return c.Nodes(ctx) },
-			func(l []api.Node) error { return a.printNodes(a.out, l) }),
+		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
+			s, err := c.Status(ctx) // a node's state depends on its workers
+			if err != nil {
+				return err
+			}
+			if a.json {
+				return a.print(s.Nodes)
+			}
+			return a.printNodes(a.out, s)
+		}),
 	}
 }
 
-func (a *app) printNodes(w io.Writer, list []api.Node) error {
-	t := a.table(w, "NODE", "CLUSTER ADDRESS", "SERVICE ADDRESS", "ROLE", "CONNECTED", "VERSION").spared("VERSION", "CLUSTER ADDRESS")
-	for _, n := range list {
-		role := ""
-		switch {
-		case n.Leader:
-			role = "leader"
-		case n.Controller:
-			role = "controller"
-		}
+func (a *app) printNodes(w io.Writer, s api.Status) error {
+	t := a.table(w, "NODE", "CLUSTER ADDRESS", "SERVICE ADDRESS", "ROLE", "STATE", "VERSION").spared("VERSION", "CLUSTER ADDRESS")
+	for _, n := range s.Nodes {
 		service := n.Service
 		if n.Service6 != "" {
 			service += " " + n.Service6
@@ -72,7 +74,7 @@ func (a *app) printNodes(w io.Writer, list []api.Node) error {
 		if n.Holder != "" {
 			service += " (at " + n.Holder + ")"
 		}
-		t.add(n.Name, n.Address, service, role, yes(n.Connected), n.Versions())
+		t.add(n.Name, n.Address, service, screens.Role(n), s.NodeState(n), n.Versions())
 	}
 	return t.end()
 }
@@ -80,13 +82,15 @@ func (a *app) printNodes(w io.Writer, list []api.Node) error {
 func (a *app) workerList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the workers", Args: exactly(),
-		Long: "List the workers.\n\n" +
-			"SERVED BY is the active worker of the group, and CONNECTED says whether this node has a link to it.\n" +
-			"USERS counts assigned users, and CALLS calls in progress (- if the kind keeps none). LOAD is requests\n" +
-			"in flight plus the CPU cores that the process uses; min-load chooses an I-CSCF by it. STANDBY is the\n" +
-			"worker that takes over, and its state: in sync (a failover loses nothing), syncing, out of sync, or\n" +
-			"down (no link to this node). LAG counts records not yet replicated to the standby. MODE is set by\n" +
-			"an operator: drained, paused, or alone (this node lets it serve without quorum and standby).",
+		Long: "List the workers. The columns:\n\n" +
+			"  STATE    of the worker's group: active, failed over, or no service\n" +
+			"  ACTIVE   the worker that is assigned to serve the group now\n" +
+			"  USERS    users assigned to the group\n" +
+			"  CALLS    calls in progress; - for kinds that keep none\n" +
+			"  LOAD     requests in flight plus CPU cores in use, as min-load sees it\n" +
+			"  STANDBY  the worker that takes over: in sync, syncing, out of sync, or down\n" +
+			"  LAG      records not yet replicated to the standby\n" +
+			"  MODE     set by an operator: drained, paused, or alone (serves without quorum)",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Worker, error) { return c.Workers(ctx) },
 			func(l []api.Worker) error { return a.printWorkers(a.out, l) }),
 	}
@@ -101,7 +105,7 @@ func (a *app) workerShow() *cobra.Command {
 			func(w api.Worker) error {
 				err := a.printWorkers(a.out, []api.Worker{w})
 				if len(w.Services) > 0 {
-					fmt.Fprintln(a.out, "Restricted to the services: "+clean(strings.Join(w.Services, ", "))+".")
+					fmt.Fprintln(a.out, "Services: "+clean(strings.Join(w.Services, ", ")))
 				}
 				return err
 			}),
@@ -110,26 +114,15 @@ func (a *app) workerShow() *cobra.Command {
 }
 
 func (a *app) printWorkers(w io.Writer, list []api.Worker) error {
-	t := a.table(w, "WORKER", "KIND", "NODE", "GROUP", "SERVED BY", "USERS", "CALLS", "LOAD", "CONNECTED", "STANDBY", "LAG", "MODE").spared("GROUP", "LOAD", "KIND")
+	t := a.table(w, "WORKER", "KIND", "NODE", "GROUP", "STATE", "ACTIVE", "USERS", "CALLS", "LOAD", "STANDBY", "LAG", "MODE").spared("GROUP", "LOAD", "KIND")
 	for _, x := range list {
 		calls := "" // this kind keeps none
 		if x.Calls != nil {
 			calls = strconv.Itoa(*x.Calls)
 		}
-		t.add(x.ID, x.Kind, x.Node, x.Group, servedBy(x), x.Users, calls, fmt.Sprintf("%.2f", x.Load), yes(x.Connected), standby(x), x.Lag, mode(x))
+		t.add(x.ID, x.Kind, x.Node, x.Group, x.State(), x.Serving, x.Users, calls, fmt.Sprintf("%.2f", x.Load), standby(x), x.Lag, mode(x))
 	}
 	return t.end()
-}
-
-// servedBy says who serves a worker's group, as far as the node that answers knows.
-func servedBy(w api.Worker) string {
-	switch {
-	case w.Serving == "", w.Silent:
-		return "none"
-	case !w.Connected:
-		return w.Serving + " down"
-	}
-	return w.Serving
 }
 
 // standby says who backs a worker's group up, and how well.

@@ -19,10 +19,10 @@ func (a *app) status() *cobra.Command {
 	once := show(a, func(ctx context.Context, c *api.Client, _ []string) (api.Status, error) { return c.Status(ctx) }, a.printStatus)
 	c := &cobra.Command{
 		Use: "status", Short: "Show the state of the cluster and its alarms", Args: exactly(),
-		Long: "Show the state of the cluster and its alarms, as the node that answers sees them. With --watch it\n" +
-			"goes on until it is interrupted, also when the node is restarted: on a terminal it is drawn anew at\n" +
-			"each change, elsewhere a change is one line, with --json one object. For what the columns of workers mean see\n" +
-			"bellwether worker list --help.",
+		Long: "Show the state of the cluster and its alarms, as seen by the node that answers. --watch runs until\n" +
+			"interrupted, also across a restart of the node: it redraws a terminal at each change, and otherwise\n" +
+			"prints one line per change, or one object with --json. bellwether worker list --help explains the\n" +
+			"worker columns.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if watch {
 				return a.watch(cmd)
@@ -30,7 +30,7 @@ func (a *app) status() *cobra.Command {
 			return once(cmd, args)
 		},
 	}
-	c.Flags().BoolVarP(&watch, "watch", "w", false, "go on showing it, until interrupted")
+	c.Flags().BoolVarP(&watch, "watch", "w", false, "keep showing changes until interrupted")
 	return c
 }
 
@@ -59,7 +59,7 @@ func refused(s api.Status) string {
 			why = append(why, fmt.Sprintf("%s %d", reason, n))
 		}
 	}
-	text := fmt.Sprintf("%d of %d messages since %s began", total, s.Received, s.Node)
+	text := fmt.Sprintf("%d of %d messages since %s started", total, s.Received, s.Node)
 	if total > 0 {
 		text += ": " + strings.Join(why, ", ")
 	}
@@ -72,7 +72,7 @@ func refused(s api.Status) string {
 func (a *app) printStatus(s api.Status) error {
 	head(a.out, s)
 	fmt.Fprintln(a.out)
-	if err := a.printNodes(a.out, s.Nodes); err != nil {
+	if err := a.printNodes(a.out, s); err != nil {
 		return err
 	}
 	fmt.Fprintln(a.out)
@@ -88,7 +88,7 @@ func (a *app) printStatus(s api.Status) error {
 
 // head says how the cluster is as a whole.
 func head(w io.Writer, s api.Status) {
-	cluster := "not begun yet"
+	cluster := "not formed yet"
 	switch {
 	case s.Cluster != "" && s.Name != "":
 		cluster = fmt.Sprintf("%s (%s)", clean(s.Name), clean(s.Cluster))
@@ -113,7 +113,7 @@ func printAlarms(w io.Writer, list []api.Alarm) {
 func alarmText(al api.Alarm) string {
 	known := ""
 	if al.Known != "" {
-		known = ", known to " + clean(al.Known)
+		known = ", acknowledged by " + clean(al.Known)
 	}
 	return fmt.Sprintf("%s: %s (node %s, since %s%s); %s", strings.ToUpper(clean(al.Severity)), clean(al.Text), clean(al.Node), stamp(al.Since), known, clean(al.WhatToDo))
 }

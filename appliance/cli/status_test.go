@@ -146,7 +146,7 @@ func large() *admintest.Source {
 	src.State.Workers = nil
 	src.State.Alarms = append(src.State.Alarms, src.State.Alarms[0], src.State.Alarms[0])
 	for _, id := range []string{"p1", "p2", "i1", "i2", "s1", "s2"} {
-		src.State.Workers = append(src.State.Workers, api.Worker{ID: id, Kind: id[:1] + "-cscf", Node: "n" + id[1:], Serving: id, Calls: new(int), Standby: id[:1] + "9", Sync: "synced", Mode: "drained"})
+		src.State.Workers = append(src.State.Workers, api.Worker{ID: id, Kind: id[:1] + "-cscf", Node: "n" + id[1:], Serving: id, Calls: new(int), Standby: id[:1] + "9", Synced: true, Sync: "synced", Mode: "drained"})
 	}
 	for n := range 3 {
 		to := fmt.Sprintf("sip:somebody-%d@example.test", n)
@@ -183,14 +183,14 @@ func TestNoRowOfATableIsWiderThanTheTerminal(t *testing.T) {
 		rows int
 		has  string
 	}{
-		"worker list": {7, "p9 synced"},
+		"worker list": {7, "p9 in sync"},
 		"node list":   {3, "leader"},
 		"call list":   {5, "11-30 12:00:01"},
 		"cdr list":    {4, "answered"},
 		"audit":       {4, "moves"},
 		// What the next command needs is whole.
 		"call trace --user alice": {4, "  " + src.CallList[2].CallID + "@192.0.2.7"},
-		"worker show p1":          {12, "STANDBY    p9 synced"}, // whole, a line for each column
+		"worker show p1":          {12, "STANDBY  p9 in sync"}, // whole, a line for each column
 	} {
 		lines := shown(t, append(strings.Fields(command), "--socket", socket)...)
 		if len(lines) != want.rows || !strings.Contains(strings.Join(lines, "\n"), want.has) {
@@ -224,7 +224,7 @@ func TestAStatusBeforeTheClusterBegan(t *testing.T) {
 	src := cluster()
 	src.State.Cluster, src.State.Name = "", ""
 	r := run(t, Hooks{}, "", "status", "--socket", node(t, src))
-	if !strings.HasPrefix(r.out, "Cluster      not begun yet, domain example.test\n") {
+	if !strings.HasPrefix(r.out, "Cluster      not formed yet, domain example.test\n") {
 		t.Errorf("printed %q", r.out)
 	}
 }

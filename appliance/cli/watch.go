@@ -123,7 +123,7 @@ func (a *app) redraw(tty *os.File, e api.Event) error {
 		printAlarms(&text, e.Status.Alarms)
 		fmt.Fprintln(&text)
 	}
-	if err := a.printNodes(&text, e.Status.Nodes); err != nil {
+	if err := a.printNodes(&text, *e.Status); err != nil {
 		return err
 	}
 	fmt.Fprintln(&text)

@@ -117,6 +117,7 @@ func commands(c *view.Context) []view.Command {
 		plan(api.NodeDrain, "NAME", nodes), plan(api.NodeResume, "NAME", nodes), plan(api.NodeRemove, "NAME", nodes),
 		{Words: "controller list", Ask: view.Go{Page: "nodes"}},
 		plan(api.ControllerTransfer, "NAME", voters), plan(api.ControllerRemove, "NAME", voters),
+		{Words: "router", Ask: view.Go{Page: "router"}},
 		{Words: "alarm list", Ask: view.Go{Page: "alarms"}},
 		{Words: "alarm ack", Takes: "KEY", Names: alarms, With: alarm}, {Words: "alarm unack", Takes: "KEY", Names: alarms, With: alarm},
 		{Words: "audit", Also: "events", Ask: view.Go{Page: "events"}},

@@ -4,18 +4,31 @@ import "bellwether/tui/view"
 
 // legend says what stands in the columns of a list of workers.
 var legend = []view.Term{
-	{Title: "SERVED BY", Means: "who serves the worker's users now: itself, or → the one that took them over. NOBODY: they have no service. away: there is no link to who should serve them."},
-	{Title: "STANDBY", Means: "who takes over if it fails. ✓: it holds everything, so nothing would be lost."},
-	{Title: "LAG", Means: "records, of registrations and calls, that the standby does not hold yet. 0 is good: a takeover would lose the others."},
-	{Title: "USERS", Means: "who is registered there. A user counts at a P-CSCF and at an S-CSCF."},
-	{Title: "CALLS", Means: "calls in progress, at S-CSCFs only. A call counts at that of the caller and at that of the callee, so their sum is higher than the calls in the first line."},
-	{Title: "LOAD", Means: "requests that wait for their answer now, plus the CPU cores that the process of the worker uses; all workers of a node share that process. New requests go to the I-CSCF with the least."},
-	{Title: "LAST MINUTE", Means: "its LOAD, 5 s in each bar, the newest at the right. All workers have the same scale: ▁ is less than 1, ▂ from 1, ▃ from 2, ▄ from 4, and so on; █ is from 64."},
-	{Title: "MODE", Means: "what an operator said: drained, paused, or alone, where it may serve without controllers and standby."},
+	{Title: "STATE", Means: "active: the worker serves its own group. failed over: the worker after the → serves the group. no service: no reachable worker serves it."},
+	{Title: "STANDBY", Means: "the worker that takes over on a failure. in sync: a failover loses nothing. Otherwise syncing, out of sync or down."},
+	{Title: "LAG", Means: "registration and call records that are not yet replicated to the standby. A failover would lose them."},
+	{Title: "USERS", Means: "registered users. Each user counts at one P-CSCF and at one S-CSCF."},
+	{Title: "CALLS", Means: "calls in progress, on S-CSCFs only. A call counts at the caller's and at the callee's S-CSCF, so the sum exceeds the cluster's total."},
+	{Title: "LOAD", Means: "requests in flight plus the CPU cores used by the node's worker process. New requests go to the I-CSCF with the lowest load."},
+	{Title: "LAST MINUTE", Means: "the load, 5 s per bar, newest on the right. The scale is the same for all workers: ▁ below 1, ▂ from 1, ▃ from 2, ▄ from 4, up to █ from 64."},
+	{Title: "MODE", Means: "set by an operator. drained: takes no new users. paused: no automatic failover. alone: may serve without quorum and standby."},
 }
 
 // Legend explains the columns.
 func (Workers) Legend() []view.Term { return legend }
+
+// Legend explains the columns.
+func (Nodes) Legend() []view.Term {
+	return []view.Term{
+		{Title: "STATE", Means: "up or down, as seen from the node that answers. failed over: other nodes serve its groups. draining: its workers are drained, but it still is the leader or holds its address. drained: it can be stopped."},
+		{Title: "ROLE", Means: "leader or follower among the controllers. A non-voter does not count for the quorum; workers only: the node runs no controller."},
+		{Title: "WORKERS", Means: "the node's workers that are active, of all its workers."},
+		{Title: "USERS", Means: "users registered at the S-CSCF groups that the node serves now."},
+		{Title: "CPU", Means: "of the worker process; 100 % is one core."},
+		{Title: "SERVICE ADDRESS", Means: "the address that phones use. → names the node that holds it after a failover."},
+		{Title: "CLUSTER ADDRESS", Means: "the address that the other nodes use."},
+	}
+}
 
 // NewNode returns the page of one node.
 func NewNode(name string) Node { return Node{name: name, list: workers()} }

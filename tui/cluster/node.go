@@ -1,15 +1,14 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/router"
 	"bellwether/tui/view"
 )
 
@@ -39,58 +38,70 @@ func find(c *view.Context, name string) (api.Node, bool) {
 
 // items are the workers of the node, and those whose users it serves for others.
 func (s Node) items(c *view.Context) []view.Item {
-	return slices.DeleteFunc(items(c), func(x view.Item) bool {
-		w, _ := c.Worker(x.ID)
-		server, _ := c.Worker(w.Serving)
-		return w.Node != s.name && server.Node != s.name
-	})
+	var out []view.Item
+	for _, w := range c.Status.Workers {
+		if server, _ := c.Worker(w.Serving); w.Node == s.name || server.Node == s.name {
+			out = append(out, item(c, w))
+		}
+	}
+	return out
 }
 
-// above are the lines over the workers; what matters least is left out first.
-func (s Node) above(c *view.Context, w, h int) []string {
-	n, there := find(c, s.name)
-	if !there {
-		return []string{draw.Warn.In(draw.Clean(s.name) + " is not there any more."), ""}
+// layout returns the lines over the workers, and the height of their list. What matters
+// least is left out first.
+func (s Node) layout(c *view.Context, workers, w, h int) (above []string, rows int) {
+	n, ok := find(c, s.name)
+	if !ok {
+		return []string{removed(s.name)}, h - 1
 	}
-	is := state(c, n)
-	lines := append([]string{draw.Strong.In(draw.Clean(n.Name)) + "  " + role(n) + ", " + is.Style.In(is.Text)}, alarms(c, n.Name, max(1, h/4), w)...)
-	add := func(label, text string) {
-		lines = append(lines, draw.Dim.In(draw.Fit(label, 17))+draw.Clean(text))
+	rows = workers + 1
+	if filter, _ := s.list.Filter(); filter != "" || s.list.Typing() {
+		rows++
 	}
-	service := n.Service
-	if n.Service6 != "" {
-		service += " and " + n.Service6
-	}
+	head := styled(view.StateCell(c.Status.NodeState(n))) + "  " + Role(n)
+	above = slices.Concat([]string{head}, alarms(c, n.Name, max(1, h/5), w), spacer(h), view.PropertyColumns(w, identity(c, n), process(n)))
+	above = append(draw.Crop(above, w, max(1, h-min(rows, 5))), spacer(h)...)
+	return above, min(rows, h-len(above))
+}
+
+func identity(c *view.Context, n api.Node) []view.Property {
+	service := draw.Text(strings.TrimSpace(n.Service + " " + n.Service6))
 	if n.Holder != "" {
-		service += ", held by " + n.Holder
+		service = draw.Cell{Text: service.Text + " → " + n.Holder, Style: draw.Warn}
 	}
-	add("Service address", service)
-	add("Cluster address", n.Address)
+	var certificate draw.Cell
+	switch end := n.CertificateEnd; {
+	case end.After(c.Now):
+		certificate = draw.Text("expires in " + draw.Span(end.Sub(c.Now)))
+	case !end.IsZero():
+		certificate = draw.Cell{Text: "expired " + end.Format(time.DateOnly), Style: draw.Bad}
+	}
+	return []view.Property{
+		{Label: "Service", Value: service}, view.Prop("Cluster", n.Address), view.Prop("Version", n.Versions()), {Label: "Certificate", Value: certificate},
+	}
+}
+
+// process describes the worker process and its event router.
+func process(n api.Node) []view.Property {
+	var all []view.Property
 	if n.Memory > 0 {
-		add("Worker process", fmt.Sprintf("%.2f cores, %d MB", n.CPU, n.Memory>>20))
+		all = append(all, view.Prop("Process", fmt.Sprintf("%s CPU, %d MB", cpu(n), n.Memory>>20)))
 	}
 	if r := n.Router; r != nil {
-		add("Event router", fmt.Sprintf("%d ms delay, %.0f %% full, %d executors", r.DelayMS, 100*r.Occupancy, r.Executors))
-		if text := refused(r.Refused); text != "" {
-			add("Refused", text)
-		}
+		all = append(all,
+			view.Prop("Router", fmt.Sprintf("%d executors, %.0f %% full", r.Executors, 100*r.Occupancy)),
+			view.Prop("Delay", fmt.Sprintf("%d ms", r.DelayMS)),
+			view.Property{Label: "Shed", Value: draw.Cell{Text: router.Shed(r), Style: draw.Warn}})
 	}
-	if end := n.CertificateEnd; !end.IsZero() {
-		add("Certificate", "ends on "+end.Format(time.DateOnly)+", in "+draw.Span(end.Sub(c.Now)))
-	}
-	add("Version", n.Versions())
-	return append(draw.Crop(lines, w, max(1, h-6)), "")
+	return all
 }
 
-// refused lists what an event router refused, the most frequent first.
-func refused(by map[string]uint64) string {
-	var all []string
-	for _, class := range slices.SortedFunc(maps.Keys(by), func(a, b string) int { return cmp.Or(cmp.Compare(by[b], by[a]), cmp.Compare(a, b)) }) {
-		if by[class] > 0 {
-			all = append(all, fmt.Sprintf("%d %s", by[class], class))
-		}
+// cpu is the use of the worker process; "-" while it does not report.
+func cpu(n api.Node) string {
+	if n.Memory == 0 && n.CPU == 0 {
+		return "-"
 	}
-	return strings.Join(all, ", ")
+	return fmt.Sprintf("%.0f %%", 100*n.CPU)
 }
 
 // Keys are what can be done with the node, and those of its workers.
@@ -98,37 +109,36 @@ func (s Node) Keys(c *view.Context) []view.Key {
 	all := s.items(c)
 	id := s.list.Chosen(all)
 	_, there := c.Worker(id)
-	keys := []view.Key{{On: []string{"enter"}, Help: "the worker", Hint: true, Off: missing(id, there), Do: func() (view.Screen, []view.Ask) {
+	keys := []view.Key{{On: []string{"enter"}, Help: "worker details", Hint: true, Off: missing(id, there), Do: func() (view.Screen, []view.Ask) {
 		return s, []view.Ask{view.Open{Screen: Pair{id: id}}}
 	}}}
-	return append(append(keys, NodeKeys(c, s, s.name)...), s.list.Keys(all, c.Height-len(s.above(c, c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
+	_, rows := s.layout(c, len(all), c.Width, c.Height)
+	return append(append(keys, NodeKeys(c, s, s.name)...), s.list.Keys(all, rows, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Update moves in the list of workers.
 func (s Node) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
-	n := len(s.above(c, c.Width, c.Height))
-	s.list = s.list.Update(s.items(c), n, c.Height-n, m)
+	all := s.items(c)
+	above, rows := s.layout(c, len(all), c.Width, c.Height)
+	s.list = s.list.Update(all, len(above), rows, m)
 	return s, nil
 }
 
-// View draws the node, and its workers below.
+// View draws the node, its workers and its CPU use.
 func (s Node) View(c *view.Context, w, h int) []string {
-	lines, all := s.above(c, w, h), s.items(c)
-	if len(all) == 0 {
-		return draw.Crop(append(lines, "It runs no workers."), w, h)
-	}
-	return draw.Crop(append(lines, s.list.View(all, w, h-len(lines))...), w, h)
-}
-
-// state says whether a node is there, and whether it is to do something.
-func state(c *view.Context, n api.Node) draw.Cell {
+	all := s.items(c)
+	lines, rows := s.layout(c, len(all), w, h)
+	n, ok := find(c, s.name)
 	switch {
-	case !n.Connected:
-		return draw.Cell{Text: "AWAY", Style: draw.Bad}
-	case drained(c, n) && empty(c, n):
-		return draw.Cell{Text: "there, drained", Style: draw.Warn}
-	case drained(c, n) && idle(c, n): // it was drained, and was given something since
-		return draw.Cell{Text: "drained, in use", Style: draw.Bad}
+	case !ok:
+		return draw.Crop(lines, w, h)
+	case len(all) == 0:
+		lines = append(lines, draw.Dim.In("No workers."))
+	default:
+		list := fitted(c, s.list).View(all, w, rows)
+		lines = slices.Concat(lines, list, make([]string, max(0, rows-len(list))))
 	}
-	return draw.Cell{Text: "there", Style: draw.Good}
+	chart := c.Chart(draw.Series(2), func(s api.Sample) float64 { return 100 * s.Nodes[n.Name].CPU })
+	chart.Least = 10
+	return withChart(lines, chart, "CPU", cpu(n), w, h)
 }

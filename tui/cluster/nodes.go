@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
@@ -14,7 +16,8 @@ type Nodes struct{ list view.List }
 // NewNodes returns it.
 func NewNodes() Nodes {
 	return Nodes{view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "NODE"}, {Title: "STATE"}, {Title: "ROLE", Spare: 1}, {Title: "SERVICE ADDRESS", Spare: 2}, {Title: "CLUSTER ADDRESS", Spare: 3}, {Title: "VERSION", Spare: 4},
+		{Title: "NODE"}, {Title: "STATE"}, {Title: "ROLE", Spare: 1}, {Title: "WORKERS", Right: true, Spare: 5}, {Title: "USERS", Right: true, Spare: 3}, {Title: "CPU", Right: true, Spare: 2},
+		{Title: "SERVICE ADDRESS", Spare: 4}, {Title: "CLUSTER ADDRESS", Spare: 7}, {Title: "VERSION", Spare: 6},
 	}}}
 }
 
@@ -27,26 +30,56 @@ func (Nodes) Command() string { return "bellwether node list" }
 // Typing reports whether the filter is being written.
 func (s Nodes) Typing() bool { return s.list.Typing() }
 
+// share is a node's part of the workers and the users.
+type share struct{ workers, active, users int }
+
+func shares(c *view.Context) map[string]share {
+	all := map[string]share{}
+	for _, w := range c.Status.Workers {
+		own := all[w.Node]
+		own.workers++
+		if w.State() == api.StateActive {
+			own.active++
+		}
+		all[w.Node] = own
+		if server, ok := c.Worker(w.Serving); ok && w.Kind == "s-cscf" {
+			serving := all[server.Node]
+			serving.users += w.Users
+			all[server.Node] = serving
+		}
+	}
+	return all
+}
+
 func nodes(c *view.Context) []view.Item {
 	var out []view.Item
+	byNode := shares(c)
 	for _, n := range c.Status.Nodes {
-		service := draw.Text(n.Service)
+		service, has := draw.Text(n.Service), byNode[n.Name]
 		if n.Holder != "" {
-			service = draw.Cell{Text: n.Service + " at " + n.Holder, Style: draw.Warn}
+			service = draw.Cell{Text: n.Service + " → " + n.Holder, Style: draw.Warn}
 		}
-		out = append(out, view.Item{ID: n.Name, Cells: []draw.Cell{draw.Text(n.Name), state(c, n), draw.Text(role(n)), service, draw.Text(n.Address), draw.Text(n.Versions())}})
+		workers := draw.Text(fmt.Sprintf("%d/%d", has.active, has.workers))
+		if has.active < has.workers {
+			workers.Style = draw.Warn
+		}
+		out = append(out, view.Item{ID: n.Name, Cells: []draw.Cell{
+			{Text: n.Name, Style: draw.Strong}, view.StateCell(c.Status.NodeState(n)), draw.Text(Role(n)), workers, draw.Text(strconv.Itoa(has.users)), draw.Text(cpu(n)),
+			service, draw.Text(n.Address), draw.Text(n.Versions()),
+		}, Order: []float64{3: float64(has.active), float64(has.users), n.CPU}})
 	}
 	return out
 }
 
-func role(n api.Node) string {
+// Role is leader, follower, non-voter or workers only.
+func Role(n api.Node) string {
 	switch {
 	case n.Leader:
 		return "leader"
 	case n.Controller && !n.Votes:
-		return "controller, no vote"
+		return "non-voter"
 	case n.Controller:
-		return "controller"
+		return "follower"
 	}
 	return "workers only"
 }
@@ -59,7 +92,7 @@ func (s Nodes) Keys(c *view.Context) []view.Key {
 		return s, []view.Ask{view.Open{Screen: Node{name: id, list: workers()}}}
 	}}
 	if id == "" {
-		details.Off = "no node is chosen"
+		details.Off = "no node is selected"
 	}
 	return append(append([]view.Key{details}, NodeKeys(c, s, id)...), s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }
@@ -77,4 +110,15 @@ func (s Nodes) View(c *view.Context, w, h int) []string {
 		s.list.Columns[len(s.list.Columns)-1].Spare = 0
 	}
 	return s.list.View(nodes(c), w, h)
+}
+
+// Detail draws the selected node as its page does.
+func (s Nodes) Detail(c *view.Context, w, h int) (string, []string) {
+	name := s.list.Chosen(nodes(c))
+	if name == "" {
+		return "", nil
+	}
+	page := NewNode(name)
+	page.list.Passive = true
+	return name, page.View(c, w, h)
 }

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
+	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
 )
@@ -24,41 +26,82 @@ func (p Pair) Keys(c *view.Context) []view.Key { return actions(c, p, p.id) }
 // Update has nothing to do: all that is shown comes with the status.
 func (p Pair) Update(*view.Context, view.Msg) (view.Screen, []view.Ask) { return p, nil }
 
-// View draws who serves, who stands by and how well that follows.
+// View draws the worker's state and alarms, its pair, its figures and its load.
 func (p Pair) View(c *view.Context, w, h int) []string {
 	x, ok := c.Worker(p.id)
 	if !ok {
-		return draw.Crop([]string{draw.Warn.In(draw.Clean(p.id) + " is not there any more.")}, w, h)
+		return draw.Crop([]string{removed(p.id)}, w, h)
 	}
-	where := func(id string) string {
-		if o, ok := c.Worker(id); ok {
-			return id + " on " + o.Node
-		}
-		return "nobody"
-	}
-	lines := []string{
-		draw.Strong.In(draw.Clean(x.ID)) + "  " + draw.Clean(x.Kind) + " of node " + draw.Clean(x.Node),
-		"",
-		"  " + draw.Clean(where(x.Serving)) + "  ⇄  " + draw.Clean(where(x.Standby)),
-		"",
-	}
-	add := func(label string, c draw.Cell) {
-		lines = append(lines, draw.Dim.In(draw.Fit(label, 16))+c.Style.In(draw.Clean(c.Text)))
-	}
-	add("Served by", served(x))
-	add("Standby", standby(x))
-	if len(x.Services) > 0 {
-		add("Only for", draw.Text(strings.Join(x.Services, ", ")))
-	}
-	add("Records behind", draw.Text(strconv.FormatUint(x.Lag, 10)))
-	add("Group, epoch", draw.Text(fmt.Sprintf("%d, %d", x.Group, x.Epoch)))
-	add("Users", draw.Text(strconv.Itoa(x.Users)))
-	if x.Calls != nil {
-		add("Calls", draw.Text(strconv.Itoa(*x.Calls)))
-	}
-	add("Load", draw.Text(fmt.Sprintf("%.2f  %s", x.Load, draw.Spark(c.Loads[x.ID], view.History, min(view.History, max(0, w-24))))))
+	head := styled(state(x)) + "  " + draw.Clean(x.Kind+" on "+x.Node)
 	if m := mode(x); m.Text != "" {
-		add("Mode", m)
+		head += "  " + styled(m)
 	}
-	return draw.Crop(append(append(lines, ""), alarms(c, x.Node, h, w)...), w, h)
+	lines := slices.Concat([]string{head}, alarmLines(workerAlarms(c, x), max(1, h/5), w), spacer(h))
+	if w >= view.TwoColumns {
+		left := min(w/2+4, 56)
+		lines = append(lines, draw.Beside(diagram(c, x, left-gutter), view.Properties(w-left, figures(x)...), left)...)
+	} else {
+		lines = slices.Concat(lines, diagram(c, x, w), spacer(h), view.Properties(w, figures(x)...))
+	}
+	load := c.Chart(draw.Series(0), func(s api.Sample) float64 { return s.Loads[x.ID] })
+	return withChart(lines, load, "Load", fmt.Sprintf("%.2f", x.Load), w, h)
+}
+
+// diagram draws the active worker and the standby of a group, with the replication between them.
+func diagram(c *view.Context, x api.Worker, w int) []string {
+	const height, minBox = 4, 15
+	active := view.StateCell(api.StateUp)
+	if x.State() == api.StateNoService {
+		active = view.StateCell(api.StateNoService)
+	}
+	sync := view.StateCell(x.StandbyState())
+	box := min(22, max(minBox, (w-11)/2))
+	link := w - 2*box
+	if link < 3 {
+		return view.Properties(w, view.Prop("Active", placed(c, x.Serving)), view.Property{Label: "Standby", Value: standby(x)})
+	}
+	side := func(title, id string, state draw.Cell) []string {
+		return draw.Panel(title, "", draw.Indent([]string{draw.Strong.In(draw.Clean(placed(c, id))), styled(state)}), box, height)
+	}
+	var between []string
+	if x.Standby != "" {
+		lag := "lag " + strconv.FormatUint(x.Lag, 10)
+		between = []string{
+			"",
+			sync.Style.In(strings.Repeat("─", (link-3)/2) + " ⇄ " + strings.Repeat("─", (link-2)/2)),
+			strings.Repeat(" ", max(0, link-len(lag))/2) + draw.Dim.In(lag),
+		}
+	}
+	return draw.Beside(draw.Beside(side("active", x.Serving, active), between, box), side("standby", x.Standby, sync), box+link)
+}
+
+// placed names a worker with its node.
+func placed(c *view.Context, id string) string {
+	if x, ok := c.Worker(id); ok {
+		return id + " on " + x.Node
+	}
+	return "none"
+}
+
+func figures(x api.Worker) []view.Property {
+	calls := ""
+	if x.Calls != nil {
+		calls = strconv.Itoa(*x.Calls)
+	}
+	traffic := []string{fmt.Sprint(x.Traffic.Messages, " messages")}
+	for _, t := range []struct {
+		n    uint64
+		unit string
+	}{{x.Traffic.Calls, "calls"}, {x.Traffic.Registrations, "registrations"}, {x.Traffic.Failures, "failures"}} {
+		if t.n > 0 {
+			traffic = append(traffic, fmt.Sprint(t.n, " ", t.unit))
+		}
+	}
+	return []view.Property{
+		view.Prop("Users", strconv.Itoa(x.Users)),
+		view.Prop("Calls", calls),
+		view.Prop("Services", strings.Join(x.Services, ", ")),
+		view.Prop("Traffic", strings.Join(traffic, ", ")),
+		view.Prop("Group", fmt.Sprintf("%d, epoch %d", x.Group, x.Epoch)),
+	}
 }

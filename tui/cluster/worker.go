@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,7 +12,7 @@ import (
 
 // columns of a list of workers. What can be spared first has the highest number.
 var columns = []draw.Column{
-	{Title: "WORKER"}, {Title: "KIND", Spare: 4}, {Title: "NODE", Spare: 5}, {Title: "SERVED BY"}, {Title: "STANDBY"}, {Title: "LAG", Right: true, Spare: 6},
+	{Title: "WORKER"}, {Title: "KIND", Spare: 4}, {Title: "NODE", Spare: 5}, {Title: "STATE"}, {Title: "STANDBY"}, {Title: "LAG", Right: true, Spare: 6},
 	{Title: "USERS", Right: true}, {Title: "CALLS", Right: true, Spare: 1}, {Title: "LOAD", Right: true, Spare: 3}, {Title: "LAST MINUTE", Spare: 7}, {Title: "MODE", Spare: 2},
 }
 
@@ -25,16 +26,46 @@ func workers() view.List { return view.List{Columns: columns, Sort: -1, First: 6
 func items(c *view.Context) []view.Item {
 	out := make([]view.Item, 0, len(c.Status.Workers))
 	for _, w := range c.Status.Workers {
-		calls, figure := "-", -1.0
-		if w.Calls != nil {
-			calls, figure = strconv.Itoa(*w.Calls), float64(*w.Calls)
-		}
-		out = append(out, view.Item{ID: w.ID, Cells: []draw.Cell{
-			draw.Text(w.ID), draw.Text(w.Kind), draw.Text(w.Node), served(w), standby(w), draw.Text(strconv.FormatUint(w.Lag, 10)),
-			draw.Text(strconv.Itoa(w.Users)), draw.Text(calls), draw.Text(strconv.FormatFloat(w.Load, 'f', 2, 64)), draw.Text(draw.Spark(c.Loads[w.ID], view.History, sparkWidth)), mode(w),
-		}, Order: []float64{5: float64(w.Lag), 6: float64(w.Users), 7: figure, 8: w.Load, 9: sum(c.Loads[w.ID]), 10: 0}})
+		out = append(out, item(c, w))
 	}
 	return out
+}
+
+func item(c *view.Context, w api.Worker) view.Item {
+	calls, figure := draw.Cell{Text: "-", Style: draw.Dim}, -1.0
+	if w.Calls != nil {
+		calls, figure = draw.Text(strconv.Itoa(*w.Calls)), float64(*w.Calls)
+	}
+	lag := draw.Cell{Text: strconv.FormatUint(w.Lag, 10), Style: draw.Dim}
+	if w.Lag > 0 {
+		lag.Style = draw.Warn
+	}
+	loads := lastMinute(c, w.ID)
+	return view.Item{ID: w.ID, Cells: []draw.Cell{
+		{Text: w.ID, Style: draw.Strong}, draw.Text(w.Kind), draw.Text(w.Node), state(w), standby(w), lag, draw.Text(strconv.Itoa(w.Users)), calls,
+		draw.Text(strconv.FormatFloat(w.Load, 'f', 2, 64)), {Text: draw.Spark(loads, view.History, sparkWidth), Style: draw.Series(0)}, mode(w),
+	}, Order: []float64{5: float64(w.Lag), 6: float64(w.Users), 7: figure, 8: w.Load, 9: sum(loads), 10: 0}}
+}
+
+// lastMinute are a worker's loads, from the node's history if there is one.
+func lastMinute(c *view.Context, id string) []float64 {
+	if len(c.History) == 0 {
+		return c.Loads[id]
+	}
+	loads := make([]float64, 0, view.History)
+	for _, s := range c.History[max(0, len(c.History)-view.History):] {
+		loads = append(loads, s.Loads[id])
+	}
+	return loads
+}
+
+// fitted lets the MODE column give way first while no worker has a mode.
+func fitted(c *view.Context, l view.List) view.List {
+	if !slices.ContainsFunc(c.Status.Workers, func(w api.Worker) bool { return mode(w).Text != "" }) {
+		l.Columns = slices.Clone(l.Columns)
+		l.Columns[len(l.Columns)-1].Spare = len(l.Columns)
+	}
+	return l
 }
 
 func sum(figures []float64) (all float64) {
@@ -44,27 +75,18 @@ func sum(figures []float64) (all float64) {
 	return all
 }
 
-// served says who serves a worker's own group.
-func served(w api.Worker) draw.Cell {
-	switch {
-	case w.Serving == "" || w.Silent:
-		return draw.Cell{Text: "NOBODY", Style: draw.Bad}
-	case !w.Connected:
-		return draw.Cell{Text: w.Serving + " away", Style: draw.Bad}
-	case w.Serving != w.ID:
-		return draw.Cell{Text: "→ " + w.Serving, Style: draw.Warn}
+// state is that of a worker's own group, with the worker that serves it after a failover.
+func state(w api.Worker) draw.Cell {
+	cell := view.StateCell(w.State())
+	if w.State() == api.StateFailedOver {
+		cell.Text += " → " + w.Serving
 	}
-	return draw.Cell{Text: "itself", Style: draw.Good}
+	return cell
 }
 
 func standby(w api.Worker) draw.Cell {
-	switch {
-	case w.Standby == "":
-		return draw.Cell{Text: "none", Style: draw.Warn}
-	case w.Synced:
-		return draw.Cell{Text: w.Standby + " ✓", Style: draw.Good}
-	}
-	return draw.Cell{Text: w.Standby + " " + w.Sync, Style: draw.Warn}
+	sync := w.StandbyState()
+	return draw.Cell{Text: strings.TrimSpace(w.Standby + " " + string(sync)), Style: view.StateCell(sync).Style}
 }
 
 func mode(w api.Worker) draw.Cell {
@@ -81,9 +103,9 @@ func missing(id string, there bool) string {
 	case there:
 		return ""
 	case id == "":
-		return "no worker is chosen"
+		return "no worker is selected"
 	}
-	return id + " is not there any more"
+	return id + " is not in the cluster"
 }
 
 // actions are what can be done with a worker, as plans.
@@ -106,9 +128,9 @@ func actions(c *view.Context, s view.Screen, id string) []view.Key {
 	}
 	return []view.Key{
 		plan("F", "fail over", api.WorkerFailover, unless(w.Standby != "", id+" has no standby"), true),
-		plan("B", "give back", api.WorkerGiveback, unless(w.Serving != w.ID, id+" serves its own users already"), w.Serving != w.ID),
-		plan("D", "drain", api.WorkerDrain, unless(w.Mode != "drained", id+" is drained already"), false),
-		plan("P", "pause automatic takeovers", api.WorkerPause, unless(w.Mode != "paused", id+" is paused already"), false),
+		plan("B", "give back", api.WorkerGiveback, unless(w.Serving != w.ID, id+" is already active"), w.Serving != w.ID),
+		plan("D", "drain", api.WorkerDrain, unless(w.Mode != "drained", id+" is already drained"), false),
+		plan("P", "pause automatic failover", api.WorkerPause, unless(w.Mode != "paused", id+" is already paused"), false),
 		plan("R", "resume", api.WorkerResume, unless(w.Mode != "", id+" is neither drained nor paused"), w.Mode != ""),
 	}
 }
@@ -150,4 +172,15 @@ func (s Workers) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 }
 
 // View draws the list.
-func (s Workers) View(c *view.Context, w, h int) []string { return s.list.View(items(c), w, h) }
+func (s Workers) View(c *view.Context, w, h int) []string {
+	return fitted(c, s.list).View(items(c), w, h)
+}
+
+// Detail draws the selected worker as its page does.
+func (s Workers) Detail(c *view.Context, w, h int) (string, []string) {
+	id := s.list.Chosen(items(c))
+	if id == "" {
+		return "", nil
+	}
+	return id, Pair{id}.View(c, w, h)
+}

@@ -28,13 +28,13 @@ func (f Form) anew(c Changed) Form {
 		switch {
 		case x.Value == was:
 		case kept && x.Value == "":
-			next.faults[x.Name] = "by now there is nothing"
+			next.faults[x.Name] = "now empty"
 		case kept:
-			next.faults[x.Name] = "by now it is " + x.Value
+			next.faults[x.Name] = "now " + x.Value
 		case was == "":
-			next.faults[x.Name] = "this is new"
+			next.faults[x.Name] = "changed"
 		default:
-			next.faults[x.Name] = "this is new; it was " + was
+			next.faults[x.Name] = "changed; was " + was
 		}
 	}
 	return next.blamed()

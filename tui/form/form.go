@@ -157,12 +157,12 @@ func (f Form) Keys(c *view.Context) []view.Key {
 	}
 	if f.leaving {
 		b := f.question()
-		return []view.Key{key(b.Keys[b.At].Help, "enter"), key("the other button", "right", "left", "tab")}
+		return []view.Key{key(b.Keys[b.At].Help, "enter"), key("switch button", "right", "left", "tab")}
 	}
-	before := key("field before", "up", "shift+tab")
+	before := key("previous field", "up", "shift+tab")
 	before.Hint = false
 	if b := f.buttons(); b.At >= 0 {
-		return []view.Key{key(b.Keys[b.At].Help, "enter"), key("the other button", "right", "left", "tab"), before, key("cancel", "esc")}
+		return []view.Key{key(b.Keys[b.At].Help, "enter"), key("switch button", "right", "left", "tab"), before, key("cancel", "esc")}
 	}
 	keys := []view.Key{key("next field", "enter", "tab", "down"), before, key("cancel", "esc")}
 	if len(f.Fields[f.at].Choice) > 0 {
@@ -199,7 +199,7 @@ func (f Form) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 
 // question are the buttons of whoever leaves the form.
 func (f Form) question() view.Buttons {
-	b := view.Buttons{Keys: []view.Key{{Help: "no, stay here"}, {Help: "yes"}}}
+	b := view.Buttons{Keys: []view.Key{{Help: "no, stay"}, {Help: "yes"}}}
 	if f.throw {
 		b.At = 1
 	}
@@ -425,7 +425,7 @@ func (f Form) foot(w, h int) []string {
 	var e *api.Error
 	switch {
 	case f.leaving:
-		add(draw.Warn, map[bool]string{false: "Throw away what you wrote?", true: "The node has not answered yet. Leave without waiting for it?"}[f.sending])
+		add(draw.Warn, map[bool]string{false: "Discard your changes?", true: "The node has not answered yet. Close anyway?"}[f.sending])
 		lines = append(lines, f.question().Line())
 	case f.sending:
 		add(draw.Strong, "Waiting for the node ...")

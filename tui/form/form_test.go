@@ -93,7 +93,7 @@ func TestLeavingAChangedFormAsksFirst(t *testing.T) {
 	if len(asks) != 0 {
 		t.Fatalf("a changed form closes: %v", asks)
 	}
-	shows(t, s, c, "Throw away what you wrote?")
+	shows(t, s, c, "Discard your changes?")
 	kept, _ := viewtest.Fold(t, s, &c, press("x"), press("n"), viewtest.Type("b"))
 	shows(t, kept, c, "ab")
 	for _, key := range []string{"y", "esc"} {
@@ -114,7 +114,7 @@ func TestAFormIsFilledInWithTheMouse(t *testing.T) {
 	if len(asks) > 0 {
 		t.Fatalf("Cancel throws away what was written: %v", asks)
 	}
-	shows(t, s, c, "Throw away what you wrote?")
+	shows(t, s, c, "Discard your changes?")
 	if _, asks = viewtest.Fold(t, s, &c, viewtest.Point("Yes")); len(asks) != 1 || asks[0] != (view.Close{}) {
 		t.Errorf("Yes asks for %v", asks)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
@@ -18,7 +17,7 @@ type Alarms struct{ list view.List }
 // NewAlarms returns it.
 func NewAlarms() Alarms {
 	return Alarms{view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "SEVERITY"}, {Title: "SINCE", Spare: 1}, {Title: "NODE", Spare: 2}, {Title: "ALARM", Least: 30}, {Title: "KNOWN TO", Spare: 3},
+		{Title: "SEVERITY"}, {Title: "AGE", Spare: 1}, {Title: "NODE", Spare: 2}, {Title: "ALARM", Least: 30}, {Title: "ACK BY", Spare: 3},
 	}}}
 }
 
@@ -53,9 +52,9 @@ func sorted(c *view.Context) []api.Alarm {
 
 // severity is the word, and the style of the alarm.
 func severity(a api.Alarm) draw.Cell {
-	cell := draw.Cell{Text: a.Severity, Style: draw.Warn}
+	cell := draw.Cell{Text: "▲ " + a.Severity, Style: draw.Warn}
 	if a.Severity == critical {
-		cell = draw.Cell{Text: "CRITICAL", Style: draw.Bad}
+		cell = draw.Cell{Text: "✗ CRITICAL", Style: draw.Bad}
 	}
 	if a.Known != "" {
 		cell.Style = draw.Dim
@@ -98,16 +97,16 @@ func acknowledge(s view.Screen, a api.Alarm, there bool) []view.Key {
 		}}
 		switch {
 		case !there:
-			k.Off = "no alarm is chosen"
+			k.Off = "no alarm is selected"
 		case known && a.Known != "":
-			k.Off = "it is known to " + a.Known + " already"
+			k.Off = "already acknowledged by " + a.Known
 		case !known && a.Known == "":
-			k.Off = "nobody has acknowledged it"
+			k.Off = "the alarm is not acknowledged"
 		}
 		k.Hint = k.Off == ""
 		return k
 	}
-	return []view.Key{key("a", "acknowledge", "acknowledged", true), key("r", "take back that it is known", "no longer acknowledged", false)}
+	return []view.Key{key("a", "acknowledge", "acknowledged", true), key("r", "unacknowledge", "no longer acknowledged", false)}
 }
 
 // acknowledged says what became of it.
@@ -122,22 +121,14 @@ func acknowledged(a view.Answer) []view.Ask {
 func (s Alarms) Keys(c *view.Context) []view.Key {
 	all := alarmItems(c)
 	a, there := find(c, s.list.Chosen(all))
-	open := view.Key{On: []string{"enter"}, Help: "all of it, and what to do", Hint: true, Do: func() (view.Screen, []view.Ask) {
+	open := view.Key{On: []string{"enter"}, Help: "details", Hint: true, Do: func() (view.Screen, []view.Ask) {
 		return s, []view.Ask{view.Open{Screen: NewAlarm(a)}}
 	}}
 	if !there {
-		open.Off = "no alarm is chosen"
+		open.Off = "no alarm is selected"
 	}
-	bans := view.Key{On: []string{"b"}, Help: "who is banned", Do: func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: policy.NewBans()}} }}
-	return append(append(append([]view.Key{open}, acknowledge(s, a, there)...), bans), s.list.Keys(all, s.rows(c.Height), func(l view.List) view.Screen { s.list = l; return s })...)
-}
-
-// rows is how high the list is. Where there is room the chosen alarm stands below it.
-func (Alarms) rows(h int) int {
-	if h < 18 {
-		return h
-	}
-	return h - h/3
+	bans := view.Key{On: []string{"b"}, Help: "bans", Do: func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: policy.NewBans()}} }}
+	return append(append(append([]view.Key{open}, acknowledge(s, a, there)...), bans), s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Update moves in the list.
@@ -146,11 +137,11 @@ func (s Alarms) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 		return s, acknowledged(a)
 	}
 	all := alarmItems(c)
-	s.list = s.list.Update(all, 0, s.rows(c.Height), m)
+	s.list = s.list.Update(all, 0, c.Height, m)
 	return s, nil
 }
 
-// View draws the list, and the chosen alarm.
+// View draws the list.
 func (s Alarms) View(c *view.Context, w, h int) []string {
 	if len(c.Status.Alarms) == 0 {
 		if c.At.IsZero() {
@@ -158,31 +149,16 @@ func (s Alarms) View(c *view.Context, w, h int) []string {
 		}
 		return draw.Crop([]string{draw.Good.In("✓ no alarms")}, w, h)
 	}
-	all, rows := alarmItems(c), s.rows(h)
-	lines := s.list.View(all, w, rows)
-	if a, ok := find(c, s.list.Chosen(all)); ok && rows < h {
-		text := append([]string{"", draw.Dim.In(strings.Repeat("─", w))}, explain(a, w)...)
-		lines = append(lines, view.Scroll{}.View(text, w, h-len(lines))...)
-	}
-	return draw.Crop(lines, w, h)
+	return s.list.View(alarmItems(c), w, h)
 }
 
-// explain is an alarm's text and what to do about it.
-func explain(a api.Alarm, w int) []string {
-	lines := paragraph(severity(a).Style, a.Text, w)
-	if a.WhatToDo != "" {
-		lines = append(append(lines, "", draw.Strong.In("What to do")), paragraph(draw.Normal, a.WhatToDo, w)...)
+// Detail draws the selected alarm as its page does.
+func (s Alarms) Detail(c *view.Context, w, h int) (string, []string) {
+	a, ok := find(c, s.list.Chosen(alarmItems(c)))
+	if !ok {
+		return "", nil
 	}
-	return lines
-}
-
-// paragraph is text in as many lines as it takes.
-func paragraph(s draw.Style, text string, w int) []string {
-	lines := draw.Wrap(draw.Clean(text), w)
-	for i, l := range lines {
-		lines[i] = s.In(l)
-	}
-	return lines
+	return a.Code, NewAlarm(a).View(c, w, h)
 }
 
 // Alarm is the page of one alarm.
@@ -210,17 +186,16 @@ func (p Alarm) now(c *view.Context) (api.Alarm, bool) {
 func (p Alarm) lines(c *view.Context, w int) []string {
 	a, there := p.now(c)
 	head := severity(a)
-	lines := []string{
-		head.Style.In(draw.Clean(head.Text)) + "  " + draw.Clean(a.Code) + " on node " + draw.Clean(a.Node),
-		draw.Dim.In("for " + draw.Span(c.Now.Sub(a.Since)) + ", since " + stamp(c, a.Since)),
+	if !there {
+		head = draw.Cell{Text: "✓ cleared", Style: draw.Good}
 	}
-	switch {
-	case !there:
-		lines[1] = draw.Good.In("✓ it is over")
-	case a.Known != "":
-		lines = append(lines, draw.Dim.In("known to "+draw.Clean(a.Known)))
+	lines := draw.Paragraph(head.Style, head.Text+": "+a.Text, w)
+	if a.WhatToDo != "" {
+		lines = slices.Concat(lines, []string{"", view.Heading("What to do", w)}, draw.Paragraph(draw.Normal, a.WhatToDo, w))
 	}
-	return append(append(lines, ""), explain(a, w)...)
+	return slices.Concat(lines, []string{""}, view.PropertyColumns(w,
+		[]view.Property{view.Prop("Since", stamp(c, a.Since)+", "+draw.Span(c.Now.Sub(a.Since))+" ago"), view.Prop("Node", a.Node)},
+		[]view.Property{view.Prop("Key", a.Key), view.Prop("Ack by", a.Known)}))
 }
 
 // Keys acknowledge it, and scroll.

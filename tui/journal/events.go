@@ -33,7 +33,7 @@ type Events struct {
 // NewEvents returns it.
 func NewEvents() Events {
 	return Events{list: view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "TIME"}, {Title: "WHO", Spare: 2, Max: 20}, {Title: "WHAT"}, {Title: "TARGET", Max: 24}, {Title: "RESULT", Spare: 1}, {Title: "DETAIL", Spare: 3, Least: 20},
+		{Title: "TIME"}, {Title: "BY", Spare: 2, Max: 20}, {Title: "EVENT"}, {Title: "TARGET", Max: 24}, {Title: "RESULT", Spare: 1}, {Title: "DETAIL", Spare: 3, Least: 20},
 	}}.Remember()}
 }
 
@@ -82,7 +82,7 @@ func (s Events) take(c *view.Context, l api.AuditLog) Events {
 	s.items = make([]view.Item, 0, len(s.entries))
 	for _, e := range slices.Backward(s.entries) {
 		s.items = append(s.items, view.Item{ID: strconv.FormatUint(e.Seq, 10), Cells: []draw.Cell{
-			draw.Text(stamp(c, e.At)), draw.Text(e.Who), draw.Text(e.What), draw.Text(e.Target), result(e), draw.Text(detail(e)),
+			{Text: stamp(c, e.At), Style: draw.Dim}, draw.Text(e.Who), draw.Text(e.What), draw.Text(e.Target), result(e), draw.Text(detail(e)),
 		}})
 	}
 	return s
@@ -111,27 +111,45 @@ func detail(e api.AuditEntry) string {
 func (s Events) above(w, h int) []string {
 	var lines []string
 	if s.fault != "" {
-		lines = paragraph(draw.Bad, "THE LOG IS NOT WHOLE: "+s.fault, w)
+		lines = draw.Paragraph(draw.Bad, "AUDIT LOG DAMAGED: "+s.fault, w)
 	}
 	if s.err != nil {
-		since := ""
+		what := "Cannot load"
 		if s.read {
-			since = " since " + s.at.Format(time.TimeOnly)
+			what = "Stale since " + s.at.Format(time.TimeOnly)
 		}
-		lines = append(lines, paragraph(draw.Warn, "What is new"+since+" could not be read: "+s.err.Error(), w)...)
+		lines = append(lines, draw.Paragraph(draw.Warn, what+": "+s.err.Error(), w)...)
 	}
 	return draw.Crop(lines, w, h/2)
 }
 
+// chosen is the page of the selected entry.
+func (s Events) chosen() (event, bool) {
+	seq, err := strconv.ParseUint(s.list.Chosen(s.items), 10, 64)
+	i := slices.IndexFunc(s.entries, func(e api.AuditEntry) bool { return e.Seq == seq })
+	if err != nil || i < 0 {
+		return event{}, false
+	}
+	return event{entry: s.entries[i]}, true
+}
+
+// Detail draws the selected entry as its page does.
+func (s Events) Detail(c *view.Context, w, h int) (string, []string) {
+	page, ok := s.chosen()
+	if !ok {
+		return "", nil
+	}
+	return page.Title(), page.View(c, w, h)
+}
+
 // Keys are those of the list.
 func (s Events) Keys(c *view.Context) []view.Key {
-	id := s.list.Chosen(s.items)
-	open := view.Key{On: []string{"enter"}, Help: "all of it", Hint: true, Do: func() (view.Screen, []view.Ask) {
-		i := slices.IndexFunc(s.entries, func(e api.AuditEntry) bool { return strconv.FormatUint(e.Seq, 10) == id })
-		return s, []view.Ask{view.Open{Screen: event{entry: s.entries[i]}}}
+	page, ok := s.chosen()
+	open := view.Key{On: []string{"enter"}, Help: "details", Hint: true, Do: func() (view.Screen, []view.Ask) {
+		return s, []view.Ask{view.Open{Screen: page}}
 	}}
-	if id == "" {
-		open.Off = "there is no entry"
+	if !ok {
+		open.Off = "no event is selected"
 	}
 	return append([]view.Key{open}, s.list.Keys(s.items, c.Height-len(s.above(c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
 }
@@ -165,9 +183,9 @@ func (s Events) View(_ *view.Context, w, h int) []string {
 	case len(s.items) > 0:
 		lines = append(lines, s.list.View(s.items, w, h-len(lines))...)
 	case s.read:
-		lines = append(lines, "Nothing was done yet.")
+		lines = append(lines, draw.Dim.In("No events yet."))
 	case s.err == nil:
-		lines = append(lines, draw.Dim.In("The log is read ..."))
+		lines = append(lines, draw.Dim.In("loading ..."))
 	}
 	return draw.Crop(lines, w, h)
 }
@@ -182,25 +200,10 @@ func (p event) Title() string { return "event " + strconv.FormatUint(p.entry.Seq
 
 func (p event) lines(c *view.Context, w int) []string {
 	e := p.entry
-	var lines []string
-	const label = 10
-	for _, row := range []struct {
-		label string
-		draw.Cell
-	}{
-		{"Time", draw.Text(stamp(c, e.At) + ", " + draw.Span(c.Now.Sub(e.At)) + " ago")}, {"Who", draw.Text(e.Who)}, {"What", draw.Text(e.What)},
-		{"Target", draw.Text(e.Target)}, {"Result", result(e)}, {"Reason", draw.Text(e.Reason)}, {"Detail", draw.Text(e.Detail)}, {"Hash", draw.Text(e.Hash)},
-	} {
-		if row.Text == "" {
-			continue
-		}
-		head := draw.Dim.In(draw.Fit(row.label, label))
-		for _, l := range paragraph(row.Style, row.Text, max(1, w-label)) {
-			lines = append(lines, head+l)
-			head = draw.Fit("", label)
-		}
-	}
-	return lines
+	return view.Properties(w,
+		view.Property{Label: "Event", Value: draw.Cell{Text: e.What, Style: draw.Strong}}, view.Prop("Target", e.Target), view.Property{Label: "Result", Value: result(e)},
+		view.Prop("Reason", e.Reason), view.Prop("Detail", e.Detail), view.Prop("By", e.Who), view.Prop("Time", stamp(c, e.At)+", "+draw.Span(c.Now.Sub(e.At))+" ago"),
+		view.Property{Label: "Hash", Value: draw.Cell{Text: e.Hash, Style: draw.Dim}})
 }
 
 func (p event) Keys(c *view.Context) []view.Key {

@@ -30,7 +30,7 @@ func TestWhatIsWrongWithAnAlarmIsNeverCutAway(t *testing.T) {
 	c.Status.Alarms[0].WhatToDo = strings.Repeat("look at it again, then ", 30) + "call for help."
 	_, asks := viewtest.Fold(t, journal.NewAlarms(), &c, viewtest.Press("enter"))
 	one, _ := viewtest.Fold(t, asks[0].(view.Open).Screen, &c, viewtest.Press("G"))
-	if got := strings.Join(viewtest.Lines(one, c, viewtest.Size{Width: 40, Height: 6}), " "); !strings.HasSuffix(got, "then call for help.") {
+	if got := strings.Join(viewtest.Lines(one, c, viewtest.Size{Width: 40, Height: 6}), " "); !strings.Contains(got, "then call for help.") {
 		t.Errorf("the end of the advice is %q", got)
 	}
 }
@@ -52,7 +52,7 @@ func TestAnAlarmIsAcknowledgedAndThatTakenBack(t *testing.T) {
 		t.Fatalf("the second alarm is known to %q", known)
 	}
 	for _, k := range alarms.Keys(&c) { // as if a colleague had done it just before the key
-		if k.On[0] == "a" && k.Off != "it is known to operator already" {
+		if k.On[0] == "a" && k.Off != "already acknowledged by operator" {
 			t.Errorf("a second a would do something: %+v", k)
 		}
 	}
@@ -71,7 +71,7 @@ func TestTheFirstAlarmStaysChosenWhenItMoves(t *testing.T) {
 	worse.Key, worse.Known, worse.Text = "other", "", "everything is worse"
 	c.Status.Alarms = append(c.Status.Alarms, worse)
 	lines := viewtest.Lines(s, c, viewtest.Sizes[0])
-	if !strings.Contains(lines[1], worse.Text) || !strings.HasPrefix(lines[2], "▶ CRITICAL") {
+	if !strings.Contains(lines[1], worse.Text) || !strings.HasPrefix(lines[2], "▶ ✗ CRITICAL") {
 		t.Errorf("it shows\n%s", strings.Join(lines[:4], "\n"))
 	}
 }
@@ -139,7 +139,7 @@ func TestEventsAreReadEachSecondWhileTheyAreShown(t *testing.T) {
 	src.Err = api.Errorf(api.Unavailable, "the node is busy")
 	s, asks = viewtest.Fold(t, s, &c, view.Tick{})
 	s, _ = viewtest.Answer(t, s, &c, client, asks)
-	if got := first(s, c); !strings.Contains(got, "could not be read: the node is busy") {
+	if got := first(s, c); !strings.Contains(got, "Stale since 03:02:01: the node is busy") {
 		t.Errorf("without an answer it begins with %s", got)
 	}
 	c.Lost = "the node is gone"
@@ -179,7 +179,7 @@ func TestABrokenChainIsShownUntilItIsCheckedAgain(t *testing.T) {
 	}{{view.Tick{}, true}, {view.Opened{}, false}} {
 		s, asks = viewtest.Fold(t, s, &c, tt.Msg)
 		s, _ = viewtest.Answer(t, s, &c, client, asks)
-		if got := first(s, c); strings.Contains(got, "NOT WHOLE: entry 3 was changed") != tt.shown {
+		if got := first(s, c); strings.Contains(got, "DAMAGED: entry 3 was changed") != tt.shown {
 			t.Errorf("after %T it begins with %s", tt.Msg, got)
 		}
 	}

@@ -150,7 +150,7 @@ func TestTwoWhoChangeASubscriberUndoNothingOfEachOther(t *testing.T) {
 	for range 9 {
 		st.do(key("enter"))
 	}
-	st.shows("sip:desk@example.org", "by now it is sip:alice@example.org")
+	st.shows("sip:desk@example.org", "now sip:alice@example.org")
 }
 
 func TestAnAMFWithoutASIMIsNotThrownAway(t *testing.T) {

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -22,7 +23,7 @@ type Bans struct {
 // NewBans returns it.
 func NewBans() Bans {
 	return Bans{list: view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "ADDRESS"}, {Title: "IS"}, {Title: "BY", Spare: 2}, {Title: "SINCE", Spare: 3}, {Title: "ENDS", Spare: 1}, {Title: "REFUSED", Right: true, Spare: 4}, {Title: "REASON", Least: 12, Spare: 5},
+		{Title: "ADDRESS"}, {Title: "STATE"}, {Title: "BY", Spare: 2}, {Title: "AGE", Spare: 3}, {Title: "EXPIRES", Spare: 1}, {Title: "REFUSED", Right: true, Spare: 4}, {Title: "REASON", Least: 12, Spare: 5},
 	}}}
 }
 
@@ -48,31 +49,62 @@ func banID(b api.Ban) string { return b.Prefix.String() + "@" + b.Node }
 func (s Bans) items(c *view.Context) []view.Item {
 	out := make([]view.Item, 0, len(s.Value.Bans))
 	for _, b := range s.Value.Bans {
-		is, by, ends, rest := draw.Cell{Text: "banned", Style: draw.Bad}, "an operator", "when it is removed", float64(1<<40)
-		if b.Allow {
-			is = draw.Cell{Text: "allowed", Style: draw.Good}
-		}
-		if b.Automatic {
-			by = b.Node + " by itself"
-		}
+		rest := float64(1 << 40)
 		if !b.Until.IsZero() {
 			rest = b.Until.Sub(c.Now).Seconds()
-			ends = "in " + draw.Span(b.Until.Sub(c.Now))
 		}
+		state, by, expires := describe(c, b)
 		out = append(out, view.Item{ID: banID(b), Cells: []draw.Cell{
-			draw.Text(short(b.Prefix)), is, draw.Text(by), draw.Text(draw.Span(c.Now.Sub(b.Since))), draw.Text(ends), draw.Text(fmt.Sprint(b.Hits)), draw.Text(b.Reason),
+			draw.Text(short(b.Prefix)), state, draw.Text(by), draw.Text(draw.Span(c.Now.Sub(b.Since))), draw.Text(expires), draw.Text(fmt.Sprint(b.Hits)), draw.Text(b.Reason),
 		}, Order: []float64{3: -float64(b.Since.Unix()), 4: rest, 5: float64(b.Hits), 6: 0}})
 	}
 	return out
 }
 
+func describe(c *view.Context, b api.Ban) (state draw.Cell, by, expires string) {
+	state, by, expires = draw.Cell{Text: "✗ banned", Style: draw.Bad}, "operator", "never"
+	if b.Allow {
+		state = draw.Cell{Text: "● allowed", Style: draw.Good}
+	}
+	if b.Automatic {
+		by = b.Node + " (automatic)"
+	}
+	if !b.Until.IsZero() {
+		expires = "in " + draw.Span(b.Until.Sub(c.Now))
+	}
+	return state, by, expires
+}
+
+// chosen is the ban of the marked row.
+func (s Bans) chosen(items []view.Item) (api.Ban, bool) {
+	id := s.list.Chosen(items)
+	for _, b := range s.Value.Bans {
+		if banID(b) == id {
+			return b, true
+		}
+	}
+	return api.Ban{}, false
+}
+
+// Detail describes the selected ban.
+func (s Bans) Detail(c *view.Context, w, h int) (string, []string) {
+	b, ok := s.chosen(s.items(c))
+	if !ok {
+		return "", nil
+	}
+	state, by, expires := describe(c, b)
+	return short(b.Prefix), draw.Crop(view.PropertyColumns(w,
+		[]view.Property{{Label: "State", Value: state}, view.Prop("Reason", b.Reason), view.Prop("By", by), view.Prop("Applies on", cmp.Or(b.Node, "all nodes"))},
+		[]view.Property{view.Prop("Since", b.Since.In(c.Now.Location()).Format(time.DateTime)), view.Prop("Expires", expires), view.Prop("Refused", fmt.Sprint(b.Hits))}), w, h)
+}
+
 func (s Bans) above(w, h int) []string {
 	lines := s.State(w)
 	if len(s.Value.Silent) > 0 {
-		lines = append(lines, draw.Paragraph(draw.Warn, "Not known is what these nodes ban by themselves: "+strings.Join(s.Value.Silent, ", "), w)...)
+		lines = append(lines, draw.Paragraph(draw.Warn, "Automatic bans are missing from nodes that did not answer: "+strings.Join(s.Value.Silent, ", "), w)...)
 	}
 	if s.Read && len(s.Value.Bans) == 0 {
-		lines = append(lines, "Nobody is banned.")
+		lines = append(lines, draw.Dim.In("No address is banned."))
 	}
 	return draw.Crop(lines, w, h/2)
 }
@@ -80,18 +112,15 @@ func (s Bans) above(w, h int) []string {
 // Keys ban, allow and end that.
 func (s Bans) Keys(c *view.Context) []view.Key {
 	items := s.items(c)
-	id := s.list.Chosen(items)
 	add := func(on, help string, allow bool) view.Key {
 		return view.Key{On: []string{on}, Help: help, Hint: true, Role: api.Operator, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newBan(help, allow), Modal: true}}
 		}}
 	}
-	remove := view.Key{On: []string{"d"}, Help: "remove", Hint: true, Role: api.Operator, Off: "nothing is chosen"}
-	for _, b := range s.Value.Bans {
-		if banID(b) == id {
-			remove.Off = ""
-			remove.Do = func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: unban(b), Modal: true}} }
-		}
+	remove := view.Key{On: []string{"d"}, Help: "remove", Hint: true, Role: api.Operator, Off: "no address is selected"}
+	if b, ok := s.chosen(items); ok {
+		remove.Off = ""
+		remove.Do = func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: unban(b), Modal: true}} }
 	}
 	return append([]view.Key{add("b", "ban an address", false), add("a", "allow an address", true), remove},
 		s.list.Keys(items, c.Height-len(s.above(c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
@@ -106,16 +135,16 @@ const (
 
 // newBan is the form in which an address is banned or allowed.
 func newBan(title string, allow bool) form.Form {
-	verb, done, does := "ban", "banned", "Nothing from %s is looked at any more, by any node, registered phones there included."
+	verb, done, does := "ban", "banned", "All nodes drop everything from %s, including from registered phones."
 	if allow {
-		verb, done, does = "allow", "allowed", "%s is never limited nor banned, by any node."
+		verb, done, does = "allow", "allowed", "No node rate-limits or bans %s."
 	}
 	return form.New(form.Spec{
 		Title: title, Verb: verb, Changes: api.Operator,
 		Fields: []form.Field{
 			{Name: address, Label: "Address", Hint: "192.0.2.7, or a network such as 2001:db8::/32"},
-			{Name: lasts, Label: "For", Hint: "until it is removed; or a time such as 90m or 24h"},
-			{Name: reason, Label: "Reason", Hint: "such as: guesses passwords"},
+			{Name: lasts, Label: "Duration", Hint: "such as 90m or 24h; empty: until removed"},
+			{Name: reason, Label: "Reason", Hint: "such as: password guessing"},
 		},
 		Check: func(v form.Values) map[string]string { _, faults := readBan(v); return faults },
 		Does: func(v form.Values) []draw.Cell {
@@ -124,9 +153,9 @@ func newBan(title string, allow bool) form.Form {
 			case len(faults) > 0:
 				return nil
 			case b.Seconds > 0:
-				return []draw.Cell{draw.Text(fmt.Sprintf(does, short(b.Prefix)) + " It ends by itself in " + draw.Span(time.Duration(b.Seconds)*time.Second) + ".")}
+				return []draw.Cell{draw.Text(fmt.Sprintf(does, short(b.Prefix)) + " The rule expires in " + draw.Span(time.Duration(b.Seconds)*time.Second) + ".")}
 			}
-			return []draw.Cell{draw.Text(fmt.Sprintf(does, short(b.Prefix)) + " It ends when it is removed.")}
+			return []draw.Cell{draw.Text(fmt.Sprintf(does, short(b.Prefix)) + " The rule stays until removed.")}
 		},
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
 			b, _ := readBan(v)
@@ -147,7 +176,7 @@ func readBan(v form.Values) (b api.NewBan, faults map[string]string) {
 	if text := strings.TrimSpace(v[lasts]); text != "" {
 		d, err := time.ParseDuration(text)
 		if b.Seconds = int64(d / time.Second); err != nil || b.Seconds < 1 || b.Seconds > api.MaxBanSeconds {
-			faults[lasts] = "write seconds, minutes or hours, such as 30s, 90m or 24h"
+			faults[lasts] = "enter a duration, such as 30s, 90m or 24h"
 		}
 	}
 	b.Reason = strings.TrimSpace(v[reason])
@@ -161,10 +190,10 @@ func readBan(v form.Values) (b api.NewBan, faults map[string]string) {
 func unban(b api.Ban) form.Form {
 	return form.New(form.Spec{
 		Title: "remove " + short(b.Prefix), Verb: "remove", Changes: api.Operator,
-		Note: "What operators banned or allowed for exactly " + short(b.Prefix) + " ends on all nodes, and what nodes banned within it by themselves.",
+		Note: "Removes the rule for exactly " + short(b.Prefix) + " on all nodes, and the automatic bans within it.",
 		Send: func(ctx context.Context, c *api.Client, _ form.Values) (any, error) {
 			_, err := c.RemoveBan(ctx, b.Prefix)
-			return short(b.Prefix) + " is neither banned nor allowed any more", err
+			return short(b.Prefix) + " is removed from the ban list", err
 		},
 	})
 }

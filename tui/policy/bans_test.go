@@ -56,23 +56,23 @@ func TestAnAddressIsBannedAndThatEnds(t *testing.T) {
 		dialog, _ = viewtest.Fold(t, dialog, &c, viewtest.Press("backspace"))
 	}
 	dialog, _ = viewtest.Fold(t, dialog, &c, viewtest.Press("enter"), viewtest.Type("a day"), viewtest.Press("enter"))
-	contains(t, all(dialog, c), "▶ For      a day   write seconds, minutes or hours, such as 30s, 90m or 24h")
+	contains(t, all(dialog, c), "▶ Duration  a day   enter a duration, such as 30s, 90m or 24h")
 	for range len("a day") {
 		dialog, _ = viewtest.Fold(t, dialog, &c, viewtest.Press("backspace"))
 	}
 	dialog, _ = viewtest.Fold(t, dialog, &c, viewtest.Type("1h"), viewtest.Press("enter"), viewtest.Type("guesses passwords"), viewtest.Press("enter"))
-	contains(t, all(dialog, c), "It ends by itself in 60")
+	contains(t, all(dialog, c), "The rule expires in 60")
 	dialog, asks = viewtest.Fold(t, dialog, &c, viewtest.Press("enter"))
 	viewtest.Answer(t, dialog, &c, node, asks)
 
 	s, asks := viewtest.Fold(t, policy.NewBans(), &c, view.Opened{})
 	s, _ = viewtest.Answer(t, s, &c, node, asks)
-	contains(t, all(s, c), "192.0.2.7  banned  an operator")
+	contains(t, all(s, c), "192.0.2.7  ✗ banned  operator")
 	contains(t, all(s, c), "guesses passwords")
 	_, asks = viewtest.Fold(t, s, &c, viewtest.Press("d"))
 	dialog, asks = viewtest.Fold(t, asks[0].(view.Open).Screen, &c, viewtest.Press("right"), viewtest.Press("enter"))
 	_, asks = viewtest.Answer(t, dialog, &c, node, asks)
-	if asks[1] != (view.Say{Text: "192.0.2.7 is neither banned nor allowed any more"}) {
+	if asks[1] != (view.Say{Text: "192.0.2.7 is removed from the ban list"}) {
 		t.Errorf("it says %v", asks[1])
 	}
 	if l, _ := node.Bans(t.Context()); len(l.Bans) != 0 {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +28,7 @@ type Settings struct {
 // NewSettings returns it.
 func NewSettings() Settings {
 	return Settings{list: view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "SETTING"}, {Title: "VALUE", Max: 30}, {Title: "STATE"}, {Title: "WHAT IT IS FOR", Least: 20, Spare: 1},
+		{Title: "SETTING"}, {Title: "VALUE", Max: 30}, {Title: "STATE"}, {Title: "DESCRIPTION", Least: 20, Spare: 1},
 	}}}
 }
 
@@ -52,18 +53,22 @@ func left(c *view.Context, t *api.Trial) string {
 	return draw.Span(max(0, t.Until.Sub(c.Now)+time.Second-1))
 }
 
+func cells(c *view.Context, x api.Setting) (value, state draw.Cell) {
+	value, state = draw.Text(valueText(x.Value)), draw.Cell{Text: "default", Style: draw.Dim}
+	switch {
+	case x.Trial != nil:
+		state = draw.Cell{Text: "UNCONFIRMED, " + left(c, x.Trial), Style: draw.Warn}
+	case !x.Default:
+		state, value.Style = draw.Cell{Text: "● changed", Style: draw.Strong}, draw.Strong
+	}
+	return value, state
+}
+
 func (s Settings) items(c *view.Context) []view.Item {
 	out := make([]view.Item, 0, len(s.Value))
 	for _, x := range s.Value {
-		state := draw.Cell{Text: "default", Style: draw.Dim}
-		value := draw.Text(valueText(x.Value))
-		switch {
-		case x.Trial != nil:
-			state = draw.Cell{Text: "UNCONFIRMED, " + left(c, x.Trial), Style: draw.Warn}
-		case !x.Default:
-			state, value.Style = draw.Cell{Text: "● changed", Style: draw.Strong}, draw.Strong
-		}
-		out = append(out, view.Item{ID: x.Name, Cells: []draw.Cell{draw.Text(x.Name), value, state, draw.Text(x.Text)}})
+		value, state := cells(c, x)
+		out = append(out, view.Item{ID: x.Name, Cells: []draw.Cell{draw.Text(x.Name), value, state, {Text: x.Text, Style: draw.Dim}}})
 	}
 	return out
 }
@@ -84,7 +89,7 @@ func (s Settings) above(c *view.Context, w, h int) []string {
 	lines := s.State(w)
 	for _, x := range s.Value {
 		if t := x.Trial; t != nil {
-			lines = append(lines, draw.Paragraph(draw.Warn, fmt.Sprintf("%s is %s since %s changed it. It goes back to %s in %s unless somebody confirms it.",
+			lines = append(lines, draw.Paragraph(draw.Warn, fmt.Sprintf("%s was set to %s by %s. It rolls back to %s in %s unless confirmed.",
 				x.Name, valueText(x.Value), t.By, valueText(t.Old), left(c, t)), w)...)
 		}
 	}
@@ -103,15 +108,15 @@ func (s Settings) Keys(c *view.Context) []view.Key {
 	}}
 	switch {
 	case !there:
-		edit.Off = "no setting is chosen"
+		edit.Off = "no setting is selected"
 	case x.Trial != nil:
-		edit.Off = x.Name + " waits to be confirmed; do that or take it back first"
+		edit.Off = x.Name + " has an unconfirmed change; confirm it or roll it back first"
 	}
 	keys := []view.Key{edit}
 	end := func(on, help, done string, do func(*api.Client, context.Context, string, time.Time) (api.Setting, error)) {
 		k := view.Key{On: []string{on}, Help: help + " " + x.Name, Hint: true, Role: api.Administrator}
 		if x.Trial == nil {
-			k.Help, k.Hint, k.Off = help, false, "no setting is chosen that waits to be confirmed"
+			k.Help, k.Hint, k.Off = help, false, "the selected setting has no unconfirmed change"
 		}
 		k.Do = func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Call{Name: help + " " + x.Name, Changes: api.Administrator, Do: func(ctx context.Context, c *api.Client, _ func(any)) (any, error) {
@@ -122,7 +127,7 @@ func (s Settings) Keys(c *view.Context) []view.Key {
 		keys = append(keys, k)
 	}
 	end("c", "confirm", "%s stays %s", (*api.Client).ConfirmSetting)
-	end("r", "take back", "%s is %s again", (*api.Client).RollBackSetting)
+	end("r", "roll back", "%s is %s again", (*api.Client).RollBackSetting)
 	return append(keys, s.list.Keys(items, c.Height-len(s.above(c, c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
@@ -135,7 +140,7 @@ func editor(x api.Setting) form.Spec {
 	}
 	allowed := ""
 	if x.High > 0 {
-		allowed = fmt.Sprintf(" It may be %d to %d, or nothing: %s, the default.", x.Low, x.High, cmp.Or(x.Otherwise, "no value"))
+		allowed = fmt.Sprintf(" Range: %d to %d; empty for the default (%s).", x.Low, x.High, cmp.Or(x.Otherwise, "no value"))
 	}
 	return form.Spec{
 		Title: x.Name, Verb: "set", Changes: api.Administrator, Note: x.Text,
@@ -150,13 +155,13 @@ func editor(x api.Setting) form.Spec {
 			will, fault := meant(x, v[value])
 			switch {
 			case fault != "":
-				return []draw.Cell{draw.Text("Now it is " + was + "." + allowed)}
+				return []draw.Cell{draw.Text("Current value: " + was + "." + allowed)}
 			case will == "":
 				will = valueText(x.Otherwise) + " (default)"
 			}
 			return []draw.Cell{
 				{Text: "- was:     " + was, Style: draw.Bad}, {Text: "+ will be: " + will, Style: draw.Good},
-				draw.Text(fmt.Sprintf("It holds at once, on all nodes. Unless it is confirmed within %s the cluster takes it back by itself.", draw.Span(confirmWithin))),
+				draw.Text(fmt.Sprintf("Applies at once on all nodes, and rolls back unless confirmed within %s.", draw.Span(confirmWithin))),
 			}
 		},
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
@@ -166,9 +171,9 @@ func editor(x api.Setting) form.Spec {
 				return nil, changed(ctx, c, x, err)
 			}
 			if now.Trial == nil {
-				return x.Name + " is " + valueText(now.Value) + ", and stays so", nil
+				return x.Name + " is " + valueText(now.Value), nil
 			}
-			return fmt.Sprintf("%s is %s: c keeps it, else it goes back in %s", x.Name, valueText(now.Value), draw.Span(confirmWithin)), nil
+			return fmt.Sprintf("%s is %s: press c to confirm, or it rolls back in %s", x.Name, valueText(now.Value), draw.Span(confirmWithin)), nil
 		},
 	}
 }
@@ -196,11 +201,11 @@ func meant(x api.Setting, text string) (value, fault string) {
 	n, err := strconv.Atoi(text)
 	switch {
 	case text == x.Value, text == "" && x.Default:
-		return "", "it is so already"
+		return "", "the value is unchanged"
 	case len(x.Words) > 0 && text == x.Otherwise:
 		return "", ""
 	case text != "" && x.High > 0 && (err != nil || n < x.Low || n > x.High):
-		return "", fmt.Sprintf("write a number from %d to %d, or nothing", x.Low, x.High)
+		return "", fmt.Sprintf("enter a number from %d to %d, or leave empty", x.Low, x.High)
 	}
 	return text, ""
 }
@@ -222,16 +227,27 @@ func (s Settings) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) 
 	return s, asks
 }
 
-// View draws the list, and below it all that is known of the chosen one.
+// View draws the list.
 func (s Settings) View(c *view.Context, w, h int) []string {
 	lines := s.above(c, w, h)
 	if len(s.Value) == 0 {
 		return draw.Crop(lines, w, h)
 	}
-	items := s.items(c)
-	lines = append(lines, s.list.View(items, w, h-len(lines))...)
-	if x, ok := s.chosen(items); ok {
-		lines = append(append(lines, "", draw.Dim.In(strings.Repeat("─", w))), draw.Paragraph(draw.Normal, x.Text, w)...)
+	return draw.Crop(append(lines, s.list.View(s.items(c), w, h-len(lines))...), w, h)
+}
+
+// Detail describes the selected setting and the values that it takes.
+func (s Settings) Detail(c *view.Context, w, h int) (string, []string) {
+	x, ok := s.chosen(s.items(c))
+	if !ok {
+		return "", nil
 	}
-	return draw.Crop(lines, w, h)
+	allowed := strings.Join(x.Words, ", ")
+	if x.High > 0 {
+		allowed = fmt.Sprintf("%d to %d", x.Low, x.High)
+	}
+	value, state := cells(c, x)
+	return x.Name, draw.Crop(slices.Concat(draw.Paragraph(draw.Normal, x.Text, w), []string{""}, view.PropertyColumns(w,
+		[]view.Property{{Label: "Value", Value: value}, {Label: "State", Value: state}},
+		[]view.Property{view.Prop("Default", valueText(x.Otherwise)), view.Prop("Allowed", allowed)})), w, h)
 }

@@ -60,7 +60,7 @@ func TestASettingIsChangedAndConfirmedOrGoesBack(t *testing.T) {
 
 		s, asks = viewtest.Fold(t, s, &c, view.Opened{})
 		s, _ = viewtest.Answer(t, s, &c, node, asks)
-		contains(t, all(s, c), "It goes back to 12 in 1 min unless somebody confirms it.")
+		contains(t, all(s, c), "It rolls back to 12 in 1 min unless confirmed.")
 		c.Now = c.Now.Add(20 * time.Second)
 		contains(t, all(s, c), "in 40 s unless")
 		s, asks = viewtest.Fold(t, s, &c, viewtest.Press(tt.key))
@@ -93,8 +93,8 @@ func TestConfirmAndTakeBackAreAboutTheChosenSetting(t *testing.T) {
 		now  []api.Setting
 		want string
 	}{
-		{"it waits", both, "confirm ha.giveback, take back ha.giveback"},
-		{"another one waits", one, "no setting is chosen that waits to be confirmed, no setting is chosen that waits to be confirmed"},
+		{"it waits", both, "confirm ha.giveback, roll back ha.giveback"},
+		{"another one waits", one, "the selected setting has no unconfirmed change, the selected setting has no unconfirmed change"},
 	} {
 		s, _ := viewtest.Fold(t, policy.NewSettings(), &c, view.Answer{Name: "read", Value: both}, viewtest.Press("down"), view.Answer{Name: "read", Value: tt.now})
 		var got []string
@@ -128,9 +128,9 @@ func TestAWrongValueIsRefusedWhereItIsTyped(t *testing.T) {
 		typed string
 		want  string
 	}{
-		{"a word in place of a number", 0, "many", "▶ Value  many   write a number from 1 to 1000000, or nothing"},
-		{"too much", 2, "1001", "▶ Value  1001   write a number from 1 to 1000, or nothing"},
-		{"what it is", 2, "12", "▶ Value  12   it is so already"},
+		{"a word in place of a number", 0, "many", "▶ Value  many   enter a number from 1 to 1000000, or leave empty"},
+		{"too much", 2, "1001", "▶ Value  1001   enter a number from 1 to 1000, or leave empty"},
+		{"what it is", 2, "12", "▶ Value  12   the value is unchanged"},
 		{"something in place of a choice", 1, "never", "▶ Value  ◀ auto ▶  or manual  choose with left and right"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -155,7 +155,7 @@ func TestASettingIsNotChangedFromAValueThatItHasNoMore(t *testing.T) {
 	}
 	dialog, asks := viewtest.Fold(t, dialog, &c, viewtest.Press("enter"))
 	dialog, _ = viewtest.Answer(t, dialog, &c, node, asks)
-	for _, want := range []string{"changed by somebody else meanwhile, to 500", "Value  10", "by now it is 500", "- was:     500", "+ will be: 10"} {
+	for _, want := range []string{"changed by somebody else meanwhile, to 500", "Value  10", "now 500", "- was:     500", "+ will be: 10"} {
 		contains(t, all(dialog, c), want)
 	}
 	if now, _ := node.Settings(t.Context()); now[2].Value != "500" {
@@ -211,7 +211,7 @@ func TestOldSettingsSayHowOldTheyAre(t *testing.T) {
 	s, _ := viewtest.Fold(t, policy.NewSettings(), &c, view.Opened{}, view.Answer{Name: "read", Value: settings()})
 	c.Now = c.Now.Add(9 * time.Second)
 	s, _ = viewtest.Fold(t, s, &c, view.Tick{}, view.Answer{Name: "read", Err: errors.New("the node is busy")})
-	if text := strings.Join(viewtest.Lines(s, c, viewtest.Sizes[0]), "\n"); !strings.Contains(text, "as it was at 03:02:01") || !strings.Contains(text, "the node is busy") {
+	if text := strings.Join(viewtest.Lines(s, c, viewtest.Sizes[0]), "\n"); !strings.Contains(text, "Stale since 03:02:01") || !strings.Contains(text, "the node is busy") {
 		t.Errorf("it shows\n%s", text)
 	}
 }

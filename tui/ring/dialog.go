@@ -41,7 +41,7 @@ func dialog(source api.RingSource, p Plan) form.Spec {
 		spec.Verb += " by force"
 	}
 	if p.Action == Leave {
-		spec.Fields = []form.Field{{Name: address, Label: "Its address", Hint: "type " + p.PN + " to go on"}}
+		spec.Fields = []form.Field{{Name: address, Label: "Address", Hint: "type " + p.PN + " to confirm"}}
 		spec.Check = func(v form.Values) map[string]string {
 			if strings.TrimSpace(v[address]) != p.PN {
 				return map[string]string{address: "type " + p.PN}

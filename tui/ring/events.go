@@ -47,6 +47,19 @@ func addEvents(events []event, before, after api.Ring, now time.Time) []event {
 	return events[:min(len(events), maxEvents)]
 }
 
-func (e event) line(w int) string {
-	return draw.Dim.In(e.at.Format(time.TimeOnly)) + " " + e.style.In(e.text) + " " + draw.Cut(draw.Clean(e.pn), w-len(time.TimeOnly)-len(e.text)-2)
+// lines draws the event in w columns. An address that does not fit gets lines of its own.
+func (e event) lines(w int) []string {
+	head, pn := clock(e.at, w)+" "+e.style.In(e.text), draw.Clean(e.pn)
+	if draw.Width(head)+1+draw.Width(pn) <= w {
+		return []string{head + " " + pn}
+	}
+	return append([]string{head}, draw.Indent(draw.Wrap(pn, w-1))...)
+}
+
+// clock leaves out the seconds in a narrow panel.
+func clock(at time.Time, w int) string {
+	if w < 36 {
+		return draw.Dim.In(at.Format("15:04"))
+	}
+	return draw.Dim.In(at.Format(time.TimeOnly))
 }

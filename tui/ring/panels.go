@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
@@ -57,7 +56,7 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 		} else {
 			picture = newCircle(m, pn.Address, c.Plain, l.left-2, l.circle-2).overview(pn.Address)
 		}
-		left = append(draw.Panel(m.Domain, "", picture, l.left, l.circle), draw.Panel("Events", "", s.eventLines(l.left-2), l.left, l.events)...)
+		left = append(draw.Panel(m.Domain, "", picture, l.left, l.circle), draw.Panel("Events", "", draw.Indent(s.eventLines(l.left-3)), l.left, l.events)...)
 	}
 	t, health := m.totals(), m.health()
 	if s.ring.Err != nil {
@@ -86,7 +85,7 @@ func (s Screen) table() view.List {
 
 // tableWidth is the width of the table's panel without the meters.
 func tableWidth(m model) (w int) {
-	const others = 60
+	const others = 62
 	for _, p := range m.PNs {
 		w = max(w, len(p.Address))
 	}
@@ -100,14 +99,14 @@ func (s Screen) items(meter int) (items []view.Item) {
 		largest = max(largest, p.Share)
 	}
 	for _, p := range m.tree {
-		name, state := m.name(p.Address), draw.Cell{Text: "up", Style: draw.Good}
+		name, state := m.name(p.Address), view.StateCell(api.StateUp)
 		switch {
 		case !p.Up:
-			state = draw.Cell{Text: "down", Style: draw.Bad}
+			state = view.StateCell(api.StateDown)
 		case m.isAttached(p):
 			name = "└ " + name
 		case !isSuper(p):
-			state = draw.Cell{Text: "detached", Style: draw.Warn}
+			state = draw.Cell{Text: "▲ detached", Style: draw.Warn}
 		}
 		cells := []draw.Cell{{Text: name, Style: m.style(p.Address)}, state, draw.Text(p.Tier), {}, {}, {}, {}, {}}
 		if p.Up {
@@ -129,9 +128,9 @@ func (s Screen) items(meter int) (items []view.Item) {
 
 func (s Screen) eventLines(w int) (lines []string) {
 	for _, e := range s.events {
-		lines = append(lines, e.line(w))
+		lines = append(lines, e.lines(w)...)
 	}
-	return append(lines, draw.Dim.In(s.since.Format(time.TimeOnly)+" this screen opened"))
+	return append(lines, clock(s.since, w)+draw.Dim.In(" screen opened"))
 }
 
 // detail is the panel of the prompt, of the lookup or of the selected PN.
@@ -162,7 +161,7 @@ func field(label, value string) string { return draw.Dim.In(draw.Fit(label, 8)) 
 
 func (m model) describe(p api.PN, w int) []string {
 	if !p.Up {
-		return draw.Paragraph(draw.Warn, "This PN is down. Start it, or if it is gone for good: bellwether pn forget "+p.Address, w)
+		return draw.Paragraph(draw.Warn, "This PN is down. Start it, or to remove it permanently: bellwether pn forget "+p.Address, w)
 	}
 	tier, keeps := "ordinary node without a super node", "no users"
 	switch ordinary := len(m.attachedTo(p.Address)); {
@@ -174,7 +173,7 @@ func (m model) describe(p api.PN, w int) []string {
 	case m.isAttached(p):
 		tier = "ordinary node of " + m.styledName(p.AttachedTo)
 	}
-	sip, records := p.SIP.String(), "none is waiting"
+	sip, records := p.SIP.String(), "none queued"
 	if p.TLS {
 		sip += ", and TLS"
 	}
@@ -182,9 +181,9 @@ func (m model) describe(p api.PN, w int) []string {
 		sip += ", in a cluster"
 	}
 	if p.CallRecords > 0 {
-		records = draw.Warn.In(fmt.Sprint(p.CallRecords, " waiting for the cluster"))
+		records = draw.Warn.In(fmt.Sprint(p.CallRecords, " queued for the cluster"))
 	}
-	return []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Keeps", keeps), field("CDRs", records)}
+	return []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Stores", keeps), field("CDRs", records)}
 }
 
 func (s Screen) lookupLines(w int) []string {
@@ -203,13 +202,19 @@ func (s Screen) lookupLines(w int) []string {
 		field("Route", strings.Join(hops, " → ")+draw.Dim.In("  "+count(len(hops)-1, "hop"))))
 	switch {
 	case !u.Subscriber:
-		return append(lines, draw.Warn.In("The user is no subscriber."))
+		return append(lines, draw.Warn.In("The user is not a subscriber."))
 	case len(u.Contacts) == 0:
 		return append(lines, draw.Warn.In("No phone is registered."))
 	}
 	for _, k := range u.Contacts {
-		lines = append(lines, field("Phone", draw.Clean(k.URI)),
-			field("", fmt.Sprintf("at %s by %s, %d s, from %s", m.style(k.PN).In(m.letter(k.PN)), draw.Clean(k.Transport), k.Expires, draw.Clean(k.Source.String()))))
+		lines = append(lines, field("Phone", draw.Clean(k.URI)))
+		where := fmt.Sprintf("at %s by %s, %d s,", m.style(k.PN).In(m.letter(k.PN)), draw.Clean(k.Transport), k.Expires)
+		from := "from " + draw.Clean(k.Source.String())
+		if line := field("", where+" "+from); draw.Width(line) <= w {
+			lines = append(lines, line)
+		} else {
+			lines = append(lines, field("", where), field("", from))
+		}
 	}
 	return lines
 }

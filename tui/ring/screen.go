@@ -46,6 +46,9 @@ func (s Screen) Command() string {
 	return "bellwether pn list"
 }
 
+// Tiled says that the screen draws its own panels.
+func (Screen) Tiled() {}
+
 // Typing reports whether a user or the filter is being typed.
 func (s Screen) Typing() bool { return s.prompt != "" || s.list.Typing() }
 
@@ -56,10 +59,10 @@ func (Screen) Legend() []view.Term {
 		{Title: "● ○ ✗", Means: "a super node, an ordinary node, a PN that is down. Their places within the circle have no meaning."},
 		{Title: "◆", Means: "the key of the user that is looked up. The lines are the hops to its owner."},
 		{Title: "STATE", Means: "up, down, or detached: an ordinary node without a super node."},
-		{Title: "USERS", Means: "those that the PN owns."},
-		{Title: "REPLICAS", Means: "users that it keeps for other PNs."},
-		{Title: "SHARE", Means: "its part of the circle."},
-		{Title: "CDRS", Means: "call records that wait on its disk for the cluster."},
+		{Title: "USERS", Means: "users that the PN owns."},
+		{Title: "REPLICAS", Means: "users that the PN replicates for other PNs."},
+		{Title: "SHARE", Means: "the PN's share of the key space."},
+		{Title: "CDRS", Means: "call records queued on the PN's disk for the cluster."},
 		{Title: "Arcs", Means: "the circle unrolled: how much of each part a super node owns."},
 	}
 }
@@ -76,7 +79,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		unselected = "no PN is selected"
 	}
 	if !isSuper(pn) {
-		noTables = "only a super node that is up has any"
+		noTables = "only a super node that is up has fingers"
 	}
 	plan := func(on, action string) view.Key {
 		k := view.Key{On: []string{on}, Help: action, Hint: true, Role: api.Administrator, Off: unselected}
@@ -94,7 +97,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	}
 	unread := ""
 	if !s.ring.Read {
-		unread = "the ring has not been read"
+		unread = "the ring has not loaded yet"
 	}
 	messages := voicemail.Key(c, s, s.user)
 	if s.user == "" && c.Voicemail != nil {
@@ -107,11 +110,11 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		{On: []string{"enter"}, Help: "fingers", Hint: true, Off: cmp.Or(unselected, noTables), Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newTables(s.ring.Value, pn.Address)}}
 		}},
-		{On: []string{"f"}, Help: "find a user", Hint: true, Off: unread, Do: prompt(Lookup)},
+		{On: []string{"f"}, Help: "find user", Hint: true, Off: unread, Do: prompt(Lookup)},
 		plan("L", Leave), plan("P", Promote), messages,
 	}
 	if filter, _ := s.list.Filter(); s.user != "" && filter == "" {
-		keys = append(keys, view.Key{On: []string{"esc"}, Help: "end the lookup", Hint: true, Do: func() (view.Screen, []view.Ask) {
+		keys = append(keys, view.Key{On: []string{"esc"}, Help: "end lookup", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			s.user = ""
 			return s, nil
 		}})

@@ -114,9 +114,9 @@ func TestChangesAreListedAndAnErrorKeepsThePicture(t *testing.T) {
 
 func TestALookupSaysWhyNoPhoneIsFound(t *testing.T) {
 	s := open(t, viewtest.NewRing(5, 0))
-	s.Do(Request{Lookup, "1002"}).Shows("The user is no subscriber.")
+	s.Do(Request{Lookup, "1002"}).Shows("The user is not a subscriber.")
 	s.Do(press("f"), text("a b"), press("enter")).Shows("this is no user")
-	s.Do(press("esc")).Shows("Keeps")
+	s.Do(press("esc")).Shows("Stores")
 }
 
 func TestALeaveNeedsTheAddress(t *testing.T) {

@@ -41,6 +41,8 @@ func shortID(id string) string { return id[:min(len(id), 8)] }
 
 func (s tables) Title() string { return s.pn }
 
+func (tables) Tiled() {}
+
 func (tables) Legend() []view.Term {
 	return []view.Term{
 		{Title: "◆", Means: "the selected virtual node. The lines lead to the PNs of its successor and its fingers."},

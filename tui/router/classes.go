@@ -1,9 +1,12 @@
 package router
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
@@ -29,6 +32,18 @@ func total(shed map[string]uint64) (sum uint64) {
 		sum += n
 	}
 	return sum
+}
+
+// Shed lists the classes of which a router shed messages, the most frequent first.
+func Shed(r *api.Router) string {
+	var all []string
+	by := r.Refused
+	for _, class := range slices.SortedFunc(maps.Keys(by), func(a, b string) int { return cmp.Or(cmp.Compare(by[b], by[a]), cmp.Compare(a, b)) }) {
+		if by[class] > 0 {
+			all = append(all, fmt.Sprintf("%d %s", by[class], class))
+		}
+	}
+	return strings.Join(all, ", ")
 }
 
 // classPanel draws what a node shed of each class, including those that only a newer node knows.

@@ -51,7 +51,7 @@ func (b Buttons) Press(choose func(at int) Screen) []Key {
 	}
 	keys := []Key{enter}
 	if len(b.Keys) > 1 {
-		keys = append(keys, Key{On: []string{"right", "left", "tab", "shift+tab", "h", "l"}, Show: "left right", Help: "the other button", Hint: true, Do: func() (Screen, []Ask) {
+		keys = append(keys, Key{On: []string{"right", "left", "tab", "shift+tab", "h", "l"}, Show: "left right", Help: "switch button", Hint: true, Do: func() (Screen, []Ask) {
 			return choose((b.At + 1) % len(b.Keys)), nil
 		}})
 	}

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"strings"
 
 	"bellwether/controller/api"
@@ -32,6 +33,18 @@ func Properties(w int, all ...Property) []string {
 		}
 	}
 	return draw.Crop(lines, w, len(lines))
+}
+
+// TwoColumns is the width from which a detail has two columns.
+const TwoColumns = 72
+
+// PropertyColumns draws two groups side by side where there is room, else one below the other.
+func PropertyColumns(w int, left, right []Property) []string {
+	if w < TwoColumns {
+		return Properties(w, slices.Concat(left, right)...)
+	}
+	half := min(w/2, 56)
+	return draw.Beside(Properties(half-2, left...), Properties(w-half, right...), half)
 }
 
 // Heading draws the title of a section of a detail, with a rule up to column w.

@@ -29,6 +29,7 @@ type List struct {
 	First   int  // column by which it is sorted first
 	Down    bool // the largest first
 	Fixed   bool // the node orders and filters: no sort and no filter here
+	Passive bool // the keys go elsewhere: no row is marked
 
 	sorted bool   // by the last key: the next one sorts by the next column
 	went   bool   // the operator went to the chosen row, and it is not the first
@@ -238,7 +239,7 @@ func (l List) View(items []Item, w, h int) []string {
 	chosen := l.at(items)
 	top, page := l.window(len(items), chosen, h)
 	t := draw.Table{Columns: l.Columns, Sorted: l.Sort, Down: l.Down}
-	if chosen >= 0 {
+	if chosen >= 0 && !l.Passive {
 		t.Chosen = items[chosen].ID
 	}
 	for _, x := range items[top:min(len(items), top+page)] {
@@ -287,7 +288,7 @@ func (l List) Keys(items []Item, h int, put func(List) Screen) []Key {
 	}
 	keys = append(keys,
 		Key{On: []string{"/"}, Help: "filter", Hint: true, Do: do(func() List { return l.Edit(false) })},
-		Key{On: []string{"!"}, Help: "filter out", Do: do(func() List { return l.Edit(true) })},
+		Key{On: []string{"!"}, Help: "inverse filter", Do: do(func() List { return l.Edit(true) })},
 	)
 	return append(keys, sorting(do(func() List { return l.SortNext().lead(items) }), do(func() List { return l.Reverse().lead(items) }))...)
 }
@@ -295,23 +296,23 @@ func (l List) Keys(items []Item, h int, put func(List) Screen) []Key {
 // sorting are the keys that sort.
 func sorting(next, reverse func() (Screen, []Ask)) []Key {
 	return []Key{
-		{On: []string{"s"}, Help: "sort by the next column", Hint: true, Do: next},
-		{On: []string{"S"}, Help: "turn the order round", Do: reverse},
+		{On: []string{"s"}, Help: "sort", Hint: true, Do: next},
+		{On: []string{"S"}, Help: "reverse order", Do: reverse},
 	}
 }
 
 // endFilter is the key that shows all rows again, before it leads back.
 func endFilter(do func() (Screen, []Ask)) Key {
-	return Key{On: []string{"esc"}, Help: "show all", Hint: true, Do: do}
+	return Key{On: []string{"esc"}, Help: "clear filter", Hint: true, Do: do}
 }
 
 // Moving are the keys that move in a list: by rows, and to its ends.
 func Moving(page int, by func(n int) func() (Screen, []Ask), first, last func() (Screen, []Ask)) []Key {
 	return []Key{
 		{On: []string{"down", "j"}, Help: "next row", Do: by(1)},
-		{On: []string{"up", "k"}, Help: "row before", Do: by(-1)},
-		{On: []string{"pgdown", "space"}, Help: "a page down", Do: by(page)},
-		{On: []string{"pgup"}, Help: "a page up", Do: by(-page)},
+		{On: []string{"up", "k"}, Help: "previous row", Do: by(-1)},
+		{On: []string{"pgdown", "space"}, Help: "page down", Do: by(page)},
+		{On: []string{"pgup"}, Help: "page up", Do: by(-page)},
 		{On: []string{"home", "g"}, Help: "first row", Do: first},
 		{On: []string{"end", "G"}, Help: "last row", Do: last},
 	}

@@ -53,11 +53,11 @@ func (r Reader[T]) Poll(c *Context, m Msg, read func(context.Context, *api.Clien
 func (r Reader[T]) State(w int) []string {
 	switch {
 	case r.Err != nil && r.Read:
-		return draw.Paragraph(draw.Warn, "This is as it was at "+r.at.Format(time.TimeOnly)+"; it could not be read anew: "+r.Err.Error(), w)
+		return draw.Paragraph(draw.Warn, "Stale since "+r.at.Format(time.TimeOnly)+": "+r.Err.Error(), w)
 	case r.Err != nil:
-		return draw.Paragraph(draw.Warn, "This could not be read: "+r.Err.Error(), w)
+		return draw.Paragraph(draw.Warn, "Cannot load: "+r.Err.Error(), w)
 	case !r.Read:
-		return []string{draw.Dim.In("The node is asked ...")}
+		return []string{draw.Dim.In("loading ...")}
 	}
 	return nil
 }

@@ -37,14 +37,14 @@ func (s Scroll) Move(lines, n, h int) Scroll {
 func (s Scroll) Keys(n, h int, put func(Scroll) Screen) []Key {
 	off := ""
 	if n <= h {
-		off = "all of it is shown"
+		off = "nothing to scroll"
 	}
 	move := func(by int, help string, on ...string) Key {
 		return Key{On: on, Help: help, Off: off, Do: func() (Screen, []Ask) { return put(s.Move(by, n, h)), nil }}
 	}
 	page := max(1, h-2)
 	return []Key{
-		move(1, "down", "down", "j"), move(-1, "up", "up", "k"), move(page, "a page down", "pgdown", "space"), move(-page, "a page up", "pgup"),
-		move(-n, "the beginning", "home", "g"), move(n, "the end", "end", "G"),
+		move(1, "down", "down", "j"), move(-1, "up", "up", "k"), move(page, "page down", "pgdown", "space"), move(-page, "page up", "pgup"),
+		move(-n, "top", "home", "g"), move(n, "bottom", "end", "G"),
 	}
 }

@@ -25,21 +25,21 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 		if !box.Enabled {
 			return form.Field{Name: name, Label: label, Hint: "the default"}
 		}
-		return form.Field{Name: name, Label: label, Value: strconv.Itoa(value), Hint: "stays as it is"}
+		return form.Field{Name: name, Label: label, Value: strconv.Itoa(value), Hint: "unchanged"}
 	}
 	s := form.Spec{
-		Title: "mailbox of " + box.User, Verb: "store", Changes: api.Administrator,
+		Title: "mailbox of " + box.User, Verb: "save", Changes: api.Administrator,
 		Fields: []form.Field{
-			{Name: pin, Label: "PIN", Secret: true, Hint: "stays as it is"},
+			{Name: pin, Label: "PIN", Secret: true, Hint: "unchanged"},
 			number(ringTime, "Ring time, seconds", box.RingSeconds),
-			number(maxMessages, "Messages at most", box.MaxMessages),
-			number(retention, "Days to keep them", box.RetentionDays),
+			number(maxMessages, "Max messages", box.MaxMessages),
+			number(retention, "Retention, days", box.RetentionDays),
 		},
 		Check: func(v form.Values) map[string]string { _, faults := parseChange(v); return faults },
 		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
 			change, _ := parseChange(v)
 			_, err := source.SetMailbox(ctx, box.User, change)
-			return "the mailbox of " + box.User + " is stored", err
+			return "the mailbox of " + box.User + " is saved", err
 		},
 	}
 	if !box.Enabled {
@@ -54,14 +54,14 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 func parseChange(v form.Values) (change api.MailboxChange, faults map[string]string) {
 	faults = map[string]string{}
 	if change.PIN = strings.TrimSpace(v[pin]); strings.Trim(change.PIN, "0123456789") != "" {
-		faults[pin] = "write digits only"
+		faults[pin] = "enter digits only"
 	}
 	for name, to := range map[string]*int{ringTime: &change.RingSeconds, maxMessages: &change.MaxMessages, retention: &change.RetentionDays} {
 		text := strings.TrimSpace(v[name])
 		if n, err := strconv.Atoi(text); err == nil && n > 0 {
 			*to = n
 		} else if text != "" {
-			faults[name] = "write a whole number above 0"
+			faults[name] = "enter a whole number above 0"
 		}
 	}
 	return change, faults
@@ -71,7 +71,7 @@ func deleteMessage(c *view.Context, box api.Mailbox, m api.VoiceMessage) view.Op
 	source := c.Voicemail
 	return modal(form.Spec{
 		Title: "delete a message", Verb: "delete", Changes: api.Administrator,
-		Note: fmt.Sprintf("From %s, %s, %s long.\nIt cannot be brought back.", draw.Cut(draw.Clean(m.From), 100), m.Received.In(c.Now.Location()).Format(time.DateTime), length(m)),
+		Note: fmt.Sprintf("From %s, %s, %s long.\nThis cannot be undone.", draw.Cut(draw.Clean(m.From), 100), m.Received.In(c.Now.Location()).Format(time.DateTime), length(m)),
 		Send: func(ctx context.Context, _ *api.Client, _ form.Values) (any, error) {
 			return "the message is deleted", source.DeleteVoiceMessage(ctx, box.User, m.ID)
 		},
@@ -81,7 +81,7 @@ func deleteMessage(c *view.Context, box api.Mailbox, m api.VoiceMessage) view.Op
 func removeMailbox(source api.VoicemailSource, box api.Mailbox) view.Open {
 	return modal(form.Spec{
 		Title: "remove a mailbox", Verb: "remove", Changes: api.Administrator,
-		Note: fmt.Sprintf("The mailbox of %s is removed with its messages (%d).\nThey cannot be brought back.", draw.Clean(box.User), len(box.Messages)),
+		Note: fmt.Sprintf("The mailbox of %s is removed with its messages (%d).\nThis cannot be undone.", draw.Clean(box.User), len(box.Messages)),
 		Send: func(ctx context.Context, _ *api.Client, _ form.Values) (any, error) {
 			return "the mailbox is removed", source.RemoveMailbox(ctx, box.User)
 		},
@@ -100,7 +100,7 @@ func save(c *view.Context, box api.Mailbox, m api.VoiceMessage) view.Open {
 		Fields: []form.Field{{Name: file, Label: "File", Value: name}},
 		Check: func(v form.Values) map[string]string {
 			if strings.TrimSpace(v[file]) == "" || strings.HasSuffix(v[file], "/") {
-				return map[string]string{file: "write the name of a new file"}
+				return map[string]string{file: "enter the name of a new file"}
 			}
 			return nil
 		},

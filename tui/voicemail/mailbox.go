@@ -97,9 +97,9 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	}
 	edit, missing := "PIN and ring time", ""
 	if !box.Enabled {
-		edit, missing = "make the mailbox", "the user has none"
+		edit, missing = "create mailbox", "the user has no mailbox"
 	}
-	remove := key("D", "remove the mailbox", missing, func() view.Open { return removeMailbox(c.Voicemail, box) })
+	remove := key("D", "remove mailbox", missing, func() view.Open { return removeMailbox(c.Voicemail, box) })
 	remove.Hint = false
 	return append([]view.Key{
 		key("w", "save as WAV", unselected, func() view.Open { return save(c, box, message) }),
@@ -159,7 +159,7 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	room, unheard := h-len(lines), 0
 	list := s.list.View(s.items(c), w-2, room-2)
 	if len(messages) == 0 {
-		list = []string{draw.Dim.In(" There are no messages.")}
+		list = []string{draw.Dim.In(" No messages.")}
 	}
 	for _, m := range messages {
 		if !m.Heard {
@@ -168,3 +168,6 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	}
 	return draw.Crop(append(lines, draw.Panel("Messages", fmt.Sprint(unheard, " new"), list, w, room)...), w, h)
 }
+
+// Tiled says that the screen draws its own panels.
+func (Screen) Tiled() {}

@@ -96,7 +96,7 @@ func groupSpec(g api.AgentGroup) form.Spec {
 			{Name: fieldRing, Label: "Ring", Value: formatSeconds(g.RingSeconds), Hint: "until the next agent is tried"},
 			{Name: fieldWrapUp, Label: "Wrap-up", Value: formatSeconds(g.WrapUpSeconds), Hint: "between two calls of an agent"},
 			{Name: fieldQueue, Label: "Max queue", Value: strconv.Itoa(g.MaxQueue), Hint: "callers; 0: no queue"},
-			{Name: fieldWait, Label: "Max wait", Value: formatSeconds(g.WaitSeconds), Hint: "until a call is given up"},
+			{Name: fieldWait, Label: "Max wait", Value: formatSeconds(g.WaitSeconds), Hint: "until a queued call times out"},
 		},
 		Check: func(v form.Values) map[string]string {
 			_, faults := parseGroup(v)
@@ -111,7 +111,7 @@ func parseGroup(v form.Values) (api.AgentGroup, map[string]string) {
 	number := func(field string) int {
 		n, err := strconv.Atoi(strings.TrimSpace(v[field]))
 		if err != nil || n < 0 {
-			faults[field] = "write a whole number"
+			faults[field] = "enter a whole number"
 		}
 		return n
 	}
@@ -122,7 +122,7 @@ func parseGroup(v form.Values) (api.AgentGroup, map[string]string) {
 		}
 		d, err := time.ParseDuration(text)
 		if err != nil || d < 0 || d%time.Second != 0 {
-			faults[field] = "write whole seconds or minutes, such as 20s or 10m"
+			faults[field] = "enter whole seconds or minutes, such as 20s or 10m"
 		}
 		return int(d / time.Second)
 	}
@@ -138,15 +138,15 @@ func parseGroup(v form.Values) (api.AgentGroup, map[string]string) {
 			continue
 		}
 		if !strings.ContainsAny(agent, "@:") {
-			faults[fieldAgents] = agent + " has no host; write a SIP URI, such as sip:1001@pbx.example.org"
+			faults[fieldAgents] = agent + " has no host; enter a SIP URI, such as sip:1001@pbx.example.org"
 		}
 		g.Agents = append(g.Agents, agent)
 	}
 	if g.Name == "" {
-		faults[fieldName] = "write a name"
+		faults[fieldName] = "enter a name"
 	}
 	if len(g.Agents) == 0 {
-		faults[fieldAgents] = "write at least one agent, such as sip:1001@pbx.example.org"
+		faults[fieldAgents] = "enter at least one agent, such as sip:1001@pbx.example.org"
 	}
 	return g, faults
 }

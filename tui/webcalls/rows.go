@@ -24,7 +24,7 @@ const (
 var columns = [sections][]draw.Column{
 	calls: {
 		{Title: "FROM", Least: 10, Max: 24}, {Title: "GROUP", Spare: 5, Max: 16}, {Title: "AGENT", Least: 12, Max: 28},
-		{Title: "STATE"}, {Title: "FOR", Right: true, Spare: 4}, {Title: "CODEC", Spare: 3},
+		{Title: "STATE"}, {Title: "TIME", Right: true, Spare: 4}, {Title: "CODEC", Spare: 3},
 		{Title: "LOSS", Right: true, Spare: 1}, {Title: "JITTER", Right: true, Spare: 2}, {Title: "MOS", Right: true},
 		{Title: "PROXY", Spare: 6}, {Title: "SUBJECT", Least: 12, Spare: 7},
 	},
@@ -39,7 +39,7 @@ var columns = [sections][]draw.Column{
 		{Title: "WRAP-UP", Right: true, Spare: 6}, {Title: "MAX QUEUE", Right: true, Spare: 2}, {Title: "MAX WAIT", Right: true, Spare: 4},
 	},
 	proxies: {
-		{Title: "PROXY"}, {Title: "SERVED BY", Spare: 1}, {Title: "NODE", Spare: 2}, {Title: "PAGE"}, {Title: "REGISTRATION", Least: 12},
+		{Title: "PROXY"}, {Title: "ACTIVE", Spare: 1}, {Title: "NODE", Spare: 2}, {Title: "PAGE"}, {Title: "REGISTRATION", Least: 12},
 		{Title: "CONNECTIONS", Right: true, Spare: 3}, {Title: "REDIRECTED", Right: true, Spare: 4},
 	},
 }
@@ -53,7 +53,7 @@ var balancerColumns = []draw.Column{
 
 // balancer draws the proxies' counts in at most h lines.
 func (s Screen) balancer(w, h int) []string {
-	if len(s.data.Proxies) == 0 || h < 3 {
+	if len(s.data.Proxies) == 0 || h < 2 {
 		return nil
 	}
 	shown, more := s.data.Proxies, []string(nil)
@@ -106,21 +106,24 @@ func (s Screen) items(c *view.Context, of section) []view.Item {
 	return items
 }
 
-func callRow(call api.WebCall, now time.Time) view.Item {
-	state := draw.Text(call.State)
+func callState(call api.WebCall) draw.Cell {
 	switch {
 	case call.Detached:
-		state = draw.Cell{Text: "detached", Style: draw.Bad}
+		return draw.Cell{Text: "✗ detached", Style: draw.Bad}
 	case call.Hold:
-		state = draw.Text("on hold")
+		return draw.Text("○ on hold")
 	case call.State == "established":
-		state = draw.Cell{Text: "talking", Style: draw.Good}
+		return draw.Cell{Text: "● talking", Style: draw.Good}
 	case call.State == "waiting":
-		state = draw.Cell{Text: "ringing", Style: draw.Warn}
+		return draw.Cell{Text: "○ ringing", Style: draw.Warn}
 	}
+	return draw.Text("○ " + call.State)
+}
+
+func callRow(call api.WebCall, now time.Time) view.Item {
 	r := row{ID: call.CallID}
 	r.text(call.From, call.Group, strings.TrimPrefix(call.Agent, "sip:"))
-	r.add(state, 0)
+	r.add(callState(call), 0)
 	r.elapsed(now.Sub(call.Started))
 	r.text(call.Codec)
 	r.quality(call.LossPercent, call.JitterMS, call.MOS)
@@ -137,19 +140,15 @@ func queueRow(call api.WebCall, now time.Time) view.Item {
 	return view.Item(r)
 }
 
+func presence(a api.Agent) draw.Cell {
+	styles := map[string]draw.Style{"open": draw.Good, "busy": draw.Warn, "closed": draw.Dim}
+	return draw.Cell{Text: cmp.Or(a.Presence, "-"), Style: styles[a.Presence]}
+}
+
 func agentRow(a api.Agent) view.Item {
-	presence := draw.Text(cmp.Or(a.Presence, "-"))
-	switch a.Presence {
-	case "open":
-		presence.Style = draw.Good
-	case "busy":
-		presence.Style = draw.Warn
-	case "closed":
-		presence.Style = draw.Dim
-	}
 	r := row{ID: a.URI}
 	r.text(a.URI)
-	r.add(presence, 0)
+	r.add(presence(a), 0)
 	r.counts(uint64(a.Calls))
 	r.text(strings.Join(a.Groups, ", "))
 	return view.Item(r)
@@ -170,19 +169,19 @@ func groupRow(g api.AgentGroup) view.Item {
 }
 
 func proxyRow(p api.WebProxy) view.Item {
-	serving, page := p.Serving, draw.Text(p.URL)
-	if serving == p.Worker {
-		serving = "itself"
-	}
-	if p.URL == "" {
-		page = draw.Cell{Text: "not listening", Style: draw.Bad}
-	}
 	r := row{ID: p.Worker}
-	r.text(p.Worker, serving, p.Node)
-	r.add(page, 0)
+	r.text(p.Worker, p.Serving, p.Node)
+	r.add(page(p), 0)
 	r.add(registration(p), 0)
 	r.counts(uint64(p.Connections), p.Redirected)
 	return view.Item(r)
+}
+
+func page(p api.WebProxy) draw.Cell {
+	if p.URL == "" {
+		return draw.Cell{Text: "not listening", Style: draw.Bad}
+	}
+	return draw.Text(p.URL)
 }
 
 func registration(p api.WebProxy) draw.Cell {
@@ -226,14 +225,17 @@ func (r *row) quality(lossPercent, jitterMS, mos float64) {
 		r.text("", "", "")
 		return
 	}
-	style := draw.Warn
-	switch {
-	case mos >= goodMOS:
-		style = draw.Good
-	case mos < poorMOS:
-		style = draw.Bad
-	}
 	r.add(draw.Text(fmt.Sprintf("%.1f%%", lossPercent)), lossPercent)
 	r.add(draw.Text(fmt.Sprintf("%.0fms", jitterMS)), jitterMS)
-	r.add(draw.Cell{Text: fmt.Sprintf("%.1f", mos), Style: style}, mos)
+	r.add(draw.Cell{Text: fmt.Sprintf("%.1f", mos), Style: mosStyle(mos)}, mos)
+}
+
+func mosStyle(mos float64) draw.Style {
+	switch {
+	case mos >= goodMOS:
+		return draw.Good
+	case mos < poorMOS:
+		return draw.Bad
+	}
+	return draw.Warn
 }

@@ -7,11 +7,9 @@
 package webcalls
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -81,6 +79,9 @@ func (s Screen) Command() string {
 	return "bellwether webcall status"
 }
 
+// Tiled says that the screen draws its own panels.
+func (Screen) Tiled() {}
+
 // Typing reports whether the filter is being written.
 func (s Screen) Typing() bool { return s.lists[s.section].Typing() }
 
@@ -90,7 +91,7 @@ func (Screen) Legend() []view.Term {
 		{Title: "CONNECTIONS", Means: "calls of any state at a proxy: the load by which the balancer picks a proxy"},
 		{Title: "REDIRECTED", Means: "calls that the balancer sent to the proxy; like all counters, 0 after a failover"},
 		{Title: "REFUSED", Means: "calls refused before they started, for their origin, their token or a limit"},
-		{Title: "RESUMED", Means: "calls that a page took up again after a reload, a network change or a failover"},
+		{Title: "RESUMED", Means: "calls that a page resumed after a reload, a network change or a failover"},
 		{Title: "LOSS, JITTER", Means: "of a call's worse direction; for a proxy, the mean of its established calls"},
 		{Title: "MOS", Means: "estimated mean opinion score, 1 to 4.5: good from 4.0, poor below 3.1"},
 		{Title: "detached", Means: "the visitor's page is gone and may resume the call"},
@@ -112,7 +113,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	keys := []view.Key{
 		{On: []string{"right", "l"}, Help: "next list", Hint: true, Do: turn(1)},
 		{On: []string{"left", "h"}, Help: "previous list", Do: turn(sections - 1)},
-		{On: []string{"a"}, Help: "add a group", Hint: s.section == groups || len(s.data.groups) == 0, Role: api.Administrator,
+		{On: []string{"a"}, Help: "add group", Hint: s.section == groups || len(s.data.groups) == 0, Role: api.Administrator,
 			Do: func() (view.Screen, []view.Ask) { return s.show(c, groups), []view.Ask{addGroup()} }},
 	}
 	switch s.section {
@@ -125,7 +126,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 			view.Key{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off,
 				Do: open(func() view.Ask { return s.ladder(api.TraceQuery{CallID: id}) })},
 			view.Key{On: []string{"d"}, Help: "hang up", Hint: true, Off: off, Role: api.Operator,
-				Do: open(func() view.Ask { return hangUp(id, s.details(c)) })})
+				Do: open(func() view.Ask { return hangUp(id, s.summary(id)) })})
 	case groups:
 		g, ok := s.group(id)
 		off := ""
@@ -138,8 +139,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 			view.Key{On: []string{"d"}, Help: "remove", Hint: true, Off: off, Role: api.Administrator,
 				Do: open(func() view.Ask { return RemoveGroup(g.Name) })})
 	}
-	_, height, _ := s.layout(c, c.Width, c.Height)
-	return append(keys, s.lists[s.section].Keys(items, height, func(l view.List) view.Screen {
+	return append(keys, s.lists[s.section].Keys(items, s.layout(c, c.Width, c.Height).rows(), func(l view.List) view.Screen {
 		next := s
 		next.lists[s.section] = l
 		return next
@@ -195,15 +195,19 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 			s.data, s.at = data, c.Now
 		}
 	}
-	above, height, _ := s.layout(c, c.Width, c.Height)
-	if click, ok := m.(view.Click); ok && click.Y == len(above)-1 {
-		for i, label := range s.labels(c.Width) {
-			if click.X -= draw.Width(label); click.X < 0 {
+	l := s.layout(c, c.Width, c.Height)
+	bar := len(l.above) + 1 // the first line in the list's panel
+	if click, ok := m.(view.Click); ok {
+		if click.X >= l.listW {
+			return s, nil
+		}
+		for i, label := range s.labels(l.listW - 3) {
+			if click.X -= draw.Width(label); click.Y == bar && click.X < 2 {
 				return s.show(c, section(i)), nil
 			}
 		}
 	}
-	s.lists[s.section] = s.lists[s.section].Update(s.items(c, s.section), len(above), height, m)
+	s.lists[s.section] = s.lists[s.section].Update(s.items(c, s.section), bar+1, l.rows(), m)
 	return s, asks
 }
 
@@ -214,70 +218,6 @@ func poll(ctx context.Context, c *api.Client, _ func(any)) (any, error) {
 	}
 	all, err := c.AgentGroups(ctx)
 	return snapshot{status, all}, err
-}
-
-// View draws the balancer's counts, the names of the lists and the current list.
-func (s Screen) View(c *view.Context, w, h int) []string {
-	lines, height, below := s.layout(c, w, h)
-	switch items := s.items(c, s.section); {
-	case s.at.IsZero():
-	case len(items) == 0 && !s.Typing():
-		lines = append(lines, paragraph(draw.Dim, s.emptyText(c), w)...)
-	default:
-		lines = append(lines, s.lists[s.section].View(items, w, height)...)
-	}
-	return draw.Crop(append(lines, below...), w, h)
-}
-
-// layout returns the lines above the list, the list's height, and the lines below.
-func (s Screen) layout(c *view.Context, w, h int) (above []string, height int, below []string) {
-	above = append(draw.Crop(s.notices(c, w), w, h/4), s.balancer(w, h/3)...)
-	if len(above) > 0 {
-		above = append(above, "")
-	}
-	bar := ""
-	for i, label := range s.labels(w) {
-		if section(i) == s.section {
-			label = draw.Title.In(label)
-		}
-		bar += label
-	}
-	above = append(above, bar)
-	if text, room := s.details(c), h/4; text != "" && room > 1 {
-		below = append([]string{""}, paragraph(draw.Dim, text, w)...)
-		if len(below) > room {
-			below = below[:room]
-			below[room-1] = draw.Cut(below[room-1]+" …", w)
-		}
-	}
-	return above, h - len(above) - len(below), below
-}
-
-// details is what the table cuts or leaves out of the selected row; "": nothing.
-func (s Screen) details(c *view.Context) string {
-	id := s.lists[s.section].Chosen(s.items(c, s.section))
-	switch s.section {
-	case calls, queue:
-		if i := slices.IndexFunc(s.data.Calls, func(call api.WebCall) bool { return call.CallID == id }); i >= 0 {
-			call := s.data.Calls[i]
-			text := call.From + " → " + cmp.Or(call.Agent, call.Group) + " via " + call.Worker
-			if call.Subject != "" {
-				text += ": " + call.Subject
-			}
-			return text
-		}
-	case groups:
-		if g, ok := s.group(id); ok {
-			return g.Name + ": " + strings.Join(g.Agents, " ")
-		}
-	case proxies:
-		for _, p := range s.data.Proxies {
-			if p.Worker == id && registration(p).Style == draw.Bad {
-				return p.Worker + " is not registered: " + p.Registration
-			}
-		}
-	}
-	return ""
 }
 
 // labels name the lists, with their lengths where there is room. The current list is
@@ -313,22 +253,22 @@ func (s Screen) labels(w int) []string {
 func (s Screen) notices(c *view.Context, w int) []string {
 	switch {
 	case s.err != nil && s.at.IsZero():
-		return paragraph(draw.Bad, "Web calls could not be read: "+s.err.Error(), w)
+		return draw.Paragraph(draw.Bad, "Cannot load: "+s.err.Error(), w)
 	case s.err != nil:
-		return paragraph(draw.Warn, draw.Span(c.Now.Sub(s.at))+" old: "+s.err.Error(), w)
+		return draw.Paragraph(draw.Warn, draw.Span(c.Now.Sub(s.at))+" old: "+s.err.Error(), w)
 	case s.at.IsZero():
 		return []string{draw.Dim.In("loading ...")}
 	case s.data.Silent == 1:
-		return paragraph(draw.Warn, "1 proxy did not answer: its calls are missing.", w)
+		return draw.Paragraph(draw.Warn, "1 proxy did not answer: its calls are missing.", w)
 	case s.data.Silent > 1:
-		return paragraph(draw.Warn, fmt.Sprintf("%d proxies did not answer: their calls are missing.", s.data.Silent), w)
+		return draw.Paragraph(draw.Warn, fmt.Sprintf("%d proxies did not answer: their calls are missing.", s.data.Silent), w)
 	case len(s.data.Proxies) == 0:
-		return append(paragraph(draw.Warn, "The cluster has no webcall worker. Add one in a shell:", w),
-			paragraph(draw.Normal, "bellwether worker add w1 --kind webcall --node NODE", w)...)
+		return append(draw.Paragraph(draw.Warn, "The cluster has no webcall worker. Add one in a shell:", w),
+			draw.Paragraph(draw.Normal, "bellwether worker add w1 --kind webcall --node NODE", w)...)
 	}
 	for _, p := range s.data.Proxies {
 		if registration(p).Style == draw.Bad {
-			return paragraph(draw.Warn, "Proxy "+p.Worker+" is not registered: "+p.Registration, w)
+			return draw.Paragraph(draw.Warn, "Proxy "+p.Worker+" is not registered: "+p.Registration, w)
 		}
 	}
 	return nil
@@ -337,24 +277,15 @@ func (s Screen) notices(c *view.Context, w int) []string {
 func (s Screen) emptyText(c *view.Context) string {
 	switch {
 	case s.section == proxies:
-		return "There is no proxy to show."
+		return "No proxies."
 	case len(s.data.groups) == 0 && c.Access.Role.Includes(api.Administrator):
 		return "There is no agent group, so visitors cannot call. Press a to add a group."
 	case len(s.data.groups) == 0:
 		return "There is no agent group, so visitors cannot call."
 	case s.section == queue:
-		return "Nobody is waiting."
+		return "The queue is empty."
 	case s.section == agents:
 		return "No proxy reports the agents."
 	}
-	return "There are no web calls now."
-}
-
-// paragraph escapes and wraps text.
-func paragraph(style draw.Style, text string, w int) []string {
-	lines := draw.Wrap(draw.Clean(text), w)
-	for i, line := range lines {
-		lines[i] = style.In(line)
-	}
-	return lines
+	return "No web calls in progress."
 }

@@ -130,10 +130,10 @@ func TestTheFormAddsAGroup(t *testing.T) {
 		fault string
 	}{
 		{"a name and agents are enough", []view.Msg{text("billing"), enter, text(agents)}, ""},
-		{"agents are needed", []view.Msg{text("billing")}, "write at least one agent"},
+		{"agents are needed", []view.Msg{text("billing")}, "enter at least one agent"},
 		{"a bare number is no agent", []view.Msg{text("billing"), enter, text("1001")}, "1001 has no host"},
 		{"the name is taken", []view.Msg{text("sales"), enter, text(agents)}, "exists already"},
-		{"a time has a unit", []view.Msg{text("billing"), enter, text(agents), viewtest.Point("Ring"), text("long")}, "write whole seconds"},
+		{"a time has a unit", []view.Msg{text("billing"), enter, text(agents), viewtest.Point("Ring"), text("long")}, "enter whole seconds"},
 		{"the node has limits", []view.Msg{text("billing"), enter, text(agents), viewtest.Point("Ring"), text("999")}, "not 1 to 170"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -121,7 +121,7 @@ func (m *screen) View() tea.View {
 	v := tea.NewView(strings.Join(draw.Crop(slices.Concat(
 		[]string{draw.Title.In(m.title)},
 		draw.Box(fmt.Sprintf("%d. %s", len(m.before)+1, m.now.Title), lines, w+4),
-		[]string{draw.KeyCap.In("enter") + " next  " + draw.KeyCap.In("esc") + " back  " + draw.KeyCap.In("ctrl+c") + " leave without a change"},
+		[]string{draw.KeyCap.In("enter") + " next  " + draw.KeyCap.In("esc") + " back  " + draw.KeyCap.In("ctrl+c") + " quit without changes"},
 	), m.width, m.height), "\n"))
 	v.AltScreen = true
 	return v

@@ -20,7 +20,7 @@ import (
 )
 
 // ErrLeft means that the operator did not answer all questions.
-var ErrLeft = errors.New("the wizard was left, and nothing was changed")
+var ErrLeft = errors.New("the wizard was cancelled; nothing was changed")
 
 // Answers are those so far, by the key of their question.
 type Answers map[string]string
@@ -56,9 +56,9 @@ func (q Question) Take(answer string) (string, error) {
 	}
 	switch {
 	case len(values) > 0 && !slices.Contains(values, answer):
-		return "", fmt.Errorf("%+.40q is no choice; write one of %s", answer, strings.Join(values, ", "))
+		return "", fmt.Errorf("%+.40q is not a choice; enter one of %s", answer, strings.Join(values, ", "))
 	case answer == "":
-		return "", errors.New("an answer is needed; write one")
+		return "", errors.New("an answer is required")
 	case q.Check != nil:
 		return answer, q.Check(answer)
 	}
@@ -116,7 +116,7 @@ func (w *way) lines(width, chosen int) (out []string) {
 
 // Lines asks by lines of plain text. It reads no further than the last answer.
 func Lines(s Script, read func() (string, error), out io.Writer) (Answers, error) {
-	fmt.Fprintln(out, "Enter takes what is in brackets, < goes back, Ctrl+C leaves.")
+	fmt.Fprintln(out, "Enter accepts the default in brackets, < goes back, Ctrl+C quits.")
 	w := begin(s)
 	for again := false; w.more; {
 		if !again {
@@ -152,7 +152,7 @@ func Given(s Script, given Answers) (Answers, error) {
 	}
 	for key := range given {
 		if w.answers[key] == "" {
-			return nil, fmt.Errorf("%.40q is not asked for; remove it, or write one of %s", key, strings.Join(slices.Sorted(maps.Keys(w.answers)), ", "))
+			return nil, fmt.Errorf("%.40q is not a known key; remove it, or use one of %s", key, strings.Join(slices.Sorted(maps.Keys(w.answers)), ", "))
 		}
 	}
 	return w.answers, nil

@@ -95,7 +95,7 @@ func BenchmarkTerminalUI(b *testing.B) {
 			return s.after(b, text)
 		}
 		key += press("3", "CLUSTER ADDRESS")
-		press("2", "SERVED BY")
+		press("2", "STANDBY")
 		carryOut(b, n, api.WorkerPause, "i1") // committed when it returns
 		event += s.after(b, "paused")
 		carryOut(b, n, api.WorkerResume, "i1")

@@ -27,9 +27,9 @@ func (c *console) tour() {
 	c.t.Helper()
 	for _, s := range []struct{ title, keys, shows string }{
 		{"Workers", "2", `(?s) 2 workers .*▶ i1 `},
-		{"A pair", "Down Down Enter", `p1 +p-cscf of node n1`},
-		{"Nodes", "3", `(?s)CLUSTER ADDRESS.*▶ n1 `},
-		{"A node", "Enter", `Service address +127\.0\.0\.1`},
+		{"A pair", "Down Down Enter", `(?s)p-cscf on n1.*esc back`},
+		{"Nodes", "3", `(?s)NODE +STATE.*▶ n1 `},
+		{"A node", "Enter", `(?s)Service +127\.0\.0\.1.*esc back`},
 		{"Users", "4", `(?s)P-CSCF +S-CSCF.*▶ \S*u\d+`},
 		{"A user", "Enter", `State +registered`},
 		{"What the phones of a user did", "t", `LAST +WHAT +FROM|No node holds messages`},
@@ -40,7 +40,7 @@ func (c *console) tour() {
 		{"Events and the audit log", "8", `worker giveback`},
 		{"Settings", "9", `ha\.giveback +auto`},
 		{"Commands", ": ban Space list", `(?s):ban list.*▶ ban list`},
-		{"Bans", "Enter", `Nobody is banned|ADDRESS +IS`},
+		{"Bans", "Enter", `No address is banned|ADDRESS +STATE`},
 		{"Calls that have ended", "5 e", `ENDED +FROM +TO`},
 		{"Help", "1 ?", `What the keys do now`},
 		{"", "Escape", `calls/s`},

@@ -1,0 +1,32 @@
+package cluster
+
+import "bellwether/tui/draw"
+
+const (
+	gutter   = 3 // between two columns
+	minChart = 3 // lines of a chart, with its frame
+)
+
+// spacer is a blank line in a room of h lines that can spare one.
+func spacer(h int) []string {
+	if h < 20 {
+		return nil
+	}
+	return []string{""}
+}
+
+// withChart fills the room that the lines leave with a chart.
+func withChart(lines []string, chart draw.Chart, title, value string, w, h int) []string {
+	if h-len(lines) > minChart {
+		lines = append(lines, spacer(h)...)
+	}
+	if rest := h - len(lines); rest >= minChart {
+		lines = append(lines, chart.Panel(title, draw.Strong.In(value), w, rest)...)
+	}
+	return draw.Crop(lines, w, h)
+}
+
+func styled(c draw.Cell) string { return c.Style.In(draw.Clean(c.Text)) }
+
+// removed stands in the place of a node or worker that has left the status.
+func removed(name string) string { return draw.Warn.In(draw.Clean(name) + " is not in the cluster.") }
