@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/overview"
 )
 
 // stale is the age from which a picture is called old: the node speaks each second.
@@ -39,8 +40,9 @@ func (m Model) header() string {
 	if s.Quorum {
 		parts = append(parts, draw.Part{Text: draw.Dim.In("leader ") + draw.Clean(s.Leader), Spare: 4})
 	}
+	up, voters := overview.Voters(s)
 	left := draw.Join(m.w, append(parts,
-		draw.Part{Text: quorum(s), Spare: 5},
+		draw.Part{Text: draw.Dim.In("quorum ") + fmt.Sprintf("%d/%d", up, voters), Spare: 5},
 		draw.Part{Text: alarmCount(s.Alarms), Spare: 1},
 		draw.Part{Text: count(draw.Strong, s.Users, "user"), Spare: 3},
 		draw.Part{Text: count(draw.Strong, s.Calls, "call"), Spare: 2},
@@ -60,8 +62,10 @@ func health(s api.Status) draw.Cell {
 	}
 	impaired := func(w api.Worker) bool { return w.State() != api.StateActive || w.Standby != "" && !w.Synced }
 	switch {
-	case !s.Quorum:
+	case !overview.HasMajority(s):
 		return draw.Cell{Text: "✗ NO QUORUM", Style: draw.Bad}
+	case !s.Quorum:
+		return draw.Cell{Text: "✗ NO LEADER", Style: draw.Bad}
 	case slices.ContainsFunc(s.Workers, noService):
 		return draw.Cell{Text: "✗ CRITICAL", Style: draw.Bad}
 	case slices.ContainsFunc(s.Workers, impaired),
@@ -70,20 +74,6 @@ func health(s api.Status) draw.Cell {
 		return draw.Cell{Text: "▲ DEGRADED", Style: draw.Warn}
 	}
 	return draw.Cell{Text: "● HEALTHY", Style: draw.Good}
-}
-
-// quorum counts the voters that are up.
-func quorum(s api.Status) string {
-	up, voters := 0, 0
-	for _, n := range s.Nodes {
-		if n.Votes {
-			voters++
-		}
-		if n.Votes && n.Connected {
-			up++
-		}
-	}
-	return draw.Dim.In("quorum ") + fmt.Sprintf("%d/%d", up, voters)
 }
 
 // alarmCount counts the alarms that are not acknowledged.

@@ -32,16 +32,19 @@ func alarms(c *view.Context, w, h int) []string {
 		all, note = all[:room], draw.Warn.In(fmt.Sprint(len(all)-room, " more"))
 	}
 	spare := room - len(all)
+	texts := make([][]string, len(all))
+	for i, a := range all {
+		if texts[i] = draw.Paragraph(urgency(a), a.Text, w-6); len(texts[i]) == 0 || len(texts[i])-1 > spare {
+			texts[i] = []string{urgency(a).In(draw.Cut(draw.Clean(a.Text), w-6))}
+		}
+		spare -= len(texts[i]) - 1
+	}
 	var lines []string
-	for _, a := range all {
-		text := draw.Paragraph(urgency(a), a.Text, w-6)
-		if len(text) == 0 || len(text)-1 > spare {
-			text, spare = []string{urgency(a).In(draw.Cut(draw.Clean(a.Text), w-6))}, 0
+	for i, a := range all {
+		text := texts[i]
+		if remedy := draw.Paragraph(draw.Dim, a.WhatToDo, w-6); a.Known == "" && len(remedy) <= spare {
+			text, spare = append(text, remedy...), spare-len(remedy)
 		}
-		if remedy := draw.Paragraph(draw.Dim, a.WhatToDo, w-6); a.Known == "" && len(text)-1+len(remedy) <= spare {
-			text = append(text, remedy...)
-		}
-		spare -= len(text) - 1
 		mark := " ▲"
 		if a.Severity == "critical" {
 			mark = " ✗"

@@ -63,9 +63,12 @@ func card(c *view.Context, n api.Node, w, h int) []string {
 	}
 	address := addresses(c.Status, n)
 	lines := []string{address.Style.In(draw.Clean(address.Text))}
-	rows := [][]string{heads}
+	rows := [][]string{make([]string, len(heads))}
 	for _, x := range slices.Concat(own, guests) {
 		rows = append(rows, workerRow(c, n, x, w))
+		if serves(rows[len(rows)-1]) {
+			rows[0] = heads
+		}
 	}
 	if len(lines)+len(rows) <= h {
 		return draw.Crop(append(lines, align(rows, w)...), w, h)
@@ -159,12 +162,15 @@ func standby(x api.Worker, w int) string {
 	}
 }
 
-// align puts the fields of rows into columns. A row's last field does not widen its column.
+// serves reports whether a row has figures. Any other row ends with its state.
+func serves(row []string) bool { return row[loadField] != "" }
+
+// align puts the fields of rows into columns.
 func align(rows [][]string, w int) []string {
 	widths := make([]int, loadField+1)
 	for _, row := range rows {
 		for i, field := range row {
-			if i != stateField || row[loadField] != "" {
+			if i != stateField || serves(row) {
 				widths[i] = max(widths[i], draw.Width(field))
 			}
 		}
@@ -191,7 +197,7 @@ func align(rows [][]string, w int) []string {
 		var fields []string
 		for i, field := range row {
 			switch {
-			case i == stateField && row[loadField] == "":
+			case i == stateField && !serves(row):
 				fields = append(fields, field)
 			case widths[i] == 0:
 			case i == usersField || i == callsField:

@@ -43,13 +43,32 @@ func Changes(before, now api.Status, at time.Time) []view.Event {
 			add(draw.Good, "← %s is back at %s", n.Service, n.Name)
 		}
 	}
-	if before.Quorum && !now.Quorum {
+	if HasMajority(before) && !HasMajority(now) {
 		add(draw.Bad, "✗ quorum is lost")
 	}
 	if now.Leader != "" && now.Leader != before.Leader {
 		add(draw.Normal, "● %s is the leader", now.Leader)
 	}
 	return events
+}
+
+// Voters counts the controllers with a vote, and those of them that are up.
+func Voters(s api.Status) (up, all int) {
+	for _, n := range s.Nodes {
+		if n.Votes {
+			all++
+		}
+		if n.Votes && n.Connected {
+			up++
+		}
+	}
+	return up, all
+}
+
+// HasMajority is also true during an election, when Status.Quorum is not.
+func HasMajority(s api.Status) bool {
+	up, all := Voters(s)
+	return s.Quorum || up > all/2
 }
 
 // audit holds the newest entries of the audit log.
@@ -124,7 +143,8 @@ func (a audit) panel(c *view.Context, w, h int) []string {
 	slices.SortStableFunc(events, func(x, y view.Event) int { return x.At.Compare(y.At) })
 	var lines []string
 	for _, e := range events[max(0, len(events)-max(0, h-2)):] {
-		lines = append(lines, draw.Dim.In(e.At.In(c.Now.Location()).Format(time.TimeOnly))+" "+e.Style.In(draw.Clean(e.Text)))
+		at := e.At.In(c.Now.Location()).Format(time.TimeOnly)
+		lines = append(lines, draw.Dim.In(at)+" "+e.Style.In(draw.Cut(draw.Clean(e.Text), w-len(at)-5)))
 	}
 	note := ""
 	switch {

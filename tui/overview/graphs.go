@@ -37,8 +37,8 @@ var allGraphs = []graph{
 	},
 }
 
-// shownGraphs are as many graphs as have 20 columns each.
-func shownGraphs(w int) []graph { return allGraphs[:max(1, min(len(allGraphs), w/20))] }
+// shownGraphs are as many graphs as have 18 columns each.
+func shownGraphs(w int) []graph { return allGraphs[:max(1, min(len(allGraphs), w/18))] }
 
 // graphs draws panels, or sparklines if h is one line.
 func graphs(c *view.Context, w, h int) []string {

@@ -7,7 +7,7 @@ import (
 
 const (
 	maxCards     = 5 // more nodes are rows of a table
-	minCardWidth = 26
+	minCardWidth = 24
 	minPanel     = 3 // lines of a panel with any content
 )
 

@@ -1,6 +1,6 @@
 // Package screenshot draws the text of a terminal, with its colours, as an SVG picture.
 //
-// Frames and bars are drawn as shapes and every character has its own position, so the
+// Frames, bars and braille dots are drawn as shapes and every character has its own position, so the
 // picture looks the same with any monospace font. It knows no background colours but
 // reverse video.
 package screenshot
@@ -38,6 +38,9 @@ var edges = map[string]string{
 	"├": "m4 0v16m0-8h4", "┤": "m4 0v16m0-8h-4", "┬": "m0 8h8m-4 0v8", "┴": "m0 8h8m-4 0v-8", "┼": "m0 8h8m-4-8v16",
 	"╭": "m8 8q-4 0-4 4v4", "╮": "m0 8q4 0 4 4v4", "╰": "m4 0v4q0 4 4 4", "╯": "m4 0v4q0 4-4 4",
 }
+
+// dots are the column and the row of each bit of a braille character.
+var dots = [8][2]int{{0, 0}, {0, 1}, {0, 2}, {1, 0}, {1, 1}, {1, 2}, {0, 3}, {1, 3}}
 
 // pen is how a run of cells is drawn.
 type pen struct {
@@ -104,6 +107,12 @@ func (t Theme) run(p pen, cells []string, left, top int) string {
 		case cell >= "▁" && cell <= "█":
 			h := int([]rune(cell)[0]-'▁'+1) * cellH / 8
 			fmt.Fprintf(&bars, "M%d %dh%dv-%dh-%[3]dz", x, top+cellH, cellW, h)
+		case cell >= "⠁" && cell <= "⣿":
+			for bit, dot := range dots {
+				if []rune(cell)[0]>>bit&1 != 0 {
+					fmt.Fprintf(&bars, "M%d %dh3v3h-3z", x+4*dot[0], top+4*dot[1])
+				}
+			}
 		default:
 			text.WriteString(html.EscapeString(cell))
 			fmt.Fprintf(&positions, " %d", x)
