@@ -34,7 +34,7 @@ Automatic bans and hits are unknown for: n3
 		{"ban add 203.0.113.0/24 --allow --reason trunk", "203.0.113.0/24 is allowed on all nodes until it is removed\n", "", OK},
 		{"ban remove 203.0.113.7", "203.0.113.7: the operator's entry is removed\n", "", OK},
 		{"ban remove 203.0.113.7", "", "bellwether: 203.0.113.7/32 is neither banned nor allowed", Failed},
-		{"ban remove 2001:db8::/64", "2001:db8::/64: 1 automatic ban ended\n", "", OK},
+		{"ban remove 2001:db8::/64", "2001:db8::/64: 1 automatic ban lifted\n", "", OK},
 		{"ban add 0.0.0.0/0", "", "bellwether: 0.0.0.0/0 is everybody", Failed},
 		{"ban add 0.0.0.0/0 --force", "0.0.0.0/0 is banned on all nodes until it is removed\n", "", OK},
 		{"ban add", "", "bellwether: bellwether ban add needs an address or a network, such as 192.0.2.7 or 2001:db8::/32; see", Usage},

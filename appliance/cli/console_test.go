@@ -39,7 +39,7 @@ func TestConsoleShowsWhoMayLogIn(t *testing.T) {
 	if want := "Listens at  127.0.0.1:2222\nHost key    " + host + "\nPeople      " + keys + "\n\nNAME   ROLE      KEY\nalice  operator  SHA256:"; !strings.HasPrefix(r.out, want) || strings.Contains(r.out, "bob") {
 		t.Errorf("got %s, want %s", r.out, want)
 	}
-	if !strings.Contains(r.err, keys+`:2: the option "from" is not known`) {
+	if !strings.Contains(r.err, keys+`:2: the option "from" is unknown`) {
 		t.Errorf("on standard error: %s", r.err)
 	}
 	if r := run(t, Hooks{}, "", "console", "--json", "-c", file); !strings.Contains(r.out, `"role": "operator"`) || r.code != OK {

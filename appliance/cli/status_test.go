@@ -38,7 +38,7 @@ func TestAWatchPrintsALineForEachChange(t *testing.T) {
 		"UTC: n2, term 7, quorum held, nodes 1 of 2, workers 1 of 2, users 1, calls 1, alarms 1",
 		alarmText(src.State.Alarms[0]),
 		"2026-11-30 12:00:05 UTC: no leader, term 7, NO QUORUM, nodes 1 of 2, workers 1 of 2, users 0, calls 2, alarms 0",
-		"2026-11-30 12:00:05 UTC: over: " + src.State.Alarms[0].Text,
+		"2026-11-30 12:00:05 UTC: cleared: " + src.State.Alarms[0].Text,
 	}
 	if len(lines) < len(want) {
 		t.Fatalf("printed %q", r.out)
@@ -79,7 +79,7 @@ func TestAWatchTellsAlarmsOfTwoNodesApart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !strings.Contains(out.String(), ": that of n2 ended") || !strings.Contains(out.String(), "over: that of n1 ended") {
+	if !strings.Contains(out.String(), ": that of n2 ended") || !strings.Contains(out.String(), "cleared: that of n1 ended") {
 		t.Errorf("printed %s", &out)
 	}
 }

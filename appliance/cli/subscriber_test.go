@@ -73,7 +73,7 @@ bob@example.test    example.test  MD5 SHA-256  no   sip:bob@example.test tel:+49
 			t.Errorf("show %s = %+v", name, r)
 		}
 	}
-	do("secret", "add", "bob@example.test", "--password-stdin").is(t, "", "bellwether: bob@example.test exists already; see 'bellwether subscriber show bob@example.test', or give --replace\n", Failed)
+	do("secret", "add", "bob@example.test", "--password-stdin").is(t, "", "bellwether: bob@example.test already exists; see 'bellwether subscriber show bob@example.test', or give --replace\n", Failed)
 	do("secret", "add", "bob@example.test", "--password-stdin", "--replace").is(t, "bob@example.test is stored with sip:bob@example.test\n", "bob@example.test had other identities, which are removed: tel:+4918\n", OK)
 	do("", "export").is(t, "impi,impus,realm\nalice@example.test,sip:alice@example.test tel:+4917,example.test\nbob@example.test,sip:bob@example.test,example.test\n", "", OK)
 	do("", "export", "--json").is(t, `{"impi":"alice@example.test","realm":"example.test","identities":[{"uri":"sip:alice@example.test","set":0},{"uri":"tel:+4917","set":0}],"algorithms":["MD5","SHA-256"],"user_names":["alice","alice@example.test"]}
@@ -268,7 +268,7 @@ func TestNobodyIsAskedForThePasswordOfWhoExists(t *testing.T) {
 	if r := run(t, Hooks{}, "secret", append(add, "--password-stdin")...); r.code != OK {
 		t.Fatalf("add = %+v", r)
 	}
-	answered(t, "", add...).is(t, "", "bellwether: alice@example.test exists already; see 'bellwether subscriber show alice@example.test', or give --replace\n", Failed)
+	answered(t, "", add...).is(t, "", "bellwether: alice@example.test already exists; see 'bellwether subscriber show alice@example.test', or give --replace\n", Failed)
 }
 
 func TestAnInterruptedQuestionLeavesTheTerminalAsItWas(t *testing.T) {

@@ -68,7 +68,7 @@ func (a *app) trace() *cobra.Command {
 		if len(t.Messages) == 0 {
 			advice := ""
 			if q.CallID != "" {
-				advice = "if that is a user, write bellwether call trace --user " + api.ShellQuote(q.CallID) + "; "
+				advice = "if that is a user, use bellwether call trace --user " + api.ShellQuote(q.CallID) + "; "
 			}
 			return api.Errorf(api.NotFound, "no message of %s is held", what).Advise(advice + "bellwether call list and cdr list have the Call-IDs of calls; only the newest messages are kept, and none of unregistered phones")
 		}

@@ -63,7 +63,7 @@ func TestTrace(t *testing.T) {
 	if r := trace("c@1", "--pcap", "-"); r.code != OK || r.out != want.String() {
 		t.Errorf("the capture on standard output has %d bytes, code %d", len(r.out), r.code)
 	}
-	trace("c@2").is(t, "", "bellwether: no message of the call c@2 is held; if that is a user, use bellwether call trace --user c@2; bellwether call list and cdr list have the Call-IDs of calls; only the newest messages are kept, and none of phones that are not registered: what those ask for is refused at once\n", Failed)
+	trace("c@2").is(t, "", "bellwether: no message of the call c@2 is held; if that is a user, use bellwether call trace --user c@2; bellwether call list and cdr list have the Call-IDs of calls; only the newest messages are kept, and none of unregistered phones\n", Failed)
 	for _, args := range [][]string{nil, {"c@1", "c@2"}, {"c@1", "--user", "alice"}, {"c@1", "--limit", "0"}, {"c@1", "--limit", "5001"}} {
 		if r := trace(args...); r.code != Usage || r.out != "" {
 			t.Errorf("%v: %+v", args, r)

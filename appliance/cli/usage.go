@@ -68,10 +68,10 @@ func noSuchCommand(c *cobra.Command, args []string) error {
 		return usagef("there is no command %q; %s", what, hint)
 	}
 	if args[0] == "help" {
-		return usagef("there is no command %q; write %s --help", what, c.CommandPath())
+		return usagef("there is no command %q; use %s --help", what, c.CommandPath())
 	}
 	if sub, ok := swapped(c, args); ok {
-		return usagef("there is no command %q; write %s %s %s", what, c.CommandPath(), sub, args[0])
+		return usagef("there is no command %q; use %s %s %s", what, c.CommandPath(), sub, args[0])
 	}
 	if near, ok := nearest(c, args[0]); ok {
 		return usagef("there is no command %q; did you mean %s?", what, near)

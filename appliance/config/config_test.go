@@ -167,7 +167,7 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"a mapping for the workers", edit("workers:\n  - {id: p1, kind: p-cscf}\n  - {id: s1, kind: s-cscf}\n", "workers: {id: p1}\n"), "f:22: workers is a mapping; write workers: [{id: p1, kind: p-cscf}]"},
 		{"a service that does not exist", edit("{id: s1, kind: s-cscf}", "{id: i1, kind: i-cscf, services: [register, video]}"), `f:24: workers[1].services[1] "video" does not exist; write some of register, call, message, subscribe, such as [register]`},
 		{"a service named twice", edit("{id: s1, kind: s-cscf}", "{id: i1, kind: i-cscf, services: [call, call]}"), "f:24: workers[1].services names call twice; write it once"},
-		{"no services", edit("{id: s1, kind: s-cscf}", "{id: i1, kind: i-cscf, services: []}"), "f:24: workers[1].services names none; leave it out, or write some of register, call, message, subscribe, such as [register]"},
+		{"no services", edit("{id: s1, kind: s-cscf}", "{id: i1, kind: i-cscf, services: []}"), "f:24: workers[1].services is empty; leave it out, or write some of register, call, message, subscribe, such as [register]"},
 		{"services of a worker that has users", edit("{id: s1, kind: s-cscf}", "{id: s1, kind: s-cscf, services: [call]}"), "f:24: workers[1].services applies only to an i-cscf: this worker handles all requests of its users; leave it out"},
 		{"an empty value", edit("IMS.Example.test", ""), "f:10: sip.domain is empty; write the home domain, such as ims.example.org"},
 		{"a name in capitals", edit("name: n2,", "name: N2,"), `f:1: node.name "N2" is not a name; write 1 to 32 lower-case letters, digits and hyphens, such as n1`},

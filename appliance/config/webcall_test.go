@@ -47,7 +47,7 @@ func TestWrongWebCallKeys(t *testing.T) {
 		`visitor_secret: hunter2`:           "fewer than 32",
 		`rtp_ports: 5000-4000`:              "not a range",
 		`codecs: [VP8]`:                     "no audio codec",
-		`sip_port: 5060`:                    "and sip.p_cscf both want 10.0.0.1:5060",
+		`sip_port: 5060`:                    "and sip.p_cscf both use 10.0.0.1:5060",
 	} {
 		if _, err := parseWebCall(keys); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v, want %q", keys, err, want)

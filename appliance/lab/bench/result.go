@@ -106,7 +106,7 @@ func (r Result) Print(w io.Writer, asJSON bool) error {
 	}
 	row("CPU", "%.2f ms for each that is done (%s)", r.CPU/1000, strings.Join(parts, ", "))
 	if r.Ended > 0 {
-		row("", "processes that ended meanwhile, and are left out: %d", r.Ended)
+		row("", "processes that exited during the run, and are left out: %d", r.Ended)
 	}
 	row("memory", "%.0f MB", float64(r.Memory)/1e6)
 	row("generator", "%.0f %% of a core; p99 of its operations began %.2f ms late", r.Generator.CPU, r.Generator.Late)
@@ -114,7 +114,7 @@ func (r Result) Print(w io.Writer, asJSON bool) error {
 		return err
 	}
 	if r.Generator.Void {
-		_, err := fmt.Fprintf(w, "The load generator was too late: what this machine shows at this rate says nothing about the cluster.\n")
+		_, err := fmt.Fprintf(w, "The load generator was too late, so the results at this rate do not describe the cluster.\n")
 		return err
 	}
 	return nil

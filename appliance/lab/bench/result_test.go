@@ -39,7 +39,7 @@ failed     5
 repeated   1 datagram
 latency    p50 147.1 ms, p90 185.1 ms, p99 193.0 ms, p99.9 194.0 ms, max 194.0 ms
 CPU        30.00 ms for each that is done (front 10.00, node 0.00, worker 20.00)
-           processes that ended meanwhile, and are left out: 1
+           processes that exited during the run, and are left out: 1
 memory     5 MB
 generator  2 % of a core; p99 of its operations began 0.05 ms late
 `

@@ -285,7 +285,7 @@ func (s *Source) AddSubscriber(_ context.Context, sub api.NewSubscriber, replace
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, exists := s.subscribers[sub.IMPI]; exists && !replace {
-		return s.or(api.Errorf(api.Conflict, "%s exists already", sub.IMPI).Advise("see 'bellwether subscriber show " + sub.IMPI + "', or give --replace"))
+		return s.or(api.Errorf(api.Conflict, "%s already exists", sub.IMPI).Advise("see 'bellwether subscriber show " + sub.IMPI + "', or give --replace"))
 	}
 	if now, exists := s.subscribers[sub.IMPI]; exists && sub.Was != "" && sub.Was != now.Revision {
 		return s.or(api.Errorf(api.Conflict, "%s was changed by somebody else meanwhile", sub.IMPI))

@@ -51,7 +51,7 @@ func (s *Source) PutAgentGroup(_ context.Context, g api.AgentGroup, replace bool
 	case replace:
 		s.Groups[i] = g
 	default:
-		return s.or(api.Errorf(api.Conflict, "agent group %s exists already", g.Name))
+		return s.or(api.Errorf(api.Conflict, "agent group %s already exists", g.Name))
 	}
 	return s.Err
 }

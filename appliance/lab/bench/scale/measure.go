@@ -85,7 +85,7 @@ func (c *cluster) lookup(n int) error {
 		return fmt.Errorf("look up user %d: the S-CSCF has %d contacts", n, len(r.Contacts))
 	}
 	if b := c.p.Bindings(aorOf(n)); len(b) != 1 || b[0].Flow != newPhone(n).flow {
-		return fmt.Errorf("look up user %d: the P-CSCF has not its binding", n)
+		return fmt.Errorf("look up user %d: the P-CSCF lacks its binding", n)
 	}
 	return nil
 }

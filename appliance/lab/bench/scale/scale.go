@@ -92,7 +92,7 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 	if r.SnapshotTime, r.Snapshot, err = c.snapshot(dir, o.Users); err != nil {
 		return r, errors.Join(err, c.close())
 	}
-	o.Say("giving everything to a partner")
+	o.Say("syncing a new standby")
 	standby, took, err := c.join(ctx, dir)
 	if err != nil {
 		return r, errors.Join(err, c.close())
@@ -110,7 +110,7 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 		return r, err
 	}
 	r.Journal /= int64(o.Users)
-	o.Say("starting anew from disk")
+	o.Say("restarting from disk")
 	r.Restart, err = restart(ctx, o, dir)
 	return r, err
 }
@@ -175,10 +175,10 @@ func restart(ctx context.Context, o Options, dir string) (float64, error) {
 		err = json.Unmarshal(line, &found)
 	}
 	if err := errors.Join(err, cmd.Wait()); err != nil {
-		return 0, fmt.Errorf("start anew: %w", err)
+		return 0, fmt.Errorf("restart: %w", err)
 	}
 	if found.Users != o.Users {
-		return 0, fmt.Errorf("start anew: %d of %d users are there", found.Users, o.Users)
+		return 0, fmt.Errorf("restart: %d of %d users were loaded", found.Users, o.Users)
 	}
 	return took.Seconds(), nil
 }
