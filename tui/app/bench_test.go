@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	tea "charm.land/bubbletea/v2"
+
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
 	"bellwether/tui/viewtest"
@@ -36,9 +38,8 @@ func crowded(t testing.TB) *window {
 	}
 	s.Users, s.Calls = 1_000_000, 20_000
 	w := newWindow(t, admintest.Serve(t, src), &s)
-	for range 60 {
-		w.wait()
-	}
+	w.m.c.Ring = viewtest.NewRing(20, 0)
+	w.tell(tea.WindowSizeMsg{Width: 200, Height: 50}, newsMsg{History: large.History})
 	w.answer()
 	return w
 }
@@ -47,10 +48,10 @@ func crowded(t testing.TB) *window {
 // of the window.
 func BenchmarkKey(b *testing.B) {
 	w := crowded(b)
-	for i, t := range tabs() {
+	for _, t := range tabs() {
 		b.Run(t.name(), func(b *testing.B) {
 			w.t = b
-			w.press(fmt.Sprint(i + 1))
+			w.press("1", t.key)
 			w.answer()
 			for n := 0; b.Loop(); n++ {
 				w.press(map[bool]string{true: "j", false: "k"}[n%400 < 200])
@@ -91,10 +92,10 @@ func BenchmarkKey(b *testing.B) {
 // BenchmarkSecond is what a second costs in which nobody does anything.
 func BenchmarkSecond(b *testing.B) {
 	w := crowded(b)
-	for i, t := range tabs() {
+	for _, t := range tabs() {
 		b.Run(t.name(), func(b *testing.B) {
 			w.t = b
-			w.press(fmt.Sprint(i + 1))
+			w.press("1", t.key)
 			w.answer()
 			s := w.m.c.Status
 			for b.Loop() {

@@ -54,13 +54,13 @@ func TestAChangeIsNeverBrokenOff(t *testing.T) {
 		{"another change", []string{"7", "a", "j", "a"}, "no_standby:s3@n1 is acknowledged", false, func(src *admintest.Source) bool {
 			return src.State.Alarms[0].Known != "" && src.State.Alarms[1].Known != ""
 		}},
-		{"the end", []string{"9", "c", "q"}, "a change is still under way", true, confirmed},
+		{"the end", []string{"9", "c", "q"}, "a change is in progress", true, confirmed},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				src := troubled()
 				s := run(t, inMemory(t, thinks(src, 300*time.Millisecond)))
-				s.shows(time.Second, "n1 leads")
+				s.shows(time.Second, "leader n1")
 				for _, k := range tt.keys {
 					s.Send(key(k))
 					time.Sleep(50 * time.Millisecond)
@@ -120,7 +120,7 @@ func TestAChangeWithoutAnAnswerMayBeDone(t *testing.T) {
 				s.Send(key(k))
 				time.Sleep(50 * time.Millisecond)
 			}
-			s.shows(6*time.Second, tt.shows, "it is not known", "look at the events before you do it again")
+			s.shows(6*time.Second, tt.shows, "the outcome is", "check the events before you try again")
 			s.quit()
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"bellwether/tui/people"
 	"bellwether/tui/policy"
 	"bellwether/tui/rehearsal"
+	"bellwether/tui/router"
 	"bellwether/tui/view"
 	"bellwether/tui/webcalls"
 )
@@ -108,6 +109,8 @@ func commands(c *view.Context) []view.Command {
 		{Words: "call list", Ask: view.Go{Page: "calls"}},
 		{Words: "call failures", Ask: view.Open{Screen: callpages.NewFailed()}},
 		{Words: "cdr list", Ask: pressed(view.Go{Page: "calls"}, "e")("")},
+		{Words: "call failures", Ask: view.Open{Screen: callpages.NewFailed()}},
+		{Words: "router", Ask: view.Go{Page: router.New().Title()}},
 		{Words: "worker list", Ask: view.Go{Page: "workers"}},
 		{Words: "worker show", Takes: "ID", Names: workers, With: func(id string) view.Ask { return view.Open{Screen: cluster.NewPair(id)} }},
 		plan(api.WorkerFailover, "ID", workers), plan(api.WorkerGiveback, "ID", workers), plan(api.WorkerDrain, "ID", workers), plan(api.WorkerPause, "ID", workers),

@@ -61,7 +61,7 @@ func FuzzWindow(f *testing.F) {
 // hours are steps as of somebody who works with the UI: mostly keys that do something,
 // and answers to them.
 func hours(r *rand.Rand) []byte {
-	const keys = "1234567899FFBDPRLaedixcrbwft/!:?sSTt"
+	const keys = "12345678990FFBDPRLyaedixcrbwft/!:?sSTt"
 	steps := []byte{0, byte(1 + r.IntN(70)), 39, byte(40 + r.IntN(160))} // a cluster, and a window of 39 lines
 	for len(steps) < 200 {
 		switch r.IntN(8) {
@@ -84,7 +84,7 @@ func (w *window) message(kind, arg byte, text string) []tea.Msg {
 	one := func(m tea.Msg) []tea.Msg { return []tea.Msg{m} }
 	switch kind % 9 {
 	case 0:
-		return one(newsMsg{Status: crowd(int(arg), text), At: w.at, Access: api.Access{Role: api.Roles[int(arg)%len(api.Roles)]}})
+		return one(newsMsg{Status: crowd(int(arg), text), At: w.at, History: viewtest.Small().History[arg:], Access: api.Access{Role: api.Roles[int(arg)%len(api.Roles)]}})
 	case 1:
 		return one(tea.KeyPressMsg{Code: rune(arg%95) + ' ', Text: string(rune(arg%95) + ' ')})
 	case 2:

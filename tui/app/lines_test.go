@@ -1,7 +1,6 @@
 package app
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -17,13 +16,16 @@ func TestWhatMattersIsSeenAtEachWidth(t *testing.T) {
 	w.m.c.Status.Name = "demo.bellwether.test"
 	for _, size := range sizes {
 		w.tell(size)
-		for i, tab := range w.m.tabs {
-			w.press(fmt.Sprint(i + 1))
+		for _, tab := range w.m.tabs {
+			w.press("1", tab.key)
 			w.answer()
-			w.shows(fmt.Sprintf("%d %s", i+1, tab.name()), "0 alarms", "942 users", "36 calls", "? help", "q quit")
+			if line := strings.Split(w.text(), "\n")[1]; !strings.Contains(line, tab.label) && !strings.Contains(line, tab.short) {
+				t.Errorf("%s has no name in %q", tab.name(), line)
+			}
+			w.shows("HEALTHY", "0 alarms", "942 users", "36 calls", "? help", "q quit")
 		}
 		for keys, title := range map[string]string{
-			"`1` `enter`": "p1", "`4` `enter`": "alice@example.org", "`5` `enter`": "call c0ffee@192.0.2.7", "`5` `e` `enter`": "call 5ad@192.0.2.7",
+			"`1` `enter`": "n1", "`2` `enter`": "p1", "`4` `enter`": "alice@example.org", "`5` `enter`": "call c0ffee@192.0.2.7", "`5` `e` `enter`": "call 5ad@192.0.2.7",
 			"`6` `?`": "keys of subscribers", "`8` `:` `ban list` `enter`": "bans",
 		} {
 			w.follow(keys)
@@ -38,7 +40,7 @@ func TestAMessageHidesNothing(t *testing.T) {
 	w.tell(sizes[0])
 	bottom := func() string { return strings.Join(strings.Fields(w.text()), " ") }
 	w.press("1", "B")
-	const says = "give back: p1 serves its own users already"
+	const says = "give back: n1 is not failed over"
 	for range 20 { // it is an error, and takes its time to be read
 		w.shows(says, "? help", "q quit")
 		w.wait()
@@ -66,10 +68,10 @@ func TestTheHelpExplainsKeysAndColumns(t *testing.T) {
 	for _, size := range sizes {
 		w.tell(size)
 		w.press("2", "?")
-		w.shows("fail over", "not now: p1 serves its own users already", "in a shell: bellwether worker list")
+		w.shows("fail over", "not now: p1 is already active", "in a shell: bellwether worker list")
 		w.press("/")
 		w.press(strings.Split("last minute", "")...)
-		w.shows("LAST MINUTE", "5 s in each bar", "█ is from 64")
+		w.shows("LAST MINUTE", "5 s per bar", "from 64")
 		w.press("enter", "esc", "?")
 		w.hides("keys of workers")
 	}
@@ -80,11 +82,11 @@ func TestAClickOpensThePageThatIsUnderIt(t *testing.T) {
 	w := sit(t, "")
 	for _, size := range sizes {
 		w.tell(size)
-		for i, tab := range w.m.tabs {
-			line := strings.Split(w.text(), "\n")[1]
-			w.tell(tea.MouseClickMsg{X: strings.Index(line, fmt.Sprint(i+1)), Y: 1, Button: tea.MouseLeft})
+		for _, i := range w.m.listed() {
+			tab, line := w.m.tabs[i], strings.Split(w.text(), "\n")[1]
+			w.tell(tea.MouseClickMsg{X: strings.Index(line, tab.key), Y: 1, Button: tea.MouseLeft})
 			if got := w.m.top().screen.Title(); got != tab.name() {
-				t.Errorf("%d columns: a click on %d opens %s", size.Width, i+1, got)
+				t.Errorf("%d columns: a click on %s opens %s", size.Width, tab.key, got)
 			}
 		}
 	}

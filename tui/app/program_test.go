@@ -3,6 +3,7 @@ package app
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"regexp"
@@ -18,6 +19,7 @@ import (
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/viewtest"
 )
 
 // TestWhatTheOperatorSeesWhenTheNodeGoes runs the whole program on a terminal:
@@ -25,11 +27,12 @@ import (
 func TestWhatTheOperatorSeesWhenTheNodeGoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := run(t, api.New("/nowhere/admin.sock"))
-		s.shows(100*time.Millisecond, "NO CONNECTION: no node runs here")
+		s.shows(100*time.Millisecond, "NO CONNECTION: no node is running here")
 
 		s.Send(newsMsg{Status: crowd(3, "x"), At: time.Now(), Access: api.Access{Role: api.Operator}})
-		s.shows(200*time.Millisecond, "overview", "x0", "x2", "fail over")
+		s.shows(200*time.Millisecond, "Home", "x0", "x2", "next node")
 		s.shows(6*time.Second, "LOST 5s ago", "x0", "x2")
+		s.Send(tea.KeyPressMsg{Code: '2', Text: "2"})
 		s.Send(tea.KeyPressMsg{Code: 'F', Text: "F"})
 		s.shows(100*time.Millisecond, "fail over: not connected, so nothing can be changed")
 		s.quit()
@@ -44,8 +47,36 @@ func TestASlowNodeIsNotLost(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			node.ServeHTTP(w, r)
 		})))
-		s.shows(5*time.Second, "x0", "x2", "fail over")
+		s.shows(5*time.Second, "x0", "x2", "NO QUORUM") // in the place of LOST
 		s.quit()
+		time.Sleep(2 * time.Second) // the node's last answer
+	})
+}
+
+// TestTheGraphsAreFullAtOnce, and go on with the node's new samples.
+func TestTheGraphsAreFullAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := viewtest.Small()
+		next := api.Sample{Time: c.Now.Add(time.Second), SetupP99MS: 77}
+		before, after := admin.Handler(&admintest.Source{State: c.Status, Samples: c.History}), admin.Handler(&admintest.Source{Samples: []api.Sample{next}})
+		start := time.Now()
+		s := run(t, inMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == api.PathHistory && time.Since(start) > 0:
+				after.ServeHTTP(w, r)
+			case r.URL.Path == api.PathWatch:
+				for r.Context().Err() == nil && json.NewEncoder(w).Encode(api.Event{Type: "status", Status: &c.Status}) == nil {
+					w.(http.Flusher).Flush()
+					time.Sleep(time.Second)
+				}
+			default:
+				before.ServeHTTP(w, r)
+			}
+		})))
+		s.shows(100*time.Millisecond, "5 min", "▲─╯", "2.9 ms")
+		s.shows(3*time.Second, "5 min", "▲─╯", "77.0 ms")
+		s.quit()
+		time.Sleep(time.Second) // the end of the watch
 	})
 }
 

@@ -19,7 +19,7 @@ import (
 // planner is before a node that plans failovers, and counts those that it does.
 func planner(t *testing.T, done *int) (*window, *api.Status) {
 	s := viewtest.Small().Status
-	return newWindow(t, admintest.Serve(t, &admintest.Source{
+	w := newWindow(t, admintest.Serve(t, &admintest.Source{
 		State: s,
 		Planned: func(r api.PlanRequest) (api.Plan, error) {
 			return api.Plan{Request: r, Steps: []api.PlanStep{{Text: "switch the group of " + r.Target}}}, nil
@@ -28,7 +28,9 @@ func planner(t *testing.T, done *int) (*window, *api.Status) {
 			*done++
 			return api.PlanResult{Result: api.Done, OutageMS: 3.2}, nil
 		},
-	}), &s), &s
+	}), &s)
+	w.press("2")
+	return w, &s
 }
 
 func TestKeysTypedAheadOfThePlanDoNothing(t *testing.T) {
@@ -79,7 +81,7 @@ func TestTheDialogIsAboutTheWorkerThatWasChosen(t *testing.T) {
 	gone.Workers = append(append([]api.Worker(nil), s.Workers[:3]...), s.Workers[4:]...)
 	w.tell(newsMsg{Status: &gone, At: w.at})
 	w.press("F")
-	w.shows("fail over: no worker is chosen")
+	w.shows("fail over: no worker is selected")
 	if len(w.m.layers) > 1 {
 		t.Error("a dialog about another worker is open")
 	}
@@ -134,19 +136,19 @@ func TestAStormOfSizes(t *testing.T) {
 func TestAnOldPictureIsDim(t *testing.T) {
 	done := 0
 	w, s := planner(t, &done)
-	green, _, _ := strings.Cut(draw.Good.In("itself "), " ") // with the spaces of its column behind it
+	green, _, _ := strings.Cut(draw.Good.In("● active"), "active") // with the spaces of its column behind it
 	if !strings.Contains(w.m.View().Content, green) {
 		t.Fatal("a new picture has no colours")
 	}
 	for range 3 {
 		w.wait()
 	}
-	w.shows("STALE 3s", "itself")
+	w.shows("STALE 3s", "● active")
 	if strings.Contains(w.m.View().Content, green) {
 		t.Error("a stale picture looks like a new one")
 	}
 	w.tell(newsMsg{Status: s, At: w.at}, newsMsg{Lost: "the node ended"})
-	w.shows("LOST", "itself")
+	w.shows("LOST", "● active")
 	if strings.Contains(w.m.View().Content, green) {
 		t.Error("the last picture looks like a new one")
 	}
@@ -163,7 +165,7 @@ func TestAPageIsNewAgainWhenTheNodeIs(t *testing.T) {
 	w.tell(newsMsg{Status: s, At: w.at})
 	w.answer()
 	w.hides("LOST", "no answer")
-	w.shows("Nobody is registered.")
+	w.shows("No users are registered.")
 }
 
 // TestEscLeadsBackStepByStep out of a filter, then out of the screen.
@@ -173,12 +175,12 @@ func TestEscLeadsBackStepByStep(t *testing.T) {
 	for _, page := range []string{"2", "6"} {
 		w.press(page, "/", "p", "2", "enter")
 		w.answer()
-		w.shows("/p2", "esc show all")
+		w.shows("/p2", "esc clear filter")
 		w.press("?")
-		w.shows("show all")
+		w.shows("clear filter")
 		w.press("esc", "esc")
 		w.answer()
-		w.hides("/p2", "show all")
+		w.hides("/p2", "clear filter")
 		w.press("esc")
 		w.shows("q quits")
 		for range 9 {
@@ -194,7 +196,7 @@ func TestWhoClosesADialogTooSoonIsTold(t *testing.T) {
 	w.press("F")
 	w.answer()
 	w.press("right", "enter", "esc")
-	w.shows("worker failover p1 is still under way")
+	w.shows("worker failover p1 is still in progress")
 	w.answer()
 	w.shows("worker failover p1: done, longest outage 3.2 ms")
 	for range 9 {
@@ -203,7 +205,7 @@ func TestWhoClosesADialogTooSoonIsTold(t *testing.T) {
 	w.press("F")
 	w.answer()
 	w.press("esc")
-	w.hides("still under way")
+	w.hides("still in progress")
 }
 
 // TestAPageWaitsForItsAnswer, however slow the node is: one that asks again each time
@@ -243,18 +245,18 @@ func TestAKeyIsAboutTheAlarmThatWasSeen(t *testing.T) {
 		{"it ends while the connection is lost", func(w *window, s api.Status) {
 			s.Alarms = append(s.Alarms[:1:1], s.Alarms[2:]...)
 			w.tell(newsMsg{Lost: "the node ended"}, newsMsg{Status: &s, At: w.at})
-		}, "acknowledge: no alarm is chosen"},
+		}, "acknowledge: no alarm is selected"},
 		{"it ends while its page is open", func(w *window, s api.Status) {
 			w.press("enter")
 			s.Alarms = append(s.Alarms[:1:1], s.Alarms[2:]...)
 			w.tell(newsMsg{Status: &s, At: w.at})
 			w.press("esc")
-		}, "acknowledge: no alarm is chosen"},
+		}, "acknowledge: no alarm is selected"},
 		{"a colleague is faster", func(w *window, s api.Status) {
 			s.Alarms = slices.Clone(s.Alarms)
 			s.Alarms[1].Known = "bob@n2"
 			w.tell(newsMsg{Status: &s, At: w.at})
-		}, "acknowledge: it is known to bob@n2 already"},
+		}, "acknowledge: already acknowledged by bob@n2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := viewtest.Troubled().Status
@@ -288,7 +290,7 @@ func TestWhatWasRefusedForTheConnectionIsOver(t *testing.T) {
 	w.shows("not connected")
 	w.tell(newsMsg{Status: s, At: w.at})
 	w.hides("not connected")
-	w.shows("Nothing from 192.0.2.7 is looked at any more")
+	w.shows("All nodes drop everything from 192.0.2.7")
 }
 
 // TestACommandStaysTypedWhileNothingCanBeChanged.
@@ -301,5 +303,5 @@ func TestACommandStaysTypedWhileNothingCanBeChanged(t *testing.T) {
 	w.shows(":ban add 192.0.2.7", "not connected, so nothing can be changed")
 	w.tell(newsMsg{Status: s, At: w.at})
 	w.press("enter")
-	w.shows("Nothing from 192.0.2.7 is looked at any more")
+	w.shows("All nodes drop everything from 192.0.2.7")
 }

@@ -61,7 +61,7 @@ func card(c *view.Context, n api.Node, w, h int) []string {
 			guests = append(guests, x)
 		}
 	}
-	address := addresses(c.Status, n)
+	address := addresses(c.Status, n, w)
 	lines := []string{address.Style.In(draw.Clean(address.Text))}
 	rows := [][]string{make([]string, len(heads))}
 	for _, x := range slices.Concat(own, guests) {
@@ -81,18 +81,23 @@ func card(c *view.Context, n api.Node, w, h int) []string {
 	return draw.Crop(lines, w, h)
 }
 
-// addresses are the service addresses that a node holds, or where its own one went.
-func addresses(s api.Status, n api.Node) draw.Cell {
+// addresses are the service addresses that a node holds, or where its own one went. Where w
+// columns have no room for those of other nodes, it names these nodes.
+func addresses(s api.Status, n api.Node, w int) draw.Cell {
 	if n.Holder != "" {
 		return draw.Cell{Text: n.Service + " → " + n.Holder, Style: draw.Warn}
 	}
-	cell := draw.Text(cmp.Or(n.Service, n.Service6, "no service address"))
+	own := cmp.Or(n.Service, n.Service6, "no service address")
+	long, short := own, own
 	for _, other := range s.Nodes {
 		if other.Holder == n.Name {
-			cell.Text += " + " + other.Service
+			long, short = long+" + "+other.Service, short+" + "+other.Name+"'s"
 		}
 	}
-	return cell
+	if len(long) > w {
+		return draw.Text(short)
+	}
+	return draw.Text(long)
 }
 
 var kinds = map[string]string{"p-cscf": "P-CSCF", "i-cscf": "I-CSCF", "s-cscf": "S-CSCF", "webcall": "web", "voicemail": "mail", "pn": "ring"}

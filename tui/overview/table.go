@@ -65,6 +65,6 @@ func nodeRow(c *view.Context, n api.Node) []draw.Cell {
 	}
 	load := draw.Cell{Text: fmt.Sprintf("%.0f %%", 100*n.CPU), Style: draw.Load(n.CPU)}
 	return []draw.Cell{
-		draw.Text(n.Name), nodeState(c, n), draw.Text(role), addresses(c.Status, n), load, draw.Text(strconv.Itoa(users)), workers,
+		draw.Text(n.Name), nodeState(c, n), draw.Text(role), addresses(c.Status, n, 0), load, draw.Text(strconv.Itoa(users)), workers,
 	}
 }
