@@ -175,7 +175,7 @@ func TestAnAnswerOfSomethingElseIsRecognised(t *testing.T) {
 	c := New(path)
 	defer c.Close()
 	_, err = c.Status(t.Context())
-	if want := "the node answered 404 Not Found; see whether " + path + " is the socket of a bellwether node"; err == nil || err.Error() != want {
+	if want := "the node answered 404 Not Found; check that " + path + " is the socket of a bellwether node"; err == nil || err.Error() != want {
 		t.Errorf("Status = %v, want %s", err, want)
 	}
 	if _, err := c.Nodes(t.Context()); err == nil {

@@ -73,8 +73,8 @@ func TestNewBansAreChecked(t *testing.T) {
 		"no prefix":             {NewBan{}, "there is no prefix"},
 		"bits beyond its end":   {NewBan{Prefix: netip.MustParsePrefix("192.0.2.1/24")}, "192.0.2.1/24 has host bits"},
 		"IPv4 inside IPv6":      {NewBan{Prefix: netip.MustParsePrefix("::ffff:1.2.3.4/128")}, "::ffff:1.2.3.4/128 mixes"},
-		"a time that is none":   {NewBan{Prefix: p, Seconds: -1}, "-1 seconds is out of range"},
-		"a time that overflows": {NewBan{Prefix: p, Seconds: 1 << 60}, "1152921504606846976 seconds"},
+		"a time that is none":   {NewBan{Prefix: p, Seconds: -1}, "a ban duration of -1 seconds is out of range"},
+		"a time that overflows": {NewBan{Prefix: p, Seconds: 1 << 60}, "a ban duration of 1152921504606846976 seconds"},
 		"a reason of two lines": {NewBan{Prefix: p, Reason: "a\nb"}, "the reason is not a line"},
 		"a reason too long":     {NewBan{Prefix: p, Reason: strings.Repeat("x", 201)}, "the reason is not a line"},
 	} {

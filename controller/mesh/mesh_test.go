@@ -116,7 +116,7 @@ func TestWrongPeersAreRefusedOnBothSidesWithOneLine(t *testing.T) {
 		cert   *tls.Certificate
 		expect string // in the log of the side that is dialled
 	}{
-		{"a node of another cluster", other.Issue(t, mesh.NodeURI("c2", "b"), now), "of cluster c2, this is cluster c1"},
+		{"a node of another cluster", other.Issue(t, mesh.NodeURI("c2", "b"), now), "belongs to cluster c2, this is cluster c1"},
 		{"a node of a CA that only calls itself alike", sameName.Issue(t, mesh.NodeURI("c1", "b"), now), "unknown authority"},
 		{"an operator", ca.Issue(t, role, now), `\"operator\", not \"node\"`},
 		{"a certificate without our name", ca.Issue(t, host, now), "0 bellwether:// names"},
@@ -172,7 +172,7 @@ func TestDialRefusesWhoIsNotThatNode(t *testing.T) {
 		name, addr, node, alpn, want string
 	}{
 		{"another node answers", a.Addr().String(), "c", "bw-api/1", "it is node a, not node c"},
-		{"another cluster answers", x.Addr().String(), "a", "bw-api/1", "of cluster c2, this is cluster c1"},
+		{"another cluster answers", x.Addr().String(), "a", "bw-api/1", "belongs to cluster c2, this is cluster c1"},
 		{"nobody handles the protocol", a.Addr().String(), "a", "bw-pair/1", "does not serve this protocol"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -97,7 +97,7 @@ func TestWorkersThatServeNobodyForWantOfAMajorityAreTold(t *testing.T) {
 	}
 	said := map[string]rpc.LoadMsg{"n1": {Groups: []rpc.GroupLoad{{Group: 1, Silent: true}, {Group: 2, Silent: true}}}}
 	got := silentAlarms(st, said)
-	if len(got) != 1 || got[0].Code != "silenced:n1" || !strings.HasPrefix(got[0].Text, "p1, s1 on node n1 serve nobody") || !strings.Contains(got[0].WhatToDo, "'bellwether worker serve-alone'") {
+	if len(got) != 1 || got[0].Code != "silenced:n1" || !strings.HasPrefix(got[0].Text, "p1, s1 on node n1 stopped serving") || !strings.Contains(got[0].WhatToDo, "'bellwether worker serve-alone'") {
 		t.Errorf("alarms %+v", got)
 	}
 	said["n1"] = rpc.LoadMsg{Groups: []rpc.GroupLoad{{Group: 1}, {Group: 2}}}

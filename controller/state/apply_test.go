@@ -161,7 +161,7 @@ func TestRefusedCommandsSayWhyAndChangeNothing(t *testing.T) {
 		{"a subscriber without identities", put(subscriber("x@d")), state.Invalid, "no public identity"},
 		{"an identity that is no URI", put(subscriber("x@d", "x@d")), state.Invalid, "not a canonical sip: or tel: identity"},
 		{"an identity with parameters", put(subscriber("x@d", "sip:x@d;user=phone")), state.Invalid, "not a canonical"},
-		{"a new subscriber who exists", state.Command{PutSubscribers: &state.PutSubscribers{New: true, Subscribers: []state.Subscriber{subscriber("bob@d", "sip:bob@d")}}}, state.Exists, "bob@d exists already"},
+		{"a new subscriber who exists", state.Command{PutSubscribers: &state.PutSubscribers{New: true, Subscribers: []state.Subscriber{subscriber("bob@d", "sip:bob@d")}}}, state.Exists, "bob@d already exists"},
 		{"an unknown subscriber", state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "x@d"}}, state.NotFound, "subscriber x@d is unknown"},
 		{"a setting with a bad name", state.Command{Set: &state.Set{Name: "a b", Value: "x"}}, state.Invalid, "letters, digits"},
 		{"a setting that is too long", state.Command{Set: &state.Set{Name: "a", Value: strings.Repeat("x", 5000)}}, state.Invalid, "4096"},

@@ -204,7 +204,7 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 	newer := tokenFor(t, c, "n2")
 	refused(token, n2.ConfigFile(), "the first node does not know this token", "was replaced")
 	moved := configured(t, n2, n3.Address.String()+":7400", n3.Address.String()+":7401")
-	refused(newer, moved, "node n1 lists the controllers [n1 "+n1.Address.String()+":7400", "node n2 lists", n3.Address.String()+":7401", "write the same cluster.controllers on every node")
+	refused(newer, moved, "node n1 lists the controllers [n1 "+n1.Address.String()+":7400", "node n2 lists", n3.Address.String()+":7401", "set the same cluster.controllers on every node")
 	even := configured(t, n2, fmt.Sprintf("    - {name: n3, address: %s}\n", n3.Address.String()+":7400"), "")
 	refused(newer, even, "there are 2 controllers; write 1, 3 or 5 of them")
 	if _, err := os.Stat(filepath.Join(identity.Dir(n2.DataDir()), "node.key")); err == nil {
@@ -267,7 +267,7 @@ func TestSplitListsDoNotBegin(t *testing.T) {
 			}
 		}
 		a := alarmed(t, n, "controllers_differs")
-		if a.Severity != "critical" || !strings.Contains(a.Text, "n3 "+n3.Address.String()) || !strings.Contains(a.Text, "n4 127.") || !strings.Contains(a.WhatToDo, "write the same cluster.controllers on every node") {
+		if a.Severity != "critical" || !strings.Contains(a.Text, "n3 "+n3.Address.String()) || !strings.Contains(a.Text, "n4 127.") || !strings.Contains(a.WhatToDo, "set the same cluster.controllers on every node") {
 			t.Errorf("%s says %+v", n.Name, a)
 		}
 		if st, err := n.Admin.Status(within(t, 2*time.Second)); err != nil || st.Quorum {

@@ -179,7 +179,7 @@ func TestJoiningIsRefused(t *testing.T) {
 		{"in another role, with a token that was changed to it", func(_ *founder, token *Token, m *Machine) { token.Role, m.Role = "worker", "worker" }, otherRole, "for a controller, not for a worker", false},
 		{"with another list of controllers", func(_ *founder, _ *Token, m *Machine) { m.Controllers = other }, "controllers_differ",
 			"node n1 lists the controllers [n1 127.0.0.1:7400, n2 127.0.0.2:7400, n3 127.0.0.3:7400], node n2 lists [n1 127.0.0.1:7400, n2 127.0.0.2:7400, n4 127.0.0.4:7400]", false},
-		{"with two controllers", func(_ *founder, _ *Token, m *Machine) { m.Controllers = list[:2] }, "controllers_differ", "write the same cluster.controllers on every node", false},
+		{"with two controllers", func(_ *founder, _ *Token, m *Machine) { m.Controllers = list[:2] }, "controllers_differ", "set the same cluster.controllers on every node", false},
 		{"with another controller's address", func(_ *founder, _ *Token, m *Machine) {
 			m.Controllers = []Member{list[0], list[1], {"n3", "127.0.0.3:7401"}}
 		}, "controllers_differ", "n3 127.0.0.3:7401", false},
@@ -189,7 +189,7 @@ func TestJoiningIsRefused(t *testing.T) {
 		}, "clock", "1m30s behind the first node's, and at most 1s is allowed; set it ('timedatectl", false},
 		{"with a clock that is ahead", func(_ *founder, _ *Token, m *Machine) {
 			m.Now = func() time.Time { return time.Now().Add(1500 * time.Millisecond) }
-		}, "clock", "1.5s ahead of the founder's", false},
+		}, "clock", "1.5s ahead of the first node's", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := found(t)

@@ -233,7 +233,7 @@ func same(a, b []Member) bool {
 }
 
 func differ(node string, list []Member, other string, others []Member) error {
-	return refusef("controllers_differ", "node %s lists the controllers %s, node %s lists %s; write the same cluster.controllers on every node, then join again", node, Lists(list), other, Lists(others))
+	return refusef("controllers_differ", "node %s lists the controllers %s, node %s lists %s; set the same cluster.controllers on every node, then join again", node, Lists(list), other, Lists(others))
 }
 
 func addressOf(m Member) []netip.Addr {

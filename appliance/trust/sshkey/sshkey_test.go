@@ -68,7 +68,7 @@ func TestALineSaysWhoMayDoWhat(t *testing.T) {
 		{"a long name", line(k) + " " + strings.Repeat("é", 200), k, strings.Repeat("é", 64), api.Viewer, ""},
 		{"a role that does not exist", `environment="ROLE=root" ` + line(k) + " bob", k, "bob", "", `:2: ROLE is "root"`},
 		{"two roles", `environment="ROLE=viewer",environment="ROLE=operator" ` + line(k) + " bob", k, "bob", "", "or appears twice"},
-		{"an option that limits a key", `from="10.0.0.0/8" ` + line(k) + " bob", k, "bob", "", `:2: the option "from" is not known`},
+		{"an option that limits a key", `from="10.0.0.0/8" ` + line(k) + " bob", k, "bob", "", `:2: the option "from" is unknown`},
 		{"a short RSA key", line(short) + " bob", short, "bob", api.Viewer, "1024 bits is too short"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
