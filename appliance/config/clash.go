@@ -25,10 +25,11 @@ func (r *reader) clashes(c *Config) {
 		{"metrics.listen", c.Metrics.Listen},
 		{"console.listen", c.Console.Listen},
 	}
-	if all := c.Console.Listen; all.IsValid() && all.Addr().IsUnspecified() {
+	example := map[string]string{"console.listen": "2222", "metrics.listen": "9091"}
+	for _, all := range wants {
 		for _, w := range wants {
-			if w.key != "console.listen" && w.at.Port() == all.Port() {
-				r.problem(r.lines["console.listen"], fmt.Sprintf("console.listen binds port %d on every address, but %s already uses that port", all.Port(), w.key), "write a different port, such as 2222")
+			if all.at.Addr().IsUnspecified() && w.at != all.at && w.at.IsValid() && w.at.Port() == all.at.Port() {
+				r.problem(r.lines[all.key], fmt.Sprintf("%s binds port %d on every address, but %s already uses that port", all.key, w.at.Port(), w.key), "write a different port, such as "+example[all.key])
 				break
 			}
 		}

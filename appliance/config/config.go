@@ -174,7 +174,7 @@ type Console struct {
 
 // Metrics says where /metrics, /livez and /readyz are served.
 type Metrics struct {
-	Listen netip.AddrPort // loopback
+	Listen netip.AddrPort // any address of the machine, or all; loopback by default
 }
 
 // AdminSocket is the path of the admin API's unix socket.

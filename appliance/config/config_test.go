@@ -211,7 +211,6 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"a worker without kind", edit("{id: p1, kind: p-cscf}", "{id: p1}"), "f:23: workers[0] needs an id and a kind; write {id: p1, kind: p-cscf}"},
 		{"a webhook that is no URL", edit("metrics:", "alarms: {webhook: here}\nmetrics:"), `f:25: alarms.webhook "here" is not a URL with http or https; write a URL, such as https://alerts.example.org/bellwether`},
 		{"a syslog that is nowhere", edit("metrics:", "alarms: {syslog: \"udp://10.0.0.9\"}\nmetrics:"), `f:25: alarms.syslog "udp://10.0.0.9" is not a syslog destination; write local, or udp://10.0.0.9:514, or tcp://10.0.0.9:514`},
-		{"metrics for everyone", edit("127.0.0.2:9100", "10.0.0.2:9100"), `f:25: metrics.listen "10.0.0.2:9100" is not a loopback address, and metrics are for this machine only; write a loopback address and port, such as 127.0.0.1:9090`},
 		{"a log level that does not exist", edit("level: debug", "level: loud"), `f:26: log.level "loud" does not exist; write debug, info, warn or error`},
 		{"a log format that does not exist", edit("format: json", "format: xml"), `f:26: log.format "xml" does not exist; write text or json`},
 		{"sections that are missing", "log: {}\n", "f:1: node is missing; write node: {name: n1}\n" +

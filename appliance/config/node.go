@@ -87,7 +87,7 @@ func (r *reader) config(root *yaml.Node) *Config {
 		},
 		"metrics": func(n *yaml.Node) {
 			r.mapping(n, "metrics", fields{
-				"listen": parsed(r, "metrics.listen", &c.Metrics.Listen, "write a loopback address and port, such as 127.0.0.1:9090", loopback),
+				"listen": parsed(r, "metrics.listen", &c.Metrics.Listen, "write an IP address and port, such as 127.0.0.1:9090, or 0.0.0.0:9090 for all addresses", listener),
 			})
 		},
 		"log": func(n *yaml.Node) {

@@ -282,14 +282,6 @@ func listener(s string) (netip.AddrPort, error) {
 	return endpoint(s)
 }
 
-func loopback(s string) (netip.AddrPort, error) {
-	a, err := endpoint(s)
-	if err == nil && !a.Addr().IsLoopback() {
-		err = errors.New("is not a loopback address, and metrics are for this machine only")
-	}
-	return a, err
-}
-
 func serviceAddress(s string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(s)
 	switch {

@@ -182,6 +182,11 @@ func (r *reader) checkWebCall(c *Config) {
 	used := slices.ContainsFunc(c.Workers, func(w Worker) bool { return w.Kind == state.WebCall })
 	at := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(c.WebCallAddress(), port) }
 	taken := map[netip.AddrPort]string{c.Cluster.Address: "cluster.address", c.Metrics.Listen: "metrics.listen", c.Console.Listen: "console.listen"}
+	for key, all := range map[string]netip.AddrPort{"metrics.listen": c.Metrics.Listen, "console.listen": c.Console.Listen} {
+		if all.Addr().IsUnspecified() {
+			taken[at(all.Port())] = key
+		}
+	}
 	for key, port := range map[string]uint16{"sip.p_cscf": c.SIP.PCSCF, "sip.i_cscf": c.SIP.ICSCF, "sip.s_cscf": c.SIP.SCSCF} {
 		taken[netip.AddrPortFrom(c.SIP.Address, port)] = key
 	}

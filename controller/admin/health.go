@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// Health serves /metrics, /livez and /readyz, for a loopback listener.
+// Health serves /metrics, /livez and /readyz, for ServeHealth.
 // live and ready return nil, or why not; they are to judge from the data path
 // and to answer at once. A node that is not live should be restarted, one
 // that is not ready should get no new traffic.

@@ -2,6 +2,8 @@ package coordinator
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+
+	"bellwether/controller/state"
 )
 
 // takeovers counts what this controller committed, and how long planned ones
@@ -12,13 +14,17 @@ type takeovers struct {
 }
 
 func newTakeovers() takeovers {
-	return takeovers{
-		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "bellwether_takeovers_total", Help: "Takeovers that this node committed as leader, by reason."}, []string{"reason"}),
+	t := takeovers{
+		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "bellwether_takeovers_total", Help: "Failovers committed by this node as the leader, by reason."}, []string{"reason"}),
 		prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "bellwether_planned_outage_seconds", Help: "Outage of a group during the planned takeovers that this node ran.",
+			Name: "bellwether_planned_outage_seconds", Help: "Outage of a group during a planned failover run by this node.",
 			Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5},
 		}),
 	}
+	for _, reason := range state.Reasons { // increase() misses the first count of a series that is new
+		t.total.WithLabelValues(string(reason))
+	}
+	return t
 }
 
 // Collectors returns the metrics of the takeovers that this node carried out.

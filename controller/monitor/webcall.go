@@ -82,7 +82,7 @@ func proxyDesc(name, help string) *prometheus.Desc {
 
 var (
 	descWebConnections = proxyDesc("bellwether_webcall_connections", "Calls of any state at a web-call proxy: the load that balancers poll.")
-	descWebQueued      = proxyDesc("bellwether_webcall_queued", "Callers of a web-call proxy who wait for a free agent.")
+	descWebQueued      = proxyDesc("bellwether_webcall_queued", "Callers queued for an agent at a web-call proxy.")
 	descWebRedirects   = proxyDesc("bellwether_webcall_redirects_total", "Calls that came to a web-call proxy with a balancer's ticket.")
 	descWebCalls       = proxyDesc("bellwether_webcall_calls_total", "Calls that a web-call proxy started.")
 	descWebAnswered    = proxyDesc("bellwether_webcall_answered_total", "Calls of a web-call proxy that an agent answered.")

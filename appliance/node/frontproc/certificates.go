@@ -113,8 +113,8 @@ func peerCertificate(conn net.Conn) hub.Certificate {
 }
 
 var (
-	descJoin    = prometheus.NewDesc("bellwether_join_requests_total", "Requests of machines to join or to renew a certificate, by result.", []string{"result"}, nil)
-	descCertEnd = prometheus.NewDesc("bellwether_certificate_end_seconds", "When this node's certificate expires, in seconds since 1970.", nil, nil)
+	descJoin    = prometheus.NewDesc("bellwether_join_requests_total", "Requests to join the cluster or to renew a certificate, by result.", []string{"result"}, nil)
+	descCertEnd = prometheus.NewDesc("bellwether_certificate_end_seconds", "Expiry of this node's cluster certificate, as Unix time.", nil, nil)
 )
 
 // certificateCollector exports the metrics of joining and of this node's certificate.

@@ -26,9 +26,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"bellwether/appliance/config"
 	"bellwether/appliance/node/workerproc"
 	"bellwether/appliance/sys/loading"
@@ -210,14 +207,8 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	visits := newVisits(m.HandlePeople(access.Protocol), p.ctl.State)
 	p.serve(ctx, &wg, visits, p.backend.Handler(source{p.backend, p})) // whose watches leave room for those at the socket
 	wg.Go(func() { visits.watch(ctx) })
-	if cfg.Metrics.Listen.IsValid() {
-		l, err := net.Listen("tcp", cfg.Metrics.Listen.String())
-		if err != nil {
-			return fmt.Errorf("open the metrics port: %w", vip.ExplainBind("metrics.listen", err))
-		}
-		reg := prometheus.NewRegistry()
-		reg.MustRegister(append(p.coordinator.Collectors(), p.monitor.Collector(), certificateCollector{p})...)
-		p.serve(ctx, &wg, l, admin.Health(promhttp.HandlerFor(reg, promhttp.HandlerOpts{}), p.live, p.monitor.Ready))
+	if err := p.serveMetrics(ctx, &wg); err != nil {
+		return err
 	}
 	wg.Go(func() {
 		if err := p.introduce(ctx); err != nil {

@@ -84,6 +84,12 @@ func Machine(cfg *config.Config) []Finding {
 }
 
 func addresses(cfg *config.Config) Finding {
+	// A service address will not do: the node opens this port before it has that.
+	if a := cfg.Metrics.Listen.Addr(); a.IsValid() && !a.IsLoopback() && !a.IsUnspecified() {
+		if p, err := hostaddr.Find(a, ""); err == nil && !p.Lasting {
+			return Finding{"addresses", Failed, fmt.Sprintf("%s is not a permanent address of this machine", a), "set metrics.listen to one that is, or to 0.0.0.0"}
+		}
+	}
 	for i, a := range []netip.Addr{cfg.Cluster.Address.Addr(), cfg.SIP.Address, cfg.SIP.Address6} {
 		switch p, err := hostaddr.Find(a, cfg.SIP.Interface); {
 		case !a.IsValid() || a.IsLoopback():

@@ -119,7 +119,7 @@ func metrics(ctx context.Context, at netip.AddrPort) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := new(http.Transport).RoundTrip(req) // never through $HTTP_PROXY
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,75 @@
+package frontproc
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sys/unix"
+
+	"bellwether/controller/admin"
+	"bellwether/controller/vip"
+)
+
+// maxScrapes bounds concurrent scrapes; one more is answered 503.
+const maxScrapes = 8
+
+// serveMetrics opens metrics.listen and serves metrics and health checks until ctx ends.
+func (p *Process) serveMetrics(ctx context.Context, wg *sync.WaitGroup) error {
+	at, network := p.cfg.Metrics.Listen, "tcp"
+	if !at.IsValid() {
+		return nil
+	}
+	if at.Addr().Is4() {
+		network = "tcp4" // or 0.0.0.0 would include every IPv6 address
+	}
+	l, err := net.Listen(network, at.String())
+	if err != nil {
+		return fmt.Errorf("open the metrics port: %w", vip.ExplainBind("metrics.listen", err))
+	}
+	reg := prometheus.NewRegistry()
+	reg.MustRegister(append(p.coordinator.Collectors(), p.monitor.Collector(), certificateCollector{p}, nodeCollector{p})...)
+	metrics := promhttp.HandlerFor(reg, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
+	wg.Go(func() {
+		if err := admin.ServeHealth(ctx, l, admin.Health(metrics, p.live, p.monitor.Ready), p.log); err != nil {
+			p.log.Error("serve metrics", "err", err)
+		}
+	})
+	return nil
+}
+
+var (
+	descInfo     = prometheus.NewDesc("bellwether_build_info", "Always 1; the labels give this node's name and version.", []string{"node", "version"}, nil)
+	descDiskFree = prometheus.NewDesc("bellwether_disk_available_bytes", "Available space on the file system of this node's data directory.", nil, nil)
+	descDiskSize = prometheus.NewDesc("bellwether_disk_size_bytes", "Size of the file system of this node's data directory.", nil, nil)
+	descTLSEnd   = prometheus.NewDesc("bellwether_tls_certificate_end_seconds", "Expiry of this node's certificate for SIP over TLS, as Unix time; absent without one.", nil, nil)
+)
+
+// nodeCollector exports the version, the disk and the TLS certificate of this node.
+type nodeCollector struct{ p *Process }
+
+func (nodeCollector) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{descInfo, descDiskFree, descDiskSize, descTLSEnd} {
+		ch <- d
+	}
+}
+
+func (c nodeCollector) Collect(ch chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+	}
+	gauge(descInfo, 1, c.p.cfg.Node.Name, c.p.version)
+	var fs unix.Statfs_t
+	if unix.Statfs(c.p.cfg.Node.DataDir, &fs) == nil {
+		gauge(descDiskFree, float64(fs.Bavail)*float64(fs.Bsize))
+		gauge(descDiskSize, float64(fs.Blocks)*float64(fs.Bsize))
+	}
+	if c.p.sipcert != nil {
+		if cert, _ := c.p.sipcert.Status(); cert != nil { // errors raise an alarm
+			gauge(descTLSEnd, float64(cert.NotAfter.Unix()))
+		}
+	}
+}
