@@ -6,7 +6,7 @@ set -eu
 
 kamailio=/usr/lib/$(uname -m)-linux-gnu/kamailio/modules
 # command or file:Debian package
-wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip /usr/lib/baresip/modules/avcodec.so:baresip-ffmpeg linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules nginx:nginx-light turnserver:coturn}
+wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip /usr/lib/baresip/modules/avcodec.so:baresip-ffmpeg linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules nginx:nginx-light turnserver:coturn prometheus:prometheus promtool:prometheus}
 
 PATH=$PATH:/usr/sbin:/sbin
 missing=
@@ -50,9 +50,10 @@ if ! apt install --no-install-recommends $packages; then
 		refuse "apt-get could not install them, as shown above"
 	fi
 fi
-# Debian starts these as services that listen to the network, Kamailio on the port that the demo needs.
+# Debian starts these as services that listen to the network, Kamailio on the port that the demo needs
+# and Prometheus on that of a node's metrics.
 for package in $packages; do
-	case $package in kamailio | nginx-light | coturn | janus)
+	case $package in kamailio | nginx-light | coturn | janus | prometheus)
 		if [ -d /run/systemd/system ]; then $as systemctl disable --now "${package%-light}" >>"$log" 2>&1 || true; fi ;;
 	esac
 done
