@@ -374,7 +374,7 @@ func TestADataDirectoryIsRefusedToOthers(t *testing.T) {
 	}{
 		{"the owner comes back", dir, "c1", "n1", members, "", false},
 		{"another cluster", dir, "c2", "n1", members, "belongs to cluster c1, this is cluster c2", true},
-		{"another node", dir, "c1", "n2", members, "is node n1's, this is node n2", true},
+		{"another node", dir, "c1", "n2", members, "belongs to node n1, this is node n2", true},
 		{"other controllers", dir, "c1", "n1", members[:1], "bootstrapped with the controllers [n1 n2 n3]", false},
 		{"a log of unknown origin", stray, "c1", "n1", members, "holds raft.db but no member.json", true},
 		{"a file that is not JSON", broken, "c1", "n1", members, "unexpected end of JSON", false},

@@ -78,12 +78,12 @@ func TestAddressesAndCallRecordsThatFailAreTold(t *testing.T) {
 	w, _ := n.serving()
 	w.tell(rpc.Load, rpc.LoadMsg{CDRError: "no space left", CDRLost: 2})
 	st := n.status("call records fail", func(st api.Status) bool { return len(st.Alarms) == 1 })
-	if a := st.Alarms[0]; a.Code != "call_records_failed:n1" || !strings.Contains(a.Text, "no space left; 2 were lost") {
+	if a := st.Alarms[0]; a.Code != "call_records_failed:n1" || !strings.Contains(a.Text, "no space left; 2 lost") {
 		t.Errorf("alarm %+v", a)
 	}
 	w.tell(rpc.Load, rpc.LoadMsg{Dropped: map[string]uint64{rpc.Defect: 3}})
 	st = n.status("a defect is told", func(st api.Status) bool { return len(st.Alarms) == 1 && st.Alarms[0].Code == "defect:n1" })
-	if a := st.Alarms[0]; !strings.Contains(a.Text, "3 times") {
+	if a := st.Alarms[0]; !strings.Contains(a.Text, "3 internal errors") {
 		t.Errorf("alarm %+v", a)
 	}
 	w.tell(rpc.Load, rpc.LoadMsg{CDRLost: 2})

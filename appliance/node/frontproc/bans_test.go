@@ -79,7 +79,7 @@ func TestBansOfOperators(t *testing.T) {
 		t.Errorf("status: %+v, %v", s.Refused, err)
 	}
 	_, err = n.admin.RemoveBan(ctx, netip.PrefixFrom(n.host(8), 32))
-	if err == nil || !strings.Contains(err.Error(), "neither banned nor allowed; list what is") {
+	if err == nil || !strings.Contains(err.Error(), "neither banned nor allowed; list the entries") {
 		t.Errorf("removed what was not there: %v", err)
 	}
 	if log := n.log.String(); !strings.Contains(log, "audit: ban add") || !strings.Contains(log, fmt.Sprint(enemy)) || !strings.Contains(log, "audit: ban remove") {

@@ -212,7 +212,7 @@ func TestWhyThereIsNoAccess(t *testing.T) {
 		{"expired", n.pass(n.ca, "old", api.Viewer, time.Nanosecond, false), "", api.Invalid, []string{"the access of old expired on ", "ask an administrator for a new file: bellwether access grant old"}},
 		{"another cluster", elsewhere, "", api.Unreachable, []string{"is not a node of cluster other (c2)", "name a node of that cluster with --cluster"}},
 		{"an authority that only calls itself alike", n.pass(alike, "anna", api.Viewer, time.Hour, false), "", api.Unreachable, []string{"is not a node of cluster test (c1)"}},
-		{"a closed port", good, closed, api.Unreachable, []string{"no controller of cluster test answers (" + closed + ": the port is closed); see whether"}},
+		{"a closed port", good, closed, api.Unreachable, []string{"no controller of cluster test answers (" + closed + ": the port is closed); check that"}},
 		{"a port of something else", good, net.JoinHostPort(n.host(1).String(), "9090"), api.Unreachable, []string{"no controller of cluster test answers"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -65,9 +65,9 @@ func checkKey(key string) error {
 		return nil
 	}
 	if near, ok := config.Nearest(strings.ToLower(key), answerKeys); ok {
-		return fmt.Errorf("%.40q is not an expected key; did you mean %s?", key, near)
+		return fmt.Errorf("%.40q is not a known key; did you mean %s?", key, near)
 	}
-	return fmt.Errorf("%.20q is not an expected key; remove it, or write one of %s", key, strings.Join(answerKeys, ", "))
+	return fmt.Errorf("%.20q is not a known key; remove it, or use one of %s", key, strings.Join(answerKeys, ", "))
 }
 
 // scalar returns the text of a node, "" for null, and false for a list or a mapping.

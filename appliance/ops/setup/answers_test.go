@@ -46,8 +46,8 @@ func TestMistakesInTheAnswersAreNamedWithoutTheToken(t *testing.T) {
 		"token: " + secret:                       "write cluster: join",
 		"cluster: join\nTOKEN: " + secret:        "did you mean token?",
 		founder + "---\ndomain: other.test\n":    "answers:5: a second document begins here",
-		founder + "hostname: n1\n":               `"hostname" is not an expected key; remove it, or write one of cluster,`,
-		founder + "cluster: ｎｅｗ\n":               `cluster: "\uff4e\uff45\uff57" is no choice`,
+		founder + "hostname: n1\n":               `"hostname" is not a known key; remove it, or use one of cluster,`,
+		founder + "cluster: ｎｅｗ\n":               `cluster: "\uff4e\uff45\uff57" is not a choice`,
 		"nodes:\n  - {name: n2}\n":               "answers:1: an entry of nodes is not NAME=ADDRESS; write nodes: n2=192.0.2.2",
 	} {
 		_, err := answer(text)
