@@ -21,6 +21,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"bellwether/controller/hep"
 	"bellwether/controller/state"
 )
 
@@ -59,6 +60,7 @@ type Config struct {
 	Flood   Flood
 	CDR     CDR
 	Trace   Trace
+	HEP     hep.Config // without a NodeName, Node.Name is sent
 	Metrics Metrics
 	Log     Log
 	Alarms  Alarms
@@ -72,7 +74,7 @@ type Config struct {
 // sections returns the parts of the file that are each defined in one place. The
 // settings of a worker kind are a field of Config and an entry here.
 func sections() []section {
-	return []section{cdrSection(), traceSection(), webCallSection(), voicemailSection(), pnSection()}
+	return []section{cdrSection(), traceSection(), hepSection(), webCallSection(), voicemailSection(), pnSection()}
 }
 
 // Node names this machine and its directories.

@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net"
@@ -93,16 +92,7 @@ func (r *reader) webCallFields(w *WebCall) fields {
 			return uint16(n), err
 		})
 	}
-	// A problem must not show the value.
-	secret := func(key string, dst *string) read {
-		return func(n *yaml.Node) {
-			if n.Kind != yaml.ScalarNode {
-				r.problem(n.Line, "webcall."+key+" is not text", "write it in quotes")
-			} else {
-				*dst, _ = r.text(n, "webcall."+key, "write it in quotes")
-			}
-		}
-	}
+	secret := func(key string, dst *string) read { return r.secret("webcall."+key, dst) }
 	return fields{
 		"address":        parsed(r, "webcall.address", &w.Address, "write an address that is fixed to this machine, such as 10.0.0.1", serviceAddress),
 		"public_address": parsed(r, "webcall.public_address", &w.PublicAddress, "write the address that browsers reach, such as 203.0.113.5", serviceAddress),
@@ -136,13 +126,6 @@ func (r *reader) webCallFields(w *WebCall) fields {
 
 func (w *WebCall) values() []value {
 	list := func(all any) string { return strings.Trim(fmt.Sprint(all), "[]") }
-	masked := func(secret string) string {
-		if secret == "" {
-			return ""
-		}
-		sum := sha256.Sum256([]byte(secret))
-		return fmt.Sprintf("(%x)", sum[:2])
-	}
 	var all []value
 	for _, v := range []struct {
 		key   string

@@ -52,6 +52,7 @@ type Node struct {
 	level     slog.LevelVar
 	log       *slog.Logger
 	reloading sync.Mutex
+	appliers  []func(*config.Config)        // guarded by reloading
 	current   atomic.Pointer[config.Config] // what applies now: the start's, with what reloads changed
 }
 
@@ -178,7 +179,7 @@ func (n *Node) Front(ctx context.Context) error {
 	}
 	defer n.reloads(ctx)()
 	return frontproc.Run(ctx, cfg, id, frontproc.Options{
-		Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload,
+		Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload, OnReload: n.onReload,
 		Installation: n.installation(os.Getppid()), Kinds: kinds.All(n.current.Load),
 	})
 }
@@ -226,7 +227,7 @@ func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Ident
 	if isController(cfg) {
 		part(func(ready func()) error {
 			return frontproc.Run(ctx, cfg, id, frontproc.Options{
-				Version: n.Version, Log: n.log, Ready: ready, Reload: n.reload,
+				Version: n.Version, Log: n.log, Ready: ready, Reload: n.reload, OnReload: n.onReload,
 				Installation: n.installation(os.Getpid()), Kinds: kinds.All(n.current.Load),
 			})
 		})
@@ -294,10 +295,22 @@ func (n *Node) reload() (applied, pending []config.Change, err error) {
 	now.SIP.T1 = next.SIP.T1
 	now.SIP.MinExpires, now.SIP.MaxExpires, now.SIP.DefaultExpires = next.SIP.MinExpires, next.SIP.MaxExpires, next.SIP.DefaultExpires
 	now.SIP.SessionExpires, now.SIP.MinSE = next.SIP.SessionExpires, next.SIP.MinSE
+	now.HEP = next.HEP
 	n.level.Set(now.Log.Level)
 	n.current.Store(&now)
+	for _, apply := range n.appliers {
+		apply(&now)
+	}
 	n.log.Info("configuration reloaded", "applied", keys(applied), "need_restart", keys(pending))
 	return applied, pending, nil
+}
+
+// onReload calls apply with the configuration in force, at once and after each reload.
+func (n *Node) onReload(apply func(*config.Config)) {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	n.appliers = append(n.appliers, apply)
+	apply(n.current.Load())
 }
 
 func split(changes []config.Change) (applied, pending []config.Change) {

@@ -39,6 +39,7 @@ import (
 	"time"
 
 	"bellwether/controller/guard"
+	"bellwether/controller/hep"
 	"bellwether/controller/link"
 	"bellwether/controller/policy"
 	"bellwether/controller/state"
@@ -84,7 +85,8 @@ type Config struct {
 	TLS     *tls.Config    // of the port above each P entry; nil: there is none
 	Trunks  []netip.Prefix // networks that may use nothing but that
 	Home    home.Network
-	Log     *slog.Logger // nil: slog.Default()
+	HEP     *hep.Exporter // gets a copy of each message of phones and peers; may be nil
+	Log     *slog.Logger  // nil: slog.Default()
 	// Gone tells a worker process that nothing can be sent over a flow any
 	// more: one that was bound to a group of that process when its connection
 	// ended, or one over which a request of that process could not be sent. It
@@ -115,6 +117,7 @@ type Front struct {
 	tls      *tls.Config
 	trunks   []netip.Prefix
 	home     home.Network
+	hep      *hep.Exporter
 	places   places
 	standing standing
 	gone     func(to *link.Conn, flow sipmsg.Flow)
@@ -155,7 +158,7 @@ type Front struct {
 func New(cfg Config, cl Cluster) (*Front, error) {
 	f := &Front{
 		node: cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
-		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks, home: cfg.Home,
+		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks, home: cfg.Home, hep: cfg.HEP,
 	}
 	if f.guard == nil {
 		f.guard = guard.New(guard.Default())

@@ -133,6 +133,7 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 		}
 		return
 	}
+	r.capture(sipmsg.UDP, remote, r.at.addr, raw)
 	if err := r.msg.Parse(raw); err != nil {
 		r.malformed(err, flow)
 		return
@@ -343,6 +344,9 @@ func (r *receiver) reply(status int, reason string, flow sipmsg.Flow) {
 // respond sends an answer back: over the connection, or to an address.
 func (r *receiver) respond(resp *sipmsg.Message, to netip.AddrPort) {
 	raw := resp.Append(nil)
+	if r.stream == nil {
+		r.capture(sipmsg.UDP, r.at.addr, to, raw)
+	}
 	if r.stream != nil && r.stream.send(raw, sender{}) || r.stream == nil && r.send(r.socket, raw, to) {
 		r.count.reply(resp.Status())
 	}

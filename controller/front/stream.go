@@ -402,6 +402,7 @@ func (in *inbound) message(r *reading, raw []byte) {
 		return
 	}
 	in.active(r.now)
+	in.captureReceived(raw)
 	if cause, ok := r.takes(); !ok { // since it was read
 		in.pass()
 		ok = r.await(in.stream)
@@ -464,6 +465,7 @@ func (in *inbound) unframed(r *reading, bad *sipmsg.FrameError) Ending {
 	r.from = r.source(in.flow(), r.now)
 	answered := false
 	if r.guard.Charge(r.from, guard.Malformed, r.now) && bad.Status != 0 {
+		in.captureReceived(bad.Head)
 		_ = r.msg.Parse(bad.Head) // that it is wrong is known
 		if answered = r.msg.Answerable(); answered {
 			r.reply(bad.Status, bad.Reason, in.flow())

@@ -237,6 +237,9 @@ func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 	}
 	switch s.Flow.Transport {
 	case sipmsg.UDP:
+		if !link.Sealed(s.Raw) { // otherwise it is for a worker of another node
+			f.capture(sipmsg.UDP, l.addr, s.Flow.Remote, s.Raw)
+		}
 		f.send(l.toward(s.Flow.Remote), s.Raw, s.Flow.Remote)
 	case sipmsg.TCP, sipmsg.TLS:
 		f.pending.answered(s)

@@ -99,6 +99,7 @@ func (s *stream) write() {
 		for _, q := range batch {
 			bufs = append(bufs, q.raw)
 			size += len(q.raw)
+			s.captureSent(q.raw)
 		}
 		_ = s.nc.SetWriteDeadline(time.Now().Add(f.streams.Stall)) // a closed connection fails at the write
 		out, to := bufs, net.Conn(s.nc)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
 )
 
 const (
@@ -72,7 +73,7 @@ func probe(ctx context.Context, entry netip.AddrPort, n int) error {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
 	local := c.LocalAddr().String()
-	id := fmt.Sprintf("ready-%d-%s", n, local)
+	id := fmt.Sprintf("%sready-%d-%s", sipmsg.KeepAliveCallID, n, local)
 	msg := fmt.Sprintf("OPTIONS sip:%[1]s SIP/2.0\r\nVia: SIP/2.0/UDP %[2]s;branch=z9hG4bK%[4]d;rport\r\nMax-Forwards: 70\r\n"+
 		"From: <sip:ready@%[2]s>;tag=%[4]d\r\nTo: <sip:%[1]s>\r\nCall-ID: %[3]s\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n",
 		entry, local, id, time.Now().UnixNano())

@@ -300,7 +300,7 @@ func TestNATMappingsAreKeptOpen(t *testing.T) {
 	pings := func(c *ims, p *cscftest.Phone) (n int) {
 		for range 100 {
 			c.Sleep(time.Second)
-			if m, ok := p.Take(); ok && m.Method() == "OPTIONS" {
+			if m, ok := p.Take(); ok && m.Method() == "OPTIONS" && strings.HasPrefix(m.CallID(), sipmsg.KeepAliveCallID) {
 				p.Answer(m, 200)
 				n++
 			}

@@ -100,9 +100,9 @@ func (c *CSCF) sendKeepAlive(b *binding) {
 	m.Add(sipmsg.MaxForwards, "70")
 	m.Add(sipmsg.From, "<sip:"+c.cfg.Domain+">;tag="+id[:8])
 	m.Add(sipmsg.To, "<"+b.Contacts[0]+">")
-	m.Add(sipmsg.CallID, id)
+	m.Add(sipmsg.CallID, sipmsg.KeepAliveCallID+id)
 	m.Add(sipmsg.CSeq, "1 OPTIONS")
-	c.cfg.Do(id, func(l *transaction.Layer, err error) {
+	c.cfg.Do(m.CallID(), func(l *transaction.Layer, err error) {
 		if err == nil { // otherwise another worker serves the group, and sends the next one
 			l.Env().Send(transaction.Peer{Flow: b.Flow}, m.Bytes())
 		}

@@ -46,7 +46,7 @@ func (l *Log) Find(q Query) (found []Message, more bool) {
 				return found, true
 			}
 			m.Raw = bytes.Clone(m.Raw)
-			mask(m.Raw)
+			Mask(m.Raw)
 			found = append(found, m)
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// mask overwrites with x what is secret in a message: the answers to challenges
+// Mask overwrites with x what is secret in a message: the answers to challenges
 // (RFC 7616 §3.4, RFC 3310 §3.4), the keys that an S-CSCF sends to a P-CSCF
 // (TS 24.229 §5.4.1.2.1), and those of media in SDP (RFC 4568, RFC 8866 §5.12,
 // RFC 8839 §5.4, RFC 4567). It reads no more than lines, so that nothing is shown
 // because a message, or one in its body, is not well-formed. The length stays.
-func mask(raw []byte) {
+func Mask(raw []byte) {
 	for rest := raw; len(rest) > 0; {
 		n := lineLen(rest, true)
 		maskHeader(rest[:n])

@@ -30,7 +30,7 @@ func TestSecretsAreMasked(t *testing.T) {
 			for _, end := range []string{"\r\n", "\n", "\r"} {
 				const frame = "INVITE sip:b@h SIP/2.0\r\nSupported: k=v\r\n\r\n"
 				raw := []byte(frame + tt.line + end + "v=0" + end)
-				mask(raw)
+				Mask(raw)
 				if got := strings.TrimSuffix(strings.TrimPrefix(string(raw), frame), end+"v=0"+end); got != tt.want {
 					t.Errorf("got %q, want %q", got, tt.want)
 				}
@@ -44,7 +44,7 @@ func FuzzMask(f *testing.F) {
 	f.Add([]byte("Authorization:response\r\na=\nk=\r:"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		out := bytes.Clone(in)
-		mask(out)
+		Mask(out)
 		if len(out) != len(in) {
 			t.Fatalf("%d bytes became %d", len(in), len(out))
 		}
@@ -56,7 +56,7 @@ func FuzzMask(f *testing.F) {
 		// A credential is hidden wherever it stands.
 		const secret = "5ecretAnswer"
 		raw := append(bytes.Clone(in), "\r\nAuthorization: Digest nc=1, response=\""+secret+"\"\r\nk="+secret+"\r\n"...)
-		if mask(raw); bytes.Contains(raw, []byte(secret)) {
+		if Mask(raw); bytes.Contains(raw, []byte(secret)) {
 			t.Fatalf("a secret is left in %q", raw)
 		}
 	})

@@ -36,7 +36,7 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 	}
 	p.front, err = front.New(front.Config{
 		Node: node, Guard: limits, Log: p.log, Gone: hub.FlowGone, Heard: heard, Clock: lease.Clock(),
-		TLS: p.secure(), Trunks: cfg.TLS.Trunks, Home: cfg.Home(),
+		TLS: p.secure(), Trunks: cfg.TLS.Trunks, Home: cfg.Home(), HEP: p.hep,
 	}, p.ctl)
 	if err != nil {
 		return fmt.Errorf("open the SIP ports: %w", err)

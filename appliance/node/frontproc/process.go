@@ -39,6 +39,7 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/coordinator"
 	"bellwether/controller/front"
+	"bellwether/controller/hep"
 	"bellwether/controller/hub"
 	"bellwether/controller/mesh"
 	"bellwether/controller/monitor"
@@ -63,6 +64,8 @@ type Options struct {
 	Ready   func()      // called once the sockets are open
 	// Reload applies the configuration file again; nil where the node cannot.
 	Reload func() (applied, pending []config.Change, err error)
+	// OnReload calls apply with the configuration in force, at once and after each reload; may be nil.
+	OnReload func(apply func(*config.Config))
 
 	// Installation is nil where nobody would start the node again.
 	Installation backend.Installation
@@ -78,6 +81,7 @@ type Process struct {
 	ctl         *consensus.Controller
 	mesh        *mesh.Mesh
 	front       *front.Front
+	hep         *hep.Exporter
 	hub         *hub.Hub
 	broadcasts  map[state.Kind]chan []byte // for the Front hooks
 	coordinator *coordinator.Coordinator
@@ -157,6 +161,8 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		return err
 	}
 	p.certificates(id.Dir(), m)
+	p.startHEP(o)
+	defer p.hep.Close()
 	if err := p.assemble(mc.Members); err != nil {
 		return err
 	}

@@ -85,6 +85,7 @@ func Gather(ctx context.Context, file, version string, since time.Duration) ([]F
 	cfg.Text = "" // nobody knows what its comments say
 	shown := *cfg
 	shown.WebCall.Password, shown.WebCall.VisitorSecret, shown.WebCall.TURNSecret = "", "", ""
+	shown.HEP.Password = ""
 	add("config.json", func(context.Context) ([]byte, error) { return indented(shown, nil) })
 	add("settings.json", func(ctx context.Context) ([]byte, error) { return indented(admin.Settings(ctx)) })
 	add("metrics.txt", func(ctx context.Context) ([]byte, error) { return metrics(ctx, cfg.Metrics.Listen) })
@@ -136,7 +137,7 @@ func secrets(cfg *config.Config) (all []string) {
 		text, _ := os.ReadFile(file) // not each node has each
 		all = append(all, strings.Fields(string(text))...)
 	}
-	all = append(all, cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret)
+	all = append(all, cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret, cfg.HEP.Password)
 	if u, err := url.Parse(cfg.Alarms.Webhook); err == nil {
 		all = append(all, u.User.String(), u.RawQuery)
 	}

@@ -52,7 +52,7 @@ var imports = map[string][]string{
 	},
 
 	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
-	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub"),
+	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
 	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/mesh", "controller/rpc", "controller/state", "cscf/sipmsg", "ha/pair"},
@@ -64,6 +64,7 @@ var imports = map[string][]string{
 	"controller/api":    {},
 	"controller/link":   {"controller/cadence", "controller/crew", "controller/wire", "cscf/sipmsg"},
 	"controller/wire":   {},
+	"controller/hep":    {"cscf/sipmsg", "cscf/trace"},
 	"controller/front":  {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token", "cscf/admission", "cscf/eventrouter"},
 	"controller/mesh":   {"controller/cadence", "controller/wire"},
 	"controller/state":  {},
