@@ -59,7 +59,7 @@ func (a *app) demo() *cobra.Command {
 		Short: "Run three nodes here, with phones that call each other",
 		Long: "Run a cluster of three nodes on 127.0.0.1, 127.0.0.2 and 127.0.0.3, with subscribers and\n" +
 			"built-in phones that register and call each other. On a terminal it opens the terminal UI, in which\n" +
-			"you can fail workers and nodes over under these calls; it ends when you quit.",
+			"F fails the selected node over, B gives it back, K kills it and U restarts it. It ends when you quit.",
 		Example: "  bellwether demo\n  bellwether demo --no-tui --for 20s --json\n  bellwether demo --chaos --kills 100 --kinds worker --load standard --json",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {

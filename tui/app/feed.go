@@ -79,8 +79,12 @@ func (f *feed) store(wake bool, change func(*newsMsg)) {
 
 func (f *feed) run() {
 	for f.ctx.Err() == nil {
+		began := time.Now()
 		err := f.listen()
 		f.put(func(n *newsMsg) { n.Lost = reason(err) })
+		if time.Since(began) > again {
+			continue // at once: the client may reach another node
+		}
 		select {
 		case <-f.ctx.Done():
 		case <-time.After(again):

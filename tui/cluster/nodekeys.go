@@ -10,11 +10,6 @@ import (
 	"bellwether/tui/view"
 )
 
-// drained reports whether there is something of a node that resuming it gives back.
-func drained(c *view.Context, n api.Node) bool {
-	return n.Connected && n.Holder != "" || slices.ContainsFunc(c.Status.Workers, func(w api.Worker) bool { return w.Node == n.Name && w.Mode != "" })
-}
-
 // empty reports whether nothing is left on a node that draining it would move.
 func empty(c *view.Context, n api.Node) bool {
 	return !n.Leader && (n.Service == "" || n.Holder != "") && idle(c, n)

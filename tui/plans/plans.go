@@ -10,14 +10,12 @@ package plans
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/tui/draw"
 	"bellwether/tui/view"
 )
 
@@ -85,8 +83,8 @@ func (d Dialog) Keys(c *view.Context) []view.Key {
 	if d.phase == running {
 		// Not by enter: who presses that twice would not see what became of it.
 		return append([]view.Key{
-			{On: []string{"esc"}, Help: "close; the cluster goes on with it", Do: d.closes},
-			{On: []string{"enter"}, Help: "close", Off: "it is under way; esc closes this, and the cluster goes on with it"},
+			{On: []string{"esc"}, Help: "close; the plan keeps running", Do: d.closes},
+			{On: []string{"enter"}, Help: "close", Off: "the plan is running; esc closes the dialog without stopping it"},
 		}, d.scroll(c)...)
 	}
 	keys := d.buttons(c).Press(d.choose)
@@ -98,7 +96,7 @@ func (d Dialog) Keys(c *view.Context) []view.Key {
 		}
 		keys = append(keys, yes)
 	}
-	if next := d.next(); next != nil {
+	if next := d.next(c); next != nil {
 		keys = append(keys, *next)
 	}
 	return append(keys, d.scroll(c)...)
@@ -129,7 +127,7 @@ func (d Dialog) buttons(c *view.Context) view.Buttons {
 			d.phase, d.since, d.steps, d.note = running, c.Now, map[int]api.PlanProgress{}, ""
 			return d, []view.Ask{d.run()}
 		}})
-	} else if next := d.next(); next != nil {
+	} else if next := d.next(c); next != nil {
 		b.Keys = append(b.Keys, *next)
 	}
 	return b
@@ -137,14 +135,14 @@ func (d Dialog) buttons(c *view.Context) view.Buttons {
 
 // next is what can follow: the change that takes this one back, by the key that does so
 // on the pages, or this one by force, where it was refused but for that.
-func (d Dialog) next() *view.Key {
+func (d Dialog) next(c *view.Context) *view.Key {
 	r, k := api.PlanRequest{Target: d.request.Target}, view.Key{Hint: true, Role: api.Operator}
 	var e *api.Error
 	switch {
 	case d.phase != over:
 		return nil
 	case errors.As(d.err, &e) && e.Force && !d.request.Force:
-		r, k.On, k.Help = d.request, []string{"f"}, "plan it by force"
+		r, k.On, k.Help = d.request, []string{"f"}, "force"
 		r.Force = true
 	case d.err != nil || d.result.Result != api.Done:
 		return nil
@@ -159,8 +157,20 @@ func (d Dialog) next() *view.Key {
 	default:
 		return nil
 	}
+	k.Off = syncing(c, r)
 	k.Do = func() (view.Screen, []view.Ask) { return d, []view.Ask{view.Close{}, view.Plan{Request: r}} }
 	return &k
+}
+
+// syncing says which worker a giveback has to wait for; empty: none.
+func syncing(c *view.Context, r api.PlanRequest) string {
+	for _, w := range c.Status.Workers {
+		target := r.Kind == api.NodeGiveback && w.Node == r.Target || r.Kind == api.WorkerGiveback && w.ID == r.Target
+		if target && !r.Force && w.Standby == w.ID && w.StandbyState() == api.StateSyncing {
+			return w.ID + " is still syncing; try again in a moment"
+		}
+	}
+	return ""
 }
 
 // verb is what a kind of plan does, for a button.
@@ -209,7 +219,7 @@ func (d Dialog) answered(m view.Answer) (view.Screen, []view.Ask) {
 	case m.Name == "plan":
 		d.phase, d.plan = shown, m.Value.(api.Plan)
 		if d.note != "" {
-			d.note += " This is the plan as it is now."
+			d.note += " This is the current plan."
 		}
 	case errors.As(m.Err, &e) && e.Code == api.Conflict:
 		d.since = time.Time{}
@@ -225,173 +235,4 @@ func (d Dialog) answered(m view.Answer) (view.Screen, []view.Ask) {
 		}
 	}
 	return d, nil
-}
-
-// View draws the plan, or what became of it.
-func (d Dialog) View(c *view.Context, w, h int) []string {
-	foot := d.foot(c, w)
-	return draw.Crop(append(d.part(d.lines(c, w), h-len(foot)), foot...), w, h)
-}
-
-func (d Dialog) lines(c *view.Context, w int) (lines []string) {
-	add := func(s draw.Style, text string) {
-		for _, l := range draw.Wrap(draw.Clean(text), w) {
-			lines = append(lines, s.In(l))
-		}
-	}
-	if d.note != "" {
-		add(draw.Warn, d.note)
-	}
-	switch {
-	case d.phase == asking:
-		add(draw.Dim, "The cluster works out what this would do ...")
-	case d.err != nil:
-		d.failed(add)
-	case d.phase == over:
-		d.done(add)
-	case len(d.plan.Steps) == 0:
-		add(draw.Normal, "Nothing to do: it is so already.")
-	default:
-		d.proposed(add)
-		if d.phase == running {
-			add(draw.Strong, "Under way for "+c.Now.Sub(d.since).Truncate(time.Second).String()+" ...")
-		}
-	}
-	return lines
-}
-
-// part is what there is room for: the end, where what matters stands, or what the
-// operator went up to.
-func (d Dialog) part(lines []string, room int) []string {
-	over := len(lines) - room
-	if over <= 0 || room <= 0 {
-		return lines[:min(len(lines), max(0, room))]
-	}
-	up := min(d.up, over)
-	out := slices.Clone(lines[over-up:][:room])
-	if up > 0 {
-		out[room-1] = draw.Dim.In(fmt.Sprintf("(%d lines below: down)", up+1))
-	}
-	if up < over {
-		out[0] = draw.Dim.In(fmt.Sprintf("(%d lines above: up)", over-up+1))
-	}
-	return out
-}
-
-// scroll are the keys that go through a plan that is higher than the window.
-func (d Dialog) scroll(c *view.Context) []view.Key {
-	over := max(0, len(d.lines(c, c.Width))-(c.Height-len(d.foot(c, c.Width))))
-	key := func(help string, up int, on ...string) view.Key {
-		k := view.Key{On: on, Help: help, Do: func() (view.Screen, []view.Ask) { d.up = max(0, min(up, over)); return d, nil }}
-		if over == 0 {
-			k.Off = "all of it is shown"
-		}
-		return k
-	}
-	at := min(d.up, over)
-	return []view.Key{key("up", at+1, "up", "k"), key("down", at-1, "down", "j"), key("the beginning", over, "home", "pgup"), key("the end", 0, "end", "pgdown")}
-}
-
-func (d Dialog) proposed(add func(draw.Style, string)) {
-	for i, s := range d.plan.Steps {
-		text, style := fmt.Sprintf("%d. %s", i+1, s.Text), draw.Normal
-		if p, ok := d.steps[i+1]; ok {
-			text, style = text+": "+string(p.State), draw.Strong
-			if p.OutageMS > 0 {
-				text += fmt.Sprintf(", outage %.1f ms", p.OutageMS)
-			}
-		}
-		add(style, text)
-	}
-	e := d.plan.Effects
-	if e.Users+e.Calls == 0 {
-		add(draw.Normal, "Moved:   nobody")
-	} else {
-		add(draw.Normal, fmt.Sprintf("Moved:   %s, %s", plural(e.Users, "user"), plural(e.Calls, "call")))
-	}
-	if e.Lost+e.Exposed == 0 {
-		add(draw.Good, "Lost:    nothing")
-	} else {
-		add(draw.Bad, fmt.Sprintf("MAY LOSE %s; %s may have to register again", plural(e.Lost, "call"), plural(e.Exposed, "user")))
-	}
-	if len(e.Addresses) > 0 {
-		add(draw.Normal, "Address: of node "+strings.Join(e.Addresses, ", "))
-	}
-	if q := e.Quorum; q.Controllers > 0 {
-		add(draw.Normal, fmt.Sprintf("Quorum:  %d of %d controllers are there afterwards, %d are needed", q.Up, q.Controllers, q.Needed))
-	}
-	for _, w := range d.plan.Warnings {
-		add(draw.Warn, "Note:    "+w)
-	}
-}
-
-func (d Dialog) failed(add func(draw.Style, string)) {
-	var e *api.Error
-	refused := errors.As(d.err, &e) && e.Code != api.Unreachable && e.Code != api.Unavailable
-	if e == nil {
-		e = &api.Error{Message: d.err.Error()}
-	}
-	add(draw.Bad, e.Message)
-	if !d.since.IsZero() && !refused {
-		add(draw.Warn, "It is not known what was done. What was begun is carried out without this window: look at the workers and the events before you do it again.")
-	} else if e.WhatToDo != "" {
-		add(draw.Normal, e.WhatToDo)
-	}
-}
-
-func (d Dialog) done(add func(draw.Style, string)) {
-	style := draw.Bad
-	if d.result.Result == api.Done {
-		style = draw.Good
-	}
-	for i, s := range d.result.Steps {
-		text := fmt.Sprintf("%d. %s: %s", i+1, s.Text, s.Result)
-		if s.OutageMS > 0 {
-			text += fmt.Sprintf(", outage %.1f ms", s.OutageMS)
-		}
-		if s.Error != "" {
-			text += ": " + s.Error
-		}
-		add(draw.Normal, text)
-	}
-	if h := d.result.Handover; h != nil {
-		kept := draw.Good
-		if !h.Whole() {
-			kept = draw.Bad
-		}
-		add(kept, "Kept:   "+h.String()+", as counted before and after")
-	}
-	add(style, "Result: "+d.outcome())
-}
-
-// outcome is the result in a few words.
-func (d Dialog) outcome() string {
-	text := string(d.result.Result)
-	if d.result.OutageMS > 0 {
-		text += fmt.Sprintf(", longest outage %.1f ms", d.result.OutageMS)
-	}
-	return text
-}
-
-// foot are the last lines.
-func (d Dialog) foot(c *view.Context, w int) []string {
-	if d.phase == running {
-		return []string{"", draw.KeyCap.In("esc") + " closes this; the cluster goes on with it"}
-	}
-	lines := []string{"", d.buttons(c).Line()}
-	if d.Typing() {
-		ask := "Type " + draw.Strong.In(draw.Clean(d.request.Target)) + " to go on: "
-		if d.wrong != "" {
-			ask = draw.Bad.In("This is not "+draw.Clean(d.request.Target)) + ": "
-		}
-		lines = append(lines, ask+d.name.Draw(w-draw.Width(ask)))
-	}
-	return lines
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

@@ -18,7 +18,7 @@ func proposal() api.Plan {
 		Request: failover, Basis: map[string]string{"group 3": "4"},
 		Steps:    []api.PlanStep{{Text: "switch the group of s1 (307 users, 11 calls) from s1 to s2 on node n2"}},
 		Effects:  api.Effects{Users: 307, Calls: 11, Quorum: api.Quorum{Controllers: 3, Up: 3, Needed: 2}},
-		Warnings: []string{"its group goes back to s1 by itself when it has been in order for a minute"},
+		Warnings: []string{"the group returns automatically once s1 has been in sync for a minute"},
 	}
 }
 
@@ -191,14 +191,14 @@ func TestWhatIsRefusedCanBePlannedByForce(t *testing.T) {
 	c := viewtest.Small()
 	refused := api.Errorf(api.Conflict, "worker s2 is not in sync").Advise("wait").OrForce()
 	s, _ := viewtest.Fold(t, New(failover), &c, view.Answer{Name: "plan", Err: refused})
-	_, asks := viewtest.Fold(t, s, &c, viewtest.Point("Plan it by force"))
+	_, asks := viewtest.Fold(t, s, &c, viewtest.Point("Force"))
 	forced := failover
 	forced.Force = true
 	if !slices.Contains(asks, view.Ask(view.Plan{Request: forced})) {
 		t.Fatalf("the button asks for %+v", asks)
 	}
 	s, _ = viewtest.Fold(t, New(forced), &c, planned(proposal()), viewtest.Press("right"))
-	if text := strings.Join(viewtest.Lines(s, c, viewtest.Sizes[0]), "\n"); !strings.Contains(text, "Type s1 to go on") {
+	if text := strings.Join(viewtest.Lines(s, c, viewtest.Sizes[0]), "\n"); !strings.Contains(text, "Type s1 to confirm") {
 		t.Errorf("it can be done without the name:\n%s", text)
 	}
 }
@@ -210,7 +210,7 @@ func TestALostAnswerIsNoFailure(t *testing.T) {
 		s, _ := viewtest.Fold(t, New(failover), &c, planned(proposal()), viewtest.Press("right"), viewtest.Press("enter"), view.Answer{Name: "run", Err: err})
 		text := strings.Join(viewtest.Lines(s, c, viewtest.Sizes[0]), "\n")
 		refused := strings.Contains(err.Error(), "nothing was done")
-		if strings.Contains(text, "try again") != refused || strings.Contains(text, "It is not known what was done.") == refused {
+		if strings.Contains(text, "try again") != refused || strings.Contains(text, "The outcome is unknown.") == refused {
 			t.Errorf("%v:\n%s", err, text)
 		}
 	}
@@ -240,7 +240,7 @@ func TestALongPlanIsReadInALowWindow(t *testing.T) {
 			t.Errorf("%q is never shown", step.Text)
 		}
 	}
-	if got := seen(); !strings.Contains(got, "1. switch the group") || !strings.Contains(got, "lines below: down)") || !strings.Contains(got, "Cancel") {
+	if got := seen(); !strings.Contains(got, "switch the group") || !strings.Contains(got, "lines below: down)") || !strings.Contains(got, "Cancel") {
 		t.Errorf("at the beginning it shows:\n%s", got)
 	}
 }

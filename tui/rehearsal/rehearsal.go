@@ -62,12 +62,12 @@ func (d Dialog) Keys(c *view.Context) []view.Key {
 	scroll := func(by int, help string, on ...string) view.Key {
 		return view.Key{On: on, Help: help, Do: func() (view.Screen, []view.Ask) { return d.scrolled(c, by), nil }}
 	}
-	keys := []view.Key{scroll(1, "up", "up", "k"), scroll(-1, "down", "down", "j"), scroll(c.Height/2, "a page up", "pgup"), scroll(-c.Height/2, "a page down", "pgdown", "space")}
+	keys := []view.Key{scroll(1, "up", "up", "k"), scroll(-1, "down", "down", "j"), scroll(c.Height/2, "page up", "pgup"), scroll(-c.Height/2, "page down", "pgdown", "space")}
 	if d.phase == over {
 		return append(d.buttons(c).Press(d.choose), keys...)
 	}
-	return append(keys, view.Key{On: []string{"esc"}, Help: "stop it", Hint: true, Do: func() (view.Screen, []view.Ask) {
-		return d, []view.Ask{view.Close{}, view.Say{Text: "the drill ends; what it switched goes back, and its subscribers are removed"}}
+	return append(keys, view.Key{On: []string{"esc"}, Help: "stop", Hint: true, Do: func() (view.Screen, []view.Ask) {
+		return d, []view.Ask{view.Close{}, view.Say{Text: "the drill is stopping: its groups are given back, and its subscribers removed"}}
 	}})
 }
 
@@ -118,7 +118,7 @@ func (d Dialog) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 // before says what a drill does.
 func before(c *view.Context) []draw.Cell {
 	lines := []draw.Cell{
-		draw.Text("A drill rehearses the failover of each worker of the running cluster: its group is switched to its standby and given back. Synthetic phones register, ring and talk meanwhile, and measure what that costs."),
+		draw.Text("A drill rehearses the failover of each worker of the running cluster: its group is switched to its standby and given back. Synthetic phones register, ring and talk meanwhile, and measure the outage and the losses."),
 		{},
 		{Text: "Your users notice as much as at a planned failover, twice for each worker. Nothing is killed.", Style: draw.Warn},
 		{},
@@ -134,9 +134,9 @@ func before(c *view.Context) []draw.Cell {
 		}
 	}
 	ready := len(c.Status.Workers) - len(out)
-	lines = append(lines, draw.Text(fmt.Sprintf("Ready for it: %d of %d workers.", ready, len(c.Status.Workers))))
+	lines = append(lines, draw.Text(fmt.Sprintf("Ready: %d of %d workers.", ready, len(c.Status.Workers))))
 	if len(out) > 0 {
-		lines = append(lines, draw.Cell{Text: "Left out, since they do not serve their own group and no other, or have no standby in sync: " + strings.Join(out, ", "), Style: draw.Warn})
+		lines = append(lines, draw.Cell{Text: "Skipped (failed over, serving another group, or without a standby in sync): " + strings.Join(out, ", "), Style: draw.Warn})
 	}
 	return lines
 }
@@ -178,7 +178,7 @@ func (d Dialog) lines(c *view.Context, w int) []string {
 func (d Dialog) View(c *view.Context, w, h int) []string {
 	foot := []string{"", d.buttons(c).Line()}
 	if d.phase == running {
-		foot[1] = draw.Strong.In("Under way for "+draw.Span(c.Now.Sub(d.since))) + "  " + draw.KeyCap.In("esc") + " stops it"
+		foot[1] = draw.Strong.In("Running for "+draw.Span(c.Now.Sub(d.since))) + "  " + draw.KeyCap.In("esc") + " stops it"
 	}
 	lines, room := d.lines(c, w), max(0, h-len(foot))
 	if over := len(lines) - room; over > 0 && d.phase != asking { // the newest stands at the end

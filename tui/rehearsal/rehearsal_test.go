@@ -20,7 +20,7 @@ func drilled(end error) view.Context {
 		for i := range 3 {
 			say(fmt.Sprintf("s%d        failover  outage   3%d ms; lost: 0 registrations, 0 confirmed calls, 0 ringing calls", i+1, i))
 		}
-		return "3 switches: nobody was served for 31 ms (median), 32 ms at most\nlost: 0 registrations, 0 confirmed calls, 0 ringing calls\n", end
+		return "3 switches: outage 31 ms (median), 32 ms at most\nlost: 0 registrations, 0 confirmed calls, 0 ringing calls\n", end
 	}
 	return c
 }

@@ -20,7 +20,6 @@ import (
 	"bellwether/appliance/lab/bench/scale"
 	"bellwether/appliance/lab/demo"
 	"bellwether/appliance/lab/drill"
-	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/node"
 	"bellwether/tui/app"
 )
@@ -59,8 +58,9 @@ func runDemo(ctx context.Context, o cli.DemoOptions) error {
 	opts := demo.Options{Binary: self, For: o.For, JSON: o.JSON, Plain: o.Plain, Keep: o.Keep, Out: o.Out, Err: o.Err,
 		Chaos: demo.Havoc{Kills: o.Kills, Kinds: o.Kinds, Load: o.Load, Seed: o.Seed}}
 	if o.TUI {
-		opts.Screen = func(ctx context.Context, node *localcluster.Node, webPage string, figures func() string) error {
-			return app.Run(ctx, app.Config{Client: node.Admin, Aside: figures, WebPage: webPage, Drill: cli.Rehearse(runDrill, node.ConfigFile(), "", node.Admin), CommandLine: cli.CommandLine()})
+		opts.Screen = func(ctx context.Context, s demo.Session) error {
+			return app.Run(ctx, app.Config{Client: s.Admin, Aside: s.Figures, WebPage: s.WebPage, Demo: s.Nodes,
+				Drill: cli.Rehearse(runDrill, s.ConfigFile, "", s.Admin), CommandLine: cli.CommandLine()})
 		}
 	}
 	err = run(ctx, opts)

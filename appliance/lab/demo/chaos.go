@@ -27,11 +27,11 @@ type Havoc struct {
 // check says what is wrong with it.
 func (h Havoc) check() error {
 	if _, ok := stakes[h.Load]; !ok {
-		return fmt.Errorf("the load %.40q is none of %s", h.Load, strings.Join(Loads(), ", "))
+		return fmt.Errorf("the load %.40q is not one of %s", h.Load, strings.Join(Loads(), ", "))
 	}
 	for _, k := range h.Kinds {
 		if !slices.Contains(Kinds(), k) {
-			return fmt.Errorf("the kind of fault %.40q is none of %s", k, strings.Join(Kinds(), ", "))
+			return fmt.Errorf("the kind of fault %.40q is not one of %s", k, strings.Join(Kinds(), ", "))
 		}
 	}
 	return nil
@@ -127,9 +127,9 @@ func (o Options) printToll(t Toll) error {
 	if o.JSON {
 		return json.NewEncoder(o.Out).Encode(t)
 	}
-	_, err := fmt.Fprintf(o.Out, "%d faults (seed %d): nobody was served for %d ms (median), %d ms (99th percentile), %d ms at most\nlost: %d registrations, %d confirmed calls, %d ringing calls\n",
+	_, err := fmt.Fprintf(o.Out, "%d faults (seed %d): outage %d ms (median), %d ms (99th percentile), %d ms at most\nlost: %d registrations, %d confirmed calls, %d ringing calls\n",
 		t.Faults, t.Seed, t.OutageMSP50, t.OutageMSP99, t.OutageMSMax, t.RegistrationsLost, t.ConfirmedLost, t.RingingLost)
-	fmt.Fprintf(o.Out, "web calls: %d lost; gap in the sound %d ms (95th percentile)\n", t.WebCallsLost, t.WebGapMSP95)
+	fmt.Fprintf(o.Out, "web calls: %d lost; audio gap %d ms (95th percentile)\n", t.WebCallsLost, t.WebGapMSP95)
 	for _, k := range kinds {
 		if f, ok := t.Kinds[k.name]; ok {
 			fmt.Fprintf(o.Out, "  %-7s %3d: %d, %d, %d ms; lost: %d, %d, %d\n",
@@ -195,7 +195,7 @@ func (o Options) havoc(ctx context.Context, c *localcluster.Cluster) (t Toll, er
 			break
 		}
 		verdicts, by[k.name] = append(verdicts, v), append(by[k.name], v)
-		say("%4d %-34s nobody was served for %4d ms; lost: %d registrations, %d confirmed calls, %d ringing calls%s",
+		say("%4d %-34s outage %4d ms; lost: %d registrations, %d confirmed calls, %d ringing calls%s",
 			n, v.Name, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost, left)
 		for _, f := range v.Failures {
 			say("     %s", f)

@@ -8,6 +8,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -20,7 +21,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
@@ -47,7 +47,7 @@ type Options struct {
 	Plain  bool          // no live line
 	// Screen shows the cluster in place of the live line, with the demo's own
 	// figures beside it. The demo ends when it returns. Optional.
-	Screen func(ctx context.Context, node *localcluster.Node, webPage string, figures func() string) error
+	Screen func(context.Context, Session) error
 	Keep   bool      // leave the cluster running at the end
 	Chaos  Havoc     // of Chaos
 	Out    io.Writer // the result
@@ -74,6 +74,9 @@ type Result struct {
 	RTPReceived    uint64 `json:"rtp_received"`
 	AudioOK        bool   `json:"audio_ok"` // in every call both sides heard the other's tone and got at least 95 % of the packets
 	UpMS           int64  `json:"up_ms"`    // from the start until all nodes served
+
+	RefreshesFailed int `json:"refreshes_failed"` // re-registrations
+	Killed          int `json:"killed"`           // nodes that the user killed and did not restart
 
 	WebCallURL     string `json:"webcall_url"`  // of the page from which a browser can call
 	WebCallsOK     int    `json:"web_calls_ok"` // by built-in visitors
@@ -175,9 +178,14 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 		return res, err
 	}
 	up := time.Since(began)
-	say("The cluster is up after %.1f s; %s leads. Adding %d subscribers and registering their phones ...", up.Seconds(), c.Leader(ctx), o.phones)
+	say("The cluster is up after %.1f s; %s is the leader. Adding %d subscribers and registering their phones ...", up.Seconds(), c.Leader(ctx), o.phones)
 	if err := provision(ctx, c, o.phones, password); err != nil {
 		return res, err
+	}
+	if o.Screen != nil { // a user may kill a node more often than the default limit allows
+		if _, err := c.Nodes[0].Admin.Set(ctx, "ha.takeovers_per_hour", "1000"); err != nil {
+			return res, err
+		}
 	}
 	web, err := newWeb(ctx, c)
 	if err != nil {
@@ -198,30 +206,12 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	}
 	say("%d of %d phones are registered after %.1f s. Calling ...", f.registered(), o.phones, time.Since(began).Seconds())
 
-	cctx, cancel := ctx, context.CancelFunc(func() {})
-	if o.For > 0 {
-		cctx, cancel = context.WithTimeout(ctx, o.For)
-	}
-	cctx, quit := context.WithCancel(cctx)
-	defer quit()
-	var wg sync.WaitGroup
-	var screen error
-	switch {
-	case o.Screen != nil:
-		wg.Go(func() {
-			defer quit()
-			screen = o.Screen(cctx, c.Nodes[0], web.url, f.figures)
-		})
-	case !o.Plain:
-		wg.Go(func() { show(cctx, o.Err, f, time.Now()) })
-	}
-	wg.Go(func() { web.callUntil(cctx) })
-	f.callUntil(cctx)
-	quit()
-	cancel()
-	wg.Wait()
-	if screen != nil {
-		return res, screen
+	ns := &nodes{cluster: c}
+	admin := ns.client()
+	defer admin.Close()
+	session := Session{Admin: admin, ConfigFile: c.Nodes[0].ConfigFile(), WebPage: web.url, Nodes: ns, Figures: func() string { return figures(f, web) }}
+	if err := traffic(ctx, o, session, ns, f, web); err != nil {
+		return res, err
 	}
 
 	// From here on an interruption is the way in which the demo ends.
@@ -230,7 +220,7 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	res = f.result()
 	res.UpMS = up.Milliseconds()
 	web.addTo(&res)
-	if st, err := c.Nodes[0].Admin.Status(ending); err == nil {
+	if st, err := admin.Status(ending); err == nil {
 		res.Leader = st.Leader
 		for _, n := range st.Nodes {
 			if n.Connected {
@@ -238,15 +228,20 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 			}
 		}
 	}
+	down, _ := ns.close()
+	res.Killed = len(down)
 	if o.Keep {
 		f.unregister(ending) // nobody is to ring phones that are gone
+		for _, n := range down {
+			err = errors.Join(err, n.Start())
+		}
 	}
-	return res, nil
+	return res, err
 }
 
 // verdict is ErrFailed with all that failed, nil if nothing did.
 func (r Result) verdict(nodes, phones int) error {
-	if r.CallsFailed == 0 && r.Registered == phones && r.AudioOK && r.Nodes == nodes && r.WebCallsFailed == 0 {
+	if r.CallsFailed == 0 && r.Registered == phones && r.AudioOK && r.Nodes+r.Killed >= nodes && r.WebCallsFailed+r.RefreshesFailed == 0 {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", ErrFailed, strings.Join(append([]string{
@@ -308,7 +303,7 @@ func show(ctx context.Context, w io.Writer, f *fleet, began time.Time) {
 			{Value: n(r.CallsFailed), Label: "failed", Bad: r.CallsFailed > 0},
 			{Value: n(f.active()), Label: "up"},
 			{Value: share(r.RTPReceived, r.RTPExpected), Label: "audio", Bad: r.CallsOK > 0 && !r.AudioOK},
-			{Value: "ctrl+c", Label: "ends"},
+			{Value: "ctrl+c", Label: "quits"},
 			{Value: n(r.Registered), Label: "registered", Bad: r.Registered < len(f.phones)},
 			{Value: n(r.AKA), Label: "with AKA"},
 			{Value: n(r.TCP), Label: "over TCP"},
@@ -324,12 +319,6 @@ func show(ctx context.Context, w io.Writer, f *fleet, began time.Time) {
 		case <-tick.C:
 		}
 	}
-}
-
-// figures are what the phones see, for the edge of a screen.
-func (f *fleet) figures() string {
-	r := f.result()
-	return fmt.Sprintf("phones: %d calls ok, %d failed", r.CallsOK, r.CallsFailed)
 }
 
 func share(part, whole uint64) string {
@@ -348,8 +337,8 @@ func print(o Options, r Result) error {
 	if !r.AudioOK {
 		audio = "audio was missing in some calls"
 	}
-	_, err := fmt.Fprintf(o.Out, "%d nodes, %s leads, %d phones registered (%d with AKA, %d over TCP)\n%d calls succeeded (%d across nodes), %d failed\n%d of %d audio packets arrived (%s); %s\n",
-		r.Nodes, r.Leader, r.Registered, r.AKA, r.TCP, r.CallsOK, r.CrossNodeCalls, r.CallsFailed, r.RTPReceived, r.RTPExpected, share(r.RTPReceived, r.RTPExpected), audio)
+	_, err := fmt.Fprintf(o.Out, "%d nodes up, leader %s, %d phones registered (%d with AKA, %d over TCP)\n%d calls succeeded (%d across nodes), %d failed\n%d of %d audio packets arrived (%s); %s\n",
+		r.Nodes, cmp.Or(r.Leader, "none"), r.Registered, r.AKA, r.TCP, r.CallsOK, r.CrossNodeCalls, r.CallsFailed, r.RTPReceived, r.RTPExpected, share(r.RTPReceived, r.RTPExpected), audio)
 	fmt.Fprintf(o.Out, "%d web calls succeeded, %d failed\n", r.WebCallsOK, r.WebCallsFailed)
 	for _, s := range r.Failures {
 		fmt.Fprintln(o.Out, " ", s)
@@ -371,12 +360,12 @@ func kept(w io.Writer, c *localcluster.Cluster, dir, password string) {
 		}
 	}
 	fmt.Fprintf(w, `
-The cluster goes on running in %[1]s.
+The cluster keeps running in %[1]s.
 Register phones:   users alice and bob, domain %[2]s, password %[3]s, MD5 digest,
                    outbound proxy %[4]s, %[8]s or %[9]s over UDP or TCP
   with baresip:    <sip:alice@%[2]s>;auth_pass=%[3]s;outbound="sip:%[4]s";regint=600
                    (a line of ~/.baresip/accounts; a second phone as bob, then dial sip:bob@%[2]s)
-Look at it:        export BELLWETHER_CONFIG=%[6]s
+Inspect it:        export BELLWETHER_CONFIG=%[6]s
                    %[5]s status
                    (also user show alice, call list, worker list, drill --yes)
 Stop it:           kill %[7]s; rm -r %[1]s

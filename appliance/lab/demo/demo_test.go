@@ -169,7 +169,7 @@ func TestAKeptDemoGoesOnAndCanBeStopped(t *testing.T) {
 	if err != nil && !errors.Is(err, ErrFailed) { // calls are judged elsewhere
 		t.Fatal(err)
 	}
-	for _, part := range []string{"3 nodes, n", "12 phones registered (6 with AKA, 3 over TCP)", "audio packets"} {
+	for _, part := range []string{"3 nodes up, leader n", "12 phones registered (6 with AKA, 3 over TCP)", "audio packets"} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("no %q in the result:\n%s", part, out)
 		}
@@ -213,6 +213,7 @@ func TestVerdict(t *testing.T) {
 		"a missing phone":      func(r *Result) { r.Registered-- },
 		"a call without audio": func(r *Result) { r.AudioOK = false },
 		"a failed web call":    func(r *Result) { r.WebCallsFailed = 1 },
+		"a failed refresh":     func(r *Result) { r.RefreshesFailed = 1 },
 		"a missing node":       func(r *Result) { r.Nodes-- },
 	} {
 		r := good

@@ -37,14 +37,14 @@ var kinds = []kind{
 	{"leader", func(ctx context.Context, b *breaker) (fault, error) {
 		n := b.Node(b.Leader(ctx))
 		if n == nil {
-			return fault{}, errors.New("kill the leader's node: nobody leads")
+			return fault{}, errors.New("kill the leader's node: there is no leader")
 		}
-		return b.killNode(n, ", which led,"), nil
+		return b.killNode(n, " (leader)"), nil
 	}},
 	{"frozen", func(_ context.Context, b *breaker) (fault, error) { return b.freezeWorkers(b.any()), nil }},
 	{"switch", func(ctx context.Context, b *breaker) (fault, error) { return b.switchOver(ctx) }},
 	{"none", func(context.Context, *breaker) (fault, error) {
-		return fault{name: "nothing broken", do: func(context.Context) error { return nil }}, nil
+		return fault{name: "no fault", do: func(context.Context) error { return nil }}, nil
 	}},
 }
 
@@ -113,7 +113,7 @@ func (b *breaker) whole(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("not everything is at home again: %w", err)
+			return fmt.Errorf("the giveback is incomplete: %w", err)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	callsAtOnce    = 20
+	callsAtOnce    = 30
 	registerAtOnce = 20
 	hold           = 1200 * time.Millisecond // from answer to BYE: long enough to tell a tone
 	ring           = 50 * time.Millisecond
@@ -220,38 +220,6 @@ func (f *fleet) result() Result {
 	return r
 }
 
-// callUntil makes calls between idle phones until ctx ends, and lets those
-// that are up end in order.
-func (f *fleet) callUntil(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	slots := make(chan struct{}, callsAtOnce)
-	for {
-		select {
-		case slots <- struct{}{}:
-		case <-ctx.Done():
-			return
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		a, b, ok := f.pair()
-		if !ok {
-			<-slots
-			select { // every phone is busy or none is registered
-			case <-ctx.Done():
-				return
-			case <-time.After(50 * time.Millisecond):
-			}
-			continue
-		}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			f.call(a, b)
-		})
-	}
-}
-
 // pair takes two phones out of the idle ones.
 func (f *fleet) pair() (a, b *member, ok bool) {
 	f.mu.Lock()
@@ -259,15 +227,17 @@ func (f *fleet) pair() (a, b *member, ok bool) {
 	if len(f.idle) < 2 {
 		return nil, nil, false
 	}
-	take := func() *member {
-		i := rand.IntN(len(f.idle))
-		m := f.idle[i]
-		f.idle[i] = f.idle[len(f.idle)-1]
-		f.idle = f.idle[:len(f.idle)-1]
-		return m
-	}
 	f.up++
-	return take(), take(), true
+	return f.takeIdle(), f.takeIdle(), true
+}
+
+// takeIdle removes a random phone from the idle ones. f.mu is held.
+func (f *fleet) takeIdle() *member {
+	i := rand.IntN(len(f.idle))
+	m := f.idle[i]
+	f.idle[i] = f.idle[len(f.idle)-1]
+	f.idle = f.idle[:len(f.idle)-1]
+	return m
 }
 
 // over takes the callee's view of a call that is over.
@@ -301,8 +271,8 @@ func (m *member) saw(callID string) (phone.Result, error) {
 }
 
 // call makes one call and judges it from both ends.
-func (f *fleet) call(a, b *member) {
-	ctx, cancel := context.WithTimeout(context.Background(), callWithin)
+func (f *fleet) call(ctx context.Context, a, b *member) {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
 	defer cancel()
 	out, err := a.Call(ctx, b.aor, phone.CallOptions{Hold: hold})
 	var in phone.Result
@@ -340,9 +310,9 @@ func (f *fleet) call(a, b *member) {
 func deaf(r phone.Result) string {
 	switch {
 	case !r.ToneHeard:
-		return fmt.Sprintf("the far end's tone was not heard (%.0f Hz was, %d of %d packets)", r.ToneHz, r.RTPReceived, r.RTPExpected)
+		return fmt.Sprintf("the far end's tone was not heard (heard %.0f Hz, %d of %d packets)", r.ToneHz, r.RTPReceived, r.RTPExpected)
 	case float64(r.RTPReceived) < enough*float64(r.RTPExpected):
-		return fmt.Sprintf("only %d of %d packets came", r.RTPReceived, r.RTPExpected)
+		return fmt.Sprintf("only %d of %d packets arrived", r.RTPReceived, r.RTPExpected)
 	}
 	return ""
 }

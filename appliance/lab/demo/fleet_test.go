@@ -113,14 +113,15 @@ func TestCallsGoOnUntilTheEnd(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 59*time.Second)
 		defer cancel()
 		began := time.Now()
-		s.callUntil(ctx)
-		if took := time.Since(began); took != 50*hold {
+		s.callUntil(ctx, t.Context())
+		if took := time.Since(began); took < 59*time.Second || took > 59*time.Second+hold {
 			t.Errorf("calls went on for %v, want those to end that were up", took)
 		}
 		r := s.result()
-		// 20 at a time, each 1.2 s; the last begin after 58.8 s.
-		if want := callsAtOnce * 50; r.CallsOK != want || r.CallsFailed != 0 || !r.AudioOK || r.CrossNodeCalls == 0 || r.CrossNodeCalls == want {
-			t.Errorf("result %+v, want %d calls", r, want)
+		// The intervals are random: a fifth is ten standard deviations.
+		want := int(59 * time.Second / callInterval)
+		if r.CallsOK < want*4/5 || r.CallsOK > want*6/5 || r.CallsFailed != 0 || !r.AudioOK || r.CrossNodeCalls == 0 || r.CrossNodeCalls == r.CallsOK {
+			t.Errorf("result %+v, want about %d calls", r, want)
 		}
 		if s.active() != 0 || len(s.idle) != len(s.phones) {
 			t.Errorf("%d calls are up, %d of %d phones are idle", s.active(), len(s.idle), len(s.phones))
@@ -136,7 +137,7 @@ func TestNobodyToCall(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		s.callUntil(ctx)
+		s.callUntil(ctx, t.Context())
 		if r := s.result(); r.CallsOK+r.CallsFailed != 0 || r.AudioOK {
 			t.Errorf("result %+v", r)
 		}
@@ -163,9 +164,9 @@ func TestACallIsJudgedFromBothEnds(t *testing.T) {
 		{"of which the callee never saw the end", func(a, b *desk) { b.silent = true }, false, false, "1 × the callee did not see the call end"},
 		{"that went wrong for the callee only", func(a, b *desk) { b.confused = true }, false, false, "1 × no BYE"},
 		{"the caller hears no tone", func(a, b *desk) { a.answer = with(func(r *phone.Result) { r.ToneHeard, r.ToneHz = false, 17 }) }, true, false,
-			"1 × the far end's tone was not heard (17 Hz was, 96 of 100 packets)"},
-		{"the callee hears no tone", func(a, b *desk) { b.deaf = true }, true, false, "1 × the far end's tone was not heard (0 Hz was, 100 of 100 packets)"},
-		{"packets are lost", func(a, b *desk) { a.answer = with(func(r *phone.Result) { r.RTPReceived = 94 }) }, true, false, "1 × only 94 of 100 packets came"},
+			"1 × the far end's tone was not heard (heard 17 Hz, 96 of 100 packets)"},
+		{"the callee hears no tone", func(a, b *desk) { b.deaf = true }, true, false, "1 × the far end's tone was not heard (heard 0 Hz, 100 of 100 packets)"},
+		{"packets are lost", func(a, b *desk) { a.answer = with(func(r *phone.Result) { r.RTPReceived = 94 }) }, true, false, "1 × only 94 of 100 packets arrived"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -176,7 +177,7 @@ func TestACallIsJudgedFromBothEnds(t *testing.T) {
 				a, b, _ := s.pair()
 				tt.spoil(s.desks[a.aor], s.desks[b.aor])
 				b.over(phone.Result{CallID: "one of before"})
-				s.call(a, b)
+				s.call(t.Context(), a, b)
 				r := s.result()
 				if (r.CallsOK == 1) != tt.ok || (r.CallsFailed == 1) == tt.ok || r.AudioOK != tt.audio {
 					t.Errorf("result %+v", r)
@@ -216,4 +217,21 @@ func TestReportsNobodyAsksFor(t *testing.T) {
 	if r, err := m.saw("8"); err != nil || r.CallID != "8" {
 		t.Errorf("saw %+v, %v", r, err)
 	}
+}
+
+func TestPhonesReRegisterAndFailuresAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStub(t, 1)
+		if err := s.register(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.desks[user(0)].refused = errors.New("503")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.refreshUntil(ctx, t.Context())
+		r := s.result()
+		if want := fmt.Sprintf("%d × a re-registration failed: 503", r.RefreshesFailed); !slices.Equal(r.Failures, []string{want}) || len(s.idle) != 1 {
+			t.Errorf("failures %q and %d idle phones, want %q and 1", r.Failures, len(s.idle), want)
+		}
+	})
 }

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
+	"sync"
+	"syscall"
 	"time"
 
 	"bellwether/appliance/config"
@@ -21,6 +22,8 @@ const (
 	webGroup       = "echo"
 	webTalk        = 2 * time.Second
 	webCallTimeout = 30 * time.Second
+	dialAttempts   = 4
+	dialPause      = 300 * time.Millisecond
 )
 
 // addProxies gives the first nodes a web-call proxy each.
@@ -59,6 +62,9 @@ type web struct {
 	url    string // of the first node's balancer
 	agents []*echo.Agent
 
+	balancers []string // the WebSocket URL of each node
+
+	mu         sync.Mutex
 	ok, silent int
 	failures   []string
 }
@@ -71,6 +77,9 @@ func newWeb(ctx context.Context, c *localcluster.Cluster) (_ *web, err error) {
 		return nil, err
 	}
 	w := &web{url: fmt.Sprintf("http://%s/", netip.AddrPortFrom(first.Address, cfg.WebCall.BalancerPort))}
+	for _, n := range c.Nodes {
+		w.balancers = append(w.balancers, fmt.Sprintf("ws://%s/ws", netip.AddrPortFrom(n.Address, cfg.WebCall.BalancerPort)))
+	}
 	defer func() {
 		if err != nil {
 			w.close()
@@ -102,16 +111,16 @@ func (w *web) close() {
 // visitor returns the nth visitor, with a tone of its own.
 func (w *web) visitor(n int) visitor.Visitor {
 	return visitor.Visitor{
-		URL: "ws" + strings.TrimPrefix(w.url, "http") + "ws", Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}),
+		URL: w.balancers[0], Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}),
 		Group: webGroup, From: fmt.Sprint("Visitor ", n+1), Hz: float64(1000 + 50*(n%20)),
 	}
 }
 
-// call makes one call, which is judged to its end even if ctx ends.
-func (w *web) call(ctx context.Context, v visitor.Visitor) error {
-	judging, cancel := context.WithTimeout(context.WithoutCancel(ctx), webCallTimeout)
+// call makes one call, which is judged to its end even if ctx ends, unless abort ends too.
+func (w *web) call(ctx, abort context.Context, v visitor.Visitor) error {
+	judging, cancel := context.WithTimeout(abort, webCallTimeout)
 	defer cancel()
-	c, err := v.Dial(judging)
+	c, err := w.dial(judging, v)
 	if err != nil {
 		return err
 	}
@@ -119,6 +128,23 @@ func (w *web) call(ctx context.Context, v visitor.Visitor) error {
 		pause(ctx)
 	}
 	return cmp.Or(c.HangUp(), err)
+}
+
+// dial redials after a refused connection, as the widget does. A balancer does not move
+// with its node's address, so each attempt goes to the next node.
+func (w *web) dial(ctx context.Context, v visitor.Visitor) (*visitor.Call, error) {
+	for attempt := 1; ; attempt++ {
+		c, err := v.Dial(ctx)
+		if !errors.Is(err, syscall.ECONNREFUSED) || attempt == dialAttempts {
+			return c, err
+		}
+		v.URL = w.balancers[attempt%len(w.balancers)]
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(time.Duration(attempt) * dialPause):
+		}
+	}
 }
 
 func pause(ctx context.Context) {
@@ -129,22 +155,32 @@ func pause(ctx context.Context) {
 }
 
 // callUntil has one visitor after the other call, and at least one.
-func (w *web) callUntil(ctx context.Context) {
+func (w *web) callUntil(ctx, abort context.Context) {
 	for n := 0; n == 0 || ctx.Err() == nil; n++ {
-		err := w.call(ctx, w.visitor(n))
-		if errors.Is(err, visitor.ErrSilent) {
-			w.silent++
+		err := w.call(ctx, abort, w.visitor(n))
+		w.count(err)
+		if err != nil {
+			pause(ctx)
 		}
-		if err == nil {
-			w.ok++
-			continue
-		}
+	}
+}
+
+func (w *web) count(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if errors.Is(err, visitor.ErrSilent) {
+		w.silent++
+	}
+	if err != nil {
 		w.failures = append(w.failures, "a web call failed: "+err.Error())
-		pause(ctx)
+	} else {
+		w.ok++
 	}
 }
 
 func (w *web) addTo(r *Result) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	r.WebCallURL, r.WebCallsOK, r.WebCallsFailed, r.WebAudioOK = w.url, w.ok, len(w.failures), w.ok > 0 && w.silent == 0
 	r.Failures = append(r.Failures, w.failures[:min(len(w.failures), 3)]...)
 }

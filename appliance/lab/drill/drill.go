@@ -159,7 +159,7 @@ func entries(nodes []api.Node, port uint16) (all []netip.AddrPort, local netip.A
 	}
 	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(all[0]))
 	if err != nil {
-		return nil, local, fmt.Errorf("find the way to %v: %w", all[0], err)
+		return nil, local, fmt.Errorf("find a route to %v: %w", all[0], err)
 	}
 	defer c.Close()
 	return all, c.LocalAddr().(*net.UDPAddr).AddrPort().Addr(), nil
@@ -210,7 +210,7 @@ func (d *drill) all(ctx context.Context, phones *crowd.Crowd, workers []api.Work
 		}
 		why := cmp.Or(d.moved(ctx, w.ID), unfit(w))
 		if why == "" && hasUsers(w) && !phones.Covers(w.ID) {
-			why = "none of the drill's phones was assigned to it, so nobody could say how long it is away"
+			why = "none of the drill's phones was assigned to it, so its outage cannot be measured"
 		}
 		if why != "" {
 			r.LeftOut = append(r.LeftOut, w.ID+": "+why)
@@ -244,11 +244,11 @@ func hasUsers(w api.Worker) bool { return state.Kind(w.Kind).Is(state.Assigned) 
 func unfit(w api.Worker) string {
 	switch {
 	case !w.Connected:
-		return "it is not connected"
+		return "it is down"
 	case w.Standby == "":
 		return "its group has no standby"
 	case !w.Synced:
-		return "its standby does not hold everything"
+		return "its standby is out of sync"
 	}
 	return ""
 }

@@ -155,6 +155,9 @@ func (n *Node) running() bool {
 	}
 }
 
+// Running reports whether the node was started and has not ended.
+func (n *Node) Running() bool { return n.running() }
+
 func (n *Node) terminate() {
 	if n.running() {
 		_ = n.cmd.Process.Signal(syscall.SIGTERM) // it may have ended by now

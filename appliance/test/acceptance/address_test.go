@@ -3,18 +3,21 @@ package acceptance
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
 )
 
-// TestCallsOverTCPGoOnWhileTheirAddressMoves drains a node and takes it back.
+// TestCallsOverTCPGoOnWhileTheirAddressMoves fails a node over and gives it back, then
+// drains and resumes it.
 // Each time the connections at its address are reset, while the calls of their phones
 // are held and resumed all the time, from both sides.
 func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
@@ -61,11 +64,43 @@ func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
 		}
 	}
 	goOn()
+	planned(t, c.Node("n1"), "controller", "transfer", "n1")
+	for _, verb := range []string{"failover", "giveback"} {
+		moveNode(t, c.Node("n1"), verb)
+		goOn()
+		register(t, callees...)
+	}
 	for _, kind := range []string{api.NodeDrain, api.NodeResume} {
 		carryOut(t, c.Node("n3"), kind, "n1")
 		goOn()
 		register(t, callees...) // those of p1 move to p2, and their dialogs do not
 	}
+}
+
+// moveNode runs "bellwether node failover" or "giveback" on the node itself, until its
+// status shows the outcome.
+func moveNode(t *testing.T, n *localcluster.Node, verb string) {
+	t.Helper()
+	away := verb == "failover"
+	eventually(t, time.Minute, func() string {
+		if h := planned(t, n, "node", verb, n.Name).Handover; h != nil && !h.Whole() {
+			t.Errorf("node %s kept %v", verb, h)
+		}
+		st, err := n.Admin.Status(within(t, time.Minute))
+		if err != nil {
+			return err.Error()
+		}
+		self := st.Nodes[slices.IndexFunc(st.Nodes, func(o api.Node) bool { return o.Name == n.Name })]
+		if self.FailedOver != away || (self.Holder != "") != away || away && self.Leader {
+			return fmt.Sprintf("after node %s: %+v", verb, self)
+		}
+		for _, w := range st.Workers {
+			if w.Node == n.Name && ((w.Standby == w.ID) != away || (w.Serving == w.ID) == away) {
+				return fmt.Sprintf("after node %s: %+v", verb, w)
+			}
+		}
+		return ""
+	})
 }
 
 // changeAgainAndAgain has both ends of a call hold and resume it in turn, and counts

@@ -85,13 +85,13 @@ func (c *console) moves(key, verb string) (worker, outage string) {
 	for end := time.Now().Add(soak.Timeout(30 * time.Second)); time.Now().Before(end); {
 		c.press(key)
 		worker = c.sees(`─ worker `+verb+` (s\d) ─`, `▶\[ Cancel \]|wait until`)[1]
-		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`\(\d+ users, [1-9]\d* calls?\)`).MatchString(c.last) {
-			c.sees(`Lost: +nothing`)
+		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`\d+ users, [1-9]\d* calls?`).MatchString(c.last) {
+			c.sees(`nothing is lost`)
 			c.keep("The plan of a " + verb)
 			c.press("Right", "Enter")
-			end := c.sees(`Result: (done|rolled back)(?:, longest outage ([0-9.]+) ms)?|Nothing was done`)
+			end := c.sees(`Result +(done|rolled back)(?:, longest outage ([0-9.]+) ms)?|Nothing was done`)
 			if end[1] == "done" {
-				kept := c.sees(`Kept: +(\d+) of (\d+) registrations(?: and (\d+) of (\d+) calls?)?`) // those of the plan may have ended
+				kept := c.sees(`Kept +(\d+) of (\d+) registrations(?: and (\d+) of (\d+) calls?)?`) // those of the plan may have ended
 				c.keep("The result of a " + verb)
 				if kept[1] != kept[2] || kept[3] != kept[4] {
 					c.t.Errorf("after the %s of %s: %s", verb, worker, kept[0])
@@ -137,7 +137,7 @@ exec cat`, dir, e2e.Binary(t))
 	began := time.Now()
 	c := sit(t, dir, own+" sh work")
 
-	c.sees(`[1-9]\d* calls  `, `phones: [1-9]\d* calls ok`, `3 nodes`, `n1 .*leader|n2 .*leader|n3 .*leader`, `q quit`)
+	c.sees(`[1-9]\d* calls  `, `demo: [1-9]\d* calls ok`, `3 nodes`, `n1 .*leader|n2 .*leader|n3 .*leader`, `q quit`)
 	t.Logf("calls are on the screen after %v", time.Since(began))
 	c.keep("Overview")
 	c.press("s", "s")

@@ -44,7 +44,7 @@ func (c *console) tour() {
 		{"Calls that have ended", "5 e", `ENDED +FROM +TO`},
 		{"Help", "1 ?", `What the keys do now`},
 		{"", "Escape", `calls/s`},
-		{"A drill", "T", `Ready for it`},
+		{"A drill", "T", `Ready: `},
 		{"", "Escape", `q quit`},
 	} {
 		c.press(strings.Fields(s.keys)...)
