@@ -56,7 +56,7 @@ SWEEP_NAMES := OneMessageIsHarmed|AServerDiesAtAnyMessage|Storms|DamageAnywhereI
 SWEEPS := ^Test($(SWEEP_NAMES))$$
 SWEPT = $(call folders,^func Test($(SWEEP_NAMES))\b)
 # Slow under the race detector, which can find nothing in them: they start no goroutine.
-SEQUENTIAL := appliance/lab/simulate appliance/test/repo controller/failover ha/chord $(addprefix tui/,calls cluster draw export form journal ladder plans policy rehearsal ring view voicemail)
+SEQUENTIAL := appliance/lab/simulate appliance/test/repo controller/admin/openapi controller/failover ha/chord $(addprefix tui/,calls cluster draw export form journal ladder plans policy rehearsal ring view voicemail)
 # Tests of acceptance that take all processors.
 FLOODS := ^TestBadInput|Flood
 # The other packages that have a part under the build tag soak.
@@ -173,6 +173,7 @@ bench-janus: build ## compare CPU of web calls with Janus's (JANUS="-calls 50")
 
 docs: have-go ## write the generated pages and pictures of docs/
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/test/repo -update
+	$(GO) test -count=1 ./controller/admin/openapi -update
 	$(GO) test -run TestTheHandbookShowsTheScreens -count=1 ./tui/app -update
 	$(GO) test -run TestAnOperatorsFirstHour -count=1 ./appliance/test/acceptance -update
 

@@ -74,7 +74,7 @@ func (l *life) install(t *testing.T) {
 	for _, m := range l.all {
 		m.do(t, install+"/srv/this.deb", "run 'sudo bellwether'")
 	}
-	l.n1.do(t, "cd /usr/share/bellwether; ls prometheus/alerts.yml prometheus/prometheus.yml grafana/provisioning.yml grafana/dashboards/bellwether.json")
+	l.n1.do(t, "cd /usr/share/bellwether; ls openapi.yaml prometheus/alerts.yml prometheus/prometheus.yml grafana/provisioning.yml grafana/dashboards/bellwether.json")
 }
 
 func (l *life) unconfigured(t *testing.T) {
