@@ -70,7 +70,7 @@ func (f *Front) thaw(now time.Duration) {
 	last := v.last.Load()
 	if v.thawed.CompareAndSwap(0, int64(now)) {
 		f.count.stills.Add(1)
-		f.log.Warn("this process stood still: what waited is thrown away until a leader is heard", "ms", (now - time.Duration(last)).Milliseconds())
+		f.log.Warn("process was stalled; dropping queued messages until a leader is reached", "ms", (now - time.Duration(last)).Milliseconds())
 	}
 }
 
@@ -96,7 +96,7 @@ func (f *Front) watch() {
 		if thawed := v.thawed.Load(); thawed != 0 && int64(f.heard()) > thawed {
 			v.thawed.Store(0)
 			v.look()
-			f.log.Info("a leader is heard again")
+			f.log.Info("contact with a leader is restored")
 		}
 	}
 }

@@ -123,7 +123,7 @@ func (w *Hub) End() { w.cfg.Front.End() }
 // Notify takes what a worker process says on its own.
 func (w *Hub) Notify(c *link.Conn, method string, payload []byte) {
 	if err := w.notify(c, method, payload); err != nil {
-		w.cfg.Log.Warn("a worker process sent nonsense", "method", method, "err", err)
+		w.cfg.Log.Warn("malformed message from a worker process", "method", method, "err", err)
 		c.Close()
 	}
 }
@@ -274,7 +274,7 @@ func (w *Hub) CallContext(ctx context.Context, c *link.Conn, method string, payl
 		node, _ := w.Serving(m.Group)
 		server := w.Process(node)
 		if server == nil {
-			return nil, fmt.Errorf("ask who serves group %d: %w", m.Group, errNoProcess)
+			return nil, fmt.Errorf("query the active worker of group %d: %w", m.Group, errNoProcess)
 		}
 		return server.Call(ctx, method, payload)
 	case rpc.ChildExit:

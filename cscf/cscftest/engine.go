@@ -425,7 +425,7 @@ func (e *Engine) Contacts(group state.GroupID, impi string, done func([]byte, er
 		from := e.c.engines[group]
 		e.c.mu.Unlock()
 		if from == nil || from.dead.Load() {
-			done(nil, errors.New("nobody serves the group"))
+			done(nil, errors.New("the group has no service"))
 			return
 		}
 		done(from.user.(interface {
