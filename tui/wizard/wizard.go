@@ -58,7 +58,7 @@ func (q Question) Take(answer string) (string, error) {
 	case len(values) > 0 && !slices.Contains(values, answer):
 		return "", fmt.Errorf("%+.40q is not a choice; enter one of %s", answer, strings.Join(values, ", "))
 	case answer == "":
-		return "", errors.New("an answer is required")
+		return "", errors.New("an answer is required; enter one")
 	case q.Check != nil:
 		return answer, q.Check(answer)
 	}
