@@ -312,7 +312,7 @@ func (m Model) context(l layer) view.Context {
 	c := m.c
 	c.Plain = m.ascii || m.noColor
 	g := m.geometry(l)
-	c.Width, c.Height, c.Detail = g.w, g.h, g.detail
+	c.Width, c.Height, c.Detail, c.Split = g.w, g.h, g.detail, g.split
 	return c
 }
 

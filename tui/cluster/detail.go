@@ -16,12 +16,16 @@ func spacer(h int) []string {
 }
 
 // withChart fills the room that the lines leave with a chart.
-func withChart(lines []string, chart draw.Chart, title, value string, w, h int) []string {
+func withChart(lines []string, t tile, w, h int) []string {
 	if h-len(lines) > minChart {
 		lines = append(lines, spacer(h)...)
 	}
-	if rest := h - len(lines); rest >= minChart {
-		lines = append(lines, chart.Panel(title, draw.Strong.In(value), w, rest)...)
+	switch rest := h - len(lines); {
+	case rest >= minChart:
+		lines = append(lines, t.chart.Panel(t.title, draw.Strong.In(t.value), w, rest)...)
+	case rest > 0: // no room for a frame
+		label := append(make([]string, rest-1), draw.Dim.In(t.title)+" "+draw.Strong.In(t.value))
+		lines = append(lines, draw.Beside(label, t.chart.Lines(w-12, rest), 12)...)
 	}
 	return draw.Crop(lines, w, h)
 }

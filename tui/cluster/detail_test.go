@@ -85,7 +85,7 @@ func TestAClickSelectsAWorkerOnThePageOfItsNode(t *testing.T) {
 }
 
 func TestOddNamesStayTextInTheDetails(t *testing.T) {
-	for _, odd := range viewtest.Odd {
+	for _, odd := range []string{strings.Join(viewtest.Odd, ""), viewtest.Odd[1]} {
 		c := viewtest.Small()
 		c.History = c.History[:20]
 		c.Status.Nodes = []api.Node{{
@@ -103,11 +103,31 @@ func BenchmarkKey(b *testing.B) {
 	for _, s := range []view.Screen{cluster.NewWorkers(), cluster.NewNodes()} {
 		b.Run(s.Title(), func(b *testing.B) {
 			c := viewtest.Large()
+			c.Split = true
 			for b.Loop() {
 				next, _ := viewtest.Fold(b, s, &c, viewtest.Press("down"))
 				next.View(&c, 114, 45)
 				next.(view.Detailer).Detail(&c, 80, 45)
 			}
 		})
+	}
+}
+
+func TestChartsFillTheRoomBelowAListThatHasItsDetailBeside(t *testing.T) {
+	at := viewtest.Size{Width: 65, Height: 35}
+	for _, tt := range []struct {
+		list view.Screen
+		last string
+	}{{cluster.NewWorkers(), "Load · s3"}, {cluster.NewNodes(), "CPU · n3"}} {
+		c := viewtest.Small()
+		if got := words(tt.list, c, at); strings.Contains(got, tt.last) {
+			t.Errorf("charts take the room of the detail below the list:\n%s", got)
+		}
+		c.Split = true
+		if got := words(tt.list, c, at); !strings.Contains(got, tt.last) || strings.Count(got, "\n") != at.Height-1 {
+			t.Errorf("the charts do not fill the room:\n%s", got)
+		}
+		c.Status.Nodes[0].Name, c.Status.Workers[0].ID, c.History = viewtest.Odd[0], viewtest.Odd[0], c.History[:20]
+		viewtest.Check(t, tt.list, c)
 	}
 }

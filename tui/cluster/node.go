@@ -138,7 +138,11 @@ func (s Node) View(c *view.Context, w, h int) []string {
 		list := fitted(c, s.list).View(all, w, rows)
 		lines = slices.Concat(lines, list, make([]string, max(0, rows-len(list))))
 	}
+	return withChart(lines, cpuChart(c, n, "CPU"), w, h)
+}
+
+func cpuChart(c *view.Context, n api.Node, title string) tile {
 	chart := c.Chart(draw.Series(2), func(s api.Sample) float64 { return 100 * s.Nodes[n.Name].CPU })
-	chart.Least = 10
-	return withChart(lines, chart, "CPU", cpu(n), w, h)
+	chart.Least = 20
+	return tile{title, cpu(n), chart}
 }

@@ -103,13 +103,19 @@ func (s Nodes) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	return s, nil
 }
 
-// View draws the list. While an upgrade is due, the versions are the last to be left out.
+// View draws the list, and the CPU use of every node where there is room.
+// While an upgrade is due, the versions are the last to be left out.
 func (s Nodes) View(c *view.Context, w, h int) []string {
 	if slices.ContainsFunc(c.Status.Nodes, func(n api.Node) bool { return n.Installed != "" }) {
 		s.list.Columns = slices.Clone(s.list.Columns)
 		s.list.Columns[len(s.list.Columns)-1].Spare = 0
 	}
-	return s.list.View(nodes(c), w, h)
+	lines := s.list.View(nodes(c), w, h)
+	if !c.Split {
+		return lines
+	}
+	all := c.Status.Nodes
+	return withGrid(lines, len(all), func(i int) tile { return cpuChart(c, all[i], "CPU · "+all[i].Name) }, w, h)
 }
 
 // Detail draws the selected node as its page does.

@@ -43,8 +43,11 @@ func (p Pair) View(c *view.Context, w, h int) []string {
 	} else {
 		lines = slices.Concat(lines, diagram(c, x, w), spacer(h), view.Properties(w, figures(x)...))
 	}
-	load := c.Chart(draw.Series(0), func(s api.Sample) float64 { return s.Loads[x.ID] })
-	return withChart(lines, load, "Load", fmt.Sprintf("%.2f", x.Load), w, h)
+	return withChart(lines, loadChart(c, x, "Load"), w, h)
+}
+
+func loadChart(c *view.Context, x api.Worker, title string) tile {
+	return tile{title, fmt.Sprintf("%.2f", x.Load), c.Chart(draw.Series(0), func(s api.Sample) float64 { return s.Loads[x.ID] })}
 }
 
 // diagram draws the active worker and the standby of a group, with the replication between them.

@@ -37,7 +37,7 @@ func item(c *view.Context, w api.Worker) view.Item {
 		calls, figure = draw.Text(strconv.Itoa(*w.Calls)), float64(*w.Calls)
 	}
 	lag := draw.Cell{Text: strconv.FormatUint(w.Lag, 10), Style: draw.Dim}
-	if w.Lag > 0 {
+	if w.Lag > 0 && !w.Synced {
 		lag.Style = draw.Warn
 	}
 	loads := lastMinute(c, w.ID)
@@ -171,9 +171,14 @@ func (s Workers) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	return s, nil
 }
 
-// View draws the list.
+// View draws the list, and the load of every worker where there is room.
 func (s Workers) View(c *view.Context, w, h int) []string {
-	return fitted(c, s.list).View(items(c), w, h)
+	lines := fitted(c, s.list).View(items(c), w, h)
+	if !c.Split {
+		return lines
+	}
+	all := c.Status.Workers
+	return withGrid(lines, len(all), func(i int) tile { return loadChart(c, all[i], "Load · "+all[i].ID) }, w, h)
 }
 
 // Detail draws the selected worker as its page does.

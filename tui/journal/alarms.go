@@ -147,7 +147,8 @@ func (s Alarms) View(c *view.Context, w, h int) []string {
 		if c.At.IsZero() {
 			return nil
 		}
-		return draw.Crop([]string{draw.Good.In("✓ no alarms")}, w, h)
+		const none = "✓ no alarms"
+		return draw.Crop(append(make([]string, max(0, h-1)/2), draw.Right(draw.Good.In(none), (w+draw.Width(none))/2)), w, h)
 	}
 	return s.list.View(alarmItems(c), w, h)
 }

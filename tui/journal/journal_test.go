@@ -211,3 +211,27 @@ func TestOddTextInTheJournal(t *testing.T) {
 	events, _ := viewtest.Fold(t, journal.NewEvents(), &c, view.Answer{Value: l})
 	viewtest.Check(t, events, c)
 }
+
+func TestTheDetailsShowTheSelectedRow(t *testing.T) {
+	c := viewtest.Troubled()
+	alarms, _ := viewtest.Fold(t, journal.NewAlarms(), &c, viewtest.Press("down"))
+	viewtest.Open(t, viewtest.Detail(alarms), c).Shows("s3 has no standby", "What to do", "bring node n3 back", "no_standby:s3@n1")
+	events, _ := viewtest.Fold(t, journal.NewEvents(), &c, view.Answer{Value: log(5)}, viewtest.Press("down"))
+	if title, lines := events.(view.Detailer).Detail(&c, 120, 20); title != "event 4" || !strings.Contains(strings.Join(lines, ""), "for the 4th time") {
+		t.Errorf("the detail is %q: %q", title, lines)
+	}
+	for _, empty := range []view.Detailer{journal.NewAlarms(), journal.NewEvents()} {
+		if title, _ := empty.Detail(&view.Context{}, 40, 20); title != "" {
+			t.Errorf("an empty list has the detail %q", title)
+		}
+	}
+}
+
+func TestOddTextStaysTextInTheDetails(t *testing.T) {
+	c, odd := viewtest.Small(), strings.Join(viewtest.Odd[:5], " ")
+	c.Status.Alarms = []api.Alarm{{Key: odd, Code: odd, Severity: odd, Node: odd, Text: odd, WhatToDo: odd, Known: odd}}
+	viewtest.Check(t, viewtest.Detail(journal.NewAlarms()), c)
+	entry := api.AuditEntry{Seq: 1, Who: odd, What: odd, Target: odd, Result: odd, Detail: odd}
+	events, _ := viewtest.Fold(t, journal.NewEvents(), &c, view.Answer{Value: api.AuditLog{Entries: []api.AuditEntry{entry}}})
+	viewtest.Check(t, viewtest.Detail(events), c)
+}

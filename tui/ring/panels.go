@@ -67,7 +67,7 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 		list.Columns = append(list.Columns, draw.Column{Spare: 9})
 	}
 	right := slices.Concat(
-		draw.Panel(fmt.Sprintf("PNs: %d of %d up", t.up, len(m.PNs)), health, list.View(s.items(meter), l.right-2, l.table-2), l.right, l.table),
+		draw.Panel(fmt.Sprintf("PNs: %d of %d up", t.up, len(m.PNs)), health, draw.Indent(list.View(s.items(meter), l.right-4, l.table-2)), l.right, l.table),
 		s.detail(pn, l.right, l.detail),
 		s.arcsPanel(pn, l.right, l.arcs))
 	return draw.Crop(append(lines, draw.Beside(left, right, l.left)...), w, h)
@@ -85,7 +85,7 @@ func (s Screen) table() view.List {
 
 // tableWidth is the width of the table's panel without the meters.
 func tableWidth(m model) (w int) {
-	const others = 62
+	const others = 64
 	for _, p := range m.PNs {
 		w = max(w, len(p.Address))
 	}

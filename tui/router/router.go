@@ -136,8 +136,8 @@ func arrange(nodes, w, h int) layout {
 	switch {
 	case h < 12:
 		return layout{listW: w, listH: h}
-	case w >= 116 && h >= 22:
-		return layout{listW: max(78, w/2), listH: max(len(classes)+chrome, min(nodes+chrome, h/2)), wide: true}
+	case w >= 110 && h >= 22:
+		return layout{listW: max(80, w/2), listH: max(len(classes)+chrome, min(nodes+chrome, h/2)), wide: true}
 	}
 	return layout{listW: w, listH: max(chrome+2, min(nodes+chrome, h/3))}
 }
@@ -145,18 +145,18 @@ func arrange(nodes, w, h int) layout {
 // View fills the window with the panels.
 func (s Screen) View(c *view.Context, w, h int) []string {
 	all, at := items(c), arrange(len(c.Status.Nodes), w, h)
-	list := draw.Panel("Event routers", "", s.list.View(all, at.listW-2, at.listH-2), at.listW, at.listH)
+	list := draw.Panel("Event routers", "", draw.Indent(s.list.View(all, at.listW-4, at.listH-2)), at.listW, at.listH)
 	var node api.Node
 	chosen := s.list.Chosen(all)
 	if i := slices.IndexFunc(c.Status.Nodes, func(n api.Node) bool { return n.Name == chosen }); i >= 0 {
 		node = c.Status.Nodes[i]
 	}
-	delay, executors, shed := charts(c, node)
+	delay, cpu, executors, shed := charts(c, node)
 	rest, half := h-at.listH, w/2
 	if at.wide {
 		return slices.Concat(
 			draw.Beside(list, classPanel(node, w-at.listW, at.listH), at.listW),
-			delay(w, rest-rest/2),
+			draw.Beside(delay(half, rest-rest/2), cpu(w-half, rest-rest/2), half),
 			draw.Beside(executors(half, rest/2), shed(w-half, rest/2), half))
 	}
 	right := delay(w-half, rest)
@@ -169,7 +169,7 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 // panel draws itself in w columns and h lines.
 type panel func(w, h int) []string
 
-func charts(c *view.Context, n api.Node) (delay, executors, shed panel) {
+func charts(c *view.Context, n api.Node) (delay, cpu, executors, shed panel) {
 	chart := func(title, value string, style draw.Style, least float64, figure func(api.NodeSample) float64) panel {
 		chart := c.Chart(style, func(s api.Sample) float64 { return figure(s.Nodes[n.Name]) })
 		chart.Least = least
@@ -183,7 +183,8 @@ func charts(c *view.Context, n api.Node) (delay, executors, shed panel) {
 		r = *n.Router
 	}
 	return chart("Queue delay", fmt.Sprintf("%d ms", r.DelayMS), draw.Series(0), 5, func(s api.NodeSample) float64 { return s.DelayMS }),
-		chart("Executors", strconv.Itoa(r.Executors), draw.Series(2), 50, func(s api.NodeSample) float64 { return float64(s.Executors) }),
+		chart("CPU", fmt.Sprintf("%.0f %%", 100*n.CPU), draw.Series(2), 20, func(s api.NodeSample) float64 { return 100 * s.CPU }),
+		chart("Executors", strconv.Itoa(r.Executors), draw.Series(4), 50, func(s api.NodeSample) float64 { return float64(s.Executors) }),
 		chart("Shed/s", fmt.Sprintf("%.0f", shedRate(c, n.Name)), draw.Bad, 10, func(s api.NodeSample) float64 { return s.Shed })
 }
 

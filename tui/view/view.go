@@ -49,6 +49,8 @@ type Context struct {
 	NoCluster bool
 	// Detail is true where the detail of a Detailer can be visible.
 	Detail bool
+	// Split is true where the detail is beside the list, so that the list may fill its height.
+	Split bool
 	// Plain is true where the terminal shows no colours, or only ASCII.
 	Plain bool
 	// Width and Height are the room of the screen's own lines.

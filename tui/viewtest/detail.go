@@ -9,6 +9,8 @@ type detail struct{ view.Screen }
 
 func (detail) Keys(*view.Context) []view.Key { return nil }
 
+func (d detail) Update(*view.Context, view.Msg) (view.Screen, []view.Ask) { return d, nil }
+
 func (d detail) View(c *view.Context, w, h int) []string {
 	_, lines := d.Screen.(view.Detailer).Detail(c, w, h)
 	return lines

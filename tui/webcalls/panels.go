@@ -25,8 +25,8 @@ func (l layout) rows() int { return l.listH - 3 }
 func (s Screen) layout(c *view.Context, w, h int) layout {
 	const beside, below = 110, 7 // the width from which the detail is beside the list, and its height otherwise
 	l := layout{above: draw.Crop(draw.Indent(s.notices(c, w-1)), w, h/4), listW: w}
-	if table := s.balancer(w-3, h/3-2); len(table) > 0 {
-		l.above = append(l.above, draw.Panel("Load balancer", "", table, w, len(table)+2)...)
+	if table := s.balancer(w-4, h/3-2); len(table) > 0 {
+		l.above = append(l.above, draw.Panel("Load balancer", "", draw.Indent(table), w, len(table)+2)...)
 	}
 	l.listH = h - len(l.above)
 	switch {
@@ -55,9 +55,9 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	switch {
 	case s.at.IsZero():
 	case len(items) == 0 && !s.Typing():
-		lines = append(lines, draw.Indent(draw.Paragraph(draw.Dim, s.emptyText(c), l.listW-4))...)
+		lines = append(lines, draw.Beside(nil, draw.Paragraph(draw.Dim, s.emptyText(c), l.listW-6), 2)...)
 	default:
-		lines = append(lines, s.lists[s.section].View(items, l.listW-2, l.rows())...)
+		lines = append(lines, draw.Indent(s.lists[s.section].View(items, l.listW-4, l.rows()))...)
 	}
 	list := draw.Panel("Web calls", "", lines, l.listW, l.listH)
 	title, left, right := s.detail(c, s.lists[s.section].Chosen(items))

@@ -23,7 +23,7 @@ const (
 
 var columns = [sections][]draw.Column{
 	calls: {
-		{Title: "FROM", Least: 10, Max: 24}, {Title: "GROUP", Spare: 5, Max: 16}, {Title: "AGENT", Least: 12, Max: 28},
+		{Title: "FROM", Least: 10, Max: 24}, {Title: "GROUP", Spare: 5, Max: 16}, {Title: "AGENT", Least: 20, Max: 28},
 		{Title: "STATE"}, {Title: "TIME", Right: true, Spare: 4}, {Title: "CODEC", Spare: 3},
 		{Title: "LOSS", Right: true, Spare: 1}, {Title: "JITTER", Right: true, Spare: 2}, {Title: "MOS", Right: true},
 		{Title: "PROXY", Spare: 6}, {Title: "SUBJECT", Least: 12, Spare: 7},

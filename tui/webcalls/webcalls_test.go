@@ -187,3 +187,12 @@ func TestTheSelectedCallIsHungUp(t *testing.T) {
 	}
 	shows(t, submit(t, webcalls.HangUp("gone").(view.Open).Screen, &c, node, "Hang up"), c, "no proxy that answered has the call")
 }
+
+func TestTheDetailShowsTheSelectedRow(t *testing.T) {
+	c := viewtest.Small()
+	s, _ := open(t, &c, busy())
+	s, _ = viewtest.Fold(t, s, &c, viewtest.Point("Bob"))
+	shows(t, s, c, "─ Bob ─", "Prices", "6.5 % loss, 48 ms jitter")
+	s, _ = viewtest.Fold(t, s, &c, viewtest.Point("queue"), press("down"))
+	shows(t, s, c, "─ Erin ─", "queued, position 2")
+}
