@@ -38,9 +38,12 @@ func Cause(r Record) (code, text string) {
 	case transaction.Overload:
 		return "overload", "overload of " + worker
 	case transaction.Timeout:
-		return "timeout", "timeout: no response from " + next
+		if r.Next.Group != 0 { // later hops send no 408 but to an INVITE (RFC 4320 §4.2)
+			return "timeout", "timeout at or beyond " + next
+		}
+		return "timeout", "callee timeout"
 	case transaction.RingTimeout:
-		return "no_answer", "timeout: the callee did not answer"
+		return "no_answer", "callee did not answer"
 	case transaction.Unreachable:
 		return "unreachable", next + " is unreachable"
 	case transaction.NoRoute:
@@ -86,10 +89,10 @@ func missingHop(r Record) string {
 }
 
 var calleeCauses = map[int]string{
-	408: "timeout reported by the callee", 480: "the callee is unavailable", 481: "the callee does not know the dialog",
-	486: "the callee is busy", 488: "the callee rejected the media offer", 500: "error in the callee's phone",
-	501: "not implemented by the callee", 503: "the callee's phone is out of service",
-	600: "the callee is busy", 603: "the callee declined",
+	408: "callee sent a timeout", 480: "callee unavailable", 481: "callee has no such dialog",
+	486: "callee busy", 488: "callee rejected the media", 500: "error in the callee's phone",
+	501: "not implemented by the callee", 503: "callee out of service",
+	600: "callee busy", 603: "callee declined",
 }
 
 // localCause explains a response that a CSCF decided itself; "" if its phrase says as much.
@@ -101,11 +104,11 @@ func localCause(r Record) string {
 	case r.Status == 404, r.Status == 604:
 		return "unknown or barred callee"
 	case r.Status == 430:
-		return "the connection to the callee is lost"
+		return "callee's connection lost"
 	case r.Status == 480 && kind == state.ICSCF:
-		return "the callee is not registered"
+		return "callee not registered"
 	case r.Status == 480:
-		return "the callee has no usable contact"
+		return "callee has no usable contact"
 	case r.Status == 481:
 		return "no such dialog or transaction"
 	case r.Status == 503 && kind == state.SCSCF:

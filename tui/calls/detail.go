@@ -51,14 +51,22 @@ func (p preview) update(c *view.Context, m view.Msg, callID string) (preview, []
 	return p, asks
 }
 
-// below fills the height under some lines with the ladder and, where room is left, with
-// the last message that wanted accepts.
-func (p preview) below(c *view.Context, lines []string, callID string, wanted func(ladder.Row) bool, w, h int) []string {
-	const leastLadder, leastMessage = 5, 6 // lines, with their headings
-	if h-len(lines) < leastLadder {
-		return draw.Crop(lines, w, h)
+// minor are the properties that a low panel leaves out for the ladder.
+var minor = []string{"Time", "Ended", "From", "To", "Source", "Nodes", "Call-ID"}
+
+// draw fills a panel with properties, the ladder and, where room is left, the last
+// message that wanted accepts.
+func (p preview) draw(c *view.Context, all []view.Property, callID string, wanted func(ladder.Row) bool, w, h int) []string {
+	const leastLadder, usualLadder, leastMessage = 5, 9, 6 // lines, with their headings
+	lines := append(view.Properties(w, all...), "")
+	if h-len(lines) < usualLadder {
+		brief := view.Properties(w, slices.DeleteFunc(all, func(p view.Property) bool { return slices.Contains(minor, p.Label) })...)
+		if h-len(brief) < leastLadder || !c.Access.Role.Includes(api.Operator) {
+			return draw.Crop(lines, w, h)
+		}
+		lines = brief
 	}
-	lines = append(lines, "", view.Heading("Ladder", w))
+	lines = append(lines, view.Heading("Ladder", w))
 	if !c.Access.Role.Includes(api.Operator) {
 		return draw.Crop(append(lines, draw.Paragraph(draw.Dim, "SIP messages require the operator role.", w)...), w, h)
 	}
@@ -116,11 +124,12 @@ func (s Calls) Detail(c *view.Context, w, h int) (string, []string) {
 		duration += ", since " + clock(c, k.Started)
 	}
 	workers := []string{k.POrig, k.SOrig, k.I, k.STerm, k.PTerm}
-	lines := view.Properties(w,
+	properties := []view.Property{
 		view.Property{Label: "State", Value: state}, view.Prop("Duration", duration),
 		view.Prop("From", k.From), view.Prop("To", k.To),
-		view.Prop("Path", path(workers...)), view.Prop("Nodes", nodesOf(c, workers...)), callID(k.CallID, w))
-	return parties(c, k.From, k.To), s.preview.below(c, lines, k.CallID, isInvite, w, h)
+		view.Prop("Path", path(workers...)), view.Prop("Nodes", nodesOf(c, workers...)), callID(k.CallID, w),
+	}
+	return parties(c, k.From, k.To), s.preview.draw(c, properties, k.CallID, isInvite, w, h)
 }
 
 // Detail is the selected call record (view.Detailer).
@@ -140,11 +149,12 @@ func (s ended) Detail(c *view.Context, w, h int) (string, []string) {
 	if r.Codec != "" {
 		audio = fmt.Sprintf("%s, loss %.1f %%, jitter %.0f ms, MOS %.1f", r.Codec, r.LossPercent, r.JitterMS, r.MOS)
 	}
-	lines := view.Properties(w,
+	properties := []view.Property{
 		view.Property{Label: "Outcome", Value: outcome(r)}, view.Prop("Duration", duration), view.Prop("Ended", end),
 		view.Prop("Reason", r.Reason), view.Prop("From", from), view.Prop("To", to), view.Prop("Audio", audio),
-		view.Prop("Workers", path(r.Workers...)), callID(r.CallID, w))
-	return parties(c, from, to), s.preview.below(c, lines, r.CallID, isInvite, w, h)
+		view.Prop("Workers", path(r.Workers...)), callID(r.CallID, w),
+	}
+	return parties(c, from, to), s.preview.draw(c, properties, r.CallID, isInvite, w, h)
 }
 
 // Detail is the selected request (view.Detailer).
@@ -161,12 +171,13 @@ func (s Failed) Detail(c *view.Context, w, h int) (string, []string) {
 	if n := len(f.Hops); n > 0 && f.Hops[n-1].Status != f.Status {
 		status += fmt.Sprintf(" (%d at %s)", f.Hops[n-1].Status, f.Hops[n-1].Worker)
 	}
-	lines := view.Properties(w,
+	properties := []view.Property{
 		view.Property{Label: "Cause", Value: draw.Cell{Text: f.Cause, Style: draw.Strong}},
 		view.Property{Label: "Response", Value: draw.Cell{Text: status, Style: statusStyle(f.Status)}},
 		view.Prop("Time", clock(c, f.At)+", "+draw.Span(c.Now.Sub(f.At))+" ago"),
 		view.Prop("From", f.From), view.Prop("To", f.To), view.Prop("Source", f.Source),
-		view.Prop("Path", path(append(workers, f.Peer)...)), callID(f.CallID, w))
+		view.Prop("Path", path(append(workers, f.Peer)...)), callID(f.CallID, w),
+	}
 	response := func(r ladder.Row) bool { return r.Status == f.Status }
-	return f.Method + " " + parties(c, f.From, f.To), s.preview.below(c, lines, f.CallID, response, w, h)
+	return f.Method + " " + parties(c, f.From, f.To), s.preview.draw(c, properties, f.CallID, response, w, h)
 }

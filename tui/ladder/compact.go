@@ -1,6 +1,7 @@
 package ladder
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/charmbracelet/x/ansi"
@@ -11,6 +12,7 @@ import (
 // Compact draws a ladder without a selection into at most h lines of w columns. Where
 // rows do not fit, it shows the last ones.
 func (l Ladder) Compact(w, h int) []string {
+	l.Rows = countRetransmissions(l.Rows)
 	p := Picture{Ladder: l}
 	if len(l.Rows) == 0 || h <= headLines {
 		return nil
@@ -28,6 +30,21 @@ func (l Ladder) Compact(w, h int) []string {
 		lines[i] = ansi.TruncateLeft(line, markWidth, "")
 	}
 	return lines
+}
+
+// countRetransmissions makes one row of consecutive retransmissions of a message.
+func countRetransmissions(rows []Row) (out []Row) {
+	for _, r := range rows {
+		if n := len(out) - 1; r.Again && n >= 0 && out[n].same == r.same && slices.Equal(out[n].Way, r.Way) {
+			out[n].copies++
+			continue
+		}
+		if r.Again {
+			r.copies = 1
+		}
+		out = append(out, r)
+	}
+	return out
 }
 
 // compactLayout gives up the times, and then the space between lanes, before any lane.

@@ -66,6 +66,8 @@ type Row struct {
 	words string // by which it is found, in lower case
 	same  string // what a message has in common with itself on the next hop
 	local bool   // a hop says it for itself: it is not sent on
+
+	copies int // retransmissions that the row stands for in a compact ladder
 }
 
 // Ladder is what a trace looks like.

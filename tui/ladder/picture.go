@@ -310,7 +310,7 @@ func (p Picture) row(l layout, i int, chosen bool, w int) string {
 		arrow = "── " + draw.Clean(r.Text) + " "
 		arrow += strings.Repeat("─", max(0, w-draw.Width(lead+arrow)))
 	case Handed:
-		lead += draw.Fit("now here:", l.text)
+		lead += draw.Fit("served by:", l.text)
 		arrow = p.handed(l, r)
 	default:
 		style = look(r)
@@ -327,7 +327,9 @@ func (p Picture) row(l layout, i int, chosen bool, w int) string {
 // whole.
 func (r *Row) label(w int) string {
 	text := draw.Clean(r.Text)
-	if r.Again {
+	if r.copies > 0 {
+		text += " x" + strconv.Itoa(r.copies)
+	} else if r.Again {
 		text = "again " + text
 	}
 	if long := text + "  " + draw.Clean(r.More); r.More != "" && draw.Width(long) <= w {

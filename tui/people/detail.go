@@ -59,7 +59,13 @@ func detail(c *view.Context, s view.Selection[person], name string, row api.Subs
 		sections = []section{{"", p.state(c)}, {"Subscriber", subscription(p.sub)}}
 	}
 	if loaded && p.absent == nil {
-		sections = append(sections, section{"Contacts", p.contacts(c)}, section{"Calls", p.callRows(c)}, section{"Routing", p.routing()})
+		sections = append(sections, section{"Contacts", p.contacts(c)})
+		if len(p.calls) > 0 {
+			sections = append(sections, section{"Calls", p.callRows(c)})
+		} else {
+			sections[0].rows = append(sections[0].rows, p.callRows(c)...)
+		}
+		sections = append(sections, section{"Routing", p.routing()})
 	}
 	for _, x := range sections {
 		if len(x.rows) == 0 {
@@ -126,8 +132,8 @@ func subscription(sub api.Subscriber) []view.Property {
 
 func (p person) contacts(c *view.Context) (rows []view.Property) {
 	for _, k := range p.user.Contacts {
-		rows = append(rows, view.Prop("Contact", k.URI), view.Prop("  flow", k.Flow),
-			view.Prop("  binding", left(c.Now, k.Expires)+", q="+strconv.FormatFloat(k.Q, 'g', 3, 64)))
+		rows = append(rows, view.Prop("Contact", k.URI), view.Prop("Flow", k.Flow),
+			view.Prop("Binding", left(c.Now, k.Expires)+", q="+strconv.FormatFloat(k.Q, 'g', 3, 64)))
 	}
 	return rows
 }

@@ -84,7 +84,7 @@ func TestAFormOutlivesTheConnection(t *testing.T) {
 	for range 6 {
 		st.do(key("enter"))
 	}
-	st.shows("no node runs here", "bob@example.org", "****")
+	st.shows("no node is running here", "bob@example.org", "****")
 	st.node = node
 	st.do(key("enter"))
 	if len(*stored) != 1 {

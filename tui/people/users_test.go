@@ -68,7 +68,7 @@ func TestAUserStaysOnTheScreenWhileTheNodeIsAway(t *testing.T) {
 	st.node = api.New(filepath.Join(t.TempDir(), "nobody"))
 	st.c.Now = st.c.Now.Add(12 * time.Second)
 	st.do(view.Tick{})
-	st.shows("Stale", "12 s old: no node runs here", "s2 on n2, failed over from s1 on n1")
+	st.shows("Stale", "12 s old: no node is running here", "s2 on n2, failed over from s1 on n1")
 }
 
 func TestUsersAreFoundByAPartOfAnIdentity(t *testing.T) {

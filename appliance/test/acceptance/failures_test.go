@@ -1,0 +1,90 @@
+package acceptance
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/controller/api"
+)
+
+// The callee's phone is silent, then out of service, then busy. The first two requests
+// are counted and listed as failures; the third is listed only among the refusals.
+func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
+	t.Parallel()
+	c := quickCluster(t)
+	node := c.Nodes[2] // neither phone's
+	caller, called := pairOf(t, c, "failed", "udp")
+	counted := func() uint64 {
+		st, err := node.Admin.Status(within(t, time.Minute))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return st.Traffic.Failures
+	}
+	eventually(t, time.Minute, func() string { // a node counts from a worker's first report on
+		u, err := node.Admin.User(within(t, time.Minute), caller.uri())
+		if err != nil {
+			return err.Error()
+		}
+		if w, err := node.Admin.Worker(within(t, time.Minute), u.PCSCF.Serving); err != nil || w.Traffic.Messages == 0 {
+			return fmt.Sprintf("no report of the caller's P-CSCF %q: %v", u.PCSCF.Serving, err)
+		}
+		return ""
+	})
+	before := counted()
+
+	busy := caller.call("INVITE", called.uri())
+	called.answer(called.requested("INVITE"), 486)
+	caller.refused(busy, 486)
+	message := caller.call("MESSAGE", called.uri())
+	called.answer(called.requested("MESSAGE"), 503)
+	caller.expect(message, 500)
+	unanswered := caller.call("INVITE", called.uri())
+	resp, ok := caller.within(time.Minute, to(unanswered, 408))
+	if !ok {
+		t.Fatalf("no 408 to the caller, but %s", caller.received())
+	}
+	caller.hop("ACK", unanswered, resp.Message)
+
+	eventually(t, time.Minute, func() string {
+		if n := counted() - before; n < 2 {
+			return fmt.Sprintf("the counter grew by %d, want at least 2", n)
+		}
+		return ""
+	})
+	list := func(flags ...string) (text string, got []string) {
+		text, asJSON := cli(t, node, append([]string{"call", "failures", "--match", caller.user}, flags...)...)
+		for _, f := range read[api.FailurePage](t, asJSON).Failures {
+			got = append(got, fmt.Sprintf("%s %s %s>%s %d, %d hops to %s: %s", f.CallID, f.Method, f.From, f.To, f.Status, len(f.Hops), f.Peer, f.Cause))
+		}
+		return text, got
+	}
+	entry := func(callID, method string, status int, cause string) string {
+		return fmt.Sprintf("%s %s %s>%s %d, 5 hops to %s: %s", callID, method, caller.uri(), called.uri(), status, called.local, cause)
+	}
+	text, got := list()
+	want := []string{
+		entry(unanswered.CallID(), "INVITE", 408, "callee timeout"),
+		entry(message.CallID(), "MESSAGE", 500, "callee out of service"),
+	}
+	if !slices.Equal(got, want) || !strings.Contains(text, "callee timeout") {
+		t.Errorf("failures are\n%q, want\n%q, printed as\n%s", got, want, text)
+	}
+	if _, got = list("--refused"); !slices.Equal(got, []string{entry(busy.CallID(), "INVITE", 486, "callee busy")}) {
+		t.Errorf("refusals are %q, want the 486 alone", got)
+	}
+	_, first := cli(t, node, "call", "failures", "--match", caller.user, "--limit", "1")
+	if _, got = list("--after", read[api.FailurePage](t, first).Next); !slices.Equal(got, want[1:]) {
+		t.Errorf("the second page is %q, want %q", got, want[1:])
+	}
+
+	_, asJSON := cli(t, node, "call", "trace", unanswered.CallID())
+	if !slices.ContainsFunc(read[api.Trace](t, asJSON).Messages, func(m api.TraceMessage) bool {
+		return strings.HasPrefix(m.Raw, "SIP/2.0 408 ") && m.To.Address == caller.local
+	}) {
+		t.Errorf("the trace lacks the 408 to the caller: %s", asJSON)
+	}
+}

@@ -1,0 +1,118 @@
+package failure
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/transaction"
+)
+
+var (
+	phone = Party{Name: "192.0.2.7:5060"}
+	p1    = Party{1, state.PCSCF, "p1"}
+	s1    = Party{2, state.SCSCF, "s1"}
+	i1    = Party{3, state.ICSCF, "i1"}
+)
+
+func edge(at, status int) Record {
+	return Record{Cursor: Cursor{At: int64(at)}, CallID: strconv.Itoa(at), Status: status, Previous: phone, Worker: p1}
+}
+
+func callIDs(p Page) (ids []string) {
+	for _, r := range p.Records {
+		ids = append(ids, r.CallID)
+	}
+	return ids
+}
+
+func TestStatusesAreClassified(t *testing.T) {
+	var failed, refused []int
+	for _, status := range []int{200, 302, 401, 403, 404, 407, 408, 480, 486, 487, 500, 504, 603} {
+		if Failed(status) {
+			failed = append(failed, status)
+		}
+		if Refused(status) {
+			refused = append(refused, status)
+		}
+	}
+	if !slices.Equal(failed, []int{408, 500, 504}) || !slices.Equal(refused, []int{403, 404, 480, 486, 603}) {
+		t.Errorf("failures are %v and refusals %v", failed, refused)
+	}
+}
+
+func TestAFloodOfRefusalsIsBoundedAndDisplacesNoFailure(t *testing.T) {
+	var l Log
+	r := edge(1, 504)
+	r.From, r.Reason = "x"+strings.Repeat("é", 1000), "\xff"
+	l.Add(r)
+	for at := 1; at <= 2*Capacity; at++ {
+		l.Add(edge(at, 403))
+	}
+	ids := callIDs(l.Find(Query{Refused: true, Limit: 3 * Capacity}))
+	if len(ids) != Capacity || ids[0] != strconv.Itoa(2*Capacity) || ids[Capacity-1] != strconv.Itoa(Capacity+1) {
+		t.Errorf("%d refusals from %s to %s, want the newest %d", len(ids), ids[0], ids[len(ids)-1], Capacity)
+	}
+	got := l.Find(Query{Limit: 10}).Records
+	if len(got) != 1 || len(got[0].From) > maxURI || !utf8.ValidString(got[0].From+got[0].Reason) {
+		t.Errorf("failures are %+v, want one with short texts in UTF-8", got)
+	}
+}
+
+func TestPagesOfSeveralProcessesListEachResponseToAPhoneOnce(t *testing.T) {
+	var logs [2]Log
+	for at := 1; at <= 7; at++ {
+		logs[at%2].Add(edge(at, 500))
+		inner := edge(at, 500)
+		inner.Previous = s1
+		logs[0].Add(inner)
+	}
+	var got []string
+	for q, more := (Query{Limit: 3}), true; more; {
+		page := Merge(q.Limit, logs[0].Find(q), logs[1].Find(q))
+		got = append(got, strings.Join(callIDs(page), ""))
+		q.After, more = page.Records[len(page.Records)-1].Cursor, page.More
+	}
+	if want := []string{"765", "432", "1"}; !slices.Equal(got, want) {
+		t.Errorf("pages are %v, want %v", got, want)
+	}
+}
+
+func TestTheCauseIsThatOfTheInnermostHop(t *testing.T) {
+	hop := func(previous, worker, next Party, status int, origin transaction.Origin, received int) Record {
+		return Record{CallID: "c", Method: "INVITE", Previous: previous, Worker: worker, Next: next, Status: status, Origin: origin, Received: received}
+	}
+	relayed := func(status int, last ...Record) []Record {
+		return append([]Record{
+			hop(phone, p1, s1, status, transaction.Relayed, status), hop(p1, s1, i1, status, transaction.Relayed, status),
+		}, last...)
+	}
+	earlier := hop(s1, i1, Party{}, 504, transaction.Overload, 0)
+	earlier.CSeq = 7
+	for _, tt := range []struct {
+		name    string
+		records []Record
+		want    string
+	}{
+		{"the P-CSCF sheds it", []Record{hop(phone, p1, Party{}, 503, transaction.Overload, 0)}, "overload of P-CSCF p1"},
+		{"the caller's S-CSCF is down", []Record{hop(phone, p1, Party{}, 504, transaction.NoRoute, 0)}, "no S-CSCF available"},
+		{"a worker is silent", relayed(408, hop(s1, i1, s1, 408, transaction.Timeout, 0)), "timeout at or beyond S-CSCF s1"},
+		{"callee not registered", relayed(480, hop(s1, i1, Party{}, 480, transaction.Local, 0)), "callee not registered"},
+		{"a hop has no record", relayed(504), "rejected at or beyond I-CSCF i1"},
+		{"another transaction of the call is ignored", relayed(504, earlier), "rejected at or beyond I-CSCF i1"},
+		{"both users share workers, and one of two phones is busy", relayed(486,
+			hop(s1, p1, phone, 408, transaction.Timeout, 0), hop(s1, p1, phone, 486, transaction.Relayed, 486),
+			hop(i1, s1, p1, 486, transaction.Relayed, 486), hop(s1, i1, s1, 486, transaction.Relayed, 486),
+		), "callee busy"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			path := Path(tt.records[0], tt.records[1:])
+			if _, got := Cause(path[len(path)-1]); got != tt.want {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
