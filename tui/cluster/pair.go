@@ -38,7 +38,7 @@ func (p Pair) View(c *view.Context, w, h int) []string {
 	}
 	lines := slices.Concat([]string{head}, alarmLines(workerAlarms(c, x), max(1, h/5), w), spacer(h))
 	if w >= view.TwoColumns {
-		left := min(w/2+4, 56)
+		left := min(w/2+6, 56)
 		lines = append(lines, draw.Beside(diagram(c, x, left-gutter), view.Properties(w-left, figures(x)...), left)...)
 	} else {
 		lines = slices.Concat(lines, diagram(c, x, w), spacer(h), view.Properties(w, figures(x)...))
@@ -52,7 +52,7 @@ func loadChart(c *view.Context, x api.Worker, title string) tile {
 
 // diagram draws the active worker and the standby of a group, with the replication between them.
 func diagram(c *view.Context, x api.Worker, w int) []string {
-	const height, minBox = 4, 15
+	const height, minBox = 4, 16
 	active := view.StateCell(api.StateUp)
 	if x.State() == api.StateNoService {
 		active = view.StateCell(api.StateNoService)
@@ -91,20 +91,20 @@ func figures(x api.Worker) []view.Property {
 	if x.Calls != nil {
 		calls = strconv.Itoa(*x.Calls)
 	}
-	traffic := []string{fmt.Sprint(x.Traffic.Messages, " messages")}
-	for _, t := range []struct {
-		n    uint64
-		unit string
-	}{{x.Traffic.Calls, "calls"}, {x.Traffic.Registrations, "registrations"}, {x.Traffic.Failures, "failures"}} {
-		if t.n > 0 {
-			traffic = append(traffic, fmt.Sprint(t.n, " ", t.unit))
-		}
+	var totals, failures string
+	if t := x.Traffic; t.Calls+t.Registrations > 0 {
+		totals = fmt.Sprintf("%d calls, %d registrations", t.Calls, t.Registrations)
+	}
+	if x.Traffic.Failures > 0 {
+		failures = fmt.Sprint(x.Traffic.Failures, " failed")
 	}
 	return []view.Property{
 		view.Prop("Users", strconv.Itoa(x.Users)),
 		view.Prop("Calls", calls),
 		view.Prop("Services", strings.Join(x.Services, ", ")),
-		view.Prop("Traffic", strings.Join(traffic, ", ")),
+		view.Prop("Traffic", fmt.Sprint(x.Traffic.Messages, " messages")),
+		view.Prop("", totals),
+		{Value: draw.Cell{Text: failures, Style: draw.Warn}},
 		view.Prop("Group", fmt.Sprintf("%d, epoch %d", x.Group, x.Epoch)),
 	}
 }

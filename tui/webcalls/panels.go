@@ -25,7 +25,7 @@ func (l layout) rows() int { return l.listH - 3 }
 func (s Screen) layout(c *view.Context, w, h int) layout {
 	const beside, below = 110, 7 // the width from which the detail is beside the list, and its height otherwise
 	l := layout{above: draw.Crop(draw.Indent(s.notices(c, w-1)), w, h/4), listW: w}
-	if table := s.balancer(w-4, h/3-2); len(table) > 0 {
+	if table := s.balancer(w-4, max(h/3-2, min(3, h/4))); len(table) > 0 {
 		l.above = append(l.above, draw.Panel("Load balancer", "", draw.Indent(table), w, len(table)+2)...)
 	}
 	l.listH = h - len(l.above)
@@ -61,7 +61,11 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	}
 	list := draw.Panel("Web calls", "", lines, l.listW, l.listH)
 	title, left, right := s.detail(c, s.lists[s.section].Chosen(items))
-	detail := draw.Panel(cmp.Or(title, "No selection"), "", draw.Indent(view.PropertyColumns(l.detailW-4, left, right)), l.detailW, l.detailH)
+	text := view.PropertyColumns(l.detailW-4, left, right)
+	if title == "" {
+		title, text = "No selection", draw.Paragraph(draw.Dim, "Press ↑ or ↓ to select a row.", l.detailW-4)
+	}
+	detail := draw.Panel(title, "", draw.Indent(text), l.detailW, l.detailH)
 	if l.listW < w {
 		list, detail = draw.Beside(list, detail, l.listW), nil
 	}

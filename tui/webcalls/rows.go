@@ -53,7 +53,7 @@ var balancerColumns = []draw.Column{
 
 // balancer draws the proxies' counts in at most h lines.
 func (s Screen) balancer(w, h int) []string {
-	if len(s.data.Proxies) == 0 || h < 2 {
+	if len(s.data.Proxies) == 0 || h < 3 {
 		return nil
 	}
 	shown, more := s.data.Proxies, []string(nil)

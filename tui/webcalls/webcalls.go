@@ -51,6 +51,7 @@ type Screen struct {
 	at      time.Time // of data; zero before the first answer
 	err     error     // of the last poll
 	polling bool
+	opening bool // the data is from an earlier visit
 }
 
 // New returns the screen, at the calls. ladder opens the SIP messages of a call.
@@ -184,6 +185,7 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
 	switch m := m.(type) {
 	case view.Opened: // an earlier poll may have been cancelled
+		s.opening = !m.Again
 		s.polling, asks = true, []view.Ask{view.Call{Name: pollCall, Do: poll}}
 	case view.Tick:
 		if !s.polling && c.Lost == "" {
@@ -193,6 +195,10 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 		s.polling, s.err = false, m.Err
 		if data, ok := m.Value.(snapshot); ok && m.Err == nil {
 			s.data, s.at = data, c.Now
+			if s.opening {
+				s = s.show(c, s.section)
+			}
+			s.opening = false
 		}
 	}
 	l := s.layout(c, c.Width, c.Height)

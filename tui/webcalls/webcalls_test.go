@@ -196,3 +196,14 @@ func TestTheDetailShowsTheSelectedRow(t *testing.T) {
 	s, _ = viewtest.Fold(t, s, &c, viewtest.Point("queue"), press("down"))
 	shows(t, s, c, "─ Erin ─", "queued, position 2")
 }
+
+func TestAnEndedCallLeavesNoSelectionUntilTheNextVisit(t *testing.T) {
+	for want, m := range map[string]view.Msg{"─ No selection ─": view.Tick{}, "─ Bob ─": view.Opened{}} {
+		c, later := viewtest.Small(), busy()
+		s, _ := open(t, &c, busy())
+		later.Web.Calls = later.Web.Calls[1:]
+		s, asks := viewtest.Fold(t, s, &c, m)
+		s, _ = viewtest.Answer(t, s, &c, admintest.Serve(t, later), asks)
+		shows(t, s, c, want)
+	}
+}
