@@ -58,7 +58,7 @@ func (m Model) message() []string {
 	for i, l := range lines {
 		lines[i] = style.In(l)
 	}
-	return lines
+	return append(m.demoLine(), lines...) // the counters matter most just after a kill
 }
 
 // demoLine has the figures of a demo and its web page; a cluster that is no demo has none.

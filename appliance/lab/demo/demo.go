@@ -239,14 +239,14 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	return res, err
 }
 
-// verdict is ErrFailed with all that failed, nil if nothing did.
+// verdict is ErrFailed with the most frequent failure, nil if nothing did.
 func (r Result) verdict(nodes, phones int) error {
 	if r.CallsFailed == 0 && r.Registered == phones && r.AudioOK && r.Nodes+r.Killed >= nodes && r.WebCallsFailed+r.RefreshesFailed == 0 {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", ErrFailed, strings.Join(append([]string{
 		fmt.Sprintf("%d calls failed, %d of %d phones registered, %d of %d nodes up", r.CallsFailed, r.Registered, phones, r.Nodes, nodes),
-	}, r.Failures...), "; "))
+	}, r.Failures[:min(len(r.Failures), 1)]...), "; "))
 }
 
 // provision stores the subscribers of the demo.

@@ -42,7 +42,10 @@ func traffic(ctx context.Context, o Options, s Session, ns *nodes, f *fleet, web
 	}
 	<-ctx.Done()
 	if _, killed := ns.close(); killed { // else a request to a dead node would hold the demo up until it times out
-		defer time.AfterFunc(abortTimeout, func() { stop(errors.New("no answer by the end of the demo")) }).Stop()
+		defer time.AfterFunc(abortTimeout, func() {
+			stop(errors.New("no answer by the end of the demo"))
+			f.close() // a phone that has sent its BYE ignores abort
+		}).Stop()
 	}
 	wg.Wait()
 	return err

@@ -124,6 +124,7 @@ func (w *web) call(ctx, abort context.Context, v visitor.Visitor) error {
 	if err != nil {
 		return err
 	}
+	defer context.AfterFunc(abort, c.Drop)()
 	if err = c.Echo(judging); err == nil {
 		pause(ctx)
 	}

@@ -44,6 +44,7 @@ type Call struct {
 	id     string
 	ear    ear
 	hangUp context.CancelFunc
+	drop   context.CancelFunc
 	ended  chan struct{}
 	err    error // why the call ended by itself; set before ended is closed
 
@@ -60,11 +61,13 @@ func (v Visitor) Dial(ctx context.Context) (*Call, error) {
 	if err := c.connect(ctx, func(sdp string) (*page, protocol.Message, error) { return c.request(ctx, v.URL, sdp) }); err != nil {
 		return nil, err
 	}
-	ctx, c.hangUp = context.WithCancel(context.Background())
+	alive, drop := context.WithCancel(context.Background())
+	ctx, c.hangUp = context.WithCancel(alive)
+	c.drop = drop
 	go func() {
 		defer close(c.ended)
 		for c.err == nil && c.talk(ctx) {
-			c.err = c.resume(ctx)
+			c.err = c.resume(alive)
 		}
 	}()
 	return c, nil
@@ -187,7 +190,7 @@ func (c *Call) talk(ctx context.Context) (resume bool) {
 
 // resume asks the standby, the last proxy and the balancer in turn.
 func (c *Call) resume(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resumeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
 	defer cancel()
 	return c.connect(ctx, func(sdp string) (*page, protocol.Message, error) {
 		for timeout := 150 * time.Millisecond; ; timeout += timeout / 4 {
@@ -237,6 +240,9 @@ func (c *Call) HangUp() error {
 	<-c.ended
 	return c.err
 }
+
+// Drop ends a call of Dial without waiting: unlike HangUp, it also gives up a resume.
+func (c *Call) Drop() { c.drop() }
 
 // ear is what a call has received over all its connections.
 type ear struct {
