@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -161,7 +160,9 @@ func BenchmarkCapture(b *testing.B) {
 				collector = acceptOne(b, l)
 			}
 			go func() { _, _ = io.Copy(io.Discard, collector) }()
-			const burst = 16
+			const burst = 64
+			tick := time.NewTicker(time.Millisecond) // spinning would count as CPU time
+			defer tick.Stop()
 			var hot time.Duration
 			began, n := cpuTime(), uint64(0)
 			for b.Loop() {
@@ -170,7 +171,7 @@ func BenchmarkCapture(b *testing.B) {
 					f.capture(sipmsg.UDP, addr, addr, raw)
 				}
 				hot += time.Since(at)
-				for n += burst; f.hep.Stats().Sent < n; runtime.Gosched() {
+				for n += burst; f.hep.Stats().Sent < n; <-tick.C {
 					if s := f.hep.Stats(); s != (hep.Stats{Sent: s.Sent}) {
 						b.Fatalf("messages were dropped: %+v", s)
 					}
