@@ -270,7 +270,7 @@ paths:
           example: "2026-01-01T12:00:00Z"
         - name: until
           in: query
-          description: Only calls that ended up to this time.
+          description: Only calls that ended before this time.
           schema: {format: date-time, type: string}
           example: "2026-01-01T12:00:00Z"
         - name: user

@@ -129,7 +129,7 @@ func sections() []section {
 			}, response: api.CallList{}},
 		{id: "listCallRecords", method: "GET", path: api.PathCallRecords, summary: "List the records of ended calls, the newest first",
 			params: []param{
-				instant("since", "Only calls that ended from this time on."), instant("until", "Only calls that ended up to this time."),
+				instant("since", "Only calls that ended from this time on."), instant("until", "Only calls that ended before this time."),
 				optional("user", "The identity of either party, or its user part.", "alice"), optional("call", "A Call-ID.", "a84b4c76"), after, page,
 			}, response: api.CallRecordPage{}},
 		{id: "listFailures", method: "GET", path: api.PathFailures, summary: "List the requests that were answered 408 or 5xx, the newest first",
