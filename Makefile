@@ -175,7 +175,7 @@ docs: have-go ## write the generated pages and pictures of docs/
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/test/repo -update
 	$(GO) test -count=1 ./controller/admin/openapi -update
 	$(GO) test -run TestTheHandbookShowsTheScreens -count=1 ./tui/app -update
-	$(GO) test -run TestAnOperatorsFirstHour -count=1 ./appliance/test/acceptance -update
+	$(GO) test -run 'TestAnOperatorsFirstHour|TestANewcomer' -count=1 ./appliance/test/acceptance -update
 
 deps: ## install the programs that the tests run (Debian)
 	@packaging/deps.sh

@@ -14,6 +14,9 @@ const (
 	splitWidth                = 110
 )
 
+// wideDialogWidth lets a dialog over panels take fewer lines.
+const wideDialogWidth = 120
+
 // minDetail is the height of the smallest detail panel below a list.
 const minDetail = 8
 
@@ -30,7 +33,11 @@ func (m Model) bodyHeight() int { return max(0, m.h-above-below-len(m.message())
 func (m Model) geometry(l layer) geometry {
 	w, h := m.w, m.bodyHeight()
 	if l.modal {
-		return geometry{w: max(0, min(w, dialogWidth)-4), h: max(0, h-2)}
+		wide := dialogWidth
+		if m.overTiles() {
+			wide = wideDialogWidth
+		}
+		return geometry{w: max(0, min(w, wide)-4), h: max(0, h-2)}
 	}
 	if _, tiled := l.screen.(view.Tiled); tiled || m.w < framedWidth || m.h < framedHeight {
 		return geometry{w: w, h: h}

@@ -125,6 +125,12 @@ func describe(e api.AuditEntry) draw.Cell {
 		return draw.Cell{Text: "→ " + e.Target + " failed over to " + to + " (" + cmp.Or(causes[e.Reason], e.Reason) + ")", Style: draw.Warn}
 	}
 	cell := draw.Text(strings.TrimSpace("· " + e.What + " " + e.Target))
+	if slices.Contains(api.PlanKinds, e.What) && (e.Result == "begun" || e.Result == string(api.Done)) { // its steps are events of their own
+		if cell.Text += " by " + e.Who + ": " + e.Result; strings.Contains(e.Detail, "; outage ") {
+			cell.Text += "," + e.Detail[strings.LastIndex(e.Detail, " outage "):]
+		}
+		return cell
+	}
 	if e.Result != "" && e.Result != string(api.Done) {
 		cell.Text += " " + e.Result
 	}

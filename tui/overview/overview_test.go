@@ -117,11 +117,12 @@ func TestEventsComeOnceAndInOrder(t *testing.T) {
 	c.Events, c.Status = Changes(c.Status, troubled, c.Now.Add(-5*time.Second)), troubled
 	node = &admintest.Source{AuditTrail: api.AuditLog{Entries: append(node.AuditTrail.Entries,
 		entry(2, 4*time.Second, "takeover", "s3", "silent", "from s3 to s1, epoch 5"),
-		entry(3, time.Second, "takeover", "s3", "planned", "from s1 to s3, epoch 6"))}}
+		entry(3, time.Second, "takeover", "s3", "planned", "from s1 to s3, epoch 6"),
+		entry(4, 0, api.NodeGiveback, "n3", "", "a step; another (moves 3 users); outage 8.1 ms"))}}
 	s, asks = s.Update(&c, view.News{})
 	s, _ = viewtest.Answer(t, s, &c, admintest.Serve(t, node), asks)
 	got, last := text(s, c), -1
-	for _, want := range []string{"ban add 192.0.2.9", "n3 is down", "192.0.2.103 moved to n1", "s3 failed over to s1 (lease expired)", "s3 is active again"} {
+	for _, want := range []string{"ban add 192.0.2.9", "n3 is down", "192.0.2.103 moved to n1", "s3 failed over to s1 (lease expired)", "s3 is active again", "done, outage 8.1 ms"} {
 		if at := strings.Index(got, want); at <= last || strings.Count(got, want) != 1 {
 			t.Errorf("%q is missing, repeated or out of order:\n%s", want, got)
 		} else {

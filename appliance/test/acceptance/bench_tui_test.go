@@ -85,7 +85,7 @@ func BenchmarkTerminalUI(b *testing.B) {
 		if err := cmd.Start(); err != nil {
 			b.Fatal(err)
 		}
-		s.after(b, "s2")
+		s.after(b, "HEALTHY")
 		first += time.Since(began)
 
 		press := func(keys, text string) time.Duration {
@@ -94,12 +94,13 @@ func BenchmarkTerminalUI(b *testing.B) {
 			}
 			return s.after(b, text)
 		}
-		key += press("3", "CLUSTER ADDRESS")
+		key += press("3", "Certificate")
 		press("2", "STANDBY")
 		carryOut(b, n, api.WorkerPause, "i1") // committed when it returns
 		event += s.after(b, "paused")
 		carryOut(b, n, api.WorkerResume, "i1")
 
+		press("1", "Calls/s") // the costliest page
 		before := used(b, cmd.Process.Pid)
 		with := nodeFor(b, n, idle)
 		own += used(b, cmd.Process.Pid) - before

@@ -19,7 +19,6 @@ type console struct {
 	t      testing.TB
 	socket string
 	last   string // what was seen last
-	album  []picture
 }
 
 // sit opens a terminal that runs a line of a shell.
@@ -77,42 +76,39 @@ func (c *console) sees(patterns ...string) []string {
 }
 
 // moves carries out the plan that a key opens, when it was shown that nothing is lost,
-// and returns which worker it was about and for how many ms nobody was served. On a
-// machine with too much to do a standby may be behind just then: nothing is changed,
-// and it is tried again as an operator would.
-func (c *console) moves(key, verb string) (worker, outage string) {
+// and returns what it was about and for how many ms nobody was served. On a machine
+// with too much to do a standby may be behind just then: nothing is changed, and it is
+// tried again as an operator would.
+func (c *console) moves(key, kind string) (target, outage string) {
 	c.t.Helper()
 	for end := time.Now().Add(soak.Timeout(30 * time.Second)); time.Now().Before(end); {
 		c.press(key)
-		worker = c.sees(`─ worker `+verb+` (s\d) ─`, `▶\[ Cancel \]|wait until`)[1]
-		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`\d+ users, [1-9]\d* calls?`).MatchString(c.last) {
+		target = c.sees(`─ `+kind+` (\w\d) ─`, `▶\[ Cancel \]|wait until`)[1]
+		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`Moves +\d+ users, [1-9]\d* calls?`).MatchString(c.last) {
 			c.sees(`nothing is lost`)
-			c.keep("The plan of a " + verb)
-			c.press("Right", "Enter")
-			end := c.sees(`Result +(done|rolled back)(?:, longest outage ([0-9.]+) ms)?|Nothing was done`)
+			c.keep(kind + " plan")
+			c.press("y")
+			end := c.sees(`Result +(done|rolled back)(?:, longest outage ([0-9.]+) ms)?|Nothing was (?:done|changed)`)
 			if end[1] == "done" {
 				kept := c.sees(`Kept +(\d+) of (\d+) registrations(?: and (\d+) of (\d+) calls?)?`) // those of the plan may have ended
-				c.keep("The result of a " + verb)
+				c.keep(kind + " result")
 				if kept[1] != kept[2] || kept[3] != kept[4] {
-					c.t.Errorf("after the %s of %s: %s", verb, worker, kept[0])
+					c.t.Errorf("after the %s of %s: %s", kind, target, kept[0])
 				}
-				return worker, end[2]
+				return target, end[2]
 			}
 		}
 		c.t.Logf("not yet:\n%s", c.last)
 		c.press("Escape")
 		c.sees(`q quit`)
 	}
-	c.t.Fatalf("the %s of %s is not done in time", verb, worker)
+	c.t.Fatalf("the %s of %s is not done in time", kind, target)
 	return "", ""
 }
 
-// TestAnOperatorsFirstHour does with keys alone what an operator does: bellwether
-// demo opens the screens, the busiest worker is failed over under calls and gets its
-// users back, and the ladder of a call is written to files. Then the terminal is as
-// it was, and nothing is left.
-func TestAnOperatorsFirstHour(t *testing.T) {
-	e2e.Progress("%s", t.Name())        // not parallel: the demo has a hundred phones
+// sitAtDemo runs bellwether demo in a network of its own, until calls are on the screen.
+func sitAtDemo(t *testing.T) (c *console, dir string) {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "bw-") // short: it holds unix sockets
 	if err != nil {
 		t.Fatal(err)
@@ -134,32 +130,41 @@ exec cat`, dir, e2e.Binary(t))
 	if os.Getuid() != 0 {
 		own = "unshare -rn"
 	}
-	began := time.Now()
-	c := sit(t, dir, own+" sh work")
+	c = sit(t, dir, own+" sh work")
+	c.sees(`[1-9]\d* calls  `, `demo: [1-9]\d* calls ok`, `HEALTHY`, `quorum 3/3`, `─ leader ─`, `q quit`)
+	return c, dir
+}
 
-	c.sees(`[1-9]\d* calls  `, `demo: [1-9]\d* calls ok`, `3 nodes`, `n1 .*leader|n2 .*leader|n3 .*leader`, `q quit`)
-	t.Logf("calls are on the screen after %v", time.Since(began))
-	c.keep("Overview")
+// TestAnOperatorsFirstHour does with keys alone what an operator does: bellwether
+// demo opens the screens, the busiest worker is failed over under calls and gets its
+// users back, and the ladder of a call is written to files. Then the terminal is as
+// it was, and nothing is left.
+func TestAnOperatorsFirstHour(t *testing.T) {
+	e2e.Progress("%s", t.Name()) // not parallel: the demo has a hundred phones
+	began := time.Now()
+	c, dir := sitAtDemo(t)
+	c.press("2")
+	c.sees(`WORKER +KIND`)
 	c.press("s", "s")
 	c.sees(`CALLS▼`, `▶ s\d `)
-	who, outage := c.moves("F", "failover")
+	who, outage := c.moves("F", "worker failover")
 	t.Logf("%s was failed over: nobody served for %s ms", who, outage)
-	c.sees(who + ` .*→ s\d`)
-	if back, _ := c.moves("B", "giveback"); back != who {
+	if back, _ := c.moves("B", "worker giveback"); back != who {
 		t.Errorf("%s is given back, and not %s", back, who)
 	}
 	c.press("Enter")
-	c.sees(who + ` .*itself`)
+	c.sees(`▶ `+who+` .*● active`, `q quit`)
 
 	c.tour()
 	c.press("5")
 	for c.sees(`▶ (?:webcall|u\d+ .*(confirmed|ended))`)[1] != "confirmed" { // the oldest has ended, or is a web call
 		c.press("Down")
 	}
-	c.keep("Calls")
+	c.sees(`Ladder ─`, `200 OK`)
+	c.keep("calls")
 	c.press("Enter")
 	c.sees(`▶.* INVITE .*├─*▶├─*▶`, `200 OK`, `x export to files`)
-	c.keep("The ladder of a call")
+	c.keep("ladder")
 	c.press("x")
 	c.sees(`File +call-`)
 	c.press("Enter")
@@ -202,7 +207,6 @@ exec cat`, dir, e2e.Binary(t))
 		t.Errorf("tshark: %v; it reads %d messages, want %s of one call", err, len(got), files[1])
 	}
 	checkLeft(t, dir)
-	c.publish()
 	t.Logf("all of it took %v; the demo says\n%s", time.Since(began), strings.TrimSpace(c.last))
 }
 

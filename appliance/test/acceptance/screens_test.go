@@ -2,75 +2,101 @@ package acceptance
 
 import (
 	"flag"
-	"fmt"
 	"os"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
+
+	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/screenshot"
 )
 
-const screensFile = "../../../docs/screens.md"
+var update = flag.Bool("update", false, "write the pictures in docs/screens")
 
-var update = flag.Bool("update", false, "write docs/screens.md")
+// pictures are the screens that the docs show.
+var pictures = []string{"overview", "node down", "node failover result", "workers", "users", "calls", "ladder", "router", "web calls"}
 
-// picture is a screen as it was seen.
-type picture struct{ title, text string }
-
-// keep puts what was seen last into the album, in place of an earlier try.
-func (c *console) keep(title string) {
-	c.album = slices.DeleteFunc(c.album, func(p picture) bool { return p.title == title })
-	c.album = append(c.album, picture{title, regexp.MustCompile(`\n{3,}`).ReplaceAllString(c.last, "\n\n")})
+// keep writes the screen into the docs with -update, if it is one of pictures, and else
+// wants its file there.
+func (c *console) keep(name string) {
+	c.t.Helper()
+	if !slices.Contains(pictures, name) {
+		return
+	}
+	file := filepath.Join("../../../docs/screens", strings.ReplaceAll(name, " ", "-")+".svg")
+	if *update {
+		if err := os.WriteFile(file, []byte(screenshot.SVG(c.tmux("capture-pane", "-p", "-e", "-N"), screenshot.Dark)), 0o644); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	if _, err := os.Stat(file); err != nil {
+		c.t.Errorf("%v; run make docs", err)
+	}
 }
 
 // tour opens the screens that the operator's work does not lead to.
 func (c *console) tour() {
 	c.t.Helper()
-	for _, s := range []struct{ title, keys, shows string }{
-		{"Workers", "2", `(?s) 2 workers .*▶ i1 `},
-		{"A pair", "Down Down Enter", `(?s)p-cscf on n1.*esc back`},
-		{"Nodes", "3", `(?s)NODE +STATE.*▶ n1 `},
-		{"A node", "Enter", `(?s)Service +127\.0\.0\.1.*esc back`},
-		{"Users", "4", `(?s)P-CSCF +S-CSCF.*▶ \S*u\d+`},
-		{"A user", "Enter", `State +registered`},
-		{"What the phones of a user did", "t", `LAST +WHAT +FROM|No node holds messages`},
-		{"Subscribers", "6", `(?s)SECRET.*▶ alice`},
-		{"A new subscriber", "a", `(?s)─ new subscriber ─.*\[ Add \]`},
+	for _, s := range []struct{ name, keys, shows string }{
+		{"workers", "2", `(?s)─ Workers ─.*─ standby ─`},
+		{"a pair", "Enter", `(?s)Workers > s\d.*s-cscf on n\d`},
+		{"nodes", "3", `(?s)NODE +STATE.*▶ n1 `},
+		{"a node", "Enter", `(?s)Nodes > n1.*Service +127\.0\.0\.1`},
+		{"users", "4", `(?s)P-CSCF +S-CSCF.*▶ \S*u\d+.*Contacts ─`},
+		{"a user", "Enter", `(?s)Users > .*State +● registered`},
+		{"a user's messages", "t", `Users > .* > messages of`},
+		{"subscribers", "6", `(?s)─ Subscribers ─.*▶ alice`},
+		{"a new subscriber", "a", `(?s)─ new subscriber ─.*\[ Add \]`},
 		{"", "Escape", `q quit`},
-		{"Alarms", "7", `(?s) 7 alarms .*(no alarms|SEVERITY)`},
-		{"Events and the audit log", "8", `worker giveback`},
-		{"Settings", "9", `ha\.giveback +auto`},
-		{"Commands", ": ban Space list", `(?s):ban list.*▶ ban list`},
-		{"Bans", "Enter", `No address is banned|ADDRESS +STATE`},
-		{"Calls that have ended", "5 e", `ENDED +FROM +TO`},
-		{"Help", "1 ?", `What the keys do now`},
-		{"", "Escape", `calls/s`},
-		{"A drill", "T", `Ready: `},
+		{"alarms", "7", `(?is)─ Alarms ─.*(no alarms|SEVERITY)`},
+		{"events", "8", `worker giveback`},
+		{"settings", "9", `ha\.giveback +auto`},
+		{"commands", ": ban Space list", `(?s):ban list.*▶ ban list`},
+		{"bans", "Enter", `No address is banned|ADDRESS +STATE`},
+		{"ended calls", "5 e", `ENDED +FROM +TO`},
+		{"router", "0", `(?s)EXECUTORS.*▶ n1 .*Queue delay`},
+		{"web calls", "w", `(?s)Web calls.*http://127\.0\.0\.1`},
+		{"failures", "1 f", `Overview > failed requests`},
+		{"help", "1 ?", `What the keys do now`},
+		{"", "Escape", `Calls/s`},
+		{"a drill", "T", `─ drill ─`},
 		{"", "Escape", `q quit`},
 	} {
 		c.press(strings.Fields(s.keys)...)
-		if c.sees(s.shows); s.title != "" {
-			c.keep(s.title)
-		}
+		c.sees(s.shows)
+		c.keep(s.name)
 	}
 }
 
-// publish writes the album with -update, and else wants each of its screens in the docs.
-func (c *console) publish() {
-	c.t.Helper()
+// TestANewcomerFailsANodeOverAndKillsOne does what the README invites to, on the overview.
+func TestANewcomerFailsANodeOverAndKillsOne(t *testing.T) {
+	e2e.Progress("%s", t.Name()) // not parallel: the demo has a hundred phones
+	c, dir := sitAtDemo(t)
+	c.tmux("resize-window", "-x", "120", "-y", "36")
 	if *update {
-		var b strings.Builder
-		b.WriteString("# The screens\n\nEach screen of `bellwether tui` at 120x40, without its empty lines, taken from a running `bellwether demo` by `make docs`. [operations.md](operations.md) says what to do there.\n")
-		for _, p := range c.album {
-			fmt.Fprintf(&b, "\n## %s\n\n```text\n%s```\n", p.title, p.text)
-		}
-		if err := os.WriteFile(screensFile, []byte(b.String()), 0o644); err != nil {
-			c.t.Fatal(err)
-		}
+		c.sees(`demo: [4-9]\d\d calls ok`) // the graphs are full
 	}
-	text, err := os.ReadFile(screensFile)
-	for _, p := range c.album {
-		if !strings.Contains(string(text), "\n## "+p.title+"\n") {
-			c.t.Errorf("%s lacks %q (%v); run make docs", screensFile, p.title, err)
-		}
+	c.keep("overview")
+	c.press("Right")
+	c.sees(`▶ n2`)
+	if node, _ := c.moves("F", "node failover"); node != "n2" {
+		t.Errorf("%s is failed over, want n2", node)
 	}
+	c.sees(`n2 +▲ failed over`, `127\.0\.0\.2 → n\d`, `p2 .*failed over → p1`, `\+p2 .*active`, `DEGRADED`)
+	c.moves("B", "node giveback")
+	c.press("Enter")
+	c.sees(`127\.0\.0\.2 is back at n2`, `HEALTHY`, `q quit`)
+
+	c.press("Left", "K") // n1 serves the UI, too
+	c.sees(`n1 +✗ down`, `127\.0\.0\.1 → n\d`, `p1 .*failed over → p2`, `s1 failed over to s2`, `DEGRADED`, `quorum 2/3`, `▲─`)
+	if *update {
+		c.sees(`demo: \d+ calls ok`) // is back in the place of the message
+	}
+	c.keep("node down")
+	c.press("U")
+	c.sees(`quorum 3/3`, `● n1 is up`)
+	c.press("q")
+	c.sees(`ended with \d+\n`)
+	checkLeft(t, dir)
 }
