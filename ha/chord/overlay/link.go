@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"time"
 
@@ -140,12 +141,17 @@ func (o *Overlay) serveOutbound(ctx context.Context, p chord.Peer, l *outbound) 
 	}
 }
 
-// awaitHeartbeats returns when the last one came, and why no more did.
+// awaitHeartbeats returns when the last one came, and why no more did. It waits in two
+// halves of the timeout, since a stall of this process uses up only one of them.
 func awaitHeartbeats(conn net.Conn) (time.Time, error) {
 	for beats := make([]byte, 16); ; {
 		heard := time.Now()
-		_ = conn.SetReadDeadline(heard.Add(heartbeatTimeout)) // if this fails, so does the read
-		if _, err := conn.Read(beats); err != nil {
+		err := os.ErrDeadlineExceeded
+		for half := 0; half < 2 && errors.Is(err, os.ErrDeadlineExceeded); half++ {
+			_ = conn.SetReadDeadline(time.Now().Add(heartbeatTimeout / 2)) // if this fails, so does the read
+			_, err = conn.Read(beats)
+		}
+		if err != nil {
 			return heard, fmt.Errorf("wait for a heartbeat: %w", err)
 		}
 	}
@@ -186,11 +192,9 @@ func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc
 	stop := context.AfterFunc(handshake, closeRaw)
 	conn := tls.Server(raw, o.tlsConfig())
 	remote, err := o.readHello(conn)
-	if err == nil {
-		err = o.writeHello(conn)
-	}
-	inTime := stop()
-	if end(); !inTime || err != nil {
+	if err != nil {
+		stop()
+		end()
 		return err
 	}
 	ctx, cancel := context.WithCancel(o.ctx)
@@ -209,6 +213,12 @@ func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc
 			delete(o.inbound, remote.Self)
 		}
 	})
+	// The hello comes last: the peer's next link must find this one, and replace it.
+	err = o.writeHello(conn)
+	inTime := stop()
+	if end(); !inTime || err != nil {
+		return err
+	}
 	o.wg.Go(func() { l.sendHeartbeats(ctx, conn) })
 	if err := o.receive(ctx, remote.Self, conn); errors.Is(err, errMalformed) {
 		return err
