@@ -124,6 +124,9 @@ func describe(e api.AuditEntry) draw.Cell {
 		}
 		return draw.Cell{Text: "→ " + e.Target + " failed over to " + to + " (" + cmp.Or(causes[e.Reason], e.Reason) + ")", Style: draw.Warn}
 	}
+	if e.What == "unserve" {
+		return draw.Cell{Text: "✗ " + e.Target + " has no service", Style: draw.Bad}
+	}
 	cell := draw.Text(strings.TrimSpace("· " + e.What + " " + e.Target))
 	if slices.Contains(api.PlanKinds, e.What) && (e.Result == "begun" || e.Result == string(api.Done)) { // its steps are events of their own
 		if cell.Text += " by " + e.Who + ": " + e.Result; strings.Contains(e.Detail, "; outage ") {
