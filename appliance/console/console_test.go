@@ -194,7 +194,7 @@ func screens(t *testing.T, c *ssh.Client, w, h int) *session {
 	if err := errors.Join(s.Setenv("LANG", "C.UTF-8"), s.RequestPty("xterm-256color", h, w, ssh.TerminalModes{}), s.Shell()); err != nil {
 		t.Fatal(err)
 	}
-	out.screen.has(t, "no alarms")
+	out.screen.has(t, "No alarms")
 	return out
 }
 

@@ -10,7 +10,11 @@ import (
 func (h *handler) routeRing() {
 	aboutPN := func(op string) func(*http.Request) (any, error) {
 		return named("pn", func(r *http.Request, pn string) (any, error) {
-			return h.src.AskRing(r.Context(), api.RingQuery{Op: op, PN: pn, Force: r.URL.Query().Get("force") == "true"})
+			force, err := boolean(r, "force")
+			if err != nil {
+				return nil, err
+			}
+			return h.src.AskRing(r.Context(), api.RingQuery{Op: op, PN: pn, Force: force})
 		})
 	}
 	h.get(api.PathRing, func(r *http.Request) (any, error) { return h.src.AskRing(r.Context(), api.RingQuery{Op: api.RingOp}) })

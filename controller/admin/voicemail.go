@@ -22,6 +22,8 @@ func (h *handler) routeMedia() {
 			q := api.MediaQuery{Op: op, User: user, ID: r.URL.Query().Get("id")}
 			var err error
 			switch op {
+			case api.GetMessage, api.DeleteMessage:
+				return named("id", func(r *http.Request, _ string) (any, error) { return h.src.Media(r.Context(), q) })(r)
 			case api.SetMailbox:
 				err = decoder(r, api.MaxMediaChange).Decode(&q.Mailbox)
 			case api.SetAttendant:

@@ -31,10 +31,9 @@ func (h *handler) routeWebCalls() {
 
 // putAgentGroup stores a group. A field that the body leaves out has its default.
 func (h *handler) putAgentGroup(r *http.Request) (any, error) {
-	text := r.URL.Query().Get("replace")
-	replace, err := strconv.ParseBool(text)
-	if err != nil && text != "" {
-		return nil, api.Errorf(api.Invalid, "replace is %q", text).Advise("write true or false")
+	replace, err := boolean(r, "replace")
+	if err != nil {
+		return nil, err
 	}
 	g := api.NewAgentGroup("")
 	dec := decoder(r, maxBody)
@@ -45,4 +44,14 @@ func (h *handler) putAgentGroup(r *http.Request) (any, error) {
 		return nil, malformed(errors.New("unexpected data after the group"))
 	}
 	return struct{}{}, h.src.PutAgentGroup(r.Context(), g, replace)
+}
+
+// boolean is a value of the query; false if it has none.
+func boolean(r *http.Request, key string) (bool, error) {
+	text := r.URL.Query().Get(key)
+	value, err := strconv.ParseBool(text)
+	if err != nil && text != "" {
+		return false, api.Errorf(api.Invalid, "%s is %q", key, text).Advise("write true or false")
+	}
+	return value, nil
 }

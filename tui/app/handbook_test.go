@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"flag"
-	"fmt"
 	"net/netip"
 	"os"
 	"regexp"
@@ -95,9 +94,9 @@ func sit(t *testing.T, recipe string) *window {
 	if strings.Contains(recipe, "died") || strings.Contains(recipe, "larm") {
 		c = viewtest.Troubled()
 		c.Status.Alarms = []api.Alarm{
-			alarm.NodeDown.Alarm("n3", "n3", "node n3 is not there"),
-			alarm.TakenOver.Alarm("p3", "n3", "worker p1 serves the group of p3, until p3 has been back for a minute"),
-			alarm.TakenOver.Alarm("s3", "n3", "worker s1 serves the group of s3, until s3 has been back for a minute"),
+			alarm.NodeDown.Alarm("n3", "n3", "node n3 is down"),
+			alarm.TakenOver.Alarm("p3", "n3", "worker p1 serves the group of p3, until p3 has been up for a minute"),
+			alarm.TakenOver.Alarm("s3", "n3", "worker s1 serves the group of s3, until s3 has been up for a minute"),
 		}
 		for i := range c.Status.Alarms {
 			a := &c.Status.Alarms[i]
@@ -130,13 +129,13 @@ func (w *window) follow(text string) {
 	}
 }
 
-// picture is the window as text, with one empty line in place of several.
+// picture is the window as text, with one empty line, or one of an empty frame, in place of several.
 func (w *window) picture() string {
 	var b strings.Builder
 	before := ""
 	for l := range strings.Lines(w.text()) {
 		l = strings.TrimRight(l, " \n")
-		if l != "" || before != "" {
+		if strings.Trim(l, "│ ") != "" || l != before {
 			b.WriteString(l + "\n")
 		}
 		before = l
@@ -172,11 +171,11 @@ func known(t *testing.T, c *view.Context) *admintest.Source {
 	}
 	src.Traced = func(api.TraceQuery) api.Trace { return story.Trace }
 	src.SettingOf = []api.Setting{
-		{Name: "ha.drain_per_second", Default: true, Low: 1, High: 1000000, Text: "users a second of drained workers who are moved elsewhere as they register, of each kind; empty: no limit"},
-		{Name: "ha.fill_per_second", Default: true, Low: 1, High: 1000000, Text: "users a second that a worker with fewer than the others is given; empty: no limit"},
-		{Name: "ha.giveback", Value: "auto", Default: true, Otherwise: "auto", Words: []string{"auto", "manual"}, Text: "auto: a group goes back to its worker a minute after that is in order; manual: when an operator says so"},
-		{Name: "ha.rebalance_per_second", Default: true, Low: 1, High: 1000000, Text: "users a second who are moved, as they register, to a worker with more than a tenth fewer; empty: none"},
-		{Name: "ha.takeovers_per_hour", Value: "6", Default: true, Otherwise: "6", Low: 1, High: 1000, Text: "automatic takeovers of a group in an hour, after which it is frozen"},
+		{Name: "ha.drain_per_second", Default: true, Low: 1, High: 1000000, Text: "Maximum users per second, of each kind, moved off drained workers at re-registration; empty: no limit"},
+		{Name: "ha.fill_per_second", Default: true, Low: 1, High: 1000000, Text: "Maximum users per second assigned to a worker that has fewer than the others; empty: no limit"},
+		{Name: "ha.giveback", Value: "auto", Default: true, Otherwise: "auto", Words: []string{"auto", "manual"}, Text: "auto: a group moves back after its worker has been healthy for a minute; manual: only by giveback"},
+		{Name: "ha.rebalance_per_second", Default: true, Low: 1, High: 1000000, Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
+		{Name: "ha.takeovers_per_hour", Value: "6", Default: true, Otherwise: "6", Low: 1, High: 1000, Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	}
 	src.Banned = []api.Ban{{Prefix: netip.MustParsePrefix("198.51.100.9/32"), Automatic: true, Node: "n2", Since: c.Now.Add(-9 * time.Second), Until: c.Now.Add(51 * time.Second), Reason: "too many requests", Hits: 17}}
 	src.Web, src.Groups = viewtest.WebCalls()
@@ -198,9 +197,7 @@ func known(t *testing.T, c *view.Context) *admintest.Source {
 // planned is what the cluster would answer, as far as the handbook shows it.
 func planned(c *view.Context, r api.PlanRequest) api.Plan {
 	p := api.Plan{Request: r, Effects: api.Effects{Quorum: api.Quorum{Controllers: 3, Up: 3, Needed: 2}}}
-	step := func(format string, args ...any) {
-		p.Steps = append(p.Steps, api.PlanStep{Text: fmt.Sprintf(format, args...)})
-	}
+	step := func(m api.Move) { p.Steps = append(p.Steps, api.PlanStep{Move: &m}) }
 	for _, w := range c.Status.Workers {
 		if w.ID != r.Target && w.Node != r.Target {
 			continue
@@ -213,14 +210,16 @@ func planned(c *view.Context, r api.PlanRequest) api.Plan {
 		if r.Kind == api.WorkerGiveback {
 			from, to = to, from
 		}
-		on, _ := c.Worker(to)
-		step("switch the group of %s (%d users, %d calls) from %s to %s on node %s", w.ID, w.Users, calls, from, to, on.Node)
+		step(api.Move{What: w.ID, Kind: w.Kind, From: from, To: to, Users: w.Users, Calls: calls})
 		p.Effects.Users, p.Effects.Calls = p.Effects.Users+w.Users, max(p.Effects.Calls, calls)
 	}
+	if r.Kind == api.NodeDrain || r.Kind == api.NodeFailover {
+		step(api.Move{What: "192.0.2.102", From: "n2", To: "n3"})
+		p.Warnings = append(p.Warnings, "TCP phones must reconnect; their ringing calls get up to 10 s first, and a phone behind a NAT is unreachable until it reconnects")
+		p.Effects.Addresses = []string{"n2"}
+	}
 	if r.Kind == api.NodeDrain {
-		step("move the service address 192.0.2.102 of node n2 from n2 to n3")
-		p.Warnings = append(p.Warnings, "phones on TCP lose their connections: calls that they are dialling get 10 s to be answered first; one behind a NAT is reached after it reconnects")
-		p.Effects.Addresses, p.Effects.Quorum.Up = []string{"n2"}, 2
+		p.Effects.Quorum.Up = 2
 	}
 	return p
 }

@@ -41,15 +41,19 @@ func (m Model) header() string {
 		parts = append(parts, draw.Part{Text: draw.Dim.In("leader ") + draw.Clean(s.Leader), Spare: 4})
 	}
 	up, voters := overview.Voters(s)
-	left := draw.Join(m.w, append(parts,
+	who, room := draw.Clean(string(m.c.Access.Role)+"@"+s.Node), m.w
+	if m.w >= splitWidth {
+		room -= min(draw.Width(who)+4, m.w/4)
+	}
+	left := draw.Join(room, append(parts,
 		draw.Part{Text: draw.Dim.In("quorum ") + fmt.Sprintf("%d/%d", up, voters), Spare: 5},
 		draw.Part{Text: alarmCount(s.Alarms), Spare: 1},
 		draw.Part{Text: count(draw.Strong, s.Users, "user"), Spare: 3},
 		draw.Part{Text: count(draw.Strong, s.Calls, "call"), Spare: 2},
 	)...)
-	room := m.w - draw.Width(left) - 2
+	room = m.w - draw.Width(left) - 2
 	right := draw.Join(room,
-		draw.Part{Text: draw.Clean(string(m.c.Access.Role) + "@" + s.Node), Spare: 1},
+		draw.Part{Text: who, Spare: 1},
 		draw.Part{Text: m.c.Now.Format(time.TimeOnly), Spare: 2},
 		draw.Part{})
 	return left + draw.Dim.In(draw.Right(right, room+2))

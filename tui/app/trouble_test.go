@@ -58,7 +58,7 @@ func TestWhileTheConnectionIsLostThePlanStaysAndNothingIsDone(t *testing.T) {
 	w.tell(newsMsg{Status: s, At: w.at})
 	w.press("enter", "enter") // the second one is an accident
 	w.answer()
-	w.shows("Result: done, longest outage 3.2 ms")
+	w.shows("Result  done, longest outage 3.2 ms")
 	if done != 1 {
 		t.Errorf("it was done %d times", done)
 	}

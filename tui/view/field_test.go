@@ -46,7 +46,7 @@ func TestTextIsTakenWholeOrNotAtAll(t *testing.T) {
 func TestTheCursorStandsWhereTextIsWritten(t *testing.T) {
 	in := view.Field("a\u202eb").Write(pressed("left", tea.KeyLeft))
 	for w, want := range map[int]string{20: `a\u202e[b]`, 4: "02e[b]"} {
-		if got := strings.NewReplacer("\x1b[7m", "[", "\x1b[m", "]").Replace(in.Draw(w)); got != want {
+		if got := strings.NewReplacer("\x1b[7;36m", "[", "\x1b[m", "]").Replace(in.Draw(w)); got != want {
 			t.Errorf("in %d columns it shows %q, want %q", w, got, want)
 		}
 	}

@@ -135,9 +135,6 @@ func TestResponsesMatchTheDescription(t *testing.T) {
 			lesser := append([]api.Role{""}, api.Roles...)[slices.Index(api.Roles, role)]
 			check("with a lesser role", r.call(t, newSource(t, false), lesser, r.exampleQuery()), 403)
 			for _, p := range r.params {
-				if r.path == api.PathVoiceMessage && p.name == "id" || p.name == "force" {
-					continue // the handler passes a missing id on, and takes any force but true for false
-				}
 				q := r.exampleQuery()
 				if q.Del(p.name); p.required {
 					check("without "+p.name, r.call(t, newSource(t, false), role, q), 400)
@@ -174,7 +171,7 @@ func TestTheHandlerReadsTheDescribedParametersAndNoOthers(t *testing.T) {
 			described[p.name] = true
 		}
 	}
-	read := literals(t, `(?:(?:\bv|Query\(\))\.(?:Get|Has)\(|\bnamed\(|\btimed\(r, )"(\w+)"`)
+	read := literals(t, `(?:(?:\bv|Query\(\))\.(?:Get|Has)\(|\bnamed\(|\b(?:timed|boolean)\(r, )"(\w+)"`)
 	if want := slices.Sorted(maps.Keys(described)); !slices.Equal(read, want) {
 		t.Errorf("the handler reads\n%v\nthe description has\n%v", read, want)
 	}
