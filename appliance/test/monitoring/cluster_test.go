@@ -77,9 +77,6 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 		prom.await(t, `ALERTS{alertname="BellwetherFailover", alertstate="firing", severity="warning"}`)
 		prom.await(t, `ALERTS{alertname="BellwetherNodeDown", node="n3"}`)
 		prom.await(t, `bellwether_alarm{code="node_down", subject="n3", severity="critical"}`)
-		if soak.Enabled { // the rule waits a minute
-			prom.await(t, `ALERTS{alertname="BellwetherNodeDown", node="n3", alertstate="firing"}`)
-		}
 	})
 
 	t.Run("the dashboard has data", func(t *testing.T) {
@@ -118,6 +115,11 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 			}
 		}
 	})
+
+	// This is last: the rule waits a minute, and the dashboard's annotation looks back only that far.
+	if soak.Enabled {
+		prom.await(t, `ALERTS{alertname="BellwetherNodeDown", node="n3", alertstate="firing"}`)
+	}
 }
 
 func subscribe(t *testing.T, n *localcluster.Node, user string) (impi string) {
