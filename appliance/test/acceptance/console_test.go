@@ -75,7 +75,7 @@ func (p person) screen(t *testing.T, line string) (*exec.Cmd, io.Writer, *bytes.
 		t.Fatal(err)
 	}
 	var seen bytes.Buffer
-	for part := make([]byte, 4096); !strings.Contains(seen.String(), "Overview"); {
+	for part := make([]byte, 4096); !strings.Contains(seen.String(), "Workers"); {
 		n, err := out.Read(part)
 		seen.Write(part[:n])
 		if err != nil {
