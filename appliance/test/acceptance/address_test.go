@@ -53,8 +53,11 @@ func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
 		})
 	}
 	goOn := func() {
+		var wants [calls]int64
 		for i := range rounds {
-			want := rounds[i].Load() + 2 // the one under way may be nearly over
+			wants[i] = rounds[i].Load() + 2 // the one under way may be nearly over
+		}
+		for i, want := range wants {
 			eventually(t, 20*time.Second, func() string {
 				if rounds[i].Load() < want && !t.Failed() {
 					return "the call to " + users[calls+i] + " stands still"
