@@ -34,7 +34,7 @@ func (a *app) failures() *cobra.Command {
 			return err
 		}
 		if page.Silent > 0 {
-			fmt.Fprintf(a.err, "bellwether: nodes that did not answer, whose failures are missing: %d\n", page.Silent)
+			_, _ = fmt.Fprintf(a.err, "bellwether: nodes that did not answer, whose failures are missing: %d\n", page.Silent)
 		}
 		if a.json {
 			return a.print(page)
@@ -53,7 +53,7 @@ func (a *app) printFailures(page api.FailurePage) error {
 		return err
 	}
 	if page.Next != "" {
-		fmt.Fprintf(a.out, "There are more; continue with --after %s\n", clean(page.Next))
+		_, _ = fmt.Fprintf(a.out, "There are more; continue with --after %s\n", clean(page.Next))
 	}
 	return nil
 }
