@@ -147,8 +147,7 @@ func (s Alarms) View(c *view.Context, w, h int) []string {
 		if c.At.IsZero() {
 			return nil
 		}
-		const none = "✓ no alarms"
-		return draw.Crop(append(make([]string, max(0, h-1)/2), draw.Right(draw.Good.In(none), (w+draw.Width(none))/2)), w, h)
+		return draw.Crop([]string{draw.Good.In("✓ No alarms")}, w, h)
 	}
 	return s.list.View(alarmItems(c), w, h)
 }

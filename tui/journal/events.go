@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -33,7 +34,7 @@ type Events struct {
 // NewEvents returns it.
 func NewEvents() Events {
 	return Events{list: view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "TIME"}, {Title: "BY", Spare: 2, Max: 20}, {Title: "EVENT"}, {Title: "TARGET", Max: 24}, {Title: "RESULT", Spare: 1}, {Title: "DETAIL", Spare: 3, Least: 20},
+		{Title: "TIME"}, {Title: "EVENT", Least: 50}, {Title: "BY", Spare: 1, Max: 20},
 	}}.Remember()}
 }
 
@@ -61,6 +62,7 @@ func (s Events) ask(everything bool) (view.Screen, []view.Ask) {
 // take adds the entries that are not there yet. Where they do not go on from
 // the last one, as after a backup was brought back, everything is read again.
 func (s Events) take(c *view.Context, l api.AuditLog) Events {
+	sameDay := s.at.YearDay() == c.Now.YearDay()
 	s.read, s.at = true, c.Now
 	if s.whole || l.Fault != "" {
 		s.fault = l.Fault
@@ -74,18 +76,25 @@ func (s Events) take(c *view.Context, l api.AuditLog) Events {
 		}
 		l.Entries = l.Entries[i+1:]
 	}
-	if len(l.Entries) == 0 {
+	if len(l.Entries) == 0 && sameDay {
 		return s
 	}
 	s.entries = slices.Concat(s.entries, l.Entries)
 	s.entries = s.entries[max(0, len(s.entries)-kept):]
 	s.items = make([]view.Item, 0, len(s.entries))
 	for _, e := range slices.Backward(s.entries) {
-		s.items = append(s.items, view.Item{ID: strconv.FormatUint(e.Seq, 10), Cells: []draw.Cell{
-			{Text: stamp(c, e.At), Style: draw.Dim}, draw.Text(e.Who), draw.Text(e.What), draw.Text(e.Target), result(e), draw.Text(detail(e)),
-		}})
+		s.items = append(s.items, eventRow(c, e))
 	}
 	return s
+}
+
+// eventRow has the date only before today. The cells after the columns are for the filter.
+func eventRow(c *view.Context, e api.AuditEntry) view.Item {
+	at := stamp(c, e.At)
+	return view.Item{ID: strconv.FormatUint(e.Seq, 10), Order: []float64{float64(e.Seq)}, Cells: []draw.Cell{
+		{Text: strings.TrimPrefix(at, c.Now.Format(time.DateOnly)+" "), Style: draw.Dim}, Describe(e), draw.Text(e.Who),
+		draw.Text(strings.Join([]string{at, e.What, e.Target, e.Result, e.Reason, e.Detail}, " ")),
+	}}
 }
 
 func stamp(c *view.Context, t time.Time) string {
@@ -98,13 +107,6 @@ func result(e api.AuditEntry) draw.Cell {
 		cell.Style = draw.Warn
 	}
 	return cell
-}
-
-func detail(e api.AuditEntry) string {
-	if e.Reason != "" && e.Detail != "" {
-		return e.Reason + " " + e.Detail
-	}
-	return e.Reason + e.Detail
 }
 
 // above are the lines over the list: what is wrong with the log.

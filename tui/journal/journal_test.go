@@ -235,3 +235,33 @@ func TestOddTextStaysTextInTheDetails(t *testing.T) {
 	events, _ := viewtest.Fold(t, journal.NewEvents(), &c, view.Answer{Value: api.AuditLog{Entries: []api.AuditEntry{entry}}})
 	viewtest.Check(t, viewtest.Detail(events), c)
 }
+
+func TestEventsTellFailoversApartAndTheFilterFindsRawFields(t *testing.T) {
+	c := viewtest.Small()
+	entries := []api.AuditEntry{
+		{What: "takeover", Target: "p2", Reason: "planned", Detail: "from p2 to p1, epoch 2"},
+		{What: "takeover", Target: "p2", Reason: "planned", Detail: "from p1 to p2, epoch 3"},
+		{What: "takeover", Target: "p2", Reason: "silent", Detail: "from p2 to p1, epoch 4"},
+		{What: api.NodeGiveback, Target: "n2", Who: "root@n1", Result: "begun"},
+		{What: api.NodeGiveback, Target: "n2", Who: "root@n1", Result: "done"},
+		{What: "settings set", Target: "ha.giveback", Detail: "ha.giveback is manual", Result: "done"},
+	}
+	for i := range entries {
+		entries[i].Seq, entries[i].At = uint64(i+1), c.Now
+	}
+	s, _ := viewtest.Fold(t, journal.NewEvents(), &c, view.Answer{Value: api.AuditLog{Entries: entries}})
+	beside := viewtest.Size{Width: 65, Height: 20}
+	got := strings.Join(viewtest.Lines(s, c, beside), "\n")
+	for _, want := range []string{
+		"p2 failed over to p1 (planned)", "p2 is active again", "p2 failed over to p1 (lease expired)",
+		"n2 by root@n1: begun", "n2 by root@n1: done", "settings set: ha.giveback is manual",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is not in\n%s", want, got)
+		}
+	}
+	s, _ = viewtest.Fold(t, s, &c, viewtest.Press("/"), viewtest.Type("takeover p2"))
+	if got = viewtest.Lines(s, c, beside)[0]; !strings.Contains(got, "3 of 6") {
+		t.Errorf("the filter shows %q", got)
+	}
+}

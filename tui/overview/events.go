@@ -1,15 +1,14 @@
 package overview
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/journal"
 	"bellwether/tui/view"
 )
 
@@ -112,42 +111,11 @@ func (a audit) update(c *view.Context, m view.Msg) (audit, []view.Ask) {
 	}}}
 }
 
-// causes are the reasons of takeovers, in words.
-var causes = map[string]string{"exit": "process ended", "silent": "lease expired", "yield": "yielded", "planned": "planned", "operator": "forced"}
-
-// describe puts an entry into one line.
-func describe(e api.AuditEntry) draw.Cell {
-	var from, to string
-	if _, err := fmt.Sscanf(strings.ReplaceAll(e.Detail, ",", " "), "from %s to %s", &from, &to); err == nil && e.What == "takeover" {
-		if to == e.Target {
-			return draw.Cell{Text: "← " + e.Target + " is active again", Style: draw.Good}
-		}
-		return draw.Cell{Text: "→ " + e.Target + " failed over to " + to + " (" + cmp.Or(causes[e.Reason], e.Reason) + ")", Style: draw.Warn}
-	}
-	if e.What == "unserve" {
-		return draw.Cell{Text: "✗ " + e.Target + " has no service", Style: draw.Bad}
-	}
-	cell := draw.Text(strings.TrimSpace("· " + e.What + " " + e.Target))
-	if slices.Contains(api.PlanKinds, e.What) && (e.Result == "begun" || e.Result == string(api.Done)) { // its steps are events of their own
-		if cell.Text += " by " + e.Who + ": " + e.Result; strings.Contains(e.Detail, "; outage ") {
-			cell.Text += "," + e.Detail[strings.LastIndex(e.Detail, " outage "):]
-		}
-		return cell
-	}
-	if e.Result != "" && e.Result != string(api.Done) {
-		cell.Text += " " + e.Result
-	}
-	if e.Detail != "" {
-		cell.Text += ": " + e.Detail
-	}
-	return cell
-}
-
 // panel draws the newest events, the newest at the bottom.
 func (a audit) panel(c *view.Context, w, h int) []string {
 	events := slices.Clone(c.Events)
 	for _, e := range a.entries {
-		events = append(events, view.Event{At: e.At, Cell: describe(e)})
+		events = append(events, view.Event{At: e.At, Cell: journal.Describe(e)})
 	}
 	slices.SortStableFunc(events, func(x, y view.Event) int { return x.At.Compare(y.At) })
 	var lines []string
