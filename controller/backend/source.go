@@ -203,7 +203,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		return nil
 	})
 	if !assigned {
-		return api.User{}, unregistered(aor, refused, "the subscriber exists; see 'bellwether subscriber show "+api.ShellQuote(sub.IMPI)+"'")
+		return api.User{}, unregistered(aor, refused, "register a phone with the credentials of "+sub.IMPI)
 	}
 	if missing > 0 && len(out.Contacts) == 0 {
 		return api.User{}, silent(missing)

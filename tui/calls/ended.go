@@ -24,7 +24,7 @@ func newEnded() ended {
 			{Title: "ENDED"}, {Title: "FROM", Least: nameWidth, Max: 30}, {Title: "TO", Least: nameWidth, Max: 30}, {Title: "DURATION", Right: true, Spare: 2}, {Title: "OUTCOME", Spare: 1}, {Title: "ENDED BY", Spare: 3},
 			{Title: "REASON", Spare: 4, Max: 40}, {Title: "WORKERS", Spare: 5, Max: 30}, {Title: "CALL-ID", Spare: 6, Max: 40},
 		},
-		Item: record, Load: records, Forward: true, About: "newest first; search by full identity or Call-ID", Empty: "No call records.",
+		Item: record, Load: records, Forward: true, About: "newest first; filter by full identity or Call-ID", Empty: "No call records.",
 	}}
 }
 

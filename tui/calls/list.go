@@ -60,14 +60,8 @@ func call(c *view.Context, k api.Call) view.Item {
 	}}
 }
 
-// who is an identity as short as it tells who is meant: without scheme and home
-// domain.
 func who(c *view.Context, identity string) string {
-	name := strings.TrimPrefix(strings.TrimPrefix(identity, "sip:"), "tel:")
-	if c.Status.Domain != "" {
-		name = strings.TrimSuffix(name, "@"+c.Status.Domain)
-	}
-	return name
+	return view.ShortIdentity(identity, c.Status.Domain)
 }
 
 // way are the workers that there are.

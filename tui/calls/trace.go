@@ -38,7 +38,7 @@ func (s Trace) Command() string { return "bellwether call trace " + view.Argumen
 func (Trace) Legend() []view.Term {
 	return []view.Term{
 		{Title: "P S I", Means: "a P-, S- or I-CSCF, with the worker's name below"},
-		{Title: "AFTER", Means: "time since the previous row"},
+		{Title: "DELTA", Means: "time since the previous row"},
 		{Title: "dotted arrow", Means: "a retransmission"},
 		{Title: "●", Means: "the message to compare with"},
 	}

@@ -69,7 +69,7 @@ func TestANodeCountsTheUsersThatItServesAfterAFailover(t *testing.T) {
 	c := viewtest.Troubled()
 	c.Status.Nodes[0].CPU, c.Status.Nodes[2].CPU, c.Status.Nodes[2].Memory = 0.58, 0, 0
 	got := words(cluster.NewNodes(), c, viewtest.Sizes[0])
-	for _, want := range []string{"n1 ● up leader 3/3 628 58 %", "n3 ✗ down follower 0/3 0 - 192.0.2.103 → n1"} {
+	for _, want := range []string{"n1 ● up leader 6 (3 own) 628 628 58 %", "n3 ✗ down follower 0 of 3 0 0 - 192.0.2.103 → n1"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("there is no %q in\n%s", want, got)
 		}

@@ -16,8 +16,9 @@ type Nodes struct{ list view.List }
 // NewNodes returns it.
 func NewNodes() Nodes {
 	return Nodes{view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "NODE"}, {Title: "STATE"}, {Title: "ROLE", Spare: 1}, {Title: "WORKERS", Right: true, Spare: 5}, {Title: "USERS", Right: true, Spare: 3}, {Title: "CPU", Right: true, Spare: 2},
-		{Title: "SERVICE ADDRESS", Spare: 4}, {Title: "CLUSTER ADDRESS", Spare: 7}, {Title: "VERSION", Spare: 6},
+		{Title: "NODE"}, {Title: "STATE"}, {Title: "ROLE", Spare: 1}, {Title: "WORKERS", Right: true, Spare: 4},
+		{Title: "P-USERS", Right: true, Spare: 3}, {Title: "S-USERS", Right: true, Spare: 3}, {Title: "CPU", Right: true, Spare: 2},
+		{Title: "SERVICE ADDRESS", Spare: 5}, {Title: "CLUSTER ADDRESS", Spare: 7}, {Title: "VERSION", Spare: 6},
 	}}}
 }
 
@@ -31,7 +32,11 @@ func (Nodes) Command() string { return "bellwether node list" }
 func (s Nodes) Typing() bool { return s.list.Typing() }
 
 // share is a node's part of the workers and the users.
-type share struct{ workers, active, users int }
+type share struct {
+	workers, active int // its own
+	taken           int // workers of other nodes that failed over to it
+	pUsers, sUsers  int
+}
 
 func shares(c *view.Context) map[string]share {
 	all := map[string]share{}
@@ -42,13 +47,34 @@ func shares(c *view.Context) map[string]share {
 			own.active++
 		}
 		all[w.Node] = own
-		if server, ok := c.Worker(w.Serving); ok && w.Kind == "s-cscf" {
-			serving := all[server.Node]
-			serving.users += w.Users
-			all[server.Node] = serving
+		server, ok := c.Worker(w.Serving)
+		if !ok || w.State() == api.StateNoService {
+			continue
 		}
+		serving := all[server.Node]
+		if server.Node != w.Node {
+			serving.taken++
+		}
+		switch w.Kind {
+		case "p-cscf":
+			serving.pUsers += w.Users
+		case "s-cscf":
+			serving.sUsers += w.Users
+		}
+		all[server.Node] = serving
 	}
 	return all
+}
+
+// cell counts the workers that the node serves now.
+func (s share) cell() draw.Cell {
+	switch {
+	case s.taken > 0:
+		return draw.Cell{Text: fmt.Sprintf("%d (%d own)", s.active+s.taken, s.active), Style: draw.Warn}
+	case s.active < s.workers:
+		return draw.Cell{Text: fmt.Sprintf("%d of %d", s.active, s.workers), Style: draw.Warn}
+	}
+	return draw.Text(strconv.Itoa(s.active))
 }
 
 func nodes(c *view.Context) []view.Item {
@@ -59,14 +85,10 @@ func nodes(c *view.Context) []view.Item {
 		if n.Holder != "" {
 			service = draw.Cell{Text: n.Service + " → " + n.Holder, Style: draw.Warn}
 		}
-		workers := draw.Text(fmt.Sprintf("%d/%d", has.active, has.workers))
-		if has.active < has.workers {
-			workers.Style = draw.Warn
-		}
 		out = append(out, view.Item{ID: n.Name, Cells: []draw.Cell{
-			{Text: n.Name, Style: draw.Strong}, view.StateCell(c.Status.NodeState(n)), draw.Text(Role(n)), workers, draw.Text(strconv.Itoa(has.users)), draw.Text(cpu(n)),
-			service, draw.Text(n.Address), draw.Text(n.Versions()),
-		}, Order: []float64{3: float64(has.active), float64(has.users), n.CPU}})
+			{Text: n.Name, Style: draw.Strong}, view.StateCell(c.Status.NodeState(n)), draw.Text(Role(n)), has.cell(),
+			draw.Text(strconv.Itoa(has.pUsers)), draw.Text(strconv.Itoa(has.sUsers)), draw.Text(cpu(n)), service, draw.Text(n.Address), draw.Text(n.Versions()),
+		}, Order: []float64{3: float64(has.active + has.taken), float64(has.pUsers), float64(has.sUsers), n.CPU}})
 	}
 	return out
 }

@@ -265,3 +265,14 @@ func TestEventsTellFailoversApartAndTheFilterFindsRawFields(t *testing.T) {
 		t.Errorf("the filter shows %q", got)
 	}
 }
+
+func TestAnEmptyListSaysWhyItDoesNotMoveOrSort(t *testing.T) {
+	c := viewtest.Small()
+	off := map[string]string{}
+	for _, k := range journal.NewAlarms().Keys(&c) {
+		off[k.On[0]] = k.Off
+	}
+	if off["down"] != "the list is empty" || off["s"] != "the list is empty" {
+		t.Errorf("the keys are off for %q", off)
+	}
+}

@@ -238,10 +238,14 @@ func (p Picture) head(l layout, w int) []string {
 		lead += draw.Fit("TIME", timeWidth)
 	}
 	if l.since {
-		lead += draw.Right("AFTER", sinceWidth-1) + " "
+		lead += draw.Right("DELTA", sinceWidth-1) + " "
 	}
 	note := func(n draw.Cell, w int) string { return n.Style.In(draw.Fit(draw.Clean(n.Text), w-1)) + " " }
-	lead = draw.Dim.In(lead) + note(p.Notes[0], l.text)
+	title := p.Notes[0]
+	if long := strings.TrimSpace("MESSAGE " + title.Text); draw.Width(long) < l.text {
+		title.Text = long
+	}
+	lead = draw.Dim.In(lead) + note(title, l.text)
 	below := strings.Repeat(" ", markWidth) + note(p.Notes[1], l.lead()+l.text-markWidth)
 	return []string{draw.Cut(lead+draw.Strong.In(one), w), draw.Cut(below+draw.Dim.In(two), w)}
 }
@@ -330,7 +334,9 @@ func (r *Row) label(w int) string {
 	if r.copies > 0 {
 		text += " x" + strconv.Itoa(r.copies)
 	} else if r.Again {
-		text = "again " + text
+		if text += " retransmission"; draw.Width(text) > w {
+			text = strings.TrimSuffix(text, "mission") + "."
+		}
 	}
 	if long := text + "  " + draw.Clean(r.More); r.More != "" && draw.Width(long) <= w {
 		return long

@@ -97,8 +97,12 @@ func listed(label string, values []string) (rows []view.Property) {
 // state says whether the user is registered, and where.
 func (p person) state(c *view.Context) []view.Property {
 	if p.absent != nil {
+		reason := p.absent.Message
+		if strings.HasSuffix(reason, " is not registered") { // says no more than the state
+			reason = ""
+		}
 		return []view.Property{
-			styled("State", draw.Warn, "▲ not registered"), view.Prop("Reason", p.absent.Message), view.Prop("What to do", p.absent.WhatToDo),
+			styled("State", draw.Warn, "▲ not registered"), view.Prop("Reason", reason), view.Prop("What to do", p.absent.WhatToDo),
 		}
 	}
 	u := p.user

@@ -86,6 +86,6 @@ func (s Subscribers) updateDetail(c *view.Context, m view.Msg) (view.Screen, []v
 
 // View draws the list.
 func (s Subscribers) View(c *view.Context, w, h int) []string {
-	s.list.About = strconv.Itoa(c.Status.Subscribers) + " provisioned"
+	s.list.About, s.list.Counted = strconv.Itoa(c.Status.Subscribers)+" provisioned", true
 	return s.list.View(c, w, h)
 }

@@ -118,7 +118,7 @@ func (s Users) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.As
 // View draws the list.
 func (s Users) View(c *view.Context, w, h int) []string {
 	if s.worker == "" {
-		s.list.About = strconv.Itoa(c.Status.Users) + " registered"
+		s.list.About, s.list.Counted = strconv.Itoa(c.Status.Users)+" registered", true
 	}
 	return s.list.View(c, w, h)
 }

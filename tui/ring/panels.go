@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -42,10 +43,10 @@ func (s Screen) layout(w, h int) (l layout) {
 
 // View draws the circle and the events at the left, and the PNs at the right.
 func (s Screen) View(c *view.Context, w, h int) []string {
-	lines := s.ring.State(w)
 	if !s.ring.Read {
-		return draw.Crop(lines, w, h)
+		return draw.Panel("Ring", "", draw.Indent(s.unread(max(1, min(w-4, 80)))), w, h)
 	}
+	lines := s.ring.State(w)
 	m, l := s.ring.Value, s.layout(w, h)
 	pn, _ := s.chosen()
 	var left []string
@@ -73,6 +74,23 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	return draw.Crop(append(lines, draw.Beside(left, right, l.left)...), w, h)
 }
 
+// absent reports whether the cluster has no ring.
+func (s Screen) absent() bool {
+	var e *api.Error
+	return !s.ring.Read && errors.As(s.ring.Err, &e) && e.Code == api.NotFound
+}
+
+// unread says why there is no ring to draw.
+func (s Screen) unread(w int) []string {
+	if !s.absent() {
+		return s.ring.State(w)
+	}
+	return slices.Concat(
+		draw.Paragraph(draw.Strong, "This cluster has no ring.", w), []string{""},
+		draw.Paragraph(draw.Normal, "A ring is a peer-to-peer SIP network. Its nodes, the PNs, share the users and their registrations, and connect calls without a central server.", w), []string{""},
+		draw.Paragraph(draw.Normal, "To get one, add a pn worker to workers in a node's configuration; see docs/p2p.md.", w))
+}
+
 func (s Screen) found() bool { return s.user != "" && s.lookup.Read }
 
 func (s Screen) table() view.List {
@@ -85,7 +103,7 @@ func (s Screen) table() view.List {
 
 // tableWidth is the width of the table's panel without the meters.
 func tableWidth(m model) (w int) {
-	const others = 64
+	const others = 65
 	for _, p := range m.PNs {
 		w = max(w, len(p.Address))
 	}
@@ -252,7 +270,7 @@ func (s Screen) arcsPanel(chosen api.PN, w, h int) []string {
 func (s Screen) axis(w int) string {
 	c := draw.NewCanvas(w, 1, true)
 	for quarter := 1; quarter < 4; quarter++ {
-		c.Text(draw.Point{X: float64(w * quarter / 2)}, fmt.Sprint(25*quarter, "%"), draw.Dim)
+		c.Text(draw.Point{X: float64(w * quarter / 2)}, fmt.Sprint(25*quarter, " %"), draw.Dim)
 	}
 	if s.found() {
 		c.Text(draw.Point{X: 2 * float64(w) * s.lookup.Value.Position}, "◆", draw.Strong)

@@ -204,7 +204,7 @@ func (p Plan) String() string {
 	return strings.Join(lines, "\n")
 }
 
-func percent(share float64) string { return fmt.Sprintf("%4.1f%%", 100*share) }
+func percent(share float64) string { return fmt.Sprintf("%4.1f %%", 100*share) }
 
 func count(n int, noun string) string { return counted(n, noun, noun+"s") }
 

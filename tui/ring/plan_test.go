@@ -29,8 +29,8 @@ func TestPlans(t *testing.T) {
 		want string
 	}{
 		{"each arc goes to its successor, also past zero", PlanLeave, square(), "a", `a hands over 101 users and stops.
-  37.5% of the circle to c, about 76 users
-  12.5% of the circle to b, about 25 users
+  37.5 % of the circle to c, about 76 users
+  12.5 % of the circle to b, about 25 users
 Its phones must register at another PN.
 Attach to another super node: o.
 Afterwards: 2 super nodes, 2 copies of each user.
@@ -44,9 +44,9 @@ Its phones must register at another PN.
 Refused without force: a is the last super node that is up: the ring would lose 101 users; promote o first.
 Warning: The plan leaves out 2 PNs that are down.`},
 		{"a promoted node takes a part from each", PlanPromote, square(), "o", `o becomes a super node and takes over about 50 users.
-  12.5% of the circle from a, about 25 users
-   6.2% of the circle from b, about 10 users
-   6.2% of the circle from c, about 15 users
+  12.5 % of the circle from a, about 25 users
+   6.2 % of the circle from b, about 10 users
+   6.2 % of the circle from c, about 15 users
 Afterwards: 4 super nodes, 3 copies of each user.`},
 		{"a super node is not promoted", PlanPromote, square(), "a", "a is a super node already"},
 		{"a PN that is down cannot leave", PlanLeave, alone, "b", "b is down; start it, or drop it with bellwether pn forget b"},

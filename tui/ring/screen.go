@@ -55,7 +55,10 @@ func (s Screen) Typing() bool { return s.prompt != "" || s.list.Typing() }
 // Legend explains the picture and the columns.
 func (Screen) Legend() []view.Term {
 	return []view.Term{
-		{Title: "circle", Means: "the keys, clockwise from the top, in the colour or letter of the PN that owns most of each part. With colours, the marks outside are the arcs of the selected PN."},
+		{Title: "circle", Means: "the keys, clockwise from the top, in the colour or letter of the PN that owns most of each part."},
+		{Title: "arc", Means: "a range of keys. Each user has a key, and a super node owns the users in its many short arcs."},
+		{Title: "outer dots", Means: "the arcs of the selected PN; shown only with colours."},
+		{Title: "fingers", Means: "a super node's shortcuts to PNs further round the circle, which keep a lookup to a few hops. Enter lists them."},
 		{Title: "● ○ ✗", Means: "a super node, an ordinary node, a PN that is down. Their places within the circle have no meaning."},
 		{Title: "◆", Means: "the key of the user that is looked up. The lines are the hops to its owner."},
 		{Title: "STATE", Means: "up, down, or detached: an ordinary node without a super node."},
@@ -73,6 +76,9 @@ func (s Screen) chosen() (api.PN, bool) {
 
 // Keys are those of the selected PN and of the list.
 func (s Screen) Keys(c *view.Context) []view.Key {
+	if s.absent() {
+		return nil
+	}
 	pn, ok := s.chosen()
 	unselected, noTables := "", ""
 	if !ok {

@@ -161,3 +161,12 @@ func TestOddNamesStayText(t *testing.T) {
 	empty := open(t, new(viewtest.Ring))
 	viewtest.Check(t, empty.Screen, empty.Context)
 }
+
+func TestAClusterWithoutARingSaysHowToGetOne(t *testing.T) {
+	c := viewtest.Small()
+	s, _ := viewtest.Fold(t, New(), &c, view.Answer{Name: "read", Err: api.Errorf(api.NotFound, "the cluster has no pn worker")})
+	got := strings.Join(viewtest.Lines(s, c, viewtest.Sizes[0]), "\n")
+	if !strings.Contains(got, "─ Ring ─") || !strings.Contains(got, "add a pn worker") || len(s.Keys(&c)) > 0 {
+		t.Errorf("it has %d keys and shows\n%s", len(s.Keys(&c)), got)
+	}
+}

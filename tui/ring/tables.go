@@ -62,7 +62,7 @@ func (s tables) items() (items []view.Item) {
 			successors = append(successors, r.letter(pn))
 		}
 		items = append(items, view.Item{ID: v.ID, Cells: []draw.Cell{
-			draw.Text(shortID(v.ID)), draw.Text(percent(position(v.ID))), draw.Text(fmt.Sprintf("%.2f%%", 100*v.Share)), draw.Text(strconv.Itoa(len(v.Fingers))),
+			draw.Text(shortID(v.ID)), draw.Text(percent(position(v.ID))), draw.Text(fmt.Sprintf("%.2f %%", 100*v.Share)), draw.Text(strconv.Itoa(len(v.Fingers))),
 			{Text: r.letter(v.Predecessor), Style: r.style(v.Predecessor)}, draw.Text(strings.Join(successors, " ")),
 		}})
 	}

@@ -279,7 +279,11 @@ func (l List) Keys(items []Item, h int, put func(List) Screen) []Key {
 	}
 	_, page := l.window(0, -1, h)
 	by := func(n int) func() (Screen, []Ask) { return do(func() List { return l.Move(items, n, h) }) }
-	keys := Moving(page, by, by(-len(items)), by(len(items)))
+	off := ""
+	if len(l.order(items)) == 0 {
+		off = noRows(l.filter)
+	}
+	keys := disable(off, Moving(page, by, by(-len(items)), by(len(items))))
 	if l.Fixed {
 		return keys
 	}
@@ -290,7 +294,23 @@ func (l List) Keys(items []Item, h int, put func(List) Screen) []Key {
 		Key{On: []string{"/"}, Help: "filter", Hint: true, Do: do(func() List { return l.Edit(false) })},
 		Key{On: []string{"!"}, Help: "inverse filter", Do: do(func() List { return l.Edit(true) })},
 	)
-	return append(keys, sorting(do(func() List { return l.SortNext().lead(items) }), do(func() List { return l.Reverse().lead(items) }))...)
+	return append(keys, disable(off, sorting(do(func() List { return l.SortNext().lead(items) }), do(func() List { return l.Reverse().lead(items) })))...)
+}
+
+// noRows says why a list shows no row.
+func noRows(filter string) string {
+	if filter != "" {
+		return "no row matches the filter"
+	}
+	return "the list is empty"
+}
+
+// disable turns keys off for a reason, if there is one.
+func disable(reason string, keys []Key) []Key {
+	for i := range keys {
+		keys[i].Off = reason
+	}
+	return keys
 }
 
 // sorting are the keys that sort.

@@ -65,6 +65,8 @@ type Window[T any] struct {
 	Empty string // said where there are no rows, such as "Nobody is registered."
 	Else  string // said where a search finds none: what else can be done
 
+	Counted bool // About has the number of rows
+
 	list   List
 	sort   api.Sort // empty: the usual order
 	pages  []Page[T]
@@ -478,20 +480,24 @@ func (w Window[T]) Keys(c *Context, h int, put func(Window[T]) Screen) []Key {
 		}
 		return w.move(c, len(w.Rows()), h)
 	})
-	keys := Moving(max(1, h-2), by, top, end)
+	off := ""
+	if len(w.Rows()) == 0 && w.under == idle {
+		off = noRows(w.filter)
+	}
+	keys := disable(off, Moving(max(1, h-2), by, top, end))
 	if w.filter != "" {
 		keys = append(keys, endFilter(do(func() (Window[T], []Ask) { w.filter = ""; return w.ask(c, first, 0) })))
 	}
-	keys = append(keys, Key{On: []string{"/"}, Help: "search", Hint: true, Do: do(func() (Window[T], []Ask) {
+	keys = append(keys, Key{On: []string{"/"}, Help: "filter", Hint: true, Do: do(func() (Window[T], []Ask) {
 		w.input, w.typing, w.list.sorted = Field(w.filter).Mark(true), true, false
 		return w, nil
 	})})
 	if len(w.Orders) == 0 {
 		return keys
 	}
-	return append(keys, sorting(
+	return append(keys, disable(off, sorting(
 		do(func() (Window[T], []Ask) { return w.resort(c, w.rows().SortNext()) }),
-		do(func() (Window[T], []Ask) { return w.resort(c, w.rows().Reverse()) }))...)
+		do(func() (Window[T], []Ask) { return w.resort(c, w.rows().Reverse()) })))...)
 }
 
 func (w Window[T]) move(c *Context, n, h int) (Window[T], []Ask) {
@@ -541,11 +547,13 @@ func (w Window[T]) state(c *Context) string {
 	case w.err != nil:
 		return draw.Bad.In(draw.Cut(draw.Span(c.Now.Sub(w.at))+" old: "+draw.Clean(reason(w.err)), c.Width/2))
 	case w.other && w.filter != "", w.under == down && len(w.Rows()) < c.Height:
-		return draw.Dim.In("searching ...")
+		return draw.Dim.In("filtering ...")
 	case w.other || n == 0:
 		return draw.Dim.In("loading ...")
 	case w.pages[n-1].Note != "":
 		return draw.Warn.In(draw.Cut(draw.Clean(w.pages[n-1].Note), c.Width/2))
+	case w.Counted && w.filter == "":
+		return ""
 	case w.pages[n-1].Total > 0:
 		return draw.Dim.In(strconv.Itoa(w.pages[n-1].Total) + " in all")
 	case !w.before() && w.pages[n-1].Next == "":

@@ -358,7 +358,7 @@ func TestASearchWaitsForAPauseInTyping(t *testing.T) {
 		d.press("/")
 		var asks []view.Ask
 		d.w, asks = d.w.Update(d.c, 0, d.c.Height, view.Typed{Key: "7", Text: "7", Msg: tea.KeyPressMsg{Code: '7', Text: "7"}})
-		d.shows("/7", "searching")
+		d.shows("/7", "filtering")
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(50*time.Millisecond, cancel) // the next key ends it
 		if _, err := asks[0].(view.Call).Do(ctx, nil, nil); !errors.Is(err, context.Canceled) {
@@ -378,7 +378,7 @@ func TestAnAnswerToAnEarlierSearchIsNotShown(t *testing.T) {
 		var asks []view.Ask
 		d.w, asks = d.w.Update(d.c, 0, d.c.Height, view.Typed{Key: "3", Text: "3", Msg: tea.KeyPressMsg{Code: '3', Text: "3"}})
 		d.tell(view.Answer{Name: "window", Value: v, Err: err})
-		d.shows("/3", "searching")
+		d.shows("/3", "filtering")
 		d.do(asks)
 		d.shows("▶ user000003")
 	})

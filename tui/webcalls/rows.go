@@ -23,8 +23,8 @@ const (
 
 var columns = [sections][]draw.Column{
 	calls: {
-		{Title: "FROM", Least: 10, Max: 24}, {Title: "GROUP", Spare: 5, Max: 16}, {Title: "AGENT", Least: 20, Max: 28},
-		{Title: "STATE"}, {Title: "TIME", Right: true, Spare: 4}, {Title: "CODEC", Spare: 3},
+		{Title: "FROM", Least: 10, Max: 24}, {Title: "GROUP", Spare: 4, Max: 16}, {Title: "AGENT", Least: 20, Max: 28},
+		{Title: "STATE"}, {Title: "TIME", Right: true, Spare: 3}, {Title: "CODEC", Spare: 5},
 		{Title: "LOSS", Right: true, Spare: 1}, {Title: "JITTER", Right: true, Spare: 2}, {Title: "MOS", Right: true},
 		{Title: "PROXY", Spare: 6}, {Title: "SUBJECT", Least: 12, Spare: 7},
 	},
@@ -79,7 +79,7 @@ func (s Screen) items(c *view.Context, of section) []view.Item {
 	case calls:
 		for _, call := range s.data.Calls {
 			if call.State != stateQueued {
-				items = append(items, callRow(call, c.Now))
+				items = append(items, callRow(c, call))
 			}
 		}
 	case queue:
@@ -120,11 +120,11 @@ func callState(call api.WebCall) draw.Cell {
 	return draw.Text("○ " + call.State)
 }
 
-func callRow(call api.WebCall, now time.Time) view.Item {
+func callRow(c *view.Context, call api.WebCall) view.Item {
 	r := row{ID: call.CallID}
-	r.text(call.From, call.Group, strings.TrimPrefix(call.Agent, "sip:"))
+	r.text(call.From, call.Group, view.ShortIdentity(call.Agent, c.Status.Domain))
 	r.add(callState(call), 0)
-	r.elapsed(now.Sub(call.Started))
+	r.elapsed(c.Now.Sub(call.Started))
 	r.text(call.Codec)
 	r.quality(call.LossPercent, call.JitterMS, call.MOS)
 	r.text(call.Worker, call.Subject)
@@ -225,8 +225,8 @@ func (r *row) quality(lossPercent, jitterMS, mos float64) {
 		r.text("", "", "")
 		return
 	}
-	r.add(draw.Text(fmt.Sprintf("%.1f%%", lossPercent)), lossPercent)
-	r.add(draw.Text(fmt.Sprintf("%.0fms", jitterMS)), jitterMS)
+	r.add(draw.Text(fmt.Sprintf("%.1f %%", lossPercent)), lossPercent)
+	r.add(draw.Text(fmt.Sprintf("%.0f ms", jitterMS)), jitterMS)
 	r.add(draw.Cell{Text: fmt.Sprintf("%.1f", mos), Style: mosStyle(mos)}, mos)
 }
 
