@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/charmbracelet/x/vt"
 	"go.uber.org/goleak"
 	"golang.org/x/crypto/ssh"
 
@@ -252,7 +253,16 @@ func TestTheScreensFollowTheWindowAndLeaveTheTerminalAsItWas(t *testing.T) {
 	if err := s.WindowChange(50, 200); err != nil {
 		t.Fatal(err)
 	}
-	s.screen.has(t, "\x1b[50")                             // the lowest line is the fiftieth
+	for end := time.Now().Add(patience); ; <-time.After(5 * time.Millisecond) {
+		terminal := vt.NewEmulator(200, 50)
+		_, shown, _ := strings.Cut(s.screen.String(), "\x1b[2J") // what comes before asks the terminal questions
+		_, _ = terminal.WriteString(shown)
+		if lines := strings.Split(terminal.String(), "\n"); len(lines) == 50 && strings.Contains(lines[49], "q quit") {
+			break
+		} else if time.Now().After(end) {
+			t.Fatalf("the fiftieth line has no keys:\n%s", terminal)
+		}
+	}
 	if err := s.WindowChange(1<<30, 1<<31-1); err != nil { // would need more memory than there is
 		t.Fatal(err)
 	}

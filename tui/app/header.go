@@ -14,6 +14,9 @@ import (
 // stale is the age from which a picture is called old: the node speaks each second.
 const stale = 3 * time.Second
 
+// brandWidth is the narrowest window whose header begins with the product's name.
+const brandWidth = 140
+
 // header tells how the cluster is, and at its right who looks at it and when.
 func (m Model) header() string {
 	if m.c.NoCluster {
@@ -32,9 +35,12 @@ func (m Model) header() string {
 	} else if age >= stale {
 		state = draw.Cell{Text: fmt.Sprint("STALE ", age), Style: draw.Bad}
 	}
+	name := " " + draw.Strong.In(draw.Clean(cmp.Or(s.Name, s.Cluster)))
+	if m.w >= brandWidth {
+		name = draw.Title.In(" bellwether") + " " + name
+	}
 	parts := []draw.Part{
-		{Text: draw.Title.In(" bellwether"), Spare: 7},
-		{Text: draw.Strong.In(draw.Clean(cmp.Or(s.Name, s.Cluster))), Spare: 6},
+		{Text: name, Spare: 6},
 		{Text: state.Style.Badge(state.Text)},
 	}
 	if s.Quorum {

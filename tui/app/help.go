@@ -14,7 +14,7 @@ import (
 type help struct {
 	of      string
 	command string
-	legend  bool
+	legend  []view.Term
 	entries []entry
 	list    view.List
 }
@@ -43,6 +43,7 @@ func newHelp(m *Model) help {
 	for _, k := range keys {
 		add(k)
 	}
+	h.entries = append(h.entries, entry{}, entry{name: "EVERYWHERE"})
 	for _, g := range m.global() {
 		if !slices.ContainsFunc(keys, func(k view.Key) bool { return slices.Contains(k.On, g.On[0]) }) { // the screen's own comes first
 			add(g.Key)
@@ -50,9 +51,9 @@ func newHelp(m *Model) help {
 	}
 	add(view.Key{On: []string{"ctrl+c"}, Help: "quit at once"})
 	if l, ok := top.screen.(view.Legend); ok {
-		h.legend = true
-		h.entries = append(h.entries, entry{}, entry{name: "SHOWN", text: "MEANS"})
-		for _, x := range l.Legend() {
+		h.legend = l.Legend()
+		h.entries = append(h.entries, entry{}, entry{name: "LEGEND"})
+		for _, x := range h.legend {
 			h.entries = append(h.entries, entry{name: x.Title, text: x.Means})
 		}
 	}
@@ -75,6 +76,9 @@ func (h help) items(w int) []view.Item {
 				name.Text = ""
 			}
 		}
+		if e.text == "" { // a heading
+			name.Style = draw.Strong
+		}
 		add(e.text, draw.Normal)
 		if e.off != "" {
 			add("not now: "+e.off, draw.Warn)
@@ -86,8 +90,8 @@ func (h help) items(w int) []view.Item {
 // above are the lines over the list.
 func (h help) above(w int) []string {
 	top := "What the keys do now."
-	if h.legend {
-		top += " The legend is at the end: press end."
+	if len(h.legend) > 0 {
+		top += " The legend follows them."
 	}
 	lines := draw.Wrap(top, w)
 	if h.command != "" {
@@ -98,6 +102,18 @@ func (h help) above(w int) []string {
 		lines = append(lines, draw.Cut(same, w))
 	}
 	return append(lines, "")
+}
+
+// Detail is the legend, where that has room beside the keys.
+func (h help) Detail(c *view.Context, w, _ int) (title string, lines []string) {
+	if !c.Split || len(h.legend) == 0 {
+		return "", nil
+	}
+	for _, term := range h.legend {
+		lines = append(lines, draw.KeyCap.In(draw.Clean(term.Title)))
+		lines = append(lines, draw.Beside(nil, draw.Paragraph(draw.Normal, term.Means, w-2), 2)...)
+	}
+	return "Legend", lines
 }
 
 func (h help) Title() string { return "keys of " + h.of }

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -18,7 +19,13 @@ func (f *feed) followHistory(ctx context.Context) {
 		if n := len(samples); n > 0 {
 			since = samples[n-1].Time
 		}
-		if h, err := f.client.History(ctx, since); err == nil && len(h.Samples) > 0 {
+		timeout, cancel := context.WithTimeout(ctx, answerIn)
+		h, err := f.client.History(timeout, since)
+		cancel()
+		if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Code == api.Unsupported {
+			return // a node of release 87528a0
+		}
+		if err == nil && len(h.Samples) > 0 {
 			samples = slices.Concat(samples, h.Samples)
 			samples = samples[max(0, len(samples)-api.HistoryLength):]
 			f.store(since.IsZero(), func(n *newsMsg) { n.History = samples })

@@ -19,7 +19,7 @@ func TestWhatMattersIsSeenAtEachWidth(t *testing.T) {
 		for _, tab := range w.m.tabs {
 			w.press("1", tab.key)
 			w.answer()
-			if line := strings.Split(w.text(), "\n")[1]; !strings.Contains(line, tab.label) && !strings.Contains(line, tab.short) {
+			if line := strings.Split(w.text(), "\n")[1]; !strings.Contains(line, tab.label[1:]) && !strings.Contains(line, tab.short[1:]) {
 				t.Errorf("%s has no name in %q", tab.name(), line)
 			}
 			w.shows("HEALTHY", "0 alarms", "942 users", "36 calls", "? help", "q quit")
@@ -69,6 +69,9 @@ func TestTheHelpExplainsKeysAndColumns(t *testing.T) {
 		w.tell(size)
 		w.press("2", "?")
 		w.shows("fail over", "not now: p1 is already active", "in a shell: bellwether worker list")
+		if size.Width >= splitWidth {
+			w.shows("─ Legend ─", "STANDBY")
+		}
 		w.press("/")
 		w.press(strings.Split("last minute", "")...)
 		w.shows("LAST MINUTE", "5 s per bar", "from 64")

@@ -114,7 +114,7 @@ func (t tab) draw(form int, current bool) string {
 	if form >= joined {
 		gap = ""
 		if strings.EqualFold(label[:1], key) {
-			key, label = label[:1], label[1:]
+			label = label[1:]
 		}
 	}
 	switch {

@@ -82,12 +82,11 @@ func (c Chart) Panel(title, value string, w, h int) []string {
 			axis[x] = '▲'
 		}
 	}
-	label := []rune(" " + Span(time.Duration(c.span())*time.Second) + " · 0–" + strconv.FormatFloat(c.Top(), 'f', -1, 64) + " ")
-	for x := 1; x+len(label) < inner; x++ { // the first place without a mark
-		if !slices.Contains(axis[x:x+len(label)], '▲') {
-			copy(axis[x:], label)
-			break
-		}
+	span := " " + Span(time.Duration(c.span())*time.Second) + " "
+	if len(c.Values) == 0 {
+		label(axis, " no data ")
+	} else if !label(axis, span+"· 0–"+strconv.FormatFloat(c.Top(), 'f', -1, 64)+" ") {
+		label(axis, span)
 	}
 	stretches := strings.Split("╰"+string(axis)+"╯", "▲")
 	for i, s := range stretches {
@@ -95,4 +94,16 @@ func (c Chart) Panel(title, value string, w, h int) []string {
 	}
 	lines[len(lines)-1] = strings.Join(stretches, Warn.In("▲"))
 	return lines
+}
+
+// label writes text into the first stretch of an axis without a mark, if there is one.
+func label(axis []rune, text string) bool {
+	runes := []rune(text)
+	for x := 1; x+len(runes) < len(axis); x++ {
+		if !slices.Contains(axis[x:x+len(runes)], '▲') {
+			copy(axis[x:], runes)
+			return true
+		}
+	}
+	return false
 }

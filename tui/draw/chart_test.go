@@ -27,7 +27,7 @@ func TestAChartNamesItsSpanAndScale(t *testing.T) {
 		seconds int
 		value   float64
 		want    string
-	}{{0, 0, "30 s · 0–1 "}, {5, 14, "30 s · 0–20 "}, {60, 500, "1 min · 0–500 "}, {300, 501, "5 min · 0–1000 "}} {
+	}{{0, 0, "no data"}, {5, 14, "30 s · 0–20 "}, {60, 500, "1 min · 0–500 "}, {300, 501, "5 min · 0–1000 "}} {
 		lines := Chart{Values: slices.Repeat([]float64{tt.value}, tt.seconds)}.Panel("", "", 40, 4)
 		if got := Plain(lines[3]); !strings.Contains(got, tt.want) {
 			t.Errorf("%d values of %v: the axis is %q, want %q", tt.seconds, tt.value, got, tt.want)

@@ -114,7 +114,7 @@ const (
 )
 
 var heads = []string{
-	usersField: draw.Dim.In("users"), callsField: draw.Dim.In("calls"), standbyField: draw.Dim.In("pair"), loadField: draw.Dim.In("load"),
+	usersField: draw.Dim.In("users"), callsField: draw.Dim.In("calls"), standbyField: draw.Dim.In(" pair"), loadField: draw.Dim.In("load"),
 }
 
 // spareFields are left out in this order where a card is narrow.
@@ -146,7 +146,7 @@ func workerRow(c *view.Context, n api.Node, x api.Worker, w int) []string {
 	if x.Calls != nil {
 		row[callsField] = strconv.Itoa(*x.Calls)
 	}
-	row[standbyField] = standby(x, w)
+	row[standbyField] = " " + standby(x, w)
 	row[loadField] = draw.Series(0).In(draw.Spark(c.Loads[x.ID], view.History, 10))
 	return row
 }

@@ -36,9 +36,11 @@ func Changes(before, now api.Status, at time.Time) []view.Event {
 		} else if !old.Connected && n.Connected {
 			add(draw.Good, "● %s is up", n.Name)
 		}
-		if old.Holder != n.Holder && n.Holder != "" {
+		switch {
+		case old.Holder == n.Holder, n.Service == "", old.Service == "": // a node that starts knows no addresses yet
+		case n.Holder != "":
 			add(draw.Warn, "→ %s moved to %s", n.Service, n.Holder)
-		} else if old.Holder != n.Holder {
+		default:
 			add(draw.Good, "← %s is back at %s", n.Service, n.Name)
 		}
 	}

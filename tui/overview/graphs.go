@@ -32,7 +32,7 @@ var allGraphs = []graph{
 		sample: func(s api.Sample) float64 { return s.Failures }, rate: func(r api.Rates) float64 { return r.Failures },
 	},
 	{
-		title: "Call setup p99", short: "p99", unit: " ms", style: draw.Series(4),
+		title: "Call setup p99", short: "Setup", unit: " ms", style: draw.Series(4),
 		sample: func(s api.Sample) float64 { return s.SetupP99MS },
 	},
 }

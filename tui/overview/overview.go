@@ -62,12 +62,14 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		return func() (view.Screen, []view.Ask) { return s, []view.Ask{a} }
 	}
 	keys := slices.Concat(
-		[]view.Key{{On: []string{"right", "l", "down", "j"}, Show: "→", Help: "next node", Hint: true, Do: move(1)}},
+		[]view.Key{
+			{On: []string{"right", "l", "down", "j"}, Help: "next node", Hint: true, Do: move(1)},
+			{On: []string{"left", "h", "up", "k"}, Help: "previous node", Do: move(-1)},
+		},
 		cluster.NodeKeys(c, s, name),
 		[]view.Key{
 			{On: []string{"enter"}, Help: "details", Hint: true, Off: off, Do: open(view.Open{Screen: cluster.NewNode(name)})},
 			{On: []string{"f"}, Help: "failures", Hint: true, Do: open(view.Open{Screen: s.failures})},
-			{On: []string{"left", "h", "up", "k"}, Show: "←", Help: "previous node", Do: move(-1)},
 		})
 	if c.Drill != nil {
 		keys = append(keys, view.Key{
@@ -138,7 +140,7 @@ func (Screen) Legend() []view.Term {
 	return []view.Term{
 		{Title: "Graphs", Means: "up to five minutes, the newest at the right; a column shows the peak of its seconds. The bottom edge has the time span and the scale; ▲ marks a failover."},
 		{Title: "Failures/s", Means: "requests of phones that were answered 408 or 5xx. f lists them."},
-		{Title: "Setup p99", Means: "the time from an INVITE to its first response other than 100, which 99 % of the calls stay below."},
+		{Title: "Call setup p99", Means: "99 % of the calls ring or are answered within this time from their INVITE."},
 		{Title: "cpu", Means: "the worker process of a node; 100 % is one core."},
 		{Title: "⇄ s2", Means: "the standby, in sync: a failover loses nothing. ✗ s2: the standby is down or not in sync."},
 		{Title: "→ s1", Means: "the worker that serves these users since a failover."},

@@ -142,3 +142,22 @@ func TestAnElectionIsNoLossOfQuorum(t *testing.T) {
 		t.Error("the quorum is not lost with one of three nodes up")
 	}
 }
+
+func TestANodeThatStartsGivesNoAddressBack(t *testing.T) {
+	before, now := viewtest.Troubled().Status, viewtest.Troubled().Status
+	now.Nodes[2].Service, now.Nodes[2].Holder = "", ""
+	if got := slices.Concat(Changes(before, now, viewtest.Now), Changes(now, before, viewtest.Now)); len(got) > 0 {
+		t.Errorf("the events are %v", got)
+	}
+}
+
+func TestTheCauseComesBeforeTheAlarmsThatFollow(t *testing.T) {
+	c := viewtest.Small()
+	for _, code := range []string{"unserved:s1", "node_down:n2", "no_quorum"} {
+		c.Status.Alarms = append(c.Status.Alarms, api.Alarm{Code: code, Text: code, Severity: "critical"})
+	}
+	got := text(New(nil), c)
+	if quorum, down := strings.Index(got, "no_quorum"), strings.Index(got, "node_down"); quorum < 0 || quorum > down || down > strings.Index(got, "unserved") {
+		t.Errorf("the alarms are in another order:\n%s", got)
+	}
+}
