@@ -371,7 +371,7 @@ paths:
       parameters:
         - name: refused
           in: query
-          description: List the 4xx and 6xx responses instead, except 401, 407, 408 and 487.
+          description: List 380, 4xx and 6xx instead, except 401, 408, 487 and 407 but to a BYE.
           schema: {default: false, type: boolean}
           example: true
         - name: match

@@ -14,14 +14,14 @@ func (a *app) failures() *cobra.Command {
 	c := &cobra.Command{
 		Use: "failures", Short: "List failed requests with their causes, newest first", Args: exactly(),
 		Long: "List the requests that the failure counter counts: those of phones that a P-CSCF answered with 408 or 5xx.\n" +
-			"With --refused, list the other errors instead, such as 403, 404, 480 and 486.\n\n" +
+			"With --refused, list the other errors instead, such as 403, 404, 480 and 486, and emergency calls (380).\n\n" +
 			"Each worker process keeps its last 4096 responses of either kind in memory, until it restarts.\n" +
 			"'bellwether call trace CALL-ID' shows the messages.",
 		Example:    "  bellwether call failures\n  bellwether call failures --refused --match alice\n  bellwether call failures --json",
 		SuggestFor: []string{"failed", "errors", "refused"},
 	}
 	f := c.Flags()
-	f.BoolVar(&q.Refused, "refused", false, "list ordinary refusals (4xx and 6xx), which are not counted as failures")
+	f.BoolVar(&q.Refused, "refused", false, "list ordinary refusals (380, 4xx and 6xx), which are not counted as failures")
 	f.StringVar(&q.Match, "match", "", "only requests with this `TEXT` in From, To, Call-ID, method or status")
 	f.StringVar(&q.After, "after", "", "continue a list at the `NEXT` of its JSON")
 	f.IntVar(&q.Limit, "limit", q.Limit, "at most this `NUMBER` of requests")

@@ -99,6 +99,10 @@ var calleeCauses = map[int]string{
 func localCause(r Record) string {
 	switch kind := r.Worker.Kind; {
 	case !slices.Contains([]state.Kind{state.PCSCF, state.ICSCF, state.SCSCF}, kind):
+	case r.Status == 380:
+		return "emergency calls are not served"
+	case r.Status == 407:
+		return "challenged: not sent from the registered address"
 	case r.Status == 403 && r.Method == "REGISTER" && r.Reason == "Forbidden":
 		return "wrong credentials or unknown subscriber"
 	case r.Status == 404, r.Status == 604:

@@ -6,8 +6,9 @@
 //
 // Invariants:
 //   - A response that [Failed] counts is recorded by each worker that sends it.
-//   - Failures and refusals have a ring each, so a flood of 403 displaces no 504.
-//   - A ring holds at most [Capacity] records, and each text of a record is bounded.
+//   - Failures and refusals have separate rings, so a flood of 403 displaces no 504.
+//   - Inner hops have separate rings, so they displace no response to a phone.
+//   - A ring grows on demand up to its capacity, and each text of a record is bounded.
 //
 // Failure modes: the oldest records are overwritten, and all are lost when the process
 // ends. Without the records of an inner hop, the cause names the last known one.
@@ -24,8 +25,12 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// Capacity is the number of records in each ring of a [Log].
+// Capacity is the number of failures, and of refusals, that a [Log] lists.
 const Capacity = 4096
+
+// innerCapacity has room for the four inner hops of each listed response, and for
+// forks and responses that are still on their way to the P-CSCF.
+const innerCapacity = 5 * Capacity
 
 // Bounds of a record's texts, in bytes.
 const (
@@ -37,10 +42,17 @@ const (
 // Failed reports whether a final response counts as a failure.
 func Failed(status int) bool { return status == 408 || status/100 == 5 }
 
-// Refused reports whether a final response is an ordinary refusal: any other error but
-// a challenge and the 487 that follows a CANCEL.
-func Refused(status int) bool {
-	return status >= 400 && status != 401 && status != 407 && status != 487 && !Failed(status)
+// Refused reports whether a final response is an ordinary refusal: the 380 to an emergency
+// call, or any other error but a challenge and the 487 that follows a CANCEL. A challenge
+// to a BYE is a refusal: it is not routine, and many phones do not answer it.
+func Refused(method string, status int) bool {
+	switch status {
+	case 380:
+		return true
+	case 407:
+		return method == "BYE"
+	}
+	return status >= 400 && status != 401 && status != 487 && !Failed(status)
 }
 
 // Record is an error response of one worker.
@@ -83,33 +95,43 @@ func (r *Record) Edge() bool { return r.Worker.Kind == state.PCSCF && r.Previous
 // Log holds the last records. The zero value is empty and safe for concurrent use.
 type Log struct {
 	mu               sync.Mutex
-	failed, refusals ring
+	failed, refusals rings
 }
+
+type rings struct{ edge, inner ring }
 
 type ring struct {
 	records []*Record
 	added   uint64
 }
 
-func (l *Log) ring(refused bool) *ring {
+func (l *Log) ring(refused, edge bool) *ring {
+	kind := &l.failed
 	if refused {
-		return &l.refusals
+		kind = &l.refusals
 	}
-	return &l.failed
+	if edge {
+		return &kind.edge
+	}
+	return &kind.inner
 }
 
 // Add copies a record into the log, and truncates its texts.
 func (l *Log) Add(r Record) {
+	capacity := uint64(Capacity)
+	if !r.Edge() {
+		capacity, r.From, r.To = innerCapacity, "", "" // the P-CSCF's record has the URIs
+	}
 	r.CallID, r.From, r.To = bounded(r.CallID, maxCallID), bounded(r.From, maxURI), bounded(r.To, maxURI)
 	r.Method, r.Reason = bounded(r.Method, maxWord), bounded(r.Reason, maxWord)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	g := l.ring(!Failed(r.Status))
+	g := l.ring(!Failed(r.Status), r.Edge())
 	r.Cursor.Seq = g.added
-	if len(g.records) < Capacity {
+	if g.added < capacity {
 		g.records = append(g.records, &r)
 	} else {
-		g.records[g.added%Capacity] = &r
+		g.records[g.added%capacity] = &r
 	}
 	g.added++
 }
@@ -138,7 +160,7 @@ type Page struct {
 // Find answers a query.
 func (l *Log) Find(q Query) Page {
 	l.mu.Lock()
-	all := slices.Clone(l.ring(q.Refused).records)
+	all := slices.Clone(l.ring(q.Refused, len(q.CallIDs) == 0).records)
 	l.mu.Unlock()
 	calls := make(map[string]bool, len(q.CallIDs))
 	for _, id := range q.CallIDs {
@@ -147,9 +169,9 @@ func (l *Log) Find(q Query) Page {
 	match := strings.ToLower(q.Match)
 	all = slices.DeleteFunc(all, func(r *Record) bool {
 		if len(calls) > 0 {
-			return r.Edge() || !calls[r.CallID]
+			return !calls[r.CallID]
 		}
-		return !r.Edge() || q.After.At != 0 && newestFirst(r.Cursor, q.After) <= 0 || !r.contains(match)
+		return q.After.At != 0 && newestFirst(r.Cursor, q.After) <= 0 || !r.contains(match)
 	})
 	slices.SortFunc(all, func(a, b *Record) int { return newestFirst(a.Cursor, b.Cursor) })
 	page := Page{More: len(all) > q.Limit}

@@ -31,24 +31,25 @@ func callIDs(p Page) (ids []string) {
 
 func TestStatusesAreClassified(t *testing.T) {
 	var failed, refused []int
-	for _, status := range []int{200, 302, 401, 403, 404, 407, 408, 480, 486, 487, 500, 504, 603} {
+	for _, status := range []int{200, 302, 380, 401, 403, 404, 407, 408, 480, 486, 487, 500, 504, 603} {
 		if Failed(status) {
 			failed = append(failed, status)
 		}
-		if Refused(status) {
+		if Refused("INVITE", status) {
 			refused = append(refused, status)
 		}
 	}
-	if !slices.Equal(failed, []int{408, 500, 504}) || !slices.Equal(refused, []int{403, 404, 480, 486, 603}) {
+	if !slices.Equal(failed, []int{408, 500, 504}) || !slices.Equal(refused, []int{380, 403, 404, 480, 486, 603}) {
 		t.Errorf("failures are %v and refusals %v", failed, refused)
+	}
+	if !Refused("BYE", 407) || !Refused("BYE", 430) || Refused("REGISTER", 401) || Refused("MESSAGE", 407) {
+		t.Error("want 407 and 430 to a BYE among the refusals, and no other challenge")
 	}
 }
 
 func TestAFloodOfRefusalsIsBoundedAndDisplacesNoFailure(t *testing.T) {
 	var l Log
-	r := edge(1, 504)
-	r.From, r.Reason = "x"+strings.Repeat("é", 1000), "\xff"
-	l.Add(r)
+	l.Add(edge(1, 504))
 	for at := 1; at <= 2*Capacity; at++ {
 		l.Add(edge(at, 403))
 	}
@@ -56,9 +57,50 @@ func TestAFloodOfRefusalsIsBoundedAndDisplacesNoFailure(t *testing.T) {
 	if len(ids) != Capacity || ids[0] != strconv.Itoa(2*Capacity) || ids[Capacity-1] != strconv.Itoa(Capacity+1) {
 		t.Errorf("%d refusals from %s to %s, want the newest %d", len(ids), ids[0], ids[len(ids)-1], Capacity)
 	}
-	got := l.Find(Query{Limit: 10}).Records
-	if len(got) != 1 || len(got[0].From) > maxURI || !utf8.ValidString(got[0].From+got[0].Reason) {
-		t.Errorf("failures are %+v, want one with short texts in UTF-8", got)
+	if got := l.Find(Query{Limit: 10}).Records; len(got) != 1 {
+		t.Errorf("failures are %+v, want one", got)
+	}
+}
+
+func TestEveryTextIsBoundedAndInUTF8(t *testing.T) {
+	var l Log
+	r, long := edge(1, 504), "\xffxx"+strings.Repeat("é", 1000)
+	r.CallID, r.From, r.To, r.Method, r.Reason = long, long, long, long, long
+	l.Add(r)
+	r = l.Find(Query{Limit: 1}).Records[0]
+	for i, text := range []string{r.CallID, r.From, r.To, r.Method, r.Reason} {
+		if want := []int{256, 128, 128, 64, 64}[i]; len(text) != want || !utf8.ValidString(text) {
+			t.Errorf("text %d is %q, want %d bytes of UTF-8", i, text, want)
+		}
+	}
+}
+
+func TestInnerHopsAreBoundedAndDisplaceNoListedFailure(t *testing.T) {
+	const requests, inFlight = 2 * Capacity, 100
+	var l Log
+	var all []string
+	route := []Party{phone, p1, s1, i1, s1, p1, phone}
+	add := func(at, hop int) {
+		r := edge(at, 500)
+		r.Previous, r.Worker, r.Next, r.Origin, r.Received = route[hop], route[hop+1], route[hop+2], transaction.Relayed, 500
+		l.Add(r)
+	}
+	for at := 1; at <= requests+inFlight; at++ {
+		all = append(all, strconv.Itoa(at))
+		for hop := 4; hop > 0; hop-- {
+			add(at, hop)
+		}
+		if at <= requests {
+			add(at, 0)
+		}
+	}
+	listed, inner := l.Find(Query{Limit: requests}).Records, l.Find(Query{CallIDs: all, Limit: 5 * requests}).Records
+	if len(listed) != Capacity || len(inner) != innerCapacity {
+		t.Fatalf("%d failures and %d inner hops, want %d and %d", len(listed), len(inner), Capacity, innerCapacity)
+	}
+	path := Path(listed[Capacity-1], inner)
+	if _, cause := Cause(path[len(path)-1]); len(path) != 5 || cause != "error in the callee's phone" {
+		t.Errorf("the oldest failure has %d hops and the cause %q", len(path), cause)
 	}
 }
 
@@ -98,6 +140,8 @@ func TestTheCauseIsThatOfTheInnermostHop(t *testing.T) {
 		want    string
 	}{
 		{"the P-CSCF sheds it", []Record{hop(phone, p1, Party{}, 503, transaction.Overload, 0)}, "overload of P-CSCF p1"},
+		{"an emergency call", []Record{hop(phone, p1, Party{}, 380, transaction.Local, 0)}, "emergency calls are not served"},
+		{"a challenge", []Record{hop(phone, p1, Party{}, 407, transaction.Local, 0)}, "challenged: not sent from the registered address"},
 		{"the caller's S-CSCF is down", []Record{hop(phone, p1, Party{}, 504, transaction.NoRoute, 0)}, "no S-CSCF available"},
 		{"a worker is silent", relayed(408, hop(s1, i1, s1, 408, transaction.Timeout, 0)), "timeout at or beyond S-CSCF s1"},
 		{"callee not registered", relayed(480, hop(s1, i1, Party{}, 480, transaction.Local, 0)), "callee not registered"},

@@ -17,11 +17,10 @@ func (e *engine) answered(a transaction.Answer) {
 	if e.group.Kind == state.PCSCF && a.From.Group == 0 && a.Status >= 200 && a.Status < 700 {
 		e.p.responses[a.Status/100-2].Add(1)
 	}
-	failed := failure.Failed(a.Status)
-	if !failed && !failure.Refused(a.Status) {
+	m, failed := a.Request, failure.Failed(a.Status)
+	if !failed && !failure.Refused(m.Method(), a.Status) {
 		return
 	}
-	m := a.Request
 	from, _ := m.From() // a malformed header leaves its URI empty
 	to, _ := m.To()
 	cseq, _ := m.CSeq()

@@ -69,3 +69,20 @@ func TestTheMessagesOfAFailureOutliveTheTraceBuffer(t *testing.T) {
 		want("failed", 2, "UPDATE", "BYE")
 	})
 }
+
+func TestAFloodOfFailuresQueuesALimitedNumberOfCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		buffer := trace.New(1)
+		r := newRetained(buffer)
+		for i := range 3 * retainQueue {
+			callID := fmt.Sprint("flood", i)
+			buffer.Add(&trace.Message{At: time.Now(), Raw: request(flowAt("n1", 1), "INVITE", callID)})
+			r.add(callID)
+		}
+		sleep(time.Hour)
+		copied, _ := r.log.Find(trace.Query{Users: []string{"sip:alice@ims.test"}, Limit: 1000, Bytes: 1 << 20})
+		if len(copied) != retainQueue {
+			t.Errorf("%d calls were copied, want %d", len(copied), retainQueue)
+		}
+	})
+}

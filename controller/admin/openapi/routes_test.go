@@ -134,7 +134,7 @@ func sections() []section {
 			}, response: api.CallRecordPage{}},
 		{id: "listFailures", method: "GET", path: api.PathFailures, summary: "List the requests that were answered 408 or 5xx, the newest first",
 			params: []param{
-				flagged("refused", "List the 4xx and 6xx responses instead, except 401, 407, 408 and 487."),
+				flagged("refused", "List 380, 4xx and 6xx instead, except 401, 408, 487 and 407 but to a BYE."),
 				optional("match", "Only requests with this text in From, To, Call-ID, method or status.", "alice"), after, page,
 			}, response: api.FailurePage{}},
 		{id: "getTrace", method: "GET", path: api.PathTrace, summary: "Get the SIP messages of a call or a user",
