@@ -2,6 +2,7 @@ package trace
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -24,6 +25,8 @@ func TestSecretsAreMasked(t *testing.T) {
 		{"an old key", "k=base64:a2V5", "k=xxxxxxxxxxx"},
 		{"a key in MIKEY", "a=key-mgmt:mikey AQAF", "a=key-mgmt:xxxxx xxxx"},
 		{"the password of ICE", "a=ice-ufrag:u\r\n a=ice-pwd:p4ss", "a=ice-ufrag:u\r\n a=ice-pwd:xxxx"},
+		{"a DTMF digit", "Signal=7\r\nDuration=160", "Signal=x\r\nDuration=160"},
+		{"a DTMF digit with spaces", "signal = #", "signal = x"},
 		{"other lines of SDP stay", "a=fingerprint:sha-256 00:11", "a=fingerprint:sha-256 00:11"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -39,7 +42,31 @@ func TestSecretsAreMasked(t *testing.T) {
 	}
 }
 
+func TestABodyThatIsADTMFDigitIsMasked(t *testing.T) {
+	for _, tt := range []struct{ format, want string }{
+		{"Content-Type: application/dtmf\r\nContent-Length: 1\r\n\r\n%s", "x"},
+		{"c :\n Application/DTMF ;a=b\n\n %s\n", "x"},
+		{"c: multipart/mixed;boundary=b\r\n\r\n--b\r\nContent-Type: application/dtmf\r\n\r\n%s\r\n--b\r\n\r\ntext\r\n--b--", "x"},
+		{"Content-Type: application/dtmf-relay\r\n\r\nSignal=%s\r\nDuration=160\r\n", "x"},
+		{"Accept: application/dtmf\r\nContent-Type: text/plain\r\n\r\n%s", "7"},
+	} {
+		format := "INFO sip:b@h SIP/2.0\r\n" + tt.format
+		raw := fmt.Appendf(nil, format, "7")
+		if Mask(raw); string(raw) != fmt.Sprintf(format, tt.want) {
+			t.Errorf("got %q, want the digit as %s", raw, tt.want)
+		}
+	}
+}
+
+func TestTheDTMFDigitOfAWebPageIsMasked(t *testing.T) {
+	raw := PageMessage([]byte(`<DTMF call="1" digit="7" ms="70"/>`), "c")
+	if Mask(raw); !bytes.HasPrefix(raw, []byte(`<DTMF call="1" digit="x" ms="70"/>`)) {
+		t.Errorf("got %q", raw)
+	}
+}
+
 func FuzzMask(f *testing.F) {
+	f.Add([]byte("c:application/dtmf\r\n\r\n1\r\n--\nSignal="))
 	f.Add([]byte("Authorization: Digest response=\"0123\\\", nc=1\r\n \r\n\r\nk=1\r\na=crypto:1 \xc4\xb0 inline:"))
 	f.Add([]byte("Authorization:response\r\na=\nk=\r:"))
 	f.Fuzz(func(t *testing.T, in []byte) {
