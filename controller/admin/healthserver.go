@@ -7,14 +7,14 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/net/netutil"
 )
 
 // Limits of the metrics listener, which has no authentication and may face a network.
 const (
-	maxHealthConns     = 128 // further ones wait in the kernel's backlog
+	maxHealthConns     = 128 // see healthConns
 	healthReadTimeout  = 5 * time.Second
 	healthWriteTimeout = 10 * time.Second
 )
@@ -27,13 +27,52 @@ func ServeHealth(ctx context.Context, l net.Listener, h http.Handler, log *slog.
 		ReadHeaderTimeout: healthReadTimeout,
 		ReadTimeout:       healthReadTimeout,
 		WriteTimeout:      healthWriteTimeout,
+		ConnState:         new(healthConns).track,
 		MaxHeaderBytes:    8 << 10,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	s.SetKeepAlivesEnabled(false)
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
-	if err := s.Serve(netutil.LimitListener(l, maxHealthConns)); !errors.Is(err, http.ErrServerClosed) {
+	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve %s: %w", l.Addr(), err)
 	}
 	return nil
+}
+
+// healthConns limits the open connections. One too many closes the oldest connection of
+// the source that has the most, so a probe never waits behind idle clients.
+type healthConns struct {
+	mu   sync.Mutex
+	open []healthConn // the oldest first
+}
+
+type healthConn struct {
+	net.Conn
+	source string
+}
+
+// track is an http.Server.ConnState.
+func (h *healthConns) track(c net.Conn, state http.ConnState) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch state {
+	case http.StateNew:
+		source, _, _ := net.SplitHostPort(c.RemoteAddr().String()) // a TCP address has a port
+		if h.open = append(h.open, healthConn{c, source}); len(h.open) > maxHealthConns {
+			h.evict()
+		}
+	case http.StateClosed:
+		h.open = slices.DeleteFunc(h.open, func(o healthConn) bool { return o.Conn == c })
+	}
+}
+
+func (h *healthConns) evict() {
+	count, most := map[string]int{}, 0
+	for _, c := range h.open {
+		count[c.source]++
+		most = max(most, count[c.source])
+	}
+	i := slices.IndexFunc(h.open, func(c healthConn) bool { return count[c.source] == most })
+	_ = h.open[i].Close()
+	h.open = slices.Delete(h.open, i, i+1)
 }

@@ -32,11 +32,19 @@ func (l *pipeListener) Accept() (net.Conn, error) {
 func (l *pipeListener) Close() error   { l.once.Do(func() { close(l.closed) }); return nil }
 func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
+// sourced is a connection from 192.0.2.host.
+type sourced struct {
+	net.Conn
+	host byte
+}
+
+func (c sourced) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, c.host)} }
+
 // dial returns when the server has accepted the connection.
-func (l *pipeListener) dial(t *testing.T, request string) net.Conn {
+func (l *pipeListener) dial(t *testing.T, host byte, request string) net.Conn {
 	client, server := net.Pipe()
 	t.Cleanup(func() { _ = client.Close() })
-	l.conns <- server
+	l.conns <- sourced{server, host}
 	go func() { _, _ = io.WriteString(client, request) }() // fails where the server hangs up first
 	return client
 }
@@ -59,7 +67,7 @@ func startHealth(t *testing.T) *pipeListener {
 
 const livez = "GET /livez HTTP/1.1\r\nHost: n\r\n\r\n"
 
-func TestSlowClientsHoldTheMetricsListenerOnlyUntilATimeout(t *testing.T) {
+func TestSlowClientsDelayNoProbeAndAreLimited(t *testing.T) {
 	for name, tc := range map[string]struct {
 		request string
 		timeout time.Duration
@@ -70,12 +78,32 @@ func TestSlowClientsHoldTheMetricsListenerOnlyUntilATimeout(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l, start := startHealth(t), time.Now()
-			for range maxHealthConns {
-				l.dial(t, tc.request)
+			other := l.dial(t, 2, "")
+			var slow []net.Conn
+			for range 3 * maxHealthConns {
+				slow = append(slow, l.dial(t, 1, tc.request))
 			}
-			response, _ := io.ReadAll(l.dial(t, livez))
-			if took := time.Since(start); !strings.HasSuffix(string(response), "ok\n") || took != tc.timeout {
-				t.Errorf("behind clients that %s: %q after %v, want ok after %v", name, response, took, tc.timeout)
+			go func() { _, _ = io.WriteString(other, livez) }() // a failure shows in the response
+			for _, probe := range []net.Conn{l.dial(t, 1, livez), other} {
+				response, _ := io.ReadAll(probe)
+				if took := time.Since(start); !strings.HasSuffix(string(response), "ok\n") || took != 0 {
+					t.Errorf("behind clients that %s: %q after %v, want ok at once", name, response, took)
+				}
+			}
+			open := func() (n int) {
+				synctest.Wait()
+				for _, c := range slow {
+					if c.SetDeadline(time.Time{}) == nil { // fails when either end of a pipe is closed
+						n++
+					}
+				}
+				return n
+			}
+			time.Sleep(tc.timeout - time.Millisecond)
+			before := open()
+			time.Sleep(time.Millisecond)
+			if after := open(); before != maxHealthConns-2 || after != 0 {
+				t.Errorf("clients that %s have %d connections before the timeout and %d after it", name, before, after)
 			}
 		})
 	}
@@ -92,7 +120,7 @@ func TestTheMetricsListenerServesNothingElse(t *testing.T) {
 		"GET /livez HTTP/1.1\r\nX: " + strings.Repeat("x", 20<<10): "431",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			response, _ := io.ReadAll(startHealth(t).dial(t, request+"\r\nHost: n\r\n\r\n"))
+			response, _ := io.ReadAll(startHealth(t).dial(t, 1, request+"\r\nHost: n\r\n\r\n"))
 			if !strings.HasPrefix(string(response), "HTTP/1.1 "+want) {
 				t.Errorf("%.30q: got %q, want %s", request, response, want)
 			}
