@@ -279,6 +279,25 @@ func TestACollectorThatIsDownIsRetriedWithBackoff(t *testing.T) {
 	}
 }
 
+func TestOnlyAConnectionThatLastedResetsTheBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBed(t)
+		b.Configure(homer)
+		c := <-b.conns
+		var pauses []time.Duration
+		for _, lasts := range []time.Duration{0, 0, time.Second, time.Minute, 0} {
+			time.Sleep(lasts)
+			_ = c.Close()
+			closed := time.Now()
+			c = <-b.conns
+			pauses = append(pauses, time.Since(closed))
+		}
+		if want := []time.Duration{minBackoff, 2 * minBackoff, 4 * minBackoff, minBackoff, 2 * minBackoff}; !slices.Equal(pauses, want) {
+			t.Errorf("pauses before the new connections are %v, want %v", pauses, want)
+		}
+	})
+}
+
 func TestConfigureTurnsOnChangesAndTurnsOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
