@@ -40,6 +40,8 @@ var meant = map[string]string{
 	"ui":                 "use bellwether status --watch",
 	"tui":                "use bellwether status --watch",
 	"health":             "use bellwether status; for a program, /livez and /readyz at metrics.listen",
+	"metrics":            "a node serves Prometheus metrics at /metrics on metrics.listen, by default 127.0.0.1:9090",
+	"failures":           "use bellwether call failures",
 	"leader":             "bellwether status shows the leader",
 	"failover":           "use bellwether worker failover ID, or bellwether node failover NAME",
 	"giveback":           "use bellwether worker giveback ID, or bellwether node giveback NAME",
@@ -85,6 +87,8 @@ var meant = map[string]string{
 	"cluster leave":  fixedMembers,
 	"node add":       "list it in cluster.controllers of every file, then use bellwether cluster token NODE",
 	"node show":      "use bellwether node list",
+	"node kill":      "use systemctl kill --signal=KILL bellwether on that machine, or press K on the node in bellwether demo",
+	"node restart":   "use systemctl restart bellwether on that machine, or press K and then U on the node in bellwether demo",
 	"members":        "use bellwether node list",
 
 	"cluster members": "use bellwether node list",
