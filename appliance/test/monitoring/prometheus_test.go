@@ -27,7 +27,7 @@ func startPrometheus(t *testing.T, listen netip.AddrPort, targets []netip.AddrPo
 	t.Helper()
 	edits := []string{"15s", "1s"}
 	for i, at := range targets {
-		edits = append(edits, fmt.Sprintf("192.0.2.1%d:9090", i+1), at.String())
+		edits = append(edits, fmt.Sprintf("192.0.2.%d:9090", i+1), at.String())
 	}
 	config := strings.NewReplacer(edits...).Replace(read(t, configFile))
 	if strings.Contains(config, "192.0.2.") {

@@ -11,4 +11,4 @@ scrape_configs:
   - job_name: bellwether
     static_configs:
       # metrics.listen of every controller node.
-      - targets: ["192.0.2.11:9090", "192.0.2.12:9090", "192.0.2.13:9090"]
+      - targets: ["192.0.2.1:9090", "192.0.2.2:9090", "192.0.2.3:9090"]
