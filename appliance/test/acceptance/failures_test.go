@@ -7,14 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
 )
 
-// The callee's phone is silent, then out of service, then busy. The first two requests
-// are counted and listed as failures; the third is listed only among the refusals.
+// The callee's phone is busy, then out of service, then silent. The last two requests are
+// counted and listed as failures; the first and an emergency call only among the refusals.
 func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 	t.Parallel()
-	c := quickCluster(t)
+	// No other test adds to this cluster's counter. A transaction times out after 6.4 s.
+	c := start(t, usual, func(s *localcluster.Spec) { s.SIP = append(s.SIP, "t1_ms: 100") })
 	node := c.Nodes[2] // neither phone's
 	caller, called := pairOf(t, c, "failed", "udp")
 	counted := func() uint64 {
@@ -39,6 +41,8 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 	busy := caller.call("INVITE", called.uri())
 	called.answer(called.requested("INVITE"), 486)
 	caller.refused(busy, 486)
+	emergency := caller.call("INVITE", "sip:112@"+domain)
+	caller.refused(emergency, 380)
 	message := caller.call("MESSAGE", called.uri())
 	called.answer(called.requested("MESSAGE"), 503)
 	caller.expect(message, 500)
@@ -50,8 +54,8 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 	caller.hop("ACK", unanswered, resp.Message)
 
 	eventually(t, time.Minute, func() string {
-		if n := counted() - before; n < 2 {
-			return fmt.Sprintf("the counter grew by %d, want at least 2", n)
+		if n := counted() - before; n != 2 {
+			return fmt.Sprintf("the counter grew by %d, want 2", n)
 		}
 		return ""
 	})
@@ -65,26 +69,45 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 	entry := func(callID, method string, status int, cause string) string {
 		return fmt.Sprintf("%s %s %s>%s %d, 5 hops to %s: %s", callID, method, caller.uri(), called.uri(), status, called.local, cause)
 	}
-	text, got := list()
+	// A reply lacks the records of a node that is slow to answer, so each query is repeated.
+	wantList := func(printed string, want []string, flags ...string) {
+		t.Helper()
+		eventually(t, time.Minute, func() string {
+			if text, got := list(flags...); !slices.Equal(got, want) || !strings.Contains(text, printed) {
+				return fmt.Sprintf("the list with %q is\n%q, want\n%q, printed as\n%s", flags, got, want, text)
+			}
+			return ""
+		})
+	}
 	want := []string{
 		entry(unanswered.CallID(), "INVITE", 408, "callee timeout"),
 		entry(message.CallID(), "MESSAGE", 500, "callee out of service"),
 	}
-	if !slices.Equal(got, want) || !strings.Contains(text, "callee timeout") {
-		t.Errorf("failures are\n%q, want\n%q, printed as\n%s", got, want, text)
-	}
-	if _, got = list("--refused"); !slices.Equal(got, []string{entry(busy.CallID(), "INVITE", 486, "callee busy")}) {
-		t.Errorf("refusals are %q, want the 486 alone", got)
-	}
-	_, first := cli(t, node, "call", "failures", "--match", caller.user, "--limit", "1")
-	if _, got = list("--after", read[api.FailurePage](t, first).Next); !slices.Equal(got, want[1:]) {
-		t.Errorf("the second page is %q, want %q", got, want[1:])
-	}
+	wantList("callee timeout", want)
+	wantList("callee busy", []string{
+		fmt.Sprintf("%s INVITE %s>sip:112@%s 380, 1 hops to : emergency calls are not served", emergency.CallID(), caller.uri(), domain),
+		entry(busy.CallID(), "INVITE", 486, "callee busy"),
+	}, "--refused")
+	var next string
+	eventually(t, time.Minute, func() string {
+		_, first := cli(t, node, "call", "failures", "--match", caller.user, "--limit", "1")
+		if next = read[api.FailurePage](t, first).Next; next == "" {
+			return "no second page after " + first
+		}
+		return ""
+	})
+	wantList("callee out of service", want[1:], "--after", next)
 
-	_, asJSON := cli(t, node, "call", "trace", unanswered.CallID())
-	if !slices.ContainsFunc(read[api.Trace](t, asJSON).Messages, func(m api.TraceMessage) bool {
-		return strings.HasPrefix(m.Raw, "SIP/2.0 408 ") && m.To.Address == caller.local
-	}) {
-		t.Errorf("the trace lacks the 408 to the caller: %s", asJSON)
+	eventually(t, time.Minute, func() string {
+		_, asJSON := cli(t, node, "call", "trace", unanswered.CallID())
+		if !slices.ContainsFunc(read[api.Trace](t, asJSON).Messages, func(m api.TraceMessage) bool {
+			return strings.HasPrefix(m.Raw, "SIP/2.0 408 ") && m.To.Address == caller.local
+		}) {
+			return "the trace lacks the 408 to the caller: " + asJSON
+		}
+		return ""
+	})
+	if n := counted() - before; n != 2 {
+		t.Errorf("the counter grew by %d in the end, want 2", n)
 	}
 }

@@ -74,14 +74,18 @@ func TestSIPTracesByHEP(t *testing.T) {
 			s.Nodes[i].Setup = []string{fmt.Sprintf("hep: {collector: %q, password: %s}", sngrep, password)}
 		}
 	})
-	n1, n2, users := c.Node("n1"), c.Node("n2"), subscribe(t, c, "hep", 2)
+	n1, n2, users := c.Node("n1"), c.Node("n2"), subscribe(t, c, "hep", 3)
 	a := newPhone(t, n1, users[0], func(cfg *phone.Config) { cfg.LocalIP = host(1) })
 	b := newPhone(t, n2, users[1], func(cfg *phone.Config) { cfg.LocalIP, cfg.Transport = host(2), sipmsg.TCP })
-	for _, p := range []*phone.Phone{a, b} {
-		if err := p.Register(within(t, 40*time.Second)); err != nil {
-			t.Fatal(err)
+	register := func(t *testing.T) {
+		t.Helper()
+		for _, p := range []*phone.Phone{a, b} {
+			if err := p.Register(within(t, 40*time.Second)); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
+	register(t)
 	call := func(t *testing.T) {
 		t.Helper()
 		r, err := a.Call(within(t, 40*time.Second), "sip:"+users[1]+"@"+domain, phone.CallOptions{Hold: 20 * time.Millisecond})
@@ -94,7 +98,6 @@ func TestSIPTracesByHEP(t *testing.T) {
 	}
 
 	t.Run("sngrep receives the registrations and the call", func(t *testing.T) {
-		call(t)
 		var want []string
 		exchange := func(from, to netip.AddrPort, method string, statuses ...string) {
 			want = append(want, fmt.Sprintf("%v > %v %s ", from, to, method))
@@ -102,8 +105,12 @@ func TestSIPTracesByHEP(t *testing.T) {
 				want = append(want, fmt.Sprintf("%v > %v %s %s", to, from, method, status))
 			}
 		}
-		exchange(a.Addr(), n1.P(), "REGISTER", "401", "200")
-		exchange(b.Addr(), n2.P(), "REGISTER", "401", "200")
+		// A phone is challenged only once, so a wire provides the 401 that can be repeated.
+		w := newWire(t, host(4), n1.P())
+		exchange(netip.MustParseAddrPort(w.local), n1.P(), "REGISTER", "401")
+		exchange(a.Addr(), n1.P(), "REGISTER", "200")
+		exchange(b.Addr(), n2.P(), "REGISTER", "200")
+		filter := fmt.Sprintf("!(sip.Status-Code < 200) && !(sip.Status-Code == 401 && ip.dst != %v)", host(4))
 		for _, leg := range [][2]netip.AddrPort{{a.Addr(), n1.P()}, {n2.P(), b.Addr()}} {
 			exchange(leg[0], leg[1], "INVITE", "200")
 			exchange(leg[0], leg[1], "ACK")
@@ -112,7 +119,11 @@ func TestSIPTracesByHEP(t *testing.T) {
 		slices.Sort(want)
 		var digests []string
 		eventually(t, 20*time.Second, func() string {
-			out, err := exec.Command("tshark", "-r", pcap, "-Y", "!(sip.Status-Code < 200)", "-T", "fields", "-e", "ip.src", "-e", "udp.srcport",
+			// Each round repeats all messages: a datagram to sngrep may be lost.
+			w.final(t, text(w.request("REGISTER", "sip:"+domain, users[2]), ""))
+			register(t)
+			call(t)
+			out, err := exec.Command("tshark", "-r", pcap, "-Y", filter, "-T", "fields", "-e", "ip.src", "-e", "udp.srcport",
 				"-e", "ip.dst", "-e", "udp.dstport", "-e", "sip.CSeq.method", "-e", "sip.Status-Code", "-e", "sip.auth.digest.response").Output()
 			var got []string
 			for line := range strings.Lines(string(out)) {
@@ -124,13 +135,13 @@ func TestSIPTracesByHEP(t *testing.T) {
 			if got = slices.Compact(got); err != nil || !slices.Equal(got, want) { // a slow machine retransmits
 				return fmt.Sprintf("tshark (%v) reads\n%s\nwant\n%s", err, strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
+			if sent := figure(t, n1, "bellwether_hep_sent_total"); sent < 9 {
+				return fmt.Sprintf("n1 counts %v messages as sent", sent)
+			}
 			return ""
 		})
 		if all := strings.Join(digests, ""); all == "" || strings.Trim(all, "x") != "" {
 			t.Errorf("the digest responses are %q, want them masked", digests)
-		}
-		if sent := figure(t, n1, "bellwether_hep_sent_total"); sent < 9 {
-			t.Errorf("n1 counts %v messages as sent", sent)
 		}
 	})
 
@@ -152,13 +163,15 @@ func TestSIPTracesByHEP(t *testing.T) {
 		if p, err := heptest.Read(conn); err != nil || p.CaptureID != 7 || p.NodeName != "n1" || p.Password != "" {
 			t.Errorf("the first packet is %+v, %v", p, err)
 		}
-		w := newWire(t, host(3), n1.P())
+		// The queue fills or, on a slow machine, the write times out first. Package hep tests each.
+		lost := func() float64 { return dropped(t, "queue-full") + dropped(t, "disconnected") }
+		w, before := newWire(t, host(3), n1.P()), lost()
 		eventually(t, 20*time.Second, func() string {
 			for range 20 {
 				w.final(t, text(append(w.request("OPTIONS", "sip:"+n1.P().String(), "ping"), "Content-Type: text/plain"), strings.Repeat("x", 50_000)))
 			}
-			if dropped(t, "queue-full") == 0 {
-				return "the queue is not full"
+			if lost() == before {
+				return "no drop is counted"
 			}
 			return ""
 		})

@@ -67,22 +67,32 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 
 	t.Run("Prometheus sees calls", func(t *testing.T) {
 		prom.await(t, "count(bellwether_call_setup_seconds_count) == 9") // three nodes, as seen by each
-		e2e.Eventually(t, soak.HangTimeout, call)
-		prom.await(t, "increase(bellwether_call_setup_seconds_count[5m]) > 0")
+		// A call during a failover is not counted, so the call is repeated.
+		e2e.Eventually(t, 2*soak.HangTimeout, func() error {
+			if err := call(); err != nil {
+				return err
+			}
+			if values, err := prom.values("increase(bellwether_call_setup_seconds_count[5m]) > 0"); len(values) == 0 {
+				return errors.Join(err, errors.New("no call is counted"))
+			}
+			return nil
+		})
 	})
 
 	t.Run("a crash fires an alert", func(t *testing.T) {
 		prom.await(t, `min(bellwether_group_synced * bellwether_group_at_home) == 1`)
 		c.Node("n3").Kill()
+		for _, q := range readDashboard(t).Annotations.List { // at once: it looks back only a minute
+			prom.await(t, q.Expr)
+		}
 		prom.await(t, `ALERTS{alertname="BellwetherFailover", alertstate="firing", severity="warning"}`)
 		prom.await(t, `ALERTS{alertname="BellwetherNodeDown", node="n3"}`)
 		prom.await(t, `bellwether_alarm{code="node_down", subject="n3", severity="critical"}`)
 	})
 
 	t.Run("the dashboard has data", func(t *testing.T) {
-		d := readDashboard(t)
-		queries := d.Annotations.List
-		for _, p := range d.Panels {
+		var queries []query
+		for _, p := range readDashboard(t).Panels {
 			queries = append(queries, p.Targets...)
 		}
 		for _, q := range queries {
@@ -116,7 +126,7 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 		}
 	})
 
-	// This is last: the rule waits a minute, and the dashboard's annotation looks back only that far.
+	// This is last: the rule waits a minute.
 	if soak.Enabled {
 		prom.await(t, `ALERTS{alertname="BellwetherNodeDown", node="n3", alertstate="firing"}`)
 	}
