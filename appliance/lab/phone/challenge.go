@@ -2,6 +2,7 @@ package phone
 
 import (
 	"context"
+	"errors"
 
 	"github.com/emiago/sipgo/sip"
 )
@@ -11,7 +12,8 @@ import (
 type challenged struct {
 	p          *Phone
 	auth       authorization
-	registered bool // the phone has registered again because of this request
+	registered bool   // the phone has registered again because of this request
+	reconnects uint32 // of the phone, when it last answered a challenge
 }
 
 // apply adds credentials to req if there was a challenge.
@@ -22,6 +24,10 @@ func (c *challenged) apply(req *sip.Request) { c.auth.apply(req, c.p.password())
 // by registering its current flow.
 func (c *challenged) retry(ctx context.Context, res *sip.Response) bool {
 	p := c.p
+	// An answer is valid for one flow, so a challenge on the next is no refusal.
+	if n := p.reg.reconnects.Load(); n != c.reconnects {
+		c.reconnects, c.registered, c.auth.tried = n, false, 0
+	}
 	if p.cfg.SIM == nil || p.cfg.Password != "" {
 		return c.auth.again(res, p.password())
 	}
@@ -29,7 +35,11 @@ func (c *challenged) retry(ctx context.Context, res *sip.Response) bool {
 		return false
 	}
 	c.registered = true
-	return p.register(ctx, p.cfg.Expires) == nil
+	err := p.register(ctx, p.cfg.Expires)
+	if errors.Is(err, errConnectionLost) {
+		err = p.register(ctx, p.cfg.Expires)
+	}
+	return err == nil
 }
 
 // authenticated runs the transaction of a request of the dialog, and after a

@@ -99,7 +99,7 @@ func (r *routedStream) streamTo(to netip.AddrPort, request bool) (*stream, error
 	case len(r.hops) == maxHops:
 		return nil, fmt.Errorf("connect to %v: the phone has %d connections already", to, maxHops+1)
 	}
-	s, err := newStream(r.dial, netip.AddrPortFrom(r.local().Addr(), 0), to, r.log, func() {}, func() {})
+	s, err := newStream(r.dial, netip.AddrPortFrom(r.local().Addr(), 0), to, r.log, func() {}, func() bool { return false })
 	if err != nil {
 		return nil, fmt.Errorf("connect to %v: %w", to, err)
 	}

@@ -214,7 +214,7 @@ func New(cfg Config) (*Phone, error) {
 func (p *Phone) open() (wire, error) {
 	local := netip.AddrPortFrom(p.cfg.LocalIP, p.cfg.Port)
 	if p.cfg.Transport == sipmsg.TCP {
-		return newStream(p.cfg.dial, local, p.cfg.Proxy, p.log, p.reconnected, func() { p.ep.abandon() })
+		return newStream(p.cfg.dial, local, p.cfg.Proxy, p.log, p.reconnected, p.disconnected)
 	}
 	conn, addr, err := p.cfg.listen(local)
 	if err != nil {

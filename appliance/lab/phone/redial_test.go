@@ -1,9 +1,12 @@
 package phone
 
 import (
+	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"bellwether/cscf/aka"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -64,4 +67,70 @@ func TestAnInviteOutlivesItsConnection(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestARegistrationResetsTheBackOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := board(t)
+		p := b.phone(t)
+		l := b.answer()
+		l.registers(p)
+		for i := range 10 {
+			synctest.Wait()
+			l.hangUp()
+			broke := time.Now()
+			l = b.answer()
+			if d := time.Since(broke); d < redialFirst || d >= 2*redialFirst {
+				t.Fatalf("connection %d was replaced after %v, want about %v", i+1, d, redialFirst)
+			}
+			l.reply(l.next(), 200)
+		}
+	})
+}
+
+func (l *line) hangUp() {
+	l.t.Helper()
+	if err := l.Close(); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// until answers each REGISTER with 200, and returns the next other request.
+func (l *line) until() *sipmsg.Message {
+	l.t.Helper()
+	for {
+		m := l.next()
+		if m.Method() != "REGISTER" {
+			return m
+		}
+		l.reply(m, 200)
+	}
+}
+
+func TestASIMAnswersA407AcrossABrokenConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := board(t)
+		p := b.phone(t)
+		p.cfg.SIM = aka.NewSIM(aka.Key{1}, aka.Key{2})
+		first := b.answer()
+		first.registers(p)
+		status := make(chan int, 1)
+		go func() {
+			s, err := p.Message(t.Context(), "sip:bob@ims.test", "")
+			if err != nil {
+				t.Error(err)
+			}
+			status <- s
+		}()
+		first.reply(first.next(), 407)
+		first.next() // the REGISTER, which is lost
+		first.hangUp()
+		second := b.answer()
+		m := second.until()
+		go func() { _, _ = io.Copy(io.Discard, second) }() // the REGISTER of the new connection may follow
+		second.reply(m, 200)
+		if got := <-status; got != 200 {
+			t.Errorf("got status %d, want 200", got)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
@@ -28,6 +29,9 @@ const (
 // registration is the phone's registration. One REGISTER runs at a time.
 type registration struct {
 	busy chan struct{} // holds a value while a REGISTER runs
+
+	reconnects atomic.Uint32 // connections that replaced a broken one
+	overFlow   atomic.Bool   // a REGISTER succeeded since the last connection broke
 
 	// Of whoever holds busy.
 	callID, tag string
@@ -135,15 +139,24 @@ func (p *Phone) register(ctx context.Context, expires time.Duration) error {
 		return fmt.Errorf("register %s: %w", p.cfg.AOR, err)
 	}
 	if granted > 0 {
+		r.overFlow.Store(true)
 		p.ep.resume() // not before: behind a NAT nobody knows whose connection it is
 		r.schedule(refreshAfter(granted), func() { p.refresh(retryFirst) })
 	}
 	return nil
 }
 
+// disconnected ends the transactions of a broken connection, and reports whether the
+// phone had registered over it.
+func (p *Phone) disconnected() bool {
+	p.ep.abandon()
+	return p.reg.overFlow.Swap(false)
+}
+
 // reconnected registers again over the connection that replaced a broken one
 // (RFC 5626 §4.2.1): the P-CSCF reaches the phone by the old one.
 func (p *Phone) reconnected() {
+	p.reg.reconnects.Add(1)
 	p.ep.strand()
 	p.reg.mu.Lock()
 	once := !p.reg.expires.IsZero()

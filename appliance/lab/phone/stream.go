@@ -56,8 +56,10 @@ type stream struct {
 	log   *slog.Logger
 	pause time.Duration // the longest between two keep-alives
 
-	made   func() // a connection replaced one that broke
-	broken func() // what was sent will not be answered
+	made func() // a connection replaced one that broke
+	// broken says that what was sent will not be answered, and returns whether the
+	// phone had registered over the connection.
+	broken func() bool
 
 	ctx   context.Context
 	stop  context.CancelFunc
@@ -71,7 +73,7 @@ type stream struct {
 }
 
 // newStream reserves a local port; it does not connect.
-func newStream(dial dialer, local, peer netip.AddrPort, log *slog.Logger, made, broken func()) (*stream, error) {
+func newStream(dial dialer, local, peer netip.AddrPort, log *slog.Logger, made func(), broken func() bool) (*stream, error) {
 	s := &stream{
 		dial: dial, peer: peer, fixed: local.Port() != 0, log: log, pause: keepAlive,
 		made: made, broken: broken, hurry: make(chan struct{}, 1), addr: local, up: make(chan struct{}),
@@ -199,12 +201,17 @@ func (s *stream) read(receive func([]byte, netip.AddrPort)) {
 		s.mu.Lock()
 		s.conn, s.err, s.up = nil, err, make(chan struct{})
 		s.mu.Unlock()
-		s.broken()
+		registered := s.broken()
 		if s.ctx.Err() == nil {
 			s.log.Info("connection lost", "err", err)
 		}
-		if pause = longer(pause); time.Since(began) >= steady {
+		switch {
+		case time.Since(began) >= steady:
 			pause = 0
+		case registered: // the attempt succeeded, so the back-off starts over
+			pause = redialFirst
+		default:
+			pause = longer(pause)
 		}
 	}
 }
