@@ -294,6 +294,9 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if _, ok = c.cfg.Sealer.Open(tok); !ok {
 		return
 	}
+	if m.Status() == 430 { // as with a transaction: it is not for the caller (RFC 5626 §11.5)
+		m = m.Response(480, "", "")
+	}
 	relay := func() {
 		if to, err := c.core.Route(state.SCSCF, m); err == nil {
 			l.RelayResponse(m, to)

@@ -62,3 +62,21 @@ func TestSessionIntervalsOfAnswersWithoutTransaction(t *testing.T) {
 		})
 	}
 }
+
+func TestFlowFailedWithoutTransactionBecomes480(t *testing.T) {
+	run(t, "BYE", func(t *testing.T, b *bench) {
+		timed(b)
+		sent, got := initial(b, "INVITE")
+		b.p.Send(b.e, got.Response(200, "", "b"))
+		b.i.Next()
+		m := b.request(b.p, token.Dialog, "BYE", "sip:y@192.0.2.9", "From: "+caller, "To: "+callee, "Call-ID: "+sent.CallID())
+		m.Add(sipmsg.Route, b.path(9))
+		b.p.Send(b.e, m)
+		bye := b.p.Next()
+		b.start()
+		b.p.Send(b.e, bye.Response(430, "", ""))
+		if res := b.p.Next(); res.Status() != 480 {
+			t.Errorf("the caller gets %q, want 480", res.Bytes())
+		}
+	})
+}
