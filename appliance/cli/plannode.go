@@ -21,8 +21,9 @@ func (a *app) nodeFailover() *cobra.Command {
 		Use: "failover NAME", Short: "Fail a whole node over to its standbys",
 		Long: "Switch every group that the node serves to its standby, and move its service addresses and, if it is\n" +
 			"the leader, the leadership to other nodes. A group without a standby stays. The node remains up as a\n" +
-			"standby, and takes over if another node fails. Otherwise nothing returns to it, even after a restart,\n" +
-			"until bellwether node giveback. To stop a node for maintenance, use bellwether node drain.",
+			"standby: it becomes active again if the node that took over fails or is stopped. Otherwise nothing\n" +
+			"returns to it, even after a restart, until bellwether node giveback. Phones on TCP or TLS must\n" +
+			"reconnect. To stop a node for maintenance, use bellwether node drain.",
 		Example:    "  bellwether node failover n2\n  bellwether node failover n2 --yes --json",
 		SuggestFor: []string{"switch", "switchover", "fail", "takeover"},
 	})

@@ -95,7 +95,7 @@ var (
 		Do:    "repair the disk or free space; the worker process of node NODE then restarts automatically"})
 	TakenOver = define(Definition{Code: "taken_over", About: "worker", Severity: Warning,
 		Means: "a worker's group has failed over to another worker, after a failure or at an operator's request",
-		Do:    "fix any cause that the alarm names; once the worker is up and in sync, 'bellwether worker giveback SUBJECT' moves its group back immediately"})
+		Do:    "once the worker is up and in sync, run 'bellwether worker giveback SUBJECT'"})
 	Unpaired = define(Definition{Code: "unpaired", About: "worker", Severity: Critical, After: 30 * time.Second,
 		Means: "a worker's group has no standby, although another node has a worker of this kind",
 		Do:    "check with 'bellwether worker list' that the other workers of this kind are up and in service"})

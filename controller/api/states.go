@@ -1,5 +1,7 @@
 package api
 
+import "slices"
+
 // State is the word by which screens and commands show a node, a worker or a standby.
 // It is derived from a Status, and is no JSON value.
 type State string
@@ -19,7 +21,8 @@ const (
 	StateNoStandby  State = "no standby"
 )
 
-// NodeState is up, down, draining, drained or failed over.
+// NodeState is up, down, draining, drained or failed over. A node that serves a group
+// which a failover would move is never failed over.
 func (s Status) NodeState(n Node) State {
 	var workers, drained, failedOver int
 	for _, w := range s.Workers {
@@ -34,10 +37,11 @@ func (s Status) NodeState(n Node) State {
 			failedOver++
 		}
 	}
+	idle := !s.servesMovable(n)
 	switch {
 	case !n.Connected:
 		return StateDown
-	case n.FailedOver && (workers == 0 || drained < workers):
+	case n.FailedOver && idle && (workers == 0 || drained < workers):
 		return StateFailedOver
 	case workers == 0 && n.Holder == "":
 		return StateUp
@@ -45,10 +49,22 @@ func (s Status) NodeState(n Node) State {
 		return StateDraining
 	case drained == workers:
 		return StateDrained
-	case failedOver == workers:
+	case failedOver == workers && idle:
 		return StateFailedOver
 	}
 	return StateUp
+}
+
+// servesMovable reports whether a node serves a group that has a standby. The group of
+// a PN stays with its ring.
+func (s Status) servesMovable(n Node) bool {
+	local := map[string]bool{}
+	for _, w := range s.Workers {
+		if w.Node == n.Name {
+			local[w.ID] = true
+		}
+	}
+	return slices.ContainsFunc(s.Workers, func(w Worker) bool { return local[w.Serving] && w.Kind != "pn" && w.Standby != "" })
 }
 
 // State is active, failed over or no service, and is that of the worker's own group.

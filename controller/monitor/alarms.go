@@ -293,7 +293,10 @@ func pairAlarms(st *state.State, processes map[string]uint64, now time.Time) []a
 			say(alarm.NoStandby, w, "no other node has a %s worker as standby for %s", w.Kind, w.ID)
 		}
 		if g.Serving != "" && g.Serving != w.ID {
-			say(alarm.TakenOver, w, "worker %s serves the group of %s, %s", g.Serving, w.ID, stays(st, g, w, processes, spent[g.ID] >= limit))
+			say(alarm.TakenOver, w, "%s is failed over to %s: %s", w.ID, g.Serving, stays(st, g, w, processes, spent[g.ID] >= limit))
+			if w.Mode == "" && failover.Manual(st, w.Node) {
+				out[len(out)-1].WhatToDo = "run 'bellwether node giveback " + w.Node + "'"
+			}
 		}
 	}
 	return out
@@ -315,7 +318,7 @@ func unservable(st *state.State, g state.Group, processes map[string]uint64) str
 	return "start " + nodes + "; if it is permanently lost, its users are reassigned to other workers when their phones re-register"
 }
 
-// stays says until when a group stays away from its home, as package failover
+// stays says why a group stays away from its home, as package failover
 // decides it.
 func stays(st *state.State, g state.Group, home state.Worker, processes map[string]uint64, often bool) string {
 	server, _ := st.Worker(g.Serving)
@@ -323,21 +326,21 @@ func stays(st *state.State, g state.Group, home state.Worker, processes map[stri
 	giveback, _ := st.Setting(state.GivebackSetting)
 	switch {
 	case home.Mode != "":
-		return fmt.Sprintf("because %s is %s", home.ID, home.Mode)
+		return fmt.Sprintf("%s is %s", home.ID, home.Mode)
 	case server.Mode == state.Paused:
-		return fmt.Sprintf("because %s is paused", server.ID)
+		return fmt.Sprintf("%s is paused", server.ID)
 	case failover.Manual(st, home.Node):
-		return "until 'bellwether node giveback " + home.Node + "'"
+		return "an operator failed " + home.Node + " over"
 	case giveback == "manual":
-		return "until a manual giveback (ha.giveback is manual)"
+		return "ha.giveback is manual"
 	case !there:
-		return fmt.Sprintf("because %s is down", home.ID)
+		return fmt.Sprintf("%s is down", home.ID)
 	case often:
-		return "until a manual giveback or for an hour (too many failovers)"
+		return "too many failovers, so automatic giveback waits an hour"
 	case g.Standby() != home.ID || !g.InSync(process):
-		return fmt.Sprintf("because %s is not in sync yet", home.ID)
+		return fmt.Sprintf("%s is not in sync yet", home.ID)
 	}
-	return fmt.Sprintf("until %s has been up for a minute", home.ID)
+	return fmt.Sprintf("giveback once %s has been up for a minute", home.ID)
 }
 
 func users(n int) string {

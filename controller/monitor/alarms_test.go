@@ -123,7 +123,9 @@ func TestWhatAGroupWaitsForIsTold(t *testing.T) {
 		there map[string]uint64
 		want  string
 	}{
-		{"it is about to go back", []state.Command{away, back}, map[string]uint64{"n1": 11, "n2": 22}, "until s1 has been up for a minute"},
+		{"it is about to go back", []state.Command{away, back}, map[string]uint64{"n1": 11, "n2": 22}, "s1 is failed over to s2: giveback once s1 has been up for a minute"},
+		{"its node was failed over", []state.Command{away, back, {Set: &state.Set{Name: "failover.n1", Value: "root@n1"}}}, map[string]uint64{"n1": 11, "n2": 22},
+			"s1 is failed over to s2: an operator failed n1 over; run 'bellwether node giveback n1'"},
 		{"its home began anew", []state.Command{away, back}, map[string]uint64{"n1": 12, "n2": 22}, "s1 is not in sync yet"},
 		{"its home is gone", []state.Command{away, back}, map[string]uint64{"n2": 22}, "s1 is down"},
 		{"its home is drained", []state.Command{away, back, drain}, map[string]uint64{"n1": 11, "n2": 22}, "s1 is drained"},
