@@ -36,7 +36,7 @@ const Domain = "demo.bellwether.test"
 const (
 	subscribers = 100
 	readyWithin = 30 * time.Second // a small machine that has other work, too
-	endWithin   = 5 * time.Second  // for a last look and for unregistering
+	endWithin   = 5 * time.Second  // for unregistering
 )
 
 // Options say how to run it.
@@ -215,12 +215,13 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	}
 
 	// From here on an interruption is the way in which the demo ends.
-	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), endWithin)
-	defer cancel()
+	ctx = context.WithoutCancel(ctx)
 	res = f.result()
 	res.UpMS = up.Milliseconds()
 	web.addTo(&res)
-	if st, err := admin.Status(ending); err == nil {
+	if st, err := ns.status(ctx, admin); err != nil {
+		res.Failures = append(res.Failures, "no final status: "+err.Error())
+	} else {
 		res.Leader = st.Leader
 		for _, n := range st.Nodes {
 			if n.Connected {
@@ -231,6 +232,8 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	down, _ := ns.close()
 	res.Killed = len(down)
 	if o.Keep {
+		ending, cancel := context.WithTimeout(ctx, endWithin)
+		defer cancel()
 		f.unregister(ending) // nobody is to ring phones that are gone
 		for _, n := range down {
 			err = errors.Join(err, n.Start())
@@ -245,7 +248,7 @@ func (r Result) verdict(nodes, phones int) error {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", ErrFailed, strings.Join(append([]string{
-		fmt.Sprintf("%d calls failed, %d of %d phones registered, %d of %d nodes up", r.CallsFailed, r.Registered, phones, r.Nodes, nodes),
+		fmt.Sprintf("%d of %d calls failed, %d of %d phones registered, %d of %d nodes up", r.CallsFailed, r.CallsFailed+r.CallsOK, r.Registered, phones, r.Nodes, nodes),
 	}, r.Failures[:min(len(r.Failures), 1)]...), "; "))
 }
 
@@ -325,7 +328,7 @@ func share(part, whole uint64) string {
 	if whole == 0 {
 		return "-"
 	}
-	return fmt.Sprintf("%.1f %%", 100*float64(part)/float64(whole))
+	return fmt.Sprintf("%.1f %%", float64(1000*part/whole)/10) // rounded down: 100.0 % is all
 }
 
 // print writes the result as asked.
@@ -334,8 +337,11 @@ func print(o Options, r Result) error {
 		return json.NewEncoder(o.Out).Encode(r)
 	}
 	audio := "every call had audio both ways"
-	if !r.AudioOK {
-		audio = "audio was missing in some calls"
+	switch {
+	case r.CallsOK == 0:
+		audio = "there was no call to check"
+	case !r.AudioOK:
+		audio = "at least one call failed the audio check"
 	}
 	_, err := fmt.Fprintf(o.Out, "%d nodes up, leader %s, %d phones registered (%d with AKA, %d over TCP)\n%d calls succeeded (%d across nodes), %d failed\n%d of %d audio packets arrived (%s); %s\n",
 		r.Nodes, cmp.Or(r.Leader, "none"), r.Registered, r.AKA, r.TCP, r.CallsOK, r.CrossNodeCalls, r.CallsFailed, r.RTPReceived, r.RTPExpected, share(r.RTPReceived, r.RTPExpected), audio)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,7 +24,10 @@ type Session struct {
 	Nodes      view.Demo
 }
 
-const startPollInterval = 50 * time.Millisecond
+const (
+	startPollInterval = 50 * time.Millisecond
+	statusTimeout     = time.Minute
+)
 
 // nodes kills and restarts the nodes of a demo (view.Demo). It is safe for concurrent use.
 type nodes struct {
@@ -48,6 +52,25 @@ func (ns *nodes) client() *api.Client {
 		}
 		return nil, api.Errorf(api.Unreachable, "all nodes are down: U restarts the selected one")
 	})
+}
+
+// status asks until a node answers, or none is running.
+func (ns *nodes) status(ctx context.Context, admin *api.Client) (api.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	for {
+		st, err := admin.Status(ctx)
+		if err == nil || ctx.Err() != nil || !ns.anyRunning() {
+			return st, err
+		}
+		time.Sleep(startPollInterval)
+	}
+}
+
+func (ns *nodes) anyRunning() bool {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	return slices.ContainsFunc(ns.cluster.Nodes, (*localcluster.Node).Running)
 }
 
 // change calls f for a node, unless the demo is ending.
