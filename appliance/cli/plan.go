@@ -181,14 +181,17 @@ func (a *app) printPlan(p api.Plan) {
 		fmt.Fprintf(a.out, "  %d. %s\n", i+1, clean(s.Text))
 	}
 	e := p.Effects
-	fmt.Fprintf(a.out, "Moved:    %d user%s, %d call%s\n", e.Users, ending(e.Users), e.Calls, ending(e.Calls))
+	fmt.Fprintf(a.out, "Moves:    %d user%s, %d call%s", e.Users, ending(e.Users), e.Calls, ending(e.Calls))
+	loses := "nothing"
+	for _, node := range e.Addresses {
+		fmt.Fprintf(a.out, ", the service address of %s", clean(node))
+		loses = "no registration or call state"
+	}
+	fmt.Fprintln(a.out)
 	if e.Lost+e.Exposed == 0 {
-		fmt.Fprintln(a.out, "Lost:     nothing")
+		fmt.Fprintf(a.out, "Loses:    %s\n", loses)
 	} else {
 		fmt.Fprintf(a.out, "MAY LOSE: %d call%s; %d user%s may have to register again\n", e.Lost, ending(e.Lost), e.Exposed, ending(e.Exposed))
-	}
-	if len(e.Addresses) > 0 {
-		fmt.Fprintf(a.out, "Address:  of node %s\n", clean(strings.Join(e.Addresses, ", ")))
 	}
 	if q := e.Quorum; q.Controllers > 0 {
 		fmt.Fprintf(a.out, "Quorum:   %d of %d controllers up afterwards, %d needed\n", q.Up, q.Controllers, q.Needed)
@@ -222,7 +225,7 @@ func (a *app) printResult(r api.PlanResult, shown map[int]api.Outcome) {
 	}
 	fmt.Fprintln(a.out)
 	if r.Handover != nil {
-		fmt.Fprintf(a.out, "Kept:   %s\n", r.Handover)
+		fmt.Fprintf(a.out, "Kept:   %s\n        (%s)\n", r.Handover, api.HandoverCounts)
 	}
 }
 
@@ -251,8 +254,8 @@ func (a *app) worker() *cobra.Command {
 		a.ofWorker(api.WorkerGiveback, "giveback", "Give its own group back to a worker",
 			"Give its own group, which another worker serves, back to a worker.", lossy, "failback", "return", "restore"),
 		a.ofWorker(api.WorkerDrain, "drain", "Take a worker out of service, for maintenance",
-			"Take a worker out of service: its groups go to their standbys, and it gets no new users and is no\n"+
-				"standby until bellwether worker resume. Its own users are assigned to other workers when they\n"+
+			"Take a worker out of service: its groups go to their standbys, and it is not given new users or used as\n"+
+				"a standby until bellwether worker resume. Its own users are assigned to other workers when they\n"+
 				"re-register.", lossy, "disable", "stop", "evacuate"),
 		a.ofWorker(api.WorkerResume, "resume", "Put a worker back into service",
 			"Undo bellwether worker drain or bellwether worker pause.", "", "undrain", "enable", "unpause", "start"),

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"errors"
 	"io"
 	"net/http"
@@ -41,8 +42,8 @@ func planned(t *testing.T, result api.PlanResult, err error) (socket string, ran
 
 const shownPlan = `Plan: worker failover p1
   1. switch the group of p1 from p1 to p2
-Moved:    3 users, 1 call
-Lost:     nothing
+Moves:    3 users, 1 call
+Loses:    nothing
 Quorum:   3 of 3 controllers up afterwards, 2 needed
 Note:     mind the gap
 `
@@ -92,7 +93,7 @@ func TestAPlanIsShownFirstAndDoneAfterAYes(t *testing.T) {
 	t.Run("with --yes it is pinned to what was shown, and says the outage", func(t *testing.T) {
 		socket, ran := planned(t, done, nil)
 		run(t, Hooks{}, "", "worker", "failover", "p1", "--yes", "--force", "--socket", socket).
-			is(t, shownPlan+"1. done, outage 12.3 ms\nResult: done, outage 12.3 ms\nKept:   5 of 5 registrations and 2 of 3 calls\n", "", OK)
+			is(t, shownPlan+"1. done, outage 12.3 ms\nResult: done, outage 12.3 ms\nKept:   5 of 5 registrations and 2 of 3 call legs\n        (counted per moved group; P-CSCFs hold no call legs)\n", "", OK)
 		if len(*ran) != 1 || (*ran)[0].Basis["group of p1"] == "" || !(*ran)[0].Request.Force {
 			t.Errorf("carried out: %+v", *ran)
 		}
@@ -221,5 +222,18 @@ ha.giveback  auto (default)  who gives back
 	src.AuditTrail.Fault = "entry 7 was changed"
 	if r := run(t, Hooks{}, "", "audit", "--json", "--socket", socket); r.code != Failed || !strings.Contains(r.err, "entry 7 was changed") {
 		t.Errorf("a broken audit log: %+v", r)
+	}
+}
+
+func TestAPlanThatMovesAnAddressPromisesOnlyState(t *testing.T) {
+	var out strings.Builder
+	a := &app{out: bufio.NewWriter(&out)}
+	a.printPlan(api.Plan{Steps: []api.PlanStep{{Text: "move"}}, Effects: api.Effects{Users: 2, Addresses: []string{"n2"}}})
+	if err := a.out.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	const want = "Moves:    2 users, 0 calls, the service address of n2\nLoses:    no registration or call state\n"
+	if !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got %q, want it to end in %q", out.String(), want)
 	}
 }

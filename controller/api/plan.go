@@ -150,12 +150,15 @@ func (h Handover) Whole() bool {
 	return h.RegistrationsKept == h.Registrations && h.CallsKept == h.Calls
 }
 
-// String is "50 of 50 registrations and 15 of 15 calls", or without calls if there
+// HandoverCounts tells the operator why the figures of a Handover differ from those of Effects.
+const HandoverCounts = "counted per moved group; P-CSCFs hold no call legs"
+
+// String is "50 of 50 registrations and 15 of 15 call legs", or without calls if there
 // were none.
 func (h Handover) String() string {
 	text := fmt.Sprintf("%d of %d registrations", h.RegistrationsKept, h.Registrations)
 	if h.Calls > 0 {
-		text += fmt.Sprintf(" and %d of %d calls", h.CallsKept, h.Calls)
+		text += fmt.Sprintf(" and %d of %d call legs", h.CallsKept, h.Calls)
 	}
 	return text
 }

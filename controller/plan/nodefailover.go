@@ -116,7 +116,7 @@ func (m *maker) givebackNode(n state.Node, force bool) error {
 
 func (m *maker) beginManual(n state.Node) {
 	if !failover.Manual(m.v.State, n.Name) {
-		m.set(failover.ManualSetting+n.Name, cmp.Or(m.v.By, "operator"), "turn automatic giveback to "+n.Name+" off")
+		m.set(failover.ManualSetting+n.Name, cmp.Or(m.v.By, "operator"), "suspend automatic giveback to "+n.Name)
 	}
 }
 

@@ -55,7 +55,7 @@ func TestNodeFailoverAndGiveback(t *testing.T) {
 	forced := api.PlanRequest{Kind: api.NodeFailover, Target: "n2", Force: true}
 	back := api.PlanRequest{Kind: api.NodeGiveback, Target: "n2"}
 	const (
-		hold = "turn automatic giveback to n2 off"
+		hold = "suspend automatic giveback to n2"
 		all  = hold + ", p2 p2>p3, s2 s2>s3, 10.0.0.2 n2>n3"
 	)
 	for _, tt := range []struct {
@@ -69,7 +69,7 @@ func TestNodeFailoverAndGiveback(t *testing.T) {
 	}{
 		{name: "groups and address move", request: over, want: all},
 		{name: "the leadership moves last", request: api.PlanRequest{Kind: api.NodeFailover, Target: "n1"},
-			want: "turn automatic giveback to n1 off, p1 p1>p2, s1 s1>s2, 10.0.0.1 n1>n2, leader n1>"},
+			want: "suspend automatic giveback to n1, p1 p1>p2, s1 s1>s2, 10.0.0.1 n1>n2, leader n1>"},
 		{name: "the address goes to the named node", request: api.PlanRequest{Kind: api.NodeFailover, Target: "n2", To: "n1"},
 			want: hold + ", p2 p2>p3, s2 s2>s3, 10.0.0.2 n2>n1"},
 		{name: "web calls move", request: over, state: pair(state.WebCall, "w"), want: hold + ", p2 p2>p3, s2 s2>s3, w2 w2>w3, 10.0.0.2 n2>n3"},
@@ -92,7 +92,7 @@ func TestNodeFailoverAndGiveback(t *testing.T) {
 		{name: "a restarted node is kept as a standby", request: over, state: restarted, want: hold},
 		{name: "a second failover does nothing", request: over, state: failedOver},
 		{name: "adopted groups and addresses move too", request: api.PlanRequest{Kind: api.NodeFailover, Target: "n3"}, state: failedOver,
-			want:    "turn automatic giveback to n3 off, p2 p3>p2, s2 s3>s2, p3 p3>p1, s3 s3>s1, 10.0.0.2 n3>n1, 10.0.0.3 n3>n1",
+			want:    "suspend automatic giveback to n3, p2 p3>p2, s2 s3>s2, p3 p3>p1, s3 s3>s1, 10.0.0.2 n3>n1, 10.0.0.3 n3>n1",
 			warning: "node n2 is failed over too, but has the standby and becomes active again"},
 
 		{name: "giveback ends a failover", request: back, state: failedOver, want: "10.0.0.2 n3>n2, p2 p3>p2, s2 s3>s2, clear the failover of n2"},
@@ -119,6 +119,18 @@ func TestNodeFailoverAndGiveback(t *testing.T) {
 				t.Errorf("warnings %q and %d users exposed, want %q and %d", p.Warnings, p.Effects.Exposed, tt.warning, tt.exposed)
 			}
 		})
+	}
+}
+
+func TestRemovingANodeClearsItsFailover(t *testing.T) {
+	n, _ := three(t).Node("n3")
+	n.Name, n.ClusterAddr, n.Service, n.Controller = "n4", "10.0.0.4:7400", n.Service.Next(), false
+	s := three(t, state.Command{PutNode: &n}, state.Command{Set: &state.Set{Name: failover.ManualSetting + "n4", Value: "root@n1"}})
+	v := view(s)
+	delete(v.Up, "n4")
+	const want = "clear the failover of n4, remove node n4"
+	if got := outline(Make(v, api.PlanRequest{Kind: api.NodeRemove, Target: "n4"})); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -119,7 +119,7 @@ func (m *maker) moveAddress(n state.Node, to string) {
 		undo:    &state.Command{MoveAddress: &state.MoveAddress{Node: n.Name, From: to, To: from}},
 		move:    &api.Move{What: n.Service.String(), From: from, To: to},
 	}, "move the service address %s of node %s from %s to %s", n.Service, n.Name, from, to)
-	m.warn("TCP phones must reconnect; their ringing calls get up to 10 s first, and a phone behind a NAT is unreachable until it reconnects")
+	m.warn("phones on TCP or TLS lose their connection, and their calls may fail until they reconnect")
 }
 
 // replaced reports whether another worker can take new users of w's kind, on

@@ -94,9 +94,9 @@ func TestNothingIsMovedToAWorkerThatIsNotConnected(t *testing.T) {
 		{"and whose group nobody serves any more", api.WorkerFailover, "p2", []string{"n2", "n3"}, []state.Command{unserved}, neither},
 		{"a give-back to a home that is gone", api.WorkerGiveback, "p1", []string{"n1"}, []state.Command{moved},
 			"worker p1, which would serve the group of p1, is down; start node n1"},
-		{"a worker is drained, and serves on", api.WorkerDrain, "p2", []string{"n3"}, nil, "drain p2: it gets no new users and is no standby"},
+		{"a worker is drained, and serves on", api.WorkerDrain, "p2", []string{"n3"}, nil, "drain p2: stop assigning users to it and using it as a standby"},
 		{"a node is drained", api.NodeDrain, "n2", []string{"n3"}, nil,
-			"drain p2: it gets no new users and is no standby | drain s2: it gets no new users and is no standby | " +
+			"drain p2: stop assigning users to it and using it as a standby | drain s2: stop assigning users to it and using it as a standby | " +
 				"move the service address 10.0.0.2 of node n2 from n2 to n1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -181,12 +181,12 @@ func TestPlansSayWhatTheyDo(t *testing.T) {
 		{"a failover of a worker that serves nothing is refused", api.PlanRequest{Kind: api.WorkerFailover, Target: "p1"}, []state.Command{moved, back},
 			"worker p1 is not active; its group is served by p2; bring it back with 'bellwether worker giveback p1'", 0, 0, 0},
 		{"a drain moves first and takes out of service then", api.PlanRequest{Kind: api.WorkerDrain, Target: "p1"}, nil,
-			"switch the group of p1 (1 user, 1 call) from p1 to p2 on node n2 | drain p1: it gets no new users and is no standby", 1, 1, 0},
+			"switch the group of p1 (1 user, 1 call) from p1 to p2 on node n2 | drain p1: stop assigning users to it and using it as a standby", 1, 1, 0},
 		{"a pause", api.PlanRequest{Kind: api.WorkerPause, Target: "p1"}, nil, "pause automatic failover from and to p1", 0, 0, 0},
 		{"a resume of what is in service is nothing", api.PlanRequest{Kind: api.WorkerResume, Target: "p1"}, nil, "", 0, 0, 0},
 		{"a node is drained with workers, address and lead", api.PlanRequest{Kind: api.NodeDrain, Target: "n1"}, nil,
 			"switch the group of p1 (1 user, 1 call) from p1 to p2 on node n2 | switch the group of s1 (1 user, 4 calls) from s1 to s2 on node n2 | " +
-				"drain p1: it gets no new users and is no standby | drain s1: it gets no new users and is no standby | " +
+				"drain p1: stop assigning users to it and using it as a standby | drain s1: stop assigning users to it and using it as a standby | " +
 				"move the service address 10.0.0.1 of node n1 from n1 to n2 | transfer the leadership from n1 to another controller", 2, 4, 0},
 		{"a worker with users is not removed", api.PlanRequest{Kind: api.WorkerRemove, Target: "p1"}, nil,
 			"worker p1 still has 1 user; drain it with 'bellwether worker drain p1' and wait until they have registered elsewhere", 0, 0, 0},

@@ -215,7 +215,7 @@ func (m *maker) mode(w state.Worker, mode state.Mode) error {
 			Advise("run 'bellwether worker resume " + w.ID + "' first")
 	}
 	text := map[state.Mode]string{
-		state.Drained: "drain %s: it gets no new users and is no standby",
+		state.Drained: "drain %s: stop assigning users to it and using it as a standby",
 		state.Paused:  "pause automatic failover from and to %s",
 		"":            "put %s back into service",
 	}[mode]

@@ -95,8 +95,8 @@ func sit(t *testing.T, recipe string) *window {
 		c = viewtest.Troubled()
 		c.Status.Alarms = []api.Alarm{
 			alarm.NodeDown.Alarm("n3", "n3", "node n3 is down"),
-			alarm.TakenOver.Alarm("p3", "n3", "worker p1 serves the group of p3, until p3 has been up for a minute"),
-			alarm.TakenOver.Alarm("s3", "n3", "worker s1 serves the group of s3, until s3 has been up for a minute"),
+			alarm.TakenOver.Alarm("p3", "n3", "p3 is failed over to p1: giveback once p3 has been up for a minute"),
+			alarm.TakenOver.Alarm("s3", "n3", "s3 is failed over to s1: giveback once s3 has been up for a minute"),
 		}
 		for i := range c.Status.Alarms {
 			a := &c.Status.Alarms[i]
@@ -215,7 +215,7 @@ func planned(c *view.Context, r api.PlanRequest) api.Plan {
 	}
 	if r.Kind == api.NodeDrain || r.Kind == api.NodeFailover {
 		step(api.Move{What: "192.0.2.102", From: "n2", To: "n3"})
-		p.Warnings = append(p.Warnings, "TCP phones must reconnect; their ringing calls get up to 10 s first, and a phone behind a NAT is unreachable until it reconnects")
+		p.Warnings = append(p.Warnings, "phones on TCP or TLS lose their connection, and their calls may fail until they reconnect")
 		p.Effects.Addresses = []string{"n2"}
 	}
 	if r.Kind == api.NodeDrain {

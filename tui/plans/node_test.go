@@ -13,7 +13,7 @@ func nodePlan() api.Plan {
 	return api.Plan{
 		Request: api.PlanRequest{Kind: api.NodeFailover, Target: "n1"},
 		Steps: []api.PlanStep{
-			{Text: "turn automatic giveback to n1 off"},
+			{Text: "suspend automatic giveback to n1"},
 			{Text: "switch the group of p1", Move: &api.Move{What: "p1", Kind: "p-cscf", From: "p1", To: "p2", Users: 307, Calls: 9}},
 			{Text: "switch the group of i1", Move: &api.Move{What: "i1", Kind: "i-cscf", From: "i1", To: "i2"}},
 			{Text: "switch the group of s1", Move: &api.Move{What: "s1", Kind: "s-cscf", From: "s1", To: "s2", Users: 307, Calls: 11}},

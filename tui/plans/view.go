@@ -102,14 +102,18 @@ func (d Dialog) scroll(c *view.Context) []view.Key {
 func (d Dialog) effects(p *page) {
 	e := d.plan.Effects
 	moved := plural(e.Users, "user") + ", " + plural(e.Calls, "call")
+	safe := "nothing is lost"
+	if len(e.Addresses) > 0 { // its connections end
+		safe = "no registration or call state is lost"
+	}
 	switch {
 	case e.Lost+e.Exposed > 0:
 		p.field("Moves", draw.Normal, moved)
 		p.field("Risk", draw.Bad, fmt.Sprintf("MAY LOSE %s; %s may have to register again", plural(e.Lost, "call"), plural(e.Exposed, "user")))
 	case e.Users+e.Calls > 0:
-		p.field("Moves", draw.Good, moved+"; nothing is lost")
+		p.field("Moves", draw.Good, moved+"; "+safe)
 	default:
-		p.field("Moves", draw.Good, "no users or calls; nothing is lost")
+		p.field("Moves", draw.Good, "no users or calls; "+safe)
 	}
 	if d.phase == running {
 		return // the rest would cover the screen behind, which shows the change
@@ -147,6 +151,7 @@ func (d Dialog) done(c *view.Context, p *page) {
 	drawSteps(c, p, steps)
 	if h := d.result.Handover; h != nil {
 		p.field("Kept", goodIf(h.Whole()), h.String())
+		p.field("", draw.Dim, api.HandoverCounts)
 	}
 	p.field("Result", goodIf(d.result.Result == api.Done), d.outcome())
 	if d.request.Kind == api.NodeFailover && d.result.Result == api.Done {

@@ -57,7 +57,10 @@ func (Dialog) Command() string { return "bellwether drill" }
 // Keys are those of the buttons, and scroll what was said.
 func (d Dialog) Keys(c *view.Context) []view.Key {
 	if d.phase == asking {
-		return d.buttons(c).Press(d.choose)
+		b := d.buttons(c)
+		yes := b.Keys[1]
+		yes.On, yes.Hint = []string{"y"}, true
+		return append(b.Press(d.choose), yes)
 	}
 	scroll := func(by int, help string, on ...string) view.Key {
 		return view.Key{On: on, Help: help, Do: func() (view.Screen, []view.Ask) { return d.scrolled(c, by), nil }}

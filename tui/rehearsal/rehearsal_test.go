@@ -70,3 +70,12 @@ func TestADrillMaySayALotOfOddThings(t *testing.T) {
 	}
 	viewtest.Check(t, s, c)
 }
+
+func TestYesBeginsADrill(t *testing.T) {
+	c := drilled(nil)
+	s, asks := viewtest.Fold(t, rehearsal.New(), &c, viewtest.Press("y"))
+	s, _ = viewtest.Answer(t, s, &c, nil, asks)
+	if got := strings.Join(viewtest.Lines(s, c, viewtest.Sizes[0]), "\n"); !strings.Contains(got, "3 switches") {
+		t.Errorf("it shows\n%s", got)
+	}
+}

@@ -85,12 +85,12 @@ func (c *console) moves(key, kind string) (target, outage string) {
 		c.press(key)
 		target = c.sees(`─ `+kind+` (\w\d) ─`, `▶\[ Cancel \]|wait until`)[1]
 		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`Moves +\d+ users, [1-9]\d* calls?`).MatchString(c.last) {
-			c.sees(`nothing is lost`)
+			c.sees(`(nothing|no registration or call state) is lost`)
 			c.keep(kind + " plan")
 			c.press("y")
 			end := c.sees(`Result +(done|rolled back)(?:, longest outage ([0-9.]+) ms)?|Nothing was (?:done|changed)`)
 			if end[1] == "done" {
-				kept := c.sees(`Kept +(\d+) of (\d+) registrations(?: and (\d+) of (\d+) calls?)?`) // those of the plan may have ended
+				kept := c.sees(`Kept +(\d+) of (\d+) registrations(?: and (\d+) of (\d+) call legs)?`) // those of the plan may have ended
 				c.keep(kind + " result")
 				if kept[1] != kept[2] || kept[3] != kept[4] {
 					c.t.Errorf("after the %s of %s: %s", kind, target, kept[0])
