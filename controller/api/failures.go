@@ -36,7 +36,8 @@ type FailureHop struct {
 
 // FailureQuery asks for the requests that Traffic.Failures counts.
 type FailureQuery struct {
-	// Refused asks for the other errors instead: 4xx and 6xx, without 401, 407, 408 and 487.
+	// Refused asks for the other errors instead: 380, 4xx and 6xx, without 401, 408, 487,
+	// and 407 except to a BYE.
 	Refused bool
 	Match   string // part of From, To, Call-ID, method or status
 	After   string // Next of the previous page

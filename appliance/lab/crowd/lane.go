@@ -29,7 +29,7 @@ type lane struct {
 }
 
 // run sends messages until ctx ends, and returns when none is on its way.
-func (l *lane) run(ctx context.Context, pace time.Duration) {
+func (l *lane) run(ctx context.Context, pace, timeout time.Duration) {
 	tick := time.NewTicker(pace)
 	defer tick.Stop()
 	slots := make(chan struct{}, laneInFlight)
@@ -54,7 +54,7 @@ func (l *lane) run(ctx context.Context, pace time.Duration) {
 		}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			ctx, cancel := context.WithTimeout(ctx, answerWithin)
+			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
 			status, err := l.from.phones[0].Message(ctx, l.to.aor, "probe")
 			l.mu.Lock()
@@ -107,6 +107,15 @@ func (l *lane) longest(from, to time.Time) (gap time.Duration) {
 		}
 	}
 	return max(gap, to.Sub(last))
+}
+
+// probeTimeout is how long a lane's message may take. A busy machine can take longer
+// than answerWithin for every one of them.
+func (c *Crowd) probeTimeout() time.Duration {
+	if c.cfg.AllowSlowCalls {
+		return 5 * answerWithin
+	}
+	return answerWithin
 }
 
 // pace is the time between two messages of a lane. A large cluster is not to be

@@ -80,7 +80,7 @@ func (c *Crowd) Rehearse(ctx context.Context, name string, fault func(ctx contex
 		l.mu.Lock()
 		l.arrived, l.stall = nil, 0
 		l.mu.Unlock()
-		lanes.Go(func() { l.run(lctx, c.pace()) })
+		lanes.Go(func() { l.run(lctx, c.pace(), c.probeTimeout()) })
 	}
 	if err := c.flow(ctx, time.Now(), before); err != nil {
 		return v, fmt.Errorf("before the fault: %w", err)
@@ -129,7 +129,7 @@ func (c *Crowd) flow(ctx context.Context, from time.Time, least time.Duration) e
 	for {
 		var dead *lane
 		for _, l := range c.lanes {
-			if l.since(from, answerWithin) < steady {
+			if l.since(from, c.probeTimeout()) < steady {
 				dead = l
 			}
 		}
