@@ -54,7 +54,7 @@ type Config struct {
 
 // fps is how often the screen is drawn at most. A key waits for the next time, and each
 // time costs a little, though nothing is drawn where nothing has changed.
-const fps = 30
+const fps = 24
 
 // Run runs the UI on this process's terminal until the operator quits or ctx ends.
 func Run(ctx context.Context, cfg Config) error {

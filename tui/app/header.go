@@ -17,7 +17,7 @@ const stale = 3 * time.Second
 // brandWidth is the narrowest window whose header begins with the product's name.
 const brandWidth = 140
 
-// header tells how the cluster is, and at its right who looks at it and when.
+// header tells how the cluster is, and at its right who looks at it, and the time of the status.
 func (m Model) header() string {
 	if m.c.NoCluster {
 		return m.pnHeader()
@@ -60,7 +60,7 @@ func (m Model) header() string {
 	room = m.w - draw.Width(left) - 2
 	right := draw.Join(room,
 		draw.Part{Text: who, Spare: 1},
-		draw.Part{Text: m.c.Now.Format(time.TimeOnly), Spare: 2},
+		draw.Part{Text: m.c.At.Format(time.TimeOnly), Spare: 2}, // not Now: a tick would draw the window again
 		draw.Part{})
 	return left + draw.Dim.In(draw.Right(right, room+2))
 }
