@@ -174,7 +174,7 @@ func TestASwitchIsToldStepByStepAndASecondPlanWaits(t *testing.T) {
 	if err != nil || res.Result != api.Done {
 		t.Fatalf("%+v, %v", res, err)
 	}
-	if res.Handover == nil || res.Handover.String() != "5 of 5 registrations and 2 of 3 calls" {
+	if res.Handover == nil || res.Handover.String() != "5 of 5 registrations and 2 of 3 call legs" {
 		t.Errorf("its new server found %v", res.Handover)
 	}
 	if got, want := strings.Join(told, ", "), "1 requested, 1 draining, 1 switching, 1 done"; got != want {

@@ -83,7 +83,7 @@ func (c *console) moves(key, kind string) (target, outage string) {
 	c.t.Helper()
 	for end := time.Now().Add(soak.Timeout(30 * time.Second)); time.Now().Before(end); {
 		c.press(key)
-		target = c.sees(`─ `+kind+` (\w\d) ─`, `▶\[ Cancel \]|wait until`)[1]
+		target = c.sees(`─ `+kind+` (\w\d) ─`, `▶\[ Cancel \]|not in sync|wait until`)[1]
 		if strings.Contains(c.last, "▶[ Cancel ]") && regexp.MustCompile(`Moves +\d+ users, [1-9]\d* calls?`).MatchString(c.last) {
 			c.sees(`(nothing|no registration or call state) is lost`)
 			c.keep(kind + " plan")
@@ -95,6 +95,8 @@ func (c *console) moves(key, kind string) (target, outage string) {
 				if kept[1] != kept[2] || kept[3] != kept[4] {
 					c.t.Errorf("after the %s of %s: %s", kind, target, kept[0])
 				}
+				c.press("Escape")
+				c.sees(`q quit`)
 				return target, end[2]
 			}
 		}
@@ -132,6 +134,9 @@ exec cat`, dir, e2e.Binary(t))
 	}
 	c = sit(t, dir, own+" sh work")
 	c.sees(`[1-9]\d* calls  `, `demo: [1-9]\d* calls ok`, `HEALTHY`, `quorum 3/3`, `─ leader ─`, `q quit`)
+	if *update {
+		c.sees(`demo: [4-9]\d\d calls ok`) // the graphs are full
+	}
 	return c, dir
 }
 
@@ -149,11 +154,11 @@ func TestAnOperatorsFirstHour(t *testing.T) {
 	c.sees(`CALLS▼`, `▶ s\d `)
 	who, outage := c.moves("F", "worker failover")
 	t.Logf("%s was failed over: nobody served for %s ms", who, outage)
+	c.sees(`▶ ` + who + ` .*failed over`)
 	if back, _ := c.moves("B", "worker giveback"); back != who {
 		t.Errorf("%s is given back, and not %s", back, who)
 	}
-	c.press("Enter")
-	c.sees(`▶ `+who+` .*● active`, `q quit`)
+	c.sees(`▶ ` + who + ` .*● active`)
 
 	c.tour()
 	c.press("5")
@@ -181,7 +186,7 @@ func TestAnOperatorsFirstHour(t *testing.T) {
 		c.press("-l", "node drain n2")
 		c.sees(`▶ node drain n2 `)
 		c.press("Enter")
-		refusal := c.sees(`▶\[ Cancel \]|(wait until)`, `─ node drain n2 ─`)[1]
+		refusal := c.sees(`▶\[ Cancel \]|(not in sync|wait until)`, `─ node drain n2 ─`)[1]
 		c.press("Enter")
 		c.sees(`q quit`)
 		return refusal

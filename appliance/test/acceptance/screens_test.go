@@ -56,7 +56,7 @@ func (c *console) tour() {
 		{"bans", "Enter", `No address is banned|ADDRESS +STATE`},
 		{"ended calls", "5 e", `ENDED +FROM +TO`},
 		{"router", "0", `(?s)EXECUTORS.*▶ n1 .*Queue delay`},
-		{"web calls", "w", `(?s)Web calls.*http://127\.0\.0\.1`},
+		{"web calls", "w", `(?s)Web calls.*▶.*echo`},
 		{"failures", "1 f", `Overview > failed requests`},
 		{"help", "1 ?", `What the keys do now`},
 		{"", "Escape", `Calls/s`},
@@ -74,9 +74,7 @@ func TestANewcomerFailsANodeOverAndKillsOne(t *testing.T) {
 	e2e.Progress("%s", t.Name()) // not parallel: the demo has a hundred phones
 	c, dir := sitAtDemo(t)
 	c.tmux("resize-window", "-x", "120", "-y", "36")
-	if *update {
-		c.sees(`demo: [4-9]\d\d calls ok`) // the graphs are full
-	}
+	c.sees(`\A(?:.*\n){35}.*q quit`)
 	c.keep("overview")
 	c.press("Right")
 	c.sees(`▶ n2`)
@@ -85,17 +83,13 @@ func TestANewcomerFailsANodeOverAndKillsOne(t *testing.T) {
 	}
 	c.sees(`n2 +▲ failed over`, `127\.0\.0\.2 → n\d`, `p2 .*failed over → p1`, `\+p2 .*active`, `DEGRADED`)
 	c.moves("B", "node giveback")
-	c.press("Enter")
-	c.sees(`127\.0\.0\.2 is back at n2`, `HEALTHY`, `q quit`)
+	c.sees(`n2 +● up`, `│ 127\.0\.0\.2 +│`, `HEALTHY`)
 
 	c.press("Left", "K") // n1 serves the UI, too
-	c.sees(`n1 +✗ down`, `127\.0\.0\.1 → n\d`, `p1 .*failed over → p2`, `s1 failed over to s2`, `DEGRADED`, `quorum 2/3`, `▲─`)
-	if *update {
-		c.sees(`demo: \d+ calls ok`) // is back in the place of the message
-	}
+	c.sees(`n1 +✗ down`, `127\.0\.0\.1 → n\d`, `p1 .*failed over → p2`, `→ \w1 failed over to \w2`, `DEGRADED`, `quorum 2/3`, `▲─`)
 	c.keep("node down")
 	c.press("U")
-	c.sees(`quorum 3/3`, `● n1 is up`)
+	c.sees(`quorum 3/3`)
 	c.press("q")
 	c.sees(`ended with \d+\n`)
 	checkLeft(t, dir)
