@@ -237,7 +237,7 @@ func (l *life) upgrade(t *testing.T) {
 		return err
 	})
 	for _, m := range l.all {
-		m.do(t, "bellwether version | grep 'runs .*+next'; bellwether backup list; bellwether backup verify /var/lib/bellwether/backups/*", "-upgrade.tar", "whole")
+		m.do(t, "bellwether version | grep 'runs .*+next'; bellwether backup list; bellwether backup verify /var/lib/bellwether/backups/*", "-upgrade.tar", "The backup is intact")
 	}
 	l.n2.do(t, "bellwether cluster upgrade", "restart 0 nodes")
 }
