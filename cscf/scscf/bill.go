@@ -215,7 +215,7 @@ func (c *CSCF) record(r cdr.Record) {
 		return
 	}
 	c.store.Put(c.cfg.Group, billPrefix+r.ID, value, r.End.Add(billKept), func(err error) {
-		if err != nil && c.quiet() {
+		if err != nil && !c.stopped.Load() && c.quiet() {
 			c.log.Error("store a call record", "call", r.CallID, "err", err)
 		}
 		if err == nil {

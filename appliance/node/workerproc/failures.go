@@ -14,6 +14,9 @@ import (
 // answered counts a final response, and records a failure or refusal. A P-CSCF counts only the
 // requests of phones: the other ones are counted where they entered.
 func (e *engine) answered(a transaction.Answer) {
+	if e.stopped.Load() { // the response is not sent: the new active worker answers the request
+		return
+	}
 	if e.group.Kind == state.PCSCF && a.From.Group == 0 && a.Status >= 200 && a.Status < 700 {
 		e.p.responses[a.Status/100-2].Add(1)
 	}

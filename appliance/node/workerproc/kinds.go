@@ -23,7 +23,7 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 		return fmt.Errorf("this version does not know the kind %q of group %d; upgrade the node", g.Kind, g.ID)
 	}
 	env := role.Env{
-		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: p.store, Doubted: doubted,
+		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: e.store(), Doubted: doubted,
 		ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr),
 		Serving: e.serving, Do: e.do, Query: p.query,
 	}

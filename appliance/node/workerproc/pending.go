@@ -21,17 +21,16 @@ type keepingEnv struct{ *shardEnv }
 var _ transaction.Keeper = keepingEnv{}
 
 // Keep stores a record. What has to wait for it waits for the standby, not for
-// the disk; a group that is given up meanwhile lets it wait for good.
+// the disk; a group that is given up meanwhile lets it wait for good. A stopped engine
+// sends nothing, so its transactions go on to their timeouts and release their budgets.
 func (v keepingEnv) Keep(key string, record []byte, until time.Time, done func(error)) {
 	e := v.e
-	if e.stopped.Load() {
-		return
-	}
-	e.p.store.PutVolatile(e.group.ID, pendingPrefix+key, record, until, func(err error) {
-		if done == nil || errors.Is(err, ha.ErrNotServing) {
+	e.store().PutVolatile(e.group.ID, pendingPrefix+key, record, until, func(err error) {
+		deposed := errors.Is(err, ha.ErrNotServing)
+		if done == nil || deposed && !e.stopped.Load() {
 			return
 		}
-		if err != nil {
+		if err != nil && !deposed {
 			e.p.count("invite_not_kept")
 		}
 		v.Post(func() { done(err) })
