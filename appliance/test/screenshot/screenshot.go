@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"html"
 	"image/color"
+	"strconv"
 	"strings"
 
 	uv "github.com/charmbracelet/ultraviolet"
@@ -93,7 +94,15 @@ func (t Theme) hex(c color.Color) string {
 
 // run draws cells of one pen, the first at left and top.
 func (t Theme) run(p pen, cells []string, left, top int) string {
-	var out, strokes, bars, text, positions strings.Builder
+	var out, strokes, bars, text strings.Builder
+	var word, positions []string
+	// Each word has its own tspan, because librsvg reads only the first of several positions.
+	endWord := func() {
+		if len(word) > 0 {
+			fmt.Fprintf(&text, `<tspan x="%s">%s</tspan>`, strings.Join(positions, " "), html.EscapeString(strings.Join(word, "")))
+		}
+		word, positions = nil, nil
+	}
 	if p.reverse {
 		fmt.Fprintf(&out, `<rect x="%d" y="%d" width="%d" height="%d" fill="%s"/>`, left, top, len(cells)*cellW, cellH, p.color)
 		p.color = t.Background
@@ -114,10 +123,12 @@ func (t Theme) run(p pen, cells []string, left, top int) string {
 				}
 			}
 		default:
-			text.WriteString(html.EscapeString(cell))
-			fmt.Fprintf(&positions, " %d", x)
+			word, positions = append(word, cell), append(positions, strconv.Itoa(x))
+			continue
 		}
+		endWord()
 	}
+	endWord()
 	style := ""
 	if p.faint {
 		style = ` opacity=".55"`
@@ -126,13 +137,13 @@ func (t Theme) run(p pen, cells []string, left, top int) string {
 		fmt.Fprintf(&out, `<path d="%s" fill="none" stroke="%s"%s/>`, &strokes, p.color, style)
 	}
 	if bars.Len() > 0 {
-		fmt.Fprintf(&out, `<path d="%s" fill="%s" shape-rendering="crispEdges"%s/>`, &bars, p.color, style)
+		fmt.Fprintf(&out, `<path d="%s" fill="%s"%s/>`, &bars, p.color, style)
 	}
 	if p.bold {
 		style += ` font-weight="bold"`
 	}
 	if text.Len() > 0 {
-		fmt.Fprintf(&out, `<text x="%s" y="%d" fill="%s"%s>%s</text>`, positions.String()[1:], top+cellH-4, p.color, style, &text)
+		fmt.Fprintf(&out, `<text y="%d" fill="%s"%s>%s</text>`, top+cellH-4, p.color, style, &text)
 	}
 	return out.String()
 }

@@ -2,15 +2,18 @@ package screenshot
 
 import (
 	"encoding/xml"
+	"fmt"
 	"testing"
 )
 
 func TestThePictureHasTheTextInItsColours(t *testing.T) {
 	var got struct {
 		Text []struct {
-			X     string `xml:"x,attr"`
 			Fill  string `xml:"fill,attr"`
-			Chars string `xml:",chardata"`
+			Words []struct {
+				X     string `xml:"x,attr"`
+				Chars string `xml:",chardata"`
+			} `xml:"tspan"`
 		} `xml:"text"`
 		Path []struct{} `xml:"path"`
 	}
@@ -18,10 +21,10 @@ func TestThePictureHasTheTextInItsColours(t *testing.T) {
 	if err := xml.Unmarshal([]byte(svg), &got); err != nil || len(got.Text) != 2 || len(got.Path) != 2 {
 		t.Fatalf("%v: %s", err, svg)
 	}
-	if red := got.Text[0]; red.Chars != "<a>&" || red.X != "18 26 34 50" || red.Fill != Light.Basic[1] {
+	if red := got.Text[0]; fmt.Sprint(red.Words) != "[{18 26 34 <a>} {50 &}]" || red.Fill != Light.Basic[1] {
 		t.Errorf("the red text is %+v", red)
 	}
-	if wide := got.Text[1]; wide.Chars != "日本x" || wide.X != "10 26 42" || wide.Fill != Light.Foreground {
+	if wide := got.Text[1]; fmt.Sprint(wide.Words) != "[{10 日} {26 本} {42 x}]" || wide.Fill != Light.Foreground {
 		t.Errorf("the wide text is %+v", wide)
 	}
 }
