@@ -17,7 +17,7 @@ type Alarms struct{ list view.List }
 // NewAlarms returns it.
 func NewAlarms() Alarms {
 	return Alarms{view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "SEVERITY"}, {Title: "AGE", Spare: 1}, {Title: "NODE", Spare: 2}, {Title: "ALARM", Least: 30}, {Title: "ACK BY", Spare: 3},
+		{Title: "SEVERITY"}, {Title: "AGE", Spare: 1}, {Title: "NODE", Spare: 2}, {Title: "ALARM", Least: 44}, {Title: "ACK BY", Spare: 3},
 	}}}
 }
 
@@ -33,7 +33,7 @@ func (s Alarms) Typing() bool { return s.list.Typing() }
 const critical = "critical"
 
 // sorted are the alarms, critical first, then those that nobody knows of, then
-// the newest.
+// causes, then the newest.
 func sorted(c *view.Context) []api.Alarm {
 	rank := func(a api.Alarm) int {
 		n := 0
@@ -46,7 +46,7 @@ func sorted(c *view.Context) []api.Alarm {
 		return n
 	}
 	return slices.SortedStableFunc(slices.Values(c.Status.Alarms), func(a, b api.Alarm) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), b.Since.Compare(a.Since))
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), view.CausesFirst(a, b), b.Since.Compare(a.Since))
 	})
 }
 

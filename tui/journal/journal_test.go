@@ -23,6 +23,17 @@ func TestAlarmsInPictures(t *testing.T) {
 	viewtest.Golden(t, "alarm-over", one, viewtest.Small())
 }
 
+func TestACauseIsListedBeforeNewerAlarms(t *testing.T) {
+	c := viewtest.Small()
+	c.Status.Alarms = []api.Alarm{
+		{Key: "a", Code: "out_of_sync:s1", Severity: "critical", Since: c.Now, Text: "standby s1 is out of sync"},
+		{Key: "b", Code: "node_down:n1", Severity: "critical", Since: c.Now.AddDate(0, 0, -1), Text: "node n1 is down"},
+	}
+	if lines := viewtest.Lines(journal.NewAlarms(), c, viewtest.Sizes[0]); !strings.Contains(lines[1], "node n1 is down") {
+		t.Errorf("the list is\n%s", strings.Join(lines, "\n"))
+	}
+}
+
 func TestWhatIsWrongWithAnAlarmIsNeverCutAway(t *testing.T) {
 	c := viewtest.Troubled()
 	c.Width, c.Height = 40, 6

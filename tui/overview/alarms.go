@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
@@ -22,16 +21,10 @@ func urgency(a api.Alarm) draw.Style {
 	return draw.Warn
 }
 
-// rootCause ranks the alarms from which others follow; -1 for the others.
-func rootCause(a api.Alarm) int {
-	code, _, _ := strings.Cut(a.Code, ":")
-	return slices.Index([]string{"node_down", "no_quorum"}, code)
-}
-
 // alarms draws the most urgent alarms, as many of them with their remedies as there is room for.
 func alarms(c *view.Context, w, h int) []string {
 	all := slices.SortedStableFunc(slices.Values(c.Status.Alarms), func(a, b api.Alarm) int {
-		return cmp.Or(cmp.Compare(urgency(b), urgency(a)), cmp.Compare(rootCause(b), rootCause(a)))
+		return cmp.Or(cmp.Compare(urgency(b), urgency(a)), view.CausesFirst(a, b))
 	})
 	if len(all) == 0 {
 		return draw.Panel("Alarms", "", []string{draw.Good.In(" ✓ No alarms")}, w, h)
