@@ -39,8 +39,8 @@ type Config struct {
 	Env []string
 	// Aside is shown above the keys, asked anew each second. Optional.
 	Aside func() string
-	// WebPage is the address of a page for web calls, shown with Aside. Optional.
-	WebPage string
+	// WebPage returns the address of a page for web calls, shown with Aside. Optional.
+	WebPage func() string
 	// NoFiles says why the operator may write no files where this runs, such as on a
 	// node that is somebody else's; empty: it may.
 	NoFiles string
@@ -100,7 +100,7 @@ type layer struct {
 // Model is the UI's state (tea.Model). It is used as a value by one goroutine.
 type Model struct {
 	aside   func() string
-	webPage string
+	webPage func() string
 	name    string
 	line    CommandLine
 	feed    *feed

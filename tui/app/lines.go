@@ -63,12 +63,12 @@ func (m Model) message() []string {
 
 // demoLine has the figures of a demo and its web page; a cluster that is no demo has none.
 func (m Model) demoLine() []string {
-	if m.c.NoCluster || m.aside == nil && m.webPage == "" {
+	if m.c.NoCluster || m.aside == nil && m.webPage == nil {
 		return nil
 	}
 	parts := []draw.Part{{Text: " " + draw.Clean(m.beside)}}
-	if m.webPage != "" {
-		parts = append(parts, draw.Part{Text: draw.Dim.In("web call: ") + draw.Clean(m.webPage)})
+	if m.webPage != nil {
+		parts = append(parts, draw.Part{Text: draw.Dim.In("web call: ") + draw.Clean(m.webPage())})
 	}
 	return []string{draw.Join(m.w, parts...)}
 }

@@ -192,7 +192,7 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 		return res, err
 	}
 	defer web.close()
-	say("Call from a browser at %s", web.url)
+	say("Call from a browser at %s", web.pages[0])
 	f, err := newFleet(c, o.phones, password, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return res, err
@@ -209,7 +209,11 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	ns := &nodes{cluster: c}
 	admin := ns.client()
 	defer admin.Close()
-	session := Session{Admin: admin, ConfigFile: c.Nodes[0].ConfigFile(), WebPage: web.url, Nodes: ns, Figures: func() string { return figures(f, web) }}
+	session := Session{
+		Admin: admin, ConfigFile: c.Nodes[0].ConfigFile(), Nodes: ns,
+		WebPage: func() string { return web.pages[ns.current.Load()] },
+		Figures: func() string { return figures(f, web) },
+	}
 	if err := traffic(ctx, o, session, ns, f, web); err != nil {
 		return res, err
 	}

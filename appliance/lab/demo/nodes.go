@@ -17,9 +17,9 @@ import (
 
 // Session is what a screen needs of a running demo.
 type Session struct {
-	Admin      *api.Client // of any node that is up
-	ConfigFile string      // of the first node
-	WebPage    string
+	Admin      *api.Client   // of any node that is up
+	ConfigFile string        // of the first node
+	WebPage    func() string // at the node that Admin is connected to
 	Figures    func() string // the phones' counters, in about 30 columns
 	Nodes      view.Demo
 }

@@ -59,9 +59,9 @@ next:
 
 // web is the demo's agents and visitors.
 type web struct {
-	url    string // of the first node's balancer
 	agents []*echo.Agent
 
+	pages     []string // the URL of each node's page
 	balancers []string // the WebSocket URL of each node
 
 	mu         sync.Mutex
@@ -76,9 +76,10 @@ func newWeb(ctx context.Context, c *localcluster.Cluster) (_ *web, err error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &web{url: fmt.Sprintf("http://%s/", netip.AddrPortFrom(first.Address, cfg.WebCall.BalancerPort))}
+	w := new(web)
 	for _, n := range c.Nodes {
-		w.balancers = append(w.balancers, fmt.Sprintf("ws://%s/ws", netip.AddrPortFrom(n.Address, cfg.WebCall.BalancerPort)))
+		host := netip.AddrPortFrom(n.Address, cfg.WebCall.BalancerPort).String()
+		w.pages, w.balancers = append(w.pages, "http://"+host+"/"), append(w.balancers, "ws://"+host+"/ws")
 	}
 	defer func() {
 		if err != nil {
@@ -182,6 +183,6 @@ func (w *web) count(err error) {
 func (w *web) addTo(r *Result) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r.WebCallURL, r.WebCallsOK, r.WebCallsFailed, r.WebAudioOK = w.url, w.ok, len(w.failures), w.ok > 0 && w.silent == 0
+	r.WebCallURL, r.WebCallsOK, r.WebCallsFailed, r.WebAudioOK = w.pages[0], w.ok, len(w.failures), w.ok > 0 && w.silent == 0
 	r.Failures = append(r.Failures, w.failures[:min(len(w.failures), 3)]...)
 }

@@ -56,7 +56,7 @@ func (c *console) tour() {
 		{"bans", "Enter", `No address is banned|ADDRESS +STATE`},
 		{"ended calls", "5 e", `ENDED +FROM +TO`},
 		{"router", "0", `(?s)EXECUTORS.*▶ n1 .*Queue delay`},
-		{"web calls", "w", `(?s)Web calls.*▶.*echo`},
+		{"web calls", "w", `(?s)Web calls.*▶.*echo.*Call-ID +\w`},
 		{"failures", "1 f", `Overview > failed requests`},
 		{"help", "1 ?", `What the keys do now`},
 		{"", "Escape", `Calls/s`},
@@ -87,6 +87,7 @@ func TestANewcomerFailsANodeOverAndKillsOne(t *testing.T) {
 
 	c.press("Left", "K") // n1 serves the UI, too
 	c.sees(`n1 +✗ down`, `127\.0\.0\.1 → n\d`, `p1 .*failed over → p2`, `→ \w1 failed over to \w2`, `DEGRADED`, `quorum 2/3`, `▲─`)
+	c.sees(`web call: http://127\.0\.0\.2:`)
 	c.keep("node down")
 	c.press("U")
 	c.sees(`quorum 3/3`)
