@@ -155,6 +155,8 @@ func (s *Backend) meanwhile(first, last time.Time) (out []api.TraceEvent) {
 	for e := range s.cfg.Controller.State().Audit() {
 		switch {
 		case e.Group == 0: // it is not about who serves
+		case e.What == "takeover" && strings.Contains(e.Detail, " to "+e.Target+", epoch "):
+			add(time.UnixMilli(e.At), "group of "+e.Target+" is at its home worker again: "+e.Detail)
 		case e.What == "takeover":
 			add(time.UnixMilli(e.At), "group of "+e.Target+" failed over "+e.Detail)
 		default:

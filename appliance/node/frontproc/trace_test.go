@@ -42,6 +42,7 @@ func TestATraceIsPutTogetherFromAllNodes(t *testing.T) {
 		{PutWorker: &state.Worker{ID: "s2", Kind: state.SCSCF, Node: "n2"}},
 		{SetPartner: &state.SetPartner{Worker: "s1", Partner: "s2"}},
 		{Takeover: &state.Takeover{Group: groups[state.SCSCF], From: "s1", To: "s2", Epoch: 1, Reason: state.Operator, Forced: true, At: began.Add(time.Millisecond).UnixMilli()}},
+		{Takeover: &state.Takeover{Group: groups[state.SCSCF], From: "s2", To: "s1", Epoch: 2, Reason: state.Operator, Forced: true, At: began.Add(2 * time.Millisecond).UnixMilli()}},
 	} {
 		if r := second.propose(c); r.Err != nil {
 			t.Fatal(r.Err)
@@ -82,6 +83,9 @@ func TestATraceIsPutTogetherFromAllNodes(t *testing.T) {
 	}
 	if i := slices.IndexFunc(got.Events, func(e api.TraceEvent) bool { return strings.HasPrefix(e.Text, "group of s1 failed over from s1 to s2") }); i < 0 {
 		t.Errorf("the events are %+v", got.Events)
+	}
+	if !strings.Contains(fmt.Sprint(got.Events), "group of s1 is at its home worker again: from s2 to s1") {
+		t.Errorf("the events %+v lack the giveback", got.Events)
 	}
 
 	if got, err = n.admin.Trace(t.Context(), api.TraceQuery{User: "alice", Limit: 2}); err != nil || len(got.Messages) != 2 || !got.More || got.Messages[0].From.Worker != "p1" {
