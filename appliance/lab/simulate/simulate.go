@@ -54,7 +54,7 @@ var (
 	Measured = Costs{
 		Registration: 3800 * time.Microsecond, // bellwether bench register --nodes 3 --rate 400
 		Call:         7500 * time.Microsecond, // bellwether bench call --nodes 3 --rate 200
-		Peer:         0.027,                   // an idle node: 5.4 % of a core with two others
+		Peer:         0.034,                   // make test-deb: an idle follower uses 6.8 % of a core with two others
 
 		Subscriber: 280,       // bellwether bench scale: HSS and assignment
 		User:       1100,      // the same: store, P-CSCF and S-CSCF
