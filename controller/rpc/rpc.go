@@ -475,7 +475,9 @@ type UnbanReply struct {
 var ErrPayload = errors.New("malformed payload")
 
 var (
-	enc = must(cbor.EncOptions{Time: cbor.TimeUnixMicro}.EncMode())
+	// Times are text, because page cursors need them exact and CBOR's Unix times are floats.
+	// Every release decodes both.
+	enc = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode())
 	dec = must(cbor.DecOptions{MaxArrayElements: 1 << 20, MaxMapPairs: 1 << 16, MaxNestedLevels: 16}.DecMode())
 )
 

@@ -37,7 +37,7 @@ var messages = []any{
 	LoadMsg{
 		Groups: []GroupLoad{{Group: 1, Load: 2.5, Users: 3, Calls: 4, InFlight: 5, Messages: 6, Started: 7, Registered: 8, Failed: 9}}, CPU: 0.5, StoreError: "full",
 		Dropped: map[string]uint64{"shed": 1}, Executors: 2, Queued: 3, Delay: time.Second, Refused: map[string]string{"p1": "why"},
-		Pairs:  []PairLoad{{Group: 1, Standby: true, Peer: "n2", State: "synced", Seq: 4, Acked: 3, Heard: time.Second, Since: time.Unix(4, 0)}},
+		Pairs:  []PairLoad{{Group: 1, Standby: true, Peer: "n2", State: "synced", Seq: 4, Acked: 3, Heard: time.Second, Since: time.Unix(4, 0).UTC()}},
 		Leased: true, CDRError: "full", CDRLost: 5, Occupancy: 0.5, CallerRuns: 6, Shed: map[string]uint64{"invite": 7},
 		Uptime: time.Minute, Setups: Histogram{Counts: [22]uint64{1: 8, 21: 9}, Sum: time.Hour}, Responses: [5]uint64{3: 1},
 	},
@@ -47,14 +47,14 @@ var messages = []any{
 	ReserveReply{Group: 1, Err: &state.Error{Code: state.NoWorker, Text: "none"}},
 	UserMsg{AOR: "sip:u@x", IMPI: "u@x"},
 	UserReply{Bindings: []Binding{{
-		Worker: "p1", Kind: "p-cscf", Contact: "sip:c", Path: []string{"a"}, ServiceRoute: []string{"b"}, Flow: "udp", Expires: time.Unix(1, 5000), Q: 0.5,
-	}}, Refused: Refusal{At: time.Unix(2, 0), Why: "why"}},
-	CallsReply{Calls: []Call{{CallID: "c", From: "a", To: "b", State: "ringing", Worker: "s1", Started: time.Unix(2, 0), Role: "orig", PCSCF: 6}}, Orig: 3, Term: 2, More: true},
+		Worker: "p1", Kind: "p-cscf", Contact: "sip:c", Path: []string{"a"}, ServiceRoute: []string{"b"}, Flow: "udp", Expires: time.Unix(1, 5000).UTC(), Q: 0.5,
+	}}, Refused: Refusal{At: time.Unix(2, 0).UTC(), Why: "why"}},
+	CallsReply{Calls: []Call{{CallID: "c", From: "a", To: "b", State: "ringing", Worker: "s1", Started: time.Unix(2, 0).UTC(), Role: "orig", PCSCF: 6}}, Orig: 3, Term: 2, More: true},
 	CallsMsg{Match: "a", State: "ringing", Groups: []uint32{1}, Down: true, After: CallAt{Began: 5, CallID: "c", Text: "t"}, Limit: 6, CallIDs: []string{"d"}, By: ByWorker, Names: map[uint32]string{1: "p1"}},
-	CDRsReply{Records: []cdr.Record{{ID: "1", CallID: "c", Start: time.Unix(2, 0), Answer: time.Unix(3, 0), End: time.Unix(4, 0), Workers: []string{"s1"}, Status: 200}}, More: true},
+	CDRsReply{Records: []cdr.Record{{ID: "1", CallID: "c", Start: time.Unix(2, 0).UTC(), Answer: time.Unix(3, 0).UTC(), End: time.Unix(4, 0).UTC(), Workers: []string{"s1"}, Status: 200}}, More: true},
 	AwaitMsg{Index: 5},
-	AlarmsMsg{Alarms: []KnownAlarm{{Code: "a:b", Node: "n1", Text: "x", Since: time.Unix(3, 0), Last: time.Unix(4, 0)}, {Code: "c"}}},
-	ChildExitMsg{Child: "front", Reason: "signal", Restarts: 2, At: time.Unix(3, 0), PID: 8},
+	AlarmsMsg{Alarms: []KnownAlarm{{Code: "a:b", Node: "n1", Text: "x", Since: time.Unix(3, 0).UTC(), Last: time.Unix(4, 0).UTC()}, {Code: "c"}}},
+	ChildExitMsg{Child: "front", Reason: "signal", Restarts: 2, At: time.Unix(3, 0).UTC(), PID: 8},
 }
 
 func TestWhatIsSentIsWhatCame(t *testing.T) {
