@@ -94,9 +94,9 @@ func (e *engine) inherit() {
 
 // forget removes what nobody can go on with.
 func (e *engine) forget(h heritage) {
-	e.p.store.Delete(e.group.ID, h.key, nil)
+	e.store().Delete(e.group.ID, h.key, nil)
 	if h.update != nil {
-		e.p.store.Delete(e.group.ID, h.key+transaction.UpdateSuffix, nil)
+		e.store().Delete(e.group.ID, h.key+transaction.UpdateSuffix, nil)
 	}
 }
 
