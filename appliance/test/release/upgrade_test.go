@@ -68,7 +68,7 @@ func build(t *testing.T, tree, version string) string {
 
 // TestRollingUpgradeLosesNothing upgrades three nodes one by one under calls.
 // In between, both versions serve their own groups, and a node of each version
-// is killed.
+// is failed over and killed.
 func TestRollingUpgradeLosesNothing(t *testing.T) {
 	today := build(t, "../../..", todaysVersion)
 	eachRelease(t, func(t *testing.T, r *release) {
@@ -81,10 +81,15 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		early := account{AOR: "sip:1001@" + clusterDomain, User: "1001@" + clusterDomain, Password: e2e.Password, Algorithm: "MD5"}
 		upgraded.setPassword(t, "add", "1001", early.Password)
 		upgraded.wantShortName(t, early, false) // the older controllers could not store it
+		u.failOver(followers[0], followers[0])
+		u.failOver(followers[1], followers[0])
+		u.wantDashboard(followers[0], 2)
 		u.kill(leader)
 		u.upgrade(followers[1], today)
 		u.kill(followers[0])
+		u.failOver(leader, followers[1])
 		u.upgrade(leader, today)
+		u.wantDashboard(leader, 0)
 		upgraded.setPassword(t, "password", "1001", early.Password)
 		upgraded.wantShortName(t, early, true)
 
@@ -190,6 +195,43 @@ func (u *upgrade) kill(n *localcluster.Node) {
 	u.rehearse(fmt.Sprintf("kill %s (%s)", n.Name, u.versions[n.Name]), func() error { n.Kill(); return nil })
 	check(u.t, n.Start())
 	u.giveBack(n)
+}
+
+// failOver fails a node over and gives it back, with the commands of an upgraded node.
+func (u *upgrade) failOver(n, upgraded *localcluster.Node) {
+	u.rehearse(fmt.Sprintf("fail over %s (%s)", n.Name, u.versions[n.Name]), func() error {
+		return u.command(upgraded, "node failover "+n.Name+" --yes")
+	})
+	u.waitFor("the groups and the address have moved", upgraded, func(s api.Status) bool {
+		return crowd.Whole(s.Workers) == nil &&
+			!slices.ContainsFunc(s.Workers, func(w api.Worker) bool { return slices.Contains(n.Workers, w.Serving) }) &&
+			slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Holder != "" && o.Holder != n.Name })
+	})
+	u.rehearse("node giveback "+n.Name, func() error { return u.command(upgraded, "node giveback "+n.Name+" --yes") })
+	u.waitUntilHome()
+}
+
+// wantDashboard checks that every node lists all calls, that an upgraded node has graphs
+// of all nodes, and that its list of failures counts the nodes that are too old to contribute.
+func (u *upgrade) wantDashboard(n *localcluster.Node, old int) {
+	check(u.t, u.command(n, "router"))
+	for _, other := range u.cluster.Nodes {
+		calls, err := other.Admin.Calls(hangContext(u.t), api.CallQuery{})
+		if err != nil || calls.Silent != 0 || len(calls.Calls) == 0 {
+			u.t.Errorf("%s lists the calls %+v, %v; want those of both versions", other.Name, calls, err)
+		}
+	}
+	eventually(u.t, "the dashboard has its data", func() error {
+		page, err := n.Admin.Failures(hangContext(u.t), api.FailureQuery{})
+		if err != nil || page.Silent != old {
+			return errors.Join(err, fmt.Errorf("the failures lack %d nodes, want %d", page.Silent, old))
+		}
+		h, err := n.Admin.History(hangContext(u.t), time.Now().Add(-5*time.Second))
+		if !slices.ContainsFunc(h.Samples, func(s api.Sample) bool { return s.Calls > 0 && len(s.Nodes) == len(u.versions) }) {
+			return errors.Join(err, fmt.Errorf("no sample has calls and all nodes: %+v", h))
+		}
+		return nil
+	})
 }
 
 // giveBack returns a node's groups, so that its version serves.
