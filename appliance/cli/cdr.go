@@ -116,7 +116,7 @@ func (a *app) printCallRecords(l api.CallRecordPage) error {
 	t := a.table(a.out, heads...).spared(spare...)
 	for _, r := range l.Records {
 		loss, jitter, mos := audioQuality(r.LossPercent, r.JitterMS, r.MOS)
-		cells := []any{r.Start, r.From, r.To, fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID,
+		cells := []any{r.Start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID,
 			r.Codec, loss, jitter, mos}
 		t.add(cells[:len(heads)]...)
 	}

@@ -14,7 +14,8 @@ func (a *app) failures() *cobra.Command {
 	c := &cobra.Command{
 		Use: "failures", Short: "List failed requests with their causes, newest first", Args: exactly(),
 		Long: "List the requests that the failure counter counts: those of phones that a P-CSCF answered with 408 or 5xx.\n" +
-			"With --refused, list the other errors instead, such as 403, 404, 480 and 486, and emergency calls (380).\n\n" +
+			"With --refused, list the other errors instead, such as 403, 404, 480 and 486, and emergency calls (380).\n" +
+			"Requests that a front refuses itself, such as malformed ones, are not listed.\n\n" +
 			"Each worker process keeps its last 4096 responses of either kind in memory, until it restarts.\n" +
 			"'bellwether call trace CALL-ID' shows the messages.",
 		Example:    "  bellwether call failures\n  bellwether call failures --refused --match alice\n  bellwether call failures --json",
@@ -39,15 +40,19 @@ func (a *app) failures() *cobra.Command {
 		if a.json {
 			return a.print(page)
 		}
+		if len(page.Failures) == 0 && !q.Refused {
+			_, err := fmt.Fprintln(a.out, "No failed requests (408 or 5xx). For 403, 404, 480 and others, add --refused.")
+			return err
+		}
 		return a.printFailures(page)
 	})
 	return c
 }
 
 func (a *app) printFailures(page api.FailurePage) error {
-	t := a.table(a.out, "TIME", "METHOD", "FROM", "TO", "STATUS", "CAUSE", "CALL-ID").spared("METHOD", "TO").keyed("CALL-ID")
+	t := a.table(a.out, "TIME", "METHOD", "FROM", "TO", "STATUS", "CAUSE", "CALL-ID").spared("METHOD", "TIME").keyed("CALL-ID")
 	for _, f := range page.Failures {
-		t.add(f.At, f.Method, f.From, f.To, f.Status, f.Cause, f.CallID)
+		t.add(f.At, f.Method, uriCell(f.From), uriCell(f.To), f.Status, f.Cause, f.CallID)
 	}
 	if err := t.end(); err != nil {
 		return err

@@ -199,7 +199,7 @@ func (a *app) printCalls(list api.CallList) error {
 				way = append(way, w)
 			}
 		}
-		t.add(c.CallID, c.From, c.To, c.State, c.Started, strings.Join(way, " > "))
+		t.add(c.CallID, uriCell(c.From), uriCell(c.To), c.State, c.Started, strings.Join(way, " > "))
 	}
 	if err := t.end(); err != nil {
 		return err

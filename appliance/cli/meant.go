@@ -24,6 +24,7 @@ var meant = map[string]string{
 	"user delete":        noDeregistration,
 	"user remove":        noDeregistration,
 	"user kick":          noDeregistration,
+	"cdr show":           "use bellwether cdr list, or bellwether call trace CALL-ID",
 	"call show":          "use bellwether call trace CALL-ID, or bellwether call list",
 	"trace":              aboutTraces,
 	"sngrep":             aboutTraces,
@@ -145,6 +146,7 @@ const aboutEditingGroups = "use bellwether webcall group add NAME --replace with
 var meantInstead = map[string]string{
 	"bellwether subscriber list --csv":          "use bellwether subscriber export",
 	"bellwether user list --csv":                "write --json, or bellwether subscriber export for all subscribers",
+	"bellwether call list --failed":             "use bellwether call failures",
 	"bellwether call list --csv":                "write --json, or bellwether cdr list --csv for calls that have ended",
 	"bellwether subscriber export --csv":        "leave it out: the export is CSV",
 	"bellwether subscriber add --password":      aboutPasswords,

@@ -32,15 +32,18 @@ func (a *app) print(v any) error {
 var controls = regexp.MustCompile(`[\x{7f}-\x{9f}\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
 // table aligns rows under their heads. Where it is wider than its terminal no row
-// is broken: times are shortened, columns that can be spared go, and the widest
+// is broken: times and identities are shortened, columns that can be spared go, and the widest
 // texts are cut; a single row is shown whole, a line for each column.
 type table struct {
 	w     io.Writer
 	width int     // of the terminal; 0: there is none
-	rows  [][]any // strings and times; the first are the heads
+	rows  [][]any // strings, times and identities; the first are the heads
 	spare []string
 	key   string // head of the column that is not cut
 }
+
+// uriCell is a cell with a URI, of which a narrow table shows the user part.
+type uriCell string
 
 // newTable makes a table for any width.
 func newTable(w io.Writer, heads ...string) *table {
@@ -80,6 +83,8 @@ func (t *table) add(cells ...any) {
 	for i, c := range cells {
 		if at, ok := c.(time.Time); ok && !at.IsZero() {
 			row[i] = at
+		} else if id, _ := c.(uriCell); id != "" {
+			row[i] = uriCell(clean(string(id)))
 		} else if !ok {
 			row[i] = clean(fmt.Sprint(c))
 		}
@@ -91,12 +96,12 @@ func (t *table) add(cells ...any) {
 }
 
 func (t *table) end() error {
-	rows := t.text(stamp)
+	rows := t.text(false)
 	if t.width > 0 && sum(widths(rows)) > t.width {
 		if len(rows) == 2 {
 			rows = transposed(rows)
 		} else {
-			rows = t.narrow(t.text(func(at time.Time) string { return at.Local().Format("01-02 15:04:05") }))
+			rows = t.narrow(t.text(true))
 		}
 	}
 	wide := widths(rows)
@@ -115,17 +120,29 @@ func (t *table) end() error {
 }
 
 // text is what the cells show.
-func (t *table) text(show func(time.Time) string) [][]string {
+func (t *table) text(short bool) [][]string {
 	rows := make([][]string, len(t.rows))
 	for i, row := range t.rows {
 		for _, c := range row {
-			if at, ok := c.(time.Time); ok {
-				c = show(at)
-			}
-			rows[i] = append(rows[i], c.(string))
+			rows[i] = append(rows[i], cellText(c, short))
 		}
 	}
 	return rows
+}
+
+func cellText(cell any, short bool) string {
+	switch c := cell.(type) {
+	case time.Time:
+		if short {
+			return c.Local().Format("01-02 15:04:05")
+		}
+		return stamp(c)
+	case uriCell:
+		if user, _, ok := strings.Cut(string(c), "@"); short && ok {
+			return strings.TrimPrefix(user, "sip:") + "@…"
+		}
+	}
+	return fmt.Sprint(cell)
 }
 
 // narrow makes rows fit the terminal.

@@ -133,7 +133,7 @@ func (a *app) printSteps(steps []export.Step) error {
 func (a *app) printExchanges(all []ladder.Exchange) error {
 	t := a.table(a.out, "LAST", "TYPE", "FROM", "TO", "STATE", "DURATION", "MESSAGES", "CALL-ID").spared("MESSAGES", "DURATION").keyed("CALL-ID")
 	for _, x := range all {
-		t.add(x.Last, x.What(), x.From, x.To, x.State, x.Last.Sub(x.Began).Round(time.Second).String(), strconv.Itoa(x.Messages), x.CallID)
+		t.add(x.Last, x.What(), uriCell(x.From), uriCell(x.To), x.State, x.Last.Sub(x.Began).Round(time.Second).String(), strconv.Itoa(x.Messages), x.CallID)
 	}
 	return t.end()
 }

@@ -237,6 +237,9 @@ func (m *maker) dependsOnMode(w state.Worker) {
 
 func (m *maker) worker(id string, f func(state.Worker) error) error {
 	w, ok := m.v.State.Worker(id)
+	if _, isNode := m.v.State.Node(id); !ok && isNode {
+		return api.Errorf(api.NotFound, "%s is a node, not a worker", id).Advise("use 'bellwether node failover', 'giveback', 'drain' or 'resume'")
+	}
 	if !ok {
 		return api.Errorf(api.NotFound, "no worker is called %q", id).Advise("list them with 'bellwether worker list'")
 	}

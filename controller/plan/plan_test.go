@@ -218,6 +218,7 @@ func TestPlansSayWhatTheyDo(t *testing.T) {
 			"node n2 cannot hold the service addresses of node n2: they need another controller that is up; name another one, or omit --to", 0, 0, 0},
 		{"nor go to one that there is not", api.PlanRequest{Kind: api.NodeDrain, Target: "n2", To: "n9"}, nil, `no node is called "n9"; list them with 'bellwether node list'`, 0, 0, 0},
 		{"an unknown controller", api.PlanRequest{Kind: api.ControllerTransfer, Target: "n7"}, nil, `no controller is called "n7"; list them with 'bellwether controller list'`, 0, 0, 0},
+		{"a node in place of a worker", api.PlanRequest{Kind: api.WorkerFailover, Target: "n1"}, nil, `n1 is a node, not a worker; use 'bellwether node failover', 'giveback', 'drain' or 'resume'`, 0, 0, 0},
 		{"an unknown worker", api.PlanRequest{Kind: api.WorkerDrain, Target: "x"}, nil, `no worker is called "x"; list them with 'bellwether worker list'`, 0, 0, 0},
 		{"no plan at all", api.PlanRequest{Kind: "explode"}, nil, `there is no plan "explode"; it is one of: ` + strings.Join(api.PlanKinds, ", "), 0, 0, 0},
 	} {

@@ -24,7 +24,7 @@ func newFailed(refused bool) Failed {
 	s := Failed{refused: refused, preview: newPreview(10 * time.Second), list: view.Window[api.Failure]{
 		Columns: []draw.Column{
 			{Title: "TIME"}, {Title: "METHOD", Spare: 1}, {Title: "FROM", Least: 8, Max: 30}, {Title: "TO", Least: 8, Max: 30},
-			{Title: "STATUS"}, {Title: "CAUSE", Least: 28}, {Title: "CALL-ID", Spare: 2, Max: 40},
+			{Title: "STATUS"}, {Title: "CAUSE", Least: 20}, {Title: "CALL-ID", Spare: 2, Max: 40},
 		},
 		Item: failureRow, Forward: true, Every: 2 * time.Second,
 		Load: func(ctx context.Context, c *api.Client, p view.Part) (view.Page[api.Failure], error) {
@@ -34,7 +34,7 @@ func newFailed(refused bool) Failed {
 		About: "answered 408 or 5xx, newest first", Empty: "No failed requests. Press f for refused ones.",
 	}}
 	if refused {
-		s.list.About, s.list.Empty = "answered 4xx or 6xx, not counted as failures", "No refused requests."
+		s.list.About, s.list.Empty = "answered 380, 4xx or 6xx, not counted as failures", "No refused requests."
 	}
 	return s
 }

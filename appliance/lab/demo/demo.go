@@ -349,7 +349,7 @@ func print(o Options, r Result) error {
 	}
 	_, err := fmt.Fprintf(o.Out, "%d nodes up, leader %s, %d phones registered (%d with AKA, %d over TCP)\n%d calls succeeded (%d across nodes), %d failed\n%d of %d audio packets arrived (%s); %s\n",
 		r.Nodes, cmp.Or(r.Leader, "none"), r.Registered, r.AKA, r.TCP, r.CallsOK, r.CrossNodeCalls, r.CallsFailed, r.RTPReceived, r.RTPExpected, share(r.RTPReceived, r.RTPExpected), audio)
-	fmt.Fprintf(o.Out, "%d web calls succeeded, %d failed\n", r.WebCallsOK, r.WebCallsFailed)
+	fmt.Fprintf(o.Out, "web calls: %d succeeded, %d failed\n", r.WebCallsOK, r.WebCallsFailed)
 	for _, s := range r.Failures {
 		fmt.Fprintln(o.Out, " ", s)
 	}
@@ -377,7 +377,7 @@ Register phones:   users alice and bob, domain %[2]s, password %[3]s, MD5 digest
                    (a line of ~/.baresip/accounts; a second phone as bob, then dial sip:bob@%[2]s)
 Inspect it:        export BELLWETHER_CONFIG=%[6]s
                    %[5]s status
-                   (also user show alice, call list, worker list, drill --yes)
+                   (also tui, user show alice, call list, call failures --refused, drill --yes)
 Stop it:           kill %[7]s; rm -r %[1]s
 `, dir, Domain, password, n.P(), binary, n.ConfigFile(), strings.Join(pids, " "), c.Nodes[1].P(), c.Nodes[2].P())
 }
