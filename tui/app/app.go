@@ -123,6 +123,9 @@ type Model struct {
 	badly  bool
 	unread bool // it went wrong, and no key was pressed since
 	saidAt time.Time
+
+	frame      *tea.View // the last result of View
+	reuseFrame bool
 }
 
 // New returns the UI in its first state. What it starts ends with ctx.
@@ -130,7 +133,7 @@ func New(ctx context.Context, cfg Config) Model {
 	m := Model{
 		aside: cfg.Aside, webPage: cfg.WebPage, line: cfg.CommandLine,
 		feed: newFeed(ctx, cfg.Client), calls: newCalls(ctx, cfg.Client),
-		tabs: tabs(), ascii: !unicodeIn(cfg.Env), mouse: true, w: 80, h: 24,
+		tabs: tabs(), ascii: !unicodeIn(cfg.Env), mouse: true, w: 80, h: 24, frame: new(tea.View),
 	}
 	m.name, m.noColor = cfg.Name, variables(cfg.Env)["NO_COLOR"] != ""
 	m.connect(cfg)
@@ -183,6 +186,7 @@ type openedMsg struct{}
 // Update folds one message.
 func (m Model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	var cmd tea.Cmd
+	m.reuseFrame = false
 	switch msg := msg.(type) {
 	case openedMsg:
 		cmd = m.tell(0, view.Opened{})
@@ -190,6 +194,7 @@ func (m Model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		m.w, m.h = max(0, msg.Width), max(0, msg.Height)
 	case tickMsg:
 		m.c.Now = time.Time(msg)
+		m.reuseFrame = m.c.Now.Sub(m.c.At) < time.Second // the next status or tick draws it
 		if m.aside != nil {
 			m.beside = m.aside()
 		}
@@ -324,6 +329,9 @@ const (
 
 // View draws the window.
 func (m Model) View() tea.View {
+	if m.reuseFrame {
+		return *m.frame
+	}
 	lines := m.lines()
 	for i, l := range lines {
 		if m.ascii {
@@ -337,5 +345,6 @@ func (m Model) View() tea.View {
 	if m.mouse {
 		v.MouseMode = tea.MouseModeCellMotion
 	}
+	*m.frame = v
 	return v
 }

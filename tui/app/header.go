@@ -60,7 +60,7 @@ func (m Model) header() string {
 	room = m.w - draw.Width(left) - 2
 	right := draw.Join(room,
 		draw.Part{Text: who, Spare: 1},
-		draw.Part{Text: m.c.At.Format(time.TimeOnly), Spare: 2}, // not Now: a tick would draw the window again
+		draw.Part{Text: m.c.At.Format(time.TimeOnly), Spare: 2},
 		draw.Part{})
 	return left + draw.Dim.In(draw.Right(right, room+2))
 }

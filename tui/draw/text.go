@@ -149,6 +149,9 @@ func Cut(line string, w int) string {
 
 // Fit makes a line exactly w columns wide.
 func Fit(line string, w int) string {
+	if have := Width(line); w > 0 && have <= w {
+		return line + strings.Repeat(" ", w-have)
+	}
 	line = Cut(line, w)
 	return line + strings.Repeat(" ", max(0, w-Width(line)))
 }
