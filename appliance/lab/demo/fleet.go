@@ -66,6 +66,7 @@ type fleet struct {
 	mu       sync.Mutex
 	idle     []*member
 	up       int // calls under way
+	pace     pace
 	res      Result
 	audioBad bool
 	why      map[string]int // reasons of failures; at most maxReasons
@@ -293,6 +294,7 @@ func (f *fleet) call(ctx context.Context, a, b *member) {
 		return
 	}
 	f.res.CallsOK++
+	f.pace = f.pace.after(out.Setup - ring)
 	if a.node != b.node {
 		f.res.CrossNodeCalls++
 	}

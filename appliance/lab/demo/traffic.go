@@ -60,7 +60,7 @@ func figures(f *fleet, w *web) string {
 
 // repeat starts do at random intervals around a mean until ctx ends, at most limit at
 // a time, and waits for those that are under way.
-func repeat(ctx context.Context, mean time.Duration, limit int, do func()) {
+func (f *fleet) repeat(ctx context.Context, mean time.Duration, limit int, do func()) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	slots := make(chan struct{}, limit)
@@ -73,9 +73,12 @@ func repeat(ctx context.Context, mean time.Duration, limit int, do func()) {
 			})
 		default:
 		}
+		f.mu.Lock()
+		interval := f.pace.stretch(mean)
+		f.mu.Unlock()
 		select {
 		case <-ctx.Done():
-		case <-time.After(rand.N(2 * mean)):
+		case <-time.After(rand.N(2 * interval)):
 		}
 	}
 }
@@ -83,7 +86,7 @@ func repeat(ctx context.Context, mean time.Duration, limit int, do func()) {
 // callUntil makes calls between idle phones until ctx ends. Calls that are up then
 // end normally, unless abort ends too.
 func (f *fleet) callUntil(ctx, abort context.Context) {
-	repeat(ctx, callInterval, callsAtOnce, func() {
+	f.repeat(ctx, callInterval, callsAtOnce, func() {
 		if a, b, ok := f.pair(); ok {
 			f.call(abort, a, b)
 		}
@@ -92,7 +95,7 @@ func (f *fleet) callUntil(ctx, abort context.Context) {
 
 // refreshUntil re-registers idle phones until ctx ends.
 func (f *fleet) refreshUntil(ctx, abort context.Context) {
-	repeat(ctx, refreshInterval, registerAtOnce, func() {
+	f.repeat(ctx, refreshInterval, registerAtOnce, func() {
 		if m := f.idlePhone(); m != nil {
 			f.refresh(abort, m)
 		}
