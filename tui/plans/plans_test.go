@@ -174,6 +174,7 @@ func TestOtherEndsOfAPlan(t *testing.T) {
 		{"another kind of error", view.Answer{Name: "plan", Err: errors.New("EOF")}, "EOF"},
 		{"an answer that is too late", view.Answer{Name: "run", More: true, Value: api.PlanProgress{Step: 1}}, ""},
 		{"unknown", view.Answer{Name: "run", Value: api.PlanResult{Result: api.Unknown, Steps: []api.StepResult{{Result: api.Unknown, Error: "the leader is gone"}}}}, "the leader is gone"},
+		{"what to do after an unknown result", view.Answer{Name: "run", Value: api.PlanResult{Result: api.Unknown}}, "plan again"},
 		{"names of an enemy", planned(odd), "Cancel"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -157,6 +157,9 @@ func (d Dialog) done(c *view.Context, p *page) {
 	if d.request.Kind == api.NodeFailover && d.result.Result == api.Done {
 		p.field("Next", draw.Normal, d.request.Target+" stays a standby until you give it back")
 	}
+	if d.result.Result == api.Unknown {
+		p.field("Next", draw.Normal, "see Events (8), and plan again for what is left")
+	}
 }
 
 func goodIf(ok bool) draw.Style {
