@@ -12,7 +12,7 @@ import (
 // TestShapesOfClusters registers, calls and cuts the power in every shape that a
 // cluster may have besides the usual one.
 func TestShapesOfClusters(t *testing.T) {
-	t.Parallel()
+	// Not parallel: beside the shared clusters, five race-built nodes starve on two slow cores.
 	for _, tt := range []struct {
 		name      string
 		workers   workersOf
