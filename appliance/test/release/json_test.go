@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // ordered is a JSON object in the order of its file, for commands that build on each other.
@@ -143,11 +144,23 @@ func compare(path string, got, want any, growing bool) error {
 		}
 		return nil
 	default:
-		if got == want {
+		if got == want || got == storedTime(want) {
 			return nil
 		}
 	}
 	return fmt.Errorf("%s: got %v, want %v", path, got, want)
+}
+
+// storedTime returns the time that release 87528a0 had stored where it printed v. That
+// release passed microseconds as floats, and so printed 30.354 as 30.353999853.
+// Other values are returned as they are.
+func storedTime(v any) any {
+	text, _ := v.(string)
+	at, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil {
+		return v
+	}
+	return at.Round(time.Microsecond).Format(time.RFC3339Nano)
 }
 
 func TestAdditionsPassAndRemovalsFail(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -81,9 +82,14 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		early := account{AOR: "sip:1001@" + clusterDomain, User: "1001@" + clusterDomain, Password: e2e.Password, Algorithm: "MD5"}
 		upgraded.setPassword(t, "add", "1001", early.Password)
 		upgraded.wantShortName(t, early, false) // the older controllers could not store it
+		u.lead(leader)
+		if err := u.command(followers[0], "node failover "+followers[0].Name+" --yes"); !strings.Contains(fmt.Sprint(err), "the leader runs an older version") {
+			t.Fatalf("a node failover under the old leader: got %v, want a refusal", err)
+		}
 		u.failOver(followers[0], followers[0])
 		u.failOver(followers[1], followers[0])
 		u.wantDashboard(followers[0], 2)
+		u.lead(leader)
 		u.kill(leader)
 		u.upgrade(followers[1], today)
 		u.kill(followers[0])
@@ -197,8 +203,17 @@ func (u *upgrade) kill(n *localcluster.Node) {
 	u.giveBack(n)
 }
 
-// failOver fails a node over and gives it back, with the commands of an upgraded node.
+// lead makes a node the leader.
+func (u *upgrade) lead(n *localcluster.Node) {
+	if u.cluster.Leader(hangContext(u.t)) != n.Name {
+		check(u.t, u.command(n, "controller transfer "+n.Name+" --yes"))
+	}
+	u.waitFor(n.Name+" is the leader", n, func(s api.Status) bool { return s.Leader == n.Name })
+}
+
+// failOver fails a node over and gives it back, under an upgraded leader.
 func (u *upgrade) failOver(n, upgraded *localcluster.Node) {
+	u.lead(upgraded)
 	u.rehearse(fmt.Sprintf("fail over %s (%s)", n.Name, u.versions[n.Name]), func() error {
 		return u.command(upgraded, "node failover "+n.Name+" --yes")
 	})
@@ -207,6 +222,7 @@ func (u *upgrade) failOver(n, upgraded *localcluster.Node) {
 			!slices.ContainsFunc(s.Workers, func(w api.Worker) bool { return slices.Contains(n.Workers, w.Serving) }) &&
 			slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Holder != "" && o.Holder != n.Name })
 	})
+	u.lead(upgraded)
 	u.rehearse("node giveback "+n.Name, func() error { return u.command(upgraded, "node giveback "+n.Name+" --yes") })
 	u.waitUntilHome()
 }
