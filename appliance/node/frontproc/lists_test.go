@@ -317,7 +317,8 @@ func large(b *testing.B) (p *Process) {
 	for i := range 16 {
 		name := fmt.Sprintf("m%02d", i)
 		w := n.over(n.remote(name, 2+i))
-		w.hello(name)
+		hold(w, name, 2+i, uint64(2+i))
+		w.tell(rpc.Follow, rpc.FollowMsg{}) // ends the feed: no copies of the state in this process
 		w.propose(state.Command{PutNode: &state.Node{Name: name, ClusterAddr: fmt.Sprintf("127.0.0.9:%d", 7400+i), Service: n.host(2 + i), P: 5060, I: 4060, S: 6060}})
 		load := rpc.LoadMsg{CPU: 0.5, Memory: 1}
 		var own []uint32
