@@ -91,6 +91,7 @@ func (c *console) moves(key, kind string) (target, outage string) {
 			end := c.sees(`Result +(done|rolled back)(?:, longest outage ([0-9.]+) ms)?|Nothing was (?:done|changed)`)
 			if end[1] == "done" {
 				kept := c.sees(`Kept +(\d+) of (\d+) registrations(?: and (\d+) of (\d+) call legs)?`) // those of the plan may have ended
+				c.sees(`leader n\d  quorum`)
 				c.keep(kind + " result")
 				if kept[1] != kept[2] || kept[3] != kept[4] {
 					c.t.Errorf("after the %s of %s: %s", kind, target, kept[0])
