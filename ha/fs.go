@@ -34,6 +34,18 @@ type file interface {
 	Sync() error // data and size
 }
 
+// FileSystem and File are what a simulated disk implements: see Options.On.
+type (
+	FileSystem = fileSystem
+	File       = file
+)
+
+// On returns the options of a journal on fs; nil is the disk of the machine.
+func (o Options) On(fs FileSystem) Options {
+	o.fs = fs
+	return o
+}
+
 // disk is the fileSystem of the machine.
 type disk struct{}
 

@@ -37,7 +37,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -48,6 +47,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
@@ -91,6 +91,8 @@ type Member struct {
 
 // Config says who this member is and where it keeps its log.
 type Config struct {
+	Machine machine.Machine
+
 	Node      string
 	ClusterID string
 	DataDir   string // made if need be; belongs to this package
@@ -104,7 +106,7 @@ type Config struct {
 	// member only comes back to it.
 	Begun bool
 	// OnStall is called once when this member has to end: it leads and makes no
-	// progress, or its disk fails or hangs. nil: os.Exit(3).
+	// progress, or its disk fails or hangs. nil: Machine.Exit(3).
 	OnStall func()
 	Log     *slog.Logger // nil: slog.Default()
 
@@ -171,7 +173,7 @@ func start(cfg Config) (*Controller, error) {
 		cfg.Log = slog.Default()
 	}
 	if cfg.OnStall == nil {
-		cfg.OnStall = func() { os.Exit(3) }
+		cfg.OnStall = func() { cfg.Machine.Exit(3) }
 	}
 	if cfg.watchPeriod == 0 {
 		cfg.watchPeriod, cfg.stallTime = watchPeriod, stallTime
@@ -189,6 +191,9 @@ func start(cfg Config) (*Controller, error) {
 		return nil, err
 	}
 	if err := claim(cfg.DataDir, cfg.ClusterID, cfg.Node, members); err != nil {
+		return nil, err
+	}
+	if err := cfg.Machine.AwaitDisk(cfg.DataDir); err != nil {
 		return nil, err
 	}
 	if err := probe(cfg.DataDir); err != nil {
@@ -298,6 +303,7 @@ func (c *Controller) open() (err error) {
 	c.disk = newDisk(c.ctx, logs, votes, func(err error) {
 		c.stall("controller disk is not writable; stopping until it recovers", "err", err)
 	})
+	c.disk.machine, c.disk.dir = c.cfg.Machine, c.cfg.DataDir
 	logs, err = raft.NewLogCache(512, c.disk)
 	if err != nil {
 		return fmt.Errorf("open log: %w", err)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"bellwether/controller/machine"
 )
 
 // diskLooks is how often, within the time after which a disk counts as hanging,
@@ -43,6 +45,9 @@ type disk struct {
 	ctx   context.Context // ends with the member
 	fail  func(error)     // may be called more than once
 
+	machine machine.Machine
+	dir     string
+
 	mu    sync.Mutex
 	next  uint64
 	under map[uint64]time.Time // writes that are under way, by when they began
@@ -59,7 +64,10 @@ func (d *disk) write(do func() error) error {
 	id := d.next
 	d.under[id] = time.Now()
 	d.mu.Unlock()
-	err := do()
+	err := d.machine.AwaitDisk(d.dir)
+	if err == nil {
+		err = do()
+	}
 	d.mu.Lock()
 	delete(d.under, id)
 	d.mu.Unlock()

@@ -20,12 +20,15 @@ import (
 
 	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
 )
 
 // Config is what a Coordinator uses.
 type Config struct {
+	Machine machine.Machine
+
 	Node        string
 	Controllers []mesh.Member
 	Controller  *consensus.Controller
@@ -39,7 +42,7 @@ type Config struct {
 func New(cfg Config) *Coordinator {
 	o := &Coordinator{
 		ctl: cfg.Controller, mesh: cfg.Mesh, node: cfg.Node, size: len(cfg.Controllers), log: cfg.Log,
-		yield: cfg.Hub.Yield, serves: cfg.Hub.Serving,
+		yield: cfg.Hub.Yield, serves: cfg.Hub.Serving, now: cfg.Machine.Now,
 		counts: newTakeovers(), instance: rand.Uint64() | 1, wake: make(chan struct{}, 1), processes: map[process]uint64{},
 	}
 	o.answers(cfg.Controllers)

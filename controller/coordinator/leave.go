@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"bellwether/controller/consensus"
-	"bellwether/ha/lease"
 )
 
 const (
@@ -38,7 +37,7 @@ func (o *Coordinator) leave(ctx context.Context) error {
 	if !others {
 		return nil
 	}
-	began := lease.Now()
+	began := o.now()
 	for {
 		err := o.leaveHere(ctx, o.node, o.instance)
 		if errors.Is(err, consensus.ErrNoLeader) {
@@ -48,7 +47,7 @@ func (o *Coordinator) leave(ctx context.Context) error {
 			return nil
 		}
 		_, led := o.ctl.Leader()
-		if ctx.Err() != nil || !led && lease.Now()-began > leaveNoLeader {
+		if ctx.Err() != nil || !led && o.now()-began > leaveNoLeader {
 			return fmt.Errorf("hand over before shutdown: %w", err)
 		}
 		select {
@@ -79,7 +78,7 @@ func (o *Coordinator) leaveHere(ctx context.Context, node string, instance uint6
 	tick := time.NewTicker(leaveAgain)
 	defer tick.Stop()
 	for {
-		now := lease.Now()
+		now := o.now()
 		o.mu.Lock()
 		r := o.reign
 		left := false

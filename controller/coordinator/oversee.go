@@ -14,7 +14,6 @@ import (
 	"bellwether/controller/failover"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
-	"bellwether/ha/lease"
 )
 
 // What controllers ask the leader's overseer.
@@ -116,5 +115,5 @@ func (o *Coordinator) groupsHere() ([]failover.Group, error) {
 	if o.reign == nil {
 		return nil, consensus.ErrNoLeader
 	}
-	return o.reign.machine.Report(o.view(o.reign, lease.Now())), nil
+	return o.reign.machine.Report(o.view(o.reign, o.now())), nil
 }

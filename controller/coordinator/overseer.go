@@ -42,6 +42,7 @@ type Coordinator struct {
 	node   string
 	size   int // controllers
 	log    *slog.Logger
+	now    func() time.Duration // the lease clock
 	yield  func(ctx context.Context, node string, m rpc.YieldMsg) (rpc.YieldReply, error)
 	serves func(g state.GroupID) (node string, found rpc.Held)
 
@@ -106,7 +107,7 @@ func (o *Coordinator) Run(ctx context.Context) {
 
 // lead oversees while this controller leads.
 func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
-	now := lease.Now()
+	now := o.now()
 	elected := now - time.Since(l.Elected)
 	cold := l.Contact.IsZero() && o.ended == 0
 	r := &reign{
@@ -114,7 +115,7 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 		machine: failover.Begin(now, cold), sight: sight{last: now},
 		heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{}, renewals: make(chan *renewal, maxRenewals),
 	}
-	defer func() { o.ended = lease.Now() }()
+	defer func() { o.ended = o.now() }()
 	o.mu.Lock()
 	o.reign = r
 	o.mu.Unlock()
@@ -140,7 +141,7 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 
 // followed takes a controller's word that it has turned to this leader.
 func (o *Coordinator) followed(node string, f consensus.Followed) {
-	now := lease.Now()
+	now := o.now()
 	votes := o.ctl.Members()[node]
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -158,7 +159,7 @@ func (o *Coordinator) followed(node string, f consensus.Followed) {
 func (o *Coordinator) pause(r *reign) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now, pause := lease.Now(), time.Until(cadence.Next(time.Now(), stepEvery))
+	now, pause := o.now(), time.Until(cadence.Next(time.Now(), stepEvery))
 	for n := range o.ctl.State().Nodes() {
 		for _, g := range []*lease.Grantor{r.workers, r.fronts} {
 			if left := g.Ends(n.Name) - now; left > 0 {
@@ -211,7 +212,7 @@ func (o *Coordinator) look() {
 // step decides, and has what was decided committed, until nothing is left to do.
 func (o *Coordinator) step(r *reign) {
 	for r.ctx.Err() == nil {
-		now := lease.Now()
+		now := o.now()
 		o.mu.Lock()
 		if !r.sight.clear(now) {
 			o.mu.Unlock()
@@ -249,7 +250,7 @@ func (o *Coordinator) step(r *reign) {
 		refused := false
 		for i, res := range results {
 			refused = refused || res.Err != nil
-			o.tell(&act.Commands[i], res, lease.Now()-now)
+			o.tell(&act.Commands[i], res, o.now()-now)
 		}
 		if refused {
 			return
@@ -339,7 +340,7 @@ func (o *Coordinator) grant(r *reign) {
 		for len(r.renewals) > 0 {
 			waiting = append(waiting, <-r.renewals)
 		}
-		asked := lease.Now()
+		asked := o.now()
 		if err := o.ctl.Verify(r.ctx); err != nil {
 			for _, w := range waiting {
 				w.reply <- rpc.RenewReply{}
@@ -347,7 +348,7 @@ func (o *Coordinator) grant(r *reign) {
 			continue
 		}
 		o.mu.Lock()
-		now := lease.Now()
+		now := o.now()
 		r.sight.confirmed(asked, now)
 		st := o.ctl.State() // no takeover fits between it and the look at the fences
 		ended := false
@@ -393,7 +394,7 @@ func (o *Coordinator) renewHere(ctx context.Context, m rpc.RenewMsg, front bool)
 	if r == nil {
 		return rpc.RenewReply{}, consensus.ErrNoLeader
 	}
-	w := &renewal{msg: m, front: front, came: lease.Now(), reply: make(chan rpc.RenewReply, 1)}
+	w := &renewal{msg: m, front: front, came: o.now(), reply: make(chan rpc.RenewReply, 1)}
 	select {
 	case r.renewals <- w:
 	default:
@@ -446,7 +447,7 @@ func (o *Coordinator) beat(ctx context.Context) {
 func (o *Coordinator) hold(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, beatWithin)
 	defer cancel()
-	asked := lease.Now()
+	asked := o.now()
 	m := rpc.RenewMsg{Node: o.node, Instance: o.instance}
 	reply, err := o.renewHere(ctx, m, true)
 	if errors.Is(err, consensus.ErrNoLeader) {
@@ -496,7 +497,7 @@ func (o *Coordinator) carryOut(r *reign, sw failover.Switch) {
 	o.mu.Lock()
 	delete(r.busy, sw.Group)
 	if err != nil {
-		r.machine.Switched(sw.Group, lease.Now())
+		r.machine.Switched(sw.Group, o.now())
 	}
 	o.mu.Unlock()
 	switch {

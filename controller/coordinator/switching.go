@@ -11,7 +11,6 @@ import (
 	"bellwether/controller/plan"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
-	"bellwether/ha/lease"
 )
 
 type switchRequest struct {
@@ -95,7 +94,7 @@ func unheard(api.Outcome) {}
 
 // force is called with the group busy.
 func (o *Coordinator) force(ctx context.Context, r *reign, q switchRequest) (done plan.Switched, err error) {
-	began := lease.Now()
+	began := o.now()
 	st := o.ctl.State()
 	g, ok := st.Group(q.Group)
 	if !ok {
@@ -127,7 +126,7 @@ func (o *Coordinator) force(ctx context.Context, r *reign, q switchRequest) (don
 		return done, err
 	}
 	found, err := o.given(ctx, g, q.To)
-	done.Outage = lease.Now() - began
+	done.Outage = o.now() - began
 	if err == nil && had != nil {
 		done.Handover = handover(*had, found)
 	}
@@ -140,7 +139,7 @@ func (o *Coordinator) waitOut(ctx context.Context, r *reign, node string) error 
 	defer tick.Stop()
 	for {
 		o.mu.Lock()
-		over := r.workers.Over(node, lease.Now())
+		over := r.workers.Over(node, o.now())
 		if over {
 			r.fenced[node]++
 		}
@@ -184,7 +183,7 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 	yctx, cancel := context.WithTimeout(ctx, letGoWithin)
 	defer cancel()
 	now(api.Draining)
-	began := lease.Now()
+	began := o.now()
 	let, err := o.yield(yctx, server.Node, rpc.YieldMsg{Group: id, Epoch: g.Epoch})
 	if err != nil {
 		return done, err
@@ -210,7 +209,7 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 	}
 	o.counts.total.WithLabelValues(string(state.Planned)).Inc()
 	found, err := o.given(ctx, g, to)
-	done.Outage = lease.Now() - began
+	done.Outage = o.now() - began
 	if err != nil {
 		return done, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/link"
+	"bellwether/controller/machine"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -101,7 +102,7 @@ func (f *Front) connect(ctx context.Context, s *stream) {
 		LocalAddr: &net.TCPAddr{IP: s.at.addr.Addr().AsSlice()},
 		Control:   prepare(tune), KeepAliveConfig: keepAlives,
 	}
-	c, err := d.DialContext(ctx, network("tcp", s.remote.Addr()), s.remote.String())
+	c, err := f.machine.Dial(ctx, d, network("tcp", s.remote.Addr()), s.remote.String())
 	f.streams.dialEnded(s.remote.Addr())
 	if err != nil {
 		s.close(DialFailed)
@@ -110,7 +111,7 @@ func (f *Front) connect(ctx context.Context, s *stream) {
 		return
 	}
 	f.streams.dialled.Add(1)
-	nc := c.(*net.TCPConn)
+	nc := c.(machine.TCPConn)
 	s.mu.Lock()
 	s.cancel() // of the dial
 	s.nc = nc

@@ -41,6 +41,7 @@ import (
 	"bellwether/controller/guard"
 	"bellwether/controller/hep"
 	"bellwether/controller/link"
+	"bellwether/controller/machine"
 	"bellwether/controller/policy"
 	"bellwether/controller/state"
 	"bellwether/cscf/home"
@@ -75,6 +76,8 @@ type Entry struct {
 
 // Config says what a front is.
 type Config struct {
+	Machine machine.Machine
+
 	Node    string
 	Entries []Entry // as for Listen; New fails if one of them cannot be opened
 	// Sockets per entry that share its port, each with a reader of its own.
@@ -111,6 +114,8 @@ type Cluster interface {
 // Front is the SIP front of a node. Its methods may be called from any
 // goroutine.
 type Front struct {
+	machine machine.Machine
+
 	node     string
 	cluster  Cluster
 	log      *slog.Logger
@@ -157,7 +162,8 @@ type Front struct {
 // message is dropped.
 func New(cfg Config, cl Cluster) (*Front, error) {
 	f := &Front{
-		node: cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
+		machine: cfg.Machine,
+		node:    cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
 		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks, home: cfg.Home, hep: cfg.HEP,
 	}
 	if f.guard == nil {

@@ -208,7 +208,7 @@ func (f *Front) open(e Entry) (*listener, error) {
 			sockets = runtime.GOMAXPROCS(0)
 		}
 	}
-	l, err := listen(e, f.tls != nil && kind == state.PCSCF, sockets, &f.count)
+	l, err := f.listen(e, f.tls != nil && kind == state.PCSCF, sockets, &f.count)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"syscall"
 
+	"bellwether/controller/machine"
 	"bellwether/controller/wire"
 )
 
@@ -20,7 +21,7 @@ const (
 // what is left then is for the goroutine of the socket.
 type socket struct {
 	*listener
-	conn *net.UDPConn
+	conn machine.UDPConn
 	raw  syscall.RawConn
 	wake chan struct{} // holds one element when the goroutine is to write
 	done chan struct{}
@@ -42,7 +43,7 @@ type outgoing struct {
 	bytes     []byte
 }
 
-func newSocket(l *listener, conn *net.UDPConn) *socket {
+func newSocket(l *listener, conn machine.UDPConn) *socket {
 	raw, _ := conn.SyscallConn() // fails for nil only
 	return &socket{
 		listener: l, conn: conn, raw: raw, writer: wire.NewWriter(raw),

@@ -1,13 +1,13 @@
 package front
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"net/netip"
 	"syscall"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/cscf/sipmsg"
 
 	"golang.org/x/sys/unix"
@@ -23,8 +23,8 @@ type listener struct {
 	id      uint16
 	addr    netip.AddrPort
 	sockets []*socket
-	tcp     *net.TCPListener
-	secure  *net.TCPListener // for TLS; nil: there is none
+	tcp     net.Listener
+	secure  net.Listener // for TLS; nil: there is none
 	count   *counters
 	opened  time.Time
 }
@@ -43,14 +43,14 @@ func (l *listener) close() {
 
 // listen opens the sockets of an entry. Where any port will do, one is looked
 // for that both protocols have free.
-func listen(e Entry, secure bool, n int, count *counters) (*listener, error) {
+func (f *Front) listen(e Entry, secure bool, n int, count *counters) (*listener, error) {
 	for try := 0; ; try++ {
-		l, err := listenUDP(e, n, count)
+		l, err := f.listenUDP(e, n, count)
 		if err != nil {
 			return nil, err
 		}
-		if l.tcp, err = listenTCP(l.addr); err == nil && secure {
-			l.secure, err = listenTCP(sipmsg.TLS.At(l.addr))
+		if l.tcp, err = f.listenTCP(l.addr); err == nil && secure {
+			l.secure, err = f.listenTCP(sipmsg.TLS.At(l.addr))
 		}
 		if err == nil {
 			return l, nil
@@ -73,10 +73,10 @@ func (l *listener) toward(remote netip.AddrPort) *socket {
 }
 
 // listenUDP opens n sockets at an address.
-func listenUDP(e Entry, n int, count *counters) (*listener, error) {
+func (f *Front) listenUDP(e Entry, n int, count *counters) (*listener, error) {
 	// Sockets that share a port would share it with another process, too.
 	// A socket that does not share tells whether it is taken.
-	conn, err := openUDP(e.Addr, 0)
+	conn, err := f.openUDP(e.Addr, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func listenUDP(e Entry, n int, count *counters) (*listener, error) {
 	}
 	conn.Close()
 	for range n {
-		conn, err := openUDP(l.addr, unix.SO_REUSEPORT)
+		conn, err := f.openUDP(l.addr, unix.SO_REUSEPORT)
 		if err != nil {
 			l.close()
 			return nil, err
@@ -100,7 +100,7 @@ func listenUDP(e Entry, n int, count *counters) (*listener, error) {
 
 // openUDP opens a socket. share is the option by which others may have its port, 0:
 // nobody may.
-func openUDP(addr netip.AddrPort, share int) (*net.UDPConn, error) {
+func (f *Front) openUDP(addr netip.AddrPort, share int) (machine.UDPConn, error) {
 	lc := net.ListenConfig{Control: prepare(func(fd int) error {
 		enlarge(fd, unix.SO_RCVBUFFORCE, unix.SO_RCVBUF)
 		enlarge(fd, unix.SO_SNDBUFFORCE, unix.SO_SNDBUF)
@@ -109,11 +109,7 @@ func openUDP(addr netip.AddrPort, share int) (*net.UDPConn, error) {
 		}
 		return nil
 	})}
-	pc, err := lc.ListenPacket(context.Background(), network("udp", addr.Addr()), addr.String())
-	if err != nil {
-		return nil, err
-	}
-	return pc.(*net.UDPConn), nil
+	return f.machine.ListenUDP(lc, network("udp", addr.Addr()), addr)
 }
 
 // network is the name of a protocol over the address family of ip.

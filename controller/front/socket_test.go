@@ -15,7 +15,7 @@ import (
 )
 
 func TestSocketQueueIsBounded(t *testing.T) {
-	l, err := listenUDP(Entry{'p', netip.MustParseAddrPort("127.0.0.1:0")}, 1, &counters{})
+	l, err := new(Front).listenUDP(Entry{'p', netip.MustParseAddrPort("127.0.0.1:0")}, 1, &counters{})
 	if err != nil {
 		t.Fatal(err)
 	}

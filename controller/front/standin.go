@@ -33,7 +33,7 @@ func (f *Front) StandIn(entries []Entry) error {
 		if next[e] = old[e]; next[e] != nil {
 			continue
 		}
-		conn, err := openUDP(e.Addr, unix.SO_REUSEADDR)
+		conn, err := f.openUDP(e.Addr, unix.SO_REUSEADDR)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("stand in at %s: %w", e.Addr, err))
 			delete(next, e)

@@ -15,6 +15,8 @@ import (
 
 	"bellwether/controller/guard"
 	"bellwether/controller/link"
+	"bellwether/controller/machine"
+	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -31,13 +33,9 @@ const (
 
 // listenTCP opens the accepting socket of an entry. Connections inherit its
 // options.
-func listenTCP(addr netip.AddrPort) (*net.TCPListener, error) {
+func (f *Front) listenTCP(addr netip.AddrPort) (net.Listener, error) {
 	lc := net.ListenConfig{Control: prepare(tune), KeepAliveConfig: keepAlives}
-	l, err := lc.Listen(context.Background(), network("tcp", addr.Addr()), addr.String())
-	if err != nil {
-		return nil, err
-	}
-	return l.(*net.TCPListener), nil
+	return f.machine.Listen(lc, network("tcp", addr.Addr()), addr.String())
 }
 
 // keepAlives find peers that went without a word, at a rate that a phone's
@@ -69,7 +67,7 @@ type stream struct {
 	prev, next *stream // among the unbound ones; guarded by streams.mu, nil for a bound one
 
 	mu        sync.Mutex // guards the rest
-	nc        *net.TCPConn
+	nc        machine.TCPConn
 	queue     []queued
 	bytes     int    // in queue, and in the hands of the writer
 	asker     sender // of the last request sent over one that was dialled
@@ -91,9 +89,9 @@ func (s *stream) flow() sipmsg.Flow {
 func (s *stream) active(now time.Time) { s.last.Store(now.UnixMilli()) }
 
 // accept takes connections at an entry until it is closed.
-func (f *Front) accept(l *listener, port *net.TCPListener) {
+func (f *Front) accept(l *listener, port net.Listener) {
 	for {
-		nc, err := port.AcceptTCP()
+		c, err := port.Accept()
 		if err != nil {
 			if f.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return
@@ -106,6 +104,7 @@ func (f *Front) accept(l *listener, port *net.TCPListener) {
 			}
 			continue
 		}
+		nc := c.(machine.TCPConn)
 		remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort()
 		s := &stream{front: f, at: l, remote: netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nc: nc}
 		if port == l.secure {
@@ -116,7 +115,7 @@ func (f *Front) accept(l *listener, port *net.TCPListener) {
 }
 
 // admit serves a connection that was accepted, or closes it.
-func (f *Front) admit(s *stream, nc *net.TCPConn) {
+func (f *Front) admit(s *stream, nc machine.TCPConn) {
 	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.guard.Connect(s.remote.Addr(), time.Now()).Passes()
 	if ok {
 		why, ok = f.take(s)
@@ -192,7 +191,7 @@ type reading struct {
 }
 
 // serve reads a connection until it ends.
-func (f *Front) serve(s *stream, nc *net.TCPConn) {
+func (f *Front) serve(s *stream, nc machine.TCPConn) {
 	in := inbound{stream: s, nc: nc, began: time.Now(), first: !s.dialled}
 	s.active(in.began)
 	why := in.read()
@@ -235,7 +234,7 @@ func (f *Front) cleanUp(s *stream) {
 // inbound is the reading side of a connection.
 type inbound struct {
 	*stream
-	nc     *net.TCPConn
+	nc     machine.TCPConn
 	framer sipmsg.Framer
 	held   int       // of framer, as counted in streams.held
 	began  time.Time // of the message that is incomplete, or of waiting for the first one
@@ -276,7 +275,7 @@ func (in *inbound) read() Ending {
 		}
 		r = f.streams.reads.Get().(*reading)
 		for {
-			n, failed = unix.Read(int(fd), r.buf[:])
+			n, failed = wire.TryRead(rc, fd, r.buf[:])
 			if failed != unix.EINTR {
 				break
 			}

@@ -20,6 +20,7 @@ import (
 
 	"bellwether/controller/front"
 	"bellwether/controller/link"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
@@ -42,6 +43,8 @@ type Certificate struct {
 
 // Config is what a Hub uses.
 type Config struct {
+	Machine machine.Machine
+
 	Node        string
 	Version     string
 	Controllers []mesh.Member

@@ -3,7 +3,6 @@ package hub
 import (
 	"context"
 	"errors"
-	"os"
 	"sync"
 	"time"
 
@@ -115,7 +114,7 @@ func (w *Hub) showTo(ctx context.Context, addr, node string) {
 	c := link.New(nc, mute{}, link.Options{})
 	stop := context.AfterFunc(ctx, c.Close)
 	defer stop()
-	hello := rpc.HelloMsg{Node: w.cfg.Node, Version: w.cfg.Version, PID: os.Getpid(), Front: true}
+	hello := rpc.HelloMsg{Node: w.cfg.Node, Version: w.cfg.Version, PID: w.cfg.Machine.PID(), Front: true}
 	_ = c.Notify(rpc.Hello, rpc.Encode(hello)) // Run says if the link is broken
 	w.shown.put(c, node, true)
 	defer w.shown.put(c, node, false)

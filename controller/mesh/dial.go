@@ -66,7 +66,7 @@ func (m *Mesh) dialVia(ctx context.Context, via, node, alpn string) (net.Conn, e
 }
 
 func (m *Mesh) dialDirect(ctx context.Context, addr, node, alpn string) (net.Conn, error) {
-	raw, err := m.dialer.DialContext(ctx, "tcp", addr)
+	raw, err := m.cfg.Machine.Dial(ctx, m.dialer, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

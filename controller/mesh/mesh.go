@@ -51,6 +51,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"bellwether/controller/machine"
 )
 
 // ErrClosed means that the mesh, or the listener, is closed.
@@ -74,6 +76,8 @@ const (
 
 // Config says who this node is and whom it trusts.
 type Config struct {
+	Machine machine.Machine
+
 	Addr             string                           // host:port to listen on; its address, if it is one, is also where connections come from
 	Certificate      func() (*tls.Certificate, error) // this node's; called for every handshake
 	CA               *x509.CertPool
@@ -123,7 +127,7 @@ func Listen(cfg Config) (*Mesh, error) {
 		return nil, fmt.Errorf("listen on mesh %s: %w", cfg.Addr, err)
 	}
 	lc := net.ListenConfig{KeepAliveConfig: keepAlive}
-	tcp, err := lc.Listen(m.ctx, "tcp", cfg.Addr)
+	tcp, err := cfg.Machine.Listen(lc, "tcp", cfg.Addr)
 	if err != nil {
 		m.cancel()
 		return nil, fmt.Errorf("listen on mesh %s: %w", cfg.Addr, err)

@@ -97,7 +97,7 @@ func (m *Mesh) relayTo(from net.Conn) (*tracked, error) {
 	if via, _ := w.now(); via != "" {
 		return nil, fmt.Errorf("the relay's link to node %s is down too", node)
 	}
-	raw, err := m.dialer.DialContext(ctx, "tcp", w.addr)
+	raw, err := m.cfg.Machine.Dial(ctx, m.dialer, "tcp", w.addr)
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,7 @@ import (
 	"bellwether/controller/front"
 	"bellwether/controller/guard"
 	"bellwether/controller/hub"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/monitor/notify"
 	"bellwether/controller/rpc"
@@ -31,6 +32,8 @@ import (
 
 // Config is what a Monitor uses.
 type Config struct {
+	Machine machine.Machine
+
 	Node       string
 	Probes     []netip.AddrPort // the node's own P-CSCF ports
 	Controller *consensus.Controller
@@ -57,7 +60,7 @@ type Monitor struct {
 // New returns a Monitor that learns through cfg.Hub what supervisors and the
 // other fronts report.
 func New(cfg Config) *Monitor {
-	mon := &Monitor{cfg: cfg, alarms: newAlarms(), ready: &prober{entries: cfg.Probes}}
+	mon := &Monitor{cfg: cfg, alarms: newAlarms(), ready: &prober{machine: cfg.Machine, entries: cfg.Probes}}
 	mon.ready.idle = func() bool { return withoutSIPEntries(cfg.Controller.State()) }
 	hub.Subscribe(cfg.Hub, hub.Supervisor, rpc.ChildExit, func(from hub.Peer, m rpc.ChildExitMsg) {
 		mon.Raise(alarm.ChildCrashed.Alarm(m.Child, from.Node, fmt.Sprintf("%s process of node %s exited (%s) at %s, restart %d",

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )
@@ -25,6 +26,7 @@ const (
 // address of the node's own P-CSCF entry over a real socket, which a worker must
 // answer.
 type prober struct {
+	machine machine.Machine
 	entries []netip.AddrPort
 	idle    func() bool // nothing is to be probed now; may be nil
 
@@ -41,7 +43,7 @@ func (p *prober) run(ctx context.Context) {
 			if p.idle != nil && p.idle() {
 				break
 			}
-			if err = probe(ctx, e, n); err != nil {
+			if err = p.probe(ctx, e, n); err != nil {
 				break
 			}
 		}
@@ -62,10 +64,10 @@ func (p *prober) run(ctx context.Context) {
 	}
 }
 
-func probe(ctx context.Context, entry netip.AddrPort, n int) error {
+func (p *prober) probe(ctx context.Context, entry netip.AddrPort, n int) error {
 	var d net.Dialer
 	d.LocalAddr = &net.UDPAddr{IP: entry.Addr().AsSlice()}
-	c, err := d.DialContext(ctx, "udp", entry.String())
+	c, err := p.machine.Dial(ctx, d, "udp", entry.String())
 	if err != nil {
 		return err
 	}

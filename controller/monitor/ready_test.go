@@ -77,7 +77,7 @@ func TestProbe(t *testing.T) {
 		{"", "no answer"},
 	} {
 		say(tt.answer)
-		switch err := probe(t.Context(), entry, 1); {
+		switch err := new(prober).probe(t.Context(), entry, 1); {
 		case tt.says == "" && err != nil, tt.says != "" && (err == nil || !strings.Contains(err.Error(), tt.says)):
 			t.Errorf("%q: %v", tt.answer, err)
 		}

@@ -127,7 +127,7 @@ func (at *addition) tell(now time.Duration) bool {
 func (a *Addresses) leased(c *link.Conn, m rpc.LeaseMsg) {
 	valid := min(time.Duration(m.ForMS)*time.Millisecond, lease.Length)
 	a.extended.Store(m.Extended)
-	a.until.Store(int64(lease.Now() + valid))
+	a.until.Store(int64(a.cfg.Machine.Now() + valid))
 	a.worker.Store(c)
 }
 
@@ -180,12 +180,12 @@ func (a *Addresses) Run(ctx context.Context, failed func(error)) {
 		}
 	}()
 	for {
-		a.settle(lease.Now())
-		a.standIn(lease.Now())
+		a.settle(a.cfg.Machine.Now())
+		a.standIn(a.cfg.Machine.Now())
 		select {
 		case <-ctx.Done():
 			return
-		case <-cadence.After(a.period(lease.Now())):
+		case <-cadence.After(a.period(a.cfg.Machine.Now())):
 		case <-a.changed:
 		}
 	}
@@ -430,11 +430,11 @@ func Possible(cfg Config) (inUse bool, err error) {
 		}
 	}
 	for _, e := range a.cfg.Own {
-		u, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(e.Addr))
+		u, err := cfg.Machine.ListenUDP(net.ListenConfig{}, "udp", e.Addr)
 		if err == nil {
 			u.Close()
 			var t net.Listener
-			if t, err = net.Listen("tcp", e.Addr.String()); err == nil {
+			if t, err = cfg.Machine.Listen(net.ListenConfig{}, "tcp", e.Addr.String()); err == nil {
 				t.Close()
 			}
 		}

@@ -18,6 +18,7 @@ import (
 
 	"bellwether/controller/front"
 	"bellwether/controller/hub"
+	"bellwether/controller/machine"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
@@ -43,6 +44,8 @@ type Host interface {
 
 // Config describes the node and its machine.
 type Config struct {
+	Machine machine.Machine
+
 	Node         string
 	Own          []front.Entry // the SIP ports at the node's own service addresses
 	Interface    string        // for added addresses; "": chosen by subnet
@@ -65,7 +68,7 @@ type Config struct {
 func New(cfg Config) *Addresses {
 	a := &Addresses{
 		cfg:     cfg,
-		changed: make(chan struct{}, 1), lost: lease.Now(), added: map[netip.Addr]*addition{},
+		changed: make(chan struct{}, 1), lost: cfg.Machine.Now(), added: map[netip.Addr]*addition{},
 	}
 	hub.Subscribe(cfg.Hub, hub.WorkerProcess, rpc.Lease, func(from hub.Peer, m rpc.LeaseMsg) {
 		if from.Local {

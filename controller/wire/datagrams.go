@@ -25,6 +25,7 @@ type Datagram struct {
 // batch is what recvmmsg(2) and sendmmsg(2) are given, and what they answered.
 type batch struct {
 	conn    syscall.RawConn
+	virtual VirtualSocket // nil: conn is the kernel's
 	headers [Batch]struct {
 		unix.Msghdr
 		length uint32
@@ -82,6 +83,9 @@ type Reader struct {
 
 // NewReader returns the reader of a socket.
 func NewReader(conn syscall.RawConn) *Reader {
+	if v, ok := conn.(VirtualSocket); ok {
+		return &Reader{batch: batch{virtual: v}}
+	}
 	r := &Reader{buffer: make([]byte, Batch*room)}
 	r.init(conn, unix.SYS_RECVMMSG)
 	for i := range Batch {
@@ -92,6 +96,10 @@ func NewReader(conn syscall.RawConn) *Reader {
 
 // Read waits for datagrams. They are valid until the next Read.
 func (r *Reader) Read() ([]Datagram, error) {
+	if r.virtual != nil {
+		n, err := r.virtual.ReadBatch(r.got[:])
+		return r.got[:n], err
+	}
 	r.count, r.wait = Batch, true
 	n, err := r.result(r.conn.Read(r.call))
 	for i := range n {
@@ -107,6 +115,7 @@ type Writer struct{ batch }
 // NewWriter returns the writer of a socket.
 func NewWriter(conn syscall.RawConn) *Writer {
 	w := new(Writer)
+	w.virtual, _ = conn.(VirtualSocket)
 	w.init(conn, unix.SYS_SENDMMSG)
 	return w
 }
@@ -115,6 +124,9 @@ func NewWriter(conn syscall.RawConn) *Writer {
 // and that is not to be waited for. An error is about the very first one.
 func (w *Writer) Write(all []Datagram, wait bool) (int, error) {
 	all = all[:min(len(all), Batch)]
+	if w.virtual != nil {
+		return w.virtual.WriteBatch(all)
+	}
 	for i, d := range all {
 		w.set(i, d.Bytes)
 		w.names[i].set(d.Peer, &w.zones)

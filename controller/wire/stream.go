@@ -15,6 +15,7 @@ import (
 type Stream struct {
 	net.Conn
 	raw     syscall.RawConn // nil: it is no socket
+	virtual bool            // it is a simulated socket
 	in, out transfer
 	read    func(fd uintptr) bool
 	write   func(fd uintptr) bool
@@ -43,6 +44,9 @@ func NewStream(nc net.Conn) *Stream {
 	s := &Stream{Conn: nc}
 	if socket, ok := nc.(syscall.Conn); ok {
 		s.raw, _ = socket.SyscallConn() // then it counts as none
+	}
+	if _, s.virtual = s.raw.(VirtualStream); s.virtual {
+		s.raw = nil
 	}
 	s.read = func(fd uintptr) bool {
 		s.in.do(unix.SYS_RECVFROM, fd, 0)
@@ -95,6 +99,10 @@ func (s *Stream) Write(p []byte) (n int, err error) {
 // Offer writes as much as there is room for now, and returns how many bytes. What is
 // wrong shows when the rest is written.
 func (s *Stream) Offer(p []byte) int {
+	if s.virtual {
+		n, _ := s.Conn.Write(p)
+		return n
+	}
 	if s.raw == nil {
 		return 0
 	}

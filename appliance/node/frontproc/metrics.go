@@ -26,7 +26,7 @@ func (p *Process) serveMetrics(ctx context.Context, wg *sync.WaitGroup) error {
 	if at.Addr().Is4() {
 		network = "tcp4" // or 0.0.0.0 would include every IPv6 address
 	}
-	l, err := net.Listen(network, at.String())
+	l, err := p.os.Listen(net.ListenConfig{}, network, at.String())
 	if err != nil {
 		return fmt.Errorf("open the metrics port: %w", vip.ExplainBind("metrics.listen", err))
 	}

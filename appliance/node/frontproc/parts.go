@@ -35,7 +35,7 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 		return -lease.Length // never
 	}
 	p.front, err = front.New(front.Config{
-		Node: node, Guard: limits, Log: p.log, Gone: hub.FlowGone, Heard: heard, Clock: lease.Clock(),
+		Node: node, Guard: limits, Log: p.log, Gone: hub.FlowGone, Heard: heard, Clock: p.os.Clock(), Machine: p.os,
 		TLS: p.secure(), Trunks: cfg.TLS.Trunks, Home: cfg.Home(), HEP: p.hep,
 	}, p.ctl)
 	if err != nil {
@@ -43,11 +43,11 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 	}
 	p.hub = hub.New(hub.Config{
 		Node: node, Version: p.version, Controllers: controllers, Direct: cfg.Node.Isolation == config.None,
-		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate,
+		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate, Machine: p.os,
 	})
 	p.broadcasts = subscribeBroadcasts(p.hub)
 	p.coordinator = coordinator.New(coordinator.Config{
-		Node: node, Controllers: controllers, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log,
+		Node: node, Controllers: controllers, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log, Machine: p.os,
 	})
 	vc := p.machine()
 	vc.Front, vc.Hub, vc.State, vc.Wait, vc.LeaseEnds = p.front, p.hub, p.ctl.State, p.ctl.Wait, p.coordinator.LeaseEnds
@@ -59,7 +59,7 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 	}
 	p.monitor = monitor.New(monitor.Config{
 		Node: node, Probes: probes, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
-		Addresses: p.addresses, Notify: notify.New(node, targets(cfg), p.log), Log: p.log,
+		Addresses: p.addresses, Notify: notify.New(node, targets(cfg), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 	})
 	p.backend = backend.New(backend.Config{
@@ -73,7 +73,10 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 // machine describes the node and its machine to package vip.
 func (p *Process) machine() vip.Config {
 	vc := vip.Config{
-		Node: p.cfg.Node.Name, Own: entries(p.cfg), Interface: p.cfg.SIP.Interface, Host: host{hostaddr.Here()}, Log: p.log,
+		Node: p.cfg.Node.Name, Own: entries(p.cfg), Interface: p.cfg.SIP.Interface, Host: host{hostaddr.Here()}, Log: p.log, Machine: p.os,
+	}
+	if v := p.os.Virtual; v != nil {
+		vc.Host = v.(vip.Host)
 	}
 	for _, c := range p.cfg.Cluster.Controllers {
 		vc.ClusterAddrs = append(vc.ClusterAddrs, c.Address.Addr().Unmap())

@@ -20,7 +20,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -41,6 +40,7 @@ import (
 	"bellwether/controller/front"
 	"bellwether/controller/hep"
 	"bellwether/controller/hub"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/monitor"
 	"bellwether/controller/rpc"
@@ -58,6 +58,8 @@ const (
 
 // Options are what the node gives beside its configuration.
 type Options struct {
+	Machine machine.Machine
+
 	Version string
 	Log     *slog.Logger
 	Kinds   []role.Kind // whose Front hooks the process runs
@@ -75,6 +77,8 @@ type Options struct {
 
 // Process is a running front process.
 type Process struct {
+	os machine.Machine
+
 	cfg         *config.Config
 	version     string
 	log         *slog.Logger
@@ -118,14 +122,15 @@ func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelC
 	}
 	end(errStalled)
 	go m.Close() // a thread that hangs in a write would keep every connection open
-	time.AfterFunc(stalledExit, func() { os.Exit(3) })
+	time.AfterFunc(stalledExit, func() { p.os.Exit(3) })
 }
 
 // Run serves until ctx ends. It returns an error only when it cannot start, or
 // not close the log.
 func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
-	p := &Process{cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload}
+	p := &Process{os: o.Machine, cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload}
 	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
+	mc.Machine = p.os
 	for _, c := range cfg.Cluster.Controllers {
 		mc.Peers = append(mc.Peers, c.Address.Addr().Unmap())
 		mc.Members = append(mc.Members, mesh.Member{Name: c.Name, Addr: c.Address.String()})
@@ -150,7 +155,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	p.ctl, err = consensus.Start(ctx, consensus.Config{
 		Node: cfg.Node.Name, ClusterID: id.ClusterID, DataDir: filepath.Join(cfg.Node.DataDir, "raft"), Members: members, Mesh: m,
 		Init: &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
-		OnStall: func() { close(stalled) },
+		OnStall: func() { close(stalled) }, Machine: p.os,
 	})
 	loaded()
 	if err != nil {
@@ -173,7 +178,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	defer wg.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	local, err := admin.ListenPrivate(filepath.Join(cfg.Node.RunDir, rpc.SocketName))
+	local, err := p.listenUnix(admin.ListenPrivate, filepath.Join(cfg.Node.RunDir, rpc.SocketName))
 	if err != nil {
 		return err
 	}
@@ -205,7 +210,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	p.keepSecure(ctx, &wg)
 	p.startHooks(ctx, &wg, o.Kinds)
 	wg.Go(func() { p.serveJoins(ctx, m) })
-	adm, err := admin.Listen(cfg.AdminSocket())
+	adm, err := p.listenUnix(admin.Listen, cfg.AdminSocket())
 	if err != nil {
 		return err
 	}
@@ -245,6 +250,14 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		return err
 	}
 	return nil
+}
+
+// listenUnix opens a Unix socket with listen. A simulated socket has no file to protect.
+func (p *Process) listenUnix(listen func(path string) (net.Listener, error), path string) (net.Listener, error) {
+	if v := p.os.Virtual; v != nil {
+		return v.Listen("unix", path)
+	}
+	return listen(path)
 }
 
 // serve answers HTTP on l until ctx ends.

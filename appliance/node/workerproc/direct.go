@@ -60,7 +60,7 @@ const (
 )
 
 func newDirect(p *Process) *direct {
-	d := &direct{p: p, open: openUDP, guard: guard.New(Limits(p.cfg.Flood)), failing: map[netip.AddrPort]string{}}
+	d := &direct{p: p, open: p.openUDP, guard: guard.New(Limits(p.cfg.Flood)), failing: map[netip.AddrPort]string{}}
 	d.sockets.Store(&map[netip.AddrPort]datagrams{})
 	return d
 }

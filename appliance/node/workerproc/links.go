@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/sys/profile"
 	"bellwether/controller/link"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
 	"bellwether/cscf/role"
@@ -270,7 +270,7 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 	f := &front{Conn: link.New(nc, l.p, link.Options{Direct: l.p.cfg.Node.Isolation == config.None}), control: link.New(control, l.p, link.Options{}), node: node}
 	stop := context.AfterFunc(ctx, f.Close)
 	defer stop()
-	hello := rpc.HelloMsg{Node: l.p.cfg.Node.Name, Version: l.p.version, PID: os.Getpid(), Instance: l.p.instance}
+	hello := rpc.HelloMsg{Node: l.p.cfg.Node.Name, Version: l.p.version, PID: l.p.machine.PID(), Instance: l.p.instance}
 	f.tell(f.Conn, rpc.Hello, hello)
 	hello.Control = true
 	f.tell(f.control, rpc.Hello, hello)
@@ -290,11 +290,10 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 }
 
 // dialer dials the own front by its socket and the others over the mesh.
-func dialer(cfg *config.Config, m *mesh.Mesh) func(ctx context.Context, node string) (net.Conn, error) {
+func dialer(on machine.Machine, cfg *config.Config, m *mesh.Mesh) func(ctx context.Context, node string) (net.Conn, error) {
 	return func(ctx context.Context, node string) (net.Conn, error) {
 		if node == cfg.Node.Name {
-			var d net.Dialer
-			return d.DialContext(ctx, "unix", filepath.Join(cfg.Node.RunDir, rpc.SocketName))
+			return on.Dial(ctx, net.Dialer{}, "unix", filepath.Join(cfg.Node.RunDir, rpc.SocketName))
 		}
 		i := slices.IndexFunc(cfg.Cluster.Controllers, func(c config.Controller) bool { return c.Name == node })
 		return m.Dial(ctx, cfg.Cluster.Controllers[i].Address.String(), node, rpc.ALPN)

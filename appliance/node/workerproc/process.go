@@ -56,6 +56,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/sys/loading"
 	"bellwether/controller/crew"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/plan"
 	"bellwether/controller/rpc"
@@ -71,6 +72,8 @@ import (
 
 // Options are what the node gives beside its configuration.
 type Options struct {
+	Machine machine.Machine
+
 	Version   string
 	ClusterID string
 	Dialer    *mesh.Mesh  // for links to other nodes
@@ -84,6 +87,8 @@ type Options struct {
 
 // Process is a running worker process.
 type Process struct {
+	machine machine.Machine
+
 	cfg     *config.Config
 	now     func() *config.Config
 	version string
@@ -186,7 +191,7 @@ func agree(st *state.State, cfg *config.Config) error {
 // open makes a process with its store.
 func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) {
 	p := &Process{
-		cfg: cfg, version: o.Version, kinds: o.Kinds, log: o.Log,
+		cfg: cfg, version: o.Version, kinds: o.Kinds, log: o.Log, machine: o.Machine,
 		state:   newCopy(),
 		timers:  newTimers(),
 		ctx:     ctx,
@@ -200,7 +205,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		overload:    newOverload(),
 		counts:      map[string]uint64{},
 
-		loaded: func() {}, clock: lease.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
+		loaded: func() {}, clock: o.Machine.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
 	}
 	if p.now = o.Current; p.now == nil {
 		p.now = func() *config.Config { return cfg }
@@ -217,7 +222,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)
 	p.retained = newRetained(p.trace)
-	p.links = &links{p: p, dial: dialer(cfg, o.Dialer), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer}, up: map[string]*front{}}
+	p.links = &links{p: p, dial: dialer(o.Machine, cfg, o.Dialer), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer}, up: map[string]*front{}}
 	for _, c := range cfg.Cluster.Controllers {
 		if c.Name == cfg.Node.Name {
 			p.links.order = slices.Insert(p.links.order, 0, c.Name)
@@ -225,10 +230,11 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 			p.links.order = append(p.links.order, c.Name)
 		}
 	}
+	disk, _ := o.Machine.Virtual.(ha.FileSystem)
 	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
 		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(),
 		OnFail: func(error) { p.storeFailed <- struct{}{} }, // called once
-	})
+	}.On(disk))
 	if err != nil {
 		return nil, fmt.Errorf("open the store: %w", err)
 	}

@@ -1,13 +1,15 @@
 package workerproc
 
 import (
-	"context"
 	"errors"
 	"net"
 	"net/netip"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/controller/machine"
+	"bellwether/controller/wire"
 )
 
 // socketBytes is how much the kernel may keep for a socket in each direction.
@@ -15,7 +17,7 @@ const socketBytes = 4 << 20
 
 // udp is a socket of this process at a service address.
 type udp struct {
-	*net.UDPConn
+	machine.UDPConn
 	raw syscall.RawConn
 	ip4 bool
 }
@@ -23,7 +25,7 @@ type udp struct {
 // openUDP opens a socket at an address that the machine may be about to get: the
 // front adds it. The port is shared with the front, which stands in for a process that
 // serves nobody.
-func openUDP(at netip.AddrPort) (datagrams, error) {
+func (p *Process) openUDP(at netip.AddrPort) (datagrams, error) {
 	level, option, network := unix.IPPROTO_IP, unix.IP_FREEBIND, "udp4"
 	if at.Addr().Is6() {
 		level, option, network = unix.IPPROTO_IPV6, unix.IPV6_FREEBIND, "udp6"
@@ -43,11 +45,10 @@ func openUDP(at netip.AddrPort) (datagrams, error) {
 		}
 		return err
 	}}
-	pc, err := lc.ListenPacket(context.Background(), network, at.String())
+	conn, err := p.machine.ListenUDP(lc, network, at)
 	if err != nil {
 		return nil, err
 	}
-	conn := pc.(*net.UDPConn)
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		conn.Close()
@@ -68,6 +69,10 @@ func (u *udp) Read(buf []byte) (int, netip.AddrPort, error) {
 func (u *udp) Write(raw []byte, to netip.AddrPort) bool {
 	if to.Addr().Zone() != "" {
 		return false // a front knows the link
+	}
+	if _, ok := u.raw.(wire.VirtualSocket); ok {
+		_, err := u.WriteToUDPAddrPort(raw, to)
+		return err == nil
 	}
 	var sa unix.Sockaddr = &unix.SockaddrInet6{Port: int(to.Port()), Addr: to.Addr().As16()}
 	if u.ip4 {

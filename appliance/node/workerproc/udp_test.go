@@ -11,7 +11,7 @@ import (
 
 // A socket is there before its address is, and says so when it cannot send.
 func TestASocketWaitsForItsAddress(t *testing.T) {
-	early, err := openUDP(netip.MustParseAddrPort("192.0.2.1:5070"))
+	early, err := new(Process).openUDP(netip.MustParseAddrPort("192.0.2.1:5070"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -20,7 +20,7 @@ func TestASocketWaitsForItsAddress(t *testing.T) {
 		t.Error("something leaves from an address that the machine does not have")
 	}
 	for _, at := range []string{"127.0.0.1:0", "[::1]:0"} {
-		s, err := openUDP(netip.MustParseAddrPort(at))
+		s, err := new(Process).openUDP(netip.MustParseAddrPort(at))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -55,7 +55,7 @@ var imports = map[string][]string{
 	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
-	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/mesh", "controller/rpc", "controller/state", "cscf/sipmsg", "ha/pair"},
+	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/machine", "controller/mesh", "controller/rpc", "controller/state", "cscf/sipmsg", "ha/pair"},
 	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter"},
 	"controller/monitor/notify": {"controller/alarm", "controller/api"},
 
@@ -66,7 +66,7 @@ var imports = map[string][]string{
 	"controller/wire":   {},
 	"controller/hep":    {"cscf/sipmsg", "cscf/trace"},
 	"controller/front":  {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token", "cscf/admission", "cscf/eventrouter"},
-	"controller/mesh":   {"controller/cadence", "controller/wire"},
+	"controller/mesh":   {"controller/cadence", "controller/machine", "controller/wire"},
 	"controller/state":  {},
 	"cscf/...":          {"cscf/sipmsg", "controller/state"},
 	"cscf/admission":    {"cscf/sipmsg", "cscf/eventrouter"},
@@ -98,6 +98,7 @@ var imports = map[string][]string{
 	"tui/people":        {"tui/...", "controller/api", "controller/provisioning"},
 
 	"controller/cadence":      {},
+	"controller/machine":      {"ha/lease"},
 	"controller/merge":        {"controller/api", "cscf/sipmsg"},
 	"controller/sheet":        {},
 	"controller/provisioning": {"controller/api", "controller/sheet", "cscf/sipmsg", "cscf/digest", "cscf/aka"},
@@ -111,7 +112,7 @@ func wing(within ...string) []string {
 // running is the rule of a part of the running controller: what all parts build on, and these.
 func running(more ...string) []string {
 	return append(more, "controller/alarm", "controller/api", "controller/cadence", "controller/consensus", "controller/failover",
-		"controller/front", "controller/guard", "controller/link", "controller/mesh", "controller/rpc", "controller/state", "ha/lease")
+		"controller/front", "controller/guard", "controller/link", "controller/machine", "controller/mesh", "controller/rpc", "controller/state", "ha/lease")
 }
 
 // source is one Go file.
