@@ -16,7 +16,7 @@ help: ## show this list
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{ printf "%-20s%s\n", $$1, $$2 }'
 
 build: have-go ## build bin/bellwether, one static program
-	@test -e bin/bellwether || echo "Building; the first time this takes a minute or so ..."
+	@test -e bin/bellwether || echo "Building; the first time this takes a minute or so ..." >&2
 	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION)' -o bin/bellwether ./appliance/cmd/bellwether
 
 # Root installs a program that is up to date without building, and so needs no Go.
@@ -154,7 +154,7 @@ bench: have-go ## run the micro-benchmarks of PKG (default: all)
 
 KAMAILIO = /usr/lib/$(shell uname -m)-linux-gnu/kamailio/modules
 
-bench-peer: build $(if $(PEER),,bench-janus) ## compare CPU with Janus's and Kamailio's (PEER="-only call")
+bench-peer: build $(if $(PEER),,bench-janus) ## compare CPU with Janus's and Kamailio's (PEER="-json -only ims")
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
 	$(GO) run ./appliance/lab/bench/peer $(PEER)
 

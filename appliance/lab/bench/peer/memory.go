@@ -35,7 +35,7 @@ func printRingMemory(ctx context.Context, w io.Writer) (err error) {
 		wg.Wait()
 		err = errors.Join(err, os.RemoveAll(dir))
 	}()
-	if err := errors.Join(unpack(dir), startHere(ctx, dir, &wg)); err != nil {
+	if err := errors.Join(unpack(dir, firstSubnet, 1), startHere(ctx, dir, &wg)); err != nil {
 		return err
 	}
 	all := users(memoryUsers)
@@ -44,10 +44,11 @@ func printRingMemory(ctx context.Context, w io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	owners.moveFromOwners(all)
+	owners.moveFromOwners(firstSubnet, all)
+	phones := sipp{dir: dir, proxy: owners.proxy}
 	subscribed := liveHeap()
 	for first := 0; first < memoryUsers; first += sockets {
-		failed, err := owners.registrations(dir)(ctx, job{scenario: digestRegister, port: callerPort, first: first, phones: sockets, rate: pnRate, times: sockets})
+		failed, err := phones.run(ctx, job{scenario: digestRegister, port: callerPort, first: first, phones: sockets, rate: pnRate, times: sockets})
 		if err != nil || failed > 0 {
 			return errors.Join(err, fmt.Errorf("%d registrations failed:\n%s", failed, logs(dir)))
 		}
@@ -74,7 +75,7 @@ func startHere(ctx context.Context, dir string, wg *sync.WaitGroup) error {
 	for i := range ringSize {
 		started := make(chan error, 2) // at Ready and at the end
 		n := p2p.Node{Dir: filepath.Join(dir, fmt.Sprint("pn", i)), Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { started <- nil }}
-		s := p2p.Settings{Ring: r, Address: pnAddress(i), SIPPort: 5060, RingPort: 7500, Bootstrap: bootstrap}
+		s := p2p.Settings{Ring: r, Address: firstSubnet.host(1 + i), SIPPort: 5060, RingPort: 7500, Bootstrap: bootstrap}
 		wg.Go(func() { started <- n.Create(ctx, s) })
 		if err := <-started; err != nil {
 			return err

@@ -20,6 +20,9 @@ const (
 	ringSize = 5
 )
 
+// profile is the size of a ring, and where its phones register.
+type profile string
+
 // The profiles of a ring.
 const (
 	lonePN    profile = "lone PN"
@@ -28,12 +31,12 @@ const (
 )
 
 // ringPlan compares registrations by way of another PN with those at the owner.
-func ringPlan(binary string) ([]*run, []row) {
+func ringPlan(binary string) []row {
 	var runs []*run
 	for _, p := range []profile{elsewhere, atOwner} {
 		runs = append(runs, &run{system: func() system { return &ring{binary: binary, profile: p} }, load: load{registration, pnRate}})
 	}
-	return runs, []row{{"-", elsewhere, runs[0], runs[1]}}
+	return []row{{"another_pn_to_owner", runs[0], runs[1]}}
 }
 
 // ring is PNs as processes.
@@ -44,11 +47,9 @@ type ring struct {
 	servers servers
 }
 
-func pnAddress(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 2, byte(1 + i)}) }
-
-func (r *ring) String() string        { return "Bellwether, " + string(r.profile) + ", with digest" }
-func (r *ring) proxy() netip.AddrPort { return netip.AddrPortFrom(pnAddress(0), 5060) }
-func (r *ring) registers() string     { return digestRegister }
+func (r *ring) String() string                   { return "Bellwether, " + string(r.profile) + ", with digest" }
+func (r *ring) proxy(user string) netip.AddrPort { return r.servers.proxy(user) }
+func (r *ring) registers() string                { return digestRegister }
 
 func (r *ring) processes() (all []int) {
 	for _, p := range r.pns {
@@ -64,13 +65,13 @@ func (r *ring) stop() (err error) {
 	return err
 }
 
-func (r *ring) start(ctx context.Context, dir string, users []string) (err error) {
+func (r *ring) start(ctx context.Context, dir string, in subnet, users []string) (err error) {
 	size := ringSize
 	if r.profile == lonePN {
 		size = 1
 	}
 	for i := range size {
-		p := &localring.PN{Binary: r.binary, Flags: []string{"--address", pnAddress(i).String()}}
+		p := &localring.PN{Binary: r.binary, Flags: []string{"--address", in.host(1 + i).String()}}
 		if p.Dir = filepath.Join(dir, fmt.Sprint("pn", i)); i == 0 {
 			err = p.Found(realm)
 		} else {
@@ -82,7 +83,7 @@ func (r *ring) start(ctx context.Context, dir string, users []string) (err error
 		r.pns = append(r.pns, p)
 	}
 	if r.servers, err = subscribe(ctx, r.pns[0].Client, users); r.profile == elsewhere {
-		r.servers.moveFromOwners(users)
+		r.servers.moveFromOwners(in, users)
 	}
 	return err
 }
@@ -113,35 +114,11 @@ func subscribe(ctx context.Context, c p2p.Client, users []string) (owners server
 }
 
 // moveFromOwners replaces each user's owner by one of the four other PNs, each in turn.
-func (s servers) moveFromOwners(users []string) {
+func (s servers) moveFromOwners(in subnet, users []string) {
 	for i, u := range users {
 		owner := int(s[u].As4()[3]) - 1
-		s[u] = pnAddress((owner + 1 + i%(ringSize-1)) % ringSize)
+		s[u] = in.host(1 + (owner+1+i%(ringSize-1))%ringSize)
 	}
 }
 
-// registrations returns what runs a job of one registration a phone, by one sipp for each PN.
-func (s servers) registrations(dir string) func(context.Context, job) (int, error) {
-	return func(ctx context.Context, j job) (failed int, err error) {
-		var mu sync.Mutex
-		var wg sync.WaitGroup
-		for i := range ringSize {
-			part := j
-			part.only = map[string]bool{}
-			for n := j.first; n < j.first+j.phones; n++ {
-				if s[user(n)] == pnAddress(i) {
-					part.only[user(n)] = true
-				}
-			}
-			part.times, part.rate = len(part.only), j.rate*len(part.only)/j.times
-			wg.Go(func() {
-				n, errPart := (&sipp{dir: dir, to: netip.AddrPortFrom(pnAddress(i), 5060)}).run(ctx, part)
-				mu.Lock()
-				defer mu.Unlock()
-				failed, err = failed+n, errors.Join(err, errPart)
-			})
-		}
-		wg.Wait()
-		return failed, err
-	}
-}
+func (s servers) proxy(user string) netip.AddrPort { return netip.AddrPortFrom(s[user], 5060) }

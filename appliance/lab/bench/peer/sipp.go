@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
@@ -12,12 +13,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 const (
 	callerPort = 5070 // of the phones that call
 	calleePort = 5080
-	sockets    = 10_000 // that sipp may have; so many phones there are at most, which then register again
+	sockets    = 10_000 // that sipp may have; so many phones there are at most
 )
 
 // job is one run of sipp.
@@ -27,13 +29,14 @@ type job struct {
 	first, phones int             // the first one, and how many there are
 	rate          int             // a second
 	times         int             // 0: it answers calls until everything has ended
+	atOnce        int             // the most operations under way; 0: as many as there are sockets
 	only          map[string]bool // if not nil, the users that take part
 }
 
-// sipp plays phones against a proxy.
+// sipp plays phones against their proxies.
 type sipp struct {
 	dir     string // with the scenarios
-	to      netip.AddrPort
+	proxy   func(user string) netip.AddrPort
 	waiting []*exec.Cmd
 }
 
@@ -62,9 +65,45 @@ func (j job) fields(file string) error {
 	return os.WriteFile(file, []byte(b.String()), 0o600)
 }
 
-// run has phones do what a scenario says, and says how often that failed.
+// split divides a job among the proxies, in proportion to their phones.
+func (j job) split(proxy func(user string) netip.AddrPort) map[netip.AddrPort]job {
+	parts := map[netip.AddrPort]job{}
+	for i := range j.times {
+		u := user(j.first + i%j.phones)
+		part, ok := parts[proxy(u)]
+		if !ok {
+			part = j
+			part.times, part.only = 0, map[string]bool{}
+		}
+		part.only[u] = true
+		part.times++
+		part.rate = max(1, (j.rate*part.times+j.times/2)/j.times)
+		parts[proxy(u)] = part
+	}
+	return parts
+}
+
+// run has phones do what a scenario says, by one sipp for each proxy, and says how often that failed.
 func (p *sipp) run(ctx context.Context, j job) (failed int, err error) {
-	name := filepath.Join(p.dir, p.to.Addr().String()+"-"+j.scenario)
+	if j.times == 0 { // one sipp answers all proxies
+		return p.runAt(ctx, p.proxy(user(j.first)), j)
+	}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for to, part := range j.split(p.proxy) {
+		wg.Go(func() {
+			n, errPart := p.runAt(ctx, to, part)
+			mu.Lock()
+			defer mu.Unlock()
+			failed, err = failed+n, errors.Join(err, errPart)
+		})
+	}
+	wg.Wait()
+	return failed, err
+}
+
+func (p *sipp) runAt(ctx context.Context, to netip.AddrPort, j job) (failed int, err error) {
+	name := filepath.Join(p.dir, to.Addr().String()+"-"+j.scenario)
 	fields, figures := name+".csv", name+".figures.csv"
 	if err := j.fields(fields); err != nil {
 		return 0, err
@@ -72,8 +111,8 @@ func (p *sipp) run(ctx context.Context, j job) (failed int, err error) {
 	args := []string{"-sf", j.scenario, "-inf", fields, "-p", strconv.Itoa(j.port), "-nostdin", "-trace_err", "-error_file", name + ".log"}
 	args = append(args, "-t", "ui", "-ip_field", "1", "-max_socket", strconv.Itoa(sockets+100))
 	if j.times > 0 {
-		args = append(args, "-r", strconv.Itoa(j.rate), "-m", strconv.Itoa(j.times), "-l", strconv.Itoa(sockets),
-			"-trace_stat", "-stf", figures, "-fd", "1", "-timeout", "120s", p.to.String())
+		args = append(args, "-r", strconv.Itoa(j.rate), "-m", strconv.Itoa(j.times), "-l", strconv.Itoa(cmp.Or(j.atOnce, sockets)),
+			"-trace_stat", "-stf", figures, "-fd", "1", "-timeout", "120s", to.String())
 	}
 	cmd := exec.CommandContext(ctx, "sipp", args...)
 	cmd.Dir = p.dir

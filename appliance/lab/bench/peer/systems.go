@@ -5,11 +5,13 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -25,13 +27,24 @@ const (
 	readyWithin = 30 * time.Second
 )
 
+// subnet is 127.0.N.0/24, which holds the servers of one system.
+type subnet byte
+
+const (
+	firstSubnet subnet = 200
+	subnets            = 32 // far more than run at once
+)
+
+func (s subnet) String() string        { return fmt.Sprintf("127.0.%d", byte(s)) }
+func (s subnet) host(n int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, byte(s), byte(n)}) }
+
 // system is what is measured.
 type system interface {
 	fmt.Stringer
 	// start starts it, with its files in a directory, for these users.
-	start(ctx context.Context, dir string, users []string) error
-	// proxy is where the phones send to.
-	proxy() netip.AddrPort
+	start(ctx context.Context, dir string, in subnet, users []string) error
+	// proxy is where a user's phone sends to.
+	proxy(user string) netip.AddrPort
 	// registers is the scenario by which phones register.
 	registers() string
 	// processes are the ids of all its processes.
@@ -39,38 +52,26 @@ type system interface {
 	stop() error
 }
 
-// profile is how Bellwether is configured.
-type profile string
-
-const (
-	full     profile = "full"
-	sameWork profile = "same work" // as near to a plain registrar and proxy as can be
-)
-
-// sip are the lines of a profile in that section.
-var sip = map[profile][]string{sameWork: {"without_challenge: true", "without_ims_headers: true", "session_expires: 0"}}
-
-// bellwether is one node with a worker of each kind.
+// bellwether is a cluster whose nodes have a worker of each kind.
 type bellwether struct {
-	binary    string
-	isolation string
-	profile   profile
-	c         *localcluster.Cluster
+	binary string
+	nodes  int
+	c      *localcluster.Cluster
 }
 
-func (b *bellwether) String() string {
-	return fmt.Sprintf("Bellwether, %s, isolation: %s", b.profile, b.isolation)
-}
-func (b *bellwether) proxy() netip.AddrPort { return b.c.Nodes[0].P() }
+func (b *bellwether) String() string    { return fmt.Sprintf("Bellwether, cluster of %d", b.nodes) }
+func (b *bellwether) registers() string { return "register.xml" }
 
-func (b *bellwether) registers() string {
-	if b.profile == sameWork {
-		return "plain_register.xml"
+// proxy spreads the phones by a hash, so that a caller's node says nothing about the callee's.
+func (b *bellwether) proxy(user string) netip.AddrPort {
+	return b.c.Nodes[crc32.ChecksumIEEE([]byte(user))%uint32(b.nodes)].P()
+}
+
+func (b *bellwether) processes() (all []int) {
+	for _, n := range b.c.Nodes {
+		all = append(append(all, n.Processes("")...), n.PID())
 	}
-	return "register.xml"
-}
-func (b *bellwether) processes() []int {
-	return append(b.c.Nodes[0].Processes(""), b.c.Nodes[0].PID())
+	return all
 }
 
 func (b *bellwether) stop() error {
@@ -80,10 +81,14 @@ func (b *bellwether) stop() error {
 	return b.c.Stop()
 }
 
-func (b *bellwether) start(ctx context.Context, dir string, users []string) (err error) {
+func (b *bellwether) start(ctx context.Context, dir string, in subnet, users []string) (err error) {
+	var nodes []localcluster.NodeSpec
+	for i := range b.nodes {
+		n := fmt.Sprint(i + 1)
+		nodes = append(nodes, localcluster.NodeSpec{Name: "n" + n, Address: in.host(i + 1), Workers: []string{"p" + n, "i" + n, "s" + n}})
+	}
 	b.c, err = localcluster.Create(localcluster.Spec{
-		Dir: dir, Binary: b.binary, Domain: realm, Isolation: b.isolation, SIP: sip[b.profile],
-		Nodes: []localcluster.NodeSpec{{Name: "n1", Address: netip.MustParseAddr("127.0.1.1"), Workers: []string{"p1", "i1", "s1"}}},
+		Dir: dir, Binary: b.binary, Domain: realm, Nodes: nodes,
 		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9790,
 		Flood: []string{"per_source: 0", "per_phone: 0", "failures: 0", "strangers: 0"},
 	})
@@ -104,8 +109,26 @@ func (b *bellwether) start(ctx context.Context, dir string, users []string) (err
 		all = append(all, api.NewSubscriber{IMPI: impi, Realm: realm, Identities: []api.Identity{{URI: "sip:" + impi}},
 			HA1: api.Credentials{MD5: digest.HA1(digest.MD5, impi, realm, password(u))}}) // sipp knows no other
 	}
-	_, err = b.c.Nodes[0].Admin.ImportSubscribers(ctx, all)
-	return err
+	if _, err := b.c.Nodes[0].Admin.ImportSubscribers(ctx, all); err != nil {
+		return err
+	}
+	return b.awaitStandbys(ctx)
+}
+
+// awaitStandbys returns when all standbys are in sync, so that the load is replicated.
+func (b *bellwether) awaitStandbys(ctx context.Context) error {
+	for b.nodes > 1 {
+		all, err := b.c.Nodes[0].Admin.Workers(ctx)
+		if err == nil && !slices.ContainsFunc(all, func(w api.Worker) bool { return !w.Synced }) {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return errors.New("the standbys are not in sync")
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+	return nil
 }
 
 // password is that of a user, as the stub HSS has it.
@@ -122,6 +145,7 @@ type kamailio struct {
 	name      string
 	instances []string
 	register  string // scenario
+	subnet    subnet
 	running   []*exec.Cmd
 	end       func() // of the HSS
 }
@@ -130,7 +154,7 @@ func (k *kamailio) String() string    { return k.name }
 func (k *kamailio) registers() string { return k.register }
 
 // proxy is where the first instance listens, as its configuration says.
-func (k *kamailio) proxy() netip.AddrPort { return netip.MustParseAddrPort("127.0.0.11:5060") }
+func (k *kamailio) proxy(string) netip.AddrPort { return netip.AddrPortFrom(k.subnet.host(11), 5060) }
 
 func (k *kamailio) processes() (all []int) {
 	for _, cmd := range k.running {
@@ -139,19 +163,20 @@ func (k *kamailio) processes() (all []int) {
 	return all
 }
 
-func (k *kamailio) start(ctx context.Context, dir string, users []string) error {
+func (k *kamailio) start(ctx context.Context, dir string, in subnet, users []string) error {
 	if where, err := filepath.Glob(modules); err != nil || len(where) != 1 {
 		return errors.New("the modules of Kamailio are not in " + modules + "; install its packages")
 	}
 	if err := writeHashes(dir, users); err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", "127.0.0.10:3868")
+	k.subnet = in
+	l, err := net.Listen("tcp", in.String()+".10:3868")
 	if err != nil {
 		return fmt.Errorf("start the HSS: %w", err)
 	}
 	hctx, cancel := context.WithCancel(ctx)
-	server := &hss.Server{Realm: realm, SCSCF: "sip:127.0.0.13:5060"}
+	server := &hss.Server{Realm: realm, SCSCF: "sip:" + in.String() + ".13:5060"}
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -191,9 +216,9 @@ func writeHashes(dir string, users []string) error {
 }
 
 // unpack writes the configurations and the scenarios.
-func unpack(dir string) error {
+func unpack(dir string, in subnet, children int) error {
 	where, _ := filepath.Glob(modules) // kamailio.start checks it
-	r := strings.NewReplacer("@DIR@", dir, "@MODULES@", strings.Join(where, ":"))
+	r := strings.NewReplacer("@DIR@", dir, "@NET@", in.String(), "@CHILDREN@", fmt.Sprint(children), "@MODULES@", strings.Join(where, ":"))
 	all, err := files.ReadDir("files")
 	if err != nil {
 		return err
