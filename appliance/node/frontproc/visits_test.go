@@ -385,10 +385,10 @@ func TestWatchesFromOutsideLeaveRoom(t *testing.T) {
 				}
 			})
 		}
-	}
-	for range cap(begun) {
-		if err := <-begun; err != nil {
-			t.Fatal(err)
+		for range maxVisitsOf { // the mesh takes only 32 handshakes at once from one address
+			if err := <-begun; err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 	enough := errors.New("enough")
