@@ -9,7 +9,7 @@ PREFIX   ?= /usr/local
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos lint widget fuzz bench bench-peer bench-ring bench-janus docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos sim lint widget fuzz bench bench-peer bench-ring bench-janus docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -125,6 +125,9 @@ soak: deps have-packages ## run race-built clusters, random faults, time bounds;
 
 chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
+
+sim: have-go ## simulate FAULTS (1000) random faults in virtual time
+	SIM_FAULTS=$(or $(FAULTS),1000) $(GO) test -C appliance/test/sim -tags soak -v -timeout 0 -run TestRandomFaults
 
 conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
 	@test -n "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/controller/machine"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
 )
@@ -19,6 +20,8 @@ const (
 	registerWithin = 20 * time.Second
 	// watchers are the users, first in the list, that only call and send.
 	watchers = 4
+	// firstVirtualPort is that of the first phone on a simulated machine.
+	firstVirtualPort = 10000
 )
 
 // Config describes a crowd. All but the numbers and Log is required.
@@ -47,6 +50,8 @@ type Config struct {
 	AllowSlowCalls bool
 
 	Log *slog.Logger // of the phones; nil: none
+
+	Machine machine.Machine // of the phones
 }
 
 // hangTimeout is longer than a phone waits for a response (64·T1).
@@ -154,6 +159,9 @@ func Open(cfg Config) (*Crowd, error) {
 				Decide: func(ctx context.Context, from string) phone.Mode { return c.decide(ctx, pair{from, m.aor}, n == 0) },
 				OnTalk: func(t *phone.Talk) { c.up(pair{t.Peer, m.aor}, t) },
 				OnCall: func(r phone.Result) { c.over(pair{r.Peer, m.aor}, r) },
+			}
+			if cfg.Machine.Virtual != nil {
+				pc.Machine, pc.Port = cfg.Machine, uint16(firstVirtualPort+2*i+n)
 			}
 			if m.tcp {
 				pc.Transport = sipmsg.TCP

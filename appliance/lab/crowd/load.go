@@ -69,6 +69,13 @@ func (l *load) charge(v *Verdict) {
 	l.lost, l.more = Verdict{}, 0
 }
 
+// LoadFailures lists what failed of the load since the last verdict.
+func (c *Crowd) LoadFailures() []string {
+	var v Verdict
+	c.load.charge(&v)
+	return v.Failures
+}
+
 // Done is what the load came to so far.
 func (c *Crowd) Done() Done {
 	c.load.mu.Lock()

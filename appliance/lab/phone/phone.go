@@ -13,6 +13,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"bellwether/controller/machine"
 	"bellwether/cscf/aka"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
@@ -96,6 +97,8 @@ type Config struct {
 
 	Clock *rtp.Clock // paces the audio; phones may share one; nil: the phone's own
 	Log   *slog.Logger
+
+	Machine machine.Machine // a simulated one needs Port for TCP
 
 	listen func(netip.AddrPort) (rtp.Conn, netip.AddrPort, error) // nil: UDP
 	dial   dialer                                                 // nil: TCP
@@ -182,6 +185,9 @@ func New(cfg Config) (*Phone, error) {
 	}
 	if !p.cfg.AudioIP.IsValid() {
 		p.cfg.AudioIP = cfg.LocalIP
+	}
+	if v := cfg.Machine.Virtual; v != nil {
+		p.cfg.listen, p.cfg.dial = virtual{v}.listen, virtual{v}.dial
 	}
 	if p.cfg.listen == nil {
 		p.cfg.listen = listenUDP

@@ -1,0 +1,273 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"os"
+	"sync"
+	"testing"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/sim/virtual"
+	"bellwether/appliance/trust/identity"
+	"bellwether/controller/api"
+	"bellwether/controller/machine"
+	"bellwether/controller/state"
+)
+
+const (
+	domain = "sim.test"
+	// pace is the time between two probes of a lane, and so the resolution of an outage.
+	pace = 100 * time.Millisecond
+	// recoverWithin bounds each wait for the cluster.
+	recoverWithin = 2 * time.Minute
+)
+
+// setup is what a cluster is made from.
+type setup struct {
+	seed   uint64
+	nodes  int
+	method string // of routing
+}
+
+// cluster is the nodes with their network and their phones.
+type cluster struct {
+	setup
+	t        *testing.T
+	random   *rand.Rand // draws the faults
+	net      *virtual.Network
+	all      []*node
+	phones   *virtual.Host
+	crowd    *crowd.Crowd
+	story    *story
+	load     sync.WaitGroup // of the crowd
+	suffered int            // faults
+	running  sync.WaitGroup
+}
+
+func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(host)}) }
+
+// start runs a cluster whose phones are registered, until the test ends.
+func start(t *testing.T, s setup, story *story) *cluster {
+	c := &cluster{setup: s, t: t, story: story, random: rand.New(rand.NewPCG(s.seed, 0)), net: virtual.NewNetwork(s.seed)}
+	c.create()
+	t.Cleanup(c.stop)
+	for _, n := range c.all {
+		n.boot()
+	}
+	c.await("the cluster starts", c.healthy)
+	c.set(state.TakeoversSetting, "1000")
+	for _, k := range state.KindsWith(state.Default) {
+		c.set(state.MethodSetting+string(k), s.method)
+	}
+	c.openPhones()
+	return c
+}
+
+// create writes the nodes' real files: configuration, certificates, and later the Raft
+// log and the call records. They are in memory where possible, since a sync takes real time.
+func (c *cluster) create() {
+	dir, err := os.MkdirTemp("/dev/shm", "bellwether-sim-")
+	if err != nil {
+		dir = c.t.TempDir()
+	}
+	c.t.Cleanup(func() { c.check(os.RemoveAll(dir)) })
+	spec := localcluster.Spec{
+		Dir: dir, Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
+		Flood: []string{"per_source: 100000"}, // all phones are one source
+	}
+	for i := 1; i <= c.nodes; i++ {
+		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
+			Name: fmt.Sprint("n", i), Address: address(i), Service: address(10 + i),
+			Workers: []string{fmt.Sprint("p", i), fmt.Sprint("i", i), fmt.Sprint("s", i)},
+			Within:  []string{"simulation"}, // no port of this machine is tried
+		})
+	}
+	files, err := localcluster.Create(spec)
+	c.must(err)
+	for _, f := range files.Nodes {
+		n := &node{c: c, name: f.Name, host: c.net.AddHost(f.Address), processes: map[string]*virtual.Process{}}
+		n.cfg, err = config.Load(f.ConfigFile())
+		c.must(err)
+		n.id, err = identity.Load(f.DataDir(), f.Name)
+		c.must(err)
+		n.admin = api.Over(n.name, n.dialAdmin)
+		c.all = append(c.all, n)
+	}
+	c.phones = c.net.AddHost(address(100))
+}
+
+func (c *cluster) openPhones() {
+	ctx, admin := c.t.Context(), c.all[0].admin
+	cfg := crowd.Config{
+		Machine: machine.Machine{Virtual: c.phones.Start("phones")}, Local: address(100), Domain: domain, Password: "simulated",
+		Calls: 3, Ringing: 5, Load: crowd.Load{Registrations: 2, Calls: 1}, Ordinary: true, Quiet: true, Pace: pace,
+	}
+	for i := range cfg.Needed() + 2 {
+		cfg.Users = append(cfg.Users, fmt.Sprintf("user%02d", i))
+	}
+	for _, n := range c.all {
+		cfg.Proxies = append(cfg.Proxies, netip.AddrPortFrom(n.cfg.SIP.Address, n.cfg.SIP.PCSCF))
+	}
+	_, err := admin.ImportSubscribers(ctx, cfg.Subscribers())
+	c.must(err)
+	c.crowd, err = crowd.Open(cfg)
+	c.must(err)
+	c.must(c.crowd.Register(ctx))
+	time.Sleep(time.Second) // every copy of the cluster state has the assignments
+	c.must(c.crowd.Cover(ctx, func(ctx context.Context, aor string) ([]string, error) {
+		u, err := admin.User(ctx, aor)
+		if err != nil {
+			return nil, err
+		}
+		return []string{u.PCSCF.Home, u.SCSCF.Home}, nil
+	}))
+}
+
+func (c *cluster) stop() {
+	if c.t.Failed() {
+		c.t.Logf("SIM_SEED=%d, %d nodes, method %s\n%v", c.seed, c.nodes, c.method, c.story)
+	}
+	for _, n := range c.all {
+		n.powerOff()
+	}
+	if c.crowd != nil {
+		c.crowd.Close()
+	}
+	c.phones.PowerOff()
+	c.running.Wait()
+	time.Sleep(5 * time.Minute) // time stops with the test, so the last timeouts have to pass before
+}
+
+// check may be called on any goroutine, must only on that of the test.
+func (c *cluster) check(err error) {
+	if c.t.Helper(); err != nil {
+		c.t.Error(err)
+	}
+}
+
+func (c *cluster) must(err error) {
+	if c.t.Helper(); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cluster) set(name, value string) {
+	_, err := c.all[0].admin.Set(c.t.Context(), name, value)
+	c.must(err)
+}
+
+// await polls until missing returns nil.
+func (c *cluster) await(what string, missing func() error) {
+	c.t.Helper()
+	for until := time.Now().Add(recoverWithin); ; time.Sleep(2 * pace) {
+		err := missing()
+		if err == nil {
+			return
+		}
+		if time.Now().After(until) {
+			c.t.Fatalf("wait until %s: after %v: %v", what, recoverWithin, err)
+		}
+	}
+}
+
+func (n *node) status() (api.Status, error) {
+	ctx, cancel := context.WithTimeout(n.c.t.Context(), 2*time.Second)
+	defer cancel()
+	return n.admin.Status(ctx)
+}
+
+// healthy says what is missing, on any node, until the cluster can bear the next fault.
+func (c *cluster) healthy() error {
+	for _, n := range c.all {
+		st, err := n.status()
+		if err == nil {
+			err = c.complete(st)
+		}
+		if err != nil {
+			return fmt.Errorf("%v says: %w", n, err)
+		}
+	}
+	return nil
+}
+
+func (c *cluster) complete(st api.Status) error {
+	if st.Leader == "" || len(st.Workers) < 3*c.nodes {
+		return errors.New("the leader or a worker is missing")
+	}
+	for _, n := range st.Nodes {
+		if !n.Connected || !n.Votes {
+			return fmt.Errorf("controller %s has no vote", n.Name)
+		}
+	}
+	if c.nodes > 1 {
+		return crowd.Whole(st.Workers)
+	}
+	for _, w := range st.Workers {
+		if !w.Connected || w.Serving == "" {
+			return fmt.Errorf("worker %s is down", w.ID)
+		}
+	}
+	return nil
+}
+
+// named returns the node of a name such as n2, or of a worker such as s2.
+func (c *cluster) named(name string) *node { return c.all[name[1]-'1'] }
+
+func (c *cluster) leader() *node {
+	st, err := c.all[0].status()
+	c.must(errors.Join(err, c.complete(st)))
+	return c.named(st.Leader)
+}
+
+// carryOut runs a plan at a node, as an operator would.
+func (n *node) carryOut(kind, target string) error {
+	ctx, cancel := context.WithTimeout(n.c.t.Context(), recoverWithin)
+	defer cancel()
+	p, err := n.admin.Plan(ctx, api.PlanRequest{Kind: kind, Target: target})
+	if err != nil || len(p.Steps) == 0 {
+		return err
+	}
+	r, err := n.admin.RunPlan(ctx, api.PlanRun{Request: p.Request, Basis: p.Basis}, nil)
+	if err == nil && r.Result != api.Done {
+		err = fmt.Errorf("%s %s: %s: %s", kind, target, r.Result, r.Error)
+	}
+	return err
+}
+
+// home says which group or service address is away from its node.
+func (c *cluster) home() error {
+	st, err := c.all[0].status()
+	for _, w := range st.Workers {
+		if w.Serving != w.ID {
+			return fmt.Errorf("the group of %s is served by %q", w.ID, w.Serving)
+		}
+	}
+	for _, n := range st.Nodes {
+		if n.Holder != "" && n.Holder != n.Name {
+			return fmt.Errorf("%s holds the address of %s", n.Holder, n.Name)
+		}
+	}
+	return err
+}
+
+// giveBack brings every group and service address home, without the minute that this
+// takes by itself.
+func (c *cluster) giveBack() {
+	c.await("everything is given back", func() error {
+		err := c.home()
+		if err == nil {
+			return c.healthy()
+		}
+		for _, n := range c.all {
+			err = errors.Join(err, n.carryOut(api.NodeGiveback, n.name))
+		}
+		return err
+	})
+}

@@ -1,0 +1,197 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing/synctest"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/kinds"
+	"bellwether/appliance/node/frontproc"
+	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/test/sim/virtual"
+	"bellwether/appliance/trust/identity"
+	"bellwether/controller/api"
+	"bellwether/controller/link"
+	"bellwether/controller/machine"
+	"bellwether/controller/mesh"
+	"bellwether/controller/rpc"
+)
+
+// The processes of a node.
+const (
+	supervisor = "supervisor"
+	front      = "front"
+	worker     = "worker"
+)
+
+// The pauses of package supervisor.
+const (
+	firstPause = 100 * time.Millisecond
+	lastPause  = 5 * time.Second
+	healthyRun = 30 * time.Second
+)
+
+const version = "sim"
+
+// node is a machine with its processes.
+type node struct {
+	c     *cluster
+	name  string
+	cfg   *config.Config
+	id    *identity.Identity
+	host  *virtual.Host
+	admin *api.Client
+	busy  busy
+
+	mu        sync.Mutex
+	processes map[string]*virtual.Process // the newest of each name
+	heldUntil time.Time                   // the supervisor does nothing before
+}
+
+func (n *node) String() string { return n.name }
+
+func (n *node) process(name string) *virtual.Process {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.processes[name]
+}
+
+func (n *node) spawn(name string) *virtual.Process {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.processes[name] = n.host.Start(name)
+	return n.processes[name]
+}
+
+// boot starts the node, with an empty run directory.
+func (n *node) boot() {
+	n.c.check(os.RemoveAll(n.cfg.Node.RunDir))
+	n.c.check(os.Mkdir(n.cfg.Node.RunDir, 0o700))
+	parent := n.spawn(supervisor)
+	n.c.running.Go(func() { n.supervise(parent, front, n.runFront) })
+	n.c.running.Go(func() { n.supervise(parent, worker, n.runWorker) })
+}
+
+func (n *node) powerOff() {
+	synctest.Wait() // no process is about to start, and no real file is half written
+	n.host.PowerOff()
+}
+
+// kill is SIGKILL.
+func (n *node) kill(name string) {
+	synctest.Wait()
+	p := n.process(name)
+	if name == worker {
+		n.detach(filepath.Join(n.cfg.Node.RunDir, "*"))
+	}
+	p.Kill()
+}
+
+// detach replaces real files by copies. The goroutines of a killed process take a
+// moment to return, and keep their locks and mappings of the originals.
+func (n *node) detach(pattern string) {
+	names, err := filepath.Glob(pattern)
+	n.c.check(err)
+	for _, name := range names {
+		content, err := os.ReadFile(name)
+		n.c.check(errors.Join(err, os.Remove(name), os.WriteFile(name, content, 0o600)))
+	}
+}
+
+// holdSupervisor has exits neither reported nor followed by a start for a time.
+func (n *node) holdSupervisor(d time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.heldUntil = time.Now().Add(d)
+}
+
+// supervise runs a process again and again, until the power goes.
+func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual.Process, *slog.Logger) error) {
+	ctx := parent.Context()
+	for pause, restarts := firstPause, 0; ctx.Err() == nil; pause, restarts = min(2*pause, lastPause), restarts+1 {
+		p, began := n.spawn(name), time.Now()
+		log := n.c.story.logger(p.Context()).With("node", n.name, "process", name)
+		n.c.running.Go(func() {
+			log.Info("process starts")
+			log.Warn("process exits", "err", run(p, log))
+			p.Exit(1)
+		})
+		<-p.Context().Done()
+		if time.Since(began) >= healthyRun {
+			pause = firstPause
+		}
+		n.mu.Lock()
+		held := time.Until(n.heldUntil)
+		n.mu.Unlock()
+		sleep(ctx, held)
+		exit := rpc.ChildExitMsg{Child: name, Reason: "killed", Restarts: restarts, At: time.Now(), PID: p.PID()}
+		n.c.running.Go(func() {
+			for ctx.Err() == nil && n.askFront(ctx, rpc.ChildExit, rpc.Encode(exit)) != nil {
+				sleep(ctx, firstPause)
+			}
+		})
+		sleep(ctx, pause)
+	}
+}
+
+func (n *node) current() *config.Config { return n.cfg }
+
+func (n *node) runFront(p *virtual.Process, log *slog.Logger) error {
+	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
+	return frontproc.Run(p.Context(), n.cfg, n.id, frontproc.Options{
+		Machine: machine.Machine{Virtual: p}, Version: version, Log: log, Kinds: kinds.All(n.current),
+	})
+}
+
+func (n *node) runWorker(p *virtual.Process, log *slog.Logger) error {
+	mc := n.id.Mesh(n.cfg.Cluster.Address.String(), log)
+	mc.Machine.Virtual = p
+	for _, c := range n.cfg.Cluster.Controllers {
+		mc.Members = append(mc.Members, mesh.Member{Name: c.Name, Addr: c.Address.String()})
+	}
+	m, err := mesh.Dialer(mc)
+	if err != nil {
+		return err
+	}
+	return errors.Join(workerproc.Run(p.Context(), n.cfg, workerproc.Options{
+		Machine: mc.Machine, Version: version, ClusterID: n.id.ClusterID, Dialer: m, Log: log, Kinds: n.busy.watch(kinds.All(n.current)),
+	}), m.Close())
+}
+
+func (n *node) dialAdmin(ctx context.Context) (net.Conn, error) {
+	return n.process(supervisor).Dial(ctx, "unix", nil, n.cfg.AdminSocket())
+}
+
+// askFront is a call of the supervisor.
+func (n *node) askFront(ctx context.Context, method string, payload []byte) error {
+	nc, err := n.process(supervisor).Dial(ctx, "unix", nil, filepath.Join(n.cfg.Node.RunDir, rpc.SocketName))
+	if err != nil {
+		return err
+	}
+	c := link.New(nc, deaf{}, link.Options{})
+	defer c.Close()
+	n.c.running.Go(func() { _ = c.Run() }) // Call reports a broken link
+	_, err = c.Call(ctx, method, payload)
+	return err
+}
+
+// deaf ignores what a front says to the supervisor.
+type deaf struct{}
+
+func (deaf) SIP(*link.Conn, *link.SIP)                       {}
+func (deaf) Notify(*link.Conn, string, []byte)               {}
+func (deaf) Call(*link.Conn, string, []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

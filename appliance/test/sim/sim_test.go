@@ -1,0 +1,124 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/controller/state"
+	"bellwether/packaging/soak"
+)
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the heap is small, and most of it is garbage
+	m.Run()
+	if testing.Verbose() {
+		outages.print()
+	}
+}
+
+var methods = []string{state.MethodOne, state.MethodTwo}
+
+// TestEachFault lets each fault happen to a new cluster. The faults take turns at the
+// routing methods; the next seed gives each fault the other one.
+func TestEachFault(t *testing.T) {
+	seed := number(t, "SIM_SEED", 1)
+	for _, nodes := range []int{3, 1} {
+		for _, f := range possible(t, nodes) {
+			i := uint64(slices.IndexFunc(faults, func(o fault) bool { return o.name == f.name }))
+			simulate(t, f.name, setup{seed, nodes, methods[(seed+i)%2]}, func(c *cluster) {
+				c.random = rand.New(rand.NewPCG(seed, i))
+				c.suffer(f)
+			})
+		}
+	}
+}
+
+// possible are the faults that can happen to so many nodes, and whose names match SIM_ONLY.
+func possible(t *testing.T, nodes int) []fault {
+	only, err := regexp.Compile(os.Getenv("SIM_ONLY"))
+	if err != nil {
+		t.Fatalf("SIM_ONLY: %v", err)
+	}
+	if !slices.ContainsFunc(faults, func(f fault) bool { return only.MatchString(f.name) }) {
+		t.Fatalf("SIM_ONLY: no fault matches %q", only)
+	}
+	return slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return nodes == 1 && !f.lone || !only.MatchString(f.name) })
+}
+
+// simulate runs a cluster in a bubble, as a parallel subtest.
+func simulate(t *testing.T, name string, s setup, run func(*cluster)) {
+	t.Run(fmt.Sprintf("%s,seed=%d,nodes=%d,method=%s", name, s.seed, s.nodes, s.method), func(t *testing.T) {
+		t.Parallel()
+		story := &story{active: map[[2]string]string{}}
+		go watch(t, story)
+		synctest.Test(t, func(t *testing.T) {
+			c := start(t, s, story)
+			run(c)
+			c.load.Wait()
+			for _, failure := range c.crowd.LoadFailures() {
+				t.Error(failure)
+			}
+		})
+	})
+}
+
+// watch ends the program if a story does not go on in real time. Virtual time stops while
+// a goroutine spins, or waits for the kernel or for a mutex whose holder sleeps.
+func watch(t *testing.T, s *story) {
+	for last := ""; ; {
+		if sleep(t.Context(), soak.HangTimeout); t.Context().Err() != nil {
+			return
+		}
+		now := s.String()
+		if now == last {
+			debug.SetTraceback("all")
+			panic(t.Name() + ": virtual time stands still; look for a goroutine of the bubble whose wait is not durable\n" + now)
+		}
+		last = now
+	}
+}
+
+func number(t *testing.T, name string, otherwise uint64) uint64 {
+	text := os.Getenv(name)
+	if text == "" {
+		return otherwise
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return n
+}
+
+// outages are the verdicts of all tests, by step of a fault.
+var outages = report{verdicts: map[string][]crowd.Verdict{}}
+
+type report struct {
+	mu       sync.Mutex
+	verdicts map[string][]crowd.Verdict
+}
+
+func (r *report) add(step string, v crowd.Verdict) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.verdicts[step] = append(r.verdicts[step], v)
+}
+
+func (r *report) print() {
+	const row = "%-60s %6v %10v %7v %5v\n"
+	fmt.Printf(row, "fault: step (nodes)", "times", "median ms", "max ms", "lost")
+	for _, step := range slices.Sorted(maps.Keys(r.verdicts)) {
+		f := crowd.Sum(r.verdicts[step])
+		fmt.Printf(row, step, f.Faults, f.OutageMSP50, f.OutageMSMax, f.RegistrationsLost+f.ConfirmedLost+f.RingingLost)
+	}
+}

@@ -1,0 +1,101 @@
+package virtual
+
+import (
+	"net/netip"
+	"time"
+
+	"bellwether/controller/vip"
+)
+
+const firstEphemeralPort = 32768
+
+// Host is one machine.
+type Host struct {
+	net  *Network
+	addr netip.Addr
+
+	off        bool
+	booted     time.Time
+	processes  map[*Process]bool
+	added      map[netip.Addr]time.Time // service addresses, with the end of their lifetime
+	neighbours map[netip.Addr]*Host     // the ARP cache
+	udp        map[netip.AddrPort][]*udpSocket
+	listeners  map[string]*listener
+	lastPort   uint16
+	disk       disk
+}
+
+// AddHost adds a machine that has been running for a random time.
+func (n *Network) AddHost(addr netip.Addr) *Host {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h := &Host{
+		net: n, addr: addr, booted: time.Now().Add(-time.Minute - time.Duration(n.random.Int64N(int64(time.Hour)))),
+		processes: map[*Process]bool{}, added: map[netip.Addr]time.Time{}, neighbours: map[netip.Addr]*Host{},
+		udp: map[netip.AddrPort][]*udpSocket{}, listeners: map[string]*listener{}, disk: newDisk(),
+	}
+	n.hosts = append(n.hosts, h)
+	return h
+}
+
+// PowerOff ends all processes without a packet to their peers, and loses what was not
+// synced. Start boots the host again.
+func (h *Host) PowerOff() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.off = true
+	for p := range h.processes {
+		p.end()
+	}
+	clear(h.added)
+	clear(h.neighbours)
+	h.disk.loseUnsynced(h.net.random)
+}
+
+func (h *Host) has(a netip.Addr) bool {
+	return a == h.addr || a.IsLoopback() || time.Now().Before(h.added[a])
+}
+
+// bind fills in the address and the port, where a socket leaves them open.
+func (h *Host) bind(at netip.AddrPort) netip.AddrPort {
+	ip := at.Addr().Unmap()
+	if !ip.IsValid() {
+		ip = h.addr
+	}
+	if at.Port() != 0 {
+		return netip.AddrPortFrom(ip, at.Port())
+	}
+	for {
+		h.lastPort = max(h.lastPort+1, firstEphemeralPort)
+		if at = netip.AddrPortFrom(ip, h.lastPort); len(h.udp[at]) == 0 {
+			return at
+		}
+	}
+}
+
+// Find implements vip.Host.
+func (p *Process) Find(a netip.Addr, _ string) (place vip.Place, err error) {
+	err = p.call(func() { place = vip.Place{Interface: 1, Present: p.host.has(a), Lasting: a == p.host.addr} })
+	return place, err
+}
+
+// Keep implements vip.Host.
+func (p *Process) Keep(a netip.Addr, _ int, lifetime time.Duration) error {
+	return p.call(func() { p.host.added[a] = time.Now().Add(lifetime) })
+}
+
+// Drop implements vip.Host.
+func (p *Process) Drop(a netip.Addr, _ int) error {
+	return p.call(func() { delete(p.host.added, a) })
+}
+
+// Announce implements vip.Host.
+func (p *Process) Announce(a netip.Addr, _ int) error {
+	return p.call(func() {
+		for _, h := range p.net.hosts {
+			if h != p.host && p.net.reaches(p.host, h) && !p.net.chance(p.net.impairment.Loss) {
+				h.neighbours[a] = p.host
+			}
+		}
+	})
+}

@@ -1,0 +1,122 @@
+package virtual
+
+import (
+	"bytes"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+
+	"bellwether/controller/machine"
+	"bellwether/controller/wire"
+)
+
+// maxQueued is how many datagrams wait in a socket; more are lost.
+const maxQueued = 2048
+
+type udpSocket struct {
+	descriptor
+	local, remote netip.AddrPort
+	queue         []wire.Datagram
+}
+
+// ListenUDP implements machine.Virtual. Every socket behaves as with IP_FREEBIND and
+// SO_REUSEADDR: of those at one address, the newest gets the datagrams.
+func (p *Process) ListenUDP(at netip.AddrPort) (machine.UDPConn, error) {
+	return p.openUDP(at, netip.AddrPort{})
+}
+
+func (p *Process) openUDP(local, remote netip.AddrPort) (c machine.UDPConn, err error) {
+	err = p.call(func() {
+		s := &udpSocket{local: p.host.bind(local), remote: remote}
+		s.open(p, s)
+		p.host.udp[s.local] = append(p.host.udp[s.local], s)
+		c = s
+	})
+	return c, err
+}
+
+func (s *udpSocket) close() {
+	s.descriptor.close()
+	bound := s.p.host.udp
+	bound[s.local] = slices.DeleteFunc(bound[s.local], func(o *udpSocket) bool { return o == s })
+	if len(bound[s.local]) == 0 {
+		delete(bound, s.local)
+	}
+}
+
+func (s *udpSocket) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
+	n, from := s.p.net, s.p.host
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case s.closed:
+		return 0, net.ErrClosed
+	case s.p.frozen():
+		return len(b), nil
+	case !from.has(s.local.Addr()):
+		return 0, syscall.ENETUNREACH
+	}
+	h := n.route(from, to.Addr())
+	for again := h != nil; again; again = h != from && n.chance(n.impairment.Duplicate) {
+		d := wire.Datagram{Bytes: bytes.Clone(b), Peer: s.local}
+		n.after(n.delay(from, h), func() { h.receive(d, to) })
+	}
+	return len(b), nil
+}
+
+func (h *Host) receive(d wire.Datagram, at netip.AddrPort) {
+	bound := h.udp[at]
+	if len(bound) == 0 {
+		return
+	}
+	if s := bound[len(bound)-1]; len(s.queue) < maxQueued {
+		s.queue = append(s.queue, d)
+		s.readable.Broadcast()
+	}
+}
+
+func (s *udpSocket) ReadBatch(batch []wire.Datagram) (int, error) {
+	s.p.net.mu.Lock()
+	defer s.p.net.mu.Unlock()
+	if err := s.await(func() bool { return len(s.queue) > 0 }); err != nil {
+		return 0, err
+	}
+	n := copy(batch, s.queue)
+	s.queue = slices.Delete(s.queue, 0, n)
+	return n, nil
+}
+
+func (s *udpSocket) WriteBatch(batch []wire.Datagram) (int, error) {
+	for i, d := range batch {
+		if _, err := s.WriteToUDPAddrPort(d.Bytes, d.Peer); err != nil {
+			if i > 0 {
+				err = nil // the next call reports it, as with sendmmsg(2)
+			}
+			return i, err
+		}
+	}
+	return len(batch), nil
+}
+
+func (s *udpSocket) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
+	var one [1]wire.Datagram
+	_, err := s.ReadBatch(one[:])
+	return copy(b, one[0].Bytes), one[0].Peer, err
+}
+
+func (s *udpSocket) Read(b []byte) (int, error) {
+	n, _, err := s.ReadFromUDPAddrPort(b)
+	return n, err
+}
+
+func (s *udpSocket) Write(b []byte) (int, error) { return s.WriteToUDPAddrPort(b, s.remote) }
+func (s *udpSocket) LocalAddr() net.Addr         { return net.UDPAddrFromAddrPort(s.local) }
+func (s *udpSocket) RemoteAddr() net.Addr        { return net.UDPAddrFromAddrPort(s.remote) }
+
+func (s *udpSocket) SyscallConn() (syscall.RawConn, error) {
+	return struct {
+		noFD
+		wire.VirtualSocket
+	}{VirtualSocket: s}, nil
+}
