@@ -44,15 +44,15 @@
 // says that the standby of a group is in sync, such a server does not serve it
 // (Ready): the standby has to, or it would throw away what only it has.
 //
-// What nobody waits for is written at once and synced together with what somebody
-// does wait for, or within 5 ms. So is what a standby is sent: it acknowledges what
+// What nobody waits for is synced together with what somebody does wait for, or within
+// 5 ms; with Options.Tail, within 100 ms. So is what a standby is sent: it acknowledges what
 // is in its memory. So "in sync" is said of a process
 // (GroupRole.Process): the next one of the node may lack what was acknowledged
 // last, and is not made the server while the old server may come back, whose
 // disk has all that Put promised. After a power cut of both only what PutVolatile
 // promised may be missing. What a new server promises is on its disk together
-// with everything before. Lost can be only what was promised in the last
-// milliseconds before both ended, if the server does not come back, or if the
+// with everything before. Lost can be only what was promised within that
+// time before both ended, if the server does not come back, or if the
 // takeover was committed before anybody saw that the standby had ended, too.
 //
 // The server that lets a group go as planned holds all that its standby holds, so

@@ -10,29 +10,26 @@ import (
 )
 
 // poke makes the goroutine that sends look.
-func (r *Replicated) poke() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
+func (r *Replicated) poke() { r.sendBy(r.stepped.Add(gatherFor)) }
+
+// sendBy has the next step taken no later than at. mu is held.
+func (r *Replicated) sendBy(at time.Time) {
+	if at.Before(r.stepAt) {
+		r.stepAt = at
+		r.timer.Reset(time.Until(at))
 	}
 }
 
 // run sends what there is to send, and lets time pass for the groups.
 func (r *Replicated) run() {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
+	defer r.timer.Stop()
 	for {
 		select {
 		case <-r.stop:
 			return
-		case <-r.wake:
-			if wait := r.gather(time.Now()); wait > 0 {
-				timer.Reset(wait)
-				continue
-			}
-		case <-timer.C:
+		case <-r.timer.C:
+			r.step()
 		}
-		timer.Reset(r.step())
 	}
 }
 
@@ -42,27 +39,17 @@ func (r *Replicated) run() {
 // acknowledgements cost more one by one than all the rest of replication.
 const gatherFor = time.Millisecond
 
-// gather returns how long to wait before the next message.
-func (r *Replicated) gather(now time.Time) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.urgent {
-		return 0
-	}
-	return gatherFor - now.Sub(r.stepped)
-}
-
 type outgoing struct {
 	node string
 	msg  []byte
 }
 
-// step does what is due and returns when to look again.
-func (r *Replicated) step() time.Duration {
+// step does what is due and sets the timer for the next step.
+func (r *Replicated) step() {
 	r.mu.Lock()
 	now := time.Now()
 	r.clock.Look(now, time.Hour) // until the end of this
-	r.stepped, r.urgent = now, false
+	r.stepped = now
 	if !now.Before(r.nextTick) {
 		for _, m := range r.members {
 			if m.send != nil {
@@ -79,7 +66,7 @@ func (r *Replicated) step() time.Duration {
 	}
 	for _, m := range r.members {
 		r.commit(now, m)
-		if m.send != nil && m.send.Waiting() {
+		if m.send != nil && m.Peer != "" && m.send.Waiting() {
 			r.nextTick = earlier(r.nextTick, now.Add(tickEvery))
 		}
 	}
@@ -89,11 +76,12 @@ func (r *Replicated) step() time.Duration {
 	}
 	wait := max(earlier(r.nextTick, r.nextBeat).Sub(now), time.Millisecond)
 	r.clock.Look(now, wait)
+	r.stepAt = now.Add(wait)
+	r.timer.Reset(wait)
 	r.mu.Unlock()
 	for _, o := range out {
 		r.o.Send(o.node, o.msg)
 	}
-	return wait
 }
 
 // nextBeat is the next multiple of pair.Heartbeat, when the process is woken for its other
@@ -253,6 +241,9 @@ func (r *Replicated) Receive(from string, msg []byte) {
 		a := &m.Acks[i]
 		if g := r.members[a.Group]; g != nil && g.send != nil && g.Peer == from && a.Session.Instance == m.Instance {
 			g.send.Ack(r.clock.Now(now), a, held{r.j, a.Group})
+			if a.Gap || g.send.Backlog() {
+				r.poke()
+			}
 		}
 	}
 	for _, refusal := range m.Refusals {
@@ -262,7 +253,6 @@ func (r *Replicated) Receive(from string, msg []byte) {
 		}
 	}
 	r.settle(now)
-	r.poke()
 }
 
 // data takes a part of a stream.
@@ -274,12 +264,16 @@ func (r *Replicated) data(p *peer, from string, d *pair.Data) {
 	if d.Epoch < g.Epoch {
 		if len(p.refusals) < 1000 {
 			p.refusals = append(p.refusals, pair.Refusal{Group: g.Group, Epoch: g.Epoch})
+			r.poke()
 		}
 		return
 	}
 	if g.recv != nil && g.recv.Data(d, held{r.j, d.Group}) {
 		g.ackDue = true
-		r.urgent = r.urgent || slices.ContainsFunc(d.Items, func(it pair.Item) bool { return it.Kind == pair.Put && it.Bucket == pair.Urgent })
+		r.poke()
+		if slices.ContainsFunc(d.Items, func(it pair.Item) bool { return it.Kind == pair.Put && it.Bucket == pair.Urgent }) {
+			r.sendBy(time.Now())
+		}
 	}
 }
 

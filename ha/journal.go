@@ -26,6 +26,10 @@ type Options struct {
 	// can still be read, and the damaged files set aside. Recovery tells.
 	Salvage bool
 
+	// Tail is memory that outlives the process, the same at each opening; see TailSize. With
+	// it, an entry that needs no sync is written with the next sync. nil: at once.
+	Tail []byte
+
 	Gather      time.Duration // longest wait for callers of the last sync group to come again; default 1 ms, negative: none
 	SegmentSize int64         // bytes at which a segment ends; default 16 MiB
 	CompactAt   int64         // bytes of segments, beyond twice the live records, that cause a compaction; default 8 MiB
@@ -69,7 +73,10 @@ type Journal struct {
 	done     chan struct{} // the writer has ended
 	stopping atomic.Bool   // compaction is to be given up
 
+	kept atomic.Uint64 // seq up to which all entries outlive the process; written with mu held
+
 	mu      sync.Mutex
+	tail    tail
 	wake    sync.Cond // the writer has something to do
 	table   *table
 	seq     uint64 // of the newest record
@@ -80,7 +87,7 @@ type Journal struct {
 	err     error // why the journal failed
 	stats   JournalStats
 	written func(uint64, error) // of the owner, if there is one
-	handed  func(uint64)        // the same
+	handed  func()              // the same
 
 	enough chan struct{} // capacity 1: pending has reached goal
 	late   *time.Timer   // makes pending urgent while a group is open
@@ -93,6 +100,8 @@ type group struct {
 	bytes    []byte
 	first    uint64 // seq of its first record
 	count    int
+	waiting  int // of its records, for a sync at once
+	inTail   int // of its first records
 	promises []func(error)
 	urgent   bool // somebody waits until it is safe
 }
@@ -156,6 +165,9 @@ func openJournal(dir string, o Options) (*Journal, error) {
 		lock.Close()
 		return nil, err
 	}
+	if err := j.replayTail(); err != nil {
+		return nil, errors.Join(err, j.file.Close(), lock.Close())
+	}
 	j.stats.LogBytes = j.log.bytes
 	if c := rec.report; c.CutFile != "" {
 		o.Log.Warn("journal: truncated an incomplete write", "file", c.CutFile,
@@ -171,7 +183,7 @@ func openJournal(dir string, o Options) (*Journal, error) {
 func (j *Journal) hurry() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.open != 0 {
+	if j.open != 0 || j.pending.count > 0 {
 		j.pending.urgent = true
 		j.wake.Signal()
 	}
@@ -271,10 +283,18 @@ func (j *Journal) add(e entry, urgent bool, durable func(error)) uint64 {
 	p := &j.pending
 	if len(p.bytes) == 0 {
 		p.first = j.seq
-		j.wake.Signal()
+		switch {
+		case j.open != 0 || urgent:
+		case j.o.Tail != nil:
+			j.late.Reset(tailSyncWithin)
+		default:
+			j.late.Reset(syncWithin)
+		}
 	}
-	if p.count++; p.count == j.goal {
-		j.enough <- struct{}{}
+	if p.count++; urgent {
+		if p.waiting++; p.waiting == j.goal {
+			j.enough <- struct{}{}
+		}
 	}
 	// An empty journal counts as a lost one: its first record is not to wait.
 	p.urgent = p.urgent || urgent || j.stats.Durable == 0
@@ -283,7 +303,15 @@ func (j *Journal) add(e entry, urgent bool, durable func(error)) uint64 {
 		first = j.open
 	}
 	e.Seq, e.back = j.seq, uint32(j.seq-first)
+	inTail := j.tail.extend(len(p.bytes) + entryPrefix + entryFixed + len(e.Key) + len(e.Value))
 	p.bytes = appendEntry(p.bytes, e)
+	if inTail {
+		p.inTail++
+		j.kept.CompareAndSwap(j.seq-1, j.seq)
+	}
+	if j.writable() {
+		j.wake.Signal()
+	}
 	if durable != nil {
 		p.promises = append(p.promises, durable)
 	}
@@ -307,10 +335,10 @@ func (j *Journal) Range(group uint32, fn func(Record) bool) {
 
 // own makes the caller the owner of the journal. written is called, on the
 // writer's goroutine, with the seq up to which everything is safe, or with why
-// that cannot be; handed, before that, with the seq up to which the kernel has
-// everything, which outlives this process. From now on only the owner removes what
+// that cannot be; handed, before that, after each write, which may have advanced
+// kept. From now on only the owner removes what
 // has expired.
-func (j *Journal) own(written func(uint64, error), handed func(uint64)) (durable uint64, err error) {
+func (j *Journal) own(written func(uint64, error), handed func()) (durable uint64, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.written, j.handed = written, handed

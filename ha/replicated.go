@@ -79,9 +79,9 @@ type Replicated struct {
 	cluster  uint64
 	instance uint64 // of this process, random
 
-	wake chan struct{} // capacity 1: there may be something to send
-	stop chan struct{}
-	done sync.WaitGroup
+	timer *time.Timer // of the next step; reset with mu held
+	stop  chan struct{}
+	done  sync.WaitGroup
 
 	mu       sync.Mutex
 	suspect  bool // the journal may lack what was promised before
@@ -89,14 +89,13 @@ type Replicated struct {
 	peers    map[string]*peer
 	sessions uint32
 	durable  uint64     // seq up to which the disk has all
-	kept     uint64     // the same of the kernel: it outlives this process
 	failed   time.Time  // when the journal did; zero: it has not
 	broken   error      // why
 	clock    pair.Clock // of all senders
 	nextTick time.Time
 	nextBeat time.Time
 	stepped  time.Time // when something was last sent, or could have been
-	urgent   bool      // somebody waits for the standby only
+	stepAt   time.Time // when timer fires
 	closed   bool
 
 	tellMu  sync.Mutex
@@ -145,7 +144,7 @@ func NewReplicated(j *Journal, o PairOptions) *Replicated {
 	r := &Replicated{
 		j: j, o: o, cluster: pair.Tag(o.Cluster), instance: cmp.Or(o.Process, random()),
 		suspect: j.Recovery().Unproven || j.Recovery().LastSeq == 0,
-		wake:    make(chan struct{}, 1), stop: make(chan struct{}),
+		timer:   time.NewTimer(0), stop: make(chan struct{}),
 		members: map[uint32]*member{}, peers: map[string]*peer{},
 	}
 	r.telling.L = &r.tellMu
@@ -157,7 +156,6 @@ func NewReplicated(j *Journal, o PairOptions) *Replicated {
 		}
 	}
 	r.durable, _ = j.own(r.written, r.handed)
-	r.kept = r.durable
 	r.nextTick = time.Now()
 	r.done.Go(r.run)
 	r.done.Go(r.notify)
@@ -345,22 +343,37 @@ func (r *Replicated) changeable(group uint32) (*member, error) {
 // Put implements Store. The record is safe when the disk has it and, if a
 // standby is in sync, that one too.
 func (r *Replicated) Put(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
-	r.put(group, key, slices.Clone(value), expires, false, durable)
+	r.put(group, key, slices.Clone(value), expires, synced, durable)
 }
 
 // Share implements Store.
 func (r *Replicated) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
-	r.put(group, key, value, expires, false, durable)
+	r.put(group, key, value, expires, synced, durable)
 }
 
 // PutVolatile is Share, but durable does not wait until the disk has synced the
-// record: it is enough that a standby in sync has it, or without one that it is
-// written, and so outlives this process.
+// record: it is enough that a standby in sync has it, or without one that it
+// outlives this process, in the tail or written.
 func (r *Replicated) PutVolatile(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
-	r.put(group, key, value, expires, true, durable)
+	r.put(group, key, value, expires, volatile, durable)
 }
 
-func (r *Replicated) put(group uint32, key string, value []byte, expires time.Time, volatile bool, durable func(error)) {
+// PutDeferred is Share, but causes no sync and no message of its own: durable waits for
+// the next regular ones.
+func (r *Replicated) PutDeferred(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
+	r.put(group, key, value, expires, deferred, durable)
+}
+
+// writeMode says what the callback of a change waits for.
+type writeMode uint8
+
+const (
+	synced   writeMode = iota // as in Put
+	volatile                  // as in PutVolatile
+	deferred                  // as in PutDeferred
+)
+
+func (r *Replicated) put(group uint32, key string, value []byte, expires time.Time, mode writeMode, durable func(error)) {
 	if err := checkSize(key, value); err != nil {
 		refuse(durable, err)
 		return
@@ -377,21 +390,21 @@ func (r *Replicated) put(group uint32, key string, value []byte, expires time.Ti
 		return
 	}
 	rec := newRecord(group, key, epoch, value, expires) // outside of the lock, since it costs most
-	r.change(putEntry, rec, volatile, durable)
+	r.change(putEntry, rec, mode, durable)
 }
 
 // Delete implements Store; durable as in Put.
 func (r *Replicated) Delete(group uint32, key string, durable func(error)) {
-	r.change(deleteEntry, Record{Group: group, Key: key}, false, durable)
+	r.change(deleteEntry, Record{Group: group, Key: key}, synced, durable)
 }
 
-// DeleteVolatile is Delete; durable as in PutVolatile, but the standby is not hurried.
+// DeleteVolatile is Delete; durable as in PutVolatile.
 func (r *Replicated) DeleteVolatile(group uint32, key string, durable func(error)) {
-	r.change(deleteEntry, Record{Group: group, Key: key}, true, durable)
+	r.change(deleteEntry, Record{Group: group, Key: key}, volatile, durable)
 }
 
 // change makes a change here and puts it into the stream.
-func (r *Replicated) change(kind entryType, rec Record, volatile bool, durable func(error)) {
+func (r *Replicated) change(kind entryType, rec Record, mode writeMode, durable func(error)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m, err := r.changeable(rec.Group)
@@ -408,7 +421,7 @@ func (r *Replicated) change(kind entryType, rec Record, volatile bool, durable f
 	var seq uint64
 	if err == nil {
 		rec.Epoch = m.Epoch
-		seq, err = r.j.keep(kind, rec, durable != nil && !volatile, nil)
+		seq, err = r.j.keep(kind, rec, durable != nil && mode == synced, nil)
 	}
 	if err != nil {
 		if err == r.j.Err() {
@@ -423,18 +436,25 @@ func (r *Replicated) change(kind entryType, rec Record, volatile bool, durable f
 	if kind == deleteEntry {
 		it.Kind = pair.Delete
 	}
-	urgent := volatile && durable != nil && kind == putEntry
-	if urgent {
+	awaited := durable != nil && mode != deferred
+	if awaited && mode == volatile && kind == putEntry {
 		it.Bucket = pair.Urgent
 	}
-	now := r.clock.Now(time.Now())
+	at := time.Now()
+	now := r.clock.Now(at)
 	m.send.Append(now, it)
 	if durable != nil {
-		m.send.Promise(now, seq, volatile, durable)
-		r.urgent = r.urgent || urgent
+		m.send.Promise(now, seq, mode == volatile, durable)
+		r.release(m)
 	}
-	if m.Peer != "" {
-		r.poke()
+	switch {
+	case m.Peer == "":
+	case awaited && mode == volatile:
+		r.sendBy(at)
+	case awaited, mode == volatile && kind == deleteEntry:
+		r.sendBy(r.stepped.Add(gatherFor))
+	default:
+		r.sendBy(at.Add(tickEvery))
 	}
 }
 
@@ -455,8 +475,7 @@ func (r *Replicated) Flush(group uint32, done func(error)) {
 		return
 	}
 	r.settle(time.Now())
-	r.urgent = true
-	r.poke()
+	r.sendBy(time.Now())
 }
 
 // Strays returns the groups that have records here and no role.
@@ -544,10 +563,9 @@ func (r *Replicated) written(seq uint64, err error) {
 }
 
 // handed takes note of what outlives this process.
-func (r *Replicated) handed(seq uint64) {
+func (r *Replicated) handed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.kept = seq
 	r.settle(time.Now())
 }
 
@@ -555,15 +573,20 @@ func (r *Replicated) handed(seq uint64) {
 func (r *Replicated) settle(now time.Time) {
 	for _, m := range r.members {
 		if m.send != nil {
-			kept, lost := m.send.Release(r.durable, r.kept)
-			for _, done := range kept {
-				r.promise(done, nil)
-			}
-			for _, done := range lost {
-				r.promise(done, ErrNoStandby)
-			}
+			r.release(m)
 		}
 		r.observe(now, m)
+	}
+}
+
+// release answers the callers whose changes of a served group are safe.
+func (r *Replicated) release(m *member) {
+	kept, lost := m.send.Release(r.durable, r.j.kept.Load())
+	for _, done := range kept {
+		r.promise(done, nil)
+	}
+	for _, done := range lost {
+		r.promise(done, ErrNoStandby)
 	}
 }
 

@@ -128,8 +128,8 @@ func (j *Journal) write() {
 func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for len(j.pending.bytes) == 0 && !j.pending.urgent {
-		if j.closed && j.open == 0 {
+	for !j.writable() {
+		if j.closed && j.open == 0 && j.pending.count == 0 {
 			return group{}, nil, false
 		}
 		if j.closed { // the end entry is not to reach the disk before the group
@@ -138,14 +138,16 @@ func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 		}
 		j.wake.Wait()
 	}
-	if j.pending.urgent && j.pending.count > 0 {
+	if j.pending.waiting > 0 {
 		j.gather()
+	}
+	if j.o.Tail != nil {
+		spare.bytes = j.tail.flip()
 	}
 	g, j.pending = j.pending, spare
 	if !g.urgent {
 		if j.open == 0 {
 			j.open = g.first
-			j.late.Reset(syncWithin)
 		}
 		return g, nil, true
 	}
@@ -168,7 +170,7 @@ const timerStep = time.Millisecond
 // lone caller waits for nobody, and nobody longer than the last sync took,
 // since a sync more would cost no more.
 func (j *Journal) gather() {
-	if j.o.Gather < 0 || j.took < timerStep || j.closed || j.pending.count >= j.expected {
+	if j.o.Gather < 0 || j.took < timerStep || j.closed || j.pending.waiting >= j.expected {
 		return
 	}
 	j.goal = j.expected
@@ -198,9 +200,10 @@ func (j *Journal) commit(g group) error {
 	}
 	j.mu.Lock()
 	handed := j.handed
+	j.kept.Store(g.first + uint64(g.count+j.pending.inTail) - 1)
 	j.mu.Unlock()
 	if handed != nil {
-		handed(g.first + uint64(g.count) - 1)
+		handed()
 	}
 	j.size += int64(len(g.bytes))
 	j.log.bytes += int64(len(g.bytes))
@@ -215,7 +218,7 @@ func (j *Journal) commit(g group) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	s := &j.stats
-	j.expected = g.count + j.pending.count
+	j.expected = g.waiting + j.pending.waiting
 	s.Durable = g.first + uint64(g.count) - 1
 	s.LogBytes = j.log.bytes
 	s.Syncs++
@@ -292,6 +295,7 @@ func (j *Journal) finish() {
 		if err := j.seal(j.seq + 1); err != nil { // nothing changes seq any more
 			j.fail(err)
 		}
+		j.tail.reset()
 	} else {
 		j.file.Close()
 	}

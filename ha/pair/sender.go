@@ -273,6 +273,12 @@ func (s *Sender) Waiting() bool {
 	return s.base < s.last || s.promises.waiting() || s.joining || s.stream != 0 && !s.verified
 }
 
+// Backlog reports whether more is to be done than to send changes that nobody waits for.
+func (s *Sender) Backlog() bool {
+	_, awaited := s.uncovered()
+	return s.due || s.sent < s.last && (awaited || !s.verified || s.items.bytes-s.flight >= MaxBatch)
+}
+
 // Position returns the newest number of the stream and what of it is
 // acknowledged.
 func (s *Sender) Position() (last, acked uint64) { return s.last, s.base }
