@@ -31,6 +31,7 @@ import (
 	"bellwether/appliance/kinds"
 	"bellwether/appliance/node/frontproc"
 	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/sys/procs"
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
@@ -178,6 +179,7 @@ func (n *Node) Front(ctx context.Context) error {
 		return err
 	}
 	defer n.reloads(ctx)()
+	go procs.Govern(ctx)
 	return frontproc.Run(ctx, cfg, id, frontproc.Options{
 		Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload, OnReload: n.onReload,
 		Installation: n.installation(os.Getppid()), Kinds: kinds.All(n.current.Load),
@@ -192,6 +194,7 @@ func (n *Node) Worker(ctx context.Context) error {
 		return err
 	}
 	defer n.reloads(ctx)()
+	go procs.Govern(ctx)
 	return n.worker(ctx, cfg, id, n.readier(parent))
 }
 
@@ -218,6 +221,7 @@ func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Ident
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
 	defer n.reloads(ctx)()
+	go procs.Govern(ctx)
 	parts := 0
 	up := make(chan struct{}, 2)
 	part := func(run func(ready func()) error) {

@@ -205,7 +205,7 @@ func (f *Front) open(e Entry) (*listener, error) {
 	if sockets <= 0 {
 		sockets = 1
 		if kind.Is(state.Public) {
-			sockets = runtime.GOMAXPROCS(0)
+			sockets = processors
 		}
 	}
 	l, err := f.listen(e, f.tls != nil && kind == state.PCSCF, sockets, &f.count)
@@ -237,3 +237,6 @@ func (f *Front) Addrs(kind byte) []netip.AddrPort {
 	}
 	return out
 }
+
+// processors is GOMAXPROCS at startup. The process uses fewer while its load is low.
+var processors = runtime.GOMAXPROCS(0)

@@ -2,7 +2,6 @@ package front
 
 import (
 	"net/netip"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -144,7 +143,7 @@ func (t *streams) init(limits Streams) {
 	// of them that never run out of work would leave leases, heartbeats and the
 	// controllers a hundredth of the time each; those that wait for a turn do not
 	// compete.
-	t.turns = make(chan struct{}, runtime.GOMAXPROCS(0))
+	t.turns = make(chan struct{}, processors)
 	// Numbers differ from those of the process before, which workers may
 	// still know.
 	t.last = uint64(time.Now().UnixNano())

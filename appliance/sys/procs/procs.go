@@ -1,0 +1,90 @@
+// Package procs adapts GOMAXPROCS to the load of the process.
+//
+// With one processor, the thread that reads a message also runs all its hops and writes
+// the result. With idle processors, every handoff between goroutines wakes another thread,
+// which costs more than most hops do.
+//
+// It does nothing if the environment sets GOMAXPROCS, and never exceeds the value at
+// startup. A burst finds too few processors for at most two sampling periods.
+package procs
+
+import (
+	"context"
+	"os"
+	"runtime"
+	"syscall"
+	"time"
+
+	"bellwether/controller/cadence"
+)
+
+const (
+	period = 100 * time.Millisecond
+	window = 10 // periods over which a low load is averaged
+	// Utilisation of the processors in use above which all are used, and of half as many
+	// below which half are enough. The same work costs less on fewer processors.
+	growAbove, shrinkBelow = 0.85, 0.7
+)
+
+// governor decides the number of processors.
+type governor struct {
+	procs, limit int
+	periods      int     // of the current window
+	sum          float64 // of their loads
+}
+
+// observe takes the load of one period, in busy processors.
+func (g *governor) observe(load float64) {
+	g.periods, g.sum = g.periods+1, g.sum+load
+	switch half := (g.procs + 1) / 2; {
+	case load > growAbove*float64(g.procs):
+		g.procs = g.limit
+	case g.periods < window:
+		return
+	case g.sum/window < shrinkBelow*float64(half):
+		g.procs = half
+	}
+	g.periods, g.sum = 0, 0
+}
+
+var (
+	limit = runtime.GOMAXPROCS(0)
+	raise = make(chan struct{}, 1)
+)
+
+// Raise asks for all processors at once, for urgent work such as a takeover.
+func Raise() {
+	select {
+	case raise <- struct{}{}:
+		runtime.Gosched()
+	default:
+	}
+}
+
+// Govern adapts GOMAXPROCS until ctx ends. A process calls it at most once.
+func Govern(ctx context.Context) {
+	if os.Getenv("GOMAXPROCS") != "" || limit == 1 {
+		return
+	}
+	defer runtime.GOMAXPROCS(limit)
+	g := governor{procs: limit, limit: limit}
+	for at, used := time.Now(), cpuTime(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-raise:
+			g = governor{procs: limit, limit: limit}
+		case <-cadence.After(period):
+			now, total := time.Now(), cpuTime()
+			g.observe(float64(total-used) / float64(max(now.Sub(at), period)))
+			at, used = now, total
+		}
+		runtime.GOMAXPROCS(g.procs)
+	}
+}
+
+func cpuTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for a wrong argument
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}

@@ -1,0 +1,29 @@
+package procs
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestProcessorsFollowTheLoad(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		from, want int
+		loads      []float64
+	}{
+		{"an idle process ends with one", 8, 1, slices.Repeat([]float64{0.01}, 5*window)},
+		{"a short lull changes nothing", 8, 8, slices.Repeat([]float64{0.01}, window-1)},
+		{"a steady load keeps what it needs", 8, 4, slices.Repeat([]float64{2}, 5*window)},
+		{"a saturated processor brings all at once", 1, 8, []float64{0.95}},
+		{"a load between the thresholds keeps one", 1, 1, slices.Repeat([]float64{0.8}, 5*window)},
+		{"the same load keeps two", 2, 2, slices.Repeat([]float64{0.8}, 5*window)},
+	} {
+		g := governor{procs: tt.from, limit: 8}
+		for _, load := range tt.loads {
+			g.observe(load)
+		}
+		if g.procs != tt.want {
+			t.Errorf("%s: %d processors, want %d", tt.name, g.procs, tt.want)
+		}
+	}
+}
