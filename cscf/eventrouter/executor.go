@@ -4,14 +4,16 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"time"
 )
 
 // execute is the life of one executor. It defers nothing: a handler that
 // panics is to end the process right here, without the mutex.
 func (r *Router[E]) execute() {
+	wake := sync.NewCond(&r.mu)
 	r.mu.Lock()
-	for ran := 0; r.await(); {
+	for ran := 0; r.await(wake); {
 		ran += r.take(r.pick())
 		if r.ready == 0 {
 			ran = 0
@@ -71,22 +73,22 @@ func (r *Router[E]) waited(s *shard[E]) {
 
 // await waits until a shard is ready. It returns false if the executor is one
 // too many.
-func (r *Router[E]) await() bool {
+func (r *Router[E]) await(wake *sync.Cond) bool {
 	for r.executors <= r.target {
 		if r.ready > 0 {
 			return true
 		}
-		r.idle++
-		r.work.Wait()
+		r.idle = append(r.idle, wake)
+		wake.Wait()
 	}
 	return false
 }
 
 // call1 calls one idle executor, if there is one.
 func (r *Router[E]) call1() {
-	if r.idle > 0 {
-		r.idle--
-		r.work.Signal()
+	if last := len(r.idle) - 1; last >= 0 {
+		r.idle[last].Signal() // its stack is still in the cache
+		r.idle = r.idle[:last]
 	}
 }
 

@@ -86,8 +86,7 @@ func (r *Router[E]) resize(n int) {
 	for ; r.executors < n; r.executors++ {
 		r.workers.Go(r.execute)
 	}
-	if r.executors > n {
-		r.idle = 0
-		r.work.Broadcast()
+	for r.executors > n && len(r.idle) > 0 {
+		r.call1()
 	}
 }

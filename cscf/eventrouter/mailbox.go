@@ -32,7 +32,9 @@ func (m *mailbox[E]) pop() item[E] {
 	it := *p
 	*p = item[E]{} // lets go of what the event points to
 	m.head = (m.head + 1) & (len(m.ring) - 1)
-	m.n--
+	if m.n--; m.n == 0 {
+		m.head = 0 // that slot is the likeliest to be in the cache
+	}
 	return it
 }
 

@@ -30,7 +30,6 @@ type Router[E any] struct {
 	ready    int   // shards in the lists
 	turn     Class // class whose turn it is
 	deficit  int   // events it may still run in this turn
-	work     sync.Cond
 	drained  sync.Cond
 	draining bool // Close was called
 	closed   bool // and everything has run
@@ -42,9 +41,9 @@ type Router[E any] struct {
 	runnable  int // of them, in shards that are not running
 	active    int // running shards
 	executors int
-	target    int // executors there should be
-	idle      int // executors that wait and are not yet called
-	busy      int // executors inside a handler
+	target    int          // executors there should be
+	idle      []*sync.Cond // executors that wait and are not yet called
+	busy      int          // executors inside a handler
 
 	governed bool                      // the governor is at work
 	peak     int                       // most runnable events since its last look
@@ -67,7 +66,7 @@ func New[E any](cfg Config, handle func(shard int, e E)) *Router[E] {
 		quit:   make(chan struct{}),
 	}
 	r.limits = r.cfg.limits()
-	r.work.L, r.drained.L = &r.mu, &r.mu
+	r.drained.L = &r.mu
 	for i := range r.shards {
 		r.shards[i].id = i
 		r.shards[i].room.L = &r.mu
@@ -163,11 +162,11 @@ func (r *Router[E]) push(s *shard[E], c Class, e E) {
 // now is the router's clock: since New.
 func (r *Router[E]) now() time.Duration { return time.Since(r.start) }
 
-// Backlog reports whether a shard waits for an executor.
+// Backlog reports whether an event waits.
 func (r *Router[E]) Backlog() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.ready > 0
+	return r.queued > 0
 }
 
 // Stats returns the figures of now.
