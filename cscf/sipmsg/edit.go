@@ -79,6 +79,9 @@ func (m *Message) Set(h Header, value string) {
 		return
 	}
 	m.lines[i] = newLine(h, value)
+	if m.find(h, i+1) < 0 {
+		return
+	}
 	rest := m.lines[i+1:]
 	rest = slices.DeleteFunc(rest, func(l line) bool { return l.header == h })
 	m.lines = m.lines[:i+1+len(rest)]
@@ -198,6 +201,19 @@ func (m *Message) Bytes() []byte {
 		return m.raw
 	}
 	return m.Append(nil)
+}
+
+// Freeze is Bytes, but keeps the result until the next edit, as if it had been parsed.
+func (m *Message) Freeze() []byte {
+	if m.edited {
+		m.raw, m.edited = slices.Clip(m.Append(nil)), false
+	}
+	return m.raw
+}
+
+// WithinLimits reports whether the message is within MaxSize and MaxHeaders.
+func (m *Message) WithinLimits() bool {
+	return len(m.lines) <= MaxHeaders && len(m.Bytes()) <= MaxSize
 }
 
 // Append writes the message behind dst.

@@ -25,6 +25,7 @@ type line struct {
 	text     string // begins with the name, as the sender wrote it
 	value    string // trimmed and unfolded
 	nameSize int32
+	params   uint16 // of a verbatim From or To: 1 + the length of its parameters; 0: not known
 	header   Header
 	verbatim bool // text is the whole line, with its CRLF; else it is written from name and value
 }
@@ -159,8 +160,15 @@ func (m *Message) FromTag() string { return m.tag(From) }
 func (m *Message) ToTag() string { return m.tag(To) }
 
 func (m *Message) tag(h Header) string {
-	v, _ := m.Value(h)
-	a, err := scanNameAddr(v)
+	i := m.find(h, 0)
+	if i < 0 {
+		return ""
+	}
+	l := &m.lines[i]
+	if l.verbatim && l.params > 0 {
+		return NameAddr{Params: Params(l.value[len(l.value)+1-int(l.params):])}.Tag()
+	}
+	a, err := scanNameAddr(l.value)
 	if err != nil {
 		return ""
 	}

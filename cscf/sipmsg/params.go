@@ -17,25 +17,35 @@ func (p Params) next() (name, value string, rest Params) {
 	for s != "" && (s[0] == ';' || isSpace(s[0])) {
 		s = s[1:]
 	}
-	end, eq := len(s), -1
-	for i := 0; i < len(s); i++ {
-		if c := s[i]; c == ';' {
-			end = i
-			break
-		} else if c == '=' && eq < 0 {
-			eq = i
-		} else if c == '"' && eq >= 0 {
-			n := quoted(s[i:])
-			if n < 0 {
-				break
-			}
-			i += n - 1
-		}
+	end := strings.IndexByte(s, ';')
+	if end < 0 {
+		end = len(s)
+	}
+	eq := strings.IndexByte(s[:end], '=')
+	if eq >= 0 && strings.IndexByte(s[eq:end], '"') >= 0 {
+		end = eq + quotedValueLen(s[eq:])
 	}
 	if eq < 0 {
 		return trim(s[:end]), "", Params(s[end:])
 	}
 	return trim(s[:eq]), trim(s[eq+1 : end]), Params(s[end:])
+}
+
+// quotedValueLen gives the length of s up to the first semicolon outside quotes.
+func quotedValueLen(s string) int {
+	for i := 0; i < len(s); i++ {
+		switch s[i] {
+		case ';':
+			return i
+		case '"':
+			n := quoted(s[i:])
+			if n < 0 {
+				return len(s)
+			}
+			i += n - 1
+		}
+	}
+	return len(s)
 }
 
 // All gives names and values in order; the value of a parameter without one

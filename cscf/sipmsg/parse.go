@@ -421,11 +421,11 @@ func (m *Message) check() {
 				}
 			}
 		case From:
-			if _, err := scanNameAddr(l.value); err != nil {
+			if !l.scanAddress() {
 				m.fail(errBadFrom)
 			}
 		case To:
-			if _, err := scanNameAddr(l.value); err != nil {
+			if !l.scanAddress() {
 				m.fail(errBadTo)
 			}
 		case CallID:
@@ -455,6 +455,15 @@ func (m *Message) check() {
 			m.fail(errMissing[h])
 		}
 	}
+}
+
+// scanAddress checks From or To, and notes where the parameters are: every hop reads the tag.
+func (l *line) scanAddress() bool {
+	a, err := scanNameAddr(l.value)
+	if err == nil && strings.HasSuffix(l.value, string(a.Params)) {
+		l.params = uint16(len(a.Params) + 1)
+	}
+	return err == nil
 }
 
 // contentLength gives the length of the body: what Content-Length says, all
