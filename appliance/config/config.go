@@ -83,6 +83,7 @@ type Node struct {
 	DataDir   string // absolute; survives restarts
 	RunDir    string // absolute; sockets
 	Isolation Isolation
+	SyncCalls bool // the answer and the end of a call wait for the disk
 }
 
 // Cluster names the controllers, of which this node is one.

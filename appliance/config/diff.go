@@ -69,6 +69,7 @@ func values(c *Config) []value {
 		fixed("node.data_dir", c.Node.DataDir),
 		fixed("node.run_dir", c.Node.RunDir),
 		fixed("node.isolation", c.Node.Isolation),
+		fixed("node.sync_calls", c.Node.SyncCalls),
 		fixed("cluster.address", c.Cluster.Address),
 		fixed("cluster.controllers", strings.Join(controllers, " ")),
 		fixed("sip.domain", c.SIP.Domain),

@@ -150,8 +150,9 @@ func (r *reader) node(n *yaml.Node, c *Config) {
 		"name":     parsed(r, "node.name", &c.Node.Name, writeName, name),
 		"data_dir": parsed(r, "node.data_dir", &c.Node.DataDir, "write a path such as /var/lib/bellwether", directory(4000)),
 		// A unix socket's path has at most 107 bytes.
-		"run_dir":   parsed(r, "node.run_dir", &c.Node.RunDir, "write a short path such as /run/bellwether", directory(80)),
-		"isolation": parsed(r, "node.isolation", &c.Node.Isolation, "write process or none", oneOf(Process, None)),
+		"run_dir":    parsed(r, "node.run_dir", &c.Node.RunDir, "write a short path such as /run/bellwether", directory(80)),
+		"isolation":  parsed(r, "node.isolation", &c.Node.Isolation, "write process or none", oneOf(Process, None)),
+		"sync_calls": parsed(r, "node.sync_calls", &c.Node.SyncCalls, "write true or false", boolean),
 	})
 	if n.Kind == yaml.MappingNode && seen["name"] == nil {
 		r.problem(n.Line, "node.name is missing", writeName)

@@ -43,6 +43,13 @@ type queue struct {
 	closed bool
 	done   chan struct{}
 	layer  *transaction.Layer
+	shard  *sharedShard
+}
+
+// sharedShard is a shard of the engines that began together, whose hops are fused.
+type sharedShard struct {
+	running sync.Mutex
+	outbox  transaction.Outbox
 }
 
 // NewEngine makes an engine for a group. Start gives it its role.
@@ -88,7 +95,19 @@ func (e *Engine) Play(user transaction.User) { e.user = user }
 // Begin lets engines of one process serve their groups, all at once: with the
 // calls that the ones before left in their records.
 func (c *Cluster) Begin(engines ...*Engine) {
+	processes := map[string]*[shards]sharedShard{}
 	for _, e := range engines {
+		if processes[e.node] == nil {
+			processes[e.node] = new([shards]sharedShard)
+		}
+		for i, q := range e.queues {
+			q.shard = &processes[e.node][i]
+			q.shard.outbox.Fused = func(g state.GroupID) bool {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				return c.engines[g] != nil && c.engines[g].queues[i].shard == q.shard
+			}
+		}
 		if e.user == nil {
 			continue
 		}
@@ -97,6 +116,7 @@ func (c *Cluster) Begin(engines ...*Engine) {
 			e.cfg.Recovery, e.cfg.Promiseless = -1, true
 		}
 		for _, q := range e.queues {
+			e.cfg.Outbox = &q.shard.outbox
 			if group.Kind.Is(state.Replicated) {
 				q.layer = transaction.New(e.cfg, keeper{q}, e.user)
 			} else {
@@ -240,9 +260,11 @@ func (q *queue) run() {
 		fn := q.events[0]
 		q.events = q.events[1:]
 		q.mu.Unlock()
+		q.shard.running.Lock()
 		if !q.e.dead.Load() {
 			fn()
 		}
+		q.shard.running.Unlock()
 	}
 }
 

@@ -214,7 +214,11 @@ func (c *CSCF) record(r cdr.Record) {
 		c.log.Error("store a call record", "call", r.CallID, "err", err)
 		return
 	}
-	c.store.Put(c.cfg.Group, billPrefix+r.ID, value, r.End.Add(billKept), func(err error) {
+	put := c.store.Put
+	if v, ok := c.store.(volatileStore); ok && !c.cfg.SyncCalls {
+		put = v.PutDeferred
+	}
+	put(c.cfg.Group, billPrefix+r.ID, value, r.End.Add(billKept), func(err error) {
 		if err != nil && !c.stopped.Load() && c.quiet() {
 			c.log.Error("store a call record", "call", r.CallID, "err", err)
 		}

@@ -55,7 +55,7 @@ var (
 type hash [16]byte
 
 func hashOf(callID, tag string) hash {
-	sum := sha256.Sum256([]byte(callID + "\x00" + tag))
+	sum := sha256.Sum256(append(append(append(make([]byte, 0, 128), callID...), 0), tag...))
 	return hash(sum[:16])
 }
 
@@ -118,6 +118,7 @@ type dialogSet struct {
 	left    *farewell // its BYE, until that is answered
 	unacked bool      // its first 2xx passed here, and no request since
 	kept    bool      // in the store
+	awaited bool      // the call's messages were held for its last write
 }
 
 // dialogs are the sets of a group.
@@ -129,6 +130,8 @@ type dialogs struct {
 	calls int            // sets with a session
 	begun int            // those whose caller is a user of the group
 	swept time.Time      // when what ended was last looked for
+
+	scratch []byte // for encoding a set
 
 	rung rung // whom calls ring
 
@@ -485,7 +488,12 @@ func (l *dialogs) heard(k hash, half string, m *sipmsg.Message, now time.Time, s
 	if method != "INVITE" && status >= 300 && len(e.Dialogs) == 0 {
 		e.Open, changed = time.Time{}, true
 	}
+	_, reliable := m.Value(sipmsg.RSeq)
 	switch {
+	case formed && status < 200 && !reliable:
+		// A successor retransmits the pending INVITE, and so hears this response again.
+		l.settle(k, e, now, keeping{volatile: true})
+		return false
 	case formed:
 		l.settle(k, e, now, keeping{volatile: status < 200, safe: safe})
 	case changed:

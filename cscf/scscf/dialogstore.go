@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"bytes"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -15,8 +16,6 @@ import (
 // recordVersion is the version of stored dialogs that is written.
 const recordVersion = 1
 
-var encoding = must(cbor.EncOptions{Time: cbor.TimeUnixMicro}.EncMode())
-
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err) // only wrong options reach this, at start
@@ -28,6 +27,7 @@ func must[T any](v T, err error) T {
 // without waiting for the disk.
 type volatileStore interface {
 	PutVolatile(group uint32, key string, value []byte, expires time.Time, durable func(error))
+	PutDeferred(group uint32, key string, value []byte, expires time.Time, durable func(error))
 }
 
 // keeping says how a set is stored.
@@ -56,22 +56,16 @@ func (l *dialogs) settle(k hash, e *dialogSet, now time.Time, how keeping) {
 		e.kept = false
 		return
 	}
-	e.kept = true
-	value, err := encoding.Marshal(dialogRecord{V: recordVersion, Set: *e})
-	if err != nil {
-		if how.safe != nil {
-			go how.safe(err)
-		}
-		return
-	}
+	e.kept, e.awaited = true, how.safe != nil
+	l.scratch = e.encode(l.scratch[:0])
 	if e.billDue() {
 		end = end.Add(billGrace)
 	}
-	if v, ok := l.c.store.(volatileStore); ok && how.volatile {
-		v.PutVolatile(group, key, value, end, how.safe)
+	if v, ok := l.c.store.(volatileStore); ok && (how.volatile || !l.c.cfg.SyncCalls) {
+		v.PutVolatile(group, key, bytes.Clone(l.scratch), end, how.safe)
 		return
 	}
-	l.c.store.Put(group, key, value, end, how.safe)
+	l.c.store.Put(group, key, l.scratch, end, how.safe)
 }
 
 // stored makes the store hold what the table holds of a set that a request
@@ -80,7 +74,7 @@ func (l *dialogs) stored(k hash, now time.Time, safe func(error)) (waits bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.sets[k]
-	if e == nil {
+	if e == nil || e.awaited {
 		return false
 	}
 	l.settle(k, e, now, keeping{safe: safe})

@@ -102,13 +102,15 @@ func expectAll(t *testing.T, what string, got []int, want ...int) {
 }
 
 func TestWhatIsPromisedIsStored(t *testing.T) {
-	run(t, "a response that makes a dialog waits for its record, and others keep behind it", func(t *testing.T, b *bench) {
+	run(t, "a reliable response that makes a dialog waits for its record, and others keep behind it", func(t *testing.T, b *bench) {
 		s := slowly(b)
 		sent := b.request(b.i, token.Term, "INVITE", bob)
 		b.i.Send(b.e, sent)
 		got := b.p.Next()
 		expectAll(t, "before any answer", statuses(b.i), 100)
-		b.p.Send(b.e, got.Response(183, "", "b"))
+		reliable := got.Response(183, "", "b")
+		reliable.Set(sipmsg.RSeq, "1")
+		b.p.Send(b.e, reliable)
 		b.p.Send(b.e, got.Response(180, "", "b"))
 		expectAll(t, "before the early dialog is stored", statuses(b.i))
 		if n := s.release(); n != 1 {
@@ -121,9 +123,17 @@ func TestWhatIsPromisedIsStored(t *testing.T) {
 		b.p.Send(b.e, got.Response(200, "", "b")) // the phone repeats it
 		expectAll(t, "before the call is stored", statuses(b.i))
 		s.release()
-		expectAll(t, "then", statuses(b.i), 200, 200)
+		expectAll(t, "then", statuses(b.i), 200)
+		b.p.Send(b.e, got.Response(200, "", "b"))
+		expectAll(t, "a later retransmission", statuses(b.i), 200)
 		s.slow = false
 		expect(t, "the BYE", inside(b, "BYE", sent, caller, callee), 0)
+	})
+	run(t, "an unreliable provisional response waits for nothing", func(t *testing.T, b *bench) {
+		slowly(b)
+		_, got := initial(b, "INVITE")
+		b.p.Send(b.e, got.Response(180, "", "b"))
+		expectAll(t, "the caller", statuses(b.i), 180)
 	})
 	run(t, "a refusal waits for nothing", func(t *testing.T, b *bench) {
 		slowly(b)

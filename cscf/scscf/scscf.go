@@ -57,6 +57,9 @@ import (
 
 // Config is what an S-CSCF is. The zero value of a number means its default.
 type Config struct {
+	// SyncCalls makes the responses that confirm, refresh or end a dialog wait for the disk.
+	SyncCalls bool
+
 	Group  state.GroupID
 	Sealer *token.Sealer
 	// RouteAddr is the address of the group that routes show.
@@ -297,29 +300,19 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if m.Status() == 430 { // as with a transaction: it is not for the caller (RFC 5626 §11.5)
 		m = m.Response(480, "", "")
 	}
-	relay := func() {
-		if to, err := c.core.Route(state.SCSCF, m); err == nil {
-			l.RelayResponse(m, to)
-		}
-	}
 	if c.dialogs.decided(m) {
 		return
 	}
-	now, post := time.Now(), l.Env().Post
-	safe := func(err error) {
-		if !c.withheld(err) {
-			post(relay)
+	c.hold(l, m, func(safe func(error)) bool {
+		now := time.Now()
+		if _, method := m.CSeq(); method == "BYE" {
+			return m.Status() >= 200 && c.dialogs.over(m, now, safe)
 		}
-	}
-	waits := false
-	if _, method := m.CSeq(); method == "BYE" {
-		waits = m.Status() >= 200 && c.dialogs.over(m, now, safe)
-	} else {
 		c.dialogs.stray(m, now)
-		waits = c.dialogs.heard(hashOf(m.CallID(), m.FromTag()), "", m, now, safe)
-	}
-	if !waits {
-		relay()
+		return c.dialogs.heard(hashOf(m.CallID(), m.FromTag()), "", m, now, safe)
+	})
+	if to, err := c.core.Route(state.SCSCF, m); err == nil {
+		l.RelayResponse(m, to)
 	}
 }
 

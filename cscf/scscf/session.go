@@ -265,7 +265,6 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 	if half == Originating {
 		c.dialogs.through(k, half, r.From.Group, false)
 	}
-	order := &passing{c: c}
 	asks := m.Method() == "INVITE" && err == nil
 	concluded := func() {
 		if asks {
@@ -283,7 +282,8 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		if _, method := m.CSeq(); method == "INVITE" && m.Status()/100 == 2 {
 			c.dialogs.refreshed(k, timer.agreed(m), time.Now(), nil)
 		}
-		return order.pass(r, m, func(safe func(error)) bool { return c.dialogs.heard(k, half, m, time.Now(), safe) })
+		c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.heard(k, half, m, time.Now(), safe) })
+		return transaction.Pass
 	}
 	return response, func(status int) {
 		if r.Finished() {
@@ -355,23 +355,17 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 // For who hangs up that is the end as well as a 200 (RFC 3261 §15.1.1), and is told
 // as one.
 func (c *CSCF) within(k hash, timer refresh) func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {
-	order := &passing{c: c}
 	return func(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 		switch _, method := m.CSeq(); {
 		case method == "BYE" && m.Status() >= 200:
-			answer := m
+			c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.stored(k, time.Now(), safe) })
 			if m.Status() == 481 {
-				answer = r.Message.Response(200, "", "")
-			}
-			verdict := order.pass(r, answer, func(safe func(error)) bool { return c.dialogs.stored(k, time.Now(), safe) })
-			if answer != m && verdict == transaction.Pass {
-				r.Pass(answer)
+				r.Pass(r.Message.Response(200, "", ""))
 				return transaction.Hold
 			}
-			return verdict
 		case (method == "INVITE" || method == "UPDATE") && m.Status()/100 == 2:
 			interval := timer.agreed(m)
-			return order.pass(r, m, func(safe func(error)) bool { return c.dialogs.refreshed(k, interval, time.Now(), safe) })
+			c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.refreshed(k, interval, time.Now(), safe) })
 		}
 		return transaction.Pass
 	}

@@ -23,9 +23,6 @@ func (b *branch) patience() time.Duration {
 // astray takes note that a branch has lost its peer, and reports whether its target
 // is looked for.
 func (b *branch) astray() bool {
-	if b.final != nil {
-		return true
-	}
 	l, was := b.layer, b.to
 	if b.sought.IsZero() {
 		patience := b.patience()
@@ -58,7 +55,7 @@ func (b *branch) probe() {
 	case b.cancelSent:
 		b.startCancel()
 	default:
-		b.layer.env.Send(b.to, b.target.Message.Bytes())
+		b.layer.send(b.to, b.target.Message.Bytes())
 	}
 }
 
@@ -66,7 +63,7 @@ func (b *branch) probe() {
 // elsewhere: the request, which the phone knows by its branch, or the CANCEL.
 func (b *branch) reached() {
 	l, was := b.layer, b.to
-	if b.reach(); b.to == was || b.final != nil || b.state > proceeding {
+	if b.reach(); b.to == was || b.state > proceeding {
 		return
 	}
 	if b.lost {
@@ -83,7 +80,7 @@ func (b *branch) reached() {
 		b.raw, b.interval = raw, l.cfg.T1
 		b.retry.set(l, b.interval, &b.client) // Timer A or E
 	}
-	l.env.Send(b.to, raw)
+	l.send(b.to, raw)
 	if b.invite && b.state == proceeding {
 		b.end.set(l, b.ring.Sub(l.env.Now()), &b.client)
 	}

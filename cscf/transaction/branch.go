@@ -47,7 +47,7 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 	m.Set(sipmsg.MaxBreadth, strconv.Itoa(breadth))
 	m.Push(sipmsg.ViaHeader, b.via)
 	b.client = client{
-		layer: l, key: clientKey(id, m.Method()), to: t.To, invite: m.Method() == "INVITE", raw: m.Bytes(), branch: b,
+		layer: l, key: clientKey(id, m.Method()), to: t.To, invite: m.Method() == "INVITE", raw: m.Freeze(), branch: b,
 	}
 	return b
 }
@@ -76,13 +76,10 @@ func (b *branch) heard(status int) {
 
 // conclude ends the branch with its final response, other than 2xx.
 func (b *branch) conclude() {
-	if b.state > proceeding {
-		return
-	}
 	l, m, r, ack := b.layer, b.final, b.req, b.ack
 	acknowledge := func() {
 		b.reach()
-		l.env.Send(b.to, ack)
+		l.send(b.to, ack)
 		if b.state == completed {
 			b.raw = ack
 		}

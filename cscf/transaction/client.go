@@ -35,7 +35,11 @@ func (c *client) start() {
 		c.retry.set(l, c.interval, c) // Timer A or E
 	}
 	c.end.set(l, 64*l.cfg.T1, c) // Timer B or F
-	l.env.Send(c.to, c.raw)
+	var m *sipmsg.Message
+	if c.branch != nil {
+		m = c.branch.target.Message
+	}
+	l.pass(c.to, m, c.raw)
 	if sure && !c.to.InProcess { // an engine may be succeeded: see Moved
 		c.raw = nil
 	}
@@ -113,7 +117,7 @@ func (c *client) repeat() {
 	if b := c.branch; b != nil {
 		b.reach()
 	}
-	c.layer.env.Send(c.to, c.raw)
+	c.layer.send(c.to, c.raw)
 }
 
 // fail ends the transaction for want of a final response.

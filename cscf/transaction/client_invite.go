@@ -7,11 +7,9 @@ import "bellwether/cscf/sipmsg"
 func (c *client) receiveInvite(m *sipmsg.Message) {
 	b, status := c.branch, m.Status()
 	switch {
-	case b.final != nil && c.state <= proceeding:
-		// It is being kept; a repeat changes nothing.
 	case c.state == completed && status >= 300:
 		if c.raw != nil {
-			c.layer.env.Send(c.to, c.raw) // the ACK got lost
+			c.layer.send(c.to, c.raw) // the ACK got lost
 		}
 	case c.state == accepted && status/100 == 2:
 		b.req.succeeded(b, m)
@@ -29,6 +27,12 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		c.retry.clear()
 		c.end.set(c.layer, 64*c.layer.cfg.T1, c) // Timer M
 		b.req.succeeded(b, m)
+		if r, o := b.req, c.layer.cfg.Outbox; r.targets == 1 && r.tx.state == accepted && o.fused(c.to) && o.fused(r.tx.peer) {
+			// The outer hops absorb the INVITE's retransmissions, and those of the 2xx pass as strays.
+			c.terminate()
+			r.tx.terminate()
+			return
+		}
 		b.lighten()
 	default:
 		// The ACK lets the peer forget that it has answered, and a successor
@@ -38,22 +42,22 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		c.retry.clear()
 		to, _ := m.Value(sipmsg.To)
 		b.final, b.ack = m, b.hopRequest("ACK", to, "")
-		b.req.keep(b.conclude)
+		b.req.keep()
+		b.conclude()
 	}
 }
 
 func (c *client) expireInvite() {
 	b := c.branch
 	switch {
-	case b.final != nil && c.state == proceeding:
-		b.conclude()
 	case c.missed() && !b.cancelled:
 		c.fail(430)
 	case c.state == trying, c.state == proceeding && b.cancelled:
 		c.fail(408)
 	case c.state == proceeding:
 		b.timedOut = true // Timer C, RFC 3261 §16.8
-		b.req.keep(func() { b.cancel("") })
+		b.req.keep()
+		b.cancel("")
 	default:
 		c.terminate()
 	}

@@ -62,21 +62,17 @@ func (r *Request) startGroup() {
 		begun = append(begun, b)
 	}
 	r.live = append(r.live, begun...)
-	start := func() {
-		if !r.layer.cfg.Promiseless {
-			r.tx.sendTrying()
-		}
-		// Also if it was cancelled meanwhile: a predecessor may have sent it, and
-		// the phone may have answered.
-		for _, b := range begun {
-			b.start()
-		}
-	}
 	if g.kept {
-		start()
 		r.note()
 	} else {
-		r.keep(start)
+		r.keep()
+	}
+	// A fused hop does not retransmit, so its 100 can wait for tryingDelay.
+	if !r.layer.cfg.Promiseless && !r.layer.cfg.Outbox.fused(r.From) {
+		r.tx.sendTrying()
+	}
+	for _, b := range begun {
+		b.start()
 	}
 }
 
@@ -98,7 +94,9 @@ func (r *Request) provisional(b *branch, m *sipmsg.Message) {
 		return
 	}
 	if m.Status() == 100 {
-		r.tx.sendTrying() // where it was not yet
+		if r.layer.cfg.Promiseless {
+			r.tx.sendTrying()
+		}
 		return
 	}
 	r.deliver(b.forward, b.target, m)
@@ -114,12 +112,16 @@ func (r *Request) succeeded(b *branch, m *sipmsg.Message) {
 		return
 	}
 	r.decided = true
+	refusals := len(r.finals)
 	r.waiting, r.finals = nil, nil
 	if b.invite {
 		r.answered = true
-		if len(r.live) > 0 {
+		switch {
+		case len(r.live) > 0:
 			r.note()
-		} else {
+		case refusals > 0:
+			r.layer.afterSent(r.Message.CallID(), r.tx.drop)
+		default:
 			r.tx.drop() // a 2xx that is lost is repeated, and passes without a transaction
 		}
 	}
@@ -169,7 +171,7 @@ func (r *Request) end(b *branch) {
 		r.live = slices.Delete(r.live, i, i+1)
 	}
 	if r.answered && len(r.live) == 0 {
-		r.tx.drop()
+		r.layer.afterSent(r.Message.CallID(), r.tx.drop) // a successor may have to send the last ACK
 	}
 }
 

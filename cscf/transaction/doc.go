@@ -38,7 +38,7 @@
 // responses of its predecessor's transactions to [User.Stray], and their ACKs
 // to [User.Ack]; relayed by [Layer.Relay] these get the same branch.
 //
-// Where the Env is a [Keeper], an INVITE is recorded before it is forwarded and
+// Where the Env is a [Keeper], an INVITE is recorded before it leaves the [Outbox] and
 // before anything is promised of it: the CANCEL is answered, and a refusal
 // acknowledged, when that is in the record. [Layer.Recover] goes on from there:
 // the same branches, no phone rings twice. The body is recorded once; what

@@ -16,20 +16,19 @@ func (r *Request) keeps() bool {
 		(!r.decided || r.answered)
 }
 
-// keep calls then when a successor would find the request as it is now; at once
-// if it is not recorded. A request that cannot be kept goes on without.
-func (r *Request) keep(then func()) {
+// keep records the request as it is now. The call's messages leave when a successor would
+// find that record. A request that cannot be kept goes on without.
+func (r *Request) keep() {
 	if !r.keeps() {
-		then()
 		return
 	}
+	release := r.layer.Hold(r.Message.CallID())
 	r.write(func(err error) {
-		defer r.layer.leave(r.layer.enter())
 		if err != nil {
 			r.unkept = true
 			r.tx.drop() // it tells what is no longer so
 		}
-		then()
+		release(err)
 	})
 }
 
@@ -63,14 +62,6 @@ func (r *Request) write(done func(error)) {
 	if whole {
 		rec.Request, rec.From = r.Message.Bytes(), keptPeer(r.From)
 	}
-	raw, err := rec.encode()
-	if err != nil {
-		r.unkept = true
-		if done != nil {
-			done(err)
-		}
-		return
-	}
 	if r.tx.kept == "" {
 		r.tx.kept = l.recordKey(r)
 	}
@@ -89,7 +80,7 @@ func (r *Request) write(done func(error)) {
 		key += UpdateSuffix
 		r.tx.updated = true
 	}
-	l.keeper.Keep(key, raw, until, done)
+	l.keeper.Keep(key, rec.encode(), until, done)
 }
 
 // record is what has become of the request, as a successor needs it.

@@ -1,12 +1,15 @@
 package transaction
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/binary"
+	"hash"
 	"hash/maphash"
 	"strings"
+	"sync"
 
 	"bellwether/cscf/sipmsg"
 )
@@ -22,16 +25,11 @@ type key [2]uint64
 var seeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
 func makeKey(parts ...string) (k key) {
-	var h maphash.Hash
-	for i, seed := range seeds {
-		h.SetSeed(seed)
-		for _, p := range parts {
-			h.WriteString(p)
-			h.WriteByte(0)
-		}
-		k[i] = h.Sum64()
+	b := make([]byte, 0, 160)
+	for _, p := range parts {
+		b = append(append(b, p...), 0)
 	}
-	return k
+	return key{maphash.Bytes(seeds[0], b), maphash.Bytes(seeds[1], b)}
 }
 
 // serverKey is that of the server transaction a request belongs to, apart
@@ -76,6 +74,9 @@ func (k key) of(method string) key {
 // clientKey is that of the client transaction with this branch of ours and
 // this CSeq method (RFC 3261 §17.1.3). Some elements fold the case.
 func clientKey(branch, method string) key {
+	if len(branch) > len(cookie) && strings.EqualFold(branch[:len(cookie)], cookie) {
+		branch = branch[len(cookie):] // the rest is in lower case as we wrote it, and needs no copy
+	}
 	return makeKey(strings.ToLower(branch), method)
 }
 
@@ -97,10 +98,12 @@ var base32Lower = base32.NewEncoding(alphabet).WithPadding(base32.NoPadding)
 // it: an INVITE, its CANCEL and the ACK of its non-2xx get the same. The
 // result is 16 lower-case letters and digits, 80 bits.
 func (l *Layer) digest(purpose byte, m *sipmsg.Message, via sipmsg.Via, index int) string {
-	if l.mac == nil {
-		l.mac = hmac.New(sha256.New, l.cfg.Secret)
+	h, _ := macs.Get().(*mac)
+	if h == nil || !bytes.Equal(h.secret, l.cfg.Secret) {
+		h = &mac{Hash: hmac.New(sha256.New, l.cfg.Secret), secret: l.cfg.Secret}
 	}
-	b := append(l.scratch[:0], purpose)
+	defer macs.Put(h)
+	b := append(h.scratch[:0], purpose)
 	text := func(s string) {
 		b = binary.AppendUvarint(b, uint64(len(s)))
 		b = append(b, s...)
@@ -120,12 +123,21 @@ func (l *Layer) digest(purpose byte, m *sipmsg.Message, via sipmsg.Via, index in
 		text(m.FromTag())
 		text(m.RequestURI())
 	}
-	l.scratch = b
-	l.mac.Reset()
-	l.mac.Write(b)
-	var sum [sha256.Size]byte
-	return base32Lower.EncodeToString(l.mac.Sum(sum[:0])[:10])
+	h.Reset()
+	h.Write(b)
+	h.scratch = h.Sum(b[:0])
+	var out [hashSize]byte
+	base32Lower.Encode(out[:], h.scratch[:10])
+	return string(out[:])
 }
+
+// mac is the state of digest. Layers share it, so that it stays in the processor's cache.
+type mac struct {
+	hash.Hash
+	secret, scratch []byte
+}
+
+var macs sync.Pool
 
 // branch is that of request m, received with Via via, on its way to a target
 // of that index as out: the hash of the upstream transaction, then what loops
@@ -151,6 +163,6 @@ func (l *Layer) ours(via sipmsg.Via, from Peer) bool {
 	branch := via.Branch()
 	n := len(cookie)
 	return len(branch) > n+len(l.cfg.Token) &&
-		strings.EqualFold(branch[:n+len(l.cfg.Token)], cookie+l.cfg.Token) &&
+		strings.EqualFold(branch[:n], cookie) && strings.EqualFold(branch[n:n+len(l.cfg.Token)], l.cfg.Token) &&
 		branch[n+len(l.cfg.Token)] == '.'
 }

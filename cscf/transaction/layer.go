@@ -1,7 +1,6 @@
 package transaction
 
 import (
-	"hash"
 	"strconv"
 	"time"
 
@@ -14,14 +13,13 @@ type Layer struct {
 	cfg     Config
 	env     Env
 	keeper  Keeper // nil: INVITEs are not recorded
+	passer  Passer // nil: every message is sent as bytes
 	user    User
 	started time.Time
 	servers map[key]*server
 	byCall  map[uint32]int // how many of them, by callOf
 	clients map[key]*client
 	pending int // servers without a final response
-	mac     hash.Hash
-	scratch []byte
 	busy    bool
 	inbox   []arrival
 	acking  string // loopPart of the ACK that the role has, as it came
@@ -39,6 +37,7 @@ type arrival struct {
 func New(cfg Config, env Env, u User) *Layer {
 	l := &Layer{cfg: cfg.withDefaults(), env: env, user: u, started: env.Now()}
 	l.keeper, _ = env.(Keeper)
+	l.passer, _ = env.(Passer)
 	return l
 }
 
@@ -242,7 +241,7 @@ func (l *Layer) forget(s *server) {
 func (l *Layer) answer(m *sipmsg.Message, via sipmsg.Via, from Peer, status int) {
 	l.answered(Answer{Request: m, From: from, Status: status})
 	resp := m.Response(status, "", l.digest(forTag, m, via, 0))
-	l.env.Send(responsePeer(via, from), l.advised(resp, via, from))
+	l.send(responsePeer(via, from), l.advised(resp, via, from).Bytes())
 }
 
 func (l *Layer) answered(a Answer) {
@@ -265,7 +264,7 @@ func (l *Layer) ack(k key, m *sipmsg.Message, via sipmsg.Via, from Peer) {
 		ack := t.Message
 		if countHop(ack) {
 			ack.Push(sipmsg.ViaHeader, l.newVia(t.To, branch))
-			l.env.Send(t.To, ack.Bytes())
+			l.send(t.To, ack.Bytes())
 		}
 	}) {
 		return
@@ -313,7 +312,7 @@ func (l *Layer) response(m *sipmsg.Message, via sipmsg.Via, from Peer) {
 	m.Pop(sipmsg.ViaHeader)
 	// Without a further Via it can only answer a request that began here,
 	// a CANCEL (RFC 3261 §16.7 step 3).
-	if _, forwardable := m.TopVia(); !forwardable && (c == nil || c.branch != nil) {
+	if _, forwardable := m.Value(sipmsg.ViaHeader); !forwardable && (c == nil || c.branch != nil) {
 		return
 	}
 	if c != nil {
@@ -352,13 +351,13 @@ func (l *Layer) Relay(m *sipmsg.Message, to Peer) {
 		looseNextHop(m)
 	}
 	m.Push(sipmsg.ViaHeader, l.newVia(to, l.branch(m, via, 0, l.acking, m, to)))
-	l.env.Send(to, m.Bytes())
+	l.pass(to, m, m.Freeze())
 }
 
 // RelayResponse sends m, whose top Via is the receiver's, without state.
 func (l *Layer) RelayResponse(m *sipmsg.Message, to Peer) {
 	defer l.leave(l.enter())
-	l.env.Send(to, l.advised(m, sipmsg.Via{}, to))
+	l.send(to, l.advised(m, sipmsg.Via{}, to).Bytes())
 }
 
 // Unreachable ends the branches that wait for their first response from a
@@ -404,7 +403,7 @@ func (l *Layer) Reached(was Peer) {
 	}
 	for _, s := range servers {
 		if s.follow(); s.peer != was && s.last != nil {
-			l.env.Send(s.peer, s.last)
+			l.send(s.peer, s.last)
 		}
 	}
 }
@@ -427,7 +426,7 @@ func (l *Layer) Moved(group uint32) {
 	defer l.leave(l.enter())
 	var clients []*client
 	for _, c := range l.clients {
-		if c.to.Group == group && c.state <= proceeding && (c.branch == nil || c.branch.final == nil) {
+		if c.to.Group == group && c.state <= proceeding {
 			clients = append(clients, c)
 		}
 	}

@@ -15,7 +15,7 @@ func unoffer(m *sipmsg.Message, via sipmsg.Via) {
 // advised is a response as it goes to a peer whose request had that Via. If it offers
 // overload control by loss, it is told by how much to send less now (RFC 7339 §5.2). What
 // those further on have written there it would take for our word (§5.4, §11).
-func (l *Layer) advised(resp *sipmsg.Message, asked sipmsg.Via, to Peer) []byte {
+func (l *Layer) advised(resp *sipmsg.Message, asked sipmsg.Via, to Peer) *sipmsg.Message {
 	if to.Group == 0 {
 		if via, _ := resp.TopVia(); l.cfg.Loss != nil && asked.OffersLoss() {
 			resp.ReplaceTop(sipmsg.ViaHeader, via.WithLoss(l.cfg.Loss(), l.env.Now()).String())
@@ -23,7 +23,8 @@ func (l *Layer) advised(resp *sipmsg.Message, asked sipmsg.Via, to Peer) []byte 
 			unoffer(resp, via)
 		}
 	}
-	return resp.Bytes()
+	resp.Freeze()
+	return resp
 }
 
 // refuse answers a request without state that there is no room for. A client that
@@ -36,7 +37,7 @@ func (l *Layer) refuse(m *sipmsg.Message, via sipmsg.Via, from Peer) {
 	if l.cfg.Loss == nil || !via.OffersLoss() || l.cfg.Loss() == 0 {
 		resp.RetryLater()
 	}
-	l.env.Send(responsePeer(via, from), l.advised(resp, via, from))
+	l.send(responsePeer(via, from), l.advised(resp, via, from).Bytes())
 }
 
 // Refuse answers a request from the wire that came to no layer, since there is no

@@ -79,7 +79,7 @@ func keptPeer(p Peer) keptAt {
 	if p.Group != 0 {
 		return keptAt{Group: p.Group}
 	}
-	return keptAt{Flow: &p.Flow}
+	return keptAt{Flow: new(p.Flow)}
 }
 
 func (a keptAt) peer() Peer {
@@ -87,14 +87,6 @@ func (a keptAt) peer() Peer {
 		return Peer{Group: a.Group}
 	}
 	return Peer{Flow: *a.Flow}
-}
-
-func (rec *record) encode() ([]byte, error) {
-	raw, err := cbor.Marshal(rec)
-	if err != nil {
-		return nil, fmt.Errorf("encode a pending INVITE: %w", err)
-	}
-	return raw, nil
 }
 
 func decodeRecord(raw []byte) (*record, error) {

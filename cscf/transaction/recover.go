@@ -196,7 +196,7 @@ func (r *Request) acknowledge(f final) {
 	}
 	c.enlist()
 	c.end.set(l, 64*l.cfg.T1, c) // Timer D
-	l.env.Send(c.to, c.raw)
+	l.send(c.to, c.raw)
 }
 
 // check makes sure that what resume takes can be read.

@@ -11,8 +11,8 @@ import (
 // layer's shard only.
 type Request struct {
 	// Message is the request as it came, with received and rport in its top
-	// Via. The role may edit clones of it, or itself with care: responses
-	// take Via, From, To, Call-ID and CSeq from it. It is empty once the 2xx to an
+	// Via. The role edits only clones of it, since the hop before may share
+	// it. It is empty once the 2xx to an
 	// INVITE has passed.
 	Message *sipmsg.Message
 	From    Peer
@@ -109,7 +109,7 @@ func (r *Request) ReplyStateless(status int, reason string, edit func(resp *sipm
 	r.report(resp)
 	s := r.tx
 	s.terminate()
-	s.send(r.layer.advised(resp, r.via, r.From))
+	s.pass(r.layer.advised(resp, r.via, r.From))
 }
 
 // Pass sends upstream a response that Forward.Response held. A provisional
@@ -175,7 +175,8 @@ func (r *Request) respond(status int, reason string) *sipmsg.Message {
 
 // send sends m upstream; a final response closes the context.
 func (r *Request) send(m *sipmsg.Message) {
-	status, s, raw := m.Status(), r.tx, r.layer.advised(m, r.via, r.From)
+	status, s := m.Status(), r.tx
+	r.layer.advised(m, r.via, r.From)
 	reason := ""
 	if status >= 200 && s.open() {
 		r.report(m)
@@ -188,17 +189,17 @@ func (r *Request) send(m *sipmsg.Message) {
 	}
 	switch {
 	case status < 200:
-		s.provisional(raw)
+		s.provisional(m)
 		return
 	case s.invite() && status < 300:
-		s.success(raw)
+		s.success(m)
 		reason = answeredElsewhere
 	case s.invite():
-		s.refuse(raw)
+		s.refuse(m)
 	case status == 408:
 		s.silence()
 	default:
-		s.finish(status, raw)
+		s.finish(status, m)
 	}
 	r.confirmCancel()
 	r.cancelLive(reason)
@@ -256,11 +257,10 @@ func (r *Request) cancel(reason string, answer func()) {
 		r.cancelLive(reason)
 		return
 	}
-	r.keep(func() {
-		answer()
-		r.cancelLive(reason)
-		r.settle()
-	})
+	r.keep()
+	answer()
+	r.cancelLive(reason)
+	r.settle()
 }
 
 // confirmCancel answers the CANCEL that waits for the next hop's answer.

@@ -73,7 +73,13 @@ func (s *server) enter(next state) {
 
 func (s *server) send(raw []byte) {
 	s.follow()
-	s.layer.env.Send(s.peer, raw)
+	s.layer.send(s.peer, raw)
+}
+
+// pass sends a frozen response for the first time.
+func (s *server) pass(m *sipmsg.Message) {
+	s.follow()
+	s.layer.pass(s.peer, m, m.Bytes())
 }
 
 // follow finds the peer where it is by now.

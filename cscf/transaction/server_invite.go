@@ -1,6 +1,10 @@
 package transaction
 
-import "time"
+import (
+	"time"
+
+	"bellwether/cscf/sipmsg"
+)
 
 // tryingDelay is how long an INVITE may stay without any response
 // (RFC 3261 §17.2.1).
@@ -21,21 +25,21 @@ func (s *server) sendTrying() {
 }
 
 // provisional sends a 1xx. There is none for other methods (RFC 4320 §4.1).
-func (s *server) provisional(raw []byte) {
+func (s *server) provisional(m *sipmsg.Message) {
 	if !s.invite() || !s.open() {
 		return
 	}
 	s.enter(proceeding)
-	s.last = raw
+	s.last = m.Bytes()
 	s.retry.clear()
-	s.send(raw)
+	s.pass(m)
 }
 
 // success sends a 2xx to an INVITE, the first, another branch's or a repeat.
 // The INVITE's repeats are absorbed from now on (RFC 6026 §7.1). After
 // another final response, or when all is over, the 2xx still goes upstream
 // (RFC 3261 §16.7 step 5).
-func (s *server) success(raw []byte) {
+func (s *server) success(m *sipmsg.Message) {
 	if s.open() {
 		s.enter(accepted)
 		s.last = nil
@@ -46,7 +50,7 @@ func (s *server) success(raw []byte) {
 			s.vacate()
 		}
 	}
-	s.send(raw)
+	s.pass(m)
 }
 
 // answered takes note of a 2xx that a predecessor has sent.
@@ -57,18 +61,18 @@ func (s *server) answered() {
 }
 
 // refuse sends a non-2xx to an INVITE and repeats it until its ACK.
-func (s *server) refuse(raw []byte) {
+func (s *server) refuse(m *sipmsg.Message) {
 	if !s.open() {
 		return
 	}
 	cfg := &s.layer.cfg
-	s.complete(raw)
+	s.complete(m.Bytes())
 	if !s.peer.Reliable() {
 		s.interval = cfg.T1
 		s.retry.set(s.layer, s.interval, s) // Timer G
 	}
 	s.end.set(s.layer, 64*cfg.T1, s) // Timer H
-	s.send(raw)
+	s.pass(m)
 }
 
 // moved repeats a refusal, which the peer's predecessor may have lost, until its

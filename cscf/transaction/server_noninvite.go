@@ -1,14 +1,16 @@
 package transaction
 
+import "bellwether/cscf/sipmsg"
+
 // finish sends the final response of a request other than INVITE and keeps
 // it for repeats (RFC 3261 §17.2.2).
-func (s *server) finish(status int, raw []byte) {
+func (s *server) finish(status int, m *sipmsg.Message) {
 	if !s.open() {
 		return
 	}
-	s.complete(raw)
+	s.complete(m.Bytes())
 	s.linger(status < 300)
-	s.send(raw)
+	s.pass(m)
 }
 
 // silence ends a request other than INVITE without a response: its client

@@ -82,10 +82,7 @@ func TestARecordIsNotShortOfMoreThanItMayBe(t *testing.T) {
 	for range maxBodies/60_000 + 1 {
 		rec.Live = append(rec.Live, keptBranch{Message: []byte{}, Short: true})
 	}
-	raw, err := rec.encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := rec.encode()
 	if err := New(testConfig, &still{}, pipe{near}).Recover(raw, nil); err == nil {
 		t.Error("it was taken")
 	}

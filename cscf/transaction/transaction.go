@@ -45,6 +45,12 @@ type Env interface {
 	Post(fn func())
 }
 
+// Passer is an Env that gives an engine of its own process a message as it is.
+type Passer interface {
+	// Pass is Send of m.Bytes().
+	Pass(to Peer, m *sipmsg.Message)
+}
+
 // Keeper is an Env that keeps records of INVITEs in progress where the one who
 // carries on for this layer finds them, see [Layer.Recover]. Without it, or
 // where it fails, INVITEs pass all the same, and are lost with the layer.
@@ -53,8 +59,8 @@ type Keeper interface {
 	// place of the one before. A successor finds what
 	// was kept and dropped up to some moment, and nothing of what came later. Nothing reads it after until. done, if not nil,
 	// is called once in the layer's shard: when a successor would find the
-	// record, or with the reason why it would not. What is never called lets
-	// the INVITE wait. It may be called before Keep returns.
+	// record, or with the reason why it would not. Until then the messages of the
+	// call wait, see [Layer.Hold]. It may be called before Keep returns.
 	Keep(key string, record []byte, until time.Time, done func(error))
 	// Drop removes the record. A successor that finds it all the same does no
 	// harm.
@@ -126,6 +132,8 @@ type Config struct {
 	// large ones do not keep the others out. Engines may go on to twice as much,
 	// since what they send on was let in elsewhere.
 	Ringing *Budget
+	// Outbox is shared with the other layers of the shard; nil: the layer has its own.
+	Outbox *Outbox
 }
 
 // Budget is a number of transactions, or of bytes, that layers share. It is safe
@@ -172,6 +180,9 @@ func (c Config) withDefaults() Config {
 	set(&c.T4, 5*time.Second)
 	set(&c.TimerC, 181*time.Second)
 	set(&c.Recovery, c.TimerC+64*c.T1)
+	if c.Outbox == nil {
+		c.Outbox = new(Outbox)
+	}
 	return c
 }
 

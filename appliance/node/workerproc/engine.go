@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 )
 
@@ -117,7 +118,9 @@ func (e *engine) layer(shard int) *transaction.Layer {
 		if e.group.Kind.Is(state.Replicated) {
 			env = keepingEnv{&shardEnv{e, shard}}
 		}
-		l = transaction.New(e.layerCfg, env, e.user)
+		cfg := e.layerCfg
+		cfg.Outbox = e.p.outbox(shard)
+		l = transaction.New(cfg, env, e.user)
 		e.layers[shard] = l
 		e.recoverIn(shard, l)
 	}
@@ -141,6 +144,18 @@ func (v *shardEnv) Send(to transaction.Peer, raw []byte) {
 	}
 }
 
+// Pass implements transaction.Passer. No hop changes the orderKey, so the message stays in its shard.
+func (v *shardEnv) Pass(to transaction.Peer, m *sipmsg.Message) {
+	e, p := v.e, v.e.p
+	next := p.engine(to.Group)
+	if next == nil || next.user == nil || p.waits(v.shard, e, to) || e.stopped.Load() || !e.speaks() {
+		v.Send(to, m.Bytes())
+		return
+	}
+	p.trace.Add(&trace.Message{At: time.Now(), From: e.workerID, To: next.workerID, Raw: m.Bytes()})
+	p.router.Post(v.shard, event{eng: next, msg: m, raw: m.Bytes(), from: transaction.Peer{Group: e.group.ID, InProcess: true}, came: p.clock()})
+}
+
 // carry sends a message of an engine that speaks. A request over a connection is
 // not repeated, so one that cannot even leave fails at once.
 func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
@@ -158,15 +173,7 @@ func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
 }
 
 func (v *shardEnv) After(d time.Duration, fn func()) (stop func()) {
-	// A timer may have posted its event when it is stopped; fn is read and
-	// written in the shard only, so a stopped timer never runs.
-	run := func() {
-		if fn != nil {
-			fn()
-		}
-	}
-	t := v.e.p.timers.after(d, func() { v.Post(run) })
-	return func() { fn = nil; t() }
+	return v.e.p.timers.afterIn(v, d, fn)
 }
 
 func (v *shardEnv) Post(fn func()) { v.e.p.router.Post(v.shard, event{eng: v.e, fn: fn}) }
@@ -220,7 +227,7 @@ func (p *Process) frame(f *front, s *link.SIP) bool {
 	return false
 }
 
-// give gives a frame to a link. Where other calls wait for their turn, more frames are
+// give gives a frame to a link. Where other events wait for their turn, more frames are
 // about to follow, and its writer takes them together.
 func (p *Process) give(c *link.Conn, s *link.SIP) error {
 	if p.router.Backlog() {

@@ -46,6 +46,13 @@ func (s fencedStore) PutVolatile(group uint32, key string, value []byte, expires
 	}
 }
 
+// PutDeferred is [ha.Replicated.PutDeferred], found in the same way.
+func (s fencedStore) PutDeferred(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
+	if s.admit(durable) {
+		s.e.p.store.PutDeferred(group, key, value, expires, durable)
+	}
+}
+
 // Delete implements ha.Store.
 func (s fencedStore) Delete(group uint32, key string, durable func(error)) {
 	if s.admit(durable) {

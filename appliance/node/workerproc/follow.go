@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/appliance/sys/procs"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
@@ -64,6 +65,7 @@ func (p *Process) reconcile(st *state.State, failing map[uint32]string) (again t
 		}
 	}
 	doubted := p.doubted(missing)
+	p.oneStandby.Store(oneStandby(st, p.cfg.Node.Name))
 	again = p.keepRecords(st)
 	for id, e := range next {
 		if g, _ := st.Group(id); e.epoch.Swap(g.Epoch) != g.Epoch {
@@ -79,6 +81,9 @@ func (p *Process) reconcile(st *state.State, failing map[uint32]string) (again t
 		}
 	}
 	// What a group's store holds takes a while to read; nobody waits for another.
+	if len(free) > 0 {
+		procs.Raise()
+	}
 	engines, errs := make([]*engine, len(free)), make([]error, len(free))
 	var wg sync.WaitGroup
 	for i, g := range free {

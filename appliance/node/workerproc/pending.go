@@ -21,16 +21,16 @@ type keepingEnv struct{ *shardEnv }
 var _ transaction.Keeper = keepingEnv{}
 
 // Keep stores a record. What has to wait for it waits for the standby, not for
-// the disk; a group that is given up meanwhile lets it wait for good. A stopped engine
-// sends nothing, so its transactions go on to their timeouts and release their budgets.
+// the disk.
 func (v keepingEnv) Keep(key string, record []byte, until time.Time, done func(error)) {
 	e := v.e
 	e.store().PutVolatile(e.group.ID, pendingPrefix+key, record, until, func(err error) {
-		deposed := errors.Is(err, ha.ErrNotServing)
-		if done == nil || deposed && !e.stopped.Load() {
+		switch {
+		case done == nil:
 			return
-		}
-		if err != nil && !deposed {
+		case errors.Is(err, ha.ErrNotServing):
+			err = transaction.ErrDeposed
+		case err != nil:
 			e.p.count("invite_not_kept")
 		}
 		v.Post(func() { done(err) })

@@ -100,6 +100,7 @@ type Process struct {
 	timers  *timers
 	direct  *direct
 
+	unmapTail   func()        // of the store's journal
 	restarted   bool          // another process has written to the store
 	loaded      func()        // told whenever engines are as the state wants them
 	storeFailed chan struct{} // capacity 1
@@ -114,6 +115,9 @@ type Process struct {
 	shares                         *transaction.Shares
 
 	overload *overload
+
+	outboxes   [eventrouter.Shards]transaction.Outbox
+	oneStandby atomic.Bool // see oneStandby
 
 	engines atomic.Pointer[map[uint32]*engine] // written by follow only
 	refused atomic.Pointer[map[string]string]  // own workers that the state does not take, by id
@@ -231,11 +235,14 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		}
 	}
 	disk, _ := o.Machine.Virtual.(ha.FileSystem)
+	tail, unmap := p.mapTail()
+	p.unmapTail = unmap
 	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
-		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(),
+		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(), Tail: tail,
 		OnFail: func(error) { p.storeFailed <- struct{}{} }, // called once
 	}.On(disk))
 	if err != nil {
+		unmap()
 		return nil, fmt.Errorf("open the store: %w", err)
 	}
 	p.restarted = journal.Recovery().LastSeq > 0
@@ -284,6 +291,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	if err := p.store.Close(); err != nil {
 		p.log.Error("close the store", "err", err)
 	}
+	p.unmapTail()
 	return failed
 }
 

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -44,6 +45,8 @@ type two struct {
 
 	before func() // called before credentials are sent
 	lan    *lan
+
+	syncCalls bool // of the processes that begin
 }
 
 // hub is a front.
@@ -123,7 +126,10 @@ func (c *two) beginWith(node string, workers ...config.Worker) *process {
 	c.t.Helper()
 	n := node[1:]
 	cfg := configuration(c.dir + "/" + node)
-	cfg.Node.Name = node
+	if err := os.MkdirAll(cfg.Node.RunDir, 0o700); err != nil {
+		c.t.Fatal(err)
+	}
+	cfg.Node.Name, cfg.Node.SyncCalls = node, c.syncCalls
 	cfg.SIP.Address = netip.MustParseAddr("192.0.2.10" + n)
 	cfg.Workers = workers
 	ctx, cancel := context.WithCancel(context.Background())

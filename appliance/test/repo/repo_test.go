@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -79,6 +79,7 @@ var imports = map[string][]string{
 	"cscf/icscf":        role,
 	"cscf/deadline":     {},
 	"cscf/nexthop":      {"cscf/sipmsg", "cscf/transaction"},
+	"cscf/cborenc/...":  {},
 	"cscf/packed":       {"cscf/sipmsg"},
 	"cscf/pcscf":        role,
 	"cscf/pn":           {"cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "ha", "ha/chord", "ha/chord/overlay"},
@@ -87,7 +88,7 @@ var imports = map[string][]string{
 	"cscf/scscf":        role,
 	"cscf/sipmsg":       {},
 	"cscf/token":        {},
-	"cscf/transaction":  {"cscf/sipmsg"},
+	"cscf/transaction":  {"cscf/cborenc", "cscf/sipmsg"},
 	"ha":                {"ha/pair"},
 	"ha/chord/overlay":  {"ha", "ha/chord"},
 	"ha/chord/sim":      {"ha/chord"},

@@ -1,0 +1,39 @@
+package scscf
+
+import "bellwether/cscf/cborenc"
+
+// encode appends the dialogRecord of a set, by the keys of the fields' tags.
+func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
+	b = b.Map().Int(0, recordVersion).Number(1).Map().
+		Text(1, e.CallID).Text(2, e.From).Text(3, e.To).Text(4, e.Called).Number(5).Map()
+	for half, state := range e.Halves {
+		b = b.String(half).String(state)
+	}
+	b = b.End().Time(6, e.Started).Time(7, e.Heard).Time(8, e.Open).Int(9, int64(e.Sub))
+	b = cborenc.Array(b, 10, e.Dialogs, (*dialog).encode).Text(11, e.Owner).Text(12, e.By).Text(13, e.Callee)
+	if len(e.PCSCF) > 0 {
+		b = b.Number(14).Map()
+		for half, group := range e.PCSCF {
+			b = b.String(half).Number(uint64(group))
+		}
+		b = b.End()
+	}
+	b = b.Time(15, e.Deadline).Text(16, e.Bill).Text(17, e.BillHalf).Time(18, e.Answered).Text(19, e.Answerer)
+	b = cborenc.Array(b, 20, e.Workers, func(id *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*id) })
+	b = b.Number(21).Map().Bool(1, e.Asked.UAC).Int(2, int64(e.Asked.Interval)).End()
+	b = cborenc.Array(b.Uint(22, uint64(e.Invite)).Uint(23, e.Branch), 24, e.Forks, (*fork).encode)
+	b = e.UAC.encode(b.Number(25))
+	return e.UAS.encode(b.Number(26)).Bool(27, e.Masked).End().End()
+}
+
+func (d *dialog) encode(b cborenc.Buffer) cborenc.Buffer {
+	return b.Map().Bytes(1, d.Tag[:]).Bool(2, d.Confirmed).Bool(3, d.Ended).Time(4, d.Until).End()
+}
+
+func (f *fork) encode(b cborenc.Buffer) cborenc.Buffer {
+	return b.Map().Uint(1, f.Branch).Text(2, f.Bill).Text(3, f.Called).Time(4, f.Started).Time(5, f.Answered).Text(6, f.Answerer).End()
+}
+
+func (p party) encode(b cborenc.Buffer) cborenc.Buffer {
+	return b.Map().Uint(1, p.Contact).Uint(2, p.Binding).Bool(3, p.Public).End()
+}
