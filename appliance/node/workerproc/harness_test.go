@@ -54,6 +54,7 @@ type fakeFront struct {
 	cut      bool   // knows no leader, and applies nothing
 	slow     bool   // applies nothing
 	answer   string // "": as the state says; else an error; "never": none
+	deposed  bool   // it grants no lease, though the others do
 
 	conn    *link.Conn // of the process, the last one
 	control *link.Conn // beside it; nil: not yet
@@ -240,7 +241,7 @@ func (f *fakeFront) CallContext(ctx context.Context, _ *link.Conn, method string
 	if method != rpc.Renew {
 		f.asked++
 	}
-	answer := f.answer
+	answer, deposed := f.answer, f.deposed
 	if f.cut {
 		answer = "never"
 	}
@@ -252,7 +253,7 @@ func (f *fakeFront) CallContext(ctx context.Context, _ *link.Conn, method string
 	case answer != "":
 		return nil, errors.New(answer)
 	case method == rpc.Renew:
-		return rpc.Encode(rpc.RenewReply{Granted: !w.denied(), ValidMS: 800, Index: w.state().Index()}), nil
+		return rpc.Encode(rpc.RenewReply{Granted: !w.denied() && !deposed, ValidMS: 800, Index: w.state().Index()}), nil
 	case method == rpc.Propose:
 		cmd, err := state.DecodeCommand(payload)
 		if err != nil {

@@ -31,7 +31,7 @@ const (
 	hungAfter = 5 * time.Second
 )
 
-// renew asks for the lease until ctx ends. A question that is not answered
+// renew asks for the lease until ctx ends. A request that is not granted
 // before the next is due goes to another front. A process whose event router
 // does nothing any more does not ask: somebody else is to take over.
 func (p *Process) renew(ctx context.Context) {
@@ -83,7 +83,7 @@ func (p *Process) renew(ctx context.Context) {
 	}
 }
 
-// renewAt asks one front, and reports whether it had an answer.
+// renewAt asks one front, and reports whether it granted the lease.
 func (p *Process) renewAt(ctx context.Context, f *front) bool {
 	ctx, cancel := context.WithTimeout(ctx, renewWithin)
 	defer cancel()
@@ -101,7 +101,7 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 		return false
 	}
 	if !r.Granted {
-		return true
+		return false // the front may be a deposed leader that does not know yet
 	}
 	p.granted.Store(int64(asked))
 	valid := time.Duration(r.ValidMS) * time.Millisecond

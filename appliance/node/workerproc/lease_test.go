@@ -84,6 +84,23 @@ func TestAFrontThatDoesNotAnswerCostsNoLease(t *testing.T) {
 	})
 }
 
+// A leader whose disk hangs does not learn of its successor, and refuses every lease.
+func TestADeposedLeaderCostsNoLease(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		w.served(p)
+		for _, node := range p.links.order {
+			w.at(node, func(f *fakeFront) { f.deposed = true })
+			for range 20 {
+				if sleep(lease.RenewEvery); !p.lease.Valid(p.clock()) {
+					t.Fatalf("the lease has ended while %s refuses it", node)
+				}
+			}
+			w.at(node, func(f *fakeFront) { f.deposed = false })
+		}
+	})
+}
+
 // A process that stood still while another one took over hears of its new lease
 // before it hears of that: the lease does not count before both are there.
 func TestALeaseCountsForTheStateOfItsGrantorOnly(t *testing.T) {
