@@ -1,8 +1,10 @@
 package workerproc
 
 import (
+	"context"
 	"errors"
 	"maps"
+	"os"
 	"sync"
 	"time"
 
@@ -49,7 +51,8 @@ func (w *ways) apply() {
 }
 
 // detour decides whether the link to a node goes round. One that fell silent is tried
-// so once: if the node itself is silent, that fails, too.
+// so once: if the node itself is silent, that fails, too. A link that cannot be dialled
+// to a node in service is tried both ways in turn.
 type detour struct {
 	links  *links
 	node   string
@@ -65,7 +68,7 @@ func (d *detour) after(linked bool, err error) {
 		return
 	}
 	own := d.links.p.cfg.Node.Name
-	if d.helped = d.helped && !linked; d.node == own || !d.helped && !errors.Is(err, link.ErrSilent) {
+	if d.helped = d.helped && !linked; d.node == own || !d.helped && !errors.Is(err, link.ErrSilent) && !d.filtered(err) {
 		return
 	}
 	for _, f := range d.links.fronts() {
@@ -75,6 +78,15 @@ func (d *detour) after(linked bool, err error) {
 			return
 		}
 	}
+}
+
+// filtered reports whether a dial timed out although the node holds a service address,
+// which a dead node would have lost by then.
+func (d *detour) filtered(err error) bool {
+	for range d.links.p.State().HeldBy(d.node) {
+		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	}
+	return false
 }
 
 func (d *detour) end() {
