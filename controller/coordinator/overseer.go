@@ -518,7 +518,9 @@ func (o *Coordinator) leaves(node string) bool {
 // leaves is called with the coordinator's mu held.
 func (r *reign) leaves(node string) bool {
 	l, ok := r.leaving[node]
-	return ok && r.fronts.Instance(node) == l.instance
+	// A deposed leader whose disk hangs never asks its successor for a lease.
+	holder := r.fronts.Instance(node)
+	return ok && (holder == l.instance || holder == 0)
 }
 
 // lost reports whether the worker process of a node that was the given one, 0 if
