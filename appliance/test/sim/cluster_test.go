@@ -47,7 +47,8 @@ type cluster struct {
 	crowd    *crowd.Crowd
 	story    *story
 	load     sync.WaitGroup // of the crowd
-	suffered int            // faults
+	inFlight inFlight
+	suffered int // faults
 	running  sync.WaitGroup
 }
 
@@ -56,6 +57,9 @@ func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, by
 // start runs a cluster whose phones are registered, until the test ends.
 func start(t *testing.T, s setup, story *story) *cluster {
 	c := &cluster{setup: s, t: t, story: story, random: rand.New(rand.NewPCG(s.seed, 0)), net: virtual.NewNetwork(s.seed)}
+	if text := os.Getenv("SIM_TRACE"); text != "" {
+		c.net.Tap = story.trace(text)
+	}
 	c.create()
 	t.Cleanup(c.stop)
 	for _, n := range c.all {
@@ -119,8 +123,15 @@ func (c *cluster) openPhones() {
 	c.must(err)
 	c.crowd, err = crowd.Open(cfg)
 	c.must(err)
+	c.openInFlight(cfg)
+	c.register()
+}
+
+// register registers the crowd, and lays its lanes through every group.
+func (c *cluster) register() {
+	ctx, admin := c.t.Context(), c.all[0].admin
 	c.must(c.crowd.Register(ctx))
-	time.Sleep(time.Second) // every copy of the cluster state has the assignments
+	time.Sleep(pace) // every copy of the cluster state has the assignments
 	c.must(c.crowd.Cover(ctx, func(ctx context.Context, aor string) ([]string, error) {
 		u, err := admin.User(ctx, aor)
 		if err != nil {
@@ -131,7 +142,7 @@ func (c *cluster) openPhones() {
 }
 
 func (c *cluster) stop() {
-	if c.t.Failed() {
+	if c.t.Failed() || os.Getenv("SIM_TRACE") != "" {
 		c.t.Logf("SIM_SEED=%d, %d nodes, method %s\n%v", c.seed, c.nodes, c.method, c.story)
 	}
 	for _, n := range c.all {
@@ -140,6 +151,7 @@ func (c *cluster) stop() {
 	if c.crowd != nil {
 		c.crowd.Close()
 	}
+	c.inFlight.close()
 	c.phones.PowerOff()
 	c.running.Wait()
 	time.Sleep(5 * time.Minute) // time stops with the test, so the last timeouts have to pass before

@@ -38,6 +38,7 @@ var faults = []fault{
 	{"node killed", false, func(s *scene) { s.powerCut(s.a) }},
 	{"leader killed", false, func(s *scene) { s.powerCut(s.leader()) }},
 	{"node stopped", false, (*scene).stopNode},
+	{"node drained", false, (*scene).drain},
 	{"node rebooted", false, func(s *scene) { s.reboot(s.a) }},
 	{"all nodes rebooted", true, func(s *scene) { s.reboot(s.all...) }},
 
@@ -57,6 +58,7 @@ var faults = []fault{
 	{"link cut one way", false, func(s *scene) { s.cutLink(detour, func() { s.net.Cut(s.a.host, s.b.host) }) }},
 	{"link flapping", false, (*scene).flap},
 	{"worker cut from a front", false, func(s *scene) { s.cutLink(linkEnd, func() { s.filter(s.a, s.b) }) }},
+	{"worker restarted while cut from a front", false, (*scene).restartFiltered},
 	{"workers cut from each other", false, func(s *scene) { s.cutLink(linkEnd, func() { s.filter(s.a, s.b); s.filter(s.b, s.a) }) }},
 	{"node cut from the nodes", false, func(s *scene) { s.isolate() }},
 	{"node cut from everything", false, func(s *scene) { s.isolate(s.phones) }},
@@ -100,8 +102,21 @@ func (s *scene) stopNode() {
 	})
 }
 
+// drain moves the service address of the phones on TCP that are in calls, and the users
+// who register again.
+func (s *scene) drain() {
+	s.judge("drained", detour, func() { s.must(s.a.carryOut(api.NodeDrain, s.a.name)) })
+	s.must(s.a.carryOut(api.NodeResume, s.a.name))
+	s.giveBack()
+	s.load.Wait()
+	s.must(s.crowd.Settle(s.t.Context()))
+	s.crowd.Unregister(s.t.Context()) // so that the node gets users again
+	s.register()
+}
+
 // reboot cuts the power for so short a time that the nodes go on from their own disks.
 func (s *scene) reboot(nodes ...*node) {
+	s.everyCopy = len(nodes) == s.nodes
 	off := s.upTo(time.Second)
 	s.judge("power off and on", off+linkEnd, func() {
 		for _, n := range nodes {
@@ -206,6 +221,17 @@ func (s *scene) cutLink(bound time.Duration, cut func()) {
 	})
 }
 
+// restartFiltered leaves a worker process with a front to which it never had a link.
+func (s *scene) restartFiltered() {
+	s.judge("killed and given back", linkEnd, func() {
+		s.filter(s.a, s.b)
+		s.restartWorker()
+		time.Sleep(linkEnd)
+		s.giveBack()
+	})
+	s.net.Mend()
+}
+
 func (s *scene) flap() {
 	s.judge("cut and mended six times", linkEnd, func() {
 		for range 6 {
@@ -267,6 +293,9 @@ func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 			s.t.Fatalf("the front process of %v goes on without its disk", n)
 		}
 	})
+	if folder == raftLog && s.story.logged("hand over from a node with an unhealthy disk") {
+		s.t.Fatalf("%v has not handed its groups and addresses over", n)
+	}
 	s.judge("repaired", leaseEnd, func() { n.setDisk(folder, virtual.DiskFault{}) })
 }
 

@@ -19,6 +19,10 @@ type scene struct {
 	*cluster
 	name string
 	a, b *node // drawn at random; they differ where there are three
+
+	// everyCopy says that the fault hits every copy of a group at once. A call that is being
+	// set up then has no promise: see docs/replication.md.
+	everyCopy bool
 }
 
 // suffer lets a fault happen, and ends the test if the fault costs more than it may.
@@ -53,8 +57,10 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	defer stopLoad()
 	s.load.Go(func() { s.crowd.Work(loading) })
 	term := s.story.raftTerm()
+	var inFlight func() error
 	v, err := s.crowd.Rehearse(ctx, name, func(context.Context) error {
 		time.Sleep(s.upTo(pace)) // any phase of the heartbeats
+		inFlight = s.inFlight.begin(!s.everyCopy)
 		s.story.tell("  %s", step)
 		do()
 		return nil
@@ -62,6 +68,9 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	stopLoad()
 	s.must(err)
 	s.story.tell("  outage %v", v.Outage.Round(time.Millisecond))
+	if err := inFlight(); err != nil {
+		v.Failures = append(v.Failures, err.Error())
+	}
 	outages.add(fmt.Sprintf("%s (%d)", name, s.nodes), v)
 	if bound += s.allowance(s.story.raftTerm() - term); v.Outage > bound {
 		v.Failures = append(v.Failures, fmt.Sprintf("the outage is %v, want at most %v", v.Outage, bound))

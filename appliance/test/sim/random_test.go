@@ -39,4 +39,5 @@ func (c *cluster) sufferAtRandom(n uint64) {
 		}
 		c.suffer(possible[c.random.IntN(len(possible))])
 	}
+	c.t.Logf("%d faults in a row without a loss", c.suffered)
 }

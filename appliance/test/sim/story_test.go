@@ -1,14 +1,19 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"bellwether/cscf/sipmsg"
 )
 
 const timeFormat = "15:04:05.000"
@@ -42,6 +47,24 @@ func (s *story) String() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return "faults:\n" + strings.Join(s.faults, "") + "logs:\n" + strings.Join(s.earlier, "") + strings.Join(s.log, "")
+}
+
+// trace returns a tap that logs the phones' SIP messages that contain a text.
+func (s *story) trace(text string) func(from, to netip.AddrPort, data []byte) {
+	return func(from, to netip.AddrPort, data []byte) {
+		if !bytes.Contains(data, []byte(text)) {
+			return
+		}
+		m, err := sipmsg.Parse(data)
+		if err != nil {
+			return // a frame between processes
+		}
+		first, _, _ := bytes.Cut(data, []byte("\r"))
+		n, method := m.CSeq()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.log = append(s.log, fmt.Sprintf("time=%s %v > %v %.8s %d %s: %s\n", time.Now().Format(timeFormat), from, to, m.CallID(), n, method, first))
+	}
 }
 
 // logger returns the logger of a process, which is silent once ctx has ended.
@@ -81,6 +104,13 @@ func (w logWriter) Write(line []byte) (int, error) {
 		w.active[epoch] = node
 	}
 	return len(line), nil
+}
+
+// logged reports whether a node has logged a text during this fault.
+func (s *story) logged(text string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.log, func(line string) bool { return strings.Contains(line, text) })
 }
 
 func (s *story) raftTerm() int {

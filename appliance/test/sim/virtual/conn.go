@@ -48,6 +48,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	case c.shut, c.broken != nil && !c.p.frozen():
 		return 0, syscall.EPIPE
 	}
+	c.p.net.Tap(c.local, c.peer.local, b)
 	c.send(segment{data: bytes.Clone(b)})
 	return len(b), nil
 }

@@ -30,6 +30,9 @@ type Impairment struct {
 // Network is a subnet with its hosts. All methods of this package are safe for
 // concurrent use.
 type Network struct {
+	// Tap sees what is written to each socket. Set it before the first one opens.
+	Tap func(from, to netip.AddrPort, data []byte)
+
 	mu         sync.Mutex
 	random     *rand.Rand
 	hosts      []*Host
@@ -46,7 +49,7 @@ type cut struct {
 
 // NewNetwork returns a network without hosts.
 func NewNetwork(seed uint64) *Network {
-	return &Network{random: rand.New(rand.NewPCG(seed, 1)), cuts: map[cut]bool{}}
+	return &Network{random: rand.New(rand.NewPCG(seed, 1)), cuts: map[cut]bool{}, Tap: func(_, _ netip.AddrPort, _ []byte) {}}
 }
 
 // Cut loses every packet from one host to another.

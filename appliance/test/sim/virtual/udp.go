@@ -57,6 +57,7 @@ func (s *udpSocket) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
 	case !from.has(s.local.Addr()):
 		return 0, syscall.ENETUNREACH
 	}
+	n.Tap(s.local, to, b)
 	h := n.route(from, to.Addr())
 	for again := h != nil; again; again = h != from && n.chance(n.impairment.Duplicate) {
 		d := wire.Datagram{Bytes: bytes.Clone(b), Peer: s.local}

@@ -1,0 +1,88 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/phone"
+)
+
+// inFlight are phones whose requests a fault meets halfway. The crowd's calls are at
+// rest by then, and its users are assigned.
+type inFlight struct {
+	c              *cluster
+	caller, callee user
+	done, begun    user // register for the first time
+}
+
+type user struct {
+	*phone.Phone
+	aor string
+}
+
+func (c *cluster) openInFlight(cfg crowd.Config) {
+	f := &c.inFlight
+	f.c, cfg.Users = c, []string{"caller", "callee", "done", "begun"}
+	_, err := c.all[0].admin.ImportSubscribers(c.t.Context(), cfg.Subscribers())
+	c.must(err)
+	for i, u := range f.users() {
+		u.aor = "sip:" + cfg.Users[i] + "@" + domain
+		u.Phone, err = phone.New(phone.Config{
+			Machine: cfg.Machine, AOR: u.aor, Password: cfg.Password, Domain: domain, LocalIP: cfg.Local,
+			Proxy: cfg.Proxies[c.random.IntN(c.nodes)], Mode: phone.Answer, Quiet: true,
+		})
+		c.must(err)
+	}
+}
+
+func (f *inFlight) users() []*user { return []*user{&f.caller, &f.callee, &f.done, &f.begun} }
+
+func (f *inFlight) close() {
+	for _, u := range f.users() {
+		if u.Phone != nil {
+			u.Close()
+		}
+	}
+}
+
+// begin returns at the instant of the 200 for one registration, while another one and,
+// if wanted, a short call are at some message. verdict waits for their ends.
+func (f *inFlight) begin(call bool) (verdict func() error) {
+	c, ctx := f.c, f.c.t.Context()
+	c.must(errors.Join(f.caller.Register(ctx), f.callee.Register(ctx)))
+	var wg sync.WaitGroup
+	var registering, calling error
+	registerAfter, callAfter := c.upTo(30*ms), c.upTo(30*ms)
+	wg.Go(func() {
+		time.Sleep(registerAfter)
+		registering = f.begun.Register(ctx)
+	})
+	if call {
+		wg.Go(func() {
+			time.Sleep(callAfter)
+			if r, err := f.caller.Call(ctx, f.callee.aor, phone.CallOptions{Hold: ms}); err != nil || r.Status != 200 {
+				calling = fmt.Errorf("the call in flight: %d %s, %v", r.Status, r.Reason, err)
+			}
+		})
+	}
+	c.must(f.done.Register(ctx))
+	return func() error {
+		wg.Wait()
+		// A registration that could not be stored in time is refused, which loses nothing.
+		if refusal := new(phone.StatusError); errors.As(registering, &refusal) && refusal.Status/100 == 5 {
+			registering = f.begun.Register(ctx)
+		}
+		return errors.Join(registering, calling, f.reachAndUnregister(f.done), f.reachAndUnregister(f.begun))
+	}
+}
+
+func (f *inFlight) reachAndUnregister(u user) error {
+	ctx := f.c.t.Context()
+	if status, err := f.caller.Message(ctx, u.aor, "probe"); err != nil || status != 200 {
+		return fmt.Errorf("the new registration of %s is lost: %d, %v", u.aor, status, err)
+	}
+	return u.Unregister(ctx)
+}
