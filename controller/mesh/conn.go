@@ -47,6 +47,15 @@ func (m *Mesh) track(raw net.Conn, hop, round string) (*tracked, error) {
 	return c, nil
 }
 
+// Relayed reports whether a connection that Dial returned leads through a third node.
+func Relayed(conn net.Conn) bool {
+	if secure, ok := conn.(*tls.Conn); ok {
+		c, ok := secure.NetConn().(*tracked)
+		return ok && c.round != ""
+	}
+	return false
+}
+
 func (c *tracked) Close() error {
 	c.mesh.mu.Lock()
 	delete(c.mesh.conns, c)

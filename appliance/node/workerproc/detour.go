@@ -14,6 +14,9 @@ import (
 // detourFor is after what time the direct way of a link counts as worth another try.
 const detourFor = time.Minute
 
+// errRelayed marks the end of a relayed link, which says nothing about the direct way.
+var errRelayed = errors.New("relayed")
+
 // ways are the nodes that are reached by way of another one, and by which. The own
 // front watches the ways between nodes; it cannot see a cut that only links of this
 // process have, as by a firewall.
@@ -68,12 +71,16 @@ func (d *detour) after(linked bool, err error) {
 		return
 	}
 	own := d.links.p.cfg.Node.Name
-	if d.helped = d.helped && !linked; d.node == own || !d.helped && !errors.Is(err, link.ErrSilent) && !d.filtered(err) {
+	if d.helped = d.helped && !linked; d.node == own || errors.Is(err, errRelayed) || !d.helped && !errors.Is(err, link.ErrSilent) && !d.filtered(err) {
 		return
 	}
+	var linkedNodes []string
 	for _, f := range d.links.fronts() {
-		if f.node != own && !d.links.cut(f.node) {
-			d.links.ways.set(d.node, f.node)
+		linkedNodes = append(linkedNodes, f.node)
+	}
+	for _, via := range append(linkedNodes, d.links.order...) { // a link to the relay may be about to return
+		if via != own && via != d.node && !d.links.cut(via) {
+			d.links.ways.set(d.node, via)
 			d.timer = time.AfterFunc(detourFor, func() { d.links.ways.set(d.node, "") })
 			return
 		}

@@ -286,6 +286,9 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 	f.Close()
 	<-done
 	l.lost(f)
+	if mesh.Relayed(nc) || mesh.Relayed(control) {
+		err = fmt.Errorf("%w: %w", errRelayed, err)
+	}
 	return true, err
 }
 
