@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 )
@@ -30,11 +31,18 @@ func (b *busy) watch(kinds []role.Kind) []role.Kind {
 // backlog queues events of calls in progress that take d together, however many
 // executors there are, and returns when all have run.
 func (b *busy) backlog(d time.Duration) {
-	const events = 2000
+	// A shard runs 16 events in its turn, so none is empty before the first round ends.
+	const depth, events = 18, 18 * eventrouter.Shards
+	var queued [eventrouter.Shards]int
 	processor := make(chan struct{}, 1)
 	var wg sync.WaitGroup
 	wg.Add(events)
-	for i := range events {
+	for i, left := 0, events; left > 0; i++ {
+		shard := eventrouter.Key(strconv.Itoa(i)) % eventrouter.Shards
+		if queued[shard]++; queued[shard] > depth {
+			continue
+		}
+		left--
 		b.env.Load().Do(strconv.Itoa(i), func(*transaction.Layer, error) {
 			defer wg.Done()
 			processor <- struct{}{}

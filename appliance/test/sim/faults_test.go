@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -56,6 +57,7 @@ var faults = []fault{
 
 	{"link cut", false, func(s *scene) { s.cutLink(detour, func() { s.cut(s.a.host, s.b.host) }) }},
 	{"link cut one way", false, func(s *scene) { s.cutLink(detour, func() { s.net.Cut(s.a.host, s.b.host) }) }},
+	{"relay killed", false, (*scene).killRelay},
 	{"link flapping", false, (*scene).flap},
 	{"worker cut from a front", false, func(s *scene) { s.cutLink(linkEnd, func() { s.filter(s.a, s.b) }) }},
 	{"worker restarted while cut from a front", false, (*scene).restartFiltered},
@@ -102,13 +104,23 @@ func (s *scene) stopNode() {
 	})
 }
 
-// drain moves the service address of the phones on TCP that are in calls, and the users
-// who register again.
+// drain takes the P-CSCF of a phone on TCP out of service during a call. The phone's
+// connection breaks, and a re-INVITE has to find it at the P-CSCF where it registers next.
 func (s *scene) drain() {
-	s.judge("drained", detour, func() { s.must(s.a.carryOut(api.NodeDrain, s.a.name)) })
+	ctx, callee := s.t.Context(), s.inFlight.overTCP
+	talk, hangUp := s.inFlight.callOverTCP()
+	u, err := s.a.admin.User(ctx, callee.aor)
+	s.must(err)
+	s.a = s.named(u.PCSCF.Home)
+	s.refuses = true // 480 in the milliseconds in which the callee moves
+	s.judge("drained", detour, func() {
+		s.must(s.a.carryOut(api.NodeDrain, s.a.name))
+		callee.Reconnect()
+		s.must(talk.Hold(ctx))
+	})
+	hangUp()
 	s.must(s.a.carryOut(api.NodeResume, s.a.name))
 	s.giveBack()
-	s.load.Wait()
 	s.must(s.crowd.Settle(s.t.Context()))
 	s.crowd.Unregister(s.t.Context()) // so that the node gets users again
 	s.register()
@@ -144,7 +156,8 @@ func (s *scene) freeze(n *node, processes ...string) {
 
 // overload has calls wait for longer than an event router may be silent, 5 s.
 func (s *scene) overload() {
-	const backlog = 8 * time.Second
+	const backlog = 10 * time.Second
+	s.refuses = true // 503
 	s.giveBack()
 	s.must(s.crowd.Settle(s.t.Context()))
 	s.noFailover(func() { s.judge("backlog", backlog+handover, func() { s.a.busy.backlog(backlog) }) })
@@ -230,6 +243,17 @@ func (s *scene) restartFiltered() {
 		s.giveBack()
 	})
 	s.net.Mend()
+}
+
+// killRelay kills the third node while it still carries links of the other two.
+func (s *scene) killRelay() {
+	s.cut(s.a.host, s.b.host)
+	time.Sleep(time.Second)
+	s.net.Mend()
+	time.Sleep(4 * time.Second) // new connections go directly again
+	relay := s.all[slices.IndexFunc(s.all, func(n *node) bool { return n != s.a && n != s.b })]
+	s.judge("power off", linkEnd, relay.powerOff)
+	relay.boot()
 }
 
 func (s *scene) flap() {

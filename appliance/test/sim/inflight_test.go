@@ -8,6 +8,7 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/phone"
+	"bellwether/cscf/sipmsg"
 )
 
 // inFlight are phones whose requests a fault meets halfway. The crowd's calls are at
@@ -16,6 +17,7 @@ type inFlight struct {
 	c              *cluster
 	caller, callee user
 	done, begun    user // register for the first time
+	overTCP        user // behind a NAT
 }
 
 type user struct {
@@ -25,20 +27,26 @@ type user struct {
 
 func (c *cluster) openInFlight(cfg crowd.Config) {
 	f := &c.inFlight
-	f.c, cfg.Users = c, []string{"caller", "callee", "done", "begun"}
+	f.c, cfg.Users = c, []string{"caller", "callee", "done", "begun", "tcp"}
 	_, err := c.all[0].admin.ImportSubscribers(c.t.Context(), cfg.Subscribers())
 	c.must(err)
 	for i, u := range f.users() {
 		u.aor = "sip:" + cfg.Users[i] + "@" + domain
-		u.Phone, err = phone.New(phone.Config{
+		pc := phone.Config{
 			Machine: cfg.Machine, AOR: u.aor, Password: cfg.Password, Domain: domain, LocalIP: cfg.Local,
 			Proxy: cfg.Proxies[c.random.IntN(c.nodes)], Mode: phone.Answer, Quiet: true,
-		})
+		}
+		if u == &f.overTCP {
+			pc.Transport, pc.Port, pc.Ordinary = sipmsg.TCP, 5060, true
+		}
+		u.Phone, err = phone.New(pc)
 		c.must(err)
 	}
 }
 
-func (f *inFlight) users() []*user { return []*user{&f.caller, &f.callee, &f.done, &f.begun} }
+func (f *inFlight) users() []*user {
+	return []*user{&f.caller, &f.callee, &f.done, &f.begun, &f.overTCP}
+}
 
 func (f *inFlight) close() {
 	for _, u := range f.users() {
@@ -76,6 +84,29 @@ func (f *inFlight) begin(call bool) (verdict func() error) {
 			registering = f.begun.Register(ctx)
 		}
 		return errors.Join(registering, calling, f.reachAndUnregister(f.done), f.reachAndUnregister(f.begun))
+	}
+}
+
+// callOverTCP registers the phone on TCP and calls it. hangUp undoes both.
+func (f *inFlight) callOverTCP() (talk *phone.Talk, hangUp func()) {
+	c, ctx := f.c, f.c.t.Context()
+	f.overTCP.Reconnect() // an earlier fault may have left its connection half open
+	time.Sleep(pace)
+	c.must(errors.Join(f.caller.Register(ctx), f.overTCP.Register(ctx)))
+	time.Sleep(pace) // every copy of the cluster state has the assignments
+	up, ended := make(chan *phone.Talk, 1), make(chan error, 1)
+	go func() {
+		_, err := f.caller.Call(ctx, f.overTCP.aor, phone.CallOptions{OnTalk: func(t *phone.Talk) { up <- t }})
+		ended <- err
+	}()
+	select {
+	case talk = <-up:
+	case err := <-ended:
+		c.t.Fatalf("the call to %s is not answered: %v", f.overTCP.aor, err)
+	}
+	return talk, func() {
+		talk.HangUp()
+		c.must(errors.Join(<-ended, f.overTCP.Unregister(ctx)))
 	}
 }
 

@@ -23,6 +23,8 @@ type scene struct {
 	// everyCopy says that the fault hits every copy of a group at once. A call that is being
 	// set up then has no promise: see docs/replication.md.
 	everyCopy bool
+	// refuses says that new calls may be refused during the fault, so none is made.
+	refuses bool
 }
 
 // suffer lets a fault happen, and ends the test if the fault costs more than it may.
@@ -35,8 +37,9 @@ func (c *cluster) suffer(f fault) {
 	f.run(s)
 	c.suffered++
 	c.await("the cluster has recovered", c.healthy)
-	for _, what := range c.story.splitBrains() {
-		c.t.Fatal(what)
+	c.load.Wait()
+	if failures := append(c.crowd.LoadFailures(), c.story.splitBrains()...); len(failures) > 0 {
+		c.t.Fatalf("%s:\n%s", f.name, strings.Join(failures, "\n"))
 	}
 }
 
@@ -55,12 +58,14 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	}
 	loading, stopLoad := context.WithCancel(ctx)
 	defer stopLoad()
-	s.load.Go(func() { s.crowd.Work(loading) })
+	if !s.refuses {
+		s.load.Go(func() { s.crowd.Work(loading) })
+	}
 	term := s.story.raftTerm()
 	var inFlight func() error
 	v, err := s.crowd.Rehearse(ctx, name, func(context.Context) error {
 		time.Sleep(s.upTo(pace)) // any phase of the heartbeats
-		inFlight = s.inFlight.begin(!s.everyCopy)
+		inFlight = s.inFlight.begin(!s.everyCopy && !s.refuses)
 		s.story.tell("  %s", step)
 		do()
 		return nil

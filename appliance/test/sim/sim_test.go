@@ -62,12 +62,7 @@ func simulate(t *testing.T, name string, s setup, run func(*cluster)) {
 		story := &story{active: map[[2]string]string{}}
 		go watch(t, story)
 		synctest.Test(t, func(t *testing.T) {
-			c := start(t, s, story)
-			run(c)
-			c.load.Wait()
-			for _, failure := range c.crowd.LoadFailures() {
-				t.Error(failure)
-			}
+			run(start(t, s, story))
 		})
 	})
 }
