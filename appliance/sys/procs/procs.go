@@ -23,7 +23,10 @@ const (
 	window = 10 // periods over which a low load is averaged
 	// Utilisation of the processors in use above which all are used, and of half as many
 	// below which half are enough. The same work costs less on fewer processors.
-	growAbove, shrinkBelow = 0.85, 0.7
+	growAbove, shrinkBelow = 0.65, 0.5
+	// maxDelay is the scheduling delay above which all are used. Utilisation does not show
+	// saturation where other processes take the machine's time.
+	maxDelay = 10 * time.Millisecond
 )
 
 // governor decides the number of processors.
@@ -33,11 +36,11 @@ type governor struct {
 	sum          float64 // of their loads
 }
 
-// observe takes the load of one period, in busy processors.
-func (g *governor) observe(load float64) {
+// observe takes the load of one period, in busy processors, and the scheduling delay at its end.
+func (g *governor) observe(load float64, delay time.Duration) {
 	g.periods, g.sum = g.periods+1, g.sum+load
 	switch half := (g.procs + 1) / 2; {
-	case load > growAbove*float64(g.procs):
+	case load > growAbove*float64(g.procs), delay > maxDelay:
 		g.procs = g.limit
 	case g.periods < window:
 		return
@@ -74,9 +77,10 @@ func Govern(ctx context.Context) {
 			return
 		case <-raise:
 			g = governor{procs: limit, limit: limit}
-		case <-cadence.After(period):
+		case due := <-cadence.After(period):
+			runtime.Gosched() // to wait behind the runnable goroutines
 			now, total := time.Now(), cpuTime()
-			g.observe(float64(total-used) / float64(max(now.Sub(at), period)))
+			g.observe(float64(total-used)/float64(max(now.Sub(at), period)), now.Sub(due))
 			at, used = now, total
 		}
 		runtime.GOMAXPROCS(g.procs)
