@@ -20,6 +20,7 @@ var settings = []api.Setting{
 	{Name: state.DrainSetting, Value: "", Text: "Maximum users per second, of each kind, moved off drained workers at re-registration; empty: no limit"},
 	{Name: state.FillSetting, Value: "", Text: "Maximum users per second assigned to a worker that has fewer than the others; empty: no limit"},
 	{Name: state.GivebackSetting, Value: "auto", Text: "auto: a group moves back after its worker has been healthy for a minute; manual: only by giveback"},
+	{Name: state.PlacementSetting, Value: state.PlaceByMinUser, Text: "min-user: a new user gets the workers with the fewest users; arrival: those of the node where it registers"},
 	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),

@@ -39,6 +39,7 @@ type reserveRequest struct {
 
 type reserveReply struct {
 	Group state.GroupID `cbor:"g"`
+	SCSCF state.GroupID `cbor:"s,omitempty"` // reserved together with a P-CSCF
 	Err   *state.Error  `cbor:"e,omitempty"`
 }
 
@@ -164,8 +165,7 @@ func (c *Controller) answerReserve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	var reply reserveReply
-	reply.Group, err = c.reserveHere(req.Kind, req.User)
+	reply, err := c.reserveHere(req, PeerNode(r))
 	if errors.As(err, &reply.Err) {
 		err = nil
 	}
@@ -215,19 +215,15 @@ func (c *Controller) askPropose(ctx context.Context, leader string, data []byte)
 	return reply, err
 }
 
-func (c *Controller) askReserve(ctx context.Context, leader string, k state.Kind, user string) (state.GroupID, error) {
-	body, err := cbor.Marshal(reserveRequest{Kind: k, User: user})
-	if err != nil {
-		return 0, err
+func (c *Controller) askReserve(ctx context.Context, leader string, req reserveRequest) (reply reserveReply, err error) {
+	body, err := cbor.Marshal(req)
+	if err == nil {
+		err = c.ask(ctx, leader, reservePath, body, &reply)
 	}
-	var reply reserveReply
-	if err := c.ask(ctx, leader, reservePath, body, &reply); err != nil {
-		return 0, err
+	if err == nil && reply.Err != nil {
+		err = reply.Err
 	}
-	if reply.Err != nil {
-		return 0, reply.Err
-	}
-	return reply.Group, nil
+	return reply, err
 }
 
 func (c *Controller) askTransfer(ctx context.Context, leader, to string) error {

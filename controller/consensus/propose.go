@@ -75,6 +75,36 @@ func (c *Controller) Propose(ctx context.Context, cmd state.Command) (state.Resu
 	}
 }
 
+// ProposeBatch is Propose for the commands of state.EncodeBatch, which become one log
+// entry at once. Each needs a RequestID. A command's refusal is only in its result.
+func (c *Controller) ProposeBatch(ctx context.Context, batch []byte) ([]state.Result, error) {
+	cmds, err := state.DecodeBatch(batch)
+	if err != nil {
+		return nil, err
+	}
+	for i := range cmds {
+		if cmds[i].RequestID == "" {
+			return nil, fmt.Errorf("propose %v: it has no request id", cmds[i])
+		}
+		if _, err := c.checkVersion(ctx, &cmds[i]); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := c.bound(ctx)
+	defer cancel()
+	select {
+	case c.slots <- struct{}{}:
+		defer func() { <-c.slots }()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("propose a batch: %w", c.reason(ctx.Err()))
+	}
+	results, err := c.commit(ctx, batch, len(cmds))
+	if err != nil {
+		return nil, fmt.Errorf("propose a batch: outcome unknown: %w", c.reason(err))
+	}
+	return results, nil
+}
+
 func requestID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails
@@ -143,7 +173,12 @@ func (c *Controller) dispatch(group []*proposal) {
 		})
 		defer stop()
 	}
-	results, err := c.commit(ctx, encoded)
+	data, err := state.JoinBatch(encoded)
+	if err != nil {
+		fail(group, err)
+		return
+	}
+	results, err := c.commit(ctx, data, len(group))
 	if err != nil {
 		fail(group, c.reason(err))
 		return
@@ -154,20 +189,16 @@ func (c *Controller) dispatch(group []*proposal) {
 }
 
 // commit has a batch committed, and waits until the local copy shows it.
-func (c *Controller) commit(ctx context.Context, encoded [][]byte) ([]state.Result, error) {
-	data, err := state.JoinBatch(encoded)
-	if err != nil {
-		return nil, err
-	}
+func (c *Controller) commit(ctx context.Context, data []byte, commands int) ([]state.Result, error) {
 	var reply proposeReply
-	err = c.retry(ctx, func(ctx context.Context, leader string) (err error) {
+	err := c.retry(ctx, func(ctx context.Context, leader string) (err error) {
 		if leader == c.cfg.Node {
 			reply, err = c.proposeHere(ctx, data)
 		} else {
 			reply, err = c.askPropose(ctx, leader, data)
 		}
-		if err == nil && len(reply.Results) != len(encoded) {
-			err = fmt.Errorf("leader %s gave %d results for %d commands", leader, len(reply.Results), len(encoded))
+		if err == nil && len(reply.Results) != commands {
+			err = fmt.Errorf("leader %s gave %d results for %d commands", leader, len(reply.Results), commands)
 		}
 		return err
 	})

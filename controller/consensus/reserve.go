@@ -46,8 +46,8 @@ func newReservations() *reservations {
 }
 
 // take gives the user's group: assigned, reserved before, or by min-user with
-// reserved users counted as assigned ones.
-func (r *reservations) take(now time.Time, s *state.State, k state.Kind, user string) (state.GroupID, error) {
+// reserved users counted as assigned ones. Ties go to the first of the nodes near.
+func (r *reservations) take(now time.Time, s *state.State, k state.Kind, user string, near ...string) (state.GroupID, error) {
 	if g, ok := s.Settled(k, user); ok {
 		r.drop(k, user)
 		return g, nil
@@ -74,16 +74,11 @@ func (r *reservations) take(now time.Time, s *state.State, k state.Kind, user st
 			return from, nil
 		}
 	}
-	full := r.fill.full(now, s, k, r.users)
-	g, ok := s.MinUser(k, func(id state.GroupID) int {
-		if full[id] {
-			return r.users[id] + tooMany
-		}
-		return r.users[id]
-	})
-	if !ok {
+	allowed := r.allowed(now, s, k, from != 0)
+	if len(allowed) == 0 {
 		return 0, &state.Error{Code: state.NoWorker, Text: fmt.Sprintf("no %s worker is available for user %s", k, user)}
 	}
+	g := nearest(s, allowed, near)
 	r.hold(&reservation{key, g, from, now.Add(reservationTime)})
 	r.fill.count(now, g)
 	return g, nil
@@ -126,11 +121,16 @@ func (r *reservations) remove(e *list.Element) {
 	r.count(held.from, 1)
 }
 
-// reserve answers as the leader.
-func (r *replica) reserve(now time.Time, k state.Kind, user string) (state.GroupID, error) {
+// reserve answers the request of a node as the leader.
+func (r *replica) reserve(now time.Time, req reserveRequest, node string) (reserveReply, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.reserved.take(now, r.current(), k, user)
+	if req.Kind == state.PCSCF {
+		p, err := r.reserved.place(now, r.current(), req.User, node)
+		return reserveReply{Group: p.PCSCF, SCSCF: p.SCSCF}, err
+	}
+	g, err := r.reserved.take(now, r.current(), req.Kind, req.User, node)
+	return reserveReply{Group: g}, err
 }
 
 // forget makes a new leader begin with no reservations.
@@ -147,36 +147,47 @@ func (r *replica) forget() {
 // ctx ends. At most 65,536 places are
 // held; beyond that the one that would end first is given up.
 func (c *Controller) Reserve(ctx context.Context, kind state.Kind, user string) (state.GroupID, error) {
-	check := state.Command{Assign: &state.Assign{Kind: kind, User: user}}
+	reply, err := c.reserve(ctx, reserveRequest{Kind: kind, User: user})
+	return reply.Group, err
+}
+
+// Place is Reserve for the P-CSCF of a public identity that registers at this node.
+// It also returns the S-CSCF that the leader has reserved with it.
+func (c *Controller) Place(ctx context.Context, aor string) (state.Placement, error) {
+	reply, err := c.reserve(ctx, reserveRequest{Kind: state.PCSCF, User: aor})
+	return state.Placement{PCSCF: reply.Group, SCSCF: reply.SCSCF}, err
+}
+
+func (c *Controller) reserve(ctx context.Context, req reserveRequest) (reply reserveReply, err error) {
+	check := state.Command{Assign: &state.Assign{Kind: req.Kind, User: req.User}}
 	if err := check.Validate(); err != nil {
-		return 0, fmt.Errorf("reserve a group: %w", err)
+		return reply, fmt.Errorf("reserve a group: %w", err)
 	}
-	if g, ok := c.State().Settled(kind, user); ok {
-		return g, nil
+	if g, ok := c.State().Settled(req.Kind, req.User); ok {
+		return reserveReply{Group: g}, nil
 	}
-	if g, err := c.reserveHere(kind, user); err == nil && c.ctx.Err() == nil {
-		return g, nil // the leader has nobody to wait for
+	if reply, err := c.reserveHere(req, c.cfg.Node); err == nil && c.ctx.Err() == nil {
+		return reply, nil // the leader has nobody to wait for
 	}
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
-	var group state.GroupID
-	err := c.retry(ctx, func(ctx context.Context, leader string) (err error) {
+	err = c.retry(ctx, func(ctx context.Context, leader string) (err error) {
 		if leader == c.cfg.Node {
-			group, err = c.reserveHere(kind, user)
+			reply, err = c.reserveHere(req, c.cfg.Node)
 		} else {
-			group, err = c.askReserve(ctx, leader, kind, user)
+			reply, err = c.askReserve(ctx, leader, req)
 		}
 		return err
 	})
 	if err != nil {
-		return 0, fmt.Errorf("reserve a group for %s: %w", user, c.reason(err))
+		return reserveReply{}, fmt.Errorf("reserve a group for %s: %w", req.User, c.reason(err))
 	}
-	return group, nil
+	return reply, nil
 }
 
-func (c *Controller) reserveHere(kind state.Kind, user string) (state.GroupID, error) {
+func (c *Controller) reserveHere(req reserveRequest, node string) (reserveReply, error) {
 	if !c.leader.serving.Load() {
-		return 0, errNotServing
+		return reserveReply{}, errNotServing
 	}
-	return c.local.reserve(time.Now(), kind, user)
+	return c.local.reserve(time.Now(), req, node)
 }

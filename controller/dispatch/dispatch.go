@@ -294,21 +294,29 @@ func (in *Input) registerP() Decision {
 	}
 	if _, ok := in.State.Settled(state.PCSCF, aor); ok {
 		g, _ := in.assigned(aor)
-		d := in.to(g)
-		if d.Verdict == To {
-			d.User = aor
-		}
-		return d
+		return in.toUsersGroup(g, aor)
 	}
 	// A phone that comes back because its address has moved may have calls that ring,
 	// or answers that wait. It leaves its group with its next REGISTER.
 	if g, ok := in.assigned(aor); ok && g.Serving != "" && !known && in.Flow.Transport.Reliable() && in.State.Displaced(in.Flow.Local.Addr(), in.Flow.Node) {
 		return in.to(g)
 	}
-	if _, ok := in.State.SubscriptionByIdentity(aor); ok {
+	if _, ok := in.State.PrivateIdentity(aor); ok {
+		if g, sole := in.State.SoleGroup(state.PCSCF); sole {
+			return in.toUsersGroup(g, aor)
+		}
 		return Decision{Verdict: Reserve, Kind: state.PCSCF, User: aor}
 	}
 	return in.spread(state.PCSCF, aor, "")
+}
+
+// toUsersGroup hands a REGISTER to the group that its user decides, so that others over its flow follow.
+func (in *Input) toUsersGroup(g state.Group, aor string) Decision {
+	d := in.to(g)
+	if d.Verdict == To {
+		d.User = aor
+	}
+	return d
 }
 
 // initialP: the flow's group; for an unknown flow the group of the user that

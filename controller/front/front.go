@@ -106,9 +106,9 @@ type Config struct {
 // Cluster is what a front needs of its controller.
 type Cluster interface {
 	State() *state.State // never nil
-	// Reserve reserves a group for a user that has none (see the consensus
+	// Place reserves groups for a user that has no P-CSCF (see the consensus
 	// controller). It may take long; the front gives it 2 s.
-	Reserve(ctx context.Context, kind state.Kind, user string) (state.GroupID, error)
+	Place(ctx context.Context, aor string) (state.Placement, error)
 }
 
 // Front is the SIP front of a node. Its methods may be called from any

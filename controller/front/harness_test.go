@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"bellwether/controller/link"
+	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -36,13 +37,15 @@ var secret = []byte("0123456789abcdef0123456789abcdef")
 // cluster stands for the controller: a state and a way to reserve.
 type cluster struct {
 	state   atomic.Pointer[state.State]
+	scscf   state.GroupID // is reserved with each P-CSCF
 	reserve func(ctx context.Context, kind state.Kind, user string) (state.GroupID, error)
 }
 
 func (c *cluster) State() *state.State { return c.state.Load() }
 
-func (c *cluster) Reserve(ctx context.Context, kind state.Kind, user string) (state.GroupID, error) {
-	return c.reserve(ctx, kind, user)
+func (c *cluster) Place(ctx context.Context, aor string) (state.Placement, error) {
+	g, err := c.reserve(ctx, state.PCSCF, aor)
+	return state.Placement{PCSCF: g, SCSCF: c.scscf}, err
 }
 
 // newCluster has two nodes with a worker of each kind. Alice is assigned to p2
@@ -95,6 +98,8 @@ func newFront(t testing.TB, cl Cluster) *Front {
 
 // process is a worker process: its end of a link, and what came over it.
 type process struct {
+	reserved atomic.Pointer[rpc.ReservedMsg] // the last one
+
 	near *link.Conn // the front's end
 	far  *link.Conn
 	got  chan link.SIP
@@ -102,7 +107,12 @@ type process struct {
 
 func (p *process) SIP(_ *link.Conn, f *link.SIP)                   { p.got <- *f }
 func (p *process) Call(*link.Conn, string, []byte) ([]byte, error) { return nil, nil }
-func (p *process) Notify(*link.Conn, string, []byte)               {}
+
+func (p *process) Notify(_ *link.Conn, method string, payload []byte) {
+	if m := new(rpc.ReservedMsg); method == rpc.Reserved && rpc.Decode(payload, m) == nil {
+		p.reserved.Store(m)
+	}
+}
 
 type nearEnd struct{ f *Front }
 

@@ -208,7 +208,7 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 		r.frame.Raw = nil
 		return l
 	case dispatch.Reserve:
-		return r.reserve(d.Kind, d.User, link.SIP{Entry: r.at.kind, Flow: flow, Raw: raw})
+		return r.reserve(d.User, link.SIP{Entry: r.at.kind, Flow: flow, Raw: raw})
 	case dispatch.Reply:
 		r.reply(d.Status, d.Reason, flow)
 	case dispatch.Drop:
@@ -285,9 +285,7 @@ func (r *receiver) LeastLoaded(service state.Services) (state.GroupID, bool) {
 
 // here reports whether a group is served on this node.
 func (r *receiver) here(id state.GroupID) bool {
-	g, _ := r.state.Group(id)
-	w, ok := r.state.Worker(g.Serving)
-	return ok && w.Node == r.node
+	return r.state.ActiveNode(id) == r.node
 }
 
 // Reachable implements dispatch.Tables.

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"bellwether/controller/link"
+	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 )
 
@@ -15,16 +16,10 @@ const (
 	maxWaitingBytes = 16 << 20 // that wait for all of them
 )
 
-// user is who a reservation is for.
-type user struct {
-	kind state.Kind
-	name string
-}
-
 // reservations are those under way.
 type reservations struct {
 	mu      sync.Mutex
-	waiting map[user]*reservation
+	waiting map[string]*reservation  // by AOR
 	flows   map[flowKey]*reservation // that decides to which P-CSCF a new flow goes
 	bytes   int
 }
@@ -36,23 +31,20 @@ type reservation struct {
 }
 
 func (rs *reservations) init() {
-	rs.waiting, rs.flows = make(map[user]*reservation), make(map[flowKey]*reservation)
+	rs.waiting, rs.flows = make(map[string]*reservation), make(map[flowKey]*reservation)
 }
 
-// reserve asks for a group for a user, and delivers s, and what comes for the
-// user or registers over the same flow meanwhile, to it in order. s and name
+// reserve asks for a P-CSCF for a user, and delivers s, and what comes for the
+// user or registers over the same flow meanwhile, to it in order. s and aor
 // are copied.
-func (f *Front) reserve(kind state.Kind, name string, s link.SIP) loss {
-	if kind == state.PCSCF {
-		if waits, l := f.follow(s); waits {
-			return l
-		}
+func (f *Front) reserve(aor string, s link.SIP) loss {
+	if waits, l := f.follow(s); waits {
+		return l
 	}
 	rs := &f.waiting
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	u := user{kind, name}
-	r := rs.waiting[u]
+	r := rs.waiting[aor]
 	known := r != nil
 	if !known {
 		if len(rs.waiting) >= maxReserves {
@@ -63,13 +55,13 @@ func (f *Front) reserve(kind state.Kind, name string, s link.SIP) loss {
 	if !f.wait(r, s) {
 		return loss{lost: true, cause: ReserveFull}
 	}
-	if k, ok := f.flowKey(s.Flow); ok && kind == state.PCSCF && rs.flows[k] == nil {
+	if k, ok := f.flowKey(s.Flow); ok && rs.flows[k] == nil {
 		rs.flows[k], r.flows = r, append(r.flows, k)
 	}
 	if !known {
-		u.name = strings.Clone(name) // it may point into the datagram
-		rs.waiting[u] = r
-		f.wg.Go(func() { f.resolve(u, r) })
+		aor := strings.Clone(aor) // it may point into the datagram
+		rs.waiting[aor] = r
+		f.wg.Go(func() { f.resolve(aor, r) })
 	}
 	return loss{}
 }
@@ -102,11 +94,22 @@ func (f *Front) wait(r *reservation, s link.SIP) bool {
 	return true
 }
 
+// announce tells the process of a P-CSCF which S-CSCF was reserved with it.
+func (f *Front) announce(aor string, placed state.Placement) {
+	st := f.cluster.State()
+	impi, ok := st.PrivateIdentity(aor)
+	if c := f.routed(st).conns[placed.PCSCF]; ok && c != nil && placed.SCSCF != 0 {
+		_ = c.Notify(rpc.Reserved, rpc.Encode(rpc.ReservedMsg{IMPI: impi, Group: placed.SCSCF})) // else the I-CSCF asks the leader
+	}
+}
+
 // resolve makes one reservation and delivers what waits for it.
-func (f *Front) resolve(u user, r *reservation) {
+func (f *Front) resolve(aor string, r *reservation) {
 	ctx, cancel := context.WithTimeout(f.ctx, reserveWait)
-	group, err := f.cluster.Reserve(ctx, u.kind, u.name)
+	placed, err := f.cluster.Place(ctx, aor)
 	cancel()
+	group := placed.PCSCF
+	f.announce(aor, placed)
 	rs := &f.waiting
 	for {
 		rs.mu.Lock()
@@ -117,7 +120,7 @@ func (f *Front) resolve(u user, r *reservation) {
 		}
 		queue := r.queue
 		if len(queue) == 0 {
-			delete(rs.waiting, u)
+			delete(rs.waiting, aor)
 			for _, k := range r.flows {
 				delete(rs.flows, k)
 			}

@@ -164,7 +164,7 @@ func TestReservationsAreBounded(t *testing.T) {
 	f := newFront(t, cl)
 	defer close(release)
 	for i := range maxReserves + 10 {
-		f.count.lose(f.reserve(state.PCSCF, fmt.Sprint("sip:user", i), link.SIP{Raw: []byte("x")}))
+		f.count.lose(f.reserve(fmt.Sprint("sip:user", i), link.SIP{Raw: []byte("x")}))
 	}
 	if s := f.Stats(); s.Reserving != maxReserves || s.Dropped["reserve-full"] != 10 {
 		t.Errorf("%d under way, %d dropped; want %d and 10", s.Reserving, s.Dropped["reserve-full"], maxReserves)
@@ -179,7 +179,7 @@ func TestWaitingBytesAreBounded(t *testing.T) {
 	raw := make([]byte, maxPayload)
 	const fit = maxWaitingBytes / maxPayload
 	for i := range fit + 1 {
-		f.count.lose(f.reserve(state.PCSCF, fmt.Sprint("sip:user", i), link.SIP{Raw: raw}))
+		f.count.lose(f.reserve(fmt.Sprint("sip:user", i), link.SIP{Raw: raw}))
 	}
 	if s := f.Stats(); s.Reserving != fit || s.Dropped["reserve-full"] != 1 {
 		t.Errorf("%d under way, %d dropped; want %d and 1", s.Reserving, s.Dropped["reserve-full"], fit)
@@ -205,4 +205,34 @@ func TestCloseEndsReservations(t *testing.T) {
 	newPhone(t).send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"))
 	<-entered
 	f.Close()
+}
+
+func TestTheReservedSCSCFIsAnnouncedBeforeTheRegister(t *testing.T) {
+	cl := newCluster(t)
+	cl.scscf = s1
+	cl.reserve = func(context.Context, state.Kind, string) (state.GroupID, error) { return p1, nil }
+	f := newFront(t, cl)
+	w := connect(t, f, p1)
+	newPhone(t).send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"))
+	w.next(t)
+	impi, _ := cl.State().PrivateIdentity("sip:dora@ims.test")
+	if got := w.reserved.Load(); got == nil || got.IMPI != impi || got.Group != s1 {
+		t.Errorf("announced: %+v", got)
+	}
+}
+
+func TestTheOnlyPCSCFNeedsNoReservation(t *testing.T) {
+	cl := newCluster(t)
+	st, _ := cl.State().Apply(cl.State().Index()+1, []state.Command{{RemoveWorker: &state.RemoveWorker{ID: "p-a"}}})
+	cl.state.Store(st)
+	cl.reserve = func(context.Context, state.Kind, string) (state.GroupID, error) {
+		t.Error("the leader is asked")
+		return p2, nil
+	}
+	f := newFront(t, cl)
+	w := connect(t, f, p2)
+	newPhone(t).send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"))
+	if got := w.next(t); got.To != p2 {
+		t.Errorf("the REGISTER went to group %d", got.To)
+	}
 }

@@ -29,6 +29,7 @@ import (
 type Controller interface {
 	State() *state.State
 	Propose(ctx context.Context, cmd state.Command) (state.Result, error)
+	ProposeBatch(ctx context.Context, batch []byte) ([]state.Result, error)
 	Reserve(ctx context.Context, kind state.Kind, user string) (state.GroupID, error)
 	Follow(ctx context.Context, at state.Position, send func(state.Update) error) error
 	Leader() (node string, ok bool)

@@ -248,6 +248,12 @@ func (w *Hub) CallContext(ctx context.Context, c *link.Conn, method string, payl
 			return nil, err
 		}
 		return rpc.Encode(res), nil
+	case rpc.ProposeBatch:
+		results, err := w.cfg.Controller.ProposeBatch(ctx, payload)
+		if err != nil {
+			return nil, err
+		}
+		return rpc.Encode(results), nil
 	case rpc.Reserve:
 		var m rpc.ReserveMsg
 		if err := rpc.Decode(payload, &m); err != nil {

@@ -37,8 +37,8 @@ func (r *rarely) Accept() (net.Conn, error) {
 type nobody struct{}
 
 func (nobody) State() *state.State { return state.New() }
-func (nobody) Reserve(context.Context, state.Kind, string) (state.GroupID, error) {
-	return 0, errors.New("nobody")
+func (nobody) Place(context.Context, string) (state.Placement, error) {
+	return state.Placement{}, errors.New("nobody")
 }
 
 func TestAcceptingGoesOnAfterAnError(t *testing.T) {

@@ -10,6 +10,7 @@
 package policy
 
 import (
+	"math"
 	"sync"
 
 	"bellwether/controller/state"
@@ -75,6 +76,32 @@ func (m *MinLoad) Choose(candidates []state.GroupID, preferred func(state.GroupI
 	}
 	m.loads[best]++
 	return best, true
+}
+
+// localMargin is how many requests, beyond a quarter, a local group may have more than
+// the least loaded remote one. Smaller differences are noise, since reports are up to a second old.
+const localMargin = 32
+
+// ChooseLocal is Choose for a process that serves some of the candidates, and reaches them
+// at almost no cost. local returns the present load of such a group. A remote group is
+// chosen only if every local one is clearly more loaded.
+func (m *MinLoad) ChooseLocal(candidates []state.GroupID, local func(state.GroupID) (load float64, ok bool)) (state.GroupID, bool) {
+	near, remote := make([]state.GroupID, 0, 8), make([]state.GroupID, 0, 8)
+	least := math.Inf(1)
+	for _, g := range candidates {
+		if _, ok := local(g); !ok {
+			remote, least = append(remote, g), min(least, m.Load(g))
+		}
+	}
+	for _, g := range candidates {
+		if load, ok := local(g); ok && load <= least+least/4+localMargin {
+			near = append(near, g)
+		}
+	}
+	if len(near) > 0 {
+		return m.Choose(near, nil)
+	}
+	return m.Choose(remote, nil)
 }
 
 // Load is a group's reported load plus the dispatches since.

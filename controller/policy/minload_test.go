@@ -108,3 +108,45 @@ func TestChooseAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+func TestALocalGroupIsChosenUnlessItIsClearlyMoreLoaded(t *testing.T) {
+	for _, tt := range []struct {
+		name          string
+		local, remote float64 // loads of groups 2 and 1
+		among         []state.GroupID
+		want          state.GroupID
+	}{
+		{"a few requests more are noise", 20, 0, []state.GroupID{1, 2}, 2},
+		{"so is a fifth more", 1200, 1000, []state.GroupID{1, 2}, 2},
+		{"a backlog is avoided", 100, 10, []state.GroupID{1, 2}, 1},
+		{"the only group takes any load", 1e6, 0, []state.GroupID{2}, 2},
+	} {
+		var m policy.MinLoad
+		m.Report(1, tt.remote)
+		for range 40 {
+			if got, _ := m.ChooseLocal(tt.among, func(g state.GroupID) (float64, bool) { return tt.local, g == 2 }); got != tt.want {
+				t.Fatalf("%s: chose %d", tt.name, got)
+			}
+		}
+	}
+}
+
+func TestASlowLocalGroupGetsItsCapacitysShare(t *testing.T) {
+	var m policy.MinLoad
+	all, speed := []state.GroupID{1, 2, 3}, [4]float64{0, 1, 3, 3}
+	var pending, chosen [4]float64
+	for range 1000 {
+		for range 7 {
+			g, _ := m.ChooseLocal(all, func(g state.GroupID) (float64, bool) { return pending[g], g == 1 })
+			pending[g]++
+			chosen[g]++
+		}
+		for _, g := range all {
+			pending[g] = max(0, pending[g]-speed[g])
+			m.Report(g, pending[g])
+		}
+	}
+	if share := chosen[1] / chosen[2]; share < 0.30 || share > 0.37 {
+		t.Errorf("the slow group got %.2f of a fast one's share, want a third", share)
+	}
+}

@@ -50,6 +50,9 @@ const (
 	Renew   = "renew"   // worker to front, call: RenewMsg, RenewReply
 	Ping    = "ping"    // worker to its own front, call: nothing, nothing
 
+	ProposeBatch = "propose-batch" // worker to front, call: state.EncodeBatch, []state.Result
+	Reserved     = "reserved"      // front to worker, notification: ReservedMsg
+
 	// worker to front, which passes it to who serves the group, call: ContactsMsg, the answer of its role's Contacts
 	Contacts = "contacts"
 
@@ -328,6 +331,12 @@ type FlowGoneMsg struct {
 type ReserveMsg struct {
 	Kind string `cbor:"1,keyasint"`
 	User string `cbor:"2,keyasint"`
+}
+
+// ReservedMsg precedes a REGISTER, and names the S-CSCF that is reserved for its subscriber.
+type ReservedMsg struct {
+	IMPI  string `cbor:"1,keyasint"`
+	Group uint32 `cbor:"2,keyasint"`
 }
 
 // ContactsMsg asks the P- or S-CSCF of a group for the contacts of a user who moves

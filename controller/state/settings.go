@@ -26,6 +26,14 @@ const (
 	// from workers to one that has more than a tenth fewer, of each kind, 1 to
 	// 1,000,000. Without it none is.
 	RebalanceSetting = "ha.rebalance_per_second"
+	// PlacementSetting is the policy that chooses a new user's P- and S-CSCF.
+	PlacementSetting = "ha.placement"
+)
+
+// The values of PlacementSetting.
+const (
+	PlaceByMinUser = "min-user" // the workers with the fewest users; the default
+	PlaceByArrival = "arrival"  // those of the node where the REGISTER arrives, unless they have far more
 )
 
 // DefaultTakeovers is the value of TakeoversSetting where it is not set.
@@ -39,6 +47,7 @@ type Values struct {
 
 var settingValues = map[string]Values{
 	GivebackSetting:  {Words: []string{"auto", "manual"}},
+	PlacementSetting: {Words: []string{PlaceByMinUser, PlaceByArrival}},
 	TakeoversSetting: {Low: 1, High: 1000},
 	FillSetting:      {Low: 1, High: 1_000_000},
 	DrainSetting:     {Low: 1, High: 1_000_000},

@@ -206,39 +206,6 @@ func (s *State) home(g GroupID) (Node, uint16, bool) {
 	return n, port, ok && port != 0
 }
 
-// MinUser returns the group of kind k whose server has the fewest users,
-// adopted ones included, ties by the lowest id; false if there is none. Groups
-// that nobody serves or that are drained get no users, and one that is served
-// away from home only if all are. extra, if not nil, gives users to count on
-// top of the assigned ones.
-func (s *State) MinUser(k Kind, extra func(GroupID) int) (GroupID, bool) {
-	drained := func(worker string) bool { w, _ := s.Worker(worker); return w.Mode == Drained }
-	return minUser(s.groups.values(), k, drained, extra)
-}
-
-func minUser(groups iter.Seq[Group], k Kind, drained func(worker string) bool, extra func(GroupID) int) (GroupID, bool) {
-	users := make(map[string]int) // by server
-	for g := range groups {
-		if g.Kind == k {
-			users[g.Serving] += g.Users
-			if extra != nil {
-				users[g.Serving] += extra(g.ID)
-			}
-		}
-	}
-	var best Group
-	for g := range groups {
-		if g.Kind != k || g.Serving == "" || drained(g.Home) {
-			continue
-		}
-		home, bestHome := g.Serving == g.Home, best.Serving == best.Home
-		if best.ID == 0 || home && !bestHome || home == bestHome && users[g.Serving] < users[best.Serving] {
-			best = g
-		}
-	}
-	return best.ID, best.ID != 0
-}
-
 func groupKey(id GroupID) string { return string(binary.BigEndian.AppendUint32(nil, id)) }
 
 // place is where a kind that is Assigned has its users among the assignments.

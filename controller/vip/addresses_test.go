@@ -248,8 +248,8 @@ func TestANodeLearnsAtOnceOfAnAddressThatItIsGiven(t *testing.T) {
 type nobody struct{}
 
 func (nobody) State() *state.State { return state.New() }
-func (nobody) Reserve(context.Context, state.Kind, string) (state.GroupID, error) {
-	return 0, errors.New("nobody")
+func (nobody) Place(context.Context, string) (state.Placement, error) {
+	return state.Placement{}, errors.New("nobody")
 }
 
 // eventually waits until ok holds; is describes what holds instead.

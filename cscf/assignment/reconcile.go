@@ -1,12 +1,19 @@
 package assignment
 
-import "time"
+import (
+	"time"
+
+	"bellwether/controller/state"
+)
 
 const (
 	// settle is how long a group is served before it gives anybody up: a
 	// process that was started by mistake, without what the right one holds,
 	// has been refused by then.
 	settle = 15 * time.Second
+	// grace is how old an assignment must be to count as lost: the S-CSCF assigns a user
+	// to a P-CSCF before that has seen the 200.
+	grace = 10 * time.Second
 	// doubt is the same for a group whose records may not be all here: who had
 	// it before may come back with them.
 	doubt          = 10 * time.Minute
@@ -32,14 +39,25 @@ func (t *Table) Reconcile(doubted bool, holds func(name string) bool, lose func(
 	if doubted {
 		wait = doubt
 	}
-	t.later(wait, func() { t.find(holds, lose) })
+	t.findAfter(wait, holds, lose)
 }
 
-// find finds users and gives them up.
-func (t *Table) find(holds func(string) bool, lose func(string)) {
+// findAfter calls find after d, with the state as it was a grace period earlier.
+func (t *Table) findAfter(d time.Duration, holds func(string) bool, lose func(string)) {
+	t.later(d-grace, func() {
+		earlier := t.cluster.State()
+		t.later(grace, func() { t.find(earlier, holds, lose) })
+	})
+}
+
+// find finds users who were the group's in an earlier state too, and gives them up.
+func (t *Table) find(earlier *state.State, holds func(string) bool, lose func(string)) {
 	var found []string
 	for name, g := range t.cluster.State().Assignments(t.kind) {
 		if g != t.group || holds(name) {
+			continue
+		}
+		if was, _ := earlier.Assignment(t.kind, name); was != g {
 			continue
 		}
 		if found = append(found, name); len(found) == maxFound {
@@ -47,11 +65,11 @@ func (t *Table) find(holds func(string) bool, lose func(string)) {
 		}
 	}
 	t.giveUp(found, lose, func() {
-		pause := reconcileEvery
 		if len(found) == maxFound {
-			pause = batchPause
+			t.later(batchPause, func() { t.find(earlier, holds, lose) })
+		} else {
+			t.findAfter(reconcileEvery, holds, lose)
 		}
-		t.later(pause, func() { t.find(holds, lose) })
 	})
 }
 

@@ -101,3 +101,18 @@ func TestASubscriberWhoIsThereAgainIsAssignedAgain(t *testing.T) {
 		t.Errorf("held by %d, assigned to %d", got, c.assigned("u"))
 	}
 }
+
+func TestAnAssignmentAheadOfItsRegistrationIsNotLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := now{newCluster(t), new(sync.Mutex)}
+		table := New(state.SCSCF, 2, c, slog.New(slog.DiscardHandler))
+		defer table.Stop()
+		table.Reconcile(false, func(string) bool { return false }, table.Lose)
+		time.Sleep(settle - time.Second)
+		c.Propose(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "new", Hint: 2}}, func(state.Result, error) {})
+		time.Sleep(time.Minute)
+		if n, _ := table.Lost(); n != 0 || c.assigned("new") != 2 {
+			t.Errorf("%d users are lost, and the new one has group %d", n, c.assigned("new"))
+		}
+	})
+}

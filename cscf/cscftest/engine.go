@@ -30,6 +30,8 @@ type Engine struct {
 
 	dead atomic.Bool
 
+	proposed atomic.Pointer[chan struct{}] // closed when the last proposal has ended
+
 	mu       sync.Mutex
 	received []*sipmsg.Message // without a role
 }
@@ -388,14 +390,20 @@ func (e *Engine) Send(to *Engine, m *sipmsg.Message) {
 // State is the current state.
 func (e *Engine) State() *state.State { return e.c.State() }
 
-// Propose applies a command on a goroutine of its own.
+// Propose applies a command on a goroutine of its own, after the engine's earlier ones.
 func (e *Engine) Propose(cmd state.Command, done func(state.Result, error)) {
+	ended := make(chan struct{})
+	earlier := e.proposed.Swap(&ended)
 	go func() {
+		defer close(ended)
 		e.c.mu.Lock()
 		err, gate := e.c.propose, e.c.gate
 		e.c.mu.Unlock()
 		if gate != nil {
 			<-gate
+		}
+		if earlier != nil {
+			<-*earlier
 		}
 		if err != nil {
 			done(state.Result{}, err)

@@ -201,20 +201,31 @@ func (c *CSCF) authorized(r *transaction.Request, impu string, a hss.UserAuthori
 		r.Reply(504, "", nil)
 	case a.Server != 0:
 		c.send(r, a.Server)
-	case c.challenger(r.Message) != 0:
-		c.send(r, c.challenger(r.Message))
 	default:
-		hss.Await(r.Layer().Env().Post,
-			func(reply func(state.GroupID, error)) { c.core.Reserve(state.SCSCF, a.IMPI, reply) },
-			func(g state.GroupID, err error) {
-				if err != nil {
-					c.log.Warn("reserve an S-CSCF", "user", a.IMPI, "err", err)
-					r.Reply(504, "", nil)
-					return
-				}
-				c.send(r, g)
-			})
+		c.selectSCSCF(r, a.IMPI)
 	}
+}
+
+// selectSCSCF relays the REGISTER of a subscriber who has no S-CSCF.
+func (c *CSCF) selectSCSCF(r *transaction.Request, impi string) {
+	if g, sole := c.core.State().SoleGroup(state.SCSCF); sole {
+		c.send(r, g.ID)
+		return
+	}
+	if g := c.challenger(r.Message); g != 0 {
+		c.send(r, g)
+		return
+	}
+	hss.Await(r.Layer().Env().Post,
+		func(reply func(state.GroupID, error)) { c.core.Reserve(state.SCSCF, impi, reply) },
+		func(g state.GroupID, err error) {
+			if err != nil {
+				c.log.Warn("reserve an S-CSCF", "user", impi, "err", err)
+				r.Reply(504, "", nil)
+				return
+			}
+			c.send(r, g)
+		})
 }
 
 // challengeTime is how long a challenge leads its answer to the S-CSCF that made

@@ -74,13 +74,13 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 				c.log.Warn("fetch a profile", "user", impi, "err", err)
 				reject(hssFailed(err))
 			default:
-				c.inherit(r, a.Profile, func(inherited []contact) { c.bind(r, a.Profile, id.Set, list, all, inherited) })
+				c.inherit(r, a.Profile, func(inherited []contact) { c.bind(r, a.Profile, impu, id.Set, list, all, inherited) })
 			}
 		})
 }
 
 // bind changes the contacts and answers when that is safe.
-func (c *CSCF) bind(r *transaction.Request, p hss.Profile, set int, list []wish, all bool, inherited []contact) {
+func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int, list []wish, all bool, inherited []contact) {
 	m := r.Message
 	number, _ := m.CSeq()
 	from := contact{Set: set, CallID: m.CallID(), CSeq: number}
@@ -112,7 +112,11 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, set int, list []wish,
 			if !all && len(list) == 0 { // a question
 				return old, nil
 			}
-			return c.rules().Merge(old, list, all, from, now)
+			next, no := c.rules().Merge(old, list, all, from, now)
+			if no == nil && adds && len(old) == 0 {
+				c.assignPCSCF(from.Path[0], impu)
+			}
+			return next, no
 		},
 		func(err error) {
 			post(func() { c.answer(r, p, set, flow, edge, err) })

@@ -35,16 +35,22 @@ func (c core) Propose(cmd state.Command, done func(state.Result, error)) {
 		pinned.Epoch = c.e.epoch.Load()
 		cmd.Unassign = &pinned
 	}
-	c.e.p.background(func(ctx context.Context) {
-		res, err := c.e.p.propose(ctx, cmd)
-		if done != nil {
-			done(res, err)
-		}
-	})
+	if done == nil {
+		done = func(state.Result, error) {}
+	}
+	if cmd.Assign != nil || cmd.Unassign != nil {
+		c.e.p.assignments.add(cmd, done)
+		return
+	}
+	c.e.p.background(func(ctx context.Context) { done(c.e.p.propose(ctx, cmd)) })
 }
 
-// Reserve asks the leader for a soft reservation.
+// Reserve asks the leader for a soft reservation, unless a front has just done so.
 func (c core) Reserve(kind state.Kind, user string, done func(state.GroupID, error)) {
+	if g, ok := c.e.p.reserved.take(user); ok && kind == state.SCSCF && c.State().Served(g) {
+		done(g, nil)
+		return
+	}
 	c.e.p.background(func(ctx context.Context) {
 		g, err := c.e.p.reserve(ctx, kind, user)
 		done(g, err)
@@ -82,22 +88,31 @@ func byControl(f *front) *link.Conn { return f.control }
 // fails or takes long, until ctx ends, each by one of its links. What is asked must have the same effect
 // once as twice. What the state refuses is an answer, so an error says that
 // this front cannot do it now.
-func (p *Process) ask(ctx context.Context, by func(*front) *link.Conn, method string, payload []byte) ([]byte, error) {
+func (p *Process) ask(ctx context.Context, by func(*front) *link.Conn, method string, payload []byte) (answer []byte, err error) {
+	err = p.tryFronts(ctx, method, func(ctx context.Context, f *front) (err error) {
+		answer, err = by(f).Call(ctx, method, payload)
+		return err
+	})
+	return answer, err
+}
+
+// tryFronts makes the attempts of ask, until one succeeds or ctx ends.
+func (p *Process) tryFronts(ctx context.Context, method string, attempt func(context.Context, *front) error) error {
 	pause := 20 * time.Millisecond
 	last := errNoFront
 	for try := 0; ; try++ {
 		if fronts := p.links.fronts(); len(fronts) > 0 {
 			actx, cancel := context.WithTimeout(ctx, attemptWithin)
-			b, err := by(fronts[try%len(fronts)]).Call(actx, method, payload)
+			err := attempt(actx, fronts[try%len(fronts)])
 			cancel()
 			if err == nil {
-				return b, nil
+				return nil
 			}
 			last = err
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%s: %w", method, last)
+			return fmt.Errorf("%s: %w", method, last)
 		case <-time.After(pause):
 			pause = min(2*pause, 200*time.Millisecond)
 		}

@@ -44,6 +44,8 @@ type world struct {
 
 // fakeFront is a front process. Its fields are guarded by world.mu.
 type fakeFront struct {
+	noBatches bool // it does not know rpc.ProposeBatch
+
 	w    *world
 	node string
 
@@ -241,7 +243,7 @@ func (f *fakeFront) CallContext(ctx context.Context, _ *link.Conn, method string
 	if method != rpc.Renew {
 		f.asked++
 	}
-	answer, deposed := f.answer, f.deposed
+	answer, deposed, batches := f.answer, f.deposed, !f.noBatches
 	if f.cut {
 		answer = "never"
 	}
@@ -263,6 +265,15 @@ func (f *fakeFront) CallContext(ctx context.Context, _ *link.Conn, method string
 		w.requests = append(w.requests, cmd)
 		w.mu.Unlock()
 		return rpc.Encode(w.apply(cmd)[0]), nil
+	case method == rpc.ProposeBatch && batches:
+		cmds, err := state.DecodeBatch(payload)
+		if err != nil {
+			return nil, err
+		}
+		w.mu.Lock()
+		w.requests = append(w.requests, cmds...)
+		w.mu.Unlock()
+		return rpc.Encode(w.apply(cmds...)), nil
 	case method == rpc.Reserve:
 		m := decoded[rpc.ReserveMsg](w.t, payload)
 		g, ok := w.state().MinUser(state.Kind(m.Kind), nil)

@@ -359,6 +359,11 @@ func (p *Process) Notify(c *link.Conn, method string, payload []byte) {
 		if err = rpc.Decode(payload, &m); err == nil {
 			err = p.state.apply(m.Feed, m.Update)
 		}
+	case rpc.Reserved:
+		var m rpc.ReservedMsg
+		if err = rpc.Decode(payload, &m); err == nil {
+			p.reserved.put(m.IMPI, m.Group)
+		}
 	case rpc.Loads:
 		var m rpc.LoadsMsg
 		if err = rpc.Decode(payload, &m); err == nil {

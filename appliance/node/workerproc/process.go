@@ -107,6 +107,8 @@ type Process struct {
 	stalled     atomic.Bool   // the disk of the store makes nothing safe
 	links       *links
 	tables      *tables
+	reserved    reservedSCSCFs
+	assignments assignmentQueue
 	ctx         context.Context // ends with the process; for proposals under way
 	calling     chan struct{}   // slots for proposals and reservations under way
 	crew        *crew.Crew      // runs them
@@ -222,6 +224,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.engines.Store(&map[uint32]*engine{})
 	p.refused.Store(&map[string]string{})
 	p.tables = newTables(p)
+	p.assignments.p = p
 	p.direct = newDirect(p)
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)

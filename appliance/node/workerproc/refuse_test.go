@@ -223,6 +223,10 @@ func TestRegistrationsThatWereBegunGoBeforeNewOnesAndFrontsAreTold(t *testing.T)
 		p := w.begin(configuration(w.dir))
 		g := w.served(p)[state.PCSCF]
 		w.subscribe()
+		n2 := NodeOf(configuration(w.dir), "v1")
+		n2.Name, n2.Service = "n2", n2.Service.Next()
+		w.apply(state.Command{PutNode: &n2}, state.Command{PutWorker: &state.Worker{ID: "s2", Kind: state.SCSCF, Node: "n2"}}) // a sole S-CSCF needs no reservation
+		sleep(time.Millisecond)
 		w.at("n1", func(f *fakeFront) { f.answer = "never" }) // reservations take long
 		send := func(callID, number string) {
 			s := frame(g, flowAt("n2", 1), "REGISTER", callID)

@@ -104,7 +104,7 @@ func (t *tables) turn() {
 	}
 }
 
-// LeastLoaded chooses an I-CSCF by min-load; between equals one of this process.
+// LeastLoaded chooses an I-CSCF by min-load; one of this process unless it is clearly more loaded.
 func (t *tables) LeastLoaded(service state.Services) (state.GroupID, bool) {
 	st := t.p.State()
 	var groups []state.GroupID
@@ -113,7 +113,12 @@ func (t *tables) LeastLoaded(service state.Services) (state.GroupID, bool) {
 			groups = append(groups, g.ID)
 		}
 	}
-	return t.minLoad.Choose(st.Takers(groups, service), func(g state.GroupID) bool { return t.p.engine(g) != nil })
+	return t.minLoad.ChooseLocal(st.Takers(groups, service), func(g state.GroupID) (float64, bool) {
+		if e := t.p.engine(g); e != nil {
+			return float64(e.inFlight.Load()), true
+		}
+		return 0, false
+	})
 }
 
 // Reachable reports whether the group is served here, or may be through a front.

@@ -51,9 +51,9 @@ func TestICSCFsAreChosenByLoad(t *testing.T) {
 		least(i1) // nobody has reported the other one: it may not be there
 		a, b := w.conn("n1"), w.conn("n2")
 		tb.report(a, map[uint32]float64{i1: 0, i2: 0})
-		least(i1) // between equals the own one
-		least(i2) // which now has one more
-		tb.report(a, map[uint32]float64{i1: 5, i2: 1})
+		least(i1)                      // between equals the own one
+		least(i1)                      // also with one more
+		p.engine(i1).inFlight.Add(100) // a backlog counts before it is reported
 		least(i2)
 		tb.report(a, nil) // a front that has just begun knows nobody yet
 		tb.report(b, map[uint32]float64{i2: 0})

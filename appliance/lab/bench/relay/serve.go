@@ -102,8 +102,8 @@ type fixed struct{ state *state.State }
 
 func (c fixed) State() *state.State { return c.state }
 
-func (fixed) Reserve(context.Context, state.Kind, string) (state.GroupID, error) {
-	return 0, errors.ErrUnsupported
+func (fixed) Place(context.Context, string) (state.Placement, error) {
+	return state.Placement{}, errors.ErrUnsupported
 }
 
 // frames is an end of a link that takes nothing but SIP.

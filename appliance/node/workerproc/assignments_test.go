@@ -1,0 +1,104 @@
+package workerproc
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+)
+
+// assignBoth proposes the two assignments of a registration, and checks their outcome.
+func assignBoth(t *testing.T, p *process, wg *sync.WaitGroup, n int) {
+	user := fmt.Sprintf("sip:u%d@ims.test", n)
+	for _, kind := range []state.Kind{state.PCSCF, state.SCSCF} {
+		wg.Add(1)
+		core{p.engine(1)}.Propose(state.Command{Assign: &state.Assign{Kind: kind, User: user}}, func(r state.Result, err error) {
+			defer wg.Done()
+			if g, ok := p.State().Assignment(kind, user); err != nil || !ok || g != r.Group {
+				t.Errorf("%s of %s: the state has group %d after %+v, %v", kind, user, g, r, err)
+			}
+		})
+	}
+}
+
+func TestAssignmentsAreBatched(t *testing.T) {
+	for _, tt := range []struct {
+		name         string
+		users        int
+		apart        time.Duration // 0: all at once
+		oldFront     bool
+		fewest, most uint64 // log entries
+	}{
+		{"a lone registration is one entry", 5, time.Second, false, 5, 5},
+		{"a second of registrations is at most fifty entries", 2500, 400 * time.Microsecond, false, 10, 52},
+		{"a burst is split at the limit of a batch", state.MaxBatch, 0, false, 2, 2},
+		{"a front without batches takes each command alone", 5, 0, true, 10, 10},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			in(t, func(t *testing.T, w *world) {
+				p := w.begin(configuration(w.dir))
+				w.served(p)
+				w.at("n1", func(f *fakeFront) { f.noBatches = tt.oldFront })
+				before := w.state().Index()
+				var wg sync.WaitGroup
+				for i := range tt.users {
+					assignBoth(t, p, &wg, i)
+					sleep(tt.apart)
+				}
+				wg.Wait()
+				if n := w.state().Index() - before; n < tt.fewest || n > tt.most {
+					t.Errorf("%d entries, want %d to %d", n, tt.fewest, tt.most)
+				}
+			})
+		})
+	}
+}
+
+func TestRegistrationsOneAfterTheOtherDoNotWaitForABatch(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		w.served(p)
+		for i := range 10 {
+			var wg sync.WaitGroup
+			began := time.Now()
+			assignBoth(t, p, &wg, i)
+			if wg.Wait(); time.Since(began) > assignmentDelay {
+				t.Errorf("registration %d took %v of virtual time", i, time.Since(began))
+			}
+			sleep(time.Millisecond)
+		}
+	})
+}
+
+func TestAnAnnouncedSCSCFSavesTheRequestToTheLeader(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		w.served(p)
+		scscf, _ := p.State().MinUser(state.SCSCF, nil)
+		for _, tt := range []struct {
+			name  string
+			group state.GroupID
+			age   time.Duration
+			asked int
+		}{
+			{"a fresh one is used", scscf, time.Millisecond, 0},
+			{"an old one is not", scscf, reservedFor, 1},
+			{"nor one that nobody serves", 99, time.Millisecond, 1},
+		} {
+			w.at("n1", func(f *fakeFront) { f.notify(rpc.Reserved, rpc.ReservedMsg{IMPI: "u", Group: tt.group}) })
+			sleep(tt.age)
+			w.at("n1", func(f *fakeFront) { f.asked = 0 })
+			got := make(chan state.GroupID, 1)
+			core{p.engine(1)}.Reserve(state.SCSCF, "u", func(g state.GroupID, _ error) { got <- g })
+			g := <-got
+			w.at("n1", func(f *fakeFront) {
+				if g != scscf || f.asked != tt.asked {
+					t.Errorf("%s: group %d after %d requests", tt.name, g, f.asked)
+				}
+			})
+		}
+	})
+}
