@@ -230,7 +230,7 @@ func (s *scene) filter(from, to *node) { s.net.CutConnections(from.host, worker,
 func (s *scene) cutLink(bound time.Duration, cut func()) {
 	s.noFailover(func() {
 		s.judge("cut", bound, cut)
-		s.judge("mended", detour, s.net.Mend)
+		s.judge("restored", detour, s.net.Restore)
 	})
 }
 
@@ -242,14 +242,14 @@ func (s *scene) restartFiltered() {
 		time.Sleep(linkEnd)
 		s.giveBack()
 	})
-	s.net.Mend()
+	s.net.Restore()
 }
 
 // killRelay kills the third node while it still carries links of the other two.
 func (s *scene) killRelay() {
 	s.cut(s.a.host, s.b.host)
 	time.Sleep(time.Second)
-	s.net.Mend()
+	s.net.Restore()
 	time.Sleep(4 * time.Second) // new connections go directly again
 	relay := s.all[slices.IndexFunc(s.all, func(n *node) bool { return n != s.a && n != s.b })]
 	s.judge("power off", linkEnd, relay.powerOff)
@@ -257,11 +257,11 @@ func (s *scene) killRelay() {
 }
 
 func (s *scene) flap() {
-	s.judge("cut and mended six times", linkEnd, func() {
+	s.judge("cut and restored six times", linkEnd, func() {
 		for range 6 {
 			s.cut(s.a.host, s.b.host)
 			time.Sleep(350 * ms)
-			s.net.Mend()
+			s.net.Restore()
 			time.Sleep(200 * ms)
 		}
 	})
@@ -279,7 +279,7 @@ func (s *scene) isolate(hosts ...*virtual.Host) {
 			s.cut(s.a.host, h)
 		}
 	})
-	s.judge("mended", detour, s.net.Mend)
+	s.judge("restored", detour, s.net.Restore)
 }
 
 // impair lasts while the ringing calls are decided, but not while the verdict is made,
@@ -288,13 +288,13 @@ func (s *scene) impair(bound time.Duration, i virtual.Impairment) {
 	if i.Loss == 0 {
 		s.net.Impair(i)
 		s.judge("impaired", bound, func() {})
-		s.net.Mend()
+		s.net.Restore()
 		return
 	}
 	s.judge("impaired", bound, func() {
 		s.net.Impair(i)
 		time.Sleep(time.Second)
-		time.AfterFunc(time.Second, s.net.Mend)
+		time.AfterFunc(time.Second, s.net.Restore)
 	})
 }
 

@@ -70,8 +70,8 @@ func (n *Network) Impair(i Impairment) {
 	n.impairment = i
 }
 
-// Mend undoes all cuts and the impairment.
-func (n *Network) Mend() {
+// Restore undoes all cuts and the impairment.
+func (n *Network) Restore() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.cuts)

@@ -38,7 +38,7 @@ func TestWhatAConnectionDelivers(t *testing.T) {
 		{"a byte takes the latency", func(*Network, *Process, *Process) {}, latency, nil},
 		{"a cut delays it until a retransmission", func(n *Network, c, s *Process) {
 			n.Cut(s.host, c.host)
-			time.AfterFunc(300*time.Millisecond, n.Mend)
+			time.AfterFunc(300*time.Millisecond, n.Restore)
 		}, latency + 3*firstRTO, nil},
 		{"a frozen process sends it when it thaws", func(_ *Network, _, s *Process) {
 			s.Freeze()
