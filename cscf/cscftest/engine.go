@@ -204,20 +204,29 @@ type mortalStore struct {
 	e *Engine
 }
 
+// admit reports whether a write may proceed, and otherwise fails it as a worker process does.
+func (s mortalStore) admit(durable func(error)) bool {
+	dead := s.e.dead.Load()
+	if dead && durable != nil {
+		go durable(ha.ErrNotServing)
+	}
+	return !dead
+}
+
 func (s mortalStore) Put(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
-	if !s.e.dead.Load() {
+	if s.admit(durable) {
 		s.Store.Put(group, key, value, expires, durable)
 	}
 }
 
 func (s mortalStore) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
-	if !s.e.dead.Load() {
+	if s.admit(durable) {
 		s.Store.Share(group, key, value, expires, durable)
 	}
 }
 
 func (s mortalStore) Delete(group uint32, key string, durable func(error)) {
-	if !s.e.dead.Load() {
+	if s.admit(durable) {
 		s.Store.Delete(group, key, durable)
 	}
 }
@@ -228,7 +237,12 @@ type keeper struct{ *queue }
 func (k keeper) Keep(key string, record []byte, until time.Time, done func(error)) {
 	var safe func(error)
 	if done != nil {
-		safe = func(err error) { k.Post(func() { done(err) }) }
+		safe = func(err error) {
+			if errors.Is(err, ha.ErrNotServing) {
+				err = transaction.ErrDeposed
+			}
+			k.Post(func() { done(err) })
+		}
 	}
 	k.e.Store().Put(k.e.Group, pending+key, record, until, safe)
 }
@@ -236,6 +250,7 @@ func (k keeper) Keep(key string, record []byte, until time.Time, done func(error
 func (k keeper) Drop(key string) { k.e.Store().Delete(k.e.Group, pending+key, nil) }
 
 func (e *Engine) close() {
+	e.Die()
 	for _, q := range e.queues {
 		q.mu.Lock()
 		q.closed = true
@@ -255,25 +270,41 @@ func (q *queue) run() {
 		for len(q.events) == 0 && !q.closed {
 			q.wake.Wait()
 		}
-		if q.closed {
+		if len(q.events) == 0 {
 			q.mu.Unlock()
 			return
 		}
 		fn := q.events[0]
 		q.events = q.events[1:]
 		q.mu.Unlock()
-		q.shard.running.Lock()
+		q.shard.run(fn)
+	}
+}
+
+func (s *sharedShard) run(fn func()) {
+	s.running.Lock()
+	defer s.running.Unlock()
+	fn()
+}
+
+// whileAlive is Post for messages and timers, which a dead engine loses. The completions of
+// its writes still run, as in a worker process: the fused engines' messages wait for them.
+func (q *queue) whileAlive(fn func()) {
+	q.Post(func() {
 		if !q.e.dead.Load() {
 			fn()
 		}
-		q.shard.running.Unlock()
-	}
+	})
 }
 
 // Post, Now, After and Send make a queue the Env of its layer.
 func (q *queue) Post(fn func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if q.closed {
+		go q.shard.run(fn)
+		return
+	}
 	q.events = append(q.events, fn)
 	q.wake.Signal()
 }
@@ -287,7 +318,7 @@ func (q *queue) After(d time.Duration, fn func()) func() {
 			fn()
 		}
 	}
-	t := time.AfterFunc(d, func() { q.Post(run) })
+	t := time.AfterFunc(d, func() { q.whileAlive(run) })
 	return func() { off = true; t.Stop() }
 }
 
@@ -335,7 +366,7 @@ func (e *Engine) Deliver(from transaction.Peer, m *sipmsg.Message) {
 		return
 	}
 	q := e.queues[shard(m)]
-	q.Post(func() { q.layer.Receive(m, from) })
+	q.whileAlive(func() { q.layer.Receive(m, from) })
 }
 
 func shard(m *sipmsg.Message) int {
@@ -482,7 +513,7 @@ func (e *Engine) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, er
 // Do implements role.Env.Do.
 func (e *Engine) Do(callID string, fn func(*transaction.Layer, error)) {
 	q := e.queues[shardOf(callID)]
-	q.Post(func() { fn(q.layer, nil) })
+	q.whileAlive(func() { fn(q.layer, nil) })
 }
 
 // After is time.AfterFunc.
@@ -520,7 +551,7 @@ func (e *Engine) Reconnected(was sipmsg.Flow) {
 		return
 	}
 	for _, q := range e.queues {
-		q.Post(func() { q.layer.Reached(transaction.Peer{Flow: was}) })
+		q.whileAlive(func() { q.layer.Reached(transaction.Peer{Flow: was}) })
 	}
 }
 
@@ -533,14 +564,14 @@ func (e *Engine) Unreachable(peer transaction.Peer) {
 // Lost is Unreachable without waiting for what follows.
 func (e *Engine) Lost(peer transaction.Peer) {
 	for _, q := range e.queues {
-		q.Post(func() { q.layer.Unreachable(peer) })
+		q.whileAlive(func() { q.layer.Unreachable(peer) })
 	}
 }
 
 // Moved tells the engine's layers that groups have another server.
 func (e *Engine) Moved(groups ...state.GroupID) {
 	for _, q := range e.queues {
-		q.Post(func() {
+		q.whileAlive(func() {
 			for _, g := range groups {
 				q.layer.Moved(g)
 			}
