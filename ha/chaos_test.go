@@ -1,6 +1,7 @@
 package ha
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -136,6 +137,7 @@ func ordeal(t *testing.T, seed uint64) {
 			time.Sleep(w.delay(10 * time.Millisecond))
 		}
 	}
+	plan := newSource(^seed) // the world draws in the order in which its goroutines run
 	var done []string
 	defer func() {
 		if t.Failed() {
@@ -145,22 +147,22 @@ func ordeal(t *testing.T, seed uint64) {
 	defer w.close()
 	healthy := true
 	for range 12 {
-		if healthy && w.chance(0.5) {
+		if healthy && plan.chance(0.5) {
 			w.awaitSync(groups...)
 		}
-		write(w.delay(300 * time.Millisecond))
-		victim := names[w.rng.IntN(len(names))]
-		other := names[w.rng.IntN(len(names))]
-		fault := []string{"kill", "kill", "kill", "power", "loss", "cut", "one way", "no quorum", "depose", "depose", "both", "hand over"}[w.rng.IntN(12)]
+		write(plan.delay(300 * time.Millisecond))
+		victim := names[plan.rng.IntN(len(names))]
+		other := names[plan.rng.IntN(len(names))]
+		fault := []string{"kill", "kill", "kill", "power", "loss", "cut", "one way", "no quorum", "depose", "depose", "both", "hand over"}[plan.rng.IntN(12)]
 		done = append(done, fmt.Sprint(fault, " ", victim))
 		switch fault {
 		case "kill", "power":
 			w.kill(victim, fault == "power")
-			if w.chance(0.2) { // it comes back before anybody acts
-				write(w.delay(100 * time.Millisecond))
+			if plan.chance(0.2) { // it comes back before anybody acts
+				write(plan.delay(100 * time.Millisecond))
 			} else {
 				w.fail(victim, groups, ledgers)
-				write(w.delay(500 * time.Millisecond))
+				write(plan.delay(500 * time.Millisecond))
 			}
 			w.start(victim)
 			for _, g := range groups {
@@ -171,16 +173,16 @@ func ordeal(t *testing.T, seed uint64) {
 			write(500 * time.Millisecond)
 		case "both": // within milliseconds, and they come back in any order
 			pair := []string{victim, names[(slices.Index(names, victim)+1)%len(names)]}
-			w.kill(pair[0], w.chance(0.5))
-			write(w.delay(3 * time.Millisecond))
-			w.kill(pair[1], w.chance(0.5))
-			if w.chance(0.5) {
+			w.kill(pair[0], plan.chance(0.5))
+			write(plan.delay(3 * time.Millisecond))
+			w.kill(pair[1], plan.chance(0.5))
+			if plan.chance(0.5) {
 				slices.Reverse(pair)
 			}
 			w.start(pair[0])
-			write(w.delay(20 * time.Millisecond))
+			write(plan.delay(20 * time.Millisecond))
 			w.fail(pair[1], groups, ledgers)
-			write(w.delay(500 * time.Millisecond))
+			write(plan.delay(500 * time.Millisecond))
 			w.start(pair[1])
 			for _, g := range groups {
 				if server := w.pairing(g).serving; slices.Contains(pair, server) {
@@ -189,24 +191,25 @@ func ordeal(t *testing.T, seed uint64) {
 			}
 			write(500 * time.Millisecond)
 		case "hand over": // and the new server ends before it has written anything, or serves
+			plan := newSource(plan.rng.Uint64()) // the number of draws depends on the state
 			for _, g := range groups {
 				if w.pairing(g).serving != victim || w.nodes[victim].r.Ready(g) != nil || !w.handOver(g) {
 					continue
 				}
-				write(w.delay(20 * time.Millisecond))
-				if next := w.pairing(g).serving; w.chance(0.5) {
-					w.kill(next, w.chance(0.5))
+				write(plan.delay(20 * time.Millisecond))
+				if next := w.pairing(g).serving; plan.chance(0.5) {
+					w.kill(next, plan.chance(0.5))
 					w.fail(next, groups, ledgers)
-					write(w.delay(100 * time.Millisecond))
+					write(plan.delay(100 * time.Millisecond))
 					w.start(next)
 				}
 			}
 			write(500 * time.Millisecond)
 		case "loss":
 			w.mu.Lock()
-			w.loss, w.twice, w.slowest = w.rng.Float64()*0.5, 0.3, w.delay(60*time.Millisecond)
+			w.loss, w.twice, w.slowest = plan.rng.Float64()*0.5, 0.3, plan.delay(60*time.Millisecond)
 			w.mu.Unlock()
-			write(w.delay(time.Second))
+			write(plan.delay(time.Second))
 		case "cut", "one way":
 			w.mu.Lock()
 			w.cut[[2]string{victim, other}] = true
@@ -214,31 +217,32 @@ func ordeal(t *testing.T, seed uint64) {
 				w.cut[[2]string{other, victim}] = true
 			}
 			w.mu.Unlock()
-			write(w.delay(time.Second))
+			write(plan.delay(time.Second))
 		case "no quorum":
 			w.mu.Lock()
 			w.noQuorum = true
 			w.mu.Unlock()
-			write(w.delay(time.Second))
+			write(plan.delay(time.Second))
 		case "depose": // its lease ran out, and it does not know what came of its groups
 			n := w.nodes[victim]
 			w.mu.Lock()
-			n.deaf, n.off = true, w.chance(0.7)
+			n.deaf, n.off = true, plan.chance(0.7)
 			w.mu.Unlock()
-			write(w.delay(300 * time.Millisecond))
+			write(plan.delay(300 * time.Millisecond))
 			w.fail(victim, groups, ledgers)
-			if w.chance(0.5) { // the partner first
+			if plan.chance(0.5) { // the partner first
 				w.mu.Lock()
 				n.off = false
 				w.mu.Unlock()
-				write(w.delay(100 * time.Millisecond))
+				write(plan.delay(100 * time.Millisecond))
 			}
 			w.mu.Lock()
 			n.deaf, n.off = false, false
 			w.mu.Unlock()
 			w.publish()
 		}
-		if healthy = w.chance(0.7); healthy {
+		w.yield(groups, ledgers)
+		if healthy = plan.chance(0.7); healthy {
 			w.mu.Lock()
 			w.loss, w.twice, w.slowest, w.noQuorum = 0, 0, time.Millisecond, false
 			clear(w.cut)
@@ -254,6 +258,19 @@ func ordeal(t *testing.T, seed uint64) {
 	for _, g := range groups {
 		w.wantSame(g)
 		w.verify("at the end", w.nodes[w.pairing(g).serving].r, g, ledgers[g], false)
+	}
+}
+
+// yield hands over the groups whose server has restarted with an unproven store, as a
+// worker process does.
+func (w *world) yield(groups []uint32, ledgers map[uint32]*ledger) {
+	for _, g := range groups {
+		if server := w.pairing(g).serving; errors.Is(w.nodes[server].r.Ready(g), ErrCorrupt) {
+			w.takeover(g, true)
+			next := w.nodes[w.pairing(g).serving].r
+			w.await("takeover", time.Second, func() bool { return next.Ready(g) == nil })
+			w.verify("after "+server+" yielded", next, g, ledgers[g], false)
+		}
 	}
 }
 

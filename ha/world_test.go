@@ -13,9 +13,9 @@ import (
 // world is some processes with disks, a network between them that may lose,
 // repeat, delay and reorder, and a cluster state, in virtual time.
 type world struct {
-	t   testing.TB
-	mu  sync.Mutex
-	rng *rand.Rand
+	t  testing.TB
+	mu sync.Mutex
+	source
 
 	nodes map[string]*station
 	state map[uint32]*pairing
@@ -50,7 +50,7 @@ type station struct {
 
 func newWorld(t testing.TB, seed uint64, names ...string) *world {
 	w := &world{
-		t: t, rng: rand.New(&dice{pcg: rand.NewPCG(seed, 7)}), slowest: time.Millisecond,
+		t: t, source: newSource(seed), slowest: time.Millisecond,
 		nodes: map[string]*station{}, state: map[uint32]*pairing{}, cut: map[[2]string]bool{},
 	}
 	for _, name := range names {
@@ -71,10 +71,15 @@ func (d *dice) Uint64() uint64 {
 	return d.pcg.Uint64()
 }
 
-func (w *world) chance(p float64) bool { return w.rng.Float64() < p }
+// source draws the random decisions of a seed.
+type source struct{ rng *rand.Rand }
 
-func (w *world) delay(most time.Duration) time.Duration {
-	return time.Duration(w.rng.Int64N(int64(most) + 1))
+func newSource(seed uint64) source { return source{rand.New(&dice{pcg: rand.NewPCG(seed, 7)})} }
+
+func (s source) chance(p float64) bool { return s.rng.Float64() < p }
+
+func (s source) delay(most time.Duration) time.Duration {
+	return time.Duration(s.rng.Int64N(int64(most) + 1))
 }
 
 // start begins a process on what its disk holds.
