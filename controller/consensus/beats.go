@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"bellwether/controller/cadence"
 )
 
 // beats is what a member knows of heartbeats: those that it takes, and those that
@@ -103,7 +105,7 @@ func (c *Controller) Verify(ctx context.Context) error {
 		}
 		select {
 		case <-heard:
-		case <-time.After(beatEvery): // the lead may be lost
+		case <-cadence.After(beatEvery): // the lead may be lost
 		case <-ctx.Done():
 			return fmt.Errorf("verify leadership: %w", c.reason(ctx.Err()))
 		}

@@ -350,7 +350,7 @@ func (c *Controller) open() (err error) {
 		c.takePart()
 	}
 	c.trans = transport
-	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, newPatient(c.ctx, transport, c.cfg.cut, &c.mute, c.beats, c.ballots)); err != nil {
+	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, newPatient(c, transport)); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"bellwether/controller/cadence"
 	"bellwether/controller/machine"
 )
 
@@ -47,6 +48,7 @@ type disk struct {
 
 	machine machine.Machine
 	dir     string
+	quiet   quiescence // is told of each new entry
 
 	mu    sync.Mutex
 	next  uint64
@@ -91,11 +93,15 @@ func (d *disk) oldest() (id uint64) {
 
 // StoreLog implements raft.LogStore.
 func (d *disk) StoreLog(l *raft.Log) error {
+	defer d.quiet.stored(l.Index)
 	return d.write(func() error { return d.LogStore.StoreLog(l) })
 }
 
 // StoreLogs implements raft.LogStore.
 func (d *disk) StoreLogs(l []*raft.Log) error {
+	if len(l) > 0 {
+		defer d.quiet.stored(l[len(l)-1].Index)
+	}
 	return d.write(func() error { return d.LogStore.StoreLogs(l) })
 }
 
@@ -154,13 +160,11 @@ func (h *hanging) look(now time.Time, oldest uint64) time.Duration {
 // without end, and hold what it serves all the same.
 func (c *Controller) watchDisk() {
 	h := hanging{limit: c.cfg.diskTime}
-	tick := time.NewTicker(c.cfg.diskTime / diskLooks)
-	defer tick.Stop()
 	for {
 		select {
 		case <-c.ctx.Done():
 			return
-		case now := <-tick.C:
+		case now := <-cadence.After(c.cfg.diskTime / diskLooks):
 			if d := h.look(now, c.disk.oldest()); d >= c.cfg.diskTime {
 				c.stall("controller disk is stalled; stopping until it recovers", "for", d)
 				return

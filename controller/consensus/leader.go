@@ -247,6 +247,7 @@ func (c *Controller) TransferLeadership(ctx context.Context, to string) error {
 func (c *Controller) transferHere(ctx context.Context, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, handOver)
 	defer cancel()
+	defer c.disk.quiet.hold()() // raft hands over by way of the replication
 	l, led := c.leader.term.end()
 	err := await(ctx, c.raft.Barrier(attemptTimeout))
 	if err == nil {

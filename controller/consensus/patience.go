@@ -17,8 +17,9 @@ import (
 const longestPatience = 30 * time.Second
 
 // beatEvery is how often a follower hears a heartbeat at most. Raft would send
-// one each 15 to 30 ms, and another one whenever it is asked who leads.
-const beatEvery = 40 * time.Millisecond
+// one each 15 to 30 ms, and another one whenever it is asked who leads. The node's
+// other timers are multiples of it, and so need no wake-up of their own.
+const beatEvery = 50 * time.Millisecond
 
 // patient is a transport that holds entries back from a member that does not
 // answer until its heartbeats get through again. Without it raft tries in vain,
@@ -34,20 +35,29 @@ type patient struct {
 	beats *beats
 	// ballots is told of the term in which a vote is asked for, if it has room.
 	ballots chan<- uint64
+	quiet   *quiescence
+	// suspend waits while the log of this leader ends at index.
+	suspend func(term, index uint64)
 
 	mu   sync.Mutex
 	away map[raft.ServerID]chan struct{} // closed when the member answers again
 	beat map[raft.ServerID]time.Time     // the last heartbeat
 }
 
-func newPatient(ctx context.Context, t *raft.NetworkTransport, cut func(to string) bool, mute *atomic.Bool, b *beats, ballots chan<- uint64) *patient {
-	return &patient{NetworkTransport: t, ctx: ctx, cut: cut, mute: mute, beats: b, ballots: ballots, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time)}
+func newPatient(c *Controller, t *raft.NetworkTransport) *patient {
+	return &patient{
+		NetworkTransport: t, ctx: c.ctx, cut: c.cfg.cut, mute: &c.mute, beats: c.beats, ballots: c.ballots, quiet: &c.disk.quiet, suspend: c.suspend,
+		away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
+	}
 }
 
 // AppendEntries implements raft.Transport.
 func (p *patient) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if heartbeat(args) {
 		p.pace(id)
+		// TCP repeats a lost heartbeat only after the election timeout. Until then the
+		// pipeline, which has a connection of its own, keeps up the contact.
+		defer time.AfterFunc(time.Until(cadence.Next(time.Now(), beatEvery)), p.quiet.disturb).Stop()
 	} else {
 		p.wait(id)
 	}
@@ -98,10 +108,11 @@ func (p *patient) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddr
 	if err != nil {
 		return nil, err
 	}
-	return &terse{AppendPipeline: pipeline, mute: p.mute}, nil
+	return &terse{AppendPipeline: pipeline, mute: p.mute, suspend: p.suspend}, nil
 }
 
-// nothingNew is how often a follower is told what it knows.
+// nothingNew is how often a follower is told what it knows, unless replication is
+// suspended: see quiescence.
 const nothingNew = 100 * time.Millisecond
 
 // terse is a pipeline that mostly leaves out what says nothing. Raft sends an
@@ -109,9 +120,10 @@ const nothingNew = 100 * time.Millisecond
 // committed; while nothing is, that would be half of what an idle cluster does.
 type terse struct {
 	raft.AppendPipeline
-	mute   *atomic.Bool
-	commit uint64    // that the follower was told of
-	sent   time.Time // when it was told anything
+	mute    *atomic.Bool
+	suspend func(term, index uint64)
+	commit  uint64    // that the follower was told of
+	sent    time.Time // when it was told anything
 }
 
 // AppendEntries implements raft.AppendPipeline. For what it leaves out there is
@@ -122,9 +134,15 @@ func (t *terse) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.Append
 	}
 	now := time.Now()
 	if len(args.Entries) == 0 && args.LeaderCommitIndex == t.commit && now.Sub(t.sent) < nothingNew {
+		if t.commit == args.PrevLogEntry {
+			t.suspend(args.Term, t.commit)
+		}
 		return nil, nil
 	}
 	t.commit, t.sent = args.LeaderCommitIndex, now
+	// Raft stops reading responses at the first refusal, and its pipeline then blocks the
+	// second request after that one until it is closed.
+	defer time.AfterFunc(rpcTimeout, func() { _ = t.Close() }).Stop()
 	return t.AppendPipeline.AppendEntries(args, resp)
 }
 
@@ -174,6 +192,9 @@ func (p *patient) note(id raft.ServerID, answers bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	back, away := p.away[id]
+	if !answers {
+		p.quiet.disturb()
+	}
 	switch {
 	case answers && away:
 		close(back)

@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"errors"
+	"io"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -48,7 +50,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, _ *raft.Append
 func TestAFollowerIsNotToldTheSameAgainAndAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(pipeline)
-		q := &terse{AppendPipeline: p, mute: new(atomic.Bool)}
+		q := &terse{AppendPipeline: p, mute: new(atomic.Bool), suspend: func(_, _ uint64) {}}
 		say := func(commit uint64, entries int) (sent bool) {
 			before := len(p.sent)
 			_, err := q.AppendEntries(&raft.AppendEntriesRequest{LeaderCommitIndex: commit, Entries: make([]*raft.Log, entries)}, nil)
@@ -82,6 +84,20 @@ func TestAFollowerIsNotToldTheSameAgainAndAgain(t *testing.T) {
 		}
 		if n := len(p.sent); n < 9 || n > 11 {
 			t.Errorf("%d requests said nothing within a second, want 10", n)
+		}
+	})
+}
+
+func TestAPipelineWhoseResponsesNobodyReadsEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		transport := raft.NewNetworkTransport(lossy{done: t.Context().Done()}, 1, rpcTimeout, io.Discard)
+		defer func() { _ = transport.Close() }()
+		p, err := newPatient(&Controller{disk: new(disk)}, transport).AppendEntriesPipeline("b", "b:1")
+		for err == nil {
+			_, err = p.AppendEntries(&raft.AppendEntriesRequest{Entries: []*raft.Log{{}}}, new(raft.AppendEntriesResponse))
+		}
+		if !errors.Is(err, raft.ErrPipelineShutdown) {
+			t.Error(err)
 		}
 	})
 }

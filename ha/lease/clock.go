@@ -3,6 +3,7 @@ package lease
 import (
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -11,7 +12,8 @@ import (
 // machine sleeps.
 func Now() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+	// A raw call, since it never blocks: an ordinary one wakes the runtime's monitor thread.
+	if _, _, err := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&ts)), 0); err != 0 {
 		panic("read CLOCK_BOOTTIME: " + err.Error()) // every Linux has it
 	}
 	return time.Duration(ts.Nano())
