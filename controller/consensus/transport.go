@@ -46,8 +46,19 @@ func (s *streams) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn
 	defer cancel()
 	for _, m := range s.c.members {
 		if m.Addr == string(addr) {
-			return s.c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, s.c.history().protocol())
+			return s.lockstep(s.c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, s.c.history().protocol()))
 		}
 	}
 	return nil, fmt.Errorf("%s is not the address of a controller", addr)
+}
+
+// Accept implements raft.StreamLayer.
+func (s *streams) Accept() (net.Conn, error) { return s.lockstep(s.Listener.Accept()) }
+
+// lockstep has the heartbeats on a new connection take the place of the mesh's pings.
+func (s *streams) lockstep(c net.Conn, err error) (net.Conn, error) {
+	if err != nil {
+		return nil, err
+	}
+	return s.c.cfg.Mesh.Lockstep(c), nil
 }

@@ -4,6 +4,10 @@ import "time"
 
 const (
 	pingEvery = 50 * time.Millisecond
+	// missed is after what time without other traffic the pings begin, and pingAtLeast how
+	// often one is sent all the same, since the peer closes a silent connection.
+	missed      = pingEvery * 3 / 2
+	pingAtLeast = time.Second
 	// doubt is after what time without an answer ways round are tried, and quiet
 	// after what time one of them is taken. One lost packet of TCP costs 200 ms;
 	// a transaction over UDP repeats after 500 ms, and should find the new way.
@@ -56,6 +60,7 @@ type choice struct {
 	round  map[string]*route // by the node in between
 	via    string            // "": the direct way
 	looked time.Duration
+	spoke  time.Duration // when other traffic last showed that the direct way works; 0: never
 	floor  time.Duration // silence counts from here
 	busy   time.Duration // how much more silence is allowed
 }
@@ -67,6 +72,26 @@ func newChoice(now time.Duration) *choice {
 // silent is for how long the direct way has not answered.
 func (c *choice) silent(now time.Duration) time.Duration {
 	return now - max(c.direct.answered, c.floor)
+}
+
+// delivered takes other traffic's proof, at now, that what was sent directly has arrived.
+func (c *choice) delivered(sent, now time.Duration) {
+	c.direct.heard(sent)
+	c.spoke = now
+}
+
+// covered reports whether other traffic makes a ping of the direct way needless. Where
+// answers are late the pings go on, since they measure by how much.
+func (c *choice) covered(now time.Duration) bool {
+	return c.via == "" && c.spoke != 0 && now-c.spoke < missed && c.silent(now) < doubt && c.busy < pingEvery
+}
+
+// period is how often to look: twice a beat once an answer is missing.
+func (c *choice) period(now time.Duration) time.Duration {
+	if c.via == "" && min(c.silent(now), now-c.spoke) < missed {
+		return pingEvery
+	}
+	return pingEvery / 2
 }
 
 // answers reports whether the node answers by any way, however late answers are.
@@ -84,7 +109,7 @@ func (c *choice) doubtful(now time.Duration) bool {
 	if c.direct.since == 0 {
 		allowed = strange
 	}
-	return c.via != "" || c.silent(now) > allowed
+	return c.via != "" || min(c.silent(now), now-c.spoke) > allowed
 }
 
 // look decides by which way the node is reached from now on, and reports

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -18,6 +19,9 @@ import (
 const (
 	pathProtocol = "bw-path/1"
 	pingLen      = 8
+	// gotEcho, in a ping, says that the ping before it was answered. The rest is the time.
+	// Release 87528a0 echoes the flag and never sets it.
+	gotEcho = 1 << 63
 	// For one attempt; it doubles with each that takes longer. A busy machine
 	// that gives up and begins again and again gets nowhere.
 	pathDial  = 500 * time.Millisecond
@@ -40,7 +44,8 @@ type Member struct {
 }
 
 // way watches how a member is reached. It pings it over a connection of its
-// own; an answer shows that both directions work.
+// own; an answer shows that both directions work. While Raft's heartbeats or the
+// member's own pings show that, it pings only once a second.
 type way struct {
 	m          *Mesh
 	node, addr string
@@ -169,11 +174,11 @@ func (w *way) clock() time.Duration { return time.Since(w.began) }
 
 // run looks at the answers until ctx ends.
 func (w *way) run(ctx context.Context) {
-	for {
+	for period := pingEvery; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-cadence.After(pingEvery / 2):
+		case <-cadence.After(period):
 		}
 		w.mu.Lock()
 		now := w.clock()
@@ -184,6 +189,7 @@ func (w *way) run(ctx context.Context) {
 			w.turn()
 		}
 		w.probe(ctx, w.choice.doubtful(now))
+		period = w.choice.period(now)
 		w.mu.Unlock()
 		if changed {
 			w.turned(via)
@@ -288,6 +294,7 @@ func (w *way) ping(ctx context.Context, c net.Conn, via string) (answered bool) 
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	ended := make(chan struct{})
+	var echoed atomic.Int64 // when the newest ping that has an answer was sent
 	wg.Go(func() {
 		defer close(ended)
 		var b [pingLen]byte
@@ -295,23 +302,35 @@ func (w *way) ping(ctx context.Context, c net.Conn, via string) (answered bool) 
 			if _, err := io.ReadFull(c, b[:]); err != nil {
 				return
 			}
-			w.heard(via, time.Duration(binary.BigEndian.Uint64(b[:])))
+			sent := time.Duration(binary.BigEndian.Uint64(b[:]) &^ gotEcho)
+			echoed.Store(int64(sent))
+			w.heard(via, sent)
 		}
 	})
 	var b [pingLen]byte
-	for begun := w.clock(); ; {
-		now := w.clock()
-		w.mu.Lock()
-		last := w.routeBy(via).answered
-		w.mu.Unlock()
-		answered = last >= begun
-		if now-max(last, begun) > 2*quiet {
+	var sent, owed time.Duration // the last ping, and since when an answer is due
+	for {
+		now, last := w.clock(), time.Duration(echoed.Load())
+		answered = last != 0
+		word := uint64(now)
+		if last == sent {
+			owed, word = now, word|gotEcho
+		}
+		if now-max(last, owed) > 2*quiet {
 			return answered
 		}
-		binary.BigEndian.PutUint64(b[:], uint64(now))
-		_ = c.SetWriteDeadline(time.Now().Add(quiet))
-		if _, err := c.Write(b[:]); err != nil {
-			return answered
+		w.mu.Lock()
+		covered := via == "" && w.choice.covered(now)
+		w.mu.Unlock()
+		if !covered || now-sent >= pingAtLeast {
+			sent = now
+			binary.BigEndian.PutUint64(b[:], word)
+			_ = c.SetWriteDeadline(time.Now().Add(quiet))
+			_, err := c.Write(b[:])
+			if err != nil {
+				return answered
+			}
+			_ = c.SetWriteDeadline(time.Time{}) // it would wake the process
 		}
 		select {
 		case <-cadence.After(every):
@@ -367,11 +386,21 @@ func (m *Mesh) serveEchoes(l net.Listener) {
 		go func() {
 			defer m.wg.Done()
 			defer c.Close()
+			// Of two members that ping each other, the one with the later name leaves off.
+			w := m.directWay(c)
+			listens := w != nil && w.node < m.cfg.NodeName
+			var echoed time.Duration
 			var b [pingLen]byte
 			for {
 				_ = c.SetDeadline(time.Now().Add(m.cfg.HandshakeTimeout))
 				if _, err := io.ReadFull(c, b[:]); err != nil {
 					return
+				}
+				if listens {
+					if binary.BigEndian.Uint64(b[:])&gotEcho != 0 {
+						w.delivered(echoed)
+					}
+					echoed = w.clock()
 				}
 				if _, err := c.Write(b[:]); err != nil {
 					return

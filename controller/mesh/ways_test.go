@@ -350,3 +350,25 @@ func TestARelayLeadsToMembersOnly(t *testing.T) {
 		})
 	}
 }
+
+// Heartbeats that go round must not make a cut way look mended, at either end.
+func TestOnlyADirectConnectionTakesThePlaceOfPings(t *testing.T) {
+	tr := newTriangle(t)
+	tr.ab.Store(true)
+	for to, direct := range map[string]bool{"b": false, "c": true} {
+		l := tr.node[to].Handle("bw-raft/1")
+		dialed, err := tr.node["a"].Dial(context5(t), tr.addr["a"][to], to, "bw-raft/1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		accepted, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for node, c := range map[string]net.Conn{"a": dialed, to: accepted} {
+			if counts := tr.node[node].Lockstep(c) != c; counts != direct {
+				t.Errorf("from a to %s, at %s: it counts: %v", to, node, counts)
+			}
+		}
+	}
+}

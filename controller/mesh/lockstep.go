@@ -1,0 +1,59 @@
+package mesh
+
+import (
+	"crypto/tls"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// Lockstep wraps a connection of Dial or Accept on which requests and responses
+// alternate, as Raft's do. What is read on it shows that the write before it arrived, so
+// its traffic takes the place of pings. A connection that may be relayed shows nothing
+// about the direct way, and is returned as it is.
+func (m *Mesh) Lockstep(c net.Conn) net.Conn {
+	if w := m.directWay(c); w != nil {
+		return &lockstep{Conn: c, way: w}
+	}
+	return c
+}
+
+// directWay returns the way to the peer of c, or nil unless c is known to be direct.
+func (m *Mesh) directWay(c net.Conn) *way {
+	if conn, ok := c.(*tls.Conn); ok {
+		if t, ok := conn.NetConn().(*tracked); ok && t.hop == PeerNode(c) {
+			return m.ways[t.hop]
+		}
+	}
+	return nil
+}
+
+type lockstep struct {
+	net.Conn
+	way   *way
+	wrote atomic.Int64 // time of the first write since the last read, on the way's clock; 0: none
+}
+
+func (c *lockstep) Write(p []byte) (int, error) {
+	c.wrote.CompareAndSwap(0, int64(c.way.clock()))
+	return c.Conn.Write(p)
+}
+
+func (c *lockstep) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.way.delivered(time.Duration(c.wrote.Swap(0)))
+	}
+	return n, err
+}
+
+// delivered notes that the member got something other than a ping, which was sent to it
+// directly at the given time; 0: nothing was.
+func (w *way) delivered(sent time.Duration) {
+	if sent == 0 {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.choice.delivered(sent, w.clock())
+}

@@ -1,0 +1,88 @@
+package mesh
+
+import (
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"bellwether/controller/cadence"
+)
+
+// answering returns a connection whose peer counts words and, unless cut, echoes them.
+func answering(t *testing.T, count *atomic.Int32, cut *atomic.Bool) net.Conn {
+	near, far := net.Pipe()
+	t.Cleanup(func() { _ = far.Close() })
+	go func() {
+		for b := make([]byte, pingLen); ; {
+			if _, err := io.ReadFull(far, b); err != nil {
+				return
+			}
+			if count.Add(1); !cut.Load() {
+				_, _ = far.Write(b)
+			}
+		}
+	}()
+	return near
+}
+
+func TestHeartbeatsTakeThePlaceOfPings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &way{m: &Mesh{began: time.Now()}, began: time.Now().Add(-time.Second), choice: newChoice(0)}
+		var pings, beats atomic.Int32
+		var pingsLost, beatsLost atomic.Bool
+		raft := &lockstep{Conn: answering(t, &beats, &beatsLost), way: w}
+		go func() {
+			for b := make([]byte, pingLen); ; <-cadence.After(pingEvery) {
+				_, _ = raft.Write(b)
+				if _, err := raft.Read(b); err != nil {
+					return
+				}
+			}
+		}()
+		path := answering(t, &pings, &pingsLost)
+		go w.ping(t.Context(), path, "")
+		<-time.After(time.Millisecond)
+		after := func(d time.Duration, wantPings int32, wantDoubt bool) {
+			t.Helper()
+			pings.Store(0)
+			<-time.After(d)
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if n, doubt := pings.Load(), w.choice.doubtful(w.clock()); n != wantPings || doubt != wantDoubt {
+				t.Errorf("%d pings, doubt %v; want %d, %v", n, doubt, wantPings, wantDoubt)
+			}
+		}
+		after(3*time.Second, 3, false)
+		beatsLost.Store(true)
+		after(time.Second, 19, false) // from the second missing heartbeat on
+		pingsLost.Store(true)
+		after(doubt, 3, true)
+	})
+}
+
+// A follower learns only from the next heartbeat that its response has arrived.
+func TestAFollowerLeavesACutWayAsSoonAsWithPings(t *testing.T) {
+	const cut = time.Second
+	for name, lastBeat := range map[string]time.Duration{"heartbeats are lost": cut, "responses are lost": cut + pingEvery} {
+		c := newChoice(0)
+		c.round["c"] = new(route)
+		now := pingEvery
+		for ; !c.look(now) && now < 2*cut; now += c.period(now) {
+			if now <= lastBeat {
+				c.delivered(now-pingEvery, now)
+			}
+			if c.doubtful(now) {
+				if now <= lastBeat+doubt {
+					t.Errorf("%s: doubt at %v", name, now)
+				}
+				c.round["c"].heard(now)
+			}
+		}
+		if c.via != "c" || now-cut > quiet+pingEvery/2 {
+			t.Errorf("%s: the way is %q after %v", name, c.via, now-cut)
+		}
+	}
+}
