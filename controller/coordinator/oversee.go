@@ -30,6 +30,14 @@ type renewRequest struct {
 	Front bool         `cbor:"2,keyasint,omitempty"`
 	// Followed is the front's controller's word on the leaders before.
 	Followed consensus.Followed `cbor:"3,keyasint"`
+	// WithFront, in the request of a worker process, is the instance of its node's front,
+	// which asks for its own lease, too. A leader of release 87528a0 ignores it.
+	WithFront uint64 `cbor:"4,keyasint,omitempty"`
+}
+
+type renewReply struct {
+	rpc.RenewReply
+	Front rpc.RenewReply `cbor:"16,keyasint"` // answers WithFront
 }
 
 // answers puts the coordinator's questions on the controllers' API.
@@ -63,13 +71,14 @@ func (o *Coordinator) answers(controllers []mesh.Member) {
 		if err := rpc.Decode(body, &q); err != nil {
 			return nil, err
 		}
-		if q.Front && q.Msg.Node != node {
+		front := q.Front || q.WithFront != 0
+		if front && q.Msg.Node != node {
 			return nil, fmt.Errorf("node %s asks for the addresses of %s", node, q.Msg.Node)
 		}
-		if q.Front {
+		if front {
 			o.followed(node, q.Followed)
 		}
-		return o.renewHere(ctx, q.Msg, q.Front)
+		return o.renewHere(ctx, q)
 	})
 	on(switchPath, func(ctx context.Context, _ string, body []byte) (any, error) {
 		var q switchRequest

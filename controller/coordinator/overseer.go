@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/cadence"
@@ -21,12 +22,8 @@ const (
 	maxRenewals = 1024 // that wait for one answer of a majority
 	// beatWithin bounds a front's question for its lease. Later ones do not wait
 	// for it: a busy leader is late with each of them, and must not lose them all.
-	beatWithin = 600 * time.Millisecond
-	maxBeats   = 8 // questions under way
-	// gatherFor is how long a question for a lease waits for the others, which are asked
-	// at the same instant, to share one answer of a majority. Since leases count from the
-	// question, nobody's is over later for that.
-	gatherFor    = 5 * time.Millisecond
+	beatWithin   = 600 * time.Millisecond
+	maxBeats     = 8 // questions under way
 	letGoWithin  = 1500 * time.Millisecond
 	serveWithin  = 2 * time.Second // for a worker process to say that it serves what it was given
 	lookEvery    = time.Millisecond
@@ -49,6 +46,7 @@ type Coordinator struct {
 	counts   takeovers
 	instance uint64       // of this front process
 	front    lease.Holder // for the addresses that this node holds
+	carried  atomic.Bool  // the worker process's request has renewed that lease since the last beat
 	wake     chan struct{}
 	ended    time.Duration // when this controller led last, 0 if it never did; lead's alone
 
@@ -80,13 +78,14 @@ type reign struct {
 	judged   map[string]bool    // nodes whose worker process ended, and the last step knew
 	busy     map[state.GroupID]bool
 	leaving  map[string]leaver // nodes that are about to stop
-	renewals chan *renewal
+	waiting  int               // requests for leases that wait for a majority
 	switches sync.WaitGroup
 }
 
 type hearing struct {
 	ages       map[string]int64
 	frontStill bool
+	came       time.Duration
 }
 
 // renewal is a question for a lease that waits for a majority.
@@ -94,7 +93,6 @@ type renewal struct {
 	msg   rpc.RenewMsg
 	front bool
 	came  time.Duration
-	reply chan rpc.RenewReply // capacity 1
 }
 
 // Run works until ctx ends.
@@ -113,15 +111,13 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 	r := &reign{
 		ctx: ctx, term: l.Term, elected: elected, cold: cold, judged: map[string]bool{}, workers: lease.Begin(o.size, elected, o.ended), fronts: lease.Begin(o.size, elected, o.ended),
 		machine: failover.Begin(now, cold), sight: sight{last: now},
-		heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{}, renewals: make(chan *renewal, maxRenewals),
+		heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{},
 	}
 	defer func() { o.ended = o.now() }()
 	o.mu.Lock()
 	o.reign = r
 	o.mu.Unlock()
 	o.followed(o.node, o.ctl.Followed())
-	var wg sync.WaitGroup
-	wg.Go(func() { o.grant(r) })
 	for ctx.Err() == nil {
 		o.step(r)
 		next := time.NewTimer(o.pause(r))
@@ -135,7 +131,6 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 	o.mu.Lock()
 	o.reign = nil
 	o.mu.Unlock()
-	wg.Wait()
 	r.switches.Wait()
 }
 
@@ -182,7 +177,7 @@ func (s *sight) confirmed(asked, now time.Duration) {
 	if now-s.last > failover.AliveWithin {
 		s.blind = now + 2*lease.RenewEvery
 	}
-	s.last = asked
+	s.last = max(s.last, asked)
 }
 
 func (s *sight) clear(now time.Duration) bool {
@@ -321,52 +316,6 @@ func (o *Coordinator) view(r *reign, now time.Duration) failover.View {
 	return v
 }
 
-// grant answers questions for leases, as many as wait at once with one answer of
-// a majority that this controller leads.
-func (o *Coordinator) grant(r *reign) {
-	for {
-		var waiting []*renewal
-		select {
-		case first := <-r.renewals:
-			waiting = append(waiting, first)
-		case <-r.ctx.Done():
-			return
-		}
-		select {
-		case <-time.After(gatherFor):
-		case <-r.ctx.Done():
-			return
-		}
-		for len(r.renewals) > 0 {
-			waiting = append(waiting, <-r.renewals)
-		}
-		asked := o.now()
-		if err := o.ctl.Verify(r.ctx); err != nil {
-			for _, w := range waiting {
-				w.reply <- rpc.RenewReply{}
-			}
-			continue
-		}
-		o.mu.Lock()
-		now := o.now()
-		r.sight.confirmed(asked, now)
-		st := o.ctl.State() // no takeover fits between it and the look at the fences
-		ended := false
-		for _, w := range waiting {
-			if !w.front && r.mustWait(w.msg, now, st) {
-				ended = ended || r.workers.Ended(w.msg.Node)
-				w.reply <- rpc.RenewReply{}
-				continue
-			}
-			w.reply <- r.answer(w, now, st)
-		}
-		o.mu.Unlock()
-		if ended {
-			o.look()
-		}
-	}
-}
-
 // answer is called with the coordinator's mu held.
 func (r *reign) answer(w *renewal, now time.Duration, st *state.State) rpc.RenewReply {
 	grantor, fenced := r.workers, r.fenced
@@ -380,87 +329,10 @@ func (r *reign) answer(w *renewal, now time.Duration, st *state.State) rpc.Renew
 	if !ok {
 		return rpc.RenewReply{}
 	}
-	if !w.front {
-		r.heard[w.msg.Node] = hearing{w.msg.Heard, w.msg.FrontStill}
+	if !w.front && w.came >= r.heard[w.msg.Node].came { // requests overtake each other
+		r.heard[w.msg.Node] = hearing{w.msg.Heard, w.msg.FrontStill, w.came}
 	}
 	return rpc.RenewReply{Granted: true, ValidMS: valid.Milliseconds(), Index: st.Index()}
-}
-
-// renewHere asks this controller for a lease; without an error only if it leads.
-func (o *Coordinator) renewHere(ctx context.Context, m rpc.RenewMsg, front bool) (rpc.RenewReply, error) {
-	o.mu.Lock()
-	r := o.reign
-	o.mu.Unlock()
-	if r == nil {
-		return rpc.RenewReply{}, consensus.ErrNoLeader
-	}
-	w := &renewal{msg: m, front: front, came: o.now(), reply: make(chan rpc.RenewReply, 1)}
-	select {
-	case r.renewals <- w:
-	default:
-		return rpc.RenewReply{}, errors.New("too many concurrent lease requests")
-	}
-	select {
-	case reply := <-w.reply:
-		return reply, nil
-	case <-ctx.Done():
-		return rpc.RenewReply{}, ctx.Err()
-	case <-r.ctx.Done():
-		return rpc.RenewReply{}, consensus.ErrNoLeader
-	}
-}
-
-// renew asks whoever leads for a lease of a worker process.
-func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply, error) {
-	if reply, err := o.renewHere(ctx, m, false); !errors.Is(err, consensus.ErrNoLeader) {
-		return reply, err
-	}
-	var reply rpc.RenewReply
-	err := o.ctl.AskLeader(ctx, renewPath, renewRequest{Msg: m}, &reply)
-	return reply, err
-}
-
-// beat keeps the lease by which this node holds addresses, and shows the leader
-// that this front is there.
-func (o *Coordinator) beat(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	slots := make(chan struct{}, maxBeats)
-	for {
-		select {
-		case slots <- struct{}{}:
-			wg.Go(func() {
-				defer func() { <-slots }()
-				o.hold(ctx)
-			})
-		default:
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-cadence.After(lease.RenewEvery):
-		}
-	}
-}
-
-// hold asks once for the lease of this front.
-func (o *Coordinator) hold(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, beatWithin)
-	defer cancel()
-	asked := o.now()
-	m := rpc.RenewMsg{Node: o.node, Instance: o.instance}
-	reply, err := o.renewHere(ctx, m, true)
-	if errors.Is(err, consensus.ErrNoLeader) {
-		err = o.ctl.AskLeader(ctx, renewPath, renewRequest{Msg: m, Front: true, Followed: o.ctl.Followed()}, &reply)
-	}
-	if err != nil || !reply.Granted {
-		return
-	}
-	// A state older than the leader's may give this node an address that it has
-	// no more.
-	if _, err := o.ctl.Wait(ctx, func(st *state.State) bool { return st.Index() >= reply.Index }); err == nil {
-		o.front.Granted(asked, time.Duration(reply.ValidMS)*time.Millisecond)
-	}
 }
 
 // met remembers which instance a worker process is.

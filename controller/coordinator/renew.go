@@ -1,0 +1,147 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"bellwether/controller/cadence"
+	"bellwether/controller/consensus"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/ha/lease"
+)
+
+// renewHere asks this controller for a lease; without an error only if it leads. All
+// requests that arrive between two heartbeats are confirmed by the second one.
+func (o *Coordinator) renewHere(ctx context.Context, q renewRequest) (renewReply, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r := o.reign
+	switch {
+	case r == nil:
+		return renewReply{}, consensus.ErrNoLeader
+	case r.waiting >= maxRenewals:
+		return renewReply{}, errors.New("too many concurrent lease requests")
+	}
+	came := o.now()
+	r.waiting++
+	o.mu.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(r.ctx, cancel)()
+	err := o.ctl.Verify(ctx)
+	o.mu.Lock()
+	r.waiting--
+	switch {
+	case r.ctx.Err() != nil: // lead needs mu to return, so no grant follows the leadership
+		return renewReply{}, consensus.ErrNoLeader
+	case err != nil:
+		return renewReply{}, ctx.Err()
+	}
+	// No takeover fits between the look at the state and that at the fences.
+	reply, ended := r.grant(q, came, o.now(), o.ctl.State())
+	if ended {
+		o.look()
+	}
+	return reply, nil
+}
+
+// grant answers a request that a majority has confirmed, and reports whether it waits for
+// the step that judges an ended process. It is called with the coordinator's mu held.
+func (r *reign) grant(q renewRequest, came, now time.Duration, st *state.State) (reply renewReply, ended bool) {
+	r.sight.confirmed(came, now)
+	if q.WithFront != 0 {
+		reply.Front = r.answer(&renewal{msg: rpc.RenewMsg{Node: q.Msg.Node, Instance: q.WithFront}, front: true, came: came}, now, st)
+	}
+	if !q.Front && r.mustWait(q.Msg, now, st) {
+		return reply, r.workers.Ended(q.Msg.Node)
+	}
+	reply.RenewReply = r.answer(&renewal{msg: q.Msg, front: q.Front, came: came}, now, st)
+	return reply, false
+}
+
+// request asks whoever leads for a lease.
+func (o *Coordinator) request(ctx context.Context, q renewRequest) (renewReply, error) {
+	reply, err := o.renewHere(ctx, q)
+	if errors.Is(err, consensus.ErrNoLeader) {
+		q.Followed = o.ctl.Followed()
+		err = o.ctl.AskLeader(ctx, renewPath, q, &reply)
+	}
+	return reply, err
+}
+
+// renew asks for the lease of a worker process. The request of this node's own process
+// carries that of the front.
+func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply, error) {
+	q, asked := renewRequest{Msg: m}, o.now()
+	if m.Node == o.node {
+		q.WithFront = o.instance
+	}
+	reply, err := o.request(ctx, q)
+	if err == nil && reply.Front.Granted {
+		o.carried.Store(true)
+		if !o.take(reply.Front, asked, o.ctl.State()) {
+			go func() { // the worker process does not wait for a front that is behind
+				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), beatWithin)
+				defer cancel()
+				o.await(ctx, reply.Front, asked)
+			}()
+		}
+	}
+	return reply.RenewReply, err
+}
+
+// take accepts a lease of this front, unless st is older than the leader's state, and so
+// may give this node an address that it has no more.
+func (o *Coordinator) take(reply rpc.RenewReply, asked time.Duration, st *state.State) bool {
+	ok := reply.Granted && st.Index() >= reply.Index
+	if ok {
+		o.front.Granted(asked, time.Duration(reply.ValidMS)*time.Millisecond)
+	}
+	return ok
+}
+
+// beat keeps the lease by which this node holds addresses, and shows the leader
+// that this front is there, whenever the worker process's requests do not.
+func (o *Coordinator) beat(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	slots := make(chan struct{}, maxBeats)
+	for {
+		if !o.carried.Swap(false) {
+			select {
+			case slots <- struct{}{}:
+				wg.Go(func() {
+					defer func() { <-slots }()
+					o.hold(ctx)
+				})
+			default:
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-cadence.After(lease.RenewEvery):
+		}
+	}
+}
+
+// hold asks once for the lease of this front.
+func (o *Coordinator) hold(ctx context.Context) {
+	asked := o.now()
+	ctx, cancel := context.WithTimeout(ctx, beatWithin)
+	defer cancel()
+	reply, err := o.request(ctx, renewRequest{Msg: rpc.RenewMsg{Node: o.node, Instance: o.instance}, Front: true})
+	if err == nil && reply.Granted {
+		o.await(ctx, reply.RenewReply, asked)
+	}
+}
+
+// await takes a lease of this front as soon as the state allows.
+func (o *Coordinator) await(ctx context.Context, reply rpc.RenewReply, asked time.Duration) {
+	if st, err := o.ctl.Wait(ctx, func(st *state.State) bool { return st.Index() >= reply.Index }); err == nil {
+		o.take(reply, asked, st)
+	}
+}
