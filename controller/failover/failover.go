@@ -31,7 +31,7 @@ import (
 // The times by which the cluster acts on its own.
 const (
 	AliveWithin  = 400 * time.Millisecond  // without a renewal for longer, nothing is moved to a worker process
-	HeardWithin  = 250 * time.Millisecond  // five heartbeats of a partner missed
+	HeardWithin  = 250 * time.Millisecond  // five heartbeats of a partner missed; one without a lease leaves none out
 	HeardFor     = 1600 * time.Millisecond // after AliveWithin: then a node is silent, though its partner hears it or it reconnects
 	HoldDown     = 60 * time.Second        // a home is back and in sync for so long before it gets its group back
 	AwayFor      = 15 * time.Minute        // after it, a node's workers are nobody's partners

@@ -15,14 +15,12 @@ const maxPairQueue = 2 * pair.WindowBytes
 // pair relays a message of the store of one worker process to another one that
 // is linked here. One that cannot be relayed is lost: stores repeat what counts.
 func (w *Hub) pair(from *peer, payload []byte) error {
-	var m rpc.PairMsg
-	if err := rpc.Decode(payload, &m); err != nil {
+	to, relayed, err := rpc.RelayPair(payload, from.node)
+	if err != nil {
 		return err
 	}
-	if c := w.Process(m.To); c != nil && c.Queued() < maxPairQueue {
-		_ = c.Notify(rpc.Pair, rpc.Encode(rpc.PairMsg{
-			From: from.node, Data: m.Data, Via: m.Via, Promise: m.Promise,
-		}))
+	if c := w.Process(to); c != nil && c.Queued() < maxPairQueue {
+		_ = c.Notify(rpc.Pair, relayed)
 	}
 	return nil
 }

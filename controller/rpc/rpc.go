@@ -144,6 +144,7 @@ type PairMsg struct {
 
 	Via     []string    `cbor:"4,keyasint,omitempty"` // nodes of the fronts by which the sender hears the receiver
 	Promise *PromiseMsg `cbor:"5,keyasint,omitempty"` // beside Data, or instead
+	Idle    bool        `cbor:"6,keyasint,omitempty"` // the sender is idle: see pair.Pace
 }
 
 // PromiseMsg asks a partner, while no controller grants a lease, to promise not

@@ -60,10 +60,11 @@ import (
 
 // Times and sizes of the protocol.
 const (
-	Heartbeat  = 50 * time.Millisecond  // between two messages to a peer
+	Heartbeat  = 50 * time.Millisecond  // between two messages to a peer, but see Pace
 	Hasty      = 50 * time.Millisecond  // without progress while promises wait, until a standby whose process is known to be gone is given up
 	Patience   = 200 * time.Millisecond // the same for one that is merely silent
-	Missed     = 250 * time.Millisecond // without any message, until it counts as not there
+	Recent     = 250 * time.Millisecond // without any message, until it may not join, and heartbeats are no longer left out
+	Missed     = 550 * time.Millisecond // without any message, until it counts as not there
 	Slowest    = 500 * time.Millisecond // that a promise waits, until a slow standby is given up
 	Absent     = 3 * time.Second        // without any message or progress while nobody waits, until it is given up
 	CheckEvery = 5 * time.Second        // between checks of a standby in sync

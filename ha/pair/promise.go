@@ -234,7 +234,7 @@ func (s *Sender) decide(now time.Time) {
 	case out:
 		switch {
 		case !s.joining:
-			if s.verified && s.items.bytes <= nearlyDone && now.Sub(s.heard) < Missed && !now.Before(s.joinAt) {
+			if s.verified && s.items.bytes <= nearlyDone && now.Sub(s.heard) < Recent && !now.Before(s.joinAt) {
 				s.joining = true
 				s.since = now
 			}

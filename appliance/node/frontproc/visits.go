@@ -12,6 +12,7 @@ import (
 	"bellwether/appliance/trust/access"
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/cadence"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
@@ -122,13 +123,11 @@ func (a *visits) enter(c net.Conn) *visit {
 
 // watch ends the connections of those whose access has changed, until ctx ends.
 func (a *visits) watch(ctx context.Context) {
-	tick := time.NewTicker(lookAgain)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(lookAgain):
 		}
 		st := a.state()
 		var over []*visit

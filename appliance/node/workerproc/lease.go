@@ -16,6 +16,9 @@ const (
 	// would hardly be worth anything: a lease counts from when it was asked for.
 	renewWithin = 600 * time.Millisecond
 	maxRenewals = 8 // questions under way
+	// returnAfter is after how many answers in a row the best front is asked again. That is
+	// the own one as a rule, which renews its own lease by the same request.
+	returnAfter = 20
 
 	// staleAfter is how long the copy of the state may lack what the leader had when
 	// it granted a lease, before another front feeds it: longer than a busy follower
@@ -38,7 +41,7 @@ func (p *Process) renew(ctx context.Context) {
 	slots := make(chan struct{}, maxRenewals)
 	var answered atomic.Bool // the last question has an answer
 	answered.Store(true)
-	prefer, leased, shard := 0, false, 0
+	prefer, streak, leased, shard := 0, 0, false, 0
 	var ran atomic.Int64 // when the router last ran a probe
 	ran.Store(int64(p.clock()))
 	for {
@@ -47,7 +50,9 @@ func (p *Process) renew(ctx context.Context) {
 		_ = p.router.Offer(uint64(shard), eventrouter.Heartbeat, event{fn: func() { ran.Store(int64(p.clock())) }}, 0)
 		shard = (shard + 1) % eventrouter.Shards
 		if !answered.Load() {
-			prefer++
+			prefer, streak = prefer+1, 0
+		} else if streak++; streak == returnAfter {
+			prefer = 0
 		}
 		hung := p.clock()-time.Duration(ran.Load()) > hungAfter
 		if fronts := p.links.fronts(); len(fronts) > 0 && !hung {
@@ -95,6 +100,7 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 	if err != nil {
 		return false // another front may have an answer
 	}
+	f.renewed.Store(int64(p.clock()))
 	var r rpc.RenewReply
 	if err := rpc.Decode(b, &r); err != nil {
 		p.log.Error("malformed message from a front", "method", rpc.Renew, "front", f.node, "err", err)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/cadence"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha"
@@ -49,8 +50,6 @@ func (s *stall) look(j ha.JournalStats, now time.Time) time.Duration {
 // until ctx ends: registrations would be refused here, or wait for ever, and the
 // standby holds everything that was promised.
 func (p *Process) leave(ctx context.Context) {
-	tick := time.NewTicker(lookAtStore)
-	defer tick.Stop()
 	var disk stall
 	var again time.Time
 	said := false
@@ -59,7 +58,7 @@ func (p *Process) leave(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-p.storeFailed:
-		case <-tick.C:
+		case <-cadence.After(lookAtStore):
 		}
 		now := time.Now()
 		why := ""

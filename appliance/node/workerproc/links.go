@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/appliance/config"
@@ -55,9 +56,10 @@ type front struct {
 	*link.Conn
 	control    *link.Conn
 	node       string
-	leaderless int       // reports in a row that said it knows no leader
-	stale      time.Time // until then its state counts as behind that of the leader
-	still      bool      // it is the own one, and answers nothing: see watch
+	leaderless int          // reports in a row that said it knows no leader
+	stale      time.Time    // until then its state counts as behind that of the leader
+	still      bool         // it is the own one, and answers nothing: see watch
+	renewed    atomic.Int64 // when it last answered a request for a lease, on the lease clock
 }
 
 // front returns the front of a node, or nil.

@@ -18,7 +18,8 @@ const (
 	// smallPair is the size, in bytes, up to which a message of a pair counts as
 	// a heartbeat or an acknowledgement: such ones go over two fronts now and then.
 	smallPair = 512
-	// twiceEvery is how often one goes over a second front.
+	// twiceEvery is how often one goes over a second front, while the nearest one is not
+	// known to work.
 	twiceEvery = 200 * time.Millisecond
 	// pathFresh is how long a path is good after the partner said that it hears
 	// us by it, which it does for as long as heardFresh after it did. Heartbeats
@@ -46,6 +47,7 @@ type partner struct {
 	works map[string]time.Time // front to when the partner last said that it hears us by it
 	turn  int                  // front that is next for a second copy
 	twice time.Time            // when a second copy was last sent
+	pace  pair.Pace
 }
 
 // of returns a partner; mu is held. Nodes are those of the cluster state or
@@ -63,12 +65,13 @@ func (ps *partners) of(node string) *partner {
 }
 
 // took notes what a message by a front shows about the ways to a partner.
-func (ps *partners) took(node, front string, via []string, now time.Time) {
+func (ps *partners) took(node, front string, m rpc.PairMsg, now time.Time) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	pt := ps.of(node)
 	pt.heard[front] = now
-	for _, f := range via {
+	pt.pace.Heard(now, m.Idle)
+	for _, f := range m.Via {
 		if _, ok := pt.works[f]; ok || len(pt.works) < maxPaths {
 			pt.works[f] = now
 		}
@@ -78,17 +81,31 @@ func (ps *partners) took(node, front string, via []string, now time.Time) {
 // maxPaths bounds the fronts that a partner may name.
 const maxPaths = 64
 
-// paths chooses, among fronts in the order in which they are asked, by which
-// one a message goes, and whether by a second one too. via names the fronts by
-// which the partner was heard.
-func (ps *partners) paths(node string, fronts []*front, small bool, now time.Time) (first, second *front, via []string) {
+// route completes a message and returns the fronts that are to carry it; none for a
+// heartbeat that is left out.
+func (ps *partners) route(node string, fronts []*front, m *rpc.PairMsg, now time.Time) (first, second *front) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	pt := ps.of(node)
+	send, idle := pt.pace.Next(now, m.Data)
+	if send {
+		m.Idle = idle
+		first, second, m.Via = pt.paths(fronts, len(m.Data) <= smallPair, now)
+	}
+	return first, second
+}
+
+// paths chooses, among fronts in the order in which they are asked, by which
+// one a message goes, and whether by a second one too. via names the fronts by
+// which the partner was heard.
+func (pt *partner) paths(fronts []*front, small bool, now time.Time) (first, second *front, via []string) {
 	for f, at := range pt.heard {
 		if now.Sub(at) < heardFresh {
 			via = append(via, f)
 		}
+	}
+	if pt.pace.Slow() { // the partner hears us, or it would not be idle
+		return slices.MaxFunc(fronts, func(a, b *front) int { return pt.works[a.node].Compare(pt.works[b.node]) }), nil, via
 	}
 	for _, f := range fronts {
 		if at, ok := pt.works[f.node]; ok && now.Sub(at) < pathFresh {
@@ -101,7 +118,7 @@ func (ps *partners) paths(node string, fronts []*front, small bool, now time.Tim
 		first = fronts[pt.turn%len(fronts)]
 	}
 	doubt := now.Sub(pt.works[first.node]) > pathDoubt
-	if len(fronts) == 1 || !doubt && (!small || now.Sub(pt.twice) < twiceEvery) {
+	if len(fronts) == 1 || !doubt && (!small || first == fronts[0] || now.Sub(pt.twice) < twiceEvery) {
 		return first, nil, via
 	}
 	pt.twice = now
@@ -129,8 +146,10 @@ func (p *Process) tellPartner(node string, m rpc.PairMsg) bool {
 	if len(fronts) == 0 {
 		return false
 	}
-	first, second, via := p.partners.paths(node, fronts, len(m.Data) <= smallPair, time.Now())
-	m.Via = via
+	first, second := p.partners.route(node, fronts, &m, time.Now())
+	if first == nil {
+		return true
+	}
 	b := rpc.Encode(m)
 	sent := first.pair(b)
 	if second != nil && second.pair(b) {
@@ -146,7 +165,7 @@ func (f *front) pair(b []byte) bool {
 
 // fromPartner takes what the worker process of another node said, by a front.
 func (p *Process) fromPartner(by string, m rpc.PairMsg) {
-	p.partners.took(m.From, by, m.Via, time.Now())
+	p.partners.took(m.From, by, m, time.Now())
 	if m.Promise != nil {
 		p.promise(m.From, *m.Promise)
 	}

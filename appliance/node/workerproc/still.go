@@ -2,6 +2,7 @@ package workerproc
 
 import (
 	"context"
+	"time"
 
 	"bellwether/controller/cadence"
 	"bellwether/controller/rpc"
@@ -26,6 +27,10 @@ func (l *links) watch(ctx context.Context, f *front) {
 			owed = 0
 		case <-tick:
 			tick = cadence.After(lease.RenewEvery)
+			if l.p.clock()-time.Duration(f.renewed.Load()) <= lease.RenewEvery {
+				owed = 1 // the next request for a lease is the ping
+				break
+			}
 			owed++
 			go f.ping(ctx, answered)
 		}

@@ -1,8 +1,11 @@
 package workerproc
 
 import (
+	"maps"
 	"testing"
 	"time"
+
+	"bellwether/controller/rpc"
 )
 
 func TestTheLeaderIsToldOfAnOwnFrontThatStandsStill(t *testing.T) {
@@ -27,5 +30,26 @@ func TestTheLeaderIsToldOfAnOwnFrontThatStandsStill(t *testing.T) {
 		}
 		close(thaw)
 		after(200*time.Millisecond, false)
+	})
+}
+
+func TestAnIdleProcessOnlyAsksItsOwnFrontForTheLease(t *testing.T) {
+	pairOf(t, func(t *testing.T, c *two) {
+		thaw := make(chan struct{})
+		c.mu.Lock()
+		c.still = map[string]chan struct{}{"n1": thaw}
+		c.mu.Unlock()
+		sleep(250 * time.Millisecond) // it turns to another front
+		close(thaw)
+		sleep(3 * time.Second)
+		c.mu.Lock()
+		c.calls = map[string]int{}
+		c.mu.Unlock()
+		sleep(time.Second)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if want := map[string]int{"n1 " + rpc.Renew: 10, "n2 " + rpc.Renew: 10}; !maps.Equal(c.calls, want) {
+			t.Errorf("calls in a second: %v, want %v", c.calls, want)
+		}
 	})
 }

@@ -40,6 +40,7 @@ type two struct {
 	dead    map[string]bool          // nodes whose worker process is cut off
 	still   map[string]chan struct{} // fronts that answer nothing until that is closed
 	renewed map[string]rpc.RenewMsg  // the last one, by node
+	calls   map[string]int           // by front and method; nil: they are not counted
 	split   bool                     // no majority of the controllers is there
 	procs   map[string]*process
 
@@ -322,7 +323,7 @@ func (h *hub) Notify(l *link.Conn, method string, payload []byte) {
 		m := decoded[rpc.PairMsg](c.t, payload)
 		for to, other := range h.peers {
 			if other.node == m.To && other.control {
-				_ = to.Notify(rpc.Pair, rpc.Encode(rpc.PairMsg{From: pr.node, Data: m.Data, Via: m.Via, Promise: m.Promise}))
+				_ = to.Notify(rpc.Pair, rpc.Encode(rpc.PairMsg{From: pr.node, Data: m.Data, Via: m.Via, Promise: m.Promise, Idle: m.Idle}))
 			}
 		}
 	case rpc.PassOn:
@@ -336,6 +337,9 @@ func (h *hub) Notify(l *link.Conn, method string, payload []byte) {
 func (h *hub) Call(_ *link.Conn, method string, payload []byte) ([]byte, error) {
 	h.c.mu.Lock()
 	split, still := h.c.split, h.c.still[h.node]
+	if h.c.calls != nil {
+		h.c.calls[h.node+" "+method]++
+	}
 	h.c.mu.Unlock()
 	if still != nil {
 		<-still
