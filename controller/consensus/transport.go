@@ -52,9 +52,6 @@ func (s *streams) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn
 	return nil, fmt.Errorf("%s is not the address of a controller", addr)
 }
 
-// Accept implements raft.StreamLayer.
-func (s *streams) Accept() (net.Conn, error) { return s.lockstep(s.Listener.Accept()) }
-
 // lockstep has the heartbeats on a new connection take the place of the mesh's pings.
 func (s *streams) lockstep(c net.Conn, err error) (net.Conn, error) {
 	if err != nil {

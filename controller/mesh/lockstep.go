@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Lockstep wraps a connection of Dial or Accept on which requests and responses
-// alternate, as Raft's do. What is read on it shows that the write before it arrived, so
-// its traffic takes the place of pings. A connection that may be relayed shows nothing
-// about the direct way, and is returned as it is.
+// Lockstep wraps a connection of Dial on which the peer only responds to requests, as
+// in Raft. A response shows that both directions work, and so takes the place of a ping.
+// The peer learns no such thing from a request, which may be pipelined. A connection that
+// may be relayed shows nothing about the direct way, and is returned as it is.
 func (m *Mesh) Lockstep(c net.Conn) net.Conn {
 	if w := m.directWay(c); w != nil {
 		return &lockstep{Conn: c, way: w}

@@ -63,7 +63,7 @@ func TestHeartbeatsTakeThePlaceOfPings(t *testing.T) {
 	})
 }
 
-// A follower learns only from the next heartbeat that its response has arrived.
+// A follower learns only from another follower's next ping that its response has arrived.
 func TestAFollowerLeavesACutWayAsSoonAsWithPings(t *testing.T) {
 	const cut = time.Second
 	for name, lastBeat := range map[string]time.Duration{"heartbeats are lost": cut, "responses are lost": cut + pingEvery} {
@@ -75,7 +75,7 @@ func TestAFollowerLeavesACutWayAsSoonAsWithPings(t *testing.T) {
 				c.delivered(now-pingEvery, now)
 			}
 			if c.doubtful(now) {
-				if now <= lastBeat+doubt {
+				if now <= lastBeat+doubt-pingEvery/2 {
 					t.Errorf("%s: doubt at %v", name, now)
 				}
 				c.round["c"].heard(now)

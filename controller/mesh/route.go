@@ -77,7 +77,9 @@ func (c *choice) silent(now time.Duration) time.Duration {
 // delivered takes other traffic's proof, at now, that what was sent directly has arrived.
 func (c *choice) delivered(sent, now time.Duration) {
 	c.direct.heard(sent)
-	c.spoke = now
+	if now-sent < missed {
+		c.spoke = now
+	}
 }
 
 // covered reports whether other traffic makes a ping of the direct way needless. Where
@@ -109,7 +111,8 @@ func (c *choice) doubtful(now time.Duration) bool {
 	if c.direct.since == 0 {
 		allowed = strange
 	}
-	return c.via != "" || min(c.silent(now), now-c.spoke) > allowed
+	// Proof by the peer's pings is a beat old when it arrives; half of that is allowed for.
+	return c.via != "" || min(c.silent(now), now-c.spoke+pingEvery/2) > allowed
 }
 
 // look decides by which way the node is reached from now on, and reports
