@@ -118,9 +118,9 @@ func (r *Replicated) change(kind entryType, rec Record, mode writeMode, durable 
 	case m.Peer == "":
 	case awaited && mode == volatile:
 		r.sendBy(at)
-	case awaited, mode == volatile && kind == deleteEntry:
-		r.sendBy(r.stepped.Add(gatherFor))
-	default:
+	case mode == volatile && kind == deleteEntry:
+		r.poke()
+	default: // or sooner, with its sync: see handed
 		r.sendBy(at.Add(tickEvery))
 	}
 }

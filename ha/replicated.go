@@ -444,10 +444,16 @@ func (r *Replicated) written(seq uint64, err error) {
 	r.confess()
 }
 
-// handed takes note of what outlives this process.
+// handed takes note of what outlives this process. The changes of one sync go to the
+// standby together, while the disk works.
 func (r *Replicated) handed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for _, m := range r.members {
+		if m.send != nil && m.send.Backlog() {
+			r.poke()
+		}
+	}
 	r.settle(time.Now())
 }
 

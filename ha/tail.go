@@ -12,6 +12,9 @@ const TailSize = 4 << 20
 // documented 100 ms for the sync itself.
 const tailSyncWithin = 90 * time.Millisecond
 
+// tailGather is the longest wait for other callers before a sync; see gather.
+const tailGather = 10 * time.Millisecond
+
 // tail holds the entries that are not yet written, in memory that outlives the process.
 // The pending group is built in the first half while the writer writes the second one.
 // A half contains entries in the format of a segment, followed by a length of zero.

@@ -109,3 +109,23 @@ func FuzzTail(f *testing.F) {
 		}
 	})
 }
+
+func TestASteadyLoadSharesSyncsOnAFastDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, rng := newFakeDisk(), rand.New(rand.NewPCG(1, 0))
+		j := mustOpen(t, "d", Options{fs: d, Tail: make([]byte, 1<<16)})
+		d.before(func(string, string) error { time.Sleep(200 * time.Microsecond); return nil })
+		for range 1000 {
+			began := time.Now()
+			j.Put(1, "k", nil, time.Time{}, func(err error) {
+				if took := time.Since(began); err != nil || took > tailGather+time.Millisecond {
+					t.Errorf("a write took %v: %v", took, err)
+				}
+			})
+			time.Sleep(time.Duration(rng.ExpFloat64() * float64(time.Millisecond)))
+		}
+		if n := j.Stats().Syncs; n > 200 {
+			t.Errorf("1000 writes in a second took %d syncs", n)
+		}
+	})
+}

@@ -168,14 +168,19 @@ const timerStep = time.Millisecond
 // are about to come again, together with those who came during its sync.
 // Otherwise the two would take turns, and each wait for the other's sync. A
 // lone caller waits for nobody, and nobody longer than the last sync took,
-// since a sync more would cost no more.
+// since a sync more would cost no more. With a tail no call waits for the writer, so the
+// limit is tailGather: syncs are then shared also on a fast disk, which saves CPU time.
 func (j *Journal) gather() {
-	if j.o.Gather < 0 || j.took < timerStep || j.closed || j.pending.waiting >= j.expected {
+	limit := min(j.o.Gather, j.took)
+	if j.o.Tail != nil {
+		limit = tailGather
+	}
+	if j.o.Gather < 0 || limit < timerStep || j.closed || j.pending.waiting >= j.expected {
 		return
 	}
 	j.goal = j.expected
 	j.mu.Unlock()
-	timer := time.NewTimer(min(j.o.Gather, j.took))
+	timer := time.NewTimer(limit)
 	select {
 	case <-j.enough:
 	case <-timer.C:
