@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
+	"bellwether/controller/wire"
 )
 
 const (
@@ -87,7 +88,7 @@ func (w *Hub) Accept(ctx context.Context, l net.Listener, node string) {
 }
 
 func (w *Hub) serve(ctx context.Context, nc net.Conn, pr *peer) {
-	c := link.New(nc, w, link.Options{Direct: w.cfg.Direct})
+	c := link.New(wire.AcceptPipes(nc), w, link.Options{Direct: w.cfg.Direct})
 	w.mu.Lock()
 	w.conns[c] = pr
 	w.mu.Unlock()

@@ -1,5 +1,5 @@
 // Package link carries SIP messages, calls and notifications between a front
-// process and a worker process over one stream: a unix socket inside a node, a
+// process and a worker process over one stream: a pair of pipes inside a node, a
 // TLS connection between nodes.
 //
 // It does not dial, authenticate, reconnect, route or retransmit: who owns the

@@ -1,7 +1,7 @@
 // Package wire makes the system calls by which every SIP message comes and goes:
 // batches of datagrams (recvmmsg, sendmmsg), and bytes of a stream.
 //
-// It opens and closes nothing, and queues nothing: sockets, their deadlines and the
+// It opens no socket, and queues nothing: sockets, their deadlines and the
 // waiting for them are those of package net. It is there since golang.org/x/net
 // allocates twice for each datagram, and since both tell the scheduler of each call,
 // which wakes its monitor thread: that costs more than the call.

@@ -15,6 +15,7 @@ import (
 type Stream struct {
 	net.Conn
 	raw     syscall.RawConn // nil: it is no socket
+	rawOut  syscall.RawConn // the same, except of pipes
 	virtual bool            // it is a simulated socket
 	in, out transfer
 	read    func(fd uintptr) bool
@@ -48,11 +49,18 @@ func NewStream(nc net.Conn) *Stream {
 	if _, s.virtual = s.raw.(VirtualStream); s.virtual {
 		s.raw = nil
 	}
+	s.rawOut = s.raw
+	read, write := uintptr(unix.SYS_RECVFROM), uintptr(unix.SYS_SENDTO)
+	if p, ok := nc.(*pipes); ok {
+		read, write = unix.SYS_READ, unix.SYS_WRITE
+		s.raw, _ = p.in.SyscallConn() // fails for nil only
+		s.rawOut, _ = p.out.SyscallConn()
+	}
 	s.read = func(fd uintptr) bool {
-		s.in.do(unix.SYS_RECVFROM, fd, 0)
+		s.in.do(read, fd, 0)
 		return s.in.errno != unix.EAGAIN
 	}
-	s.offer = func(fd uintptr) { s.out.do(unix.SYS_SENDTO, fd, unix.MSG_NOSIGNAL) }
+	s.offer = func(fd uintptr) { s.out.do(write, fd, unix.MSG_NOSIGNAL) }
 	s.write = func(fd uintptr) bool {
 		s.offer(fd)
 		return s.out.errno != unix.EAGAIN
@@ -88,7 +96,7 @@ func (s *Stream) Write(p []byte) (n int, err error) {
 	order.Add(1)
 	for ; n < len(p) && err == nil; n += s.out.n {
 		s.out = transfer{bytes: p[n:]}
-		if err = s.raw.Write(s.write); err == nil && s.out.errno != 0 {
+		if err = s.rawOut.Write(s.write); err == nil && s.out.errno != 0 {
 			err = s.out.errno
 		}
 	}
@@ -108,7 +116,7 @@ func (s *Stream) Offer(p []byte) int {
 	}
 	order.Add(1)
 	s.out = transfer{bytes: p}
-	_ = s.raw.Control(s.offer) // one that is closed takes nothing
+	_ = s.rawOut.Control(s.offer) // one that is closed takes nothing
 	s.out.bytes = nil
 	return s.out.n
 }

@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
+	"bellwether/controller/wire"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 )
@@ -298,7 +299,11 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 func dialer(on machine.Machine, cfg *config.Config, m *mesh.Mesh) func(ctx context.Context, node string) (net.Conn, error) {
 	return func(ctx context.Context, node string) (net.Conn, error) {
 		if node == cfg.Node.Name {
-			return on.Dial(ctx, net.Dialer{}, "unix", filepath.Join(cfg.Node.RunDir, rpc.SocketName))
+			nc, err := on.Dial(ctx, net.Dialer{}, "unix", filepath.Join(cfg.Node.RunDir, rpc.SocketName))
+			if err != nil {
+				return nil, err
+			}
+			return wire.OfferPipes(nc)
 		}
 		i := slices.IndexFunc(cfg.Cluster.Controllers, func(c config.Controller) bool { return c.Name == node })
 		return m.Dial(ctx, cfg.Cluster.Controllers[i].Address.String(), node, rpc.ALPN)
