@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/ops/p2p"
+	"bellwether/appliance/sys/procs"
 	"bellwether/ha/chord/overlay"
 )
 
@@ -64,6 +65,7 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error) {
 	ctx, out, log, end := a.attended(ctx)
 	defer end()
+	go procs.Govern(ctx)
 	node := p2p.Node{Dir: dir, Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(s p2p.Settings) {
 		if a.json { // at once, not when the command ends
 			_ = json.NewEncoder(out).Encode(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": dir})

@@ -12,6 +12,7 @@ import (
 	"context"
 	"os"
 	"runtime"
+	"sync"
 	"syscall"
 	"time"
 
@@ -53,6 +54,8 @@ func (g *governor) observe(load float64, delay time.Duration) {
 var (
 	limit = runtime.GOMAXPROCS(0)
 	raise = make(chan struct{}, 1)
+
+	governing sync.Mutex
 )
 
 // Raise asks for all processors at once, for urgent work such as a takeover.
@@ -64,11 +67,12 @@ func Raise() {
 	}
 }
 
-// Govern adapts GOMAXPROCS until ctx ends. A process calls it at most once.
+// Govern adapts GOMAXPROCS until ctx ends. While one call runs, others return at once.
 func Govern(ctx context.Context) {
-	if os.Getenv("GOMAXPROCS") != "" || limit == 1 {
+	if os.Getenv("GOMAXPROCS") != "" || limit == 1 || !governing.TryLock() {
 		return
 	}
+	defer governing.Unlock()
 	defer runtime.GOMAXPROCS(limit)
 	g := governor{procs: limit, limit: limit}
 	for at, used := time.Now(), cpuTime(); ; {
