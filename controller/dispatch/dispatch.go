@@ -184,8 +184,10 @@ func (in *Input) response(kind state.Kind) Decision {
 	if !ok || tok.Mode != token.Via {
 		return drop(Forged)
 	}
-	if g, ok := in.shown(via); ok && tok.Group == 0 && !kind.Is(state.Public) {
-		return in.to(g)
+	if tok.Group == 0 && !kind.Is(state.Public) {
+		if g, ok := in.shown(via); ok {
+			return in.to(g)
+		}
 	}
 	d, admitted := in.byToken(tok, kind)
 	if !admitted {

@@ -38,6 +38,7 @@ import (
 	"hash"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -215,7 +216,7 @@ const skew = time.Minute
 
 // Server challenges and checks.
 type Server struct {
-	key        []byte
+	macs       sync.Pool // of hash.Hash
 	server     uint32
 	lifetime   time.Duration
 	withoutQOP bool
@@ -225,7 +226,9 @@ type Server struct {
 func NewServer(c Config) *Server {
 	mac := hmac.New(sha256.New, c.Secret)
 	mac.Write([]byte("bellwether digest nonce"))
-	s := &Server{key: mac.Sum(nil), server: c.Server, lifetime: c.Lifetime, withoutQOP: c.WithoutQOP}
+	s := &Server{server: c.Server, lifetime: c.Lifetime, withoutQOP: c.WithoutQOP}
+	key := mac.Sum(nil)
+	s.macs.New = func() any { return hmac.New(sha256.New, key) }
 	if s.lifetime <= 0 {
 		s.lifetime = DefaultLifetime
 	}
@@ -269,7 +272,9 @@ const (
 )
 
 func (s *Server) sign(body []byte, realm string) []byte {
-	mac := hmac.New(sha256.New, s.key)
+	mac := s.macs.Get().(hash.Hash)
+	defer s.macs.Put(mac)
+	mac.Reset()
 	mac.Write(body)
 	mac.Write([]byte(realm))
 	return mac.Sum(nil)[:macSize]
@@ -277,7 +282,9 @@ func (s *Server) sign(body []byte, realm string) []byte {
 
 // mask hides time and server in a nonce, or shows them again.
 func (s *Server) mask(raw []byte) {
-	mac := hmac.New(sha256.New, s.key)
+	mac := s.macs.Get().(hash.Hash)
+	defer s.macs.Put(mac)
+	mac.Reset()
 	mac.Write([]byte("mask"))
 	mac.Write(raw[serverEnd:bodySize])
 	subtle.XORBytes(raw[:serverEnd], raw[:serverEnd], mac.Sum(nil))

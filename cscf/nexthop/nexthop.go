@@ -42,25 +42,22 @@ var (
 // Patience is over it calls lost with the last error, when the request is
 // finished (cancelled, or answered) with ErrEnded.
 func Until(r *transaction.Request, try func() error, lost func(error)) {
-	env := r.Layer().Env()
-	deadline := env.Now().Add(Patience)
-	var look func()
-	look = func() {
-		if r.Finished() {
-			lost(ErrEnded)
-			return
-		}
-		err := try()
-		switch {
-		case err == nil:
-		case env.Now().Before(deadline):
-			env.After(pause, look)
-		default:
-			r.NoRoute()
-			lost(err)
-		}
+	until(r, try, lost, r.Layer().Env().Now().Add(Patience))
+}
+
+func until(r *transaction.Request, try func() error, lost func(error), deadline time.Time) {
+	if r.Finished() {
+		lost(ErrEnded)
+		return
 	}
-	look()
+	switch env, err := r.Layer().Env(), try(); {
+	case err == nil:
+	case env.Now().Before(deadline):
+		env.After(pause, func() { until(r, try, lost, deadline) })
+	default:
+		r.NoRoute()
+		lost(err)
+	}
 }
 
 // Hop is a request on its way to one engine.

@@ -168,6 +168,9 @@ func (m *Message) RemoveNamed(name string) int {
 	if h := HeaderNamed(name); h != OtherHeader {
 		return m.Remove(h)
 	}
+	if m.find(OtherHeader, 0) < 0 {
+		return 0
+	}
 	return m.remove(func(l line) bool { return l.header == OtherHeader && equalFold(l.name(), name) })
 }
 
