@@ -35,12 +35,14 @@ type proposeReply struct {
 type reserveRequest struct {
 	Kind state.Kind `cbor:"k"`
 	User string     `cbor:"u"`
+	More []string   `cbor:"m,omitempty"` // further users, for P-CSCFs only
 }
 
 type reserveReply struct {
-	Group state.GroupID `cbor:"g"`
-	SCSCF state.GroupID `cbor:"s,omitempty"` // reserved together with a P-CSCF
-	Err   *state.Error  `cbor:"e,omitempty"`
+	Group state.GroupID     `cbor:"g"`
+	SCSCF state.GroupID     `cbor:"s,omitempty"` // reserved together with a P-CSCF
+	More  []state.Placement `cbor:"m,omitempty"`
+	Err   *state.Error      `cbor:"e,omitempty"`
 }
 
 type transferRequest struct {

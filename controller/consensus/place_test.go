@@ -138,8 +138,34 @@ func TestAFollowerCommitsABatchOnceAndPlacesAtItsNode(t *testing.T) {
 	if again, err := propose(); err != nil || !slices.Equal(first, again) {
 		t.Errorf("the repetition gives %v, %v, want %v", again, err, first)
 	}
-	placed, err := f.Place(c.ctx(), aorOf(0))
-	if s := f.State(); err != nil || s.ActiveNode(placed.PCSCF) != f.cfg.Node || s.ActiveNode(placed.SCSCF) != f.cfg.Node {
-		t.Errorf("a user at %s gets %+v, %v", f.cfg.Node, placed, err)
+	placed := f.Place(c.ctx(), []string{aorOf(0)})[0]
+	if s := f.State(); s.ActiveNode(placed.PCSCF) != f.cfg.Node || s.ActiveNode(placed.SCSCF) != f.cfg.Node {
+		t.Errorf("a user at %s gets %+v", f.cfg.Node, placed)
+	}
+	more := f.Place(c.ctx(), []string{"", aorOf(1), aorOf(0), aorOf(2)})
+	if more[0].PCSCF != 0 || more[2] != placed || more[1].PCSCF+more[2].PCSCF+more[3].PCSCF != 1+2+3 {
+		t.Errorf("a batch after %+v gets %+v", placed, more)
+	}
+}
+
+func TestBatchesOfAllNodesStayWhereTheyArriveAsFarAsMinUserAllows(t *testing.T) {
+	st, _ := state.New().Apply(1, threeSites())
+	batches := []*placeBatch{{node: "n3"}, {node: "n1"}, {node: "n2"}}
+	for i, size := range []int{12, 10, 8} {
+		for j := range size {
+			batches[i].aors = append(batches[i].aors, aorOf(100*i+j))
+		}
+	}
+	newReservations().placeAll(time.Unix(1000, 0), st, batches)
+	users, away := map[string]int{}, 0
+	for _, b := range batches {
+		for _, p := range b.placed {
+			if users[st.ActiveNode(p.PCSCF)]++; st.ActiveNode(p.PCSCF) != b.node {
+				away++
+			}
+		}
+	}
+	if !maps.Equal(users, map[string]int{"n1": 10, "n2": 10, "n3": 10}) || away != 2 {
+		t.Errorf("the nodes have %v users, %d of them away from their arrival; want 10 each and 2", users, away)
 	}
 }

@@ -151,13 +151,6 @@ func (c *Controller) Reserve(ctx context.Context, kind state.Kind, user string) 
 	return reply.Group, err
 }
 
-// Place is Reserve for the P-CSCF of a public identity that registers at this node.
-// It also returns the S-CSCF that the leader has reserved with it.
-func (c *Controller) Place(ctx context.Context, aor string) (state.Placement, error) {
-	reply, err := c.reserve(ctx, reserveRequest{Kind: state.PCSCF, User: aor})
-	return state.Placement{PCSCF: reply.Group, SCSCF: reply.SCSCF}, err
-}
-
 func (c *Controller) reserve(ctx context.Context, req reserveRequest) (reply reserveReply, err error) {
 	check := state.Command{Assign: &state.Assign{Kind: req.Kind, User: req.User}}
 	if err := check.Validate(); err != nil {
@@ -188,6 +181,10 @@ func (c *Controller) reserve(ctx context.Context, req reserveRequest) (reply res
 func (c *Controller) reserveHere(req reserveRequest, node string) (reserveReply, error) {
 	if !c.leader.serving.Load() {
 		return reserveReply{}, errNotServing
+	}
+	if len(req.More) > 0 {
+		placed := c.local.placeTogether(node, append([]string{req.User}, req.More...), len(c.members))
+		return reserveReply{Group: placed[0].PCSCF, SCSCF: placed[0].SCSCF, More: placed[1:]}, nil
 	}
 	return c.local.reserve(time.Now(), req, node)
 }

@@ -24,7 +24,7 @@
 // loses its connections and the table of known flows; workers tell it again, and it
 // tells them which of those are gone.
 //
-// Lock order: workers.mu or holding.mu, then pending.mu, then startMu; bindMu, then
+// Lock order: coalescer.mu before all others; workers.mu or holding.mu, then pending.mu, then startMu; bindMu, then
 // those of tables; otherwise none of the locks is held while another one is taken.
 package front
 
@@ -106,9 +106,9 @@ type Config struct {
 // Cluster is what a front needs of its controller.
 type Cluster interface {
 	State() *state.State // never nil
-	// Place reserves groups for a user that has no P-CSCF (see the consensus
+	// Place reserves groups for users that have no P-CSCF (see the consensus
 	// controller). It may take long; the front gives it 2 s.
-	Place(ctx context.Context, aor string) (state.Placement, error)
+	Place(ctx context.Context, aors []string) []state.Placement
 }
 
 // Front is the SIP front of a node. Its methods may be called from any
@@ -178,7 +178,7 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 	f.shared.init(maxShared)
 	f.claims.init(maxClaims)
 	f.calls.init(maxCalls)
-	f.waiting.init()
+	f.waiting.init(f)
 	f.limit.init()
 	f.streams.init(cfg.Streams)
 	f.places.init(cfg.Sockets)

@@ -36,16 +36,23 @@ var secret = []byte("0123456789abcdef0123456789abcdef")
 
 // cluster stands for the controller: a state and a way to reserve.
 type cluster struct {
-	state   atomic.Pointer[state.State]
-	scscf   state.GroupID // is reserved with each P-CSCF
-	reserve func(ctx context.Context, kind state.Kind, user string) (state.GroupID, error)
+	state    atomic.Pointer[state.State]
+	requests atomic.Int32  // calls of Place
+	scscf    state.GroupID // is reserved with each P-CSCF
+	reserve  func(ctx context.Context, kind state.Kind, user string) (state.GroupID, error)
 }
 
 func (c *cluster) State() *state.State { return c.state.Load() }
 
-func (c *cluster) Place(ctx context.Context, aor string) (state.Placement, error) {
-	g, err := c.reserve(ctx, state.PCSCF, aor)
-	return state.Placement{PCSCF: g, SCSCF: c.scscf}, err
+func (c *cluster) Place(ctx context.Context, aors []string) []state.Placement {
+	c.requests.Add(1)
+	placed := make([]state.Placement, len(aors))
+	for i, aor := range aors {
+		if g, err := c.reserve(ctx, state.PCSCF, aor); err == nil {
+			placed[i] = state.Placement{PCSCF: g, SCSCF: c.scscf}
+		}
+	}
+	return placed
 }
 
 // newCluster has two nodes with a worker of each kind. Alice is assigned to p2

@@ -17,8 +17,9 @@ import (
 // settled is a reader of the P entry, which has been there for long. Its time stands still.
 func settled(f *Front) *receiver {
 	f.guard.SetLimits(guard.Config{})
-	at := *f.places.entry('p')
-	at.opened = time.Time{}
+	l := f.places.entry('p')
+	at := listener{kind: l.kind, id: l.id, addr: l.addr, sockets: l.sockets, count: l.count}
+	at.registers.count = maxCoalesced // as in a flood
 	r := &receiver{Front: f, at: &at, socket: at.sockets[0]}
 	r.refresh()
 	return r

@@ -134,6 +134,13 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 		return
 	}
 	r.capture(sipmsg.UDP, remote, r.at.addr, raw)
+	if !r.coalesce(raw, flow) {
+		r.parse(raw, flow)
+	}
+}
+
+// parse handles a datagram that the guard has admitted.
+func (r *receiver) parse(raw []byte, flow sipmsg.Flow) {
 	if err := r.msg.Parse(raw); err != nil {
 		r.malformed(err, flow)
 		return

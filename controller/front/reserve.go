@@ -3,6 +3,7 @@ package front
 import (
 	"bytes"
 	"context"
+	"slices"
 	"strings"
 	"sync"
 
@@ -18,7 +19,10 @@ const (
 
 // reservations are those under way.
 type reservations struct {
+	front *Front
+
 	mu      sync.Mutex
+	unsent  []string                 // AORs for the next request
 	waiting map[string]*reservation  // by AOR
 	flows   map[flowKey]*reservation // that decides to which P-CSCF a new flow goes
 	bytes   int
@@ -30,7 +34,8 @@ type reservation struct {
 	flows []flowKey // its entries in the map of that name
 }
 
-func (rs *reservations) init() {
+func (rs *reservations) init(f *Front) {
+	rs.front = f
 	rs.waiting, rs.flows = make(map[string]*reservation), make(map[flowKey]*reservation)
 }
 
@@ -42,6 +47,7 @@ func (f *Front) reserve(aor string, s link.SIP) loss {
 		return l
 	}
 	rs := &f.waiting
+	defer f.batches.flush(rs)
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	r := rs.waiting[aor]
@@ -61,7 +67,7 @@ func (f *Front) reserve(aor string, s link.SIP) loss {
 	if !known {
 		aor := strings.Clone(aor) // it may point into the datagram
 		rs.waiting[aor] = r
-		f.wg.Go(func() { f.resolve(aor, r) })
+		rs.unsent = append(rs.unsent, aor)
 	}
 	return loss{}
 }
@@ -103,17 +109,35 @@ func (f *Front) announce(aor string, placed state.Placement) {
 	}
 }
 
-// resolve makes one reservation and delivers what waits for it.
-func (f *Front) resolve(aor string, r *reservation) {
-	ctx, cancel := context.WithTimeout(f.ctx, reserveWait)
-	placed, err := f.cluster.Place(ctx, aor)
-	cancel()
+// Flush requests the new reservations together.
+func (rs *reservations) Flush() {
+	rs.mu.Lock()
+	f, unsent := rs.front, rs.unsent
+	rs.unsent = nil
+	rs.mu.Unlock()
+	for aors := range slices.Chunk(unsent, state.MaxPlacements) {
+		f.start(func() {
+			ctx, cancel := context.WithTimeout(f.ctx, reserveWait)
+			defer cancel()
+			placed := f.cluster.Place(ctx, aors)
+			f.Begin()
+			defer f.End()
+			for i, aor := range aors {
+				f.resolve(aor, placed[i])
+			}
+		})
+	}
+}
+
+// resolve delivers what waits for a reservation.
+func (f *Front) resolve(aor string, placed state.Placement) {
 	group := placed.PCSCF
 	f.announce(aor, placed)
 	rs := &f.waiting
 	for {
 		rs.mu.Lock()
-		if err == nil {
+		r := rs.waiting[aor]
+		if group != 0 {
 			for _, k := range r.flows {
 				f.claim(k, group)
 			}
@@ -134,7 +158,7 @@ func (f *Front) resolve(aor string, r *reservation) {
 		rs.mu.Unlock()
 		for _, s := range queue {
 			l := loss{lost: true, cause: ReserveFailed}
-			if err == nil {
+			if group != 0 {
 				s.To, l.cause = group, LinkFull
 				if c := f.routed(f.cluster.State()).conns[group]; c == nil || c.Fill() < link.Crowded { // as in admit
 					l = f.deliver(s)

@@ -27,6 +27,8 @@ type listener struct {
 	secure  net.Listener // for TLS; nil: there is none
 	count   *counters
 	opened  time.Time
+
+	registers coalescer
 }
 
 func (l *listener) close() {

@@ -2,7 +2,6 @@ package hub
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -37,8 +36,8 @@ func (r *rarely) Accept() (net.Conn, error) {
 type nobody struct{}
 
 func (nobody) State() *state.State { return state.New() }
-func (nobody) Place(context.Context, string) (state.Placement, error) {
-	return state.Placement{}, errors.New("nobody")
+func (nobody) Place(_ context.Context, aors []string) []state.Placement {
+	return make([]state.Placement, len(aors))
 }
 
 func TestAcceptingGoesOnAfterAnError(t *testing.T) {

@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// MaxPlacements is how many of the longest identities fit into one request to the leader.
+const MaxPlacements = 30
+
 // Placement is the groups that are reserved for a user who registers.
 type Placement struct {
 	PCSCF GroupID

@@ -2,7 +2,6 @@ package vip
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -248,8 +247,8 @@ func TestANodeLearnsAtOnceOfAnAddressThatItIsGiven(t *testing.T) {
 type nobody struct{}
 
 func (nobody) State() *state.State { return state.New() }
-func (nobody) Place(context.Context, string) (state.Placement, error) {
-	return state.Placement{}, errors.New("nobody")
+func (nobody) Place(_ context.Context, aors []string) []state.Placement {
+	return make([]state.Placement, len(aors))
 }
 
 // eventually waits until ok holds; is describes what holds instead.

@@ -102,8 +102,8 @@ type fixed struct{ state *state.State }
 
 func (c fixed) State() *state.State { return c.state }
 
-func (fixed) Place(context.Context, string) (state.Placement, error) {
-	return state.Placement{}, errors.ErrUnsupported
+func (fixed) Place(_ context.Context, aors []string) []state.Placement {
+	return make([]state.Placement, len(aors))
 }
 
 // frames is an end of a link that takes nothing but SIP.

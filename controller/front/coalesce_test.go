@@ -1,0 +1,54 @@
+package front
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"bellwether/controller/link"
+	"bellwether/controller/state"
+)
+
+func TestCoalescedRegistersAllArriveInTheOrderOfTheirSource(t *testing.T) {
+	f := newFront(t, newCluster(t))
+	w, r, ph := connect(t, f, p1), settled(f), newPhone(t)
+	r.at.registers.count = 0
+	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+	var sent []string
+	buffer := make([]byte, maxDatagram)
+	for i := range 3 * coalesceAfter { // the last ones leave with the end of their period
+		start := "REGISTER sip:ims.test SIP/2.0"
+		if i == coalesceAfter+5 {
+			start = "MESSAGE sip:bob@ims.test SIP/2.0"
+		}
+		sent = append(sent, message(start, fmt.Sprint("Call-ID: ", i)))
+		r.datagram(append(buffer[:0], sent[i]...), ph.addr)
+		if got := f.Stats().Delivered; i < coalesceAfter && got != uint64(i+1) {
+			t.Fatalf("%d of the first %d REGISTERs are delivered at once", got, i+1)
+		}
+	}
+	for _, want := range sent {
+		if got := w.next(t); string(got.Raw) != want {
+			t.Fatalf("got\n%s\nwant\n%s", got.Raw, want)
+		}
+	}
+}
+
+func TestABatchSharesItsRequestsToTheLeader(t *testing.T) {
+	cl := newCluster(t)
+	cl.reserve = func(context.Context, state.Kind, string) (state.GroupID, error) { return p1, nil }
+	f := newFront(t, cl)
+	w := connect(t, f, p1)
+	f.Begin()
+	for i := range state.MaxPlacements + 1 {
+		f.reserve(fmt.Sprint("sip:user", i), link.SIP{Raw: []byte("x")})
+	}
+	f.End()
+	for range state.MaxPlacements + 1 {
+		w.next(t)
+	}
+	if n := cl.requests.Load(); n != 2 {
+		t.Errorf("%d requests, want 2", n)
+	}
+}
