@@ -88,7 +88,7 @@ type Node struct {
 
 // Cluster names the controllers, of which this node is one.
 type Cluster struct {
-	Address     netip.AddrPort // the one TLS port between nodes
+	Address     netip.AddrPort // the TLS port between nodes; replication also uses the next one
 	Controllers []Controller   // 1, 3 or 5
 }
 

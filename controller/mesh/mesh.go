@@ -144,6 +144,13 @@ func Listen(cfg Config) (*Mesh, error) {
 	return m, nil
 }
 
+// ListenAt opens another port with the identity of m. That port watches no ways and relays nothing.
+func (m *Mesh) ListenAt(addr string) (*Mesh, error) {
+	cfg := m.cfg
+	cfg.Addr, cfg.Members = addr, nil
+	return Listen(cfg)
+}
+
 // Dialer returns a mesh without a port, for a process that only dials. Addr
 // gives the address that it dials from.
 func Dialer(cfg Config) (*Mesh, error) {

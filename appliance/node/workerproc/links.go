@@ -83,7 +83,7 @@ func (l *links) any() *front {
 func (l *links) near() []*front {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := make([]*front, 0, len(l.order))
+	out := make([]*front, 0, len(l.order)+1) // and a partner link
 	for _, n := range l.order {
 		if f := l.up[n]; f != nil {
 			out = append(out, f)

@@ -34,7 +34,7 @@ const (
 )
 
 // partners are the ways to the worker processes that this one makes pairs with.
-// Every front is one. What is sent over a second front in turn shows which of
+// Every front is one, and so is a partner link. What is sent over a second front in turn shows which of
 // them work: each side tells the other by which fronts it hears it.
 type partners struct {
 	mu    sync.Mutex
@@ -142,7 +142,7 @@ func (p *Process) sendPair(node string, msg []byte) bool {
 }
 
 func (p *Process) tellPartner(node string, m rpc.PairMsg) bool {
-	fronts := p.links.near()
+	fronts := p.partnerLinks.paths(node)
 	if len(fronts) == 0 {
 		return false
 	}
@@ -150,17 +150,20 @@ func (p *Process) tellPartner(node string, m rpc.PairMsg) bool {
 	if first == nil {
 		return true
 	}
+	if first.node == directPath && second == nil && onlyData(m) {
+		return first.pair(pairData, m.Data)
+	}
 	b := rpc.Encode(m)
-	sent := first.pair(b)
-	if second != nil && second.pair(b) {
+	sent := first.pair(rpc.Pair, b)
+	if second != nil && second.pair(rpc.Pair, b) {
 		sent = true
 	}
 	return sent
 }
 
 // pair gives the front a message of a pair; false: it cannot take it now.
-func (f *front) pair(b []byte) bool {
-	return f.control.Queued() < maxPairQueue && f.control.Notify(rpc.Pair, b) == nil
+func (f *front) pair(method string, b []byte) bool {
+	return f.control.Queued() < maxPairQueue && f.control.Notify(method, b) == nil
 }
 
 // fromPartner takes what the worker process of another node said, by a front.

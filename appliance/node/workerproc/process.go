@@ -118,8 +118,9 @@ type Process struct {
 
 	overload *overload
 
-	outboxes   [eventrouter.Shards]transaction.Outbox
-	oneStandby atomic.Bool // see oneStandby
+	partnerLinks partnerLinks
+	outboxes     [eventrouter.Shards]transaction.Outbox
+	oneStandby   atomic.Bool // see oneStandby
 
 	engines atomic.Pointer[map[uint32]*engine] // written by follow only
 	refused atomic.Pointer[map[string]string]  // own workers that the state does not take, by id
@@ -225,6 +226,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.refused.Store(&map[string]string{})
 	p.tables = newTables(p)
 	p.assignments.p = p
+	p.partnerLinks.p, p.partnerLinks.mesh = p, o.Dialer
 	p.direct = newDirect(p)
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)
@@ -265,6 +267,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	for _, node := range p.links.order {
 		wg.Go(func() { p.links.keep(ctx, node) })
 	}
+	wg.Go(func() { p.partnerLinks.run(ctx) })
 	wg.Go(func() { p.introduce(ctx) })
 	wg.Go(func() { p.report(ctx) })
 	wg.Go(func() { p.gate(ctx) })

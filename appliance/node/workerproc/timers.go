@@ -1,6 +1,7 @@
 package workerproc
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -8,13 +9,15 @@ import (
 )
 
 // timers are the deadlines of transactions, registrations and dialogs. The runtime
-// goes through all timers of a processor whenever one was moved, so they share one
-// with those that are due at about the same time: see grain.
+// goes through all timers of a processor whenever one was moved, so they share one.
+// Those that are due at about the same time form a ring: see grain.
 type timers struct {
 	began time.Time
 
-	mu  sync.Mutex
-	due map[time.Duration]*timer // ends of the rings, by the time since began
+	mu    sync.Mutex
+	due   map[time.Duration]*timer // ends of the rings, by the time since began
+	order []time.Duration          // keys of due, ascending
+	wake  *time.Timer              // for the first one
 }
 
 // timer is one deadline, in a ring with the others of its time.
@@ -39,7 +42,10 @@ func grain(d time.Duration) time.Duration {
 }
 
 func newTimers() *timers {
-	return &timers{began: cadence.Next(time.Now(), time.Second).Add(-time.Second), due: map[time.Duration]*timer{}}
+	l := &timers{began: cadence.Next(time.Now(), time.Second).Add(-time.Second), due: map[time.Duration]*timer{}}
+	l.wake = time.AfterFunc(time.Hour, l.run)
+	l.wake.Stop()
+	return l
 }
 
 // after runs fn after d, unless it is stopped before. fn must not wait: others are due.
@@ -63,7 +69,10 @@ func (l *timers) afterIn(shard *shardEnv, d time.Duration, fn func()) (stop func
 		end = &timer{}
 		end.prev, end.next = end, end
 		l.due[at] = end
-		time.AfterFunc(at-now, func() { l.run(at) })
+		i, _ := slices.BinarySearch(l.order, at)
+		if l.order = slices.Insert(l.order, i, at); i == 0 {
+			l.wake.Reset(at - time.Since(l.began))
+		}
 	}
 	t.prev, t.next = end.prev, end
 	t.prev.next, end.prev = t, t
@@ -80,8 +89,22 @@ func (t *timer) stop() {
 	t.fn = nil // whoever holds on to stop shall not hold on to that
 }
 
-func (l *timers) run(at time.Duration) {
+func (l *timers) run() {
 	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.order) > 0 {
+		at := l.order[0]
+		if wait := at - time.Since(l.began); wait > 0 {
+			l.wake.Reset(wait)
+			return
+		}
+		l.order = l.order[1:]
+		l.expire(at)
+	}
+}
+
+// expire empties a ring. mu is held, and released for each timer.
+func (l *timers) expire(at time.Duration) {
 	end := l.due[at]
 	delete(l.due, at)
 	for t := end.next; t != end; t = end.next {
@@ -95,7 +118,6 @@ func (l *timers) run(at time.Duration) {
 		}
 		l.mu.Lock()
 	}
-	l.mu.Unlock()
 }
 
 func (t *timer) expire() {
