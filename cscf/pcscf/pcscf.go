@@ -97,6 +97,8 @@ type CSCF struct {
 	digest   *digest.Server
 	counts   nonceCounts
 	refusals role.Refusals
+
+	registering registering
 }
 
 var _ transaction.User = (*CSCF)(nil)

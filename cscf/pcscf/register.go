@@ -42,6 +42,9 @@ func (c *CSCF) register(r *transaction.Request) {
 		}
 		reg.contacts = append(reg.contacts, strings.Clone(contact.URI))
 	}
+	if stays {
+		c.registering.add(reg.id)
+	}
 
 	cleanRequestFromPhone(m)
 	withoutIntegrity(m)
@@ -67,6 +70,7 @@ func (c *CSCF) register(r *transaction.Request) {
 
 // registered handles the answer to a REGISTER (TS 24.229 §5.2.2.1).
 func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+	defer c.registering.remove(t.Any.(*registration).id)
 	cleanTowardsPhone(m)
 	withoutKeys(m)
 	if m.Status() != 200 {

@@ -15,6 +15,13 @@ import (
 // fromCore handles a request that an S-CSCF sends towards a phone (TS 24.229
 // §5.2.6.4).
 func (c *CSCF) fromCore(r *transaction.Request) {
+	if !c.toBinding(r) {
+		c.awaitBinding(r)
+	}
+}
+
+// toBinding forwards or answers a request for a phone; false if the phone has no binding.
+func (c *CSCF) toBinding(r *transaction.Request) bool {
 	m := r.Message.Clone()
 	b, refused := c.towardsPhone(m, r.From)
 	switch {
@@ -27,16 +34,17 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 			c.cleanResponseFromPhone(m, answered)
 			return transaction.Pass
 		}})
-		return
 	case refused == statusNoTLS:
 		c.noteRefusal(b.AOR, "a sips: request for it needs TLS, and it is registered over %s", b.Flow.Transport)
 		c.refuseSIPS(r)
-		return
+	case refused == 480:
+		return false
 	case refused != 0:
 		r.Reply(refused, "", nil)
-		return
+	default:
+		c.ring(r, m, b, c.table.reach(b))
 	}
-	c.ring(r, m, b, c.table.reach(b))
+	return true
 }
 
 // ring sends a request to a phone over a flow. If that is gone, the phone is

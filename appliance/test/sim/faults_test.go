@@ -112,7 +112,6 @@ func (s *scene) drain() {
 	u, err := s.a.admin.User(ctx, callee.aor)
 	s.must(err)
 	s.a = s.named(u.PCSCF.Home)
-	s.refuses = true // 480 in the milliseconds in which the callee moves
 	s.judge("drained", detour, func() {
 		s.must(s.a.carryOut(api.NodeDrain, s.a.name))
 		callee.Reconnect()
