@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -50,6 +51,8 @@ type cluster struct {
 	inFlight inFlight
 	suffered int // faults
 	running  sync.WaitGroup
+
+	replicated atomic.Int64 // writes to partner links of the size of a pending INVITE
 }
 
 func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(host)}) }
@@ -59,6 +62,12 @@ func start(t *testing.T, s setup, story *story) *cluster {
 	c := &cluster{setup: s, t: t, story: story, random: rand.New(rand.NewPCG(s.seed, 0)), net: virtual.NewNetwork(s.seed)}
 	if text := os.Getenv("SIM_TRACE"); text != "" {
 		c.net.Tap = story.trace(text)
+	}
+	trace := c.net.Tap
+	c.net.Tap = func(from, to netip.AddrPort, data []byte) {
+		if trace(from, to, data); (from.Port() == 7401 || to.Port() == 7401) && len(data) > 2000 {
+			c.replicated.Add(1)
+		}
 	}
 	c.create()
 	t.Cleanup(c.stop)
@@ -71,6 +80,7 @@ func start(t *testing.T, s setup, story *story) *cluster {
 		c.set(state.MethodSetting+string(k), s.method)
 	}
 	c.openPhones()
+	time.Sleep(time.Second) // the partners have dialled each other
 	return c
 }
 
