@@ -233,7 +233,7 @@ func (r *Replicated) Receive(from string, msg []byte) {
 		return
 	}
 	now := time.Now()
-	p.heard = now
+	p.heard, p.instance = now, m.Instance
 	for i := range m.Data {
 		r.data(p, from, &m.Data[i])
 	}

@@ -69,6 +69,7 @@ type Journal struct {
 	dir      string
 	o        Options
 	recovery Recovery
+	trails   bool          // it was not closed, and its tail is lost
 	lock     io.Closer     // of the directory
 	done     chan struct{} // the writer has ended
 	stopping atomic.Bool   // compaction is to be given up
@@ -165,6 +166,7 @@ func openJournal(dir string, o Options) (*Journal, error) {
 		lock.Close()
 		return nil, err
 	}
+	j.trails = rec.last != "" && !rec.sealed && o.Tail != nil && newTail(o.Tail).unused()
 	if err := j.replayTail(); err != nil {
 		return nil, errors.Join(err, j.file.Close(), lock.Close())
 	}

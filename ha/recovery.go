@@ -67,6 +67,7 @@ type recovered struct {
 	last     string   // segment to go on with; "": there is none
 	lastSize int64    // to which it has to be cut
 	logBytes int64    // size of the segments
+	sealed   bool     // the last segment has its end entry
 	aside    []string // damaged files
 }
 
@@ -220,6 +221,7 @@ func (rec *recovered) readSegment(fs fileSystem, dir string, first uint64, last 
 				return fmt.Errorf("%s: at byte %d: wrong end: %w", name, at, ErrCorrupt)
 			}
 			rec.goOn(name, at)
+			rec.sealed = true
 			return nil
 		}
 		rec.apply(e)
@@ -230,7 +232,7 @@ func (rec *recovered) readSegment(fs fileSystem, dir string, first uint64, last 
 
 // goOn notes where a segment's records end. Only that of the last one counts.
 func (rec *recovered) goOn(name string, size int64) {
-	rec.last, rec.lastSize = name, size
+	rec.last, rec.lastSize, rec.sealed = name, size, false
 	rec.logBytes += size
 }
 

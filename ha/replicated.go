@@ -84,7 +84,8 @@ type Replicated struct {
 	done  sync.WaitGroup
 
 	mu       sync.Mutex
-	suspect  bool // the journal may lack what was promised before
+	suspect  bool            // the journal may lack what was promised before
+	served   map[uint32]bool // groups that have had a sender
 	members  map[uint32]*member
 	peers    map[string]*peer
 	sessions uint32
@@ -117,6 +118,7 @@ type member struct {
 	recv    *pair.Receiver // of one that is kept up to date
 	peering int            // grows with each change of the peer
 	ackDue  bool
+	trails  bool      // see resolveTrailing
 	asked   time.Time // when a restarted standby last proposed that it is out of sync
 
 	state      string
@@ -131,6 +133,7 @@ type member struct {
 // peer is another process.
 type peer struct {
 	heard    time.Time
+	instance uint64 // of the process that was heard last
 	refusals []pair.Refusal
 	warned   string // the last thing that was wrong with its messages
 }
@@ -145,7 +148,7 @@ func NewReplicated(j *Journal, o PairOptions) *Replicated {
 		j: j, o: o, cluster: pair.Tag(o.Cluster), instance: cmp.Or(o.Process, random()),
 		suspect: j.Recovery().Unproven || j.Recovery().LastSeq == 0,
 		timer:   time.NewTimer(0), stop: make(chan struct{}),
-		members: map[uint32]*member{}, peers: map[string]*peer{},
+		served: map[uint32]bool{}, members: map[uint32]*member{}, peers: map[string]*peer{},
 	}
 	r.telling.L = &r.tellMu
 	r.mu.Lock()
@@ -190,7 +193,7 @@ func (r *Replicated) SetGroups(groups []GroupRole) {
 			if m.send != nil {
 				m.send.Committed(r.clock.Now(now), g.Synced)
 			} else if m.Role == Serving && !g.Synced {
-				m.send = pair.NewSender(r.clock.Now(now), g.Epoch, g.Peer != "", false, random)
+				r.newSender(now, m)
 			}
 		case m != nil && m.Epoch == g.Epoch && m.Role == g.Role && m.send != nil:
 			m.GroupRole = g
@@ -241,11 +244,10 @@ func (r *Replicated) begin(now time.Time, g GroupRole, before *member) *member {
 		// To go on would make it throw away what only it has.
 		r.o.Log.Error("the store is new or damaged and the standby is in sync: the standby must take over the group",
 			"group", g.Group, "epoch", g.Epoch, "standby", g.Peer)
+	case r.j.trails && g.Synced && g.Peer != "" && !r.served[g.Group] && !given(g, before):
+		m.trails = true
 	default:
-		m.send = pair.NewSender(r.clock.Now(now), g.Epoch, g.Peer != "", g.Synced, random)
-		if g.Synced {
-			m.send.Held(g.Process)
-		}
+		r.newSender(now, m)
 	}
 	r.members[g.Group] = m
 	return m
@@ -334,6 +336,8 @@ func (r *Replicated) changeable(group uint32) (*member, error) {
 		return nil, ErrClosed
 	case m == nil || m.Role != Serving:
 		return nil, ErrNotServing
+	case m.trails && r.peers[m.Peer].instance == 0:
+		return nil, ErrAwaitingStandby
 	case m.send == nil:
 		return nil, ErrCorrupt
 	}
@@ -460,6 +464,9 @@ func (r *Replicated) handed() {
 // settle releases what is safe, and takes note of changes.
 func (r *Replicated) settle(now time.Time) {
 	for _, m := range r.members {
+		if m.trails {
+			r.resolveTrailing(now, m)
+		}
 		if m.send != nil {
 			r.release(m)
 		}

@@ -64,6 +64,9 @@ func (r *Replicated) Status() []GroupStatus {
 
 // stateOf returns the state of a group.
 func (r *Replicated) stateOf(now time.Time, m *member) string {
+	if m.trails {
+		return StateOut
+	}
 	if m.send == nil && m.recv == nil {
 		return StateDamaged
 	}

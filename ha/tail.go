@@ -44,6 +44,13 @@ func (t *tail) extend(size int) bool {
 	return true
 }
 
+// unused reports whether the memory never held an entry, of which reset clears only the length.
+func (t tail) unused() bool {
+	return !slices.ContainsFunc(t[:], func(half []byte) bool {
+		return slices.ContainsFunc(half[:min(len(half), entryPrefix+entryFixed)], func(b byte) bool { return b != 0 })
+	})
+}
+
 func (t *tail) reset() {
 	for _, half := range t {
 		clear(half[:min(len(half), terminator)])

@@ -42,6 +42,7 @@ type pairing struct {
 type station struct {
 	name string
 	disk *fakeDisk
+	tail []byte      // nil: its journal has none
 	r    *Replicated // nil: it is down
 	off  bool        // no message comes from it or reaches it
 	deaf bool        // it has no way to the cluster state
@@ -95,7 +96,7 @@ func (w *world) start(name string) {
 		}
 		return nil
 	}
-	j, err := OpenJournal("d", Options{Identity: "cluster/" + name, fs: n.disk, Log: quiet, Salvage: true, CompactAt: w.compactAt, SegmentSize: w.compactAt})
+	j, err := OpenJournal("d", Options{Identity: "cluster/" + name, fs: n.disk, Tail: n.tail, Log: quiet, Salvage: true, CompactAt: w.compactAt, SegmentSize: w.compactAt})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -122,6 +123,9 @@ func (w *world) kill(name string, power bool) {
 	d.failAt, d.cut = d.calls+1, true
 	d.mu.Unlock()
 	n.r = nil
+	if n.tail = slices.Clone(n.tail); power {
+		clear(n.tail)
+	}
 	var rng *rand.Rand
 	if !power {
 		rng = w.rng

@@ -328,13 +328,16 @@ func (p *Process) recordsReady(g state.Group) error {
 		return nil
 	}
 	err := p.store.Ready(g.ID)
+	for ; errors.Is(err, ha.ErrAwaitingStandby); err = p.store.Ready(g.ID) {
+		time.Sleep(pair.Heartbeat / 5)
+	}
 	if !errors.Is(err, ha.ErrCorrupt) {
 		return err
 	}
 	p.background(func(ctx context.Context) {
 		_, err := p.propose(ctx, state.Command{Takeover: &state.Takeover{
 			Group: g.ID, From: g.Serving, To: g.Standby(), Epoch: g.Epoch, Reason: state.Yield,
-			Evidence: "store of the active worker is new or damaged", At: time.Now().UnixMilli(),
+			Evidence: "store of the active worker is new or damaged, or lost writes in a power cut", At: time.Now().UnixMilli(),
 		}})
 		if err != nil {
 			p.log.Warn("hand a group over to its standby, since the store here is incomplete", "group", g.ID, "err", err)

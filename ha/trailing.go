@@ -1,0 +1,37 @@
+package ha
+
+import (
+	"errors"
+	"time"
+
+	"bellwether/ha/pair"
+)
+
+// A journal that has lost its tail, as by a power cut, trails: it lacks writes that were
+// acknowledged on the standby's word. If the process that gave that word still runs, the
+// standby has to take over, or a resynchronisation would delete the only copy. Otherwise the
+// journal is the better copy, since it has every synced write.
+
+// ErrAwaitingStandby is the error of Ready for at most a second, until it is known which holds.
+var ErrAwaitingStandby = errors.New("waiting to hear the standby after a power cut")
+
+// standbyTimeout is the silence after which a trailing journal serves.
+const standbyTimeout = time.Second
+
+// newSender makes this store the authority on a group.
+func (r *Replicated) newSender(now time.Time, m *member) {
+	m.send = pair.NewSender(r.clock.Now(now), m.Epoch, m.Peer != "", m.Synced, random)
+	if m.Synced {
+		m.send.Held(m.Process)
+	}
+	m.trails, r.served[m.Group] = false, true
+}
+
+// resolveTrailing serves a trailing group whose standby has restarted or is silent.
+func (r *Replicated) resolveTrailing(now time.Time, m *member) {
+	p := r.peers[m.Peer]
+	restarted := p.instance != 0 && p.instance != m.Process
+	if restarted || min(now.Sub(m.begun), now.Sub(p.heard)) >= standbyTimeout {
+		r.newSender(now, m)
+	}
+}

@@ -1,0 +1,50 @@
+package ha
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestAServerThatRestartsBeforeItsFailover(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault func(*world)
+		ready error
+	}{
+		"power cut":                   {func(w *world) { w.kill("a", true) }, ErrCorrupt},
+		"crash":                       {func(w *world) { w.kill("a", false) }, nil},
+		"shutdown":                    {func(w *world) { _ = w.nodes["a"].r.Close(); w.kill("a", true) }, nil},
+		"power cut of both":           {func(w *world) { w.kill("a", true); w.kill("b", true); w.start("b") }, nil},
+		"the standby does not return": {func(w *world) { w.kill("a", true); w.kill("b", true) }, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 1, "a", "b")
+				defer w.close()
+				a, b := w.nodes["a"], w.nodes["b"]
+				a.tail = make([]byte, 1<<16)
+				w.state[1] = &pairing{epoch: 1, serving: "a", standby: "b"}
+				w.start("a")
+				w.start("b")
+				w.awaitSync(1)
+				a.r.Put(1, "registration", nil, time.Time{}, nil)
+				time.Sleep(time.Second)
+				standby, acknowledged := b.r, make(chan error)
+				a.r.PutVolatile(1, "dialog", nil, time.Time{}, func(err error) { acknowledged <- err })
+				if err := <-acknowledged; err != nil {
+					t.Fatal(err)
+				}
+				tt.fault(w)
+				w.start("a")
+				time.Sleep(2 * standbyTimeout)
+				if err := a.r.Ready(1); !errors.Is(err, tt.ready) {
+					t.Errorf("Ready: %v, want %v", err, tt.ready)
+				}
+				if _, ok := standby.j.record(1, "dialog"); !ok {
+					t.Error("the standby has lost an acknowledged write")
+				}
+			})
+		})
+	}
+}
