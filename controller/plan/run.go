@@ -94,7 +94,7 @@ func (s Step) run(ctx context.Context, e Executor, now func(api.Outcome)) (Switc
 	case s.Switch != nil:
 		return e.Switch(ctx, *s.Switch, now)
 	case s.Command != nil:
-		return Switched{}, e.Commit(ctx, *s.Command)
+		return Switched{}, commit(ctx, e, *s.Command)
 	case s.Transfer != nil:
 		return Switched{}, e.Transfer(ctx, s.Transfer.To)
 	case s.Remove != nil:
@@ -103,4 +103,18 @@ func (s Step) run(ctx context.Context, e Executor, now func(api.Outcome)) (Switc
 		return Switched{}, e.ServeAlone(ctx, s.Alone.Worker, s.Alone.On)
 	}
 	return Switched{}, nil
+}
+
+// commit commits the command of a step. A service address returns to its node by itself once
+// earlier steps have brought the node's groups home, and then need not be moved.
+func commit(ctx context.Context, e Executor, c state.Command) error {
+	err := e.Commit(ctx, c)
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Code == api.Conflict && c.MoveAddress != nil {
+		node := c.MoveAddress.Node
+		stay := &state.MoveAddress{Node: node, From: node, To: node} // is refused unless the address is there
+		if node != c.MoveAddress.From && e.Commit(ctx, state.Command{MoveAddress: stay}) == nil {
+			return nil
+		}
+	}
+	return err
 }
