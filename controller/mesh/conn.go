@@ -30,6 +30,7 @@ type tracked struct {
 	timer *time.Timer // guarded by mesh.mu; nil: it does not end by itself
 	hop   string      // the member that the stream leads to directly, "": none, or not certain
 	round string      // the member that it leads to round by another one
+	relay string      // that other one; guarded by mesh.mu
 }
 
 func (m *Mesh) track(raw net.Conn, hop, round string) (*tracked, error) {

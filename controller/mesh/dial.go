@@ -62,6 +62,9 @@ func (m *Mesh) dialVia(ctx context.Context, via, node, alpn string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
+	m.mu.Lock()
+	tc.relay = via
+	m.mu.Unlock()
 	return m.shake(ctx, tc, node, alpn)
 }
 

@@ -49,6 +49,7 @@ type Member struct {
 type way struct {
 	m          *Mesh
 	node, addr string
+	silent     atomic.Bool // it answers by no way
 	began      time.Time
 
 	mu      sync.Mutex
@@ -91,7 +92,7 @@ func (m *Mesh) Ways() map[string]string {
 	return all
 }
 
-// Turned has a value when Ways has changed since it was last received from. It
+// Turned has a value when Ways has changed, or Silent has grown, since it was last received from. It
 // is for one receiver.
 func (m *Mesh) Turned() <-chan struct{} { return m.turned }
 
@@ -190,7 +191,9 @@ func (w *way) run(ctx context.Context) {
 		}
 		w.probe(ctx, w.choice.doubtful(now))
 		period = w.choice.period(now)
+		silent := !w.choice.answers(now)
 		w.mu.Unlock()
+		w.noteSilence(silent)
 		if changed {
 			w.turned(via)
 		}

@@ -159,7 +159,8 @@ type PromiseMsg struct {
 
 // WaysMsg says which nodes are reached by way of another one, and by which.
 type WaysMsg struct {
-	Ways map[string]string `cbor:"1,keyasint"`
+	Ways   map[string]string `cbor:"1,keyasint"`
+	Silent []string          `cbor:"2,keyasint,omitempty"` // nodes that answer by no way
 }
 
 // OverloadMsg says what a worker process refuses for the moment.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ var errRelayed = errors.New("relayed")
 // process have, as by a firewall.
 type ways struct {
 	steer func(ways map[string]string)
+	leave func(relay string)
 
 	mu        sync.Mutex // held while steer is called
 	told, own map[string]string
@@ -44,6 +46,15 @@ func (w *ways) set(node, via string) {
 	}
 	w.own[node] = via
 	w.apply()
+}
+
+// avoid ends this process's detours through a silent node.
+func (w *ways) avoid(relay string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.own, func(_, via string) bool { return via == relay })
+	w.apply()
+	w.leave(relay)
 }
 
 func (w *ways) apply() {
@@ -78,8 +89,10 @@ func (d *detour) after(linked bool, err error) {
 	for _, f := range d.links.fronts() {
 		linkedNodes = append(linkedNodes, f.node)
 	}
-	for _, via := range append(linkedNodes, d.links.order...) { // a link to the relay may be about to return
-		if via != own && via != d.node && !d.links.cut(via) {
+	relays := append(linkedNodes, d.links.order...) // a link to the relay may be about to return
+	// A relay that is itself reached by a detour comes last: the cause may have ended a minute ago.
+	for _, via := range append(slices.DeleteFunc(slices.Clone(relays), d.links.cut), relays...) {
+		if via != own && via != d.node {
 			d.links.ways.set(d.node, via)
 			d.timer = time.AfterFunc(detourFor, func() { d.links.ways.set(d.node, "") })
 			return

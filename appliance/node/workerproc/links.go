@@ -49,6 +49,8 @@ type links struct {
 	mu   sync.Mutex
 	up   map[string]*front // by node
 	feed *front            // feeds the copy of the state; nil: nobody does
+
+	ownStill bool // outlives a link: the kernel accepts connections for a front that stands still
 }
 
 // front is a front process that is linked: by Conn for SIP and what belongs to
@@ -315,6 +317,7 @@ func dialer(on machine.Machine, cfg *config.Config, m *mesh.Mesh) func(ctx conte
 func (l *links) greet(f *front) {
 	l.mu.Lock()
 	l.up[f.node] = f
+	f.still = l.ownStill && f.node == l.p.cfg.Node.Name
 	l.refeed()
 	l.mu.Unlock()
 	select {
@@ -391,6 +394,9 @@ func (p *Process) Notify(c *link.Conn, method string, payload []byte) {
 		var m rpc.WaysMsg
 		if err = rpc.Decode(payload, &m); err == nil && p.links.nodeOf(c) == p.cfg.Node.Name {
 			p.links.ways.tell(m.Ways)
+			for _, node := range m.Silent {
+				p.links.ways.avoid(node)
+			}
 		}
 	case rpc.FlowGone:
 		var m rpc.FlowGoneMsg

@@ -231,7 +231,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)
 	p.retained = newRetained(p.trace)
-	p.links = &links{p: p, dial: dialer(o.Machine, cfg, o.Dialer), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer}, up: map[string]*front{}}
+	p.links = &links{p: p, dial: dialer(o.Machine, cfg, o.Dialer), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer, leave: o.Dialer.LeaveRelay}, up: map[string]*front{}}
 	for _, c := range cfg.Cluster.Controllers {
 		if c.Name == cfg.Node.Name {
 			p.links.order = slices.Insert(p.links.order, 0, c.Name)

@@ -17,7 +17,11 @@ const stillAfter = 5
 // cannot tell that from one that is busy, or cut off from it alone.
 func (l *links) watch(ctx context.Context, f *front) {
 	answered := make(chan struct{}, 1)
-	for owed, tick := 0, cadence.After(lease.RenewEvery); ; {
+	owed := 0
+	if l.ownStandsStill() {
+		owed = stillAfter
+	}
+	for tick := cadence.After(lease.RenewEvery); ; {
 		select {
 		case <-f.Done():
 			return
@@ -36,7 +40,7 @@ func (l *links) watch(ctx context.Context, f *front) {
 		}
 		l.mu.Lock()
 		if still := owed > stillAfter; still != f.still {
-			f.still = still
+			f.still, l.ownStill = still, still
 			l.refeed()
 		}
 		l.mu.Unlock()
