@@ -43,6 +43,9 @@ var (
 	errNoPong         = errors.New("no answer to the keep-alive")
 )
 
+// ErrConnectionLost ends a request whose connection broke.
+var ErrConnectionLost = errConnectionLost
+
 // dialer connects to an address from one of the phone's.
 type dialer func(ctx context.Context, from, to netip.AddrPort) (net.Conn, error)
 

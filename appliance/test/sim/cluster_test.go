@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -226,6 +227,11 @@ func (c *cluster) complete(st api.Status) error {
 	for _, n := range st.Nodes {
 		if !n.Connected || !n.Votes {
 			return fmt.Errorf("controller %s has no vote", n.Name)
+		}
+		// Its return would be a second fault for the phones on TCP.
+		home := func(w api.Worker) bool { return w.ID == "p"+n.Name[1:] && w.Serving == w.ID }
+		if n.Holder != "" && n.Holder != n.Name && slices.ContainsFunc(st.Workers, home) {
+			return fmt.Errorf("the address of %s has yet to return to its P-CSCF", n.Name)
 		}
 	}
 	if c.nodes > 1 {

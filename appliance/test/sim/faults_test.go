@@ -2,14 +2,17 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
 
+	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
+	"bellwether/controller/failover"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 )
@@ -35,7 +38,7 @@ const (
 
 var faults = []fault{
 	{"worker killed", true, func(s *scene) { s.judge("killed", s.orRestart(handover), func() { s.a.kill(worker) }) }},
-	{"front killed", true, func(s *scene) { s.judge("killed", s.orRestart(leaseEnd), func() { s.a.kill(front) }) }},
+	{"front killed", true, (*scene).killFront},
 	{"node killed", false, func(s *scene) { s.powerCut(s.a) }},
 	{"leader killed", false, func(s *scene) { s.powerCut(s.leader()) }},
 	{"node stopped", false, (*scene).stopNode},
@@ -74,6 +77,8 @@ var faults = []fault{
 	{"Raft log stalled", false, func(s *scene) { s.breakDisk(s.a, raftLog, virtual.DiskFault{Stalled: true}) }},
 	{"Raft log of the leader stalled", false, func(s *scene) { s.breakDisk(s.leader(), raftLog, virtual.DiskFault{Stalled: true}) }},
 	{"leader killed on slow disks", false, (*scene).slowElection},
+
+	{"worker cut from one front, then from the other", false, (*scene).moveFilter},
 }
 
 // orRestart is a bound for three nodes. A lone node has to wait for its supervisor.
@@ -82,6 +87,23 @@ func (s *scene) orRestart(bound time.Duration) time.Duration {
 		return restart
 	}
 	return bound
+}
+
+func (s *scene) killFront() {
+	bound := leaseEnd
+	if s.suffered > 0 { // the supervisor may pause until the address has moved
+		bound += failover.FrontAlone
+	}
+	s.judge("killed", s.orRestart(bound), func() { s.a.kill(front) })
+}
+
+// moveFilter needs as a relay the node that a worker process has just had a detour to.
+func (s *scene) moveFilter() {
+	for _, n := range s.all {
+		if n != s.a {
+			s.cutLink(linkEnd, func() { s.filter(s.a, n) })
+		}
+	}
 }
 
 func (s *scene) powerCut(n *node) {
@@ -251,7 +273,7 @@ func (s *scene) killRelay() {
 	s.net.Restore()
 	time.Sleep(4 * time.Second) // new connections go directly again
 	relay := s.all[slices.IndexFunc(s.all, func(n *node) bool { return n != s.a && n != s.b })]
-	s.judge("power off", linkEnd, relay.powerOff)
+	s.judge("power off", leaseEnd, relay.powerOff)
 	relay.boot()
 }
 
@@ -305,7 +327,11 @@ func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 	s.judge("broken", diskStall, func() {
 		n.setDisk(folder, f)
 		if folder == journal { // a disk shows its fault at the next write
-			s.must(s.crowd.Register(s.t.Context()))
+			err := s.crowd.Register(s.t.Context())
+			if errors.Is(err, phone.ErrConnectionLost) { // an address has followed its groups
+				err = s.crowd.Register(s.t.Context())
+			}
+			s.must(err)
 			return
 		}
 		ctx, cancel := context.WithTimeout(s.t.Context(), 2*diskStall)

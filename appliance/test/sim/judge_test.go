@@ -85,16 +85,12 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	}
 }
 
-// allowance is what chance and earlier faults add to the bound of a step, during which
+// allowance is what chance adds to the bound of a step, during which
 // Raft went through so many terms.
 func (s *scene) allowance(terms int) (d time.Duration) {
 	// A split vote is repeated after up to 300 ms, and each further one after twice as long.
 	for split := range min(terms-1, 3) {
 		d += 300 * ms << split
-	}
-	// For two minutes after a fault, a worker's link may be relayed by the node that fails now.
-	if s.suffered > 0 {
-		d += linkEnd
 	}
 	return d
 }

@@ -37,6 +37,7 @@ type segment struct {
 	fin  bool
 	due  time.Time
 	held bool // written by a frozen process
+	left bool // the host had its address for the first transmission
 }
 
 func (c *conn) Write(b []byte) (int, error) {
@@ -55,6 +56,7 @@ func (c *conn) Write(b []byte) (int, error) {
 
 func (c *conn) send(s segment) {
 	s.due, s.held = time.Now().Add(c.p.net.delay(c.p.host, c.peer.p.host)), c.p.frozen()
+	s.left = !s.held && c.rto == 0 && c.p.host.has(c.local.Addr())
 	c.unsent = append(c.unsent, s)
 	c.transmit()
 }
@@ -92,7 +94,8 @@ func (c *conn) transmitAfter(d time.Duration) {
 func (c *conn) deliver(s segment) bool {
 	n, from, peer := c.p.net, c.p.host, c.peer
 	h := n.route(from, peer.local.Addr())
-	if h == nil || !from.has(c.local.Addr()) || c.p.filtered(h) || peer.p.filtered(from) {
+	addressed := from.has(c.local.Addr()) || s.left && c.rto == 0
+	if h == nil || !addressed || c.p.filtered(h) || peer.p.filtered(from) {
 		return false
 	}
 	if h != peer.p.host || peer.broken != nil || peer.closed && len(peer.unsent) == 0 {
