@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"cmp"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -28,7 +29,7 @@ type client struct {
 func (c *client) start() {
 	l := c.layer
 	c.enlist()
-	c.again = l.follows()
+	c.again = l.follows() && (l.cfg.Recovery < 0 || l.env.Now().Sub(cmp.Or(l.cfg.Since, l.started)) <= 64*l.cfg.T1)
 	sure := c.to.Reliable() && !c.revived()
 	if !sure {
 		c.interval = l.cfg.T1

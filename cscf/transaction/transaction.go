@@ -85,6 +85,9 @@ type Config struct {
 	// 64*T1 (for ever if Recovery is negative) may belong to an INVITE of
 	// theirs, see Heir.
 	Inherits bool
+	// Since is when the engine began to serve, if that was before the layer was made. A
+	// request that comes more than 64*T1 later is no retransmission of one to a predecessor.
+	Since time.Time
 	// Promiseless layers have no successor that knows what they did, as any may
 	// carry on for any other without a word. So they promise nothing of their
 	// own: 100 goes upstream when the next hop has answered, the 200 to a CANCEL

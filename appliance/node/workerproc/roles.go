@@ -46,7 +46,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 			}, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing, Waiting: p.shares,
 			Token:    sealer.Seal(token.Token{Mode: token.Via, Group: g.ID}),
 			Secret:   secretFor(st.Secret(), "branch"),
-			Inherits: p.follows(g),
+			Inherits: p.follows(g), Since: time.Now(),
 			Alike: func(group uint32) bool {
 				g, _ := p.State().Group(group)
 				return g.Kind.Is(state.Balanced)

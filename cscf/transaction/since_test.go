@@ -1,0 +1,21 @@
+package transaction
+
+import (
+	"testing"
+	"time"
+)
+
+func TestANewLayerLongAfterATakeoverRetransmitsUntilTimerB(t *testing.T) {
+	cfg := testConfig
+	cfg.Inherits, cfg.Since = true, time.Unix(0, 0)
+	simulate(t, cfg, func(w *world) {
+		w.request = to(bob)
+		w.receive(tina, call{}.String())
+		w.sleep(4 * time.Second)
+		w.forget()
+		w.sleep(12 * time.Second)
+		w.expect(`
+			7.5 > bob INVITE
+			15.5 > bob INVITE`)
+	})
+}
