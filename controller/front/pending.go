@@ -71,14 +71,35 @@ func (p *pending) key(conn uint64, m *sipmsg.Message) (uint64, bool) {
 	return h.Sum64(), true
 }
 
-// add keeps a copy of a message that was handed over.
-func (p *pending) add(s *link.SIP, m *sipmsg.Message, now time.Time) {
+// deliverNew delivers a message for the first time, and keeps a copy if it came over a
+// connection. The copy comes first, because the worker may answer or be replaced before
+// deliver returns. m is the parsed message, or nil.
+func (f *Front) deliverNew(s *link.SIP, m *sipmsg.Message) loss {
+	if !s.Flow.Transport.Reliable() {
+		return f.deliver(s)
+	}
+	if m == nil {
+		var err error
+		if m, err = sipmsg.Parse(s.Raw); err != nil {
+			return loss{lost: true, cause: Malformed}
+		}
+	}
+	kept := f.pending.add(s, m, time.Now())
+	l := f.deliver(s)
+	if l.lost && kept != nil {
+		f.pending.remove(kept)
+	}
+	return l
+}
+
+// add keeps a copy of a message, and returns nil if the message needs none.
+func (p *pending) add(s *link.SIP, m *sipmsg.Message, now time.Time) *pendingMessage {
 	if m.IsRequest() && m.Method() == "ACK" || !m.IsRequest() && m.Status() < 200 {
-		return
+		return nil
 	}
 	key, ok := p.key(s.Flow.Conn, m)
 	if !ok {
-		return
+		return nil
 	}
 	r := &pendingMessage{SIP: *s, key: key, until: now.Add(pendingFor)}
 	r.Raw = bytes.Clone(s.Raw)
@@ -99,6 +120,16 @@ func (p *pending) add(s *link.SIP, m *sipmsg.Message, now time.Time) {
 		}
 		p.order[0] = nil
 		p.order = p.order[1:]
+	}
+	return r
+}
+
+// remove undoes add for a message that could not be delivered.
+func (p *pending) remove(r *pendingMessage) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !r.gone {
+		p.drop(r)
 	}
 }
 

@@ -207,9 +207,8 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 				r.claim(k, d.Group)
 			}
 		}
-		l := r.deliver(&r.frame)
+		l := r.deliverNew(&r.frame, &r.msg)
 		if r.stream != nil && !l.lost {
-			r.pending.add(&r.frame, &r.msg, r.now)
 			r.stream.noteSetup(&r.msg, r.now)
 		}
 		r.frame.Raw = nil

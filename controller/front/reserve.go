@@ -161,7 +161,7 @@ func (f *Front) resolve(aor string, placed state.Placement) {
 			if group != 0 {
 				s.To, l.cause = group, LinkFull
 				if c := f.routed(f.cluster.State()).conns[group]; c == nil || c.Fill() < link.Crowded { // as in admit
-					l = f.deliver(s)
+					l = f.deliverNew(s, nil)
 				}
 			}
 			f.count.lose(l)
