@@ -50,6 +50,17 @@ func (t *Talk) HangUp() { t.leave() }
 // FarEnded is closed when the far end has hung up.
 func (t *Talk) FarEnded() <-chan struct{} { return t.call.hungUp }
 
+// RTPReceived returns the number of RTP packets received so far, and 0 after the call.
+func (t *Talk) RTPReceived() uint64 {
+	c := t.call
+	c.audioMu.Lock()
+	defer c.audioMu.Unlock()
+	if c.audio == nil || c.audio.session == nil {
+		return 0
+	}
+	return c.audio.session.Stats().Received
+}
+
 // change sends a re-INVITE (RFC 3261 §14.1) and follows the answer.
 func (t *Talk) change(ctx context.Context, direction string) error {
 	c, p := t.call, t.call.p

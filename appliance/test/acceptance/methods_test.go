@@ -209,6 +209,12 @@ func TestCallsGoOnWhileTheMethodChanges(t *testing.T) {
 		}
 	}
 	for _, k := range talks {
+		eventually(t, 10*time.Second, func() string { // hold and resume can take less than one packet's time
+			if k.RTPReceived() == 0 {
+				return "no RTP arrives from " + k.Peer
+			}
+			return ""
+		})
 		k.HangUp()
 	}
 	for range talks {
