@@ -75,7 +75,8 @@ func TestAMemberWhoseDiskIsNotInOrderEnds(t *testing.T) {
 				gates[cfg.Node] = g
 				cfg.logStore = func(l raft.LogStore) raft.LogStore { g.LogStore = l; return g }
 				cfg.OnStall = func() { stalled <- cfg.Node }
-				cfg.watchPeriod, cfg.stallTime, cfg.diskTime = 50*time.Millisecond, 500*time.Millisecond, 500*time.Millisecond
+				// The real limits: on a busy machine, shorter ones also end a member with a healthy disk.
+				cfg.watchPeriod, cfg.stallTime, cfg.diskTime = 50*time.Millisecond, stallTime, diskTime
 			})
 			victim := c.leader().cfg.Node
 			if !tt.leads {
