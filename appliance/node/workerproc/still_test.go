@@ -53,3 +53,27 @@ func TestAnIdleProcessOnlyAsksItsOwnFrontForTheLease(t *testing.T) {
 		}
 	})
 }
+
+// The kernel accepts connections for a frozen front, so a new link proves nothing.
+func TestAStalledOwnFrontStaysStalledOnANewLink(t *testing.T) {
+	pairOf(t, func(t *testing.T, c *two) {
+		thaw := make(chan struct{})
+		defer close(thaw)
+		c.mu.Lock()
+		c.still = map[string]chan struct{}{"n1": thaw}
+		c.mu.Unlock()
+		sleep(time.Second)
+		links := c.procs["n1"].links
+		old := links.front("n1")
+		old.Close()
+		sleep(400 * time.Millisecond)
+		if f := links.front("n1"); f == nil || f == old {
+			t.Fatal("there is no new link")
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if !c.renewed["n1"].FrontStill {
+			t.Error("the leader is told that the front runs")
+		}
+	})
+}
