@@ -62,8 +62,8 @@ var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 // account is what the ring has of a user.
 type account struct {
 	aor       string
-	password  Password // nil: the user is no subscriber
-	ofCluster bool     // the password is the cluster's
+	password  []byte // an encoded Password; nil: the user is no subscriber
+	ofCluster bool   // the password is the cluster's
 	contacts  []registration.Contact
 	records   []kv.Record
 }
@@ -72,11 +72,9 @@ type account struct {
 func readAccount(aor string, records []kv.Record) account {
 	a, now := account{aor: aor, records: records}, time.Now()
 	for _, r := range records {
-		var c storedContact
 		if r.Name == clusterPasswordName || r.Name == passwordName && !a.ofCluster {
-			a.password, a.ofCluster = nil, r.Name == clusterPasswordName
-			_ = decoding.Unmarshal(r.Value, &a.password)
-		} else if strings.HasPrefix(r.Name, contactPrefix) && decoding.Unmarshal(r.Value, &c) == nil {
+			a.password, a.ofCluster = r.Value, r.Name == clusterPasswordName
+		} else if c := (storedContact{}); strings.HasPrefix(r.Name, contactPrefix) && decoding.Unmarshal(r.Value, &c) == nil {
 			a.contacts = append(a.contacts, registration.Contact{
 				URI: c.URI, Params: c.Params, Q: c.Q, CallID: c.CallID, CSeq: c.CSeq, Path: []string{c.Path}, Outbound: c.Outbound,
 				Expires: now.Add(r.TTL), Since: now.Add(r.TTL - c.Lifetime),

@@ -52,12 +52,14 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 	source := flow.Remote.String() // a nonce proves that the phone receives there
 	c, answered := p.credentials(m, answer)
 	now := time.Now()
+	var password Password
+	_ = decoding.Unmarshal(a.password, &password) // without one no answer is right
 	if answered {
 		uses := p.uses[a.aor]
 		if uses == nil {
 			uses = new(digest.Uses)
 		}
-		switch verdict := p.digest.CheckFrom(source, c, m.Method(), a.password[c.Algorithm][c.Username], uses, now); {
+		switch verdict := p.digest.CheckFrom(source, c, m.Method(), password[c.Algorithm][c.Username], uses, now); {
 		case verdict == digest.Right:
 			p.uses[a.aor] = uses
 			return true
@@ -71,7 +73,7 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 		}
 	}
 	agent, _ := m.Value(sipmsg.UserAgent)
-	offered := digest.Offered(agent, func(alg digest.Algorithm) bool { return a.password == nil || a.password[alg] != nil })
+	offered := digest.Offered(agent, func(alg digest.Algorithm) bool { return password == nil || password[alg] != nil })
 	r.ReplyStateless(status, "", func(resp *sipmsg.Message) {
 		for _, v := range p.digest.ChallengesFor(source, p.cfg.Home.Domain, offered, answered, now) {
 			resp.Add(challenge, v)

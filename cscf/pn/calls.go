@@ -123,9 +123,6 @@ func (c *Calls) answered(invite, resp *sipmsg.Message, caller, callee, pn string
 
 // bye ends the record of a BYE's dialog, if it is here.
 func (c *Calls) bye(m *sipmsg.Message, now time.Time) {
-	if c == nil {
-		return
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.end(dialogID(m.CallID(), m.FromTag(), m.ToTag()), cdr.Caller, now)

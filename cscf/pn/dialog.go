@@ -48,7 +48,9 @@ func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
 			return
 		}
 	}
-	if !p.toRecordedFlow(j, m) {
+	if routed {
+		p.toFlow(j, m, recorded)
+	} else {
 		p.refuseStranger(j, inDialog)
 	}
 }

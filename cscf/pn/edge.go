@@ -46,7 +46,7 @@ func (u user) Request(r *transaction.Request) {
 		}
 	}
 	now := time.Now()
-	if m.Method() == "BYE" && u.followsDialog(m) {
+	if m.Method() == "BYE" && u.calls != nil && u.followsDialog(m) {
 		u.calls.bye(m, now)
 	}
 	u.route(&job{r: r, start: now}, m)
@@ -79,12 +79,13 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 // ring. It reports false for a request that may not enter.
 func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	var tokens []string
+	scope := scopeOf(m)
 	for entry := range m.Elements(sipmsg.Route) {
-		if _, ok := p.sealer.open(scopeOf(m), entry); ok {
+		if _, ok := p.sealer.open(scope, entry); ok {
 			tokens = append(tokens, entry)
 		}
 	}
-	secure, own := m.Secure(), p.tokenOf(m, f)
+	secure := m.Secure()
 	m.Remove(sipmsg.Route)
 	m.Remove(sipmsg.Path)
 	switch {
@@ -92,17 +93,17 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
 		if m.Method() == "NOTIFY" { // which may form the dialog (RFC 6665 §4.3)
-			m.Set(sipmsg.RecordRoute, p.entry(scopeOf(m), own, secure))
+			m.Set(sipmsg.RecordRoute, p.entry(scope, p.tokenOf(m, f), secure))
 		}
 	case secure && f.Transport != sipmsg.TLS:
 		return false
 	case m.Method() == "REGISTER":
-		m.Add(sipmsg.Path, p.entry(pathScope, own, false))
+		m.Add(sipmsg.Path, p.entry(pathScope, p.tokenOf(m, f), false))
 		p.setStage(m, registrar)
 	case m.Method() == "ACK": // which cannot be challenged
 		p.setStage(m, inDialog)
 	default:
-		m.Push(sipmsg.RecordRoute, p.entry(scopeOf(m), own, secure))
+		m.Push(sipmsg.RecordRoute, p.entry(scope, p.tokenOf(m, f), secure))
 		p.setStage(m, originating)
 	}
 	return true
@@ -112,6 +113,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 // result is false if the flow is gone.
 func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	if t.PN != p.self && !p.ring.IsDown(t.PN) {
+		m.Set(sipmsg.Route, p.entry(scopeOf(m), t, false))
 		return p.peerOf(t.PN), true
 	}
 	// A phone without a NAT takes the datagrams of another PN, and some NATs let them in.
@@ -126,13 +128,21 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	for _, h := range []sipmsg.Header{sipmsg.Route, sipmsg.Authorization, sipmsg.ProxyAuthorization} {
 		m.Remove(h)
 	}
-	routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
-	caller, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
-	if direct := caller.Direct && t.Direct && len(routes) == 1 && p.calls == nil; direct || m.ToTag() != "" && m.Method() != "NOTIFY" {
+	if m.ToTag() != "" && m.Method() != "NOTIFY" || t.Direct && p.calls == nil && p.fromDirectPhone(m) {
 		m.Remove(sipmsg.RecordRoute) // the dialog has its route set, or needs no PN
 	} else {
 		t.PN = p.self
 		m.Push(sipmsg.RecordRoute, p.entry(scopeOf(m), t, m.Secure()))
 	}
 	return transaction.Peer{Flow: flow}, true
+}
+
+// fromDirectPhone reports whether a request comes straight from a phone without a NAT.
+func (p *PN) fromDirectPhone(m *sipmsg.Message) bool {
+	routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
+	if len(routes) != 1 {
+		return false
+	}
+	caller, _ := p.sealer.open(scopeOf(m), routes[0])
+	return caller.Direct
 }

@@ -37,6 +37,7 @@ import (
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/timers"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
@@ -74,7 +75,8 @@ type PN struct {
 	ring    *overlay.Overlay
 	sockets *sockets
 	guard   *guard.Guard
-	sealer  sealer
+	sealer  *sealer
+	timers  *timers.Wheel
 	digest  *digest.Server
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -103,7 +105,7 @@ type PN struct {
 func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p := &PN{
 		cfg: cfg, self: cfg.Ring.Self, public: netip.AddrPortFrom(cmp.Or(cfg.Public, cfg.SIP.Addr()), cfg.SIP.Port()),
-		guard: guard.New(guard.Default()), sealer: sealer{cfg.Secret}, wake: make(chan struct{}, 1),
+		guard: guard.New(guard.Default()), sealer: newSealer(cfg.Secret), timers: timers.New(), wake: make(chan struct{}, 1),
 		// The counts of nonces are in memory, so a nonce is good only in this run of this PN.
 		digest: digest.NewServer(digest.Config{Secret: cfg.Secret, Server: mathrand.Uint32()}),
 		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
@@ -173,13 +175,13 @@ func (p *PN) post(fn func()) {
 }
 
 func (p *PN) after(d time.Duration, fn func()) (stop func()) {
-	t := time.AfterFunc(d, func() { p.post(fn) })
-	return func() { t.Stop() }
+	return p.timers.AfterIn(env{p}, d, fn)
 }
 
 func (p *PN) run() {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+	var events []func()
 	for seconds := 0; ; {
 		select {
 		case <-p.ctx.Done():
@@ -192,12 +194,12 @@ func (p *PN) run() {
 		case <-p.wake:
 		}
 		p.mu.Lock()
-		events := p.events
-		p.events = nil
+		events, p.events = p.events, events[:0]
 		p.mu.Unlock()
 		for _, fn := range events {
 			fn()
 		}
+		clear(events)
 	}
 }
 

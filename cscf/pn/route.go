@@ -2,8 +2,8 @@ package pn
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"bellwether/cscf/diversion"
@@ -52,7 +52,7 @@ func (p *PN) refuse(j *job, status int) {
 func (p *PN) setStage(m *sipmsg.Message, s stage) {
 	hops, _ := m.MaxForwards()
 	m.Pop(sipmsg.Route)
-	m.Push(sipmsg.Route, fmt.Sprintf("<sip:%s@%s;lr;hops=%d>", s, p.cfg.Home.Domain, hops))
+	m.Push(sipmsg.Route, "<sip:"+string(s)+"@"+p.cfg.Home.Domain+";lr;hops="+strconv.Itoa(hops)+">")
 }
 
 // findResponsiblePN finds the PN that owns a user. done runs on this PN's goroutine.
@@ -65,16 +65,14 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	if j.r != nil && j.r.Finished() {
 		return
 	}
-	if t, ok := p.flowOf(m); ok {
-		p.toFlow(j, m, t)
-		return
-	}
 	route, _ := m.TopRoute()
 	u, _ := sipmsg.ParseURI(route.URI)
 	s := stage(u.User)
 	name := p.userOf(s, m)
 	if name == "" {
-		if !p.toRecordedFlow(j, m) {
+		if t, ok := p.flowOf(m); ok {
+			p.toFlow(j, m, t)
+		} else if !p.toRecordedFlow(j, m) {
 			p.refuseStranger(j, s)
 		}
 		return
@@ -215,7 +213,6 @@ func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Tar
 		for _, h := range group {
 			next := m.Clone()
 			next.SetRequestURI(h.uri)
-			next.Set(sipmsg.Route, p.entry(scopeOf(m), h.flow, false))
 			if to, ok := p.deliver(next, h.flow); ok {
 				targets = append(targets, transaction.Target{Message: next, To: to})
 			}

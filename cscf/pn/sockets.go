@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"bellwether/controller/guard"
+	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -33,6 +34,10 @@ type sockets struct {
 	listeners map[sipmsg.Transport]net.Listener
 	waiting   chan struct{} // a place for each message that the PN has not handled yet
 	wg        sync.WaitGroup
+	reader    *wire.Reader
+
+	writeMu sync.Mutex
+	writer  *wire.Writer
 
 	mu        sync.Mutex
 	flows     map[sipmsg.Flow]*registered
@@ -58,6 +63,8 @@ func listen(p *PN) (_ *sockets, err error) {
 		return nil, fmt.Errorf("open the SIP port: %w", err)
 	}
 	_ = s.udp.SetReadBuffer(4 << 20) // the kernel may grant less
+	raw, _ := s.udp.SyscallConn()    // fails for nil only
+	s.reader, s.writer = wire.NewReader(raw), wire.NewWriter(raw)
 	for _, t := range []sipmsg.Transport{sipmsg.TCP, sipmsg.TLS} {
 		if t == sipmsg.TLS && p.cfg.TLS == nil {
 			continue
@@ -96,13 +103,15 @@ func (s *sockets) close() {
 func unmapped(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 
 func (s *sockets) readUDP() {
-	for buf := make([]byte, sipmsg.MaxSize); ; {
-		n, from, err := s.udp.ReadFromUDPAddrPort(buf)
+	for {
+		batch, err := s.reader.Read()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err == nil && len(bytes.Trim(buf[:n], "\r\n\x00 ")) > 0 { // else a keep-alive
-			s.receive(sipmsg.Flow{Transport: sipmsg.UDP, Remote: unmapped(from)}, buf[:n])
+		for _, d := range batch {
+			if len(bytes.TrimLeft(d.Bytes, "\r\n\x00 ")) > 0 { // else a keep-alive
+				s.receive(sipmsg.Flow{Transport: sipmsg.UDP, Remote: d.Peer}, d.Bytes)
+			}
 		}
 	}
 }
@@ -170,7 +179,9 @@ func (s *sockets) has(f sipmsg.Flow) bool {
 // send does not block. It reports false if the flow is gone.
 func (s *sockets) send(f sipmsg.Flow, raw []byte) bool {
 	if f.Transport == sipmsg.UDP {
-		_, _ = s.udp.WriteToUDPAddrPort(raw, f.Remote) // an error is a lost datagram
+		s.writeMu.Lock()
+		defer s.writeMu.Unlock()
+		_, _ = s.writer.Write([]wire.Datagram{{Bytes: raw, Peer: f.Remote}}, true) // an error is a lost datagram
 		return true
 	}
 	s.mu.Lock()

@@ -4,8 +4,10 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base32"
+	"hash"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -28,7 +30,13 @@ type flowToken struct {
 }
 
 // sealer signs tokens, each for one scope: a dialog, or pathScope.
-type sealer struct{ secret []byte }
+type sealer struct {
+	mu      sync.Mutex
+	hmac    hash.Hash
+	scratch []byte
+}
+
+func newSealer(secret []byte) *sealer { return &sealer{hmac: hmac.New(sha256.New, secret)} }
 
 const (
 	// pathScope is that of no dialog, so the token of a registration opens none.
@@ -40,36 +48,46 @@ const (
 
 // scopeOf is equal for the requests of a dialog in both directions.
 func scopeOf(m *sipmsg.Message) string {
-	var parties []string
-	for _, h := range []sipmsg.Header{sipmsg.From, sipmsg.To} {
+	var parties [2]string
+	for i, h := range []sipmsg.Header{sipmsg.From, sipmsg.To} {
 		a, _ := sipmsg.ParseNameAddr(top(m, h))
 		u, _ := sipmsg.ParseURI(a.URI)
-		parties = append(parties, u.AOR())
+		parties[i] = u.AOR()
 	}
 	return m.CallID() + " " + min(parties[0], parties[1]) + " " + max(parties[0], parties[1])
 }
 
 var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-func (s sealer) mac(scope string, b []byte) []byte {
-	h := hmac.New(sha256.New, s.secret)
-	h.Write([]byte("pn flow " + scope + "\x00"))
-	h.Write(b)
-	return h.Sum(nil)[:macSize]
+func (s *sealer) mac(scope string, b []byte) [macSize]byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	signed := append(append(s.scratch[:0], "pn flow "...), scope...)
+	signed = append(append(signed, 0), b...)
+	s.hmac.Reset()
+	s.hmac.Write(signed)
+	s.scratch = s.hmac.Sum(signed[:0])
+	return [macSize]byte(s.scratch)
 }
 
-func (s sealer) seal(scope string, t flowToken) string {
+func (s *sealer) seal(scope string, t flowToken) string {
 	t.Expires = time.Now().Add(tokenLifetime).UnixMicro()
 	b, _ := cbor.Marshal(t) // its types always encode
-	return tokenEncoding.EncodeToString(append(s.mac(scope, b), b...))
+	mac := s.mac(scope, b)
+	return tokenEncoding.EncodeToString(append(mac[:], b...))
 }
 
 // open reads the token in an entry of Route, Record-Route or Path.
-func (s sealer) open(scope, entry string) (t flowToken, ok bool) {
+func (s *sealer) open(scope, entry string) (flowToken, bool) {
 	a, _ := sipmsg.ParseNameAddr(entry)
 	u, _ := sipmsg.ParseURI(a.URI)
 	b, err := tokenEncoding.DecodeString(strings.ToLower(u.User))
-	ok = err == nil && len(b) > macSize && hmac.Equal(b[:macSize], s.mac(scope, b[macSize:])) && cbor.Unmarshal(b[macSize:], &t) == nil
+	if err != nil || len(b) <= macSize {
+		return flowToken{}, false
+	}
+	var t flowToken
+	mac := s.mac(scope, b[macSize:])
+	ok := hmac.Equal(b[:macSize], mac[:]) && cbor.Unmarshal(b[macSize:], &t) == nil
 	return t, ok && (scope == pathScope || time.Now().UnixMicro() < t.Expires)
 }
 

@@ -182,7 +182,7 @@ func (c core) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error
 // After runs fn after d, or a little later (see timers), on a goroutine of its own,
 // unless the process has ended.
 func (c core) After(d time.Duration, fn func()) (stop func()) {
-	return c.e.p.timers.after(d, func() {
+	return c.e.p.timers.After(d, func() {
 		if c.e.p.ctx.Err() == nil {
 			go fn()
 		}

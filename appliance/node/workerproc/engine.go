@@ -173,7 +173,7 @@ func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
 }
 
 func (v *shardEnv) After(d time.Duration, fn func()) (stop func()) {
-	return v.e.p.timers.afterIn(v, d, fn)
+	return v.e.p.timers.AfterIn(v, d, fn)
 }
 
 func (v *shardEnv) Post(fn func()) { v.e.p.router.Post(v.shard, event{eng: v.e, fn: fn}) }

@@ -64,6 +64,7 @@ import (
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/failure"
 	"bellwether/cscf/role"
+	"bellwether/cscf/timers"
 	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -97,7 +98,7 @@ type Process struct {
 	state   *copyOfState
 	router  *eventrouter.Router[event]
 	store   *ha.Replicated
-	timers  *timers
+	timers  *timers.Wheel
 	direct  *direct
 
 	unmapTail   func()        // of the store's journal
@@ -200,7 +201,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p := &Process{
 		cfg: cfg, version: o.Version, kinds: o.Kinds, log: o.Log, machine: o.Machine,
 		state:   newCopy(),
-		timers:  newTimers(),
+		timers:  timers.New(),
 		ctx:     ctx,
 		calling: make(chan struct{}, maxCalling),
 		crew:    crew.New(ctx.Done()),

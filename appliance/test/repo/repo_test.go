@@ -48,7 +48,7 @@ var imports = map[string][]string{
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
 		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/role",
-		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/failure", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/transaction",
+		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/failure", "cscf/sipmsg", "cscf/timers", "cscf/token", "cscf/trace", "cscf/transaction",
 	},
 
 	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
@@ -78,11 +78,12 @@ var imports = map[string][]string{
 	"cscf/hss":          {"cscf/sipmsg", "cscf/digest", "cscf/aka", "controller/state"},
 	"cscf/icscf":        role,
 	"cscf/deadline":     {},
+	"cscf/timers":       {"controller/cadence"},
 	"cscf/nexthop":      {"cscf/sipmsg", "cscf/transaction"},
 	"cscf/cborenc/...":  {},
 	"cscf/packed":       {"cscf/sipmsg"},
 	"cscf/pcscf":        role,
-	"cscf/pn":           {"cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "ha", "ha/chord", "ha/chord/overlay"},
+	"cscf/pn":           {"cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "controller/wire", "cscf/timers", "ha", "ha/chord", "ha/chord/overlay"},
 	"cscf/registration": {"cscf/sipmsg"},
 	"cscf/role":         {"cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/trace", "cscf/cdr", "controller/state", "ha"},
 	"cscf/scscf":        role,

@@ -1,4 +1,10 @@
-package workerproc
+// Package timers is a timer wheel for the deadlines of transactions, registrations and
+// dialogs. The runtime goes through all timers of a processor whenever one was moved, and
+// wakes a thread for each one that expires, so these share one.
+//
+// A timer is never early. One of 5 s or more may be late by 50 ms, and one of a minute or
+// more by a second. Nothing fails, and a wheel without timers needs no closing.
+package timers
 
 import (
 	"slices"
@@ -8,10 +14,12 @@ import (
 	"bellwether/controller/cadence"
 )
 
-// timers are the deadlines of transactions, registrations and dialogs. The runtime
-// goes through all timers of a processor whenever one was moved, so they share one.
-// Those that are due at about the same time form a ring: see grain.
-type timers struct {
+// Loop runs functions one at a time. Post does not wait.
+type Loop interface{ Post(fn func()) }
+
+// Wheel holds timers, and is safe for concurrent use. Those that are due at about the same
+// time form a ring: see grain.
+type Wheel struct {
 	began time.Time
 
 	mu    sync.Mutex
@@ -23,9 +31,9 @@ type timers struct {
 // timer is one deadline, in a ring with the others of its time.
 type timer struct {
 	fn         func()        // nil: stopped, or the end of the ring
-	shard      *shardEnv     // in which fn runs; nil: in none
+	loop       Loop          // in which fn runs; nil: in none
 	early      time.Duration // by which its ring is due before it
-	of         *timers
+	of         *Wheel
 	prev, next *timer
 }
 
@@ -41,23 +49,24 @@ func grain(d time.Duration) time.Duration {
 	return time.Second
 }
 
-func newTimers() *timers {
-	l := &timers{began: cadence.Next(time.Now(), time.Second).Add(-time.Second), due: map[time.Duration]*timer{}}
+// New returns an empty wheel.
+func New() *Wheel {
+	l := &Wheel{began: cadence.Next(time.Now(), time.Second).Add(-time.Second), due: map[time.Duration]*timer{}}
 	l.wake = time.AfterFunc(time.Hour, l.run)
 	l.wake.Stop()
 	return l
 }
 
-// after runs fn after d, unless it is stopped before. fn must not wait: others are due.
-func (l *timers) after(d time.Duration, fn func()) (stop func()) {
-	return l.afterIn(nil, d, fn)
+// After runs fn after d, unless it is stopped before. fn must not wait: others are due.
+func (l *Wheel) After(d time.Duration, fn func()) (stop func()) {
+	return l.AfterIn(nil, d, fn)
 }
 
-// afterIn is after with fn run in a shard. A timer that is stopped there never runs.
-func (l *timers) afterIn(shard *shardEnv, d time.Duration, fn func()) (stop func()) {
+// AfterIn is After with fn run in a loop. A timer that is stopped there never runs.
+func (l *Wheel) AfterIn(loop Loop, d time.Duration, fn func()) (stop func()) {
 	now := time.Since(l.began)
 	at := (now + d + grain(d) - 1).Truncate(grain(d))
-	t := &timer{fn: fn, shard: shard, of: l}
+	t := &timer{fn: fn, loop: loop, of: l}
 	if d < farAway {
 		at = (now + d).Truncate(grain(d))
 		t.early = now + d - at
@@ -89,7 +98,7 @@ func (t *timer) stop() {
 	t.fn = nil // whoever holds on to stop shall not hold on to that
 }
 
-func (l *timers) run() {
+func (l *Wheel) run() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.order) > 0 {
@@ -104,7 +113,7 @@ func (l *timers) run() {
 }
 
 // expire empties a ring. mu is held, and released for each timer.
-func (l *timers) expire(at time.Duration) {
+func (l *Wheel) expire(at time.Duration) {
 	end := l.due[at]
 	delete(l.due, at)
 	for t := end.next; t != end; t = end.next {
@@ -121,8 +130,8 @@ func (l *timers) expire(at time.Duration) {
 }
 
 func (t *timer) expire() {
-	if t.shard != nil {
-		t.shard.Post(t.call)
+	if t.loop != nil {
+		t.loop.Post(t.call)
 	} else {
 		t.call()
 	}

@@ -1,4 +1,4 @@
-package workerproc
+package timers
 
 import (
 	"sync"
@@ -10,19 +10,19 @@ import (
 
 func TestTimersRunInTimeAndNotMuchLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newTimers()
+		l := New()
 		var ran atomic.Int32
 		all := []time.Duration{time.Millisecond, 500*time.Millisecond + 1, 32 * time.Second, time.Minute, time.Minute + 300*time.Millisecond, time.Hour}
 		for round := range 10 {
 			began := time.Now()
 			for _, d := range all {
-				l.after(d, func() {
+				l.After(d, func() {
 					ran.Add(1)
 					if late := time.Since(began) - d; late < 0 || late > min(d/60, time.Second) || d < farAway && late > 0 {
 						t.Errorf("what is due after %v is %v late", d, late)
 					}
 				})
-				stop := l.after(d, func() { t.Error("what was stopped runs") })
+				stop := l.After(d, func() { t.Error("what was stopped runs") })
 				stop()
 				stop()
 			}
@@ -38,13 +38,13 @@ func TestTimersRunInTimeAndNotMuchLater(t *testing.T) {
 
 func TestATimerStopsOthersOfItsTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newTimers()
+		l := New()
 		var mu sync.Mutex
 		var stops []func()
 		ran := 0
 		mu.Lock()
 		for range 4 {
-			stops = append(stops, l.after(time.Hour, func() {
+			stops = append(stops, l.After(time.Hour, func() {
 				mu.Lock()
 				defer mu.Unlock()
 				ran++
@@ -65,12 +65,12 @@ func TestATimerStopsOthersOfItsTime(t *testing.T) {
 
 // BenchmarkTimers is a deadline that is set and stopped, beside 100,000 others.
 func BenchmarkTimers(b *testing.B) {
-	l := newTimers()
+	l := New()
 	for i := range 100_000 {
-		l.after(time.Hour+time.Duration(i)*time.Second/100, func() {})
+		l.After(time.Hour+time.Duration(i)*time.Second/100, func() {})
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		l.after(32*time.Second, func() {})()
+		l.After(32*time.Second, func() {})()
 	}
 }
