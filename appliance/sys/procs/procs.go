@@ -21,10 +21,13 @@ import (
 
 const (
 	period = 100 * time.Millisecond
-	window = 10 // periods over which a low load is averaged
+	window = 10 // periods over which the load is averaged
 	// Utilisation of the processors in use above which all are used, and of half as many
 	// below which half are enough. The same work costs less on fewer processors.
-	growAbove, shrinkBelow = 0.65, 0.5
+	growAbove, shrinkBelow = 0.65, 0.35
+	// steadyAbove is growAbove for a whole window. From there on, the queue that forms during
+	// a garbage collection or a disk sync takes too long to drain.
+	steadyAbove = 0.4
 	// maxDelay is the scheduling delay above which all are used. Utilisation does not show
 	// saturation where other processes take the machine's time.
 	maxDelay = 10 * time.Millisecond
@@ -45,6 +48,8 @@ func (g *governor) observe(load float64, delay time.Duration) {
 		g.procs = g.limit
 	case g.periods < window:
 		return
+	case g.sum/window > steadyAbove*float64(g.procs):
+		g.procs = g.limit
 	case g.sum/window < shrinkBelow*float64(half):
 		g.procs = half
 	}

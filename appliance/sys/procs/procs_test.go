@@ -13,10 +13,12 @@ func TestProcessorsFollowTheLoad(t *testing.T) {
 	}{
 		{"an idle process ends with one", 8, 1, slices.Repeat([]float64{0.01}, 5*window)},
 		{"a short lull changes nothing", 8, 8, slices.Repeat([]float64{0.01}, window-1)},
-		{"a steady load keeps what it needs", 8, 4, slices.Repeat([]float64{1.5}, 5*window)},
+		{"a steady load keeps what it needs", 8, 4, slices.Repeat([]float64{1.2}, 5*window)},
 		{"a saturated processor brings all at once", 1, 8, []float64{0.95}},
-		{"a load between the thresholds keeps one", 1, 1, slices.Repeat([]float64{0.6}, 5*window)},
-		{"the same load keeps two", 2, 2, slices.Repeat([]float64{0.6}, 5*window)},
+		{"a short burst keeps one", 1, 1, slices.Repeat([]float64{0.6, 0.1}, 5*window)},
+		{"a second at that load brings all", 1, 8, slices.Repeat([]float64{0.6}, window)},
+		{"a load between the thresholds keeps one", 1, 1, slices.Repeat([]float64{0.38}, 5*window)},
+		{"the same load keeps two", 2, 2, slices.Repeat([]float64{0.38}, 5*window)},
 	} {
 		g := governor{procs: tt.from, limit: 8}
 		for _, load := range tt.loads {
