@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"bellwether/controller/state"
 )
@@ -14,6 +15,10 @@ func (c *Controller) CatchUp(ctx context.Context) error {
 	if leader, _ := c.Leader(); leader == c.cfg.Node {
 		return nil
 	}
+	return c.catchUpWithLeader(ctx)
+}
+
+func (c *Controller) catchUpWithLeader(ctx context.Context) error {
 	var index uint64
 	// Not by the connections that leases need.
 	err := c.askLeader(ctx, struct{}{}, func(ctx context.Context, leader string, body []byte) error {
@@ -25,6 +30,12 @@ func (c *Controller) CatchUp(ctx context.Context) error {
 	return err
 }
 
-func (c *Controller) answerApplied(w http.ResponseWriter, _ *http.Request) {
-	answer(w, c.State().Index(), nil)
+func (c *Controller) answerApplied(w http.ResponseWriter, r *http.Request) {
+	select {
+	case <-c.replayed:
+		answer(w, c.State().Index(), nil)
+	case <-r.Context().Done():
+	case <-time.After(attemptTimeout):
+		answer(w, nil, errNotServing)
+	}
 }

@@ -144,7 +144,8 @@ type Controller struct {
 	beats    *beats
 	door     *door
 	founding founding
-	ousted   chan error // capacity 1
+	replayed chan struct{} // see watchReplay
+	ousted   chan error    // capacity 1
 	batches  chan *proposal
 	slots    chan struct{} // one per batch under way
 
@@ -216,7 +217,7 @@ func start(cfg Config) (*Controller, error) {
 		return nil, err
 	}
 	c := &Controller{
-		cfg: cfg, log: cfg.Log, members: members, local: newReplica(cfg.Log), ousted: make(chan error, 1),
+		cfg: cfg, log: cfg.Log, members: members, local: newReplica(cfg.Log), ousted: make(chan error, 1), replayed: make(chan struct{}),
 		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -230,6 +231,7 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.followLeadership)
 	c.run(c.awaitVotes)
 	c.run(c.guard)
+	c.run(c.watchReplay)
 	c.run(c.watchDisk)
 	c.run(c.keepStanding)
 	if !c.founding.took.Load() {
@@ -393,10 +395,13 @@ func (c *Controller) Wait(ctx context.Context, ok func(*state.State) bool) (*sta
 // ctx ends, send fails or the controller is closed, and returns why. Where that
 // is not known here any more it begins with a snapshot of the local copy. A send
 // that is too slow is not waited for: it gets a new snapshot instead of the
-// batches it missed.
+// batches it missed. From the zero position it waits first: see awaitReplay.
 func (c *Controller) Follow(ctx context.Context, at state.Position, send func(state.Update) error) error {
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
+	if at.Index == 0 {
+		c.awaitReplay(ctx)
+	}
 	return fmt.Errorf("follow cluster state: %w", c.reason(c.local.follow(ctx, at, send)))
 }
 
