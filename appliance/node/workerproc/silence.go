@@ -109,7 +109,7 @@ func (p *Process) hear(shard int, e event) bool {
 		// The front has repeated it, and who serves the group now may have
 		// forgotten that since: a phone would ring for a call of long ago.
 		p.count("too_late")
-	case e.eng.succeeded():
+	case e.eng.succeeded() && p.State().ActiveNode(e.eng.group.ID) != p.cfg.Node.Name: // else the front would send it back
 		p.passOn(e.eng.group.ID, e.eng.entry, e) // it may be that nobody repeats it
 	case e.eng.stopped.Load() || !e.eng.speaks():
 		return false

@@ -160,3 +160,23 @@ func TestWhatWaitsForALeaseDoesNotWaitForEver(t *testing.T) {
 		}
 	})
 }
+
+func TestARequestWaitsForTheNextEngineOfTheSameProcess(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		g := w.served(p)[state.PCSCF]
+		w.pair()
+		old, flow := p.engine(g), connection("n1", 40000, 7)
+		w.takeOver(g, "p2")
+		p.promises.Give(g, p.clock()) // delays the next engine
+		w.takeOver(g, old.workerID)
+		p.deliver(old, frame(g, flow, "OPTIONS", "waits").Raw, transaction.Peer{Flow: flow}, false)
+		sleep(3 * time.Second)
+		if got := heard[rpc.PassOnMsg](w, "n1", rpc.PassOn); len(got) != 0 {
+			t.Errorf("the own front got %d messages, which it would send back", len(got))
+		}
+		if n := p.engine(g).messages.Load(); n != 1 {
+			t.Errorf("the next engine got %d messages, want 1", n)
+		}
+	})
+}
