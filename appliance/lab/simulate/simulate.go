@@ -50,7 +50,7 @@ var (
 	Usual = Load{Calls: 1.3, Registrations: 2, Peak: 1.5}
 	// Small is a cheap machine.
 	Small = Machine{Cores: 4, Memory: 16 << 30, Use: 0.8}
-	// Measured are those of docs/benchmarks.md.
+	// Measured are those of release 87528a0; docs/benchmarks.md has lower CPU times.
 	Measured = Costs{
 		Registration: 3800 * time.Microsecond, // bellwether bench register --nodes 3 --rate 400
 		Call:         7500 * time.Microsecond, // bellwether bench call --nodes 3 --rate 200
