@@ -37,6 +37,12 @@ func (f *Front) End() {
 	}
 }
 
+func (b *batches) idle() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.open == 0
+}
+
 // flush has something flushed: at once, unless a batch is open.
 func (b *batches) flush(to flusher) {
 	b.mu.Lock()

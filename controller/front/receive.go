@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"bellwether/controller/dispatch"
+	"bellwether/controller/fastpath"
 	"bellwether/controller/guard"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
@@ -114,6 +115,9 @@ func (f *Front) read(s *socket) {
 // datagram handles one datagram. raw is reused afterwards.
 func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 	r.count.received.Add(1)
+	if fastpath.Steerable(raw) {
+		r.at.steering.share.All.Add(1)
+	}
 	flow := sipmsg.Flow{Node: r.node, Transport: sipmsg.UDP, Local: r.at.addr, Remote: remote}
 	if r.engine(raw, flow) {
 		return
@@ -206,6 +210,9 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 			if k, ok := r.flowKey(flow); ok {
 				r.claim(k, d.Group)
 			}
+		}
+		if r.stream == nil && r.from.Flow != 0 && fastpath.Steerable(raw) && r.here(d.Group) {
+			r.at.steering.share.Local.Add(1)
 		}
 		l := r.deliverNew(&r.frame, &r.msg)
 		if r.stream != nil && !l.lost {

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/controller/machine"
+	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 
 	"golang.org/x/sys/unix"
@@ -29,6 +31,7 @@ type listener struct {
 	opened  time.Time
 
 	registers coalescer
+	steering  steering
 }
 
 func (l *listener) close() {
@@ -79,16 +82,22 @@ func (f *Front) listenUDP(e Entry, n int, count *counters) (*listener, error) {
 	// Sockets that share a port would share it with another process, too.
 	// A socket that does not share tells whether it is taken.
 	conn, err := f.openUDP(e.Addr, 0)
-	if err != nil {
+	l := &listener{kind: e.Kind, count: count, opened: time.Now(), addr: e.Addr}
+	phones, group := e.Kind == state.PCSCF.Entry(), &l.steering.group
+	switch {
+	case err == nil:
+		l.addr = conn.LocalAddr().(*net.UDPAddr).AddrPort()
+		l.addr = netip.AddrPortFrom(l.addr.Addr().Unmap(), l.addr.Port())
+		if n == 1 && !phones {
+			l.sockets = []*socket{newSocket(l, conn)}
+			return l, nil
+		}
+		conn.Close()
+	case phones && errors.Is(err, syscall.EADDRINUSE) && f.freeForTCP(e.Addr):
+		group.Stale = 1 // of a worker process that has not seen the last listener close
+	default:
 		return nil, err
 	}
-	l := &listener{kind: e.Kind, count: count, opened: time.Now(), addr: conn.LocalAddr().(*net.UDPAddr).AddrPort()}
-	l.addr = netip.AddrPortFrom(l.addr.Addr().Unmap(), l.addr.Port())
-	if n == 1 {
-		l.sockets = []*socket{newSocket(l, conn)}
-		return l, nil
-	}
-	conn.Close()
 	for range n {
 		conn, err := f.openUDP(l.addr, unix.SO_REUSEPORT)
 		if err != nil {
@@ -96,8 +105,20 @@ func (f *Front) listenUDP(e Entry, n int, count *counters) (*listener, error) {
 			return nil, err
 		}
 		l.sockets = append(l.sockets, newSocket(l, conn))
+		group.Front++
+	}
+	// When a stale socket closes, the others change their order: the worker's index is unknown.
+	group.IPv6 = l.addr.Addr().Is6()
+	if l.steering.possible = phones && l.steer(false) && group.Stale == 0; phones && !l.steering.possible {
+		f.log.Info("no fast path at this address; the front handles all datagrams", "addr", l.addr)
 	}
 	return l, nil
+}
+
+// freeForTCP reports whether no other front listens at an address.
+func (f *Front) freeForTCP(addr netip.AddrPort) bool {
+	l, err := f.listenTCP(addr)
+	return err == nil && l.Close() == nil
 }
 
 // openUDP opens a socket. share is the option by which others may have its port, 0:

@@ -53,6 +53,7 @@ func (c Cause) String() string {
 // counters count since the start.
 type counters struct {
 	received, keepAlives, sent, delivered, relayed atomic.Uint64
+	fastReceived, fastSent                         atomic.Uint64
 	repeated, stills                               atomic.Uint64
 	causes                                         [causes]atomic.Uint64
 	reasons                                        [16]atomic.Uint64 // by dispatch.Reason
@@ -93,6 +94,8 @@ type Stats struct {
 	Holding    int               // messages that wait for the server of a group
 	Pending    int               // requests over TCP without an answer and final responses, of the last seconds
 
+	FastReceived, FastSent uint64 // those of Received and Sent that took the fast path
+
 	Connections int               // over TCP
 	Unbound     int               // those of them that belong to no registered phone
 	Accepted    uint64            // connections
@@ -108,6 +111,7 @@ func (f *Front) Stats() Stats {
 	s := Stats{
 		Received: c.received.Load(), KeepAlives: c.keepAlives.Load(), Delivered: c.delivered.Load(),
 		Relayed: c.relayed.Load(), Sent: c.sent.Load(),
+		FastReceived: c.fastReceived.Load(), FastSent: c.fastSent.Load(),
 		Repeated: c.repeated.Load(), Stills: c.stills.Load(),
 		Dropped: make(map[string]uint64), Flows: f.flows.len(), Calls: f.calls.len(),
 	}

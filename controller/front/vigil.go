@@ -85,6 +85,7 @@ func (f *Front) watch() {
 		case <-cadence.After(watchEvery):
 		}
 		f.routed(f.cluster.State())
+		f.expireGrants(time.Now())
 		if f.heard == nil {
 			continue
 		}

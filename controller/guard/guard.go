@@ -246,6 +246,12 @@ func (g *Guard) Admit(s Source, now time.Time) Verdict {
 	})
 }
 
+// Spend counts a message of a registered phone that was let in elsewhere, and reports
+// whether Admit would have agreed.
+func (g *Guard) Spend(s Source, now time.Time) bool {
+	return g.rules.Load().allows(s.Addr, now) || s.Flow != 0 && g.limits.Load().flow.takeShared(&g.flows[s.Flow%flows], g.since(now))
+}
+
 // Connect says whether a connection is accepted, and counts it.
 func (g *Guard) Connect(a netip.Addr, now time.Time) Verdict {
 	if v := g.ruled(a, now); v != Pass {

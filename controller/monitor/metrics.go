@@ -29,6 +29,7 @@ var (
 	descLost      = prometheus.NewDesc("bellwether_worker_dropped_total", "SIP messages that a worker process dropped, by cause.", []string{"node", "cause"}, nil)
 	descReceived  = prometheus.NewDesc("bellwether_front_received_total", "SIP messages received on this node's SIP ports.", nil, nil)
 	descSent      = prometheus.NewDesc("bellwether_front_sent_total", "SIP messages sent from this node's SIP ports.", nil, nil)
+	descFastPath  = prometheus.NewDesc("bellwether_front_fast_path_total", "Received and sent SIP messages that the worker process read or wrote itself.", []string{"direction"}, nil)
 	descRelayed   = prometheus.NewDesc("bellwether_front_relayed_total", "SIP messages that this node relayed between workers.", nil, nil)
 	descDropped   = prometheus.NewDesc("bellwether_front_dropped_total", "SIP messages dropped by this node's front, by cause.", []string{"cause"}, nil)
 	descRefused   = prometheus.NewDesc("bellwether_front_refused_total", "Messages and connections rejected by this node's front, by reason.", []string{"reason"}, nil)
@@ -130,6 +131,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	count(descReceived, fs.Received)
 	count(descSent, fs.Sent)
+	count(descFastPath, fs.FastReceived, "received")
+	count(descFastPath, fs.FastSent, "sent")
 	count(descRelayed, fs.Relayed)
 	count(descStills, fs.Stills)
 	count(descRepeated, fs.Repeated)

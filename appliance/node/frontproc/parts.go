@@ -45,6 +45,7 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 		Node: node, Version: p.version, Controllers: controllers, Direct: cfg.Node.Isolation == config.None,
 		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate, Machine: p.os,
 	})
+	serveFastPath(p.hub, p.front)
 	p.broadcasts = subscribeBroadcasts(p.hub)
 	p.coordinator = coordinator.New(coordinator.Config{
 		Node: node, Controllers: controllers, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log, Machine: p.os,

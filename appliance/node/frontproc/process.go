@@ -166,12 +166,13 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		return err
 	}
 	p.certificates(id.Dir(), m)
-	p.startHEP(o)
+	p.hep = hep.New(p.log)
 	defer p.hep.Close()
 	if err := p.assemble(mc.Members); err != nil {
 		return err
 	}
 	defer p.front.Close()
+	p.startHEP(o)
 
 	// Everything that uses the above ends before it is closed.
 	var wg sync.WaitGroup

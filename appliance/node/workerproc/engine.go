@@ -167,7 +167,7 @@ func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
 	if connected {
 		v.e.awaited.note(to.Flow, v.shard, time.Now())
 	}
-	if !v.e.p.send(v.e, to, raw) && connected && isRequest(raw) {
+	if !v.e.p.send(v.e, v.shard, to, raw) && connected && isRequest(raw) {
 		v.e.unreachable(v.shard, to)
 	}
 }
@@ -181,7 +181,7 @@ func (v *shardEnv) Post(fn func()) { v.e.p.router.Post(v.shard, event{eng: v.e, 
 // send carries a message of engine e, which speaks, out: to the wire through the front that
 // owns the flow, to an engine of this process, or over a link to another one.
 // It is false if the message did not leave.
-func (p *Process) send(e *engine, to transaction.Peer, raw []byte) bool {
+func (p *Process) send(e *engine, shard int, to transaction.Peer, raw []byte) bool {
 	frame := &link.SIP{To: to.Group, From: e.group.ID, Epoch: e.epoch.Load(), Entry: e.entry, Raw: raw}
 	if to.Group == 0 {
 		frame.Flow = to.Flow
@@ -191,6 +191,9 @@ func (p *Process) send(e *engine, to transaction.Peer, raw []byte) bool {
 		to.Flow = p.direct.entry(e, to.Flow)
 		frame.Flow = to.Flow
 		node := p.owner(to.Flow)
+		if node == p.cfg.Node.Name && to.Flow.Transport == sipmsg.UDP {
+			return p.fast.send(shard, frame)
+		}
 		if node == "" && !isRequest(raw) { // whoever has the address now can open a connection (RFC 3261 §18.2.2)
 			node = p.holder(to.Flow.Local.Addr())
 			// The state may be older than the connection: then the flow's front is the new holder.

@@ -63,6 +63,18 @@ func (s *flows) get(f sipmsg.Flow) (until time.Time, ok bool) {
 	return time.UnixMilli(ms), ok
 }
 
+// atAnyNode reports whether a flow is bound now, whichever node had its address then.
+func (s *flows) atAnyNode(f sipmsg.Flow, now time.Time) bool {
+	at, id := split(f)
+	for _, p := range s.places {
+		if at.node = p.node; at == p && now.UnixMilli() < s.until[id] {
+			return true
+		}
+		id.place++
+	}
+	return false
+}
+
 func (s *flows) remove(f sipmsg.Flow) {
 	at, id := split(f)
 	if n, ok := s.number[at]; ok {

@@ -285,6 +285,9 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 	}
 	l.greet(f)
 	if node == l.p.cfg.Node.Name {
+		var fast sync.WaitGroup
+		defer fast.Wait()
+		fast.Go(func() { l.p.fast.Run(f.Conn) })
 		l.watch(ctx, f)
 	}
 	err = <-done

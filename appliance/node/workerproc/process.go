@@ -6,8 +6,8 @@
 // order and without locks. It keeps a read-only mirror of the cluster state,
 // fed by a front process, and links to the fronts of all controllers.
 //
-// What goes to a phone leaves through the front that holds the phone's flow. To
-// other nodes it may send from sockets of its own, see direct. It decides nothing about who serves what: it starts
+// What goes to a phone leaves through the front that holds the phone's flow, or by the
+// fast path (package fastpath). To other nodes it may send from sockets of its own, see direct. It decides nothing about who serves what: it starts
 // an engine when the state names one of its workers as serving, and stops it
 // when the state names another.
 //
@@ -100,6 +100,7 @@ type Process struct {
 	store   *ha.Replicated
 	timers  *timers.Wheel
 	direct  *direct
+	fast    *fastPath
 
 	unmapTail   func()        // of the store's journal
 	restarted   bool          // another process has written to the store
@@ -229,6 +230,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.assignments.p = p
 	p.partnerLinks.p, p.partnerLinks.mesh = p, o.Dialer
 	p.direct = newDirect(p)
+	p.fast = newFastPath(p)
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)
 	p.retained = newRetained(p.trace)

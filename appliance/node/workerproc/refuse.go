@@ -64,7 +64,7 @@ func (p *Process) offer(key uint64, ev event) {
 	// Over UDP it would be repeated, to no purpose, and over TCP nobody would do anything.
 	stuck := ev.from.Reliable() && (ev.msg.Method() == "REGISTER" || !entry.Known && !ev.eng.fresh())
 	if ev.from.Group == 0 && (stuck || !entry.Repeat && !ev.eng.fresh()) {
-		transaction.Refuse(ev.eng.layerCfg, aside{&shardEnv{e: ev.eng}}, ev.msg, ev.from)
+		transaction.Refuse(ev.eng.layerCfg, aside{&shardEnv{ev.eng, p.router.Shard(key)}}, ev.msg, ev.from)
 	}
 	select {
 	case p.overload.refused <- struct{}{}:
@@ -128,6 +128,6 @@ type aside struct{ *shardEnv }
 
 func (a aside) Send(to transaction.Peer, raw []byte) {
 	if !a.e.stopped.Load() && a.e.speaks() {
-		a.e.p.send(a.e, to, raw)
+		a.e.p.send(a.e, a.shard, to, raw)
 	}
 }

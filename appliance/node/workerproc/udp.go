@@ -26,6 +26,20 @@ type udp struct {
 // front adds it. The port is shared with the front, which stands in for a process that
 // serves nobody.
 func (p *Process) openUDP(at netip.AddrPort) (datagrams, error) {
+	conn, err := p.listenUDP(at, unix.SO_REUSEADDR)
+	if err != nil {
+		return nil, err
+	}
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return &udp{conn, raw, at.Addr().Is4()}, nil
+}
+
+// listenUDP opens a socket that shares its port by the socket option share.
+func (p *Process) listenUDP(at netip.AddrPort, share int) (machine.UDPConn, error) {
 	level, option, network := unix.IPPROTO_IP, unix.IP_FREEBIND, "udp4"
 	if at.Addr().Is6() {
 		level, option, network = unix.IPPROTO_IPV6, unix.IPV6_FREEBIND, "udp6"
@@ -33,7 +47,7 @@ func (p *Process) openUDP(at netip.AddrPort) (datagrams, error) {
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		var err error
 		cerr := c.Control(func(fd uintptr) {
-			err = errors.Join(unix.SetsockoptInt(int(fd), level, option, 1), unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1))
+			err = errors.Join(unix.SetsockoptInt(int(fd), level, option, 1), unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, share, 1))
 			for _, o := range [][2]int{{unix.SO_RCVBUFFORCE, unix.SO_RCVBUF}, {unix.SO_SNDBUFFORCE, unix.SO_SNDBUF}} {
 				if unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, o[0], socketBytes) != nil { // it takes a privilege
 					_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, o[1], socketBytes) // a smaller one loses more in a burst
@@ -45,16 +59,7 @@ func (p *Process) openUDP(at netip.AddrPort) (datagrams, error) {
 		}
 		return err
 	}}
-	conn, err := p.machine.ListenUDP(lc, network, at)
-	if err != nil {
-		return nil, err
-	}
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return &udp{conn, raw, at.Addr().Is4()}, nil
+	return p.machine.ListenUDP(lc, network, at)
 }
 
 func (u *udp) Read(buf []byte) (int, netip.AddrPort, error) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"syscall"
 
+	"bellwether/controller/fastpath"
 	"bellwether/controller/machine"
 	"bellwether/controller/wire"
 )
@@ -18,10 +19,12 @@ type udpSocket struct {
 	descriptor
 	local, remote netip.AddrPort
 	queue         []wire.Datagram
+	toNext        func([]byte) bool // see Steer
 }
 
 // ListenUDP implements machine.Virtual. Every socket behaves as with IP_FREEBIND and
-// SO_REUSEADDR: of those at one address, the newest gets the datagrams.
+// SO_REUSEADDR: of those at one address, the newest gets the datagrams, unless the one
+// before it steers them.
 func (p *Process) ListenUDP(at netip.AddrPort) (machine.UDPConn, error) {
 	return p.openUDP(at, netip.AddrPort{})
 }
@@ -71,10 +74,21 @@ func (h *Host) receive(d wire.Datagram, at netip.AddrPort) {
 	if len(bound) == 0 {
 		return
 	}
-	if s := bound[len(bound)-1]; len(s.queue) < maxQueued {
+	s := bound[len(bound)-1]
+	if before := bound[max(len(bound)-2, 0)]; s.toNext == nil && before.toNext != nil && !before.toNext(d.Bytes) {
+		s = before
+	}
+	if len(s.queue) < maxQueued {
 		s.queue = append(s.queue, d)
 		s.readable.Broadcast()
 	}
+}
+
+// Steer implements fastpath.VirtualGroup.
+func (s *udpSocket) Steer(match func([]byte) bool) {
+	s.p.net.mu.Lock()
+	defer s.p.net.mu.Unlock()
+	s.toNext = match
 }
 
 func (s *udpSocket) ReadBatch(batch []wire.Datagram) (int, error) {
@@ -119,5 +133,6 @@ func (s *udpSocket) SyscallConn() (syscall.RawConn, error) {
 	return struct {
 		noFD
 		wire.VirtualSocket
-	}{VirtualSocket: s}, nil
+		fastpath.VirtualGroup
+	}{VirtualSocket: s, VirtualGroup: s}, nil
 }
