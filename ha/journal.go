@@ -250,7 +250,7 @@ func (j *Journal) keep(kind entryType, r Record, urgent bool, durable func(error
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	err := j.refusal(r.Key, r.Value)
-	if err == nil && kind == putEntry && j.table.bytes+j.table.growth(r) > j.o.MaxBytes {
+	if err == nil && kind == putEntry && j.table.bytes+cost(r.Key, len(r.Value)) > j.o.MaxBytes && j.table.bytes+j.table.growth(r) > j.o.MaxBytes {
 		err = ErrFull
 	}
 	if err != nil {

@@ -223,21 +223,17 @@ func (in *Input) routed(kind state.Kind, uri sipmsg.URI) (Decision, bool) {
 			return d, true
 		}
 	}
-	route, ok := in.Message.TopRoute()
-	if !ok {
+	user := in.Message.RouteUser()
+	switch tok, ok := in.Sealer.Open(user); {
+	case user == "":
 		return Decision{}, false
-	}
-	hop, err := sipmsg.ParseURI(route.URI)
-	if err != nil || hop.User == "" {
-		return Decision{}, false
-	}
-	tok, ok := in.Sealer.Open(hop.User)
-	switch {
 	case ok && tok.Mode == token.Via:
 		return drop(Forged), true
 	case ok:
 		return in.byToken(tok, kind)
-	case in.ours(hop.Host):
+	}
+	route, _ := in.Message.TopRoute()
+	if hop, err := sipmsg.ParseURI(route.URI); err == nil && in.ours(hop.Host) {
 		return drop(Forged), true
 	}
 	return Decision{}, false
@@ -246,19 +242,14 @@ func (in *Input) routed(kind state.Kind, uri sipmsg.URI) (Decision, bool) {
 // Token finds the token of ours that a request is routed by: in its topmost Route,
 // or where a strict router puts it (RFC 3261 §16.4).
 func Token(m *sipmsg.Message, sealer *token.Sealer) (token.Token, bool) {
-	in := func(uri string) (token.Token, bool) {
-		u, err := sipmsg.ParseURI(uri)
-		if err != nil || sealer == nil {
-			return token.Token{}, false
-		}
-		return sealer.Open(u.User)
+	if sealer == nil {
+		return token.Token{}, false
 	}
-	if top, ok := m.TopRoute(); ok {
-		if found, ok := in(top.URI); ok {
-			return found, true
-		}
+	if found, ok := sealer.Open(m.RouteUser()); ok {
+		return found, true
 	}
-	return in(m.RequestURI())
+	uri, _ := sipmsg.ParseURI(m.RequestURI())
+	return sealer.Open(uri.User)
 }
 
 // byToken hands over to a token's group. A public entry is open to

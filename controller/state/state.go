@@ -105,7 +105,13 @@ func (s *State) Worker(id string) (Worker, bool) { return s.workers.get(id) }
 func (s *State) Groups() iter.Seq[Group] { return s.groups.values() }
 
 // Group returns the group of that id.
-func (s *State) Group(id GroupID) (Group, bool) { return s.groups.get(groupKey(id)) }
+func (s *State) Group(id GroupID) (Group, bool) {
+	// Every hop asks several times. Ids count from 1, and groups are seldom removed.
+	if n, i := s.groups.root, int(id)-1; n != nil && i >= 0 && i < len(n.values) && n.values[i].ID == id {
+		return n.values[i], true
+	}
+	return s.groups.get(groupKey(id))
+}
 
 // Assignment returns the group that user is assigned to, unless nobody serves
 // that group: the user then has to be assigned anew. At the P-CSCF a user is a

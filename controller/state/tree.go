@@ -11,6 +11,9 @@ import (
 // nodes on its way, so more would cost time, and fewer memory.
 const maxNode = 48
 
+// smallLeaf is up to how many entries a scan is faster than a binary search.
+const smallLeaf = 16
+
 // tree is a sorted map that never changes: a B+ tree whose versions share what
 // they have in common. The zero value is empty.
 type tree[T any] struct {
@@ -53,6 +56,12 @@ func (t tree[T]) find(key string) (leaf *twig[T], at int) {
 	}
 	for n.children != nil {
 		n = n.children[n.child(key)]
+	}
+	if len(n.keys) <= smallLeaf {
+		if i := slices.Index(n.keys, key); i >= 0 {
+			return n, i
+		}
+		return nil, 0
 	}
 	if i, ok := slices.BinarySearch(n.keys, key); ok {
 		return n, i

@@ -62,7 +62,7 @@ func until(r *transaction.Request, try func() error, lost func(error), deadline 
 
 // Hop is a request on its way to one engine.
 type Hop struct {
-	// Message is the request as it shall leave.
+	// Message is the request as it shall leave. Send owns it.
 	Message *sipmsg.Message
 	// Route finds the engine.
 	Route func(m *sipmsg.Message) (transaction.Peer, error)
@@ -76,32 +76,42 @@ type Hop struct {
 // Send forwards r as h says. A peer that is known to be gone (status 503 from
 // the layer itself) is replaced by what Route finds now, at most twice.
 func Send(r *transaction.Request, h Hop) {
-	left := attempts
-	var forward func() error
-	forward = func() error {
-		to, err := h.Route(h.Message)
-		if err != nil && !(r.Recovered() && left == attempts) { // a predecessor has sent it, and knew where
-			return err
-		}
-		left--
-		r.Forward(transaction.Forward{
-			Groups:   [][]transaction.Target{{{Message: h.Message.Clone(), To: to, Any: h.Any}}},
-			Response: h.Response,
-			Failed: func(_ *transaction.Request, _ *transaction.Target, status int) {
-				if status != 503 {
-					return
-				}
-				err := errGone
-				if left > 0 {
-					err = forward()
-				}
-				if err != nil {
-					r.NoRoute()
-					h.Lost(err)
-				}
-			},
-		})
-		return nil
+	s := &sending{Hop: h, r: r, left: attempts}
+	Until(r, s.forward, h.Lost)
+}
+
+// sending is the state of Send.
+type sending struct {
+	Hop
+	r    *transaction.Request
+	left int // attempts
+}
+
+func (s *sending) forward() error {
+	to, err := s.Route(s.Message)
+	if err != nil && (!s.r.Recovered() || s.left < attempts) { // else a predecessor has sent it, and knew where
+		return err
 	}
-	Until(r, forward, h.Lost)
+	s.left--
+	s.r.Forward(transaction.Forward{
+		Groups: [][]transaction.Target{{{Message: s.Message, To: to, Any: s.Any}}}, Response: s.Response, Failed: s.failed,
+	})
+	return nil
+}
+
+func (s *sending) failed(r *transaction.Request, t *transaction.Target, status int) {
+	if status != 503 {
+		return
+	}
+	if t.Message == s.Message { // not so for the branch of a predecessor
+		s.Message = r.Unsent(s.Message)
+	}
+	err := errGone
+	if s.left > 0 {
+		err = s.forward()
+	}
+	if err != nil {
+		r.NoRoute()
+		s.Lost(err)
+	}
 }

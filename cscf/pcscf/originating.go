@@ -292,11 +292,7 @@ func restoreTarget(m *sipmsg.Message) bool {
 
 // nextToken reads the token of the top Route.
 func (c *CSCF) nextToken(m *sipmsg.Message) (token.Token, bool) {
-	top, ok := m.TopRoute()
-	if !ok {
-		return token.Token{}, false
-	}
-	return c.tokenIn(top)
+	return c.cfg.Sealer.Open(m.RouteUser())
 }
 
 // tokenIn reads the token of a route.

@@ -74,7 +74,10 @@ func secureRoute(route string) string {
 func popRoute(m *sipmsg.Message) {
 	secure := m.Secure()
 	m.Pop(sipmsg.Route)
-	if next, ok := m.TopRoute(); secure && ok && !m.Secure() {
+	if !secure || m.Secure() {
+		return
+	}
+	if next, ok := m.TopRoute(); ok {
 		m.ReplaceTop(sipmsg.Route, secureRoute("<"+next.URI+">"))
 	}
 }

@@ -318,15 +318,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 
 // token reads the token in the user part of the top Route.
 func (c *CSCF) token(m *sipmsg.Message) (token.Token, bool) {
-	top, ok := m.TopRoute()
-	if !ok {
-		return token.Token{}, false
-	}
-	u, err := sipmsg.ParseURI(top.URI)
-	if err != nil {
-		return token.Token{}, false
-	}
-	return c.cfg.Sealer.Open(u.User)
+	return c.cfg.Sealer.Open(m.RouteUser())
 }
 
 // route is our Service-Route or Record-Route, by its token.

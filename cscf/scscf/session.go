@@ -59,6 +59,9 @@ func (c *CSCF) originating(r *transaction.Request) {
 	if media.direct() {
 		media.send(follow, done)
 	} else {
+		if media != nil {
+			m = m.Clone() // the mailbox may get the request, too
+		}
 		nexthop.Send(r, nexthop.Hop{
 			Message:  m,
 			Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.ICSCF, m) },

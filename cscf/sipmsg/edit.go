@@ -38,7 +38,7 @@ func (m *Message) edit(h Header) bool {
 	if h == OtherHeader || h >= headerCount {
 		return false
 	}
-	m.edited = true
+	m.edited, m.had = true, m.had|h.bit()
 	return true
 }
 
@@ -113,7 +113,7 @@ func (m *Message) AddNamed(name, value string) {
 		m.Add(h, value)
 		return
 	}
-	m.edited = true
+	m.edited, m.had = true, m.had|OtherHeader.bit()
 	m.lines = slices.Insert(m.lines, m.end(), line{text: name, nameSize: int32(len(name)), value: oneLine(value)})
 }
 
@@ -216,7 +216,20 @@ func (m *Message) Freeze() []byte {
 
 // WithinLimits reports whether the message is within MaxSize and MaxHeaders.
 func (m *Message) WithinLimits() bool {
-	return len(m.lines) <= MaxHeaders && len(m.Bytes()) <= MaxSize
+	return len(m.lines) <= MaxHeaders && (m.Room() <= MaxSize || len(m.Bytes()) <= MaxSize)
+}
+
+// Room is how many bytes Append writes at most.
+func (m *Message) Room() int {
+	if !m.edited {
+		return len(m.raw)
+	}
+	size := len(m.start) + len(m.method) + len(m.uri) + len(m.reason) + 16 + len(m.body)
+	for i := range m.lines {
+		l := &m.lines[i]
+		size += max(len(l.text), int(l.nameSize)+len(l.value)+4)
+	}
+	return size
 }
 
 // Append writes the message behind dst.
@@ -224,12 +237,7 @@ func (m *Message) Append(dst []byte) []byte {
 	if !m.edited {
 		return append(dst, m.raw...)
 	}
-	size := len(m.start) + len(m.method) + len(m.uri) + len(m.reason) + 16 + len(m.body)
-	for i := range m.lines {
-		l := &m.lines[i]
-		size += max(len(l.text), len(l.name())+len(l.value)+4)
-	}
-	dst = slices.Grow(dst, size)
+	dst = slices.Grow(dst, m.Room())
 	switch {
 	case m.start != "":
 		dst = append(dst, m.start...)

@@ -1,6 +1,9 @@
 package sipmsg
 
-import "iter"
+import (
+	"iter"
+	"strings"
+)
 
 // Message is a SIP request or response. The zero value is ready for Parse.
 type Message struct {
@@ -15,6 +18,7 @@ type Message struct {
 
 	start string // start line with its CRLF; "" = write it from the fields
 	lines []line
+	had   uint64 // the bits of all headers that lines has had, so that most searches end at once
 	body  []byte
 
 	err *Error // first thing that Parse found wrong
@@ -29,6 +33,8 @@ type line struct {
 	header   Header
 	verbatim bool // text is the whole line, with its CRLF; else it is written from name and value
 }
+
+func (h Header) bit() uint64 { return 1 << (h % 64) }
 
 func (l *line) name() string { return l.text[:l.nameSize] }
 
@@ -54,6 +60,9 @@ func (m *Message) Body() []byte { return m.body }
 // find gives the index of the first line of h at or after i, -1 if there is
 // none.
 func (m *Message) find(h Header, i int) int {
+	if m.had&h.bit() == 0 {
+		return -1
+	}
 	for ; i < len(m.lines); i++ {
 		if m.lines[i].header == h {
 			return i
@@ -225,6 +234,20 @@ func (m *Message) TopRoute() (NameAddr, bool) {
 	}
 	a, err := ParseNameAddr(element)
 	return a, err == nil
+}
+
+// RouteUser gives the user part of the first Route, where a proxy has its token; "" if there
+// is none. The rest of the URI may be malformed.
+func (m *Message) RouteUser() string {
+	value, _ := m.Value(Route)
+	if rest, ok := strings.CutPrefix(value, "<sip:"); ok {
+		if n := tokenLen(rest); n < len(rest) && rest[n] == '@' {
+			return rest[:n]
+		}
+	}
+	top, _ := m.TopRoute()
+	u, _ := ParseURI(top.URI)
+	return u.User
 }
 
 // MaxForwards gives the hops left, 0 to 255, and whether the header is there.

@@ -36,7 +36,9 @@ func scanNameAddr(s string) (NameAddr, error) {
 	s = trim(s)
 	var a NameAddr
 	open := -1
-	if s != "" && s[0] == '"' {
+	if s != "" && s[0] == '<' {
+		open = 0
+	} else if s != "" && s[0] == '"' {
 		n := quoted(s)
 		if n < 0 {
 			return a, errQuotes

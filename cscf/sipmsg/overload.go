@@ -21,8 +21,10 @@ const (
 // WithoutOverload gives the Via without what it says of overload control (RFC 7339
 // §4): responses repeat a Via, and who wrote it would take its own words for ours.
 func (v Via) WithoutOverload() Via {
-	for _, name := range [...]string{"oc", "oc-algo", "oc-validity", "oc-seq"} {
-		v.Params = v.Params.Without(name)
+	for name := range v.Params.All() {
+		if equalFold(name, "oc") || equalFold(name, "oc-algo") || equalFold(name, "oc-validity") || equalFold(name, "oc-seq") {
+			v.Params = v.Params.Without(name)
+		}
 	}
 	return v
 }

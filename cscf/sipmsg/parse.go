@@ -249,7 +249,7 @@ func (m *Message) parseLines(s string) int {
 			m.fail(errTooManyParams)
 			continue
 		}
-		m.lines = append(m.lines, l)
+		m.lines, m.had = append(m.lines, l), m.had|l.header.bit()
 	}
 	n := len(section) - len(s)
 	if strings.Count(section[:n], "\r") != crlfs {

@@ -10,7 +10,7 @@ func (m *Message) Response(status int, reason, toTag string) *Message {
 	if reason == "" {
 		reason = ReasonPhrase(status)
 	}
-	r := &Message{edited: true, status: status, reason: oneLine(reason), lines: make([]line, 0, 16)}
+	r := &Message{edited: true, status: status, reason: oneLine(reason), lines: make([]line, 0, 12)}
 	var seen [headerCount]bool
 	for _, l := range m.lines {
 		switch l.header {
@@ -32,7 +32,7 @@ func (m *Message) Response(status int, reason, toTag string) *Message {
 		default:
 			continue
 		}
-		r.lines = append(r.lines, l)
+		r.lines, r.had = append(r.lines, l), r.had|l.header.bit()
 	}
 	r.Set(ContentLength, "0")
 	return r

@@ -206,8 +206,12 @@ func Quote(s string) string {
 // nextElement cuts the first element off a comma-separated list. It may be
 // empty. more says that a comma followed.
 func nextElement(s string) (element, rest string, more bool) {
-	if strings.IndexByte(s, ',') < 0 {
+	comma := strings.IndexByte(s, ',')
+	if comma < 0 {
 		return trim(s), "", false
+	}
+	if strings.IndexByte(s[:comma], '<') < 0 && strings.IndexByte(s[:comma], '"') < 0 {
+		return trim(s[:comma]), s[comma+1:], true
 	}
 	for i := 0; i < len(s); i++ {
 		switch s[i] {

@@ -6,12 +6,14 @@ func (m *Message) Secure() bool {
 	if IsSIPS(m.RequestURI()) {
 		return true
 	}
+	if route, _ := m.Value(Route); hasPrefixFold(route, "<sip:") {
+		return false
+	}
 	top, ok := m.TopRoute()
 	return ok && IsSIPS(top.URI)
 }
 
 // IsSIPS reports whether a URI has the scheme sips.
 func IsSIPS(uri string) bool {
-	scheme, _, _ := cutScheme(uri)
-	return equalFold(scheme, "sips")
+	return hasPrefixFold(uri, "sips:")
 }

@@ -3,6 +3,7 @@ package sipmsg
 import (
 	"errors"
 	"strconv"
+	"strings"
 )
 
 // Via is one element of a Via header (RFC 3261 §20.42). An IPv6 Host keeps its
@@ -78,6 +79,9 @@ func cutSlash(s string) (string, bool) {
 
 // Branch gives the branch parameter, "" if there is none.
 func (v Via) Branch() string {
+	if sole, ok := strings.CutPrefix(string(v.Params), ";branch="); ok && strings.IndexByte(sole, ';') < 0 {
+		return trim(sole)
+	}
 	branch, _ := v.Params.Value("branch")
 	return branch
 }
@@ -97,7 +101,7 @@ func (v Via) SentBy() string {
 
 // String writes the element.
 func (v Via) String() string {
-	b := make([]byte, 0, 64+len(v.Params))
+	b := make([]byte, 0, 192)
 	b = append(b, "SIP/2.0/"...)
 	b = append(b, v.Transport...)
 	b = append(b, ' ')

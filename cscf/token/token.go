@@ -7,7 +7,7 @@
 // anybody, so any front routes any in-dialog message or response. A token is
 // signed, not encrypted: it holds nothing that must stay secret.
 //
-// The package keeps no state besides the key, does no input or output and
+// The package keeps no state besides the key and recent signatures, does no input or output and
 // imports no other package of this module. A Sealer is safe for concurrent
 // use. Text that is forged, damaged, of another cluster or of another version
 // is never opened.
@@ -93,6 +93,8 @@ type state struct {
 	mac hash.Hash
 	raw [rawSize]byte
 	sum [sha256.Size]byte
+	// The hops of a call sign the same few bodies again and again.
+	signed [64][rawSize]byte
 }
 
 // NewSealer makes the Sealer of a cluster. Clusters that share a secret by
@@ -111,11 +113,17 @@ func NewSealer(clusterID string, secret []byte) (*Sealer, error) {
 	return s, nil
 }
 
-// sign computes the MAC of the body into st.sum.
+// sign returns the MAC of the body.
 func (st *state) sign() []byte {
-	st.mac.Reset()
-	st.mac.Write(st.raw[:bodySize])
-	return st.mac.Sum(st.sum[:0])[:macSize]
+	body := [bodySize]byte(st.raw[:])
+	last := &st.signed[int(body[0]+body[4]*5+body[bodySize-1])%len(st.signed)]
+	if [bodySize]byte(last[:]) != body || body[0] == 0 { // an unused entry is all zeros
+		st.mac.Reset()
+		st.mac.Write(st.raw[:bodySize])
+		copy(last[:], body[:])
+		copy(last[bodySize:], st.mac.Sum(st.sum[:0]))
+	}
+	return last[bodySize:]
 }
 
 // Seal gives the text of a token: Size lower-case letters and digits, ending

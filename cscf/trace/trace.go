@@ -68,13 +68,20 @@ const (
 
 // Add copies a message into the log.
 func (l *Log) Add(m *Message) {
-	n := headerLen + len(m.From) + len(m.To) + len(m.Raw)
+	l.add(m, len(m.Raw), func(b []byte) []byte { return append(b, m.Raw...) })
+}
+
+// AddParsed is Add with the bytes of sip in place of m.Raw.
+func (l *Log) AddParsed(m *Message, sip *sipmsg.Message) { l.add(m, sip.Room(), sip.Append) }
+
+// add writes a record whose message takes at most room bytes.
+func (l *Log) add(m *Message, room int, appendRaw func([]byte) []byte) {
+	n := headerLen + len(m.From) + len(m.To) + room
 	if l.keep == 0 || n > segmentSize || len(m.From) > maxID || len(m.To) > maxID {
 		return
 	}
 	var header [headerLen]byte
-	b := binary.BigEndian.AppendUint32(header[:0], uint32(n))
-	b = binary.BigEndian.AppendUint64(b, uint64(m.At.UnixNano()))
+	b := binary.BigEndian.AppendUint64(header[:4], uint64(m.At.UnixNano()))
 	b = append(b, byte(m.Transport))
 	b = appendAddr(b, m.Local)
 	b = appendAddr(b, m.Remote)
@@ -83,10 +90,12 @@ func (l *Log) Add(m *Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.room(n)
+	start := len(*s)
 	*s = append(*s, b...)
 	*s = append(*s, m.From...)
 	*s = append(*s, m.To...)
-	*s = append(*s, m.Raw...)
+	*s = appendRaw(*s)
+	binary.BigEndian.PutUint32((*s)[start:], uint32(len(*s)-start))
 }
 
 // room returns the last segment, which has n more bytes of capacity. mu is held.

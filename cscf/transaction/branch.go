@@ -47,9 +47,24 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 	m.Set(sipmsg.MaxBreadth, strconv.Itoa(breadth))
 	m.Push(sipmsg.ViaHeader, b.via)
 	b.client = client{
-		layer: l, key: clientKey(id, m.Method()), to: t.To, invite: m.Method() == "INVITE", raw: m.Freeze(), branch: b,
+		layer: l, key: clientKey(id, m.Method()), to: t.To, invite: m.Method() == "INVITE", branch: b,
+	}
+	if b.invite || !t.To.InProcess { // to be recorded or retransmitted
+		b.raw = m.Freeze()
 	}
 	return b
+}
+
+// Unsent returns a request that was forwarded to an engine as it was before, for another try.
+func (r *Request) Unsent(forwarded *sipmsg.Message) *sipmsg.Message {
+	m := forwarded.Clone()
+	m.Pop(sipmsg.ViaHeader)
+	if hops, ok := r.Message.Value(sipmsg.MaxForwards); ok {
+		m.Set(sipmsg.MaxForwards, hops)
+	} else {
+		m.Remove(sipmsg.MaxForwards)
+	}
+	return m
 }
 
 // heard is called for each provisional response to an INVITE. Timer C counts

@@ -351,7 +351,7 @@ func (l *Layer) Relay(m *sipmsg.Message, to Peer) {
 		looseNextHop(m)
 	}
 	m.Push(sipmsg.ViaHeader, l.newVia(to, l.branch(m, via, 0, l.acking, m, to)))
-	l.pass(to, m, m.Freeze())
+	l.pass(to, m, nil)
 }
 
 // RelayResponse sends m, whose top Via is the receiver's, without state.

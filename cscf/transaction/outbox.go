@@ -119,7 +119,7 @@ func (l *Layer) queue(to Peer, m *sipmsg.Message, raw []byte) bool {
 		return false
 	}
 	// An ACK lets the next hop drop its record, so ours has to be safe first.
-	ack := bytes.HasPrefix(raw, []byte("ACK "))
+	ack := bytes.HasPrefix(raw, []byte("ACK ")) || m != nil && m.Method() == "ACK"
 	if !ack && o.fused(to) {
 		return false
 	}
@@ -129,6 +129,9 @@ func (l *Layer) queue(to Peer, m *sipmsg.Message, raw []byte) bool {
 	q := o.find(m.CallID())
 	if q == nil {
 		return false
+	}
+	if raw == nil {
+		raw = m.Freeze()
 	}
 	_, method := m.CSeq()
 	out := &outgoing{layer: l, to: to, raw: raw, expires: l.env.Now().Add(64 * l.cfg.T1), answer: method == "INVITE" && m.Status()/100 == 2}
@@ -145,13 +148,15 @@ func (l *Layer) queue(to Peer, m *sipmsg.Message, raw []byte) bool {
 // send sends raw, in the order of its call.
 func (l *Layer) send(to Peer, raw []byte) { l.pass(to, nil, raw) }
 
-// pass is send for the bytes of m, which an engine of this process gets without a parse.
+// pass is send for m, which an engine of this process gets as it is. raw is nil or its bytes.
 // The receiver owns a response, and does not change a request.
 func (l *Layer) pass(to Peer, m *sipmsg.Message, raw []byte) {
 	switch {
 	case l.queue(to, m, raw):
 	case m != nil && to.InProcess && l.passer != nil && m.WithinLimits():
 		l.passer.Pass(to, m)
+	case raw == nil:
+		l.env.Send(to, m.Freeze())
 	default:
 		l.env.Send(to, raw)
 	}

@@ -23,7 +23,6 @@ func (l *Layer) advised(resp *sipmsg.Message, asked sipmsg.Via, to Peer) *sipmsg
 			unoffer(resp, via)
 		}
 	}
-	resp.Freeze()
 	return resp
 }
 

@@ -76,10 +76,10 @@ func (s *server) send(raw []byte) {
 	s.layer.send(s.peer, raw)
 }
 
-// pass sends a frozen response for the first time.
+// pass sends a response for the first time.
 func (s *server) pass(m *sipmsg.Message) {
 	s.follow()
-	s.layer.pass(s.peer, m, m.Bytes())
+	s.layer.pass(s.peer, m, nil)
 }
 
 // follow finds the peer where it is by now.

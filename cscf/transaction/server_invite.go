@@ -30,7 +30,7 @@ func (s *server) provisional(m *sipmsg.Message) {
 		return
 	}
 	s.enter(proceeding)
-	s.last = m.Bytes()
+	s.last = m.Freeze()
 	s.retry.clear()
 	s.pass(m)
 }
@@ -66,7 +66,7 @@ func (s *server) refuse(m *sipmsg.Message) {
 		return
 	}
 	cfg := &s.layer.cfg
-	s.complete(m.Bytes())
+	s.complete(m.Freeze())
 	if !s.peer.Reliable() {
 		s.interval = cfg.T1
 		s.retry.set(s.layer, s.interval, s) // Timer G

@@ -8,8 +8,10 @@ func (s *server) finish(status int, m *sipmsg.Message) {
 	if !s.open() {
 		return
 	}
-	s.complete(m.Bytes())
-	s.linger(status < 300)
+	s.complete(nil)
+	if s.linger(status < 300); s.state == completed {
+		s.last = m.Freeze()
+	}
 	s.pass(m)
 }
 

@@ -1,6 +1,7 @@
 package workerproc
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -66,12 +67,15 @@ type event struct {
 	eng  *engine
 	msg  *sipmsg.Message
 	from transaction.Peer
-	raw  []byte        // of msg
+	raw  []byte        // of msg; nil after a hop of this process
 	came time.Duration // when msg did, on the clock of leases: it goes on while the process stands still
 	at   time.Time     // the same for people, of what comes from the wire
 	fn   func()        // of the process itself if there is no engine
 	now  bool          // not to be held back
 }
+
+// size is about how many bytes a message holds.
+func (e *event) size() int { return cmp.Or(len(e.raw), e.msg.Room()) }
 
 // handle runs one event in its shard.
 func handle(shard int, e event) {
@@ -152,8 +156,8 @@ func (v *shardEnv) Pass(to transaction.Peer, m *sipmsg.Message) {
 		v.Send(to, m.Bytes())
 		return
 	}
-	p.trace.Add(&trace.Message{At: time.Now(), From: e.workerID, To: next.workerID, Raw: m.Bytes()})
-	p.router.Post(v.shard, event{eng: next, msg: m, raw: m.Bytes(), from: transaction.Peer{Group: e.group.ID, InProcess: true}, came: p.clock()})
+	p.trace.AddParsed(&trace.Message{At: time.Now(), From: e.workerID, To: next.workerID}, m)
+	p.router.Post(v.shard, event{eng: next, msg: m, from: transaction.Peer{Group: e.group.ID, InProcess: true}, came: p.clock()})
 }
 
 // carry sends a message of an engine that speaks. A request over a connection is

@@ -62,10 +62,10 @@ func (h *held) take(shard int, e event) bool {
 		return true
 	}
 	h.msgs++
-	h.bytes += len(e.raw)
+	h.bytes += e.size()
 	for i := 0; i < len(h.events) && (h.msgs > maxHeld || h.bytes > maxHeldBytes); i++ {
 		if old := &h.events[i].event; old.msg != nil {
-			h.msgs, h.bytes = h.msgs-1, h.bytes-len(old.raw)
+			h.msgs, h.bytes = h.msgs-1, h.bytes-old.size()
 			e.eng.p.count("held_too_much")
 			*old = event{}
 		}
@@ -217,6 +217,9 @@ func (p *Process) passOn(group uint32, entry byte, m event) {
 	if f == nil {
 		p.count("front_unreachable")
 		return
+	}
+	if m.raw == nil {
+		m.raw = m.msg.Bytes()
 	}
 	b := rpc.Encode(rpc.PassOnMsg{SIP: link.SIP{
 		To: group, From: m.from.Group, Entry: entry, Flow: m.from.Flow, Raw: m.raw,
