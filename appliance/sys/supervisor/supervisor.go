@@ -127,6 +127,7 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 	// The kernel ties PR_SET_PDEATHSIG to the thread that starts the child.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	relaxTimers()
 	b := backoff{most: lastPause}
 	if c.Spare {
 		b.most = sparePause
