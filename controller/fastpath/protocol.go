@@ -65,5 +65,10 @@ type Datagram struct {
 // charges for, or the response to a REGISTER, which must not overtake the binding of its flow.
 func NeedsFront(raw []byte) bool {
 	status, response := bytes.CutPrefix(raw, []byte("SIP/2.0 "))
-	return response && (bytes.HasPrefix(status, []byte("403")) || bytes.HasPrefix(status, []byte("404")) || bytes.Contains(status, []byte("REGISTER")))
+	if !response {
+		return false
+	}
+	_, cseq, found := bytes.Cut(status, []byte("\nCSeq:")) // any other spelling takes the slow path
+	cseq, _, _ = bytes.Cut(cseq, []byte("\n"))
+	return !found || bytes.Contains(cseq, []byte("REGISTER")) || bytes.HasPrefix(status, []byte("403")) || bytes.HasPrefix(status, []byte("404"))
 }

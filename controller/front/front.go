@@ -6,7 +6,8 @@
 // it passes on. It does not decide who serves what (package dispatch, from the
 // cluster state) and does not accept or dial workers (its owner attaches their
 // links). Only requests that nobody can serve, or that an overloaded worker process
-// would refuse, are answered here, statelessly.
+// would refuse, are answered here, statelessly. The node's own worker process may bypass
+// it for UDP: see package fastpath.
 //
 // Invariants: a reader of a UDP socket waits for nothing but the socket, and
 // for 20 ms for a link that is slow; datagrams of one source, and messages of one connection, reach a

@@ -247,9 +247,17 @@ func (g *Guard) Admit(s Source, now time.Time) Verdict {
 }
 
 // Spend counts a message of a registered phone that was let in elsewhere, and reports
-// whether Admit would have agreed.
+// whether Admit would have agreed. If not, the flow's next messages make up for it.
 func (g *Guard) Spend(s Source, now time.Time) bool {
-	return g.rules.Load().allows(s.Addr, now) || s.Flow != 0 && g.limits.Load().flow.takeShared(&g.flows[s.Flow%flows], g.since(now))
+	if s.Flow == 0 || g.rules.Load().allows(s.Addr, now) {
+		return s.Flow != 0
+	}
+	limit, full := g.limits.Load().flow, &g.flows[s.Flow%flows]
+	if limit.takeShared(full, g.since(now)) {
+		return true
+	}
+	full.Add(limit.every)
+	return false
 }
 
 // Connect says whether a connection is accepted, and counts it.

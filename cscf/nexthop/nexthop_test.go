@@ -2,6 +2,7 @@ package nexthop_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,7 +99,11 @@ func TestSend(t *testing.T) {
 			phone.Call("MESSAGE", "sip:v@ims.test")
 			branches := map[string]bool{}
 			for range 3 {
-				via, _ := behind.Next().TopVia()
+				m := behind.Next()
+				if hops, _ := m.MaxForwards(); hops != 69 || len(slices.Collect(m.Elements(sipmsg.ViaHeader))) != 2 {
+					t.Errorf("an attempt has traces of the one before:\n%s", m.Bytes())
+				}
+				via, _ := m.TopVia()
 				branches[via.Branch()] = true
 				e.Unreachable(transaction.Peer{Group: behind.Group})
 			}

@@ -43,6 +43,11 @@ func FuzzParse(f *testing.F) {
 			checkAnswer(t, m, 200)
 		}
 
+		route, _ := m.TopRoute()
+		if u, err := ParseURI(route.URI); err == nil && m.RouteUser() != u.User {
+			t.Fatalf("the user of %q is %q", route.URI, m.RouteUser())
+		}
+
 		c := m.Clone()
 		c.Push(ViaHeader, "SIP/2.0/UDP 192.0.2.1;branch=z9hG4bKx")
 		if !c.Pop(ViaHeader) || !bytes.Equal(c.Bytes(), wire) {
@@ -76,6 +81,14 @@ func FuzzParse(f *testing.F) {
 func checkReparse(t *testing.T, m *Message) {
 	t.Helper()
 	wire := m.Bytes()
+	if len(wire) > m.Room() {
+		t.Fatalf("%d bytes, and room for %d", len(wire), m.Room())
+	}
+	for _, l := range m.lines {
+		if _, ok := m.Value(l.header); !ok {
+			t.Fatalf("%s is not found", l.name())
+		}
+	}
 	back, err := Parse(wire)
 	if len(m.lines) > MaxHeaders || len(wire) > MaxSize {
 		return
@@ -151,7 +164,9 @@ func FuzzParseVia(f *testing.F) {
 		if err != nil || again != v {
 			t.Fatalf("%q is read as %+v, then %+v, %v", s, v, again, err)
 		}
-		v.Branch()
+		if want, _ := v.Params.Value("branch"); v.Branch() != want {
+			t.Fatalf("%q has the branch %q", s, v.Branch())
+		}
 		v.SentBy()
 	})
 }

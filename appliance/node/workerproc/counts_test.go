@@ -80,13 +80,13 @@ func TestAllocationsParsesTransactionsAndRecords(t *testing.T) {
 			limits map[string]int64
 		}{
 			{"call", func() { phones.call(fmt.Sprint("c", inShardZero("c%d"))) },
-				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 675, "kB": 106}},
+				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 645, "kB": 91}},
 			{"registration", func() {
 				port++
 				if err := c.register(fmt.Sprint("u", inShardZero("sip:u%d@ims.test")), phones.group, flowAt("n3", port)); err != nil {
 					t.Fatal(err)
 				}
-			}, map[string]int64{"parses": 2, "server transactions": 6, "client transactions": 4, "records": 2, "allocations": 480, "kB": 55}},
+			}, map[string]int64{"parses": 2, "server transactions": 6, "client transactions": 4, "records": 2, "allocations": 462, "kB": 47}},
 		} {
 			const times = 10
 			runtime.MemProfileRate = 1

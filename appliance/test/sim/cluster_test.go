@@ -29,6 +29,8 @@ const (
 	pace = 100 * time.Millisecond
 	// recoverWithin bounds each wait for the cluster.
 	recoverWithin = 2 * time.Minute
+	// byArrival is the bit of a seed that places users where they arrive, and so on the fast path.
+	byArrival = 4
 )
 
 // setup is what a cluster is made from.
@@ -79,6 +81,9 @@ func start(t *testing.T, s setup, story *story) *cluster {
 	c.set(state.TakeoversSetting, "1000")
 	for _, k := range state.KindsWith(state.Default) {
 		c.set(state.MethodSetting+string(k), s.method)
+	}
+	if s.seed&byArrival != 0 {
+		c.set(state.PlacementSetting, state.PlaceByArrival)
 	}
 	c.openPhones()
 	time.Sleep(time.Second) // the partners have dialled each other

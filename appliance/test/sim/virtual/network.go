@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,6 +33,8 @@ type Impairment struct {
 type Network struct {
 	// Tap sees what is written to each socket. Set it before the first one opens.
 	Tap func(from, to netip.AddrPort, data []byte)
+	// Steered counts the datagrams that a socket has steered to another.
+	Steered atomic.Int64
 
 	mu         sync.Mutex
 	random     *rand.Rand

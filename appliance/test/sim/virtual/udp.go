@@ -75,8 +75,12 @@ func (h *Host) receive(d wire.Datagram, at netip.AddrPort) {
 		return
 	}
 	s := bound[len(bound)-1]
-	if before := bound[max(len(bound)-2, 0)]; s.toNext == nil && before.toNext != nil && !before.toNext(d.Bytes) {
-		s = before
+	if before := bound[max(len(bound)-2, 0)]; s.toNext == nil && before.toNext != nil {
+		if before.toNext(d.Bytes) {
+			s.p.net.Steered.Add(1)
+		} else {
+			s = before
+		}
 	}
 	if len(s.queue) < maxQueued {
 		s.queue = append(s.queue, d)
