@@ -33,8 +33,14 @@ type ways struct {
 func (w *ways) tell(told map[string]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	before := w.told
 	w.told = told
 	w.apply()
+	for node, via := range told {
+		if via != "" && before[node] == "" { // a link that it relays is cut, too
+			w.leave(node)
+		}
+	}
 }
 
 // set has a node reached by way of another one, unless the front knows better; "" ends that.
