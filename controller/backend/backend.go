@@ -65,7 +65,7 @@ type Backend struct {
 func New(cfg Config) *Backend {
 	s := &Backend{cfg: cfg, board: newBoard()}
 	s.alone = newAlone(s)
-	s.trials = &trials{ctl: cfg.Controller, log: cfg.Log, wake: make(chan struct{}, 1)}
+	s.trials = &trials{ctl: cfg.Controller, log: cfg.Log, busy: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	runs.serve(s)
 	changes.serve(s)
 	upgrades.serve(s)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"bellwether/controller/api"
@@ -34,7 +33,7 @@ type trials struct {
 	}
 	log  *slog.Logger
 	wake chan struct{} // capacity 1
-	mu   sync.Mutex    // held while a setting is changed
+	busy chan struct{} // holds one element while a setting is changed; a mutex would stop virtual time
 }
 
 // settingChange is what the leader is asked for. Exactly one of Confirm, RollBack
@@ -51,8 +50,8 @@ type settingChange struct {
 
 // change does what an operator asks for. With api.NoLeader it was not done.
 func (t *trials) change(ctx context.Context, who string, c settingChange) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.busy <- struct{}{}
+	defer func() { <-t.busy }()
 	if err := t.ctl.Verify(ctx); err != nil { // so this state is the newest
 		return noLeader()
 	}
@@ -151,8 +150,8 @@ func (t *trials) lead(ctx context.Context, _ consensus.Leadership) {
 
 // sweep takes back what was not confirmed in time, and returns when to look again.
 func (t *trials) sweep(ctx context.Context) (pause time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.busy <- struct{}{}
+	defer func() { <-t.busy }()
 	pause = trialsLook
 	st := t.ctl.State()
 	for name, trial := range st.Trials() {

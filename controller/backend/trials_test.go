@@ -37,7 +37,7 @@ func (l *ledger) CommitHere(_ context.Context, cmds []state.Command) (results []
 
 // leads lets a new leader act on settings until it is stopped.
 func (l *ledger) leads(t *testing.T) (tr *trials, stop func()) {
-	tr = &trials{ctl: l, log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1)}
+	tr = &trials{ctl: l, log: slog.New(slog.DiscardHandler), busy: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(t.Context())
 	go tr.lead(ctx, consensus.Leadership{})
 	return tr, cancel
@@ -154,7 +154,7 @@ func TestASettingStaysOnlyIfItIsConfirmed(t *testing.T) {
 
 func TestAWrongValueIsNotTried(t *testing.T) {
 	l := &ledger{st: state.New()}
-	tr := &trials{ctl: l, log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1)}
+	tr := &trials{ctl: l, log: slog.New(slog.DiscardHandler), busy: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	err := tr.change(t.Context(), "root@n1", settingChange{Name: state.GivebackSetting, Value: "perhaps", Within: time.Minute})
 	if code(err) != api.Invalid || l.State().Index() != 0 {
 		t.Errorf("%v, and the state is at %d", err, l.State().Index())
