@@ -58,7 +58,7 @@ type Datagram struct {
 	_     struct{} `cbor:",toarray"`
 	From  netip.AddrPort
 	Group uint32 // that has taken it; 0: it is returned
-	Raw   []byte // if it is returned, or is a request outside a dialog
+	Raw   []byte // if it is returned, or is an admitted request outside a dialog
 }
 
 // NeedsFront reports whether a message has to leave by the front: a refusal that the guard

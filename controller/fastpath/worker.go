@@ -23,7 +23,7 @@ type Config struct {
 	// Listen opens a socket with SO_REUSEPORT.
 	Listen func(netip.AddrPort) (machine.UDPConn, error)
 	// Take offers a datagram, whose bytes are reused afterwards. It returns the group that has
-	// taken it, or 0, and whether it is a request outside a dialog. It must not wait.
+	// taken it, or 0, and whether it is an admitted request outside a dialog. It must not wait.
 	Take func(raw []byte, local, remote netip.AddrPort) (group uint32, initial bool)
 }
 

@@ -15,6 +15,10 @@ import (
 // drainWithin bounds the wait for the datagrams that came before steering began.
 const drainWithin = 20 * time.Millisecond
 
+// limitedFor is how long the front reads by itself after a phone has exceeded its limit. The
+// worker process would go on admitting that phone, at the cost of its REGISTERs.
+const limitedFor = 10 * time.Second
+
 // steering is the front's end of the fast path at a listener; see package fastpath.
 type steering struct {
 	group    fastpath.Group
@@ -24,6 +28,7 @@ type steering struct {
 	mu      sync.Mutex // guards the rest
 	steered bool
 	until   time.Time // end of the last grant
+	limited time.Time // see limitedFor
 }
 
 // steer changes where the kernel puts datagrams. steering.mu is held.
@@ -48,7 +53,7 @@ func (f *Front) Grant(has fastpath.Grant) (grant fastpath.Grant) {
 		}
 		open := slices.ContainsFunc(has, func(e fastpath.Entry) bool { return e.Addr == l.addr })
 		s.mu.Lock()
-		steer := send && open && s.share.Pays(s.steered) && !overloaded
+		steer := send && open && s.share.Pays(s.steered) && !overloaded && now.Sub(s.limited) > limitedFor
 		began := steer != s.steered && l.steer(steer) && steer
 		if send {
 			s.until = now.Add(fastpath.GrantFor)
@@ -140,8 +145,12 @@ func (r *receiver) account(d fastpath.Datagram) {
 	r.count.fastReceived.Add(1)
 	r.at.steering.share.All.Add(1)
 	r.flow = sipmsg.Flow{Node: r.node, Transport: sipmsg.UDP, Local: r.at.addr, Remote: d.From}
-	if r.guard.Spend(r.source(r.flow, r.now), r.now) {
-		r.at.steering.share.Local.Add(1)
+	if s, from := &r.at.steering, r.source(r.flow, r.now); r.guard.Spend(from, r.now) {
+		s.share.Local.Add(1)
+	} else if from.Flow != 0 {
+		s.mu.Lock()
+		s.limited = r.now
+		s.mu.Unlock()
 	}
 	if len(d.Raw) == 0 || r.msg.Parse(d.Raw) != nil {
 		return

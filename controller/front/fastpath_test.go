@@ -9,7 +9,9 @@ import (
 
 	"bellwether/controller/fastpath"
 	"bellwether/controller/guard"
+	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 )
 
@@ -49,6 +51,14 @@ func TestTheFrontTakesItsDatagramsBack(t *testing.T) {
 		},
 		"the worker process is overloaded": func(_ *testing.T, f *Front, has fastpath.Grant) {
 			f.overload.gates.Store(&map[string]gate{"a": {classes: eventrouter.Classes(0).With(eventrouter.Register), until: time.Now().Add(time.Hour)}})
+			f.Grant(has)
+		},
+		"a phone exceeds its limit": func(t *testing.T, f *Front, has fastpath.Grant) {
+			ph := newPhone(t)
+			f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+			f.guard.SetLimits(guard.Config{Flow: guard.Rate{PerSecond: 1, Burst: 1}})
+			taken := fastpath.Datagram{From: ph.addr, Group: p1}
+			f.Report(fastpath.Report{Addr: f.Addr('p'), Datagrams: []fastpath.Datagram{taken, taken}})
 			f.Grant(has)
 		},
 		"the front is silent": func(t *testing.T, f *Front, has fastpath.Grant) {
@@ -92,5 +102,20 @@ func TestAReportCountsAgainstTheLimitAndLeadsTheCancel(t *testing.T) {
 	}
 	if s := f.Stats(); s.Received != 3 || s.FastReceived != 1 || s.Sent != 5 || s.Refused["flow-limited"] != 1 {
 		t.Errorf("%+v", s)
+	}
+}
+
+func TestARestartedFrontKeepsFlowsThatItHearsOfBeforeTheClusterState(t *testing.T) {
+	cl := newCluster(t)
+	replayed := cl.state.Swap(state.New())
+	f, err := New(Config{Node: "a"}, cl)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	flow := sipmsg.Flow{Transport: sipmsg.UDP, Local: netip.MustParseAddrPort("127.0.0.1:5060"), Remote: netip.MustParseAddrPort("127.0.0.9:9")}
+	f.Bind(flow, p1, time.Now().Add(time.Hour))
+	if cl.state.Store(replayed); f.source(flow, time.Now()).Flow == 0 {
+		t.Error("the guard takes a registered phone for a stranger")
 	}
 }

@@ -257,6 +257,9 @@ func (f *Front) flowKey(flow sipmsg.Flow) (flowKey, bool) {
 // least recently is forgotten. A flow whose connection has ended is told to be
 // gone.
 func (f *Front) Bind(flow sipmsg.Flow, group state.GroupID, until time.Time) {
+	if len(f.places.now.Load().local) == 0 { // a front that has just started may not know the addresses yet
+		f.places.number(entryOf(flow))
+	}
 	k, ok := f.flowKey(flow)
 	if !ok {
 		return

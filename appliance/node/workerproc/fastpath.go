@@ -58,8 +58,8 @@ func (f *fastPath) take(raw []byte, local, remote netip.AddrPort) (group uint32,
 		return 0, false
 	}
 	initial = m.IsRequest() && m.ToTag() == ""
-	p.offer(key, event{eng: e, msg: m, from: transaction.Peer{Flow: flow}, raw: raw, came: p.clock()})
-	return e.group.ID, initial
+	admitted := p.offer(key, event{eng: e, msg: m, from: transaction.Peer{Flow: flow}, raw: raw, came: p.clock()})
+	return e.group.ID, initial && admitted
 }
 
 // boundAt returns an engine at which a phone is registered over a flow, or nil.

@@ -37,7 +37,7 @@ func newOverload() *overload {
 // offer puts a message from outside the process into the event router, or refuses it.
 // The reader does not wait for room: in a flood, what is more important would wait behind
 // it in the link.
-func (p *Process) offer(key uint64, ev event) {
+func (p *Process) offer(key uint64, ev event) (admitted bool) {
 	var entry admission.Entry
 	if ev.from.Group == 0 {
 		if ev.at = time.Now(); ev.msg.IsRequest() {
@@ -57,7 +57,7 @@ func (p *Process) offer(key uint64, ev event) {
 		p.router.Refused(class)
 	} else if p.router.OfferSparing(key, class, ev, spare) == nil {
 		entry.Admit()
-		return
+		return true
 	}
 	p.count("shed")
 	p.received(&ev)
@@ -70,6 +70,7 @@ func (p *Process) offer(key uint64, ev event) {
 	case p.overload.refused <- struct{}{}:
 	default:
 	}
+	return false
 }
 
 // proof is what speaks for a message.
