@@ -214,6 +214,14 @@ func (m *Message) Freeze() []byte {
 	return m.raw
 }
 
+// AsParsed has later edits place their lines as in a parsed message, without the cost of Freeze.
+func (m *Message) AsParsed() *Message {
+	if m.raw == nil {
+		m.raw = []byte{}
+	}
+	return m
+}
+
 // WithinLimits reports whether the message is within MaxSize and MaxHeaders.
 func (m *Message) WithinLimits() bool {
 	return len(m.lines) <= MaxHeaders && (m.Room() <= MaxSize || len(m.Bytes()) <= MaxSize)

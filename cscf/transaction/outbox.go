@@ -154,7 +154,7 @@ func (l *Layer) pass(to Peer, m *sipmsg.Message, raw []byte) {
 	switch {
 	case l.queue(to, m, raw):
 	case m != nil && to.InProcess && l.passer != nil && m.WithinLimits():
-		l.passer.Pass(to, m)
+		l.passer.Pass(to, m.AsParsed()) // the order of headers must not tell where a user is served
 	case raw == nil:
 		l.env.Send(to, m.Freeze())
 	default:
