@@ -236,7 +236,14 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	if err != nil {
 		return err
 	}
-	defer p.Close()
+	defer func() {
+		p.Close() // waits for a leave that the ring already knows of
+		select {
+		case <-p.Left():
+			left = true
+		default:
+		}
+	}()
 	if err := started(); err != nil {
 		return err
 	}
@@ -247,11 +254,6 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 		wg.Wait()
 	} else {
 		serveAdmin(ctx, socket, p, s)
-	}
-	select {
-	case <-p.Left():
-		left = true
-	default:
 	}
 	return nil
 }

@@ -143,7 +143,10 @@ func (o *Overlay) Leave(ctx context.Context) error {
 		}
 		return o.node.Left(), nil
 	})
-	if err != nil {
+	o.mu.Lock()
+	left := o.node.Left() // the ring may know it, although the wait was cut short
+	o.mu.Unlock()
+	if !left {
 		return fmt.Errorf("leave the ring: %w", err)
 	}
 	// MsgLeave and the end of a peer's own link come on different connections, and the
