@@ -101,7 +101,7 @@ func (c *client) expire(t *timer) {
 		c.interval *= 2
 		// A phone that has answered a predecessor long ago shall not take the
 		// last repeat for a new call.
-		if !c.revived() && !c.again || c.interval <= 8*c.layer.cfg.T1 {
+		if !c.revived() && !c.again || c.interval <= 32*c.layer.cfg.T1 {
 			c.repeat()
 		}
 	case c.state == proceeding:

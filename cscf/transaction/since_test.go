@@ -19,3 +19,19 @@ func TestANewLayerLongAfterATakeoverRetransmitsUntilTimerB(t *testing.T) {
 			15.5 > bob INVITE`)
 	})
 }
+
+// The way to a phone may be down for seconds, as during a slow election.
+func TestSoonAfterATakeoverOnlyTheLastRetransmissionIsLeftOut(t *testing.T) {
+	cfg := testConfig
+	cfg.Inherits = true
+	simulate(t, cfg, func(w *world) {
+		w.request = to(bob)
+		w.receive(tina, call{}.String())
+		w.sleep(4 * time.Second)
+		w.forget()
+		w.sleep(27900 * time.Millisecond)
+		w.expect(`
+			7.5 > bob INVITE
+			15.5 > bob INVITE`)
+	})
+}
