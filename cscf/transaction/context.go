@@ -55,7 +55,7 @@ func (r *Request) startGroup() {
 			share++
 		}
 		b := r.newBranch(g.forward, &g.targets[i], g.index+i, share)
-		if !b.to.carries(len(b.raw)) {
+		if !b.to.carries(len(b.raw)) || b.to.Group != 0 && !b.target.Message.WithinLimits() {
 			r.finals = append(r.finals, final{g.forward, b.target, 513, nil, nil})
 			continue
 		}

@@ -358,6 +358,21 @@ func TestFinalReplyCancelsPendingBranches(t *testing.T) {
 	})
 }
 
+func TestRequestThatOutgrowsTheParserOfTheNextHop(t *testing.T) {
+	for _, next := range []Peer{near, far} {
+		simulate(t, testConfig, func(w *world) {
+			w.request = func(r *Request) {
+				for r.Message.WithinLimits() {
+					r.Message.Add(sipmsg.Supported, "x")
+				}
+				to(next)(r)
+			}
+			w.receive(tina, call{method: "MESSAGE"}.String())
+			w.expect(`0.0 > tina 513 MESSAGE`)
+		})
+	}
+}
+
 // TestRequestThatOutgrowsADatagram: our Via can make a request too large for
 // UDP (RFC 3261 §21.5.7).
 func TestRequestThatOutgrowsADatagram(t *testing.T) {
@@ -367,6 +382,7 @@ func TestRequestThatOutgrowsADatagram(t *testing.T) {
 		want    string
 	}{
 		{"towards a phone over UDP alone", []Peer{bob}, "513 MESSAGE"},
+		{"towards another worker", []Peer{far}, "513 MESSAGE"},
 		{"towards another one that has a connection", []Peer{bob, tom}, "200 MESSAGE"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -27,9 +27,9 @@ func (p Peer) Reliable() bool {
 }
 
 // carries reports whether a message of n bytes can be sent to p: over UDP what
-// the length fields of IPv4 and UDP leave.
+// the length fields of IPv4 and UDP leave. An engine may be reached over UDP, too.
 func (p Peer) carries(n int) bool {
-	return p.Group != 0 || p.Flow.Transport != sipmsg.UDP || n <= 65507
+	return n <= 65507 || p.Group == 0 && p.Flow.Transport != sipmsg.UDP
 }
 
 // Env is what the layer does to the world. Each layer has its own.
