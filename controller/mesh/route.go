@@ -115,6 +115,11 @@ func (c *choice) doubtful(now time.Duration) bool {
 	return c.via != "" || min(c.silent(now), now-c.spoke+pingEvery/2) > allowed
 }
 
+// relayed reports whether the node is reached through a relay that works.
+func (c *choice) relayed(now time.Duration) bool {
+	return c.via != "" && c.round[c.via].steady(now, 0)
+}
+
 // look decides by which way the node is reached from now on, and reports
 // whether that is another one than before. A silent node is left where it is:
 // only one that answers by a way round, and not directly, is reached by that.
@@ -123,7 +128,7 @@ func (c *choice) look(now time.Duration) (changed bool) {
 		c.floor = now
 	}
 	c.looked = now
-	round := c.via != "" && c.round[c.via].steady(now, 0)
+	round := c.relayed(now)
 	switch {
 	case c.via != "" && (c.direct.steady(now, settle) || !round && c.direct.steady(now, confirm)):
 		c.via = ""

@@ -123,7 +123,6 @@ func (m *Mesh) Steer(ways map[string]string) {
 func (w *way) turn() {
 	close(w.changed)
 	w.changed = make(chan struct{})
-	w.m.stir()
 }
 
 // stir takes note that a way between nodes changes.
@@ -131,7 +130,7 @@ func (m *Mesh) stir() { m.calm.Store(int64(time.Since(m.began) + reconnectWithin
 
 // Reconnecting reports whether a member, which may be this one, is there and may be
 // making its connections anew: it answers by some way, and within the last 1.5 s a way
-// from here changed, or two others began to talk by way of this node. Any
+// from here was replaced after a failure, or two others began to talk by way of this node. Any
 // way counts, since connections with a third node may have gone round over it.
 func (m *Mesh) Reconnecting(node string) bool {
 	if time.Since(m.began) >= time.Duration(m.calm.Load()) {
@@ -184,10 +183,13 @@ func (w *way) run(ctx context.Context) {
 		w.mu.Lock()
 		now := w.clock()
 		w.choice.busy = w.m.allowance()
+		relayed := w.choice.relayed(now)
 		changed := w.choice.look(now)
 		via := w.choice.via
 		if changed {
-			w.turn()
+			if w.turn(); !relayed { // a relay that works keeps its connections
+				w.m.stir()
+			}
 		}
 		w.probe(ctx, w.choice.doubtful(now))
 		period = w.choice.period(now)
