@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -39,6 +40,30 @@ func (c *cluster) takeover(t testing.TB) {
 	}
 	g, _ := c.State().Group(p1)
 	c.apply(t, state.Command{Takeover: &state.Takeover{Group: p1, From: g.Serving, To: g.Standby(), Epoch: g.Epoch, Reason: state.Exit, Forced: true}})
+}
+
+// Its phone would wait on a connection that nothing reaches any more.
+func TestAConnectionThatIsAcceptedAsItsAddressGoesIsReset(t *testing.T) {
+	f := newFront(t, newCluster(t))
+	at := f.places.now.Load().local[f.Addr('p')]
+	if err := f.Listen(nil); err != nil {
+		t.Fatal(err)
+	}
+	late, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer late.Close()
+	c, err := net.Dial("tcp", late.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	f.start(func() { f.accept(at, late) })
+	eventually(t, "its end is counted", func() bool { return f.Stats().Ended["address-gone"] == 1 })
+	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("the phone reads %v, want a reset", err)
+	}
 }
 
 func TestAddressesComeAndGo(t *testing.T) {

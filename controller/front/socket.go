@@ -29,6 +29,7 @@ type listener struct {
 	secure  net.Listener // for TLS; nil: there is none
 	count   *counters
 	opened  time.Time
+	left    bool // its connections have been ended; guarded by streams.mu
 
 	registers coalescer
 	steering  steering

@@ -157,6 +157,9 @@ func (t *streams) init(limits Streams) {
 func (t *streams) add(s *stream) (evicted *stream, why Ending, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if s.at.left { // accepted just before
+		return nil, AddressGone, false
+	}
 	src := unit(s.remote.Addr())
 	if !s.dialled && t.sources[src] >= t.PerSource {
 		return nil, SourceFull, false
@@ -308,6 +311,7 @@ func (t *streams) closeAll() {
 // leave resets the connections at an address that goes.
 func (t *streams) leave(l *listener) {
 	t.mu.Lock()
+	l.left = true
 	var all []*stream
 	for _, s := range t.byID {
 		if s.at == l {
