@@ -156,9 +156,10 @@ func Open(cfg Config) (*Crowd, error) {
 				AOR: m.aor, Ordinary: cfg.ordinary(i), Password: cfg.Password, Domain: cfg.Domain, Instance: instance,
 				Proxy: cfg.Proxies[(i+n)%len(cfg.Proxies)], LocalIP: cfg.Local, Clock: clock, Log: cfg.Log,
 				ToneHz: 400 + 50*(i%40), Quiet: cfg.Quiet, Expires: 2 * time.Hour,
-				Decide: func(ctx context.Context, from string) phone.Mode { return c.decide(ctx, pair{from, m.aor}, n == 0) },
-				OnTalk: func(t *phone.Talk) { c.up(pair{t.Peer, m.aor}, t) },
-				OnCall: func(r phone.Result) { c.over(pair{r.Peer, m.aor}, r) },
+				MaxCalls: loadAtOnce, // the calls that an outage leaves waiting must not make a phone busy
+				Decide:   func(ctx context.Context, from string) phone.Mode { return c.decide(ctx, pair{from, m.aor}, n == 0) },
+				OnTalk:   func(t *phone.Talk) { c.up(pair{t.Peer, m.aor}, t) },
+				OnCall:   func(r phone.Result) { c.over(pair{r.Peer, m.aor}, r) },
 			}
 			if cfg.Machine.Virtual != nil {
 				pc.Machine, pc.Port = cfg.Machine, uint16(firstVirtualPort+2*i+n)

@@ -1,6 +1,7 @@
 package phone
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -59,7 +60,7 @@ func (p *Phone) add(c *call) (busy, merged bool) {
 			return false, true
 		}
 	}
-	if len(p.calls) >= maxCalls {
+	if len(p.calls) >= cmp.Or(p.cfg.MaxCalls, maxCalls) {
 		return true, false
 	}
 	p.calls[dialogKey(c.callID, c.tag)] = c
@@ -93,7 +94,7 @@ func (p *Phone) Call(ctx context.Context, target string, opts CallOptions) (r Re
 	c := p.newCall(newCallID(p), sip.GenerateTagN(10))
 	r.CallID = c.callID
 	if busy, _ := p.add(c); busy {
-		return r, fmt.Errorf("call %s: %d calls already", target, maxCalls)
+		return r, fmt.Errorf("call %s: %d calls already", target, cmp.Or(p.cfg.MaxCalls, maxCalls))
 	}
 	defer p.remove(c)
 	if c.audio, err = p.openAudio(); err != nil {

@@ -85,6 +85,7 @@ type Config struct {
 	Ring     time.Duration // how long an answered call rings first
 	Reliable bool          // send 180 reliably (RFC 3262) to callers that can
 	Expires  time.Duration // registration asked for; 0 is 600 s
+	MaxCalls int           // at once; 0 is 8
 
 	// Decide is asked while a call rings, in place of Ring, and rings for as long
 	// as it blocks: Answer answers, Busy is 486, NoAnswer 480. ctx ends when
