@@ -157,7 +157,22 @@ func (c *cluster) register() {
 	}))
 }
 
+// tellRefusals adds the newest error responses to the story, each with the cause that the cluster recorded.
+func (c *cluster) tellRefusals() {
+	for _, refused := range []bool{false, true} {
+		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		page, _ := c.all[0].admin.Failures(ctx, api.FailureQuery{Refused: refused, Limit: 4}) // the node may be down
+		cancel()
+		for _, f := range page.Failures {
+			c.story.tell("%s %.8s %s to %s: %d, %s %v", f.At.Format(timeFormat), f.CallID, f.Method, f.To, f.Status, f.Cause, f.Hops)
+		}
+	}
+}
+
 func (c *cluster) stop() {
+	if c.t.Failed() {
+		c.tellRefusals()
+	}
 	if c.t.Failed() || os.Getenv("SIM_TRACE") != "" {
 		c.t.Logf("SIM_SEED=%d, %d nodes, method %s\n%v", c.seed, c.nodes, c.method, c.story)
 	}
