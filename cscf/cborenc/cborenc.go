@@ -19,7 +19,8 @@ type Buffer []byte
 const (
 	majorUint, majorNegative, majorBytes, majorText = 0x00, 0x20, 0x40, 0x60
 	beginArray, beginMap, stop                      = 0x9f, 0xbf, 0xff
-	simpleTrue, float64Bits                         = 0xf5, 0xfb
+	majorArray                                      = 0x80
+	simpleFalse, simpleTrue, float64Bits            = 0xf4, 0xf5, 0xfb
 )
 
 func (b Buffer) head(major byte, n uint64) Buffer {
@@ -36,6 +37,25 @@ func (b Buffer) head(major byte, n uint64) Buffer {
 
 // Number appends a key, or a number by itself.
 func (b Buffer) Number(n uint64) Buffer { return b.head(majorUint, n) }
+
+// Signed appends an integer by itself.
+func (b Buffer) Signed(n int64) Buffer {
+	if n < 0 {
+		return b.head(majorNegative, uint64(^n))
+	}
+	return b.Number(uint64(n))
+}
+
+// Boolean appends true or false by itself.
+func (b Buffer) Boolean(v bool) Buffer {
+	if v {
+		return append(b, simpleTrue)
+	}
+	return append(b, simpleFalse)
+}
+
+// Tuple begins an array of n elements, which has no End.
+func (b Buffer) Tuple(n uint64) Buffer { return b.head(majorArray, n) }
 
 // String appends a text string by itself.
 func (b Buffer) String(s string) Buffer { return append(b.head(majorText, uint64(len(s))), s...) }
@@ -59,10 +79,10 @@ func (b Buffer) Uint(key, n uint64) Buffer {
 
 // Int appends a field.
 func (b Buffer) Int(key uint64, n int64) Buffer {
-	if n < 0 {
-		return b.Number(key).head(majorNegative, uint64(^n))
+	if n == 0 {
+		return b
 	}
-	return b.Uint(key, uint64(n))
+	return b.Number(key).Signed(n)
 }
 
 // Bool appends a field.

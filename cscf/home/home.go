@@ -139,7 +139,10 @@ func (n Network) number(st *state.State, u sipmsg.URI) (sipmsg.URI, bool) {
 	if u.Scheme == "tel" {
 		return u, true
 	}
-	user := unescapeNumber.Replace(u.User)
+	user := u.User
+	if strings.Contains(user, "%") {
+		user = unescapeNumber.Replace(user)
+	}
 	digits, _, _ := strings.Cut(user, ";")
 	// A name such as "abe" would be a number in hex digits.
 	if strings.Trim(digits, "0123456789+*#-.()") != "" || !n.Contains(st, u.Host) {

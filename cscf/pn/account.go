@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/cscf/cbordec"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
@@ -56,6 +57,33 @@ type storedContact struct {
 	Lifetime time.Duration `cbor:"8,keyasint"` // as granted
 }
 
+func decodeContact(b []byte) (c storedContact, ok bool) {
+	r := cbordec.NewReader(b)
+	for range r.Map() {
+		switch r.Uint() {
+		case 1:
+			c.URI = string(r.Text())
+		case 2:
+			c.Params = string(r.Text())
+		case 3:
+			c.Q = int(r.Int())
+		case 4:
+			c.CallID = string(r.Text())
+		case 5:
+			c.CSeq = uint32(r.Uint())
+		case 6:
+			c.Path = string(r.Text())
+		case 7:
+			c.Outbound = r.Bool()
+		case 8:
+			c.Lifetime = time.Duration(r.Int())
+		default:
+			r.Skip()
+		}
+	}
+	return c, r.Done()
+}
+
 // decoding takes the text of phones that is not UTF-8.
 var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 
@@ -74,7 +102,11 @@ func readAccount(aor string, records []kv.Record) account {
 	for _, r := range records {
 		if r.Name == clusterPasswordName || r.Name == passwordName && !a.ofCluster {
 			a.password, a.ofCluster = r.Value, r.Name == clusterPasswordName
-		} else if c := (storedContact{}); strings.HasPrefix(r.Name, contactPrefix) && decoding.Unmarshal(r.Value, &c) == nil {
+		}
+		if !strings.HasPrefix(r.Name, contactPrefix) {
+			continue
+		}
+		if c, ok := decodeContact(r.Value); ok {
 			a.contacts = append(a.contacts, registration.Contact{
 				URI: c.URI, Params: c.Params, Q: c.Q, CallID: c.CallID, CSeq: c.CSeq, Path: []string{c.Path}, Outbound: c.Outbound,
 				Expires: now.Add(r.TTL), Since: now.Add(r.TTL - c.Lifetime),
@@ -85,6 +117,29 @@ func readAccount(aor string, records []kv.Record) account {
 		a.contacts = nil
 	}
 	return a
+}
+
+// ha1 returns a hash of the password, or "", and whether a challenge may offer its algorithm.
+// Without a password, all algorithms are offered.
+func (a account) ha1(algorithm digest.Algorithm, name string) (ha1 string, offered bool) {
+	r := cbordec.NewReader(a.password)
+	algorithms := r.Map()
+	for range algorithms {
+		if string(r.Text()) != string(algorithm) {
+			r.Skip()
+			continue
+		}
+		for range r.Map() {
+			offered = true
+			if key, value := r.Text(), r.Text(); string(key) == name {
+				ha1 = string(value)
+			}
+		}
+	}
+	if algorithms == 0 || !r.Done() {
+		return "", true
+	}
+	return ha1, offered
 }
 
 func contactName(c registration.Contact) string {

@@ -2,6 +2,7 @@ package pn
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -40,26 +41,37 @@ func (p *PN) sender(m *sipmsg.Message) string {
 	return p.identity("sip:" + name + "@" + p.cfg.Home.Domain)
 }
 
+// source returns the address of the phone that has sent a request, to this PN or another one.
+func (p *PN) source(r *transaction.Request, m *sipmsg.Message) netip.AddrPort {
+	var flow flowToken
+	switch {
+	case r.From.Group == 0:
+		return r.From.Flow.Remote
+	case m.Method() == "REGISTER":
+		flow, _ = p.sealer.open(pathScope, top(m, sipmsg.Path))
+	default:
+		flow, _ = p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
+	}
+	return flow.Remote
+}
+
 // authenticate reports whether a request is the user's, and else answers it. Somebody
 // who is no subscriber gets the same answers as one with a wrong password.
 func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) bool {
 	status, challenge, answer := 407, sipmsg.ProxyAuthenticate, sipmsg.ProxyAuthorization
-	flow, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
 	if m.Method() == "REGISTER" {
 		status, challenge, answer = 401, sipmsg.WWWAuthenticate, sipmsg.Authorization
-		flow, _ = p.sealer.open(pathScope, top(m, sipmsg.Path))
 	}
-	source := flow.Remote.String() // a nonce proves that the phone receives there
+	source := p.source(r, m).String() // a nonce proves that the phone receives there
 	c, answered := p.credentials(m, answer)
 	now := time.Now()
-	var password Password
-	_ = decoding.Unmarshal(a.password, &password) // without one no answer is right
 	if answered {
 		uses := p.uses[a.aor]
 		if uses == nil {
 			uses = new(digest.Uses)
 		}
-		switch verdict := p.digest.CheckFrom(source, c, m.Method(), password[c.Algorithm][c.Username], uses, now); {
+		ha1, _ := a.ha1(c.Algorithm, c.Username) // without one no answer is right
+		switch verdict := p.digest.CheckFrom(source, c, m.Method(), ha1, uses, now); {
 		case verdict == digest.Right:
 			p.uses[a.aor] = uses
 			return true
@@ -73,7 +85,10 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 		}
 	}
 	agent, _ := m.Value(sipmsg.UserAgent)
-	offered := digest.Offered(agent, func(alg digest.Algorithm) bool { return password == nil || password[alg] != nil })
+	offered := digest.Offered(agent, func(alg digest.Algorithm) bool {
+		_, ok := a.ha1(alg, "")
+		return ok
+	})
 	r.ReplyStateless(status, "", func(resp *sipmsg.Message) {
 		for _, v := range p.digest.ChallengesFor(source, p.cfg.Home.Domain, offered, answered, now) {
 			resp.Add(challenge, v)

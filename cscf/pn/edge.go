@@ -17,17 +17,32 @@ var noCluster = state.New()
 // No PN knows the addresses of all the others, so any IP address means the domain.
 func (p *PN) identity(uri string) string {
 	u, err := sipmsg.ParseURI(uri)
-	if _, literal := u.HostPort(); literal {
-		u.Host = p.cfg.Home.Domain
+	if err != nil {
+		return ""
+	}
+	if u.Host != p.cfg.Home.Domain {
+		if _, literal := u.HostPort(); literal {
+			u.Host = p.cfg.Home.Domain
+		}
+	}
+	if u.Scheme == "sip" && u.Host == p.cfg.Home.Domain && canonical(u.User) {
+		return "sip:" + u.User + "@" + u.Host
 	}
 	if digits, local := p.cfg.Home.LocalNumber(noCluster, u); local {
 		u = sipmsg.URI{Scheme: "sip", User: digits, Host: p.cfg.Home.Domain}
 	}
 	aor, ok := p.cfg.Home.Identity(noCluster, u.String())
-	if err != nil || !ok || !strings.HasPrefix(aor, "sip:") || !strings.HasSuffix(aor, "@"+p.cfg.Home.Domain) {
+	if !ok || !strings.HasPrefix(aor, "sip:") || !strings.HasSuffix(aor, "@"+p.cfg.Home.Domain) {
 		return ""
 	}
 	return aor
+}
+
+// canonical reports whether a user part is one of those that need no rewriting: short, and
+// only letters and digits.
+func canonical(user string) bool {
+	other := func(c rune) bool { return (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') }
+	return user != "" && len(user) <= 64 && !strings.ContainsFunc(user, other)
 }
 
 // user is the transaction.User.

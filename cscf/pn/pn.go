@@ -10,8 +10,8 @@
 //   - A REGISTER gets its 200 when the owner and its replicas have stored the contacts.
 //   - A request leaves the ring only to a flow that a phone has registered or called
 //     from. It has been authenticated by then, or has the tokens of a dialog, or is an ACK.
-//   - All SIP runs on one goroutine, but for the readers and writers of sockets. Each query
-//     of another PN has its own.
+//   - All SIP runs under one lock: a phone's message on the reader of its socket, the rest
+//     on the PN's goroutine. Each query of another PN has its own goroutine.
 //
 // Failure modes: a request whose next PN goes down is routed anew unless it has had a
 // response. A phone behind a NAT or on a connection needs the PN that holds its flow, for
@@ -44,10 +44,7 @@ import (
 	"bellwether/media/mediaserver"
 )
 
-const (
-	maxTransactions = 100_000
-	maxWaiting      = 4096 // messages of phones that are read and not yet handled
-)
+const maxTransactions = 100_000
 
 // Config describes a PN.
 type Config struct {
@@ -92,7 +89,7 @@ type PN struct {
 	events []func()
 	wake   chan struct{} // capacity 1
 
-	// Of the goroutine that runs the events.
+	sipMu    sync.Mutex // held for an event, or for a message of a phone
 	layer    *transaction.Layer
 	groups   map[chord.Peer]uint32 // a transaction.Peer names a PN by a number
 	peers    []chord.Peer          // by that number less one
@@ -188,7 +185,7 @@ func (p *PN) run() {
 			return
 		case now := <-tick.C:
 			if seconds++; seconds%60 == 0 {
-				p.forgetNonces(now)
+				p.post(func() { p.forgetNonces(now) })
 			}
 			p.sockets.keepAlive(now)
 		case <-p.wake:
@@ -196,9 +193,11 @@ func (p *PN) run() {
 		p.mu.Lock()
 		events, p.events = p.events, events[:0]
 		p.mu.Unlock()
+		p.sipMu.Lock()
 		for _, fn := range events {
 			fn()
 		}
+		p.sipMu.Unlock()
 		clear(events)
 	}
 }

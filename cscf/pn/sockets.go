@@ -32,7 +32,6 @@ type sockets struct {
 	pn        *PN
 	udp       *net.UDPConn
 	listeners map[sipmsg.Transport]net.Listener
-	waiting   chan struct{} // a place for each message that the PN has not handled yet
 	wg        sync.WaitGroup
 	reader    *wire.Reader
 
@@ -56,7 +55,7 @@ type registered struct {
 
 func listen(p *PN) (_ *sockets, err error) {
 	s := &sockets{
-		pn: p, listeners: map[sipmsg.Transport]net.Listener{}, waiting: make(chan struct{}, maxWaiting),
+		pn: p, listeners: map[sipmsg.Transport]net.Listener{},
 		flows: map[sipmsg.Flow]*registered{}, conns: map[uint64]*conn{}, bySource: map[netip.Addr]int{},
 	}
 	if s.udp, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(p.cfg.SIP)); err != nil {
@@ -116,7 +115,7 @@ func (s *sockets) readUDP() {
 	}
 }
 
-// receive passes a message to the PN, and waits while that is too far behind.
+// receive handles a message to its end, on the goroutine that has read it.
 func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 	p, now, source := s.pn, time.Now(), guard.Source{Addr: f.Remote.Addr()}
 	s.mu.Lock()
@@ -146,17 +145,14 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		}
 	}
 	// A datagram may lack the Content-Length that a stream needs (RFC 3261 §16.6 step 9).
-	m.Set(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
+	if _, ok := m.Value(sipmsg.ContentLength); !ok {
+		m.Set(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
+	}
 	m.Remove(sipmsg.PAssertedIdentity) // no phone is trusted (RFC 3325 §5)
 	m.RemoveNamed("Remote-Party-ID")
-	select {
-	case s.waiting <- struct{}{}:
-		p.post(func() {
-			<-s.waiting
-			p.layer.Receive(m, transaction.Peer{Flow: f})
-		})
-	case <-p.ctx.Done():
-	}
+	p.sipMu.Lock()
+	defer p.sipMu.Unlock()
+	p.layer.Receive(m, transaction.Peer{Flow: f})
 }
 
 // guessed charges the source of wrong credentials.

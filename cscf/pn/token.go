@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
+	"bellwether/cscf/cbordec"
+	"bellwether/cscf/cborenc"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
 )
@@ -27,6 +27,22 @@ type flowToken struct {
 	// Direct says that the phone takes UDP at its Contact, with no NAT in front.
 	Direct  bool
 	Expires int64 // in Unix microseconds
+}
+
+const tokenFields = 6
+
+func (t flowToken) append(b cborenc.Buffer) cborenc.Buffer {
+	remote, _ := t.Remote.AppendBinary(make([]byte, 0, 32)) // it never fails
+	return b.Tuple(tokenFields).String(string(t.PN)).Number(uint64(t.Transport)).Binary(remote).Number(t.Conn).Boolean(t.Direct).Signed(t.Expires)
+}
+
+func decodeToken(b []byte) (t flowToken, ok bool) {
+	r := cbordec.NewReader(b)
+	r.Array(tokenFields)
+	t.PN, t.Transport = chord.Peer(r.Text()), sipmsg.Transport(r.Uint())
+	err := t.Remote.UnmarshalBinary(r.Binary())
+	t.Conn, t.Direct, t.Expires = r.Uint(), r.Bool(), r.Int()
+	return t, err == nil && r.Done()
 }
 
 // sealer signs tokens, each for one scope: a dialog, or pathScope.
@@ -72,22 +88,25 @@ func (s *sealer) mac(scope string, b []byte) [macSize]byte {
 
 func (s *sealer) seal(scope string, t flowToken) string {
 	t.Expires = time.Now().Add(tokenLifetime).UnixMicro()
-	b, _ := cbor.Marshal(t) // its types always encode
-	mac := s.mac(scope, b)
-	return tokenEncoding.EncodeToString(append(mac[:], b...))
+	b := t.append(make([]byte, macSize, 128))
+	mac := s.mac(scope, b[macSize:])
+	copy(b, mac[:])
+	return tokenEncoding.EncodeToString(b)
 }
 
 // open reads the token in an entry of Route, Record-Route or Path.
 func (s *sealer) open(scope, entry string) (flowToken, bool) {
 	a, _ := sipmsg.ParseNameAddr(entry)
-	u, _ := sipmsg.ParseURI(a.URI)
-	b, err := tokenEncoding.DecodeString(strings.ToLower(u.User))
+	_, rest, _ := strings.Cut(a.URI, ":")
+	user, _, _ := strings.Cut(rest, "@")
+	b, err := tokenEncoding.DecodeString(strings.ToLower(user))
 	if err != nil || len(b) <= macSize {
 		return flowToken{}, false
 	}
-	var t flowToken
-	mac := s.mac(scope, b[macSize:])
-	ok := hmac.Equal(b[:macSize], mac[:]) && cbor.Unmarshal(b[macSize:], &t) == nil
+	if mac := s.mac(scope, b[macSize:]); !hmac.Equal(b[:macSize], mac[:]) {
+		return flowToken{}, false
+	}
+	t, ok := decodeToken(b[macSize:])
 	return t, ok && (scope == pathScope || time.Now().UnixMicro() < t.Expires)
 }
 
