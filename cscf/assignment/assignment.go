@@ -62,6 +62,7 @@ type user struct {
 	busy    bool          // a command is in flight
 	known   bool          // group is what the state says
 	group   state.GroupID // 0: not assigned
+	index   uint64        // of the Assign that set group
 	waiting []func(state.GroupID, error)
 	stop    func() // of the pending retry
 }
@@ -118,7 +119,7 @@ func (t *Table) Hold(name string, done func(state.GroupID, error)) {
 // is there again.
 func (t *Table) doubt(name string, u *user) {
 	s := t.cluster.State()
-	if g, ok := s.Assignment(t.kind, name); u.group == t.group && (s.Index() < t.seen || ok && g == u.group) {
+	if g, ok := s.Assignment(t.kind, name); u.group == t.group && (s.Index() < u.index || ok && g == u.group) {
 		return
 	}
 	u.known, u.group = false, 0
@@ -218,7 +219,7 @@ func (t *Table) done(name string, u *user, cmd state.Command, r state.Result, er
 		u.known = false
 		failed, u.waiting = u.waiting, nil
 	case cmd.Assign != nil:
-		u.known, u.group = true, r.Group
+		u.known, u.group, u.index = true, r.Group, r.Index
 		t.seen = max(t.seen, r.Index)
 	default:
 		u.known, u.group = true, 0

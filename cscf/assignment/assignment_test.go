@@ -281,3 +281,21 @@ func TestBothWaitsForTwoAndGivesTheFirstError(t *testing.T) {
 		}
 	}
 }
+
+func TestAUserWhoWasUnassignedIsAssignedAgainWhileTheCopyLags(t *testing.T) {
+	const group = 2
+	c := newCluster(t)
+	table := New(state.SCSCF, group, c, slog.New(slog.DiscardHandler))
+	hold := func(name string) {
+		table.Hold(name, func(state.GroupID, error) {})
+		c.settle(nil)
+	}
+	c.stale = c.state
+	hold("alice")
+	c.apply(state.Command{Unassign: &state.Unassign{Kind: state.SCSCF, User: "alice", Group: group}})
+	c.stale = c.state
+	hold("bob")
+	if hold("alice"); c.assigned("alice") != group {
+		t.Error("alice is registered, but not assigned")
+	}
+}
