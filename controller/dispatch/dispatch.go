@@ -81,6 +81,8 @@ type Decision struct {
 	// Chosen tells, with To, that another group might be found next time, as an
 	// I-CSCF is chosen by load: the caller remembers it for the Call-ID.
 	Chosen bool
+	// Also is, with To, a second group that gets the message; 0: none.
+	Also   state.GroupID
 	Kind   state.Kind // Reserve
 	User   string     // Reserve: AOR at the P-CSCF, IMPI at the S-CSCF; To: AOR whose assignment decided, of a REGISTER at the P-CSCF
 	Status int        // Reply
@@ -340,7 +342,8 @@ func (in *Input) known() bool {
 }
 
 // bound: the group of a known flow, of two that of the user. A CANCEL and an ACK go
-// where their INVITE went, also if the user has moved since.
+// where their INVITE went, also if the user has moved since. A front that has not seen the
+// INVITE, as after a move of its address, gives them to both groups.
 func (in *Input) bound(g state.Group) Decision {
 	method := in.Message.Method()
 	if method == "CANCEL" || method == "ACK" {
@@ -352,6 +355,7 @@ func (in *Input) bound(g state.Group) Decision {
 	}
 	// With credentials it may be of another user, to whom a NAT has given the port.
 	other, shared := in.Tables.Shared(in.Flow)
+	first := g.ID
 	if _, answers := in.Message.Value(sipmsg.ProxyAuthorization); shared || answers {
 		if own, ok := in.claimed(in.Home.Claim(in.State, in.Message)); ok && (own.ID == other || answers) {
 			g = own
@@ -359,6 +363,11 @@ func (in *Input) bound(g state.Group) Decision {
 	}
 	d := in.to(g)
 	d.Chosen = d.Verdict == To && method == "INVITE"
+	if shared && (method == "CANCEL" || method == "ACK") && other != first {
+		if d.Also = other; g.ID == other {
+			d.Also = first
+		}
+	}
 	return d
 }
 

@@ -214,6 +214,9 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 		if r.stream == nil && r.from.Flow != 0 && fastpath.Steerable(raw) && r.here(d.Group) {
 			r.at.steering.share.Local.Add(1)
 		}
+		if d.Also != 0 {
+			r.deliver(&link.SIP{To: d.Also, Entry: r.at.kind, Flow: flow, Raw: raw})
+		}
 		l := r.deliverNew(&r.frame, &r.msg)
 		if r.stream != nil && !l.lost {
 			r.stream.noteSetup(&r.msg, r.now)

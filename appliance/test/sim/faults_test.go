@@ -135,9 +135,11 @@ func (s *scene) drain() {
 	s.must(err)
 	s.a = s.named(u.PCSCF.Home)
 	s.judge("drained", detour, func() {
+		moved := make(chan error, 1) // users leave the node while their calls ring
+		time.AfterFunc(s.upTo(100*ms), func() { moved <- s.refresh() })
 		s.must(s.a.carryOut(api.NodeDrain, s.a.name))
 		callee.Reconnect()
-		s.must(talk.Hold(ctx))
+		s.must(errors.Join(talk.Hold(ctx), <-moved))
 	})
 	hangUp()
 	s.must(s.a.carryOut(api.NodeResume, s.a.name))
@@ -323,15 +325,20 @@ func (n *node) setDisk(folder string, f virtual.DiskFault) {
 	n.host.SetDisk(filepath.Join(n.cfg.Node.DataDir, folder), f)
 }
 
+// refresh registers the crowd again, during a fault.
+func (s *scene) refresh() error {
+	err := s.crowd.Register(s.t.Context())
+	if errors.Is(err, phone.ErrConnectionLost) { // an address has followed its groups
+		err = s.crowd.Register(s.t.Context())
+	}
+	return err
+}
+
 func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 	s.judge("broken", diskStall, func() {
 		n.setDisk(folder, f)
 		if folder == journal { // a disk shows its fault at the next write
-			err := s.crowd.Register(s.t.Context())
-			if errors.Is(err, phone.ErrConnectionLost) { // an address has followed its groups
-				err = s.crowd.Register(s.t.Context())
-			}
-			s.must(err)
+			s.must(s.refresh())
 			return
 		}
 		ctx, cancel := context.WithTimeout(s.t.Context(), 2*diskStall)
