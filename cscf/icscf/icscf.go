@@ -213,7 +213,7 @@ func (c *CSCF) selectSCSCF(r *transaction.Request, impi string) {
 		return
 	}
 	if g := c.challenger(r.Message); g != 0 {
-		c.send(r, g)
+		c.sendUnassigned(r, impi, g)
 		return
 	}
 	hss.Await(r.Layer().Env().Post,
@@ -224,8 +224,26 @@ func (c *CSCF) selectSCSCF(r *transaction.Request, impi string) {
 				r.Reply(504, "", nil)
 				return
 			}
-			c.send(r, g)
+			c.sendUnassigned(r, impi, g)
 		})
+}
+
+// sendUnassigned relays a REGISTER to an S-CSCF that has yet to get its user. If another
+// phone has had the user assigned elsewhere meanwhile, the REGISTER follows.
+func (c *CSCF) sendUnassigned(r *transaction.Request, impi string, server state.GroupID) {
+	c.relay(r, server, func(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+		if m.Status() != 504 {
+			return transaction.Pass
+		}
+		r.Layer().Env().After(againAfter, func() {
+			if g, ok := c.core.State().Settled(state.SCSCF, impi); ok && g != server {
+				c.send(r, g)
+			} else {
+				r.Reply(504, "", nil)
+			}
+		})
+		return transaction.Drop
+	})
 }
 
 // challengeTime is how long a challenge leads its answer to the S-CSCF that made
@@ -330,7 +348,10 @@ func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause tim
 }
 
 // send relays a request to the S-CSCF of a group.
-func (c *CSCF) send(r *transaction.Request, server state.GroupID) {
+func (c *CSCF) send(r *transaction.Request, server state.GroupID) { c.relay(r, server, nil) }
+
+// relay is send with a transaction.Forward.Response.
+func (c *CSCF) relay(r *transaction.Request, server state.GroupID, response func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict) {
 	m, ok := c.toward(r.Message, server)
 	if !ok {
 		c.log.Warn("address an S-CSCF", "server", server)
@@ -338,8 +359,9 @@ func (c *CSCF) send(r *transaction.Request, server state.GroupID) {
 		return
 	}
 	nexthop.Send(r, nexthop.Hop{
-		Message: m,
-		Route:   func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.SCSCF, m) },
+		Message:  m,
+		Response: response,
+		Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.SCSCF, m) },
 		Lost: func(err error) {
 			c.log.Warn("route to an S-CSCF", "server", server, "err", err)
 			r.Reply(504, "", nil)

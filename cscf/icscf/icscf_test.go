@@ -139,6 +139,25 @@ func TestRegister(t *testing.T) {
 			t.Errorf("status %d", resp.Status())
 		}
 	})
+	run(t, "a phone follows another one that has had its user assigned first", func(t *testing.T, b *bench) {
+		refused := func() {
+			b.p.Send(b.e, b.register("sip:alice@ims.test"))
+			b.Sleep(time.Second)
+			b.s[0].Send(b.e, b.arrived(t, b.s[0], "sip:ims.test").Response(504, "", "s"))
+		}
+		refused()
+		b.Sleep(time.Second)
+		if resp := b.p.Next(); resp.Status() != 504 {
+			t.Errorf("without an assignment: status %d", resp.Status())
+		}
+		refused()
+		b.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice", Hint: b.s[1].Group}})
+		b.Sleep(400 * time.Millisecond)
+		b.s[1].Send(b.e, b.arrived(t, b.s[1], "sip:ims.test").Response(401, "", "s"))
+		if resp := b.p.Next(); resp.Status() != 401 {
+			t.Errorf("status %d", resp.Status())
+		}
+	})
 	run(t, "a user goes to the S-CSCF that has it", func(t *testing.T, b *bench) {
 		b.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice", Hint: b.s[1].Group}})
 		b.p.Send(b.e, b.register("tel:+49-30-111", `Authorization: Digest username="alice", realm="IMS.test", nonce="", uri="sip:ims.test", response=""`))
