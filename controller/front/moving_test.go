@@ -66,6 +66,22 @@ func TestAConnectionThatIsAcceptedAsItsAddressGoesIsReset(t *testing.T) {
 	}
 }
 
+func TestACancelOfAnUnseenInviteGoesToBothGroupsOfItsFlow(t *testing.T) {
+	for _, groups := range [][]uint32{{p1, p2}, {p2, p1}} {
+		f, ph := newFront(t, newCluster(t)), newPhone(t)
+		w := connect(t, f, p1, p2)
+		for _, g := range groups {
+			f.Bind(ph.flow(f, 'p'), g, time.Now().Add(time.Hour))
+		}
+		for _, method := range []string{"CANCEL", "ACK"} {
+			ph.send(f.Addr('p'), message(method+" sip:bob@ims.test SIP/2.0"))
+			if a, b := w.next(t).To, w.next(t).To; a == b {
+				t.Errorf("the %s goes twice to group %d", method, a)
+			}
+		}
+	}
+}
+
 func TestAddressesComeAndGo(t *testing.T) {
 	cl := newCluster(t)
 	f := newFront(t, cl)
