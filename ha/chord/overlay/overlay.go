@@ -253,10 +253,13 @@ func (o *Overlay) Lookup(key string, done func(chord.Result)) {
 }
 
 // Get is chord.Node.Get.
-func (o *Overlay) Get(key string) (records []chord.Record, err error) {
-	err = net.ErrClosed
-	o.step(func(now time.Time) { records, err = o.node.Get(now, key) })
-	return records, err
+func (o *Overlay) Get(key string) ([]chord.Record, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.ctx.Err() != nil {
+		return nil, net.ErrClosed
+	}
+	return o.node.Get(time.Now(), key)
 }
 
 // Owned is chord.Node.Owned.
