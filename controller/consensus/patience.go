@@ -108,7 +108,7 @@ func (p *patient) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddr
 	if err != nil {
 		return nil, err
 	}
-	return &terse{AppendPipeline: pipeline, mute: p.mute, suspend: p.suspend}, nil
+	return &terse{AppendPipeline: pipeline, mute: p.mute, suspend: p.suspend, quiet: p.quiet}, nil
 }
 
 // nothingNew is how often a follower is told what it knows, unless replication is
@@ -122,6 +122,7 @@ type terse struct {
 	raft.AppendPipeline
 	mute    *atomic.Bool
 	suspend func(term, index uint64)
+	quiet   *quiescence
 	commit  uint64    // that the follower was told of
 	sent    time.Time // when it was told anything
 }
@@ -133,7 +134,9 @@ func (t *terse) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.Append
 		return nil, errMute
 	}
 	now := time.Now()
-	if len(args.Entries) == 0 && args.LeaderCommitIndex == t.commit && now.Sub(t.sent) < nothingNew {
+	// A leadership transfer asks again and again until the follower has caught up, and only
+	// the wait for responses keeps that from spinning.
+	if len(args.Entries) == 0 && args.LeaderCommitIndex == t.commit && now.Sub(t.sent) < nothingNew && !t.quiet.isHeld() {
 		if t.commit == args.PrevLogEntry {
 			t.suspend(args.Term, t.commit)
 		}

@@ -50,7 +50,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, _ *raft.Append
 func TestAFollowerIsNotToldTheSameAgainAndAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(pipeline)
-		q := &terse{AppendPipeline: p, mute: new(atomic.Bool), suspend: func(_, _ uint64) {}}
+		q := &terse{AppendPipeline: p, mute: new(atomic.Bool), quiet: new(quiescence), suspend: func(_, _ uint64) {}}
 		say := func(commit uint64, entries int) (sent bool) {
 			before := len(p.sent)
 			_, err := q.AppendEntries(&raft.AppendEntriesRequest{LeaderCommitIndex: commit, Entries: make([]*raft.Log, entries)}, nil)

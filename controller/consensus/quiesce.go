@@ -59,6 +59,12 @@ func (q *quiescence) hold() (release func()) {
 	return func() { q.change(func() { q.held-- }) }
 }
 
+func (q *quiescence) isHeld() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.held > 0
+}
+
 func (q *quiescence) change(fn func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -50,7 +50,7 @@ func TestWhatEndsASuspension(t *testing.T) {
 func TestReplicationIsSuspendedOnlyWhenTheFollowerKnowsAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var suspended bool
-		q := &terse{AppendPipeline: new(pipeline), mute: new(atomic.Bool), suspend: func(_, _ uint64) { suspended = true }}
+		q := &terse{AppendPipeline: new(pipeline), mute: new(atomic.Bool), quiet: new(quiescence), suspend: func(_, _ uint64) { suspended = true }}
 		for _, tt := range []struct {
 			name         string
 			prev, commit uint64
@@ -105,6 +105,20 @@ func TestThePipelineStandsInForALostHeartbeatBeforeTheElectionTimeout(t *testing
 		}
 		if <-failed == nil {
 			t.Error("the heartbeat was answered")
+		}
+	})
+}
+
+// Raft would spin on a pipeline that returns at once.
+func TestNoRequestIsLeftOutDuringALeadershipTransfer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := new(pipeline)
+		q := &terse{AppendPipeline: p, mute: new(atomic.Bool), quiet: new(quiescence)}
+		defer q.quiet.hold()()
+		for n := 1; n <= 3; n++ {
+			if _, err := q.AppendEntries(&raft.AppendEntriesRequest{PrevLogEntry: 8, LeaderCommitIndex: 7}, nil); err != nil || len(p.sent) != n {
+				t.Fatalf("%d of %d requests are sent: %v", len(p.sent), n, err)
+			}
 		}
 	})
 }
