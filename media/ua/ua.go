@@ -145,6 +145,13 @@ func (u *UA) Account() dialog.Account { return u.cfg.Account }
 // Close closes the sockets. Requests in progress end with 503.
 func (u *UA) Close() error { return u.close() }
 
+// closeLate closes the socket that sipgo opens for a message that meets Close.
+func (u *UA) closeLate() {
+	if u.ctx.Err() != nil {
+		_ = u.transport.Close()
+	}
+}
+
 // socket drops the datagrams of sources that are not admitted.
 type socket struct {
 	*net.UDPConn
@@ -282,6 +289,7 @@ func (u *UA) start(m *sipmsg.Message) (*sip.ClientTx, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, net.ErrClosed
 	}
+	defer u.closeLate()
 	conn, err := u.transport.ClientRequestConnection(ctx, request)
 	if err != nil {
 		return nil, err
@@ -397,6 +405,7 @@ func (u *UA) collect(request *sipmsg.Message, tx *sip.ClientTx, respond func(dia
 }
 
 func (u *UA) receive(request *sip.Request, tx *sip.ServerTx) {
+	defer u.closeLate()
 	raw := []byte(request.String())
 	source, _ := netip.ParseAddrPort(request.Source())
 	u.trace(raw, request.Transport(), source, false)
