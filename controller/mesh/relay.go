@@ -94,7 +94,7 @@ func (m *Mesh) relayTo(from net.Conn) (*tracked, error) {
 	if w == nil {
 		return nil, fmt.Errorf("node %q has no port", node)
 	}
-	if via, _ := w.now(); via != "" {
+	if w.down() {
 		return nil, fmt.Errorf("the relay's link to node %s is down too", node)
 	}
 	raw, err := m.cfg.Machine.Dial(ctx, m.dialer, "tcp", w.addr)

@@ -81,6 +81,14 @@ func (w *way) now() (via string, changed <-chan struct{}) {
 	return w.choice.via, w.changed
 }
 
+// down reports whether the member is reached through a relay, and the direct link has not
+// begun to answer again.
+func (w *way) down() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.choice.via != "" && !w.choice.direct.steady(w.clock(), confirm)
+}
+
 // Ways are the members that are reached by way of another one, and by which.
 func (m *Mesh) Ways() map[string]string {
 	all := make(map[string]string)

@@ -5,6 +5,21 @@ import (
 	"time"
 )
 
+// The third node still relays its own traffic for 2 s after its link has returned.
+func TestANodeRelaysOverALinkThatHasJustReturned(t *testing.T) {
+	simulate(t, "worker cut from a front", setup{1, 3, methods[0]}, func(c *cluster) {
+		c.suffer(fault{name: "the cut moves", run: func(s *scene) {
+			n1, n2, n3 := s.all[0], s.all[1], s.all[2]
+			s.cut(n1.host, n2.host)
+			time.Sleep(5 * time.Second)
+			s.cutLink(linkEnd, func() {
+				s.net.Restore()
+				s.filter(n3, n2)
+			})
+		}})
+	})
+}
+
 // The end of a relay breaks no connection, so no node is given time to reconnect.
 func TestARestoredLinkDelaysNoFailover(t *testing.T) {
 	simulate(t, "worker frozen", setup{1, 3, methods[0]}, func(c *cluster) {
