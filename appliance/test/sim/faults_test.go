@@ -329,6 +329,7 @@ func (n *node) setDisk(folder string, f virtual.DiskFault) {
 func (s *scene) refresh() error {
 	err := s.crowd.Register(s.t.Context())
 	if errors.Is(err, phone.ErrConnectionLost) { // an address has followed its groups
+		time.Sleep(pace) // or the new connection may reach the old node, too
 		err = s.crowd.Register(s.t.Context())
 	}
 	return err
