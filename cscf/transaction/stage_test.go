@@ -35,6 +35,7 @@ type stage struct {
 	heir   bool     // the role finds ways anew
 	caller *caller
 	phones map[Peer]*phone
+	wire   []func() // deliveries of the messages under way
 	log    []string
 }
 
@@ -113,11 +114,22 @@ func (e *life) Send(to Peer, raw []byte) {
 	}
 	e.say("> %s %s", nameOf(to), summary(m))
 	if to == e.caller.peer {
-		go e.locked(func() { e.caller.take(m) })
+		e.transmit(func() { e.caller.take(m) })
 	} else if p := e.phones[to]; p != nil {
-		go e.locked(func() { p.take(m) })
+		e.transmit(func() { p.take(m) })
 	}
 	e.step()
+}
+
+// transmit delivers messages in the order in which they were sent. The phones have no
+// Timer I, so a retransmitted INVITE must not be overtaken by its CANCEL and ACK.
+func (s *stage) transmit(deliver func()) {
+	s.wire = append(s.wire, deliver)
+	go s.locked(func() {
+		next := s.wire[0]
+		s.wire = s.wire[1:]
+		next()
+	})
 }
 
 func (s *stage) locked(fn func()) {
