@@ -28,6 +28,7 @@ type registration struct {
 	serviceRoute []string
 	identities   []identity
 	keepsAlive   bool // the phone sends keep-alives
+	order        order
 }
 
 // grant is a contact that the S-CSCF holds.
@@ -44,6 +45,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 	both := assignment.Both(done)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	reg.order.response = t.arrivals.Add(1)
 
 	var last *binding // what the store is told last
 	for _, id := range t.set(reg) {
@@ -51,8 +53,13 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 		if id == reg.id || b.Gone || slices.ContainsFunc(reg.granted, func(g grant) bool { return b.has(g.uri) }) {
 			continue
 		}
-		if slices.ContainsFunc(reg.contacts, b.has) { // its phone names a new contact in its place
+		named := slices.ContainsFunc(reg.contacts, b.has)
+		if t.bindings[id].order.outdates(reg.order, named) {
+			continue
+		}
+		if named { // its phone names a new contact in its place
 			t.succeed(b, reg.flow, now)
+			t.setOrder(id, reg.order)
 		} else {
 			t.end(b, now)
 		}
@@ -78,12 +85,16 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 		}
 		old := t.at(reg.id)
 		switch {
+		case t.bindings[reg.id].order.outdates(reg.order, true):
+			last = old // the 200 waits until the newer binding is durable
 		case len(b.Contacts) > 0:
 			t.put(old, b)
+			t.setOrder(reg.id, reg.order)
 			t.keepsAlive(b.ID, reg.keepsAlive)
 			last = b
 		case old != nil && !old.Gone && !slices.ContainsFunc(reg.granted, func(g grant) bool { return old.has(g.uri) }):
 			t.end(old, now)
+			t.setOrder(reg.id, reg.order)
 			last = old
 		}
 	}

@@ -25,7 +25,7 @@ func (c *CSCF) register(r *transaction.Request) {
 		return
 	}
 	c.noteForeignDomain(m, aor)
-	reg := registration{aor: strings.Clone(aor), flow: r.From.Flow}
+	reg := registration{aor: strings.Clone(aor), flow: r.From.Flow, order: order{request: c.table.arrivals.Add(1)}}
 	outbound := supports(m, "outbound") && firstHop(m)
 	stays := false // the contact that names the binding is not being removed
 	for v := range m.Elements(sipmsg.Contact) {

@@ -25,6 +25,7 @@ type table struct {
 	c *CSCF
 
 	overwritten, refused atomic.Uint64
+	arrivals             atomic.Uint64 // see order
 	ends, keepAlives     *deadline.Table[uint64]
 
 	mu          sync.RWMutex
@@ -42,6 +43,7 @@ type table struct {
 // kept is a binding at rest.
 type kept struct {
 	piece packed.Piece
+	order order
 	due   deadline.Second // when the table looks at it next
 	talks bool            // it had a dialog
 }
@@ -288,7 +290,7 @@ func (t *table) place(b *binding, piece packed.Piece, had kept) {
 	} else {
 		t.flows.add(addressOf(b.Flow), b.ID)
 	}
-	t.bindings[b.ID] = kept{piece: piece, due: t.arm(b, had.due), talks: had.talks || b.Gone}
+	t.bindings[b.ID] = kept{piece: piece, order: had.order, due: t.arm(b, had.due), talks: had.talks || b.Gone}
 	t.scheduleKeepAlive(b)
 }
 
