@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync"
@@ -428,18 +427,6 @@ func (m *Mesh) serveEchoes(l net.Listener) {
 func (m *Mesh) cut(node string) {
 	for _, c := range m.with(func(c *tracked) bool { return c.hop == node }) {
 		_ = c.Close()
-	}
-}
-
-// comeBack has the connections that go round to a node end in a while.
-func (m *Mesh) comeBack(node string) {
-	all := m.with(func(c *tracked) bool { return c.round == node })
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, c := range all {
-		if _, open := m.conns[c]; open {
-			time.AfterFunc(backAfter+rand.N(backSpread), func() { _ = c.Close() })
-		}
 	}
 }
 

@@ -41,3 +41,23 @@ func TestARestoredLinkDelaysNoFailover(t *testing.T) {
 		}})
 	})
 }
+
+// A relayed link returns to the direct way after a minute or two, but not while that is cut.
+func TestALastingCutCostsOneOutage(t *testing.T) {
+	simulate(t, "worker cut from a front", setup{1, 3, methods[0]}, func(c *cluster) {
+		c.suffer(fault{name: "the cut lasts", run: func(s *scene) {
+			s.judge("cut", linkEnd, func() { s.filter(s.a, s.b) })
+			time.Sleep(70 * time.Second)
+			s.story.nextFault()
+			time.Sleep(time.Minute)
+			const ended = "link to a worker process ended"
+			if s.story.logged(ended) {
+				s.t.Fatal("the relayed link was closed while the direct way is cut")
+			}
+			s.net.Restore()
+			if time.Sleep(time.Minute); !s.story.logged(ended) {
+				s.t.Fatal("the link stays relayed")
+			}
+		}})
+	})
+}
