@@ -39,8 +39,22 @@ func (c *CSCF) register(r *transaction.Request) {
 		if sim {
 			c.limitForSIM(list)
 		}
+		if c.elsewhere(impi) {
+			r.Layer().Env().After(stateLag, func() { c.assign(r, impi, impu, list, all) })
+			return
+		}
 		c.assign(r, impi, impu, list, all)
 	})
+}
+
+// stateLag is how long our copy of the cluster state may take to catch up with the
+// I-CSCF's, which has seen a de-registration or a drain first.
+const stateLag = 250 * time.Millisecond
+
+// elsewhere reports whether a subscriber has to register at another S-CSCF.
+func (c *CSCF) elsewhere(impi string) bool {
+	g, ok := c.core.State().Settled(state.SCSCF, impi)
+	return ok && g != c.cfg.Group
 }
 
 // assign fetches the profile of an authenticated user (TS 24.229 §5.4.1.2.2F)
@@ -50,7 +64,7 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 		c.users.note(impi) // what proved who it is shall not prove it again
 		c.reject(r, impi, no)
 	}
-	if g, ok := c.core.State().Settled(state.SCSCF, impi); ok && g != c.cfg.Group {
+	if c.elsewhere(impi) {
 		reject(assignedElsewhere()) // the I-CSCF and we have different news: the next try finds the right one
 		return
 	}
@@ -151,7 +165,7 @@ func firstHop(path []string) (transport string, keeps bool) {
 
 // answer is the 200 to a REGISTER whose outcome is durable, or why it is not.
 // It tells what is registered now: another REGISTER may have been answered
-// meanwhile, and the P-CSCF goes by the last 200 that it sees. flow: it
+// meanwhile, and the P-CSCF ends the bindings that a 200 omits. flow: it
 // registered a flow, whose proxy is reached over the transport edge.
 func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool, edge string, err error) {
 	switch {

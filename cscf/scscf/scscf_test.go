@@ -473,7 +473,20 @@ func TestOutcome(t *testing.T) {
 		other := b.AddGroup(state.SCSCF, "b")
 		b.challenged(b.ask(b.i, b.registerRequest("alice", alice)))
 		b.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice", Hint: other}})
-		if resp := b.register("alice", alice, contact); resp.Status() != 504 {
+		b.i.Send(b.e, b.registerRequest("alice", alice, contact))
+		b.Sleep(300 * time.Millisecond)
+		if resp := b.i.Next(); resp.Status() != 504 {
+			t.Errorf("status %d", resp.Status())
+		}
+	})
+	run(t, "a user who has left another group is served when the state has caught up", func(t *testing.T, b *bench) {
+		other := b.AddGroup(state.SCSCF, "b")
+		b.challenged(b.ask(b.i, b.registerRequest("alice", alice)))
+		b.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice", Hint: other}})
+		b.i.Send(b.e, b.registerRequest("alice", alice, contact))
+		b.Apply(state.Command{Unassign: &state.Unassign{Kind: state.SCSCF, User: "alice", Group: other}})
+		b.Sleep(300 * time.Millisecond)
+		if resp := b.i.Next(); resp.Status() != 200 {
 			t.Errorf("status %d", resp.Status())
 		}
 	})
