@@ -13,9 +13,13 @@ import (
 )
 
 // attempts is how often a request is sent with fresh credentials before the
-// refusal is believed: once for the challenge, once for a stale nonce, or for
+// refusal is believed: once for the challenge, or for
 // each of two challenges that the SIM cannot take (TS 24.229 §5.1.1.5.3).
 const attempts = 2
+
+// staleAttempts replaces attempts while the challenges say stale=true, as each
+// failover during a registration can make them.
+const staleAttempts = 3
 
 const akaMD5 = "AKAv1-MD5"
 
@@ -98,7 +102,11 @@ func (a *authorization) again(res *sip.Response, c credentials) bool {
 	// A second challenge to the same nonce says that the secret is wrong, unless
 	// it was no answer that was given.
 	wrong := best != nil && a.challenge != nil && a.tried > 0 && !best.Stale && a.failure == nil
-	if best == nil || wrong || a.tried >= attempts {
+	limit := attempts
+	if best != nil && best.Stale && a.failure == nil {
+		limit = staleAttempts
+	}
+	if best == nil || wrong || a.tried >= limit {
 		a.challenge, a.tried = nil, 0
 		return false
 	}
