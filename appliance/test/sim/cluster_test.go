@@ -269,8 +269,11 @@ func (c *cluster) complete(st api.Status) error {
 func (c *cluster) named(name string) *node { return c.all[name[1]-'1'] }
 
 func (c *cluster) leader() *node {
-	st, err := c.all[0].status()
-	c.must(errors.Join(err, c.complete(st)))
+	var st api.Status
+	c.await("the cluster is complete", func() (err error) { // a group may be returning by itself
+		st, err = c.all[0].status()
+		return errors.Join(err, c.complete(st))
+	})
 	return c.named(st.Leader)
 }
 

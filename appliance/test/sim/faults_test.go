@@ -326,11 +326,14 @@ func (n *node) setDisk(folder string, f virtual.DiskFault) {
 }
 
 // refresh registers the crowd again, during a fault.
-func (s *scene) refresh() error {
-	err := s.crowd.Register(s.t.Context())
+func (s *scene) refresh() error { return reconnecting(s.t.Context(), s.crowd.Register) }
+
+// reconnecting sends a REGISTER once more if its connection breaks, as a phone does.
+func reconnecting(ctx context.Context, register func(context.Context) error) error {
+	err := register(ctx)
 	if errors.Is(err, phone.ErrConnectionLost) { // an address has followed its groups
 		time.Sleep(pace) // or the new connection may reach the old node, too
-		err = s.crowd.Register(s.t.Context())
+		err = register(ctx)
 	}
 	return err
 }
