@@ -342,7 +342,7 @@ func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause tim
 				c.log.Warn("locate a user", "err", err)
 				r.Reply(504, "", nil)
 			default:
-				c.send(r, a.Server)
+				c.send(r, hss.PinnedServer(r.Message, c.core.State(), a.Server))
 			}
 		})
 }

@@ -27,7 +27,7 @@ func (c *CSCF) Way(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		return false
 	}
 	c.serverOf(l, ids, func(server state.GroupID) {
-		if out, ok := c.toward(m, server); ok {
+		if out, ok := c.toward(m, hss.PinnedServer(m, c.core.State(), server)); ok {
 			if to, err := c.core.Route(state.SCSCF, out); err == nil {
 				send([]transaction.Target{{Message: out, To: to}})
 			}

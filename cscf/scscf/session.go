@@ -62,6 +62,9 @@ func (c *CSCF) originating(r *transaction.Request) {
 		if media != nil {
 			m = m.Clone() // the mailbox may get the request, too
 		}
+		if m.Method() == "INVITE" {
+			hss.PinServer(m, c.core.State(), c.cfg.Domain)
+		}
 		nexthop.Send(r, nexthop.Hop{
 			Message:  m,
 			Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.ICSCF, m) },

@@ -28,6 +28,7 @@ func (c *CSCF) Way(_ *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	case mode == token.Orig && sender.Kind == state.PCSCF:
 		out.Remove(sipmsg.Route)
 		c.retarget(out, "", time.Now())
+		hss.PinServer(out, c.core.State(), c.cfg.Domain)
 		to, err = c.core.Route(state.ICSCF, out)
 	case mode == token.Dialog && m.Method() == "CANCEL": // an ACK inside a dialog goes its way by itself
 		popRoute(out)
