@@ -91,6 +91,8 @@ func TestNodeFailoverAndGiveback(t *testing.T) {
 			want: "node n2 is down, and its groups have already failed over; start it, then run 'bellwether node giveback n2'"},
 		{name: "a restarted node is kept as a standby", request: over, state: restarted, want: hold},
 		{name: "a second failover does nothing", request: over, state: failedOver},
+		{name: "an adopted address goes home with its groups", request: api.PlanRequest{Kind: api.NodeFailover, Target: "n3"}, state: restarted,
+			want: "suspend automatic giveback to n3, p2 p3>p2, s2 s3>s2, p3 p3>p1, s3 s3>s1, 10.0.0.2 n3>n2, 10.0.0.3 n3>n1"},
 		{name: "adopted groups and addresses move too", request: api.PlanRequest{Kind: api.NodeFailover, Target: "n3"}, state: failedOver,
 			want:    "suspend automatic giveback to n3, p2 p3>p2, s2 s3>s2, p3 p3>p1, s3 s3>s1, 10.0.0.2 n3>n1, 10.0.0.3 n3>n1",
 			warning: "node n2 is failed over too, but has the standby and becomes active again"},

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"bellwether/controller/api"
+	"bellwether/controller/failover"
 	"bellwether/controller/state"
 )
 
@@ -91,7 +92,8 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 			return err
 		}
 	}
-	if to == "" {
+	chosen := to == ""
+	if chosen {
 		best := -1
 		for o := range m.v.State.Nodes() {
 			if fit(o) && heirs[o.Name] > best {
@@ -103,6 +105,10 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 		if to == "" {
 			m.warn("no other controller is up to take the service address of node %s", held.Name)
 			return nil
+		}
+		if chosen && fit(held) && heirs[held.Name] > 0 && !failover.Manual(m.v.State, held.Name) {
+			m.moveAddress(held, held.Name) // it would return by itself, and break the connections again
+			continue
 		}
 		m.moveAddress(held, to)
 	}

@@ -326,14 +326,11 @@ func (n *node) setDisk(folder string, f virtual.DiskFault) {
 }
 
 // refresh registers the crowd again, during a fault.
-func (s *scene) refresh() error { return reconnecting(s.t.Context(), s.crowd.Register) }
-
-// reconnecting sends a REGISTER once more if its connection breaks, as a phone does.
-func reconnecting(ctx context.Context, register func(context.Context) error) error {
-	err := register(ctx)
+func (s *scene) refresh() error {
+	err := s.crowd.Register(s.t.Context())
 	if errors.Is(err, phone.ErrConnectionLost) { // an address has followed its groups
 		time.Sleep(pace) // or the new connection may reach the old node, too
-		err = register(ctx)
+		err = s.crowd.Register(s.t.Context())
 	}
 	return err
 }

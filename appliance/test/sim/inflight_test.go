@@ -106,7 +106,7 @@ func (f *inFlight) callOverTCP() (talk *phone.Talk, hangUp func()) {
 	}
 	return talk, func() {
 		talk.HangUp()
-		c.must(errors.Join(<-ended, reconnecting(ctx, f.overTCP.Unregister)))
+		c.must(errors.Join(<-ended, f.overTCP.Unregister(ctx)))
 	}
 }
 
