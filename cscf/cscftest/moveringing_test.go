@@ -43,3 +43,35 @@ func TestACalleeMovesWhileRingingAndTheICSCFRestarts(t *testing.T) {
 		})
 	}
 }
+
+func TestARequestUnderWayWhileItsUserMoves(t *testing.T) {
+	// hold keeps requests from bob's S-CSCF until bob is assigned to the other one.
+	hold := func(t *testing.T, c *ims, send func()) {
+		from, _ := c.State().Assignment(state.SCSCF, "bob")
+		g, _ := c.State().Group(from)
+		c.Isolate(from, true)
+		send()
+		c.Apply(state.Command{SetMode: &state.SetMode{Worker: g.Home, Mode: state.Drained}})
+		other := groups[state.SCSCF][0]
+		if other == from {
+			other = groups[state.SCSCF][1]
+		}
+		c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "bob", Hint: other}})
+		if now, _ := c.State().Assignment(state.SCSCF, "bob"); now == from {
+			t.Fatal("bob did not move")
+		}
+		c.Isolate(from, false)
+		c.Sleep(200 * time.Millisecond)
+	}
+	for _, callee := range []string{"alice", "bob"} {
+		run(t, "reaches "+callee, func(t *testing.T, c *ims) {
+			from, to := c.alice(), c.bob()
+			if registered(from, to); callee == "alice" {
+				from, to = to, from
+			}
+			hold(t, c, func() { from.Call("MESSAGE", to.AOR) })
+			to.Answer(to.Expect(0, "MESSAGE"), 200)
+			from.Expect(200, "MESSAGE")
+		})
+	}
+}

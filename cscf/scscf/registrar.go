@@ -477,8 +477,8 @@ type served struct {
 }
 
 // find returns the registered user of the first of the identities that has
-// one here, judged by the current profile. A user who is assigned to another
-// group is not served.
+// one here, judged by the current profile. The assignment does not count: while a
+// user moves, the hop before may have an older or a newer copy of the cluster state.
 func (g *registrar) find(ids []string, now time.Time) (served, bool) {
 	for _, aor := range ids {
 		g.mu.RLock()
@@ -488,9 +488,6 @@ func (g *registrar) find(ids []string, now time.Time) (served, bool) {
 			continue
 		}
 		s, all, impi := served{profile: u.Profile}, u.Contacts, u.IMPI
-		if group, ok := g.c.core.State().Assignment(state.SCSCF, impi); ok && group != g.c.cfg.Group {
-			continue
-		}
 		if g.c.live != nil {
 			p, ok := g.c.live.Profile(impi)
 			if !ok || p.Since != s.profile.Since {
@@ -537,7 +534,7 @@ type Registration struct {
 // canonical form.
 func (c *CSCF) Registration(aor string) (Registration, bool) {
 	s, ok := c.users.find([]string{aor}, time.Now())
-	if !ok {
+	if group, assigned := c.core.State().Assignment(state.SCSCF, s.profile.IMPI); !ok || assigned && group != c.cfg.Group {
 		return Registration{}, false
 	}
 	r := Registration{

@@ -29,7 +29,7 @@
 // Failure modes: an HSS that cannot be asked, and a next hop that nobody serves
 // even after a while (package nexthop), are answered 504, phones that cannot be
 // reached 480, a registration that could not be stored 500. A user who is assigned to
-// another group is not served. A phone whose answers are wrong, or stale with
+// another group cannot register. A phone whose answers are wrong, or stale with
 // the same nonce, five times in a minute hears 403 until one is right. Records
 // that cannot be read are skipped and logged. Beyond the limits of Config a
 // request that may form a dialog is answered 503.

@@ -164,12 +164,17 @@ func TestTerminating(t *testing.T) {
 			t.Errorf("status %d", resp.Status())
 		}
 	})
-	run(t, "a user who was assigned elsewhere is not served", func(t *testing.T, b *bench) {
+	run(t, "a user who was assigned elsewhere is not listed, but gets what is under way", func(t *testing.T, b *bench) {
 		b.register("bob", bob, "Contact: <sip:1@192.0.2.1>")
 		other := b.AddGroup(state.SCSCF, "b")
 		b.Apply(state.Command{Unassign: &state.Unassign{Kind: state.SCSCF, User: "bob", Group: b.cfg.Group}})
 		b.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "bob", Hint: other}})
-		if resp := b.ask(b.i, b.request(b.i, token.Term, "MESSAGE", bob)); resp.Status() != 480 {
+		if _, listed := b.r.Registration(bob); listed {
+			t.Error("the registration is listed")
+		}
+		b.i.Send(b.e, b.request(b.i, token.Term, "MESSAGE", bob))
+		b.p.Send(b.e, b.p.Next().Response(200, "", "x"))
+		if resp := b.i.Next(); resp.Status() != 200 {
 			t.Errorf("status %d", resp.Status())
 		}
 	})
