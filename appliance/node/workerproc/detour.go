@@ -38,7 +38,7 @@ func (w *ways) tell(told map[string]string) {
 	w.apply()
 	for node, via := range told {
 		if via != "" && before[node] == "" { // a link that it relays is cut, too
-			w.leave(node)
+			w.abandon(node)
 		}
 	}
 }
@@ -58,6 +58,11 @@ func (w *ways) set(node, via string) {
 func (w *ways) avoid(relay string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.abandon(relay)
+}
+
+// abandon is avoid with mu held.
+func (w *ways) abandon(relay string) {
 	maps.DeleteFunc(w.own, func(_, via string) bool { return via == relay })
 	w.apply()
 	w.leave(relay)
