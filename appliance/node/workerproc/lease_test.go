@@ -154,6 +154,26 @@ func TestAFrontWhoseStateIsBehindCostsNoLease(t *testing.T) {
 	})
 }
 
+// A stalled leader leaves every front behind for a moment. The front that feeds
+// the state afterwards can still be replaced.
+func TestAFrontIsReplacedAfterAllFrontsWereBehind(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		w.served(p)
+		for range 6 {
+			slow := w.feeding()[0]
+			w.at(slow, func(f *fakeFront) { f.slow = true })
+			for i := range 60 {
+				w.apply(state.Command{Set: &state.Set{Name: "k", Value: fmt.Sprint(i)}})
+				if sleep(50 * time.Millisecond); !p.lease.Valid(p.clock()) {
+					t.Fatalf("the lease has ended while %s is slow; the state is fed by %v", slow, w.feeding())
+				}
+			}
+			w.at(slow, func(f *fakeFront) { f.slow = false })
+		}
+	})
+}
+
 func TestAProcessServesNoGroupThatItLost(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		p := w.begin(configuration(w.dir))

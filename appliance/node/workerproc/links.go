@@ -33,6 +33,9 @@ const (
 	leaderlessAfter = 2
 	// staleFor is for how long a front whose state was behind is the last choice.
 	staleFor = time.Minute
+	// staleAtLeast replaces staleFor when every front is a last choice. It keeps an
+	// overloaded worker, to which all fronts seem behind, from switching constantly.
+	staleAtLeast = 2 * time.Second
 )
 
 // errNoFront means that no front process is reachable from here.
@@ -151,6 +154,13 @@ func (l *links) stale(f *front) {
 		return
 	}
 	f.stale = time.Now().Add(staleFor)
+	if all := l.ranked(); all[0].rank() > 0 {
+		for _, other := range all {
+			if time.Until(other.stale) <= staleFor-staleAtLeast {
+				other.stale = time.Time{}
+			}
+		}
+	}
 	l.refeed()
 }
 
