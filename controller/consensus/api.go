@@ -143,8 +143,9 @@ func (c *Controller) onlyMembers(h http.HandlerFunc) http.HandlerFunc {
 
 func (c *Controller) answerPropose(w http.ResponseWriter, r *http.Request) {
 	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, state.MaxBatchSize))
+	var cmds []state.Command
 	if err == nil {
-		_, err = state.DecodeBatch(data)
+		cmds, err = state.DecodeBatch(data)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -152,7 +153,7 @@ func (c *Controller) answerPropose(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), attemptTimeout)
 	defer cancel()
-	reply, err := c.proposeHere(ctx, data)
+	reply, err := c.proposeMerged(ctx, data, cmds)
 	answer(w, reply, err)
 }
 

@@ -134,6 +134,7 @@ type Controller struct {
 	ballots  chan uint64 // terms in which this member asks for votes; capacity 1
 	mute     atomic.Bool // nothing of raft leaves any more: see stall
 	store    *raftboltdb.BoltStore
+	merging  barrier[*mergedBatch]
 	disk     *disk // around store
 	stalled  sync.Once
 	mux      *http.ServeMux

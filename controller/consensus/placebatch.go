@@ -8,10 +8,6 @@ import (
 	"bellwether/controller/state"
 )
 
-// placeWindow is how long the leader lets a batch wait for those of the other nodes, whose
-// fronts send theirs at the same instant.
-const placeWindow = 4 * time.Millisecond
-
 // placeBatch is the public identities that register at one node.
 type placeBatch struct {
 	node   string
@@ -39,24 +35,15 @@ func (r *reservations) placeAll(now time.Time, s *state.State, batches []*placeB
 // placeTogether answers a batch as the leader of so many nodes.
 func (r *replica) placeTogether(node string, aors []string, nodes int) []state.Placement {
 	b := &placeBatch{node: node, aors: aors, done: make(chan struct{})}
-	r.mu.Lock()
-	r.placing = append(r.placing, b)
-	complete := len(r.placing) >= nodes
-	r.mu.Unlock()
-	if !complete {
-		select {
-		case <-b.done:
-			return b.placed
-		case <-time.After(placeWindow):
+	if all := r.placing.await(b, nodes); all != nil {
+		r.mu.Lock()
+		r.reserved.placeAll(time.Now(), r.current(), all)
+		r.mu.Unlock()
+		for _, other := range all {
+			close(other.done)
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.reserved.placeAll(time.Now(), r.current(), r.placing)
-	for _, other := range r.placing {
-		close(other.done)
-	}
-	r.placing = nil
+	<-b.done
 	return b.placed
 }
 

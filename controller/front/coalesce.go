@@ -13,9 +13,8 @@ import (
 )
 
 // Coalescing begins when coalesceAfter REGISTERs arrive within coalesceWindow, and ends with
-// a period that brings fewer than smallestBatch.
+// a state.RegisterPeriod that brings fewer than smallestBatch.
 const (
-	coalescePeriod = 25 * time.Millisecond
 	coalesceAfter  = 32
 	coalesceWindow = 200 * time.Millisecond
 	smallestBatch  = 2
@@ -70,7 +69,7 @@ func (r *receiver) coalesce(raw []byte, flow sipmsg.Flow) bool {
 
 func (c *coalescer) beginPeriod() {
 	c.active, c.count = true, 0
-	time.AfterFunc(time.Until(cadence.Next(time.Now(), coalescePeriod)), c.endPeriod)
+	time.AfterFunc(time.Until(cadence.Next(time.Now(), c.receiver.cluster.State().RegisterPeriod())), c.endPeriod)
 }
 
 func (c *coalescer) endPeriod() {

@@ -526,6 +526,9 @@ func DecodeBatch(b []byte) ([]Command, error) {
 	}
 	cmds := make([]Command, len(items))
 	for i, item := range items {
+		if len(item) <= MaxCommandSize && decodeAssign(item, &cmds[i]) {
+			continue
+		}
 		c, err := DecodeCommand(item)
 		if err != nil {
 			c = Command{V: -1}

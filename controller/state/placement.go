@@ -3,10 +3,20 @@ package state
 import (
 	"iter"
 	"slices"
+	"time"
 )
 
 // MaxPlacements is how many of the longest identities fit into one request to the leader.
 const MaxPlacements = 30
+
+// RegisterPeriod is how often busy nodes handle a batch of REGISTERs and commit its assignments.
+// A batch costs more where it needs requests to the leader and to a standby.
+func (s *State) RegisterPeriod() time.Duration {
+	if s.nodes.n > 1 {
+		return 50 * time.Millisecond
+	}
+	return 25 * time.Millisecond
+}
 
 // Placement is the groups that are reserved for a user who registers.
 type Placement struct {

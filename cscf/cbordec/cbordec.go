@@ -1,5 +1,5 @@
 // Package cbordec reads CBOR (RFC 8949) item by item, without reflection or allocation, for
-// the tokens and records that a PN reads for every request.
+// the tokens, records and commands that are read for every request.
 //
 // It takes definite lengths only, which is what the CBOR library writes, and does not check
 // that text is UTF-8. After an item that is malformed or of another type, every method

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/cadence"
 	"bellwether/controller/link"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
@@ -21,10 +22,9 @@ import (
 const (
 	// assignmentDelay lets the two assignments of one registration share a batch.
 	assignmentDelay = time.Millisecond
-	// intervalPerCommand is what each further command of a batch adds to the time until the next batch.
-	intervalPerCommand = 10 * time.Millisecond
-	// intervalPerNode limits that time, so that a busy cluster writes 50 entries a second.
-	intervalPerNode = 20 * time.Millisecond
+	// commitOffset is when overlapping registrations are committed in a state.RegisterPeriod:
+	// after its REGISTERs are handled, and on all nodes at once, so that the leader can merge them.
+	commitOffset = 5 * time.Millisecond
 )
 
 // assignmentQueue commits the Assign and Unassign commands of this process in batches.
@@ -71,14 +71,11 @@ func (q *assignmentQueue) run() {
 				committed <- struct{}{}
 			})
 		}
-		var longest time.Duration
-		for range q.p.State().Nodes() {
-			longest += intervalPerNode
-		}
-		if further := len(queued) - 2; further > 0 {
-			q.pause(min(longest, time.Duration(further)*intervalPerCommand), nil)
+		if period := q.p.State().RegisterPeriod(); len(queued) > 2 {
+			from := time.Now().Add(-commitOffset)
+			q.pause(cadence.Next(from, period).Sub(from), nil)
 		} else {
-			q.pause(longest, committed)
+			q.pause(period, committed)
 		}
 	}
 }

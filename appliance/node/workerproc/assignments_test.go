@@ -33,7 +33,7 @@ func TestAssignmentsAreBatched(t *testing.T) {
 		fewest, most uint64 // log entries
 	}{
 		{"a lone registration is one entry", 5, time.Second, false, 5, 5},
-		{"a second of registrations is at most fifty entries", 2500, 400 * time.Microsecond, false, 10, 52},
+		{"a second of registrations is at most forty entries", 2500, 400 * time.Microsecond, false, 10, 42},
 		{"a burst is split at the limit of a batch", state.MaxBatch, 0, false, 2, 2},
 		{"a front without batches takes each command alone", 5, 0, true, 10, 10},
 	} {
@@ -55,6 +55,26 @@ func TestAssignmentsAreBatched(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The leader merges only the batches that reach it together.
+func TestOverlappingRegistrationsAreCommittedAtFixedInstants(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		w.served(p)
+		var wg sync.WaitGroup
+		for i := range 200 {
+			assignBoth(t, p, &wg, 2*i)
+			assignBoth(t, p, &wg, 2*i+1)
+			before := w.state().Index()
+			sleep(time.Millisecond)
+			offset := time.Since(time.Now().Truncate(p.State().RegisterPeriod()))
+			if committed := w.state().Index() > before; i > 0 && committed != (offset == commitOffset) {
+				t.Errorf("%v into a period: committed is %v", offset, committed)
+			}
+		}
+		wg.Wait()
+	})
 }
 
 func TestRegistrationsOneAfterTheOtherDoNotWaitForABatch(t *testing.T) {
