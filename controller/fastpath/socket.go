@@ -100,8 +100,8 @@ func (s *socket) handle(batch []wire.Datagram) {
 	if !granted && s.stale() {
 		return
 	}
-	s.w.use()
 	for _, d := range batch {
+		s.w.note(d.Bytes)
 		entry, initial := Datagram{From: d.Peer}, false
 		if granted {
 			entry.Group, initial = s.w.cfg.Take(d.Bytes, s.addr, d.Peer)

@@ -1,6 +1,7 @@
 package fastpath
 
 import (
+	"bytes"
 	"context"
 	"net/netip"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/rpc"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/sipmsg"
 )
 
 // idleAfter is how long a grant is renewed without traffic, and how long its sockets outlast it.
@@ -57,9 +59,17 @@ func (w *Worker) Send(shard int, raw []byte, local, remote netip.AddrPort) bool 
 	if host := remote.Addr(); NeedsFront(raw) || !host.IsGlobalUnicast() && !host.IsLoopback() {
 		return false
 	}
-	w.use()
+	w.note(raw)
 	s := w.at(local)
 	return s != nil && w.Open(shard) && s.send(raw, remote)
+}
+
+// note counts a message as traffic. A keep-alive is none, or the node's own readiness probe
+// would have the grant renewed for ever.
+func (w *Worker) note(raw []byte) {
+	if len(w.used) == 0 && !bytes.Contains(raw, []byte(sipmsg.KeepAliveCallID)) {
+		w.use()
+	}
 }
 
 func (w *Worker) use() {

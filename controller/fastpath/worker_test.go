@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/rpc"
 	"bellwether/controller/wire"
+	"bellwether/cscf/sipmsg"
 )
 
 var entry, phone = netip.MustParseAddrPort("192.0.2.1:5060"), netip.MustParseAddrPort("192.0.2.9:5060")
@@ -201,6 +202,22 @@ func TestWhatLeavesByTheFront(t *testing.T) {
 			if n.Send(0, []byte("BYE x"), entry, netip.MustParseAddrPort(to)) {
 				t.Errorf("a message is sent to %s", to)
 			}
+		}
+	})
+}
+
+func TestKeepAlivesDoNotRenewTheGrant(t *testing.T) {
+	granted(t, true, func(t *testing.T, n *node) {
+		probe := "OPTIONS x\r\nCall-ID: " + sipmsg.KeepAliveCallID + "1\r\n"
+		for range 3 * idleAfter / time.Second {
+			if synctest.Wait(); n.open.Load() > 0 {
+				n.in <- probe
+			}
+			n.Send(0, []byte(probe), entry, phone)
+			time.Sleep(time.Second)
+		}
+		if n.open.Load() != 0 {
+			t.Error("the socket stays open")
 		}
 	})
 }

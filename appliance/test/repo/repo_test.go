@@ -63,7 +63,7 @@ var imports = map[string][]string{
 	"controller/admin":    {"controller/api"},
 	"controller/api":      {},
 	"controller/link":     {"controller/cadence", "controller/crew", "controller/wire", "cscf/sipmsg"},
-	"controller/fastpath": {"controller/cadence", "controller/link", "controller/machine", "controller/rpc", "controller/wire", "cscf/eventrouter"},
+	"controller/fastpath": {"controller/cadence", "controller/link", "controller/machine", "controller/rpc", "controller/wire", "cscf/eventrouter", "cscf/sipmsg"},
 	"controller/wire":     {},
 	"controller/hep":      {"cscf/sipmsg", "cscf/trace"},
 	"controller/front":    {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token", "cscf/admission", "cscf/eventrouter"},
