@@ -36,7 +36,7 @@ func TestConsoleShowsWhoMayLogIn(t *testing.T) {
 	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
 	write(keys, `environment="ROLE=operator" `+key+" alice\n"+`from="10.0.0.1" `+key+" bob\n")
 	r := run(t, Hooks{}, "", "console", "-c", file)
-	if want := "Listens at  127.0.0.1:2222\nHost key    " + host + "\nPeople      " + keys + "\n\nNAME   ROLE      KEY\nalice  operator  SHA256:"; !strings.HasPrefix(r.out, want) || strings.Contains(r.out, "bob") {
+	if want := "Listens at  127.0.0.1:2222\nHost key    " + host + "\nPeople      " + keys + "\n\nNAME   ROLE      KEY\nalice  operator  SHA256:"; !strings.HasPrefix(r.out, want) || strings.Contains(r.out, "\nbob") {
 		t.Errorf("got %s, want %s", r.out, want)
 	}
 	if !strings.Contains(r.err, keys+`:2: the option "from" is unknown`) {

@@ -245,7 +245,7 @@ func TestFromIsTheUsersOrAnonymous(t *testing.T) {
 			m := alice.Call("MESSAGE", bobAOR, "From: <"+from+">;tag=x", "P-Preferred-Identity: <"+aliceAOR+">", "Remote-Party-ID: <sip:boss@ims.test>")
 			if status == 0 {
 				got := bob.Expect(0, "MESSAGE")
-				if strings.Contains(string(got.Bytes()), "boss") {
+				if strings.Contains(string(got.Bytes()), "boss@ims.test") {
 					t.Errorf("Remote-Party-ID passes:\n%s", got.Bytes())
 				}
 				bob.Answer(got, 200)

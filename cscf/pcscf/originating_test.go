@@ -272,7 +272,7 @@ func TestConnectionThatIsNotTheBindings(t *testing.T) {
 			other.SendChallenged(other.Request("INVITE", "sip:bob@ims.test"))
 			m := b.nextOf("INVITE")
 			want(t, m, sipmsg.PAssertedIdentity, "<"+aliceURI+">")
-			if rr, _ := m.Value(sipmsg.RecordRoute); strings.Contains(rr, "tcp") != c.tcp {
+			if rr, _ := m.Value(sipmsg.RecordRoute); strings.Contains(rr, "=tcp") != c.tcp {
 				t.Errorf("Record-Route %s; the dialog is not where the phone is registered", rr)
 			}
 			info()

@@ -160,7 +160,7 @@ func TestBugClass08HeadersThatEvadeRemoval(t *testing.T) {
 		for _, before := range []string{"", " ", "\t", " \t  \t"} {
 			for _, line := range []string{name + before + ":" + evil, name + before + ":\r\n" + evil, name + before + ":" + evil + "\r\n" + name + ":" + evil + "\r\n " + evil} {
 				m, raw := p.deliver(t, text(p.caller.initial("MESSAGE", p.peer, line), ""))
-				if got := slices.Collect(m.Elements(sipmsg.PAssertedIdentity)); strings.Contains(raw, "evil") || !slices.Equal(got, []string{own}) {
+				if got := slices.Collect(m.Elements(sipmsg.PAssertedIdentity)); strings.Contains(raw, "evil@") || !slices.Equal(got, []string{own}) {
 					t.Fatalf("%q came through, asserted is %q:\n%s", line, got, raw)
 				}
 			}

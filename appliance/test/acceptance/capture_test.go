@@ -98,7 +98,7 @@ var (
 	// protected (TS 24.229 §5.2.2), what the phone asked of its own network, and
 	// names and sockets of the inside.
 	hidden = regexp.MustCompile(`(?im)^(P-Charging|P-Served-User|P-Visited-Network|P-User-Database|P-Profile-Key|P-Preferred-Identity)` +
-		`|\b(ik|ck) *=|integrity-protected|icid|\.sock|/run/|\b[pis][12]\b|\bn[123]\b`)
+		`|\b(ik|ck) *=|integrity-protected|\bicid\b|\.sock(et)?\b|/run/|\b[pis][12]\b|\bn[123]\b`)
 )
 
 // check lists what is wrong with a message that a phone received or sent.

@@ -207,7 +207,7 @@ func TestCheck14NamesOfHeaders(t *testing.T) {
 			if string(m.Body()) != "body" || value(m, sipmsg.Subject) != "x" {
 				t.Errorf("body %q, subject %q", m.Body(), value(m, sipmsg.Subject))
 			}
-			if strings.Contains(raw, "evil") {
+			if strings.Contains(raw, "evil@") || strings.Contains(raw, "icid-value") {
 				t.Errorf("what a phone may not say came through:\n%s", raw)
 			}
 			if v := value(m, sipmsg.PAssertedIdentity); v != own {

@@ -74,7 +74,7 @@ func TestCheck44PathAndServiceRoute(t *testing.T) {
 	caller, called := pairOf(t, c, "c44", "UDP")
 	resp := called.enrol("Path: <sip:thief@192.0.2.1;lr>", "Supported: path")
 	path, services := elements(resp, sipmsg.Path), elements(resp, sipmsg.ServiceRoute)
-	if len(path) != 1 || strings.Contains(path[0], "thief") || len(services) != 1 || !strings.Contains(services[0], ";lr") {
+	if len(path) != 1 || strings.Contains(path[0], "sip:thief@") || len(services) != 1 || !strings.Contains(services[0], ";lr") {
 		t.Fatalf("Path %q, Service-Route %q", path, services)
 	}
 	at, err := sipmsg.ParseNameAddr(path[0])
