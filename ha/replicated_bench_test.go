@@ -25,7 +25,7 @@ func benchPair(b *testing.B, records int) (server, standby *Replicated, begin fu
 			Self: name, Cluster: "bench", Log: quiet,
 			Send: func(_ string, msg []byte) bool {
 				select {
-				case mail[1-i] <- msg:
+				case mail[1-i] <- append([]byte(nil), msg...):
 					return true
 				default:
 					return false

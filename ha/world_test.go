@@ -102,7 +102,7 @@ func (w *world) start(name string) {
 	}
 	r := NewReplicated(j, PairOptions{
 		Self: name, Cluster: "cluster", Log: quiet,
-		Send: func(to string, msg []byte) bool { return w.send(name, to, msg) },
+		Send: func(to string, msg []byte) bool { return w.send(name, to, append([]byte(nil), msg...)) },
 		Commit: func(group uint32, epoch uint64, standby string, process uint64, done func(error)) {
 			w.commit(name, group, epoch, standby, process, done)
 		},

@@ -281,7 +281,8 @@ func readHello(br *bufio.Reader) (id string, err error) {
 }
 
 // readFrame reads one frame after the hello. The body is the caller's.
-func readFrame(br *bufio.Reader) (typ byte, body []byte, err error) {
+// With reuse, the body of a notification may be part of br's buffer.
+func readFrame(br *bufio.Reader, reuse bool) (typ byte, body []byte, err error) {
 	h, err := br.Peek(headerLen)
 	if err != nil {
 		if len(h) > 0 {
@@ -313,6 +314,11 @@ func readFrame(br *bufio.Reader) (typ byte, body []byte, err error) {
 	}
 	if _, err := br.Discard(headerLen); err != nil {
 		return 0, nil, noEOF(err)
+	}
+	if reuse && typ == frameNotify && int(n) <= br.Size() {
+		body, err = br.Peek(int(n))
+		_, _ = br.Discard(len(body)) // they are buffered
+		return typ, body, noEOF(err)
 	}
 	body, err = readBody(br, int(n))
 	return typ, body, err

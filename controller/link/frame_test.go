@@ -59,7 +59,7 @@ func TestSIPFrameKeepsEveryField(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			want := sample()
 			change(&want)
-			typ, body, err := readFrame(reader(encode(t, &want)))
+			typ, body, err := readFrame(reader(encode(t, &want)), false)
 			if err != nil || typ != frameSIP {
 				t.Fatalf("readFrame: type %d, %v", typ, err)
 			}
@@ -81,7 +81,7 @@ func TestSIPFrameLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.Raw = make([]byte, MaxSIP-(n-headerLen)+len(f.Raw))
-	if _, _, err := readFrame(reader(encode(t, &f))); err != nil {
+	if _, _, err := readFrame(reader(encode(t, &f)), false); err != nil {
 		t.Errorf("largest frame: %v", err)
 	}
 	f.Raw = append(f.Raw, 0)
@@ -118,7 +118,7 @@ func TestReadFrameRefuses(t *testing.T) {
 		"an end between two frames, silently": {nil, io.EOF},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, _, err := readFrame(reader(tc.in)); !errors.Is(err, tc.want) {
+			if _, _, err := readFrame(reader(tc.in), false); !errors.Is(err, tc.want) {
 				t.Errorf("got %v, want %v", err, tc.want)
 			}
 		})
@@ -130,7 +130,7 @@ func TestMemoryComesWithBytesNotWithPromises(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range 100 {
-		if _, _, err := readFrame(reader(promise)); !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, _, err := readFrame(reader(promise), false); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Fatal(err)
 		}
 	}
@@ -200,7 +200,7 @@ func FuzzReadFrame(f *testing.F) {
 		defer c.Close()
 		nodes := names{}
 		for {
-			typ, body, err := readFrame(br)
+			typ, body, err := readFrame(br, true)
 			if err != nil {
 				return
 			}
@@ -216,7 +216,7 @@ func FuzzReadFrame(f *testing.F) {
 				if errors.Is(err, ErrTooLarge) {
 					continue
 				}
-				_, again, err := readFrame(reader(appendSIP(nil, &got, n)))
+				_, again, err := readFrame(reader(appendSIP(nil, &got, n)), false)
 				if err != nil {
 					t.Fatal(err)
 				}

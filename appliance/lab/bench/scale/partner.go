@@ -26,7 +26,7 @@ func (w *wire) send(_ string, msg []byte) bool {
 		return false
 	}
 	select {
-	case w.queue <- msg:
+	case w.queue <- append([]byte(nil), msg...):
 		return true
 	default:
 		return false
