@@ -118,6 +118,14 @@ func (b Buffer) Time(key uint64, t time.Time) Buffer {
 	return binary.BigEndian.AppendUint64(append(b.Number(key), float64Bits), math.Float64bits(seconds))
 }
 
+// Float appends a field.
+func (b Buffer) Float(key uint64, v float64) Buffer {
+	if v == 0 {
+		return b
+	}
+	return binary.BigEndian.AppendUint64(append(b.Number(key), float64Bits), math.Float64bits(v))
+}
+
 // Array appends a field whose elements are appended by element.
 func Array[T any](b Buffer, key uint64, list []T, element func(*T, Buffer) Buffer) Buffer {
 	if len(list) == 0 {

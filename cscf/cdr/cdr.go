@@ -33,6 +33,8 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/cborenc"
 )
 
 // How a call ended.
@@ -91,15 +93,6 @@ func NewID() string {
 // ErrRecord means that bytes are no record.
 var ErrRecord = errors.New("not a call record")
 
-var encoding = must(cbor.EncOptions{Time: cbor.TimeUnixMicro}.EncMode())
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err) // only wrong options reach this, at start
-	}
-	return v
-}
-
 // version of stored records that is written.
 const version = 1
 
@@ -109,7 +102,14 @@ type stored struct {
 }
 
 // Encode is a record as a store keeps it.
-func (r Record) Encode() ([]byte, error) { return encoding.Marshal(stored{V: version, Record: r}) }
+func (r Record) Encode() []byte {
+	b := make(cborenc.Buffer, 0, 320).Map().Int(0, version).Number(1).Map().
+		Text(1, r.ID).Text(2, r.CallID).Text(3, r.From).Text(4, r.To).Text(5, r.Caller).Text(6, r.Callee).Text(7, r.Half).
+		Time(8, r.Start).Time(9, r.Answer).Time(10, r.End).Float(11, r.Duration).Int(12, int64(r.Status)).
+		Text(13, r.Outcome).Text(14, r.EndedBy).Text(15, r.Reason)
+	b = cborenc.Array(b, 16, r.Workers, func(id *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*id) })
+	return b.Uint(17, r.Epoch).Text(18, r.Codec).Float(19, r.LossPercent).Float(20, r.JitterMS).Float(21, r.MOS).End().End()
+}
 
 // Decode reads what Encode wrote.
 func Decode(b []byte) (Record, error) {

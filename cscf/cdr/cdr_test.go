@@ -64,10 +64,7 @@ func TestARecordIsReadAsItWasWritten(t *testing.T) {
 	if err != nil || len(page) != 1 || !reflect.DeepEqual(page[0], want) {
 		t.Errorf("read %+v, %v; want %+v", page, err, want)
 	}
-	b, err := want.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := want.Encode()
 	if got, err := Decode(b); err != nil || got.ID != want.ID || !got.End.Equal(want.End) || got.Duration != want.Duration {
 		t.Errorf("decoded %+v, %v", got, err)
 	}
@@ -308,7 +305,7 @@ func FuzzParse(f *testing.F) {
 }
 
 func FuzzDecode(f *testing.F) {
-	b, _ := record("1", noon).Encode()
+	b := record("1", noon).Encode()
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) { Decode(b) })
 }

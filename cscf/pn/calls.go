@@ -164,7 +164,7 @@ func (c *Calls) finish(r cdr.Record) {
 }
 
 func (c *Calls) write(key string, r cdr.Record) []byte {
-	value, _ := r.Encode() // its types always encode
+	value := r.Encode()
 	c.store.Share(callsGroup, key, value, time.Time{}, func(err error) {
 		if err != nil {
 			c.mu.Lock()

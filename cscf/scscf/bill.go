@@ -209,16 +209,11 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 
 // record stores a call record until a file has it.
 func (c *CSCF) record(r cdr.Record) {
-	value, err := r.Encode()
-	if err != nil {
-		c.log.Error("store a call record", "call", r.CallID, "err", err)
-		return
-	}
 	put := c.store.Put
 	if v, ok := c.store.(volatileStore); ok && !c.cfg.SyncCalls {
 		put = v.PutDeferred
 	}
-	put(c.cfg.Group, billPrefix+r.ID, value, r.End.Add(billKept), func(err error) {
+	put(c.cfg.Group, billPrefix+r.ID, r.Encode(), r.End.Add(billKept), func(err error) {
 		if err != nil && !c.stopped.Load() && c.quiet() {
 			c.log.Error("store a call record", "call", r.CallID, "err", err)
 		}

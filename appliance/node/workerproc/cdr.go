@@ -16,7 +16,10 @@ const (
 	// chargeGather is how long a record waits for others: they share the disk's
 	// attention.
 	chargeGather = 100 * time.Millisecond
-	chargeRetry  = 2 * time.Second
+	// chargeGatherBusy replaces chargeGather after a batch of at least busyBatch records.
+	chargeGatherBusy = time.Second
+	busyBatch        = 5
+	chargeRetry      = 2 * time.Second
 )
 
 // charge is a call record that is to be written.
@@ -130,6 +133,8 @@ func (p *Process) writeCharges(ctx context.Context) {
 			}
 			if p.charges.done(len(batch), err); err != nil {
 				pause = chargeRetry
+			} else if len(batch) >= busyBatch && len(batch) < chargeBatch/2 {
+				pause = chargeGatherBusy
 			}
 		} else {
 			select {

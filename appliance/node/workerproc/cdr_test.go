@@ -102,3 +102,26 @@ func TestCallRecordsWaitForADiskThatTakesNone(t *testing.T) {
 		}
 	})
 }
+
+func TestABusyNodeSyncsCallRecordsOnceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := chargesBench(t)
+		var mu sync.Mutex
+		synctest.Wait()
+		syncs := map[time.Time]bool{}
+		for i := range 40 {
+			p.charges.put(cdr.Record{ID: fmt.Sprint(i), End: time.Now()}, func() bool { return true }, func() {
+				mu.Lock()
+				defer mu.Unlock()
+				syncs[time.Now()] = true
+			})
+			time.Sleep(11 * time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		if n := len(p.listed(t)); n != 40 || len(syncs) != 2 {
+			t.Errorf("%d records in %d syncs, want 40 in 2", n, len(syncs))
+		}
+	})
+}

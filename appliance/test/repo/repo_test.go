@@ -72,7 +72,7 @@ var imports = map[string][]string{
 	"cscf/...":            {"cscf/sipmsg", "controller/state"},
 	"cscf/admission":      {"cscf/sipmsg", "cscf/eventrouter"},
 	"cscf/aka":            {},
-	"cscf/cdr":            {"cscf/sipmsg"},
+	"cscf/cdr":            {"cscf/cborenc", "cscf/sipmsg"},
 	"cscf/failure":        {"cscf/transaction", "controller/state"},
 	"cscf/cscftest":       role,
 	"cscf/eventrouter":    {},

@@ -41,6 +41,8 @@ func fill(v reflect.Value, r *rand.Rand) {
 		v.SetUint(n)
 	case v.CanInt():
 		v.SetInt(int64(n) - 100)
+	case v.CanFloat():
+		v.SetFloat(r.NormFloat64())
 	case kind == reflect.Bool:
 		v.SetBool(true)
 	case kind == reflect.String:
