@@ -40,7 +40,15 @@ type Writer struct{ b []byte }
 func (w *Writer) Piece() Piece { return Of(append(make([]byte, 0, len(w.b)), w.b...)) }
 
 // Number appends a number; small ones are short.
-func (w *Writer) Number(n uint64) { w.b = binary.AppendUvarint(w.b, n) }
+func (w *Writer) Number(n uint64) {
+	if w.b == nil {
+		w.b = make([]byte, 0, usualSize)
+	}
+	w.b = binary.AppendUvarint(w.b, n)
+}
+
+// usualSize is room for a binding, or a user with one contact, in bytes.
+const usualSize = 320
 
 // Fixed appends a number that is as good as never small.
 func (w *Writer) Fixed(n uint64) { w.b = binary.BigEndian.AppendUint64(w.b, n) }

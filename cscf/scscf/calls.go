@@ -52,8 +52,8 @@ func (l *dialogs) halves(now time.Time) []Call {
 	}
 	out := make([]Call, 0, 2*l.calls)
 	for _, e := range l.sets {
-		for half, s := range e.Halves {
-			out = append(out, Call{CallID: e.CallID, From: e.From, To: e.Called, Role: half, State: s, Started: e.Started, PCSCF: e.PCSCF[half]})
+		for half, s := range e.Halves.all() {
+			out = append(out, Call{CallID: e.CallID, From: e.From, To: e.Called, Role: half, State: s, Started: e.Started, PCSCF: *e.PCSCF.of(half)})
 		}
 	}
 	return out
@@ -68,10 +68,7 @@ func (l *dialogs) through(k hash, half string, group state.GroupID, answered boo
 	if e == nil || group == 0 || e.confirmed() && !answered {
 		return
 	}
-	if e.PCSCF == nil {
-		e.PCSCF = make(map[string]state.GroupID, 1)
-	}
-	e.PCSCF[half] = group
+	*e.PCSCF.of(half) = group
 }
 
 // inCalls is the number of calls in progress, and of those among them whose

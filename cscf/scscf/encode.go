@@ -6,14 +6,14 @@ import "bellwether/cscf/cborenc"
 func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = b.Map().Int(0, recordVersion).Number(1).Map().
 		Text(1, e.CallID).Text(2, e.From).Text(3, e.To).Text(4, e.Called).Number(5).Map()
-	for half, state := range e.Halves {
+	for half, state := range e.Halves.all() {
 		b = b.String(half).String(state)
 	}
 	b = b.End().Time(6, e.Started).Time(7, e.Heard).Time(8, e.Open).Int(9, int64(e.Sub))
 	b = cborenc.Array(b, 10, e.Dialogs, (*dialog).encode).Text(11, e.Owner).Text(12, e.By).Text(13, e.Callee)
-	if len(e.PCSCF) > 0 {
+	if !e.PCSCF.empty() {
 		b = b.Number(14).Map()
-		for half, group := range e.PCSCF {
+		for half, group := range e.PCSCF.all() {
 			b = b.String(half).Number(uint64(group))
 		}
 		b = b.End()

@@ -8,9 +8,7 @@ import (
 
 func TestEveryFieldOfADialogIsStored(t *testing.T) {
 	cbortest.RoundTrip(t, func(rec *dialogRecord) []byte {
-		if rec.V = recordVersion; rec.Set.Halves == nil {
-			rec.Set.Halves = map[string]string{}
-		}
+		rec.V = recordVersion
 		return rec.Set.encode(nil)
 	})
 }

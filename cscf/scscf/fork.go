@@ -70,7 +70,7 @@ func (e *dialogSet) checkInvite(m *sipmsg.Message, recovered bool) error {
 		return errAnswered
 	case answered:
 		return errMerged
-	case recovered, len(e.Halves) == 0, e.Invite == number && retransmitted:
+	case recovered, e.Halves.empty(), e.Invite == number && retransmitted:
 		return nil
 	case e.Invite != number, known, len(e.Forks) >= maxTags:
 		return errMerged

@@ -45,7 +45,7 @@ func (l *dialogs) inside(m *sipmsg.Message, sender string, now time.Time) (hash,
 	if !sameParty(party, from.URI) {
 		return hash{}, errStranger
 	}
-	if m.Method() == "INVITE" && (!d.Confirmed || len(e.Halves) == 0) {
+	if m.Method() == "INVITE" && (!d.Confirmed || e.Halves.empty()) {
 		return hash{}, errNoDialog // it would begin a call that has no record
 	}
 	e.unacked = false
@@ -114,7 +114,7 @@ func (l *dialogs) use(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 			}
 		}
 	}
-	if len(e.Halves) > 0 && now.Sub(e.Heard) > time.Hour {
+	if !e.Halves.empty() && now.Sub(e.Heard) > time.Hour {
 		e.Heard = now
 		return true
 	}
@@ -132,7 +132,7 @@ func (l *dialogs) bye(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 	if e.confirmed() {
 		return true
 	}
-	for half, state := range e.Halves {
+	for half, state := range e.Halves.all() {
 		if state == Confirmed {
 			l.half(e, half, "")
 			e.left = leaves(m, answerer, now)

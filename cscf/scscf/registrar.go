@@ -499,11 +499,7 @@ func (g *registrar) find(ids []string, now time.Time) (served, bool) {
 		if s.identity, ok = s.profile.Identity(aor); !ok {
 			continue
 		}
-		for _, a := range all {
-			if a.Set == s.identity.Set && now.Before(a.Expires) {
-				s.contacts = append(s.contacts, a)
-			}
-		}
+		s.contacts = slices.DeleteFunc(all, func(a contact) bool { return a.Set != s.identity.Set || !now.Before(a.Expires) })
 		if len(s.contacts) > 0 {
 			return s, true
 		}

@@ -179,7 +179,7 @@ func (l *dialogs) refreshed(k hash, interval time.Duration, now time.Time, safe 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.sets[k]
-	if e == nil || len(e.Halves) == 0 {
+	if e == nil || e.Halves.empty() {
 		return false
 	}
 	deadline := time.Time{}

@@ -10,7 +10,7 @@ func (m *Message) Response(status int, reason, toTag string) *Message {
 	if reason == "" {
 		reason = ReasonPhrase(status)
 	}
-	r := &Message{edited: true, status: status, reason: oneLine(reason), lines: make([]line, 0, 12)}
+	r := &Message{edited: true, status: status, reason: oneLine(reason), lines: make([]line, 0, 14)}
 	var seen [headerCount]bool
 	for _, l := range m.lines {
 		switch l.header {

@@ -41,8 +41,8 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 	if t.To.Group == 0 {
 		looseNextHop(m)
 	}
-	id := l.branch(r.Message, r.via, index, r.loop, m, t.To)
-	b := &branch{req: r, forward: f, target: t, index: index, id: id, via: l.newVia(t.To, id), ring: l.env.Now().Add(l.cfg.TimerC)}
+	via, id := l.branch(r.Message, r.via, index, r.loop, m, t.To)
+	b := &branch{req: r, forward: f, target: t, index: index, id: id, via: via, ring: l.env.Now().Add(l.cfg.TimerC)}
 	countHop(m)
 	m.Set(sipmsg.MaxBreadth, strconv.Itoa(breadth))
 	m.Push(sipmsg.ViaHeader, b.via)

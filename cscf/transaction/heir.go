@@ -7,9 +7,9 @@ func (l *Layer) follows() bool {
 	return l.cfg.Inherits && (l.cfg.Recovery < 0 || l.env.Now().Sub(l.started) <= 64*l.cfg.T1)
 }
 
-// inherits gives send the targets that the INVITE of m had, with the branch of
+// inherits gives send the targets that the INVITE of m had, with our Via and the branch of
 // each, if it may have gone through a predecessor.
-func (l *Layer) inherits(m *sipmsg.Message, via sipmsg.Via, from Peer, send func(t *Target, branch string)) bool {
+func (l *Layer) inherits(m *sipmsg.Message, via sipmsg.Via, from Peer, send func(t *Target, ours, branch string)) bool {
 	heir, ok := l.user.(Heir)
 	if !ok || !l.follows() {
 		return false
@@ -22,7 +22,8 @@ func (l *Layer) inherits(m *sipmsg.Message, via sipmsg.Via, from Peer, send func
 			if t.To.Group == 0 {
 				looseNextHop(t.Message)
 			}
-			send(t, l.branch(m, via, i, received, t.Message, t.To))
+			ours, id := l.branch(m, via, i, received, t.Message, t.To)
+			send(t, ours, id)
 		}
 	})
 }
@@ -37,7 +38,7 @@ func (l *Layer) relayCancel(m *sipmsg.Message, via sipmsg.Via, from Peer, answer
 			answer()
 		}
 	}
-	return l.inherits(m, via, from, func(t *Target, id string) {
+	return l.inherits(m, via, from, func(t *Target, ours, id string) {
 		k := clientKey(id, "CANCEL")
 		if c := l.clients[k]; c != nil {
 			if c.state > proceeding { // else its answer is under way
@@ -47,7 +48,7 @@ func (l *Layer) relayCancel(m *sipmsg.Message, via sipmsg.Via, from Peer, answer
 		}
 		to, _ := m.Value(sipmsg.To)
 		reason, _ := m.Value(sipmsg.ReasonHeader)
-		b := &branch{client: client{layer: l}, target: t, id: id, via: l.newVia(t.To, id)}
+		b := &branch{client: client{layer: l}, target: t, id: id, via: ours}
 		c := &client{layer: l, key: k, to: t.To, raw: b.hopRequest("CANCEL", to, reason), over: once}
 		c.start()
 	})

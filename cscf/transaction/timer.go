@@ -6,7 +6,7 @@ import "time"
 // nothing anew: the callback finds the deadline in the future and waits for
 // the rest. That saves most of the arming a call would need.
 type timer struct {
-	due, armed time.Time
+	due, armed time.Duration // since Layer.started
 	stop       func()
 	round      uint32
 }
@@ -15,8 +15,8 @@ type timer struct {
 type expirer interface{ expire(t *timer) }
 
 func (t *timer) set(l *Layer, d time.Duration, owner expirer) {
-	t.due = l.env.Now().Add(d)
-	if t.stop != nil && !t.armed.After(t.due) {
+	t.due = l.env.Now().Sub(l.started) + d
+	if t.stop != nil && t.armed <= t.due {
 		return
 	}
 	t.arm(l, d, owner)
@@ -38,7 +38,7 @@ func (t *timer) fire(l *Layer, owner expirer) {
 	defer l.leave(l.enter())
 	t.stop = nil
 	t.round++
-	if rest := t.due.Sub(l.env.Now()); rest > 0 {
+	if rest := t.due - l.env.Now().Sub(l.started); rest > 0 {
 		t.arm(l, rest, owner)
 		return
 	}

@@ -17,8 +17,8 @@ import (
 	"bellwether/cscf/eventrouter"
 )
 
-// allocations are objects and bytes by the innermost function of ours that allocated them.
-type allocations map[string][2]int64
+// allocations are objects, bytes and live bytes by the innermost function of ours that allocated them.
+type allocations map[string][3]int64
 
 // allocated reads the heap profile, without the test's own phones and fronts and without
 // heartbeats.
@@ -41,7 +41,7 @@ func allocated() allocations {
 			test = test || strings.HasSuffix(f.File, "_test.go")
 		}
 		if sip && !test && !strings.HasPrefix(site, "eventrouter.") {
-			all[site] = [2]int64{all[site][0] + r.AllocObjects, all[site][1] + r.AllocBytes}
+			all[site] = [3]int64{all[site][0] + r.AllocObjects, all[site][1] + r.AllocBytes, all[site][2] + r.InUseBytes()}
 		}
 	}
 	return all
@@ -80,13 +80,13 @@ func TestAllocationsParsesTransactionsAndRecords(t *testing.T) {
 			limits map[string]int64
 		}{
 			{"call", func() { phones.call(fmt.Sprint("c", inShardZero("c%d"))) },
-				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 645, "kB": 91}},
+				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 598, "kB": 86, "kB retained": 10}},
 			{"registration", func() {
 				port++
 				if err := c.register(fmt.Sprint("u", inShardZero("sip:u%d@ims.test")), phones.group, flowAt("n3", port)); err != nil {
 					t.Fatal(err)
 				}
-			}, map[string]int64{"parses": 2, "server transactions": 6, "client transactions": 4, "records": 2, "allocations": 462, "kB": 47}},
+			}, map[string]int64{"parses": 2, "server transactions": 6, "client transactions": 4, "records": 2, "allocations": 437, "kB": 43, "kB retained": 5}},
 		} {
 			const times = 10
 			runtime.MemProfileRate = 1
@@ -100,17 +100,17 @@ func TestAllocationsParsesTransactionsAndRecords(t *testing.T) {
 			}
 			sleep(time.Second)
 			runtime.MemProfileRate = 0
-			made, objects, bytes := allocated(), int64(0), int64(0)
+			made, objects, bytes, live := allocated(), int64(0), int64(0), int64(0)
 			for site, n := range made {
-				made[site] = [2]int64{n[0] - before[site][0], n[1] - before[site][1]}
-				objects, bytes = objects+made[site][0], bytes+made[site][1]
+				made[site] = [3]int64{n[0] - before[site][0], n[1] - before[site][1], n[2] - before[site][2]}
+				objects, bytes, live = objects+made[site][0], bytes+made[site][1], live+made[site][2]
 			}
 			for what, n := range map[string]int64{
 				"parses":              made.calls("sipmsg.(*Message).parseLines"),
 				"server transactions": made.calls("transaction.(*Layer).open"),
 				"client transactions": made.calls("transaction.(*Request).newBranch"),
 				"records":             int64(p.store.Stats().Seq - seq),
-				"allocations":         objects, "kB": bytes / 1000,
+				"allocations":         objects, "kB": bytes / 1000, "kB retained": live / 1000,
 			} {
 				if n /= times; n == 0 || n > tt.limits[what] {
 					t.Errorf("a %s has %d %s, want 1 to %d", tt.name, n, what, tt.limits[what])
