@@ -68,20 +68,5 @@ func (l *Layer) full(m *sipmsg.Message) bool {
 	if call != 0 && m.Method() == "BYE" {
 		most *= 2
 	}
-	switch {
-	case most == 0:
-		return false
-	case call == 0:
-		return l.initial >= most
-	case len(l.servers) >= 4*most:
-		return true
-	case len(l.servers)-l.initial < most:
-		return false
-	}
-	for _, s := range l.servers {
-		if s.call == call {
-			most--
-		}
-	}
-	return most <= 0
+	return most > 0 && (l.byCall[call] >= most || call != 0 && len(l.servers) >= 4*most)
 }
