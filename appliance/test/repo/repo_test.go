@@ -65,6 +65,7 @@ var imports = map[string][]string{
 	"controller/link":     {"controller/cadence", "controller/crew", "controller/wire", "cscf/sipmsg"},
 	"controller/fastpath": {"controller/cadence", "controller/link", "controller/machine", "controller/rpc", "controller/wire", "cscf/eventrouter", "cscf/sipmsg"},
 	"controller/wire":     {},
+	"controller/unary":    {},
 	"controller/hep":      {"cscf/sipmsg", "cscf/trace"},
 	"controller/front":    {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token", "cscf/admission", "cscf/eventrouter"},
 	"controller/mesh":     {"controller/cadence", "controller/machine", "controller/wire"},
