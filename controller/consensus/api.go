@@ -78,8 +78,10 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+foundingPath, c.answerFounding)
 	c.mux.HandleFunc("POST "+rejoinPath, c.onlyMembers(c.answerRejoin))
 	c.mux.HandleFunc("POST "+votePath, c.onlyMembers(c.answerVote))
-	if !c.cfg.noVersionPath {
+	if !c.cfg.firstRelease {
 		c.mux.HandleFunc("POST "+versionPath, c.onlyMembers(c.serveVersion))
+		calls := c.cfg.Mesh.Handle(unaryProtocol)
+		c.run(func() { c.serveUnary(calls) })
 	}
 	c.server = &http.Server{
 		Handler: c.mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
@@ -97,7 +99,7 @@ func (c *Controller) serveAPI() {
 			c.log.Error("the cluster port no longer serves the controllers' api", "err", err)
 		}
 	})
-	c.client, c.urgent = c.newClient(), c.newClient()
+	c.client, c.urgent = c.withUnary(c.newClient()), c.withUnary(c.newClient())
 }
 
 func (c *Controller) newClient() *http.Client {
@@ -214,14 +216,14 @@ func answer(w http.ResponseWriter, reply any, err error) {
 }
 
 func (c *Controller) askPropose(ctx context.Context, leader string, data []byte) (reply proposeReply, err error) {
-	err = c.ask(ctx, leader, proposePath, data, &reply)
+	err = c.call(ctx, c.client, leader, proposePath, data, &reply)
 	return reply, err
 }
 
 func (c *Controller) askReserve(ctx context.Context, leader string, req reserveRequest) (reply reserveReply, err error) {
 	body, err := cbor.Marshal(req)
 	if err == nil {
-		err = c.ask(ctx, leader, reservePath, body, &reply)
+		err = c.call(ctx, c.client, leader, reservePath, body, &reply)
 	}
 	if err == nil && reply.Err != nil {
 		err = reply.Err
@@ -241,7 +243,7 @@ func (c *Controller) ask(ctx context.Context, node, path string, body []byte, in
 	return c.askBy(ctx, c.client, node, path, body, into)
 }
 
-func (c *Controller) askBy(ctx context.Context, client *http.Client, node, path string, body []byte, into any) error {
+func (c *Controller) askBy(ctx context.Context, client *client, node, path string, body []byte, into any) error {
 	resp, err := c.post(ctx, client, node, path, body)
 	if err != nil {
 		return err
@@ -258,7 +260,7 @@ func (c *Controller) askBy(ctx context.Context, client *http.Client, node, path 
 }
 
 // post returns the response of a member that does what it is asked.
-func (c *Controller) post(ctx context.Context, client *http.Client, node, path string, body []byte) (*http.Response, error) {
+func (c *Controller) post(ctx context.Context, client *client, node, path string, body []byte) (*http.Response, error) {
 	if c.cfg.cut != nil && c.cfg.cut(node) {
 		return nil, fmt.Errorf("ask controller %s: %w", node, errCut)
 	}
@@ -273,11 +275,16 @@ func (c *Controller) post(ctx context.Context, client *http.Client, node, path s
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer resp.Body.Close()
-		if resp.StatusCode == http.StatusNotFound {
-			return nil, fmt.Errorf("ask controller %s: %s: %w", node, path, ErrNoSuchPath)
-		}
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
-		return nil, fmt.Errorf("ask controller %s: %s: %s", node, resp.Status, bytes.TrimSpace(text))
+		return nil, refusal(node, path, resp.StatusCode, text)
 	}
 	return resp, nil
+}
+
+// refusal is the error for a response other than 200.
+func refusal(node, path string, status int, text []byte) error {
+	if status == http.StatusNotFound {
+		return fmt.Errorf("ask controller %s: %s: %w", node, path, ErrNoSuchPath)
+	}
+	return fmt.Errorf("ask controller %s: %d %s: %s", node, status, http.StatusText(status), bytes.TrimSpace(text[:min(len(text), maxRefusal)]))
 }

@@ -152,6 +152,13 @@ func TestNoOlderLeaderIsConfirmedAfterWhatAMajoritySays(t *testing.T) {
 					m.leads = 0
 					break
 				}
+				if by := names[rnd.IntN(3)]; rnd.IntN(2) == 0 && majorityOfTwo(three, name, by) { // as VerifyWith and Follows do
+					after(5, func() {
+						if members[by].b.follow(of, now); members[by].term == of {
+							granted = append(granted, question{of, asked})
+						}
+					})
+				}
 				after(50, func() {
 					if ok, _ := b.confirm(three, name, of, asked); ok && m.term == of && b == m.b {
 						granted = append(granted, question{of, asked})

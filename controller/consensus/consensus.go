@@ -97,7 +97,7 @@ type Config struct {
 	ClusterID string
 	DataDir   string // made if need be; belongs to this package
 	Members   []Member
-	Mesh      *mesh.Mesh // its protocols RaftProtocol and APIProtocol are the controller's; stays the caller's to close
+	Mesh      *mesh.Mesh // its protocols RaftProtocol, APIProtocol and unaryProtocol are the controller's; stays the caller's to close
 	// Init, if not nil, is proposed until the cluster has an identity. An empty
 	// Secret in it is replaced by a random one. Members may all have one: the
 	// first to be committed wins.
@@ -118,7 +118,7 @@ type Config struct {
 	electionTimeout        time.Duration                           // also the leader lease
 	cut                    func(to string) bool                    // nothing gets to that member; nil: everything does
 	version                int                                     // that this member reports; 0: state.Version
-	noVersionPath          bool                                    // it reports none, like release 87528a0
+	firstRelease           bool                                    // like 87528a0, it reports no version and lacks unaryProtocol
 	versionTimeout         time.Duration                           // for the other members' reports
 	since                  func(state.Command) int                 // nil: Command.Since
 }
@@ -139,8 +139,8 @@ type Controller struct {
 	stalled  sync.Once
 	mux      *http.ServeMux
 	server   *http.Server
-	client   *http.Client
-	urgent   *http.Client // for what must not wait behind proposals
+	client   *client
+	urgent   *client // for what must not wait behind proposals
 	leader   leaderWatch
 	beats    *beats
 	door     *door

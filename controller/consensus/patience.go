@@ -33,6 +33,8 @@ type patient struct {
 	mute *atomic.Bool // nothing leaves: see Controller.stall
 	// beats is told of each heartbeat that is taken, here or by another member.
 	beats *beats
+	// heard is told the sender of each heartbeat that arrives.
+	heard func(node string)
 	// ballots is told of the term in which a vote is asked for, if it has room.
 	ballots chan<- uint64
 	quiet   *quiescence
@@ -47,7 +49,7 @@ type patient struct {
 func newPatient(c *Controller, t *raft.NetworkTransport) *patient {
 	return &patient{
 		NetworkTransport: t, ctx: c.ctx, cut: c.cfg.cut, mute: &c.mute, beats: c.beats, ballots: c.ballots, quiet: &c.disk.quiet, suspend: c.suspend,
-		away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
+		heard: c.cfg.Mesh.Heartbeat, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
 	}
 }
 
@@ -78,6 +80,7 @@ func (p *patient) SetHeartbeatHandler(take func(raft.RPC)) {
 	p.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 			p.beats.follow(a.Term, time.Now())
+			p.heard(string(a.ID))
 		}
 		take(rpc)
 	})

@@ -52,6 +52,15 @@ func (s *streams) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn
 	return nil, fmt.Errorf("%s is not the address of a controller", addr)
 }
 
+// Accept implements raft.StreamLayer.
+func (s *streams) Accept() (net.Conn, error) {
+	c, err := s.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return s.c.cfg.Mesh.Heartbeats(c), nil
+}
+
 // lockstep has the heartbeats on a new connection take the place of the mesh's pings.
 func (s *streams) lockstep(c net.Conn, err error) (net.Conn, error) {
 	if err != nil {

@@ -22,7 +22,7 @@ func newMixedCluster(t *testing.T, versions map[string]int) *mixedCluster {
 	t.Helper()
 	return &mixedCluster{versions: versions, cluster: newCluster(t, 3, func(cfg *Config) {
 		cfg.version, cfg.versionTimeout = versions[cfg.Node], soak.HangTimeout
-		cfg.noVersionPath = cfg.version == unreportedVersion
+		cfg.firstRelease = cfg.version == unreportedVersion
 		cfg.since = func(cmd state.Command) int {
 			if cmd.Set != nil && cmd.Set.Name == newCommand.Set.Name {
 				return 3

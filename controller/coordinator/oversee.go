@@ -33,11 +33,15 @@ type renewRequest struct {
 	// WithFront, in the request of a worker process, is the instance of its node's front,
 	// which asks for its own lease, too. A leader of release 87528a0 ignores it.
 	WithFront uint64 `cbor:"4,keyasint,omitempty"`
+	// ChecksTerm says that the sender honours renewReply.Term.
+	ChecksTerm bool `cbor:"5,keyasint,omitempty"`
 }
 
 type renewReply struct {
 	rpc.RenewReply
 	Front rpc.RenewReply `cbor:"16,keyasint"` // answers WithFront
+	// Term, unless 0, makes the grants valid only if the receiving controller is still in that term.
+	Term uint64 `cbor:"17,keyasint,omitempty"`
 }
 
 // answers puts the coordinator's questions on the controllers' API.
@@ -78,7 +82,7 @@ func (o *Coordinator) answers(controllers []mesh.Member) {
 		if front {
 			o.followed(node, q.Followed)
 		}
-		return o.renewHere(ctx, q)
+		return o.renewHere(ctx, node, q)
 	})
 	on(switchPath, func(ctx context.Context, _ string, body []byte) (any, error) {
 		var q switchRequest

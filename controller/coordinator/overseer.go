@@ -150,19 +150,23 @@ func (o *Coordinator) followed(node string, f consensus.Followed) {
 	}
 }
 
-// pause is how long the next step can wait: until a lease ends, or stepEvery.
+// pause is how long the next step can wait: until a lease ends, or stepEvery. While every
+// process renews on time, one step for each round of requests is enough.
 func (o *Coordinator) pause(r *reign) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now, pause := o.now(), time.Until(cadence.Next(time.Now(), stepEvery))
+	now, pause, period := o.now(), lease.Length, lease.RenewEvery
 	for n := range o.ctl.State().Nodes() {
 		for _, g := range []*lease.Grantor{r.workers, r.fronts} {
 			if left := g.Ends(n.Name) - now; left > 0 {
 				pause = min(pause, left)
 			}
+			if age, ok := g.Age(n.Name, now); !ok || age > lease.RenewEvery+stepEvery {
+				period = stepEvery
+			}
 		}
 	}
-	return pause
+	return min(pause, time.Until(cadence.Next(time.Now(), period)))
 }
 
 // sight is whether a leader can judge who is silent: not while a majority does

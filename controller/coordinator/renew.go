@@ -13,9 +13,8 @@ import (
 	"bellwether/ha/lease"
 )
 
-// renewHere asks this controller for a lease; without an error only if it leads. All
-// requests that arrive between two heartbeats are confirmed by the second one.
-func (o *Coordinator) renewHere(ctx context.Context, q renewRequest) (renewReply, error) {
+// renewHere asks this controller for a lease; without an error only if it leads.
+func (o *Coordinator) renewHere(ctx context.Context, from string, q renewRequest) (renewReply, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := o.reign
@@ -28,10 +27,7 @@ func (o *Coordinator) renewHere(ctx context.Context, q renewRequest) (renewReply
 	came := o.now()
 	r.waiting++
 	o.mu.Unlock()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(r.ctx, cancel)()
-	err := o.ctl.Verify(ctx)
+	term, err := o.verify(ctx, r, from, q)
 	o.mu.Lock()
 	r.waiting--
 	switch {
@@ -45,7 +41,20 @@ func (o *Coordinator) renewHere(ctx context.Context, q renewRequest) (renewReply
 	if ended {
 		o.look()
 	}
+	reply.Term = term
 	return reply, nil
+}
+
+// verify confirms the leadership by the next heartbeat, or returns the term that the
+// requesting controller has to confirm.
+func (o *Coordinator) verify(ctx context.Context, r *reign, from string, q renewRequest) (term uint64, err error) {
+	if q.ChecksTerm && q.Followed.Term == r.term && o.ctl.VerifyWith(from) == r.term {
+		return r.term, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lease.Length)
+	defer cancel()
+	defer context.AfterFunc(r.ctx, cancel)()
+	return 0, o.ctl.Verify(ctx)
 }
 
 // grant answers a request that a majority has confirmed, and reports whether it waits for
@@ -64,10 +73,13 @@ func (r *reign) grant(q renewRequest, came, now time.Duration, st *state.State) 
 
 // request asks whoever leads for a lease.
 func (o *Coordinator) request(ctx context.Context, q renewRequest) (renewReply, error) {
-	reply, err := o.renewHere(ctx, q)
+	reply, err := o.renewHere(ctx, o.node, q)
 	if errors.Is(err, consensus.ErrNoLeader) {
-		q.Followed = o.ctl.Followed()
-		err = o.ctl.AskLeader(ctx, renewPath, q, &reply)
+		q.Followed, q.ChecksTerm = o.ctl.Followed(), true
+		err = o.ctl.CallLeader(ctx, renewPath, q, &reply)
+	}
+	if reply.Term != 0 && !o.ctl.Follows(reply.Term) {
+		return renewReply{}, consensus.ErrNoLeader
 	}
 	return reply, err
 }

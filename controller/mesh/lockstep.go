@@ -57,3 +57,34 @@ func (w *way) delivered(sent time.Duration) {
 	defer w.mu.Unlock()
 	w.choice.delivered(sent, w.clock())
 }
+
+// Heartbeats wraps an accepted connection whose heartbeats are reported to Heartbeat.
+func (m *Mesh) Heartbeats(c net.Conn) net.Conn {
+	if w := m.ways[PeerNode(c)]; w != nil && m.directWay(c) == nil {
+		return &maybeRelayed{Conn: c, way: w}
+	}
+	return c
+}
+
+// Heartbeat takes the place of a ping. It reports a heartbeat from a node that sends the
+// next one only when it has the response, or after a timeout.
+func (m *Mesh) Heartbeat(node string) {
+	if w := m.ways[node]; w != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.choice.heartbeat(w.clock())
+	}
+}
+
+type maybeRelayed struct {
+	net.Conn
+	way *way
+}
+
+func (c *maybeRelayed) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.way.mu.Lock()
+	defer c.way.mu.Unlock()
+	c.way.choice.indirect = c.way.clock()
+	return n, err
+}

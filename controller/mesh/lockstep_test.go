@@ -86,3 +86,32 @@ func TestAFollowerLeavesACutWayAsSoonAsWithPings(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichHeartbeatsSpareAFollowersPings(t *testing.T) {
+	for _, tt := range []struct {
+		name             string
+		gap              time.Duration
+		relayed, covered bool
+	}{
+		{"direct and on time", pingEvery, false, true},
+		{"each after the timeout of the one before", 2 * time.Second, false, false},
+		{"relayed", pingEvery, true, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &way{began: time.Now(), choice: newChoice(0)}
+			m := &Mesh{ways: map[string]*way{"b": w}}
+			relay := &maybeRelayed{answering(t, new(atomic.Int32), new(atomic.Bool)), w}
+			for range 40 {
+				<-time.After(tt.gap)
+				if b := make([]byte, pingLen); tt.relayed {
+					_, _ = relay.Write(b)
+					_, _ = relay.Read(b)
+				}
+				m.Heartbeat("b")
+			}
+			if covered, heard := w.choice.covered(w.clock()), w.choice.direct.answered != 0; covered != tt.covered || heard != tt.covered {
+				t.Errorf("%s: covered %v, the direct way counts as heard %v", tt.name, covered, heard)
+			}
+		})
+	}
+}

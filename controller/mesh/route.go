@@ -63,6 +63,9 @@ type choice struct {
 	spoke  time.Duration // when other traffic last showed that the direct way works; 0: never
 	floor  time.Duration // silence counts from here
 	busy   time.Duration // how much more silence is allowed
+
+	beat     time.Duration // arrival of the node's last heartbeat
+	indirect time.Duration // last read from a connection on which heartbeats may be relayed
 }
 
 func newChoice(now time.Duration) *choice {
@@ -80,6 +83,15 @@ func (c *choice) delivered(sent, now time.Duration) {
 	if now-sent < missed {
 		c.spoke = now
 	}
+}
+
+// heartbeat takes a heartbeat of the node. One that is on time shows that the response to
+// the one before has arrived, and directly so unless either may have been relayed.
+func (c *choice) heartbeat(now time.Duration) {
+	if now-c.beat < missed && c.beat-c.indirect > pingAtLeast {
+		c.delivered(c.beat, now)
+	}
+	c.beat = now
 }
 
 // covered reports whether other traffic makes a ping of the direct way needless. Where

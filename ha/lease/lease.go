@@ -16,7 +16,8 @@
 // the election is the bound, since whoever voted had turned away before. What a
 // member says is an age on its own clock, counted from when it arrives: the way
 // makes the bound later, never earlier. A member that began anew says when; one
-// that led, when it last counted itself as a follower.
+// that led, when it last counted itself as a follower. Where two members are a
+// majority, the grant itself is that heartbeat for the member that passes it on.
 //
 // Without a majority there is no leader. Then the standby of a group may extend
 // the lease of its server, if it promises not to serve the group itself in the

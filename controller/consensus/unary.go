@@ -1,0 +1,87 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"bellwether/controller/mesh"
+	"bellwether/controller/unary"
+)
+
+// unaryProtocol carries the frequent requests to Mux: leases, reservations and proposals.
+const unaryProtocol = "bw-unary/1"
+
+// offerAgain is how long a member that lacks unaryProtocol, as release 87528a0 does, is
+// asked by HTTP without another handshake.
+const offerAgain = 10 * time.Second
+
+// client holds the connections for one class of requests.
+type client struct {
+	*http.Client
+	unary map[string]*unaryPeer // by member
+}
+
+type unaryPeer struct {
+	*unary.Client
+	refused atomic.Pointer[time.Time]
+}
+
+func (c *Controller) withUnary(h *http.Client) *client {
+	cl := &client{h, map[string]*unaryPeer{}}
+	for _, m := range c.members {
+		cl.unary[m.Name] = &unaryPeer{Client: unary.NewClient(c.ctx, 2*maxBatchesUnderWay, func(ctx context.Context) (net.Conn, error) {
+			return c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, unaryProtocol)
+		})}
+	}
+	return cl
+}
+
+// serveUnary accepts connections until the controller closes.
+func (c *Controller) serveUnary(l net.Listener) {
+	defer context.AfterFunc(c.ctx, func() { _ = l.Close() })()
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		go unary.Serve(context.WithValue(c.ctx, peerKey{}, mesh.PeerNode(conn)), conn, c.mux)
+	}
+}
+
+// call is askBy for an idempotent request whose handler bounds its own time.
+func (c *Controller) call(ctx context.Context, cl *client, node, path string, body []byte, into any) error {
+	peer := cl.unary[node]
+	if peer == nil || c.cfg.cut != nil && c.cfg.cut(node) {
+		return c.askBy(ctx, cl, node, path, body, into) // which has the error
+	}
+	if at := peer.refused.Load(); at != nil && time.Since(*at) < offerAgain {
+		return c.askBy(ctx, cl, node, path, body, into)
+	}
+	status, reply, err := peer.Post(ctx, path, body)
+	switch {
+	case errors.Is(err, mesh.ErrNotServed):
+		peer.refused.Store(new(time.Now()))
+		return c.askBy(ctx, cl, node, path, body, into)
+	case err == nil && status != http.StatusOK:
+		return refusal(node, path, status, reply)
+	case err == nil:
+		err = replyMode.Unmarshal(reply, into)
+	}
+	if err != nil {
+		return fmt.Errorf("ask controller %s: %w", node, err)
+	}
+	return nil
+}
+
+// CallLeader is a cheaper AskLeader for an idempotent request. The request's context at
+// the leader does not end with ctx, so the handler has to bound its own time.
+func (c *Controller) CallLeader(ctx context.Context, path string, request, reply any) error {
+	return c.askLeader(ctx, request, func(ctx context.Context, leader string, body []byte) error {
+		return c.call(ctx, c.urgent, leader, path, body, reply)
+	})
+}

@@ -1,0 +1,41 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"testing"
+
+	"bellwether/controller/unary"
+)
+
+func TestCallsUseHTTPOnlyWithAnEarlierRelease(t *testing.T) {
+	c := newCluster(t, 3, func(cfg *Config) { cfg.firstRelease = cfg.Node == "n3" })
+	from := c.running["n1"]
+	for node, want := range map[string]string{"n2": "n1 ", "n3": "n1 HTTP/1.1"} {
+		c.running[node].Mux().HandleFunc("POST /proto", func(w http.ResponseWriter, r *http.Request) {
+			answer(w, PeerNode(r)+" "+r.Proto, nil)
+		})
+		var got string
+		if err := from.call(c.ctx(), from.urgent, node, "/proto", nil, &got); err != nil || got != want {
+			t.Errorf("%s: %q, %v; want %q", node, got, err, want)
+		}
+		if err := from.call(c.ctx(), from.urgent, node, "/none", nil, &got); !errors.Is(err, ErrNoSuchPath) {
+			t.Errorf("%s: %v", node, err)
+		}
+	}
+}
+
+func TestOnlyAControllerMayProposeByACall(t *testing.T) {
+	c := newCluster(t, 1, nil)
+	other := c.ca.Listen(t, "w1", "127.0.0.1:0")
+	client := unary.NewClient(t.Context(), 1, func(ctx context.Context) (net.Conn, error) {
+		return other.Dial(ctx, c.members[0].Addr, "n1", unaryProtocol)
+	})
+	for path, want := range map[string]int{proposePath: http.StatusForbidden, "": http.StatusTemporaryRedirect} {
+		if status, _, err := client.Post(c.ctx(), path, []byte{0x80}); status != want {
+			t.Errorf("%q: %d, %v; want %d", path, status, err, want)
+		}
+	}
+}

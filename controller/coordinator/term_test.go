@@ -1,0 +1,69 @@
+package coordinator
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"testing"
+	"time"
+
+	"bellwether/controller/consensus"
+	"bellwether/controller/mesh"
+	"bellwether/controller/mesh/meshtest"
+	"bellwether/controller/rpc"
+	"bellwether/controller/state"
+	"bellwether/packaging/soak"
+
+	"github.com/fxamacker/cbor/v2"
+)
+
+// controllers starts three controllers that answer lease requests with grant.
+func controllers(t *testing.T, grant func(renewRequest) renewReply) (all []*consensus.Controller) {
+	ca := meshtest.NewCA(t, "c1")
+	var members []consensus.Member
+	var meshes []*mesh.Mesh
+	for _, name := range []string{"n1", "n2", "n3"} {
+		m := ca.Listen(t, name, "127.0.0.1:0")
+		meshes, members = append(meshes, m), append(members, consensus.Member{Name: name, Addr: m.Addr().String()})
+	}
+	for i, m := range members {
+		ctl, err := consensus.Start(t.Context(), consensus.Config{
+			Node: m.Name, ClusterID: "c1", DataDir: t.TempDir(), Members: members, Mesh: meshes[i],
+			Init: &state.Init{ClusterID: "c1", Name: "test"}, Log: slog.New(slog.DiscardHandler), OnStall: func() {},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = ctl.Close() })
+		ctl.Mux().HandleFunc("POST "+renewPath, func(w http.ResponseWriter, r *http.Request) {
+			var q renewRequest
+			_ = cbor.NewDecoder(r.Body).Decode(&q)
+			_, _ = w.Write(rpc.Encode(grant(q)))
+		})
+		all = append(all, ctl)
+	}
+	return all
+}
+
+func TestAFollowerPassesOnNoGrantOfAnOlderTerm(t *testing.T) {
+	// Index stands for the number of elections while the grant is under way.
+	all := controllers(t, func(q renewRequest) renewReply {
+		return renewReply{RenewReply: rpc.RenewReply{Granted: q.ChecksTerm && q.Followed.Term > 1}, Term: q.Followed.Term - q.Msg.Index}
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), soak.HangTimeout)
+	defer cancel()
+	for i, granted := 0, 0; granted < 5; i++ {
+		o := &Coordinator{ctl: all[i%len(all)]}
+		if reply, _ := o.request(ctx, renewRequest{}); reply.Granted {
+			granted++
+		}
+		if reply, _ := o.request(ctx, renewRequest{Msg: rpc.RenewMsg{Index: 1}}); reply.Granted {
+			t.Fatalf("a grant of term %d is passed on", reply.Term)
+		}
+		select {
+		case <-ctx.Done():
+			t.Fatal("no grant of the current term is passed on")
+		case <-time.After(stepEvery):
+		}
+	}
+}
