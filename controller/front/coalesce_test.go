@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/link"
@@ -51,4 +52,37 @@ func TestABatchSharesItsRequestsToTheLeader(t *testing.T) {
 	if n := cl.requests.Load(); n != 2 {
 		t.Errorf("%d requests, want 2", n)
 	}
+}
+
+func TestRegistersWithAndWithoutCredentialsTakeTurns(t *testing.T) {
+	f := newFront(t, newCluster(t))
+	connect(t, f, p1)
+	ph := newPhone(t)
+	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+	// The link's goroutines are outside the bubble, so only the counter is observed.
+	synctest.Test(t, func(t *testing.T) {
+		r := settled(f)
+		r.at.registers.since, r.at.registers.count = r.now, coalesceAfter
+		<-time.After(time.Millisecond)
+		calls := 0
+		for i, period := range []struct {
+			responses []string
+			delivered uint64
+		}{
+			{[]string{"", "", "1f"}, 1},
+			{[]string{"", "1f"}, 3},
+			{[]string{""}, 2}, // the load ends, and nothing stays behind
+		} {
+			before := f.Stats().Delivered
+			for _, response := range period.responses {
+				calls++
+				r.datagram([]byte(message("REGISTER sip:ims.test SIP/2.0", fmt.Sprint("Call-ID: ", calls),
+					fmt.Sprintf(`Authorization: Digest username="alice", response=%q`, response))), ph.addr)
+			}
+			<-time.After(f.cluster.State().RegisterPeriod())
+			if n := f.Stats().Delivered - before; n != period.delivered {
+				t.Errorf("period %d: %d are delivered, want %d", i, n, period.delivered)
+			}
+		}
+	})
 }

@@ -24,7 +24,7 @@ const (
 	assignmentDelay = time.Millisecond
 	// commitOffset is when overlapping registrations are committed in a state.RegisterPeriod:
 	// after its REGISTERs are handled, and on all nodes at once, so that the leader can merge them.
-	commitOffset = 5 * time.Millisecond
+	commitOffset = 10 * time.Millisecond
 )
 
 // assignmentQueue commits the Assign and Unassign commands of this process in batches.
@@ -56,12 +56,14 @@ func (q *assignmentQueue) add(cmd state.Command, done func(state.Result, error))
 // wait for company; the interval grows only when registrations overlap.
 func (q *assignmentQueue) run() {
 	q.pause(assignmentDelay, nil)
-	for {
+	for overlapped := false; ; {
 		q.mu.Lock()
 		queued := q.queued
-		q.queued, q.running = nil, len(queued) > 0
+		// A busy front passes on authenticated REGISTERs in every second period.
+		running := len(queued) > 0 || overlapped
+		q.queued, q.running = nil, running
 		q.mu.Unlock()
-		if len(queued) == 0 {
+		if !running {
 			return
 		}
 		committed := make(chan struct{}, 1+len(queued)/state.MaxBatch)
@@ -71,12 +73,13 @@ func (q *assignmentQueue) run() {
 				committed <- struct{}{}
 			})
 		}
-		if period := q.p.State().RegisterPeriod(); len(queued) > 2 {
+		if period := q.p.State().RegisterPeriod(); len(queued) > 2 || overlapped {
 			from := time.Now().Add(-commitOffset)
 			q.pause(cadence.Next(from, period).Sub(from), nil)
 		} else {
 			q.pause(period, committed)
 		}
+		overlapped = len(queued) > 2
 	}
 }
 

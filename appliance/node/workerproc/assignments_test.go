@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/cadence"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 )
@@ -119,6 +120,26 @@ func TestAnAnnouncedSCSCFSavesTheRequestToTheLeader(t *testing.T) {
 					t.Errorf("%s: group %d after %d requests", tt.name, g, f.asked)
 				}
 			})
+		}
+	})
+}
+
+func TestABatchInEverySecondPeriodIsOneEntry(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		p := w.begin(configuration(w.dir))
+		w.served(p)
+		var wg sync.WaitGroup
+		for batch := range 5 {
+			<-cadence.After(2 * p.State().RegisterPeriod())
+			before := w.state().Index()
+			for i := range 20 {
+				assignBoth(t, p, &wg, 20*batch+i)
+				sleep(300 * time.Microsecond)
+			}
+			wg.Wait()
+			if n := w.state().Index() - before; batch > 0 && n != 1 {
+				t.Errorf("batch %d took %d entries", batch, n)
+			}
 		}
 	})
 }
