@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/cadence"
 	"bellwether/controller/hub"
 	"bellwether/controller/state"
 )
@@ -55,13 +56,11 @@ func (e ended) see(acks iter.Seq[state.AckAlarm], there []api.Alarm, ours func(n
 // one that is away.
 func (mon *Monitor) endAcks(ctx context.Context) {
 	e := ended{}
-	tick := time.NewTicker(ackLookEvery)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(ackLookEvery):
 		}
 		own := mon.cfg.Node
 		leader, _ := mon.cfg.Controller.Leader()

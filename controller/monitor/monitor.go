@@ -19,6 +19,7 @@ import (
 
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
 	"bellwether/controller/front"
 	"bellwether/controller/guard"
@@ -85,13 +86,11 @@ func (mon *Monitor) Run(ctx context.Context) {
 		mon.cfg.Addresses.Settled(ctx)
 		mon.ready.run(ctx)
 	})
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(time.Second):
 			mon.publish(time.Now())
 		}
 	}

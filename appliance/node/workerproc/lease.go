@@ -60,12 +60,12 @@ func (p *Process) renew(ctx context.Context) {
 			case slots <- struct{}{}:
 				f := fronts[prefer%len(fronts)]
 				answered.Store(false)
-				go func() {
+				p.crew.Go(func() {
 					defer func() { <-slots }()
 					if p.renewAt(ctx, f) {
 						answered.Store(true)
 					}
-				}()
+				})
 			default:
 			}
 		}
@@ -94,7 +94,7 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 	defer cancel()
 	asked := p.clock()
 	b, err := f.control.Call(ctx, rpc.Renew, rpc.Encode(rpc.RenewMsg{
-		Node: p.cfg.Node.Name, Instance: p.instance, Index: p.State().Index(), Heard: p.heard(), AgeMS: max(1, time.Since(p.began).Milliseconds()),
+		Node: p.cfg.Node.Name, Instance: p.instance, Index: p.State().Index(), Heard: p.store.Silences(), AgeMS: max(1, time.Since(p.began).Milliseconds()),
 		FrontStill: p.links.ownStandsStill(),
 	}))
 	if err != nil {

@@ -78,6 +78,13 @@ func (ps *partners) took(node, front string, m rpc.PairMsg, now time.Time) {
 	}
 }
 
+// idle reports whether heartbeats to a node are left out.
+func (ps *partners) idle(node string) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.of(node).pace.Slow()
+}
+
 // maxPaths bounds the fronts that a partner may name.
 const maxPaths = 64
 
@@ -175,21 +182,6 @@ func (p *Process) fromPartner(by string, m rpc.PairMsg) {
 	if len(m.Data) > 0 {
 		p.store.Receive(m.From, m.Data)
 	}
-}
-
-// heard returns the age in milliseconds of what each partner's store said last.
-func (p *Process) heard() map[string]int64 {
-	out := map[string]int64{}
-	now := time.Now()
-	for _, s := range p.store.Status() {
-		if s.Peer == "" {
-			continue
-		}
-		if at := p.store.Heard(s.Peer); !at.IsZero() {
-			out[s.Peer] = now.Sub(at).Milliseconds()
-		}
-	}
-	return out
 }
 
 // rolesOf says what the store of a node is to do with each group.

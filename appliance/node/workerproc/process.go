@@ -255,7 +255,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	}
 	p.restarted = journal.Recovery().LastSeq > 0
 	p.store = ha.NewReplicated(journal, ha.PairOptions{
-		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Commit: p.commitSynced, Log: o.Log,
+		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Idle: p.partners.idle, Commit: p.commitSynced, Log: o.Log,
 	})
 	p.router = eventrouter.New(eventrouter.Config{OnPanic: p.broke}, handle)
 	return p, nil

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"bellwether/controller/cadence"
 	"bellwether/controller/link"
 	"bellwether/controller/rpc"
 	"bellwether/cscf/eventrouter"
@@ -21,8 +22,6 @@ const (
 
 // report tells every front the load of this process's workers each second.
 func (p *Process) report(ctx context.Context) {
-	tick := time.NewTicker(reportEvery)
-	defer tick.Stop()
 	cpu, at := cpuTime(), time.Now()
 	started := at
 	var mem memory
@@ -30,7 +29,7 @@ func (p *Process) report(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-cadence.After(reportEvery):
 		}
 		nextCPU, now := cpuTime(), time.Now()
 		m := rpc.LoadMsg{CPU: (nextCPU - cpu).Seconds() / now.Sub(at).Seconds()}
