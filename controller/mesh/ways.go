@@ -246,7 +246,10 @@ func (w *way) try(ctx context.Context, via string) {
 	}
 	for pause := pathAgain; ctx.Err() == nil; pause = min(2*pause, most) {
 		c, err := w.open(ctx, via, limit)
-		switch {
+		switch op, _ := errors.AsType[*net.OpError](err); {
+		case via == "" && op != nil && op.Op == "dial":
+			// Only the handshake needs more time on a busy machine. A longer connect would
+			// wait out TCP's backoff after the link has returned.
 		case errors.Is(err, context.DeadlineExceeded):
 			limit = min(2*limit, w.m.cfg.HandshakeTimeout)
 		case err == nil && w.ping(ctx, c, via):
