@@ -15,9 +15,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
+	"runtime/debug"
 	"time"
 )
 
@@ -57,9 +59,14 @@ func readFrame(r io.Reader) (head int, data []byte, err error) {
 }
 
 // Serve passes the requests of conn to h, with ctx as their context, until conn or ctx
-// ends. It closes conn.
+// ends. It closes conn. As in net/http, a panic of h ends only the connection.
 func Serve(ctx context.Context, conn net.Conn, h http.Handler) {
 	defer abort(conn)
+	defer func() {
+		if what := recover(); what != nil {
+			slog.Error("internal error: dropped one request", "what", what, "stack", string(debug.Stack()))
+		}
+	}()
 	defer context.AfterFunc(ctx, func() { abort(conn) })()
 	req := (&http.Request{Method: http.MethodPost, URL: new(url.URL), Header: http.Header{}}).WithContext(ctx)
 	w := &response{header: http.Header{}}

@@ -162,3 +162,12 @@ func FuzzServe(f *testing.F) {
 		}
 	})
 }
+
+func TestAPanicEndsOnlyItsConnection(t *testing.T) {
+	var conn script
+	_ = writeFrame(&conn.in, 1, "/", nil)
+	Serve(t.Context(), &conn, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(errDown) }))
+	if conn.out.Len() != 0 || !conn.closed {
+		t.Errorf("wrote %q, closed %v", &conn.out, conn.closed)
+	}
+}
