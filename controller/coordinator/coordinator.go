@@ -20,6 +20,7 @@ import (
 
 	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
+	"bellwether/controller/link"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
@@ -65,6 +66,10 @@ func New(cfg Config) *Coordinator {
 // the clock of package lease; 0 if the node never had one.
 func (o *Coordinator) LeaseEnds() time.Duration { return o.front.Ends() }
 
+// OnGrant has fn called when this front passes a lease to its own worker process.
+// It must be called before the Hub accepts links.
+func (o *Coordinator) OnGrant(fn func(*link.Conn, rpc.LeaseMsg)) { o.granted = fn }
+
 // handleRenew answers a worker process that asks for its lease.
 func (o *Coordinator) handleRenew(ctx context.Context, from hub.Peer, payload []byte) ([]byte, error) {
 	var m rpc.RenewMsg
@@ -74,9 +79,14 @@ func (o *Coordinator) handleRenew(ctx context.Context, from hub.Peer, payload []
 	if from.Sender() != hub.WorkerProcess || from.Hello.Instance != m.Instance || m.Node != from.Node {
 		return nil, errors.New("only a worker process may request a lease, and only for itself")
 	}
+	asked := o.now()
 	r, err := o.renew(ctx, m)
 	if err != nil {
 		return nil, err
+	}
+	// A process whose state is behind takes the lease later, and reports that itself.
+	if r.Noted = r.Granted && from.Local && m.Index >= r.Index && o.granted != nil; r.Noted {
+		o.granted(from.Conn, rpc.LeaseMsg{ForMS: r.ValidMS - (o.now() - asked).Milliseconds()})
 	}
 	return rpc.Encode(r), nil
 }

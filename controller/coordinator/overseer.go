@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
+	"bellwether/controller/link"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
@@ -42,6 +43,8 @@ type Coordinator struct {
 	now    func() time.Duration // the lease clock
 	yield  func(ctx context.Context, node string, m rpc.YieldMsg) (rpc.YieldReply, error)
 	serves func(g state.GroupID) (node string, found rpc.Held)
+
+	granted func(*link.Conn, rpc.LeaseMsg) // see OnGrant
 
 	counts   takeovers
 	instance uint64       // of this front process

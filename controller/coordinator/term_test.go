@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"bellwether/controller/consensus"
+	"bellwether/controller/hub"
+	"bellwether/controller/link"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/controller/rpc"
@@ -64,6 +66,39 @@ func TestAFollowerPassesOnNoGrantOfAnOlderTerm(t *testing.T) {
 		case <-ctx.Done():
 			t.Fatal("no grant of the current term is passed on")
 		case <-time.After(stepEvery):
+		}
+	}
+}
+
+func TestAFrontNotesOnlyTheLeaseThatItsOwnProcessTakesAtOnce(t *testing.T) {
+	const refused = 99
+	all := controllers(t, func(q renewRequest) renewReply {
+		return renewReply{RenewReply: rpc.RenewReply{Granted: q.Msg.Index != refused, ValidMS: 800, Index: 7}}
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), soak.HangTimeout)
+	defer cancel()
+	for _, tt := range []struct {
+		local bool
+		index uint64
+		want  int64
+	}{{true, 7, 800}, {true, 6, 0}, {false, 7, 0}, {true, refused, 0}} {
+		var noted int64
+		var reply rpc.RenewReply
+		for i := 0; ; i++ { // until a follower knows the leader
+			o := &Coordinator{ctl: all[i%len(all)], now: func() time.Duration { return time.Hour }}
+			o.OnGrant(func(_ *link.Conn, m rpc.LeaseMsg) { noted = m.ForMS })
+			b, err := o.handleRenew(ctx, hub.Peer{Local: tt.local, Hello: &rpc.HelloMsg{}}, rpc.Encode(rpc.RenewMsg{Index: tt.index}))
+			if err == nil && rpc.Decode(b, &reply) == nil {
+				break
+			}
+			select {
+			case <-ctx.Done():
+				t.Fatal(err)
+			case <-time.After(stepEvery):
+			}
+		}
+		if noted != tt.want || reply.Noted != (tt.want != 0) {
+			t.Errorf("%+v: the front notes %d ms, and answers %+v", tt, noted, reply)
 		}
 	}
 }

@@ -131,6 +131,8 @@ type RenewReply struct {
 	Granted bool   `cbor:"1,keyasint"`
 	ValidMS int64  `cbor:"2,keyasint"` // from the moment at which the question was asked, on the holder's clock
 	Index   uint64 `cbor:"3,keyasint"` // the grant counts for a copy of the cluster state that holds this index
+	// Noted says that the process's own front knows of this lease, and needs no LeaseMsg.
+	Noted bool `cbor:"4,keyasint,omitempty"`
 }
 
 // PairMsg is a message of the store of one worker process to that of another

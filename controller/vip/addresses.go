@@ -123,12 +123,17 @@ func (at *addition) tell(now time.Duration) bool {
 	return true
 }
 
-// leased takes what the own worker process says of its lease.
-func (a *Addresses) leased(c *link.Conn, m rpc.LeaseMsg) {
+// Leased notes the lease of the own worker process, whose link is c.
+func (a *Addresses) Leased(c *link.Conn, m rpc.LeaseMsg) {
 	valid := min(time.Duration(m.ForMS)*time.Millisecond, lease.Length)
 	a.extended.Store(m.Extended)
 	a.until.Store(int64(a.cfg.Machine.Now() + valid))
 	a.worker.Store(c)
+	select {
+	case <-c.Done(): // the process exited while the leader answered
+		a.gone(c)
+	default:
+	}
 }
 
 // gone takes the end of a link: a process that is gone holds no lease.

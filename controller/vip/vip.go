@@ -72,7 +72,7 @@ func New(cfg Config) *Addresses {
 	}
 	hub.Subscribe(cfg.Hub, hub.WorkerProcess, rpc.Lease, func(from hub.Peer, m rpc.LeaseMsg) {
 		if from.Local {
-			a.leased(from.Conn, m)
+			a.Leased(from.Conn, m)
 		}
 	})
 	cfg.Hub.OnClose(a.gone)

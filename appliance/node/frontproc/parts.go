@@ -54,6 +54,7 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 	vc.Front, vc.Hub, vc.State, vc.Wait, vc.LeaseEnds = p.front, p.hub, p.ctl.State, p.ctl.Wait, p.coordinator.LeaseEnds
 	p.addresses = vip.New(vc)
 	addresses.Store(p.addresses)
+	p.coordinator.OnGrant(p.addresses.Leased)
 	var probes []netip.AddrPort
 	for _, a := range serviceAddrs(cfg) {
 		probes = append(probes, netip.AddrPortFrom(a, cfg.SIP.PCSCF))

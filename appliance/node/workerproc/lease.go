@@ -112,7 +112,11 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 	p.granted.Store(int64(asked))
 	valid := time.Duration(r.ValidMS) * time.Millisecond
 	if p.State().Index() >= r.Index {
-		p.leased(asked, valid)
+		if r.Noted {
+			p.lease.Granted(asked, valid)
+		} else {
+			p.leased(asked, valid)
+		}
 		return true
 	}
 	// The leader knows more: what this process is granted it may hold only when
