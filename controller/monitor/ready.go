@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/cadence"
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
@@ -20,6 +21,9 @@ const (
 	probeAgain  = probeEvery / 4
 	probeWithin = 900 * time.Millisecond
 	probeFresh  = 3 * time.Second // an answer older than this does not count
+	// probeOffset puts a probe at an instant at which the processes are awake for their
+	// heartbeats, but not at that of the load reports, which count the probe.
+	probeOffset = 500 * time.Millisecond
 )
 
 // prober judges readiness from the data path: it sends a SIP OPTIONS to each
@@ -57,9 +61,10 @@ func (p *prober) run(ctx context.Context) {
 		if err != nil {
 			pause = probeAgain
 		}
+		from := time.Now().Add(-probeOffset)
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause):
+		case <-time.After(cadence.Next(from, pause).Sub(from)):
 		}
 	}
 }

@@ -43,6 +43,9 @@ type Renewer struct {
 
 	mu   sync.Mutex
 	last error // of the last attempt
+
+	cached pki.Certificate
+	reread time.Time // when Status reads the files again
 }
 
 // Founder reports whether a directory holds the CA.
@@ -56,7 +59,7 @@ func Founder(caDir string) bool {
 func (r *Renewer) Renew(ctx context.Context) (pki.Certificate, error) {
 	err := r.renew(ctx)
 	r.mu.Lock()
-	r.last = err
+	r.last, r.reread = err, time.Time{}
 	r.mu.Unlock()
 	if err != nil {
 		return pki.Certificate{}, fmt.Errorf("renew the certificate of node %s: %w", r.Node, err)
@@ -163,11 +166,17 @@ func (r *Renewer) Run(ctx context.Context) {
 // failed.
 func (r *Renewer) Status() (c pki.Certificate, last, err error) {
 	r.mu.Lock()
-	last = r.last
-	r.mu.Unlock()
-	c, err = pki.ReadNode(r.Dir)
-	return c, last, err
+	defer r.mu.Unlock()
+	if now := time.Now(); !now.Before(r.reread) {
+		if r.cached, err = pki.ReadNode(r.Dir); err == nil && !r.cached.Due(now) {
+			r.reread = now.Add(statusCachedFor)
+		}
+	}
+	return r.cached, r.last, err
 }
+
+// statusCachedFor is how long Status may miss a change to the files of a good certificate.
+const statusCachedFor = 10 * time.Second
 
 // RenewHere renews, where the CA is, a certificate that has run out while the
 // node was off, or was made while its clock was ahead. What cannot be renewed is left as it is: loading it says more.
