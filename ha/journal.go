@@ -166,7 +166,7 @@ func openJournal(dir string, o Options) (*Journal, error) {
 		lock.Close()
 		return nil, err
 	}
-	j.trails = rec.last != "" && !rec.sealed && o.Tail != nil && newTail(o.Tail).unused()
+	j.trails = rec.last != "" && !rec.closed() && o.Tail != nil && newTail(o.Tail).unused()
 	if err := j.replayTail(); err != nil {
 		return nil, errors.Join(err, j.file.Close(), lock.Close())
 	}

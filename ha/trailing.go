@@ -2,6 +2,8 @@ package ha
 
 import (
 	"errors"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"bellwether/ha/pair"
@@ -17,6 +19,21 @@ var ErrAwaitingStandby = errors.New("waiting to hear the standby after a power c
 
 // standbyTimeout is the silence after which a trailing journal serves.
 const standbyTimeout = time.Second
+
+// markRotation creates the temporary file of the next segment before the current one is
+// sealed. Without that file, a power cut in between would look like Close.
+func (j *Journal) markRotation(next uint64) error {
+	f, err := j.o.fs.Create(filepath.Join(j.dir, fileName(segmentFile, next)+tempSuffix))
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), j.o.fs.SyncDir(j.dir))
+}
+
+// closed reports whether the last process closed the journal.
+func (rec *recovered) closed() bool {
+	return rec.sealed && !slices.Contains(rec.remove, fileName(segmentFile, rec.report.LastSeq+1)+tempSuffix)
+}
 
 // newSender makes this store the authority on a group.
 func (r *Replicated) newSender(now time.Time, m *member) {

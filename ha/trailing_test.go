@@ -48,3 +48,33 @@ func TestAServerThatRestartsBeforeItsFailover(t *testing.T) {
 		})
 	}
 }
+
+// Each disk operation takes 5 ms, so the cuts fall between any two of a rotation and compaction.
+func TestAPowerCutDuringARotationLosesNoAcknowledgedWrite(t *testing.T) {
+	for cut := time.Millisecond; cut < 100*time.Millisecond; cut += 5 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1, "a", "b")
+			defer w.close()
+			a, b := w.nodes["a"], w.nodes["b"]
+			a.tail, w.compactAt = make([]byte, 1<<16), 4000
+			w.state[1] = &pairing{epoch: 1, serving: "a", standby: "b"}
+			w.start("a")
+			w.start("b")
+			w.awaitSync(1)
+			time.Sleep(time.Second)
+			a.disk.before(func(string, string) error { time.Sleep(5 * time.Millisecond); return nil })
+			acknowledged := make(chan error, 1)
+			a.r.Put(1, "registration", make([]byte, 5000), time.Time{}, func(err error) { acknowledged <- err })
+			must(t, <-acknowledged)
+			time.Sleep(cut)
+			a.r.PutVolatile(1, "dialog", nil, time.Time{}, func(err error) { acknowledged <- err })
+			must(t, <-acknowledged)
+			w.kill("a", true)
+			w.start("a")
+			time.Sleep(2 * standbyTimeout)
+			if _, ok := b.r.j.record(1, "dialog"); !ok {
+				t.Errorf("cut after %v: the standby has lost the write", cut)
+			}
+		})
+	}
+}

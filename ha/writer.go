@@ -255,6 +255,9 @@ func (j *Journal) tidy(next uint64, c *compaction) {
 
 // rotate finishes the segment and begins the one that starts at next.
 func (j *Journal) rotate(next uint64) error {
+	if err := j.markRotation(next); err != nil {
+		return fmt.Errorf("create %s: %w", fileName(segmentFile, next), err)
+	}
 	if err := j.seal(next); err != nil {
 		return err
 	}
