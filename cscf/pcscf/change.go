@@ -23,6 +23,7 @@ type registration struct {
 	id           uint64   // binding of the phone that registered; 0: it named no contact
 	phone        uint64   // see binding
 	contacts     []string // those of the request
+	removes      []uint64 // bindings that the request removes
 	flow         sipmsg.Flow
 	granted      []grant // all contacts of the identity
 	serviceRoute []string
@@ -46,6 +47,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	reg.order.response = t.arrivals.Add(1)
+	t.removals.note(reg)
 
 	var last *binding // what the store is told last
 	for _, id := range t.set(reg) {
@@ -87,6 +89,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 		switch {
 		case t.bindings[reg.id].order.outdates(reg.order, true):
 			last = old // the 200 waits until the newer binding is durable
+		case t.removals.outdate(reg):
 		case len(b.Contacts) > 0:
 			t.put(old, b)
 			t.setOrder(reg.id, reg.order)

@@ -29,9 +29,15 @@ func (c *CSCF) register(r *transaction.Request) {
 	outbound := supports(m, "outbound") && firstHop(m)
 	stays := false // the contact that names the binding is not being removed
 	for v := range m.Elements(sipmsg.Contact) {
+		if v == "*" {
+			reg.removes = append(reg.removes, reg.wildcardID())
+		}
 		contact, err := sipmsg.ParseNameAddr(v)
 		if err != nil {
 			continue // "*", or for the S-CSCF to refuse
+		}
+		if removes(contact, m) {
+			reg.removes = append(reg.removes, bindingID(aor, contact))
 		}
 		if reg.id == 0 || !stays && !removes(contact, m) {
 			stays = !removes(contact, m)

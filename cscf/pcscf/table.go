@@ -37,6 +37,7 @@ type table struct {
 	secondFlows map[uint64]sipmsg.Flow // authenticated connections beside the registered flow, see bind
 	keptAlive   map[uint64]bool        // bindings in keepAlives; false for a phone that sends its own
 	registered  int                    // users with a live binding
+	removals    removals
 	stopped     bool
 }
 
