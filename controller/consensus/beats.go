@@ -43,9 +43,9 @@ func (b *beats) follow(term uint64, now time.Time) {
 			b.before = b.last
 		}
 		b.term, b.last = term, now
-	case term == b.term:
+	case term == b.term && now.After(b.last): // callers read the clock before they have mu
 		b.last = now
-	default:
+	case term < b.term && now.After(b.before):
 		b.before = now
 	}
 }

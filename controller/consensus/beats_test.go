@@ -197,3 +197,20 @@ func TestNoOlderLeaderIsConfirmedAfterWhatAMajoritySays(t *testing.T) {
 		t.Errorf("only %d questions were confirmed, in %d terms", confirmed, newest)
 	}
 }
+
+func TestTheBoundOnOlderLeasesNeverGoesBack(t *testing.T) {
+	for _, terms := range [][]uint64{{1, 1}, {1, 2}, {2, 1}, {3, 1, 1}} {
+		start := time.Now()
+		b := newBeats(start)
+		var want time.Time
+		for i, term := range terms { // each caller read the clock before the previous one
+			at := start.Add(time.Minute - time.Duration(i)*time.Second)
+			if b.follow(term, at); term < 3 && want.IsZero() {
+				want = at
+			}
+		}
+		if got := b.until(3); !got.Equal(want) {
+			t.Errorf("terms %v: the bound is %v before the last grant", terms, want.Sub(got))
+		}
+	}
+}
