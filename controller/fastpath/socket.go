@@ -97,8 +97,13 @@ func (s *socket) read(raw syscall.RawConn) {
 
 func (s *socket) handle(batch []wire.Datagram) {
 	granted, returned := s.granted(), false
-	if !granted && s.stale() {
-		return
+	if !granted {
+		if s.stale() {
+			return
+		}
+		for shard := range s.w.slow { // the datagrams are not parsed, so their shards are unknown
+			s.w.Slow(shard)
+		}
 	}
 	for _, d := range batch {
 		s.w.note(d.Bytes)

@@ -237,3 +237,20 @@ func TestASocketClosesWithItsEntryAndWhenIdle(t *testing.T) {
 		}
 	})
 }
+
+func TestARenewalOpensNoShardForDatagramsReturnedAfterIt(t *testing.T) {
+	granted(t, true, func(t *testing.T, n *node) {
+		n.delay.Store(int64(250 * time.Millisecond))
+		time.Sleep(270 * time.Millisecond) // asked at 200 ms, expired at 400, answered at 450
+		n.in <- "INVITE"
+		n.delay.Store(0)
+		time.Sleep(35 * time.Millisecond)
+		n.expect("report 0 INVITE")
+		if !n.at(entry).granted() || n.Open(0) {
+			t.Errorf("granted: %v, open: %v", n.at(entry).granted(), n.Open(0))
+		}
+		if time.Sleep(renewEvery); !n.Open(0) {
+			t.Error("the next renewal does not open the shard")
+		}
+	})
+}

@@ -27,9 +27,10 @@ const (
 //
 // REGISTERs without and with credentials take turns. The former need the leader and the latter
 // the disks, so each is needed only every second period. A phone that responds to its challenge
-// within a period finds that the next turn is its own.
+// within a period finds that the next turn is its own. REGISTERs of different turns may
+// overtake each other; a phone sends one at a time (RFC 3261 §10.2).
 type coalescer struct {
-	mu       sync.Mutex          // held while a batch is handled, so that no other message of a source overtakes its REGISTER
+	mu       sync.Mutex          // held while a batch is handled, so that no other method overtakes a source's REGISTER
 	since    time.Time           // start of the window
 	count    int                 // REGISTERs in the window, or while active in the period
 	active   bool                // a timer is set for the end of the period
