@@ -39,7 +39,7 @@ func (m *maker) alone(w state.Worker, on bool) error {
 	}
 	for _, g := range groups {
 		m.depends(g)
-		m.p.Effects.Exposed += g.Users
+		m.unsafe = append(m.unsafe, g.ID)
 		m.warn("registrations and calls of the group of %s are not replicated until the other nodes are up", g.Home)
 	}
 	m.warn("make sure that the other nodes are down: if they still have a quorum, two workers serve the same users (split brain)")

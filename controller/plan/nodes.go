@@ -34,7 +34,7 @@ func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 			to := m.heir(g, r.Force)
 			if to == "" {
 				m.depends(g)
-				m.p.Effects.Exposed += g.Users
+				m.unsafe = append(m.unsafe, g.ID)
 				m.exposed = append(m.exposed, g.ID)
 				m.warn("the group of %s has no standby that is up: its %s have to register again once node %s is stopped", g.Home, users(g.Users), n.Name)
 				continue

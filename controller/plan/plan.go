@@ -97,6 +97,7 @@ type maker struct {
 	p *Plan
 
 	moved, exposed []state.GroupID // groups whose calls are moved; of which some may be lost
+	unsafe         []state.GroupID // groups whose users may have to register again
 }
 
 // calls counts the calls that run through any of the groups.
@@ -157,6 +158,7 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 	default:
 		err = api.Errorf(api.Invalid, "there is no plan %q", r.Kind).Advise("it is one of: " + strings.Join(api.PlanKinds, ", "))
 	}
+	p.Effects.Users, p.Effects.Exposed = countUsers(v.State, m.moved), countUsers(v.State, m.unsafe)
 	p.Effects.Calls, p.Effects.Lost = m.calls(m.moved...), m.calls(m.exposed...)
 	if len(m.moved)+len(m.exposed) > 0 && m.v.Silent > 0 {
 		m.warn("%s did not answer, so the call counts may be too low", Plural(m.v.Silent, "worker process"))

@@ -31,10 +31,9 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 		return api.Errorf(api.Conflict, "worker %s is not in sync with the group of %s: %s and %s might be lost", to, g.Home, users(g.Users), calls).
 			Advise("wait until 'bellwether worker list' shows it in sync").OrForce()
 	}
-	m.p.Effects.Users += g.Users
 	m.moved = append(m.moved, g.ID)
 	if !safe {
-		m.p.Effects.Exposed += g.Users
+		m.unsafe = append(m.unsafe, g.ID)
 		m.exposed = append(m.exposed, g.ID)
 		m.warn("worker %s is not in sync with the group of %s: records that were not replicated are lost", to, g.Home)
 	}
@@ -284,7 +283,7 @@ func (m *maker) forget(w state.Worker) {
 		return
 	}
 	m.step(Step{Command: c}, "unassign the %s of %s, whose group has no service, and remove the worker and its group", users(g.Users), w.ID)
-	m.p.Effects.Exposed += g.Users
+	m.unsafe = append(m.unsafe, g.ID)
 }
 
 // empty refuses to remove a worker that has users, by force only if somebody
