@@ -76,7 +76,7 @@ func (s *Backend) EndTrial(ctx context.Context, name string, until time.Time, co
 func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, error) {
 	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == c.Name })
 	if i < 0 {
-		return api.Setting{}, api.Errorf(api.NotFound, "there is no setting %q", c.Name).Advise("list them with 'bellwether settings list'")
+		return api.Setting{}, api.Errorf(api.NotFound, "there is no setting %q", c.Name).Advise("list them with 'bellwether settings list'; other keys are in each node's configuration file")
 	}
 	// Whoever asked may be gone before it is done.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*hub.ProposeTimeout)
