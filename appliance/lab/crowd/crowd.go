@@ -204,6 +204,17 @@ func (c *Crowd) Register(ctx context.Context) error {
 	})
 }
 
+// Refresh is Register while a service address may move, which closes the TCP connections
+// to that address. Phones then register over new ones (RFC 5626 §4.5).
+func (c *Crowd) Refresh(ctx context.Context) error {
+	err := c.Register(ctx)
+	if errors.Is(err, phone.ErrConnectionLost) {
+		time.Sleep(c.pace()) // or the new connection may reach the old node, too
+		err = c.Register(ctx)
+	}
+	return err
+}
+
 // Unregister takes the phones off the cluster. What fails expires by itself.
 func (c *Crowd) Unregister(ctx context.Context) {
 	_ = c.each(func(m *member) error {

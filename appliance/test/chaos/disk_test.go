@@ -129,7 +129,7 @@ func (b *bed) stallDisk(i int, folder string) fault {
 				if folder != raftLog {
 					// A journal stalls only at its next write. Without these the first
 					// one may come from a call that is to find the cluster recovered.
-					return b.crowd.Register(ctx)
+					return b.crowd.Refresh(ctx)
 				}
 				return b.noticed(ctx, n) // what that costs begins only then
 			}},

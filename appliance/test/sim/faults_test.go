@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
@@ -327,12 +326,7 @@ func (n *node) setDisk(folder string, f virtual.DiskFault) {
 
 // refresh registers the crowd again, during a fault.
 func (s *scene) refresh() error {
-	err := s.crowd.Register(s.t.Context())
-	if errors.Is(err, phone.ErrConnectionLost) { // an address has followed its groups
-		time.Sleep(pace) // or the new connection may reach the old node, too
-		err = s.crowd.Register(s.t.Context())
-	}
-	return err
+	return s.crowd.Refresh(s.t.Context())
 }
 
 func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
