@@ -136,7 +136,8 @@ func (b *branch) startCancel() {
 	to, _ := b.target.Message.Value(sipmsg.To)
 	c := &client{layer: b.layer, key: clientKey(b.id, "CANCEL"), to: b.to, raw: b.hopRequest("CANCEL", to, b.reason)}
 	if b.layer.cfg.Promiseless {
-		c.over = b.req.confirmCancel
+		r := b.req
+		c.over = func(int) { r.confirmCancel() }
 	}
 	c.start()
 }

@@ -16,7 +16,7 @@ func (c *client) receiveOther(m *sipmsg.Message) {
 	b := c.branch
 	if b == nil {
 		if c.over != nil {
-			c.over()
+			c.over(m.Status())
 		}
 		return
 	}
