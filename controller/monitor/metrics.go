@@ -18,6 +18,7 @@ var (
 	descUp        = prometheus.NewDesc("bellwether_worker_connected", "1 while the active worker of a worker's group is connected to this node.", []string{"worker", "kind", "node"}, nil)
 	descMessages  = prometheus.NewDesc("bellwether_worker_messages_total", "SIP messages received by a worker's group.", []string{"worker", "kind", "node"}, nil)
 	descRejected  = prometheus.NewDesc("bellwether_credentials_rejected_total", "REGISTER requests that an S-CSCF rejected for wrong credentials.", []string{"worker", "node"}, nil)
+	descEvents    = prometheus.NewDesc("bellwether_worker_events_total", "Events of a worker's services, by name.", []string{"worker", "kind", "node", "event"}, nil)
 	descMemory    = prometheus.NewDesc("bellwether_memory_bytes", "Memory obtained from the operating system by this node's front process or by a node's worker process.", []string{"node", "process"}, nil)
 	descCPU       = prometheus.NewDesc("bellwether_worker_cpu_cores", "CPU cores in use by a node's worker process.", []string{"node"}, nil)
 	descExecutors = prometheus.NewDesc("bellwether_router_executors", "Executors of a worker process's event router.", []string{"node"}, nil)
@@ -84,6 +85,9 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descLoad, l.Load, labels...)
 		gauge(descUp, number(up), labels...)
 		ch <- prometheus.MustNewConstMetric(descMessages, prometheus.CounterValue, float64(l.Messages), labels...)
+		for event, n := range l.Counters {
+			ch <- prometheus.MustNewConstMetric(descEvents, prometheus.CounterValue, float64(n), w.ID, string(w.Kind), w.Node, event)
+		}
 		if w.Kind == state.SCSCF {
 			ch <- prometheus.MustNewConstMetric(descRejected, prometheus.CounterValue, float64(l.Rejected), w.ID, w.Node)
 		}

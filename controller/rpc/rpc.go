@@ -267,6 +267,8 @@ type GroupLoad struct {
 	Started    uint64 `cbor:"12,keyasint,omitempty"` // of an S-CSCF: calls that its users began
 	Registered uint64 `cbor:"13,keyasint,omitempty"` // of an S-CSCF: REGISTERs that were accepted
 	Failed     uint64 `cbor:"14,keyasint,omitempty"` // requests answered 408 or 5xx; of a P-CSCF, those of phones
+
+	Counters map[string]uint64 `cbor:"15,keyasint,omitempty"` // the role's events, by name
 }
 
 // Defect is the cause, in LoadMsg.Dropped, of what a defect of the program broke.

@@ -181,6 +181,8 @@ type Stats struct {
 
 	Lost   int       // users who were assigned to the group but had no record in its store
 	LostAt time.Time // when the last of them was found
+
+	Counters map[string]uint64 // events since the role's start, by name; see [Counters]
 }
 
 // Registrar is a role that holds registrations.

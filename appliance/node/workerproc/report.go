@@ -46,7 +46,7 @@ func (p *Process) report(ctx context.Context) {
 			l := rpc.GroupLoad{
 				Group: id, Load: float64(e.inFlight.Load()) + m.CPU, Users: f.Users, Calls: f.Calls, Begun: f.Begun,
 				InFlight: int(e.inFlight.Load()), Messages: e.messages.Load(), Rejected: f.Rejected,
-				Started: f.Started, Registered: f.Registered, Failed: e.failed.Load(),
+				Started: f.Started, Registered: f.Registered, Failed: e.failed.Load(), Counters: f.Counters,
 				Silent: !p.lease.ValidFor(id, p.clock()),
 			}
 			if f.Lost > 0 {
