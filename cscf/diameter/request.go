@@ -1,0 +1,91 @@
+package diameter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// reconnectGrace is how long requests wait for a peer that has just gone down.
+	// In a longer outage they fail at once.
+	reconnectGrace = 2 * time.Second
+	// maxAttempts bounds the connections that one request can bring down.
+	maxAttempts = 4
+)
+
+// ErrNoPeer means that no peer is up that could take a request.
+var ErrNoPeer = errors.New("no peer is up")
+
+// Request sends a request to the first of the peers that is up, and returns the
+// answer. If that peer fails, is too busy or cannot deliver, the request goes to the
+// next one (RFC 6733 §5.5.4). Request chooses the identifiers.
+func (n *Node) Request(ctx context.Context, peers []string, request *Message) (*Message, error) {
+	m := *request
+	m.EndToEnd = n.identifier.Add(1)
+	if headerSize+m.maxSize() > MaxSize {
+		return nil, fmt.Errorf("send %s: %w", m.Name(), &Error{Result: InvalidMessageLength})
+	}
+	var (
+		tried   []*conn
+		refusal *Message
+		failure = ErrNoPeer
+	)
+	for len(tried) < maxAttempts && ctx.Err() == nil {
+		c := n.awaitConn(ctx, peers, tried)
+		if c == nil {
+			break
+		}
+		tried = append(tried, c)
+		m.HopByHop = n.identifier.Add(1)
+		c.peer.sent.Add(1)
+		switch answer, err := c.roundTrip(ctx, &m); {
+		case err != nil:
+			c.peer.unanswered.Add(1)
+			m.Flags |= FlagRetransmitted
+			failure = fmt.Errorf("peer %s: %w", c.peer.Host, err)
+		case answer.Result() == TooBusy || answer.Result() == UnableToDeliver:
+			refusal = answer
+		default:
+			return answer, nil
+		}
+	}
+	if refusal != nil {
+		return refusal, nil
+	}
+	return nil, fmt.Errorf("send %s: %w", m.Name(), failure)
+}
+
+// awaitConn returns the next connection to try, or nil.
+func (n *Node) awaitConn(ctx context.Context, peers []string, tried []*conn) *conn {
+	for {
+		c, grace, changed := n.selectConn(peers, tried)
+		if c != nil || grace <= 0 {
+			return c
+		}
+		select {
+		case <-changed:
+		case <-time.After(grace):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// selectConn returns a connection, or else how long to wait for one.
+func (n *Node) selectConn(peers []string, tried []*conn) (c *conn, grace time.Duration, changed <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, host := range peers {
+		switch p := n.peer(host); {
+		case p == nil:
+		case p.state == Up && !slices.Contains(tried, p.conn):
+			return p.conn, 0, nil
+		case p.state == Down:
+			grace = max(grace, reconnectGrace-time.Since(p.since))
+		}
+	}
+	return nil, grace, n.changed
+}
