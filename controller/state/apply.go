@@ -27,6 +27,9 @@ type change struct {
 	audit       table[AuditEntry]
 	acks        table[AckAlarm]
 	recent      table[Result]
+
+	profiles, shared, psis table[*Profile]
+	wildcards              table[wildcard]
 }
 
 func (s *State) change() *change {
@@ -35,6 +38,7 @@ func (s *State) change() *change {
 		groups: open(s.groups), subscribers: open(s.subscribers),
 		identities: open(s.identities), bans: open(s.bans),
 		holders: open(s.holders), audit: open(s.audit), acks: open(s.acks), recent: open(s.recent),
+		profiles: open(s.profiles), shared: open(s.shared), psis: open(s.psis), wildcards: open(s.wildcards),
 	}
 	for i := range c.assignments {
 		c.assignments[i] = open(s.assignments[i])
@@ -48,6 +52,7 @@ func (c *change) commit() *State {
 	s.subscribers, s.identities = c.subscribers.fixed(), c.identities.fixed()
 	s.bans, s.recent = c.bans.fixed(), c.recent.fixed()
 	s.holders, s.audit, s.acks = c.holders.fixed(), c.audit.fixed(), c.acks.fixed()
+	s.profiles, s.shared, s.psis, s.wildcards = c.profiles.fixed(), c.shared.fixed(), c.psis.fixed(), c.wildcards.fixed()
 	for i := range c.assignments {
 		s.assignments[i] = c.assignments[i].fixed()
 	}
@@ -167,6 +172,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.putAudit(cmd.PutAudit)
 	case cmd.AckAlarm != nil:
 		r = c.ackAlarm(cmd.AckAlarm)
+	case cmd.PutProfile != nil:
+		r = c.putProfile(cmd.PutProfile)
 	}
 	r.Index = c.s.index
 	return r
@@ -405,6 +412,9 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 			if other, ok := owner[id.URI]; ok {
 				return refused(Conflict, "identity %s of subscriber %s is also given to subscriber %s", id.URI, sub.IMPI, other)
 			}
+			if _, ok := c.psis.get(id.URI); ok {
+				return refused(Conflict, "identity %s of subscriber %s is a PSI; remove the PSI with 'bellwether ifc remove'", id.URI, sub.IMPI)
+			}
 			owner[id.URI] = sub.IMPI
 		}
 	}
@@ -467,6 +477,7 @@ func (c *change) removeSubscriber(impi string) Result {
 		return refused(NotFound, "subscriber %s is unknown", impi)
 	}
 	c.dropSubscriber(impi)
+	c.storeProfile(&Profile{Name: impi})
 	c.endAssignment(SCSCF, impi)
 	for _, id := range sub.Identities {
 		c.endAssignment(PCSCF, id.URI)

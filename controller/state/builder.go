@@ -45,6 +45,8 @@ func (b *builder) add(raw []byte) error {
 		err = b.group(*r.Group)
 	case r.Subscriber != nil:
 		err = b.subscriber(*r.Subscriber)
+	case r.Profile != nil:
+		err = b.profile(r.Profile)
 	case r.Ban != nil:
 		if err = r.Ban.validate(); err == nil {
 			b.c.bans.put(banKey(r.Ban.Prefix), *r.Ban)

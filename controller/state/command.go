@@ -18,7 +18,7 @@ import (
 //   - 1: everything up to bans and AKA.
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
-//   - 3: the cluster's schema, and hashes for the short digest user name.
+//   - 3: the cluster's schema, hashes for the short digest user name, and profiles.
 const Version = 3
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -72,6 +72,7 @@ type Command struct {
 	AckAlarm    *AckAlarm    `cbor:"ack,omitempty"`
 
 	RaiseSchema *RaiseSchema `cbor:"schema,omitempty"`
+	PutProfile  *PutProfile  `cbor:"profile,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -115,7 +116,7 @@ type PutSubscribers struct {
 	New         bool         `cbor:"n,omitempty"` // refuse an IMPI that exists instead of replacing it
 }
 
-// RemoveSubscriber removes a subscriber, frees its identities and ends their
+// RemoveSubscriber removes a subscriber and its profile, frees its identities and ends their
 // assignments.
 type RemoveSubscriber struct {
 	IMPI string `cbor:"i"`
@@ -201,7 +202,7 @@ func (c *Command) op() string {
 		{"set partner", c.SetPartner != nil}, {"set synced", c.SetSynced != nil}, {"takeover", c.Takeover != nil},
 		{"unserve", c.Unserve != nil}, {"move address", c.MoveAddress != nil}, {"set mode", c.SetMode != nil},
 		{"remove node", c.RemoveNode != nil}, {"put audit", c.PutAudit != nil}, {"acknowledge alarm", c.AckAlarm != nil},
-		{"raise schema", c.RaiseSchema != nil},
+		{"raise schema", c.RaiseSchema != nil}, {"put profile", c.PutProfile != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -282,6 +283,8 @@ func (c *Command) Validate() error {
 		return c.AckAlarm.validate()
 	case c.RaiseSchema != nil:
 		return c.RaiseSchema.validate()
+	case c.PutProfile != nil:
+		return c.PutProfile.validate()
 	default:
 		return c.Set.validate()
 	}

@@ -30,6 +30,7 @@ type record struct {
 	Worker      *Worker       `cbor:"worker,omitempty"`
 	Group       *Group        `cbor:"group,omitempty"`
 	Subscriber  *Subscriber   `cbor:"sub,omitempty"`
+	Profile     *Profile      `cbor:"profile,omitempty"`
 	Ban         *Ban          `cbor:"ban,omitempty"`
 	Address     *address      `cbor:"addr,omitempty"`
 	Audit       *AuditEntry   `cbor:"audit,omitempty"`
@@ -104,6 +105,9 @@ func (s *State) records() iter.Seq[record] {
 			if ok = ok && emit(record{Subscriber: &v}); !ok {
 				return
 			}
+		}
+		for v := range s.Profiles() {
+			ok = ok && emit(record{Profile: v})
 		}
 		for v := range s.Bans() {
 			ok = ok && emit(record{Ban: &v})

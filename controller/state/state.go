@@ -33,6 +33,11 @@ type State struct {
 	audit       tree[AuditEntry]
 	acks        tree[AckAlarm]
 
+	profiles, shared tree[*Profile] // by name
+	psis             tree[*Profile] // by distinct PSI
+	wildcards        tree[wildcard]
+	profileBytes     int // of all XML
+
 	// Results of recent requests, in two generations: when recent is full it
 	// becomes older, so at least the last maxRequests are remembered.
 	recent, older tree[Result]

@@ -20,6 +20,8 @@ func (c *Command) Since() int {
 		return max(ShortNameVersion, c.RaiseSchema.To)
 	case c.PutSubscribers != nil && slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasShortHA1):
 		return ShortNameVersion
+	case c.PutProfile != nil:
+		return ProfileVersion
 	case c.PutWorker != nil:
 		return kindSince(c.PutWorker.Kind)
 	case c.Assign != nil:
