@@ -159,8 +159,8 @@ func (n Network) withDomain(st *state.State, u sipmsg.URI) sipmsg.URI {
 	return u
 }
 
-// lookup returns the first form of u that is a subscriber's identity, or else the
-// canonical form of u.
+// lookup returns the first form of u that is a subscriber's identity, or else a distinct
+// PSI, or else a wildcarded PSI, or else the canonical form of u.
 func (n Network) lookup(st *state.State, u sipmsg.URI) string {
 	forms := []string{u.AOR()}
 	if digits, local := n.LocalNumber(st, u); local {
@@ -170,6 +170,16 @@ func (n Network) lookup(st *state.State, u sipmsg.URI) string {
 	}
 	for _, aor := range forms {
 		if subscribed(st, aor) {
+			return aor
+		}
+	}
+	for _, aor := range forms {
+		if st.PSI(aor) != nil {
+			return aor
+		}
+	}
+	for _, aor := range forms {
+		if _, wildcard := st.MatchPSI(aor); wildcard != nil {
 			return aor
 		}
 	}

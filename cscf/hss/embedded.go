@@ -1,8 +1,11 @@
 package hss
 
 import (
+	"slices"
+
 	"bellwether/controller/state"
 	"bellwether/cscf/aka"
+	"bellwether/cscf/ifc"
 )
 
 // Config is what an embedded HSS works with.
@@ -89,15 +92,20 @@ func (e *Embedded) UserAuthorization(q UserAuthorization, reply func(UserAuthori
 }
 
 // LocationInfo knows a user as registered while an S-CSCF is assigned to it.
+// A PSI, and an unregistered user with a criterion for that state, have Server 0.
 func (e *Embedded) LocationInfo(q LocationInfo, reply func(LocationInfoAnswer, error)) {
 	s := e.state()
-	sub, _, err := owner(s, "", q.IMPU)
+	if _, psi := s.MatchPSI(q.IMPU); psi != nil {
+		reply(LocationInfoAnswer{IMPI: psi.Name}, nil)
+		return
+	}
+	sub, id, err := owner(s, "", q.IMPU)
 	if err != nil {
 		reply(LocationInfoAnswer{}, err)
 		return
 	}
 	server, ok := s.Assignment(state.SCSCF, sub.IMPI)
-	if !ok {
+	if !ok && (id.Barred || !slices.ContainsFunc(Criteria(s, q.IMPU), (*ifc.Criterion).ServesUnregistered)) {
 		reply(LocationInfoAnswer{}, ErrIdentityNotRegistered)
 		return
 	}

@@ -77,7 +77,7 @@ type LocationInfo struct {
 // LocationInfoAnswer names the S-CSCF group that serves the identity.
 type LocationInfoAnswer struct {
 	IMPI   string
-	Server state.GroupID
+	Server state.GroupID // 0: any S-CSCF may serve the request (DIAMETER_UNREGISTERED_SERVICE)
 }
 
 // MultimediaAuth is the question of an S-CSCF that must authenticate.
