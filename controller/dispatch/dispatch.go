@@ -143,6 +143,9 @@ func Decide(in Input) Decision {
 	if method != "REGISTER" || kind != state.PCSCF {
 		// A P-CSCF answers a phone whose token is outdated, and a registered one whose token is wrong.
 		d, ok := in.routed(kind, uri)
+		if d.Drop == Forged && kind != state.PCSCF && in.trusted() {
+			return in.refuse(403, "Invalid Route")
+		}
 		if answered := kind == state.PCSCF && (d.Drop == UnknownGroup || d.Drop == Forged && in.known()); ok && !answered {
 			return d
 		}
@@ -158,7 +161,7 @@ func Decide(in Input) Decision {
 // withoutToken decides about a request that no token of ours routes.
 func (in *Input) withoutToken(entry state.KindInfo, uri sipmsg.URI) Decision {
 	switch {
-	case entry.Kind == state.ICSCF:
+	case entry.Kind == state.ICSCF, entry.Kind == state.SCSCF && in.trusted():
 		return in.byLoad()
 	case entry.Kind == state.PCSCF && in.Message.Method() == "REGISTER":
 		return in.registerP()
@@ -167,7 +170,7 @@ func (in *Input) withoutToken(entry state.KindInfo, uri sipmsg.URI) Decision {
 	case entry.Traits&state.Public != 0:
 		return in.local(entry.Kind)
 	}
-	// Nothing from the wire is served there. At the S-CSCF, where it would lead
+	// Nothing else from the wire is served there. At the S-CSCF, where it would lead
 	// tells who is registered.
 	return in.refuse(403, "")
 }
@@ -334,6 +337,9 @@ func (in *Input) initialP(uri sipmsg.URI) Decision {
 	}
 	return in.local(state.PCSCF) // challenged like a user who is registered
 }
+
+// trusted reports whether the message is from a trusted peer.
+func (in *Input) trusted() bool { return in.State.TrustedPeer(in.Flow.Remote.Addr()) }
 
 // known reports whether the flow is that of a registered phone.
 func (in *Input) known() bool {

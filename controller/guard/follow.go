@@ -2,6 +2,7 @@ package guard
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,7 +29,7 @@ func (g *Guard) Follow(st *state.State) {
 		return // a reader that began before another one
 	}
 	f.last.Store(st)
-	if last != nil && st.SameBans(last) && st.SameNodes(last) {
+	if last != nil && st.SameBans(last) && st.SameNodes(last) && slices.Equal(last.TrustedPeers(), st.TrustedPeers()) {
 		return
 	}
 	var rules []Rule
@@ -38,6 +39,9 @@ func (g *Guard) Follow(st *state.State) {
 			rule.Until = time.Unix(b.Until, 0)
 		}
 		rules = append(rules, rule)
+	}
+	for _, peer := range st.TrustedPeers() {
+		rules = append(rules, Rule{Prefix: peer, Allow: true})
 	}
 	g.SetRules(rules, addresses(st))
 }

@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/ifc", "cscf/peering", "cscf/notifier", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -85,6 +85,7 @@ var imports = map[string][]string{
 	"cscf/cbordec":        {},
 	"cscf/cborenc/...":    {},
 	"cscf/packed":         {"cscf/sipmsg"},
+	"cscf/peering":        {"cscf/sipmsg", "cscf/transaction", "controller/state"},
 	"cscf/pcscf":          role,
 	"cscf/pn":             {"cscf/cbordec", "cscf/cborenc", "cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "controller/wire", "cscf/timers", "ha", "ha/chord", "ha/chord/overlay"},
 	"cscf/registration":   {"cscf/sipmsg"},
