@@ -7,11 +7,11 @@
 // does not look at phones.
 //
 // Invariants:
-//   - A REGISTER is taken from a P-CSCF of the cluster only, other requests
-//     from an S-CSCF.
-//   - What comes from the wire is refused, but OPTIONS: no other network is
-//     connected, and a phone that came this way would be past the P- and S-CSCF
-//     that say who it is and whether it may call.
+//   - A REGISTER is taken from a P-CSCF of the cluster, other requests from an
+//     S-CSCF, and both from a trusted peer.
+//   - What else comes from the wire is refused, but OPTIONS: a phone that came
+//     this way would be past the P- and S-CSCF that say who it is and whether it
+//     may call.
 //   - Only requests for users of the home domain go on; this is no open relay.
 //   - Whether somebody is a subscriber, or barred, is for the S-CSCF to know: a
 //     REGISTER for anybody goes to one, which challenges.
@@ -23,8 +23,6 @@ package icscf
 
 import (
 	"errors"
-	"fmt"
-	"hash/fnv"
 	"log/slog"
 	"net/netip"
 	"strings"
@@ -32,9 +30,9 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/digest"
-	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/nexthop"
+	"bellwether/cscf/peering"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -82,14 +80,17 @@ func (c *CSCF) Request(r *transaction.Request) {
 	if r.From.Group == 0 {
 		if u, err := sipmsg.ParseURI(m.RequestURI()); err == nil && m.Method() == "OPTIONS" && u.User == "" && c.myself(u) {
 			r.ReplyStateless(200, "", nil)
-		} else {
-			r.ReplyStateless(403, "", nil)
+			return
 		}
-		return
+		if !peering.Trusted(c.core.State(), r.From) {
+			r.ReplyStateless(403, "", nil)
+			return
+		}
 	}
 	registers := m.Method() == "REGISTER"
 	g, ok := c.core.State().Group(r.From.Group)
 	switch {
+	case r.From.Group == 0:
 	case !ok: // newer than our copy of the state
 		r.Reply(504, "", nil)
 		return
@@ -105,7 +106,11 @@ func (c *CSCF) Request(r *transaction.Request) {
 		c.register(r)
 		return
 	}
-	u, err := sipmsg.ParseURI(m.RequestURI())
+	if r.From.Group == 0 && originates(m) {
+		c.send(r, c.originatingServer(m))
+		return
+	}
+	u, err := sipmsg.ParseURI(c.target(m, r.From))
 	if err != nil {
 		r.Reply(400, "Malformed Request-URI", nil)
 		return
@@ -123,11 +128,11 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if !ok || from.Group == 0 { // nothing was sent to the wire
 		return
 	}
-	tok, ok := token.FromBranch(via.Branch())
-	if !ok {
-		return
-	}
+	tok, _ := token.FromBranch(via.Branch())
 	if _, ok = c.cfg.Sealer.Open(tok); !ok {
+		if to, trusted := peering.ResponseHop(c.core.State(), c.cfg.Group, via); trusted {
+			l.RelayResponse(m, to)
+		}
 		return
 	}
 	if to, err := c.core.Route(state.SCSCF, m); err == nil {
@@ -152,7 +157,7 @@ func (c *CSCF) myself(u sipmsg.URI) bool {
 func (c *CSCF) register(r *transaction.Request) {
 	m := r.Message
 	to, err := m.To()
-	network := home.Network{Domain: c.cfg.Domain, Aliases: c.cfg.Aliases}
+	network := c.network()
 	impu, ok := network.Identity(c.core.State(), to.URI)
 	if err != nil || !ok {
 		r.Reply(400, "Malformed To", nil)
@@ -275,18 +280,7 @@ func (c *CSCF) challenger(m *sipmsg.Message) state.GroupID {
 // the answer who is a subscriber. The identity always falls to the same one
 // while that is served, so that its wrong answers are counted together.
 func (c *CSCF) stranger(r *transaction.Request, impu string) {
-	var best state.GroupID
-	var highest uint64
-	for g := range c.core.State().Groups() {
-		if g.Kind != state.SCSCF || g.Serving == "" {
-			continue
-		}
-		h := fnv.New64a()
-		fmt.Fprintf(h, "%d %s", g.ID, impu)
-		if score := h.Sum64(); best == 0 || score > highest {
-			best, highest = g.ID, score
-		}
-	}
+	best := c.anyServer(impu)
 	if best == 0 {
 		r.Reply(504, "", nil)
 		return
@@ -342,7 +336,7 @@ func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause tim
 				c.log.Warn("locate a user", "err", err)
 				r.Reply(504, "", nil)
 			default:
-				c.send(r, hss.PinnedServer(r.Message, c.core.State(), a.Server))
+				c.send(r, hss.PinnedServer(r.Message, c.core.State(), c.serverFor(ids[0], a.Server)))
 			}
 		})
 }
@@ -352,7 +346,7 @@ func (c *CSCF) send(r *transaction.Request, server state.GroupID) { c.relay(r, s
 
 // relay is send with a transaction.Forward.Response.
 func (c *CSCF) relay(r *transaction.Request, server state.GroupID, response func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict) {
-	m, ok := c.toward(r.Message, server)
+	m, ok := c.toward(r.Message, r.From, server)
 	if !ok {
 		c.log.Warn("address an S-CSCF", "server", server)
 		r.Reply(504, "", nil)
@@ -371,13 +365,18 @@ func (c *CSCF) relay(r *transaction.Request, server state.GroupID, response func
 
 // toward is a request as it goes on to the S-CSCF of a group; false if that has
 // no address.
-func (c *CSCF) toward(m *sipmsg.Message, server state.GroupID) (*sipmsg.Message, bool) {
+func (c *CSCF) toward(m *sipmsg.Message, from transaction.Peer, server state.GroupID) (*sipmsg.Message, bool) {
 	addr, ok := c.core.State().RouteAddr(server)
 	if !ok {
 		return nil, false
 	}
-	m = m.Clone()
+	mode := token.Term
+	if m = m.Clone(); from.Group == 0 {
+		if m.SetRequestURI(c.target(m, from)); originates(m) {
+			mode = token.Orig
+		}
+	}
 	m.Remove(sipmsg.Route)
-	m.Push(sipmsg.Route, "<sip:"+c.cfg.Sealer.Seal(token.Token{Mode: token.Term, Group: server})+"@"+addr.String()+";lr>")
+	m.Push(sipmsg.Route, "<sip:"+c.cfg.Sealer.Seal(token.Token{Mode: mode, Group: server})+"@"+addr.String()+";lr>")
 	return m, true
 }

@@ -5,6 +5,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/peering"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -14,11 +15,21 @@ var _ transaction.Heir = (*CSCF)(nil)
 // Way finds where an INVITE went of which there is only the CANCEL, or the ACK of
 // its refusal: another I-CSCF had it, or this one before it was started anew.
 func (c *CSCF) Way(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer, send func([]transaction.Target)) bool {
-	g, ok := c.core.State().Group(from.Group)
-	if !ok || g.Kind != state.SCSCF {
+	if g, _ := c.core.State().Group(from.Group); g.Kind != state.SCSCF && !peering.Trusted(c.core.State(), from) {
 		return false
 	}
-	u, err := sipmsg.ParseURI(m.RequestURI())
+	found := func(server state.GroupID) {
+		if out, ok := c.toward(m, from, hss.PinnedServer(m, c.core.State(), server)); ok {
+			if to, err := c.core.Route(state.SCSCF, out); err == nil {
+				send([]transaction.Target{{Message: out, To: to}})
+			}
+		}
+	}
+	if from.Group == 0 && originates(m) {
+		found(c.originatingServer(m))
+		return true
+	}
+	u, err := sipmsg.ParseURI(c.target(m, from))
 	if err != nil {
 		return false
 	}
@@ -26,13 +37,7 @@ func (c *CSCF) Way(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if len(ids) == 0 {
 		return false
 	}
-	c.serverOf(l, ids, func(server state.GroupID) {
-		if out, ok := c.toward(m, hss.PinnedServer(m, c.core.State(), server)); ok {
-			if to, err := c.core.Route(state.SCSCF, out); err == nil {
-				send([]transaction.Target{{Message: out, To: to}})
-			}
-		}
-	})
+	c.serverOf(l, ids, found)
 	return true
 }
 
@@ -45,7 +50,7 @@ func (c *CSCF) serverOf(l *transaction.Layer, ids []string, found func(state.Gro
 		func(a hss.LocationInfoAnswer, err error) {
 			switch {
 			case err == nil:
-				found(a.Server)
+				found(c.serverFor(ids[0], a.Server))
 			case errors.Is(err, hss.ErrUserUnknown) && len(ids) > 1:
 				c.serverOf(l, ids[1:], found)
 			}

@@ -101,7 +101,7 @@ func (c *CSCF) viaSCSCF(m *sipmsg.Message) bool {
 		if err != nil {
 			continue
 		}
-		if t, ok := c.cfg.Sealer.Open(u.User); ok && t.Mode == token.Dialog {
+		if t, ok := c.cfg.Sealer.Open(u.User); ok && t.Mode == token.Dialog && t.Binding != transitLeg {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ func (alone) Propose(state.Command, func(state.Result, error))    {}
 func (alone) After(time.Duration, func()) (stop func())           { return func() {} }
 func (alone) Contacts(state.GroupID, string, func([]byte, error)) {}
 func (alone) Route(state.Kind, *sipmsg.Message) (p transaction.Peer, err error) {
-	return p, errNoRoute
+	return p, errors.ErrUnsupported
 }
 
 // A record of dialogs comes from a disk or from another node. Whatever it
@@ -56,7 +57,7 @@ func FuzzDialogRecord(f *testing.F) {
 		note := func() {
 			store.Range(1, func(r ha.Record) bool { f.Add(r.Value); return true })
 		}
-		if _, err := c.dialogs.begin(invite, Originating, "x@ims.test", refresh{UAC: true, Interval: time.Hour}, now); err != nil {
+		if _, err := c.dialogs.begin(invite, firstLeg, Originating, "x@ims.test", refresh{UAC: true, Interval: time.Hour}, now); err != nil {
 			f.Fatal(err)
 		}
 		note()
@@ -77,8 +78,8 @@ func FuzzDialogRecord(f *testing.F) {
 		}
 		c.dialogs.heard(k, "", invite.Response(200, "", "b"), now, nil)
 		c.dialogs.stray(invite.Response(200, "", "b"), now)
-		_, _ = c.dialogs.inside(info, "", now)
-		_, _ = c.dialogs.inside(bye, "", now)
+		_, _ = c.dialogs.inside(info, firstLeg, "", now)
+		_, _ = c.dialogs.inside(bye, firstLeg, "", now)
 		c.dialogs.dropped(k, Originating, 480, now)
 		c.dialogs.inCalls()
 		c.dialogs.sweep(now.Add(100 * 365 * 24 * time.Hour))

@@ -14,14 +14,14 @@ import (
 // is not in it, or calls himself something else than when the dialog began (RFC
 // 3261 §12.2.1.1). A NOTIFY forms a dialog if it comes before the answer to its SUBSCRIBE, or from
 // another fork (RFC 6665 §4.4.1).
-func (l *dialogs) inside(m *sipmsg.Message, sender string, now time.Time) (hash, error) {
+func (l *dialogs) inside(m *sipmsg.Message, leg uint64, sender string, now time.Time) (hash, error) {
 	from, err := m.From()
 	if err != nil {
 		return hash{}, errNoDialog
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k, e, tag, answerer := l.of(m, now)
+	k, e, tag, answerer := l.of(m, leg, now)
 	if e == nil {
 		return hash{}, errNoDialog
 	}
@@ -59,9 +59,9 @@ func (l *dialogs) inside(m *sipmsg.Message, sender string, now time.Time) (hash,
 // of finds the set of a request inside a dialog, the tag of the side that
 // answered, and whether that side sends. Where both tags began something, it is
 // the set that has the dialog.
-func (l *dialogs) of(m *sipmsg.Message, now time.Time) (k hash, e *dialogSet, tag hash, answerer bool) {
+func (l *dialogs) of(m *sipmsg.Message, leg uint64, now time.Time) (k hash, e *dialogSet, tag hash, answerer bool) {
 	callID, from, to := m.CallID(), m.FromTag(), m.ToTag()
-	began, answered := hashOf(callID, from), hashOf(callID, to)
+	began, answered := setKey(callID, from, leg), setKey(callID, to, leg)
 	first, second := l.sets[began], l.sets[answered]
 	if second != nil && now.Before(second.ends()) && (first == nil || first.find(hashOf("", to)) == nil) {
 		return answered, second, hashOf("", from), true
@@ -146,7 +146,7 @@ func (l *dialogs) bye(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 func (l *dialogs) over(m *sipmsg.Message, now time.Time, safe func(error)) (waits bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k, e, tag, answerer := l.of(m, now)
+	k, e, tag, answerer := l.of(m, firstLeg, now)
 	if e == nil {
 		return false
 	}

@@ -16,6 +16,7 @@ func Kind(cfg Config, newHSS func(role.Host) hss.HSS) role.Kind {
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.RouteAddr = func() netip.AddrPort { return env.RouteAddr(netip.Addr{}) }
 		cfg.Charge, cfg.HSS = env.Charge, newHSS(env.Host)
+		cfg.Do, cfg.Query = env.Do, env.Query
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
 		return c, nil
@@ -33,7 +34,7 @@ func (c *CSCF) Stats() role.Stats {
 	f := c.Figures()
 	return role.Stats{
 		Users: f.Users, Calls: f.Calls, Begun: f.Begun, Lost: f.Lost, LostAt: f.LostAt,
-		Rejected: f.Rejected, Registered: f.Registered, Started: f.Started,
+		Rejected: f.Rejected, Registered: f.Registered, Started: f.Started, Counters: c.counters.Snapshot(),
 	}
 }
 

@@ -70,8 +70,8 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 	}
 	q := hss.ServerAssignment{IMPI: impi, IMPU: impu, Server: c.cfg.Group, Type: hss.Registration}
 	switch {
-	case all || len(list) > 0 && !slices.ContainsFunc(list, func(w wish) bool { return w.Lifetime > 0 }):
-		q.Type = hss.UserDeregistration
+	case !slices.ContainsFunc(list, func(w wish) bool { return w.Lifetime > 0 }):
+		q.Type = hss.NoAssignment // another phone may stay registered
 	case c.users.registered(impu):
 		q.Type = hss.ReRegistration
 	}
@@ -121,23 +121,34 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 	}
 	post := r.Layer().Env().Post
 	now := time.Now()
+	var did effect
 	no := c.users.update(p, now, inherited,
 		func(old []contact) ([]contact, *refusal) {
 			if !all && len(list) == 0 { // a question
 				return old, nil
 			}
 			next, no := c.rules().Merge(old, list, all, from, now)
+			did = effect{
+				changed: true, was: slices.ContainsFunc(old, func(a contact) bool { return a.Set == set }), left: len(next) == 0,
+			}
 			if no == nil && adds && len(old) == 0 {
 				c.assignPCSCF(from.Path[0], impu)
 			}
 			return next, no
 		},
 		func(err error) {
-			post(func() { c.answer(r, p, set, flow, edge, err) })
+			post(func() { c.answer(r, p, set, flow, edge, did, err) })
 		})
 	if no != nil {
 		c.reject(r, p.IMPI, no)
 	}
+}
+
+// effect is what a REGISTER did.
+type effect struct {
+	changed bool // it was no query
+	was     bool // its implicit registration set was registered before
+	left    bool // the user has no contact any more
 }
 
 // flowTimer is how many seconds a phone may let pass between two pings of its
@@ -167,7 +178,7 @@ func firstHop(path []string) (transport string, keeps bool) {
 // It tells what is registered now: another REGISTER may have been answered
 // meanwhile, and the P-CSCF ends the bindings that a 200 omits. flow: it
 // registered a flow, whose proxy is reached over the transport edge.
-func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool, edge string, err error) {
+func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool, edge string, did effect, err error) {
 	switch {
 	case errors.Is(err, errElsewhere):
 		c.users.drop(p.IMPI)
@@ -205,5 +216,12 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 		if v, ok := m.Value(sipmsg.PChargingVector); ok {
 			resp.Add(sipmsg.PChargingVector, v+";term-ioi="+c.cfg.Domain)
 		}
+		if did.changed {
+			c.registerAtServers(registrationChange{profile: p, set: set, was: did.was, contacts: contacts, request: m, response: resp})
+		}
 	})
+	if did.left && !c.users.holds(p.IMPI) {
+		q := hss.ServerAssignment{IMPI: p.IMPI, IMPU: p.Associated(set)[0], Server: c.cfg.Group, Type: hss.UserDeregistration}
+		c.cfg.HSS.ServerAssignment(q, func(hss.ServerAssignmentAnswer, error) {})
+	}
 }

@@ -242,10 +242,11 @@ func (g *registrar) look(impi string, now time.Time) {
 	k.due = 0
 	g.users[impi] = k
 	u := g.at(impi)
-	before, since := len(u.Contacts), u.lastRegistered()
+	before, since := slices.Clone(u.Contacts), u.lastRegistered()
 	u.Contacts = slices.DeleteFunc(u.Contacts, func(a contact) bool { return !now.Before(a.Expires) })
 	switch {
-	case len(u.Contacts) != before:
+	case len(u.Contacts) != len(before):
+		g.c.contactsRemoved(u.Profile, before, u.Contacts)
 		if g.put(u); len(u.Contacts) == 0 {
 			g.deregistered(u, hss.TimeoutDeregistration)
 			g.c.refusals.Accepted(impi, since) // no contact has that time any more

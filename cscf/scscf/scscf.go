@@ -22,9 +22,9 @@
 //   - Each call has one record (package cdr), written by the caller's S-CSCF,
 //     whatever Call-ID, tags and CSeq the phones choose.
 //   - A request that is addressed to the network is answered here, and a
-//     Request-URI leads to a registered phone or nowhere.
-//   - Requests come from engines of the cluster only, each mode of our Route
-//     from the kind that may use it; what arrives from the wire is refused.
+//     Request-URI leads to an application server, a registered phone or nowhere.
+//   - Requests come from engines of the cluster, each mode of our Route from the
+//     kind that may use it, and from trusted peers. No other host gets or may send any.
 //
 // Failure modes: an HSS that cannot be asked, and a next hop that nobody serves
 // even after a while (package nexthop), are answered 504, phones that cannot be
@@ -36,6 +36,7 @@
 package scscf
 
 import (
+	"context"
 	"log/slog"
 	"net/netip"
 	"strings"
@@ -48,6 +49,7 @@ import (
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/peering"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -83,6 +85,10 @@ type Config struct {
 	// goroutine; it does not block. Where wanted is false when it comes to write
 	// it, somebody else will. nil: there are no call records.
 	Charge func(r cdr.Record, wanted func() bool, written func())
+
+	// Do and Query are those of role.Env.
+	Do    func(callID string, fn func(*transaction.Layer, error))
+	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
 
 	Log *slog.Logger
 }
@@ -143,6 +149,13 @@ type CSCF struct {
 	orig     string // token of our Service-Route
 	dialog   string // of our Record-Route
 
+	began      time.Time
+	peers      peering.Resolver
+	odis       openODIs
+	accepted   map[string]bool // by acceptedKey; constant after Load
+	thirdParty thirdPartyQueue
+	counters   role.Counters
+
 	rejected, registered, started atomic.Uint64 // see Figures
 
 	told    atomic.Int64 // when a REGISTER with wrong credentials was logged last, in Unix nanoseconds
@@ -154,7 +167,8 @@ var _ transaction.User = (*CSCF)(nil)
 
 // New returns the S-CSCF of a group, without any registration; see Load.
 func New(cfg Config, core role.Host, store ha.Store) *CSCF {
-	c := &CSCF{cfg: cfg.withDefaults(), core: core, store: store}
+	c := &CSCF{cfg: cfg.withDefaults(), core: core, store: store, began: time.Now(), accepted: make(map[string]bool)}
+	c.thirdParty = thirdPartyQueue{c: c, latest: make(map[string]*pendingRegister)}
 	if c.cfg.Digest == nil {
 		c.cfg.Digest = digest.NewServer(digest.Config{Secret: core.State().Secret(), Server: cfg.Group, WithoutQOP: cfg.WithoutQOP})
 	}
@@ -194,6 +208,10 @@ func (c *CSCF) Load() {
 			err = c.dialogs.load(r, now)
 		case strings.HasPrefix(r.Key, billPrefix):
 			err = c.loadBill(r)
+		case strings.HasPrefix(r.Key, acceptedPrefix):
+			c.accepted[r.Key] = true
+		case strings.HasPrefix(r.Key, thirdPartyPrefix):
+			err = c.thirdParty.load(r)
 		}
 		if err != nil {
 			c.log.Error("load a record", "key", r.Key, "err", err)
@@ -232,30 +250,35 @@ func (c *CSCF) Figures() Figures {
 // brought it here (TS 24.229 §5.4.3).
 func (c *CSCF) Request(r *transaction.Request) {
 	m := r.Message
-	if r.From.Group == 0 {
+	mode := c.mode(m)
+	peer := r.From.Group == 0
+	if peer && !r.Recovered() && (mode == 0 || !peering.Trusted(c.core.State(), r.From)) {
 		if m.Method() == "OPTIONS" && c.myself(m.RequestURI()) {
 			r.ReplyStateless(200, "", nil)
 		} else {
+			c.counters.Inc("untrusted_request")
 			r.ReplyStateless(403, "", nil)
 		}
 		return
 	}
 	from, ok := c.core.State().Group(r.From.Group)
-	if !ok { // newer than our copy of the state
+	if !ok && !peer { // newer than our copy of the state
 		r.Reply(504, "", nil)
 		return
 	}
-	mode := c.mode(m)
 	registers := m.Method() == "REGISTER"
 	switch {
+	case c.absorbed(r):
 	case registers && mode == token.Term && from.Kind == state.ICSCF:
 		c.register(r)
 	case registers:
 		r.Reply(403, "", nil)
-	case (mode == token.Orig || mode == token.Term) && m.ToTag() != "":
+	case (mode == token.Orig || mode == token.Term || mode == token.ODI) && m.ToTag() != "":
 		r.Reply(481, "", nil) // our Record-Route is in the route set of every dialog
-	case mode == token.Orig && from.Kind == state.PCSCF:
-		c.originating(r)
+	case mode == token.Orig && (from.Kind == state.PCSCF || peer || from.Kind == state.ICSCF && len(c.core.State().TrustedPeers()) > 0):
+		c.originating(r, from.Kind)
+	case mode == token.ODI && (peer || from.ID == c.cfg.Group):
+		c.returned(r)
 	case mode == token.Term && from.Kind == state.ICSCF:
 		c.terminating(r)
 	case mode == token.Dialog && m.ToTag() != "" && from.Kind != state.ICSCF:
@@ -269,7 +292,8 @@ func (c *CSCF) Request(r *transaction.Request) {
 // no way.
 func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
 	sender, ok := c.core.State().Group(from.Group)
-	if mode := c.mode(m); !ok || sender.Kind == state.ICSCF || mode != token.Dialog {
+	own, _ := c.token(m)
+	if !ok && !peering.Trusted(c.core.State(), from) || sender.Kind == state.ICSCF || own.Mode != token.Dialog || own.Group != c.cfg.Group {
 		return
 	}
 	popRoute(m)
@@ -277,7 +301,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if err != nil {
 		return
 	}
-	if _, err := c.inside(m, sender.Kind); err != nil {
+	if _, err := c.inside(m, sender.Kind, own.Binding); err != nil {
 		return
 	}
 	l.Relay(m, to)
@@ -287,15 +311,19 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 // ours (RFC 3261 §16.11).
 func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
 	via, ok := m.TopVia()
-	if !ok || from.Group == 0 {
+	_, method := m.CSeq()
+	// A peer's other responses to an INVITE have a transaction, or are from a server that was skipped.
+	st := c.core.State()
+	if !ok || from.Group == 0 && (!peering.Trusted(st, from) || method == "INVITE" && m.Status()/100 != 2) {
 		return
 	}
-	tok, ok := token.FromBranch(via.Branch())
-	if !ok {
-		return
-	}
-	if _, ok = c.cfg.Sealer.Open(tok); !ok {
-		return
+	tok, _ := token.FromBranch(via.Branch())
+	_, ours := c.cfg.Sealer.Open(tok)
+	var to transaction.Peer
+	if !ours {
+		if to, ok = peering.ResponseHop(st, c.cfg.Group, via); !ok {
+			return
+		}
 	}
 	if m.Status() == 430 { // as with a transaction: it is not for the caller (RFC 5626 §11.5)
 		m = m.Response(480, "", "")
@@ -303,17 +331,23 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if c.dialogs.decided(m) {
 		return
 	}
-	c.hold(l, m, func(safe func(error)) bool {
-		now := time.Now()
-		if _, method := m.CSeq(); method == "BYE" {
-			return m.Status() >= 200 && c.dialogs.over(m, now, safe)
-		}
+	if now := time.Now(); method == "BYE" {
+		c.hold(l, m, func(safe func(error)) bool { return m.Status() >= 200 && c.dialogs.over(m, now, safe) })
+	} else {
 		c.dialogs.stray(m, now)
-		return c.dialogs.heard(hashOf(m.CallID(), m.FromTag()), "", m, now, safe)
-	})
-	if to, err := c.core.Route(state.SCSCF, m); err == nil {
-		l.RelayResponse(m, to)
+		for _, leg := range strayLegs(m) {
+			c.hold(l, m, func(safe func(error)) bool {
+				return c.dialogs.heard(setKey(m.CallID(), m.FromTag(), leg), "", m, now, safe)
+			})
+		}
 	}
+	if ours {
+		var err error
+		if to, err = c.core.Route(state.SCSCF, m); err != nil {
+			return
+		}
+	}
+	l.RelayResponse(m, to)
 }
 
 // token reads the token in the user part of the top Route.
@@ -323,7 +357,11 @@ func (c *CSCF) token(m *sipmsg.Message) (token.Token, bool) {
 
 // route is our Service-Route or Record-Route, by its token.
 func (c *CSCF) route(token string) string {
-	return "<sip:" + token + "@" + c.cfg.RouteAddr().String() + ";lr>"
+	at := c.cfg.RouteAddr()
+	if st := c.core.State(); len(st.TrustedPeers()) > 0 { // the port of method two is for workers only
+		at, _ = st.ServiceAddr(c.cfg.Group)
+	}
+	return "<sip:" + token + "@" + at.String() + ";lr>"
 }
 
 // mode is that of the top Route, 0 if it is not ours.

@@ -8,14 +8,13 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/ifc"
 	"bellwether/cscf/nexthop"
+	"bellwether/cscf/peering"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
-
-// errNoRoute means that a request inside a dialog names no next hop of ours.
-var errNoRoute = errors.New("route set leads nowhere")
 
 // dialogForming are the methods whose requests must come back through us.
 func dialogForming(method string) bool {
@@ -24,35 +23,56 @@ func dialogForming(method string) bool {
 
 // originating serves a request of a user of ours (TS 24.229 §5.4.3.2). What a
 // predecessor let in is not judged anew.
-func (c *CSCF) originating(r *transaction.Request) {
+// An application server, which comes through an I-CSCF, may act for an unregistered user.
+func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 	m := r.Message.Clone()
 	caller, ok := asserted(m)
+	if from == state.ICSCF {
+		caller, ok = c.network().Identity(c.core.State(), peering.ServedUser(m))
+	}
 	if !ok {
 		r.Reply(403, "", nil)
 		return
 	}
-	s, ok := c.users.find([]string{caller}, time.Now())
-	if (!ok || s.identity.Barred) && !r.Recovered() {
+	if from != state.PCSCF {
+		c.fromOutside(m)
+	}
+	s, registered := c.users.find([]string{caller}, time.Now())
+	at := odi{User: caller, Case: ifc.Originating, Registered: registered}
+	switch {
+	case r.Recovered(), registered && !s.identity.Barred:
+	case from == state.ICSCF && c.servable(caller):
+		at.Case = ifc.OriginatingUnregistered
+	default:
 		r.Reply(403, "", nil)
 		return
 	}
-	if c.retarget(m, s.profile.IMPI, time.Now()); !c.home(m.RequestURI()) && !r.Recovered() {
+	c.retarget(m, s.profile.IMPI, time.Now())
+	if m.Method() == "REFER" {
+		c.rewriteReferTo(m, caller, time.Now())
+	}
+	if second := alias(s.profile, s.identity); second != "" && from != state.ICSCF && single(m, sipmsg.PAssertedIdentity) {
+		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
+	}
+	m.Remove(sipmsg.Route)
+	if !c.applyCriteria(r, m, at, Originating, s.profile.IMPI) {
+		c.routeOn(r, m, caller, Originating, s.profile.IMPI)
+	}
+}
+
+// routeOn sends m, the copy of r that has had its originating services, to its target.
+// half and impi are those of follow.
+func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, half, impi string) {
+	if !c.home(m.RequestURI()) && !r.Recovered() {
 		r.Reply(404, "", nil)
 		return
 	}
 	media := c.serveMedia(r, m, caller)
-	if !media.direct() && addressedToNetwork(m) {
+	if !media.direct() && addressedToNetwork(m) && !c.targetHasServer(m) {
 		answerLocally(r)
 		return
 	}
-	if m.Method() == "REFER" {
-		c.rewriteReferTo(m, caller, time.Now())
-	}
-	if second := alias(s.profile, s.identity); second != "" && single(m, sipmsg.PAssertedIdentity) {
-		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
-	}
-	m.Remove(sipmsg.Route)
-	follow, done, ok := c.follow(r, m, Originating, s.profile.IMPI)
+	follow, done, ok := c.follow(r, m, half, impi)
 	if !ok {
 		return
 	}
@@ -139,24 +159,36 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		r.Reply(400, "Malformed Request-URI", nil)
 		return
 	}
-	s, ok := c.users.find(hss.Identities(u), time.Now())
+	identities := hss.Identities(u)
+	s, _ := c.users.find(identities, time.Now())
+	m := r.Message.Clone()
+	m.Remove(sipmsg.Route)
+	if s.identity.Barred && !r.Recovered() || !c.applyCriteria(r, m, c.terminatingAt(identities, s), transit, "") {
+		c.deliver(r, m, s)
+	}
+}
+
+// deliver forks m, the copy of r that has had its terminating services, to the phones of
+// a user. s is zero if the user is not registered.
+func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served) {
 	switch {
 	case r.Recovered():
-	case !ok:
+	case addressedToNetwork(m):
+		answerLocally(r)
+		return
+	case len(s.contacts) == 0:
 		r.Reply(480, "", nil)
 		return
 	case s.identity.Barred:
 		r.Reply(404, "", nil)
 		return
 	}
-	if s.contacts = c.recipients(r.Message, s); len(s.contacts) == 0 && !r.Recovered() {
+	if s.contacts = c.recipients(m, s); len(s.contacts) == 0 && !r.Recovered() {
 		answerLocally(r)
 		return
 	}
-	m := r.Message.Clone()
 	called, _ := cutTarget(m.RequestURI())
 	m.Set(sipmsg.PCalledPartyID, "<"+called+">")
-	m.Remove(sipmsg.Route)
 	follow, done, ok := c.follow(r, m, Terminating, s.profile.IMPI)
 	if !ok {
 		return
@@ -170,7 +202,7 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		if err != nil {
 			return err
 		}
-		c.dialogs.through(hashOf(m.CallID(), m.FromTag()), Terminating, groups[0][0].To.Group, false)
+		c.dialogs.through(setKey(m.CallID(), m.FromTag(), c.legOf(r, Terminating)), Terminating, groups[0][0].To.Group, false)
 		r.Forward(transaction.Forward{Groups: groups, Response: follow})
 		return nil
 	}, func(err error) {
@@ -196,7 +228,7 @@ func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Tar
 		fork := m.Clone()
 		fork.SetRequestURI(a.Target())
 		fork.Set(sipmsg.Route, routeFor(m, strings.Join(a.Path, ", ")))
-		to, err := c.core.Route(state.PCSCF, fork)
+		to, err := c.next(fork)
 		if err != nil {
 			failed = err
 			continue
@@ -237,7 +269,11 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 	response func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict, done func(status int), ok bool,
 ) {
 	if !dialogForming(m.Method()) {
-		return nil, func(int) {}, true
+		return passResponse, func(int) {}, true
+	}
+	if half == transit {
+		c.recordRoute(m, transitLeg)
+		return c.transitResponse, func(int) {}, true
 	}
 	var timer refresh
 	if m.Method() == "INVITE" {
@@ -250,7 +286,8 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 	if r.Recovered() {
 		begin = c.dialogs.resume
 	}
-	k, err := begin(m, half, user, timer, time.Now())
+	leg := c.legOf(r, half)
+	k, err := begin(m, leg, half, user, timer, time.Now())
 	switch {
 	case errors.Is(err, errMerged):
 		r.Reply(482, "Call-ID and Tag in Use", nil)
@@ -267,7 +304,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		r.Reply(503, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.RetryAfter, "30") })
 		return nil, nil, false
 	}
-	m.Push(sipmsg.RecordRoute, routeFor(m, c.route(c.dialog)))
+	c.recordRoute(m, leg)
 	if half == Originating {
 		c.dialogs.through(k, half, r.From.Group, false)
 	}
@@ -302,21 +339,24 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 // inside takes a request inside a dialog. What comes from a P-CSCF shows whose
 // phone it is: a user of ours who is no party of the dialog is a stranger,
 // whatever From says. Nobody behind us learns it: who calls may be hidden.
-func (c *CSCF) inside(m *sipmsg.Message, from state.Kind) (hash, error) {
+func (c *CSCF) inside(m *sipmsg.Message, from state.Kind, leg uint64) (hash, error) {
+	if leg == transitLeg && from != state.PCSCF {
+		return hash{}, nil
+	}
 	sender := ""
 	if from == state.PCSCF {
 		sender, _ = asserted(m)
 		m.Remove(sipmsg.PAssertedIdentity)
 	}
-	return c.dialogs.inside(m, sender, time.Now())
+	return c.dialogs.inside(m, leg, sender, time.Now())
 }
 
 // inDialog relays a request along its route set (RFC 3261 §16.4, §16.12).
 func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	m := r.Message.Clone()
+	own, _ := c.token(m)
 	popRoute(m)
-	_, further := c.token(m)
-	k, err := c.inside(m, from)
+	k, err := c.inside(m, from, own.Binding)
 	switch {
 	case errors.Is(err, errStranger):
 		r.Reply(403, "", nil)
@@ -324,8 +364,8 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	case err != nil:
 		r.Reply(481, "", nil)
 		return
-	case !further:
-		r.Reply(404, "", nil) // the route set leads out of the cluster: nowhere
+	case !c.routable(m):
+		r.Reply(404, "", nil) // the route set leads out of the trust domain: nowhere
 		return
 	}
 	if m.Method() == "REFER" && from == state.PCSCF {
@@ -377,16 +417,25 @@ func (c *CSCF) within(k hash, timer refresh) func(*transaction.Request, *transac
 	}
 }
 
-// next gives the hop that the top Route names, which must be one of ours:
-// another S-CSCF, or the P-CSCF of a phone.
+// next gives the hop that the top Route names, or else the Request-URI:
+// another S-CSCF, the P-CSCF of a phone, or a trusted peer.
 func (c *CSCF) next(m *sipmsg.Message) (transaction.Peer, error) {
 	t, ok := c.token(m)
 	if !ok {
-		return transaction.Peer{}, errNoRoute
+		return c.peers.NextHop(c.core.State(), c.cfg.Group, m)
 	}
 	kind := state.SCSCF
 	if t.Mode == token.Binding {
 		kind = state.PCSCF
 	}
 	return c.core.Route(kind, m)
+}
+
+// routable reports whether next may find a hop, now or in a moment.
+func (c *CSCF) routable(m *sipmsg.Message) bool {
+	if _, ours := c.token(m); ours {
+		return true
+	}
+	_, err := c.next(m)
+	return err == nil || errors.Is(err, peering.ErrResolving)
 }

@@ -161,7 +161,7 @@ func (l *dialogs) stray(m *sipmsg.Message, now time.Time) {
 		return
 	}
 	l.mu.Lock()
-	k, e, _, _ := l.of(m, now)
+	k, e, _, _ := l.of(m, firstLeg, now)
 	var asked refresh
 	if e != nil {
 		asked = e.Asked

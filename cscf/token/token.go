@@ -35,6 +35,7 @@ const (
 	Term                    // Route written by the I-CSCF: terminating leg at the S-CSCF
 	Dialog                  // Record-Route
 	Binding                 // Path, and Record-Route of a P-CSCF: names the phone's binding
+	ODI                     // Route back from an application server: signs an original dialog identifier
 	modeEnd
 )
 

@@ -25,6 +25,7 @@ type branch struct {
 	quiet      time.Time       // what it hears until then tells nothing new
 	cancelled  bool            // a CANCEL was sent, or waits for a provisional response
 	cancelSent bool            // it was sent
+	abandoned  bool            // see Request.Abandon
 	timedOut   bool            // Timer C cancelled it
 	lost       bool            // nothing can be sent to its peer
 	sought     time.Time       // until when its target is looked for; zero: it is not

@@ -90,7 +90,7 @@ func (r *Request) moved(group uint32) {
 // provisional takes a 1xx. 100 is for this hop only, and no other method than
 // INVITE has others (RFC 4320 §4.1).
 func (r *Request) provisional(b *branch, m *sipmsg.Message) {
-	if r.decided || r.Finished() {
+	if r.decided || r.Finished() || b.abandoned {
 		return
 	}
 	if m.Status() == 100 {
@@ -133,6 +133,9 @@ func (r *Request) succeeded(b *branch, m *sipmsg.Message) {
 // refused takes a final response other than 2xx. 6xx speaks for all targets
 // (RFC 3261 §16.7 step 5).
 func (r *Request) refused(b *branch, m *sipmsg.Message) {
+	if b.abandoned {
+		return
+	}
 	status := m.Status()
 	if b.timedOut && status == 487 {
 		r.failed(b, 408)
@@ -151,6 +154,9 @@ func (r *Request) refused(b *branch, m *sipmsg.Message) {
 
 // failed takes the end of a branch that had no final response.
 func (r *Request) failed(b *branch, status int) {
+	if b.abandoned {
+		return
+	}
 	r.end(b)
 	r.outcome.rangOut = r.outcome.rangOut || b.timedOut
 	if r.cancelled { // that is what ended the branch, whatever else did

@@ -1,0 +1,51 @@
+package scscf
+
+import (
+	"strconv"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// A 2xx ends the record of its INVITE, and a transit pass has no dialog set. So the Accepted
+// state of its transaction (RFC 6026 §7.1) is a record of its own. Without that, the standby
+// would take a retransmitted INVITE to the application servers again.
+const acceptedPrefix = "accepted/"
+
+// transactionOf hashes what identifies the transaction of a request, or of its response.
+func transactionOf(m *sipmsg.Message) uint64 {
+	via, _ := m.TopVia()
+	number, _ := m.CSeq()
+	return hashOf(m.CallID(), via.Branch()+strconv.FormatUint(uint64(number), 10)).short()
+}
+
+func acceptedKey(m *sipmsg.Message) string {
+	return acceptedPrefix + strconv.FormatUint(transactionOf(m), 16)
+}
+
+// transitResponse stores that an INVITE was accepted before the 2xx goes on.
+func (c *CSCF) transitResponse(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+	if _, method := m.CSeq(); method != "INVITE" || m.Status()/100 != 2 || r.Finished() {
+		return transaction.Pass
+	}
+	put := c.store.Put
+	if v, ok := c.store.(volatileStore); ok {
+		put = v.PutVolatile
+	}
+	c.hold(r.Layer(), m, func(safe func(error)) bool {
+		put(c.cfg.Group, acceptedKey(m), []byte{recordVersion}, time.Now().Add(lingerLife), safe)
+		return true
+	})
+	return transaction.Pass
+}
+
+// absorbed reports whether r is the retransmission of an INVITE that a predecessor has
+// accepted, and then ends r.
+func (c *CSCF) absorbed(r *transaction.Request) bool {
+	if len(c.accepted) == 0 || r.Message.Method() != "INVITE" || r.Recovered() || !c.accepted[acceptedKey(r.Message)] {
+		return false
+	}
+	r.Answered()
+	return true
+}

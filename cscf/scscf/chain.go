@@ -1,0 +1,151 @@
+package scscf
+
+import (
+	"slices"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/ifc"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// An initial request passes the S-CSCF once more after each application server. Every pass
+// evaluates the served user's criteria from where the last one stopped (TS 23.218 §5.2.3).
+
+const (
+	// reopenTimeout is how long a returned request waits, after a failover, for the
+	// retransmission that opens its identifier again. It is longer than T2.
+	reopenTimeout = 5 * time.Second
+	reopenPause   = 100 * time.Millisecond
+)
+
+// applyCriteria sends m, the copy of r that goes on, to the next application server after a
+// position. It reports false, and does nothing, if there is none. half and impi are those of
+// CSCF.follow.
+func (c *CSCF) applyCriteria(r *transaction.Request, m *sipmsg.Message, at odi, half, impi string) bool {
+	var server string
+	sent := r.RecoveredBranch()
+	if r.Recovered() { // the criteria may have changed since
+		ok := sent.Message != nil
+		if ok {
+			at, ok = c.openODI(sent.Message)
+		}
+		if !ok {
+			return false
+		}
+		route, _ := sent.Message.TopRoute()
+		server = route.URI
+	} else {
+		var criterion *ifc.Criterion
+		if at, criterion = at.advance(hss.Criteria(c.core.State(), at.User), m); criterion == nil {
+			return false
+		}
+		server = criterion.Server.Name
+	}
+	if follow, done, ok := c.follow(r, m, half, impi); ok {
+		call := &serverCall{c: c, r: r, m: m, at: at, server: server, follow: follow, done: done, stop: func() {}}
+		call.start(sent.To)
+	}
+	return true
+}
+
+// terminatingAt is the start of the criteria of a request's target, which has some identities.
+// s is the registered user, if any.
+func (c *CSCF) terminatingAt(identities []string, s served) odi {
+	if s.identity.URI != "" {
+		return odi{User: s.identity.URI, Case: ifc.TerminatingRegistered, Registered: true}
+	}
+	for _, identity := range identities {
+		if c.servable(identity) {
+			return odi{User: identity, Case: ifc.TerminatingUnregistered}
+		}
+	}
+	return odi{}
+}
+
+// targetHasServer reports whether a terminating criterion of a request's target matches. Such
+// a server takes precedence over what the S-CSCF would answer itself.
+func (c *CSCF) targetHasServer(m *sipmsg.Message) bool {
+	st := c.core.State()
+	u, _ := sipmsg.ParseURI(m.RequestURI())
+	at := c.terminatingAt(hss.Identities(u), served{})
+	impi, _ := st.PrivateIdentity(at.User)
+	if _, at.Registered = st.Assignment(state.SCSCF, impi); at.Registered {
+		at.Case = ifc.TerminatingRegistered
+	}
+	_, criterion := at.advance(hss.Criteria(st, at.User), m)
+	return criterion != nil
+}
+
+// servable reports whether an identity is a PSI, or a subscriber's and not barred.
+func (c *CSCF) servable(identity string) bool {
+	st := c.core.State()
+	sub, _ := st.SubscriptionByIdentity(identity)
+	id, subscribed := hss.Profile{Identities: sub.Identities}.Identity(identity)
+	return subscribed && !id.Barred || hss.IsPSI(st, identity)
+}
+
+// returned takes a request with an original dialog identifier: from an application server,
+// or from this group's default handling.
+func (c *CSCF) returned(r *transaction.Request) {
+	at, ok := c.openODI(r.Message)
+	switch {
+	case !ok:
+		c.counters.Inc("odi_forged")
+		r.ReplyStateless(403, "Invalid Original Dialog Identifier", nil)
+	case r.From.Group != 0:
+		c.resumeCriteria(r, at)
+	case r.Recovered():
+		c.useODI(r, at, reopenTimeout, func(bool) {})
+		c.resumeCriteria(r, at)
+	default:
+		c.useODI(r, at, reopenTimeout, func(open bool) {
+			switch {
+			case !open:
+				c.counters.Inc("odi_replayed")
+				r.ReplyStateless(403, "Original Dialog Identifier Expired", nil)
+			case !r.Finished():
+				c.resumeCriteria(r, at)
+			}
+		})
+	}
+}
+
+// useODI reports whether an identifier is open. Just after a failover it waits for that.
+func (c *CSCF) useODI(r *transaction.Request, at odi, wait time.Duration, then func(open bool)) {
+	if open := c.odis.use(at); open || wait <= 0 || time.Since(c.began) > takeoverGrace {
+		then(open)
+		return
+	}
+	r.Layer().Env().After(reopenPause, func() { c.useODI(r, at, wait-reopenPause, then) })
+}
+
+// resumeCriteria goes on behind the position of a returned request. A new Request-URI ends
+// the terminating criteria: the served user has diverted the call (TS 24.229 §5.4.3.3 step 3).
+func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
+	m := r.Message.Clone()
+	m.Remove(sipmsg.Route)
+	c.fromOutside(m)
+	u, _ := sipmsg.ParseURI(m.RequestURI())
+	identities := hss.Identities(u)
+	if at.terminating() && !slices.Contains(identities, at.User) {
+		at = odi{User: at.User, Case: ifc.OriginatingCDIV, Registered: at.Registered}
+	}
+	switch {
+	case c.applyCriteria(r, m, at, transit, ""):
+	case at.terminating():
+		s, _ := c.users.find(identities, time.Now())
+		c.deliver(r, m, s)
+	default:
+		caller, _ := asserted(m)
+		c.routeOn(r, m, caller, transit, "")
+	}
+}
+
+// fromOutside does to the initial request of a trusted peer what our P-CSCF does to a phone's.
+func (c *CSCF) fromOutside(m *sipmsg.Message) {
+	m.Remove(sipmsg.PServedUser)
+	m.SetRequestURI(c.network().Target(c.core.State(), m.RequestURI()))
+}

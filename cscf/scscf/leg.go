@@ -1,0 +1,77 @@
+package scscf
+
+import (
+	"encoding/binary"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/token"
+	"bellwether/cscf/transaction"
+)
+
+// A leg tells apart the dialog sets that share a Call-ID and a From tag. An application
+// server may change the identities of a request, or fork it to several users of one group,
+// so each request that reaches phones after a server has a set of its own. The leg is the
+// Binding of our Record-Route's token.
+const (
+	firstLeg   uint64 = 0 // of the originating half, and of a terminating one without a server before it
+	transitLeg uint64 = 1 // of a pass between two servers, which has no set
+)
+
+// transit is in place of a half for a pass that faces no phone.
+const transit = ""
+
+// setKey is the key of a dialog set.
+func setKey(callID, tag string, leg uint64) hash {
+	k := hashOf(callID, tag)
+	binary.BigEndian.PutUint64(k[:], k.short()^leg)
+	return k
+}
+
+// legOf is the leg of a half of a request that may form a dialog.
+func (c *CSCF) legOf(r *transaction.Request, half string) uint64 {
+	if half == Originating {
+		return firstLeg
+	}
+	if r.From.Group == 0 || r.From.Group == c.cfg.Group || hasTransit(c.cfg.Sealer, r.Message) {
+		return branchOf(r.Message)
+	}
+	return firstLeg
+}
+
+func hasTransit(sealer *token.Sealer, m *sipmsg.Message) bool {
+	for route := range m.Elements(sipmsg.RecordRoute) { // the top one is that of the pass before
+		a, _ := sipmsg.ParseNameAddr(route)
+		u, _ := sipmsg.ParseURI(a.URI)
+		t, _ := sealer.Open(u.User)
+		return t.Mode == token.Dialog && t.Binding == transitLeg
+	}
+	return false
+}
+
+// recordRoute adds our Record-Route.
+func (c *CSCF) recordRoute(m *sipmsg.Message, leg uint64) {
+	user := c.dialog
+	if leg != firstLeg {
+		user = c.cfg.Sealer.Seal(token.Token{Mode: token.Dialog, Group: c.cfg.Group, Binding: leg})
+	}
+	m.Push(sipmsg.RecordRoute, routeFor(m, c.route(user)))
+}
+
+// strayLegs are the legs that a response without a transaction may belong to. One that
+// has yet to pass a server says nothing about the first leg.
+func strayLegs(m *sipmsg.Message) []uint64 {
+	outside := false
+	for element := range m.Elements(sipmsg.ViaHeader) {
+		via, _ := sipmsg.ParseVia(element)
+		if tok, _ := token.FromBranch(via.Branch()); len(tok) != token.Size {
+			outside = true
+		} else if outside {
+			return []uint64{branchOf(m)}
+		}
+	}
+	return []uint64{firstLeg, branchOf(m)}
+}
+
+func passResponse(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {
+	return transaction.Pass
+}
