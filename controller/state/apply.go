@@ -404,6 +404,9 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 		}
 		replaced[sub.IMPI] = true
 		if _, ok := c.subscribers.get(sub.IMPI); !ok {
+			if _, ok := c.profiles.get(sub.IMPI); ok {
+				return refused(Conflict, "%s is the private identity of PSIs; choose another IMPI", sub.IMPI)
+			}
 			added++
 		} else if p.New {
 			return refused(Exists, "subscriber %s already exists", sub.IMPI)

@@ -3,6 +3,7 @@ package hss
 import (
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"slices"
 
 	"bellwether/controller/state"
@@ -94,6 +95,8 @@ func PutUserData(st *state.State, userData []byte) (state.Command, error) {
 	}
 	if len(sub.Identities) > 0 {
 		put.Subscriber, put.OnlyIdentities = &sub, true
+	} else if old.IMPI != "" {
+		return state.Command{}, fmt.Errorf("%s is a subscriber, but the document has only PSIs; choose another <PrivateID>", old.IMPI)
 	}
 	cmd := state.Command{PutProfile: put}
 	return cmd, cmd.Validate()

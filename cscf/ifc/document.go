@@ -122,7 +122,7 @@ func (d *Document) readProfile(e *element, seen map[string]bool) error {
 }
 
 // Find returns the index of the profile that lists a URI, and the URI's entry. An unlisted
-// URI belongs to the first profile.
+// URI belongs to the first profile with a user identity.
 func (d *Document) Find(uri string) (profile int, id Identity) {
 	for i := range d.Profiles {
 		for _, id := range d.Profiles[i].Identities {
@@ -131,7 +131,10 @@ func (d *Document) Find(uri string) (profile int, id Identity) {
 			}
 		}
 	}
-	return 0, Identity{URI: uri}
+	profile = slices.IndexFunc(d.Profiles, func(p Profile) bool {
+		return slices.ContainsFunc(p.Identities, func(id Identity) bool { return id.Type == UserIdentity })
+	})
+	return max(0, profile), Identity{URI: uri}
 }
 
 // Empty reports whether the document holds nothing but public user identities and their barring.
