@@ -3,7 +3,6 @@ package pn
 import (
 	"cmp"
 	"crypto/rand"
-	"encoding/xml"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/cscf/notifier/document"
 	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
@@ -105,7 +105,7 @@ func (p *PN) notify(a account, name string, s subscription, lifetime time.Durati
 	m.Add(sipmsg.CSeq, fmt.Sprint(s.Version+1, " NOTIFY"))
 	m.Add(sipmsg.Contact, "<"+a.aor+">")
 	m.Add(sipmsg.Event, s.Event)
-	m.SetBody("application/reginfo+xml", reginfo(a, s.Version, time.Now()))
+	m.SetBody(document.ReginfoType, reginfo(a, s.Version, time.Now()))
 	record := chord.Record{Name: name}
 	if lifetime < time.Second {
 		m.AddNamed("Subscription-State", "terminated;reason=timeout")
@@ -124,20 +124,9 @@ func (p *PN) notify(a account, name string, s subscription, lifetime time.Durati
 
 // reginfo returns a user's full registration state (RFC 3680 §5).
 func reginfo(a account, version uint32, now time.Time) []byte {
-	escaped := func(s string) string {
-		var b strings.Builder
-		_ = xml.EscapeText(&b, []byte(s)) // a Builder takes all
-		return b.String()
-	}
-	state := "active"
-	if len(a.contacts) == 0 {
-		state = "terminated"
-	}
-	b := fmt.Appendf(nil, `<?xml version="1.0"?><reginfo xmlns="urn:ietf:params:xml:ns:reginfo" version="%d" state="full">`+
-		`<registration aor="%s" id="r" state="%s">`, version, escaped(a.aor), state)
+	r := document.Registration{AOR: a.aor}
 	for _, c := range a.contacts {
-		b = fmt.Appendf(b, `<contact id="%s" state="active" event="registered" expires="%d"><uri>%s</uri></contact>`,
-			strings.TrimPrefix(contactName(c), contactPrefix), int(c.Expires.Sub(now).Seconds()), escaped(c.URI))
+		r.Contacts = append(r.Contacts, document.Contact{Key: contactName(c), URI: c.URI, Event: document.Registered, Expires: c.Expires.Sub(now)})
 	}
-	return append(b, "</registration></reginfo>"...)
+	return document.Reginfo(version, []document.Registration{r})
 }

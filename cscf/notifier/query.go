@@ -1,0 +1,54 @@
+package notifier
+
+import (
+	"context"
+	"time"
+
+	"bellwether/controller/state"
+)
+
+// The polls of a session are numbered, and one is in progress at a time. After a lost or
+// repeated poll, or a failover of either group, the poller begins a new session.
+
+// QueryPrefix begins the queries between notifiers.
+const QueryPrefix = "notifier "
+
+const (
+	queryTimeout = time.Second
+	maxBatch     = 256       // topics of a request or reply
+	maxReplySize = 128 << 10 // bytes, after which a reply takes no further report
+)
+
+// request is a poll, or with Wake the request for one.
+type request struct {
+	From    state.GroupID `cbor:"1,keyasint"`
+	Wake    bool          `cbor:"2,keyasint,omitempty"`
+	Session uint64        `cbor:"3,keyasint,omitempty"`
+	Seq     uint64        `cbor:"4,keyasint,omitempty"` // 0 begins a session, without topics
+	Add     []Topic       `cbor:"5,keyasint,omitempty"`
+	Drop    []Topic       `cbor:"6,keyasint,omitempty"`
+	Scan    bool          `cbor:"7,keyasint,omitempty"` // once a tick; see feed.scan
+}
+
+// reply reports the topics that were added or have changed.
+type reply struct {
+	Reports []report `cbor:"1,keyasint,omitempty"`
+	More    bool     `cbor:"2,keyasint,omitempty"`
+	Reset   bool     `cbor:"3,keyasint,omitempty"` // the session is not known
+}
+
+func (n *Notifier) query(g state.GroupID, q request) (r reply, err error) {
+	q.From = n.cfg.Group
+	raw := append([]byte(QueryPrefix), encode(q)...)
+	if g == n.cfg.Group {
+		raw, err = n.Respond(raw)
+	} else {
+		ctx, cancel := context.WithTimeout(n.ctx, queryTimeout)
+		defer cancel()
+		raw, err = n.cfg.Query(ctx, g, raw)
+	}
+	if err == nil {
+		err = decoding.Unmarshal(raw, &r)
+	}
+	return r, err
+}

@@ -1,0 +1,126 @@
+package notifier
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/ha"
+)
+
+const (
+	subscriptionPrefix = "subscription/"
+
+	maxSubscriptions = 100000  // of a group
+	maxOwned         = 2000    // of a subscriber
+	maxDuplicates    = 16      // of a watcher to one topic; one more replaces the one that expires first
+	maxDialogSize    = 3 << 10 // bytes of a subscription's headers
+
+	// recordGrace is how long a record outlives its subscription, for the last NOTIFY.
+	recordGrace = time.Minute
+)
+
+// Watcher is the authenticated sender of a SUBSCRIBE.
+type Watcher struct {
+	IMPI     string `cbor:"1,keyasint,omitempty"` // "": a trusted peer
+	Identity string `cbor:"2,keyasint,omitempty"`
+}
+
+// subscription is the notifier's side of a dialog. The exported fields are its record.
+// Notifier.mu guards it.
+type subscription struct {
+	Watcher     Watcher   `cbor:"1,keyasint"`
+	Topic       Topic     `cbor:"2,keyasint"`
+	Entity      string    `cbor:"3,keyasint"` // the watched user, as the watcher wrote it
+	Event       string    `cbor:"4,keyasint"` // the header
+	CallID      string    `cbor:"5,keyasint"`
+	Local       string    `cbor:"6,keyasint"` // To of the SUBSCRIBE, without a tag
+	LocalTag    string    `cbor:"7,keyasint"`
+	Remote      string    `cbor:"8,keyasint"` // From of the SUBSCRIBE
+	Target      string    `cbor:"9,keyasint"`
+	Contact     string    `cbor:"10,keyasint"`
+	RecordRoute []string  `cbor:"11,keyasint"` // of the 200: the S-CSCF's entry, then the route set
+	OwnRoutes   int       `cbor:"12,keyasint"` // see Offer
+	RemoteCSeq  uint32    `cbor:"13,keyasint"`
+	Expires     time.Time `cbor:"14,keyasint"`
+
+	Version     uint32 `cbor:"15,keyasint"`           // of the next document; the CSeq of the last NOTIFY
+	Owed        bool   `cbor:"16,keyasint,omitempty"` // a NOTIFY is due even without a change
+	Fingerprint string `cbor:"17,keyasint,omitempty"` // of the state that the watcher has; "" during a NOTIFY
+	Shown       view   `cbor:"18,keyasint"`
+
+	key        string
+	busy       int  // transactions in progress, which the next NOTIFY waits for
+	terminated bool // the last NOTIFY was sent
+	failures   int  // of NOTIFYs in a row
+	retryAt    time.Time
+}
+
+// The methods below, but for loadSubscription, are called with mu held.
+
+func (n *Notifier) loadSubscription(r ha.Record) error {
+	s := &subscription{key: r.Key}
+	if err := decoding.Unmarshal(r.Value, s); err != nil {
+		return fmt.Errorf("decode subscription: %w", err)
+	}
+	if _, ok := packages[s.Topic.Event]; !ok || s.OwnRoutes < 1 || s.OwnRoutes > len(s.RecordRoute) {
+		return fmt.Errorf("decode subscription: unknown event %q, or no route", s.Topic.Event)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.add(s)
+	return nil
+}
+
+// makeRoom reports whether a subscription may be added. A phone that restarts abandons its
+// subscriptions, so a watcher's duplicates give way.
+func (n *Notifier) makeRoom(s *subscription) bool {
+	var duplicates []*subscription
+	if res := n.resources[s.Topic]; res != nil {
+		for other := range res.subscriptions {
+			if other.Watcher == s.Watcher {
+				duplicates = append(duplicates, other)
+			}
+		}
+	}
+	full := func() bool {
+		return len(n.subscriptions) >= maxSubscriptions || s.Watcher.IMPI != "" && n.owned[s.Watcher.IMPI] >= maxOwned
+	}
+	if len(duplicates) >= maxDuplicates || len(duplicates) > 0 && full() {
+		n.remove(slices.MinFunc(duplicates, func(a, b *subscription) int { return a.Expires.Compare(b.Expires) }))
+	}
+	return !full()
+}
+
+func (n *Notifier) add(s *subscription) {
+	n.subscriptions[s.key] = s
+	n.owned[s.Watcher.IMPI]++
+	if n.resources[s.Topic] == nil {
+		n.resources[s.Topic] = &resource{subscriptions: map[*subscription]bool{}, reports: map[state.GroupID]report{}}
+		n.announce(s.Topic, true)
+	}
+	n.resources[s.Topic].subscriptions[s] = true
+}
+
+func (n *Notifier) remove(s *subscription) {
+	delete(n.subscriptions, s.key)
+	if n.owned[s.Watcher.IMPI]--; n.owned[s.Watcher.IMPI] == 0 {
+		delete(n.owned, s.Watcher.IMPI)
+	}
+	res := n.resources[s.Topic]
+	if delete(res.subscriptions, s); len(res.subscriptions) == 0 {
+		delete(n.resources, s.Topic)
+		n.announce(s.Topic, false)
+	}
+	n.cfg.Store.Delete(n.cfg.Group, s.key, nil)
+}
+
+func (n *Notifier) persist(s *subscription, durable func(error)) {
+	n.cfg.Store.Share(n.cfg.Group, s.key, encode(s), s.Expires.Add(recordGrace), durable)
+}
+
+// serves reports whether a subscription is still this Notifier's.
+func (n *Notifier) serves(s *subscription) bool {
+	return n.subscriptions[s.key] == s && n.ctx.Err() == nil
+}
