@@ -89,7 +89,7 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 	case state.ICSCF:
 		e.Play(icscf.New(icscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddr(g), Domain: Domain, Aliases: []string{Alias}, HSS: home}, e))
 	case state.SCSCF:
-		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, RouteAddr: func() netip.AddrPort { return c.ServiceAddr(g) }, Domain: Domain, Aliases: []string{Alias}, HSS: home, Charge: c.cdrs.charge, Do: e.Do}, e, e.Store())
+		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, RouteAddr: func() netip.AddrPort { return c.ServiceAddr(g) }, Domain: Domain, Aliases: []string{Alias}, HSS: home, Charge: c.cdrs.charge, Do: e.Do, Query: e.Query}, e, e.Store())
 		r.Load()
 		c.s[i] = r
 		e.Play(r)

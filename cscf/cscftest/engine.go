@@ -1,6 +1,7 @@
 package cscftest
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"sync"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
@@ -514,6 +516,19 @@ func (e *Engine) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, er
 func (e *Engine) Do(callID string, fn func(*transaction.Layer, error)) {
 	q := e.queues[shardOf(callID)]
 	q.whileAlive(func() { fn(q.layer, nil) })
+}
+
+// Query implements role.Env.Query.
+func (e *Engine) Query(_ context.Context, g state.GroupID, query []byte) ([]byte, error) {
+	e.c.mu.Lock()
+	to := e.c.engines[g]
+	e.c.mu.Unlock()
+	if to != nil && !to.dead.Load() && !e.dead.Load() {
+		if r, ok := to.user.(role.Responder); ok {
+			return r.Respond(query)
+		}
+	}
+	return nil, role.ErrNotServing
 }
 
 // After is time.AfterFunc.

@@ -7,25 +7,26 @@ import (
 	. "bellwether/cscf/cscftest"
 )
 
-// RFC 6665 (§4.2.1.1): the core answers a SUBSCRIBE or PUBLISH that is addressed
-// to the network with 489, and delivers it to no phone.
+// RFC 6665 (§4.2.1.1): the core answers a SUBSCRIBE or PUBLISH of a network event that it
+// does not serve with 489, and delivers it to no phone.
 func TestRequestsAddressedToTheNetwork(t *testing.T) {
 	const own, other, domain = "sip:alice@ims.test", "sip:bob@ims.test", "sip:ims.test"
 	for _, tt := range []struct {
 		name, method, uri, event string
 		status                   int
 	}{
-		{"the own registration", "SUBSCRIBE", own, "Event: reg", 489},
-		{"the registration of another user", "SUBSCRIBE", other, "Event: reg;id=1", 489},
+		{"the own configuration", "SUBSCRIBE", own, "Event: ua-profile", 489},
+		{"the registration of another user", "SUBSCRIBE", other, "Event: reg;id=1", 403},
 		{"the own mailbox", "SUBSCRIBE", own, "Event: message-summary", 489},
 		{"a mailbox by the compact header", "SUBSCRIBE", other, "o: Message-Summary", 489},
 		{"a mailbox that is no subscriber", "SUBSCRIBE", "sip:voicemail@ims.test", "Event: message-summary", 489},
 		{"the own watchers", "SUBSCRIBE", own, "Event: presence.winfo", 489},
-		{"the own presence", "SUBSCRIBE", own, "Event: presence", 489},
-		{"the own dialogs by another identity", "SUBSCRIBE", "tel:+4930111", "Event: dialog", 489},
+		{"the presence of nobody", "SUBSCRIBE", "sip:nobody@ims.test", "Event: presence", 404},
+		{"the dialogs of a barred identity", "SUBSCRIBE", "sip:bob-barred@ims.test", "Event: dialog", 404},
+		{"the own keys by another identity", "SUBSCRIBE", "tel:+4930111", "Event: kpml", 489},
 		{"a subscription to the domain", "SUBSCRIBE", domain, "Event: presence", 489},
-		{"a publication of the own presence", "PUBLISH", own, "Event: presence", 489},
-		{"a publication for another user", "PUBLISH", other, "Event: presence", 489},
+		{"a publication of the own dialogs", "PUBLISH", own, "Event: dialog", 489},
+		{"a publication for another user", "PUBLISH", other, "Event: presence", 403},
 		{"a keep-alive NOTIFY to the domain", "NOTIFY", domain, "Event: keep-alive", 489},
 		{"a keep-alive NOTIFY to the own identity", "NOTIFY", own, "Event: keep-alive", 489},
 		{"OPTIONS to the domain along the Service-Route", "OPTIONS", domain, "Accept: application/sdp", 200},
@@ -55,15 +56,15 @@ func TestSubscriptionsBetweenPhones(t *testing.T) {
 		watched.Expect(200, "NOTIFY")
 		watcher.Silent()
 	}
-	run(t, "a phone watches the presence of another user", func(t *testing.T, c *ims) {
+	run(t, "a phone watches the conference of another user", func(t *testing.T, c *ims) {
 		alice, bob := c.alice(), c.bob()
 		registered(alice, bob)
-		subscribe(alice, bob, "Event: presence")
+		subscribe(alice, bob, "Event: conference")
 	})
-	run(t, "a phone watches the dialogs of its user's other phone", func(t *testing.T, c *ims) {
+	run(t, "a phone watches the keys of its user's other phone", func(t *testing.T, c *ims) {
 		desk, mobile := c.alice(), c.NewPhone("b", "192.0.2.11:5060", "alice", "sip:alice@ims.test")
 		registered(desk, mobile)
-		subscribe(desk, mobile, "Event: dialog")
+		subscribe(desk, mobile, "Event: kpml")
 	})
 }
 

@@ -172,7 +172,7 @@ func TestNoPhoneKeepsACallOutOfTheRecords(t *testing.T) {
 		c.wantRecords(t, bobTalked)
 	})
 	threePhones(t, "the identifiers of a subscription", func(t *testing.T, c *ims, alice, bob, carol *Phone) {
-		subscribe := alice.Call("SUBSCRIBE", bob.AOR, "Event: presence")
+		subscribe := alice.Call("SUBSCRIBE", bob.AOR, "Event: conference")
 		bob.Answer(bob.Expect(0, "SUBSCRIBE"), 200)
 		alice.Expect(200, "SUBSCRIBE")
 		talk(c, alice, carol, sameCall(alice, subscribe, "INVITE", carol.AOR, 100))
@@ -202,7 +202,7 @@ func TestNoPhoneKeepsACallOutOfTheRecords(t *testing.T) {
 		c.wantRecords(t, bobTalked, carolTalked)
 	})
 	threePhones(t, "an INVITE with the To tag of a subscription", func(t *testing.T, c *ims, alice, bob, _ *Phone) {
-		subscribe := alice.Call("SUBSCRIBE", bob.AOR, "Event: presence")
+		subscribe := alice.Call("SUBSCRIBE", bob.AOR, "Event: conference")
 		bob.Answer(bob.Expect(0, "SUBSCRIBE"), 200)
 		wantRejected(alice, alice.InDialog("INVITE", subscribe, alice.Expect(200, "SUBSCRIBE")), 481)
 	})

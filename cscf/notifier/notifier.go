@@ -15,7 +15,7 @@
 //
 // Failure modes: the users of a group that does not answer keep their state for
 // groupTimeout; then they count as idle, and as open while they are assigned to the group.
-// Requests beyond the limits are answered 503.
+// Requests beyond the limits are answered 500 with Retry-After, which a proxy passes on.
 package notifier
 
 import (

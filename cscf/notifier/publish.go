@@ -52,7 +52,7 @@ func (n *Notifier) Publish(r *transaction.Request, impi string) {
 	case !matched:
 		r.Reply(412, "Conditional Request Failed", nil)
 	case !stored:
-		refuse(r, 503, "Retry-After", "30")
+		refuse(r, 500, "Retry-After", "30")
 	}
 }
 

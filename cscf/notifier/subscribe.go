@@ -64,7 +64,7 @@ func (n *Notifier) Subscribe(r *transaction.Request, o Offer) {
 	case s.Target == "":
 		r.Reply(400, "Malformed Contact", nil)
 	default:
-		if status := n.admit(r, s, lifetime); status == 503 {
+		if status := n.admit(r, s, lifetime); status == 500 {
 			refuse(r, status, "Retry-After", "30")
 		} else if status != 0 {
 			r.Reply(status, "", nil)
@@ -87,7 +87,7 @@ func (n *Notifier) admit(r *transaction.Request, s *subscription, lifetime time.
 		n.remove(old)
 	}
 	if !n.makeRoom(s) {
-		return 503
+		return 500
 	}
 	n.add(s)
 	n.startTicking()

@@ -4,17 +4,20 @@ import (
 	"slices"
 	"strings"
 
+	"bellwether/cscf/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
 // Some requests are addressed to the network although their Request-URI names a
-// user. The S-CSCF answers them. It is neither a notifier nor an event state
-// compositor, so every event package gets 489 (RFC 6665 §4.2.1.1, RFC 3903 §6).
+// user. The S-CSCF answers them. An event package that package notifier does not
+// serve gets 489 (RFC 6665 §4.2.1.1, RFC 3903 §6).
 
 // networkEvents are the event packages whose notifier is a server.
 var networkEvents = []string{
 	"reg",              // RFC 3680
+	"presence",         // RFC 3856
+	"dialog",           // RFC 4235
 	"message-summary",  // RFC 3842
 	"ua-profile",       // RFC 6080
 	"xcap-diff",        // RFC 5875
@@ -75,5 +78,7 @@ func (c *CSCF) recipients(m *sipmsg.Message, s served) []contact {
 
 // answerLocally answers a request whose method has a localStatus.
 func answerLocally(r *transaction.Request) {
-	r.ReplyStateless(localStatus(r.Message.Method()), "", nil)
+	r.ReplyStateless(localStatus(r.Message.Method()), "", func(resp *sipmsg.Message) {
+		resp.Set(sipmsg.AllowEvents, notifier.AllowEvents)
+	})
 }

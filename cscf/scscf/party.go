@@ -77,6 +77,8 @@ func (l *dialogs) indexContacts(e *dialogSet, sign int) {
 	}
 	index(e.Owner, target{e.UAS, e.Answerer})
 	index(e.Callee, target{e.UAC, e.By})
+	l.indexUsers(e, sign)
+	l.lampsChanged(e)
 }
 
 // refreshContact takes the Contact of a target refresh request (RFC 3261 §12.2.2),

@@ -82,6 +82,7 @@ func (g *registrar) put(u *user) {
 	g.take(u.IMPI)
 	delete(g.users, u.IMPI) // with its key
 	g.place(u, piece, due)
+	g.c.notifier.Changed(u.IMPI, u.Profile.Identities...)
 }
 
 // place adds the user of a piece. due is when the registrar looks at it.

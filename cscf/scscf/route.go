@@ -11,18 +11,24 @@ import (
 // bindingIn is the binding that a Path or Record-Route entry of a P-CSCF names,
 // 0 for any other entry.
 func (c *CSCF) bindingIn(route string) uint64 {
-	a, err := sipmsg.ParseNameAddr(route)
-	if err != nil {
-		return 0
-	}
-	u, err := sipmsg.ParseURI(a.URI)
-	if err != nil {
-		return 0
-	}
-	if t, ok := c.cfg.Sealer.Open(u.User); ok && t.Mode == token.Binding {
+	if t := c.tokenIn(route); t.Mode == token.Binding {
 		return t.Binding
 	}
 	return 0
+}
+
+// tokenIn is the token of a Path or Record-Route entry; zero if the entry is not ours.
+func (c *CSCF) tokenIn(route string) token.Token {
+	a, err := sipmsg.ParseNameAddr(route)
+	if err != nil {
+		return token.Token{}
+	}
+	u, err := sipmsg.ParseURI(a.URI)
+	if err != nil {
+		return token.Token{}
+	}
+	t, _ := c.cfg.Sealer.Open(u.User)
+	return t
 }
 
 // recordedBinding is the binding of the phone that sent a dialog-forming request

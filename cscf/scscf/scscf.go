@@ -49,6 +49,7 @@ import (
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/notifier"
 	"bellwether/cscf/peering"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
@@ -154,6 +155,7 @@ type CSCF struct {
 	odis       openODIs
 	accepted   map[string]bool // by acceptedKey; constant after Load
 	thirdParty thirdPartyQueue
+	notifier   *notifier.Notifier
 	counters   role.Counters
 
 	rejected, registered, started atomic.Uint64 // see Figures
@@ -180,6 +182,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c.users = newRegistrar(c)
 	c.dialogs, c.targets = newDialogs(c), newTargetSealer(core.State().Secret())
 	c.attempts = newAttempts()
+	c.notifier = newNotifier(c)
 	return c
 }
 
@@ -193,6 +196,7 @@ func (c *CSCF) Stop() {
 	c.assigned.Stop()
 	c.users.stop()
 	c.dialogs.stop()
+	c.notifier.Stop()
 }
 
 // Load takes the group's records from the store, when the worker begins to
@@ -212,6 +216,8 @@ func (c *CSCF) Load() {
 			c.accepted[r.Key] = true
 		case strings.HasPrefix(r.Key, thirdPartyPrefix):
 			err = c.thirdParty.load(r)
+		default:
+			err = c.notifier.Load(r)
 		}
 		if err != nil {
 			c.log.Error("load a record", "key", r.Key, "err", err)
@@ -219,6 +225,7 @@ func (c *CSCF) Load() {
 		return true
 	})
 	c.users.releaseRung()
+	c.notifier.Start()
 	c.assigned.Reconcile(c.cfg.Doubted, c.users.needs, c.users.lose)
 }
 

@@ -69,7 +69,7 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, half, 
 	}
 	media := c.serveMedia(r, m, caller)
 	if !media.direct() && addressedToNetwork(m) && !c.targetHasServer(m) {
-		answerLocally(r)
+		c.serveNetwork(r, m, caller, false)
 		return
 	}
 	follow, done, ok := c.follow(r, m, half, impi)
@@ -174,7 +174,8 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served) {
 	switch {
 	case r.Recovered():
 	case addressedToNetwork(m):
-		answerLocally(r)
+		sender, _ := asserted(m)
+		c.serveNetwork(r, m, sender, !c.originatedHere(m))
 		return
 	case len(s.contacts) == 0:
 		r.Reply(480, "", nil)
@@ -355,6 +356,10 @@ func (c *CSCF) inside(m *sipmsg.Message, from state.Kind, leg uint64) (hash, err
 func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	m := r.Message.Clone()
 	own, _ := c.token(m)
+	if own.Binding == notifierLeg {
+		c.inSubscription(r, from)
+		return
+	}
 	popRoute(m)
 	k, err := c.inside(m, from, own.Binding)
 	switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/cscf/notifier/document"
 	"bellwether/cscf/peering"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -140,4 +141,11 @@ func (q *thirdPartyQueue) finish(p *pendingRegister, err error) {
 	delete(q.latest, p.key())
 	q.bytes -= len(p.Request)
 	c.store.Delete(c.cfg.Group, p.key(), nil)
+	if err != nil && p.Terminate { // TS 24.229 §5.4.1.7
+		go func() {
+			if _, err := c.deregister(p.IMPI, document.Rejected); err != nil {
+				c.log.Warn("de-register after a failed third-party REGISTER", "user", p.IMPI, "err", err)
+			}
+		}()
+	}
 }

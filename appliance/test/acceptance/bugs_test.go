@@ -353,12 +353,12 @@ func TestBugClass17ManyAcceptHeaders(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug17", "UDP", "UDP", always(200))
 	lines := slices.Repeat([]string{"Accept: application/x"}, 80)
-	m, _ := p.deliver(t, text(p.caller.initial("SUBSCRIBE", p.peer, append(lines, "Event: presence")...), ""))
+	m, _ := p.deliver(t, text(p.caller.initial("SUBSCRIBE", p.peer, append(lines, "Event: conference")...), ""))
 	if n := len(slices.Collect(m.Named("Accept"))); n != 80 {
 		t.Errorf("%d came, want 80", n)
 	}
 	one := "Accept: " + strings.Repeat("application/x, ", 2000) + "text/plain"
-	p.deliver(t, text(p.caller.initial("SUBSCRIBE", p.peer, one, "Event: presence"), ""))
+	p.deliver(t, text(p.caller.initial("SUBSCRIBE", p.peer, one, "Event: conference"), ""))
 	refused(t, p.caller, text(p.caller.initial("SUBSCRIBE", p.peer, slices.Repeat(lines, 2)...), ""), 400)
 	p.survived(t)
 }

@@ -1,0 +1,33 @@
+package pcscf
+
+import (
+	"fmt"
+	"time"
+
+	"bellwether/cscf/role"
+)
+
+var _ role.Responder = (*CSCF)(nil)
+
+// Respond implements role.Responder. With "unbind ID" an S-CSCF ends the binding of a phone
+// that the network de-registers (TS 24.229 §5.2.5.2). The phone's dialogs go on.
+func (c *CSCF) Respond(query []byte) ([]byte, error) {
+	var id uint64
+	if _, err := fmt.Sscanf(string(query), "unbind %d", &id); err != nil {
+		return nil, fmt.Errorf("query a P-CSCF: %w", err)
+	}
+	durable := make(chan error, 1)
+	c.table.unbind(id, func(err error) { durable <- err })
+	return nil, <-durable
+}
+
+func (t *table) unbind(id uint64, durable func(error)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if b := t.at(id); b != nil && !b.Gone {
+		if t.end(b, time.Now()); !t.holds(b.AOR) {
+			t.c.users.Release(b.AOR)
+		}
+	}
+	t.persist(id, durable)
+}

@@ -1,0 +1,71 @@
+package scscf
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"bellwether/cscf/notifier"
+	"bellwether/cscf/notifier/document"
+)
+
+// lamps lists the calls of a subscriber as a watcher may see them. The first call of this
+// method builds the index by user, so a group without busy lamps keeps none.
+func (l *dialogs) lamps(impi string) (out []notifier.Dialog) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.byUser == nil {
+		l.byUser = make(map[string][]*dialogSet)
+		for _, e := range l.sets {
+			l.indexUsers(e, 1)
+		}
+	}
+	for _, e := range l.byUser[impi] {
+		for half, state := range e.Halves.all() {
+			if half == Originating && e.Owner == impi || half == Terminating && e.Callee == impi {
+				out = append(out, e.lamp(half, state))
+			}
+		}
+	}
+	slices.SortFunc(out, func(a, b notifier.Dialog) int { return strings.Compare(a.ID, b.ID) })
+	return out
+}
+
+// lamp describes a half of a session. Its id differs between the halves, so that the lamps
+// of two users do not tell who talks to whom.
+func (e *dialogSet) lamp(half, state string) notifier.Dialog {
+	id := hashOf(e.CallID, half+strconv.FormatUint(e.Branch, 36)).short()
+	d := notifier.Dialog{ID: strconv.FormatUint(id, 36), State: document.Early, Recipient: half == Terminating}
+	if state == Confirmed {
+		d.State = document.Confirmed
+	} else if d.Recipient && e.UAC.Public {
+		d.Remote = e.By
+	}
+	return d
+}
+
+// indexUsers adds a set to the index by user if there is one, or with -1 removes it.
+func (l *dialogs) indexUsers(e *dialogSet, sign int) {
+	if l.byUser == nil {
+		return
+	}
+	for _, impi := range [...]string{e.Owner, e.Callee} {
+		sets := slices.DeleteFunc(l.byUser[impi], func(other *dialogSet) bool { return other == e })
+		if sign > 0 && impi != "" {
+			sets = append(sets, e)
+		}
+		if l.byUser[impi] = sets; len(sets) == 0 {
+			delete(l.byUser, impi)
+		}
+	}
+}
+
+// lampsChanged tells the notifier of a change of a set, and drops an index that nobody needs.
+func (l *dialogs) lampsChanged(e *dialogSet) {
+	if l.byUser == nil || !l.c.notifier.Watched() {
+		l.byUser = nil
+		return
+	}
+	l.c.notifier.Changed(e.Owner)
+	l.c.notifier.Changed(e.Callee)
+}
