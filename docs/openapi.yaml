@@ -22,6 +22,7 @@ tags:
   - name: access
   - name: node
   - name: web calls
+  - name: filter criteria
   - name: voicemail
   - name: ring
 paths:
@@ -480,6 +481,169 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/History'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/ifc:
+    delete:
+      operationId: removeIFC
+      summary: Remove criteria or a shared set
+      description: Takes one of priority, use_set and everything.
+      tags: [filter criteria]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              everything: true
+              owner:
+                kind: user
+                name: alice
+            schema:
+              $ref: '#/components/schemas/IFCRemoval'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/IFCChange'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    get:
+      operationId: listIFCs
+      summary: List filter criteria
+      description: 'With an owner: the criteria that apply to it, in the order of evaluation. Without: a page of all.'
+      tags: [filter criteria]
+      x-role: viewer
+      parameters:
+        - name: kind
+          in: query
+          description: The kind of owner.
+          schema: {enum: [all, user, set, psi], type: string}
+          example: all
+        - name: name
+          in: query
+          description: The user, the number of the set, or the PSI.
+          schema: {type: string}
+          example: alice
+        - name: after
+          in: query
+          description: The value of next in the previous page.
+          schema: {type: string}
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/IFCList'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      operationId: addIFC
+      summary: Add a criterion or a shared set
+      description: All conditions must hold. The word not at the start of one negates it.
+      tags: [filter criteria]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              cases: orig
+              methods: INVITE
+              owner:
+                kind: user
+                name: alice
+              server: sip:192.0.2.7
+            schema:
+              $ref: '#/components/schemas/NewIFC'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/IFCChange'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/ifc/check:
+    post:
+      operationId: checkIFC
+      summary: Evaluate criteria for a SIP request
+      tags: [filter criteria]
+      x-role: viewer
+      requestBody:
+        content:
+          application/json:
+            example:
+              owner:
+                kind: all
+              request: SU5WSVRFIHNpcDpib2JAZXhhbXBsZS5vcmc=
+            schema:
+              $ref: '#/components/schemas/IFCQuery'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/IFCCheck'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/ifc/xml:
+    get:
+      operationId: exportIFC
+      summary: Get an owner's criteria as XML
+      tags: [filter criteria]
+      x-role: viewer
+      parameters:
+        - name: kind
+          in: query
+          description: The kind of owner.
+          required: true
+          schema: {enum: [all, user, set, psi], type: string}
+          example: all
+        - name: name
+          in: query
+          description: The user, the number of the set, or the PSI.
+          schema: {type: string}
+          example: alice
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/IFCExport'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    put:
+      operationId: importIFC
+      summary: Replace criteria with those of an XML file
+      description: Without an owner, the file is an IMSSubscription, which also replaces the identities.
+      tags: [filter criteria]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              file: PFNlcnZpY2VQcm9maWxlLz4=
+              owner:
+                kind: set
+                name: "1"
+            schema:
+              $ref: '#/components/schemas/IFCImport'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/IFCChange'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -1108,6 +1272,33 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/User'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/user/deregister:
+    post:
+      operationId: deregisterUser
+      summary: End all registrations of a subscriber
+      tags: [calls]
+      x-role: operator
+      parameters:
+        - name: identity
+          in: query
+          description: A public or private identity.
+          required: true
+          schema: {type: string}
+          example: sip:alice@example.org
+        - name: reregister
+          in: query
+          description: Ask the phones to register again.
+          schema: {default: false, type: boolean}
+          example: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Deregistration'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -2022,6 +2213,17 @@ components:
           description: The same with SHA-256.
           type: string
       type: object
+    Deregistration:
+      properties:
+        contacts:
+          format: int64
+          type: integer
+        impi:
+          type: string
+      required:
+        - impi
+        - contacts
+      type: object
     Effects:
       properties:
         addresses_moved:
@@ -2270,6 +2472,225 @@ components:
       required:
         - samples
       type: object
+    IFC:
+      properties:
+        default_handling:
+          type: string
+        include_register_request:
+          type: boolean
+        include_register_response:
+          type: boolean
+        owner:
+          $ref: '#/components/schemas/IFCOwner'
+        priority:
+          format: int64
+          type: integer
+        server:
+          type: string
+        service_info:
+          type: string
+        trigger:
+          type: string
+        while:
+          type: string
+      required:
+        - owner
+        - priority
+        - trigger
+        - server
+        - default_handling
+      type: object
+    IFCChange:
+      properties:
+        criteria:
+          items:
+            $ref: '#/components/schemas/IFC'
+          type: array
+        text:
+          type: string
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - text
+      type: object
+    IFCCheck:
+      properties:
+        case:
+          type: string
+        request:
+          type: string
+        results:
+          items:
+            $ref: '#/components/schemas/IFCResult'
+          nullable: true
+          type: array
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - request
+        - case
+        - results
+      type: object
+    IFCExport:
+      properties:
+        xml:
+          type: string
+      required:
+        - xml
+      type: object
+    IFCFinding:
+      properties:
+        condition:
+          type: string
+        holds:
+          type: boolean
+        value:
+          type: string
+      required:
+        - condition
+        - holds
+        - value
+      type: object
+    IFCImport:
+      additionalProperties: false
+      properties:
+        dry_run:
+          type: boolean
+        file:
+          format: byte
+          nullable: true
+          type: string
+        force:
+          description: Removes the identities that the file lacks.
+          type: boolean
+        owner:
+          $ref: '#/components/schemas/IFCOwnerInput'
+      type: object
+    IFCList:
+      properties:
+        criteria:
+          items:
+            $ref: '#/components/schemas/IFC'
+          nullable: true
+          type: array
+        next:
+          description: The value of after for the next page. Absent on the last page.
+          type: string
+        profiles:
+          items:
+            $ref: '#/components/schemas/IFCProfile'
+          nullable: true
+          type: array
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - criteria
+        - profiles
+      type: object
+    IFCOwner:
+      properties:
+        kind:
+          description: 'One of: user, all, set, psi.'
+          type: string
+        name:
+          type: string
+      required:
+        - kind
+      type: object
+    IFCOwnerInput:
+      additionalProperties: false
+      properties:
+        kind:
+          description: 'One of: user, all, set, psi.'
+          type: string
+        name:
+          type: string
+      type: object
+    IFCProfile:
+      properties:
+        identities:
+          items:
+            type: string
+          type: array
+        owner:
+          $ref: '#/components/schemas/IFCOwner'
+        shared_sets:
+          items:
+            format: int64
+            type: integer
+          type: array
+      required:
+        - owner
+      type: object
+    IFCQuery:
+      additionalProperties: false
+      properties:
+        case:
+          type: string
+        owner:
+          $ref: '#/components/schemas/IFCOwnerInput'
+        registration:
+          type: string
+        request:
+          format: byte
+          nullable: true
+          type: string
+      type: object
+    IFCRemoval:
+      additionalProperties: false
+      properties:
+        everything:
+          type: boolean
+        owner:
+          $ref: '#/components/schemas/IFCOwnerInput'
+        priority:
+          format: int64
+          type: integer
+        use_set:
+          format: int64
+          type: integer
+      type: object
+    IFCResult:
+      properties:
+        default_handling:
+          type: string
+        findings:
+          items:
+            $ref: '#/components/schemas/IFCFinding'
+          type: array
+        include_register_request:
+          type: boolean
+        include_register_response:
+          type: boolean
+        matches:
+          type: boolean
+        owner:
+          $ref: '#/components/schemas/IFCOwner'
+        priority:
+          format: int64
+          type: integer
+        server:
+          type: string
+        service_info:
+          type: string
+        trigger:
+          type: string
+        while:
+          type: string
+      required:
+        - owner
+        - priority
+        - trigger
+        - server
+        - default_handling
+        - matches
+      type: object
     Identity:
       properties:
         barred:
@@ -2502,6 +2923,61 @@ components:
           description: The duration. By default the ban lasts until it is removed.
           format: int64
           type: integer
+      type: object
+    NewIFC:
+      additionalProperties: false
+      properties:
+        cases:
+          description: 'Alternatives, separated by commas, of: orig, term, orig-registered, term-registered, term-unregistered, orig-unregistered, orig-cdiv.'
+          type: string
+        default_handling:
+          type: string
+        headers:
+          description: Each NAME or NAME:REGEXP.
+          items:
+            type: string
+          type: array
+        include_register_request:
+          type: boolean
+        include_register_response:
+          type: boolean
+        methods:
+          description: Alternatives, separated by commas.
+          type: string
+        owner:
+          $ref: '#/components/schemas/IFCOwnerInput'
+        priority:
+          description: 'The lowest comes first. Absent: after the last.'
+          format: int64
+          type: integer
+        registrations:
+          description: 'Alternatives, separated by commas, of: initial, refresh, deregister.'
+          type: string
+        replace:
+          type: boolean
+        sdp:
+          description: Each TYPE or TYPE=REGEXP.
+          items:
+            type: string
+          type: array
+        server:
+          type: string
+        service_info:
+          type: string
+        trust:
+          description: Adds the server's addresses to the setting sip.trusted_peers.
+          type: boolean
+        uris:
+          description: Regular expressions.
+          items:
+            type: string
+          type: array
+        use_set:
+          description: Adds this shared set instead of a criterion.
+          format: int64
+          type: integer
+        while:
+          type: string
       type: object
     NewSubscriber:
       additionalProperties: false

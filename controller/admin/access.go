@@ -46,6 +46,14 @@ var needs = map[string]api.Role{
 
 	"DELETE " + api.PathWebCall: api.Operator,
 
+	"GET " + api.PathIFC:         api.Viewer,
+	"GET " + api.PathIFCXML:      api.Viewer,
+	"POST " + api.PathIFCCheck:   api.Viewer,
+	"POST " + api.PathDeregister: api.Operator,
+	"POST " + api.PathIFC:        api.Administrator,
+	"DELETE " + api.PathIFC:      api.Administrator,
+	"PUT " + api.PathIFCXML:      api.Administrator,
+
 	"GET " + api.PathMailbox:         api.Viewer,
 	"GET " + api.PathAttendant:       api.Viewer,
 	"GET " + api.PathVoiceMessage:    api.Operator, // as a trace

@@ -90,6 +90,10 @@ type Source interface {
 	RemoveAgentGroup(ctx context.Context, name string) error
 	// Media returns the result of a call of api.MediaSource, to be encoded as JSON.
 	Media(ctx context.Context, q api.MediaQuery) (any, error)
+	// FilterCriteria returns the filter criteria, for one request.
+	FilterCriteria() api.IFCSource
+	// Deregister is that of api.Client.
+	Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error)
 
 	// Plan computes what a change would do, and does nothing.
 	Plan(ctx context.Context, r api.PlanRequest) (api.Plan, error)

@@ -129,6 +129,14 @@ func Handler(src Source) http.Handler {
 	h.routeWebCalls()
 	h.routeMedia()
 	h.routeRing()
+	h.routeIFCs()
+	h.answer("POST "+api.PathDeregister, named("identity", func(r *http.Request, identity string) (any, error) {
+		reregister, err := boolean(r, "reregister")
+		if err != nil {
+			return nil, err
+		}
+		return src.Deregister(r.Context(), identity, reregister)
+	}))
 	h.get(api.PathFailures, paged(h.failures))
 	h.get(api.PathTrace, h.trace)
 	h.get(api.PathProfile, h.profile)
@@ -242,9 +250,14 @@ func (h *handler) endTrial(r *http.Request, name string, confirm bool) (any, err
 
 // received passes a body that holds one T.
 func received[T any](f func(*http.Request, T) (any, error)) func(*http.Request) (any, error) {
+	return receivedUpTo(maxBody, f)
+}
+
+// receivedUpTo is received for a body of at most limit bytes.
+func receivedUpTo[T any](limit int64, f func(*http.Request, T) (any, error)) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		var v T
-		dec := decoder(r, maxBody)
+		dec := decoder(r, limit)
 		if err := dec.Decode(&v); err != nil {
 			return nil, malformed(err)
 		}

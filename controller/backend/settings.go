@@ -24,6 +24,7 @@ var settings = []api.Setting{
 	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
+	{Name: state.TrustedPeersSetting, Value: "", Text: "Addresses and prefixes of application servers and other SIP peers, which may act as any user; empty: none"},
 }
 
 // routing is the setting of how workers of a kind send.
@@ -77,6 +78,11 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == c.Name })
 	if i < 0 {
 		return api.Setting{}, api.Errorf(api.NotFound, "there is no setting %q", c.Name).Advise("list them with 'bellwether settings list'; other keys are in each node's configuration file")
+	}
+	if c.Name == state.TrustedPeersSetting {
+		if _, err := state.ParsePeers(c.Value); err != nil {
+			return api.Setting{}, api.Errorf(api.Invalid, "setting %s: %v", c.Name, err)
+		}
 	}
 	// Whoever asked may be gone before it is done.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*hub.ProposeTimeout)

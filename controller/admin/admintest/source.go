@@ -19,6 +19,7 @@ import (
 
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 )
 
 // Source is an admin.Source. The zero value is an empty cluster.
@@ -43,6 +44,7 @@ type Source struct {
 	Groups     []api.AgentGroup // ordered by name; changes with PutAgentGroup and RemoveAgentGroup
 
 	MediaServer api.MediaSource // nil: there is no voicemail worker
+	profiles    *state.State    // of FilterCriteria
 
 	SilentWorkers int
 	Steps         []api.PlanProgress // of a plan that is carried out

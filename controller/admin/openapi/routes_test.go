@@ -76,6 +76,12 @@ func sortBy(columns []string) param {
 	return oneOf("sort", "The column to sort by. A leading - reverses the order.", false, values...)
 }
 
+func ownerKind(isRequired bool) param {
+	return oneOf("kind", "The kind of owner.", isRequired, api.IFCOfAll, api.IFCOfUser, api.IFCOfSet, api.IFCOfPSI)
+}
+
+var ownerName = optional("name", "The user, the number of the set, or the PSI.", "alice")
+
 func sections() []section {
 	var (
 		page    = limit(api.PageDefault, api.MaxPage)
@@ -120,6 +126,8 @@ func sections() []section {
 	}}, {"calls", []route{
 		{id: "listUsers", method: "GET", path: api.PathUsers, summary: "List the registered users", description: short,
 			params: []param{match, worker, sortBy(api.UserColumns), after, before, page}, response: api.UserPage{}},
+		{id: "deregisterUser", method: "POST", path: api.PathDeregister, summary: "End all registrations of a subscriber",
+			params: []param{required("identity", "A public or private identity.", "sip:alice@example.org"), flagged("reregister", "Ask the phones to register again.")}, response: api.Deregistration{}},
 		{id: "getUser", method: "GET", path: api.PathUser, summary: "Get a registered user with its contacts",
 			params: []param{required("identity", "A public identity.", "sip:alice@example.org")}, response: api.User{}},
 		{id: "listCalls", method: "GET", path: api.PathCalls, summary: "List the calls in progress", description: short,
@@ -205,6 +213,18 @@ func sections() []section {
 		{id: "putAgentGroup", method: "PUT", path: api.PathAgentGroup, summary: "Add or replace an agent group", description: "A field that is left out has its default.",
 			params: []param{replace}, request: api.AgentGroup{}, example: `{"name":"sales","agents":["sip:1001@example.org"]}`, response: empty{}},
 		{id: "deleteAgentGroup", method: "DELETE", path: api.PathAgentGroup, summary: "Remove an agent group", params: []param{group}, response: empty{}},
+	}}, {"filter criteria", []route{
+		{id: "listIFCs", method: "GET", path: api.PathIFC, summary: "List filter criteria", description: "With an owner: the criteria that apply to it, in the order of evaluation. Without: a page of all.",
+			params: []param{ownerKind(false), ownerName, after}, response: api.IFCList{}},
+		{id: "addIFC", method: "POST", path: api.PathIFC, summary: "Add a criterion or a shared set", description: "All conditions must hold. The word not at the start of one negates it.",
+			request: api.NewIFC{}, example: `{"owner":{"kind":"user","name":"alice"},"server":"sip:192.0.2.7","methods":"INVITE","cases":"orig"}`, response: api.IFCChange{}},
+		{id: "removeIFC", method: "DELETE", path: api.PathIFC, summary: "Remove criteria or a shared set", description: "Takes one of priority, use_set and everything.",
+			request: api.IFCRemoval{}, example: `{"owner":{"kind":"user","name":"alice"},"everything":true}`, response: api.IFCChange{}},
+		{id: "exportIFC", method: "GET", path: api.PathIFCXML, summary: "Get an owner's criteria as XML", params: []param{ownerKind(true), ownerName}, response: api.IFCExport{}},
+		{id: "importIFC", method: "PUT", path: api.PathIFCXML, summary: "Replace criteria with those of an XML file", description: "Without an owner, the file is an IMSSubscription, which also replaces the identities.",
+			request: api.IFCImport{}, example: `{"owner":{"kind":"set","name":"1"},"file":"PFNlcnZpY2VQcm9maWxlLz4="}`, response: api.IFCChange{}},
+		{id: "checkIFC", method: "POST", path: api.PathIFCCheck, summary: "Evaluate criteria for a SIP request",
+			request: api.IFCQuery{}, example: `{"owner":{"kind":"all"},"request":"SU5WSVRFIHNpcDpib2JAZXhhbXBsZS5vcmc="}`, response: api.IFCCheck{}},
 	}}, {"voicemail", []route{
 		{id: "getMailbox", method: "GET", path: api.PathMailbox, summary: "Get a mailbox with the list of its messages", params: []param{user}, response: api.Mailbox{}},
 		{id: "putMailbox", method: "PUT", path: api.PathMailbox, summary: "Create or change a mailbox", description: "A field that is left out keeps its value.",

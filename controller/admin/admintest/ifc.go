@@ -1,0 +1,72 @@
+package admintest
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/controller/profiles"
+	"bellwether/controller/state"
+	"bellwether/cscf/home"
+)
+
+// FilterCriteria is the real implementation, on a state of its own with the subscribers
+// alice@example.org (also tel:+15550100) and bob@example.org. DNS has
+// as.example.org at 192.0.2.9, and an SRV record for it under pool.example.org.
+func (s *Source) FilterCriteria() api.IFCSource {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.profiles == nil {
+		s.profiles, _ = state.New().Apply(1, []state.Command{{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{
+			{IMPI: "alice@example.org", Identities: []state.Identity{{URI: "sip:alice@example.org"}, {URI: "tel:+15550100"}}},
+			{IMPI: "bob@example.org", Identities: []state.Identity{{URI: "sip:bob@example.org"}}},
+		}}}})
+	}
+	return &profiles.Admin{
+		State: s.profiles, Home: home.Network{Domain: "example.org"}, Propose: s.propose,
+		Record: func(context.Context, string, string, string) {},
+		Identity: func(name string) (string, error) {
+			if strings.Contains(name, ":") {
+				return name, nil
+			}
+			return "sip:" + api.QualifiedIMPI(name, "example.org"), nil
+		},
+		SetPeers: func(ctx context.Context, _, peers string) error {
+			return s.propose(ctx, state.Command{Set: &state.Set{Name: state.TrustedPeersSetting, Value: peers}})
+		},
+		DNS: dns{},
+	}
+}
+
+type dns struct{}
+
+func (dns) LookupSRV(_ context.Context, _, _, name string) (string, []*net.SRV, error) {
+	if name != "pool.example.org" {
+		return "", nil, errors.New("no such host")
+	}
+	return name, []*net.SRV{{Target: "as.example.org", Port: 5060}}, nil
+}
+
+func (dns) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
+	if host != "as.example.org" {
+		return nil, errors.New("no such host")
+	}
+	return []netip.Addr{netip.MustParseAddr("192.0.2.9")}, nil
+}
+
+func (s *Source) propose(_ context.Context, cmd state.Command) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var results []state.Result
+	s.profiles, results = s.profiles.Apply(s.profiles.Index()+1, []state.Command{cmd})
+	return results[0].Check()
+}
+
+// Deregister counts the contacts of a user in Registered, and removes none.
+func (s *Source) Deregister(ctx context.Context, identity string, _ bool) (api.Deregistration, error) {
+	u, err := s.User(ctx, identity)
+	return api.Deregistration{IMPI: u.IMPI, Contacts: len(u.Contacts)}, err
+}

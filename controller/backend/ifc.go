@@ -1,0 +1,24 @@
+package backend
+
+import (
+	"context"
+	"net"
+
+	"bellwether/controller/api"
+	"bellwether/controller/profiles"
+	"bellwether/controller/state"
+)
+
+// FilterCriteria returns the criteria of the current state, for one request.
+func (s *Backend) FilterCriteria() api.IFCSource {
+	st := s.cfg.Controller.State()
+	return &profiles.Admin{
+		State: st, Home: s.home(), Propose: s.Propose, Record: s.Record,
+		Identity: func(name string) (string, error) { return resolveIdentity(st, s.home(), name) },
+		SetPeers: func(ctx context.Context, old, peers string) error {
+			_, err := s.Set(ctx, state.TrustedPeersSetting, peers, &old, 0)
+			return err
+		},
+		DNS: net.DefaultResolver,
+	}
+}
