@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/api"
 	callpages "bellwether/tui/calls"
 	"bellwether/tui/cluster"
+	"bellwether/tui/criteria"
 	"bellwether/tui/journal"
 	"bellwether/tui/people"
 	"bellwether/tui/policy"
@@ -101,6 +102,7 @@ func commands(c *view.Context) []view.Command {
 	}
 	subscribers, settings, bans := view.Go{Page: "subscribers"}, view.Go{Page: "settings"}, view.Open{Screen: policy.NewBans()}
 	agentGroups := view.Open{Screen: webcalls.New(ladder).AtGroups()}
+	ifcs := view.Open{Screen: criteria.New(api.IFCOwner{})}
 	out := []view.Command{
 		{Words: "status", Also: "overview", Ask: view.Go{Page: "overview"}},
 		{Words: "find", Takes: "USER", Does: "Find a user: the registration, or why there is none", With: user, Find: registered},
@@ -139,6 +141,12 @@ func commands(c *view.Context) []view.Command {
 		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
 		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},
 		{Words: "webcall group remove", Takes: "NAME", Role: api.Administrator, Ask: agentGroups, With: webcalls.RemoveGroup, Find: agentGroupNames},
+		{Words: "user deregister", Takes: "USER", Role: api.Operator, With: people.Deregister, Find: registered},
+		{Words: "ifc list", Ask: ifcs},
+		{Words: "ifc show", Takes: "PRIORITY", Ask: ifcs, With: searched(ifcs)},
+		{Words: "ifc add", Role: api.Administrator, Ask: pressed(ifcs, "a")("")},
+		{Words: "ifc remove", Takes: "PRIORITY", Role: api.Administrator, Ask: ifcs, With: searched(ifcs)},
+		{Words: "ifc check", Ask: pressed(ifcs, "c")("")},
 		{Words: "settings list", Ask: settings},
 		{Words: "settings set", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 		{Words: "cluster method", Takes: "KIND", Ask: settings, With: searched(settings), Find: kinds},
@@ -147,6 +155,8 @@ func commands(c *view.Context) []view.Command {
 	}
 	if c.NoFiles == "" {
 		out = append(out, view.Command{Words: "subscriber import", Takes: "FILE.csv", Role: api.Administrator, Ask: pressed(subscribers, "i")(""), With: pressed(subscribers, "i")})
+		out = append(out, view.Command{Words: "ifc import", Takes: "FILE", Role: api.Administrator, Ask: pressed(ifcs, "i")(""), With: pressed(ifcs, "i")},
+			view.Command{Words: "ifc export", Ask: pressed(ifcs, "x")("")})
 	}
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})

@@ -156,6 +156,10 @@ func (p palette) offers(c *view.Context) []offer {
 			add(r, []offer{shell(c, k, r.shell())})
 		}
 	}
+	// "check" means that command, although "ifc check" has a screen.
+	if i := slices.IndexFunc(out, func(o offer) bool { return o.text == strings.Join(typed, " ") }); i > 0 {
+		out = slices.Concat(out[i:i+1], out[:i], out[i+1:])
+	}
 	return out
 }
 

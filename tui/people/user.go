@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/tui/criteria"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
 	"bellwether/tui/voicemail"
@@ -132,6 +133,8 @@ func (s User) Keys(c *view.Context) []view.Key {
 			return s, []view.Ask{s.ladder(api.TraceQuery{User: identity})}
 		}},
 		voicemail.Key(c, s, identity),
+		criteria.Key(s, identity),
+		deregisterKey(s, s.is.user.Identity, false), deregisterKey(s, s.is.user.Identity, true),
 	}, s.table().Keys(items, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 

@@ -92,6 +92,7 @@ func (s Users) Keys(c *view.Context) []view.Key {
 			return s, []view.Ask{view.Open{Screen: newWorkers(s.ladder), Modal: true}}
 		}})
 	}
+	keys = append(keys, deregisterKey(s, r.Identity, false), deregisterKey(s, r.Identity, true))
 	return append(keys, s.listKeys(c)...)
 }
 
