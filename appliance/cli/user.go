@@ -25,7 +25,7 @@ func (a *app) users() *cobra.Command {
 	users.Flags().StringVar(&q.Match, "match", "", "only users with this `TEXT` in the IMPI or an identity")
 	users.Flags().StringVar(&q.Worker, "worker", "", "only users assigned to or served by this `WORKER`")
 	sorted(users, &q.Sort, api.UserColumns)
-	return plural(group("user", "List and show registered users", []string{"registration"}, a.userShow()), "users", users)
+	return plural(group("user", "List, show and de-register users", []string{"registration"}, a.userShow(), a.userDeregister()), "users", users)
 }
 
 func (a *app) printUsers(all []api.Registration) error {
