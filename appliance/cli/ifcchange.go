@@ -31,7 +31,7 @@ func (a *app) ifcAdd() *cobra.Command {
 		Example: "  bellwether ifc add --user alice --method INVITE --case orig \\\n    --server sip:192.0.2.7 --trust\n" +
 			"  bellwether ifc add --set 1 --method MESSAGE --header 'not Privacy: id' \\\n    --server sip:sms.example.org\n" +
 			"  bellwether ifc add --all --use-set 1\n" +
-			"  bellwether ifc add --psi '8![0-9]{2}!' --server sip:192.0.2.8",
+			"  bellwether ifc add --psi '8!\\d{2}!' --server sip:192.0.2.8",
 		SuggestFor: []string{"set", "edit", "create"},
 	}
 	ifcCommand[api.IFCChange]{print: a.printIFCChange, query: func(ctx context.Context, c *api.Client, owner api.IFCOwner, _ []string) (api.IFCChange, error) {
