@@ -30,6 +30,9 @@ type change struct {
 
 	profiles, shared, psis table[*Profile]
 	wildcards              table[wildcard]
+
+	externals     table[uint64]
+	remoteServers table[*RemoteServer]
 }
 
 func (s *State) change() *change {
@@ -39,6 +42,7 @@ func (s *State) change() *change {
 		identities: open(s.identities), bans: open(s.bans),
 		holders: open(s.holders), audit: open(s.audit), acks: open(s.acks), recent: open(s.recent),
 		profiles: open(s.profiles), shared: open(s.shared), psis: open(s.psis), wildcards: open(s.wildcards),
+		externals: open(s.externals), remoteServers: open(s.remoteServers),
 	}
 	for i := range c.assignments {
 		c.assignments[i] = open(s.assignments[i])
@@ -53,6 +57,7 @@ func (c *change) commit() *State {
 	s.bans, s.recent = c.bans.fixed(), c.recent.fixed()
 	s.holders, s.audit, s.acks = c.holders.fixed(), c.audit.fixed(), c.acks.fixed()
 	s.profiles, s.shared, s.psis, s.wildcards = c.profiles.fixed(), c.shared.fixed(), c.psis.fixed(), c.wildcards.fixed()
+	s.externals, s.remoteServers = c.externals.fixed(), c.remoteServers.fixed()
 	for i := range c.assignments {
 		s.assignments[i] = c.assignments[i].fixed()
 	}
@@ -174,6 +179,12 @@ func (c *change) run(cmd *Command) Result {
 		r = c.ackAlarm(cmd.AckAlarm)
 	case cmd.PutProfile != nil:
 		r = c.putProfile(cmd.PutProfile)
+	case cmd.PutExternal != nil:
+		r = c.putExternal(cmd.PutExternal)
+	case cmd.RemoveExternal != nil:
+		r = c.removeExternal(cmd.RemoveExternal)
+	case cmd.PutRemoteServer != nil:
+		r = c.putRemoteServer(*cmd.PutRemoteServer)
 	}
 	r.Index = c.s.index
 	return r
@@ -403,6 +414,9 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 			return refused(Conflict, "subscriber %s is given twice", sub.IMPI)
 		}
 		replaced[sub.IMPI] = true
+		if err := c.checkLocal(sub.IMPI); err != nil && !sub.hasSecrets() {
+			return Result{Err: err}
+		}
 		if _, ok := c.subscribers.get(sub.IMPI); !ok {
 			if _, ok := c.profiles.get(sub.IMPI); ok {
 				return refused(Conflict, "%s is the private identity of PSIs; choose another IMPI", sub.IMPI)
@@ -446,6 +460,7 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 	}
 	for i := range subs {
 		c.dropSubscriber(subs[i].IMPI)
+		c.externals.remove(subs[i].IMPI)
 	}
 	for i := range subs {
 		c.addSubscriber(subs[i])
@@ -481,6 +496,7 @@ func (c *change) removeSubscriber(impi string) Result {
 	}
 	c.dropSubscriber(impi)
 	c.storeProfile(&Profile{Name: impi})
+	c.externals.remove(impi)
 	c.endAssignment(SCSCF, impi)
 	for _, id := range sub.Identities {
 		c.endAssignment(PCSCF, id.URI)

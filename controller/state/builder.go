@@ -47,6 +47,10 @@ func (b *builder) add(raw []byte) error {
 		err = b.subscriber(*r.Subscriber)
 	case r.Profile != nil:
 		err = b.profile(r.Profile)
+	case r.External != nil:
+		err = b.external(r.External)
+	case r.Remote != nil:
+		err = b.remoteServer(r.Remote)
 	case r.Ban != nil:
 		if err = r.Ban.validate(); err == nil {
 			b.c.bans.put(banKey(r.Ban.Prefix), *r.Ban)

@@ -18,7 +18,7 @@ import (
 //   - 1: everything up to bans and AKA.
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
-//   - 3: the cluster's schema, hashes for the short digest user name, and profiles.
+//   - 3: the cluster's schema, hashes for the short digest user name, profiles, and Cx.
 const Version = 3
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -73,6 +73,10 @@ type Command struct {
 
 	RaiseSchema *RaiseSchema `cbor:"schema,omitempty"`
 	PutProfile  *PutProfile  `cbor:"profile,omitempty"`
+
+	PutExternal     *PutExternal    `cbor:"ext,omitempty"`
+	RemoveExternal  *RemoveExternal `cbor:"rmext,omitempty"`
+	PutRemoteServer *RemoteServer   `cbor:"remote,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -203,6 +207,8 @@ func (c *Command) op() string {
 		{"unserve", c.Unserve != nil}, {"move address", c.MoveAddress != nil}, {"set mode", c.SetMode != nil},
 		{"remove node", c.RemoveNode != nil}, {"put audit", c.PutAudit != nil}, {"acknowledge alarm", c.AckAlarm != nil},
 		{"raise schema", c.RaiseSchema != nil}, {"put profile", c.PutProfile != nil},
+		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
+		{"put remote server", c.PutRemoteServer != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -285,6 +291,12 @@ func (c *Command) Validate() error {
 		return c.RaiseSchema.validate()
 	case c.PutProfile != nil:
 		return c.PutProfile.validate()
+	case c.PutExternal != nil:
+		return c.PutExternal.validate()
+	case c.RemoveExternal != nil:
+		return checkText("IMPI", c.RemoveExternal.IMPI, maxName)
+	case c.PutRemoteServer != nil:
+		return c.PutRemoteServer.validate()
 	default:
 		return c.Set.validate()
 	}

@@ -119,6 +119,9 @@ func (c *change) profileTable(shared bool) *table[*Profile] {
 }
 
 func (c *change) putProfile(put *PutProfile) Result {
+	if err := c.checkLocal(put.Profile.Name); err != nil && !put.Profile.Shared {
+		return Result{Err: err}
+	}
 	if err := c.checkProfile(put); err != nil {
 		return Result{Err: err}
 	}

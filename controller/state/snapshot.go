@@ -24,20 +24,22 @@ var ErrSnapshot = errors.New("bad snapshot")
 
 // record is one piece of a snapshot. Exactly one field is set.
 type record struct {
-	Head        *head         `cbor:"head,omitempty"`
-	Setting     *Set          `cbor:"set,omitempty"`
-	Node        *Node         `cbor:"node,omitempty"`
-	Worker      *Worker       `cbor:"worker,omitempty"`
-	Group       *Group        `cbor:"group,omitempty"`
-	Subscriber  *Subscriber   `cbor:"sub,omitempty"`
-	Profile     *Profile      `cbor:"profile,omitempty"`
-	Ban         *Ban          `cbor:"ban,omitempty"`
-	Address     *address      `cbor:"addr,omitempty"`
-	Audit       *AuditEntry   `cbor:"audit,omitempty"`
-	Ack         *AckAlarm     `cbor:"ack,omitempty"`
-	Assignments *assignments  `cbor:"asg,omitempty"`
-	Requests    *requestTable `cbor:"req,omitempty"`
-	End         *end          `cbor:"end,omitempty"`
+	Head        *head           `cbor:"head,omitempty"`
+	Setting     *Set            `cbor:"set,omitempty"`
+	Node        *Node           `cbor:"node,omitempty"`
+	Worker      *Worker         `cbor:"worker,omitempty"`
+	Group       *Group          `cbor:"group,omitempty"`
+	Subscriber  *Subscriber     `cbor:"sub,omitempty"`
+	Profile     *Profile        `cbor:"profile,omitempty"`
+	External    *externalRecord `cbor:"ext,omitempty"`
+	Remote      *RemoteServer   `cbor:"remote,omitempty"`
+	Ban         *Ban            `cbor:"ban,omitempty"`
+	Address     *address        `cbor:"addr,omitempty"`
+	Audit       *AuditEntry     `cbor:"audit,omitempty"`
+	Ack         *AckAlarm       `cbor:"ack,omitempty"`
+	Assignments *assignments    `cbor:"asg,omitempty"`
+	Requests    *requestTable   `cbor:"req,omitempty"`
+	End         *end            `cbor:"end,omitempty"`
 }
 
 type head struct {
@@ -108,6 +110,12 @@ func (s *State) records() iter.Seq[record] {
 		}
 		for v := range s.Profiles() {
 			ok = ok && emit(record{Profile: v})
+		}
+		for impi, revision := range s.Externals() {
+			ok = ok && emit(record{External: &externalRecord{impi, revision}})
+		}
+		for v := range s.remoteServers.values() {
+			ok = ok && emit(record{Remote: v})
 		}
 		for v := range s.Bans() {
 			ok = ok && emit(record{Ban: &v})

@@ -38,6 +38,9 @@ type State struct {
 	wildcards        tree[wildcard]
 	profileBytes     int // of all XML
 
+	externals     tree[uint64]        // revisions by IMPI
+	remoteServers tree[*RemoteServer] // by IMPI
+
 	// Results of recent requests, in two generations: when recent is full it
 	// becomes older, so at least the last maxRequests are remembered.
 	recent, older tree[Result]

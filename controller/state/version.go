@@ -22,6 +22,8 @@ func (c *Command) Since() int {
 		return ShortNameVersion
 	case c.PutProfile != nil:
 		return ProfileVersion
+	case c.PutExternal != nil, c.RemoveExternal != nil, c.PutRemoteServer != nil:
+		return CxVersion
 	case c.PutWorker != nil:
 		return kindSince(c.PutWorker.Kind)
 	case c.Assign != nil:
