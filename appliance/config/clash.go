@@ -24,8 +24,9 @@ func (r *reader) clashes(c *Config) {
 		{"tls.certificate", c.Secured(c.SIP.Address)},
 		{"metrics.listen", c.Metrics.Listen},
 		{"console.listen", c.Console.Listen},
+		{"diameter.listen", c.Diameter.Listen},
 	}
-	example := map[string]string{"console.listen": "2222", "metrics.listen": "9091"}
+	example := map[string]string{"console.listen": "2222", "metrics.listen": "9091", "diameter.listen": "3868"}
 	for _, all := range wants {
 		for _, w := range wants {
 			if all.at.Addr().IsUnspecified() && w.at != all.at && w.at.IsValid() && w.at.Port() == all.at.Port() {

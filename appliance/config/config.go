@@ -69,12 +69,13 @@ type Config struct {
 
 	Voicemail Voicemail
 	PN        PN
+	Diameter  Diameter
 }
 
 // sections returns the parts of the file that are each defined in one place. The
 // settings of a worker kind are a field of Config and an entry here.
 func sections() []section {
-	return []section{cdrSection(), traceSection(), hepSection(), webCallSection(), voicemailSection(), pnSection()}
+	return []section{cdrSection(), traceSection(), hepSection(), webCallSection(), voicemailSection(), pnSection(), diameterSection()}
 }
 
 // Node names this machine and its directories.

@@ -8,8 +8,6 @@ package kinds
 
 import (
 	"bellwether/appliance/config"
-	"bellwether/cscf/aka"
-	"bellwether/cscf/hss"
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
 	"bellwether/cscf/role"
@@ -20,28 +18,17 @@ import (
 // the last reload.
 func All(current func() *config.Config) []role.Kind {
 	cfg := current()
-	newHSS := embeddedHSS(cfg)
+	cx := newGateway(cfg)
 	return []role.Kind{
 		pcscf.Kind(pcscf.Config{
 			Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, EmergencyNumbers: cfg.SIP.EmergencyNumbers, KeepAlive: cfg.SIP.NATKeepAlive,
 			WithoutIMSHeaders: cfg.SIP.WithoutIMSHeaders, WithoutQOP: cfg.SIP.DigestWithoutQOP,
-		}, newHSS),
-		icscf.Kind(icscf.Config{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases}, newHSS),
-		scscf.Kind(scscfConfig(current), newHSS),
+		}, cx.HSS),
+		cx.ICSCF(icscf.Config{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases}),
+		scscf.Kind(scscfConfig(current), cx.HSS),
 		webCall(cfg),
 		voicemail(cfg),
 		pn(cfg),
-	}
-}
-
-// embeddedHSS returns a constructor of HSSs that share one clock of AKA sequence
-// numbers, as those of one process must.
-func embeddedHSS(cfg *config.Config) func(role.Host) hss.HSS {
-	clock := aka.NewClock()
-	return func(h role.Host) hss.HSS {
-		return hss.NewEmbedded(hss.Config{
-			State: h.State, Propose: h.Propose, Realm: cfg.SIP.Domain, Node: cfg.Node.Name, Clock: clock,
-		})
 	}
 }
 

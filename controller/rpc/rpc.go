@@ -27,6 +27,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/diameter"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/trace"
@@ -303,6 +304,8 @@ type LoadMsg struct {
 	Setups Histogram     `cbor:"18,keyasint,omitzero"`  // call setup times at its P-CSCFs, since the start
 	// Responses counts the final responses of its P-CSCFs to phones since the start, by class: 2xx to 6xx.
 	Responses [5]uint64 `cbor:"19,keyasint,omitzero"`
+
+	Diameter *diameter.Status `cbor:"20,keyasint,omitempty"` // nil: the process has no Diameter node
 }
 
 // PairLoad is how one side of a pair keeps a group.

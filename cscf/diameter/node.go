@@ -21,6 +21,7 @@ const DefaultWatchdog = 2 * time.Second
 // Peer is an entry of the peer table (RFC 6733 §2.6).
 type Peer struct {
 	Host     string         // its Origin-Host
+	Role     string         // a label for its status
 	Connect  []string       // host:port, tried in turn; none: the peer connects to us
 	Accept   []netip.Prefix // where it may connect from; none: anywhere, but only with TLS
 	TLS      bool           // it must present a certificate for Host
@@ -55,6 +56,8 @@ const (
 // PeerStatus is the state of a peer, and its counters since the start of the Node.
 type PeerStatus struct {
 	Host    string
+	Role    string
+	Dialled bool // the node connects to the peer
 	State   State
 	Since   time.Time
 	Address string // of the connection
@@ -63,6 +66,14 @@ type PeerStatus struct {
 	Sent, Received uint64 // requests of the application
 	Unanswered     uint64 // of Sent
 	Invalid        uint64 // messages that were malformed, misrouted or not allowed
+}
+
+// Status is what a process reports of its Node.
+type Status struct {
+	Host       string
+	Connecting bool // [Node.Connect] is running
+	Peers      []PeerStatus
+	Refused    uint64
 }
 
 type peer struct {
@@ -107,7 +118,7 @@ func (n *Node) Peers() []PeerStatus {
 	out := make([]PeerStatus, len(n.peers))
 	for i, p := range n.peers {
 		out[i] = PeerStatus{
-			Host: p.Host, State: p.state, Since: p.since, Error: p.cause,
+			Host: p.Host, Role: p.Role, Dialled: len(p.Connect) > 0, State: p.state, Since: p.since, Error: p.cause,
 			Sent: p.sent.Load(), Received: p.received.Load(), Unanswered: p.unanswered.Load(), Invalid: p.invalid.Load(),
 		}
 		if p.conn != nil {

@@ -37,7 +37,7 @@ func (l AVPs) appendText(b []byte, indent string) []byte {
 		case format == secret:
 			b = append(b, " (hidden)"...)
 		case format == text:
-			b = appendPrintable(append(b, ' '), a.Data[:min(len(a.Data), maxShown)])
+			b = appendPrintable(append(b, ' '), a.Data)
 		case format == unsigned32:
 			b = strconv.AppendUint(append(b, ' '), uint64(a.Uint32()), 10)
 		default:
@@ -48,8 +48,11 @@ func (l AVPs) appendText(b []byte, indent string) []byte {
 	return b
 }
 
+// Printable is Text for people: cut to 512 bytes, with ? for all but printable ASCII.
+func (l AVPs) Printable(attr Attribute) string { return string(appendPrintable(nil, l.Bytes(attr))) }
+
 func appendPrintable(b, text []byte) []byte {
-	for _, c := range text {
+	for _, c := range text[:min(len(text), maxShown)] {
 		if c < ' ' || c > '~' {
 			c = '?'
 		}

@@ -61,6 +61,8 @@ type Live interface {
 type UserAuthorization struct {
 	IMPI string // "" where the REGISTER carried no credentials
 	IMPU string // canonical AOR of the To header
+
+	CallID string // of the SIP request, for traces
 }
 
 // UserAuthorizationAnswer allows a registration.
@@ -72,6 +74,8 @@ type UserAuthorizationAnswer struct {
 // LocationInfo is the question of every other initial request at the I-CSCF.
 type LocationInfo struct {
 	IMPU string // canonical AOR of the request's target
+
+	CallID string // of the SIP request, for traces
 }
 
 // LocationInfoAnswer names the S-CSCF group that serves the identity.
@@ -88,6 +92,9 @@ type MultimediaAuth struct {
 
 	Sent *Challenge          // the AKA challenge that the REGISTER answers; nil: none
 	AUTS *[aka.AUTSSize]byte // the SIM's answer to Sent, if it asks for resynchronisation
+	AKA  bool                // the REGISTER names the algorithm AKAv1-MD5
+
+	CallID string // of the SIP request, for traces
 }
 
 // Challenge is the part of an AKA vector that a phone is sent.
@@ -127,13 +134,21 @@ func (s Sent) GoString() string { return s.String() }
 // (Server-Assignment-Type, TS 29.229 §6.3.15).
 type AssignmentType uint8
 
-// The assignment types that occur here, with their values in Cx.
+// The assignment types, with their values in Cx.
 const (
 	NoAssignment          AssignmentType = 0
 	Registration          AssignmentType = 1
 	ReRegistration        AssignmentType = 2
+	UnregisteredUser      AssignmentType = 3
 	TimeoutDeregistration AssignmentType = 4
 	UserDeregistration    AssignmentType = 5
+
+	TimeoutDeregistrationStoreName AssignmentType = 6
+	UserDeregistrationStoreName    AssignmentType = 7
+	AdministrativeDeregistration   AssignmentType = 8
+	AuthenticationFailure          AssignmentType = 9
+	AuthenticationTimeout          AssignmentType = 10
+	DeregistrationTooMuchData      AssignmentType = 11
 )
 
 // ServerAssignment tells the HSS of a registration or its end.
@@ -141,6 +156,8 @@ type ServerAssignment struct {
 	IMPI, IMPU string
 	Server     state.GroupID
 	Type       AssignmentType
+
+	CallID string // of the SIP request, for traces
 }
 
 // ServerAssignmentAnswer carries the profile of the user.

@@ -56,13 +56,13 @@ func TestUserAuthorization(t *testing.T) {
 		err    error
 		server state.GroupID
 	}{
-		{"a user without an S-CSCF may register", h, UserAuthorization{"alice@ims.test", "sip:alice@ims.test"}, nil, 0},
-		{"the private identity is found by the public one", h, UserAuthorization{"", "tel:+491"}, nil, 0},
-		{"an assigned S-CSCF is named", assigned, UserAuthorization{"", "sip:alice@ims.test"}, nil, 1},
-		{"a barred identity may register its set", h, UserAuthorization{"", "sip:barred@ims.test"}, nil, 0},
-		{"a set that is barred as a whole may not register", h, UserAuthorization{"", "sip:mute@ims.test"}, ErrAuthorizationRejected, 0},
-		{"somebody else's identity is refused", h, UserAuthorization{"mute@ims.test", "sip:alice@ims.test"}, ErrIdentitiesDontMatch, 0},
-		{"an unknown identity is refused", h, UserAuthorization{"alice@ims.test", "sip:nobody@ims.test"}, ErrUserUnknown, 0},
+		{"a user without an S-CSCF may register", h, UserAuthorization{IMPI: "alice@ims.test", IMPU: "sip:alice@ims.test"}, nil, 0},
+		{"the private identity is found by the public one", h, UserAuthorization{IMPI: "", IMPU: "tel:+491"}, nil, 0},
+		{"an assigned S-CSCF is named", assigned, UserAuthorization{IMPI: "", IMPU: "sip:alice@ims.test"}, nil, 1},
+		{"a barred identity may register its set", h, UserAuthorization{IMPI: "", IMPU: "sip:barred@ims.test"}, nil, 0},
+		{"a set that is barred as a whole may not register", h, UserAuthorization{IMPI: "", IMPU: "sip:mute@ims.test"}, ErrAuthorizationRejected, 0},
+		{"somebody else's identity is refused", h, UserAuthorization{IMPI: "mute@ims.test", IMPU: "sip:alice@ims.test"}, ErrIdentitiesDontMatch, 0},
+		{"an unknown identity is refused", h, UserAuthorization{IMPI: "alice@ims.test", IMPU: "sip:nobody@ims.test"}, ErrUserUnknown, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a, err := now(t, c.h.UserAuthorization, c.q)
@@ -75,13 +75,13 @@ func TestUserAuthorization(t *testing.T) {
 
 func TestLocationInfo(t *testing.T) {
 	h := embedded(t, state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice@ims.test", Hint: 1}})
-	if a, err := now(t, h.LocationInfo, LocationInfo{"tel:+491"}); err != nil || a != (LocationInfoAnswer{"alice@ims.test", 1}) {
+	if a, err := now(t, h.LocationInfo, LocationInfo{IMPU: "tel:+491"}); err != nil || a != (LocationInfoAnswer{"alice@ims.test", 1}) {
 		t.Errorf("assigned: %+v, %v", a, err)
 	}
-	if _, err := now(t, h.LocationInfo, LocationInfo{"sip:mute@ims.test"}); !errors.Is(err, ErrIdentityNotRegistered) {
+	if _, err := now(t, h.LocationInfo, LocationInfo{IMPU: "sip:mute@ims.test"}); !errors.Is(err, ErrIdentityNotRegistered) {
 		t.Errorf("not assigned: %v", err)
 	}
-	if _, err := now(t, h.LocationInfo, LocationInfo{"sip:nobody@ims.test"}); !errors.Is(err, ErrUserUnknown) {
+	if _, err := now(t, h.LocationInfo, LocationInfo{IMPU: "sip:nobody@ims.test"}); !errors.Is(err, ErrUserUnknown) {
 		t.Errorf("unknown: %v", err)
 	}
 }

@@ -167,7 +167,7 @@ func (c *CSCF) register(r *transaction.Request) {
 		r.Reply(403, "", nil)
 		return
 	}
-	q := hss.UserAuthorization{IMPI: c.privateIdentity(m), IMPU: impu}
+	q := hss.UserAuthorization{IMPI: c.privateIdentity(m), IMPU: impu, CallID: m.CallID()}
 	c.authorize(r, q)
 }
 
@@ -178,7 +178,7 @@ func (c *CSCF) authorize(r *transaction.Request, q hss.UserAuthorization) {
 		func(reply func(hss.UserAuthorizationAnswer, error)) { c.cfg.HSS.UserAuthorization(q, reply) },
 		func(a hss.UserAuthorizationAnswer, err error) {
 			if errors.Is(err, hss.ErrIdentitiesDontMatch) && q.IMPI != "" {
-				c.authorize(r, hss.UserAuthorization{IMPU: q.IMPU})
+				c.authorize(r, hss.UserAuthorization{IMPU: q.IMPU, CallID: q.CallID})
 				return
 			}
 			c.authorized(r, q.IMPU, a, err)
@@ -198,6 +198,8 @@ func (c *CSCF) privateIdentity(m *sipmsg.Message) string {
 
 func (c *CSCF) authorized(r *transaction.Request, impu string, a hss.UserAuthorizationAnswer, err error) {
 	switch {
+	case errors.Is(err, hss.ErrAuthorizationRejected) && !c.stored(impu):
+		r.ReplyStateless(403, "", nil) // an outside HSS tells only the I-CSCF, so the S-CSCF would let the user in
 	case errors.Is(err, hss.ErrUserUnknown), errors.Is(err, hss.ErrIdentitiesDontMatch),
 		errors.Is(err, hss.ErrAuthorizationRejected):
 		c.stranger(r, impu)
@@ -209,6 +211,11 @@ func (c *CSCF) authorized(r *transaction.Request, impu string, a hss.UserAuthori
 	default:
 		c.selectSCSCF(r, a.IMPI)
 	}
+}
+
+func (c *CSCF) stored(impu string) bool {
+	_, ok := c.core.State().PrivateIdentity(impu)
+	return ok
 }
 
 // selectSCSCF relays the REGISTER of a subscriber who has no S-CSCF.
@@ -314,7 +321,7 @@ const againAfter = 250 * time.Millisecond
 func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause time.Duration) {
 	hss.Await(r.Layer().Env().Post,
 		func(reply func(hss.LocationInfoAnswer, error)) {
-			c.cfg.HSS.LocationInfo(hss.LocationInfo{IMPU: ids[0]}, reply)
+			c.cfg.HSS.LocationInfo(hss.LocationInfo{IMPU: ids[0], CallID: r.Message.CallID()}, reply)
 		},
 		func(a hss.LocationInfoAnswer, err error) {
 			switch {

@@ -10,11 +10,11 @@ import (
 
 // Kind returns the I-CSCF as a kind of worker. Its roles are of type *CSCF. The
 // fields of cfg that role.Env also has are taken from there, and the HSS from newHSS.
-func Kind(cfg Config, newHSS func(role.Host) hss.HSS) role.Kind {
+func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 	return role.Kind{Name: state.ICSCF, Start: func(env role.Env) (role.Role, error) {
 		cfg := cfg
 		cfg.Group, cfg.Sealer, cfg.Log = env.Group.ID, env.Sealer, env.Log
-		cfg.ServiceAddr, cfg.HSS = env.ServiceAddr(netip.Addr{}), newHSS(env.Host)
+		cfg.ServiceAddr, cfg.HSS = env.ServiceAddr(netip.Addr{}), newHSS(env)
 		return New(cfg, env.Host), nil
 	}}
 }

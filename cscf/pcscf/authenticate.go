@@ -25,7 +25,7 @@ const nonceLifetime = 64 * time.Second
 func (c *CSCF) authenticate(r *transaction.Request, impu string, then func()) {
 	hss.Await(r.Layer().Env().Post,
 		func(reply func(hss.MultimediaAuthAnswer, error)) {
-			c.cfg.HSS.MultimediaAuth(hss.MultimediaAuth{IMPU: impu, Server: c.cfg.Group}, reply)
+			c.cfg.HSS.MultimediaAuth(hss.MultimediaAuth{IMPU: impu, Server: c.cfg.Group, CallID: r.Message.CallID()}, reply)
 		},
 		func(a hss.MultimediaAuthAnswer, err error) {
 			switch {

@@ -8,12 +8,12 @@ import (
 
 // Kind returns the P-CSCF as a kind of worker. Its roles are of type *CSCF. The
 // fields of cfg that role.Env also has are taken from there, and the HSS from newHSS.
-func Kind(cfg Config, newHSS func(role.Host) hss.HSS) role.Kind {
+func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 	return role.Kind{Name: state.PCSCF, Start: func(env role.Env) (role.Role, error) {
 		cfg := cfg
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.ServiceAddr, cfg.RouteAddr = env.ServiceAddr, env.RouteAddr
-		cfg.HSS, cfg.Do = newHSS(env.Host), env.Do
+		cfg.HSS, cfg.Do = newHSS(env), env.Do
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
 		return c, nil

@@ -25,6 +25,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/diameter"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/trace"
@@ -47,6 +48,9 @@ type Kind struct {
 	// Front, if not nil, runs until ctx ends, for example as a load balancer. Every
 	// front process runs it while the cluster has a worker of the kind.
 	Front func(ctx context.Context, c Cluster) error
+
+	// Diameter, if not nil, returns the Diameter peers of a worker process for its load report.
+	Diameter func() *diameter.Status
 }
 
 // Process is what [Kind.Serve] sees of the worker process. Its functions are safe
@@ -131,6 +135,9 @@ type Env struct {
 	// block. The CDR is skipped if wanted returns false by then. Charge is nil if the
 	// node keeps no CDRs.
 	Charge func(r cdr.Record, wanted func() bool, written func())
+
+	// Trace is [Process.Trace].
+	Trace func(m *trace.Message)
 
 	// Serving reports whether the role may act for its group now. It is false until
 	// Start has returned. Check it before anything leaves through an own socket.

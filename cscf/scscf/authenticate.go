@@ -28,9 +28,9 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 		r.ReplyStateless(400, "Malformed Credentials", nil)
 		return
 	}
-	q := hss.MultimediaAuth{IMPU: impu, Server: c.cfg.Group}
+	q := hss.MultimediaAuth{IMPU: impu, Server: c.cfg.Group, CallID: r.Message.CallID()}
 	if i := realm(creds, c.cfg.Domain); i >= 0 {
-		q.IMPI = creds[i].Username
+		q.IMPI, q.AKA = creds[i].Username, creds[i].Algorithm == digest.AKAv1MD5
 	}
 	q.Sent, q.AUTS = sent(creds, c.cfg.Domain)
 	c.ask(r, q, func(a hss.MultimediaAuthAnswer, err error) {
@@ -60,7 +60,7 @@ func (c *CSCF) ask(r *transaction.Request, q hss.MultimediaAuth, then func(hss.M
 		func(reply func(hss.MultimediaAuthAnswer, error)) { c.cfg.HSS.MultimediaAuth(q, reply) },
 		func(a hss.MultimediaAuthAnswer, err error) {
 			if errors.Is(err, hss.ErrIdentitiesDontMatch) && q.IMPI != "" {
-				c.ask(r, hss.MultimediaAuth{IMPU: q.IMPU, Server: q.Server}, then)
+				c.ask(r, hss.MultimediaAuth{IMPU: q.IMPU, Server: q.Server, CallID: q.CallID}, then)
 				return
 			}
 			then(a, err)

@@ -10,12 +10,12 @@ import (
 
 // Kind returns the S-CSCF as a kind of worker. Its roles are of type *CSCF. The
 // fields of cfg that role.Env also has are taken from there, and the HSS from newHSS.
-func Kind(cfg Config, newHSS func(role.Host) hss.HSS) role.Kind {
+func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 	return role.Kind{Name: state.SCSCF, Start: func(env role.Env) (role.Role, error) {
 		cfg := cfg
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.RouteAddr = func() netip.AddrPort { return env.RouteAddr(netip.Addr{}) }
-		cfg.Charge, cfg.HSS = env.Charge, newHSS(env.Host)
+		cfg.Charge, cfg.HSS = env.Charge, newHSS(env)
 		cfg.Do, cfg.Query = env.Do, env.Query
 		c := New(cfg, env.Host, env.Store)
 		c.Load()

@@ -56,6 +56,9 @@ func (l *Log) Find(q Query) (found []Message, more bool) {
 
 // wants reports whether a message is asked for.
 func (q *Query) wants(raw []byte) bool {
+	if bytes.HasPrefix(raw, []byte(diameterMark)) {
+		return q.wantsDiameter(raw)
+	}
 	if pageMessageOf(raw, q.CallID) {
 		return true
 	}

@@ -54,6 +54,11 @@ func (p *Process) report(ctx context.Context) {
 			}
 			m.Groups = append(m.Groups, l)
 		}
+		for _, k := range p.kinds {
+			if k.Diameter != nil {
+				m.Diameter = k.Diameter()
+			}
+		}
 		m.Memory, m.StoreError = rpc.Memory(), p.storeTrouble()
 		m.CDRError, m.CDRLost = p.charges.trouble()
 		m.Pairs, m.Leased = p.pairLoads(), p.lease.Valid(p.clock())

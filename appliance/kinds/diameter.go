@@ -1,0 +1,55 @@
+package kinds
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+
+	"bellwether/appliance/config"
+	"bellwether/cscf/aka"
+	"bellwether/cscf/cx/gateway"
+	"bellwether/cscf/diameter"
+	"bellwether/cscf/hss"
+)
+
+// newGateway returns the source of the process's HSSs. They share one clock of AKA
+// sequence numbers, as those of one process must.
+func newGateway(cfg *config.Config) *gateway.Gateway {
+	d := cfg.Diameter
+	g := gateway.Config{
+		HSSRealm: d.HSSRealm, ServerName: d.ServerName,
+		Embedded: hss.Config{Realm: cfg.SIP.Domain, Node: cfg.Node.Name, Clock: aka.NewClock()},
+		Node: diameter.Config{
+			Identity: diameter.Identity{Host: d.Host, Realm: d.Realm}, Peers: d.Peers, Watchdog: d.Watchdog,
+			Dial: func(ctx context.Context, address string) (net.Conn, error) {
+				return new(net.Dialer).DialContext(ctx, "tcp", address)
+			},
+		},
+	}
+	if d.Certificate != "" {
+		g.Node.TLS = func() (*tls.Config, error) { return diameterTLS(d) }
+	}
+	if d.Listen.IsValid() {
+		g.Listen = func() (net.Listener, error) { return net.Listen("tcp", d.Listen.String()) }
+	}
+	return gateway.New(g)
+}
+
+func diameterTLS(d config.Diameter) (*tls.Config, error) {
+	own, err := tls.LoadX509KeyPair(d.Certificate, d.Key)
+	if err != nil {
+		return nil, fmt.Errorf("read diameter.certificate and diameter.key: %w", err)
+	}
+	pem, err := os.ReadFile(d.CA)
+	if err != nil {
+		return nil, fmt.Errorf("read diameter.ca: %w", err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("read diameter.ca: %s has no PEM certificate", d.CA)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: roots}, nil
+}

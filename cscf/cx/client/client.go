@@ -1,0 +1,153 @@
+// Package client is the CSCF end of Cx (TS 29.228 §6): an hss.HSS that asks an outside
+// HSS about the identities that no local subscriber has.
+//
+// It holds no connection; package gateway does. To the HSS the cluster is one S-CSCF,
+// so the client routes to no other.
+//
+// Invariants:
+//   - A question about a local subscriber is answered at once by the embedded HSS.
+//   - A profile enters the cluster state, as an external subscriber, only through an
+//     SAR, which only an authenticated request causes. Secrets never do.
+//   - Questions in progress, and the secrets of unregistered users, are bounded.
+//
+// Failure modes: while the HSS is unavailable, a registered user is served from the
+// stored profile, and authenticated with the secrets in this process's memory. Other
+// questions fail with an error that is none of the decisions of package hss.
+package client
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/cx"
+	"bellwether/cscf/diameter"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/role"
+)
+
+const (
+	// questionTimeout covers the failover from a silent peer, and a commit.
+	questionTimeout = 8 * time.Second
+	maxQuestions    = 256 // of one class, in progress
+)
+
+var errBusy = errors.New("too many requests wait for the HSS")
+
+// Config is what a Client works with.
+type Config struct {
+	Route      cx.Route
+	ServerName string // of the cluster as an S-CSCF
+	Domain     string // the realm of AKA
+	Env        role.Env
+	Local      *hss.Embedded
+	// Exchange sends a request to the HSS and returns the answer.
+	Exchange func(ctx context.Context, callID string, request *diameter.Message) (*diameter.Message, error)
+	Log      *slog.Logger
+}
+
+// Client is the HSS of one role. It is safe for concurrent use.
+type Client struct {
+	*hss.Embedded
+	cfg     Config
+	secrets secretCache
+
+	// Slots by class, so that a flood of REGISTERs for other identities leaves room for
+	// authenticated and registered users.
+	strangers, users, releases chan struct{}
+}
+
+// New returns a Client.
+func New(cfg Config) *Client {
+	slots := func() chan struct{} { return make(chan struct{}, maxQuestions) }
+	return &Client{Embedded: cfg.Local, cfg: cfg, strangers: slots(), users: slots(), releases: slots()}
+}
+
+// lookup returns the stored subscriber of an identity, if any, and whether the
+// identity is the embedded HSS's.
+func (c *Client) lookup(impu string) (impi string, local bool) {
+	st := c.cfg.Env.State()
+	if impi, ok := st.PrivateIdentity(impu); ok {
+		return impi, !st.External(impi)
+	}
+	return "", hss.IsPSI(st, impu)
+}
+
+// async runs a question on a goroutine of its own, if a slot is free.
+func async[A any](slots chan struct{}, question func(context.Context) (A, error), reply func(A, error)) {
+	select {
+	case slots <- struct{}{}:
+	default:
+		var none A
+		reply(none, errBusy)
+		return
+	}
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), questionTimeout)
+		defer cancel()
+		a, err := question(ctx)
+		<-slots
+		reply(a, err)
+	}()
+}
+
+// exchange is Config.Exchange with an error for an answer that is no success.
+func (c *Client) exchange(ctx context.Context, callID string, request *diameter.Message) (*diameter.Message, error) {
+	answer, err := c.cfg.Exchange(ctx, callID, request)
+	if err != nil {
+		return nil, err
+	}
+	return answer, cx.Err(answer)
+}
+
+func (c *Client) commit(cmd state.Command) error {
+	done := make(chan error, 1)
+	c.cfg.Env.Propose(cmd, func(r state.Result, err error) { done <- errors.Join(err, r.Check()) })
+	return <-done
+}
+
+// UserAuthorization sends a UAR for a user whose profile is not stored.
+func (c *Client) UserAuthorization(q hss.UserAuthorization, reply func(hss.UserAuthorizationAnswer, error)) {
+	if impi, local := c.lookup(q.IMPU); local || impi != "" {
+		c.Embedded.UserAuthorization(q, reply)
+		return
+	}
+	async(c.strangers, func(ctx context.Context) (hss.UserAuthorizationAnswer, error) {
+		if _, err := c.exchange(ctx, q.CallID, c.cfg.Route.UAR(q)); err != nil {
+			return hss.UserAuthorizationAnswer{}, err
+		}
+		impi := cx.UserName(q.IMPI, q.IMPU)
+		server, _ := c.cfg.Env.State().Settled(state.SCSCF, impi) // by another implicit registration set
+		return hss.UserAuthorizationAnswer{IMPI: impi, Server: server}, nil
+	}, reply)
+}
+
+// LocationInfo sends an LIR for a user whose profile is not stored, and downloads the
+// profile if the user has services while unregistered.
+func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAnswer, error)) {
+	if impi, local := c.lookup(q.IMPU); local || impi != "" {
+		c.Embedded.LocationInfo(q, reply)
+		return
+	}
+	async(c.users, func(ctx context.Context) (none hss.LocationInfoAnswer, err error) {
+		lia, err := c.exchange(ctx, q.CallID, c.cfg.Route.LIR(q))
+		if err != nil {
+			return none, err
+		}
+		if name := lia.Text(diameter.ServerName); name != "" && name != c.cfg.ServerName {
+			return none, hss.ErrIdentityNotRegistered
+		}
+		if impi, _ := c.lookup(q.IMPU); impi != "" { // the user has registered meanwhile
+			return none, nil
+		}
+		return none, c.download(ctx, hss.ServerAssignment{IMPU: q.IMPU, Type: hss.UnregisteredUser, CallID: q.CallID})
+	}, func(none hss.LocationInfoAnswer, err error) {
+		if err != nil {
+			reply(none, err)
+			return
+		}
+		c.Embedded.LocationInfo(q, reply)
+	})
+}

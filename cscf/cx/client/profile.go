@@ -1,0 +1,73 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/ifc"
+)
+
+var errNoUser = errors.New("the document has no public user identity")
+
+// mergeProfile returns the command that stores User-Data. A document is one implicit
+// registration set: it replaces the stored sets that it overlaps, and the others stay.
+// PSIs are left out. An empty impi is taken from the document.
+func mergeProfile(st *state.State, impi string, userData []byte) (*state.PutExternal, error) {
+	d, err := ifc.Parse(userData)
+	if err != nil {
+		return nil, err
+	}
+	d.PrivateID = cmp.Or(impi, d.PrivateID)
+	d.Profiles = filterIdentities(d.Profiles, func(id ifc.Identity) bool { return id.Type == ifc.UserIdentity })
+	if len(d.Profiles) == 0 {
+		return nil, errNoUser
+	}
+	old, _ := st.Subscription(d.PrivateID)
+	sub := state.Subscriber{IMPI: d.PrivateID, Realm: old.Realm}
+	setOf, replaced, set := map[string]int{}, map[int]bool{}, 0
+	for _, id := range old.Identities {
+		setOf[id.URI], set = id.Set, max(set, id.Set+1)
+	}
+	for _, p := range d.Profiles {
+		for _, id := range p.Identities {
+			sub.Identities = append(sub.Identities, state.Identity{URI: id.URI, Barred: id.Barred})
+			if n, ok := setOf[id.URI]; ok {
+				replaced[n], set = true, min(set, n)
+			}
+		}
+	}
+	for i := range sub.Identities {
+		sub.Identities[i].Set = set
+	}
+	if others := slices.DeleteFunc(slices.Clone(old.Identities), func(id state.Identity) bool { return replaced[id.Set] }); len(others) > 0 {
+		stored, _ := hss.Subscription(st, sub.IMPI)
+		sub.Identities = append(sub.Identities, others...)
+		d.Profiles = append(d.Profiles, filterIdentities(stored.Profiles, func(id ifc.Identity) bool { return !replaced[setOf[id.URI]] })...)
+	}
+	put, err := hss.PutDocument(sub.IMPI, d)
+	if err != nil {
+		return nil, err
+	}
+	return &state.PutExternal{Subscriber: sub, XML: put.Profile.XML}, sub.Validate()
+}
+
+// filterIdentities returns the profiles that have identities to keep, with only those.
+func filterIdentities(profiles []ifc.Profile, keep func(ifc.Identity) bool) (out []ifc.Profile) {
+	for _, p := range profiles {
+		p.Identities = slices.DeleteFunc(slices.Clone(p.Identities), func(id ifc.Identity) bool { return !keep(id) })
+		if len(p.Identities) > 0 {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// isStored reports whether a command would change nothing.
+func isStored(st *state.State, put *state.PutExternal) bool {
+	old, _ := st.Subscription(put.Subscriber.IMPI)
+	profile := cmp.Or(st.Profile(old.IMPI), new(state.Profile))
+	return old.Realm == put.Subscriber.Realm && slices.Equal(old.Identities, put.Subscriber.Identities) && profile.XML == put.XML
+}

@@ -1,0 +1,68 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/cx"
+	"bellwether/cscf/diameter"
+)
+
+// retryPause is the pause between two queries to an S-CSCF that is failing over.
+const retryPause = 50 * time.Millisecond
+
+// Handle answers an RTR or a PPR. Neither affects a local subscriber.
+func (c *Client) Handle(ctx context.Context, m *diameter.Message) *diameter.Message {
+	st, impi := c.cfg.Env.State(), m.Text(diameter.UserName)
+	result, err := diameter.Success, error(nil)
+	switch {
+	case !st.External(impi):
+		result = diameter.UserUnknown
+	case m.Command == diameter.RegistrationTermination:
+		err = c.terminate(ctx, st, impi, cx.Reason(m.Group(diameter.DeregistrationReason).Uint32(diameter.ReasonCode)))
+		result = cx.Result(err)
+	case m.Has(diameter.UserData):
+		result, err = c.update(st, impi, m.Bytes(diameter.UserData))
+	}
+	if err != nil {
+		c.cfg.Log.Warn("handle a request of the HSS", "request", m.Name(), "user", impi, "err", err)
+		return cx.Answer(c.cfg.Route.From, m, result, diameter.ErrorMessage.Text(err.Error()))
+	}
+	return cx.Answer(c.cfg.Route.From, m, result)
+}
+
+// update stores a pushed profile (TS 29.228 §6.2.2).
+func (c *Client) update(st *state.State, impi string, userData []byte) (diameter.Result, error) {
+	put, err := mergeProfile(st, impi, userData)
+	if err != nil {
+		return diameter.NotSupportedUserData, err
+	}
+	put.Update = true
+	err = c.commit(state.Command{PutExternal: put})
+	return cx.Result(err), err
+}
+
+// terminate de-registers all identities of a user (TS 29.228 §6.1.3).
+func (c *Client) terminate(ctx context.Context, st *state.State, impi string, reason cx.Reason) error {
+	event := "deactivated" // the phone registers again
+	if reason == cx.PermanentTermination {
+		event = "rejected"
+	}
+	for {
+		group, assigned := c.cfg.Env.State().Assignment(state.SCSCF, impi)
+		if !assigned {
+			break
+		}
+		_, err := c.cfg.Env.Query(ctx, group, []byte("deregister "+event+" "+impi))
+		if err == nil {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryPause):
+		}
+	}
+	return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi)}})
+}
