@@ -50,12 +50,18 @@ var (
 	Defect = define(Definition{Code: "defect", About: "node", Severity: Warning,
 		Means: "a worker process hit an internal error, dropped one message and continued",
 		Do:    "report the bug with the related lines from the log of node NODE; the alarm clears when the worker process restarts"})
+	DiameterPeerDown = define(Definition{Code: "diameter_peer_down", About: "peer", Severity: Warning, After: 10 * time.Second,
+		Means: "a listed Diameter peer has no working connection to any node",
+		Do:    "start SUBJECT or restore connectivity; 'bellwether hss peers' shows the cause, and the log of a node shows refused connections"})
 	Drained = define(Definition{Code: "drained", About: "worker", Severity: Warning,
 		Means: "an operator drained a worker: it gets no new users and is no failover target",
 		Do:    "after maintenance, run 'bellwether worker resume SUBJECT'"})
 	Frozen = define(Definition{Code: "frozen", About: "worker", Severity: Critical,
 		Means: "a worker's group has reached ha.takeovers_per_hour: the next failover is delayed by 30 s, and automatic giveback is suspended",
 		Do:    "find out why its processes exit, then move the group with 'bellwether worker failover' or 'giveback', or raise ha.takeovers_per_hour"})
+	HSSUnreachable = define(Definition{Code: "hss_unreachable", Severity: Critical, After: 5 * time.Second,
+		Means: "no peer of the outside HSS is up: its registered users keep their service, and its other users get 504",
+		Do:    "start the HSS or restore connectivity from node NODE; 'bellwether hss peers' shows the cause"})
 	NoLeader = define(Definition{Code: "no_leader", Severity: Critical,
 		Means: "the controllers are connected but have no leader: new assignments and failovers are suspended",
 		Do:    "wait for the election; if the alarm persists, check for an overloaded machine or a slow network"})

@@ -111,6 +111,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descResync, done, labels...)
 	}
 	c.mon.collectCluster(ch, st, seen)
+	collectDiameter(ch, seen.Reports)
 	collectWebCalls(ch, st, c.mon.cfg.Hub.Query)
 	for node, r := range seen.Reports {
 		ch <- prometheus.MustNewConstMetric(descCDRLost, prometheus.CounterValue, float64(r.CDRLost), node)
