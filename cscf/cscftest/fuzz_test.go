@@ -46,6 +46,8 @@ func (g *rig) Unbind(sipmsg.Flow)                                              {
 func (g *rig) Reconnected(sipmsg.Flow)                                         {}
 func (g *rig) Reserve(_ state.Kind, _ string, done func(state.GroupID, error)) { done(3, nil) }
 
+func (g *rig) Do(string, func(*transaction.Layer, error)) {}
+
 func (g *rig) Contacts(_ state.GroupID, _ string, done func([]byte, error)) { done(nil, nil) }
 
 func (g *rig) Propose(cmd state.Command, done func(state.Result, error)) {
@@ -149,7 +151,7 @@ func FuzzRoles(f *testing.F) {
 		for _, role := range []transaction.User{
 			pcscf.New(pcscf.Config{Group: 1, Sealer: sealer, ServiceAddr: pAddr, RouteAddr: pAddr, Domain: Domain}, g, store),
 			icscf.New(icscf.Config{Group: 2, Sealer: sealer, ServiceAddr: serviceAddr(4060), Domain: Domain, HSS: home}, g),
-			scscf.New(scscf.Config{Group: 3, Sealer: sealer, RouteAddr: func() netip.AddrPort { return serviceAddr(6060) }, Domain: Domain, HSS: home}, g, store),
+			scscf.New(scscf.Config{Group: 3, Sealer: sealer, RouteAddr: func() netip.AddrPort { return serviceAddr(6060) }, Domain: Domain, HSS: home, Do: g.Do}, g, store),
 		} {
 			for _, from := range peers {
 				layer := transaction.New(transaction.Config{SentBy: func(transaction.Peer) string { return "127.0.0.1:5060" }, Token: "t", Secret: Secret}, g, role)
@@ -217,7 +219,7 @@ func FuzzRecords(f *testing.F) {
 		g := &rig{state: st, sealer: sealer, posted: make(chan func(), 4096)}
 		p := pcscf.New(pcscf.Config{Group: 1, Sealer: sealer, ServiceAddr: pAddr, RouteAddr: pAddr, Domain: Domain}, g, store)
 		home := hss.NewEmbedded(hss.Config{State: g.State, Realm: Domain})
-		s := scscf.New(scscf.Config{Group: 3, Sealer: sealer, RouteAddr: func() netip.AddrPort { return serviceAddr(6060) }, Domain: Domain, HSS: home}, g, store)
+		s := scscf.New(scscf.Config{Group: 3, Sealer: sealer, RouteAddr: func() netip.AddrPort { return serviceAddr(6060) }, Domain: Domain, HSS: home, Do: g.Do}, g, store)
 		p.Load()
 		s.Load()
 		p.Figures()

@@ -240,3 +240,39 @@ func TestSubscriptionsSurviveAFailover(t *testing.T) {
 		w.sees("closed away")
 	})
 }
+
+func TestAServerDiesAtAnyMessageOfANotification(t *testing.T) {
+	for _, v := range victims {
+		for at := 1; at <= 4; at++ { // a NOTIFY and its 200 have two hops each
+			run(t, fmt.Sprint("the ", v.name, " at message ", at), func(t *testing.T, c *ims) {
+				alice, bob := c.alice(), c.bob()
+				registered(alice, bob)
+				c.lives("a", v.alone, 1, 2, 3)
+				w := watches(t, alice, "presence", bob.AOR, "Expires: 60")
+				w.sees("open")
+				k := &killer{c: c, victim: v, at: at}
+				c.Watch(func(m *sipmsg.Message) {
+					if _, method := m.CSeq(); method == "NOTIFY" {
+						k.watch(m)
+					}
+				})
+				c.Subscriber("bob", "!"+bob.AOR)
+				last := ""
+				for range 8 {
+					c.Sleep(time.Second)
+					for m, ok := alice.Take(); ok; m, ok = alice.Take() {
+						if cseq, _ := m.CSeq(); cseq != w.cseq {
+							last = w.read(m)
+						}
+						alice.Answer(m, 200)
+					}
+				}
+				if last != "closed" {
+					t.Errorf("the watcher last saw %q, want closed", last)
+				}
+				w.refresh(0, 200)
+				w.sees("closed terminated;reason=timeout")
+			})
+		}
+	}
+}
