@@ -34,6 +34,8 @@ const baresipControl = "127.0.0.1:4444"
 
 var baresipRegistered = regexp.MustCompile(`\} 200 OK .*\[1 binding\]`)
 
+var baresipPresence = regexp.MustCompile(`changed status from .* to .*(Online|Offline)`)
+
 // baresip drives baresip by its module ctrl_tcp: netstrings of JSON.
 type baresip struct {
 	phone   *phone
@@ -65,7 +67,7 @@ func startBaresipWithLamp(t *testing.T, ns netns.Namespace, a account, config st
 	return b.phone
 }
 
-func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accounts string) *baresip {
+func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accounts string, contacts ...string) *baresip {
 	t.Helper()
 	p := newPhone("baresip", a)
 	b := &baresip{phone: p, callIDs: map[string]string{}, states: map[string]state{}}
@@ -73,6 +75,7 @@ func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accou
 	dir := t.TempDir()
 	writeFile(t, dir, "config", config)
 	writeFile(t, dir, "accounts", accounts+"\n")
+	writeFile(t, dir, "contacts", strings.Join(contacts, "\n")+"\n")
 	inSummary := false // the SIP trace has the same lines
 	p.start(t, ns.Command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
 		p.log(line)
@@ -81,6 +84,8 @@ func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accou
 			p.report(ready, "")
 		case baresipRegistered.MatchString(line):
 			p.report(registered, "")
+		case baresipPresence.MatchString(line):
+			p.report(state(baresipPresence.FindStringSubmatch(line)[1]), userOf(line))
 		case strings.HasPrefix(line, "----- MWI for "):
 			inSummary = true
 		case inSummary && strings.HasPrefix(line, "Voice-Message:"):
@@ -113,9 +118,12 @@ func (b *baresip) readEvents() {
 			return
 		}
 		b.phone.log(string(text))
-		var e struct{ Type, Param, ID, PeerURI string }
+		var e struct{ Type, Param, ID, PeerURI, Data string }
 		if json.Unmarshal(text[:length], &e) == nil && e.ID != "" {
 			b.handle(e.Type, e.Param, e.ID, userOf(e.PeerURI))
+		}
+		if strings.Contains(e.Data, "Contacts") && strings.Contains(e.Data, "Online") {
+			b.phone.report("Online", "")
 		}
 	}
 }

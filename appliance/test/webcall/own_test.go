@@ -16,7 +16,8 @@ import (
 	"bellwether/controller/provisioning"
 )
 
-// The proxy's node has CSCFs of the call, too, and dies with them.
+// The proxy's node has CSCFs of the call, too, and dies with them. The cluster is also
+// the presence server.
 func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 	t.Parallel()
 	host := loopback.Network()
@@ -29,9 +30,17 @@ func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 		_, err := c.admin.ImportSubscribers(t.Context(), []api.NewSubscriber{s})
 		must(t, err)
 	}
-	alice := startPhone(t, "alice", host(11), 1000, domain, fmt.Sprintf(`outbound="sip:%s"`, host(3)))
+	alice := startPhone(t, "alice", host(11), 1000, domain, fmt.Sprintf(`outbound="sip:%s";pubint=600`, host(3)))
 	c.registered(t)
-	c.addGroup(t, "default", "--agent "+alice.uri)
+	c.addGroup(t, "default", "--presence --agent "+alice.uri)
+	is := func(presence string) {
+		t.Helper()
+		c.status(t, "alice is "+presence, func(s api.WebCallStatus) bool { return len(s.Agents) == 1 && s.Agents[0].Presence == presence })
+	}
+	alice.command(t, "presence_offline", "")
+	is("closed")
+	alice.command(t, "presence_online", "")
+	is("open")
 	visitor := browser.open(t, c.url)
 	visitor.press(t, "call")
 	alice.answer(t)
@@ -42,6 +51,8 @@ func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 	talk(t, visitor, alice)
 	alice.command(t, "hangup", "")
 	visitor.state(t, "ended")
+	alice.command(t, "presence_offline", "")
+	is("closed")
 }
 
 // One command serves a phone that is called directly, over TCP. The page's audio goes over the
