@@ -16,10 +16,7 @@ import (
 	"bellwether/cscf/token"
 )
 
-const (
-	administrativeDeregistration = hss.AssignmentType(8) // TS 29.229 §6.3.15
-	unbindPause                  = 100 * time.Millisecond
-)
+const unbindPause = 100 * time.Millisecond
 
 var _ role.Responder = (*CSCF)(nil)
 
@@ -100,7 +97,7 @@ func (g *registrar) removeAll(impi string, event document.ContactEvent, durable 
 		g.c.notifier.Deregistering(id.URI, event)
 	}
 	g.c.contactsRemoved(u.Profile, before, nil)
-	g.deregistered(u, administrativeDeregistration)
+	g.deregistered(u, hss.AdministrativeDeregistration)
 	g.c.counters.Inc("network_deregistration")
 	return len(before)
 }
