@@ -33,6 +33,7 @@ type conn struct {
 	r      *bufio.Reader
 	w      *bufio.Writer
 	out    chan []byte
+	opened time.Time
 
 	ctx      context.Context // ends with the connection
 	close    context.CancelCauseFunc
@@ -51,7 +52,7 @@ type outcome struct {
 
 func newConn(n *Node, p *peer, socket net.Conn, r *bufio.Reader, w io.Writer) *conn {
 	c := &conn{
-		node: n, peer: p, socket: socket, r: r, w: bufio.NewWriter(w),
+		node: n, peer: p, socket: socket, r: r, w: bufio.NewWriter(w), opened: time.Now(),
 		out: make(chan []byte, sendQueue), heard: make(chan struct{}, 1), pending: map[uint32]chan outcome{},
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())

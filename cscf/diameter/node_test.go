@@ -139,6 +139,13 @@ func TestFailover(t *testing.T) {
 			t.Errorf("received %d and handled %d, want 2 and 1", received, s.handled.Load())
 		}
 	})
+	inBubble(t, "an answer that a reopening peer drops is fetched again", func(t *testing.T, network *diametertest.Network) {
+		s := startServer(t, network, "hss1", first)
+		client := startClient(t, network)
+		s.Frozen.Store(true)
+		time.AfterFunc(200*time.Millisecond, func() { s.Frozen.Store(false) })
+		wantAnswer(t, client, "hss1", time.Second)
+	})
 	inBubble(t, "in a long outage a request fails at once", func(t *testing.T, network *diametertest.Network) {
 		client := startClient(t, network)
 		time.Sleep(time.Minute)

@@ -14,6 +14,10 @@ const (
 	reconnectGrace = 2 * time.Second
 	// maxAttempts bounds the connections that one request can bring down.
 	maxAttempts = 4
+	// A peer drops what comes before its first watchdogs on a reopened connection (RFC 3539
+	// §3.4.1). For reopenPeriod, a request is therefore sent again after reopenTimeout.
+	reopenPeriod  = time.Second
+	reopenTimeout = 400 * time.Millisecond
 )
 
 // ErrNoPeer means that no peer is up that could take a request.
@@ -39,9 +43,8 @@ func (n *Node) Request(ctx context.Context, peers []string, request *Message) (*
 			break
 		}
 		tried = append(tried, c)
-		m.HopByHop = n.identifier.Add(1)
 		c.peer.sent.Add(1)
-		switch answer, err := c.roundTrip(ctx, &m); {
+		switch answer, err := n.attempt(ctx, c, &m); {
 		case err != nil:
 			c.peer.unanswered.Add(1)
 			m.Flags |= FlagRetransmitted
@@ -56,6 +59,22 @@ func (n *Node) Request(ctx context.Context, peers []string, request *Message) (*
 		return refusal, nil
 	}
 	return nil, fmt.Errorf("send %s: %w", m.Name(), failure)
+}
+
+// attempt sends a request on one connection.
+func (n *Node) attempt(ctx context.Context, c *conn, m *Message) (*Message, error) {
+	for ; ; m.Flags |= FlagRetransmitted {
+		m.HopByHop = n.identifier.Add(1)
+		if time.Since(c.opened) >= reopenPeriod {
+			return c.roundTrip(ctx, m)
+		}
+		brief, cancel := context.WithTimeout(ctx, reopenTimeout)
+		answer, err := c.roundTrip(brief, m)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return answer, err
+		}
+	}
 }
 
 // awaitConn returns the next connection to try, or nil.
