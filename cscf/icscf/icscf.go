@@ -26,6 +26,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/state"
@@ -56,6 +57,7 @@ type CSCF struct {
 	core   role.Host
 	log    *slog.Logger
 	digest *digest.Server
+	warned atomic.Int64 // Unix seconds of the last warnOfHSS
 }
 
 var _ transaction.User = (*CSCF)(nil)
@@ -204,12 +206,19 @@ func (c *CSCF) authorized(r *transaction.Request, impu string, a hss.UserAuthori
 		errors.Is(err, hss.ErrAuthorizationRejected):
 		c.stranger(r, impu)
 	case err != nil:
-		c.log.Warn("authorize a registration", "err", err)
+		c.warnOfHSS("authorize a registration", err)
 		r.Reply(504, "", nil)
 	case a.Server != 0:
 		c.send(r, a.Server)
 	default:
 		c.selectSCSCF(r, a.IMPI)
+	}
+}
+
+// warnOfHSS logs at most once a second: during an outage every request fails.
+func (c *CSCF) warnOfHSS(operation string, err error) {
+	if now := time.Now().Unix(); c.warned.Swap(now) != now {
+		c.log.Warn(operation, "err", err)
 	}
 }
 
@@ -340,7 +349,7 @@ func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause tim
 			case errors.Is(err, hss.ErrIdentityNotRegistered):
 				r.Reply(480, "", nil)
 			case err != nil:
-				c.log.Warn("locate a user", "err", err)
+				c.warnOfHSS("locate a user", err)
 				r.Reply(504, "", nil)
 			default:
 				c.send(r, hss.PinnedServer(r.Message, c.core.State(), c.serverFor(ids[0], a.Server)))

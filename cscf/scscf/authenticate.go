@@ -44,7 +44,9 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 			c.recordUnknownIdentity(q.IMPI, impu)
 			a = hss.Stranger(c.core.State(), c.cfg.Domain, impu)
 		case err != nil:
-			c.log.Warn("fetch authentication data", "err", err)
+			if c.quiet() {
+				c.log.Warn("fetch authentication data", "err", err)
+			}
 			c.reject(r, c.subscriberOf(impu), hssFailed(err))
 			return
 		}

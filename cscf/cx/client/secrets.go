@@ -99,14 +99,14 @@ func (c *secretCache) store(q hss.MultimediaAuth, d cx.AuthData, now time.Time) 
 	}
 	c.pending.Put(strings.Clone(q.IMPU), s, now)
 	s.realm, s.unused = d.Realm, d.Vectors
-	switch {
-	case d.HA1 == "":
-		s.ha1, s.shortHA1 = "", ""
-	case strings.Contains(q.IMPI, "@"):
-		s.ha1 = d.HA1
-	default:
-		s.shortHA1 = d.HA1
+	asked, other := &s.ha1, &s.shortHA1
+	if !strings.Contains(q.IMPI, "@") {
+		asked, other = other, asked
 	}
+	if d.HA1 == "" || *asked != "" && *asked != d.HA1 { // the password has changed
+		*other = ""
+	}
+	*asked = d.HA1
 	a := s.answer(q, now)
 	if d.HA1 != "" { // the hash for the other user name may be of an earlier password
 		a.HA1, a.ShortHA1 = state.HA1{"MD5": d.HA1}, nil

@@ -163,6 +163,19 @@ func TestChangesAtTheHSS(t *testing.T) {
 		w.wantServer(bob, "")
 		a.refused(b.AOR, 604)
 	})
+	inWorld(t, "the phone learns of an RTR", func(w *world) {
+		b := w.registered(bob)
+		b.Call("SUBSCRIBE", b.AOR, "Event: reg", "Expires: 600", "Contact: "+b.Contact)
+		for range 2 { // the 200 and the first NOTIFY
+			if m := b.next(); m.IsRequest() {
+				b.Answer(m, 200)
+			}
+		}
+		w.home.Apply(remove)
+		if got := string(b.next().Bytes()); !strings.Contains(got, `event="rejected"`) {
+			w.Errorf("got %s", got)
+		}
+	})
 	inWorld(t, "an RTR waits for the takeover of the S-CSCF", func(w *world) {
 		w.registered(bob)
 		w.roles.Delete(w.groups[state.SCSCF])
