@@ -484,6 +484,48 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/hss/peers:
+    get:
+      operationId: listHSSPeers
+      summary: List the Diameter peers
+      tags: [calls]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/HSSPeers'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/hss/probe:
+    get:
+      operationId: probeHSS
+      summary: Ask the outside HSS about an identity
+      tags: [calls]
+      x-role: viewer
+      parameters:
+        - name: identity
+          in: query
+          description: A public identity.
+          required: true
+          schema: {type: string}
+          example: sip:alice@example.org
+        - name: impi
+          in: query
+          description: The private identity.
+          schema: {type: string}
+          example: alice@example.org
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/HSSProbe'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/ifc:
     delete:
       operationId: removeIFC
@@ -2442,6 +2484,106 @@ components:
           format: date-time
           type: string
       type: object
+    HSSPeer:
+      properties:
+        address:
+          type: string
+        error:
+          type: string
+        host:
+          type: string
+        invalid:
+          format: int64
+          minimum: 0
+          type: integer
+        node:
+          type: string
+        received:
+          format: int64
+          minimum: 0
+          type: integer
+        role:
+          type: string
+        sent:
+          format: int64
+          minimum: 0
+          type: integer
+        since:
+          format: date-time
+          type: string
+        state:
+          type: string
+        unanswered:
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - host
+        - role
+        - state
+        - since
+        - node
+        - sent
+        - received
+        - unanswered
+        - invalid
+      type: object
+    HSSPeers:
+      properties:
+        host:
+          type: string
+        peers:
+          items:
+            $ref: '#/components/schemas/HSSPeer'
+          nullable: true
+          type: array
+        refused:
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - host
+        - peers
+        - refused
+      type: object
+    HSSProbe:
+      properties:
+        identity:
+          type: string
+        local:
+          type: boolean
+        steps:
+          items:
+            $ref: '#/components/schemas/HSSProbeStep'
+          nullable: true
+          type: array
+      required:
+        - identity
+        - local
+        - steps
+      type: object
+    HSSProbeStep:
+      properties:
+        error:
+          type: string
+        host:
+          type: string
+        ms:
+          format: double
+          type: number
+        ok:
+          type: boolean
+        request:
+          type: string
+        result:
+          type: string
+        server_name:
+          type: string
+      required:
+        - request
+        - ok
+        - ms
+      type: object
     Handover:
       properties:
         calls:
@@ -3738,6 +3880,8 @@ components:
             type: string
           nullable: true
           type: array
+        external:
+          type: boolean
         identities:
           items:
             $ref: '#/components/schemas/Identity'

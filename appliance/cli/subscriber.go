@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) subscribers() *cobra.Command {
-	return plural(group("subscriber", "Provision subscribers", []string{"hss"},
+	return plural(group("subscriber", "Provision subscribers", nil,
 		a.subscriberAdd(), a.subscriberShow(), a.subscriberPassword(), a.subscriberRemove(), a.subscriberImport(), a.subscriberExport()), "subscribers", a.subscriberList())
 }
 
@@ -187,7 +187,11 @@ func (a *app) printSubscribers(all []api.Subscriber) error {
 		if s.AKA != nil {
 			aka = "yes (AMF " + s.AKA.AMF + ")"
 		}
-		t.add(s.IMPI, s.Realm, cmp.Or(strings.Join(s.Algorithms, " "), "-"), aka, provisioning.Notation(s.Identities))
+		secret := cmp.Or(strings.Join(s.Algorithms, " "), "-")
+		if s.External {
+			secret, aka = "outside HSS", "-"
+		}
+		t.add(s.IMPI, s.Realm, secret, aka, provisioning.Notation(s.Identities))
 	}
 	return t.end()
 }

@@ -97,7 +97,9 @@ func (a *app) trace() *cobra.Command {
 			fmt.Fprintf(a.out, "%d messages are in %s\n", len(t.Messages), clean(file))
 			return nil
 		case q.User != "":
-			return a.printExchanges(ladder.Exchanges(t))
+			if all := ladder.Exchanges(t); len(all) > 0 { // the user of another core has only Diameter
+				return a.printExchanges(all)
+			}
 		}
 		return a.printSteps(export.Steps(t))
 	})

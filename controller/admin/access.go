@@ -62,6 +62,8 @@ var needs = map[string]api.Role{
 	"DELETE " + api.PathMailbox:      api.Administrator,
 	"PUT " + api.PathAttendant:       api.Administrator,
 	"DELETE " + api.PathAttendant:    api.Administrator,
+	"GET " + api.PathHSSPeers:        api.Viewer,
+	"GET " + api.PathHSSProbe:        api.Viewer,
 	"GET " + api.PathRing:            api.Viewer,
 	"GET " + api.PathVirtualNodes:    api.Viewer,
 	"GET " + api.PathRingUser:        api.Viewer,

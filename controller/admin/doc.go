@@ -94,6 +94,9 @@ type Source interface {
 	FilterCriteria() api.IFCSource
 	// Deregister is that of api.Client.
 	Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error)
+	// HSSPeers and ProbeHSS are those of api.Client.
+	HSSPeers(ctx context.Context) (api.HSSPeers, error)
+	ProbeHSS(ctx context.Context, identity, impi string) (api.HSSProbe, error)
 
 	// Plan computes what a change would do, and does nothing.
 	Plan(ctx context.Context, r api.PlanRequest) (api.Plan, error)

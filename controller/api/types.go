@@ -201,6 +201,8 @@ type Subscriber struct {
 	// UserNames are the digest user names for which a hash of the password is stored:
 	// the ShortName of the IMPI, the IMPI, or both.
 	UserNames []string `json:"user_names,omitempty"`
+	// External marks the stored profile of a user of the outside HSS. An export has none.
+	External bool `json:"external,omitempty"`
 	// Revision is another one when anything of it was changed, also a secret. An export
 	// has none.
 	Revision string `json:"revision,omitempty"`

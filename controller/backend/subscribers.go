@@ -30,7 +30,7 @@ func shown(sub state.Subscriber) api.Subscriber {
 // revised is shown with what a change of it is checked by.
 func revised(st *state.State, sub state.Subscriber) api.Subscriber {
 	out := shown(sub)
-	out.Revision = st.Revision(sub)
+	out.Revision, out.External = st.Revision(sub), st.External(sub.IMPI)
 	return out
 }
 
@@ -287,7 +287,7 @@ func (s *Backend) ExportSubscribers(context.Context) (iter.Seq[api.Subscriber], 
 	st := s.cfg.Controller.State()
 	return func(yield func(api.Subscriber) bool) {
 		for sub := range st.Subscribers() {
-			if !yield(shown(sub)) {
+			if !st.External(sub.IMPI) && !yield(shown(sub)) {
 				return
 			}
 		}

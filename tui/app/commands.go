@@ -11,6 +11,7 @@ import (
 	callpages "bellwether/tui/calls"
 	"bellwether/tui/cluster"
 	"bellwether/tui/criteria"
+	"bellwether/tui/hss"
 	"bellwether/tui/journal"
 	"bellwether/tui/people"
 	"bellwether/tui/policy"
@@ -102,6 +103,7 @@ func commands(c *view.Context) []view.Command {
 	}
 	subscribers, settings, bans := view.Go{Page: "subscribers"}, view.Go{Page: "settings"}, view.Open{Screen: policy.NewBans()}
 	agentGroups := view.Open{Screen: webcalls.New(ladder).AtGroups()}
+	peers := view.Open{Screen: hss.New()}
 	ifcs := view.Open{Screen: criteria.New(api.IFCOwner{})}
 	out := []view.Command{
 		{Words: "status", Also: "overview", Ask: view.Go{Page: "overview"}},
@@ -142,6 +144,8 @@ func commands(c *view.Context) []view.Command {
 		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},
 		{Words: "webcall group remove", Takes: "NAME", Role: api.Administrator, Ask: agentGroups, With: webcalls.RemoveGroup, Find: agentGroupNames},
 		{Words: "user deregister", Takes: "USER", Role: api.Operator, With: people.Deregister, Find: registered},
+		{Words: "hss peers", Also: "diameter", Ask: peers},
+		{Words: "hss probe", Takes: "IDENTITY", Ask: pressed(peers, "p")(""), With: pressed(peers, "p")},
 		{Words: "ifc list", Ask: ifcs},
 		{Words: "ifc show", Takes: "PRIORITY", Ask: ifcs, With: searched(ifcs)},
 		{Words: "ifc add", Role: api.Administrator, Ask: pressed(ifcs, "a")("")},

@@ -7,6 +7,7 @@
 package export
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -65,8 +66,8 @@ func Name(p api.Party) string {
 // Summary is the request line without its version, or the status line with the
 // method that it answers.
 func Summary(raw string) string {
-	if page := ladder.PageSummary(raw); page != "" {
-		return draw.Clean(page)
+	if other := cmp.Or(ladder.PageSummary(raw), ladder.DiameterSummary(raw)); other != "" {
+		return draw.Clean(other)
 	}
 	start, rest, _ := strings.Cut(raw, "\n")
 	start = strings.TrimSpace(start)

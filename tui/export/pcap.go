@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/tui/ladder"
 )
 
 const (
@@ -38,6 +39,9 @@ func PCAP(w io.Writer, t api.Trace) error {
 	}
 	c := capture{w: w, made: map[string]netip.AddrPort{}, sent: map[[2]netip.AddrPort]uint32{}}
 	for i := range t.Messages {
+		if ladder.DiameterSummary(t.Messages[i].Raw) != "" { // only its text is kept
+			continue
+		}
 		if err := c.message(&t.Messages[i]); err != nil {
 			return fmt.Errorf("write a capture: %w", err)
 		}

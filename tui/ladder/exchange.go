@@ -27,6 +27,9 @@ func Exchanges(t api.Trace) []Exchange {
 	var out []Exchange
 	at := map[string]int{}
 	for _, m := range t.Messages {
+		if DiameterSummary(m.Raw) != "" {
+			continue
+		}
 		h := read(m.Raw)
 		i, known := at[h.callID]
 		if !known {

@@ -115,6 +115,8 @@ func (f *fold) message(m api.TraceMessage) {
 	h := head{text: PageSummary(m.Raw)}
 	if h.text != "" {
 		from, to = f.pageEnds(m)
+	} else if summary := DiameterSummary(m.Raw); summary != "" {
+		h, from, to = diameterHead(summary), f.diameterLane(m.From), f.diameterLane(m.To)
 	} else {
 		h = read(m.Raw)
 		f.learn(h)
@@ -211,6 +213,9 @@ func (l Ladder) Whole() Ladder {
 		from, to := r.Way[0], r.Way[1]
 		if r.local && l.Lanes[from].Kind != "" && l.Lanes[to].Kind != "" {
 			continue
+		}
+		if l.Lanes[to].Kind == hss { // the request goes on below the answer of the HSS
+			clear(open)
 		}
 		at, known := open[stop{from, r.same}]
 		if known = known && !r.local && out.Rows[at].ahead(to) && (handed == nil || at == len(out.Rows)-1); known {

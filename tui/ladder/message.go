@@ -31,6 +31,9 @@ func Parse(raw string) Message {
 	if PageSummary(raw) != "" { // XML, which has no headers
 		raw = strings.Replace(strings.ReplaceAll(raw, "&#13;\n", "\n"), ">", ">\n\n", 1)
 	}
+	if DiameterSummary(raw) != "" { // an indented AVP is no folded header
+		raw = strings.Replace(raw, "\n", "\n\n", 1)
+	}
 	m.Start, raw = line(raw)
 	for raw != "" {
 		var l string

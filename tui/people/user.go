@@ -230,6 +230,9 @@ func at(c *view.Context, s api.Serving) draw.Cell {
 
 // secrets names the kinds of what is stored to prove that it is him.
 func secrets(s api.Subscriber) string {
+	if s.External {
+		return "outside HSS"
+	}
 	var kinds []string
 	if len(s.Algorithms) > 0 {
 		kinds = append(kinds, "password ("+strings.Join(s.Algorithms, ", ")+")")

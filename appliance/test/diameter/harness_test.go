@@ -180,3 +180,15 @@ func awaitPeers(t *testing.T, n *localcluster.Node, want int) {
 		return errors.Join(err, response.Body.Close())
 	})
 }
+
+// wantOutput runs a command at a node. The output must have some texts, and no secret.
+func wantOutput(t *testing.T, n *localcluster.Node, command string, texts ...string) {
+	t.Helper()
+	out, _ := exec.Command(e2e.Binary(t), append(strings.Fields(command), "--socket", n.AdminSocket())...).CombinedOutput()
+	must(t, e2e.Search(command, string(out)))
+	for _, text := range texts {
+		if !strings.Contains(strings.Join(strings.Fields(string(out)), " "), text) {
+			t.Errorf("%s: got\n%s\nwant %q", command, out, text)
+		}
+	}
+}

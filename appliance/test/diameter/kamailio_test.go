@@ -56,6 +56,9 @@ func TestKamailiosCSCFsUseTheEmbeddedHSS(t *testing.T) {
 	must(t, call(ctx, alice, uri("bob"), 480))
 	must(t, call(ctx, alice, uri("nobody"), 604))
 
+	// Kamailio ignores the PPR, which must not hold up the RTR.
+	provision(t, hss, "alice", "tel:+4930123")
 	must(t, hss.Nodes[0].Admin.RemoveSubscriber(ctx, "sim@"+domain))
 	checkWire("257", "300", "301", "302", "303", "304")
+	must(t, call(ctx, alice, uri("sim"), 604))
 }

@@ -77,6 +77,12 @@ func TestFreeDiameterRelaysBetweenTwoClusters(t *testing.T) {
 	must(t, sim.Register(ctx))
 	must(t, call(ctx, alice, uri("sim-ahead"), 200))
 	must(t, call(ctx, alice, uri("bob"), 480))
+	wantOutput(t, node, "hss peers", "dra.relay.test hss up "+holder.Name)
+	wantOutput(t, node, "hss probe alice", "LIR 2001 SUCCESS sip:core.ims.test hss.home.test")
+	wantOutput(t, node, "hss probe nobody", "5001 ERROR_USER_UNKNOWN")
+	wantOutput(t, node, "subscriber list", "outside HSS")
+	wantOutput(t, node, "call trace --user alice --messages", "Digest-HA1: (hidden)", "UAA 2001 FIRST_REGISTRATION", "SAR")
+	wantOutput(t, hss.Nodes[0], "call trace --user alice", "core.ims.test -> HSS MAR")
 
 	t.Log("the process with the connection is killed")
 	killed := time.Now()
