@@ -159,17 +159,22 @@ func (n *node) request(t *testing.T, line, body string) (status int, response []
 	method, target, _ := strings.Cut(line, " ")
 	req, err := http.NewRequestWithContext(hangContext(t), method, "http://node"+target, strings.NewReader(body))
 	check(t, err)
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", n.AdminSocket())
-	}}
-	resp, err := transport.RoundTrip(req)
+	conn, err := net.Dial("unix", n.AdminSocket())
+	check(t, err)
+	context.AfterFunc(req.Context(), func() { _ = conn.Close() })
+	req.Close = true
+	// The node answers a body that is too large, and closes, without reading it all.
+	if err := req.Write(conn); err != nil {
+		t.Logf("%s: %v", line, err)
+	}
+	resp, err := http.ReadResponse(bufio.NewReader(conn), req)
 	check(t, err)
 	if target == "/v1/watch" && resp.StatusCode == http.StatusOK {
 		response, err = bufio.NewReader(resp.Body).ReadBytes('\n')
 	} else {
 		response, err = io.ReadAll(resp.Body)
 	}
-	check(t, errors.Join(err, resp.Body.Close()))
+	check(t, errors.Join(err, conn.Close()))
 	return resp.StatusCode, response
 }
 
