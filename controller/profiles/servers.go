@@ -1,10 +1,8 @@
 package profiles
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +11,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/peering"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -58,20 +57,11 @@ func (a *Admin) untrusted(ctx context.Context, server string) ([]string, error) 
 
 // resolve finds a server's addresses as the S-CSCF does: by SRV, unless the URI has a port.
 func (a *Admin) resolve(ctx context.Context, u sipmsg.URI) (addrs []netip.Addr) {
-	if literal, ok := u.HostPort(); ok {
-		return []netip.Addr{literal.Addr()}
-	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	targets := []*net.SRV{{Target: u.Host}}
-	if transport, _ := u.Params.Value("transport"); u.Port == 0 {
-		if _, found, _ := a.DNS.LookupSRV(ctx, "sip", strings.ToLower(cmp.Or(transport, "udp")), u.Host); len(found) > 0 {
-			targets = found
-		}
-	}
-	for _, t := range targets {
-		found, _ := a.DNS.LookupNetIP(ctx, "ip", t.Target) // one target with an address is enough
-		addrs = append(addrs, found...)
+	found, _ := peering.Lookup(ctx, a.DNS, u) // one target with an address is enough
+	for _, at := range found {
+		addrs = append(addrs, at.Addr())
 	}
 	slices.SortFunc(addrs, netip.Addr.Compare)
 	return slices.Compact(addrs)

@@ -43,18 +43,17 @@ func (r *Resolver) NextHop(st *state.State, from state.GroupID, m *sipmsg.Messag
 	if err != nil {
 		return transaction.Peer{}, fmt.Errorf("parse the next hop: %w", err)
 	}
-	name, _ := u.Params.Value("transport")
-	transport, _ := sipmsg.ParseTransport(cmp.Or(name, "udp"))
+	q := queryOf(u)
 	if u.Scheme != "sip" || m.Secure() {
 		return transaction.Peer{}, errTransport
 	}
 	if addr, literal := u.HostPort(); literal {
-		return flowTo(st, from, transport, addr)
+		return flowTo(st, from, q.transport, addr)
 	}
-	addrs, err := r.resolve(query{u.Host, uint16(u.Port), transport})
+	addrs, err := r.resolve(q)
 	for _, addr := range addrs {
 		var to transaction.Peer
-		if to, err = flowTo(st, from, transport, addr); err == nil {
+		if to, err = flowTo(st, from, q.transport, addr); err == nil {
 			return to, nil
 		}
 	}

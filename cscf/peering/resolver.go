@@ -103,6 +103,20 @@ func (r *Resolver) refresh(q query, a *answer) {
 	}
 }
 
+// Lookup returns the addresses of a URI, without a cache. It blocks.
+func Lookup(ctx context.Context, dns DNS, u sipmsg.URI) ([]netip.AddrPort, error) {
+	if addr, literal := u.HostPort(); literal {
+		return []netip.AddrPort{addr}, nil
+	}
+	return lookup(ctx, dns, queryOf(u))
+}
+
+func queryOf(u sipmsg.URI) query {
+	name, _ := u.Params.Value("transport")
+	transport, _ := sipmsg.ParseTransport(cmp.Or(name, "udp"))
+	return query{u.Host, uint16(u.Port), transport}
+}
+
 // lookup sorts its result, so that every worker sends the requests of a dialog to one server.
 func lookup(ctx context.Context, dns DNS, q query) (addrs []netip.AddrPort, err error) {
 	var targets []*net.SRV
