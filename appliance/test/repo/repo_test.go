@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/ifc", "cscf/peering", "cscf/notifier", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/ifc", "cscf/peering", "cscf/notifier/...", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -51,12 +51,12 @@ var imports = map[string][]string{
 		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/failure", "cscf/home", "cscf/sipmsg", "cscf/timers", "cscf/token", "cscf/trace", "cscf/transaction",
 	},
 
-	"controller/backend":        running("controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
-	"controller/monitor":        running("controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
+	"controller/backend":        running("controller/profiles", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
+	"controller/monitor":        running("cscf/diameter", "controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
 	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/machine", "controller/mesh", "controller/rpc", "controller/state", "controller/wire", "cscf/sipmsg", "ha/pair"},
-	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter"},
+	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter", "cscf/diameter"},
 	"controller/monitor/notify": {"controller/alarm", "controller/api"},
 
 	"controller/...":      {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token"},
@@ -77,7 +77,7 @@ var imports = map[string][]string{
 	"cscf/failure":        {"cscf/transaction", "controller/state"},
 	"cscf/cscftest":       role,
 	"cscf/eventrouter":    {},
-	"cscf/hss":            {"cscf/sipmsg", "cscf/digest", "cscf/aka", "controller/state"},
+	"cscf/hss":            {"cscf/ifc", "cscf/sipmsg", "cscf/digest", "cscf/aka", "controller/state"},
 	"cscf/icscf":          role,
 	"cscf/deadline":       {},
 	"cscf/timers":         {"controller/cadence"},
@@ -86,10 +86,13 @@ var imports = map[string][]string{
 	"cscf/cborenc/...":    {},
 	"cscf/packed":         {"cscf/sipmsg"},
 	"cscf/peering":        {"cscf/sipmsg", "cscf/transaction", "controller/state"},
+	"cscf/notifier":       {"cscf/notifier/document", "cscf/registration", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha"},
+	"cscf/diameter":       {},
+	"cscf/cx/...":         {"cscf/cx/...", "cscf/diameter", "cscf/aka", "cscf/digest", "cscf/hss", "cscf/ifc", "cscf/icscf", "cscf/role", "cscf/sipmsg", "cscf/trace", "controller/api", "controller/state"},
 	"cscf/pcscf":          role,
-	"cscf/pn":             {"cscf/cbordec", "cscf/cborenc", "cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "controller/wire", "cscf/timers", "ha", "ha/chord", "ha/chord/overlay"},
+	"cscf/pn":             {"cscf/notifier/document", "cscf/cbordec", "cscf/cborenc", "cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "controller/wire", "cscf/timers", "ha", "ha/chord", "ha/chord/overlay"},
 	"cscf/registration":   {"cscf/sipmsg"},
-	"cscf/role":           {"cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/trace", "cscf/cdr", "controller/state", "ha"},
+	"cscf/role":           {"cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/trace", "cscf/cdr", "cscf/diameter", "controller/state", "ha"},
 	"cscf/scscf":          role,
 	"cscf/sipmsg":         {},
 	"cscf/token":          {},
@@ -106,6 +109,7 @@ var imports = map[string][]string{
 	"controller/cadence":      {},
 	"controller/machine":      {"ha/lease"},
 	"controller/merge":        {"controller/api", "cscf/sipmsg"},
+	"controller/profiles":     {"controller/api", "controller/state", "cscf/home", "cscf/hss", "cscf/ifc", "cscf/peering", "cscf/sipmsg"},
 	"controller/sheet":        {},
 	"controller/provisioning": {"controller/api", "controller/sheet", "cscf/sipmsg", "cscf/digest", "cscf/aka"},
 }
