@@ -68,7 +68,7 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 		reject(assignedElsewhere()) // the I-CSCF and we have different news: the next try finds the right one
 		return
 	}
-	q := hss.ServerAssignment{IMPI: impi, IMPU: impu, Server: c.cfg.Group, Type: hss.Registration}
+	q := hss.ServerAssignment{IMPI: impi, IMPU: impu, Server: c.cfg.Group, Type: hss.Registration, CallID: r.Message.CallID()}
 	switch {
 	case !slices.ContainsFunc(list, func(w wish) bool { return w.Lifetime > 0 }):
 		q.Type = hss.NoAssignment // another phone may stay registered
@@ -221,7 +221,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 		}
 	})
 	if did.left && !c.users.holds(p.IMPI) {
-		q := hss.ServerAssignment{IMPI: p.IMPI, IMPU: p.Associated(set)[0], Server: c.cfg.Group, Type: hss.UserDeregistration}
+		q := hss.ServerAssignment{IMPI: p.IMPI, IMPU: p.Associated(set)[0], Server: c.cfg.Group, Type: hss.UserDeregistration, CallID: m.CallID()}
 		c.cfg.HSS.ServerAssignment(q, func(hss.ServerAssignmentAnswer, error) {})
 	}
 }

@@ -485,6 +485,9 @@ func (g *registrar) find(ids []string, now time.Time) (served, bool) {
 	for _, aor := range ids {
 		g.mu.RLock()
 		u := g.at(g.byIdentity[aor])
+		if u == nil { // the identity may be newer than the registration
+			u = g.at(g.c.subscriberOf(aor))
+		}
 		g.mu.RUnlock()
 		if u == nil {
 			continue
