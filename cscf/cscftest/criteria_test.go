@@ -41,6 +41,12 @@ func TestAChainOfApplicationServers(t *testing.T) {
 		bob.Answer(got, 200)
 		alice.Expect(200, "MESSAGE")
 	})
+	threePhones(t, "an identity that is added to a registered user is called at once", func(_ *testing.T, c *ims, alice, _, carol *Phone) {
+		c.UserData("<IMSSubscription><PrivateID>carol</PrivateID><ServiceProfile><PublicIdentity><Identity>sip:carol@ims.test</Identity></PublicIdentity>" +
+			"<PublicIdentity><Identity>tel:+4930333</Identity></PublicIdentity></ServiceProfile></IMSSubscription>")
+		invite := alice.Request("INVITE", "tel:+4930333")
+		sendBye(alice, carol, invite, connect(alice, carol, invite))
+	})
 	threePhones(t, "a proxy changes the caller's identity between two users of one S-CSCF", func(t *testing.T, c *ims, alice, _, carol *Phone) {
 		as := c.appServer(1).proxy(func(m *sipmsg.Message) { m.Set(sipmsg.PAssertedIdentity, "<tel:+49300>") })
 		c.setCriteria("alice", criterion(1, as.uri(), required, origCase))
@@ -139,6 +145,25 @@ func TestAChainOfApplicationServers(t *testing.T) {
 		want(t, got, sipmsg.PAssertedIdentity)
 		c.converse(alice, server, invite, got)
 		bob.Silent()
+	})
+	withMediaServer(t, "a call that the callee's server refuses or diverts leaves the mailbox out", func(t *testing.T, c *ims, alice, _, server *Phone) {
+		as := c.appServer(1)
+		c.setCriteria("bob", criterion(1, as.uri(), required, termCase))
+		invite := alice.Call("INVITE", bobsNumber)
+		got := as.Expect(0, "INVITE")
+		as.Answer(got, 181)
+		alice.Expect(181, "INVITE")
+		c.Sleep(2 * ringTime)
+		decline(alice, as.Phone, invite, got, 603)
+		server.Silent()
+	})
+	withMediaServer(t, "a trusted peer reaches mailbox and attendant", func(t *testing.T, c *ims, _, bob, server *Phone) {
+		as := c.appServer(1)
+		invite := as.Call("INVITE", bobsNumber)
+		refuse(bob, 486)
+		c.converse(as.Phone, server, invite, expectAt(t, server, "INVITE", bobsBox+"486"))
+		invite = as.Call("INVITE", "sip:100@ims.test")
+		c.converse(as.Phone, server, invite, server.Expect(0, "INVITE"))
 	})
 	withMediaServer(t, "a busy callee's mailbox answers behind a server", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		c.setCriteria("alice", criterion(1, c.appServer(1).proxy(nil).uri(), required, origCase))

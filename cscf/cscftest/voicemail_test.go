@@ -227,9 +227,8 @@ func TestRequestsForTheMediaServer(t *testing.T) {
 	})
 }
 
-// At whatever message the caller's node dies, the mailbox gets the call once.
+// At whatever message the node of the callee's S-CSCF dies, the mailbox gets the call once.
 func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
-	node := victim{"node of the caller", []state.GroupID{1, 2, 3}, false}
 	for _, tt := range []struct {
 		name   string
 		scscf  state.GroupID // of the callee
@@ -241,6 +240,7 @@ func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
 		run(t, tt.name, func(t *testing.T, c *ims) {
 			c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice", Hint: 3}})
 			c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "bob", Hint: tt.scscf}})
+			node := victim{groups: []state.GroupID{tt.scscf - 2, tt.scscf - 1, tt.scscf}}
 			var server *agent
 			s := c.stage(t, flow{bobs: 1, run: func(alice *agent, bobs []*agent) {
 				tt.callee(bobs[0])
@@ -255,7 +255,7 @@ func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
 			server = newAgent(t, c.mediaServer(t), &s.mu)
 			s.all = append(s.all, server)
 			for at, total := 0, 1; at <= total; at++ {
-				c.lives("a", false, node.groups...)
+				c.lives("victim", false, node.groups...)
 				k := &killer{c: c, victim: node, at: at, began: time.Now()}
 				c.Watch(k.watch)
 				if got, want := s.play(t, fmt.Sprint("message ", at)), " 0: BYE 200, 0: INVITE 200"; got != want {

@@ -330,7 +330,7 @@ const againAfter = 250 * time.Millisecond
 func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause time.Duration) {
 	hss.Await(r.Layer().Env().Post,
 		func(reply func(hss.LocationInfoAnswer, error)) {
-			c.cfg.HSS.LocationInfo(hss.LocationInfo{IMPU: ids[0], CallID: r.Message.CallID()}, reply)
+			c.locationInfo(r.Message, ids[0], pause == 0, reply)
 		},
 		func(a hss.LocationInfoAnswer, err error) {
 			switch {

@@ -37,22 +37,22 @@ func (c *CSCF) Way(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if len(ids) == 0 {
 		return false
 	}
-	c.serverOf(l, ids, found)
+	c.serverOf(l, m, ids, found)
 	return true
 }
 
 // serverOf finds the S-CSCF of the first of some identities that anybody has.
-func (c *CSCF) serverOf(l *transaction.Layer, ids []string, found func(state.GroupID)) {
+func (c *CSCF) serverOf(l *transaction.Layer, m *sipmsg.Message, ids []string, found func(state.GroupID)) {
 	hss.Await(l.Env().Post,
 		func(reply func(hss.LocationInfoAnswer, error)) {
-			c.cfg.HSS.LocationInfo(hss.LocationInfo{IMPU: ids[0]}, reply)
+			c.locationInfo(m, ids[0], true, reply)
 		},
 		func(a hss.LocationInfoAnswer, err error) {
 			switch {
 			case err == nil:
 				found(c.serverFor(ids[0], a.Server))
 			case errors.Is(err, hss.ErrUserUnknown) && len(ids) > 1:
-				c.serverOf(l, ids[1:], found)
+				c.serverOf(l, m, ids[1:], found)
 			}
 		})
 }

@@ -32,7 +32,7 @@ func (c *CSCF) applyCriteria(r *transaction.Request, m *sipmsg.Message, at odi, 
 		if ok {
 			at, ok = c.openODI(sent.Message)
 		}
-		if !ok {
+		if !ok || at.Last {
 			return false
 		}
 		route, _ := sent.Message.TopRoute()
@@ -87,8 +87,15 @@ func (c *CSCF) servable(identity string) bool {
 	return subscribed && !id.Barred || hss.IsPSI(st, identity)
 }
 
+// returnToSelf forwards m along the Route by which a server would return it.
+func (c *CSCF) returnToSelf(r *transaction.Request, m *sipmsg.Message, at odi, response responseFunc) {
+	m.Set(sipmsg.Route, c.sealODI(at, sipmsg.Flow{}))
+	self := transaction.Target{Message: m, To: transaction.Peer{Group: c.cfg.Group, InProcess: true}}
+	r.Forward(transaction.Forward{Groups: [][]transaction.Target{{self}}, Response: response})
+}
+
 // returned takes a request with an original dialog identifier: from an application server,
-// or from this group's default handling.
+// or from returnToSelf.
 func (c *CSCF) returned(r *transaction.Request) {
 	at, ok := c.openODI(r.Message)
 	switch {
@@ -134,13 +141,20 @@ func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
 		at = odi{User: at.User, Case: ifc.OriginatingCDIV, Registered: at.Registered}
 	}
 	switch {
-	case c.applyCriteria(r, m, at, transit, ""):
 	case at.terminating():
 		s, _ := c.users.find(identities, time.Now())
-		c.deliver(r, m, s)
-	default:
+		c.terminate(r, m, at, s)
+	case !c.applyCriteria(r, m, at, transit, ""):
 		caller, _ := asserted(m)
 		c.routeOn(r, m, caller, transit, "")
+	}
+}
+
+// terminate gives a request to what comes next for the callee: a server, the media server, or the phones.
+func (c *CSCF) terminate(r *transaction.Request, m *sipmsg.Message, at odi, s served) {
+	barred := s.identity.Barred && !r.Recovered()
+	if at.Last || barred || !c.applyCriteria(r, m, at, transit, "") && !c.applyMedia(r, m, at) {
+		c.deliver(r, m, s)
 	}
 }
 

@@ -12,9 +12,6 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// notifierLeg is the leg of a dialog that ends at the group's notifier.
-const notifierLeg uint64 = 2
-
 func newNotifier(c *CSCF) *notifier.Notifier {
 	return notifier.New(notifier.Config{
 		Group: c.cfg.Group, Store: c.store, Users: watched{c},

@@ -13,8 +13,9 @@ import (
 // so each request that reaches phones after a server has a set of its own. The leg is the
 // Binding of our Record-Route's token.
 const (
-	firstLeg   uint64 = 0 // of the originating half, and of a terminating one without a server before it
-	transitLeg uint64 = 1 // of a pass between two servers, which has no set
+	firstLeg    uint64 = 0 // of the originating half, and of a terminating one without a server before it
+	transitLeg  uint64 = 1 // of a pass between two servers, which has no set
+	notifierLeg uint64 = 2 // of a subscription at the group's notifier
 )
 
 // transit is in place of a half for a pass that faces no phone.
@@ -32,17 +33,15 @@ func (c *CSCF) legOf(r *transaction.Request, half string) uint64 {
 	if half == Originating {
 		return firstLeg
 	}
-	if r.From.Group == 0 || r.From.Group == c.cfg.Group || hasTransit(c.cfg.Sealer, r.Message) {
+	if r.From.Group == 0 || r.From.Group == c.cfg.Group || c.hasTransit(r.Message) {
 		return branchOf(r.Message)
 	}
 	return firstLeg
 }
 
-func hasTransit(sealer *token.Sealer, m *sipmsg.Message) bool {
+func (c *CSCF) hasTransit(m *sipmsg.Message) bool {
 	for route := range m.Elements(sipmsg.RecordRoute) { // the top one is that of the pass before
-		a, _ := sipmsg.ParseNameAddr(route)
-		u, _ := sipmsg.ParseURI(a.URI)
-		t, _ := sealer.Open(u.User)
+		t := c.tokenIn(route)
 		return t.Mode == token.Dialog && t.Binding == transitLeg
 	}
 	return false

@@ -25,6 +25,7 @@ type odi struct {
 	Priority    int  // of the criterion that matched last
 	Rank        int  // how many criteria of that priority have been evaluated
 	Terminate   bool // the criterion's default handling
+	Last        bool // the mailbox has had the request, and only the phones are left
 }
 
 const odiParam = "odi"

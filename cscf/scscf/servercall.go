@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"time"
 
+	"bellwether/cscf/hss"
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/peering"
 	"bellwether/cscf/sipmsg"
@@ -124,7 +125,7 @@ func (s *serverCall) toMediaServer(m *sipmsg.Message, service sipmsg.URI) (trans
 	}
 	if s.at.terminating() && !service.Params.Has("target") {
 		target := s.at.User
-		if mailbox, _ := mailboxOf(st, target); mailbox != "" && service.User == "voicemail" {
+		if mailbox, _ := hss.MailboxOf(st, target); mailbox != "" && service.User == "voicemail" {
 			target = mailbox
 		}
 		service.Params = service.Params.With("target", url.QueryEscape(target))
@@ -197,7 +198,6 @@ func (s *serverCall) failed(cause error) {
 }
 
 // skip ends the call of a server that has failed, and reports whether the request goes on.
-// The request then takes the Route by which the server would have returned it.
 func (s *serverCall) skip(cause error) bool {
 	c, m := s.c, s.m
 	s.end(0)
@@ -208,9 +208,7 @@ func (s *serverCall) skip(cause error) bool {
 	if s.at.Terminate || s.r.Cancelled() {
 		return false
 	}
-	m.Set(sipmsg.Route, c.sealODI(s.at, sipmsg.Flow{}))
-	self := transaction.Target{Message: m, To: transaction.Peer{Group: c.cfg.Group, InProcess: true}}
-	s.r.Forward(transaction.Forward{Groups: [][]transaction.Target{{self}}, Response: s.follow})
+	c.returnToSelf(s.r, m, s.at, s.follow)
 	s.done(483)
 	return true
 }

@@ -67,7 +67,7 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, half, 
 		r.Reply(404, "", nil)
 		return
 	}
-	media := c.serveMedia(r, m, caller)
+	media := c.serveMedia(r, m, caller, originatingMedia)
 	if !media.direct() && addressedToNetwork(m) && !c.targetHasServer(m) {
 		c.serveNetwork(r, m, caller, false)
 		return
@@ -79,16 +79,13 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, half, 
 	if media.direct() {
 		media.send(follow, done)
 	} else {
-		if media != nil {
-			m = m.Clone() // the mailbox may get the request, too
-		}
 		if m.Method() == "INVITE" {
 			hss.PinServer(m, c.core.State(), c.cfg.Domain)
 		}
 		nexthop.Send(r, nexthop.Hop{
 			Message:  m,
 			Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.ICSCF, m) },
-			Response: media.watch(follow, done),
+			Response: follow,
 			Lost: func(err error) {
 				c.log.Warn("route to an I-CSCF", "err", err)
 				r.Reply(504, "", nil)
@@ -163,9 +160,7 @@ func (c *CSCF) terminating(r *transaction.Request) {
 	s, _ := c.users.find(identities, time.Now())
 	m := r.Message.Clone()
 	m.Remove(sipmsg.Route)
-	if s.identity.Barred && !r.Recovered() || !c.applyCriteria(r, m, c.terminatingAt(identities, s), transit, "") {
-		c.deliver(r, m, s)
-	}
+	c.terminate(r, m, c.terminatingAt(identities, s), s)
 }
 
 // deliver forks m, the copy of r that has had its terminating services, to the phones of

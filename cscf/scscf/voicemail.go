@@ -2,7 +2,6 @@ package scscf
 
 import (
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,8 +13,8 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// The caller's S-CSCF decides which requests go to the media server, since a callee
-// who is not registered has no S-CSCF. serveMedia is the only entry to this file.
+// The media server is the last application server of each chain, without a criterion: for the
+// caller's feature codes and message lamp, and for the callee's attendant or mailbox.
 
 // mediaTimeout is how long the media server has for its final response: longer than
 // a failover.
@@ -32,8 +31,8 @@ type mediaRoute struct {
 	ringTime time.Duration
 }
 
-// routeToMedia decides about an initial request of a caller.
-func routeToMedia(st *state.State, m *sipmsg.Message, caller, domain string) mediaRoute {
+// originatingMedia decides about an initial request of a caller.
+func originatingMedia(st *state.State, m *sipmsg.Message, caller, domain string) mediaRoute {
 	u, err := sipmsg.ParseURI(m.RequestURI())
 	if err != nil {
 		return mediaRoute{}
@@ -46,15 +45,24 @@ func routeToMedia(st *state.State, m *sipmsg.Message, caller, domain string) med
 		}
 		return messageSummary(st, u, caller, domain)
 	}
+	return retrieval(st, u, caller, domain)
+}
+
+// terminatingMedia decides about an initial request for a callee.
+func terminatingMedia(st *state.State, m *sipmsg.Message, _, domain string) mediaRoute {
+	u, err := sipmsg.ParseURI(m.RequestURI())
+	if err != nil || m.Method() != "INVITE" {
+		return mediaRoute{}
+	}
 	for _, id := range hss.Identities(u) {
 		if st.MediaServices(id).Attendant {
 			return mediaRoute{uri: "sip:attendant@" + domain + ";target=" + url.QueryEscape(id)}
 		}
-		if mailbox, ringTime := mailboxOf(st, id); mailbox != "" && takesVoicemail(m) {
+		if mailbox, ringTime := hss.MailboxOf(st, id); mailbox != "" && takesVoicemail(m) {
 			return mediaRoute{mailbox: mailbox, ringTime: ringTime}
 		}
 	}
-	return retrieval(st, u, caller, domain)
+	return mediaRoute{}
 }
 
 // retrieval decides about a call to a feature code, unless that is a subscriber's number.
@@ -63,10 +71,10 @@ func retrieval(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute 
 	if code, _ = url.PathUnescape(code); code != "*97" && code != "*98" {
 		return mediaRoute{}
 	}
-	if _, taken := st.SubscriptionByIdentity(u.AOR()); taken {
+	if _, taken := st.SubscriptionByIdentity(u.AOR()); taken || st.MediaServices(u.AOR()).Attendant {
 		return mediaRoute{}
 	}
-	own, _ := mailboxOf(st, caller)
+	own, _ := hss.MailboxOf(st, caller)
 	if code == "*98" || own == "" {
 		return mediaRoute{uri: "sip:voicemail@" + domain + ";prompt=mailbox"}
 	}
@@ -76,31 +84,12 @@ func retrieval(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute 
 // messageSummary decides about a subscription (RFC 3842). Phones address it to their own
 // identity or to any voicemail number; another subscriber's mailbox is not shown.
 func messageSummary(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute {
-	own, _ := mailboxOf(st, caller)
-	named, _ := mailboxOf(st, u.AOR())
+	own, _ := hss.MailboxOf(st, caller)
+	named, _ := hss.MailboxOf(st, u.AOR())
 	if _, subscriber := st.SubscriptionByIdentity(u.AOR()); own == "" || subscriber && named != own {
 		return mediaRoute{}
 	}
 	return mediaRoute{uri: "sip:voicemail@" + domain + ";target=" + url.QueryEscape(own), identity: own}
-}
-
-// mailboxOf returns the mailbox of an identity, or else of another one in its implicit
-// registration set; "" if there is none, or the identity is barred.
-func mailboxOf(st *state.State, identity string) (mailbox string, ringTime time.Duration) {
-	sub, _ := st.SubscriptionByIdentity(identity)
-	i := slices.IndexFunc(sub.Identities, func(id state.Identity) bool { return id.URI == identity })
-	if i < 0 || sub.Identities[i].Barred {
-		return "", 0
-	}
-	for _, id := range sub.Identities {
-		if id.Set != sub.Identities[i].Set || mailbox != "" && id.URI != identity {
-			continue
-		}
-		if seconds := st.MediaServices(id.URI).RingSeconds; seconds > 0 {
-			mailbox, ringTime = id.URI, time.Duration(seconds)*time.Second
-		}
-	}
-	return mailbox, ringTime
 }
 
 // takesVoicemail is also false for the INVITE of a transfer to one phone.
@@ -109,13 +98,13 @@ func takesVoicemail(m *sipmsg.Message) bool {
 	return sealed == "" && diversion.Allowed(m)
 }
 
-// mediaCall is an originating request that the media server may get. It is used in the
+// mediaCall is a request that the media server may get. It is used in the
 // request's shard.
 type mediaCall struct {
 	mediaRoute
 	c      *CSCF
 	r      *transaction.Request
-	m      *sipmsg.Message // as it goes to the I-CSCF
+	m      *sipmsg.Message // as it goes on
 	group  state.GroupID
 	follow responseFunc
 	done   func(status int)
@@ -125,7 +114,9 @@ type mediaCall struct {
 }
 
 // serveMedia returns nil for a request that the media server has nothing to do with.
-func (c *CSCF) serveMedia(r *transaction.Request, m *sipmsg.Message, caller string) *mediaCall {
+func (c *CSCF) serveMedia(r *transaction.Request, m *sipmsg.Message, caller string,
+	decide func(st *state.State, m *sipmsg.Message, caller, domain string) mediaRoute,
+) *mediaCall {
 	if method := m.Method(); method != "INVITE" && method != "SUBSCRIBE" {
 		return nil
 	}
@@ -134,7 +125,7 @@ func (c *CSCF) serveMedia(r *transaction.Request, m *sipmsg.Message, caller stri
 	if !ok {
 		return nil
 	}
-	route := routeToMedia(st, m, caller, c.cfg.Domain)
+	route := decide(st, m, caller, c.cfg.Domain)
 	if route == (mediaRoute{}) {
 		return nil
 	}
@@ -155,16 +146,36 @@ func (v *mediaCall) send(follow responseFunc, done func(int)) {
 	v.r.Forward(transaction.Forward{Groups: [][]transaction.Target{{v.target(v.uri)}}, Response: v.response})
 }
 
-// watch returns the response function for a request that goes to the callee first. v may be nil.
-func (v *mediaCall) watch(follow responseFunc, done func(int)) responseFunc {
-	if v == nil {
-		return follow
+// applyMedia is applyCriteria for the callee's attendant or mailbox.
+func (c *CSCF) applyMedia(r *transaction.Request, m *sipmsg.Message, at odi) bool {
+	v := c.serveMedia(r, m, "", terminatingMedia)
+	if r.Recovered() { // the mailbox may have been added or removed since
+		to, _ := c.core.State().Group(r.RecoveredBranch().To.Group)
+		if to.ID != c.cfg.Group && to.Kind != state.Voicemail {
+			return false
+		}
+	} else if v == nil {
+		return false
 	}
-	v.follow, v.done = follow, done
-	rung := v.c.dialogs.age(hashOf(v.m.CallID(), v.m.FromTag()))
-	// The phones ring on until the mailbox answers, and so also if it does not.
-	v.after(max(0, v.ringTime-rung), func() { v.deposit(408) })
-	return v.response
+	follow, done, _ := c.follow(r, m, transit, "")
+	switch {
+	case v == nil:
+		r.Forward(transaction.Forward{Response: follow})
+	case v.direct():
+		v.send(follow, done)
+	default:
+		v.ring(at, follow, done)
+	}
+	return true
+}
+
+// ring acts as a proxy that returns the request for the callee's phones. They ring until the
+// mailbox answers, and so also if it does not.
+func (v *mediaCall) ring(at odi, follow responseFunc, done func(int)) {
+	v.follow, v.done, at.Last = follow, done, true
+	deadline := v.ringTime - v.c.dialogs.age(setKey(v.m.CallID(), v.m.FromTag(), branchOf(v.m)))
+	v.after(max(0, deadline), func() { v.deposit(408) })
+	v.c.returnToSelf(v.r, v.m.Clone(), at, v.response)
 }
 
 func (v *mediaCall) after(d time.Duration, fn func()) {
@@ -203,7 +214,6 @@ func (v *mediaCall) response(r *transaction.Request, t *transaction.Target, m *s
 	case v.direct():
 	case status < 300 && t.To.Group == v.group:
 		r.CancelPending()
-		v.c.dialogs.diverted(hashOf(m.CallID(), m.FromTag()))
 	case cause != 0 && v.deposit(cause):
 		v.refusal = m
 		v.after(mediaTimeout, v.giveUp)
@@ -222,16 +232,6 @@ func (v *mediaCall) giveUp() {
 		v.done(480)
 	case v.follow(v.r, nil, v.refusal) == transaction.Pass:
 		v.r.Pass(v.refusal)
-	}
-}
-
-// diverted ends the terminating half of a call that a mailbox has answered, if that half
-// is here, too. A successor takes the call as answered, and would not see the half's 487.
-func (l *dialogs) diverted(k hash) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if e := l.sets[k]; e != nil && e.rings() != "" {
-		l.half(e, Terminating, "")
 	}
 }
 

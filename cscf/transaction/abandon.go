@@ -39,9 +39,9 @@ func (r *Request) RecoveredBranch() (t Target) {
 		t.Message, _ = sipmsg.Parse(rec.Live[0].Message) // as check did
 		t.To = rec.Live[0].To.peer()
 	case len(rec.Finals) > 0:
-		if last := rec.Finals[len(rec.Finals)-1]; len(last.Ack) > 0 {
+		last := rec.Finals[len(rec.Finals)-1]
+		if t.To = last.To.peer(); len(last.Ack) > 0 {
 			t.Message, _ = sipmsg.Parse(last.Ack)
-			t.To = last.To.peer()
 		}
 	}
 	return t

@@ -1,0 +1,28 @@
+package icscf
+
+import (
+	"errors"
+
+	"bellwether/cscf/hss"
+	"bellwether/cscf/sipmsg"
+)
+
+// locationInfo asks the HSS about the target of a request. A call also finds an S-CSCF if the
+// target is an attendant, or, with mailboxes, an unregistered user who has one.
+func (c *CSCF) locationInfo(m *sipmsg.Message, identity string, mailboxes bool, reply func(hss.LocationInfoAnswer, error)) {
+	st, q := c.core.State(), hss.LocationInfo{IMPU: identity, CallID: m.CallID()}
+	method := m.Method()
+	switch call := method == "INVITE" || method == "CANCEL" || method == "ACK"; {
+	case call && st.MediaServices(identity).Attendant:
+		reply(hss.LocationInfoAnswer{}, nil)
+	case call && mailboxes:
+		c.cfg.HSS.LocationInfo(q, func(a hss.LocationInfoAnswer, err error) {
+			if mailbox, _ := hss.MailboxOf(st, identity); mailbox != "" && errors.Is(err, hss.ErrIdentityNotRegistered) {
+				err = nil
+			}
+			reply(a, err)
+		})
+	default:
+		c.cfg.HSS.LocationInfo(q, reply)
+	}
+}
