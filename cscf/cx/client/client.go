@@ -26,6 +26,7 @@ import (
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
+	"bellwether/cscf/sipmsg"
 )
 
 const (
@@ -75,6 +76,22 @@ func (c *Client) lookup(impu string) (impi string, local bool) {
 	return "", hss.IsPSI(st, impu)
 }
 
+// telURI returns the tel URI of the global number in a SIP identity, or "".
+func telURI(impu string) string {
+	if u, err := sipmsg.ParseURI(impu); err == nil {
+		if ids := hss.Identities(u); len(ids) > 1 {
+			return ids[1]
+		}
+	}
+	return ""
+}
+
+// stored reports whether the cluster state has an identity, as a subscriber's or a PSI.
+func (c *Client) stored(impu string) bool {
+	impi, local := c.lookup(impu)
+	return local || impi != ""
+}
+
 // async runs a question on a goroutine of its own, if a slot is free.
 func async[A any](slots chan struct{}, question func(context.Context) (A, error), reply func(A, error)) {
 	select {
@@ -110,7 +127,7 @@ func (c *Client) commit(cmd state.Command) error {
 
 // UserAuthorization sends a UAR for a user whose profile is not stored.
 func (c *Client) UserAuthorization(q hss.UserAuthorization, reply func(hss.UserAuthorizationAnswer, error)) {
-	if impi, local := c.lookup(q.IMPU); local || impi != "" {
+	if c.stored(q.IMPU) {
 		c.Embedded.UserAuthorization(q, reply)
 		return
 	}
@@ -125,9 +142,10 @@ func (c *Client) UserAuthorization(q hss.UserAuthorization, reply func(hss.UserA
 }
 
 // LocationInfo sends an LIR for a user whose profile is not stored, and downloads the
-// profile if the user has services while unregistered.
+// profile if the user has services while unregistered. The SIP form of a stored number is
+// unknown, so that the caller goes on to the tel URI.
 func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAnswer, error)) {
-	if impi, local := c.lookup(q.IMPU); local || impi != "" {
+	if c.stored(q.IMPU) || c.stored(telURI(q.IMPU)) {
 		c.Embedded.LocationInfo(q, reply)
 		return
 	}

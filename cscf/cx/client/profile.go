@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"bellwether/controller/state"
@@ -33,6 +34,9 @@ func mergeProfile(st *state.State, impi string, userData []byte) (*state.PutExte
 	}
 	for _, p := range d.Profiles {
 		for _, id := range p.Identities {
+			if shadowsLocalNumber(st, id.URI) {
+				return nil, fmt.Errorf("the number in %s belongs to a local subscriber or PSI", id.URI)
+			}
 			sub.Identities = append(sub.Identities, state.Identity{URI: id.URI, Barred: id.Barred})
 			if n, ok := setOf[id.URI]; ok {
 				replaced[n], set = true, min(set, n)
@@ -52,6 +56,13 @@ func mergeProfile(st *state.State, impi string, userData []byte) (*state.PutExte
 		return nil, err
 	}
 	return &state.PutExternal{Subscriber: sub, XML: put.Profile.XML}, sub.Validate()
+}
+
+// shadowsLocalNumber reports whether a SIP identity would get the calls to a local tel URI.
+func shadowsLocalNumber(st *state.State, impu string) bool {
+	number := telURI(impu)
+	impi, subscribed := st.PrivateIdentity(number)
+	return subscribed && !st.External(impi) || st.PSI(number) != nil
 }
 
 // filterIdentities returns the profiles that have identities to keep, with only those.
