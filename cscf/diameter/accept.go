@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxHandshakes      = 64
+	maxHandshakes      = 64 // from listed addresses, and as many from others
 	tlsHandshakeRecord = 22 // the first byte of TLS; that of Diameter is its version
 )
 
@@ -27,7 +27,7 @@ func (n *Node) Serve(ctx context.Context, l net.Listener) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	var handshakes, logged atomic.Int64
+	var fromListed, fromOthers, logged atomic.Int64
 	refuse := func(socket net.Conn, err error) {
 		n.refused.Add(1)
 		_ = socket.Close()
@@ -36,7 +36,12 @@ func (n *Node) Serve(ctx context.Context, l net.Listener) {
 		}
 	}
 	for {
-		switch socket, err := l.Accept(); {
+		socket, err := l.Accept()
+		handshakes := &fromOthers
+		if err == nil && slices.ContainsFunc(n.peers, func(p *peer) bool { return len(p.Accept) > 0 && p.acceptsAddress(socket) }) {
+			handshakes = &fromListed
+		}
+		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil: // such as a lack of descriptors
