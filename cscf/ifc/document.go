@@ -65,7 +65,22 @@ func Parse(data []byte) (*Document, error) {
 			return nil, err
 		}
 	}
+	d.size += sizeOf(d.rest)
+	for _, p := range d.Profiles {
+		d.size += sizeOf(p.rest) + sizeOf(p.restOfExtension)
+		for _, id := range p.Identities {
+			d.size += sizeOf(id.rest)
+		}
+	}
 	return d, nil
+}
+
+// sizeOf estimates the memory of element trees in bytes, without their text.
+func sizeOf(elements []*element) (size int) {
+	for _, e := range elements {
+		size += 160 + 48*cap(e.attrs) + sizeOf(e.children)
+	}
+	return size
 }
 
 // Size estimates the memory of a parsed document in bytes.

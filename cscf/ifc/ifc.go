@@ -31,7 +31,8 @@ const (
 
 	maxURI          = 255
 	maxDepth        = 32
-	maxInstructions = 1000 // of a compiled regular expression
+	maxInstructions = 1000    // of a compiled regular expression
+	maxPatternSize  = 1 << 20 // its estimated memory in bytes
 	maxWarnings     = 20
 )
 

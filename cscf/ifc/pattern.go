@@ -22,12 +22,13 @@ func compileContent(expr string) (pattern, error) {
 	if err != nil {
 		return pattern{}, err
 	}
+	search := expr                  // tree.String takes milliseconds for each class such as [^@]
 	if tree.Op == syntax.OpConcat { // a search needs no .* at either end
 		if isDotStar(tree.Sub[len(tree.Sub)-1]) {
-			tree.Sub = tree.Sub[:len(tree.Sub)-1]
+			tree.Sub, search = tree.Sub[:len(tree.Sub)-1], strings.TrimSuffix(search, ".*")
 		}
 		if len(tree.Sub) > 1 && isDotStar(tree.Sub[0]) {
-			tree.Sub = tree.Sub[1:]
+			tree.Sub, search = tree.Sub[1:], strings.TrimPrefix(search, ".*")
 		}
 		if len(tree.Sub) == 1 {
 			tree = tree.Sub[0]
@@ -39,7 +40,10 @@ func compileContent(expr string) (pattern, error) {
 	case tree.Op == syntax.OpLiteral && tree.Flags&syntax.FoldCase == 0:
 		return pattern{literal: string(tree.Rune)}, nil
 	}
-	re, err := regexp.Compile(tree.String())
+	re, err := regexp.Compile(search)
+	if err != nil { // it began with .*?
+		re, err = regexp.Compile(expr)
+	}
 	return pattern{re: re, anchored: strings.ContainsAny(expr, "^$"), size: size}, err
 }
 
@@ -62,11 +66,45 @@ func parseExpression(expr string) (tree *syntax.Regexp, size int, err error) {
 		reason, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "error parsing regexp: "), ":")
 		return nil, 0, fmt.Errorf(`%#.60q is not a regular expression: %s; write \ before a literal + * ( or [`, expr, reason)
 	}
-	program, err := syntax.Compile(tree.Simplify())
-	if err != nil || len(program.Inst) > maxInstructions {
+	size, ok := compiledSize(tree)
+	if !ok {
 		return nil, 0, fmt.Errorf("the regular expression %#.60q is too complex; shorten it", expr)
 	}
-	return tree, 1024 + 128*len(program.Inst), nil
+	return tree, size, nil
+}
+
+// compiledSize estimates the memory of an expression; false if it exceeds a limit.
+func compiledSize(tree *syntax.Regexp) (size int, ok bool) {
+	if expandedLength(tree) > maxInstructions {
+		return 0, false
+	}
+	program, err := syntax.Compile(tree.Simplify())
+	if err != nil {
+		return 0, false
+	}
+	size = 1024
+	for _, inst := range program.Inst {
+		size += 128 + 8*len(inst.Rune)
+	}
+	return size, len(program.Inst) <= maxInstructions && size <= maxPatternSize
+}
+
+// expandedLength counts the characters, classes and operators of an expression with its
+// repetitions written out.
+func expandedLength(re *syntax.Regexp) (n int) {
+	for _, sub := range re.Sub {
+		n += expandedLength(sub)
+	}
+	switch re.Op {
+	case syntax.OpLiteral:
+		return len(re.Rune)
+	case syntax.OpRepeat:
+		return n * max(re.Min, re.Max, 1)
+	case syntax.OpConcat:
+		return n
+	default:
+		return n + 1
+	}
 }
 
 func isDotStar(re *syntax.Regexp) bool {
