@@ -3,6 +3,8 @@ package cscftest_test
 import (
 	"testing"
 	"time"
+
+	"bellwether/cscf/sipmsg"
 )
 
 const subscribeMethod = "<Method>SUBSCRIBE</Method>"
@@ -26,6 +28,15 @@ func TestEventsAndApplicationServers(t *testing.T) {
 		c.deregister(t, 0, "rejected carol", "1")
 		w.sees("sip:carol@ims.test terminated rejected terminated;reason=rejected")
 		as.acceptRegister(t, "0")
+	})
+	run(t, "a B2BUA does not lend its trust to a subscriber", func(_ *testing.T, c *ims) {
+		alice, bob, as := c.alice(), c.bob(), c.appServer(1)
+		registered(alice, bob)
+		c.setCriteria("bob", criterion(1, as.uri(), required, termCase))
+		alice.Call("SUBSCRIBE", bob.AOR, "Event: reg")
+		odi := values(as.Expect(0, "SUBSCRIBE"), sipmsg.Route)[1]
+		as.Call("SUBSCRIBE", bob.AOR, "Event: reg", "Route: "+odi, "P-Asserted-Identity: <sip:alice@ims.test>")
+		as.Expect(403, "SUBSCRIBE")
 	})
 	for impi, sessionCase := range map[string]string{"alice": origCase, "bob": termCase} {
 		run(t, "the server of "+impi+" takes over, or proxies to the core", func(t *testing.T, c *ims) {

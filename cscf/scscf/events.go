@@ -40,6 +40,9 @@ func (c *CSCF) serveNetwork(r *transaction.Request, m *sipmsg.Message, sender st
 		topic.Identity = identities[0]
 	}
 	w := notifier.Watcher{IMPI: users.IMPI(sender), Identity: sender}
+	if w.IMPI != "" && w.IMPI != users.IMPI(topic.Identity) {
+		peer = false // a B2BUA relays another subscriber's request
+	}
 	if peer && event == notifier.RegEvent {
 		w.IMPI = ""
 	}
