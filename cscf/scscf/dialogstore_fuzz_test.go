@@ -77,7 +77,7 @@ func FuzzDialogRecord(f *testing.F) {
 			return
 		}
 		c.dialogs.heard(k, "", invite.Response(200, "", "b"), now, nil)
-		c.dialogs.stray(invite.Response(200, "", "b"), now)
+		c.dialogs.stray(invite.Response(200, "", "b"), firstLeg, now)
 		_, _ = c.dialogs.inside(info, firstLeg, "", now)
 		_, _ = c.dialogs.inside(bye, firstLeg, "", now)
 		c.dialogs.dropped(k, Originating, 480, now)

@@ -143,10 +143,10 @@ func (l *dialogs) bye(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 
 // over takes the answer to a BYE that only a predecessor has seen. If it returns
 // true, safe is called once, on any goroutine, when the end is stored.
-func (l *dialogs) over(m *sipmsg.Message, now time.Time, safe func(error)) (waits bool) {
+func (l *dialogs) over(m *sipmsg.Message, leg uint64, now time.Time, safe func(error)) (waits bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k, e, tag, answerer := l.of(m, firstLeg, now)
+	k, e, tag, answerer := l.of(m, leg, now)
 	if e == nil {
 		return false
 	}

@@ -28,6 +28,24 @@ func setKey(callID, tag string, leg uint64) hash {
 	return k
 }
 
+// call is the part of a set's key that all legs share.
+func (h hash) call() uint64 { return binary.BigEndian.Uint64(h[8:]) }
+
+// legsWith lists the legs that have the dialog of a response, which has no Route to name one.
+func (l *dialogs) legsWith(m *sipmsg.Message) (legs []uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, tags := range [...][2]string{{m.FromTag(), m.ToTag()}, {m.ToTag(), m.FromTag()}} {
+		first, answerer := hashOf(m.CallID(), tags[0]), hashOf("", tags[1])
+		for _, k := range l.legs[first.call()] {
+			if l.sets[k].find(answerer) != nil {
+				legs = append(legs, k.short()^first.short())
+			}
+		}
+	}
+	return legs
+}
+
 // legOf is the leg of a half of a request that may form a dialog.
 func (c *CSCF) legOf(r *transaction.Request, half string) uint64 {
 	if half == Originating {

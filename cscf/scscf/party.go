@@ -115,9 +115,12 @@ func (l *dialogs) byDialog(impi, callID, localTag, remoteTag string) (t target, 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e := l.sets[hashOf(callID, localTag)]; e != nil && e.Owner == impi && e.find(hashOf("", remoteTag)) != nil {
-		t = target{e.UAS, e.Answerer}
-	} else if e := l.sets[hashOf(callID, remoteTag)]; e != nil && e.Callee == impi && e.find(hashOf("", localTag)) != nil {
-		t = target{e.UAC, e.By}
+		return target{e.UAS, e.Answerer}, e.Answerer != ""
+	}
+	for _, k := range l.legs[hashOf(callID, remoteTag).call()] {
+		if e := l.sets[k]; e.Callee == impi && e.find(hashOf("", localTag)) != nil {
+			t = target{e.UAC, e.By}
+		}
 	}
 	return t, t.identity != ""
 }

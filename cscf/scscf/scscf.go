@@ -339,9 +339,13 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 		return
 	}
 	if now := time.Now(); method == "BYE" {
-		c.hold(l, m, func(safe func(error)) bool { return m.Status() >= 200 && c.dialogs.over(m, now, safe) })
+		for _, leg := range c.dialogs.legsWith(m) {
+			c.hold(l, m, func(safe func(error)) bool { return m.Status() >= 200 && c.dialogs.over(m, leg, now, safe) })
+		}
 	} else {
-		c.dialogs.stray(m, now)
+		for _, leg := range append(c.dialogs.legsWith(m), strayLegs(m)...) {
+			c.dialogs.stray(m, leg, now)
+		}
 		for _, leg := range strayLegs(m) {
 			c.hold(l, m, func(safe func(error)) bool {
 				return c.dialogs.heard(setKey(m.CallID(), m.FromTag(), leg), "", m, now, safe)

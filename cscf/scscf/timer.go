@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -150,18 +151,20 @@ func (l *dialogs) decided(m *sipmsg.Message) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e := l.sets[hashOf(m.CallID(), m.FromTag())]
-	return e != nil && e.Invite == number && !e.Answered.IsZero()
+	return slices.ContainsFunc(strayLegs(m), func(leg uint64) bool {
+		e := l.sets[setKey(m.CallID(), m.FromTag(), leg)]
+		return e != nil && e.Invite == number && !e.Answered.IsZero()
+	})
 }
 
 // stray takes a 2xx to an INVITE or UPDATE whose transaction a predecessor had:
 // it says the same of the interval as it would have there.
-func (l *dialogs) stray(m *sipmsg.Message, now time.Time) {
+func (l *dialogs) stray(m *sipmsg.Message, leg uint64, now time.Time) {
 	if _, method := m.CSeq(); m.Status()/100 != 2 || method != "INVITE" && method != "UPDATE" {
 		return
 	}
 	l.mu.Lock()
-	k, e, _, _ := l.of(m, firstLeg, now)
+	k, e, _, _ := l.of(m, leg, now)
 	var asked refresh
 	if e != nil {
 		asked = e.Asked
