@@ -2,7 +2,6 @@ package scscf
 
 import (
 	"strconv"
-	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -29,12 +28,8 @@ func (c *CSCF) transitResponse(r *transaction.Request, _ *transaction.Target, m 
 	if _, method := m.CSeq(); method != "INVITE" || m.Status()/100 != 2 || r.Finished() {
 		return transaction.Pass
 	}
-	put := c.store.Put
-	if v, ok := c.store.(volatileStore); ok {
-		put = v.PutVolatile
-	}
 	c.hold(r.Layer(), m, func(safe func(error)) bool {
-		put(c.cfg.Group, acceptedKey(m), []byte{recordVersion}, time.Now().Add(lingerLife), safe)
+		c.mark(acceptedKey(m), lingerLife, safe)
 		return true
 	})
 	return transaction.Pass
@@ -43,7 +38,7 @@ func (c *CSCF) transitResponse(r *transaction.Request, _ *transaction.Target, m 
 // absorbed reports whether r is the retransmission of an INVITE that a predecessor has
 // accepted, and then ends r.
 func (c *CSCF) absorbed(r *transaction.Request) bool {
-	if len(c.accepted) == 0 || r.Message.Method() != "INVITE" || r.Recovered() || !c.accepted[acceptedKey(r.Message)] {
+	if len(c.marks) == 0 || r.Message.Method() != "INVITE" || r.Recovered() || !c.marks[acceptedKey(r.Message)] {
 		return false
 	}
 	r.Answered()

@@ -114,6 +114,9 @@ func (c *CSCF) returned(r *transaction.Request) {
 				c.counters.Inc("odi_replayed")
 				r.ReplyStateless(403, "Original Dialog Identifier Expired", nil)
 			case !r.Finished():
+				if r.Message.Method() == "INVITE" {
+					c.storeProgress(at)
+				}
 				c.resumeCriteria(r, at)
 			}
 		})

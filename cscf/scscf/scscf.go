@@ -153,7 +153,7 @@ type CSCF struct {
 	began      time.Time
 	peers      peering.Resolver
 	odis       openODIs
-	accepted   map[string]bool // by acceptedKey; constant after Load
+	marks      map[string]bool // of predecessors, see mark; constant after Load
 	thirdParty thirdPartyQueue
 	notifier   *notifier.Notifier
 	counters   role.Counters
@@ -169,7 +169,7 @@ var _ transaction.User = (*CSCF)(nil)
 
 // New returns the S-CSCF of a group, without any registration; see Load.
 func New(cfg Config, core role.Host, store ha.Store) *CSCF {
-	c := &CSCF{cfg: cfg.withDefaults(), core: core, store: store, began: time.Now(), accepted: make(map[string]bool)}
+	c := &CSCF{cfg: cfg.withDefaults(), core: core, store: store, began: time.Now(), marks: make(map[string]bool)}
 	c.thirdParty = thirdPartyQueue{c: c, latest: make(map[string]*pendingRegister)}
 	if c.cfg.Digest == nil {
 		c.cfg.Digest = digest.NewServer(digest.Config{Secret: core.State().Secret(), Server: cfg.Group, WithoutQOP: cfg.WithoutQOP})
@@ -212,8 +212,8 @@ func (c *CSCF) Load() {
 			err = c.dialogs.load(r, now)
 		case strings.HasPrefix(r.Key, billPrefix):
 			err = c.loadBill(r)
-		case strings.HasPrefix(r.Key, acceptedPrefix):
-			c.accepted[r.Key] = true
+		case strings.HasPrefix(r.Key, acceptedPrefix), strings.HasPrefix(r.Key, progressPrefix):
+			c.marks[r.Key] = true
 		case strings.HasPrefix(r.Key, thirdPartyPrefix):
 			err = c.thirdParty.load(r)
 		default:

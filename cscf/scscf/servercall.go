@@ -37,7 +37,7 @@ type serverCall struct {
 	done   func(status int)
 
 	stop       func() // of the timer that runs
-	progressed bool   // the server has sent a provisional response other than 100
+	progressed bool   // the server has sent a provisional response other than 100, or see progressPrefix
 	ended      bool
 }
 
@@ -52,6 +52,7 @@ func (s *serverCall) start(recovered transaction.Peer) {
 		c.counters.Inc("as_loop")
 		s.reply(482, "")
 	case r.Recovered():
+		s.progressed = c.marks[s.at.progressKey()]
 		s.forward(responseTimeout, nil)
 	default:
 		c.counters.Inc("as_request")
@@ -164,6 +165,7 @@ func (s *serverCall) response(r *transaction.Request, t *transaction.Target, m *
 	case s.ended:
 	case status < 200:
 		s.progressed = true
+		s.c.storeProgress(s.at)
 	case status < 300:
 		s.end(1) // a B2BUA may answer first
 	case (status == 408 || status/100 == 5) && s.stalled():
@@ -178,6 +180,9 @@ func (s *serverCall) response(r *transaction.Request, t *transaction.Target, m *
 
 // end closes the identifier, but for some returns in the next 64*T1.
 func (s *serverCall) end(returns int) {
+	if !s.ended && s.m.Method() == "INVITE" {
+		s.c.store.Delete(s.c.cfg.Group, s.at.progressKey(), nil)
+	}
 	s.ended, s.m = true, nil
 	s.stop()
 	if odis, at := &s.c.odis, s.at; odis.restrict(at, returns) {
