@@ -164,6 +164,13 @@ func TestAChainOfApplicationServers(t *testing.T) {
 		c.converse(as.Phone, server, invite, expectAt(t, server, "INVITE", bobsBox+"486"))
 		invite = as.Call("INVITE", "sip:100@ims.test")
 		c.converse(as.Phone, server, invite, server.Expect(0, "INVITE"))
+		invite = as.Call("INVITE", bobsNumber)
+		if calls := c.calls(); len(calls) != 1 {
+			t.Errorf("calls %v, want one", calls)
+		}
+		c.converse(as.Phone, bob, invite, bob.Expect(0, "INVITE"))
+		c.wantRecords(t, "200 sip:bob@ims.test sip:voicemail@ims.test 10", "200 sip:100@ims.test sip:attendant@ims.test 10",
+			"200 sip:bob@ims.test sip:bob@ims.test 10")
 	})
 	withMediaServer(t, "a busy callee's mailbox answers behind a server", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		c.setCriteria("alice", criterion(1, c.appServer(1).proxy(nil).uri(), required, origCase))

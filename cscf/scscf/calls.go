@@ -51,7 +51,11 @@ func (l *dialogs) halves(now time.Time) []Call {
 		return nil
 	}
 	out := make([]Call, 0, 2*l.calls)
-	for _, e := range l.sets {
+	atPhone := func(k hash) bool { return l.sets[k].Callee != "" && l.sets[k].Halves.Term != "" }
+	for k, e := range l.sets {
+		if e.Callee == "" && e.Halves.Orig == "" && slices.ContainsFunc(l.legs[k.call()], atPhone) {
+			continue // the same half, see beforeMedia
+		}
 		for half, s := range e.Halves.all() {
 			out = append(out, Call{CallID: e.CallID, From: e.From, To: e.Called, Role: half, State: s, Started: e.Started, PCSCF: *e.PCSCF.of(half)})
 		}

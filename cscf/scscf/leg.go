@@ -21,6 +21,10 @@ const (
 // transit is in place of a half for a pass that faces no phone.
 const transit = ""
 
+// beforeMedia is in place of a half for the pass to the callee's mailbox or attendant, if no
+// earlier pass writes the call record. It is a terminating half without a user.
+const beforeMedia = "media"
+
 // setKey is the key of a dialog set.
 func setKey(callID, tag string, leg uint64) hash {
 	k := hashOf(callID, tag)
@@ -50,6 +54,9 @@ func (l *dialogs) legsWith(m *sipmsg.Message) (legs []uint64) {
 func (c *CSCF) legOf(r *transaction.Request, half string) uint64 {
 	if half == Originating {
 		return firstLeg
+	}
+	if half == beforeMedia {
+		return ^branchOf(r.Message)
 	}
 	if r.From.Group == 0 || r.From.Group == c.cfg.Group || c.hasTransit(r.Message) {
 		return branchOf(r.Message)
@@ -83,10 +90,10 @@ func strayLegs(m *sipmsg.Message) []uint64 {
 		if tok, _ := token.FromBranch(via.Branch()); len(tok) != token.Size {
 			outside = true
 		} else if outside {
-			return []uint64{branchOf(m)}
+			return []uint64{branchOf(m), ^branchOf(m)}
 		}
 	}
-	return []uint64{firstLeg, branchOf(m)}
+	return []uint64{firstLeg, branchOf(m), ^branchOf(m)}
 }
 
 func passResponse(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {

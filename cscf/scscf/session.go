@@ -282,7 +282,10 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 	if r.Recovered() {
 		begin = c.dialogs.resume
 	}
-	leg := c.legOf(r, half)
+	leg, toPhones := c.legOf(r, half), half == Terminating
+	if half == beforeMedia {
+		half = Terminating
+	}
 	k, err := begin(m, leg, half, user, timer, time.Now())
 	switch {
 	case errors.Is(err, errMerged):
@@ -315,7 +318,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		if m.Status() >= 200 {
 			concluded()
 		}
-		if half == Terminating && t != nil && m.Status() < 300 {
+		if toPhones && t != nil && m.Status() < 300 {
 			c.dialogs.through(k, half, t.To.Group, m.Status() >= 200)
 		}
 		if _, method := m.CSeq(); method == "INVITE" && m.Status()/100 == 2 {

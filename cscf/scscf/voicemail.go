@@ -157,7 +157,14 @@ func (c *CSCF) applyMedia(r *transaction.Request, m *sipmsg.Message, at odi) boo
 	} else if v == nil {
 		return false
 	}
-	follow, done, _ := c.follow(r, m, transit, "")
+	half := transit
+	if c.bills(m, Terminating) {
+		half = beforeMedia
+	}
+	follow, done, ok := c.follow(r, m, half, "")
+	if !ok {
+		return true
+	}
 	switch {
 	case v == nil:
 		r.Forward(transaction.Forward{Response: follow})
@@ -165,6 +172,9 @@ func (c *CSCF) applyMedia(r *transaction.Request, m *sipmsg.Message, at odi) boo
 		v.send(follow, done)
 	default:
 		v.ring(at, follow, done)
+	}
+	if !r.Recovered() {
+		done(483)
 	}
 	return true
 }
