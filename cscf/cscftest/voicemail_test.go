@@ -272,3 +272,20 @@ func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
 		})
 	}
 }
+
+func TestALateRefusalOfTheMailboxLeavesNoPendingInvite(t *testing.T) {
+	withMediaServer(t, "the caller has the callee's refusal", func(t *testing.T, c *ims, _, bob, server *Phone) {
+		peer := c.appServer(1)
+		invite := peer.Call("INVITE", bobsNumber)
+		refuse(bob, 486)
+		late := server.Expect(0, "INVITE")
+		c.Sleep(5 * time.Second)
+		peer.AckRefusal(invite, peer.Expect(486, "INVITE"))
+		c.Sleep(10 * time.Second)
+		server.Answer(late, 500)
+		c.Sleep(time.Minute)
+		c.failOver(6)
+		peer.Silent()
+		c.wantRecords(t, "486 sip:bob@ims.test 0")
+	})
+}

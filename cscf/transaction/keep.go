@@ -12,6 +12,9 @@ const slack = 30 * time.Second
 
 // keeps reports whether the layer records what becomes of the request.
 func (r *Request) keeps() bool {
+	if r.Finished() && !r.answered && r.tx.kept == "" {
+		return false // nothing would drop a new record
+	}
 	return r.layer.keeper != nil && r.tx.invite() && !r.unkept && len(r.live)+len(r.waiting)+len(r.finals) > 0 &&
 		(!r.decided || r.answered)
 }
