@@ -102,10 +102,7 @@ func (c *CSCF) returned(r *transaction.Request) {
 	case !ok:
 		c.counters.Inc("odi_forged")
 		r.ReplyStateless(403, "Invalid Original Dialog Identifier", nil)
-	case r.From.Group != 0:
-		c.resumeCriteria(r, at)
-	case r.Recovered():
-		c.useODI(r, at, reopenTimeout, func(bool) {})
+	case r.From.Group != 0, r.Recovered():
 		c.resumeCriteria(r, at)
 	default:
 		c.useODI(r, at, reopenTimeout, func(open bool) {

@@ -23,7 +23,7 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = b.Number(21).Map().Bool(1, e.Asked.UAC).Int(2, int64(e.Asked.Interval)).End()
 	b = cborenc.Array(b.Uint(22, uint64(e.Invite)).Uint(23, e.Branch), 24, e.Forks, (*fork).encode)
 	b = e.UAC.encode(b.Number(25))
-	return e.UAS.encode(b.Number(26)).Bool(27, e.Masked).End().End()
+	return e.UAS.encode(b.Number(26)).Bool(27, e.Masked).Bool(28, e.OtherLeg).End().End()
 }
 
 func (d *dialog) encode(b cborenc.Buffer) cborenc.Buffer {

@@ -35,13 +35,21 @@ func setKey(callID, tag string, leg uint64) hash {
 // call is the part of a set's key that all legs share.
 func (h hash) call() uint64 { return binary.BigEndian.Uint64(h[8:]) }
 
+// allLegs returns the keys of a call's sets, given that of its first leg. mu is held.
+func (l *dialogs) allLegs(first hash) []hash {
+	if l.sets[first] == nil {
+		return l.legs[first.call()]
+	}
+	return append([]hash{first}, l.legs[first.call()]...)
+}
+
 // legsWith lists the legs that have the dialog of a response, which has no Route to name one.
 func (l *dialogs) legsWith(m *sipmsg.Message) (legs []uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, tags := range [...][2]string{{m.FromTag(), m.ToTag()}, {m.ToTag(), m.FromTag()}} {
 		first, answerer := hashOf(m.CallID(), tags[0]), hashOf("", tags[1])
-		for _, k := range l.legs[first.call()] {
+		for _, k := range l.allLegs(first) {
 			if l.sets[k].find(answerer) != nil {
 				legs = append(legs, k.short()^first.short())
 			}

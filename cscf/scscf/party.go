@@ -117,7 +117,7 @@ func (l *dialogs) byDialog(impi, callID, localTag, remoteTag string) (t target, 
 	if e := l.sets[hashOf(callID, localTag)]; e != nil && e.Owner == impi && e.find(hashOf("", remoteTag)) != nil {
 		return target{e.UAS, e.Answerer}, e.Answerer != ""
 	}
-	for _, k := range l.legs[hashOf(callID, remoteTag).call()] {
+	for _, k := range l.allLegs(hashOf(callID, remoteTag)) {
 		if e := l.sets[k]; e.Callee == impi && e.find(hashOf("", localTag)) != nil {
 			t = target{e.UAC, e.By}
 		}
