@@ -32,11 +32,14 @@ const MaxLanes = 40
 
 // Lane is a place on the way of a call.
 type Lane struct {
-	Kind  string // p-cscf, i-cscf or s-cscf; empty: a phone or another network
+	Kind  string // p-cscf, i-cscf, s-cscf or server; empty: a phone
 	Title string // who is there: the user of an identity, or what the worker is
 	URI   string // the identity of a phone's user
 	Name  string // the worker's id or the phone's address, at first
 }
+
+// outside reports whether the lane is a phone or a server, whose name is an address.
+func (l Lane) outside() bool { return l.Kind == "" || l.Kind == server }
 
 // What a row is.
 type What int
@@ -80,7 +83,7 @@ var seed = maphash.MakeSeed()
 
 // New folds the trace of one Call-ID. The caller is on the left.
 func New(t api.Trace) Ladder {
-	f := fold{callee: map[string]bool{}, marks: map[mark]int{}, sent: map[copied]bool{}, invited: map[string]bool{}}
+	f := fold{callee: map[string]bool{}, marks: map[mark]int{}, sent: map[copied]bool{}, invited: map[string]bool{}, reached: map[visit]side{}}
 	events := t.Events
 	for _, m := range t.Messages {
 		for len(events) > 0 && !events[0].At.After(m.At) {
@@ -148,6 +151,9 @@ func (f *fold) done() Ladder {
 		if l.Kind == scscf && l.side == left && !f.called {
 			return 4 // a registration comes to the S-CSCF last
 		}
+		if l.Kind == server && i == 0 {
+			return 0 // the caller
+		}
 		near := map[string]int{"": 0, pcscf: 1, scscf: 2}
 		switch n, ok := near[l.Kind]; {
 		case !ok:
@@ -211,7 +217,7 @@ func (l Ladder) Whole() Ladder {
 			continue
 		}
 		from, to := r.Way[0], r.Way[1]
-		if r.local && l.Lanes[from].Kind != "" && l.Lanes[to].Kind != "" {
+		if r.local && !l.Lanes[from].outside() && !l.Lanes[to].outside() {
 			continue
 		}
 		if l.Lanes[to].Kind == hss { // the request goes on below the answer of the HSS

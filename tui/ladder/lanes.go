@@ -10,6 +10,7 @@ const (
 	pcscf  = "p-cscf"
 	icscf  = "i-cscf"
 	scscf  = "s-cscf"
+	server = "server" // a trusted peer, such as an application server
 	nobody = "nobody" // a group that no worker served just then
 )
 
@@ -44,6 +45,7 @@ type fold struct {
 	rows    []Row
 	sent    map[copied]bool
 	invited map[string]bool // branches of INVITEs
+	reached map[visit]side  // where an S-CSCF last got a request
 	// Something else than REGISTER: it comes to the caller's S-CSCF before an I-CSCF.
 	called bool
 }
@@ -96,6 +98,8 @@ func (f *fold) ends(h head, m api.TraceMessage) (from, to int) {
 	x := end{party: a, kind: kind(a, m), side: near, who: h.fromURI, tag: h.fromTag, way: "sends", only: true}
 	y := end{party: b, kind: kind(b, m), side: near.other(), who: h.toURI, tag: h.toTag, way: "gets"}
 	place(&x, &y, h.method == "REGISTER")
+	f.placeServer(h, &x, &y)
+	f.placeServer(h, &y, &x)
 	if x.side != near {
 		x.who, x.tag = h.toURI, h.toTag
 	}
@@ -113,6 +117,8 @@ func (f *fold) ends(h head, m api.TraceMessage) (from, to int) {
 	from, to = f.lane(h, x, m), f.lane(h, y, m)
 	if h.status > 0 {
 		from, to = to, from
+	} else if y.kind == scscf {
+		f.reached[visit{b.Worker, h.fromTag, h.cseq}] = f.lanes[to].side
 	}
 	return from, to
 }
@@ -146,6 +152,9 @@ func place(x, y *end, register bool) {
 
 // lane finds the lane of an end, by what tells most first, or makes one.
 func (f *fold) lane(h head, e end, m api.TraceMessage) int {
+	if e.kind == server {
+		return f.serverLane(e, m.Transport)
+	}
 	marks := []mark{
 		// A hop that is gone again, or answered: also by who took the group over.
 		{what: e.way, text: h.branch},
@@ -214,6 +223,8 @@ func (f *fold) add(e end, name string) int {
 		x.Kind, x.side = "", right
 	case e.kind == "":
 		x.Title, x.URI = user(e.who), e.who
+	case e.kind == server:
+		x.Title = server
 	case e.kind == nobody:
 		x.Title, x.Name = "nobody", "not served"
 	default:

@@ -204,9 +204,9 @@ func (p Picture) Lines(w, h int) []string {
 // head names the columns, and the lanes as they are at the first row that is shown.
 func (p Picture) head(l layout, w int) []string {
 	names := p.Ladder.Names(p.Top)
-	hosts, titles := map[string]int{}, map[string]int{} // of phones
+	hosts, titles := map[string]int{}, map[string]int{} // of phones and servers
 	for i, x := range p.Ladder.Lanes {
-		if x.Kind == "" {
+		if x.outside() {
 			hosts[host(draw.Clean(names[i]))]++
 			titles[x.Title]++
 		}
@@ -224,7 +224,7 @@ func (p Picture) head(l layout, w int) []string {
 		}
 		one += center(draw.Cut(title, wide), l.pitch)
 		name := draw.Clean(names[i])
-		if x.Kind == "" && draw.Width(name) >= l.pitch {
+		if x.outside() && draw.Width(name) >= l.pitch {
 			if titles[x.Title] > 1 { // what tells the phones of a user apart
 				name = ending(name, l.pitch-1, hosts[host(name)] > 1)
 			} else {
