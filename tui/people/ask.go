@@ -32,12 +32,13 @@ const (
 func callsOf(ctx context.Context, c *api.Client, identities []string) ([]api.Call, error) {
 	var all []api.Call
 	for _, id := range identities[:min(len(identities), mostIdentities)] {
-		list, err := c.Calls(ctx, api.CallQuery{Match: id, Sort: "-started", Limit: mostCalls})
+		list, err := c.Calls(ctx, api.CallQuery{Match: userPart(id), Sort: "-started", Limit: mostCalls})
 		if err != nil {
 			return nil, err
 		}
 		for _, k := range list.Calls {
-			if !slices.ContainsFunc(all, func(have api.Call) bool { return have.CallID == k.CallID }) {
+			own := among(identities, k.From) || among(identities, k.To)
+			if own && !slices.ContainsFunc(all, func(have api.Call) bool { return have.CallID == k.CallID }) {
 				all = append(all, k)
 			}
 		}
@@ -45,9 +46,19 @@ func callsOf(ctx context.Context, c *api.Client, identities []string) ([]api.Cal
 	return all, nil
 }
 
-// among reports whether a party of a call is one of some identities.
+// userPart is what all spellings of an identity contain, such as ":alice@".
+func userPart(id string) string {
+	_, rest, _ := strings.Cut(id, ":")
+	return ":" + strings.SplitAfter(rest, "@")[0]
+}
+
+// among reports whether a party of a call is one of some identities. A phone may write
+// a service address in place of the home domain.
 func among(identities []string, party string) bool {
 	return slices.ContainsFunc(identities, func(id string) bool {
-		return len(party) >= len(id) && strings.EqualFold(party[:len(id)], id)
+		_, domain, _ := strings.Cut(id, "@")
+		user, host, _ := strings.Cut(view.ShortIdentity(party, domain), "@")
+		host, _, _ = strings.Cut(host, ":")
+		return strings.EqualFold(user, view.ShortIdentity(id, domain)) && (host == "" || domain == "" || strings.EqualFold(host, domain))
 	})
 }
