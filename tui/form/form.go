@@ -7,8 +7,9 @@
 //
 // It knows nothing of what the values mean: who opens a form says how they are
 // checked, what is done with them and which field a refusal of the node is about.
-// What was written is lost only by leaving the form, which asks first; a refusal or a
-// lost connection leaves everything as it is. Secrets are shown as dots.
+// What was written is lost only by leaving the form, which asks first if it changes the
+// cluster; a refusal or a lost connection leaves everything as it is.
+// Secrets are shown as dots.
 package form
 
 import (
@@ -271,9 +272,9 @@ func (f Form) typed(t view.Typed) (view.Screen, []view.Ask) {
 	return f.write(t), nil
 }
 
-// leave closes the form, or asks first.
+// leave closes the form. It asks first if a change to the cluster would be lost.
 func (f Form) leave() (view.Screen, []view.Ask) {
-	if f.leaving, f.throw = f.changed(), false; f.leaving {
+	if f.leaving, f.throw = f.Changes != "" && f.changed(), false; f.leaving {
 		return f, nil
 	}
 	return f, []view.Ask{view.Close{}}

@@ -245,3 +245,12 @@ func TestAFieldTakesMoreThanFits(t *testing.T) {
 	s, _ = viewtest.Fold(t, s, &c, press("tab"))
 	viewtest.Check(t, s, c)
 }
+
+func TestAFormThatChangesNothingClosesAtOnce(t *testing.T) {
+	var c view.Context
+	query := spec()
+	query.Changes = ""
+	if _, asks := viewtest.Fold(t, form.New(query), &c, viewtest.Type("a"), press("esc")); len(asks) != 1 || asks[0] != (view.Close{}) {
+		t.Errorf("Esc asks for %v, want the form closed", asks)
+	}
+}
