@@ -16,12 +16,16 @@ func Path(edge Record, inner []Record) []Record {
 	inner = slices.Clone(inner)
 	for {
 		last := &path[len(path)-1]
-		if last.Origin != transaction.Relayed || last.Next.Group == 0 {
+		if last.Origin != transaction.Relayed || last.Next.Group == 0 && last.Worker.Kind != state.SCSCF {
 			return path
+		}
+		worker, previous := last.Next.Group, last.Worker.Group
+		if worker == 0 { // a proxy application server returns the request to its S-CSCF
+			worker, previous = previous, 0
 		}
 		i := slices.IndexFunc(inner, func(r Record) bool {
 			return r.CallID == edge.CallID && r.CSeq == edge.CSeq && r.Method == edge.Method &&
-				r.Worker.Group == last.Next.Group && r.Previous.Group == last.Worker.Group && r.Status == last.Received
+				r.Worker.Group == worker && r.Previous.Group == previous && r.Status == last.Received
 		})
 		if i < 0 {
 			return path
@@ -34,11 +38,16 @@ func Path(edge Record, inner []Record) []Record {
 // Cause explains the last record of a path to an operator, with a stable code.
 func Cause(r Record) (code, text string) {
 	worker, next := r.Worker.String(), r.Next.String()
+	// An S-CSCF reaches phones through a P-CSCF, so an address beyond it is a server.
+	server := r.Worker.Kind == state.SCSCF && r.Next.Group == 0 && r.Next.Name != ""
+	if server {
+		next = "application server " + r.Next.Name
+	}
 	switch r.Origin {
 	case transaction.Overload:
 		return "overload", "overload of " + worker
 	case transaction.Timeout:
-		if r.Next.Group != 0 { // later hops send no 408 but to an INVITE (RFC 4320 §4.2)
+		if r.Next.Group != 0 || server { // later hops send no 408 but to an INVITE (RFC 4320 §4.2)
 			return "timeout", "timeout at or beyond " + next
 		}
 		return "timeout", "callee timeout"
@@ -49,7 +58,7 @@ func Cause(r Record) (code, text string) {
 	case transaction.NoRoute:
 		return "no_route", "no " + missingHop(r) + " available"
 	case transaction.Relayed:
-		if r.Next.Group != 0 {
+		if r.Next.Group != 0 || server {
 			return "relayed", "rejected at or beyond " + next
 		}
 		return "callee", cmp.Or(calleeCauses[r.Received], "rejected by the callee")
@@ -117,6 +126,8 @@ func localCause(r Record) string {
 		return "no such dialog or transaction"
 	case r.Status == 503 && kind == state.SCSCF:
 		return "dialog limit of " + r.Worker.String()
+	case r.Status == 504 && r.Reason == "Application Server Unavailable":
+		return "application server unavailable; see the log of " + r.Worker.String()
 	case r.Status == 504 && kind == state.ICSCF:
 		return "no S-CSCF assigned, or HSS error"
 	}

@@ -134,6 +134,9 @@ func TestTheCauseIsThatOfTheInnermostHop(t *testing.T) {
 	}
 	earlier := hop(s1, i1, Party{}, 504, transaction.Overload, 0)
 	earlier.CSeq = 7
+	as, unavailable := Party{Name: "192.0.2.9:5060"}, hop(p1, s1, Party{}, 504, transaction.Local, 0)
+	unavailable.Reason = "Application Server Unavailable"
+	served := func(inner ...Record) []Record { return append(relayed(inner[0].Status)[:1], inner...) }
 	for _, tt := range []struct {
 		name    string
 		records []Record
@@ -145,6 +148,12 @@ func TestTheCauseIsThatOfTheInnermostHop(t *testing.T) {
 		{"the caller's S-CSCF is down", []Record{hop(phone, p1, Party{}, 504, transaction.NoRoute, 0)}, "no S-CSCF available"},
 		{"a worker is silent", relayed(408, hop(s1, i1, s1, 408, transaction.Timeout, 0)), "timeout at or beyond S-CSCF s1"},
 		{"callee not registered", relayed(480, hop(s1, i1, Party{}, 480, transaction.Local, 0)), "callee not registered"},
+		{"an application server is silent", served(unavailable), "application server unavailable; see the log of S-CSCF s1"},
+		{"an application server fails", served(hop(p1, s1, as, 500, transaction.Relayed, 503)), "rejected at or beyond application server 192.0.2.9:5060"},
+		{"an application server times out", served(hop(p1, s1, as, 408, transaction.Timeout, 0)), "timeout at or beyond application server 192.0.2.9:5060"},
+		{"an application server refuses the connection", served(hop(p1, s1, as, 500, transaction.Unreachable, 0)), "application server 192.0.2.9:5060 is unreachable"},
+		{"an application server only relays", served(hop(p1, s1, as, 480, transaction.Relayed, 480),
+			hop(as, s1, i1, 480, transaction.Relayed, 480), hop(s1, i1, Party{}, 480, transaction.Local, 0)), "callee not registered"},
 		{"a hop has no record", relayed(504), "rejected at or beyond I-CSCF i1"},
 		{"another transaction of the call is ignored", relayed(504, earlier), "rejected at or beyond I-CSCF i1"},
 		{"both users share workers, and one of two phones is busy", relayed(486,
