@@ -200,7 +200,7 @@ func (s *Backend) RemoveSubscribers(ctx context.Context, impis []string) error {
 }
 
 func noSubscriber(name string) error {
-	return api.Errorf(api.NotFound, "there is not a subscriber %q", name).Advise("list them with 'bellwether subscriber list'")
+	return api.Errorf(api.NotFound, "there is no subscriber %q", name).Advise("list them with 'bellwether subscriber list'")
 }
 
 func (s *Backend) ImportSubscribers(ctx context.Context, all []api.NewSubscriber) (api.ImportResult, error) {

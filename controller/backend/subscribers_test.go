@@ -57,3 +57,9 @@ func TestASubscriberWithoutAPasswordHasAnEmptyList(t *testing.T) {
 		t.Error("the list of algorithms is null in JSON")
 	}
 }
+
+func TestAnUnknownSubscriberIsNamed(t *testing.T) {
+	if got := noSubscriber("nobody").Error(); !strings.HasPrefix(got, `there is no subscriber "nobody"`) {
+		t.Errorf("got %q", got)
+	}
+}
