@@ -2262,6 +2262,8 @@ components:
           type: integer
         impi:
           type: string
+        outside_s_cscf:
+          type: string
       required:
         - impi
         - contacts
@@ -4123,6 +4125,8 @@ components:
           type: string
         last_refusal:
           $ref: '#/components/schemas/Refusal'
+        outside_s_cscf:
+          type: string
         p_cscf:
           $ref: '#/components/schemas/Serving'
         path:

@@ -63,6 +63,12 @@ func (a *app) userShow() *cobra.Command {
 func (a *app) printUser(u api.User) error {
 	t := newTable(a.out, "Identity", clean(u.Identity))
 	t.add("IMPI", u.IMPI)
+	if u.OutsideSCSCF != "" {
+		t.add("Outside S-CSCF", u.OutsideSCSCF)
+		if len(u.Contacts) == 0 {
+			return t.end()
+		}
+	}
 	t.add("Registered together", strings.Join(u.Identities, " "))
 	t.add("P-CSCF", serving(u.PCSCF))
 	t.add("S-CSCF", serving(u.SCSCF))

@@ -14,11 +14,20 @@ const PathDeregister = "/v1/user/deregister"
 // Deregistration is the result of Client.Deregister.
 type Deregistration struct {
 	IMPI     string `json:"impi"`
-	Contacts int    `json:"contacts"` // that were removed; 0: the user was not registered
+	Contacts int    `json:"contacts"` // that were removed; 0: the user was not registered here
+	// OutsideSCSCF is the S-CSCF of another core that has confirmed an RTR.
+	OutsideSCSCF string `json:"outside_s_cscf,omitempty"`
 }
 
 // String describes the result.
 func (d Deregistration) String() string {
+	if d.OutsideSCSCF != "" {
+		where := "at the outside S-CSCF "
+		if d.Contacts > 0 {
+			where = "here and " + where
+		}
+		return d.IMPI + " is de-registered " + where + d.OutsideSCSCF
+	}
 	switch d.Contacts {
 	case 0:
 		return d.IMPI + " was not registered"

@@ -134,6 +134,8 @@ type User struct {
 	ServiceRoute []string  `json:"service_route"`
 	Expires      time.Time `json:"expires"`                // of the longest contact
 	LastRefusal  *Refusal  `json:"last_refusal,omitempty"` // nil: none since the last successful registration
+	// OutsideSCSCF is the S-CSCF of another core that serves the user. Its contacts are not known here.
+	OutsideSCSCF string `json:"outside_s_cscf,omitempty"`
 }
 
 // Refusal says when and why a request of a user's phone was refused.

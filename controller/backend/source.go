@@ -202,6 +202,12 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		}
 		return nil
 	})
+	if remote, ok := st.RemoteServer(sub.IMPI); ok {
+		out.OutsideSCSCF = remote.Name
+		if !assigned || missing == 0 && len(out.Contacts) == 0 {
+			return out, nil
+		}
+	}
 	if !assigned {
 		return api.User{}, unregistered(aor, refused, "register a phone with the credentials of "+sub.IMPI)
 	}

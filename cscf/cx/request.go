@@ -59,6 +59,7 @@ type Reason uint32
 const (
 	PermanentTermination Reason = 0
 	NewServerAssigned    Reason = 1
+	ServerChange         Reason = 2
 )
 
 // RTR returns a Registration-Termination-Request.

@@ -106,6 +106,9 @@ func (p person) state(c *view.Context) []view.Property {
 		}
 	}
 	u := p.user
+	if u.OutsideSCSCF != "" && len(u.Contacts) == 0 {
+		return []view.Property{styled("State", draw.Good, "● served by another core"), view.Prop("S-CSCF", u.OutsideSCSCF)}
+	}
 	rows := []view.Property{
 		styled("State", draw.Good, "● registered, "+left(c.Now, u.Expires)),
 		{Label: "P-CSCF", Value: at(c, u.PCSCF)}, {Label: "S-CSCF", Value: at(c, u.SCSCF)},
@@ -148,7 +151,7 @@ func (p person) routing() []view.Property {
 
 // callRows has one property for each of p.calls, or one that says that there is none.
 func (p person) callRows(c *view.Context) (rows []view.Property) {
-	if len(p.calls) == 0 {
+	if len(p.calls) == 0 && p.user.OutsideSCSCF == "" { // the calls of another core are not known
 		return []view.Property{styled("Calls", draw.Dim, "none")}
 	}
 	for _, k := range p.calls {

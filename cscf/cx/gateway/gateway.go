@@ -64,6 +64,7 @@ type Gateway struct {
 	queries  chan struct{} // slots, maxQueries
 
 	node       atomic.Pointer[diameter.Node] // while serve runs
+	server     atomic.Pointer[server.Server] // set before node
 	active     atomic.Pointer[client.Client] // while this process connects to peers
 	roles      sync.Map                      // the role.Env of the last I-CSCF of each state.GroupID
 	duplicates diameter.Duplicates           // of queries
@@ -108,6 +109,7 @@ func (g *Gateway) serve(ctx context.Context, p role.Process) error {
 			return answer, err
 		},
 	})
+	g.server.Store(hssServer)
 	g.node.Store(node) // also if the listener fails: the peers then show as down
 	var wg sync.WaitGroup
 	if g.cfg.Listen != nil {

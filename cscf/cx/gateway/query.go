@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"bellwether/cscf/cx"
 	"bellwether/cscf/cx/client"
@@ -63,10 +65,13 @@ func (g *Gateway) query(ctx context.Context, env role.Env, request []byte) (*dia
 }
 
 // respond implements role.Responder for the I-CSCF. A query is an encoded request for
-// the HSS, or a probe. The caller repeats a query that fails, so a failure of the HSS
-// is an answer.
+// the HSS, a probe or a de-registration. The caller repeats a query that fails, so a
+// failure of the HSS is an answer.
 func (g *Gateway) respond(query []byte) ([]byte, error) {
 	node := g.node.Load()
+	if args, ok := bytes.CutPrefix(query, []byte("deregister ")); ok && node != nil {
+		return g.deregister(string(args))
+	}
 	switch {
 	case len(g.hssPeers) == 0:
 		return nil, errors.New("diameter.peers of this node lists no HSS")
@@ -93,4 +98,18 @@ func (g *Gateway) respond(query []byte) ([]byte, error) {
 		return nil, role.ErrNotServing
 	}
 	return answer, nil
+}
+
+// deregister answers the query "deregister rejected|deactivated IMPI" for a user of another
+// core: "true", or "false" if this process has no connection to the user's S-CSCF.
+func (g *Gateway) deregister(args string) ([]byte, error) {
+	event, impi, _ := strings.Cut(args, " ")
+	reason := cx.PermanentTermination
+	if event == "deactivated" {
+		reason = cx.ServerChange
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	sent, err := g.server.Load().Deregister(ctx, impi, reason)
+	return strconv.AppendBool(nil, sent), err
 }

@@ -55,7 +55,8 @@ func (s *Server) store(ctx context.Context, r request, old state.RemoteServer) (
 	next, userData := withProfile(r.st, state.RemoteServer{
 		IMPI: r.impi, Name: r.Text(diameter.ServerName), Host: r.Text(diameter.OriginHost), Realm: r.Text(diameter.OriginRealm), Peer: r.peer,
 	})
-	if next.Revision = old.Revision; next != old {
+	_, ending := s.deregistering.Load(r.impi) // a new revision keeps Deregister from removing the record
+	if next.Revision = old.Revision; next != old || ending {
 		next.Revision = 0 // the latest SAR wins
 		if err := s.cfg.Commit(ctx, state.Command{PutRemoteServer: &next}); err != nil {
 			s.cfg.Log.Warn("store the S-CSCF of a user", "user", r.impi, "err", err)

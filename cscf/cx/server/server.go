@@ -45,8 +45,9 @@ type Config struct {
 
 // Server is safe for concurrent use.
 type Server struct {
-	cfg    Config
-	rescan atomic.Bool // a subscription changed while its SAR was being committed
+	cfg           Config
+	rescan        atomic.Bool // a subscription changed while its SAR was being committed
+	deregistering sync.Map    // the IMPIs for which Deregister runs
 
 	mu             sync.Mutex
 	authenticating cx.Recent[string] // the S-CSCF of the last MAR, by IMPI
