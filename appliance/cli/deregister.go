@@ -30,7 +30,14 @@ func (a *app) userDeregister() *cobra.Command {
 			if a.json {
 				return a.print(result)
 			}
-			_, err = fmt.Fprintln(a.out, clean(result.String()))
+			text, told := clean(result.String()), "not to register again"
+			if reregister {
+				told = "to register again at once"
+			}
+			if result.Contacts > 0 || result.OutsideSCSCF != "" {
+				text += "\nPhones that subscribe to the reg event are told " + told + ".\nOther phones are unreachable until their next refresh registers them again."
+			}
+			_, err = fmt.Fprintln(a.out, text)
 			return err
 		}),
 	}

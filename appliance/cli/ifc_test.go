@@ -138,5 +138,6 @@ func TestIFCReadsNoFileOfTheNodeBySSH(t *testing.T) {
 
 func TestUserDeregister(t *testing.T) {
 	run(t, Hooks{}, "", "user", "deregister", "+491", "--socket", node(t, cluster())).
-		is(t, "alice@example.test is de-registered: 1 contact removed\n", "", OK)
+		is(t, "alice@example.test is de-registered: 1 contact removed\nPhones that subscribe to the reg event are told not to register again.\n"+
+			"Other phones are unreachable until their next refresh registers them again.\n", "", OK)
 }
