@@ -131,6 +131,15 @@ func (p *Phone) Expect(status int, method string) *sipmsg.Message {
 	return m
 }
 
+// ResponsesFirst moves the received responses before the requests, for a flow in which the
+// two take different paths.
+func (p *Phone) ResponsesFirst() {
+	p.c.Settle()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	slices.SortStableFunc(p.inbox, func(a, b *sipmsg.Message) int { return min(b.Status(), 1) - min(a.Status(), 1) })
+}
+
 // Answered reports whether the last request that the phone made has its final
 // response.
 func (p *Phone) Answered() bool {

@@ -25,6 +25,7 @@ func watches(t *testing.T, p *cscftest.Phone, event, uri string, headers ...stri
 	t.Helper()
 	w := &watcher{Phone: p, t: t, event: "Event: " + event}
 	w.subscribe = p.Call("SUBSCRIBE", uri, append(headers, w.event)...)
+	p.ResponsesFirst() // only the 200 may pass an I-CSCF (RFC 6665 §4.1.2.4)
 	w.ok = p.Expect(200, "SUBSCRIBE")
 	return w
 }
