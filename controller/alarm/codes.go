@@ -12,6 +12,9 @@ var (
 	AddressFailed = define(Definition{Code: "address_failed", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node cannot bring up a service address: the address cannot be configured, or the address or its ports are in use",
 		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW"})
+	ApplicationServerDown = define(Definition{Code: "application_server_down", About: "server", Severity: Warning,
+		Means: "an application server failed 3 requests of an S-CSCF in a row; the alarm clears when a request succeeds, or 10 minutes after the last failure",
+		Do:    "start SUBJECT or restore connectivity from node NODE; 'bellwether ifc list' shows its criteria, and warns if it is not trusted"})
 	CallRecordsFailed = define(Definition{Code: "call_records_failed", About: "node", Severity: Warning,
 		Means: "a node cannot write call records, or its queue overflowed and records were lost; calls are not affected",
 		Do:    "repair the disk of node NODE, or free space in the cdr directory of its node.data_dir"})

@@ -270,6 +270,8 @@ type GroupLoad struct {
 	Failed     uint64 `cbor:"14,keyasint,omitempty"` // requests answered 408 or 5xx; of a P-CSCF, those of phones
 
 	Counters map[string]uint64 `cbor:"15,keyasint,omitempty"` // the role's events, by name
+
+	ServersDown map[string]string `cbor:"16,keyasint,omitempty"` // of an S-CSCF: causes, by application server
 }
 
 // Defect is the cause, in LoadMsg.Dropped, of what a defect of the program broke.

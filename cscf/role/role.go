@@ -190,6 +190,8 @@ type Stats struct {
 	LostAt time.Time // when the last of them was found
 
 	Counters map[string]uint64 // events since the role's start, by name; see [Counters]
+
+	ServersDown map[string]string // causes, by the host and port of an application server
 }
 
 // Registrar is a role that holds registrations.

@@ -35,6 +35,7 @@ func (c *CSCF) Stats() role.Stats {
 	return role.Stats{
 		Users: f.Users, Calls: f.Calls, Begun: f.Begun, Lost: f.Lost, LostAt: f.LostAt,
 		Rejected: f.Rejected, Registered: f.Registered, Started: f.Started, Counters: c.counters.Snapshot(),
+		ServersDown: c.servers.down(),
 	}
 }
 

@@ -153,6 +153,7 @@ type CSCF struct {
 	began      time.Time
 	peers      peering.Resolver
 	odis       openODIs
+	servers    serverHealth
 	marks      map[string]bool // of predecessors, see mark; constant after Load
 	thirdParty thirdPartyQueue
 	notifier   *notifier.Notifier

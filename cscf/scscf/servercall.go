@@ -164,15 +164,18 @@ func (s *serverCall) response(r *transaction.Request, t *transaction.Target, m *
 	switch status := m.Status(); {
 	case s.ended:
 	case status < 200:
+		s.c.recordServerResult(s.server, nil)
 		s.progressed = true
 		s.c.storeProgress(s.at)
 	case status < 300:
+		s.c.recordServerResult(s.server, nil)
 		s.end(1) // a B2BUA may answer first
 	case (status == 408 || status/100 == 5) && s.stalled():
 		if s.skip(fmt.Errorf("status %d, or no connection", status)) {
 			return transaction.Drop
 		}
 	default:
+		s.c.recordServerResult(s.server, nil)
 		s.end(0)
 	}
 	return s.follow(r, t, m)
@@ -207,6 +210,7 @@ func (s *serverCall) skip(cause error) bool {
 	c, m := s.c, s.m
 	s.end(0)
 	c.counters.Inc("as_failed")
+	c.recordServerResult(s.server, cause)
 	if c.quiet() {
 		c.log.Warn("application server failed", "server", s.server, "user", s.at.User, "terminate", s.at.Terminate, "err", cause)
 	}

@@ -126,6 +126,7 @@ func (q *thirdPartyQueue) finish(p *pendingRegister, err error) {
 	if c.stopped.Load() {
 		return
 	}
+	c.recordServerResult(p.Server, err)
 	if err != nil {
 		c.counters.Inc("third_party_register_failed")
 		if c.quiet() {
