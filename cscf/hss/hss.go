@@ -115,6 +115,8 @@ type MultimediaAuthAnswer struct {
 	Vector   *aka.Vector // for a new challenge; nil: the user has no SIM
 	Sent     *Sent       // nil: the question had none, or it is no challenge of this user
 	Resynced bool        // the AUTS was the SIM's; Vector goes on from there
+
+	Cached bool // the HSS is unavailable, and the secrets are from an earlier answer
 }
 
 // Sent is a challenge of the user that was sent earlier.

@@ -54,6 +54,7 @@ func (c *CSCF) register(r *transaction.Request) {
 
 	cleanRequestFromPhone(m)
 	withoutIntegrity(m)
+	c.markIntegrity(m, &reg)
 	m.Remove(sipmsg.Route) // a phone's way in; from here the REGISTER goes to the home network
 	m.Push(sipmsg.Path, c.path(reg.id, reg.phone, r.From.Flow))
 	m.Add(sipmsg.Require, "path")

@@ -21,7 +21,7 @@ import (
 // is computed for it, is the same for those who are and those who are not. Nor
 // do answers to somebody unknown cost memory; a repeated REGISTER is judged
 // anew.
-func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi string, sim bool)) {
+func (c *CSCF) authenticate(r *transaction.Request, impu string, list []wish, then func(impi string, sim bool)) {
 	creds, malformed := credentials(r.Message)
 	if malformed && len(creds) == 0 {
 		c.recordRefusal(c.subscriberOf(impu), "the Authorization header is malformed (400)")
@@ -36,6 +36,8 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(impi 
 	c.ask(r, q, func(a hss.MultimediaAuthAnswer, err error) {
 		known := err == nil && (len(a.HA1)+len(a.ShortHA1) > 0 || a.Vector != nil) // a user without a secret is as good as none
 		switch {
+		case (a.Cached || err != nil && !errors.Is(err, hss.ErrUserUnknown)) && c.refreshWithoutHSS(r, impu, list):
+			return
 		case known && c.cfg.WithoutChallenge:
 			then(a.IMPI, false)
 			return

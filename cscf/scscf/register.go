@@ -35,7 +35,7 @@ func (c *CSCF) register(r *transaction.Request) {
 		c.reject(r, c.subscriberOf(impu), no)
 		return
 	}
-	c.authenticate(r, impu, func(impi string, sim bool) {
+	c.authenticate(r, impu, list, func(impi string, sim bool) {
 		if sim {
 			c.limitForSIM(list)
 		}
@@ -88,13 +88,14 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 				c.log.Warn("fetch a profile", "user", impi, "err", err)
 				reject(hssFailed(err))
 			default:
-				c.inherit(r, a.Profile, func(inherited []contact) { c.bind(r, a.Profile, impu, id.Set, list, all, inherited) })
+				c.inherit(r, a.Profile, func(inherited []contact) { c.bind(r, a.Profile, impu, id.Set, list, all, inherited, nil) })
 			}
 		})
 }
 
-// bind changes the contacts and answers when that is safe.
-func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int, list []wish, all bool, inherited []contact) {
+// bind changes the contacts and answers when that is safe. allowed, if not nil, must hold
+// of the contacts at the moment of the change.
+func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int, list []wish, all bool, inherited []contact, allowed func([]contact) bool) {
 	m := r.Message
 	number, _ := m.CSeq()
 	from := contact{Set: set, CallID: m.CallID(), CSeq: number}
@@ -124,6 +125,9 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 	var did effect
 	no := c.users.update(p, now, inherited,
 		func(old []contact) ([]contact, *refusal) {
+			if allowed != nil && !allowed(old) {
+				return nil, refuse(504, "", "the HSS is unavailable, and the registration has just changed")
+			}
 			if !all && len(list) == 0 { // a question
 				return old, nil
 			}

@@ -123,6 +123,7 @@ func (c *secretCache) fallback(st *state.State, q hss.MultimediaAuth, now time.T
 		return hss.MultimediaAuthAnswer{}, false
 	}
 	a := s.answer(q, now)
+	a.Cached = true
 	return a, a.Vector != nil || a.Offers("MD5")
 }
 

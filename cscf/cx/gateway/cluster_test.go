@@ -59,6 +59,7 @@ type world struct {
 	trace      *trace.Log
 	groups     map[state.Kind]state.GroupID
 	roles      sync.Map // by state.GroupID: the role that serves
+	icscf      *cscftest.Engine
 	phones     int
 }
 
@@ -155,6 +156,9 @@ func (w *world) startCore(dial func(context.Context, string) (net.Conn, error), 
 	for _, name := range names {
 		group, _ := w.core.State().Group(w.groups[name])
 		e, addr := w.core.NewEngine(group.ID), w.core.ServiceAddrs(group.ID)
+		if name == state.ICSCF {
+			w.icscf = e
+		}
 		var self atomic.Value
 		env := role.Env{
 			Host: e, Group: group, Sealer: w.core.Sealer, Log: quiet, Store: e.Store(), ServiceAddr: addr, RouteAddr: addr,
@@ -191,6 +195,7 @@ type phone struct {
 	w                       *world
 	card                    *aka.SIM
 	password, authorization string
+	callID                  string // of its REGISTERs, if not the usual one
 }
 
 func (w *world) phone(impi string) *phone {
@@ -223,6 +228,9 @@ func (p *phone) next() *sipmsg.Message {
 func (p *phone) attempt(headers ...string) *sipmsg.Message {
 	p.w.Helper()
 	m := p.RegisterRequest(headers...)
+	if p.callID != "" {
+		m.Set(sipmsg.CallID, p.callID)
+	}
 	if p.authorization != "" {
 		m.Set(sipmsg.Authorization, p.authorization)
 	}

@@ -36,6 +36,7 @@ func TestUsersOfAnOutsideHSS(t *testing.T) {
 					w.Fatalf("replay %d is accepted", i)
 				}
 				w.stopHSS()
+				p.Reconnect("192.0.2.99:5060") // the registered flow needs no credentials now
 				w.core.Sleep(20 * time.Second)
 			}
 		})
@@ -131,7 +132,6 @@ func TestAnOutageOfTheHSS(t *testing.T) {
 				s.register(200)
 				a.reaches(s, s.AOR)
 			}
-			s.register(504) // the spare vectors are used up
 			a.register(200, "Expires: 0")
 			w.core.Sleep(5 * time.Minute)
 			w.stopHSS()
