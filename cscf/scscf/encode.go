@@ -23,11 +23,19 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = b.Number(21).Map().Bool(1, e.Asked.UAC).Int(2, int64(e.Asked.Interval)).End()
 	b = cborenc.Array(b.Uint(22, uint64(e.Invite)).Uint(23, e.Branch), 24, e.Forks, (*fork).encode)
 	b = e.UAC.encode(b.Number(25))
-	return e.UAS.encode(b.Number(26)).Bool(27, e.Masked).Bool(28, e.OtherLeg).End().End()
+	b = e.Route.encode(e.UAS.encode(b.Number(26)).Bool(27, e.Masked).Bool(28, e.OtherLeg), 29)
+	return cborenc.Array(b, 30, e.RemoteTargets, func(host *uint64, b cborenc.Buffer) cborenc.Buffer { return b.Number(*host) }).End().End()
 }
 
 func (d *dialog) encode(b cborenc.Buffer) cborenc.Buffer {
-	return b.Map().Bytes(1, d.Tag[:]).Bool(2, d.Confirmed).Bool(3, d.Ended).Time(4, d.Until).End()
+	return d.Route.encode(b.Map().Bytes(1, d.Tag[:]).Bool(2, d.Confirmed).Bool(3, d.Ended).Time(4, d.Until), 5).End()
+}
+
+func (r routeSet) encode(b cborenc.Buffer, key uint64) cborenc.Buffer {
+	if r == (routeSet{}) {
+		return b
+	}
+	return b.Number(key).Map().Uint(1, r.Hash).Bool(2, r.ToPeer).End()
 }
 
 func (f *fork) encode(b cborenc.Buffer) cborenc.Buffer {

@@ -48,8 +48,13 @@ func (l *dialogs) inside(m *sipmsg.Message, leg uint64, sender string, now time.
 	if m.Method() == "INVITE" && (!d.Confirmed || e.Halves.empty()) {
 		return hash{}, errNoDialog // it would begin a call that has no record
 	}
+	if sender != "" && !l.followsRoute(e, e.routeOf(d, answerer), m) {
+		l.c.counters.Inc("route_set_mismatch")
+		return hash{}, errStranger
+	}
 	e.unacked = false
 	moved := l.refreshContact(e, m, answerer)
+	moved = sender == "" && e.addRemoteTarget(e.routeOf(d, !answerer), m) || moved
 	if l.use(e, d, m, answerer, now) || added || moved {
 		l.settle(k, e, now, keeping{})
 	}

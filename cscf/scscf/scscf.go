@@ -283,7 +283,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		r.Reply(403, "", nil)
 	case (mode == token.Orig || mode == token.Term || mode == token.ODI) && m.ToTag() != "":
 		r.Reply(481, "", nil) // our Record-Route is in the route set of every dialog
-	case mode == token.Orig && (from.Kind == state.PCSCF || peer || from.Kind == state.ICSCF && len(c.core.State().TrustedPeers()) > 0):
+	case mode == token.Orig && (from.Kind == state.PCSCF || peer || from.Kind == state.ICSCF && c.hasPeers()):
 		c.originating(r, from.Kind)
 	case mode == token.ODI && (peer || from.ID == c.cfg.Group):
 		c.returned(r)
@@ -339,6 +339,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if c.dialogs.decided(m) {
 		return
 	}
+	c.dialogs.checkRecordRoute(m, from)
 	if now := time.Now(); method == "BYE" {
 		for _, leg := range c.dialogs.legsWith(m) {
 			c.hold(l, m, func(safe func(error)) bool { return m.Status() >= 200 && c.dialogs.over(m, leg, now, safe) })

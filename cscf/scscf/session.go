@@ -319,6 +319,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 			concluded()
 		}
 		if toPhones && t != nil && m.Status() < 300 {
+			c.dialogs.checkRecordRoute(m, t.To)
 			c.dialogs.through(k, half, t.To.Group, m.Status() >= 200)
 		}
 		if _, method := m.CSeq(); method == "INVITE" && m.Status()/100 == 2 {
@@ -405,6 +406,9 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 // as one.
 func (c *CSCF) within(k hash, timer refresh) func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {
 	return func(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+		if !r.Finished() {
+			c.dialogs.refreshRemoteTarget(r.Message, m, time.Now())
+		}
 		switch _, method := m.CSeq(); {
 		case method == "BYE" && m.Status() >= 200:
 			c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.stored(k, time.Now(), safe) })
