@@ -14,8 +14,9 @@ type Document struct {
 	Profiles  []Profile // at least one
 	Warnings  []string  // of Parse, each with its line
 
-	rest []*element
-	size int
+	rest   []*element
+	size   int
+	warned map[string]int // by format, during Parse
 }
 
 // Profile is a service profile.
@@ -45,7 +46,7 @@ func Parse(data []byte) (*Document, error) {
 	if !root.is(r.name) {
 		return nil, root.errorf("the root is <%.60s>, not <IMSSubscription>, <ServiceProfile> or <InitialFilterCriteria>", root.name)
 	}
-	d := new(Document)
+	d := &Document{warned: map[string]int{}}
 	if err := d.normalize(root, r); err != nil {
 		return nil, err
 	}
@@ -65,6 +66,7 @@ func Parse(data []byte) (*Document, error) {
 			return nil, err
 		}
 	}
+	d.warned = nil
 	d.size += sizeOf(d.rest)
 	for _, p := range d.Profiles {
 		d.size += sizeOf(p.rest) + sizeOf(p.restOfExtension)
@@ -86,9 +88,13 @@ func sizeOf(elements []*element) (size int) {
 // Size estimates the memory of a parsed document in bytes.
 func (d *Document) Size() int { return d.size }
 
-func (d *Document) warn(warning error) {
-	if len(d.Warnings) < maxWarnings {
-		d.Warnings = append(d.Warnings, warning.Error())
+// warn limits the warnings of each format, so that many of one kind hide no other kind.
+func (d *Document) warn(e *element, format string, args ...any) {
+	switch d.warned[format]++; {
+	case d.warned[format] <= maxWarnings:
+		d.Warnings = append(d.Warnings, e.errorf(format, args...).Error())
+	case d.warned[format] == maxWarnings+1:
+		d.Warnings = append(d.Warnings, e.errorf(format+" (further warnings of this kind are omitted)", args...).Error())
 	}
 }
 
@@ -103,7 +109,7 @@ func (d *Document) readProfile(e *element, seen map[string]bool) error {
 		case err != nil:
 			return err
 		case seen[id.URI]:
-			d.warn(child.errorf("the identity %s is listed twice; its first entry counts", id.URI))
+			d.warn(child, "the identity %s is listed twice; its first entry counts", id.URI)
 			continue
 		case len(seen) == MaxIdentities:
 			return child.errorf("the document has more than %d identities", MaxIdentities)
@@ -112,6 +118,9 @@ func (d *Document) readProfile(e *element, seen map[string]bool) error {
 	}
 	if d.PrivateID != "" && len(p.Identities) == 0 {
 		return e.errorf("<ServiceProfile> needs a <PublicIdentity> of its own")
+	}
+	if child := e.child("CoreNetworkServicesAuthorization"); child != nil {
+		d.warn(child, "<%s> is kept and has no effect", child.name)
 	}
 	for _, child := range e.all(criterionRule.name) {
 		c, err := readCriterion(child)
@@ -122,7 +131,7 @@ func (d *Document) readProfile(e *element, seen map[string]bool) error {
 			return child.errorf("the document has too many long regular expressions; shorten them")
 		}
 		if slices.ContainsFunc(p.Criteria, func(other *Criterion) bool { return other.Priority == c.Priority }) {
-			d.warn(child.errorf("priority %d is used twice; the earlier criterion comes first", c.Priority))
+			d.warn(child, "priority %d is used twice; the earlier criterion comes first", c.Priority)
 		}
 		p.Criteria = append(p.Criteria, c)
 	}

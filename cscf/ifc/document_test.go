@@ -131,3 +131,25 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestWhatHasNoEffectGivesAWarning(t *testing.T) {
+	const wildcard = "line 2: wildcarded user identities are not supported"
+	identity := func(user, extension string) string {
+		return "<PublicIdentity><Identity>sip:" + user + "@example.org</Identity><Extension>" + extension + "</Extension></PublicIdentity>"
+	}
+	for name, c := range map[string]struct{ xml, want string }{
+		"an identity has the type of a wildcard": {identity("10", "<IdentityType>3</IdentityType>"), wildcard},
+		"a wildcard has no type":                 {identity("1!.*!", ""), wildcard},
+		"a WildcardedIMPU has no type": {
+			identity("10", "<Extension><Extension><WildcardedIMPU>sip:1!.*!@example.org</WildcardedIMPU></Extension></Extension>"), wildcard,
+		},
+		"a wildcard follows many unknown elements": {strings.Repeat("<X/>", 30) + identity("10", "<IdentityType>4</IdentityType>"), wildcard},
+		"there are too many warnings":              {strings.Repeat("<X/>", 30), "further warnings of this kind are omitted"},
+		"services are restricted":                  {"<CoreNetworkServicesAuthorization/>", "line 2: <CoreNetworkServicesAuthorization> is kept and has no effect"},
+	} {
+		d := parse(t, "<ServiceProfile>\n"+c.xml+"</ServiceProfile>")
+		if got := strings.Join(d.Warnings, "\n"); strings.Count(got, c.want) != 1 {
+			t.Errorf("%s: got %.80q, want %q once", name, got, c.want)
+		}
+	}
+}

@@ -41,13 +41,17 @@ func NewPSI(uri string) (id Identity, err error) {
 func (d *Document) readIdentity(e *element) (id Identity, err error) {
 	id = Identity{Barred: e.child("BarringIndication").number() == 1, rest: e.except("BarringIndication", "Identity")}
 	uri, wildcard := e.child("Identity"), e.child(extension).child("WildcardedPSI")
-	switch kind := IdentityType(e.child(extension).child("IdentityType").number()); {
-	case kind > WildcardedPSI:
-		d.warn(e.errorf("wildcarded user identities are not supported; %.60q matches only itself", uri.text))
+	kind := IdentityType(e.child(extension).child("IdentityType").number())
+	switch {
+	case kind > WildcardedPSI: // a wildcarded user identity, or one of its range
 	case wildcard.value() != "":
 		id.Type, uri = WildcardedPSI, wildcard
 	default:
 		id.Type = kind
+	}
+	impu := e.child(extension).child(extension).child(extension).child("WildcardedIMPU")
+	if kind > WildcardedPSI || impu.value() != "" || id.Type == UserIdentity && strings.Count(uri.text, "!") >= 2 {
+		d.warn(e, "wildcarded user identities are not supported; %.60q matches only itself", uri.text)
 	}
 	if id.Type == WildcardedPSI {
 		id.URI, err = canonicalWildcard(uri.text)

@@ -174,7 +174,7 @@ func (d *Document) checkUnknown(e *element, parent *rule) error {
 			return e.errorf("<%s> belongs in %s", e.name, place)
 		}
 	}
-	d.warn(e.errorf("<%.60s> is unknown; it is kept and has no effect", e.name))
+	d.warn(e, "<%.60s> is unknown; it is kept and has no effect", e.name)
 	return nil
 }
 
