@@ -30,7 +30,7 @@ type feed struct {
 	session, seq uint64
 	watches      map[Topic]*watch
 	byIMPI       map[string][]Topic
-	dirty        map[Topic]bool
+	dirty        []Topic      // oldest first; may list topics that were dropped since
 	profiles     *state.State // at the last scan
 	woken        bool         // since the last poll
 	stopTimeout  func()
@@ -40,6 +40,7 @@ type watch struct {
 	impi     string
 	reported string // digest of the last report
 	recheck  time.Time
+	dirty    bool
 }
 
 // Watched reports whether any group watches a user, and so whether Changed has an effect.
@@ -55,13 +56,11 @@ func (n *Notifier) Changed(impi string, identities ...state.Identity) {
 	defer n.feeds.mu.Unlock()
 	for g, f := range n.feeds.byGroup {
 		for _, t := range f.byIMPI[impi] {
-			f.dirty[t] = true
+			f.markDirty(t)
 		}
 		for _, id := range identities {
 			for event := range packages {
-				if t := (Topic{event, id.URI}); f.watches[t] != nil {
-					f.dirty[t] = true
-				}
+				f.markDirty(Topic{event, id.URI})
 			}
 		}
 		if len(f.dirty) > 0 && !f.woken {
@@ -115,7 +114,7 @@ func (n *Notifier) advance(q request) *feed {
 	if q.Seq == 0 {
 		f = &feed{
 			session: q.Session, profiles: n.cfg.State(),
-			watches: map[Topic]*watch{}, byIMPI: map[string][]Topic{}, dirty: map[Topic]bool{},
+			watches: map[Topic]*watch{}, byIMPI: map[string][]Topic{},
 		}
 		fs.byGroup[q.From] = f
 		fs.active.Store(true)
@@ -125,10 +124,10 @@ func (n *Notifier) advance(q request) *feed {
 	for _, t := range slices.Concat(q.Drop, q.Add) {
 		f.unindex(t)
 		delete(f.watches, t)
-		delete(f.dirty, t)
 	}
 	for _, t := range q.Add {
-		f.watches[t], f.dirty[t] = &watch{}, true
+		f.watches[t] = &watch{}
+		f.markDirty(t)
 	}
 	if q.Scan {
 		f.scan(n.cfg.State(), time.Now())
@@ -142,17 +141,28 @@ func (f *feed) scan(st *state.State, now time.Time) {
 	f.profiles = st
 	for t, w := range f.watches {
 		if all || !now.Before(w.recheck) {
-			f.dirty[t] = true
+			f.markDirty(t)
 		}
+	}
+}
+
+// markDirty queues a topic for the next poll, if the topic is watched.
+func (f *feed) markDirty(t Topic) {
+	if w := f.watches[t]; w != nil && !w.dirty {
+		w.dirty, f.dirty = true, append(f.dirty, t)
 	}
 }
 
 func (fs *feeds) nextDirty(f *feed) (Topic, bool) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	for t := range f.dirty {
-		delete(f.dirty, t)
-		return t, true
+	for len(f.dirty) > 0 {
+		t := f.dirty[0]
+		f.dirty = f.dirty[1:]
+		if w := f.watches[t]; w != nil && w.dirty {
+			w.dirty = false
+			return t, true
+		}
 	}
 	return Topic{}, false
 }
@@ -173,13 +183,8 @@ func (fs *feeds) index(f *feed, t Topic, impi string) string {
 }
 
 func (f *feed) unindex(t Topic) {
-	w := f.watches[t]
-	if w == nil {
-		return
-	}
-	f.byIMPI[w.impi] = slices.DeleteFunc(f.byIMPI[w.impi], func(other Topic) bool { return other == t })
-	if len(f.byIMPI[w.impi]) == 0 {
-		delete(f.byIMPI, w.impi)
+	if w := f.watches[t]; w != nil {
+		deleteFrom(f.byIMPI, w.impi, t)
 	}
 }
 

@@ -29,7 +29,7 @@ func (c *oneCall) Dialogs(_, _ string) []Dialog {
 }
 
 // twoGroups returns the configuration of the first of two groups, whose NOTIFYs are accepted.
-func twoGroups(t *testing.T) Config {
+func twoGroups(t testing.TB) Config {
 	st, _ := state.New().Apply(1, []state.Command{
 		{Init: &state.Init{ClusterID: "test", Name: "test", Secret: make([]byte, 32)}},
 		{PutNode: &state.Node{Name: "a", Service: netip.MustParseAddr("192.0.2.1"), P: 5060, I: 4060, S: 6060}},

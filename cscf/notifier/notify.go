@@ -20,8 +20,10 @@ const (
 )
 
 func (n *Notifier) notifyAll(res *resource) {
-	for s := range res.subscriptions {
-		n.notify(s)
+	for _, duplicates := range res.subscriptions {
+		for _, s := range duplicates {
+			n.notify(s)
+		}
 	}
 }
 

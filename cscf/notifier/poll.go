@@ -13,7 +13,7 @@ const groupTimeout = 5 * time.Second
 
 // resource is a topic with subscriptions in this group.
 type resource struct {
-	subscriptions map[*subscription]bool
+	subscriptions map[Watcher][]*subscription
 	reports       map[state.GroupID]report
 }
 

@@ -78,11 +78,7 @@ func (n *Notifier) loadSubscription(r ha.Record) error {
 func (n *Notifier) makeRoom(s *subscription) bool {
 	var duplicates []*subscription
 	if res := n.resources[s.Topic]; res != nil {
-		for other := range res.subscriptions {
-			if other.Watcher == s.Watcher {
-				duplicates = append(duplicates, other)
-			}
-		}
+		duplicates = res.subscriptions[s.Watcher]
 	}
 	full := func() bool {
 		return len(n.subscriptions) >= maxSubscriptions || s.Watcher.IMPI != "" && n.owned[s.Watcher.IMPI] >= maxOwned
@@ -97,10 +93,11 @@ func (n *Notifier) add(s *subscription) {
 	n.subscriptions[s.key] = s
 	n.owned[s.Watcher.IMPI]++
 	if n.resources[s.Topic] == nil {
-		n.resources[s.Topic] = &resource{subscriptions: map[*subscription]bool{}, reports: map[state.GroupID]report{}}
+		n.resources[s.Topic] = &resource{subscriptions: map[Watcher][]*subscription{}, reports: map[state.GroupID]report{}}
 		n.announce(s.Topic, true)
 	}
-	n.resources[s.Topic].subscriptions[s] = true
+	res := n.resources[s.Topic]
+	res.subscriptions[s.Watcher] = append(res.subscriptions[s.Watcher], s)
 }
 
 func (n *Notifier) remove(s *subscription) {
@@ -109,7 +106,7 @@ func (n *Notifier) remove(s *subscription) {
 		delete(n.owned, s.Watcher.IMPI)
 	}
 	res := n.resources[s.Topic]
-	if delete(res.subscriptions, s); len(res.subscriptions) == 0 {
+	if deleteFrom(res.subscriptions, s.Watcher, s); len(res.subscriptions) == 0 {
 		delete(n.resources, s.Topic)
 		n.announce(s.Topic, false)
 	}
@@ -123,4 +120,11 @@ func (n *Notifier) persist(s *subscription, durable func(error)) {
 // serves reports whether a subscription is still this Notifier's.
 func (n *Notifier) serves(s *subscription) bool {
 	return n.subscriptions[s.key] == s && n.ctx.Err() == nil
+}
+
+// deleteFrom removes a value from the list of a key, and the key with its last value.
+func deleteFrom[K, V comparable](lists map[K][]V, key K, value V) {
+	if lists[key] = slices.DeleteFunc(lists[key], func(v V) bool { return v == value }); len(lists[key]) == 0 {
+		delete(lists, key)
+	}
 }
