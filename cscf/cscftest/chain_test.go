@@ -43,24 +43,29 @@ var (
 	groups = map[state.Kind][2]state.GroupID{state.PCSCF: {1, 4}, state.ICSCF: {2, 5}, state.SCSCF: {3, 6}}
 )
 
+func newIMS(t testing.TB) *ims {
+	c := &ims{Cluster: New(t)}
+	for _, node := range []string{"a", "b"} {
+		for _, k := range kinds {
+			c.AddGroup(k, node)
+		}
+	}
+	for i := range 2 {
+		for _, k := range kinds {
+			c.start(k, i)
+		}
+	}
+	c.Subscriber("alice", "sip:alice@ims.test", "tel:+4930111")
+	c.Subscriber("bob", "!sip:bob-barred@ims.test", "sip:bob@ims.test", "tel:+4930222", "", "sip:bob.work@ims.test")
+	c.Subscriber("carol", "sip:carol@ims.test")
+	return c
+}
+
 func run(t *testing.T, name string, test func(t *testing.T, c *ims)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			c := &ims{Cluster: New(t)}
-			for _, node := range []string{"a", "b"} {
-				for _, k := range kinds {
-					c.AddGroup(k, node)
-				}
-			}
-			for i := range 2 {
-				for _, k := range kinds {
-					c.start(k, i)
-				}
-			}
-			c.Subscriber("alice", "sip:alice@ims.test", "tel:+4930111")
-			c.Subscriber("bob", "!sip:bob-barred@ims.test", "sip:bob@ims.test", "tel:+4930222", "", "sip:bob.work@ims.test")
-			c.Subscriber("carol", "sip:carol@ims.test")
+			c := newIMS(t)
 			test(t, c)
 			c.Sleep(5 * time.Minute)
 			for _, e := range c.e {

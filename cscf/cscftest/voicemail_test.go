@@ -23,7 +23,7 @@ const (
 
 // mediaServer adds a voicemail worker, with a mailbox for bob and an attendant at 100.
 // The test plays the media server behind the worker's real relay.
-func (c *ims) mediaServer(t *testing.T) *Phone {
+func (c *ims) mediaServer(t testing.TB) *Phone {
 	g := c.AddGroup(state.Voicemail, "a")
 	server := c.NewPhone("a", "127.0.0.1:40001", "", "")
 	e := c.NewEngineAt(g, "media")
