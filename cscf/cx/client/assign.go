@@ -56,8 +56,7 @@ func (c *Client) download(ctx context.Context, q hss.ServerAssignment) error {
 	if err != nil {
 		return err
 	}
-	st := c.cfg.Env.State()
-	put, err := mergeProfile(st, q.IMPI, saa.Bytes(diameter.UserData))
+	put, err := c.mergeProfile(ctx, q.IMPI, saa.Bytes(diameter.UserData))
 	switch {
 	case errors.Is(err, errNoUser) && q.Type == hss.UnregisteredUser:
 		return hss.ErrIdentityNotRegistered
@@ -67,7 +66,7 @@ func (c *Client) download(ctx context.Context, q hss.ServerAssignment) error {
 		return fmt.Errorf("the User-Data of %s lacks that identity", q.IMPU)
 	}
 	put.Subscriber.Realm = cmp.Or(c.secrets.realm(q.IMPU, time.Now()), put.Subscriber.Realm)
-	if q.Type == hss.ReRegistration && isStored(st, put) {
+	if q.Type == hss.ReRegistration && isStored(c.cfg.Env.State(), put) {
 		return nil
 	}
 	return c.commit(state.Command{PutExternal: put})

@@ -33,6 +33,8 @@ const (
 	// questionTimeout covers the failover from a silent peer, and a commit.
 	questionTimeout = 8 * time.Second
 	maxQuestions    = 256 // of one class, in progress
+	// maxParsers bounds the User-Data in parsed form, of which a few kB can take 16 MiB.
+	maxParsers = 2
 )
 
 var errBusy = errors.New("too many requests wait for the HSS")
@@ -58,12 +60,14 @@ type Client struct {
 	// Slots by class, so that a flood of REGISTERs for other identities leaves room for
 	// authenticated and registered users.
 	strangers, users, releases chan struct{}
+
+	parsers chan struct{} // slots, maxParsers
 }
 
 // New returns a Client.
 func New(cfg Config) *Client {
 	slots := func() chan struct{} { return make(chan struct{}, maxQuestions) }
-	return &Client{Embedded: cfg.Local, cfg: cfg, strangers: slots(), users: slots(), releases: slots()}
+	return &Client{Embedded: cfg.Local, cfg: cfg, strangers: slots(), users: slots(), releases: slots(), parsers: make(chan struct{}, maxParsers)}
 }
 
 // lookup returns the stored subscriber of an identity, if any, and whether the

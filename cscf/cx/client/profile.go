@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,7 +17,14 @@ var errNoUser = errors.New("the document has no public user identity")
 // mergeProfile returns the command that stores User-Data. A document is one implicit
 // registration set: it replaces the stored sets that it overlaps, and the others stay.
 // PSIs are left out. An empty impi is taken from the document.
-func mergeProfile(st *state.State, impi string, userData []byte) (*state.PutExternal, error) {
+func (c *Client) mergeProfile(ctx context.Context, impi string, userData []byte) (*state.PutExternal, error) {
+	select {
+	case c.parsers <- struct{}{}:
+		defer func() { <-c.parsers }()
+	case <-ctx.Done():
+		return nil, errBusy
+	}
+	st := c.cfg.Env.State()
 	d, err := ifc.Parse(userData)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"bellwether/controller/state"
@@ -23,7 +24,7 @@ func (c *Client) Handle(ctx context.Context, m *diameter.Message) *diameter.Mess
 		err = c.terminate(ctx, st, impi, cx.Reason(m.Group(diameter.DeregistrationReason).Uint32(diameter.ReasonCode)))
 		result = cx.Result(err)
 	case m.Has(diameter.UserData):
-		result, err = c.update(st, impi, m.Bytes(diameter.UserData))
+		result, err = c.update(ctx, impi, m.Bytes(diameter.UserData))
 	}
 	if err != nil {
 		c.cfg.Log.Warn("handle a request of the HSS", "request", m.Name(), "user", impi, "err", err)
@@ -33,9 +34,12 @@ func (c *Client) Handle(ctx context.Context, m *diameter.Message) *diameter.Mess
 }
 
 // update stores a pushed profile (TS 29.228 §6.2.2).
-func (c *Client) update(st *state.State, impi string, userData []byte) (diameter.Result, error) {
-	put, err := mergeProfile(st, impi, userData)
-	if err != nil {
+func (c *Client) update(ctx context.Context, impi string, userData []byte) (diameter.Result, error) {
+	put, err := c.mergeProfile(ctx, impi, userData)
+	switch {
+	case errors.Is(err, errBusy):
+		return diameter.TooBusy, err
+	case err != nil:
 		return diameter.NotSupportedUserData, err
 	}
 	put.Update = true
