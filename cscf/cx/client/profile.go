@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
@@ -43,7 +44,10 @@ func (c *Client) mergeProfile(ctx context.Context, impi string, userData []byte)
 	for _, p := range d.Profiles {
 		for _, id := range p.Identities {
 			if shadowsLocalNumber(st, id.URI) {
-				return nil, fmt.Errorf("the number in %s belongs to a local subscriber or PSI", id.URI)
+				return nil, fmt.Errorf("the number in %s belongs to a local subscriber", id.URI)
+			}
+			if shadowsLocalPSI(st, id.URI, c.cfg.Domain) {
+				return nil, fmt.Errorf("%s belongs to a local PSI", id.URI)
 			}
 			sub.Identities = append(sub.Identities, state.Identity{URI: id.URI, Barred: id.Barred})
 			if n, ok := setOf[id.URI]; ok {
@@ -70,7 +74,17 @@ func (c *Client) mergeProfile(ctx context.Context, impi string, userData []byte)
 func shadowsLocalNumber(st *state.State, impu string) bool {
 	number := telURI(impu)
 	impi, subscribed := st.PrivateIdentity(number)
-	return subscribed && !st.External(impi) || st.PSI(number) != nil
+	return subscribed && !st.External(impi)
+}
+
+// shadowsLocalPSI reports whether an identity would get the calls to a distinct or wildcarded
+// PSI. A number counts both as a tel and as a SIP URI.
+func shadowsLocalPSI(st *state.State, impu, domain string) bool {
+	other := telURI(impu)
+	if number, ok := strings.CutPrefix(impu, "tel:"); ok {
+		other = "sip:" + number + "@" + domain
+	}
+	return hss.IsPSI(st, impu) || other != "" && hss.IsPSI(st, other)
 }
 
 // filterIdentities returns the profiles that have identities to keep, with only those.
