@@ -59,6 +59,8 @@ func (c *Client) download(ctx context.Context, q hss.ServerAssignment) error {
 	put, err := c.mergeProfile(ctx, q.IMPI, saa.Bytes(diameter.UserData))
 	switch {
 	case errors.Is(err, errNoUser) && q.Type == hss.UnregisteredUser:
+		q.Type = hss.AdministrativeDeregistration // or the HSS would send the other cores here for this PSI
+		_, _ = c.exchange(ctx, q.CallID, c.cfg.Route.SAR(q, c.cfg.ServerName))
 		return hss.ErrIdentityNotRegistered
 	case err != nil:
 		return fmt.Errorf("read the User-Data of %s: %w", q.IMPU, err)

@@ -16,6 +16,8 @@ import (
 	"bellwether/cscf/trace"
 )
 
+// TS 29.228 (§6.1, §6.3): Users of an outside HSS register with a password or a SIM, are reached,
+// and de-register.
 func TestUsersOfAnOutsideHSS(t *testing.T) {
 	for _, user := range []string{alice, sim} {
 		inWorld(t, user+" registers, is reached and de-registers", func(w *world) {
@@ -112,6 +114,8 @@ func TestUsersOfAnOutsideHSS(t *testing.T) {
 	})
 }
 
+// Bad input (an outside HSS that is down, silent or failing): New users get 504. Registered users
+// refresh and reach each other.
 func TestAnOutageOfTheHSS(t *testing.T) {
 	for name, fault := range map[string]func(*world){
 		"the HSS is down":   func(w *world) { w.stopHSS() },
@@ -143,6 +147,8 @@ func TestAnOutageOfTheHSS(t *testing.T) {
 	}
 }
 
+// TS 29.228 (§6.1.3, §6.2.2): A PPR changes a profile. An RTR de-registers the user, also during a
+// takeover.
 func TestChangesAtTheHSS(t *testing.T) {
 	remove := state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: bob}}
 	inWorld(t, "a change of numbers arrives by PPR", func(w *world) {
@@ -203,6 +209,8 @@ func TestChangesAtTheHSS(t *testing.T) {
 	})
 }
 
+// Bad input (malformed User-Data from an HSS, or a local subscriber's identity in it): A REGISTER
+// gets 504, and a PPR is refused.
 func TestAnswersOfOtherHSSs(t *testing.T) {
 	// script answers as an HSS in which alice has every identity, each in a set of its own.
 	script := func(uaa diameter.Result, profile func(impu string) string) func(*diameter.Message) (diameter.Result, diameter.AVPs) {
@@ -256,21 +264,20 @@ func TestAnswersOfOtherHSSs(t *testing.T) {
 	})
 }
 
-func (w *world) wantResult(from *diameter.Node, m *diameter.Message, want diameter.Result) {
+func (w *world) wantResult(from *diameter.Node, m *diameter.Message, want diameter.Result) *diameter.Message {
 	w.Helper()
-	if a, err := from.Request(w.Context(), []string{"core", "hss"}, m); err != nil || a.Result() != want {
+	a, err := from.Request(w.Context(), []string{"core", "hss"}, m)
+	if err != nil || a.Result() != want {
 		w.Fatalf("%v: got %v, %v; want %v", m, a, err, want)
 	}
+	return a
 }
 
+// TS 29.228 (§6.1.2): The HSS moves a user to another S-CSCF only by a registration.
 func TestTheHSSWithASecondCore(t *testing.T) {
 	inWorld(t, "the user moves only by a registration", func(w *world) {
-		route := cx.Route{From: diameter.Identity{Host: "other", Realm: domain}, To: hssIdentity}
-		other := diameter.NewNode(diameter.Config{
-			Identity: route.From, Application: cx.Application, Dial: w.network.Dialer("10.0.2.1"),
-			Peers: []diameter.Peer{{Host: "hss", Connect: []string{hssAddress}}},
-		})
-		w.Cleanup(other.Connect(w.Context()))
+		route := otherRoute
+		other, _ := w.otherCore()
 		impu := w.registered(alice).AOR
 		sar := func(kind hss.AssignmentType) *diameter.Message {
 			return route.SAR(hss.ServerAssignment{IMPI: alice, Type: kind}, "sip:other")

@@ -22,7 +22,7 @@ func (s *Server) assign(ctx context.Context, r request) (diameter.Result, diamet
 	switch {
 	case name == "" || len(name) > maxServerName:
 		return invalid(diameter.ServerName.Text(name))
-	case kind > hss.DeregistrationTooMuchData:
+	case kind > hss.DeregistrationTooMuchData, r.psi && (kind == hss.Registration || kind == hss.ReRegistration):
 		return diameter.ErrorInAssignmentType, nil
 	case kind == hss.Registration || kind == hss.ReRegistration:
 		return s.store(ctx, r, old)

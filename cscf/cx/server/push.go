@@ -68,7 +68,7 @@ func (s *Server) scan(ctx context.Context, st, settled *state.State, peers []str
 			continue
 		}
 		sub, _ := st.Subscription(r.IMPI)
-		t := target{r.Host, sub.IMPI == "" || sub.Since != r.Since}
+		t := target{r.Host, sub.IMPI == "" && !onlyPSIs(st, r.IMPI) || sub.Since != r.Since}
 		if _, skip := failing.Load(t); skip {
 			continue
 		}

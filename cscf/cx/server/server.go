@@ -1,7 +1,7 @@
 // Package server is the HSS end of Cx (TS 29.228 §6): it answers the CSCFs of other
 // cores from the cluster state, and pushes changes of their users to them.
 //
-// It opens no socket and checks no peer. It serves neither PSIs nor the users of an
+// It opens no socket and checks no peer. It does not serve the users of an
 // outside HSS, and it treats a subscription as one implicit registration set.
 //
 // Invariants:
@@ -62,6 +62,8 @@ type request struct {
 	peer       string
 	st         *state.State
 	impi, impu string
+	psi        bool
+	wildcard   string // the wildcarded PSI that covers impu
 }
 
 // Handle answers a UAR, LIR, MAR or SAR.
@@ -80,6 +82,9 @@ func (s *Server) Handle(ctx context.Context, peer string, m *diameter.Message) *
 	default:
 		result, avps = s.assign(ctx, r)
 	}
+	if result.OK() && r.wildcard != "" {
+		avps = append(avps, diameter.WildcardedPublicIdentity.Text(r.wildcard))
+	}
 	return cx.Answer(s.cfg.Identity, m, result, avps...)
 }
 
@@ -93,6 +98,9 @@ func (r *request) identify() diameter.Result {
 		}
 	}
 	r.impi, _ = r.st.PrivateIdentity(r.impu)
+	if r.impi == "" && (r.Command == diameter.LocationInfo || r.Command == diameter.ServerAssignment) {
+		r.identifyPSI()
+	}
 	switch {
 	case r.impi == "" || r.st.External(r.impi):
 		return diameter.UserUnknown
