@@ -97,6 +97,8 @@ func wantAnswer(t *testing.T, client *Node, from string, limit time.Duration) {
 	}
 }
 
+// RFC 6733 (§5.5.4): A request moves from a lost, silent or busy peer to the next, with its
+// End-to-End Identifier. A duplicate is handled once.
 func TestFailover(t *testing.T) {
 	for _, c := range []struct {
 		name          string
@@ -164,6 +166,8 @@ func TestFailover(t *testing.T) {
 	})
 }
 
+// RFC 6733 (§5.3): Only a listed peer with a common application passes the exchange of
+// capabilities.
 func TestOnlyListedPeersConnect(t *testing.T) {
 	for _, c := range []struct {
 		name, host, ip, server string
@@ -204,6 +208,7 @@ func withTLS(t *testing.T, name string, roots, trustedBy *x509.CertPool) func(*C
 	}
 }
 
+// RFC 6733 (§13.1): With TLS, each end needs a trusted certificate for its Origin-Host.
 func TestTLS(t *testing.T) {
 	for _, c := range []struct {
 		name, server, client string
@@ -257,6 +262,8 @@ func (p rawPeer) exchange(t *testing.T, b []byte) *Message {
 	return a
 }
 
+// Bad input (Diameter with wrong lengths, deep nesting, an unknown mandatory AVP or a wrong
+// realm): Each request gets its result code of RFC 6733 §7.1, and is counted.
 func TestBadRequestsAreAnsweredAndCounted(t *testing.T) {
 	patched := func(at int, with ...byte) []byte {
 		b := lir().Encode()
@@ -313,6 +320,8 @@ func TestBadRequestsAreAnsweredAndCounted(t *testing.T) {
 	}
 }
 
+// Bad input (a Diameter peer that stalls or stops reading): The connection is closed, and requests
+// and handshakes in progress are bounded.
 func TestStalledPeers(t *testing.T) {
 	inBubble(t, "a peer that stops within a message is disconnected", func(t *testing.T, network *diametertest.Network) {
 		s := startServer(t, network, "hss1", first)
