@@ -21,6 +21,8 @@ func wantTrail(t *testing.T, m *sipmsg.Message, want ...string) {
 	}
 }
 
+// TS 24.229 (§5.4.3.2, §5.4.3.3): application servers get a request by priority and session case,
+// and act as proxy, B2BUA, redirect server, end point or caller.
 func TestAChainOfApplicationServers(t *testing.T) {
 	threePhones(t, "servers are invoked by priority, the caller's first", func(t *testing.T, c *ims, alice, bob, _ *Phone) {
 		one, two := c.appServer(1).stamping().uri(), c.appServer(2).stamping().uri()
@@ -180,6 +182,8 @@ func TestAChainOfApplicationServers(t *testing.T) {
 	})
 }
 
+// TS 24.229 (§5.4.3.2, §5.4.3.3): an application server that is silent, or answers 408 or 5xx, is
+// skipped or ends the request, as its default handling says.
 func TestDefaultHandling(t *testing.T) {
 	for _, tt := range []struct {
 		name             string
@@ -281,6 +285,8 @@ func TestDefaultHandling(t *testing.T) {
 	})
 }
 
+// Bad input (application servers): a forged, stolen or replayed original dialog identifier is
+// answered 403, and a diversion loop 482.
 func TestBadApplicationServers(t *testing.T) {
 	threePhones(t, "an identifier is forged, stolen and replayed", func(t *testing.T, c *ims, alice, _, _ *Phone) {
 		as, stranger := c.appServer(1), c.appServer(200)

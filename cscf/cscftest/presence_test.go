@@ -90,6 +90,8 @@ func TestBusyLamps(t *testing.T) {
 	})
 }
 
+// RFC 6665 (§4.2.1): a subscription is refreshed, ended and expires; an unauthorised or malformed
+// SUBSCRIBE is refused.
 func TestLifeOfASubscription(t *testing.T) {
 	test := func(name string, f func(t *testing.T, c *ims, w *watcher)) {
 		run(t, name, func(t *testing.T, c *ims) {
@@ -155,6 +157,25 @@ func TestLifeOfASubscription(t *testing.T) {
 		if got := c.s[0].Stats().Counters["watcher_forbidden"]; got != 2 {
 			t.Errorf("counted %d, want 2", got)
 		}
+	})
+	test("another user's SUBSCRIBE with its Call-ID and tag does not replace it", func(_ *testing.T, c *ims, w *watcher) {
+		carol := c.carol()
+		registered(c.bob(), carol)
+		w.sees("open")
+		carol.Call("SUBSCRIBE", bobAOR, w.event, "Call-ID: "+w.ok.CallID(), "From: <"+carol.AOR+">;tag="+w.ok.FromTag(), "CSeq: 99 SUBSCRIBE")
+		carol.Expect(482, "SUBSCRIBE")
+		w.refresh(60, 200)
+	})
+	test("a wrong To tag or an old CSeq does not end it", func(_ *testing.T, _ *ims, w *watcher) {
+		end := func(h sipmsg.Header, value string, status int) {
+			m := w.InDialog("SUBSCRIBE", w.subscribe, w.ok, w.event, "Expires: 0")
+			m.Set(h, value)
+			w.Send(m)
+			w.Expect(status, "SUBSCRIBE")
+		}
+		end(sipmsg.To, "<"+bobAOR+">;tag=other", 481)
+		end(sipmsg.CSeq, "1 SUBSCRIBE", 500)
+		w.refresh(60, 200)
 	})
 	test("sixteen duplicates replace it", func(t *testing.T, _ *ims, w *watcher) {
 		for range 16 {

@@ -20,6 +20,8 @@ func (s appServer) acceptRegister(t *testing.T, expires string) *sipmsg.Message 
 	return m
 }
 
+// TS 24.229 (§5.4.1.7): an application server gets a third-party REGISTER at registration,
+// refresh, de-registration and expiry.
 func TestThirdPartyRegister(t *testing.T) {
 	story := func(name, handling, trigger string, play func(t *testing.T, c *ims, bob *Phone, as appServer)) {
 		run(t, name, func(t *testing.T, c *ims) {

@@ -44,6 +44,8 @@ func TestParse(t *testing.T) {
 	}
 }
 
+// TS 29.228 (annex E): unknown elements of User-Data are kept where the schema allows extensions,
+// with a warning.
 func TestUnknownElementsAreKeptWhereTheSchemaAllows(t *testing.T) {
 	d := parse(t, alice)
 	for _, want := range []string{
@@ -69,6 +71,8 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
+// Bad input (User-Data): wrong values, misplaced elements, a DOCTYPE, deep nesting and 5,000
+// criteria are refused with their line.
 func TestWrongUserDataIsRefusedWithItsLine(t *testing.T) {
 	const one = "<InitialFilterCriteria><Priority>1</Priority><ApplicationServer><ServerName>sip:a</ServerName></ApplicationServer></InitialFilterCriteria>\n"
 	for _, tt := range []struct{ old, wrong, want string }{
@@ -150,6 +154,24 @@ func TestWhatHasNoEffectGivesAWarning(t *testing.T) {
 		d := parse(t, "<ServiceProfile>\n"+c.xml+"</ServiceProfile>")
 		if got := strings.Join(d.Warnings, "\n"); strings.Count(got, c.want) != 1 {
 			t.Errorf("%s: got %.80q, want %q once", name, got, c.want)
+		}
+	}
+}
+
+func TestLimitsOfAWholeDocument(t *testing.T) {
+	var identities strings.Builder
+	for i := range MaxIdentities {
+		fmt.Fprintf(&identities, "<PublicIdentity><Identity>sip:%d@example.org</Identity></PublicIdentity>", i)
+	}
+	costly := "<InitialFilterCriteria><Priority>1</Priority><TriggerPoint><ConditionTypeCNF>0</ConditionTypeCNF>" +
+		strings.Repeat("<SPT><Group>0</Group><RequestURI>[ab]{900}</RequestURI></SPT>", MaxSPTs) +
+		"</TriggerPoint><ApplicationServer><ServerName>sip:a</ServerName></ApplicationServer></InitialFilterCriteria>"
+	for want, text := range map[string]string{
+		"more than 64 identities":           strings.Replace(alice, "<ServiceProfile>", "<ServiceProfile>"+identities.String()+"</ServiceProfile><ServiceProfile>", 1),
+		"too many long regular expressions": "<ServiceProfile>" + strings.Repeat(costly, 50) + "</ServiceProfile>",
+	} {
+		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

@@ -57,6 +57,7 @@ func line(name, content string) SPT {
 func target(content string) SPT   { return SPT{Kind: RequestURI, Content: content} }
 func direction(c SessionCase) SPT { return SPT{Kind: Case, Case: c} }
 
+// TS 29.228 (annex F): each kind of service point trigger matches its part of a request.
 func TestEveryKindOfTrigger(t *testing.T) {
 	call, number := invite(t), request(t, "MESSAGE", "tel:+15550199;npdi", "text/plain", offer)
 	nested := request(t, "INVITE", "sip:bob@ims.test:5070", `multipart/mixed; boundary="a"`,
@@ -111,6 +112,7 @@ func TestEveryKindOfTrigger(t *testing.T) {
 	}
 }
 
+// TS 29.228 (annex C): a trigger point is evaluated in conjunctive or disjunctive normal form.
 func TestNormalForms(t *testing.T) {
 	for bits := range 8 {
 		a, b, c := bits&1 != 0, bits&2 != 0, bits&4 != 0
