@@ -335,7 +335,7 @@ func TestStalledPeers(t *testing.T) {
 	inBubble(t, "a peer that sends and never reads is disconnected", func(t *testing.T, network *diametertest.Network) {
 		s := startServer(t, network, "hss1", first)
 		p := dialRaw(t, network)
-		for err := error(nil); err == nil; {
+		for err := error(nil); err == nil && s.handled.Load() <= 1200; {
 			_, err = p.Write(lir().Encode())
 		}
 		if n := s.handled.Load(); n > 1200 {
