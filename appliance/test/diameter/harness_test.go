@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 	os.Exit(1)
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +54,11 @@ func must(t *testing.T, err error) {
 }
 
 // startCluster starts a node at each address, with the keys of a diameter section.
-func startCluster(t *testing.T, section string, addresses ...string) *localcluster.Cluster {
+func startCluster(t testing.TB, section string, addresses ...string) *localcluster.Cluster {
+	return e2e.Start(t, clusterSpec(t, section, addresses...))
+}
+
+func clusterSpec(t testing.TB, section string, addresses ...string) localcluster.Spec {
 	spec := localcluster.Spec{Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9790}
 	for i, address := range addresses {
 		must(t, exec.Command("ip", "address", "replace", address, "dev", "lo").Run())
@@ -64,11 +68,11 @@ func startCluster(t *testing.T, section string, addresses ...string) *localclust
 			Setup: []string{"diameter: {" + section + "}"},
 		})
 	}
-	return e2e.Start(t, spec)
+	return spec
 }
 
 // provision stores a user: with a SIM if the name begins with "sim", else with a password.
-func provision(t *testing.T, hss *localcluster.Cluster, user string, moreIdentities ...string) {
+func provision(t testing.TB, hss *localcluster.Cluster, user string, moreIdentities ...string) {
 	t.Helper()
 	s := api.NewSubscriber{IMPI: user + "@" + domain, Realm: domain}
 	for _, identity := range append([]string{uri(user)}, moreIdentities...) {
@@ -85,7 +89,7 @@ func provision(t *testing.T, hss *localcluster.Cluster, user string, moreIdentit
 
 func uri(user string) string { return "sip:" + user + "@" + domain }
 
-func newPhone(t *testing.T, user string, proxy netip.AddrPort) *phone.Phone {
+func newPhone(t testing.TB, user string, proxy netip.AddrPort) *phone.Phone {
 	cfg := phone.Config{AOR: uri(user), Domain: domain, Proxy: proxy, LocalIP: netip.MustParseAddr("10.77.9.1"), Password: e2e.Password}
 	if strings.HasPrefix(user, "sim") {
 		cfg.Password, cfg.SIM = "", aka.NewSIM(simKey, simKey)
@@ -166,7 +170,7 @@ func capture(t *testing.T, network string) (check func(commands ...string)) {
 }
 
 // awaitPeers waits until a cluster has that many Diameter connections.
-func awaitPeers(t *testing.T, n *localcluster.Node, want int) {
+func awaitPeers(t testing.TB, n *localcluster.Node, want int) {
 	t.Helper()
 	e2e.Eventually(t, timeout, func() error {
 		response, err := http.Get(n.HTTP() + "/metrics")
