@@ -44,6 +44,17 @@ func newDeskPhone(b *testing.B, phone *Phone, notified chan<- string) deskPhone 
 	return p
 }
 
+// office registers phones of new subscribers, who are assigned to the two nodes in turn.
+func (c *ims) office(b *testing.B, size int, notified chan<- string) []deskPhone {
+	var phones []deskPhone
+	for i := range size {
+		name, aor := fmt.Sprint("user", i), fmt.Sprintf("sip:user%d@ims.test", i)
+		c.Subscriber(name, aor)
+		phones = append(phones, newDeskPhone(b, c.NewPhone("a", fmt.Sprint("192.0.2.1:", 10000+i), name, aor), notified))
+	}
+	return phones
+}
+
 func (p deskPhone) transact(request *sipmsg.Message, status int) *sipmsg.Message {
 	p.Post(request)
 	for {
@@ -92,11 +103,12 @@ func BenchmarkCallWithServices(b *testing.B) {
 			case "proxy":
 				c.setCriteria("bob", criterion(1, c.appServer(1).proxy(nil).uri(), required, termCase))
 			}
-			alice, bob := newDeskPhone(b, c.alice(), nil), newDeskPhone(b, c.bob(), nil)
+			// One caller would reach scscf.Config.MaxOwned, which counts calls that have just ended.
+			bob, callers := newDeskPhone(b, c.bob(), nil), c.office(b, 100, nil)
 			b.ReportAllocs()
 			cpu := cpuOf(func() {
-				for b.Loop() {
-					alice.call(bob.AOR)()
+				for i := 0; b.Loop(); i += 2 {
+					callers[i%len(callers)].call(bob.AOR)()
 				}
 			})
 			b.ReportMetric(cpu/float64(b.N), "cpu-µs/call")
@@ -113,12 +125,7 @@ func BenchmarkOffice(b *testing.B) {
 		idleTime        = 30 * time.Second // in which the notifier reads each watched user once
 	)
 	c, notified := newIMS(b), make(chan string, size*lamps)
-	var phones []deskPhone
-	for i := range size {
-		name, aor := fmt.Sprint("user", i), fmt.Sprintf("sip:user%d@ims.test", i)
-		c.Subscriber(name, aor)
-		phones = append(phones, newDeskPhone(b, c.NewPhone("a", fmt.Sprint("192.0.2.1:", 10000+i), name, aor), notified))
-	}
+	phones := c.office(b, size, notified)
 	notifies := 0
 	await := func(n int, state string) {
 		for ; n > 0; notifies++ {
