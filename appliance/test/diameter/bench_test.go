@@ -18,23 +18,35 @@ import (
 	"bellwether/appliance/test/e2e"
 )
 
-// BenchmarkRoundTripBetweenNodes measures the CPU that a Cx round trip adds to a refresh: that
+// BenchmarkRoundTripInACluster measures the CPU that a Cx round trip adds to a refresh: that
 // of external users less that of local users, by the number of requests (MAR and SAR). The
-// S-CSCF is on another node than the Diameter connection.
-func BenchmarkRoundTripBetweenNodes(b *testing.B) {
-	const phones, concurrent = 400, 16 // many phones, because the transactions of one Call-ID are bounded
+// S-CSCF is on the node of the Diameter connection, or on another one.
+func BenchmarkRoundTripInACluster(b *testing.B) {
+	b.Run("same node", func(b *testing.B) { benchmarkPlacement(b, []string{"p1"}, []string{"i2", "s2"}, []string{"p3"}) })
+	b.Run("other node", func(b *testing.B) { benchmarkPlacement(b, []string{"i1"}, []string{"p2", "s2"}, []string{"i3"}) })
+}
+
+func benchmarkPlacement(b *testing.B, workers ...[]string) {
+	const phones = 400 // many, because the transactions of one Call-ID are bounded
 	hss := startCluster(b, "host: hss.ims.test, listen: 10.77.5.10:3868, peers: [{host: core.ims.test, role: cscf, accept: 10.77.0.0/16}]", "10.77.5.10")
 	spec := clusterSpec(b, "host: core.ims.test, peers: [{host: hss.ims.test, role: hss, connect: 10.77.5.10}]", "10.77.5.1", "10.77.5.2", "10.77.5.3")
-	spec.Nodes[0].Workers, spec.Nodes[1].Workers, spec.Nodes[2].Workers = []string{"i1"}, []string{"p2", "s2"}, []string{"i3"}
+	for i := range spec.Nodes {
+		spec.Nodes[i].Workers = workers[i]
+	}
 	core := e2e.Start(b, spec)
 	awaitPeers(b, core.Nodes[1], 1)
 	local, external := registerUsers(b, core, "local", phones, core.Nodes[1].P()), registerUsers(b, hss, "external", phones, core.Nodes[1].P())
+	for _, concurrent := range []int{16, 200} {
+		b.Run(fmt.Sprint(concurrent, " at a time"), func(b *testing.B) { measureRefreshes(b, core, hss, local, external, concurrent) })
+	}
+}
 
+func measureRefreshes(b *testing.B, core, hss *localcluster.Cluster, local, external []*phone.Phone, concurrent int) {
 	var atCore, atHSS time.Duration
 	refresh := func(all []*phone.Phone, sign time.Duration) {
 		coreBefore, hssBefore := cpu(b, core), cpu(b, hss)
 		var wg sync.WaitGroup
-		for some := range slices.Chunk(all, phones/concurrent) {
+		for some := range slices.Chunk(all, len(all)/concurrent) {
 			wg.Go(func() {
 				for _, p := range some {
 					if err := p.Register(b.Context()); err != nil {
