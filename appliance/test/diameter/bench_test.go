@@ -90,7 +90,7 @@ func cpu(b *testing.B, c *localcluster.Cluster) (sum time.Duration) {
 	return sum
 }
 
-// receivedRequests waits until the counter of an HSS, which follows the workers' reports, stands still.
+// receivedRequests waits until the counter of an HSS, which follows the workers' reports, stops changing.
 func receivedRequests(b *testing.B, n *localcluster.Node) (count float64) {
 	series, changed := regexp.MustCompile(`bellwether_diameter_requests_total\{.*"received".*\} (.*)`), time.Now()
 	e2e.Eventually(b, timeout, func() error {
