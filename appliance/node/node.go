@@ -199,17 +199,17 @@ func (n *Node) Worker(ctx context.Context) error {
 }
 
 func (n *Node) worker(ctx context.Context, cfg *config.Config, id *identity.Identity, ready func()) error {
-	mc := id.Mesh(cfg.Cluster.Address.String(), n.log)
-	for _, c := range cfg.Cluster.Controllers {
-		mc.Members = append(mc.Members, mesh.Member{Name: c.Name, Addr: c.Address.String()})
+	members, err := identity.Members(cfg)
+	if err != nil {
+		return err
 	}
-	m, err := mesh.Dialer(mc)
+	m, err := mesh.Dialer(id.Mesh(cfg.Cluster.Address.String(), n.log))
 	if err != nil {
 		return err
 	}
 	defer m.Close()
 	return workerproc.Run(ctx, cfg, workerproc.Options{
-		Version: n.Version, ClusterID: id.ClusterID, Dialer: m, Current: n.current.Load, Log: n.log, Ready: ready,
+		Version: n.Version, ClusterID: id.ClusterID, Dialer: m, Membership: members, Current: n.current.Load, Log: n.log, Ready: ready,
 		Kinds: kinds.All(n.current.Load),
 	})
 }

@@ -24,7 +24,6 @@ import (
 	"bellwether/controller/front"
 	"bellwether/controller/guard"
 	"bellwether/controller/hub"
-	"bellwether/controller/mesh"
 	"bellwether/controller/monitor"
 	"bellwether/controller/rpc"
 )
@@ -35,7 +34,6 @@ type Config struct {
 	Version     string
 	Domain      string   // the SIP home domain
 	Aliases     []string // see home.Network
-	Controllers []mesh.Member
 	Controller  *consensus.Controller
 	Front       *front.Front
 	Guard       *guard.Guard

@@ -201,14 +201,7 @@ func (e errand[Q, A]) serve(s *Backend) {
 	})
 }
 
-func (s *Backend) controller(node string) bool {
-	for _, c := range s.cfg.Controllers {
-		if c.Name == node {
-			return true
-		}
-	}
-	return false
-}
+func (s *Backend) controller(node string) bool { return s.cfg.Controller.Membership().Has(node) }
 
 // later calls f in order from a goroutine of its own, so that whoever tells does
 // not wait for who listens. What waits is bounded by what is told. end returns

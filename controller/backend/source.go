@@ -89,7 +89,7 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 		out = append(out, node)
 	}
 	// Controllers that have never been there are missed as well.
-	for _, c := range s.cfg.Controllers {
+	for _, c := range s.cfg.Controller.Membership().Get().Members {
 		votes, member := members[c.Name]
 		if member && !slices.ContainsFunc(out, func(n api.Node) bool { return n.Name == c.Name }) {
 			out = append(out, api.Node{Name: c.Name, Address: c.Addr, Controller: true, Votes: votes, Connected: seen.Nodes[c.Name]})

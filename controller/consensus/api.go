@@ -99,7 +99,7 @@ func (c *Controller) serveAPI() {
 			c.log.Error("the cluster port no longer serves the controllers' api", "err", err)
 		}
 	})
-	c.client, c.urgent = c.withUnary(c.newClient()), c.withUnary(c.newClient())
+	c.client, c.urgent = &client{Client: c.newClient()}, &client{Client: c.newClient()}
 }
 
 func (c *Controller) newClient() *http.Client {
@@ -107,11 +107,7 @@ func (c *Controller) newClient() *http.Client {
 		Transport: &http.Transport{
 			DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 				name, _, _ := net.SplitHostPort(addr)
-				m, ok := c.member(name)
-				if !ok {
-					return nil, fmt.Errorf("node %s is not one of the controllers", name)
-				}
-				return c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, APIProtocol)
+				return c.dial(ctx, name, APIProtocol)
 			},
 			MaxConnsPerHost: 2 * maxBatchesUnderWay, MaxIdleConnsPerHost: 2 * maxBatchesUnderWay,
 			IdleConnTimeout: time.Minute, DisableCompression: true,

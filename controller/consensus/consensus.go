@@ -6,10 +6,10 @@
 // ids, which take effect once, for as long as the outcome is not known and
 // somebody still waits for it.
 //
-// The package does not decide what should change, does not serve the operators'
-// API and does not add or remove members for good: all members start with the
-// same list of 1, 3 or 5, and a member whose log is empty finds out first
-// whether the others list the same.
+// The package does not decide what should change, and does not serve the operators'
+// API. A cluster begins with the same list of 1, 3 or 5 members on each of them. From
+// the first ChangeMembership on the list is in the state, and the leader adapts the
+// Raft configuration by the steps of package membership.
 //
 // Invariants: what Propose has acknowledged is on the disks of a majority and
 // in the local copy. Reservations live in the leader's memory only; a new
@@ -48,6 +48,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"bellwether/controller/machine"
+	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
@@ -98,6 +99,9 @@ type Config struct {
 	DataDir   string // made if need be; belongs to this package
 	Members   []Member
 	Mesh      *mesh.Mesh // its protocols RaftProtocol, APIProtocol and unaryProtocol are the controller's; stays the caller's to close
+	// Membership is what SaveMembership last got. Unless its revision is 0, it supersedes Members.
+	Membership     state.Membership
+	SaveMembership func(state.Membership) error // may be nil
 	// Init, if not nil, is proposed until the cluster has an identity. An empty
 	// Secret in it is replaced by a random one. Members may all have one: the
 	// first to be committed wins.
@@ -127,7 +131,8 @@ type Config struct {
 type Controller struct {
 	cfg      Config
 	log      *slog.Logger
-	members  []Member // by name
+	known    *membership.Watcher
+	gossip   chan state.Membership // capacity 1: see learn
 	local    *replica
 	raft     *raft.Raft
 	trans    *raft.NetworkTransport
@@ -149,6 +154,8 @@ type Controller struct {
 	ousted   chan error    // capacity 1
 	batches  chan *proposal
 	slots    chan struct{} // one per batch under way
+
+	reconciler reconciler
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -192,6 +199,10 @@ func start(cfg Config) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
+	known := cfg.orInitial(cfg.Membership)
+	if known.Revision > 0 {
+		members, cfg.Begun = nil, true
+	}
 	if err := claim(cfg.DataDir, cfg.ClusterID, cfg.Node, members); err != nil {
 		return nil, err
 	}
@@ -201,8 +212,8 @@ func start(cfg Config) (*Controller, error) {
 	if err := probe(cfg.DataDir); err != nil {
 		return nil, err
 	}
-	if err := examine(cfg.DataDir, len(members) == 1); errors.Is(err, ErrDamaged) {
-		if len(members) == 1 {
+	if err := examine(cfg.DataDir, len(known.Members) == 1); errors.Is(err, ErrDamaged) {
+		if len(known.Members) == 1 {
 			return nil, fmt.Errorf("%w; no other controller has its state: stop the node, then restore a backup with 'bellwether backup restore', or discard the damaged entries with 'bellwether cluster recover'", err)
 		}
 		aside, moved := setAside(cfg.DataDir)
@@ -218,7 +229,8 @@ func start(cfg Config) (*Controller, error) {
 		return nil, err
 	}
 	c := &Controller{
-		cfg: cfg, log: cfg.Log, members: members, local: newReplica(cfg.Log), ousted: make(chan error, 1), replayed: make(chan struct{}),
+		cfg: cfg, log: cfg.Log, local: newReplica(cfg.Log), ousted: make(chan error, 1), replayed: make(chan struct{}),
+		known: membership.NewWatcher(known), gossip: make(chan state.Membership, 1), reconciler: newReconciler(),
 		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -235,6 +247,8 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.watchReplay)
 	c.run(c.watchDisk)
 	c.run(c.keepStanding)
+	c.run(c.followMembership)
+	c.run(func() { c.WhileLeading(c.ctx, c.reconcile) })
 	if !c.founding.took.Load() {
 		c.run(c.found)
 	}
@@ -333,7 +347,7 @@ func (c *Controller) open() (err error) {
 	if err != nil {
 		return fmt.Errorf("read log: %w", err)
 	}
-	if !exists && len(c.members) == 1 {
+	if !exists && c.size() == 1 {
 		if c.cfg.Begun {
 			return fmt.Errorf("%s is empty, but the cluster is already bootstrapped, and no other controller has its state: restore a backup, or remove the file pki/begun in node.data_dir to start empty", filepath.Join(c.cfg.DataDir, "raft.db"))
 		}
@@ -362,20 +376,13 @@ func (c *Controller) open() (err error) {
 // configuration is the same on every member.
 func (c *Controller) configuration() raft.Configuration {
 	var conf raft.Configuration
-	for _, m := range c.members {
+	for _, m := range c.members() {
 		conf.Servers = append(conf.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(m.Name), Address: raft.ServerAddress(m.Addr)})
 	}
 	return conf
 }
 
-func (c *Controller) member(name string) (Member, bool) {
-	for _, m := range c.members {
-		if m.Name == name {
-			return m, true
-		}
-	}
-	return Member{}, false
-}
+func (c *Controller) member(name string) (state.Member, bool) { return c.known.Get().Member(name) }
 
 // State returns the local copy, which may be behind the leader's by the time
 // that a message takes, and, on a member that is cut off, by any time.

@@ -31,7 +31,8 @@ type owner struct {
 	History   history  `json:"history,omitempty"`
 }
 
-// claim makes the directory this member's, or finds that it is.
+// claim makes the directory this member's, or finds that it is. members is nil once the
+// membership is in the cluster state.
 func claim(dir, clusterID, node string, members []Member) error {
 	want := owner{ClusterID: clusterID, Node: node, Waiting: true, Schema: state.Version}
 	for _, m := range members {
@@ -67,7 +68,7 @@ func claim(dir, clusterID, node string, members []Member) error {
 		return fmt.Errorf("%w: %s has schema %d, this program supports up to %d; run the version that wrote it, or a later one", ErrNewer, dir, have.Schema, state.Version)
 	case have.Waiting && !slices.Equal(have.Members, want.Members):
 		return write(dir, path, want)
-	case !slices.Equal(have.Members, want.Members):
+	case len(have.Members) > 0 && members != nil && !slices.Equal(have.Members, want.Members):
 		return fmt.Errorf("%s was bootstrapped with the controllers %v, but the configuration lists %v", dir, have.Members, want.Members)
 	case have.Schema < state.Version:
 		have.Schema = state.Version

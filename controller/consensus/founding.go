@@ -15,6 +15,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/raft"
+
+	"bellwether/controller/state"
 )
 
 // A member whose log is empty takes no part in Raft before it knows that the
@@ -67,10 +69,15 @@ type foundingMsg struct {
 	// In are those that its log counts as members; older versions do not say.
 	In      []string `cbor:"i,omitempty"`
 	History history  `cbor:"h,omitempty"`
+	// Reconfigured says that Members is not from the configuration file, and may differ.
+	Reconfigured bool `cbor:"r,omitempty"`
+	// Membership is that of its state; in answers only.
+	Membership state.Membership `cbor:"s,omitzero"`
 }
 
 type rejoinRequest struct {
-	Members []Member `cbor:"m"`
+	Members      []Member `cbor:"m"`
+	Reconfigured bool     `cbor:"r,omitempty"`
 }
 
 type voteRequest struct {
@@ -91,8 +98,6 @@ type founding struct {
 	mu       sync.Mutex // nothing is called with it held
 	standing Standing
 	heard    map[string]heard // members that asked, by node; at most maxHeard
-
-	rejoin sync.Mutex // one change of the members at a time
 }
 
 type heard struct {
@@ -101,7 +106,7 @@ type heard struct {
 }
 
 const (
-	maxHeard  = 16
+	maxHeard  = 2 * state.MaxMembers
 	heardGood = 5 * time.Second
 )
 
@@ -130,7 +135,7 @@ func (c *Controller) stand(s Standing) {
 // says is what this member tells others about itself.
 func (c *Controller) says() foundingMsg {
 	leader, _ := c.Leader()
-	msg := foundingMsg{Node: c.cfg.Node, Members: c.members, Begun: c.raft.LastIndex() > 1, Leader: leader, History: c.history()}
+	msg := foundingMsg{Node: c.cfg.Node, Members: c.members(), Begun: c.raft.LastIndex() > 1, Leader: leader, History: c.history(), Reconfigured: c.reconfigured()}
 	if msg.Begun {
 		msg.In = slices.Sorted(maps.Keys(c.Members()))
 	}
@@ -152,7 +157,9 @@ func (c *Controller) answerFounding(w http.ResponseWriter, r *http.Request) {
 	if msg.Node = PeerNode(r); msg.Node != "" {
 		c.founding.hear(msg, time.Now())
 	}
-	answer(w, c.says(), nil)
+	own := c.says()
+	own.Membership = c.State().Membership()
+	answer(w, own, nil)
 }
 
 func (f *founding) hear(msg foundingMsg, now time.Time) {
@@ -278,18 +285,19 @@ func missing(self string, members []Member, answers []foundingMsg) string {
 	return strings.Join(out, " and ")
 }
 
-// round asks every other member, and adds who asked here lately.
-func (c *Controller) round() []foundingMsg {
+// round asks every other member, and adds who asked here lately. Lists that are not both from
+// configuration files count as equal.
+func (c *Controller) round(own foundingMsg) []foundingMsg {
 	ctx, cancel := context.WithTimeout(c.ctx, roundTimeout)
 	defer cancel()
-	body, err := cbor.Marshal(c.says())
+	body, err := cbor.Marshal(own)
 	if err != nil {
 		return nil
 	}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	var answers []foundingMsg
-	for _, m := range c.members {
+	for _, m := range own.Members {
 		if m.Name == c.cfg.Node {
 			continue
 		}
@@ -299,6 +307,10 @@ func (c *Controller) round() []foundingMsg {
 				return // not there
 			}
 			a.Node = m.Name
+			c.learn(a)
+			if own.Reconfigured || a.Reconfigured {
+				a.Members = own.Members
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			answers = append(answers, a)
@@ -306,7 +318,10 @@ func (c *Controller) round() []foundingMsg {
 	}
 	wg.Wait()
 	for _, h := range c.founding.recent(time.Now()) {
-		if !slices.ContainsFunc(answers, func(a foundingMsg) bool { return a.Node == h.Node }) && !slices.Equal(h.Members, c.members) {
+		if own.Reconfigured || h.Reconfigured {
+			continue
+		}
+		if !slices.ContainsFunc(answers, func(a foundingMsg) bool { return a.Node == h.Node }) && !slices.Equal(h.Members, own.Members) {
 			answers = append(answers, h) // who agrees must be reachable to count
 		}
 	}
@@ -318,8 +333,9 @@ func (c *Controller) round() []foundingMsg {
 func (c *Controller) found() {
 	began, pause := time.Now(), askAgain
 	for c.ctx.Err() == nil {
-		answers := c.round()
-		next, standing := decide(c.cfg.Node, c.members, !c.cfg.Begun, answers)
+		own := c.says()
+		answers := c.round(own)
+		next, standing := decide(c.cfg.Node, own.Members, !c.cfg.Begun && !own.Reconfigured, answers)
 		if standing.Phase == PhaseDiffers || time.Since(began) > patience {
 			c.stand(standing)
 		}
@@ -360,7 +376,7 @@ func (c *Controller) begin() error {
 
 // comeBack has the leader make this member a follower without a vote.
 func (c *Controller) comeBack(answers []foundingMsg) error {
-	body, err := cbor.Marshal(rejoinRequest{Members: c.members})
+	body, err := cbor.Marshal(rejoinRequest{Members: c.members(), Reconfigured: c.reconfigured()})
 	if err != nil {
 		return err
 	}
@@ -404,22 +420,31 @@ func (c *Controller) takePart() {
 // lists of members now and then.
 func (c *Controller) keepStanding() {
 	var compared time.Time
-	target := uint64(0)
+	var round catchUpRound
 	for c.ctx.Err() == nil {
 		pause := standEvery
 		if c.founding.took.Load() {
-			if time.Since(compared) > compareEvery || slices.ContainsFunc(c.founding.recent(time.Now()), c.rival) {
+			votes, listed := c.Members()[c.cfg.Node]
+			_, led := c.Leader()
+			due := time.Since(compared) > compareEvery && (votes || !led || c.Standing().Phase != PhaseMember)
+			// A member without a leader may have been removed, or may not know the leader.
+			due = due || !led && c.reconfigured() && time.Since(compared) >= standEvery
+			if due || slices.ContainsFunc(c.founding.recent(time.Now()), c.rival) {
 				c.compare()
 				compared = time.Now()
 			}
-			if s, listed, err := c.suffrage(c.ctx, c.cfg.Node); err == nil && (c.Standing().Phase == PhaseReturning || listed && s != raft.Voter) {
-				pause = quickStand
-				if listed && s == raft.Voter && target != 0 && c.raft.AppliedIndex() >= target {
+			if returning := c.Standing().Phase == PhaseReturning; returning || listed && !votes {
+				caughtUp, err := c.seekVote(&round)
+				switch {
+				case returning && (c.leader.serving.Load() || caughtUp && (votes || c.reconfigured())):
 					c.stand(Standing{Phase: PhaseMember})
-					c.log.Info("controller has caught up and is a voter", "node", c.cfg.Node)
-					target = 0
-				} else if err := c.seekVote(&target); err != nil {
+					if votes {
+						c.log.Info("controller has caught up and is a voter", "node", c.cfg.Node)
+					}
+				case err != nil:
 					pause = askAtMost
+				case returning || !caughtUp:
+					pause = quickStand
 				}
 			}
 		}
@@ -433,25 +458,29 @@ func (c *Controller) keepStanding() {
 // compare tells, of a member that takes part, whether others list other members, or have
 // another history.
 func (c *Controller) compare() {
-	if len(c.members) == 1 || c.Standing().Phase == PhaseReturning {
+	if c.size() == 1 || c.Standing().Phase == PhaseReturning && !c.reconfigured() {
 		return
 	}
 	own := c.says() // a round may last until it has a leader of its own
-	for _, a := range c.round() {
+	answers := c.round(own)
+	if c.Standing().Phase == PhaseReturning {
+		return
+	}
+	for _, a := range answers {
 		if c.rival(a) {
-			if err := yields(own, a); err != nil && len(c.ousted) == 0 {
-				c.ousted <- err
+			if err := yields(own, a); err != nil {
+				c.oust(err)
 			}
 			continue
 		}
-		if !slices.Equal(a.Members, c.members) {
-			s := differs(c.cfg.Node, c.members, a)
+		if !slices.Equal(a.Members, own.Members) {
+			s := differs(c.cfg.Node, own.Members, a)
 			s.WhatToDo = "set the same cluster.controllers on every node, then restart the changed nodes"
 			c.stand(s)
 			return
 		}
 		// Whoever hears a leader knows who counts, also if that is not this one.
-		if a.Leader != "" && len(a.In) > 0 && !slices.Contains(a.In, c.cfg.Node) {
+		if own.Leader == "" && a.Leader != "" && c.known.Get().Admits(c.cfg.Node) && len(a.In) > 0 && !slices.Contains(a.In, c.cfg.Node) {
 			c.stand(Standing{Phase: PhaseRemoved,
 				Text:     fmt.Sprintf("controller %s was removed from the cluster while it was down, according to %s", c.cfg.Node, a.Node),
 				WhatToDo: "leave it stopped; to rejoin, move the directories raft and store out of its node.data_dir while it is stopped, then start it"})

@@ -180,7 +180,7 @@ func (c *Controller) followLeadership() {
 				continue
 			}
 			c.log.Info("became leader", "node", c.cfg.Node, "term", c.raft.CurrentTerm())
-			c.serve(Leadership{Term: c.raft.CurrentTerm(), Elected: elected, Contact: contact})
+			c.serve(Leadership{Term: c.raft.CurrentTerm(), Elected: elected, Contact: contact, Voters: c.Voters()})
 		case <-c.ctx.Done():
 			c.leader.term.end()
 			return
@@ -245,6 +245,9 @@ func (c *Controller) TransferLeadership(ctx context.Context, to string) error {
 // transferHere stops whatever runs while this member leads, and waits until what
 // that has begun to commit is settled.
 func (c *Controller) transferHere(ctx context.Context, to string) error {
+	if to != "" && !c.Members()[to] {
+		return fmt.Errorf("node %s has no vote", to)
+	}
 	ctx, cancel := context.WithTimeout(ctx, handOver)
 	defer cancel()
 	defer c.disk.quiet.hold()() // raft hands over by way of the replication
@@ -254,7 +257,7 @@ func (c *Controller) transferHere(ctx context.Context, to string) error {
 		err = c.transferNow(ctx, to)
 	}
 	if err != nil && led {
-		l.Elected, l.Contact = time.Now(), time.Time{}
+		l.Elected, l.Contact, l.Voters = time.Now(), time.Time{}, c.Voters()
 		c.leader.term.beginIf(l, func() bool {
 			return c.leader.serving.Load() && c.raft.State() == raft.Leader && c.raft.CurrentTerm() == l.Term
 		})

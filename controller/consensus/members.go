@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
+
+	"bellwether/controller/membership"
 )
 
 // Members returns the controllers that the log counts as members, and whether
@@ -17,8 +19,8 @@ func (c *Controller) Members() map[string]bool {
 			out[string(s.ID)] = s.Suffrage == raft.Voter
 		}
 	}
-	if len(out) == 0 {
-		for _, m := range c.members {
+	if len(out) == 0 && !c.reconfigured() {
+		for _, m := range c.members() {
 			out[m.Name] = true
 		}
 	}
@@ -39,12 +41,11 @@ func (c *Controller) Remove(ctx context.Context, node string) error {
 	if !c.leader.serving.Load() {
 		return fmt.Errorf("remove controller %s: %w", node, ErrNoLeader)
 	}
-	c.founding.rejoin.Lock()
-	defer c.founding.rejoin.Unlock()
+	defer c.reconciler.lock()()
 	if _, listed, err := c.suffrage(ctx, node); err != nil || !listed {
 		return err
 	}
-	if err := await(ctx, c.raft.RemoveServer(raft.ServerID(node), 0, attemptTimeout)); err != nil {
+	if err := c.configure(ctx, membership.RemoveServer, node); err != nil {
 		return fmt.Errorf("remove controller %s: %w", node, c.reason(err))
 	}
 	c.log.Info("a controller was removed", "controller", node)

@@ -26,11 +26,11 @@ func mergeable(data []byte, cmds []state.Command, members int) bool {
 // proposeMerged is proposeHere with one log entry for the mergeable batches of all nodes, since
 // an entry costs every controller two disk syncs. cmds is data, decoded.
 func (c *Controller) proposeMerged(ctx context.Context, data []byte, cmds []state.Command) (proposeReply, error) {
-	if !mergeable(data, cmds, len(c.members)) {
+	if !mergeable(data, cmds, c.size()) {
 		return c.proposeHere(ctx, data)
 	}
 	own := &mergedBatch{data: data, commands: len(cmds), done: make(chan struct{})}
-	if all := c.merging.await(own, len(c.members)); all != nil {
+	if all := c.merging.await(own, c.size()); all != nil {
 		c.commitMerged(ctx, all) // if ctx ends, the other nodes try again
 	}
 	select {

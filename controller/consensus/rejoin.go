@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
-	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/raft"
+
+	"bellwether/controller/membership"
 )
 
 // answerRejoin takes a member's vote, if it has one, and lets it in without.
@@ -17,8 +19,8 @@ func (c *Controller) answerRejoin(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	node := PeerNode(r)
-	if !slices.Equal(req.Members, c.members) {
-		http.Error(w, differs(c.cfg.Node, c.members, foundingMsg{Node: node, Members: req.Members}).Text, http.StatusConflict)
+	if !req.Reconfigured && !c.reconfigured() && !slices.Equal(req.Members, c.members()) {
+		http.Error(w, differs(c.cfg.Node, c.members(), foundingMsg{Node: node, Members: req.Members}).Text, http.StatusConflict)
 		return
 	}
 	if err := c.checkRejoin(r.Context(), node); err != nil {
@@ -31,28 +33,22 @@ func (c *Controller) answerRejoin(w http.ResponseWriter, r *http.Request) {
 // readmit makes a member a follower without a vote. That it had one, and on
 // what, is forgotten with its log.
 func (c *Controller) readmit(ctx context.Context, node string) error {
-	m, ok := c.member(node)
+	defer c.reconciler.lock()()
+	if !c.leader.serving.Load() {
+		return errNotServing
+	}
+	m, ok := c.membershipOf(c.State()).Member(node)
 	if !ok || node == c.cfg.Node {
 		return fmt.Errorf("node %s is not one of the other controllers", node)
 	}
-	c.founding.rejoin.Lock()
-	defer c.founding.rejoin.Unlock()
-	suffrage, listed, err := c.suffrage(ctx, node)
-	if err != nil {
-		return err
-	}
-	id := raft.ServerID(node)
-	if listed && suffrage == raft.Voter {
+	if _, listed := c.Members()[node]; listed {
 		// Taken out and in again, it is also asked at once, however long it was away.
-		if err := await(ctx, c.raft.RemoveServer(id, 0, attemptTimeout)); err != nil {
+		if err := c.configure(ctx, membership.RemoveServer, node); err != nil {
 			return fmt.Errorf("demote controller %s to non-voter: %w", node, err)
 		}
-		listed = false
 	}
-	if !listed {
-		if err := await(ctx, c.raft.AddNonvoter(id, raft.ServerAddress(m.Addr), 0, attemptTimeout)); err != nil {
-			return fmt.Errorf("add controller %s: %w", node, err)
-		}
+	if err := await(ctx, c.raft.AddNonvoter(raft.ServerID(node), raft.ServerAddress(m.Addr), 0, attemptTimeout)); err != nil {
+		return fmt.Errorf("add controller %s: %w", node, err)
 	}
 	c.log.Info("added a controller with an empty log as non-voter until it catches up", "controller", node)
 	return nil
@@ -72,60 +68,55 @@ func (c *Controller) suffrage(ctx context.Context, node string) (s raft.ServerSu
 	return 0, false, nil
 }
 
-// answerVote gives a member that has caught up its vote.
+// answerVote takes the report of a non-voter that it has caught up, and names the index
+// for its next report. reconcile decides on its vote.
 func (c *Controller) answerVote(w http.ResponseWriter, r *http.Request) {
 	var req voteRequest
 	if !read(w, r, &req) {
 		return
 	}
-	ctx := r.Context()
 	if !c.leader.serving.Load() {
 		answer(w, nil, errNotServing)
 		return
 	}
-	if req.Applied == 0 {
-		answer(w, voteReply{Index: c.raft.CommitIndex()}, nil)
-		return
-	}
-	node := PeerNode(r)
-	c.founding.rejoin.Lock()
-	defer c.founding.rejoin.Unlock()
-	suffrage, listed, err := c.suffrage(ctx, node)
-	m, known := c.member(node)
-	switch {
-	case err != nil:
-	case !listed || !known:
-		err = fmt.Errorf("controller %s is not in the cluster", node)
-	case suffrage != raft.Voter:
-		if err = await(ctx, c.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(m.Addr), 0, attemptTimeout)); err == nil {
-			c.log.Info("a controller has caught up and is a voter again", "controller", node)
+	if req.Applied != 0 {
+		unlock := c.reconciler.lock()
+		if time.Since(c.reconciler.caughtUp[PeerNode(r)]) >= caughtUpFor {
+			offer(c.reconciler.wake, struct{}{})
 		}
+		c.reconciler.caughtUp[PeerNode(r)] = time.Now()
+		unlock()
 	}
-	answer(w, voteReply{}, err)
+	answer(w, voteReply{Index: c.raft.CommitIndex()}, nil)
 }
 
-// seekVote is one step from being let in to a vote.
-func (c *Controller) seekVote(target *uint64) error {
-	if *target != 0 && c.raft.AppliedIndex() < *target {
-		return nil
+// catchUpRound is an index that a non-voter has to apply (Raft dissertation, §4.2.1).
+type catchUpRound struct {
+	index uint64 // 0: the leader has named none
+	began time.Time
+}
+
+// seekVote begins the next round once the last one is complete. It reports whether the
+// leader has accepted this member as caught up.
+func (c *Controller) seekVote(round *catchUpRound) (bool, error) {
+	select {
+	case <-c.replayed:
+	default:
+		return false, nil
 	}
-	leader, _ := c.Leader()
-	if leader == "" || leader == c.cfg.Node {
-		return ErrNoLeader
+	if c.raft.AppliedIndex() < round.index {
+		return false, nil
 	}
-	body, err := cbor.Marshal(voteRequest{Applied: *target})
-	if err != nil {
-		return err
+	var req voteRequest
+	if time.Since(round.began) < caughtUpFor {
+		req.Applied = round.index
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, attemptTimeout)
 	defer cancel()
 	var reply voteReply
-	if err := c.ask(ctx, leader, votePath, body, &reply); err != nil {
-		*target = 0 // the next leader may know more
-		return err
-	}
-	if reply.Index != 0 {
-		*target = reply.Index
-	}
-	return nil
+	err := c.askLeader(ctx, req, func(ctx context.Context, leader string, body []byte) error {
+		return c.call(ctx, c.client, leader, votePath, body, &reply)
+	})
+	*round = catchUpRound{reply.Index, time.Now()}
+	return err == nil && req.Applied != 0, err
 }

@@ -15,13 +15,7 @@ const leaderTimeout = 5 * time.Second
 
 // watchReplay closes c.replayed when the local copy has caught up with a leader.
 func (c *Controller) watchReplay() {
-	err := c.retry(c.ctx, func(ctx context.Context, _ string) error {
-		if c.leader.serving.Load() {
-			return nil
-		}
-		return c.catchUpWithLeader(ctx)
-	})
-	if err == nil {
+	if c.retry(c.ctx, c.readIndex) == nil {
 		close(c.replayed)
 	}
 }

@@ -183,7 +183,7 @@ func (c *Controller) reserveHere(req reserveRequest, node string) (reserveReply,
 		return reserveReply{}, errNotServing
 	}
 	if len(req.More) > 0 {
-		placed := c.local.placeTogether(node, append([]string{req.User}, req.More...), len(c.members))
+		placed := c.local.placeTogether(node, append([]string{req.User}, req.More...), c.size())
 		return reserveReply{Group: placed[0].PCSCF, SCSCF: placed[0].SCSCF, More: placed[1:]}, nil
 	}
 	return c.local.reserve(time.Now(), req, node)

@@ -40,7 +40,7 @@ func (c *Controller) Status() Status {
 			s.LastContact = time.Since(at)
 		}
 	}
-	for _, m := range c.members {
+	for _, m := range c.members() {
 		s.Members = append(s.Members, MemberStatus{Name: m.Name, Addr: m.Addr, Leader: m.Name == leader})
 	}
 	return s

@@ -31,6 +31,7 @@ type Leadership struct {
 	Term    uint64
 	Elected time.Time // no earlier than the votes were given
 	Contact time.Time // when the leader before it was heard for the last time; zero: never by this process
+	Voters  []string  // at the time of Elected
 }
 
 // term is the present leadership of this member. Whoever runs while it lasts
@@ -216,7 +217,7 @@ func (c *Controller) AskOthers(ctx context.Context, path string, request, reply 
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
 	err = ErrNoLeader
-	for _, m := range c.members {
+	for _, m := range c.members() {
 		if m.Name != c.cfg.Node {
 			if err = c.askBy(ctx, c.urgent, m.Name, path, body, reply); err == nil {
 				return nil

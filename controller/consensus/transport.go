@@ -2,11 +2,14 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"bellwether/controller/mesh"
 )
 
 // streams carries raft over the mesh.
@@ -44,12 +47,25 @@ func (s *streams) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 func (s *streams) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(s.c.ctx, timeout)
 	defer cancel()
-	for _, m := range s.c.members {
+	for _, m := range s.c.members() {
 		if m.Addr == string(addr) {
-			return s.lockstep(s.c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, s.c.history().protocol()))
+			return s.lockstep(s.c.dial(ctx, m.Name, s.c.history().protocol()))
 		}
 	}
 	return nil, fmt.Errorf("%s is not the address of a controller", addr)
+}
+
+// dial connects to a member. A refusal of this node's certificate as revoked stops this node.
+func (c *Controller) dial(ctx context.Context, node, protocol string) (net.Conn, error) {
+	m, ok := c.member(node)
+	if !ok {
+		return nil, fmt.Errorf("node %s is not one of the controllers", node)
+	}
+	conn, err := c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, protocol)
+	if errors.Is(err, mesh.ErrRevoked) {
+		c.oust(ErrRemoved)
+	}
+	return conn, err
 }
 
 // Accept implements raft.StreamLayer.

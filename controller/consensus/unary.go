@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +24,7 @@ const offerAgain = 10 * time.Second
 // client holds the connections for one class of requests.
 type client struct {
 	*http.Client
-	unary map[string]*unaryPeer // by member
+	unary sync.Map // *unaryPeer by member
 }
 
 type unaryPeer struct {
@@ -31,14 +32,18 @@ type unaryPeer struct {
 	refused atomic.Pointer[time.Time]
 }
 
-func (c *Controller) withUnary(h *http.Client) *client {
-	cl := &client{h, map[string]*unaryPeer{}}
-	for _, m := range c.members {
-		cl.unary[m.Name] = &unaryPeer{Client: unary.NewClient(c.ctx, 2*maxBatchesUnderWay, func(ctx context.Context) (net.Conn, error) {
-			return c.cfg.Mesh.Dial(ctx, m.Addr, m.Name, unaryProtocol)
-		})}
+// unaryPeer returns the connections of cl to a member, or nil for any other node.
+func (c *Controller) unaryPeer(cl *client, node string) *unaryPeer {
+	if !c.known.Has(node) {
+		return nil
 	}
-	return cl
+	peer, ok := cl.unary.Load(node)
+	if !ok {
+		peer, _ = cl.unary.LoadOrStore(node, &unaryPeer{Client: unary.NewClient(c.ctx, 2*maxBatchesUnderWay, func(ctx context.Context) (net.Conn, error) {
+			return c.dial(ctx, node, unaryProtocol)
+		})})
+	}
+	return peer.(*unaryPeer)
 }
 
 // serveUnary accepts connections until the controller closes.
@@ -55,7 +60,7 @@ func (c *Controller) serveUnary(l net.Listener) {
 
 // call is askBy for an idempotent request whose handler bounds its own time.
 func (c *Controller) call(ctx context.Context, cl *client, node, path string, body []byte, into any) error {
-	peer := cl.unary[node]
+	peer := c.unaryPeer(cl, node)
 	if peer == nil || c.cfg.cut != nil && c.cfg.cut(node) {
 		return c.askBy(ctx, cl, node, path, body, into) // which has the error
 	}

@@ -30,23 +30,22 @@ import (
 type Config struct {
 	Machine machine.Machine
 
-	Node        string
-	Controllers []mesh.Member
-	Controller  *consensus.Controller
-	Mesh        *mesh.Mesh
-	Hub         *hub.Hub
-	Log         *slog.Logger
+	Node       string
+	Controller *consensus.Controller
+	Mesh       *mesh.Mesh
+	Hub        *hub.Hub
+	Log        *slog.Logger
 }
 
 // New returns a Coordinator that answers worker processes and the supervisor
 // through cfg.Hub, and other controllers through cfg.Controller.
 func New(cfg Config) *Coordinator {
 	o := &Coordinator{
-		ctl: cfg.Controller, mesh: cfg.Mesh, node: cfg.Node, size: len(cfg.Controllers), log: cfg.Log,
+		ctl: cfg.Controller, mesh: cfg.Mesh, node: cfg.Node, log: cfg.Log,
 		yield: cfg.Hub.Yield, serves: cfg.Hub.Serving, now: cfg.Machine.Now,
 		counts: newTakeovers(), instance: rand.Uint64() | 1, wake: make(chan struct{}, 1), processes: map[process]uint64{},
 	}
-	o.answers(cfg.Controllers)
+	o.answers()
 	hub.Subscribe(cfg.Hub, hub.WorkerProcess, rpc.Hello, func(_ hub.Peer, m rpc.HelloMsg) {
 		if m.Instance != 0 {
 			o.met(m.Node, m.PID, m.Instance)

@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
-	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
 )
 
@@ -45,11 +43,11 @@ type renewReply struct {
 }
 
 // answers puts the coordinator's questions on the controllers' API.
-func (o *Coordinator) answers(controllers []mesh.Member) {
+func (o *Coordinator) answers() {
 	on := func(path string, fn func(ctx context.Context, node string, body []byte) (any, error)) {
 		o.ctl.Mux().HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
 			node := consensus.PeerNode(r)
-			if !slices.ContainsFunc(controllers, func(c mesh.Member) bool { return c.Name == node }) {
+			if !o.ctl.Membership().Has(node) {
 				http.Error(w, "only controllers may send this request", http.StatusForbidden)
 				return
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,7 +39,6 @@ type Coordinator struct {
 	ctl    *consensus.Controller
 	mesh   *mesh.Mesh
 	node   string
-	size   int // controllers
 	log    *slog.Logger
 	now    func() time.Duration // the lease clock
 	yield  func(ctx context.Context, node string, m rpc.YieldMsg) (rpc.YieldReply, error)
@@ -69,6 +69,7 @@ type process struct {
 type reign struct {
 	ctx      context.Context
 	term     uint64
+	voters   []string // at the election
 	elected  time.Duration
 	cold     bool // no leader before this one is known
 	workers  *lease.Grantor
@@ -112,7 +113,7 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 	elected := now - time.Since(l.Elected)
 	cold := l.Contact.IsZero() && o.ended == 0
 	r := &reign{
-		ctx: ctx, term: l.Term, elected: elected, cold: cold, judged: map[string]bool{}, workers: lease.Begin(o.size, elected, o.ended), fronts: lease.Begin(o.size, elected, o.ended),
+		ctx: ctx, term: l.Term, voters: l.Voters, elected: elected, cold: cold, judged: map[string]bool{}, workers: lease.Begin(len(l.Voters), elected, o.ended), fronts: lease.Begin(len(l.Voters), elected, o.ended),
 		machine: failover.Begin(now, cold), sight: sight{last: now},
 		heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{},
 	}
@@ -144,7 +145,7 @@ func (o *Coordinator) followed(node string, f consensus.Followed) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := o.reign
-	if r == nil || !votes || f.Term < r.term {
+	if r == nil || !votes || !slices.Contains(r.voters, node) || f.Term < r.term {
 		return
 	}
 	r.fronts.Followed(node, now, f.Age)

@@ -21,6 +21,7 @@ import (
 	"bellwether/controller/front"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
+	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
@@ -46,14 +47,14 @@ type Certificate struct {
 type Config struct {
 	Machine machine.Machine
 
-	Node        string
-	Version     string
-	Controllers []mesh.Member
-	Direct      bool // front and workers share one process
-	Controller  Controller
-	Mesh        *mesh.Mesh
-	Front       *front.Front
-	Log         *slog.Logger
+	Node       string
+	Version    string
+	Members    *membership.Watcher
+	Direct     bool // front and workers share one process
+	Controller Controller
+	Mesh       *mesh.Mesh
+	Front      *front.Front
+	Log        *slog.Logger
 	// PeerCertificate reads the certificate of a connection from another node.
 	PeerCertificate func(net.Conn) Certificate
 }

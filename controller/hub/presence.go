@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"bellwether/controller/link"
+	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
+	"bellwether/controller/state"
 )
 
 const redial = 250 * time.Millisecond
@@ -76,8 +78,8 @@ func (w *Hub) AskFronts(ctx context.Context, method string, payload []byte, got 
 			answered[a.node] = true
 		}
 	}
-	for _, c := range w.cfg.Controllers {
-		if !answered[c.Name] {
+	for _, c := range w.cfg.Members.Get().Members {
+		if !answered[c.Name] && c.Status != state.MemberJoining {
 			silent = append(silent, c.Name)
 		}
 	}
@@ -88,22 +90,15 @@ func (w *Hub) AskFronts(ctx context.Context, method string, payload []byte, got 
 // within two seconds whether this node is there, and hears what happened to its
 // processes.
 func (w *Hub) show(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	for _, c := range w.cfg.Controllers {
-		if c.Name == w.cfg.Node {
-			continue
-		}
-		wg.Go(func() {
-			for ctx.Err() == nil {
-				w.showTo(ctx, c.Addr, c.Name)
-				select {
-				case <-ctx.Done():
-				case <-time.After(redial):
-				}
+	w.cfg.Members.Each(ctx, w.cfg.Node, func(ctx context.Context, c mesh.Member) {
+		for ctx.Err() == nil {
+			w.showTo(ctx, c.Addr, c.Name)
+			select {
+			case <-ctx.Done():
+			case <-time.After(redial):
 			}
-		})
-	}
+		}
+	})
 }
 
 func (w *Hub) showTo(ctx context.Context, addr, node string) {

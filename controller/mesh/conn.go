@@ -31,6 +31,9 @@ type tracked struct {
 	hop   string      // the member that the stream leads to directly, "": none, or not certain
 	round string      // the member that it leads to round by another one
 	relay string      // that other one; guarded by mesh.mu
+
+	peer   string // the node of the certificate; guarded by mesh.mu
+	issued int64  // of that certificate, as Unix time
 }
 
 func (m *Mesh) track(raw net.Conn, hop, round string) (*tracked, error) {
@@ -124,7 +127,7 @@ func sourceOf(a net.Addr) netip.Addr {
 type handshake struct {
 	raw     net.Conn
 	source  netip.Addr
-	peer    bool // source is one of Config.Peers
+	peer    bool // source is a member's address
 	gaveWay atomic.Bool
 }
 
@@ -135,7 +138,7 @@ var errGaveWay = errors.New("slow handshake evicted while others waited")
 // of the cluster's own nodes.
 func (m *Mesh) enter(raw net.Conn) *handshake {
 	h := &handshake{raw: raw, source: sourceOf(raw.RemoteAddr())}
-	h.peer = slices.Contains(m.cfg.Peers, h.source)
+	h.peer = m.IsMemberAddr(h.source)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	total, of := 0, make(map[netip.Addr]int)

@@ -25,7 +25,7 @@ func (m *Mesh) Dial(ctx context.Context, addr, node, alpn string) (net.Conn, err
 
 // dial begins anew, by the other way, when the way changes under it.
 func (m *Mesh) dial(ctx context.Context, addr, node, alpn string) (net.Conn, error) {
-	w := m.ways[node]
+	w := m.ways()[node]
 	if w == nil || w.addr != addr {
 		return m.dialDirect(ctx, addr, node, alpn)
 	}
@@ -52,7 +52,11 @@ func (m *Mesh) dial(ctx context.Context, addr, node, alpn string) (net.Conn, err
 // dialVia dials a member by way of another one, or, with "", directly.
 func (m *Mesh) dialVia(ctx context.Context, via, node, alpn string) (net.Conn, error) {
 	if via == "" {
-		return m.dialDirect(ctx, m.ways[node].addr, node, alpn)
+		w := m.ways()[node]
+		if w == nil {
+			return nil, fmt.Errorf("node %s is not a member", node)
+		}
+		return m.dialDirect(ctx, w.addr, node, alpn)
 	}
 	raw, err := m.dialRound(ctx, via, node)
 	if err != nil {
@@ -88,6 +92,10 @@ func (m *Mesh) shake(ctx context.Context, tc *tracked, node, alpn string) (net.C
 		_ = tc.Close()
 		return nil, describe(err)
 	}
+	if !tc.authenticate(conn.ConnectionState()) {
+		_ = tc.Close()
+		return nil, fmt.Errorf("%w: the certificate of node %s is revoked", ErrRefused, node)
+	}
 	if err := admitted(ctx, conn, alpn); err != nil {
 		_ = tc.Close()
 		return nil, describe(err)
@@ -105,6 +113,9 @@ func admitted(ctx context.Context, conn *tls.Conn, alpn string) error {
 	_, err := conn.Read(answer[:])
 	if !stop() && err == nil {
 		err = ctx.Err()
+	}
+	if err == nil && answer[0] == certRevoked {
+		err = fmt.Errorf("%w: %w", ErrRefused, ErrRevoked)
 	}
 	if err == nil && answer[0] != accepted {
 		err = fmt.Errorf("%w: the peer is at its limit of %s connections", ErrRefused, alpn)

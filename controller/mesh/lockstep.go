@@ -22,7 +22,7 @@ func (m *Mesh) Lockstep(c net.Conn) net.Conn {
 func (m *Mesh) directWay(c net.Conn) *way {
 	if conn, ok := c.(*tls.Conn); ok {
 		if t, ok := conn.NetConn().(*tracked); ok && t.hop == PeerNode(c) {
-			return m.ways[t.hop]
+			return m.ways()[t.hop]
 		}
 	}
 	return nil
@@ -60,7 +60,7 @@ func (w *way) delivered(sent time.Duration) {
 
 // Heartbeats wraps an accepted connection whose heartbeats are reported to Heartbeat.
 func (m *Mesh) Heartbeats(c net.Conn) net.Conn {
-	if w := m.ways[PeerNode(c)]; w != nil && m.directWay(c) == nil {
+	if w := m.ways()[PeerNode(c)]; w != nil && m.directWay(c) == nil {
 		return &maybeRelayed{Conn: c, way: w}
 	}
 	return c
@@ -69,7 +69,7 @@ func (m *Mesh) Heartbeats(c net.Conn) net.Conn {
 // Heartbeat takes the place of a ping. It reports a heartbeat from a node that sends the
 // next one only when it has the response, or after a timeout.
 func (m *Mesh) Heartbeat(node string) {
-	if w := m.ways[node]; w != nil {
+	if w := m.ways()[node]; w != nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.choice.heartbeat(w.clock())

@@ -99,7 +99,8 @@ func TestWhichHeartbeatsSpareAFollowersPings(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := &way{began: time.Now(), choice: newChoice(0)}
-			m := &Mesh{ways: map[string]*way{"b": w}}
+			m := new(Mesh)
+			m.roster.Store(&roster{ways: map[string]*way{"b": w}})
 			relay := &maybeRelayed{answering(t, new(atomic.Int32), new(atomic.Bool)), w}
 			for range 40 {
 				<-time.After(tt.gap)

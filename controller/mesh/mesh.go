@@ -27,7 +27,7 @@
 // Invariants: a connection that Accept or Dial returns has been verified by
 // both sides, but for one of a HandleOpen protocol, whose PeerNode may be "";
 // at most Config.MaxHandshakes inbound handshakes are under way, and as many
-// again of Config.Peers, each for at most Config.HandshakeTimeout; who connects
+// again of Config.Members, each for at most Config.HandshakeTimeout; who connects
 // and says nothing keeps neither the peers out nor, from fewer addresses than
 // that, others; certificates are loaded again for each handshake; a relay dials
 // members only, and directly, so that nothing goes round twice; a node carries
@@ -72,6 +72,7 @@ const (
 	queueSize         = 64 // accepted connections that a protocol's user has not taken yet
 	accepted          = 'k'
 	queueFull         = 'q'
+	certRevoked       = 'r'
 )
 
 // Config says who this node is and whom it trusts.
@@ -84,11 +85,11 @@ type Config struct {
 	CACert           []byte // DER; shown to those who know only its fingerprint
 	ClusterID        string
 	NodeName         string
-	HandshakeTimeout time.Duration // 0: 3 s
-	MaxHandshakes    int           // 0: 64
-	Peers            []netip.Addr  // where nodes of the cluster connect from
-	Members          []Member      // the nodes with a port, this one may be among them
-	Log              *slog.Logger  // nil: slog.Default()
+	HandshakeTimeout time.Duration    // 0: 3 s
+	MaxHandshakes    int              // 0: 64
+	Members          []Member         // the nodes with a port, this one may be among them
+	Revoked          map[string]int64 // by node, the Unix time up to which its certificates were revoked
+	Log              *slog.Logger     // nil: slog.Default()
 }
 
 // Mesh is a node's port and its connections. Its methods may be called from
@@ -102,21 +103,23 @@ type Mesh struct {
 	wg     sync.WaitGroup
 	log    *slog.Logger
 	refuse refusals
-	ways   map[string]*way // to the other members
-	turned chan struct{}   // see Turned
-	rounds chan struct{}   // capacity: maxRounds
-	began  time.Time       // of the clock of slow and calm
-	calm   atomic.Int64    // from when on nobody counts as Reconnecting, in ns
+	roster atomic.Pointer[roster]
+	turned chan struct{} // see Turned
+	rounds chan struct{} // capacity: maxRounds
+	began  time.Time     // of the clock of slow and calm
+	calm   atomic.Int64  // from when on nobody counts as Reconnecting, in ns
 
 	slowMu sync.Mutex // held for looks only
 	slow   slowness
 
-	mu        sync.Mutex // nothing is called with it held
+	mu        sync.Mutex // taken before that of one of ports
 	protocols map[string]*listener
 	conns     map[*tracked]struct{}
 	carried   map[Cut]int  // connections that it carries for others
 	shaking   []*handshake // inbound, under way; the oldest first
 	closed    bool
+	revoked   map[string]int64
+	ports     []*Mesh // of ListenAt
 }
 
 // Listen opens the node's port. The certificate must load and belong to
@@ -134,12 +137,9 @@ func Listen(cfg Config) (*Mesh, error) {
 	}
 	m.tcp = tcp
 	m.watch()
-	if len(m.ways) > 0 {
-		m.wg.Add(2)
-		go m.serveEchoes(m.Handle(pathProtocol))
-		go m.serveRelays(m.Handle(relayProtocol))
-	}
-	m.wg.Add(1)
+	m.wg.Add(3)
+	go m.serveEchoes(m.Handle(pathProtocol))
+	go m.serveRelays(m.Handle(relayProtocol))
 	go m.accept()
 	return m, nil
 }
@@ -148,7 +148,11 @@ func Listen(cfg Config) (*Mesh, error) {
 func (m *Mesh) ListenAt(addr string) (*Mesh, error) {
 	cfg := m.cfg
 	cfg.Addr, cfg.Members = addr, nil
-	return Listen(cfg)
+	port, err := Listen(cfg)
+	if err == nil {
+		m.share(port)
+	}
+	return port, err
 }
 
 // Dialer returns a mesh without a port, for a process that only dials. Addr
@@ -166,21 +170,15 @@ func Dialer(cfg Config) (*Mesh, error) {
 	m := &Mesh{
 		cfg: cfg, log: cfg.Log,
 		protocols: make(map[string]*listener), conns: make(map[*tracked]struct{}), carried: make(map[Cut]int),
-		ways: make(map[string]*way), rounds: make(chan struct{}, maxRounds), turned: make(chan struct{}, 1), began: time.Now(),
+		rounds: make(chan struct{}, maxRounds), turned: make(chan struct{}, 1), began: time.Now(),
 		dialer: net.Dialer{KeepAliveConfig: keepAlive, LocalAddr: sourceAddr(cfg.Addr)},
 	}
 	if err := m.checkOwn(); err != nil {
 		return nil, err
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	for _, o := range m.cfg.Members {
-		if o.Name != m.cfg.NodeName {
-			m.ways[o.Name] = &way{
-				m: m, node: o.Name, addr: o.Addr, began: time.Now(),
-				choice: newChoice(0), changed: make(chan struct{}), probing: make(map[string]context.CancelFunc),
-			}
-		}
-	}
+	m.roster.Store(new(roster))
+	m.SetMembers(cfg.Members, cfg.Revoked)
 	return m, nil
 }
 
@@ -313,11 +311,15 @@ func (m *Mesh) serve(h *handshake) {
 	l := m.protocols[state.NegotiatedProtocol]
 	m.mu.Unlock()
 	answer := byte(queueFull)
-	if l != nil && len(l.queue) < cap(l.queue) {
+	if !tc.authenticate(state) {
+		answer = certRevoked
+	} else if l != nil && len(l.queue) < cap(l.queue) {
 		answer = accepted
 	}
 	_ = conn.SetDeadline(time.Now().Add(m.cfg.HandshakeTimeout))
-	if _, err = conn.Write([]byte{answer}); err == nil && answer != accepted {
+	if _, err = conn.Write([]byte{answer}); answer == certRevoked {
+		err = fmt.Errorf("the certificate of node %s is revoked", NodeOf(&state))
+	} else if err == nil && answer != accepted {
 		err = fmt.Errorf("too many %s connections from node %s", state.NegotiatedProtocol, NodeOf(&state))
 	}
 	if err != nil {

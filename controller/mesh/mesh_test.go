@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
@@ -274,7 +273,7 @@ func besiege(t *testing.T, sources int, others ...string) {
 	ca := meshtest.NewCA(t, "c1")
 	cfg := ca.Config(t, "a", "127.0.0.1:0")
 	cfg.MaxHandshakes, cfg.HandshakeTimeout = 8, time.Minute // longer than this test
-	cfg.Peers = []netip.Addr{netip.MustParseAddr("127.0.0.2")}
+	cfg.Members = []mesh.Member{{Name: cfg.NodeName, Addr: "127.0.0.2:7400"}}
 	a, err := mesh.Listen(cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -90,7 +90,7 @@ func (m *Mesh) relayTo(from net.Conn) (*tracked, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := m.ways[node]
+	w := m.ways()[node]
 	if w == nil {
 		return nil, fmt.Errorf("node %q has no port", node)
 	}
@@ -139,7 +139,7 @@ func (m *Mesh) Cuts() []Cut {
 	m.mu.Lock()
 	all := maps.Clone(m.carried)
 	m.mu.Unlock()
-	for node, w := range m.ways {
+	for node, w := range m.ways() {
 		if via, _ := w.now(); via != "" {
 			all[cutBetween(m.cfg.NodeName, node)]++
 		}
@@ -161,7 +161,7 @@ func readName(r io.Reader) (string, error) {
 
 // dialRound opens a connection of bytes to a node by way of another one.
 func (m *Mesh) dialRound(ctx context.Context, via, node string) (net.Conn, error) {
-	w := m.ways[via]
+	w := m.ways()[via]
 	if w == nil || len(node) > maxNodeName {
 		return nil, fmt.Errorf("no route to node %s via %q", node, via)
 	}

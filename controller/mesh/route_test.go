@@ -82,7 +82,7 @@ func TestOnlyANodeThatAnswersReconnects(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := &Mesh{began: time.Now().Add(-time.Minute)}
 			w := &way{m: m, began: m.began, choice: newChoice(0)}
-			m.ways = map[string]*way{"b": w}
+			m.roster.Store(&roster{ways: map[string]*way{"b": w}})
 			w.choice.busy, w.choice.round["c"] = tt.busy, new(route)
 			for r, ago := range map[*route]time.Duration{&w.choice.direct: tt.direct, w.choice.round["c"]: tt.round} {
 				if ago != 0 {

@@ -2,7 +2,7 @@ package mesh
 
 // Silent lists the members that answer by no way.
 func (m *Mesh) Silent() (nodes []string) {
-	for node, w := range m.ways {
+	for node, w := range m.ways() {
 		if w.silent.Load() {
 			nodes = append(nodes, node)
 		}

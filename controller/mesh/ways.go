@@ -50,26 +50,12 @@ type way struct {
 	node, addr string
 	silent     atomic.Bool // it answers by no way
 	began      time.Time
+	stop       context.CancelFunc // ends the watch; nil without one
 
 	mu      sync.Mutex
 	choice  *choice
 	changed chan struct{}                 // closed when choice.via changes
 	probing map[string]context.CancelFunc // ways round that are tried, by the node in between
-}
-
-// watch begins to watch the ways to the other members.
-func (m *Mesh) watch() {
-	for _, w := range m.ways {
-		m.wg.Add(2)
-		go func() {
-			defer m.wg.Done()
-			w.try(m.ctx, "")
-		}()
-		go func() {
-			defer m.wg.Done()
-			w.run(m.ctx)
-		}()
-	}
 }
 
 // now returns by which node the member is reached, "" for directly, and a
@@ -91,7 +77,7 @@ func (w *way) down() bool {
 // Ways are the members that are reached by way of another one, and by which.
 func (m *Mesh) Ways() map[string]string {
 	all := make(map[string]string)
-	for node, w := range m.ways {
+	for node, w := range m.ways() {
 		if via, _ := w.now(); via != "" {
 			all[node] = via
 		}
@@ -108,9 +94,9 @@ func (m *Mesh) Steer(ways map[string]string) {
 	if m == nil {
 		return
 	}
-	for node, w := range m.ways {
+	for node, w := range m.ways() {
 		via := ways[node]
-		if m.ways[via] == nil {
+		if m.ways()[via] == nil {
 			via = ""
 		}
 		w.mu.Lock()
@@ -143,7 +129,7 @@ func (m *Mesh) Reconnecting(node string) bool {
 	if time.Since(m.began) >= time.Duration(m.calm.Load()) {
 		return false
 	}
-	w := m.ways[node]
+	w := m.ways()[node]
 	if w == nil {
 		return node == m.cfg.NodeName
 	}
@@ -170,10 +156,14 @@ func (w *way) turned(via string) {
 // IsCut reports whether a node is reached by way of another one. It may be asked
 // of a nil Mesh.
 func (m *Mesh) IsCut(node string) bool {
-	if m == nil || m.ways[node] == nil {
+	if m == nil {
 		return false
 	}
-	via, _ := m.ways[node].now()
+	w := m.ways()[node]
+	if w == nil {
+		return false
+	}
+	via, _ := w.now()
 	return via != ""
 }
 
@@ -211,14 +201,16 @@ func (w *way) run(ctx context.Context) {
 
 // probe begins or ends to try the ways round. It is called with mu held.
 func (w *way) probe(ctx context.Context, wanted bool) {
-	if !wanted {
-		for via, stop := range w.probing {
+	for via, stop := range w.probing {
+		if !wanted || w.m.ways()[via] == nil {
 			stop()
 			delete(w.probing, via)
 		}
+	}
+	if !wanted {
 		return
 	}
-	for via := range w.m.ways {
+	for via := range w.m.ways() {
 		if via == w.node || w.probing[via] != nil {
 			continue
 		}
@@ -445,16 +437,4 @@ func (m *Mesh) with(ok func(*tracked) bool) (out []*tracked) {
 }
 
 // from is the member that connects from an address, "" if that is not certain.
-func (m *Mesh) from(a netip.Addr) (node string) {
-	for _, o := range m.cfg.Members {
-		ap, err := netip.ParseAddrPort(o.Addr)
-		if err != nil || ap.Addr().Unmap() != a {
-			continue
-		}
-		if node != "" {
-			return ""
-		}
-		node = o.Name
-	}
-	return node
-}
+func (m *Mesh) from(a netip.Addr) (node string) { return m.roster.Load().sources[a] }

@@ -177,6 +177,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.putAudit(cmd.PutAudit)
 	case cmd.AckAlarm != nil:
 		r = c.ackAlarm(cmd.AckAlarm)
+	case cmd.PutMembership != nil:
+		r = c.putMembership(*cmd.PutMembership)
 	case cmd.PutProfile != nil:
 		r = c.putProfile(cmd.PutProfile)
 	case cmd.PutExternal != nil:
@@ -206,6 +208,8 @@ func (c *change) putNode(n Node) Result {
 	key := n.Name
 	if old, ok := c.nodes.get(key); ok && old == n {
 		return Result{}
+	} else if !ok && !c.s.membership.Admits(key) {
+		return refused(Conflict, "node %s is not an active member of the cluster", key)
 	} else if !ok && c.nodes.n >= maxNodes {
 		return refused(Limit, "the cluster has reached its limit of %d nodes", maxNodes)
 	}
@@ -245,6 +249,9 @@ func (c *change) putWorker(w Worker) Result {
 	}
 	if _, ok := c.nodes.get(w.Node); !ok {
 		return refused(NotFound, "worker %s: node %s is unknown", w.ID, w.Node)
+	}
+	if !c.s.membership.Admits(w.Node) {
+		return refused(Conflict, "worker %s: node %s is leaving the cluster", w.ID, w.Node)
 	}
 	if c.workers.n >= maxWorkers {
 		return refused(Limit, "the cluster has reached its limit of %d workers", maxWorkers)

@@ -35,6 +35,8 @@ func (b *builder) add(raw []byte) error {
 		if err = r.Setting.validate(); err == nil {
 			b.c.settings.put(r.Setting.Name, r.Setting.Value)
 		}
+	case r.Membership != nil:
+		err = b.membership(*r.Membership)
 	case r.Node != nil:
 		if err = r.Node.validate(); err == nil {
 			b.c.nodes.put(r.Node.Name, *r.Node)

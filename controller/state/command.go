@@ -18,7 +18,7 @@ import (
 //   - 1: everything up to bans and AKA.
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
-//   - 3: the cluster's schema, hashes for the short digest user name, profiles, and Cx.
+//   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, and membership.
 const Version = 3
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -77,6 +77,8 @@ type Command struct {
 	PutExternal     *PutExternal    `cbor:"ext,omitempty"`
 	RemoveExternal  *RemoveExternal `cbor:"rmext,omitempty"`
 	PutRemoteServer *RemoteServer   `cbor:"remote,omitempty"`
+
+	PutMembership *Membership `cbor:"members,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -208,7 +210,7 @@ func (c *Command) op() string {
 		{"remove node", c.RemoveNode != nil}, {"put audit", c.PutAudit != nil}, {"acknowledge alarm", c.AckAlarm != nil},
 		{"raise schema", c.RaiseSchema != nil}, {"put profile", c.PutProfile != nil},
 		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
-		{"put remote server", c.PutRemoteServer != nil},
+		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -287,6 +289,8 @@ func (c *Command) Validate() error {
 		return c.PutAudit.validate()
 	case c.AckAlarm != nil:
 		return c.AckAlarm.validate()
+	case c.PutMembership != nil:
+		return c.PutMembership.Validate()
 	case c.RaiseSchema != nil:
 		return c.RaiseSchema.validate()
 	case c.PutProfile != nil:

@@ -26,6 +26,7 @@ var ErrSnapshot = errors.New("bad snapshot")
 type record struct {
 	Head        *head           `cbor:"head,omitempty"`
 	Setting     *Set            `cbor:"set,omitempty"`
+	Membership  *Membership     `cbor:"members,omitempty"`
 	Node        *Node           `cbor:"node,omitempty"`
 	Worker      *Worker         `cbor:"worker,omitempty"`
 	Group       *Group          `cbor:"group,omitempty"`
@@ -93,6 +94,9 @@ func (s *State) records() iter.Seq[record] {
 		ok := emit(record{Head: &head{s.Schema(), s.index, s.clusterID, s.name, s.secret, s.lastGroup, s.trace}})
 		for k, v := range s.Settings() {
 			ok = ok && emit(record{Setting: &Set{Name: k, Value: v}})
+		}
+		if s.membership.Revision > 0 {
+			ok = ok && emit(record{Membership: &s.membership})
 		}
 		for v := range s.Nodes() {
 			ok = ok && emit(record{Node: &v})

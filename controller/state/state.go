@@ -21,6 +21,8 @@ type State struct {
 	lastGroup GroupID
 	schemes   [allSchemes + 1]int // subscribers by what they can be authenticated with
 
+	membership Membership
+
 	settings    tree[string]
 	nodes       tree[Node]
 	workers     tree[Worker]

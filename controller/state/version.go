@@ -20,6 +20,8 @@ func (c *Command) Since() int {
 		return max(ShortNameVersion, c.RaiseSchema.To)
 	case c.PutSubscribers != nil && slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasShortHA1):
 		return ShortNameVersion
+	case c.PutMembership != nil:
+		return MembershipVersion
 	case c.PutProfile != nil:
 		return ProfileVersion
 	case c.PutExternal != nil, c.RemoveExternal != nil, c.PutRemoteServer != nil:

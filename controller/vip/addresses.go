@@ -364,7 +364,7 @@ func (a *Addresses) place(ip netip.Addr, now time.Duration) error {
 
 // mesh reports whether nodes talk to each other at an address.
 func (a *Addresses) mesh(ip netip.Addr) bool {
-	return slices.Contains(a.cfg.ClusterAddrs, ip)
+	return a.cfg.IsClusterAddr(ip)
 }
 
 // renew keeps what was added, and tells the neighbours.

@@ -46,12 +46,12 @@ type Host interface {
 type Config struct {
 	Machine machine.Machine
 
-	Node         string
-	Own          []front.Entry // the SIP ports at the node's own service addresses
-	Interface    string        // for added addresses; "": chosen by subnet
-	ClusterAddrs []netip.Addr  // of all controllers; these cannot move
-	Host         Host
-	Log          *slog.Logger
+	Node          string
+	Own           []front.Entry         // the SIP ports at the node's own service addresses
+	Interface     string                // for added addresses; "": chosen by subnet
+	IsClusterAddr func(netip.Addr) bool // of any member; such an address cannot move
+	Host          Host
+	Log           *slog.Logger
 
 	// Possible needs none of these.
 	Front *front.Front

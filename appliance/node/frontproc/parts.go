@@ -15,7 +15,6 @@ import (
 	"bellwether/controller/front"
 	"bellwether/controller/guard"
 	"bellwether/controller/hub"
-	"bellwether/controller/mesh"
 	"bellwether/controller/monitor"
 	"bellwether/controller/monitor/notify"
 	"bellwether/controller/vip"
@@ -24,7 +23,7 @@ import (
 
 // assemble builds the front and the parts of the controller, each from those
 // before it. Nothing runs yet but the front, which the caller closes.
-func (p *Process) assemble(controllers []mesh.Member) (err error) {
+func (p *Process) assemble() (err error) {
 	cfg, node := p.cfg, p.cfg.Node.Name
 	limits := guard.New(workerproc.Limits(cfg.Flood))
 	var addresses atomic.Pointer[vip.Addresses] // the front may ask before they are built
@@ -42,13 +41,13 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 		return fmt.Errorf("open the SIP ports: %w", err)
 	}
 	p.hub = hub.New(hub.Config{
-		Node: node, Version: p.version, Controllers: controllers, Direct: cfg.Node.Isolation == config.None,
+		Node: node, Version: p.version, Members: p.ctl.Membership(), Direct: cfg.Node.Isolation == config.None,
 		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate, Machine: p.os,
 	})
 	serveFastPath(p.hub, p.front)
 	p.broadcasts = subscribeBroadcasts(p.hub)
 	p.coordinator = coordinator.New(coordinator.Config{
-		Node: node, Controllers: controllers, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log, Machine: p.os,
+		Node: node, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log, Machine: p.os,
 	})
 	vc := p.machine()
 	vc.Front, vc.Hub, vc.State, vc.Wait, vc.LeaseEnds = p.front, p.hub, p.ctl.State, p.ctl.Wait, p.coordinator.LeaseEnds
@@ -65,7 +64,7 @@ func (p *Process) assemble(controllers []mesh.Member) (err error) {
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 	})
 	p.backend = backend.New(backend.Config{
-		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controllers: controllers, Controller: p.ctl,
+		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
 		CertificateEnd: p.certificateEnd, BackUp: p.backUp,
 	})
@@ -80,9 +79,7 @@ func (p *Process) machine() vip.Config {
 	if v := p.os.Virtual; v != nil {
 		vc.Host = v.(vip.Host)
 	}
-	for _, c := range p.cfg.Cluster.Controllers {
-		vc.ClusterAddrs = append(vc.ClusterAddrs, c.Address.Addr().Unmap())
-	}
+	vc.IsClusterAddr = p.mesh.IsMemberAddr
 	return vc
 }
 

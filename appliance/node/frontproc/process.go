@@ -41,6 +41,7 @@ import (
 	"bellwether/controller/hep"
 	"bellwether/controller/hub"
 	"bellwether/controller/machine"
+	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/monitor"
 	"bellwether/controller/rpc"
@@ -113,7 +114,7 @@ const (
 // stalled ends a process whose controller can write nothing any more: it would
 // learn nothing more either. Its workers and addresses go to other nodes before.
 func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelCauseFunc) {
-	if len(p.cfg.Cluster.Controllers) > 1 {
+	if len(p.ctl.Membership().Get().Members) > 1 {
 		ctx, cancel := context.WithTimeout(ctx, stalledLeave)
 		if err := p.coordinator.Abandon(ctx); err != nil {
 			p.log.Warn("hand over from a node with an unhealthy disk", "err", err)
@@ -131,10 +132,16 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	p := &Process{os: o.Machine, cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload}
 	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
 	mc.Machine = p.os
-	for _, c := range cfg.Cluster.Controllers {
-		mc.Peers = append(mc.Peers, c.Address.Addr().Unmap())
-		mc.Members = append(mc.Members, mesh.Member{Name: c.Name, Addr: c.Address.String()})
+	members, err := identity.Members(cfg)
+	if err != nil {
+		return err
 	}
+	if own, ok := members.Member(cfg.Node.Name); !ok {
+		return supervisor.Unfit{Why: consensus.ErrRemoved}
+	} else if own.Addr != mc.Addr {
+		return fmt.Errorf("cluster.address is %s, but the cluster knows node %s at %s; restore that address, or use 'bellwether node replace %[2]s'", mc.Addr, own.Name, own.Addr)
+	}
+	mc.Members, mc.Revoked = membership.MeshMembers(members), members.Revoked
 	m, err := mesh.Listen(mc)
 	if err != nil {
 		return fmt.Errorf("open the cluster port: %w", vip.ExplainBind("cluster.address", err))
@@ -142,10 +149,6 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	defer m.Close()
 	p.mesh = m
 	remote := m.Handle(rpc.ALPN) // at once: workers dial while the controller starts
-	members := make([]consensus.Member, 0, len(cfg.Cluster.Controllers))
-	for _, c := range cfg.Cluster.Controllers {
-		members = append(members, consensus.Member{Name: c.Name, Addr: c.Address.String()})
-	}
 	inUse, err := vip.Possible(p.machine())
 	if err != nil {
 		return err
@@ -153,8 +156,10 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	stalled := make(chan struct{})
 	loaded := loading.Begin()
 	p.ctl, err = consensus.Start(ctx, consensus.Config{
-		Node: cfg.Node.Name, ClusterID: id.ClusterID, DataDir: filepath.Join(cfg.Node.DataDir, "raft"), Members: members, Mesh: m,
-		Init: &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
+		Node: cfg.Node.Name, ClusterID: id.ClusterID, DataDir: filepath.Join(cfg.Node.DataDir, "raft"), Mesh: m,
+		Members: consensus.MembersOf(cfg.InitialMembership()), Membership: members,
+		SaveMembership: func(m state.Membership) error { return identity.SaveMembers(cfg.Node.DataDir, m) },
+		Init:           &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
 		OnStall: func() { close(stalled) }, Machine: p.os,
 	})
 	loaded()
@@ -168,7 +173,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	p.certificates(id.Dir(), m)
 	p.hep = hep.New(p.log)
 	defer p.hep.Close()
-	if err := p.assemble(mc.Members); err != nil {
+	if err := p.assemble(); err != nil {
 		return err
 	}
 	defer p.front.Close()
@@ -237,7 +242,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	// A leader that goes hands over first, which spares the others an election.
 	tctx, tcancel := context.WithTimeout(context.WithoutCancel(ctx), handOver)
 	defer tcancel()
-	if leader, _ := p.ctl.Leader(); leader == cfg.Node.Name && len(members) > 1 && !errors.Is(context.Cause(ctx), errStalled) {
+	if leader, _ := p.ctl.Leader(); leader == cfg.Node.Name && len(p.ctl.Voters()) > 1 && !errors.Is(context.Cause(ctx), errStalled) {
 		if err := p.ctl.TransferLeadership(tctx, ""); err != nil {
 			p.log.Warn("transfer leadership", "err", err)
 		}
@@ -245,7 +250,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	var refusal *state.Error
 	var unusable *vip.AddressError
 	switch err := context.Cause(ctx); {
-	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory):
+	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory), errors.Is(err, consensus.ErrRemoved):
 		return supervisor.Unfit{Why: err}
 	case errors.As(err, &unusable), errors.Is(err, errStalled):
 		return err
@@ -275,7 +280,8 @@ func (p *Process) serve(ctx context.Context, wg *sync.WaitGroup, l net.Listener,
 func (p *Process) introduce(ctx context.Context) error {
 	want := workerproc.NodeOf(p.cfg, p.version)
 	said, failed := "", 0
-	for ctx.Err() == nil {
+	admitted := func(m state.Membership) bool { return m.Admits(want.Name) }
+	for ctx.Err() == nil && p.ctl.Membership().Wait(ctx, admitted) == nil {
 		if have, ok := p.ctl.State().Node(want.Name); ok && have == want {
 			return nil
 		}
@@ -286,6 +292,7 @@ func (p *Process) introduce(ctx context.Context) error {
 		switch {
 		case err == nil:
 			return nil
+		case !admitted(p.ctl.State().Membership()): // the node has begun to leave
 		case errors.As(err, &refusal):
 			return fmt.Errorf("the cluster rejects this node: %w; correct %s, then restart the node", err, p.cfg.File)
 		case ctx.Err() == nil:

@@ -100,7 +100,7 @@ func (d *detour) after(linked bool, err error) {
 	for _, f := range d.links.fronts() {
 		linkedNodes = append(linkedNodes, f.node)
 	}
-	relays := append(linkedNodes, d.links.order...) // a link to the relay may be about to return
+	relays := append(linkedNodes, d.links.nodes()...) // a link to the relay may be about to return
 	// A relay that is itself reached by a detour comes last: the cause may have ended a minute ago.
 	for _, via := range append(slices.DeleteFunc(slices.Clone(relays), d.links.cut), relays...) {
 		if via != own && via != d.node {

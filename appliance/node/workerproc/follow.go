@@ -23,6 +23,9 @@ func (p *Process) follow(ctx context.Context) error {
 	for ctx.Err() == nil {
 		st := p.State()
 		p.tellMoved(last, st)
+		if m := st.Membership(); m.Revision > 0 && m.Revision != p.members.Get().Revision {
+			p.setMembers(m)
+		}
 		last = st
 		if err := agree(st, p.cfg); err != nil {
 			return err

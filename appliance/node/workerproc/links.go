@@ -15,6 +15,7 @@ import (
 	"bellwether/appliance/sys/profile"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
+	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
 	"bellwether/controller/wire"
@@ -43,15 +44,15 @@ var errNoFront = errors.New("no front process is reachable")
 
 // links holds the connections to the front processes of the cluster.
 type links struct {
-	p     *Process
-	dial  func(ctx context.Context, node string) (net.Conn, error)
-	cut   func(node string) bool // the direct way to a node is known to be cut
-	ways  ways
-	order []string // nodes with a front, the own one first
+	p    *Process
+	dial func(ctx context.Context, node string) (net.Conn, error)
+	cut  func(node string) bool // the direct way to a node is known to be cut
+	ways ways
 
-	mu   sync.Mutex
-	up   map[string]*front // by node
-	feed *front            // feeds the copy of the state; nil: nobody does
+	mu    sync.Mutex
+	order []string          // nodes with a front, the own one first
+	up    map[string]*front // by node
+	feed  *front            // feeds the copy of the state; nil: nobody does
 
 	ownStill bool // outlives a link: the kernel accepts connections for a front that stands still
 }
@@ -154,7 +155,7 @@ func (l *links) stale(f *front) {
 		return
 	}
 	f.stale = time.Now().Add(staleFor)
-	if all := l.ranked(); all[0].rank() > 0 {
+	if all := l.ranked(); len(all) > 0 && all[0].rank() > 0 {
 		for _, other := range all {
 			if time.Until(other.stale) <= staleFor-staleAtLeast {
 				other.stale = time.Time{}
@@ -172,7 +173,7 @@ func (l *links) refeed() {
 		best = all[0]
 	}
 	current := l.feed
-	if current != nil && l.up[current.node] != current {
+	if current != nil && (l.up[current.node] != current || best == nil) {
 		current = nil // its link is gone
 	}
 	if current != nil && best.rank() == current.rank() && best.rank() > 0 {
@@ -311,7 +312,7 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 }
 
 // dialer dials the own front by its socket and the others over the mesh.
-func dialer(on machine.Machine, cfg *config.Config, m *mesh.Mesh) func(ctx context.Context, node string) (net.Conn, error) {
+func dialer(on machine.Machine, cfg *config.Config, m *mesh.Mesh, members *membership.Watcher) func(ctx context.Context, node string) (net.Conn, error) {
 	return func(ctx context.Context, node string) (net.Conn, error) {
 		if node == cfg.Node.Name {
 			nc, err := on.Dial(ctx, net.Dialer{}, "unix", filepath.Join(cfg.Node.RunDir, rpc.SocketName))
@@ -320,8 +321,11 @@ func dialer(on machine.Machine, cfg *config.Config, m *mesh.Mesh) func(ctx conte
 			}
 			return wire.OfferPipes(nc)
 		}
-		i := slices.IndexFunc(cfg.Cluster.Controllers, func(c config.Controller) bool { return c.Name == node })
-		return m.Dial(ctx, cfg.Cluster.Controllers[i].Address.String(), node, rpc.ALPN)
+		member, ok := members.Get().Member(node)
+		if !ok {
+			return nil, fmt.Errorf("node %s is not a member", node)
+		}
+		return m.Dial(ctx, member.Addr, node, rpc.ALPN)
 	}
 }
 

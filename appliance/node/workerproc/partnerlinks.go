@@ -14,6 +14,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
+	"bellwether/controller/state"
 )
 
 const (
@@ -41,9 +42,9 @@ type partnerLinks struct {
 
 // partnerAddr is where the worker process of a node listens: one above its cluster port,
 // unless the configuration has another use for that port.
-func partnerAddr(cfg *config.Config, cluster netip.AddrPort) (netip.AddrPort, bool) {
+func partnerAddr(cfg *config.Config, members state.Membership, cluster netip.AddrPort) (netip.AddrPort, bool) {
 	addr := netip.AddrPortFrom(cluster.Addr(), cluster.Port()+1)
-	used := slices.ContainsFunc(cfg.Cluster.Controllers, func(c config.Controller) bool { return c.Address == addr })
+	used := slices.ContainsFunc(members.Members, func(m state.Member) bool { return m.Addr == addr.String() })
 	return addr, !used && !slices.Contains([]uint16{0, cfg.Metrics.Listen.Port(), cfg.Console.Listen.Port()}, addr.Port())
 }
 
@@ -54,15 +55,20 @@ func (l *partnerLinks) run(ctx context.Context) {
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	cfg, listens := l.p.cfg, false
-	for _, c := range cfg.Cluster.Controllers {
-		listens = listens || c.Name < cfg.Node.Name
-		if addr, ok := partnerAddr(cfg, c.Address); ok && c.Name > cfg.Node.Name {
-			wg.Go(func() { l.dial(ctx, c.Name, addr) })
-		}
+	cfg, members := l.p.cfg, l.p.members
+	wg.Go(func() {
+		members.Each(ctx, cfg.Node.Name, func(ctx context.Context, m mesh.Member) {
+			cluster, err := netip.ParseAddrPort(m.Addr)
+			if addr, ok := partnerAddr(cfg, members.Get(), cluster); err == nil && ok && m.Name > cfg.Node.Name {
+				l.dial(ctx, m.Name, addr)
+			}
+		})
+	})
+	if members.Wait(ctx, func(m state.Membership) bool { return m.Members[0].Name < cfg.Node.Name }) != nil {
+		return
 	}
-	addr, ok := partnerAddr(cfg, cfg.Cluster.Address)
-	if !ok || !listens {
+	addr, ok := partnerAddr(cfg, members.Get(), cfg.Cluster.Address)
+	if !ok {
 		return
 	}
 	port, err := l.mesh.ListenAt(addr.String())

@@ -57,6 +57,7 @@ import (
 	"bellwether/appliance/sys/loading"
 	"bellwether/controller/crew"
 	"bellwether/controller/machine"
+	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/plan"
 	"bellwether/controller/rpc"
@@ -73,6 +74,9 @@ import (
 
 // Options are what the node gives beside its configuration.
 type Options struct {
+	// Membership is the saved one, which applies until the cluster state arrives.
+	Membership state.Membership
+
 	Machine machine.Machine
 
 	Version   string
@@ -108,6 +112,7 @@ type Process struct {
 	storeFailed chan struct{} // capacity 1
 	stalled     atomic.Bool   // the disk of the store makes nothing safe
 	links       *links
+	members     *membership.Watcher
 	tables      *tables
 	reserved    reservedSCSCFs
 	assignments assignmentQueue
@@ -234,14 +239,12 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.charges = newCharges()
 	p.trace = trace.New(cfg.Trace.MemoryMB)
 	p.retained = newRetained(p.trace)
-	p.links = &links{p: p, dial: dialer(o.Machine, cfg, o.Dialer), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer, leave: o.Dialer.LeaveRelay}, up: map[string]*front{}}
-	for _, c := range cfg.Cluster.Controllers {
-		if c.Name == cfg.Node.Name {
-			p.links.order = slices.Insert(p.links.order, 0, c.Name)
-		} else {
-			p.links.order = append(p.links.order, c.Name)
-		}
+	if o.Membership.Revision == 0 {
+		o.Membership = cfg.InitialMembership()
 	}
+	p.members = membership.NewWatcher(o.Membership)
+	p.links = &links{p: p, dial: dialer(o.Machine, cfg, o.Dialer, p.members), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer, leave: o.Dialer.LeaveRelay}, up: map[string]*front{}}
+	p.setMembers(o.Membership)
 	disk, _ := o.Machine.Virtual.(ha.FileSystem)
 	tail, unmap := p.mapTail()
 	p.unmapTail = unmap
@@ -267,9 +270,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
-	for _, node := range p.links.order {
-		wg.Go(func() { p.links.keep(ctx, node) })
-	}
+	wg.Go(func() { p.links.run(ctx) })
 	wg.Go(func() { p.partnerLinks.run(ctx) })
 	wg.Go(func() { p.introduce(ctx) })
 	wg.Go(func() { p.report(ctx) })
@@ -398,6 +399,9 @@ func (p *Process) present(ctx context.Context, cmds []state.Command) error {
 func (p *Process) unknown(st *state.State) []state.Command {
 	if st.ClusterID() == "" {
 		return nil // no front has told anything yet
+	}
+	if !st.Membership().Admits(p.cfg.Node.Name) {
+		return nil
 	}
 	var out []state.Command
 	want := NodeOf(p.cfg, p.version)

@@ -55,7 +55,7 @@ var imports = map[string][]string{
 	"controller/monitor":        running("cscf/diameter", "controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
-	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/machine", "controller/mesh", "controller/rpc", "controller/state", "controller/wire", "cscf/sipmsg", "ha/pair"},
+	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/machine", "controller/membership", "controller/mesh", "controller/rpc", "controller/state", "controller/wire", "cscf/sipmsg", "ha/pair"},
 	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter", "cscf/diameter"},
 	"controller/monitor/notify": {"controller/alarm", "controller/api"},
 
@@ -122,7 +122,7 @@ func wing(within ...string) []string {
 // running is the rule of a part of the running controller: what all parts build on, and these.
 func running(more ...string) []string {
 	return append(more, "controller/alarm", "controller/api", "controller/cadence", "controller/consensus", "controller/failover",
-		"controller/front", "controller/guard", "controller/link", "controller/machine", "controller/mesh", "controller/rpc", "controller/state", "ha/lease")
+		"controller/front", "controller/guard", "controller/link", "controller/machine", "controller/membership", "controller/mesh", "controller/rpc", "controller/state", "ha/lease")
 }
 
 // source is one Go file.

@@ -153,15 +153,16 @@ func (n *node) runFront(p *virtual.Process, log *slog.Logger) error {
 func (n *node) runWorker(p *virtual.Process, log *slog.Logger) error {
 	mc := n.id.Mesh(n.cfg.Cluster.Address.String(), log)
 	mc.Machine.Virtual = p
-	for _, c := range n.cfg.Cluster.Controllers {
-		mc.Members = append(mc.Members, mesh.Member{Name: c.Name, Addr: c.Address.String()})
+	members, err := identity.Members(n.cfg)
+	if err != nil {
+		return err
 	}
 	m, err := mesh.Dialer(mc)
 	if err != nil {
 		return err
 	}
 	return errors.Join(workerproc.Run(p.Context(), n.cfg, workerproc.Options{
-		Machine: mc.Machine, Version: version, ClusterID: n.id.ClusterID, Dialer: m, Log: log, Kinds: n.busy.watch(kinds.All(n.current)),
+		Machine: mc.Machine, Version: version, ClusterID: n.id.ClusterID, Dialer: m, Membership: members, Log: log, Kinds: n.busy.watch(kinds.All(n.current)),
 	}), m.Close())
 }
 

@@ -35,6 +35,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"bellwether/controller/mesh"
 )
 
 // The files of a CA's and a node's directory.
@@ -50,7 +52,6 @@ const (
 const (
 	caValidity   = 10 * 365 * 24 * time.Hour
 	nodeValidity = 365 * 24 * time.Hour
-	clockSkew    = time.Hour
 )
 
 // Controller is the only role that a node has so far.
@@ -125,7 +126,7 @@ func template(commonName string, name *url.URL, validity time.Duration) (*x509.C
 		SerialNumber: serial.Add(serial, big.NewInt(1)), // RFC 5280 §4.1.2.2: positive
 		Subject:      pkix.Name{CommonName: commonName},
 		URIs:         []*url.URL{name},
-		NotBefore:    now.Add(-min(clockSkew, validity/10)),
+		NotBefore:    now.Add(-mesh.Backdate(validity)),
 		NotAfter:     now.Add(validity),
 	}, nil
 }

@@ -1,0 +1,41 @@
+package workerproc
+
+import (
+	"context"
+	"sync"
+
+	"bellwether/controller/membership"
+	"bellwether/controller/mesh"
+	"bellwether/controller/state"
+)
+
+// setMembers makes the process link to the nodes of m, and to no others.
+func (p *Process) setMembers(m state.Membership) {
+	order := []string{p.cfg.Node.Name}
+	for _, member := range m.Members {
+		if member.Name != p.cfg.Node.Name {
+			order = append(order, member.Name)
+		}
+	}
+	p.links.mu.Lock()
+	p.links.order = order
+	p.links.mu.Unlock()
+	p.partnerLinks.mesh.SetMembers(membership.MeshMembers(m), m.Revoked)
+	p.members.Set(m)
+}
+
+// nodes lists the nodes with a front, the own one first.
+func (l *links) nodes() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.order
+}
+
+// run keeps a link to the front of every member until ctx ends.
+func (l *links) run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	own := l.p.cfg.Node.Name
+	wg.Go(func() { l.keep(ctx, own) })
+	l.p.members.Each(ctx, own, func(ctx context.Context, m mesh.Member) { l.keep(ctx, m.Name) })
+}
