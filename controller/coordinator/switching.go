@@ -125,7 +125,8 @@ func (o *Coordinator) force(ctx context.Context, r *reign, q switchRequest) (don
 	if err != nil {
 		return done, err
 	}
-	found, err := o.given(ctx, g, q.To)
+	// Any process of the new server will do: the one that was in sync may have exited long ago.
+	found, err := o.given(ctx, g, q.To, 0)
 	done.Outage = o.now() - began
 	if err == nil && had != nil {
 		done.Handover = handover(*had, found)
@@ -208,7 +209,7 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 		return done, err
 	}
 	o.counts.total.WithLabelValues(string(state.Planned)).Inc()
-	found, err := o.given(ctx, g, to)
+	found, err := o.given(ctx, g, to, g.Process)
 	done.Outage = o.now() - began
 	if err != nil {
 		return done, err
@@ -219,17 +220,14 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 }
 
 // given waits until the worker that was made the server of a group says that it
-// serves it, and returns what it found there.
-func (o *Coordinator) given(ctx context.Context, g state.Group, to string) (rpc.Held, error) {
+// serves it, and returns what it found there. It fails when process has exited; 0 stands for
+// the current one.
+func (o *Coordinator) given(ctx context.Context, g state.Group, to string, process uint64) (rpc.Held, error) {
 	server, _ := o.ctl.State().Worker(to)
 	deadline := time.NewTimer(serveWithin)
 	defer deadline.Stop()
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	process := uint64(0)
-	if g.Synced {
-		process = g.Process
-	}
 	for {
 		node, found := o.serves(g.ID)
 		if node == server.Node {

@@ -279,15 +279,19 @@ func (c *cluster) leader() *node {
 
 // carryOut runs a plan at a node, as an operator would.
 func (n *node) carryOut(kind, target string) error {
+	return n.run(api.PlanRequest{Kind: kind, Target: target})
+}
+
+func (n *node) run(request api.PlanRequest) error {
 	ctx, cancel := context.WithTimeout(n.c.t.Context(), recoverWithin)
 	defer cancel()
-	p, err := n.admin.Plan(ctx, api.PlanRequest{Kind: kind, Target: target})
+	p, err := n.admin.Plan(ctx, request)
 	if err != nil || len(p.Steps) == 0 {
 		return err
 	}
 	r, err := n.admin.RunPlan(ctx, api.PlanRun{Request: p.Request, Basis: p.Basis}, nil)
 	if err == nil && r.Result != api.Done {
-		err = fmt.Errorf("%s %s: %s: %s", kind, target, r.Result, r.Error)
+		err = fmt.Errorf("%s %s: %s: %s", request.Kind, request.Target, r.Result, r.Error)
 	}
 	return err
 }
