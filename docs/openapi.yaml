@@ -3290,6 +3290,8 @@ components:
           type: object
         effects:
           $ref: '#/components/schemas/Effects'
+        removal:
+          $ref: '#/components/schemas/Removal'
         request:
           $ref: '#/components/schemas/PlanRequest'
         revision:
@@ -3350,7 +3352,7 @@ components:
           description: Proceed even if users or calls may be lost.
           type: boolean
         kind:
-          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, controller remove, controller transfer.'
+          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer.'
           type: string
         node:
           description: The node of the worker to add.
@@ -3378,7 +3380,7 @@ components:
           description: Proceed even if users or calls may be lost.
           type: boolean
         kind:
-          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, controller remove, controller transfer.'
+          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer.'
           type: string
         node:
           description: The node of the worker to add.
@@ -3537,6 +3539,19 @@ components:
       required:
         - applied
         - pending
+      type: object
+    Removal:
+      properties:
+        begun:
+          type: boolean
+        waiting:
+          items:
+            type: string
+          nullable: true
+          type: array
+      required:
+        - begun
+        - waiting
       type: object
     Ring:
       properties:

@@ -125,7 +125,7 @@ const (
 	noDeregistration  = "a registration ends when the phone deregisters or it expires; bellwether subscriber remove IMPI ends the subscription"
 	anewSubscriber    = "use bellwether subscriber add --replace, with all identities and the password or keys"
 	aboutCertificates = "bellwether cluster renew renews this node's certificate; cluster token and cluster issue certify another"
-	fixedMembers      = "use bellwether node remove NAME for a permanently lost node, otherwise bellwether node drain NAME; a replacement joins under the same name with bellwether cluster token NAME"
+	fixedMembers      = "use bellwether node remove NAME, node replace NAME for a new machine, or node drain NAME for maintenance"
 	aboutTraces       = "use bellwether call trace CALL-ID, or bellwether call trace --user IDENTITY"
 	aboutExtensions   = "an extension is a subscriber: use bellwether subscriber add NUMBER, or bellwether subscriber list"
 	aboutEndedCalls   = "use bellwether cdr list"

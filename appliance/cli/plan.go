@@ -20,6 +20,7 @@ const planIn = 3 * time.Minute
 // consent says how a plan is agreed to.
 type consent struct {
 	yes, dry bool
+	noWait   bool // for a removal to complete
 }
 
 func (f *consent) flags(c *cobra.Command) {
@@ -39,6 +40,7 @@ func (a *app) plans(kind string, c *cobra.Command, force string, fill func(r *ap
 	c.Long += planHelp
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Kind = kind
+		f.noWait, _ = cmd.Flags().GetBool("no-wait") // false for a command without the flag
 		if len(args) > 0 {
 			r.Target = args[0]
 		}
@@ -71,6 +73,20 @@ func (a *app) carryOut(ctx context.Context, c *api.Client, r api.PlanRequest, f 
 	if err != nil {
 		return late(err, planIn)
 	}
+	if p.Removal == nil || f.dry || f.noWait {
+		return a.confirmAndRun(ctx, c, r, p, f)
+	}
+	self, err := c.Version(made)
+	if err == nil {
+		err = a.confirmAndRun(ctx, c, r, p, f)
+	}
+	if err != nil {
+		return err
+	}
+	return a.followRemoval(ctx, c, p, self.Node)
+}
+
+func (a *app) confirmAndRun(ctx context.Context, c *api.Client, r api.PlanRequest, p api.Plan, f consent) error {
 	idle := len(p.Steps) == 0
 	switch {
 	case a.json && f.dry:
@@ -172,13 +188,18 @@ func (a *app) agree(ctx context.Context, f consent) error {
 }
 
 func (a *app) printPlan(p api.Plan) {
-	if len(p.Steps) == 0 {
+	if len(p.Steps) == 0 && p.Removal == nil {
 		fmt.Fprintln(a.out, "nothing to do: the cluster is already in that state")
 		return
 	}
 	fmt.Fprintf(a.out, "Plan: %s\n", clean(strings.TrimSpace(p.Request.Kind+" "+p.Request.Target)))
 	for i, s := range p.Steps {
 		fmt.Fprintf(a.out, "  %d. %s\n", i+1, clean(s.Text))
+	}
+	if p.Removal != nil {
+		for _, w := range p.Removal.Waiting {
+			fmt.Fprintf(a.out, "Waits:    %s\n", clean(w))
+		}
 	}
 	e := p.Effects
 	fmt.Fprintf(a.out, "Moves:    %d user%s, %d call%s", e.Users, ending(e.Users), e.Calls, ending(e.Calls))

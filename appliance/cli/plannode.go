@@ -53,17 +53,7 @@ func (a *app) nodeDrain() *cobra.Command {
 func (a *app) nodeResume() *cobra.Command {
 	return a.plans(api.NodeResume, &cobra.Command{
 		Use: "resume NAME", Short: "Put a drained node back into service", Args: exactly("the NAME of a node"),
-		Long:       "Put the workers of a drained node back into service, and give it its service addresses back.",
+		Long:       "Put the workers of a drained node back into service, and give it its service addresses back.\nThis also cancels a removal.",
 		SuggestFor: []string{"undrain", "enable"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
-}
-
-func (a *app) nodeRemove() *cobra.Command {
-	return a.plans(api.NodeRemove, &cobra.Command{
-		Use: "remove NAME", Short: "Remove a node permanently", Args: exactly("the NAME of a node"),
-		Long: "Remove a node and its workers, which must have no users left.\n" +
-			"Drain it first, so that its users are assigned elsewhere when they register. A controller must be stopped,\n" +
-			"and no longer counts for the quorum; see bellwether controller remove --help.",
-		SuggestFor: []string{"forget"}, ValidArgsFunction: a.completed(nodeNames),
-	}, unserved, nil)
 }

@@ -23,7 +23,7 @@ func (a *app) node() *cobra.Command {
 		Args:       noSuchCommand,
 		RunE:       func(c *cobra.Command, _ []string) error { return run(c) },
 	}
-	c.AddCommand(a.nodeFailover(), a.nodeGiveback(), a.nodeDrain(), a.nodeResume(), a.nodeRemove())
+	c.AddCommand(a.nodeFailover(), a.nodeGiveback(), a.nodeDrain(), a.nodeResume(), a.nodeRemove(), a.nodeReplace())
 	return plural(c, "nodes", a.nodeList())
 }
 

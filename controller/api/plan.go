@@ -34,7 +34,8 @@ const (
 	NodeGiveback       = "node giveback"       // its groups and service addresses come back to a node
 	NodeDrain          = "node drain"          // workers, lead and service addresses off a node
 	NodeResume         = "node resume"         // the end of that
-	NodeRemove         = "node remove"         // forget a node that is gone
+	NodeRemove         = "node remove"         // drain a node, remove it once it is unused, and revoke its certificate
+	NodeReplace        = "node replace"        // revoke a node's certificate, so that another machine can take its name
 	ControllerRemove   = "controller remove"   // a controller that is gone for good counts no more
 	ControllerTransfer = "controller transfer" // the lead goes to another controller
 )
@@ -42,7 +43,7 @@ const (
 // PlanKinds lists every kind.
 var PlanKinds = []string{
 	WorkerFailover, WorkerGiveback, WorkerDrain, WorkerResume, WorkerPause, WorkerAdd, WorkerRemove, WorkerServeAlone,
-	NodeFailover, NodeGiveback, NodeDrain, NodeResume, NodeRemove, ControllerRemove, ControllerTransfer,
+	NodeFailover, NodeGiveback, NodeDrain, NodeResume, NodeRemove, NodeReplace, ControllerRemove, ControllerTransfer,
 }
 
 // Plan says what a change would do, before anything is done.
@@ -55,6 +56,14 @@ type Plan struct {
 	Steps    []PlanStep        `json:"steps"` // empty: there is nothing to do
 	Effects  Effects           `json:"effects"`
 	Warnings []string          `json:"warnings"`
+	// Removal is set in a NodeRemove plan while the node is a member.
+	Removal *Removal `json:"removal,omitempty"`
+}
+
+// Removal is the progress of a node's removal. Once it has begun, the leader completes it.
+type Removal struct {
+	Begun   bool     `json:"begun"`
+	Waiting []string `json:"waiting"` // what must happen before the node is removed
 }
 
 // PlanStep is one thing that a plan does, in words.

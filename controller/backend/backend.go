@@ -76,14 +76,15 @@ func New(cfg Config) *Backend {
 	return s
 }
 
-// Run feeds watchers, rolls back unconfirmed settings, raises the cluster's schema and
-// renews the leases of workers that serve alone, until ctx ends.
+// Run feeds watchers, rolls back unconfirmed settings, raises the cluster's schema, finishes
+// removals and renews the leases of workers that serve alone, until ctx ends.
 func (s *Backend) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.alone.run(ctx) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.trials.lead) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.cfg.Controller.FinishUpgrade) })
+	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.finishRemovals) })
 	s.board.run(ctx, s.pulse, func() api.Status {
 		st, _ := s.Status(ctx) // it never fails
 		return st

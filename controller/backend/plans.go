@@ -36,11 +36,16 @@ func (s *Backend) view(ctx context.Context, who string) plan.View {
 	for w := range s.alone.list() {
 		v.Alone[w] = true
 	}
-	v.Controllers = s.cfg.Controller.Members()
+	v.Controllers, v.Membership = s.cfg.Controller.Members(), s.members(v.State)
 	ctx, cancel := context.WithTimeout(ctx, countWithin)
 	defer cancel()
 	ways := map[string][]state.GroupID{}
-	v.Silent = s.halves(ctx, func(c rpc.Call) { ways[c.CallID] = append(ways[c.CallID], c.Group, c.PCSCF) })
+	v.Silent = s.halves(ctx, func(c rpc.Call) {
+		ways[c.CallID] = append(ways[c.CallID], c.Group, c.PCSCF)
+		if at := c.Started.UnixMilli(); c.State != "confirmed" && (v.RingingSince == 0 || at < v.RingingSince) {
+			v.RingingSince = at
+		}
+	})
 	v.Calls = slices.Collect(maps.Values(ways))
 	return v
 }
@@ -55,7 +60,7 @@ func (s *Backend) Caller(ctx context.Context) string {
 }
 
 func (s *Backend) Plan(ctx context.Context, r api.PlanRequest) (api.Plan, error) {
-	made, err := plan.Make(s.view(ctx, s.Caller(ctx)), r)
+	made, err := s.makePlan(ctx, s.Caller(ctx), r)
 	if err != nil {
 		return api.Plan{}, err
 	}
@@ -72,6 +77,11 @@ func (s *Backend) RunPlan(ctx context.Context, r api.PlanRun, tell func(api.Plan
 	defer cancel()
 	if r.Request.Kind == api.WorkerServeAlone {
 		return s.runAlone(ctx, s.Caller(ctx), r, tell)
+	}
+	if r.Request.Kind == api.NodeReplace {
+		if err := s.prepareReplace(ctx, r); err != nil {
+			return api.PlanResult{}, err
+		}
 	}
 	res, err := runs.ask(ctx, s, r, tell)
 	return res, olderLeader(r.Request, err)
@@ -96,7 +106,7 @@ func (s *Backend) runPlan(ctx context.Context, who string, r api.PlanRun, tell f
 		}
 	}
 	defer s.planning.Store(nil)
-	made, err := plan.Make(s.view(ctx, who), r.Request)
+	made, err := s.makePlan(ctx, who, r.Request)
 	if err != nil {
 		return api.PlanResult{}, err
 	}

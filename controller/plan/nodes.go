@@ -20,6 +20,15 @@ func (m *maker) on(node string) []state.Worker {
 // drainNode empties a node, so that it can be stopped: first its workers, then
 // the service addresses that it holds, then the lead.
 func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
+	if err := m.evacuate(n, r); err != nil {
+		return err
+	}
+	m.stepDown(n)
+	return nil
+}
+
+// evacuate drains the workers of a node, and moves the service addresses that it holds.
+func (m *maker) evacuate(n state.Node, r api.PlanRequest) error {
 	workers := m.on(n.Name)
 	for _, w := range workers {
 		if !m.dispensable(w, true) {
@@ -58,11 +67,7 @@ func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 			m.warn("without node %s there is no quorum (%d of %d controllers): new users cannot register while it is stopped", n.Name, q.Up, q.Controllers)
 		}
 	}
-	if err := m.moveAddresses(n, r.To, heirs); err != nil {
-		return err
-	}
-	m.stepDown(n)
-	return nil
+	return m.moveAddresses(n, r.To, heirs)
 }
 
 // stepDown transfers the leadership if n has it. It comes last in a plan, because
@@ -141,7 +146,8 @@ func (m *maker) replaced(w state.Worker, nodeGoes bool) bool {
 
 // resumeNode takes the workers of a node back, and its service addresses.
 func (m *maker) resumeNode(n state.Node) error {
-	if m.v.State.Holder(n.Name) != n.Name {
+	m.cancelRemoval(n)
+	if m.v.State.Holder(n.Name) != n.Name && (m.v.Up[n.Name] || !m.v.State.Leaving(n.Name)) {
 		if !m.v.Up[n.Name] {
 			return api.Errorf(api.Conflict, "node %s is down", n.Name).Advise("start it first")
 		}
@@ -161,6 +167,7 @@ func (m *maker) resumeNode(n state.Node) error {
 	return nil
 }
 
+// removeNode is the removal of release 87528a0, for a cluster that cannot change its membership yet.
 func (m *maker) removeNode(n state.Node, force bool) error {
 	workers := m.on(n.Name)
 	_, member := m.v.Controllers[n.Name]

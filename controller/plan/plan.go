@@ -20,10 +20,12 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/membership"
 	"bellwether/controller/state"
 )
 
@@ -40,6 +42,11 @@ type View struct {
 	Alone       map[string]bool   // its workers that serve alone
 	By          string            // who asks
 	At          int64             // Unix ms
+
+	Membership   state.Membership
+	RingingSince int64                  // Unix ms at which the oldest unanswered call began; 0: there is none
+	Phones       map[netip.AddrPort]int // registered phones by proxy address; only for a node's removal
+	Uncounted    int                    // P-CSCFs that are missing from Phones
 }
 
 // Step is one action. Exactly one of its fields beside Text is set.
@@ -50,6 +57,7 @@ type Step struct {
 	Transfer *Transfer
 	Alone    *Alone
 	Remove   *Remove
+	Change   membership.Change
 
 	undo *state.Command // takes Command back; nil: nothing does
 	move *api.Move
@@ -98,6 +106,7 @@ type maker struct {
 
 	moved, exposed []state.GroupID // groups whose calls are moved; of which some may be lost
 	unsafe         []state.GroupID // groups whose users may have to register again
+	cutOff         int             // phones that lose their proxy
 }
 
 // calls counts the calls that run through any of the groups.
@@ -150,7 +159,9 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 	case api.NodeResume:
 		err = m.node(r.Target, m.resumeNode)
 	case api.NodeRemove:
-		err = m.node(r.Target, func(n state.Node) error { return m.removeNode(n, r.Force) })
+		err = m.removeMember(r.Target, r.Force)
+	case api.NodeReplace:
+		err = m.node(r.Target, func(n state.Node) error { return m.replaceNode(n, r) })
 	case api.ControllerRemove:
 		err = m.removeController(r.Target)
 	case api.ControllerTransfer:
@@ -158,7 +169,7 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 	default:
 		err = api.Errorf(api.Invalid, "there is no plan %q", r.Kind).Advise("it is one of: " + strings.Join(api.PlanKinds, ", "))
 	}
-	p.Effects.Users, p.Effects.Exposed = countUsers(v.State, m.moved), countUsers(v.State, m.unsafe)
+	p.Effects.Users, p.Effects.Exposed = countUsers(v.State, m.moved), countUsers(v.State, m.unsafe)+m.cutOff
 	p.Effects.Calls, p.Effects.Lost = m.calls(m.moved...), m.calls(m.exposed...)
 	if len(m.moved)+len(m.exposed) > 0 && m.v.Silent > 0 {
 		m.warn("%s did not answer, so the call counts may be too low", Plural(m.v.Silent, "worker process"))
@@ -250,6 +261,9 @@ func (m *maker) worker(id string, f func(state.Worker) error) error {
 
 func (m *maker) node(name string, f func(state.Node) error) error {
 	n, ok := m.v.State.Node(name)
+	if _, member := m.v.Membership.Member(name); member && !ok {
+		return api.Errorf(api.NotFound, "node %s is not in service", name).Advise("see its state in 'bellwether node list'")
+	}
 	if !ok {
 		return api.Errorf(api.NotFound, "no node is called %q", name).Advise("list them with 'bellwether node list'")
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/membership"
 	"bellwether/controller/state"
 )
 
@@ -290,7 +291,7 @@ func TestTheLeadGoesToNobodyWhoCannotHaveIt(t *testing.T) {
 	v := view(three(t))
 	v.Controllers["n3"] = false
 	p, err := Make(v, api.PlanRequest{Kind: api.ControllerTransfer, Target: "n3"})
-	const want = "controller n3 has no vote: it is still catching up; wait until 'bellwether controller list' shows that it votes"
+	const want = "node n3 is a non-voter, and cannot be the leader; choose a voter from 'bellwether controller list'"
 	if err == nil || err.Error() != want {
 		t.Errorf("%+v, %v\nwant %s", p, err, want)
 	}
@@ -364,6 +365,9 @@ func (e *scripted) Commit(_ context.Context, c state.Command) error {
 
 func (e *scripted) Remove(context.Context, string) error { return e.act("remove") }
 
+func (e *scripted) ChangeMembership(context.Context, membership.Change) error {
+	return e.act("change the membership")
+}
 func (e *scripted) ServeAlone(context.Context, string, bool) error { return e.act("serve alone") }
 
 func (e *scripted) Transfer(context.Context, string) error { return e.act("transfer") }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/membership"
 	"bellwether/controller/state"
 )
 
@@ -24,6 +25,8 @@ type Executor interface {
 	Transfer(ctx context.Context, to string) error
 	// Remove takes a controller out of those that count.
 	Remove(ctx context.Context, controller string) error
+	// ChangeMembership commits a change of the members.
+	ChangeMembership(ctx context.Context, change membership.Change) error
 	// ServeAlone lets a worker of this node serve alone, or ends that.
 	ServeAlone(ctx context.Context, worker string, on bool) error
 }
@@ -99,6 +102,8 @@ func (s Step) run(ctx context.Context, e Executor, now func(api.Outcome)) (Switc
 		return Switched{}, e.Transfer(ctx, s.Transfer.To)
 	case s.Remove != nil:
 		return Switched{}, e.Remove(ctx, s.Remove.Controller)
+	case s.Change != nil:
+		return Switched{}, e.ChangeMembership(ctx, s.Change)
 	case s.Alone != nil:
 		return Switched{}, e.ServeAlone(ctx, s.Alone.Worker, s.Alone.On)
 	}

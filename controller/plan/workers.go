@@ -209,6 +209,8 @@ func (m *maker) mode(w state.Worker, mode state.Mode) error {
 	switch {
 	case w.Mode == mode:
 		return nil
+	case mode != state.Drained && m.v.State.Leaving(w.Node) && m.p.Request.Kind != api.NodeResume:
+		return leaving(w.Node)
 	case mode == state.Paused && w.Mode == state.Drained:
 		return api.Errorf(api.Conflict, "worker %s is drained, and pausing it would give it new users again", w.ID).
 			Advise("run 'bellwether worker resume " + w.ID + "' first")
@@ -241,6 +243,9 @@ func (m *maker) add(r api.PlanRequest) error {
 	}
 	m.p.Basis["worker "+r.Target] = "not there"
 	return m.node(r.Node, func(n state.Node) error {
+		if m.v.State.Leaving(n.Name) {
+			return leaving(n.Name)
+		}
 		if kind.Is(state.SIPEntry) && n.Port(kind) == 0 {
 			return api.Errorf(api.Conflict, "node %s has no port for %s workers", n.Name, kind)
 		}
@@ -347,9 +352,9 @@ func (m *maker) transfer(to string) error {
 	case to != "" && !m.v.Up[to]:
 		return api.Errorf(api.Conflict, "controller %s is down", to).Advise("see 'bellwether controller list'")
 	case to != "" && !votes:
-		return api.Errorf(api.Conflict, "controller %s has no vote: it is still catching up", to).Advise("wait until 'bellwether controller list' shows that it votes")
+		return api.Errorf(api.Conflict, "node %s is a non-voter, and cannot be the leader", to).Advise("choose a voter from 'bellwether controller list'")
 	case m.p.Effects.Quorum.Up < 2:
-		return api.Errorf(api.Conflict, "no other controller is up").Advise("see 'bellwether controller list'")
+		return api.Errorf(api.Conflict, "no other voter is up").Advise("see 'bellwether controller list'")
 	}
 	whom := to
 	if whom == "" {

@@ -3,6 +3,7 @@ package pcscf
 import (
 	"iter"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +38,7 @@ type table struct {
 	secondFlows map[uint64]sipmsg.Flow // authenticated connections beside the registered flow, see bind
 	keptAlive   map[uint64]bool        // bindings in keepAlives; false for a phone that sends its own
 	registered  int                    // users with a live binding
+	proxies     map[netip.AddrPort]int // live bindings by the local address of their flow
 	removals    removals
 	stopped     bool
 }
@@ -75,6 +77,7 @@ func newTable(c *CSCF) *table {
 	t := &table{
 		c: c, bindings: make(map[uint64]kept, g.Users), names: newIndex[string](g.Users), flows: newIndex[address](g.Users),
 		detours: make(map[uint64]sipmsg.Flow), secondFlows: make(map[uint64]sipmsg.Flow), keptAlive: make(map[uint64]bool),
+		proxies: make(map[netip.AddrPort]int),
 	}
 	t.ends = deadline.New(c.core.After, t.expire)
 	t.keepAlives = deadline.New(c.core.After, t.keepAliveDue)
@@ -289,6 +292,7 @@ func (t *table) place(b *binding, piece packed.Piece, had kept) {
 	if b.Gone {
 		t.gone = append(t.gone, b.ID)
 	} else {
+		t.proxies[b.Flow.Local]++
 		t.flows.add(addressOf(b.Flow), b.ID)
 	}
 	t.bindings[b.ID] = kept{piece: piece, order: had.order, due: t.arm(b, had.due), talks: had.talks || b.Gone}
@@ -311,6 +315,9 @@ func (t *table) drop(b *binding) (was kept, unbind bool) {
 	}
 	if !t.holds(b.AOR) {
 		t.registered--
+	}
+	if t.proxies[b.Flow.Local]--; t.proxies[b.Flow.Local] == 0 {
+		delete(t.proxies, b.Flow.Local)
 	}
 	t.flows.remove(addressOf(b.Flow), b.ID)
 	for id := range t.flows.of(addressOf(b.Flow)) {

@@ -1,6 +1,7 @@
 package pcscf
 
 import (
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -11,7 +12,13 @@ var _ role.Responder = (*CSCF)(nil)
 
 // Respond implements role.Responder. With "unbind ID" an S-CSCF ends the binding of a phone
 // that the network de-registers (TS 24.229 §5.2.5.2). The phone's dialogs go on.
+// The reply to "phones" counts the registered phones by their proxy address, in JSON.
 func (c *CSCF) Respond(query []byte) ([]byte, error) {
+	if string(query) == "phones" {
+		c.table.mu.RLock()
+		defer c.table.mu.RUnlock()
+		return json.Marshal(c.table.proxies)
+	}
 	var id uint64
 	if _, err := fmt.Sscanf(string(query), "unbind %d", &id); err != nil {
 		return nil, fmt.Errorf("query a P-CSCF: %w", err)

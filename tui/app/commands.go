@@ -121,7 +121,7 @@ func commands(c *view.Context) []view.Command {
 		plan(api.WorkerResume, "ID", workers), plan(api.WorkerRemove, "ID", workers), plan(api.WorkerServeAlone, "ID", workers),
 		{Words: "node list", Ask: view.Go{Page: "nodes"}},
 		plan(api.NodeFailover, "NAME", nodes), plan(api.NodeGiveback, "NAME", nodes),
-		plan(api.NodeDrain, "NAME", nodes), plan(api.NodeResume, "NAME", nodes), plan(api.NodeRemove, "NAME", nodes),
+		plan(api.NodeDrain, "NAME", nodes), plan(api.NodeResume, "NAME", nodes), plan(api.NodeRemove, "NAME", nodes), plan(api.NodeReplace, "NAME", nodes),
 		{Words: "controller list", Ask: view.Go{Page: "nodes"}},
 		plan(api.ControllerTransfer, "NAME", voters), plan(api.ControllerRemove, "NAME", voters),
 		{Words: "router", Ask: view.Go{Page: "router"}},

@@ -57,7 +57,7 @@ func (d Dialog) Title() string { return strings.TrimSpace(d.request.Kind + " " +
 // grave reports whether the name of the target has to be typed.
 func (d Dialog) grave() bool {
 	e := d.plan.Effects
-	removes := []string{api.WorkerRemove, api.NodeRemove, api.ControllerRemove, api.WorkerServeAlone}
+	removes := []string{api.WorkerRemove, api.NodeRemove, api.NodeReplace, api.ControllerRemove, api.WorkerServeAlone}
 	return d.request.Target != "" && (e.Lost+e.Exposed > 0 || d.request.Force || slices.Contains(removes, d.request.Kind))
 }
 

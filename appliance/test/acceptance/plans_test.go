@@ -203,7 +203,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 		t.Errorf("a controller that is there: %+v", r)
 	}
 	cutPower(t, n3)
-	planned(t, n1, "node", "remove", "n3")
+	planned(t, n1, "node", "remove", "n3", "--force") // two phones use its address
 	nodes := read[[]api.Node](t, does(t, "", "controller", "list", "--json", "--socket", n2.AdminSocket()))
 	if len(nodes) != 2 || slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == "n3" || !n.Votes }) {
 		t.Errorf("controllers after one was removed: %+v", nodes)

@@ -1,0 +1,130 @@
+package backend
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/cadence"
+	"bellwether/controller/consensus"
+	"bellwether/controller/hub"
+	"bellwether/controller/membership"
+	"bellwether/controller/plan"
+	"bellwether/controller/state"
+)
+
+// removalInterval is how often the leader checks whether a leaving node is empty.
+const removalInterval = 2 * time.Second
+
+// members returns the membership, without a configured controller that release 87528a0 removed.
+func (s *Backend) members(st *state.State) state.Membership {
+	if m := st.Membership(); m.Revision > 0 {
+		return m
+	}
+	m, votes := s.cfg.Controller.Membership().Get(), s.cfg.Controller.Members()
+	m.Members = slices.DeleteFunc(slices.Clone(m.Members), func(o state.Member) bool {
+		_, listed := votes[o.Name]
+		_, registered := st.Node(o.Name)
+		return !listed && !registered
+	})
+	return m
+}
+
+func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (*plan.Plan, error) {
+	v := s.view(ctx, who)
+	if r.Kind == api.NodeRemove {
+		v.Phones, v.Uncounted = s.countPhones(ctx, v.State)
+	}
+	return plan.Make(v, r)
+}
+
+// countPhones returns the registered phones by proxy address, and how many P-CSCFs did not answer.
+func (s *Backend) countPhones(ctx context.Context, st *state.State) (phones map[netip.AddrPort]int, missing int) {
+	ctx, cancel := context.WithTimeout(ctx, countWithin)
+	defer cancel()
+	phones = map[netip.AddrPort]int{}
+	for g := range st.Groups() {
+		if g.Kind != state.PCSCF || g.Users == 0 || g.Serving == "" {
+			continue
+		}
+		var counts map[netip.AddrPort]int
+		if reply, err := s.cfg.Hub.Query(ctx, g.ID, []byte("phones")); err != nil || json.Unmarshal(reply, &counts) != nil {
+			missing++
+		}
+		for at, n := range counts {
+			phones[at] += n
+		}
+	}
+	return phones, missing
+}
+
+// finishRemovals removes each leaving node that two checks in a row find empty. The interval
+// lets the last transactions end.
+func (s *Backend) finishRemovals(ctx context.Context, _ consensus.Leadership) {
+	var empty []string
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-cadence.After(removalInterval):
+		}
+		st, before := s.cfg.Controller.State(), empty
+		empty = nil
+		for n := range st.Nodes() {
+			if !st.Leaving(n.Name) || hasUsers(st, n.Name) { // spares the workers the list of their calls
+				continue
+			}
+			p, err := s.makePlan(ctx, "cluster", api.PlanRequest{Kind: api.NodeRemove, Target: n.Name})
+			if err != nil || p.Removal == nil || !p.Removal.Begun || len(p.Steps) == 0 {
+				continue
+			}
+			if empty = append(empty, n.Name); !slices.Contains(before, n.Name) {
+				continue
+			}
+			if _, err := s.runPlan(ctx, "cluster", api.PlanRun{Request: p.Request, Basis: p.Basis}, func(api.PlanProgress) {}); err != nil {
+				s.cfg.Log.Info("postponing the removal of a node", "member", n.Name, "err", err)
+			}
+		}
+	}
+}
+
+func hasUsers(st *state.State, node string) bool {
+	for w := range st.Workers() {
+		if g, _ := st.Group(w.Group); w.Node == node && g.Users > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// prepareReplace moves the leadership off a node that is to be replaced, because the leader runs the plan.
+func (s *Backend) prepareReplace(ctx context.Context, r api.PlanRun) error {
+	leader, _ := s.cfg.Controller.Leader()
+	p, err := s.makePlan(ctx, s.Caller(ctx), r.Request)
+	if err != nil || leader != r.Request.Target {
+		return err
+	}
+	if err := plan.Stale(r.Basis, p); err != nil {
+		return err
+	}
+	if err := s.cfg.Controller.TransferLeadership(ctx, ""); err != nil {
+		return api.Errorf(api.Unavailable, "%v", err).Advise("nothing else was changed; try again")
+	}
+	return nil
+}
+
+// ChangeMembership implements plan.Executor.
+func (e planner) ChangeMembership(ctx context.Context, change membership.Change) error {
+	ctx, cancel := context.WithTimeout(ctx, hub.ProposeTimeout)
+	defer cancel()
+	_, err := e.p.cfg.Controller.ChangeMembership(ctx, change)
+	if _, refusal := errors.AsType[*state.Error](err); err != nil && !refusal {
+		return fmt.Errorf("%w: %w", plan.ErrUnknown, err)
+	}
+	return err
+}
