@@ -1,5 +1,5 @@
 // Command addresses is the one part of a node with privileges: it gives the machine the
-// service addresses for which the node keeps lease files in a folder.
+// service addresses for which the node keeps lease files in a folder, and runs root's hook.
 //
 // It reads no configuration and nothing from the network, and decides nothing; see
 // hostaddr.Help. Without it addresses go by themselves within two seconds.
@@ -9,6 +9,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
@@ -22,7 +24,10 @@ func main() {
 	}
 	warn := func(err error) { fmt.Fprintln(os.Stderr, err) }
 	alive := func() { _, _ = daemon.SdNotify(false, daemon.SdNotifyWatchdog) } // else it is started anew
-	if err := hostaddr.Help(context.Background(), os.Args[1], warn, alive); err != nil {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	err := hostaddr.Help(ctx, os.Args[1], hostaddr.SystemHook(), warn, alive)
+	stop()
+	if err != nil {
 		warn(err)
 		os.Exit(1)
 	}

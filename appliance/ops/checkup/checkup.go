@@ -80,7 +80,18 @@ func All(file string) (all []Finding) {
 
 // Machine is what can be looked at before there is a node.
 func Machine(cfg *config.Config) []Finding {
-	return []Finding{addresses(cfg), ports(cfg), Clock(), disk(cfg.Node.DataDir), buffers()}
+	all := []Finding{addresses(cfg), ports(cfg), Clock(), disk(cfg.Node.DataDir), buffers()}
+	if hook := hostaddr.SystemHook(); hook.Installed() {
+		all = append(all, addressHook(hook))
+	}
+	return all
+}
+
+func addressHook(hook hostaddr.Hook) Finding {
+	if err := hook.Check(); err != nil {
+		return failure("hook", err, "run this as root")
+	}
+	return Finding{What: "hook", Result: OK, Text: string(hook)}
 }
 
 func addresses(cfg *config.Config) Finding {
@@ -91,14 +102,14 @@ func addresses(cfg *config.Config) Finding {
 		}
 	}
 	for i, a := range []netip.Addr{cfg.Cluster.Address.Addr(), cfg.SIP.Address, cfg.SIP.Address6} {
-		switch p, err := hostaddr.Find(a, cfg.SIP.Interface); {
+		switch p, err := hostaddr.SystemHook().Find(a, cfg.SIP.Interface); {
 		case !a.IsValid() || a.IsLoopback():
 		case err != nil:
 			return failure("addresses", err, "see 'ip address'")
 		case i == 0 && !p.Present:
 			return Finding{"addresses", Failed, fmt.Sprintf("this machine does not have %s", a), "add that address, or set cluster.address to an address of this machine"}
 		case p.Interface == 0:
-			return Finding{"addresses", Failed, fmt.Sprintf("%s is in no subnet of this machine", a), "use a free address in one of its subnets, or set sip.interface"}
+			return Finding{"addresses", Failed, fmt.Sprintf("%s is in no subnet of this machine", a), "use a free address in one of its subnets, set sip.interface, or install " + hostaddr.DefaultHook + " to route it"}
 		case i > 0 && p.Lasting && len(cfg.Cluster.Controllers) > 1:
 			return Finding{"addresses", Warning, fmt.Sprintf("%s cannot move to another node", a), "use a free address for phones that is not configured on the machine"}
 		}

@@ -50,6 +50,7 @@ type Machine struct {
 	Name      string
 	Addresses []netip.Prefix
 	Taken     func(netip.Addr) bool // by another machine
+	Hook      hostaddr.Hook         // if installed, a service address may be in any subnet
 	Check     func(*config.Config) []checkup.Finding
 	// Offset is that of the clock from the founder's of a token; an error if it is too large.
 	Offset func(joining.Token) (time.Duration, error)
@@ -61,7 +62,7 @@ type Machine struct {
 func Here(ctx context.Context) *Machine {
 	host, _ := os.Hostname() // then none is proposed
 	host, _, _ = strings.Cut(strings.ToLower(host), ".")
-	return &Machine{Name: host, Addresses: hostaddr.Own(), Taken: hostaddr.Taken, Check: checkup.Machine,
+	return &Machine{Name: host, Addresses: hostaddr.Own(), Taken: hostaddr.Taken, Hook: hostaddr.SystemHook(), Check: checkup.Machine,
 		Offset: func(t joining.Token) (time.Duration, error) { return joining.Probe(ctx, t, time.Now) }}
 }
 
@@ -185,6 +186,9 @@ func (m *Machine) common(a wizard.Answers) []wizard.Question {
 	if a[nodes] == none {
 		all[0].Default = a[address]
 	}
+	if m.Hook.Installed() {
+		all[0].Text = append(all[0].Text, "This machine has an address hook, so the address may also be outside its subnet.")
+	}
 	return append(all, importQuestions(a)...)
 }
 
@@ -217,13 +221,15 @@ func (m *Machine) checkService(n node, s string) error {
 		return fmt.Errorf("%.50q is not an IP address"+free, s)
 	case m.has(a):
 		return nil // the review says that it cannot move
-	case i < 0:
-		return fmt.Errorf("%s is in no subnet of this machine"+free, a)
-	case !m.Addresses[i].Contains(a.Prev()) || !m.Addresses[i].Contains(a.Next()):
+	case i < 0 && !m.Hook.Installed():
+		return fmt.Errorf("%s is in no subnet of this machine"+free+", or install %s", a, hostaddr.DefaultHook)
+	case i < 0 && (!a.IsGlobalUnicast() || a != a.Unmap().WithZone("")):
+		return fmt.Errorf("%s cannot be routed; use a unicast address that the hook can move", a)
+	case i >= 0 && (!m.Addresses[i].Contains(a.Prev()) || !m.Addresses[i].Contains(a.Next())):
 		return fmt.Errorf("%s is the subnet's network or broadcast address"+free, a)
 	case a.String() == n.Service || slices.ContainsFunc(n.Controllers, func(c joining.Member) bool { return addrOf(c).Addr() == a }):
 		return fmt.Errorf("%s is an address of another node"+free, a)
-	case a.String() != n.Own && m.Taken(a):
+	case i >= 0 && a.String() != n.Own && m.Taken(a):
 		return fmt.Errorf("another machine answers at %s"+free, a)
 	}
 	return nil

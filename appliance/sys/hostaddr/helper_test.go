@@ -23,7 +23,8 @@ func TestTheHelperFollowsLeaseFiles(t *testing.T) {
 	var did noting
 	dir := t.TempDir()
 	h := helper{host: &did, held: map[netip.Addr]claim{}, warn: func(error) { did += "warn " },
-		find: func(a netip.Addr, _ string) (Place, error) { return Place{Lasting: a.String() == own}, nil }}
+		notify: func(e hookEvent, _ netip.Addr) { did += noting("hook-" + e + " ") },
+		find:   func(a netip.Addr, _ string) (Place, error) { return Place{Lasting: a.String() == own}, nil }}
 	if err := unix.Mkfifo(filepath.Join(dir, "192.0.2.200"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -34,10 +35,10 @@ func TestTheHelperFollowsLeaseFiles(t *testing.T) {
 		want             noting
 		again            time.Duration
 	}{
-		{"a new one", a, says(2*s, 0), 0, "keep ", 2 * s},
+		{"a new one", a, says(2*s, 0), 0, "keep hook-take ", 2 * s},
 		{"neighbours are to know", a, says(2*s, 1), s, "tell ", s},
 		{"it is renewed", a, says(3*s, 1), s, "keep ", 2 * s},
-		{"it is stale", a, says(3*s, 1), 3 * s, "drop ", time.Minute},
+		{"it is stale", a, says(3*s, 1), 3 * s, "drop hook-drop ", time.Minute},
 		{"one for ever", a, says(time.Hour, 0), 3 * s, "", time.Minute},
 		{"nonsense", a, "1 x", 3 * s, "", time.Minute},
 		{"no address of a host", "127.0.0.1", says(4*s, 0), 3 * s, "", time.Minute},

@@ -33,6 +33,14 @@ func Here() Host {
 	return Kernel{}
 }
 
+// HelperHook returns the hook that runs for the addresses of Here: none without a helper.
+func HelperHook() Hook {
+	if os.Getenv(LeasesVariable) == "" {
+		return ""
+	}
+	return SystemHook()
+}
+
 // claim is what a lease file says, whose name is the address: three numbers in a line.
 type claim struct {
 	index int           // of the interface
