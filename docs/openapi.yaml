@@ -3194,6 +3194,10 @@ components:
           type: string
         service6:
           type: string
+        sip_port:
+          format: int64
+          minimum: 0
+          type: integer
         version:
           type: string
         votes:
@@ -3829,6 +3833,8 @@ components:
           format: int64
           minimum: 0
           type: integer
+        tls:
+          type: boolean
         traffic:
           $ref: '#/components/schemas/Traffic'
         users:

@@ -6,7 +6,7 @@ set -eu
 
 kamailio=/usr/lib/$(uname -m)-linux-gnu/kamailio/modules
 # command or file:Debian package
-wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip /usr/lib/baresip/modules/avcodec.so:baresip-ffmpeg linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark sngrep:sngrep ip:iproute2 nft:nftables ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules $kamailio/ims_auth.so:kamailio-ims-modules freeDiameterd:freediameterd openssl:openssl nginx:nginx-light turnserver:coturn prometheus:prometheus promtool:prometheus}
+wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip /usr/lib/baresip/modules/avcodec.so:baresip-ffmpeg linphonec:linphone-cli sox:sox tcpdump:tcpdump tshark:tshark sngrep:sngrep ip:iproute2 nft:nftables ldns-read-zone:ldnsutils bird:bird2 ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules $kamailio/ims_auth.so:kamailio-ims-modules freeDiameterd:freediameterd openssl:openssl nginx:nginx-light turnserver:coturn prometheus:prometheus promtool:prometheus}
 
 PATH=$PATH:/usr/sbin:/sbin
 missing=
@@ -53,7 +53,8 @@ fi
 # Debian starts these as services that listen to the network, Kamailio on the port that the demo needs
 # and Prometheus on that of a node's metrics.
 for package in $packages; do
-	case $package in kamailio | nginx-light | coturn | janus | prometheus)
+	case $package in kamailio | nginx-light | coturn | janus | bird2 | prometheus)
+		package=${package%2}
 		if [ -d /run/systemd/system ]; then $as systemctl disable --now "${package%-light}" >>"$log" 2>&1 || true; fi ;;
 	esac
 done

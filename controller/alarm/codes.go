@@ -12,6 +12,12 @@ var (
 	AddressFailed = define(Definition{Code: "address_failed", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node cannot bring up a service address: the address cannot be configured, or the address or its ports are in use",
 		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW"})
+	AddressHookFailed = define(Definition{Code: "address_hook_failed", About: "node", Severity: Critical, After: 3 * time.Second,
+		Means: "a node's address hook failed, timed out or is not safe to run, so a service address may be routed to the wrong node; the hook is retried",
+		Do:    "fix /etc/bellwether-address-hook on node NODE; 'journalctl -u bellwether-addresses' shows its errors"})
+	AddressUnreachable = define(Definition{Code: "address_unreachable", About: "address", Severity: Critical,
+		Means: "a node is up and holds a service address, but 4 SIP probes in a row from another node got no response there, so phones probably get none",
+		Do:    "check that the network routes SUBJECT to node NODE, and that no firewall or ban blocks SIP over UDP from phones or nodes"})
 	ApplicationServerDown = define(Definition{Code: "application_server_down", About: "server", Severity: Warning,
 		Means: "an application server failed 3 requests of an S-CSCF in a row; the alarm clears when a request succeeds, or 10 minutes after the last failure",
 		Do:    "start SUBJECT or restore connectivity from node NODE; 'bellwether ifc list' shows its criteria, and warns if it is not trusted"})

@@ -19,6 +19,8 @@ type Status struct {
 	Quorum  bool     `json:"quorum"` // a majority of the controllers works together
 	Nodes   []Node   `json:"nodes"`
 	Workers []Worker `json:"workers"`
+	// TLS says that the answering node accepts SIP over TLS, at the port after Node.SIPPort.
+	TLS bool `json:"tls,omitempty"`
 	// Subscribers that are provisioned.
 	Subscribers int     `json:"subscribers"`
 	Users       int     `json:"users"` // registered private identities (IMPI)
@@ -68,6 +70,8 @@ type Node struct {
 	// Node that holds the service addresses, where they were moved away.
 	Holder  string `json:"holder,omitempty"`
 	Version string `json:"version"`
+	// SIPPort is the port for phones at the service addresses, UDP and TCP.
+	SIPPort uint16 `json:"sip_port,omitempty"`
 	// FailedOver says that an operator failed the node over, and has not given it back.
 	FailedOver bool `json:"failed_over,omitempty"`
 	// Installed is the version that it runs after an upgrade, where that is another one.

@@ -32,6 +32,7 @@ import (
 type Config struct {
 	Node        string
 	Version     string
+	TLS         bool     // phones can use SIP over TLS
 	Domain      string   // the SIP home domain
 	Aliases     []string // see home.Network
 	Controller  *consensus.Controller

@@ -31,7 +31,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 	leader, ok := s.cfg.Controller.Leader()
 	out := api.Status{
 		Cluster: st.ClusterID(), Name: st.Name(), Domain: s.cfg.Domain, Node: s.cfg.Node, Version: s.cfg.Version,
-		Leader: leader, Term: cs.Term, Quorum: ok, Subscribers: st.SubscriberCount(),
+		Leader: leader, Term: cs.Term, Quorum: ok, Subscribers: st.SubscriberCount(), TLS: s.cfg.TLS,
 	}
 	out.Received = s.cfg.Front.Stats().Received
 	out.Refused, out.Bans = s.cfg.Monitor.Refusals(time.Now())
@@ -71,7 +71,7 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 		node := api.Node{
 			Name: n.Name, Address: n.ClusterAddr, Service: n.Service.String(), Controller: n.Controller,
 			Leader: n.Name == leader, Votes: members[n.Name], Connected: seen.Nodes[n.Name], Version: n.Version, Installed: installed(st, n),
-			CPU: seen.Reports[n.Name].CPU, Memory: seen.Reports[n.Name].Memory, CertificateEnd: seen.Certs[n.Name],
+			CPU: seen.Reports[n.Name].CPU, Memory: seen.Reports[n.Name].Memory, CertificateEnd: seen.Certs[n.Name], SIPPort: n.P,
 		}
 		if r := seen.Reports[n.Name]; r.Executors > 0 {
 			node.Router = &api.Router{Executors: r.Executors, Occupancy: r.Occupancy, DelayMS: r.Delay.Milliseconds(), Refused: r.Shed}

@@ -229,6 +229,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	}
 	out = append(out, pairAlarms(mon.cfg.Controller.State(), seen.Processes, now)...)
 	out = append(out, familyAlarms(mon.cfg.Controller.State())...)
+	out = append(out, mon.addressAlarms.list(now)...)
 	out = append(out, applicationServerAlarms(seen.Reports)...)
 	out = append(out, diameterAlarms(seen.Reports)...)
 	out = append(out, serviceAlarms(mon.cfg.Controller.State())...)

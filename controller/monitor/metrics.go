@@ -173,6 +173,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descTerm, float64(cs.Term))
 	gauge(descApplied, float64(cs.AppliedIndex))
 	gauge(descSubs, float64(st.SubscriberCount()))
+	gauge(descUnreachable, float64(len(c.mon.reachability.alarms(c.mon.cfg.Node))))
 	gauge(descReady, number(c.mon.ready.ready() == nil))
 }
 

@@ -1,6 +1,6 @@
 // Package monitor watches a node and its cluster: it derives alarms from the
 // cluster state and the reports of processes, exports metrics, and probes the
-// node's own SIP port for readiness.
+// node's own SIP port for readiness and those of other nodes for reachability.
 //
 // It repairs nothing, and changes the cluster state only to end the
 // acknowledgement of an alarm that is over.
@@ -47,6 +47,8 @@ type Config struct {
 	Log        *slog.Logger
 	// Conditions returns the alarms that only others know of, such as those of certificates.
 	Conditions func(now time.Time) []api.Alarm
+	// HookFailure returns why the machine's address hook is failing, or "".
+	HookFailure func() string
 }
 
 // Monitor keeps the alarms, the metrics and the readiness of a node.
@@ -56,6 +58,9 @@ type Monitor struct {
 	troubles  troubles
 	elections elections
 	ready     *prober
+
+	reachability  reachability
+	addressAlarms addressAlarms
 }
 
 // New returns a Monitor that learns through cfg.Hub what supervisors and the
@@ -70,8 +75,9 @@ func New(cfg Config) *Monitor {
 	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Trouble, func(from hub.Peer, m rpc.TroubleMsg) {
 		mon.troubles.note(from.Node, m, time.Now())
 	})
-	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Alarms, func(_ hub.Peer, m rpc.AlarmsMsg) {
+	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Alarms, func(from hub.Peer, m rpc.AlarmsMsg) {
 		mon.alarms.learn(m.Alarms)
+		mon.addressAlarms.set(from.Node, m.Addresses, time.Now())
 	})
 	return mon
 }
@@ -82,6 +88,7 @@ func (mon *Monitor) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { mon.cfg.Notify.Run(ctx) })
 	wg.Go(func() { mon.endAcks(ctx) })
+	wg.Go(func() { mon.probePeers(ctx) })
 	wg.Go(func() {
 		mon.cfg.Addresses.Settled(ctx)
 		mon.ready.run(ctx)
@@ -100,9 +107,11 @@ func (mon *Monitor) Run(ctx context.Context) {
 // operator's targets.
 func (mon *Monitor) publish(now time.Time) {
 	mon.tellTrouble()
+	own := mon.ownAddressAlarms()
+	mon.addressAlarms.set(mon.cfg.Node, own, now)
 	mon.Evaluate(now)
 	if known := mon.alarms.known(); len(known) > 0 {
-		mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(rpc.AlarmsMsg{Alarms: known}))
+		mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(rpc.AlarmsMsg{Alarms: known, Addresses: own}))
 	}
 	leader, _ := mon.cfg.Controller.Leader()
 	mon.cfg.Notify.See(mon.cfg.Controller.State().ClusterID(), mon.Alarms(now), leader, mon.cfg.Hub.Fronts(), now)

@@ -70,11 +70,19 @@ func (p *prober) run(ctx context.Context) {
 }
 
 func (p *prober) probe(ctx context.Context, entry netip.AddrPort, n int) error {
-	var d net.Dialer
-	d.LocalAddr = &net.UDPAddr{IP: entry.Addr().AsSlice()}
-	c, err := p.machine.Dial(ctx, d, "udp", entry.String())
+	line, err := sendOptions(ctx, p.machine, &net.UDPAddr{IP: entry.Addr().AsSlice()}, entry, n)
+	if err == nil && !bytes.HasPrefix(line, []byte("SIP/2.0 200 ")) {
+		return fmt.Errorf("OPTIONS on the P-CSCF port %s was answered %q", entry, line)
+	}
+	return err
+}
+
+// sendOptions sends one OPTIONS over UDP and returns the status line of the response.
+// With a nil source the kernel chooses one.
+func sendOptions(ctx context.Context, m machine.Machine, source net.Addr, entry netip.AddrPort, n int) ([]byte, error) {
+	c, err := m.Dial(ctx, net.Dialer{LocalAddr: source}, "udp", entry.String())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
@@ -85,19 +93,16 @@ func (p *prober) probe(ctx context.Context, entry netip.AddrPort, n int) error {
 		"From: <sip:ready@%[2]s>;tag=%[4]d\r\nTo: <sip:%[1]s>\r\nCall-ID: %[3]s\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n",
 		entry, local, id, time.Now().UnixNano())
 	if _, err := c.Write([]byte(msg)); err != nil {
-		return err
+		return nil, err
 	}
 	_ = c.SetReadDeadline(time.Now().Add(probeWithin)) // a closed socket fails at the read
 	buf := make([]byte, 4096)
 	n, err = c.Read(buf)
 	if err != nil {
-		return fmt.Errorf("no answer to OPTIONS on the P-CSCF port %s", entry)
+		return nil, fmt.Errorf("no answer to OPTIONS on the P-CSCF port %s", entry)
 	}
 	line, _, _ := bytes.Cut(buf[:n], []byte("\r\n"))
-	if !bytes.HasPrefix(line, []byte("SIP/2.0 200 ")) {
-		return fmt.Errorf("OPTIONS on the P-CSCF port %s was answered %q", entry, line)
-	}
-	return nil
+	return line, nil
 }
 
 // ready returns nil while answers come.

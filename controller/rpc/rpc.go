@@ -454,6 +454,8 @@ type TroubleMsg struct {
 // that has just begun learns what happened before, and since when.
 type AlarmsMsg struct {
 	Alarms []KnownAlarm `cbor:"1,keyasint"`
+	// Addresses are the alarms of the sender's own address probes and address hook.
+	Addresses []KnownAlarm `cbor:"2,keyasint,omitempty"`
 }
 
 // KnownAlarm is an alarm that a front shows.

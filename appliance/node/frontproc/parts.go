@@ -62,11 +62,13 @@ func (p *Process) assemble() (err error) {
 		Node: node, Probes: probes, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
 		Addresses: p.addresses, Notify: notify.New(node, targets(cfg), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
+
+		HookFailure: hostaddr.HookFailure,
 	})
 	p.backend = backend.New(backend.Config{
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
-		CertificateEnd: p.certificateEnd, BackUp: p.backUp,
+		CertificateEnd: p.certificateEnd, BackUp: p.backUp, TLS: cfg.TLS.Certificate != "",
 	})
 	return nil
 }
@@ -87,7 +89,7 @@ func (p *Process) machine() vip.Config {
 type host struct{ hostaddr.Host }
 
 func (host) Find(a netip.Addr, name string) (vip.Place, error) {
-	place, err := hostaddr.Find(a, name)
+	place, err := hostaddr.HelperHook().Find(a, name)
 	return vip.Place(place), err
 }
 
