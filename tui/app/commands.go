@@ -154,6 +154,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "settings list", Ask: settings},
 		{Words: "settings set", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 		{Words: "cluster method", Takes: "KIND", Ask: settings, With: searched(settings), Find: kinds},
+		{Words: "cluster srv", Also: "dns", Ask: view.Open{Screen: cluster.DNS{}}},
 		{Words: "settings confirm", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 		{Words: "settings rollback", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 	}
