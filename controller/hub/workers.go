@@ -201,6 +201,13 @@ func (w *Hub) notify(c *link.Conn, method string, payload []byte) error {
 		for _, g := range m.Groups {
 			w.cfg.Front.Load(g.Group, g.Load)
 		}
+		for _, node := range m.Peers { // both ends of a path with SIP traffic watch it
+			if pr.local {
+				w.cfg.Mesh.InUse(node)
+			} else if node == w.cfg.Node {
+				w.cfg.Mesh.InUse(pr.node)
+			}
+		}
 	case rpc.Overload:
 		var m rpc.OverloadMsg
 		if err := rpc.Decode(payload, &m); err != nil {

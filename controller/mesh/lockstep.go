@@ -35,6 +35,7 @@ type lockstep struct {
 }
 
 func (c *lockstep) Write(p []byte) (int, error) {
+	c.way.use()
 	c.wrote.CompareAndSwap(0, int64(c.way.clock()))
 	return c.Conn.Write(p)
 }
@@ -70,6 +71,7 @@ func (m *Mesh) Heartbeats(c net.Conn) net.Conn {
 // next one only when it has the response, or after a timeout.
 func (m *Mesh) Heartbeat(node string) {
 	if w := m.ways()[node]; w != nil {
+		w.use()
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.choice.heartbeat(w.clock())

@@ -66,6 +66,10 @@ type choice struct {
 
 	beat     time.Duration // arrival of the node's last heartbeat
 	indirect time.Duration // last read from a connection on which heartbeats may be relayed
+
+	idle      bool          // pinged only once a second, see mayIdle
+	idleUntil time.Duration // when the path was last idle
+	usedUntil time.Duration
 }
 
 func newChoice(now time.Duration) *choice {
@@ -97,7 +101,7 @@ func (c *choice) heartbeat(now time.Duration) {
 // covered reports whether other traffic makes a ping of the direct way needless. Where
 // answers are late the pings go on, since they measure by how much.
 func (c *choice) covered(now time.Duration) bool {
-	return c.via == "" && c.spoke != 0 && now-c.spoke < missed && c.silent(now) < doubt && c.busy < pingEvery
+	return !c.idle && c.via == "" && c.spoke != 0 && now-c.spoke < missed && c.silent(now) < doubt && c.busy < pingEvery
 }
 
 // period is how often to look: twice a beat once an answer is missing.
@@ -110,11 +114,11 @@ func (c *choice) period(now time.Duration) time.Duration {
 
 // answers reports whether the node answers by any way, however late answers are.
 func (c *choice) answers(now time.Duration) bool {
-	last := c.direct.answered
+	last := max(c.direct.answered, c.idleUntil)
 	for _, r := range c.round {
 		last = max(last, r.answered)
 	}
-	return last != 0 && now-last <= quiet+c.busy
+	return c.idle || last != 0 && now-last <= quiet+c.busy
 }
 
 // doubtful reports whether ways round are to be tried.

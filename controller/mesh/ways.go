@@ -7,12 +7,11 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"bellwether/controller/cadence"
 )
 
 const (
@@ -44,11 +43,12 @@ type Member struct {
 
 // way watches how a member is reached. It pings it over a connection of its
 // own; an answer shows that both directions work. While Raft's heartbeats or the
-// member's own pings show that, it pings only once a second.
+// member's own pings show that, or the path is idle, it pings only once a second.
 type way struct {
 	m          *Mesh
 	node, addr string
 	silent     atomic.Bool // it answers by no way
+	suspect    atomic.Bool // silent or relayed, and so of no use as a relay
 	began      time.Time
 	stop       context.CancelFunc // ends the watch; nil without one
 
@@ -56,6 +56,10 @@ type way struct {
 	choice  *choice
 	changed chan struct{}                 // closed when choice.via changes
 	probing map[string]context.CancelFunc // ways round that are tried, by the node in between
+	resumed chan struct{}                 // closed when the path is no longer idle
+
+	attempt   int           // see candidates
+	attempted time.Duration // when the attempt began
 }
 
 // now returns by which node the member is reached, "" for directly, and a
@@ -172,12 +176,15 @@ func (w *way) clock() time.Duration { return time.Since(w.began) }
 // run looks at the answers until ctx ends.
 func (w *way) run(ctx context.Context) {
 	for period := pingEvery; ; {
+		tick, resumed := w.next(period, idleTimeout)
 		select {
 		case <-ctx.Done():
 			return
-		case <-cadence.After(period):
+		case <-tick:
+		case <-resumed:
 		}
 		w.mu.Lock()
+		w.setIdle(len(w.m.ways()) >= SmallCluster && w.choice.mayIdle(w.clock()))
 		now := w.clock()
 		w.choice.busy = w.m.allowance()
 		relayed := w.choice.relayed(now)
@@ -188,10 +195,12 @@ func (w *way) run(ctx context.Context) {
 				w.m.stir()
 			}
 		}
-		w.probe(ctx, w.choice.doubtful(now))
+		w.probe(ctx, w.relays(now))
 		period = w.choice.period(now)
 		silent := !w.choice.answers(now)
 		w.mu.Unlock()
+		w.suspect.Store(silent || via != "")
+		w.m.InUse(via)
 		w.noteSilence(silent)
 		if changed {
 			w.turned(via)
@@ -200,18 +209,15 @@ func (w *way) run(ctx context.Context) {
 }
 
 // probe begins or ends to try the ways round. It is called with mu held.
-func (w *way) probe(ctx context.Context, wanted bool) {
+func (w *way) probe(ctx context.Context, relays []string) {
 	for via, stop := range w.probing {
-		if !wanted || w.m.ways()[via] == nil {
+		if !slices.Contains(relays, via) {
 			stop()
 			delete(w.probing, via)
 		}
 	}
-	if !wanted {
-		return
-	}
-	for via := range w.m.ways() {
-		if via == w.node || w.probing[via] != nil {
+	for _, via := range relays {
+		if w.probing[via] != nil {
 			continue
 		}
 		within, stop := context.WithCancel(ctx)
@@ -339,8 +345,10 @@ func (w *way) ping(ctx context.Context, c net.Conn, via string) (answered bool) 
 			}
 			_ = c.SetWriteDeadline(time.Time{}) // it would wake the process
 		}
+		tick, resumed := w.next(every, 0)
 		select {
-		case <-cadence.After(every):
+		case <-tick:
+		case <-resumed:
 		case <-ended:
 			return answered
 		case <-ctx.Done():

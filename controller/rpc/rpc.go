@@ -308,6 +308,8 @@ type LoadMsg struct {
 	Responses [5]uint64 `cbor:"19,keyasint,omitzero"`
 
 	Diameter *diameter.Status `cbor:"20,keyasint,omitempty"` // nil: the process has no Diameter node
+
+	Peers []string `cbor:"21,keyasint,omitempty"` // nodes to which it sent SIP since the last report
 }
 
 // PairLoad is how one side of a pair keeps a group.

@@ -216,12 +216,15 @@ func (p *Process) send(e *engine, shard int, to transaction.Peer, raw []byte) bo
 		p.deliver(target, raw, from, true)
 		return true
 	}
-	return p.direct.send(e, to.Flow, frame) || p.frame(p.links.toward(to.Group), frame)
+	f := p.links.toward(to.Group)
+	f.use()
+	return p.direct.send(e, to.Flow, frame) || p.frame(f, frame)
 }
 
 // frame gives a frame to a front; nil: none is reachable.
 func (p *Process) frame(f *front, s *link.SIP) bool {
 	at := time.Now()
+	f.use()
 	switch {
 	case f == nil:
 		p.count("front_unreachable")

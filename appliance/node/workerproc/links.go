@@ -67,6 +67,7 @@ type front struct {
 	stale      time.Time    // until then its state counts as behind that of the leader
 	still      bool         // it is the own one, and answers nothing: see watch
 	renewed    atomic.Int64 // when it last answered a request for a lease, on the lease clock
+	used       atomic.Bool  // SIP was sent to its node since the last report
 }
 
 // front returns the front of a node, or nil.
@@ -78,7 +79,12 @@ func (l *links) front(node string) *front {
 
 // any returns the front to be asked first, or nil: see fronts.
 func (l *links) any() *front {
-	if all := l.fronts(); len(all) > 0 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if own := l.up[l.p.cfg.Node.Name]; own != nil && own.rank() == 0 {
+		return own
+	}
+	if all := l.ranked(); len(all) > 0 {
 		return all[0]
 	}
 	return nil
@@ -133,7 +139,7 @@ func (l *links) ranked() []*front {
 }
 
 func (f *front) rank() int {
-	if f.still || f.leaderless >= leaderlessAfter || time.Now().Before(f.stale) {
+	if f.still || f.leaderless >= leaderlessAfter || !f.stale.IsZero() && time.Now().Before(f.stale) {
 		return 1
 	}
 	return 0

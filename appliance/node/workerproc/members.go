@@ -39,3 +39,20 @@ func (l *links) run(ctx context.Context) {
 	wg.Go(func() { l.keep(ctx, own) })
 	l.p.members.Each(ctx, own, func(ctx context.Context, m mesh.Member) { l.keep(ctx, m.Name) })
 }
+
+// use notes that SIP is sent to the node of f, which may be nil.
+func (f *front) use() {
+	if f != nil && !f.used.Load() {
+		f.used.Store(true)
+	}
+}
+
+// takeUsed lists the nodes to which SIP was sent since the last call.
+func (l *links) takeUsed() (nodes []string) {
+	for _, f := range l.near() {
+		if f.used.Swap(false) {
+			nodes = append(nodes, f.node)
+		}
+	}
+	return nodes
+}

@@ -72,6 +72,7 @@ func (p *Process) report(ctx context.Context) {
 		p.countMu.Lock()
 		m.Dropped = maps.Clone(p.counts)
 		p.countMu.Unlock()
+		m.Peers = p.links.takeUsed()
 		b := rpc.Encode(m)
 		for _, f := range p.links.fronts() {
 			_ = f.Notify(rpc.Load, b) // said again in a second
