@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,13 +21,12 @@ import (
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
+	"bellwether/controller/state"
 )
 
-const (
-	tokenGood = 30 * time.Minute
-	maxJoined = 1 << 20 // bytes of a bundle
-)
+const maxJoined = 1 << 20 // bytes of a bundle
 
 func (a *app) clusterToken() *cobra.Command {
 	var good time.Duration
@@ -66,36 +64,28 @@ func (a *app) clusterToken() *cobra.Command {
 			case revoke != "":
 				return a.revokeToken(book, revoke)
 			}
-			return a.makeToken(cfg, book, args[0], role, good)
+			return a.makeToken(cfg, args[0], role, good)
 		},
 	}
-	c.Flags().DurationVar(&good, "for", tokenGood, "how long the token is valid, such as 30m or 2h, at most 168h")
-	c.Flags().StringVar(&role, "role", pki.Controller, "`ROLE` of the node; every node is a controller")
+	c.Flags().DurationVar(&good, "for", joining.DefaultValidity, "how long the token is valid, such as 30m or 2h, at most 168h")
+	c.Flags().StringVar(&role, "role", "", "`ROLE` of a new node: controller (the default), or worker, which votes only in place of a lost controller")
 	c.Flags().BoolVar(&list, "list", false, "list the tokens, without their secrets")
 	c.Flags().StringVar(&revoke, "revoke", "", "revoke the tokens of a `NODE`")
 	return c
 }
 
-func (a *app) makeToken(cfg *config.Config, book joining.Book, node, role string, good time.Duration) error {
-	if role != pki.Controller {
-		return usagef("there is no role %q; write --role controller", role)
+func (a *app) makeToken(cfg *config.Config, node, role string, good time.Duration) error {
+	if role != "" && !pki.IsRole(role) {
+		return usagef("there is no role %q; write --role controller or --role worker", role)
 	}
 	if good <= 0 || good > joining.Longest {
 		return usagef("a token cannot be valid for %v; use --for with at most %v", good, joining.Longest)
 	}
-	_, ca, err := founded(cfg, node)
+	m, err := identity.Members(cfg)
 	if err != nil {
 		return err
 	}
-	if node == cfg.Node.Name {
-		return fmt.Errorf("node %s is this node, and is already in the cluster; name another of cluster.controllers", node)
-	}
-	before, err := book.List()
-	if err != nil {
-		return err
-	}
-	replaced := slices.ContainsFunc(before, func(e joining.Entry) bool { return e.Node == node && e.State(time.Now()) == "open" })
-	text, expires, err := joining.Invite(cfg, book, ca, node, serviceOf(cfg, node), good)
+	t, err := joining.Invite(cfg, m, joining.Invitation{Node: node, Role: role, Validity: good, Service: serviceOf(cfg, node)})
 	if err != nil {
 		return err
 	}
@@ -108,14 +98,14 @@ func (a *app) makeToken(cfg *config.Config, book joining.Book, node, role string
 			// Replaced says that another token of the node ended with this.
 			Replaced    bool   `json:"replaced"`
 			Fingerprint string `json:"fingerprint"`
-		}{text, node, role, expires, replaced, joining.Short(ca.Fingerprint())})
+		}{t.Text, node, t.Role, t.Expires, t.Replaced, t.Fingerprint})
 	}
-	fmt.Fprintln(a.out, text)
-	if replaced {
+	fmt.Fprintln(a.out, t.Text)
+	if t.Replaced {
 		fmt.Fprintf(a.err, "the previous token of node %s is revoked; this one replaces it\n", node)
 	}
-	fmt.Fprintf(a.err, "valid once, for node %s, until %s, while this node runs\nnext, on %s: bellwether cluster join - -c FILE\n(it reads the token from standard input)\n", node, stamp(expires), node)
-	fmt.Fprintf(a.err, "or there, with the package: bellwether setup; the fingerprint is %s\n", joining.Short(ca.Fingerprint()))
+	fmt.Fprintf(a.err, "valid once, for node %s, until %s, while this node runs\nnext, on %s: bellwether cluster join - -c FILE\n(it reads the token from standard input)\n", node, stamp(t.Expires), node)
+	fmt.Fprintf(a.err, "or there, with the package: bellwether setup; the fingerprint is %s\n", t.Fingerprint)
 	return nil
 }
 
@@ -197,15 +187,11 @@ func (a *app) clusterJoin() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			old, err := present(cfg)
-			if err != nil {
-				return err
-			}
 			var b *pki.Bundle
 			if from.byToken {
-				b, err = joinByToken(cmd.Context(), cfg, string(from.text), old)
+				b, err = joining.JoinNode(cmd.Context(), machine.Machine{}, cfg, string(from.text))
 			} else {
-				b, err = joinByFile(cfg, args[0], from.text, old)
+				b, err = joinByFile(cfg, args[0], from.text)
 			}
 			if err != nil {
 				return err
@@ -262,68 +248,7 @@ func (a *app) joinFrom(arg string) (joinSource, error) {
 	return joinSource{byToken: byToken, text: text}, nil
 }
 
-// present is the cluster of a certificate of this node that is there and has
-// run out, or was made while a clock was ahead; nil where there is none. One that is good is an error, as is another cluster's.
-func present(cfg *config.Config) (*pki.Cluster, error) {
-	dir := identity.Dir(cfg.Node.DataDir)
-	there, err := pki.LoadCluster(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("look for an existing certificate: %w", err)
-	}
-	cert, err := pki.ReadNode(dir)
-	if now := time.Now(); err == nil && cert.Node == cfg.Node.Name && (cert.Expired(now) || cert.Early(now)) {
-		return &there, nil
-	}
-	return nil, fmt.Errorf("this node already belongs to cluster %s (%s); give it another node.data_dir to join a new one", clean(there.Name), there.ID)
-}
-
-// keep writes a bundle, in the place of an old one of the same cluster.
-func keep(cfg *config.Config, b *pki.Bundle, old *pki.Cluster) error {
-	dir := identity.Dir(cfg.Node.DataDir)
-	if old == nil {
-		return b.WriteDir(dir)
-	}
-	if *old != b.Cluster {
-		return fmt.Errorf("this node already belongs to cluster %s (%s), not to %s (%s); give it another node.data_dir to join a new one", clean(old.Name), old.ID, clean(b.Cluster.Name), b.Cluster.ID)
-	}
-	return b.Replace(dir)
-}
-
-func joinByToken(ctx context.Context, cfg *config.Config, text string, old *pki.Cluster) (*pki.Bundle, error) {
-	t, err := joining.ParseToken(text)
-	if err != nil {
-		return nil, err
-	}
-	if old != nil && old.ID != t.ClusterID {
-		return nil, fmt.Errorf("this node already belongs to cluster %s (%s); give it another node.data_dir to join a new one", clean(old.Name), old.ID)
-	}
-	// Found out now, a folder that cannot be used costs no token.
-	if old == nil {
-		if err := pki.Vacant(identity.Dir(cfg.Node.DataDir)); err != nil {
-			return nil, fmt.Errorf("check the certificate directory: %w; move it away if no node needs it", err)
-		}
-	}
-	if err := os.MkdirAll(identity.Dir(cfg.Node.DataDir), 0o700); err != nil {
-		return nil, fmt.Errorf("make the folder for the certificate: %w", err)
-	}
-	all, _ := joining.Members(cfg)
-	j, err := joining.Join(ctx, t, joining.Machine{Node: cfg.Node.Name, Role: pki.Controller, Controllers: all})
-	if err != nil {
-		return nil, fmt.Errorf("join the cluster: %w", err)
-	}
-	// The mark comes first: a node without it could begin the cluster anew.
-	if j.Begun {
-		if err := identity.MarkBegun(cfg.Node.DataDir); err != nil {
-			return nil, err
-		}
-	}
-	return j.Bundle, keep(cfg, j.Bundle, old)
-}
-
-func joinByFile(cfg *config.Config, path string, file []byte, old *pki.Cluster) (*pki.Bundle, error) {
+func joinByFile(cfg *config.Config, path string, file []byte) (*pki.Bundle, error) {
 	b, err := pki.ReadTar(bytes.NewReader(file))
 	if err != nil {
 		return nil, fmt.Errorf("%w; %s is not a file that bellwether cluster issue wrote", err, path)
@@ -331,7 +256,7 @@ func joinByFile(cfg *config.Config, path string, file []byte, old *pki.Cluster) 
 	if b.Node != cfg.Node.Name {
 		return nil, fmt.Errorf("%s is for node %s, but %s is for node %s; run this on %s", path, b.Node, cfg.File, cfg.Node.Name, b.Node)
 	}
-	return b, keep(cfg, b, old)
+	return b, joining.Install(cfg, b)
 }
 
 func (a *app) clusterRenew() *cobra.Command {
@@ -347,9 +272,13 @@ func (a *app) clusterRenew() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			members, err := identity.Members(cfg)
+			if err != nil {
+				return err
+			}
 			r := &joining.Renewer{
 				Dir: identity.Dir(cfg.Node.DataDir), CADir: caDir(cfg), Node: cfg.Node.Name, Addresses: []netip.Addr{cfg.Cluster.Address.Addr()},
-				Domain: cfg.SIP.Domain,
+				Domain: cfg.SIP.Domain, Members: func() state.Membership { return members },
 			}
 			// Where the CA is, also a certificate that is no longer good will do.
 			if !joining.Founder(r.CADir) {
@@ -362,7 +291,6 @@ func (a *app) clusterRenew() *cobra.Command {
 					return err
 				}
 				defer m.Close()
-				_, r.Others = joining.Members(cfg)
 				r.Dial = m.Dial
 			}
 			cert, err := r.Renew(cmd.Context())

@@ -19,6 +19,7 @@ import (
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/controller/machine"
 	screens "bellwether/tui/app"
 	"bellwether/tui/wizard"
 )
@@ -109,7 +110,7 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 		if token == "" {
 			_, err = found(cfg, cfg.SIP.Domain[:min(len(cfg.SIP.Domain), 64)])
 		} else {
-			_, err = joinByToken(ctx, cfg, token, nil)
+			_, err = joining.JoinNode(ctx, machine.Machine{}, cfg, token)
 		}
 		return err
 	}}.Apply()
@@ -200,11 +201,13 @@ func (a *app) printInstalled(cfg *config.Config, r installed) error {
 	var text strings.Builder
 	if ca, err := pki.LoadCA(caDir(cfg)); err == nil {
 		r.Fingerprint = joining.Short(ca.Fingerprint())
-		_, others := joining.Members(cfg)
-		for _, m := range others {
-			if r.Tokens[m.Name], _, err = joining.Invite(cfg, joining.Book{Dir: caDir(cfg)}, ca, m.Name, "", tokenGood); err != nil {
+		members := cfg.InitialMembership()
+		for _, m := range joining.Others(members, cfg.Node.Name) {
+			t, err := joining.Invite(cfg, members, joining.Invitation{Node: m.Name})
+			if err != nil {
 				return err
 			}
+			r.Tokens[m.Name] = t.Text
 			fmt.Fprintf(&text, "\nOn %s, within 30 minutes, run 'sudo bellwether' and join with this token\n%s\nand the fingerprint %s\n", m.Name, r.Tokens[m.Name], r.Fingerprint)
 		}
 	}

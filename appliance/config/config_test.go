@@ -185,7 +185,7 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"a controller named twice", edit("{name: n3,", "{name: n1,"), "f:8: controller n1 is named twice, first on line 5; write each controller once"},
 		{"a controller address given twice", edit("10.0.0.3:7400", "10.0.0.1:7400"), "f:8: address 10.0.0.1:7400 is given twice, first on line 5; write each node's own address"},
 		{"a controller without address", edit("{name: n3, address: \"10.0.0.3:7400\"}", "{name: n3}"), "f:8: cluster.controllers[2] needs a name and an address; write {name: n1, address: 10.0.0.1:7400}"},
-		{"this node is no controller", edit("node: {name: n2,", "node: {name: n7,"), "f:1: this node, n7, is not among cluster.controllers; add {name: n7, address: 10.0.0.2:7400} or fix node.name"},
+		{"this node is no controller", edit("node: {name: n2,", "node: {name: n7,"), "f:1: this node, n7, is not among cluster.controllers; add {name: n7, address: 10.0.0.2:7400}, fix node.name, or delete the list to join a running cluster"},
 		{"a service address that means all", edit("address: 10.0.0.2\n", "address: 0.0.0.0\n"), `f:11: sip.address "0.0.0.0" is the wildcard address, but phones need a specific one; write this node's own IP address, such as 10.0.0.1`},
 		{"a service address with port", edit("address: 10.0.0.2\n", "address: 10.0.0.2:5060\n"), `f:11: sip.address "10.0.0.2:5060" is not an IP address; write this node's own IP address, such as 10.0.0.1`},
 		{"a multicast service address", edit("address: 10.0.0.2\n", "address: 224.0.1.75\n"), `f:11: sip.address "224.0.1.75" is not a unicast address; write this node's own IP address, such as 10.0.0.1`},
@@ -220,7 +220,6 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 			"f:1: sip is missing; write sip: {domain: ims.example.org, address: 10.0.0.1}"},
 		{"keys that are missing", "node: {}\ncluster: {}\nsip: {}\n", "f:1: node.name is missing; write 1 to 32 lower-case letters, digits and hyphens, such as n1\n" +
 			"f:2: cluster.address is missing; write address and port, such as 10.0.0.1:7400\n" +
-			"f:2: cluster.controllers is missing; write a list of 1, 3 or 5, such as [{name: n1, address: 10.0.0.1:7400}]\n" +
 			"f:3: sip.domain is missing; write the home domain, such as ims.example.org\n" +
 			"f:3: sip.address is missing; write this node's own IP address, such as 10.0.0.1"},
 		{"a limit that is none", edit("per_source: 1", "per_source: -1"), `f:27: flood.per_source "-1" is not between 0 and 1000000; write a rate per second, or 0 for no limit`},

@@ -170,9 +170,6 @@ func (r *reader) cluster(n *yaml.Node, c *Config) {
 	if seen["address"] == nil {
 		r.problem(n.Line, "cluster.address is missing", writeEndpoint)
 	}
-	if seen["controllers"] == nil {
-		r.problem(n.Line, "cluster.controllers is missing", "write a list of 1, 3 or 5, such as [{name: n1, address: 10.0.0.1:7400}]")
-	}
 }
 
 func (r *reader) controllers(n *yaml.Node, c *Config) {
@@ -204,10 +201,14 @@ func (r *reader) controllers(n *yaml.Node, c *Config) {
 	}
 }
 
-// membership checks that this node is among the controllers, at its address.
+// membership checks that this node is among the controllers, at its address. Without a list
+// it is the only one.
 func (r *reader) membership(c *Config) {
-	if c.Node.Name == "" || !c.Cluster.Address.IsValid() || len(c.Cluster.Controllers) == 0 {
+	if c.Node.Name == "" || !c.Cluster.Address.IsValid() {
 		return
+	}
+	if len(c.Cluster.Controllers) == 0 {
+		c.Cluster.Controllers = []Controller{{Name: c.Node.Name, Address: c.Cluster.Address}}
 	}
 	for _, m := range c.Cluster.Controllers {
 		if m.Name != c.Node.Name {
@@ -219,7 +220,7 @@ func (r *reader) membership(c *Config) {
 		return
 	}
 	r.problem(r.lines["node.name"], fmt.Sprintf("this node, %s, is not among cluster.controllers", c.Node.Name),
-		fmt.Sprintf("add {name: %s, address: %s} or fix node.name", c.Node.Name, c.Cluster.Address))
+		fmt.Sprintf("add {name: %s, address: %s}, fix node.name, or delete the list to join a running cluster", c.Node.Name, c.Cluster.Address))
 }
 
 func (r *reader) sip(n *yaml.Node, c *Config) {

@@ -55,7 +55,8 @@ func Add(member state.Member) Change {
 // Replace revokes a member's certificates, so that another machine can take its name and its
 // workers. The new certificate must be issued in a later second than now.
 func Replace(name string, now time.Time) Change {
-	return edit(name, func(m *state.Membership, _ *state.Member) error {
+	return edit(name, func(m *state.Membership, member *state.Member) error {
+		member.Replaced = true
 		revoke(m, name, now)
 		return exclusive(m, name)
 	})
@@ -64,7 +65,7 @@ func Replace(name string, now time.Time) Change {
 // SetAddress changes the cluster address of a member, for the machine that replaces it.
 func SetAddress(name, addr string) Change {
 	return edit(name, func(_ *state.Membership, member *state.Member) error {
-		member.Addr = addr
+		member.Addr, member.Replaced = addr, false
 		return nil
 	})
 }
@@ -142,7 +143,7 @@ func revoke(m *state.Membership, name string, now time.Time) {
 			return cmp.Compare(m.Revoked[a], m.Revoked[b])
 		}))
 	}
-	m.Revoked[name] = max(m.Revoked[name], now.Unix())
+	m.Revoked[name] = max(m.Revoked[name]+1, now.Unix()) // a certificate may be dated a second after the last revocation
 }
 
 func refuse(code state.Code, format string, args ...any) error {

@@ -8,6 +8,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+
+	"bellwether/controller/machine"
 )
 
 // ErrFingerprint means that the other side does not belong to the CA that was
@@ -18,11 +20,11 @@ var ErrFingerprint = errors.New("the peer presents a different certificate autho
 // has no certificate. The other side must have one of the cluster, signed by
 // the CA whose certificate has the fingerprint (SHA-256), and shows that too.
 // Without a deadline in ctx it takes at most 3 s.
-func Stranger(ctx context.Context, addr, clusterID string, fingerprint [sha256.Size]byte, alpn string) (net.Conn, error) {
+func Stranger(ctx context.Context, host machine.Machine, addr, clusterID string, fingerprint [sha256.Size]byte, alpn string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	dialer := net.Dialer{KeepAliveConfig: keepAlive}
-	raw, err := dialer.DialContext(ctx, "tcp", addr)
+	raw, err := host.Dial(ctx, dialer, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/packaging/soak"
@@ -34,7 +35,7 @@ func TestAStrangerSpeaksOpenProtocolsOnly(t *testing.T) {
 	sum := sha256.Sum256(ca.DER())
 	addr := m.Addr().String()
 
-	c, err := mesh.Stranger(context5(t), addr, "c1", sum, "open/1")
+	c, err := mesh.Stranger(context5(t), machine.Machine{}, addr, "c1", sum, "open/1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +59,7 @@ func TestAStrangerSpeaksOpenProtocolsOnly(t *testing.T) {
 			t.Errorf("a stranger speaks a closed protocol: %v", c.RemoteAddr())
 		}
 	}()
-	if _, err := mesh.Stranger(context5(t), addr, "c1", sum, "closed/1"); err == nil {
+	if _, err := mesh.Stranger(context5(t), machine.Machine{}, addr, "c1", sum, "closed/1"); err == nil {
 		t.Error("a stranger gets a closed protocol")
 	}
 	// Offering an open protocol beside does not open the closed one.
@@ -85,7 +86,7 @@ func TestAStrangerKnowsTheAuthorityByItsFingerprint(t *testing.T) {
 	ca, other := meshtest.NewCA(t, "c1"), meshtest.NewCA(t, "c1")
 	addr := func(m *mesh.Mesh) string { m.HandleOpen("open/1"); return m.Addr().String() }
 	sum := sha256.Sum256(ca.DER())
-	if _, err := mesh.Stranger(context5(t), addr(gateway(t, other)), "c1", sum, "open/1"); !errors.Is(err, mesh.ErrFingerprint) {
+	if _, err := mesh.Stranger(context5(t), machine.Machine{}, addr(gateway(t, other)), "c1", sum, "open/1"); !errors.Is(err, mesh.ErrFingerprint) {
 		t.Errorf("another authority: %v", err)
 	}
 	// Who shows the right authority must also be certified by it.
@@ -96,10 +97,10 @@ func TestAStrangerKnowsTheAuthorityByItsFingerprint(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer liar.Close()
-	if _, err := mesh.Stranger(context5(t), addr(liar), "c1", sum, "open/1"); !errors.Is(err, mesh.ErrRefused) {
+	if _, err := mesh.Stranger(context5(t), machine.Machine{}, addr(liar), "c1", sum, "open/1"); !errors.Is(err, mesh.ErrRefused) {
 		t.Errorf("a node that only shows the authority: %v", err)
 	}
-	if _, err := mesh.Stranger(context5(t), addr(gateway(t, ca)), "c2", sum, "open/1"); err == nil || !strings.Contains(err.Error(), "belongs to cluster c1, this is cluster c2") {
+	if _, err := mesh.Stranger(context5(t), machine.Machine{}, addr(gateway(t, ca)), "c2", sum, "open/1"); err == nil || !strings.Contains(err.Error(), "belongs to cluster c1, this is cluster c2") {
 		t.Errorf("another cluster of the authority: %v", err)
 	}
 }

@@ -39,6 +39,8 @@ type NodeSpec struct {
 	Service netip.Addr // for SIP, in place of Address: one that may move to another node; may be left out
 	Within  []string   // a command that runs the node elsewhere, such as ip netns exec NAME; may be left out
 	Setup   []string   // further lines of the configuration file; may be left out
+	Role    string     // of a node that is added: controller or worker; may be left out
+	Binary  string     // in place of Spec.Binary; may be left out
 }
 
 // Spec is a cluster. Isolation, Detached, SIP and Flood may be left out.
@@ -46,7 +48,7 @@ type Spec struct {
 	Dir       string // created if it is not there; nothing in it is replaced
 	Binary    string // the bellwether program
 	Domain    string
-	Nodes     []NodeSpec // all are controllers: 1, 3 or 5
+	Nodes     []NodeSpec // 1, 3 or 5 at first; Add and Forget change the list
 	PortP     uint16     // SIP entries, the same on every node
 	PortI     uint16
 	PortS     uint16
@@ -246,12 +248,8 @@ func (c *Cluster) ready(ctx context.Context, n *Node) error {
 	case len(up) < want:
 		return fmt.Errorf("%d of %d workers are connected", len(up), want)
 	}
-	// A controller that starts after the first election votes only when it has caught up.
-	// Until then the loss of another one can cost the majority.
-	for _, o := range st.Nodes {
-		if o.Controller && o.Connected && !o.Votes {
-			return fmt.Errorf("controller %s has no vote yet", o.Name)
-		}
+	if err := n.votesSettled(st.Nodes); err != nil {
+		return err
 	}
 	// A node that was away for a second or more gets its address back when its
 	// groups are home, after a minute; until then another one answers there.

@@ -2,6 +2,7 @@ package localcluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -68,7 +69,10 @@ func (n *Node) config() string {
 		}
 		return s
 	}
-	fmt.Fprintf(&b, "cluster:\n  address: %s\n  controllers:\n", at(n.Address, n.spec.PortNode))
+	fmt.Fprintf(&b, "cluster:\n  address: %s\n", at(n.Address, n.spec.PortNode))
+	if len(n.spec.Nodes) > 0 {
+		b.WriteString("  controllers:\n")
+	}
 	for _, m := range n.spec.Nodes {
 		fmt.Fprintf(&b, "    - {name: %s, address: %s}\n", m.Name, at(m.Address, n.spec.PortNode))
 	}
@@ -110,7 +114,7 @@ func (n *Node) Start() error {
 		return fmt.Errorf("start node %s: %w", n.Name, err)
 	}
 	defer log.Close()
-	args := append(slices.Clone(n.Within), n.spec.Binary, "node", "-c", n.ConfigFile())
+	args := append(slices.Clone(n.Within), n.binary(), "node", "-c", n.ConfigFile())
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
 	// A session of its own, so that an interrupt at the terminal ends the demo in
@@ -139,6 +143,8 @@ func (n *Node) Start() error {
 	n.cmd, n.done = cmd, done
 	return nil
 }
+
+func (n *Node) binary() string { return cmp.Or(n.Binary, n.spec.Binary) }
 
 // Done is closed when the node's process, once started, has ended.
 func (n *Node) Done() <-chan struct{} { return n.done }

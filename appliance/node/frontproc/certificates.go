@@ -26,10 +26,9 @@ const lookForCA = time.Second
 // certificates prepares what renews this node's certificate.
 func (p *Process) certificates(dir string, m *mesh.Mesh) {
 	caDir := identity.CADir(p.cfg.Node.DataDir)
-	_, others := joining.Members(p.cfg)
 	p.renewer = &joining.Renewer{
 		Dir: dir, CADir: caDir, Node: p.cfg.Node.Name, Addresses: []netip.Addr{p.cfg.Cluster.Address.Addr()},
-		Domain: p.cfg.SIP.Domain, Others: others, Dial: m.Dial, Log: p.log,
+		Domain: p.cfg.SIP.Domain, Members: p.ctl.Membership().Get, Dial: m.Dial, Log: p.log,
 	}
 }
 
@@ -44,10 +43,8 @@ func (p *Process) serveJoins(ctx context.Context, m *mesh.Mesh) {
 		case <-look:
 		}
 	}
-	known, _ := joining.Members(p.cfg)
 	s := &joining.Server{
-		Book: joining.Book{Dir: caDir}, Node: p.cfg.Node.Name, Known: known, Domain: p.cfg.SIP.Domain, Log: p.log,
-		Begun: func() bool { return p.ctl.State().ClusterID() != "" },
+		Book: joining.Book{Dir: caDir}, Node: p.cfg.Node.Name, Cluster: p.ctl, Dial: m.Dial, Domain: p.cfg.SIP.Domain, Log: p.log,
 	}
 	p.joins.Store(s)
 	s.Serve(ctx, m.HandleOpen(joining.Protocol))

@@ -63,8 +63,8 @@ func Load(dataDir, node string) (*Identity, error) {
 	if name != node {
 		return nil, fmt.Errorf("the certificate in %s is node %s's, not node %s's; write node.name: %s, or issue one for %s", dir, name, node, name, node)
 	}
-	if cert.Role != pki.Controller {
-		return nil, fmt.Errorf("the certificate in %s makes this node a %s, but cluster.controllers lists it as a controller; get one with 'bellwether cluster token %s --role controller' on the first node", dir, cert.Role, node)
+	if !pki.IsRole(cert.Role) {
+		return nil, fmt.Errorf("the certificate in %s has the unknown role %q; get one with 'bellwether cluster token %s' on a voter", dir, cert.Role, node)
 	}
 	if now := time.Now(); cert.Expired(now) {
 		return nil, fmt.Errorf("the certificate of node %s expired on %s; run 'bellwether cluster token %s' on the first node and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",

@@ -148,7 +148,7 @@ func TestWhatIsNoIdentity(t *testing.T) {
 			}
 			return err
 		}, "run 'bellwether cluster token n1' on the first node and here 'bellwether cluster join'"},
-		{"another role's", func(dir string) error { return asKing(ca, dir) }, "makes this node a king, but cluster.controllers lists it as a controller"},
+		{"another role's", func(dir string) error { return asKing(ca, dir) }, `has the unknown role "king"`},
 		{"a damaged certificate", func(dir string) error {
 			issue(t, ca, dir, "n1")
 			return os.WriteFile(filepath.Join(Dir(dir), pki.NodeFile), []byte("damaged"), 0o600)

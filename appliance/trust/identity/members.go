@@ -19,10 +19,19 @@ const MembersFile = "members.json"
 
 // Members returns the membership that a node last saved, or else cluster.controllers.
 func Members(cfg *config.Config) (state.Membership, error) {
-	path := filepath.Join(cfg.Node.DataDir, MembersFile)
+	m, err := SavedMembers(cfg.Node.DataDir)
+	if err == nil && m.Revision == 0 {
+		m = cfg.InitialMembership()
+	}
+	return m, err
+}
+
+// SavedMembers returns the membership that a node last saved, or else revision 0 without members.
+func SavedMembers(dataDir string) (state.Membership, error) {
+	path := filepath.Join(dataDir, MembersFile)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return cfg.InitialMembership(), nil
+		return state.Membership{}, nil
 	}
 	var m state.Membership
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/trust/pki"
 
 	"golang.org/x/sys/unix"
 )
@@ -48,6 +49,9 @@ type Entry struct {
 	Made    time.Time `json:"made"`
 	Expires time.Time `json:"expires"`
 	Used    time.Time `json:"used,omitzero"`
+	Key     string    `json:"key,omitempty"` // pki.KeyID of the key that the token certified
+	// Revocation is the node's entry in state.Membership.Revoked when the token was made.
+	Revocation int64 `json:"revocation,omitempty"`
 }
 
 // State says in one word whether a token can be used.
@@ -78,22 +82,25 @@ type Book struct{ Dir string }
 
 // issue writes down a new token for a node and returns its secret. One that
 // the node has and did not use is replaced.
-func (b Book) issue(node, role string, good time.Duration, now time.Time) (secret [secretSize]byte, err error) {
+func (b Book) issue(token Entry, good time.Duration, now time.Time) (secret [secretSize]byte, replaced bool, err error) {
 	if good <= 0 || good > Longest {
-		return secret, fmt.Errorf("issue token: it can be valid for at most %v", Longest)
+		return secret, false, fmt.Errorf("issue token: it can be valid for at most %v", Longest)
 	}
 	if _, err := rand.Read(secret[:]); err != nil {
-		return secret, fmt.Errorf("issue token: %w", err)
+		return secret, false, fmt.Errorf("issue token: %w", err)
 	}
 	hash := sha256.Sum256(secret[:])
 	err = b.change(now, func(all []Entry) ([]Entry, error) {
-		all = slices.DeleteFunc(all, func(e Entry) bool { return e.Node == node && e.State(now) == "open" })
-		return append(all, Entry{Node: node, Role: role, Hash: hex.EncodeToString(hash[:]), Made: now.UTC(), Expires: now.Add(good).UTC()}), nil
+		before := len(all)
+		all = slices.DeleteFunc(all, func(e Entry) bool { return e.Node == token.Node && e.State(now) == "open" })
+		replaced = len(all) < before
+		token.Hash, token.Made, token.Expires = hex.EncodeToString(hash[:]), now.UTC(), now.Add(good).UTC()
+		return append(all, token), nil
 	})
 	if err != nil {
-		return secret, fmt.Errorf("issue token: %w", err)
+		return secret, false, fmt.Errorf("issue token: %w", err)
 	}
-	return secret, nil
+	return secret, replaced, nil
 }
 
 // List returns the tokens, without their hashes.
@@ -104,7 +111,7 @@ func (b Book) List() ([]Entry, error) {
 	}
 	all = slices.DeleteFunc(all, forgotten(time.Now()))
 	for i := range all {
-		all[i].Hash = ""
+		all[i].Hash, all[i].Key = "", ""
 	}
 	return all, nil
 }
@@ -123,38 +130,55 @@ func (b Book) Revoke(node string, now time.Time) (n int, err error) {
 	return n, nil
 }
 
-// redeem uses a token: use is called with it found good, and unless it fails,
-// the token is used from then on, whatever becomes of the answer.
-func (b Book) redeem(secret []byte, node, role string, now time.Time, use func() error) error {
-	hash := sha256.Sum256(secret)
-	text := []byte(hex.EncodeToString(hash[:]))
+// check returns the token of a request, if that is valid.
+func (b Book) check(req request, now time.Time) (Entry, error) {
+	all, err := b.read()
+	if err != nil {
+		return Entry{}, err
+	}
+	e, err := use(all, req, now)
+	if err != nil {
+		return Entry{}, err
+	}
+	return *e, nil
+}
+
+// redeem binds a valid token to the key of a request.
+func (b Book) redeem(req request, now time.Time) error {
 	return b.change(now, func(all []Entry) ([]Entry, error) {
-		found := -1
-		for i := range all { // all of them, so that the time says nothing
-			if subtle.ConstantTimeCompare(text, []byte(all[i].Hash)) == 1 {
-				found = i
-			}
-		}
-		if found < 0 {
-			return nil, refusef(unknownToken, "the first node does not know this token: it was revoked, was replaced, expired over a day ago, or was issued elsewhere; make one there with 'bellwether cluster token %s'", node)
-		}
-		e := &all[found]
-		switch {
-		case e.Node != node:
-			return nil, refusef(otherNode, "this token is for node %s, not for node %s; make one on the first node with 'bellwether cluster token %s'", e.Node, node, node)
-		case e.Role != role:
-			return nil, refusef(otherRole, "this token is for a %s, not for a %s", e.Role, role)
-		case e.State(now) == "used":
-			return nil, refusef(usedToken, "this token was used at %s, and is valid only once; make a new one on the first node with 'bellwether cluster token %s'", e.Used.Format(time.DateTime)+" UTC", node)
-		case e.State(now) == "expired":
-			return nil, refusef(expiredToken, "this token expired at %s; make a new one on the first node with 'bellwether cluster token %s'", e.Expires.Format(time.DateTime)+" UTC", node)
-		}
-		if err := use(); err != nil {
-			return nil, err
-		}
-		e.Used = now.UTC()
-		return all, nil
+		_, err := use(all, req, now)
+		return all, err
 	})
+}
+
+// use marks the token of a request in all as used. Only the same key may use a token again.
+func use(all []Entry, req request, now time.Time) (*Entry, error) {
+	node, role := req.Node, req.Role
+	hash := sha256.Sum256(req.Secret)
+	text := []byte(hex.EncodeToString(hash[:]))
+	found := -1
+	for i := range all { // all of them, so that the time says nothing
+		if subtle.ConstantTimeCompare(text, []byte(all[i].Hash)) == 1 {
+			found = i
+		}
+	}
+	if found < 0 {
+		return nil, refusef(unknownToken, "the first node does not know this token: it was revoked, was replaced, expired over a day ago, or was issued elsewhere; make one there with 'bellwether cluster token %s'", node)
+	}
+	e := &all[found]
+	key, _ := pki.KeyID(req.CSR) // a bad request has no key
+	switch {
+	case e.Node != node:
+		return nil, refusef(otherNode, "this token is for node %s, not for node %s; make one on the first node with 'bellwether cluster token %s'", e.Node, node, node)
+	case e.Role != role:
+		return nil, refusef(otherRole, "this token is for a %s, not for a %s", e.Role, role)
+	case e.State(now) == "used" && (key == "" || key != e.Key):
+		return nil, refusef(usedToken, "this token was used at %s, and is valid only once; make a new one on the first node with 'bellwether cluster token %s'", e.Used.Format(time.DateTime)+" UTC", node)
+	case now.After(e.Expires):
+		return nil, refusef(expiredToken, "this token expired at %s; make a new one on the first node with 'bellwether cluster token %s'", e.Expires.Format(time.DateTime)+" UTC", node)
+	}
+	e.Used, e.Key = now.UTC(), key
+	return e, nil
 }
 
 // change reads, changes and writes the file with the lock held.

@@ -2,6 +2,7 @@ package joining
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -9,7 +10,9 @@ import (
 	"time"
 
 	"bellwether/appliance/trust/pki"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
+	"bellwether/controller/state"
 )
 
 // MaxOffset is how far the clock of a new machine may be from the founder's.
@@ -24,6 +27,9 @@ const (
 	// token can be made at once.
 	servedWithin = 5 * time.Second
 	servedAgain  = 200 * time.Millisecond
+	// busyWithin is how long a join waits for another change of the membership.
+	busyWithin = 15 * time.Second
+	busyAgain  = time.Second
 )
 
 // Machine is a machine that is about to join.
@@ -32,6 +38,9 @@ type Machine struct {
 	Role        string
 	Controllers []Member         // of its configuration
 	Now         func() time.Time // nil: time.Now
+	Applicant   *Applicant       // nil for a node of cluster.controllers
+	Request     *pki.Request     // nil: a new key
+	Host        machine.Machine
 }
 
 // Joined is what a machine has joined.
@@ -39,11 +48,13 @@ type Joined struct {
 	*pki.Bundle
 	Begun  bool          // the cluster has begun to work
 	Offset time.Duration // of this machine's clock from the founder's
+
+	Membership state.Membership // revision 0 without an Applicant
 }
 
 // Join asks the founder to take this machine in. The new key leaves the
 // machine never, the token's secret only when the other side has proved that
-// it is of the token's cluster. It takes at most ten seconds for each address.
+// it is of the token's cluster. It waits a while for another join to end.
 func Join(ctx context.Context, t Token, m Machine) (Joined, error) {
 	if m.Now == nil {
 		m.Now = time.Now
@@ -56,7 +67,7 @@ func Join(ctx context.Context, t Token, m Machine) (Joined, error) {
 	}
 	var last error
 	for _, addr := range t.Founders {
-		j, err := joinAt(ctx, addr.String(), t, m)
+		j, err := joinInTurn(ctx, addr.String(), t, m)
 		if err == nil {
 			return j, nil
 		}
@@ -70,19 +81,42 @@ func Join(ctx context.Context, t Token, m Machine) (Joined, error) {
 	return Joined{}, last
 }
 
+// joinInTurn repeats joinAt while another change of the membership is in progress.
+func joinInTurn(ctx context.Context, addr string, t Token, m Machine) (Joined, error) {
+	for began := time.Now(); ; {
+		j, err := joinAt(ctx, addr, t, m)
+		if refusal := new(Refusal); !errors.As(err, &refusal) || refusal.Code != busy || time.Since(began) >= busyWithin {
+			return j, err
+		}
+		select {
+		case <-ctx.Done():
+			return j, err
+		case <-time.After(busyAgain):
+		}
+	}
+}
+
 func joinAt(ctx context.Context, addr string, t Token, m Machine) (Joined, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
-	c, offset, err := meet(ctx, addr, t, m.Now)
+	c, offset, err := meet(ctx, addr, t, m)
 	if err != nil {
 		return Joined{}, err
 	}
 	defer c.Close()
-	csr, err := pki.NewRequest(m.Node)
-	if err != nil {
-		return Joined{}, err
+	csr := m.Request
+	if csr == nil {
+		if csr, err = pki.NewRequest(m.Node); err != nil {
+			return Joined{}, err
+		}
 	}
-	rep, err := ask(c, request{Ask: askJoin, Secret: t.secret[:], Node: m.Node, Role: m.Role, Controllers: m.Controllers, CSR: csr.DER})
+	req := request{Ask: askJoin, Secret: t.secret[:], Node: m.Node, Role: m.Role, Controllers: m.Controllers, CSR: csr.DER}
+	if m.Applicant != nil {
+		if req.Applicant, err = json.Marshal(m.Applicant); err != nil {
+			return Joined{}, err
+		}
+	}
+	rep, err := ask(c, req)
 	if err != nil {
 		return Joined{}, lost(addr, err)
 	}
@@ -93,7 +127,13 @@ func joinAt(ctx context.Context, addr string, t Token, m Machine) (Joined, error
 	if sum, err := b.Fingerprint(); err != nil || sum != t.Fingerprint {
 		return Joined{}, errors.New("the first node's answer names another certificate authority than the token")
 	}
-	return Joined{Bundle: b, Begun: rep.Begun, Offset: offset}, nil
+	j := Joined{Bundle: b, Begun: rep.Begun, Offset: offset}
+	if m.Applicant != nil {
+		if err := json.Unmarshal(rep.Membership, &j.Membership); err != nil {
+			return Joined{}, fmt.Errorf("read the list of nodes: %w", err)
+		}
+	}
+	return j, nil
 }
 
 func ask(c net.Conn, req request) (reply, error) {
@@ -164,20 +204,20 @@ func lost(addr string, err error) error {
 }
 
 // meet finds the founder at an address, and compares the clocks. The connection ends with ctx.
-func meet(ctx context.Context, addr string, t Token, now func() time.Time) (net.Conn, time.Duration, error) {
-	c, err := mesh.Stranger(ctx, addr, t.ClusterID, t.Fingerprint, Protocol)
+func meet(ctx context.Context, addr string, t Token, m Machine) (net.Conn, time.Duration, error) {
+	c, err := mesh.Stranger(ctx, m.Host, addr, t.ClusterID, t.Fingerprint, Protocol)
 	for began := time.Now(); errors.Is(err, mesh.ErrNotServed) && time.Since(began) < servedWithin; {
 		select {
 		case <-ctx.Done():
 		case <-time.After(servedAgain):
 		}
-		c, err = mesh.Stranger(ctx, addr, t.ClusterID, t.Fingerprint, Protocol)
+		c, err = mesh.Stranger(ctx, m.Host, addr, t.ClusterID, t.Fingerprint, Protocol)
 	}
 	if err != nil {
 		return nil, 0, unreachable(addr, err)
 	}
 	context.AfterFunc(ctx, func() { _ = c.Close() })
-	offset, sure, err := clockOffset(c, now)
+	offset, sure, err := clockOffset(c, m.Now)
 	if err != nil {
 		return nil, 0, lost(addr, err)
 	}
@@ -192,6 +232,6 @@ func meet(ctx context.Context, addr string, t Token, now func() time.Time) (net.
 func Probe(ctx context.Context, t Token, now func() time.Time) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
-	_, offset, err := meet(ctx, t.Founders[0].String(), t, now)
+	_, offset, err := meet(ctx, t.Founders[0].String(), t, Machine{Now: now})
 	return offset, err
 }

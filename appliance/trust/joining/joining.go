@@ -31,14 +31,14 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/appliance/config"
+	"bellwether/controller/state"
 )
 
 // Protocol is the name of the protocol on the mesh (ALPN).
 const Protocol = "bw-join/1"
 
-// maxMessage bounds a message, in bytes.
-const maxMessage = 16 << 10
+// maxMessage bounds a message, in bytes. The largest membership takes about 30 KiB.
+const maxMessage = 48 << 10
 
 // What a message asks for.
 const (
@@ -53,16 +53,14 @@ type Member struct {
 	Addr string `cbor:"a"` // host:port
 }
 
-// Members are the controllers of a configuration, and those that are not this node.
-func Members(cfg *config.Config) (all, others []Member) {
-	for _, c := range cfg.Cluster.Controllers {
-		m := Member{Name: c.Name, Addr: c.Address.String()}
-		all = append(all, m)
-		if c.Name != cfg.Node.Name {
-			others = append(others, m)
+// Others lists the members of m but self.
+func Others(m state.Membership, self string) (others []Member) {
+	for _, o := range m.Members {
+		if o.Name != self {
+			others = append(others, Member{Name: o.Name, Addr: o.Addr})
 		}
 	}
-	return all, others
+	return others
 }
 
 // Lists says a list of controllers in one line.
@@ -81,6 +79,9 @@ type request struct {
 	Role        string   `cbor:"role,omitempty"`
 	Controllers []Member `cbor:"controllers,omitempty"`
 	CSR         []byte   `cbor:"csr,omitempty"`
+	// Applicant is JSON. Release 87528a0 rejects unknown fields, so a token with a list of
+	// controllers is used without it.
+	Applicant []byte `cbor:"applicant,omitempty"`
 }
 
 type reply struct {
@@ -89,6 +90,8 @@ type reply struct {
 	Cert    []byte   `cbor:"cert,omitempty"` // PEM
 	Begun   bool     `cbor:"begun,omitempty"`
 	Refused *Refusal `cbor:"refused,omitempty"`
+
+	Membership []byte `cbor:"membership,omitempty"` // JSON, only for an Applicant
 }
 
 // Refusal is a decision, with what to do about it.

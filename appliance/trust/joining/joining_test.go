@@ -28,11 +28,12 @@ var list = []Member{{"n1", "127.0.0.1:7400"}, {"n2", "127.0.0.2:7400"}, {"n3", "
 
 // founder is a node that holds the CA and answers.
 type founder struct {
-	ca     *pki.CA
-	book   Book
-	server *Server
-	mesh   *mesh.Mesh
-	addr   netip.AddrPort
+	ca      *pki.CA
+	book    Book
+	server  *Server
+	cluster *cluster
+	mesh    *mesh.Mesh
+	addr    netip.AddrPort
 }
 
 func found(t testing.TB) *founder {
@@ -45,10 +46,10 @@ func found(t testing.TB) *founder {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &founder{ca: ca, book: Book{Dir: identity.CADir(data)}}
+	f := &founder{ca: ca, cluster: newCluster(t), book: Book{Dir: identity.CADir(data)}}
 	f.mesh = f.node(t, data, "n1")
 	f.addr = f.mesh.Addr().(*net.TCPAddr).AddrPort()
-	f.server = &Server{Book: f.book, Node: "n1", Known: list, Domain: "example.test", Begun: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
+	f.server = &Server{Book: f.book, Node: "n1", Cluster: f.cluster, Dial: f.cluster.dial, Domain: "example.test", Log: slog.New(slog.DiscardHandler)}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	l := f.mesh.HandleOpen(Protocol)
@@ -82,7 +83,11 @@ func (f *founder) node(t testing.TB, data, name string) *mesh.Mesh {
 // token makes a token for n2 and reads it back.
 func (f *founder) token(t testing.TB, good time.Duration, now time.Time) Token {
 	t.Helper()
-	text, _, err := Issue(f.book, f.ca, []netip.AddrPort{f.addr}, "n2", pki.Controller, good, now)
+	secret, _, err := f.book.issue(Entry{Node: "n2", Role: pki.Controller}, good, now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := Token{ClusterID: f.ca.ID, Node: "n2", Role: pki.Controller, Founders: []netip.AddrPort{f.addr}, Fingerprint: f.ca.Fingerprint(), secret: secret}.Text()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,12 +98,12 @@ func (f *founder) token(t testing.TB, good time.Duration, now time.Time) Token {
 	return token
 }
 
-func machine() Machine { return Machine{Node: "n2", Role: pki.Controller, Controllers: list} }
+func listed() Machine { return Machine{Node: "n2", Role: pki.Controller, Controllers: list} }
 
 func TestAMachineJoinsOnce(t *testing.T) {
 	f := found(t)
 	token := f.token(t, time.Minute, time.Now())
-	j, err := Join(t.Context(), token, machine())
+	j, err := Join(t.Context(), token, listed())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +117,7 @@ func TestAMachineJoinsOnce(t *testing.T) {
 	if c, err := pki.ReadNode(dir); err != nil || c.Node != "n2" || c.Role != pki.Controller {
 		t.Errorf("certificate %+v, %v", c, err)
 	}
-	_, err = Join(t.Context(), token, machine())
+	_, err = Join(t.Context(), token, listed())
 	refused(t, err, usedToken, "was used at", "cluster token n2")
 	if got := f.server.Results(); got["joined"] != 1 || got[usedToken] != 1 {
 		t.Errorf("counted %v", got)
@@ -132,7 +137,7 @@ func TestAMachineWaitsForANewFounder(t *testing.T) {
 		defer close(served)
 		f.server.Serve(ctx, next.HandleOpen(Protocol))
 	})
-	if _, err := Join(t.Context(), token, machine()); err != nil {
+	if _, err := Join(t.Context(), token, listed()); err != nil {
 		t.Error(err)
 	}
 	cancel()
@@ -193,7 +198,7 @@ func TestJoiningIsRefused(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := found(t)
-			token, m := f.token(t, time.Minute, now), machine()
+			token, m := f.token(t, time.Minute, now), listed()
 			good := token
 			tt.change(f, &token, &m)
 			_, err := Join(t.Context(), token, m)
@@ -202,7 +207,7 @@ func TestJoiningIsRefused(t *testing.T) {
 				return
 			}
 			// A refusal uses no token up.
-			if _, err := Join(t.Context(), good, machine()); err != nil {
+			if _, err := Join(t.Context(), good, listed()); err != nil {
 				t.Errorf("afterwards the right machine is refused: %v", err)
 			}
 		})
@@ -213,13 +218,13 @@ func TestAFounderThatIsNotThere(t *testing.T) {
 	f := found(t)
 	token := f.token(t, time.Minute, time.Now())
 	_ = f.mesh.Close()
-	if _, err := Join(t.Context(), token, machine()); err == nil || !strings.Contains(err.Error(), "nothing answers at the first node's address "+f.addr.String()+"; start 'bellwether node' there first") {
+	if _, err := Join(t.Context(), token, listed()); err == nil || !strings.Contains(err.Error(), "nothing answers at the first node's address "+f.addr.String()+"; start 'bellwether node' there first") {
 		t.Errorf("error %v", err)
 	}
 	// A node without the CA is no founder.
 	plain := f.node(t, t.TempDir(), "n3")
 	token.Founders = []netip.AddrPort{plain.Addr().(*net.TCPAddr).AddrPort()}
-	if _, err := Join(t.Context(), token, machine()); err == nil || !strings.Contains(err.Error(), "only a node with the cluster's certificate authority") {
+	if _, err := Join(t.Context(), token, listed()); err == nil || !strings.Contains(err.Error(), "only a node with the cluster's certificate authority") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -230,15 +235,15 @@ func TestGuessingIsSlow(t *testing.T) {
 	good := token
 	for i := range maxFailures {
 		token.secret[1] = byte(i) ^ good.secret[1] ^ 0x80
-		_, err := Join(t.Context(), token, machine())
+		_, err := Join(t.Context(), token, listed())
 		refused(t, err, unknownToken)
 	}
-	_, err := Join(t.Context(), good, machine())
+	_, err := Join(t.Context(), good, listed())
 	refused(t, err, "too_many", "wait for a minute")
 	f.server.mu.Lock()
 	f.server.failures = failures{}
 	f.server.mu.Unlock()
-	if _, err := Join(t.Context(), good, machine()); err != nil {
+	if _, err := Join(t.Context(), good, listed()); err != nil {
 		t.Error(err)
 	}
 }
@@ -332,8 +337,8 @@ func FuzzServer(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	s := &Server{Book: Book{Dir: data}, Node: "n1", Known: list, Domain: "example.test", Begun: func() bool { return false }, Log: slog.New(slog.DiscardHandler)}
-	if _, err := s.Book.issue("n2", "controller", time.Hour, time.Now()); err != nil {
+	s := &Server{Book: Book{Dir: data}, Node: "n1", Cluster: newCluster(f), Domain: "example.test", Log: slog.New(slog.DiscardHandler)}
+	if _, _, err := s.Book.issue(Entry{Node: "n2", Role: pki.Controller}, time.Hour, time.Now()); err != nil {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -341,7 +346,7 @@ func FuzzServer(f *testing.F) {
 		if err := receive(strings.NewReader(string(in)), &req); err != nil {
 			return
 		}
-		rep, err := s.answer(req, "", netip.MustParseAddr("192.0.2.9"), time.Now())
+		rep, err := s.answer(t.Context(), req, "", netip.MustParseAddr("192.0.2.9"), time.Now())
 		if rep.Cert != nil || err == nil && req.Ask != askClock {
 			t.Errorf("%+v is answered with %+v", req, rep)
 		}
@@ -353,7 +358,7 @@ func FuzzServer(f *testing.F) {
 func TestATokenIsGoodForOneOfManyAtOnce(t *testing.T) {
 	b := Book{Dir: t.TempDir()}
 	now := time.Now()
-	secret, err := b.issue("n2", pki.Controller, time.Hour, now)
+	secret, _, err := b.issue(Entry{Node: "n2", Role: pki.Controller}, time.Hour, now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -362,13 +367,13 @@ func TestATokenIsGoodForOneOfManyAtOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range many {
 		wg.Go(func() {
-			_ = b.redeem(secret[:], "n2", pki.Controller, now, func() error {
+			csr, err := pki.NewRequest("n2")
+			if err == nil && b.redeem(request{Secret: secret[:], Node: "n2", Role: pki.Controller, CSR: csr.DER}, now) == nil {
 				used.Add(1)
-				return nil
-			})
+			}
 		})
 		wg.Go(func() {
-			if _, err := b.issue(fmt.Sprint("m", i), pki.Controller, time.Hour, now); err != nil {
+			if _, _, err := b.issue(Entry{Node: fmt.Sprint("m", i), Role: pki.Controller}, time.Hour, now); err != nil {
 				t.Error(err)
 			}
 		})

@@ -16,6 +16,7 @@ import (
 
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/mesh"
+	"bellwether/controller/state"
 )
 
 const (
@@ -35,9 +36,9 @@ type Renewer struct {
 	Dir       string // the node's pki folder
 	CADir     string // where the CA is, on the founder
 	Node      string
-	Domain    string       // sip.domain, for a certificate that is signed here
-	Addresses []netip.Addr // informative
-	Others    []Member     // the controllers that may be the founder
+	Domain    string                  // sip.domain, for a certificate that is signed here
+	Addresses []netip.Addr            // informative
+	Members   func() state.Membership // nil: a single node
 	Dial      func(ctx context.Context, addr, node, alpn string) (net.Conn, error)
 	Log       *slog.Logger
 
@@ -72,10 +73,15 @@ func (r *Renewer) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var members state.Membership
+	if r.Members != nil {
+		members = r.Members()
+	}
 	ca, err := pki.LoadCA(r.CADir)
 	if err == nil {
-		ca.Domain = r.Domain
-		cert, err := ca.Certify(csr.DER, r.Node, pki.Controller, r.Addresses)
+		own, _ := members.Member(r.Node)
+		ca.Domain, ca.Revoked = r.Domain, members.Revoked
+		cert, err := ca.Certify(csr.DER, r.Node, roleOf(own), r.Addresses)
 		if err != nil {
 			return err
 		}
@@ -87,7 +93,7 @@ func (r *Renewer) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, renewDeadline)
 	defer cancel()
 	var why []string
-	for _, m := range r.Others {
+	for _, m := range Others(members, r.Node) {
 		rep, err := r.ask(ctx, m, csr.DER)
 		if err == nil {
 			return replace(csr, rep.CA, rep.Cert, r.Dir)

@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 )
 
@@ -27,7 +28,7 @@ func renewer(t *testing.T, f *founder) *Renewer {
 	m := f.node(t, data, "n2")
 	return &Renewer{
 		Dir: identity.Dir(data), CADir: identity.CADir(data), Node: "n2",
-		Others: []Member{{"n1", f.addr.String()}}, Dial: m.Dial, Log: slog.New(slog.DiscardHandler),
+		Members: f.members, Dial: m.Dial, Log: slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -74,7 +75,7 @@ func TestOnlyNodesOfTheClusterRenew(t *testing.T) {
 		t.Fatal(err)
 	}
 	block, _ := pem.Decode(f.ca.CertPEM())
-	stranger, err := mesh.Stranger(t.Context(), f.addr.String(), "c1", sha256.Sum256(block.Bytes), Protocol)
+	stranger, err := mesh.Stranger(t.Context(), machine.Machine{}, f.addr.String(), "c1", sha256.Sum256(block.Bytes), Protocol)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +91,7 @@ func TestOnlyNodesOfTheClusterRenew(t *testing.T) {
 	}
 	defer c.Close()
 	_, err = ask(c, request{Ask: askRenew, CSR: csr.DER})
-	refused(t, err, "not_listed", "n9 is not among cluster.controllers")
+	refused(t, err, "not_listed", "n9 is not a member")
 }
 
 // With certificates that live for seconds, a node renews before each runs out.
@@ -129,7 +130,7 @@ func TestSilentStrangersDoNotKeepOthersOut(t *testing.T) {
 	token := f.token(t, time.Minute, time.Now())
 	var held []net.Conn
 	for len(held) < 3*maxOfSource {
-		c, err := mesh.Stranger(t.Context(), f.addr.String(), "c1", token.Fingerprint, Protocol)
+		c, err := mesh.Stranger(t.Context(), machine.Machine{}, f.addr.String(), "c1", token.Fingerprint, Protocol)
 		if err != nil {
 			t.Fatal(err)
 		}

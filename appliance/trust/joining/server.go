@@ -25,14 +25,14 @@ const (
 	serveTime    = 10 * time.Second
 )
 
-// Server answers on the founder.
+// Server answers on a node that has the CA key.
 type Server struct {
-	Book   Book     // in the CA's directory
-	Node   string   // the founder
-	Known  []Member // cluster.controllers of the founder
-	Domain string   // sip.domain, for the certificates
-	Begun  func() bool
-	Log    *slog.Logger
+	Book    Book // in the CA's directory
+	Node    string
+	Domain  string // sip.domain, for the certificates
+	Cluster Cluster
+	Dial    func(ctx context.Context, addr, node, alpn string) (net.Conn, error)
+	Log     *slog.Logger
 
 	mu        sync.Mutex // nothing slow is done with it held
 	failures  failures
@@ -71,7 +71,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 			defer s.leave(remote.Addr(), known)
 			defer c.Close()
 			defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-			s.serve(c, remote.Addr())
+			s.serve(ctx, c, remote.Addr())
 		})
 	}
 }
@@ -110,7 +110,7 @@ func (s *Server) leave(source netip.Addr, known bool) {
 	}
 }
 
-func (s *Server) serve(c net.Conn, remote netip.Addr) {
+func (s *Server) serve(ctx context.Context, c net.Conn, remote netip.Addr) {
 	if err := c.SetDeadline(time.Now().Add(serveTime)); err != nil {
 		return
 	}
@@ -119,7 +119,7 @@ func (s *Server) serve(c net.Conn, remote netip.Addr) {
 		if err := receive(c, &req); err != nil {
 			return
 		}
-		rep, err := s.answer(req, mesh.PeerNode(c), remote, time.Now())
+		rep, err := s.answer(ctx, req, mesh.PeerNode(c), remote, time.Now())
 		var refusal *Refusal
 		switch {
 		case errors.As(err, &refusal):
@@ -145,43 +145,26 @@ func clip(s string) string {
 	return s
 }
 
-func (s *Server) answer(req request, peer string, source netip.Addr, now time.Time) (reply, error) {
+func (s *Server) answer(ctx context.Context, req request, peer string, source netip.Addr, now time.Time) (reply, error) {
 	switch req.Ask {
 	case askClock:
 		return reply{Time: now.UnixNano()}, nil
 	case askJoin:
-		return s.join(req, source, now)
+		return s.join(ctx, req, source, now)
 	case askRenew:
-		return s.renew(req, peer, now)
+		return s.renew(ctx, req, peer)
 	}
 	return reply{}, refusef("no_such_request", "the first node does not support this request; check that both machines run the same release")
 }
 
-func (s *Server) join(req request, source netip.Addr, now time.Time) (reply, error) {
+func (s *Server) join(ctx context.Context, req request, source netip.Addr, now time.Time) (reply, error) {
 	s.mu.Lock()
 	allowed := s.failures.allowed(source, now)
 	s.mu.Unlock()
 	if !allowed {
 		return reply{}, refusef("too_many", "the first node refused too many tokens from this address; wait for a minute")
 	}
-	var rep reply
-	err := s.Book.redeem(req.Secret, req.Node, req.Role, now, func() error {
-		i := slices.IndexFunc(s.Known, func(m Member) bool { return m.Name == req.Node })
-		if !same(s.Known, req.Controllers) || i < 0 {
-			return differ(s.Node, s.Known, req.Node, req.Controllers)
-		}
-		ca, err := pki.LoadCA(s.Book.Dir)
-		if err != nil {
-			return err
-		}
-		ca.Domain = s.Domain
-		cert, err := ca.Certify(req.CSR, req.Node, req.Role, addressOf(s.Known[i]))
-		if err != nil {
-			return refusef("bad_request", "%v", err)
-		}
-		rep = reply{CA: ca.CertPEM(), Cert: cert, Begun: s.Begun()}
-		return nil
-	})
+	token, err := s.Book.check(req, now)
 	if err != nil {
 		if refusal := new(Refusal); errors.As(err, &refusal) {
 			s.mu.Lock()
@@ -190,32 +173,35 @@ func (s *Server) join(req request, source netip.Addr, now time.Time) (reply, err
 		}
 		return reply{}, err
 	}
+	rep, err := s.enrol(ctx, req, token, now)
+	if err != nil {
+		return reply{}, err
+	}
 	s.count("joined")
 	s.Log.Info("a node joined", "node", req.Node, "role", req.Role, "remote", source.String())
 	return rep, nil
 }
 
 // renew certifies a new key of a node that shows a certificate which is good.
-func (s *Server) renew(req request, peer string, _ time.Time) (reply, error) {
+func (s *Server) renew(ctx context.Context, req request, peer string) (reply, error) {
 	if peer == "" {
 		return reply{}, refusef("no_certificate", "renewal requires the node's current certificate")
 	}
-	i := slices.IndexFunc(s.Known, func(m Member) bool { return m.Name == peer })
-	if i < 0 {
-		return reply{}, refusef("not_listed", "node %s is not among cluster.controllers of node %s", peer, s.Node)
+	m := Latest(ctx, s.Cluster)
+	if _, ok := m.Member(peer); !ok {
+		return reply{}, refusef(notListed, "node %s is not a member of the cluster", peer)
 	}
 	ca, err := pki.LoadCA(s.Book.Dir)
 	if err != nil {
 		return reply{}, err
 	}
-	ca.Domain = s.Domain
-	cert, err := ca.Certify(req.CSR, peer, pki.Controller, addressOf(s.Known[i]))
+	rep, err := s.certify(ca, req.CSR, m, peer)
 	if err != nil {
-		return reply{}, refusef("bad_request", "%v", err)
+		return reply{}, err
 	}
 	s.count("renewed")
 	s.Log.Info("a certificate is renewed", "of", peer)
-	return reply{CA: ca.CertPEM(), Cert: cert}, nil
+	return rep, nil
 }
 
 func (s *Server) count(result string) {

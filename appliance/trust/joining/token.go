@@ -8,12 +8,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
-	"time"
 
 	"github.com/fxamacker/cbor/v2"
-
-	"bellwether/appliance/config"
-	"bellwether/appliance/trust/pki"
 )
 
 // Prefix begins every token, and tells its version.
@@ -46,9 +42,9 @@ type Token struct {
 type Setting struct {
 	_           struct{} `cbor:",toarray"`
 	Domain      string
-	Controllers []Member
-	Service     string // address of the founder's, which nobody holds until the cluster has begun
-	Own         string // that which the node had before, and a partner holds for it; "": it is new
+	Controllers []Member // only for a node of cluster.controllers, while that list applies
+	Service     string   // address of the founder's, which nobody holds until the cluster has begun
+	Own         string   // that which the node had before, and a partner holds for it; "": it is new
 }
 
 // String shows everything but the secret.
@@ -58,33 +54,6 @@ func (t Token) String() string {
 
 // GoString is String: %#v must not show the secret either.
 func (t Token) GoString() string { return t.String() }
-
-// Issue writes down a new token in the founder's book and returns its text.
-func Issue(b Book, ca *pki.CA, founders []netip.AddrPort, node, role string, good time.Duration, now time.Time) (text string, expires time.Time, err error) {
-	secret, err := b.issue(node, role, good, now)
-	if err != nil {
-		return "", time.Time{}, err
-	}
-	t := Token{ClusterID: ca.ID, Node: node, Role: role, Founders: founders, Fingerprint: ca.Fingerprint(), secret: secret}
-	text, err = t.Text()
-	return text, now.Add(good), err
-}
-
-// Invite is Issue on the node of a configuration, with a Setting of which own is Own.
-func Invite(cfg *config.Config, b Book, ca *pki.CA, node, own string, good time.Duration) (text string, expires time.Time, err error) {
-	text, expires, err = Issue(b, ca, []netip.AddrPort{cfg.Cluster.Address}, node, pki.Controller, good, time.Now())
-	if err != nil {
-		return "", expires, err
-	}
-	t, err := ParseToken(text)
-	if err != nil {
-		return "", expires, err
-	}
-	t.Setting = Setting{Domain: cfg.SIP.Domain, Service: cfg.SIP.Address.String(), Own: own}
-	t.Setting.Controllers, _ = Members(cfg)
-	text, err = t.Text()
-	return text, expires, err
-}
 
 // Short is the beginning of a fingerprint, 80 bits, for people to compare.
 func Short(fingerprint [sha256.Size]byte) string {

@@ -54,8 +54,14 @@ const (
 	nodeValidity = 365 * 24 * time.Hour
 )
 
-// Controller is the only role that a node has so far.
-const Controller = "controller"
+// The roles of a node. The membership, not the certificate, decides which nodes vote.
+const (
+	Controller = "controller"
+	Worker     = "worker"
+)
+
+// IsRole reports whether a node can have a role.
+func IsRole(role string) bool { return role == Controller || role == Worker }
 
 // LifetimeFile, beside the CA's key, holds another lifetime for the
 // certificates that it issues, such as 30s. Tests use it.
@@ -67,6 +73,9 @@ type CA struct {
 	// Domain is the SIP domain that node certificates name (RFC 5922 §7.1). It is
 	// not stored with the CA: whoever issues one sets it from the configuration.
 	Domain string
+	// Revoked is state.Membership.Revoked, set like Domain. A certificate is dated after the
+	// revocation of its name, even if this clock is behind.
+	Revoked map[string]int64
 
 	cert     *x509.Certificate
 	key      *ecdsa.PrivateKey

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"time"
 
 	"bellwether/controller/mesh"
 )
@@ -40,6 +41,10 @@ func NewRequest(node string) (*Request, error) {
 	if err != nil {
 		return nil, fmt.Errorf("request certificate for node %s: %w", node, err)
 	}
+	return requestFor(node, key)
+}
+
+func requestFor(node string, key *ecdsa.PrivateKey) (*Request, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: node}}, key)
 	if err != nil {
 		return nil, fmt.Errorf("request certificate for node %s: %w", node, err)
@@ -82,7 +87,7 @@ func (ca *CA) Certify(request []byte, node, role string, ips []netip.Addr) (cert
 	if err := checkName("node name", node); err != nil {
 		return nil, fmt.Errorf("issue certificate: %w", err)
 	}
-	if role != Controller {
+	if !IsRole(role) {
 		return nil, fmt.Errorf("issue certificate for node %s: there is no role %q", node, role)
 	}
 	key, err := requestedKey(request)
@@ -109,6 +114,11 @@ func (ca *CA) Certify(request []byte, node, role string, ips []netip.Addr) (cert
 	}
 	if template.NotAfter.After(ca.cert.NotAfter) {
 		template.NotAfter = ca.cert.NotAfter
+	}
+	template.NotBefore, template.NotAfter = template.NotBefore.Truncate(time.Second), template.NotAfter.Truncate(time.Second) // as encoded
+	if early := ca.Revoked[node] + 1 - mesh.IssuedAt(template).Unix(); early > 0 {
+		shift := time.Duration(early) * time.Second
+		template.NotBefore, template.NotAfter = template.NotBefore.Add(shift), template.NotAfter.Add(shift)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, ca.cert, key, ca.key)
 	if err != nil {
