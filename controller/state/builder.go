@@ -9,6 +9,7 @@ type builder struct {
 	older   table[Result]
 	records int
 	counted map[GroupID]int // users seen per group
+	ids     []Identity      // memory for those of the next subscriber
 	done    bool
 }
 
@@ -20,14 +21,13 @@ func (b *builder) state() *State { return b.c.commit() }
 
 // add takes the next record, encoded.
 func (b *builder) add(raw []byte) error {
-	var r record
-	if err := decMode.Unmarshal(raw, &r); err != nil {
+	r, err := decodeRecord(raw)
+	if err != nil {
 		return err
 	}
 	if b.records == 0 && r.Head == nil {
 		return fmt.Errorf("the first record is not a head")
 	}
-	var err error
 	switch {
 	case r.Head != nil:
 		err = b.head(r.Head)
@@ -45,8 +45,12 @@ func (b *builder) add(raw []byte) error {
 		err = b.worker(*r.Worker)
 	case r.Group != nil:
 		err = b.group(*r.Group)
+	case r.kept != "":
+		err = b.subscriber(r.kept)
 	case r.Subscriber != nil:
-		err = b.subscriber(*r.Subscriber)
+		if err = r.Subscriber.Validate(); err == nil {
+			err = b.subscriber(keep(*r.Subscriber))
+		}
 	case r.Profile != nil:
 		err = b.profile(r.Profile)
 	case r.External != nil:
@@ -145,26 +149,29 @@ func (b *builder) audit(e AuditEntry) error {
 	return nil
 }
 
-func (b *builder) subscriber(sub Subscriber) error {
-	if err := sub.Validate(); err != nil {
-		return err
-	}
-	if sub.hasShortHA1() && b.c.s.Schema() < ShortNameVersion {
+func (b *builder) subscriber(k kept) error {
+	sub, parts, _ := k.split(b.ids)
+	b.ids = sub.Identities
+	if parts&(hasShortMD5|hasShortSHA256) != 0 && b.c.s.Schema() < ShortNameVersion {
 		return fmt.Errorf("subscriber %s has a field that snapshot version %d lacks", sub.IMPI, b.c.s.Schema())
 	}
-	if _, ok := b.c.subscribers.get(sub.IMPI); ok {
+	if _, ok := b.c.subscribers.add(sub.IMPI, k); !ok {
 		return fmt.Errorf("subscriber %s is there twice", sub.IMPI)
 	}
 	for _, id := range sub.Identities {
-		if other, ok := b.c.identities.get(id.URI); ok {
+		if other, ok := b.c.identities.add(id.URI, sub.IMPI); !ok {
 			return fmt.Errorf("identity %s belongs to %s and %s", id.URI, other, sub.IMPI)
 		}
 	}
-	b.c.addSubscriber(sub)
+	b.c.s.schemes[k.schemes()]++
 	return nil
 }
 
 func (b *builder) assignments(a *assignments) error {
+	own := b.c.identities.owner()
+	if a.Kind == SCSCF {
+		own = b.c.subscribers.owner()
+	}
 	for _, u := range a.Users {
 		if err := checkAssignment(a.Kind, u.User); err != nil {
 			return err
@@ -172,10 +179,9 @@ func (b *builder) assignments(a *assignments) error {
 		if g, ok := b.c.groups.get(groupKey(u.Group)); !ok || g.Kind != a.Kind {
 			return fmt.Errorf("user %s is assigned to unknown %s group %d", u.User, a.Kind, u.Group)
 		}
-		if _, ok := b.c.assigned(a.Kind).get(u.User); ok {
+		if _, ok := b.c.assigned(a.Kind).add(own(u.User), u.Group); !ok {
 			return fmt.Errorf("user %s is assigned twice", u.User)
 		}
-		b.c.assigned(a.Kind).put(b.c.own(a.Kind, u.User), u.Group)
 		b.counted[u.Group]++
 	}
 	return nil

@@ -411,10 +411,19 @@ func checkText(what, s string, limit int) error {
 	if len(s) > limit {
 		return invalid("%s has %d bytes, more than %d", what, len(s), limit)
 	}
-	if !utf8.ValidString(s) || strings.TrimSpace(s) != s || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
+	if !utf8.ValidString(s) || strings.TrimSpace(s) != s || !printable(s) {
 		return invalid("%s %q is not plain printable text", what, s)
 	}
 	return nil
+}
+
+func printable(s string) bool {
+	for _, r := range s {
+		if (r < ' ' || r > '~') && !unicode.IsPrint(r) {
+			return false
+		}
+	}
+	return true
 }
 
 // checkName accepts what can stand in file names, URIs and labels.

@@ -33,12 +33,6 @@ const sipScheme = "sip:"
 // keep encodes a valid subscriber.
 func keep(s Subscriber) kept {
 	parts := byte(0)
-	if len(s.Identities) > 0 && s.Identities[0].URI == sipScheme+s.IMPI {
-		parts |= impiInURI
-	}
-	if s.Realm != "" && strings.HasSuffix(s.IMPI, "@"+s.Realm) && strings.Count(s.IMPI, "@") == 1 {
-		parts |= realmInIMPI
-	}
 	for i, alg := range algorithms {
 		if s.HA1[alg.name] != "" {
 			parts |= hasMD5 << i
@@ -46,6 +40,20 @@ func keep(s Subscriber) kept {
 		if s.ShortHA1[alg.name] != "" {
 			parts |= hasShortMD5 << i
 		}
+	}
+	return keepWith(s, parts, appendHA1(appendHA1(make([]byte, 0, maxHashBytes), s.HA1), s.ShortHA1))
+}
+
+// maxHashBytes is the size of all hashes of a subscriber.
+const maxHashBytes = 2 * (16 + 32)
+
+// keepWith is keep for a subscriber whose hashes are given in binary, with their parts.
+func keepWith(s Subscriber, parts byte, hashes []byte) kept {
+	if len(s.Identities) > 0 && strings.HasPrefix(s.Identities[0].URI, sipScheme) && s.Identities[0].URI[len(sipScheme):] == s.IMPI {
+		parts |= impiInURI
+	}
+	if s.Realm != "" && strings.HasSuffix(s.IMPI, "@"+s.Realm) && strings.Count(s.IMPI, "@") == 1 {
+		parts |= realmInIMPI
 	}
 	if s.AKA != nil {
 		parts |= hasAKA
@@ -65,7 +73,7 @@ func keep(s Subscriber) kept {
 		}
 		b = appendText(binary.AppendUvarint(b, set), id.URI)
 	}
-	b = appendHA1(appendHA1(b, s.HA1), s.ShortHA1)
+	b = append(b, hashes...)
 	if a := s.AKA; a != nil {
 		b = append(appendText(appendText(b, string(a.K)), string(a.OPc)), a.AMF[:]...)
 		b = binary.AppendVarint(b, a.Offset)
@@ -105,25 +113,52 @@ func (r *reader) number() (n uint64) {
 
 func (r *reader) text() string { return r.take(int(r.number())) }
 
-// ha1 reads the hashes that parts announces; md5 is the bit of the first algorithm.
-func (r *reader) ha1(parts, md5 byte) (h HA1) {
+// hashes is an HA1 in binary, in the order of algorithms.
+type hashes [len(algorithms)]string
+
+// hashes reads the hashes that parts announces; md5 is the bit of the first algorithm.
+func (r *reader) hashes(parts, md5 byte) (h hashes) {
 	for i, alg := range algorithms {
-		if parts&(md5<<i) == 0 {
+		if parts&(md5<<i) != 0 {
+			h[i] = r.take(alg.size)
+		}
+	}
+	return h
+}
+
+func (r *reader) ha1(parts, md5 byte) (h HA1) {
+	for i, hash := range r.hashes(parts, md5) {
+		if hash == "" {
 			continue
 		}
 		if h == nil {
 			h = make(HA1, len(algorithms))
 		}
-		h[alg.name] = hex.EncodeToString([]byte(r.take(alg.size)))
+		h[algorithms[i].name] = hex.EncodeToString([]byte(hash))
 	}
 	return h
 }
 
 // subscriber is the whole subscriber. secrets is false where those are not asked
 // for, which saves most of the time.
-func (k kept) subscriber(secrets bool) (s Subscriber) {
-	r := reader{string(k)}
-	parts := r.take(1)[0]
+func (k kept) subscriber(secrets bool) Subscriber {
+	s, parts, r := k.split(nil)
+	if secrets {
+		s.HA1, s.ShortHA1, s.AKA = r.ha1(parts, hasMD5), r.ha1(parts, hasShortMD5), r.aka(parts)
+	}
+	return s
+}
+
+// schemes is Subscriber.Schemes. The first three parts have the bits of the schemes.
+func (k kept) schemes() Schemes {
+	short := k[0] & (hasShortMD5 | hasShortSHA256) / hasShortMD5
+	return Schemes(k[0]|short) & allSchemes
+}
+
+// split returns the subscriber without secrets, and a reader of the secrets. It reuses the memory of ids.
+func (k kept) split(ids []Identity) (s Subscriber, parts byte, r reader) {
+	r = reader{string(k)}
+	parts = r.take(1)[0]
 	s.Since = r.number()
 	if parts&impiInURI == 0 {
 		s.IMPI = r.text()
@@ -131,7 +166,11 @@ func (k kept) subscriber(secrets bool) (s Subscriber) {
 	if parts&realmInIMPI == 0 {
 		s.Realm = r.text()
 	}
-	s.Identities = make([]Identity, r.number())
+	n := int(r.number())
+	if cap(ids) < n {
+		ids = make([]Identity, n)
+	}
+	s.Identities = ids[:n]
 	for i := range s.Identities {
 		set := r.number()
 		s.Identities[i] = Identity{Set: int(set >> 1), Barred: set&1 != 0, URI: r.text()}
@@ -142,22 +181,18 @@ func (k kept) subscriber(secrets bool) (s Subscriber) {
 	if parts&realmInIMPI != 0 {
 		s.Realm = s.IMPI[strings.IndexByte(s.IMPI, '@')+1:]
 	}
-	if secrets {
-		s.secrets(parts, &r)
-	}
-	return s
+	return s, parts, r
 }
 
-func (s *Subscriber) secrets(parts byte, r *reader) {
-	s.HA1 = r.ha1(parts, hasMD5)
-	s.ShortHA1 = r.ha1(parts, hasShortMD5)
+func (r *reader) aka(parts byte) *AKA {
 	if parts&hasAKA == 0 {
-		return
+		return nil
 	}
-	s.AKA = &AKA{K: Secret(r.text()), OPc: Secret(r.text())}
-	copy(s.AKA.AMF[:], r.take(2))
+	a := &AKA{K: Secret(r.text()), OPc: Secret(r.text())}
+	copy(a.AMF[:], r.take(2))
 	n := r.number()
-	s.AKA.Offset = int64(n>>1) ^ -int64(n&1) // zigzag, as binary.AppendVarint writes it
+	a.Offset = int64(n>>1) ^ -int64(n&1) // zigzag, as binary.AppendVarint writes it
+	return a
 }
 
 // subscriber returns the subscriber with that private identity.

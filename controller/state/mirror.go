@@ -32,10 +32,10 @@ var ErrGap = errors.New("update does not follow the state held")
 // SnapshotUpdates gives s as a sequence of updates of bounded size.
 func SnapshotUpdates(s *State) iter.Seq2[Update, error] {
 	return func(yield func(Update, error) bool) {
-		var part []byte
+		var part, b []byte
 		for r := range s.records() {
-			b, err := encMode.Marshal(r)
-			if err != nil {
+			var err error
+			if b, err = r.appendTo(b[:0]); err != nil {
 				yield(Update{}, fmt.Errorf("encode snapshot: %w", err))
 				return
 			}
@@ -48,7 +48,7 @@ func SnapshotUpdates(s *State) iter.Seq2[Update, error] {
 			if !yield(Update{Index: s.index, Snapshot: true, More: !last, Data: part}, nil) {
 				return
 			}
-			part = make([]byte, 0, len(part))
+			part = make([]byte, 0, partSize+partSize/16)
 		}
 	}
 }

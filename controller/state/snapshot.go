@@ -41,6 +41,8 @@ type record struct {
 	Assignments *assignments    `cbor:"asg,omitempty"`
 	Requests    *requestTable   `cbor:"req,omitempty"`
 	End         *end            `cbor:"end,omitempty"`
+
+	kept kept // is encoded as Subscriber
 }
 
 type head struct {
@@ -107,8 +109,8 @@ func (s *State) records() iter.Seq[record] {
 		for v := range s.Groups() {
 			ok = ok && emit(record{Group: &v})
 		}
-		for v := range s.Subscribers() {
-			if ok = ok && emit(record{Subscriber: &v}); !ok {
+		for v := range s.subscribers.values() {
+			if ok = ok && emit(record{kept: v}); !ok {
 				return
 			}
 		}
@@ -177,15 +179,16 @@ func EncodeSnapshot(w io.Writer, s *State) error {
 	if _, err := buf.WriteString(magic); err != nil {
 		return fmt.Errorf("encode snapshot: %w", err)
 	}
+	var b []byte
 	for r := range s.records() {
-		b, err := encMode.Marshal(r)
-		if err != nil {
+		var err error
+		if b, err = r.appendTo(b[:0]); err != nil {
 			return fmt.Errorf("encode snapshot: %w", err)
 		}
 		if len(b) > maxRecordSize {
 			return fmt.Errorf("encode snapshot: record of %d bytes: %w", len(b), ErrTooLarge)
 		}
-		if _, err := buf.Write(binary.BigEndian.AppendUint32(nil, uint32(len(b)))); err != nil {
+		if _, err := buf.Write(binary.BigEndian.AppendUint32(buf.AvailableBuffer(), uint32(len(b)))); err != nil {
 			return fmt.Errorf("encode snapshot: %w", err)
 		}
 		if _, err := buf.Write(b); err != nil {

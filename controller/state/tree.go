@@ -48,6 +48,23 @@ func (t tree[T]) own(key string) (string, bool) {
 	return "", false
 }
 
+// owner returns a function like own that needs no search for the key after the previous
+// one. It returns a copy of a key that the tree lacks.
+func (t tree[T]) owner() func(key string) string {
+	var following []string
+	return func(key string) string {
+		if len(following) == 0 || following[0] != key {
+			leaf, i := t.find(key)
+			if leaf == nil {
+				return strings.Clone(key)
+			}
+			following = leaf.keys[i:]
+		}
+		key, following = following[0], following[1:]
+		return key
+	}
+}
+
 // find returns the leaf with a key, and where it is there; nil: nowhere.
 func (t tree[T]) find(key string) (leaf *twig[T], at int) {
 	n := t.root
@@ -211,6 +228,25 @@ func (t *table[T]) put(key string, v T) {
 	}
 }
 
+// add puts a new key, or else returns the key's value and false. Keys that come in order
+// need no search.
+func (t *table[T]) add(key string, v T) (existing T, added bool) {
+	n := t.root
+	for n != nil && n.children != nil {
+		n = n.children[len(n.children)-1]
+	}
+	if n != nil && n.edit == t.edit && len(n.keys) < maxNode && n.keys[len(n.keys)-1] < key {
+		n.keys, n.values = insert(n.keys, len(n.keys), key), insert(n.values, len(n.values), v)
+		t.n++
+		return existing, true
+	}
+	existing, found := t.get(key)
+	if !found {
+		t.put(key, v)
+	}
+	return existing, !found
+}
+
 // mine returns the node, or a copy, that an edit may change.
 func (n *twig[T]) mine(edit uint64) *twig[T] {
 	if n.edit == edit {
@@ -236,6 +272,9 @@ func (n *twig[T]) put(edit uint64, key string, v T) (added bool, right *twig[T])
 	if ok { // the key, too: it may share its memory with the value
 		n.keys[i], n.values[i] = key, v
 		return false, nil
+	}
+	if i == maxNode { // entries come in order, so the leaf stays full and more are likely to follow
+		return true, &twig[T]{edit: edit, keys: append(make([]string, 0, maxNode), key), values: append(make([]T, 0, maxNode), v)}
 	}
 	n.keys, n.values = insert(n.keys, i, key), insert(n.values, i, v)
 	return true, n.split(edit, i)
@@ -266,9 +305,6 @@ func (n *twig[T]) split(edit uint64, added int) *twig[T] {
 		right.children, n.children = slices.Clone(n.children[at:]), slices.Clone(n.children[:at])
 	} else {
 		right.values, n.values = slices.Clone(n.values[at:]), slices.Clone(n.values[:at])
-		if at == added { // more are likely to follow
-			right.keys, right.values = slices.Grow(right.keys, maxNode), slices.Grow(right.values, maxNode)
-		}
 	}
 	return right
 }

@@ -105,6 +105,15 @@ func (r *Reader) Text() []byte { return r.take(r.argument(majorText)) }
 // Array begins an array of n elements.
 func (r *Reader) Array(n uint64) { r.require(r.argument(majorArray) == n) }
 
+// List begins an array, and returns the number of its elements.
+func (r *Reader) List() uint64 { return r.argument(majorArray) }
+
+// Key reads the next item only if that is the text key, of at most 23 bytes, in its shortest form.
+func (r *Reader) Key(key string) bool {
+	n := len(key)
+	return len(r.rest) > n && r.rest[0] == majorText<<5|byte(n) && string(r.rest[1:1+n]) == key && r.take(uint64(1+n)) != nil
+}
+
 // Map begins a map, and returns the number of its pairs. Null is an empty map.
 func (r *Reader) Map() uint64 {
 	if r.consume(simpleNull) {

@@ -19,7 +19,7 @@ type Buffer []byte
 const (
 	majorUint, majorNegative, majorBytes, majorText = 0x00, 0x20, 0x40, 0x60
 	beginArray, beginMap, stop                      = 0x9f, 0xbf, 0xff
-	majorArray                                      = 0x80
+	majorArray, majorMap                            = 0x80, 0xa0
 	simpleFalse, simpleTrue, float64Bits            = 0xf4, 0xf5, 0xfb
 )
 
@@ -31,6 +31,8 @@ func (b Buffer) head(major byte, n uint64) Buffer {
 		return append(b, major|24, byte(n))
 	case n <= math.MaxUint16:
 		return binary.BigEndian.AppendUint16(append(b, major|25), uint16(n))
+	case n <= math.MaxUint32:
+		return binary.BigEndian.AppendUint32(append(b, major|26), uint32(n))
 	}
 	return binary.BigEndian.AppendUint64(append(b, major|27), n)
 }
@@ -56,6 +58,12 @@ func (b Buffer) Boolean(v bool) Buffer {
 
 // Tuple begins an array of n elements, which has no End.
 func (b Buffer) Tuple(n uint64) Buffer { return b.head(majorArray, n) }
+
+// Pairs begins a map of n pairs, which has no End.
+func (b Buffer) Pairs(n uint64) Buffer { return b.head(majorMap, n) }
+
+// StringHead begins a text string, whose n bytes the caller appends.
+func (b Buffer) StringHead(n int) Buffer { return b.head(majorText, uint64(n)) }
 
 // String appends a text string by itself.
 func (b Buffer) String(s string) Buffer { return append(b.head(majorText, uint64(len(s))), s...) }

@@ -69,7 +69,7 @@ var imports = map[string][]string{
 	"controller/hep":      {"cscf/sipmsg", "cscf/trace"},
 	"controller/front":    {"controller/...", "cscf/sipmsg", "cscf/home", "cscf/token", "cscf/admission", "cscf/eventrouter"},
 	"controller/mesh":     {"controller/cadence", "controller/machine", "controller/wire"},
-	"controller/state":    {"cscf/cbordec"},
+	"controller/state":    {"cscf/cbordec", "cscf/cborenc"},
 	"cscf/...":            {"cscf/sipmsg", "controller/state"},
 	"cscf/admission":      {"cscf/sipmsg", "cscf/eventrouter"},
 	"cscf/aka":            {},
