@@ -172,16 +172,27 @@ func (r *Reader) Bool() bool { return r.Number() != 0 }
 func (r *Reader) Text() string { return r.take(r.Number()) }
 
 // Texts reads a list; nil if it is empty.
-func (r *Reader) Texts() []string {
+func (r *Reader) Texts() []string { return r.TextsInto(nil) }
+
+// TextsInto is Texts that reuses the memory of list.
+func (r *Reader) TextsInto(list []string) []string {
 	n := r.Count()
 	if n == 0 {
 		return nil
 	}
-	list := make([]string, n)
+	list = Resize(list, n)
 	for i := range list {
 		list[i] = r.Text()
 	}
 	return list
+}
+
+// Resize returns n elements for the caller to overwrite, in the memory of list if they fit.
+func Resize[T any](list []T, n int) []T {
+	if list == nil || cap(list) < n {
+		return make([]T, n)
+	}
+	return list[:n]
 }
 
 // Like reads what Writer.Like wrote beside the same other text.

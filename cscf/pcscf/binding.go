@@ -3,6 +3,7 @@ package pcscf
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -129,7 +130,15 @@ const recordVersion = 2
 
 const keyPrefix = "binding/"
 
-func keyOf(id uint64) string { return keyPrefix + fmt.Sprintf("%016x", id) }
+func keyOf(id uint64) string {
+	key := keyBytes(id)
+	return string(key[:])
+}
+
+func keyBytes(id uint64) (key [len(keyPrefix) + 16]byte) {
+	hex.Encode(key[copy(key[:], keyPrefix):], binary.BigEndian.AppendUint64(make([]byte, 0, 8), id))
+	return key
+}
 
 func idOfKey(key string) (uint64, error) {
 	return strconv.ParseUint(strings.TrimPrefix(key, keyPrefix), 16, 64)
@@ -157,13 +166,17 @@ func (b *binding) pack() packed.Piece {
 }
 
 // unpack is the binding in a piece, whose memory it shares.
-func unpack(p packed.Piece) (*binding, error) {
+func unpack(p packed.Piece) (*binding, error) { return unpackInto(new(binding), p) }
+
+// unpackInto is unpack that overwrites b and its lists.
+func unpackInto(b *binding, p packed.Piece) (*binding, error) {
 	r := p.Read()
 	if v := r.Number(); v != recordVersion {
 		return nil, fmt.Errorf("decode binding: version %d is not known", v)
 	}
-	b := &binding{ID: r.Fixed(), AOR: r.Text(), Flow: r.Flow(), Contacts: r.Texts(), ServiceRoute: r.Texts()}
-	b.Identities = make([]identity, r.Count())
+	b.ID, b.AOR, b.Flow = r.Fixed(), r.Text(), r.Flow()
+	b.Contacts, b.ServiceRoute = r.TextsInto(b.Contacts), r.TextsInto(b.ServiceRoute)
+	b.Identities = packed.Resize(b.Identities, r.Count())
 	for i := range b.Identities {
 		aor := r.Like(b.AOR)
 		b.Identities[i] = identity{URI: r.Like(aor), AOR: aor}
@@ -175,9 +188,9 @@ func unpack(p packed.Piece) (*binding, error) {
 	return b, nil
 }
 
-// decodeBinding reads a record.
-func decodeBinding(r ha.Record) (*binding, error) {
-	b, err := unpack(packed.Of(r.Value))
+// decodeBinding reads a record into b.
+func decodeBinding(b *binding, r ha.Record) (*binding, error) {
+	b, err := unpackInto(b, packed.Of(r.Value))
 	if err == nil && (b.AOR == "" || b.ID == 0 || len(b.Identities) == 0 || r.Key != keyOf(b.ID)) {
 		err = errors.New("decode binding: incomplete, or under the key of another")
 	}

@@ -28,10 +28,10 @@ var stored = []binding{
 func TestAStoredBindingIsWhole(t *testing.T) {
 	for _, b := range stored {
 		r := ha.Record{Key: keyOf(b.ID), Value: b.pack().Bytes()}
-		if got, err := decodeBinding(r); err != nil || !reflect.DeepEqual(*got, b) {
+		if got, err := decodeBinding(new(binding), r); err != nil || !reflect.DeepEqual(*got, b) {
 			t.Errorf("%+v, %v, want %+v", got, err, b)
 		}
-		if r.Key = keyOf(b.ID + 1); !refused(decodeBinding(r)) {
+		if r.Key = keyOf(b.ID + 1); !refused(decodeBinding(new(binding), r)) {
 			t.Error("it passes under the key of another")
 		}
 	}

@@ -306,13 +306,14 @@ func (t *table) load(b *binding, piece packed.Piece) {
 func (c *CSCF) Load() {
 	t, now := c.table, time.Now()
 	var ended []string
+	scratch := new(binding) // so that a start leaves no garbage
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.store.Range(c.cfg.Group, func(r ha.Record) bool {
 		if !strings.HasPrefix(r.Key, keyPrefix) {
 			return true
 		}
-		b, err := decodeBinding(r)
+		b, err := decodeBinding(scratch, r)
 		switch {
 		case err != nil:
 			c.log.Error("load a binding", "key", r.Key, "err", err)

@@ -86,7 +86,7 @@ func (c *CSCF) askSuccessor(b *binding, done func()) bool {
 	if first {
 		key := keyOf(b.ID)
 		c.core.Contacts(g, key, func(raw []byte, _ error) { // whoever still waits asks again
-			if there, err := decodeBinding(ha.Record{Key: key, Value: raw}); err == nil {
+			if there, err := decodeBinding(new(binding), ha.Record{Key: key, Value: raw}); err == nil {
 				c.table.left(there)
 			}
 			c.asked.end(b.ID)

@@ -416,9 +416,9 @@ func (g *registrar) persist(impi string, durable func(error)) {
 	g.c.store.Share(g.c.cfg.Group, userPrefix+impi, g.users[impi].piece.Bytes(), until, durable)
 }
 
-// load takes a user from the store.
-func (g *registrar) load(r ha.Record, now time.Time) error {
-	u, err := decodeUser(r)
+// load takes a user from the store. It decodes into scratch, so that a start leaves no garbage.
+func (g *registrar) load(r ha.Record, now time.Time, scratch *user) error {
+	u, err := decodeUser(scratch, r)
 	if err != nil {
 		return err
 	}
@@ -438,7 +438,7 @@ func (g *registrar) load(r ha.Record, now time.Time) error {
 		return nil
 	}
 	// What ended while nobody served the group is ended by the timer, at once.
-	if g.place(u, piece, 0); g.users[u.IMPI].due == 0 {
+	if g.place(u, piece, 0); g.end(u).IsZero() {
 		g.forget(u.IMPI)
 		g.persist(u.IMPI, nil)
 	}

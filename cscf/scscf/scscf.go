@@ -203,12 +203,12 @@ func (c *CSCF) Stop() {
 // Load takes the group's records from the store, when the worker begins to
 // serve the group and before the first request.
 func (c *CSCF) Load() {
-	now := time.Now()
+	now, scratch := time.Now(), new(user)
 	c.store.Range(c.cfg.Group, func(r ha.Record) bool {
 		var err error
 		switch {
 		case strings.HasPrefix(r.Key, userPrefix):
-			err = c.users.load(r, now)
+			err = c.users.load(r, now, scratch)
 		case strings.HasPrefix(r.Key, dialogPrefix):
 			err = c.dialogs.load(r, now)
 		case strings.HasPrefix(r.Key, billPrefix):

@@ -76,25 +76,28 @@ func packContact(w *packed.Writer, a *contact) {
 }
 
 // unpack is the user in a piece, whose memory it shares.
-func unpack(p packed.Piece) (*user, error) {
+func unpack(p packed.Piece) (*user, error) { return unpackInto(new(user), p) }
+
+// unpackInto is unpack that overwrites u and its lists.
+func unpackInto(u *user, p packed.Piece) (*user, error) {
 	r := p.Read()
 	if v := r.Number(); v != userVersion {
 		return nil, fmt.Errorf("decode user: version %d is not known", v)
 	}
-	u := &user{Profile: hss.Profile{Identities: make([]state.Identity, r.Count())}}
+	u.Profile = hss.Profile{Identities: packed.Resize(u.Profile.Identities, r.Count())}
 	for i := range u.Profile.Identities {
 		u.Profile.Identities[i] = state.Identity{URI: r.Text(), Set: int(r.Number()), Barred: r.Bool()}
 	}
 	u.IMPI = r.Like(usual(u.Profile))
 	u.Profile.IMPI, u.Profile.Since = r.Like(u.IMPI), r.Number()
-	u.Contacts = make([]contact, r.Count())
+	u.Contacts = packed.Resize(u.Contacts, r.Count())
 	for i := range u.Contacts {
 		u.Contacts[i] = contact{
 			Set: int(r.Number()), URI: r.Text(), Params: r.Text(), Q: int(r.Number()), CallID: r.Text(), CSeq: uint32(r.Number()),
-			Expires: r.Time(), Path: r.Texts(), Outbound: r.Bool(), Since: r.Time(),
+			Expires: r.Time(), Path: r.TextsInto(u.Contacts[i].Path), Outbound: r.Bool(), Since: r.Time(),
 		}
 	}
-	u.Uses.Seen = make([]digest.Use, r.Count())
+	u.Uses.Seen = packed.Resize(u.Uses.Seen, r.Count())
 	for i := range u.Uses.Seen {
 		u.Uses.Seen[i] = digest.Use{Nonce: r.Text(), Count: uint32(r.Number()), Made: int64(r.Number())}
 	}
@@ -105,10 +108,11 @@ func unpack(p packed.Piece) (*user, error) {
 	return u, nil
 }
 
-// decodeUser reads a record.
-func decodeUser(r ha.Record) (*user, error) {
-	u, err := unpack(packed.Of(r.Value))
-	if err == nil && (u.IMPI == "" || r.Key != userPrefix+u.IMPI || u.Profile.IMPI != u.IMPI && u.Profile.IMPI != "") {
+// decodeUser reads a record into u.
+func decodeUser(u *user, r ha.Record) (*user, error) {
+	u, err := unpackInto(u, packed.Of(r.Value))
+	impi, prefixed := strings.CutPrefix(r.Key, userPrefix)
+	if err == nil && (u.IMPI == "" || !prefixed || impi != u.IMPI || u.Profile.IMPI != u.IMPI && u.Profile.IMPI != "") {
 		err = errors.New("decode user: incomplete, or under the key of another")
 	}
 	return u, err

@@ -27,11 +27,11 @@ var storedUsers = []user{
 func TestAStoredUserIsWhole(t *testing.T) {
 	for _, u := range storedUsers {
 		r := ha.Record{Key: userPrefix + u.IMPI, Value: u.pack().Bytes()}
-		if got, err := decodeUser(r); err != nil || !reflect.DeepEqual(*got, u) {
+		if got, err := decodeUser(new(user), r); err != nil || !reflect.DeepEqual(*got, u) {
 			t.Errorf("%+v, %v, want %+v", got, err, u)
 		}
 		r.Key += "x"
-		if _, err := decodeUser(r); err == nil {
+		if _, err := decodeUser(new(user), r); err == nil {
 			t.Error("it passes under the key of another")
 		}
 	}
