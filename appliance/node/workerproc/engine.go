@@ -52,8 +52,9 @@ type engine struct {
 	inherited [][]heritage // INVITEs in progress by shard, whose it is once the engine is published; nil: none
 	heirs     []int        // shards that had some
 
-	flowMu sync.Mutex
-	flows  flows // bound at fronts, for a front that comes back
+	flowMu  sync.Mutex
+	flows   flows       // bound at fronts, for a front that comes back
+	loading atomic.Bool // the role reads its records
 }
 
 // holding returns how many users and calls the group has.

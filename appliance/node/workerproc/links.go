@@ -271,7 +271,10 @@ func (l *links) keep(ctx context.Context, node string) {
 			return
 		case <-time.After(pause):
 		}
-		pause = min(2*pause, dialAtMost)
+		// The own front may be loading its snapshot, and no group starts before it answers.
+		if linked || node != l.p.cfg.Node.Name {
+			pause = min(2*pause, dialAtMost)
+		}
 	}
 }
 

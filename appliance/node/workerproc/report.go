@@ -96,8 +96,14 @@ func (c core) Bind(flow sipmsg.Flow, until time.Time) {
 	e.flowMu.Lock()
 	defer e.flowMu.Unlock() // what the front hears last is what is so
 	e.flows.set(flow, until)
-	e.change(flow, until)
+	if !e.loading.Load() || len(e.flows.until) <= flowsBeforeStart {
+		e.change(flow, until)
+	}
 }
+
+// flowsBeforeStart is how many flows the fronts learn while a group loads; more would delay
+// its start. publish sends all flows, and until then a front finds the group by the user.
+const flowsBeforeStart = 20_000
 
 // Reconnected has the requests to and from a flow go on where its phone is now.
 func (c core) Reconnected(flow sipmsg.Flow) {
