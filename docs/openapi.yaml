@@ -3776,6 +3776,20 @@ components:
             type: string
           type: array
       type: object
+    Spread:
+      properties:
+        paused:
+          type: string
+        rate:
+          format: int64
+          type: integer
+        remaining:
+          format: int64
+          type: integer
+      required:
+        - remaining
+        - rate
+      type: object
     Status:
       properties:
         alarms:
@@ -3826,6 +3840,8 @@ components:
           description: Messages and connections that this node refused since it started, by reason.
           nullable: true
           type: object
+        spread:
+          $ref: '#/components/schemas/Spread'
         subscribers:
           format: int64
           type: integer

@@ -99,6 +99,9 @@ func head(w io.Writer, s api.Status) {
 	fmt.Fprintf(w, "Leader       %s\n", leader(s))
 	fmt.Fprintf(w, "Answered by  %s, version %s\n", clean(s.Node), clean(s.Version))
 	fmt.Fprintf(w, "Users        %d registered, %d subscriber%s\n", s.Users, s.Subscribers, ending(s.Subscribers))
+	if s.Spread != nil {
+		fmt.Fprintf(w, "             %s\n", clean(s.Spread.String()))
+	}
 	fmt.Fprintf(w, "Calls        %d\n", s.Calls)
 	fmt.Fprintf(w, "Traffic      %.1f calls/s, %.1f registrations/s, %.1f failures/s\n", s.Rates.Calls, s.Rates.Registrations, s.Rates.Failures)
 	fmt.Fprintf(w, "Refused      %s\n", clean(refused(s)))

@@ -35,6 +35,8 @@ type Status struct {
 	// began, as far as it heard of them, and Rates how much that is a second now.
 	Traffic Traffic `json:"traffic"`
 	Rates   Rates   `json:"rates"`
+	// Spread is set while users have yet to move to new workers.
+	Spread *Spread `json:"spread,omitempty"`
 }
 
 // Traffic counts what was done. The figures only grow, until who counts begins

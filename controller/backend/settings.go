@@ -22,6 +22,7 @@ var settings = []api.Setting{
 	{Name: state.GivebackSetting, Value: "auto", Text: "auto: a group moves back after its worker has been healthy for a minute; manual: only by giveback"},
 	{Name: state.PlacementSetting, Value: state.PlaceByMinUser, Text: "min-user: a new user gets the workers with the fewest users; arrival: those of the node where it registers"},
 	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
+	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
 	{Name: state.TrustedPeersSetting, Value: "", Text: "Addresses and prefixes of application servers and other SIP peers, which may act as any user; empty: none"},

@@ -46,6 +46,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 		out.Calls += l.Begun // each call once, at the S-CSCF of its caller
 	}
 	out.Traffic, out.Rates = seen.Traffic, seen.Rates
+	out.Spread = spreadOf(st)
 	now := time.Now()
 	s.cfg.Monitor.Evaluate(now)
 	out.Alarms = s.cfg.Monitor.Alarms(now)

@@ -7,10 +7,6 @@ import (
 	"bellwether/controller/state"
 )
 
-// arrivalSlack is how many users, beyond a tenth, a worker may have more than the
-// one with the fewest, and still get the users that arrive at its node.
-const arrivalSlack = 100
-
 // place reserves a P-CSCF for a public identity whose REGISTER arrived at a node. If
 // the subscriber has no S-CSCF, it reserves one too. As far as the policy leaves a
 // choice, the two share a node, and then that node is the one of the arrival.
@@ -60,7 +56,7 @@ func (r *reservations) allowed(now time.Time, s *state.State, k state.Kind, move
 	}
 	most := all[0].Users
 	if policy, _ := s.Setting(state.PlacementSetting); policy == state.PlaceByArrival && !moves {
-		most += most/10 + arrivalSlack
+		most += most/10 + state.ArrivalSlack
 	}
 	return slices.DeleteFunc(all, func(c state.Candidate) bool { return c.Users > most })
 }

@@ -98,7 +98,7 @@ func TestPlacementByArrivalIsBounded(t *testing.T) {
 	for i := range 900 {
 		p, s := place(aorOf(i), "n2")
 		fewest := min(users["n1"], users["n3"])
-		if room := users["n2"] <= fewest+fewest/10+arrivalSlack; p != s || room != (p == "n2") {
+		if room := users["n2"] <= fewest+fewest/10+state.ArrivalSlack; p != s || room != (p == "n2") {
 			t.Fatalf("with %v users, one who arrives at n2 gets %s and %s", users, p, s)
 		}
 		users[p]++

@@ -57,13 +57,20 @@ func (r *reservations) take(now time.Time, s *state.State, k state.Kind, user st
 	if e, ok := r.byUser[key]; ok {
 		held := e.Value.(*reservation)
 		if g, ok := s.Group(held.group); ok && g.Kind == k && g.Serving != "" && (held.stays() || !s.Draining(g.ID)) {
-			held.ends = now.Add(reservationTime)
-			r.oldest.MoveToBack(e)
+			if !held.stays() || !s.Spreading(k, g.ID) { // else a phone that registers often would never move
+				held.ends = now.Add(reservationTime)
+				r.oldest.MoveToBack(e)
+			}
 			return held.group, nil
 		}
 		r.remove(e)
 	}
 	from, _ := s.Assignment(k, user)
+	if s.Spreading(k, from) {
+		g := r.spread(now, s, key, from, near)
+		r.hold(&reservation{key, g, from, now.Add(reservationTime)})
+		return g, nil
+	}
 	if s.Served(from) {
 		limit, moves := state.DrainSetting, true
 		if !s.Draining(from) {
@@ -147,7 +154,7 @@ func (r *replica) forget() {
 // ctx ends. At most 65,536 places are
 // held; beyond that the one that would end first is given up.
 func (c *Controller) Reserve(ctx context.Context, kind state.Kind, user string) (state.GroupID, error) {
-	reply, err := c.reserve(ctx, reserveRequest{Kind: kind, User: user})
+	reply, err := c.reserveOrStay(ctx, reserveRequest{Kind: kind, User: user})
 	return reply.Group, err
 }
 

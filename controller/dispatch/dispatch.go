@@ -284,7 +284,7 @@ func (in *Input) byToken(tok token.Token, entry state.Kind) (d Decision, admitte
 func (in *Input) registerP() Decision {
 	g, known := in.flowGroup()
 	if known && g.Serving != "" && !in.State.Draining(g.ID) {
-		return in.to(g)
+		return in.reregisterP(g)
 	}
 	aor, ok := in.toAOR()
 	if !ok {

@@ -257,6 +257,11 @@ func (r *receiver) Flow(flow sipmsg.Flow) (state.GroupID, bool) {
 		return 0, false
 	}
 	if g, ok := r.flows.get(k, r.now, time.Time{}); ok {
+		if r.msg.Method() == "REGISTER" && r.state.Spreading(state.PCSCF, g) {
+			if to, ok := r.claims.get(k, r.now, time.Time{}); ok && to > g && r.Reachable(to) {
+				return to, true // the flow is moving to a new group
+			}
+		}
 		return g, true
 	}
 	if r.msg.Method() != "REGISTER" {

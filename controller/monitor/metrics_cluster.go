@@ -23,6 +23,7 @@ var (
 	descNodeUp        = desc("node_up", "1 while a node is connected to this node.", "node")
 	descServed        = desc("group_served", "1 while a worker's group has an active worker that is connected and holds a lease.", "worker", "kind")
 	descStandby       = desc("group_standby", "1 while a standby is assigned to a worker's group, in sync or not.", "worker", "kind")
+	descSpread        = desc("spread_remaining_users", "Users who have yet to move to new workers of a kind.", "kind")
 	descActiveCalls   = desc("calls_active", "Ringing and established calls in the cluster, each counted once.")
 	descStartedCalls  = desc("calls_started_total", "Calls started in the cluster.")
 	descRegistrations = desc("registrations_total", "REGISTER requests accepted in the cluster.")
@@ -56,6 +57,9 @@ func (mon *Monitor) collectCluster(s sink, st *state.State, seen hub.Picture) {
 		if w.Kind.Is(state.Replicated) {
 			s.gauge(descStandby, number(g.Standby() != ""), w.ID, string(w.Kind))
 		}
+	}
+	for _, k := range state.KindsWith(state.Assigned) {
+		s.gauge(descSpread, float64(st.Spread(k).Remaining()), string(k))
 	}
 	collectTraffic(s, seen)
 	collectAlarms(s, st, mon.Alarms(time.Now()))

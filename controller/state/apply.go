@@ -188,6 +188,7 @@ func (c *change) run(cmd *Command) Result {
 	case cmd.PutRemoteServer != nil:
 		r = c.putRemoteServer(*cmd.PutRemoteServer)
 	}
+	c.endSpreads()
 	r.Index = c.s.index
 	return r
 }
@@ -263,6 +264,7 @@ func (c *change) putWorker(w Worker) Result {
 	w.Group, w.Mode, w.ModeBy, w.ModeAt = c.s.lastGroup, "", "", 0
 	c.workers.put(key, w)
 	c.groups.put(groupKey(w.Group), Group{ID: w.Group, Kind: w.Kind, Home: w.ID, Serving: w.ID, Epoch: 1})
+	c.startSpread(w.Kind, w.Group)
 	return Result{Group: w.Group, N: 1}
 }
 
@@ -361,7 +363,7 @@ func (c *change) keeps(id GroupID, to Group, able bool) bool {
 		return true
 	}
 	_, evens := c.settings.get(RebalanceSetting)
-	return !c.drained(g.Home) && !(evens && to.Users < g.Users)
+	return !c.drained(g.Home) && !(evens && to.Users < g.Users) && !c.spreads(g, to)
 }
 
 func (c *change) drained(worker string) bool {

@@ -169,7 +169,7 @@ func (s *State) Crowded(id GroupID, extra func(GroupID) int) bool {
 }
 
 // Settled is where a user who registers again stays: the group of Assignment,
-// unless it is draining and there is another one to go to, or crowded.
+// unless it is draining and there is another one to go to, crowded, or spreading.
 func (s *State) Settled(k Kind, user string) (GroupID, bool) {
 	g, ok := s.Assignment(k, user)
 	if ok && s.Draining(g) {
@@ -177,7 +177,7 @@ func (s *State) Settled(k Kind, user string) (GroupID, bool) {
 			return 0, false
 		}
 	}
-	if ok && s.Crowded(g, nil) {
+	if ok && (s.Crowded(g, nil) || s.Spreading(k, g)) {
 		return 0, false
 	}
 	return g, ok

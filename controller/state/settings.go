@@ -51,6 +51,7 @@ var settingValues = map[string]Values{
 	TakeoversSetting: {Low: 1, High: 1000},
 	FillSetting:      {Low: 1, High: 1_000_000},
 	DrainSetting:     {Low: 1, High: 1_000_000},
+	SpreadSetting:    {Low: 0, High: 1_000_000},
 	RebalanceSetting: {Low: 1, High: 1_000_000},
 
 	MethodSetting + string(PCSCF): {Words: []string{MethodOne, MethodTwo}},

@@ -233,7 +233,8 @@ func (c *CSCF) selectSCSCF(r *transaction.Request, impi string) {
 		c.send(r, g.ID)
 		return
 	}
-	if g := c.challenger(r.Message); g != 0 {
+	// A phone may reuse a fresh nonce, which must not keep its S-CSCF from following its P-CSCF.
+	if g := c.challenger(r.Message); g != 0 && !c.core.State().Spreading(state.SCSCF, g) {
 		c.sendUnassigned(r, impi, g)
 		return
 	}

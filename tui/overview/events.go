@@ -120,6 +120,9 @@ func (a audit) panel(c *view.Context, w, h int) []string {
 		events = append(events, view.Event{At: e.At, Cell: journal.Describe(e)})
 	}
 	slices.SortStableFunc(events, func(x, y view.Event) int { return x.At.Compare(y.At) })
+	if s := c.Status.Spread; s != nil {
+		events = append(events, view.Event{At: c.At, Cell: draw.Text("→ users: " + s.String())})
+	}
 	var lines []string
 	for _, e := range events[max(0, len(events)-max(0, h-2)):] {
 		at := e.At.In(c.Now.Location()).Format(time.TimeOnly)

@@ -161,3 +161,11 @@ func TestTheCauseComesBeforeTheAlarmsThatFollow(t *testing.T) {
 		t.Errorf("the alarms are in another order:\n%s", got)
 	}
 }
+
+func TestTheProgressOfASpreadIsShown(t *testing.T) {
+	c := viewtest.Small()
+	c.Status.Spread = &api.Spread{Remaining: 1200, Rate: 100}
+	if got := text(New(nil), c); !strings.Contains(got, "users: 1200 to move") {
+		t.Errorf("the overview lacks the users that remain:\n%s", got)
+	}
+}
