@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"bellwether/ha/pair"
 )
 
 // Recovery says what opening a journal found.
@@ -69,6 +71,8 @@ type recovered struct {
 	logBytes int64    // size of the segments
 	sealed   bool     // the last segment has its end entry
 	aside    []string // damaged files
+
+	pending [bucketsPerGroup][]entry // read, and not yet in the table
 }
 
 // recoverDir reads a directory.
@@ -126,6 +130,7 @@ func recoverDir(fs fileSystem, dir, identity string, now time.Time) (*recovered,
 			return nil, err
 		}
 	}
+	rec.flush()
 	rec.expire(now)
 	return rec, nil
 }
@@ -270,7 +275,35 @@ func (rec *recovered) expire(now time.Time) {
 	rec.report.Records = rec.table.count
 }
 
-func (rec *recovered) apply(e entry) { applyTo(rec.table, e) }
+// pendingPerBucket is how many entries go into a bucket at a time, while its map is in the
+// processor's cache. The entries of one key keep their order.
+const pendingPerBucket = 1024
+
+func (rec *recovered) apply(e entry) {
+	e.Value, e.sum = slices.Clone(e.Value), summand(e.Record)
+	i := int(pair.Bucket(e.Key))
+	if rec.pending[i] = append(rec.pending[i], e); len(rec.pending[i]) == pendingPerBucket {
+		rec.flushBucket(i)
+	}
+}
+
+func (rec *recovered) flushBucket(i int) {
+	for _, e := range rec.pending[i] {
+		if e.kind == deleteEntry {
+			rec.table.remove(e.Group, e.Key)
+		} else {
+			rec.table.put(e.Record)
+		}
+	}
+	rec.pending[i] = rec.pending[i][:0]
+}
+
+func (rec *recovered) flush() {
+	for i := range rec.pending {
+		rec.flushBucket(i)
+		rec.pending[i] = nil
+	}
+}
 
 func applyTo(t *table, e entry) {
 	if e.kind == deleteEntry {
