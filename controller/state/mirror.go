@@ -23,7 +23,8 @@ type Update struct {
 }
 
 // partSize is about how large a part of a snapshot is; a single record may exceed it.
-const partSize = 256 << 10
+// A link reads a frame of up to 256 KiB without copying it again.
+const partSize = 224 << 10
 
 // ErrGap means that an update does not continue what the mirror holds. The
 // sender must begin again with a snapshot.

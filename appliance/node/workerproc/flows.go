@@ -1,7 +1,10 @@
 package workerproc
 
 import (
+	"iter"
+	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -83,18 +86,20 @@ func (s *flows) remove(f sipmsg.Flow) {
 	}
 }
 
-// which lists the flows that fit.
-func (s *flows) which(fits func(sipmsg.Flow) bool) (out []sipmsg.Flow) {
-	for id := range s.until {
-		p := s.places[id.place]
-		host := netip.AddrFrom16(id.host).WithZone(p.zone)
-		if p.four {
-			host = host.Unmap()
-		}
-		f := sipmsg.Flow{Node: p.node, Transport: p.transport, Local: p.local, Remote: netip.AddrPortFrom(host, id.port), Conn: id.conn}
-		if fits(f) {
-			out = append(out, f)
+// which returns those of the present flows that fit. The result needs no lock.
+func (s *flows) which(fits func(sipmsg.Flow) bool) iter.Seq[sipmsg.Flow] {
+	places, ids := s.places, slices.AppendSeq(make([]flowID, 0, len(s.until)), maps.Keys(s.until))
+	return func(yield func(sipmsg.Flow) bool) {
+		for _, id := range ids {
+			p := places[id.place]
+			host := netip.AddrFrom16(id.host).WithZone(p.zone)
+			if p.four {
+				host = host.Unmap()
+			}
+			f := sipmsg.Flow{Node: p.node, Transport: p.transport, Local: p.local, Remote: netip.AddrPortFrom(host, id.port), Conn: id.conn}
+			if fits(f) && !yield(f) {
+				return
+			}
 		}
 	}
-	return out
 }

@@ -32,7 +32,7 @@ func TestFlowsAreKeptWhole(t *testing.T) {
 		}
 	}
 	s.remove(all[2])
-	got := s.which(func(f sipmsg.Flow) bool { return f.Node == "n1" })
+	got := slices.Collect(s.which(func(f sipmsg.Flow) bool { return f.Node == "n1" }))
 	if want := []sipmsg.Flow{all[0], all[1], all[3]}; len(got) != len(want) || slices.ContainsFunc(want, func(f sipmsg.Flow) bool { return !slices.Contains(got, f) }) {
 		t.Errorf("at n1: %v, want %v", got, want)
 	}

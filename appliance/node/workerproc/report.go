@@ -146,7 +146,7 @@ func (e *engine) tellFlows(f *front) {
 	e.flowMu.Lock()
 	own := e.flows.which(func(flow sipmsg.Flow) bool { return e.p.owner(flow) == f.node })
 	e.flowMu.Unlock()
-	for _, flow := range own {
+	for flow := range own {
 		for errors.Is(e.tellAgain(f, flow), link.ErrFull) {
 			select {
 			case <-f.Done():
