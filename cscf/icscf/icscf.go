@@ -285,6 +285,9 @@ func (c *CSCF) challenger(m *sipmsg.Message) state.GroupID {
 		if !ok || time.Since(made) > challengeTime {
 			continue
 		}
+		if cred.Count > 1 && c.core.State().Draining(server) {
+			continue // a refresh that reuses the nonce must not keep the user there
+		}
 		if g, ok := c.core.State().Group(server); ok && g.Kind == state.SCSCF && g.Serving != "" {
 			return g.ID
 		}
