@@ -52,10 +52,10 @@ func (s *step) pairs() {
 				fit = append(fit, w)
 			}
 		}
-		want := Pairs(fit)
+		want, load := Pairs(fit), s.standbyLoad(k)
 		for w := range s.State.Workers() {
 			if g, ok := s.State.Group(w.Group); ok && w.Kind == k && g.Serving != "" && !s.Busy[g.ID] {
-				s.pair(g, w, want, fit)
+				s.pair(g, w, want, fit, load)
 			}
 		}
 	}
@@ -67,23 +67,56 @@ func (s *step) fit(w state.Worker) bool {
 	return w.Mode != state.Drained && s.Now-s.seen[w.Node] < AwayFor
 }
 
-func (s *step) pair(g state.Group, home state.Worker, want map[string]string, fit []state.Worker) {
+func (s *step) keepsStandby(g state.Group) bool {
+	server, _ := s.State.Worker(g.Serving)
+	standby, ok := s.State.Worker(g.Standby())
+	return ok && s.fit(standby) && standby.Node != server.Node && g.MayHaveRecords()
+}
+
+// standbyLoad counts, by standby, the groups of a kind that keep their standby and their users.
+func (s *step) standbyLoad(k state.Kind) map[string]int {
+	load := map[string]int{}
+	for g := range s.State.Groups() {
+		if g.Kind == k && s.keepsStandby(g) && !s.State.Draining(g.ID) {
+			load[g.Standby()]++
+		}
+	}
+	return load
+}
+
+// lessLoaded returns the choice of Pairs, unless a worker that is up backs up fewer groups.
+// Otherwise each ring of a growing cluster would end at its first node.
+func (s *step) lessLoaded(choice string, server state.Worker, fit []state.Worker, load map[string]int) string {
+	for _, w := range fit {
+		if load[choice] == 0 {
+			break
+		}
+		if load[w.ID] < load[choice] && w.Node != server.Node && s.node(w.Node).Alive() {
+			choice = w.ID
+		}
+	}
+	return choice
+}
+
+func (s *step) pair(g state.Group, home state.Worker, want map[string]string, fit []state.Worker, load map[string]int) {
 	server, node := s.worker(g.Serving)
 	if !node.Alive() {
 		return // somebody may have to take over from it as things are
 	}
 	standby, _ := s.State.Worker(g.Standby())
-	stays := standby.ID != "" && s.fit(standby) && standby.Node != server.Node
 	var to string
 	switch {
 	case g.Serving != g.Home && s.fit(home) && home.Node != server.Node:
 		to = home.ID // so that it can be given back
-	case stays && g.MayHaveRecords():
+	case s.keepsStandby(g):
 		return
 	default:
 		to = want[server.ID]
 		if to == "" { // the server itself is not fit
 			to = Pairs(append(slices.Clone(fit), server))[server.ID]
+		}
+		if to = s.lessLoaded(to, server, fit, load); home.Mode != state.Drained {
+			load[to]++
 		}
 	}
 	if to == standby.ID || to == "" && standby.ID == "" {
