@@ -155,6 +155,9 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 		e.At, e.Output, e.Restarts = time.Now(), output, restarts
 		e.Ran = e.At.Sub(began)
 		if state.ExitCode() == UnfitCode {
+			if why, ok := e.lastError(); ok { // the log of the other processes has followed that line
+				return Unfit{childError(why)}
+			}
 			return Unfit{fmt.Errorf("%w: %s cannot run with this configuration; see the error above", ErrStart, c.Name)}
 		}
 		if e.Signal == 0 && !c.Spare && !s.isUp() {
