@@ -3178,7 +3178,11 @@ components:
         installed:
           description: The installed version, if it is not the running one.
           type: string
+        joining:
+          type: boolean
         leader:
+          type: boolean
+        leaving:
           type: boolean
         memory:
           description: Bytes that the worker process uses.
@@ -3808,6 +3812,9 @@ components:
         cluster:
           description: The id of the cluster.
           type: string
+        desired_voters:
+          format: int64
+          type: integer
         domain:
           type: string
         leader:

@@ -83,6 +83,12 @@ var (
 	NodeDown = define(Definition{Code: "node_down", About: "node", Severity: Critical,
 		Means: "a node is down, or unreachable from the reporting node",
 		Do:    "start the node or restore connectivity, then check its log"})
+	NodeJoining = define(Definition{Code: "node_joining", About: "node", Severity: Warning, After: 2 * time.Minute,
+		Means: "a new node has not caught up with the cluster; no other node can join or leave until the join ends, at the latest after 10 minutes",
+		Do:    "start node NODE and check its log, or cancel the join with 'bellwether node remove NODE'"})
+	NodeLeaving = define(Definition{Code: "node_leaving", About: "node", Severity: Warning, After: 10 * time.Minute,
+		Means: "the removal of a node still waits, usually for users to re-register or for phones to change their proxy",
+		Do:    "'bellwether node remove NODE --dry-run' shows what remains; 'bellwether node resume NODE' cancels the removal"})
 	NodeTwice = define(Definition{Code: "node_twice", About: "node", Severity: Critical,
 		Means: "two machines use the same node name and certificate",
 		Do:    "stop the duplicate; check whether a machine was cloned with its data_dir"})
@@ -111,6 +117,9 @@ var (
 	TakenOver = define(Definition{Code: "taken_over", About: "worker", Severity: Warning,
 		Means: "a worker's group has failed over to another worker, after a failure or at an operator's request",
 		Do:    "once the worker is up and in sync, run 'bellwether worker giveback SUBJECT'"})
+	TooFewVoters = define(Definition{Code: "too_few_voters", Severity: Warning, After: time.Minute,
+		Means: "the cluster has fewer voters than it should, and no non-voter can be promoted, so it survives fewer failures",
+		Do:    "start the nodes that are down, or add a node with 'bellwether cluster token NAME'"})
 	Unpaired = define(Definition{Code: "unpaired", About: "worker", Severity: Critical, After: 30 * time.Second,
 		Means: "a worker's group has no standby, although another node has a worker of this kind",
 		Do:    "check with 'bellwether worker list' that the other workers of this kind are up and in service"})

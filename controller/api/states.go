@@ -12,6 +12,8 @@ const (
 	StateDown       State = "down"
 	StateDraining   State = "draining" // drained, but still the leader or the holder of its address
 	StateDrained    State = "drained"
+	StateJoining    State = "joining"
+	StateLeaving    State = "leaving"
 	StateActive     State = "active"      // a worker serves its own group
 	StateFailedOver State = "failed over" // other workers serve in its place
 	StateNoService  State = "no service"  // no worker serves its group
@@ -21,8 +23,8 @@ const (
 	StateNoStandby  State = "no standby"
 )
 
-// NodeState is up, down, draining, drained or failed over. A node that serves a group
-// which a failover would move is never failed over.
+// NodeState is up, down, joining, leaving, draining, drained or failed over. A node that
+// serves a group which a failover would move is never failed over.
 func (s Status) NodeState(n Node) State {
 	var workers, drained, failedOver int
 	for _, w := range s.Workers {
@@ -39,8 +41,12 @@ func (s Status) NodeState(n Node) State {
 	}
 	idle := !s.servesMovable(n)
 	switch {
-	case !n.Connected:
+	case n.Down():
 		return StateDown
+	case n.Joining:
+		return StateJoining
+	case n.Leaving:
+		return StateLeaving
 	case n.FailedOver && idle && (workers == 0 || drained < workers):
 		return StateFailedOver
 	case workers == 0 && n.Holder == "":
@@ -53,6 +59,22 @@ func (s Status) NodeState(n Node) State {
 		return StateFailedOver
 	}
 	return StateUp
+}
+
+// Down reports whether a node should be reachable and is not.
+func (n Node) Down() bool { return !n.Connected && !n.Joining }
+
+// Voters counts the voters that are up, and all voters.
+func (s Status) Voters() (up, all int) {
+	for _, n := range s.Nodes {
+		if n.Votes {
+			all++
+		}
+		if n.Votes && n.Connected {
+			up++
+		}
+	}
+	return up, all
 }
 
 // servesMovable reports whether a node serves a group that has a standby. The group of

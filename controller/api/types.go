@@ -21,6 +21,8 @@ type Status struct {
 	Workers []Worker `json:"workers"`
 	// TLS says that the answering node accepts SIP over TLS, at the port after Node.SIPPort.
 	TLS bool `json:"tls,omitempty"`
+	// DesiredVoters is how many nodes should vote; 0 from release 87528a0, where all do.
+	DesiredVoters int `json:"desired_voters,omitempty"`
 	// Subscribers that are provisioned.
 	Subscribers int     `json:"subscribers"`
 	Users       int     `json:"users"` // registered private identities (IMPI)
@@ -74,6 +76,9 @@ type Node struct {
 	Version string `json:"version"`
 	// SIPPort is the port for phones at the service addresses, UDP and TCP.
 	SIPPort uint16 `json:"sip_port,omitempty"`
+	// Joining and Leaving are set while the node is being added or removed.
+	Joining bool `json:"joining,omitempty"`
+	Leaving bool `json:"leaving,omitempty"`
 	// FailedOver says that an operator failed the node over, and has not given it back.
 	FailedOver bool `json:"failed_over,omitempty"`
 	// Installed is the version that it runs after an upgrade, where that is another one.

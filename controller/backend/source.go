@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
 	"bellwether/controller/hub"
+	"bellwether/controller/monitor"
 	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 )
@@ -33,6 +34,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 		Cluster: st.ClusterID(), Name: st.Name(), Domain: s.cfg.Domain, Node: s.cfg.Node, Version: s.cfg.Version,
 		Leader: leader, Term: cs.Term, Quorum: ok, Subscribers: st.SubscriberCount(), TLS: s.cfg.TLS,
 	}
+	out.DesiredVoters = monitor.DesiredVoters(st, s.cfg.Controller.Members())
 	out.Received = s.cfg.Front.Stats().Received
 	out.Refused, out.Bans = s.cfg.Monitor.Refusals(time.Now())
 	seen := s.cfg.Hub.Picture()
@@ -90,11 +92,13 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 		out = append(out, node)
 	}
 	// Controllers that have never been there are missed as well.
-	for _, c := range s.cfg.Controller.Membership().Get().Members {
-		votes, member := members[c.Name]
-		if member && !slices.ContainsFunc(out, func(n api.Node) bool { return n.Name == c.Name }) {
-			out = append(out, api.Node{Name: c.Name, Address: c.Addr, Controller: true, Votes: votes, Connected: seen.Nodes[c.Name]})
+	for _, c := range s.members(st).Members {
+		if !slices.ContainsFunc(out, func(n api.Node) bool { return n.Name == c.Name }) {
+			out = append(out, api.Node{Name: c.Name, Address: c.Addr, Controller: true, Leader: c.Name == leader, Votes: members[c.Name], Connected: seen.Nodes[c.Name]})
 		}
+	}
+	for i, n := range out {
+		out[i].Joining, out[i].Leaving = st.StatusOf(n.Name) == state.MemberJoining, st.Leaving(n.Name)
 	}
 	slices.SortFunc(out, func(a, b api.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return out

@@ -108,6 +108,7 @@ func (s *Backend) FollowInstallation(ctx context.Context, in Installation) {
 		lease := upgrading(st)
 		_, refused := refusedUpgrade(st, lease.ID)
 		switch told, _ := st.Setting(installedSetting + name); {
+		case !st.Membership().Admits(name): // a removal has cleared the setting
 		case version != told:
 			tell(installedSetting+name, version)
 		case version != "" && lease.Restart == name && !refused:

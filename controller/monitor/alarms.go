@@ -166,7 +166,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 		say(alarm.UnstableLeader, "", own, "%d leader elections within a minute", n)
 	}
 	missing := false
-	for name := range mon.cfg.Controller.Members() {
+	for _, name := range mon.cfg.Controller.Voters() {
 		missing = missing || !up[name]
 	}
 	switch {
@@ -228,6 +228,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 		say(alarm.NodeTwice, node, node, "two machines claim to be node %s", node)
 	}
 	out = append(out, pairAlarms(mon.cfg.Controller.State(), seen.Processes, now)...)
+	out = append(out, membershipAlarms(mon.cfg.Controller.State(), mon.cfg.Controller.Members(), own)...)
 	out = append(out, familyAlarms(mon.cfg.Controller.State())...)
 	out = append(out, mon.addressAlarms.list(now)...)
 	out = append(out, applicationServerAlarms(seen.Reports)...)
@@ -273,10 +274,11 @@ func pairAlarms(st *state.State, processes map[string]uint64, now time.Time) []a
 	limit := st.Number(state.TakeoversSetting, state.DefaultTakeovers)
 	for w := range st.Workers() {
 		g, _ := st.Group(w.Group)
-		switch w.Mode {
-		case state.Drained:
+		leaving := st.Leaving(w.Node) // node_leaving stands for its drain and its failover
+		switch {
+		case w.Mode == state.Drained && !leaving:
 			say(alarm.Drained, w, "worker %s was drained by %s", w.ID, w.ModeBy)
-		case state.Paused:
+		case w.Mode == state.Paused:
 			say(alarm.Paused, w, "worker %s was paused by %s", w.ID, w.ModeBy)
 		}
 		if n := spent[g.ID]; n >= limit {
@@ -295,7 +297,7 @@ func pairAlarms(st *state.State, processes map[string]uint64, now time.Time) []a
 		case g.Standby() == "" && len(nodes) > 1:
 			say(alarm.NoStandby, w, "no other node has a %s worker as standby for %s", w.Kind, w.ID)
 		}
-		if g.Serving != "" && g.Serving != w.ID {
+		if g.Serving != "" && g.Serving != w.ID && !leaving {
 			say(alarm.TakenOver, w, "%s is failed over to %s: %s", w.ID, g.Serving, stays(st, g, w, processes, spent[g.ID] >= limit))
 			if w.Mode == "" && failover.Manual(st, w.Node) {
 				out[len(out)-1].WhatToDo = "run 'bellwether node giveback " + w.Node + "'"
@@ -380,18 +382,7 @@ func (e *elections) see(leader string, now time.Time) int {
 	return len(e.at)
 }
 
-// members are the nodes that ought to be there: the controllers that count, and
-// the nodes that the state knows.
+// members are the nodes that should be up.
 func (mon *Monitor) members() []string {
-	var out []string
-	for n := range mon.cfg.Controller.State().Nodes() {
-		out = append(out, n.Name)
-	}
-	for name := range mon.cfg.Controller.Members() {
-		if !slices.Contains(out, name) {
-			out = append(out, name)
-		}
-	}
-	slices.Sort(out)
-	return out
+	return expectedUp(mon.cfg.Controller.State(), mon.cfg.Controller.Members())
 }

@@ -61,6 +61,7 @@ func (mon *Monitor) collectCluster(s sink, st *state.State, seen hub.Picture) {
 	for _, k := range state.KindsWith(state.Assigned) {
 		s.gauge(descSpread, float64(st.Spread(k).Remaining()), string(k))
 	}
+	collectMembers(s, st, mon.cfg.Controller.Members())
 	collectTraffic(s, seen)
 	collectAlarms(s, st, mon.Alarms(time.Now()))
 }

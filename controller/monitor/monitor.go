@@ -124,4 +124,6 @@ func (mon *Monitor) Raise(al api.Alarm, now time.Time) { mon.alarms.raise(al, no
 func (mon *Monitor) Evaluate(now time.Time) { mon.alarms.hold(mon.conditions(now), now) }
 
 // Alarms lists the events and the conditions last found, the worst first.
-func (mon *Monitor) Alarms(now time.Time) []api.Alarm { return mon.alarms.current(now) }
+func (mon *Monitor) Alarms(now time.Time) []api.Alarm {
+	return withoutRemoved(mon.cfg.Controller.State().Membership(), mon.alarms.current(now))
+}

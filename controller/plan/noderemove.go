@@ -64,7 +64,7 @@ func (m *maker) removeRegistered(n state.Node, force bool) error {
 	}
 	m.waitForWorkers(n, force)
 	m.waitForPhones(n, forced)
-	m.warn("the call records on the disk of %s leave with the node; export them first with 'bellwether cdr'", n.Name)
+	m.warn("the call records on the disk of %s leave with the node; copy the folder cdr of its node.data_dir", n.Name)
 	if len(m.p.Removal.Waiting) == 0 {
 		m.p.Basis["node "+n.Name] = "empty"
 		return m.finishRemoval(n)
@@ -122,6 +122,7 @@ func (m *maker) waitForWorkers(n state.Node, force bool) {
 	}
 	if count := countUsers(m.v.State, served); count > 0 {
 		m.wait("%s must re-register, and thereby move to other workers", users(count))
+		m.warn("presence and busy-lamp subscriptions do not move: they pause from the removal until the phone renews them")
 	}
 	if count := m.calls(served...); count > 0 {
 		m.wait("%s must end", Plural(count, "call"))

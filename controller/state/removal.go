@@ -10,9 +10,14 @@ const (
 	RemovalForced   = "forced" // does not wait for the phones that use the service address
 )
 
-// Leaving reports whether the removal of a node has begun and is not complete.
-func (s *State) Leaving(node string) bool {
+// StatusOf is the status that operators see: a node is leaving from its drain on.
+func (s *State) StatusOf(node string) MemberStatus {
+	if _, marked := s.Setting(RemovalSetting + node); marked {
+		return MemberLeaving
+	}
 	member, _ := s.membership.Member(node)
-	_, marked := s.Setting(RemovalSetting + node)
-	return marked || member.Status == MemberLeaving
+	return member.Status
 }
+
+// Leaving reports whether the removal of a node has begun and is not complete.
+func (s *State) Leaving(node string) bool { return s.StatusOf(node) == MemberLeaving }
