@@ -46,7 +46,7 @@ func (m Model) header() string {
 	if s.Quorum {
 		parts = append(parts, draw.Part{Text: draw.Dim.In("leader ") + draw.Clean(s.Leader), Spare: 4})
 	}
-	up, voters := overview.Voters(s)
+	up, voters := s.Voters()
 	who, room := draw.Clean(string(m.c.Access.Role)+"@"+s.Node), m.w
 	if m.w >= splitWidth {
 		room -= min(draw.Width(who)+4, m.w/4)
@@ -70,7 +70,10 @@ func health(s api.Status) draw.Cell {
 	noService := func(w api.Worker) bool { // any I-CSCF or PN stands in for another
 		return w.State() == api.StateNoService && w.Kind != "i-cscf" && w.Kind != "pn" && w.Mode != "drained"
 	}
-	impaired := func(w api.Worker) bool { return w.State() != api.StateActive || w.Standby != "" && !w.Synced }
+	impaired := func(w api.Worker) bool {
+		leaving := slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Leaving && n.Name == w.Node })
+		return w.State() != api.StateActive && !leaving || w.Standby != "" && !w.Synced
+	}
 	switch {
 	case !overview.HasMajority(s):
 		return draw.Cell{Text: "✗ NO QUORUM", Style: draw.Bad}
@@ -79,7 +82,7 @@ func health(s api.Status) draw.Cell {
 	case slices.ContainsFunc(s.Workers, noService):
 		return draw.Cell{Text: "✗ CRITICAL", Style: draw.Bad}
 	case slices.ContainsFunc(s.Workers, impaired),
-		slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return !n.Connected || n.Holder != "" }),
+		slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Down() || n.Holder != "" }),
 		slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Severity == "critical" }):
 		return draw.Cell{Text: "▲ DEGRADED", Style: draw.Warn}
 	}

@@ -79,8 +79,8 @@ func TestWhatCanBeDoneToANode(t *testing.T) {
 		}
 	}
 	for node, want := range map[int]map[string]string{
-		0: {"D": "", "R": "n1 is not drained", "L": "n1 is already the leader", "d": "n1 is up; drain and stop it first"},
-		1: {"D": "n2 is already drained", "R": "", "L": "", "d": "n2 is up; drain and stop it first"},
+		0: {"D": "", "R": "n1 is not drained", "L": "n1 is already the leader", "d": ""},
+		1: {"D": "n2 is already drained", "R": "", "L": "", "d": ""},
 		2: {"D": "", "R": "n3 is down; start it first", "L": "n3 is down; start it first", "d": ""},
 	} {
 		s, _ := viewtest.Fold(t, cluster.NewNodes(), &c, viewtest.Press("g"))

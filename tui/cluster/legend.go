@@ -20,8 +20,8 @@ func (Workers) Legend() []view.Term { return legend }
 // Legend explains the columns.
 func (Nodes) Legend() []view.Term {
 	return []view.Term{
-		{Title: "STATE", Means: "up or down, as seen from the node that answers. failed over: other nodes serve its groups. draining: its workers are drained, but it still is the leader or holds its address. drained: it can be stopped."},
-		{Title: "ROLE", Means: "leader or follower among the controllers. A non-voter does not count for the quorum; workers only: the node runs no controller."},
+		{Title: "STATE", Means: "up or down, as seen from the node that answers. failed over: other nodes serve its groups. draining: its workers are drained, but it still is the leader or holds its address. drained: it can be stopped. joining: it has yet to catch up. leaving: it is being removed; d shows what remains."},
+		{Title: "ROLE", Means: "leader or follower among the voters. A non-voter serves like any node, but does not count for the quorum."},
 		{Title: "WORKERS", Means: "the workers that the node serves now. 7 (4 own): three have failed over to it. 0 of 3: none of its three is active."},
 		{Title: "P-USERS, S-USERS", Means: "users registered at the P-CSCFs and at the S-CSCFs that the node serves now. Each user counts once in each column."},
 		{Title: "CPU", Means: "of the worker process; 100 % is one core."},

@@ -56,6 +56,12 @@ func NodeKeys(c *view.Context, s view.Screen, name string) []view.Key {
 	plan := func(on, help string, hint bool, kind string, offs ...string) view.Key {
 		k := key(on, help, hint, view.Plan{Request: api.PlanRequest{Kind: kind, Target: name}}, offs...)
 		k.Role = api.Operator
+		if kind == api.NodeRemove || kind == api.NodeReplace {
+			k.Role = api.Administrator
+		}
+		if n.Joining && kind != api.NodeRemove {
+			k.Off = name + " is still joining; d cancels that"
+		}
 		return k
 	}
 	when := func(so bool, why string) string {
@@ -81,11 +87,17 @@ func NodeKeys(c *view.Context, s view.Screen, name string) []view.Key {
 			key("K", "kill", true, killNode(c.Demo, name), when(known && !n.Connected, "is already down; U restarts it")),
 			key("U", "restart", true, restartNode(c.Demo, name), when(known && n.Connected, "is up; K kills it")))
 	}
+	noResume := ""
+	if !n.Leaving {
+		noResume = cmp.Or(down, when(!inMaintenance(c, n), "is not drained"))
+	}
+	only := when(len(c.Status.Nodes) == 1, "is the only node")
 	return append(keys,
 		plan("D", "drain", c.Demo == nil, api.NodeDrain, when(empty(c, n), "is already drained")),
-		plan("R", "resume", true, api.NodeResume, down, when(!inMaintenance(c, n), "is not drained")),
-		plan("L", "make leader", false, api.ControllerTransfer, when(n.Leader, "is already the leader"), when(!n.Votes, "is not a voting controller"), down),
-		plan("d", "remove permanently", false, api.NodeRemove, when(n.Connected, "is up; drain and stop it first")),
+		plan("R", "resume", true, api.NodeResume, noResume),
+		plan("L", "make leader", false, api.ControllerTransfer, when(n.Leader, "is already the leader"), when(!n.Votes, "is a non-voter"), down),
+		plan("d", "remove permanently", false, api.NodeRemove, only),
+		plan("X", "replace by a new machine", false, api.NodeReplace, only, when(n.Leaving, "is leaving; R cancels that")),
 	)
 }
 

@@ -93,8 +93,27 @@ func nodes(c *view.Context) []view.Item {
 	return out
 }
 
-// Role is leader, follower, non-voter or workers only.
+// Role is leader, follower, non-voter or workers only. A node that is down while it leaves
+// says so here, because its state is down.
 func Role(n api.Node) string {
+	if n.Down() {
+		return role(n) + Change(n)
+	}
+	return role(n)
+}
+
+// Change is a suffix for a node that is joining or leaving.
+func Change(n api.Node) string {
+	switch {
+	case n.Joining:
+		return " (joining)"
+	case n.Leaving:
+		return " (leaving)"
+	}
+	return ""
+}
+
+func role(n api.Node) string {
 	switch {
 	case n.Leader:
 		return "leader"

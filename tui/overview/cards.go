@@ -30,12 +30,14 @@ func cards(c *view.Context, selected, w, h int) []string {
 		if i == selected {
 			border, name = draw.Title, draw.Chosen.In("▶ "+draw.Plain(name)+" ")
 		}
-		if !n.Connected {
+		if n.Down() {
 			border = draw.Bad
 		}
 		state, role := nodeState(c, n), ""
 		if n.Leader && n.Connected {
 			role = draw.Strong.In("leader")
+		} else if n.Controller && !n.Votes {
+			role = draw.Dim.In("non-voter")
 		}
 		return draw.Frame(border, name+" "+state.Style.In(state.Text), role, draw.Indent(lines), w, h)
 	})

@@ -27,11 +27,14 @@ func Changes(before, now api.Status, at time.Time) []view.Event {
 	}
 	for _, n := range now.Nodes {
 		i := slices.IndexFunc(before.Nodes, func(old api.Node) bool { return old.Name == n.Name })
+		if i < 0 && n.Joining {
+			add(draw.Normal, "● %s is joining", n.Name)
+		}
 		if i < 0 {
 			continue
 		}
 		old := before.Nodes[i]
-		if old.Connected && !n.Connected {
+		if old.Connected && n.Down() {
 			add(draw.Bad, "✗ %s is down", n.Name)
 		} else if !old.Connected && n.Connected {
 			add(draw.Good, "● %s is up", n.Name)
@@ -53,22 +56,9 @@ func Changes(before, now api.Status, at time.Time) []view.Event {
 	return events
 }
 
-// Voters counts the controllers with a vote, and those of them that are up.
-func Voters(s api.Status) (up, all int) {
-	for _, n := range s.Nodes {
-		if n.Votes {
-			all++
-		}
-		if n.Votes && n.Connected {
-			up++
-		}
-	}
-	return up, all
-}
-
 // HasMajority is also true during an election, when Status.Quorum is not.
 func HasMajority(s api.Status) bool {
-	up, all := Voters(s)
+	up, all := s.Voters()
 	return s.Quorum || up > all/2
 }
 

@@ -24,6 +24,7 @@ func TestPictures(t *testing.T) {
 	viewtest.Golden(t, "healthy", New(router.New()), viewtest.Small())
 	viewtest.Golden(t, "troubled", New(router.New()), troubled)
 	viewtest.Golden(t, "large", New(router.New()), viewtest.Large())
+	viewtest.Golden(t, "changing", New(router.New()), viewtest.Changing())
 }
 
 func TestPanelsFillTheRoom(t *testing.T) {

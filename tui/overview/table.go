@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/tui/cluster"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
 )
@@ -38,7 +39,7 @@ func nodeTable(c *view.Context, selected, w, h int) []string {
 
 func nodeRow(c *view.Context, n api.Node) []draw.Cell {
 	var pairs []string
-	workers, users, role := draw.Cell{}, 0, ""
+	workers, users := draw.Cell{}, 0
 	for _, x := range c.Status.Workers {
 		if server, _ := c.Worker(x.Serving); server.Node == n.Name && x.Kind == "s-cscf" {
 			users += x.Users
@@ -60,11 +61,8 @@ func nodeRow(c *view.Context, n api.Node) []draw.Cell {
 		pairs, workers.Style = append(pairs, pair), max(workers.Style, style)
 	}
 	workers.Text = strings.Join(pairs, "  ")
-	if n.Leader {
-		role = "leader"
-	}
 	load := draw.Cell{Text: fmt.Sprintf("%.0f %%", 100*n.CPU), Style: draw.Load(n.CPU)}
 	return []draw.Cell{
-		draw.Text(n.Name), nodeState(c, n), draw.Text(role), addresses(c.Status, n, 0), load, draw.Text(strconv.Itoa(users)), workers,
+		draw.Text(n.Name), nodeState(c, n), draw.Text(cluster.Role(n)), addresses(c.Status, n, 0), load, draw.Text(strconv.Itoa(users)), workers,
 	}
 }

@@ -77,3 +77,17 @@ func TestOddNamesInMovesStayText(t *testing.T) {
 		viewtest.Check(t, s, c)
 	}
 }
+
+func TestARemovalInProgressShowsWhatRemainsAndOffersForce(t *testing.T) {
+	c := viewtest.Small()
+	p := api.Plan{
+		Request: api.PlanRequest{Kind: api.NodeRemove, Target: "n3"},
+		Removal: &api.Removal{Begun: true, Waiting: []string{"2 calls must end", "1 phone must change to a proxy other than 192.0.2.103"}},
+	}
+	s, _ := viewtest.Fold(t, New(p.Request), &c, planned(p))
+	viewtest.Golden(t, "removal-waits", s, c)
+	p.Request.Force = true
+	if _, asks := viewtest.Fold(t, s, &c, viewtest.Press("f")); !slices.Contains(asks, view.Ask(view.Plan{Request: p.Request})) {
+		t.Errorf("f asks for %+v, want the forced plan", asks)
+	}
+}

@@ -61,6 +61,9 @@ func (d Dialog) grave() bool {
 	return d.request.Target != "" && (e.Lost+e.Exposed > 0 || d.request.Force || slices.Contains(removes, d.request.Kind))
 }
 
+// waits reports whether the plan is a removal that the leader completes later.
+func (d Dialog) waits() bool { return d.plan.Removal != nil && len(d.plan.Removal.Waiting) > 0 }
+
 // Typing reports whether the name is being typed.
 func (d Dialog) Typing() bool {
 	return d.phase == shown && d.at > 0 && d.grave() && d.name.Value() != d.request.Target
@@ -139,12 +142,10 @@ func (d Dialog) next(c *view.Context) *view.Key {
 	r, k := api.PlanRequest{Target: d.request.Target}, view.Key{Hint: true, Role: api.Operator}
 	var e *api.Error
 	switch {
-	case d.phase != over:
-		return nil
-	case errors.As(d.err, &e) && e.Force && !d.request.Force:
+	case !d.request.Force && (errors.As(d.err, &e) && e.Force || d.phase == shown && len(d.plan.Steps) == 0 && d.waits()):
 		r, k.On, k.Help = d.request, []string{"f"}, "force"
 		r.Force = true
-	case d.err != nil || d.result.Result != api.Done:
+	case d.phase != over || d.err != nil || d.result.Result != api.Done:
 		return nil
 	case d.request.Kind == api.WorkerFailover:
 		r.Kind, k.On, k.Help = api.WorkerGiveback, []string{"B"}, "give back"

@@ -53,7 +53,7 @@ func (d Dialog) lines(c *view.Context, w int) []string {
 		d.failed(p)
 	case d.phase == over:
 		d.done(c, p)
-	case len(d.plan.Steps) == 0:
+	case len(d.plan.Steps) == 0 && d.plan.Removal == nil:
 		p.text(draw.Normal, "Nothing to do: the cluster is already in that state.")
 	default:
 		steps := make([]step, len(d.plan.Steps))
@@ -124,6 +124,15 @@ func (d Dialog) effects(p *page) {
 	for _, w := range d.plan.Warnings {
 		p.field("Note", draw.Warn, w)
 	}
+	drawWaits(p, d.plan.Removal)
+}
+
+func drawWaits(p *page, r *api.Removal) {
+	if r != nil {
+		for _, w := range r.Waiting {
+			p.field("Waits", draw.Strong, w)
+		}
+	}
 }
 
 func (d Dialog) failed(p *page) {
@@ -157,6 +166,13 @@ func (d Dialog) done(c *view.Context, p *page) {
 	if d.request.Kind == api.NodeFailover && d.result.Result == api.Done {
 		p.field("Next", draw.Normal, d.request.Target+" stays a standby until you give it back")
 	}
+	if name := d.request.Target; d.request.Kind == api.NodeReplace && d.result.Result == api.Done {
+		p.field("Next", draw.Normal, "join the new machine with a token from 'bellwether cluster token "+name+"', then resume "+name)
+	}
+	if d.waits() && d.result.Result == api.Done {
+		drawWaits(p, d.result.Plan.Removal)
+		p.field("Next", draw.Normal, "the leader then removes "+d.request.Target+"; on that node, d shows what remains and R cancels")
+	}
 	if d.result.Result == api.Unknown {
 		p.field("Next", draw.Normal, "see Events (8), and plan again for what is left")
 	}
@@ -172,6 +188,9 @@ func goodIf(ok bool) draw.Style {
 // outcome is the result in a few words.
 func (d Dialog) outcome() string {
 	text := string(d.result.Result)
+	if d.waits() && d.result.Result == api.Done {
+		text = "begun"
+	}
 	if d.result.OutageMS > 0 {
 		text += fmt.Sprintf(", longest outage %.1f ms", d.result.OutageMS)
 	}
