@@ -16,7 +16,7 @@ import (
 // The checks of a removal begin at the first interval, which doubles up to the second.
 const (
 	minRemovalPoll = 100 * time.Millisecond
-	maxRemovalPoll = 3 * time.Second
+	maxRemovalPoll = 1500 * time.Millisecond // the leader leaves an empty node for longer
 )
 
 func (a *app) nodeRemove() *cobra.Command {
@@ -48,6 +48,7 @@ func (a *app) nodeReplace() *cobra.Command {
 // followRemoval shows what a removal waits for, until the node is gone. self is the answering node.
 func (a *app) followRemoval(ctx context.Context, c *api.Client, p api.Plan, self string) error {
 	name, shown := p.Request.Target, p.Removal.Waiting
+	empty := len(shown) == 0
 	say := func(format string, args ...any) error {
 		if !a.json {
 			_, _ = fmt.Fprintln(a.out, clean(fmt.Sprintf(format, args...))) // Flush returns the error
@@ -68,7 +69,7 @@ func (a *app) followRemoval(ctx context.Context, c *api.Client, p api.Plan, self
 		cancel()
 		refusal, _ := errors.AsType[*api.Error](err)
 		switch {
-		case refusal != nil && refusal.Code == api.Unreachable && self == name:
+		case refusal != nil && refusal.Code == api.Unreachable && self == name && empty:
 			return say("Node %s has stopped, as a removed node does. Check with 'bellwether node list' on another node.", name)
 		case err != nil:
 			return outOfSight(err)
@@ -77,7 +78,7 @@ func (a *app) followRemoval(ctx context.Context, c *api.Client, p api.Plan, self
 		case !p.Removal.Begun:
 			return api.Errorf(api.Conflict, "the removal of node %s was cancelled", name).Advise("see 'bellwether audit'")
 		case len(p.Removal.Waiting) == 0:
-			pause = minRemovalPoll
+			pause, empty = minRemovalPoll, true
 		case !slices.Equal(shown, p.Removal.Waiting):
 			shown = p.Removal.Waiting
 			if err := say("Waits:    %s", strings.Join(shown, "; ")); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	screens "bellwether/tui/cluster"
 )
 
 // planIn is how long the node may take to make a plan, or to carry it out.
@@ -337,6 +338,7 @@ func (a *app) controllers() *cobra.Command {
 	remove := a.plans(api.ControllerRemove, &cobra.Command{
 		Use: "remove NAME", Short: "Remove a permanently lost controller from the quorum", Args: exactly("the NAME of a controller"),
 		Long: "Remove a permanently lost controller, so that it no longer counts for the quorum. It must be down.\n" +
+			"Its certificate stays valid; bellwether node remove and bellwether node replace revoke it.\n" +
 			"A replacement joins under the same name with a new token (see bellwether cluster token --help). The old\n" +
 			"machine can rejoin too, once raft and store are deleted from its data directory.",
 		SuggestFor: []string{"kick", "drop", "forget"}, ValidArgsFunction: a.completed(nodeNames),
@@ -359,7 +361,7 @@ func (a *app) controllerList() *cobra.Command {
 		}, func(l []api.Node) error {
 			t := a.table(a.out, "CONTROLLER", "CLUSTER ADDRESS", "LEADER", "VOTES", "UP", "VERSION").spared("VERSION", "CLUSTER ADDRESS")
 			for _, n := range l {
-				t.add(n.Name, n.Address, yes(n.Leader), yes(n.Votes), yes(n.Connected), n.Versions())
+				t.add(n.Name, n.Address, yes(n.Leader), yes(n.Votes)+screens.Change(n), yes(n.Connected), n.Versions())
 			}
 			return t.end()
 		}),

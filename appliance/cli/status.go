@@ -97,6 +97,9 @@ func head(w io.Writer, s api.Status) {
 	}
 	fmt.Fprintf(w, "Cluster      %s, domain %s\n", cluster, clean(s.Domain))
 	fmt.Fprintf(w, "Leader       %s\n", leader(s))
+	if up, all := s.Voters(); s.DesiredVoters > 0 && (all != len(s.Nodes) || all != s.DesiredVoters) {
+		fmt.Fprintf(w, "Voters       %d of %d up, %d needed, %d desired; %d non-voter%s\n", up, all, all/2+1, s.DesiredVoters, len(s.Nodes)-all, ending(len(s.Nodes)-all))
+	}
 	fmt.Fprintf(w, "Answered by  %s, version %s\n", clean(s.Node), clean(s.Version))
 	fmt.Fprintf(w, "Users        %d registered, %d subscriber%s\n", s.Users, s.Subscribers, ending(s.Subscribers))
 	if s.Spread != nil {

@@ -43,12 +43,15 @@ func (a *app) clusterUpgrade() *cobra.Command {
 					fmt.Fprintln(a.out, "The other nodes are unchanged. To change the version of one, first run 'apt install --reinstall ./FILE.deb' on it.")
 				}
 			}
+			_, voters := s.Voters()
 			switch unwell := upgrade.Unwell(s); {
 			case len(steps) == 0 || f.dry:
 			case unwell != nil:
 				return api.Errorf(api.Conflict, "no node can be restarted safely: %v", unwell).Advise("fix what 'bellwether status' shows, then run this again")
 			case len(s.Nodes) == 1 && !force:
 				return errors.New("restarting the only node interrupts service; give --force to do it anyway")
+			case voters == 1 && !force:
+				return errors.New("restarting the only voter interrupts service; add nodes until three vote, or give --force")
 			default:
 				if err = a.agree(ctx, f); err == nil {
 					err = upgrade.Run(ctx, c, steps, patience, a.progress)
@@ -61,7 +64,7 @@ func (a *app) clusterUpgrade() *cobra.Command {
 		}),
 	}
 	f.flags(c)
-	c.Flags().BoolVar(&force, "force", false, "upgrade a single-node cluster, with an outage")
+	c.Flags().BoolVar(&force, "force", false, "upgrade a cluster with a single voter, with an outage")
 	c.Flags().DurationVar(&patience, "within", 5*time.Minute, "`TIME` allowed for each node to come back up")
 	return c
 }

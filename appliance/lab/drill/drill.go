@@ -41,9 +41,9 @@ import (
 )
 
 const (
-	users   = 36
-	calls   = 6
-	ringing = 4
+	minUsers = 36
+	calls    = 6
+	ringing  = 4
 	// wholeWithin is how long the cluster may take until every pair is in sync
 	// after a switch.
 	wholeWithin = time.Minute
@@ -116,7 +116,7 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 		}
 		d.tell(wordOver)
 	}()
-	o.Say("Adding %d synthetic subscribers %s0000 and so on, and registering their phones ...", users, d.prefix)
+	o.Say("Adding %d synthetic subscribers %s0000 and so on, and registering their phones ...", d.users(), d.prefix)
 	phones, err := d.open(ctx)
 	if err != nil {
 		return r, err
@@ -149,7 +149,7 @@ type drill struct {
 func entries(nodes []api.Node, port uint16) (all []netip.AddrPort, local netip.Addr, err error) {
 	for _, n := range nodes {
 		addr, err := netip.ParseAddr(n.Service)
-		if err != nil || len(all) > 0 && addr.Is4() != all[0].Addr().Is4() {
+		if err != nil || n.Leaving || len(all) > 0 && addr.Is4() != all[0].Addr().Is4() {
 			continue
 		}
 		all = append(all, netip.AddrPortFrom(addr, port))
@@ -165,13 +165,16 @@ func entries(nodes []api.Node, port uint16) (all []netip.AddrPort, local netip.A
 	return all, c.LocalAddr().(*net.UDPAddr).AddrPort().Addr(), nil
 }
 
+// users is enough phones for each group of a large cluster to get one that can be probed.
+func (d *drill) users() int { return max(minUsers, 4*d.lanes) }
+
 // open stores the subscribers and registers their phones.
 func (d *drill) open(ctx context.Context) (*crowd.Crowd, error) {
 	cfg := crowd.Config{
 		Domain: d.domain, Password: d.password, Proxies: d.proxies, Local: d.local, Calls: calls, Ringing: ringing, Lanes: d.lanes,
 		AllowSlowCalls: d.allowSlowCalls,
 	}
-	for i := range users {
+	for i := range d.users() {
 		name := fmt.Sprintf("%s%04d", d.prefix, i)
 		cfg.Users, d.impis = append(cfg.Users, name), append(d.impis, name+"@"+d.domain)
 	}

@@ -58,18 +58,24 @@ func Plan(s api.Status) []Step {
 	return steps
 }
 
-// Unwell says why a cluster could not do without a node now; nil if it could, or has only one.
+// Unwell says why a cluster could not do without a node now; nil if it could, or has only one voter.
 func Unwell(s api.Status) error {
 	if !s.Quorum {
 		return errors.New("no quorum")
 	}
+	_, voters := s.Voters()
 	for _, n := range s.Nodes {
-		if !n.Connected || n.Controller && !n.Votes {
-			return fmt.Errorf("node %s is down, or is not a voter", n.Name)
+		switch {
+		case n.Joining || n.Leaving:
+			return fmt.Errorf("node %s is %s", n.Name, s.NodeState(n))
+		case !n.Connected:
+			return fmt.Errorf("node %s is down", n.Name)
+		case n.Controller && !n.Votes && (s.DesiredVoters == 0 || voters < s.DesiredVoters):
+			return fmt.Errorf("node %s is not a voter yet", n.Name)
 		}
 	}
-	if len(s.Nodes) == 2 {
-		return errors.New("one of two nodes is not a quorum")
+	if voters == 2 {
+		return errors.New("one of two voters is not a quorum")
 	}
 	for _, w := range s.Workers {
 		switch {

@@ -118,3 +118,13 @@ func TestNoNodeRestartsWhileAnotherOneIsAway(t *testing.T) {
 		}
 	})
 }
+
+func TestANonVoterHoldsUpAnUpgradeOnlyIfItShouldVote(t *testing.T) {
+	voter := api.Node{Controller: true, Connected: true, Votes: true}
+	for desired, want := range map[int]string{3: "<nil>", 5: "node n4 is not a voter yet", 0: "node n4 is not a voter yet"} {
+		s := api.Status{Quorum: true, DesiredVoters: desired, Nodes: []api.Node{voter, voter, voter, {Name: "n4", Controller: true, Connected: true}}}
+		if got := fmt.Sprint(Unwell(s)); got != want {
+			t.Errorf("with %d desired voters: %s, want %s", desired, got, want)
+		}
+	}
+}
