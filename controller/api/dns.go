@@ -23,14 +23,14 @@ func (r DNSRecord) String() string {
 }
 
 // DNSRecords returns the records of RFC 3263 for the home domain. Nodes that are down are
-// included, because other nodes serve their addresses.
+// included, because other nodes serve their addresses. Leaving nodes are not.
 func (s Status) DNSRecords() ([]DNSRecord, error) {
 	if _, err := netip.ParseAddr(strings.Trim(s.Domain, "[]")); err == nil {
 		return nil, fmt.Errorf("the SIP domain %s is an IP address, which has no DNS records; give phones a service address", s.Domain)
 	}
 	var nodes []Node
 	for _, n := range s.Nodes {
-		if n.SIPPort != 0 {
+		if n.SIPPort != 0 && !n.Leaving {
 			nodes = append(nodes, n)
 		}
 	}

@@ -13,6 +13,7 @@ func TestDNSRecordsLoadAsAZone(t *testing.T) {
 		{Name: "n1", Service: "192.0.2.11", Service6: "2001:db8::11", SIPPort: 5060, Connected: true},
 		{Name: "n2", Service: "2001:db8::12", SIPPort: 5070, Holder: "n1"},
 		{Name: "never-started"},
+		{Name: "n3", Service: "192.0.2.13", SIPPort: 5060, Leaving: true},
 	}}.DNSRecords()
 	if err != nil {
 		t.Fatal(err)
