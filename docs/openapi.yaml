@@ -750,6 +750,31 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/join-token:
+    post:
+      operationId: createJoinToken
+      summary: Create a token with which a machine joins the cluster
+      description: Only a node with the CA key, such as a voter, makes tokens. The token is a secret.
+      tags: [node]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              node: n4
+              role: worker
+            schema:
+              $ref: '#/components/schemas/JoinTokenRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/JoinToken'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/nodes:
     get:
       operationId: listNodes
@@ -2892,6 +2917,47 @@ components:
         - cause
         - line
         - text
+      type: object
+    JoinToken:
+      properties:
+        effects:
+          items:
+            type: string
+          nullable: true
+          type: array
+        expires:
+          format: date-time
+          type: string
+        fingerprint:
+          type: string
+        node:
+          type: string
+        replaced:
+          type: boolean
+        role:
+          type: string
+        token:
+          type: string
+      required:
+        - token
+        - node
+        - role
+        - replaced
+        - fingerprint
+        - effects
+      type: object
+    JoinTokenRequest:
+      additionalProperties: false
+      properties:
+        dry_run:
+          type: boolean
+        node:
+          type: string
+        role:
+          type: string
+        validity_ns:
+          format: int64
+          type: integer
       type: object
     Mailbox:
       properties:

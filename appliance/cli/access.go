@@ -13,6 +13,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/access"
+	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 )
@@ -81,7 +82,7 @@ func (a *app) accessGrant() *cobra.Command {
 	var days int
 	c := &cobra.Command{
 		Use: "grant NAME", Short: "Create an access file for use with --cluster", Args: exactly("the NAME of an operator"),
-		Long: "Create an access file for working with the cluster from another machine. Run this on the first node.\n" +
+		Long: "Create an access file for working with the cluster from another machine. Run this on a voter.\n" +
 			"A viewer can only read; an operator can also fail over, drain, ban and see the SIP messages of\n" +
 			"calls; an administrator can do everything. The file contains a private key: transfer it securely,\n" +
 			"and delete it here. Any earlier access under that name is revoked.",
@@ -107,9 +108,13 @@ func (a *app) accessGrant() *cobra.Command {
 			} else if err != nil {
 				return err
 			}
+			members, err := identity.Members(cfg)
+			if err != nil {
+				return err
+			}
 			var at []string
-			for _, m := range cfg.Cluster.Controllers {
-				at = append(at, m.Address.String())
+			for _, m := range members.Members {
+				at = append(at, m.Addr)
 			}
 			grant, text, err := access.Issue(ca, name, api.Role(role), time.Duration(days)*24*time.Hour, at)
 			if err != nil {

@@ -61,7 +61,7 @@ func TestAccessIsGrantedListedAndRevoked(t *testing.T) {
 	grant := func(more ...string) result {
 		return run(t, Hooks{}, "", append([]string{"access", "grant", "alice", "-c", config, "-o", file}, more...)...)
 	}
-	if r := grant(); r.code != Failed || !strings.Contains(r.err, "this node did not create the cluster") {
+	if r := grant(); r.code != Failed || !strings.Contains(r.err, "belongs to no cluster yet") {
 		t.Errorf("without the authority: %+v", r)
 	}
 	if r := run(t, Hooks{}, "", "cluster", "init", "-c", config); r.code != OK {

@@ -23,6 +23,7 @@ import (
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/state"
 )
 
 func (a *app) backups() *cobra.Command {
@@ -35,7 +36,7 @@ func (a *app) backupCreate() *cobra.Command {
 		Use: "create [FILE]", Short: "Write the cluster state to a new backup file", Args: between(0, "a FILE"),
 		Long: "Write the cluster state to a new file on the node (by default under backups in its data directory):\n" +
 			"nodes, workers, subscribers with their secrets, settings, bans, the audit log, the node's\n" +
-			"configuration and certificates and, on the first node, the certificate authority. Registrations and\n" +
+			"configuration and certificates and, on a voter, the certificate authority. Registrations and\n" +
 			"calls are not included: phones re-register. The file is encrypted: keep a copy of backup.key from the\n" +
 			"data directory, which is the same on every node. Each node also makes a nightly backup, and keeps 14.",
 		Example:    "  bellwether backup create\n  bellwether backup create /var/backups/bellwether-monday.tar",
@@ -169,18 +170,18 @@ func (a *app) printManifest(m backup.Manifest) {
 }
 
 // offline loads the configuration and the identity of a node that is stopped.
-func (a *app) offline() (cfg *config.Config, id *identity.Identity, controllers []string, err error) {
+func (a *app) offline() (cfg *config.Config, id *identity.Identity, err error) {
 	if cfg, err = config.Load(a.config); err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
 	if id, err = identity.Load(cfg.Node.DataDir, cfg.Node.Name); err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
-	return cfg, id, controllersOf(cfg), nil
+	return cfg, id, nil
 }
 
-func controllersOf(cfg *config.Config) (names []string) {
-	for _, c := range cfg.Cluster.Controllers {
+func memberNames(m state.Membership) (names []string) {
+	for _, c := range m.Members {
 		names = append(names, c.Name)
 	}
 	return names
@@ -238,12 +239,15 @@ func (a *app) restorable(b backup.Backup) (cfg *config.Config, err error) {
 }
 
 // othersStopped refuses to bring an old state back beside nodes that serve.
-func othersStopped(cfg *config.Config) error {
-	for _, other := range cfg.Cluster.Controllers {
-		if other.Name == cfg.Node.Name {
+func othersStopped(cfg *config.Config, restored state.Membership) error {
+	current, _ := identity.Members(cfg) // a damaged file is about to be replaced
+	asked := map[string]bool{cfg.Cluster.Address.String(): true}
+	for _, other := range append(current.Members, restored.Members...) {
+		if asked[other.Addr] {
 			continue
 		}
-		if c, err := net.DialTimeout("tcp", other.Address.String(), time.Second); err == nil {
+		asked[other.Addr] = true
+		if c, err := net.DialTimeout("tcp", other.Addr, time.Second); err == nil {
 			c.Close()
 			return fmt.Errorf("node %s is still running; stop all nodes to roll back to the backup, or give --node-only to rejoin only this machine to the running cluster", other.Name)
 		}
@@ -263,7 +267,7 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 		if err := a.agree(ctx, f); err != nil {
 			return err
 		}
-		if err := cmp.Or(b.Node.Settle(cfg), identity.MarkBegun(cfg.Node.DataDir)); err != nil {
+		if err := cmp.Or(b.SettleMembers(cfg.Node.DataDir), b.Node.Settle(cfg), identity.MarkBegun(cfg.Node.DataDir)); err != nil {
 			return err
 		}
 		fmt.Fprintf(a.err, "done; start it: %s\n", a.starter())
@@ -309,10 +313,14 @@ func (a *app) backupRestore() *cobra.Command {
 			if nodeOnly {
 				return a.restoreNode(cmd.Context(), b, cfg, f)
 			}
-			if err := othersStopped(cfg); err != nil && !f.dry {
+			members, err := backup.Members(cfg, b.State)
+			if err != nil {
 				return err
 			}
-			m, controllers := b.Manifest, controllersOf(cfg)
+			if err := othersStopped(cfg, members); err != nil && !f.dry {
+				return err
+			}
+			m, controllers := b.Manifest, memberNames(members)
 			if f.dry && a.json {
 				return a.print(m)
 			}
@@ -364,7 +372,7 @@ func (a *app) clusterRecover() *cobra.Command {
 			if err := a.shows(f); err != nil {
 				return err
 			}
-			cfg, id, controllers, err := a.offline()
+			cfg, id, err := a.offline()
 			if err != nil {
 				return err
 			}
@@ -378,19 +386,26 @@ func (a *app) clusterRecover() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			members, err := backup.Members(cfg, r.State)
+			if err != nil {
+				return err
+			}
 			if !a.json {
 				fmt.Fprintf(a.out, "Cluster      %s (%s)\nHas          term %d, index %d; %d subscriber%s\nPlan         node %s continues alone; its log is copied first\n",
 					clean(id.ClusterName), clean(id.ClusterID), r.Term, r.Index, r.State.SubscriberCount(), ending(r.State.SubscriberCount()), cfg.Node.Name)
 				if r.Out > 0 {
 					fmt.Fprintf(a.out, "Lost         %d corrupt log entries\n", r.Out)
 				}
-				a.others(cfg, controllers)
+				a.others(cfg, memberNames(members))
 			}
 			if !f.dry {
 				if err := a.agree(cmd.Context(), f); err != nil {
 					return err
 				}
 				if r, err = consensus.Recover(dir, cfg.Node.Name, id.ClusterID); err != nil {
+					return err
+				}
+				if err := identity.SaveMembers(cfg.Node.DataDir, members); err != nil {
 					return err
 				}
 			}

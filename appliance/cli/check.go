@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/trust/identity"
 )
 
 func (a *app) configs() *cobra.Command {
@@ -67,6 +68,9 @@ func summary(c *config.Config) configSummary {
 	}
 	for _, m := range c.Cluster.Controllers {
 		s.Controllers = append(s.Controllers, m.Name)
+	}
+	if saved, _ := identity.SavedMembers(c.Node.DataDir); saved.Revision > 0 { // the data directory may be unreadable
+		s.Controllers = memberNames(saved)
 	}
 	for _, addr := range []netip.Addr{c.SIP.Address, c.SIP.Address6} {
 		if !addr.IsValid() {

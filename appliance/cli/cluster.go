@@ -15,6 +15,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/identity"
+	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
 )
 
@@ -24,7 +25,7 @@ func (a *app) cluster() *cobra.Command {
 	return group("cluster", "Create a cluster and issue node certificates", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), a.clusterMethod(), a.clusterSRV(), a.clusterUpgrade(), status)
 }
 
-// caDir holds the cluster's own certificate authority, on the node that founded it.
+// caDir holds the cluster's own certificate authority, on the voters.
 func caDir(c *config.Config) string { return identity.CADir(c.Node.DataDir) }
 
 func (a *app) clusterInit() *cobra.Command {
@@ -120,7 +121,7 @@ func (a *app) clusterIssue() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "issue NODE",
 		Short: "Issue a certificate for another node, offline",
-		Long: "Issue a certificate for another node in cluster.controllers. Run this on the first node when the\n" +
+		Long: "Issue a certificate for another node in cluster.controllers. Run this on a voter when the\n" +
 			"machines cannot reach each other yet; otherwise use bellwether cluster token. The output file\n" +
 			"contains the node's private key: transfer it securely, run bellwether cluster join FILE there,\n" +
 			"and delete it.",
@@ -168,9 +169,14 @@ func issue(cfg *config.Config, node string) (*pki.Bundle, error) {
 
 // founded loads the CA, and finds the node that is to be certified.
 func founded(cfg *config.Config, node string) (config.Controller, *pki.CA, error) {
+	if m, err := identity.Members(cfg); err != nil {
+		return config.Controller{}, nil, err
+	} else if m.Revision > 0 {
+		return config.Controller{}, nil, errors.New("the cluster's nodes have changed since it was created, so a file is not enough to join; use 'bellwether cluster token'")
+	}
 	i := slices.IndexFunc(cfg.Cluster.Controllers, func(m config.Controller) bool { return m.Name == node })
 	if i < 0 {
-		return config.Controller{}, nil, fmt.Errorf("%q is not among cluster.controllers of %s; name one that is: the list of nodes is fixed", node, cfg.File)
+		return config.Controller{}, nil, fmt.Errorf("%q is not among cluster.controllers of %s; add a new node with 'bellwether cluster token'", node, cfg.File)
 	}
 	ca, err := pki.LoadCA(caDir(cfg))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -180,7 +186,13 @@ func founded(cfg *config.Config, node string) (config.Controller, *pki.CA, error
 }
 
 func notFounder(cfg *config.Config) error {
-	return fmt.Errorf("this node did not create the cluster: there is no %s; run this on the first node, or if that node is permanently lost, put your copy of its ca here", caDir(cfg))
+	var voters []string
+	for _, n := range knownNodes(cfg) {
+		if n.Votes {
+			voters = append(voters, n.Name)
+		}
+	}
+	return joining.NoKey(cfg, voters)
 }
 
 func writeBundle(b *pki.Bundle, path string) error {

@@ -18,7 +18,7 @@ func TestAClusterIsFoundedAndJoined(t *testing.T) {
 	bundle := filepath.Join(dir, "n2.tar")
 
 	r := run(t, Hooks{}, "", "cluster", "issue", "n2", "-c", n1, "-o", bundle)
-	r.is(t, "", "bellwether: this node did not create the cluster: there is no "+filepath.Join(dir, "n1", "ca")+"; run this on the first node, or if that node is permanently lost, put your copy of its ca here\n", Failed)
+	r.is(t, "", "bellwether: node n1 belongs to no cluster yet; run this on a voter, or create a cluster with 'bellwether cluster init'\n", Failed)
 
 	r = run(t, Hooks{}, "", "cluster", "init", "-c", n1)
 	m := regexp.MustCompile(`^cluster example\.test \(([a-z0-9]+)\) is created; its key is in (\S+), keep a copy in a safe place\n` +
@@ -29,7 +29,7 @@ func TestAClusterIsFoundedAndJoined(t *testing.T) {
 	id := m[1]
 	run(t, Hooks{}, "", "cluster", "init", "-c", n1).is(t, "", "bellwether: cluster example.test ("+id+") already exists; add other nodes with bellwether cluster token NODE\n", Failed)
 
-	run(t, Hooks{}, "", "cluster", "issue", "n9", "-c", n1).is(t, "", `bellwether: "n9" is not among cluster.controllers of `+n1+"; name one that is: the list of nodes is fixed\n", Failed)
+	run(t, Hooks{}, "", "cluster", "issue", "n9", "-c", n1).is(t, "", `bellwether: "n9" is not among cluster.controllers of `+n1+"; add a new node with 'bellwether cluster token'\n", Failed)
 	r = run(t, Hooks{}, "", "cluster", "issue", "n2", "-c", n1, "-o", bundle, "--json")
 	var issued struct{ Node, File string }
 	if err := json.Unmarshal([]byte(r.out), &issued); err != nil || issued.Node != "n2" || issued.File != bundle {
@@ -98,7 +98,7 @@ func TestACopyOfTheCALetsAnotherNodeMakeTokens(t *testing.T) {
 func TestTokensAreMadeListedAndRevoked(t *testing.T) {
 	dir := t.TempDir()
 	n1 := configFile(t, dir, "n1", dir)
-	run(t, Hooks{}, "", "cluster", "token", "n2", "-c", n1).is(t, "", "bellwether: this node did not create the cluster: there is no "+filepath.Join(dir, "n1", "ca")+"; run this on the first node, or if that node is permanently lost, put your copy of its ca here\n", Failed)
+	run(t, Hooks{}, "", "cluster", "token", "n2", "-c", n1).is(t, "", "bellwether: node n1 belongs to no cluster yet; run this on a voter, or create a cluster with 'bellwether cluster init'\n", Failed)
 	if r := run(t, Hooks{}, "", "cluster", "init", "-c", n1); r.code != OK {
 		t.Fatalf("init = %+v", r)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 )
 
@@ -81,14 +82,15 @@ func registered(ctx context.Context, c *api.Client, begun string) ([]string, err
 	return names, err
 }
 
-// otherNodes completes with the other nodes of the configuration.
+// otherNodes completes with the other members.
 func (a *app) otherNodes(_ *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	cfg, err := config.Load(a.config)
 	if err != nil || len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	var names []string
-	for _, m := range cfg.Cluster.Controllers {
+	members, _ := identity.Members(cfg) // then nothing is offered
+	for _, m := range members.Members {
 		if m.Name != cfg.Node.Name {
 			names = append(names, m.Name)
 		}

@@ -26,7 +26,10 @@ import (
 	"bellwether/controller/state"
 )
 
-const maxJoined = 1 << 20 // bytes of a bundle
+const (
+	tokenWithin = 5 * time.Second
+	maxJoined   = 1 << 20 // bytes of a bundle
+)
 
 func (a *app) clusterToken() *cobra.Command {
 	var good time.Duration
@@ -35,12 +38,13 @@ func (a *app) clusterToken() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "token NODE",
 		Short: "Create a join token for another machine",
-		Long: "Create a token with which another machine joins the cluster. Run this on the first node, which must\n" +
+		Long: "Create a token with which another machine joins the cluster. Run this on a voter, which must\n" +
 			"be running when the token is used. The token is valid once, for the named node and role, for the\n" +
-			"given time; it replaces any earlier token for that node.\n" +
-			"It tells the new machine which certificate authority to trust, so transfer it over a confidential,\n" +
+			"given time; it replaces any earlier token for that node. A new name adds a node to the running cluster;\n" +
+			"the name of a member is for a machine that takes its place.\n" +
+			"The token tells the new machine which certificate authority to trust, so transfer it over a confidential,\n" +
 			"authenticated channel.",
-		Example:           "  bellwether cluster token n2 -c n1.yaml\n  bellwether cluster token n2 --for 2h\n  bellwether cluster token --list\n  bellwether cluster token --revoke n2",
+		Example:           "  bellwether cluster token n2 -c n1.yaml\n  bellwether cluster token n6 --role worker --for 2h\n  bellwether cluster token --list\n  bellwether cluster token --revoke n2",
 		Args:              between(0, "the name of a NODE"),
 		ValidArgsFunction: a.otherNodes,
 		PreRunE:           a.readsData,
@@ -81,48 +85,57 @@ func (a *app) makeToken(cfg *config.Config, node, role string, good time.Duratio
 	if good <= 0 || good > joining.Longest {
 		return usagef("a token cannot be valid for %v; use --for with at most %v", good, joining.Longest)
 	}
-	m, err := identity.Members(cfg)
-	if err != nil {
-		return err
-	}
-	t, err := joining.Invite(cfg, m, joining.Invitation{Node: node, Role: role, Validity: good, Service: serviceOf(cfg, node)})
+	t, err := newToken(cfg, api.JoinTokenRequest{Node: node, Role: role, Validity: good})
 	if err != nil {
 		return err
 	}
 	if a.json {
-		return a.print(struct {
-			Token   string    `json:"token"`
-			Node    string    `json:"node"`
-			Role    string    `json:"role"`
-			Expires time.Time `json:"expires"`
-			// Replaced says that another token of the node ended with this.
-			Replaced    bool   `json:"replaced"`
-			Fingerprint string `json:"fingerprint"`
-		}{t.Text, node, t.Role, t.Expires, t.Replaced, t.Fingerprint})
+		return a.print(t)
 	}
-	fmt.Fprintln(a.out, t.Text)
+	fmt.Fprintln(a.out, t.Token)
 	if t.Replaced {
 		fmt.Fprintf(a.err, "the previous token of node %s is revoked; this one replaces it\n", node)
+	}
+	for _, line := range t.Effects {
+		fmt.Fprintln(a.err, clean(line))
 	}
 	fmt.Fprintf(a.err, "valid once, for node %s, until %s, while this node runs\nnext, on %s: bellwether cluster join - -c FILE\n(it reads the token from standard input)\n", node, stamp(t.Expires), node)
 	fmt.Fprintf(a.err, "or there, with the package: bellwether setup; the fingerprint is %s\n", t.Fingerprint)
 	return nil
 }
 
-// serviceOf is the service address of a node that was in the cluster before, "" if the node
-// here knows none or does not run.
-func serviceOf(cfg *config.Config, node string) string {
+// newToken asks the running node, which records the token in the audit log. If the node is
+// stopped or has no quorum, the token is made from its files.
+func newToken(cfg *config.Config, r api.JoinTokenRequest) (api.JoinToken, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), tokenWithin)
+	defer cancel()
+	c := api.New(cfg.AdminSocket())
+	defer c.Close()
+	if t, err := c.CreateJoinToken(ctx, r); err == nil {
+		return t, nil
+	}
+	m, err := identity.Members(cfg)
+	if err != nil {
+		return api.JoinToken{}, err
+	}
+	in := joining.Invitation{Node: r.Node, Role: r.Role, Validity: r.Validity}
+	for _, n := range knownNodes(cfg) {
+		if n.Name == r.Node {
+			in.Service = n.Service
+		}
+	}
+	t, err := joining.Invite(cfg, m, in)
+	return t.API(), err
+}
+
+// knownNodes are the nodes that the node here lists; none if it does not run.
+func knownNodes(cfg *config.Config) []api.Node {
 	ctx, cancel := context.WithTimeout(context.Background(), lookIn)
 	defer cancel()
 	c := api.New(cfg.AdminSocket())
 	defer c.Close()
 	all, _ := c.Nodes(ctx)
-	for _, n := range all {
-		if n.Name == node {
-			return n.Service
-		}
-	}
-	return ""
+	return all
 }
 
 func (a *app) listTokens(book joining.Book) error {
@@ -172,7 +185,7 @@ func (a *app) clusterJoin() *cobra.Command {
 		Use:   "join TOKEN|FILE|-",
 		Short: "Join this machine to a cluster",
 		Long: "Join this machine to a cluster, with a token from bellwether cluster token or a file from\n" +
-			"bellwether cluster issue, both run on the first node. With a token, the first node must be running;\n" +
+			"bellwether cluster issue, both run on a voter. With a token, that voter must be running;\n" +
 			"its identity and this machine's clock are checked first, and the key is generated locally.\n" +
 			"Arguments are visible in the process list: give - to read the token from standard input, or the\n" +
 			"name of a file that contains it.",
@@ -264,7 +277,7 @@ func (a *app) clusterRenew() *cobra.Command {
 		Use:   "renew",
 		Short: "Renew this node's certificate now",
 		Long: "Renew this node's certificate now. A node renews it automatically after two thirds of its lifetime.\n" +
-			"The first node must be running. Connections switch to the new certificate automatically.",
+			"A node without the CA key needs a running voter. Connections switch to the new certificate automatically.",
 		Example: "  bellwether cluster renew -c n2.yaml",
 		Args:    exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -281,8 +294,7 @@ func (a *app) clusterRenew() *cobra.Command {
 				Domain: cfg.SIP.Domain, Members: func() state.Membership { return members },
 			}
 			// Where the CA is, also a certificate that is no longer good will do.
-			if !joining.Founder(r.CADir) {
-				id, err := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
+			if id, err := identity.Load(cfg.Node.DataDir, cfg.Node.Name); err == nil || !joining.Founder(r.CADir) {
 				if err != nil {
 					return err
 				}

@@ -78,7 +78,7 @@ var meant = map[string]string{
 	"certs":          aboutCertificates,
 	"certificate":    aboutCertificates,
 	"certificates":   aboutCertificates,
-	"ca":             "the certificate authority is in the folder ca of the first node's data_dir; bellwether cluster init makes it",
+	"ca":             "the certificate authority is in the folder ca of each voter's data_dir; bellwether cluster init makes it",
 	"init":           "use bellwether cluster init",
 	"cluster create": "use bellwether cluster init",
 	"cluster add":    "list the node in cluster.controllers of every file, then use bellwether cluster token NODE",

@@ -38,8 +38,8 @@ func (a *app) setup() *cobra.Command {
 			"120 s unless it is confirmed, in case the service address cuts you off.\n\n" +
 			"Or make it a PN that creates or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
 			"With --answers nothing is asked, and a node that has started counts as confirmed. For a cluster the file may also\n" +
-			"set administrator and certificate (built-in, none, or import with certificate_file and key_file); for a ring,\n" +
-			"address, public_address, certificate (none or import) and, when joining, tier (super or ordinary).",
+			"set address (of a node that is added), administrator and certificate (built-in, none, or import with certificate_file\n" +
+			"and key_file); for a ring, address, public_address, certificate (none or import) and, when joining, tier (super or ordinary).",
 		Example: "  bellwether setup\n  bellwether setup --answers - <<END\n  cluster: new\n  name: n1\n  address: 192.0.2.1\n  nodes: n2=192.0.2.2 n3=192.0.2.3\n" +
 			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END\n" +
@@ -53,7 +53,7 @@ func (a *app) setup() *cobra.Command {
 				if err := setup.Confirm(a.config); err != nil {
 					return err
 				}
-				a.progress("The node is running. On the first node, 'bellwether cluster token NODE' prints a join token for another.")
+				a.progress("The node is running. On a voter, 'bellwether cluster token NODE' prints a join token for another.")
 				return nil
 			case revert:
 				a.progress("setup: rolled back; 'bellwether setup --confirm' starts the node again")
@@ -105,9 +105,9 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 	if setup.IsRing(answers) {
 		return a.setUpPN(ctx, answers)
 	}
-	began := time.Now()
+	began, founder := time.Now(), false
 	cfg, err := setup.Job{File: a.config, Answers: answers, Trial: file == "", Say: a.progress, Certify: func(cfg *config.Config, token string) (err error) {
-		if token == "" {
+		if founder = token == ""; founder {
 			_, err = found(cfg, cfg.SIP.Domain[:min(len(cfg.SIP.Domain), 64)])
 		} else {
 			_, err = joining.JoinNode(ctx, machine.Machine{}, cfg, token)
@@ -117,7 +117,7 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 	if err != nil {
 		return err
 	}
-	r := installed{Node: cfg.Node.Name, Health: health(ctx, cfg), Tokens: map[string]string{}}
+	r := installed{Node: cfg.Node.Name, Health: health(ctx, cfg, founder), Tokens: map[string]string{}}
 	if r.Health == "" {
 		return errors.New("the node has started, but does not answer; 'journalctl -u bellwether' says why")
 	}
@@ -132,7 +132,7 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 			return err
 		}
 	}
-	return a.printInstalled(cfg, r)
+	return a.printInstalled(cfg, r, founder)
 }
 
 func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain bool) (wizard.Answers, error) {
@@ -161,9 +161,9 @@ func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain 
 
 // health waits until a node serves, unless that takes others, and says how it is; "" if it
 // does not answer.
-func health(ctx context.Context, cfg *config.Config) string {
+func health(ctx context.Context, cfg *config.Config, founder bool) string {
 	const waits = "is running, and will serve once a quorum of the nodes is up"
-	if joining.Founder(caDir(cfg)) && len(cfg.Cluster.Controllers) > 1 {
+	if founder && len(cfg.Cluster.Controllers) > 1 {
 		return waits
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthyWithin)
@@ -197,9 +197,9 @@ type installed struct {
 	Tokens      map[string]string `json:"tokens"` // of a founder, by the node that is to join
 }
 
-func (a *app) printInstalled(cfg *config.Config, r installed) error {
+func (a *app) printInstalled(cfg *config.Config, r installed, founder bool) error {
 	var text strings.Builder
-	if ca, err := pki.LoadCA(caDir(cfg)); err == nil {
+	if ca, err := pki.LoadCA(caDir(cfg)); err == nil && founder {
 		r.Fingerprint = joining.Short(ca.Fingerprint())
 		members := cfg.InitialMembership()
 		for _, m := range joining.Others(members, cfg.Node.Name) {

@@ -85,6 +85,7 @@ var needs = map[string]api.Role{
 	"POST " + api.PathRollBack:      api.Administrator,
 	"POST " + api.PathUpgrade:       api.Administrator,
 	"POST " + api.PathBackup:        api.Administrator,
+	"POST " + api.PathJoinToken:     api.Administrator,
 	"POST " + api.PathReload:        api.Administrator,
 	"GET " + api.PathProfile:        api.Administrator, // it costs the node
 }

@@ -131,6 +131,8 @@ type Source interface {
 
 	// Profile returns a profile of a process of this node.
 	Profile(ctx context.Context, q api.ProfileQuery) (api.Profile, error)
+	// CreateJoinToken makes a token with which a machine joins through this node.
+	CreateJoinToken(ctx context.Context, r api.JoinTokenRequest) (api.JoinToken, error)
 	// Reload reads the configuration again and applies what can be applied.
 	Reload(ctx context.Context) (api.Reload, error)
 	// Watch sends a status event, then one event for each change, until ctx

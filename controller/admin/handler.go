@@ -154,6 +154,7 @@ func Handler(src Source) http.Handler {
 	h.answer("DELETE "+api.PathAlarm, named("key", func(r *http.Request, key string) (any, error) {
 		return struct{}{}, src.Acknowledge(r.Context(), key, false)
 	}))
+	h.answer("POST "+api.PathJoinToken, received(func(r *http.Request, q api.JoinTokenRequest) (any, error) { return src.CreateJoinToken(r.Context(), q) }))
 	h.answer("POST "+api.PathReload, func(r *http.Request) (any, error) { return src.Reload(r.Context()) })
 	h.answer("POST "+api.PathImport, h.importSubscribers)
 	h.mux.HandleFunc("POST "+api.PathMerge, h.mergeSubscribers)

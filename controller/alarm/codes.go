@@ -2,7 +2,7 @@ package alarm
 
 import "time"
 
-const renew = "run 'bellwether cluster renew' on node NODE while the first node of the cluster is up"
+const renew = "run 'bellwether cluster renew' on node NODE while a voter is up"
 
 // The codes.
 var (
@@ -35,7 +35,7 @@ var (
 		Do:    "replace the files and make them readable by the group bellwether (no restart needed); with acme, check the leader's log"})
 	CertificateExpired = define(Definition{Code: "certificate_expired", About: "node", Severity: Critical,
 		Means: "a node's certificate has expired, so the node cannot connect to other nodes",
-		Do:    "run 'bellwether cluster token NODE' on the first node, then 'bellwether cluster join' with that token on this node"})
+		Do:    "run 'bellwether cluster token NODE' on a voter, then 'bellwether cluster join' with that token on this node"})
 	CertificateNotRenewed = define(Definition{Code: "certificate_not_renewed", About: "node", Severity: Warning,
 		Means: "a node's certificate was not renewed after two thirds of its lifetime", Do: renew})
 	CertificateUnreadable = define(Definition{Code: "certificate_unreadable", About: "node", Severity: Critical,

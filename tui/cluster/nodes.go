@@ -135,7 +135,7 @@ func (s Nodes) Keys(c *view.Context) []view.Key {
 	if id == "" {
 		details.Off = "no node is selected"
 	}
-	return append(append([]view.Key{details}, NodeKeys(c, s, id)...), s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
+	return append(append([]view.Key{details}, append(NodeKeys(c, s, id), addNodeKey(s))...), s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Update moves in the list.

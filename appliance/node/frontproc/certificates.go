@@ -2,6 +2,7 @@ package frontproc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -15,13 +16,11 @@ import (
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
-
-// lookForCA is how often a node looks whether it became one that certifies.
-const lookForCA = time.Second
 
 // certificates prepares what renews this node's certificate.
 func (p *Process) certificates(dir string, m *mesh.Mesh) {
@@ -32,22 +31,26 @@ func (p *Process) certificates(dir string, m *mesh.Mesh) {
 	}
 }
 
-// serveJoins certifies nodes from when the CA is here: a copy of it may be
-// brought to a node that runs.
+func (p *Process) caKey() joining.KeyCopy {
+	return joining.KeyCopy{DataDir: p.cfg.Node.DataDir, Node: p.cfg.Node.Name, Cluster: p.ctl, Dial: p.mesh.Dial, Host: p.os, Log: p.log}
+}
+
+// serveJoins certifies nodes from when the CA key is here. A node that is removed deletes the key.
 func (p *Process) serveJoins(ctx context.Context, m *mesh.Mesh) {
 	caDir := identity.CADir(p.cfg.Node.DataDir)
-	for look := time.Tick(lookForCA); !joining.Founder(caDir); {
-		select {
-		case <-ctx.Done():
-			return
-		case <-look:
-		}
+	if p.caKey().Await(ctx) != nil {
+		return
 	}
 	s := &joining.Server{
 		Book: joining.Book{Dir: caDir}, Node: p.cfg.Node.Name, Cluster: p.ctl, Dial: m.Dial, Domain: p.cfg.SIP.Domain, Log: p.log,
 	}
 	p.joins.Store(s)
 	s.Serve(ctx, m.HandleOpen(joining.Protocol))
+	if errors.Is(context.Cause(ctx), consensus.ErrRemoved) {
+		if err := p.caKey().Delete(context.WithoutCancel(ctx)); err != nil {
+			p.log.Warn("delete the CA key", "err", err)
+		}
+	}
 }
 
 // markBegun remembers on disk that the cluster has begun, once it has.

@@ -319,6 +319,9 @@ func (b Backup) Restore(dataDir, node, clusterID string, controllers []string) (
 	case err != nil:
 		return out, fmt.Errorf("restore a backup: the cluster state is restored, but %s still exists; move it away: %w", store, err)
 	}
+	if err := identity.SaveMembers(dataDir, st.Membership()); err != nil {
+		return out, fmt.Errorf("restore a backup: %w", err)
+	}
 	if err := os.RemoveAll(identity.SchemaFile(dataDir)); err != nil { // what a later version wrote is set aside
 		return out, fmt.Errorf("restore a backup: %w", err)
 	}

@@ -101,6 +101,10 @@ func addresses(cfg *config.Config) Finding {
 			return Finding{"addresses", Failed, fmt.Sprintf("%s is not a permanent address of this machine", a), "set metrics.listen to one that is, or to 0.0.0.0"}
 		}
 	}
+	members, err := identity.Members(cfg)
+	if err != nil {
+		members = cfg.InitialMembership() // the node reports that file when it starts
+	}
 	for i, a := range []netip.Addr{cfg.Cluster.Address.Addr(), cfg.SIP.Address, cfg.SIP.Address6} {
 		switch p, err := hostaddr.SystemHook().Find(a, cfg.SIP.Interface); {
 		case !a.IsValid() || a.IsLoopback():
@@ -110,7 +114,7 @@ func addresses(cfg *config.Config) Finding {
 			return Finding{"addresses", Failed, fmt.Sprintf("this machine does not have %s", a), "add that address, or set cluster.address to an address of this machine"}
 		case p.Interface == 0:
 			return Finding{"addresses", Failed, fmt.Sprintf("%s is in no subnet of this machine", a), "use a free address in one of its subnets, set sip.interface, or install " + hostaddr.DefaultHook + " to route it"}
-		case i > 0 && p.Lasting && len(cfg.Cluster.Controllers) > 1:
+		case i > 0 && p.Lasting && len(members.Members) > 1:
 			return Finding{"addresses", Warning, fmt.Sprintf("%s cannot move to another node", a), "use a free address for phones that is not configured on the machine"}
 		}
 	}
@@ -211,7 +215,7 @@ func certificate(cfg *config.Config) Finding {
 	}
 	f := Finding{What: "certificate", Result: OK, Text: "valid until " + c.NotAfter.Format(time.DateOnly)}
 	if c.Overdue(time.Now()) {
-		f.Result, f.Do = Warning, "run 'bellwether cluster renew' while the first node is up"
+		f.Result, f.Do = Warning, "run 'bellwether cluster renew' while a voter is up"
 	}
 	return f
 }

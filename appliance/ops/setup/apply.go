@@ -134,7 +134,7 @@ func run(command ...string) error {
 }
 
 // ofANode is what in a data directory belongs to one life of a node.
-var ofANode = []string{"ca", "pki", "raft", "store", "schema", "backup.key", "sip.pem", "sip.key"}
+var ofANode = []string{"ca", "pki", "raft", "store", "schema", identity.MembersFile, "backup.key", "sip.pem", "sip.key"}
 
 // setAside moves that into a new folder there.
 func setAside(dir string) (aside string, err error) {

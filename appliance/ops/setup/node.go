@@ -16,12 +16,19 @@ type node struct {
 	joining.Setting
 }
 
-func invited(t joining.Token) node { return node{t.Node, t.Setting} }
+// invited is the node of a token. A token without a list of controllers leaves the address to the machine.
+func invited(t joining.Token, address string) node {
+	n := node{t.Node, t.Setting}
+	if a, err := netip.ParseAddr(address); err == nil && len(n.Controllers) == 0 {
+		n.Controllers = []joining.Member{{Name: n.name, Addr: netip.AddrPortFrom(a, clusterPort).String()}}
+	}
+	return n
+}
 
 // nodeOf reads answers that were checked.
 func nodeOf(a wizard.Answers) node {
 	if t, err := joining.ParseToken(a[token]); err == nil {
-		return invited(t)
+		return invited(t, a[address])
 	}
 	all, _ := members(a[name] + "=" + a[address] + " " + a[nodes])
 	return node{a[name], joining.Setting{Domain: a[domain], Controllers: all}}
@@ -73,9 +80,12 @@ const importedCertificate, importedKey = "/var/lib/bellwether/sip.pem", "/var/li
 // Config is the configuration file for answers.
 func Config(a wizard.Answers) []byte {
 	n := nodeOf(a)
-	b := fmt.Appendf(nil, "# Written by bellwether setup. All keys: man bellwether.yaml\nnode:\n  name: %q\ncluster:\n  address: %q\n  controllers:\n", n.name, n.own())
-	for _, m := range n.Controllers {
-		b = fmt.Appendf(b, "    - {name: %q, address: %q}\n", m.Name, m.Addr)
+	b := fmt.Appendf(nil, "# Written by bellwether setup. All keys: man bellwether.yaml\nnode:\n  name: %q\ncluster:\n  address: %q\n", n.name, n.own())
+	if len(n.Controllers) > 1 {
+		b = append(b, "  controllers:\n"...)
+		for _, m := range n.Controllers {
+			b = fmt.Appendf(b, "    - {name: %q, address: %q}\n", m.Name, m.Addr)
+		}
 	}
 	b = fmt.Appendf(b, "sip:\n  domain: %q\n  address: %q\n", n.Domain, a[service])
 	switch a[certificate] {

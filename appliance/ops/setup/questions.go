@@ -7,8 +7,8 @@
 // Invariants: nothing is changed before the last answer; the configuration, by which the
 // service starts, is written last and whole; nothing that a node has written is removed.
 //
-// Failure modes: where a step fails, those before it are undone, but a token that the
-// founder has taken is used. What is not confirmed in time is taken back, see Trial.
+// Failure modes: where a step fails, those before it are undone, and the same token can be
+// used again unless the join was complete. What is not confirmed in time is taken back, see Trial.
 package setup
 
 import (
@@ -44,6 +44,8 @@ const (
 const join, none, imported = "join", "none", "import"
 
 const clusterPort = 7400
+
+const clusterAddressText = "At which address do the other nodes reach this machine? It must never change."
 
 // Machine is what the questions know of where they are asked.
 type Machine struct {
@@ -94,7 +96,7 @@ func (m *Machine) first() wizard.Question {
 		Text: []string{"This machine becomes a node of Bellwether. Nothing is changed before the last step.", "",
 			"Addresses: " + strings.Trim(fmt.Sprint(m.Addresses), "[]"), "Clock: " + checkup.Clock().Error()},
 		Choices: []wizard.Choice{
-			{Value: "new", Means: "create a cluster, with this machine as its first node"}, {Value: join, Means: "join a cluster, with a token from its first node"},
+			{Value: "new", Means: "create a cluster, with this machine as its first node"}, {Value: join, Means: "join a cluster, with a token from one of its nodes"},
 			{Value: newRing, Means: "create a P2P-SIP ring, which needs no quorum or common subnet"}, {Value: joinRing, Means: "join a ring, with a token from any of its PNs"},
 		},
 		Check: func(string) error {
@@ -109,10 +111,10 @@ func (m *Machine) first() wizard.Question {
 func (m *Machine) founding(a wizard.Answers) []wizard.Question {
 	return []wizard.Question{
 		{Key: name, Title: "Name", Default: m.Name, Text: []string{"What is this node called?"}, Check: config.CheckName},
-		m.addressQuestion("At which address do the other nodes reach this machine? It must never change."),
+		m.addressQuestion(clusterAddressText),
 		{Key: nodes, Title: "Other nodes", Text: []string{
 			"Name the two or four other machines with their addresses, as in", "  n2=192.0.2.2 n3=192.0.2.3",
-			"The list of nodes is fixed. Enter none for a single node, without failover.",
+			"Enter none to begin with a single node, without failover. Nodes can be added later.",
 		}, Check: func(s string) error {
 			_, err := members(a[name] + "=" + a[address] + " " + s)
 			return err
@@ -134,28 +136,38 @@ func (m *Machine) addressQuestion(text string) wizard.Question {
 }
 
 func (m *Machine) joining(a wizard.Answers) []wizard.Question {
-	return []wizard.Question{
+	all := []wizard.Question{
 		{Key: token, Title: "Token", Check: m.checkToken,
-			Text: []string{"Paste the token that the first node printed for this one. 'bellwether cluster token NODE' there prints a new one."}},
+			Text: []string{"Paste the token for this node. 'bellwether cluster token NODE' on a voter prints a new one."}},
 		{Key: fingerprint, Title: "Fingerprint", Text: []string{
-			fmt.Sprintf("The first node answers; the clocks differ by %d ms.", m.offset.Abs().Milliseconds()), "",
+			fmt.Sprintf("The cluster answers; the clocks differ by %d ms.", m.offset.Abs().Milliseconds()), "",
 			"Enter the fingerprint that was printed with the token. It detects a token that was replaced in transit."},
 			Check: func(s string) error {
 				if t, _ := joining.ParseToken(a[token]); !strings.EqualFold(strings.ReplaceAll(s, "-", ""), strings.ReplaceAll(joining.Short(t.Fingerprint), "-", "")) {
-					return errors.New("the token belongs to a cluster with another fingerprint; copy both again from 'bellwether cluster token' on the first node")
+					return errors.New("the token belongs to a cluster with another fingerprint; copy both again from 'bellwether cluster token' on a voter")
 				}
 				return nil
 			}},
 	}
+	if t, err := joining.ParseToken(a[token]); err == nil && len(t.Setting.Controllers) == 0 {
+		q := m.addressQuestion(clusterAddressText)
+		for _, p := range slices.Backward(m.Addresses) {
+			if p.Contains(t.Founders[0].Addr()) {
+				q.Default = p.Addr().String()
+			}
+		}
+		all = append(all, q)
+	}
+	return all
 }
 
 func (m *Machine) checkToken(text string) error {
 	t, err := joining.ParseToken(text)
 	if err != nil {
-		return fmt.Errorf("%w; 'bellwether cluster token NODE' on the first node prints one", err)
+		return fmt.Errorf("%w; 'bellwether cluster token NODE' on a voter prints one", err)
 	}
-	if own := invited(t).own(); !m.has(own.Addr()) {
-		return fmt.Errorf("it is for node %s at %s, which is not this machine; use the token for this machine's node, or fix that address in the first node's configuration", t.Node, own.Addr())
+	if own := invited(t, "").own(); len(t.Setting.Controllers) > 0 && !m.has(own.Addr()) {
+		return fmt.Errorf("it is for node %s at %s, which is not this machine; use the token for this machine's node, or run 'bellwether node replace %[1]s' first, or before the cluster has started, fix cluster.controllers", t.Node, own.Addr())
 	}
 	m.offset, err = m.Offset(t)
 	return err
@@ -256,6 +268,9 @@ func (m *Machine) review(a wizard.Answers) wizard.Question {
 			}
 			return nil
 		},
+	}
+	if a[cluster] == join && len(n.Controllers) == 1 {
+		q.Text[0] = fmt.Sprintf("Node %s at %s joins a running cluster", n.name, n.own())
 	}
 	for _, f := range look() {
 		q.Text = append(q.Text, fmt.Sprintf("%s (%s): %v", f.What, f.Result, f))

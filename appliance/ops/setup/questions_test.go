@@ -85,3 +85,16 @@ func FuzzAnswers(f *testing.F) {
 		}
 	})
 }
+
+func TestANewNodeNeedsOnlyItsOwnAddresses(t *testing.T) {
+	text, _ := joining.Token{ClusterID: "c", Node: "n4", Role: "worker", Founders: []netip.AddrPort{netip.MustParseAddrPort("192.0.2.2:7400")},
+		Setting: joining.Setting{Domain: "ims.test"}}.Text()
+	a, err := answer("cluster: join\nfingerprint: 0000-0000-0000-0000-0000\nservice_address: 192.0.2.14\nadministrator: root\ntoken: " + text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg, err := config.Parse("f", Config(a))
+	if err != nil || fmt.Sprintln(cfg.Node.Name, cfg.Cluster.Address, cfg.SIP.Domain, cfg.SIP.Address) != "n4 192.0.2.1:7400 ims.test 192.0.2.14\n" {
+		t.Errorf("%s%v", Config(a), err)
+	}
+}

@@ -77,8 +77,10 @@ func Gather(ctx context.Context, file, version string, since time.Duration) ([]F
 		return clean(all, newMasker(), nil)
 	}
 	nodes := []netip.Addr{cfg.SIP.Address, cfg.SIP.Address6}
-	for _, c := range cfg.Cluster.Controllers {
-		nodes = append(nodes, c.Address.Addr())
+	members, _ := identity.Members(cfg) // then their addresses are masked
+	for _, m := range members.Members {
+		addr, _ := netip.ParseAddrPort(m.Addr)
+		nodes = append(nodes, addr.Addr())
 	}
 	admin := api.New(cfg.AdminSocket())
 	defer admin.Close()

@@ -114,7 +114,7 @@ func TestAClusterIsBuiltByTokens(t *testing.T) {
 	t.Parallel()
 	c := bare(t, usual)
 	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	if r := bellwether(t, "", "cluster", "token", "n2", "-c", n1.ConfigFile()); r.code != 1 || !strings.Contains(r.err, "this node did not create the cluster") {
+	if r := bellwether(t, "", "cluster", "token", "n2", "-c", n1.ConfigFile()); r.code != 1 || !strings.Contains(r.err, "belongs to no cluster yet") {
 		t.Errorf("a token before the cluster is founded: %+v", r)
 	}
 	gather(t, c, "")
@@ -182,7 +182,7 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 	}
 	does(t, "", "cluster", "init", "-c", n1.ConfigFile())
 	token := tokenFor(t, c, "n2")
-	refused(token, n2.ConfigFile(), "nothing answers at the first node's address "+n1.Address.String()+":7400; start 'bellwether node' there first")
+	refused(token, n2.ConfigFile(), "nothing answers at the inviting node's address "+n1.Address.String()+":7400; start 'bellwether node' there first")
 
 	// Another cluster was founded on a machine that says it has this address.
 	impostor := configured(t, n1, n1.DataDir(), filepath.Join(shortDir(t), "data"))
@@ -202,7 +202,7 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 	refused(string(forged), n2.ConfigFile(), "a part of it is missing or changed")
 	refused("hello", n2.ConfigFile(), "it does not begin with bwjoin1-")
 	newer := tokenFor(t, c, "n2")
-	refused(token, n2.ConfigFile(), "the first node does not know this token", "was replaced")
+	refused(token, n2.ConfigFile(), "the inviting node does not know this token", "was replaced")
 	moved := configured(t, n2, n3.Address.String()+":7400", n3.Address.String()+":7401")
 	refused(newer, moved, "node n1 lists the controllers [n1 "+n1.Address.String()+":7400", "node n2 lists", n3.Address.String()+":7401", "set the same cluster.controllers on every node")
 	even := configured(t, n2, fmt.Sprintf("    - {name: n3, address: %s}\n", n3.Address.String()+":7400"), "")
@@ -220,8 +220,8 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 	}
 	last := tokenFor(t, c, "n3")
 	does(t, "", "cluster", "token", "--revoke", "n3", "-c", n1.ConfigFile())
-	refused(last, n3.ConfigFile(), "the first node does not know this token: it was revoked")
-	for _, args := range [][]string{{"n9"}, {"n1"}} {
+	refused(last, n3.ConfigFile(), "the inviting node does not know this token: it was revoked")
+	for _, args := range [][]string{{"N 9"}, {"n1"}} {
 		if r := bellwether(t, "", append([]string{"cluster", "token", "-c", n1.ConfigFile()}, args...)...); r.code != 1 {
 			t.Errorf("token for %v: %+v", args, r)
 		}
@@ -294,7 +294,7 @@ func TestSplitListsDoNotBegin(t *testing.T) {
 
 // TestCertificatesRotateUnderTraffic: with certificates that live for seconds,
 // phones register and call for longer than that, and nothing fails. When the
-// founder is gone for long, a node says what is about to happen.
+// CA key is gone for long, a node says what is about to happen.
 func TestCertificatesRotateUnderTraffic(t *testing.T) {
 	t.Parallel()
 	const lifetime = 12 * time.Second
@@ -362,7 +362,12 @@ func TestCertificatesRotateUnderTraffic(t *testing.T) {
 		}
 	}
 
-	// The founder's front is held up: nobody renews.
+	// The founder's front is held up, and the others have lost the CA key: nobody renews.
+	for _, n := range []*localcluster.Node{n2, n3} {
+		if err := os.RemoveAll(identity.CADir(n.DataDir())); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for _, pid := range append(n1.Processes("front"), n1.PID()) {
 		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 			t.Fatal(err)

@@ -46,6 +46,7 @@ func TestALifeOfThreeMachines(t *testing.T) {
 		{"backup and purge", l.purge}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},
 		{"scripted", l.scripted}, {"idle", l.idle}, {"address hook", l.addressHook},
 		{"lost founder", l.lostFounder}, {"old log", l.oldLog}, {"address twice", l.addressTwice}, {"no helper", l.noHelper},
+		{"grow", l.grow},
 	} {
 		if !t.Run(step.name, step.run) {
 			return

@@ -19,6 +19,7 @@ func (l *life) refusedUpgrade(t *testing.T) {
 func (l *life) lostFounder(t *testing.T) {
 	const restore = "bellwether backup restore --yes --key /srv/key /srv/last.tar"
 	l.n1.do(t, "bellwether backup create /srv/last.tar; cp /var/lib/bellwether/backup.key /srv/key; bellwether ban add 198.51.100.7; apt-get purge --yes bellwether; "+install+"/srv/this.deb")
+	l.n2.do(t, "bellwether cluster renew; bellwether cluster token n1; stat -c %U:%a /var/lib/bellwether/ca/ca.key", "bwjoin1-", "bellwether:600")
 	l.n1.refuses(t, restore, "--node-only")
 	l.n1.refuses(t, "unshare --net "+restore, "which this machine lacks")
 	l.n1.do(t, restore+" --node-only; systemctl start bellwether")

@@ -38,7 +38,7 @@ type Identity struct {
 func Dir(dataDir string) string { return filepath.Join(dataDir, "pki") }
 
 // CADir is the folder of the cluster's certificate authority in the data
-// directory of the node that founded it.
+// directory of a voter.
 func CADir(dataDir string) string { return filepath.Join(dataDir, "ca") }
 
 // Load reads the identity of a node and checks that it is that node's.
@@ -47,7 +47,7 @@ func Load(dataDir, node string) (*Identity, error) {
 	c, err := pki.LoadCluster(dir)
 	_, certified := os.Stat(filepath.Join(dir, pki.NodeFile))
 	if errors.Is(err, fs.ErrNotExist) && (errors.Is(certified, fs.ErrNotExist) || pki.Vacant(dir) == nil) {
-		return nil, fmt.Errorf("node %s belongs to no cluster yet: %s has no certificates; run 'bellwether cluster init' on the first node, or here 'bellwether cluster join' with what 'bellwether cluster token %s' prints there", node, dir, node)
+		return nil, fmt.Errorf("node %s belongs to no cluster yet: %s has no certificates; run 'bellwether cluster init' on the first node, or here 'bellwether cluster join' with what 'bellwether cluster token %s' prints on a voter", node, dir, node)
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("read the cluster's certificate: %w", err)
@@ -58,7 +58,7 @@ func Load(dataDir, node string) (*Identity, error) {
 	cert, err := pki.ReadNode(dir)
 	name := cert.Node
 	if err != nil {
-		return nil, fmt.Errorf("read the node's certificate: %w; issue one with 'bellwether cluster issue %s' on the first node", err, node)
+		return nil, fmt.Errorf("read the node's certificate: %w; move the folder pki away, and join again with 'bellwether cluster token %s' on a voter", err, node)
 	}
 	if name != node {
 		return nil, fmt.Errorf("the certificate in %s is node %s's, not node %s's; write node.name: %s, or issue one for %s", dir, name, node, name, node)
@@ -67,11 +67,11 @@ func Load(dataDir, node string) (*Identity, error) {
 		return nil, fmt.Errorf("the certificate in %s has the unknown role %q; get one with 'bellwether cluster token %s' on a voter", dir, cert.Role, node)
 	}
 	if now := time.Now(); cert.Expired(now) {
-		return nil, fmt.Errorf("the certificate of node %s expired on %s; run 'bellwether cluster token %s' on the first node and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",
+		return nil, fmt.Errorf("the certificate of node %s expired on %s; run 'bellwether cluster token %s' on a voter and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",
 			node, cert.NotAfter.UTC().Format(time.DateTime), node, now.UTC().Format(time.DateTime))
 	}
 	if now := time.Now(); cert.Early(now) {
-		return nil, fmt.Errorf("the certificate of node %s is valid only from %s, and this machine's clock says %s; set the clock, or, if it is right, run 'bellwether cluster renew' on the first node, or on another node 'bellwether cluster join' with a token from 'bellwether cluster token %s' on the first node",
+		return nil, fmt.Errorf("the certificate of node %s is valid only from %s, and this machine's clock says %s; set the clock, or, if it is right, run 'bellwether cluster renew' on a voter, or on another node 'bellwether cluster join' with a token from 'bellwether cluster token %s' on a voter",
 			node, cert.NotBefore.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime), node)
 	}
 	root, err := pki.LoadCACert(dir)

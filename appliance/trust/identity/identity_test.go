@@ -136,7 +136,7 @@ func TestWhatIsNoIdentity(t *testing.T) {
 		{"a cluster without a certificate", func(dir string) error {
 			issue(t, ca, dir, "n1")
 			return os.Remove(filepath.Join(Dir(dir), pki.NodeFile))
-		}, "bellwether cluster issue n1"},
+		}, "bellwether cluster token n1"},
 		{"a certificate that has run out", func(dir string) error {
 			ca := t.TempDir()
 			if err := authorityIn(ca, "1ns"); err != nil {
@@ -147,7 +147,7 @@ func TestWhatIsNoIdentity(t *testing.T) {
 				issue(t, brief, dir, "n1")
 			}
 			return err
-		}, "run 'bellwether cluster token n1' on the first node and here 'bellwether cluster join'"},
+		}, "run 'bellwether cluster token n1' on a voter and here 'bellwether cluster join'"},
 		{"another role's", func(dir string) error { return asKing(ca, dir) }, `has the unknown role "king"`},
 		{"a damaged certificate", func(dir string) error {
 			issue(t, ca, dir, "n1")

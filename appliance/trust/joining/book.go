@@ -163,19 +163,19 @@ func use(all []Entry, req request, now time.Time) (*Entry, error) {
 		}
 	}
 	if found < 0 {
-		return nil, refusef(unknownToken, "the first node does not know this token: it was revoked, was replaced, expired over a day ago, or was issued elsewhere; make one there with 'bellwether cluster token %s'", node)
+		return nil, refusef(unknownToken, "the inviting node does not know this token: it was revoked, was replaced, expired over a day ago, or was issued elsewhere; make one there with 'bellwether cluster token %s'", node)
 	}
 	e := &all[found]
 	key, _ := pki.KeyID(req.CSR) // a bad request has no key
 	switch {
 	case e.Node != node:
-		return nil, refusef(otherNode, "this token is for node %s, not for node %s; make one on the first node with 'bellwether cluster token %s'", e.Node, node, node)
+		return nil, refusef(otherNode, "this token is for node %s, not for node %s; make one on a voter with 'bellwether cluster token %s'", e.Node, node, node)
 	case e.Role != role:
 		return nil, refusef(otherRole, "this token is for a %s, not for a %s", e.Role, role)
 	case e.State(now) == "used" && (key == "" || key != e.Key):
-		return nil, refusef(usedToken, "this token was used at %s, and is valid only once; make a new one on the first node with 'bellwether cluster token %s'", e.Used.Format(time.DateTime)+" UTC", node)
+		return nil, refusef(usedToken, "this token was used at %s, and is valid only once; make a new one on a voter with 'bellwether cluster token %s'", e.Used.Format(time.DateTime)+" UTC", node)
 	case now.After(e.Expires):
-		return nil, refusef(expiredToken, "this token expired at %s; make a new one on the first node with 'bellwether cluster token %s'", e.Expires.Format(time.DateTime)+" UTC", node)
+		return nil, refusef(expiredToken, "this token expired at %s; make a new one on a voter with 'bellwether cluster token %s'", e.Expires.Format(time.DateTime)+" UTC", node)
 	}
 	e.Used, e.Key = now.UTC(), key
 	return e, nil

@@ -61,7 +61,7 @@ func Join(ctx context.Context, t Token, m Machine) (Joined, error) {
 	}
 	switch {
 	case t.Node != m.Node:
-		return Joined{}, refusef(otherNode, "this token is for node %s, but this machine is configured as node %s; write node.name: %s, or make a token for %s on the first node", t.Node, m.Node, t.Node, m.Node)
+		return Joined{}, refusef(otherNode, "this token is for node %s, but this machine is configured as node %s; write node.name: %s, or make a token for %s on a voter", t.Node, m.Node, t.Node, m.Node)
 	case t.Role != m.Role:
 		return Joined{}, refusef(otherRole, "this token is for a %s, but the configuration makes this machine a %s", t.Role, m.Role)
 	}
@@ -122,10 +122,10 @@ func joinAt(ctx context.Context, addr string, t Token, m Machine) (Joined, error
 	}
 	b, err := csr.Bundle(rep.CA, rep.Cert)
 	if err != nil {
-		return Joined{}, fmt.Errorf("check the first node's answer: %w", err)
+		return Joined{}, fmt.Errorf("check the inviting node's answer: %w", err)
 	}
 	if sum, err := b.Fingerprint(); err != nil || sum != t.Fingerprint {
-		return Joined{}, errors.New("the first node's answer names another certificate authority than the token")
+		return Joined{}, errors.New("the inviting node's answer names another certificate authority than the token")
 	}
 	j := Joined{Bundle: b, Begun: rep.Begun, Offset: offset}
 	if m.Applicant != nil {
@@ -176,7 +176,7 @@ func checkOffset(offset, sure time.Duration) error {
 	if offset < 0 {
 		way = "behind"
 	}
-	return refusef("clock", "the clock of this machine is %v %s the first node's, and at most %v is allowed; set it ('timedatectl set-ntp true', then 'timedatectl' must say that the clock is synchronized) and join again",
+	return refusef("clock", "the clock of this machine is %v %s the inviting node's, and at most %v is allowed; set it ('timedatectl set-ntp true', then 'timedatectl' must say that the clock is synchronized) and join again",
 		offset.Abs().Round(10*time.Millisecond), way, MaxOffset)
 }
 
@@ -186,13 +186,13 @@ func unreachable(addr string, err error) error {
 	case errors.Is(err, mesh.ErrFingerprint):
 		return refusef("fingerprint", "the server at %s presents a different certificate authority than the token names: the connection is intercepted, or the token is for another cluster; nothing was sent", addr)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("nothing answers at the first node's address %s; start 'bellwether node' there first", addr)
+		return fmt.Errorf("nothing answers at the inviting node's address %s; start 'bellwether node' there first", addr)
 	case errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH):
-		return fmt.Errorf("the first node's address %s is not reachable: %w; check that the machine is up and that no firewall blocks the port", addr, err)
+		return fmt.Errorf("the inviting node's address %s is not reachable: %w; check that the machine is up and that no firewall blocks the port", addr, err)
 	case errors.Is(err, mesh.ErrRefused):
-		return fmt.Errorf("connect to the first node at %s: %w; only a node with the cluster's certificate authority can issue certificates", addr, err)
+		return fmt.Errorf("connect to the inviting node at %s: %w; only a node with the cluster's certificate authority can issue certificates", addr, err)
 	}
-	return fmt.Errorf("connect to the first node at %s: %w", addr, err)
+	return fmt.Errorf("connect to the inviting node at %s: %w", addr, err)
 }
 
 // lost tells a refusal from a connection that broke.
@@ -200,7 +200,7 @@ func lost(addr string, err error) error {
 	if refusal := new(Refusal); errors.As(err, &refusal) {
 		return err
 	}
-	return fmt.Errorf("the first node at %s closed the connection: %w; try again, with a new token if this one is used", addr, err)
+	return fmt.Errorf("the inviting node at %s closed the connection: %w; try again with the same token", addr, err)
 }
 
 // meet finds the founder at an address, and compares the clocks. The connection ends with ctx.

@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 )
 
@@ -30,10 +31,17 @@ type Invitation struct {
 // Issued is a new token. Text holds the secret.
 type Issued struct {
 	Text        string
+	Node        string
 	Role        string
 	Expires     time.Time
 	Replaced    bool // an open token for the same node was revoked
 	Fingerprint string
+	Effects     []string
+}
+
+// API returns the token as the admin API and the command line show it.
+func (t Issued) API() api.JoinToken {
+	return api.JoinToken{Token: t.Text, Node: t.Node, Role: t.Role, Expires: t.Expires, Replaced: t.Replaced, Fingerprint: t.Fingerprint, Effects: t.Effects}
 }
 
 // Check returns the role that the node would have, or why it can get no token.
@@ -43,6 +51,8 @@ func (in Invitation) Check(self string, m state.Membership) (role string, err er
 	switch {
 	case !pki.IsRole(role):
 		return "", fmt.Errorf("there is no role %.20q; choose controller or worker", role)
+	case in.Validity < 0 || in.Validity > Longest:
+		return "", fmt.Errorf("a token cannot be valid for %v; choose at most %v", in.Validity, Longest)
 	case in.Node == self:
 		return "", fmt.Errorf("node %s is this node, and is already in the cluster; name another", self)
 	case member.Status == state.MemberLeaving:
@@ -78,7 +88,7 @@ func Invite(cfg *config.Config, m state.Membership, in Invitation) (Issued, erro
 		t.Setting.Controllers = Others(m, "")
 	}
 	now, validity := time.Now(), cmp.Or(in.Validity, DefaultValidity)
-	out := Issued{Role: role, Expires: now.Add(validity), Fingerprint: Short(t.Fingerprint)}
+	out := Issued{Node: in.Node, Role: role, Effects: Effects(cfg, m, in.Node, role), Expires: now.Add(validity), Fingerprint: Short(t.Fingerprint)}
 	t.secret, out.Replaced, err = book.issue(Entry{Node: in.Node, Role: role, Revocation: m.Revoked[in.Node]}, validity, now)
 	if err != nil {
 		return Issued{}, err
@@ -89,6 +99,9 @@ func Invite(cfg *config.Config, m state.Membership, in Invitation) (Issued, erro
 
 // NoKey is the error of a node without the CA key. voters is empty if they are unknown.
 func NoKey(cfg *config.Config, voters []string) error {
+	if _, err := pki.LoadCluster(identity.Dir(cfg.Node.DataDir)); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("node %s belongs to no cluster yet; run this on a voter, or create a cluster with 'bellwether cluster init'", cfg.Node.Name)
+	}
 	where := "'bellwether node list' shows them"
 	if voters = slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return v == cfg.Node.Name }); len(voters) > 0 {
 		where = strings.Join(voters, ", ")

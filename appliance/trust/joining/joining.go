@@ -1,15 +1,12 @@
-// Package joining brings new machines into a cluster and renews the
-// certificates of those that are in it, over the founder's cluster port.
+// Package joining brings machines into a cluster, renews the certificates of its
+// nodes, and copies the CA key to its voters, all over the cluster port.
 //
-// The founder is the node whose data directory holds the CA. It writes a token
-// for a node: where the founder is, the fingerprint of the CA, and a secret
-// that is good once, for a time, for that node and role. The new machine knows
-// the founder by the fingerprint before it says anything, compares its clock
-// and its list of controllers, and sends the secret and a certificate request;
-// its key never leaves it. A node that has a certificate renews it by that.
-//
-// The package does not change the cluster state and needs no quorum. It
-// neither lists nor removes members: the configuration does.
+// Any node with the CA key, called a founder here, makes tokens: its address, the
+// fingerprint of the CA, and a secret for one node and role. The new machine
+// verifies the founder by the fingerprint, compares the clocks, and sends the
+// secret and a certificate request; its key never leaves it. The founder commits
+// a new node to the membership, which needs a quorum. A member's join needs none.
+// The package neither promotes nor removes members.
 //
 // Invariants: a token certifies at most one key; the secret is stored hashed,
 // and is sent only to a holder of a certificate of the CA that the token
@@ -17,9 +14,8 @@
 // bytes and seconds of each, and the addresses whose failures are counted.
 //
 // Failure modes: each refusal has a code and one sentence that says what to
-// do. An answer that is lost on its way leaves a used token: a new one is
-// needed. A founder that is down delays renewals, and an alarm says so before
-// it matters.
+// do, and leaves the token valid. An interrupted join can be repeated. While no
+// founder is up, renewals are delayed, and an alarm says so before it matters.
 package joining
 
 import (
@@ -28,6 +24,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -45,6 +42,7 @@ const (
 	askClock = "clock"
 	askJoin  = "join"
 	askRenew = "renew"
+	askKey   = "key"
 )
 
 // Member is a controller as a configuration lists it.
@@ -91,7 +89,9 @@ type reply struct {
 	Begun   bool     `cbor:"begun,omitempty"`
 	Refused *Refusal `cbor:"refused,omitempty"`
 
-	Membership []byte `cbor:"membership,omitempty"` // JSON, only for an Applicant
+	Membership []byte        `cbor:"membership,omitempty"` // JSON, only for an Applicant
+	Key        []byte        `cbor:"key,omitempty"`        // of the CA, PEM; only for askKey
+	Lifetime   time.Duration `cbor:"lifetime,omitempty"`   // of certificates; only for askKey
 }
 
 // Refusal is a decision, with what to do about it.

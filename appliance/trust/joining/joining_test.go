@@ -191,10 +191,10 @@ func TestJoiningIsRefused(t *testing.T) {
 		{"where another cluster answers", func(_ *founder, token *Token, _ *Machine) { token.Fingerprint[0] ^= 1 }, "fingerprint", "the connection is intercepted", false},
 		{"with a clock that is behind", func(_ *founder, _ *Token, m *Machine) {
 			m.Now = func() time.Time { return time.Now().Add(-90 * time.Second) }
-		}, "clock", "1m30s behind the first node's, and at most 1s is allowed; set it ('timedatectl", false},
+		}, "clock", "1m30s behind the inviting node's, and at most 1s is allowed; set it ('timedatectl", false},
 		{"with a clock that is ahead", func(_ *founder, _ *Token, m *Machine) {
 			m.Now = func() time.Time { return time.Now().Add(1500 * time.Millisecond) }
-		}, "clock", "1.5s ahead of the first node's", false},
+		}, "clock", "1.5s ahead of the inviting node's", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := found(t)
@@ -218,7 +218,7 @@ func TestAFounderThatIsNotThere(t *testing.T) {
 	f := found(t)
 	token := f.token(t, time.Minute, time.Now())
 	_ = f.mesh.Close()
-	if _, err := Join(t.Context(), token, listed()); err == nil || !strings.Contains(err.Error(), "nothing answers at the first node's address "+f.addr.String()+"; start 'bellwether node' there first") {
+	if _, err := Join(t.Context(), token, listed()); err == nil || !strings.Contains(err.Error(), "nothing answers at the inviting node's address "+f.addr.String()+"; start 'bellwether node' there first") {
 		t.Errorf("error %v", err)
 	}
 	// A node without the CA is no founder.

@@ -15,17 +15,18 @@ import (
 	"time"
 
 	"bellwether/appliance/trust/pki"
+	"bellwether/controller/consensus"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )
 
 const (
-	renewPart     = 50 // after a failure it is tried again in this part of the lifetime, but
-	renewAtLeast  = time.Second
-	renewAtMost   = 10 * time.Minute
-	lookAtLeast   = 100 * time.Millisecond
-	lookAtMost    = time.Hour // a clock may be set, a file changed by hand
-	renewDeadline = 10 * time.Second
+	renewPart    = 50 // after a failure it is tried again in this part of the lifetime, but
+	renewAtLeast = time.Second
+	renewAtMost  = 10 * time.Minute
+	lookAtLeast  = 100 * time.Millisecond
+	lookAtMost   = time.Hour       // a clock may be set, a file changed by hand
+	askTime      = 3 * time.Second // for each node
 )
 
 // ErrNoFounder means that there was nobody to renew a certificate.
@@ -79,6 +80,9 @@ func (r *Renewer) renew(ctx context.Context) error {
 	}
 	ca, err := pki.LoadCA(r.CADir)
 	if err == nil {
+		if err := r.checkNotRevoked(ctx, members); err != nil {
+			return err
+		}
 		own, _ := members.Member(r.Node)
 		ca.Domain, ca.Revoked = r.Domain, members.Revoked
 		cert, err := ca.Certify(csr.DER, r.Node, roleOf(own), r.Addresses)
@@ -90,20 +94,21 @@ func (r *Renewer) renew(ctx context.Context) error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, renewDeadline)
-	defer cancel()
 	var why []string
 	for _, m := range Others(members, r.Node) {
-		rep, err := r.ask(ctx, m, csr.DER)
+		rep, err := askMember(ctx, r.Dial, m, request{Ask: askRenew, CSR: csr.DER})
 		if err == nil {
 			return replace(csr, rep.CA, rep.Cert, r.Dir)
+		}
+		if errors.Is(err, mesh.ErrRevoked) {
+			return consensus.ErrRemoved
 		}
 		why = append(why, m.Name+" "+unwilling(err))
 	}
 	if len(why) == 0 {
 		return fmt.Errorf("there is no other controller that could have the certificate authority, and %s does not exist", r.CADir)
 	}
-	return fmt.Errorf("%w (%s); start the one where bellwether cluster init was run, or put a copy of its folder ca at %s", ErrNoFounder, strings.Join(why, ", "), r.CADir)
+	return fmt.Errorf("%w (%s); start a voter, or put a copy of the folder ca at %s", ErrNoFounder, strings.Join(why, ", "), r.CADir)
 }
 
 // unwilling says in a few words why a controller renewed nothing.
@@ -120,14 +125,16 @@ func unwilling(err error) string {
 	return "does not answer"
 }
 
-func (r *Renewer) ask(ctx context.Context, m Member, csr []byte) (reply, error) {
-	c, err := r.Dial(ctx, m.Addr, m.Name, Protocol)
+func askMember(ctx context.Context, dial func(ctx context.Context, addr, node, alpn string) (net.Conn, error), m Member, req request) (reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	c, err := dial(ctx, m.Addr, m.Name, Protocol)
 	if err != nil {
 		return reply{}, err
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-	return ask(c, request{Ask: askRenew, CSR: csr})
+	return ask(c, req)
 }
 
 func replace(csr *pki.Request, ca, cert []byte, dir string) error {
@@ -188,7 +195,9 @@ const statusCachedFor = 10 * time.Second
 // node was off, or was made while its clock was ahead. What cannot be renewed is left as it is: loading it says more.
 func RenewHere(dir, caDir, node, domain string, addr netip.Addr) {
 	c, err := pki.ReadNode(dir)
-	if err != nil || c.Node != node || !c.Due(time.Now()) || !Founder(caDir) {
+	// A certificate that lasts through the start is left to Run, which learns of a revocation first.
+	unusable := c.Early(time.Now()) || c.Due(time.Now()) && c.Expired(time.Now().Add(time.Minute))
+	if err != nil || c.Node != node || !unusable || !Founder(caDir) {
 		return
 	}
 	r := &Renewer{Dir: dir, CADir: caDir, Node: node, Domain: domain, Addresses: []netip.Addr{addr}}

@@ -51,7 +51,7 @@ func TestACertificateIsRenewedByTheFounder(t *testing.T) {
 	}
 
 	_ = f.mesh.Close()
-	if _, err := r.Renew(t.Context()); err == nil || !strings.Contains(err.Error(), "no controller that answers holds the certificate authority (n1 does not answer); start the one where") {
+	if _, err := r.Renew(t.Context()); err == nil || !strings.Contains(err.Error(), "no controller that answers holds the certificate authority (n1 does not answer); start a voter") {
 		t.Errorf("without the founder: %v", err)
 	}
 	if _, last, err := r.Status(); last == nil || err != nil {

@@ -129,7 +129,7 @@ func (s *Server) serve(ctx context.Context, c net.Conn, remote netip.Addr) {
 		case err != nil:
 			s.count("failed")
 			s.Log.Error("answer a request to join", "remote", remote.String(), "node", clip(req.Node), "err", err)
-			rep = reply{Refused: &Refusal{Code: "failed", Text: fmt.Sprintf("the request failed on the first node; check the log of node %s", s.Node)}}
+			rep = reply{Refused: &Refusal{Code: "failed", Text: fmt.Sprintf("the request failed; check the log of node %s", s.Node)}}
 		}
 		if send(c, rep) != nil || rep.Refused != nil {
 			return
@@ -151,10 +151,12 @@ func (s *Server) answer(ctx context.Context, req request, peer string, source ne
 		return reply{Time: now.UnixNano()}, nil
 	case askJoin:
 		return s.join(ctx, req, source, now)
+	case askKey:
+		return s.shareKey(ctx, peer)
 	case askRenew:
 		return s.renew(ctx, req, peer)
 	}
-	return reply{}, refusef("no_such_request", "the first node does not support this request; check that both machines run the same release")
+	return reply{}, refusef("no_such_request", "the inviting node does not support this request; check that both machines run the same release")
 }
 
 func (s *Server) join(ctx context.Context, req request, source netip.Addr, now time.Time) (reply, error) {
@@ -162,7 +164,7 @@ func (s *Server) join(ctx context.Context, req request, source netip.Addr, now t
 	allowed := s.failures.allowed(source, now)
 	s.mu.Unlock()
 	if !allowed {
-		return reply{}, refusef("too_many", "the first node refused too many tokens from this address; wait for a minute")
+		return reply{}, refusef("too_many", "the inviting node refused too many tokens from this address; wait for a minute")
 	}
 	token, err := s.Book.check(req, now)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"time"
 
 	"bellwether/appliance/sys/durable"
 )
@@ -45,4 +47,27 @@ func decodeKey(text []byte) (*ecdsa.PrivateKey, error) {
 		}
 	}
 	return nil, errors.New("not an ECDSA key in PEM")
+}
+
+// Export returns the CA's key in PEM, and the lifetime of the certificates that it issues.
+func (ca *CA) Export() (keyPEM []byte, lifetime time.Duration, err error) {
+	keyPEM, err = encodeKey(ca.key)
+	return keyPEM, ca.lifetime, err
+}
+
+// ImportCA saves an exported CA in dir, if its key belongs to the CA certificate in nodeDir.
+// The key is written last, so an interrupted import leaves a directory without a key.
+func ImportCA(dir, nodeDir string, keyPEM []byte, lifetime time.Duration) error {
+	cert, err := LoadCACert(nodeDir)
+	if err != nil {
+		return err
+	}
+	if key, err := decodeKey(keyPEM); err != nil || !key.PublicKey.Equal(cert.PublicKey) {
+		return fmt.Errorf("the key does not belong to %s", filepath.Join(nodeDir, CAFile))
+	}
+	files := []file{{CAFile, encodeCert(cert.Raw), 0o644}}
+	if lifetime > 0 && lifetime != nodeValidity {
+		files = append(files, file{LifetimeFile, []byte(lifetime.String()), 0o600})
+	}
+	return writeNew(dir, append(files, file{CAKeyFile, keyPEM, 0o600})...)
 }

@@ -76,6 +76,7 @@ var Calls = []struct {
 	{api.Administrator, "PUT /v1/ifc/xml", "{}"},
 	{api.Administrator, "POST /v1/backup", "{}"},
 	{api.Administrator, "POST /v1/upgrade", "{}"},
+	{api.Administrator, "POST /v1/join-token", `{"node":"n4"}`},
 	{api.Administrator, "POST /v1/reload", ""},
 	{api.Administrator, "GET /v1/profile?process=front&kind=heap&for=1s", ""},
 }

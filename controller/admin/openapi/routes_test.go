@@ -196,6 +196,9 @@ func sections() []section {
 		{id: "deleteGrant", method: "DELETE", path: api.PathGrants, summary: "Revoke a grant", params: []param{required("name", "The name in the grant.", "alice")}, response: empty{}},
 	}}, {"node", []route{
 		{id: "getVersion", method: "GET", path: api.PathVersion, summary: "Get the version of this node", response: api.Version{}},
+		{id: "createJoinToken", method: "POST", path: api.PathJoinToken, summary: "Create a token with which a machine joins the cluster",
+			description: "Only a node with the CA key, such as a voter, makes tokens. The token is a secret.",
+			request:     api.JoinTokenRequest{}, example: `{"node":"n4","role":"worker"}`, response: api.JoinToken{}},
 		{id: "reload", method: "POST", path: api.PathReload, summary: "Reload the configuration file of this node", response: api.Reload{}},
 		{id: "backUp", method: "POST", path: api.PathBackup, summary: "Write a backup of the cluster state to a file on this node",
 			request: api.BackupRequest{}, example: `{}`, response: api.Backup{}},

@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/tui/draw"
+	"bellwether/tui/form"
+	"bellwether/tui/view"
+)
+
+func addNodeKey(s view.Screen) view.Key {
+	return view.Key{On: []string{"a"}, Help: "add a node", Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
+		return s, []view.Ask{AddNode("")}
+	}}
+}
+
+// AddNode asks for a name and a role, shows what the join will do, and then makes its token.
+func AddNode(name string) view.Ask {
+	return view.Open{Modal: true, Screen: form.New(form.Spec{
+		Title: "Add a node", Verb: "continue",
+		Note: "The third and the fifth controller raise the number of voters. A worker votes only in place of a lost controller.",
+		Fields: []form.Field{
+			{Name: "name", Label: "Name", Value: name, Hint: "such as n4"},
+			{Name: "role", Label: "Role", Value: "controller", Choice: []string{"controller", "worker"}},
+		},
+		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
+			return c.CreateJoinToken(ctx, api.JoinTokenRequest{Node: strings.TrimSpace(v["name"]), Role: v["role"], DryRun: true})
+		},
+		Done: func(plan any) []view.Ask {
+			return []view.Ask{view.Close{}, view.Open{Modal: true, Screen: confirmJoin(plan.(api.JoinToken))}}
+		},
+	})}
+}
+
+func confirmJoin(plan api.JoinToken) form.Form {
+	return form.New(form.Spec{
+		Title: "Add node " + plan.Node, Verb: "create token", Changes: api.Administrator,
+		Note: "Plan: " + strings.Join(plan.Effects, ". Warning: ") + ".",
+		Send: func(ctx context.Context, c *api.Client, _ form.Values) (any, error) {
+			return c.CreateJoinToken(ctx, api.JoinTokenRequest{Node: plan.Node, Role: plan.Role})
+		},
+		Done: func(token any) []view.Ask {
+			return []view.Ask{view.Close{}, view.Open{Screen: tokenScreen{token: token.(api.JoinToken)}}}
+		},
+	})
+}
+
+// tokenScreen shows a join token. It has no frame, so that a selection holds only the token.
+type tokenScreen struct {
+	token  api.JoinToken
+	scroll view.Scroll
+}
+
+func (tokenScreen) Tiled()        {}
+func (tokenScreen) Title() string { return "join token" }
+
+func (s tokenScreen) Keys(c *view.Context) []view.Key {
+	return s.scroll.Keys(len(s.lines(c, c.Width)), c.Height, func(to view.Scroll) view.Screen { return tokenScreen{s.token, to} })
+}
+
+func (s tokenScreen) Update(*view.Context, view.Msg) (view.Screen, []view.Ask) { return s, nil }
+
+func (s tokenScreen) View(c *view.Context, w, h int) []string {
+	return s.scroll.View(s.lines(c, w), w, h)
+}
+
+func (s tokenScreen) lines(c *view.Context, w int) []string {
+	t := s.token
+	lines := append(draw.Paragraph(draw.Normal, "On "+t.Node+", run 'sudo bellwether setup', choose join, and paste this token. "+
+		"Hold Shift to select it; line breaks do not matter. It is not shown again.", w), "")
+	for part := range slices.Chunk([]rune(draw.Clean(t.Token)), max(w, 1)) {
+		lines = append(lines, string(part))
+	}
+	return append(append(lines, ""), draw.Paragraph(draw.Normal, "Fingerprint "+t.Fingerprint+". Valid for "+draw.Span(max(t.Expires.Sub(c.Now), 0))+".", w)...)
+}
