@@ -126,8 +126,8 @@ soak: deps have-packages ## run race-built clusters, random faults, time bounds;
 chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
 
-sim: have-go ## simulate FAULTS (1000) random faults in virtual time
-	SIM_FAULTS=$(or $(FAULTS),1000) $(GO) test -C appliance/test/sim -tags soak -v -timeout 0 -run TestRandomFaults
+sim: have-go ## simulate FAULTS (1000) faults and CHANGES (1000) of membership
+	SIM_FAULTS=$(or $(FAULTS),1000) SIM_CHANGES=$(or $(CHANGES),1000) $(GO) test -C appliance/test/sim -tags soak -v -timeout 0 -run TestRandom
 
 conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
 	@test -n "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }

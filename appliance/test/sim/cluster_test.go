@@ -46,7 +46,10 @@ type cluster struct {
 	t        *testing.T
 	random   *rand.Rand // draws the faults
 	net      *virtual.Network
-	all      []*node
+	all      []*node // the members
+	voters   int     // that the members must have
+	machines []*node // also the removed ones
+	spec     localcluster.Spec
 	phones   *virtual.Host
 	crowd    *crowd.Crowd
 	story    *story
@@ -62,7 +65,7 @@ func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, by
 
 // start runs a cluster whose phones are registered, until the test ends.
 func start(t *testing.T, s setup, story *story) *cluster {
-	c := &cluster{setup: s, t: t, story: story, random: rand.New(rand.NewPCG(s.seed, 0)), net: virtual.NewNetwork(s.seed)}
+	c := &cluster{setup: s, voters: s.nodes, t: t, story: story, random: rand.New(rand.NewPCG(s.seed, 0)), net: virtual.NewNetwork(s.seed)}
 	if text := os.Getenv("SIM_TRACE"); text != "" {
 		c.net.Tap = story.trace(text)
 	}
@@ -85,7 +88,7 @@ func start(t *testing.T, s setup, story *story) *cluster {
 	if s.seed&byArrival != 0 {
 		c.set(state.PlacementSetting, state.PlaceByArrival)
 	}
-	c.openPhones()
+	c.openPhones(c.all)
 	time.Sleep(time.Second) // the partners have dialled each other
 	return c
 }
@@ -103,27 +106,51 @@ func (c *cluster) create() {
 		Flood: []string{"per_source: 100000"}, // all phones are one source
 	}
 	for i := 1; i <= c.nodes; i++ {
-		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
-			Name: fmt.Sprint("n", i), Address: address(i), Service: address(10 + i),
-			Workers: []string{fmt.Sprint("p", i), fmt.Sprint("i", i), fmt.Sprint("s", i)},
-			Within:  []string{"simulation"}, // no port of this machine is tried
-		})
+		spec.Nodes = append(spec.Nodes, nodeSpec(i))
 	}
 	files, err := localcluster.Create(spec)
 	c.must(err)
 	for _, f := range files.Nodes {
-		n := &node{c: c, name: f.Name, host: c.net.AddHost(f.Address), processes: map[string]*virtual.Process{}}
-		n.cfg, err = config.Load(f.ConfigFile())
-		c.must(err)
+		n := c.addMachine(f)
 		n.id, err = identity.Load(f.DataDir(), f.Name)
 		c.must(err)
-		n.admin = api.Over(n.name, n.dialAdmin)
 		c.all = append(c.all, n)
 	}
-	c.phones = c.net.AddHost(address(100))
+	c.spec, c.phones = files.Spec, c.net.AddHost(address(100))
 }
 
-func (c *cluster) openPhones() {
+func nodeSpec(i int) localcluster.NodeSpec {
+	return localcluster.NodeSpec{
+		Name: fmt.Sprint("n", i), Address: address(i), Service: address(10 + i),
+		Workers: []string{fmt.Sprint("p", i), fmt.Sprint("i", i), fmt.Sprint("s", i)},
+		Within:  []string{"simulation"}, // no port of this machine is tried
+	}
+}
+
+func (c *cluster) addMachine(f *localcluster.Node) *node {
+	cfg, err := config.Load(f.ConfigFile())
+	c.must(err)
+	n := &node{c: c, name: f.Name, cfg: cfg, host: c.net.AddHost(f.Address), processes: map[string]*virtual.Process{}}
+	n.admin = api.Over(n.name, n.dialAdmin)
+	c.machines = append(c.machines, n)
+	return n
+}
+
+// reprovision gives the phones other nodes as proxies.
+func (c *cluster) reprovision(proxies []*node) {
+	ctx := c.t.Context()
+	c.await("the cluster has recovered", c.healthy)
+	c.endLoad("before the phones change their proxies")
+	c.must(c.crowd.Settle(ctx))
+	c.crowd.Unregister(ctx)
+	c.must(errors.Join(c.inFlight.caller.Unregister(ctx), c.inFlight.callee.Unregister(ctx)))
+	c.crowd.Close()
+	c.inFlight.close()
+	time.Sleep(pace)
+	c.openPhones(proxies)
+}
+
+func (c *cluster) openPhones(proxies []*node) {
 	ctx, admin := c.t.Context(), c.all[0].admin
 	cfg := crowd.Config{
 		Machine: machine.Machine{Virtual: c.phones.Start("phones")}, Local: address(100), Domain: domain, Password: "simulated",
@@ -132,7 +159,7 @@ func (c *cluster) openPhones() {
 	for i := range cfg.Needed() + 2 {
 		cfg.Users = append(cfg.Users, fmt.Sprintf("user%02d", i))
 	}
-	for _, n := range c.all {
+	for _, n := range proxies {
 		cfg.Proxies = append(cfg.Proxies, netip.AddrPortFrom(n.cfg.SIP.Address, n.cfg.SIP.PCSCF))
 	}
 	_, err := admin.ImportSubscribers(ctx, cfg.Subscribers())
@@ -176,7 +203,7 @@ func (c *cluster) stop() {
 	if c.t.Failed() || os.Getenv("SIM_TRACE") != "" {
 		c.t.Logf("SIM_SEED=%d, %d nodes, method %s\n%v", c.seed, c.nodes, c.method, c.story)
 	}
-	for _, n := range c.all {
+	for _, n := range c.machines {
 		n.powerOff()
 	}
 	if c.crowd != nil {
@@ -209,13 +236,15 @@ func (c *cluster) set(name, value string) {
 // await polls until missing returns nil.
 func (c *cluster) await(what string, missing func() error) {
 	c.t.Helper()
+	if err := poll(missing); err != nil {
+		c.t.Fatalf("wait until %s: after %v: %v", what, recoverWithin, err)
+	}
+}
+
+func poll(missing func() error) error {
 	for until := time.Now().Add(recoverWithin); ; time.Sleep(2 * pace) {
-		err := missing()
-		if err == nil {
-			return
-		}
-		if time.Now().After(until) {
-			c.t.Fatalf("wait until %s: after %v: %v", what, recoverWithin, err)
+		if err := missing(); err == nil || time.Now().After(until) {
+			return err
 		}
 	}
 }
@@ -244,9 +273,12 @@ func (c *cluster) complete(st api.Status) error {
 	if st.Leader == "" || len(st.Workers) < 3*c.nodes {
 		return errors.New("the leader or a worker is missing")
 	}
+	if voters := slices.DeleteFunc(slices.Clone(st.Nodes), func(n api.Node) bool { return !n.Votes }); len(voters) != c.voters || len(st.Nodes) != c.nodes {
+		return fmt.Errorf("%d of %d nodes vote, want %d of %d", len(voters), len(st.Nodes), c.voters, c.nodes)
+	}
 	for _, n := range st.Nodes {
-		if !n.Connected || !n.Votes {
-			return fmt.Errorf("controller %s has no vote", n.Name)
+		if !n.Connected {
+			return fmt.Errorf("node %s is down", n.Name)
 		}
 		// Its return would be a second fault for the phones on TCP.
 		home := func(w api.Worker) bool { return w.ID == "p"+n.Name[1:] && w.Serving == w.ID }
@@ -266,7 +298,12 @@ func (c *cluster) complete(st api.Status) error {
 }
 
 // named returns the node of a name such as n2, or of a worker such as s2.
-func (c *cluster) named(name string) *node { return c.all[name[1]-'1'] }
+func (c *cluster) named(name string) *node {
+	if i := slices.IndexFunc(c.all, func(n *node) bool { return n.name[1:] == name[1:] }); i >= 0 {
+		return c.all[i]
+	}
+	return nil
+}
 
 func (c *cluster) leader() *node {
 	var st api.Status

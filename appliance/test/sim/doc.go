@@ -1,7 +1,7 @@
 // Package sim runs a cluster in one process, in virtual time: the real front and worker
-// processes of one or three nodes and the built-in phones, in a testing/synctest bubble on
-// the machines of package virtual. Faults drawn from a seed happen to it, and package
-// crowd judges each from the phones.
+// processes of one to nine nodes and the built-in phones, in a testing/synctest bubble on
+// the machines of package virtual. Faults and changes of the membership, drawn from a seed,
+// happen to it, and package crowd judges each from the phones.
 //
 // It does not run the supervisor, which it imitates, or the kernel; package chaos does.
 // Computing takes no virtual time, so an outage is that of the protocols alone.

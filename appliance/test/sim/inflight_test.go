@@ -34,7 +34,7 @@ func (c *cluster) openInFlight(cfg crowd.Config) {
 		u.aor = "sip:" + cfg.Users[i] + "@" + domain
 		pc := phone.Config{
 			Machine: cfg.Machine, AOR: u.aor, Password: cfg.Password, Domain: domain, LocalIP: cfg.Local,
-			Proxy: cfg.Proxies[c.random.IntN(c.nodes)], Mode: phone.Answer, Quiet: true,
+			Proxy: cfg.Proxies[c.random.IntN(len(cfg.Proxies))], Mode: phone.Answer, Quiet: true,
 		}
 		if u == &f.overTCP {
 			pc.Transport, pc.Port, pc.Ordinary = sipmsg.TCP, 5060, true
@@ -56,11 +56,15 @@ func (f *inFlight) close() {
 	}
 }
 
+func (f *inFlight) refresh() error {
+	return errors.Join(f.caller.Register(f.c.t.Context()), f.callee.Register(f.c.t.Context()))
+}
+
 // begin returns at the instant of the 200 for one registration, while another one and,
 // if wanted, a short call are at some message. verdict waits for their ends.
 func (f *inFlight) begin(call bool) (verdict func() error) {
 	c, ctx := f.c, f.c.t.Context()
-	c.must(errors.Join(f.caller.Register(ctx), f.callee.Register(ctx)))
+	c.must(f.refresh())
 	var wg sync.WaitGroup
 	var registering, calling error
 	registerAfter, callAfter := c.upTo(30*ms), c.upTo(30*ms)

@@ -25,6 +25,8 @@ type scene struct {
 	everyCopy bool
 	// refuses says that new calls may be refused during the fault, so none is made.
 	refuses bool
+	// disturbed says that a change of the membership has a fault in its middle.
+	disturbed bool
 }
 
 // suffer lets a fault happen, and ends the test if the fault costs more than it may.
@@ -37,9 +39,14 @@ func (c *cluster) suffer(f fault) {
 	f.run(s)
 	c.suffered++
 	c.await("the cluster has recovered", c.healthy)
+	c.endLoad(f.name)
+}
+
+// endLoad waits for the last calls of the load, and ends the test if any was lost.
+func (c *cluster) endLoad(name string) {
 	c.load.Wait()
 	if failures := append(c.crowd.LoadFailures(), c.story.splitBrains()...); len(failures) > 0 {
-		c.t.Fatalf("%s:\n%s", f.name, strings.Join(failures, "\n"))
+		c.t.Fatalf("%s:\n%s", name, strings.Join(failures, "\n"))
 	}
 }
 

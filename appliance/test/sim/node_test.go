@@ -18,6 +18,7 @@ import (
 	"bellwether/appliance/test/sim/virtual"
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
+	"bellwether/controller/consensus"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
@@ -44,6 +45,8 @@ const version = "sim"
 type node struct {
 	c     *cluster
 	name  string
+	role  string // of its token
+	token string
 	cfg   *config.Config
 	id    *identity.Identity
 	host  *virtual.Host
@@ -120,7 +123,12 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 		log := n.c.story.logger(p.Context()).With("node", n.name, "process", name)
 		n.c.running.Go(func() {
 			log.Info("process starts")
-			log.Warn("process exits", "err", run(p, log))
+			err := run(p, log)
+			log.Warn("process exits", "err", err)
+			if errors.Is(err, consensus.ErrRemoved) && ctx.Err() == nil {
+				parent.Exit(1)
+				n.process(worker).Exit(0)
+			}
 			p.Exit(1)
 		})
 		<-p.Context().Done()

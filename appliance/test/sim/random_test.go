@@ -41,3 +41,37 @@ func (c *cluster) sufferAtRandom(n uint64) {
 	}
 	c.t.Logf("%d faults in a row without a loss", c.suffered)
 }
+
+// TestRandomChanges draws SIM_CHANGES changes of the membership. Two in three have a fault in
+// their middle, and one in three is followed by another fault.
+func TestRandomChanges(t *testing.T) {
+	seed, total := number(t, "SIM_SEED", rand.Uint64N(1e9)), number(t, "SIM_CHANGES", faultsEach/2)
+	for done := uint64(0); done < total; done, seed = done+faultsEach, seed+1 {
+		simulate(t, "row", setup{seed, []int{1, 3, 5}[seed%3], methods[seed%2]}, func(c *cluster) {
+			n := min(faultsEach, total-done)
+			for range n {
+				c.undergo(c.drawChange(), c.random.IntN(3) > 0)
+				if bearsALoss(c) && c.random.IntN(3) == 0 {
+					c.suffer(pick(c, possible(c.t, c.nodes)...))
+					c.giveBack()
+				}
+			}
+			c.t.Logf("%d changes in a row without a loss", n)
+		})
+	}
+}
+
+// drawChange lets small clusters tend to grow, and large ones to shrink.
+func (c *cluster) drawChange() change {
+	for {
+		ch := pick(c, removeAny, removeLeader, removeDead)
+		if c.random.IntN(5) == 0 {
+			ch = pick(c, replaceAny, replaceAny, replaceDead, replaceDead, cancelJoin, loseVoter)
+		} else if c.random.IntN(maxNodes) >= c.nodes {
+			ch = pick(c, addController, addController, addWorker)
+		}
+		if ch.possible(c) {
+			return ch
+		}
+	}
+}

@@ -27,6 +27,8 @@ type story struct {
 	active       map[[2]string]string // node, by group and epoch
 	term         int                  // of the newest leader
 	twice        []string             // epochs with two active workers
+	expected     string
+	seen         chan struct{} // closed when expected is logged; nil afterwards
 }
 
 func (s *story) tell(format string, args ...any) {
@@ -93,6 +95,10 @@ func (w logWriter) Write(line []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.log = append(w.log, string(line))
+	if w.seen != nil && bytes.Contains(line, []byte(w.expected)) {
+		close(w.seen)
+		w.seen = nil
+	}
 	if m := elected.FindSubmatch(line); m != nil {
 		w.term, _ = strconv.Atoi(string(m[1])) // digits
 	}
@@ -104,6 +110,18 @@ func (w logWriter) Write(line []byte) (int, error) {
 		w.active[epoch] = node
 	}
 	return len(line), nil
+}
+
+// expect returns a channel that is closed when a node next logs a text.
+func (s *story) expect(text string) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	seen := make(chan struct{})
+	if s.expected, s.seen = text, seen; text == "" {
+		close(seen)
+		s.seen = nil
+	}
+	return seen
 }
 
 // logged reports whether a node has logged a text during this fault.
