@@ -64,11 +64,19 @@ func (w Worker) Takes(s Services) bool { return w.Services == 0 || w.Services&s 
 // Takers returns the groups among some that are for a service: those whose home
 // worker is, whoever serves them now. If there is none, it is all of them: a service
 // is not to end while others could do it. groups is put in another order.
+//
+// The group of a drained worker is a last resort, so that its transactions end before its removal.
 func (s *State) Takers(groups []GroupID, service Services) []GroupID {
+	groups = s.prefer(groups, func(w Worker) bool { return w.Mode != Drained })
+	return s.prefer(groups, func(w Worker) bool { return w.Takes(service) })
+}
+
+// prefer returns the groups whose home worker is fit, or all if there is none.
+func (s *State) prefer(groups []GroupID, fit func(Worker) bool) []GroupID {
 	n := 0
 	for i, id := range groups {
 		g, _ := s.Group(id)
-		if home, _ := s.Worker(g.Home); home.Takes(service) {
+		if home, _ := s.Worker(g.Home); fit(home) {
 			groups[n], groups[i] = groups[i], groups[n]
 			n++
 		}
