@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"testing"
 	"time"
 
 	"bellwether/appliance/trust/pki"
@@ -37,6 +38,12 @@ var (
 	replaceDead   = change{"dead node replaced", bearsALoss, func(s *scene) { s.replace(true) }}
 	loseVoter     = change{"voter lost", hasNonvoter, (*scene).loseVoter}
 )
+
+// simulateChanges sets node.sync_calls, because a power cut during a change may hit the only
+// copy of a group.
+func simulateChanges(t *testing.T, name string, s setup, run func(*cluster)) {
+	simulate(t, name, s, run, func(c *cluster) { c.syncCalls = true })
+}
 
 // undergo runs a change, with a fault in its middle if wanted.
 func (c *cluster) undergo(ch change, disturbed bool) {
@@ -110,11 +117,27 @@ func (s *scene) remove(n *node, dead bool) {
 		first = nil
 	}
 	s.delist(n)
-	s.operate("drained", first, func() error { return survivors[0].carryOut(api.NodeRemove, n.name) })
+	// Force spares the wait for the bindings that earlier moves have left to expire.
+	s.operate("drained", first, func() error {
+		return survivors[0].run(api.PlanRequest{Kind: api.NodeRemove, Target: n.name, Force: true})
+	})
 	s.must(s.crowd.Settle(s.t.Context()))
-	s.must(errors.Join(s.refresh(), s.inFlight.refresh())) // which moves the users
+	s.moveUsersOff(n)
 	s.operate("removed", second, s.removal(n), s.healthy)
 	s.comeBack(n)
+}
+
+// moveUsersOff has the phones re-register until a drained node has no users.
+func (s *scene) moveUsersOff(n *node) {
+	s.await("the users have moved", func() error {
+		s.must(errors.Join(s.refresh(), s.inFlight.refresh()))
+		time.Sleep(pace)
+		st, err := s.all[0].status()
+		if i := slices.IndexFunc(st.Workers, func(w api.Worker) bool { return w.Node == n.name && w.Users > 0 }); i >= 0 {
+			return fmt.Errorf("%s has %d users", st.Workers[i].ID, st.Workers[i].Users)
+		}
+		return err
+	})
 }
 
 // removal returns the operator's command, which fails until n is no member.

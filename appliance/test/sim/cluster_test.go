@@ -58,13 +58,14 @@ type cluster struct {
 	suffered int // faults
 	running  sync.WaitGroup
 
+	syncCalls  bool
 	replicated atomic.Int64 // writes to partner links of the size of a pending INVITE
 }
 
 func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(host)}) }
 
 // start runs a cluster whose phones are registered, until the test ends.
-func start(t *testing.T, s setup, story *story) *cluster {
+func start(t *testing.T, s setup, story *story, options []func(*cluster)) *cluster {
 	c := &cluster{setup: s, voters: s.nodes, t: t, story: story, random: rand.New(rand.NewPCG(s.seed, 0)), net: virtual.NewNetwork(s.seed)}
 	if text := os.Getenv("SIM_TRACE"); text != "" {
 		c.net.Tap = story.trace(text)
@@ -74,6 +75,9 @@ func start(t *testing.T, s setup, story *story) *cluster {
 		if trace(from, to, data); (from.Port() == 7401 || to.Port() == 7401) && len(data) > 2000 {
 			c.replicated.Add(1)
 		}
+	}
+	for _, option := range options {
+		option(c)
 	}
 	c.create()
 	t.Cleanup(c.stop)
@@ -130,6 +134,7 @@ func nodeSpec(i int) localcluster.NodeSpec {
 func (c *cluster) addMachine(f *localcluster.Node) *node {
 	cfg, err := config.Load(f.ConfigFile())
 	c.must(err)
+	cfg.Node.SyncCalls = c.syncCalls
 	n := &node{c: c, name: f.Name, cfg: cfg, host: c.net.AddHost(f.Address), processes: map[string]*virtual.Process{}}
 	n.admin = api.Over(n.name, n.dialAdmin)
 	c.machines = append(c.machines, n)

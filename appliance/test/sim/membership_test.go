@@ -1,10 +1,17 @@
 package sim
 
 import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/trust/pki"
+	"bellwether/controller/api"
+	"bellwether/controller/machine"
 	"bellwether/controller/membership"
 )
 
@@ -21,7 +28,7 @@ func TestEachChange(t *testing.T) {
 		{"replace", 3, []change{replaceAny, addWorker, replaceDead, loseVoter}},
 	} {
 		for i, disturbed := range []bool{false, true} {
-			simulate(t, row.name, setup{seed, row.nodes, methods[(seed+uint64(i))%2]}, func(c *cluster) {
+			simulateChanges(t, row.name, setup{seed, row.nodes, methods[(seed+uint64(i))%2]}, func(c *cluster) {
 				for _, ch := range row.changes {
 					c.undergo(ch, disturbed)
 				}
@@ -42,5 +49,34 @@ func TestANewcomerThatNeverCatchesUpIsRemoved(t *testing.T) {
 			s.comeBack(n)
 		}})
 		c.undergo(addController, false)
+	})
+}
+
+// A user moves with the first phone that re-registers, while the second still uses the old P-CSCF.
+func TestARemovalWaitsForAUsersSecondPhone(t *testing.T) {
+	simulate(t, "second phone", setup{1, 3, methods[0]}, func(c *cluster) {
+		ctx, s, n := c.t.Context(), &scene{cluster: c}, c.named("n3")
+		c.reprovision(c.others(n))
+		users := c.crowd.Users()
+		aor := users[slices.IndexFunc(users, func(aor string) bool {
+			u, _ := n.admin.User(ctx, aor)
+			return u.PCSCF.Home == "p3"
+		})]
+		second, err := phone.New(phone.Config{
+			Machine: machine.Machine{Virtual: c.phones.Start("second")}, AOR: aor, Instance: "desk", Password: "simulated",
+			Domain: domain, LocalIP: address(100), Proxy: netip.AddrPortFrom(address(11), 5060), Quiet: true,
+		})
+		c.must(err)
+		defer second.Close()
+		c.must(second.Register(ctx))
+		c.must(n.carryOut(api.NodeRemove, n.name))
+		time.Sleep(time.Second)
+		s.moveUsersOff(n)
+		time.Sleep(10 * time.Second)
+		if err := c.removal(n)(); !strings.Contains(fmt.Sprint(err), "1 phone must re-register") {
+			c.t.Fatalf("got %v, want a wait for the phone", err)
+		}
+		c.must(second.Register(ctx))
+		c.await("the node is removed", c.removal(n))
 	})
 }

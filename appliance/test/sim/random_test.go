@@ -47,7 +47,7 @@ func (c *cluster) sufferAtRandom(n uint64) {
 func TestRandomChanges(t *testing.T) {
 	seed, total := number(t, "SIM_SEED", rand.Uint64N(1e9)), number(t, "SIM_CHANGES", faultsEach/2)
 	for done := uint64(0); done < total; done, seed = done+faultsEach, seed+1 {
-		simulate(t, "row", setup{seed, []int{1, 3, 5}[seed%3], methods[seed%2]}, func(c *cluster) {
+		simulateChanges(t, "row", setup{seed, []int{1, 3, 5}[seed%3], methods[seed%2]}, func(c *cluster) {
 			n := min(faultsEach, total-done)
 			for range n {
 				c.undergo(c.drawChange(), c.random.IntN(3) > 0)

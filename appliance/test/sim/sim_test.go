@@ -56,13 +56,13 @@ func possible(t *testing.T, nodes int) []fault {
 }
 
 // simulate runs a cluster in a bubble, as a parallel subtest.
-func simulate(t *testing.T, name string, s setup, run func(*cluster)) {
+func simulate(t *testing.T, name string, s setup, run func(*cluster), options ...func(*cluster)) {
 	t.Run(fmt.Sprintf("%s,seed=%d,nodes=%d,method=%s", name, s.seed, s.nodes, s.method), func(t *testing.T) {
 		t.Parallel()
 		story := &story{active: map[[2]string]string{}}
 		go watch(t, story)
 		synctest.Test(t, func(t *testing.T) {
-			run(start(t, s, story))
+			run(start(t, s, story, options))
 		})
 	})
 }
