@@ -39,6 +39,7 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 	v := s.view(ctx, who)
 	if r.Kind == api.NodeRemove {
 		v.Phones, v.Uncounted = s.countPhones(ctx, v.State)
+		s.countRemaining(ctx, &v, r.Target)
 	}
 	return plan.Make(v, r)
 }
@@ -61,6 +62,22 @@ func (s *Backend) countPhones(ctx context.Context, st *state.State) (phones map[
 		}
 	}
 	return phones, missing
+}
+
+// countRemaining asks those P-CSCFs of a node that have no users left for their phones.
+func (s *Backend) countRemaining(ctx context.Context, v *plan.View, node string) {
+	ctx, cancel := context.WithTimeout(ctx, countWithin)
+	defer cancel()
+	for w := range v.State.Workers() {
+		if g, _ := v.State.Group(w.Group); w.Node != node || w.Kind != state.PCSCF || g.Users > 0 || g.Serving == "" {
+			continue
+		}
+		var count int
+		if reply, err := s.cfg.Hub.Query(ctx, w.Group, []byte("remaining")); err != nil || json.Unmarshal(reply, &count) != nil {
+			v.Uncounted++
+		}
+		v.Remaining += count
+	}
 }
 
 // finishRemovals removes each leaving node that two checks in a row find empty. The interval

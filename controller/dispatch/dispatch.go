@@ -294,6 +294,9 @@ func (in *Input) registerP() Decision {
 		g, _ := in.assigned(aor)
 		return in.toUsersGroup(g, aor)
 	}
+	if g, ok := in.assigned(aor); ok && g.Serving != "" && deregisters(in.Message) {
+		return in.toUsersGroup(g, aor)
+	}
 	// A phone that comes back because its address has moved may have calls that ring,
 	// or answers that wait. It leaves its group with its next REGISTER.
 	if g, ok := in.assigned(aor); ok && g.Serving != "" && !known && in.Flow.Transport.Reliable() && in.State.Displaced(in.Flow.Local.Addr(), in.Flow.Node) {

@@ -13,7 +13,7 @@ func (in *Input) reregisterP(g state.Group) Decision {
 	aor, _ := in.toAOR()
 	own, assigned := in.assigned(aor)
 	switch {
-	case !assigned:
+	case !assigned, !shared && deregisters(in.Message):
 	case !shared: // a front knows at most two groups of a flow
 		return Decision{Verdict: Reserve, Kind: state.PCSCF, User: aor}
 	case own.ID == other && own.ID > g.ID && own.Serving != "" && !in.State.Draining(own.ID):

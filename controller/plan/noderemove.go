@@ -154,6 +154,8 @@ func (m *maker) waitForPhones(n state.Node, forced bool) {
 	case forced:
 	case phones > 0:
 		m.wait("%s must change to a proxy other than %s, or be cut off with --force", Plural(phones, "phone"), n.Service)
+	case m.v.Remaining > 0:
+		m.wait("%s must re-register, or be cut off with --force", Plural(m.v.Remaining, "phone"))
 	case m.v.Uncounted > 0:
 		m.wait("%s did not count its phones", Plural(m.v.Uncounted, "P-CSCF"))
 	}

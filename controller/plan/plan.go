@@ -47,6 +47,7 @@ type View struct {
 	RingingSince int64                  // Unix ms at which the oldest unanswered call began; 0: there is none
 	Phones       map[netip.AddrPort]int // registered phones by proxy address; only for a node's removal
 	Uncounted    int                    // P-CSCFs that are missing from Phones
+	Remaining    int                    // phones still bound at the target's P-CSCFs, whose users have moved
 }
 
 // Step is one action. Exactly one of its fields beside Text is set.

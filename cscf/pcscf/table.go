@@ -49,6 +49,8 @@ type kept struct {
 	order order
 	due   deadline.Second // when the table looks at it next
 	talks bool            // it had a dialog
+
+	unused bool // the phone is gone, or is known to be registered at another P-CSCF
 }
 
 // sameFlow reports whether two flows lead to the same phone. Over UDP that is
@@ -295,7 +297,7 @@ func (t *table) place(b *binding, piece packed.Piece, had kept) {
 		t.proxies[b.Flow.Local]++
 		t.flows.add(addressOf(b.Flow), b.ID)
 	}
-	t.bindings[b.ID] = kept{piece: piece, order: had.order, due: t.arm(b, had.due), talks: had.talks || b.Gone}
+	t.bindings[b.ID] = kept{piece: piece, order: had.order, due: t.arm(b, had.due), talks: had.talks || b.Gone, unused: b.Gone}
 	t.scheduleKeepAlive(b)
 }
 

@@ -12,9 +12,13 @@ var _ role.Responder = (*CSCF)(nil)
 
 // Respond implements role.Responder. With "unbind ID" an S-CSCF ends the binding of a phone
 // that the network de-registers (TS 24.229 §5.2.5.2). The phone's dialogs go on.
-// The reply to "phones" counts the registered phones by their proxy address, in JSON.
+// The reply to "phones" counts the registered phones by their proxy address, in JSON, and that
+// to "remaining" the phones that have not moved to another P-CSCF.
 func (c *CSCF) Respond(query []byte) ([]byte, error) {
-	if string(query) == "phones" {
+	switch string(query) {
+	case "remaining":
+		return json.Marshal(c.remaining())
+	case "phones":
 		c.table.mu.RLock()
 		defer c.table.mu.RUnlock()
 		return json.Marshal(c.table.proxies)
