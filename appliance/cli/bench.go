@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"bellwether/appliance/lab/simulate"
 )
 
 // BenchOptions are what bellwether bench is given.
@@ -53,8 +55,8 @@ func (a *app) benchLoad(kind, short string, rate int) *cobra.Command {
 				return usagef("the load is too large; use at most %d --users, and a --rate and --for that make at most %d operations", mostScaled, mostOperations)
 			case o.Isolation != "process" && o.Isolation != "none":
 				return usagef("--isolation is %q; write process or none", o.Isolation)
-			case o.Nodes != 1 && o.Nodes != 3:
-				return usagef("--nodes is %d; write 1 or 3", o.Nodes)
+			case o.Nodes < 1 || o.Nodes == 2 || o.Nodes > simulate.MaxNodes:
+				return usagef("--nodes is %d; write 1 or 3 to %d", o.Nodes, simulate.MaxNodes)
 			case a.hooks.Bench == nil:
 				return errors.New("this program has no bench; use a complete build of bellwether")
 			}
@@ -68,7 +70,7 @@ func (a *app) benchLoad(kind, short string, rate int) *cobra.Command {
 	c.Flags().DurationVar(&o.For, "for", 10*time.Second, "measure for this `TIME`, after a warm-up")
 	c.Flags().IntVar(&o.Users, "users", 0, "`NUMBER` of subscribers (default: one for each registration, or 1000)")
 	c.Flags().StringVar(&o.Isolation, "isolation", "process", "isolation `MODE`: process (separate front and worker processes) or none (one process)")
-	c.Flags().IntVar(&o.Nodes, "nodes", 1, "`NUMBER` of nodes: 1 or 3")
+	c.Flags().IntVar(&o.Nodes, "nodes", 1, "`NUMBER` of nodes: 1, or 3 to 32")
 	return c
 }
 

@@ -313,7 +313,7 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"bench call --for 1ms", "--for is 1ms; write how long to measure, at least 1s"},
 		{"bench call --users 1", "--users is 1; write at least 2, or leave it out"},
 		{"bench call --isolation some", `--isolation is "some"; write process or none`},
-		{"bench call --nodes 2", "--nodes is 2; write 1 or 3"},
+		{"bench call --nodes 2", "--nodes is 2; write 1 or 3 to 32"},
 		{"user show a@b@c;x", `"sip:a@b@c;x" is not a public identity; write it as sip:user@domain or tel:+number`},
 		{"help frobnicate", `there is no command "frobnicate"; see bellwether --help`},
 		{"completion", "bellwether completion needs a shell; write one of bash, fish, powershell, zsh"},

@@ -25,6 +25,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/tui/statusline"
 )
 
@@ -32,6 +33,7 @@ import (
 const Domain = "bench.bellwether.test"
 
 const (
+	voters      = 3
 	readyWithin = 30 * time.Second
 	warmUp      = 3 * time.Second // at most; else as long as is measured
 	registering = 32              // phones at a time, before calls and messages
@@ -47,10 +49,13 @@ type Options struct {
 	For       time.Duration // how long is measured, after the warm-up
 	Users     int           // subscribers; 0: one for each registration, 1000 for calls and messages
 	Isolation string        // of the nodes: process or none
-	Nodes     int           // 1 or 3
+	Nodes     int           // 1, or 3 to 32; those after the third join without a vote
 	Err       io.Writer     // progress
 
 	Host func(n int) netip.Addr // address of node n; nil: 127.0.1.n
+
+	Placement string        // the setting ha.placement; "": its default
+	Idle      time.Duration // for how long the idle CPU is measured, before the phones register
 }
 
 // Run measures. The error is that of ctx if it was interrupted.
@@ -68,6 +73,7 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	if err := o.start(ctx, c); err != nil {
 		return r, err
 	}
+	idle := o.idle(ctx, c)
 	s, err := listen()
 	if err != nil {
 		return r, err
@@ -84,7 +90,25 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 			return r, err
 		}
 	}
-	return o.measure(ctx, c, g, phones)
+	r, err = o.measure(ctx, c, g, phones)
+	r.Idle = idle
+	return r, err
+}
+
+// idle measures the cores that all nodes use without load.
+func (o *Options) idle(ctx context.Context, c *localcluster.Cluster) (cores float64) {
+	if o.Idle == 0 {
+		return 0
+	}
+	until(ctx, time.Now().Add(warmUp), func() {})
+	before := look(c)
+	until(ctx, before.at.Add(o.Idle), func() {})
+	after := look(c)
+	used, _ := after.since(before)
+	for _, cpu := range used {
+		cores += cpu.Seconds() / after.at.Sub(before.at).Seconds()
+	}
+	return cores
 }
 
 func count(n int, what string) string {
@@ -109,9 +133,8 @@ func (o *Options) cluster() (*localcluster.Cluster, error) {
 		// Phones that register are strangers, and all at once are a flood.
 		Flood: []string{"per_source: 0", "per_phone: 0", "failures: 0", "strangers: 0"},
 	}
-	for i := range o.Nodes {
-		n := fmt.Sprint(i + 1)
-		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{Name: "n" + n, Address: o.Host(i + 1), Workers: []string{"p" + n, "i" + n, "s" + n}})
+	for i := range min(o.Nodes, voters) {
+		spec.Nodes = append(spec.Nodes, o.node(i+1))
 	}
 	c, err := localcluster.Create(spec)
 	if err != nil {
@@ -120,15 +143,36 @@ func (o *Options) cluster() (*localcluster.Cluster, error) {
 	return c, nil
 }
 
+// node describes the node of a number, from 1.
+func (o *Options) node(number int) localcluster.NodeSpec {
+	n := fmt.Sprint(number)
+	return localcluster.NodeSpec{Name: "n" + n, Address: o.Host(number), Workers: []string{"p" + n, "i" + n, "s" + n}}
+}
+
 // start starts the nodes and waits until they serve, and all standbys are in sync.
 func (o *Options) start(ctx context.Context, c *localcluster.Cluster) error {
-	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	ctx, cancel := context.WithTimeout(ctx, readyWithin*time.Duration(1+o.Nodes-len(c.Nodes)))
 	defer cancel()
 	if err := c.Start(); err != nil {
 		return err
 	}
 	if err := c.WaitReady(ctx); err != nil {
 		return err
+	}
+	for len(c.Nodes) < o.Nodes {
+		next := o.node(len(c.Nodes) + 1)
+		next.Role = "worker"
+		if _, err := c.Add(next); err != nil {
+			return err
+		}
+		if err := c.WaitReady(ctx); err != nil {
+			return err
+		}
+	}
+	if o.Placement != "" {
+		if _, err := c.Nodes[0].Admin.Set(ctx, state.PlacementSetting, o.Placement); err != nil {
+			return err
+		}
 	}
 	for o.Nodes > 1 {
 		all, err := c.Nodes[0].Admin.Workers(ctx)

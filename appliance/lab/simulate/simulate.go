@@ -65,7 +65,7 @@ var (
 
 // Limits of a cluster that are no question of its machines.
 const (
-	MaxNodes       = 5         // all are controllers; package config
+	MaxNodes       = 32        // package controller/state
 	MaxSubscribers = 4 << 20   // package controller/state
 	MaxFlows       = 1_000_000 // phones at one front, of the dead partner included; package controller/front
 

@@ -1,0 +1,137 @@
+package acceptance
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/bench"
+	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
+	"bellwether/controller/state"
+)
+
+var (
+	idleNodes = flag.Int("idle-nodes", 16, "size of the larger cluster of BenchmarkIdleBySize")
+	callRate  = flag.Int("call-rate", 200, "calls a second of BenchmarkCallBySize")
+)
+
+func startThreeVoters(b *testing.B) *localcluster.Cluster {
+	return start(b, workersOf{"n1": {"p1", "i1", "s1"}, "n2": {"p2", "i2", "s2"}, "n3": {"p3", "i3", "s3"}}, nil)
+}
+
+// addNonVoter joins a node by token, and waits until it serves and every node has its workers.
+func addNonVoter(b *testing.B, c *localcluster.Cluster) *localcluster.Node {
+	id := fmt.Sprint(len(c.Nodes) + 1)
+	n, err := c.Add(localcluster.NodeSpec{
+		Name: "n" + id, Role: "worker", Address: c.Nodes[len(c.Nodes)-1].Address.Next(), Workers: []string{"p" + id, "i" + id, "s" + id},
+	})
+	if err == nil {
+		err = c.WaitReady(within(b, time.Minute))
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	return n
+}
+
+// BenchmarkIdleBySize compares the idle CPU of a node without a vote at two sizes of one cluster.
+func BenchmarkIdleBySize(b *testing.B) {
+	for b.Loop() {
+		c := startThreeVoters(b)
+		small := idleAtSize(b, c, 4)
+		b.ReportMetric(idleAtSize(b, c, *idleNodes)/small, "ratio")
+		if err := c.Stop(); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// idleAtSize grows a cluster, and returns the mean CPU of its non-voters in per cent of a core.
+func idleAtSize(b *testing.B, c *localcluster.Cluster, size int) (mean float64) {
+	const settle, watched = 5 * time.Second, 20 * time.Second
+	for len(c.Nodes) < size {
+		addNonVoter(b, c)
+	}
+	synced(b, c.Nodes[0])
+	<-time.After(settle)
+	before, since := make([]time.Duration, size), make([]time.Time, size)
+	for i, n := range c.Nodes {
+		before[i], since[i] = cpuOf(b, n), time.Now()
+	}
+	<-time.After(watched)
+	leader := c.Leader(b.Context())
+	for i, n := range c.Nodes {
+		percent := 100 * (cpuOf(b, n) - before[i]).Seconds() / time.Since(since[i]).Seconds()
+		if n.Name == leader {
+			b.ReportMetric(percent, fmt.Sprintf("%%-leader-of-%d", size))
+		} else if i >= 3 {
+			mean += percent / float64(size-3)
+		}
+	}
+	var memory int64
+	for _, pid := range append(c.Nodes[3].Processes(""), c.Nodes[3].PID()) {
+		bytes, err := localcluster.Memory(pid)
+		if err != nil {
+			b.Fatal(err)
+		}
+		memory += bytes
+	}
+	b.ReportMetric(float64(memory)/1e6, fmt.Sprintf("MB-non-voter-of-%d", size))
+	b.ReportMetric(mean, fmt.Sprintf("%%-non-voter-of-%d", size))
+	return mean
+}
+
+// BenchmarkCallBySize compares the CPU of a call, summed over all nodes, at 9 nodes and at 3
+// under the same load. The net figures exclude what the same cluster uses when idle.
+func BenchmarkCallBySize(b *testing.B) {
+	for _, placement := range []string{"min-user", state.PlaceByArrival} {
+		b.Run(placement, func(b *testing.B) {
+			for b.Loop() {
+				gross3, net3 := callAtSize(b, 3, placement)
+				gross9, net9 := callAtSize(b, 9, placement)
+				b.ReportMetric(gross9/gross3, "ratio")
+				b.ReportMetric(net9/net3, "net-ratio")
+			}
+		})
+	}
+}
+
+func callAtSize(b *testing.B, size int, placement string) (gross, net float64) {
+	r, err := bench.Run(b.Context(), bench.Options{
+		Binary: e2e.Binary(b), Kind: bench.Call, Rate: *callRate, For: 10 * time.Second, Idle: 5 * time.Second,
+		Nodes: size, Placement: placement, Host: freshNet(), Err: io.Discard,
+	})
+	if err != nil || r.Done < r.Offered || r.Ended > 0 {
+		b.Fatalf("%d nodes: %v; failed calls: %v; %d processes exited", size, err, r.Failed, r.Ended)
+	}
+	gross, net = r.CPU, r.CPU-1e6*r.Idle/r.Goodput
+	b.ReportMetric(gross, fmt.Sprintf("µs-at-%d", size))
+	b.ReportMetric(net, fmt.Sprintf("net-µs-at-%d", size))
+	return gross, net
+}
+
+// BenchmarkTokenToServing is the time from the request for a token until a phone has registered
+// through the new node, in a cluster with 100,000 subscribers. Each round adds one node.
+func BenchmarkTokenToServing(b *testing.B) {
+	const subscribers, part = 100_000, 5_000
+	c, host := startThreeVoters(b), freshNet()
+	var users []string
+	for i := range subscribers / part {
+		users = subscribe(b, c, fmt.Sprintf("mass%d-", i), part)
+	}
+	var took []time.Duration
+	for i := 0; b.Loop(); i++ {
+		began := time.Now()
+		phone := desk{at: netip.AddrPortFrom(host(1+i), 6000), node: addNonVoter(b, c), users: users[i : i+1]}
+		phone.register(b)
+		took = append(took, time.Since(began))
+	}
+	slices.Sort(took)
+	b.ReportMetric(took[len(took)/2].Seconds(), "s-median")
+	b.ReportMetric(slices.Max(took).Seconds(), "s-most")
+}
