@@ -57,12 +57,13 @@ func (w *Hub) Serving(g state.GroupID) (node string, found rpc.Held) {
 	defer w.mu.Unlock()
 	for _, pr := range w.conns {
 		for _, served := range pr.groups {
-			if served == g {
-				return pr.node, pr.found[g]
+			// A dead node claims its groups until its link times out.
+			if served == g && (node == "" || pr.node == w.cfg.Controller.State().ActiveNode(g)) {
+				node, found = pr.node, pr.found[g]
 			}
 		}
 	}
-	return "", found
+	return node, found
 }
 
 // Own returns the link of the node's own worker process, nil if there is none.

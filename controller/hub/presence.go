@@ -87,7 +87,7 @@ func (w *Hub) AskFronts(ctx context.Context, method string, payload []byte, got 
 }
 
 // show keeps a link to every other controller, so that each of them sees
-// within two seconds whether this node is there, and hears what happened to its
+// within seconds whether this node is there, and hears what happened to its
 // processes.
 func (w *Hub) show(ctx context.Context) {
 	w.cfg.Members.Each(ctx, w.cfg.Node, func(ctx context.Context, c mesh.Member) {
@@ -106,7 +106,7 @@ func (w *Hub) showTo(ctx context.Context, addr, node string) {
 	if err != nil {
 		return // the raft transport says more about it
 	}
-	c := link.New(nc, mute{}, link.Options{})
+	c := link.New(nc, mute{}, link.Options{MayIdle: w.large})
 	stop := context.AfterFunc(ctx, c.Close)
 	defer stop()
 	hello := rpc.HelloMsg{Node: w.cfg.Node, Version: w.cfg.Version, PID: w.cfg.Machine.PID(), Front: true}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/cadence"
 	"bellwether/controller/link"
 	"bellwether/controller/mesh"
 	"bellwether/controller/rpc"
@@ -88,7 +89,7 @@ func (w *Hub) Accept(ctx context.Context, l net.Listener, node string) {
 }
 
 func (w *Hub) serve(ctx context.Context, nc net.Conn, pr *peer) {
-	c := link.New(wire.AcceptPipes(nc), w, link.Options{Direct: w.cfg.Direct})
+	c := link.New(wire.AcceptPipes(nc), w, link.Options{Direct: w.cfg.Direct, MayIdle: func() bool { return !pr.local && w.large() }})
 	w.mu.Lock()
 	w.conns[c] = pr
 	w.mu.Unlock()
@@ -201,13 +202,7 @@ func (w *Hub) notify(c *link.Conn, method string, payload []byte) error {
 		for _, g := range m.Groups {
 			w.cfg.Front.Load(g.Group, g.Load)
 		}
-		for _, node := range m.Peers { // both ends of a path with SIP traffic watch it
-			if pr.local {
-				w.cfg.Mesh.InUse(node)
-			} else if node == w.cfg.Node {
-				w.cfg.Mesh.InUse(pr.node)
-			}
-		}
+		w.notePeers(pr, m.Peers)
 	case rpc.Overload:
 		var m rpc.OverloadMsg
 		if err := rpc.Decode(payload, &m); err != nil {
@@ -322,13 +317,13 @@ func (w *Hub) childExit(c *link.Conn, pr *peer, payload []byte) error {
 
 // tick tells every worker process the load of the I-CSCFs each second.
 func (w *Hub) tick(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
+		// All fronts send at once, halfway between two reports of the worker processes.
+		next := cadence.Next(time.Now().Add(-time.Second/2), time.Second).Add(time.Second / 2)
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-time.After(time.Until(next)):
 		}
 		m := rpc.LoadsMsg{Loads: map[uint32]float64{}}
 		_, m.Leader = w.cfg.Controller.Leader()
@@ -341,10 +336,7 @@ func (w *Hub) tick(ctx context.Context) {
 				m.Loads[g] = l.Load
 			}
 		}
-		b := rpc.Encode(m)
-		for _, c := range w.all() {
-			_ = c.Notify(rpc.Loads, b) // told again in a second
-		}
+		w.tellLoads(m)
 	}
 }
 

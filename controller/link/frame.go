@@ -47,6 +47,7 @@ const (
 	frameAnswer
 	frameCancel
 	frameNotify
+	frameIdle
 )
 
 const helloMagic = "bw-link\n"
@@ -296,7 +297,7 @@ func readFrame(br *bufio.Reader, reuse bool) (typ byte, body []byte, err error) 
 	}
 	limit := int64(0)
 	switch typ {
-	case frameAlive:
+	case frameAlive, frameIdle:
 	case frameSIP:
 		limit = MaxSIP
 	case frameCall, frameAnswer, frameNotify:

@@ -95,19 +95,29 @@ func (c *Conn) signal() {
 // write sends whatever has gathered in the queue, as few writes as it takes, and a
 // keep-alive at each interval.
 func (c *Conn) write() error {
+	var alive keepAlive
 	for tick := cadence.After(c.o.Alive); ; {
 		select {
 		case <-c.wake:
 			if err := c.flush(); err != nil {
 				return fmt.Errorf("write link: %w", err)
 			}
-		case <-tick:
-			tick = cadence.After(c.o.Alive)
+			if alive.idle {
+				alive.wrote = time.Now()
+			}
+		case now := <-tick:
+			frame, period := alive.tick(now, c.sip.Swap(false), c.o.MayIdle != nil && c.o.MayIdle()), c.o.Alive
+			if alive.idle {
+				period = idleTick
+			}
+			tick = cadence.After(period)
 			c.mu.Lock()
 			if len(c.queue) == 0 && !c.busy && cap(c.queue)+cap(c.spare) > writeChunk {
 				c.queue, c.spare = nil, nil // the link is quiet: what a burst needed is let go
 			}
-			c.queue = appendHeader(c.queue, frameAlive, 0)
+			if frame != 0 {
+				c.queue = appendHeader(c.queue, frame, 0)
+			}
 			c.push()
 		case <-c.ctx.Done():
 			return nil

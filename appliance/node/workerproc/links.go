@@ -292,7 +292,11 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 		nc.Close()
 		return false, err
 	}
-	f := &front{Conn: link.New(nc, l.p, link.Options{Direct: l.p.cfg.Node.Isolation == config.None}), control: link.New(control, l.p, link.Options{}), node: node}
+	mayIdle := func() bool { return l.mayIdle(node) }
+	f := &front{
+		Conn:    link.New(nc, l.p, link.Options{Direct: l.p.cfg.Node.Isolation == config.None, MayIdle: mayIdle}),
+		control: link.New(control, l.p, link.Options{MayIdle: mayIdle}), node: node,
+	}
 	stop := context.AfterFunc(ctx, f.Close)
 	defer stop()
 	hello := rpc.HelloMsg{Node: l.p.cfg.Node.Name, Version: l.p.version, PID: l.p.machine.PID(), Instance: l.p.instance}

@@ -56,3 +56,8 @@ func (l *links) takeUsed() (nodes []string) {
 	}
 	return nodes
 }
+
+// mayIdle is link.Options.MayIdle of the links to a node's front.
+func (l *links) mayIdle(node string) bool {
+	return node != l.p.cfg.Node.Name && len(l.nodes()) > mesh.SmallCluster
+}

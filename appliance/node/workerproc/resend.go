@@ -55,11 +55,16 @@ func (d *doubts) of(node string) *doubt {
 	return d.nodes[node]
 }
 
-// given notes a message that a link took.
-func (d *doubts) given(node string, s *link.SIP, now time.Time) {
+// given notes a message that a link took. If the link may be idle, the message stays in
+// doubt for longer.
+func (d *doubts) given(node string, s *link.SIP, now time.Time, mayIdle bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.of(node).put(givenFrame{SIP: *s, at: now}, now)
+	g := givenFrame{SIP: *s, at: now}
+	if mayIdle {
+		g.at = now.Add(link.IdleExtra)
+	}
+	d.of(node).put(g, now)
 }
 
 // hold keeps a message until there is a link again; false: that takes too long.
@@ -142,7 +147,7 @@ func (p *Process) overLink(f *front, node string, s *link.SIP) bool {
 	if !p.frame(f, s) {
 		return false
 	}
-	p.doubts.given(node, s, now)
+	p.doubts.given(node, s, now, p.links.mayIdle(node))
 	return true
 }
 
