@@ -112,7 +112,7 @@ func TestAGrownClusterOutlivesItsFounder(t *testing.T) {
 	says(t, does(t, n2, "cluster", "token", "n5"), "the cluster keeps 3 voters")
 	audit, err := n2.Admin.Audit(t.Context(), time.Time{})
 	must(t, err)
-	says(t, audit, "cluster token n5 role controller")
+	says(t, audit, "cluster token n5  role controller")
 
 	n1.Kill()
 	does(t, n4, "cluster", "renew")
