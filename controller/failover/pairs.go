@@ -54,11 +54,16 @@ func (s *step) pairs() {
 		}
 		want, load := Pairs(fit), s.standbyLoad(k)
 		for w := range s.State.Workers() {
-			if g, ok := s.State.Group(w.Group); ok && w.Kind == k && g.Serving != "" && !s.Busy[g.ID] {
+			if g, ok := s.State.Group(w.Group); ok && w.Kind == k && g.Serving != "" && !s.switching(g.ID) {
 				s.pair(g, w, want, fit, load)
 			}
 		}
 	}
+}
+
+// switching also covers a switch of this step, which a new standby would make fail.
+func (s *step) switching(g state.GroupID) bool {
+	return s.Busy[g] || slices.ContainsFunc(s.act.Switches, func(sw Switch) bool { return sw.Group == g })
 }
 
 // fit reports whether a worker may back others up: it is not drained, nor away

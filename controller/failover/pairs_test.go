@@ -42,3 +42,16 @@ func TestStandbysStaySpreadAsAClusterGrowsAndShrinks(t *testing.T) {
 		}
 	}
 }
+
+func TestAGroupKeepsItsStandbyDuringItsSwitch(t *testing.T) {
+	s, nodes := state.New(), map[string]failover.Node{"n1": well, "n2": well, "n3": well}
+	for i := 1; i <= 3; i++ {
+		s = apply(t, s, state.Command{PutNode: &state.Node{Name: fmt.Sprint("n", i), Service: netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}), Controller: true}},
+			state.Command{PutWorker: &state.Worker{ID: fmt.Sprint("i", i), Kind: state.ICSCF, Node: fmt.Sprint("n", i)}})
+	}
+	s = apply(t, s, pair("i1", "i3"), mode("i1", state.Drained))
+	act := failover.Begin(0, false).Step(failover.View{State: s, Nodes: nodes})
+	if g, _ := apply(t, s, act.Commands...).Group(1); len(act.Switches) != 1 || act.Switches[0].To != g.Standby() {
+		t.Errorf("the standby is %s after: %s", g.Standby(), tell(act))
+	}
+}

@@ -116,7 +116,7 @@ func (m *maker) waitForWorkers(n state.Node, force bool) {
 		}
 		for g := range m.v.State.Groups() {
 			if g.ID != w.Group && (g.Serving == w.ID || g.Last == w.ID && !force) {
-				m.wait("the group of %s has yet to fail over from %s", g.Home, w.ID)
+				m.wait("the groups of other nodes must fail over from %s", n.Name)
 			}
 		}
 	}

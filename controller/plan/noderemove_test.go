@@ -109,7 +109,7 @@ func TestWhatARemovalWaitsFor(t *testing.T) {
 		{"a voter has failed meanwhile", func(c *members) { delete(c.Up, "n3") }, "there is no quorum"},
 		{"the node serves another group", func(c *members) {
 			c.commit(state.Command{Takeover: &state.Takeover{Group: 5, From: "p3", To: "p1", Epoch: 1, Reason: state.Operator, Forced: true}})
-		}, "the group of p3 has yet to fail over from p1"},
+		}, "the groups of other nodes must fail over from n1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := newMembers(t)
