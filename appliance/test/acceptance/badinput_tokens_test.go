@@ -8,12 +8,15 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
 	"bellwether/packaging/soak"
@@ -40,6 +43,15 @@ func TestBadInputForgedJoinTokens(t *testing.T) {
 	synced(t, c.Nodes[0])
 	n1 := c.Nodes[0]
 	addr := n1.Address.String() + ":7400"
+	// Without a copy of the CA key, a node renews through the flooded port.
+	for _, n := range c.Nodes[1:] {
+		eventually(t, upWithin, func() string {
+			if err := os.Remove(filepath.Join(identity.CADir(n.DataDir()), pki.CAKeyFile)); err != nil {
+				return err.Error()
+			}
+			return ""
+		})
+	}
 	users := subscribe(t, c, "forged", 2)
 	phones := phonesAt(t, users, c.Nodes...)
 	register(t, phones...)
