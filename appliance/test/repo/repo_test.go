@@ -55,7 +55,7 @@ var imports = map[string][]string{
 	"controller/monitor":        running("cscf/diameter", "controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
-	"controller/hub":            {"controller/api", "controller/front", "controller/link", "controller/machine", "controller/membership", "controller/mesh", "controller/rpc", "controller/state", "controller/wire", "cscf/sipmsg", "ha/pair"},
+	"controller/hub":            {"controller/api", "controller/cadence", "controller/front", "controller/link", "controller/machine", "controller/membership", "controller/mesh", "controller/rpc", "controller/state", "controller/wire", "cscf/sipmsg", "ha/pair"},
 	"controller/rpc":            {"controller/link", "controller/state", "cscf/sipmsg", "cscf/cdr", "cscf/trace", "cscf/eventrouter", "cscf/diameter"},
 	"controller/monitor/notify": {"controller/alarm", "controller/api"},
 
