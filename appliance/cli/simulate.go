@@ -61,7 +61,7 @@ func (a *app) capacity() *cobra.Command {
 	f.Float64Var(&load.Peak, "peak", load.Peak, "the busiest minute of that hour is `TIMES` its mean")
 	f.Float64Var(&machine.Cores, "cores", machine.Cores, "`NUMBER` of cores of a node")
 	f.Int64Var(&memory, "memory", memory, "memory of a node, in `GB`")
-	f.IntVar(&most, "nodes", most, "maximum `NODES` per cluster; more than 5 is not supported")
+	f.IntVar(&most, "nodes", most, "maximum `NODES` per cluster; more than 32 is not supported")
 	f.DurationVar(&costs.Call, "call-cpu", costs.Call, "CPU `TIME` of a call, of all nodes together")
 	f.DurationVar(&costs.Registration, "registration-cpu", costs.Registration, "CPU `TIME` of a registration")
 	f.Int64Var(&costs.User, "user-bytes", costs.User, "`BYTES` of memory of a registered user at its node")

@@ -50,11 +50,11 @@ var (
 	Usual = Load{Calls: 1.3, Registrations: 2, Peak: 1.5}
 	// Small is a cheap machine.
 	Small = Machine{Cores: 4, Memory: 16 << 30, Use: 0.8}
-	// Measured are those of release 87528a0; docs/benchmarks.md has lower CPU times.
+	// Measured are the costs in a cluster of nine nodes; a smaller one needs less CPU.
 	Measured = Costs{
-		Registration: 3800 * time.Microsecond, // bellwether bench register --nodes 3 --rate 400
-		Call:         7500 * time.Microsecond, // bellwether bench call --nodes 3 --rate 200
-		Peer:         0.034,                   // make test-deb: an idle follower uses 6.8 % of a core with two others
+		Registration: 2800 * time.Microsecond, // bellwether bench register --nodes 9 --rate 400
+		Call:         4300 * time.Microsecond, // bellwether bench call --nodes 9 --rate 200
+		Peer:         0.004,                   // BenchmarkIdleBySize: what each node adds at the leader
 
 		Subscriber: 280,       // bellwether bench scale: HSS and assignment
 		User:       1100,      // the same: store, P-CSCF and S-CSCF
@@ -117,7 +117,7 @@ func Capacity(subscribers, most int, l Load, m Machine, c Costs) Plan {
 	second := float64(subscribers) * l.Peak / 3600
 	p := Plan{Subscribers: subscribers, Calls: second * l.Calls, Registrations: second * l.Registrations}
 	able := 0
-	for nodes := 3; nodes <= most && able < subscribers; nodes += 2 { // an even number survives no more
+	for nodes := 3; nodes <= most && able < subscribers; nodes++ {
 		if limits := Limits(nodes, l, m, c); p.Limits == nil || limits[0].Subscribers > able {
 			able, p.Nodes, p.Limits = limits[0].Subscribers, nodes, limits
 		}

@@ -38,7 +38,7 @@ func TestTheLowestLimitComesFirst(t *testing.T) {
 func TestCapacity(t *testing.T) {
 	machine := Machine{Cores: 2, Memory: 1 << 40, Use: 1} // a thousand subscribers each
 	for _, tt := range []struct{ subscribers, most, cells, nodes int }{
-		{1, 5, 1, 3}, {3000, 5, 1, 3}, {3001, 5, 1, 5}, {5001, 5, 2, 5}, {50_000, 5, 10, 5}, {50_000, 99, 1, 51},
+		{1, 5, 1, 3}, {3000, 5, 1, 3}, {3001, 5, 1, 4}, {5001, 5, 2, 5}, {50_000, 5, 10, 5}, {50_000, MaxNodes, 2, 32},
 	} {
 		if p := Capacity(tt.subscribers, tt.most, busy, machine, plain); p.Cells != tt.cells || p.Nodes != tt.nodes {
 			t.Errorf("%d subscribers take %d clusters of %d nodes, want %d of %d", tt.subscribers, p.Cells, p.Nodes, tt.cells, tt.nodes)
