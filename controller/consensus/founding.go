@@ -422,8 +422,9 @@ func (c *Controller) keepStanding() {
 	var compared time.Time
 	var round catchUpRound
 	for c.ctx.Err() == nil {
-		pause := standEvery
+		pause := beatEvery
 		if c.founding.took.Load() {
+			pause = standEvery
 			votes, listed := c.Members()[c.cfg.Node]
 			_, led := c.Leader()
 			due := time.Since(compared) > compareEvery && (votes || !led || c.Standing().Phase != PhaseMember)
