@@ -51,7 +51,7 @@ func (g *growing) growTo(nodes int) {
 	for g.nodes < nodes {
 		g.nodes++
 		node := fmt.Sprint("n", g.nodes)
-		g.apply(state.Command{PutNode: &state.Node{Name: node, Service: netip.MustParseAddr("127.0.0.1"), P: 5060, S: 6060}},
+		g.apply(state.Command{PutNode: &state.Node{Name: node, Service: netip.MustParseAddr("127.0.0.1"), P: 5060, S: 6060, Controller: true}},
 			state.Command{PutWorker: &state.Worker{ID: fmt.Sprint("p", g.nodes), Kind: state.PCSCF, Node: node}},
 			state.Command{PutWorker: &state.Worker{ID: fmt.Sprint("s", g.nodes), Kind: state.SCSCF, Node: node}})
 	}
@@ -157,6 +157,9 @@ func TestASpreadPauses(t *testing.T) {
 		"ha.spread_per_second is 0":               {spreadRate("0"), spreadRate("")},
 		"worker s2 is being drained":              {mode(state.Drained), mode("")},
 		"the standby of worker s2 is not in sync": {partner("s1"), partner("")},
+		"the service address of node n2 is failed over": {
+			{MoveAddress: &state.MoveAddress{Node: "n2", From: "n2", To: "n1"}}, {MoveAddress: &state.MoveAddress{Node: "n2", From: "n1", To: "n2"}},
+		},
 	} {
 		t.Run(why, func(t *testing.T) {
 			g := newGrowing(t, upgraded)

@@ -38,6 +38,10 @@ func TestRequestsGoToThoseWhoAreForThem(t *testing.T) {
 	if got := st.Takers([]GroupID{1, 2}, Messages); len(got) != 2 {
 		t.Errorf("while nobody for it is there, messages go to %v, want to the others", got)
 	}
+	st, _ = st.Apply(2, []Command{{SetMode: &SetMode{Worker: "b", Mode: Drained, By: "test"}}})
+	if got := st.Takers([]GroupID{2, 1}, Calls); !slices.Equal(got, []GroupID{1}) {
+		t.Errorf("calls go to %v, want not to the drained worker", got)
+	}
 }
 
 func TestAWorkerMayBeForOtherServicesLater(t *testing.T) {

@@ -118,6 +118,9 @@ func (s *State) SpreadPause() string {
 			return "worker " + g.Home + " is down or failed over"
 		case g.Standby() != "" && !g.Synced:
 			return "the standby of worker " + g.Home + " is not in sync"
+		case s.Holder(s.ActiveNode(g.ID)) != s.ActiveNode(g.ID):
+			// Phones retransmit then, and an INVITE that reaches both the old and the new P-CSCF gets 482.
+			return "the service address of node " + s.ActiveNode(g.ID) + " is failed over"
 		}
 	}
 	return ""
