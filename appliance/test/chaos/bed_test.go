@@ -21,6 +21,7 @@ import (
 // node and one for the phones, which is the one of this process.
 const (
 	nodes     = 3
+	machines  = 9         // for a cluster that grows
 	prefix    = "bwchaos" // and the process id of who made it
 	inside    = "BELLWETHER_CHAOS_BED"
 	phonesAt  = 100
@@ -95,7 +96,7 @@ func makeBed() error {
 		"ip -n " + namespace("bridge") + " link set br0 up",
 	}
 	hosts := map[string]int{"phones": phonesAt}
-	for i := range nodes {
+	for i := range machines {
 		hosts[nodeName(i)] = i + 1
 	}
 	for name, host := range hosts {

@@ -62,23 +62,43 @@ func startFull(t testing.TB, s size, disks ...string) *bed {
 	return launch(t, settableClockBinary(t), true, s, disks)
 }
 
-func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *bed {
-	t.Helper()
-	dir := e2e.Dir(t)
-	spec := localcluster.Spec{
+func clusterSpec(dir, binary string) localcluster.Spec {
+	return localcluster.Spec{
 		Dir: dir, Binary: binary, Domain: domain,
 		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
 		// All phones are one source.
 		Flood: []string{"per_source: 100000"},
 	}
+}
+
+func nodeSpec(i int) localcluster.NodeSpec {
+	n := i + 1
+	return localcluster.NodeSpec{
+		Name: nodeName(i), Address: address(n), Service: address(serviceAt + n),
+		Workers: []string{fmt.Sprintf("p%d", n), fmt.Sprintf("i%d", n), fmt.Sprintf("s%d", n)},
+		Within:  []string{"ip", "netns", "exec", namespace(nodeName(i))},
+	}
+}
+
+func keepLogs(t testing.TB, nodes []*localcluster.Node) {
+	for _, n := range nodes {
+		if dir := os.Getenv("CHAOS_LOGS"); dir != "" {
+			b, _ := os.ReadFile(n.LogFile())
+			if err := os.WriteFile(filepath.Join(dir, n.Name+".log"), b, 0o600); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}
+
+func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *bed {
+	t.Helper()
+	dir := e2e.Dir(t)
+	spec := clusterSpec(dir, binary)
 	var proxies []netip.AddrPort
 	for i := range nodes {
 		n := i + 1
-		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
-			Name: nodeName(i), Address: address(n), Service: address(serviceAt + n),
-			Workers: []string{fmt.Sprintf("p%d", n), fmt.Sprintf("i%d", n), fmt.Sprintf("s%d", n)},
-			Within:  []string{"ip", "netns", "exec", namespace(nodeName(i))},
-		})
+		spec.Nodes = append(spec.Nodes, nodeSpec(i))
 		proxies = append(proxies, netip.AddrPortFrom(address(serviceAt+n), spec.PortP))
 		for _, d := range disks {
 			folder := filepath.Join(dir, nodeName(i), "data", d)
@@ -101,14 +121,7 @@ func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *b
 		if oneServer(t, c.Nodes); !failed {
 			e2e.PrintLogs(t, c)
 		}
-		for _, n := range c.Nodes {
-			if dir := os.Getenv("CHAOS_LOGS"); dir != "" {
-				b, _ := os.ReadFile(n.LogFile())
-				if err := os.WriteFile(filepath.Join(dir, n.Name+".log"), b, 0o600); err != nil {
-					t.Error(err)
-				}
-			}
-		}
+		keepLogs(t, c.Nodes)
 	})
 	c = e2e.Create(t, spec)
 	b := &bed{TB: t, Cluster: c, verdicts: map[string][]crowd.Verdict{}}

@@ -11,7 +11,8 @@
 // either no cluster has the race detector.
 // The random part ends with a report, in JSON: what was lost, and the
 // outages, by kind of fault. CHAOS_METHOD=two has all workers route by method two.
-// CHAOS_LOGS=dir keeps the logs of the nodes there.
+// CHAOS_LOGS=dir keeps the logs of the nodes there. The tag also adds a cluster that
+// grows from one node to nine and shrinks to three, under calls by sipp.
 //
 // What it does not do: the clock of the machine is left alone; where the time of day
 // is to jump, it does so in the processes of one node. A crash within a compaction of

@@ -48,13 +48,24 @@ var amidFaults = strings.NewReplacer("acceptance.test", domain,
 // so many a second; without it waits for them.
 func (b *bed) sipp(scenario string, port int, rows []string, args ...string) *sipp {
 	b.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "acceptance", "testdata", scenario))
+	return b.sippAt(address(serviceAt+1), b.scenario(scenario), port, rows, args...)
+}
+
+func (b *bed) scenario(file string) string {
+	b.Helper()
+	text, err := os.ReadFile(filepath.Join("..", "acceptance", "testdata", file))
 	if err != nil {
 		b.Fatal(err)
 	}
+	return amidFaults.Replace(string(text))
+}
+
+// sippAt is sipp with a proxy and the text of a scenario.
+func (b *bed) sippAt(proxy netip.Addr, scenario string, port int, rows []string, args ...string) *sipp {
+	b.Helper()
 	r := &sipp{dir: b.TempDir(), ended: make(chan struct{})}
 	for name, text := range map[string]string{
-		"scenario.xml": amidFaults.Replace(string(text)),
+		"scenario.xml": scenario,
 		"fields.csv":   "SEQUENTIAL\n" + strings.Join(rows, "\n") + "\n",
 	} {
 		if err := os.WriteFile(filepath.Join(r.dir, name), []byte(text), 0o600); err != nil {
@@ -66,7 +77,7 @@ func (b *bed) sipp(scenario string, port int, rows []string, args ...string) *si
 		"-trace_stat", "-stf", "figures.csv", "-fd", "1", "-trace_err", "-error_file", "errors",
 	}, args...)
 	if len(rows) > 0 {
-		args = append(args, "-auth_uri", domain, "-inf", "fields.csv", netip.AddrPortFrom(address(serviceAt+1), 5060).String())
+		args = append(args, "-auth_uri", domain, "-inf", "fields.csv", netip.AddrPortFrom(proxy, 5060).String())
 	}
 	r.Cmd = exec.CommandContext(b.Context(), "sipp", args...)
 	r.Dir = r.dir
