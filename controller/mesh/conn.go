@@ -151,7 +151,11 @@ func (m *Mesh) enter(raw net.Conn) *handshake {
 	if !h.peer && of[h.source] >= max(1, m.cfg.MaxHandshakes/2) {
 		return nil
 	}
-	if total >= m.cfg.MaxHandshakes {
+	limit := m.cfg.MaxHandshakes
+	if h.peer { // all members dial a new leader at once
+		limit = max(limit, limit*len(m.ways())/(SmallCluster-1))
+	}
+	if total >= limit {
 		var victim *handshake
 		for _, o := range m.shaking {
 			if o.peer == h.peer && of[o.source] > of[h.source] && (victim == nil || of[o.source] > of[victim.source]) {

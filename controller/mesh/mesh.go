@@ -27,7 +27,8 @@
 // Invariants: a connection that Accept or Dial returns has been verified by
 // both sides, but for one of a HandleOpen protocol, whose PeerNode may be "";
 // at most Config.MaxHandshakes inbound handshakes are under way, and as many
-// again of Config.Members, each for at most Config.HandshakeTimeout; who connects
+// again for every four other Config.Members, each for at most
+// Config.HandshakeTimeout; who connects
 // and says nothing keeps neither the peers out nor, from fewer addresses than
 // that, others; certificates are loaded again for each handshake; a relay dials
 // members only, and directly, so that nothing goes round twice; a node carries
