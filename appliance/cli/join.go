@@ -67,6 +67,8 @@ func (a *app) clusterToken() *cobra.Command {
 				return a.listTokens(book)
 			case revoke != "":
 				return a.revokeToken(book, revoke)
+			case args[0] == "list" && role == "":
+				return usagef("use --list to list the tokens, or add --role for a node with the name list")
 			}
 			return a.makeToken(cfg, args[0], role, good)
 		},

@@ -81,12 +81,15 @@ var meant = map[string]string{
 	"ca":             "the certificate authority is in the folder ca of each voter's data_dir; bellwether cluster init makes it",
 	"init":           "use bellwether cluster init",
 	"cluster create": "use bellwether cluster init",
-	"cluster add":    "list the node in cluster.controllers of every file, then use bellwether cluster token NODE",
+	"cluster add":    addNode,
 	"cluster list":   "use bellwether node list",
 	"cluster show":   "use bellwether status",
 	"cluster remove": fixedMembers,
 	"cluster leave":  fixedMembers,
-	"node add":       "list it in cluster.controllers of every file, then use bellwether cluster token NODE",
+	"node add":       addNode,
+	"node join":      addNode,
+	"node promote":   "the leader promotes a node when a voter is removed, or is down for a minute",
+	"dns":            "use bellwether cluster srv",
 	"node show":      "use bellwether node list",
 	"node kill":      "use systemctl kill --signal=KILL bellwether on that machine, or press K on the node in bellwether demo",
 	"node restart":   "use systemctl restart bellwether on that machine, or press K and then U on the node in bellwether demo",
@@ -152,3 +155,5 @@ var meantInstead = map[string]string{
 	"bellwether subscriber add --password":      aboutPasswords,
 	"bellwether subscriber password --password": aboutPasswords,
 }
+
+const addNode = "use bellwether cluster token NODE here, then bellwether cluster join - on the new machine"

@@ -69,7 +69,7 @@ func (s tokenScreen) View(c *view.Context, w, h int) []string {
 
 func (s tokenScreen) lines(c *view.Context, w int) []string {
 	t := s.token
-	lines := append(draw.Paragraph(draw.Normal, "On "+t.Node+", run 'sudo bellwether setup', choose join, and paste this token. "+
+	lines := append(draw.Paragraph(draw.Normal, "On "+t.Node+", run 'sudo bellwether setup', choose join, and paste this token; without the package, run 'bellwether cluster join -'. "+
 		"Hold Shift to select it; line breaks do not matter. It is not shown again.", w), "")
 	for part := range slices.Chunk([]rune(draw.Clean(t.Token)), max(w, 1)) {
 		lines = append(lines, string(part))

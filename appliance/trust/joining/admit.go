@@ -31,6 +31,7 @@ type Applicant struct {
 	Domain   string         `json:"domain"`
 	Service  netip.Addr     `json:"service"`
 	Service6 netip.Addr     `json:"service6,omitzero"`
+	Port     uint16         `json:"port"` // of the P-CSCF
 	Workers  []string       `json:"workers"`
 	OldData  string         `json:"old_data,omitempty"` // a folder with data of an earlier node
 }
@@ -93,13 +94,16 @@ func (a Applicant) checkCluster(st *state.State, name string) error {
 	}
 	for n := range st.Nodes() {
 		if n.Name == name {
+			if err := a.checkSuccession(n); err != nil {
+				return err
+			}
 			continue
 		}
 		if n.Service.IsLoopback() != a.Service.IsLoopback() {
 			return mixedLoopback("sip.address", n.Name, n.Service, a.Service)
 		}
 		for _, service := range []netip.Addr{n.Service, n.Service6} {
-			if a.serves(service) || service == a.Addr.Addr() && !service.IsLoopback() {
+			if a.serves(service) || service == a.Service && n.P == a.Port || service == a.Addr.Addr() && !service.IsLoopback() {
 				return refusef(duplicate, "%s is the service address of node %s; choose a free address, then join again", service, n.Name)
 			}
 		}
@@ -112,7 +116,16 @@ func (a Applicant) checkCluster(st *state.State, name string) error {
 	return nil
 }
 
-// serves ignores loopback addresses, which nodes on one machine may share.
+// checkSuccession keeps the service address of a node, which its phones use. An address that
+// was also the cluster address belongs to the old machine.
+func (a Applicant) checkSuccession(old state.Node) error {
+	if cluster, _ := netip.ParseAddrPort(old.ClusterAddr); a.Service != old.Service && old.Service != cluster.Addr() {
+		return refusef(badRequest, "phones reach node %s at %s; set sip.address to that address, then join again", old.Name, old.Service)
+	}
+	return nil
+}
+
+// serves ignores loopback addresses, which nodes on one machine may share with different ports.
 func (a Applicant) serves(addr netip.Addr) bool {
 	return addr.IsValid() && !addr.IsLoopback() && (addr == a.Service || addr == a.Service6)
 }

@@ -2,6 +2,7 @@ package joining
 
 import (
 	"fmt"
+	"slices"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/pki"
@@ -33,6 +34,9 @@ func votes(m state.Membership, node, role string) string {
 		return fmt.Sprintf("the machine replaces node %s, at any cluster address; the number of voters stays %d", node, m.Voters)
 	case known:
 		return fmt.Sprintf("node %s is already a member, so the token works only at %s while that node is down; the number of voters stays %d", node, member.Addr, m.Voters)
+	}
+	if i := slices.IndexFunc(m.Members, func(o state.Member) bool { return o.Status == state.MemberJoining }); i >= 0 {
+		m, _ = membership.Activate(m.Members[i].Name).Apply(m) // that join comes first
 	}
 	// Activate changes only the new member and the number of voters.
 	next := state.Membership{Voters: m.Voters, Members: append([]state.Member{{Name: node, Worker: role == pki.Worker}}, m.Members...)}

@@ -67,7 +67,7 @@ func JoinNode(ctx context.Context, host machine.Machine, cfg *config.Config, tok
 }
 
 func applicantOf(cfg *config.Config) *Applicant {
-	a := &Applicant{Version: state.Version, Addr: cfg.Cluster.Address, Domain: cfg.SIP.Domain, Service: cfg.SIP.Address, Service6: cfg.SIP.Address6}
+	a := &Applicant{Version: state.Version, Addr: cfg.Cluster.Address, Domain: cfg.SIP.Domain, Service: cfg.SIP.Address, Service6: cfg.SIP.Address6, Port: cfg.SIP.PCSCF}
 	for _, w := range cfg.Workers {
 		a.Workers = append(a.Workers, w.ID)
 	}
