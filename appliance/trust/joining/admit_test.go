@@ -39,3 +39,12 @@ func TestTheForecastOfVotesCountsAJoinInProgress(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestEveryPossibleSuccessorOfTheOnlyVoterGetsTheKey(t *testing.T) {
+	m := state.Membership{Voters: 1, Members: []state.Member{{Name: "n1"}, {Name: "n2"}, {Name: "n3", Worker: true}, {Name: "n4", Status: state.MemberJoining}}}
+	for node, want := range map[string]bool{"n2": true, "n3": true, "n4": false, "n5": false} {
+		if got := mayHoldKey(m, []string{"n1"}, node); got != want {
+			t.Errorf("%s gets the key: %v", node, got)
+		}
+	}
+}

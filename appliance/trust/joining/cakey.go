@@ -25,18 +25,11 @@ const (
 	maxKeyPause = 30 * time.Second // between two rounds of requests
 )
 
-// mayHoldKey reports whether a node gets the CA key: a voter, or the successor of the only voter.
+// mayHoldKey reports whether a node gets the CA key: a voter, or any node that may succeed the only voter.
 func mayHoldKey(m state.Membership, voters []string, node string) bool {
-	if _, ok := m.Member(node); ok && slices.Contains(voters, node) {
-		return true
-	}
-	var successor state.Member
-	for _, o := range m.Members {
-		if o.Status == state.MemberActive && !slices.Contains(voters, o.Name) && (successor.Name == "" || successor.Worker && !o.Worker) {
-			successor = o
-		}
-	}
-	return len(voters) == 1 && node != "" && successor.Name == node
+	member, ok := m.Member(node)
+	sole := len(voters) == 1 && (m.Voters == 1 || len(m.Members) == 2) // else promotions are about to follow
+	return ok && (slices.Contains(voters, node) || sole && member.Status == state.MemberActive)
 }
 
 func (s *Server) shareKey(ctx context.Context, peer string) (reply, error) {
