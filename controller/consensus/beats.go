@@ -90,7 +90,9 @@ func (b *beats) confirm(voters map[string]bool, self string, term uint64, since 
 // Verify waits until a majority has taken a heartbeat that left after the call.
 // When it returns nil, this member led at some time after the call. A log that is
 // being written does not hold it up.
-func (c *Controller) Verify(ctx context.Context) error {
+func (c *Controller) Verify(ctx context.Context) error { return c.verify(ctx, c.Members) }
+
+func (c *Controller) verify(ctx context.Context, members func() map[string]bool) error {
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
 	term, asked := c.raft.CurrentTerm(), time.Now()
@@ -99,7 +101,7 @@ func (c *Controller) Verify(ctx context.Context) error {
 		if !c.leader.serving.Load() || c.raft.State() != raft.Leader || c.raft.CurrentTerm() != term {
 			return fmt.Errorf("verify leadership: %w", errNotServing)
 		}
-		ok, heard := c.beats.confirm(c.Members(), c.cfg.Node, term, asked)
+		ok, heard := c.beats.confirm(members(), c.cfg.Node, term, asked)
 		if ok {
 			return nil
 		}

@@ -349,7 +349,7 @@ func (c *Controller) open() (err error) {
 	}
 	if !exists && c.size() == 1 {
 		if c.cfg.Begun {
-			return fmt.Errorf("%s is empty, but the cluster is already bootstrapped, and no other controller has its state: restore a backup, or remove the file pki/begun in node.data_dir to start empty", filepath.Join(c.cfg.DataDir, "raft.db"))
+			return fmt.Errorf("%s is empty, but the cluster is already bootstrapped, and no other controller has its state: restore a backup, or remove the file pki/begun in node.data_dir to start empty; if nodes were added since, copy members.json from one of them instead", filepath.Join(c.cfg.DataDir, "raft.db"))
 		}
 		if err := raft.BootstrapCluster(conf, logs, c.disk, snapshots, transport, c.configuration()); err != nil {
 			return fmt.Errorf("bootstrap log: %w", err)

@@ -214,7 +214,7 @@ func decide(self string, members []Member, mayBegin bool, answers []foundingMsg)
 	case begun && lost(members, answers):
 		return stepReturn, Standing{Phase: PhaseReturning,
 			Text:     fmt.Sprintf("the log of controller %s is empty, and too many others are empty to elect a leader: all controllers answer, and only %s kept its log", self, keepers(answers)),
-			WhatToDo: "stop a controller that lost its log, restore its node.data_dir from a copy, and start it; the cluster needs a majority of the logs"}
+			WhatToDo: "stop a controller that lost its log, restore its node.data_dir from a copy, and start it; the cluster needs a majority of the logs, or else 'bellwether cluster recover' on a node that kept its log"}
 	case begun:
 		return stepReturn, Standing{Phase: PhaseReturning,
 			Text:     fmt.Sprintf("the log of controller %s is empty, but the cluster is already bootstrapped: waiting for a leader to re-add it", self),
@@ -331,7 +331,7 @@ func (c *Controller) round(own foundingMsg) []foundingMsg {
 
 // found brings a member with an empty log into the cluster.
 func (c *Controller) found() {
-	began, pause := time.Now(), askAgain
+	began, pause, logged := time.Now(), askAgain, ""
 	for c.ctx.Err() == nil {
 		own := c.says()
 		answers := c.round(own)
@@ -350,8 +350,9 @@ func (c *Controller) found() {
 				return
 			}
 		}
-		if err != nil && c.ctx.Err() == nil {
-			c.log.Debug("come into the cluster", "err", err)
+		if err != nil && c.ctx.Err() == nil && !errors.Is(err, ErrNoLeader) && time.Since(began) > patience && err.Error() != logged {
+			logged = err.Error()
+			c.log.Warn("enter the cluster", "err", err, "what_to_do", "if 'bellwether node list' on the leader lacks this node, empty its node.data_dir and join with a new token")
 		}
 		select {
 		case <-c.ctx.Done():

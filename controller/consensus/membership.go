@@ -45,10 +45,28 @@ func (c *Controller) ChangeMembership(ctx context.Context, change membership.Cha
 		})
 	}
 	next, err := change.Apply(m)
+	for _, voter := range c.Voters() {
+		if err == nil && next.Revoked[voter] != m.Revoked[voter] {
+			err = c.verifyWithout(ctx, voter)
+		}
+	}
 	if err == nil {
 		_, err = c.Propose(ctx, state.Command{PutMembership: &next})
 	}
 	return next, err
+}
+
+// verifyWithout refuses to revoke a voter unless this member leads, and the other voters
+// respond as a quorum now. The revoked voter itself would help to commit its revocation.
+func (c *Controller) verifyWithout(ctx context.Context, voter string) error {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	members := c.Members()
+	members[voter], members[""] = false, true // counts, and never responds
+	if c.verify(ctx, func() map[string]bool { return members }) != nil {
+		return &state.Error{Code: state.Conflict, Text: fmt.Sprintf("without node %s too few voters respond for a quorum; start the nodes that are down, then try again", voter)}
+	}
+	return nil
 }
 
 // readIndex waits until the local state has all that the leader has applied.

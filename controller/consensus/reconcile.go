@@ -72,7 +72,7 @@ func (c *Controller) view(st *state.State, l Leadership) membership.View {
 	m, votes := c.membershipOf(st), c.Members()
 	v := membership.View{Leader: c.cfg.Node, Voters: m.Voters, Revision: m.Revision}
 	for _, member := range m.Members {
-		s := membership.Server{Member: member, CaughtUp: time.Since(c.reconciler.caughtUp[member.Name]) < caughtUpFor}
+		s := membership.Server{Member: member, Draining: st.Leaving(member.Name), CaughtUp: time.Since(c.reconciler.caughtUp[member.Name]) < caughtUpFor}
 		s.Voter, s.Listed = votes[s.Name]
 		_, s.Registered = st.Node(s.Name)
 		if s.Name != c.cfg.Node {

@@ -107,7 +107,7 @@ func view(voters int, servers ...string) View {
 	for i, words := range servers {
 		is := func(word string) bool { return strings.Contains(words, word) }
 		s := Server{Member: node(i + 1), Listed: true, Voter: is("voter"), Registered: !is("empty"), CaughtUp: !is("behind")}
-		s.Worker = is("worker")
+		s.Worker, s.Draining = is("worker"), is("draining")
 		for _, status := range []state.MemberStatus{state.MemberJoining, state.MemberLeaving} {
 			if is(string(status)) {
 				s.Status = status
@@ -167,6 +167,7 @@ func TestTheLeadersSteps(t *testing.T) {
 		{"a voter that restarts keeps its vote", view(3, "voter", "voter", "voter down", ""), ""},
 		{"a lost voter without a successor keeps its vote", view(3, "voter", "voter", "voter lost"), ""},
 		{"a controller is promoted before a worker", view(3, "voter", "voter lost", "voter", "worker", ""), "n5 promoted, n2 demoted"},
+		{"a node that is being removed is promoted last", view(3, "voter", "voter lost", "voter", "draining", "worker"), "n5 promoted, n2 demoted"},
 		{"two lost voters are replaced in turn", view(5, "voter", "voter", "voter", "voter lost", "voter lost", "worker", "worker"), "n6 promoted, n5 demoted, n7 promoted, n4 demoted"},
 		{"a node with workers stays", view(3, "voter", "voter", "voter leaving", ""), ""},
 		{"a removal that would lose the quorum waits", view(3, "voter", "voter down", "voter leaving empty"), ""},

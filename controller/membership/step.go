@@ -23,6 +23,7 @@ type Server struct {
 	state.Member
 	Listed     bool // in the Raft configuration
 	Voter      bool
+	Draining   bool          // its removal has begun
 	Registered bool          // the cluster state has its Node
 	CaughtUp   bool          // has recently applied the leader's commit index
 	Silent     time.Duration // since its last response to a heartbeat, or since the election
@@ -122,10 +123,13 @@ func (v View) demote(voters []Server) Step {
 	return Step{Demote, worst.Name, fmt.Sprintf("the cluster needs only %d voters", v.Voters)}
 }
 
-// byFitness sorts the best voter first: up, then a controller, then by name.
+// byFitness sorts the best voter first: up, then staying, then a controller, then by name.
 func byFitness(a, b Server) int {
 	role := func(s Server) int {
-		if s.Worker {
+		switch {
+		case s.Draining:
+			return 2
+		case s.Worker:
 			return 1
 		}
 		return 0

@@ -116,7 +116,7 @@ func (m *maker) waitForWorkers(n state.Node, force bool) {
 		}
 		for g := range m.v.State.Groups() {
 			if g.ID != w.Group && (g.Serving == w.ID || g.Last == w.ID && !force) {
-				m.wait("the groups of other nodes must fail over from %s", n.Name)
+				m.wait("the groups of other nodes must fail over from %s, which needs their standbys up and in sync", n.Name)
 			}
 		}
 	}
@@ -131,7 +131,7 @@ func (m *maker) waitForWorkers(n state.Node, force bool) {
 		m.wait("the requests in progress at its workers must end")
 	}
 	if m.v.Silent > 0 && !force {
-		m.wait("%s did not list its calls", Plural(m.v.Silent, "worker process"))
+		m.wait("%s did not list its calls; start its node, or repeat the command with --force", Plural(m.v.Silent, "worker process"))
 	}
 }
 

@@ -137,7 +137,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		return err
 	}
 	if own, ok := members.Member(cfg.Node.Name); !ok {
-		return supervisor.Unfit{Why: consensus.ErrRemoved}
+		return supervisor.Unfit{Why: fmt.Errorf("%s in node.data_dir does not list node %s; copy the current file from another node", identity.MembersFile, cfg.Node.Name)}
 	} else if own.Addr != mc.Addr {
 		return fmt.Errorf("cluster.address is %s, but the cluster knows node %s at %s; restore that address, or use 'bellwether node replace %[2]s'", mc.Addr, own.Name, own.Addr)
 	}

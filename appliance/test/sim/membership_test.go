@@ -80,3 +80,19 @@ func TestARemovalWaitsForAUsersSecondPhone(t *testing.T) {
 		c.await("the node is removed", c.removal(n))
 	})
 }
+
+// The plan does not know yet that the third voter is down.
+func TestAVoterIsNotRevokedJustAfterAnotherHasFailed(t *testing.T) {
+	simulate(t, "replace", setup{1, 3, methods[0]}, func(c *cluster) {
+		leader := c.leader()
+		replaced, failed := c.others(leader)[0], c.others(leader)[1]
+		c.must(leader.carryOut(api.NodeDrain, replaced.name))
+		time.Sleep(time.Second)
+		failed.powerOff()
+		if err := leader.carryOut(api.NodeReplace, replaced.name); !strings.Contains(fmt.Sprint(err), "quorum") {
+			c.t.Fatalf("got %v, want a refusal", err)
+		}
+		_, err := leader.admin.Set(c.t.Context(), "ha.giveback", "manual")
+		c.must(err)
+	})
+}
