@@ -54,7 +54,7 @@ func TestTheNodeTellsWhatItIs(t *testing.T) {
 	}
 	want := api.Node{
 		Name: "n1", Address: n.cfg.Cluster.Address.String(), Service: n.cfg.SIP.Address.String(),
-		Controller: true, Votes: true, Leader: true, Connected: true, Version: "v1",
+		Controller: true, Votes: true, Leader: true, Connected: true, Version: "v1", SIPPort: n.cfg.SIP.PCSCF,
 	}
 	got, err := n.admin.Nodes(ctx)
 	if err == nil && len(got) == 1 && got[0].CertificateEnd.After(time.Now()) {

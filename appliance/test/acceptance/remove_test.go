@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
@@ -125,6 +126,14 @@ func TestTheLeaderIsReplacedUnderCalls(t *testing.T) {
 	users := subscribe(t, c, "replace", 6)
 	phones := phonesAt(t, users, c.Nodes...)
 	register(t, phones...)
+	// A new leader takes a worker process of the last second or so for a restarted one, and fails it over.
+	started := time.Now()
+	eventually(t, upWithin, func() string {
+		if h, err := at.Admin.History(within(t, upWithin), started); len(h.Samples) < 3 {
+			return fmt.Sprintf("the nodes have run for %d samples of a second, %v", len(h.Samples), err)
+		}
+		return ""
+	})
 	planned(t, at, "controller", "transfer", "n3")
 	synced(t, at)
 	hangUp := callsInARing(t, phones, users)
