@@ -31,6 +31,18 @@ func (w *way) use() {
 	w.setIdle(false)
 }
 
+// relaysFor reports whether this node relays a connection to or from a node.
+func (m *Mesh) relaysFor(node string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for cut := range m.carried {
+		if cut.One == node || cut.Other == node {
+			return true
+		}
+	}
+	return false
+}
+
 // mayIdle reports whether the path is direct, is not in use, and answered the last ping.
 func (c *choice) mayIdle(now time.Duration) bool {
 	limit := doubt

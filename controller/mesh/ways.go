@@ -183,8 +183,9 @@ func (w *way) run(ctx context.Context) {
 		case <-tick:
 		case <-resumed:
 		}
+		mayIdle := len(w.m.ways()) >= SmallCluster && !w.m.relaysFor(w.node)
 		w.mu.Lock()
-		w.setIdle(len(w.m.ways()) >= SmallCluster && w.choice.mayIdle(w.clock()))
+		w.setIdle(mayIdle && w.choice.mayIdle(w.clock()))
 		now := w.clock()
 		w.choice.busy = w.m.allowance()
 		relayed := w.choice.relayed(now)

@@ -2,6 +2,7 @@ package workerproc
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"bellwether/controller/membership"
@@ -47,11 +48,19 @@ func (f *front) use() {
 	}
 }
 
-// takeUsed lists the nodes to which SIP was sent since the last call.
+// takeUsed lists the nodes to which SIP was sent since the last call, and if there are any,
+// the nodes of the standbys: SIP waits for replication.
 func (l *links) takeUsed() (nodes []string) {
 	for _, f := range l.near() {
 		if f.used.Swap(false) {
 			nodes = append(nodes, f.node)
+		}
+	}
+	st := l.p.State()
+	for id := range *l.p.engines.Load() {
+		g, _ := st.Group(id)
+		if standby, ok := st.Worker(g.Standby()); ok && len(nodes) > 0 && !slices.Contains(nodes, standby.Node) {
+			nodes = append(nodes, standby.Node)
 		}
 	}
 	return nodes

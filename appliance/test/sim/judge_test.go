@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"bellwether/controller/mesh"
 )
 
 // fault is something that happens to a healthy cluster, and ends.
@@ -71,6 +73,9 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	term := s.story.raftTerm()
 	var inFlight func() error
 	v, err := s.crowd.Rehearse(ctx, name, func(context.Context) error {
+		if s.nodes > mesh.SmallCluster {
+			time.Sleep(time.Second) // the bounds are for paths that are no longer idle
+		}
 		time.Sleep(s.upTo(pace)) // any phase of the heartbeats
 		inFlight = s.inFlight.begin(!s.everyCopy && !s.refuses)
 		s.story.tell("  %s", step)
