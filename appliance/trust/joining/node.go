@@ -46,10 +46,15 @@ func JoinNode(ctx context.Context, host machine.Machine, cfg *config.Config, tok
 		m.Applicant = applicantOf(cfg)
 	}
 	pending := filepath.Join(data, pendingKeyFile)
+	_, err = os.Stat(pending)
+	firstAttempt := err != nil
 	if m.Request, err = pki.StoredRequest(m.Node, pending); err != nil {
 		return nil, err
 	}
 	j, err := Join(ctx, t, m)
+	if _, refused := errors.AsType[*Refusal](err); refused && firstAttempt {
+		_ = os.Remove(pending) // no token is bound to this key
+	}
 	if err != nil {
 		return nil, fmt.Errorf("join the cluster: %w", err)
 	}
