@@ -23,10 +23,13 @@ const removalInterval = 2 * time.Second
 
 // members returns the membership, without a configured controller that release 87528a0 removed.
 func (s *Backend) members(st *state.State) state.Membership {
-	if m := st.Membership(); m.Revision > 0 {
+	m, votes := s.cfg.Controller.Membership().Get(), s.cfg.Controller.Members()
+	if st.Membership().Revision > m.Revision { // after a restart, st is the older one
+		m = st.Membership()
+	}
+	if m.Revision > 0 {
 		return m
 	}
-	m, votes := s.cfg.Controller.Membership().Get(), s.cfg.Controller.Members()
 	m.Members = slices.DeleteFunc(slices.Clone(m.Members), func(o state.Member) bool {
 		_, listed := votes[o.Name]
 		_, registered := st.Node(o.Name)

@@ -96,3 +96,19 @@ func TestAVoterIsNotRevokedJustAfterAnotherHasFailed(t *testing.T) {
 		c.must(err)
 	})
 }
+
+func TestANodeKnowsTheMembersBeforeItHasReplayedItsLog(t *testing.T) {
+	simulate(t, "restarted", setup{1, 3, methods[0]}, func(c *cluster) {
+		n1 := c.named("n1")
+		c.must(c.newMachine("n4", pki.Worker).enrol(n1))
+		time.Sleep(time.Second)
+		for _, n := range c.all {
+			n.powerOff()
+		}
+		n1.boot()
+		time.Sleep(time.Second)
+		if st, err := n1.status(); !slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return n.Name == "n4" && n.Joining }) {
+			c.t.Errorf("got %+v, %v; want n4 as joining", st.Nodes, err)
+		}
+	})
+}
