@@ -92,13 +92,15 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 		out = append(out, node)
 	}
 	// Controllers that have never been there are missed as well.
-	for _, c := range s.members(st).Members {
+	listed := s.members(st)
+	for _, c := range listed.Members {
 		if !slices.ContainsFunc(out, func(n api.Node) bool { return n.Name == c.Name }) {
 			out = append(out, api.Node{Name: c.Name, Address: c.Addr, Controller: true, Leader: c.Name == leader, Votes: members[c.Name], Connected: seen.Nodes[c.Name]})
 		}
 	}
 	for i, n := range out {
-		out[i].Joining, out[i].Leaving = st.StatusOf(n.Name) == state.MemberJoining, st.Leaving(n.Name)
+		member, _ := listed.Member(n.Name)
+		out[i].Joining, out[i].Leaving = member.Status == state.MemberJoining, st.Leaving(n.Name)
 	}
 	slices.SortFunc(out, func(a, b api.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return out
