@@ -120,6 +120,7 @@ type Config struct {
 	watchPeriod, stallTime time.Duration                           // of the watchdog
 	diskTime               time.Duration                           // after which a write hangs
 	electionTimeout        time.Duration                           // also the leader lease
+	snapshotCheck          time.Duration                           // 0: the constant
 	cut                    func(to string) bool                    // nothing gets to that member; nil: everything does
 	version                int                                     // that this member reports; 0: state.Version
 	firstRelease           bool                                    // like 87528a0, it reports no version and lacks unaryProtocol
@@ -246,6 +247,7 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.guard)
 	c.run(c.watchReplay)
 	c.run(c.watchDisk)
+	c.run(c.compact)
 	c.run(c.keepStanding)
 	c.run(c.followMembership)
 	c.run(func() { c.WhileLeading(c.ctx, c.reconcile) })
@@ -351,7 +353,7 @@ func (c *Controller) open() (err error) {
 		if c.cfg.Begun {
 			return fmt.Errorf("%s is empty, but the cluster is already bootstrapped, and no other controller has its state: restore a backup, or remove the file pki/begun in node.data_dir to start empty; if nodes were added since, copy members.json from one of them instead", filepath.Join(c.cfg.DataDir, "raft.db"))
 		}
-		if err := raft.BootstrapCluster(conf, logs, c.disk, snapshots, transport, c.configuration()); err != nil {
+		if err := raft.BootstrapCluster(conf, logs, votes, snapshots, transport, c.configuration()); err != nil {
 			return fmt.Errorf("bootstrap log: %w", err)
 		}
 		exists = true

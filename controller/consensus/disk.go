@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"bellwether/controller/cadence"
 	"bellwether/controller/machine"
@@ -127,6 +128,10 @@ func (d *disk) Set(key, val []byte) error {
 
 // SetUint64 implements raft.StableStore.
 func (d *disk) SetUint64(key []byte, val uint64) error {
+	// raft.NewRaft stores the term that it has just read. If that failed, Start would never return.
+	if stored, err := d.votes.GetUint64(key); stored == val && (err == nil || errors.Is(err, raftboltdb.ErrKeyNotFound)) {
+		return nil
+	}
 	return d.vote(func() error { return d.votes.SetUint64(key, val) })
 }
 
