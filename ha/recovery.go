@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"bellwether/ha/pair"
 )
 
 // Recovery says what opening a journal found.
@@ -72,7 +70,7 @@ type recovered struct {
 	sealed   bool     // the last segment has its end entry
 	aside    []string // damaged files
 
-	pending [bucketsPerGroup][]entry // read, and not yet in the table
+	loader *loader // of table, while the files are read
 }
 
 // recoverDir reads a directory.
@@ -82,6 +80,7 @@ func recoverDir(fs fileSystem, dir, identity string, now time.Time) (*recovered,
 		return nil, err
 	}
 	rec := &recovered{table: newTable()}
+	rec.loader = &loader{table: rec.table}
 	var segments, snapshots []uint64
 	for _, name := range names {
 		kind, seq, ok := parseName(name)
@@ -130,7 +129,8 @@ func recoverDir(fs fileSystem, dir, identity string, now time.Time) (*recovered,
 			return nil, err
 		}
 	}
-	rec.flush()
+	rec.loader.finish()
+	rec.loader = nil
 	rec.expire(now)
 	return rec, nil
 }
@@ -185,7 +185,7 @@ func (rec *recovered) readSnapshot(fs fileSystem, dir string, seq uint64) error 
 		case e.kind != putEntry || e.Seq > seq:
 			return fmt.Errorf("%s: entry %d does not belong there: %w", name, n, ErrCorrupt)
 		}
-		rec.apply(e)
+		rec.loader.add(e)
 	}
 }
 
@@ -229,7 +229,7 @@ func (rec *recovered) readSegment(fs fileSystem, dir string, first uint64, last 
 			rec.sealed = true
 			return nil
 		}
-		rec.apply(e)
+		rec.loader.add(e)
 		rec.report.LastSeq = e.Seq
 		expect, group = e.Seq+1, e.start()
 	}
@@ -273,36 +273,6 @@ func (rec *recovered) expire(now time.Time) {
 		rec.report.Expired++
 	}
 	rec.report.Records = rec.table.count
-}
-
-// pendingPerBucket is how many entries go into a bucket at a time, while its map is in the
-// processor's cache. The entries of one key keep their order.
-const pendingPerBucket = 1024
-
-func (rec *recovered) apply(e entry) {
-	e.Value, e.sum = slices.Clone(e.Value), summand(e.Record)
-	i := int(pair.Bucket(e.Key))
-	if rec.pending[i] = append(rec.pending[i], e); len(rec.pending[i]) == pendingPerBucket {
-		rec.flushBucket(i)
-	}
-}
-
-func (rec *recovered) flushBucket(i int) {
-	for _, e := range rec.pending[i] {
-		if e.kind == deleteEntry {
-			rec.table.remove(e.Group, e.Key)
-		} else {
-			rec.table.put(e.Record)
-		}
-	}
-	rec.pending[i] = rec.pending[i][:0]
-}
-
-func (rec *recovered) flush() {
-	for i := range rec.pending {
-		rec.flushBucket(i)
-		rec.pending[i] = nil
-	}
 }
 
 func applyTo(t *table, e entry) {
