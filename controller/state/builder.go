@@ -10,6 +10,7 @@ type builder struct {
 	records int
 	counted map[GroupID]int // users seen per group
 	ids     []Identity      // memory for those of the next subscriber
+	decoded []decodedRecord // memory for addAll
 	done    bool
 }
 
@@ -19,11 +20,10 @@ func newBuilder() *builder {
 
 func (b *builder) state() *State { return b.c.commit() }
 
-// add takes the next record, encoded.
-func (b *builder) add(raw []byte) error {
-	r, err := decodeRecord(raw)
-	if err != nil {
-		return err
+// add takes the next record.
+func (b *builder) add(r record) (err error) {
+	if b.done {
+		return fmt.Errorf("record %d follows the end", b.records)
 	}
 	if b.records == 0 && r.Head == nil {
 		return fmt.Errorf("the first record is not a head")

@@ -129,20 +129,22 @@ func (m *Mirror) part(u Update) error {
 		b = newBuilder()
 	}
 	in := bytes.NewReader(u.Data)
+	var records [][]byte
 	for in.Len() > 0 {
 		var size [4]byte
 		if _, err := io.ReadFull(in, size[:]); err != nil {
 			return fmt.Errorf("apply snapshot %d: %w: %w", u.Index, ErrSnapshot, err)
 		}
 		n := int(binary.BigEndian.Uint32(size[:]))
-		if n > in.Len() || b.done {
+		if n == 0 || n > in.Len() {
 			return fmt.Errorf("apply snapshot %d: %w: record of %d bytes does not fit", u.Index, ErrSnapshot, n)
 		}
 		at := len(u.Data) - in.Len()
-		if err := b.add(u.Data[at : at+n]); err != nil {
-			return fmt.Errorf("apply snapshot %d: %w: %w", u.Index, ErrSnapshot, err)
-		}
+		records = append(records, u.Data[at:at+n])
 		_, _ = in.Seek(int64(n), io.SeekCurrent)
+	}
+	if err := b.addAll(records); err != nil {
+		return fmt.Errorf("apply snapshot %d: %w: %w", u.Index, ErrSnapshot, err)
 	}
 	if b.done == u.More {
 		return fmt.Errorf("apply snapshot %d: %w: its last part is not its end", u.Index, ErrSnapshot)

@@ -226,7 +226,11 @@ func DecodeSnapshot(r io.Reader) (*State, error) {
 		if _, err := io.ReadFull(in, raw); err != nil {
 			return nil, fmt.Errorf("decode snapshot: %w: %w", ErrSnapshot, err)
 		}
-		if err := b.add(raw); err != nil {
+		next, err := decodeRecord(raw)
+		if err == nil {
+			err = b.add(next)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("decode snapshot: %w: %w", ErrSnapshot, err)
 		}
 	}
