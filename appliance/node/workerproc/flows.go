@@ -17,6 +17,8 @@ type flows struct {
 	until  map[flowID]int64 // Unix milliseconds
 	places []place
 	number map[place]uint32 // in places
+
+	expected int // size of until, when the first flow comes
 }
 
 // place is what the flows of many phones have in common.
@@ -47,7 +49,7 @@ func (s *flows) set(f sipmsg.Flow, until time.Time) {
 	n, ok := s.number[at]
 	if !ok {
 		if s.until == nil {
-			s.until, s.number = map[flowID]int64{}, map[place]uint32{}
+			s.until, s.number = make(map[flowID]int64, s.expected), map[place]uint32{}
 		}
 		at.node, at.zone = strings.Clone(at.node), strings.Clone(at.zone) // they outlive the message's buffer
 		n = uint32(len(s.places))

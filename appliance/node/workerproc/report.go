@@ -18,6 +18,8 @@ import (
 const (
 	reportEvery = time.Second
 	fullPause   = 10 * time.Millisecond // before a full link is tried again
+	// flowBacklog bounds the bytes that tellFlows queues at a link, since SIP waits behind them.
+	flowBacklog = 128 << 10
 )
 
 // report tells every front the load of this process's workers each second.
@@ -147,7 +149,7 @@ func (e *engine) tellFlows(f *front) {
 	own := e.flows.which(func(flow sipmsg.Flow) bool { return e.p.owner(flow) == f.node })
 	e.flowMu.Unlock()
 	for flow := range own {
-		for errors.Is(e.tellAgain(f, flow), link.ErrFull) {
+		for f.Queued() > flowBacklog || errors.Is(e.tellAgain(f, flow), link.ErrFull) {
 			select {
 			case <-f.Done():
 				return

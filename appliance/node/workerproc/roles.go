@@ -63,6 +63,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 		e.layerCfg.Token = sealer.Seal(token.Token{Mode: token.Via}) // that of any
 	}
 	e.epoch.Store(g.Epoch)
+	e.flows.expected = g.Users
 	e.loading.Store(true)
 	defer e.loading.Store(false)
 	if err := e.startRole(sealer, addr, doubted); err != nil {
