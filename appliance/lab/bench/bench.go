@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -25,7 +26,6 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
-	"bellwether/controller/state"
 	"bellwether/tui/statusline"
 )
 
@@ -53,9 +53,6 @@ type Options struct {
 	Err       io.Writer     // progress
 
 	Host func(n int) netip.Addr // address of node n; nil: 127.0.1.n
-
-	Placement string        // the setting ha.placement; "": its default
-	Idle      time.Duration // for how long the idle CPU is measured, before the phones register
 }
 
 // Run measures. The error is that of ctx if it was interrupted.
@@ -73,7 +70,6 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	if err := o.start(ctx, c); err != nil {
 		return r, err
 	}
-	idle := o.idle(ctx, c)
 	s, err := listen()
 	if err != nil {
 		return r, err
@@ -90,25 +86,7 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 			return r, err
 		}
 	}
-	r, err = o.measure(ctx, c, g, phones)
-	r.Idle = idle
-	return r, err
-}
-
-// idle measures the cores that all nodes use without load.
-func (o *Options) idle(ctx context.Context, c *localcluster.Cluster) (cores float64) {
-	if o.Idle == 0 {
-		return 0
-	}
-	until(ctx, time.Now().Add(warmUp), func() {})
-	before := look(c)
-	until(ctx, before.at.Add(o.Idle), func() {})
-	after := look(c)
-	used, _ := after.since(before)
-	for _, cpu := range used {
-		cores += cpu.Seconds() / after.at.Sub(before.at).Seconds()
-	}
-	return cores
+	return o.measure(ctx, c, g, phones)
 }
 
 func count(n int, what string) string {
@@ -169,11 +147,6 @@ func (o *Options) start(ctx context.Context, c *localcluster.Cluster) error {
 			return err
 		}
 	}
-	if o.Placement != "" {
-		if _, err := c.Nodes[0].Admin.Set(ctx, state.PlacementSetting, o.Placement); err != nil {
-			return err
-		}
-	}
 	for o.Nodes > 1 {
 		all, err := c.Nodes[0].Admin.Workers(ctx)
 		if err == nil && !slices.ContainsFunc(all, func(w api.Worker) bool { return !w.Synced }) {
@@ -224,25 +197,35 @@ func (o *Options) provision(ctx context.Context, c *localcluster.Cluster, port i
 
 // register registers all phones.
 func register(ctx context.Context, g *generator, phones []*phone) error {
-	y := newTally(time.Time{}, time.Now().Add(time.Hour))
-	err := <-g.run(ctx, schedule{number: len(phones), atOnce: registering}, y, func(n int) *operation {
+	err := g.complete(ctx, schedule{number: len(phones), atOnce: registering}, func(n int) *operation {
 		return &operation{kind: Register, phone: phones[n]}
 	})
+	if err != nil {
+		return fmt.Errorf("register the phones: %w", err)
+	}
+	return nil
+}
+
+// complete runs operations that must all succeed.
+func (g *generator) complete(ctx context.Context, s schedule, begin func(n int) *operation) error {
+	y := newTally(time.Time{}, time.Now().Add(time.Hour))
+	err := <-g.run(ctx, s, y, begin)
 	for cause, n := range y.failed {
-		return fmt.Errorf("register the phones: %d of %d failed; %s", n, len(phones), cause)
+		return fmt.Errorf("%d of %d failed; %s", n, s.number, cause)
 	}
 	return err
 }
 
 // begin says which phones take part in an operation: of calls and messages, each
-// of the first half with all of the second half in turn.
+// of the first half with a random one of the second half, so that all pairs of nodes have traffic.
 func (o *Options) begin(phones []*phone) func(n int) *operation {
+	random := rand.New(rand.NewPCG(1, 1))
 	return func(n int) *operation {
 		if o.Kind == Register {
 			return &operation{kind: Register, phone: phones[n%len(phones)]}
 		}
 		half := len(phones) / 2
-		return &operation{kind: o.Kind, phone: phones[n%half], peer: phones[half+(n+n/half)%half]}
+		return &operation{kind: o.Kind, phone: phones[n%half], peer: phones[half+random.IntN(half)]}
 	}
 }
 

@@ -41,8 +41,6 @@ type Result struct {
 	Memory  int64              `json:"memory_bytes"`    // of these processes, at the end
 	Ended   int                `json:"processes_ended"` // of these, meanwhile; what they used is not in the CPU
 
-	Idle float64 `json:"-"` // cores that the nodes use without load, see Options.Idle
-
 	Generator Generator `json:"generator"`
 }
 

@@ -12,12 +12,12 @@ import (
 	"bellwether/appliance/lab/bench"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
-	"bellwether/controller/state"
 )
 
 var (
 	idleNodes = flag.Int("idle-nodes", 16, "size of the larger cluster of BenchmarkIdleBySize")
 	callRate  = flag.Int("call-rate", 200, "calls a second of BenchmarkCallBySize")
+	nodeUsers = flag.Int("node-users", 1_000_000, "registered users of BenchmarkRestart")
 )
 
 func startThreeVoters(b *testing.B) *localcluster.Cluster {
@@ -86,33 +86,27 @@ func idleAtSize(b *testing.B, c *localcluster.Cluster, size int) (mean float64) 
 	return mean
 }
 
-// BenchmarkCallBySize compares the CPU of a call, summed over all nodes, at 9 nodes and at 3
-// under the same load. The net figures exclude what the same cluster uses when idle.
+// BenchmarkCallBySize compares the CPU of a call, summed over all nodes, at 9 nodes and at 3: with
+// the same load on each node, and with the same load in total. The control is the second ratio
+// for nine nodes that are three independent clusters.
 func BenchmarkCallBySize(b *testing.B) {
-	for _, placement := range []string{"min-user", state.PlaceByArrival} {
-		b.Run(placement, func(b *testing.B) {
-			for b.Loop() {
-				gross3, net3 := callAtSize(b, 3, placement)
-				gross9, net9 := callAtSize(b, 9, placement)
-				b.ReportMetric(gross9/gross3, "ratio")
-				b.ReportMetric(net9/net3, "net-ratio")
-			}
-		})
+	for b.Loop() {
+		third, three, nine := callAtSize(b, 3, *callRate/3), callAtSize(b, 3, *callRate), callAtSize(b, 9, *callRate)
+		b.ReportMetric(nine/third, "ratio-same-per-node")
+		b.ReportMetric(nine/three, "ratio-same-total")
+		b.ReportMetric(third/three, "ratio-control")
 	}
 }
 
-func callAtSize(b *testing.B, size int, placement string) (gross, net float64) {
+func callAtSize(b *testing.B, size, rate int) (microseconds float64) {
 	r, err := bench.Run(b.Context(), bench.Options{
-		Binary: e2e.Binary(b), Kind: bench.Call, Rate: *callRate, For: 10 * time.Second, Idle: 5 * time.Second,
-		Nodes: size, Placement: placement, Host: freshNet(), Err: io.Discard,
+		Binary: e2e.Binary(b), Kind: bench.Call, Rate: rate, For: 10 * time.Second, Nodes: size, Host: freshNet(), Err: io.Discard,
 	})
 	if err != nil || r.Done < r.Offered || r.Ended > 0 {
 		b.Fatalf("%d nodes: %v; failed calls: %v; %d processes exited", size, err, r.Failed, r.Ended)
 	}
-	gross, net = r.CPU, r.CPU-1e6*r.Idle/r.Goodput
-	b.ReportMetric(gross, fmt.Sprintf("µs-at-%d", size))
-	b.ReportMetric(net, fmt.Sprintf("net-µs-at-%d", size))
-	return gross, net
+	b.ReportMetric(r.CPU, fmt.Sprintf("µs-at-%dx%d/s", size, rate/size))
+	return r.CPU
 }
 
 // BenchmarkTokenToServing is the time from the request for a token until a phone has registered
@@ -134,4 +128,18 @@ func BenchmarkTokenToServing(b *testing.B) {
 	slices.Sort(took)
 	b.ReportMetric(took[len(took)/2].Seconds(), "s-median")
 	b.ReportMetric(slices.Max(took).Seconds(), "s-most")
+}
+
+// BenchmarkRestart is the time from the start of a killed node until a MESSAGE passes between two
+// of its registered users.
+func BenchmarkRestart(b *testing.B) {
+	for b.Loop() {
+		took, err := bench.Restart(b.Context(), bench.Options{Binary: e2e.Binary(b), Users: *nodeUsers, Host: freshNet()}, 3)
+		if err != nil {
+			b.Fatal(err)
+		}
+		slices.Sort(took)
+		b.ReportMetric(took[len(took)/2].Seconds(), "s-median")
+		b.ReportMetric(slices.Max(took).Seconds(), "s-most")
+	}
 }
