@@ -3257,6 +3257,8 @@ components:
           type: integer
         name:
           type: string
+        replaced:
+          type: boolean
         router:
           $ref: '#/components/schemas/Router'
         service:

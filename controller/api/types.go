@@ -79,6 +79,8 @@ type Node struct {
 	// Joining and Leaving are set while the node is being added or removed.
 	Joining bool `json:"joining,omitempty"`
 	Leaving bool `json:"leaving,omitempty"`
+	// Replaced says that the certificate of the node is revoked, and its new machine has yet to join.
+	Replaced bool `json:"replaced,omitempty"`
 	// FailedOver says that an operator failed the node over, and has not given it back.
 	FailedOver bool `json:"failed_over,omitempty"`
 	// Installed is the version that it runs after an upgrade, where that is another one.

@@ -12,7 +12,7 @@ import (
 )
 
 func addNodeKey(s view.Screen) view.Key {
-	return view.Key{On: []string{"a"}, Help: "add a node", Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
+	return view.Key{On: []string{"a"}, Help: "add a node", Hint: true, Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
 		return s, []view.Ask{AddNode("")}
 	}}
 }

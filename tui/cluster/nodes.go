@@ -102,13 +102,15 @@ func Role(n api.Node) string {
 	return role(n)
 }
 
-// Change is a suffix for a node that is joining or leaving.
+// Change is a suffix for a node that is joining, is leaving, or waits for a new machine.
 func Change(n api.Node) string {
 	switch {
 	case n.Joining:
 		return " (joining)"
 	case n.Leaving:
 		return " (leaving)"
+	case n.Replaced:
+		return " (revoked)"
 	}
 	return ""
 }
