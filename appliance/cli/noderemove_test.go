@@ -18,10 +18,10 @@ func TestARemovalIsFollowedToItsEnd(t *testing.T) {
 		}
 		src.Ran = func(api.PlanRun) (api.PlanResult, error) {
 			runs.Add(1)
-			return api.PlanResult{Result: api.Done}, nil
+			return api.PlanResult{Plan: api.Plan{Removal: progress[0]}, Result: api.Done}, nil
 		}
 		r := run(t, Hooks{}, "", "node", "remove", "n3", "--yes", "--socket", node(t, src))
-		for _, text := range []string{"Waits:    2 calls", "Waits:    1 call ", want} {
+		for _, text := range []string{"Waits:    2 calls", "Result: the removal has begun", "Waits:    1 call ", want} {
 			if !strings.Contains(r.out+r.err, text) {
 				t.Errorf("%q is missing from %+v", text, r)
 			}

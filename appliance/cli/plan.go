@@ -241,7 +241,11 @@ func (a *app) printResult(r api.PlanResult, shown map[int]api.Outcome) {
 			a.printStep(i+1, s)
 		}
 	}
-	fmt.Fprintf(a.out, "Result: %s", clean(string(r.Result)))
+	result := clean(string(r.Result))
+	if removal := r.Plan.Removal; r.Result == api.Done && removal != nil && len(removal.Waiting) > 0 {
+		result = "the removal has begun"
+	}
+	fmt.Fprintf(a.out, "Result: %s", result)
 	if r.OutageMS > 0 {
 		fmt.Fprintf(a.out, ", outage %.1f ms", r.OutageMS)
 	}
