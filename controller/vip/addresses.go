@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -392,7 +393,7 @@ func (a *Addresses) renew(now time.Duration) {
 func (a *Addresses) say(err error, now time.Duration) {
 	why := ""
 	if err != nil {
-		why = ExplainBind("sip.address or sip.address6", err).Error()
+		why = strings.ReplaceAll(ExplainBind("sip.address or sip.address6", err).Error(), "\n", "; ")
 		a.failing = cmp.Or(a.failing, now)
 	} else {
 		a.failing = 0
