@@ -236,7 +236,8 @@ func (t *table[T]) add(key string, v T) (existing T, added bool) {
 		n = n.children[len(n.children)-1]
 	}
 	if n != nil && n.edit == t.edit && len(n.keys) < maxNode && n.keys[len(n.keys)-1] < key {
-		n.keys, n.values = insert(n.keys, len(n.keys), key), insert(n.values, len(n.values), v)
+		room := maxNode - len(n.keys)
+		n.keys, n.values = append(slices.Grow(n.keys, room), key), append(slices.Grow(n.values, room), v)
 		t.n++
 		return existing, true
 	}
@@ -273,8 +274,8 @@ func (n *twig[T]) put(edit uint64, key string, v T) (added bool, right *twig[T])
 		n.keys[i], n.values[i] = key, v
 		return false, nil
 	}
-	if i == maxNode { // entries come in order, so the leaf stays full and more are likely to follow
-		return true, &twig[T]{edit: edit, keys: append(make([]string, 0, maxNode), key), values: append(make([]T, 0, maxNode), v)}
+	if i == maxNode { // entries come in order, so the leaf stays full
+		return true, &twig[T]{edit: edit, keys: []string{key}, values: []T{v}}
 	}
 	n.keys, n.values = insert(n.keys, i, key), insert(n.values, i, v)
 	return true, n.split(edit, i)

@@ -103,3 +103,22 @@ func TestATreeFilledInOrderIsFull(t *testing.T) {
 		t.Errorf("%d entries take %d leaves of %d", n, leaves, maxNode)
 	}
 }
+
+func TestKeysInDescendingOrderReserveLittleMemory(t *testing.T) {
+	tab := open(tree[int]{})
+	for i := range maxNode {
+		tab.put(fmt.Sprintf("%05d", i), i)
+	}
+	for i := 2000; i > 1000; i-- {
+		tab.put(fmt.Sprintf("%05d", i), i)
+	}
+	slots := 0
+	for key := range tab.all() {
+		if leaf, at := tab.find(key); at == 0 {
+			slots += cap(leaf.keys)
+		}
+	}
+	if slots > 2*tab.n {
+		t.Errorf("%d keys have %d slots", tab.n, slots)
+	}
+}
