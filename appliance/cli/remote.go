@@ -13,7 +13,7 @@ import (
 // node and nothing else. They read and write no file here and start no process.
 var distant = []string{
 	"alarm ack", "alarm list", "alarm unack", "audit", "ban add", "ban list", "ban remove", "call list", "call trace", "cdr list",
-	"cluster method", "controller list", "controller remove", "controller transfer", "help", "node drain", "node failover", "node giveback", "node list", "node remove", "node replace", "node resume",
+	"cluster method", "cluster srv", "controller list", "controller remove", "controller transfer", "help", "node drain", "node failover", "node giveback", "node list", "node remove", "node replace", "node resume",
 	"reload", "router", "settings confirm", "settings list", "settings rollback", "settings set", "simulate capacity", "simulate queue", "status", "subscriber add", "subscriber export", "subscriber list", "subscriber password", "subscriber remove", "subscriber show",
 	"tui", "user list", "user show", "version", "worker add", "worker drain", "worker failover", "worker giveback", "worker list", "worker pause",
 	"worker remove", "worker resume", "worker serve-alone", "worker show",

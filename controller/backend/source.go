@@ -101,7 +101,7 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 	for i, n := range out {
 		member, _ := listed.Member(n.Name)
 		out[i].Joining, out[i].Leaving = member.Status == state.MemberJoining, st.Leaving(n.Name)
-		out[i].Replaced = member.Replaced
+		out[i].Replaced = member.Replaced && !n.Connected // a join without a quorum leaves the mark
 	}
 	slices.SortFunc(out, func(a, b api.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return out

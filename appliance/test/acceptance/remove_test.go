@@ -140,9 +140,12 @@ func TestTheLeaderIsReplacedUnderCalls(t *testing.T) {
 
 	does(t, "", "node", "replace", "n3", "--yes", "--socket", at.AdminSocket())
 	stopsAsRemoved(t, old)
-	if out := does(t, "", "controller", "list", "--socket", at.AdminSocket()); !strings.Contains(out, "(revoked)") {
-		t.Errorf("the list does not show that n3 is revoked:\n%s", out)
-	}
+	eventually(t, upWithin, func() string {
+		if out := does(t, "", "controller", "list", "--socket", at.AdminSocket()); !strings.Contains(out, "(revoked)") {
+			return "the list does not show that n3 is revoked:\n" + out
+		}
+		return ""
+	})
 	talkInARing(t, phones, users)
 
 	if err := os.RemoveAll(old.DataDir()); err != nil {
