@@ -39,8 +39,10 @@ func (c *Controller) awaitVotes() {
 
 // allowBallot sets for how long the next ballot is waited for at least.
 func (c *Controller) allowBallot(d time.Duration) {
+	c.elections.Lock()
+	defer c.elections.Unlock()
 	conf := c.raft.ReloadableConfig()
-	conf.ElectionTimeout = max(d, c.cfg.electionTimeout)
+	conf.ElectionTimeout = max(d, c.followerTimeout())
 	if err := c.raft.ReloadConfig(conf); err != nil {
 		c.log.Error("set the time of an election", "err", err)
 	}

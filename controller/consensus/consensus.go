@@ -157,6 +157,7 @@ type Controller struct {
 	slots    chan struct{} // one per batch under way
 
 	reconciler reconciler
+	elections  electionHold
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -327,9 +328,14 @@ func (c *Controller) open() (err error) {
 	if err != nil {
 		return fmt.Errorf("open log: %w", err)
 	}
+	own, err := readOwner(c.cfg.DataDir)
+	if err != nil {
+		return err
+	}
+	c.elections.held = own.CatchingUp
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.cfg.Node)
-	conf.HeartbeatTimeout, conf.ElectionTimeout = c.cfg.electionTimeout, c.cfg.electionTimeout
+	conf.HeartbeatTimeout, conf.ElectionTimeout = c.followerTimeout(), c.followerTimeout()
 	conf.LeaderLeaseTimeout, conf.CommitTimeout = c.cfg.electionTimeout, commitTimeout
 	conf.Logger, conf.NoLegacyTelemetry = logger, true
 
@@ -359,11 +365,7 @@ func (c *Controller) open() (err error) {
 		exists = true
 	}
 	if exists {
-		own, err := readOwner(c.cfg.DataDir)
-		if err == nil {
-			err = c.settle(own.History)
-		}
-		if err != nil {
+		if err := c.settle(own.History); err != nil {
 			return err
 		}
 		c.takePart()

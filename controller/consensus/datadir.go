@@ -29,6 +29,8 @@ type owner struct {
 	Waiting   bool     `json:"waiting,omitempty"` // the log has not begun: the members may still change
 	Schema    int      `json:"schema,omitempty"`  // state.Version of the newest program that used it
 	History   history  `json:"history,omitempty"`
+
+	CatchingUp bool `json:"catching_up,omitempty"` // see holdElections
 }
 
 // claim makes the directory this member's, or finds that it is. members is nil once the

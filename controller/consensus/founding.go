@@ -364,7 +364,7 @@ func (c *Controller) found() {
 
 // begin begins the log, as every other member does.
 func (c *Controller) begin() error {
-	if err := c.settle(0); err != nil {
+	if err := errors.Join(c.settle(0), c.holdElections(false)); err != nil {
 		return err
 	}
 	err := await(c.ctx, c.raft.BootstrapCluster(c.configuration()))
@@ -386,7 +386,7 @@ func (c *Controller) comeBack(answers []foundingMsg) error {
 		if a.Leader == "" || a.Leader == c.cfg.Node {
 			continue
 		}
-		if err := c.settle(a.History); err != nil {
+		if err := errors.Join(c.settle(a.History), c.holdElections(true)); err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(c.ctx, attemptTimeout)

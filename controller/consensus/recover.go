@@ -78,7 +78,7 @@ func recoverAlone(dir, node, clusterID string) (Recovery, error) {
 	if err := locked(dir, func() error { return copyTree(backup, dir) }); err != nil {
 		return Recovery{}, err
 	}
-	if err := settle(dir, newHistory()); err != nil {
+	if err := errors.Join(settle(dir, newHistory()), markCatchingUp(dir, false)); err != nil {
 		return Recovery{}, err
 	}
 	r, err := alone(dir, node)

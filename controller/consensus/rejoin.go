@@ -107,6 +107,11 @@ func (c *Controller) seekVote(round *catchUpRound) (bool, error) {
 	if c.raft.AppliedIndex() < round.index {
 		return false, nil
 	}
+	if round.index != 0 { // the log has this member's admission
+		if err := c.holdElections(false); err != nil {
+			return false, err
+		}
+	}
 	var req voteRequest
 	if time.Since(round.began) < caughtUpFor {
 		req.Applied = round.index
