@@ -247,7 +247,9 @@ func (s *step) group(g state.Group) {
 		s.planned(g, home, paused)
 		return
 	}
-	nearly := standby.ID != "" && g.Synced && standbyNode.Alive() && standby.Mode != state.Drained
+	// A process that exited returns with all its records. After a power cut, a drained standby may
+	// have the only complete copy.
+	nearly := standby.ID != "" && g.Synced && standbyNode.Alive() && (standby.Mode != state.Drained || reason == state.Silent)
 	able := nearly && g.InSync(standbyNode.Process)
 	// A partner that hears it may have extended its lease, and would wait for the end of that.
 	if able && reason == state.Silent && (standbyNode.hears(server.Node) || node.Reconnecting) && s.Now-s.seen[server.Node] < HeardFor {
@@ -285,6 +287,7 @@ func (s *step) takeover(g state.Group, to state.Worker, reason state.Reason, evi
 	s.moved[g.ID] = to.ID
 	s.act.Commands = append(s.act.Commands, state.Command{Takeover: &state.Takeover{
 		Group: g.ID, From: g.Serving, To: to.ID, Epoch: g.Epoch, Reason: reason, Evidence: evidence, At: s.Wall.UnixMilli(),
+		Forced: to.Mode == state.Drained && to.ID == g.Standby(),
 	}})
 }
 

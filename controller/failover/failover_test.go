@@ -131,6 +131,7 @@ func TestWhatIsDecidedAtOnce(t *testing.T) {
 		{"the standby is gone too", s, ended, gone, well, "2: s2>s3 silent, n2@n2>n3"},
 		{"the standby has not renewed lately", s, ended, failover.Node{Age: 500 * time.Millisecond, FrontAge: 0}, well, ""},
 		{"the standby is drained: it is re-paired later", apply(t, s, mode("s2", state.Drained)), ended, well, well, "switch 2 to s3"},
+		{"a drained standby has the only copy", apply(t, s, mode("s2", state.Drained)), failover.Node{Age: time.Second, Over: true}, well, well, "1: s1>s2 silent, switch 2 to s3"},
 		{"its own worker is paused", apply(t, s, mode("s1", state.Paused)), gone, well, well, ""},
 		{"its standby is paused", apply(t, s, mode("s2", state.Paused)), ended, well, well, ""},
 		{"it was taken over six times within the hour", often, ended, well, well, ""},

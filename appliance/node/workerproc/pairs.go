@@ -327,8 +327,9 @@ func (p *Process) recordsReady(g state.Group) error {
 		return err
 	}
 	p.background(func(ctx context.Context) {
+		standby, _ := p.State().Worker(g.Standby())
 		_, err := p.propose(ctx, state.Command{Takeover: &state.Takeover{
-			Group: g.ID, From: g.Serving, To: g.Standby(), Epoch: g.Epoch, Reason: state.Yield,
+			Group: g.ID, From: g.Serving, To: g.Standby(), Epoch: g.Epoch, Reason: state.Yield, Forced: g.Synced && standby.Mode == state.Drained,
 			Evidence: "store of the active worker is new or damaged, or lost writes in a power cut", At: time.Now().UnixMilli(),
 		}})
 		if err != nil {

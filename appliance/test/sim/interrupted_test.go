@@ -1,0 +1,56 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"bellwether/appliance/trust/pki"
+	"bellwether/controller/api"
+)
+
+// At the start of the log, n1 is the only voter.
+func TestANewNodeWithTheFoundersNameDoesNotElectItself(t *testing.T) {
+	simulateChanges(t, "cut off", setup{1, 1, methods[0]}, func(c *cluster) {
+		for i := range 300 {
+			_, err := c.leader().admin.Set(c.t.Context(), "ha.spread_per_second", fmt.Sprint(100+i))
+			c.must(err)
+		}
+		c.undergo(addController, false)
+		c.undergo(removeLeader, false)
+		n, leader := c.newMachine("n1", pki.Controller), c.leader()
+		catchingUp := c.story.expect("sending older logs")
+		c.must(n.join(leader))
+		<-catchingUp
+		time.Sleep(2 * ms)
+		(&scene{cluster: c}).cut(n.host, leader.host)
+		for _, step := range []string{"cut off", "restarted"} {
+			time.Sleep(2 * time.Second)
+			if st, err := n.status(); err != nil || st.Leader == n.name {
+				c.t.Fatalf("%s: %q leads, %v", step, st.Leader, err)
+			}
+			n.kill(front)
+		}
+		c.net.Restore()
+		c.enlist(n)
+		c.await("the cluster is healthy", c.healthy)
+	})
+}
+
+// Until the group has another standby, the drained worker has its only other copy.
+func TestAGroupReturnsToADrainedWorkerWhoseSuccessorLosesPower(t *testing.T) {
+	simulateChanges(t, "drained", setup{1, 3, methods[0]}, func(c *cluster) {
+		leader := c.leader()
+		id := "s" + leader.name[1:]
+		before, err := leader.admin.Worker(c.t.Context(), id)
+		c.must(err)
+		released := c.story.expect("group released")
+		c.running.Go(func() { _ = leader.carryOut(api.NodeRemove, leader.name) }) // the outcome below is what counts
+		<-released
+		c.named("n" + before.Standby[1:]).powerOff()
+		time.Sleep(10 * time.Second)
+		if w, err := leader.admin.Worker(c.t.Context(), id); err != nil || !w.Connected || w.Serving == before.Standby {
+			c.t.Errorf("got %+v, %v; want the group in service", w, err)
+		}
+	})
+}
