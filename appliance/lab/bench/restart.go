@@ -34,7 +34,7 @@ func Restart(ctx context.Context, o Options, rounds int) (took []time.Duration, 
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
+	defer func() { err = errors.Join(err, s.close()) }()
 	site := site{cluster: c, generator: &generator{socket: s}}
 	if err := site.fill(ctx, o.Users); err != nil {
 		return nil, err
