@@ -78,3 +78,28 @@ func TestAPowerCutDuringARotationLosesNoAcknowledgedWrite(t *testing.T) {
 		})
 	}
 }
+
+// A standby acknowledges before its disk has a write, which is safe only while the active's disk counts.
+func TestAPowerCutJustAfterATakeoverLosesNoRegistration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, "a", "b")
+		defer w.close()
+		w.nodes["b"].tail = make([]byte, 1<<16)
+		w.state[1] = &pairing{epoch: 1, serving: "a", standby: "b"}
+		w.start("a")
+		w.start("b")
+		w.awaitSync(1)
+		time.Sleep(time.Second)
+		must(t, put(w.nodes["a"].r, 1, "registration", "v", time.Time{}))
+		w.kill("a", true)
+		if !w.takeover(1, false) {
+			t.Fatal("not in sync")
+		}
+		time.Sleep(tailSyncWithin / 5)
+		w.kill("b", true)
+		w.start("b")
+		if _, ok := w.nodes["b"].r.j.record(1, "registration"); !ok {
+			t.Error("the registration is lost")
+		}
+	})
+}

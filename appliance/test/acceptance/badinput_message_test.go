@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
 )
@@ -102,7 +103,23 @@ func (s *siege) endure(t *testing.T, kinds ...func(w *wire) string) {
 			t.Errorf("the %s process grew from %d to %d MB", name, b>>20, after[name]>>20)
 		}
 	}
-	alive(t, newWire(t, s.addr(5), s.n.P()))
+	recovers(t, newWire(t, s.addr(5), s.n.P()))
+}
+
+// recovers waits until a stranger is served. Overload control outlasts a flood by 500 ms
+// (docs/overload.md), and its 503 is the only other answer allowed.
+func recovers(t *testing.T, w *wire) {
+	t.Helper()
+	e2e.Eventually(t, 5*time.Second, func() error {
+		a := w.final(t, text(w.request("OPTIONS", "sip:"+w.to.String(), "alive"), ""))
+		if a.status == 503 && strings.Contains(a.raw, "\r\nRetry-After: ") {
+			return fmt.Errorf("the overload does not end:\n%s", a.raw)
+		}
+		if a.status != 200 {
+			t.Errorf("OPTIONS is answered %d:\n%s", a.status, a.raw)
+		}
+		return nil
+	})
 }
 
 // Bad input (header bombs): 64 kB of one header, 10,000 headers and 59 kB of

@@ -39,7 +39,15 @@ func TestANewNodeWithTheFoundersNameDoesNotElectItself(t *testing.T) {
 
 // Until the group has another standby, the drained worker has its only other copy.
 func TestAGroupReturnsToADrainedWorkerWhoseSuccessorLosesPower(t *testing.T) {
-	simulateChanges(t, "drained", setup{1, 3, methods[0]}, func(c *cluster) {
+	interruptDrain(t, "for good", (*node).powerOff)
+	interruptDrain(t, "for less than its lease", func(n *node) {
+		n.powerOff()
+		n.boot()
+	})
+}
+
+func interruptDrain(t *testing.T, name string, fault func(successor *node)) {
+	simulateChanges(t, name, setup{1, 3, methods[0]}, func(c *cluster) {
 		leader := c.leader()
 		id := "s" + leader.name[1:]
 		before, err := leader.admin.Worker(c.t.Context(), id)
@@ -47,8 +55,8 @@ func TestAGroupReturnsToADrainedWorkerWhoseSuccessorLosesPower(t *testing.T) {
 		released := c.story.expect("group released")
 		c.running.Go(func() { _ = leader.carryOut(api.NodeRemove, leader.name) }) // the outcome below is what counts
 		<-released
-		c.named("n" + before.Standby[1:]).powerOff()
-		time.Sleep(10 * time.Second)
+		fault(c.named("n" + before.Standby[1:]))
+		time.Sleep(3 * time.Second)
 		if w, err := leader.admin.Worker(c.t.Context(), id); err != nil || !w.Connected || w.Serving == before.Standby {
 			c.t.Errorf("got %+v, %v; want the group in service", w, err)
 		}
