@@ -89,6 +89,7 @@ func TestAPowerCutJustAfterATakeoverLosesNoRegistration(t *testing.T) {
 		w.start("a")
 		w.start("b")
 		w.awaitSync(1)
+		must(t, put(w.nodes["a"].r, 1, "first", "is synced at once", time.Time{}))
 		time.Sleep(time.Second)
 		must(t, put(w.nodes["a"].r, 1, "registration", "v", time.Time{}))
 		w.kill("a", true)
