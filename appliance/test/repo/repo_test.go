@@ -111,6 +111,7 @@ var imports = map[string][]string{
 	"controller/merge":        {"controller/api", "cscf/sipmsg"},
 	"controller/profiles":     {"controller/api", "controller/state", "cscf/home", "cscf/hss", "cscf/ifc", "cscf/peering", "cscf/sipmsg"},
 	"controller/sheet":        {},
+	"media/relay/session":     {},
 	"controller/provisioning": {"controller/api", "controller/sheet", "cscf/sipmsg", "cscf/digest", "cscf/aka"},
 }
 

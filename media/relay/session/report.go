@@ -1,0 +1,52 @@
+package session
+
+import (
+	"net/netip"
+	"time"
+)
+
+// Report is the state of a session. Its counters start when the session is created at
+// this gateway.
+type Report struct {
+	ID         string
+	Access     Quality   // of the audio that arrived from the user agent
+	Core       Quality   // of the audio that arrived from the other party
+	LastPacket time.Time `json:",omitzero"` // RTP, RTCP or opaque, of any stream and side
+	// Resume lets another gateway continue the session. It holds learned sources, ICE
+	// pairs, DTLS-SRTP keys and rollover counters. It changes a few times at the start
+	// of a call, and with SRTP once in 8,192 packets. Only Changes sets it.
+	Resume []byte `json:",omitempty"`
+}
+
+// Quality describes the packets that arrived at one side.
+type Quality struct {
+	Source     netip.AddrPort `json:",omitzero"` // zero until a packet is accepted
+	Packets    uint64         `json:",omitempty"`
+	Lost       uint64         `json:",omitempty"` // RFC 3550 A.3
+	Dropped    uint64         `json:",omitempty"` // from elsewhere, malformed, repeated or not authentic
+	Jitter     time.Duration  `json:",omitempty"` // RFC 3550 A.8
+	MOS        float64        `json:",omitempty"` // 1 to 4.5; 0 without packets
+	LastPacket time.Time      `json:",omitzero"`
+	// Silent means one-way sound: the other side has been sending for 5 s without a
+	// packet from this side, while the stream was not Held.
+	Silent bool `json:",omitempty"`
+}
+
+// OneWay reports whether sound flows in one direction only.
+func (r Report) OneWay() bool { return r.Access.Silent || r.Core.Silent }
+
+// MOS returns the score of the worse direction that has packets, or 0.
+func (r Report) MOS() float64 {
+	if r.Access.MOS == 0 || r.Core.MOS == 0 {
+		return max(r.Access.MOS, r.Core.MOS)
+	}
+	return min(r.Access.MOS, r.Core.MOS)
+}
+
+// Totals are the counters of a gateway since its start.
+type Totals struct {
+	Sessions int    // at present
+	OneWay   int    // sessions with one-way sound at present
+	Packets  uint64 // accepted
+	Dropped  uint64 // as in Quality
+}

@@ -1,0 +1,132 @@
+// Package session has the types by which an application-level gateway (ALG) controls the
+// media gateway of package relay (TS 23.334).
+//
+// It has no sockets and imports only the standard library. All types survive JSON and
+// CBOR. A Session and a Report's Resume hold keys, so they must not be logged.
+//
+// The gateway is safe for concurrent use, and none of its methods waits for a peer:
+//
+//	g := relay.New(relay.Config{
+//		Allow:   func(to netip.AddrPort) bool {...}, // false for the nodes' ports that are not media ports
+//		Changed: func() {...},                       // Changes has something new; must not block
+//		Log:     log,
+//	})
+//	g.Put(Session) error         // creates or updates; idempotent; an error changes nothing
+//	g.Delete(id) (Report, bool)  // frees the ports, and returns the last report
+//	g.Report(id) (Report, bool)
+//	g.Reports() []Report         // of all sessions
+//	g.Changes() []Report         // of the sessions with a new Resume since the last call
+//	g.Totals() Totals
+//	g.Close()
+//
+// Put fails with ErrInvalid or ErrPortInUse. It can bind an address that the node does
+// not hold yet. An update keeps a side's sockets while Local stays, its learned source
+// while Remote, Signalling and Version stay, and its SRTP state while its keys stay.
+package session
+
+import (
+	"errors"
+	"net/netip"
+)
+
+// Errors of Put.
+var (
+	ErrInvalid   = errors.New("session is not valid")
+	ErrPortInUse = errors.New("media port is in use")
+)
+
+// MaxStreams is the number of streams that a session can have.
+const MaxStreams = 16
+
+// Session is the media of one user agent in one call.
+type Session struct {
+	ID string
+	// Created is the Unix time in seconds of the first Put at any node. SRTCP indexes
+	// count from it, so a session with SDES or WebRTC needs it.
+	Created int64
+	Streams []Stream // identified by position; a zero Stream is a disabled one
+	// Resume is from the latest Report. Only the Put that creates the session reads it.
+	Resume []byte `json:",omitempty"`
+}
+
+// Kind says what a stream carries.
+type Kind uint8
+
+// The kinds of streams.
+const (
+	Audio  Kind = iota // RTP; the first such stream gives the session's quality
+	Video              // any other RTP
+	Opaque             // datagrams without RTCP or encryption, such as T.38 over UDPTL
+)
+
+// Stream is one media description. What arrives at one side leaves by the other.
+type Stream struct {
+	Kind      Kind   `json:",omitempty"`
+	ClockRate uint32 `json:",omitempty"` // in Hz, for jitter; 0: 8000 for Audio, 90000 for Video
+	// Held says that silence is expected: the call is not answered yet, or the stream is
+	// not sendrecv. Packets are still forwarded.
+	Held         bool `json:",omitempty"`
+	Access, Core Side // towards the user agent; towards the other party
+}
+
+// Side is the gateway's end of a stream towards one peer.
+type Side struct {
+	// Local is bound for RTP. The next port is bound for RTCP, unless the side has Mux
+	// or WebRTC or the stream is Opaque.
+	Local  netip.AddrPort `json:",omitzero"`
+	Public netip.Addr     `json:",omitzero"`  // advertised instead of Local's address, behind a 1:1 NAT
+	Mux    bool           `json:",omitempty"` // RTCP shares the port of RTP (RFC 5761)
+
+	// Remote is the peer's address in SDP; zero until known. If it is the address of
+	// another side in the same gateway, packets are handed over in memory.
+	Remote     netip.AddrPort `json:",omitzero"`
+	RemoteRTCP netip.AddrPort `json:",omitzero"` // RFC 3605; zero: the port after Remote
+	// Signalling is the address that the peer's SIP comes from. A source is learned only
+	// at this address or at that of Remote (RFC 7362 §5).
+	Signalling netip.Addr `json:",omitzero"`
+	// Version is that of the peer's SDP. After a change, the source is learned again.
+	Version uint64 `json:",omitempty"`
+
+	// At most one of these is set; neither means plain RTP.
+	SDES   *SDES   `json:",omitempty"`
+	WebRTC *WebRTC `json:",omitempty"`
+}
+
+// SDES has the keys of a=crypto (RFC 4568), without an MKI. A key is the master key
+// followed by the master salt. Nothing is forwarded until both keys are set.
+type SDES struct {
+	Suite     string
+	LocalKey  []byte // encrypts what the gateway sends; never used for another side, or again after a change
+	RemoteKey []byte `json:",omitempty"`
+}
+
+// KeyLength returns the length in bytes of master key and salt, or 0 for a crypto suite
+// that the gateway does not support.
+func KeyLength(suite string) int {
+	switch suite {
+	case "AES_CM_128_HMAC_SHA1_80", "AES_CM_128_HMAC_SHA1_32":
+		return 30
+	case "AES_256_CM_HMAC_SHA1_80", "AES_256_CM_HMAC_SHA1_32":
+		return 46
+	case "AEAD_AES_128_GCM":
+		return 28
+	case "AEAD_AES_256_GCM":
+		return 44
+	}
+	return 0
+}
+
+// WebRTC is ICE-lite with Local as its only candidate, DTLS-SRTP and multiplexed RTCP,
+// without BUNDLE. ICE finds the peer, so the side's Remote and Signalling are not used.
+// New credentials restart ICE and keep the keys. A new RemoteFingerprint starts a new
+// DTLS association.
+type WebRTC struct {
+	Ufrag, Pwd string // the gateway's
+	Seed       []byte // of the gateway's certificate: at least MinSeed secret bytes; see Fingerprint
+
+	// Empty until the peer's SDP is known. Connectivity checks are answered before that.
+	RemoteUfrag       string `json:",omitempty"`
+	RemoteFingerprint string `json:",omitempty"` // as in "sha-256 AB:CD:..."
+	// Active makes the gateway the DTLS client, for a peer with a=setup:passive.
+	Active bool `json:",omitempty"`
+}
