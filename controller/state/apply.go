@@ -150,7 +150,9 @@ func (c *change) run(cmd *Command) Result {
 	case cmd.PutSubscribers != nil:
 		r = c.putSubscribers(cmd.PutSubscribers)
 	case cmd.RemoveSubscriber != nil:
-		r = c.removeSubscriber(cmd.RemoveSubscriber.IMPI)
+		if r = c.removeSubscriber(cmd.RemoveSubscriber.IMPI); r.Err == nil {
+			c.s.dial.putCaller(Caller{IMPI: cmd.RemoveSubscriber.IMPI})
+		}
 	case cmd.ResyncAKA != nil:
 		r = c.resyncAKA(cmd.ResyncAKA)
 	case cmd.Set != nil:
@@ -179,6 +181,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.ackAlarm(cmd.AckAlarm)
 	case cmd.PutMembership != nil:
 		r = c.putMembership(*cmd.PutMembership)
+	case cmd.DialPlan != nil:
+		r = c.changeDialPlan(cmd.DialPlan)
 	case cmd.PutProfile != nil:
 		r = c.putProfile(cmd.PutProfile)
 	case cmd.PutExternal != nil:

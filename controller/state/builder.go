@@ -57,6 +57,8 @@ func (b *builder) add(r record) (err error) {
 		err = b.external(r.External)
 	case r.Remote != nil:
 		err = b.remoteServer(r.Remote)
+	case r.DialPlan != nil:
+		err = b.dialPlan(r.DialPlan)
 	case r.Ban != nil:
 		if err = r.Ban.validate(); err == nil {
 			b.c.bans.put(banKey(r.Ban.Prefix), *r.Ban)

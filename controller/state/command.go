@@ -18,7 +18,7 @@ import (
 //   - 1: everything up to bans and AKA.
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
-//   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, and membership.
+//   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
 const Version = 3
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -79,6 +79,8 @@ type Command struct {
 	PutRemoteServer *RemoteServer   `cbor:"remote,omitempty"`
 
 	PutMembership *Membership `cbor:"members,omitempty"`
+
+	DialPlan *DialPlanChange `cbor:"dial,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -211,6 +213,7 @@ func (c *Command) op() string {
 		{"raise schema", c.RaiseSchema != nil}, {"put profile", c.PutProfile != nil},
 		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
 		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
+		{"change dial plan", c.DialPlan != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -291,6 +294,8 @@ func (c *Command) Validate() error {
 		return c.AckAlarm.validate()
 	case c.PutMembership != nil:
 		return c.PutMembership.Validate()
+	case c.DialPlan != nil:
+		return c.DialPlan.validate()
 	case c.RaiseSchema != nil:
 		return c.RaiseSchema.validate()
 	case c.PutProfile != nil:

@@ -53,6 +53,8 @@ var settingValues = map[string]Values{
 	DrainSetting:     {Low: 1, High: 1_000_000},
 	SpreadSetting:    {Low: 0, High: 1_000_000},
 	RebalanceSetting: {Low: 1, High: 1_000_000},
+	ClassSetting:     {Words: Classes},
+	BurstSetting:     {Low: 0, High: 1_000_000},
 
 	MethodSetting + string(PCSCF): {Words: []string{MethodOne, MethodTwo}},
 	MethodSetting + string(ICSCF): {Words: []string{MethodOne, MethodTwo}},

@@ -34,6 +34,7 @@ type record struct {
 	Profile     *Profile        `cbor:"profile,omitempty"`
 	External    *externalRecord `cbor:"ext,omitempty"`
 	Remote      *RemoteServer   `cbor:"remote,omitempty"`
+	DialPlan    *DialPlanChange `cbor:"dial,omitempty"`
 	Ban         *Ban            `cbor:"ban,omitempty"`
 	Address     *address        `cbor:"addr,omitempty"`
 	Audit       *AuditEntry     `cbor:"audit,omitempty"`
@@ -122,6 +123,9 @@ func (s *State) records() iter.Seq[record] {
 		}
 		for v := range s.remoteServers.values() {
 			ok = ok && emit(record{Remote: v})
+		}
+		for v := range s.dial.changes {
+			ok = ok && emit(record{DialPlan: v})
 		}
 		for v := range s.Bans() {
 			ok = ok && emit(record{Ban: &v})

@@ -22,6 +22,7 @@ type State struct {
 	schemes   [allSchemes + 1]int // subscribers by what they can be authenticated with
 
 	membership Membership
+	dial       dialPlan
 
 	settings    tree[string]
 	nodes       tree[Node]

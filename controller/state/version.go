@@ -22,6 +22,8 @@ func (c *Command) Since() int {
 		return ShortNameVersion
 	case c.PutMembership != nil:
 		return MembershipVersion
+	case c.DialPlan != nil:
+		return DialPlanVersion
 	case c.PutProfile != nil:
 		return ProfileVersion
 	case c.PutExternal != nil, c.RemoveExternal != nil, c.PutRemoteServer != nil:

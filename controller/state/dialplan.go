@@ -1,0 +1,214 @@
+package state
+
+import (
+	"iter"
+	"slices"
+	"strings"
+)
+
+// DialPlanVersion is the first Version that has trunks, routes and callers.
+const DialPlanVersion = 3
+
+// The settings of the dial plan.
+const (
+	CountrySetting   = "dial.country"             // ISO 3166-1 alpha-2, in upper case
+	AreaCodeSetting  = "dial.area_code"           // without the national prefix
+	ClassSetting     = "dial.class"               // of callers without their own; default ClassNational
+	EmergencySetting = "dial.emergency_numbers"   // beside those of the country, separated by commas
+	BurstSetting     = "dial.international_burst" // calls that raise the alarm; 0: no alarm
+)
+
+// DefaultBurst is the default of BurstSetting.
+const DefaultBurst = 20
+
+// The classes of service. Each includes those before it.
+const (
+	ClassInternal      = "internal"
+	ClassNational      = "national"
+	ClassInternational = "international"
+	ClassPremium       = "premium"
+)
+
+// Classes lists the classes in ascending order.
+var Classes = []string{ClassInternal, ClassNational, ClassInternational, ClassPremium}
+
+// dialPlan is the part of the state that DialPlanChange changes.
+type dialPlan struct {
+	trunks             []*Trunk // by name
+	addresses          []TrunkAddresses
+	outgoing, incoming tree[[]*Route] // by Route.key, then by priority
+	routeCount         int
+	numbers            tree[*Route] // by Route.numberKeys
+	callers            tree[Caller] // by IMPI
+}
+
+// DialPlanChange is a command, and a record of a snapshot. Its fields take effect in
+// their order, all or none.
+type DialPlanChange struct {
+	PutTrunk     *Trunk          `cbor:"t,omitempty"`
+	New          bool            `cbor:"n,omitempty"` // refuse to replace a trunk
+	Addresses    *TrunkAddresses `cbor:"a,omitempty"`
+	RemoveRoutes []Route         `cbor:"x,omitempty"` // by ID; a missing route is no error
+	PutRoutes    []Route         `cbor:"r,omitempty"` // replaces a route with the same ID
+	RemoveTrunk  string          `cbor:"d,omitempty"` // refused while a route names the trunk
+	PutCaller    *Caller         `cbor:"c,omitempty"` // without class and number: removes the record
+}
+
+// Caller is what a subscriber may call, and shows to the callee.
+type Caller struct {
+	IMPI   string `cbor:"i"`
+	Class  string `cbor:"c,omitempty"` // "": ClassSetting
+	Number string `cbor:"n,omitempty"` // caller id, +E.164; "": derived
+}
+
+// Caller returns a subscriber's own settings, which may be empty.
+func (s *State) Caller(impi string) Caller {
+	c, _ := s.dial.callers.get(impi)
+	c.IMPI = impi
+	return c
+}
+
+// Callers goes through the subscribers that have their own settings.
+func (s *State) Callers() iter.Seq[Caller] { return s.dial.callers.values() }
+
+func (d *DialPlanChange) validate() error {
+	if n := len(d.PutRoutes) + len(d.RemoveRoutes); n > MaxRouteChanges {
+		return refuse(Limit, "%d routes in one command, more than %d", n, MaxRouteChanges)
+	}
+	var errs []error
+	if d.PutTrunk != nil {
+		errs = append(errs, d.PutTrunk.Validate())
+	}
+	if d.Addresses != nil {
+		errs = append(errs, d.Addresses.validate())
+	}
+	for i := range d.PutRoutes {
+		errs = append(errs, d.PutRoutes[i].Validate())
+	}
+	if d.RemoveTrunk != "" {
+		errs = append(errs, checkName("trunk name", d.RemoveTrunk))
+	}
+	if c := d.PutCaller; c != nil {
+		errs = append(errs, checkText("IMPI", c.IMPI, maxName), checkClass(c.Class), checkE164(c.Number))
+	}
+	return firstError(errs...)
+}
+
+func firstError(errs ...error) error {
+	for _, err := range errs {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkWord(what, word string, words ...string) error {
+	if !slices.Contains(words, word) {
+		return invalid("%s %.40q is not one of %s", what, word, strings.Join(words, ", "))
+	}
+	return nil
+}
+
+func checkRange(what string, n, low, high int) error {
+	if n < low || n > high {
+		return invalid("%s is %d, not from %d to %d", what, n, low, high)
+	}
+	return nil
+}
+
+func checkClass(class string) error {
+	if class == "" {
+		return nil
+	}
+	return checkWord("class", class, Classes...)
+}
+
+func checkE164(number string) error {
+	if number != "" && (len(number) < 4 || len(number) > maxDigits || number[0] != '+' || !onlyDigits(number[1:])) {
+		return invalid("%.40q is not an international number such as +4930123456", number)
+	}
+	return nil
+}
+
+func onlyDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }
+
+func (c *change) changeDialPlan(d *DialPlanChange) Result {
+	if p := d.PutCaller; p != nil && p.Class+p.Number != "" {
+		if _, ok := c.subscribers.get(p.IMPI); !ok {
+			return refused(NotFound, "subscriber %s is unknown", p.IMPI)
+		}
+	}
+	if err := c.s.dial.apply(d); err != nil {
+		return Result{Err: err}
+	}
+	return Result{N: 1}
+}
+
+// apply leaves p unchanged if it refuses.
+func (p *dialPlan) apply(d *DialPlanChange) (err *Error) {
+	next := *p
+	if d.PutTrunk != nil {
+		err = next.putTrunk(*d.PutTrunk, d.New)
+	}
+	if err == nil && d.Addresses != nil {
+		err = next.setAddresses(*d.Addresses)
+	}
+	if err == nil {
+		err = next.changeRoutes(d.RemoveRoutes, d.PutRoutes)
+	}
+	if err == nil && d.RemoveTrunk != "" {
+		err = next.removeTrunk(d.RemoveTrunk)
+	}
+	if err != nil {
+		return err
+	}
+	if d.PutCaller != nil {
+		next.putCaller(*d.PutCaller)
+	}
+	*p = next
+	return nil
+}
+
+func (p *dialPlan) putCaller(c Caller) {
+	callers := open(p.callers)
+	if c.Class == "" && c.Number == "" {
+		callers.remove(c.IMPI)
+	} else {
+		callers.put(c.IMPI, c)
+	}
+	p.callers = callers.fixed()
+}
+
+// changes yields the changes that build p from an empty dial plan.
+func (p *dialPlan) changes(yield func(*DialPlanChange) bool) {
+	ok := true
+	for _, t := range p.trunks {
+		ok = ok && yield(&DialPlanChange{PutTrunk: t})
+	}
+	for _, a := range p.addresses {
+		ok = ok && yield(&DialPlanChange{Addresses: &a})
+	}
+	var routes []Route
+	for r := range p.routes {
+		if routes = append(routes, *r); len(routes) == MaxRouteChanges {
+			ok, routes = ok && yield(&DialPlanChange{PutRoutes: routes}), nil
+		}
+	}
+	if len(routes) > 0 {
+		ok = ok && yield(&DialPlanChange{PutRoutes: routes})
+	}
+	for c := range p.callers.values() {
+		ok = ok && yield(&DialPlanChange{PutCaller: &c})
+	}
+}
+
+func (b *builder) dialPlan(d *DialPlanChange) error {
+	if b.c.s.Schema() < DialPlanVersion {
+		return invalid("snapshot version %d has no dial plan", b.c.s.Schema())
+	}
+	if err := d.validate(); err != nil {
+		return err
+	}
+	return Result{Err: b.c.s.dial.apply(d)}.Check()
+}
