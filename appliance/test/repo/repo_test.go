@@ -87,6 +87,7 @@ var imports = map[string][]string{
 	"cscf/packed":         {"cscf/sipmsg"},
 	"cscf/peering":        {"cscf/sipmsg", "cscf/transaction", "controller/state"},
 	"cscf/notifier":       {"cscf/notifier/document", "cscf/registration", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha"},
+	"cscf/dialplan":       {"cscf/home", "cscf/sipmsg", "controller/state"},
 	"cscf/diameter":       {},
 	"cscf/cx/...":         {"cscf/cx/...", "cscf/diameter", "cscf/aka", "cscf/digest", "cscf/hss", "cscf/ifc", "cscf/icscf", "cscf/role", "cscf/sipmsg", "cscf/trace", "controller/api", "controller/state"},
 	"cscf/pcscf":          role,

@@ -1,0 +1,64 @@
+package dialplan
+
+import (
+	"cmp"
+	"strings"
+
+	"bellwether/controller/state"
+)
+
+func (c *call) callerID(t *state.Trunk) string {
+	if isGlobal(c.Caller) {
+		return c.Caller
+	}
+	return cmp.Or(CallerID(c.st, c.user, t.Name), t.Number)
+}
+
+// CallerID returns a subscriber's number on a trunk, or on any trunk for "": the
+// subscriber's own setting, else an identity that is an international number, else an
+// incoming number that leads to the subscriber, else "".
+func CallerID(st *state.State, sub state.Subscriber, trunk string) string {
+	var identity, direct, extension, group string
+	usable := func(r *state.Route) bool { return trunk == "" || r.From == "" || r.From == trunk }
+	for _, id := range sub.Identities {
+		if id.Barred {
+			continue
+		}
+		_, user, _ := strings.Cut(id.URI, ":")
+		if end := strings.IndexAny(user, "@;"); end >= 0 {
+			user = user[:end]
+		}
+		if isGlobal(user) && isDigits(user[1:]) {
+			identity = cmp.Or(identity, user)
+		}
+		for _, r := range st.NumbersOf(id.URI) {
+			if !usable(r) {
+				continue
+			}
+			if len(r.Users) == 1 {
+				direct = cmp.Or(direct, r.Match)
+			}
+			group = cmp.Or(group, r.Match)
+			break
+		}
+		if extension == "" && isDigits(user) {
+			extension = directDial(st, user, usable)
+		}
+	}
+	return cmp.Or(st.Caller(sub.IMPI).Number, identity, direct, extension, group)
+}
+
+// directDial returns the number that a route to all subscribers rewrites to an extension, or "".
+func directDial(st *state.State, extension string, usable func(*state.Route) bool) string {
+	for _, r := range st.NumbersOf("") {
+		rest, ok := strings.CutPrefix(extension, r.Prepend)
+		if !ok || r.Strip == 0 || !usable(r) {
+			continue
+		}
+		number := r.Match[:1+r.Strip] + rest
+		if number == r.Match || !r.Exact() && strings.HasPrefix(number, strings.TrimSuffix(r.Match, "*")) {
+			return number
+		}
+	}
+	return ""
+}

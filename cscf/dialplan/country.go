@@ -1,0 +1,121 @@
+package dialplan
+
+import (
+	"cmp"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/nyaruka/phonenumbers"
+
+	"bellwether/controller/state"
+)
+
+// country is how numbers are dialled in one region of libphonenumber.
+type country struct {
+	region   string // "DE"; "": the cluster has no country
+	code     string // "+49"
+	national string // national prefix, "0"
+	exit     string // the usual international prefix, "00"; "+" if it depends on the carrier
+	sos      string // the general emergency number
+
+	exits, premium                     pattern // match the start of a number
+	emergency, short, free, costlyCode pattern // match a whole short number
+}
+
+// northAmerica is the code whose numbers are dialled with or without the national prefix.
+const northAmerica = "+1"
+
+// pattern matches nothing if it is zero.
+type pattern struct{ re *regexp.Regexp }
+
+func compile(expression, end string) pattern {
+	if expression == "" {
+		return pattern{}
+	}
+	re, _ := regexp.Compile("^(?:" + expression + ")" + end)
+	return pattern{re}
+}
+
+func (p pattern) matches(s string) bool { return p.re != nil && p.re.MatchString(s) }
+
+func (p pattern) cut(s string) (rest string, ok bool) {
+	if !p.matches(s) {
+		return s, false
+	}
+	return s[len(p.re.FindString(s)):], true
+}
+
+var noCountry = &country{exit: "+"}
+
+// countries compiles the patterns of each region at their first use.
+var countries = sync.OnceValue(func() map[string]func() *country {
+	// The library has loaded both collections in its init, so these calls cannot fail.
+	long, _ := phonenumbers.MetadataCollection()
+	short, _ := phonenumbers.ShortNumberMetadataCollection()
+	shortByRegion := make(map[string]*phonenumbers.PhoneMetadata)
+	for _, m := range short.GetMetadata() {
+		shortByRegion[m.GetId()] = m
+	}
+	all := make(map[string]func() *country)
+	for _, m := range long.GetMetadata() {
+		if m.GetId() != phonenumbers.REGION_CODE_FOR_NON_GEO_ENTITY {
+			all[m.GetId()] = sync.OnceValue(func() *country { return newCountry(m, shortByRegion[m.GetId()]) })
+		}
+	}
+	return all
+})
+
+func newCountry(long, short *phonenumbers.PhoneMetadata) *country {
+	whole := func(d *phonenumbers.PhoneNumberDesc) pattern { return compile(d.GetNationalNumberPattern(), "$") }
+	c := &country{
+		region: long.GetId(), code: "+" + strconv.Itoa(int(long.GetCountryCode())), national: long.GetNationalPrefix(),
+		exit:  strings.ReplaceAll(cmp.Or(long.GetPreferredInternationalPrefix(), long.GetInternationalPrefix()), "~", ""),
+		exits: compile(long.GetInternationalPrefix(), ""), premium: compile(long.GetPremiumRate().GetNationalNumberPattern(), ""),
+		emergency: whole(short.GetEmergency()), short: whole(short.GetShortCode()),
+		free: whole(short.GetTollFree()), costlyCode: whole(short.GetPremiumRate()),
+		sos: short.GetEmergency().GetExampleNumber(),
+	}
+	if !isDigits(c.exit) {
+		c.exit = "+"
+	}
+	// The last match wins. In North America and Australia, 112 is only for mobile phones.
+	for _, general := range []string{"911", "999", "112", "000"} {
+		if c.emergency.matches(general) {
+			c.sos = general
+		}
+	}
+	if c.code == northAmerica {
+		c.sos = "911"
+	}
+	return c
+}
+
+func countryByRegion(region string) *country {
+	if region != "" {
+		if get := countries()[region]; get != nil {
+			return get()
+		}
+	}
+	return noCountry
+}
+
+func countryOf(st *state.State) *country {
+	region, _ := st.Setting(state.CountrySetting)
+	return countryByRegion(region)
+}
+
+// format writes a number as the user part for a trunk.
+func (c *country) format(number, format string) string {
+	switch {
+	case !isGlobal(number) || format == state.FormatE164:
+	case format == state.FormatDigits:
+		number = number[1:]
+	case c != noCountry && strings.HasPrefix(number, c.code):
+		number = c.national + number[len(c.code):]
+	default:
+		number = c.exit + number[1:]
+	}
+	return strings.ReplaceAll(number, "#", "%23")
+}
