@@ -5,7 +5,8 @@
 // between rounds, as a network card coalesces interrupts. A packet that arrives at an
 // idle loop is handled at once. Reading and writing do not allocate.
 //
-// It knows nothing of what the datagrams hold. One Loop uses one processor at most.
+// It knows nothing of what the datagrams hold. One Loop uses one processor at most,
+// holds none while it waits, and yields after every few hundred datagrams.
 // Each socket gets one batch in a round, so a flood at one port does not starve the
 // others. A datagram that is too large, or that finds a socket's buffer full, is dropped.
 //
@@ -13,7 +14,6 @@
 package udp
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync"
@@ -22,31 +22,42 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// pause is the time between two rounds, and so about the longest that a packet waits.
-const pause = 4 * time.Millisecond
+// maxBurst is the number of datagrams after which a loop yields its processor.
+const maxBurst = 256
+
+// Options configure a Loop.
+type Options struct {
+	// Period is the time from one round to the next under load, and so about the longest
+	// that a packet waits.
+	Period time.Duration
+	// FreeBind lets sockets bind an address that the machine does not have yet.
+	FreeBind bool
+}
 
 // Loop reads its sockets and calls their handlers. It is safe for concurrent use.
 type Loop struct {
-	epoll, stop int // stop is an eventfd
-	done        chan struct{}
-	close       func() error
+	options Options
+	epoll   int
+	waiter  *waiter
+	done    chan struct{}
+	close   func() error
 
 	mu      sync.Mutex
 	sockets map[int32]*Socket // by descriptor; nil after Close
 }
 
-// NewLoop starts a loop without sockets.
-func NewLoop() (*Loop, error) {
-	l := &Loop{done: make(chan struct{}), sockets: map[int32]*Socket{}}
-	var errEpoll, errStop error
-	l.epoll, errEpoll = unix.EpollCreate1(unix.EPOLL_CLOEXEC)
-	l.stop, errStop = unix.Eventfd(0, unix.EFD_CLOEXEC)
-	err := errors.Join(errEpoll, errStop)
-	if err == nil {
-		err = l.watch(l.stop)
+// NewLoop starts a loop with a period of 4 ms.
+func NewLoop() (*Loop, error) { return Start(Options{Period: 4 * time.Millisecond}) }
+
+// Start starts a loop without sockets.
+func Start(o Options) (*Loop, error) {
+	l := &Loop{options: o, done: make(chan struct{}), sockets: map[int32]*Socket{}}
+	var err error
+	if l.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err == nil {
+		l.waiter, err = newWaiter(l.epoll)
 	}
 	if err != nil {
-		_, _ = unix.Close(l.epoll), unix.Close(l.stop) // either may be -1
+		_ = unix.Close(l.epoll) // which may be -1
 		return nil, fmt.Errorf("start the media loop: %w", err)
 	}
 	l.close = sync.OnceValue(l.shutDown)
@@ -67,38 +78,53 @@ func (l *Loop) shutDown() error {
 	sockets := l.sockets
 	l.sockets = nil
 	l.mu.Unlock()
-	if _, err := unix.Write(l.stop, binary.NativeEndian.AppendUint64(nil, 1)); err != nil {
-		return fmt.Errorf("stop the media loop: %w", err)
-	}
+	err := l.waiter.close()
 	<-l.done
 	for _, s := range sockets {
 		s.Close()
 	}
-	return errors.Join(unix.Close(l.epoll), unix.Close(l.stop))
+	return errors.Join(err, unix.Close(l.epoll))
 }
 
 func (l *Loop) run() {
 	defer close(l.done)
-	events, b := make([]unix.EpollEvent, 256), newBatch()
-	for {
-		n, err := unix.EpollWait(l.epoll, events, -1)
-		if err != nil {
-			continue // a signal
+	events, b := make([]unix.EpollEvent, maxBurst), newBatch()
+	var previous time.Time // the start of the last round that had datagrams
+	for open, idle := true, true; open; {
+		start := time.Now()
+		n := ready(l.epoll, events)
+		behind := l.serve(events[:n], b) || n == len(events)
+		// While datagrams are rare, a pause would only add a wakeup to each.
+		idle = n == 0 || idle && !behind && start.Sub(previous) > l.options.Period
+		if n > 0 {
+			previous = start
 		}
-		behind := n == len(events)
-		for _, e := range events[:n] {
-			if int(e.Fd) == l.stop {
-				return
-			}
-			l.mu.Lock()
-			s := l.sockets[e.Fd]
-			l.mu.Unlock()
-			if s != nil && s.serve(b) == batchSize {
-				behind = true
-			}
-		}
-		if !behind {
-			time.Sleep(pause)
+		switch {
+		case idle:
+			open = l.waiter.readable()
+		case behind:
+			open = l.waiter.sleep(0)
+		default:
+			open = l.waiter.sleep(l.options.Period - time.Since(start))
 		}
 	}
+}
+
+// serve handles one batch of each socket, and reports whether more datagrams may wait.
+func (l *Loop) serve(events []unix.EpollEvent, b *batch) (behind bool) {
+	burst := 0
+	for _, e := range events {
+		if burst >= maxBurst {
+			burst = 0
+			l.waiter.sleep(0)
+		}
+		l.mu.Lock()
+		s := l.sockets[e.Fd]
+		l.mu.Unlock()
+		if s != nil {
+			n := s.serve(b)
+			burst, behind = burst+n, behind || n == batchSize
+		}
+	}
+	return behind
 }

@@ -47,8 +47,13 @@ func (l *Loop) Listen(addr netip.AddrPort, buffer int, h Handler) (*Socket, erro
 func (s *Socket) open(buffer int) (err error) {
 	var local sockaddr
 	local.set(s.addr)
-	if s.fd, err = unix.Socket(int(local.Family), unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0); err != nil {
+	if s.fd, err = socket(local.Family); err != nil {
 		return err
+	}
+	if s.loop.options.FreeBind {
+		if err := unix.SetsockoptInt(s.fd, unix.SOL_IP, unix.IP_FREEBIND, 1); err != nil { // also for IPv6
+			return err
+		}
 	}
 	if buffer > 0 {
 		_ = unix.SetsockoptInt(s.fd, unix.SOL_SOCKET, unix.SO_RCVBUF, buffer)

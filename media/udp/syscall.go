@@ -39,6 +39,22 @@ func (a *sockaddr) addrPort() netip.AddrPort {
 	return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(a.port()))
 }
 
+// socket opens a UDP socket, or returns -1. Unlike unix.Socket it tells the scheduler,
+// since the kernel can block for milliseconds when it enlarges the descriptor table.
+func socket(family uint16) (int, error) {
+	fd, _, errno := unix.Syscall(unix.SYS_SOCKET, uintptr(family), unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	return int(fd), errorOf(errno)
+}
+
+// ready fills events from an epoll instance without waiting, and returns their number.
+func ready(epoll int, events []unix.EpollEvent) int {
+	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(epoll), uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), 0, 0, 0)
+	if errno != 0 {
+		return 0
+	}
+	return int(n)
+}
+
 // bind binds a socket to a, and stores in a the address that the socket got.
 func bind(fd int, a *sockaddr) error {
 	size := uint32(unix.SizeofSockaddrInet6)
