@@ -3,6 +3,8 @@ package bridge
 import (
 	"strings"
 	"time"
+
+	"bellwether/media/reception"
 )
 
 // digits are the events 0 to 15 of RFC 4733 §3.2.
@@ -86,7 +88,7 @@ func (b *Bridge) sendEvent() {
 		flags |= 0x80
 		s.ends++
 	}
-	duration := ticks(s.elapsed, codec.Rate)
+	duration := reception.Ticks(s.elapsed, codec.Rate)
 	p := packet{
 		marker: first, pt: codec.PT, ts: s.ts,
 		payload: []byte{byte(strings.IndexByte(digits, e.digit)), flags, byte(duration >> 8), byte(duration)},

@@ -9,6 +9,8 @@ import (
 
 	"bellwether/media/g711"
 	"bellwether/media/offer"
+	"bellwether/media/reception"
+	"bellwether/media/udp"
 	"bellwether/media/webrtc"
 )
 
@@ -21,7 +23,7 @@ const frameSize = 160
 // flow is one direction of a stream.
 type flow struct {
 	routes []route
-	in     receiver
+	in     reception.Receiver
 	out    sender
 
 	needsKeyFrame bool
@@ -103,7 +105,7 @@ func (b *Bridge) route() {
 		}
 		s.rtcp.signal(m.peer.rtcp)
 		if s.rtp.signal(m.peer.rtp) {
-			s.down.in.restart()
+			s.down.in.Restart()
 			s.up.needsKeyFrame = true
 		}
 	}
@@ -112,7 +114,7 @@ func (b *Bridge) route() {
 // pass accounts for p and, if open, rewrites p for the other side. It reports
 // whether p is to be sent.
 func (f *flow) pass(k int, p *packet, r route, open bool, now time.Time) bool {
-	index, first, ok := f.in.update(*p, now)
+	index, first, ok := f.in.Update(p.ssrc, p.seq, now)
 	if !ok {
 		return false
 	}
@@ -120,7 +122,7 @@ func (f *flow) pass(k int, p *packet, r route, open bool, now time.Time) bool {
 		f.out.synced, f.needsKeyFrame = false, true
 	}
 	if r.rate != 0 && !r.event {
-		f.in.measure(p.ts, r.rate, now)
+		f.in.Measure(p.ts, r.rate, now)
 	}
 	if !open || !r.forward {
 		f.out.skip(index)
@@ -178,7 +180,7 @@ func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 }
 
 func (b *Bridge) writeRTP(s *stream, p packet) {
-	if to := s.rtp.destination(); s.sockets != nil && mayReach(to, b.config.Advertise) {
+	if to := s.rtp.destination(); s.sockets != nil && udp.MayReach(to, b.config.Advertise) {
 		_ = s.sockets.rtp.WriteTo(p.append(b.buf[:0]), to) // an error is a lost packet
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/pion/rtcp"
 
 	"bellwether/media/g711"
+	"bellwether/media/reception"
+	"bellwether/media/udp"
 	"bellwether/packaging/soak"
 )
 
@@ -191,7 +193,8 @@ func TestKeyFrameRequestsAreTranslated(t *testing.T) {
 
 func TestKeyFrameRequestWaitsForTheInterval(t *testing.T) {
 	now := time.Now()
-	f := flow{needsKeyFrame: true, requestedAt: now, in: receiver{active: true}}
+	f := flow{needsKeyFrame: true, requestedAt: now}
+	f.in.Update(1, 1, now)
 	equal(t, "early", f.keyFrameRequest(1, false, now.Add(keyFrameInterval-1)) != nil, false)
 	equal(t, "due", f.keyFrameRequest(1, false, now.Add(keyFrameInterval)) != nil, true)
 	equal(t, "again", f.keyFrameRequest(1, false, now.Add(time.Hour)) != nil, false)
@@ -223,7 +226,7 @@ func TestLatch(t *testing.T) {
 		}
 	}
 	for _, to := range []string{"224.0.0.1:4", "[ff02::1]:4", "255.255.255.255:4", "0.0.0.0:4", "[::]:4", "127.0.0.1:4"} {
-		equal(t, "may reach "+to, mayReach(netip.MustParseAddrPort(to), netip.MustParseAddr("192.0.2.1")), false)
+		equal(t, "may reach "+to, udp.MayReach(netip.MustParseAddrPort(to), netip.MustParseAddr("192.0.2.1")), false)
 	}
 }
 
@@ -258,12 +261,12 @@ func TestSequenceNumbersAreNeverReused(t *testing.T) {
 }
 
 func TestJitterAndMOS(t *testing.T) {
-	var r receiver
+	var r reception.Receiver
 	start := time.Now()
 	for i := range 500 {
-		r.measure(uint32(160*i), 8000, start.Add(time.Duration(20*i+i%2*5)*time.Millisecond))
+		r.Measure(uint32(160*i), 8000, start.Add(time.Duration(20*i+i%2*5)*time.Millisecond))
 	}
-	equal(t, "jitter", r.leg(0).Jitter.Round(100*time.Microsecond), 5*time.Millisecond)
+	equal(t, "jitter", leg(&r, 0).Jitter.Round(100*time.Microsecond), 5*time.Millisecond)
 	equal(t, "tenths of MOS without loss", int(10*Leg{Received: 100}.mos()), 43)
 	equal(t, "tenths of MOS with 10 % loss", int(10*Leg{Received: 90, Lost: 10}.mos()), 33)
 }
@@ -272,7 +275,7 @@ func FuzzPacket(f *testing.F) {
 	f.Add([]byte{0xb1, 101, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 2, 0xbe, 0xde, 0, 0, 1, 0x80, 0, 160, 1})
 	f.Add([]byte{0x81, 206, 0, 2, 0, 0, 0, 1, 0, 0, 0, 2})
 	f.Fuzz(func(t *testing.T, data []byte) {
-		readRTCP(data, time.Time{}, &receiver{})
+		readRTCP(data, time.Time{}, &reception.Receiver{})
 		if p, ok := parsePacket(data); ok {
 			new(eventReceiver).receive(p, 8000, time.Time{})
 			equal(t, "packet grew", len(p.append(nil)) > len(data), false)

@@ -63,17 +63,6 @@ func (l *latch) destination() netip.AddrPort {
 	return l.signalled
 }
 
-var (
-	sharedSpace = netip.MustParsePrefix("100.64.0.0/10") // RFC 6598
-	thisNetwork = netip.MustParsePrefix("0.0.0.0/8")
-	broadcast   = netip.AddrFrom4([4]byte{255, 255, 255, 255})
-)
+var sharedSpace = netip.MustParsePrefix("100.64.0.0/10") // RFC 6598
 
 func isPrivate(a netip.Addr) bool { return a.IsPrivate() || sharedSpace.Contains(a) }
-
-// mayReach reports whether a bridge that advertises own may send to an address.
-func mayReach(to netip.AddrPort, own netip.Addr) bool {
-	a := to.Addr()
-	return a.IsValid() && to.Port() != 0 && !a.IsUnspecified() && !thisNetwork.Contains(a) &&
-		!a.IsMulticast() && a != broadcast && (!a.IsLoopback() || own.IsLoopback())
-}

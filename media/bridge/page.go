@@ -52,7 +52,7 @@ func (b *Bridge) SetPage(p Page) (reoffer bool, err error) {
 			old.Close()
 		}
 		for k := range b.streams {
-			b.streams[k].up.in.restart()
+			b.streams[k].up.in.Restart()
 			b.streams[k].down.needsKeyFrame = true
 		}
 	}

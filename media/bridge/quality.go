@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"bellwether/media/offer"
+	"bellwether/media/reception"
 )
 
 // Quality describes the audio of a call since its start.
@@ -27,7 +28,7 @@ func (b *Bridge) Quality() Quality {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s, m := &b.streams[audio], &b.sip.media[audio]
-	q := Quality{Hold: b.sip.held, Page: s.up.in.leg(b.pageStrays), SIP: s.down.in.leg(s.strays)}
+	q := Quality{Hold: b.sip.held, Page: leg(&s.up.in, b.pageStrays), SIP: leg(&s.down.in, s.strays)}
 	if len(m.peer.codecs) > 0 && m.page.direction != offer.Inactive {
 		q.Codec = m.peer.codecs[0].Name
 	}
@@ -39,20 +40,8 @@ func (b *Bridge) Quality() Quality {
 	return q
 }
 
-func (r *receiver) leg(strays uint64) Leg {
-	l := Leg{Received: r.received, Lost: r.lost(), Strays: strays, LastPacket: r.last}
-	if r.rate != 0 {
-		l.Jitter = time.Duration(r.jitter / float64(r.rate) * float64(time.Second))
-	}
-	return l
+func leg(r *reception.Receiver, strays uint64) Leg {
+	return Leg{Received: r.Received(), Lost: r.Lost(), Strays: strays, Jitter: r.Jitter(), LastPacket: r.Last()}
 }
 
-// mos is the E-model of ITU-T G.107 with its default values, for G.711 with
-// loss concealment (Ie 0, Bpl 25.1) whatever the codec. The delay is not
-// measured: it is taken as 60 ms and a jitter buffer of twice the jitter.
-func (l Leg) mos() float64 {
-	delay := 60 + 2*l.Jitter.Seconds()*1000
-	loss := 100 * float64(l.Lost) / float64(l.Lost+l.Received)
-	r := max(0, 93.2-0.024*delay-0.11*max(0, delay-177.3)-95*loss/(loss+25.1))
-	return max(1, 1+0.035*r+7e-6*r*(r-60)*(100-r))
-}
+func (l Leg) mos() float64 { return reception.MOS(l.Received, l.Lost, l.Jitter) }

@@ -64,7 +64,7 @@ func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, 
 	} else if k == audio {
 		d.events[0] = b.events.expire(now)
 	}
-	if (r.event || !negotiated) && s.down.in.active && p.ssrc != s.down.in.ssrc {
+	if (r.event || !negotiated) && s.down.in.Active() && p.ssrc != s.down.in.SSRC() {
 		return d // some gateways send events and keep-alives with an SSRC of their own
 	}
 

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/pion/rtcp"
+
+	"bellwether/media/reception"
+	"bellwether/media/udp"
 )
 
 const (
@@ -54,14 +57,14 @@ func (b *Bridge) reportToSIP(k int, now time.Time, feedback ...rtcp.Packet) {
 	if s.rtcp.signalled == s.rtp.signalled {
 		conn, to = s.sockets.rtp, s.rtp.destination()
 	}
-	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && mayReach(to, b.config.Advertise) {
+	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && udp.MayReach(to, b.config.Advertise) {
 		_ = conn.WriteTo(data, to) // an error is a lost packet
 	}
 }
 
 // compound returns SR or RR, SDES and the feedback (RFC 3550 §6.1).
-func (b *Bridge) compound(out *sender, in *receiver, now time.Time, feedback []rtcp.Packet) ([]byte, error) {
-	blocks := in.report(now)
+func (b *Bridge) compound(out *sender, in *reception.Receiver, now time.Time, feedback []rtcp.Packet) ([]byte, error) {
+	blocks := in.Report(now)
 	var report rtcp.Packet = &rtcp.ReceiverReport{SSRC: out.ssrc, Reports: blocks}
 	if out.packets != out.reported {
 		out.reported = out.packets
@@ -73,30 +76,10 @@ func (b *Bridge) compound(out *sender, in *receiver, now time.Time, feedback []r
 	return rtcp.Marshal(append([]rtcp.Packet{report, rtcp.NewCNAMESourceDescription(out.ssrc, b.cname)}, feedback...))
 }
 
-// report returns the block about the source, if it sent since the last report (RFC 3550 A.3).
-func (r *receiver) report(now time.Time) []rtcp.ReceptionReport {
-	expected, received := r.expected()-r.expectedPrior, r.count-r.countPrior
-	if !r.active || received == 0 {
-		return nil
-	}
-	r.expectedPrior, r.countPrior = r.expected(), r.count
-	block := rtcp.ReceptionReport{
-		SSRC: r.ssrc, TotalLost: uint32(min(r.expected()-r.count, 1<<23-1)),
-		LastSequenceNumber: uint32(r.highest), Jitter: uint32(r.jitter),
-	}
-	if expected > received {
-		block.FractionLost = uint8((expected - received) << 8 / expected)
-	}
-	if !r.lastSRAt.IsZero() {
-		block.LastSenderReport, block.Delay = r.lastSR, uint32(ticks(now.Sub(r.lastSRAt), 1<<16))
-	}
-	return []rtcp.ReceptionReport{block}
-}
-
 // readRTCP notes the sender reports of a compound packet in the receivers of
 // their sources, and reports whether it asks for a key frame. It skips the
 // other packets unparsed, so that an extension cannot hide a request.
-func readRTCP(data []byte, now time.Time, receivers ...*receiver) (keyFrame bool) {
+func readRTCP(data []byte, now time.Time, receivers ...*reception.Receiver) (keyFrame bool) {
 	for len(data) >= 4 && data[0]>>6 == 2 {
 		size := 4 + 4*int(binary.BigEndian.Uint16(data[2:]))
 		if size > len(data) {
@@ -105,9 +88,7 @@ func readRTCP(data []byte, now time.Time, receivers ...*receiver) (keyFrame bool
 		switch kind, format := rtcp.PacketType(data[1]), data[0]&0x1f; {
 		case kind == rtcp.TypeSenderReport && size >= 28:
 			for _, r := range receivers {
-				if r.ssrc == binary.BigEndian.Uint32(data[4:]) {
-					r.lastSR, r.lastSRAt = binary.BigEndian.Uint32(data[10:]), now
-				}
+				r.SenderReport(binary.BigEndian.Uint32(data[4:]), binary.BigEndian.Uint32(data[10:]), now)
 			}
 		case kind == rtcp.TypePayloadSpecificFeedback && (format == rtcp.FormatPLI || format == rtcp.FormatFIR),
 			kind == 192: // the FIR of RFC 2032
@@ -135,15 +116,15 @@ func (b *Bridge) sipRTCP(k int, data []byte, now time.Time) {
 // keyFrameRequest returns the PLI or FIR for the flow's source if one is due.
 // A request that comes too early waits for a later packet of the source.
 func (f *flow) keyFrameRequest(own uint32, fir bool, now time.Time) rtcp.Packet {
-	if !f.needsKeyFrame || !f.in.active || now.Sub(f.requestedAt) < keyFrameInterval {
+	if !f.needsKeyFrame || !f.in.Active() || now.Sub(f.requestedAt) < keyFrameInterval {
 		return nil
 	}
 	f.needsKeyFrame, f.requestedAt = false, now
 	if !fir {
-		return &rtcp.PictureLossIndication{SenderSSRC: own, MediaSSRC: f.in.ssrc}
+		return &rtcp.PictureLossIndication{SenderSSRC: own, MediaSSRC: f.in.SSRC()}
 	}
 	f.requests++
-	return &rtcp.FullIntraRequest{SenderSSRC: own, FIR: []rtcp.FIREntry{{SSRC: f.in.ssrc, SequenceNumber: f.requests}}}
+	return &rtcp.FullIntraRequest{SenderSSRC: own, FIR: []rtcp.FIREntry{{SSRC: f.in.SSRC(), SequenceNumber: f.requests}}}
 }
 
 func (b *Bridge) requestPageKeyFrame(now time.Time) {

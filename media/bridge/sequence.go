@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"time"
+
+	"bellwether/media/reception"
 )
 
 const headerSize = 12
@@ -51,97 +53,6 @@ func (p packet) append(b []byte) []byte {
 	return append(b, p.payload...)
 }
 
-// ticks converts a duration to units of an RTP clock.
-func ticks(d time.Duration, rate uint32) int64 { return d.Microseconds() * int64(rate) / 1e6 }
-
-const (
-	maxDropout  = 3000 // packets (RFC 3550 A.1)
-	maxMisorder = 64   // packets: the bits of receiver.seen
-	// maxSkew is how far a timestamp may be from the one that the clock
-	// predicts before it counts as the start of a new source.
-	maxSkew = 10 * time.Second
-)
-
-// receiver validates the sequence numbers of the current source and keeps the
-// statistics of RFC 3550 A.1, A.3 and A.8.
-type receiver struct {
-	active        bool
-	ssrc          uint32
-	base, highest int64  // extended sequence numbers
-	seen          uint64 // bit i: highest-i has arrived
-	jumped        bool   // the last packet was far out of sequence
-	afterJump     uint16 // the sequence number that confirms the jump
-	count         int64  // packets of this source
-
-	received, lostBefore uint64 // over all sources; before this source
-	last                 time.Time
-
-	rate, lastTS uint32
-	lastTimed    time.Time
-	jitter       float64 // in units of the clock
-
-	expectedPrior, countPrior int64
-	lastSR                    uint32
-	lastSRAt                  time.Time
-}
-
-// restart makes the next packet the first of a new source.
-func (r *receiver) restart() { r.active = false }
-
-// update returns the extended sequence number of p, and whether p begins a new
-// source. ok is false for a duplicate and for a packet far out of sequence.
-func (r *receiver) update(p packet, now time.Time) (index int64, first, ok bool) {
-	delta := int64(int16(p.seq - uint16(r.highest)))
-	first = !r.active || p.ssrc != r.ssrc
-	if !first && (delta > maxDropout || delta <= -maxMisorder) {
-		if !r.jumped || p.seq != r.afterJump {
-			r.jumped, r.afterJump = true, p.seq+1
-			return 0, false, false
-		}
-		first = true
-	}
-	if first {
-		*r = receiver{
-			active: true, ssrc: p.ssrc, base: int64(p.seq), highest: int64(p.seq),
-			received: r.received, lostBefore: r.lost(),
-		}
-		delta = 0
-	}
-	index = r.highest + delta
-	if delta > 0 {
-		r.highest, r.seen, delta = index, r.seen<<delta, 0
-	}
-	if r.seen&(1<<-delta) != 0 {
-		return 0, false, false
-	}
-	r.seen |= 1 << -delta
-	r.base = min(r.base, index)
-	r.jumped, r.last = false, now
-	r.count++
-	r.received++
-	return index, first, true
-}
-
-// measure updates the interarrival jitter.
-func (r *receiver) measure(ts, rate uint32, now time.Time) {
-	if rate == r.rate {
-		d := ticks(now.Sub(r.lastTimed), rate) - int64(int32(ts-r.lastTS))
-		if d = max(d, -d); d < ticks(maxSkew, rate) {
-			r.jitter += (float64(d) - r.jitter) / 16
-		}
-	}
-	r.rate, r.lastTS, r.lastTimed = rate, ts, now
-}
-
-func (r *receiver) expected() int64 {
-	if r.count == 0 {
-		return 0
-	}
-	return r.highest - r.base + 1
-}
-
-func (r *receiver) lost() uint64 { return r.lostBefore + uint64(r.expected()-r.count) }
-
 // sender numbers the packets towards one side. It never uses a sequence number
 // twice, which SRTP depends on: when the offset between the source's numbers
 // and its own changes, packets from before the change are refused.
@@ -168,11 +79,13 @@ func newSender() sender {
 }
 
 // clock returns the timestamp of the moment.
-func (s *sender) clock(now time.Time) uint32 { return s.ts + uint32(ticks(now.Sub(s.at), s.rate)) }
+func (s *sender) clock(now time.Time) uint32 {
+	return s.ts + uint32(reception.Ticks(now.Sub(s.at), s.rate))
+}
 
 // nextTS returns the timestamp for something new: at least 20 ms after the last packet.
 func (s *sender) nextTS(now time.Time) uint32 {
-	return s.ts + uint32(ticks(max(now.Sub(s.at), 20*time.Millisecond), s.rate))
+	return s.ts + uint32(reception.Ticks(max(now.Sub(s.at), 20*time.Millisecond), s.rate))
 }
 
 // rewrite gives p, the packet at index of the source, the sender's SSRC,
@@ -188,7 +101,7 @@ func (s *sender) rewrite(p *packet, index int64, rate uint32, now time.Time) (re
 	newest := index > s.highest
 	if newest {
 		skew := int64(int32(p.ts + s.tsOffset - s.clock(now)))
-		if rebased = rebased || rate != s.rate || max(skew, -skew) > ticks(maxSkew, rate); rebased {
+		if rebased = rebased || rate != s.rate || max(skew, -skew) > reception.Ticks(reception.MaxSkew, rate); rebased {
 			s.tsOffset = s.nextTS(now) - p.ts
 		}
 	}
@@ -202,12 +115,12 @@ func (s *sender) rewrite(p *packet, index int64, rate uint32, now time.Time) (re
 }
 
 // skip leaves out the source's packet at index without leaving a gap. The
-// losses among skipped packets add up to at most maxDropout.
+// losses among skipped packets add up to at most reception.MaxDropout.
 func (s *sender) skip(index int64) {
 	if s.synced && index > s.highest {
 		s.seqOffset--
 		s.floor, s.highest = index, index
-		s.synced = uint16(index)+s.seqOffset-s.seq < maxDropout
+		s.synced = uint16(index)+s.seqOffset-s.seq < reception.MaxDropout
 	}
 }
 

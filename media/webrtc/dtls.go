@@ -24,11 +24,12 @@ import (
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/srtp/v3"
+
+	"bellwether/media/secure"
 )
 
 const (
 	handshakeTimeout = 2 * time.Minute // from the peer's first record
-	replayWindow     = 128             // packets
 	recordQueue      = 16              // datagrams that wait for the handshake
 )
 
@@ -51,6 +52,8 @@ func parseFingerprint(s string) (fingerprint, error) {
 	}
 	return fingerprint{hash, sum}, nil
 }
+
+func (f fingerprint) known() bool { return f.sum != nil }
 
 func (f fingerprint) verify(chain [][]byte, _ [][]*x509.Certificate) error {
 	if len(chain) > 0 {
@@ -85,65 +88,94 @@ func newCertificate() (tls.Certificate, string, error) {
 func (t *Transport) receiveRecord(p *pair, b []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !slices.Contains(t.pairs, p) || len(t.sources) > 0 {
+	if !slices.Contains(t.pairs, p) || t.in != nil && t.records == nil {
 		return
 	}
 	if !t.selected.nominated {
 		t.selected = p
 	}
 	if t.records == nil {
-		ctx, cancel := context.WithCancel(context.Background())
-		c := &recordConn{
-			transport: t, done: ctx.Done(), cancel: cancel,
-			queue: make(chan []byte, recordQueue), changed: make(chan struct{}, 1),
-		}
-		t.records = c
-		t.listener.wg.Go(func() {
-			if err := t.serveDTLS(ctx, c); err != nil {
-				t.listener.log.Info("DTLS handshake failed", "peer", p.remote, "error", err)
-			}
-		})
+		t.records = newRecordConn(t)
 	}
 	select {
 	case t.records.queue <- bytes.Clone(b):
 	default:
 	}
+	t.startDTLS()
 }
 
-// serveDTLS runs the handshake, and retransmits the last flight until ctx ends.
-func (t *Transport) serveDTLS(ctx context.Context, c *recordConn) error {
-	conn, err := dtls.ServerWithOptions(c, c.LocalAddr(),
-		dtls.WithCertificates(t.certificate),
+// startDTLS starts the handshake once the peer's fingerprint is known, and a client has
+// a pair or a server has a record. t.mu is held.
+func (t *Transport) startDTLS() {
+	if !t.peer.known() || t.selected == nil || t.in != nil {
+		return
+	}
+	if t.records == nil && t.active {
+		t.records = newRecordConn(t)
+	}
+	c, peer, active, remote := t.records, t.peer, t.active, t.selected.remote
+	if c == nil || c.started {
+		return
+	}
+	c.started = true
+	t.listener.wg.Go(func() {
+		if err := t.serveDTLS(c, peer, active); err != nil {
+			t.listener.log.Info("DTLS handshake failed", "peer", remote, "error", err)
+		}
+	})
+}
+
+func (t *Transport) newDTLS(c *recordConn, peer fingerprint, active bool) (*dtls.Conn, error) {
+	certificate, verify := dtls.WithCertificates(t.certificate), dtls.WithVerifyPeerCertificate(peer.verify)
+	profiles := dtls.WithSRTPProtectionProfiles(
+		dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AEAD_AES_256_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80)
+	if active {
+		return dtls.ClientWithOptions(c, c.LocalAddr(), certificate, verify, profiles,
+			dtls.WithInsecureSkipVerify(true)) // the fingerprint replaces a chain of trust
+	}
+	return dtls.ServerWithOptions(c, c.LocalAddr(), certificate, verify, profiles,
 		dtls.WithClientAuth(dtls.RequireAnyClientCert),
-		dtls.WithVerifyPeerCertificate(t.peer.verify),
-		dtls.WithInsecureSkipVerifyHello(true), // ICE has verified the address
-		dtls.WithSRTPProtectionProfiles(
-			dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AEAD_AES_256_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
-	)
+		dtls.WithInsecureSkipVerifyHello(true)) // ICE has verified the address
+}
+
+// serveDTLS runs the handshake, and retransmits the last flight until c is closed.
+func (t *Transport) serveDTLS(c *recordConn, peer fingerprint, active bool) error {
+	conn, err := t.newDTLS(c, peer, active)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	handshake, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	handshake, cancel := context.WithTimeout(c.ctx, handshakeTimeout)
 	defer cancel()
 	if err := conn.HandshakeContext(handshake); err != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.closed {
+		if t.records != c {
 			return nil
 		}
 		return err
 	}
-	in, out, err := deriveKeys(conn)
+	remote, local, err := deriveKeys(conn, active)
+	t.mu.Lock()
+	if err == nil && t.records == c {
+		err = t.setKeys(secure.State{Key: remote}, secure.State{Key: local})
+	}
+	t.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("derive SRTP keys: %w", err)
 	}
-	t.mu.Lock()
-	if !t.closed {
-		t.in, t.out = in, out
+	<-c.ctx.Done()
+	return nil
+}
+
+// setKeys starts or continues SRTP. t.mu is held.
+func (t *Transport) setKeys(remote, local secure.State) error {
+	in, errIn := secure.NewReceiver(remote, t.options)
+	out, errOut := secure.NewSender(local, t.options, time.Now())
+	if err := errors.Join(errIn, errOut); err != nil {
+		return err
 	}
-	t.mu.Unlock()
-	<-ctx.Done()
+	t.in, t.out = in, out
 	return nil
 }
 
@@ -156,36 +188,38 @@ func (t *Transport) endDTLS() {
 }
 
 // deriveKeys follows RFC 5764 §4.2.
-func deriveKeys(conn *dtls.Conn) (in, out *srtp.Context, err error) {
+func deriveKeys(conn *dtls.Conn, client bool) (remote, local secure.Key, err error) {
 	profile, selected := conn.SelectedSRTPProtectionProfile()
 	state, ok := conn.ConnectionState()
 	if !selected || !ok {
-		return nil, nil, errors.New("no protection profile in common")
+		return remote, local, errors.New("no protection profile in common")
 	}
 	c := srtp.Config{Profile: srtp.ProtectionProfile(profile)}
-	if err := c.ExtractSessionKeysFromDTLS(&state, false); err != nil {
-		return nil, nil, err
+	if err := c.ExtractSessionKeysFromDTLS(&state, client); err != nil {
+		return remote, local, err
 	}
-	in, err = srtp.CreateContext(c.Keys.RemoteMasterKey, c.Keys.RemoteMasterSalt, c.Profile,
-		srtp.SRTPReplayProtection(replayWindow), srtp.SRTCPReplayProtection(replayWindow))
-	if err != nil {
-		return nil, nil, err
-	}
-	out, err = srtp.CreateContext(c.Keys.LocalMasterKey, c.Keys.LocalMasterSalt, c.Profile)
-	return in, out, err
+	return secure.Key{Profile: c.Profile, Master: slices.Concat(c.Keys.RemoteMasterKey, c.Keys.RemoteMasterSalt)},
+		secure.Key{Profile: c.Profile, Master: slices.Concat(c.Keys.LocalMasterKey, c.Keys.LocalMasterSalt)}, nil
 }
 
-// recordConn is the net.PacketConn of the DTLS server. It reads the queued
+// recordConn is the net.PacketConn of the handshake. It reads the queued
 // datagrams of any pair and writes to the selected one.
 type recordConn struct {
 	transport *Transport
-	done      <-chan struct{}
+	started   bool // guarded by transport.mu
+	ctx       context.Context
 	cancel    context.CancelFunc
 	queue     chan []byte   // capacity recordQueue
 	changed   chan struct{} // capacity 1: the deadline has changed
 
 	mu       sync.Mutex
 	deadline time.Time
+}
+
+func newRecordConn(t *Transport) *recordConn {
+	c := &recordConn{transport: t, queue: make(chan []byte, recordQueue), changed: make(chan struct{}, 1)}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	return c
 }
 
 func (c *recordConn) ReadFrom(b []byte) (int, net.Addr, error) {
@@ -199,7 +233,7 @@ func (c *recordConn) ReadFrom(b []byte) (int, net.Addr, error) {
 		select {
 		case record := <-c.queue:
 			return copy(b, record), c.LocalAddr(), nil
-		case <-c.done:
+		case <-c.ctx.Done():
 			return 0, nil, net.ErrClosed
 		case <-expired:
 			return 0, nil, os.ErrDeadlineExceeded

@@ -53,7 +53,7 @@ func (l *Listener) check(b []byte, from netip.AddrPort, conn *tcpConn) *pair {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	integrity := stun.NewShortTermIntegrity(t.local.Pwd)
-	if t.closed || remote != t.remoteUfrag || integrity.Check(request) != nil {
+	if t.closed || t.peer.known() && remote != t.remoteUfrag || integrity.Check(request) != nil {
 		return nil
 	}
 	response, err := stun.Build(stun.NewTransactionIDSetter(request.TransactionID), stun.BindingSuccess,
@@ -70,6 +70,7 @@ func (l *Listener) check(b []byte, from netip.AddrPort, conn *tcpConn) *pair {
 		t.selected = p
 	}
 	_ = p.write(response.Raw) // the peer retransmits
+	t.startDTLS()
 	return p
 }
 

@@ -1,6 +1,7 @@
 // Package webrtc is the server side of a WebRTC transport: ICE-lite (RFC 8445)
 // on one UDP port for all calls, passive ICE-TCP (RFC 6544), DTLS in the server
-// role (RFC 5764), and SRTP and SRTCP on one bundled, multiplexed flow.
+// role (RFC 5764), and SRTP and SRTCP on one bundled, multiplexed flow. An Endpoint
+// is such a transport on a port of its own, in either DTLS role.
 //
 // It knows nothing of SDP, codecs or signalling. It has no data channels and no
 // TURN, and it sends no connectivity checks.
@@ -25,6 +26,7 @@ import (
 	"net/netip"
 	"sync"
 
+	"bellwether/media/secure"
 	"bellwether/media/udp"
 )
 
@@ -136,4 +138,4 @@ func isSTUN(b []byte) bool { return b[0] < 4 }
 func isDTLS(b []byte) bool { return b[0] >= 20 && b[0] < 64 }
 
 // IsRTCP reports whether a packet on a multiplexed flow is RTCP (RFC 5761 §4).
-func IsRTCP(b []byte) bool { return len(b) >= 8 && b[0]>>6 == 2 && b[1] >= 192 && b[1] < 224 }
+func IsRTCP(b []byte) bool { return secure.IsRTCP(b) }

@@ -3,7 +3,6 @@ package webrtc
 import (
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -11,18 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pion/rtcp"
-	"github.com/pion/rtp"
-	"github.com/pion/srtp/v3"
+	"bellwether/media/secure"
 )
 
 // ErrNotReady means that a transport has no keys or no consent to send.
 var ErrNotReady = errors.New("transport is not ready")
 
 var errTooLarge = errors.New("write packet: too large")
-
-// maxSources bounds the SSRCs for which a peer can make a transport keep SRTP state.
-const maxSources = 32
 
 // Parameters are what one end of a transport announces in SDP.
 type Parameters struct {
@@ -42,7 +36,7 @@ type Transport struct {
 	listener    *Listener
 	handler     Handler
 	certificate tls.Certificate
-	peer        fingerprint
+	options     secure.Options
 
 	mu          sync.Mutex
 	closed      bool
@@ -50,11 +44,11 @@ type Transport struct {
 	remoteUfrag string
 	pairs       []*pair
 	selected    *pair
-	records     *recordConn   // from the first DTLS record to the first SRTP packet
-	in, out     *srtp.Context // nil without keys
-	sources     []uint32
-	rtpHeader   rtp.Header
-	rtcpHeader  rtcp.Header
+	records     *recordConn      // from the first DTLS record to the first SRTP packet
+	peer        fingerprint      // zero while an Endpoint waits for the peer's SDP
+	active      bool             // the DTLS client
+	in          *secure.Receiver // nil without keys
+	out         *secure.Sender
 	buf         [bufferSize]byte
 }
 
@@ -122,12 +116,7 @@ func (t *Transport) Write(packet []byte) (err error) {
 	if !t.ready() {
 		return ErrNotReady
 	}
-	if IsRTCP(packet) {
-		packet, err = t.out.EncryptRTCP(t.buf[:0], packet, &t.rtcpHeader)
-	} else {
-		packet, err = t.out.EncryptRTP(t.buf[:0], packet, &t.rtpHeader)
-	}
-	if err != nil {
+	if packet, err = t.out.Encrypt(t.buf[:0], packet, time.Now()); err != nil {
 		return fmt.Errorf("encrypt packet: %w", err)
 	}
 	return t.selected.write(packet)
@@ -162,33 +151,15 @@ func (t *Transport) receive(p *pair, b []byte) {
 
 // decrypt works in place, and returns nil for a packet that must be dropped.
 func (t *Transport) decrypt(p *pair, b []byte) []byte {
-	if len(b) < 12 || b[0]>>6 != 2 {
-		return nil
-	}
-	control := IsRTCP(b)
-	ssrc := binary.BigEndian.Uint32(b[8:])
-	if control {
-		ssrc = binary.BigEndian.Uint32(b[4:])
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	known := slices.Contains(t.sources, ssrc)
-	if t.in == nil || !known && len(t.sources) == maxSources {
+	if t.in == nil {
 		return nil
 	}
-	var err error
-	if control {
-		b, err = t.in.DecryptRTCP(b, b, &t.rtcpHeader)
-	} else {
-		b, err = t.in.DecryptRTP(b, b, &t.rtpHeader)
-	}
-	if err != nil {
+	if b = t.in.Decrypt(b); b == nil {
 		return nil
 	}
-	if !known {
-		t.sources = append(t.sources, ssrc)
-		t.endDTLS() // the peer has the keys
-	}
+	t.endDTLS() // the peer has the keys
 	// A peer may nominate several pairs; its media shows which one it uses.
 	if p != t.selected && p.nominated && slices.Contains(t.pairs, p) {
 		t.selected = p

@@ -34,6 +34,8 @@ type Peer struct {
 	Conn        *net.UDPConn
 	Ufrag       string
 	Fingerprint string
+	Passive     bool   // Handshake takes the role of the DTLS server
+	Certificate []byte // of the other end, after Handshake
 
 	t           testing.TB
 	certificate tls.Certificate
@@ -99,8 +101,14 @@ func (p *Peer) Check(ufrag, pwd string, nominate bool) {
 func (p *Peer) Handshake(profile dtls.SRTPProtectionProfile) error {
 	p.must(p.Conn.SetReadDeadline(time.Time{}))
 	lent := &lentConn{UDPConn: p.Conn}
-	conn, err := dtls.ClientWithOptions(lent, p.Conn.RemoteAddr(), dtls.WithCertificates(p.certificate),
-		dtls.WithInsecureSkipVerify(true), dtls.WithSRTPProtectionProfiles(profile))
+	certificate, profiles := dtls.WithCertificates(p.certificate), dtls.WithSRTPProtectionProfiles(profile)
+	var conn *dtls.Conn
+	var err error
+	if p.Passive {
+		conn, err = dtls.ServerWithOptions(lent, p.Conn.RemoteAddr(), certificate, profiles, dtls.WithClientAuth(dtls.RequireAnyClientCert))
+	} else {
+		conn, err = dtls.ClientWithOptions(lent, p.Conn.RemoteAddr(), certificate, profiles, dtls.WithInsecureSkipVerify(true))
+	}
 	p.must(err)
 	defer func() {
 		lent.reclaim()
@@ -112,8 +120,9 @@ func (p *Peer) Handshake(profile dtls.SRTPProtectionProfile) error {
 		return fmt.Errorf("run DTLS handshake: %w", err)
 	}
 	state, _ := conn.ConnectionState()
+	p.Certificate = state.PeerCertificates[0]
 	c := srtp.Config{Profile: srtp.ProtectionProfile(profile)}
-	p.must(c.ExtractSessionKeysFromDTLS(&state, true))
+	p.must(c.ExtractSessionKeysFromDTLS(&state, !p.Passive))
 	p.in, err = srtp.CreateContext(c.Keys.RemoteMasterKey, c.Keys.RemoteMasterSalt, c.Profile)
 	p.must(err)
 	p.out, err = srtp.CreateContext(c.Keys.LocalMasterKey, c.Keys.LocalMasterSalt, c.Profile)
