@@ -62,7 +62,7 @@ const (
 // Stream is one media description. What arrives at one side leaves by the other.
 type Stream struct {
 	Kind      Kind   `json:",omitempty"`
-	ClockRate uint32 `json:",omitempty"` // in Hz, for jitter; 0: 8000 for Audio, 90000 for Video
+	ClockRate uint32 `json:",omitempty"` // in Hz, for the jitter of Audio; 0: 8000
 	// Held says that silence is expected: the call is not answered yet, or the stream is
 	// not sendrecv. Packets are still forwarded.
 	Held         bool `json:",omitempty"`

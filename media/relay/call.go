@@ -1,0 +1,180 @@
+package relay
+
+import (
+	"bytes"
+	"net/netip"
+	"time"
+
+	"bellwether/media/relay/session"
+	"bellwether/media/secure"
+	"bellwether/media/udp"
+	"bellwether/media/webrtc"
+)
+
+// call is a running session.
+type call struct {
+	gateway *Gateway
+	id      string
+	options secure.Options
+	sides   []*side // in the order of prepare; never shrinks
+	ports   portSet
+}
+
+// port is a socket of a call.
+type port struct {
+	gateway   *Gateway
+	component *component // nil while no side uses the port
+	socket    *udp.Socket
+	public    netip.AddrPort
+}
+
+// portSet has ports by their local address.
+type portSet map[netip.AddrPort]*port
+
+func (s portSet) closeExcept(keep portSet) {
+	for addr, p := range s {
+		if keep[addr] == nil {
+			p.socket.Close()
+		}
+	}
+}
+
+// side is the gateway's end of a stream towards one peer.
+type side struct {
+	call     *call
+	other    *side
+	revision uint64 // of the gateway when resolve last ran
+	chained  *side  // the peer, if that is a side of this gateway
+
+	// With SDES. They outlive a description without keys, since the same keys may return.
+	in    *secure.Receiver
+	out   *secure.Sender
+	keyed bool // the present description has both keys
+
+	endpoint *webrtc.Endpoint // with WebRTC
+
+	meter     meter
+	rtp, rtcp component
+	spec
+}
+
+// component is the RTP or the RTCP of a side.
+type component struct {
+	side     *side
+	socket   *udp.Socket // nil for multiplexed RTCP
+	allowed  bool        // media may go to the latch's destination
+	internal bool        // the destination is a port of this gateway
+	latch
+}
+
+func newCall(g *Gateway, s session.Session) *call {
+	c := &call{gateway: g, id: s.ID}
+	c.options = secure.Options{Created: s.Created, Changed: c.changed}
+	return c
+}
+
+// configure applies a description. Sides beyond specs are disabled. g.mu is held.
+func (c *call) configure(specs []spec, ports portSet, resume []storedSide) {
+	g := c.gateway
+	g.revision++
+	for addr, p := range c.ports {
+		p.component = nil
+		delete(g.ports, addr)
+		delete(g.ports, p.public)
+	}
+	c.ports = ports
+	for len(c.sides) < len(specs) {
+		access, core := &side{call: c}, &side{call: c}
+		access.other, core.other = core, access
+		c.sides = append(c.sides, access, core)
+	}
+	for i, s := range c.sides {
+		if err := s.configure(at(specs, i), at(resume, i), g.now()); err != nil {
+			g.config.Log.Warn("media stream has no usable keys", "session", c.id, "error", err)
+		}
+	}
+}
+
+// at returns an element, or the zero value beyond the end.
+func at[T any](list []T, i int) (v T) {
+	if i < len(list) {
+		return list[i]
+	}
+	return v
+}
+
+func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
+	g, old := s.call.gateway, s.spec
+	s.spec = sp
+	if sp.held != old.held || sp.kind != old.kind || sp.Remote != old.Remote {
+		s.meter.restart()
+	}
+	addresses, remotes := sp.addresses(), [2]netip.AddrPort{sp.Remote, sp.RemoteRTCP}
+	for i, c := range s.components() {
+		c.side, c.socket = s, nil
+		if p := s.call.ports[at(addresses, i)]; p != nil {
+			p.component, p.public, c.socket = c, netip.AddrPortFrom(sp.Public, addresses[i].Port()), p.socket
+			g.ports[addresses[i]], g.ports[p.public] = p, p
+		}
+		if sp.Local != old.Local {
+			c.latch = latch{}
+		}
+		c.signal(remotes[i], sp.Signalling, sp.Version != old.Version, now)
+		c.resume(stored.Latches[i], now)
+		c.allowed = s.mayReach(c.destination())
+	}
+	if s.endpoint != nil && (sp.WebRTC == nil || sp.Local != old.Local ||
+		!bytes.Equal(sp.certificate.Certificate[0], old.certificate.Certificate[0])) {
+		s.endpoint.Close()
+		s.endpoint = nil
+	}
+	switch {
+	case sp.WebRTC != nil:
+		return s.configureWebRTC(stored.WebRTC)
+	case sp.SDES != nil:
+		return s.configureSDES(stored, now)
+	}
+	return nil
+}
+
+func (s *side) components() [2]*component { return [2]*component{&s.rtp, &s.rtcp} }
+
+func (s *side) mayReach(to netip.AddrPort) bool {
+	allow := s.call.gateway.config.Allow
+	return udp.MayReach(to, s.Public) && (allow == nil || allow(to))
+}
+
+func (s *side) configureWebRTC(stored webrtc.State) error {
+	if s.endpoint == nil {
+		s.endpoint = webrtc.NewEndpoint(s.rtp.socket, *s.certificate, s.call.options, s.call.gateway.config.Log)
+	}
+	w := s.WebRTC
+	s.endpoint.Configure(webrtc.Parameters{Ufrag: w.Ufrag, Pwd: w.Pwd},
+		webrtc.Parameters{Ufrag: w.RemoteUfrag, Fingerprint: w.RemoteFingerprint}, w.Active)
+	return s.endpoint.Resume(stored)
+}
+
+func (s *side) configureSDES(stored storedSide, now time.Time) (err error) {
+	s.keyed = false
+	if len(s.SDES.LocalKey) == 0 || len(s.SDES.RemoteKey) == 0 {
+		return nil
+	}
+	state := func(master []byte, stored secure.State) secure.State {
+		if key := (secure.Key{Profile: secure.Suites[s.SDES.Suite], Master: bytes.Clone(master)}); !key.Equal(stored.Key) {
+			return secure.State{Key: key}
+		}
+		return stored
+	}
+	if in := state(s.SDES.RemoteKey, stored.In); s.in == nil || !s.in.Key().Equal(in.Key) {
+		if s.in, err = secure.NewReceiver(in, s.call.options); err != nil {
+			return err
+		}
+	}
+	if out := state(s.SDES.LocalKey, stored.Out); s.out == nil || !s.out.Key().Equal(out.Key) {
+		if s.out, err = secure.NewSender(out, s.call.options, now); err != nil {
+			return err
+		}
+	}
+	s.keyed = true
+	return nil
+}

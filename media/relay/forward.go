@@ -1,0 +1,149 @@
+package relay
+
+import (
+	"net/netip"
+	"time"
+
+	"bellwether/media/relay/session"
+	"bellwether/media/secure"
+)
+
+// receive is the udp.Handler.
+func (p *port) receive(datagram []byte, from netip.AddrPort) {
+	g := p.gateway
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if p.component == nil {
+		return
+	}
+	s, now := p.component.side, g.now()
+	packet, ok := p.component.admit(datagram, from, now)
+	// A chain cannot be a cycle: it starts at a side that is not chained, and each side is
+	// chained to at most one other.
+	for ok && packet != nil {
+		if ok = s.count(packet, now); !ok {
+			break
+		}
+		g.packets++
+		if s, packet = s.other.send(packet, now); s != nil {
+			packet, ok = s.decrypt(packet)
+		}
+	}
+	if !ok {
+		s.meter.dropped++
+		g.dropped++
+	}
+}
+
+// admit checks a datagram from the network, and returns the packet to forward, if any.
+func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (packet []byte, ok bool) {
+	s := c.side
+	if s.endpoint != nil {
+		return c.admitWebRTC(datagram, from)
+	}
+	if s.resolve(); s.rtp.internal {
+		return nil, false
+	}
+	ssrc, valid := secure.SSRC(datagram)
+	quiet := s.held
+	switch {
+	case s.kind == session.Opaque:
+		ssrc, valid = uint32(from.Port()), true // nothing else identifies the sender
+	case c == &s.rtcp:
+		valid, quiet = secure.IsRTCP(datagram), ssrc != s.rtp.ssrc
+	case isZRTP(datagram):
+		ssrc, valid = c.ssrc, true
+	}
+	if !valid || !c.admits(from, ssrc, quiet, now) {
+		return nil, false
+	}
+	learned := from != c.destination()
+	if learned && (!s.mayReach(from) || s.call.gateway.ports[from] != nil) {
+		return nil, false
+	}
+	if packet, ok = s.decrypt(datagram); !ok {
+		return nil, false
+	}
+	c.accept(from, ssrc, now)
+	if learned {
+		c.allowed, c.internal = true, false
+		s.call.changed()
+	}
+	return packet, true
+}
+
+func (c *component) admitWebRTC(datagram []byte, from netip.AddrPort) (packet []byte, ok bool) {
+	s := c.side
+	if from != c.source && !s.mayReach(from) {
+		return nil, false
+	}
+	packet, ok = s.endpoint.Receive(datagram, from)
+	if pair := s.endpoint.Pair(); pair != c.source {
+		c.source = pair
+		s.call.changed()
+	}
+	return packet, ok
+}
+
+// isZRTP recognises the key agreement that phones run on their RTP ports (RFC 6189 §5).
+func isZRTP(b []byte) bool { return len(b) >= 12 && b[0] == 0x10 && string(b[4:8]) == "ZRTP" }
+
+func (s *side) decrypt(packet []byte) ([]byte, bool) {
+	switch {
+	case s.SDES == nil:
+		return packet, true
+	case !s.keyed:
+		return nil, false
+	}
+	packet = s.in.Decrypt(packet)
+	return packet, packet != nil
+}
+
+// send sends a packet to the side's peer. If the peer is a side of this gateway, send
+// returns that side and its datagram instead. An error is a lost packet.
+func (s *side) send(packet []byte, now time.Time) (*side, []byte) {
+	if s.endpoint != nil {
+		_ = s.endpoint.Write(packet)
+		return nil, nil
+	}
+	if s.SDES != nil {
+		if !s.keyed {
+			return nil, nil
+		}
+		var err error
+		if packet, err = s.out.Encrypt(s.call.gateway.buf[:0], packet, now); err != nil {
+			return nil, nil
+		}
+	}
+	if s.resolve(); s.chained != nil {
+		return s.chained, packet
+	}
+	c := &s.rtp
+	if secure.IsRTCP(packet) && !s.Mux {
+		c = &s.rtcp
+	}
+	if c.allowed && !c.internal {
+		_ = c.socket.WriteTo(packet, c.destination())
+	}
+	return nil, nil
+}
+
+// resolve finds out, after a change of any session, whether the peer is in this gateway.
+func (s *side) resolve() {
+	g := s.call.gateway
+	if s.revision == g.revision {
+		return
+	}
+	peer := g.ports[s.Remote]
+	s.revision, s.chained = g.revision, nil
+	for _, c := range s.components() {
+		c.internal = peer != nil || g.ports[c.destination()] != nil
+	}
+	if peer == nil {
+		return
+	}
+	other := peer.component.side
+	if back := g.ports[other.Remote]; other != s && back != nil && back.component.side == s {
+		s.chained = other
+	}
+}
