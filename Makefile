@@ -9,7 +9,7 @@ PREFIX   ?= /usr/local
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos sim lint widget fuzz bench bench-peer bench-ring bench-janus docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-deb test-allocations test-sequential unit-sweeps unit-sequential test-race test-e2e have-packages soak chaos sim lint widget fuzz bench bench-peer bench-ring bench-janus bench-rtpengine docs deps have-go clean
 .DEFAULT_GOAL := help
 
 help: ## show this list
@@ -157,7 +157,7 @@ bench: have-go ## run the micro-benchmarks of PKG (default: all)
 
 KAMAILIO = /usr/lib/$(shell uname -m)-linux-gnu/kamailio/modules
 
-bench-peer: build $(if $(PEER),,bench-janus) ## compare CPU with Janus's and Kamailio's (PEER="-json -only ims")
+bench-peer: build $(if $(PEER),,bench-janus bench-rtpengine) ## compare CPU with Janus's, rtpengine's and Kamailio's (PEER="-json -only ims")
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
 	$(GO) run ./appliance/lab/bench/peer $(PEER)
 
@@ -173,6 +173,11 @@ bench-janus: build ## compare CPU of web calls with Janus's (JANUS="-calls 50")
 	$(GO) build -o bin/bench/janus ./appliance/lab/bench/janus
 	unshare --map-root-user --net sh -ec 'ip link set lo up; ip link add v0 up type veth peer name v1; ip link set v1 up; \
 		ip addr add 192.0.2.1/24 dev v0; exec bin/bench/janus -address 192.0.2.1 $(JANUS)'
+
+bench-rtpengine: have-go ## compare CPU and delay of relayed calls with rtpengine's (RTPENGINE="-calls 100")
+	@packaging/deps.sh rtpengine:rtpengine-daemon ip:iproute2
+	$(GO) build -o bin/bench/rtpengine ./appliance/lab/bench/rtpengine
+	unshare --map-root-user --net sh -ec 'ip link set lo up; ulimit -n "$$(ulimit -Hn)"; exec bin/bench/rtpengine $(RTPENGINE)'
 
 docs: have-go ## write the generated pages and pictures of docs/
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/test/repo -update

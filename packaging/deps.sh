@@ -53,7 +53,7 @@ fi
 # Debian starts these as services that listen to the network, Kamailio on the port that the demo needs
 # and Prometheus on that of a node's metrics.
 for package in $packages; do
-	case $package in kamailio | nginx-light | coturn | janus | bird2 | prometheus)
+	case $package in kamailio | nginx-light | coturn | janus | rtpengine-daemon | bird2 | prometheus)
 		package=${package%2}
 		if [ -d /run/systemd/system ]; then $as systemctl disable --now "${package%-light}" >>"$log" 2>&1 || true; fi ;;
 	esac
