@@ -68,15 +68,26 @@ func runLoad(ctx context.Context, s *server, d time.Duration) (result, error) {
 	}, nil
 }
 
+// stampedSocket opens a socket that reports when each datagram arrived.
+func stampedSocket() (int, error) {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return 0, err
+	}
+	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1); err != nil {
+		return 0, errors.Join(err, unix.Close(fd))
+	}
+	return fd, nil
+}
+
 func (l *load) open(ports []int) error {
 	for i, port := range ports {
-		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+		fd, err := stampedSocket()
 		if err != nil {
 			return err
 		}
 		l.sockets = append(l.sockets, fd)
 		if err := errors.Join(
-			unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1),
 			unix.Bind(fd, &unix.SockaddrInet4{Addr: phoneIP.As4(), Port: int(phoneAddress(i).Port())}),
 			unix.Connect(fd, &unix.SockaddrInet4{Addr: serverIP.As4(), Port: port}),
 		); err != nil {

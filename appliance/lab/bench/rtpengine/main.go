@@ -79,6 +79,12 @@ func compare(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+	// The kernel starts to stamp arrivals a while after the first socket asks for it.
+	stamped, err := stampedSocket()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = unix.Close(stamped) }()
 	for round := range o.rounds {
 		for _, c := range candidates {
 			r, err := c.measure(ctx, o, cores)
