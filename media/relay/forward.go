@@ -18,6 +18,7 @@ func (p *port) receive(datagram []byte, from netip.AddrPort) {
 	}
 	s, now := p.component.side, g.now()
 	packet, ok := p.component.admit(datagram, from, now)
+	control := p.component == &s.rtcp || secure.IsRTCP(packet)
 	// A chain cannot be a cycle: it starts at a side that is not chained, and each side is
 	// chained to at most one other.
 	for ok && packet != nil {
@@ -25,7 +26,7 @@ func (p *port) receive(datagram []byte, from netip.AddrPort) {
 			break
 		}
 		g.packets++
-		if s, packet = s.other.send(packet, now); s != nil {
+		if s, packet = s.other.send(packet, control, now); s != nil {
 			packet, ok = s.decrypt(packet)
 		}
 	}
@@ -47,12 +48,12 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 	ssrc, valid := secure.SSRC(datagram)
 	quiet := s.held
 	switch {
-	case s.kind == session.Opaque:
-		ssrc, valid = uint32(from.Port()), true // nothing else identifies the sender
+	case s.kind == session.Opaque, isKeyAgreement(datagram):
+		if ssrc, valid = c.ssrc, true; from != c.source {
+			ssrc++ // nothing shows that this is the same sender
+		}
 	case c == &s.rtcp:
 		valid, quiet = secure.IsRTCP(datagram), ssrc != s.rtp.ssrc
-	case isZRTP(datagram):
-		ssrc, valid = c.ssrc, true
 	}
 	if !valid || !c.admits(from, ssrc, quiet, now) {
 		return nil, false
@@ -85,8 +86,8 @@ func (c *component) admitWebRTC(datagram []byte, from netip.AddrPort) (packet []
 	return packet, ok
 }
 
-// isZRTP recognises the key agreement that phones run on their RTP ports (RFC 6189 §5).
-func isZRTP(b []byte) bool { return len(b) >= 12 && b[0] == 0x10 && string(b[4:8]) == "ZRTP" }
+// isKeyAgreement recognises ZRTP and DTLS (RFC 7983 §7), which phones run end to end.
+func isKeyAgreement(b []byte) bool { return len(b) >= 12 && b[0] >= 16 && b[0] < 64 }
 
 func (s *side) decrypt(packet []byte) ([]byte, bool) {
 	switch {
@@ -101,7 +102,7 @@ func (s *side) decrypt(packet []byte) ([]byte, bool) {
 
 // send sends a packet to the side's peer. If the peer is a side of this gateway, send
 // returns that side and its datagram instead. An error is a lost packet.
-func (s *side) send(packet []byte, now time.Time) (*side, []byte) {
+func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) {
 	if s.endpoint != nil {
 		_ = s.endpoint.Write(packet)
 		return nil, nil
@@ -119,7 +120,7 @@ func (s *side) send(packet []byte, now time.Time) (*side, []byte) {
 		return s.chained, packet
 	}
 	c := &s.rtp
-	if secure.IsRTCP(packet) && !s.Mux {
+	if control && !s.Mux {
 		c = &s.rtcp
 	}
 	if c.allowed && !c.internal {

@@ -18,13 +18,16 @@ func TestAudioVideoAndFaxPassUnchanged(t *testing.T) {
 	video.Core.RemoteRTCP = elsewhere.addr
 	s.Streams = append(s.Streams, session.Stream{}, *video)
 	must(t, n.Put(s))
+	ca, cb := a.rtcp(), b.rtcp()
 	for _, tt := range []struct {
 		access, core *phone
 		packet       []byte
 	}{
 		{a, b, audio(1, 1)},
 		{a, b, []byte("\x10\x00\x00\x01ZRTP and more")},
-		{a.rtcp(), b.rtcp(), receiverReport(1)},
+		{a, b, []byte("\x16\xfe\xfd a DTLS record")},
+		{ca, cb, []byte("\x16\xfe\xfd a DTLS record")},
+		{ca, cb, receiverReport(1)},
 		{va, vb, append(audio(2, 1), make([]byte, 1300)...)},
 		{va, elsewhere, receiverReport(2)},
 	} {

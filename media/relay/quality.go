@@ -22,11 +22,12 @@ const (
 
 // meter measures what arrives at a side.
 type meter struct {
-	receiver reception.Receiver
-	last     time.Time // of any packet
-	alone    time.Time // of the first RTP packet since the other side's last
-	paused   bool      // the last RTP packet was comfort noise, which announces silence
-	dropped  uint64
+	receiver  reception.Receiver
+	last      time.Time // of any packet
+	alone     time.Time // of the first RTP packet since the other side's last
+	paused    bool      // the last RTP packet was comfort noise, which announces silence
+	timestamp uint32    // of the last packet that counted for the jitter
+	dropped   uint64
 
 	second      time.Time // the start of the second that unsequenced counts
 	unsequenced int
@@ -64,9 +65,10 @@ func (s *side) measureAudio(packet []byte, now time.Time) {
 	case 0, 3, 8, 9, comfortNoise, 18: // RFC 3551 §6; the peer need not use the first codec of the answer
 		rate = 8000
 	}
-	// The packets of a telephone event share one timestamp.
-	if len(packet) != eventSize {
-		m.receiver.Measure(binary.BigEndian.Uint32(packet[4:]), rate, now)
+	// The packets of a telephone event share one timestamp. Encrypted, they are longer.
+	if timestamp := binary.BigEndian.Uint32(packet[4:]); len(packet) != eventSize && timestamp != m.timestamp {
+		m.receiver.Measure(timestamp, rate, now)
+		m.timestamp = timestamp
 	}
 	if m.alone.IsZero() {
 		m.alone = now
