@@ -26,7 +26,7 @@ func (b *binding) sameHost(flow sipmsg.Flow) bool {
 }
 
 func downgrades(from, to sipmsg.Flow) bool {
-	return from.Transport == sipmsg.TLS && to.Transport != sipmsg.TLS
+	return from.Transport.Secure() && !to.Transport.Secure()
 }
 
 // sent reports whether the Contact or the Via of a request shows the binding's phone.

@@ -35,6 +35,15 @@ func cleanRequestFromPhone(m *sipmsg.Message) {
 		m.RemoveNamed(name)
 	}
 	withoutNetworkProvided(m)
+	withLength(m)
+}
+
+// withLength adds the Content-Length that a stream needs (RFC 3261 §16.6 step 9), and that a
+// datagram or a WebSocket message may lack.
+func withLength(m *sipmsg.Message) {
+	if _, ok := m.Value(sipmsg.ContentLength); !ok {
+		m.Add(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
+	}
 }
 
 // withoutNetworkProvided removes access information that pretends to come from
@@ -141,12 +150,9 @@ func (c *CSCF) chargingVector(flow sipmsg.Flow) string {
 // cleanTowardsPhone removes what no phone may see: charging, where the other
 // phone is (RFC 7315 §5.4), and the asserted identity if its owner asked for
 // privacy (RFC 3325 §7, TS 24.229 §5.2.6.4). P-Called-Party-ID is for the
-// phone. A message that came in a datagram may lack the Content-Length that a
-// stream needs (RFC 3261 §16.6 step 9), and gets one.
+// phone.
 func cleanTowardsPhone(m *sipmsg.Message) {
-	if _, ok := m.Value(sipmsg.ContentLength); !ok {
-		m.Add(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
-	}
+	withLength(m)
 	m.Remove(sipmsg.PAccessNetworkInfo)
 	m.Remove(sipmsg.PChargingVector)
 	m.Remove(sipmsg.PChargingFunctionAddresses)
@@ -181,6 +187,7 @@ func (c *CSCF) cleanResponseFromPhone(m *sipmsg.Message, answered string) {
 		m.RemoveNamed(name)
 	}
 	withoutNetworkProvided(m)
+	withLength(m)
 	if s := m.Status(); answered != "" && s > 100 && s < 300 {
 		m.Add(sipmsg.PAssertedIdentity, "<"+answered+">")
 	}

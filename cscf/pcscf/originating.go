@@ -87,7 +87,7 @@ func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, regist
 	path := c.path(b.ID, b.Phone, b.Flow)
 	if dialogForming(m.Method()) {
 		sips := sipmsg.IsSIPS(m.RequestURI())
-		if !registered || sips && b.Flow.Transport != sipmsg.TLS {
+		if !registered || sips && !b.Flow.Transport.Secure() {
 			b = c.table.dialogBinding(b, m, flow, time.Now())
 		}
 		m.Push(sipmsg.RecordRoute, c.recordRoute(b, sips))
@@ -223,7 +223,7 @@ func (c *CSCF) enforceRoute(m *sipmsg.Message, b *binding) {
 func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer, accept func(*binding, sipmsg.Flow) bool) (b *binding, refused int) {
 	top, _ := m.TopRoute()
 	own, ok := c.popOwn(m)
-	if !ok || sipmsg.IsSIPS(top.URI) && from.Flow.Transport != sipmsg.TLS {
+	if !ok || sipmsg.IsSIPS(top.URI) && !from.Flow.Transport.Secure() {
 		return nil, 403
 	}
 	b = c.table.binding(own.Binding)

@@ -153,7 +153,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 	switch {
 	case r.Recovered(): // a predecessor let it in
 		c.fromPhone(r)
-	case sipmsg.IsSIPS(m.RequestURI()) && r.From.Flow.Transport != sipmsg.TLS:
+	case sipmsg.IsSIPS(m.RequestURI()) && !r.From.Flow.Transport.Secure():
 		c.noteRefusal(c.sender(m), "it requests a sips: URI over %s, not over TLS", r.From.Flow.Transport)
 		r.ReplyStateless(403, "SIPS Requires TLS", nil)
 	case m.Method() != "INVITE" && strings.EqualFold(m.Method(), "INVITE"):
@@ -255,6 +255,10 @@ func (c *CSCF) entry(uri string) bool {
 		return c.home.Contains(c.core.State(), u.Host)
 	}
 	addr := at.Addr().Unmap()
+	name, _ := u.Params.Value("transport")
+	if transport, _ := sipmsg.ParseTransport(name); transport.WebSocket() {
+		u.Port = 0 // only the P entry has such ports, and the cluster state does not list them
+	}
 	for n := range c.core.State().Nodes() {
 		if (n.Service.Unmap() == addr || n.Service6 == addr) && (u.Port == 0 || u.Port == int(n.P) || at == sipmsg.TLS.At(netip.AddrPortFrom(at.Addr(), n.P))) {
 			return true
@@ -270,6 +274,8 @@ func (c *CSCF) routeURI(binding uint64, flow sipmsg.Flow) string {
 	at, transport := c.cfg.ServiceAddr(flow.Remote.Addr()), transportParam(flow)
 	if own := c.cfg.RouteAddr(flow.Remote.Addr()); own != at {
 		at, transport = own, ""
+	} else if flow.Transport.WebSocket() {
+		at = flow.Local
 	} else {
 		at = flow.Transport.At(at)
 	}
@@ -296,6 +302,9 @@ func (c *CSCF) recordRoute(b *binding, sips bool) string {
 		return c.routeURI(b.ID, flow)
 	}
 	uri := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: b.ID}) + "@" + flow.Local.String()
+	if sips && flow.Transport.WebSocket() {
+		return "<sips:" + uri + transportParam(flow) + ";lr>"
+	}
 	if sips { // RFC 3261 §16.6 step 4
 		return "<sips:" + uri + ";lr>"
 	}
@@ -306,6 +315,9 @@ func (c *CSCF) recordRoute(b *binding, sips bool) string {
 func transportParam(flow sipmsg.Flow) string {
 	if !flow.Transport.Reliable() {
 		return ""
+	}
+	if flow.Transport.WebSocket() {
+		return ";transport=ws" // also over TLS (RFC 7118 §5.2)
 	}
 	return ";transport=" + strings.ToLower(flow.Transport.String())
 }

@@ -267,7 +267,7 @@ func (t *table) sibling(b *binding, tried []sipmsg.Flow, now time.Time) (next *b
 	}
 	for other := range t.owned(b.AOR) {
 		if other.Phone != b.Phone || !other.live(now) || slices.Contains(tried, other.Flow) ||
-			b.Flow.Transport == sipmsg.TLS && other.Flow.Transport != sipmsg.TLS {
+			b.Flow.Transport.Secure() && !other.Flow.Transport.Secure() {
 			continue
 		}
 		if next == nil || other.Since.After(next.Since) {

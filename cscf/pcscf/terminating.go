@@ -58,7 +58,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 		Groups: [][]transaction.Target{{{
 			Message: m.Clone(), To: transaction.Peer{Flow: flow},
 			Reach: func() transaction.Peer {
-				if now := c.table.reach(c.table.latest(b)); !sips || now.Transport == sipmsg.TLS {
+				if now := c.table.reach(c.table.latest(b)); !sips || now.Transport.Secure() {
 					return transaction.Peer{Flow: now}
 				}
 				return transaction.Peer{Flow: flow}
@@ -199,7 +199,7 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer) (b *bindin
 		return b, 480
 	}
 	sips := needsTLS(m)
-	if sips && b.Flow.Transport != sipmsg.TLS {
+	if sips && !b.Flow.Transport.Secure() {
 		return b, statusNoTLS
 	}
 	m.Pop(sipmsg.Route)

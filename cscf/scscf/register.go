@@ -213,7 +213,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 		}
 		if flow {
 			resp.Add(sipmsg.Require, "outbound")
-			if strings.EqualFold(edge, "tcp") || strings.EqualFold(edge, "tls") {
+			if transport, _ := sipmsg.ParseTransport(edge); transport.Reliable() {
 				resp.AddNamed("Flow-Timer", flowTimer)
 			}
 		}

@@ -34,6 +34,12 @@ func ParseTransport(s string) (Transport, bool) {
 // (RFC 3261 §17); the zero Transport does not.
 func (t Transport) Reliable() bool { return t > UDP && t <= WSS }
 
+// Secure reports whether the transport runs over TLS.
+func (t Transport) Secure() bool { return t == TLS || t == WSS }
+
+// WebSocket reports whether the transport is WS or WSS.
+func (t Transport) WebSocket() bool { return t == WS || t == WSS }
+
 // String gives the name used in a Via header, "" for no transport.
 func (t Transport) String() string {
 	if int(t) < len(transportNames) {

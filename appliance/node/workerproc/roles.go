@@ -39,7 +39,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 		layers: make([]*transaction.Layer, eventrouter.Shards), pending: make([]int, eventrouter.Shards),
 		layerCfg: transaction.Config{
 			T1: p.cfg.SIP.T1, SentBy: func(to transaction.Peer) string {
-				if to.Group != 0 && to.Flow.Local.IsValid() {
+				if to.Group != 0 && to.Flow.Local.IsValid() || to.Flow.Transport.WebSocket() {
 					return to.Flow.Local.String()
 				}
 				return to.Flow.Transport.At(at(to.Flow.Remote.Addr())).String()
