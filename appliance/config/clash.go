@@ -10,6 +10,7 @@ import (
 func (r *reader) clashes(c *Config) {
 	sip := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(c.SIP.Address, port) }
 	sip6 := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(c.SIP.Address6, port) }
+	ws, wss := c.WebSocket.At(c.SIP.Address)
 	wants := []struct {
 		key string
 		at  netip.AddrPort
@@ -22,6 +23,8 @@ func (r *reader) clashes(c *Config) {
 		{"sip.i_cscf", sip6(c.SIP.ICSCF)},
 		{"sip.s_cscf", sip6(c.SIP.SCSCF)},
 		{"tls.certificate", c.Secured(c.SIP.Address)},
+		{"websocket.ws_port", ws},
+		{"websocket.wss_port", wss},
 		{"metrics.listen", c.Metrics.Listen},
 		{"console.listen", c.Console.Listen},
 		{"diameter.listen", c.Diameter.Listen},

@@ -67,6 +67,7 @@ type Config struct {
 	Console Console
 	WebCall WebCall
 
+	WebSocket WebSocket
 	Voicemail Voicemail
 	PN        PN
 	Diameter  Diameter
@@ -75,7 +76,7 @@ type Config struct {
 // sections returns the parts of the file that are each defined in one place. The
 // settings of a worker kind are a field of Config and an entry here.
 func sections() []section {
-	return []section{cdrSection(), traceSection(), hepSection(), webCallSection(), voicemailSection(), pnSection(), diameterSection()}
+	return []section{webSocketSection(), cdrSection(), traceSection(), hepSection(), webCallSection(), voicemailSection(), pnSection(), diameterSection()}
 }
 
 // Node names this machine and its directories.

@@ -170,7 +170,10 @@ func (r *reader) checkWebCall(c *Config) {
 			taken[at(all.Port())] = key
 		}
 	}
-	for key, port := range map[string]uint16{"sip.p_cscf": c.SIP.PCSCF, "sip.i_cscf": c.SIP.ICSCF, "sip.s_cscf": c.SIP.SCSCF} {
+	for key, port := range map[string]uint16{
+		"sip.p_cscf": c.SIP.PCSCF, "sip.i_cscf": c.SIP.ICSCF, "sip.s_cscf": c.SIP.SCSCF,
+		"websocket.ws_port": c.WebSocket.WSPort, "websocket.wss_port": c.WebSocket.WSSPort,
+	} {
 		taken[netip.AddrPortFrom(c.SIP.Address, port)] = key
 	}
 	for _, want := range []struct {

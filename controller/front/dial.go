@@ -26,7 +26,7 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 	}
 	remote := frame.Flow.Remote
 	// Nothing is dialled for TLS: a phone has no certificate to be known by.
-	if secure := frame.Flow.Transport == sipmsg.TLS; frame.Flow.Conn != 0 || secure {
+	if secure := frame.Flow.Transport != sipmsg.TCP; frame.Flow.Conn != 0 || secure {
 		// The connection of another node has broken when its address came here.
 		if s := f.streams.get(frame.Flow.Conn); s != nil && frame.Flow.Node == f.node && s.send(frame.Raw, from) {
 			return
@@ -52,7 +52,7 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 		f.undeliverable(frame, cause)
 		return
 	}
-	if !f.dial(l, remote, queued{frame.Raw, from}) {
+	if !f.dial(l, remote, queued{raw: frame.Raw, from: from}) {
 		f.undeliverable(frame, NoStream)
 	}
 }
@@ -79,7 +79,7 @@ func (f *Front) dial(l *listener, remote netip.AddrPort, q queued) bool {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(f.ctx, f.streams.Dial)
-	s := &stream{front: f, at: l, remote: remote, dialled: true, cancel: cancel}
+	s := &stream{front: f, at: l, transport: sipmsg.TCP, remote: remote, dialled: true, cancel: cancel}
 	s.active(time.Now())
 	why, ok := f.take(s)
 	if ok && s.send(q.raw, q.from) && f.start(func() { f.connect(ctx, s) }) {

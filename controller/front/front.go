@@ -1,4 +1,4 @@
-// Package front owns the SIP sockets of a node, UDP, TCP and TLS at the same
+// Package front owns the SIP sockets of a node, UDP, TCP, TLS and WebSocket at the same
 // addresses. It reads messages, checks them, hands each one to the worker
 // process that serves it, and sends out what workers want sent.
 //
@@ -88,6 +88,8 @@ type Config struct {
 	Streams Streams        // limits of TCP; zero fields mean the defaults
 	TLS     *tls.Config    // of the port above each P entry; nil: there is none
 	Trunks  []netip.Prefix // networks that may use nothing but that
+	WSPort  uint16         // of SIP over WebSocket at the address of each P entry; 0: none
+	WSSPort uint16         // the same over TLS
 	Home    home.Network
 	HEP     *hep.Exporter // gets a copy of each message of phones and peers; may be nil
 	Log     *slog.Logger  // nil: slog.Default()
@@ -122,6 +124,8 @@ type Front struct {
 	log      *slog.Logger
 	tls      *tls.Config
 	trunks   []netip.Prefix
+	wsPort   uint16
+	wssPort  uint16
 	home     home.Network
 	hep      *hep.Exporter
 	places   places
@@ -166,6 +170,7 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 		machine: cfg.Machine,
 		node:    cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
 		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks, home: cfg.Home, hep: cfg.HEP,
+		wsPort: cfg.WSPort, wssPort: cfg.WSSPort,
 	}
 	if f.guard == nil {
 		f.guard = guard.New(guard.Default())
@@ -235,7 +240,10 @@ type flowKey struct {
 }
 
 func (f *Front) flowKey(flow sipmsg.Flow) (flowKey, bool) {
-	id, ok := f.place(entryOf(flow))
+	id, ok := uint16(0), true
+	if !flow.Transport.WebSocket() { // whose port is no entry's; the connection's number is enough
+		id, ok = f.place(entryOf(flow))
+	}
 	if !ok {
 		return flowKey{}, false
 	}

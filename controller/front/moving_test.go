@@ -59,7 +59,7 @@ func TestAConnectionThatIsAcceptedAsItsAddressGoesIsReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	f.start(func() { f.accept(at, late) })
+	f.start(func() { f.accept(at, late, sipmsg.TCP) })
 	eventually(t, "its end is counted", func() bool { return f.Stats().Ended["address-gone"] == 1 })
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the phone reads %v, want a reset", err)

@@ -167,9 +167,8 @@ func (f *Front) Listen(entries []Entry) error {
 	}
 	p.now.Store(next.with(entries))
 	for _, l := range opened {
-		f.start(func() { f.accept(l, l.tcp) })
-		if l.secure != nil {
-			f.start(func() { f.accept(l, l.secure) })
+		for t, port := range l.ports {
+			f.start(func() { f.accept(l, port, t) })
 		}
 		for _, s := range l.sockets {
 			f.start(func() { f.read(s) })
@@ -208,7 +207,7 @@ func (f *Front) open(e Entry) (*listener, error) {
 			sockets = processors
 		}
 	}
-	l, err := f.listen(e, f.tls != nil && kind == state.PCSCF, sockets, &f.count)
+	l, err := f.listen(e, sockets, &f.count)
 	if err != nil {
 		return nil, err
 	}

@@ -19,14 +19,13 @@ import (
 const kernelBytes = 4 << 20
 
 // listener is an entry's address with the UDP sockets that share it and the
-// TCP socket that accepts connections.
+// TCP sockets that accept connections.
 type listener struct {
 	kind    byte
 	id      uint16
 	addr    netip.AddrPort
 	sockets []*socket
-	tcp     net.Listener
-	secure  net.Listener // for TLS; nil: there is none
+	ports   map[sipmsg.Transport]net.Listener
 	count   *counters
 	opened  time.Time
 	left    bool // its connections have been ended; guarded by streams.mu
@@ -39,26 +38,48 @@ func (l *listener) close() {
 	for _, s := range l.sockets {
 		s.close()
 	}
-	if l.tcp != nil {
-		l.tcp.Close()
+	for _, port := range l.ports {
+		port.Close()
 	}
-	if l.secure != nil {
-		l.secure.Close()
+}
+
+// address is where an entry takes a transport.
+func (f *Front) address(l *listener, t sipmsg.Transport) netip.AddrPort {
+	switch t {
+	case sipmsg.WS:
+		return netip.AddrPortFrom(l.addr.Addr(), f.wsPort)
+	case sipmsg.WSS:
+		return netip.AddrPortFrom(l.addr.Addr(), f.wssPort)
 	}
+	return t.At(l.addr)
+}
+
+// listenStreams opens the accepting sockets of an entry. Only the P entry has more than TCP.
+func (f *Front) listenStreams(l *listener) error {
+	l.ports = make(map[sipmsg.Transport]net.Listener)
+	for _, t := range []sipmsg.Transport{sipmsg.TCP, sipmsg.TLS, sipmsg.WS, sipmsg.WSS} {
+		at := f.address(l, t)
+		if t != sipmsg.TCP && l.kind != state.PCSCF.Entry() || t.Secure() && f.tls == nil || at.Port() == 0 {
+			continue
+		}
+		port, err := f.listenTCP(at)
+		if err != nil {
+			return err
+		}
+		l.ports[t] = port
+	}
+	return nil
 }
 
 // listen opens the sockets of an entry. Where any port will do, one is looked
 // for that both protocols have free.
-func (f *Front) listen(e Entry, secure bool, n int, count *counters) (*listener, error) {
+func (f *Front) listen(e Entry, n int, count *counters) (*listener, error) {
 	for try := 0; ; try++ {
 		l, err := f.listenUDP(e, n, count)
 		if err != nil {
 			return nil, err
 		}
-		if l.tcp, err = f.listenTCP(l.addr); err == nil && secure {
-			l.secure, err = f.listenTCP(sipmsg.TLS.At(l.addr))
-		}
-		if err == nil {
+		if err = f.listenStreams(l); err == nil {
 			return l, nil
 		}
 		l.close()

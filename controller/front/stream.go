@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/guard"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
+	"bellwether/controller/websocket"
 	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 )
@@ -53,13 +54,14 @@ func tune(fd int) error {
 // stream is a TCP connection. A goroutine reads it as long as it lasts;
 // another one writes while there is something to write.
 type stream struct {
-	front   *Front
-	at      *listener
-	remote  netip.AddrPort
-	id      uint64    // its flow's Conn
-	tls     *tls.Conn // over nc; nil: plain TCP
-	dialled bool
-	cancel  context.CancelFunc // ends the dial; nil for one that was accepted
+	front     *Front
+	at        *listener
+	transport sipmsg.Transport
+	remote    netip.AddrPort
+	id        uint64    // its flow's Conn
+	tls       *tls.Conn // over nc; nil: plain TCP
+	dialled   bool
+	cancel    context.CancelFunc // ends the dial; nil for one that was accepted
 
 	last  atomic.Int64 // when the last message came or went, Unix milliseconds
 	bound atomic.Int64 // until when it is a registered phone's, Unix milliseconds
@@ -79,17 +81,13 @@ type stream struct {
 }
 
 func (s *stream) flow() sipmsg.Flow {
-	t := sipmsg.TCP
-	if s.tls != nil {
-		t = sipmsg.TLS
-	}
-	return sipmsg.Flow{Node: s.front.node, Transport: t, Local: t.At(s.at.addr), Remote: s.remote, Conn: s.id}
+	return sipmsg.Flow{Node: s.front.node, Transport: s.transport, Local: s.front.address(s.at, s.transport), Remote: s.remote, Conn: s.id}
 }
 
 func (s *stream) active(now time.Time) { s.last.Store(now.UnixMilli()) }
 
 // accept takes connections at an entry until it is closed.
-func (f *Front) accept(l *listener, port net.Listener) {
+func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
 	for {
 		c, err := port.Accept()
 		if err != nil {
@@ -106,8 +104,8 @@ func (f *Front) accept(l *listener, port net.Listener) {
 		}
 		nc := c.(machine.TCPConn)
 		remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort()
-		s := &stream{front: f, at: l, remote: netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nc: nc}
-		if port == l.secure {
+		s := &stream{front: f, at: l, transport: t, remote: netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nc: nc}
+		if t.Secure() {
 			s.tls = tls.Server(nc, f.tls)
 		}
 		f.admit(s, nc)
@@ -193,6 +191,9 @@ type reading struct {
 // serve reads a connection until it ends.
 func (f *Front) serve(s *stream, nc machine.TCPConn) {
 	in := inbound{stream: s, nc: nc, began: time.Now(), first: !s.dialled}
+	if s.transport.WebSocket() {
+		in.ws = new(websocket.Server)
+	}
 	s.active(in.began)
 	why := in.read()
 	s.close(why)
@@ -236,12 +237,13 @@ type inbound struct {
 	*stream
 	nc     machine.TCPConn
 	framer sipmsg.Framer
-	held   int       // of framer, as counted in streams.held
-	began  time.Time // of the message that is incomplete, or of waiting for the first one
-	first  bool      // no message came yet
-	inside bool      // a message has begun
-	armed  bool      // for the time between messages
-	turn   bool      // it is worked on
+	ws     *websocket.Server // in place of framer; nil for TCP and TLS
+	held   int               // of framer, as counted in streams.held
+	began  time.Time         // of the message that is incomplete, or of waiting for the first one
+	first  bool              // no message came yet
+	inside bool              // a message has begun
+	armed  bool              // for the time between messages
+	turn   bool              // it is worked on
 }
 
 // read reads until the connection ends, and says why.
@@ -317,8 +319,7 @@ func (in *inbound) read() Ending {
 			f.streams.reads.Put(r)
 			return ByPeer
 		}
-		in.framer.Push(r.buf[:n])
-		why, over := in.messages(r)
+		why, over := in.messages(r, r.buf[:n])
 		f.streams.reads.Put(r)
 		if over {
 			return why
@@ -341,38 +342,23 @@ func (in *inbound) pass() {
 	}
 }
 
-// messages handles what was pushed; over: the connection ends.
-func (in *inbound) messages(r *reading) (why Ending, over bool) {
+// messages handles what was read; over: the connection ends.
+func (in *inbound) messages(r *reading, data []byte) (why Ending, over bool) {
 	f := in.front
 	r.Front, r.at, r.stream, r.socket = f, in.at, in.stream, nil
-	pings, before := 0, in.began
-	for unit := sipmsg.Ping; unit == sipmsg.Ping || unit == sipmsg.Whole; {
-		var raw []byte
-		var err error
-		unit, raw, err = in.framer.Next()
-		if err != nil {
-			return in.unframed(r, err.(*sipmsg.FrameError)), true
-		}
-		switch unit {
-		case sipmsg.Ping:
-			f.count.keepAlives.Add(1)
-			pings++
-		case sipmsg.Whole:
-			f.count.received.Add(1)
-			in.first, in.inside = false, false
-			in.message(r, raw)
-		case sipmsg.Waiting:
-			if !in.inside && !in.first {
-				in.began = time.Now()
-			}
-			in.inside = true
-		}
+	before := in.began
+	var held int
+	if in.ws != nil {
+		why, over = in.webSocketMessages(r, data)
+		held = in.ws.Held()
+	} else {
+		why, over = in.streamMessages(r, data)
+		held = in.framer.Held()
 	}
-	for ; pings > 0; pings -= len(pongs) / 2 {
-		// RFC 5626 §4.4.1: one CRLF for each ping.
-		in.send(pongs[:2*min(pings, len(pongs)/2)], sender{})
+	if over {
+		return why, true
 	}
-	if held := in.framer.Held(); held != in.held {
+	if held != in.held {
 		all := f.streams.held.Add(int64(held - in.held))
 		grown := held > in.held
 		in.held = held
@@ -386,10 +372,48 @@ func (in *inbound) messages(r *reading) (why Ending, over bool) {
 	return 0, false
 }
 
+// setInside notes whether a message is incomplete, and since when.
+func (in *inbound) setInside(inside bool) {
+	if inside && !in.inside && !in.first {
+		in.began = time.Now()
+	}
+	in.inside = inside
+}
+
+// streamMessages handles the messages and pings that data completes.
+func (in *inbound) streamMessages(r *reading, data []byte) (why Ending, over bool) {
+	in.framer.Push(data)
+	f, pings := in.front, 0
+	for unit := sipmsg.Ping; unit == sipmsg.Ping || unit == sipmsg.Whole; {
+		var raw []byte
+		var err error
+		unit, raw, err = in.framer.Next()
+		if err != nil {
+			return in.unframed(r, err.(*sipmsg.FrameError)), true
+		}
+		switch unit {
+		case sipmsg.Ping:
+			f.count.keepAlives.Add(1)
+			pings++
+		case sipmsg.Whole:
+			in.message(r, raw)
+		case sipmsg.Waiting:
+			in.setInside(true)
+		}
+	}
+	for ; pings > 0; pings -= len(pongs) / 2 {
+		// RFC 5626 §4.4.1: one CRLF for each ping.
+		in.send(pongs[:2*min(pings, len(pongs)/2)], sender{})
+	}
+	return 0, false
+}
+
 var pongs = []byte("\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n")
 
 // message handles one message.
 func (in *inbound) message(r *reading, raw []byte) {
+	r.count.received.Add(1)
+	in.first, in.inside = false, false
 	r.refresh()
 	flow := in.flow()
 	r.from = r.source(flow, r.now)
@@ -452,9 +476,7 @@ func (in *inbound) insist(r *reading, raw []byte, flow sipmsg.Flow, l loss) loss
 	return l
 }
 
-// unframed answers what made the stream unreadable, if it can be answered, and
-// reads on for a moment: closing a socket with unread bytes would take the
-// answer away from the peer.
+// unframed answers what made the stream unreadable, if it can be answered.
 func (in *inbound) unframed(r *reading, bad *sipmsg.FrameError) Ending {
 	why := BadFraming
 	if bad.Status == 513 {
@@ -474,6 +496,13 @@ func (in *inbound) unframed(r *reading, bad *sipmsg.FrameError) Ending {
 		r.count.drop(Malformed)
 		return why
 	}
+	in.linger(r)
+	return why
+}
+
+// linger sends what is queued and reads on for a moment: closing a socket with unread
+// bytes would take the last answer away from the peer.
+func (in *inbound) linger(r *reading) {
 	in.finish()
 	in.pass()
 	_ = in.nc.SetReadDeadline(time.Now().Add(lingerFor)) // a closed connection fails at the read
@@ -484,7 +513,6 @@ func (in *inbound) unframed(r *reading, bad *sipmsg.FrameError) Ending {
 		}
 		left -= n
 	}
-	return why
 }
 
 // arm sets the time at which overdue is asked next.

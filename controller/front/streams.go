@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"bellwether/cscf/sipmsg"
 )
 
 // Streams limits TCP. Zero fields mean the defaults.
@@ -88,7 +90,7 @@ const (
 	DialFailed                // could not be opened
 	Refused                   // by the guard
 	AddressGone               // the address is another node's now
-	Handshake                 // that of TLS failed
+	Handshake                 // that of TLS or WebSocket failed
 	endings
 )
 
@@ -173,7 +175,7 @@ func (t *streams) add(s *stream) (evicted *stream, why Ending, ok bool) {
 	t.last++
 	s.id = t.last
 	t.byID[s.id] = s
-	if s.tls == nil {
+	if s.transport == sipmsg.TCP {
 		t.byAddr[streamAddr{s.at.id, s.remote}] = s
 	}
 	t.link(s)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/controller/websocket"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -28,7 +29,13 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 	f := in.front
 	in.arm(time.Now())
 	_ = c.SetWriteDeadline(time.Now().Add(f.streams.First)) // a closed connection fails at the write
-	if !f.await(in.stream) || c.Handshake() != nil {
+	if !f.await(in.stream) {
+		return Handshake
+	}
+	if err := c.Handshake(); err != nil {
+		if plain, ok := errors.AsType[tls.RecordHeaderError](err); ok && plain.Conn != nil && in.ws != nil {
+			_, _ = plain.Conn.Write(websocket.NeedsTLS()) // the connection ends either way
+		}
 		return Handshake
 	}
 	_ = c.SetWriteDeadline(time.Time{}) // a read may write, as for a KeyUpdate
@@ -40,8 +47,7 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 			}
 			in.wait()
 			r := f.streams.reads.Get().(*reading)
-			in.framer.Push(plain[:n])
-			why, over := in.messages(r)
+			why, over := in.messages(r, plain[:n])
 			f.streams.reads.Put(r)
 			if in.pass(); over {
 				return why

@@ -241,7 +241,7 @@ func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 			f.capture(sipmsg.UDP, l.addr, s.Flow.Remote, s.Raw)
 		}
 		f.send(l.toward(s.Flow.Remote), s.Raw, s.Flow.Remote)
-	case sipmsg.TCP, sipmsg.TLS:
+	case sipmsg.TCP, sipmsg.TLS, sipmsg.WS, sipmsg.WSS:
 		f.pending.answered(s)
 		kept := *s
 		kept.Raw = bytes.Clone(s.Raw)
@@ -256,6 +256,9 @@ func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 // service address of its group, which the message shows, else by another one of
 // the frame's entry, in the address family of the remote one.
 func (f *Front) from(st *state.State, g state.Group, s *link.SIP) *listener {
+	if s.Flow.Transport.WebSocket() {
+		return f.places.webSocketEntry(s.Flow.Local.Addr())
+	}
 	if s.Flow.Local.IsValid() {
 		return cmp.Or(f.places.at(entryOf(s.Flow)), f.standing.at(s.Flow.Local))
 	}

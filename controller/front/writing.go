@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/controller/websocket"
 	"bellwether/cscf/sipmsg"
 )
 
 // queued is a message that waits to be sent.
 type queued struct {
-	raw  []byte
-	from sender
+	raw     []byte
+	from    sender
+	framing int // leading bytes of raw that are not SIP
 }
 
 // sender is to be told if its request cannot be sent.
@@ -26,7 +28,16 @@ type sender struct {
 // send queues raw, which must not change any more; from is told if it cannot
 // be sent after all. It reports whether it was queued.
 func (s *stream) send(raw []byte, from sender) bool {
-	f := s.front
+	if s.transport.WebSocket() {
+		frame := websocket.AppendMessage(nil, raw)
+		return s.enqueue(queued{raw: frame, from: from, framing: len(frame) - len(raw)})
+	}
+	return s.enqueue(queued{raw: raw, from: from})
+}
+
+// enqueue is send for bytes that need no further framing.
+func (s *stream) enqueue(q queued) bool {
+	f, raw, from := s.front, q.raw, q.from
 	s.mu.Lock()
 	if s.ended || s.finishing {
 		s.mu.Unlock()
@@ -38,7 +49,7 @@ func (s *stream) send(raw []byte, from sender) bool {
 		s.close(QueueFull)
 		return false
 	}
-	s.queue = append(s.queue, queued{raw, from})
+	s.queue = append(s.queue, q)
 	if s.dialled && from.group != 0 {
 		s.asker = from
 		s.asker.flow.Node = strings.Clone(from.flow.Node) // it outlives the frame's buffer
@@ -99,7 +110,7 @@ func (s *stream) write() {
 		for _, q := range batch {
 			bufs = append(bufs, q.raw)
 			size += len(q.raw)
-			s.captureSent(q.raw)
+			s.captureSent(q.raw[q.framing:])
 		}
 		_ = s.nc.SetWriteDeadline(time.Now().Add(f.streams.Stall)) // a closed connection fails at the write
 		out, to := bufs, net.Conn(s.nc)

@@ -132,8 +132,9 @@ func ports(cfg *config.Config) Finding {
 	}
 	for _, a := range []netip.Addr{cfg.SIP.Address, cfg.SIP.Address6} {
 		sip := []netip.AddrPort{netip.AddrPortFrom(a, cfg.SIP.PCSCF), netip.AddrPortFrom(a, cfg.SIP.ICSCF), netip.AddrPortFrom(a, cfg.SIP.SCSCF)}
+		ws, wss := cfg.WebSocket.At(a)
 		wanted[unix.SOCK_DGRAM] = append(wanted[unix.SOCK_DGRAM], sip...)
-		wanted[unix.SOCK_STREAM] = append(wanted[unix.SOCK_STREAM], append(sip, cfg.Secured(a))...)
+		wanted[unix.SOCK_STREAM] = append(wanted[unix.SOCK_STREAM], append(sip, cfg.Secured(a), ws, wss)...)
 	}
 	for kind, all := range wanted {
 		for _, at := range all {
