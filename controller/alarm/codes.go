@@ -71,6 +71,9 @@ var (
 	HSSUnreachable = define(Definition{Code: "hss_unreachable", Severity: Critical, After: 5 * time.Second,
 		Means: "no peer of the outside HSS is up: its registered users keep their service, and its other users get 504",
 		Do:    "start the HSS or restore connectivity from node NODE; 'bellwether hss peers' shows the cause"})
+	MediaPortsExhausted = define(Definition{Code: "media_ports_exhausted", About: "node", Severity: Critical,
+		Means: "the media relay had no free port for a call within the last minute, and the call was refused",
+		Do:    "widen the range with 'bellwether settings set media.ports', and open it in the firewall"})
 	NoLeader = define(Definition{Code: "no_leader", Severity: Critical,
 		Means: "the controllers are connected but have no leader: new assignments and failovers are suspended",
 		Do:    "wait for the election; if the alarm persists, check for an overloaded machine or a slow network"})

@@ -272,6 +272,7 @@ type GroupLoad struct {
 	Counters map[string]uint64 `cbor:"15,keyasint,omitempty"` // the role's events, by name
 
 	ServersDown map[string]string `cbor:"16,keyasint,omitempty"` // of an S-CSCF: causes, by application server
+	NoMediaPort bool              `cbor:"20,keyasint,omitempty"` // of a P-CSCF: see role.Stats
 }
 
 // Defect is the cause, in LoadMsg.Dropped, of what a defect of the program broke.

@@ -56,6 +56,9 @@ var settingValues = map[string]Values{
 	ClassSetting:     {Words: Classes},
 	BurstSetting:     {Low: 0, High: 1_000_000},
 
+	MediaRelaySetting: {Words: []string{"nat", "always", "never"}},
+	MediaSRTPSetting:  {Words: []string{SRTPEndToEnd, SRTPOptional, SRTPWithTLS}},
+
 	MethodSetting + string(PCSCF): {Words: []string{MethodOne, MethodTwo}},
 	MethodSetting + string(ICSCF): {Words: []string{MethodOne, MethodTwo}},
 	MethodSetting + string(SCSCF): {Words: []string{MethodOne, MethodTwo}},

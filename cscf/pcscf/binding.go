@@ -33,6 +33,8 @@ type binding struct {
 	// registers no flows.
 	Phone uint64
 	Since time.Time // of its last REGISTER
+	// HiddenNAT: the Via of that REGISTER showed a NAT, and the contacts do not.
+	HiddenNAT bool
 }
 
 // identity is an entry of P-Associated-URI.
@@ -128,6 +130,9 @@ func idOf(aor, device string) uint64 {
 // recordVersion is the version of stored bindings.
 const recordVersion = 2
 
+// hiddenNATVersion has the layout of recordVersion, and stands for binding.HiddenNAT.
+const hiddenNATVersion = 3
+
 const keyPrefix = "binding/"
 
 func keyOf(id uint64) string {
@@ -147,7 +152,11 @@ func idOfKey(key string) (uint64, error) {
 // pack is how a binding is stored, and kept in memory, too.
 func (b *binding) pack() packed.Piece {
 	var w packed.Writer
-	w.Number(recordVersion)
+	if b.HiddenNAT {
+		w.Number(hiddenNATVersion)
+	} else {
+		w.Number(recordVersion)
+	}
 	w.Fixed(b.ID)
 	w.Text(b.AOR)
 	w.Flow(b.Flow)
@@ -171,7 +180,8 @@ func unpack(p packed.Piece) (*binding, error) { return unpackInto(new(binding), 
 // unpackInto is unpack that overwrites b and its lists.
 func unpackInto(b *binding, p packed.Piece) (*binding, error) {
 	r := p.Read()
-	if v := r.Number(); v != recordVersion {
+	v := r.Number()
+	if b.HiddenNAT = v == hiddenNATVersion; v != recordVersion && !b.HiddenNAT {
 		return nil, fmt.Errorf("decode binding: version %d is not known", v)
 	}
 	b.ID, b.AOR, b.Flow = r.Fixed(), r.Text(), r.Flow()

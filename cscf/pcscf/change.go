@@ -19,6 +19,7 @@ import (
 
 // registration is what a 200 to REGISTER says.
 type registration struct {
+	nat          bool // its Via shows a NAT, and every node can store that
 	aor          string
 	id           uint64   // binding of the phone that registered; 0: it named no contact
 	phone        uint64   // see binding
@@ -85,6 +86,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 				}
 			}
 		}
+		b.HiddenNAT = reg.nat && !b.behindNAT()
 		old := t.at(reg.id)
 		switch {
 		case t.bindings[reg.id].order.outdates(reg.order, true):
@@ -311,6 +313,7 @@ func (c *CSCF) Load() {
 	defer t.mu.Unlock()
 	c.store.Range(c.cfg.Group, func(r ha.Record) bool {
 		if !strings.HasPrefix(r.Key, keyPrefix) {
+			c.alg.Load(r)
 			return true
 		}
 		b, err := decodeBinding(scratch, r)

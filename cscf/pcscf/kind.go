@@ -28,7 +28,7 @@ var (
 // Stats implements role.Role.
 func (c *CSCF) Stats() role.Stats {
 	f := c.Figures()
-	return role.Stats{Users: f.Users, Lost: f.Lost, LostAt: f.LostAt}
+	return role.Stats{Users: f.Users, Lost: f.Lost, LostAt: f.LostAt, NoMediaPort: c.alg.Stats().Exhausted}
 }
 
 // Lookup implements role.Registrar.

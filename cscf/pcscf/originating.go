@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/alg"
 	"bellwether/cscf/home"
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/sipmsg"
@@ -94,7 +95,7 @@ func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, regist
 		c.table.talks(b.ID)
 	}
 	c.follow(r, b)
-	c.forwardFromPhone(r, m, path)
+	c.forwardFromPhone(r, m, b, path)
 }
 
 // cleanRequestOf is cleanRequestFromPhone that also removes the user's credentials.
@@ -121,7 +122,7 @@ func (c *CSCF) insideDialog(r *transaction.Request, ask bool) {
 	switch b, refused := c.dialogFromPhone(m, r.From, nil); {
 	case refused == 0:
 		c.follow(r, c.table.latest(b))
-		c.forwardFromPhone(r, m, "")
+		c.forwardFromPhone(r, m, b, "")
 	case b != nil && ask && c.askSuccessor(b, func() { env.Post(func() { c.insideDialog(r, false) }) }):
 	case refused == 407 && !r.Recovered():
 		c.authenticate(r, b.AOR, func() {
@@ -131,7 +132,7 @@ func (c *CSCF) insideDialog(r *transaction.Request, ask bool) {
 				return
 			}
 			c.follow(r, c.table.bind(b, r.From.Flow))
-			c.forwardFromPhone(r, m, "")
+			c.forwardFromPhone(r, m, b, "")
 		})
 	default:
 		if refused == 403 && !r.Recovered() {
@@ -163,7 +164,7 @@ func (c *CSCF) refuse(r *transaction.Request, status int) {
 		m := r.Message.Clone()
 		cleanRequestFromPhone(m)
 		m.Remove(sipmsg.Route)
-		c.forwardFromPhone(r, m, "")
+		c.forwardFromPhone(r, m, nil, "")
 		return
 	}
 	c.table.refused.Add(1)
@@ -310,20 +311,26 @@ func (c *CSCF) toSCSCF(m *sipmsg.Message) (transaction.Peer, error) {
 }
 
 // forwardFromPhone sends a phone's request on; what comes back is cleaned. path
-// is the phone's Path, for an initial request.
-func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, path string) {
+// is the phone's Path, for an initial request. b is nil only for a recovered request.
+func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *binding, path string) {
+	if !c.passMedia(r, m, alg.FromAccess, b, r.From.Flow) {
+		return
+	}
+	defer c.releaseMedia(r, b)
 	r.ReplyBeforeTimeout()
 	nexthop.Send(r, nexthop.Hop{
 		Message: m,
 		Route:   c.toSCSCF,
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			cleanTowardsPhone(m)
+			c.alg.Pass(r.Layer(), m, alg.FromCore, b.edge(r.From.Flow))
 			return transaction.Pass
 		},
 		Lost: func(err error) {
 			c.log.Warn("route a request", "flow", r.From.Flow, "err", err)
 			if r.Message.ToTag() == "" {
 				restore(r, path)
+				c.releaseMedia(r, b)
 			} else {
 				r.Reply(504, "", nil)
 			}

@@ -43,6 +43,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/alg"
 	"bellwether/cscf/assignment"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
@@ -92,6 +93,7 @@ type CSCF struct {
 	users *assignment.Table
 	table *table
 	asked questions
+	alg   *alg.ALG
 
 	home     home.Network
 	digest   *digest.Server
@@ -122,6 +124,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	}
 	c.users = assignment.New(state.PCSCF, cfg.Group, core, c.log)
 	c.table = newTable(c)
+	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log})
 	c.asked.waiting = map[uint64][]func(){}
 	return c
 }
@@ -130,6 +133,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 func (c *CSCF) Stop() {
 	c.users.Stop()
 	c.table.stop()
+	c.alg.Stop()
 }
 
 // Figures are the P-CSCF's part of its worker's load.
@@ -192,18 +196,21 @@ func (c *CSCF) badExtension(r *transaction.Request) {
 func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
 	if from.Group != 0 {
 		if b, refused := c.towardsPhone(m, from); refused == 0 {
+			c.alg.Pass(l, m, alg.FromCore, b.edge(b.Flow))
 			l.Relay(m, transaction.Peer{Flow: c.table.reach(b)})
 			c.askSuccessor(b, nil) // for its repeat, should that flow be gone
 		}
 		return
 	}
-	if b, refused := c.dialogFromPhone(m, from, (*binding).sameHost); refused != 0 {
+	b, refused := c.dialogFromPhone(m, from, (*binding).sameHost)
+	if refused != 0 {
 		if b != nil {
 			c.askSuccessor(b, nil) // the 2xx is repeated, and so is its ACK
 		}
 		return
 	}
 	if to, err := c.toSCSCF(m); err == nil {
+		c.alg.Pass(l, m, alg.FromAccess, b.edge(from.Flow))
 		l.Relay(m, to)
 	}
 }
@@ -221,6 +228,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 		if _, ours = c.cfg.Sealer.Open(tok); ours {
 			c.cleanResponseFromPhone(m, c.answerer(m, from.Flow))
 			if to, err := c.core.Route(state.SCSCF, m); err == nil {
+				c.alg.Pass(l, m, alg.FromAccess, alg.Edge{Flow: from.Flow})
 				l.RelayResponse(m, to)
 			}
 			return
@@ -228,6 +236,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	}
 	if to, ok := c.callerFlow(m, via); ok && from.Group != 0 {
 		cleanTowardsPhone(m)
+		c.alg.Pass(l, m, alg.FromCore, alg.Edge{Flow: to})
 		l.RelayResponse(m, transaction.Peer{Flow: to})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/alg"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -30,8 +31,9 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 		if b != nil {
 			answered = b.called(m)
 		}
-		r.Forward(transaction.Forward{Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+		r.Forward(transaction.Forward{Response: func(_ *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			c.cleanResponseFromPhone(m, answered)
+			c.alg.Pass(r.Layer(), m, alg.FromAccess, b.edge(t.To.Flow))
 			return transaction.Pass
 		}})
 	case refused == statusNoTLS:
@@ -41,8 +43,9 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 		return false
 	case refused != 0:
 		r.Reply(refused, "", nil)
-	default:
+	case c.passMedia(r, m, alg.FromCore, b, b.Flow):
 		c.ring(r, m, b, c.table.reach(b))
+		c.releaseMedia(r, b)
 	}
 	return true
 }
@@ -66,11 +69,13 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 		}}},
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			c.cleanResponseFromPhone(m, answered)
+			c.alg.Pass(r.Layer(), m, alg.FromAccess, b.edge(flow))
 			return transaction.Pass
 		},
 		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, b, at.Flow) },
 		Lost:     func(at transaction.Peer) { c.lookFor(m, c.table.latest(b), looked.failed(at.Flow, time.Now())) },
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) {
+			defer c.releaseMedia(r, b)
 			switch status {
 			case 503:
 			case 430:

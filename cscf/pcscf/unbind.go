@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"bellwether/cscf/alg"
 	"bellwether/cscf/role"
 )
 
@@ -15,6 +16,9 @@ var _ role.Responder = (*CSCF)(nil)
 // The reply to "phones" counts the registered phones by their proxy address, in JSON, and that
 // to "remaining" the phones that have not moved to another P-CSCF.
 func (c *CSCF) Respond(query []byte) ([]byte, error) {
+	if alg.IsPoll(query) {
+		return c.alg.Respond(query)
+	}
 	switch string(query) {
 	case "remaining":
 		return json.Marshal(c.remaining())

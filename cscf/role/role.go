@@ -192,6 +192,7 @@ type Stats struct {
 	Counters map[string]uint64 // events since the role's start, by name; see [Counters]
 
 	ServersDown map[string]string // causes, by the host and port of an application server
+	NoMediaPort bool              // the media relay ran out of ports within the last minute
 }
 
 // Registrar is a role that holds registrations.

@@ -1,0 +1,254 @@
+// Package alg is the application-level gateway of a P-CSCF group (TS 23.334, TS 24.229
+// §6.7.2). It decides which calls are relayed, chooses their ports, and rewrites their
+// SDP. Each relayed user agent has a session with two sides: access, towards that user
+// agent, and core, towards the other party.
+//
+// It opens no socket. The front that holds the group's service address polls for the
+// sessions; see media/relay/control.
+//
+// Invariants:
+//   - Only an initial INVITE begins a session. The SDP of other calls is not changed.
+//   - A rewritten message leaves when the standby has its session.
+//   - After the first answer, an offer changes the media only when it is answered.
+//   - Encryption between phones passes unchanged, unless state.MediaSRTPSetting says
+//     otherwise. Keys are never logged.
+//
+// Failure modes: an INVITE is refused with 503 if no port is free, and an offer that
+// cannot be relayed with 488. A response cannot be refused, so such a stream in it is
+// disabled. A session whose end is not signalled ends after a silence.
+package alg
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/ha"
+	"bellwether/media/relay/control"
+)
+
+// Direction says from which side a message comes.
+type Direction uint8
+
+// The directions. As an index, a direction stands for the side that sends.
+const (
+	FromAccess Direction = iota // from the phone or trunk, towards the S-CSCF
+	FromCore                    // towards the phone or trunk
+
+	access, core = FromAccess, FromCore
+)
+
+func (d Direction) other() Direction { return 1 - d }
+
+// Edge is the phone or trunk that a message comes from or goes to.
+type Edge struct {
+	// ID and Trunk tell the edges of one call apart. If both are zero, as for a response
+	// without a transaction, the session is found by the message's tags and by Flow.
+	ID    uint64
+	Trunk string // its name. SDES ends at the relay, and there is no quota of ports
+	Flow  sipmsg.Flow
+
+	// Only an initial INVITE needs these.
+	User   string // whose quota of ports is charged
+	Policy string // "always", "nat" or "never"; "": state.MediaRelaySetting
+	NAT    bool   // a NAT was seen before, as at registration
+	SDES   bool   // offer RTP/SAVP
+}
+
+// Config describes the group of an ALG.
+type Config struct {
+	Group state.GroupID
+	State func() *state.State
+	Store ha.Store // keys that begin with "media/" are the ALG's
+	Log   *slog.Logger
+}
+
+// ALG holds the sessions of one group. It is safe for concurrent use.
+type ALG struct {
+	cfg     Config
+	inUse   atomic.Bool // calls is not empty
+	stopped chan struct{}
+
+	mu       sync.Mutex
+	calls    map[string][]*leg // by Call-ID, with those that ended a moment ago
+	live     map[string]*leg   // by ID
+	ports    ports
+	sweeper  *time.Timer // nil while calls is empty
+	position control.Position
+	changes  []string      // the IDs that the latest revisions changed
+	changed  chan struct{} // closed at the next revision; nil if no poll waits
+}
+
+// New returns an ALG without sessions; see Load.
+func New(cfg Config) *ALG {
+	return &ALG{
+		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{},
+		ports:    ports{used: map[uint16]bool{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},
+		position: control.Position{Instance: rand.Uint64() | 1},
+	}
+}
+
+// Pass takes each request, response and ACK that crosses an edge, in the shard of l and
+// before the message is sent. It rewrites m in place, so a retransmission must be passed
+// as it arrived. All messages of a call must have the same Call-ID, tags and CSeq
+// numbering here. The result is 0, or the status with which to refuse a request.
+func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
+	_, method := m.CSeq()
+	switch method {
+	case "BYE":
+		m.RemoveNamed(QualityHeader)
+	case "INVITE", "ACK", "PRACK", "UPDATE":
+	default:
+		return 0
+	}
+	initial := method == "INVITE" && m.IsRequest() && m.ToTag() == ""
+	wanted := initial && a.relays(m, from, e)
+	if !wanted && !a.inUse.Load() {
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	g, tag := a.find(m, from, e)
+	switch {
+	case initial && (g == nil || g.ended):
+		if g != nil {
+			a.forget(g)
+		}
+		if wanted {
+			return a.begin(l, m, from, e)
+		}
+	case g == nil:
+	case method == "BYE":
+		a.bye(g, tag, m, from)
+	case m.Status() >= 300:
+		if method == "INVITE" && from != g.Caller {
+			a.fail(g, m)
+		}
+	default:
+		if from == access && e.Flow.Remote.IsValid() && sameFamily(e.Flow.Remote.Addr(), g.Peer.Addr()) {
+			g.Peer = e.Flow.Remote
+		}
+		refusal = a.negotiate(g, tag, m, from)
+		a.save(l, g)
+	}
+	return refusal
+}
+
+// Release ends the sessions of a call at an edge, for an attempt or a call that ends
+// without a final response or a BYE through Pass.
+func (a *ALG) Release(callID string, e Edge) {
+	if !a.inUse.Load() {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, g := range a.calls[callID] {
+		if g.Edge == e.ID && g.Trunk == e.Trunk {
+			a.end(g)
+		}
+	}
+}
+
+// find returns the session of a message, and the callee's tag.
+func (a *ALG) find(m *sipmsg.Message, from Direction, e Edge) (found *leg, calleeTag string) {
+	legs := a.calls[m.CallID()]
+	if len(legs) == 0 {
+		return nil, ""
+	}
+	client := from
+	if !m.IsRequest() {
+		client = from.other()
+	}
+	var tags [2]string
+	tags[client], tags[client.other()] = m.FromTag(), m.ToTag()
+	for _, g := range legs {
+		tag := tags[g.Caller.other()]
+		switch {
+		case g.CallerTag != tags[g.Caller]:
+		case g.Edge == e.ID && g.Trunk == e.Trunk:
+			return g, tag
+		case e.ID != 0 || e.Trunk != "":
+		case g.Peer == e.Flow.Remote:
+			return g, tag
+		case g.Peer.Addr() == e.Flow.Remote.Addr() && !g.ended: // the phone has reconnected
+			if found == nil || g.dialog(tag) != nil {
+				found, calleeTag = g, tag
+			}
+		}
+	}
+	return found, calleeTag
+}
+
+// begin makes the session of an initial INVITE.
+func (a *ALG) begin(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
+	if a.cfg.State().Schema() < state.MediaRelayVersion {
+		return 503
+	}
+	g := a.newLeg(m, from, e)
+	refusal = 503
+	if a.allocate(g, 0) { // also without SDP, since an offer in the response cannot be refused
+		refusal = a.negotiate(g, "", m, from)
+	}
+	if refusal != 0 {
+		a.ports.release(g)
+		return refusal
+	}
+	a.add(g)
+	a.save(l, g)
+	return 0
+}
+
+// fail takes the refusal of an INVITE. The session stays for another INVITE of the same
+// call, as when a phone is in two successive ring groups.
+func (a *ALG) fail(g *leg, m *sipmsg.Message) {
+	if g.confirmed() != nil {
+		return
+	}
+	via, _ := m.TopVia()
+	if i := slices.Index(g.Branches, via.Branch()); i >= 0 && len(g.Branches) > 1 {
+		g.Branches = slices.Delete(g.Branches, i, i+1)
+		a.save(nil, g)
+		return
+	}
+	a.end(g)
+}
+
+// bye takes a BYE or its response. The session ends with its last confirmed dialog.
+func (a *ALG) bye(g *leg, tag string, m *sipmsg.Message, from Direction) {
+	d := g.dialog(tag)
+	if d == nil {
+		return
+	}
+	if from == access && g.Active == tag && g.report.ID != "" {
+		m.AddNamed(QualityHeader, formatQuality(g.report))
+	}
+	if !d.Confirmed || d.Closed {
+		return
+	}
+	d.Closed = true
+	if next := g.confirmed(); next != nil {
+		g.Active = next.Tag
+		a.save(nil, g)
+		return
+	}
+	a.end(g)
+}
+
+// Stats is the state of an ALG.
+type Stats struct {
+	Sessions  int
+	Exhausted bool // no port was free for a stream within the last minute
+}
+
+// Stats returns the current state.
+func (a *ALG) Stats() Stats {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return Stats{Sessions: len(a.live), Exhausted: time.Since(a.ports.exhausted) < time.Minute}
+}

@@ -1,0 +1,93 @@
+package alg
+
+import (
+	"net/netip"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+)
+
+// relays decides whether an initial INVITE needs a session.
+func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
+	st := a.cfg.State()
+	policy := e.Policy
+	if policy == "" {
+		policy, _ = st.Setting(state.MediaRelaySetting)
+	}
+	switch {
+	case e.webRTC() || e.SDES:
+		return true
+	case policy == "never" || st.Schema() < state.MediaRelayVersion:
+		return false
+	case policy == "always" || e.behindNAT(m, from):
+		return true
+	}
+	if srtp := srtpSetting(st); srtp == state.SRTPOptional || srtp == state.SRTPWithTLS && e.Flow.Transport == sipmsg.TLS {
+		return true
+	}
+	peer := e.Flow.Remote.Addr().Unmap()
+	if len(st.PublicAddresses()) > 0 && !isPrivate(peer) {
+		return true // the cluster is behind a NAT
+	}
+	offered := firstAddress(m.Body())
+	switch {
+	case !offered.IsValid() || offered.IsUnspecified() || peer.IsLoopback():
+		return false
+	case from == access:
+		return isPrivate(offered) && !isPrivate(peer)
+	}
+	// Some phones hide their NAT in REGISTER, but not in their answer, which comes too late.
+	// If the caller is relayed anyway, a second session is the safe choice.
+	return !sameFamily(offered, peer) || isPrivate(offered) != isPrivate(peer) || !isPrivate(peer) && st.IsServiceAddr(offered)
+}
+
+func srtpSetting(st *state.State) string {
+	if value, _ := st.Setting(state.MediaSRTPSetting); value != "" {
+		return value
+	}
+	return state.SRTPEndToEnd
+}
+
+func (e Edge) webRTC() bool { return e.Flow.Transport == sipmsg.WS || e.Flow.Transport == sipmsg.WSS }
+
+func (e Edge) behindNAT(m *sipmsg.Message, from Direction) bool {
+	if e.NAT || from == core {
+		return e.NAT
+	}
+	via, _ := m.TopVia()
+	return via.BehindNAT(e.Flow.Remote.Addr())
+}
+
+var (
+	carrierNAT  = netip.MustParsePrefix("100.64.0.0/10") // RFC 6598
+	translation = netip.MustParsePrefix("192.0.0.0/29")  // RFC 7335
+)
+
+// isPrivate reports whether the Internet has no route to an address.
+func isPrivate(a netip.Addr) bool {
+	return a.IsPrivate() || !a.IsGlobalUnicast() || carrierNAT.Contains(a) || translation.Contains(a)
+}
+
+func sameFamily(a, b netip.Addr) bool { return a.Unmap().Is4() == b.Unmap().Is4() }
+
+// destination returns where a side sends until the gateway has learned a source, given
+// the address in SDP; zero for nowhere. The gateway checks the result against the nodes' ports.
+func (g *leg) destination(st *state.State, side Direction, at netip.AddrPort) netip.AddrPort {
+	addr, peer := at.Addr(), g.Peer.Addr().Unmap()
+	if !addr.IsValid() || addr.IsUnspecified() {
+		return netip.AddrPort{}
+	}
+	for local, public := range st.PublicAddresses() {
+		if at.Addr() == public {
+			addr = local
+		}
+	}
+	unreachable := isPrivate(addr) && (g.NAT || !isPrivate(peer)) || !sameFamily(addr, peer)
+	if side == access && (unreachable || st.IsServiceAddr(addr)) {
+		addr = peer
+	}
+	if local := g.Local[side]; !sameFamily(addr, local) || addr.IsLoopback() && !local.IsLoopback() {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(addr, at.Port())
+}

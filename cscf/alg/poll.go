@@ -1,0 +1,115 @@
+package alg
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/role"
+	"bellwether/media/relay/control"
+)
+
+// maxChanges bounds the revisions that are kept. A gateway that is further behind gets
+// all sessions.
+const maxChanges = 4096
+
+// publish makes a revision for a changed or ended session.
+func (a *ALG) publish(id string) {
+	if len(a.changes) == maxChanges {
+		a.changes = nil
+	}
+	a.changes = append(a.changes, id)
+	a.position.Revision++
+	if a.changed != nil {
+		close(a.changed)
+		a.changed = nil
+	}
+}
+
+// IsPoll reports whether a query to the group is for Respond.
+func IsPoll(query []byte) bool { return bytes.HasPrefix(query, []byte(control.QueryPrefix)) }
+
+// Respond answers a control.Poll. It blocks until there is a change, or for the poll's wait.
+func (a *ALG) Respond(query []byte) ([]byte, error) {
+	var p control.Poll
+	if err := cbor.Unmarshal(bytes.TrimPrefix(query, []byte(control.QueryPrefix)), &p); err != nil {
+		return nil, fmt.Errorf("read the media gateway's poll: %w", err)
+	}
+	if changed := a.receive(p); changed != nil {
+		select {
+		case <-changed:
+		case <-time.After(p.Wait):
+		case <-a.stopped:
+		}
+	}
+	update := a.updateFrom(p.Position)
+	if a.isStopped() {
+		return nil, role.ErrNotServing
+	}
+	return cbor.Marshal(update)
+}
+
+// receive takes the reports of a poll. If the gateway is up to date, it returns a channel
+// that the next revision closes.
+func (a *ALG) receive(p control.Poll) <-chan struct{} {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if p.Scanned {
+		a.ports.busy = map[uint16]bool{}
+		for _, port := range p.Busy {
+			a.ports.busy[port&^1] = true
+		}
+	}
+	if st := a.cfg.State(); st.Holder(st.HomeNode(a.cfg.Group)) == p.Node {
+		a.takeReports(p, time.Now())
+	}
+	if p.Position != a.position {
+		return nil
+	}
+	if a.changes = nil; a.changed == nil {
+		a.changed = make(chan struct{})
+	}
+	return a.changed
+}
+
+func (a *ALG) takeReports(p control.Poll, now time.Time) {
+	for _, r := range p.Reports {
+		if g := a.live[r.ID]; g != nil {
+			if !r.LastPacket.Equal(g.report.LastPacket) { // the gateway's clock is not ours
+				g.seen = now
+			}
+			g.report, g.reported = r, now
+		}
+	}
+	for id, resume := range p.Resume {
+		if g := a.live[id]; g != nil {
+			g.Resume = resume
+			a.write(nil, g)
+		}
+	}
+}
+
+func (a *ALG) updateFrom(at control.Position) control.Update {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	behind := a.position.Revision - at.Revision
+	u := control.Update{Position: a.position, Full: at.Instance != a.position.Instance || behind > uint64(len(a.changes))}
+	ids := maps.Keys(a.live)
+	if !u.Full {
+		a.changes = a.changes[len(a.changes)-int(behind):]
+		ids = slices.Values(a.changes)
+	}
+	st := a.cfg.State()
+	for _, id := range slices.Compact(slices.Sorted(ids)) {
+		if g := a.live[id]; g != nil {
+			u.Put = append(u.Put, g.session(st))
+		} else {
+			u.Delete = append(u.Delete, id)
+		}
+	}
+	return u
+}

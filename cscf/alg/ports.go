@@ -1,0 +1,83 @@
+package alg
+
+import (
+	"time"
+
+	"bellwether/controller/state"
+)
+
+const (
+	portsPerStream = 4 // RTP and RTCP of the access side, and then of the core side
+	userShare      = 4 // one user gets at most a quarter of a group's streams
+	minUserStreams = 2
+)
+
+// ports is a group's use of the port range.
+type ports struct {
+	used      map[uint16]bool // RTP ports of our sessions
+	busy      map[uint16]bool // RTP ports of the pairs that others have bound
+	streams   map[string]int  // by user
+	next      int             // ports are used in turn, so that late packets reach no other call
+	exhausted time.Time
+}
+
+// allocate gives the stream at an index its ports, unless it has some. The groups of one
+// node divide the range among them.
+func (a *ALG) allocate(g *leg, index int) bool {
+	for len(g.Streams) <= index {
+		g.Streams = append(g.Streams, stream{})
+	}
+	if has := g.Streams[index].Port != 0; has || g.ended {
+		return has
+	}
+	st, p := a.cfg.State(), &a.ports
+	low, high := st.MediaPorts()
+	rank, groups := rankAtAddress(st, a.cfg.Group)
+	slots := (high - low + 1) / portsPerStream / groups
+	for range slots {
+		p.next = (p.next + 1) % slots
+		port := uint16(low + (rank*slots+p.next)*portsPerStream)
+		if p.used[port] || p.used[port+2] || p.busy[port] || p.busy[port+2] {
+			continue
+		}
+		if g.Trunk == "" && p.streams[g.User] >= max(slots/userShare, minUserStreams) {
+			return false
+		}
+		g.Streams[index].Port = port
+		p.claim(g.User, port)
+		return true
+	}
+	p.exhausted = time.Now()
+	return false
+}
+
+// rankAtAddress returns a group's position among the P-CSCF groups of its node, and their number.
+func rankAtAddress(st *state.State, id state.GroupID) (rank, groups int) {
+	home := st.HomeNode(id)
+	for g := range st.Groups() {
+		if g.Kind == state.PCSCF && g.ID != id && st.HomeNode(g.ID) == home {
+			if groups++; g.ID < id {
+				rank++
+			}
+		}
+	}
+	return rank, groups + 1
+}
+
+func (p *ports) claim(user string, port uint16) {
+	p.used[port], p.used[port+2] = true, true
+	p.streams[user]++
+}
+
+func (p *ports) release(g *leg) {
+	for _, s := range g.Streams {
+		if s.Port == 0 {
+			continue
+		}
+		delete(p.used, s.Port)
+		delete(p.used, s.Port+2)
+		if p.streams[g.User]--; p.streams[g.User] == 0 {
+			delete(p.streams, g.User)
+		}
+	}
+}

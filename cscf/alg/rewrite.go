@@ -1,0 +1,132 @@
+package alg
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var (
+	// pathAttributes describe a transport that ends at the relay.
+	pathAttributes = []string{
+		"candidate", "remote-candidates", "end-of-candidates", "ice-ufrag", "ice-pwd", "ice-options", "ice-lite",
+		"ice-mismatch", "ice-pacing", "rtcp", "altc", "bundle-only", "source-filter",
+	}
+	// keyAttributes negotiate encryption, also by RFC 5939.
+	keyAttributes = []string{"k=", "crypto", "key-mgmt", "fingerprint", "setup", "tls-id", "zrtp-hash", "acap", "tcap", "pcfg", "acfg"}
+	// webRTCAttributes do not pass between a browser and the core.
+	webRTCAttributes = []string{
+		"mid", "group", "rtcp-mux", "rtcp-mux-only", "rtcp-rsize", "extmap", "extmap-allow-mixed",
+		"msid", "msid-semantic", "ssrc", "ssrc-group", "rid", "simulcast", "identity",
+	}
+)
+
+// hostPriority is that of the only ICE candidate (RFC 8445 §5.1.2.1).
+const hostPriority = 126<<24 | 65535<<8 | 255
+
+// rewrite returns SDP as a side is to see it. forms has the mode of each stream, and the
+// profile, mid and DTLS role that the receiver uses or is offered.
+func (g *leg) rewrite(d description, to Direction, forms []media) []byte {
+	terminates := slices.ContainsFunc(forms, func(m media) bool { return m.Mode == terminated })
+	forwards := slices.ContainsFunc(forms, func(m media) bool { return m.Mode == forwarded || m.Mode == bypassed })
+	out := g.rewriteLines(d.lines, to, terminates && !forwards)
+	if g.isWebRTC(to) {
+		out = append(out, "a=ice-lite")
+	}
+	for i, s := range d.sections {
+		var form media
+		if i < len(forms) {
+			form = forms[i]
+		}
+		if form.Mode == bypassed {
+			out = append(out, d.standalone(s)...)
+			continue
+		}
+		fields := slices.Clone(s.fields)
+		if fields[1] = "0"; form.Mode.relayed() {
+			fields[1] = strconv.Itoa(int(g.port(to, i)))
+		}
+		if form.Mode != forwarded {
+			fields[2] = cmp.Or(form.Proto, fields[2])
+		}
+		out = append(out, "m="+strings.Join(fields, " "))
+		out = append(out, g.rewriteLines(s.lines, to, form.Mode != forwarded)...)
+		if g.isWebRTC(to) {
+			out = append(out, "a=mid:"+cmp.Or(form.Mid, strconv.Itoa(i)))
+		}
+		if form.Mode == terminated {
+			out = append(out, g.securityLines(to, i, form)...)
+		}
+	}
+	return []byte(strings.Join(out, "\r\n") + "\r\n")
+}
+
+func (g *leg) rewriteLines(lines []string, to Direction, withoutKeys bool) []string {
+	out := make([]string, 0, len(lines))
+	for _, line := range lines {
+		switch name, value := splitLine(line); {
+		case name == "c=":
+			addr := g.advertised(to)
+			if connectionAddress(value).IsUnspecified() && !g.isWebRTC(access) { // hold by RFC 2543
+				if addr = netip.IPv4Unspecified(); g.Local[to].Is6() {
+					addr = netip.IPv6Unspecified()
+				}
+			}
+			out = append(out, connectionLine(addr))
+		case slices.Contains(pathAttributes, name), name == "group" && strings.HasPrefix(value, "BUNDLE"):
+		case withoutKeys && slices.Contains(keyAttributes, name):
+		case g.isWebRTC(access) && slices.Contains(webRTCAttributes, name):
+		default:
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+func connectionLine(addr netip.Addr) string {
+	if addr.Is4() {
+		return "c=IN IP4 " + addr.String()
+	}
+	return "c=IN IP6 " + addr.String()
+}
+
+// standalone returns the lines of a section, with the session's c= line if it has none.
+func (d description) standalone(s section) []string {
+	isConnection := func(line string) bool { return strings.HasPrefix(line, "c=") }
+	out := append([]string{"m=" + strings.Join(s.fields, " ")}, s.lines...)
+	i := slices.IndexFunc(d.lines, isConnection)
+	if i < 0 || slices.ContainsFunc(s.lines, isConnection) {
+		return out
+	}
+	if len(out) > 1 && strings.HasPrefix(out[1], "i=") {
+		return slices.Insert(out, 2, d.lines[i])
+	}
+	return slices.Insert(out, 1, d.lines[i])
+}
+
+// securityLines returns the gateway's own SDES, or ICE and DTLS, attributes of a stream.
+func (g *leg) securityLines(to Direction, index int, form media) []string {
+	if !g.isWebRTC(to) {
+		if form.Suite == "" {
+			return nil
+		}
+		key := base64.StdEncoding.EncodeToString(g.sdesKey(to, index, form.Suite))
+		return []string{fmt.Sprintf("a=crypto:%d %s inline:%s", form.CryptoTag, form.Suite, key)}
+	}
+	setup := "passive"
+	switch form.Setup {
+	case "actpass":
+		setup = "actpass"
+	case "passive":
+		setup = "active"
+	}
+	ufrag, pwd := g.iceCredentials(index)
+	return []string{
+		"a=rtcp-mux", "a=ice-ufrag:" + ufrag, "a=ice-pwd:" + pwd, "a=fingerprint:" + g.Fingerprint, "a=setup:" + setup,
+		fmt.Sprintf("a=candidate:1 1 UDP %d %s %d typ host", hostPriority, g.advertised(to), g.port(to, index)), "a=end-of-candidates",
+	}
+}

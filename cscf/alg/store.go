@@ -1,0 +1,180 @@
+package alg
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/transaction"
+	"bellwether/ha"
+)
+
+const keyPrefix = "media/"
+
+// A session ends after this long without a message or a packet.
+const (
+	ringingTimeout = 5 * time.Minute // longer than Timer C
+	silenceTimeout = 15 * time.Minute
+	holdTimeout    = 12 * time.Hour // also while no gateway reports
+)
+
+const (
+	linger         = 32 * time.Second // of an ended session, for retransmissions: 64*T1
+	sweepInterval  = 10 * time.Second
+	recordLifetime = 24 * time.Hour // renewed after half
+)
+
+// decoder accepts tags and Call-IDs that are not UTF-8. Its options are valid.
+var decoder, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
+
+// volatileStore acknowledges a record when the standby has it, without waiting for the disk.
+type volatileStore interface {
+	PutVolatile(group uint32, key string, value []byte, expires time.Time, durable func(error))
+}
+
+// Load takes a record of the group before the ALG is used, and ignores those of others.
+func (a *ALG) Load(r ha.Record) {
+	if !strings.HasPrefix(r.Key, keyPrefix) || r.Expired(time.Now()) {
+		return
+	}
+	g := &leg{stored: bytes.Clone(r.Value), seen: time.Now()}
+	if err := decoder.Unmarshal(r.Value, g); err != nil || g.dialog(g.Active) == nil {
+		a.cfg.Log.Error("skip a media session that cannot be read", "key", r.Key, "err", err)
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, s := range g.Streams {
+		if s.Port != 0 {
+			a.ports.claim(g.User, s.Port)
+		}
+	}
+	a.add(g)
+}
+
+// Stop ends the timer and the polls. The sessions stay, for the group's next worker.
+func (a *ALG) Stop() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.isStopped() {
+		close(a.stopped)
+	}
+	if a.sweeper != nil {
+		a.sweeper.Stop()
+	}
+}
+
+func (a *ALG) isStopped() bool {
+	select {
+	case <-a.stopped:
+		return true
+	default:
+		return false
+	}
+}
+
+func (a *ALG) add(g *leg) {
+	a.calls[g.CallID], a.live[g.ID] = append(a.calls[g.CallID], g), g
+	a.inUse.Store(true)
+	if a.sweeper == nil {
+		a.sweeper = time.AfterFunc(sweepInterval, a.sweep)
+	}
+}
+
+// save stores a session if it has changed, and tells the gateway.
+func (a *ALG) save(l *transaction.Layer, g *leg) {
+	if a.write(l, g) {
+		a.publish(g.ID)
+	}
+}
+
+// write stores a session if it has changed. The call's messages in l, which may be nil,
+// wait for the standby.
+func (a *ALG) write(l *transaction.Layer, g *leg) (changed bool) {
+	record, _ := cbor.Marshal(g) // every field can be encoded
+	if g.ended || bytes.Equal(record, g.stored) {
+		return false
+	}
+	g.stored, g.storedAt = record, time.Now()
+	var durable func(error)
+	if l != nil {
+		release, env := l.Hold(g.CallID), l.Env()
+		durable = func(err error) {
+			if errors.Is(err, ha.ErrNotServing) {
+				err = transaction.ErrDeposed
+			}
+			env.Post(func() { release(err) })
+		}
+	}
+	put := a.cfg.Store.Put
+	if v, ok := a.cfg.Store.(volatileStore); ok {
+		put = v.PutVolatile
+	}
+	put(a.cfg.Group, keyPrefix+g.ID, record, g.storedAt.Add(recordLifetime), durable)
+	return true
+}
+
+// end frees the ports and the record of a session.
+func (a *ALG) end(g *leg) {
+	if g.ended {
+		return
+	}
+	g.ended, g.seen, g.stored = true, time.Now(), nil
+	a.ports.release(g)
+	delete(a.live, g.ID)
+	a.cfg.Store.Delete(a.cfg.Group, keyPrefix+g.ID, nil)
+	a.publish(g.ID)
+}
+
+func (a *ALG) forget(g *leg) {
+	if rest := slices.DeleteFunc(a.calls[g.CallID], func(other *leg) bool { return other == g }); len(rest) > 0 {
+		a.calls[g.CallID] = rest
+	} else {
+		delete(a.calls, g.CallID)
+	}
+	a.inUse.Store(len(a.calls) > 0)
+}
+
+// sweep ends silent sessions, forgets ended ones, and renews the records of long calls.
+func (a *ALG) sweep() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.isStopped() {
+		return
+	}
+	now := time.Now()
+	for _, legs := range a.calls {
+		for _, g := range slices.Backward(legs) {
+			switch {
+			case g.ended && now.Sub(g.seen) > linger:
+				a.forget(g)
+			case g.ended:
+			case g.timedOut(now):
+				a.cfg.Log.Info("end a silent media session", "call", g.CallID)
+				a.end(g)
+			case now.Sub(g.storedAt) > recordLifetime/2:
+				g.stored = nil
+				a.write(nil, g)
+			}
+		}
+	}
+	if a.sweeper = nil; len(a.calls) > 0 {
+		a.sweeper = time.AfterFunc(sweepInterval, a.sweep)
+	}
+}
+
+func (g *leg) timedOut(now time.Time) bool {
+	d := g.confirmed()
+	if d == nil {
+		return now.Sub(g.seen) > ringingTimeout
+	}
+	flowing := false
+	for i, m := range d.Agreed[access] {
+		flowing = flowing || m.Mode.relayed() && !m.Held && !d.Agreed[core][i].Held
+	}
+	return now.Sub(g.seen) > holdTimeout || flowing && g.reported.Sub(g.seen) > silenceTimeout
+}

@@ -1,0 +1,60 @@
+package pcscf
+
+import (
+	"cmp"
+	"slices"
+
+	"bellwether/cscf/alg"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// ALG returns the group's application-level gateway.
+func (c *CSCF) ALG() *alg.ALG { return c.alg }
+
+// edge names the phone of a binding, which may be nil, to the ALG. All flows of one phone
+// are one edge.
+func (b *binding) edge(flow sipmsg.Flow) alg.Edge {
+	if b == nil {
+		return alg.Edge{Flow: flow}
+	}
+	return alg.Edge{ID: cmp.Or(b.Phone, b.ID), Flow: flow, User: b.AOR}
+}
+
+// behindNAT reports whether the phone's REGISTER named an address other than its source.
+func (b *binding) behindNAT() bool {
+	return b.HiddenNAT || slices.ContainsFunc(b.Contacts, func(contact string) bool {
+		u, _ := sipmsg.ParseURI(contact)
+		at, ok := u.HostPort()
+		return ok && at.Addr().Unmap() != b.Flow.Remote.Addr().Unmap()
+	})
+}
+
+// passMedia shows the ALG m, the outgoing form of r. If the ALG refuses, passMedia
+// answers r and returns false.
+func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Direction, b *binding, flow sipmsg.Flow) bool {
+	edge := b.edge(flow)
+	if r.Recovered() {
+		edge.Policy = "never" // the previous worker has decided, and stored the session if there is one
+	} else if m.Method() == "INVITE" {
+		edge.NAT = b.behindNAT()
+	}
+	switch status := c.alg.Pass(r.Layer(), m, from, edge); {
+	case status == 0 || r.Recovered():
+		return true
+	case status == 503:
+		c.noteRefusal(b.AOR, "the media relay has no free port for its call; widen the setting media.ports")
+		r.Reply(503, "No Media Port", nil)
+	default:
+		c.noteRefusal(b.AOR, "the SDP of its call is malformed, or has no stream that the media relay can carry")
+		r.Reply(status, "", nil)
+	}
+	return false
+}
+
+// releaseMedia ends the session of an initial INVITE if the P-CSCF itself has answered it.
+func (c *CSCF) releaseMedia(r *transaction.Request, b *binding) {
+	if m := r.Message; r.Finished() && m.Method() == "INVITE" && m.ToTag() == "" {
+		c.alg.Release(m.CallID(), b.edge(sipmsg.Flow{}))
+	}
+}

@@ -1,0 +1,62 @@
+// Package control keeps the media gateway of a front process in line with the sessions
+// of the ALGs whose service addresses that node holds (the Iq interface of TS 23.334).
+//
+// There is one exchange: the front polls each ALG with the revision that it has, and
+// the ALG replies as soon as it has a later one. An ALG that does not know the revision
+// replies with all its sessions. That covers a worker's failover, a front's restart, a
+// moved address and a lost message alike. The package knows no SIP and no SDP.
+//
+// While an ALG does not reply, its sessions keep running. Polls and updates hold keys,
+// and must not be logged.
+package control
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/media/relay/session"
+)
+
+// QueryPrefix begins the query to a P-CSCF that holds a Poll in CBOR. The reply is an
+// Update in CBOR.
+const QueryPrefix = "media "
+
+// Position identifies a state of an ALG's sessions.
+type Position struct {
+	Instance uint64 // random for each start of the ALG; never 0
+	Revision uint64
+}
+
+// Poll asks an ALG for the changes after a position.
+type Poll struct {
+	Position
+	Node    string
+	Wait    time.Duration     // for a change, at most
+	Reports []session.Report  `json:",omitempty"`
+	Resume  map[string][]byte `json:",omitempty"` // by session, where it has changed
+	Scanned bool              `json:",omitempty"` // Busy is set
+	Busy    []uint16          `json:",omitempty"` // ports of the range that others have bound
+}
+
+// Update leads from the position of a Poll to the current one.
+type Update struct {
+	Position
+	Full   bool              `json:",omitempty"` // Put has all sessions
+	Put    []session.Session `json:",omitempty"`
+	Delete []string          `json:",omitempty"`
+}
+
+// SessionID names a session at the gateway. half is "orig" at the caller's edge and
+// "term" at the callee's, and unique has no space.
+func SessionID(g state.GroupID, unique, half, callID string) string {
+	return fmt.Sprintf("%d/%s %s %.256s", g, unique, half, callID)
+}
+
+// CallOf returns the Call-ID, cut to 256 characters, and the half in a SessionID.
+func CallOf(id string) (callID, half string) {
+	_, rest, _ := strings.Cut(id, " ")
+	half, callID, _ = strings.Cut(rest, " ")
+	return callID, half
+}

@@ -1,0 +1,263 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/controller/state"
+	"bellwether/media/relay/session"
+)
+
+const (
+	reportInterval = time.Second            // also the wait of a poll while there are sessions
+	idleWait       = 5 * time.Second        // the wait of a poll without sessions
+	rebindInterval = 100 * time.Millisecond // while a session's port is in use
+	replyTimeout   = 2 * time.Second        // beyond the wait
+	scanInterval   = time.Minute            // of the ports in use
+	minRetry       = 10 * time.Millisecond
+	maxRetry       = 250 * time.Millisecond
+)
+
+// Gateway is the part of relay.Gateway that Run uses.
+type Gateway interface {
+	Put(session.Session) error
+	Delete(id string) (session.Report, bool)
+	Report(id string) (session.Report, bool)
+	Changes() []session.Report
+}
+
+// Config connects Run with its front process.
+type Config struct {
+	Node    string
+	Gateway Gateway
+	State   func() *state.State
+	// Wait returns the first state for which ok holds.
+	Wait func(ctx context.Context, ok func(*state.State) bool) (*state.State, error)
+	// Query calls role.Responder.Respond on the role of a group.
+	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+	Bound func() []netip.AddrPort // see BoundPorts
+	Log   *slog.Logger
+}
+
+// assignment is what a node follows. A change interrupts the polls, which may be waiting
+// for a dead worker.
+type assignment struct {
+	epochs    map[state.GroupID]uint64
+	low, high int
+}
+
+func assignmentOf(st *state.State, node string) assignment {
+	a := assignment{epochs: map[state.GroupID]uint64{}}
+	a.low, a.high = st.MediaPorts()
+	for g := range st.Groups() {
+		if g.Kind == state.PCSCF && st.Schema() >= state.MediaRelayVersion && st.Holder(st.HomeNode(g.ID)) == node {
+			a.epochs[g.ID] = g.Epoch
+		}
+	}
+	return a
+}
+
+// Run follows the ALGs at the service addresses that the node holds, until ctx ends.
+func Run(ctx context.Context, cfg Config) {
+	followers := map[state.GroupID]*follower{}
+	shared := &resumeStates{gateway: cfg.Gateway, latest: map[string]resumeState{}}
+	for st := cfg.State(); st != nil && ctx.Err() == nil; {
+		current := assignmentOf(st, cfg.Node)
+		for g, f := range followers {
+			if _, held := current.epochs[g]; !held {
+				f.apply(Update{Full: true})
+				delete(followers, g)
+			}
+		}
+		polls, cancel := context.WithCancel(ctx)
+		var wg sync.WaitGroup
+		for g := range current.epochs {
+			f := followers[g]
+			if f == nil {
+				f = &follower{Config: cfg, group: g, resume: shared, sessions: map[string]*installed{}, unbound: map[string]bool{}}
+				followers[g] = f
+			}
+			wg.Go(func() { f.run(polls) })
+		}
+		st, _ = cfg.Wait(ctx, func(st *state.State) bool { // fails only when the process ends
+			next := assignmentOf(st, cfg.Node)
+			return next.low != current.low || next.high != current.high || !maps.Equal(next.epochs, current.epochs)
+		})
+		cancel()
+		wg.Wait()
+	}
+}
+
+// resumeStates holds the gateway's changes for the followers of all groups.
+type resumeStates struct {
+	gateway Gateway
+	mu      sync.Mutex
+	latest  map[string]resumeState
+}
+
+type resumeState struct {
+	data    []byte
+	version int
+}
+
+type installed struct {
+	session.Session
+	sent, acknowledged int // versions of the resume state
+}
+
+// follower mirrors the sessions of one ALG.
+type follower struct {
+	Config
+	group    state.GroupID
+	resume   *resumeStates
+	position Position
+	sessions map[string]*installed
+	unbound  map[string]bool // sessions whose sockets could not be opened
+
+	reported, scanned time.Time
+}
+
+func (f *follower) run(ctx context.Context) {
+	f.scanned = time.Time{}
+	for pause := minRetry; ctx.Err() == nil; {
+		if f.exchange(ctx) == nil {
+			pause = minRetry
+			continue
+		}
+		select { // no worker serves the group, which has its own alarm
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+		pause = min(pause+minRetry, maxRetry)
+	}
+}
+
+func (f *follower) exchange(ctx context.Context) error {
+	poll := f.nextPoll(time.Now())
+	query, err := cbor.Marshal(poll)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, poll.Wait+replyTimeout)
+	defer cancel()
+	reply, err := f.Query(ctx, f.group, append([]byte(QueryPrefix), query...))
+	if err != nil {
+		return err
+	}
+	var update Update
+	if err := cbor.Unmarshal(reply, &update); err != nil {
+		return err
+	}
+	for id := range poll.Resume {
+		f.sessions[id].acknowledged = f.sessions[id].sent
+	}
+	f.apply(update)
+	return nil
+}
+
+func (f *follower) nextPoll(now time.Time) Poll {
+	p := Poll{Position: f.position, Node: f.Node, Wait: idleWait}
+	if now.Sub(f.scanned) >= scanInterval && f.position.Instance != 0 { // the sound comes first
+		f.scanned, p.Scanned, p.Busy = now, true, f.busyPorts()
+	}
+	if len(f.sessions) == 0 {
+		return p
+	}
+	if now.Sub(f.reported) >= reportInterval {
+		f.reported, p.Resume = now, f.unacknowledged()
+		for id := range f.sessions {
+			if r, ok := f.Gateway.Report(id); ok {
+				p.Reports = append(p.Reports, r)
+			}
+		}
+	}
+	if p.Wait = reportInterval - now.Sub(f.reported); len(f.unbound) > 0 {
+		p.Wait = rebindInterval
+	}
+	return p
+}
+
+// unacknowledged returns the resume states that the ALG may lack.
+func (f *follower) unacknowledged() map[string][]byte {
+	r := f.resume
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, change := range r.gateway.Changes() {
+		r.latest[change.ID] = resumeState{change.Resume, r.latest[change.ID].version + 1}
+	}
+	states := map[string][]byte{}
+	for id, s := range f.sessions {
+		if latest := r.latest[id]; latest.version != s.acknowledged {
+			states[id], s.sent = latest.data, latest.version
+		}
+	}
+	return states
+}
+
+// busyPorts lists the ports of the range that another group or program has bound.
+func (f *follower) busyPorts() (busy []uint16) {
+	own := map[uint16]bool{}
+	for id, s := range f.sessions {
+		for _, stream := range s.Streams {
+			for _, port := range []uint16{stream.Access.Local.Port(), stream.Core.Local.Port()} {
+				own[port], own[port+1] = !f.unbound[id], !f.unbound[id]
+			}
+		}
+	}
+	st := f.State()
+	low, high := st.MediaPorts()
+	home, _ := st.Node(st.HomeNode(f.group))
+	for _, at := range f.Bound() {
+		a, port := at.Addr(), at.Port()
+		if int(port) >= low && int(port) <= high && !own[port] && (a.IsUnspecified() || a == home.Service || a == home.Service6) {
+			busy = append(busy, port)
+		}
+	}
+	return busy
+}
+
+func (f *follower) apply(u Update) {
+	if f.position = u.Position; u.Full {
+		gone := maps.Clone(f.sessions)
+		for _, s := range u.Put {
+			delete(gone, s.ID)
+		}
+		u.Delete, f.scanned = slices.Collect(maps.Keys(gone)), time.Time{}
+	}
+	for _, id := range u.Delete {
+		f.Gateway.Delete(id)
+		delete(f.sessions, id)
+		delete(f.unbound, id)
+		f.resume.mu.Lock()
+		delete(f.resume.latest, id)
+		f.resume.mu.Unlock()
+	}
+	for _, s := range u.Put {
+		f.sessions[s.ID] = &installed{Session: s} // its resume state is sent again
+		f.put(s)
+	}
+	for id := range f.unbound {
+		f.put(f.sessions[id].Session)
+	}
+}
+
+func (f *follower) put(s session.Session) {
+	err := f.Gateway.Put(s)
+	if err != nil && !f.unbound[s.ID] {
+		callID, _ := CallOf(s.ID)
+		f.Log.Warn("relay the media of a call", "call", callID, "err", err)
+	}
+	if err == nil || errors.Is(err, session.ErrInvalid) {
+		delete(f.unbound, s.ID)
+	} else if !f.unbound[s.ID] {
+		f.unbound[s.ID], f.scanned = true, time.Time{}
+	}
+}
