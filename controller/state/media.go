@@ -35,14 +35,15 @@ const MediaRelayVersion = 3
 func CheckMediaSetting(name, value string) (err error) {
 	switch {
 	case name == MediaPortsSetting && value != "":
-		_, _, err = parseMediaPorts(value)
+		_, _, err = ParseMediaPorts(value)
 	case name == MediaPublicSetting:
 		_, err = parsePublicAddresses(value)
 	}
 	return err
 }
 
-func parseMediaPorts(text string) (low, high int, err error) {
+// ParseMediaPorts reads a value of MediaPortsSetting, and rounds its first port up to an even one.
+func ParseMediaPorts(text string) (low, high int, err error) {
 	first, last, _ := strings.Cut(text, "-")
 	low, _ = strconv.Atoi(strings.TrimSpace(first))
 	high, _ = strconv.Atoi(strings.TrimSpace(last))
@@ -55,11 +56,11 @@ func parseMediaPorts(text string) (low, high int, err error) {
 // MediaPorts returns the first and the last UDP port of the relay. The first is even.
 func (s *State) MediaPorts() (low, high int) {
 	if text, set := s.Setting(MediaPortsSetting); set {
-		if low, high, err := parseMediaPorts(text); err == nil {
+		if low, high, err := ParseMediaPorts(text); err == nil {
 			return low, high
 		}
 	}
-	low, high, _ = parseMediaPorts(DefaultMediaPorts)
+	low, high, _ = ParseMediaPorts(DefaultMediaPorts)
 	return low, high
 }
 

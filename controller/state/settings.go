@@ -56,7 +56,7 @@ var settingValues = map[string]Values{
 	ClassSetting:     {Words: Classes},
 	BurstSetting:     {Low: 0, High: 1_000_000},
 
-	MediaRelaySetting: {Words: []string{"nat", "always", "never"}},
+	MediaRelaySetting: {Words: []string{RelayNAT, RelayAlways, RelayNever}},
 	MediaSRTPSetting:  {Words: []string{SRTPEndToEnd, SRTPOptional, SRTPWithTLS}},
 
 	MethodSetting + string(PCSCF): {Words: []string{MethodOne, MethodTwo}},

@@ -17,9 +17,9 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 	switch {
 	case e.webRTC() || e.SDES:
 		return true
-	case policy == "never" || st.Schema() < state.MediaRelayVersion:
+	case policy == state.RelayNever || st.Schema() < state.MediaRelayVersion:
 		return false
-	case policy == "always" || e.behindNAT(m, from):
+	case policy == state.RelayAlways || e.behindNAT(m, from):
 		return true
 	}
 	if srtp := srtpSetting(st); srtp == state.SRTPOptional || srtp == state.SRTPWithTLS && e.Flow.Transport == sipmsg.TLS {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -35,7 +36,7 @@ func (b *binding) behindNAT() bool {
 func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Direction, b *binding, flow sipmsg.Flow) bool {
 	edge := b.edge(flow)
 	if r.Recovered() {
-		edge.Policy = "never" // the previous worker has decided, and stored the session if there is one
+		edge.Policy = state.RelayNever // the previous worker has decided, and stored the session if there is one
 	} else if m.Method() == "INVITE" {
 		edge.NAT = b.behindNAT()
 	}

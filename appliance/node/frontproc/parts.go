@@ -45,6 +45,7 @@ func (p *Process) assemble() (err error) {
 		Node: node, Version: p.version, Members: p.ctl.Membership(), Direct: cfg.Node.Isolation == config.None,
 		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate, Machine: p.os,
 	})
+	p.relay = p.newRelay()
 	serveFastPath(p.hub, p.front)
 	p.broadcasts = subscribeBroadcasts(p.hub)
 	p.coordinator = coordinator.New(coordinator.Config{

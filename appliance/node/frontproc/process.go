@@ -48,6 +48,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/controller/vip"
 	"bellwether/cscf/role"
+	"bellwether/media/relay"
 )
 
 const (
@@ -86,6 +87,7 @@ type Process struct {
 	ctl         *consensus.Controller
 	mesh        *mesh.Mesh
 	front       *front.Front
+	relay       *relay.Gateway
 	hep         *hep.Exporter
 	hub         *hub.Hub
 	broadcasts  map[state.Kind]chan []byte // for the Front hooks
@@ -213,6 +215,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if o.Installation != nil {
 		wg.Go(func() { p.backend.FollowInstallation(ctx, o.Installation) })
 	}
+	wg.Go(func() { p.runRelay(ctx) })
 	p.keepSecure(ctx, &wg)
 	p.startHooks(ctx, &wg, o.Kinds)
 	wg.Go(func() { p.serveJoins(ctx, m) })

@@ -68,7 +68,7 @@ func All(file string) (all []Finding) {
 		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}
 	}
 	all = append([]Finding{{What: "config", Result: OK, Text: file}}, Machine(cfg)...)
-	all = append(all, certificate(cfg))
+	all = append(all, media(cfg), certificate(cfg))
 	if c := cfg.TLS.Certificate; c != "" && c != config.ACME {
 		all = append(all, forPhones(cfg))
 	}

@@ -1,0 +1,44 @@
+package frontproc
+
+import (
+	"context"
+	"net"
+	"net/netip"
+
+	"bellwether/appliance/config"
+	"bellwether/media/relay"
+	"bellwether/media/relay/control"
+)
+
+// newRelay returns the node's media gateway, which opens nothing before its first session.
+func (p *Process) newRelay() *relay.Gateway {
+	within := func(r config.PortRange, port uint16) bool { return port >= r.Low && port <= r.High }
+	d := control.Destinations{
+		Loopback: p.cfg.SIP.Address.IsLoopback(),
+		IsRTP: func(port uint16) bool {
+			return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port)
+		},
+	}
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		p.log.Warn("list the addresses that the media relay must not send to", "err", err)
+	}
+	for _, a := range addrs {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+			d.Machine = append(d.Machine, prefix.Addr())
+		}
+	}
+	return relay.New(relay.Config{Log: p.log, Allow: func(to netip.AddrPort) bool { return d.Allow(p.ctl.State(), to) }})
+}
+
+// runRelay relays the media at the service addresses that the node holds, until ctx ends.
+func (p *Process) runRelay(ctx context.Context) {
+	defer p.relay.Close()
+	if p.os.Virtual != nil {
+		return // the gateway needs real sockets
+	}
+	control.Run(ctx, control.Config{
+		Node: p.cfg.Node.Name, Gateway: p.relay, State: p.ctl.State, Wait: p.ctl.Wait, Query: p.hub.Query,
+		Bound: control.BoundPorts, Log: p.log,
+	})
+}

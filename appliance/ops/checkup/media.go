@@ -1,0 +1,46 @@
+package checkup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+)
+
+// media checks the relay's port range: the cluster's if the node runs, else the default.
+func media(cfg *config.Config) Finding {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	ports := state.DefaultMediaPorts
+	settings, _ := api.New(cfg.AdminSocket()).Settings(ctx)
+	for _, s := range settings {
+		if s.Name == state.MediaPortsSetting {
+			ports = s.Value
+		}
+	}
+	ephemeral, _ := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range") // if unreadable, nothing overlaps
+	return mediaPorts(cfg, ports, string(ephemeral))
+}
+
+func mediaPorts(cfg *config.Config, ports, ephemeral string) Finding {
+	var kernel config.PortRange
+	_, _ = fmt.Sscan(ephemeral, &kernel.Low, &kernel.High)
+	low, high, err := state.ParseMediaPorts(ports)
+	if err != nil {
+		return failure("media", err, "")
+	}
+	for _, other := range []struct {
+		name string
+		config.PortRange
+	}{{"net.ipv4.ip_local_port_range", kernel}, {"webcall.rtp_ports", cfg.WebCall.RTPPorts}, {"voicemail.rtp_ports", cfg.Voicemail.RTPPorts}} {
+		if low <= int(other.High) && high >= int(other.Low) {
+			return Finding{"media", Warning, fmt.Sprintf("the relay's ports %s overlap %s, so a call may have no sound", ports, other.name),
+				"change that range, or run 'bellwether settings set media.ports' with another"}
+		}
+	}
+	return Finding{What: "media", Result: OK, Text: "the relay uses UDP " + ports + "; firewalls must allow it"}
+}
