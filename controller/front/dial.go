@@ -24,14 +24,13 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 	if request {
 		from = sender{frame.From, frame.Flow}
 	}
-	remote := frame.Flow.Remote
-	// Nothing is dialled for TLS: a phone has no certificate to be known by.
-	if secure := frame.Flow.Transport != sipmsg.TCP; frame.Flow.Conn != 0 || secure {
+	transport, remote := frame.Flow.Transport, frame.Flow.Remote
+	if frame.Flow.Conn != 0 || transport.WebSocket() {
 		// The connection of another node has broken when its address came here.
 		if s := f.streams.get(frame.Flow.Conn); s != nil && frame.Flow.Node == f.node && s.send(frame.Raw, from) {
 			return
 		}
-		if request || secure {
+		if request || transport.WebSocket() {
 			f.undeliverable(frame, NoStream)
 			return
 		}
@@ -44,15 +43,33 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 		}
 		via, _ := m.TopVia()
 		remote = netip.AddrPortFrom(remote.Addr(), sentPort(via))
+		if via.Port == 0 {
+			remote = transport.At(remote)
+		}
 	}
-	if s := f.streams.to(l, remote); s != nil && s.send(frame.Raw, from) {
+	var identities []serverIdentity
+	if transport == sipmsg.TLS {
+		// Only trunks are dialled: a phone has no certificate to be known by.
+		if identities = identitiesAt(f.cluster.State(), remote); identities == nil {
+			f.undeliverable(frame, NoStream)
+			return
+		}
+	}
+	switch s := f.streams.to(streamAddr{l.id, transport, remote}); {
+	case s == nil:
+	case !s.proves(identities): // the trunk has changed; the end of this connection must not fail the next one's requests
+		s.mu.Lock()
+		s.asker = sender{}
+		s.mu.Unlock()
+	case s.send(frame.Raw, from):
 		return
 	}
 	if cause, ok := f.takes(); !ok {
 		f.undeliverable(frame, cause)
 		return
 	}
-	if !f.dial(l, remote, queued{raw: frame.Raw, from: from}) {
+	s := &stream{front: f, at: l, transport: transport, remote: remote, identities: identities, dialled: true}
+	if !f.dial(s, queued{raw: frame.Raw, from: from}) {
 		f.undeliverable(frame, NoStream)
 	}
 }
@@ -69,17 +86,18 @@ func (f *Front) undeliverable(frame *link.SIP, cause Cause) {
 	}
 }
 
-// dial opens a connection to a remote address, from the entry's own address,
+// dial opens the connection of a new stream, from the entry's own address,
 // and sends q over it; false if that may not be tried.
-func (f *Front) dial(l *listener, remote netip.AddrPort, q queued) bool {
-	if f.places.at(remote) != nil || l.reachable(remote) != nil {
+func (f *Front) dial(s *stream, q queued) bool {
+	remote := s.remote
+	if f.places.at(entryOf(sipmsg.Flow{Transport: s.transport, Local: remote})) != nil || s.at.reachable(remote) != nil {
 		return false
 	}
 	if !f.streams.dialTo(remote.Addr()) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(f.ctx, f.streams.Dial)
-	s := &stream{front: f, at: l, transport: sipmsg.TCP, remote: remote, dialled: true, cancel: cancel}
+	s.cancel = cancel
 	s.active(time.Now())
 	why, ok := f.take(s)
 	if ok && s.send(q.raw, q.from) && f.start(func() { f.connect(ctx, s) }) {
@@ -103,8 +121,14 @@ func (f *Front) connect(ctx context.Context, s *stream) {
 		Control:   prepare(tune), KeepAliveConfig: keepAlives,
 	}
 	c, err := f.machine.Dial(ctx, d, network("tcp", s.remote.Addr()), s.remote.String())
+	if err == nil && s.transport == sipmsg.TLS {
+		if s.tls, err = f.clientHandshake(ctx, c, s.identities); err != nil {
+			c.Close()
+		}
+	}
 	f.streams.dialEnded(s.remote.Addr())
 	if err != nil {
+		f.dialFailed(s, err)
 		s.close(DialFailed)
 		s.cancel()
 		f.cleanUp(s)

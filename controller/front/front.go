@@ -93,6 +93,9 @@ type Config struct {
 	Home    home.Network
 	HEP     *hep.Exporter // gets a copy of each message of phones and peers; may be nil
 	Log     *slog.Logger  // nil: slog.Default()
+	// Certificate returns the certificate for a trunk's server that asks for one. The function
+	// and its result may be nil.
+	Certificate func() *tls.Certificate
 	// Gone tells a worker process that nothing can be sent over a flow any
 	// more: one that was bound to a group of that process when its connection
 	// ended, or one over which a request of that process could not be sent. It
@@ -153,6 +156,9 @@ type Front struct {
 
 	overload overload
 
+	certificate func() *tls.Certificate
+	dialLog     dialLog
+
 	load policy.MinLoad
 
 	ctx    context.Context // ends with Close
@@ -170,7 +176,7 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 		machine: cfg.Machine,
 		node:    cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
 		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks, home: cfg.Home, hep: cfg.HEP,
-		wsPort: cfg.WSPort, wssPort: cfg.WSSPort,
+		wsPort: cfg.WSPort, wssPort: cfg.WSSPort, certificate: cfg.Certificate,
 	}
 	if f.guard == nil {
 		f.guard = guard.New(guard.Default())

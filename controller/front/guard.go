@@ -20,7 +20,16 @@ func (f *Front) source(flow sipmsg.Flow, now time.Time) guard.Source {
 			s.Flow = maphash.Comparable(f.seed, k) | 1
 		}
 	}
+	s.Trunk = s.Flow == 0 && f.ofTrunk(flow)
 	return s
+}
+
+// mayConnect asks the guard about a new connection.
+func (f *Front) mayConnect(flow sipmsg.Flow, now time.Time) bool {
+	if f.ofTrunk(flow) {
+		return f.guard.Admit(guard.Source{Addr: flow.Remote.Addr(), Trunk: true}, now).Passes()
+	}
+	return f.guard.Connect(flow.Remote.Addr(), now).Passes()
 }
 
 // affordable charges a source for what was decided about its message. False
@@ -52,8 +61,8 @@ func (f *Front) answerable(s *link.SIP) bool {
 	switch {
 	case link.Sealed(s.Raw): // for an engine, which tells its phone
 		return true
-	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 404 ")), bytes.HasPrefix(s.Raw, []byte("SIP/2.0 403 "+sipmsg.WrongCredentials)):
-	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 403 ")):
+	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 404 ")) && !f.ofTrunk(s.Flow), bytes.HasPrefix(s.Raw, []byte("SIP/2.0 403 "+sipmsg.WrongCredentials)):
+	case bytes.HasPrefix(s.Raw, []byte("SIP/2.0 403 ")), bytes.HasPrefix(s.Raw, []byte("SIP/2.0 404 ")):
 		if m, err := sipmsg.Parse(s.Raw); err == nil {
 			if _, method := m.CSeq(); method != "REGISTER" {
 				return true
@@ -63,5 +72,7 @@ func (f *Front) answerable(s *link.SIP) bool {
 		return true
 	}
 	now := time.Now()
-	return f.guard.Charge(f.source(s.Flow, now), guard.Refused, now)
+	from := f.source(s.Flow, now)
+	from.Trunk = false // a trunk's address pays for refused registrations and wrong passwords
+	return f.guard.Charge(from, guard.Refused, now)
 }

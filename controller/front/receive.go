@@ -182,6 +182,9 @@ func (r *receiver) malformed(err error, flow sipmsg.Flow) {
 // message handles the message that was parsed, whose bytes raw are reused
 // afterwards. A loss is not counted yet.
 func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
+	if !r.limitPasswords() {
+		return loss{}
+	}
 	r.newFlow, r.flow = false, flow
 	d := dispatch.Decide(dispatch.Input{
 		Message: &r.msg, Entry: r.at.kind, Flow: flow, State: r.state, Sealer: r.tokens(r.state), Tables: r, Home: r.home,

@@ -63,6 +63,9 @@ type stream struct {
 	dialled   bool
 	cancel    context.CancelFunc // ends the dial; nil for one that was accepted
 
+	identities []serverIdentity // that the server of a dialled TLS connection must prove
+	kept       atomic.Bool      // as a trunk's; written with streams.mu held
+
 	last  atomic.Int64 // when the last message came or went, Unix milliseconds
 	bound atomic.Int64 // until when it is a registered phone's, Unix milliseconds
 
@@ -114,7 +117,7 @@ func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
 
 // admit serves a connection that was accepted, or closes it.
 func (f *Front) admit(s *stream, nc machine.TCPConn) {
-	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.guard.Connect(s.remote.Addr(), time.Now()).Passes()
+	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.mayConnect(s.flow(), time.Now())
 	if ok {
 		why, ok = f.take(s)
 	}
@@ -136,6 +139,9 @@ func (f *Front) take(s *stream) (Ending, bool) {
 	evicted, why, ok := f.streams.add(s)
 	if evicted != nil {
 		evicted.close(Evicted)
+	}
+	if ok && f.ofTrunk(s.flow()) {
+		f.streams.keep(s, true)
 	}
 	return why, ok
 }
@@ -530,6 +536,8 @@ func (in *inbound) due(now time.Time) (Ending, time.Time) {
 		return Mute, in.began.Add(t.First)
 	case in.inside:
 		return SlowMessage, in.began.Add(t.Message)
+	case in.kept.Load():
+		return IdleUnbound, now.Add(t.Idle)
 	case bound.After(now):
 		return IdleUnbound, bound.Add(t.Idle)
 	}
@@ -538,6 +546,8 @@ func (in *inbound) due(now time.Time) (Ending, time.Time) {
 
 // overdue is asked when the time of arm is there.
 func (in *inbound) overdue(now time.Time) (Ending, bool) {
+	in.front.streams.keep(in.stream, in.front.ofTrunk(in.flow()))
+	in.first = in.first && !in.kept.Load()
 	in.front.streams.lapse(in.stream, now)
 	why, at := in.due(now)
 	if !at.After(now) {

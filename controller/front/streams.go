@@ -128,13 +128,19 @@ type streams struct {
 	dialing int
 	unbound int
 	ring    stream // anchor of the unbound ones: next is the oldest
+
+	kept     int // connections of trunks
+	keptFrom map[netip.Addr]int
 }
 
 // streamAddr is what a connection is found by that has no number yet.
 type streamAddr struct {
-	entry  uint16
-	remote netip.AddrPort
+	entry     uint16
+	transport sipmsg.Transport
+	remote    netip.AddrPort
 }
+
+func (s *stream) addr() streamAddr { return streamAddr{s.at.id, s.transport, s.remote} }
 
 func (t *streams) init(limits Streams) {
 	t.Streams = limits
@@ -151,6 +157,7 @@ func (t *streams) init(limits Streams) {
 	t.last = uint64(time.Now().UnixNano())
 	t.byID, t.byAddr = make(map[uint64]*stream), make(map[streamAddr]*stream)
 	t.sources, t.dials = make(map[netip.Addr]int), make(map[netip.Addr]int)
+	t.keptFrom = make(map[netip.Addr]int)
 	t.ring.next, t.ring.prev = &t.ring, &t.ring
 }
 
@@ -175,15 +182,18 @@ func (t *streams) add(s *stream) (evicted *stream, why Ending, ok bool) {
 	t.last++
 	s.id = t.last
 	t.byID[s.id] = s
-	if s.transport == sipmsg.TCP {
-		t.byAddr[streamAddr{s.at.id, s.remote}] = s
+	if s.transport == sipmsg.TCP || s.dialled {
+		t.byAddr[s.addr()] = s
 	}
 	t.link(s)
 	return evicted, 0, true
 }
 
-// link makes s the newest unbound one. mu is held, as for those below.
+// link makes s the newest unbound one, unless it is kept. mu is held, as for those below.
 func (t *streams) link(s *stream) {
+	if s.kept.Load() {
+		return
+	}
 	s.prev, s.next = t.ring.prev, &t.ring
 	s.prev.next, s.next.prev = s, s
 	t.unbound++
@@ -205,8 +215,9 @@ func (t *streams) drop(s *stream) {
 		return
 	}
 	t.unlink(s)
+	t.release(s)
 	delete(t.byID, s.id)
-	if a := (streamAddr{s.at.id, s.remote}); t.byAddr[a] == s {
+	if a := s.addr(); t.byAddr[a] == s {
 		delete(t.byAddr, a)
 	}
 }
@@ -231,10 +242,10 @@ func (t *streams) get(id uint64) *stream {
 }
 
 // to finds a connection by its addresses.
-func (t *streams) to(l *listener, remote netip.AddrPort) *stream {
+func (t *streams) to(a streamAddr) *stream {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.byAddr[streamAddr{l.id, remote}]
+	return t.byAddr[a]
 }
 
 // bind says until when a connection belongs to a registered phone; false if

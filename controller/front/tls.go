@@ -3,6 +3,7 @@ package front
 import (
 	"crypto/tls"
 	"errors"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -58,6 +59,10 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 				return why
 			}
 		} else if err != nil {
+			// In TLS 1.3 a server refuses our certificate after our side of the handshake.
+			if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" && in.dialled {
+				f.dialFailed(in.stream, err)
+			}
 			return ByPeer
 		}
 	}

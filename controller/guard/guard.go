@@ -114,6 +114,8 @@ func (o Offence) String() string {
 type Source struct {
 	Addr netip.Addr
 	Flow uint64
+	// Trunk exempts the message from limits and automatic bans, but not from an operator's ban.
+	Trunk bool
 }
 
 // Guard decides who is let in. It is safe for concurrent use.
@@ -218,7 +220,7 @@ func Default() Config {
 // Admit says whether a message is let in, and counts it. It is cheap for what
 // is not.
 func (g *Guard) Admit(s Source, now time.Time) Verdict {
-	if v := g.ruled(s.Addr, now); v != Pass {
+	if v := g.ruled(s.Addr, now); v != Pass || s.Trunk {
 		return v
 	}
 	l, at := g.limits.Load(), g.since(now)
@@ -283,7 +285,7 @@ func (g *Guard) Connect(a netip.Addr, now time.Time) Verdict {
 // have sent lately to get its share of it, so that a few that send much leave
 // room for many that send little.
 func (g *Guard) Stranger(s Source, now time.Time) Verdict {
-	if s.Flow != 0 || g.rules.Load().allows(s.Addr, now) {
+	if s.Flow != 0 || s.Trunk || g.rules.Load().allows(s.Addr, now) {
 		return Pass
 	}
 	l, at := g.limits.Load(), g.since(now)
@@ -298,7 +300,7 @@ func (g *Guard) Stranger(s Source, now time.Time) Verdict {
 // False means that it did so too often and is not to be answered.
 func (g *Guard) Charge(s Source, o Offence, now time.Time) bool {
 	g.charged[o%offences].Add(1)
-	if s.Flow != 0 || g.rules.Load().allows(s.Addr, now) {
+	if s.Flow != 0 || s.Trunk || g.rules.Load().allows(s.Addr, now) {
 		return true
 	}
 	l, at := g.limits.Load(), g.since(now)

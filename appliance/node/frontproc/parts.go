@@ -36,7 +36,7 @@ func (p *Process) assemble() (err error) {
 	p.front, err = front.New(front.Config{
 		Node: node, Guard: limits, Log: p.log, Gone: hub.FlowGone, Heard: heard, Clock: p.os.Clock(), Machine: p.os,
 		TLS: p.secure(), Trunks: cfg.TLS.Trunks, Home: cfg.Home(), HEP: p.hep,
-		WSPort: cfg.WebSocket.WSPort, WSSPort: cfg.WebSocket.WSSPort,
+		WSPort: cfg.WebSocket.WSPort, WSSPort: cfg.WebSocket.WSSPort, Certificate: p.sipCertificate,
 	}, p.ctl)
 	if err != nil {
 		return fmt.Errorf("open the SIP ports: %w", err)

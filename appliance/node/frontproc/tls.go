@@ -29,6 +29,14 @@ func (p *Process) secure() *tls.Config {
 	return p.sipcert.Config()
 }
 
+// sipCertificate is what the front shows to a trunk's server, nil without TLS.
+func (p *Process) sipCertificate() *tls.Certificate {
+	if p.sipcert == nil {
+		return nil
+	}
+	return p.sipcert.Certificate()
+}
+
 // keepSecure keeps its certificate up to date until ctx ends.
 func (p *Process) keepSecure(ctx context.Context, wg *sync.WaitGroup) {
 	if p.sipcert != nil {

@@ -109,6 +109,9 @@ func (k *Keeper) Status() (*x509.Certificate, error) {
 	return now.certificate.Leaf, now.err
 }
 
+// Certificate is the certificate in use with its key, nil if there is none.
+func (k *Keeper) Certificate() *tls.Certificate { return k.now.Load().certificate }
+
 // Ending reports whether a certificate should have been replaced: a sixth of its time is
 // left, or 30 days of a long one.
 func Ending(c *x509.Certificate, now time.Time) bool {
