@@ -52,7 +52,7 @@ LAB := appliance/lab/demo appliance/lab/drill
 REALTIME := appliance/node appliance/node/frontproc appliance/trust/joining controller/consensus controller/front controller/mesh
 # Tests that repeat a scenario for each message, byte or seed. With the race
 # detector they take minutes, so only make soak runs them with it.
-SWEEP_NAMES := OneMessageIsHarmed|AServerDiesAtAnyMessage|AnSCSCFDiesInTheMiddleOfAChain|Storms|DamageAnywhereIsFetchedFromThePartner|EveryFlippedByteIsNoticed
+SWEEP_NAMES := OneMessageIsHarmed|AServerDiesAtAnyMessage|ATrunkCallSurvivesAFaultAtAnyMessage|NothingIsLeftOfManyTrunkCalls|AnSCSCFDiesInTheMiddleOfAChain|Storms|DamageAnywhereIsFetchedFromThePartner|EveryFlippedByteIsNoticed
 SWEEPS := ^Test($(SWEEP_NAMES))$$
 SWEPT = $(call folders,^func Test($(SWEEP_NAMES))\b)
 # Slow under the race detector, which can find nothing in them: they start no goroutine.

@@ -54,6 +54,8 @@ require (
 	golang.org/x/time v0.16.0
 )
 
+require github.com/miekg/dns v1.1.73 // indirect
+
 require (
 	charm.land/log/v2 v2.0.1 // indirect
 	filippo.io/hpke v0.4.0 // indirect

@@ -27,6 +27,9 @@ type CallRecord struct {
 	Workers  []string  `json:"workers"`            // that served the half, in order
 	Epoch    uint64    `json:"epoch"`              // of their group at the end
 
+	TrunkIn  string `json:"trunk_in,omitempty"`  // that the call came from
+	TrunkOut string `json:"trunk_out,omitempty"` // that answered, or was tried last
+
 	// The audio of a web call.
 	Codec       string  `json:"codec,omitempty"`
 	LossPercent float64 `json:"loss_percent,omitempty"` // of the worse direction

@@ -320,13 +320,18 @@ func (in *Input) toUsersGroup(g state.Group, aor string) Decision {
 	return d
 }
 
-// initialP: the flow's group; for an unknown flow the group of the user that
+// initialP: the flow's group; for an unknown flow that of the trunks, or of the user that
 // the request claims to be from, whose worker knows whether that is so. A call
 // for a service, such as urn:service:sos, may come from anybody (TS 24.229
 // §5.2.10): any P-CSCF knows what to answer.
 func (in *Input) initialP(uri sipmsg.URI) Decision {
 	if g, ok := in.flowGroup(); ok {
 		return in.bound(g)
+	}
+	if in.State.AnyTrunk(in.Flow.Remote.Addr()) {
+		if g, ok := in.State.TrunkGroup(); ok {
+			return in.to(g)
+		}
 	}
 	if uri.Scheme == "urn" {
 		return in.local(state.PCSCF)

@@ -97,7 +97,9 @@ func (r *receiver) admit(d dispatch.Decision) (bool, loss) {
 		return true, loss{}
 	}
 	_, routed := dispatch.Token(m, r.tokens(r.state))
-	switch class := admission.ClassOf(m, admission.Proof{Bound: r.from.Flow != 0, Token: routed, Entry: entry}); {
+	proof := admission.Proof{Bound: r.from.Flow != 0, Token: routed, Entry: entry}
+	proof.Trunk, proof.Emergency = r.state.AnyTrunk(r.flow.Remote.Addr()), admission.DialsEmergency(r.state, m)
+	switch class := admission.ClassOf(m, proof); {
 	case class == eventrouter.Dialog:
 	case gate.classes.Has(class) && !o.ration.Take(class, r.flow.Remote, r.from.Flow != 0, r.now):
 		r.count.shed[class].Add(1)

@@ -5,7 +5,7 @@
 // and answers nothing.
 //
 // Invariants: nothing that a sender can simply write, as a To tag or credentials, makes
-// a request matter more, but for an emergency URN; memory is fixed; a request that was
+// a request matter more, but for an emergency URN or number; memory is fixed; a request that was
 // let in is known again for as long as it may be repeated; each class keeps a Ration.
 //
 // Failure mode: of very many requests some are taken for repeats, so they are dropped
@@ -13,6 +13,8 @@
 package admission
 
 import (
+	"bellwether/controller/state"
+	"bellwether/cscf/dialplan"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 )
@@ -22,6 +24,14 @@ type Proof struct {
 	Bound bool // it came over the flow of a registered phone
 	Token bool // it is routed by a genuine token of ours
 	Entry
+
+	Trunk     bool // it came from the address of a trunk, which has no tokens
+	Emergency bool // see DialsEmergency
+}
+
+// DialsEmergency reports whether a request is a call to an emergency number that has a trunk.
+func DialsEmergency(st *state.State, m *sipmsg.Message) bool {
+	return m.Method() == "INVITE" && st != nil && dialplan.Emergency(st, m.RequestURI())
 }
 
 // ClassOf says what may be shed first. A response counts as checked.
@@ -33,11 +43,11 @@ func ClassOf(m *sipmsg.Message, p Proof) eventrouter.Class {
 		return eventrouter.ReRegister
 	case method == "REGISTER":
 		return eventrouter.Register
-	case (method == "ACK" || method == "CANCEL") && (p.Bound || p.Token): // routed like their INVITE
+	case (method == "ACK" || method == "CANCEL") && (p.Bound || p.Token || p.Trunk): // routed like their INVITE
 		return eventrouter.Dialog
-	case p.Token && (method == "BYE" || method == "PRACK" || method == "UPDATE" || m.ToTag() != ""):
+	case (p.Token || p.Trunk) && (method == "BYE" || method == "PRACK" || method == "UPDATE" || m.ToTag() != ""):
 		return eventrouter.Dialog
-	case sipmsg.Emergency(m.RequestURI()):
+	case p.Emergency || sipmsg.Emergency(m.RequestURI()):
 		return eventrouter.Emergency
 	case p.Known: // it has cost something, and costs little more
 		return eventrouter.ReRegister

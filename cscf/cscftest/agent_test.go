@@ -21,6 +21,8 @@ type agent struct {
 	asked    map[string]*asked
 	answered map[string]*answered
 	request  func(m *sipmsg.Message) // a new request other than ACK and CANCEL
+	dials string // in place of the target of its requests, if set
+	trunk bool
 	deaf     bool                    // to a refusal after the first answer to an INVITE, as phones are
 	broken   []string                // what no user agent should have seen
 	again    []string                // methods of requests that came once more after they were answered and forgotten
@@ -202,7 +204,7 @@ func (a *agent) heard(m *sipmsg.Message) {
 	q := a.asked[key]
 	if q != nil && method == "INVITE" && m.Status() > 100 && m.Status() < 300 {
 		// Who answers a call is asserted; inside it he may be a caller who hides.
-		if who, _ := m.Value(sipmsg.PAssertedIdentity); (who != "") != (q.m.ToTag() == "") {
+		if who, _ := m.Value(sipmsg.PAssertedIdentity); (who != "") != (q.m.ToTag() == "" && !a.trunk) {
 			a.broken = append(a.broken, fmt.Sprintf("%d to an INVITE with To tag %q asserts %q", m.Status(), q.m.ToTag(), who))
 		}
 	}

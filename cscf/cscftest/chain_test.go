@@ -3,6 +3,7 @@ package cscftest_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
+	"bellwether/cscf/role"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 )
@@ -36,6 +38,7 @@ type ims struct {
 
 	takeover sync.Mutex // one at a time
 	cdrs     cdrLog
+	dns *zone // nil: no IBCF runs
 }
 
 var (
@@ -87,8 +90,12 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 	home := hss.NewEmbedded(hss.Config{State: c.State, Realm: Domain, Node: string("ab"[i]), Propose: e.Propose})
 	switch k {
 	case state.PCSCF:
-		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain, Aliases: []string{Alias}, EmergencyNumbers: []string{"112", "110"}, KeepAlive: 25 * time.Second, Do: e.Do}, e, e.Store())
+		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain, Aliases: []string{Alias}, EmergencyNumbers: []string{"112", "110"}, KeepAlive: 25 * time.Second, Do: e.Do, DNS: c.dns}, e, e.Store())
 		r.Load()
+		if group, _ := c.State().Group(g); c.dns != nil && i == 0 {
+			c.p[i].Stop()
+			r.StartIBCF(role.Env{Host: e, Group: group, Sealer: c.Sealer, Log: slog.New(slog.DiscardHandler), Store: e.Store(), ServiceAddr: c.ServiceAddrs(g), Do: e.Do})
+		}
 		c.p[i] = r
 		e.Play(r)
 	case state.ICSCF:

@@ -248,6 +248,9 @@ func (c *Cluster) front(f sipmsg.Flow, m *sipmsg.Message) *Engine {
 			g = b.group
 		}
 	}
+	if trunks, _ := c.state.TrunkGroup(); g == 0 && m.Method() != "REGISTER" && c.state.AnyTrunk(f.Remote.Addr()) {
+		g = trunks.ID
+	}
 	network := home.Network{Domain: Domain, Aliases: []string{Alias}}
 	if to, err := m.To(); g == 0 && m.Method() == "REGISTER" && err == nil {
 		aor, _ := network.Identity(c.state, to.URI)

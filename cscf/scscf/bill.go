@@ -198,7 +198,7 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 	r := cdr.Record{
 		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: e.By, Callee: invite.Answerer, Half: e.BillHalf,
 		Start: invite.Started, Answer: invite.Answered, End: f.at, Status: status,
-		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch,
+		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch, TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut,
 	}
 	if !invite.Answered.IsZero() {
 		r.Duration = max(0, f.at.Sub(invite.Answered).Round(time.Millisecond).Seconds())

@@ -146,7 +146,7 @@ func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
 		c.terminate(r, m, at, s)
 	case !c.applyCriteria(r, m, at, transit, ""):
 		caller, _ := asserted(m)
-		c.routeOn(r, m, caller, transit, "")
+		c.routeOn(r, m, caller, at.User, transit, "")
 	}
 }
 

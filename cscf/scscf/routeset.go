@@ -160,7 +160,7 @@ func (l *dialogs) followsRoute(e *dialogSet, route routeSet, m *sipmsg.Message) 
 // checkRecordRoute removes the Record-Route of a phone's response if the phone has added or
 // removed a peer (TS 24.229 §5.2.6.4.4), because the caller's route set is read from that header.
 func (l *dialogs) checkRecordRoute(m *sipmsg.Message, from transaction.Peer) {
-	if g, _ := l.c.core.State().Group(from.Group); g.Kind != state.PCSCF || !l.c.hasPeers() {
+	if g, _ := l.c.core.State().Group(from.Group); g.Kind != state.PCSCF || !l.c.hasPeers() || trunkOf(m) != "" {
 		return
 	}
 	entries := l.c.routeEntries(m, sipmsg.RecordRoute)

@@ -283,6 +283,8 @@ func (c *CSCF) Request(r *transaction.Request) {
 		r.Reply(403, "", nil)
 	case (mode == token.Orig || mode == token.Term || mode == token.ODI) && m.ToTag() != "":
 		r.Reply(481, "", nil) // our Record-Route is in the route set of every dialog
+	case mode == token.Orig && from.Kind == state.PCSCF && c.sentByIBCF(m):
+		c.fromTrunk(r)
 	case mode == token.Orig && (from.Kind == state.PCSCF || peer || from.Kind == state.ICSCF && c.hasPeers()):
 		c.originating(r, from.Kind)
 	case mode == token.ODI && (peer || from.ID == c.cfg.Group):

@@ -56,13 +56,17 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 	}
 	m.Remove(sipmsg.Route)
 	if !c.applyCriteria(r, m, at, Originating, s.profile.IMPI) {
-		c.routeOn(r, m, caller, Originating, s.profile.IMPI)
+		c.routeOn(r, m, caller, caller, Originating, s.profile.IMPI)
 	}
 }
 
 // routeOn sends m, the copy of r that has had its originating services, to its target.
-// half and impi are those of follow.
-func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, half, impi string) {
+// user is the served user, who may have diverted the caller. half and impi are those of follow.
+func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, half, impi string) {
+	if c.leavesCluster(m, user) {
+		c.toTrunk(r, m, half, impi)
+		return
+	}
 	if !c.home(m.RequestURI()) && !r.Recovered() {
 		r.Reply(404, "", nil)
 		return
@@ -79,20 +83,25 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, half, 
 	if media.direct() {
 		media.send(follow, done)
 	} else {
-		if m.Method() == "INVITE" {
-			hss.PinServer(m, c.core.State(), c.cfg.Domain)
-		}
-		nexthop.Send(r, nexthop.Hop{
-			Message:  m,
-			Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(state.ICSCF, m) },
-			Response: follow,
-			Lost: func(err error) {
-				c.log.Warn("route to an I-CSCF", "err", err)
-				r.Reply(504, "", nil)
-				done(ended(err, 504))
-			},
-		})
+		c.send(r, m, state.ICSCF, follow, done)
 	}
+}
+
+// send forwards an initial request to a group of a kind; follow and done are those of CSCF.follow.
+func (c *CSCF) send(r *transaction.Request, m *sipmsg.Message, kind state.Kind, follow responseFunc, done func(int)) {
+	if m.Method() == "INVITE" && kind == state.ICSCF {
+		hss.PinServer(m, c.core.State(), c.cfg.Domain)
+	}
+	nexthop.Send(r, nexthop.Hop{
+		Message:  m,
+		Route:    func(m *sipmsg.Message) (transaction.Peer, error) { return c.core.Route(kind, m) },
+		Response: follow,
+		Lost: func(err error) {
+			c.log.Warn("route a request", "to", kind, "err", err)
+			r.Reply(504, "", nil)
+			done(ended(err, 504))
+		},
+	})
 	if !r.Recovered() { // that may be finished because it was answered
 		done(483)
 	}
@@ -119,7 +128,7 @@ func asserted(m *sipmsg.Message) (aor string, ok bool) {
 }
 
 // home reports whether a Request-URI is for the home network to resolve: its
-// domain, or any telephone number. There is no way into other networks yet.
+// domain, or any telephone number.
 func (c *CSCF) home(uri string) bool {
 	u, err := sipmsg.ParseURI(uri)
 	if err != nil {

@@ -144,6 +144,9 @@ func (v *mediaCall) send(follow responseFunc, done func(int)) {
 	}
 	v.after(mediaTimeout, v.giveUp)
 	v.r.Forward(transaction.Forward{Groups: [][]transaction.Target{{v.target(v.uri)}}, Response: v.response})
+	if !v.r.Recovered() {
+		done(483)
+	}
 }
 
 // applyMedia is applyCriteria for the callee's attendant or mailbox.

@@ -39,6 +39,9 @@ const (
 	modeEnd
 )
 
+// Trunks is the Binding of the routes to and from the IBCF.
+const Trunks = 1
+
 // Token is what a routing header of ours says.
 type Token struct {
 	Mode    Mode

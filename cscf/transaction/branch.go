@@ -21,6 +21,7 @@ type branch struct {
 	noted      time.Time       // until when the record lets it ring
 	final      *sipmsg.Message // other than 2xx
 	ack        []byte          // of final
+	own        bool            // our Via is the only one, see UserAgent
 	revived    bool            // a predecessor began it
 	quiet      time.Time       // what it hears until then tells nothing new
 	cancelled  bool            // a CANCEL was sent, or waits for a provisional response
@@ -43,7 +44,11 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 		looseNextHop(m)
 	}
 	via, id := l.branch(r.Message, r.via, index, r.loop, m, t.To)
-	b := &branch{req: r, forward: f, target: t, index: index, id: id, via: via, ring: l.env.Now().Add(l.cfg.TimerC)}
+	_, proxied := m.Value(sipmsg.ViaHeader)
+	if !proxied {
+		via += rport
+	}
+	b := &branch{req: r, forward: f, target: t, index: index, id: id, via: via, own: !proxied, ring: l.env.Now().Add(l.cfg.TimerC)}
 	countHop(m)
 	m.Set(sipmsg.MaxBreadth, strconv.Itoa(breadth))
 	m.Push(sipmsg.ViaHeader, b.via)
@@ -138,7 +143,7 @@ func (b *branch) startCancel() {
 	c := &client{layer: b.layer, key: clientKey(b.id, "CANCEL"), to: b.to, raw: b.hopRequest("CANCEL", to, b.reason)}
 	if b.layer.cfg.Promiseless {
 		r := b.req
-		c.over = func(int) { r.confirmCancel() }
+		c.over = func(int, *sipmsg.Message) { r.confirmCancel() }
 	}
 	c.start()
 }

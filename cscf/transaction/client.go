@@ -17,11 +17,11 @@ type client struct {
 	state    state
 	raw      []byte // the request while it may have to be repeated, then the ACK
 	interval time.Duration
-	retry    timer            // Timer A or E
-	end      timer            // Timer B, C, D, F, K or M
-	again    bool             // a predecessor, of ours or of the peer, may have had it
-	branch   *branch          // nil for a CANCEL, and for Layer.Send
-	over     func(status int) // without a branch: gets the final status; may be nil
+	retry    timer                                  // Timer A or E
+	end      timer                                  // Timer B, C, D, F, K or M
+	again    bool                                   // a predecessor, of ours or of the peer, may have had it
+	branch   *branch                                // nil for a CANCEL, and for Layer.Send
+	over     func(status int, resp *sipmsg.Message) // without a branch: gets the final status, and the response if one came; may be nil
 }
 
 // start sends the request and registers the transaction in place of one that
@@ -129,7 +129,7 @@ func (c *client) fail(status int) {
 		b.req.failed(b, status)
 	}
 	if c.over != nil && open {
-		c.over(status)
+		c.over(status, nil)
 	}
 }
 

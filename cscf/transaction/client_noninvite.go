@@ -16,7 +16,7 @@ func (c *client) receiveOther(m *sipmsg.Message) {
 	b := c.branch
 	if b == nil {
 		if c.over != nil {
-			c.over(m.Status())
+			c.over(m.Status(), m)
 		}
 		return
 	}

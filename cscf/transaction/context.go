@@ -106,6 +106,10 @@ func (r *Request) provisional(b *branch, m *sipmsg.Message) {
 // repeats to an INVITE, from whatever branch (RFC 3261 §16.7 step 5, RFC 6026
 // §8.3). The other branches are cancelled.
 func (r *Request) succeeded(b *branch, m *sipmsg.Message) {
+	if b.abandoned && b.own { // the role hangs up, and the other branches go on
+		r.deliver(b.forward, b.target, m)
+		return
+	}
 	r.end(b)
 	if !b.invite && (r.decided || r.Finished()) {
 		r.settle()

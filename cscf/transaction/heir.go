@@ -49,7 +49,7 @@ func (l *Layer) relayCancel(m *sipmsg.Message, via sipmsg.Via, from Peer, answer
 		to, _ := m.Value(sipmsg.To)
 		reason, _ := m.Value(sipmsg.ReasonHeader)
 		b := &branch{client: client{layer: l}, target: t, id: id, via: ours}
-		c := &client{layer: l, key: k, to: t.To, raw: b.hopRequest("CANCEL", to, reason), over: func(int) { once() }}
+		c := &client{layer: l, key: k, to: t.To, raw: b.hopRequest("CANCEL", to, reason), over: func(int, *sipmsg.Message) { once() }}
 		c.start()
 	})
 }

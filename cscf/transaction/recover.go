@@ -178,7 +178,7 @@ func (r *Request) revive(f *Forward, kb keptBranch, t *Target) *branch {
 	top, _ := t.Message.Value(sipmsg.ViaHeader)
 	b := &branch{
 		req: r, forward: f, target: t, index: kb.Index, id: via.Branch(), via: top,
-		revived: true, ring: until, noted: until, quiet: l.env.Now().Add(2 * l.cfg.T1),
+		own: firstHop(t.Message), revived: true, ring: until, noted: until, quiet: l.env.Now().Add(2 * l.cfg.T1),
 	}
 	b.client = client{layer: l, key: clientKey(b.id, "INVITE"), to: t.To, invite: true, raw: kb.Message, branch: b}
 	return b

@@ -75,9 +75,9 @@ func (p *Process) offer(key uint64, ev event) (admitted bool) {
 
 // proof is what speaks for a message.
 func (e *engine) proof(m *sipmsg.Message, from transaction.Peer, entry admission.Entry) admission.Proof {
-	proof := admission.Proof{Token: true, Entry: entry}
+	proof := admission.Proof{Token: true, Entry: entry, Emergency: admission.DialsEmergency(e.p.State(), m)}
 	if from.Group == 0 && m.IsRequest() {
-		proof.Bound = e.bound(from.Flow)
+		proof.Bound, proof.Trunk = e.bound(from.Flow), e.p.State().AnyTrunk(from.Flow.Remote.Addr())
 		_, proof.Token = e.p.tables.token(m)
 	}
 	return proof

@@ -1,0 +1,148 @@
+package cscftest_test
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+	"bellwether/ha"
+)
+
+// Request lets the flows between two users call another target.
+func (a *agent) Request(method, uri string, headers ...string) *sipmsg.Message {
+	return a.Phone.Request(method, cmp.Or(a.dials, uri), headers...)
+}
+
+// eachTrunkFlow runs the flows of calls with a provider at either end. The provider challenges each request.
+func eachTrunkFlow(t *testing.T, name string, test func(t *testing.T, s *stage)) {
+	for _, f := range flows() {
+		for _, direction := range []string{"outgoing", "incoming"} {
+			if f.name == "a message" || strings.Contains(f.name, "registration") || direction == "outgoing" && f.bobs > 1 {
+				continue
+			}
+			runTrunks(t, direction+", "+f.name+", "+name, func(t *testing.T, c *ims) {
+				s := c.stage(t, f, sipmsg.UDP, "b", "b")
+				provider := newAgent(t, c.trunk(1, state.Trunk{User: "account", Password: "secret"}), &s.mu)
+				provider.trunk, s.all, s.rest = true, append(s.all, provider), 2*time.Minute
+				if direction == "outgoing" {
+					s.alice.dials, s.bobs[0] = outside, provider
+				} else {
+					c.incoming(state.Route{Users: []string{"sip:bob@ims.test"}})
+					provider.dials, s.alice = "tel:"+mainNumber, provider
+				}
+				s.flow.run = func(caller *agent, callees []*agent) {
+					f.run(caller, callees)
+					serve := provider.request
+					provider.request = func(m *sipmsg.Message) {
+						if knowsPassword(m, sipmsg.ProxyAuthorization) {
+							serve(m)
+						} else {
+							provider.answer(m, 407, "Proxy-Authenticate: "+trunkChallenge)
+						}
+					}
+				}
+				test(t, s)
+				c.wantNoTrunkCalls(t)
+			})
+		}
+	}
+}
+
+func (c *ims) wantNoTrunkCalls(t *testing.T) {
+	t.Helper()
+	c.wantTrunks(t)
+	c.Store.Range(1, func(r ha.Record) bool {
+		if strings.HasPrefix(r.Key, "trunk-call/") || strings.HasPrefix(r.Key, "media/") {
+			t.Errorf("%s is still stored", r.Key)
+		}
+		return !t.Failed()
+	})
+}
+
+func TestATrunkCallSurvivesAFaultAtAnyMessage(t *testing.T) {
+	sweep := func(t *testing.T, s *stage, arm func(at int) (messages *int)) {
+		for at, total, want := 0, 0, ""; at <= total && !t.Failed(); at++ {
+			messages := arm(at)
+			got := s.play(t, fmt.Sprint("message ", at))
+			if s.wantNoTrunkCalls(t); at == 0 {
+				total, want = *messages, got
+			} else if got != want && !s.flow.open {
+				t.Errorf("message %d: it ended with%s, want%s", at, got, want)
+			}
+		}
+	}
+	for _, v := range []victim{victims[0], victims[5], victims[6]} {
+		eachTrunkFlow(t, fmt.Sprint("groups ", v.groups, " die"), func(t *testing.T, s *stage) {
+			var k *killer
+			sweep(t, s, func(at int) *int {
+				s.lives("a", v.alone, 1, 2, 3)
+				s.lives("b", v.alone, 4, 5, 6)
+				k = &killer{c: s.ims, victim: v, at: at, began: time.Now()}
+				s.Watch(k.watch)
+				return &k.n
+			})
+			if t.Failed() {
+				t.Log(k.at, "\n", strings.Join(k.log, "\n"))
+			}
+		})
+	}
+	for _, h := range []harm{harms[0], harms[2]} {
+		eachTrunkFlow(t, "one message "+h.name, func(t *testing.T, s *stage) {
+			sweep(t, s, func(at int) *int {
+				n := &network{at: at, harm: h}
+				s.Network(n.carry)
+				return &n.n
+			})
+		})
+	}
+}
+
+func TestNothingIsLeftOfManyTrunkCalls(t *testing.T) {
+	runTrunks(t, "answered and refused", func(t *testing.T, c *ims) {
+		alice, provider := c.alice(), c.trunk(1, state.Trunk{MaxCalls: 1, Relay: state.RelayAlways})
+		alice.Register("Expires: 600000")
+		c.incoming(state.Route{Users: []string{alice.AOR}})
+		for i := range 10_000 {
+			caller, callee, uri := alice, provider, outside
+			if i%2 == 1 {
+				caller, callee, uri = provider, alice, "tel:"+mainNumber
+			}
+			invite := withAudio(caller.Request("INVITE", uri), caller, "")
+			if caller.Send(invite); i%3 == 0 {
+				wantText(t, rejects(callee, 486), "c=IN IP4 127.0.0.1")
+				isRefused(caller, invite, 486)
+			} else {
+				answers(caller, callee, invite).end(caller, callee)
+			}
+			c.Sleep(time.Second)
+		}
+		if c.Sleep(time.Minute); len(c.takeRecords()) != 10_000 {
+			t.Error("not one record for each call")
+		}
+		c.wantNoTrunkCalls(t)
+	})
+}
+
+func FuzzTrunkHeaders(f *testing.F) {
+	for _, seed := range []string{"Contact: *", "Record-Route: <>", "To: <sip:a@b>", "P-Asserted-Identity: <tel:1#>", `From: "a\"" <sip:%0d@b>;tag=1`, "Max-Forwards: 0", "Session-Expires: 99999999999"} {
+		f.Add(seed, uint16(100))
+	}
+	f.Fuzz(func(t *testing.T, header string, status uint16) {
+		runTrunks(t, "in a request and a response", func(_ *testing.T, c *ims) {
+			alice, provider := c.alice(), c.trunk(1, state.Trunk{User: "account", Password: "secret"})
+			registered(alice)
+			c.incoming(state.Route{Users: []string{alice.AOR}})
+			alice.Call("INVITE", outside)
+			resp := provider.Response(provider.Expect(0, "INVITE"), 100+int(status%600), header)
+			for _, m := range []*sipmsg.Message{resp, provider.Request("INVITE", "tel:"+mainNumber, header)} {
+				if _, err := sipmsg.Parse(m.Bytes()); err == nil {
+					provider.Send(m) // the cluster fails the test if it sends a malformed message
+				}
+			}
+		})
+	})
+}

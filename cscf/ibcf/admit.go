@@ -1,0 +1,218 @@
+package ibcf
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/dialplan"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// invite takes an initial INVITE from either side.
+func (b *IBCF) invite(r *transaction.Request) {
+	m, id := r.Message, requestID(r.Message)
+	for _, c := range b.calls.withCallID(m.CallID()) {
+		if c.ID == id {
+			b.resume(r, c)
+			return
+		}
+	}
+	from, to := firstAddress(m, sipmsg.From), firstAddress(m, sipmsg.To)
+	c := &call{ID: id, CallID: strings.Clone(m.CallID())}
+	in := c.add(leg{
+		Local: nameAddr(to.Display, to.URI), LocalTag: id, Remote: nameAddr(from.Display, from.URI), RemoteTag: strings.Clone(m.FromTag()),
+		Routes: recordedRoutes(m),
+	})
+	in.refreshTarget(m)
+	in.receiveInvite(r)
+	switch {
+	case r.Recovered(): // without its call
+		r.Reply(500, "", nil)
+	case oversized(m):
+		r.ReplyStateless(513, "", nil)
+	case in.Target == "" || in.RemoteTag == "":
+		r.ReplyStateless(400, "Missing Contact or From Tag", nil)
+	case r.From.Group == 0:
+		b.incoming(r, c)
+	default:
+		b.outgoing(r, c)
+	}
+}
+
+// outgoing takes a call from an S-CSCF.
+func (b *IBCF) outgoing(r *transaction.Request, c *call) {
+	m, caller := r.Message, firstAddress(r.Message, sipmsg.PServedUser).URI
+	d, transit := transitDecision(m)
+	if !transit {
+		d = dialplan.Outgoing(b.env.State(), b.cfg.Home.Domain, caller, m.RequestURI(), c.CallID)
+	}
+	if len(d.Steps) == 0 {
+		r.Reply(cmp.Or(d.Status, 404), d.Reason, nil)
+		return
+	}
+	for range m.Named("Replaces") { // it would ring the outside party a second time
+		r.Reply(501, "Replaces Not Supported on Trunks", nil)
+		return
+	}
+	if d.International {
+		b.international.add(caller, time.Now())
+	}
+	c.Number, c.Emergency, c.Attempts = d.Number, d.Emergency, b.trunkAttempts(d.Steps, m.Secure())
+	c.Outside = nameAddr("", b.outsideURI(d.Number, d.Steps[0].Number, d.Steps[0].Domain))
+	c.caller().Contact = b.insideContact(c)
+	if !b.calls.add(c) {
+		r.Reply(503, "", nil)
+		return
+	}
+	b.hunt(r, c).try()
+}
+
+// incoming takes a call from a trunk.
+func (b *IBCF) incoming(r *transaction.Request, c *call) {
+	m, flow := r.Message, r.From.Flow
+	t, d := b.identify(m, flow)
+	switch {
+	case t == nil:
+		r.ReplyStateless(403, "", nil)
+		return
+	case len(d.Steps) == 0:
+		r.ReplyStateless(cmp.Or(d.Status, 404), d.Reason, nil)
+		return
+	case slices.ContainsFunc(b.calls.withCallID(c.CallID), func(other *call) bool {
+		return other.caller().Trunk != "" && other.Number == d.Number && !other.ended()
+	}):
+		r.ReplyStateless(482, "", nil)
+		return
+	}
+	c.Number, c.Emergency, c.Attempts, c.Outside = d.Number, d.Emergency, coreAttempts(d.Steps), anonymousAddress
+	if user := callingUser(m); !anonymous(m) && user != "" {
+		c.Outside = nameAddr(firstAddress(m, sipmsg.From).Display, b.outsideURI(d.Caller, user, domainOf(t)))
+	}
+	in := c.caller()
+	in.Trunk, in.Flow, in.Contact = t.Name, flow, b.contact(t, cmp.Or(t.User, d.Number, t.Name), flow)
+	if !b.calls.add(c) {
+		r.ReplyStateless(503, "", nil)
+		return
+	}
+	if !b.seize(c, t, flow) {
+		b.calls.remove(c)
+		r.ReplyStateless(486, "Trunk Call Limit Reached", nil)
+		return
+	}
+	b.count(t.Name, func(s *status) { s.Incoming++ })
+	if d.International {
+		b.international.add("trunk "+t.Name, time.Now())
+	}
+	b.hunt(r, c).try()
+}
+
+// seize takes a channel of a trunk. An emergency call ignores the limit.
+func (b *IBCF) seize(c *call, t *state.Trunk, flow sipmsg.Flow) bool {
+	limit := t.MaxCalls
+	if c.Emergency {
+		limit = 0
+	}
+	return b.calls.seize(c, channel{t.Name, flow.Remote}, limit)
+}
+
+// identify finds the trunk of an INVITE among those that have its source address, and the route.
+func (b *IBCF) identify(m *sipmsg.Message, flow sipmsg.Flow) (best *state.Trunk, route dialplan.Decision) {
+	st := b.env.State()
+	u, _ := sipmsg.ParseURI(m.RequestURI())
+	line, _ := u.Params.Value(lineParam)
+	highest := -1
+	for _, t := range st.Trunks() {
+		if !st.FromTrunk(t, flow.Remote.Addr()) || !asSecure(flow.Transport, b.status(t).transport) {
+			continue
+		}
+		d := b.incomingRoute(st, t, m)
+		score := 0
+		for _, match := range [...]bool{
+			strings.EqualFold(line, t.Name), t.User != "" && u.User == t.User, slices.Contains(st.TrunkAddresses(t.Name), flow.Remote), len(d.Steps) > 0,
+		} {
+			if score *= 2; match {
+				score++
+			}
+		}
+		if score > highest {
+			best, route, highest = t, d, score
+		}
+	}
+	return best, route
+}
+
+// incomingRoute asks the dial plan. A provider that addresses a call to the registered Contact has
+// the called number in another header. After a diversion that may not be a number of ours.
+func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message) (d dialplan.Decision) {
+	called := []string{userOf(m.RequestURI())}
+	if called[0] == "" || called[0] == t.User {
+		called = []string{userOf(firstAddress(m, sipmsg.PCalledPartyID).URI), userOf(firstAddress(m, sipmsg.To).URI), t.User}
+	}
+	calling := callingUser(m)
+	if anonymous(m) {
+		calling = ""
+	}
+	for _, user := range called {
+		if user != "" && len(d.Steps) == 0 {
+			d = dialplan.Incoming(st, b.cfg.Home.Domain, t, user, calling, m.CallID())
+		}
+	}
+	return d
+}
+
+// callingUser prefers From, which has the number that the caller presents, unless that is a name.
+func callingUser(m *sipmsg.Message) string {
+	from := userOf(firstAddress(m, sipmsg.From).URI)
+	if from != "" && strings.Trim(from, "+0123456789") == "" {
+		return from
+	}
+	return cmp.Or(userOf(firstAddress(m, sipmsg.PAssertedIdentity).URI), from)
+}
+
+// outsideURI names an outside party so that a phone can call back, but never as a subscriber.
+func (b *IBCF) outsideURI(number, user, host string) string {
+	st := b.env.State()
+	var uris []string
+	if number != "" {
+		uris = append(uris, sipURI(number, b.cfg.Home.Domain))
+	}
+	if user = cmp.Or(number, user, "unknown"); host != "" {
+		uris = append(uris, sipURI(user, host))
+	}
+	for _, uri := range uris {
+		identity, valid := b.cfg.Home.Identity(st, uri)
+		if _, subscriber := st.PrivateIdentity(identity); valid && !subscriber {
+			return uri
+		}
+	}
+	return sipURI(user, "trunk.invalid")
+}
+
+// insideContact is our Contact towards phones, which reach us by the route set.
+func (b *IBCF) insideContact(c *call) string {
+	a, _ := sipmsg.ParseNameAddr(c.Outside)
+	return nameAddr("", sipURI(userOf(a.URI), b.cfg.Home.Domain))
+}
+
+// transitParams carries a step from trunk to trunk in the Route by which the S-CSCF returns the call.
+func transitParams(a attempt, emergency bool) sipmsg.Params {
+	v := url.Values{"trunk": {a.Trunk}, "number": {a.Number}, "domain": {a.Domain}, "caller": {a.CallerID}}
+	if emergency {
+		v.Set("sos", "")
+	}
+	return sipmsg.Params(";transit=" + url.QueryEscape(v.Encode()))
+}
+
+func transitDecision(m *sipmsg.Message) (dialplan.Decision, bool) {
+	u, _ := sipmsg.ParseURI(firstAddress(m, sipmsg.Route).URI)
+	escaped, ok := u.Params.Value("transit")
+	query, _ := url.QueryUnescape(escaped)
+	v, _ := url.ParseQuery(query)
+	step := dialplan.Step{Trunk: v.Get("trunk"), Number: v.Get("number"), Domain: v.Get("domain"), CallerID: v.Get("caller")}
+	return dialplan.Decision{Steps: []dialplan.Step{step}, Number: userOf(m.RequestURI()), Emergency: v.Has("sos")}, ok
+}

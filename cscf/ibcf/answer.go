@@ -1,0 +1,106 @@
+package ibcf
+
+import (
+	"slices"
+	"strings"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// inviteResponse takes a 1xx or 2xx to any INVITE of ours, with or without a transaction. It
+// returns the response for the leg on the other side, or nil.
+func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) (in *leg, resp *sipmsg.Message) {
+	c, out := b.dialogOf(m, from)
+	if out == nil {
+		return nil, nil
+	}
+	number, _ := m.CSeq()
+	success, first := m.Status() >= 200, out.State == early
+	if number != out.Invite.CSeq {
+		if success { // of an earlier INVITE
+			b.ack(l, c, out, nil, number)
+		}
+		return nil, nil
+	}
+	if in = c.peer(out); out.RemoteTag != "" {
+		b.updateDialog(out, m)
+	} else {
+		in = c.caller()
+	}
+	b.receiveMedia(l, c, out, m)
+	switch {
+	case out.Invite.Own:
+		if success {
+			b.ack(l, c, out, nil, number)
+			b.ownInviteAnswered(l, c, out, first, m)
+		}
+		return nil, nil
+	case in == nil || first && (c.Status != 0 || in.State == terminated || out.Trunk != "" && out.Attempt != c.Attempt):
+		if success { // another fork has won, the caller has left, or the trunk had timed out
+			c.disconnect(out)
+			b.ack(l, c, out, nil, number)
+			b.hangUp(l, c, out)
+		}
+		return nil, nil
+	}
+	c.Heard, c.Alerting = true, true
+	if success {
+		if c.refreshSession(m); first {
+			in.State = confirmed
+		}
+		c.Status, c.Attempts = m.Status(), nil
+	}
+	head, _ := sipmsg.Parse(in.InviteHead)
+	resp = in.response(head, m)
+	if in.Trunk == "" && head.ToTag() == "" {
+		b.enterCore(c, out.Trunk, resp)
+	}
+	b.sendMedia(l, c, in, resp)
+	b.save(l, c)
+	return in, resp
+}
+
+// dialogOf finds or adds the leg of a response. A provisional response that is not reliable and
+// has no body needs no dialog, so that a caller sees one early dialog however many phones ring.
+func (b *IBCF) dialogOf(m *sipmsg.Message, from transaction.Peer) (*call, *leg) {
+	if oversized(m) || m.ToTag() == "" && m.Status() >= 200 {
+		return nil, nil
+	}
+	if c, g := b.findLeg(m.CallID(), m.FromTag(), m.ToTag(), from); g != nil {
+		return c, g
+	}
+	c, invite := b.findLeg(m.CallID(), m.FromTag(), "", from)
+	if _, reliable := m.Value(sipmsg.RSeq); invite == nil || m.Status() < 200 && !reliable && len(m.Body()) == 0 {
+		return c, invite
+	}
+	return c, c.addDialog(invite, m)
+}
+
+// updateDialog takes target, route set and state from a response (RFC 3261 §12.1.2, §13.2.2.4).
+func (b *IBCF) updateDialog(g *leg, m *sipmsg.Message) {
+	if g.refreshTarget(m); g.State != early {
+		return
+	}
+	g.Routes = recordedRoutes(m)
+	if slices.Reverse(g.Routes); len(g.Routes) > 0 && strings.Contains(strings.ToLower(g.Routes[0]), b.token) {
+		g.Routes = g.Routes[1:]
+	}
+	if m.Status() >= 200 {
+		g.State = confirmed
+	}
+}
+
+// ack acknowledges a 2xx, with the content of an ACK from the other side unless that is nil.
+func (b *IBCF) ack(l *transaction.Layer, c *call, out *leg, from *sipmsg.Message, cseq uint32) {
+	m := out.newRequest("ACK", c.CallID, cseq)
+	if m.SetBody("", nil); from != nil {
+		out.copyContent(m, from)
+	}
+	if b.sendMedia(l, c, out, m); len(m.Body()) > 0 {
+		b.save(l, c)
+	}
+	if to, ok := b.nextHop(out, m); ok {
+		l.Acknowledge(m, to)
+	}
+}

@@ -1,0 +1,136 @@
+package ibcf
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/dialplan"
+	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/sipmsg"
+)
+
+const (
+	maxAttempts = 12
+	maxServers  = 3 // of one trunk, that a call or a probe tries
+)
+
+// attempt is a dialplan.Step as a call stores it. That of an outgoing call is for one server.
+type attempt struct {
+	Trunk, Number, Domain, CallerID string
+	Flow                            sipmsg.Flow
+
+	Users   []string
+	Mailbox string
+	Ring    time.Duration
+}
+
+func attemptOf(s dialplan.Step) attempt {
+	return attempt{Trunk: s.Trunk, Number: s.Number, Domain: s.Domain, CallerID: s.CallerID, Users: s.Users, Mailbox: s.Mailbox, Ring: s.Ring}
+}
+
+func coreAttempts(steps []dialplan.Step) (all []attempt) {
+	for _, s := range steps[:min(len(steps), maxAttempts)] {
+		all = append(all, attemptOf(s))
+	}
+	return all
+}
+
+// trunkAttempts lists the servers of each step. Trunks that are down come last.
+func (b *IBCF) trunkAttempts(steps []dialplan.Step, needsTLS bool) []attempt {
+	var up, down []attempt
+	st := b.env.State()
+	for _, step := range steps {
+		t, ok := st.Trunk(step.Trunk)
+		if !ok {
+			continue
+		}
+		s, list := b.status(t), &up
+		if needsTLS && s.transport != sipmsg.TLS {
+			continue
+		}
+		if s.State == trunkstatus.Down {
+			list = &down
+		}
+		for _, server := range preferring(s.Remote, st.TrunkAddresses(t.Name)) {
+			a := attemptOf(step)
+			a.Flow = b.flowTo(s.transport, server)
+			*list = append(*list, a)
+		}
+	}
+	all := slices.Concat(up, down)
+	return all[:min(len(all), maxAttempts)]
+}
+
+// newLeg adds the leg of the i-th INVITE of the current attempt, unless a predecessor has.
+func (c *call) newLeg(i int, g leg) *leg {
+	g.Attempt, g.LocalTag = c.Attempt, hash(c.ID, c.Attempt, i)
+	if known := c.find(g.LocalTag, ""); known != nil {
+		return known
+	}
+	return c.add(g)
+}
+
+// trunkInvite makes the INVITE to a trunk for m.
+func (b *IBCF) trunkInvite(c *call, t *state.Trunk, a attempt, m *sipmsg.Message) (*leg, *sipmsg.Message) {
+	domain, from := domainOf(t), firstAddress(m, sipmsg.From)
+	user := cmp.Or(a.CallerID, t.User, userOf(from.URI), "anonymous")
+	if t.From == state.FromUser {
+		user = t.User
+	}
+	g := leg{
+		Trunk: t.Name, Flow: a.Flow, Contact: b.contact(t, cmp.Or(t.User, user), a.Flow), Routes: preloadedRoutes(t),
+		Local: nameAddr(from.Display, sipURI(user, domain)), Remote: nameAddr("", sipURI(a.Number, cmp.Or(a.Domain, domain))), Target: serverURI(t, a.Number),
+	}
+	if a.Domain != "" {
+		g.Target = sipURI(a.Number, a.Domain)
+	}
+	withheld := anonymous(m) && !c.Emergency
+	if withheld && t.From == state.FromUser { // the provider finds the account by From
+		g.Local = nameAddr("Anonymous", sipURI(user, domain))
+	} else if withheld {
+		g.Local, g.Contact = anonymousAddress, b.contact(t, cmp.Or(t.User, "anonymous"), a.Flow)
+	}
+	out := c.newLeg(0, g)
+	invite := out.request(m, out.number(m, false).CSeq)
+	if a.CallerID != "" {
+		invite.Add(sipmsg.PAssertedIdentity, nameAddr("", sipURI(a.CallerID, domain)))
+	}
+	if withheld {
+		invite.Add(sipmsg.Privacy, "id")
+	}
+	return out, invite
+}
+
+// coreTargets are the Request-URIs of an attempt of an incoming call.
+func (b *IBCF) coreTargets(c *call, a attempt) []string {
+	switch {
+	case a.Trunk != "":
+		return []string{sipURI(cmp.Or(c.Number, a.Number), b.cfg.Home.Domain)}
+	case a.Mailbox != "":
+		return []string{"sip:voicemail@" + b.cfg.Home.Domain + ";target=" + url.QueryEscape(a.Mailbox) + ";cause=302"}
+	}
+	return a.Users
+}
+
+// coreLeg is the leg of an INVITE from the outside party to a target in the cluster.
+func (b *IBCF) coreLeg(c *call, target string) leg {
+	u, _ := sipmsg.ParseURI(target)
+	return leg{Local: c.Outside, Remote: nameAddr("", u.AOR()), Target: target, Contact: b.insideContact(c), Routes: []string{b.scscfRoute(c.CallID)}}
+}
+
+// enterCore adds to an initial INVITE or its response what a P-CSCF would, and the trunk's name.
+func (b *IBCF) enterCore(c *call, trunk string, m *sipmsg.Message) {
+	m.AddNamed(sipmsg.TrunkHeader, trunk)
+	if m.Status() < 300 {
+		m.Push(sipmsg.RecordRoute, b.route(""))
+		m.Add(sipmsg.PAssertedIdentity, c.Outside)
+	}
+}
+
+// trunkFailed reports whether a final status speaks for the trunk and not for the callee.
+func trunkFailed(status int) bool {
+	return status/100 == 5 || status/100 == 3 || slices.Contains([]int{401, 402, 403, 407, 408}, status)
+}

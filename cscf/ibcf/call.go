@@ -1,0 +1,220 @@
+package ibcf
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+const (
+	maxLegs        = 256
+	maxDialogs     = 16      // early dialogs of one INVITE
+	maxDialogBytes = 8 << 10 // of the headers that a leg keeps
+	noLeg          = -1
+)
+
+// call is one initial INVITE with the dialogs on both sides of the border. A call is used only
+// in the shard of its Call-ID. The names of the exported fields are stored.
+type call struct {
+	ID        string
+	CallID    string
+	Number    string // called
+	Outside   string // the party behind the trunk, as a name-addr for phones
+	Emergency bool
+
+	Attempts []attempt
+	Attempt  int       // the current one
+	Deadline time.Time // of the current attempt's ring time; zero: none
+	Heard    bool      // an attempt has had a response, or has timed out
+	Alerting bool      // the current attempt has had a 18x
+	Status   int       // of the final response to the caller; 0: none yet
+
+	Legs     []*leg // the caller's is the first
+	Transfer *transfer
+	Expires  time.Time
+	Channel  channel // guarded by callTable.mu
+
+	stopExpiry func() // guarded by callTable.mu
+}
+
+// channel is a call's use of a trunk; zero once the call has ended.
+type channel struct {
+	Trunk  string
+	Remote netip.AddrPort
+}
+
+type legState uint8
+
+const (
+	early legState = iota
+	confirmed
+	terminated
+)
+
+// leg is our end of a dialog (RFC 3261 §12). A leg without a RemoteTag stands for an INVITE
+// that we sent, and is copied for each dialog that answers.
+type leg struct {
+	Trunk   string // "": towards the S-CSCFs
+	Flow    sipmsg.Flow
+	Attempt int
+	State   legState
+	Peer    int // index of the leg on the other side, or noLeg
+
+	Local, Remote       string // name-addr without the tag
+	LocalTag, RemoteTag string
+	Contact             string // ours
+	Target              string
+	Routes              []string
+	CSeq, RemoteCSeq    uint32
+
+	Invite, NonInvite sent // the last requests that we sent
+
+	// The last INVITE that we received, for a 2xx that outlives its transaction.
+	InviteHead []byte
+	InviteFrom transaction.Peer
+
+	// Of a trunk's leg, for a transfer.
+	SDP    []byte // the last one received, as the phones saw it
+	Origin origin
+}
+
+// sent maps a received request to the request that went on.
+type sent struct {
+	ID       string // see requestID
+	Own      bool   // see IBCF.originate
+	Received uint32 // CSeq number
+	First    uint32 // CSeq number before any challenge
+	CSeq     uint32
+}
+
+func hash(parts ...any) string {
+	sum := sha256.Sum256(fmt.Appendln(nil, parts...))
+	return hex.EncodeToString(sum[:10])
+}
+
+// requestID is the same for the retransmissions of a request.
+func requestID(m *sipmsg.Message) string {
+	via, _ := m.TopVia()
+	number, _ := m.CSeq()
+	return hash(m.CallID(), m.FromTag(), number, via.Branch())
+}
+
+func (c *call) caller() *leg { return c.Legs[0] }
+
+func (c *call) find(localTag, remoteTag string) *leg {
+	for _, g := range c.Legs {
+		if g.LocalTag == localTag && g.RemoteTag == remoteTag {
+			return g
+		}
+	}
+	return nil
+}
+
+func (c *call) peer(g *leg) *leg {
+	if g.Peer == noLeg {
+		return nil
+	}
+	return c.Legs[g.Peer]
+}
+
+func (c *call) add(g leg) *leg {
+	g.Peer = noLeg
+	c.Legs = append(c.Legs, &g)
+	return &g
+}
+
+func (c *call) connect(g, h *leg) {
+	g.Peer, h.Peer = slices.Index(c.Legs, h), slices.Index(c.Legs, g)
+}
+
+func (c *call) disconnect(g *leg) {
+	if h := c.peer(g); h != nil {
+		g.Peer, h.Peer = noLeg, noLeg
+	}
+}
+
+// ended reports whether the call no longer needs its trunk.
+func (c *call) ended() bool {
+	return c.Status != 0 && !slices.ContainsFunc(c.Legs, func(g *leg) bool { return g.Trunk != "" && g.State == confirmed })
+}
+
+// addDialog adds the dialog that a response to our INVITE forms; nil if the call has too many.
+func (c *call) addDialog(invite *leg, m *sipmsg.Message) *leg {
+	room := maxDialogs
+	if m.Status() >= 200 {
+		room *= 2
+	}
+	for _, g := range c.Legs {
+		if g.LocalTag == invite.LocalTag {
+			room--
+		}
+	}
+	if room < 0 || len(c.Legs) >= maxLegs {
+		return nil
+	}
+	out := c.add(*invite)
+	out.RemoteTag = strings.Clone(m.ToTag())
+	if invite.Invite.Own || c.Status != 0 {
+		return out
+	}
+	in := c.caller()
+	if in.Peer != noLeg { // each answer needs a dialog of its own with the caller
+		in = c.add(*in)
+		in.LocalTag, in.State = hash(out.LocalTag, out.RemoteTag), early
+	}
+	c.connect(in, out)
+	return out
+}
+
+// number gives the request that is sent for m its CSeq. A retransmission that reaches the
+// successor after a failover gets the same one.
+func (g *leg) number(m *sipmsg.Message, own bool) *sent {
+	s := &g.NonInvite
+	if m.Method() == "INVITE" {
+		s = &g.Invite
+	}
+	if id := requestID(m); s.ID != id {
+		g.CSeq++
+		*s = sent{ID: id, Own: own, First: g.CSeq, CSeq: g.CSeq}
+		s.Received, _ = m.CSeq()
+	}
+	return s
+}
+
+// refreshTarget takes the Contact of a message (RFC 3261 §12.2).
+func (g *leg) refreshTarget(m *sipmsg.Message) {
+	if a := firstAddress(m, sipmsg.Contact); a.URI != "" && a.URI != "*" {
+		g.Target = strings.Clone(a.URI)
+	}
+}
+
+// receiveInvite keeps what the responses to an INVITE need.
+func (g *leg) receiveInvite(r *transaction.Request) {
+	head := r.Message.Response(100, "", "")
+	for route := range r.Message.Values(sipmsg.RecordRoute) {
+		head.Add(sipmsg.RecordRoute, route)
+	}
+	g.InviteHead, g.InviteFrom = head.Bytes(), r.From
+	via, _ := r.Message.TopVia()
+	if addr, ok := transaction.ResponseAddr(via); ok && r.From.Group == 0 && !r.From.Reliable() {
+		g.InviteFrom.Flow.Remote = addr
+	}
+}
+
+// oversized reports whether a message would make a leg keep too much.
+func oversized(m *sipmsg.Message) bool {
+	size := 0
+	for _, h := range [...]sipmsg.Header{sipmsg.ViaHeader, sipmsg.From, sipmsg.To, sipmsg.CallID, sipmsg.Contact, sipmsg.RecordRoute} {
+		for v := range m.Values(h) {
+			size += len(v)
+		}
+	}
+	return size > maxDialogBytes
+}

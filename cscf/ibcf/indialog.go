@@ -1,0 +1,185 @@
+package ibcf
+
+import (
+	"crypto/rand"
+	"slices"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// inDialog takes a request inside a dialog, from either side.
+func (b *IBCF) inDialog(r *transaction.Request) {
+	m := r.Message
+	c, in := b.findLeg(m.CallID(), m.ToTag(), m.FromTag(), r.From)
+	number, method := m.CSeq()
+	switch {
+	case c == nil, c.Status >= 300, in.State == terminated && method != "BYE" && !r.Recovered():
+		r.ReplyStateless(481, "", nil)
+	case oversized(m):
+		r.ReplyStateless(513, "", nil)
+	case number < in.RemoteCSeq && method != "BYE" && !r.Recovered(): // RFC 3261 §12.2.2
+		r.Reply(500, "CSeq Out of Order", nil)
+	case method == "REFER" && in.Trunk == "":
+		b.refer(r, c, in)
+	case !slices.Contains(relayed, method):
+		r.Reply(405, "", setAllow)
+	case method == "BYE":
+		b.bye(r, c, in)
+	case method == "INVITE" && (in.State == early || in.Peer == noLeg), method == "UPDATE" && in.Peer == noLeg && len(m.Body()) > 0:
+		r.Reply(491, "", nil)
+	case in.Peer == noLeg:
+		r.Reply(200, "", nil)
+	default:
+		b.relay(r, c, in)
+	}
+}
+
+// bye ends a leg and, unless a transferor leaves, the leg on the other side.
+func (b *IBCF) bye(r *transaction.Request, c *call, in *leg) {
+	l := r.Layer()
+	in.State = terminated
+	switch t := c.Transfer; {
+	case t != nil && c.Legs[t.Transferor] == in:
+		c.disconnect(in)
+	case t != nil && c.Legs[t.Transferee] == in:
+		cancelInvite(l, c.Legs[t.Target].Invite.ID)
+	case c.Status == 0 && in == c.caller():
+		cancelInvite(l, c.ID)
+	}
+	if out := c.peer(in); out != nil {
+		out.State = terminated
+		b.relay(r, c, in)
+		return
+	}
+	b.receiveMedia(l, c, in, r.Message.Clone())
+	b.save(l, c)
+	r.Reply(200, "", nil)
+}
+
+// cancelInvite cancels what was sent for the INVITE with a requestID.
+func cancelInvite(l *transaction.Layer, id string) {
+	l.Each(func(r *transaction.Request) bool {
+		if requestID(r.Message) == id {
+			r.CancelPending()
+		}
+		return true
+	})
+}
+
+// relay sends a request across the border, and its responses back.
+func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
+	l, m, out := r.Layer(), r.Message.Clone(), c.peer(in)
+	number, method := m.CSeq()
+	if status := b.receiveMedia(l, c, in, m); status != 0 {
+		r.Reply(status, "", nil)
+		return
+	}
+	if in.RemoteCSeq = max(in.RemoteCSeq, number); refreshesTarget(method) {
+		in.refreshTarget(m)
+	}
+	if method == "INVITE" {
+		in.receiveInvite(r)
+	}
+	b.followTrunk(r, in)
+	b.forward(r, c, out, m, func(final *sipmsg.Message) {
+		b.receiveMedia(l, c, out, final)
+		resp := in.response(r.Message, final)
+		b.sendMedia(l, c, in, resp)
+		if method == "UPDATE" && final.Status() < 300 {
+			out.refreshTarget(final)
+			c.refreshSession(final)
+			b.save(l, c)
+		}
+		r.Pass(resp)
+	})
+}
+
+// forward sends the content of m as a request of a leg, and answers challenges. A 1xx or 2xx to
+// an INVITE goes to inviteResponse; done gets any other final response, and has to answer r.
+func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Message, done func(*sipmsg.Message)) {
+	l, own := r.Layer(), r.From.Group == b.env.Group.ID
+	trunk, _ := b.env.State().Trunk(out.Trunk)
+	s := out.number(m, own)
+	var auth credentials
+	var send func(cseq uint32)
+	response := func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+		switch {
+		case m.Method() == "INVITE" && resp.Status() < 300:
+			if _, relayed := b.inviteResponse(l, resp, t.To); relayed != nil {
+				r.Pass(relayed)
+			} else if resp.Status() >= 200 && own {
+				r.Reply(200, "", nil)
+			} else if resp.Status() >= 200 {
+				r.Reply(502, "Invalid Answer", nil)
+			}
+		case !r.Cancelled() && auth.accept(trunk, resp):
+			if s = out.number(m, own); s.CSeq == s.First || auth.count > 1 { // else a predecessor has chosen the number
+				out.CSeq++
+				s.CSeq = out.CSeq
+			}
+			send(s.CSeq)
+		default:
+			done(resp)
+		}
+		return transaction.Drop
+	}
+	send = func(cseq uint32) {
+		request := out.request(m, cseq)
+		if own {
+			b.completeOwn(c, request, m)
+		}
+		status := b.sendMedia(l, c, out, request)
+		to, ok := b.nextHop(out, request)
+		if !ok {
+			status = 481
+		}
+		if b.save(l, c); status != 0 {
+			done(m.Response(status, "", ""))
+			return
+		}
+		auth.authorize(trunk, request)
+		r.Forward(transaction.Forward{Groups: [][]transaction.Target{{{Message: request, To: to}}}, Response: response})
+	}
+	send(s.First)
+}
+
+// originate sends a request of our own on a leg. The request enters the transaction layer as if
+// the group had sent it, so that an INVITE is replicated and cancelled like any other.
+func (b *IBCF) originate(l *transaction.Layer, c *call, g *leg, method string, edit func(*sipmsg.Message)) {
+	m := g.newRequest(method, c.CallID, 0)
+	m.Push(sipmsg.ViaHeader, "SIP/2.0/UDP ibcf.invalid;branch=z9hG4bK"+rand.Text())
+	if edit != nil {
+		edit(m)
+	}
+	l.Receive(m, transaction.Peer{Group: b.env.Group.ID, InProcess: true})
+}
+
+// ownRequest takes a request of originate.
+func (b *IBCF) ownRequest(r *transaction.Request) {
+	m := r.Message
+	for _, c := range b.calls.withCallID(m.CallID()) {
+		if out := c.find(m.FromTag(), m.ToTag()); out != nil {
+			b.forward(r, c, out, m, func(final *sipmsg.Message) {
+				b.receiveMedia(r.Layer(), c, out, final)
+				if m.Method() == "INVITE" {
+					b.ownInviteFailed(r.Layer(), c, out, m, final)
+				}
+				r.Reply(final.Status(), "", nil)
+			})
+			return
+		}
+	}
+	r.Reply(481, "", nil)
+}
+
+// hangUp sends a BYE on each of the legs that is confirmed.
+func (b *IBCF) hangUp(l *transaction.Layer, c *call, legs ...*leg) {
+	for _, g := range legs {
+		if g.State == confirmed {
+			g.State = terminated
+			b.originate(l, c, g, "BYE", nil)
+		}
+	}
+	b.save(l, c)
+}

@@ -1,0 +1,54 @@
+package ibcf
+
+import (
+	"hash/fnv"
+	"slices"
+
+	"bellwether/cscf/alg"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// The ALG sees the messages of a trunk's leg as the trunk does.
+
+func (b *IBCF) edge(c *call, g *leg) alg.Edge {
+	id := fnv.New64a()
+	id.Write([]byte(c.ID))
+	e := alg.Edge{ID: id.Sum64(), Trunk: g.Trunk, Flow: g.Flow}
+	if t, ok := b.env.State().Trunk(g.Trunk); ok {
+		e.Policy, e.SDES = t.Relay, t.SRTP
+	}
+	return e
+}
+
+// receiveMedia rewrites the SDP of a message from a leg. The result is 0, or the status of a refusal.
+func (b *IBCF) receiveMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Message) int {
+	if g.Trunk == "" {
+		return 0
+	}
+	refusal := b.alg.Pass(l, m, alg.FromAccess, b.edge(c, g))
+	if refusal == 0 && hasSDP(m) && len(m.Body()) <= maxSDPBytes {
+		g.SDP = slices.Clone(m.Body())
+	}
+	return refusal
+}
+
+// sendMedia is receiveMedia for a message to a leg.
+func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Message) int {
+	if g.Trunk == "" {
+		return 0
+	}
+	if hasSDP(m) {
+		m.SetBody(sdpType, g.Origin.apply(m.Body()))
+	}
+	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))
+}
+
+// releaseMedia frees the ports of a call that was not answered.
+func (b *IBCF) releaseMedia(c *call) {
+	for _, g := range c.Legs {
+		if g.Trunk != "" {
+			b.alg.Release(c.CallID, b.edge(c, g))
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package ibcf
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/ha"
+)
+
+const (
+	callPrefix      = "trunk-call/"
+	transportPrefix = "trunk-transport/" // what DNS chose for a trunk, for a successor without DNS
+
+	ringLifetime    = 5 * time.Minute // since the last response; longer than Timer C
+	sessionLifetime = 12 * time.Hour  // without a session timer
+	sessionSlack    = 30 * time.Second
+	linger          = 32 * time.Second // for retransmissions, and for refreshes that a failover delayed
+)
+
+// Headers need not be UTF-8.
+var decoder, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
+
+// volatileStore can promise a record when the standby has it, without waiting for the disk.
+type volatileStore interface {
+	PutVolatile(group uint32, key string, value []byte, expires time.Time, durable func(error))
+}
+
+// save stores a call, and holds back the call's messages until then.
+func (b *IBCF) save(l *transaction.Layer, c *call) {
+	switch now := time.Now(); {
+	case c.ended():
+		b.calls.seize(c, channel{}, 0)
+		c.Expires = now.Add(linger)
+	case c.Status == 0:
+		c.Expires = now.Add(ringLifetime)
+	}
+	b.expireAfter(c, time.Until(c.Expires))
+	value, _ := cbor.Marshal(c) // no field of a call can fail
+	put := b.env.Store.Put
+	if v, ok := b.env.Store.(volatileStore); ok && !b.cfg.SyncCalls {
+		put = v.PutVolatile
+	}
+	release := l.Hold(c.CallID)
+	put(b.env.Group.ID, callPrefix+c.ID, value, c.Expires.Add(linger), func(err error) {
+		if errors.Is(err, ha.ErrNotServing) {
+			err = transaction.ErrDeposed
+		}
+		l.Env().Post(func() { release(err) })
+	})
+}
+
+// load reads the calls from the store, and returns the transports by trunk.
+func (b *IBCF) load() map[string]sipmsg.Transport {
+	transports := make(map[string]sipmsg.Transport)
+	if st := b.env.State(); !b.hasTrunks(st) || len(st.Trunks()) == 0 {
+		return transports
+	}
+	b.env.Store.Range(b.env.Group.ID, func(r ha.Record) bool {
+		if name, ok := strings.CutPrefix(r.Key, transportPrefix); ok {
+			transports[name], _ = sipmsg.ParseTransport(string(r.Value))
+		}
+		if !strings.HasPrefix(r.Key, callPrefix) {
+			return true
+		}
+		c := new(call)
+		if err := decoder.Unmarshal(r.Value, c); err != nil || len(c.Legs) == 0 {
+			b.env.Log.Error("load a trunk call", "key", r.Key, "err", err)
+		} else if b.calls.add(c) {
+			b.expireAfter(c, max(time.Until(c.Expires), linger))
+		}
+		return true
+	})
+	return transports
+}
+
+func (b *IBCF) expireAfter(c *call, d time.Duration) {
+	b.calls.setTimer(c, b.env.After(d, func() {
+		b.env.Do(c.CallID, func(l *transaction.Layer, err error) {
+			switch {
+			case b.ctx.Err() != nil:
+			case err != nil || time.Now().Before(c.Expires):
+				b.expireAfter(c, max(time.Until(c.Expires), time.Second))
+			case slices.ContainsFunc(c.Legs, func(g *leg) bool { return g.State == confirmed }):
+				b.hangUp(l, c, c.Legs...)
+			default:
+				b.calls.remove(c)
+				b.env.Store.Delete(b.env.Group.ID, callPrefix+c.ID, nil)
+			}
+		})
+	}))
+}
+
+// refreshSession takes a 2xx to an INVITE or UPDATE (RFC 4028 §7.2).
+func (c *call) refreshSession(m *sipmsg.Message) {
+	lifetime := sessionLifetime
+	if interval := seconds(m, sipmsg.SessionExpires); interval > 0 {
+		lifetime = min(interval+sessionSlack, 2*sessionLifetime)
+	}
+	c.Expires = time.Now().Add(lifetime)
+}

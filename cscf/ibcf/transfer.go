@@ -1,0 +1,142 @@
+package ibcf
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// A provider cannot call an extension, so the IBCF is the transferee (RFC 5589) on behalf of the
+// outside party. It calls the target with the trunk's last SDP, and offers the answer to the trunk
+// in a re-INVITE.
+
+// glareDelay is the wait after a 491 (RFC 3261 §14.1).
+const glareDelay = 2100 * time.Millisecond
+
+// transfer is a REFER whose INVITE is pending.
+type transfer struct {
+	Transferor, Transferee, Target int    // indexes of legs
+	CSeq                           uint32 // of the REFER
+}
+
+// refer takes a REFER of a phone or an attendant.
+func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
+	l, outside := r.Layer(), c.peer(in)
+	number, _ := r.Message.CSeq()
+	referTo := firstAddress(r.Message, sipmsg.ReferTo).URI
+	target, local := b.localTarget(referTo)
+	accept := func() { r.Reply(202, "", func(m *sipmsg.Message) { m.Add(sipmsg.Contact, in.Contact) }) }
+	switch {
+	case number == in.RemoteCSeq: // a predecessor has accepted it
+		accept()
+	case !local:
+		r.Reply(403, "Transfer to a Trunk Not Allowed", nil)
+	case c.Transfer != nil || in.State != confirmed || outside == nil:
+		r.Reply(491, "", nil)
+	case len(outside.SDP) == 0 || len(c.Legs) >= maxLegs-2:
+		r.Reply(488, "", nil)
+	default:
+		out := c.add(b.coreLeg(c, target))
+		out.LocalTag, in.RemoteCSeq = requestID(r.Message), number
+		c.Transfer = &transfer{Transferor: outside.Peer, Transferee: in.Peer, Target: len(c.Legs) - 1, CSeq: number}
+		b.originate(l, c, out, "INVITE", func(m *sipmsg.Message) {
+			copyHeaders(m, r.Message, "Referred-By")
+			if replaces := uriHeader(referTo, "Replaces"); replaces != "" {
+				m.AddNamed("Replaces", replaces)
+			}
+			setAllow(m)
+			m.SetBody(sdpType, withoutDirection(outside.SDP))
+		})
+		// The layer takes the INVITE after this request, and the 202 has to wait for its record.
+		l.Env().Post(func() {
+			if accept(); c.Transfer != nil {
+				b.notify(l, c, 100)
+			}
+		})
+	}
+}
+
+// uriHeader is the value of a header in a URI (RFC 3261 §19.1.1).
+func uriHeader(uri, name string) string {
+	_, headers, _ := strings.Cut(uri, "?")
+	for header := range strings.SplitSeq(headers, "&") {
+		key, escaped, _ := strings.Cut(header, "=")
+		if value, err := url.PathUnescape(escaped); err == nil && strings.EqualFold(key, name) && !strings.ContainsAny(value, "\r\n") {
+			return value
+		}
+	}
+	return ""
+}
+
+// completeOwn adds to a request the headers of an originated one that cross no border.
+func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
+	copyHeaders(request, own, "Referred-By", "Replaces", "Event", "Subscription-State")
+	if own.ToTag() == "" {
+		b.enterCore(c, c.Channel.Trunk, request)
+	}
+}
+
+// notify tells the transferor the status of the INVITE (RFC 3515 §2.4.4).
+func (b *IBCF) notify(l *transaction.Layer, c *call, status int) {
+	subscription := "terminated;reason=noresource"
+	if status < 200 {
+		subscription = "active;expires=300"
+	}
+	b.originate(l, c, c.Legs[c.Transfer.Transferor], "NOTIFY", func(m *sipmsg.Message) {
+		m.Add(sipmsg.Event, fmt.Sprint("refer;id=", c.Transfer.CSeq))
+		m.AddNamed("Subscription-State", subscription)
+		m.SetBody("message/sipfrag", fmt.Appendf(nil, "SIP/2.0 %d %s\r\n", status, sipmsg.ReasonPhrase(status)))
+	})
+}
+
+// ownInviteAnswered takes a 2xx from a transfer's target, or from the trunk. first is false for a
+// dialog that was confirmed before.
+func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first bool, m *sipmsg.Message) {
+	t := c.Transfer
+	switch {
+	case out.Trunk != "":
+		c.refreshSession(m)
+		b.save(l, c)
+	case !first:
+	case t == nil || c.Legs[t.Target].LocalTag != out.LocalTag || c.Legs[t.Transferee].State != confirmed:
+		b.hangUp(l, c, out)
+	default:
+		outside := c.Legs[t.Transferee]
+		c.disconnect(outside)
+		c.connect(outside, out)
+		outside.Origin.Rewrite = true
+		b.reinvite(l, c, outside, m.Body())
+		b.notify(l, c, 200)
+		c.Transfer = nil
+		b.save(l, c)
+	}
+}
+
+func (b *IBCF) reinvite(l *transaction.Layer, c *call, g *leg, sdp []byte) {
+	b.originate(l, c, g, "INVITE", func(m *sipmsg.Message) { m.SetBody(sdpType, slices.Clone(sdp)) })
+}
+
+// ownInviteFailed takes a refusal from a transfer's target, or from the trunk.
+func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, invite, refusal *sipmsg.Message) {
+	switch t := c.Transfer; {
+	case out.Trunk != "" && refusal.Status() == 491:
+		l.Env().After(glareDelay, func() {
+			if out.State == confirmed {
+				b.reinvite(l, c, out, invite.Body())
+			}
+		})
+	case out.Trunk != "":
+		b.hangUp(l, c, c.Legs...)
+	case t != nil && c.Legs[t.Target] == out:
+		b.notify(l, c, refusal.Status())
+		if c.Transfer = nil; c.Legs[t.Transferor].State == terminated {
+			b.hangUp(l, c, c.Legs[t.Transferee])
+		}
+		b.save(l, c)
+	}
+}

@@ -1,0 +1,135 @@
+package ibcf
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/sipmsg"
+)
+
+// watchInterval is how soon a changed trunk or a moved address is noticed.
+const watchInterval = time.Second
+
+// status is what is known about a trunk.
+type status struct {
+	trunkstatus.Trunk
+	transport sipmsg.Transport
+}
+
+// watch keeps the monitors in line with the cluster state until Stop.
+func (b *IBCF) watch(transports map[string]sipmsg.Transport) {
+	if b.ctx.Err() == nil {
+		b.reconcile(transports)
+		b.env.After(watchInterval, func() { b.watch(nil) })
+	}
+}
+
+// reconcile starts, wakes and stops monitors. transports are those that a predecessor has stored.
+func (b *IBCF) reconcile(transports map[string]sipmsg.Transport) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	st := b.env.State()
+	for name, m := range b.monitors {
+		if _, ok := st.Trunk(name); !ok {
+			m.remove()
+			delete(b.monitors, name)
+		}
+	}
+	if len(st.Trunks()) == 0 || !b.hasTrunks(st) {
+		return
+	}
+	for _, t := range st.Trunks() {
+		switch m, holder := b.monitors[t.Name], b.holder(); {
+		case m == nil:
+			m = &monitor{IBCF: b, trunk: t, node: holder, wake: make(chan struct{}, 1), current: initialStatus(t, transports[t.Name])}
+			var ctx context.Context
+			ctx, m.remove = context.WithCancel(b.ctx)
+			b.monitors[t.Name] = m
+			go m.run(ctx)
+		case m.trunk != t || m.node != holder:
+			if m.trunk != t {
+				m.current.transport = initialStatus(t, m.current.transport).transport
+			}
+			m.trunk, m.node = t, holder
+			m.checkNow(true)
+		}
+	}
+}
+
+func nextHopURI(t *state.Trunk) sipmsg.URI {
+	u, _ := sipmsg.ParseURI(cmp.Or(t.Proxy, t.Server))
+	return u
+}
+
+func initialStatus(t *state.Trunk, resolved sipmsg.Transport) status {
+	return status{
+		Trunk:     trunkstatus.Trunk{Name: t.Name, State: trunkstatus.Starting, Since: time.Now()},
+		transport: cmp.Or(locate.Transport(nextHopURI(t)), resolved, sipmsg.UDP),
+	}
+}
+
+func (b *IBCF) status(t *state.Trunk) status {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if m := b.monitors[t.Name]; m != nil {
+		return m.current
+	}
+	return initialStatus(t, 0)
+}
+
+// withMonitor calls fn with mu held, if the trunk has a monitor.
+func (b *IBCF) withMonitor(trunk string, fn func(*monitor)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if m := b.monitors[trunk]; m != nil {
+		fn(m)
+	}
+}
+
+func (b *IBCF) count(trunk string, fn func(*status)) {
+	b.withMonitor(trunk, func(m *monitor) { fn(&m.current) })
+}
+
+// callFailed counts a failure, and probes a trunk that may be down, so that the next call need not wait.
+func (b *IBCF) callFailed(trunk string, status int) {
+	b.withMonitor(trunk, func(m *monitor) {
+		if m.current.Failed++; status >= 500 && m.current.State == trunkstatus.Up && time.Since(m.checked) > responseTimeout {
+			m.checkNow(false)
+		}
+	})
+}
+
+// Respond answers a trunkstatus.Query.
+func (b *IBCF) Respond(query []byte) ([]byte, error) {
+	var q trunkstatus.Query
+	if err := json.Unmarshal(query, &q); err != nil {
+		return nil, fmt.Errorf("read the query about trunks: %w", err)
+	}
+	b.reconcile(nil)
+	b.withMonitor(q.Test, func(m *monitor) { m.checkNow(true) })
+	report := trunkstatus.Report{International: b.international.sum(time.Now())}
+	for _, t := range b.env.State().Trunks() {
+		s := b.status(t)
+		s.Calls, s.Transport, s.Local = b.calls.count(t.Name), strings.ToLower(s.transport.String()), b.flowTo(s.transport, s.Remote).Local
+		s.Testing = s.Testing || s.State == trunkstatus.Starting
+		report.Trunks = append(report.Trunks, s.Trunk)
+	}
+	return json.Marshal(report)
+}
+
+// preferring returns the servers to try, with the one in use first.
+func preferring(inUse netip.AddrPort, servers []netip.AddrPort) []netip.AddrPort {
+	if i := slices.Index(servers, inUse); i > 0 {
+		servers = slices.Concat(servers[i:i+1], servers[:i], servers[i+1:])
+	}
+	return servers[:min(len(servers), maxServers)]
+}

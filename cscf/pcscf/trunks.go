@@ -1,0 +1,41 @@
+package pcscf
+
+import (
+	"time"
+
+	"bellwether/cscf/dialplan"
+	"bellwether/cscf/ibcf"
+	"bellwether/cscf/role"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+var _ transaction.UserAgent = (*CSCF)(nil)
+
+// StartIBCF adds the border to the trunks, after Load and before the first request.
+func (c *CSCF) StartIBCF(env role.Env) {
+	c.ibcf = ibcf.Start(ibcf.Config{Home: c.home, DNS: c.cfg.DNS, SyncCalls: c.cfg.SyncCalls}, env, c.alg)
+}
+
+// forIBCF reports whether a request is to or from a trunk. A phone may have a trunk's address.
+func (c *CSCF) forIBCF(m *sipmsg.Message, from transaction.Peer) bool {
+	return c.ibcf != nil && c.ibcf.Claims(m, from) && (from.Group != 0 || !c.table.known(from.Flow, time.Now()))
+}
+
+// StraySuccess implements transaction.UserAgent.
+func (c *CSCF) StraySuccess(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
+	if c.ibcf != nil {
+		c.ibcf.StraySuccess(l, m, from)
+	}
+}
+
+// hasEmergencyRoute reports whether an emergency call can leave by a trunk: it has a route, and
+// its caller may be a registered user.
+func (c *CSCF) hasEmergencyRoute(r *transaction.Request) bool {
+	st, m := c.core.State(), r.Message
+	if m.Method() != "INVITE" || !dialplan.Emergency(st, m.RequestURI()) {
+		return false
+	}
+	claim := c.home.Claim(st, m)
+	return c.table.known(r.From.Flow, time.Now()) || !claim.Foreign && !claim.Anonymous
+}
