@@ -27,6 +27,7 @@ require (
 	github.com/hashicorp/raft v1.8.0
 	github.com/hashicorp/raft-boltdb/v2 v2.3.0
 	github.com/icholy/digest v1.2.0
+	github.com/miekg/dns v1.1.73
 	github.com/nyaruka/phonenumbers v1.8.1
 	github.com/pion/dtls/v3 v3.1.16
 	github.com/pion/ice/v4 v4.4.9
@@ -53,8 +54,6 @@ require (
 	golang.org/x/text v0.43.0
 	golang.org/x/time v0.16.0
 )
-
-require github.com/miekg/dns v1.1.73 // indirect
 
 require (
 	charm.land/log/v2 v2.0.1 // indirect

@@ -22,7 +22,7 @@ func All(current func() *config.Config) []role.Kind {
 	return []role.Kind{
 		pcscf.Kind(pcscf.Config{
 			Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, EmergencyNumbers: cfg.SIP.EmergencyNumbers, KeepAlive: cfg.SIP.NATKeepAlive,
-			WithoutIMSHeaders: cfg.SIP.WithoutIMSHeaders, WithoutQOP: cfg.SIP.DigestWithoutQOP,
+			WithoutIMSHeaders: cfg.SIP.WithoutIMSHeaders, WithoutQOP: cfg.SIP.DigestWithoutQOP, SyncCalls: cfg.Node.SyncCalls,
 		}, cx.HSS),
 		cx.ICSCF(icscf.Config{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases}),
 		scscf.Kind(scscfConfig(current), cx.HSS),

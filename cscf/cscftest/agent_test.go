@@ -21,11 +21,11 @@ type agent struct {
 	asked    map[string]*asked
 	answered map[string]*answered
 	request  func(m *sipmsg.Message) // a new request other than ACK and CANCEL
-	dials string // in place of the target of its requests, if set
-	trunk bool
-	deaf     bool                    // to a refusal after the first answer to an INVITE, as phones are
-	broken   []string                // what no user agent should have seen
-	again    []string                // methods of requests that came once more after they were answered and forgotten
+	dials    string                  // in place of the target of its requests, if set
+	trunk    bool
+	deaf     bool     // to a refusal after the first answer to an INVITE, as phones are
+	broken   []string // what no user agent should have seen
+	again    []string // methods of requests that came once more after they were answered and forgotten
 }
 
 // asked is a request of an agent.

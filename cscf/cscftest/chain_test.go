@@ -2,8 +2,8 @@ package cscftest_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"log/slog"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
@@ -38,7 +38,7 @@ type ims struct {
 
 	takeover sync.Mutex // one at a time
 	cdrs     cdrLog
-	dns *zone // nil: no IBCF runs
+	dns      *zone // nil: no IBCF runs
 }
 
 var (

@@ -166,11 +166,11 @@ func TestOutgoingTrunkCalls(t *testing.T) {
 		wantText(t, rejects(provider, 486), "<sip:anonymous@anonymous.invalid>", "Contact: <sip:anonymous@", "Privacy: id", "Identity: <sip:+4930111@")
 	})
 	for name, fail := range map[string]func(*ims, *Phone){
-		"is silent":         func(c *ims, _ *Phone) { c.Sleep(4 * time.Second) },
-		"sends only 100":    func(c *ims, p *Phone) { p.Answer(p.Expect(0, "INVITE"), 100); c.Sleep(20 * time.Second) },
-		"is overloaded":     func(_ *ims, p *Phone) { rejects(p, 503) },
-		"has no credit":     func(_ *ims, p *Phone) { rejects(p, 402) },
-		"redirects":         func(_ *ims, p *Phone) { rejects(p, 302, "Contact: <sip:+88212@203.0.113.9>") },
+		"is silent":          func(c *ims, _ *Phone) { c.Sleep(4 * time.Second) },
+		"sends only 100":     func(c *ims, p *Phone) { p.Answer(p.Expect(0, "INVITE"), 100); c.Sleep(20 * time.Second) },
+		"is overloaded":      func(_ *ims, p *Phone) { rejects(p, 503) },
+		"has no credit":      func(_ *ims, p *Phone) { rejects(p, 402) },
+		"redirects":          func(_ *ims, p *Phone) { rejects(p, 302, "Contact: <sip:+88212@203.0.113.9>") },
 		"challenges wrongly": func(_ *ims, p *Phone) { rejects(p, 401, `WWW-Authenticate: Digest ",,=`) },
 		"challenges for ever": func(_ *ims, p *Phone) {
 			for range 4 {

@@ -64,7 +64,7 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 	}
 	c.Number, c.Emergency, c.Attempts = d.Number, d.Emergency, b.trunkAttempts(d.Steps, m.Secure())
 	c.Outside = nameAddr("", b.outsideURI(d.Number, d.Steps[0].Number, d.Steps[0].Domain))
-	c.caller().Contact = b.insideContact(c)
+	c.caller().Contact = c.Outside
 	if !b.calls.add(c) {
 		r.Reply(503, "", nil)
 		return
@@ -191,12 +191,6 @@ func (b *IBCF) outsideURI(number, user, host string) string {
 		}
 	}
 	return sipURI(user, "trunk.invalid")
-}
-
-// insideContact is our Contact towards phones, which reach us by the route set.
-func (b *IBCF) insideContact(c *call) string {
-	a, _ := sipmsg.ParseNameAddr(c.Outside)
-	return nameAddr("", sipURI(userOf(a.URI), b.cfg.Home.Domain))
 }
 
 // transitParams carries a step from trunk to trunk in the Route by which the S-CSCF returns the call.

@@ -118,7 +118,7 @@ func (b *IBCF) coreTargets(c *call, a attempt) []string {
 // coreLeg is the leg of an INVITE from the outside party to a target in the cluster.
 func (b *IBCF) coreLeg(c *call, target string) leg {
 	u, _ := sipmsg.ParseURI(target)
-	return leg{Local: c.Outside, Remote: nameAddr("", u.AOR()), Target: target, Contact: b.insideContact(c), Routes: []string{b.scscfRoute(c.CallID)}}
+	return leg{Local: c.Outside, Remote: nameAddr("", u.AOR()), Target: target, Contact: c.Outside, Routes: []string{b.scscfRoute(c.CallID)}}
 }
 
 // enterCore adds to an initial INVITE or its response what a P-CSCF would, and the trunk's name.

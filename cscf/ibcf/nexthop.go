@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -74,7 +75,8 @@ func (b *IBCF) trunkFlow(g *leg, m *sipmsg.Message) sipmsg.Flow {
 
 // contact is our Contact towards a trunk.
 func (b *IBCF) contact(t *state.Trunk, user string, f sipmsg.Flow) string {
-	uri := sipURI(user, f.Local.String())
+	host := cmp.Or(b.env.State().PublicAddresses()[f.Local.Addr()], f.Local.Addr())
+	uri := sipURI(user, netip.AddrPortFrom(host, f.Local.Port()).String())
 	if f.Transport != sipmsg.UDP {
 		uri += ";transport=" + strings.ToLower(f.Transport.String())
 	}

@@ -22,7 +22,7 @@ var (
 	networkOnlyNamed = [...]string{
 		"P-Asserted-Service", "P-Profile-Key", "P-User-Database", "P-Private-Network-Indication",
 		"Feature-Caps", "Restoration-Info", "Relayed-Charge", "Service-Interact-Info", "Cellular-Network-Info",
-		"Remote-Party-ID",
+		"Remote-Party-ID", sipmsg.TrunkHeader,
 	}
 )
 
@@ -160,6 +160,7 @@ func cleanTowardsPhone(m *sipmsg.Message) {
 	m.Remove(sipmsg.PVisitedNetworkID)
 	m.RemoveNamed("P-Profile-Key")
 	m.RemoveNamed("P-User-Database")
+	m.RemoveNamed(sipmsg.TrunkHeader)
 	if wantsPrivacy(m) {
 		m.Remove(sipmsg.PAssertedIdentity)
 	}

@@ -16,6 +16,7 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 		cfg.HSS, cfg.Do = newHSS(env), env.Do
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
+		c.StartIBCF(env)
 		return c, nil
 	}}
 }

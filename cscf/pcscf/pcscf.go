@@ -48,6 +48,8 @@ import (
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/ibcf"
+	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -67,7 +69,7 @@ type Config struct {
 	RouteAddr func(remote netip.Addr) netip.AddrPort
 	Domain    string   // home network domain
 	Aliases   []string // see home.Network
-	// EmergencyNumbers are answered 380 unless a subscriber has them.
+	// EmergencyNumbers are answered 380 unless a subscriber has them, or a trunk takes them.
 	EmergencyNumbers []string
 	HSS              hss.HSS // nil: the embedded one
 	// KeepAlive is the interval of keep-alives for phones behind a NAT, 0 for none.
@@ -79,6 +81,9 @@ type Config struct {
 	DialogLinger time.Duration
 	Doubted      bool // the store may lack records: who has none stays assigned for a while
 	Log          *slog.Logger
+
+	DNS       locate.DNS // and SyncCalls: see ibcf.Config
+	SyncCalls bool
 
 	WithoutIMSHeaders bool // P-Charging-Vector and P-Visited-Network-ID are not written
 	WithoutQOP        bool // credentials without qop are accepted
@@ -93,6 +98,7 @@ type CSCF struct {
 	users *assignment.Table
 	table *table
 	asked questions
+	ibcf  *ibcf.IBCF // nil before StartIBCF
 	alg   *alg.ALG
 
 	home     home.Network
@@ -133,6 +139,9 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 func (c *CSCF) Stop() {
 	c.users.Stop()
 	c.table.stop()
+	if c.ibcf != nil {
+		c.ibcf.Stop()
+	}
 	c.alg.Stop()
 }
 
@@ -149,6 +158,10 @@ type Figures struct {
 
 // Request handles a new request (TS 24.229 §5.2.2 to §5.2.10).
 func (c *CSCF) Request(r *transaction.Request) {
+	if c.forIBCF(r.Message, r.From) {
+		c.ibcf.Request(r)
+		return
+	}
 	if r.From.Group != 0 {
 		c.fromCore(r)
 		return
@@ -168,7 +181,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		c.badExtension(r)
 	case m.Method() == "REGISTER":
 		c.register(r)
-	case c.emergency(m):
+	case c.emergency(m) && !c.hasEmergencyRoute(r):
 		c.alternativeService(r)
 	case m.Method() == "OPTIONS" && c.toMyself(m):
 		c.options(r)
@@ -194,6 +207,10 @@ func (c *CSCF) badExtension(r *transaction.Request) {
 // Ack relays the ACK of a 2xx along its route set; one that has no way is
 // dropped, since nobody answers an ACK.
 func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
+	if c.forIBCF(m, from) {
+		c.ibcf.Ack(l, m, from)
+		return
+	}
 	if from.Group != 0 {
 		if b, refused := c.towardsPhone(m, from); refused == 0 {
 			c.alg.Pass(l, m, alg.FromCore, b.edge(b.Flow))

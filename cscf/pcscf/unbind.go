@@ -1,6 +1,7 @@
 package pcscf
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -18,6 +19,9 @@ var _ role.Responder = (*CSCF)(nil)
 func (c *CSCF) Respond(query []byte) ([]byte, error) {
 	if alg.IsPoll(query) {
 		return c.alg.Respond(query)
+	}
+	if bytes.HasPrefix(query, []byte("{")) && c.ibcf != nil {
+		return c.ibcf.Respond(query)
 	}
 	switch string(query) {
 	case "remaining":

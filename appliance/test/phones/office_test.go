@@ -25,6 +25,7 @@ var transports = []string{"udp", "tcp", "tls"}
 // is the first node, which runs no worker.
 type office struct {
 	cluster  *localcluster.Cluster
+	public   netns.LAN
 	nodeNS   []netns.Namespace
 	nats     [2]netns.NAT // the second one chooses random ports
 	baresip  []*phone     // one for each of transports
@@ -32,18 +33,18 @@ type office struct {
 	users    int
 }
 
-func newOffice(t *testing.T) *office {
+func newOffice(t *testing.T, within ...string) *office {
 	t.Helper()
 	public := netns.NewLAN(t, [3]byte{10, 89, 0})
 	private := [3]byte{192, 168, 1}
-	o := &office{nats: [2]netns.NAT{netns.NewNAT(t, public, 201, private, ""), netns.NewNAT(t, public, 202, private, "fully-random")}}
+	o := &office{public: public, nats: [2]netns.NAT{netns.NewNAT(t, public, 201, private, ""), netns.NewNAT(t, public, 202, private, "fully-random")}}
 	spec := localcluster.Spec{Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090}
 	for i, workers := range [][]string{nil, {"p2", "i2", "s2"}, {"p3", "i3", "s3"}} {
 		ns := public.NewHost(t, i+1)
 		o.nodeNS = append(o.nodeNS, ns)
 		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
 			Name: fmt.Sprint("n", i+1), Address: public.Addr(i + 1), Service: public.Addr(i + 11),
-			Workers: workers, Within: ns.Prefix(), Setup: []string{"tls:", "  certificate: built-in"},
+			Workers: workers, Within: append(ns.Prefix(), within...), Setup: []string{"tls:", "  certificate: built-in"},
 		})
 	}
 	o.cluster = e2e.Start(t, spec)
@@ -134,7 +135,7 @@ func (o *office) powerOff(t *testing.T, i int) {
 	o.nodeNS[i].Run(t, "ip link set eth0 down")
 	lost.Kill()
 	eventually(t, func() error {
-		st, err := o.cluster.Nodes[2].Admin.Status(t.Context())
+		st, err := o.cluster.Nodes[2-i/2].Admin.Status(t.Context())
 		if err != nil {
 			return err
 		}

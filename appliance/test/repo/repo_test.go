@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/alg", "cscf/ifc", "cscf/peering", "cscf/notifier/...", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/dialplan", "cscf/ibcf/...", "cscf/alg", "cscf/ifc", "cscf/peering", "cscf/notifier/...", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -71,7 +71,9 @@ var imports = map[string][]string{
 	"controller/mesh":     {"controller/cadence", "controller/machine", "controller/wire"},
 	"controller/state":    {"cscf/cbordec", "cscf/cborenc"},
 	"cscf/...":            {"cscf/sipmsg", "controller/state"},
-	"cscf/admission":      {"cscf/sipmsg", "cscf/eventrouter"},
+	"cscf/admission":      {"cscf/sipmsg", "cscf/eventrouter", "cscf/dialplan", "controller/state"},
+	"cscf/ibcf":           role,
+	"cscf/ibcf/locate":    {"cscf/peering", "cscf/sipmsg"},
 	"cscf/alg":            {"cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session"},
 	"cscf/aka":            {},
 	"cscf/cdr":            {"cscf/cborenc", "cscf/sipmsg"},
