@@ -196,9 +196,9 @@ func flows() []flow {
 						alice.ask(alice.InDialog("UPDATE", invite, m), never)
 					})
 				case m.Status() == 200:
-					again := alice.InDialog("INVITE", invite, m)
-					again.Add(sipmsg.Contact, alice.Contact)
 					alice.after(2*time.Second, func() {
+						again := alice.InDialog("INVITE", invite, m)
+						again.Add(sipmsg.Contact, alice.Contact)
 						q := alice.ask(again, func(*sipmsg.Message) { hangUp(alice, invite, m, 2*time.Second) })
 						n, _ := again.CSeq()
 						q.ack = alice.InDialog("ACK", invite, m)

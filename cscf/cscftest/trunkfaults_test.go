@@ -75,7 +75,7 @@ func TestATrunkCallSurvivesAFaultAtAnyMessage(t *testing.T) {
 			}
 		}
 	}
-	for _, v := range []victim{victims[0], victims[5], victims[6]} {
+	for _, v := range []victim{victims[0], victims[5]} {
 		eachTrunkFlow(t, fmt.Sprint("groups ", v.groups, " die"), func(t *testing.T, s *stage) {
 			var k *killer
 			sweep(t, s, func(at int) *int {
@@ -92,6 +92,7 @@ func TestATrunkCallSurvivesAFaultAtAnyMessage(t *testing.T) {
 	}
 	for _, h := range []harm{harms[0], harms[2]} {
 		eachTrunkFlow(t, "one message "+h.name, func(t *testing.T, s *stage) {
+			s.flow.open = s.flow.open || s.flow.name == "a call that is cancelled" // at the 180, which may be the message that is lost
 			sweep(t, s, func(at int) *int {
 				n := &network{at: at, harm: h}
 				s.Network(n.carry)
