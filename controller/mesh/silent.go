@@ -22,14 +22,15 @@ func (w *way) noteSilence(silent bool) {
 	}
 }
 
-// LeaveRelay closes the connections that a silent member still relays to nodes whose direct
-// way is restored. Their users would otherwise wait for a timeout. A nil Mesh has none.
+// LeaveRelay closes the connections that a silent member still relays to nodes that are now reached
+// directly or through another relay. Their users would otherwise wait for a timeout. A nil Mesh has none.
 func (m *Mesh) LeaveRelay(relay string) {
 	if m == nil {
 		return
 	}
+	ways := m.Ways()
 	for _, c := range m.with(func(c *tracked) bool { return c.relay == relay }) {
-		if !m.IsCut(c.round) {
+		if ways[c.round] != relay {
 			_ = c.Close()
 		}
 	}
