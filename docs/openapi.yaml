@@ -23,6 +23,7 @@ tags:
   - name: node
   - name: web calls
   - name: filter criteria
+  - name: dial plan
   - name: voicemail
   - name: ring
 paths:
@@ -299,6 +300,52 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/CallRecordPage'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/callers:
+    get:
+      operationId: listCallers
+      summary: List classes and caller ids
+      tags: [dial plan]
+      x-role: viewer
+      parameters:
+        - name: user
+          in: query
+          description: 'One user. Absent: all with their own settings.'
+          schema: {type: string}
+          example: alice
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/Caller'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    put:
+      operationId: setCaller
+      summary: Set a user's class or caller id
+      tags: [dial plan]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              class: international
+              user: alice
+            schema:
+              $ref: '#/components/schemas/CallerChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -1006,6 +1053,107 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/routes:
+    delete:
+      operationId: removeRoutes
+      summary: Remove routes
+      tags: [dial plan]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              route:
+                match: "+49"
+            schema:
+              $ref: '#/components/schemas/RouteRemoval'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    get:
+      operationId: listRoutes
+      summary: List the routes
+      tags: [dial plan]
+      x-role: viewer
+      parameters:
+        - name: match
+          in: query
+          description: A text in the match, source or target.
+          schema: {type: string}
+          example: "+49"
+        - name: after
+          in: query
+          description: The value of next in the previous page.
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: The most entries to return.
+          schema: {default: 100, maximum: 1000, minimum: 1, type: integer}
+          example: 10
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RoutePage'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    put:
+      operationId: putRoutes
+      summary: Add or replace routes
+      tags: [dial plan]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              routes:
+                - match: "+44"
+                  trunk: acme
+            schema:
+              $ref: '#/components/schemas/RouteChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/routes/explain:
+    post:
+      operationId: explainRoute
+      summary: Evaluate the dial plan for a call
+      tags: [dial plan]
+      x-role: viewer
+      requestBody:
+        content:
+          application/json:
+            example:
+              from: alice
+              number: 030 1234567
+            schema:
+              $ref: '#/components/schemas/RouteQuery'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Explanation'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/settings:
     get:
       operationId: listSettings
@@ -1293,6 +1441,115 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Trace'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/trunk:
+    delete:
+      operationId: removeTrunk
+      summary: Remove a trunk
+      tags: [dial plan]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              force: true
+              name: acme
+            schema:
+              $ref: '#/components/schemas/TrunkRemoval'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    get:
+      operationId: getTrunk
+      summary: Get a trunk
+      tags: [dial plan]
+      x-role: viewer
+      parameters:
+        - name: name
+          in: query
+          description: The name of a trunk.
+          required: true
+          schema: {type: string}
+          example: acme
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Trunk'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    put:
+      operationId: putTrunk
+      summary: Add or replace a trunk
+      tags: [dial plan]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              settings:
+                name: pbx
+                probe_seconds: 30
+                server: 192.0.2.7
+            schema:
+              $ref: '#/components/schemas/TrunkChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/trunk/test:
+    post:
+      operationId: testTrunk
+      summary: Resolve, probe and register a trunk now
+      tags: [dial plan]
+      x-role: operator
+      parameters:
+        - name: name
+          in: query
+          description: The name of a trunk.
+          required: true
+          schema: {type: string}
+          example: acme
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Trunk'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/trunks:
+    get:
+      operationId: listTrunks
+      summary: List the trunks with their state
+      tags: [dial plan]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/Trunk'
+                type: array
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -2239,6 +2496,37 @@ components:
       required:
         - records
       type: object
+    Caller:
+      properties:
+        caller_id:
+          type: string
+        class:
+          type: string
+        impi:
+          type: string
+        own_caller_id:
+          type: boolean
+        own_class:
+          type: boolean
+      required:
+        - impi
+        - class
+        - own_class
+        - caller_id
+        - own_caller_id
+      type: object
+    CallerChange:
+      additionalProperties: false
+      properties:
+        caller_id:
+          description: A number, or default.
+          type: string
+        class:
+          description: 'One of: default, internal, national, international, premium.'
+          type: string
+        user:
+          type: string
+      type: object
     Change:
       properties:
         key:
@@ -2292,6 +2580,17 @@ components:
       required:
         - impi
         - contacts
+      type: object
+    DialPlanResult:
+      properties:
+        text:
+          type: string
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - text
       type: object
     Effects:
       properties:
@@ -2377,6 +2676,36 @@ components:
       required:
         - type
         - time
+      type: object
+    Explanation:
+      properties:
+        class:
+          type: string
+        emergency:
+          type: boolean
+        local:
+          type: string
+        needs:
+          type: string
+        number:
+          type: string
+        status:
+          format: int64
+          type: integer
+        steps:
+          items:
+            $ref: '#/components/schemas/RouteStep'
+          type: array
+        tariff:
+          type: string
+        text:
+          type: string
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - text
       type: object
     Failure:
       properties:
@@ -3700,6 +4029,164 @@ components:
         - cluster
         - contacts
       type: object
+    Route:
+      properties:
+        block:
+          type: boolean
+        class:
+          type: string
+        from_trunk:
+          type: string
+        incoming:
+          type: boolean
+        line:
+          format: int64
+          type: integer
+        match:
+          description: 'Outgoing: a prefix, a domain, emergency or any. Incoming: a number, a prefix with * at its end, or any.'
+          type: string
+        prepend:
+          type: string
+        priority:
+          description: 'The lowest comes first. Absent: 10; for voicemail 20; for block 0.'
+          format: int64
+          type: integer
+        ring_seconds:
+          format: int64
+          type: integer
+        strip:
+          format: int64
+          type: integer
+        subscribers:
+          type: boolean
+        trunk:
+          type: string
+        users:
+          items:
+            type: string
+          type: array
+        voicemail:
+          type: string
+        weight:
+          format: int64
+          type: integer
+      required:
+        - match
+      type: object
+    RouteChange:
+      additionalProperties: false
+      properties:
+        dry_run:
+          type: boolean
+        replace:
+          description: Removes the other public prefixes of these routes' trunks.
+          type: boolean
+        routes:
+          items:
+            $ref: '#/components/schemas/RouteInput'
+          nullable: true
+          type: array
+      type: object
+    RouteInput:
+      additionalProperties: false
+      properties:
+        block:
+          type: boolean
+        class:
+          type: string
+        from_trunk:
+          type: string
+        incoming:
+          type: boolean
+        line:
+          format: int64
+          type: integer
+        match:
+          description: 'Outgoing: a prefix, a domain, emergency or any. Incoming: a number, a prefix with * at its end, or any.'
+          type: string
+        prepend:
+          type: string
+        priority:
+          description: 'The lowest comes first. Absent: 10; for voicemail 20; for block 0.'
+          format: int64
+          type: integer
+        ring_seconds:
+          format: int64
+          type: integer
+        strip:
+          format: int64
+          type: integer
+        subscribers:
+          type: boolean
+        trunk:
+          type: string
+        users:
+          items:
+            type: string
+          type: array
+        voicemail:
+          type: string
+        weight:
+          format: int64
+          type: integer
+      type: object
+    RoutePage:
+      properties:
+        next:
+          description: The value of after for the next page. Absent on the last page.
+          type: string
+        routes:
+          items:
+            $ref: '#/components/schemas/Route'
+          nullable: true
+          type: array
+        total:
+          format: int64
+          type: integer
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - routes
+        - total
+      type: object
+    RouteQuery:
+      additionalProperties: false
+      properties:
+        from:
+          type: string
+        from_trunk:
+          type: string
+        number:
+          type: string
+      type: object
+    RouteRemoval:
+      additionalProperties: false
+      properties:
+        all:
+          type: boolean
+        route:
+          $ref: '#/components/schemas/RouteInput'
+      type: object
+    RouteStep:
+      properties:
+        caller_id:
+          type: string
+        number:
+          type: string
+        route:
+          $ref: '#/components/schemas/Route'
+        text:
+          type: string
+        users:
+          items:
+            type: string
+          type: array
+      required:
+        - text
+        - route
+      type: object
     Router:
       properties:
         delay_ms:
@@ -3928,6 +4415,9 @@ components:
           type: boolean
         traffic:
           $ref: '#/components/schemas/Traffic'
+        trunks:
+          format: int64
+          type: integer
         users:
           description: Registered private identities.
           format: int64
@@ -4179,6 +4669,194 @@ components:
           type: string
         until:
           format: date-time
+          type: string
+      type: object
+    Trunk:
+      properties:
+        addresses:
+          description: The cluster's addresses towards the trunk.
+          items:
+            type: string
+          type: array
+        auth_user:
+          type: string
+        ca:
+          type: string
+        calls:
+          format: int64
+          type: integer
+        cause:
+          type: string
+        checks:
+          items:
+            $ref: '#/components/schemas/TrunkCheck'
+          type: array
+        class:
+          type: string
+        expires_seconds:
+          format: int64
+          type: integer
+        failed:
+          format: int64
+          minimum: 0
+          type: integer
+        format:
+          type: string
+        from:
+          type: string
+        has_password:
+          type: boolean
+        incoming:
+          format: int64
+          minimum: 0
+          type: integer
+        max_calls:
+          format: int64
+          type: integer
+        name:
+          type: string
+        number:
+          type: string
+        outgoing:
+          format: int64
+          minimum: 0
+          type: integer
+        probe_seconds:
+          description: '0 or absent: no probes.'
+          format: int64
+          type: integer
+        proxy:
+          type: string
+        register:
+          type: boolean
+        registered_until:
+          format: date-time
+          type: string
+        relay:
+          type: string
+        remote:
+          type: string
+        routes:
+          format: int64
+          type: integer
+        server:
+          type: string
+        since:
+          format: date-time
+          type: string
+        sources:
+          items:
+            type: string
+          type: array
+        srtp:
+          type: boolean
+        state:
+          description: up, down, starting, or unknown if the trunks' worker does not answer.
+          type: string
+        transport:
+          type: string
+        user:
+          type: string
+      required:
+        - name
+        - server
+        - register
+        - expires_seconds
+        - probe_seconds
+        - max_calls
+        - format
+        - from
+        - relay
+        - srtp
+        - has_password
+        - routes
+        - state
+        - calls
+        - incoming
+        - outgoing
+        - failed
+      type: object
+    TrunkChange:
+      additionalProperties: false
+      properties:
+        password:
+          description: 'Absent: unchanged.'
+          type: string
+        replace:
+          type: boolean
+        settings:
+          $ref: '#/components/schemas/TrunkSettings'
+      type: object
+    TrunkCheck:
+      properties:
+        detail:
+          type: string
+        kind:
+          type: string
+        ms:
+          format: double
+          type: number
+        ok:
+          type: boolean
+      required:
+        - kind
+        - ok
+        - detail
+        - ms
+      type: object
+    TrunkRemoval:
+      additionalProperties: false
+      properties:
+        force:
+          description: Removes the trunk's routes too.
+          type: boolean
+        name:
+          type: string
+      type: object
+    TrunkSettings:
+      additionalProperties: false
+      properties:
+        auth_user:
+          type: string
+        ca:
+          type: string
+        class:
+          type: string
+        expires_seconds:
+          format: int64
+          type: integer
+        format:
+          type: string
+        from:
+          type: string
+        max_calls:
+          format: int64
+          type: integer
+        name:
+          type: string
+        number:
+          type: string
+        probe_seconds:
+          description: '0 or absent: no probes.'
+          format: int64
+          type: integer
+        proxy:
+          type: string
+        register:
+          type: boolean
+        relay:
+          type: string
+        server:
+          type: string
+        sources:
+          items:
+            type: string
+          type: array
+        srtp:
+          type: boolean
+        transport:
+          type: string
+        user:
           type: string
       type: object
     Unban:

@@ -54,6 +54,18 @@ var needs = map[string]api.Role{
 	"DELETE " + api.PathIFC:      api.Administrator,
 	"PUT " + api.PathIFCXML:      api.Administrator,
 
+	"GET " + api.PathTrunks:     api.Viewer,
+	"GET " + api.PathTrunk:      api.Viewer,
+	"POST " + api.PathTrunkTest: api.Operator,
+	"PUT " + api.PathTrunk:      api.Administrator,
+	"DELETE " + api.PathTrunk:   api.Administrator,
+	"GET " + api.PathRoutes:     api.Viewer,
+	"PUT " + api.PathRoutes:     api.Administrator,
+	"DELETE " + api.PathRoutes:  api.Administrator,
+	"POST " + api.PathExplain:   api.Viewer,
+	"GET " + api.PathCallers:    api.Viewer,
+	"PUT " + api.PathCallers:    api.Administrator,
+
 	"GET " + api.PathMailbox:         api.Viewer,
 	"GET " + api.PathAttendant:       api.Viewer,
 	"GET " + api.PathVoiceMessage:    api.Operator, // as a trace

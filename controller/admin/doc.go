@@ -92,6 +92,8 @@ type Source interface {
 	Media(ctx context.Context, q api.MediaQuery) (any, error)
 	// FilterCriteria returns the filter criteria, for one request.
 	FilterCriteria() api.IFCSource
+	// DialPlan returns the trunks, routes and callers, for one request.
+	DialPlan() api.DialPlanSource
 	// Deregister is that of api.Client.
 	Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error)
 	// HSSPeers and ProbeHSS are those of api.Client.

@@ -130,6 +130,7 @@ func Handler(src Source) http.Handler {
 	h.routeMedia()
 	h.routeRing()
 	h.routeIFCs()
+	h.routeDialPlan()
 	h.get(api.PathHSSPeers, func(r *http.Request) (any, error) { return src.HSSPeers(r.Context()) })
 	h.get(api.PathHSSProbe, named("identity", func(r *http.Request, identity string) (any, error) {
 		return src.ProbeHSS(r.Context(), identity, r.URL.Query().Get("impi"))

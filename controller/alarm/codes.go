@@ -123,6 +123,12 @@ var (
 	TooFewVoters = define(Definition{Code: "too_few_voters", Severity: Warning, After: time.Minute,
 		Means: "the cluster has fewer voters than it should, and no non-voter can be promoted, so it survives fewer failures",
 		Do:    "start the nodes that are down, or add a node with 'bellwether cluster token NAME'"})
+	TrunkDown = define(Definition{Code: "trunk_down", About: "trunk", Severity: Critical,
+		Means: "a trunk cannot be resolved, does not answer probes, or refuses the registration",
+		Do:    "find the failing step with 'bellwether trunk test SUBJECT'"})
+	InternationalBurst = define(Definition{Code: "international_burst", Severity: Critical,
+		Means: "the international calls of the last 10 minutes have reached the setting dial.international_burst, so a password may be stolen; no call is stopped",
+		Do:    "check 'bellwether cdr list'; stop a user with 'bellwether caller set USER --class internal' and a new password, or raise the setting"})
 	Unpaired = define(Definition{Code: "unpaired", About: "worker", Severity: Critical, After: 30 * time.Second,
 		Means: "a worker's group has no standby, although another node has a worker of this kind",
 		Do:    "check with 'bellwether worker list' that the other workers of this kind are up and in service"})

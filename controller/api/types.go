@@ -21,6 +21,8 @@ type Status struct {
 	Workers []Worker `json:"workers"`
 	// TLS says that the answering node accepts SIP over TLS, at the port after Node.SIPPort.
 	TLS bool `json:"tls,omitempty"`
+	// Trunks is the number of trunks.
+	Trunks int `json:"trunks,omitempty"`
 	// DesiredVoters is how many nodes should vote; 0 from release 87528a0, where all do.
 	DesiredVoters int `json:"desired_voters,omitempty"`
 	// Subscribers that are provisioned.

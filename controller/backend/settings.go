@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/hub"
 	"bellwether/controller/state"
+	"bellwether/cscf/dialplan"
 )
 
 // settings are what an operator may set for the whole cluster.
@@ -30,6 +31,11 @@ var settings = []api.Setting{
 	{Name: state.MediaSRTPSetting, Value: state.SRTPEndToEnd, Text: "end-to-end: SRTP passes unchanged; optional, tls: the relay converts SRTP and RTP for all phones, or those on TLS"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
 	{Name: state.TrustedPeersSetting, Value: "", Text: "Addresses and prefixes of application servers and other SIP peers, which may act as any user; empty: none"},
+	{Name: state.CountrySetting, Value: "", Text: "The country whose number forms and emergency numbers apply, such as DE or US"},
+	{Name: state.AreaCodeSetting, Value: "", Text: "The area code of numbers that are dialled without one; empty: users must dial it"},
+	{Name: state.ClassSetting, Value: state.ClassNational, Text: "What users without their own class may call over trunks"},
+	{Name: state.EmergencySetting, Value: "", Text: "Emergency numbers beside those of the country; the first also takes calls to urn:service:sos"},
+	{Name: state.BurstSetting, Value: strconv.Itoa(state.DefaultBurst), Text: "International calls within 10 minutes that raise an alarm; 0: no alarm"},
 }
 
 // routing is the setting of how workers of a kind send.
@@ -89,13 +95,17 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 			return api.Setting{}, api.Errorf(api.Invalid, "setting %s: %v", c.Name, err)
 		}
 	}
-	if err := state.CheckMediaSetting(c.Name, c.Value); err != nil {
+	err := state.CheckMediaSetting(c.Name, c.Value)
+	if err == nil {
+		c.Value, err = dialplan.ParseSetting(s.cfg.Controller.State(), c.Name, c.Value)
+	}
+	if err != nil {
 		return api.Setting{}, api.Errorf(api.Invalid, "setting %s: %v", c.Name, err)
 	}
 	// Whoever asked may be gone before it is done.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*hub.ProposeTimeout)
 	defer cancel()
-	_, err := changes.ask(ctx, s, c, func(api.PlanProgress) {})
+	_, err = changes.ask(ctx, s, c, func(api.PlanProgress) {})
 	var e *api.Error
 	if errors.As(err, &e) && e.Code == api.Unsupported && c.Within == 0 && !c.Confirm && !c.RollBack {
 		// A leader of an earlier version takes what stays from any node.

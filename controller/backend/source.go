@@ -32,7 +32,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 	leader, ok := s.cfg.Controller.Leader()
 	out := api.Status{
 		Cluster: st.ClusterID(), Name: st.Name(), Domain: s.cfg.Domain, Node: s.cfg.Node, Version: s.cfg.Version,
-		Leader: leader, Term: cs.Term, Quorum: ok, Subscribers: st.SubscriberCount(), TLS: s.cfg.TLS,
+		Leader: leader, Term: cs.Term, Quorum: ok, Subscribers: st.SubscriberCount(), TLS: s.cfg.TLS, Trunks: len(st.Trunks()),
 	}
 	out.DesiredVoters = monitor.DesiredVoters(st, s.cfg.Controller.Members())
 	out.Received = s.cfg.Front.Stats().Received

@@ -111,6 +111,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descResync, done, labels...)
 	}
 	c.mon.collectCluster(ch, st, seen)
+	collectTrunks(ch, st, c.mon.trunks.get(time.Now()))
 	collectDiameter(ch, seen.Reports)
 	collectWebCalls(ch, st, c.mon.cfg.Hub.Query)
 	for node, r := range seen.Reports {

@@ -61,6 +61,7 @@ type Monitor struct {
 
 	reachability  reachability
 	addressAlarms addressAlarms
+	trunks        trunkReport
 }
 
 // New returns a Monitor that learns through cfg.Hub what supervisors and the
@@ -89,6 +90,7 @@ func (mon *Monitor) Run(ctx context.Context) {
 	wg.Go(func() { mon.cfg.Notify.Run(ctx) })
 	wg.Go(func() { mon.endAcks(ctx) })
 	wg.Go(func() { mon.probePeers(ctx) })
+	wg.Go(func() { mon.pollTrunks(ctx) })
 	wg.Go(func() {
 		mon.cfg.Addresses.Settled(ctx)
 		mon.ready.run(ctx)

@@ -62,6 +62,7 @@ func (m *maker) removeRegistered(n state.Node, force bool) error {
 	if err := m.checkWorkers(n, forced); err != nil {
 		return err
 	}
+	m.warnOfTrunks(m.on(n.Name)...)
 	m.waitForWorkers(n, force)
 	m.waitForPhones(n, forced)
 	m.warn("the call records on the disk of %s leave with the node; copy the folder cdr of its node.data_dir", n.Name)

@@ -70,9 +70,10 @@ type call struct {
 	user    state.Subscriber // the caller of an outgoing call
 }
 
-func (c *call) setClass(own string) {
-	cluster, _ := c.st.Setting(state.ClassSetting)
-	c.Class = cmp.Or(own, cluster, state.ClassNational)
+// Class returns the class of a user or trunk, given its own setting, which may be empty.
+func Class(st *state.State, own string) string {
+	cluster, _ := st.Setting(state.ClassSetting)
+	return cmp.Or(own, cluster, state.ClassNational)
 }
 
 // follow adds the steps of each list of routes, up to a blocking route.

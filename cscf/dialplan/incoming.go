@@ -9,7 +9,7 @@ import (
 // Incoming decides a call from a trunk. called and calling are user parts as received.
 func Incoming(st *state.State, domain string, t *state.Trunk, called, calling, callID string) Decision {
 	c := call{st: st, country: countryOf(st), domain: domain, id: callID}
-	c.setClass(t.Class)
+	c.Class = Class(st, t.Class)
 	if _, ok := clean(calling); ok {
 		c.Caller = c.country.received(t, calling).text
 	}

@@ -54,7 +54,7 @@ func dialString(u sipmsg.URI) (string, bool) {
 
 func (c *call) setCaller(identity string) {
 	c.user, _ = c.st.SubscriptionByIdentity(identity)
-	c.setClass(c.st.Caller(c.user.IMPI).Class)
+	c.Class = Class(c.st, c.st.Caller(c.user.IMPI).Class)
 }
 
 func (c *call) toDomain(u sipmsg.URI) {

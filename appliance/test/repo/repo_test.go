@@ -51,8 +51,8 @@ var imports = map[string][]string{
 		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/failure", "cscf/home", "cscf/sipmsg", "cscf/timers", "cscf/token", "cscf/trace", "cscf/transaction",
 	},
 
-	"controller/backend":        running("controller/profiles", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
-	"controller/monitor":        running("cscf/diameter", "controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
+	"controller/backend":        running("controller/profiles", "controller/trunking", "cscf/dialplan", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
+	"controller/monitor":        running("cscf/diameter", "cscf/ibcf/trunkstatus", "controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
 	"controller/hub":            {"controller/api", "controller/cadence", "controller/front", "controller/link", "controller/machine", "controller/membership", "controller/mesh", "controller/rpc", "controller/state", "controller/wire", "cscf/sipmsg", "ha/pair"},
@@ -110,9 +110,12 @@ var imports = map[string][]string{
 	"tui/...":             {"tui/...", "controller/api"},
 	"tui/people":          {"tui/...", "controller/api", "controller/provisioning"},
 
+	"controller/admin/admintest": {"controller/...", "cscf/home", "cscf/ibcf/trunkstatus", "cscf/sipmsg"},
+
 	"controller/cadence":      {},
 	"controller/machine":      {"ha/lease"},
 	"controller/merge":        {"controller/api", "cscf/sipmsg"},
+	"controller/trunking/...": {"controller/api", "controller/sheet", "controller/state", "cscf/dialplan", "cscf/home", "cscf/ibcf/trunkstatus", "cscf/sipmsg"},
 	"controller/profiles":     {"controller/api", "controller/state", "cscf/home", "cscf/hss", "cscf/ifc", "cscf/peering", "cscf/sipmsg"},
 	"controller/sheet":        {},
 	"media/relay/session":     {},

@@ -50,6 +50,18 @@ func fieldDescriptions() map[string]string {
 		"NewIFC.trust":         "Adds the server's addresses to the setting sip.trusted_peers.",
 		"IFCImport.force":      "Removes the identities that the file lacks.",
 
+		"Trunk.state":                 "up, down, starting, or unknown if the trunks' worker does not answer.",
+		"Trunk.addresses":             "The cluster's addresses towards the trunk.",
+		"TrunkSettings.probe_seconds": "0 or absent: no probes.",
+		"TrunkChange.password":        "Absent: unchanged.",
+		"TrunkRemoval.force":          "Removes the trunk's routes too.",
+		"Route.match":                 "Outgoing: a prefix, a domain, emergency or any. Incoming: a number, a prefix with * at its end, or any.",
+		"Route.priority":              "The lowest comes first. Absent: 10; for voicemail 20; for block 0.",
+		"RouteChange.replace":         "Removes the other public prefixes of these routes' trunks.",
+		"RoutePage.next":              next,
+		"CallerChange.class":          "One of: default, " + strings.Join(api.CallClasses(), ", ") + ".",
+		"CallerChange.caller_id":      "A number, or default.",
+
 		"Status.cluster":  "The id of the cluster.",
 		"Status.node":     "The node that answers.",
 		"Status.leader":   "Empty if no leader is known.",

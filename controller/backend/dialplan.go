@@ -1,0 +1,21 @@
+package backend
+
+import (
+	"context"
+
+	"bellwether/controller/api"
+	"bellwether/controller/trunking"
+)
+
+// DialPlan returns the trunks and routes of the current state, for one request.
+func (s *Backend) DialPlan() api.DialPlanSource {
+	st := s.cfg.Controller.State()
+	return &trunking.Admin{
+		State: st, Home: s.home(), Propose: s.commit, Refusal: refused, Status: s.cfg.Monitor.Trunks,
+		Identity: func(name string) (string, error) { return resolveIdentity(st, s.home(), name) },
+		Record: func(ctx context.Context, what, target, detail string) {
+			s.Record(ctx, what, target, detail)
+			s.settle(ctx)
+		},
+	}
+}

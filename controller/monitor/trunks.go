@@ -1,0 +1,135 @@
+package monitor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"bellwether/controller/alarm"
+	"bellwether/controller/api"
+	"bellwether/controller/cadence"
+	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
+)
+
+const (
+	trunkTimeout  = 2 * time.Second
+	trunkInterval = 2 * time.Second
+	// trunkMaxAge lets alarms and metrics outlast a few lost queries.
+	trunkMaxAge = 10 * time.Second
+)
+
+// trunkReport is the latest report of the trunks' worker.
+type trunkReport struct {
+	mu     sync.Mutex
+	report trunkstatus.Report
+	at     time.Time
+}
+
+func (t *trunkReport) set(report trunkstatus.Report, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.report, t.at = report, now
+}
+
+func (t *trunkReport) get(now time.Time) trunkstatus.Report {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if now.Sub(t.at) > trunkMaxAge {
+		return trunkstatus.Report{}
+	}
+	return t.report
+}
+
+// Trunks queries the worker that runs the trunks. Without trunks it sends nothing.
+func (mon *Monitor) Trunks(ctx context.Context, q trunkstatus.Query) (report trunkstatus.Report, err error) {
+	st := mon.cfg.Controller.State()
+	if len(st.Trunks()) == 0 {
+		return report, nil
+	}
+	g, ok := st.TrunkGroup()
+	if !ok {
+		return report, errors.New("the cluster has no P-CSCF to run the trunks")
+	}
+	ctx, cancel := context.WithTimeout(ctx, trunkTimeout)
+	defer cancel()
+	query, _ := json.Marshal(q)
+	reply, err := mon.cfg.Hub.Query(ctx, g.ID, query)
+	if err == nil {
+		err = json.Unmarshal(reply, &report)
+	}
+	if err != nil {
+		return trunkstatus.Report{}, fmt.Errorf("worker %s, which runs the trunks, did not answer: %w", g.Home, err)
+	}
+	return report, nil
+}
+
+func (mon *Monitor) pollTrunks(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-cadence.After(trunkInterval):
+		}
+		if report, err := mon.Trunks(ctx, trunkstatus.Query{}); err == nil {
+			mon.trunks.set(report, time.Now())
+		}
+	}
+}
+
+func trunkAlarms(st *state.State, report trunkstatus.Report) (out []api.Alarm) {
+	g, _ := st.TrunkGroup()
+	w, _ := st.Worker(g.Home)
+	for _, t := range report.Trunks {
+		if _, exists := st.Trunk(t.Name); exists && t.State == trunkstatus.Down {
+			out = append(out, alarm.TrunkDown.Alarm(t.Name, w.Node, fmt.Sprintf("trunk %s is down: %s", t.Name, t.Cause)))
+		}
+	}
+	total, top := internationalCalls(report)
+	if limit := st.Number(state.BurstSetting, state.DefaultBurst); limit > 0 && total >= limit {
+		out = append(out, alarm.InternationalBurst.Alarm("", w.Node, fmt.Sprintf("%d international calls within %.0f minutes, %d of them by %s",
+			total, trunkstatus.BurstWindow.Minutes(), report.International[top], top)))
+	}
+	return out
+}
+
+// internationalCalls returns the recent calls, and the caller with the most.
+func internationalCalls(report trunkstatus.Report) (total int, top string) {
+	for caller, n := range report.International {
+		total += n
+		if most := report.International[top]; n > most || n == most && caller < top {
+			top = caller
+		}
+	}
+	return total, top
+}
+
+var (
+	descTrunkUp       = prometheus.NewDesc("bellwether_trunk_up", "1 while a trunk is up; 0 also if its state is unknown.", []string{"trunk"}, nil)
+	descTrunkActive   = prometheus.NewDesc("bellwether_trunk_active_calls", "Ringing and established calls on a trunk.", []string{"trunk"}, nil)
+	descTrunkCalls    = prometheus.NewDesc("bellwether_trunk_calls_total", "Calls over a trunk.", []string{"trunk", "direction"}, nil)
+	descTrunkFailed   = prometheus.NewDesc("bellwether_trunk_failed_total", "Outgoing calls that a trunk could not carry.", []string{"trunk"}, nil)
+	descInternational = prometheus.NewDesc("bellwether_trunk_international_calls", "International calls attempted in the last 10 minutes.", nil, nil)
+)
+
+func collectTrunks(ch chan<- prometheus.Metric, st *state.State, report trunkstatus.Report) {
+	up := map[string]bool{}
+	for _, t := range report.Trunks {
+		up[t.Name] = t.State == trunkstatus.Up
+		ch <- prometheus.MustNewConstMetric(descTrunkActive, prometheus.GaugeValue, float64(t.Calls), t.Name)
+		ch <- prometheus.MustNewConstMetric(descTrunkCalls, prometheus.CounterValue, float64(t.Incoming), t.Name, "incoming")
+		ch <- prometheus.MustNewConstMetric(descTrunkCalls, prometheus.CounterValue, float64(t.Outgoing), t.Name, "outgoing")
+		ch <- prometheus.MustNewConstMetric(descTrunkFailed, prometheus.CounterValue, float64(t.Failed), t.Name)
+	}
+	for _, t := range st.Trunks() {
+		ch <- prometheus.MustNewConstMetric(descTrunkUp, prometheus.GaugeValue, number(up[t.Name]), t.Name)
+	}
+	if total, _ := internationalCalls(report); len(report.Trunks) > 0 {
+		ch <- prometheus.MustNewConstMetric(descInternational, prometheus.GaugeValue, float64(total))
+	}
+}
