@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -118,14 +117,7 @@ func priorityArg(args []string) (*int, error) {
 
 // readIFCFile reads a file, or standard input for "-".
 func (a *app) readIFCFile(name string) (data []byte, err error) {
-	switch {
-	case name == "-":
-		data, err = io.ReadAll(io.LimitReader(a.in, api.MaxIFCFile+1))
-	case a.distant != nil:
-		err = usagef("no file can be read by SSH; write - for the file, and send it on standard input")
-	default:
-		data, err = readUpTo(name, api.MaxIFCFile)
-	}
+	data, err = a.readInput(name, api.MaxIFCFile)
 	if len(data) > api.MaxIFCFile {
 		err = api.Errorf(api.TooLarge, "%s has more than %d MiB", name, api.MaxIFCFile>>20).Advise("give one profile or request")
 	}

@@ -11,15 +11,17 @@ import (
 // ifcShell runs ifc commands at one node.
 type ifcShell struct {
 	*testing.T
-	socket, stdin string
+	prefix, socket, stdin string
 }
 
-func newIFCShell(t *testing.T) *ifcShell { return &ifcShell{T: t, socket: node(t, cluster())} }
+func newIFCShell(t *testing.T) *ifcShell {
+	return &ifcShell{T: t, prefix: "ifc ", socket: node(t, cluster())}
+}
 
 // expect checks the exit code, and texts in the output with white space collapsed.
 func (s *ifcShell) expect(code int, line string, texts ...string) result {
 	s.Helper()
-	words, _ := view.Words("ifc " + line)
+	words, _ := view.Words(s.prefix + line)
 	r := run(s.T, Hooks{}, s.stdin, append(words, "--socket", s.socket)...)
 	if r.code != code || code != OK && strings.Count(r.err, "\n") != 1 {
 		s.Errorf("%s: got %+v, want code %d", line, r, code)

@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/controller/api"
+	"bellwether/tui/trunks"
+)
+
+func (a *app) callers() *cobra.Command {
+	c := group("caller", "Set what users may call, and their caller ids", []string{"class"}, a.callerSet())
+	return plural(c, "callers", &cobra.Command{
+		Use: "list [USER]", Short: "List the users with their own class or caller id, or one user", Args: between(0, "a USER"),
+		ValidArgsFunction: a.completed(impis), SuggestFor: []string{"show"},
+		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) ([]api.Caller, error) {
+			return c.Callers(ctx, strings.Join(args, ""))
+		}, func(callers []api.Caller) error {
+			if len(callers) == 0 {
+				return a.printWithWarnings(nil, trunks.NoCallers)
+			}
+			t := a.table(a.out, "USER", "CLASS", "CALLER ID").keyed("USER")
+			for _, c := range callers {
+				class, id := trunks.CallerTexts(c)
+				t.add(c.IMPI, class, id)
+			}
+			return t.end()
+		}),
+	})
+}
+
+func (a *app) callerSet() *cobra.Command {
+	var change api.CallerChange
+	cmd := &cobra.Command{
+		Use: "set USER", Short: "Set a user's class or caller id", Args: exactly("a USER, such as alice"), ValidArgsFunction: a.completed(impis),
+		Long: "Set what a user may call over trunks, and which number the callee sees. The classes are internal, national,\n" +
+			"international and premium; each includes those before it. Every class may make emergency calls.",
+		Example: "  bellwether caller set alice --class international\n  bellwether caller set bob --caller-id +49305550122",
+		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
+			if change.User = args[0]; change.Class == "" && change.CallerID == "" {
+				return api.DialPlanResult{}, usagef("there is nothing to set; give --class or --caller-id a value, or the word default")
+			}
+			return c.SetCaller(ctx, change)
+		}),
+	}
+	cmd.Flags().StringVar(&change.Class, "class", "", "a `CLASS`, or default for the setting dial.class")
+	cmd.Flags().StringVar(&change.CallerID, "caller-id", "", "a `NUMBER`, or default for the user's own or the trunk's")
+	offerWords(cmd, "class", append(api.CallClasses(), "default")...)
+	offerWords(cmd, "caller-id", "default")
+	return cmd
+}

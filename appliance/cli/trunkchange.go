@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"bellwether/controller/api"
+	"bellwether/tui/trunks"
+)
+
+const maxTrunkCA = 48 << 10
+
+// secondsFlag is a flag that takes a time in whole seconds.
+type secondsFlag int
+
+func (s *secondsFlag) Type() string { return "duration" }
+
+func (s *secondsFlag) String() string {
+	if *s == 0 {
+		return "0"
+	}
+	return flagTime(int(*s))
+}
+
+func (s *secondsFlag) Set(text string) error {
+	d, err := time.ParseDuration(text)
+	if err != nil || d < 0 || d%time.Second != 0 {
+		return errors.New("write whole seconds or minutes, such as 20s")
+	}
+	*s = secondsFlag(d / time.Second)
+	return nil
+}
+
+// trunkFlags binds flags to settings, and keeps the values of the settings.
+func trunkFlags(f *pflag.FlagSet, s *api.TrunkSettings) {
+	f.StringVar(&s.Server, "server", s.Server, "the other side's `HOST[:PORT]` or SIP URI: its registrar or domain")
+	f.StringVar(&s.Proxy, "proxy", s.Proxy, "outbound proxy, as `HOST[:PORT]`")
+	f.StringVar(&s.Transport, "transport", s.Transport, "`NAME`: udp, tcp or tls; empty: by DNS")
+	f.StringVar(&s.User, "user", s.User, "`NAME` of the account")
+	f.StringVar(&s.AuthUser, "auth-user", s.AuthUser, "digest user `NAME`, if it is not the account's")
+	f.BoolVar(&s.Register, "register", s.Register, "register at the server")
+	f.Var((*secondsFlag)(&s.ExpiresSeconds), "expires", "`TIME` that a registration lasts")
+	f.Var((*secondsFlag)(&s.ProbeSeconds), "probe", "`TIME` between OPTIONS probes; 0: none")
+	f.StringSliceVar(&s.Sources, "source", s.Sources, "further addresses or `NETWORKS` that calls may come from")
+	f.IntVar(&s.MaxCalls, "max-calls", s.MaxCalls, "`NUMBER` of concurrent calls; 0: no limit")
+	f.StringVar(&s.Class, "class", s.Class, "`CLASS` of calls from this trunk to other trunks; empty: dial.class")
+	f.StringVar(&s.Number, "number", s.Number, "the main `NUMBER`: the caller id of users without one")
+	f.StringVar(&s.Format, "format", s.Format, "`FORM` of numbers: e164 (+4930...), digits (4930...) or national (030...)")
+	f.StringVar(&s.From, "from", s.From, "`WHAT` From shows: user (the account, if there is one) or number")
+	f.StringVar(&s.Relay, "relay", s.Relay, "`WHEN` to relay the sound: always, nat or never")
+	f.BoolVar(&s.SRTP, "srtp", s.SRTP, "offer SRTP with SDES")
+}
+
+// applyTrunkFlags copies the flags that were given to settings.
+func applyTrunkFlags(given *pflag.FlagSet, s *api.TrunkSettings) (err error) {
+	bound, hadUser := pflag.NewFlagSet("", pflag.ContinueOnError), s.User != ""
+	trunkFlags(bound, s)
+	given.Visit(func(f *pflag.Flag) {
+		if f.Name == "source" {
+			s.Sources = f.Value.(pflag.SliceValue).GetSlice()
+		} else if bound.Lookup(f.Name) != nil {
+			err = cmp.Or(err, bound.Set(f.Name, f.Value.String()))
+		}
+	})
+	if hadUser != (s.User != "") && !given.Changed("from") {
+		s.From = ""
+	}
+	return err
+}
+
+func (a *app) trunkAdd() *cobra.Command {
+	return a.trunkChange(false, &cobra.Command{
+		Use: "add NAME --server HOST", Short: "Add a trunk", ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Add a trunk to a provider, a PBX or another cluster. With --user the command prompts for the password.\n" +
+			"The trunk carries no call until a route names it; see bellwether route add.",
+		Example: "  bellwether trunk add acme --server sip.example.net --user 5550100 \\\n    --register --number +49305550100\n" +
+			"  bellwether trunk add pbx --server 192.0.2.7 --transport tcp",
+	})
+}
+
+func (a *app) trunkSet() *cobra.Command {
+	return a.trunkChange(true, &cobra.Command{
+		Use: "set NAME", Short: "Change a trunk", ValidArgsFunction: a.completed(trunks.Names), SuggestFor: []string{"edit", "change", "password"},
+		Long:    "Change the settings that the flags name. An empty value removes a setting, and --register=false ends the registration.",
+		Example: "  bellwether trunk set acme --max-calls 30\n  bellwether trunk set acme --ask-password",
+	})
+}
+
+func (a *app) trunkChange(existing bool, cmd *cobra.Command) *cobra.Command {
+	f, defaults := cmd.Flags(), api.DefaultTrunk()
+	var prompt bool
+	if existing {
+		defaults = api.TrunkSettings{}
+		f.BoolVar(&prompt, "ask-password", false, "prompt for a new password")
+	}
+	trunkFlags(f, &defaults)
+	offerWords(cmd, "transport", "udp", "tcp", "tls")
+	offerWords(cmd, "class", api.CallClasses()...)
+	offerWords(cmd, "format", "e164", "digits", "national")
+	offerWords(cmd, "from", "user", "number")
+	offerWords(cmd, "relay", "always", "nat", "never")
+	f.VisitAll(func(flag *pflag.Flag) { offerWords(cmd, flag.Name) })
+	stdin := f.Bool("password-stdin", false, "read the password from standard input")
+	none := f.Bool("no-password", false, "the account has no password")
+	ca := f.String("ca", "", "PEM `FILE` with the CA of the server's certificate; empty: the system's")
+	cmd.Args = exactly(trunkArg)
+	cmd.RunE = a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (result api.DialPlanResult, err error) {
+		old := api.Trunk{TrunkSettings: api.DefaultTrunk()}
+		if existing {
+			if old, err = c.Trunk(ctx, args[0]); err != nil {
+				return result, err
+			}
+		}
+		change := api.TrunkChange{Settings: old.TrunkSettings, Replace: existing}
+		s := &change.Settings
+		s.Name, err = args[0], applyTrunkFlags(f, s)
+		if err == nil && f.Changed("ca") {
+			s.CA, err = a.readCA(*ca)
+		}
+		switch {
+		case err != nil:
+			return result, err
+		case s.Server == "":
+			return result, usagef("the trunk has no server; give one such as --server sip.example.net")
+		case *none && (*stdin || prompt):
+			return result, usagef("--no-password excludes a password; give one of the two")
+		case *none:
+			change.Password = new("")
+		case *stdin || prompt || old.User+old.AuthUser == "" && s.User+s.AuthUser != "":
+			password, err := a.password(ctx, "trunk "+s.Name, *stdin, "--password-stdin or --no-password")
+			if change.Password = &password; err != nil {
+				return result, err
+			}
+		}
+		return c.PutTrunk(ctx, change)
+	})
+	return cmd
+}
+
+func (a *app) readCA(file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	pem, err := a.readInput(file, maxTrunkCA)
+	if len(pem) > maxTrunkCA {
+		err = api.Errorf(api.TooLarge, "%s has more than %d KiB", file, maxTrunkCA>>10).Advise("give only the CA of this server")
+	}
+	return string(pem), err
+}
