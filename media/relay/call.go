@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bytes"
+	"cmp"
 	"net/netip"
 	"time"
 
@@ -54,6 +55,7 @@ type side struct {
 	endpoint *webrtc.Endpoint // with WebRTC
 
 	meter     meter
+	splice    splice
 	rtp, rtcp component
 	spec
 }
@@ -105,7 +107,7 @@ func at[T any](list []T, i int) (v T) {
 
 func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 	g, old := s.call.gateway, s.spec
-	s.spec = sp
+	s.spec, s.splice = sp, cmp.Or(s.splice, stored.Splice)
 	if sp.held != old.held || sp.kind != old.kind || sp.Remote != old.Remote {
 		s.meter.restart()
 	}

@@ -48,6 +48,9 @@ func (s *side) count(packet []byte, now time.Time) bool {
 		if fresh && s.kind == session.Audio {
 			s.measureAudio(packet, now)
 		}
+		if s.Splice && s.kind == session.Audio && s.splice.apply(packet, ssrc, s.rate, now) {
+			s.call.changed()
+		}
 		if fresh && !first {
 			return true
 		}

@@ -133,8 +133,7 @@ func TestTrunks(t *testing.T) {
 		caller.press(t, accountNumber, "1")
 		desk.with(mobileNumber).picksUp(t)
 		caller.talksTo(t, desk)
-		desk.hold(t, mobileNumber)
-		desk.await(t, holding, mobileNumber)
+		// Without a hold before, at which baresip 1.0 stops recording.
 		desk.transfer(t, mobileNumber, "sip:"+colleague.user+"@"+colleague.server)
 		colleague.with(mobileNumber).picksUp(t)
 		desk.await(t, ended, mobileNumber)
