@@ -82,7 +82,8 @@ func (g *leg) destination(st *state.State, side Direction, at netip.AddrPort) ne
 			addr = local
 		}
 	}
-	unreachable := isPrivate(addr) && (g.NAT || !isPrivate(peer)) || !sameFamily(addr, peer)
+	// The Via of a trunk with several addresses looks like a NAT.
+	unreachable := isPrivate(addr) && (g.NAT && g.Trunk == "" || !isPrivate(peer)) || !sameFamily(addr, peer)
 	if side == access && (unreachable || st.IsServiceAddr(addr)) {
 		addr = peer
 	}
