@@ -106,7 +106,7 @@ func TestTrunks(t *testing.T) {
 		mobile.with(number).calls(t, desk.with(mobileNumber))
 		desk.with(mobileNumber).hangsUpOn(t, mobile.with(number))
 	}
-	operate(t, n, "settings set dial.country DE", fmt.Sprint("worker add v1 --kind voicemail --yes --node n", 4-border))
+	operate(t, n, "settings set dial.country DE", "worker add v2 --kind voicemail --yes --node n2", "worker add v3 --kind voicemail --yes --node n3")
 
 	step(t, "a provider that knows the cluster by its address", func(t *testing.T) {
 		operate(t, n, "trunk add static --server "+providerAddr+" --number "+staticNumber, "trunk test static",
