@@ -148,6 +148,7 @@ func TestEncryption(t *testing.T) {
 	} {
 		run(t, name+" passes from end to end", func(w *world) {
 			w.set(state.MediaSRTPSetting, c[0])
+			w.set(state.MediaRelaySetting, "always")
 			w.has(w.pass(access, 0, "1 INVITE", near("m=audio 4000 "+c[1]+" 0", c[2])), c[1], c[2])
 			w.has(w.pass(core, 200, "1 INVITE", far("m=audio 4000 "+c[1]+" 0", c[2])), c[1], c[2])
 			w.equal(w.stream(0).Access.SDES, nil)

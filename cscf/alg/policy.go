@@ -1,6 +1,7 @@
 package alg
 
 import (
+	"bytes"
 	"net/netip"
 
 	"bellwether/controller/state"
@@ -19,7 +20,11 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 		return true
 	case policy == state.RelayNever || st.Schema() < state.MediaRelayVersion:
 		return false
-	case policy == state.RelayAlways || e.behindNAT(m, from):
+	case policy == state.RelayAlways:
+		return true
+	case bytes.Contains(m.Body(), []byte("\na=fingerprint:")):
+		return false // a DTLS server sends nothing first, so the relay could not reach it behind a NAT
+	case e.behindNAT(m, from):
 		return true
 	}
 	if srtp := srtpSetting(st); srtp == state.SRTPOptional || srtp == state.SRTPWithTLS && e.Flow.Transport == sipmsg.TLS {

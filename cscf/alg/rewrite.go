@@ -81,7 +81,7 @@ func (g *leg) rewriteLines(lines []string, to Direction, withoutKeys bool) []str
 		case withoutKeys && slices.Contains(keyAttributes, name):
 		case g.isWebRTC(access) && slices.Contains(webRTCAttributes, name):
 		default:
-			out = append(out, line)
+			out = append(out, withOrigin(line, g.advertised(to)))
 		}
 	}
 	return out
@@ -129,4 +129,13 @@ func (g *leg) securityLines(to Direction, index int, form media) []string {
 		"a=rtcp-mux", "a=ice-ufrag:" + ufrag, "a=ice-pwd:" + pwd, "a=fingerprint:" + g.Fingerprint, "a=setup:" + setup,
 		fmt.Sprintf("a=candidate:1 1 UDP %d %s %d typ host", hostPriority, g.advertised(to), g.port(to, index)), "a=end-of-candidates",
 	}
+}
+
+// withOrigin replaces the address of an o= line, from which some phones take the call's
+// address family. It returns any other line unchanged.
+func withOrigin(line string, addr netip.Addr) string {
+	if origin, _, found := strings.Cut(line, " IN IP"); found && strings.HasPrefix(line, "o=") {
+		return origin + " " + strings.TrimPrefix(connectionLine(addr), "c=")
+	}
+	return line
 }

@@ -236,7 +236,8 @@ const (
 )
 
 func sdpAt(addr string, lines ...string) string {
-	return "v=0\r\no=- 1 1 IN IP4 host\r\ns=-\r\n" + connectionLine(netip.MustParseAddr(addr)) + "\r\nt=0 0\r\n" + strings.Join(lines, "\r\n") + "\r\n"
+	connection := connectionLine(netip.MustParseAddr(addr))
+	return "v=0\r\no=- 1 1 " + connection[2:] + "\r\ns=-\r\n" + connection + "\r\nt=0 0\r\n" + strings.Join(lines, "\r\n") + "\r\n"
 }
 
 func near(lines ...string) string { return sdpAt("192.168.1.2", lines...) }
