@@ -36,7 +36,7 @@ var Classes = []string{ClassInternal, ClassNational, ClassInternational, ClassPr
 type dialPlan struct {
 	trunks             []*Trunk // by name
 	addresses          []TrunkAddresses
-	outgoing, incoming tree[[]*Route] // by Route.key, then by priority
+	outgoing, incoming routeTrie // by Route.key, then by priority
 	routeCount         int
 	numbers            tree[*Route] // by Route.numberKeys
 	callers            tree[Caller] // by IMPI

@@ -15,55 +15,22 @@ func (s *State) Routes() iter.Seq[*Route] { return s.dial.routes }
 
 // OutgoingRoutes returns the outgoing routes with exactly this match, by priority.
 func (s *State) OutgoingRoutes(match string) []*Route {
-	routes, _ := s.dial.outgoing.get(match)
-	return routes
+	return s.dial.outgoing.under(match).routes
 }
 
 // OutgoingRoutesUnder goes through the matches that begin with a prefix.
-func (s *State) OutgoingRoutesUnder(prefix string) iter.Seq2[string, []*Route] {
-	return s.dial.outgoing.under(prefix)
+func (s *State) OutgoingRoutesUnder(prefix string) iter.Seq[[]*Route] {
+	under := s.dial.outgoing.under(prefix)
+	return func(yield func([]*Route) bool) { under.each(yield) }
 }
 
 // MatchRoutes appends the routes of each prefix of a number to found, the longest prefix
 // first. Each list is by priority. The caller checks Route.Exact and Route.From.
 func (s *State) MatchRoutes(found [][]*Route, incoming bool, number string) [][]*Route {
-	root := s.dial.outgoing.root
 	if incoming {
-		root = s.dial.incoming.root
+		return s.dial.incoming.prefixes(found, number)
 	}
-	if root != nil {
-		found, _, _ = root.prefixes(found, number)
-	}
-	return found
-}
-
-// prefixes appends the values whose keys are prefixes of key, in one pass from right to
-// left. Every key on the way shortens what can still match; rest is that remainder.
-func (n *twig[T]) prefixes(found []T, key string) (_ []T, rest string, done bool) {
-	for end := len(n.keys); end > 0 && !done; {
-		i, equal := slices.BinarySearch(n.keys[:end], key)
-		if !equal {
-			i--
-		}
-		end = i
-		if n.children != nil {
-			found, key, done = n.children[max(i, 0)].prefixes(found, key)
-			continue
-		}
-		if i < 0 {
-			break
-		}
-		candidate, common := n.keys[i], 0
-		for common < min(len(key), len(candidate)) && key[common] == candidate[common] {
-			common++
-		}
-		if common == len(candidate) {
-			found = append(found, n.values[i])
-			common--
-		}
-		key, done = key[:max(common, 0)], common < 0
-	}
-	return found, key, done
+	return s.dial.outgoing.prefixes(found, number)
 }
 
 // NumbersOf goes through the routes of whole international numbers that ring an identity,
@@ -87,26 +54,29 @@ func (r *Route) numberKeys() (keys []string) {
 }
 
 func (p *dialPlan) routes(yield func(*Route) bool) {
-	for _, t := range []tree[[]*Route]{p.incoming, p.outgoing} {
-		for routes := range t.values() {
-			for _, r := range routes {
-				if !yield(r) {
-					return
-				}
+	all := func(routes []*Route) bool {
+		for _, r := range routes {
+			if !yield(r) {
+				return false
 			}
 		}
+		return true
+	}
+	if p.incoming.each(all) {
+		p.outgoing.each(all)
 	}
 }
 
 // routeTables are the routes during a change.
 type routeTables struct {
-	outgoing, incoming table[[]*Route]
+	edit               uint64
+	outgoing, incoming routeTrie
 	numbers            table[*Route]
 	count              int
 }
 
 func (p *dialPlan) changeRoutes(remove, put []Route) *Error {
-	t := routeTables{open(p.outgoing), open(p.incoming), open(p.numbers), p.routeCount}
+	t := routeTables{edits.Add(1), p.outgoing, p.incoming, open(p.numbers), p.routeCount}
 	for i := range remove {
 		t.remove(&remove[i])
 	}
@@ -124,11 +94,11 @@ func (p *dialPlan) changeRoutes(remove, put []Route) *Error {
 			return err
 		}
 	}
-	p.outgoing, p.incoming, p.numbers, p.routeCount = t.outgoing.fixed(), t.incoming.fixed(), t.numbers.fixed(), t.count
+	p.outgoing, p.incoming, p.numbers, p.routeCount = t.outgoing, t.incoming, t.numbers.fixed(), t.count
 	return nil
 }
 
-func (t *routeTables) of(r *Route) *table[[]*Route] {
+func (t *routeTables) of(r *Route) *routeTrie {
 	if r.Incoming {
 		return &t.incoming
 	}
@@ -136,7 +106,7 @@ func (t *routeTables) of(r *Route) *table[[]*Route] {
 }
 
 func (t *routeTables) remove(r *Route) {
-	routes, _ := t.of(r).get(r.key())
+	routes := t.of(r).under(r.key()).routes
 	i := slices.IndexFunc(routes, func(other *Route) bool { return other.Trunk == r.Trunk && other.ID() == r.ID() })
 	if i < 0 {
 		return
@@ -145,15 +115,11 @@ func (t *routeTables) remove(r *Route) {
 	for _, key := range routes[i].numberKeys() {
 		t.numbers.remove(key)
 	}
-	if len(routes) == 1 {
-		t.of(r).remove(r.key())
-	} else {
-		t.of(r).put(r.key(), slices.Concat(routes[:i], routes[i+1:]))
-	}
+	t.of(r).set(t.edit, r.key(), slices.Concat(routes[:i], routes[i+1:]))
 }
 
 func (t *routeTables) add(r *Route) *Error {
-	routes, _ := t.of(r).get(r.key())
+	routes := t.of(r).under(r.key()).routes
 	switch {
 	case t.count == MaxRoutes:
 		return refuse(Limit, "the cluster has reached its limit of %d routes", MaxRoutes)
@@ -166,7 +132,7 @@ func (t *routeTables) add(r *Route) *Error {
 	slices.SortFunc(routes, func(a, b *Route) int {
 		return cmp.Or(cmp.Compare(a.Priority, b.Priority), strings.Compare(a.ID(), b.ID()))
 	})
-	t.of(r).put(r.key(), routes)
+	t.of(r).set(t.edit, r.key(), routes)
 	t.count++
 	for _, key := range r.numberKeys() {
 		t.numbers.put(key, r)

@@ -72,7 +72,7 @@ func (c *call) emergency(number string) bool {
 	lists := [][]*state.Route{c.st.OutgoingRoutes(number), c.st.OutgoingRoutes(state.MatchEmergency)}
 	own := len(lists)
 	lists = c.st.MatchRoutes(lists, false, c.country.areaPrefix(c.st))
-	for _, routes := range c.st.OutgoingRoutesUnder(cmp.Or(c.country.code, "+")) {
+	for routes := range c.st.OutgoingRoutesUnder(cmp.Or(c.country.code, "+")) {
 		if lists = append(lists, routes); len(lists) >= maxScanned {
 			break
 		}

@@ -36,6 +36,9 @@ func TestEveryCountryDialsItsExampleNumbers(t *testing.T) {
 				continue
 			}
 			dialled := phonenumbers.NormalizeDigitsOnly(phonenumbers.Format(n, phonenumbers.NATIONAL))
+			if region == "AR" && kind == phonenumbers.MOBILE {
+				dialled = "0111523456789" // the library's national format loses the area code
+			}
 			got, want := summary(Outgoing(st, domain, alice, uri(dialled), "")), "a "+phonenumbers.Format(n, phonenumbers.E164)
 			if len(dialled) >= minLocal && got != want {
 				t.Errorf("%s, %s: got %q, want %q", region, dialled, got, want)
