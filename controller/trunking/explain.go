@@ -45,6 +45,9 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		if status, _ := statusOf(report, s.Trunk); status.State == trunkstatus.Down {
 			e.Warnings = append(e.Warnings, fmt.Sprintf("trunk %s is down: %s", s.Trunk, status.Cause))
 		}
+		if d.Emergency && s.CallerID == "" {
+			e.Warnings = append(e.Warnings, "the emergency services get no number to call back; give trunk "+s.Trunk+" a --number")
+		}
 		if err := a.checkUsers(s.Route); err != nil {
 			e.Warnings = append(e.Warnings, err.Error())
 		}
@@ -88,6 +91,8 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 	switch {
 	case d.Local != "" && dialplan.Exists(a.State, identity):
 		return number + " stays in the cluster: " + identity
+	case d.Local != "" && (number == "*97" || number == "*98"):
+		return number + " stays in the cluster: voicemail"
 	case d.Local != "":
 		return number + " goes to no trunk, and is not a subscriber of the built-in HSS"
 	case d.Emergency:
