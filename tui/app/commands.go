@@ -167,7 +167,7 @@ func commands(c *view.Context) []view.Command {
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})
 	}
-	return slices.Concat(out, ringCommands(), frameCommands("cluster"))
+	return slices.Concat(out, dialPlanCommands(), ringCommands(), frameCommands("cluster"))
 }
 
 // frameCommands are those of the UI itself, at a cluster or a PN.

@@ -14,6 +14,7 @@ import (
 	"bellwether/tui/policy"
 	"bellwether/tui/ring"
 	"bellwether/tui/router"
+	"bellwether/tui/trunks"
 	"bellwether/tui/view"
 	"bellwether/tui/webcalls"
 )
@@ -25,6 +26,9 @@ type tab struct {
 	kind         string // the tab is listed only where a worker of this kind runs; "": always
 	screen       view.Screen
 }
+
+// withTrunks is the kind of a tab that is listed where the cluster has trunks.
+const withTrunks = "trunks"
 
 func (t tab) name() string { return t.screen.Title() }
 
@@ -42,6 +46,7 @@ func tabs() []tab {
 		{"8", "Events", "Events", "", journal.NewEvents()},
 		{"9", "Settings", "Set", "", policy.NewSettings()},
 		{"0", "Router", "Router", "", router.New()},
+		{"t", "Trunks", "Trunks", withTrunks, trunks.New()},
 		{"w", "Web", "Web", "webcall", webcalls.New(ladder)},
 		ringTab(),
 	}
@@ -51,7 +56,8 @@ func tabs() []tab {
 func (m Model) listed() []int {
 	var out []int
 	for i, t := range m.tabs {
-		if t.kind == "" || i == m.tab || slices.ContainsFunc(m.c.Status.Workers, func(w api.Worker) bool { return w.Kind == t.kind }) {
+		if t.kind == "" || i == m.tab || t.kind == withTrunks && m.c.Status.Trunks > 0 ||
+			slices.ContainsFunc(m.c.Status.Workers, func(w api.Worker) bool { return w.Kind == t.kind }) {
 			out = append(out, i)
 		}
 	}
