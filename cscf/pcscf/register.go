@@ -82,6 +82,7 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 	defer c.registering.remove(t.Any.(*registration).id)
 	cleanTowardsPhone(m)
 	withoutKeys(m)
+	endWithMD5(m, sipmsg.WWWAuthenticate, r.From.Flow)
 	if m.Status() != 200 {
 		return transaction.Pass
 	}
