@@ -2,15 +2,16 @@
 # widget.sh build writes media/webcall/widget/widget.js from its sources.
 # widget.sh lint checks types and style, runs the unit tests, and fails if widget.js is stale.
 # widget.sh axe prints the path of axe-core's script, which the end-to-end tests run in the page.
+# widget.sh jssip prints JsSIP as one script, for the tests of SIP over WebSocket.
 # All work on a copy in the user's cache, so node_modules never enters the tree.
 set -eu
 cd "$(dirname "$0")/.."
 widget=$PWD/media/webcall/widget
 
 case ${1:-} in
-build | lint | axe) ;;
+build | lint | axe | jssip) ;;
 *)
-	echo "usage: packaging/widget.sh build|lint|axe" >&2
+	echo "usage: packaging/widget.sh build|lint|axe|jssip" >&2
 	exit 2
 	;;
 esac
@@ -38,6 +39,10 @@ if [ "$1" = axe ]; then
 fi
 ln -s "$tools/node_modules" node_modules
 PATH=$tools/node_modules/.bin:$PATH
+if [ "$1" = jssip ]; then
+	esbuild jssip --bundle --global-name=JsSIP --log-level=warning
+	exit
+fi
 
 esbuild src/*.css --minify --log-level=warning --outdir=src --allow-overwrite
 esbuild src/main.ts --bundle --minify --format=iife --target=es2020 --loader:.css=text --log-level=warning --outfile=widget.js
