@@ -41,8 +41,8 @@ func TestEachSourceHasALimitOfItsOwn(t *testing.T) {
 		{"a burst", Source{Addr: addr("192.0.2.1")}, 0, 30, 20, SourceLimited},
 		{"then a rate", Source{Addr: addr("192.0.2.1")}, 500 * time.Millisecond, 30, 5, SourceLimited},
 		{"another address", Source{Addr: addr("192.0.2.2")}, 500 * time.Millisecond, 20, 20, Pass},
-		{"the same address, from a registered phone", Source{addr("192.0.2.1"), 7}, 500 * time.Millisecond, 40, 30, FlowLimited},
-		{"another phone behind it", Source{addr("192.0.2.1"), 8}, 500 * time.Millisecond, 30, 30, Pass},
+		{"the same address, from a registered phone", Source{Addr: addr("192.0.2.1"), Flow: 7}, 500 * time.Millisecond, 40, 30, FlowLimited},
+		{"another phone behind it", Source{Addr: addr("192.0.2.1"), Flow: 8}, 500 * time.Millisecond, 30, 30, Pass},
 		{"after a pause", Source{Addr: addr("192.0.2.1")}, time.Minute, 30, 20, SourceLimited},
 		{"IPv6", Source{Addr: addr("2001:db8::1")}, time.Minute, 30, 20, SourceLimited},
 		{"its neighbour in the same /64", Source{Addr: addr("2001:db8::ffff:2")}, time.Minute, 10, 0, SourceLimited},
@@ -73,7 +73,7 @@ func TestFailuresCostMore(t *testing.T) {
 		t.Error("nothing passes after a while")
 	}
 	// A registered phone behind the same address has no part in that.
-	phone := Source{bad.Addr, 1}
+	phone := Source{Addr: bad.Addr, Flow: 1}
 	if !g.Charge(phone, Malformed, now) || !g.Admit(phone, now).Passes() {
 		t.Error("the phone suffers for its neighbour")
 	}
@@ -102,7 +102,7 @@ func TestWhoGoesOnIsBannedForLongerEachTime(t *testing.T) {
 		if len(list) != 1 || list[0].Until.Sub(now) != lasts || list[0].Source.String() != "192.0.2.1/32" || list[0].Reason != "source-limited" || list[0].Hits == 0 {
 			t.Fatalf("bans are %+v, want one of %v", list, lasts)
 		}
-		if v := g.Admit(Source{flood.Addr, 5}, now); v != Pass {
+		if v := g.Admit(Source{Addr: flood.Addr, Flow: 5}, now); v != Pass {
 			t.Errorf("a registered phone at the address: %v", v)
 		}
 		if v := g.Connect(flood.Addr, now); v != AutoBanned {
@@ -155,7 +155,7 @@ func TestRulesOfOperators(t *testing.T) {
 		want Verdict
 	}{
 		{"banned with its network", Source{Addr: addr("198.51.100.1")}, 0, Banned},
-		{"a registered phone in it too", Source{addr("198.51.100.1"), 3}, 0, Banned},
+		{"a registered phone in it too", Source{Addr: addr("198.51.100.1"), Flow: 3}, 0, Banned},
 		{"as IPv4 inside IPv6", Source{Addr: addr("::ffff:198.51.100.1")}, 0, Banned},
 		{"allowed within a banned network", Source{Addr: addr("198.51.100.7")}, 0, Allowed},
 		{"banned within an allowed network", Source{Addr: addr("203.0.113.9")}, 0, Allowed},
@@ -213,7 +213,7 @@ func TestStrangersShareABudget(t *testing.T) {
 			t.Errorf("the one who sent one message got %d through", n)
 		}
 	}
-	if v := g.Stranger(Source{addr("192.0.2.1"), 9}, now); v != Pass {
+	if v := g.Stranger(Source{Addr: addr("192.0.2.1"), Flow: 9}, now); v != Pass {
 		t.Errorf("a registered phone: %v", v)
 	}
 }
@@ -222,7 +222,7 @@ func TestNoLimitWhereNoneIsSet(t *testing.T) {
 	g, now := New(Config{}), time.Now()
 	s := Source{Addr: addr("192.0.2.1")}
 	n, _ := passed(g, s, 100_000, now)
-	f, _ := passed(g, Source{s.Addr, 1}, 100_000, now)
+	f, _ := passed(g, Source{Addr: s.Addr, Flow: 1}, 100_000, now)
 	if n != 100_000 || f != 100_000 || !g.Charge(s, Stray, now) || g.Stranger(s, now) != Pass || g.Connect(s.Addr, now) != Pass {
 		t.Errorf("%d and %d passed", n, f)
 	}
@@ -279,7 +279,7 @@ func BenchmarkAdmit(b *testing.B) {
 		prep func(g *Guard) Source
 	}{
 		{"stranger", func(g *Guard) Source { return Source{Addr: addr("192.0.2.1")} }},
-		{"phone", func(g *Guard) Source { return Source{addr("192.0.2.1"), 1} }},
+		{"phone", func(g *Guard) Source { return Source{Addr: addr("192.0.2.1"), Flow: 1} }},
 		{"banned by itself", func(g *Guard) Source {
 			g.ban(keyOf(addr("192.0.2.1")), SourceLimited, time.Now())
 			return Source{Addr: addr("192.0.2.1")}
