@@ -19,7 +19,8 @@ func NewLAN(t testing.TB, prefix [3]byte) LAN {
 
 func newBridge(t testing.TB, ns Namespace, prefix [3]byte) LAN {
 	t.Helper()
-	ns.Run(t, "ip link add br0 up type bridge forward_delay 0")
+	// Without its own address a bridge takes the lowest of its ports, which a new host can change.
+	ns.Run(t, "ip link add br0 up address 02:00:00:00:00:01 type bridge forward_delay 0")
 	return LAN{ns, prefix}
 }
 
