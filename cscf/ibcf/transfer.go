@@ -32,7 +32,7 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 	target, local := b.localTarget(referTo)
 	accept := func() { r.Reply(202, "", func(m *sipmsg.Message) { m.Add(sipmsg.Contact, in.Contact) }) }
 	switch {
-	case number == in.RemoteCSeq: // a predecessor has accepted it
+	case c.find(requestID(r.Message), "") != nil: // a predecessor has accepted it
 		accept()
 	case !local:
 		r.Reply(403, "Transfer to a Trunk Not Allowed", nil)
