@@ -328,7 +328,7 @@ func (in *Input) initialP(uri sipmsg.URI) Decision {
 	if g, ok := in.flowGroup(); ok {
 		return in.bound(g)
 	}
-	if in.State.AnyTrunk(in.Flow.Remote.Addr()) {
+	if home.FromTrunk(in.State, in.Flow) {
 		if g, ok := in.State.TrunkGroup(); ok {
 			return in.to(g)
 		}

@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/wire"
 	"bellwether/cscf/admission"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -98,7 +99,7 @@ func (r *receiver) admit(d dispatch.Decision) (bool, loss) {
 	}
 	_, routed := dispatch.Token(m, r.tokens(r.state))
 	proof := admission.Proof{Bound: r.from.Flow != 0, Token: routed, Entry: entry}
-	proof.Trunk, proof.Emergency = r.state.AnyTrunk(r.flow.Remote.Addr()), admission.DialsEmergency(r.state, m)
+	proof.Trunk, proof.Emergency = home.FromTrunk(r.state, r.flow), admission.DialsEmergency(r.state, m)
 	switch class := admission.ClassOf(m, proof); {
 	case class == eventrouter.Dialog:
 	case gate.classes.Has(class) && !o.ration.Take(class, r.flow.Remote, r.from.Flow != 0, r.now):

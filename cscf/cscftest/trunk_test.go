@@ -277,6 +277,9 @@ func TestIncomingTrunkCalls(t *testing.T) {
 		registered(bob)
 		c.incoming(state.Route{Users: []string{bob.AOR}, From: "t1"})
 		isRefused(stranger, stranger.Call("INVITE", called+";line=t1"), 403)
+		page := c.NewPhone("a", "198.51.100.1:40000", "", provider.AOR)
+		page.Flow.Transport = sipmsg.WS
+		isRefused(page, page.Call("INVITE", called), 403)
 		isRefused(other, other.Call("INVITE", called+";line=t1"), 404)
 		k := answers(provider, bob, provider.Call("INVITE", called))
 		for p, status := range map[*Phone]int{stranger: 403, other: 481} {

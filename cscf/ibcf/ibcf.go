@@ -84,7 +84,7 @@ func (b *IBCF) Claims(m *sipmsg.Message, from transaction.Peer) bool {
 	if from.Group != 0 {
 		return from.Group == b.env.Group.ID || strings.EqualFold(m.RouteUser(), b.token)
 	}
-	if st := b.env.State(); !st.AnyTrunk(from.Flow.Remote.Addr()) || m.Method() == "REGISTER" || !b.hasTrunks(st) {
+	if st := b.env.State(); !home.FromTrunk(st, from.Flow) || m.Method() == "REGISTER" || !b.hasTrunks(st) {
 		return false
 	}
 	_, routed := b.env.Sealer.Open(m.RouteUser())

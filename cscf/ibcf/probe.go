@@ -74,6 +74,8 @@ func (b *IBCF) exchange(ctx context.Context, key string, m *sipmsg.Message, flow
 			return answer{}, unavailable{fmt.Errorf("%s does not answer %s over %s within %v", flow.Remote, method, flow.Transport, responseTimeout)}
 		case a := <-answers:
 			switch {
+			case a.Message == nil && flow.Transport == sipmsg.TLS:
+				return a, unavailable{fmt.Errorf("no TLS connection to %s; check the port and --ca, or see the log of node %s", flow.Remote, flow.Node)}
 			case a.Message == nil:
 				return a, unavailable{fmt.Errorf("no %s connection to %s", flow.Transport, flow.Remote)}
 			case a.Status() == 503:

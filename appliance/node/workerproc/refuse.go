@@ -8,6 +8,7 @@ import (
 	"bellwether/controller/rpc"
 	"bellwether/cscf/admission"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -77,7 +78,7 @@ func (p *Process) offer(key uint64, ev event) (admitted bool) {
 func (e *engine) proof(m *sipmsg.Message, from transaction.Peer, entry admission.Entry) admission.Proof {
 	proof := admission.Proof{Token: true, Entry: entry, Emergency: admission.DialsEmergency(e.p.State(), m)}
 	if from.Group == 0 && m.IsRequest() {
-		proof.Bound, proof.Trunk = e.bound(from.Flow), e.p.State().AnyTrunk(from.Flow.Remote.Addr())
+		proof.Bound, proof.Trunk = e.bound(from.Flow), home.FromTrunk(e.p.State(), from.Flow)
 		_, proof.Token = e.p.tables.token(m)
 	}
 	return proof
