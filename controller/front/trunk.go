@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/home"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -21,7 +22,7 @@ const (
 // ofTrunk reports whether a flow has a trunk's address. A WebSocket does not count: any web page
 // can make a browser at that address open one.
 func (f *Front) ofTrunk(flow sipmsg.Flow) bool {
-	return !flow.Transport.WebSocket() && f.cluster.State().AnyTrunk(flow.Remote.Addr())
+	return home.FromTrunk(f.cluster.State(), flow)
 }
 
 // limitPasswords applies the limits of a stranger to a request from a trunk's address that could
