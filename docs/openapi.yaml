@@ -2216,6 +2216,24 @@ components:
         - name
         - seconds
       type: object
+    Audio:
+      properties:
+        jitter_ms:
+          format: double
+          type: number
+        loss_percent:
+          format: double
+          type: number
+        mos:
+          format: double
+          type: number
+        no_sound_from:
+          type: string
+      required:
+        - loss_percent
+        - jitter_ms
+        - mos
+      type: object
     AuditEntry:
       properties:
         at:
@@ -2353,6 +2371,8 @@ components:
       type: object
     Call:
       properties:
+        audio:
+          $ref: '#/components/schemas/Audio'
         call_id:
           type: string
         from:
@@ -2447,6 +2467,8 @@ components:
         mos:
           format: double
           type: number
+        no_sound_from:
+          type: string
         outcome:
           description: answered, refused, cancelled or expired.
           type: string

@@ -110,14 +110,18 @@ func (a *app) callRecords() *cobra.Command {
 func (a *app) printCallRecords(l api.CallRecordPage) error {
 	heads := []string{"START", "FROM", "TO", "SECONDS", "STATUS", "OUTCOME", "ENDED BY", "WORKERS", "CALL-ID"}
 	spare := []string{"WORKERS", "CALL-ID", "STATUS", "ENDED BY"}
-	if slices.ContainsFunc(l.Records, func(r api.CallRecord) bool { return r.Codec != "" }) {
-		heads, spare = append(heads, "CODEC", "LOSS", "JITTER", "MOS"), append(spare, "CODEC", "JITTER", "LOSS")
+	codecs := slices.ContainsFunc(l.Records, func(r api.CallRecord) bool { return r.Codec != "" })
+	if codecs {
+		heads = append(heads, "CODEC")
 	}
+	heads, spare = append(heads, audioHeads(l.Records, api.CallRecord.Audio)...), append(spare, "CODEC", "JITTER", "LOSS")
 	t := a.table(a.out, heads...).spared(spare...)
 	for _, r := range l.Records {
-		loss, jitter, mos := audioQuality(r.LossPercent, r.JitterMS, r.MOS)
-		cells := []any{r.Start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID,
-			r.Codec, loss, jitter, mos}
+		cells := []any{r.Start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID}
+		if codecs {
+			cells = append(cells, r.Codec)
+		}
+		cells = append(cells, audioCells(r.Audio())...)
 		t.add(cells[:len(heads)]...)
 	}
 	if err := t.end(); err != nil {

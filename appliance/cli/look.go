@@ -191,7 +191,9 @@ func (a *app) calls() *cobra.Command {
 }
 
 func (a *app) printCalls(list api.CallList) error {
-	t := a.table(a.out, "CALL-ID", "FROM", "TO", "STATE", "STARTED", "WORKERS").spared("WORKERS", "CALL-ID")
+	heads := []string{"CALL-ID", "FROM", "TO", "STATE", "STARTED", "WORKERS"}
+	heads = append(heads, audioHeads(list.Calls, func(c api.Call) api.Audio { return c.Audio })...)
+	t := a.table(a.out, heads...).spared("WORKERS", "CALL-ID", "JITTER", "LOSS")
 	for _, c := range list.Calls {
 		var way []string
 		for _, w := range []string{c.POrig, c.SOrig, c.I, c.STerm, c.PTerm} {
@@ -199,7 +201,8 @@ func (a *app) printCalls(list api.CallList) error {
 				way = append(way, w)
 			}
 		}
-		t.add(c.CallID, uriCell(c.From), uriCell(c.To), c.State, c.Started, strings.Join(way, " > "))
+		cells := []any{c.CallID, uriCell(c.From), uriCell(c.To), c.State, c.Started, strings.Join(way, " > ")}
+		t.add(append(cells, audioCells(c.Audio)...)[:len(heads)]...)
 	}
 	if err := t.end(); err != nil {
 		return err

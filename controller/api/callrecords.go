@@ -30,11 +30,12 @@ type CallRecord struct {
 	TrunkIn  string `json:"trunk_in,omitempty"`  // that the call came from
 	TrunkOut string `json:"trunk_out,omitempty"` // that answered, or was tried last
 
-	// The audio of a web call.
+	// The audio of a web call or, without the codec, of a relayed call.
 	Codec       string  `json:"codec,omitempty"`
-	LossPercent float64 `json:"loss_percent,omitempty"` // of the worse direction
-	JitterMS    float64 `json:"jitter_ms,omitempty"`    // of the worse direction
-	MOS         float64 `json:"mos,omitempty"`          // estimated, 1 to 4.5
+	LossPercent float64 `json:"loss_percent,omitempty"`  // of the worse direction
+	JitterMS    float64 `json:"jitter_ms,omitempty"`     // of the worse direction
+	MOS         float64 `json:"mos,omitempty"`           // estimated, 1 to 4.5
+	NoSoundFrom string  `json:"no_sound_from,omitempty"` // caller or callee: the sound was one-way at the end
 }
 
 // CallRecordQuery asks for call records. Zero values ask for all.

@@ -194,6 +194,8 @@ type Call struct {
 	I     string `json:"i,omitempty"`
 	STerm string `json:"s_term,omitempty"`
 	PTerm string `json:"p_term,omitempty"`
+
+	Audio Audio `json:"audio,omitzero"` // of a relayed call, from its first packet
 }
 
 // Alarm is something that an operator should know or mend.

@@ -81,6 +81,7 @@ func (s *Backend) Calls(ctx context.Context, q api.CallQuery) (api.CallList, err
 			out.Calls = append(out.Calls, c)
 		}
 	}
+	s.addAudio(ctx, out.Calls)
 	return out, nil
 }
 

@@ -61,6 +61,9 @@ func (s *Backend) Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error
 	}
 	if len(found) > 0 {
 		out.Events = s.meanwhile(found[0].At, found[len(found)-1].At)
+		if q.CallID != "" {
+			out.Events = s.withAudioEvent(ctx, out.Events, q.CallID, found)
+		}
 	}
 	return out, nil
 }

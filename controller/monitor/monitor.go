@@ -44,6 +44,7 @@ type Config struct {
 	Hub        *hub.Hub
 	Addresses  *vip.Addresses
 	Notify     *notify.Sender
+	Relay      Relay // may be nil
 	Log        *slog.Logger
 	// Conditions returns the alarms that only others know of, such as those of certificates.
 	Conditions func(now time.Time) []api.Alarm

@@ -101,9 +101,9 @@ func New(cfg Config) *ALG {
 func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
 	_, method := m.CSeq()
 	switch method {
-	case "BYE":
+	case "BYE", "INVITE":
 		m.RemoveNamed(QualityHeader)
-	case "INVITE", "ACK", "PRACK", "UPDATE":
+	case "ACK", "PRACK", "UPDATE":
 	default:
 		return 0
 	}
@@ -115,6 +115,9 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g, tag := a.find(m, from, e)
+	if from == access && (wanted || g != nil && method == "INVITE" && m.Status()/100 == 2) {
+		m.AddNamed(QualityHeader, relayed)
+	}
 	switch {
 	case initial && (g == nil || g.ended):
 		if g != nil {

@@ -34,7 +34,11 @@ func (a *ALG) publish(id string) {
 func IsPoll(query []byte) bool { return bytes.HasPrefix(query, []byte(control.QueryPrefix)) }
 
 // Respond answers a control.Poll. It blocks until there is a change, or for the poll's wait.
+// It also answers a SummaryQuery.
 func (a *ALG) Respond(query []byte) ([]byte, error) {
+	if callIDs, ok := bytes.CutPrefix(query, []byte(SummaryQuery)); ok {
+		return a.summaries(callIDs)
+	}
 	var p control.Poll
 	if err := cbor.Unmarshal(bytes.TrimPrefix(query, []byte(control.QueryPrefix)), &p); err != nil {
 		return nil, fmt.Errorf("read the media gateway's poll: %w", err)

@@ -78,11 +78,13 @@ type Record struct {
 	TrunkIn  string `json:"trunk_in,omitempty" cbor:"30,keyasint,omitempty"`  // that the call came from
 	TrunkOut string `json:"trunk_out,omitempty" cbor:"31,keyasint,omitempty"` // that answered, or was tried last
 
-	// The audio of a web call; other calls' media does not pass through the cluster.
+	// The audio of a web call or, without the codec, of a relayed call.
 	Codec       string  `json:"codec,omitempty" cbor:"18,keyasint,omitempty"`
 	LossPercent float64 `json:"loss_percent,omitempty" cbor:"19,keyasint,omitempty"` // of the worse direction
 	JitterMS    float64 `json:"jitter_ms,omitempty" cbor:"20,keyasint,omitempty"`    // of the worse direction
 	MOS         float64 `json:"mos,omitempty" cbor:"21,keyasint,omitempty"`          // estimated, 1 to 4.5
+	// NoSoundFrom is Caller or Callee if the sound was one-way at the end.
+	NoSoundFrom string `json:"no_sound_from,omitempty" cbor:"22,keyasint,omitempty"`
 }
 
 // NewID returns the id of a new call: 96 random bits. It depends on nothing that a
@@ -112,7 +114,7 @@ func (r Record) Encode() []byte {
 		Text(13, r.Outcome).Text(14, r.EndedBy).Text(15, r.Reason)
 	b = cborenc.Array(b, 16, r.Workers, func(id *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*id) })
 	b = b.Text(30, r.TrunkIn).Text(31, r.TrunkOut)
-	return b.Uint(17, r.Epoch).Text(18, r.Codec).Float(19, r.LossPercent).Float(20, r.JitterMS).Float(21, r.MOS).End().End()
+	return b.Uint(17, r.Epoch).Text(18, r.Codec).Float(19, r.LossPercent).Float(20, r.JitterMS).Float(21, r.MOS).Text(22, r.NoSoundFrom).End().End()
 }
 
 // Decode reads what Encode wrote.

@@ -5,11 +5,13 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/alg"
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/ha"
+	"bellwether/media/relay/session"
 )
 
 // A call record is due for each INVITE that a half here serves, unless the other
@@ -32,11 +34,12 @@ type farewell struct {
 	by      string // cdr.Caller, cdr.Callee, cdr.Network
 	outcome string
 	reason  string
+	quality session.Summary
 }
 
 // leaves reads a BYE.
 func leaves(m *sipmsg.Message, answerer bool, now time.Time) *farewell {
-	f := &farewell{at: now, by: cdr.Caller, outcome: cdr.Answered, reason: reasonOf(m)}
+	f := &farewell{at: now, by: cdr.Caller, outcome: cdr.Answered, reason: reasonOf(m), quality: alg.Summary(m, !answerer)}
 	if answerer {
 		f.by = cdr.Callee
 	}
@@ -58,6 +61,7 @@ func (l *dialogs) due(e *dialogSet, m *sipmsg.Message, half string) {
 		return
 	}
 	e.Bill, e.BillHalf, e.Workers = cdr.NewID(), half, nil
+	e.Relayed = alg.Relayed(m)
 	l.serves(e)
 }
 
@@ -114,6 +118,7 @@ func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 		return
 	}
 	e.Answered, e.unacked = now, true
+	e.Relayed = e.Relayed || alg.Relayed(m)
 	by, _ := asserted(m)
 	e.Answerer = text(by)
 	if e.Owner != "" {
@@ -204,11 +209,11 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 		r.Duration = max(0, f.at.Sub(invite.Answered).Round(time.Millisecond).Seconds())
 	}
 	invite.Bill = ""
-	l.c.record(r)
+	l.recordWithQuality(e, r, f.quality)
 }
 
-// record stores a call record until a file has it.
-func (c *CSCF) record(r cdr.Record) {
+// record stores a call record until a file has it. Only a final one is written now.
+func (c *CSCF) record(r cdr.Record, final bool) {
 	put := c.store.Put
 	if v, ok := c.store.(volatileStore); ok && !c.cfg.SyncCalls {
 		put = v.PutDeferred
@@ -217,7 +222,7 @@ func (c *CSCF) record(r cdr.Record) {
 		if err != nil && !c.stopped.Load() && c.quiet() {
 			c.log.Error("store a call record", "call", r.CallID, "err", err)
 		}
-		if err == nil {
+		if err == nil && final {
 			c.charge(r)
 		}
 	})

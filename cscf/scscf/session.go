@@ -420,6 +420,7 @@ func (c *CSCF) within(k hash, timer refresh) func(*transaction.Request, *transac
 		}
 		switch _, method := m.CSeq(); {
 		case method == "BYE" && m.Status() >= 200:
+			c.dialogs.byeAnswered(k, m)
 			c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.stored(k, time.Now(), safe) })
 			if m.Status() == 481 {
 				r.Pass(r.Message.Response(200, "", ""))

@@ -126,7 +126,7 @@ func (s Calls) Detail(c *view.Context, w, h int) (string, []string) {
 	workers := []string{k.POrig, k.SOrig, k.I, k.STerm, k.PTerm}
 	properties := []view.Property{
 		view.Property{Label: "State", Value: state}, view.Prop("Duration", duration),
-		view.Prop("From", k.From), view.Prop("To", k.To),
+		view.Prop("From", k.From), view.Prop("To", k.To), view.Prop("Audio", k.Audio.String()),
 		view.Prop("Path", path(workers...)), view.Prop("Nodes", nodesOf(c, workers...)), callID(k.CallID, w),
 	}
 	return parties(c, k.From, k.To), s.preview.draw(c, properties, k.CallID, isInvite, w, h)
@@ -139,16 +139,14 @@ func (s ended) Detail(c *view.Context, w, h int) (string, []string) {
 		return "", nil
 	}
 	from, to := cmp.Or(r.Caller, r.From), cmp.Or(r.Callee, r.To)
-	var duration, end, audio string
+	var duration, end string
 	if !r.Answer.IsZero() {
 		duration = span(time.Duration(r.Duration*float64(time.Second))) + ", since " + clock(c, r.Answer)
 	}
 	if end = clock(c, r.End); r.EndedBy != "" {
 		end += " by the " + r.EndedBy
 	}
-	if r.Codec != "" {
-		audio = fmt.Sprintf("%s, loss %.1f %%, jitter %.0f ms, MOS %.1f", r.Codec, r.LossPercent, r.JitterMS, r.MOS)
-	}
+	audio := strings.Trim(r.Codec+", "+r.Audio().String(), ", ")
 	properties := []view.Property{
 		view.Property{Label: "Outcome", Value: outcome(r)}, view.Prop("Duration", duration), view.Prop("Ended", end),
 		view.Prop("Reason", r.Reason), view.Prop("From", from), view.Prop("To", to), view.Prop("Audio", audio),

@@ -34,10 +34,10 @@ func record(c *view.Context, r api.CallRecord) view.Item {
 	if !r.Answer.IsZero() {
 		talked = span(time.Duration(r.Duration * float64(time.Second)))
 	}
-	return view.Item{ID: r.ID, Cells: []draw.Cell{
+	return view.Item{ID: r.ID, Cells: append([]draw.Cell{
 		draw.Text(clock(c, r.End)), draw.Text(who(c, cmp.Or(r.Caller, r.From))), draw.Text(who(c, cmp.Or(r.Callee, r.To))), draw.Text(talked), outcome(r), draw.Text(r.EndedBy), draw.Text(r.Reason),
 		draw.Text(way(r.Workers...)), draw.Text(r.CallID),
-	}}
+	}, audioCells(r.Audio())...)}
 }
 
 func outcome(r api.CallRecord) draw.Cell {
@@ -86,7 +86,9 @@ func (s ended) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.As
 	return s, asks
 }
 
-func (s ended) View(c *view.Context, w, h int) []string { return s.list.View(c, w, h) }
+func (s ended) View(c *view.Context, w, h int) []string {
+	return withAudioColumns(s.list, api.CallRecord.Audio).View(c, w, h)
+}
 
 // byCallID stands before the place of a page that was found by its Call-ID.
 const byCallID = "call:"

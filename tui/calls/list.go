@@ -55,9 +55,9 @@ func callState(c *view.Context, k api.Call) (state draw.Cell, duration string) {
 // call is the row of a call.
 func call(c *view.Context, k api.Call) view.Item {
 	state, lasts := callState(c, k)
-	return view.Item{ID: k.CallID, Cells: []draw.Cell{
+	return view.Item{ID: k.CallID, Cells: append([]draw.Cell{
 		draw.Text(who(c, k.From)), draw.Text(who(c, k.To)), state, draw.Text(lasts), draw.Text(way(k.POrig, k.SOrig, k.I, k.STerm, k.PTerm)), draw.Text(k.CallID),
-	}}
+	}, audioCells(k.Audio)...)}
 }
 
 func who(c *view.Context, identity string) string {
@@ -152,7 +152,7 @@ func (s Calls) View(c *view.Context, w, h int) []string {
 	if !s.list.Sorted() {
 		s.list.About = "oldest first"
 	}
-	return s.list.View(c, w, h)
+	return withAudioColumns(s.list, func(k api.Call) api.Audio { return k.Audio }).View(c, w, h)
 }
 
 // silent says that something may be missing.

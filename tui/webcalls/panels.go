@@ -139,7 +139,7 @@ func audio(lossPercent, jitterMS, mos float64) []view.Property {
 		return nil
 	}
 	return []view.Property{
-		{Label: "MOS", Value: draw.Cell{Text: fmt.Sprintf("%s %.1f", draw.Meter((mos-1)/(bestMOS-1), 14), mos), Style: mosStyle(mos)}},
+		{Label: "MOS", Value: draw.Cell{Text: fmt.Sprintf("%s %.1f", draw.Meter((mos-1)/(bestMOS-1), 14), mos), Style: view.MOSStyle(mos)}},
 		view.Prop("Audio", fmt.Sprintf("%.1f %% loss, %.0f ms jitter", lossPercent, jitterMS)),
 	}
 }

@@ -15,12 +15,6 @@ import (
 
 const stateQueued = "queued"
 
-// Bands of user satisfaction, as MOS (ITU-T G.107 Annex B).
-const (
-	goodMOS = 4.0
-	poorMOS = 3.1
-)
-
 var columns = [sections][]draw.Column{
 	calls: {
 		{Title: "FROM", Least: 10, Max: 24}, {Title: "GROUP", Spare: 4, Max: 16}, {Title: "AGENT", Least: 20, Max: 28},
@@ -227,15 +221,5 @@ func (r *row) quality(lossPercent, jitterMS, mos float64) {
 	}
 	r.add(draw.Text(fmt.Sprintf("%.1f %%", lossPercent)), lossPercent)
 	r.add(draw.Text(fmt.Sprintf("%.0f ms", jitterMS)), jitterMS)
-	r.add(draw.Cell{Text: fmt.Sprintf("%.1f", mos), Style: mosStyle(mos)}, mos)
-}
-
-func mosStyle(mos float64) draw.Style {
-	switch {
-	case mos >= goodMOS:
-		return draw.Good
-	case mos < poorMOS:
-		return draw.Bad
-	}
-	return draw.Warn
+	r.add(draw.Cell{Text: fmt.Sprintf("%.1f", mos), Style: view.MOSStyle(mos)}, mos)
 }

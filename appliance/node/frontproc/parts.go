@@ -65,7 +65,7 @@ func (p *Process) assemble() (err error) {
 		Addresses: p.addresses, Notify: notify.New(node, targets(cfg), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 
-		HookFailure: hostaddr.HookFailure,
+		HookFailure: hostaddr.HookFailure, Relay: p.relay,
 	})
 	p.backend = backend.New(backend.Config{
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,

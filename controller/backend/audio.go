@@ -1,0 +1,97 @@
+package backend
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/alg"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/trace"
+	"bellwether/media/relay/session"
+)
+
+// audioTimeout is how long a P-CSCF has to report the quality of its calls.
+const audioTimeout = 500 * time.Millisecond
+
+// liveAudio returns the quality of the relayed ones among some calls in progress. It
+// leaves out what a P-CSCF does not report in time.
+func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]session.Summary {
+	st := s.cfg.Controller.State()
+	if len(callIDs) == 0 || st.Schema() < state.MediaRelayVersion {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, audioTimeout)
+	defer cancel()
+	list, _ := json.Marshal(callIDs) // strings can always be encoded
+	query, all := append([]byte(alg.SummaryQuery), list...), map[string]session.Summary{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for g := range st.Groups() {
+		if g.Kind != state.PCSCF {
+			continue
+		}
+		wg.Go(func() {
+			var part map[string]session.Summary
+			if reply, err := s.cfg.Hub.Query(ctx, g.ID, query); err != nil || json.Unmarshal(reply, &part) != nil {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			for id, summary := range part {
+				all[id] = all[id].Worse(summary)
+			}
+		})
+	}
+	wg.Wait()
+	return all
+}
+
+func (s *Backend) addAudio(ctx context.Context, calls []api.Call) {
+	var callIDs []string
+	for _, c := range calls {
+		callIDs = append(callIDs, c.CallID)
+	}
+	live := s.liveAudio(ctx, callIDs...)
+	for i := range calls {
+		calls[i].Audio = api.Audio(live[calls[i].CallID])
+	}
+}
+
+// withAudioEvent adds the quality of a relayed call to its events, after its last message.
+func (s *Backend) withAudioEvent(ctx context.Context, events []api.TraceEvent, callID string, messages []trace.Message) []api.TraceEvent {
+	label, summary := "audio: ", finalAudio(messages)
+	if summary.MOS == 0 {
+		label, summary = "audio so far: ", s.liveAudio(ctx, callID)[callID]
+	}
+	if summary.MOS == 0 {
+		return events
+	}
+	at := messages[len(messages)-1].At.Round(time.Microsecond).Add(time.Microsecond).UTC()
+	i, _ := slices.BinarySearchFunc(events, at, func(e api.TraceEvent, at time.Time) int { return e.At.Compare(at) })
+	return slices.Insert(events, i, api.TraceEvent{At: at, Text: label + api.Audio(summary).String()})
+}
+
+// finalAudio reads the reports that workers have put on a call's BYE and its response.
+func finalAudio(messages []trace.Message) (summary session.Summary) {
+	callerTag := ""
+	for _, traced := range messages {
+		m, err := sipmsg.Parse(traced.Raw)
+		if err != nil || traced.From == "" {
+			continue
+		}
+		if _, method := m.CSeq(); method == "BYE" {
+			summary = summary.Worse(alg.Summary(m, m.FromTag() == callerTag))
+		} else if method == "INVITE" && m.ToTag() == "" {
+			callerTag = m.FromTag()
+		}
+	}
+	if callerTag == "" && summary.NoSoundFrom != "" {
+		summary.NoSoundFrom = "caller or the callee" // the trace has lost the INVITE
+	}
+	return summary
+}

@@ -1,0 +1,56 @@
+package alg
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/media/relay/control"
+	"bellwether/media/relay/session"
+)
+
+// SummaryQuery, followed by a JSON array of Call-IDs, asks Respond for the quality of
+// those calls. The reply is a JSON object with a session.Summary for each relayed one.
+const SummaryQuery = control.QueryPrefix + "summaries "
+
+// maxReportAge is how long a report counts as current.
+const maxReportAge = 5 * time.Second
+
+// relayed is the value of QualityHeader in an INVITE or its 2xx, and announces a report.
+const relayed = "relayed"
+
+// Relayed reports whether an INVITE or its 2xx comes from a relayed user agent.
+func Relayed(m *sipmsg.Message) bool {
+	for range m.Named(QualityHeader) {
+		return true
+	}
+	return false
+}
+
+// Summary returns the quality in a BYE or its response, or zero. byCaller says that the
+// caller has sent the BYE.
+func Summary(m *sipmsg.Message, byCaller bool) session.Summary {
+	if r, ok := Quality(m); ok {
+		return r.Summary(byCaller == m.IsRequest())
+	}
+	return session.Summary{}
+}
+
+func (a *ALG) summaries(query []byte) ([]byte, error) {
+	var callIDs []string
+	if err := json.Unmarshal(query, &callIDs); err != nil {
+		return nil, fmt.Errorf("read the query for call quality: %w", err)
+	}
+	found := map[string]session.Summary{}
+	a.mu.Lock()
+	for _, id := range callIDs {
+		for _, g := range a.calls[id] {
+			if !g.ended && time.Since(g.reported) < maxReportAge {
+				found[id] = found[id].Worse(g.report.Summary(g.Caller == access))
+			}
+		}
+	}
+	a.mu.Unlock()
+	return json.Marshal(found)
+}
