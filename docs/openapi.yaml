@@ -2482,6 +2482,10 @@ components:
           type: integer
         to:
           type: string
+        trunk_in:
+          type: string
+        trunk_out:
+          type: string
         workers:
           items:
             type: string

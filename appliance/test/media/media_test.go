@@ -66,6 +66,7 @@ func TestTonesThroughTheRelay(t *testing.T) {
 		ns.Run(t, "ip -6 route add default dev eth0")
 		callBothWays(t, s.newPhone(t, ns, s.nodes[0].P6().String(), ""), bob)
 	})
+	step("loss and one-way sound show in call list, ladder, metrics and call record", s.showsQuality)
 	step("two SDES phones keep their own keys", func(t *testing.T) {
 		peer := s.behindNAT(t, 0, mandatorySDES)
 		call(t, secure, peer)
