@@ -107,9 +107,15 @@ func (a *app) callRecords() *cobra.Command {
 	return group("cdr", "Show the records of ended calls", []string{"record", "billing"}, list)
 }
 
+func trunkCell(r api.CallRecord) string { return strings.Trim(r.TrunkIn+" > "+r.TrunkOut, " >") }
+
 func (a *app) printCallRecords(l api.CallRecordPage) error {
 	heads := []string{"START", "FROM", "TO", "SECONDS", "STATUS", "OUTCOME", "ENDED BY", "WORKERS", "CALL-ID"}
 	spare := []string{"WORKERS", "CALL-ID", "STATUS", "ENDED BY"}
+	trunks := slices.ContainsFunc(l.Records, func(r api.CallRecord) bool { return trunkCell(r) != "" })
+	if trunks {
+		heads = append(heads, "TRUNK")
+	}
 	codecs := slices.ContainsFunc(l.Records, func(r api.CallRecord) bool { return r.Codec != "" })
 	if codecs {
 		heads = append(heads, "CODEC")
@@ -118,6 +124,9 @@ func (a *app) printCallRecords(l api.CallRecordPage) error {
 	t := a.table(a.out, heads...).spared(spare...)
 	for _, r := range l.Records {
 		cells := []any{r.Start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID}
+		if trunks {
+			cells = append(cells, trunkCell(r))
+		}
 		if codecs {
 			cells = append(cells, r.Codec)
 		}

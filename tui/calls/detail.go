@@ -150,7 +150,7 @@ func (s ended) Detail(c *view.Context, w, h int) (string, []string) {
 	properties := []view.Property{
 		view.Property{Label: "Outcome", Value: outcome(r)}, view.Prop("Duration", duration), view.Prop("Ended", end),
 		view.Prop("Reason", r.Reason), view.Prop("From", from), view.Prop("To", to), view.Prop("Audio", audio),
-		view.Prop("Workers", path(r.Workers...)), callID(r.CallID, w),
+		view.Prop("Trunk in", r.TrunkIn), view.Prop("Trunk out", r.TrunkOut), view.Prop("Workers", path(r.Workers...)), callID(r.CallID, w),
 	}
 	return parties(c, from, to), s.preview.draw(c, properties, r.CallID, isInvite, w, h)
 }
