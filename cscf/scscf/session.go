@@ -370,6 +370,10 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	}
 	popRoute(m)
 	k, err := c.inside(m, from, own.Binding)
+	watch := passResponse
+	if err == nil && m.Method() == "BYE" && c.dialogs.goesToTrunk(m, own.Binding) {
+		watch = c.ensureRelease(r.Layer(), m)
+	}
 	switch {
 	case errors.Is(err, errStranger):
 		r.Reply(403, "", nil)
@@ -397,7 +401,7 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	nexthop.Send(r, nexthop.Hop{
 		Message:  m,
 		Route:    c.next,
-		Response: c.within(k, timer),
+		Response: c.within(k, timer, watch),
 		Lost: func(err error) {
 			c.log.Warn("route a request inside a dialog", "err", err)
 			r.Reply(504, "", nil)
@@ -413,9 +417,9 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 // server, so that it had to be repeated; over TCP a phone does not know a repeat.
 // For who hangs up that is the end as well as a 200 (RFC 3261 §15.1.1), and is told
 // as one.
-func (c *CSCF) within(k hash, timer refresh) func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {
-	return func(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
-		if !r.Finished() {
+func (c *CSCF) within(k hash, timer refresh, watch responseFunc) func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {
+	return func(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+		if watch(r, t, m); !r.Finished() {
 			c.dialogs.refreshRemoteTarget(r.Message, m, time.Now())
 		}
 		switch _, method := m.CSeq(); {

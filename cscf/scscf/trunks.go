@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"fmt"
 	"time"
 
 	"bellwether/controller/state"
@@ -26,10 +27,18 @@ func (c *CSCF) leavesCluster(m *sipmsg.Message, user string) bool {
 		}
 		return false
 	}
-	g, ok := st.TrunkGroup()
+	ok := c.routeToIBCF(m)
+	if ok {
+		m.Set(sipmsg.PServedUser, "<"+user+">")
+	}
+	return ok
+}
+
+// routeToIBCF replaces the Route of a request; false if the cluster has no P-CSCF.
+func (c *CSCF) routeToIBCF(m *sipmsg.Message) bool {
+	g, ok := c.core.State().TrunkGroup()
 	if ok {
 		m.Set(sipmsg.Route, "<sip:"+c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: g.ID, Binding: token.Trunks})+"@"+c.cfg.Domain+";lr>")
-		m.Set(sipmsg.PServedUser, "<"+user+">")
 	}
 	return ok
 }
@@ -80,4 +89,43 @@ func trunkOf(m *sipmsg.Message) string {
 		return text(name)
 	}
 	return ""
+}
+
+// releaseTimeout allows for three retransmissions of a BYE.
+const releaseTimeout = 4 * time.Second
+
+// goesToTrunk reports whether a request inside a call whose record is written here is for the outside party.
+func (l *dialogs) goesToTrunk(m *sipmsg.Message, leg uint64) bool {
+	if len(l.c.core.State().Trunks()) == 0 {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, e, _, fromCallee := l.of(m, leg, time.Now())
+	return e != nil && e.BillHalf != "" && (fromCallee && e.TrunkIn != "" || !fromCallee && e.TrunkOut != "")
+}
+
+// ensureRelease sends a plain BYE straight to the IBCF, unless the returned function sees in time
+// that the trunk has accepted the BYE m. A BYE ends the call record, so the provider's call must
+// end too, even if the BYE has a wrong Route, too few hops, or a header that the provider refuses.
+func (c *CSCF) ensureRelease(l *transaction.Layer, m *sipmsg.Message) responseFunc {
+	bye := sipmsg.NewRequest("BYE", "sip:"+c.cfg.Domain)
+	number, _ := m.CSeq()
+	bye.Add(sipmsg.From, "<sip:"+c.cfg.Domain+">;tag="+m.FromTag())
+	bye.Add(sipmsg.To, "<sip:"+c.cfg.Domain+">;tag="+m.ToTag())
+	bye.Add(sipmsg.CallID, m.CallID())
+	bye.Add(sipmsg.CSeq, fmt.Sprint(number, " BYE"))
+	bye.SetBody("", nil)
+	stop := l.Env().After(releaseTimeout, func() {
+		c.routeToIBCF(bye)
+		if to, err := c.next(bye); err == nil {
+			l.Send(bye, to, func(int) {})
+		}
+	})
+	return func(_ *transaction.Request, _ *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+		if trunkOf(resp) != "" {
+			stop()
+		}
+		return transaction.Pass
+	}
 }
