@@ -59,6 +59,8 @@ type Edge struct {
 	Policy string // "always", "nat" or "never"; "": state.MediaRelaySetting
 	NAT    bool   // a NAT was seen before, as at registration
 	SDES   bool   // offer RTP/SAVP
+
+	Emergency bool // the call may use the reserved ports, and is not relayed rather than refused
 }
 
 // Config describes the group of an ALG.
@@ -124,7 +126,11 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 			a.forget(g)
 		}
 		if wanted {
-			return a.begin(l, m, from, e)
+			refusal = a.begin(l, m, from, e)
+		}
+		if refusal != 0 && e.Emergency {
+			a.cfg.Log.Warn("pass an emergency call without the media relay", "call", m.CallID(), "status", refusal)
+			return 0
 		}
 	case g == nil:
 	case method == "BYE":

@@ -33,6 +33,8 @@ type leg struct {
 	Peer  netip.AddrPort // where the user agent's SIP comes from
 	NAT   bool           `json:",omitempty"`
 
+	Emergency bool `json:",omitempty"`
+
 	Local  [2]netip.Addr
 	Public netip.Addr `json:",omitzero"` // of the access side
 
@@ -79,7 +81,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 	g := &leg{
 		ID:     control.SessionID(a.cfg.Group, rand.Text()[:13], [2]string{"orig", "term"}[from], strings.ToValidUTF8(m.CallID(), "?")),
 		CallID: strings.Clone(m.CallID()), Caller: from, CallerTag: strings.Clone(m.FromTag()), Created: time.Now().Unix(),
-		Edge: e.ID, Trunk: e.Trunk, User: strings.Clone(e.User), Peer: e.Flow.Remote, NAT: e.behindNAT(m, from),
+		Edge: e.ID, Trunk: e.Trunk, User: strings.Clone(e.User), Peer: e.Flow.Remote, NAT: e.behindNAT(m, from), Emergency: e.Emergency,
 		Secret: []byte(rand.Text() + rand.Text()), Profile: profile{Proto: protoRTP}, Dialogs: []*dialog{{}},
 	}
 	remotes := [2]netip.Addr{access: peer}

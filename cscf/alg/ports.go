@@ -4,13 +4,22 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
 )
 
 const (
 	portsPerStream = 4 // RTP and RTCP of the access side, and then of the core side
 	userShare      = 4 // one user gets at most a quarter of a group's streams
 	minUserStreams = 2
+	emergencyShare = 100 // one stream in so many is reserved for emergency calls
 )
+
+// ReasonNoPort is the reason phrase of a refusal for lack of ports. A proxy forwards no 503
+// (RFC 3261 §16.7), so the status is 500 inside the cluster, and the caller's edge makes it 503.
+const ReasonNoPort = "No Media Port"
+
+// LacksPort reports whether a response is that 500.
+func LacksPort(m *sipmsg.Message) bool { return m.Status() == 500 && m.Reason() == ReasonNoPort }
 
 // ports is a group's use of the port range.
 type ports struct {
@@ -35,12 +44,15 @@ func (a *ALG) allocate(g *leg, index int) bool {
 	rank, groups := rankAtAddress(st, a.cfg.Group)
 	slots := (high - low + 1) / portsPerStream / groups
 	for range slots {
+		if !g.Emergency && len(p.used)/2 >= slots-slots/emergencyShare {
+			break
+		}
 		p.next = (p.next + 1) % slots
 		port := uint16(low + (rank*slots+p.next)*portsPerStream)
 		if p.used[port] || p.used[port+2] || p.busy[port] || p.busy[port+2] {
 			continue
 		}
-		if g.Trunk == "" && p.streams[g.User] >= max(slots/userShare, minUserStreams) {
+		if g.Trunk == "" && !g.Emergency && p.streams[g.User] >= max(slots/userShare, minUserStreams) {
 			return false
 		}
 		g.Streams[index].Port = port

@@ -6,6 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -39,13 +40,17 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 		edge.Policy = state.RelayNever // the previous worker has decided, and stored the session if there is one
 	} else if m.Method() == "INVITE" {
 		edge.NAT = b.behindNAT()
+		edge.Emergency = from == alg.FromAccess && dialplan.Emergency(c.core.State(), m.RequestURI())
 	}
 	switch status := c.alg.Pass(r.Layer(), m, from, edge); {
 	case status == 0 || r.Recovered():
 		return true
 	case status == 503:
 		c.noteRefusal(b.AOR, "the media relay has no free port for its call; widen the setting media.ports")
-		r.Reply(503, "No Media Port", nil)
+		if from == alg.FromCore {
+			status = 500
+		}
+		r.Reply(status, alg.ReasonNoPort, nil)
 	default:
 		c.noteRefusal(b.AOR, "the SDP of its call is malformed, or has no stream that the media relay can carry")
 		r.Reply(status, "", nil)

@@ -324,6 +324,10 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			cleanTowardsPhone(m)
 			c.alg.Pass(r.Layer(), m, alg.FromCore, b.edge(r.From.Flow))
+			if alg.LacksPort(m) {
+				r.Pass(r.Message.Response(503, alg.ReasonNoPort, m.ToTag()))
+				return transaction.Drop
+			}
 			return transaction.Pass
 		},
 		Lost: func(err error) {
