@@ -23,6 +23,7 @@ type agent struct {
 	request  func(m *sipmsg.Message) // a new request other than ACK and CANCEL
 	dials    string                  // in place of the target of its requests, if set
 	trunk    bool
+	audio    bool     // see useRelay
 	deaf     bool     // to a refusal after the first answer to an INVITE, as phones are
 	broken   []string // what no user agent should have seen
 	again    []string // methods of requests that came once more after they were answered and forgotten

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"bellwether/controller/state"
+	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )
@@ -15,6 +17,25 @@ import (
 // Request lets the flows between two users call another target.
 func (a *agent) Request(method, uri string, headers ...string) *sipmsg.Message {
 	return a.Phone.Request(method, cmp.Or(a.dials, uri), headers...)
+}
+
+// Post adds an offer or an answer after useRelay.
+func (a *agent) Post(m *sipmsg.Message) {
+	if _, method := m.CSeq(); a.audio && (method == "INVITE" || method == "UPDATE") && m.Status() != 180 && m.Status() < 300 {
+		withAudio(m, a.Phone, "")
+	}
+	a.Phone.Post(m)
+}
+
+// useRelay makes the agent send SDP, and expect the relay's address in all that it receives.
+func (a *agent) useRelay() {
+	a.audio = true
+	a.Hear(func(m *sipmsg.Message) {
+		if strings.HasPrefix(string(m.Body()), "v=0") {
+			wantText(a.t, m, relayAddress)
+		}
+		a.hear(m)
+	})
 }
 
 // eachTrunkFlow runs the flows of calls with a provider at either end. The provider challenges each request.
@@ -26,8 +47,11 @@ func eachTrunkFlow(t *testing.T, name string, test func(t *testing.T, s *stage))
 			}
 			runTrunks(t, direction+", "+f.name+", "+name, func(t *testing.T, c *ims) {
 				s := c.stage(t, f, sipmsg.UDP, "b", "b")
-				provider := newAgent(t, c.trunk(1, state.Trunk{User: "account", Password: "secret"}), &s.mu)
+				provider := newAgent(t, c.trunk(1, relayedTrunk), &s.mu)
 				provider.trunk, s.all, s.rest = true, append(s.all, provider), 2*time.Minute
+				for _, a := range s.all {
+					a.useRelay()
+				}
 				if direction == "outgoing" {
 					s.alice.dials, s.bobs[0] = outside, provider
 				} else {
@@ -98,6 +122,45 @@ func TestATrunkCallSurvivesAFaultAtAnyMessage(t *testing.T) {
 				s.Network(n.carry)
 				return &n.n
 			})
+		})
+	}
+}
+
+func TestATrunkTransferSurvivesAFailoverAtAnyMessage(t *testing.T) {
+	for at, total := 0, 0; at <= total; at++ {
+		runRelayed(t, fmt.Sprint("message ", at), func(t *testing.T, c *ims, caller, server *Phone) {
+			target := c.bob()
+			registered(target)
+			c.lives("a", true, 1, 2, 3)
+			call := answers(caller, server, offers(caller, outside))
+			var mu sync.Mutex
+			alice, bob, provider := newAgent(t, caller, &mu), newAgent(t, target, &mu), newAgent(t, server, &mu)
+			k := &killer{c: c, victim: victims[0], at: at, began: time.Now()}
+			c.Watch(k.watch)
+			mu.Lock()
+			bob.useRelay()
+			provider.useRelay()
+			party(alice, nil, 200, false)
+			party(bob, []int{180}, 200, true)
+			var methods []string
+			provider.request = func(m *sipmsg.Message) {
+				methods = append(methods, m.Method())
+				provider.answer(m, 200)
+			}
+			alice.ask(alice.InDialog("REFER", call.sent, call.ok, "Refer-To: <sip:bob@ims.test>"), func(*sipmsg.Message) {
+				hangUp(alice, call.sent, call.ok, 200*time.Millisecond)
+			})
+			mu.Unlock()
+			c.Sleep(time.Minute)
+			for _, a := range []*agent{alice, bob, provider} {
+				a.check(t, "transfer")
+			}
+			if got := fmt.Sprint(methods); got != "[INVITE BYE]" {
+				t.Errorf("the provider received %s\n%s", got, strings.Join(k.log, "\n"))
+			}
+			if c.Watch(nil); at == 0 {
+				total = k.n
+			}
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/dialplan"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -59,10 +60,18 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 		r.Reply(501, "Replaces Not Supported on Trunks", nil)
 		return
 	}
+	c.Number, c.Emergency, c.Attempts = d.Number, d.Emergency, b.trunkAttempts(d.Steps, m.Secure())
+	if len(c.Attempts) == 0 && slices.ContainsFunc(d.Steps, b.starting) {
+		r.Layer().Env().After(servingPoll, func() {
+			if !r.Finished() {
+				b.outgoing(r, c)
+			}
+		})
+		return
+	}
 	if d.International {
 		b.international.add(caller, time.Now())
 	}
-	c.Number, c.Emergency, c.Attempts = d.Number, d.Emergency, b.trunkAttempts(d.Steps, m.Secure())
 	c.Outside = nameAddr("", b.outsideURI(d.Number, d.Steps[0].Number, d.Steps[0].Domain))
 	c.caller().Contact = c.Outside
 	if !b.calls.add(c) {
@@ -70,6 +79,12 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 		return
 	}
 	b.hunt(r, c).try()
+}
+
+// starting reports whether the first check of a step's trunk may yet find its addresses.
+func (b *IBCF) starting(step dialplan.Step) bool {
+	t, ok := b.env.State().Trunk(step.Trunk)
+	return ok && b.status(t).State == trunkstatus.Starting
 }
 
 // incoming takes a call from a trunk.

@@ -32,21 +32,21 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 	switch {
 	case out.Invite.Own:
 		if success {
-			b.ack(l, c, out, nil, number)
 			b.ownInviteAnswered(l, c, out, first, m)
+			b.ack(l, c, out, nil, number) // after the call is stored, since the ACK ends the retransmissions
 		}
 		return nil, nil
 	case in == nil || first && (c.Status != 0 || in.State == terminated || out.Trunk != "" && out.Attempt != c.Attempt):
 		if success { // another fork has won, the caller has left, or the trunk had timed out
 			c.disconnect(out)
+			b.hangUp(l, c, out) // the layer takes the BYE after the ACK
 			b.ack(l, c, out, nil, number)
-			b.hangUp(l, c, out)
 		}
 		return nil, nil
 	}
 	c.Heard, c.Alerting = true, true
 	if success {
-		if c.refreshSession(m); first {
+		if c.refreshSession(m, out.Invite.Interval); first {
 			in.State = confirmed
 		}
 		c.Status, c.Attempts = m.Status(), nil

@@ -65,7 +65,8 @@ type leg struct {
 	Flow    sipmsg.Flow
 	Attempt int
 	State   legState
-	Peer    int // index of the leg on the other side, or noLeg
+	ByeDue  bool // our own BYE has had no final response
+	Peer    int  // index of the leg on the other side, or noLeg
 
 	Local, Remote       string // name-addr without the tag
 	LocalTag, RemoteTag string
@@ -82,6 +83,7 @@ type leg struct {
 
 	// Of a trunk's leg, for a transfer.
 	SDP    []byte // the last one received, as the phones saw it
+	Offer  []byte // the target's SDP, until the trunk has accepted it
 	Origin origin
 }
 
@@ -92,6 +94,8 @@ type sent struct {
 	Received uint32 // CSeq number
 	First    uint32 // CSeq number before any challenge
 	CSeq     uint32
+
+	Interval time.Duration // see callersInterval
 }
 
 func hash(parts ...any) string {
@@ -182,7 +186,7 @@ func (g *leg) number(m *sipmsg.Message, own bool) *sent {
 	}
 	if id := requestID(m); s.ID != id {
 		g.CSeq++
-		*s = sent{ID: id, Own: own, First: g.CSeq, CSeq: g.CSeq}
+		*s = sent{ID: id, Own: own, First: g.CSeq, CSeq: g.CSeq, Interval: callersInterval(m)}
 		s.Received, _ = m.CSeq()
 	}
 	return s

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/alg"
 	"bellwether/cscf/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -121,6 +122,9 @@ func (h *hunt) toTrunk(a attempt, m *sipmsg.Message) []transaction.Target {
 	out, invite := h.trunkInvite(h.c, t, a, m)
 	if status := h.sendMedia(h.l, h.c, out, invite); status != 0 {
 		h.status, h.reason = status, ""
+		if status == 503 {
+			h.status, h.reason = 500, alg.ReasonNoPort
+		}
 		return nil
 	}
 	h.credentials.authorize(t, invite)
@@ -239,8 +243,12 @@ func (h *hunt) challenged(m *sipmsg.Message) bool {
 	if t, _ := h.env.State().Trunk(out.Trunk); !h.credentials.accept(t, m) {
 		return false
 	}
-	out.CSeq++
-	out.Invite.CSeq = out.CSeq
+	number := out.CSeq + 1
+	for _, g := range h.c.Legs {
+		if g.LocalTag == out.LocalTag { // the trunk may use the tag of an early dialog again
+			g.CSeq, g.Invite.CSeq = max(g.CSeq, number), number
+		}
+	}
 	return true
 }
 
@@ -253,7 +261,7 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 		return false
 	case a.Trunk == "":
 		h.redirect(m)
-	case code != 487 && (!trunkFailed(code) || code == 408 && c.Alerting):
+	case code != 487 && !c.Emergency && (!trunkFailed(code) || code == 408 && c.Alerting):
 		return false
 	case h.outgoing():
 		// Another server of the trunk would refuse alike (RFC 3263 §4.3).
@@ -293,12 +301,14 @@ func (b *IBCF) localTarget(uri string) (string, bool) {
 // refuse ends the call with a final response other than 2xx.
 func (h *hunt) refuse(m *sipmsg.Message) {
 	c := h.c
+	if !h.outgoing() && alg.LacksPort(m) {
+		m = h.r.Message.Response(503, alg.ReasonNoPort, "")
+	}
 	resp := c.caller().response(h.r.Message, m)
 	if h.outgoing() && c.Channel.Trunk != "" {
 		h.enterCore(c, c.Channel.Trunk, resp)
 	}
 	c.Status = resp.Status()
-	h.releaseMedia(c)
 	h.save(h.l, c)
 	h.r.Pass(resp)
 }

@@ -59,12 +59,20 @@ func (b *IBCF) bye(r *transaction.Request, c *call, in *leg) {
 
 // cancelInvite cancels what was sent for the INVITE with a requestID.
 func cancelInvite(l *transaction.Layer, id string) {
+	if r := pendingRequest(l, id); r != nil {
+		r.CancelPending()
+	}
+}
+
+// pendingRequest is the request with a requestID; nil if it has its final response.
+func pendingRequest(l *transaction.Layer, id string) (found *transaction.Request) {
 	l.Each(func(r *transaction.Request) bool {
-		if requestID(r.Message) == id {
-			r.CancelPending()
+		if !r.Finished() && requestID(r.Message) == id {
+			found = r
 		}
-		return true
+		return found == nil
 	})
+	return found
 }
 
 // relay sends a request across the border, and its responses back.
@@ -86,9 +94,12 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 		b.receiveMedia(l, c, out, final)
 		resp := in.response(r.Message, final)
 		b.sendMedia(l, c, in, resp)
+		if method == "BYE" && out.Trunk != "" && (final.Status() < 300 || final.Status() == 481) {
+			resp.AddNamed(sipmsg.TrunkHeader, out.Trunk) // else the S-CSCF sends another BYE
+		}
 		if method == "UPDATE" && final.Status() < 300 {
 			out.refreshTarget(final)
-			c.refreshSession(final)
+			c.refreshSession(final, callersInterval(m))
 			b.save(l, c)
 		}
 		r.Pass(resp)
@@ -108,6 +119,8 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 		case m.Method() == "INVITE" && resp.Status() < 300:
 			if _, relayed := b.inviteResponse(l, resp, t.To); relayed != nil {
 				r.Pass(relayed)
+			} else if resp.Status() >= 200 && c.Transfer != nil && c.Legs[c.Transfer.Target] == out { // it formed no dialog
+				done(m.Response(502, "", ""))
 			} else if resp.Status() >= 200 && own {
 				r.Reply(200, "", nil)
 			} else if resp.Status() >= 200 {
@@ -162,8 +175,12 @@ func (b *IBCF) ownRequest(r *transaction.Request) {
 		if out := c.find(m.FromTag(), m.ToTag()); out != nil {
 			b.forward(r, c, out, m, func(final *sipmsg.Message) {
 				b.receiveMedia(r.Layer(), c, out, final)
-				if m.Method() == "INVITE" {
-					b.ownInviteFailed(r.Layer(), c, out, m, final)
+				switch m.Method() {
+				case "INVITE":
+					b.ownInviteFailed(r.Layer(), c, out, final)
+				case "BYE":
+					out.ByeDue = false
+					b.save(r.Layer(), c)
 				}
 				r.Reply(final.Status(), "", nil)
 			})
@@ -177,7 +194,7 @@ func (b *IBCF) ownRequest(r *transaction.Request) {
 func (b *IBCF) hangUp(l *transaction.Layer, c *call, legs ...*leg) {
 	for _, g := range legs {
 		if g.State == confirmed {
-			g.State = terminated
+			g.State, g.ByeDue = terminated, true
 			b.originate(l, c, g, "BYE", nil)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func (b *IBCF) edge(c *call, g *leg) alg.Edge {
 	id := fnv.New64a()
 	id.Write([]byte(c.ID))
-	e := alg.Edge{ID: id.Sum64(), Trunk: g.Trunk, Flow: g.Flow}
+	e := alg.Edge{ID: id.Sum64(), Trunk: g.Trunk, Flow: g.Flow, Emergency: c.Emergency}
 	if t, ok := b.env.State().Trunk(g.Trunk); ok {
 		e.Policy, e.SDES = t.Relay, t.SRTP
 	}
@@ -44,7 +44,7 @@ func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Messag
 	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))
 }
 
-// releaseMedia frees the ports of a call that was not answered.
+// releaseMedia frees the ports of a call, or of an attempt that failed.
 func (b *IBCF) releaseMedia(c *call) {
 	for _, g := range c.Legs {
 		if g.Trunk != "" {

@@ -18,7 +18,11 @@ var (
 	originLine    = regexp.MustCompile(`(?m)^o=[^\r\n]{1,256}`)
 )
 
+// hasSDP reports whether a message has an offer or an answer.
 func hasSDP(m *sipmsg.Message) bool {
+	if _, method := m.CSeq(); method == "OPTIONS" || method == "INFO" {
+		return false
+	}
 	contentType, _ := m.Value(sipmsg.ContentType)
 	return len(m.Body()) > 0 && m.Status() < 300 && strings.HasPrefix(strings.ToLower(contentType), sdpType)
 }

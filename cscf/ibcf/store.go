@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -36,6 +37,7 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 	switch now := time.Now(); {
 	case c.ended():
 		b.calls.seize(c, channel{}, 0)
+		b.releaseMedia(c)
 		c.Expires = now.Add(linger)
 	case c.Status == 0:
 		c.Expires = now.Add(ringLifetime)
@@ -73,6 +75,11 @@ func (b *IBCF) load() map[string]sipmsg.Transport {
 			b.env.Log.Error("load a trunk call", "key", r.Key, "err", err)
 		} else if b.calls.add(c) {
 			b.expireAfter(c, max(time.Until(c.Expires), linger))
+			for _, g := range c.Legs {
+				if g.Offer != nil || g.ByeDue { // the request may not have left
+					b.repeatLater(c, g)
+				}
+			}
 		}
 		return true
 	})
@@ -96,10 +103,21 @@ func (b *IBCF) expireAfter(c *call, d time.Duration) {
 	}))
 }
 
-// refreshSession takes a 2xx to an INVITE or UPDATE (RFC 4028 §7.2).
-func (c *call) refreshSession(m *sipmsg.Message) {
+// callersInterval is the session interval that the S-CSCF puts into a 2xx without one: that of
+// the request, if its sender can refresh (RFC 4028 §8.2).
+func callersInterval(request *sipmsg.Message) time.Duration {
+	for option := range request.Elements(sipmsg.Supported) {
+		if strings.EqualFold(option, "timer") {
+			return seconds(request, sipmsg.SessionExpires)
+		}
+	}
+	return 0
+}
+
+// refreshSession takes a 2xx to an INVITE or UPDATE (RFC 4028 §7.2), and the request's callersInterval.
+func (c *call) refreshSession(m *sipmsg.Message, requested time.Duration) {
 	lifetime := sessionLifetime
-	if interval := seconds(m, sipmsg.SessionExpires); interval > 0 {
+	if interval := cmp.Or(seconds(m, sipmsg.SessionExpires), requested); interval > 0 {
 		lifetime = min(interval+sessionSlack, 2*sessionLifetime)
 	}
 	c.Expires = time.Now().Add(lifetime)

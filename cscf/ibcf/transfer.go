@@ -100,7 +100,8 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 	t := c.Transfer
 	switch {
 	case out.Trunk != "":
-		c.refreshSession(m)
+		out.Offer = nil
+		c.refreshSession(m, 0)
 		b.save(l, c)
 	case !first:
 	case t == nil || c.Legs[t.Target].LocalTag != out.LocalTag || c.Legs[t.Transferee].State != confirmed:
@@ -109,27 +110,44 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 		outside := c.Legs[t.Transferee]
 		c.disconnect(outside)
 		c.connect(outside, out)
-		outside.Origin.Rewrite = true
-		b.reinvite(l, c, outside, m.Body())
+		outside.Origin.Rewrite, outside.Offer = true, slices.Clone(m.Body())
+		b.reinvite(l, c, outside)
 		b.notify(l, c, 200)
 		c.Transfer = nil
 		b.save(l, c)
 	}
 }
 
-func (b *IBCF) reinvite(l *transaction.Layer, c *call, g *leg, sdp []byte) {
-	b.originate(l, c, g, "INVITE", func(m *sipmsg.Message) { m.SetBody(sdpType, slices.Clone(sdp)) })
+func (b *IBCF) reinvite(l *transaction.Layer, c *call, g *leg) {
+	b.originate(l, c, g, "INVITE", func(m *sipmsg.Message) { m.SetBody(sdpType, slices.Clone(g.Offer)) })
+}
+
+// repeatLater repeats our own BYE or the offer of a transfer, unless it is answered by then.
+func (b *IBCF) repeatLater(c *call, g *leg) {
+	b.env.After(glareDelay, func() {
+		b.env.Do(c.CallID, func(l *transaction.Layer, err error) {
+			switch {
+			case b.ctx.Err() != nil:
+			case err != nil:
+				b.repeatLater(c, g)
+			case g.ByeDue:
+				b.originate(l, c, g, "BYE", nil)
+			case g.Offer != nil && g.State == confirmed:
+				if pendingRequest(l, g.Invite.ID) != nil {
+					b.repeatLater(c, g)
+				} else {
+					b.reinvite(l, c, g)
+				}
+			}
+		})
+	})
 }
 
 // ownInviteFailed takes a refusal from a transfer's target, or from the trunk.
-func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, invite, refusal *sipmsg.Message) {
+func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, refusal *sipmsg.Message) {
 	switch t := c.Transfer; {
 	case out.Trunk != "" && refusal.Status() == 491:
-		l.Env().After(glareDelay, func() {
-			if out.State == confirmed {
-				b.reinvite(l, c, out, invite.Body())
-			}
-		})
+		b.repeatLater(c, out)
 	case out.Trunk != "":
 		b.hangUp(l, c, c.Legs...)
 	case t != nil && c.Legs[t.Target] == out:
