@@ -49,6 +49,8 @@ func TestRouteCommands(t *testing.T) {
 	s.expect(OK, "route explain 00442079460000 --from bob", "as 00442079460000, caller id 0305550199")
 	s.expect(OK, "caller set bob --class default")
 	s.expect(OK, "callers", "bob@example.org national (default) +49305550199")
+	s.expect(OK, "route add '030 555 0121' --user bob", "gets a share of these calls")
+	s.expect(OK, "route remove '030 555 0121' --user bob")
 	s.expect(OK, "route add '+4940*' --from-trunk acme --trunk b")
 	for line, want := range map[string]string{
 		"'+4940*' --from-trunk b --trunk acme": "loop", "any --from-trunk b --trunk b": "loop", "example.org --trunk b": "loop",

@@ -18,7 +18,7 @@ type Failure struct {
 	Source string    `json:"source"` // address of the phone
 	Status int       `json:"status"`
 	Reason string    `json:"reason"` // phrase of the response
-	// Code is overload, timeout, no_answer, unreachable, no_route, callee, rejected or relayed.
+	// Code is overload, timeout, no_answer, unreachable, no_route, callee, trunk, rejected or relayed.
 	Code  string `json:"code"`
 	Cause string `json:"cause"` // the same for an operator
 	// Hops are the workers from the P-CSCF to the origin of the response.

@@ -165,9 +165,21 @@ func (a *Admin) PutRoutes(ctx context.Context, change api.RouteChange) (result a
 	case change.DryRun:
 		return api.DialPlanResult{Text: "dry run: " + text, Warnings: dialplan.Warnings(a.State, a.Home.Domain)}, nil
 	case len(routes) == 1 && len(stale) == 0:
-		return a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())
+		result, err = a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())
+		result.Warnings = append(result.Warnings, a.sharedWith(&routes[0])...)
+		return result, err
 	}
 	return a.commit(ctx, "route import", countRoutes(len(routes)), text)
+}
+
+// sharedWith warns of the routes that an incoming route may have been meant to replace.
+func (a *Admin) sharedWith(r *state.Route) (warnings []string) {
+	for _, other := range a.findRoutes(func(o *state.Route) bool {
+		return r.Incoming && o.Incoming && o.Match == r.Match && o.From == r.From && o.Priority == r.Priority && o.ID() != r.ID()
+	}) {
+		warnings = append(warnings, fmt.Sprintf("the route to %s has the same priority, and gets a share of these calls; remove it, or give another --priority", other.Target()))
+	}
+	return warnings
 }
 
 func isPrefixRoute(r *state.Route) bool { return !r.Incoming && r.Trunk != "" && r.Match[0] == '+' }

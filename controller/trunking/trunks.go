@@ -43,7 +43,7 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 		}
 	}
 	if change.Password != nil {
-		t.Password, text = *change.Password, text+", password updated"
+		t.Password, text = *change.Password, text+", new password"
 	} else if t.User == "" && t.AuthUser == "" {
 		t.Password = ""
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/dialplan"
 	"bellwether/cscf/transaction"
 )
 
@@ -37,6 +38,9 @@ func Path(edge Record, inner []Record) []Record {
 
 // Cause explains the last record of a path to an operator, with a stable code.
 func Cause(r Record) (code, text string) {
+	if r.Trunk != "" {
+		return "trunk", "trunk " + r.Trunk + ": " + r.Reason
+	}
 	worker, next := r.Worker.String(), r.Next.String()
 	// An S-CSCF reaches phones through a P-CSCF, so an address beyond it is a server.
 	server := r.Worker.Kind == state.SCSCF && r.Next.Group == 0 && r.Next.Name != ""
@@ -110,6 +114,11 @@ func localCause(r Record) string {
 	case !slices.Contains([]state.Kind{state.PCSCF, state.ICSCF, state.SCSCF}, kind):
 	case r.Status == 380:
 		return "emergency calls are not served"
+	case r.Reason == dialplan.ReasonClass:
+		return "the caller's class does not allow the number"
+	case r.Reason == dialplan.ReasonNoRoute:
+		return "the dial plan has no route for the number"
+	case kind == state.PCSCF && strings.Contains(r.Reason, "Trunk"):
 	case r.Status == 407:
 		return "challenged: not sent from the registered address"
 	case r.Status == 403 && r.Method == "REGISTER" && r.Reason == "Forbidden":

@@ -71,6 +71,7 @@ type Record struct {
 	Next     Party              `cbor:"11,keyasint"` // as in transaction.Answer
 	Origin   transaction.Origin `cbor:"12,keyasint"`
 	Received int                `cbor:"13,keyasint"`
+	Trunk    string             `cbor:"14,keyasint,omitempty"` // that was tried last
 }
 
 // Party is a worker or, with Group 0, an address outside the cluster.
@@ -122,6 +123,7 @@ func (l *Log) Add(r Record) {
 	if !r.Edge() {
 		capacity, r.From, r.To = innerCapacity, "", "" // the P-CSCF's record has the URIs
 	}
+	r.Trunk = bounded(r.Trunk, maxWord)
 	r.CallID, r.From, r.To = bounded(r.CallID, maxCallID), bounded(r.From, maxURI), bounded(r.To, maxURI)
 	r.Method, r.Reason = bounded(r.Method, maxWord), bounded(r.Reason, maxWord)
 	l.mu.Lock()

@@ -33,9 +33,9 @@ func (c *CSCF) StraySuccess(l *transaction.Layer, m *sipmsg.Message, from transa
 // its caller may be a registered user.
 func (c *CSCF) hasEmergencyRoute(r *transaction.Request) bool {
 	st, m := c.core.State(), r.Message
-	if m.Method() != "INVITE" || !dialplan.Emergency(st, m.RequestURI()) {
+	claim := c.home.Claim(st, m)
+	if m.Method() != "INVITE" || len(dialplan.Outgoing(st, c.cfg.Domain, claim.User(), c.home.Target(st, m.RequestURI()), "").Steps) == 0 {
 		return false
 	}
-	claim := c.home.Claim(st, m)
 	return c.table.known(r.From.Flow, time.Now()) || !claim.Foreign && !claim.Anonymous
 }

@@ -28,6 +28,7 @@ type Answer struct {
 	// sent. Both are zero for a 2xx and where no hop was involved.
 	Next     Peer
 	Received int
+	Trunk    string // see sipmsg.TrunkHeader
 }
 
 // outcome is what a request remembers of the origin of its final response.
@@ -72,6 +73,9 @@ func (r *Request) report(m *sipmsg.Message) {
 	a := Answer{Request: r.Message, From: r.From, Status: m.Status(), Reason: m.Reason()}
 	if o := &r.outcome; a.Status >= 300 {
 		a.Origin, a.Received = o.origin, int(o.received)
+		for name := range m.Named(sipmsg.TrunkHeader) {
+			a.Trunk = name
+		}
 		if o.next != nil {
 			a.Next = o.next.To
 		}

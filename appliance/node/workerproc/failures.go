@@ -31,7 +31,7 @@ func (e *engine) answered(a transaction.Answer) {
 		Cursor: failure.Cursor{At: time.Now().UnixNano()},
 		CallID: m.CallID(), CSeq: cseq, Method: m.Method(), From: from.URI, To: to.URI,
 		Status: a.Status, Reason: cmp.Or(a.Reason, sipmsg.ReasonPhrase(a.Status)), Origin: a.Origin, Received: a.Received,
-		Previous: e.p.party(a.From), Next: e.p.party(a.Next),
+		Previous: e.p.party(a.From), Next: e.p.party(a.Next), Trunk: a.Trunk,
 		Worker: failure.Party{Group: e.group.ID, Kind: e.group.Kind, Name: e.workerID},
 	})
 	if failed && a.Origin != transaction.Overload { // an overloaded process has no time for it

@@ -77,7 +77,7 @@ var imports = map[string][]string{
 	"cscf/alg":            {"cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session"},
 	"cscf/aka":            {},
 	"cscf/cdr":            {"cscf/cborenc", "cscf/sipmsg"},
-	"cscf/failure":        {"cscf/transaction", "controller/state"},
+	"cscf/failure":        {"cscf/dialplan", "cscf/transaction", "controller/state"},
 	"cscf/cscftest":       role,
 	"cscf/eventrouter":    {},
 	"cscf/hss":            {"cscf/ifc", "cscf/sipmsg", "cscf/digest", "cscf/aka", "controller/state"},
