@@ -159,6 +159,27 @@ func TestOutgoingTrunkCalls(t *testing.T) {
 		k.end(alice, provider)
 		c.wantTrunks(t, "200 >t1")
 	})
+	runTrunks(t, "a call stays an outgoing one after a transfer", func(t *testing.T, c *ims) {
+		alice, bob, provider := c.alice(), c.bob(), c.trunk(1, account)
+		registered(alice, bob)
+		k := answers(alice, provider, alice.Call("INVITE", outside))
+		alice.Send(alice.InDialog("REFER", k.sent, k.ok, "Refer-To: <sip:bob@ims.test>"))
+		bob.Send(withAudio(bob.Response(bob.Expect(0, "INVITE"), 200), bob, ""))
+		provider.Answer(provider.Expect(0, "INVITE"), 200)
+		alice.Send(alice.InDialog("BYE", k.sent, k.ok))
+		provider.Send(provider.InDialog("BYE", k.got, k.answer))
+		c.Sleep(time.Minute)
+		c.wantTrunks(t, "200 >t1", "200 >t1")
+	})
+	runTrunks(t, "a route takes an emergency number also without a country", func(t *testing.T, c *ims) {
+		alice, pbx := c.alice(), c.trunk(1, account)
+		registered(alice)
+		c.Apply(state.Command{Set: &state.Set{Name: state.CountrySetting}})
+		isRefused(alice, alice.Call("INVITE", "sip:112@ims.test"), 380)
+		c.Apply(state.PutRoutes(state.Route{Match: "1", Trunk: "t1"}))
+		alice.Call("INVITE", "sip:112@ims.test")
+		wantText(t, rejects(pbx, 486), "INVITE sip:112@")
+	})
 	runTrunks(t, "a withheld number is only asserted", func(t *testing.T, c *ims) {
 		alice, provider := c.alice(), c.trunk(1, state.Trunk{})
 		registered(alice)
@@ -270,6 +291,14 @@ func TestIncomingTrunkCalls(t *testing.T) {
 			wantText(t, rejects(bob, 486), want)
 			isRefused(provider, invite, 486)
 		}
+	})
+	runTrunks(t, "a diverted call rings the main number, and a blocked one does not", func(_ *testing.T, c *ims) {
+		bob, provider := c.bob(), c.trunk(1, state.Trunk{User: "account", Number: mainNumber})
+		registered(bob)
+		c.incoming(state.Route{Users: []string{bob.AOR}})
+		c.Apply(state.PutRoutes(state.Route{Incoming: true, Match: "+493055509999", Block: true}))
+		isRefused(provider, provider.Call("INVITE", "sip:account@127.0.0.1", "To: <tel:+493055509999>"), 403)
+		answers(provider, bob, provider.Call("INVITE", "sip:account@127.0.0.1", "To: <tel:+491711234567>")).end(provider, bob)
 	})
 	runTrunks(t, "a stranger can neither call as the trunk nor end its call", func(t *testing.T, c *ims) {
 		bob, provider, other := c.bob(), c.trunk(1, state.Trunk{}), c.trunk(2, state.Trunk{})

@@ -14,6 +14,31 @@ func (c *call) callerID(t *state.Trunk) string {
 	return cmp.Or(CallerID(c.st, c.user, t.Name), t.Number)
 }
 
+// reachesExtension reports whether a route leads to an extension of a PBX, which can call back
+// by extension. A route that strips digits may be an access code to a provider.
+func (c *call) reachesExtension(r *state.Route, number string) bool {
+	return isDigits(r.Match) && r.Strip == 0 && len(number) <= maxExtension && !c.country.isEmergency(c.st, c.Number) && !c.country.isEmergency(c.st, number)
+}
+
+// extension returns the caller's first extension, or "".
+func (c *call) extension() string {
+	for _, id := range c.user.Identities {
+		if user := userOf(id.URI); !id.Barred && isDigits(user) && len(user) <= maxExtension {
+			return user
+		}
+	}
+	return ""
+}
+
+// userOf returns the user or the number of a canonical identity.
+func userOf(identity string) string {
+	_, user, _ := strings.Cut(identity, ":")
+	if end := strings.IndexAny(user, "@;"); end >= 0 {
+		return user[:end]
+	}
+	return user
+}
+
 // CallerID returns a subscriber's number on a trunk, or on any trunk for "": the
 // subscriber's own setting, else an identity that is an international number, else an
 // incoming number that leads to the subscriber, else "".
@@ -24,10 +49,7 @@ func CallerID(st *state.State, sub state.Subscriber, trunk string) string {
 		if id.Barred {
 			continue
 		}
-		_, user, _ := strings.Cut(id.URI, ":")
-		if end := strings.IndexAny(user, "@;"); end >= 0 {
-			user = user[:end]
-		}
+		user := userOf(id.URI)
 		if isGlobal(user) && isDigits(user[1:]) {
 			identity = cmp.Or(identity, user)
 		}

@@ -118,6 +118,9 @@ func (c *call) toTrunk(r *state.Route, called number) (allowed bool) {
 func (c *call) addTrunk(r *state.Route, number string) {
 	t, _ := c.st.Trunk(r.Trunk)
 	step := Step{Trunk: t.Name, Number: c.country.format(number, t.Format), CallerID: c.country.format(c.callerID(t), t.Format)}
+	if own := c.extension(); own != "" && c.reachesExtension(r, number) {
+		step.CallerID = own
+	}
 	if r.Match[0] == '@' {
 		step.Domain = r.Match[1:]
 	}

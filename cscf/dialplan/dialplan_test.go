@@ -243,3 +243,12 @@ func FuzzDial(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyAnExtensionSeesTheCallersExtension(t *testing.T) {
+	st := cluster(t, "DE", state.Route{Match: "+", Trunk: "a"}, state.Route{Match: "8", Trunk: "a"}, state.Route{Match: "112", Trunk: "a", Prepend: "0"})
+	for dialled, want := range map[string]string{"801": "21", "112": "+4930555010", "116117": "+4930555010", "0891234567": "+4930555010"} {
+		if got := Outgoing(st, domain, alice, uri(dialled), "id").Steps[0].CallerID; got != want {
+			t.Errorf("%s sees %s, want %s", dialled, got, want)
+		}
+	}
+}

@@ -173,7 +173,7 @@ func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message)
 		calling = ""
 	}
 	for _, user := range called {
-		if user != "" && len(d.Steps) == 0 {
+		if user != "" && len(d.Steps) == 0 && d.Status != 403 {
 			d = dialplan.Incoming(st, b.cfg.Home.Domain, t, user, calling, m.CallID())
 		}
 	}

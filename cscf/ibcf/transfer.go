@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -77,7 +78,7 @@ func uriHeader(uri, name string) string {
 func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
 	copyHeaders(request, own, "Referred-By", "Replaces", "Event", "Subscription-State")
 	if own.ToTag() == "" {
-		b.enterCore(c, c.Channel.Trunk, request)
+		b.enterCore(c, cmp.Or(c.caller().Trunk, c.Channel.Trunk+sipmsg.TrunkOutgoing), request)
 	}
 }
 

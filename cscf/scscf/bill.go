@@ -205,6 +205,9 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 		Start: invite.Started, Answer: invite.Answered, End: f.at, Status: status,
 		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch, TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut,
 	}
+	if name, transferred := strings.CutSuffix(e.TrunkIn, sipmsg.TrunkOutgoing); transferred {
+		r.TrunkIn, r.TrunkOut = "", name
+	}
 	if !invite.Answered.IsZero() {
 		r.Duration = max(0, f.at.Sub(invite.Answered).Round(time.Millisecond).Seconds())
 	}
