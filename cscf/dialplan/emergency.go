@@ -69,6 +69,7 @@ func (c *country) areaPrefix(st *state.State) string {
 // emergency adds a step for each trunk that may carry an emergency call, and reports
 // whether there is one.
 func (c *call) emergency(number string) bool {
+	c.Number = number
 	lists := [][]*state.Route{c.st.OutgoingRoutes(number), c.st.OutgoingRoutes(state.MatchEmergency)}
 	own := len(lists)
 	lists = c.st.MatchRoutes(lists, false, c.country.areaPrefix(c.st))

@@ -85,7 +85,9 @@ func (p *phone) start(t testing.TB, ns netns.Namespace, account string) {
 	p.pid = cmd.Process.Pid
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have ended
-		<-result
+		if err := <-result; t.Failed() {
+			t.Log("baresip:", err)
+		}
 		must(t, log.Close())
 		if out := p.output(); t.Failed() {
 			t.Logf("end of the output of %s:\n%s", p.user, out[max(0, len(out)-8000):])
