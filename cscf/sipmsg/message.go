@@ -121,13 +121,10 @@ func (h Header) first(value string) (element, rest string) {
 // Named gives the values of all headers of a name, in any letter case or
 // compact form. The message must not be edited meanwhile.
 func (m *Message) Named(name string) iter.Seq[string] {
-	h := HeaderNamed(name)
-	if h != OtherHeader {
-		return m.Values(h)
-	}
 	return func(yield func(string) bool) {
+		h := HeaderNamed(name)
 		for i := m.find(h, 0); i >= 0; i = m.find(h, i+1) {
-			if equalFold(m.lines[i].name(), name) && !yield(m.lines[i].value) {
+			if (h != OtherHeader || equalFold(m.lines[i].name(), name)) && !yield(m.lines[i].value) {
 				return
 			}
 		}

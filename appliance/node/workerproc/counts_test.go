@@ -80,7 +80,7 @@ func TestAllocationsParsesTransactionsAndRecords(t *testing.T) {
 			limits map[string]int64
 		}{
 			{"call", func() { phones.call(fmt.Sprint("c", inShardZero("c%d"))) },
-				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 598, "kB": 86, "kB retained": 10}},
+				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 590, "kB": 86, "kB retained": 10}},
 			{"registration", func() {
 				port++
 				if err := c.register(fmt.Sprint("u", inShardZero("sip:u%d@ims.test")), phones.group, flowAt("n3", port)); err != nil {
