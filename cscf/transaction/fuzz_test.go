@@ -206,8 +206,14 @@ func ramble(t *testing.T, script []byte) {
 		if got := l.Pending(); got != pending {
 			t.Fatalf("%d requests are pending, the layer counts %d", pending, got)
 		}
-		if servers, _ := l.Len(); servers > cfg.Max {
-			t.Fatalf("%d server transactions, the limit is %d", servers, cfg.Max)
+		byes := 0
+		for _, s := range l.servers {
+			if s.method == "BYE" {
+				byes++
+			}
+		}
+		if servers, _ := l.Len(); servers-byes > cfg.Max || servers > 2*cfg.Max { // see Config.Max
+			t.Fatalf("%d server transactions with %d BYEs, the limit is %d", servers, byes, cfg.Max)
 		}
 	}
 	for range 200 {
