@@ -73,7 +73,7 @@ var (
 		Do:    "start the HSS or restore connectivity from node NODE; 'bellwether hss peers' shows the cause"})
 	MediaPortsExhausted = define(Definition{Code: "media_ports_exhausted", About: "node", Severity: Critical,
 		Means: "the media relay had no free port for a call within the last minute, and the call was refused",
-		Do:    "widen the range with 'bellwether settings set media.ports', and open it in the firewall"})
+		Do:    "widen the range with 'bellwether settings set media.ports LOW-HIGH', and open it in the firewall"})
 	NoLeader = define(Definition{Code: "no_leader", Severity: Critical,
 		Means: "the controllers are connected but have no leader: new assignments and failovers are suspended",
 		Do:    "wait for the election; if the alarm persists, check for an overloaded machine or a slow network"})

@@ -60,7 +60,6 @@ func Start(cfg Config, env role.Env, media *alg.ALG) *IBCF {
 	if cfg.DNS == nil {
 		cfg.DNS = new(locate.System)
 	}
-	env.Log = env.Log.With("role", "ibcf")
 	b := &IBCF{cfg: cfg, env: env, alg: media, monitors: make(map[string]*monitor)}
 	b.token = env.Sealer.Seal(token.Token{Mode: token.Binding, Group: env.Group.ID, Binding: token.Trunks})
 	b.ctx, b.stop = context.WithCancel(context.Background())

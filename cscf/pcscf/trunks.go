@@ -14,6 +14,7 @@ var _ transaction.UserAgent = (*CSCF)(nil)
 
 // StartIBCF adds the border to the trunks, after Load and before the first request.
 func (c *CSCF) StartIBCF(env role.Env) {
+	env.Log = c.cfg.Log.With("role", "ibcf")
 	c.ibcf = ibcf.Start(ibcf.Config{Home: c.home, DNS: c.cfg.DNS, SyncCalls: c.cfg.SyncCalls}, env, c.alg)
 }
 

@@ -338,7 +338,7 @@ func TestOrderAndClass(t *testing.T) {
 			if got := orderKey(m); got != tt.key {
 				t.Errorf("order key %q, want %q", got, tt.key)
 			}
-			if got := admission.ClassOf(m, (&engine{}).proof(m, transaction.Peer{Group: 9}, admission.Entry{})); got != tt.class {
+			if got := admission.ClassOf(m, (&engine{p: &Process{state: new(copyOfState)}}).proof(m, transaction.Peer{Group: 9}, admission.Entry{})); got != tt.class {
 				t.Errorf("class %v, want %v", got, tt.class)
 			}
 		})

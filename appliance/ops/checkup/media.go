@@ -39,7 +39,7 @@ func mediaPorts(cfg *config.Config, ports, ephemeral string) Finding {
 	}{{"net.ipv4.ip_local_port_range", kernel}, {"webcall.rtp_ports", cfg.WebCall.RTPPorts}, {"voicemail.rtp_ports", cfg.Voicemail.RTPPorts}} {
 		if low <= int(other.High) && high >= int(other.Low) {
 			return Finding{"media", Warning, fmt.Sprintf("the relay's ports %s overlap %s, so a call may have no sound", ports, other.name),
-				"change that range, or run 'bellwether settings set media.ports' with another"}
+				"change that range, or run 'bellwether settings set media.ports LOW-HIGH'"}
 		}
 	}
 	return Finding{What: "media", Result: OK, Text: "the relay uses UDP " + ports + "; firewalls must allow it"}
