@@ -287,8 +287,12 @@ func TestTortureFromAPhone(t *testing.T) {
 }
 
 func tortureFromAPhone(t *testing.T, set string, messages []torture.Message) {
-	c := sharedCluster(t)
+	c := start(t, usual, nil)
 	n, addr := c.Node("n1"), freshNet()
+	// Some Vias look like a NAT, and the relay would rewrite the bodies that are compared.
+	if _, err := n.Admin.Set(t.Context(), "media.relay", "never"); err != nil {
+		t.Fatal(err)
+	}
 	registrants := tortureUsers(t, c, set, torments(messages))
 	fresh := newWire(t, addr(4), n.P())
 	for _, user := range append(slices.Sorted(maps.Values(registrants)), set+"-called", set+"-caller") {
