@@ -9,26 +9,18 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// tick is the unit of CPU time in /proc, which Linux fixes at 100 Hz for users.
-const tick = 10 * time.Millisecond
-
 // CPU is the CPU time, user and system, that a process has used so far.
-func CPU(pid int) (sum time.Duration, err error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, fmt.Errorf("read the CPU time of a process: %w", err)
+func CPU(pid int) (time.Duration, error) {
+	clock := int32(^pid<<3 | 2) // as clock_getcpuclockid(3); /proc counts in steps of 10 ms
+	var used unix.Timespec
+	if err := unix.ClockGettime(clock, &used); err != nil {
+		return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
 	}
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	for _, f := range fields[11:13] { // utime, stime
-		n, err := strconv.Atoi(f)
-		if err != nil {
-			return 0, fmt.Errorf("read the CPU time of a process: %w", err)
-		}
-		sum += time.Duration(n) * tick
-	}
-	return sum, nil
+	return time.Duration(used.Nano()), nil
 }
 
 // Memory is how many bytes of memory a process has; of what it shares with
