@@ -65,6 +65,10 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	if j.r != nil && j.r.Finished() {
 		return
 	}
+	if j.tries < maxReferTries && p.overtakesRefer(m) {
+		p.retry(j, m)
+		return
+	}
 	route, _ := m.TopRoute()
 	u, _ := sipmsg.ParseURI(route.URI)
 	s := stage(u.User)
