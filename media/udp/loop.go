@@ -41,6 +41,7 @@ type Loop struct {
 	waiter  *waiter
 	done    chan struct{}
 	close   func() error
+	round   uint32
 
 	mu      sync.Mutex
 	sockets map[int32]*Socket // by descriptor; nil after Close
@@ -113,6 +114,7 @@ func (l *Loop) run() {
 // serve handles one batch of each socket, and reports whether more datagrams may wait.
 func (l *Loop) serve(events []unix.EpollEvent, b *batch) (behind bool) {
 	burst := 0
+	l.round++
 	for _, e := range events {
 		if burst >= maxBurst {
 			burst = 0
@@ -122,7 +124,7 @@ func (l *Loop) serve(events []unix.EpollEvent, b *batch) (behind bool) {
 		s := l.sockets[e.Fd]
 		l.mu.Unlock()
 		if s != nil {
-			n := s.serve(b)
+			n := s.serve(b, l.round)
 			burst, behind = burst+n, behind || n == batchSize
 		}
 	}

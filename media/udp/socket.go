@@ -20,12 +20,15 @@ type Handler func(datagram []byte, from netip.AddrPort)
 // Socket is a UDP socket that cannot send to a broadcast address. It is safe for
 // concurrent use, and none of its methods blocks.
 type Socket struct {
-	loop    *Loop
-	addr    netip.AddrPort
-	handler Handler
-
 	mu sync.RWMutex // held for reading while fd is in use
 	fd int          // -1 after Close
+
+	round uint32 // in which the loop last read the socket
+	busy  bool   // that read had several datagrams
+
+	handler Handler
+	loop    *Loop
+	addr    netip.AddrPort
 }
 
 // Listen opens a socket; port 0 picks a free one. buffer, unless 0, is the size in
@@ -94,13 +97,19 @@ func (s *Socket) WriteTo(datagram []byte, to netip.AddrPort) error {
 	return sendTo(s.fd, datagram, &remote)
 }
 
-// serve handles one batch, and returns its size.
-func (s *Socket) serve(b *batch) (n int) {
+// serve handles one batch, and returns its size. An audio stream has one datagram at a
+// time, so a socket gets a full batch only while it is busy.
+func (s *Socket) serve(b *batch, round uint32) (n int) {
 	s.mu.RLock()
-	if s.fd >= 0 {
+	switch {
+	case s.fd < 0:
+	case s.busy || s.round == round-1:
 		n = b.receive(s.fd)
+	default:
+		n = b.receiveOne(s.fd)
 	}
 	s.mu.RUnlock()
+	s.round, s.busy = round, n > 1
 	for i := range n {
 		if datagram, from := b.datagram(i); len(datagram) > 0 {
 			s.handler(datagram, from)

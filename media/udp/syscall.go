@@ -102,7 +102,7 @@ func newBatch() *batch {
 
 // receive reads the datagrams that wait at a socket, and returns their number.
 func (b *batch) receive(fd int) int {
-	n, _, errno := unix.RawSyscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.headers)), batchSize, 0, 0, 0)
+	n, _, errno := unix.RawSyscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.headers)), batchSize, unix.MSG_TRUNC, 0, 0)
 	if errno != 0 {
 		return 0
 	}
@@ -112,9 +112,21 @@ func (b *batch) receive(fd int) int {
 	return int(n)
 }
 
+// receiveOne is receive for the first datagram. It saves the read that finds the queue empty.
+func (b *batch) receiveOne(fd int) int {
+	size := uint32(unix.SizeofSockaddrInet6)
+	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&b.buffers[0])), MaxDatagram, unix.MSG_TRUNC,
+		uintptr(unsafe.Pointer(&b.sources[0])), uintptr(unsafe.Pointer(&size)))
+	if errno != 0 {
+		return 0
+	}
+	b.headers[0].length = uint32(n)
+	return 1
+}
+
 // datagram returns one of those received, or nil if that was truncated.
 func (b *batch) datagram(i int) ([]byte, netip.AddrPort) {
-	if b.headers[i].header.Flags&unix.MSG_TRUNC != 0 {
+	if b.headers[i].length > MaxDatagram {
 		return nil, netip.AddrPort{}
 	}
 	return b.buffers[i][:b.headers[i].length], b.sources[i].addrPort()

@@ -106,6 +106,23 @@ func TestAFloodKeepsItsOrderAndDoesNotStarveAnotherSocket(t *testing.T) {
 	}
 }
 
+func TestABatchDropsOnlyItsOversizedDatagrams(t *testing.T) {
+	l, got := newLoop(t), make(chan string, 8)
+	s, largest := listen(t, l, loopback, got), strings.Repeat("x", MaxDatagram)
+	sender, err := l.Listen(loopback, 0, func([]byte, netip.AddrPort) { // the loop reads nothing meanwhile
+		for _, text := range []string{largest + "x", largest, largest + "x", "end"} {
+			_ = s.WriteTo([]byte(text), s.Addr())
+		}
+	})
+	must(t, err)
+	must(t, sender.WriteTo([]byte("start"), sender.Addr()))
+	for _, want := range []string{largest, "end"} {
+		if text, _, _ := strings.Cut(next(t, got), " "); text != want {
+			t.Errorf("got %d bytes, want %d", len(text), len(want))
+		}
+	}
+}
+
 func TestWhatASocketRefuses(t *testing.T) {
 	l := newLoop(t)
 	s := listen(t, l, loopback, nil)
