@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,23 +52,36 @@ func calls(t api.Trunk) string {
 }
 
 // Properties describes a trunk. Some values are empty.
-func Properties(t api.Trunk) []view.Property {
-	at := func(word string, at time.Time) string {
-		return when(!at.IsZero(), word+at.Local().Format(time.DateTime))
-	}
+func Properties(t api.Trunk) []view.Property { return slices.Concat(status(t), account(t), options(t)) }
+
+func at(word string, at time.Time) string {
+	return when(!at.IsZero(), word+at.Local().Format(time.DateTime))
+}
+
+func status(t api.Trunk) []view.Property {
 	return append([]view.Property{
 		{Label: "State", Value: draw.Cell{Text: t.State + at(" since ", t.Since), Style: stateStyle(t)}},
 		view.Prop("Cause", t.Cause),
 		view.Prop("Our address", when(len(t.Addresses) > 0, strings.Join(t.Addresses, " or ")+when(!t.Register, " (give this to the provider)"))),
+		view.Prop("Calls", fmt.Sprintf("%s now; %d in, %d out, %d failed", calls(t), t.Incoming, t.Outgoing, t.Failed)),
+	}, Checks(t)...)
+}
+
+func account(t api.Trunk) []view.Property {
+	return []view.Property{
 		view.Prop("Server", t.Server), view.Prop("Proxy", t.Proxy), view.Prop("Transport", t.Transport+when(t.CA != "", " (own CA)")),
 		view.Prop("In use", t.Remote), view.Prop("Sources", strings.Join(t.Sources, " ")),
 		view.Prop("User", cmp.Or(t.User, t.AuthUser)+when(t.HasPassword, ", with a password")), view.Prop("Auth user", t.AuthUser),
 		view.Prop("Registers", when(t.Register, fmt.Sprintf("for %ds", t.ExpiresSeconds)+at(", now until ", t.RegisteredUntil))),
+	}
+}
+
+func options(t api.Trunk) []view.Property {
+	return []view.Property{
 		view.Prop("Probes", cmp.Or(when(t.ProbeSeconds > 0, fmt.Sprintf("every %ds", t.ProbeSeconds)), "none")),
 		view.Prop("Number", t.Number), view.Prop("Format", t.Format+"; From has the "+t.From), view.Prop("Class", t.Class),
 		view.Prop("Relay", t.Relay+when(t.SRTP, ", SRTP")), view.Prop("Routes", fmt.Sprint(t.Routes)),
-		view.Prop("Calls", fmt.Sprintf("%s now; %d in, %d out, %d failed", calls(t), t.Incoming, t.Outgoing, t.Failed)),
-	}, Checks(t)...)
+	}
 }
 
 // Checks describes the latest lookup, probe and registration.

@@ -123,5 +123,6 @@ func (s Screen) Detail(_ *view.Context, w, h int) (string, []string) {
 	if !ok {
 		return "", nil
 	}
-	return "trunk " + draw.Clean(t.Name), draw.Crop(view.Properties(w, Properties(t)...), w, h)
+	lines := append(view.Properties(w, status(t)...), view.PropertyColumns(w, account(t), options(t))...)
+	return "trunk " + draw.Clean(t.Name), draw.Crop(lines, w, h)
 }
