@@ -48,6 +48,7 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 	if success {
 		if c.refreshSession(m, out.Invite.Interval); first {
 			in.State = confirmed
+			b.awaitAck(l, c, in)
 		}
 		c.Status, c.Attempts = m.Status(), nil
 	}
@@ -59,6 +60,17 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 	b.sendMedia(l, c, in, resp)
 	b.save(l, c)
 	return in, resp
+}
+
+// awaitAck ends a call whose caller never acknowledges the answer (RFC 3261 §13.3.1.4). The ACK is
+// not stored, so a successor assumes that it came.
+func (b *IBCF) awaitAck(l *transaction.Layer, c *call, in *leg) {
+	in.unacked = true
+	l.Env().After(ackTimeout, func() {
+		if in.unacked && b.ctx.Err() == nil && !c.ended() {
+			b.hangUp(l, c, c.Legs...)
+		}
+	})
 }
 
 // dialogOf finds or adds the leg of a response. A provisional response that is not reliable and

@@ -67,6 +67,7 @@ type leg struct {
 	State   legState
 	ByeDue  bool // our own BYE has had no final response
 	Peer    int  // index of the leg on the other side, or noLeg
+	unacked bool // our first 2xx has had no ACK, and no other request
 
 	Local, Remote       string // name-addr without the tag
 	LocalTag, RemoteTag string

@@ -112,6 +112,7 @@ func (b *IBCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if c == nil {
 		return
 	}
+	in.unacked = false
 	number, _ := m.CSeq()
 	if out := c.peer(in); out != nil && out.Invite.Received == number {
 		b.receiveMedia(l, c, in, m)

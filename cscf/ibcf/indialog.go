@@ -12,6 +12,9 @@ import (
 func (b *IBCF) inDialog(r *transaction.Request) {
 	m := r.Message
 	c, in := b.findLeg(m.CallID(), m.ToTag(), m.FromTag(), r.From)
+	if c != nil {
+		in.unacked = false
+	}
 	number, method := m.CSeq()
 	switch {
 	case c == nil, c.Status >= 300, in.State == terminated && method != "BYE" && !r.Recovered():

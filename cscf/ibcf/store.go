@@ -21,6 +21,7 @@ const (
 	ringLifetime    = 5 * time.Minute // since the last response; longer than Timer C
 	sessionLifetime = 12 * time.Hour  // without a session timer
 	sessionSlack    = 30 * time.Second
+	ackTimeout      = 40 * time.Second // the callee retransmits its 2xx for 32 s, and should then hang up itself
 	linger          = 32 * time.Second // for retransmissions, and for refreshes that a failover delayed
 )
 
