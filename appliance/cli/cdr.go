@@ -61,7 +61,7 @@ func (a *app) callRecords() *cobra.Command {
 			"that hung up. The records of nodes that did not answer are missing; standard error and silent in the JSON\n" +
 			"give their number. Each node stores its records as JSON lines in data_dir/cdr, one file a day, for\n" +
 			"cdr.keep_days days.\n\n" +
-			"A list with web calls also has their CODEC, LOSS, JITTER and estimated MOS.",
+			"Where calls have them, the list adds TRUNK, CODEC, LOSS, JITTER and an estimated MOS.",
 		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
 	}
 	list.Flags().Var(&since, "since", "only calls that ended since this `TIME`, such as 24h, 7d or 2026-11-30")

@@ -26,7 +26,7 @@ var settings = []api.Setting{
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	{Name: state.MediaPortsSetting, Value: state.DefaultMediaPorts, Text: "UDP ports of the media relay at each service address; a relayed phone takes four for each stream"},
-	{Name: state.MediaPublicSetting, Value: "", Text: "Public addresses for the media of nodes behind a 1:1 NAT, such as 10.0.0.1=203.0.113.5; empty: none"},
+	{Name: state.MediaPublicSetting, Value: "", Text: "Public addresses, for SIP and media, of nodes behind a 1:1 NAT, such as 10.0.0.1=203.0.113.5; empty: none"},
 	{Name: state.MediaRelaySetting, Value: state.RelayNAT, Text: "Which phones have their media relayed; nat: those behind a NAT; always; never"},
 	{Name: state.MediaSRTPSetting, Value: state.SRTPEndToEnd, Text: "end-to-end: SRTP passes unchanged; optional, tls: the relay converts SRTP and RTP for all phones, or those on TLS"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),

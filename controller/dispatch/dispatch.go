@@ -548,7 +548,7 @@ func (in *Input) ours(host string) bool {
 	if err != nil {
 		return false
 	}
-	addr = addr.Unmap()
+	addr = in.State.LocalAddr(addr)
 	if addr == in.Flow.Local.Addr().Unmap() {
 		return true
 	}

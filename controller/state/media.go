@@ -2,7 +2,9 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -75,6 +77,9 @@ func parsePublicAddresses(text string) (map[netip.Addr]netip.Addr, error) {
 		}
 		if pairs[local].IsValid() {
 			return nil, fmt.Errorf("%s is listed twice; give it one public address", local)
+		}
+		if slices.Contains(slices.Collect(maps.Values(pairs)), public) {
+			return nil, fmt.Errorf("%s is listed twice; give each address its own public address", public)
 		}
 		pairs[local] = public
 	}

@@ -130,8 +130,9 @@ func parseServer(text, transport string) (sipmsg.URI, string, error) {
 }
 
 func (a *Admin) isOwn(addr netip.AddrPort) bool {
+	host := a.State.LocalAddr(addr.Addr())
 	for n := range a.State.Nodes() {
-		if (addr.Addr() == n.Service || addr.Addr() == n.Service6) && slices.Contains([]uint16{n.P, n.I, n.S}, addr.Port()) {
+		if (host == n.Service || host == n.Service6) && slices.Contains([]uint16{n.P, n.I, n.S}, addr.Port()) {
 			return true
 		}
 	}

@@ -69,6 +69,8 @@ type Config struct {
 	State func() *state.State
 	Store ha.Store // keys that begin with "media/" are the ALG's
 	Log   *slog.Logger
+
+	SyncCalls bool // the session of an answered call waits for the disk, not only for the standby
 }
 
 // ALG holds the sessions of one group. It is safe for concurrent use.

@@ -92,7 +92,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		at, _ := st.ServiceAddrFor(a.cfg.Group, remote)
 		g.Local[side] = at.Addr().Unmap()
 	}
-	if !isPrivate(peer) {
+	if !state.IsPrivate(peer) {
 		g.Public = st.PublicAddresses()[g.Local[access]]
 	}
 	srtp := srtpSetting(st)

@@ -31,7 +31,7 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 		return true
 	}
 	peer := e.Flow.Remote.Addr().Unmap()
-	if len(st.PublicAddresses()) > 0 && !isPrivate(peer) {
+	if len(st.PublicAddresses()) > 0 && !state.IsPrivate(peer) {
 		return true // the cluster is behind a NAT
 	}
 	offered := firstAddress(m.Body())
@@ -39,11 +39,11 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 	case !offered.IsValid() || offered.IsUnspecified() || peer.IsLoopback():
 		return false
 	case from == access:
-		return isPrivate(offered) && !isPrivate(peer)
+		return state.IsPrivate(offered) && !state.IsPrivate(peer)
 	}
 	// Some phones hide their NAT in REGISTER, but not in their answer, which comes too late.
 	// If the caller is relayed anyway, a second session is the safe choice.
-	return !sameFamily(offered, peer) || isPrivate(offered) != isPrivate(peer) || !isPrivate(peer) && st.IsServiceAddr(offered)
+	return !sameFamily(offered, peer) || state.IsPrivate(offered) != state.IsPrivate(peer) || !state.IsPrivate(peer) && st.IsServiceAddr(offered)
 }
 
 func srtpSetting(st *state.State) string {
@@ -63,16 +63,6 @@ func (e Edge) behindNAT(m *sipmsg.Message, from Direction) bool {
 	return via.BehindNAT(e.Flow.Remote.Addr())
 }
 
-var (
-	carrierNAT  = netip.MustParsePrefix("100.64.0.0/10") // RFC 6598
-	translation = netip.MustParsePrefix("192.0.0.0/29")  // RFC 7335
-)
-
-// isPrivate reports whether the Internet has no route to an address.
-func isPrivate(a netip.Addr) bool {
-	return a.IsPrivate() || !a.IsGlobalUnicast() || carrierNAT.Contains(a) || translation.Contains(a)
-}
-
 func sameFamily(a, b netip.Addr) bool { return a.Unmap().Is4() == b.Unmap().Is4() }
 
 // destination returns where a side sends until the gateway has learned a source, given
@@ -82,13 +72,9 @@ func (g *leg) destination(st *state.State, side Direction, at netip.AddrPort) ne
 	if !addr.IsValid() || addr.IsUnspecified() {
 		return netip.AddrPort{}
 	}
-	for local, public := range st.PublicAddresses() {
-		if at.Addr() == public {
-			addr = local
-		}
-	}
+	addr = st.LocalAddr(addr)
 	// The Via of a trunk with several addresses looks like a NAT.
-	unreachable := isPrivate(addr) && (g.NAT && g.Trunk == "" || !isPrivate(peer)) || !sameFamily(addr, peer)
+	unreachable := state.IsPrivate(addr) && (g.NAT && g.Trunk == "" || !state.IsPrivate(peer)) || !sameFamily(addr, peer)
 	if side == access && (unreachable || st.IsServiceAddr(addr)) {
 		addr = peer
 	}

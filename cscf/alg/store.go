@@ -111,7 +111,7 @@ func (a *ALG) write(l *transaction.Layer, g *leg) (changed bool) {
 		}
 	}
 	put := a.cfg.Store.Put
-	if v, ok := a.cfg.Store.(volatileStore); ok {
+	if v, ok := a.cfg.Store.(volatileStore); ok && (!a.cfg.SyncCalls || g.confirmed() == nil) {
 		put = v.PutVolatile
 	}
 	put(a.cfg.Group, keyPrefix+g.ID, record, g.storedAt.Add(recordLifetime), durable)

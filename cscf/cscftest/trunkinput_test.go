@@ -116,6 +116,24 @@ func TestATrunkCallEndsWithItsRecord(t *testing.T) {
 		provider.Expect(0, "BYE")
 		alice.Silent()
 	})
+	runRelayed(t, "the caller never acknowledges the answer", func(_ *testing.T, c *ims, alice, provider *Phone) {
+		offers(alice, outside)
+		provider.Answer(provider.Expect(0, "INVITE"), 200)
+		c.Sleep(39 * time.Second)
+		provider.Silent()
+		c.Sleep(time.Second)
+		provider.Expect(0, "BYE")
+	})
+	runRelayed(t, "the call outlasts the registration", func(t *testing.T, c *ims, alice, provider *Phone) {
+		k := answers(alice, provider, offers(alice, outside))
+		c.Sleep(4 * time.Hour)
+		provider.Silent()
+		provider.Send(provider.InDialog("BYE", k.got, k.answer))
+		c.Sleep(time.Minute)
+		if records := c.takeRecords(); len(records) != 1 || records[0].Duration < 4*3600 {
+			t.Errorf("call records %+v, want one of 4 hours", records)
+		}
+	})
 	runRelayed(t, "the trunk is removed", func(_ *testing.T, c *ims, alice, provider *Phone) {
 		k := answers(alice, provider, offers(alice, outside))
 		c.Apply(state.Command{DialPlan: &state.DialPlanChange{RemoveRoutes: []state.Route{*c.State().OutgoingRoutes("+")[0]}}})
@@ -173,6 +191,22 @@ func TestUnusualTrunkAnswers(t *testing.T) {
 
 func (c *ims) set(name, value string) {
 	c.Apply(state.Command{Set: &state.Set{Name: name, Value: value}})
+}
+
+func TestOnlyAPublicTrunkSeesThePublicAddress(t *testing.T) {
+	for server, want := range map[string]string{"198.51.100.7:5060": "203.0.113.5:5060", "10.1.1.1:5060": "127.0.0.1:5060"} {
+		runTrunks(t, server, func(t *testing.T, c *ims) {
+			c.set(state.MediaPublicSetting, "127.0.0.1=203.0.113.5")
+			alice, peer := c.alice(), c.NewPhone("a", server, "", outside)
+			c.trunk(1, state.Trunk{Server: "sip:" + server})
+			registered(alice)
+			alice.Call("INVITE", outside)
+			wantText(t, rejects(peer, 486), "@"+want+";line=t1")
+			if got := c.trunkReport("").Trunks[0].Local.String(); got != want {
+				t.Errorf("the address for the provider is %s, want %s", got, want)
+			}
+		})
+	}
 }
 
 func TestTrunkCallsWithoutMediaPorts(t *testing.T) {

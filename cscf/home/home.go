@@ -46,8 +46,9 @@ func (n Network) Contains(st *state.State, host string) bool {
 	if err != nil {
 		return false
 	}
+	addr = st.LocalAddr(addr)
 	for node := range st.Nodes() {
-		if addr.Unmap() == node.Service.Unmap() || addr == node.Service6 {
+		if addr == node.Service.Unmap() || addr == node.Service6 {
 			return true
 		}
 	}
@@ -59,11 +60,11 @@ func (n Network) Contains(st *state.State, host string) bool {
 func (n Network) Spellings(st *state.State, identities []string) []string {
 	hosts := slices.Clone(n.Aliases)
 	for node := range st.Nodes() {
-		if node.Service.Is4() {
-			hosts = append(hosts, node.Service.String())
-		}
-		for _, addr := range []netip.Addr{node.Service, node.Service6} {
-			if addr.Is6() {
+		public := st.PublicAddresses()
+		for _, addr := range []netip.Addr{node.Service, node.Service6, public[node.Service], public[node.Service6]} {
+			if addr.Is4() {
+				hosts = append(hosts, addr.String())
+			} else if addr.Is6() {
 				hosts = append(hosts, "["+addr.String()+"]")
 			}
 		}

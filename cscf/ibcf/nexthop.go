@@ -1,7 +1,6 @@
 package ibcf
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -75,8 +74,7 @@ func (b *IBCF) trunkFlow(g *leg, m *sipmsg.Message) sipmsg.Flow {
 
 // contact is our Contact towards a trunk.
 func (b *IBCF) contact(t *state.Trunk, user string, f sipmsg.Flow) string {
-	host := cmp.Or(b.env.State().PublicAddresses()[f.Local.Addr()], f.Local.Addr())
-	uri := sipURI(user, netip.AddrPortFrom(host, f.Local.Port()).String())
+	uri := sipURI(user, b.env.State().Advertised(f.Local, f.Remote.Addr()).String())
 	if f.Transport != sipmsg.UDP {
 		uri += ";transport=" + strings.ToLower(f.Transport.String())
 	}

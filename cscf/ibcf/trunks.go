@@ -119,7 +119,8 @@ func (b *IBCF) Respond(query []byte) ([]byte, error) {
 	report := trunkstatus.Report{International: b.international.sum(time.Now())}
 	for _, t := range b.env.State().Trunks() {
 		s := b.status(t)
-		s.Calls, s.Transport, s.Local = b.calls.count(t.Name), strings.ToLower(s.transport.String()), b.flowTo(s.transport, s.Remote).Local
+		s.Calls, s.Transport = b.calls.count(t.Name), strings.ToLower(s.transport.String())
+		s.Local = b.env.State().Advertised(b.flowTo(s.transport, s.Remote).Local, s.Remote.Addr())
 		s.Testing = s.Testing || s.State == trunkstatus.Starting
 		report.Trunks = append(report.Trunks, s.Trunk)
 	}

@@ -96,7 +96,7 @@ func (c *CSCF) sendKeepAlive(b *binding) {
 	id := rand.Text()
 	branch := token.Branch(c.cfg.Sealer.Seal(token.Token{Mode: token.Via, Group: c.cfg.Group}), id)
 	m := sipmsg.NewRequest("OPTIONS", b.Contacts[0])
-	m.Add(sipmsg.ViaHeader, "SIP/2.0/UDP "+b.Flow.Local.String()+";branch="+branch)
+	m.Add(sipmsg.ViaHeader, "SIP/2.0/UDP "+c.advertised(b.Flow).String()+";branch="+branch)
 	m.Add(sipmsg.MaxForwards, "70")
 	m.Add(sipmsg.From, "<sip:"+c.cfg.Domain+">;tag="+id[:8])
 	m.Add(sipmsg.To, "<"+b.Contacts[0]+">")

@@ -130,7 +130,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	}
 	c.users = assignment.New(state.PCSCF, cfg.Group, core, c.log)
 	c.table = newTable(c)
-	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log})
+	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log, SyncCalls: cfg.SyncCalls})
 	c.asked.waiting = map[uint64][]func(){}
 	return c
 }
@@ -280,7 +280,7 @@ func (c *CSCF) entry(uri string) bool {
 	if !ok || slices.Contains(c.cfg.Aliases, u.Host) {
 		return c.home.Contains(c.core.State(), u.Host)
 	}
-	addr := at.Addr().Unmap()
+	addr := c.core.State().LocalAddr(at.Addr())
 	name, _ := u.Params.Value("transport")
 	if transport, _ := sipmsg.ParseTransport(name); transport.WebSocket() {
 		u.Port = 0 // only the P entry has such ports, and the cluster state does not list them
@@ -323,11 +323,11 @@ func (c *CSCF) path(binding, phone uint64, flow sipmsg.Flow) string {
 // since requests to any other address would not come over its flow. Only by method
 // two a UDP phone that is at its contact is shown the worker process.
 func (c *CSCF) recordRoute(b *binding, sips bool) string {
-	flow, remote := b.Flow, b.Flow.Remote.Addr()
-	if !flow.Transport.Reliable() && c.cfg.RouteAddr(remote) != c.cfg.ServiceAddr(remote) && slices.ContainsFunc(b.Contacts, b.direct) {
+	flow, remote, local := b.Flow, b.Flow.Remote.Addr(), c.advertised(b.Flow)
+	if local == flow.Local && !flow.Transport.Reliable() && c.cfg.RouteAddr(remote) != c.cfg.ServiceAddr(remote) && slices.ContainsFunc(b.Contacts, b.direct) {
 		return c.routeURI(b.ID, flow)
 	}
-	uri := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: b.ID}) + "@" + flow.Local.String()
+	uri := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: b.ID}) + "@" + local.String()
 	if sips && flow.Transport.WebSocket() {
 		return "<sips:" + uri + transportParam(flow) + ";lr>"
 	}
@@ -335,6 +335,11 @@ func (c *CSCF) recordRoute(b *binding, sips bool) string {
 		return "<sips:" + uri + ";lr>"
 	}
 	return "<sip:" + uri + transportParam(flow) + ";lr>"
+}
+
+// advertised is the address at which the phone of a flow reaches the cluster.
+func (c *CSCF) advertised(flow sipmsg.Flow) netip.AddrPort {
+	return c.core.State().Advertised(flow.Local, flow.Remote.Addr())
 }
 
 // transportParam is the URI parameter for the transport of a flow; "" for UDP.

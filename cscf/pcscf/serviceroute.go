@@ -17,7 +17,7 @@ func (c *CSCF) routeVia(flow sipmsg.Flow, route []string) []string {
 		return route
 	}
 	user, _, _ := strings.Cut(first.URI, "@")
-	return slices.Concat([]string{"<" + user + "@" + flow.Local.String() + transportParam(flow) + ";lr>"}, route[1:])
+	return slices.Concat([]string{"<" + user + "@" + c.advertised(flow).String() + transportParam(flow) + ";lr>"}, route[1:])
 }
 
 // sameHop reports whether two Route entries are equal but for what routeVia changes.

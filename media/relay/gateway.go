@@ -35,13 +35,12 @@ import (
 // wakeups and adds delay.
 const period = 500 * time.Microsecond
 
-// Config configures a Gateway. Its functions must not block or call the Gateway.
+// Config configures a Gateway. Allow must not block or call the Gateway.
 type Config struct {
 	// Allow reports whether media may go to an address; nil allows all. It is asked at
 	// each Put and for each new source.
-	Allow   func(to netip.AddrPort) bool
-	Changed func()       // called when Changes has something new; may be nil
-	Log     *slog.Logger // nil: no log
+	Allow func(to netip.AddrPort) bool
+	Log   *slog.Logger // nil: no log
 }
 
 // Gateway forwards the media of its sessions. It is safe for concurrent use.

@@ -58,9 +58,6 @@ func (c *call) changed() {
 	g.changesMu.Lock()
 	g.changes[c] = struct{}{}
 	g.changesMu.Unlock()
-	if g.config.Changed != nil {
-		g.config.Changed()
-	}
 }
 
 // Changes returns the reports, with Resume, of the sessions whose Resume has changed

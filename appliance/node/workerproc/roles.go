@@ -42,7 +42,11 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 				if to.Group != 0 && to.Flow.Local.IsValid() || to.Flow.Transport.WebSocket() {
 					return to.Flow.Local.String()
 				}
-				return to.Flow.Transport.At(at(to.Flow.Remote.Addr())).String()
+				local := to.Flow.Transport.At(at(to.Flow.Remote.Addr()))
+				if to.Group == 0 && g.Kind == state.PCSCF {
+					local = p.State().Advertised(local, to.Flow.Remote.Addr())
+				}
+				return local.String()
 			}, Max: maxPerShard, Registering: p.registering, Refusals: p.refusals, Ringing: p.ringing, Waiting: p.shares,
 			Token:    sealer.Seal(token.Token{Mode: token.Via, Group: g.ID}),
 			Secret:   secretFor(st.Secret(), "branch"),

@@ -47,11 +47,7 @@ func (d Destinations) Allow(st *state.State, to netip.AddrPort) bool {
 	if port < 1024 || !addr.IsGlobalUnicast() && (!d.Loopback || !addr.IsLoopback()) {
 		return false
 	}
-	for local, public := range st.PublicAddresses() {
-		if to.Addr().Unmap() == public {
-			addr = local
-		}
-	}
+	addr = st.LocalAddr(addr)
 	own := slices.Contains(d.Machine, addr)
 	for n := range st.Nodes() {
 		cluster, _ := netip.ParseAddrPort(n.ClusterAddr)

@@ -7,9 +7,8 @@
 // The gateway is safe for concurrent use, and none of its methods waits for a peer:
 //
 //	g := relay.New(relay.Config{
-//		Allow:   func(to netip.AddrPort) bool {...}, // false for the nodes' ports that are not media ports
-//		Changed: func() {...},                       // Changes has something new; must not block
-//		Log:     log,
+//		Allow: func(to netip.AddrPort) bool {...}, // false for the nodes' ports that are not media ports
+//		Log:   log,
 //	})
 //	g.Put(Session) error         // creates or updates; idempotent; an error changes nothing
 //	g.Delete(id) (Report, bool)  // frees the ports, and returns the last report
