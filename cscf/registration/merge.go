@@ -52,10 +52,21 @@ func (c Rules) Merge(old []Contact, list []Wish, all bool, from Contact, now tim
 		return old, nil
 	}
 	if excess := len(next) + len(added) - c.MaxContacts; excess > 0 && len(added) > 0 {
-		slices.SortStableFunc(next, BySince)
+		slices.SortStableFunc(next, func(a, b Contact) int { return cmp.Or(evictionRank(a)-evictionRank(b), BySince(a, b)) })
 		next = next[excess:]
 	}
 	return append(next, added...), nil
+}
+
+// evictionRank puts WebSocket contacts first. Each reload of a page leaves one behind,
+// which must not displace a desk phone.
+func evictionRank(c Contact) int {
+	u, _ := sipmsg.ParseURI(c.URI)
+	name, _ := u.Params.Value("transport")
+	if t, _ := sipmsg.ParseTransport(name); t.WebSocket() {
+		return 0
+	}
+	return 1
 }
 
 // BySince orders contacts by their last refresh.

@@ -393,6 +393,16 @@ func TestContacts(t *testing.T) {
 			}
 		})
 	}
+	run(t, "reloads of a page displace no desk phone", func(t *testing.T, b *bench) {
+		resp := b.register("alice", alice, "Contact: <sip:desk@192.0.2.1>")
+		for _, page := range strings.Split("abcdefghijkl", "") {
+			b.Sleep(time.Second)
+			resp = b.register("alice", alice, "Contact: <sip:"+page+"@x.invalid;transport=ws>")
+		}
+		if got := string(resp.Bytes()); !strings.Contains(got, "sip:desk@") || !strings.Contains(got, "sip:d@") || strings.Contains(got, "sip:c@") {
+			t.Errorf("want the desk phone and the last nine pages:\n%s", got)
+		}
+	})
 	run(t, "the 200 tells the rest of what was registered", func(t *testing.T, b *bench) {
 		resp := b.register("bob", "sip:mute@ims.test", "Contact: <sip:a@192.0.2.1>")
 		for h, want := range map[sipmsg.Header]string{

@@ -219,6 +219,12 @@ func TestJsSIP(t *testing.T) {
 		t.Errorf("the trace lacks a transport:\n%s", out)
 	}
 
+	t.Log("a page that is reloaded hangs up")
+	carol.do(t, "call.click()")
+	alice.answer(t)
+	must(t, chromedp.Do(carol.tab.ctx, chromedp.Navigate(url)))
+	alice.shows(t, "ended Terminated")
+
 	t.Log("baresip calls JsSIP, and holds")
 	bob.command(t, "dial", "sip:alice@"+domain)
 	alice.answer(t)
