@@ -35,6 +35,7 @@ type leg struct {
 
 	Emergency bool `json:",omitempty"`
 
+	Ports  session.PortRange
 	Local  [2]netip.Addr
 	Public netip.Addr `json:",omitzero"` // of the access side
 
@@ -84,6 +85,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		Edge: e.ID, Trunk: e.Trunk, User: strings.Clone(e.User), Peer: e.Flow.Remote, NAT: e.behindNAT(m, from), Emergency: e.Emergency,
 		Secret: []byte(rand.Text() + rand.Text()), Profile: profile{Proto: protoRTP}, Dialogs: []*dialog{{}},
 	}
+	g.Ports.Low, g.Ports.High = st.MediaPorts()
 	remotes := [2]netip.Addr{access: peer}
 	if from == core {
 		remotes[core] = firstAddress(m.Body())
@@ -151,7 +153,7 @@ func (g *leg) session(st *state.State) session.Session {
 			}
 		}
 	}
-	s := session.Session{ID: g.ID, Created: g.Created, Resume: g.Resume, Streams: make([]session.Stream, len(sides[access]))}
+	s := session.Session{ID: g.ID, Created: g.Created, Ports: g.Ports, Resume: g.Resume, Streams: make([]session.Stream, len(sides[access]))}
 	for i := range s.Streams {
 		near, far := sides[access][i], sides[core][i]
 		if !near.Mode.relayed() {

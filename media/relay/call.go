@@ -19,6 +19,8 @@ type call struct {
 	options secure.Options
 	sides   []*side // in the order of prepare; never shrinks
 	ports   portSet
+
+	portRange session.PortRange
 }
 
 // port is a socket of a call.
@@ -64,13 +66,13 @@ type side struct {
 type component struct {
 	side     *side
 	socket   *udp.Socket // nil for multiplexed RTCP
-	allowed  bool        // media may go to the latch's destination
+	allowed  bool        // media is known to be allowed to the latch's destination
 	internal bool        // the destination is a port of this gateway
 	latch
 }
 
 func newCall(g *Gateway, s session.Session) *call {
-	c := &call{gateway: g, id: s.ID}
+	c := &call{gateway: g, id: s.ID, portRange: s.Ports}
 	c.options = secure.Options{Created: s.Created, Changed: c.changed}
 	return c
 }
@@ -123,7 +125,7 @@ func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 		}
 		c.signal(remotes[i], sp.Signalling, sp.Version != old.Version, now)
 		c.resume(stored.Latches[i], now)
-		c.allowed = s.mayReach(c.destination())
+		c.allowed = false
 	}
 	if s.endpoint != nil && (sp.WebRTC == nil || sp.Local != old.Local ||
 		!bytes.Equal(sp.certificate.Certificate[0], old.certificate.Certificate[0])) {
@@ -143,7 +145,7 @@ func (s *side) components() [2]*component { return [2]*component{&s.rtp, &s.rtcp
 
 func (s *side) mayReach(to netip.AddrPort) bool {
 	allow := s.call.gateway.config.Allow
-	return udp.MayReach(to, s.Public) && (allow == nil || allow(to))
+	return udp.MayReach(to, s.Public) && (allow == nil || allow(to, s.call.portRange))
 }
 
 func (s *side) configureWebRTC(stored webrtc.State) error {

@@ -123,7 +123,8 @@ func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) 
 	if control && !s.Mux {
 		c = &s.rtcp
 	}
-	if c.allowed && !c.internal {
+	// A refusal is not final: a node that starts may have judged by an old state.
+	if c.allowed = c.allowed || s.mayReach(c.destination()); c.allowed && !c.internal {
 		_ = c.socket.WriteTo(packet, c.destination())
 	}
 	return nil, nil

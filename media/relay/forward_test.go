@@ -92,6 +92,8 @@ func TestASourceBehindANATIsLearnedLockedAndLearnedAgain(t *testing.T) {
 	stream.Access.Version++
 	must(t, n.Put(s))
 	talks(second, 1)
+	n.drops(third, audio(2, 0)) // a neighbour behind the same NAT, while the phone is sending
+	n.advance(rebindTimeout)
 	talks(third, 2)
 	n.drops(second, audio(1, 0))
 
@@ -106,6 +108,14 @@ func TestASourceBehindANATIsLearnedLockedAndLearnedAgain(t *testing.T) {
 	must(t, n.Put(s))
 	n.drops(third, audio(2, 0))
 	talks(first, 3)
+
+	t.Log("a new address in SDP, which the phone may have used before the answer")
+	stream.Access.Remote = address(host(2))
+	must(t, n.Put(s))
+	n.advance(rebindTimeout)
+	talks(first, 3)
+	talks(third, 5)
+	n.drops(first, audio(3, 0))
 
 	t.Log("silence makes room for another SSRC, but not on hold")
 	stream.Held = true
@@ -142,7 +152,7 @@ func TestSDPThatNamesAForbiddenPortGetsNothing(t *testing.T) {
 	n := newNode(t)
 	s, stream, a, b := newSession(t)
 	sip := newPhone(t, address(host(1)), b.to)
-	n.config.Allow = func(to netip.AddrPort) bool { return to != sip.addr }
+	n.config.Allow = func(to netip.AddrPort, _ session.PortRange) bool { return to != sip.addr }
 	other, _, x, y := newSession(t)
 	other.ID, other.Streams[0].Access.Signalling = "other", host(1)
 	must(t, n.Put(other))
@@ -159,6 +169,17 @@ func TestSDPThatNamesAForbiddenPortGetsNothing(t *testing.T) {
 	equal(t, "totals", n.Totals(), session.Totals{Sessions: 2, Packets: uint64(len(targets)) + 1})
 	sip.to = sip.addr
 	passes(t, sip, sip, []byte("the first datagram"))
+}
+
+func TestADestinationThatIsAllowedLaterGetsMedia(t *testing.T) {
+	n := newNode(t)
+	s, _, a, b := newSession(t)
+	start := n.clock
+	n.config.Allow = func(netip.AddrPort, session.PortRange) bool { return n.clock.After(start) }
+	must(t, n.Put(s))
+	equal(t, "accepted", n.accepts(a, audio(1, 1)), true)
+	n.advance(time.Second)
+	passes(t, a, b, audio(1, 2))
 }
 
 func TestAPacketThatCirclesThroughTwoGatewaysIsRemoved(t *testing.T) {

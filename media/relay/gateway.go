@@ -37,9 +37,9 @@ const period = 500 * time.Microsecond
 
 // Config configures a Gateway. Allow must not block or call the Gateway.
 type Config struct {
-	// Allow reports whether media may go to an address; nil allows all. It is asked at
-	// each Put and for each new source.
-	Allow func(to netip.AddrPort) bool
+	// Allow reports whether a session with these Ports may send to an address; nil allows
+	// all. A permission lasts until the next Put or source.
+	Allow func(to netip.AddrPort, ports session.PortRange) bool
 	Log   *slog.Logger // nil: no log
 }
 

@@ -68,7 +68,7 @@ func FuzzDatagramAndResume(f *testing.F) {
 	n := newNode(f)
 	s, stream, a, b := newSession(f)
 	encrypted := withSDES(a, &stream.Access, "AEAD_AES_128_GCM")
-	n.config.Allow = func(to netip.AddrPort) bool { return to == a.addr || to == b.addr }
+	n.config.Allow = func(to netip.AddrPort, _ session.PortRange) bool { return to == a.addr || to == b.addr }
 	must(f, n.Put(s))
 	passes(f, b, encrypted, audio(1, 1))
 	f.Add(audio(1, 2), n.Changes()[0].Resume)

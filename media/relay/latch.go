@@ -11,7 +11,7 @@ const (
 	// another port, as after a NAT has lost its mapping.
 	rebindTimeout = 200 * time.Millisecond
 	// learnTimeout is how long a learned source must be silent before another SSRC may
-	// replace it, and how long after a new SDP no silence is needed.
+	// replace it, and how long after a new SDP rebindTimeout is enough.
 	learnTimeout = 2 * time.Second
 )
 
@@ -26,6 +26,7 @@ type latch struct {
 	signalling netip.Addr
 	openUntil  time.Time      // the end of learning after a new SDP
 	previous   netip.AddrPort // may still be sending, and is refused until openUntil
+	ambiguous  bool           // previous was behind a NAT, so it may be the new port, used before the answer
 }
 
 // signal sets what the signalling says. renewed means a new version of the SDP.
@@ -34,6 +35,7 @@ func (l *latch) signal(remote netip.AddrPort, signalling netip.Addr, renewed boo
 		return
 	}
 	moved := remote != l.remote && l.remote.IsValid()
+	l.ambiguous = l.source != l.remote
 	l.remote, l.signalling, l.openUntil, l.previous = remote, signalling, now.Add(learnTimeout), netip.AddrPort{}
 	if moved || !l.eligible(l.source) {
 		l.source, l.previous = netip.AddrPort{}, l.source
@@ -52,20 +54,26 @@ func (l *latch) admits(from netip.AddrPort, ssrc uint32, quiet bool, now time.Ti
 	}
 	open, silence := now.Before(l.openUntil), now.Sub(l.heard)
 	switch {
-	case !l.eligible(from), open && from == l.previous:
+	case !l.eligible(from):
 		return false
+	case open && from == l.previous:
+		return l.ambiguous && silence >= rebindTimeout
 	case !l.source.IsValid(), ssrc == l.ssrc && silence >= rebindTimeout:
 		return true
+	case l.source == l.remote:
+		return false
+	case open:
+		return l.source == l.previous || ssrc == l.ssrc || silence >= rebindTimeout
 	}
-	return l.source != l.remote && (open || !quiet && silence >= learnTimeout)
+	return !quiet && silence >= learnTimeout
 }
 
 // accept locks the latch on the source of an admitted packet.
 func (l *latch) accept(from netip.AddrPort, ssrc uint32, now time.Time) {
-	if from != l.source {
-		l.source, l.openUntil = from, time.Time{}
+	if from != l.source && from != l.previous {
+		l.openUntil = time.Time{}
 	}
-	l.ssrc, l.heard = ssrc, now
+	l.source, l.ssrc, l.heard = from, ssrc, now
 }
 
 // resume takes the source that another gateway learned for the same address in SDP.

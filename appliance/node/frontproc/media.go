@@ -8,6 +8,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/media/relay"
 	"bellwether/media/relay/control"
+	"bellwether/media/relay/session"
 )
 
 // newRelay returns the node's media gateway, which opens nothing before its first session.
@@ -28,7 +29,9 @@ func (p *Process) newRelay() *relay.Gateway {
 			d.Machine = append(d.Machine, prefix.Addr())
 		}
 	}
-	return relay.New(relay.Config{Log: p.log, Allow: func(to netip.AddrPort) bool { return d.Allow(p.ctl.State(), to) }})
+	return relay.New(relay.Config{Log: p.log, Allow: func(to netip.AddrPort, ports session.PortRange) bool {
+		return d.Allow(p.ctl.State(), to, ports)
+	}})
 }
 
 // runRelay relays the media at the service addresses that the node holds, until ctx ends.

@@ -45,8 +45,10 @@ func TestTonesThroughTheRelay(t *testing.T) {
 		e2e.AddSecrets(secure.keys()...)
 		s.awaitNoMediaPorts(t)
 	}
-	step("phones behind two NATs hear each other, also after a hold", func(t *testing.T) {
+	step("phones behind two NATs hear each other, also after a new port range and a hold", func(t *testing.T) {
+		s.set(t, "media.ports", "10000-14999")
 		call(t, alice, bob)
+		s.set(t, "media.ports", "15000-19999")
 		alice.send(t, "hold", "")
 		alice.awaitOutput(t, 0, "a=recvonly")
 		alice.send(t, "resume", "")

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
+	"bellwether/media/relay/session"
 )
 
 // BoundPorts lists the local addresses of the machine's UDP sockets.
@@ -41,8 +42,9 @@ type Destinations struct {
 	IsRTP    func(uint16) bool // whether a port is for the RTP of voicemail or web calls
 }
 
-// Allow reports whether the gateway may send to an address.
-func (d Destinations) Allow(st *state.State, to netip.AddrPort) bool {
+// Allow reports whether the gateway may send to an address. earlier is the relays'
+// range when the call began.
+func (d Destinations) Allow(st *state.State, to netip.AddrPort, earlier session.PortRange) bool {
 	addr, port := to.Addr().Unmap(), to.Port()
 	if port < 1024 || !addr.IsGlobalUnicast() && (!d.Loopback || !addr.IsLoopback()) {
 		return false
@@ -60,5 +62,5 @@ func (d Destinations) Allow(st *state.State, to netip.AddrPort) bool {
 		}
 	}
 	low, high := st.MediaPorts()
-	return !own || d.Loopback || d.IsRTP(port) || st.IsServiceAddr(addr) && int(port) >= low && int(port) <= high
+	return !own || d.Loopback || d.IsRTP(port) || st.IsServiceAddr(addr) && (session.PortRange{Low: low, High: high}.Contains(port) || earlier.Contains(port))
 }

@@ -4,21 +4,7 @@
 // It has no sockets and imports only the standard library. All types survive JSON and
 // CBOR. A Session and a Report's Resume hold keys, so they must not be logged.
 //
-// The gateway is safe for concurrent use, and none of its methods waits for a peer:
-//
-//	g := relay.New(relay.Config{
-//		Allow: func(to netip.AddrPort) bool {...}, // false for the nodes' ports that are not media ports
-//		Log:   log,
-//	})
-//	g.Put(Session) error         // creates or updates; idempotent; an error changes nothing
-//	g.Delete(id) (Report, bool)  // frees the ports, and returns the last report
-//	g.Report(id) (Report, bool)
-//	g.Reports() []Report         // of all sessions
-//	g.Changes() []Report         // of the sessions with a new Resume since the last call
-//	g.Totals() Totals
-//	g.Close()
-//
-// Put fails with ErrInvalid or ErrPortInUse. It can bind an address that the node does
+// Gateway.Put fails with ErrInvalid or ErrPortInUse. It can bind an address that the node does
 // not hold yet. An update keeps a side's sockets while Local stays, its learned source
 // while Remote, Signalling and Version stay, and its SRTP state while its keys stay.
 package session
@@ -43,10 +29,17 @@ type Session struct {
 	// Created is the Unix time in seconds of the first Put at any node. SRTCP indexes
 	// count from it, so a session with SDES or WebRTC needs it.
 	Created int64
-	Streams []Stream // identified by position; a zero Stream is a disabled one
+	Ports   PortRange // of the relays when the session began; its peer may be at one of them
+	Streams []Stream  // identified by position; a zero Stream is a disabled one
 	// Resume is from the latest Report. Only the Put that creates the session reads it.
 	Resume []byte `json:",omitempty"`
 }
+
+// PortRange is the ports from Low to High.
+type PortRange struct{ Low, High int }
+
+// Contains reports whether a port is in the range.
+func (r PortRange) Contains(port uint16) bool { return int(port) >= r.Low && int(port) <= r.High }
 
 // Kind says what a stream carries.
 type Kind uint8
