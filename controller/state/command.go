@@ -19,7 +19,8 @@ import (
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
 //   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
-const Version = 3
+//   - 4: a trunk's client certificate and mandatory SRTP, and a caller's limits.
+const Version = 4
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
 // from filling every machine's memory.

@@ -9,14 +9,27 @@ import (
 // DialPlanVersion is the first Version that has trunks, routes and callers.
 const DialPlanVersion = 3
 
+// CallLimitsVersion is the first Version that has the limits of a Caller.
+const CallLimitsVersion = 4
+
+// TrunkSecurityVersion is the first Version that has Trunk.RequireSRTP and Trunk.ClientCert.
+const TrunkSecurityVersion = 4
+
 // The settings of the dial plan.
 const (
-	CountrySetting   = "dial.country"             // ISO 3166-1 alpha-2, in upper case
-	AreaCodeSetting  = "dial.area_code"           // without the national prefix
-	ClassSetting     = "dial.class"               // of callers without their own; default ClassNational
-	EmergencySetting = "dial.emergency_numbers"   // beside those of the country, separated by commas
-	BurstSetting     = "dial.international_burst" // calls that raise the alarm; 0: no alarm
+	CountrySetting    = "dial.country"             // ISO 3166-1 alpha-2, in upper case
+	AreaCodeSetting   = "dial.area_code"           // without the national prefix
+	ClassSetting      = "dial.class"               // of callers without their own; default ClassNational
+	EmergencySetting  = "dial.emergency_numbers"   // beside those of the country, separated by commas
+	BurstSetting      = "dial.international_burst" // calls that raise the alarm; 0: no alarm
+	MaxCallsSetting   = "dial.max_calls"           // simultaneous outside calls of a user; 0, the default: no limit
+	MaxMinutesSetting = "dial.max_minutes"         // duration of a user's outside call; 0, the default: no limit
 )
+
+// Unlimited exempts a Caller from MaxCallsSetting or MaxMinutesSetting.
+const Unlimited = -1
+
+const maxCallLimit = 1_000_000
 
 // DefaultBurst is the default of BurstSetting.
 const DefaultBurst = 20
@@ -51,7 +64,7 @@ type DialPlanChange struct {
 	RemoveRoutes []Route         `cbor:"x,omitempty"` // by ID; a missing route is no error
 	PutRoutes    []Route         `cbor:"r,omitempty"` // replaces a route with the same ID
 	RemoveTrunk  string          `cbor:"d,omitempty"` // refused while a route names the trunk
-	PutCaller    *Caller         `cbor:"c,omitempty"` // without class and number: removes the record
+	PutCaller    *Caller         `cbor:"c,omitempty"` // with only an IMPI: removes the record
 }
 
 // Caller is what a subscriber may call, and shows to the callee.
@@ -59,6 +72,21 @@ type Caller struct {
 	IMPI   string `cbor:"i"`
 	Class  string `cbor:"c,omitempty"` // "": ClassSetting
 	Number string `cbor:"n,omitempty"` // caller id, +E.164; "": derived
+
+	MaxCalls   int `cbor:"m,omitempty"` // or Unlimited; 0: MaxCallsSetting
+	MaxMinutes int `cbor:"d,omitempty"` // or Unlimited; 0: MaxMinutesSetting
+}
+
+func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
+
+func (d *DialPlanChange) since() int {
+	if c := d.PutCaller; c != nil && (c.MaxCalls != 0 || c.MaxMinutes != 0) {
+		return CallLimitsVersion
+	}
+	if t := d.PutTrunk; t != nil && (t.RequireSRTP || t.ClientCert != "" || t.ClientKey != "") {
+		return TrunkSecurityVersion
+	}
+	return DialPlanVersion
 }
 
 // Caller returns a subscriber's own settings, which may be empty.
@@ -89,7 +117,9 @@ func (d *DialPlanChange) validate() error {
 		errs = append(errs, checkName("trunk name", d.RemoveTrunk))
 	}
 	if c := d.PutCaller; c != nil {
-		errs = append(errs, checkText("IMPI", c.IMPI, maxName), checkClass(c.Class), checkE164(c.Number))
+		errs = append(errs, checkText("IMPI", c.IMPI, maxName), checkClass(c.Class), checkE164(c.Number),
+			checkRange("the limit of calls", c.MaxCalls, Unlimited, maxCallLimit),
+			checkRange("the limit of minutes", c.MaxMinutes, Unlimited, maxCallLimit))
 	}
 	return firstError(errs...)
 }
@@ -134,7 +164,7 @@ func checkE164(number string) error {
 func onlyDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }
 
 func (c *change) changeDialPlan(d *DialPlanChange) Result {
-	if p := d.PutCaller; p != nil && p.Class+p.Number != "" {
+	if p := d.PutCaller; p != nil && !p.empty() {
 		if _, ok := c.subscribers.get(p.IMPI); !ok {
 			return refused(NotFound, "subscriber %s is unknown", p.IMPI)
 		}
@@ -172,7 +202,7 @@ func (p *dialPlan) apply(d *DialPlanChange) (err *Error) {
 
 func (p *dialPlan) putCaller(c Caller) {
 	callers := open(p.callers)
-	if c.Class == "" && c.Number == "" {
+	if c.empty() {
 		callers.remove(c.IMPI)
 	} else {
 		callers.put(c.IMPI, c)
@@ -204,8 +234,8 @@ func (p *dialPlan) changes(yield func(*DialPlanChange) bool) {
 }
 
 func (b *builder) dialPlan(d *DialPlanChange) error {
-	if b.c.s.Schema() < DialPlanVersion {
-		return invalid("snapshot version %d has no dial plan", b.c.s.Schema())
+	if b.c.s.Schema() < d.since() {
+		return invalid("snapshot version %d has no dial plan of version %d", b.c.s.Schema(), d.since())
 	}
 	if err := d.validate(); err != nil {
 		return err

@@ -17,7 +17,11 @@ const (
 	MediaSRTPSetting   = "media.srtp"             // SRTPEndToEnd, SRTPOptional or SRTPWithTLS
 	MediaPortsSetting  = "media.ports"            // such as DefaultMediaPorts
 	MediaPublicSetting = "media.public_addresses" // pairs such as 10.0.0.1=203.0.113.5
+	MediaDSCPSetting   = "media.dscp"             // of audio packets, 0 to 63; default DefaultDSCP
 )
+
+// DefaultDSCP is Expedited Forwarding, the class of telephony (RFC 4594 §4.1).
+const DefaultDSCP = 46
 
 // The values of MediaSRTPSetting.
 const (

@@ -46,16 +46,19 @@ type Values struct {
 }
 
 var settingValues = map[string]Values{
-	GivebackSetting:  {Words: []string{"auto", "manual"}},
-	PlacementSetting: {Words: []string{PlaceByMinUser, PlaceByArrival}},
-	TakeoversSetting: {Low: 1, High: 1000},
-	FillSetting:      {Low: 1, High: 1_000_000},
-	DrainSetting:     {Low: 1, High: 1_000_000},
-	SpreadSetting:    {Low: 0, High: 1_000_000},
-	RebalanceSetting: {Low: 1, High: 1_000_000},
-	ClassSetting:     {Words: Classes},
-	BurstSetting:     {Low: 0, High: 1_000_000},
+	GivebackSetting:   {Words: []string{"auto", "manual"}},
+	PlacementSetting:  {Words: []string{PlaceByMinUser, PlaceByArrival}},
+	TakeoversSetting:  {Low: 1, High: 1000},
+	FillSetting:       {Low: 1, High: 1_000_000},
+	DrainSetting:      {Low: 1, High: 1_000_000},
+	SpreadSetting:     {Low: 0, High: 1_000_000},
+	RebalanceSetting:  {Low: 1, High: 1_000_000},
+	ClassSetting:      {Words: Classes},
+	BurstSetting:      {Low: 0, High: 1_000_000},
+	MaxCallsSetting:   {Low: 0, High: maxCallLimit},
+	MaxMinutesSetting: {Low: 0, High: maxCallLimit},
 
+	MediaDSCPSetting:  {Low: 0, High: 63},
 	MediaRelaySetting: {Words: []string{RelayNAT, RelayAlways, RelayNever}},
 	MediaSRTPSetting:  {Words: []string{SRTPEndToEnd, SRTPOptional, SRTPWithTLS}},
 

@@ -62,6 +62,12 @@ type Trunk struct {
 	CA    string `cbor:"c,omitempty"` // PEM roots for TLS; "": the system's
 	Relay string `cbor:"l,omitempty"`
 	SRTP  bool   `cbor:"x,omitempty"` // offer SDES
+
+	RequireSRTP bool `cbor:"xr,omitempty"` // refuse media without SDES; needs SRTP
+
+	// ClientCert and ClientKey, in PEM, are presented to a TLS server that asks for a certificate.
+	ClientCert string `cbor:"cc,omitempty"`
+	ClientKey  string `cbor:"ck,omitempty"`
 }
 
 // String omits the password.
@@ -105,6 +111,12 @@ func (t Trunk) Validate() error {
 		return invalid("the password is not text of at most %d bytes", maxName)
 	case len(t.CA) > maxCA || !utf8.ValidString(t.CA):
 		return invalid("the CA is not text of at most %d bytes", maxCA)
+	case (t.ClientCert == "") != (t.ClientKey == ""):
+		return invalid("a client certificate and its key are needed together")
+	case len(t.ClientCert)+len(t.ClientKey) > maxCA || !utf8.ValidString(t.ClientCert) || !utf8.ValidString(t.ClientKey):
+		return invalid("the client certificate and its key are not text of at most %d bytes", maxCA)
+	case t.RequireSRTP && !t.SRTP:
+		return invalid("a trunk that requires SRTP must also offer it")
 	case slices.ContainsFunc(t.Sources, func(p netip.Prefix) bool { return p.Bits() < 1 || p != p.Masked() || p.Addr().Is4In6() }):
 		return invalid("a source must be an address or a network such as 192.0.2.0/24, and not the whole Internet")
 	}

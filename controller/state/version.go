@@ -23,7 +23,7 @@ func (c *Command) Since() int {
 	case c.PutMembership != nil:
 		return MembershipVersion
 	case c.DialPlan != nil:
-		return DialPlanVersion
+		return c.DialPlan.since()
 	case c.PutProfile != nil:
 		return ProfileVersion
 	case c.PutExternal != nil, c.RemoveExternal != nil, c.PutRemoteServer != nil:
