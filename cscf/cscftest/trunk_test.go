@@ -286,7 +286,7 @@ func TestIncomingTrunkCalls(t *testing.T) {
 		wantText(t, k.ok, "!Record-Route", "!bob@")
 		k.end(provider, bob)
 		c.wantTrunks(t, "200 t1>")
-		for from, want := range map[string]string{"From: <sip:alice@ims.test>;tag=1": "!alice@ims.test", "Privacy: id": "!401234567"} {
+		for from, want := range map[string]string{"From: <sip:alice@ims.test>;tag=1": "!alice@ims.test", "Privacy: id": "!401234567", "Privacy: history": "401234567"} {
 			invite := provider.Call("INVITE", called, from)
 			wantText(t, rejects(bob, 486), want)
 			isRefused(provider, invite, 486)

@@ -138,8 +138,7 @@ func sipURI(user, host string) string {
 
 // anonymous reports whether a caller withholds the identity (RFC 3323 §4).
 func anonymous(m *sipmsg.Message) bool {
-	privacy, asks := m.Value(sipmsg.Privacy)
-	return asks && !strings.EqualFold(privacy, "none") || strings.EqualFold(userOf(firstAddress(m, sipmsg.From).URI), "anonymous")
+	return m.WithholdsIdentity() || strings.EqualFold(userOf(firstAddress(m, sipmsg.From).URI), "anonymous")
 }
 
 const anonymousAddress = `"Anonymous" <sip:anonymous@anonymous.invalid>`

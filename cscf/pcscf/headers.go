@@ -161,21 +161,9 @@ func cleanTowardsPhone(m *sipmsg.Message) {
 	m.RemoveNamed("P-Profile-Key")
 	m.RemoveNamed("P-User-Database")
 	m.RemoveNamed(sipmsg.TrunkHeader)
-	if wantsPrivacy(m) {
+	if m.WithholdsIdentity() {
 		m.Remove(sipmsg.PAssertedIdentity)
 	}
-}
-
-// wantsPrivacy reports whether Privacy holds "id" (RFC 3323 §4.2, RFC 3325 §9.3).
-func wantsPrivacy(m *sipmsg.Message) bool {
-	for v := range m.Values(sipmsg.Privacy) {
-		for p := range strings.FieldsFuncSeq(v, func(r rune) bool { return r == ';' || r == ',' || r == ' ' || r == '\t' }) {
-			if strings.EqualFold(p, "id") {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // cleanResponseFromPhone removes what a phone must not say in a response and

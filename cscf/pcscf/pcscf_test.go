@@ -374,7 +374,7 @@ func TestTowardsThePhone(t *testing.T) {
 		for _, c := range []struct {
 			privacy string
 			shown   bool
-		}{{"none", true}, {"id", false}, {"header;id", false}, {"user; ID ; critical", false}, {"identity", true}} {
+		}{{"none", true}, {"id", false}, {"header;id", false}, {"user; ID ; critical", false}, {"identity", true}, {"history", true}, {"user", false}} {
 			b.s.Send(b.e, b.toPhone("MESSAGE", path, "Privacy: "+c.privacy))
 			got := p.Expect(0, "MESSAGE")
 			if shown := len(values(got, sipmsg.PAssertedIdentity)) > 0; shown != c.shown {

@@ -3,7 +3,6 @@ package pn
 import (
 	"maps"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -115,9 +114,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 	if p.toOwnMailbox(j, m, a) {
 		return
 	}
-	privacy, _ := m.Value(sipmsg.Privacy)
-	hidden := slices.ContainsFunc(strings.Split(privacy, ";"), func(v string) bool { return strings.EqualFold(strings.TrimSpace(v), "id") })
-	if from, _ := m.From(); !anonymous(from.URI) && !hidden {
+	if from, _ := m.From(); !anonymous(from.URI) && !m.WithholdsIdentity() {
 		m.Add(sipmsg.PAssertedIdentity, "<"+a.aor+">")
 	}
 	if p.setStage(m, terminating); m.ToTag() != "" {

@@ -17,8 +17,7 @@ type party struct {
 
 // partyOf describes the phone that sent an INVITE or its 2xx.
 func (c *CSCF) partyOf(m *sipmsg.Message) party {
-	privacy, asks := m.Value(sipmsg.Privacy)
-	p := party{Contact: contactIn(m), Binding: c.recordedBinding(m), Public: !asks || strings.EqualFold(privacy, "none")}
+	p := party{Contact: contactIn(m), Binding: c.recordedBinding(m), Public: !m.WithholdsIdentity()}
 	if from, _ := m.Value(sipmsg.From); m.IsRequest() && strings.Contains(strings.ToLower(from), "anonymous@") {
 		p.Public = false
 	}

@@ -94,8 +94,7 @@ func asserted(m *sipmsg.Message) string {
 // callerOf describes the sender of an INVITE. It keeps an identity that is withheld (RFC 3323) to itself.
 func callerOf(m *sipmsg.Message) voicemail.Caller {
 	from, _ := m.From()
-	privacy, _ := m.Value(sipmsg.Privacy)
-	if identity := asserted(m); identity != "" && !strings.Contains(strings.ToLower(privacy), "id") {
+	if identity := asserted(m); identity != "" && !m.WithholdsIdentity() {
 		from.URI = identity
 	}
 	u, _ := sipmsg.ParseURI(from.URI)
