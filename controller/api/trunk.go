@@ -17,7 +17,7 @@ const (
 // TrunkTestTimeout is how long a client should wait for TestTrunk.
 const TrunkTestTimeout = 40 * time.Second
 
-// TrunkSettings are what an operator sets of a trunk, except the password.
+// TrunkSettings are what an operator sets of a trunk, except the password and the client certificate.
 type TrunkSettings struct {
 	Name           string   `json:"name"`
 	Server         string   `json:"server"` // HOST[:PORT], or a SIP URI without a user
@@ -37,6 +37,7 @@ type TrunkSettings struct {
 	CA             string   `json:"ca,omitempty"` // PEM
 	Relay          string   `json:"relay"`
 	SRTP           bool     `json:"srtp"`
+	RequireSRTP    bool     `json:"require_srtp,omitempty"` // implies SRTP
 }
 
 // DefaultTrunk returns the settings of a new trunk.
@@ -49,6 +50,10 @@ type TrunkChange struct {
 	Settings TrunkSettings `json:"settings"`
 	Password *string       `json:"password,omitempty"` // nil: unchanged
 	Replace  bool          `json:"replace,omitempty"`
+
+	// ClientCert is the chain, in PEM, for a TLS server that asks for one. nil: unchanged; "": none.
+	ClientCert *string `json:"client_cert,omitempty"`
+	ClientKey  string  `json:"client_key,omitempty"` // PEM; "": it is in ClientCert
 }
 
 // TrunkRemoval removes a trunk. Force removes its routes too.
@@ -63,6 +68,9 @@ type Trunk struct {
 	HasPassword bool     `json:"has_password"`
 	Routes      int      `json:"routes"`
 	Addresses   []string `json:"addresses,omitempty"` // of the cluster, to give to the provider
+
+	ClientCertSubject string    `json:"client_cert_subject,omitempty"`
+	ClientCertExpires time.Time `json:"client_cert_expires,omitzero"`
 
 	State           string       `json:"state"` // up, down, starting, or unknown if the worker does not answer
 	Cause           string       `json:"cause,omitempty"`

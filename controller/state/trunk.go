@@ -67,7 +67,7 @@ type Trunk struct {
 
 	// ClientCert and ClientKey, in PEM, are presented to a TLS server that asks for a certificate.
 	ClientCert string `cbor:"cc,omitempty"`
-	ClientKey  string `cbor:"ck,omitempty"`
+	ClientKey  string `cbor:"ck,omitempty" json:"-"`
 }
 
 // String omits the password.
