@@ -2,7 +2,6 @@ package relay
 
 import (
 	"bytes"
-	"cmp"
 	"net/netip"
 	"time"
 
@@ -109,7 +108,9 @@ func at[T any](list []T, i int) (v T) {
 
 func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 	g, old := s.call.gateway, s.spec
-	s.spec, s.splice = sp, cmp.Or(s.splice, stored.Splice)
+	if s.spec = sp; stored.Splice != (storedSplice{}) {
+		s.splice = splice{storedSplice: stored.Splice, resumed: stored.Splice.Packets != 0, lost: stored.Splice.Lost}
+	}
 	if sp.held != old.held || sp.kind != old.kind || sp.Remote != old.Remote {
 		s.meter.restart()
 	}

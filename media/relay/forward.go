@@ -25,6 +25,9 @@ func (p *port) receive(datagram []byte, from netip.AddrPort) {
 		if ok = s.count(packet, now); !ok {
 			break
 		}
+		if packet, ok = s.translate(packet, now); !ok {
+			break
+		}
 		g.packets++
 		if s, packet = s.other.send(packet, control, now); s != nil {
 			packet, ok = s.decrypt(packet)
@@ -98,6 +101,28 @@ func (s *side) decrypt(packet []byte) ([]byte, bool) {
 	}
 	packet = s.in.Decrypt(packet)
 	return packet, packet != nil
+}
+
+// translate applies the splices of a stream to a packet that has arrived at s.
+func (s *side) translate(packet []byte, now time.Time) (_ []byte, ok bool) {
+	if secure.IsRTCP(packet) {
+		if s.other.Splice {
+			s.other.splice.reverse(packet)
+		}
+		if s.Splice {
+			g := s.call.gateway
+			packet = append(g.buf[:0], s.splice.forward(g.report[:0], packet)...) // a chain may need g.report again
+		}
+		return packet, len(packet) > 0
+	}
+	if _, isRTP := secure.SSRC(packet); !isRTP || !s.Splice {
+		return packet, true
+	}
+	ok, changed := s.splice.apply(packet, s.clockRate(packet), now)
+	if changed {
+		s.call.changed()
+	}
+	return packet, ok
 }
 
 // send sends a packet to the side's peer. If the peer is a side of this gateway, send

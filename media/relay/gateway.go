@@ -58,6 +58,7 @@ type Gateway struct {
 	revision         uint64                   // grows at each change of a session
 	packets, dropped uint64
 	buf              [udp.MaxDatagram]byte // for encryption
+	report           [udp.MaxDatagram]byte // for the RTCP of a splice
 
 	changesMu sync.Mutex
 	changes   map[*call]struct{}

@@ -63,7 +63,7 @@ type node struct {
 }
 
 func newNode(t testing.TB) *node {
-	n := &node{Gateway: New(Config{}), t: t, clock: time.Now()}
+	n := &node{Gateway: New(Config{}), t: t, clock: time.Now().Truncate(time.Millisecond)}
 	n.now = func() time.Time { return n.clock }
 	t.Cleanup(n.Close)
 	return n
@@ -101,6 +101,7 @@ func (n *node) failover(s *session.Session) *node {
 	}
 	n.Close()
 	next := newNode(n.t)
+	next.clock = n.clock
 	must(n.t, next.Put(*s))
 	return next
 }

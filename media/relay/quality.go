@@ -16,8 +16,9 @@ const (
 	// RTP sequence. The limit removes a packet that circles through other machines.
 	maxUnsequenced = 1000
 
-	comfortNoise = 13     // the payload type of RFC 3389
-	eventSize    = 12 + 4 // of a packet with a telephone event (RFC 4733)
+	comfortNoise = 13             // the payload type of RFC 3389
+	headerSize   = 12             // of RTP
+	eventSize    = headerSize + 4 // of a packet with a telephone event (RFC 4733)
 )
 
 // meter measures what arrives at a side.
@@ -48,10 +49,7 @@ func (s *side) count(packet []byte, now time.Time) bool {
 		if fresh && s.kind == session.Audio {
 			s.measureAudio(packet, now)
 		}
-		if s.Splice && s.kind == session.Audio && s.splice.apply(packet, ssrc, s.rate, now) {
-			s.call.changed()
-		}
-		if fresh && !first {
+		if fresh && !first && (!s.Splice || s.splice.SeqOffset == 0) { // renumbered, a circling packet would be in sequence
 			return true
 		}
 	}
@@ -62,12 +60,17 @@ func (s *side) count(packet []byte, now time.Time) bool {
 	return m.unsequenced <= maxUnsequenced
 }
 
-func (s *side) measureAudio(packet []byte, now time.Time) {
-	m, payloadType, rate := &s.meter, packet[1]&0x7f, s.rate
-	switch payloadType {
+// clockRate returns the clock of an audio packet, in Hz.
+func (s *side) clockRate(packet []byte) uint32 {
+	switch packet[1] & 0x7f {
 	case 0, 3, 8, 9, comfortNoise, 18: // RFC 3551 §6; the peer need not use the first codec of the answer
-		rate = 8000
+		return 8000
 	}
+	return s.rate
+}
+
+func (s *side) measureAudio(packet []byte, now time.Time) {
+	m, payloadType, rate := &s.meter, packet[1]&0x7f, s.clockRate(packet)
 	// The packets of a telephone event share one timestamp. Encrypted, they are longer.
 	if timestamp := binary.BigEndian.Uint32(packet[4:]); len(packet) != eventSize && timestamp != m.timestamp {
 		m.receiver.Measure(timestamp, rate, now)

@@ -20,7 +20,7 @@ type storedSide struct {
 	In      secure.State   `cbor:"2,keyasint,omitzero"`
 	Out     secure.State   `cbor:"3,keyasint,omitzero"`
 	WebRTC  webrtc.State   `cbor:"4,keyasint,omitzero"`
-	Splice  splice         `cbor:"5,keyasint,omitzero"`
+	Splice  storedSplice   `cbor:"5,keyasint,omitzero"`
 }
 
 type storedLatch struct {
@@ -40,7 +40,7 @@ func (s *side) store() (stored storedSide) {
 	if s.endpoint != nil {
 		return storedSide{WebRTC: s.endpoint.State()}
 	}
-	stored.Splice = s.splice
+	stored.Splice = s.splice.storedSplice
 	for i, c := range s.components() {
 		if c.destination() != c.remote {
 			stored.Latches[i] = storedLatch{Remote: c.remote, Source: c.source, SSRC: c.ssrc}

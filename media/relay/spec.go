@@ -64,6 +64,7 @@ func newSpec(stream session.Stream, side session.Side) spec {
 	s.RemoteRTCP = cmp.Or(canonical(s.RemoteRTCP), nextPort(s.Remote))
 	s.Public, s.Signalling = cmp.Or(s.Public.Unmap(), s.Local.Addr()), s.Signalling.Unmap().WithZone("")
 	s.Mux = s.Mux || s.kind == session.Opaque
+	s.Splice = s.Splice && s.kind == session.Audio
 	return s
 }
 

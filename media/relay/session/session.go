@@ -79,8 +79,8 @@ type Side struct {
 	// Version is that of the peer's SDP. After a change, the source is learned again.
 	Version uint64 `json:",omitempty"`
 
-	// Splice makes the timestamps of this peer's Audio continue when its SSRC changes. The
-	// packets must not be encrypted end to end.
+	// Splice makes one stream of this peer's Audio, whatever its sources: one SSRC, and
+	// continuous sequence numbers and timestamps. The packets must not be encrypted end to end.
 	Splice bool `json:",omitempty"`
 
 	// At most one of these is set; neither means plain RTP.
