@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/relay/session"
 )
 
@@ -82,7 +83,7 @@ func (a *ALG) negotiate(g *leg, tag string, m *sipmsg.Message, from Direction) (
 		g.seen = time.Now()
 	}
 	cseq, method := m.CSeq()
-	body, hasSDP := findSDP(m)
+	body, hasSDP := sdp.Find(m)
 	if !hasSDP && (method != "INVITE" || m.Status()/100 == 1) {
 		return 0
 	}
@@ -91,12 +92,12 @@ func (a *ALG) negotiate(g *leg, tag string, m *sipmsg.Message, from Direction) (
 		d = g.fork(tag)
 	}
 	if hasSDP {
-		text, status := a.exchange(g, d, body.text(), m, from)
+		text, status := a.exchange(g, d, body.Text(), m, from)
 		if status != 0 && m.IsRequest() && method != "ACK" {
 			return status
 		}
 		if text != nil {
-			body.replace(m, text)
+			body.Replace(m, text)
 		}
 	} else if m.IsRequest() {
 		d.Solicited[from] = int64(cseq) + 1
@@ -113,12 +114,12 @@ func (a *ALG) negotiate(g *leg, tag string, m *sipmsg.Message, from Direction) (
 
 // exchange takes an offer or an answer, and returns the SDP for the other side.
 func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from Direction) (rewritten []byte, refusal int) {
-	sdp, ok := parseSDP(text)
-	if !ok {
+	parsed, err := sdp.Parse(text, session.MaxStreams)
+	if err != nil {
 		return nil, 488
 	}
 	cseq, method := m.CSeq()
-	to, described := from.other(), sdp.describe()
+	to, described := from.other(), describe(parsed)
 	switch o := d.Offers[to]; {
 	case o.isAnsweredBy(m):
 		offered, answered := g.agree(d, o.Media, described, from)
@@ -126,10 +127,10 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 			g.commit(d, offered, answered, from)
 			d.Offers[to] = &offer{Media: o.Media, CSeq: o.CSeq, InResponse: o.InResponse, Answered: true, AnswerCSeq: cseq}
 		}
-		return g.rewrite(sdp, to, offered), 0
+		return g.rewrite(parsed, to, offered), 0
 	case method == "ACK", !m.IsRequest() && d.Solicited[to] != int64(cseq)+1: // an earlier answer again
 		offered, _ := g.agree(d, d.Agreed[to], described, from)
-		return g.rewrite(sdp, to, offered), 0
+		return g.rewrite(parsed, to, offered), 0
 	}
 	o := d.Offers[from]
 	sameKind := o != nil && o.InResponse != m.IsRequest()
@@ -149,7 +150,7 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 			forms[i].Mid, forms[i].CryptoTag = d.Agreed[to][i].Mid, max(d.Agreed[to][i].CryptoTag, 1)
 		}
 	}
-	return g.rewrite(sdp, to, forms), 0
+	return g.rewrite(parsed, to, forms), 0
 }
 
 // isAnsweredBy reports whether the SDP in a message of the other side answers o, which may be nil.

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/relay/session"
 )
 
@@ -222,9 +223,9 @@ func FuzzPass(f *testing.F) {
 				m.SetBody("multipart/mixed;boundary=x", m.Body())
 			}
 			w.alg.Pass(nil, m, from, w.edge)
-			if in, ok := parseSDP(body); ok && !multipart {
-				out, ok := parseSDP(string(m.Body()))
-				w.equal([]any{ok, len(out.sections)}, []any{true, len(in.sections)})
+			if in, err := sdp.Parse(body, session.MaxStreams); err == nil && !multipart {
+				out, err := sdp.Parse(string(m.Body()), session.MaxStreams)
+				w.equal([]any{err == nil, len(out.Sections)}, []any{true, len(in.Sections)})
 			}
 			for _, g := range w.alg.live {
 				g.session(w.State())

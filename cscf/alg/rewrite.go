@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"bellwether/cscf/sipmsg/sdp"
 )
 
 var (
@@ -30,23 +32,23 @@ const hostPriority = 126<<24 | 65535<<8 | 255
 
 // rewrite returns SDP as a side is to see it. forms has the mode of each stream, and the
 // profile, mid and DTLS role that the receiver uses or is offered.
-func (g *leg) rewrite(d description, to Direction, forms []media) []byte {
+func (g *leg) rewrite(d sdp.Description, to Direction, forms []media) []byte {
 	terminates := slices.ContainsFunc(forms, func(m media) bool { return m.Mode == terminated })
 	forwards := slices.ContainsFunc(forms, func(m media) bool { return m.Mode == forwarded || m.Mode == bypassed })
-	out := g.rewriteLines(d.lines, to, terminates && !forwards)
+	out := g.rewriteLines(d.Lines, to, terminates && !forwards)
 	if g.isWebRTC(to) {
 		out = append(out, "a=ice-lite")
 	}
-	for i, s := range d.sections {
+	for i, s := range d.Sections {
 		var form media
 		if i < len(forms) {
 			form = forms[i]
 		}
 		if form.Mode == bypassed {
-			out = append(out, d.standalone(s)...)
+			out = append(out, standalone(d, s)...)
 			continue
 		}
-		fields := slices.Clone(s.fields)
+		fields := slices.Clone(s.Fields)
 		if fields[1] = "0"; form.Mode.relayed() {
 			fields[1] = strconv.Itoa(int(g.port(to, i)))
 		}
@@ -54,7 +56,7 @@ func (g *leg) rewrite(d description, to Direction, forms []media) []byte {
 			fields[2] = cmp.Or(form.Proto, fields[2])
 		}
 		out = append(out, "m="+strings.Join(fields, " "))
-		out = append(out, g.rewriteLines(s.lines, to, form.Mode != forwarded)...)
+		out = append(out, g.rewriteLines(s.Lines, to, form.Mode != forwarded)...)
 		if g.isWebRTC(to) {
 			out = append(out, "a=mid:"+cmp.Or(form.Mid, strconv.Itoa(i)))
 		}
@@ -62,21 +64,21 @@ func (g *leg) rewrite(d description, to Direction, forms []media) []byte {
 			out = append(out, g.securityLines(to, i, form)...)
 		}
 	}
-	return []byte(strings.Join(out, "\r\n") + "\r\n")
+	return sdp.Join(out)
 }
 
 func (g *leg) rewriteLines(lines []string, to Direction, withoutKeys bool) []string {
 	out := make([]string, 0, len(lines))
 	for _, line := range lines {
-		switch name, value := splitLine(line); {
+		switch name, value := sdp.SplitLine(line); {
 		case name == "c=":
 			addr := g.advertised(to)
-			if connectionAddress(value).IsUnspecified() && !g.isWebRTC(access) { // hold by RFC 2543
+			if sdp.Address(value).IsUnspecified() && !g.isWebRTC(access) { // hold by RFC 2543
 				if addr = netip.IPv4Unspecified(); g.Local[to].Is6() {
 					addr = netip.IPv6Unspecified()
 				}
 			}
-			out = append(out, connectionLine(addr))
+			out = append(out, "c="+sdp.Connection(addr))
 		case slices.Contains(pathAttributes, name), name == "group" && strings.HasPrefix(value, "BUNDLE"):
 		case withoutKeys && slices.Contains(keyAttributes, name):
 		case g.isWebRTC(access) && slices.Contains(webRTCAttributes, name):
@@ -87,25 +89,18 @@ func (g *leg) rewriteLines(lines []string, to Direction, withoutKeys bool) []str
 	return out
 }
 
-func connectionLine(addr netip.Addr) string {
-	if addr.Is4() {
-		return "c=IN IP4 " + addr.String()
-	}
-	return "c=IN IP6 " + addr.String()
-}
-
 // standalone returns the lines of a section, with the session's c= line if it has none.
-func (d description) standalone(s section) []string {
+func standalone(d sdp.Description, s sdp.Section) []string {
 	isConnection := func(line string) bool { return strings.HasPrefix(line, "c=") }
-	out := append([]string{"m=" + strings.Join(s.fields, " ")}, s.lines...)
-	i := slices.IndexFunc(d.lines, isConnection)
-	if i < 0 || slices.ContainsFunc(s.lines, isConnection) {
+	out := append([]string{"m=" + strings.Join(s.Fields, " ")}, s.Lines...)
+	i := slices.IndexFunc(d.Lines, isConnection)
+	if i < 0 || slices.ContainsFunc(s.Lines, isConnection) {
 		return out
 	}
 	if len(out) > 1 && strings.HasPrefix(out[1], "i=") {
-		return slices.Insert(out, 2, d.lines[i])
+		return slices.Insert(out, 2, d.Lines[i])
 	}
-	return slices.Insert(out, 1, d.lines[i])
+	return slices.Insert(out, 1, d.Lines[i])
 }
 
 // securityLines returns the gateway's own SDES, or ICE and DTLS, attributes of a stream.
@@ -135,7 +130,7 @@ func (g *leg) securityLines(to Direction, index int, form media) []string {
 // address family. It returns any other line unchanged.
 func withOrigin(line string, addr netip.Addr) string {
 	if origin, _, found := strings.Cut(line, " IN IP"); found && strings.HasPrefix(line, "o=") {
-		return origin + " " + strings.TrimPrefix(connectionLine(addr), "c=")
+		return origin + " " + sdp.Connection(addr)
 	}
 	return line
 }

@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/ha"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
@@ -236,7 +237,7 @@ const (
 )
 
 func sdpAt(addr string, lines ...string) string {
-	connection := connectionLine(netip.MustParseAddr(addr))
+	connection := "c=" + sdp.Connection(netip.MustParseAddr(addr))
 	return "v=0\r\no=- 1 1 " + connection[2:] + "\r\ns=-\r\n" + connection + "\r\nt=0 0\r\n" + strings.Join(lines, "\r\n") + "\r\n"
 }
 

@@ -10,7 +10,7 @@ import (
 	"bellwether/media/g711"
 	"bellwether/media/offer"
 	"bellwether/media/reception"
-	"bellwether/media/udp"
+	rtpstream "bellwether/media/stream"
 	"bellwether/media/webrtc"
 )
 
@@ -180,7 +180,7 @@ func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 }
 
 func (b *Bridge) writeRTP(s *stream, p packet) {
-	if to := s.rtp.destination(); s.sockets != nil && udp.MayReach(to, b.config.Advertise) {
+	if to := s.rtp.destination(); s.sockets != nil && rtpstream.MayReach(to, b.config.Advertise) {
 		_ = s.sockets.rtp.WriteTo(p.append(b.buf[:0]), to) // an error is a lost packet
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"bellwether/media/g711"
 	"bellwether/media/reception"
-	"bellwether/media/udp"
+	rtpstream "bellwether/media/stream"
 	"bellwether/packaging/soak"
 )
 
@@ -226,7 +226,7 @@ func TestLatch(t *testing.T) {
 		}
 	}
 	for _, to := range []string{"224.0.0.1:4", "[ff02::1]:4", "255.255.255.255:4", "0.0.0.0:4", "[::]:4", "127.0.0.1:4"} {
-		equal(t, "may reach "+to, udp.MayReach(netip.MustParseAddrPort(to), netip.MustParseAddr("192.0.2.1")), false)
+		equal(t, "may reach "+to, rtpstream.MayReach(netip.MustParseAddrPort(to), netip.MustParseAddr("192.0.2.1")), false)
 	}
 }
 

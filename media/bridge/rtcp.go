@@ -8,7 +8,7 @@ import (
 	"github.com/pion/rtcp"
 
 	"bellwether/media/reception"
-	"bellwether/media/udp"
+	rtpstream "bellwether/media/stream"
 )
 
 const (
@@ -57,7 +57,7 @@ func (b *Bridge) reportToSIP(k int, now time.Time, feedback ...rtcp.Packet) {
 	if s.rtcp.signalled == s.rtp.signalled {
 		conn, to = s.sockets.rtp, s.rtp.destination()
 	}
-	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && udp.MayReach(to, b.config.Advertise) {
+	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && rtpstream.MayReach(to, b.config.Advertise) {
 		_ = conn.WriteTo(data, to) // an error is a lost packet
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/media/relay/session"
 	"bellwether/media/secure"
+	"bellwether/media/stream"
 	"bellwether/media/udp"
 	"bellwether/media/webrtc"
 )
@@ -67,7 +68,7 @@ type component struct {
 	socket   *udp.Socket // nil for multiplexed RTCP
 	allowed  bool        // media is known to be allowed to the latch's destination
 	internal bool        // the destination is a port of this gateway
-	latch
+	stream.Latch
 }
 
 func newCall(g *Gateway, s session.Session) *call {
@@ -122,10 +123,10 @@ func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 			g.ports[addresses[i]], g.ports[p.public] = p, p
 		}
 		if sp.Local != old.Local {
-			c.latch = latch{}
+			c.Latch = stream.Latch{}
 		}
-		c.signal(remotes[i], sp.Signalling, sp.Version != old.Version, now)
-		c.resume(stored.Latches[i], now)
+		c.Signal(remotes[i], sp.Signalling, sp.Version != old.Version, now)
+		c.Resume(stored.Latches[i], now)
 		c.allowed = false
 	}
 	if s.endpoint != nil && (sp.WebRTC == nil || sp.Local != old.Local ||
@@ -146,7 +147,7 @@ func (s *side) components() [2]*component { return [2]*component{&s.rtp, &s.rtcp
 
 func (s *side) mayReach(to netip.AddrPort) bool {
 	allow := s.call.gateway.config.Allow
-	return udp.MayReach(to, s.Public) && (allow == nil || allow(to, s.call.portRange))
+	return stream.MayReach(to, s.Public) && (allow == nil || allow(to, s.call.portRange))
 }
 
 func (s *side) configureWebRTC(stored webrtc.State) error {

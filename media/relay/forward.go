@@ -52,23 +52,23 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 	quiet := s.held
 	switch {
 	case s.kind == session.Opaque, isKeyAgreement(datagram):
-		if ssrc, valid = c.ssrc, true; from != c.source {
+		if ssrc, valid = c.SSRC(), true; from != c.Source() {
 			ssrc++ // nothing shows that this is the same sender
 		}
 	case c == &s.rtcp:
-		valid, quiet = secure.IsRTCP(datagram), ssrc != s.rtp.ssrc
+		valid, quiet = secure.IsRTCP(datagram), ssrc != s.rtp.SSRC()
 	}
-	if !valid || !c.admits(from, ssrc, quiet, now) {
+	if !valid || !c.Admits(from, ssrc, quiet, now) {
 		return nil, false
 	}
-	learned := from != c.destination()
+	learned := from != c.Destination()
 	if learned && (!s.mayReach(from) || s.call.gateway.ports[from] != nil) {
 		return nil, false
 	}
 	if packet, ok = s.decrypt(datagram); !ok {
 		return nil, false
 	}
-	c.accept(from, ssrc, now)
+	c.Accept(from, ssrc, now)
 	if learned {
 		c.allowed, c.internal = true, false
 		s.call.changed()
@@ -78,12 +78,12 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 
 func (c *component) admitWebRTC(datagram []byte, from netip.AddrPort) (packet []byte, ok bool) {
 	s := c.side
-	if from != c.source && !s.mayReach(from) {
+	if from != c.Source() && !s.mayReach(from) {
 		return nil, false
 	}
 	packet, ok = s.endpoint.Receive(datagram, from)
-	if pair := s.endpoint.Pair(); pair != c.source {
-		c.source = pair
+	if pair := s.endpoint.Pair(); pair != c.Source() {
+		c.Nominate(pair)
 		s.call.changed()
 	}
 	return packet, ok
@@ -149,8 +149,8 @@ func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) 
 		c = &s.rtcp
 	}
 	// A refusal is not final: a node that starts may have judged by an old state.
-	if c.allowed = c.allowed || s.mayReach(c.destination()); c.allowed && !c.internal {
-		_ = c.socket.WriteTo(packet, c.destination())
+	if c.allowed = c.allowed || s.mayReach(c.Destination()); c.allowed && !c.internal {
+		_ = c.socket.WriteTo(packet, c.Destination())
 	}
 	return nil, nil
 }
@@ -164,7 +164,7 @@ func (s *side) resolve() {
 	peer := g.ports[s.Remote]
 	s.revision, s.chained = g.revision, nil
 	for _, c := range s.components() {
-		c.internal = peer != nil || g.ports[c.destination()] != nil
+		c.internal = peer != nil || g.ports[c.Destination()] != nil
 	}
 	if peer == nil {
 		return

@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"bellwether/media/relay/session"
+	"bellwether/media/stream"
 )
+
+const rebindTimeout = stream.RebindTimeout
 
 func TestAudioVideoAndFaxPassUnchanged(t *testing.T) {
 	n := newNode(t)

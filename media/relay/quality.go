@@ -85,7 +85,7 @@ func (s *side) measureAudio(packet []byte, now time.Time) {
 func (s *side) quality() session.Quality {
 	r, other := &s.meter.receiver, &s.other.meter
 	q := session.Quality{
-		Source: s.rtp.source, Packets: r.Received(), Lost: r.Lost(), Dropped: s.meter.dropped,
+		Source: s.rtp.Source(), Packets: r.Received(), Lost: r.Lost(), Dropped: s.meter.dropped,
 		Jitter: r.Jitter(), MOS: reception.MOS(r.Received(), r.Lost(), r.Jitter()), LastPacket: r.Last(),
 		Silent: !s.held && !s.meter.paused && !other.alone.IsZero() && other.receiver.Last().Sub(other.alone) >= silenceTimeout,
 	}

@@ -2,12 +2,12 @@ package relay
 
 import (
 	"errors"
-	"net/netip"
 
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/media/relay/session"
 	"bellwether/media/secure"
+	"bellwether/media/stream"
 	"bellwether/media/webrtc"
 )
 
@@ -16,17 +16,11 @@ const maxResume = 64 << 10 // bytes
 // storedSide is a side in a Resume, which is the list of them. Nodes of different
 // releases exchange it, so a field with a new meaning gets a new key.
 type storedSide struct {
-	Latches [2]storedLatch `cbor:"1,keyasint,omitzero"`
-	In      secure.State   `cbor:"2,keyasint,omitzero"`
-	Out     secure.State   `cbor:"3,keyasint,omitzero"`
-	WebRTC  webrtc.State   `cbor:"4,keyasint,omitzero"`
-	Splice  storedSplice   `cbor:"5,keyasint,omitzero"`
-}
-
-type storedLatch struct {
-	Remote netip.AddrPort `cbor:"1,keyasint,omitzero"`
-	Source netip.AddrPort `cbor:"2,keyasint,omitzero"`
-	SSRC   uint32         `cbor:"3,keyasint,omitzero"`
+	Latches [2]stream.Learned `cbor:"1,keyasint,omitzero"`
+	In      secure.State      `cbor:"2,keyasint,omitzero"`
+	Out     secure.State      `cbor:"3,keyasint,omitzero"`
+	WebRTC  webrtc.State      `cbor:"4,keyasint,omitzero"`
+	Splice  storedSplice      `cbor:"5,keyasint,omitzero"`
 }
 
 func decodeResume(data []byte) (sides []storedSide, err error) {
@@ -42,9 +36,7 @@ func (s *side) store() (stored storedSide) {
 	}
 	stored.Splice = s.splice.storedSplice
 	for i, c := range s.components() {
-		if c.destination() != c.remote {
-			stored.Latches[i] = storedLatch{Remote: c.remote, Source: c.source, SSRC: c.ssrc}
-		}
+		stored.Latches[i] = c.Learned()
 	}
 	if s.in != nil && s.out != nil {
 		stored.In, stored.Out = s.in.State(), s.out.State()

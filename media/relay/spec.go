@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/udp"
+	"bellwether/media/stream"
 	"bellwether/media/webrtc"
 )
 
@@ -31,12 +31,12 @@ func prepare(s session.Session) ([]spec, error) {
 	}
 	specs := make([]spec, 2*len(s.Streams))
 	var used []netip.AddrPort
-	for i, stream := range s.Streams {
-		if !stream.Access.Local.IsValid() && !stream.Core.Local.IsValid() {
+	for i, described := range s.Streams {
+		if !described.Access.Local.IsValid() && !described.Core.Local.IsValid() {
 			continue
 		}
-		for j, side := range []session.Side{stream.Access, stream.Core} {
-			sp := newSpec(stream, side)
+		for j, side := range []session.Side{described.Access, described.Core} {
+			sp := newSpec(described, side)
 			if err := sp.prepareKeys(s.Created); err != nil {
 				return nil, fmt.Errorf("stream %d: %w", i, err)
 			}
@@ -44,7 +44,7 @@ func prepare(s session.Session) ([]spec, error) {
 				return nil, fmt.Errorf("stream %d needs two local addresses and a known kind", i)
 			}
 			for _, addr := range sp.addresses() {
-				if !udp.MayReach(addr, addr.Addr()) || slices.Contains(used, addr) {
+				if !stream.MayReach(addr, addr.Addr()) || slices.Contains(used, addr) {
 					return nil, fmt.Errorf("stream %d: %s is not a unicast address with a port of its own", i, addr)
 				}
 				used = append(used, addr)

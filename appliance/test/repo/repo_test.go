@@ -74,7 +74,7 @@ var imports = map[string][]string{
 	"cscf/admission":      {"cscf/sipmsg", "cscf/eventrouter", "cscf/dialplan", "controller/state"},
 	"cscf/ibcf":           role,
 	"cscf/ibcf/locate":    {"cscf/peering", "cscf/sipmsg"},
-	"cscf/alg":            {"cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session"},
+	"cscf/alg":            {"cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session", "media/stream"},
 	"cscf/aka":            {},
 	"cscf/cdr":            {"cscf/cborenc", "cscf/sipmsg"},
 	"cscf/failure":        {"cscf/dialplan", "cscf/transaction", "controller/state"},
@@ -423,6 +423,6 @@ func allowed(pkg, imported string) bool {
 		if dir, deep := strings.CutSuffix(pattern, "/..."); deep {
 			return imported == dir || strings.HasPrefix(imported, dir+"/")
 		}
-		return imported == pattern
+		return imported == pattern || pattern == "cscf/sipmsg" && imported == "cscf/sipmsg/sdp" // who may read a message may read its body
 	})
 }

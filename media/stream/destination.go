@@ -1,4 +1,4 @@
-package udp
+package stream
 
 import "net/netip"
 
