@@ -27,6 +27,7 @@ func (h *handler) routeDialPlan() {
 	h.answer("PUT "+api.PathRoutes, receivedUpTo(api.MaxRouteBytes, func(r *http.Request, c api.RouteChange) (any, error) {
 		return h.src.DialPlan().PutRoutes(r.Context(), c)
 	}))
+	h.mux.HandleFunc("POST "+api.PathRouteImport, h.importRoutes)
 	h.answer("DELETE "+api.PathRoutes, received(func(r *http.Request, removal api.RouteRemoval) (any, error) {
 		return h.src.DialPlan().RemoveRoutes(r.Context(), removal)
 	}))

@@ -28,6 +28,7 @@ type DialPlanSource interface {
 	TestTrunk(ctx context.Context, name string) (Trunk, error)
 	Routes(ctx context.Context, match, after string, limit int) (RoutePage, error)
 	PutRoutes(ctx context.Context, change RouteChange) (DialPlanResult, error)
+	ImportRoutes(ctx context.Context, in RouteImport, progress func(RouteProgress)) (RouteImportResult, error)
 	RemoveRoutes(ctx context.Context, r RouteRemoval) (DialPlanResult, error)
 	Explain(ctx context.Context, q RouteQuery) (Explanation, error)
 	Callers(ctx context.Context, user string) ([]Caller, error)

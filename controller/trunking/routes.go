@@ -63,7 +63,7 @@ func apiRoute(r *state.Route) api.Route {
 func (a *Admin) parseRoute(in api.Route) (r state.Route, err error) {
 	r = state.Route{
 		Incoming: in.Incoming || in.FromTrunk != "" || len(in.Users) > 0 || in.Voicemail != "" || in.Subscribers,
-		From:     in.FromTrunk, Trunk: in.Trunk, Subscribers: in.Subscribers, Block: in.Block,
+		From:     a.trunkName(in.FromTrunk), Trunk: a.trunkName(in.Trunk), Subscribers: in.Subscribers, Block: in.Block,
 		Priority: defaultPriority, Weight: in.Weight, RingSeconds: in.RingSeconds, Strip: in.Strip, Prepend: in.Prepend, Class: in.Class,
 	}
 	switch {
@@ -126,50 +126,21 @@ func (a *Admin) checkUsers(r *state.Route) error {
 	return nil
 }
 
-func onLine(line int, err error) error {
-	if line == 0 {
-		return apiError(err)
+// trunkName corrects the letter case of a name, if only one trunk can be meant.
+func (a *Admin) trunkName(name string) string {
+	if _, exact := a.State.Trunk(name); exact || name == "" {
+		return name
 	}
-	return apiError(err).OnLine(line)
-}
-
-// PutRoutes stores routes. New routes come before removals, so no call finds a gap.
-func (a *Admin) PutRoutes(ctx context.Context, change api.RouteChange) (result api.DialPlanResult, err error) {
-	routes, lines, trunks := make([]state.Route, len(change.Routes)), map[string]int{}, map[string]bool{}
-	for i, in := range change.Routes {
-		r := &routes[i]
-		if *r, err = a.newRoute(in); err != nil {
-			return result, onLine(in.Line, err)
-		}
-		if first, twice := lines[r.ID()]; twice {
-			return result, onLine(in.Line, fmt.Errorf("the route for %s repeats line %d; give it once", r.Match, first))
-		}
-		lines[r.ID()] = cmp.Or(in.Line, i+1)
-		if isPrefixRoute(r) {
-			trunks[r.Trunk] = change.Replace
+	var found []string
+	for _, t := range a.State.Trunks() {
+		if strings.EqualFold(t.Name, name) {
+			found = append(found, t.Name)
 		}
 	}
-	before := a.State.RouteCount()
-	for part := range slices.Chunk(routes, state.MaxRouteChanges) {
-		if err := a.stage(state.DialPlanChange{PutRoutes: part}); err != nil {
-			return result, err
-		}
+	if len(found) == 1 {
+		return found[0]
 	}
-	added := a.State.RouteCount() - before
-	stale := a.findRoutes(func(r *state.Route) bool { return trunks[r.Trunk] && isPrefixRoute(r) && lines[r.ID()] == 0 })
-	if err := a.stageRemoval(stale); err != nil {
-		return result, err
-	}
-	text := fmt.Sprintf("%s added, %d replaced, %d removed", countRoutes(added), len(routes)-added, len(stale))
-	switch {
-	case change.DryRun:
-		return api.DialPlanResult{Text: "dry run: " + text, Warnings: dialplan.Warnings(a.State, a.Home.Domain)}, nil
-	case len(routes) == 1 && len(stale) == 0:
-		result, err = a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())
-		result.Warnings = append(result.Warnings, a.sharedWith(&routes[0])...)
-		return result, err
-	}
-	return a.commit(ctx, "route import", countRoutes(len(routes)), text)
+	return name
 }
 
 // sharedWith warns of the routes that an incoming route may have been meant to replace.

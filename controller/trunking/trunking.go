@@ -29,7 +29,8 @@ type Admin struct {
 	Identity func(name string) (string, error) // the identity that an operator means
 	Status   func(context.Context, trunkstatus.Query) (trunkstatus.Report, error)
 
-	staged []state.Command
+	staged    []state.Command
+	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil
 }
 
 // stage applies a change to State, and keeps it for commit.
@@ -53,6 +54,9 @@ func (a *Admin) commit(ctx context.Context, what, target, text string) (api.Dial
 				err = apiError(err).Advise("a part of the change is stored; run the command again")
 			}
 			return api.DialPlanResult{}, err
+		}
+		if a.committed != nil {
+			a.committed(cmd.DialPlan)
 		}
 	}
 	a.Record(ctx, what, target, text)

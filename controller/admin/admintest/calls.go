@@ -72,6 +72,7 @@ var Calls = []struct {
 	{api.Administrator, "DELETE /v1/trunk", "{}"},
 	{api.Viewer, "GET /v1/routes", ""},
 	{api.Administrator, "PUT /v1/routes", "{}"},
+	{api.Administrator, "POST /v1/import/routes", "{}"},
 	{api.Administrator, "DELETE /v1/routes", "{}"},
 	{api.Viewer, "POST /v1/routes/explain", "{}"},
 	{api.Viewer, "GET /v1/callers", ""},
