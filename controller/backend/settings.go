@@ -25,6 +25,7 @@ var settings = []api.Setting{
 	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
+	{Name: state.MediaDSCPSetting, Value: strconv.Itoa(state.DefaultDSCP), Text: "DSCP of the audio that the relay, voicemail and web calls send; 0: no priority"},
 	{Name: state.MediaPortsSetting, Value: state.DefaultMediaPorts, Text: "UDP ports of the media relay at each service address; a relayed phone takes four for each stream"},
 	{Name: state.MediaPublicSetting, Value: "", Text: "Public addresses, for SIP and media, of nodes behind a 1:1 NAT, such as 10.0.0.1=203.0.113.5; empty: none"},
 	{Name: state.MediaRelaySetting, Value: state.RelayNAT, Text: "Which phones have their media relayed; nat: those behind a NAT; always; never"},

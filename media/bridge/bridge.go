@@ -219,6 +219,8 @@ func (b *Bridge) open(local offer.Session) error {
 			taken[audio].close()
 			return err
 		}
+		taken[k].rtp.SetAudio(k == audio)
+		taken[k].rtcp.SetAudio(k == audio)
 	}
 	for k, s := range taken {
 		if s != nil {

@@ -75,11 +75,11 @@ func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, 
 	case !s.down.pass(k, &p, r, open, now):
 	case b.page.frames:
 		d.ts, d.frame = p.ts, p.payload
+	case k == audio:
+		_ = t.WriteAudio(p.append(b.buf[:0])) // an error is a lost packet
 	default:
-		_ = t.Write(p.append(b.buf[:0])) // an error is a lost packet
-		if k == video {
-			b.requestSIPKeyFrame(now)
-		}
+		_ = t.Write(p.append(b.buf[:0]))
+		b.requestSIPKeyFrame(now)
 	}
 	return d
 }

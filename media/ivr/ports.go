@@ -29,6 +29,7 @@ func (p *Ports) Listen(h udp.Handler) (Socket, error) {
 		socket, err := p.Loop.Listen(netip.AddrPortFrom(p.Addr, uint16(first+(start+i)%count*2)), 0, h)
 		if err == nil {
 			p.next.Add(i)
+			socket.SetAudio(true)
 			return socket, nil
 		}
 		if !errors.Is(err, syscall.EADDRINUSE) {

@@ -53,6 +53,7 @@ type Config struct {
 	Public          netip.Addr // in SDP; zero: RTP
 	RTPLow, RTPHigh uint16     // 0: any port
 	MaxCalls        int        // 0: 100
+	DSCP            func() int // as in udp.Options
 	Store           kv.Store
 	Log             *slog.Logger
 }
@@ -99,7 +100,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, ready: make(chan struct{}), sessions: map[string]*ivr.Session{}, warnBusy: rate.Sometimes{Interval: time.Minute}}
 	var err error
-	if s.loop, err = udp.NewLoop(); err != nil {
+	if s.loop, err = udp.Start(udp.Options{Period: udp.DefaultPeriod, DSCP: cfg.DSCP}); err != nil {
 		return nil, err
 	}
 	s.ua, err = ua.Listen(ua.Config{

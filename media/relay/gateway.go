@@ -41,6 +41,7 @@ type Config struct {
 	// all. A permission lasts until the next Put or source.
 	Allow func(to netip.AddrPort, ports session.PortRange) bool
 	Log   *slog.Logger // nil: no log
+	DSCP  func() int   // as in udp.Options
 }
 
 // Gateway forwards the media of its sessions. It is safe for concurrent use.
@@ -104,6 +105,11 @@ func (g *Gateway) put(s session.Session) error {
 	if err != nil {
 		return err
 	}
+	for i := range specs {
+		for _, addr := range specs[i].addresses() {
+			ports[addr].socket.SetAudio(specs[i].kind == session.Audio)
+		}
+	}
 	g.mu.Lock()
 	g.calls[s.ID] = c
 	c.configure(specs, ports, resume)
@@ -118,7 +124,7 @@ func (g *Gateway) open(specs []spec, old portSet) (ports portSet, err error) {
 		return nil, net.ErrClosed
 	}
 	if g.loop == nil {
-		if g.loop, err = udp.Start(udp.Options{Period: period, FreeBind: true}); err != nil {
+		if g.loop, err = udp.Start(udp.Options{Period: period, FreeBind: true, DSCP: g.config.DSCP}); err != nil {
 			return nil, err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,6 +33,8 @@ type Options struct {
 	Period time.Duration
 	// FreeBind lets sockets bind an address that the machine does not have yet.
 	FreeBind bool
+	// DSCP returns the class of audio, 0 to 63, for each Socket.SetAudio; nil: 46.
+	DSCP func() int
 }
 
 // Loop reads its sockets and calls their handlers. It is safe for concurrent use.
@@ -42,13 +45,17 @@ type Loop struct {
 	done    chan struct{}
 	close   func() error
 	round   uint32
+	class   atomic.Int32 // the last result of readClass
 
 	mu      sync.Mutex
 	sockets map[int32]*Socket // by descriptor; nil after Close
 }
 
-// NewLoop starts a loop with a period of 4 ms.
-func NewLoop() (*Loop, error) { return Start(Options{Period: 4 * time.Millisecond}) }
+// DefaultPeriod suits a loop at which media ends.
+const DefaultPeriod = 4 * time.Millisecond
+
+// NewLoop starts a loop with DefaultPeriod.
+func NewLoop() (*Loop, error) { return Start(Options{Period: DefaultPeriod}) }
 
 // Start starts a loop without sockets.
 func Start(o Options) (*Loop, error) {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 )
@@ -26,6 +27,7 @@ type Socket struct {
 	round uint32 // in which the loop last read the socket
 	busy  bool   // that read had several datagrams
 
+	audio   atomic.Bool
 	handler Handler
 	loop    *Loop
 	addr    netip.AddrPort

@@ -49,7 +49,8 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	cfg := n.cfg
-	loop, err := udp.NewLoop()
+	dscp := func() int { return p.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
+	loop, err := udp.Start(udp.Options{Period: udp.DefaultPeriod, DSCP: dscp})
 	if err != nil {
 		return err
 	}

@@ -107,7 +107,12 @@ func (t *Transport) ready() bool {
 // Write encrypts and sends an RTP or RTCP packet of at most MaxPacket bytes.
 // The caller must not use a sequence number of an SSRC for two packets, because
 // both would be encrypted with the same key stream.
-func (t *Transport) Write(packet []byte) (err error) {
+func (t *Transport) Write(packet []byte) error { return t.write(packet, false) }
+
+// WriteAudio is Write with the DSCP of audio, if the pair is on UDP.
+func (t *Transport) WriteAudio(packet []byte) error { return t.write(packet, true) }
+
+func (t *Transport) write(packet []byte, audio bool) (err error) {
 	if len(packet) > MaxPacket {
 		return errTooLarge
 	}
@@ -118,6 +123,9 @@ func (t *Transport) Write(packet []byte) (err error) {
 	}
 	if packet, err = t.out.Encrypt(t.buf[:0], packet, time.Now()); err != nil {
 		return fmt.Errorf("encrypt packet: %w", err)
+	}
+	if audio && t.selected.tcp == nil {
+		return t.listener.socket.WriteAudioTo(packet, t.selected.remote)
 	}
 	return t.selected.write(packet)
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"bellwether/appliance/config"
+	"bellwether/controller/state"
 	"bellwether/media/relay"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
@@ -29,7 +30,8 @@ func (p *Process) newRelay() *relay.Gateway {
 			d.Machine = append(d.Machine, prefix.Addr())
 		}
 	}
-	return relay.New(relay.Config{Log: p.log, Allow: func(to netip.AddrPort, ports session.PortRange) bool {
+	dscp := func() int { return p.ctl.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
+	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Allow: func(to netip.AddrPort, ports session.PortRange) bool {
 		return d.Allow(p.ctl.State(), to, ports)
 	}})
 }
