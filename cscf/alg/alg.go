@@ -60,6 +60,8 @@ type Edge struct {
 	NAT    bool   // a NAT was seen before, as at registration
 	SDES   bool   // offer RTP/SAVP
 
+	RequireSDES bool // with SDES: refuse every stream without it, except in an emergency call
+
 	Emergency bool // the call may use the reserved ports, and is not relayed rather than refused
 }
 
@@ -84,6 +86,8 @@ type ALG struct {
 	live     map[string]*leg   // by ID
 	ports    ports
 	sweeper  *time.Timer // nil while calls is empty
+	gateway  uint64      // control.Poll.Gateway of the one that has the sessions
+	polls    uint64      // the number of its last poll with resume states
 	position control.Position
 	changes  []string      // the IDs that the latest revisions changed
 	changed  chan struct{} // closed at the next revision; nil if no poll waits

@@ -26,7 +26,7 @@ func TestTheGatewayFollows(t *testing.T) {
 	run(t, "a new front gets the state that the old one reported", func(w *world) {
 		w.establish()
 		want := w.installed(1)
-		want.Resume = []byte("sources")
+		want.Resume, want.Handovers = []byte("sources"), 1
 		w.locked(func() { w.changes = []session.Report{{ID: want.ID, Resume: want.Resume}} })
 		w.Sleep(2 * time.Second)
 		w.stopFront()

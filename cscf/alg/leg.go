@@ -41,6 +41,7 @@ type leg struct {
 
 	Secret      []byte // all keys are derived from it
 	Terminates  bool   `json:",omitempty"` // encryption ends at the relay
+	RequireSDES bool   `json:",omitempty"` // of the access side
 	Profile     profile
 	Fingerprint string `json:",omitempty"` // of our certificate, if the access side is WebRTC
 
@@ -48,6 +49,13 @@ type leg struct {
 	Dialogs []*dialog // the first has no tag, and holds the initial INVITE for each fork
 	Active  string    // the tag of the dialog whose media is relayed
 	Resume  []byte    `json:",omitempty"`
+
+	// Renewals is added to the version of a side's SDP, which changes with our key alone.
+	Renewals [2]uint64 `json:",omitzero"`
+
+	Gateway    uint64        `json:",omitempty"` // control.Poll.Gateway of the one that has the session
+	Handovers  int           `json:",omitempty"`
+	resumeSafe chan struct{} // closed when Resume is stored
 
 	stored   []byte // the last record
 	storedAt time.Time
@@ -85,6 +93,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		Edge: e.ID, Trunk: e.Trunk, User: strings.Clone(e.User), Peer: e.Flow.Remote, NAT: e.behindNAT(m, from), Emergency: e.Emergency,
 		Secret: []byte(rand.Text() + rand.Text()), Profile: profile{Proto: protoRTP}, Dialogs: []*dialog{{}},
 	}
+	g.Gateway, g.RequireSDES = a.gateway, e.RequireSDES && !e.Emergency
 	g.Ports.Low, g.Ports.High = st.MediaPorts()
 	remotes := [2]netip.Addr{access: peer}
 	if from == core {
@@ -153,7 +162,7 @@ func (g *leg) session(st *state.State) session.Session {
 			}
 		}
 	}
-	s := session.Session{ID: g.ID, Created: g.Created, Ports: g.Ports, Resume: g.Resume, Streams: make([]session.Stream, len(sides[access]))}
+	s := session.Session{ID: g.ID, Created: g.Created, Ports: g.Ports, Resume: g.Resume, Handovers: g.Handovers, Streams: make([]session.Stream, len(sides[access]))}
 	for i := range s.Streams {
 		near, far := sides[access][i], sides[core][i]
 		if !near.Mode.relayed() {
@@ -182,7 +191,7 @@ func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool
 	}
 	s.Remote, s.RemoteRTCP = g.destination(st, side, m.RTP), g.destination(st, side, m.RTCP)
 	if m.Suite != "" {
-		s.SDES = &session.SDES{Suite: m.Suite, LocalKey: g.sdesKey(side, index, m.Suite), RemoteKey: m.Key}
+		s.SDES = &session.SDES{Suite: m.Suite, LocalKey: g.sdesKey(side, index, m.Suite), RemoteKey: m.Key, RemoteKeys: m.Keys}
 	}
 	return s
 }

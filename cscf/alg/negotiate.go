@@ -98,6 +98,8 @@ func (a *ALG) negotiate(g *leg, tag string, m *sipmsg.Message, from Direction) (
 		}
 		if text != nil {
 			body.Replace(m, text)
+		} else if g.RequireSDES {
+			m.SetBody("", nil) // a phone that can read it would send past the relay
 		}
 	} else if m.IsRequest() {
 		d.Solicited[from] = int64(cseq) + 1
@@ -120,6 +122,9 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 	}
 	cseq, method := m.CSeq()
 	to, described := from.other(), describe(parsed)
+	if a.cfg.State().Schema() < mkiVersion {
+		withoutMKI(described)
+	}
 	switch o := d.Offers[to]; {
 	case o.isAnsweredBy(m):
 		offered, answered := g.agree(d, o.Media, described, from)
@@ -181,7 +186,7 @@ func (a *ALG) plan(g *leg, d *dialog, offered []media, from Direction) (refusal 
 			m.Forward = g.profileFor(d, from.other(), i)
 		}
 		if m.Mode != terminated || g.isWebRTC(from) {
-			m.Suite, m.Key = "", nil
+			m.Suite, m.Key, m.Keys = "", nil, nil
 		}
 	}
 	if refusal == 0 && wanted && !possible {
@@ -193,7 +198,7 @@ func (a *ALG) plan(g *leg, d *dialog, offered []media, from Direction) (refusal 
 func (g *leg) modeOf(m media, from Direction) mode {
 	isRTP := m.Mode == forwarded && m.Kind != session.Opaque
 	switch {
-	case g.isWebRTC(access), isRTP && g.Trunk != "" && g.Profile.Suite != "":
+	case g.isWebRTC(access), g.RequireSDES, isRTP && g.Trunk != "" && g.Profile.Suite != "":
 		if isRTP && g.canTerminate(m, from) {
 			return terminated
 		}
@@ -209,7 +214,7 @@ func (g *leg) canTerminate(m media, side Direction) bool {
 	if g.isWebRTC(side) {
 		return m.Fingerprint != "" && m.Ufrag != ""
 	}
-	return !isSecure(m.Proto) || m.Suite != ""
+	return m.Suite != "" || !isSecure(m.Proto) && (side == core || !g.RequireSDES)
 }
 
 // profileFor returns the profile that a side uses for a stream, or else for another
@@ -233,9 +238,9 @@ func (g *leg) agree(d *dialog, offer, answer []media, from Direction) (offered, 
 	for i := range offered {
 		o, a := &offered[i], &answered[i]
 		if o.Mode != terminated || g.isWebRTC(from) || o.Forward.Proto != "" && a.Suite != o.Forward.Suite {
-			a.Suite, a.Key = "", nil
+			a.Suite, a.Key, a.Keys = "", nil, nil
 		}
-		downgraded := o.Forward.Suite != "" && isSecure(o.Forward.Proto) && a.Suite == ""
+		downgraded := o.Forward.Suite != "" && isSecure(o.Forward.Proto) && a.Suite == "" && !g.Emergency
 		if a.Mode == disabled || o.Mode == terminated && (downgraded || !g.canTerminate(*a, from)) {
 			o.Mode, o.Suite, a.Suite = disabled, "", ""
 		}
@@ -255,6 +260,7 @@ func (g *leg) commit(d *dialog, offered, answered []media, from Direction) {
 	before := d.Agreed
 	d.Offerer = from.other()
 	d.Agreed[d.Offerer], d.Agreed[from] = offered, answered
+	seesAnswer := d.Offerer == access || g.Trunk == "" // the IBCF offers for the target of a transfer
 	for side := range before {
 		for i, was := range before[side] {
 			var now media
@@ -263,6 +269,9 @@ func (g *leg) commit(d *dialog, offered, answered []media, from Direction) {
 			}
 			if was.Suite != "" && was.Suite != now.Suite {
 				g.Streams[i].Rekeys[side]++
+			} else if was.Suite != "" && d.Confirmed && Direction(side) == d.Offerer && seesAnswer && hasMoved(was, now) {
+				g.Streams[i].Rekeys[side]++ // a new endpoint lacks our rollover counter (RFC 4568 §7.1.4)
+				g.Renewals[side]++
 			}
 			if was.Mode == terminated && from == core && g.isWebRTC(Direction(side)) && was.Ufrag != now.Ufrag {
 				g.Streams[i].ICERestarts++

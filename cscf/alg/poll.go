@@ -43,17 +43,26 @@ func (a *ALG) Respond(query []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(bytes.TrimPrefix(query, []byte(control.QueryPrefix)), &p); err != nil {
 		return nil, fmt.Errorf("read the media gateway's poll: %w", err)
 	}
-	if changed := a.receive(p); changed != nil {
+	if !a.handOver(p) {
+		return nil, errNotHolder
+	}
+	changed := a.receive(p)
+	unstored := a.storeResumes(p)
+	if changed != nil {
 		select {
 		case <-changed:
 		case <-time.After(p.Wait):
 		case <-a.stopped:
 		}
 	}
-	update := a.updateFrom(p.Position)
+	update, ok := a.updateFor(p)
 	if a.isStopped() {
 		return nil, role.ErrNotServing
 	}
+	if !ok {
+		return nil, errNotHolder
+	}
+	update.Unstored = unstored
 	return cbor.Marshal(update)
 }
 
@@ -68,9 +77,11 @@ func (a *ALG) receive(p control.Poll) <-chan struct{} {
 			a.ports.busy[port&^1] = true
 		}
 	}
-	if st := a.cfg.State(); st.Holder(st.HomeNode(a.cfg.Group)) == p.Node {
-		a.takeReports(p, time.Now())
-	}
+	a.takeReports(p, time.Now())
+	return a.nextRevision(p)
+}
+
+func (a *ALG) nextRevision(p control.Poll) <-chan struct{} {
 	if p.Position != a.position {
 		return nil
 	}
@@ -89,19 +100,17 @@ func (a *ALG) takeReports(p control.Poll, now time.Time) {
 			g.report, g.reported = r, now
 		}
 	}
-	for id, resume := range p.Resume {
-		if g := a.live[id]; g != nil {
-			g.Resume = resume
-			a.write(nil, g)
-		}
-	}
 }
 
-func (a *ALG) updateFrom(at control.Position) control.Update {
+// updateFor fails if another gateway has taken over during the poll.
+func (a *ALG) updateFor(p control.Poll) (control.Update, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	behind := a.position.Revision - at.Revision
-	u := control.Update{Position: a.position, Full: at.Instance != a.position.Instance || behind > uint64(len(a.changes))}
+	if p.Gateway != a.gateway {
+		return control.Update{}, false
+	}
+	behind := a.position.Revision - p.Revision
+	u := control.Update{Position: a.position, Full: p.Instance != a.position.Instance || behind > uint64(len(a.changes))}
 	ids := maps.Keys(a.live)
 	if !u.Full {
 		a.changes = a.changes[len(a.changes)-int(behind):]
@@ -115,5 +124,5 @@ func (a *ALG) updateFrom(at control.Position) control.Update {
 			u.Delete = append(u.Delete, id)
 		}
 	}
-	return u
+	return u, true
 }

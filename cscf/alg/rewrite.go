@@ -56,7 +56,11 @@ func (g *leg) rewrite(d sdp.Description, to Direction, forms []media) []byte {
 			fields[2] = cmp.Or(form.Proto, fields[2])
 		}
 		out = append(out, "m="+strings.Join(fields, " "))
-		out = append(out, g.rewriteLines(s.Lines, to, form.Mode != forwarded)...)
+		lines := g.rewriteLines(s.Lines, to, form.Mode != forwarded)
+		if form.Mode == terminated && (form.Suite != "" || to == access && g.Trunk != "") {
+			lines = slices.DeleteFunc(lines, namesSSRC) // the relay may send another
+		}
+		out = append(out, lines...)
 		if g.isWebRTC(to) {
 			out = append(out, "a=mid:"+cmp.Or(form.Mid, strconv.Itoa(i)))
 		}
@@ -83,7 +87,7 @@ func (g *leg) rewriteLines(lines []string, to Direction, withoutKeys bool) []str
 		case withoutKeys && slices.Contains(keyAttributes, name):
 		case g.isWebRTC(access) && slices.Contains(webRTCAttributes, name):
 		default:
-			out = append(out, withOrigin(line, g.advertised(to)))
+			out = append(out, withOrigin(withVersion(line, g.Renewals[to]), g.advertised(to)))
 		}
 	}
 	return out
@@ -133,4 +137,23 @@ func withOrigin(line string, addr netip.Addr) string {
 		return origin + " " + sdp.Connection(addr)
 	}
 	return line
+}
+
+// withVersion adds to the version of an o= line. It returns any other line unchanged.
+func withVersion(line string, add uint64) string {
+	if add == 0 || !strings.HasPrefix(line, "o=") {
+		return line
+	}
+	fields := strings.Fields(line)
+	if len(fields) > 2 {
+		version, _ := strconv.ParseUint(fields[2], 10, 64) // 0 or the highest if malformed, which still changes
+		fields[2] = strconv.FormatUint(version+add, 10)
+	}
+	return strings.Join(fields, " ")
+}
+
+// namesSSRC recognises the attributes of RFC 5576.
+func namesSSRC(line string) bool {
+	name, _ := sdp.SplitLine(line)
+	return name == "ssrc" || name == "ssrc-group"
 }

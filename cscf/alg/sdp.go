@@ -26,6 +26,8 @@ type media struct {
 	Suite     string `json:",omitempty"`
 	Key       []byte `json:",omitempty"`
 
+	Keys []session.IdentifiedKey `json:",omitempty"` // all its keys, if they have an MKI
+
 	Mid, Ufrag, Fingerprint, Setup string `json:",omitempty"`
 
 	Forward profile `json:",omitzero"` // in an offer: the profile for the other side

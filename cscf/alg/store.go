@@ -68,14 +68,7 @@ func (a *ALG) Stop() {
 	}
 }
 
-func (a *ALG) isStopped() bool {
-	select {
-	case <-a.stopped:
-		return true
-	default:
-		return false
-	}
-}
+func (a *ALG) isStopped() bool { return isClosed(a.stopped) }
 
 func (a *ALG) add(g *leg) {
 	a.calls[g.CallID], a.live[g.ID] = append(a.calls[g.CallID], g), g
@@ -95,11 +88,10 @@ func (a *ALG) save(l *transaction.Layer, g *leg) {
 // write stores a session if it has changed. The call's messages in l, which may be nil,
 // wait for the standby.
 func (a *ALG) write(l *transaction.Layer, g *leg) (changed bool) {
-	record, _ := cbor.Marshal(g) // every field can be encoded
+	record := g.encode()
 	if g.ended || bytes.Equal(record, g.stored) {
 		return false
 	}
-	g.stored, g.storedAt = record, time.Now()
 	var durable func(error)
 	if l != nil {
 		release, env := l.Hold(g.CallID), l.Env()
@@ -110,12 +102,23 @@ func (a *ALG) write(l *transaction.Layer, g *leg) (changed bool) {
 			env.Post(func() { release(err) })
 		}
 	}
+	a.put(g, record, a.cfg.SyncCalls && g.confirmed() != nil, durable)
+	return true
+}
+
+func (g *leg) encode() []byte {
+	record, _ := cbor.Marshal(g) // every field can be encoded
+	return record
+}
+
+// put stores a record. durable waits for the standby, and with sync also for the disk.
+func (a *ALG) put(g *leg, record []byte, sync bool, durable func(error)) {
+	g.stored, g.storedAt = record, time.Now()
 	put := a.cfg.Store.Put
-	if v, ok := a.cfg.Store.(volatileStore); ok && (!a.cfg.SyncCalls || g.confirmed() == nil) {
+	if v, ok := a.cfg.Store.(volatileStore); ok && !sync {
 		put = v.PutVolatile
 	}
 	put(a.cfg.Group, keyPrefix+g.ID, record, g.storedAt.Add(recordLifetime), durable)
-	return true
 }
 
 // end frees the ports and the record of a session.

@@ -38,6 +38,7 @@ type world struct {
 	sessions  map[string]session.Session
 	report    session.Report
 	changes   []session.Report
+	stored    []string // the resume states that the gateway knows to be safe
 	bound     []netip.AddrPort
 	lose      int // so many replies
 	stopFront func()
@@ -136,6 +137,10 @@ func (w *world) Report(id string) (r session.Report, ok bool) {
 func (w *world) Changes() (changes []session.Report) {
 	w.locked(func() { changes, w.changes = w.changes, nil })
 	return changes
+}
+
+func (w *world) Stored(_ string, resume []byte) {
+	w.locked(func() { w.stored = append(w.stored, string(resume)) })
 }
 
 func (w *world) set(name, value string) {

@@ -115,4 +115,7 @@ func (b *IBCF) ack(l *transaction.Layer, c *call, out *leg, from *sipmsg.Message
 	if to, ok := b.nextHop(out, m); ok {
 		l.Acknowledge(m, to)
 	}
+	if c.peer(out) != nil {
+		b.requireSRTP(l, c)
+	}
 }

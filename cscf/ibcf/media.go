@@ -16,7 +16,7 @@ func (b *IBCF) edge(c *call, g *leg) alg.Edge {
 	id.Write([]byte(c.ID))
 	e := alg.Edge{ID: id.Sum64(), Trunk: g.Trunk, Flow: g.Flow, Emergency: c.Emergency}
 	if t, ok := b.env.State().Trunk(g.Trunk); ok {
-		e.Policy, e.SDES = t.Relay, t.SRTP
+		e.Policy, e.SDES, e.RequireSDES = t.Relay, t.SRTP, t.RequireSRTP
 	}
 	return e
 }
@@ -42,6 +42,17 @@ func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Messag
 		m.SetBody(sdpType, g.Origin.apply(m.Body()))
 	}
 	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))
+}
+
+// requireSRTP ends an acknowledged call whose trunk has not agreed to the SRTP that it must use.
+func (b *IBCF) requireSRTP(l *transaction.Layer, c *call) {
+	for _, g := range c.Legs {
+		if g.Trunk != "" && g.State == confirmed && b.alg.LacksSRTP(c.CallID, b.edge(c, g)) {
+			b.env.Log.Warn("end a call without SRTP, which its trunk requires", "trunk", g.Trunk, "call", c.CallID)
+			b.hangUp(l, c, c.Legs...)
+			return
+		}
+	}
 }
 
 // releaseMedia frees the ports of a call, or of an attempt that failed.

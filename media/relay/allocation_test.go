@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/pion/rtcp"
+
 	"bellwether/media/relay/session"
 )
 
@@ -40,6 +42,29 @@ func TestForwardingDoesNotAllocate(t *testing.T) {
 			passes(t, b, a, packet)
 		}), 0)
 	}
+}
+
+func TestSplicingDoesNotAllocate(t *testing.T) {
+	n := newNode(t)
+	s, stream, plain, phone := newSession(t)
+	stream.Core.Splice, stream.Core.Mux = true, true
+	trunk := withSDES(plain, &stream.Access, "AES_CM_128_HMAC_SHA1_80")
+	must(t, n.Put(s))
+	passes(t, phone, trunk, audio(1, 1000))
+	n.failover(&s)
+	packet, seq := audio(2, 0), uint16(0)
+	sent := marshal(t, &rtcp.SenderReport{SSRC: 2}, rtcp.NewCNAMESourceDescription(2, "bob"))
+	received := marshal(t, &rtcp.ReceiverReport{SSRC: 9, Reports: []rtcp.ReceptionReport{{SSRC: 1}}})
+	equal(t, "allocations", testing.AllocsPerRun(100, func() {
+		seq++
+		binary.BigEndian.PutUint16(packet[2:], seq)
+		phone.Send(packet)
+		trunk.Receive()
+		phone.Send(sent)
+		trunk.Receive()
+		trunk.Send(received)
+		phone.Receive()
+	}), 0)
 }
 
 func TestNothingStaysAllocatedAfter10000Sessions(t *testing.T) {

@@ -50,9 +50,11 @@ type side struct {
 	chained  *side  // the peer, if that is a side of this gateway
 
 	// With SDES. They outlive a description without keys, since the same keys may return.
-	in    *secure.Receiver
-	out   *secure.Sender
-	keyed bool // the present description has both keys
+	in       *secure.Receiver
+	out      *secure.Sender
+	keyed    bool           // the present description has both keys
+	retired  []secure.Key   // earlier keys of out; one returns if the ALG fails before it has stored the next
+	keyedFor netip.AddrPort // the peer's last address with keys
 
 	endpoint *webrtc.Endpoint // with WebRTC
 
@@ -73,7 +75,7 @@ type component struct {
 
 func newCall(g *Gateway, s session.Session) *call {
 	c := &call{gateway: g, id: s.ID, portRange: s.Ports}
-	c.options = secure.Options{Created: s.Created, Changed: c.changed}
+	c.options = secure.Options{Created: s.Created, Changed: c.changed, Inherited: s.Handovers > 0 || len(s.Resume) > 0}
 	return c
 }
 
@@ -152,35 +154,10 @@ func (s *side) mayReach(to netip.AddrPort) bool {
 
 func (s *side) configureWebRTC(stored webrtc.State) error {
 	if s.endpoint == nil {
-		s.endpoint = webrtc.NewEndpoint(s.rtp.socket, *s.certificate, s.call.options, s.call.gateway.config.Log)
+		s.endpoint = webrtc.NewEndpoint(s.rtp.socket, *s.certificate, s.options(), s.call.gateway.config.Log)
 	}
 	w := s.WebRTC
 	s.endpoint.Configure(webrtc.Parameters{Ufrag: w.Ufrag, Pwd: w.Pwd},
 		webrtc.Parameters{Ufrag: w.RemoteUfrag, Fingerprint: w.RemoteFingerprint}, w.Active)
 	return s.endpoint.Resume(stored)
-}
-
-func (s *side) configureSDES(stored storedSide, now time.Time) (err error) {
-	s.keyed = false
-	if len(s.SDES.LocalKey) == 0 || len(s.SDES.RemoteKey) == 0 {
-		return nil
-	}
-	state := func(master []byte, stored secure.State) secure.State {
-		if key := (secure.Key{Profile: secure.Suites[s.SDES.Suite], Master: bytes.Clone(master)}); !key.Equal(stored.Key) {
-			return secure.State{Key: key}
-		}
-		return stored
-	}
-	if in := state(s.SDES.RemoteKey, stored.In); s.in == nil || !s.in.Key().Equal(in.Key) {
-		if s.in, err = secure.NewReceiver(in, s.call.options); err != nil {
-			return err
-		}
-	}
-	if out := state(s.SDES.LocalKey, stored.Out); s.out == nil || !s.out.Key().Equal(out.Key) {
-		if s.out, err = secure.NewSender(out, s.call.options, now); err != nil {
-			return err
-		}
-	}
-	s.keyed = true
-	return nil
 }

@@ -99,7 +99,9 @@ func (s *side) decrypt(packet []byte) ([]byte, bool) {
 	case !s.keyed:
 		return nil, false
 	}
-	packet = s.in.Decrypt(packet)
+	if packet = s.in.Decrypt(packet); secure.IsRTCP(packet) {
+		s.out.Reverse(packet)
+	}
 	return packet, packet != nil
 }
 

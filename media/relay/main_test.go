@@ -96,14 +96,22 @@ func (n *node) accepts(from *phone, packet []byte) bool {
 
 // failover closes the gateway, and continues s on a new one from the last reported change.
 func (n *node) failover(s *session.Session) *node {
-	for _, r := range n.Changes() {
-		s.Resume = r.Resume
-	}
+	n.store(s)
 	n.Close()
+	s.Handovers++
 	next := newNode(n.t)
 	next.clock = n.clock
 	must(n.t, next.Put(*s))
+	next.store(s)
 	return next
+}
+
+// store does what the ALG does with the gateway's changes.
+func (n *node) store(s *session.Session) {
+	for _, r := range n.Changes() {
+		s.Resume = r.Resume
+		n.Stored(r.ID, r.Resume)
+	}
 }
 
 // phone is a socket that talks to one port of the gateway.

@@ -66,24 +66,69 @@ func (p *securePhone) Receive() []byte {
 	return b
 }
 
-// converse sends RTP and RTCP both ways.
-func converse(t testing.TB, access, core peer, n int) {
+// converse sends RTP and RTCP both ways. The gateway chooses the SSRC and the sequence
+// number that it encrypts with: converse returns them, and checks that RTCP agrees.
+func converse(t testing.TB, access, core peer, n int) (ssrc uint32, seq uint16) {
 	t.Helper()
-	passes(t, core, access, audio(2, n))
+	want := audio(2, n)
+	core.Send(want)
+	got := access.Receive()
+	ssrc, seq = numbers(got)[0], uint16(numbers(got)[1])
+	copy(want[2:4], got[2:])
+	copy(want[8:12], got[8:])
+	equal(t, "packet", string(got), string(want))
 	passes(t, access, core, audio(1, n))
-	passes(t, core, access, receiverReport(2))
-	passes(t, access, core, receiverReport(1))
+	core.Send(receiverReport(2))
+	equal(t, "report", string(access.Receive()), string(receiverReport(ssrc)))
+	nack := func(ssrc uint32, seq uint16) []byte {
+		return marshal(t, &rtcp.TransportLayerNack{SenderSSRC: 1, MediaSSRC: ssrc, Nacks: []rtcp.NackPair{{PacketID: seq}}})
+	}
+	access.Send(nack(ssrc, seq))
+	equal(t, "feedback", string(core.Receive()), string(nack(2, uint16(n))))
+	return ssrc, seq
 }
 
 // survivesFailovers moves a call from node to node while its sequence numbers wrap twice.
 func survivesFailovers(n *node, s *session.Session, access, core peer) *node {
+	last := uint16(0)
 	for seq := 10; seq < 150_000; seq += 20_000 {
-		converse(n.t, access, core, seq)
+		ssrc, first := converse(n.t, access, core, seq)
+		equal(n.t, "SSRC", ssrc, 2)
+		equal(n.t, "a short step forward", first-last-1 <= audioReserve, true)
 		must(n.t, n.Put(*s))
-		converse(n.t, access, core, seq+1)
+		_, last = converse(n.t, access, core, seq+1)
+		equal(n.t, "sequence number", last, first+1)
 		n = n.failover(s)
 	}
 	return n
+}
+
+func TestAGatewayThatInheritsAKeyWithoutItsStateTakesAnotherSSRC(t *testing.T) {
+	n := newNode(t)
+	s, stream, plain, b := newSession(t)
+	stream.Core.Mux = true
+	a := withSDES(plain, &stream.Access, "AES_CM_128_HMAC_SHA1_80")
+	must(t, n.Put(s))
+	passes(t, b, a, audio(2, 1))
+	n.Changes() // are lost
+	n.failover(&s)
+	ssrc, _ := converse(t, a, b, 1)
+	equal(t, "the same SSRC", ssrc == 2, false)
+}
+
+func TestAKeyThatReturnsRepeatsNoIndex(t *testing.T) {
+	n := newNode(t)
+	s, stream, plain, b := newSession(t)
+	stream.Core.Mux = true
+	a := withSDES(plain, &stream.Access, "AES_CM_128_HMAC_SHA1_80")
+	for range 2 {
+		must(t, n.Put(s))
+		converse(t, a, b, 1)
+		first := stream.Access.SDES
+		withSDES(plain, &stream.Access, first.Suite)
+		must(t, n.Put(s))
+		stream.Access.SDES = first
+	}
 }
 
 func TestSDESContinuesOnOtherNodesAndWithNewKeys(t *testing.T) {

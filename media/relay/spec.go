@@ -82,7 +82,8 @@ func (s *spec) prepareKeys(created int64) error {
 				return errors.New("the crypto suite is unknown, or a key has the wrong length")
 			}
 		}
-		if len(s.SDES.LocalKey) > 0 && bytes.Equal(s.SDES.LocalKey, s.SDES.RemoteKey) {
+		if len(s.SDES.LocalKey) > 0 && bytes.Equal(s.SDES.LocalKey, s.SDES.RemoteKey) ||
+			slices.ContainsFunc(s.SDES.RemoteKeys, func(k session.IdentifiedKey) bool { return bytes.Equal(k.Master, s.SDES.LocalKey) }) {
 			return errors.New("both directions have the same key")
 		}
 		return nil

@@ -78,7 +78,23 @@ func (e *Endpoint) Receive(b []byte, from netip.AddrPort) (packet []byte, ok boo
 		return nil, true
 	}
 	packet = e.t.decrypt(p, b)
+	if secure.IsRTCP(packet) {
+		e.t.mu.Lock()
+		defer e.t.mu.Unlock()
+		if e.t.out != nil {
+			e.t.out.Reverse(packet)
+		}
+	}
 	return packet, packet != nil
+}
+
+// Stored is secure.Sender.Stored.
+func (e *Endpoint) Stored(s State) {
+	e.t.mu.Lock()
+	defer e.t.mu.Unlock()
+	if e.t.out != nil {
+		e.t.out.Stored(s.Out)
+	}
 }
 
 // Write encrypts and sends a packet, as Transport.Write does.

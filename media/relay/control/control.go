@@ -32,12 +32,15 @@ type Position struct {
 // Poll asks an ALG for the changes after a position.
 type Poll struct {
 	Position
-	Node    string
-	Wait    time.Duration     // for a change, at most
-	Reports []session.Report  `json:",omitempty"`
-	Resume  map[string][]byte `json:",omitempty"` // by session, where it has changed
-	Scanned bool              `json:",omitempty"` // Busy is set
-	Busy    []uint16          `json:",omitempty"` // ports of the range that others have bound
+	Node      string
+	Gateway   uint64            // random for each time that a front begins to follow the ALG
+	Number    uint64            // counts its polls
+	Wait      time.Duration     // for a change, at most
+	Reports   []session.Report  `json:",omitempty"`
+	Resume    map[string][]byte `json:",omitempty"` // by session, where it has changed
+	Handovers map[string]int    `json:",omitempty"` // of the sessions in Resume, as the gateway has them
+	Scanned   bool              `json:",omitempty"` // Busy is set
+	Busy      []uint16          `json:",omitempty"` // ports of the range that others have bound
 }
 
 // Update leads from the position of a Poll to the current one.
@@ -46,6 +49,8 @@ type Update struct {
 	Full   bool              `json:",omitempty"` // Put has all sessions
 	Put    []session.Session `json:",omitempty"`
 	Delete []string          `json:",omitempty"`
+	// Unstored has the sessions whose Resume in the poll is not safe yet.
+	Unstored []string `json:",omitempty"`
 }
 
 // SessionID names a session at the gateway. half is "orig" at the caller's edge and

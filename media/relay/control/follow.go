@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"sync"
@@ -32,6 +33,7 @@ type Gateway interface {
 	Delete(id string) (session.Report, bool)
 	Report(id string) (session.Report, bool)
 	Changes() []session.Report
+	Stored(id string, resume []byte)
 }
 
 // Config connects Run with its front process.
@@ -82,7 +84,7 @@ func Run(ctx context.Context, cfg Config) {
 		for g := range current.epochs {
 			f := followers[g]
 			if f == nil {
-				f = &follower{Config: cfg, group: g, resume: shared, sessions: map[string]*installed{}, unbound: map[string]bool{}}
+				f = &follower{Config: cfg, id: rand.Uint64() | 1, group: g, resume: shared, sessions: map[string]*installed{}, unbound: map[string]bool{}}
 				followers[g] = f
 			}
 			wg.Go(func() { f.run(polls) })
@@ -122,6 +124,8 @@ type follower struct {
 	sessions map[string]*installed
 	unbound  map[string]bool // sessions whose sockets could not be opened
 
+	id, polls         uint64
+	urgent            bool // SRTP may be waiting for a resume state to be stored
 	reported, scanned time.Time
 }
 
@@ -156,16 +160,22 @@ func (f *follower) exchange(ctx context.Context) error {
 	if err := cbor.Unmarshal(reply, &update); err != nil {
 		return err
 	}
-	for id := range poll.Resume {
+	f.urgent = len(update.Unstored) > 0
+	for _, id := range update.Unstored {
+		delete(poll.Resume, id)
+	}
+	for id, resume := range poll.Resume {
 		f.sessions[id].acknowledged = f.sessions[id].sent
+		f.Gateway.Stored(id, resume)
 	}
 	f.apply(update)
 	return nil
 }
 
 func (f *follower) nextPoll(now time.Time) Poll {
-	p := Poll{Position: f.position, Node: f.Node, Wait: idleWait}
-	if now.Sub(f.scanned) >= scanInterval && f.position.Instance != 0 { // the sound comes first
+	f.polls++
+	p := Poll{Position: f.position, Node: f.Node, Gateway: f.id, Number: f.polls, Wait: idleWait}
+	if now.Sub(f.scanned) >= scanInterval && f.position.Instance != 0 && !f.urgent { // the sound comes first
 		f.scanned, p.Scanned, p.Busy = now, true, f.busyPorts()
 	}
 	if len(f.sessions) == 0 {
@@ -178,9 +188,17 @@ func (f *follower) nextPoll(now time.Time) Poll {
 				p.Reports = append(p.Reports, r)
 			}
 		}
+	} else if f.urgent {
+		p.Resume = f.unacknowledged()
 	}
 	if p.Wait = reportInterval - now.Sub(f.reported); len(f.unbound) > 0 {
 		p.Wait = rebindInterval
+	}
+	if len(p.Resume) > 0 {
+		p.Wait, p.Handovers = 0, map[string]int{} // the reply tells that they are stored
+	}
+	for id := range p.Resume {
+		p.Handovers[id] = f.sessions[id].Handovers
 	}
 	return p
 }
@@ -232,6 +250,11 @@ func (f *follower) apply(u Update) {
 		}
 		u.Delete, f.scanned = slices.Collect(maps.Keys(gone)), time.Time{}
 	}
+	for _, s := range u.Put {
+		if old := f.sessions[s.ID]; old != nil && s.Handovers > old.Handovers { // another gateway has had it since
+			u.Delete = append(u.Delete, s.ID)
+		}
+	}
 	for _, id := range u.Delete {
 		f.Gateway.Delete(id)
 		delete(f.sessions, id)
@@ -251,6 +274,7 @@ func (f *follower) apply(u Update) {
 
 func (f *follower) put(s session.Session) {
 	err := f.Gateway.Put(s)
+	f.urgent = f.urgent || err == nil && len(s.Resume) > 0
 	if err != nil && !f.unbound[s.ID] {
 		callID, _ := CallOf(s.ID)
 		f.Log.Warn("relay the media of a call", "call", callID, "err", err)

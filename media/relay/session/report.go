@@ -14,7 +14,7 @@ type Report struct {
 	LastPacket time.Time `json:",omitzero"` // RTP, RTCP or opaque, of any stream and side
 	// Resume lets another gateway continue the session. It holds learned sources, ICE
 	// pairs, DTLS-SRTP keys and rollover counters. It changes a few times at the start
-	// of a call, and with SRTP once in 8,192 packets. Only Changes sets it.
+	// of a call, and with SRTP or Splice about once in 1,024 packets. Only Changes sets it.
 	Resume []byte `json:",omitempty"`
 }
 

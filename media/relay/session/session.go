@@ -33,6 +33,9 @@ type Session struct {
 	Streams []Stream  // identified by position; a zero Stream is a disabled one
 	// Resume is from the latest Report. Only the Put that creates the session reads it.
 	Resume []byte `json:",omitempty"`
+	// Handovers counts how often the session has gone to another gateway, which may have
+	// used its keys.
+	Handovers int `json:",omitempty"`
 }
 
 // PortRange is the ports from Low to High.
@@ -88,13 +91,18 @@ type Side struct {
 	WebRTC *WebRTC `json:",omitempty"`
 }
 
-// SDES has the keys of a=crypto (RFC 4568), without an MKI. A key is the master key
+// SDES has the keys of a=crypto (RFC 4568). A key is the master key
 // followed by the master salt. Nothing is forwarded until both keys are set.
 type SDES struct {
 	Suite     string
-	LocalKey  []byte // encrypts what the gateway sends; never used for another side, or again after a change
+	LocalKey  []byte // encrypts what the gateway sends; never used for another side
 	RemoteKey []byte `json:",omitempty"`
+	// RemoteKeys is set if the peer's packets have an MKI. The first is RemoteKey.
+	RemoteKeys []IdentifiedKey `json:",omitempty"`
 }
+
+// IdentifiedKey is a key with its MKI, as packets carry it.
+type IdentifiedKey struct{ MKI, Master []byte }
 
 // KeyLength returns the length in bytes of master key and salt, or 0 for a crypto suite
 // that the gateway does not support.

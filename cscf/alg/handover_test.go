@@ -1,0 +1,57 @@
+package alg
+
+import (
+	"testing"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/ha"
+	"bellwether/media/relay/control"
+	"bellwether/media/relay/session"
+)
+
+type refusingStore struct{ ha.Store }
+
+func (refusingStore) Put(_ uint32, _ string, _ []byte, _ time.Time, durable func(error)) {
+	go durable(ha.ErrNotServing)
+}
+
+func TestResumeStates(t *testing.T) {
+	run(t, "a gateway learns that its state is safe only when it is", func(w *world) {
+		w.establish()
+		id := w.installed(1).ID
+		w.locked(func() { w.changes = []session.Report{{ID: id, Resume: []byte("reserved")}} })
+		storedWith := func(store ha.Store) (stored []string) {
+			w.alg.mu.Lock()
+			w.alg.cfg.Store = store
+			w.alg.mu.Unlock()
+			w.Sleep(3 * time.Second)
+			w.locked(func() { stored = w.stored })
+			return stored
+		}
+		w.equal(storedWith(refusingStore{w.Store}), "[]")
+		w.equal(storedWith(w.Store), "[reserved]")
+		w.failOver()
+		w.equal(w.installed(1).Handovers, 0)
+	})
+	run(t, "an outdated state replaces none", func(w *world) {
+		w.establish()
+		id := w.installed(1).ID
+		w.stopFront()
+		stores := func(node string, gateway, number uint64, handovers int, resume string) bool {
+			query, _ := cbor.Marshal(control.Poll{
+				Node: node, Gateway: gateway, Number: number,
+				Resume: map[string][]byte{id: []byte(resume)}, Handovers: map[string]int{id: handovers},
+			})
+			var u control.Update
+			reply, err := w.alg.Respond(query)
+			return err == nil && cbor.Unmarshal(reply, &u) == nil && string(u.Put[0].Resume) == resume
+		}
+		w.equal(stores("a", 7, 5, 1, "of the holder"), true)
+		w.equal(stores("a", 7, 4, 1, "of a poll that was overtaken"), false)
+		w.equal(stores("b", 8, 1, 2, "of a node without the address"), false)
+		w.equal(stores("a", 9, 1, 2, "of the next holder"), true)
+		w.equal(stores("a", 7, 6, 1, "of a gateway that has missed that"), false)
+	})
+}
