@@ -92,7 +92,7 @@ func (o *mediaOffice) startRelay(g realGateway) (stop func()) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		control.Run(ctx, control.Config{
-			Node: "a", Gateway: g, State: o.State, Bound: control.BoundPorts, Log: slog.New(slog.DiscardHandler),
+			Node: "a", Gateway: g, State: o.State, Bound: func() []netip.AddrPort { return nil }, Log: slog.New(slog.DiscardHandler),
 			Query: func(_ context.Context, _ state.GroupID, query []byte) ([]byte, error) { return o.p[0].Respond(query) },
 			Wait: func(ctx context.Context, _ func(*state.State) bool) (*state.State, error) {
 				<-ctx.Done()
@@ -274,7 +274,8 @@ func TestAProviderWrapsRekeysAndMovesItsMedia(t *testing.T) {
 	scenario("an answer names a new endpoint", func(_ *testing.T, o *mediaOffice, k trunkCall, _, near *rtpEndpoint) {
 		moved := o.endpoint(o.provider, 3, 7).rekey(0, "")
 		again := negotiates(o.first, near, o.first.InDialog("INVITE", k.got, k.answer, "Contact: "+o.first.Contact), o.provider, moved)
-		o.first.Send(o.first.InDialog("ACK", again.sent, again.ok))
+		route, _ := again.sent.Value(sipmsg.Route)
+		o.first.Send(o.first.InDialog("ACK", again.sent, again.ok, "Route: "+route))
 		o.provider.Expect(0, "ACK")
 		near.reaches(moved)
 		moved.reaches(near)

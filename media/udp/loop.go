@@ -69,6 +69,7 @@ func Start(o Options) (*Loop, error) {
 		return nil, fmt.Errorf("start the media loop: %w", err)
 	}
 	l.close = sync.OnceValue(l.shutDown)
+	l.readClass()
 	go l.run()
 	return l, nil
 }

@@ -1,0 +1,31 @@
+package ivr
+
+import (
+	"net"
+	"net/netip"
+	"testing"
+
+	"bellwether/media/udp"
+	"bellwether/media/udp/udptest"
+)
+
+func TestPromptsHavePriority(t *testing.T) {
+	check := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	loop, err := udp.NewLoop()
+	check(err)
+	defer func() { check(loop.Close()) }()
+	ports := Ports{Loop: loop, Addr: netip.MustParseAddr("127.0.0.1")}
+	socket, err := ports.Listen(func([]byte, netip.AddrPort) {})
+	check(err)
+	phone, err := net.ListenUDP("udp4", &net.UDPAddr{IP: ports.Addr.AsSlice()})
+	check(err)
+	defer func() { check(phone.Close()) }()
+	check(socket.WriteTo([]byte("sound"), phone.LocalAddr().(*net.UDPAddr).AddrPort()))
+	if _, dscp := udptest.ReadDSCP(t, phone); dscp != 46 {
+		t.Errorf("got DSCP %d, want 46", dscp)
+	}
+}
