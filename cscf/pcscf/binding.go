@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"bellwether/cscf/packed"
+	registrar "bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )
@@ -77,23 +78,22 @@ func (b *binding) is(o *binding) bool {
 // has reports whether a contact URI is one of the binding's.
 func (b *binding) has(uri string) bool {
 	for _, own := range b.Contacts {
-		if sameURI(own, uri) {
+		if registrar.SameURI(own, uri) {
 			return true
 		}
 	}
 	return false
 }
 
-func sameURI(a, b string) bool {
-	if a == b {
-		return true
+// emergency reports whether b is an emergency registration.
+func (b *binding) emergency() bool { return slices.ContainsFunc(b.Contacts, registrar.EmergencyURI) }
+
+// emergencyMark keeps the ids of a phone's emergency registration apart from those of its normal one.
+func emergencyMark(contact sipmsg.NameAddr) string {
+	if registrar.EmergencyURI(contact.URI) {
+		return "\x00sos"
 	}
-	u, err := sipmsg.ParseURI(a)
-	if err != nil {
-		return false
-	}
-	v, err := sipmsg.ParseURI(b)
-	return err == nil && u.Equal(v)
+	return ""
 }
 
 // bindingID hashes the identity and what tells its phones apart: the instance
@@ -109,7 +109,7 @@ func bindingID(aor string, contact sipmsg.NameAddr) uint64 {
 	} else {
 		device = contact.URI
 	}
-	return idOf(aor, device)
+	return idOf(aor, device+emergencyMark(contact))
 }
 
 // phoneID hashes what all flows of a phone have in common; 0 if the contact is
@@ -119,7 +119,7 @@ func phoneID(aor string, contact sipmsg.NameAddr) uint64 {
 	if !ok || !contact.Params.Has("reg-id") {
 		return 0
 	}
-	return idOf(aor, device+";")
+	return idOf(aor, device+";"+emergencyMark(contact))
 }
 
 func idOf(aor, device string) uint64 {

@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/assignment"
 	"bellwether/cscf/deadline"
 	"bellwether/cscf/packed"
+	registrar "bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )
@@ -78,7 +79,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 		}
 		for _, uri := range reg.contacts {
 			for _, g := range reg.granted {
-				if sameURI(uri, g.uri) {
+				if registrar.SameURI(uri, g.uri) {
 					b.Contacts = append(b.Contacts, uri)
 					if g.expires.After(b.Expires) {
 						b.Expires = g.expires

@@ -109,7 +109,7 @@ func (t *table) retarget(b, other *binding, m *sipmsg.Message, now time.Time) {
 	if !b.Gone {
 		contact, ok := contactOf(m)
 		refresh := ok && (m.Method() == "INVITE" || m.Method() == "UPDATE")
-		if !refresh || b.has(contact.URI) || !other.has(contact.URI) || b.Phone != 0 && b.Phone == other.Phone {
+		if !refresh || other.emergency() || b.has(contact.URI) || !other.has(contact.URI) || b.Phone != 0 && b.Phone == other.Phone {
 			return
 		}
 	}

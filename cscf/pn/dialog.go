@@ -3,6 +3,7 @@ package pn
 import (
 	"slices"
 
+	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -40,9 +41,8 @@ func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
 	target, _ := requestURI.HostPort()
 	for _, c := range a.contacts {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])
-		uri, _ := sipmsg.ParseURI(c.Target())
 		asSecure := flow.Transport == sipmsg.TLS || recorded.Transport != sipmsg.TLS
-		moved := routed && uri.Equal(requestURI) && flow.Expires >= recorded.Expires && asSecure
+		moved := routed && registration.SameURI(c.Target(), m.RequestURI()) && flow.Expires >= recorded.Expires && asSecure
 		if moved || !routed && flow.Direct && flow.Remote == target {
 			p.toFlow(j, m, flow)
 			return

@@ -125,7 +125,7 @@ func (p *PN) notify(a account, name string, s subscription, lifetime time.Durati
 // reginfo returns a user's full registration state (RFC 3680 §5).
 func reginfo(a account, version uint32, now time.Time) []byte {
 	r := document.Registration{AOR: a.aor}
-	for _, c := range a.contacts {
+	for _, c := range registration.Normal(a.contacts) {
 		r.Contacts = append(r.Contacts, document.Contact{Key: contactName(c), URI: c.URI, Event: document.Registered, Expires: c.Expires.Sub(now)})
 	}
 	return document.Reginfo(version, []document.Registration{r})

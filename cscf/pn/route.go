@@ -165,7 +165,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 	slices.SortStableFunc(a.contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
 	var groups [][]hop
 	q := -1
-	for _, c := range a.contacts {
+	for _, c := range registration.Normal(a.contacts) {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])
 		uri, _ := sipmsg.ParseURI(c.Target())
 		switch {

@@ -159,26 +159,29 @@ func (a *Contact) same(b *Contact) bool {
 	r, _ := p.Value("reg-id")
 	s, _ := q.Value("reg-id")
 	switch {
+	case Emergency(*a) != Emergency(*b):
+		return false
 	case !ok || !also || a.Outbound != b.Outbound:
 	case a.Outbound:
 		return i == j && r == s
 	case i == j:
 		return true
 	}
-	return a.sameURI(b)
+	return SameURI(a.URI, b.URI)
 }
 
-// sameURI compares the URIs of two contacts (RFC 3261 §19.1.4).
-func (a *Contact) sameURI(b *Contact) bool {
-	if a.URI == b.URI {
+// SameURI compares the URIs of two contacts (RFC 3261 §19.1.4). The parameter sos counts
+// also if only one has it.
+func SameURI(a, b string) bool {
+	if a == b {
 		return true
 	}
-	u, err := sipmsg.ParseURI(a.URI)
+	u, err := sipmsg.ParseURI(a)
 	if err != nil {
 		return false
 	}
-	v, err := sipmsg.ParseURI(b.URI)
-	return err == nil && u.Equal(v)
+	v, err := sipmsg.ParseURI(b)
+	return err == nil && u.Equal(v) && EmergencyURI(a) == EmergencyURI(b)
 }
 
 // Target is the Request-URI that reaches the contact: headers are for other

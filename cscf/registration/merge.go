@@ -51,11 +51,27 @@ func (c Rules) Merge(old []Contact, list []Wish, all bool, from Contact, now tim
 	if retransmitted {
 		return old, nil
 	}
-	if excess := len(next) + len(added) - c.MaxContacts; excess > 0 && len(added) > 0 {
-		slices.SortStableFunc(next, func(a, b Contact) int { return cmp.Or(evictionRank(a)-evictionRank(b), BySince(a, b)) })
-		next = next[excess:]
+	if len(next)+len(added) > c.MaxContacts && len(added) > 0 {
+		next = c.evict(next, added)
 	}
 	return append(next, added...), nil
+}
+
+// evict makes room in old for the added contacts. Emergency and normal contacts count separately.
+func (c Rules) evict(old, added []Contact) (kept []Contact) {
+	count := map[bool]int{}
+	for _, a := range slices.Concat(old, added) {
+		count[Emergency(a)]++
+	}
+	slices.SortStableFunc(old, func(a, b Contact) int { return cmp.Or(evictionRank(a)-evictionRank(b), BySince(a, b)) })
+	for _, a := range old {
+		if count[Emergency(a)] > c.MaxContacts {
+			count[Emergency(a)]--
+		} else {
+			kept = append(kept, a)
+		}
+	}
+	return kept
 }
 
 // evictionRank puts WebSocket contacts first. Each reload of a page leaves one behind,
@@ -77,7 +93,7 @@ func BySince(a, b Contact) int { return a.Since.Compare(b.Since) }
 // moved removes its old address with the instance ID that the new one has too.
 func (w *Wish) replaces(a *Contact) bool {
 	if w.Lifetime == 0 && (!w.Outbound || !a.Outbound) {
-		return a.sameURI(&w.Contact)
+		return SameURI(a.URI, w.URI)
 	}
 	return a.same(&w.Contact)
 }
@@ -90,7 +106,7 @@ func additions(list []Wish) []Wish {
 		if w.Lifetime == 0 {
 			continue
 		}
-		switch i := slices.IndexFunc(out, func(o Wish) bool { return o.sameURI(&w.Contact) }); {
+		switch i := slices.IndexFunc(out, func(o Wish) bool { return SameURI(o.URI, w.URI) }); {
 		case i < 0:
 			out = append(out, w)
 		case cmp.Or(cmp.Compare(w.Lifetime, out[i].Lifetime), cmp.Compare(w.Params, out[i].Params), cmp.Compare(w.URI, out[i].URI)) > 0:

@@ -142,7 +142,7 @@ func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
 	}
 	switch {
 	case at.terminating():
-		s, _ := c.users.find(identities, time.Now())
+		s, _ := c.users.findCallee(identities, time.Now())
 		c.terminate(r, m, at, s)
 	case !c.applyCriteria(r, m, at, transit, ""):
 		caller, _ := asserted(m)

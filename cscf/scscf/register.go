@@ -133,7 +133,8 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 			}
 			next, no := c.rules().Merge(old, list, all, from, now)
 			did = effect{
-				changed: true, was: slices.ContainsFunc(old, func(a contact) bool { return a.Set == set }), left: len(next) == 0,
+				changed: !registration.OnlyEmergency(list), left: len(next) == 0,
+				was: slices.ContainsFunc(registration.Normal(old), func(a contact) bool { return a.Set == set }),
 			}
 			if no == nil && adds && len(old) == 0 {
 				c.assignPCSCF(from.Path[0], impu)
@@ -150,7 +151,7 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 
 // effect is what a REGISTER did.
 type effect struct {
-	changed bool // it was no query
+	changed bool // it was no query, and no emergency registration
 	was     bool // its implicit registration set was registered before
 	left    bool // the user has no contact any more
 }

@@ -166,7 +166,7 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		return
 	}
 	identities := hss.Identities(u)
-	s, _ := c.users.find(identities, time.Now())
+	s, _ := c.users.findCallee(identities, time.Now())
 	m := r.Message.Clone()
 	m.Remove(sipmsg.Route)
 	c.terminate(r, m, c.terminatingAt(identities, s), s)

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/cscf/hss"
 	"bellwether/cscf/ifc"
+	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -27,7 +28,7 @@ type registrationChange struct {
 
 // lifetime is how long the set stays registered.
 func (ch registrationChange) lifetime(now time.Time) (longest time.Duration) {
-	for _, a := range ch.contacts {
+	for _, a := range registration.Normal(ch.contacts) {
 		if a.Set == ch.set {
 			longest = max(longest, a.Expires.Sub(now))
 		}
@@ -38,6 +39,7 @@ func (ch registrationChange) lifetime(now time.Time) (longest time.Duration) {
 // contactsRemoved is registerAtServers for the sets that have lost their last contact
 // without a REGISTER. The registrar's lock may be held.
 func (c *CSCF) contactsRemoved(p hss.Profile, before, after []contact) {
+	before, after = registration.Normal(before), registration.Normal(after)
 	for i, a := range before {
 		inSet := func(b contact) bool { return b.Set == a.Set }
 		if slices.IndexFunc(before, inSet) == i && !slices.ContainsFunc(after, inSet) {

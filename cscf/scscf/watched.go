@@ -23,7 +23,7 @@ func (c watched) IMPI(identity string) string {
 }
 
 func (c watched) Registration(identity string) notifier.Registration {
-	s, ok := c.users.find([]string{identity}, time.Now())
+	s, ok := c.users.findCallee([]string{identity}, time.Now())
 	if !ok || s.identity.Barred || c.movedAway(&user{IMPI: s.profile.IMPI, Contacts: s.contacts}) {
 		return notifier.Registration{}
 	}

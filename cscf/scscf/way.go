@@ -38,7 +38,7 @@ func (c *CSCF) Way(_ *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		if err != nil {
 			return false
 		}
-		s, ok := c.users.find(hss.Identities(u), time.Now())
+		s, ok := c.users.findCallee(hss.Identities(u), time.Now())
 		if !ok {
 			return false
 		}
