@@ -144,5 +144,5 @@ func Identity(st *state.State, domain, user string) string {
 			return identity
 		}
 	}
-	return ""
+	return home.Network{Domain: domain}.MSISDN(st, sipmsg.URI{Scheme: "tel", User: user})
 }

@@ -97,13 +97,17 @@ func (n Network) Identity(st *state.State, uri string) (string, bool) {
 
 // Target returns the Request-URI with which an initial request goes into the core:
 // with the home domain in place of an alias, and a subscriber's identity in place of
-// a local number, or of a global one whose + is escaped. A sips URI stays one.
+// a local number, or of a global one whose + is escaped or missing in the identity.
+// A sips URI stays one.
 func (n Network) Target(st *state.State, uri string) string {
 	written, err := sipmsg.ParseURI(uri)
 	if err != nil {
 		return uri
 	}
 	u := n.withDomain(st, written)
+	if msisdn := n.MSISDN(st, u); msisdn != "" {
+		return msisdn
+	}
 	if _, local := n.LocalNumber(st, u); local || strings.HasPrefix(u.User, "%2") {
 		switch aor := n.lookup(st, u); {
 		case aor == u.AOR():

@@ -44,6 +44,7 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, list []wish, th
 		case errors.Is(err, hss.ErrUserUnknown), err == nil && !known:
 			c.recordRefusal(a.IMPI, "the subscriber has neither a password nor SIM keys")
 			c.recordUnknownIdentity(q.IMPI, impu)
+			c.reportHSSRefusal(c.subscriberOf(impu), err)
 			a = hss.Stranger(c.core.State(), c.cfg.Domain, impu)
 		case err != nil:
 			if c.quiet() {

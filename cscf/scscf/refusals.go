@@ -1,12 +1,14 @@
 package scscf
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"bellwether/cscf/digest"
+	"bellwether/cscf/hss"
 	"bellwether/cscf/registration"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
@@ -32,6 +34,20 @@ func (c *CSCF) recordRefusal(impi, cause string) {
 	if impi != "" {
 		c.refusals.Put(impi, Refusal{At: time.Now(), Why: cause})
 	}
+}
+
+// reportHSSRefusal reports whether err is an outside HSS's refusal, and then records, counts and logs it.
+func (c *CSCF) reportHSSRefusal(impi string, err error) bool {
+	refusal, refused := errors.AsType[*hss.Refusal](err)
+	if !refused {
+		return false
+	}
+	c.recordRefusal(impi, refusal.Error())
+	c.counters.Inc("register_refused_by_hss")
+	if c.quiet() {
+		c.log.Warn("the HSS refuses a user that it had accepted; check the subscriber there", "user", impi, "answer", refusal.Answer)
+	}
+	return true
 }
 
 // subscriberOf returns the IMPI that has a public identity, or "". It serves

@@ -80,6 +80,8 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 		func(a hss.ServerAssignmentAnswer, err error) {
 			id, ok := a.Profile.Identity(impu)
 			switch {
+			case c.reportHSSRefusal(impi, err):
+				reject(refuse(403, "", "%v", err))
 			case errors.Is(err, hss.ErrUserUnknown), errors.Is(err, hss.ErrIdentitiesDontMatch), err == nil && !ok:
 				reject(refuse(403, "", "%.100q is no longer an identity of the subscriber", impu))
 			case err == nil && len(a.Profile.Associated(id.Set)) == 0:

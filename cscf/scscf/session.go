@@ -166,8 +166,12 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		return
 	}
 	identities := hss.Identities(u)
-	s, _ := c.users.findCallee(identities, time.Now())
 	m := r.Message.Clone()
+	if msisdn := c.network().MSISDN(c.core.State(), u); msisdn != "" { // the I-CSCF has just fetched the profile
+		identities = []string{msisdn}
+		m.SetRequestURI(msisdn)
+	}
+	s, _ := c.users.findCallee(identities, time.Now())
 	m.Remove(sipmsg.Route)
 	c.terminate(r, m, c.terminatingAt(identities, s), s)
 }

@@ -92,7 +92,7 @@ var imports = map[string][]string{
 	"cscf/notifier":       {"cscf/notifier/document", "cscf/registration", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha"},
 	"cscf/dialplan":       {"cscf/home", "cscf/sipmsg", "controller/state"},
 	"cscf/diameter":       {},
-	"cscf/cx/...":         {"cscf/cx/...", "cscf/diameter", "cscf/aka", "cscf/digest", "cscf/hss", "cscf/ifc", "cscf/icscf", "cscf/role", "cscf/sipmsg", "cscf/trace", "controller/api", "controller/state"},
+	"cscf/cx/...":         {"cscf/cx/...", "cscf/diameter", "cscf/aka", "cscf/digest", "cscf/home", "cscf/hss", "cscf/ifc", "cscf/icscf", "cscf/role", "cscf/sipmsg", "cscf/trace", "controller/api", "controller/state"},
 	"cscf/pcscf":          role,
 	"cscf/pn":             {"cscf/notifier/document", "cscf/cbordec", "cscf/cborenc", "cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "controller/wire", "cscf/timers", "ha", "ha/chord", "ha/chord/overlay"},
 	"cscf/registration":   {"cscf/sipmsg"},

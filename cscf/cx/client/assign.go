@@ -34,7 +34,8 @@ func (c *Client) ServerAssignment(q hss.ServerAssignment, reply func(hss.ServerA
 
 func (c *Client) register(q hss.ServerAssignment, reply func(hss.ServerAssignmentAnswer, error)) {
 	async(c.users, func(ctx context.Context) (none hss.ServerAssignmentAnswer, err error) {
-		return none, c.download(ctx, q)
+		user := hss.UserAuthorization{IMPI: q.IMPI, IMPU: q.IMPU, CallID: q.CallID}
+		return none, c.reauthorizing(ctx, user, func() error { return c.download(ctx, q) })
 	}, func(none hss.ServerAssignmentAnswer, err error) {
 		st := c.cfg.Env.State()
 		if cx.Unavailable(err) && q.Type == hss.ReRegistration && st.External(q.IMPI) {

@@ -29,7 +29,17 @@ func (c *Client) MultimediaAuth(q hss.MultimediaAuth, reply func(hss.MultimediaA
 		slots = c.users
 	}
 	q.IMPI = cx.UserName(cmp.Or(q.IMPI, impi), q.IMPU)
-	async(slots, func(ctx context.Context) (cx.AuthData, error) { return c.fetchSecrets(ctx, q) }, func(d cx.AuthData, err error) {
+	own := impi != "" && hss.MultimediaAuthAnswer{IMPI: impi}.Accepts(q.IMPI)
+	async(slots, func(ctx context.Context) (d cx.AuthData, err error) {
+		if !own {
+			return c.fetchSecrets(ctx, q)
+		}
+		err = c.reauthorizing(ctx, hss.UserAuthorization{IMPI: impi, IMPU: q.IMPU, CallID: q.CallID}, func() (err error) {
+			d, err = c.fetchSecrets(ctx, q)
+			return err
+		})
+		return d, err
+	}, func(d cx.AuthData, err error) {
 		switch {
 		case err == nil:
 			reply(c.secrets.store(q, d, time.Now()), nil)
@@ -39,8 +49,11 @@ func (c *Client) MultimediaAuth(q hss.MultimediaAuth, reply func(hss.MultimediaA
 				reply(a, nil)
 				return
 			}
-		case !named || !errors.Is(err, hss.ErrIdentitiesDontMatch):
-			err = hss.ErrUserUnknown
+		case !named || q.IMPI == impi || !errors.Is(err, hss.ErrIdentitiesDontMatch):
+			refusal, refused := errors.AsType[*hss.Refusal](err)
+			if err = hss.ErrUserUnknown; refused && own {
+				err = &hss.Refusal{Decision: err, Answer: refusal.Answer}
+			}
 		}
 		reply(hss.MultimediaAuthAnswer{}, err)
 	})

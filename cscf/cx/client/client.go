@@ -24,6 +24,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
@@ -120,7 +121,10 @@ func (c *Client) exchange(ctx context.Context, callID string, request *diameter.
 	if err != nil {
 		return nil, err
 	}
-	return answer, cx.Err(answer)
+	if err = cx.Err(answer); err != nil && !cx.Unavailable(err) {
+		err = &hss.Refusal{Decision: err, Answer: answer.Name() + " " + answer.Result().String()}
+	}
+	return answer, err
 }
 
 func (c *Client) commit(cmd state.Command) error {
@@ -147,7 +151,7 @@ func (c *Client) UserAuthorization(q hss.UserAuthorization, reply func(hss.UserA
 
 // LocationInfo sends an LIR for a user whose profile is not stored, and downloads the
 // profile if the user has services while unregistered. The SIP form of a stored number is
-// unknown, so that the caller goes on to the tel URI.
+// unknown, so that the caller goes on to the tel URI. An unknown number is tried without its +.
 func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAnswer, error)) {
 	if c.stored(q.IMPU) || c.stored(telURI(q.IMPU)) {
 		c.Embedded.LocationInfo(q, reply)
@@ -166,10 +170,14 @@ func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAns
 		}
 		return none, c.download(ctx, hss.ServerAssignment{IMPU: q.IMPU, Type: hss.UnregisteredUser, CallID: q.CallID})
 	}, func(none hss.LocationInfoAnswer, err error) {
-		if err != nil {
+		switch msisdn := home.WithoutPlus(q.IMPU); {
+		case errors.Is(err, hss.ErrUserUnknown) && msisdn != "":
+			q.IMPU = msisdn
+			c.LocationInfo(q, reply)
+		case err != nil:
 			reply(none, err)
-			return
+		default:
+			c.Embedded.LocationInfo(q, reply)
 		}
-		c.Embedded.LocationInfo(q, reply)
 	})
 }
