@@ -1,6 +1,7 @@
 package pn
 
 import (
+	"bytes"
 	"maps"
 	"net/netip"
 	"strings"
@@ -75,7 +76,7 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 			p.uses[a.aor] = uses
 			return true
 		case verdict == digest.Stale:
-		case !p.ring.Complete(): // the password may be with the PNs that are down
+		case !p.authoritative(a): // the password may be with the PNs that are down
 			p.reply(r, 480, sipmsg.WrongCredentials, (*sipmsg.Message).RetryLater)
 			return false
 		default:
@@ -94,6 +95,16 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 		}
 	})
 	return false
+}
+
+// authoritative reports whether an account's password, or its lack of one, is the ring's.
+// The records may have come since the account was read.
+func (p *PN) authoritative(a account) bool {
+	if !p.ring.Complete() {
+		return false
+	}
+	records, err := p.get(a.aor)
+	return err == nil && bytes.Equal(readAccount(a.aor, records).password, a.password)
 }
 
 func (p *PN) forgetNonces(now time.Time) {

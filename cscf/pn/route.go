@@ -188,7 +188,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 	switch {
 	case services.Attendant:
 		p.toFlows(j, m, p.mediaHop(m, mediaserver.AttendantURI(p.cfg.Home.Domain, a.aor)))
-	case a.password == nil && p.ring.Complete():
+	case a.password == nil && p.authoritative(a):
 		p.refuse(j, 404)
 	case services.Mailbox && diversion.Allowed(m):
 		p.callWithMailbox(j, m, a, groups)

@@ -109,7 +109,7 @@ func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser,
 		return u, err
 	}
 	if !p.ring.Complete() {
-		return u, errors.New("three or more PNs are down, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
+		return u, errors.New("three or more PNs are down or still rejoining, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
 	}
 	admin := mediaserver.Admin{Store: p, Domain: p.cfg.Home.Domain}
 	box, err := admin.Mailbox(ctx, u.AOR)

@@ -17,6 +17,7 @@ type absence struct {
 	down   bool
 	left   bool // it is not probed
 	rounds int  // since down changed
+	since  int  // the tick from which its records are missing
 }
 
 func (n *Node) absence(p Peer) *absence {
@@ -46,7 +47,11 @@ func (n *Node) remember(p Peer) *absence {
 func (n *Node) markDown(p Peer) *absence {
 	a := n.remember(p)
 	if !a.down {
-		a.down, a.rounds = true, 0
+		a.down, a.rounds, a.since = true, 0, n.ticks
+		if since, ok := n.returning[p]; ok {
+			a.since = since
+			delete(n.returning, p)
+		}
 		n.remove(func(x VNode) bool { return x.Peer == p })
 		for _, v := range n.vnodes {
 			n.abandonSync(v, p)
@@ -65,6 +70,7 @@ func (n *Node) markUp(p Peer) {
 	delete(n.unreachable, p)
 	if a := n.absence(p); a != nil && a.down {
 		if !a.left {
+			n.awaitRecords(a)
 			n.merge(p)
 		}
 		*a = absence{peer: p}

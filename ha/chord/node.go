@@ -103,6 +103,9 @@ type Node struct {
 	strays    []ID // keys to hand over
 	handOvers int  // pending
 
+	returning map[Peer]int // peers that are up again and whose records are awaited, with absence.since
+	changed   int          // the tick at which a successor list last changed
+
 	streams map[Peer]*stream
 	fetch   fetchState
 	copied  int // bytes of small records that have come in batches
@@ -122,7 +125,7 @@ func New(cfg Config) *Node {
 	n := &Node{
 		cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{},
 		contacted: map[Peer]int{}, unreachable: map[Peer]int{}, attached: map[Peer]*attached{},
-		streams: map[Peer]*stream{}, fetch: fetchState{wanted: map[ID][]*want{}},
+		returning: map[Peer]int{}, streams: map[Peer]*stream{}, fetch: fetchState{wanted: map[ID][]*want{}},
 	}
 	for i := range cfg.VirtualNodes {
 		n.byIndex = append(n.byIndex, &vnode{VNode: NewVNode(cfg.Self, uint8(i)), nextFinger: bits - 1})
@@ -280,6 +283,7 @@ func (n *Node) Tick(now time.Time) {
 		return
 	}
 	n.tickAttached()
+	n.checkReturning()
 	n.round()
 	if n.ticks%RepublishTicks == 0 {
 		n.sweep()

@@ -31,9 +31,10 @@ type vnode struct {
 	nextFinger int
 	joining    bool // a lookup of the node's place is pending
 
-	serves bool // it has the records of (served, ID]
-	served ID
-	sync   syncState
+	serves   bool // it has the records of (served, ID]
+	served   ID
+	sync     syncState
+	compared comparison // the last one
 }
 
 // query is a pending MsgQuery. The zero value is none.
@@ -266,7 +267,7 @@ func (n *Node) setSuccessors(v *vnode, list []VNode) {
 	}
 	if !slices.Equal(next, v.successors) {
 		former := v.successor()
-		v.successors, v.sync.due = next, true
+		v.successors, v.sync.due, n.changed = next, true, n.ticks
 		v.confirmed = v.confirmed && v.successor() == former
 		n.prompt(v.predecessor, v)
 	}

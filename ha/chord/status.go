@@ -74,24 +74,6 @@ func (n *Node) DownPeers() (peers []Peer) {
 	return peers
 }
 
-// Complete reports whether every key has its records here. It may not if more than Replicas
-// peers are down that went down within half a minute, too soon to be replaced.
-func (n *Node) Complete() bool {
-	var rounds []int
-	for _, a := range n.absent {
-		if a.down && !a.left {
-			rounds = append(rounds, a.rounds)
-		}
-	}
-	slices.Sort(rounds)
-	for i := Replicas; i < len(rounds); i++ {
-		if rounds[i]-rounds[i-Replicas] <= eagerRounds {
-			return false
-		}
-	}
-	return true
-}
-
 // Keys returns how many keys the peer owns, and how many more it keeps.
 func (n *Node) Keys() (owned, replicated int) { return n.count(func(*entry) bool { return true }) }
 

@@ -22,6 +22,7 @@ type syncState struct {
 	start, end  ID
 	filling     bool // it is of the keys that the node does not serve yet, and copies only to it
 	waiting     []Peer
+	answered    []Peer
 	unconfirmed bool // a replica may not have the whole arc on disk
 }
 
@@ -104,7 +105,7 @@ func (n *Node) receiveSynced(v *vnode, m Message) {
 	if m.Seq != s.seq || i < 0 {
 		return
 	}
-	s.waiting = slices.Delete(s.waiting, i, i+1)
+	s.waiting, s.answered = slices.Delete(s.waiting, i, i+1), append(s.answered, m.From)
 	if !s.filling && slices.Contains(n.replicas(v), m.From) {
 		if offer := !m.LargeMatch && !m.Incomplete; offer || !m.Match {
 			n.startTransfer(m.From, &transfer{purpose: toReplica, owner: v.VNode, start: s.start, end: s.end, small: !m.Match, offer: offer})
@@ -124,6 +125,9 @@ func (n *Node) abandonSync(v *vnode, p Peer) {
 
 func (n *Node) endSync(v *vnode) {
 	s := &v.sync
+	if len(s.waiting) == 0 && s.end == v.ID {
+		v.compared = comparison{s.start, s.answered}
+	}
 	if len(s.waiting) > 0 || !s.filling {
 		return
 	}
