@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,7 +24,7 @@ const sipPasswordVariable = "BELLWETHER_SIP_PASSWORD"
 
 func (a *app) webcallServe() *cobra.Command {
 	o := standalone.Options{Group: api.NewAgentGroup("default"), WebCall: map[string]any{}}
-	var origins []string
+	var origins, proxies []string
 	ring := time.Duration(o.Group.RingSeconds) * time.Second
 	// The flags that are keys of the section webcall, with "-" for "_".
 	keys := []struct{ flag, usage string }{
@@ -60,6 +61,9 @@ func (a *app) webcallServe() *cobra.Command {
 			if len(origins) > 0 {
 				o.WebCall["origins"] = strings.Join(origins, " ")
 			}
+			if o.WebCall["trusted_proxies"], err = trustedProxies(proxies); err != nil {
+				return err
+			}
 			if err := completeServe(&o, os.Getenv(sipPasswordVariable), c.Flag("register").Value.String() == "true"); err != nil {
 				return err
 			}
@@ -87,9 +91,24 @@ func (a *app) webcallServe() *cobra.Command {
 	f.DurationVar(&ring, "ring", ring, "`TIME` that an agent rings before the next is tried")
 	f.Bool("register", false, "register even without a password")
 	f.StringArrayVar(&origins, "origin", nil, "`ORIGIN` of a site that may embed the widget, such as https://www.example.org; repeatable")
+	f.StringSliceVar(&proxies, "trusted-proxy", nil, "`ADDRESS` or network of a reverse proxy on another machine; repeatable")
 	f.StringVar(&o.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for HTTPS")
 	f.StringVar(&o.Key, "tls-key", "", "PEM `FILE` with its key")
 	return c
+}
+
+// trustedProxies returns webcall.trusted_proxies for this machine and some others.
+func trustedProxies(others []string) (string, error) {
+	all := "127.0.0.0/8 ::1/128"
+	for _, proxy := range others {
+		if addr, err := netip.ParseAddr(proxy); err == nil {
+			proxy = netip.PrefixFrom(addr, addr.BitLen()).String()
+		} else if _, err := netip.ParsePrefix(proxy); err != nil {
+			return "", usagef("--trusted-proxy %q is not an address or a network; write one such as 10.0.0.4 or 10.0.0.0/24", proxy)
+		}
+		all += " " + proxy
+	}
+	return all, nil
 }
 
 // completeServe fills in what follows from the flags.

@@ -31,11 +31,24 @@ func TestOnlyATrustedProxyNamesTheVisitor(t *testing.T) {
 	for _, tt := range []struct{ peer, forwardedFor, want string }{
 		{"192.0.2.1", "198.51.100.1", "192.0.2.1"},
 		{"10.0.0.1", "198.51.100.1, 192.0.2.1, 10.0.0.2", "192.0.2.1"},
+		{"10.0.0.1", "192.0.2.1:50123, 10.0.0.2:443", "192.0.2.1"},
+		{"10.0.0.1", "[2001:db8::1:2]:50123", "2001:db8::/64"},
+		{"10.0.0.1", "[2001:db8::1:2]", "2001:db8::/64"},
 		{"10.0.0.1", "nonsense", "10.0.0.1"},
 		{"10.0.0.1", "2001:db8::1:2", "2001:db8::/64"},
 	} {
 		if got := network(cfg.visitorAddress(netip.MustParseAddr(tt.peer), []string{tt.forwardedFor})); got != tt.want {
 			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+}
+
+func TestTrustInLoopbackCoversTheNodesOwnAddress(t *testing.T) {
+	own := netip.MustParseAddr("192.168.1.5")
+	for trusted, want := range map[string]bool{"127.0.0.0/8": true, "::1/128": true, "10.0.0.4/32": false} {
+		cfg := Config{Address: own, TrustedProxies: []netip.Prefix{netip.MustParsePrefix(trusted)}}
+		if cfg.trusts(own) != want || cfg.trusts(own.Next()) {
+			t.Errorf("%s: trusts the node %t and its neighbour %t, want %t and false", trusted, cfg.trusts(own), cfg.trusts(own.Next()), want)
 		}
 	}
 }

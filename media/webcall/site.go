@@ -102,22 +102,40 @@ func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
 		c.foreign = origin
 	}
 	c.serve(s.handle)
-	if r := c.rejected; r != nil && r.code != 429 {
-		refusalLog.Do(func() { s.log.Warn("a page's web call is refused", "code", r.code, "reason", r.reason) })
+	switch no := c.rejected; {
+	case no == nil:
+	case no.code != 429:
+		refusalLog.Do(func() { s.log.Warn("a page's web call is refused", "code", no.code, "reason", no.reason) })
+	case r.Header.Get("X-Forwarded-For") != "" && !s.cfg.trusts(remoteOf(socket)):
+		refusalLog.Do(func() {
+			s.log.Warn("visitors behind a proxy share one visitor's limits; if the proxy is yours, name it in webcall.trusted_proxies or --trusted-proxy", "proxy", remoteOf(socket))
+		})
 	}
 }
 
 // refusalLog tells an operator why a site cannot call, and bounds what strangers can log.
 var refusalLog = rate.Sometimes{First: 5, Interval: 10 * time.Second}
 
+// trusts reports whether an address is a reverse proxy's. Trust in loopback covers the node's own
+// address, from which a reverse proxy on the same machine connects.
 func (c Config) trusts(addr netip.Addr) bool {
-	return slices.ContainsFunc(c.TrustedProxies, func(p netip.Prefix) bool { return p.Contains(addr) })
+	return slices.ContainsFunc(c.TrustedProxies, func(p netip.Prefix) bool {
+		return p.Contains(addr) || addr == c.Address && p.Addr().IsLoopback()
+	})
+}
+
+// forwardedAddress reads an element of X-Forwarded-For, which may have a port or brackets.
+func forwardedAddress(hop string) (netip.Addr, error) {
+	if addr, err := netip.ParseAddrPort(hop); err == nil {
+		return addr.Addr(), nil
+	}
+	return netip.ParseAddr(strings.Trim(hop, "[]"))
 }
 
 // visitorAddress returns the nearest address that is not a trusted reverse proxy.
 func (c Config) visitorAddress(peer netip.Addr, forwardedFor []string) netip.Addr {
 	for _, hop := range slices.Backward(strings.Split(strings.Join(forwardedFor, ","), ",")) {
-		addr, err := netip.ParseAddr(strings.TrimSpace(hop))
+		addr, err := forwardedAddress(strings.TrimSpace(hop))
 		if err != nil || !c.trusts(peer) {
 			break
 		}
