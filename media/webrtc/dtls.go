@@ -91,12 +91,13 @@ func (t *Transport) receiveRecord(p *pair, b []byte) {
 	if !slices.Contains(t.pairs, p) || t.in != nil && t.records == nil {
 		return
 	}
-	if !t.selected.nominated {
+	if p.used = true; p.nominated || !t.selected.nominated {
 		t.selected = p
 	}
 	if t.records == nil {
 		t.records = newRecordConn(t)
 	}
+	t.records.from = p
 	select {
 	case t.records.queue <- bytes.Clone(b):
 	default:
@@ -203,10 +204,12 @@ func deriveKeys(conn *dtls.Conn, client bool) (remote, local secure.Key, err err
 }
 
 // recordConn is the net.PacketConn of the handshake. It reads the queued
-// datagrams of any pair and writes to the selected one.
+// datagrams of any pair, and answers on the pair of the last one. Until then it writes to
+// the selected pair and the nominated ones, of which some may work in one direction only.
 type recordConn struct {
 	transport *Transport
-	started   bool // guarded by transport.mu
+	started   bool  // guarded by transport.mu
+	from      *pair // likewise
 	ctx       context.Context
 	cancel    context.CancelFunc
 	queue     chan []byte   // capacity recordQueue
@@ -246,8 +249,14 @@ func (c *recordConn) WriteTo(b []byte, _ net.Addr) (int, error) {
 	t := c.transport
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.records == c && t.selected != nil {
-		_ = t.selected.write(b) // DTLS retransmits
+	if t.records != c {
+		return len(b), nil
+	}
+	answers := slices.Contains(t.pairs, c.from)
+	for _, p := range t.pairs {
+		if p == c.from || !answers && (p == t.selected || p.nominated) {
+			_ = p.write(b) // DTLS retransmits
+		}
 	}
 	return len(b), nil
 }

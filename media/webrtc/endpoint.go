@@ -56,6 +56,9 @@ func (e *Endpoint) Configure(local, remote Parameters, active bool) {
 		t.endDTLS()
 		t.in, t.out = nil, nil
 	}
+	if remote.Ufrag != t.remoteUfrag {
+		t.forgetUse()
+	}
 	t.peer, t.remoteUfrag, t.active = peer, remote.Ufrag, active
 	t.startDTLS()
 }

@@ -23,6 +23,7 @@ type pair struct {
 	// Guarded by transport.mu.
 	checked   time.Time
 	nominated bool
+	used      bool // DTLS or media has come by it, so it works in both directions
 }
 
 func (p *pair) write(b []byte) error {
@@ -63,15 +64,21 @@ func (l *Listener) check(b []byte, from netip.AddrPort, conn *tcpConn) *pair {
 	}
 	p := t.addPair(from, conn)
 	p.checked = time.Now()
-	if nominates(request) {
-		p.nominated = true
-		t.selected = p
-	} else if t.selected == nil {
+	nomination := nominates(request)
+	if t.selected == nil || nomination && p.displaces(t.selected) {
 		t.selected = p
 	}
+	p.nominated = p.nominated || nomination
 	_ = p.write(response.Raw) // the peer retransmits
 	t.startDTLS()
 	return p
+}
+
+// displaces reports whether a nomination of p ends the selection of another pair. Firefox
+// nominates in every check, and repeats those whose responses a firewall drops (RFC 5245
+// §8.1.1.2), so a repeated nomination does not displace a pair in use.
+func (p *pair) displaces(selected *pair) bool {
+	return !p.nominated || !selected.used || p.checked.Sub(selected.checked) >= consentTimeout
 }
 
 // nominates reports whether USE-CANDIDATE is among the attributes that

@@ -83,7 +83,15 @@ func (t *Transport) Restart(remoteUfrag string) error {
 	delete(l.transports, t.local.Ufrag)
 	t.local.Ufrag, t.local.Pwd, t.remoteUfrag = rand.Text()[:16], rand.Text(), remoteUfrag
 	l.transports[t.local.Ufrag] = t
+	t.forgetUse()
 	return nil
+}
+
+// forgetUse lets any nomination count, as after a restart of ICE. t.mu is held.
+func (t *Transport) forgetUse() {
+	for _, p := range t.pairs {
+		p.used = false
+	}
 }
 
 // Local returns the parameters for the answer.
@@ -168,6 +176,7 @@ func (t *Transport) decrypt(p *pair, b []byte) []byte {
 		return nil
 	}
 	t.endDTLS() // the peer has the keys
+	p.used = true
 	// A peer may nominate several pairs; its media shows which one it uses.
 	if p != t.selected && p.nominated && slices.Contains(t.pairs, p) {
 		t.selected = p

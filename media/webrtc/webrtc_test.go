@@ -57,6 +57,10 @@ func (e *echo) check(nominate bool) {
 
 func (e *echo) connect(t testing.TB, profile dtls.SRTPProtectionProfile) *echo {
 	e.check(true)
+	return e.handshake(t, profile)
+}
+
+func (e *echo) handshake(t testing.TB, profile dtls.SRTPProtectionProfile) *echo {
 	must(t, e.Handshake(profile))
 	tick, hang := time.Tick(time.Millisecond), time.After(soak.HangTimeout)
 	for !e.transport.Ready() {

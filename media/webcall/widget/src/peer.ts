@@ -4,6 +4,7 @@ import { TICK } from "./liveness";
 
 export interface PeerEvents {
   track(track: MediaStreamTrack): void;
+  /** ICE and DTLS have both succeeded. */
   connected(): void;
   failed(): void;
   /** More RTP has arrived. */
@@ -34,8 +35,9 @@ export class Peer {
     pc.ontrack = ({ track }) => events.track(track);
     pc.oniceconnectionstatechange = pc.onconnectionstatechange = () => {
       if (this.retired) return;
-      if (pc.connectionState === "failed" || /disconnected|failed/.test(pc.iceConnectionState)) this.fail();
-      else if (/^connected|completed/.test(pc.iceConnectionState)) events.connected();
+      const state = pc.connectionState ?? pc.iceConnectionState; // older Firefox has only the latter
+      if (state === "failed" || /disconnected|failed/.test(pc.iceConnectionState)) this.fail();
+      else if (/^connected|completed/.test(state)) events.connected();
     };
     void this.poll();
   }
