@@ -24,6 +24,9 @@ type TLS struct {
 	ACMEDirectory string
 	ACMEName      string         // "": the SIP domain
 	ACMEListen    netip.AddrPort // for http-01
+	ACMENames     []string       // further ones; nil: those to which web calls are redirected
+	ACMEEABKeyID  string         // of an external account binding (RFC 8555 §7.3.4)
+	ACMEEABKey    []byte
 
 	Trunks  []netip.Prefix // who must show a certificate
 	TrunkCA string         // PEM file of who may have signed it
@@ -41,6 +44,9 @@ func (r *reader) tls(n *yaml.Node, t *TLS) {
 		"key":            parsed(r, "tls.key", &t.Key, "write a path such as /etc/bellwether/sip.key", file),
 		"acme_directory": parsed(r, "tls.acme_directory", &t.ACMEDirectory, "write the URL that the certificate authority names", webhook),
 		"acme_name":      parsed(r, "tls.acme_name", &t.ACMEName, "write a host name, such as sip.example.org", domain),
+		"acme_names":     wordList(parsed(r, "tls.acme_names", &t.ACMENames, "write a list such as [n1.example.org, n2.example.org]", certificateNames)),
+		"acme_eab_kid":   r.secret("tls.acme_eab_kid", &t.ACMEEABKeyID),
+		"acme_eab_key":   r.macKey("tls.acme_eab_key", &t.ACMEEABKey),
 		"acme_listen":    parsed(r, "tls.acme_listen", &t.ACMEListen, "write an address and a port, such as 0.0.0.0:80", listener),
 		"trunks":         parsed(r, "tls.trunks", &t.Trunks, "write networks with spaces between them, such as 192.0.2.7/32 198.51.100.0/24", networks),
 		"trunk_ca":       parsed(r, "tls.trunk_ca", &t.TrunkCA, "write a path such as /etc/bellwether/trunks.pem", file),
@@ -53,6 +59,8 @@ func (r *reader) tls(n *yaml.Node, t *TLS) {
 		r.problem(n.Line, "tls.key requires a file at tls.certificate", "write both, or neither")
 	case (t.Certificate == ACME) != (t.ACMEDirectory != ""):
 		r.problem(n.Line, "tls.acme_directory requires tls.certificate: acme", "write both, or neither")
+	case (t.ACMEEABKeyID != "") != (len(t.ACMEEABKey) > 0):
+		r.problem(n.Line, "tls.acme_eab_key requires tls.acme_eab_kid", "write both, or neither")
 	case (len(t.Trunks) > 0) != (t.TrunkCA != ""):
 		r.problem(n.Line, "tls.trunk_ca requires tls.trunks", "write both, or neither")
 	}

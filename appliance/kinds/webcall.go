@@ -27,6 +27,7 @@ func webCall(cfg *config.Config) role.Kind {
 		RTPLow: w.RTPPorts.Low, RTPHigh: w.RTPPorts.High, Codecs: w.Codecs,
 	}
 	if w.TLS {
+		c.NamesOnly = cfg.TLS.Certificate == config.ACME
 		c.TLS = func(ctx context.Context, current func() *state.State) *tls.Config {
 			keeper := sipcert.New(cfg, sipcert.NewACME(cfg, readOnly(current)))
 			go keeper.Run(ctx)

@@ -30,6 +30,9 @@ var (
 	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node", Severity: Warning,
 		Means: "the SIP TLS certificate expires soon: a sixth of its lifetime is left, and at most 30 days",
 		Do:    "replace the tls.certificate and tls.key files (no restart needed); with acme, check the leader's log"})
+	TLSLacksName = define(Definition{Code: "tls_certificate_lacks_name", About: "node", Severity: Warning, After: 5 * time.Minute,
+		Means: "the ACME certificate lacks a name of tls.acme_names, or a host to which web calls are redirected",
+		Do:    "let the name lead to port 80 of a node, and give each proxy a webcall.url with a name; the leader's log has the cause"})
 	TLSUnusable = define(Definition{Code: "tls_certificate_unusable", About: "node", Severity: Critical,
 		Means: "the SIP TLS certificate has expired, or it or tls.trunk_ca is unreadable; a previously loaded certificate stays in use",
 		Do:    "replace the files and make them readable by the group bellwether (no restart needed); with acme, check the leader's log"})

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"net"
 	"net/netip"
+	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,6 +28,10 @@ type endpoint struct {
 func (c Config) endpoint() endpoint {
 	host := netip.AddrPortFrom(cmp.Or(c.PublicAddress, c.Address), c.Port).String()
 	if c.TLS != nil {
+		port := strconv.Itoa(int(c.Port))
+		if u, err := url.Parse(c.URL); c.NamesOnly && err == nil && u.Path == "/" && cmp.Or(u.Port(), "443") == port {
+			host = net.JoinHostPort(u.Hostname(), port)
+		}
 		return endpoint{cmp.Or(c.URL, "https://"+host+"/"), "tls://" + host}
 	}
 	return endpoint{cmp.Or(c.URL, "http://"+host+"/"), "tcp://" + host}
@@ -43,6 +50,19 @@ func uriOf(st *state.State, worker string, raw bool) string {
 		return e.Raw
 	}
 	return "ws" + strings.TrimPrefix(e.Page, "http") + "ws"
+}
+
+// TLSHosts returns the hosts, names or addresses, at which pages reach the proxies that serve TLS.
+func TLSHosts(st *state.State) (hosts []string) {
+	for w := range st.Workers() {
+		if w.Kind != state.WebCall || !strings.HasPrefix(uriOf(st, w.ID, true), "tls:") {
+			continue
+		}
+		if u, err := url.Parse(uriOf(st, w.ID, false)); err == nil {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	return hosts
 }
 
 // publish keeps the node's endpoint in the cluster state until ctx ends.

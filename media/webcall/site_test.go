@@ -1,9 +1,13 @@
 package webcall
 
 import (
+	"context"
+	"crypto/tls"
 	"net/http"
 	"net/netip"
 	"testing"
+
+	"bellwether/controller/state"
 )
 
 func TestThePageNamesTheURLThatTheBrowserUsed(t *testing.T) {
@@ -26,5 +30,23 @@ func TestThePageNamesTheURLThatTheBrowserUsed(t *testing.T) {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
+	}
+}
+
+func TestRawClientsAreSentToAHostThatTheCertificateNames(t *testing.T) {
+	for _, c := range []struct {
+		url       string
+		namesOnly bool
+		want      string
+	}{
+		{"https://n1.example.org:8080/", true, "tls://n1.example.org:8080"},
+		{"https://n1.example.org:8080/", false, "tls://10.0.0.1:8080"},
+		{"https://call.example.org/n1/", true, "tls://10.0.0.1:8080"}, // a reverse proxy passes no raw TLS
+	} {
+		cfg := Config{Address: netip.MustParseAddr("10.0.0.1"), Port: 8080, URL: c.url, NamesOnly: c.namesOnly}
+		cfg.TLS = func(context.Context, func() *state.State) *tls.Config { return nil }
+		if got := cfg.endpoint().Raw; got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
 	}
 }

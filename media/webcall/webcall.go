@@ -43,8 +43,10 @@ type Config struct {
 	BalancerPort  uint16     // 0: no balancer
 	URL           string     // of the proxy's port as pages reach it, ending in "/"; "": by address
 	// TLS, if not nil, returns the server's configuration, which stays current until ctx ends.
-	TLS    func(ctx context.Context, current func() *state.State) *tls.Config
-	Policy balance.Policy
+	TLS func(ctx context.Context, current func() *state.State) *tls.Config
+	// NamesOnly: the certificate names no address, so raw clients too are sent to the host of URL.
+	NamesOnly bool
+	Policy    balance.Policy
 
 	Origins        []string // of sites that may embed the widget; see allowedOrigin
 	TrustedProxies []netip.Prefix

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -84,6 +85,11 @@ func (p *Process) tlsAlarms(now time.Time) (out []api.Alarm) {
 		out = append(out, alarm.TLSUnusable.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s: %v", node, err)))
 	case sipcert.Ending(c, now):
 		out = append(out, alarm.TLSEnding.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s expires on %s", node, c.NotAfter.UTC().Format(time.DateTime))))
+	}
+	if c != nil && p.cfg.TLS.Certificate == config.ACME {
+		if names := p.acme.Lacking(c); len(names) > 0 {
+			out = append(out, alarm.TLSLacksName.Alarm(node, node, fmt.Sprintf("the ACME certificate of node %s lacks %s", node, strings.Join(names, ", "))))
+		}
 	}
 	return out
 }

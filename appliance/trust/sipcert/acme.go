@@ -36,7 +36,7 @@ const (
 )
 
 const (
-	orderWithin = 2 * time.Minute
+	orderWithin = 2 * time.Minute // for each name
 	// After a failure the pause doubles. Authorities allow about five in an hour.
 	firstPause, longestPause = 2 * time.Minute, 2 * time.Hour
 )
@@ -52,13 +52,19 @@ type ACME struct {
 	cluster   Cluster
 	directory string
 	name      string
+	further   []string // nil: those of the web-call proxies
+	binding   *acme.ExternalAccountBinding
 	http      *http.Client // nil: the usual one
 	failed    atomic.Pointer[error]
 }
 
 // NewACME orders nothing yet.
 func NewACME(cfg *config.Config, c Cluster) *ACME {
-	return &ACME{cluster: c, directory: cfg.TLS.ACMEDirectory, name: cmp.Or(cfg.TLS.ACMEName, cfg.SIP.Domain)}
+	a := &ACME{cluster: c, directory: cfg.TLS.ACMEDirectory, name: cmp.Or(cfg.TLS.ACMEName, cfg.SIP.Domain), further: cfg.TLS.ACMENames}
+	if cfg.TLS.ACMEEABKeyID != "" {
+		a.binding = &acme.ExternalAccountBinding{KID: cfg.TLS.ACMEEABKeyID, Key: cfg.TLS.ACMEEABKey}
+	}
+	return a
 }
 
 func (a *ACME) setting(name string) string {
@@ -96,10 +102,11 @@ func (a *ACME) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, answer) // the authority says so if it did not get it
 }
 
-// due reports whether there is no certificate of this authority, or two thirds of its time are over.
-func (a *ACME) due() bool {
+// due reports whether there is no certificate of this authority with these names, or two thirds of its time are over.
+func (a *ACME) due(names []string) bool {
 	c, err := a.certificate()
-	return err != nil || !strings.HasPrefix(a.setting(leafSetting), a.directory+"\n") || time.Until(c.Leaf.NotAfter) < c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3
+	return err != nil || len(lacking(c.Leaf, names)) > 0 ||
+		!strings.HasPrefix(a.setting(leafSetting), a.directory+"\n") || time.Until(c.Leaf.NotAfter) < c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3
 }
 
 // Lead orders a certificate whenever one is due, until ctx ends.
@@ -112,12 +119,12 @@ func (a *ACME) Lead(ctx context.Context, warn func(error)) {
 			return
 		case <-time.After(wait):
 		}
-		if !a.due() {
+		if !a.due(a.names()) {
 			wait, pause = time.Minute, firstPause
 			continue
 		}
 		wait, pause = pause, min(2*pause, longestPause)
-		if err := a.order(ctx); err != nil && ctx.Err() == nil {
+		if err := a.renew(ctx); err != nil && ctx.Err() == nil {
 			err = fmt.Errorf("order a certificate for %s: %w", a.name, err)
 			a.failed.Store(&err)
 			warn(err)
@@ -140,36 +147,51 @@ func (a *ACME) account(ctx context.Context) (*acme.Client, error) {
 		return nil, err
 	}
 	c := &acme.Client{Key: key, DirectoryURL: a.directory, HTTPClient: a.http, UserAgent: "bellwether"}
-	if _, err := c.Register(ctx, new(acme.Account), acme.AcceptTOS); err != nil && !errors.Is(err, acme.ErrAccountAlreadyExists) {
-		return nil, err
+	if _, err := c.GetReg(ctx, ""); err == nil { // a binding may be good for one use only
+		return c, nil
+	}
+	if d, err := c.Discover(ctx); err == nil && d.ExternalAccountRequired && a.binding == nil {
+		return nil, errors.New("the authority requires an external account binding; set tls.acme_eab_kid and tls.acme_eab_key")
+	}
+	if _, err := c.Register(ctx, &acme.Account{ExternalAccountBinding: a.binding}, acme.AcceptTOS); err != nil && !errors.Is(err, acme.ErrAccountAlreadyExists) {
+		return nil, fmt.Errorf("create the account: %w", err)
 	}
 	return c, nil
 }
 
-func (a *ACME) order(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, orderWithin)
+// authorize returns an order whose names are proved.
+func (a *ACME) authorize(ctx context.Context, names []string) (*acme.Client, *acme.Order, error) {
+	ctx, cancel := context.WithTimeout(ctx, orderWithin*time.Duration(len(names)))
 	defer cancel()
 	c, err := a.account(ctx)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	order, err := c.AuthorizeOrder(ctx, acme.DomainIDs(a.name))
+	order, err := c.AuthorizeOrder(ctx, acme.DomainIDs(names...))
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	for _, url := range order.AuthzURLs {
 		if err := a.prove(ctx, c, url); err != nil {
-			return err
+			return nil, nil, err
 		}
 	}
-	if _, err := c.WaitOrder(ctx, order.URI); err != nil {
+	_, err = c.WaitOrder(ctx, order.URI)
+	return c, order, err
+}
+
+func (a *ACME) order(ctx context.Context, names []string) error {
+	c, order, err := a.authorize(ctx, names)
+	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, orderWithin)
+	defer cancel()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
-	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{a.name}}, key)
+	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: names}, key)
 	if err != nil {
 		return err
 	}

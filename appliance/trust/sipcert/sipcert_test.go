@@ -150,11 +150,11 @@ func TestACertificateIsOrderedForAllNodes(t *testing.T) {
 	lead.Go(func() { leader.Lead(ctx, func(err error) { t.Error(err); end() }) })
 	k := New(cfg, follower)
 	until(func() error { k.look(); _, err := k.Status(); return err })
-	if cfg.TLS.ACMEDirectory += "/other"; follower.due() || !NewACME(cfg, c).due() {
+	if cfg.TLS.ACMEDirectory += "/other"; follower.due(follower.names()) || !NewACME(cfg, c).due(follower.names()) {
 		t.Error("a fresh one is ordered again, or one of another authority is not")
 	}
 	first, _ := k.Status()
-	must(0, leader.order(ctx))
+	must(0, leader.renew(ctx))
 	k.look()
 	if now := k.now.Load().certificate; now.Leaf.Equal(first) || len(now.Certificate) < 2 {
 		t.Errorf("a renewal is not taken up, or the chain has %d certificates", len(now.Certificate))
