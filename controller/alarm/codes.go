@@ -71,6 +71,9 @@ var (
 	Frozen = define(Definition{Code: "frozen", About: "worker", Severity: Critical,
 		Means: "a worker's group has reached ha.takeovers_per_hour: the next failover is delayed by 30 s, and automatic giveback is suspended",
 		Do:    "find out why its processes exit, then move the group with 'bellwether worker failover' or 'giveback', or raise ha.takeovers_per_hour"})
+	HSSRefusesUser = define(Definition{Code: "hss_refuses_user", Severity: Warning,
+		Means: "within the last 10 minutes the outside HSS has refused the REGISTER of a user that it had accepted",
+		Do:    "check the subscriber at the HSS; the log of node NODE names the user, and 'bellwether user show' gives the HSS's answer"})
 	HSSUnreachable = define(Definition{Code: "hss_unreachable", Severity: Critical, After: 5 * time.Second,
 		Means: "no peer of the outside HSS is up: its registered users keep their service, and its other users get 504",
 		Do:    "start the HSS or restore connectivity from node NODE; 'bellwether hss peers' shows the cause"})

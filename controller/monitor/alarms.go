@@ -233,6 +233,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, mon.addressAlarms.list(now)...)
 	out = append(out, applicationServerAlarms(seen.Reports)...)
 	out = append(out, mediaPortAlarms(seen.Reports)...)
+	out = append(out, mon.hssRefusals.alarms(seen.Reports, now)...)
 	out = append(out, diameterAlarms(seen.Reports)...)
 	out = append(out, trunkAlarms(mon.cfg.Controller.State(), mon.trunks.get(now))...)
 	out = append(out, serviceAlarms(mon.cfg.Controller.State())...)

@@ -60,6 +60,7 @@ type Monitor struct {
 	elections elections
 	ready     *prober
 
+	hssRefusals   hssRefusals
 	reachability  reachability
 	addressAlarms addressAlarms
 	trunks        trunkReport

@@ -64,8 +64,7 @@ func callForwarded(t *testing.T, from netns.Namespace, node netip.Addr, visitor 
 	})
 	must(t, err)
 	t.Cleanup(func() { _ = ws.CloseNow() })
-	m := webCall(t, "")
-	m.Seq, m.Call, m.Group, m.Visitor = 1, rand.Text(), "default", ""
+	m := protocol.Message{Type: protocol.WebCall, Seq: 1, Call: rand.Text(), Group: "default", Audio: true}
 	must(t, ws.Write(ctx, websocket.MessageText, m.Append(nil)))
 	_, b, err := ws.Read(ctx)
 	must(t, err)

@@ -83,5 +83,8 @@ func TestARestartOfTheHSS(t *testing.T) {
 		if got := r.(role.Refuser).Refused(alice).Why; !strings.Contains(got, "the HSS answers UAA 5001") {
 			w.Errorf("the cause is %q", got)
 		}
+		if got := r.(role.Role).Stats().Counters["register_refused_by_hss"]; got != 3 {
+			w.Errorf("%d of 3 refusals are counted", got)
+		}
 	})
 }
