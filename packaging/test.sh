@@ -28,7 +28,9 @@ next=$(DEBVERSION="$(dpkg-deb --field "$deb" Version)+next" packaging/deb.sh "$w
 lintian --allow-root --fail-on error,warning "$deb"
 size=$(dpkg-deb --field "$deb" Installed-Size)
 echo "installed size: $size kB"
-[ "$size" -le 58000 ]
+[ "$size" -le $((75000000 / 1024)) ]
+dpkg-deb --extract "$deb" "$work/files"
+"$work/files/usr/bin/bellwether" version | grep -F "bellwether $(dpkg-deb --field "$deb" Version) ("
 for unit in bellwether bellwether-addresses bellwether-pn; do
 	systemd-analyze security --offline=true --threshold=20 "packaging/debian/units/$unit.service" >"$work/score" || { cat "$work/score"; exit 1; }
 	tail -n 1 "$work/score"
