@@ -58,7 +58,7 @@ func TestCommandsTakeTheVersionOfTheirKind(t *testing.T) {
 }
 
 func TestNewKindsStateANewVersion(t *testing.T) {
-	released := []Kind{PCSCF, ICSCF, SCSCF}
+	released := []Kind{PCSCF, ICSCF, SCSCF, "webcall", "voicemail", "pn"}
 	for _, info := range kinds {
 		if info.Since > Version || !slices.Contains(released, info.Kind) && info.Since <= releasedVersion {
 			t.Errorf("kind %s has Since %d; a new kind needs one above %d, and at most Version (%d)", info.Kind, info.Since, releasedVersion, Version)
@@ -66,10 +66,10 @@ func TestNewKindsStateANewVersion(t *testing.T) {
 	}
 }
 
-// Release 87528a0 has this Version, and this many lines of testdata/commands.txt.
+// Release 8ff2034 has this Version, and this many lines of testdata/commands.txt.
 const (
-	releasedVersion = 2
-	releasedFields  = 124
+	releasedVersion = 3
+	releasedFields  = 252
 )
 
 // TestEveryFieldStatesItsVersion fails for a new command, or a new field of

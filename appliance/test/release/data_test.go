@@ -10,7 +10,7 @@ import (
 func TestStartsOnTheDataDirectory(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		n := r.unpack(t)
-		n.start(t)
+		r.start(t, n)
 		n.wantOutput(t, r.contents.State)
 		n.wantOutput(t, r.contents.NodeOnly)
 		n.wantOutput(t, r.contents.Registered)
@@ -29,6 +29,9 @@ func TestStartsOnTheDataDirectory(t *testing.T) {
 			}
 		})
 		n.wantAuthenticated(t, r.contents.Phones)
+		if v := r.contents.Voicemail; v != nil {
+			n.wantVoicemail(t, *v)
+		}
 	})
 }
 
@@ -40,7 +43,7 @@ func TestRestoresTheBackup(t *testing.T) {
 			t.Errorf("backup verify: %v", err)
 		}
 		n.mustRun(t, "backup restore --key backup.key backup.tar --yes")
-		n.start(t)
+		r.start(t, n)
 		n.wantOutput(t, r.contents.State)
 		n.wantAuthenticated(t, r.contents.Phones)
 	})

@@ -17,7 +17,7 @@ import (
 )
 
 // TestAnUpgradedClusterGrows upgrades three nodes of a release and adds two, under calls.
-// No node joins during the upgrade, and no node of the release afterwards.
+// No node joins beside the first release, and no node of the release afterwards.
 func TestAnUpgradedClusterGrows(t *testing.T) {
 	today := build(t, "../../..", todaysVersion)
 	eachRelease(t, func(t *testing.T, r *release) {
@@ -27,9 +27,11 @@ func TestAnUpgradedClusterGrows(t *testing.T) {
 		first, added := u.cluster.Nodes, all[3:]
 
 		u.upgrade(first[0], today)
-		for _, leader := range []*localcluster.Node{first[1], first[0]} {
-			u.lead(leader)
-			u.wantRefusal(added[0], today, "upgrade pending")
+		if r.first() {
+			for _, leader := range []*localcluster.Node{first[1], first[0]} {
+				u.lead(leader)
+				u.wantRefusal(added[0], today, "upgrade pending")
+			}
 		}
 		u.upgrade(first[1], today)
 		u.upgrade(first[2], today)

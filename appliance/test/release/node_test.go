@@ -25,7 +25,7 @@ const recordedCall = "new-call"
 func TestKeepsTheSurfaceOfANode(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		n := r.unpack(t)
-		n.start(t)
+		r.start(t, n)
 		registered := r.registered()
 		n.phone(t, registered[0])
 		caller := n.phone(t, r.caller(t))

@@ -33,6 +33,11 @@ type contents struct {
 	State           map[string]any
 	NodeOnly        map[string]any `json:"node_only"`
 	Registered      map[string]any
+
+	// The first release has none of these.
+	Trunk     *trunk
+	Voicemail *voicemail
+	PN        *storedPN
 }
 
 // surface is surface.json. A list of fields has entries like ".workers[].lag: number".
@@ -45,6 +50,7 @@ type surface struct {
 		Needs                    map[string]map[string]any
 	}
 	JSON     ordered[[]string]
+	PNJSON   ordered[[]string] `json:"pn_json"`
 	Settings []string
 	Errors   map[string]struct {
 		Exit int
@@ -82,24 +88,36 @@ func releaseNames() (names []string, err error) {
 
 // eachRelease runs test as a subtest for every release.
 func eachRelease(t *testing.T, test func(*testing.T, *release)) {
+	eachReleaseWith(t, func(*release) bool { return true }, test)
+}
+
+// eachReleaseWith runs test for the releases that match, of which there must be one.
+func eachReleaseWith(t *testing.T, match func(*release) bool, test func(*testing.T, *release)) {
 	names, err := releaseNames()
-	if len(names) == 0 {
-		t.Fatalf("no release in testdata: %v", err)
-	}
+	check(t, err)
+	matched := false
 	for _, name := range names {
-		t.Run(name, func(t *testing.T) {
-			dir, err := filepath.Abs(filepath.Join("testdata", name))
-			check(t, err)
-			r := &release{name: name, dir: dir}
-			for file, into := range map[string]any{"contents.json": &r.contents, "surface.json": &r.surface} {
-				decoder := json.NewDecoder(strings.NewReader(readFile(t, filepath.Join(dir, file))))
-				decoder.DisallowUnknownFields() // a new section needs a test
-				check(t, decoder.Decode(into))
-			}
-			test(t, r)
-		})
+		dir, err := filepath.Abs(filepath.Join("testdata", name))
+		check(t, err)
+		r := &release{name: name, dir: dir}
+		for file, into := range map[string]any{"contents.json": &r.contents, "surface.json": &r.surface} {
+			decoder := json.NewDecoder(strings.NewReader(readFile(t, filepath.Join(dir, file))))
+			decoder.DisallowUnknownFields() // a new section needs a test
+			check(t, decoder.Decode(into))
+		}
+		if match(r) {
+			matched = true
+			t.Run(name, func(t *testing.T) { test(t, r) })
+		}
+	}
+	if !matched {
+		t.Fatal("no such release in testdata")
 	}
 }
+
+// first reports whether r is the first release, which has no short user names, no node
+// failover and a fixed list of nodes.
+func (r *release) first() bool { return r.name == "87528a0" }
 
 // node is a node under test.
 type node struct {
@@ -108,6 +126,7 @@ type node struct {
 	binary  string
 	dir     string // in which commands run
 	domain  string
+	pnDir   string // if set, commands go to that PN
 }
 
 // unpack returns the stored node, not started, with its files in a new directory.
@@ -152,15 +171,23 @@ func localSpec(domain string, nodes int) localcluster.Spec {
 	return spec
 }
 
-func (n *node) start(t *testing.T) {
+// start starts the stored node, and checks that its trunk registers.
+func (r *release) start(t *testing.T, n *node) {
 	t.Helper()
+	if k := r.contents.Trunk; k != nil {
+		defer k.wantRegister(t, k.listen(t))
+	}
 	check(t, n.cluster.Start())
 	check(t, n.cluster.WaitReady(hangContext(t)))
 }
 
 // run runs a command line of words, without quoting, against the node.
 func (n *node) run(t *testing.T, line string) ([]byte, error) {
-	cmd := exec.CommandContext(hangContext(t), n.binary, append(strings.Fields(line), "-c", n.ConfigFile())...)
+	target := []string{"-c", n.ConfigFile()}
+	if n.pnDir != "" {
+		target = []string{"--dir", n.pnDir}
+	}
+	cmd := exec.CommandContext(hangContext(t), n.binary, append(strings.Fields(line), target...)...)
 	cmd.Dir = n.dir
 	return output(cmd)
 }

@@ -34,9 +34,9 @@ func (n *node) wantShortName(t *testing.T, a account, enabled bool) {
 }
 
 func TestANewPasswordEnablesTheShortNameOfAStoredSubscriber(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
+	eachReleaseWith(t, (*release).first, func(t *testing.T, r *release) {
 		n := r.unpack(t)
-		n.start(t)
+		r.start(t, n)
 		a := r.contents.Phones[slices.IndexFunc(r.contents.Phones, func(a account) bool { return a.Password != "" })]
 		n.wantShortName(t, a, false)
 		a.Password += " renewed"

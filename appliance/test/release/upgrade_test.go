@@ -81,14 +81,22 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		upgraded := &node{Node: followers[0], binary: program(followers[0]), domain: clusterDomain}
 		early := account{AOR: "sip:1001@" + clusterDomain, User: "1001@" + clusterDomain, Password: e2e.Password, Algorithm: "MD5"}
 		upgraded.setPassword(t, "add", "1001", early.Password)
-		upgraded.wantShortName(t, early, false) // the older controllers could not store it
+		upgraded.wantShortName(t, early, !r.first()) // whose controllers could not store it
 		u.lead(leader)
-		if err := u.command(followers[0], "node failover "+followers[0].Name+" --yes"); !strings.Contains(fmt.Sprint(err), "the leader runs an older version") {
-			t.Fatalf("a node failover under the old leader: got %v, want a refusal", err)
+		silent := 0
+		if r.first() {
+			silent = 2
+			if err := u.command(followers[0], "node failover "+followers[0].Name+" --yes"); !strings.Contains(fmt.Sprint(err), "the leader runs an older version") {
+				t.Fatalf("a node failover under the old leader: got %v, want a refusal", err)
+			}
+		}
+		const limit = "caller set 1001 --max-calls 2"
+		if err := u.command(followers[0], limit); !strings.Contains(fmt.Sprint(err), "needs schema 4") {
+			t.Fatalf("%s beside older controllers: got %v, want a refusal", limit, err)
 		}
 		u.failOver(followers[0], followers[0])
 		u.failOver(followers[1], followers[0])
-		u.wantDashboard(followers[0], 2)
+		u.wantDashboard(followers[0], silent)
 		u.lead(leader)
 		u.kill(leader)
 		u.upgrade(followers[1], today)
@@ -98,6 +106,7 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		u.wantDashboard(leader, 0)
 		upgraded.setPassword(t, "password", "1001", early.Password)
 		upgraded.wantShortName(t, early, true)
+		check(t, u.command(leader, limit))
 
 		if done := u.crowd.Done(); done.Calls == 0 || done.Registrations == 0 {
 			t.Errorf("got the load %+v, want calls and registrations", done)
