@@ -1,0 +1,12 @@
+package joining
+
+import (
+	"encoding/json"
+	"testing"
+
+	"bellwether/cscf/cborenc/cbortest"
+)
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[[]Entry](t, "tokens.json", json.Marshal)
+}

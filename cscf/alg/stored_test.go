@@ -1,0 +1,13 @@
+package alg
+
+import (
+	"testing"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/cborenc/cbortest"
+)
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[leg](t, "session.cbor", cbor.Marshal)
+}

@@ -1,0 +1,13 @@
+package ibcf
+
+import (
+	"testing"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/cborenc/cbortest"
+)
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[call](t, "call.cbor", cbor.Marshal)
+}

@@ -1,0 +1,15 @@
+package pn
+
+import (
+	"testing"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/cborenc/cbortest"
+)
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[storedContact](t, "contact.cbor", cbor.Marshal)
+	cbortest.Released[subscription](t, "subscription.cbor", cbor.Marshal)
+	cbortest.Released[Password](t, "password.cbor", cbor.Marshal)
+}

@@ -1,0 +1,13 @@
+package relay
+
+import (
+	"testing"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/cborenc/cbortest"
+)
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[[]storedSide](t, "resume.cbor", cbor.Marshal)
+}

@@ -1,0 +1,11 @@
+package call
+
+import (
+	"testing"
+
+	"bellwether/cscf/cborenc/cbortest"
+)
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[record](t, "call.cbor", encoding.Marshal)
+}
