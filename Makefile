@@ -123,6 +123,11 @@ soak: deps have-packages ## run race-built clusters, random faults, time bounds;
 	$(call each,$(LAB) $(E2E),-tags soak -race -timeout 60m -parallel 1); \
 	$(verdict)
 
+# Asterisk comes from Debian sid, which changes daily, so CI does not run this.
+interop: have-go ## test trunks and their audio with Asterisk; needs root
+	@packaging/deps.sh baresip:baresip ip:iproute2 nft:nftables
+	root=$$(packaging/asterisk.sh) && ASTERISK_ROOT=$$root $(GO) test -C appliance/test/phones -tags interop -v -timeout 20m -run TestAsterisk $(TESTFLAGS)
+
 chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
 
@@ -137,7 +142,7 @@ conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
 lint: have-go ## run gofmt, go vet, golangci-lint, and check the widget
 	@unformatted=$$(gofmt -l $(FOLDERS)) || exit 1; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	CGO_ENABLED=1 $(GO) vet -race -tags deb,soak,conformance ./...
+	CGO_ENABLED=1 $(GO) vet -race -tags deb,soak,conformance,interop ./...
 	@GO=$(GO) packaging/lint.sh
 	@packaging/widget.sh lint
 

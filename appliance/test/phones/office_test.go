@@ -36,11 +36,17 @@ type office struct {
 func newOffice(t *testing.T, within ...string) *office {
 	t.Helper()
 	public := netns.NewLAN(t, [3]byte{10, 89, 0})
+	return newOfficeOn(t, public, public.NewHost, within...)
+}
+
+// newOfficeOn puts the nodes on hosts of a LAN.
+func newOfficeOn(t *testing.T, public netns.LAN, newHost func(testing.TB, int) netns.Namespace, within ...string) *office {
+	t.Helper()
 	private := [3]byte{192, 168, 1}
 	o := &office{public: public, nats: [2]netns.NAT{netns.NewNAT(t, public, 201, private, ""), netns.NewNAT(t, public, 202, private, "fully-random")}}
 	spec := localcluster.Spec{Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090}
 	for i, workers := range [][]string{nil, {"p2", "i2", "s2"}, {"p3", "i3", "s3"}} {
-		ns := public.NewHost(t, i+1)
+		ns := newHost(t, i+1)
 		o.nodeNS = append(o.nodeNS, ns)
 		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
 			Name: fmt.Sprint("n", i+1), Address: public.Addr(i + 1), Service: public.Addr(i + 11),

@@ -1,0 +1,127 @@
+//go:build interop
+
+package phones
+
+import (
+	"fmt"
+	"testing"
+
+	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/netns"
+	"bellwether/media/g711"
+)
+
+const (
+	echoNumber, echoDialled = "+49891234567", "0891234567"
+
+	// behindNAT is how a provider sets up its customers.
+	behindNAT = "direct_media=no\nrtp_symmetric=yes\nrewrite_contact=yes"
+)
+
+// keepsTalkingTo wants both tones after another second of audio, when a re-INVITE
+// has taken effect and no buffer holds earlier packets.
+func (s speaker) keepsTalkingTo(t *testing.T, other speaker) {
+	t.Helper()
+	until := len(s.heard()) + g711.Rate
+	eventually(t, func() error {
+		if len(s.heard()) < until {
+			return fmt.Errorf("%v receives no audio", s.phone)
+		}
+		return nil
+	})
+	s.talksTo(t, other)
+}
+
+// callsEcho calls Echo(). A phone that hears its own tone from there has audio both ways.
+func (s speaker) callsEcho(t *testing.T) {
+	t.Helper()
+	s.place(t, echoDialled)
+	s.await(t, established, echoDialled)
+	s.talksTo(t, s)
+}
+
+// handsOverEcho transfers the call that the phone knows by s.peer.
+func (s speaker) handsOverEcho(t *testing.T, target speaker) {
+	t.Helper()
+	target.forget(echoNumber)
+	s.transfer(t, s.peer, "sip:"+target.user+"@"+target.server)
+	target.with(echoNumber).picksUp(t)
+	s.await(t, ended, s.peer)
+	target.keepsTalkingTo(t, target)
+}
+
+// TestAsterisk has the cluster and a PBX in an office's LAN, and a provider beyond its NAT router.
+func TestAsterisk(t *testing.T) {
+	internet := netns.NewLAN(t, [3]byte{198, 51, 100})
+	router := netns.NewNAT(t, internet, 1, [3]byte{10, 89, 0}, "")
+	o := newOfficeOn(t, router.Private, router.NewHost)
+	n, border := o.server(), o.trunkNode(t)
+	providerAt, pbxAt := internet.Addr(50).String(), o.public.Addr(60).String()
+
+	provider := startAsterisk(t, internet.NewHost(t, 50), "provider",
+		asteriskAccount("plain", behindNAT)+asteriskAccount("secure", behindNAT, "media_encryption=sdes")+asteriskAccount(mobileNumber, behindNAT),
+		fmt.Sprintf("exten=%s,1,Answer()\nsame=n,Echo()\nexten=%s,1,Dial(PJSIP/${EXTEN})\nexten=%s,1,Dial(PJSIP/${EXTEN}@plain)\nexten=112,1,Answer()\nsame=n,Echo()",
+			echoNumber, mobileNumber, accountNumber))
+	pbx := startAsterisk(t, router.NewHost(t, 60), "PBX", asteriskAccount("201")+
+		fmt.Sprintf("[office]\ntype=aor\ncontact=sip:%[1]s\n[office]\ntype=identify\nendpoint=office\nmatch=%[1]s\n[office]\ntype=endpoint\naors=office\nallow=alaw,ulaw", o.cluster.Nodes[border].Service),
+		"exten=201,1,Dial(PJSIP/201)\nexten=_1XXX,1,Dial(PJSIP/${EXTEN}@office)\nexten=202,1,Dial(PJSIP/1002@office)\nexten=203,1,Dial(PJSIP/"+mobileNumber+"@office)")
+	mobile := speaker{listener: startListener(t, internet.NewHost(t, 51), account{mobileNumber, e2e.Password, providerAt, "udp"}, callerHz), hz: callerHz}
+	extension := speaker{listener: startListener(t, router.NewHost(t, 61), account{"201", e2e.Password, pbxAt, "udp"}, greetingHz), hz: greetingHz}
+	desk, colleague := o.newSpeaker(t, "udp", ownerHz), o.newSpeaker(t, "udp", 1300)
+	operate(t, n, "settings set dial.country DE",
+		"trunk add acme --server "+providerAt+" --user plain --password-stdin --register --number "+accountNumber, "trunk test acme",
+		"route add any --trunk acme", "route add "+accountNumber+" --user "+desk.user,
+		"trunk add pbx --server "+pbxAt, "trunk test pbx", "route add 2 --trunk pbx",
+		"route add any --from-trunk pbx --subscribers", "route add any --from-trunk pbx --trunk acme --priority 20")
+
+	for _, c := range []struct {
+		name           string
+		caller, callee speaker
+	}{
+		{"a call to the provider", desk.with(mobileDialled), mobile.with("plain")},
+		{"a call from the provider", mobile.with(accountNumber), desk.with(mobileNumber)},
+		{"a call to the PBX", colleague.with("201"), extension.with(colleague.user)},
+		{"a call from the PBX", extension.with(desk.user), desk.with("201")},
+		{"the PBX sends a call back with direct media", desk.with("202"), colleague.with(desk.user)},
+		{"the PBX sends a call on to the provider with direct media", desk.with("203"), mobile.with("plain")},
+	} {
+		step(t, c.name, func(t *testing.T) {
+			c.caller.calls(t, c.callee)
+			c.caller.keepsTalkingTo(t, c.callee)
+			c.callee.hangsUpOn(t, c.caller)
+		})
+	}
+	step(t, "an emergency call behind an access code passes a full trunk, and the operator ends the other call", func(t *testing.T) {
+		operate(t, n, "route add 9 --strip 1 --trunk acme", "trunk set acme --max-calls 1", "trunk test acme")
+		desk.callsEcho(t)
+		colleague.place(t, "9112")
+		colleague.await(t, established, "9112")
+		operate(t, n, "call hangup --trunk acme --yes")
+		desk.await(t, ended, echoDialled)
+		colleague.keepsTalkingTo(t, colleague)
+		colleague.hangUp(t, "9112")
+		provider.awaitIdle(t)
+	})
+	for _, flags := range []string{"plain", "secure --srtp"} {
+		operate(t, n, "trunk set acme --max-calls 0 --password-stdin --user "+flags, "trunk test acme")
+		for i := range 20 {
+			step(t, fmt.Sprintf("transfer %d, %s", i+1, flags), func(t *testing.T) {
+				desk.callsEcho(t)
+				desk.with(echoDialled).handsOverEcho(t, colleague)
+				colleague.hangUp(t, echoNumber)
+				colleague.await(t, ended, echoNumber)
+			})
+		}
+	}
+	step(t, "a transferred call outlives the relay's node, and is transferred again", func(t *testing.T) {
+		desk.callsEcho(t)
+		desk.with(echoDialled).handsOverEcho(t, colleague)
+		o.awaitStandbys(t)
+		o.powerOff(t, border)
+		colleague.keepsTalkingTo(t, colleague)
+		colleague.with(echoNumber).handsOverEcho(t, desk)
+		desk.hangUp(t, echoNumber)
+	})
+	provider.awaitIdle(t)
+	pbx.awaitIdle(t)
+}
