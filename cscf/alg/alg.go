@@ -21,6 +21,7 @@ package alg
 import (
 	"log/slog"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -91,22 +92,21 @@ type ALG struct {
 	position control.Position
 	changes  []string      // the IDs that the latest revisions changed
 	changed  chan struct{} // closed at the next revision; nil if no poll waits
+
+	shown map[netip.AddrPort]trunkCall // see noteShown; not stored
 }
 
 // New returns an ALG without sessions; see Load.
 func New(cfg Config) *ALG {
 	return &ALG{
-		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{},
+		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{}, shown: map[netip.AddrPort]trunkCall{},
 		ports:    ports{used: map[uint16]bool{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},
 		position: control.Position{Instance: rand.Uint64() | 1},
 	}
 }
 
-// Pass takes each request, response and ACK that crosses an edge, in the shard of l and
-// before the message is sent. It rewrites m in place, so a retransmission must be passed
-// as it arrived. All messages of a call must have the same Call-ID, tags and CSeq
-// numbering here. The result is 0, or the status with which to refuse a request.
-func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
+// pass keeps the sessions for Pass.
+func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
 	_, method := m.CSeq()
 	switch method {
 	case "BYE", "INVITE":
@@ -158,6 +158,9 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 // Release ends the sessions of a call at an edge, for an attempt or a call that ends
 // without a final response or a BYE through Pass.
 func (a *ALG) Release(callID string, e Edge) {
+	if e.Trunk != "" {
+		a.forgetShown(trunkCall{e.Trunk, callID})
+	}
 	if !a.inUse.Load() {
 		return
 	}

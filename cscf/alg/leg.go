@@ -97,7 +97,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 	g.Ports.Low, g.Ports.High = st.MediaPorts()
 	remotes := [2]netip.Addr{access: peer}
 	if from == core {
-		remotes[core] = firstAddress(m.Body())
+		remotes[core] = firstAddress(m)
 	}
 	for side, remote := range remotes {
 		at, _ := st.ServiceAddrFor(a.cfg.Group, remote)
@@ -189,7 +189,7 @@ func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool
 		s.WebRTC.Ufrag, s.WebRTC.Pwd = g.iceCredentials(index)
 		return s
 	}
-	s.Remote, s.RemoteRTCP = g.destination(st, side, m.RTP), g.destination(st, side, m.RTCP)
+	s.Remote, s.RemoteRTCP = g.destination(st, side, m, m.RTP), g.destination(st, side, m, m.RTCP)
 	if m.Suite != "" {
 		s.SDES = &session.SDES{Suite: m.Suite, LocalKey: g.sdesKey(side, index, m.Suite), RemoteKey: m.Key, RemoteKeys: m.Keys}
 	}

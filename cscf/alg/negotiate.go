@@ -121,7 +121,7 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 		return nil, 488
 	}
 	cseq, method := m.CSeq()
-	to, described := from.other(), describe(parsed)
+	to, described := from.other(), a.describeFrom(g, d, parsed, m, from)
 	if a.cfg.State().Schema() < mkiVersion {
 		withoutMKI(described)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	rtpstream "bellwether/media/stream"
 )
 
 // relays decides whether an initial INVITE needs a session.
@@ -34,9 +35,9 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 	if len(st.PublicAddresses()) > 0 && !state.IsPrivate(peer) {
 		return true // the cluster is behind a NAT
 	}
-	offered := firstAddress(m.Body())
+	offered := firstAddress(m)
 	switch {
-	case !offered.IsValid() || offered.IsUnspecified() || peer.IsLoopback():
+	case !offered.IsValid() || peer.IsLoopback():
 		return false
 	case from == access:
 		return state.IsPrivate(offered) && !state.IsPrivate(peer)
@@ -66,17 +67,22 @@ func (e Edge) behindNAT(m *sipmsg.Message, from Direction) bool {
 func sameFamily(a, b netip.Addr) bool { return a.Unmap().Is4() == b.Unmap().Is4() }
 
 // destination returns where a side sends until the gateway has learned a source, given
-// the address in SDP; zero for nowhere. The gateway checks the result against the nodes' ports.
-func (g *leg) destination(st *state.State, side Direction, at netip.AddrPort) netip.AddrPort {
+// an address of m; zero for nowhere. The gateway checks the result against the nodes' ports.
+func (g *leg) destination(st *state.State, side Direction, m media, at netip.AddrPort) netip.AddrPort {
 	addr, peer := at.Addr(), g.Peer.Addr().Unmap()
 	if !addr.IsValid() || addr.IsUnspecified() {
 		return netip.AddrPort{}
 	}
-	addr = st.LocalAddr(addr)
-	// The Via of a trunk with several addresses looks like a NAT.
-	unreachable := state.IsPrivate(addr) && (g.NAT && g.Trunk == "" || !state.IsPrivate(peer)) || !sameFamily(addr, peer)
-	if side == access && (unreachable || st.IsServiceAddr(addr)) {
+	switch inner := st.LocalAddr(addr); {
+	case side == core:
+		addr = st.LocalAddr(rtpstream.Remote(at, m.Source).Addr())
+	case m.Hairpin && addr == m.RTP.Addr() && at.Port()-m.RTP.Port() <= 1:
+		addr = inner
+	case st.IsServiceAddr(inner), !sameFamily(inner, peer),
+		state.IsPrivate(inner) && g.NAT && g.Trunk == "": // the Via of a trunk with several addresses looks like a NAT
 		addr = peer
+	default:
+		addr = rtpstream.Remote(netip.AddrPortFrom(inner, at.Port()), peer).Addr()
 	}
 	if local := g.Local[side]; !sameFamily(addr, local) || addr.IsLoopback() && !local.IsLoopback() {
 		return netip.AddrPort{}

@@ -1,11 +1,11 @@
 package alg
 
 import (
-	"bytes"
 	"net/netip"
 	"strconv"
 	"strings"
 
+	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/relay/session"
 )
@@ -30,20 +30,21 @@ type media struct {
 
 	Mid, Ufrag, Fingerprint, Setup string `json:",omitempty"`
 
+	Source  netip.Addr `json:",omitzero"`  // of the core side: see sdp.Source
+	Hairpin bool       `json:",omitempty"` // of the access side: RTP is a relay's port in another of its calls
+
 	Forward profile `json:",omitzero"` // in an offer: the profile for the other side
 }
 
 // maxValue bounds the attribute values that are kept, in bytes.
 const maxValue = 256
 
-// firstAddress returns the address of the first c= line in a body, without parsing the rest.
-func firstAddress(body []byte) netip.Addr {
-	_, rest, found := bytes.Cut(body, []byte("\nc="))
-	if !found {
-		return netip.Addr{}
+// firstAddress returns the first address in a message's SDP; zero if there is none.
+func firstAddress(m *sipmsg.Message) netip.Addr {
+	for addr := range sdp.Addresses(m) {
+		return addr
 	}
-	line, _, _ := bytes.Cut(rest, []byte("\n"))
-	return sdp.Address(string(line))
+	return netip.Addr{}
 }
 
 func isSecure(proto string) bool { return strings.Contains(strings.ToUpper(proto), "SAVP") }

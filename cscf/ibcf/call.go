@@ -86,6 +86,8 @@ type leg struct {
 	SDP    []byte // the last one received, as the phones saw it
 	Offer  []byte // the target's SDP, until the trunk has accepted it
 	Origin origin
+
+	SDPSource, OfferSource netip.Addr `json:",omitzero"` // see sdp.Source
 }
 
 // sent maps a received request to the request that went on.

@@ -6,6 +6,7 @@ import (
 
 	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 )
 
@@ -27,8 +28,8 @@ func (b *IBCF) receiveMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Mes
 		return 0
 	}
 	refusal := b.alg.Pass(l, m, alg.FromAccess, b.edge(c, g))
-	if refusal == 0 && hasSDP(m) && len(m.Body()) <= maxSDPBytes {
-		g.SDP = slices.Clone(m.Body())
+	if part, ok := findSDP(m); ok && refusal == 0 && len(part.Bytes()) <= maxSDPBytes {
+		g.SDP, g.SDPSource = slices.Clone(part.Bytes()), sdp.Source(m)
 	}
 	return refusal
 }
@@ -38,8 +39,8 @@ func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Messag
 	if g.Trunk == "" {
 		return 0
 	}
-	if hasSDP(m) {
-		m.SetBody(sdpType, g.Origin.apply(m.Body()))
+	if part, ok := findSDP(m); ok {
+		part.Replace(m, g.Origin.apply(part.Bytes()))
 	}
 	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))
 }

@@ -9,6 +9,7 @@ import (
 
 	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 )
 
 // relayed are the methods that cross the border.
@@ -55,6 +56,7 @@ func (g *leg) copyContent(to, from *sipmsg.Message) {
 	}
 	contentType, _ := from.Value(sipmsg.ContentType)
 	to.SetBody(contentType, from.Body())
+	copyHeaders(to, from, sdp.SourceHeader) // the ALG sets and removes it at the trunk
 }
 
 // newRequest starts a request of the leg, without a Via (RFC 3261 §12.2.1.1).

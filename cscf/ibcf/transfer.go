@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 )
 
@@ -51,7 +52,7 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 				m.AddNamed("Replaces", replaces)
 			}
 			setAllow(m)
-			m.SetBody(sdpType, withoutDirection(outside.SDP))
+			setOffer(m, withoutDirection(outside.SDP), outside.SDPSource)
 		})
 		// The layer takes the INVITE after this request, and the 202 has to wait for its record.
 		l.Env().Post(func() {
@@ -111,7 +112,7 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 		outside := c.Legs[t.Transferee]
 		c.disconnect(outside)
 		c.connect(outside, out)
-		outside.Origin.Rewrite, outside.Offer = true, slices.Clone(m.Body())
+		outside.Origin.Rewrite, outside.Offer, outside.OfferSource = true, slices.Clone(sdp.Body(m)), sdp.Source(m)
 		b.reinvite(l, c, outside)
 		b.notify(l, c, 200)
 		c.Transfer = nil
@@ -120,7 +121,7 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 }
 
 func (b *IBCF) reinvite(l *transaction.Layer, c *call, g *leg) {
-	b.originate(l, c, g, "INVITE", func(m *sipmsg.Message) { m.SetBody(sdpType, slices.Clone(g.Offer)) })
+	b.originate(l, c, g, "INVITE", func(m *sipmsg.Message) { setOffer(m, slices.Clone(g.Offer), g.OfferSource) })
 }
 
 // repeatLater repeats our own BYE or the offer of a transfer, unless it is answered by then.

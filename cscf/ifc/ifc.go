@@ -76,7 +76,8 @@ type Request struct {
 	Registered   bool             // the served user's state
 	Registration RegistrationType // of a REGISTER
 
-	body, sdp string // the last body, and the SDP in it
+	body string   // the last one
+	sdp  []string // its lines of SDP
 }
 
 // Server is the application server of a criterion.

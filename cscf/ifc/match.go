@@ -106,10 +106,10 @@ func (s *SPT) findHeader(m *sipmsg.Message) (last string, found bool) {
 	return last, false
 }
 
-func (s *SPT) findLine(sdp string) (last string, found bool) {
-	for line := range strings.Lines(sdp) {
+func (s *SPT) findLine(sdp []string) (last string, found bool) {
+	for _, line := range sdp {
 		if len(line) >= 2 && line[1] == '=' && s.name.matchName(line[:1]) {
-			if last = strings.TrimRight(line, "\r\n"); s.content.match(last[2:]) {
+			if last = line; s.content.match(last[2:]) {
 				return last, true
 			}
 		}

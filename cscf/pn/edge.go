@@ -103,6 +103,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	secure := m.Secure()
 	m.Remove(sipmsg.Route)
 	m.Remove(sipmsg.Path)
+	p.sdpFrom(m, f)
 	switch {
 	case m.ToTag() != "" && len(tokens) == 2 && tokens[0] != tokens[1]: // the sender's own, and that of the other phone
 		p.setStage(m, inDialog)
@@ -139,6 +140,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	if !p.sockets.has(flow) {
 		return transaction.Peer{}, false
 	}
+	p.sdpTo(m, flow)
 	// A phone that challenges its caller must not get an answer that the ring would take.
 	for _, h := range []sipmsg.Header{sipmsg.Route, sipmsg.Authorization, sipmsg.ProxyAuthorization} {
 		m.Remove(h)

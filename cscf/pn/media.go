@@ -7,6 +7,7 @@ import (
 
 	"bellwether/cscf/diversion"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 	"bellwether/media/kv"
@@ -32,6 +33,20 @@ func (p *PN) startMedia() (*mediaserver.Server, error) {
 		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, RTPLow: rtpLow, RTPHigh: rtpHigh, MaxCalls: maxMediaCalls,
 		Store: p, Log: p.cfg.Log,
 	})
+}
+
+// sdpFrom notes, for the media server, from where a message enters the ring.
+func (p *PN) sdpFrom(m *sipmsg.Message, f sipmsg.Flow) {
+	if f.Remote != p.media.Addr() {
+		sdp.SetSource(m, f.Remote.Addr())
+	}
+}
+
+// sdpTo keeps that note from a phone.
+func (p *PN) sdpTo(m *sipmsg.Message, f sipmsg.Flow) {
+	if f.Remote != p.media.Addr() {
+		m.RemoveNamed(sdp.SourceHeader)
+	}
 }
 
 // mediaHop returns the way of an initial request to a service of the media server.

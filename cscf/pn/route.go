@@ -240,7 +240,10 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		Failed: func(_ *transaction.Request, t *transaction.Target, status int) {
 			down = down || status == 503 && t.To.Group != 0
 		},
-		Response: func(_ *transaction.Request, _ *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+		Response: func(_ *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+			if t != nil && t.To.Group == 0 {
+				p.sdpFrom(resp, t.To.Flow)
+			}
 			if down && resp.Status() == 500 {
 				p.retry(j, m)
 				return transaction.Drop
@@ -255,6 +258,9 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 
 // pass lets a response go upstream.
 func (p *PN) pass(j *job, resp *sipmsg.Message) transaction.Verdict {
+	if j.r.From.Group == 0 {
+		p.sdpTo(resp, j.r.From.Flow)
+	}
 	p.observe(j.r, resp)
 	p.account(j, resp)
 	return transaction.Pass

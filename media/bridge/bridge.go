@@ -7,9 +7,8 @@
 //
 // Each side sees one SSRC for each kind of media, whose sequence numbers and
 // timestamps continue when the source changes; the gaps and the order of a
-// source are preserved. RTP is taken only from the address in the peer's SDP,
-// or from the NAT in front of a private one. Nothing is sent to a multicast,
-// broadcast or unspecified address. A negotiation that fails changes nothing. A
+// source are preserved. Package stream decides whose RTP is taken, and where
+// it may be sent. A negotiation that fails changes nothing. A
 // packet that cannot be forwarded is dropped, and silence never ends a call.
 //
 // All methods are safe for concurrent use; none waits for the network or for a
@@ -18,6 +17,7 @@
 package bridge
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -29,12 +29,13 @@ import (
 	"time"
 
 	"bellwether/media/offer"
+	"bellwether/media/stream"
 	"bellwether/media/webrtc"
 )
 
 var (
 	// ErrNoPorts means that every pair of ports in the range is in use.
-	ErrNoPorts = errors.New("no free RTP ports")
+	ErrNoPorts = stream.ErrNoPorts
 	// ErrNotAcceptable means that a session description is malformed or cannot be served.
 	ErrNotAcceptable = errors.New("not acceptable")
 )
@@ -44,9 +45,11 @@ func notAcceptable(cause string) error { return fmt.Errorf("%w: %s", ErrNotAccep
 // Config configures a Bridge.
 type Config struct {
 	Listener  *webrtc.Listener // nil: frames and text only
-	Ports     *Ports
+	Ports     *stream.Ports
 	Advertise netip.Addr // in c= towards SIP; zero: the address of Ports
 	Codecs    []string   // the allowed names of offer.Codecs, in order of preference; empty: all
+
+	Destinations stream.Destinations // Own defaults to Advertise
 
 	// OnDTMF is called once for each RFC 4733 event of the SIP peer, at its end.
 	OnDTMF func(digit byte, d time.Duration)
@@ -76,21 +79,22 @@ type Bridge struct {
 	talking bool
 	page    page
 	sip     negotiation
-	streams [len(kinds)]stream
+	streams [len(kinds)]track
 	reports *time.Timer // nil until there is a transport or a port
 	sending eventSender
-	events  eventReceiver
+	events  stream.Events
 	frames  uint16 // the sequence number of the page's last frame
 	buf     [webrtc.MaxPacket]byte
 
 	pageStrays uint64
 }
 
-// stream is the forwarding state of one kind of media.
-type stream struct {
-	sockets   *sockets // nil until the stream is described to SIP
-	rtp, rtcp latch
-	up, down  flow // page to SIP, and SIP to page
+// track is the forwarding state of one kind of media.
+type track struct {
+	sockets   *stream.Sockets // nil until the stream is described to SIP
+	rtp, rtcp stream.Peer
+	version   uint64 // of the SDP that they have
+	up, down  flow   // page to SIP, and SIP to page
 	strays    uint64
 }
 
@@ -100,9 +104,10 @@ func New(c Config) *Bridge {
 		c.Codecs = offer.Codecs()
 	}
 	if !c.Advertise.IsValid() && c.Ports != nil {
-		c.Advertise = c.Ports.addr
+		c.Advertise = c.Ports.Addr()
 	}
 	c.Advertise = c.Advertise.Unmap()
+	c.Destinations.Own = cmp.Or(c.Destinations.Own, c.Advertise)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
@@ -111,6 +116,7 @@ func New(c Config) *Bridge {
 	b.page.answer = offer.Session{ID: newSessionID()}
 	for k := range b.streams {
 		b.streams[k].up.out, b.streams[k].down.out = newSender(), newSender()
+		b.streams[k].rtp.Destinations, b.streams[k].rtcp.Destinations = c.Destinations, c.Destinations
 	}
 	return b
 }
@@ -136,7 +142,7 @@ func (b *Bridge) Offer() ([]byte, error) {
 
 // SetAnswer applies an answer to the last offer. It may be called again with
 // the answer of the same or another peer. It fails with ErrNotAcceptable.
-func (b *Bridge) SetAnswer(sdp []byte) error {
+func (b *Bridge) SetAnswer(sdp []byte, from Source) error {
 	remote, err := offer.Parse(sdp)
 	if err != nil {
 		return fmt.Errorf("apply answer: %w: %w", ErrNotAcceptable, err)
@@ -146,7 +152,7 @@ func (b *Bridge) SetAnswer(sdp []byte) error {
 	if b.closed {
 		return fmt.Errorf("apply answer: %w", net.ErrClosed)
 	}
-	next, err := b.sip.accept(remote, b.config.Advertise)
+	next, err := b.sip.accept(remote, from.signalling(b.config.Destinations), b.config.Advertise)
 	if err != nil {
 		return fmt.Errorf("apply answer: %w", err)
 	}
@@ -157,14 +163,14 @@ func (b *Bridge) SetAnswer(sdp []byte) error {
 
 // Answer applies an offer of the SIP peer and returns the answer, which has one
 // codec for each kind of media. It fails with ErrNotAcceptable or ErrNoPorts.
-func (b *Bridge) Answer(sdp []byte) ([]byte, error) {
+func (b *Bridge) Answer(sdp []byte, from Source) ([]byte, error) {
 	remote, err := offer.Parse(sdp)
 	if err != nil {
 		return nil, fmt.Errorf("answer offer: %w: %w", ErrNotAcceptable, err)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	next, err := b.sip.answer(remote, b.config.Advertise)
+	next, err := b.sip.answer(remote, from.signalling(b.config.Destinations), b.config.Advertise)
 	if err == nil {
 		err = b.describe(next)
 	}
@@ -195,7 +201,7 @@ func (b *Bridge) describe(next negotiation) error {
 	next.local.Addr = b.config.Advertise
 	for k := range kinds {
 		if i := activeLine(next.local.Media, k); i >= 0 {
-			next.local.Media[i].Port = b.streams[k].sockets.port
+			next.local.Media[i].Port = b.streams[k].sockets.Addr().Port()
 		}
 	}
 	if next.restored || string(next.local.Marshal()) != string(b.sip.local.Marshal()) {
@@ -209,18 +215,16 @@ func (b *Bridge) describe(next negotiation) error {
 
 // open takes the ports that the description needs, all or none.
 func (b *Bridge) open(local offer.Session) error {
-	var taken [len(kinds)]*sockets
+	var taken [len(kinds)]*stream.Sockets
 	for k := range kinds {
 		if b.streams[k].sockets != nil || activeLine(local.Media, k) < 0 {
 			continue
 		}
 		var err error
-		if taken[k], err = b.config.Ports.take(b.handler(k, false), b.handler(k, true)); err != nil {
-			taken[audio].close()
+		if taken[k], err = b.config.Ports.Take(k == audio, b.handler(k, false), b.handler(k, true)); err != nil {
+			taken[audio].Close()
 			return err
 		}
-		taken[k].rtp.SetAudio(k == audio)
-		taken[k].rtcp.SetAudio(k == audio)
 	}
 	for k, s := range taken {
 		if s != nil {
@@ -241,7 +245,7 @@ func (b *Bridge) Detach() {
 	}
 	b.sip.attached, b.sip.held = false, false
 	b.sending.clear()
-	b.events = eventReceiver{}
+	b.events = stream.Events{}
 	b.route()
 }
 
@@ -269,6 +273,6 @@ func (b *Bridge) Close() {
 		b.page.transport.Close()
 	}
 	for k := range b.streams {
-		b.streams[k].sockets.close()
+		b.streams[k].sockets.Close()
 	}
 }

@@ -5,10 +5,8 @@ import (
 	"time"
 
 	"bellwether/media/reception"
+	"bellwether/media/stream"
 )
-
-// digits are the events 0 to 15 of RFC 4733 §3.2.
-const digits = "0123456789*#ABCD"
 
 const (
 	maxEvents     = 32 // that wait to be sent
@@ -18,12 +16,10 @@ const (
 	eventPause    = 60 * time.Millisecond
 	endPackets    = 3 // RFC 4733 §2.5.1.4
 	eventVolume   = 10
-	// eventTimeout ends a received event whose end packets were all lost.
-	eventTimeout = 500 * time.Millisecond
 )
 
 type event struct {
-	digit    byte // 0: no event
+	digit    byte
 	duration time.Duration
 }
 
@@ -51,7 +47,7 @@ func (b *Bridge) SendDTMF(digit byte, d time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := &b.sending
-	if !b.sendsEvents() || strings.IndexByte(digits, digit) < 0 || len(s.queue) == maxEvents {
+	if !b.sendsEvents() || strings.IndexByte(stream.Digits, digit) < 0 || len(s.queue) == maxEvents {
 		return false
 	}
 	s.queue = append(s.queue, event{digit, min(max(d, minEvent), maxEvent)})
@@ -70,13 +66,13 @@ func (b *Bridge) sendsEvents() bool {
 func (b *Bridge) sendEvent() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s, stream, peer := &b.sending, &b.streams[audio], &b.sip.media[audio].peer
+	s, voice, peer := &b.sending, &b.streams[audio], &b.sip.media[audio].peer
 	if len(s.queue) == 0 || !b.sendsEvents() {
 		*s = eventSender{}
 		return
 	}
 	codec, _ := eventFor(peer.events, peer.codecs[0])
-	e, out, first := s.queue[0], &stream.up.out, !s.active
+	e, out, first := s.queue[0], &voice.up.out, !s.active
 	if first {
 		now := time.Now()
 		s.active, s.ts, s.elapsed, s.ends = true, out.nextTS(now), 0, 0
@@ -91,58 +87,14 @@ func (b *Bridge) sendEvent() {
 	duration := reception.Ticks(s.elapsed, codec.Rate)
 	p := packet{
 		marker: first, pt: codec.PT, ts: s.ts,
-		payload: []byte{byte(strings.IndexByte(digits, e.digit)), flags, byte(duration >> 8), byte(duration)},
+		payload: []byte{byte(strings.IndexByte(stream.Digits, e.digit)), flags, byte(duration >> 8), byte(duration)},
 	}
 	out.insert(&p)
-	b.writeRTP(stream, p)
+	b.writeRTP(voice, p)
 	if s.ends < endPackets {
 		s.timer.Reset(eventInterval)
 		return
 	}
 	s.queue, s.active = s.queue[1:], false
 	s.timer.Reset(eventPause)
-}
-
-// eventID identifies an event: all its packets have the same SSRC, timestamp and digit.
-type eventID struct {
-	ssrc, ts uint32
-	digit    byte
-}
-
-// eventReceiver reduces the packets of the peer's events to one report each.
-type eventReceiver struct {
-	current, previous eventID
-	pending           event // the current one, until it is reported
-	updated           time.Time
-}
-
-func (r *eventReceiver) receive(p packet, rate uint32, now time.Time) (ended [2]event) {
-	if len(p.payload) < 4 || int(p.payload[0]) >= len(digits) {
-		return ended
-	}
-	id := eventID{p.ssrc, p.ts, digits[p.payload[0]]}
-	switch {
-	case id == r.previous, id == r.current && r.pending.digit == 0:
-		return ended
-	case id != r.current:
-		// A long event continues in a new segment (RFC 4733 §2.5.1.3).
-		if id.digit != r.pending.digit || id.ts-r.current.ts != 0xffff {
-			ended[0] = r.pending
-		}
-		r.previous, r.current, r.pending = r.current, id, event{digit: id.digit}
-	}
-	duration := time.Duration(int(p.payload[2])<<8|int(p.payload[3])) * time.Second / time.Duration(rate)
-	r.pending.duration, r.updated = max(r.pending.duration, duration), now
-	if p.payload[1]&0x80 != 0 {
-		ended[1], r.pending = r.pending, event{}
-	}
-	return ended
-}
-
-// expire returns the current event if its packets have stopped without an end.
-func (r *eventReceiver) expire(now time.Time) (e event) {
-	if r.pending.digit != 0 && now.Sub(r.updated) >= eventTimeout {
-		e, r.pending = r.pending, event{}
-	}
-	return e
 }

@@ -10,7 +10,6 @@ import (
 	"bellwether/media/g711"
 	"bellwether/media/offer"
 	"bellwether/media/reception"
-	rtpstream "bellwether/media/stream"
 	"bellwether/media/webrtc"
 )
 
@@ -103,8 +102,10 @@ func (b *Bridge) route() {
 		for _, c := range slices.Concat(offer.Common(m.bound, agreed), agreed, m.bound) {
 			s.down.routes = append(s.down.routes, newRoute(c, pageCodecs, b.page.frames))
 		}
-		s.rtcp.signal(m.peer.rtcp)
-		if s.rtp.signal(m.peer.rtp) {
+		now, renewed := time.Now(), m.peer.version != s.version
+		s.version = m.peer.version
+		s.rtcp.Signal(m.peer.rtcp, m.peer.signalling, renewed, now)
+		if s.rtp.Signal(m.peer.rtp, m.peer.signalling, renewed, now) {
 			s.down.in.Restart()
 			s.up.needsKeyFrame = true
 		}
@@ -179,9 +180,9 @@ func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 	}
 }
 
-func (b *Bridge) writeRTP(s *stream, p packet) {
-	if to := s.rtp.destination(); s.sockets != nil && rtpstream.MayReach(to, b.config.Advertise) {
-		_ = s.sockets.rtp.WriteTo(p.append(b.buf[:0]), to) // an error is a lost packet
+func (b *Bridge) writeRTP(s *track, p packet) {
+	if to := s.rtp.Destination(); s.sockets != nil && to.IsValid() {
+		_ = s.sockets.WriteTo(p.append(b.buf[:0]), to) // an error is a lost packet
 	}
 }
 

@@ -3,7 +3,6 @@ package bridge
 import (
 	"bytes"
 	"math/rand/v2"
-	"net/netip"
 	"testing"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 
 	"bellwether/media/g711"
 	"bellwether/media/reception"
-	rtpstream "bellwether/media/stream"
 	"bellwether/packaging/soak"
 )
 
@@ -200,36 +198,6 @@ func TestKeyFrameRequestWaitsForTheInterval(t *testing.T) {
 	equal(t, "again", f.keyFrameRequest(1, false, now.Add(time.Hour)) != nil, false)
 }
 
-func TestLatch(t *testing.T) {
-	type arrival struct {
-		from     string
-		accepted bool
-	}
-	for _, tc := range []struct {
-		name, signalled string
-		arrivals        []arrival
-	}{
-		{"another port serves until the exact one is seen", "192.0.2.1:4000", []arrival{
-			{"198.51.100.1:4000", false}, {"192.0.2.1:5000", true}, {"192.0.2.1:6000", false},
-			{"192.0.2.1:4000", true}, {"192.0.2.1:5000", false}}},
-		{"a private address latches to the first source", "100.64.0.1:4000", []arrival{
-			{"198.51.100.1:7000", true}, {"198.51.100.2:7000", false}, {"198.51.100.1:7000", true}}},
-		{"a private address that sends is not replaced", "10.0.0.1:4000", []arrival{
-			{"198.51.100.1:7000", true}, {"10.0.0.1:4002", true}, {"198.51.100.1:7000", false}}},
-	} {
-		var l latch
-		l.signal(netip.MustParseAddrPort(tc.signalled))
-		for _, a := range tc.arrivals {
-			from := netip.MustParseAddrPort(a.from)
-			equal(t, tc.name+": "+a.from, l.accept(from, true, isPrivate(l.signalled.Addr()), time.Time{}), a.accepted)
-			equal(t, tc.name+": destination", l.destination() == from, a.accepted)
-		}
-	}
-	for _, to := range []string{"224.0.0.1:4", "[ff02::1]:4", "255.255.255.255:4", "0.0.0.0:4", "[::]:4", "127.0.0.1:4"} {
-		equal(t, "may reach "+to, rtpstream.MayReach(netip.MustParseAddrPort(to), netip.MustParseAddr("192.0.2.1")), false)
-	}
-}
-
 // A sequence number used twice would repeat the key stream of SRTP.
 func TestSequenceNumbersAreNeverReused(t *testing.T) {
 	random := rand.New(rand.NewPCG(uint64(soak.Seed(t)), 0))
@@ -277,7 +245,6 @@ func FuzzPacket(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		readRTCP(data, time.Time{}, &reception.Receiver{})
 		if p, ok := parsePacket(data); ok {
-			new(eventReceiver).receive(p, 8000, time.Time{})
 			equal(t, "packet grew", len(p.append(nil)) > len(data), false)
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"bellwether/media/offer"
+	"bellwether/media/stream"
 	"bellwether/media/udp"
 	"bellwether/media/webrtc"
 	"bellwether/media/webrtc/webrtctest"
@@ -109,7 +110,7 @@ func newCall(t testing.TB) *call {
 func newCallOn(t testing.TB, l *webrtc.Listener) *call {
 	c := &call{t: t, digits: make(chan event, 64), heard: make(chan []byte, 64)}
 	c.Bridge = New(Config{
-		Listener: l, Ports: NewPorts(newLoop(t), local, 61000, 61099), Advertise: local,
+		Listener: l, Ports: stream.NewPorts(newLoop(t), local, 61000, 61099), Advertise: local,
 		OnDTMF:  func(digit byte, d time.Duration) { c.digits <- event{digit, d} },
 		OnFrame: func(_ uint32, pcmu []byte) { c.heard <- append([]byte(nil), pcmu...) },
 	})
@@ -137,7 +138,7 @@ func (c *call) offer() *offer.Session {
 
 func (c *call) answer(sdp []byte) *offer.Session {
 	c.t.Helper()
-	answer, err := c.Answer(sdp)
+	answer, err := c.Answer(sdp, Source{})
 	must(c.t, err)
 	return parse(c.t, answer)
 }
@@ -229,7 +230,7 @@ func (c *call) dial(media ...string) *phone {
 	for k, m := range c.offer().Media {
 		p.rtp[k].to, p.rtcp[k].to = netip.AddrPortFrom(m.Addr, m.Port), m.RTCP()
 	}
-	must(c.t, c.SetAnswer(p.sdp(media...)))
+	must(c.t, c.SetAnswer(p.sdp(media...), Source{}))
 	return p
 }
 

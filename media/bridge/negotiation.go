@@ -34,12 +34,14 @@ type capability struct {
 
 // peer is what was agreed with the SIP peer for one kind of media.
 type peer struct {
-	codecs    []offer.Codec // with the peer's payload types; none: rejected
-	events    []offer.Codec // telephone-event
-	direction offer.Direction
-	rtp, rtcp netip.AddrPort // the same if multiplexed
-	pli, fir  bool
-	bandwidth uint32
+	codecs     []offer.Codec // with the peer's payload types; none: rejected
+	events     []offer.Codec // telephone-event
+	direction  offer.Direction
+	rtp, rtcp  netip.AddrPort // the same if multiplexed
+	signalling netip.Addr
+	version    uint64 // of the o= line; not stored
+	pli, fir   bool
+	bandwidth  uint32
 }
 
 // anyPort marks an m-line as accepted until Bridge.describe knows its port.
@@ -165,7 +167,7 @@ func (n negotiation) offer() (negotiation, error) {
 
 // accept applies an answer. It finds m-lines by kind, since some phones leave
 // out those that they reject.
-func (n negotiation) accept(remote *offer.Session, own netip.Addr) (negotiation, error) {
+func (n negotiation) accept(remote *offer.Session, signalling, own netip.Addr) (negotiation, error) {
 	if len(n.local.Media) == 0 {
 		return n, errors.New("there was no offer")
 	}
@@ -185,14 +187,14 @@ func (n negotiation) accept(remote *offer.Session, own netip.Addr) (negotiation,
 			}
 			continue
 		}
-		m.peer = newPeer(remote.Media[j], line, codecs, before)
+		m.peer = newPeer(remote.Media[j], line, codecs, signalling, remote.Version, before)
 	}
 	n.settle()
 	return n, nil
 }
 
 // answer applies an offer. The codec in use stays if the offer still has it.
-func (n negotiation) answer(remote *offer.Session, own netip.Addr) (negotiation, error) {
+func (n negotiation) answer(remote *offer.Session, signalling, own netip.Addr) (negotiation, error) {
 	lines := make([]offer.Media, len(remote.Media))
 	for i, m := range remote.Media {
 		lines[i] = m.Rejected()
@@ -229,7 +231,7 @@ func (n negotiation) answer(remote *offer.Session, own netip.Addr) (negotiation,
 		for _, c := range line.Codecs {
 			m.rebind(c)
 		}
-		lines[i], m.peer = line, newPeer(theirs, line, []offer.Codec{chosen}, before)
+		lines[i], m.peer = line, newPeer(theirs, line, []offer.Codec{chosen}, signalling, remote.Version, before)
 	}
 	n.local.Media = lines
 	n.settle()
@@ -267,17 +269,17 @@ func choose(remote *offer.Session, k int, ours []offer.Codec, own netip.Addr, wh
 	return 0, nil, notAcceptable(cause)
 }
 
-func newPeer(theirs, ours offer.Media, codecs []offer.Codec, before peer) peer {
+func newPeer(theirs, ours offer.Media, codecs []offer.Codec, signalling netip.Addr, version uint64, before peer) peer {
 	p := peer{
 		codecs: codecs, events: offer.Common(telephoneEvents(theirs.Codecs), ours.Codecs),
 		direction: theirs.Direction & ours.Direction.Reverse(),
 		rtp:       netip.AddrPortFrom(theirs.Addr, theirs.Port), rtcp: theirs.RTCP(),
-		pli: theirs.PLI, fir: theirs.FIR, bandwidth: theirs.Bandwidth,
+		pli: theirs.PLI, fir: theirs.FIR, bandwidth: theirs.Bandwidth, signalling: signalling, version: version,
 	}
 	switch {
 	case theirs.Addr.IsUnspecified():
 		// A hold in the way of RFC 2543: music may still come from the old address.
-		p.rtp, p.rtcp = before.rtp, netip.AddrPort{}
+		p.rtp, p.rtcp, p.signalling = before.rtp, netip.AddrPort{}, before.signalling
 		p.direction &^= offer.RecvOnly
 	case theirs.RTCPMux && ours.RTCPMux:
 		p.rtcp = p.rtp

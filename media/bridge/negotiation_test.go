@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"bellwether/media/stream"
 	"bellwether/media/webrtc/webrtctest"
 )
 
@@ -80,7 +81,7 @@ func TestReoffersKeepLinesAndCountVersions(t *testing.T) {
 	equal(t, "reoffer for the same page", c.setPage(page), false)
 	equal(t, "reoffer for frames", c.setPage(Page{Audio: true}), true)
 	equal(t, "re-offer", outline(c.offer()), "audio sendrecv 0=PCMU 8=PCMA 101=te/8000; video rejected; image rejected")
-	must(t, c.SetAnswer(p.sdp("0")))
+	must(t, c.SetAnswer(p.sdp("0"), Source{}))
 	equal(t, "offer due", c.NeedsOffer(), false)
 }
 
@@ -89,7 +90,7 @@ func TestPageThatChangesDuringTheOfferNeedsAnother(t *testing.T) {
 	c.setPage(c.browser(false))
 	c.offer()
 	equal(t, "reoffer", c.setPage(Page{Audio: true}), false)
-	must(t, c.SetAnswer(newPhone(t).sdp("9")))
+	must(t, c.SetAnswer(newPhone(t).sdp("9"), Source{}))
 	equal(t, "offer due", c.NeedsOffer(), true)
 }
 
@@ -113,9 +114,9 @@ func TestErrorsChangeNothing(t *testing.T) {
 		"plain RTP":     bytes.ReplaceAll(p.sdp("0"), []byte("AVP"), []byte("SAVP")),
 		"version of IP": p.sdp("0|c=IN IP6 ::1"), "no IP address": p.sdp("0|c=IN IP4 phone.invalid"),
 	} {
-		_, err := c.Answer(sdp)
+		_, err := c.Answer(sdp, Source{})
 		refused(err, cause)
-		refused(c.SetAnswer(sdp), cause)
+		refused(c.SetAnswer(sdp, Source{}), cause)
 	}
 	for cause, edit := range map[string][2]string{
 		"has no audio": {"m=audio", "m=text"}, "fingerprint": {"sha-256", "md5"}, "ICE": {"ice-pwd", "x"},
@@ -146,7 +147,7 @@ func TestRestoreContinuesTheSession(t *testing.T) {
 	equal(t, "new port", again.Media[0].Port != last.Media[0].Port, true)
 	equal(t, "offer", outline(again),
 		"audio recvonly 8=PCMA 111=opus 9=G722 0=PCMU 100=te/8000 96=te/48000; video sendrecv 96=VP8 97=H264")
-	must(t, c.SetAnswer(p.sdp("8|a=sendonly", vp8)))
+	must(t, c.SetAnswer(p.sdp("8|a=sendonly", vp8), Source{}))
 	equal(t, "hold after the answer", c.Quality().Hold, true)
 
 	page := c.connectPage(true, gcm)
@@ -176,7 +177,7 @@ func TestPortsSkipRotateAndRunOut(t *testing.T) {
 	defer func() { must(t, busy.Close()) }()
 	c := newCall(t)
 	config := c.config
-	config.Ports = NewPorts(newLoop(t), local, 61199, 61206)
+	config.Ports = stream.NewPorts(newLoop(t), local, 61199, 61206)
 	for _, want := range []uint16{61200, 61204, 61200} {
 		c.Close()
 		c.Bridge = New(config)

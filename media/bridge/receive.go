@@ -4,13 +4,16 @@ import (
 	"net/netip"
 	"time"
 
+	"bellwether/media/offer"
+	"bellwether/media/secure"
+	"bellwether/media/stream"
 	"bellwether/media/udp"
 	"bellwether/media/webrtc"
 )
 
 // delivery is what a packet of the SIP peer leaves for the callbacks.
 type delivery struct {
-	events [2]event // one whose end was lost, and one that ends now
+	events [2]stream.Event // one whose end was lost, and one that ends now
 	ts     uint32
 	frame  []byte
 }
@@ -23,8 +26,8 @@ func (b *Bridge) handler(k int, control bool) udp.Handler {
 		}
 		d := b.fromSIP(k, control, data, from, time.Now())
 		for _, e := range d.events {
-			if e.digit != 0 && b.config.OnDTMF != nil {
-				b.config.OnDTMF(e.digit, e.duration)
+			if e.Digit != 0 && b.config.OnDTMF != nil {
+				b.config.OnDTMF(e.Digit, e.Duration)
 			}
 		}
 		if len(d.frame) > 0 && b.config.OnFrame != nil {
@@ -41,8 +44,9 @@ func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, 
 		return d
 	}
 	if isRTCP := webrtc.IsRTCP(data); isRTCP || control {
-		multiplexed := !control && from == s.rtp.destination()
-		if isRTCP && (multiplexed || control && s.rtcp.accept(from, true, from.Addr() == s.rtp.source.Addr(), now)) {
+		multiplexed := !control && from == s.rtp.Destination()
+		ssrc, _ := secure.SSRC(data)
+		if isRTCP && (multiplexed || control && s.rtcp.Accept(from, ssrc, ssrc != s.rtp.SSRC(), now)) {
 			b.sipRTCP(k, data, now)
 		}
 		return d
@@ -50,19 +54,20 @@ func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, 
 
 	p, valid := parsePacket(data)
 	r, negotiated := s.down.lookup(p.pt)
-	before := s.rtp.destination()
-	if !valid || !s.rtp.accept(from, negotiated, isPrivate(s.rtp.signalled.Addr()), now) {
+	before := s.rtp.Destination()
+	plausible := negotiated || from == before || from == s.rtp.Remote()
+	if !valid || !plausible || !s.rtp.Accept(from, p.ssrc, m.peer.direction != offer.SendRecv, now) {
 		s.strays++
 		return d
 	}
 	if from != before {
 		s.up.needsKeyFrame = true
-		b.config.Log.Debug("RTP latched", "signalled", s.rtp.signalled, "source", from)
+		b.config.Log.Debug("RTP latched", "signalled", s.rtp.Remote(), "source", from)
 	}
 	if r.event {
-		d.events = b.events.receive(p, r.rate, now)
+		_, d.events = b.events.Receive(stream.EventPacket{SSRC: p.ssrc, Timestamp: p.ts, Sequence: p.seq, Marker: p.marker, Payload: p.payload, Rate: r.rate}, now)
 	} else if k == audio {
-		d.events[0] = b.events.expire(now)
+		d.events[0] = b.events.Expire(now)
 	}
 	if (r.event || !negotiated) && s.down.in.Active() && p.ssrc != s.down.in.SSRC() {
 		return d // some gateways send events and keep-alives with an SSRC of their own

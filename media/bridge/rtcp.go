@@ -8,7 +8,6 @@ import (
 	"github.com/pion/rtcp"
 
 	"bellwether/media/reception"
-	rtpstream "bellwether/media/stream"
 )
 
 const (
@@ -53,11 +52,11 @@ func (b *Bridge) reportToSIP(k int, now time.Time, feedback ...rtcp.Packet) {
 	if s.sockets == nil {
 		return
 	}
-	conn, to := s.sockets.rtcp, s.rtcp.destination()
-	if s.rtcp.signalled == s.rtp.signalled {
-		conn, to = s.sockets.rtp, s.rtp.destination()
+	conn, to := s.sockets.RTCP, s.rtcp.Destination()
+	if s.rtcp.Remote() == s.rtp.Remote() {
+		conn, to = s.sockets.Socket, s.rtp.Destination()
 	}
-	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && rtpstream.MayReach(to, b.config.Advertise) {
+	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && to.IsValid() {
 		_ = conn.WriteTo(data, to) // an error is a lost packet
 	}
 }

@@ -39,6 +39,7 @@ type storedMedia struct {
 	PLI           bool            `cbor:"10,keyasint,omitempty"`
 	FIR           bool            `cbor:"11,keyasint,omitempty"`
 	Bandwidth     uint32          `cbor:"12,keyasint,omitempty"`
+	Signalling    netip.Addr      `cbor:"13,keyasint,omitzero"`
 }
 
 type storedCodec struct {
@@ -69,7 +70,7 @@ func (b *Bridge) State() []byte {
 			PageCodecs: storeCodecs(m.page.codecs), PageDirection: m.page.direction, Described: m.described,
 			Bound: storeCodecs(m.bound), Codecs: storeCodecs(m.peer.codecs), Events: storeCodecs(m.peer.events),
 			Direction: m.peer.direction, RTP: m.peer.rtp, RTCP: m.peer.rtcp,
-			PLI: m.peer.pli, FIR: m.peer.fir, Bandwidth: m.peer.bandwidth,
+			PLI: m.peer.pli, FIR: m.peer.fir, Bandwidth: m.peer.bandwidth, Signalling: m.peer.signalling,
 		}
 	}
 	data, _ := cbor.Marshal(s) // every value of these types can be encoded
@@ -126,7 +127,7 @@ func decodeState(state []byte) (n negotiation, talking bool, err error) {
 			page: capability{load(m.PageCodecs), m.PageDirection}, described: m.Described, bound: load(m.Bound),
 			peer: peer{
 				codecs: load(m.Codecs), events: load(m.Events), direction: m.Direction, rtp: m.RTP, rtcp: m.RTCP,
-				pli: m.PLI, fir: m.FIR, bandwidth: m.Bandwidth,
+				pli: m.PLI, fir: m.FIR, bandwidth: m.Bandwidth, signalling: m.Signalling,
 			},
 		}
 	}

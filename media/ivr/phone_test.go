@@ -12,8 +12,10 @@ import (
 	"github.com/pion/rtp"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/dialog"
 	"bellwether/media/g711"
+	"bellwether/media/stream"
 	"bellwether/media/tone"
 	"bellwether/media/udp"
 )
@@ -23,7 +25,7 @@ var (
 	phoneAddr  = netip.MustParseAddrPort("10.0.0.7:4000")
 )
 
-func sdp(formats string, attributes ...string) string {
+func description(formats string, attributes ...string) string {
 	return "v=0\r\no=- 1 1 IN IP4 10.0.0.7\r\ns=-\r\nc=IN IP4 10.0.0.7\r\nt=0 0\r\nm=audio 4000 RTP/AVP " + formats +
 		"\r\na=rtpmap:96 telephone-event/8000\r\n" + strings.Join(attributes, "\r\n")
 }
@@ -37,6 +39,7 @@ type phone struct {
 	requests  chan sent
 	cseq      int
 	deliver   udp.Handler
+	source    netip.Addr // of its SIP, as the proxy states it
 
 	mu       sync.Mutex
 	received []rtp.Packet
@@ -52,7 +55,7 @@ type sent struct {
 func (s sent) reply(status int, body string) {
 	m := s.Response(status, "", "")
 	if body != "" {
-		m.SetBody(dialog.SDPType, []byte(body))
+		m.SetBody(sdp.ContentType, []byte(body))
 	}
 	s.respond(dialog.Response{Message: m})
 	synctest.Wait()
@@ -117,6 +120,7 @@ func (p *phone) request(method, body string, headers ...string) dialog.Request {
 	if err != nil {
 		p.Fatal(err)
 	}
+	sdp.SetSource(m, p.source)
 	return dialog.Request{Message: m, Respond: func(r *sipmsg.Message) { p.responses <- r }}
 }
 
@@ -126,6 +130,8 @@ func (p *phone) invite(dialogue func(Call), body string, headers ...string) *sip
 		Account: dialog.Account{User: "media", Addr: serverAddr, Transport: sipmsg.UDP, Pinned: true}, Public: serverAddr.Addr(),
 		Send:   func(m *sipmsg.Message, respond func(dialog.Response)) { p.requests <- sent{m, respond} },
 		Listen: func(h udp.Handler) (Socket, error) { p.deliver = h; return p, nil },
+
+		Destinations: stream.Destinations{Own: serverAddr.Addr()},
 	}
 	r := p.request("INVITE", body, headers...)
 	p.session, _ = e.NewSession(r.Message)
@@ -135,7 +141,7 @@ func (p *phone) invite(dialogue func(Call), body string, headers ...string) *sip
 
 // connect establishes a call with PCMU.
 func (p *phone) connect(dialogue func(Call), headers ...string) *sipmsg.Message {
-	ok := p.invite(dialogue, sdp("0 96"), headers...)
+	ok := p.invite(dialogue, description("0 96"), headers...)
 	p.ack("")
 	return ok
 }

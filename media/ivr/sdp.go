@@ -26,10 +26,11 @@ func lawOf(c offer.Codec) g711.Law {
 
 // media is the result of an offer and its answer.
 type media struct {
-	remote netip.AddrPort
-	audio  offer.Codec
-	events []uint8 // payload types
-	sends  bool    // false: on hold, or not negotiated yet
+	remote  netip.AddrPort
+	version uint64 // of the o= line
+	audio   offer.Codec
+	events  []uint8 // payload types
+	sends   bool    // false: on hold, or not negotiated yet
 }
 
 func (m media) isEvent(pt uint8) bool { return slices.Contains(m.events, pt) }
@@ -52,7 +53,7 @@ func usable(sdp []byte) (*offer.Session, int, media, error) {
 	for i, m := range remote.Media {
 		codecs := offer.Common(m.Codecs, ownCodecs)
 		if m.Kind == offer.Audio && m.Port != 0 && m.Addr.IsValid() && len(codecs) > 0 && (m.Proto == "RTP/AVP" || m.Proto == "RTP/AVPF") {
-			result := media{remote: netip.AddrPortFrom(m.Addr, m.Port), audio: codecs[0], sends: m.Direction.Receives()}
+			result := media{remote: netip.AddrPortFrom(m.Addr, m.Port), version: remote.Version, audio: codecs[0], sends: m.Direction.Receives()}
 			if event, ok := offer.Find(m.Codecs, ownEvent); ok {
 				result.events = []uint8{event.PT}
 			}

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/dialog"
 	"bellwether/media/offer"
+	"bellwether/media/stream"
 	"bellwether/media/udp"
 )
 
@@ -28,11 +30,13 @@ type Endpoint struct {
 	Send    func(*sipmsg.Message, func(dialog.Response)) // as of ua.UA
 	Listen  func(udp.Handler) (Socket, error)
 	Public  netip.Addr // in SDP
+
+	Destinations stream.Destinations
 }
 
 // Session is the Line of a received INVITE. It is safe for concurrent use.
 type Session struct {
-	*stream
+	*rtpSession
 	endpoint    *Endpoint
 	established chan struct{} // closed at the first ACK
 	done        chan struct{}
@@ -57,7 +61,7 @@ type accepted struct {
 // NewSession opens the RTP socket for an INVITE. Run must follow.
 func (e *Endpoint) NewSession(invite *sipmsg.Message) (*Session, error) {
 	s := &Session{
-		stream: newStream(), endpoint: e, dialog: dialog.Accept(invite), active: time.Now(),
+		rtpSession: newRTPSession(e.Destinations), endpoint: e, dialog: dialog.Accept(invite), active: time.Now(),
 		established: make(chan struct{}), done: make(chan struct{}), released: make(chan struct{}),
 	}
 	var err error
@@ -168,7 +172,7 @@ func (s *Session) Handle(r dialog.Request) {
 }
 
 func (s *Session) renegotiate(r dialog.Request) {
-	negotiates := r.Method() == "INVITE" || dialog.SDP(r.Message) != nil
+	negotiates := r.Method() == "INVITE" || sdp.Body(r.Message) != nil
 	switch {
 	case !s.dialog.InOrder(r.Message):
 		r.Reply(500)
@@ -185,7 +189,7 @@ func (s *Session) negotiate(r dialog.Request) bool {
 		r.Respond(refusal)
 		return false
 	}
-	ok, remote := r.Response(200, "", s.dialog.LocalTag), dialog.SDP(r.Message)
+	ok, remote := r.Response(200, "", s.dialog.LocalTag), sdp.Body(r.Message)
 	if remote != nil {
 		answer, media, err := s.sdp.answer(remote)
 		if err != nil {
@@ -194,10 +198,10 @@ func (s *Session) negotiate(r dialog.Request) bool {
 			r.Respond(refusal)
 			return false
 		}
-		s.configure(media)
-		ok.SetBody(dialog.SDPType, answer)
+		s.configure(media, sdp.Source(r.Message))
+		ok.SetBody(sdp.ContentType, answer)
 	} else if r.Method() == "INVITE" {
-		ok.SetBody(dialog.SDPType, s.sdp.offer())
+		ok.SetBody(sdp.ContentType, s.sdp.offer())
 	}
 	s.dialog.Refresh(r.Message)
 	s.timer.accept(r.Message, ok)
@@ -266,11 +270,11 @@ func (s *Session) acknowledge(r dialog.Request) {
 
 // acceptAnswer applies the answer in a message, or ends the call.
 func (s *Session) acceptAnswer(m *sipmsg.Message) bool {
-	media, err := s.sdp.accept(dialog.SDP(m))
+	media, err := s.sdp.accept(sdp.Body(m))
 	if err != nil {
 		s.end("the answer is not usable: "+err.Error(), true)
 		return false
 	}
-	s.configure(media)
+	s.configure(media, sdp.Source(m))
 	return true
 }

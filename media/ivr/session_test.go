@@ -11,7 +11,7 @@ import (
 
 func TestTheAnswerTakesTheFirstG711AndRejectsTheRest(t *testing.T) {
 	withPhone(t, func(p *phone) {
-		ok := p.invite(func(Call) {}, sdp("9 8 0 96", "m=video 4002 RTP/AVP 31"),
+		ok := p.invite(func(Call) {}, description("9 8 0 96", "m=video 4002 RTP/AVP 31"),
 			"Record-Route: <sip:192.0.2.8;lr;transport=tcp>, <sip:192.0.2.9;lr>")
 		p.has(ok, "200 OK", "c=IN IP4 192.0.2.1", "m=audio 20000 RTP/AVP 8 96\r\n", "m=video 0 ", "Contact: <sip:media@")
 		p.ack("")
@@ -22,11 +22,11 @@ func TestTheAnswerTakesTheFirstG711AndRejectsTheRest(t *testing.T) {
 
 func TestAnINVITEIsRefused(t *testing.T) {
 	for _, tt := range []struct{ body, header, want string }{
-		{sdp("9"), "Subject: G.722 only", " 488 "},
-		{strings.Replace(sdp("0"), "AVP", "SAVP", 1), "Subject: SRTP only", " 488 "},
+		{description("9"), "Subject: G.722 only", " 488 "},
+		{strings.Replace(description("0"), "AVP", "SAVP", 1), "Subject: SRTP only", " 488 "},
 		{"v=0\r\nm=audio", "Subject: broken", " 488 "},
-		{sdp("0"), "Require: timer, 100rel", "Unsupported: 100rel"},
-		{sdp("0"), "Supported: timer\r\nSession-Expires: 30", "Min-SE: 90"},
+		{description("0"), "Require: timer, 100rel", "Unsupported: 100rel"},
+		{description("0"), "Supported: timer\r\nSession-Expires: 30", "Min-SE: 90"},
 	} {
 		withPhone(t, func(p *phone) {
 			p.has(p.invite(func(Call) { t.Error("the dialogue ran") }, tt.body, tt.header), tt.want)
@@ -39,7 +39,7 @@ func TestAnINVITEIsRefused(t *testing.T) {
 
 func TestThe200IsRetransmittedUntilItsACK(t *testing.T) {
 	withPhone(t, func(p *phone) {
-		p.invite(wait, sdp("0"))
+		p.invite(wait, description("0"))
 		time.Sleep(2 * time.Second)
 		p.ack("")
 		if time.Sleep(40 * time.Second); len(p.responses) != 2 || len(p.requests) != 0 {
@@ -47,7 +47,7 @@ func TestThe200IsRetransmittedUntilItsACK(t *testing.T) {
 		}
 	})
 	withPhone(t, func(p *phone) {
-		p.invite(func(Call) { t.Error("the dialogue ran") }, sdp("0"))
+		p.invite(func(Call) { t.Error("the dialogue ran") }, description("0"))
 		p.has((<-p.requests).Message, "BYE ")
 		if cause := <-p.cause; cause != "no ACK" || len(p.responses) != 10 {
 			t.Errorf("%s, after %d retransmissions", cause, len(p.responses))
@@ -58,14 +58,14 @@ func TestThe200IsRetransmittedUntilItsACK(t *testing.T) {
 func TestAnINVITEWithoutSDPGetsAnOffer(t *testing.T) {
 	withPhone(t, func(p *phone) {
 		p.has(p.invite(wait, ""), "m=audio 20000 RTP/AVP 0 8 101\r\n")
-		p.ack(sdp("8"))
+		p.ack(description("8"))
 		if packets, to := p.listen(time.Second); len(packets) != 50 || packets[0].PayloadType != 8 || to != phoneAddr {
 			t.Errorf("%d packets to %s", len(packets), to)
 		}
 	})
 	withPhone(t, func(p *phone) {
 		p.invite(wait, "")
-		p.has(p.send("UPDATE", sdp("0")), " 491 ")
+		p.has(p.send("UPDATE", description("0")), " 491 ")
 		p.cseq--
 		p.ack("")
 		p.has((<-p.requests).Message, "BYE ")
@@ -75,17 +75,17 @@ func TestAnINVITEWithoutSDPGetsAnOffer(t *testing.T) {
 func TestHoldPausesAClip(t *testing.T) {
 	withPhone(t, func(p *phone) {
 		first := p.connect(func(c Call) { c.Say(Audio(toneIn(0, 2*time.Second))) })
-		same := p.send("INVITE", sdp("0 96"))
+		same := p.send("INVITE", description("0 96"))
 		if p.ack(""); string(same.Body()) != string(first.Body()) {
 			t.Errorf("an unchanged offer changed the answer to\n%s", same.Body())
 		}
-		p.has(p.send("UPDATE", sdp("9")), " 488 ")
-		p.has(p.send("INVITE", sdp("0 96", "a=sendonly")), "a=recvonly", " 2 IN IP4")
+		p.has(p.send("UPDATE", description("9")), " 488 ")
+		p.has(p.send("INVITE", description("0 96", "a=sendonly")), "a=recvonly", " 2 IN IP4")
 		p.ack("")
 		if packets, _ := p.listen(5 * time.Minute); len(packets) != 0 || len(p.requests) != 0 {
 			t.Errorf("%d packets and %d requests during hold", len(packets), len(p.requests))
 		}
-		p.has(p.send("UPDATE", sdp("8 96")), "a=sendrecv", "RTP/AVP 8 96")
+		p.has(p.send("UPDATE", description("8 96")), "a=sendrecv", "RTP/AVP 8 96")
 		if packets, _ := p.listen(time.Minute); len(packets) != leadIn+100 {
 			t.Errorf("%d packets after hold, want the whole clip", len(packets))
 		}
@@ -96,7 +96,7 @@ func TestACallWithoutRTPEnds(t *testing.T) {
 	for direction, want := range map[string]time.Duration{"a=sendrecv": rtpTimeout, "a=inactive": holdTimeout} {
 		withPhone(t, func(p *phone) {
 			began := time.Now()
-			p.invite(wait, sdp("0", direction))
+			p.invite(wait, description("0", direction))
 			p.ack("")
 			if bye := <-p.requests; bye.Method() != "BYE" || time.Since(began) != want {
 				t.Errorf("%s: %s after %v", direction, bye.Method(), time.Since(began))
@@ -137,7 +137,7 @@ func TestTheServerRefreshesForACallerThatCannot(t *testing.T) {
 				t.Fatalf("got %s, want %v", r.Method(), step)
 			}
 			if step.status != 0 {
-				r.reply(step.status, sdp("0"))
+				r.reply(step.status, description("0"))
 			}
 		}
 	})

@@ -3,12 +3,14 @@ package ivr
 import (
 	"math/rand/v2"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/pion/rtp"
 
 	"bellwether/media/g711"
+	"bellwether/media/stream"
 )
 
 const (
@@ -19,22 +21,22 @@ const (
 	duplicateWindow = time.Second
 )
 
-// Socket is the RTP socket of a call. *udp.Socket is one.
+// Socket is the RTP socket of a call. *stream.Sockets is one.
 type Socket interface {
 	Addr() netip.AddrPort
 	WriteTo(datagram []byte, to netip.AddrPort) error
 	Close()
 }
 
-// stream is the RTP session of a call. It sends a frame every 20 ms, silent or not.
-type stream struct {
+// rtpSession is the RTP session of a call. It sends a frame every 20 ms, silent or not.
+type rtpSession struct {
 	socket Socket
 	keys   chan byte
 
 	mu        sync.Mutex
 	media     media
-	latch     latch
-	events    events
+	peer      stream.Peer
+	events    stream.Events
 	header    rtp.Header
 	lead      int // frames of leadIn that were sent
 	playing   []byte
@@ -50,29 +52,29 @@ type pressed struct {
 	at     time.Time
 }
 
-func newStream() *stream {
-	return &stream{keys: make(chan byte, maxKeys), header: rtp.Header{
+func newRTPSession(d stream.Destinations) *rtpSession {
+	return &rtpSession{peer: stream.Peer{Destinations: d}, keys: make(chan byte, maxKeys), header: rtp.Header{
 		Version: 2, Marker: true, SequenceNumber: uint16(rand.Uint32()), Timestamp: rand.Uint32(), SSRC: rand.Uint32(),
 	}}
 }
 
-func (s *stream) configure(m media) {
+// configure applies a negotiation. signalling is the sdp.Source of the caller's description.
+func (s *rtpSession) configure(m media, signalling netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.media = m; m.remote != s.latch.signalled {
-		s.latch = latch{signalled: m.remote}
-	}
+	s.peer.Signal(stream.Remote(m.remote, signalling), signalling, m.version != s.media.version, time.Now())
+	s.media = m
 }
 
 // activity returns when the caller's last packet came, and whether the call is on hold.
-func (s *stream) activity() (heard time.Time, held bool) {
+func (s *rtpSession) activity() (heard time.Time, held bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.latch.heard, !s.media.sends
+	return s.peer.Heard(), !s.media.sends
 }
 
 // Start implements Line. A clip does not advance while the call is on hold.
-func (s *stream) Start(clip Clip) <-chan struct{} {
+func (s *rtpSession) Start(clip Clip) <-chan struct{} {
 	var audio []byte
 	if clip != nil {
 		audio = clip.Audio()
@@ -84,10 +86,10 @@ func (s *stream) Start(clip Clip) <-chan struct{} {
 }
 
 // Keys implements Line.
-func (s *stream) Keys() <-chan byte { return s.keys }
+func (s *rtpSession) Keys() <-chan byte { return s.keys }
 
 // Listen implements Line.
-func (s *stream) Listen(on bool) {
+func (s *rtpSession) Listen(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.listening = on; on {
@@ -96,7 +98,7 @@ func (s *stream) Listen(on bool) {
 }
 
 // Heard implements Line.
-func (s *stream) Heard() []byte {
+func (s *rtpSession) Heard() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.listening {
@@ -106,7 +108,7 @@ func (s *stream) Heard() []byte {
 }
 
 // run sends until done is closed.
-func (s *stream) run(done <-chan struct{}) {
+func (s *rtpSession) run(done <-chan struct{}) {
 	began, ticker := time.Now(), time.NewTicker(frameTime)
 	defer ticker.Stop()
 	for frames := 0; ; {
@@ -122,7 +124,7 @@ func (s *stream) run(done <-chan struct{}) {
 }
 
 // send sends the next frame, or only lets its time pass.
-func (s *stream) send(skip bool) {
+func (s *rtpSession) send(skip bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.header.Timestamp += frameSamples; skip || !s.media.sends {
@@ -139,30 +141,20 @@ func (s *stream) send(skip bool) {
 			s.played = nil
 		}
 	}
-	to := s.latch.source
-	if !to.IsValid() {
-		to = s.latch.signalled
-	}
 	var buf [12 + frameSamples]byte
 	s.header.PayloadType = s.media.audio.PT
 	n, _ := s.header.MarshalTo(buf[:]) // the header has no extensions
-	if mayReach(to, s.socket.Addr().Addr()) {
+	if to := s.peer.Destination(); to.IsValid() {
 		_ = s.socket.WriteTo(lawOf(s.media.audio).Encode(buf[:n], pcm[:]), to) // an error is a lost packet
 	}
 	s.header.Marker = false
 	s.header.SequenceNumber++
 }
 
-// mayReach keeps an SDP from directing packets at the server's loopback or at a group.
-func mayReach(to netip.AddrPort, own netip.Addr) bool {
-	a := to.Addr()
-	return a.IsGlobalUnicast() || a.IsLinkLocalUnicast() || a.IsLoopback() && own.IsLoopback()
-}
-
 const comfortNoise = 13 // RFC 3389
 
 // receive is the handler of the socket.
-func (s *stream) receive(datagram []byte, from netip.AddrPort) {
+func (s *rtpSession) receive(datagram []byte, from netip.AddrPort) {
 	var p rtp.Packet
 	if p.Unmarshal(datagram) != nil || p.Version != 2 {
 		return
@@ -174,22 +166,25 @@ func (s *stream) receive(datagram []byte, from netip.AddrPort) {
 		law = lawOf(s.media.audio)
 	}
 	switch plausible := isEvent || law.Valid() || p.PayloadType == comfortNoise; {
-	case !plausible || !s.latch.accept(from, now):
+	case !plausible || !s.peer.Accept(from, p.SSRC, !s.media.sends, now):
 	case isEvent:
-		s.press(pressed{key: s.events.receive(&p), at: now})
+		event := stream.EventPacket{SSRC: p.SSRC, Timestamp: p.Timestamp, Sequence: p.SequenceNumber, Marker: p.Marker, Payload: p.Payload, Rate: g711.Rate}
+		if key, _ := s.events.Receive(event, now); strings.IndexByte(AnyKey, key) >= 0 {
+			s.press(pressed{key: key, at: now})
+		}
 	case law.Valid() && s.listening && s.media.sends: // music on hold is no message
 		s.tape.write(p.SSRC, p.Timestamp, g711.PCMU.Encode(nil, law.Decode(nil, p.Payload)), now)
 	}
 }
 
-func (s *stream) pressByInfo(key byte) {
+func (s *rtpSession) pressByInfo(key byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.press(pressed{key: key, byInfo: true, at: time.Now()})
 }
 
 // press queues a key. Some phones send each key in both ways.
-func (s *stream) press(p pressed) {
+func (s *rtpSession) press(p pressed) {
 	if p.key == NoKey {
 		return
 	}

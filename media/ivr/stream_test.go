@@ -11,14 +11,14 @@ import (
 	"github.com/pion/rtp"
 
 	"bellwether/media/g711"
+	"bellwether/media/stream"
 	"bellwether/media/tone"
-	"bellwether/media/udp"
 )
 
 func TestClipsAreSentWithoutAGapInTheAgreedLaw(t *testing.T) {
 	withPhone(t, func(p *phone) {
 		clip := Audio(toneIn(g711.PCMU, 500*time.Millisecond))
-		p.invite(func(c Call) { c.Say(clip, clip) }, sdp("8"))
+		p.invite(func(c Call) { c.Say(clip, clip) }, description("8"))
 		p.ack("")
 		packets, _ := p.listen(time.Minute)
 		var pcm []int16
@@ -87,6 +87,16 @@ func TestEachKeyCountsOnce(t *testing.T) {
 		"one timestamp for all": {func(p *phone) { event(p, 1, 0, "me"); event(p, 2, 0, "me"); event(p, 1, 0, "mee") }, "121"},
 		"a long event":          {func(p *phone) { event(p, 5, 0, "mf"); event(p, 5, 0xffff, "fe") }, "5"},
 		"a flash is no key":     {func(p *phone) { event(p, 16, 0, "me") }, ""},
+		"the last end packet has a later timestamp": {func(p *phone) {
+			for i, code := range []byte{1, 0, 0, 2} {
+				event(p, code, uint32(1600*i), "mffee")
+				event(p, code, uint32(1600*i+160), "e")
+			}
+		}, "1002"},
+		"a stranger's key": {func(p *phone) {
+			p.rtp(netip.MustParseAddrPort("203.0.113.9:4000"), rtp.Header{PayloadType: 96, Marker: true}, []byte{7, 0, 0, 160})
+			event(p, 1, 800, "me")
+		}, "1"},
 		"INFO": {func(p *phone) {
 			info(p, "dtmf-relay", "Signal= 4\r\nDuration=160\r\n")
 			info(p, "dtmf-relay", "Duration=160\nsignal=10")
@@ -113,21 +123,28 @@ func TestEachKeyCountsOnce(t *testing.T) {
 
 func TestLatching(t *testing.T) {
 	const nat, rebound, stranger = "198.51.100.1:5000", "198.51.100.1:6000", "203.0.113.9:5000"
-	for name, tt := range map[string]struct{ signalled, sources, want string }{
-		"a private address yields to the first source": {"10.0.0.7", nat + " " + stranger, nat},
-		"a public address does not":                    {"198.51.100.7", stranger, "198.51.100.7:4000"},
-		"but its port does":                            {"198.51.100.1", nat, nat},
-		"the signalled address wins":                   {"10.0.0.7", stranger + " 10.0.0.7:4000 pause " + stranger, "10.0.0.7:4000"},
-		"a port in use is kept":                        {"10.0.0.7", nat + " " + rebound, nat},
-		"a new mapping follows silence":                {"10.0.0.7", nat + " pause " + stranger + " " + rebound, rebound},
-		"loopback gets nothing":                        {"127.0.0.1", "", "invalid AddrPort"},
+	const public, lan, nowhere = "198.51.100.1", "10.0.0.7", "invalid AddrPort"
+	for name, tt := range map[string]struct{ signalling, named, sources, want string }{
+		"a stranger's earlier packet takes nothing":     {public, lan, stranger + " " + nat, nat},
+		"nor from a silent phone on the LAN":            {lan, lan, stranger, "10.0.0.7:4000"},
+		"a public caller cannot name a private address": {public, lan, "10.0.0.7:4000", "198.51.100.1:4000"},
+		"a NAT inside a private network":                {"10.1.0.1", lan, stranger + " 10.1.0.1:5000", "10.1.0.1:5000"},
+		"another port serves":                           {public, public, nat, nat},
+		"the signalled port wins":                       {public, public, nat + " 198.51.100.1:4000", "198.51.100.1:4000"},
+		"a port in use is kept":                         {public, lan, nat + " " + rebound, nat},
+		"a new mapping follows silence":                 {public, lan, nat + " pause " + stranger + " " + rebound, rebound},
+		"loopback gets nothing":                         {lan, "127.0.0.1", "", nowhere},
+		"nor does a link-local address":                 {lan, "169.254.0.9", "", nowhere},
+		"nor the server's machine":                      {public, "192.0.2.1", "", nowhere},
+		"unless the phone runs there":                   {"192.0.2.1", "192.0.2.1", "", "192.0.2.1:4000"},
 	} {
 		withPhone(t, func(p *phone) {
-			p.invite(wait, strings.ReplaceAll(sdp("0"), "10.0.0.7", tt.signalled))
+			p.source = netip.MustParseAddr(tt.signalling)
+			p.invite(wait, strings.ReplaceAll(description("0"), lan, tt.named))
 			p.ack("")
 			for source := range strings.FieldsSeq(tt.sources) {
 				if source == "pause" {
-					time.Sleep(relatchTimeout)
+					time.Sleep(stream.RebindTimeout)
 				} else {
 					p.rtp(netip.MustParseAddrPort(source), rtp.Header{}, make([]byte, frameSamples))
 				}
@@ -139,29 +156,11 @@ func TestLatching(t *testing.T) {
 	}
 }
 
-func TestPortsAreEvenAndWithinTheRange(t *testing.T) {
-	loop, err := udp.NewLoop()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = loop.Close() }()
-	ports := &Ports{Loop: loop, Addr: netip.MustParseAddr("127.77.20.5"), Low: 9001, High: 9005}
-	var got []uint16
-	for range 3 {
-		if socket, err := ports.Listen(nil); err == nil {
-			got = append(got, socket.Addr().Port())
-		}
-	}
-	if !slices.Equal(got, []uint16{9002, 9004}) {
-		t.Errorf("got the ports %v", got)
-	}
-}
-
 func FuzzReceive(f *testing.F) {
 	f.Add([]byte("\x80\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x01abc"), []byte("\x80\x60\x00\x01\x7f\x00\x00\x00\x00\x00\x00\x01\x01\x80\x00\x00"))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		s := newStream()
-		s.configure(media{remote: phoneAddr, audio: ownCodecs[0], events: []uint8{96}, sends: true})
+		s := newRTPSession(stream.Destinations{})
+		s.configure(media{remote: phoneAddr, audio: ownCodecs[0], events: []uint8{96}, sends: true}, netip.Addr{})
 		s.Listen(true)
 		s.receive(first, phoneAddr)
 		s.receive(second, phoneAddr)

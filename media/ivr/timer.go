@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/dialog"
 )
 
@@ -115,7 +116,7 @@ func (s *Session) refresh() {
 	m.Add(sipmsg.Supported, "timer")
 	m.Add(sipmsg.SessionExpires, wholeSeconds(t.interval)+";refresher=uac")
 	if t.refresh, t.inviting = (time.Time{}), method == "INVITE"; t.inviting {
-		m.SetBody(dialog.SDPType, s.sdp.sent)
+		m.SetBody(sdp.ContentType, s.sdp.sent)
 	}
 	cseq, interval := s.dialog.CSeq, t.interval
 	var final sync.Once

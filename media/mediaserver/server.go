@@ -1,8 +1,9 @@
 // Package mediaserver is the SIP user agent that runs voicemail, its message-waiting
 // indication, and auto-attendants, behind a proxy of a ring or a cluster.
 //
-// It authenticates nobody: the proxy states the caller in P-Asserted-Identity, and
-// datagrams of other sources are dropped. The user part of the Request-URI selects the
+// It authenticates nobody: the proxy states the caller in P-Asserted-Identity and its address
+// in sdp.SourceHeader, and datagrams of other sources are dropped.
+// The user part of the Request-URI selects the
 // service. All that lasts is in a kv.Store, so any server can take any call.
 //
 // Failure modes: calls and subscriptions end with their server. A phone subscribes again
@@ -26,12 +27,14 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/attendant"
 	"bellwether/media/dialog"
 	"bellwether/media/ivr"
 	"bellwether/media/ivr/prompt"
 	"bellwether/media/kv"
+	"bellwether/media/stream"
 	"bellwether/media/ua"
 	"bellwether/media/udp"
 	"bellwether/media/voicemail"
@@ -49,11 +52,12 @@ type Config struct {
 	// Trusted selects the sources whose datagrams are read. It must not block.
 	Trusted         func(source netip.AddrPort) bool
 	Domain          string
-	RTP             netip.Addr // zero: the address of SIP
-	Public          netip.Addr // in SDP; zero: RTP
-	RTPLow, RTPHigh uint16     // 0: any port
-	MaxCalls        int        // 0: 100
-	DSCP            func() int // as in udp.Options
+	RTP             netip.Addr          // zero: the address of SIP
+	Public          netip.Addr          // in SDP; zero: RTP
+	RTPLow, RTPHigh uint16              // 0: any port
+	MaxCalls        int                 // 0: 100
+	DSCP            func() int          // as in udp.Options
+	State           func() *state.State // nil outside a cluster
 	Store           kv.Store
 	Log             *slog.Logger
 }
@@ -111,8 +115,12 @@ func Start(cfg Config) (*Server, error) {
 		_ = s.loop.Close()
 		return nil, fmt.Errorf("start the media server: %w", err)
 	}
-	ports := &ivr.Ports{Loop: s.loop, Addr: cfg.RTP, Low: cfg.RTPLow, High: cfg.RTPHigh}
-	s.endpoint = ivr.Endpoint{Account: s.ua.Account(), Send: s.ua.Send, Listen: ports.Listen, Public: cfg.Public}
+	ports := stream.NewPorts(s.loop, cfg.RTP, cfg.RTPLow, cfg.RTPHigh)
+	s.endpoint = ivr.Endpoint{
+		Account: s.ua.Account(), Send: s.ua.Send, Public: cfg.Public,
+		Listen:       func(h udp.Handler) (ivr.Socket, error) { return ports.Take(true, h, nil) },
+		Destinations: stream.NewDestinations(cfg.RTP, cfg.Public, cfg.State, cfg.Log),
+	}
 	s.notifier = newNotifier(s.ua.Account(), s.ua.Send, cfg.Store, cfg.Log)
 	s.voicemail = voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Changed: s.MailboxChanged, Log: cfg.Log}
 	close(s.ready)

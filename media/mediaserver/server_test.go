@@ -13,6 +13,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/dialog"
 	"bellwether/media/g711"
 	"bellwether/media/ivr/ivrtest"
@@ -86,7 +87,7 @@ func (p *proxy) call(uri string) (int, *dialog.Dialog) {
 	socket := must(net.ListenUDP("udp", net.UDPAddrFromAddrPort(loopback)))
 	p.Cleanup(func() { _ = socket.Close() })
 	response, d := p.send("INVITE", uri, func(m *sipmsg.Message) {
-		m.SetBody(dialog.SDPType, fmt.Appendf(nil, "v=0\r\nc=IN IP4 127.0.0.1\r\nm=audio %d RTP/AVP 8\r\n", socket.LocalAddr().(*net.UDPAddr).Port))
+		m.SetBody(sdp.ContentType, fmt.Appendf(nil, "v=0\r\nc=IN IP4 127.0.0.1\r\nm=audio %d RTP/AVP 8\r\n", socket.LocalAddr().(*net.UDPAddr).Port))
 	})
 	if response.Status() != 200 {
 		return response.Status(), nil

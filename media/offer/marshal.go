@@ -1,9 +1,12 @@
 package offer
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"bellwether/cscf/sipmsg/sdp"
 )
 
 // Marshal writes the description. Its strings must come from Parse or from the
@@ -23,13 +26,7 @@ func (s *Session) Marshal() []byte {
 }
 
 func connection(addr netip.Addr) string {
-	switch {
-	case addr.Is6():
-		return "IN IP6 " + addr.WithZone("").String()
-	case addr.Is4():
-		return "IN IP4 " + addr.String()
-	}
-	return "IN IP4 0.0.0.0"
+	return sdp.Connection(cmp.Or(addr, netip.IPv4Unspecified()).WithZone(""))
 }
 
 func (m Media) append(b []byte, session netip.Addr) []byte {

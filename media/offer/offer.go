@@ -1,6 +1,7 @@
 // Package offer reads and writes session descriptions (RFC 8866) and matches
 // their codecs, for the offer/answer model of RFC 3264.
 //
+// It is a typed view of the lines that package sdp reads.
 // It holds no sockets, clocks or state of a negotiation; package bridge does.
 //
 // Parse accepts what phones send rather than what the grammar allows: bare

@@ -48,7 +48,7 @@ var samples = []struct {
 	{"an old phone has line feeds, no s= or t=, and holds with 0.0.0.0", "v=0\nm=audio 4000/2 RTP/AVP 0 0\nc=IN IP4 0.0.0.0",
 		[]string{"audio 0.0.0.0:4000 rtcp 0.0.0.0:4001 sendonly 0=PCMU/8000"}},
 	{"parameters that are not tokens and types that look like RTCP are dropped", lines("v=0|c=IN IP4 192.0.2.1|" +
-		"m=audio 4000 RTP/AVP 96 72|a=rtpmap:96 opus/48000/2|a=fmtp:96 a=1\ra=x;b=<c>;stereo=1|a=rtpmap:72 PCMU/8000"),
+		"m=audio 4000 RTP/AVP 96 72|a=rtpmap:96 opus/48000/2|a=fmtp:96 a=1\va=x;b=<c>;stereo=1\ra=x|a=rtpmap:72 PCMU/8000"),
 		[]string{"audio 192.0.2.1:4000 rtcp 192.0.2.1:4001 sendrecv 96=opus/48000(stereo=1)"}},
 }
 

@@ -1,66 +1,61 @@
 package offer
 
 import (
-	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
+
+	"bellwether/cscf/sipmsg/sdp"
 )
 
 // Parse reads a session description of at most MaxSize bytes and MaxMedia
 // m-lines. Its errors do not quote the input.
-func Parse(sdp []byte) (*Session, error) {
-	if len(sdp) > MaxSize {
+func Parse(text []byte) (*Session, error) {
+	if len(text) > MaxSize {
 		return nil, fmt.Errorf("parse SDP: larger than %d bytes", MaxSize)
 	}
-	text := strings.TrimSpace(string(sdp))
-	if !strings.HasPrefix(text, "v=0") {
-		return nil, errors.New("parse SDP: does not begin with v=0")
+	d, err := sdp.Parse(string(text), MaxMedia)
+	if err != nil {
+		return nil, err
 	}
-	s := &Session{}
-	inherited := Media{Direction: SendRecv}
-	m := &inherited
-	for line := range strings.Lines(text) {
-		// The clone keeps a stored field from retaining the whole description.
-		field, value, _ := strings.Cut(strings.Clone(strings.TrimSpace(line)), "=")
-		switch field {
-		case "o":
-			if f := strings.Fields(value); len(f) >= 3 {
-				s.ID, s.Version = number(f[1], 64), number(f[2], 64)
-			}
-		case "c":
-			m.Addr = address(strings.Fields(value))
-		case "b":
-			if kbps, ok := strings.CutPrefix(value, "AS:"); ok {
-				m.Bandwidth = uint32(number(kbps, 32))
-			}
-		case "m":
-			if len(s.Media) == MaxMedia {
-				return nil, fmt.Errorf("parse SDP: more than %d m-lines", MaxMedia)
-			}
-			s.Media = append(s.Media, inherited)
-			m = &s.Media[len(s.Media)-1]
-			if !m.parseLine(value) {
-				return nil, fmt.Errorf("parse SDP: m-line %d is malformed", len(s.Media))
-			}
-		case "a":
-			name, value, _ := strings.Cut(value, ":")
-			name, value = strings.ToLower(name), strings.TrimSpace(value)
-			s.parseAttribute(name, value)
-			m.parseAttribute(name, value)
-		}
-	}
+	s, inherited := &Session{}, Media{Direction: SendRecv}
+	s.parseLines(&inherited, d.Lines)
 	s.Addr = inherited.Addr
-	for i := range s.Media {
+	for i, section := range d.Sections {
+		s.Media = append(s.Media, inherited)
 		m := &s.Media[i]
+		if !m.parseMediaLine(section) {
+			return nil, fmt.Errorf("parse SDP: m-line %d is malformed", i+1)
+		}
+		s.parseLines(m, section.Lines)
 		m.Codecs = slices.DeleteFunc(m.Codecs, func(c Codec) bool { return !c.Valid() })
 		if m.Addr.IsUnspecified() && m.Ufrag == "" {
 			m.Direction &^= RecvOnly
 		}
 	}
 	return s, nil
+}
+
+func (s *Session) parseLines(m *Media, lines []string) {
+	for _, line := range lines {
+		// The clone keeps a stored field from retaining the whole description.
+		switch name, value := sdp.SplitLine(strings.Clone(line)); name {
+		case "o=":
+			if f := strings.Fields(value); len(f) >= 3 {
+				s.ID, s.Version = number(f[1], 64), number(f[2], 64)
+			}
+		case "c=":
+			m.Addr = sdp.Address(value)
+		case "b=":
+			if kbps, ok := strings.CutPrefix(strings.TrimSpace(value), "AS:"); ok {
+				m.Bandwidth = uint32(number(kbps, 32))
+			}
+		default:
+			s.parseAttribute(name, value)
+			m.parseAttribute(name, value)
+		}
+	}
 }
 
 func (s *Session) parseAttribute(name, value string) {
@@ -75,19 +70,14 @@ func (s *Session) parseAttribute(name, value string) {
 	}
 }
 
-func (m *Media) parseLine(value string) bool {
-	f := strings.Fields(value)
-	if len(f) < 3 || !isToken(f[0]) || !consistsOf(f[2], "/-", maxToken) {
+func (m *Media) parseMediaLine(section sdp.Section) bool {
+	f := section.Fields
+	if !isToken(f[0]) || !consistsOf(f[2], "/-", maxToken) {
 		return false
 	}
-	first, _, _ := strings.Cut(f[1], "/")
-	port, err := strconv.ParseUint(first, 10, 16)
-	if err != nil {
-		return false
-	}
-	m.Kind, m.Port, m.Proto, m.Format = f[0], uint16(port), f[2], "0"
+	m.Kind, m.Port, m.Proto, m.Format = strings.Clone(f[0]), section.Port, strings.Clone(f[2]), "0"
 	if len(f) > 3 && isToken(f[3]) {
-		m.Format = f[3]
+		m.Format = strings.Clone(f[3])
 	}
 	if !strings.Contains(m.Proto, "RTP/") {
 		return true
@@ -130,7 +120,7 @@ func (m *Media) parseAttribute(name, value string) {
 			c.Fmtp = cleanFmtp(rest)
 		}
 	case "rtcp":
-		m.RTCPPort, m.RTCPAddr = uint16(number(first, 16)), address(strings.Fields(rest))
+		m.RTCPPort, m.RTCPAddr = uint16(number(first, 16)), sdp.Address(rest)
 	case "rtcp-mux":
 		m.RTCPMux = true
 	case "rtcp-fb":
@@ -177,19 +167,6 @@ func (c *Codec) parseRTPMap(value string) {
 	case c.Name == G722 && c.Rate == 16000:
 		c.Rate = 8000 // some phones state the sampling rate (RFC 3551 §4.5.2)
 	}
-}
-
-// address reads the fields of "IN IP4 192.0.2.1/127".
-func address(f []string) netip.Addr {
-	if len(f) < 3 {
-		return netip.Addr{}
-	}
-	host, _, _ := strings.Cut(f[2], "/")
-	addr, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	if err != nil {
-		return netip.Addr{}
-	}
-	return addr.WithZone("").Unmap()
 }
 
 // number returns 0 for anything but a decimal number of that many bits.

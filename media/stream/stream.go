@@ -1,6 +1,12 @@
-// Package stream has the rules for one peer's RTP that the relay, the media server and web
-// calls share: which source is the peer, and where media may be sent.
+// Package stream has what the relay, the media server and web calls share of one peer's
+// RTP: which source is the peer, where media may be sent, ports, and RFC 4733 events.
 //
-// It reads no sockets and no clock, and allocates nothing for a packet. Its values are not
-// safe for concurrent use. A packet that it refuses changes nothing.
+// It reads no socket and no clock; the packet loops are its users'. Only Ports is safe for
+// concurrent use.
+//
+// Invariants:
+//   - A source has the IP address of the peer's SDP or of its signalling.
+//   - SDP from a public address cannot direct media at a private one, and no SDP can
+//     direct it at the services of a node.
+//   - A packet from a known source allocates nothing, and a refused one changes nothing.
 package stream

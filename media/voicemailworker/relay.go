@@ -2,10 +2,12 @@ package voicemailworker
 
 import (
 	"net/netip"
+	"slices"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
@@ -64,10 +66,27 @@ func (p *Relay) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pe
 // Stray implements transaction.User. The dialogs of a predecessor have ended with it.
 func (p *Relay) Stray(*transaction.Layer, *sipmsg.Message, transaction.Peer) {}
 
+// sourceVersion is the schema from which every P-CSCF sets sdp.SourceHeader.
+const sourceVersion = 4
+
+// sourceFromVia stands in for an older P-CSCF, if the SDP has the address of the phone's Via.
+func sourceFromVia(m *sipmsg.Message) {
+	var via sipmsg.Via
+	for element := range m.Elements(sipmsg.ViaHeader) {
+		via, _ = sipmsg.ParseVia(element)
+	}
+	if received, ok := via.Params.Value("received"); ok && slices.Contains(slices.Collect(sdp.Addresses(m)), sdp.Address(via.Host)) {
+		sdp.SetSource(m, sdp.Address(received))
+	}
+}
+
 // route removes the relay's Route, and returns the next hop.
 func (p *Relay) route(m *sipmsg.Message, from transaction.Peer) (transaction.Peer, bool) {
 	if from.Group != 0 {
 		m.Remove(sipmsg.Route)
+		if p.Host.State().Schema() < sourceVersion && !sdp.Source(m).IsValid() {
+			sourceFromVia(m)
+		}
 		sender, _ := p.Host.State().Group(from.Group)
 		return transaction.Peer{Flow: p.Server}, sender.Kind == state.SCSCF
 	}

@@ -84,7 +84,7 @@ func (cfg Config) start(env role.Env) (role.Role, error) {
 		SIP: loopback, Proxy: addr.String(), Trusted: func(source netip.AddrPort) bool { return source == addr },
 		Domain: cfg.Domain, RTP: cfg.Address, Public: cfg.PublicAddress, RTPLow: cfg.RTPLow, RTPHigh: cfg.RTPHigh,
 		DSCP:     func() int { return env.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
-		MaxCalls: cfg.MaxCalls, Store: g.store, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
+		MaxCalls: cfg.MaxCalls, State: env.State, Store: g.store, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
 	})
 	if err != nil {
 		return nil, errors.Join(err, socket.Close())

@@ -23,8 +23,8 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/trace"
-	"bellwether/media/bridge"
 	"bellwether/media/dialog"
+	"bellwether/media/stream"
 	"bellwether/media/ua"
 	"bellwether/media/udp"
 	"bellwether/media/webcall/call"
@@ -39,7 +39,8 @@ const Registering = "no response yet"
 type sockets struct {
 	ua           *ua.UA
 	webrtc       *webrtc.Listener
-	ports        *bridge.Ports
+	ports        *stream.Ports
+	destinations stream.Destinations
 	trace        func(m *trace.Message, sent bool)
 	registration atomic.Value // string, as api.WebProxy.Registration
 }
@@ -55,7 +56,8 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, loop.Close()) }()
-	s := &sockets{ports: bridge.NewPorts(loop, cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
+	s := &sockets{ports: stream.NewPorts(loop, cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
+	s.destinations = stream.NewDestinations(cfg.Address, cfg.PublicAddress, p.State, p.Log)
 	s.registration.Store("")
 	s.trace = func(m *trace.Message, sent bool) {
 		if worker := n.worker(p.State()); sent {

@@ -169,6 +169,7 @@ func (s *session) bridgeConfig() bridge.Config {
 	cfg := s.group.node.cfg
 	return bridge.Config{
 		Listener: s.sockets.webrtc, Ports: s.sockets.ports, Advertise: cfg.Address, Codecs: cfg.Codecs, Log: s.group.env.Log,
+		Destinations: s.sockets.destinations,
 		OnDTMF: func(digit byte, d time.Duration) {
 			s.Page(protocol.Message{Type: protocol.DTMF, Digit: digit, MS: uint16(d.Milliseconds())})
 		},

@@ -2,38 +2,24 @@ package frontproc
 
 import (
 	"context"
-	"net"
 	"net/netip"
 
 	"bellwether/appliance/config"
 	"bellwether/controller/state"
 	"bellwether/media/relay"
 	"bellwether/media/relay/control"
-	"bellwether/media/relay/session"
+	"bellwether/media/stream"
 )
 
 // newRelay returns the node's media gateway, which opens nothing before its first session.
 func (p *Process) newRelay() *relay.Gateway {
 	within := func(r config.PortRange, port uint16) bool { return port >= r.Low && port <= r.High }
-	d := control.Destinations{
-		Loopback: p.cfg.SIP.Address.IsLoopback(),
-		IsRTP: func(port uint16) bool {
-			return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port)
-		},
-	}
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		p.log.Warn("list the addresses that the media relay must not send to", "err", err)
-	}
-	for _, a := range addrs {
-		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
-			d.Machine = append(d.Machine, prefix.Addr())
-		}
+	d := stream.NewDestinations(p.cfg.SIP.Address, netip.Addr{}, func() *state.State { return p.ctl.State() }, p.log)
+	d.IsRTP = func(port uint16) bool {
+		return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port)
 	}
 	dscp := func() int { return p.ctl.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
-	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Allow: func(to netip.AddrPort, ports session.PortRange) bool {
-		return d.Allow(p.ctl.State(), to, ports)
-	}})
+	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Allow: d.Allow})
 }
 
 // runRelay relays the media at the service addresses that the node holds, until ctx ends.

@@ -5,12 +5,8 @@ import (
 	"encoding/hex"
 	"net/netip"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
-
-	"bellwether/controller/state"
-	"bellwether/media/relay/session"
 )
 
 // BoundPorts lists the local addresses of the machine's UDP sockets.
@@ -32,35 +28,4 @@ func BoundPorts() (bound []netip.AddrPort) {
 		}
 	}
 	return bound
-}
-
-// Destinations decides where the gateway may send, so that SDP cannot direct packets at
-// the services of a node.
-type Destinations struct {
-	Loopback bool              // the cluster runs on loopback addresses, and so do its phones
-	Machine  []netip.Addr      // the addresses of this machine
-	IsRTP    func(uint16) bool // whether a port is for the RTP of voicemail or web calls
-}
-
-// Allow reports whether the gateway may send to an address. earlier is the relays'
-// range when the call began.
-func (d Destinations) Allow(st *state.State, to netip.AddrPort, earlier session.PortRange) bool {
-	addr, port := to.Addr().Unmap(), to.Port()
-	if port < 1024 || !addr.IsGlobalUnicast() && (!d.Loopback || !addr.IsLoopback()) {
-		return false
-	}
-	addr = st.LocalAddr(addr)
-	own := slices.Contains(d.Machine, addr)
-	for n := range st.Nodes() {
-		cluster, _ := netip.ParseAddrPort(n.ClusterAddr)
-		if addr != n.Service && addr != n.Service6 && addr != cluster.Addr() {
-			continue
-		}
-		own = true
-		if slices.ContainsFunc(state.Kinds, func(k state.Kind) bool { return port == n.Port(k) || port == n.DirectPort(k) }) {
-			return false
-		}
-	}
-	low, high := st.MediaPorts()
-	return !own || d.Loopback || d.IsRTP(port) || st.IsServiceAddr(addr) && (session.PortRange{Low: low, High: high}.Contains(port) || earlier.Contains(port))
 }

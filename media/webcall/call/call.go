@@ -75,8 +75,8 @@ type Media interface {
 	PageAnswer() string
 	NeedsOffer() bool
 	Offer() ([]byte, error)
-	SetAnswer(sdp []byte) error
-	Answer(offer []byte) ([]byte, error)
+	SetAnswer(sdp []byte, from bridge.Source) error
+	Answer(offer []byte, from bridge.Source) ([]byte, error)
 	Detach()
 	Talk()
 	SendDTMF(digit byte, d time.Duration) bool

@@ -10,6 +10,7 @@ import (
 
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/bridge"
 	"bellwether/media/dialog"
 	"bellwether/media/webcall/agents"
@@ -46,7 +47,7 @@ func (m *media) Offer() ([]byte, error) {
 	return []byte("offer"), nil
 }
 
-func (m *media) SetAnswer(sdp []byte) error {
+func (m *media) SetAnswer(sdp []byte, _ bridge.Source) error {
 	if len(sdp) == 0 || string(sdp) == "bad" {
 		return bridge.ErrNotAcceptable
 	}
@@ -54,7 +55,9 @@ func (m *media) SetAnswer(sdp []byte) error {
 	return nil
 }
 
-func (m *media) Answer(sdp []byte) ([]byte, error) { return []byte("answer"), m.SetAnswer(sdp) }
+func (m *media) Answer(sdp []byte, from bridge.Source) ([]byte, error) {
+	return []byte("answer"), m.SetAnswer(sdp, from)
+}
 func (m *media) PageAnswer() string                { return "answer for " + m.peer }
 func (m *media) NeedsOffer() bool                  { return m.stale }
 func (m *media) Detach()                           { m.peer = "" }
@@ -264,7 +267,7 @@ func (w *world) respondAs(user string, r sent, status int, sdp string, headers .
 
 func addHeaders(m *sipmsg.Message, body string, headers []string) {
 	if body != "" {
-		m.SetBody(dialog.SDPType, []byte(body))
+		m.SetBody(sdp.ContentType, []byte(body))
 	}
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/bridge"
 	"bellwether/media/dialog"
 	"bellwether/media/webcall/agents"
@@ -116,7 +117,7 @@ func (c *Call) newInvite(d *dialog.Dialog, offer []byte) *sipmsg.Message {
 	if c.fallback == nil && c.Answer.IsZero() { // an agent's own mailbox must not end the hunt (RFC 4596 §3.8)
 		m.AddNamed("Reject-Contact", `*;actor="msg-taker"`)
 	}
-	m.SetBody(dialog.SDPType, offer)
+	m.SetBody(sdp.ContentType, offer)
 	return m
 }
 
@@ -195,7 +196,7 @@ func (c *Call) provisionalResponse(a *attempt, r dialog.Response) {
 	}
 	c.State = Waiting
 	// Of several ringing phones none is heard.
-	if sdp := dialog.SDP(r.Message); sdp != nil && len(c.attempts) == 1 && c.media.SetAnswer(sdp) == nil {
+	if answer := sdp.Body(r.Message); answer != nil && len(c.attempts) == 1 && c.media.SetAnswer(answer, bridge.SourceOf(r.Message, r.Source)) == nil {
 		c.sendAnswer()
 		c.sendWait(183)
 	} else if c.progress != 183 {
@@ -287,8 +288,8 @@ func (c *Call) successResponse(a *attempt, r dialog.Response) {
 	}
 	var err error
 	// A 2xx without SDP leaves the answer of the 183 in force.
-	if sdp := dialog.SDP(r.Message); !unwanted && (sdp != nil || c.progress != 183) {
-		err = c.media.SetAnswer(sdp)
+	if answer := sdp.Body(r.Message); !unwanted && (answer != nil || c.progress != 183) {
+		err = c.media.SetAnswer(answer, bridge.SourceOf(r.Message, r.Source))
 	}
 	if unwanted || err != nil {
 		acknowledge()

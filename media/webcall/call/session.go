@@ -6,6 +6,8 @@ import (
 
 	"bellwether/cscf/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/media/bridge"
 	"bellwether/media/dialog"
 	"bellwether/media/webcall/protocol"
 )
@@ -124,7 +126,7 @@ func (c *Call) nextReinvite() {
 func (c *Call) reinviteResponse(r dialog.Response) {
 	switch status := r.Status(); {
 	case status < 300:
-		if err := c.media.SetAnswer(dialog.SDP(r.Message)); err != nil {
+		if err := c.media.SetAnswer(sdp.Body(r.Message), bridge.SourceOf(r.Message, r.Source)); err != nil {
 			c.hangUp(488, err.Error())
 			return
 		}
@@ -209,7 +211,7 @@ func (c *Call) Request(r dialog.Request) {
 
 // receiveOffer answers a re-INVITE or an UPDATE.
 func (c *Call) receiveOffer(r dialog.Request) {
-	offer, invite := dialog.SDP(r.Message), r.Method() == "INVITE"
+	offer, invite := sdp.Body(r.Message), r.Method() == "INVITE"
 	var body []byte
 	var err error
 	switch {
@@ -223,7 +225,7 @@ func (c *Call) receiveOffer(r dialog.Request) {
 	case offer == nil:
 		body, err = c.media.Offer()
 	default:
-		body, err = c.media.Answer(offer)
+		body, err = c.media.Answer(offer, bridge.SourceOf(r.Message, r.Source))
 	}
 	if err != nil {
 		r.Reply(488)
@@ -234,7 +236,7 @@ func (c *Call) receiveOffer(r dialog.Request) {
 	m.Add(sipmsg.Contact, c.account.Contact(c.Leg.Dialog.NextHop()))
 	m.Add(sipmsg.Allow, allow)
 	if body != nil {
-		m.SetBody(dialog.SDPType, body)
+		m.SetBody(sdp.ContentType, body)
 	}
 	r.Respond(m)
 	c.sendAnswer()
@@ -271,8 +273,8 @@ func (c *Call) receiveACK(r dialog.Request) {
 		return
 	}
 	c.stopResponding()
-	if sdp := dialog.SDP(r.Message); pending.offered && sdp != nil {
-		if err := c.media.SetAnswer(sdp); err != nil {
+	if answer := sdp.Body(r.Message); pending.offered && answer != nil {
+		if err := c.media.SetAnswer(answer, bridge.SourceOf(r.Message, r.Source)); err != nil {
 			c.hangUp(488, err.Error())
 			return
 		}

@@ -1,4 +1,4 @@
-package ivr
+package stream
 
 import (
 	"net"
@@ -9,7 +9,7 @@ import (
 	"bellwether/media/udp/udptest"
 )
 
-func TestPromptsHavePriority(t *testing.T) {
+func TestAudioHasPriority(t *testing.T) {
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -18,10 +18,10 @@ func TestPromptsHavePriority(t *testing.T) {
 	loop, err := udp.NewLoop()
 	check(err)
 	defer func() { check(loop.Close()) }()
-	ports := Ports{Loop: loop, Addr: netip.MustParseAddr("127.0.0.1")}
-	socket, err := ports.Listen(func([]byte, netip.AddrPort) {})
+	ports := NewPorts(loop, netip.MustParseAddr("127.0.0.1"), 0, 0)
+	socket, err := ports.Take(true, func([]byte, netip.AddrPort) {}, nil)
 	check(err)
-	phone, err := net.ListenUDP("udp4", &net.UDPAddr{IP: ports.Addr.AsSlice()})
+	phone, err := net.ListenUDP("udp4", &net.UDPAddr{IP: ports.Addr().AsSlice()})
 	check(err)
 	defer func() { check(phone.Close()) }()
 	check(socket.WriteTo([]byte("sound"), phone.LocalAddr().(*net.UDPAddr).AddrPort()))

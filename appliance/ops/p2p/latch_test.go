@@ -1,0 +1,52 @@
+package p2p
+
+import (
+	"net"
+	"net/netip"
+	"testing"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/media/mediaserver"
+	"bellwether/packaging/soak"
+)
+
+func TestVoicemailPlaysToThePhoneBehindANATAndNoStranger(t *testing.T) {
+	ring := newRing(t, 2, "1001", "1002")
+	alice, bob := newPhone(t, "1001", ring[0], true), newPhone(t, "1002", ring[1], true)
+	_, err := mediaserver.Admin{Store: ring[0].Client, Domain: domain}.SetMailbox(t.Context(), alice.user, api.MailboxChange{PIN: "4711"})
+	must(t, err)
+	inner, stranger := newAddress(), newAddress()
+	dial := func(uri string) {
+		m := alice.request("INVITE", uri, sdp.SourceHeader+": "+stranger.String()+";sdp="+inner.String())
+		m.SetBody(sdp.ContentType, []byte("v=0\r\nc="+sdp.Connection(inner)+"\r\nm=audio 4000 RTP/AVP 0\r\n"))
+		alice.send(alice.authorized(m))
+	}
+	dial("sip:*97@" + domain)
+	ok := alice.expect(200)
+	target := alice.acknowledge(ok)
+	answer, err := sdp.Parse(string(ok.Body()), 1)
+	must(t, err)
+	sendFrom := func(addr netip.Addr, ssrc byte) *net.UDPConn {
+		conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: addr.AsSlice()})
+		must(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		_, err = conn.WriteToUDPAddrPort([]byte{0x80, 11: ssrc, 171: 0}, netip.AddrPortFrom(alice.server.Addr(), answer.Sections[0].Port))
+		must(t, err)
+		return conn
+	}
+	sendFrom(stranger, 1)
+	nat := sendFrom(netip.MustParseAddrPort(alice.udp.LocalAddr().String()).Addr(), 2)
+	must(t, nat.SetDeadline(time.Now().Add(soak.HangTimeout)))
+	_, err = nat.Read(make([]byte, 1500))
+	must(t, err)
+	alice.send(inDialog(alice, "BYE", target, ok, true))
+	alice.expect(200)
+
+	bob.register(200)
+	dial(uriOf(bob))
+	if got := header(bob.expect("INVITE"), sdp.SourceHeader); got != "" {
+		t.Errorf("a phone gets the source %s", got)
+	}
+}

@@ -1,0 +1,37 @@
+package alg
+
+import (
+	"bytes"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/cscf/transaction"
+	rtpstream "bellwether/media/stream"
+)
+
+// Pass takes each request, response and ACK that crosses an edge, in the shard of l and
+// before the message is sent. It rewrites m in place, so a retransmission must be passed
+// as it arrived. All messages of a call must have the same Call-ID, tags and CSeq
+// numbering here. The result is 0, or the status with which to refuse a request.
+//
+// SDP that enters the core unchanged gets sdp.SourceHeader, for the other party's relay or
+// the media server.
+func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
+	if from == access {
+		m.RemoveNamed(sdp.SourceHeader)
+	}
+	body, peer := m.Body(), e.Flow.Remote.Addr().Unmap()
+	refusal = a.pass(l, m, from, e)
+	switch unchanged := bytes.Equal(body, m.Body()); {
+	case from == access && unchanged:
+		sdp.SetSource(m, peer)
+	case from == access:
+	case unchanged && e.Trunk != "":
+		m.RemoveNamed(sdp.SourceHeader)
+		a.noteShown(m, e.Trunk)
+	case unchanged && sdp.Source(m).IsValid() && rtpstream.IsNode(a.cfg.State(), peer): // a web-call proxy needs it too
+	default:
+		m.RemoveNamed(sdp.SourceHeader)
+	}
+	return refusal
+}
