@@ -63,7 +63,7 @@ func (b *IBCF) resume(r *transaction.Request, c *call) {
 			}
 			h.startTimers()
 		}
-		r.Forward(transaction.Forward{Response: h.response})
+		r.Forward(transaction.Forward{Response: h.response, SeveralUsers: true})
 	case c.Heard: // the transaction's record was dropped for a 2xx, which the callee retransmits
 		r.Answered()
 	default:
@@ -98,7 +98,7 @@ func (h *hunt) try() {
 			}
 			h.save(h.l, c)
 			h.startTimers()
-			h.r.Forward(transaction.Forward{Groups: [][]transaction.Target{group}, Response: h.response})
+			h.r.Forward(transaction.Forward{Groups: [][]transaction.Target{group}, Response: h.response, SeveralUsers: true})
 			return
 		}
 		h.credentials = credentials{}

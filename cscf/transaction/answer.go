@@ -75,13 +75,21 @@ func (r *Request) report(m *sipmsg.Message) {
 		a.Origin, a.Received = o.origin, int(o.received)
 		for name := range m.Named(sipmsg.TrunkHeader) {
 			a.Trunk = name
+			break
 		}
 		if o.next != nil {
 			a.Next = o.next.To
 		}
 	}
 	r.layer.answered(a)
+	if r.onFinal != nil {
+		r.onFinal(a)
+	}
 }
+
+// OnFinal has fn called with the final response; nil undoes that. ReplyStateless then keeps
+// the transaction, so that a retransmission does not count again.
+func (r *Request) OnFinal(fn func(Answer)) { r.onFinal = fn }
 
 // replyTimeout answers a request other than INVITE whose branches are silent; see
 // [Request.ReplyBeforeTimeout].

@@ -148,7 +148,7 @@ func (r *Request) refused(b *branch, m *sipmsg.Message) {
 	r.end(b)
 	if !r.decided && !r.Finished() {
 		r.finals = append(r.finals, final{b.forward, b.target, status, m, b.ack})
-		if status >= 600 {
+		if status >= 600 && !b.forward.SeveralUsers {
 			r.waiting = nil
 			r.cancelLive("")
 		}
@@ -257,6 +257,9 @@ func rank(status int) int {
 // rank puts a 480 with Warning 380 last in its class: that target was never
 // asked, because it has no TLS (RFC 5630 §5.3).
 func (f final) rank() int {
+	if f.status >= 600 && f.forward.SeveralUsers {
+		return rank(503) + 1
+	}
 	if f.status == 480 && f.m != nil {
 		if warning, _ := f.m.Value(sipmsg.Warning); strings.HasPrefix(warning, "380 ") {
 			return rank(408) + 1

@@ -143,7 +143,7 @@ func (r *Request) resume(f *Forward) {
 	}
 	r.cancelled, r.reason = rec.Cancelled, rec.Reason
 	r.forked = rec.Forked
-	refused := !r.forked && slices.ContainsFunc(r.finals, func(f final) bool { return f.status >= 600 })
+	refused := !r.forked && slices.ContainsFunc(r.finals, func(f final) bool { return f.status >= 600 && !f.forward.SeveralUsers })
 	if refused {
 		r.waiting = nil
 	}

@@ -233,6 +233,9 @@ type Forward struct {
 	// Groups are tried one after the other, the targets of each in parallel
 	// (RFC 3261 §16.6). The layer keeps them.
 	Groups [][]Target
+	// SeveralUsers says that the targets are not one user's. A 6xx speaks for one user
+	// (RFC 3261 §21.6), so it ends only its branch, and any other response is better.
+	SeveralUsers bool
 	// Response sees every response that would go upstream, also those that
 	// the layer made (408, 500 for a 503), and every repeat of a 2xx to an
 	// INVITE. It may edit m in place. nil means Pass.
