@@ -17,7 +17,7 @@ func (c *call) callerID(t *state.Trunk) string {
 // reachesExtension reports whether a route leads to an extension of a PBX, which can call back
 // by extension. A route that strips digits may be an access code to a provider.
 func (c *call) reachesExtension(r *state.Route, number string) bool {
-	return isDigits(r.Match) && r.Strip == 0 && len(number) <= maxExtension && !c.country.isEmergency(c.st, c.Number) && !c.country.isEmergency(c.st, number)
+	return isDigits(r.Match) && r.Strip == 0 && len(number) <= maxExtension && !c.Emergency && !c.country.reserved(c.st, number)
 }
 
 // extension returns the caller's first extension, or "".

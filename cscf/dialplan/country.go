@@ -3,6 +3,7 @@ package dialplan
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +20,8 @@ type country struct {
 	national string // national prefix, "0"
 	exit     string // the usual international prefix, "00"; "+" if it depends on the carrier
 	sos      string // the general emergency number
+
+	supplement []string // emergency numbers that the library lacks
 
 	exits, premium                     pattern // match the start of a number
 	emergency, short, free, costlyCode pattern // match a whole short number
@@ -75,7 +78,10 @@ func newCountry(long, short *phonenumbers.PhoneMetadata) *country {
 		exits: compile(long.GetInternationalPrefix(), ""), premium: compile(long.GetPremiumRate().GetNationalNumberPattern(), ""),
 		emergency: whole(short.GetEmergency()), short: whole(short.GetShortCode()),
 		free: whole(short.GetTollFree()), costlyCode: whole(short.GetPremiumRate()),
-		sos: short.GetEmergency().GetExampleNumber(),
+		sos: short.GetEmergency().GetExampleNumber(), supplement: strings.Fields(supplement[long.GetId()]),
+	}
+	if !isDigits(c.sos) && len(c.supplement) > 0 {
+		c.sos = c.supplement[0]
 	}
 	if !isDigits(c.exit) {
 		c.exit = "+"
@@ -86,7 +92,7 @@ func newCountry(long, short *phonenumbers.PhoneMetadata) *country {
 			c.sos = general
 		}
 	}
-	if c.code == northAmerica {
+	if c.code == northAmerica && (c.emergency.matches("911") || slices.Contains(c.supplement, "911")) {
 		c.sos = "911"
 	}
 	return c
@@ -113,9 +119,28 @@ func (c *country) format(number, format string) string {
 	case format == state.FormatDigits:
 		number = number[1:]
 	case c != noCountry && strings.HasPrefix(number, c.code):
-		number = c.national + number[len(c.code):]
+		number = c.nationalForm(number)
 	default:
 		number = c.exit + number[1:]
 	}
 	return strings.ReplaceAll(number, "#", "%23")
+}
+
+// nationalForm writes an international number of the country as it is dialled there. Some kinds
+// of numbers have no national prefix, such as 1800 in Australia.
+func (c *country) nationalForm(number string) string {
+	significant := number[len(c.code):]
+	if c.code == northAmerica && len(significant) == 10 { // printed without the 1, which a trunk may need
+		return c.national + significant
+	}
+	if n, err := phonenumbers.Parse(number, c.region); err == nil && phonenumbers.IsValidNumber(n) {
+		if digits := nationalDigits(n); strings.HasSuffix(digits, significant) {
+			return digits
+		}
+	}
+	return c.national + significant
+}
+
+func nationalDigits(n *phonenumbers.PhoneNumber) string {
+	return phonenumbers.NormalizeDigitsOnly(phonenumbers.Format(n, phonenumbers.NATIONAL))
 }

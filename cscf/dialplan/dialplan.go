@@ -78,9 +78,11 @@ func Class(st *state.State, own string) string {
 
 // follow adds the steps of each list of routes, up to a blocking route.
 func (c *call) follow(lists [][]*state.Route, called number) {
+	var found *state.Route // the first that has found its user
 	for _, routes := range lists {
 		for _, r := range shuffle(routes, c.id) {
 			switch {
+			case found != nil && !overflows(found, r):
 			case r.Block:
 				c.Status, c.Reason = 403, cmp.Or(c.Reason, ReasonBlocked)
 				return
@@ -90,7 +92,9 @@ func (c *call) follow(lists [][]*state.Route, called number) {
 					return
 				}
 			default:
-				c.toUsers(r, called.text)
+				if c.toUsers(r, called.text) {
+					found = cmp.Or(found, r)
+				}
 			}
 		}
 	}

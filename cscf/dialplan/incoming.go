@@ -10,45 +10,115 @@ import (
 func Incoming(st *state.State, domain string, t *state.Trunk, called, calling, callID string) Decision {
 	c := call{st: st, country: countryOf(st), domain: domain, id: callID}
 	c.Class = Class(st, t.Class)
-	if _, ok := clean(calling); ok {
-		c.Caller = c.country.received(t, calling).text
-	}
 	if t.Number != "" && (called == "" || called == t.User) {
 		called = t.Number
 	}
-	n := c.country.received(t, called)
-	c.Number = n.text
-	if c.country.isEmergency(st, n.text) && c.transitEmergency(t) {
+	n := c.called(t, called)
+	dialled, _ := clean(called)
+	if _, ok := clean(calling); ok {
+		// A provider writes both numbers alike.
+		national, global := c.country.readings(t, calling)
+		c.Caller = likelier(national, global, n.text == "+"+dialled).text
+	}
+	if s := c.recognise(dialled, c.routesFrom(t, c.country.withoutCode(dialled))); s.applies() && c.transitEmergency(t, s) {
 		return c.Decision
 	}
-	c.follow(incomingRoutes(st, n.text, func(r *state.Route) bool { return r.From == "" || r.From == t.Name }), n)
+	c.Number = n.text
+	c.follow(c.routesFrom(t, n.text), n)
 	return c.decide()
 }
 
-// received reads a user part from a trunk. Providers often send another format than they expect.
-func (c *country) received(t *state.Trunk, user string) number {
-	n := c.read(user)
+func (c *call) routesFrom(t *state.Trunk, number string) [][]*state.Route {
+	return incomingRoutes(c.st, number, func(r *state.Route) bool { return r.From == "" || r.From == t.Name })
+}
+
+// readings reads a user part from a trunk as it is dialled in the country, and as an international
+// number without the +. Both are the same if only one is possible. Providers often send another
+// format than they expect.
+func (c *country) readings(t *state.Trunk, user string) (national, global number) {
+	national = c.read(user)
 	digits, _ := clean(user)
-	if len(digits) > maxExtension && (t.Format == state.FormatDigits || !isGlobal(n.text)) {
-		global, ok := c.public("+" + digits)
-		if ok && (t.Format == state.FormatDigits || !global.abroad) {
-			return global
-		}
+	global, ok := c.public("+" + digits)
+	switch {
+	case !ok || len(digits) <= maxExtension || global.abroad && t.Format != state.FormatDigits:
+		return national, national
+	case !isGlobal(national.text):
+		return global, global
 	}
-	return n
+	return national, global
+}
+
+// likelier returns the valid one of two readings. expectGlobal decides between equals.
+func likelier(national, global number, expectGlobal bool) number {
+	if global.valid && !national.valid || global.valid == national.valid && expectGlobal {
+		return global
+	}
+	return national
+}
+
+// called returns the reading of a called number that has the better route, or else the likelier one.
+func (c *call) called(t *state.Trunk, user string) number {
+	national, global := c.country.readings(t, user)
+	if national == global {
+		return national
+	}
+	switch n, g := c.fit(t, national.text), c.fit(t, global.text); {
+	case n > g:
+		return national
+	case n < g:
+		return global
+	default: // a call that ends here is for a number of the country
+		return likelier(national, global, g == passedOn && t.Format == state.FormatDigits)
+	}
+}
+
+// How well the routes fit a called number, in ascending order.
+const (
+	unrouted = iota // but for a route of all numbers to a user
+	passedOn
+	owned
+)
+
+func (c *call) fit(t *state.Trunk, number string) int {
+	switch r := c.firstRoute(c.routesFrom(t, number), number); {
+	case r == nil:
+		return unrouted
+	case r.Trunk != "" && !r.Exact():
+		return passedOn
+	}
+	return owned
+}
+
+// owns reports whether an incoming route leads to the user or the mailbox of this very number.
+func (c *call) owns(r *state.Route, number string) bool {
+	if r.Subscribers {
+		return len(c.users(r, number)) > 0
+	}
+	return (len(r.Users) > 0 || r.Mailbox != "") && r.Match != "*" && r.Match != "+*"
 }
 
 // transitEmergency passes an emergency call on to the trunks that t may use for this
 // number or for national calls.
-func (c *call) transitEmergency(t *state.Trunk) bool {
-	for _, number := range []string{c.Number, c.country.areaPrefix(c.st)} {
+func (c *call) transitEmergency(t *state.Trunk, s sos) bool {
+	if c.Number = s.number; s.only {
+		return c.emergency(s)
+	}
+	c.addAccessCode(s.via)
+	for _, number := range []string{s.number, c.country.areaPrefix(c.st)} {
 		for _, routes := range incomingRoutes(c.st, number, func(r *state.Route) bool { return r.From == t.Name && r.Trunk != "" }) {
 			for _, r := range shuffle(routes, c.id) {
-				c.addTrunk(r, c.Number)
+				c.addEmergency(r, s.number)
 			}
 		}
 	}
-	return c.markEmergency(c.Number)
+	for _, code := range usualAccessCodes {
+		for _, r := range slices.Concat(c.routesFrom(t, code)...) {
+			if r.Trunk != "" && r.Strip > 0 {
+				c.addAccessCode(r)
+			}
+		}
+	}
+	return c.Emergency
 }
 
 // incomingRoutes returns the wanted routes of the whole number, and then those of each prefix.
@@ -69,10 +139,22 @@ func incomingRoutes(st *state.State, number string, wanted func(*state.Route) bo
 	return slices.DeleteFunc(lists, func(routes []*state.Route) bool { return routes == nil })
 }
 
-func (c *call) toUsers(r *state.Route, number string) {
-	if users := c.users(r, number); len(users) > 0 || r.Mailbox != "" {
+// toUsers adds the step of a route, and reports whether its user or mailbox is there.
+func (c *call) toUsers(r *state.Route, number string) bool {
+	users := c.users(r, number)
+	if len(users) > 0 || r.Mailbox != "" {
 		c.add(r, Step{Users: users, Mailbox: r.Mailbox})
 	}
+	return r.Mailbox != "" || slices.ContainsFunc(users, func(user string) bool { return Exists(c.st, user) })
+}
+
+// overflows reports whether next may take a call from the user that an earlier route has found.
+// Other routes are for the numbers that have no user.
+func overflows(found, next *state.Route) bool {
+	if found.Match != next.Match {
+		return false
+	}
+	return found.Exact() || found.From == next.From && next.Trunk == "" && (!found.Subscribers || found.RingSeconds > 0)
 }
 
 // users returns the identities that a route rings.

@@ -1,7 +1,10 @@
 package dialplan
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"bellwether/controller/state"
@@ -43,7 +46,7 @@ func ParseMatch(st *state.State, text string, incoming bool) (string, error) {
 	c := countryOf(st)
 	if n, ok := c.public(digits); ok {
 		digits = n.text
-	} else if c.isEmergency(st, digits) {
+	} else if c.reserved(st, digits) || c.national == "" && c.isEmergency(st, digits) {
 		return digits + star, nil
 	} else if rest, ok := c.exits.cut(digits); ok {
 		digits = "+" + rest
@@ -100,10 +103,33 @@ func Warnings(st *state.State, domain string) (out []string) {
 	case !Emergency(st, "urn:service:sos"):
 		return []string{"no trunk carries emergency calls; run 'bellwether route add emergency --trunk NAME'"}
 	}
-	for n := range 1000 {
-		if number := fmt.Sprint(n); c.isEmergency(st, number) && Identity(st, domain, number) != "" {
-			out = append(out, "calls to "+number+" go to the emergency services, not to the user with that extension; renumber the user")
+	plan := call{st: st, country: c, domain: domain}
+	kept := map[string][]string{} // by holder
+	for _, dialled := range plan.candidates() {
+		switch s := plan.sosDialled(dialled); {
+		case s.number == "":
+		case s.holder != "":
+			kept[s.holder] = append(kept[s.holder], dialled)
+		case s.only:
+			out = append(out, "calls to "+dialled+" are emergency calls over "+s.via.Target()+"; if that is an extension, give the route "+s.via.Match+" --class internal")
+		case Identity(st, domain, dialled) != "":
+			out = append(out, "calls to "+dialled+" go to the emergency services, not to the user with that extension; renumber the user")
 		}
 	}
+	for _, holder := range slices.Sorted(maps.Keys(kept)) {
+		out = append(out, "calls to "+strings.Join(kept[holder], ", ")+" go to "+holder+", not to the emergency services; renumber the extension, or tell the users")
+	}
 	return out
+}
+
+// Notes lists what an operator should know after the change of a setting.
+func Notes(st *state.State, domain, setting string) []string {
+	if setting != state.CountrySetting && setting != state.EmergencySetting {
+		return nil
+	}
+	notes := []string{"emergency numbers: " + cmp.Or(strings.Join(EmergencyNumbers(st), ", "), "none") + "; add others with the setting " + state.EmergencySetting}
+	for _, warning := range Warnings(st, domain) {
+		notes = append(notes, "warning: "+warning)
+	}
+	return notes
 }

@@ -13,6 +13,7 @@ import (
 const (
 	maxExtension = 6  // digits
 	minLocal     = 5  // digits of a number that gets the area code
+	minService   = 3  // digits of a number after an access code
 	maxNumber    = 32 // characters, without separators
 )
 
@@ -24,12 +25,13 @@ const (
 	Extension Tariff = iota // or a name
 	National
 	International
-	Unknown // not in the country's numbering plan; it may hide a carrier prefix or a service code
+	Personal // a follow-me number, whose owner chooses the price
+	Unknown  // not in its country's numbering plan; it may hide a carrier prefix or a service code
 	PremiumRate
 )
 
 func (t Tariff) String() string {
-	return [...]string{"extension", "national", "international", "unknown", "premium-rate"}[t]
+	return [...]string{"extension", "national", "international", "personal", "unknown", "premium-rate"}[t]
 }
 
 func (t Tariff) class() string { return state.Classes[min(int(t), len(state.Classes)-1)] }
@@ -39,6 +41,7 @@ type number struct {
 	text   string // +E.164, or other digits, or a name
 	tariff Tariff
 	abroad bool
+	valid  bool // a public number in an assigned range
 }
 
 func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
@@ -78,7 +81,7 @@ func (c *country) public(dialled string) (number, bool) {
 		return number{}, false
 	}
 	n, err := phonenumbers.Parse(dialled, c.region)
-	if err != nil || phonenumbers.IsPossibleNumberWithReason(n) != phonenumbers.IS_POSSIBLE {
+	if err != nil || phonenumbers.IsPossibleNumberWithReason(n) != phonenumbers.IS_POSSIBLE && !phonenumbers.IsValidNumberForRegion(n, c.region) {
 		return number{}, false
 	}
 	prefixed := global || c.national != "" && strings.HasPrefix(dialled, c.national)
@@ -90,7 +93,7 @@ func (c *country) public(dialled string) (number, bool) {
 
 // needsNoPrefix reports whether the country writes n as it was dialled.
 func (c *country) needsNoPrefix(n *phonenumbers.PhoneNumber, dialled string) bool {
-	return phonenumbers.IsValidNumber(n) && phonenumbers.NormalizeDigitsOnly(phonenumbers.Format(n, phonenumbers.NATIONAL)) == dialled
+	return phonenumbers.IsValidNumber(n) && nationalDigits(n) == dialled
 }
 
 func (c *country) classify(n *phonenumbers.PhoneNumber) number {
@@ -100,17 +103,19 @@ func (c *country) classify(n *phonenumbers.PhoneNumber) number {
 	valid := kind != phonenumbers.UNKNOWN
 	ownCode := c != noCountry && strings.HasPrefix(text, c.code)
 	// Countries can share a code: +1 876 is Jamaica.
-	out := number{text: text, tariff: National, abroad: !ownCode || valid && !phonenumbers.IsValidNumberForRegion(n, c.region)}
+	out := number{text: text, tariff: National, valid: valid, abroad: !ownCode || valid && !phonenumbers.IsValidNumberForRegion(n, c.region)}
 	switch region := phonenumbers.GetRegionCodeForCountryCode(code); {
 	case kind == phonenumbers.PREMIUM_RATE,
 		region == phonenumbers.REGION_CODE_FOR_NON_GEO_ENTITY && code != freephone,
 		// Exchanges ignore digits after a complete number.
 		!valid && countryByRegion(region).premium.matches(phonenumbers.GetNationalSignificantNumber(n)):
 		out.tariff = PremiumRate
-	case out.abroad:
-		out.tariff = International
 	case !valid:
 		out.tariff = Unknown
+	case kind == phonenumbers.PERSONAL_NUMBER:
+		out.tariff = Personal
+	case out.abroad:
+		out.tariff = International
 	}
 	return out
 }

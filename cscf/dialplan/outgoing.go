@@ -16,11 +16,11 @@ func Outgoing(st *state.State, domain, caller, requestURI, callID string) Decisi
 		return Decision{Local: requestURI}
 	}
 	c := call{st: st, country: country, domain: domain, id: callID}
-	if number := country.emergencyNumber(st, domain, requestURI); number != "" {
-		if c.setCaller(caller); c.emergency(number) {
+	if s := c.sosOf(requestURI); s.applies() {
+		if c.setCaller(caller); c.emergency(s) {
 			return c.Decision
 		}
-		return Decision{Local: requestURI, Number: number}
+		return Decision{Local: requestURI, Number: s.number}
 	}
 	u, err := sipmsg.ParseURI(requestURI)
 	if err != nil || u.User == "" || u.Host == "" && u.Scheme != "tel" || Exists(st, u.AOR()) {
@@ -73,10 +73,12 @@ func (c *call) toNumber(dialled string) {
 		c.toPublic(called)
 	} else if isGlobal(dialled) || c.country.exits.matches(dialled) {
 		c.Status, c.Reason = 484, ReasonIncomplete
-	} else if routes := c.st.MatchRoutes(nil, false, dialled); routes != nil {
+	} else if routes := c.st.MatchRoutes(nil, false, dialled); c.cutsServiceNumber(routes, dialled) {
+		c.toShort(dialled, routes)
+	} else if routes != nil {
 		c.follow(routes, c.country.private(dialled))
 	} else if c.country.short.matches(dialled) {
-		c.toShort(dialled)
+		c.toShort(dialled, nil)
 	} else if called, ok := c.country.local(c.st, dialled); ok {
 		c.toPublic(called)
 	}
@@ -91,13 +93,24 @@ func (c *call) toPublic(called number) {
 	c.decide()
 }
 
-// toShort sends a service number, such as 116117, unchanged over the national routes.
-func (c *call) toShort(dialled string) {
+// cutsServiceNumber reports whether an access code is only the start of a service number. The
+// library also lists wide ranges of SMS codes, so a longer number counts only if it is free.
+func (c *call) cutsServiceNumber(lists [][]*state.Route, dialled string) bool {
+	r := c.firstRoute(lists, dialled)
+	if r == nil || r.Match == dialled || !c.country.short.matches(dialled) || !c.isAccessCode(r) {
+		return false
+	}
+	rest := dialled[r.Strip:]
+	return !c.country.short.matches(rest) && (len(rest) < minService || c.country.free.matches(dialled))
+}
+
+// toShort sends a service number, such as 116117, unchanged over some routes and the national ones.
+func (c *call) toShort(dialled string, lists [][]*state.Route) {
 	called := number{text: dialled, tariff: National}
 	if c.country.costly(dialled) {
 		called.tariff = PremiumRate
 	}
-	lists := c.st.MatchRoutes(nil, false, c.country.areaPrefix(c.st))
+	lists = append(lists, c.st.MatchRoutes(nil, false, c.country.areaPrefix(c.st))...)
 	for i, routes := range lists {
 		lists[i] = nil
 		for _, r := range routes {

@@ -1,0 +1,81 @@
+package dialplan
+
+import (
+	"regexp/syntax"
+	"slices"
+	"strings"
+)
+
+const (
+	france  = "112 15 17 18 114 115 119 191 196 197 3114 116000"
+	crisis  = "988"
+	britain = "112 999 18000"
+)
+
+// supplement has, by region, the numbers of rescue services and crisis lines that libphonenumber
+// lacks. Where the library has none, the first is the general one.
+var supplement = map[string]string{
+	"AF": "112", "AM": "112 911", "AR": "103 106", "AS": crisis, "AT": "128 140 141 142 147", "BA": "112", "BL": france,
+	"BR": "185 188 191 199", "BY": "104", "CA": crisis, "CH": "143 145 147 1414", "CI": "185", "CM": "118 119", "DZ": "1548",
+	"ES": "016 024 061 062 080 091 092 1006", "FR": france, "GA": "177", "GB": britain, "GF": france, "GG": britain, "GH": "112",
+	"GN": "117 18 122 1717", "GP": france, "GQ": "114 112 113 115", "GR": "108", "GT": "122", "GU": crisis, "HN": "911", "HR": "195",
+	"HT": "115 116", "IM": britain, "IO": "112", "IQ": "911", "IT": "114 1530", "JE": britain, "JP": "118", "KG": "112", "KR": "122",
+	"KZ": "104", "LA": "1190 1191 1195", "LI": "143 145 147 1414", "LS": "121 122 123", "LY": "1515", "MA": "150 190", "MF": france,
+	"MM": "191 192", "MP": crisis, "MQ": france, "MR": "117 118", "NC": "112", "NG": "112", "NL": "113", "PA": "103 104", "PE": "106 110",
+	"PF": "112", "PG": "112", "PL": "984 985 986 991 992", "PM": france, "PR": crisis, "RE": france, "RS": "192 193 194", "RU": "04 104",
+	"SA": "998", "SB": "911 988", "SD": "333", "SN": "15", "SX": "911 912", "SZ": "911 933", "TA": "999", "TK": "111", "TL": "110",
+	"TM": "001 002 003", "TT": "811", "UA": "104", "US": crisis, "UY": "104 105 106", "UZ": "101 102 103 104 112", "VI": crisis,
+	"VU": "111 113", "YT": france,
+}
+
+// emergencyNumbers lists the library's numbers and the supplement.
+func (c *country) emergencyNumbers() (all []string) {
+	if c.emergency.re != nil {
+		re, _ := syntax.Parse(c.emergency.re.String(), syntax.Perl) // it has been compiled
+		all = slices.DeleteFunc(expand(re.Simplify()), func(s string) bool { return !isDigits(s) })
+	}
+	return append(all, c.supplement...)
+}
+
+// expand lists what a pattern without unbounded repeats matches.
+func expand(re *syntax.Regexp) (all []string) {
+	switch re.Op {
+	case syntax.OpLiteral:
+		return []string{string(re.Rune)}
+	case syntax.OpCharClass:
+		for bounds := range slices.Chunk(re.Rune, 2) {
+			for r := bounds[0]; r <= bounds[1]; r++ {
+				all = append(all, string(r))
+			}
+		}
+	case syntax.OpQuest:
+		return append(expand(re.Sub[0]), "")
+	case syntax.OpAlternate:
+		for _, sub := range re.Sub {
+			all = append(all, expand(sub)...)
+		}
+	default: // a sequence, or an anchor
+		all = []string{""}
+		for _, sub := range re.Sub {
+			var longer []string
+			for _, tail := range expand(sub) {
+				for _, head := range all {
+					longer = append(longer, head+tail)
+				}
+			}
+			all = longer
+		}
+	}
+	return all
+}
+
+// sorted orders numbers by length and digits, and drops repeats.
+func sorted(numbers []string) []string {
+	slices.SortFunc(numbers, func(a, b string) int {
+		if len(a) != len(b) {
+			return len(a) - len(b)
+		}
+		return strings.Compare(a, b)
+	})
+	return slices.Compact(numbers)
+}
