@@ -123,6 +123,9 @@ func (a *app) printCallRecords(l api.CallRecordPage) error {
 	heads, spare = append(heads, audioHeads(l.Records, api.CallRecord.Audio)...), append(spare, "CODEC", "JITTER", "LOSS")
 	t := a.table(a.out, heads...).spared(spare...)
 	for _, r := range l.Records {
+		if r.Emergency {
+			r.Outcome += " (emergency)"
+		}
 		cells := []any{r.Start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID}
 		if trunks {
 			cells = append(cells, trunkCell(r))

@@ -48,7 +48,7 @@ func (a *app) subscriberExport() *cobra.Command {
 func writeCallRecords(out io.Writer, records []api.CallRecord) error {
 	w := sheet.NewWriter(out)
 	if err := w.Write("id", "call_id", "from", "to", "caller", "callee", "half", "start", "answer", "end",
-		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch", "codec", "loss_percent", "jitter_ms", "mos", "no_sound_from", "trunk_in", "trunk_out"); err != nil {
+		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch", "codec", "loss_percent", "jitter_ms", "mos", "no_sound_from", "trunk_in", "trunk_out", "emergency"); err != nil {
 		return err
 	}
 	for _, r := range records {
@@ -62,7 +62,7 @@ func writeCallRecords(out io.Writer, records []api.CallRecord) error {
 			}
 			row = append(row, text)
 		}
-		row = append(row, r.NoSoundFrom, r.TrunkIn, r.TrunkOut)
+		row = append(row, r.NoSoundFrom, r.TrunkIn, r.TrunkOut, strconv.FormatBool(r.Emergency))
 		for i, text := range row {
 			row[i] = clean(text) // phones wrote it, and it may reach a terminal
 		}

@@ -64,7 +64,10 @@ func TestRouteCommands(t *testing.T) {
 	s.expect(Failed, "route remove +49", "2 routes")
 	s.expect(OK, "route remove +49 --all")
 	s.expect(OK, "route remove '+4940*'")
+	s.expect(OK, "route explain 0110", "110 is an emergency call", "1. trunk b as 110")
+	s.expect(OK, "route explain 911", "refused with 380")
 	s.expect(OK, "route remove any", "no trunk carries emergency calls")
+	s.expect(OK, "route explain 110", "refused with 380")
 }
 
 func TestRouteImport(t *testing.T) {

@@ -31,6 +31,9 @@ func (a *app) settings() *cobra.Command {
 				return a.print(s)
 			}
 			fmt.Fprintf(a.out, "%s is %s on all nodes\n", clean(s.Name), shownValue(s))
+			for _, note := range s.Notes {
+				fmt.Fprintln(a.out, clean(note))
+			}
 			if s.Trial != nil {
 				fmt.Fprintf(a.out, "keep it with: bellwether settings confirm %s\n", clean(s.Name))
 			}

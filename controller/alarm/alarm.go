@@ -37,6 +37,8 @@ type Definition struct {
 	// After is how long it has to be so before it is shown, for what heals by
 	// itself as a rule.
 	After time.Duration
+	// Updates says that the targets get the alarm again when its text changes.
+	Updates bool
 }
 
 // registry is only added to while the package is initialised.

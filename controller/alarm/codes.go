@@ -132,6 +132,9 @@ var (
 	TrunkDown = define(Definition{Code: "trunk_down", About: "trunk", Severity: Critical,
 		Means: "a trunk cannot be resolved, does not answer probes, or refuses the registration",
 		Do:    "find the failing step with 'bellwether trunk test SUBJECT'"})
+	EmergencyCall = define(Definition{Code: "emergency_call", About: "call", Severity: Critical, Updates: true,
+		Means: "a subscriber or a PBX has dialled an emergency number; the alarm is sent again with the result, and clears 10 minutes later",
+		Do:    "send help to the caller; if the call failed, call the emergency services by another line, and check 'bellwether trunk list'"})
 	InternationalBurst = define(Definition{Code: "international_burst", Severity: Critical,
 		Means: "the international calls of the last 10 minutes have reached the setting dial.international_burst, so a password may be stolen; no call is stopped",
 		Do:    "check 'bellwether cdr list'; stop a user with 'bellwether caller set USER --class internal' and a new password, or raise the setting"})

@@ -30,6 +30,8 @@ type CallRecord struct {
 	TrunkIn  string `json:"trunk_in,omitempty"`  // that the call came from
 	TrunkOut string `json:"trunk_out,omitempty"` // that answered, or was tried last
 
+	Emergency bool `json:"emergency,omitempty"`
+
 	// The audio of a web call or, without the codec, of a relayed call.
 	Codec       string  `json:"codec,omitempty"`
 	LossPercent float64 `json:"loss_percent,omitempty"`  // of the worse direction

@@ -238,6 +238,8 @@ type Setting struct {
 	Words []string `json:"words,omitempty"`
 	Low   int      `json:"low,omitempty"`
 	High  int      `json:"high,omitempty"`
+	// Notes are in the reply to a change: what follows from the new value.
+	Notes []string `json:"notes,omitempty"`
 	// Otherwise is the value while nobody has set it.
 	Otherwise string `json:"otherwise,omitempty"`
 	// ConfirmWithin is for a change: in how many seconds, MinConfirm to MaxConfirm,

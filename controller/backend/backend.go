@@ -46,6 +46,8 @@ type Config struct {
 	CertificateEnd func() time.Time
 	// BackUp makes a backup of the cluster state, named after its occasion.
 	BackUp func(occasion string) error
+
+	EmergencyNumbers []string // sip.emergency_numbers of this node
 }
 
 // Backend is what the admin API reads and changes: all of admin.Source that

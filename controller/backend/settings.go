@@ -119,6 +119,7 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 	}
 	s.settle(ctx)
 	all, err := s.Settings(ctx)
+	all[i].Notes = dialplan.Notes(s.cfg.Controller.State(), s.cfg.Domain, c.Name)
 	return all[i], err
 }
 

@@ -82,6 +82,7 @@ func New(cfg Config) *Monitor {
 		mon.alarms.learn(m.Alarms)
 		mon.addressAlarms.set(from.Node, m.Addresses, time.Now())
 	})
+	hub.Subscribe(cfg.Hub, hub.WorkerProcess, rpc.EmergencyCalls, mon.alarms.emergencyCalls)
 	return mon
 }
 

@@ -80,7 +80,12 @@ func (a *Admin) decide(q api.RouteQuery) (d dialplan.Decision, err error) {
 		}
 		caller = sub.Identities[0].URI
 	}
-	return dialplan.Outgoing(a.State, a.Home.Domain, caller, a.Home.Target(a.State, uri), ""), nil
+	d = dialplan.Outgoing(a.State, a.Home.Domain, caller, a.Home.Target(a.State, uri), "")
+	d.Emergency = dialplan.IsEmergency(a.State, a.Home.Domain, uri)
+	if len(d.Steps) == 0 && (d.Emergency && len(a.EmergencyNumbers) > 0 || dialplan.Configured(a.State, a.Home, a.EmergencyNumbers, uri)) {
+		return dialplan.Decision{Number: d.Number, Emergency: true, Status: 380}, nil
+	}
+	return d, nil
 }
 
 func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
@@ -95,6 +100,8 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 		return number + " stays in the cluster: voicemail"
 	case d.Local != "":
 		return number + " goes to no trunk, and is not a subscriber of the built-in HSS"
+	case d.Emergency && d.Status != 0:
+		return refused + "no trunk carries this emergency call"
 	case d.Emergency:
 		return number + " is an emergency call, which every class may make"
 	case d.Reason == dialplan.ReasonClass:

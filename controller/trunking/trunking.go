@@ -31,6 +31,8 @@ type Admin struct {
 
 	staged    []state.Command
 	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil
+
+	EmergencyNumbers []string // sip.emergency_numbers of this node
 }
 
 // stage applies a change to State, and keeps it for commit.

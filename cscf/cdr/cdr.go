@@ -78,6 +78,8 @@ type Record struct {
 	TrunkIn  string `json:"trunk_in,omitempty" cbor:"30,keyasint,omitempty"`  // that the call came from
 	TrunkOut string `json:"trunk_out,omitempty" cbor:"31,keyasint,omitempty"` // that answered, or was tried last
 
+	Emergency bool `json:"emergency,omitempty" cbor:"32,keyasint,omitempty"`
+
 	// The audio of a web call or, without the codec, of a relayed call.
 	Codec       string  `json:"codec,omitempty" cbor:"18,keyasint,omitempty"`
 	LossPercent float64 `json:"loss_percent,omitempty" cbor:"19,keyasint,omitempty"` // of the worse direction
@@ -113,7 +115,7 @@ func (r Record) Encode() []byte {
 		Time(8, r.Start).Time(9, r.Answer).Time(10, r.End).Float(11, r.Duration).Int(12, int64(r.Status)).
 		Text(13, r.Outcome).Text(14, r.EndedBy).Text(15, r.Reason)
 	b = cborenc.Array(b, 16, r.Workers, func(id *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*id) })
-	b = b.Text(30, r.TrunkIn).Text(31, r.TrunkOut)
+	b = b.Text(30, r.TrunkIn).Text(31, r.TrunkOut).Bool(32, r.Emergency)
 	return b.Uint(17, r.Epoch).Text(18, r.Codec).Float(19, r.LossPercent).Float(20, r.JitterMS).Float(21, r.MOS).Text(22, r.NoSoundFrom).End().End()
 }
 

@@ -66,7 +66,7 @@ func TestACallStaysWithTheUserThatItsRouteHasFound(t *testing.T) {
 	st := cluster(t, "DE",
 		state.Route{Incoming: true, Match: "+4930555023", Users: []string{bob}},
 		state.Route{Incoming: true, Match: "+4930555024", Users: []string{"sip:removed@ims.test"}},
-		state.Route{Incoming: true, Match: "+4930555*", Subscribers: true, Strip: 7},
+		state.Route{Incoming: true, Match: "+49305550*", Subscribers: true, Strip: 8},
 		state.Route{Incoming: true, Match: "*", From: "a", Users: []string{alice}, RingSeconds: 20},
 		state.Route{Incoming: true, Match: "*", From: "a", Mailbox: bob, Priority: 1},
 		state.Route{Incoming: true, Match: "*", From: "pbx", Subscribers: true},

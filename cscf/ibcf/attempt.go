@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/dialplan"
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/sipmsg"
 )
@@ -123,7 +124,9 @@ func (b *IBCF) coreLeg(c *call, target string) leg {
 
 // enterCore adds to an initial INVITE or its response what a P-CSCF would, and the trunk's name.
 func (b *IBCF) enterCore(c *call, trunk string, m *sipmsg.Message) {
-	m.AddNamed(sipmsg.TrunkHeader, trunk)
+	if m.AddNamed(sipmsg.TrunkHeader, trunk); c.Emergency {
+		emergency.Mark(m)
+	}
 	if m.Status() < 300 {
 		m.Push(sipmsg.RecordRoute, b.route(""))
 		m.Add(sipmsg.PAssertedIdentity, c.Outside)

@@ -14,6 +14,7 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.ServiceAddr, cfg.RouteAddr = env.ServiceAddr, env.RouteAddr
 		cfg.HSS, cfg.Do = newHSS(env), env.Do
+		cfg.Charge, cfg.Emergency = env.Charge, env.Emergency
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
 		c.StartIBCF(env)
@@ -29,7 +30,7 @@ var (
 // Stats implements role.Role.
 func (c *CSCF) Stats() role.Stats {
 	f := c.Figures()
-	return role.Stats{Users: f.Users, Lost: f.Lost, LostAt: f.LostAt, NoMediaPort: c.alg.Stats().Exhausted}
+	return role.Stats{Users: f.Users, Lost: f.Lost, LostAt: f.LostAt, NoMediaPort: c.alg.Stats().Exhausted, Counters: c.counters.Snapshot()}
 }
 
 // Lookup implements role.Registrar.

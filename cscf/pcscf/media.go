@@ -6,7 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
-	"bellwether/cscf/dialplan"
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -40,7 +40,7 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 		edge.Policy = state.RelayNever // the previous worker has decided, and stored the session if there is one
 	} else if m.Method() == "INVITE" {
 		edge.NAT = b.behindNAT()
-		edge.Emergency = from == alg.FromAccess && dialplan.Emergency(c.core.State(), m.RequestURI())
+		edge.Emergency = from == alg.FromAccess && c.dialsEmergency(m) || from == alg.FromCore && emergency.Marked(r.Message)
 	}
 	switch status := c.alg.Pass(r.Layer(), m, from, edge); {
 	case status == 0 || r.Recovered():

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/home"
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/sipmsg"
@@ -55,6 +56,9 @@ func (c *CSCF) owns(b *binding, claim home.Claim) bool {
 
 // authenticated handles an initial request with the right answer to a challenge.
 func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim) {
+	if c.dialsEmergency(r.Message) {
+		c.recordOwnRefusal(r, claim.User())
+	}
 	b, matches := c.table.phone(claim.User(), r.Message, time.Now())
 	if b == nil {
 		c.noteRefusal(claim.User(), "it sent a %.20q without being registered", r.Message.Method())
@@ -360,10 +364,6 @@ func restore(r *transaction.Request, path string) {
 
 const imsBody = "application/3gpp-ims+xml"
 
-const alternative = `<?xml version="1.0" encoding="UTF-8"?>
-<ims-3gpp version="1"><alternative-service><type>emergency</type><reason>Emergency calls are not handled here</reason></alternative-service></ims-3gpp>
-`
-
 // alternativeService sends an emergency call elsewhere, registered or not: no
 // emergency service is connected (TS 24.229 §5.2.10).
 func (c *CSCF) alternativeService(r *transaction.Request) {
@@ -374,27 +374,8 @@ func (c *CSCF) alternativeService(r *transaction.Request) {
 	}
 	r.ReplyStateless(380, "", func(resp *sipmsg.Message) {
 		resp.Add(sipmsg.PAssertedIdentity, path)
-		resp.SetBody(imsBody, []byte(alternative))
+		emergency.SetAlternative(resp)
 	})
-}
-
-// emergency reports whether a request is for an emergency service: by its URN, or an
-// initial INVITE by an emergency number that is no subscriber's.
-func (c *CSCF) emergency(m *sipmsg.Message) bool {
-	if sipmsg.Emergency(m.RequestURI()) {
-		return true
-	}
-	u, err := sipmsg.ParseURI(m.RequestURI())
-	if err != nil || m.Method() != "INVITE" || m.ToTag() != "" {
-		return false
-	}
-	st := c.core.State()
-	if number, _ := c.home.LocalNumber(st, u); !slices.Contains(c.cfg.EmergencyNumbers, number) {
-		return false
-	}
-	aor, _ := c.home.Identity(st, m.RequestURI())
-	_, subscriber := st.SubscriptionByIdentity(aor)
-	return !subscriber
 }
 
 // toMyself reports whether a request is for the P-CSCF and not for anybody

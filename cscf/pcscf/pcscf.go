@@ -45,6 +45,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/assignment"
+	"bellwether/cscf/cdr"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
@@ -85,6 +86,10 @@ type Config struct {
 	DNS       locate.DNS // and SyncCalls: see ibcf.Config
 	SyncCalls bool
 
+	// Charge and Emergency are those of role.Env, or nil.
+	Charge    func(r cdr.Record, wanted func() bool, written func())
+	Emergency func(r cdr.Record)
+
 	WithoutIMSHeaders bool // P-Charging-Vector and P-Visited-Network-ID are not written
 	WithoutQOP        bool // credentials without qop are accepted
 }
@@ -105,6 +110,7 @@ type CSCF struct {
 	digest   *digest.Server
 	counts   nonceCounts
 	refusals role.Refusals
+	counters role.Counters
 
 	registering registering
 }
@@ -167,7 +173,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		return
 	}
 	m := r.Message
-	switch {
+	switch elsewhere := c.screenEmergency(r); {
 	case r.Recovered(): // a predecessor let it in
 		c.fromPhone(r)
 	case sipmsg.IsSIPS(m.RequestURI()) && !r.From.Flow.Transport.Secure():
@@ -181,7 +187,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		c.badExtension(r)
 	case m.Method() == "REGISTER":
 		c.register(r)
-	case c.emergency(m) && !c.hasEmergencyRoute(r):
+	case elsewhere:
 		c.alternativeService(r)
 	case m.Method() == "OPTIONS" && c.toMyself(m):
 		c.options(r)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )
@@ -100,7 +101,7 @@ func (c *Calls) answered(invite, resp *sipmsg.Message, caller, callee, pn string
 	from, _ := invite.From()
 	r := cdr.Record{
 		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(caller),
-		Half: "orig", Start: start, Status: resp.Status(), Workers: []string{pn},
+		Half: "orig", Start: start, Status: resp.Status(), Workers: []string{pn}, Emergency: emergency.IsAlternative(resp),
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -114,7 +114,7 @@ func (p *PN) Provision(ctx context.Context, current func() *state.State) {
 		}
 		var errAnnounce, errAudit error
 		if due {
-			errAnnounce = p.announce(ctx)
+			errAnnounce = cmp.Or(p.announce(ctx), p.copyEmergencyNumbers(ctx, st))
 			if have, errAudit = p.audit(ctx, wanted); errAudit != nil {
 				have = wanted
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/cscf/diversion"
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -118,7 +119,13 @@ func (p *PN) userOf(s stage, m *sipmsg.Message) string {
 
 // refuseStranger answers a request that names no user of the domain.
 func (p *PN) refuseStranger(j *job, s stage) {
-	if j.r != nil {
+	switch {
+	case j.r == nil:
+	case s == terminating && sipmsg.Emergency(j.r.Message.RequestURI()):
+		p.refuseEmergency(j)
+	case s == originating && sipmsg.Emergency(j.r.Message.RequestURI()):
+		j.r.ReplyStateless(380, "", emergency.SetAlternative)
+	default:
 		j.r.ReplyStateless(cmp.Or(map[stage]int{terminating: 404, inDialog: 481}[s], 403), "", nil)
 	}
 }
@@ -188,8 +195,8 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 	switch {
 	case services.Attendant:
 		p.toFlows(j, m, p.mediaHop(m, mediaserver.AttendantURI(p.cfg.Home.Domain, a.aor)))
-	case a.password == nil && p.authoritative(a):
-		p.refuse(j, 404)
+	case a.password == nil && (p.authoritative(a) || !services.Mailbox):
+		p.refuseUnknown(j, m, a)
 	case services.Mailbox && diversion.Allowed(m):
 		p.callWithMailbox(j, m, a, groups)
 	default:

@@ -136,6 +136,10 @@ type Env struct {
 	// node keeps no CDRs.
 	Charge func(r cdr.Record, wanted func() bool, written func())
 
+	// Emergency logs an emergency call and has the alarm targets told: when it begins,
+	// with Status 0, and at its final response. It does not block.
+	Emergency func(r cdr.Record)
+
 	// Trace is [Process.Trace].
 	Trace func(m *trace.Message)
 

@@ -118,6 +118,7 @@ func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 		return
 	}
 	e.Answered, e.unacked = now, true
+	l.reportEmergency(e, m.Status())
 	e.Relayed = e.Relayed || alg.Relayed(m)
 	by, _ := asserted(m)
 	e.Answerer = text(by)
@@ -131,12 +132,15 @@ func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 // refused writes the record of a call that a final response other than 2xx
 // ended; m is nil for one of our own.
 func (l *dialogs) refused(e *dialogSet, half string, status int, m *sipmsg.Message, now time.Time) {
+	if half == Originating && e.Answered.IsZero() {
+		l.reportEmergency(e, status)
+	}
 	if !e.billDue() || half != e.BillHalf || !e.Answered.IsZero() {
 		return
 	}
 	switch status {
 	case 401, 407, 422: // the caller tries again with what was missing
-		if len(e.Dialogs) == 0 && len(e.Forks) == 0 { // else a phone has rung, or sent early media
+		if len(e.Dialogs) == 0 && len(e.Forks) == 0 && !e.Emergency { // else a phone has rung, or sent early media
 			e.Bill = ""
 			return
 		}
@@ -164,6 +168,9 @@ func (l *dialogs) parted(e *dialogSet) {
 
 // expired writes the record of a call whose end was never heard.
 func (l *dialogs) expired(e *dialogSet, now time.Time) {
+	if e.Halves.Orig != "" && e.Answered.IsZero() {
+		l.reportEmergency(e, 408)
+	}
 	l.bill(e, 408, farewell{at: now, by: cdr.Network, outcome: cdr.Refused})
 	switch {
 	case !e.billDue() || e.left != nil:
@@ -204,6 +211,7 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: e.By, Callee: invite.Answerer, Half: e.BillHalf,
 		Start: invite.Started, Answer: invite.Answered, End: f.at, Status: status,
 		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch, TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut,
+		Emergency: e.Emergency,
 	}
 	if name, transferred := strings.CutSuffix(e.TrunkIn, sipmsg.TrunkOutgoing); transferred {
 		r.TrunkIn, r.TrunkOut = "", name

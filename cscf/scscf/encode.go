@@ -24,7 +24,7 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = cborenc.Array(b.Bool(42, e.Relayed).Uint(22, uint64(e.Invite)).Uint(23, e.Branch), 24, e.Forks, (*fork).encode)
 	b = e.UAC.encode(b.Number(25))
 	b = e.Route.encode(e.UAS.encode(b.Number(26)).Bool(27, e.Masked).Bool(28, e.OtherLeg), 29)
-	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut)
+	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut).Bool(50, e.Emergency)
 	return cborenc.Array(b, 30, e.RemoteTargets, func(host *uint64, b cborenc.Buffer) cborenc.Buffer { return b.Number(*host) }).End().End()
 }
 

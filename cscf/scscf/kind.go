@@ -17,6 +17,7 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 		cfg.RouteAddr = func() netip.AddrPort { return env.RouteAddr(netip.Addr{}) }
 		cfg.Charge, cfg.HSS = env.Charge, newHSS(env)
 		cfg.Do, cfg.Query = env.Do, env.Query
+		cfg.Emergency = env.Emergency
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
 		return c, nil

@@ -87,6 +87,8 @@ type Config struct {
 	// it, somebody else will. nil: there are no call records.
 	Charge func(r cdr.Record, wanted func() bool, written func())
 
+	Emergency func(r cdr.Record) // that of role.Env, or nil
+
 	// Do and Query are those of role.Env.
 	Do    func(callID string, fn func(*transaction.Layer, error))
 	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)

@@ -34,6 +34,7 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 		r.Reply(403, "", nil)
 		return
 	}
+	c.recordEarlyRefusal(r, caller)
 	if from != state.PCSCF {
 		c.fromOutside(m)
 	}
@@ -316,6 +317,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		r.Reply(503, "", func(resp *sipmsg.Message) { resp.Set(sipmsg.RetryAfter, "30") })
 		return nil, nil, false
 	}
+	r.OnFinal(nil) // the set has the call record
 	c.recordRoute(m, leg)
 	if half == Originating {
 		c.dialogs.through(k, half, r.From.Group, false)

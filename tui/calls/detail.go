@@ -139,7 +139,10 @@ func (s ended) Detail(c *view.Context, w, h int) (string, []string) {
 		return "", nil
 	}
 	from, to := cmp.Or(r.Caller, r.From), cmp.Or(r.Callee, r.To)
-	var duration, end string
+	var kind, duration, end string
+	if r.Emergency {
+		kind = "emergency call"
+	}
 	if !r.Answer.IsZero() {
 		duration = span(time.Duration(r.Duration*float64(time.Second))) + ", since " + clock(c, r.Answer)
 	}
@@ -148,7 +151,7 @@ func (s ended) Detail(c *view.Context, w, h int) (string, []string) {
 	}
 	audio := strings.Trim(r.Codec+", "+r.Audio().String(), ", ")
 	properties := []view.Property{
-		view.Property{Label: "Outcome", Value: outcome(r)}, view.Prop("Duration", duration), view.Prop("Ended", end),
+		view.Property{Label: "Outcome", Value: outcome(r)}, view.Prop("Kind", kind), view.Prop("Duration", duration), view.Prop("Ended", end),
 		view.Prop("Reason", r.Reason), view.Prop("From", from), view.Prop("To", to), view.Prop("Audio", audio),
 		view.Prop("Trunk in", r.TrunkIn), view.Prop("Trunk out", r.TrunkOut), view.Prop("Workers", path(r.Workers...)), callID(r.CallID, w),
 	}

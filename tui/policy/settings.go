@@ -170,10 +170,11 @@ func editor(x api.Setting) form.Spec {
 			if err != nil {
 				return nil, changed(ctx, c, x, err)
 			}
+			notes := strings.Join(append([]string{""}, now.Notes...), "; ")
 			if now.Trial == nil {
-				return x.Name + " is " + valueText(now.Value), nil
+				return x.Name + " is " + valueText(now.Value) + notes, nil
 			}
-			return fmt.Sprintf("%s is %s: press c to confirm, or it rolls back in %s", x.Name, valueText(now.Value), draw.Span(confirmWithin)), nil
+			return fmt.Sprintf("%s is %s: press c to confirm, or it rolls back in %s", x.Name, valueText(now.Value), draw.Span(confirmWithin)) + notes, nil
 		},
 	}
 }

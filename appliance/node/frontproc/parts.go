@@ -70,7 +70,7 @@ func (p *Process) assemble() (err error) {
 	p.backend = backend.New(backend.Config{
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
-		CertificateEnd: p.certificateEnd, BackUp: p.backUp, TLS: cfg.TLS.Certificate != "",
+		CertificateEnd: p.certificateEnd, BackUp: p.backUp, EmergencyNumbers: cfg.SIP.EmergencyNumbers, TLS: cfg.TLS.Certificate != "",
 	})
 	return nil
 }

@@ -151,7 +151,9 @@ type Process struct {
 	left     []uint32                                // groups without a role here whose records are kept until their pair has them; of follow
 
 	charges *charges
-	trace   *trace.Log
+
+	emergencies emergencies
+	trace       *trace.Log
 
 	failures failure.Log
 	retained *retained

@@ -75,6 +75,7 @@ func (p *Process) report(ctx context.Context) {
 		m.Dropped = maps.Clone(p.counts)
 		p.countMu.Unlock()
 		m.Peers = p.links.takeUsed()
+		p.tellEmergencies(p.emergencies.recent(now)...)
 		b := rpc.Encode(m)
 		for _, f := range p.links.fronts() {
 			_ = f.Notify(rpc.Load, b) // said again in a second

@@ -41,6 +41,24 @@ type worker struct {
 	pn       atomic.Pointer[pn.PN] // nil while none runs
 	groups   sync.Map              // with each *group that is served here as a key
 	charging atomic.Int32
+	reported recentIDs // of emergency calls: a PN repeats its records until they are written
+}
+
+// recentIDs remembers the last maxCharging ids. The zero value is ready.
+type recentIDs struct {
+	mu  sync.Mutex
+	ids []string
+}
+
+// first reports whether an id is new.
+func (r *recentIDs) first(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if slices.Contains(r.ids, id) {
+		return false
+	}
+	r.ids = append(r.ids[max(0, len(r.ids)+1-maxCharging):], id)
+	return true
 }
 
 // Kind returns the worker kind pn of a node: a PN in dir, of the ring whose secret is
@@ -126,6 +144,11 @@ func (w *worker) run(ctx context.Context, p *pn.PN) {
 // charge returns when the records are in the node's files.
 func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
 	env := w.serving()
+	for _, r := range records {
+		if r.Emergency && env != nil && w.reported.first(r.ID) {
+			env.Emergency(r)
+		}
+	}
 	switch {
 	case env == nil:
 		return errors.New("the worker is not active")

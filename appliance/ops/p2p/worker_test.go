@@ -30,6 +30,8 @@ type cluster struct {
 
 	mu      sync.Mutex
 	records []string
+
+	emergencies atomic.Int32
 }
 
 func newCluster(t *testing.T, users ...string) *cluster {
@@ -64,7 +66,7 @@ func (c *cluster) set(users ...string) {
 }
 
 func (c *cluster) startGroup() role.Role {
-	g, err := c.kind.Start(role.Env{Host: c, Serving: func() bool { return true }, Charge: func(r cdr.Record, wanted func() bool, written func()) {
+	g, err := c.kind.Start(role.Env{Host: c, Emergency: func(cdr.Record) { c.emergencies.Add(1) }, Serving: func() bool { return true }, Charge: func(r cdr.Record, wanted func() bool, written func()) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if wanted() {

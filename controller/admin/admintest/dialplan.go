@@ -29,7 +29,7 @@ func (s *Source) DialPlan() api.DialPlanSource {
 	}
 	st := s.profiles
 	return &trunking.Admin{
-		State: st, Home: base.Home, Propose: s.propose, Record: base.Record, Identity: base.Identity,
+		State: st, Home: base.Home, Propose: s.propose, Record: base.Record, Identity: base.Identity, EmergencyNumbers: []string{"112", "911"},
 		Refusal: func(err error) error { return api.Errorf(api.Invalid, "%v", err) },
 		Status: func(context.Context, trunkstatus.Query) (r trunkstatus.Report, _ error) {
 			for _, t := range st.Trunks() {

@@ -99,6 +99,9 @@ func (s *Sender) See(cluster string, alarms []api.Alarm, leader string, reached 
 	for _, a := range alarms {
 		a.Key = alarm.Key(a)
 		t, known := s.told[a.Key]
+		if d, _ := alarm.Find(a.Code); d.Updates && t.Text != a.Text {
+			known = false
+		}
 		if !known {
 			t.seen = now
 		}

@@ -1,0 +1,58 @@
+package pcscf
+
+import (
+	"time"
+
+	"bellwether/cscf/dialplan"
+	"bellwether/cscf/emergency"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+func initialInvite(m *sipmsg.Message) bool { return m.Method() == "INVITE" && m.ToTag() == "" }
+
+// dialsEmergency reports whether a request is an emergency call by the dial plan.
+func (c *CSCF) dialsEmergency(m *sipmsg.Message) bool {
+	return initialInvite(m) && dialplan.IsEmergency(c.core.State(), c.cfg.Domain, m.RequestURI())
+}
+
+// screenEmergency sees each request of a phone first, and reports whether it is to be answered 380.
+func (c *CSCF) screenEmergency(r *transaction.Request) (elsewhere bool) {
+	st, m := c.core.State(), r.Message
+	if !initialInvite(m) {
+		return sipmsg.Emergency(m.RequestURI())
+	}
+	dialled := c.dialsEmergency(m)
+	// An application server may be the way out for a number that the configuration does not name.
+	if dialplan.Configured(st, c.home, c.cfg.EmergencyNumbers, m.RequestURI()) ||
+		dialled && len(c.cfg.EmergencyNumbers) > 0 && len(hss.Criteria(st, c.sender(m))) == 0 {
+		elsewhere = !c.hasEmergencyRoute(r)
+	}
+	if !dialled && !elsewhere {
+		return false
+	}
+	if b, as := c.table.sender(r.From.Flow, c.home.Claim(st, m).Identities, time.Now()); b != nil {
+		c.recordOwnRefusal(r, as.URI)
+	} else {
+		c.counters.Inc("emergency_unregistered")
+	}
+	return elsewhere
+}
+
+// recordOwnRefusal records a subscriber's emergency call if no S-CSCF answers it.
+func (c *CSCF) recordOwnRefusal(r *transaction.Request, caller string) {
+	r.OnFinal(func(a transaction.Answer) {
+		if a.Status < 300 || a.Status == 407 || a.Origin == transaction.Relayed {
+			return
+		}
+		g, _ := c.core.State().Group(c.cfg.Group)
+		record := emergency.Refused(a.Request, caller, a.Status, g.Serving, g.Epoch, time.Now())
+		if c.cfg.Emergency != nil {
+			c.cfg.Emergency(record)
+		}
+		if c.cfg.Charge != nil {
+			c.cfg.Charge(record, func() bool { return true }, func() {})
+		}
+	})
+}

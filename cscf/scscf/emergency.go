@@ -1,0 +1,65 @@
+package scscf
+
+import (
+	"time"
+
+	"bellwether/cscf/cdr"
+	"bellwether/cscf/dialplan"
+	"bellwether/cscf/emergency"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// isEmergency reports whether an initial request of a user, or of the IBCF, is an emergency call.
+func (c *CSCF) isEmergency(m *sipmsg.Message) bool {
+	if m.Method() != "INVITE" {
+		return false
+	}
+	if trunkOf(m) != "" {
+		return emergency.Marked(m)
+	}
+	return dialplan.IsEmergency(c.core.State(), c.cfg.Domain, m.RequestURI())
+}
+
+// recordEarlyRefusal records an emergency call that is refused before it has a dialog set.
+func (c *CSCF) recordEarlyRefusal(r *transaction.Request, caller string) {
+	if r.Recovered() || !c.isEmergency(r.Message) {
+		return
+	}
+	r.OnFinal(func(a transaction.Answer) {
+		if a.Status < 300 || a.Status == 422 { // the phone tries again
+			return
+		}
+		g, _ := c.core.State().Group(c.cfg.Group)
+		record := emergency.Refused(a.Request, caller, a.Status, g.Serving, g.Epoch, time.Now())
+		if c.cfg.Emergency != nil {
+			c.cfg.Emergency(record)
+		}
+		if c.cfg.Charge != nil {
+			c.record(record, true)
+		}
+	})
+}
+
+// markEmergency makes a set that of an emergency call. l.mu is held.
+func (l *dialogs) markEmergency(e *dialogSet) {
+	e.Emergency = true
+	l.reportEmergency(e, 0)
+}
+
+// heardEmergency marks a call that an application server has sent on to an emergency number.
+func (l *dialogs) heardEmergency(e *dialogSet, resp *sipmsg.Message) {
+	if !e.Emergency && e.Halves.Orig != "" && e.Answered.IsZero() && emergency.Marked(resp) {
+		l.markEmergency(e)
+	}
+}
+
+// reportEmergency reports the final status of an emergency call, or with 0 its beginning.
+func (l *dialogs) reportEmergency(e *dialogSet, status int) {
+	if e.Emergency && l.c.cfg.Emergency != nil {
+		l.c.cfg.Emergency(cdr.Record{
+			CallID: e.CallID, From: e.From, To: e.Called, Caller: e.By, Start: e.Started, Status: status,
+			TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut, Emergency: true,
+		})
+	}
+}
