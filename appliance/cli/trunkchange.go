@@ -13,7 +13,7 @@ import (
 	"bellwether/tui/trunks"
 )
 
-const maxTrunkCA = 48 << 10
+const maxTrunkCA = trunks.MaxPEM
 
 // secondsFlag is a flag that takes a time in whole seconds.
 type secondsFlag int
@@ -54,6 +54,7 @@ func trunkFlags(f *pflag.FlagSet, s *api.TrunkSettings) {
 	f.StringVar(&s.From, "from", s.From, "`WHAT` From shows: user (the account, if there is one) or number")
 	f.StringVar(&s.Relay, "relay", s.Relay, "`WHEN` to relay the sound: always, nat or never")
 	f.BoolVar(&s.SRTP, "srtp", s.SRTP, "offer SRTP with SDES")
+	f.BoolVar(&s.RequireSRTP, "require-srtp", s.RequireSRTP, "refuse calls without SRTP; implies --srtp")
 }
 
 // applyTrunkFlags copies the flags that were given to settings.
@@ -69,6 +70,9 @@ func applyTrunkFlags(given *pflag.FlagSet, s *api.TrunkSettings) (err error) {
 	})
 	if hadUser != (s.User != "") && !given.Changed("from") {
 		s.From = ""
+	}
+	if s.RequireSRTP && !s.SRTP && given.Changed("srtp") {
+		return usagef("the trunk requires SRTP; give --require-srtp=false with --srtp=false")
 	}
 	return err
 }
@@ -108,6 +112,8 @@ func (a *app) trunkChange(existing bool, cmd *cobra.Command) *cobra.Command {
 	stdin := f.Bool("password-stdin", false, "read the password from standard input")
 	none := f.Bool("no-password", false, "the account has no password")
 	ca := f.String("ca", "", "PEM `FILE` with the CA of the server's certificate; empty: the system's")
+	cert := f.String("client-cert", "", "PEM `FILE` with a certificate for a server that asks for one; empty: none")
+	key := f.String("client-key", "", "PEM `FILE` with its key, unless --client-cert has it")
 	cmd.Args = exactly(trunkArg)
 	cmd.RunE = a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (result api.DialPlanResult, err error) {
 		old := api.Trunk{TrunkSettings: api.DefaultTrunk()}
@@ -121,6 +127,13 @@ func (a *app) trunkChange(existing bool, cmd *cobra.Command) *cobra.Command {
 		s.Name, err = args[0], applyTrunkFlags(f, s)
 		if err == nil && f.Changed("ca") {
 			s.CA, err = a.readCA(*ca)
+		}
+		if err == nil && f.Changed("client-cert") {
+			change.ClientCert = new(string)
+			*change.ClientCert, err = a.readClientPEM(*cert)
+		}
+		if err == nil && *key != *cert {
+			change.ClientKey, err = a.readClientPEM(*key)
 		}
 		switch {
 		case err != nil:
@@ -149,6 +162,19 @@ func (a *app) readCA(file string) (string, error) {
 	pem, err := a.readInput(file, maxTrunkCA)
 	if len(pem) > maxTrunkCA {
 		err = api.Errorf(api.TooLarge, "%s has more than %d KiB", file, maxTrunkCA>>10).Advise("give only the CA of this server")
+	}
+	return string(pem), err
+}
+
+func (a *app) readClientPEM(file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	pem, err := a.readInput(file, trunks.MaxPEM)
+	if len(pem) > trunks.MaxPEM {
+		err = api.Errorf(api.TooLarge, "%s has more than %d KiB", file, trunks.MaxPEM>>10).Advise("give only the certificate, its intermediates and its key")
+	} else if err == nil && len(pem) == 0 {
+		err = api.Errorf(api.Invalid, "%s is empty", file).Advise("give a file in PEM")
 	}
 	return string(pem), err
 }

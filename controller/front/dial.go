@@ -122,13 +122,13 @@ func (f *Front) connect(ctx context.Context, s *stream) {
 	}
 	c, err := f.machine.Dial(ctx, d, network("tcp", s.remote.Addr()), s.remote.String())
 	if err == nil && s.transport == sipmsg.TLS {
-		if s.tls, err = f.clientHandshake(ctx, c, s.identities); err != nil {
+		if s.tls, err = s.clientHandshake(ctx, c); err != nil {
 			c.Close()
 		}
 	}
 	f.streams.dialEnded(s.remote.Addr())
 	if err != nil {
-		f.dialFailed(s, err)
+		f.connectFailed(s, err)
 		s.close(DialFailed)
 		s.cancel()
 		f.cleanUp(s)

@@ -64,6 +64,7 @@ type stream struct {
 	cancel    context.CancelFunc // ends the dial; nil for one that was accepted
 
 	identities []serverIdentity // that the server of a dialled TLS connection must prove
+	refusal    error            // of the node's certificate, on the connection before this one
 	kept       atomic.Bool      // as a trunk's; written with streams.mu held
 
 	last  atomic.Int64 // when the last message came or went, Unix milliseconds
@@ -79,6 +80,9 @@ type stream struct {
 	writing   bool
 	finishing bool
 	ended     bool
+
+	// unconfirmed is what was queued, for as long as the server may refuse the node's certificate.
+	unconfirmed []queued
 
 	setups map[uint64]time.Time // see noteSetup: by hash of the Call-ID, until when each counts
 }

@@ -3,7 +3,6 @@ package front
 import (
 	"crypto/tls"
 	"errors"
-	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -43,6 +42,9 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 	for plain := make([]byte, plainBytes); ; {
 		n, err := c.Read(plain)
 		if n > 0 {
+			if in.dialled {
+				in.confirm()
+			}
 			if !f.await(in.stream) {
 				return ByShutdown
 			}
@@ -60,8 +62,8 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 			}
 		} else if err != nil {
 			// In TLS 1.3 a server refuses our certificate after our side of the handshake.
-			if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" && in.dialled {
-				f.dialFailed(in.stream, err)
+			if isAlert(err) && in.dialled {
+				f.connectFailed(in.stream, err)
 			}
 			return ByPeer
 		}

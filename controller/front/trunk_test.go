@@ -58,7 +58,7 @@ func TestTheIdentityOfATrunksServer(t *testing.T) {
 		{"an expired certificate", x509.Certificate{DNSNames: []string{host}, NotAfter: time.Unix(1, 0)}, false},
 	} {
 		certificate, ca := selfSigned(t, c.certificate)
-		if err := (serverIdentity{host, ca}).verify([]*x509.Certificate{certificate.Leaf}); (err == nil) != c.ok {
+		if err := (serverIdentity{host: host, ca: ca}).verify([]*x509.Certificate{certificate.Leaf}); (err == nil) != c.ok {
 			t.Errorf("%s: got %v", c.name, err)
 		}
 	}

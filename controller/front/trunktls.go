@@ -19,6 +19,8 @@ import (
 type serverIdentity struct {
 	host string
 	ca   string // PEM; "": the system's roots
+
+	clientCert, clientKey string // PEM; what the trunk proves in turn
 }
 
 // identitiesAt returns the identities of the TLS trunks that have a server at an address. A flow
@@ -30,22 +32,25 @@ func identitiesAt(st *state.State, remote netip.AddrPort) (all []serverIdentity)
 		}
 		if u, err := sipmsg.ParseURI(cmp.Or(t.Proxy, t.Server)); err == nil {
 			if name, ok := u.Params.Value("transport"); !ok || strings.EqualFold(name, "tls") {
-				all = append(all, serverIdentity{strings.Trim(u.Host, "[]."), t.CA})
+				all = append(all, serverIdentity{strings.Trim(u.Host, "[]."), t.CA, t.ClientCert, t.ClientKey})
 			}
 		}
 	}
 	return all
 }
 
-// proves reports whether the connection was opened for all of these identities.
+// proves reports whether the connection was opened for all of these identities, and with no
+// other client certificate.
 func (s *stream) proves(all []serverIdentity) bool {
-	return !slices.ContainsFunc(all, func(id serverIdentity) bool { return !slices.Contains(s.identities, id) })
+	return !slices.ContainsFunc(all, func(id serverIdentity) bool { return !slices.Contains(s.identities, id) }) &&
+		!slices.ContainsFunc(s.identities, func(id serverIdentity) bool { return id.clientCert != "" && !slices.Contains(all, id) })
 }
 
 // clientHandshake secures a connection to a trunk's server.
-func (f *Front) clientHandshake(ctx context.Context, nc net.Conn, all []serverIdentity) (*tls.Conn, error) {
+func (s *stream) clientHandshake(ctx context.Context, nc net.Conn) (*tls.Conn, error) {
+	all := s.identities
 	c := tls.Client(nc, &tls.Config{
-		MinVersion: tls.VersionTLS12, ServerName: all[0].host, GetClientCertificate: f.clientCertificate,
+		MinVersion: tls.VersionTLS12, ServerName: all[0].host, GetClientCertificate: s.clientCertificate,
 		InsecureSkipVerify: true, // crypto/tls knows no SIP URIs; VerifyConnection checks the chain and the name
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			for _, id := range all {
@@ -60,14 +65,6 @@ func (f *Front) clientHandshake(ctx context.Context, nc net.Conn, all []serverId
 		return nil, fmt.Errorf("handshake: %w", err)
 	}
 	return c, nil
-}
-
-func (f *Front) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	none := new(tls.Certificate)
-	if f.certificate == nil {
-		return none, nil
-	}
-	return cmp.Or(f.certificate(), none), nil
 }
 
 // verify checks a server's chain, which is not empty.

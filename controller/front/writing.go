@@ -50,6 +50,7 @@ func (s *stream) enqueue(q queued) bool {
 		return false
 	}
 	s.queue = append(s.queue, q)
+	s.keepUnconfirmed(q)
 	if s.dialled && from.group != 0 {
 		s.asker = from
 		s.asker.flow.Node = strings.Clone(from.flow.Node) // it outlives the frame's buffer
@@ -125,7 +126,9 @@ func (s *stream) write() {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				why = NotReading
 			}
-			s.close(why)
+			if why != ByPeer || !s.mayBeRefused() {
+				s.close(why)
+			}
 		} else {
 			f.count.sent.Add(uint64(len(batch)))
 			s.active(time.Now())

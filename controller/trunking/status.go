@@ -79,6 +79,9 @@ func (a *Admin) describe(report trunkstatus.Report, failure error, trunks ...*st
 			State: s.State, Cause: s.Cause, Since: s.Since, RegisteredUntil: s.RegisteredUntil,
 			Calls: s.Calls, Incoming: s.Incoming, Outgoing: s.Outgoing, Failed: s.Failed,
 		}
+		if leaf := leafOf(t.ClientCert); leaf != nil {
+			out.ClientCertSubject, out.ClientCertExpires = leaf.Subject.String(), leaf.NotAfter
+		}
 		if failure != nil {
 			out.State, out.Cause = "unknown", failure.Error()
 		}

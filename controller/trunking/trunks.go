@@ -35,7 +35,7 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 	if old, exists := a.State.Trunk(t.Name); exists && !change.Replace {
 		return api.DialPlanResult{}, api.Errorf(api.Conflict, "trunk %s already exists", t.Name).Advise("change it with 'bellwether trunk set'")
 	} else if exists {
-		what, t.Password = "trunk set", old.Password
+		what, t.Password, t.ClientCert, t.ClientKey = "trunk set", old.Password, old.ClientCert, old.ClientKey
 	}
 	for _, part := range [][2]string{{"proxy", t.Proxy}, {"user", t.User}, {"class", t.Class}, {"sources", strings.Join(change.Settings.Sources, " ")}} {
 		if part[1] != "" {
@@ -47,6 +47,13 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 	} else if t.User == "" && t.AuthUser == "" {
 		t.Password = ""
 	}
+	certificate, err := setClientCert(&t, change)
+	if err != nil {
+		return api.DialPlanResult{}, apiError(err)
+	}
+	if text += certificate; t.RequireSRTP {
+		text += ", SRTP required"
+	}
 	if err := a.stage(state.DialPlanChange{PutTrunk: &t, New: !change.Replace}); err != nil {
 		return api.DialPlanResult{}, err
 	}
@@ -54,13 +61,15 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 	if t.SRTP && settings(&t).Transport != "tls" {
 		result.Warnings = append(result.Warnings, "without the transport tls, the keys of SRTP may travel in clear text")
 	}
+	result.Warnings = append(result.Warnings, a.clientCertWarnings(&t)...)
 	return result, err
 }
 
 func (a *Admin) parseTrunk(s api.TrunkSettings) (t state.Trunk, err error) {
 	t = state.Trunk{
 		Name: s.Name, User: s.User, AuthUser: s.AuthUser, Register: s.Register, ExpiresSeconds: s.ExpiresSeconds, ProbeSeconds: s.ProbeSeconds,
-		MaxCalls: s.MaxCalls, Class: s.Class, Format: s.Format, From: s.From, CA: s.CA, Relay: s.Relay, SRTP: s.SRTP,
+		MaxCalls: s.MaxCalls, Class: s.Class, Format: s.Format, From: s.From, CA: s.CA, Relay: s.Relay,
+		SRTP: s.SRTP || s.RequireSRTP, RequireSRTP: s.RequireSRTP,
 	}
 	if t.Server, t.Proxy, err = a.parseServers(s); err != nil {
 		return t, err
@@ -143,7 +152,8 @@ func (a *Admin) isOwn(addr netip.AddrPort) bool {
 func settings(t *state.Trunk) api.TrunkSettings {
 	s := api.TrunkSettings{
 		Name: t.Name, User: t.User, AuthUser: t.AuthUser, Register: t.Register, ExpiresSeconds: t.ExpiresSeconds, ProbeSeconds: t.ProbeSeconds,
-		MaxCalls: t.MaxCalls, Class: t.Class, Number: t.Number, Format: t.Format, From: t.From, CA: t.CA, Relay: t.Relay, SRTP: t.SRTP,
+		MaxCalls: t.MaxCalls, Class: t.Class, Number: t.Number, Format: t.Format, From: t.From, CA: t.CA, Relay: t.Relay,
+		SRTP: t.SRTP, RequireSRTP: t.RequireSRTP,
 	}
 	s.Server, s.Transport, _ = strings.Cut(t.Server, transportParam)
 	s.Proxy, _, _ = strings.Cut(t.Proxy, transportParam)

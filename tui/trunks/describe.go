@@ -70,6 +70,7 @@ func status(t api.Trunk) []view.Property {
 func account(t api.Trunk) []view.Property {
 	return []view.Property{
 		view.Prop("Server", t.Server), view.Prop("Proxy", t.Proxy), view.Prop("Transport", t.Transport+when(t.CA != "", " (own CA)")),
+		view.Prop("Client cert", t.ClientCertSubject+at(" until ", t.ClientCertExpires)),
 		view.Prop("In use", t.Remote), view.Prop("Sources", strings.Join(t.Sources, " ")),
 		view.Prop("User", cmp.Or(t.User, t.AuthUser)+when(t.HasPassword, ", with a password")), view.Prop("Auth user", t.AuthUser),
 		view.Prop("Registers", when(t.Register, fmt.Sprintf("for %ds", t.ExpiresSeconds)+at(", now until ", t.RegisteredUntil))),
@@ -80,7 +81,7 @@ func options(t api.Trunk) []view.Property {
 	return []view.Property{
 		view.Prop("Probes", cmp.Or(when(t.ProbeSeconds > 0, fmt.Sprintf("every %ds", t.ProbeSeconds)), "none")),
 		view.Prop("Number", t.Number), view.Prop("Format", t.Format+"; From has the "+t.From), view.Prop("Class", t.Class),
-		view.Prop("Relay", t.Relay+when(t.SRTP, ", SRTP")), view.Prop("Routes", fmt.Sprint(t.Routes)),
+		view.Prop("Relay", t.Relay+when(t.SRTP, ", SRTP")+when(t.RequireSRTP, " required")), view.Prop("Routes", fmt.Sprint(t.Routes)),
 	}
 }
 

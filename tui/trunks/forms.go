@@ -92,7 +92,7 @@ func trunkForm(old api.TrunkSettings) form.Spec {
 			choice("format", "Number format", old.Format, "e164", "digits", "national"),
 			choice("from", "From shows", when(old.User != "" && old.From == "number", old.From), byDefault, "number"),
 			choice("relay", "Relay", old.Relay, "always", "nat", "never"),
-			choice("srtp", "SRTP", when(old.SRTP, "yes"), "no", "yes"),
+			choice("srtp", "SRTP", cmp.Or(when(old.RequireSRTP, "required"), when(old.SRTP, "yes")), "no", "yes", "required"),
 			classChoice("Transit class", old.Class),
 			{Name: "probe", Label: "Probe, seconds", Value: fmt.Sprint(old.ProbeSeconds), Hint: "no probes"},
 			{Name: "expires", Label: "Expiry, seconds", Value: fmt.Sprint(old.ExpiresSeconds)},
@@ -103,7 +103,7 @@ func trunkForm(old api.TrunkSettings) form.Spec {
 			User: v.text("user"), AuthUser: v.text("auth"), Register: v["register"] == "yes",
 			ExpiresSeconds: v.number("expires"), ProbeSeconds: v.number("probe"), Sources: v.list("sources"), MaxCalls: v.number("calls"),
 			Class: v.word("class"), Number: v.text("number"), Format: v["format"], From: v.word("from"),
-			CA: old.CA, Relay: v["relay"], SRTP: v["srtp"] == "yes",
+			CA: old.CA, Relay: v["relay"], SRTP: v["srtp"] == "yes", RequireSRTP: v["srtp"] == "required",
 		}}
 		if password := v["password"]; password != "" {
 			change.Password = &password

@@ -1,6 +1,7 @@
 package trunks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -70,6 +71,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		key(s, "e", "edit", api.Administrator, off, dialog(trunkForm(t.TrunkSettings))),
 		key(s, "d", "remove", api.Administrator, off, dialog(removeTrunkForm(t))),
 		key(s, "u", "callers", "", "", view.Open{Screen: NewCallers()}),
+		key(s, "c", "certificates", api.Administrator, cmp.Or(off, c.NoFiles), dialog(certificatesForm(t.TrunkSettings))),
 	}, s.list.Keys(s.items(), c.Height-len(s.head(c.Width)), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
