@@ -1,7 +1,7 @@
 // Package digest is the server's side of SIP digest authentication (RFC 3261
 // §22, RFC 7616, RFC 8760) and of its use with a SIM (RFC 3310): challenges, the
 // check of credentials, and the record of which nonce counts of a user were
-// used.
+// used. [Client] is the other side, for trunks and web calls.
 //
 // Nonces verify themselves: they carry their time and their server, and are
 // signed with a key derived from the cluster's secret. A challenge therefore
@@ -15,7 +15,7 @@
 // Counts of a nonce must grow from one use to the next: a request that was
 // overtaken by a later one is challenged again, with stale=true, like a replay.
 //
-// The package knows MD5, SHA-256 and AKAv1-MD5 with qop=auth. It does not fetch
+// The server knows MD5, SHA-256 and AKAv1-MD5 with qop=auth. It does not fetch
 // secrets, does not speak SIP beyond the two header values, and does not decide
 // what a failed check leads to.
 //
@@ -166,8 +166,9 @@ func (a Algorithm) new() hash.Hash {
 	return nil
 }
 
-func hashHex(a Algorithm, parts ...string) string {
-	h := a.new()
+func hashHex(a Algorithm, parts ...string) string { return sumHex(a.new(), parts...) }
+
+func sumHex(h hash.Hash, parts ...string) string {
 	if h == nil {
 		return ""
 	}

@@ -106,6 +106,9 @@ func (b *IBCF) updateDialog(g *leg, m *sipmsg.Message) {
 // ack acknowledges a 2xx, with the content of an ACK from the other side unless that is nil.
 func (b *IBCF) ack(l *transaction.Layer, c *call, out *leg, from *sipmsg.Message, cseq uint32) {
 	m := out.newRequest("ACK", c.CallID, cseq)
+	if cseq == out.Invite.CSeq {
+		out.Invite.Credentials.AddTo(m)
+	}
 	if m.SetBody("", nil); from != nil {
 		out.copyContent(m, from)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -99,6 +100,8 @@ type sent struct {
 	CSeq     uint32
 
 	Interval time.Duration // see callersInterval
+
+	Credentials *digest.Answers `cbor:",omitempty"` // of an INVITE
 }
 
 func hash(parts ...any) string {

@@ -128,6 +128,7 @@ func (h *hunt) toTrunk(a attempt, m *sipmsg.Message) []transaction.Target {
 		return nil
 	}
 	h.credentials.authorize(t, invite)
+	h.c.keepCredentials(invite)
 	return []transaction.Target{{Message: invite, To: transaction.Peer{Flow: h.redial(t.Name, a.Flow)}}}
 }
 

@@ -130,7 +130,7 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 				r.Reply(502, "Invalid Answer", nil)
 			}
 		case !r.Cancelled() && auth.accept(trunk, resp):
-			if s = out.number(m, own); s.CSeq == s.First || auth.count > 1 { // else a predecessor has chosen the number
+			if s = out.number(m, own); s.CSeq == s.First || auth.Accepted() > 1 { // else a predecessor has chosen the number
 				out.CSeq++
 				s.CSeq = out.CSeq
 			}
@@ -150,11 +150,12 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 		if !ok {
 			status = 481
 		}
+		auth.authorize(trunk, request)
+		c.keepCredentials(request)
 		if b.save(l, c); status != 0 {
 			done(m.Response(status, "", ""))
 			return
 		}
-		auth.authorize(trunk, request)
 		r.Forward(transaction.Forward{Groups: [][]transaction.Target{{{Message: request, To: to}}}, Response: response})
 	}
 	send(s.First)

@@ -19,6 +19,7 @@ import (
 	"strings"
 	"unicode"
 
+	"bellwether/cscf/digest"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -180,6 +181,7 @@ func (a Account) Dismiss(invite, response *sipmsg.Message) []*sipmsg.Message {
 	a.Retarget(&d, invite.RequestURI())
 	d = d.Confirm(response)
 	ack := a.ACK(&d, d.CSeq)
+	digest.AnswersOf(invite).AddTo(ack)
 	return []*sipmsg.Message{ack, a.Request(&d, "BYE")}
 }
 

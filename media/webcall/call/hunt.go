@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/bridge"
@@ -278,11 +279,7 @@ func (c *Call) successResponse(a *attempt, r dialog.Response) {
 	l := &leg{Agent: a.Agent, Dialog: a.Dialog.Confirm(r.Message), Source: r.Source, Name: nameOf(a.Agent, r.Message)}
 	acknowledge := func() {
 		ack := c.account.ACK(&l.Dialog, a.Dialog.CSeq)
-		for _, h := range []sipmsg.Header{sipmsg.Authorization, sipmsg.ProxyAuthorization} { // RFC 3261 §13.2.2.4
-			if credentials, ok := a.invite.Value(h); ok {
-				ack.Add(h, credentials)
-			}
-		}
+		digest.AnswersOf(a.invite).AddTo(ack)
 		a.acks[tag] = ack
 		c.env.Send(ack, nil)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/bridge"
@@ -54,6 +55,11 @@ func (c *Call) leave() *leg {
 // request sends a request inside a dialog and answers its challenges. done gets the
 // final response; for an INVITE each 2xx.
 func (c *Call) request(l *leg, m *sipmsg.Message, done func(dialog.Response)) {
+	c.exchange(l, m, func(_ *sipmsg.Message, r dialog.Response) { done(r) })
+}
+
+// exchange is request, and also gives done the request as it was last sent.
+func (c *Call) exchange(l *leg, m *sipmsg.Message, done func(*sipmsg.Message, dialog.Response)) {
 	challenges := 0
 	var send func(*sipmsg.Message)
 	send = func(m *sipmsg.Message) {
@@ -69,7 +75,7 @@ func (c *Call) request(l *leg, m *sipmsg.Message, done func(dialog.Response)) {
 				send(again)
 				return
 			}
-			done(r)
+			done(m, r)
 		})
 	}
 	send(m)
@@ -107,12 +113,13 @@ func (c *Call) nextReinvite() {
 	c.reoffer, c.offering = false, true
 	l := c.Leg
 	var ack *sipmsg.Message
-	c.request(l, c.newInvite(&l.Dialog, offer), func(r dialog.Response) {
+	c.exchange(l, c.newInvite(&l.Dialog, offer), func(invite *sipmsg.Message, r dialog.Response) {
 		retransmitted := ack != nil
 		if r.Status() < 300 {
 			if cseq, _ := r.CSeq(); !retransmitted {
 				l.Dialog.Refresh(r.Message)
 				ack = c.account.ACK(&l.Dialog, cseq)
+				digest.AnswersOf(invite).AddTo(ack)
 			}
 			c.env.Send(ack, nil)
 		}
