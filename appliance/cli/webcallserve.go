@@ -132,7 +132,7 @@ func completeServe(o *standalone.Options, password string, register bool) (err e
 		domain, _ := o.WebCall["domain"].(string)
 		for i, agent := range o.Group.Agents {
 			if !strings.Contains(agent, "@") {
-				o.Group.Agents[i] = agent + "@" + cmp.Or(domain, s.HostPort[:strings.LastIndexByte(s.HostPort, ':')])
+				o.Group.Agents[i] = agent + "@" + cmp.Or(domain, s.URI().Host)
 			}
 		}
 	}

@@ -48,8 +48,14 @@ type WebCall struct {
 
 // SIPServer is an outbound proxy. The zero value is none.
 type SIPServer struct {
-	HostPort  string
+	HostPort  string // a name without a port is resolved by SRV
 	Transport sipmsg.Transport
+}
+
+// URI has the server's host and port.
+func (s SIPServer) URI() sipmsg.URI {
+	u, _ := sipmsg.ParseURI("sip:" + s.HostPort) // ParseSIPServer has checked it
+	return u
 }
 
 func (s SIPServer) String() string {
@@ -216,6 +222,9 @@ func ParseSIPServer(s string) (SIPServer, error) {
 	}
 	if u.Scheme == "sips" || transport == sipmsg.TLS {
 		transport, port = sipmsg.TLS, 5061
+	}
+	if _, literal := u.HostPort(); !literal && u.Port == 0 {
+		return SIPServer{u.Host, transport}, nil
 	}
 	return SIPServer{net.JoinHostPort(strings.Trim(u.Host, "[]"), strconv.Itoa(cmp.Or(u.Port, port))), transport}, nil
 }

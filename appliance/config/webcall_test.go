@@ -25,8 +25,8 @@ func TestWebCallKeysAsPeopleWriteThem(t *testing.T) {
 		t.Errorf("got %+v", w)
 	}
 	for text, want := range map[string]string{
-		"pbx.test": "pbx.test:5060;transport=udp", "sip:10.0.0.5:5080;transport=TCP": "10.0.0.5:5080;transport=tcp",
-		"sips:pbx.test": "pbx.test:5061;transport=tls", "2001:db8::5": "[2001:db8::5]:5060;transport=udp",
+		"pbx.test": "pbx.test;transport=udp", "pbx.test:5060": "pbx.test:5060;transport=udp", "sip:10.0.0.5:5080;transport=TCP": "10.0.0.5:5080;transport=tcp",
+		"sips:pbx.test": "pbx.test;transport=tls", "2001:db8::5": "[2001:db8::5]:5060;transport=udp",
 	} {
 		if got, err := ParseSIPServer(text); got.String() != want {
 			t.Errorf("server %s: got %s, %v; want %s", text, got, err, want)

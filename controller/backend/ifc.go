@@ -2,11 +2,11 @@ package backend
 
 import (
 	"context"
-	"net"
 
 	"bellwether/controller/api"
 	"bellwether/controller/profiles"
 	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/locate"
 )
 
 // FilterCriteria returns the criteria of the current state, for one request.
@@ -19,6 +19,6 @@ func (s *Backend) FilterCriteria() api.IFCSource {
 			_, err := s.Set(ctx, state.TrustedPeersSetting, peers, &old, 0)
 			return err
 		},
-		DNS: net.DefaultResolver,
+		DNS: new(locate.System),
 	}
 }

@@ -18,15 +18,15 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/ifc"
-	"bellwether/cscf/peering"
 )
 
 // Admin is an api.IFCSource for one request.
 type Admin struct {
 	State *state.State
 	Home  home.Network
-	DNS   peering.DNS
+	DNS   locate.DNS
 
 	Identity func(name string) (string, error) // the canonical identity that an operator means
 	Propose  func(context.Context, state.Command) error

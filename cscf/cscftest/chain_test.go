@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -18,6 +19,7 @@ import (
 	. "bellwether/cscf/cscftest"
 	bwdigest "bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
 	"bellwether/cscf/role"
@@ -39,7 +41,8 @@ type ims struct {
 	takeover sync.Mutex // one at a time
 	cdrs     cdrLog
 	sos      emergencyLog
-	dns      *zone // nil: no IBCF runs
+	dns      *zone      // nil: no IBCF runs
+	resolver locate.DNS // in place of dns, and for the S-CSCFs
 }
 
 var (
@@ -91,7 +94,7 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 	home := hss.NewEmbedded(hss.Config{State: c.State, Realm: Domain, Node: string("ab"[i]), Propose: e.Propose})
 	switch k {
 	case state.PCSCF:
-		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain, Aliases: []string{Alias}, EmergencyNumbers: []string{"112", "110"}, KeepAlive: 25 * time.Second, Do: e.Do, Charge: c.cdrs.charge, Emergency: c.sos.report, DNS: c.dns}, e, e.Store())
+		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain, Aliases: []string{Alias}, EmergencyNumbers: []string{"112", "110"}, KeepAlive: 25 * time.Second, Do: e.Do, Charge: c.cdrs.charge, Emergency: c.sos.report, DNS: cmp.Or[locate.DNS](c.resolver, c.dns)}, e, e.Store())
 		r.Load()
 		if group, _ := c.State().Group(g); c.dns != nil && i == 0 {
 			c.p[i].Stop()
@@ -102,7 +105,7 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 	case state.ICSCF:
 		e.Play(icscf.New(icscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddr(g), Domain: Domain, Aliases: []string{Alias}, HSS: home}, e))
 	case state.SCSCF:
-		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, RouteAddr: func() netip.AddrPort { return c.ServiceAddr(g) }, Domain: Domain, Aliases: []string{Alias}, HSS: home, Charge: c.cdrs.charge, Emergency: c.sos.report, Do: e.Do, Query: e.Query}, e, e.Store())
+		r := scscf.New(scscf.Config{Group: g, Sealer: c.Sealer, RouteAddr: func() netip.AddrPort { return c.ServiceAddr(g) }, Domain: Domain, Aliases: []string{Alias}, DNS: c.resolver, HSS: home, Charge: c.cdrs.charge, Emergency: c.sos.report, Do: e.Do, Query: e.Query}, e, e.Store())
 		r.Load()
 		c.s[i] = r
 		e.Play(r)

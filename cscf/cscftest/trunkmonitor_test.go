@@ -20,11 +20,11 @@ type zone struct{ down atomic.Bool }
 
 func (*zone) LookupNAPTR(context.Context, string) ([]locate.NAPTR, error) { return nil, nil }
 
-func (*zone) LookupSRV(context.Context, string, string, string) (string, []*net.SRV, error) {
-	return "", nil, nil
-}
+func (*zone) LookupSRV(context.Context, string) ([]*net.SRV, error) { return nil, nil }
 
-func (z *zone) LookupNetIP(ctx context.Context, _, _ string) ([]netip.Addr, error) {
+func (*zone) LookupHosts(string) []netip.Addr { return nil }
+
+func (z *zone) LookupIP(ctx context.Context, _ string) ([]netip.Addr, error) {
 	if z.down.Load() {
 		<-ctx.Done()
 		return nil, &net.DNSError{Err: "i/o timeout", IsTimeout: true}

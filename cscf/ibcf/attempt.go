@@ -55,7 +55,7 @@ func (b *IBCF) trunkAttempts(steps []dialplan.Step, needsTLS bool) []attempt {
 		if s.State == trunkstatus.Down {
 			list = &down
 		}
-		for _, server := range preferring(s.Remote, st.TrunkAddresses(t.Name)) {
+		for _, server := range preferring(s.Remote, s.servers) {
 			a := attemptOf(step)
 			a.Flow = b.flowTo(s.transport, server)
 			*list = append(*list, a)

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/sipmsg"
 )
@@ -19,8 +16,6 @@ import (
 const (
 	resolveInterval = time.Minute      // at the longest
 	retryInterval   = 10 * time.Second // while a trunk is down
-	dnsTimeout      = 5 * time.Second
-	maxAddresses    = 32
 )
 
 // monitor resolves, probes and registers one trunk, on a goroutine of its own.
@@ -30,15 +25,16 @@ type monitor struct {
 	wake   chan struct{}
 
 	// Guarded by IBCF.mu.
-	trunk     *state.Trunk
-	node      string // the holder of the service address
-	current   status
-	checked   time.Time
-	renew     bool               // the next check registers, due or not
-	interrupt context.CancelFunc // of the check in progress
+	trunk       *state.Trunk
+	node        string // the holder of the service address
+	current     status // without its destination
+	destination destination
+	checked     time.Time
+	renew       bool               // the next check registers, due or not
+	interrupt   context.CancelFunc // of the check in progress
 
 	registration registration
-	stored       sipmsg.Transport
+	dns          resolution
 	failures     int // checks in a row
 }
 
@@ -78,6 +74,7 @@ func (m *monitor) run(ctx context.Context) {
 	if m.ctx.Err() == nil { // the trunk was removed
 		m.registration.end(m.IBCF)
 		m.env.Store.Delete(m.env.Group.ID, transportPrefix+name, nil)
+		m.env.Store.Delete(m.env.Group.ID, transportPrefix+name+lookupSuffix, nil)
 	}
 }
 
@@ -95,13 +92,11 @@ func (m *monitor) interval(t *state.Trunk) time.Duration {
 
 // check finds a server of the trunk that works, and writes the result into s.
 func (m *monitor) check(ctx context.Context, t *state.Trunk, s *status) error {
-	began := time.Now()
-	servers, err := m.resolve(ctx, t, s)
-	dns := result(trunkstatus.DNS, began, fmt.Sprint(s.transport, " ", strings.Trim(fmt.Sprint(servers), "[]")), err)
+	d, dns, err := m.resolve(ctx, t)
 	s.Checks = []trunkstatus.Check{dns}
-	for _, server := range m.candidates(s.Remote, servers) {
+	for _, server := range m.candidates(s.Remote, d.servers) {
 		s.Remote, s.Checks = server, []trunkstatus.Check{dns}
-		if err = m.checkServer(ctx, t, m.flowTo(s.transport, server), s); !errors.As(err, new(unavailable)) {
+		if err = m.checkServer(ctx, t, m.flowTo(d.transport, server), s); !errors.As(err, new(unavailable)) {
 			break
 		}
 	}
@@ -145,47 +140,6 @@ func result(kind string, began time.Time, detail string, err error) trunkstatus.
 		detail = err.Error()
 	}
 	return trunkstatus.Check{Kind: kind, OK: err == nil, Detail: detail, Took: time.Since(began)}
-}
-
-// resolve looks the trunk up and publishes its addresses. After an error the last ones stay.
-func (m *monitor) resolve(ctx context.Context, t *state.Trunk, s *status) ([]netip.AddrPort, error) {
-	ctx, cancel := context.WithTimeout(ctx, dnsTimeout)
-	defer cancel()
-	st := m.env.State()
-	known := st.TrunkAddresses(t.Name)
-	transport, servers, err := locate.Servers(ctx, m.cfg.DNS, nextHopURI(t), st.ClusterID())
-	if err != nil {
-		return known, err
-	}
-	servers = slices.DeleteFunc(servers, func(a netip.AddrPort) bool { return m.env.ServiceAddr(a.Addr()).Addr().Is4() != a.Addr().Is4() })
-	if len(servers) == 0 {
-		return known, errors.New("the cluster has no service address of the server's IP version")
-	}
-	if s.transport = transport; transport != m.stored {
-		m.stored = transport
-		m.env.Store.Put(m.env.Group.ID, transportPrefix+t.Name, []byte(transport.String()), time.Time{}, nil)
-	}
-	servers = servers[:min(len(servers), maxAddresses/2)]
-	published := slices.Clone(servers)
-	for _, a := range known { // a server that has left DNS can still end its calls
-		if !slices.Contains(servers, a) && len(published) < maxAddresses && m.calls.uses(t.Name, a.Addr()) {
-			published = append(published, a)
-		}
-	}
-	if slices.Equal(published, known) {
-		return servers, nil
-	}
-	done := make(chan error, 1)
-	m.env.Propose(state.SetTrunkAddresses(t.Name, published), func(_ state.Result, err error) { done <- err })
-	select {
-	case err = <-done:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err != nil {
-		return known, fmt.Errorf("store the trunk's addresses: %w", err)
-	}
-	return servers, nil
 }
 
 // report makes the result of a check the trunk's status.

@@ -75,7 +75,7 @@ func (b *IBCF) exchange(ctx context.Context, key string, m *sipmsg.Message, flow
 		case a := <-answers:
 			switch {
 			case a.Message == nil && flow.Transport == sipmsg.TLS:
-				return a, unavailable{fmt.Errorf("no TLS connection to %s; check the port and --ca, or see the log of node %s", flow.Remote, flow.Node)}
+				return a, unavailable{fmt.Errorf("no TLS connection to %s; check the port, --ca and --client-cert, or see the log of node %s", flow.Remote, flow.Node)}
 			case a.Message == nil:
 				return a, unavailable{fmt.Errorf("no %s connection to %s", flow.Transport, flow.Remote)}
 			case a.Status() == 503:

@@ -58,15 +58,15 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 	})
 }
 
-// load reads the calls from the store, and returns the transports by trunk.
-func (b *IBCF) load() map[string]sipmsg.Transport {
-	transports := make(map[string]sipmsg.Transport)
+// load reads the calls from the store, and returns the records under transportPrefix.
+func (b *IBCF) load() map[string]string {
+	transports := make(map[string]string)
 	if st := b.env.State(); !b.hasTrunks(st) || len(st.Trunks()) == 0 {
 		return transports
 	}
 	b.env.Store.Range(b.env.Group.ID, func(r ha.Record) bool {
 		if name, ok := strings.CutPrefix(r.Key, transportPrefix); ok {
-			transports[name], _ = sipmsg.ParseTransport(string(r.Value))
+			transports[name] = string(r.Value)
 		}
 		if !strings.HasPrefix(r.Key, callPrefix) {
 			return true

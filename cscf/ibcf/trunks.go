@@ -1,7 +1,6 @@
 package ibcf
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/ibcf/trunkstatus"
-	"bellwether/cscf/sipmsg"
 )
 
 // watchInterval is how soon a changed trunk or a moved address is noticed.
@@ -22,19 +20,19 @@ const watchInterval = time.Second
 // status is what is known about a trunk.
 type status struct {
 	trunkstatus.Trunk
-	transport sipmsg.Transport
+	destination
 }
 
 // watch keeps the monitors in line with the cluster state until Stop.
-func (b *IBCF) watch(transports map[string]sipmsg.Transport) {
+func (b *IBCF) watch(lookups map[string]string) {
 	if b.ctx.Err() == nil {
-		b.reconcile(transports)
+		b.reconcile(lookups)
 		b.env.After(watchInterval, func() { b.watch(nil) })
 	}
 }
 
-// reconcile starts, wakes and stops monitors. transports are those that a predecessor has stored.
-func (b *IBCF) reconcile(transports map[string]sipmsg.Transport) {
+// reconcile starts, wakes and stops monitors. lookups are the records that a predecessor has stored.
+func (b *IBCF) reconcile(lookups map[string]string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	st := b.env.State()
@@ -50,40 +48,31 @@ func (b *IBCF) reconcile(transports map[string]sipmsg.Transport) {
 	for _, t := range st.Trunks() {
 		switch m, holder := b.monitors[t.Name], b.holder(); {
 		case m == nil:
-			m = &monitor{IBCF: b, trunk: t, node: holder, wake: make(chan struct{}, 1), current: initialStatus(t, transports[t.Name])}
+			m = &monitor{IBCF: b, trunk: t, node: holder, wake: make(chan struct{}, 1), current: initialStatus(t)}
+			m.dns.last = storedLookup(t, st.TrunkAddresses(t.Name), lookups)
+			m.destination = presumed(t, st.TrunkAddresses(t.Name), m.dns.last.Result)
 			var ctx context.Context
 			ctx, m.remove = context.WithCancel(b.ctx)
 			b.monitors[t.Name] = m
 			go m.run(ctx)
 		case m.trunk != t || m.node != holder:
-			if m.trunk != t {
-				m.current.transport = initialStatus(t, m.current.transport).transport
-			}
 			m.trunk, m.node = t, holder
 			m.checkNow(true)
 		}
 	}
 }
 
-func nextHopURI(t *state.Trunk) sipmsg.URI {
-	u, _ := sipmsg.ParseURI(cmp.Or(t.Proxy, t.Server))
-	return u
-}
-
-func initialStatus(t *state.Trunk, resolved sipmsg.Transport) status {
-	return status{
-		Trunk:     trunkstatus.Trunk{Name: t.Name, State: trunkstatus.Starting, Since: time.Now()},
-		transport: cmp.Or(locate.Transport(nextHopURI(t)), resolved, sipmsg.UDP),
-	}
+func initialStatus(t *state.Trunk) status {
+	return status{Trunk: trunkstatus.Trunk{Name: t.Name, State: trunkstatus.Starting, Since: time.Now()}}
 }
 
 func (b *IBCF) status(t *state.Trunk) status {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if m := b.monitors[t.Name]; m != nil {
-		return m.current
+	s := initialStatus(t)
+	b.withMonitor(t.Name, func(m *monitor) { s = status{m.current.Trunk, m.destination} })
+	if s.uri != nextHopOf(t) { // the trunk is new, or has another server
+		s.destination = presumed(t, b.env.State().TrunkAddresses(t.Name), locate.Result{})
 	}
-	return initialStatus(t, 0)
+	return s
 }
 
 // withMonitor calls fn with mu held, if the trunk has a monitor.

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -21,7 +22,7 @@ import (
 // Why there is no flow.
 var (
 	ErrUntrusted = errors.New("the address is not in the setting " + state.TrustedPeersSetting)
-	ErrResolving = errors.New("DNS has not answered yet")
+	ErrResolving = locate.ErrResolving
 
 	errTransport = errors.New("peers are reached by UDP or TCP only")
 	errFamily    = errors.New("the cluster has no service address of that IP version")
@@ -35,29 +36,38 @@ func Trusted(st *state.State, from transaction.Peer) bool {
 // NextHop returns the flow from a group to the top Route of a request, or else to its
 // Request-URI (RFC 3261 §16.6 step 7).
 func (r *Resolver) NextHop(st *state.State, from state.GroupID, m *sipmsg.Message) (transaction.Peer, error) {
+	hops, err := r.NextHops(st, from, m)
+	if err != nil {
+		return transaction.Peer{}, err
+	}
+	return hops[0], nil
+}
+
+// NextHops is NextHop with the servers to try after it (RFC 3263 §4.3).
+func (r *Resolver) NextHops(st *state.State, from state.GroupID, m *sipmsg.Message) (hops []transaction.Peer, err error) {
 	if len(st.TrustedPeers()) == 0 {
-		return transaction.Peer{}, ErrUntrusted
+		return nil, ErrUntrusted
 	}
 	route, _ := m.TopRoute()
 	u, err := sipmsg.ParseURI(cmp.Or(route.URI, m.RequestURI()))
 	if err != nil {
-		return transaction.Peer{}, fmt.Errorf("parse the next hop: %w", err)
+		return nil, fmt.Errorf("parse the next hop: %w", err)
 	}
-	q := queryOf(u)
-	if u.Scheme != "sip" || m.Secure() {
-		return transaction.Peer{}, errTransport
+	transport := transportOf(u)
+	if u.Scheme != "sip" || m.Secure() || transport != sipmsg.UDP && transport != sipmsg.TCP {
+		return nil, errTransport
 	}
-	if addr, literal := u.HostPort(); literal {
-		return flowTo(st, from, q.transport, addr)
-	}
-	addrs, err := r.resolve(q)
-	for _, addr := range addrs {
+	addrs, err := r.Servers(u, transport)
+	for _, addr := range r.Order(addrs, m.ToTag() != "") {
 		var to transaction.Peer
-		if to, err = flowTo(st, from, q.transport, addr); err == nil {
-			return to, nil
+		if to, err = flowTo(st, from, transport, addr); err == nil && len(hops) < locate.MaxTries {
+			hops = append(hops, to)
 		}
 	}
-	return transaction.Peer{}, err
+	if len(hops) == 0 {
+		return nil, err
+	}
+	return hops, nil
 }
 
 // ResponseHop returns the flow for a response without a transaction, if its top Via is

@@ -1,11 +1,7 @@
 package peering_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,33 +9,27 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
+	"bellwether/cscf/ibcf/locate/locatetest"
 	"bellwether/cscf/peering"
 	"bellwether/cscf/sipmsg"
 )
 
-type zone map[string]string
-
-func (zone) LookupSRV(_ context.Context, _, proto, name string) (string, []*net.SRV, error) {
-	if proto != "tcp" || name != "as.test" {
-		return "", nil, errors.New("no such host")
-	}
-	return "", []*net.SRV{{Target: "as.test", Port: 2, Priority: 2}, {Target: "as.test", Port: 7000, Priority: 1}, {Target: "other.test", Port: 1}}, nil
-}
-
-func (z zone) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
-	if z[host] == "" {
-		return nil, errors.New("no such host")
-	}
-	return []netip.Addr{netip.MustParseAddr(z[host])}, nil
-}
+const zone = `
+_sip._tcp.as.test. SRV 2 0 2 as.test.
+_sip._tcp.as.test. SRV 1 0 7000 as.test.
+_sip._tcp.as.test. SRV 0 0 1 other.test.
+other.test. A 192.0.2.99
+as.test. A `
 
 func TestNextHop(t *testing.T) {
+	dns := locatetest.Start(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := cscftest.New(t)
 		group := c.AddGroup(state.SCSCF, "a")
 		c.Apply(state.Command{Set: &state.Set{Name: state.TrustedPeersSetting, Value: "192.0.2.0/28, 2001:db8::7"}})
-		dns := zone{"as.test": "::ffff:192.0.2.1", "other.test": "192.0.2.99"}
-		r := peering.Resolver{DNS: dns}
+		dns.Zone(zone + "192.0.2.1")
+		var r peering.Resolver
+		r.DNS = dns.Resolver
 		check := func(uri, want string) {
 			t.Helper()
 			m := sipmsg.NewRequest("BYE", uri)
@@ -60,13 +50,15 @@ func TestNextHop(t *testing.T) {
 		check("sip:192.0.2.3;transport=tls", "UDP or TCP only")
 		check("sip:typo.test", "no such host")
 
-		for _, record := range []string{"192.0.2.2", ""} { // a change is followed, an outage is not
-			dns["as.test"] = record
+		dns.Zone(zone + "192.0.2.2")
+		for _, fault := range []locatetest.Fault{locatetest.None, locatetest.ServFail} { // a change is followed, an outage is not
+			dns.Fail("", fault)
 			time.Sleep(31 * time.Second)
 			check("sip:as.test", "192.0.2.2:5060")
 		}
+		dns.Fail("", locatetest.None)
 		for i := range 2000 {
-			check(fmt.Sprintf("sip:n%d.test", i), "invalid AddrPort")
+			check(fmt.Sprintf("sip:n%d.test.:5060", i), "invalid AddrPort")
 		}
 		check("sip:one-more.test", "too many names")
 		check("sip:as.test", "192.0.2.2:5060")

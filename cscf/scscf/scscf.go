@@ -49,6 +49,7 @@ import (
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/notifier"
 	"bellwether/cscf/peering"
 	"bellwether/cscf/role"
@@ -70,6 +71,7 @@ type Config struct {
 	Domain    string   // home network domain
 	Aliases   []string // see home.Network
 	HSS       hss.HSS
+	DNS       locate.DNS     // for the names of peers; nil: the system's
 	Digest    *digest.Server // nil: one with the cluster's secret and the group's number
 
 	WithoutChallenge bool // anybody may register as any subscriber
@@ -173,6 +175,7 @@ var _ transaction.User = (*CSCF)(nil)
 // New returns the S-CSCF of a group, without any registration; see Load.
 func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c := &CSCF{cfg: cfg.withDefaults(), core: core, store: store, began: time.Now(), marks: make(map[string]bool)}
+	c.peers.DNS = cfg.DNS
 	c.thirdParty = thirdPartyQueue{c: c, latest: make(map[string]*pendingRegister)}
 	if c.cfg.Digest == nil {
 		c.cfg.Digest = digest.NewServer(digest.Config{Secret: core.State().Secret(), Server: cfg.Group, WithoutQOP: cfg.WithoutQOP})

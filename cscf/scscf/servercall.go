@@ -36,6 +36,8 @@ type serverCall struct {
 	follow responseFunc // and done: see CSCF.follow
 	done   func(status int)
 
+	hops []transaction.Peer // the addresses of the server that are left, the current one first
+
 	stop       func() // of the timer that runs
 	progressed bool   // the server has sent a provisional response other than 100, or see progressPrefix
 	ended      bool
@@ -68,7 +70,7 @@ func (s *serverCall) send() error {
 		return err
 	case err != nil:
 		s.failed(err)
-	case s.m.Method() == "INVITE" && !s.at.Terminate && t.To.Group == 0:
+	case s.m.Method() == "INVITE" && (!s.at.Terminate || len(s.hops) > 1) && t.To.Group == 0:
 		s.forward(skipTimeout, []transaction.Target{t})
 	default:
 		s.forward(responseTimeout, []transaction.Target{t})
@@ -105,7 +107,12 @@ func (s *serverCall) target() (t transaction.Target, err error) {
 		u.Params = u.Params.Without("lr") + ";lr"
 		t.Message.Set(sipmsg.PServedUser, s.at.servedUser())
 		t.Message.Set(sipmsg.Route, "<"+u.String()+">")
-		t.To, err = c.peers.NextHop(c.core.State(), c.cfg.Group, t.Message)
+		if len(s.hops) == 0 {
+			if s.hops, err = c.peers.NextHops(c.core.State(), c.cfg.Group, t.Message); err != nil {
+				return t, err
+			}
+		}
+		t.To = s.hops[0]
 	}
 	t.Message.Add(sipmsg.Route, c.sealODI(s.at, t.To.Flow))
 	return t, err
@@ -139,8 +146,9 @@ func (s *serverCall) toMediaServer(m *sipmsg.Message, service sipmsg.URI) (trans
 }
 
 func (s *serverCall) after(d time.Duration, fn func()) {
+	left := len(s.hops)
 	s.stop = s.r.Layer().Env().After(d, func() {
-		if !s.ended {
+		if !s.ended && len(s.hops) == left {
 			fn()
 		}
 	})
@@ -149,18 +157,44 @@ func (s *serverCall) after(d time.Duration, fn func()) {
 // stalled reports whether the server has done nothing with the request; then it no longer can.
 func (s *serverCall) stalled() bool { return !s.progressed && s.c.odis.closeUnused(s.at) }
 
+// serverUnavailable reports whether a final status calls for a server's next address. The
+// transaction layer turns a 503 into 500 (RFC 3261 §16.7 step 6).
+func serverUnavailable(status int) bool { return status == 408 || status == 500 || status == 503 }
+
+// nextAddress sends a stalled request to the server's next address, and reports whether there is
+// one (RFC 3263 §4.3).
+func (s *serverCall) nextAddress() bool {
+	if len(s.hops) == 0 {
+		return false
+	}
+	s.c.peers.Report(s.hops[0].Flow.Remote, false)
+	caller, _ := asserted(s.m)
+	if len(s.hops) == 1 || s.r.Cancelled() || !s.c.odis.open(s.at, caller) {
+		return false
+	}
+	s.stop()
+	s.r.Abandon()
+	s.hops = s.hops[1:]
+	return s.send() == nil
+}
+
 func (s *serverCall) expired(cause error) {
 	switch {
 	case s.r.Finished(): // by a timer of the transaction layer
 		s.end(0)
 	case s.stalled():
-		s.failed(cause)
+		if !s.nextAddress() {
+			s.failed(cause)
+		}
 	default:
 		s.after(progressTimeout, func() { s.expired(cause) })
 	}
 }
 
 func (s *serverCall) response(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+	if len(s.hops) > 0 && !s.ended && !serverUnavailable(m.Status()) {
+		s.c.peers.Report(t.To.Flow.Remote, true)
+	}
 	switch status := m.Status(); {
 	case s.ended:
 	case status < 200:
@@ -171,7 +205,7 @@ func (s *serverCall) response(r *transaction.Request, t *transaction.Target, m *
 		s.c.recordServerResult(s.server, nil)
 		s.end(1) // a B2BUA may answer first
 	case (status == 408 || status/100 == 5) && s.stalled():
-		if s.skip(fmt.Errorf("status %d, or no connection", status)) {
+		if serverUnavailable(status) && s.nextAddress() || s.skip(fmt.Errorf("status %d, or no connection", status)) {
 			return transaction.Drop
 		}
 	default:

@@ -104,20 +104,30 @@ func (q *thirdPartyQueue) send(l *transaction.Layer, p *pendingRegister) error {
 	if err != nil {
 		return err
 	}
-	to, err := q.c.peers.NextHop(q.c.core.State(), q.c.cfg.Group, m)
+	hops, err := q.c.peers.NextHops(q.c.core.State(), q.c.cfg.Group, m)
 	if err != nil {
 		return err
 	}
 	m.Remove(sipmsg.ViaHeader)
 	q.c.counters.Inc("third_party_register")
-	l.Send(m, to, func(status int) {
+	q.try(l, p, m, hops)
+	return nil
+}
+
+// try sends to the addresses of a server in turn, until one is available (RFC 3263 §4.3).
+func (q *thirdPartyQueue) try(l *transaction.Layer, p *pendingRegister, m *sipmsg.Message, hops []transaction.Peer) {
+	l.Send(m.Clone(), hops[0], func(status int) {
+		q.c.peers.Report(hops[0].Flow.Remote, !serverUnavailable(status))
+		if serverUnavailable(status) && len(hops) > 1 && !q.c.stopped.Load() {
+			q.try(l, p, m, hops[1:])
+			return
+		}
 		var err error
 		if status == 408 || status/100 == 5 {
 			err = fmt.Errorf("status %d", status)
 		}
 		q.finish(p, err)
 	})
-	return nil
 }
 
 // finish ends a transaction, and starts that of a later request.

@@ -19,13 +19,13 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
 	"golang.org/x/net/netutil"
 
+	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/trace"
 	"bellwether/media/dialog"
@@ -48,8 +48,9 @@ func init() { sip.UDPMTUSize = sipmsg.MaxSize }
 // Config describes a user agent.
 type Config struct {
 	Account dialog.Account // Addr is bound for UDP and TCP; its port may be 0
-	Proxy   string         // host:port of the outbound proxy; "": requests go to their Request-URI
+	Proxy   string         // host[:port] of the outbound proxy; "": requests go to their Request-URI
 	TLS     *tls.Config    // nil: the system's roots
+	DNS     locate.DNS     // nil: the system's
 	// Admit, if not nil, selects the sources whose datagrams are read. No TCP connection
 	// is accepted then.
 	Admit func(source netip.AddrPort) bool
@@ -64,16 +65,20 @@ type Config struct {
 
 // UA is a user agent. Its methods are safe for concurrent use.
 type UA struct {
+	layers // of the sockets
+
 	cfg           Config
-	transport     *sip.TransportLayer
-	transactions  *sip.TransactionLayer
+	servers       locate.Cache
+	after         func(time.Duration, func()) *time.Timer
 	ctx           context.Context
 	cancelTimeout time.Duration
 	close         func() error
 
 	mu          sync.Mutex
-	last        map[string]chan struct{} // by Call-ID: closed when the last queued message has left
-	invites     map[string]*time.Timer   // by branch: ends an INVITE's transaction
+	last        map[string]chan struct{}  // by Call-ID: closed when the last queued message has left
+	invites     map[string]*outgoing      // by branch
+	byName      map[string]layers         // for TLS; "": those of the sockets
+	byAddr      map[netip.AddrPort]layers // that last reached an address by TLS
 	sources     map[netip.AddrPort]bool
 	peers       map[netip.Addr]bool
 	subscribers map[string]*subscriber // by Call-ID
@@ -107,14 +112,11 @@ func Listen(cfg Config) (*UA, error) {
 	cfg.Account.Addr = netip.AddrPortFrom(cfg.Account.Addr.Addr(), tcp.Addr().(*net.TCPAddr).AddrPort().Port())
 	ctx, cancel := context.WithCancel(context.Background())
 	u := &UA{
-		cfg: cfg, ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*time.Timer{},
+		cfg: cfg, ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*outgoing{},
 		sources: map[netip.AddrPort]bool{}, peers: map[netip.Addr]bool{}, subscribers: map[string]*subscriber{},
 	}
-	quiet := slog.New(slog.DiscardHandler) // sipgo logs whole messages, with their credentials
-	u.transport = sip.NewTransportLayer(net.DefaultResolver, sip.NewParser(), cfg.TLS, sip.WithTransportLayerLogger(quiet))
-	u.transactions = sip.NewTransactionLayer(u.transport,
-		sip.WithTransactionLayerLogger(quiet), sip.WithTransactionLayerUnhandledResponseHandler(func(*sip.Response) {}))
-	u.transactions.OnRequest(u.receive)
+	u.servers.DNS, u.after, u.layers = cfg.DNS, time.AfterFunc, u.newLayers(cfg.TLS)
+	u.byName, u.byAddr = map[string]layers{"": u.layers}, map[netip.AddrPort]layers{}
 	socket := &socket{UDPConn: udp, admit: u.admit, reading: make(chan struct{})}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = u.transport.ServeUDP(socket) })
@@ -133,8 +135,11 @@ func Listen(cfg Config) (*UA, error) {
 		cancel()
 		err := errors.Join(udp.Close(), tcp.Close())
 		wg.Wait()
-		u.transactions.Close()
-		return errors.Join(err, u.transport.Close())
+		for _, l := range u.allLayers() {
+			l.transactions.Close()
+			err = errors.Join(err, l.transport.Close())
+		}
+		return err
 	}
 	return u, nil
 }
@@ -148,7 +153,9 @@ func (u *UA) Close() error { return u.close() }
 // closeLate closes the socket that sipgo opens for a message that meets Close.
 func (u *UA) closeLate() {
 	if u.ctx.Err() != nil {
-		_ = u.transport.Close()
+		for _, l := range u.allLayers() {
+			_ = l.transport.Close()
+		}
 	}
 }
 
@@ -230,33 +237,6 @@ func (u *UA) inOrder(callID string, send func() (then func())) {
 	}()
 }
 
-// Send sends a request in a client transaction, or an ACK without one. respond,
-// which may be nil, gets the responses; for an INVITE also every further 2xx.
-func (u *UA) Send(m *sipmsg.Message, respond func(dialog.Response)) {
-	m = m.Clone()
-	if respond == nil {
-		respond = func(dialog.Response) {}
-	}
-	u.inOrder(m.CallID(), func() func() {
-		if m.Method() == "CANCEL" { // also if it cannot be sent
-			u.cancelled(m)
-		}
-		tx, err := u.start(m)
-		switch {
-		case err != nil:
-			u.cfg.Log.Debug("send a SIP request", "method", m.Method(), "call_id", m.CallID(), "err", err)
-			return func() { respond(failure(m, err)) }
-		case tx == nil:
-			return nil
-		}
-		release := u.bound(m, tx)
-		return func() {
-			defer release()
-			u.collect(m, tx, respond)
-		}
-	})
-}
-
 // failure is the response that stands for an error; its reason phrase is the error.
 func failure(request *sipmsg.Message, err error) dialog.Response {
 	if err == nil || errors.Is(err, sip.ErrTransactionTimeout) {
@@ -265,21 +245,25 @@ func failure(request *sipmsg.Message, err error) dialog.Response {
 	return dialog.Response{Message: request.Response(503, dialog.Text(err.Error(), 200), "")}
 }
 
-func (u *UA) start(m *sipmsg.Message) (*sip.ClientTx, error) {
+func (u *UA) start(m *sipmsg.Message, to target) (*sip.ClientTx, error) {
 	parsed, err := sip.ParseMessage(m.Bytes())
 	if err != nil {
 		return nil, fmt.Errorf("build the request: %w", err)
 	}
 	request := parsed.(*sip.Request)
-	via, _ := m.TopVia()
-	transport, _ := sipmsg.ParseTransport(via.Transport)
-	if transport != sipmsg.UDP && transport != sipmsg.TCP && transport != sipmsg.TLS {
-		return nil, fmt.Errorf("transport %s is not supported", via.Transport)
+	transport, err := transportOf(m)
+	if err != nil {
+		return nil, err
+	}
+	l, err := u.layersFor(to, transport, m.ToTag() != "")
+	if err != nil {
+		return nil, err
+	}
+	if via := request.Via(); via != nil && to.suffix != "" {
+		via.Params.Add("branch", branchOf(m)+to.suffix)
 	}
 	request.SetTransport(transport.String())
-	if u.cfg.Proxy != "" && (m.ToTag() == "" || u.cfg.Account.Pinned) {
-		request.SetDestination(u.cfg.Proxy)
-	}
+	request.SetDestination(to.addr.String())
 	request.Laddr.IP = u.cfg.Account.Addr.Addr().AsSlice()
 	if transport == sipmsg.UDP {
 		request.Laddr.Port = int(u.cfg.Account.Addr.Port())
@@ -290,71 +274,19 @@ func (u *UA) start(m *sipmsg.Message) (*sip.ClientTx, error) {
 		return nil, net.ErrClosed
 	}
 	defer u.closeLate()
-	conn, err := u.transport.ClientRequestConnection(ctx, request)
+	conn, err := l.transport.ClientRequestConnection(ctx, request)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _, _ = conn.TryClose() }() // releases the reference
-	remote := u.resolved(ctx, request.Destination())
 	if contact := request.Contact(); contact != nil && transport == sipmsg.TLS {
 		contact.Address.Port = conn.LocalAddr().(*net.TCPAddr).Port
 	}
-	u.trace([]byte(request.String()), transport.String(), remote, true)
+	u.trace([]byte(request.String()), transport.String(), to.addr, true)
 	if request.IsAck() {
 		return nil, conn.WriteMsg(request)
 	}
-	return u.transactions.Request(ctx, request)
-}
-
-// resolved returns an address of a destination, and admits the destination's host.
-func (u *UA) resolved(ctx context.Context, destination string) netip.AddrPort {
-	host, port, _ := sip.ParseAddr(destination)
-	addrs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", strings.Trim(host, "[]"))
-	if len(addrs) == 0 {
-		return netip.AddrPort{}
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if len(u.peers) >= maxSources {
-		clear(u.peers)
-	}
-	for _, addr := range addrs {
-		u.peers[addr.Unmap()] = true
-	}
-	return netip.AddrPortFrom(addrs[0].Unmap(), uint16(port))
-}
-
-// cancelled ends an INVITE's transaction 64 × T1 after its CANCEL (RFC 3261 §9.1).
-func (u *UA) cancelled(cancel *sipmsg.Message) {
-	via, _ := cancel.TopVia()
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if timer := u.invites[via.Branch()]; timer != nil {
-		timer.Reset(u.cancelTimeout)
-	}
-}
-
-// bound limits the life of an INVITE's transaction, which has no timer after a
-// provisional response.
-func (u *UA) bound(m *sipmsg.Message, tx *sip.ClientTx) (release func()) {
-	if m.Method() != "INVITE" {
-		return func() {}
-	}
-	limit := transactionTimeout
-	if m.ToTag() == "" {
-		limit = maxRinging
-	}
-	via, _ := m.TopVia()
-	timer := time.AfterFunc(limit, tx.Terminate)
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.invites[via.Branch()] = timer
-	return func() {
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		timer.Stop()
-		delete(u.invites, via.Branch())
-	}
+	return l.transactions.Request(ctx, request)
 }
 
 // salvage keeps of a malformed response what is needed to end its dialog.

@@ -135,8 +135,13 @@ func (n *node) openUA(log *slog.Logger, trace func(*trace.Message, bool)) (*ua.U
 	return ua.Listen(cfg)
 }
 
-// hostOf returns host:port without the port. An IPv6 address keeps its brackets.
-func hostOf(hostPort string) string { return hostPort[:max(strings.LastIndexByte(hostPort, ':'), 0)] }
+// hostOf returns host[:port] without the port. An IPv6 address keeps its brackets.
+func hostOf(hostPort string) string {
+	if i := strings.LastIndexByte(hostPort, ':'); i >= 0 {
+		return hostPort[:i]
+	}
+	return hostPort
+}
 
 // worker returns the first web-call worker of the node.
 func (n *node) worker(st *state.State) string {

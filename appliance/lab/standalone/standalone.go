@@ -26,6 +26,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/controller/api"
+	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/webcall"
 )
@@ -174,14 +175,14 @@ func localAddress(server, agent string) (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("the server %q %w", server, err)
 	}
-	conn, err := net.Dial("udp4", to.HostPort)
-	if err != nil {
-		conn, err = net.Dial("udp", to.HostPort)
+	servers, err := new(locate.Cache).Await(context.Background(), to.URI(), to.Transport)
+	for _, addr := range servers {
+		var conn *net.UDPConn
+		if conn, err = net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(addr)); err == nil {
+			return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), conn.Close()
+		}
 	}
-	if err != nil {
-		return netip.Addr{}, fmt.Errorf("find the route to %s: %w", server, err)
-	}
-	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), conn.Close()
+	return netip.Addr{}, fmt.Errorf("find the route to %s: %w", server, err)
 }
 
 // adviceForFlag replaces advice that is about the syntax of the configuration file.

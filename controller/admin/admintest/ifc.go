@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/profiles"
 	"bellwether/controller/state"
 	"bellwether/cscf/home"
+	"bellwether/cscf/ibcf/locate"
 )
 
 // FilterCriteria is the real implementation, on a state of its own with the subscribers
@@ -43,14 +44,18 @@ func (s *Source) FilterCriteria() api.IFCSource {
 
 type dns struct{}
 
-func (dns) LookupSRV(_ context.Context, _, _, name string) (string, []*net.SRV, error) {
-	if name != "pool.example.org" {
-		return "", nil, errors.New("no such host")
+func (dns) LookupNAPTR(context.Context, string) ([]locate.NAPTR, error) { return nil, nil }
+
+func (dns) LookupHosts(string) []netip.Addr { return nil }
+
+func (dns) LookupSRV(_ context.Context, name string) ([]*net.SRV, error) {
+	if name != "_sip._udp.pool.example.org." && name != "_sip._tcp.pool.example.org." {
+		return nil, nil
 	}
-	return name, []*net.SRV{{Target: "as.example.org", Port: 5060}}, nil
+	return []*net.SRV{{Target: "as.example.org", Port: 5060}}, nil
 }
 
-func (dns) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
+func (dns) LookupIP(_ context.Context, host string) ([]netip.Addr, error) {
 	if host != "as.example.org" {
 		return nil, errors.New("no such host")
 	}
