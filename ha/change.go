@@ -99,10 +99,7 @@ func (r *Replicated) change(kind entryType, rec Record, mode writeMode, durable 
 		}
 		return
 	}
-	it := pair.Item{Kind: pair.Put, Key: rec.Key, Epoch: rec.Epoch, Expires: expiryNanos(rec.Expires), Value: rec.Value}
-	if kind == deleteEntry {
-		it.Kind = pair.Delete
-	}
+	it := itemOf(kind, rec)
 	awaited := durable != nil && mode != deferred
 	if awaited && mode == volatile && kind == putEntry {
 		it.Bucket = pair.Urgent

@@ -44,6 +44,11 @@
 // says that the standby of a group is in sync, such a server does not serve it
 // (Ready): the standby has to, or it would throw away what only it has.
 //
+// A journal that ends before its watermark is damaged, too. Any other loss, such as an older
+// copy of the whole disk, shows by the position that each copy of a group has (timeline): a
+// server that starts from its disk sends no stream before it has compared positions, and
+// merged what only the other copy has. What that replaces is set aside (replaced-*).
+//
 // What nobody waits for is synced together with what somebody does wait for, or within
 // 5 ms; with Options.Tail, within 100 ms. So is what a standby is sent: it acknowledges what
 // is in its memory. So "in sync" is said of a process

@@ -26,6 +26,10 @@ type Options struct {
 	// can still be read, and the damaged files set aside. Recovery tells.
 	Salvage bool
 
+	// Watermark is the path of a file that says how far the journal was synced. A journal
+	// that ends before that is damaged. "": none.
+	Watermark string
+
 	// Tail is memory that outlives the process, the same at each opening; see TailSize. With
 	// it, an entry that needs no sync is written with the next sync. nil: at once.
 	Tail []byte
@@ -70,9 +74,14 @@ type Journal struct {
 	o        Options
 	recovery Recovery
 	trails   bool          // it was not closed, and its tail is lost
+	crashed  bool          // it was not closed, and its tail is still there
 	lock     io.Closer     // of the directory
 	done     chan struct{} // the writer has ended
 	stopping atomic.Bool   // compaction is to be given up
+
+	synced        chan struct{} // capacity 1: the watermark can be raised
+	stopWatermark func()
+	replacing     chan struct{} // capacity 1: a copy is being set aside
 
 	kept atomic.Uint64 // seq up to which all entries outlive the process; written with mu held
 
@@ -80,6 +89,7 @@ type Journal struct {
 	tail    tail
 	wake    sync.Cond // the writer has something to do
 	table   *table
+	meta    metadata
 	seq     uint64 // of the newest record
 	pending group  // to be written next
 	goal    int    // records in it at which the writer is to be told; 0: it does not wait for any
@@ -148,17 +158,15 @@ func openJournal(dir string, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	rec, err := recoverDir(o.fs, dir, o.Identity, o.now())
-	if o.Salvage && errors.Is(err, ErrCorrupt) {
-		rec, err = salvage(o.fs, dir, o.Identity, o.now(), err)
-	}
+	watermark := readWatermark(o)
+	rec, err := recoverTo(watermark, dir, o)
 	if err != nil {
 		lock.Close()
 		return nil, err
 	}
 	j := &Journal{
 		dir: dir, o: o, recovery: rec.report, lock: lock, done: make(chan struct{}), enough: make(chan struct{}, 1),
-		table: rec.table, seq: rec.report.LastSeq,
+		table: rec.table, seq: rec.report.LastSeq, meta: rec.meta, synced: make(chan struct{}, 1), replacing: make(chan struct{}, 1),
 	}
 	j.wake.L = &j.mu
 	j.stats.Durable = j.seq
@@ -167,6 +175,7 @@ func openJournal(dir string, o Options) (*Journal, error) {
 		return nil, err
 	}
 	j.trails = rec.last != "" && !rec.closed() && o.Tail != nil && newTail(o.Tail).unused()
+	j.crashed = rec.last != "" && !rec.closed() && o.Tail != nil && !j.trails
 	if err := j.replayTail(); err != nil {
 		return nil, errors.Join(err, j.file.Close(), lock.Close())
 	}
@@ -177,6 +186,7 @@ func openJournal(dir string, o Options) (*Journal, error) {
 	}
 	j.late = time.AfterFunc(syncWithin, j.hurry)
 	j.late.Stop()
+	j.stopWatermark = j.keepWatermark(watermark)
 	go j.write()
 	return j, nil
 }
@@ -299,12 +309,15 @@ func (j *Journal) add(e entry, urgent bool, durable func(error)) uint64 {
 		}
 	}
 	// An empty journal counts as a lost one: its first record is not to wait.
-	p.urgent = p.urgent || urgent || j.stats.Durable == 0
+	p.urgent = p.urgent || urgent || j.stats.Durable == 0 && e.Group != metaGroup
 	first := p.first
 	if j.open != 0 {
 		first = j.open
 	}
 	e.Seq, e.back = j.seq, uint32(j.seq-first)
+	if t := j.meta.timelines[e.Group]; t != nil {
+		t.count(&e)
+	}
 	inTail := j.tail.extend(len(p.bytes) + entryPrefix + entryFixed + len(e.Key) + len(e.Value))
 	p.bytes = appendEntry(p.bytes, e)
 	if inTail {

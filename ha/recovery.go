@@ -62,6 +62,7 @@ func parseName(name string) (kind fileKind, seq uint64, ok bool) {
 // recovered is a directory as it was found. Nothing in it has been changed.
 type recovered struct {
 	table    *table
+	meta     metadata
 	report   Recovery
 	remove   []string // what earlier runs left and nobody needs
 	last     string   // segment to go on with; "": there is none
@@ -185,7 +186,9 @@ func (rec *recovered) readSnapshot(fs fileSystem, dir string, seq uint64) error 
 		case e.kind != putEntry || e.Seq > seq:
 			return fmt.Errorf("%s: entry %d does not belong there: %w", name, n, ErrCorrupt)
 		}
-		rec.loader.add(e)
+		if rec.meta.apply(&e, snapshotFile) {
+			rec.loader.add(e)
+		}
 	}
 }
 
@@ -229,7 +232,9 @@ func (rec *recovered) readSegment(fs fileSystem, dir string, first uint64, last 
 			rec.sealed = true
 			return nil
 		}
-		rec.loader.add(e)
+		if rec.meta.apply(&e, segmentFile) {
+			rec.loader.add(e)
+		}
 		rec.report.LastSeq = e.Seq
 		expect, group = e.Seq+1, e.start()
 	}

@@ -103,7 +103,9 @@ func (rec *recovered) salvageFile(fs fileSystem, path, identity string, kind fil
 			whole = !damaged
 			break
 		}
-		applyTo(into, e)
+		if rec.meta.apply(&e, kind) {
+			applyTo(into, e)
+		}
 	}
 	switch {
 	case kind == segmentFile:
@@ -121,7 +123,7 @@ func (j *Journal) replace() error {
 	if err := j.setProven(false); err != nil {
 		return err
 	}
-	c := compaction{seq: j.seq, view: j.table.freezeAll()}
+	c := compaction{seq: j.seq, view: j.freeze()}
 	f, err := publish(j.o.fs, j.dir, fileName(snapshotFile, c.seq), func(f file) error {
 		return j.writeSnapshot(f, c, func(Record) bool { return true })
 	})

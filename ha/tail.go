@@ -88,7 +88,9 @@ func (j *Journal) replayTail() error {
 			e.back = uint32(g.count)
 			g.bytes, j.seq = appendEntry(g.bytes, e), e.Seq
 			g.count++
-			applyTo(j.table, e)
+			if j.meta.apply(&e, segmentFile) {
+				applyTo(j.table, e)
+			}
 		}
 	}
 	if g.count > 0 {

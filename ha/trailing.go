@@ -14,8 +14,9 @@ import (
 // standby has to take over, or a resynchronisation would delete the only copy. Otherwise the
 // journal is the better copy, since it has every synced write.
 
-// ErrAwaitingStandby is the error of Ready for at most a second, until it is known which holds.
-var ErrAwaitingStandby = errors.New("waiting to hear the standby after a power cut")
+// ErrAwaitingStandby is the error of Ready until it is known which copy is the better one, and
+// what this one lacks has arrived. A second of silence ends it.
+var ErrAwaitingStandby = errors.New("waiting to hear the standby after a restart")
 
 // standbyTimeout is the silence after which a trailing journal serves.
 const standbyTimeout = time.Second
@@ -36,7 +37,8 @@ func (rec *recovered) closed() bool {
 }
 
 // newSender makes this store the authority on a group.
-func (r *Replicated) newSender(now time.Time, m *member) {
+func (r *Replicated) newSender(now time.Time, m, before *member) {
+	r.beginTimeline(now, m, before)
 	m.send = pair.NewSender(r.clock.Now(now), m.Epoch, m.Peer != "", m.Synced, random)
 	if m.Synced {
 		m.send.Held(m.Process)
@@ -49,6 +51,6 @@ func (r *Replicated) resolveTrailing(now time.Time, m *member) {
 	p := r.peers[m.Peer]
 	restarted := p.instance != 0 && p.instance != m.Process
 	if restarted || min(now.Sub(m.begun), now.Sub(p.heard)) >= standbyTimeout {
-		r.newSender(now, m)
+		r.newSender(now, m, nil)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"bellwether/ha/pair"
 )
 
 // world is some processes with disks, a network between them that may lose,
@@ -19,6 +21,10 @@ type world struct {
 
 	nodes map[string]*station
 	state map[uint32]*pairing
+
+	watermark string
+	overruled func(uint32, pair.Position) bool
+	rewrite   func([]byte) []byte // each message
 
 	compactAt   int64 // of the journals; 0: the default
 	loss, twice float64
@@ -96,12 +102,12 @@ func (w *world) start(name string) {
 		}
 		return nil
 	}
-	j, err := OpenJournal("d", Options{Identity: "cluster/" + name, fs: n.disk, Tail: n.tail, Log: quiet, Salvage: true, CompactAt: w.compactAt, SegmentSize: w.compactAt})
+	j, err := OpenJournal("d", Options{Identity: "cluster/" + name, fs: n.disk, Tail: n.tail, Log: quiet, Salvage: true, Watermark: w.watermark, CompactAt: w.compactAt, SegmentSize: w.compactAt})
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	r := NewReplicated(j, PairOptions{
-		Self: name, Cluster: "cluster", Log: quiet,
+		Self: name, Cluster: "cluster", Log: quiet, Overruled: w.overruled,
 		Send: func(to string, msg []byte) bool { return w.send(name, to, append([]byte(nil), msg...)) },
 		Commit: func(group uint32, epoch uint64, standby string, process uint64, done func(error)) {
 			w.commit(name, group, epoch, standby, process, done)
@@ -138,6 +144,9 @@ func (w *world) kill(name string, power bool) {
 func (w *world) send(from, to string, msg []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.rewrite != nil {
+		msg = w.rewrite(msg)
+	}
 	w.bytes += len(msg)
 	w.messages++
 	if w.nodes[from].r == nil || w.nodes[from].off || w.nodes[to].off || w.cut[[2]string{from, to}] || w.chance(w.loss) {

@@ -156,7 +156,7 @@ func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 		g.first = j.seq + 1
 	}
 	if j.err == nil && j.due(int64(len(g.bytes))) {
-		c = &compaction{seq: j.seq, view: j.table.freezeAll(), bytes: j.table.bytes}
+		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes}
 	}
 	return g, c, true
 }
@@ -227,6 +227,10 @@ func (j *Journal) commit(g group) error {
 	s.Durable = g.first + uint64(g.count) - 1
 	s.LogBytes = j.log.bytes
 	s.Syncs++
+	select {
+	case j.synced <- struct{}{}:
+	default:
+	}
 	s.SyncTime += j.took
 	s.SlowestSync = max(s.SlowestSync, j.took)
 	return nil
@@ -307,5 +311,6 @@ func (j *Journal) finish() {
 	} else {
 		j.file.Close()
 	}
+	j.stopWatermark()
 	j.lock.Close()
 }

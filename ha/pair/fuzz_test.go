@@ -3,6 +3,7 @@ package pair
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 )
@@ -20,6 +21,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(head)
 	f.Add(AppendData(bytes.Clone(head), &d))
 	f.Add(AppendAck(AppendRefusal(bytes.Clone(head), Refusal{1, 9}), &a))
+	f.Add(AppendCheckpoint(bytes.Clone(head), Checkpoint{1, 2, 3, 4, Position{2, 5, 6}, Position{1, 7, 8}}))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := Decode(b, 1)
@@ -46,8 +48,11 @@ func FuzzDecode(f *testing.F) {
 			out = AppendRefusal(out, x)
 			s.Refused(x.Epoch)
 		}
+		for _, c := range m.Checkpoints {
+			out = AppendCheckpoint(out, c)
+		}
 		again, err := Decode(out, 1)
-		if err != nil || len(again.Data) != len(m.Data) || len(again.Acks) != len(m.Acks) || len(again.Refusals) != len(m.Refusals) {
+		if err != nil || len(again.Data) != len(m.Data) || len(again.Acks) != len(m.Acks) || len(again.Refusals) != len(m.Refusals) || !slices.Equal(again.Checkpoints, m.Checkpoints) {
 			t.Fatalf("read again: %+v, %v", again, err)
 		}
 	})

@@ -16,6 +16,7 @@ import (
 //	item     kind:1 bucket:1 epoch:8 expires:8 len(key):2 len(value):4 key value
 //	ack      group:4 epoch:8 stream:8 instance:8 count:4 pos:8 checked:8 flags:1 differ[32]
 //	refusal  group:4 epoch:8
+//	checkpoint  group:4 epoch:8 stream:8 number:8 head durable, both: epoch:8 since:8 count:8
 //
 // What follows the known fields of an ack or a refusal, and sections of an
 // unknown type, are skipped: they belong to a newer minor version.
@@ -33,8 +34,14 @@ const (
 	ackSection     = 2
 	refusalSection = 3
 
+	checkpointSection = 4
+
 	gapFlag     = 1
 	refusedFlag = 2
+
+	checkpointsFlag = 4
+	countingFlag    = 8
+	fetchFlag       = 16
 )
 
 // Limits of one item, in bytes.
@@ -56,6 +63,8 @@ type Message struct {
 	Data     []Data
 	Acks     []Ack
 	Refusals []Refusal
+
+	Checkpoints []Checkpoint
 }
 
 // Tag returns the mark of a cluster in messages.
@@ -125,6 +134,15 @@ func AppendAck(b []byte, a *Ack) []byte {
 	}
 	if a.Refused {
 		flags |= refusedFlag
+	}
+	if a.Checkpoints {
+		flags |= checkpointsFlag
+	}
+	if a.Counting {
+		flags |= countingFlag
+	}
+	if a.Fetch {
+		flags |= fetchFlag
 	}
 	b = append(b, flags)
 	for _, n := range a.Differ {
@@ -211,6 +229,8 @@ func Decode(b []byte, cluster uint64) (*Message, error) {
 			m.Data = append(m.Data, d)
 		case ackSection:
 			m.Acks = append(m.Acks, s.ack())
+		case checkpointSection:
+			m.Checkpoints = append(m.Checkpoints, s.checkpoint())
 		case refusalSection:
 			m.Refusals = append(m.Refusals, Refusal{s.u32(), s.u64()})
 		}
@@ -253,6 +273,7 @@ func (r *reader) ack() Ack {
 	a.Pos, a.Checked = r.u64(), r.u64()
 	flags := r.u8()
 	a.Gap, a.Refused = flags&gapFlag != 0, flags&refusedFlag != 0
+	a.Checkpoints, a.Counting, a.Fetch = flags&checkpointsFlag != 0, flags&countingFlag != 0, flags&fetchFlag != 0
 	for i := range a.Differ {
 		a.Differ[i] = r.u64()
 	}

@@ -211,6 +211,10 @@ type Ack struct {
 	Differ  Set    // what it found
 	Gap     bool   // something before what arrived is missing
 	Refused bool   // its store takes no more
+
+	Checkpoints bool // it sends and takes them, which release 8ff2034 does not
+	Counting    bool // it has taken one of this stream
+	Fetch       bool // it is the server, and asks for the other copy
 }
 
 // Refusal says that the sender of a Data has been replaced.

@@ -87,10 +87,7 @@ func (r *Receiver) apply(it *Item, h Holder) error {
 			return r.fill(it, h)
 		}
 		return h.Put(it.record())
-	case Delete:
-		if _, ok := h.Sum(it.Key); !ok {
-			return nil
-		}
+	case Delete: // also without a record, since it counts for the Position
 		return h.Delete(it.Key, it.Epoch)
 	case Begin:
 		r.filling, r.bucket, r.seen = true, it.Bucket, map[string]struct{}{}
