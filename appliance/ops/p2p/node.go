@@ -157,7 +157,10 @@ var errDiskIsBack = errors.New("the disk is writable again")
 // openJournal opens a journal, and ends ctx by restart when that has failed and would work again.
 func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, s Settings, name string) (*ha.Journal, error) {
 	dir, failed := filepath.Join(n.Dir, name), make(chan struct{})
-	j, err := ha.OpenJournal(dir, ha.Options{Identity: fmt.Sprintf("pn %x", s.Ring.key(name)[:8]), Log: n.Log, OnFail: func(error) { close(failed) }})
+	j, err := ha.OpenJournal(dir, ha.Options{
+		Identity: fmt.Sprintf("pn %x", s.Ring.key(name)[:8]), Log: n.Log, OnFail: func(error) { close(failed) },
+		Salvage: true, Watermark: filepath.Join(dir, "watermark"), // the ring restores what is missing
+	})
 	if errors.Is(err, ha.ErrLocked) {
 		return nil, fmt.Errorf("the PN of %s is already running", n.Dir)
 	} else if err != nil {
