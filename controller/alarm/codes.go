@@ -107,6 +107,9 @@ var (
 	Paused = define(Definition{Code: "paused", About: "worker", Severity: Warning,
 		Means: "an operator paused a worker: failover from it and to it is disabled",
 		Do:    "when finished, run 'bellwether worker resume SUBJECT'"})
+	RecordsLost = define(Definition{Code: "records_lost", About: "node", Severity: Critical,
+		Means: "a node serves from a journal that lost acknowledged writes, and no standby was in sync: voice messages, mailboxes, attendants and calls may be missing; the alarm clears after a day",
+		Do:    "start any node that is down, since a later copy is merged; check the disk of node NODE, the mailboxes and the attendants"})
 	RegistrationsLost = define(Definition{Code: "registrations_lost", About: "worker", Severity: Warning,
 		Means: "a worker lacks registrations that it had acknowledged: they were lost with a disk, or expired while it was down",
 		Do:    "no action needed: calls to these users fail until their phones re-register; the alarm clears after an hour"})
@@ -120,6 +123,9 @@ var (
 		Means: "a node's workers have stopped serving their users to avoid split brain: they reach neither a quorum nor their standbys",
 		Do: "start the other nodes or restore connectivity; only if they are down and will stay down, run 'bellwether worker serve-alone' on " +
 			"node NODE: if another node is still running, both serve the same users with diverging state (split brain)"})
+	StoreDamaged = define(Definition{Code: "store_damaged", About: "node", Severity: Warning,
+		Means: "a node's journal was damaged, cut short or replaced by an older one, and its partners' copies are used; the alarm clears after an hour",
+		Do:    "start any node that is down, and check the disk of node NODE; what was replaced is set aside in the store directory of its node.data_dir"})
 	StoreFailed = define(Definition{Code: "store_failed", About: "node", Severity: Critical,
 		Means: "a node cannot write its journal: groups with a standby in sync fail over, and the other groups reject registrations",
 		Do:    "repair the disk or free space; the worker process of node NODE then restarts automatically"})

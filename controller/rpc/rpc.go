@@ -294,6 +294,8 @@ type LoadMsg struct {
 	Pairs  []PairLoad `cbor:"9,keyasint,omitempty"`  // the groups that it serves or stands by for
 	Leased bool       `cbor:"10,keyasint,omitempty"` // it holds a lease
 
+	StoreLoss *StoreLoss `cbor:"30,keyasint,omitempty"`
+
 	CDRError string `cbor:"11,keyasint,omitempty"` // why call records cannot be written; empty while they can
 	CDRLost  uint64 `cbor:"12,keyasint,omitempty"` // call records lost for want of room, since the start
 

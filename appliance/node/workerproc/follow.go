@@ -30,17 +30,20 @@ func (p *Process) follow(ctx context.Context) error {
 		if err := agree(st, p.cfg); err != nil {
 			return err
 		}
+		woken, wake := context.WithCancel(ctx)
+		p.wakeFollow.Store(&wake)
 		again := time.Duration(0)
 		if st.ClusterID() != "" {
 			again = p.reconcile(st, failing)
 			p.loaded()
 		}
-		wait, cancel := ctx, context.CancelFunc(func() {})
+		wait, cancel := woken, context.CancelFunc(func() {})
 		if again > 0 {
-			wait, cancel = context.WithTimeout(ctx, again)
+			wait, cancel = context.WithTimeout(woken, again)
 		}
 		_ = p.state.await(wait, st.Index()+1) // the end of the wait is all that counts
 		cancel()
+		wake()
 	}
 	return nil
 }
@@ -56,7 +59,7 @@ func (p *Process) reconcile(st *state.State, failing map[uint32]string) (again t
 			delete(failing, g.ID)
 			continue
 		}
-		if e := have[g.ID]; e != nil && e.goesOn(g) {
+		if e := have[g.ID]; e != nil && e.goesOn(g) && !p.store.Outdated(g.ID) {
 			next[g.ID] = e
 		} else {
 			missing = append(missing, g)

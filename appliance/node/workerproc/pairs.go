@@ -17,7 +17,7 @@ import (
 const (
 	// smallPair is the size, in bytes, up to which a message of a pair counts as
 	// a heartbeat or an acknowledgement: such ones go over two fronts now and then.
-	smallPair = 512
+	smallPair = 1024
 	// twiceEvery is how often one goes over a second front, while the nearest one is not
 	// known to work.
 	twiceEvery = 200 * time.Millisecond
@@ -244,7 +244,7 @@ func (p *Process) keepRecords(st *state.State) (again time.Duration) {
 		if !forgotten(st, p.cfg.Node.Name, id) {
 			return false
 		}
-		if p.store.Forget(id) != nil { // the disk is behind
+		if !p.offered(st, id) || p.store.Forget(id) != nil { // or the disk is behind
 			again = retryEvery
 			return false
 		}

@@ -125,6 +125,8 @@ type Process struct {
 
 	overload *overload
 
+	wakeFollow atomic.Pointer[context.CancelFunc] // see reconcileSoon
+
 	partnerLinks partnerLinks
 	outboxes     [eventrouter.Shards]transaction.Outbox
 	oneStandby   atomic.Bool // see oneStandby
@@ -251,7 +253,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	tail, unmap := p.mapTail()
 	p.unmapTail = unmap
 	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
-		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(), Tail: tail,
+		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(), Tail: tail, Watermark: watermarkPath(cfg),
 		OnFail: func(error) { p.storeFailed <- struct{}{} }, // called once
 	}.On(disk))
 	if err != nil {
@@ -261,6 +263,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.restarted = journal.Recovery().LastSeq > 0
 	p.store = ha.NewReplicated(journal, ha.PairOptions{
 		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Idle: p.partners.idle, Commit: p.commitSynced, Log: o.Log,
+		Overruled: p.overruled, Outdated: p.reconcileSoon,
 	})
 	p.router = eventrouter.New(eventrouter.Config{OnPanic: p.broke}, handle)
 	return p, nil

@@ -62,6 +62,7 @@ func (p *Process) report(ctx context.Context) {
 			}
 		}
 		m.Memory, m.StoreError = rpc.Memory(), p.storeTrouble()
+		m.StoreLoss = storeLoss(p.store.Loss(), now)
 		m.CDRError, m.CDRLost = p.charges.trouble()
 		m.Pairs, m.Leased = p.pairLoads(), p.lease.Valid(p.clock())
 		rs := p.router.Stats()

@@ -70,7 +70,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 	e.flows.expected = g.Users
 	e.loading.Store(true)
 	defer e.loading.Store(false)
-	if err := e.startRole(sealer, addr, doubted); err != nil {
+	if err := e.startRole(sealer, addr, doubted || p.store.Uncompared(g.ID)); err != nil {
 		return nil, err
 	}
 	e.found = e.holding()

@@ -34,6 +34,7 @@ import (
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/consensus"
+	"bellwether/controller/failover"
 	"bellwether/controller/state"
 )
 
@@ -279,8 +280,8 @@ type Restored struct {
 
 // unassigned is a state in which nobody is registered and no standby has records to be
 // waited for, as the stores of registrations do not come back with it.
-func unassigned(st *state.State) *state.State {
-	var all []state.Command
+func unassigned(st *state.State, node string) *state.State {
+	all := []state.Command{failover.Restored(node, time.Now())}
 	for _, k := range state.Kinds {
 		for user, g := range st.Assignments(k) {
 			all = append(all, state.Command{Unassign: &state.Unassign{Kind: k, User: user, Group: g}})
@@ -304,7 +305,7 @@ func (b Backup) Restore(dataDir, node, clusterID string, controllers []string) (
 	if m.ClusterID != clusterID {
 		return out, fmt.Errorf("restore a backup: %w: it belongs to cluster %s (%s), this node has a certificate of %s", ErrForeign, m.ClusterID, m.Cluster, clusterID)
 	}
-	aside, err := consensus.Restore(filepath.Join(dataDir, "raft"), node, controllers, unassigned(st))
+	aside, err := consensus.Restore(filepath.Join(dataDir, "raft"), node, controllers, unassigned(st, node))
 	if err != nil {
 		return out, fmt.Errorf("restore a backup: %w", err)
 	}

@@ -78,6 +78,12 @@ var faults = []fault{
 	{"leader killed on slow disks", false, (*scene).slowElection},
 
 	{"worker cut from one front, then from the other", false, (*scene).moveFilter},
+
+	{"journal cut short", false, func(s *scene) { s.loseWrites(cutJournal) }},
+	{"journal zeroed at its end", false, func(s *scene) { s.loseWrites(zeroJournal) }},
+	{"journal file deleted", false, func(s *scene) { s.loseWrites(deleteJournal) }},
+	{"store rolled back", false, func(s *scene) { s.loseWrites(rollBackStore) }},
+	{"data directory rolled back", false, func(s *scene) { s.loseWrites(rollBackNode) }},
 }
 
 // orRestart is a bound for three nodes. A lone node has to wait for its supervisor.
