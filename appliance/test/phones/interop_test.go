@@ -11,12 +11,9 @@ import (
 	"bellwether/media/g711"
 )
 
-const (
-	echoNumber, echoDialled = "+49891234567", "0891234567"
-
-	// behindNAT is how a provider sets up its customers.
-	behindNAT = "direct_media=no\nrtp_symmetric=yes\nrewrite_contact=yes"
-)
+// customer is how a provider sets up an account; a codec follows. With different codecs on its two
+// sides Asterisk decodes the audio, and then drops packets whose sequence numbers step back.
+const customer = "direct_media=no\nrtp_symmetric=yes\nrewrite_contact=yes\ndisallow=all\nallow="
 
 // keepsTalkingTo wants both tones after another second of audio, when a re-INVITE
 // has taken effect and no buffer holds earlier packets.
@@ -32,22 +29,14 @@ func (s speaker) keepsTalkingTo(t *testing.T, other speaker) {
 	s.talksTo(t, other)
 }
 
-// callsEcho calls Echo(). A phone that hears its own tone from there has audio both ways.
-func (s speaker) callsEcho(t *testing.T) {
+// handsOver transfers a call with the mobile phone.
+func (s speaker) handsOver(t *testing.T, mobile, target speaker) {
 	t.Helper()
-	s.place(t, echoDialled)
-	s.await(t, established, echoDialled)
-	s.talksTo(t, s)
-}
-
-// handsOverEcho transfers the call that the phone knows by s.peer.
-func (s speaker) handsOverEcho(t *testing.T, target speaker) {
-	t.Helper()
-	target.forget(echoNumber)
-	s.transfer(t, s.peer, "sip:"+target.user+"@"+target.server)
-	target.with(echoNumber).picksUp(t)
-	s.await(t, ended, s.peer)
-	target.keepsTalkingTo(t, target)
+	target.forget(mobileNumber)
+	s.transfer(t, mobileNumber, "sip:"+target.user+"@"+target.server)
+	target.with(mobileNumber).picksUp(t)
+	s.await(t, ended, mobileNumber)
+	target.keepsTalkingTo(t, mobile)
 }
 
 // TestAsterisk has the cluster and a PBX in an office's LAN, and a provider beyond its NAT router.
@@ -59,9 +48,9 @@ func TestAsterisk(t *testing.T) {
 	providerAt, pbxAt := internet.Addr(50).String(), o.public.Addr(60).String()
 
 	provider := startAsterisk(t, internet.NewHost(t, 50), "provider",
-		asteriskAccount("plain", behindNAT)+asteriskAccount("secure", behindNAT, "media_encryption=sdes")+asteriskAccount(mobileNumber, behindNAT),
-		fmt.Sprintf("exten=%s,1,Answer()\nsame=n,Echo()\nexten=%s,1,Dial(PJSIP/${EXTEN})\nexten=%s,1,Dial(PJSIP/${EXTEN}@plain)\nexten=112,1,Answer()\nsame=n,Echo()",
-			echoNumber, mobileNumber, accountNumber))
+		asteriskAccount("plain", customer+"alaw")+asteriskAccount("secure", customer+"alaw", "media_encryption=sdes")+asteriskAccount(mobileNumber, customer+"ulaw"),
+		fmt.Sprintf("exten=%s,1,Dial(PJSIP/${EXTEN})\nexten=%s,1,Dial(PJSIP/${EXTEN}@plain)\nexten=%s,1,Dial(PJSIP/${EXTEN}@secure)\nexten=112,1,Answer()\nsame=n,Echo()",
+			mobileNumber, accountNumber, staticNumber))
 	pbx := startAsterisk(t, router.NewHost(t, 60), "PBX", asteriskAccount("201")+
 		fmt.Sprintf("[office]\ntype=aor\ncontact=sip:%[1]s\n[office]\ntype=identify\nendpoint=office\nmatch=%[1]s\n[office]\ntype=endpoint\naors=office\nallow=alaw,ulaw", o.cluster.Nodes[border].Service),
 		"exten=201,1,Dial(PJSIP/201)\nexten=_1XXX,1,Dial(PJSIP/${EXTEN}@office)\nexten=202,1,Dial(PJSIP/1002@office)\nexten=203,1,Dial(PJSIP/"+mobileNumber+"@office)")
@@ -70,7 +59,7 @@ func TestAsterisk(t *testing.T) {
 	desk, colleague := o.newSpeaker(t, "udp", ownerHz), o.newSpeaker(t, "udp", 1300)
 	operate(t, n, "settings set dial.country DE",
 		"trunk add acme --server "+providerAt+" --user plain --password-stdin --register --number "+accountNumber, "trunk test acme",
-		"route add any --trunk acme", "route add "+accountNumber+" --user "+desk.user,
+		"route add any --trunk acme", "route add "+accountNumber+" --user "+desk.user, "route add "+staticNumber+" --user "+desk.user,
 		"trunk add pbx --server "+pbxAt, "trunk test pbx", "route add 2 --trunk pbx",
 		"route add any --from-trunk pbx --subscribers", "route add any --from-trunk pbx --trunk acme --priority 20")
 
@@ -91,36 +80,38 @@ func TestAsterisk(t *testing.T) {
 			c.callee.hangsUpOn(t, c.caller)
 		})
 	}
+	caller := mobile.with(accountNumber)
 	step(t, "an emergency call behind an access code passes a full trunk, and the operator ends the other call", func(t *testing.T) {
 		operate(t, n, "route add 9 --strip 1 --trunk acme", "trunk set acme --max-calls 1", "trunk test acme")
-		desk.callsEcho(t)
+		caller.calls(t, desk.with(mobileNumber))
 		colleague.place(t, "9112")
 		colleague.await(t, established, "9112")
 		operate(t, n, "call hangup --trunk acme --yes")
-		desk.await(t, ended, echoDialled)
+		desk.await(t, ended, mobileNumber)
 		colleague.keepsTalkingTo(t, colleague)
 		colleague.hangUp(t, "9112")
 		provider.awaitIdle(t)
 	})
-	for _, flags := range []string{"plain", "secure --srtp"} {
+	for _, c := range [][2]string{{"plain", accountNumber}, {"secure --srtp", staticNumber}} {
+		flags := c[0]
+		caller.peer = c[1]
 		operate(t, n, "trunk set acme --max-calls 0 --password-stdin --user "+flags, "trunk test acme")
 		for i := range 20 {
 			step(t, fmt.Sprintf("transfer %d, %s", i+1, flags), func(t *testing.T) {
-				desk.callsEcho(t)
-				desk.with(echoDialled).handsOverEcho(t, colleague)
-				colleague.hangUp(t, echoNumber)
-				colleague.await(t, ended, echoNumber)
+				caller.calls(t, desk.with(mobileNumber))
+				desk.handsOver(t, mobile, colleague)
+				caller.hangsUpOn(t, colleague.with(mobileNumber))
 			})
 		}
 	}
 	step(t, "a transferred call outlives the relay's node, and is transferred again", func(t *testing.T) {
-		desk.callsEcho(t)
-		desk.with(echoDialled).handsOverEcho(t, colleague)
+		caller.calls(t, desk.with(mobileNumber))
+		desk.handsOver(t, mobile, colleague)
 		o.awaitStandbys(t)
 		o.powerOff(t, border)
-		colleague.keepsTalkingTo(t, colleague)
-		colleague.with(echoNumber).handsOverEcho(t, desk)
-		desk.hangUp(t, echoNumber)
+		colleague.keepsTalkingTo(t, mobile)
+		colleague.handsOver(t, mobile, desk)
+		desk.hangUp(t, mobileNumber)
 	})
 	provider.awaitIdle(t)
 	pbx.awaitIdle(t)
