@@ -55,9 +55,9 @@ func (r *Replicated) beginTimeline(now time.Time, m, before *member) {
 		t.serve(m.Epoch, now)
 		m.comparing = t.awaits(m.Peer)
 	})
-	// A standby that is known to be down is waited for only when the node starts.
+	// A standby that is known to be down is waited for only when the node restarts.
 	p := r.peers[m.Peer]
-	expected := m.Synced || before == nil && !r.j.crashed || p != nil && now.Sub(p.heard) < pair.Missed
+	expected := m.Synced || before == nil && !r.j.crashed && r.j.recovery.LastSeq > 0 || p != nil && now.Sub(p.heard) < pair.Missed
 	if !current && m.Peer != "" && expected {
 		m.waitFrom = m.begun
 	}

@@ -95,7 +95,9 @@ func TestAWorseCopyNeverWins(t *testing.T) {
 						w.change(func() { w.state[1].synced = strings.HasPrefix(variant, "in sync") })
 						w.start("a")
 						w.start("b")
-						wantContent(t, w.serve(), want, 1)
+						if r := w.serve(); r.j.Recovery().LastSeq > 0 { // a new store does not wait for the merge
+							wantContent(t, r, want, 1)
+						}
 						w.awaitSync(1)
 						wantContent(t, n.r, want, 1)
 						if (marked || victim == "a" && fault != "deleted") && n.r.Loss().At.IsZero() {
