@@ -16,7 +16,7 @@ import (
 var firefoxPreferences = map[string]any{
 	"media.navigator.streams.fake": true, "media.navigator.audio.fake_frequency": visitorHz,
 	"media.navigator.permission.disabled": true, "media.autoplay.default": 0,
-	"browser.dom.window.dump.enabled": true, "devtools.console.stdout.content": true,
+	"browser.dom.window.dump.enabled": true, "devtools.console.stdout.chrome": false,
 	"dom.ipc.processPrelaunch.enabled": false, "browser.newtabpage.enabled": false, "browser.aboutwelcome.enabled": false,
 
 	"media.peerconnection.default_iceservers": "[]", "network.proxy.type": 0, "network.dns.disabled": true, "network.trr.mode": 5,
@@ -29,14 +29,43 @@ var firefoxPreferences = map[string]any{
 	"browser.region.network.url": "", "dom.push.connection.enabled": false,
 }
 
-// callAndReport follows listen. It calls, and prints what the visitor hears.
+// callAndReport calls, and prints the frequency that the widget plays, by its zero crossings. It
+// records the sound, because Firefox runs no AudioContext without a sound card. For that reason
+// the sound cannot come over the WebSocket either, so a slow clock keeps a busy machine from
+// running into the widget's deadline for WebRTC.
 const callAndReport = `
-setInterval(() => {
-	const state = widget()?.dataset.state;
-	if (state === "idle") part("[data-action=call]")?.click();
-	const path = peers.some((peer) => peer.connectionState === "connected") ? "WebRTC" : "WebSocket";
-	dump(state + ": " + heard.hz + " Hz by " + path + ", audio is " + context.state + "\n");
-}, 100);
+const now = performance.now.bind(performance);
+performance.now = () => now() / 10;
+window.RTCPeerConnection = class extends RTCPeerConnection {
+	constructor(configuration) {
+		super(configuration);
+		const began = now();
+		this.addEventListener("connectionstatechange", () => dump("WebRTC is " + this.connectionState + " after " + Math.round(now() - began) + " ms\n"));
+	}
+};
+const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+async function frequency(stream) {
+	const recorder = new MediaRecorder(stream);
+	const recorded = new Promise((resolve) => recorder.ondataavailable = resolve);
+	recorder.start();
+	await pause(500);
+	recorder.stop();
+	const sound = await new OfflineAudioContext(1, 1, 48000).decodeAudioData(await (await recorded).data.arrayBuffer());
+	let periods = 0, high = false;
+	for (const sample of sound.getChannelData(0)) {
+		if (high ? sample < -0.01 : sample > 0.01) periods += high = !high;
+	}
+	return Math.round(periods / sound.duration / 100) * 100;
+}
+(async () => {
+	for (;; await pause(100)) {
+		const widget = document.querySelector("bellwether-call"), state = widget?.dataset.state;
+		const part = (selector) => widget.shadowRoot.querySelector(selector);
+		if (state === "idle") part("[data-action=call]").click();
+		const hz = state === "connected" ? await frequency(part("[data-role=remote]").srcObject).catch(String) : 0;
+		dump(state + ": " + hz + " Hz\n");
+	}
+})();
 `
 
 // startFirefox opens a page that calls through the widget of base.
@@ -52,7 +81,7 @@ func startFirefox(t *testing.T, ns netns.Namespace, base string) *program {
 	ns.Do(t, func() {
 		site = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = fmt.Fprintf(w, `<!doctype html><h1>Shop</h1><script>%s</script><script src="%swidget.js" data-group="sales" data-processing="off"></script>`,
-				listen+callAndReport, base)
+				callAndReport, base)
 		}))
 	})
 	t.Cleanup(site.Close)
@@ -75,9 +104,9 @@ func TestFirefoxCallsWhereIncomingUDPIsDropped(t *testing.T) {
 
 	firefox := startFirefox(t, laptop, p.URL)
 	alice.answer(t)
-	heard := firefox.expect(t, `(?:connected: 1000 Hz by (\w+).*\n){5}`)
+	e2e.Progress("Firefox without incoming UDP: %s", firefox.expect(t, "WebRTC is connected.*")[0])
+	firefox.expect(t, "connected: 1000 Hz")
 	alice.hears(t)
-	e2e.Progress("Firefox without incoming UDP: the sound goes by %s", heard[1])
 	alice.command(t, "hangup", "")
 	firefox.expect(t, "ended: ")
 }

@@ -21,10 +21,8 @@ func TestServeTellsVisitorsApartBehindAReverseProxy(t *testing.T) {
 	lan := netns.NewLAN(t, [3]byte{10, 0, 0})
 	machine := lan.NewHost(t, 1)
 	machine.Do(t, func() {
-		agent, err := net.ListenPacket("udp", "10.0.0.1:5060") // never answers, so the calls last
-		must(t, err)
-		t.Cleanup(func() { _ = agent.Close() })
-		startProxy(t, lan.Addr(1), "--url", "https://call.example.org/", "--trusted-proxy", lan.Addr(2).String())
+		startPhone(t, "unused", lan.Addr(1), 1000, "", "") // it rings, and the other calls wait
+		startProxy(t, lan.Addr(1), "--ring", "2m", "--url", "https://call.example.org/", "--trusted-proxy", lan.Addr(2).String())
 	})
 	for i, c := range []struct {
 		name    string
