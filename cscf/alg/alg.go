@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -72,6 +73,7 @@ type Config struct {
 	State func() *state.State
 	Store ha.Store // keys that begin with "media/" are the ALG's
 	Log   *slog.Logger
+	Query release.Client // nil: silence is not reported
 
 	SyncCalls bool // the session of an answered call waits for the disk, not only for the standby
 }
@@ -94,6 +96,8 @@ type ALG struct {
 	changed  chan struct{} // closed at the next revision; nil if no poll waits
 
 	shown map[netip.AddrPort]trunkCall // see noteShown; not stored
+
+	silenceReported time.Time
 }
 
 // New returns an ALG without sessions; see Load.

@@ -63,6 +63,8 @@ type leg struct {
 	reported time.Time
 	report   session.Report
 	ended    bool
+
+	heard [2]time.Time // see hear
 }
 
 // stream is the relay's part of one media description.

@@ -97,9 +97,11 @@ func (a *ALG) takeReports(p control.Poll, now time.Time) {
 			if !r.LastPacket.Equal(g.report.LastPacket) { // the gateway's clock is not ours
 				g.seen = now
 			}
+			g.hear(r, now)
 			g.report, g.reported = r, now
 		}
 	}
+	a.reportSilence(now)
 }
 
 // updateFor fails if another gateway has taken over during the poll.

@@ -175,9 +175,8 @@ func (g *leg) timedOut(now time.Time) bool {
 	if d == nil {
 		return now.Sub(g.seen) > ringingTimeout
 	}
-	flowing := false
-	for i, m := range d.Agreed[access] {
-		flowing = flowing || m.Mode.relayed() && !m.Held && !d.Agreed[core][i].Held
+	if g.Emergency {
+		return false
 	}
-	return now.Sub(g.seen) > holdTimeout || flowing && g.reported.Sub(g.seen) > silenceTimeout
+	return now.Sub(g.seen) > holdTimeout || d.flowing() && g.reported.Sub(g.seen) > silenceTimeout
 }

@@ -49,7 +49,7 @@ const (
 const (
 	Caller  = "caller"
 	Callee  = "callee"
-	Network = "network" // nobody said BYE
+	Network = "network" // no party said BYE
 )
 
 // MaxText is how many bytes of a Call-ID or a URI a record has.

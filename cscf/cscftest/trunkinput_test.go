@@ -134,12 +134,12 @@ func TestATrunkCallEndsWithItsRecord(t *testing.T) {
 			t.Errorf("call records %+v, want one of 4 hours", records)
 		}
 	})
-	runRelayed(t, "the trunk is removed", func(_ *testing.T, c *ims, alice, provider *Phone) {
+	runRelayed(t, "the trunk is removed", func(t *testing.T, c *ims, alice, provider *Phone) {
 		k := answers(alice, provider, offers(alice, outside))
 		c.Apply(state.Command{DialPlan: &state.DialPlanChange{RemoveRoutes: []state.Route{*c.State().OutgoingRoutes("+")[0]}}})
 		c.Apply(state.Command{DialPlan: &state.DialPlanChange{RemoveTrunk: "t1"}})
 		c.Sleep(2 * time.Second)
-		k.end(alice, provider)
+		k.released(t, alice, provider, "trunk removed")
 	})
 	runRelayed(t, "a transfer's target answers without a tag", func(t *testing.T, c *ims, alice, provider *Phone) {
 		bob := c.bob()

@@ -116,6 +116,8 @@ func localCause(r Record) string {
 		return "emergency calls are not served"
 	case r.Reason == dialplan.ReasonClass:
 		return "the caller's class does not allow the number"
+	case r.Reason == dialplan.ReasonCallLimit:
+		return "the caller is at the limit of outside calls"
 	case r.Reason == dialplan.ReasonNoRoute:
 		return "the dial plan has no route for the number"
 	case kind == state.PCSCF && strings.Contains(r.Reason, "Trunk"):

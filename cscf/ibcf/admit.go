@@ -74,8 +74,7 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 	}
 	c.Outside = nameAddr("", b.outsideURI(d.Number, d.Steps[0].Number, d.Steps[0].Domain))
 	c.caller().Contact = c.Outside
-	if !b.calls.add(c) {
-		r.Reply(503, "", nil)
+	if !b.admitOutgoing(r, c, caller) {
 		return
 	}
 	b.hunt(r, c).try()

@@ -3,7 +3,9 @@ package ibcf
 import (
 	"slices"
 	"strings"
+	"time"
 
+	"bellwether/cscf/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -48,6 +50,7 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 	if success {
 		if c.refreshSession(m, out.Invite.Interval); first {
 			in.State = confirmed
+			b.calls.answered(c, time.Now())
 			b.awaitAck(l, c, in)
 		}
 		c.Status, c.Attempts = m.Status(), nil
@@ -67,8 +70,8 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 func (b *IBCF) awaitAck(l *transaction.Layer, c *call, in *leg) {
 	in.unacked = true
 	l.Env().After(ackTimeout, func() {
-		if in.unacked && b.ctx.Err() == nil && !c.ended() {
-			b.hangUp(l, c, c.Legs...)
+		if in.unacked && b.ctx.Err() == nil && !c.ended() && !c.Emergency {
+			b.release(l, c, release.NoACK)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -42,7 +43,14 @@ type call struct {
 	Expires  time.Time
 	Channel  channel // guarded by callTable.mu
 
-	stopExpiry func() // guarded by callTable.mu
+	User     string `cbor:",omitempty"` // IMPI of the subscriber whose limits apply
+	External bool   `cbor:",omitempty"` // User is of an outside HSS, and has a profile only while registered
+	Answered int64  `cbor:",omitempty"` // in Unix milliseconds; guarded by callTable.mu
+	Cause    string `cbor:",omitempty"` // for which we have released the call
+
+	trunk      *state.Trunk // as last seen, for a BYE after its removal
+	charged    bool         // it counts for User; guarded by callTable.mu
+	stopExpiry func()       // guarded by callTable.mu
 }
 
 // channel is a call's use of a trunk; zero once the call has ended.

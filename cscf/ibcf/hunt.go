@@ -27,7 +27,8 @@ type hunt struct {
 
 	credentials credentials
 	timers      []func()
-	status      int // why the last attempt failed without a response
+	stopRepeat  func() // see keepRinging
+	status      int    // why the last attempt failed without a response
 	reason      string
 }
 
@@ -202,6 +203,7 @@ func (h *hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 		h.failed(m)
 		return transaction.Drop
 	}
+	h.keepRinging(m, t.To)
 	if _, resp := h.inviteResponse(h.l, m, t.To); resp != nil {
 		r.Pass(resp)
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"slices"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -50,7 +51,7 @@ func (b *IBCF) bye(r *transaction.Request, c *call, in *leg) {
 	case c.Status == 0 && in == c.caller():
 		cancelInvite(l, c.ID)
 	}
-	if out := c.peer(in); out != nil {
+	if out := c.peer(in); out != nil && c.Cause == "" { // else it has our BYE
 		out.State = terminated
 		b.relay(r, c, in)
 		return
@@ -113,7 +114,7 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 // an INVITE goes to inviteResponse; done gets any other final response, and has to answer r.
 func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Message, done func(*sipmsg.Message)) {
 	l, own := r.Layer(), r.From.Group == b.env.Group.ID
-	trunk, _ := b.env.State().Trunk(out.Trunk)
+	trunk := b.trunkOf(c, out.Trunk)
 	s := out.number(m, own)
 	var auth credentials
 	var send func(cseq uint32)
@@ -145,6 +146,9 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 		if own {
 			b.completeOwn(c, request, m)
 		}
+		if m.Method() == "BYE" && c.Cause != "" {
+			request.Set(sipmsg.ReasonHeader, c.Cause)
+		}
 		status := b.sendMedia(l, c, out, request)
 		to, ok := b.nextHop(out, request)
 		if !ok {
@@ -156,9 +160,27 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 			done(m.Response(status, "", ""))
 			return
 		}
-		r.Forward(transaction.Forward{Groups: [][]transaction.Target{{{Message: request, To: to}}}, Response: response})
+		r.Forward(transaction.Forward{Groups: [][]transaction.Target{{{Message: request, To: to}}}, Response: response, Failed: probeFailed})
 	}
 	send(s.First)
+}
+
+// probeFailed answers the S-CSCF's probe of a trunk that takes no connection, as a P-CSCF does for a phone.
+func probeFailed(r *transaction.Request, t *transaction.Target, status int) {
+	if status == 503 && t.To.Group == 0 && r.Message.Method() == "OPTIONS" {
+		r.Reply(430, "", nil)
+	}
+}
+
+// trunkOf returns a trunk of a call, also after its removal; nil if it is not known.
+func (b *IBCF) trunkOf(c *call, name string) *state.Trunk {
+	if t, ok := b.env.State().Trunk(name); ok {
+		c.trunk = t
+	}
+	if c.trunk == nil || c.trunk.Name != name {
+		return nil
+	}
+	return c.trunk
 }
 
 // originate sends a request of our own on a leg. The request enters the transaction layer as if

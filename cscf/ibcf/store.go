@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/cscf/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -43,25 +44,26 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 	case c.Status == 0:
 		c.Expires = now.Add(ringLifetime)
 	}
+	b.trunkOf(c, c.Channel.Trunk)
 	b.expireAfter(c, time.Until(c.Expires))
 	value, _ := cbor.Marshal(c) // no field of a call can fail
 	put := b.env.Store.Put
 	if v, ok := b.env.Store.(volatileStore); ok && !b.cfg.SyncCalls {
 		put = v.PutVolatile
 	}
-	release := l.Hold(c.CallID)
+	resume := l.Hold(c.CallID)
 	put(b.env.Group.ID, callPrefix+c.ID, value, c.Expires.Add(linger), func(err error) {
 		if errors.Is(err, ha.ErrNotServing) {
 			err = transaction.ErrDeposed
 		}
-		l.Env().Post(func() { release(err) })
+		l.Env().Post(func() { resume(err) })
 	})
 }
 
 // load reads the calls from the store, and returns the records under transportPrefix.
 func (b *IBCF) load() map[string]string {
 	transports := make(map[string]string)
-	if st := b.env.State(); !b.hasTrunks(st) || len(st.Trunks()) == 0 {
+	if !b.hasTrunks(b.env.State()) {
 		return transports
 	}
 	b.env.Store.Range(b.env.Group.ID, func(r ha.Record) bool {
@@ -75,6 +77,9 @@ func (b *IBCF) load() map[string]string {
 		if err := decoder.Unmarshal(r.Value, c); err != nil || len(c.Legs) == 0 {
 			b.env.Log.Error("load a trunk call", "key", r.Key, "err", err)
 		} else if b.calls.add(c) {
+			if b.trunkOf(c, c.Channel.Trunk); !c.ended() {
+				b.calls.charge(c, 0)
+			}
 			b.expireAfter(c, max(time.Until(c.Expires), linger))
 			for _, g := range c.Legs {
 				if g.Offer != nil || g.ByeDue { // the request may not have left
@@ -94,8 +99,11 @@ func (b *IBCF) expireAfter(c *call, d time.Duration) {
 			case b.ctx.Err() != nil:
 			case err != nil || time.Now().Before(c.Expires):
 				b.expireAfter(c, max(time.Until(c.Expires), time.Second))
+			case c.Emergency && c.Status != 0 && !c.ended():
+				c.Expires = time.Now().Add(sessionLifetime)
+				b.save(l, c)
 			case slices.ContainsFunc(c.Legs, func(g *leg) bool { return g.State == confirmed }):
-				b.hangUp(l, c, c.Legs...)
+				b.release(l, c, cmp.Or(c.Cause, release.SessionExpired))
 			default:
 				b.calls.remove(c)
 				b.env.Store.Delete(b.env.Group.ID, callPrefix+c.ID, nil)
@@ -118,7 +126,7 @@ func callersInterval(request *sipmsg.Message) time.Duration {
 // refreshSession takes a 2xx to an INVITE or UPDATE (RFC 4028 §7.2), and the request's callersInterval.
 func (c *call) refreshSession(m *sipmsg.Message, requested time.Duration) {
 	lifetime := sessionLifetime
-	if interval := cmp.Or(seconds(m, sipmsg.SessionExpires), requested); interval > 0 {
+	if interval := cmp.Or(seconds(m, sipmsg.SessionExpires), requested); interval > 0 && !c.Emergency {
 		lifetime = min(interval+sessionSlack, 2*sessionLifetime)
 	}
 	c.Expires = time.Now().Add(lifetime)

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 )
 
 const (
@@ -17,6 +18,7 @@ type callTable struct {
 	byCallID map[string][]*call
 	size     int
 	busy     map[string]int // channels by trunk
+	charged  map[string]int // calls by User
 }
 
 func (t *callTable) withCallID(callID string) []*call {
@@ -33,7 +35,7 @@ func (t *callTable) add(c *call) bool {
 		return false
 	}
 	if t.byCallID == nil {
-		t.byCallID, t.busy = make(map[string][]*call), make(map[string]int)
+		t.byCallID, t.busy, t.charged = make(map[string][]*call), make(map[string]int), make(map[string]int)
 	}
 	t.byCallID[c.CallID] = append(t.byCallID[c.CallID], c)
 	t.size++
@@ -53,6 +55,7 @@ func (t *callTable) remove(c *call) {
 		delete(t.byCallID, c.CallID)
 	}
 	t.size--
+	t.discharge(c)
 	t.busy[c.Channel.Trunk]--
 }
 
@@ -66,8 +69,53 @@ func (t *callTable) seize(c *call, ch channel, limit int) bool {
 	}
 	t.busy[c.Channel.Trunk]--
 	t.busy[ch.Trunk]++
-	c.Channel = ch
+	if c.Channel = ch; ch.Trunk == "" {
+		t.discharge(c)
+	}
 	return true
+}
+
+// charge counts a call for its User until it ends, unless the user has limit other calls. A limit
+// of 0 is none. An emergency call does not count.
+func (t *callTable) charge(c *call, limit int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c.User == "" || c.Emergency {
+		return true
+	}
+	if c.charged = limit == 0 || t.charged[c.User] < limit; c.charged {
+		t.charged[c.User]++
+	}
+	return c.charged
+}
+
+func (t *callTable) discharge(c *call) {
+	if !c.charged {
+		return
+	}
+	c.charged = false
+	if t.charged[c.User]--; t.charged[c.User] == 0 {
+		delete(t.charged, c.User)
+	}
+}
+
+func (t *callTable) answered(c *call, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c.Answered = now.UnixMilli()
+}
+
+// eachActive calls fn, with mu held, for each call that has a channel.
+func (t *callTable) eachActive(fn func(*call)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, all := range t.byCallID {
+		for _, c := range all {
+			if c.Channel.Trunk != "" {
+				fn(c)
+			}
+		}
+	}
 }
 
 func (t *callTable) count(trunk string) int {

@@ -51,6 +51,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/ibcf"
 	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/release"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -77,6 +78,7 @@ type Config struct {
 	// They are sent through Do, which is role.Env.Do.
 	KeepAlive time.Duration
 	Do        func(callID string, fn func(*transaction.Layer, error))
+	Query     release.Client // for the ALG
 	// DialogLinger is how long the flow of a phone that had dialogs is kept
 	// after its registration ended, so that its calls go on; 0 means 2 h.
 	DialogLinger time.Duration
@@ -136,7 +138,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	}
 	c.users = assignment.New(state.PCSCF, cfg.Group, core, c.log)
 	c.table = newTable(c)
-	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log, SyncCalls: cfg.SyncCalls})
+	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log, SyncCalls: cfg.SyncCalls, Query: cfg.Query})
 	c.asked.waiting = map[uint64][]func(){}
 	return c
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
+	"bellwether/cscf/release"
 	"bellwether/cscf/role"
 )
 
@@ -23,6 +24,9 @@ func (c *CSCF) Respond(query []byte) ([]byte, error) {
 	if bytes.HasPrefix(query, []byte("{")) && c.ibcf != nil {
 		return c.ibcf.Respond(query)
 	}
+	if release.IsQuery(query) && c.ibcf != nil {
+		return release.Respond(query, c.ibcf.Release)
+	}
 	switch string(query) {
 	case "remaining":
 		return json.Marshal(c.remaining())
@@ -32,6 +36,10 @@ func (c *CSCF) Respond(query []byte) ([]byte, error) {
 		return json.Marshal(c.table.proxies)
 	}
 	var id uint64
+	if _, err := fmt.Sscanf(string(query), "retain %d", &id); err == nil {
+		c.table.retain(id)
+		return nil, nil
+	}
 	if _, err := fmt.Sscanf(string(query), "unbind %d", &id); err != nil {
 		return nil, fmt.Errorf("query a P-CSCF: %w", err)
 	}

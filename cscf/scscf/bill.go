@@ -118,7 +118,9 @@ func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 		return
 	}
 	e.Answered, e.unacked = now, true
-	l.reportEmergency(e, m.Status())
+	if e.Halves.Orig != "" {
+		l.reportEmergency(e, m.Status())
+	}
 	e.Relayed = e.Relayed || alg.Relayed(m)
 	by, _ := asserted(m)
 	e.Answerer = text(by)

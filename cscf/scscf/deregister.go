@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/notifier"
 	"bellwether/cscf/notifier/document"
+	"bellwether/cscf/release"
 	"bellwether/cscf/role"
 	"bellwether/cscf/token"
 )
@@ -20,10 +21,13 @@ const unbindPause = 100 * time.Millisecond
 
 var _ role.Responder = (*CSCF)(nil)
 
-// Respond implements role.Responder. Besides the queries of other groups' notifiers, it takes
+// Respond implements role.Responder. Besides a release.Query and the queries of other groups' notifiers, it takes
 // "deregister rejected IMPI" and "deregister deactivated IMPI", and replies with the decimal
 // number of contacts removed, once that is durable.
 func (c *CSCF) Respond(query []byte) ([]byte, error) {
+	if release.IsQuery(query) {
+		return release.Respond(query, c.dialogs.respondRelease)
+	}
 	text := string(query)
 	if strings.HasPrefix(text, notifier.QueryPrefix) {
 		return c.notifier.Respond(query)

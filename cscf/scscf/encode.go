@@ -24,12 +24,21 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = cborenc.Array(b.Bool(42, e.Relayed).Uint(22, uint64(e.Invite)).Uint(23, e.Branch), 24, e.Forks, (*fork).encode)
 	b = e.UAC.encode(b.Number(25))
 	b = e.Route.encode(e.UAS.encode(b.Number(26)).Bool(27, e.Masked).Bool(28, e.OtherLeg), 29)
-	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut).Bool(50, e.Emergency)
+	b = e.Caller.encode(b, 55).Int(51, int64(e.Upstream)).Text(52, e.FullCallID).Text(53, e.Cause).Bool(54, e.External).Bool(50, e.Emergency)
+	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut)
 	return cborenc.Array(b, 30, e.RemoteTargets, func(host *uint64, b cborenc.Buffer) cborenc.Buffer { return b.Number(*host) }).End().End()
 }
 
 func (d *dialog) encode(b cborenc.Buffer) cborenc.Buffer {
-	return d.Route.encode(b.Map().Bytes(1, d.Tag[:]).Bool(2, d.Confirmed).Bool(3, d.Ended).Time(4, d.Until), 5).End()
+	b = d.Route.encode(b.Map().Bytes(1, d.Tag[:]).Bool(2, d.Confirmed).Bool(3, d.Ended).Time(4, d.Until), 5)
+	return d.Callee.encode(b, 6).Uint(7, uint64(d.CallerCSeq)).Uint(8, uint64(d.CalleeCSeq)).Bool(9, d.ByeDue).End()
+}
+
+func (p endpoint) encode(b cborenc.Buffer, key uint64) cborenc.Buffer {
+	if p == (endpoint{}) {
+		return b
+	}
+	return b.Number(key).Map().Text(1, p.Tag).Text(2, p.Target).Text(3, p.Route).End()
 }
 
 func (r routeSet) encode(b cborenc.Buffer, key uint64) cborenc.Buffer {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/cdr"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -55,8 +56,12 @@ func (l *dialogs) inside(m *sipmsg.Message, leg uint64, sender string, now time.
 	e.unacked = false
 	moved := l.refreshContact(e, m, answerer)
 	moved = sender == "" && e.addRemoteTarget(e.routeOf(d, !answerer), m) || moved
+	moved = e.track(d, m, answerer) || moved
 	if l.use(e, d, m, answerer, now) || added || moved {
 		l.settle(k, e, now, keeping{})
+	}
+	if e.Cause != "" && d.Confirmed && m.Method() == "ACK" { // the answer has crossed our CANCEL
+		l.release(k, e, e.Cause, now, nil)
 	}
 	return k, nil
 }
@@ -132,18 +137,30 @@ func (l *dialogs) bye(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 	if !d.Confirmed && d.Ended {
 		return false
 	}
+	f := leaves(m, answerer, now)
+	if l.c.byNetwork(m) {
+		f.by = cdr.Network
+	}
+	l.endSession(e, d, f)
+	if d.Callee = (endpoint{}); e.Halves.empty() && e.Cause == "" { // what lingers stays small
+		e.Caller = endpoint{}
+	}
+	return true
+}
+
+// endSession ends the session of a dialog, and with the last one the call.
+func (l *dialogs) endSession(e *dialogSet, d *dialog, f *farewell) {
 	d.Confirmed, d.Ended = false, true
-	d.Until = later(d.Until, now.Add(lingerLife))
+	d.Until = later(d.Until, f.at.Add(lingerLife))
 	if e.confirmed() {
-		return true
+		return
 	}
 	for half, state := range e.Halves.all() {
 		if state == Confirmed {
 			l.half(e, half, "")
-			e.left = leaves(m, answerer, now)
+			e.left = f
 		}
 	}
-	return true
 }
 
 // over takes the answer to a BYE that only a predecessor has seen. If it returns

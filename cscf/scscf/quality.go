@@ -39,7 +39,7 @@ func (l *dialogs) byeAnswered(k hash, m *sipmsg.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e := l.sets[k]; e != nil && e.pending != nil {
-		l.writePending(e, alg.Summary(m, e.pending.EndedBy == cdr.Caller))
+		l.writePending(e, alg.Summary(m, ofCaller(k, m)))
 	}
 }
 

@@ -138,14 +138,17 @@ func (l *dialogs) storeCallersRoute(e *dialogSet, d *dialog, m *sipmsg.Message) 
 // refreshRemoteTarget takes the response to a phone's request inside a dialog (RFC 3261
 // §12.2.1.2). The dialog is found by the request, because the responder can change the tags.
 func (l *dialogs) refreshRemoteTarget(request, m *sipmsg.Message, now time.Time) {
-	if m.Status()/100 != 2 || !l.c.hasPeers() {
+	refresh := request.Method() == "INVITE" || request.Method() == "UPDATE"
+	if m.Status()/100 != 2 || !refresh && !l.c.hasPeers() {
 		return
 	}
 	own, _ := l.c.token(request)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if k, e, tag, callee := l.of(request, own.Binding, now); e != nil {
-		if d := e.find(tag); d != nil && e.addRemoteTarget(e.routeOf(d, callee), m) {
+		d := e.find(tag)
+		moved := d != nil && refresh && e.endpoint(d, !callee).refreshTarget(m)
+		if d != nil && e.addRemoteTarget(e.routeOf(d, callee), m) || moved {
 			l.settle(k, e, now, keeping{})
 		}
 	}

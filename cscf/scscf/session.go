@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/ifc"
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/peering"
+	"bellwether/cscf/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
@@ -286,7 +287,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		return c.transitResponse, func(int) {}, true
 	}
 	var timer refresh
-	if m.Method() == "INVITE" {
+	if m.Method() == "INVITE" && !c.beginsEmergency(m, half) {
 		if timer, ok = c.wishInterval(m); !ok {
 			c.tooSmall(r)
 			return nil, nil, false
@@ -333,6 +334,9 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		if m.Status() >= 200 {
 			concluded()
 		}
+		if m.Status() >= 300 && release.IsCause(r.CancelReason()) {
+			m.Set(sipmsg.ReasonHeader, r.CancelReason()) // for the call record
+		}
 		if toPhones && t != nil && m.Status() < 300 {
 			c.dialogs.checkRecordRoute(m, t.To)
 			c.dialogs.through(k, half, t.To.Group, m.Status() >= 200)
@@ -376,6 +380,10 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	}
 	popRoute(m)
 	k, err := c.inside(m, from, own.Binding)
+	if err == nil && c.dialogs.crossesRelease(m, own.Binding) {
+		r.Reply(200, "", nil)
+		return
+	}
 	watch := passResponse
 	if err == nil && m.Method() == "BYE" && c.dialogs.goesToTrunk(m, own.Binding) {
 		watch = c.ensureRelease(r.Layer(), m)
@@ -396,7 +404,7 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		c.rewriteReferTo(m, sender, time.Now())
 	}
 	var timer refresh
-	if method := m.Method(); method == "INVITE" || method == "UPDATE" {
+	if method := m.Method(); (method == "INVITE" || method == "UPDATE") && !c.dialogs.inEmergency(k) {
 		var ok bool
 		if timer, ok = c.wishInterval(m); !ok {
 			c.tooSmall(r)

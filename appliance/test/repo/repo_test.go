@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/emergency", "cscf/dialplan", "cscf/ibcf/...", "cscf/alg", "cscf/ifc", "cscf/peering", "cscf/notifier/...", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/release", "cscf/emergency", "cscf/dialplan", "cscf/ibcf/...", "cscf/alg", "cscf/ifc", "cscf/peering", "cscf/notifier/...", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -51,7 +51,7 @@ var imports = map[string][]string{
 		"cscf/admission", "cscf/cdr", "cscf/eventrouter", "cscf/failure", "cscf/home", "cscf/sipmsg", "cscf/timers", "cscf/token", "cscf/trace", "cscf/transaction",
 	},
 
-	"controller/backend":        running("cscf/alg", "cscf/ibcf/locate", "media/relay/session", "controller/profiles", "controller/trunking", "cscf/dialplan", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
+	"controller/backend":        running("cscf/alg", "cscf/release", "cscf/ibcf/locate", "media/relay/session", "controller/profiles", "controller/trunking", "cscf/dialplan", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/listing", "controller/merge", "controller/plan", "cscf/home", "cscf/sipmsg", "cscf/cdr", "cscf/failure", "cscf/trace"),
 	"controller/monitor":        running("media/relay/session", "cscf/diameter", "cscf/ibcf/trunkstatus", "controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
 	"controller/vip":            running("controller/hub"),
 	"controller/coordinator":    running("controller/hub", "controller/plan"),
@@ -74,7 +74,8 @@ var imports = map[string][]string{
 	"cscf/admission":      {"cscf/sipmsg", "cscf/eventrouter", "cscf/dialplan", "controller/state"},
 	"cscf/ibcf":           role,
 	"cscf/ibcf/locate":    {"cscf/sipmsg"},
-	"cscf/alg":            {"cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session", "media/stream"},
+	"cscf/alg":            {"cscf/release", "cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session", "media/stream"},
+	"cscf/release":        {"cscf/cdr", "controller/state"},
 	"cscf/aka":            {},
 	"cscf/emergency":      {"cscf/cdr", "cscf/sipmsg"},
 	"cscf/cdr":            {"cscf/cborenc", "cscf/sipmsg"},

@@ -1,0 +1,77 @@
+package alg
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"bellwether/cscf/release"
+	"bellwether/media/relay/session"
+)
+
+// Silence alone ends no call. It is reported to the S-CSCFs, which probe the party.
+
+const (
+	mediaTimeout   = 30 * time.Second // without audio from a side
+	reportInterval = 10 * time.Second
+	maxSilent      = 2000 // parties in one query
+)
+
+// hear notes which sides have sent audio since the last report.
+func (g *leg) hear(r session.Report, now time.Time) {
+	d := g.confirmed()
+	fresh := d == nil || now.Sub(g.reported) > reportInterval // nothing is known of the time before
+	if !fresh && !r.LastPacket.Equal(g.report.LastPacket) {   // the packets of a fax are not reported by side
+		fresh = slices.ContainsFunc(d.Agreed[access], func(m media) bool { return m.Mode.relayed() && m.Kind == session.Opaque })
+	}
+	if fresh || !r.Access.LastPacket.Equal(g.report.Access.LastPacket) {
+		g.heard[access] = now
+	}
+	if fresh || !r.Core.LastPacket.Equal(g.report.Core.LastPacket) {
+		g.heard[core] = now
+	}
+}
+
+// flowing reports whether a relayed stream of the dialog is not on hold.
+func (d *dialog) flowing() bool {
+	for i, m := range d.Agreed[access] {
+		if m.Mode.relayed() && !m.Held && !d.Agreed[core][i].Held {
+			return true
+		}
+	}
+	return false
+}
+
+// reportSilence runs after the reports of a poll, with mu held.
+func (a *ALG) reportSilence(now time.Time) {
+	if a.cfg.Query == nil || now.Sub(a.silenceReported) < reportInterval {
+		return
+	}
+	a.silenceReported = now
+	var silent []release.Silence
+	for _, g := range a.live {
+		for side, heard := range g.heard {
+			if d := g.confirmed(); d != nil && now.Sub(g.reported) < maxReportAge && g.reported.Sub(heard) >= mediaTimeout {
+				silent = append(silent, release.Silence{
+					CallID: release.Listed(g.CallID), Callee: Direction(side) != g.Caller, Held: !d.flowing(), Trunk: g.Trunk != "",
+				})
+			}
+		}
+	}
+	for some := range slices.Chunk(silent, maxSilent) {
+		go func() { a.keepSessions(a.cfg.Query.Report(context.Background(), a.cfg.State(), some)) }()
+	}
+}
+
+// keepSessions keeps the ports of silent calls that are still established.
+func (a *ALG) keepSessions(callIDs []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, id := range callIDs {
+		for _, g := range a.calls[id] {
+			if !g.ended && g.confirmed() != nil {
+				g.seen = time.Now()
+			}
+		}
+	}
+}

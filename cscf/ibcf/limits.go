@@ -1,0 +1,85 @@
+package ibcf
+
+import (
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/dialplan"
+	"bellwether/cscf/release"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// An outgoing call counts for the subscriber who placed or diverted it until the trunk's leg
+// ends, whoever it is transferred to.
+
+// admitOutgoing adds a call of the user with an identity to the table, or else refuses it.
+func (b *IBCF) admitOutgoing(r *transaction.Request, c *call, identity string) bool {
+	st := b.env.State()
+	c.User, _ = st.PrivateIdentity(identity)
+	c.External = st.External(c.User)
+	if !b.calls.add(c) {
+		r.Reply(503, "", nil)
+		return false
+	}
+	if limit, _ := dialplan.Limits(st, c.User); !b.calls.charge(c, limit) {
+		b.calls.remove(c)
+		r.Reply(403, dialplan.ReasonCallLimit, nil)
+		return false
+	}
+	return true
+}
+
+// overdue returns the cause for which a call has to end now, or "". callTable.mu is held.
+func (c *call) overdue(st *state.State, now time.Time) string {
+	if c.Emergency {
+		return ""
+	}
+	if _, ok := st.Trunk(c.Channel.Trunk); !ok {
+		return release.TrunkRemoved
+	}
+	if c.User == "" {
+		return ""
+	}
+	if _, ok := st.Subscription(c.User); !ok && !c.External {
+		return release.SubscriberRemoved
+	}
+	if _, minutes := dialplan.Limits(st, c.User); minutes > 0 && c.Answered != 0 && now.Sub(time.UnixMilli(c.Answered)) >= time.Duration(minutes)*time.Minute {
+		return release.DurationLimit
+	}
+	return ""
+}
+
+// releaseOverdue runs every watchInterval.
+func (b *IBCF) releaseOverdue() {
+	causes, now := make(map[*call]string), time.Now()
+	b.calls.eachActive(func(c *call) {
+		if cause := c.overdue(b.env.State(), now); cause != "" { // a state from before the lock may lack a new trunk
+			causes[c] = cause
+		}
+	})
+	for c, cause := range causes {
+		b.env.Do(c.CallID, func(l *transaction.Layer, err error) {
+			if err == nil && !c.ended() {
+				b.release(l, c, cause)
+			}
+		})
+	}
+}
+
+// keepRinging takes a trunk's last provisional response to an emergency call again each minute,
+// as the trunk should send it (RFC 3261 §13.3.1.1). Else Timer C would end a call that is queued.
+func (h *hunt) keepRinging(m *sipmsg.Message, from transaction.Peer) {
+	if !h.c.Emergency || !h.outgoing() || m.Status() >= 200 {
+		return
+	}
+	if h.stopRepeat != nil {
+		h.stopRepeat()
+	}
+	again := m.Clone()
+	h.stopRepeat = h.l.Env().After(time.Minute, func() {
+		if !h.r.Finished() && !h.r.Cancelled() {
+			h.l.Receive(again, from)
+		}
+	})
+}

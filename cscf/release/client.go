@@ -1,0 +1,78 @@
+package release
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+
+	"bellwether/controller/state"
+)
+
+const queryTimeout = 4 * time.Second
+
+// Client sends a query to the role of a group, as role.Env.Query does.
+type Client func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+
+// End carries out an order in the whole cluster. The result has each call once. failed are
+// the groups that did not confirm it.
+func (c Client) End(ctx context.Context, st *state.State, o Order) (r Result, failed []state.GroupID) {
+	// The IBCF comes first, or it would try the next route of a call that an S-CSCF cancels.
+	if g, ok := st.TrunkGroup(); ok {
+		failed = c.ask(ctx, Query{Order: o}, &r, g.ID)
+	}
+	if o.Trunk == "" {
+		failed = append(failed, c.ask(ctx, Query{Order: o}, &r, scscfs(st)...)...)
+	}
+	for _, ids := range []*[]string{&r.Ended, &r.Emergency, &r.Kept} {
+		slices.Sort(*ids)
+		*ids = slices.Compact(*ids)
+	}
+	r.Kept = slices.DeleteFunc(r.Kept, func(id string) bool {
+		_, ended := slices.BinarySearch(r.Ended, id)
+		return ended
+	})
+	return r, failed
+}
+
+// Report tells the S-CSCFs of silent parties, and returns the Call-IDs of the calls that go on.
+func (c Client) Report(ctx context.Context, st *state.State, silent []Silence) []string {
+	var r Result
+	c.ask(ctx, Query{Silent: silent}, &r, scscfs(st)...)
+	return r.Kept
+}
+
+func scscfs(st *state.State) (groups []state.GroupID) {
+	for g := range st.Groups() {
+		if g.Kind == state.SCSCF {
+			groups = append(groups, g.ID)
+		}
+	}
+	return groups
+}
+
+// ask adds the results of some groups to sum.
+func (c Client) ask(ctx context.Context, q Query, sum *Result, groups ...state.GroupID) (failed []state.GroupID) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	body, _ := json.Marshal(q) // no field can fail
+	query, replies := append([]byte(queryPrefix), body...), make([][]byte, len(groups))
+	var wg sync.WaitGroup
+	for i, g := range groups {
+		wg.Go(func() {
+			if reply, err := c(ctx, g, query); err == nil {
+				replies[i] = reply
+			}
+		})
+	}
+	wg.Wait()
+	for i, reply := range replies {
+		var r Result
+		if json.Unmarshal(reply, &r) != nil {
+			failed = append(failed, groups[i])
+		}
+		sum.Ended, sum.Emergency, sum.Kept = append(sum.Ended, r.Ended...), append(sum.Emergency, r.Emergency...), append(sum.Kept, r.Kept...)
+	}
+	return failed
+}
