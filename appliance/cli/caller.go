@@ -13,7 +13,7 @@ import (
 func (a *app) callers() *cobra.Command {
 	c := group("caller", "Set what users may call, and their caller ids", []string{"class"}, a.callerSet())
 	return plural(c, "callers", &cobra.Command{
-		Use: "list [USER]", Short: "List the users with their own class or caller id, or one user", Args: between(0, "a USER"),
+		Use: "list [USER]", Short: "List the users with their own settings, or one user", Args: between(0, "a USER"),
 		ValidArgsFunction: a.completed(impis), SuggestFor: []string{"show"},
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) ([]api.Caller, error) {
 			return c.Callers(ctx, strings.Join(args, ""))
@@ -21,10 +21,11 @@ func (a *app) callers() *cobra.Command {
 			if len(callers) == 0 {
 				return a.printWithWarnings(nil, trunks.NoCallers)
 			}
-			t := a.table(a.out, "USER", "CLASS", "CALLER ID").keyed("USER")
+			t := a.table(a.out, "USER", "CLASS", "CALLER ID", "MAX CALLS", "MAX MINUTES").keyed("USER")
 			for _, c := range callers {
 				class, id := trunks.CallerTexts(c)
-				t.add(c.IMPI, class, id)
+				calls, minutes := trunks.LimitTexts(c)
+				t.add(c.IMPI, class, id, calls, minutes)
 			}
 			return t.end()
 		}),
@@ -34,19 +35,25 @@ func (a *app) callers() *cobra.Command {
 func (a *app) callerSet() *cobra.Command {
 	var change api.CallerChange
 	cmd := &cobra.Command{
-		Use: "set USER", Short: "Set a user's class or caller id", Args: exactly("a USER, such as alice"), ValidArgsFunction: a.completed(impis),
+		Use: "set USER", Short: "Set a user's class, caller id or limits", Args: exactly("a USER, such as alice"), ValidArgsFunction: a.completed(impis),
 		Long: "Set what a user may call over trunks, and which number the callee sees. The classes are internal, national,\n" +
-			"international and premium; each includes those before it. Every class may make emergency calls.",
-		Example: "  bellwether caller set alice --class international\n  bellwether caller set bob --caller-id +49305550122",
+			"international and premium; each includes those before it. Every class may make emergency calls.\n" +
+			"The limits apply to the outside calls that the user places, also after a transfer, but not to emergency calls.",
+		Example: "  bellwether caller set alice --class international\n  bellwether caller set bob --caller-id +49305550122\n" +
+			"  bellwether caller set carol --max-calls 2 --max-minutes 120",
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
-			if change.User = args[0]; change.Class == "" && change.CallerID == "" {
-				return api.DialPlanResult{}, usagef("there is nothing to set; give --class or --caller-id a value, or the word default")
+			if change.User = args[0]; change == (api.CallerChange{User: change.User}) {
+				return api.DialPlanResult{}, usagef("there is nothing to set; give --class, --caller-id, --max-calls or --max-minutes a value, or the word default")
 			}
 			return c.SetCaller(ctx, change)
 		}),
 	}
 	cmd.Flags().StringVar(&change.Class, "class", "", "a `CLASS`, or default for the setting dial.class")
 	cmd.Flags().StringVar(&change.CallerID, "caller-id", "", "a `NUMBER`, or default for the user's own or the trunk's")
+	cmd.Flags().StringVar(&change.MaxCalls, "max-calls", "", "the `NUMBER` of outside calls at once, unlimited, or default for the setting dial.max_calls")
+	cmd.Flags().StringVar(&change.MaxMinutes, "max-minutes", "", "the `MINUTES` of an outside call, unlimited, or default for the setting dial.max_minutes")
+	offerWords(cmd, "max-calls", api.Unlimited, "default")
+	offerWords(cmd, "max-minutes", api.Unlimited, "default")
 	offerWords(cmd, "class", append(api.CallClasses(), "default")...)
 	offerWords(cmd, "caller-id", "default")
 	return cmd

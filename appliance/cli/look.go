@@ -185,8 +185,8 @@ func (a *app) calls() *cobra.Command {
 		}
 		return a.printCalls(out)
 	})
-	calls := plural(group("call", "List and trace calls", []string{"dialog"}), "calls", list)
-	calls.AddCommand(a.trace(), a.failures())
+	calls := plural(group("call", "List, trace and end calls", []string{"dialog"}), "calls", list)
+	calls.AddCommand(a.trace(), a.failures(), a.callHangUp())
 	return calls
 }
 

@@ -244,7 +244,7 @@ func (a *app) subscriberRemove() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
 		Use: "remove IMPI", Short: "Remove a subscriber, named by its IMPI or a public identity", Args: exactly("the IMPI or a public identity of a subscriber"),
-		Long: "Remove a subscriber, named by its IMPI or a public identity. At a terminal it asks first.",
+		Long: "Remove a subscriber, named by its IMPI or a public identity. At a terminal it asks first.\nIts calls end within 10 s, except emergency calls.",
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error { // time to think
 			s, err := subscriber(ctx, c, args[0])
 			if err != nil {

@@ -103,14 +103,7 @@ func (a *app) trace() *cobra.Command {
 		}
 		return a.printSteps(export.Steps(t))
 	})
-	c.ValidArgsFunction = a.completed(func(ctx context.Context, client *api.Client, _ string) ([]string, error) {
-		list, err := client.Calls(ctx, api.CallQuery{Sort: "-started", Limit: api.MaxPage})
-		var ids []string
-		for _, c := range list.Calls {
-			ids = append(ids, c.CallID)
-		}
-		return ids, err
-	})
+	c.ValidArgsFunction = a.completed(callIDs)
 	return c
 }
 
@@ -138,4 +131,13 @@ func (a *app) printExchanges(all []ladder.Exchange) error {
 		t.add(x.Last, x.What(), uriCell(x.From), uriCell(x.To), x.State, x.Last.Sub(x.Began).Round(time.Second).String(), strconv.Itoa(x.Messages), x.CallID)
 	}
 	return t.end()
+}
+
+func callIDs(ctx context.Context, client *api.Client, _ string) ([]string, error) {
+	list, err := client.Calls(ctx, api.CallQuery{Sort: "-started", Limit: api.MaxPage})
+	var ids []string
+	for _, c := range list.Calls {
+		ids = append(ids, c.CallID)
+	}
+	return ids, err
 }

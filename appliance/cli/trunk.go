@@ -109,7 +109,7 @@ func (a *app) trunkTest() *cobra.Command {
 func (a *app) trunkRemove() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a trunk", Args: exactly(trunkArg), ValidArgsFunction: a.completed(trunks.Names),
+		Use: "remove NAME", Short: "Remove a trunk, and end its calls", Args: exactly(trunkArg), ValidArgsFunction: a.completed(trunks.Names),
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
 			return c.RemoveTrunk(ctx, api.TrunkRemoval{Name: args[0], Force: force})
 		}),

@@ -45,6 +45,7 @@ var needs = map[string]api.Role{
 	"DELETE " + api.PathAlarm: api.Operator,
 
 	"DELETE " + api.PathWebCall: api.Operator,
+	"POST " + api.PathHangUp:    api.Operator,
 
 	"GET " + api.PathIFC:         api.Viewer,
 	"GET " + api.PathIFCXML:      api.Viewer,

@@ -94,6 +94,8 @@ type Source interface {
 	FilterCriteria() api.IFCSource
 	// DialPlan returns the trunks, routes and callers, for one request.
 	DialPlan() api.DialPlanSource
+	// HangUp is that of api.Client. The request is valid.
+	HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error)
 	// Deregister is that of api.Client.
 	Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error)
 	// HSSPeers and ProbeHSS are those of api.Client.

@@ -142,6 +142,12 @@ func Handler(src Source) http.Handler {
 		}
 		return src.Deregister(r.Context(), identity, reregister)
 	}))
+	h.answer("POST "+api.PathHangUp, received(func(r *http.Request, order api.HangUp) (any, error) {
+		if err := order.Validate(); err != nil {
+			return nil, err
+		}
+		return src.HangUp(r.Context(), order)
+	}))
 	h.get(api.PathFailures, paged(h.failures))
 	h.get(api.PathTrace, h.trace)
 	h.get(api.PathProfile, h.profile)

@@ -184,13 +184,18 @@ type RouteStep struct {
 	CallerID string   `json:"caller_id,omitempty"`
 }
 
-// Caller is the class and caller id in force for a subscriber.
+// Caller is the class, caller id and limits in force for a subscriber.
 type Caller struct {
 	IMPI        string `json:"impi"`
 	Class       string `json:"class"`
 	OwnClass    bool   `json:"own_class"`
 	CallerID    string `json:"caller_id"` // "": the trunk's number
 	OwnCallerID bool   `json:"own_caller_id"`
+
+	MaxCalls      int  `json:"max_calls"` // simultaneous outside calls; 0: no limit
+	OwnMaxCalls   bool `json:"own_max_calls"`
+	MaxMinutes    int  `json:"max_minutes"` // of an outside call; 0: no limit
+	OwnMaxMinutes bool `json:"own_max_minutes"`
 }
 
 // CallerChange changes a Caller. An empty field stays, and "default" resets it.
@@ -198,6 +203,9 @@ type CallerChange struct {
 	User     string `json:"user"`
 	Class    string `json:"class,omitempty"`
 	CallerID string `json:"caller_id,omitempty"`
+
+	MaxCalls   string `json:"max_calls,omitempty"`   // a number, or "unlimited"
+	MaxMinutes string `json:"max_minutes,omitempty"` // likewise
 }
 
 // Routes returns a page of the routes whose match, source or target contains a text.

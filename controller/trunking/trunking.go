@@ -28,6 +28,8 @@ type Admin struct {
 	Record   func(ctx context.Context, what, target, detail string)
 	Identity func(name string) (string, error) // the identity that an operator means
 	Status   func(context.Context, trunkstatus.Query) (trunkstatus.Report, error)
+	// EndCalls, if not nil, ends the calls of a trunk that is about to be removed, and counts them.
+	EndCalls func(ctx context.Context, trunk string) (int, error)
 
 	staged    []state.Command
 	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil

@@ -176,5 +176,15 @@ func (a *Admin) RemoveTrunk(ctx context.Context, removal api.TrunkRemoval) (api.
 	if err := cmp.Or(a.stageRemoval(routes), a.stage(state.DialPlanChange{RemoveTrunk: t.Name})); err != nil {
 		return api.DialPlanResult{}, err
 	}
-	return a.commit(ctx, "trunk remove", t.Name, fmt.Sprintf("trunk %s is removed, with %s", t.Name, countRoutes(len(routes))))
+	text := fmt.Sprintf("trunk %s is removed, with %s", t.Name, countRoutes(len(routes)))
+	if a.EndCalls != nil {
+		ended, err := a.EndCalls(ctx, t.Name)
+		if err != nil {
+			return api.DialPlanResult{}, err
+		}
+		if ended > 0 {
+			text += fmt.Sprint("; ended calls: ", ended)
+		}
+	}
+	return a.commit(ctx, "trunk remove", t.Name, text)
 }

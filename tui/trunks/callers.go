@@ -17,7 +17,10 @@ type Callers struct {
 
 // NewCallers returns the screen of the callers.
 func NewCallers() Callers {
-	return Callers{list: view.List{Sort: -1, Columns: []draw.Column{{Title: "USER", Least: 14, Max: 48}, {Title: "CLASS"}, {Title: "CALLER ID"}}}}
+	return Callers{list: view.List{Sort: -1, Columns: []draw.Column{
+		{Title: "USER", Least: 14, Max: 48}, {Title: "CLASS"}, {Title: "CALLER ID"},
+		{Title: "MAX CALLS", Spare: 1}, {Title: "MAX MINUTES", Spare: 2},
+	}}}
 }
 
 // Title names the screen.
@@ -32,7 +35,8 @@ func (s Callers) Typing() bool { return s.list.Typing() }
 func (s Callers) items() (items []view.Item) {
 	for _, c := range s.reader.Value {
 		class, id := CallerTexts(c)
-		items = append(items, view.Item{ID: c.IMPI, Cells: []draw.Cell{draw.Text(c.IMPI), draw.Text(class), draw.Text(id)}})
+		calls, minutes := LimitTexts(c)
+		items = append(items, view.Item{ID: c.IMPI, Cells: []draw.Cell{draw.Text(c.IMPI), draw.Text(class), draw.Text(id), draw.Text(calls), draw.Text(minutes)}})
 	}
 	return items
 }
@@ -61,17 +65,28 @@ func (s Callers) View(_ *view.Context, w, h int) []string {
 	return listView(listHead(s.reader, NoCallers, w), s.list, s.items(), w, h)
 }
 
-// SetCaller opens the form of a user's class and caller id.
+// SetCaller opens the form of a user's class, caller id and limits.
 func SetCaller(user string) view.Ask {
 	const unchanged = "unchanged"
 	return dialog(change(form.Spec{
-		Title: "set class and caller id", Verb: "set", Check: requiring("user"),
+		Title: "set class, caller id and limits", Verb: "set", Check: requiring("user"),
 		Fields: []form.Field{
 			{Name: "user", Label: "User", Value: user, Hint: "alice"},
 			choice("class", "Class", "", append([]string{unchanged, byDefault}, api.CallClasses()...)...),
 			{Name: "id", Label: "Caller id", Hint: "unchanged; a number, or default"},
+			{Name: "calls", Label: "Max calls", Hint: "unchanged; a number, unlimited or default"},
+			{Name: "minutes", Label: "Max minutes", Hint: "unchanged; a number, unlimited or default"},
 		},
 	}, func(ctx context.Context, c *api.Client, v values) (api.DialPlanResult, error) {
-		return c.SetCaller(ctx, api.CallerChange{User: v.text("user"), Class: when(v["class"] != unchanged, v["class"]), CallerID: v.text("id")})
+		return c.SetCaller(ctx, api.CallerChange{
+			User: v.text("user"), Class: when(v["class"] != unchanged, v["class"]), CallerID: v.text("id"),
+			MaxCalls: v.text("calls"), MaxMinutes: v.text("minutes"),
+		})
 	}))
+}
+
+// LimitTexts describes the limits in force for a user.
+func LimitTexts(c api.Caller) (calls, minutes string) {
+	return api.LimitText(c.MaxCalls) + when(!c.OwnMaxCalls && c.MaxCalls > 0, " (default)"),
+		api.LimitText(c.MaxMinutes) + when(!c.OwnMaxMinutes && c.MaxMinutes > 0, " (default)")
 }

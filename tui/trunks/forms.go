@@ -115,7 +115,7 @@ func trunkForm(old api.TrunkSettings) form.Spec {
 func removeTrunkForm(t api.Trunk) form.Spec {
 	return change(form.Spec{
 		Title: "remove trunk " + t.Name, Verb: "remove",
-		Note: fmt.Sprintf("Removes the trunk with its password and its routes. Routes: %d. Calls now: %d.", t.Routes, t.Calls),
+		Note: fmt.Sprintf("Removes the trunk with its password and its routes, and ends its calls. Routes: %d. Calls now: %d.", t.Routes, t.Calls),
 	}, func(ctx context.Context, c *api.Client, _ values) (api.DialPlanResult, error) {
 		return c.RemoveTrunk(ctx, api.TrunkRemoval{Name: t.Name, Force: t.Routes > 0})
 	})

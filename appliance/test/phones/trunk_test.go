@@ -112,7 +112,11 @@ func TestTrunks(t *testing.T) {
 		operate(t, n, "trunk add static --server "+providerAddr+" --number "+staticNumber, "trunk test static",
 			"route add any --trunk static", "route add "+staticNumber+" --user "+desk.user)
 		bothWays(t, staticNumber, staticNumber)
-		operate(t, n, "trunk remove static --force",
+		desk.with(mobileDialled).calls(t, mobile.with(staticNumber))
+		operate(t, n, "trunk remove static --force")
+		desk.await(t, ended, mobileDialled)
+		mobile.await(t, ended, staticNumber)
+		operate(t, n,
 			"trunk add acme --server provider.test --user account --password-stdin --register --number "+accountNumber,
 			"route add any --trunk acme", "route add "+accountNumber+" --user "+desk.user)
 	})
@@ -122,6 +126,7 @@ func TestTrunks(t *testing.T) {
 			bothWays(t, "account", accountNumber)
 		})
 	}
+	step(t, "an operator ends calls", func(t *testing.T) { o.endCalls(t, desk, colleague, mobile) })
 	step(t, "the attendant and a phone transfer a caller", func(t *testing.T) {
 		dir, caller := t.TempDir(), mobile.with(accountNumber)
 		writeFile(t, dir, "greeting.wav", toneFile(greetingHz, g711.Rate))

@@ -128,6 +128,8 @@ func sections() []section {
 			params: []param{match, worker, sortBy(api.UserColumns), after, before, page}, response: api.UserPage{}},
 		{id: "deregisterUser", method: "POST", path: api.PathDeregister, summary: "End all registrations of a subscriber",
 			params: []param{required("identity", "A public or private identity.", "sip:alice@example.org"), flagged("reregister", "Ask the phones to register again.")}, response: api.Deregistration{}},
+		{id: "hangUp", method: "POST", path: api.PathHangUp, summary: "End a call, or the calls of a user or a trunk",
+			request: api.HangUp{}, example: `{"user":"alice"}`, response: api.HangUpResult{}},
 		{id: "listHSSPeers", method: "GET", path: api.PathHSSPeers, summary: "List the Diameter peers", response: api.HSSPeers{}},
 		{id: "probeHSS", method: "GET", path: api.PathHSSProbe, summary: "Ask the outside HSS about an identity", response: api.HSSProbe{},
 			params: []param{required("identity", "A public identity.", "sip:alice@example.org"), optional("impi", "The private identity.", "alice@example.org")}},
