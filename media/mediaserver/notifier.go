@@ -22,6 +22,7 @@ const (
 	maxSubscriptions = 20_000
 	maxPerMailbox    = 16 // a further one replaces the oldest, whose phone has probably restarted
 	rereadInterval   = 5 * time.Second
+	maxRetries       = 8 // of a NOTIFY, after 1, 2, 4 ... s
 	closeTimeout     = 2 * time.Second
 )
 
@@ -56,6 +57,9 @@ type subscription struct {
 	summary string // the latest
 	owed    bool   // a NOTIFY is due
 	sending bool   // a NOTIFY has no final response yet
+
+	failures int // of NOTIFYs in a row
+	retry    *time.Timer
 }
 
 func newNotifier(account dialog.Account, send func(*sipmsg.Message, func(dialog.Response)), store kv.Store, log *slog.Logger) *notifier {
@@ -252,6 +256,9 @@ func (n *notifier) notify(s *subscription, state string) {
 	m.AddNamed("Subscription-State", state)
 	m.SetBody("application/simple-message-summary", []byte(s.summary))
 	s.owed, s.sending = false, true
+	if s.retry != nil {
+		s.retry.Stop()
+	}
 	n.wg.Add(1)
 	n.send(m, func(r dialog.Response) {
 		if r.Status() < 200 {
@@ -260,13 +267,31 @@ func (n *notifier) notify(s *subscription, state string) {
 		defer n.wg.Done()
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		// Other failures concern the transaction alone (RFC 6665 §4.2.2).
-		if status := r.Status(); slices.Contains([]int{404, 405, 408, 410, 416, 489, 501, 604}, status) || status >= 480 && status <= 485 {
-			n.remove(s)
-		}
-		s.sending = false
-		n.flush(s)
+		n.notified(s, r.Status())
 	})
+}
+
+// notified takes the final status of a NOTIFY (RFC 6665 §4.2.2).
+func (n *notifier) notified(s *subscription, status int) {
+	s.sending = false
+	// These can be due to a failover or a broken connection.
+	transient := slices.Contains([]int{430, 500, 503, 504}, status)
+	switch {
+	case n.byTag[s.dialog.LocalTag] != s:
+	case transient && s.failures < maxRetries:
+		s.owed = true
+		s.retry = time.AfterFunc(time.Second<<s.failures, func() {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			n.flush(s)
+		})
+		s.failures++
+	case transient, status >= 480 && status <= 485, slices.Contains([]int{404, 405, 408, 410, 416, 489, 501, 604}, status):
+		n.remove(s)
+	default:
+		s.failures = 0
+		n.flush(s)
+	}
 }
 
 func (n *notifier) terminate(s *subscription, reason string) {
@@ -282,6 +307,9 @@ func (n *notifier) remove(s *subscription) bool {
 	delete(n.byTag, s.dialog.LocalTag)
 	if s.timer != nil {
 		s.timer.Stop()
+	}
+	if s.retry != nil {
+		s.retry.Stop()
 	}
 	w := n.mailboxes[s.user]
 	if w.subscriptions = slices.DeleteFunc(w.subscriptions, func(other *subscription) bool { return other == s }); len(w.subscriptions) == 0 {

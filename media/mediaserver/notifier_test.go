@@ -177,3 +177,26 @@ func TestWhoMaySubscribe(t *testing.T) {
 		})
 	}
 }
+
+func TestANotifyThatCannotBeDeliveredIsRepeated(t *testing.T) {
+	for _, status := range []int{430, 500, 503, 504} {
+		withLamp(t, func(l *lamp) {
+			answer := func(status int) { l.mu.Lock(); l.status = status; l.mu.Unlock() }
+			d := l.start()
+			answer(status)
+			l.deposit("a", time.Hour)
+			time.Sleep(4 * time.Second)
+			l.expect("active;expires=600 no 0/0", "active;expires=600 yes 1/0", "active;expires=599 yes 1/0", "active;expires=597 yes 1/0")
+			answer(200)
+			time.Sleep(time.Minute)
+			l.expect("active;expires=593 yes 1/0")
+
+			answer(status)
+			l.deposit("b", time.Hour)
+			time.Sleep(5 * time.Minute)
+			if sent, refresh := len(l.notifies), l.request(d, "", eventPackage, "600").Status(); sent != 9 || refresh != 481 {
+				l.Errorf("a phone that stays away got %d NOTIFYs, and %d for its refresh", sent, refresh)
+			}
+		})
+	}
+}
