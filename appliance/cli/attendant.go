@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,8 +15,6 @@ import (
 const (
 	attendantArg = "the attendant's NUMBER, such as 100"
 	menuArg      = "a menu FILE in YAML"
-	// longestPrompt only bounds what is converted; attendant.NewDraft has the limit.
-	longestPrompt = 10 * time.Minute
 )
 
 func (a *app) attendant() *cobra.Command {
@@ -26,24 +23,28 @@ func (a *app) attendant() *cobra.Command {
 }
 
 // readMenu reads and checks a menu file with the prompts beside it.
-func readMenu(file string) (change api.AttendantChange, err error) {
+func (a *app) readMenu(ctx context.Context, file string) (change api.AttendantChange, err error) {
 	if change.Menu, err = readUpTo(file, attendant.MaxSize); err != nil {
 		return change, err
 	}
-	names, err := attendant.Files(change.Menu)
+	plan, err := attendant.Parse(change.Menu)
+	if err != nil {
+		return change, fmt.Errorf("%s: %w", file, err)
+	}
+	names, err := plan.Files()
 	if err != nil {
 		return change, fmt.Errorf("%s: %w", file, err)
 	}
 	change.Files = map[string][]byte{}
 	for _, name := range names {
-		if change.Files[name], err = readAudio(filepath.Join(filepath.Dir(file), name), longestPrompt); err != nil {
+		if change.Files[name], err = a.readAudio(ctx, filepath.Join(filepath.Dir(file), name), attendant.MaxPrompt); err != nil {
 			return change, fmt.Errorf("a prompt of %s: %w", file, err)
 		}
 	}
 	if _, err := attendant.NewDraft(change.Menu, change.Files); err != nil {
 		return change, fmt.Errorf("%s: %w", file, err)
 	}
-	return change, nil
+	return change, a.printWithWarnings(plan.Warnings())
 }
 
 func menuFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -51,9 +52,10 @@ func menuFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirec
 }
 
 func (a *app) attendantSet() *cobra.Command {
+	var change api.AttendantChange
 	return askMedia(a, &cobra.Command{
 		Use: "set NUMBER FILE", Short: "Assign a menu to a number", Args: exactly(attendantArg, menuArg),
-		Long: "Assign a menu to a number, in place of its current menu or phones. The WAV files that the menu\n" +
+		Long: "Assign a menu to a number, in place of its current menu or phones. The recordings that the menu\n" +
 			"names are read from the menu's folder, converted and stored. A menu looks like this:\n\n" +
 			"  menus:\n" +
 			"    main:\n" +
@@ -64,11 +66,11 @@ func (a *app) attendantSet() *cobra.Command {
 		Example:           "  bellwether attendant set 100 menu.yaml",
 		SuggestFor:        []string{"add", "load", "import"},
 		ValidArgsFunction: menuFiles,
+		PreRunE: func(c *cobra.Command, args []string) (err error) { // converting may take longer than the node is given
+			change, err = a.readMenu(c.Context(), args[1])
+			return err
+		},
 	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
-		change, err := readMenu(args[1])
-		if err != nil {
-			return api.Attendant{}, err
-		}
 		return s.SetAttendant(ctx, args[0], change)
 	}, func(at api.Attendant) error {
 		return a.printLine("the attendant answers %s, with %d prompt%s of its own", clean(at.Number), len(at.Prompts), ending(len(at.Prompts)))
@@ -79,8 +81,8 @@ func (a *app) attendantCheck() *cobra.Command {
 	return &cobra.Command{
 		Use: "check FILE", Short: "Check a menu and its prompts, and store nothing", Args: exactly(menuArg),
 		SuggestFor: []string{"validate", "test"}, ValidArgsFunction: menuFiles,
-		RunE: func(_ *cobra.Command, args []string) error {
-			change, err := readMenu(args[0])
+		RunE: func(c *cobra.Command, args []string) error {
+			change, err := a.readMenu(c.Context(), args[0])
 			if err != nil {
 				return err
 			}

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
+	"bellwether/media/audiofile"
 	"bellwether/media/mediaserver"
 	"bellwether/media/wav"
 )
@@ -123,15 +124,18 @@ func readUpTo(name string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, limit+1))
 }
 
-// readAudio returns a WAV file as 8 kHz mono, which is small enough to be sent.
-func readAudio(name string, longest time.Duration) ([]byte, error) {
+// readAudio returns a recording as WAV of 8 kHz mono, which is small enough to be sent.
+func (a *app) readAudio(ctx context.Context, name string, longest time.Duration) ([]byte, error) {
 	file, err := readUpTo(name, wav.MaxSize)
 	if err != nil {
 		return nil, err
 	}
-	pcm, err := wav.Decode(file, longest)
+	pcm, err := audiofile.Decode(ctx, name, file, longest)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return wav.Encode(pcm), nil
+	if audiofile.Silent(pcm) {
+		err = a.printWithWarnings([]string{name + " is silent as mono, so callers hear nothing; record it again, or keep only one of two channels"})
+	}
+	return wav.Encode(pcm), err
 }

@@ -45,7 +45,7 @@ func (a *app) voicemailSet() *cobra.Command {
 			case given("greeting") && a.distant != nil:
 				return usagef("no file is read on the node; give --greeting on the machine itself")
 			case given("greeting"):
-				change.Greeting, err = readAudio(greeting, voicemail.MaxGreeting)
+				change.Greeting, err = a.readAudio(c.Context(), greeting, voicemail.MaxGreeting)
 			}
 			if change.RingSeconds = int(ring / time.Second); err == nil && (askPIN || pinStdin) {
 				change.PIN, err = a.pin(c.Context(), args[0], pinStdin)
@@ -61,7 +61,7 @@ func (a *app) voicemailSet() *cobra.Command {
 	f.DurationVar(&ring, "ring", 0, "`TIME` that the phones ring before the mailbox answers (initially 20s)")
 	f.IntVar(&change.MaxMessages, "max-messages", 0, "`NUMBER` of messages at which the mailbox is full (initially 20)")
 	f.IntVar(&change.RetentionDays, "keep-days", 0, "`DAYS` after which a new message is deleted (initially 30)")
-	f.StringVar(&greeting, "greeting", "", "WAV `FILE` that callers hear")
+	f.StringVar(&greeting, "greeting", "", "WAV, MP3 or M4A `FILE` that callers hear")
 	f.BoolVar(&change.StockGreeting, "stock-greeting", false, "restore the stock greeting")
 	return c
 }

@@ -130,3 +130,19 @@ func TestVoicemailTouchesNoFileFromADistance(t *testing.T) {
 		}
 	}
 }
+
+func TestSilenceAndAMenuThatNoCallReachesAreWarnings(t *testing.T) {
+	_, bw := mediaNode(t)
+	writeMedia(t, "quiet.wav", wav.Encode(make([]int16, 8000)))
+	writeMedia(t, "menu.yaml", []byte("menus:\n  main: {prompt: quiet.wav, on_timeout: menu sales}\n  sales: {tries: 1}\n  night: {tries: 1}\n  Closed: {tries: 1}\n"))
+	for _, tt := range []struct{ command, want string }{
+		{"voicemail set 1001 --greeting quiet.wav", "quiet.wav is silent"},
+		{"attendant check menu.yaml", "quiet.wav is silent"},
+		{"attendant set 100 menu.yaml", `nothing leads to the menu "night"; give it a key`},
+		{"attendant set 100 menu.yaml", `nothing leads to the menu "Closed"; add hours`},
+	} {
+		if r := bw("", tt.command); r.code != OK || !strings.Contains(r.err, "warning: "+tt.want) || strings.Contains(r.err, "sales") {
+			t.Errorf("%s: %+v, want the warning %q", tt.command, r, tt.want)
+		}
+	}
+}

@@ -110,6 +110,7 @@ func TestCallsWithoutKeys(t *testing.T) {
 	closed, _, _ := strings.Cut(office, "  closed:")
 	for name, tt := range map[string]struct{ menu, want string }{
 		"the menu closed answers at night": {office, "Thank you for calling. We are closed at the moment. beep"},
+		"also with a capital":              {strings.Replace(office, " closed:", " Closed:", 1), "Thank you for calling. We are closed at the moment. beep"},
 		"or else an announcement":          {closed, "Thank you for calling. We are closed at the moment. Goodbye."},
 		"a cycle ends":                     {"menus: {main: {on_timeout: menu main}}", "Thank you for calling. Goodbye."},
 		"a failed action is not repeated":  {"menus: {main: {on_timeout: mailbox 7}}", "Thank you for calling. Sorry, there is no such mailbox. Goodbye."},
@@ -164,7 +165,7 @@ func TestAMenuAsEditorsSaveIt(t *testing.T) {
 		"a code fence":    "```yaml\n" + office + "```\n",
 	} {
 		p, err := Parse([]byte(file))
-		if err != nil || strings.TrimSpace(p.Text) != strings.TrimSpace(office) || !slices.Equal(p.files(), []string{"welcome.wav"}) {
+		if err != nil || strings.TrimSpace(p.Text) != strings.TrimSpace(office) || !slices.Equal(must(p.Files()), []string{"welcome.wav"}) {
 			t.Errorf("%s: %v, %v", name, p, err)
 		}
 	}

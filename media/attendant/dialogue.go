@@ -33,7 +33,7 @@ func (d Dialogue) Run() {
 	_, domain, _ := strings.Cut(d.Attendant.Number, "@")
 	m, welcome := menus[mainMenu], []ivr.Clip{prompt.Welcome}
 	if !d.Attendant.Open(time.Now()) {
-		if m, welcome = menus[closedMenu], append(welcome, prompt.Closed); m == nil {
+		if m, welcome = d.Attendant.afterHours(), append(welcome, prompt.Closed); m == nil {
 			c.Say(append(welcome, prompt.Goodbye)...)
 			return
 		}

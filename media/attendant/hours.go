@@ -26,7 +26,7 @@ type period struct{ from, to int }
 func (p *Plan) Open(now time.Time) bool {
 	h := p.hours
 	now = now.In(h.zone)
-	if slices.Contains(h.closedDays, now.Format(time.DateOnly)) || slices.Contains(h.closedDays, now.Format("01-02")) {
+	if slices.Contains(h.closedDays, now.Format(time.DateOnly)) || slices.Contains(h.closedDays, now.Format(yearly)) {
 		return false
 	}
 	within := func(day time.Weekday, minute int) bool {
@@ -108,16 +108,4 @@ func (r *reader) period(n *yaml.Node) period {
 		p.to += minutesPerDay
 	}
 	return p
-}
-
-func (r *reader) dates(n *yaml.Node) (dates []string) {
-	for _, item := range r.list(n, "closed_days") {
-		date := dashes.Replace(item.Value)
-		_, errOnce := time.Parse(time.DateOnly, date)
-		if _, errYearly := time.Parse("01-02", date); errOnce != nil && errYearly != nil {
-			r.fail(item, "%s is not a date; write such as 2027-03-26, or 12-25 for every year", quote(item.Value))
-		}
-		dates = append(dates, date)
-	}
-	return dates
 }

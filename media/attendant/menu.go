@@ -11,6 +11,7 @@
 package attendant
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -33,9 +34,10 @@ const (
 
 // Plan is the content of a menu file.
 type Plan struct {
-	Text  string // the file as UTF-8
-	menus map[string]*menu
-	hours hours
+	Text   string // the file as UTF-8
+	menus  map[string]*menu
+	hours  hours
+	ranges []string // of closed days: each as it is written, then as a list
 }
 
 type menu struct {
@@ -52,24 +54,19 @@ type action struct {
 	line         int
 }
 
-// Files returns the names of the WAV files of a menu file, sorted. They are relative to
-// the file's folder and stay inside it. The error is that of Parse.
-func Files(yaml []byte) ([]string, error) {
-	p, err := Parse(yaml)
-	if err != nil {
-		return nil, err
-	}
-	return p.files(), nil
-}
-
-func (p *Plan) files() []string {
+// Files returns the names of the prompts, sorted, or that there are too many. They are
+// relative to the menu's folder and stay inside it.
+func (p *Plan) Files() ([]string, error) {
 	names := map[string]bool{}
 	for _, m := range p.menus {
 		if m.prompt != "" {
 			names[m.prompt] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	if len(names) > maxFiles {
+		return nil, fmt.Errorf("the menu has %d prompts; use %d at most", len(names), maxFiles)
+	}
+	return slices.Sorted(maps.Keys(names)), nil
 }
 
 // match reports whether digits are an extension, and whether they begin a longer one.

@@ -38,7 +38,7 @@ func Parse(file []byte) (*Plan, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	p.Text = text
+	p.Text, p.ranges = text, r.ranges
 	return p, nil
 }
 
@@ -112,8 +112,9 @@ func document(text string) (root *yaml.Node, _ error) {
 
 // reader walks a document and keeps the first error.
 type reader struct {
-	err   error
-	jumps []action // to menus
+	err    error
+	jumps  []action // to menus
+	ranges []string
 }
 
 func (r *reader) fail(n *yaml.Node, format string, args ...any) {

@@ -1,6 +1,7 @@
 package attendant
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,10 +20,12 @@ const Prefix = "attendant/"
 
 const recordName = Prefix + "menu"
 
+// MaxPrompt is the duration of the longest prompt.
+const MaxPrompt = 2 * time.Minute
+
 const (
-	maxPrompt = 2 * time.Minute
-	maxAudio  = 10 * time.Minute // of all prompts
-	maxFiles  = 50
+	maxAudio = 10 * time.Minute // of all prompts
+	maxFiles = 50
 )
 
 // ErrNone means that a number has no attendant.
@@ -38,6 +41,7 @@ func Exists(records []kv.Record) bool {
 type stored struct {
 	Menu    []byte             `json:"menu"`
 	Prompts map[string]kv.Blob `json:"prompts"`
+	Written string             `json:"written,omitempty"` // the operator's text, if Menu has its ranges written out
 }
 
 func load(ctx context.Context, store kv.Store, number string) (stored, error) {
@@ -71,31 +75,40 @@ func Load(ctx context.Context, store kv.Store, number string) (*Attendant, error
 	if err != nil {
 		return nil, fmt.Errorf("read the attendant %s: %w", number, err)
 	}
+	plan.Text = cmp.Or(s.Written, plan.Text)
 	return &Attendant{Plan: plan, Number: number, Prompts: s.Prompts}, nil
 }
 
 // Draft is a plan with its audio that was checked, and is not stored yet.
 type Draft struct {
-	menu  []byte
-	audio map[string][]byte
+	menu    []byte
+	written string
+	audio   map[string][]byte
 }
 
 // NewDraft checks a menu file and converts its WAV files.
 func NewDraft(menu []byte, files map[string][]byte) (*Draft, error) {
-	names, err := Files(menu)
+	plan, err := Parse(menu)
 	if err != nil {
 		return nil, err
 	}
-	if len(names) > maxFiles {
-		return nil, fmt.Errorf("the menu has %d prompts; use %d at most", len(names), maxFiles)
+	names, err := plan.Files()
+	if err != nil {
+		return nil, err
 	}
 	d, samples := &Draft{menu: menu, audio: map[string][]byte{}}, 0
+	if len(plan.ranges) > 0 {
+		d.written = plan.Text
+		if d.menu, err = plan.withoutRanges(); err != nil {
+			return nil, err
+		}
+	}
 	for _, name := range names {
 		file, given := files[name]
 		if !given {
 			return nil, fmt.Errorf("prompt %s: the file is missing", quote(name))
 		}
-		pcm, err := wav.Decode(file, maxPrompt)
+		pcm, err := wav.Decode(file, MaxPrompt)
 		if err != nil {
 			return nil, fmt.Errorf("prompt %s: %w", quote(name), err)
 		}
@@ -113,7 +126,7 @@ func (d *Draft) Save(ctx context.Context, store kv.Store, number string) error {
 	if err != nil && !errors.Is(err, ErrNone) {
 		return err
 	}
-	s := stored{Menu: d.menu, Prompts: map[string]kv.Blob{}}
+	s := stored{Menu: d.menu, Written: d.written, Prompts: map[string]kv.Blob{}}
 	for name, audio := range d.audio {
 		if s.Prompts[name], err = kv.Write(ctx, store, audio); err != nil {
 			s.discard(ctx, store)

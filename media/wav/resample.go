@@ -24,8 +24,8 @@ var kernel = sync.OnceValue(func() []float32 {
 	return k
 })
 
-// resample converts from a rate of at least 8 kHz to 8 kHz.
-func resample(in []float32, rate int) []int16 {
+// Resample converts from a rate of at least 8 kHz to 8 kHz.
+func Resample(in []float32, rate int) []int16 {
 	out := make([]int16, int64(len(in))*g711.Rate/int64(rate))
 	if rate == g711.Rate {
 		for i, s := range in {

@@ -63,17 +63,25 @@ func Decode(file []byte, limit time.Duration) ([]int16, error) {
 		return nil, err
 	}
 	frames := len(data) / (f.width * f.channels)
-	switch length := time.Duration(frames) * time.Second / time.Duration(f.rate); {
-	case length < time.Millisecond:
-		return nil, errors.New("the WAV file has no audio")
-	case length > limit:
-		return nil, fmt.Errorf("the audio lasts %.1f s; shorten it to %.0f s", length.Seconds(), limit.Seconds())
+	if err := CheckLength(frames, f.rate, limit); err != nil {
+		return nil, err
 	}
 	mono := make([]float32, frames)
 	for i := range frames * f.channels {
 		mono[i/f.channels] += f.sample(data[i*f.width:]) / float32(f.channels)
 	}
-	return resample(mono, f.rate), nil
+	return Resample(mono, f.rate), nil
+}
+
+// CheckLength refuses a number of samples at a rate that is next to none, or lasts longer than limit.
+func CheckLength(samples, rate int, limit time.Duration) error {
+	switch length := time.Duration(samples) * time.Second / time.Duration(rate); {
+	case length < time.Millisecond:
+		return errors.New("the WAV file has no audio")
+	case length > limit:
+		return fmt.Errorf("the audio lasts %.1f s; shorten it to %.0f s", length.Seconds(), limit.Seconds())
+	}
+	return nil
 }
 
 // otherFormats are the files that people take for WAV.
@@ -84,14 +92,23 @@ var otherFormats = []struct {
 	{0, "ID3", "MP3"}, {0, "\xff\xfb", "MP3"}, {0, "\xff\xfa", "MP3"}, {0, "\xff\xf3", "MP3"}, {0, "\xff\xf2", "MP3"},
 	{0, "\xff\xe3", "MP3"}, {0, "OggS", "Ogg"}, {0, "fLaC", "FLAC"}, {4, "ftyp", "MP4 or M4A"}, {0, "FORM", "AIFF"},
 	{0, "\x1a\x45\xdf\xa3", "WebM"}, {0, ".snd", "Sun AU"}, {0, "#!AMR", "AMR"}, {0, "RIFX", "big-endian RIFX"}, {0, "RF64", "RF64"},
+	{0, "\xff\xe2", "MP3"}, {0, "\xff\xf1", "AAC"}, {0, "\xff\xf9", "AAC"}, {0, "\x30\x26\xb2\x75", "WMA"},
+}
+
+// OtherFormat names the format of an audio file that is not WAV; "" if it knows none.
+func OtherFormat(file []byte) string {
+	for _, f := range otherFormats {
+		if len(file) > f.offset && bytes.HasPrefix(file[f.offset:], []byte(f.magic)) {
+			return f.name
+		}
+	}
+	return ""
 }
 
 // chunks returns the contents of the format chunk and of the data chunk.
 func chunks(file []byte) (header, data []byte, err error) {
-	for _, f := range otherFormats {
-		if len(file) > f.offset && bytes.HasPrefix(file[f.offset:], []byte(f.magic)) {
-			return nil, nil, fmt.Errorf("the file is %s, not WAV; convert it to WAV with 16-bit PCM", f.name)
-		}
+	if name := OtherFormat(file); name != "" {
+		return nil, nil, fmt.Errorf("the file is %s, not WAV; convert it to WAV with 16-bit PCM", name)
 	}
 	switch {
 	case len(file) == 0:
