@@ -48,7 +48,7 @@ func (a *app) subscriberImport() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			res, err := c.MergeSubscribers(ctx, file.Updates, dryRun, a.importProgress())
+			res, err := c.MergeSubscribers(ctx, file.Updates, dryRun, importProgress[api.MergeProgress](a))
 			e, _ := errors.AsType[*api.Error](err)
 			switch {
 			case e != nil && e.Code == api.Code(api.Stopped):
@@ -90,15 +90,23 @@ func (a *app) readImport(ctx context.Context, c *api.Client, path string, keep p
 	return provisioning.Read(name, in, st.Domain, keep)
 }
 
-// progressFrom is the number of subscribers from which an import shows its progress.
+// progressFrom is the number of subscribers or routes from which an import shows its progress.
 const progressFrom = 5000
 
-// importProgress returns a function that prints a line for each tenth of a phase.
-func (a *app) importProgress() func(api.MergeProgress) {
+// importStep is the progress of either import.
+type importStep interface {
+	api.MergeProgress | api.RouteProgress
+	fmt.Stringer
+}
+
+// importProgress returns a function that prints a line for each tenth of a phase, and
+// for each step of a phase without a total.
+func importProgress[P importStep](a *app) func(P) {
 	var last api.MergeProgress
-	return func(p api.MergeProgress) {
-		if !a.json && p.Total >= progressFrom && (p.Phase != last.Phase || 10*p.Done/p.Total > 10*last.Done/p.Total) {
-			_, _ = fmt.Fprintln(a.err, clean(p.String())) // the import goes on without a terminal
+	return func(step P) {
+		p := api.MergeProgress(step)
+		if !a.json && max(p.Done, p.Total) >= progressFrom && (p.Phase != last.Phase || p.Total == 0 || 10*p.Done/p.Total > 10*last.Done/p.Total) {
+			_, _ = fmt.Fprintln(a.err, clean(step.String())) // the import goes on without a terminal
 		}
 		last = p
 	}

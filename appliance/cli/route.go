@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
-	"bellwether/controller/trunking/routefile"
 	"bellwether/tui/trunks"
 )
 
@@ -155,37 +153,5 @@ func (a *app) routeExplain() *cobra.Command {
 	cmd.Flags().StringVar(&q.FromTrunk, "from-trunk", "", "the call comes from the trunk with this `NAME`")
 	a.completeFlag(cmd, "from", impis)
 	a.completeFlag(cmd, "from-trunk", trunks.Names)
-	return cmd
-}
-
-func (a *app) routeImport() *cobra.Command {
-	var change api.RouteChange
-	var trunk string
-	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Add routes from a CSV or .xlsx file", Args: exactly("a FILE, or - for standard input"),
-		Long: "Add many routes. The first row names the columns: prefix, and any flags of route add. A prefix needs no +;\n" +
-			"write 'ext 8' for extensions. Nothing is stored if a row is wrong.",
-		Example:           "  bellwether route import prices.csv --trunk acme --replace",
-		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
-		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (result api.DialPlanResult, err error) {
-			data, err := a.readInput(args[0], api.MaxRouteBytes)
-			if err != nil {
-				return result, err
-			}
-			file, err := routefile.Read(bytes.NewReader(data), trunk)
-			if change.Routes = file.Routes; err == nil {
-				result, err = c.PutRoutes(ctx, change)
-			}
-			if len(file.Ignored) > 0 {
-				result.Warnings = append(result.Warnings, "ignored columns: "+strings.Join(file.Ignored, ", "))
-			}
-			return result, withFileName(args[0], err)
-		}),
-	}
-	f := cmd.Flags()
-	f.StringVar(&trunk, "trunk", "", "`NAME` of the trunk for rows without a target")
-	f.BoolVar(&change.Replace, "replace", false, "remove the other public prefixes of the file's trunks")
-	f.BoolVar(&change.DryRun, "dry-run", false, "check the file and change nothing")
-	a.completeFlag(cmd, "trunk", trunks.Names)
 	return cmd
 }

@@ -17,7 +17,6 @@ import (
 
 // inShell are the commands without a screen. The palette says how to run them.
 var inShell = []string{
-	"route import",
 	"access grant", "access list", "access revoke", "access show", "backup create", "backup list", "backup restore", "backup verify", "bench call", "bench front", "bench message", "bench register", "bench router", "bench scale", "bench webcall", "bench webcall-lb",
 	"check", "cluster init", "cluster issue", "cluster join", "cluster recover", "cluster renew", "cluster upgrade",
 	"completion bash", "completion fish", "completion powershell", "completion zsh", "config check", "console", "debug profile", "demo",

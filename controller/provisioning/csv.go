@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strings"
 
 	"bellwether/controller/api"
@@ -101,9 +100,9 @@ func (p *importer) read(file sheet.File) {
 		records = jsonRecords(file.Text)
 	} else if sqlDump.MatchString(file.Text[:min(len(file.Text), 1<<16)]) {
 		p.fault(1, "this is an SQL dump; save the table as CSV, with a line that names the columns")
-	} else if h, ok := p.header(file.Tables); ok {
-		for c, i := range h.index {
-			p.headings[c] = h.heading(i)
+	} else if h, ok := p.header(file); ok {
+		for c, i := range h.Index {
+			p.headings[c] = h.Heading(i)
 		}
 		records = p.records(h)
 	}
@@ -131,64 +130,42 @@ func (p *importer) read(file sheet.File) {
 
 // records returns the rows below the header that hold a subscriber, at most one more
 // than the limit.
-func (p *importer) records(h header) []*record {
+func (p *importer) records(h *header) []*record {
 	var records []*record
 	skipped := 0
-	used := make([]usage, len(h.names))
-	for row := range h.table.Rows {
+	body, namesUser := h.Body(), make([]bool, len(h.Names))
+	for kind, row := range body.Rows {
 		if row.SpansRows {
 			p.Warnings.Add("quotes", row.Line, "a quoted cell spans lines that look like rows, and these are not imported; if they are subscribers, remove the stray quotes")
 		}
-		switch {
-		case row.Line == h.line, row.Err == nil && isDecoration(row.Cells):
-		case row.Line < h.line:
-			if user, _ := h.user(row.Cells); looksLikeUser.MatchString(user) && !strings.HasPrefix(row.Cells[0].Text, "#") {
-				p.fault(row.Line, "this subscriber is above the column names of line %d; move that line to the top", h.line)
+		switch kind {
+		case sheet.Title:
+			if user, _ := h.Key(row.Cells); looksLikeUser.MatchString(user) && !strings.HasPrefix(row.Cells[0].Text, "#") {
+				p.fault(row.Line, "this subscriber is above the column names of line %d; move that line to the top", h.Line)
 			} else if skipped++; skipped == 1 {
-				p.Warnings.Add("skipped", row.Line, "skipped, like everything above the column names of line %d", h.line)
+				p.Warnings.Add("skipped", row.Line, "skipped, like everything above the column names of line %d", h.Line)
 			}
-		case row.Err != nil:
-			records = append(records, &record{line: row.Line, err: row.Err})
-		case h.repeatedBy(row.Cells):
-		case h.isRemark(row.Cells):
+		case sheet.Remark:
 			p.Warnings.Add("skipped", row.Line, "skipped: a comment or a total")
+		case sheet.Note:
+			p.Warnings.Add("skipped", row.Line, "skipped: a note below the table")
 		default:
-			records = append(records, h.record(row, used))
+			records = append(records, newRecord(h, row, namesUser))
 		}
 		if len(records) > api.MaxImport {
 			break
 		}
 	}
-	// An empty cell too many is a separator at the end of each line only if each line
-	// has it. Otherwise a separator inside a value has shifted the cells behind it.
-	if h.table.Worksheet == "" && slices.ContainsFunc(records, func(r *record) bool { return r.err == nil && r.width != records[0].width }) {
-		for _, r := range records {
-			if r.err == nil && r.width > len(h.names) {
-				r.err = h.widthError(r.width)
-			}
+	for _, r := range records {
+		if r.err == nil {
+			r.err = body.Shifted(r.width)
 		}
 	}
-	if unused := h.unused(used); unused != "" {
-		if i, ok := h.index[colExtension]; ok && used[i].filled && !used[i].namesUser && !h.has(colIMPUs) {
-			unused += fmt.Sprintf("; to make %s the user's number, name that column impus", h.heading(i))
-		}
-		p.Warnings.Add("unused_columns", h.line, "these columns are not used, and their values are not stored: %s", unused)
-	}
+	p.warnOfUnused(h, body, namesUser)
 	return records
 }
 
-var (
-	looksLikeUser = regexp.MustCompile(`^(\S+@\S+|\+?\d{3,15})$`)
-	total         = regexp.MustCompile(`^(?i:(grand |sub)?totals?|sum|summe|gesamt|count):?$`)
-	// What database clients print below a table, and the fence around pasted text.
-	footer = regexp.MustCompile("^(\\(\\d+ rows?\\)|\\d+ rows? in set.*|```\\w*)$")
-)
-
-// isDecoration reports whether a row is empty, a rule, or a footer.
-func isDecoration(cells []sheet.Cell) bool {
-	return len(cells) == 1 && footer.MatchString(cells[0].Text) ||
-		!slices.ContainsFunc(cells, func(c sheet.Cell) bool { return strings.Trim(c.Text, "-+=: \x1a") != "" })
-}
+var looksLikeUser = regexp.MustCompile(`^(\S+@\S+|\+?\d{3,15})$`)
 
 // subscriber adds the update that a record gives, or its faults.
 func (p *importer) subscriber(r *record) {

@@ -135,6 +135,8 @@ func TestTheFilesOfOtherSystemsAreRead(t *testing.T) {
 		{"identities without schemes", "impi,impus,password\nann,\"ann@" + home + ", 12 <sip:+4931@" + home + ">;+4930\",pw",
 			withPassword("ann", "pw", "sip:ann@"+home, "sip:12@"+home, "sip:+4931@"+home, "tel:+4930")},
 		{"an escaped formula, and a password that only looks like one", "impi,password\n'+4930@" + home + ",'=pw", withPassword("+4930", "'=pw")},
+		{"FreePBX, with an empty column password beside secret", "extension,password,user,secret\n2001,,2001,pw", withPassword("2001", "pw")},
+		{"a point that the domain confirms", "username,password\n2.001@" + home + ",pw", withPassword("2.001", "pw")},
 		{"decomposed accents", "impi,password\nnan,Tu\u0308r", withPassword("nan", "Tür")},
 	} {
 		t.Run(tt.name, func(t *testing.T) { wantUpdates(t, tt.text, tt.want) })
@@ -170,6 +172,8 @@ func TestAMarkForNoValueNeverBecomesAPassword(t *testing.T) {
 func TestWhatMayNotBeMeantIsAWarning(t *testing.T) {
 	for _, tt := range []struct{ text, want string }{
 		{"Name,impi,imsi,password,,\nA,a,1,hush,,x\nB,b,2,hush,,y", "1: these columns are not used, and their values are not stored: Name, imsi, column 6"},
+		{"Number,AuthID,AuthPassword\n2001,x7Gh2,hush", "1: these columns are not used, and their values are not stored: Number; to make Number the user's number, name that column impus"},
+		{"impi,password\na,hush\n\nPrinted on Monday", "4: skipped: a note below the table"},
 		{"Phones\nimpi,password\na,hush", "1: skipped, like everything above the column names of line 2"},
 		{"impi,password\na,hush\n#b,hush", "3: skipped: a comment or a total"},
 		{"impi,password\na,hush\xe4", "2: the password is not UTF-8 and is read as Windows-1252"},
@@ -212,6 +216,9 @@ func TestAnAmbiguousFileIsRefusedWithLineAndCause(t *testing.T) {
 		{"an IMSI without its zeros", "imsi,k,opc\n1010000000007" + keys, "f:2: the IMSI has 13 digits, not 15: a spreadsheet has dropped the zeros"},
 		{"an AMF without its zeros", "imsi,k,opc,amf\n" + imsi + keys + ",0", "f:2: the column amf has 1 of 4 digits: a spreadsheet has dropped the zeros"},
 		{"a user as a fraction", "username,password\n1001.0,hush", "f:2: the number in the column username has a decimal point"},
+		{"a user with a thousands point", "username;password\n2.001;hush", "f:2: the number in the column username has a decimal or thousands point"},
+		{"a user that is not a number", "username,password\nNaN,hush", "f:2: the column username is empty"},
+		{"an infinite user", "username,password\ninf,hush", "f:2: the column username has a mark for infinity"},
 		{"a national number", "imsi,k,opc,msisdn\n" + imsi + keys + ",030 1234", "f:2: the number in the column msisdn has a national or international prefix"},
 		{"a number without its plus", "impi,impus,password\nann,4930123456,hush", "f:2: a number in the column impus has no +"},
 		{"a number with spaces", "impi,impus,password\nann,+49 30 1234,hush", "f:2: digits follow a telephone number"},
@@ -281,5 +288,18 @@ func TestAnErrorDoesNotRepeatALongCell(t *testing.T) {
 				t.Errorf("got %.1000v", err)
 			}
 		})
+	}
+}
+
+func TestARowOfFormulasWithoutValuesIsRefused(t *testing.T) {
+	book := excelize.NewFile()
+	check(t, book.SetSheetRow("Sheet1", "A1", &[]any{"username", "password", "room"}))
+	check(t, book.SetSheetRow("Sheet1", "A2", &[]any{3001, "pw"}))
+	check(t, book.SetCellFormula("Sheet1", "C2", "A2-3000")) // in a column that is not used
+	check(t, book.SetCellFormula("Sheet1", "A3", "A2+1"))
+	data, err := book.WriteToBuffer()
+	check(t, err)
+	if _, err := read(data.String()); !strings.HasPrefix(fmt.Sprint(err), "f:3: the column username has a formula without its value; open the workbook") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -60,28 +60,23 @@ func (r *row) update() (api.SubscriberUpdate, []error) {
 	return u, r.errs
 }
 
-// noValueMarks are what databases and data tools write for an empty cell.
-var noValueMarks = []string{"null", `\n`, "(null)", "<null>", "[null]", "none", "nil", "nan", "na", "n/a", "<na>", "undefined", "-"}
-
 // value returns a cell without the marks of spreadsheets and databases.
 func (r *row) value(c column) string {
 	text := r.cells[c].Text
 	if text == "" || r.exported {
 		return text
 	}
-	if len(text) > 2 && strings.HasPrefix(text, `="`) && strings.HasSuffix(text, `"`) {
-		text = text[2 : len(text)-1] // the formula that keeps leading zeros in CSV
-	}
+	text = sheet.Literal(text)
 	trimmed := sheet.Trim(text)
 	user, _, _ := strings.Cut(trimmed, "@")
 	isNULL := trimmed == "NULL" || trimmed == `\N`
-	isName := slices.Contains(userColumns, c) && !isNULL // Nan and Na are names, too
+	isName := slices.Contains(userColumns, c) && !sheet.NoName(trimmed)
 	switch {
 	case sheet.FormulaError(trimmed):
 		r.fault("the column %s has a spreadsheet's error mark in place of a value; correct the formula, or empty the cell", r.heading(c))
 	case sheet.Rounded(trimmed), c != colPassword && sheet.Rounded(user):
 		r.fault("a spreadsheet has rounded the number in the column %s; %s", r.heading(c), formatAsText)
-	case !isName && slices.ContainsFunc(noValueMarks, func(mark string) bool { return strings.EqualFold(mark, trimmed) }):
+	case !isName && sheet.NoValue(trimmed):
 		if c == colPassword || !isNULL {
 			r.warnings.Add("no_value", r.line, "the column %s has a mark for no value, such as NULL, and counts as empty", r.heading(c))
 		}
@@ -100,6 +95,9 @@ func (r *row) value(c column) string {
 var (
 	plainUser = regexp.MustCompile(`^[\w+*][\w.+*~-]*$`)
 	decimal   = regexp.MustCompile(`^\d+\.0+$`)
+	// A number as a spreadsheet shows it: with a decimal or thousands point, or after a division by 0.
+	pointed  = regexp.MustCompile(`^\+?(\d+\.\d+|\d{1,3}(\.\d{3})+)$`)
+	infinite = regexp.MustCompile(`^\+?(?i:inf|infinity)$`)
 	// The home domain that a phone derives from its IMSI (TS 23.003 §13.2).
 	derivedDomain = regexp.MustCompile(`^ims\.mnc(\d{3})\.mcc(\d{3})\.3gppnetwork\.org$`)
 )
@@ -140,6 +138,10 @@ func (r *row) impi() string {
 		r.fault("the IMSI has %d digits, not 15: a spreadsheet has dropped the zeros before it; %s", len(user), formatAsText)
 	case decimal.MatchString(user) && !complete:
 		r.fault("the number in the column %s has a decimal point; %s", r.heading(c), formatAsText)
+	case pointed.MatchString(user) && !complete:
+		r.fault("the number in the column %s has a decimal or thousands point; %s, or write user@domain if the point is meant", r.heading(c), formatAsText)
+	case infinite.MatchString(user) && !complete:
+		r.fault("the column %s has a mark for infinity in place of a name; correct it, or write user@domain if that name is meant", r.heading(c))
 	case c == colIMSI && (!isDigits(user) || len(user) > 15):
 		r.fault("the column %s is not an IMSI; write its 15 digits", r.heading(colIMSI))
 	case !complete && (!plainUser.MatchString(user) || len(user) == 32 && isHex(user)),

@@ -65,6 +65,7 @@ func (s *scanner) row() Row {
 		}
 		s.rest = s.rest[1:]
 	}
+	row.Unterminated = s.rest == ""
 	s.rest = s.rest[lineEnd(s.rest):]
 	s.line++
 	row.Cells = s.cells

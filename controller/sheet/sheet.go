@@ -1,9 +1,9 @@
 // Package sheet reads tables as spreadsheets and databases save them, and writes
 // CSV that a spreadsheet can open without running any cell as a formula.
 //
-// It knows encodings, separators, quotes and .xlsx workbooks. It does not know
-// what the columns mean or which row names them: a file yields every Table that it
-// may hold, and the caller picks the one with the columns it looks for.
+// It knows encodings, separators, quotes and .xlsx workbooks. Given the names of a
+// Format's columns, it finds the header and tells records from titles, totals and
+// notes. It does not know what the values mean.
 //
 // Time and memory are linear in the size of the file, which has a limit. Nothing is
 // written to disk, and no error repeats the content of a cell.
@@ -29,6 +29,8 @@ type Cell struct {
 	Text string
 	// Windows1252 is true if the cell was not UTF-8 and was decoded as Windows-1252.
 	Windows1252 bool
+	// Uncomputed is true for a formula whose value is not in the workbook. Its Text is #N/A.
+	Uncomputed bool
 }
 
 // Row is one record of a table.
@@ -39,6 +41,8 @@ type Row struct {
 	// SpansRows is true if a quoted cell has a line break and the separators of a
 	// whole row, as when two stray quotes enclose rows.
 	SpansRows bool
+	// Unterminated is true if a text ends in this row, without a line end.
+	Unterminated bool
 }
 
 // Table is one way to read a file: a worksheet, or text split at one separator.
@@ -54,6 +58,7 @@ type Table struct {
 type File struct {
 	Text   string // without byte order mark, UTF-16 and UTF-32 decoded; "" for a workbook
 	Tables []Table
+	Hidden []string // the worksheets that are not among Tables
 }
 
 // FormatError says why a file cannot be read as a table, and what to do.
@@ -72,8 +77,7 @@ func Read(r io.Reader, limit int64) (File, error) {
 	case int64(len(data)) > limit:
 		return File{}, FormatError(fmt.Sprintf("the file has more than %d MiB; split it", limit>>20))
 	case bytes.HasPrefix(data, []byte("PK\x03\x04")):
-		tables, err := worksheets(data, limit*maxExpansion)
-		return File{Tables: tables}, err
+		return worksheets(data, limit*maxExpansion)
 	case bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
 		return File{}, FormatError("this is an .xls workbook, or one with a password; save it as CSV, or as .xlsx without a password")
 	case bytes.HasPrefix(data, []byte("\x1f\x8b")):

@@ -28,6 +28,28 @@ func FormulaError(text string) bool {
 	return strings.HasPrefix(text, "#") && (slices.Contains(formulaErrors, text) || len(text) > 2 && strings.Trim(text, "#") == "")
 }
 
+// noValueMarks are what databases and data tools write for an empty cell.
+var noValueMarks = []string{"null", `\n`, "(null)", "<null>", "[null]", "none", "nil", "nan", "na", "n/a", "<na>", "undefined", "-"}
+
+// NoValue reports whether text is a mark for an empty cell, in any letter case.
+func NoValue(text string) bool {
+	return slices.ContainsFunc(noValueMarks, func(mark string) bool { return len(mark) == len(text) && strings.EqualFold(mark, text) })
+}
+
+// NoName is NoValue for a column of names. Nan, Na and Nil are names, too.
+func NoName(text string) bool {
+	return NoValue(text) && !slices.Contains([]string{"nan", "Nan", "NAN", "na", "Na", "NA", "nil", "Nil", "NIL"}, text)
+}
+
+// Literal returns the text of a formula such as ="007", which keeps leading zeros in CSV.
+// Any other text stays.
+func Literal(text string) string {
+	if len(text) > 2 && strings.HasPrefix(text, `="`) && strings.HasSuffix(text, `"`) {
+		return text[2 : len(text)-1]
+	}
+	return text
+}
+
 // A spreadsheet may begin a formula at the start of a cell, and behind what it takes
 // for a separator in another locale. Apostrophes that are there already get one more,
 // which makes Unescape exact. The same mark protects text that would be read back as

@@ -38,21 +38,21 @@ type verifier struct {
 	needed     []string // worksheets and styles that a relationship names
 	shared     []int64  // size of each shared string
 	sharedUsed int64    // bytes of shared strings, counted for each cell that uses one
+	formulas   formulas
 
 	cells, elements, sheets int
 	row, column             int // of the last cell
 }
 
 // verify refuses a workbook that is damaged or exceeds a limit. Its error is a FormatError.
-func verify(parts []*zip.File, limit int64) error {
-	left := uint64(limit)
+func (v *verifier) verify(parts []*zip.File) error {
+	left := uint64(v.limit)
 	for _, f := range parts {
 		if f.UncompressedSize64 > left {
-			return tooLarge(limit>>20, "MiB unpacked")
+			return tooLarge(v.limit>>20, "MiB unpacked")
 		}
 		left -= f.UncompressedSize64
 	}
-	v := verifier{limit: limit, wellFormed: map[string]bool{}}
 	for _, first := range []bool{true, false} { // cells refer to the shared strings
 		for _, f := range parts {
 			name := partName(f.Name)
@@ -124,9 +124,13 @@ func (v *verifier) scan(name string, r io.Reader) (wellFormed bool, err error) {
 			case "c":
 				inSharedCell, index = attribute(t, "t") == "s", index[:0]
 			}
+			v.formulas.start(t)
 			err = v.element(name, open[0], t)
 		case xml.CharData:
-			if inSharedCell && len(open) > 0 && open[len(open)-1] == "v" {
+			if len(open) == 0 || open[len(open)-1] != "v" {
+				break
+			}
+			if v.formulas.value(t); inSharedCell {
 				index = append(index, t...)
 			}
 		case xml.EndElement:
@@ -137,6 +141,8 @@ func (v *verifier) scan(name string, r io.Reader) (wellFormed bool, err error) {
 				v.shared = append(v.shared, d.InputOffset()-stringStart)
 			case t.Name.Local == "c" && len(index) > 0:
 				err = v.useShared(string(index))
+			case t.Name.Local == "c":
+				v.formulas.endCell(name, v.row, v.column)
 			}
 		}
 		if err != nil {
@@ -165,6 +171,7 @@ func (v *verifier) element(part, root string, e xml.StartElement) error {
 			target = path.Join("/", path.Dir(part), "..", target) // part is in a folder _rels
 		}
 		v.needed = append(v.needed, target[1:])
+		v.formulas.parts[attribute(e, "Id")] = target[1:]
 		fallthrough
 	default:
 		v.elements++

@@ -102,6 +102,7 @@ func TestAWorkbookThatIsMalformedOrOverALimitIsRefused(t *testing.T) {
 		{"a row number is too high", sheetPart, sheetOf(`<row r="2000000000"/>`), "more than 1048576 rows"},
 		{"many rows have a cell in the last column", sheetPart, sheetOf(strings.Repeat(`<row><c r="XFD1"/></row>`, 400)), "more than 5000000 cells"},
 		{"there are too many worksheets", "xl/workbook.xml", "<workbook>" + strings.Repeat("<sheet/>", 1001) + "</workbook>", "more than 1000 worksheets"},
+		{"rows are counted before any is parsed", sheetPart, sheetOf("&" + strings.Repeat("<row><c><v>1</v></c></row>", 600_001)), "more than 600000 rows"},
 		{"one tag is huge", sheetPart, sheetOf(`<row a="` + strings.Repeat("a", 9<<20) + `"/>`), "more than 8 MiB in one XML element"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -119,5 +120,23 @@ func TestALongSharedStringCountsForEachCellThatUsesIt(t *testing.T) {
 	}))
 	if want := "more than 64 MiB of text"; !strings.Contains(got, want) {
 		t.Errorf("got %.200s, want %q", got, want)
+	}
+}
+
+func TestAFormulaHasAValueOnlyIfASpreadsheetComputedIt(t *testing.T) {
+	const asked = `<calcPr fullCalcOnLoad="1"/>`
+	for _, tt := range []struct{ name, cell, calculation, want string }{
+		{"a number was computed", `<c><f>1-1</f><v>0</v></c>`, "", "0"},
+		{"an empty text was computed", `<c t="str"><f>""</f><v></v></c>`, "", ""},
+		{"the value is empty", `<c><f>1+1</f><v></v></c>`, "", "#N/A"},
+		{"the value is missing", `<c t="str"><f>1+1</f></c>`, "", "#N/A"},
+		{"0 stands in until the file is opened", `<c><f>1+1</f><v>0</v></c>`, asked, "#N/A"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			got, _ := content(workbook(t, zip.Store, map[string]string{sheetPart: sheetOf("<row>" + tt.cell + "<c><v>5</v></c></row>"), "xl/calc.xml": tt.calculation}))
+			if want := fmt.Sprintf(`[1: [%q "5"]]`, tt.want); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
 	}
 }

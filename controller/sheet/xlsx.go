@@ -16,16 +16,20 @@ const maxExpansion = 4
 const errDamaged = FormatError("this .xlsx workbook is damaged; save it again, or as CSV")
 
 // worksheets returns the visible worksheets of a workbook of at most limit bytes unpacked.
-func worksheets(data []byte, limit int64) (tables []Table, err error) {
+func worksheets(data []byte, limit int64) (file File, err error) {
 	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
-		return nil, errDamaged
+		return file, errDamaged
 	}
 	if !slices.ContainsFunc(archive.File, func(f *zip.File) bool { return strings.HasSuffix(f.Name, "workbook.xml") }) {
-		return nil, FormatError("this is a ZIP archive, or a spreadsheet of another format than .xlsx; unpack it, or save it as CSV")
+		return file, FormatError("this is a ZIP archive, or a spreadsheet of another format than .xlsx; unpack it, or save it as CSV")
 	}
-	if err := verify(archive.File, limit); err != nil {
-		return nil, err
+	if err := countRows(archive.File, limit); err != nil {
+		return file, err
+	}
+	v := verifier{limit: limit, wellFormed: map[string]bool{}, formulas: newFormulas()}
+	if err := v.verify(archive.File); err != nil {
+		return file, err
 	}
 	err = guarded(func() error {
 		// With equal limits no part is unpacked into a temporary file, so there is
@@ -39,15 +43,18 @@ func worksheets(data []byte, limit int64) (tables []Table, err error) {
 		}
 		for _, name := range book.GetSheetList() {
 			if visible, err := book.GetSheetVisible(name); err != nil || !visible {
+				file.Hidden = append(file.Hidden, name)
 				continue
 			}
 			if _, err := book.Rows(name); err != nil {
 				return err
 			}
-			tables = append(tables, Table{Worksheet: name, Rows: func(yield func(Row) bool) {
+			uncomputed := v.formulas.uncomputed(name)
+			file.Tables = append(file.Tables, Table{Worksheet: name, Rows: func(yield func(Row) bool) {
 				w := worksheet{shown: cursor{book: book, name: name}, stored: cursor{book: book, name: name, raw: true}}
-				for line := 1; ; line++ {
+				for line, ahead := 1, uncomputed; ; line++ {
 					row, more := w.row(line)
+					ahead = markUncomputed(&row, ahead)
 					if !more || !yield(row) || row.Err != nil {
 						return
 					}
@@ -56,7 +63,7 @@ func worksheets(data []byte, limit int64) (tables []Table, err error) {
 		}
 		return nil
 	})
-	return tables, err
+	return file, err
 }
 
 // guarded runs library code on a file's content. Every failure is errDamaged, since

@@ -54,9 +54,6 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 // stageRoutes checks and stages the routes. It returns them with the index of each ID.
 func (a *Admin) stageRoutes(ctx context.Context, in api.RouteImport, progress func(api.RouteProgress)) ([]state.Route, map[string]int, error) {
 	total := len(in.Routes)
-	if total > state.MaxRoutes {
-		return nil, nil, api.Errorf(api.TooLarge, "there are more than %d routes", state.MaxRoutes).Advise("a cluster holds no more")
-	}
 	routes, index := make([]state.Route, 0, total), make(map[string]int, total)
 	for part := range slices.Chunk(in.Routes, state.MaxRouteChanges) {
 		for _, given := range part {

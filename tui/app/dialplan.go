@@ -27,6 +27,11 @@ func dialPlanCommands() []view.Command {
 	}
 }
 
+func routeImportCommand() view.Command {
+	open := pressed(view.Open{Screen: trunks.NewRoutes()}, "I")
+	return view.Command{Words: "route import", Takes: "FILE", Role: api.Administrator, Ask: open(""), With: open}
+}
+
 func testTrunk(name string) view.Ask {
 	return act(func(m *Model) tea.Cmd {
 		return tea.Batch(m.do(m.top().id, view.Go{Page: "trunks"}), m.do(m.top().id, trunks.Test(name)))

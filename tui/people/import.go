@@ -5,19 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"strings"
-	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
 	"bellwether/tui/draw"
 	"bellwether/tui/form"
+	"bellwether/tui/preview"
 	"bellwether/tui/view"
 )
-
-const importIn = 5 * time.Minute
 
 // batch is what a file holds.
 type batch struct {
@@ -32,7 +28,7 @@ type batch struct {
 func choose() form.Form {
 	const file = "file"
 	return form.New(form.Spec{
-		Title: "import subscribers", Verb: "preview", Within: importIn,
+		Title: "import subscribers", Verb: "preview", Within: preview.Within,
 		Note: "A CSV or .xlsx file with a header row: impi or imsi, impus, password, k and opc. A preview is shown before anything is stored.",
 		Fields: []form.Field{
 			{Name: file, Label: "File", Hint: "subscribers.csv"},
@@ -55,7 +51,7 @@ func choose() form.Form {
 		},
 		Done: func(result any) []view.Ask {
 			b := result.(batch)
-			shows := view.Open{Screen: newPreview(b), Modal: true}
+			shows := view.Open{Screen: b.preview(), Modal: true}
 			if len(b.faults) > 0 { // he comes back when they are mended
 				return []view.Ask{shows}
 			}
@@ -67,19 +63,7 @@ func choose() form.Form {
 // open reads a file and asks the node what it would change.
 func open(ctx context.Context, c *api.Client, name string, keep provisioning.Algorithms) (batch, error) {
 	b := batch{file: name}
-	if rest, ok := strings.CutPrefix(name, "~/"); ok {
-		if home, err := os.UserHomeDir(); err == nil {
-			name = filepath.Join(home, rest)
-		}
-	}
-	info, err := os.Stat(name)
-	if err != nil {
-		return b, err
-	}
-	if !info.Mode().IsRegular() { // a pipe would keep us waiting
-		return b, &fs.PathError{Op: "open", Path: name, Err: errors.New("not a regular file")}
-	}
-	f, err := os.Open(name)
+	f, err := preview.OpenFile(name)
 	if err != nil {
 		return b, err
 	}
@@ -133,105 +117,14 @@ func (b batch) lines() []view.Item {
 	return out
 }
 
-// preview shows what is in a file, and sends it.
-type preview struct {
-	batch
-	list    view.List
-	at      int // the chosen button
-	sending bool
-	done    api.MergeProgress
-	err     error
-}
-
-func newPreview(b batch) preview {
-	return preview{batch: b, list: view.List{Fixed: true, Sort: -1, Columns: []draw.Column{{Title: "LINE", Right: true}, {Title: "WHAT"}}}}
-}
-
-// Title names the file.
-func (p preview) Title() string { return draw.Clean("import " + filepath.Base(p.file)) }
-
-// above is what the file comes to.
-func (p preview) above(w int) []string {
-	text, style := "", draw.Normal
-	switch {
-	case len(p.faults) > 0:
-		text, style = "Nothing can be imported: correct these lines, go back with esc and read the file again.", draw.Bad
-	default:
-		text = "After the import: " + p.plan.Summary() + "."
-	}
-	var out []string
-	add := func(s draw.Style, text string) {
-		for _, l := range draw.Wrap(draw.Clean(text), w) {
-			out = append(out, s.In(l))
+// preview shows what is in the file, and sends it.
+func (b batch) preview() preview.Screen {
+	plan := preview.Plan{Summary: b.plan.Summary(), Rows: b.rows}
+	if len(b.faults) == 0 {
+		plan.Store = func(ctx context.Context, c *api.Client, tell func(any)) (string, error) {
+			result, err := c.MergeSubscribers(ctx, b.all, false, func(done api.MergeProgress) { tell(done) })
+			return result.Summary(), err
 		}
 	}
-	add(style, text)
-	switch {
-	case p.sending && p.done.Total > 0:
-		add(draw.Strong, "The node has "+p.done.String()+" ...")
-	case p.sending:
-		add(draw.Strong, "Waiting for the node ...")
-	case p.err != nil:
-		add(draw.Bad, p.err.Error())
-	}
-	return append(out, "")
-}
-
-// buttons are Cancel and the one that sends, where there is something to send.
-func (p preview) buttons() view.Buttons {
-	closes := view.Key{Help: "cancel", Do: func() (view.Screen, []view.Ask) { return p, []view.Ask{view.Close{}} }}
-	if len(p.faults) > 0 {
-		closes.Help = "close"
-		return view.Buttons{Keys: []view.Key{closes}}
-	}
-	sends := view.Key{Help: "import", Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
-		all := p.all
-		p.sending, p.done, p.err = true, api.MergeProgress{}, nil
-		return p, []view.Ask{view.Call{Name: "import", Changes: api.Administrator, Within: importIn, Do: func(ctx context.Context, c *api.Client, tell func(any)) (any, error) {
-			return c.MergeSubscribers(ctx, all, false, func(done api.MergeProgress) { tell(done) })
-		}}}
-	}}
-	if p.sending {
-		sends.Off = "the import is in progress"
-	}
-	return view.Buttons{Keys: []view.Key{closes, sends}, At: p.at}
-}
-
-func (p preview) choose(at int) view.Screen { p.at = at; return p }
-
-// Keys are those of the buttons and of the list.
-func (p preview) Keys(c *view.Context) []view.Key {
-	return append(p.buttons().Press(p.choose), p.list.Keys(p.rows, p.room(c), func(l view.List) view.Screen { p.list = l; return p })...)
-}
-
-// room is how many lines there are for the list.
-func (p preview) room(c *view.Context) int { return c.Height - len(p.above(c.Width)) - 2 }
-
-// Update takes the node's answer.
-func (p preview) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
-	if a, ok := m.(view.Answer); ok {
-		if a.More {
-			p.done = a.Value.(api.MergeProgress)
-			return p, nil
-		}
-		p.sending, p.err = false, a.Err
-		if a.Err != nil {
-			return p, nil
-		}
-		return p, []view.Ask{view.Close{}, view.Say{Text: a.Value.(api.MergeResult).Summary()}}
-	}
-	if click, ok := m.(view.Click); ok {
-		if next, asks := p.buttons().Click(p.View(c, c.Width, c.Height), click, p.choose); len(asks) > 0 {
-			return next, asks
-		}
-	}
-	p.list = p.list.Update(p.rows, len(p.above(c.Width)), p.room(c), m)
-	return p, nil
-}
-
-// View draws the counts, the lines and the buttons.
-func (p preview) View(_ *view.Context, w, h int) []string {
-	lines := p.above(w)
-	lines = append(lines, p.list.View(p.rows, w, h-len(lines)-2)...)
-	return draw.Crop(append(lines, "", p.buttons().Line()), w, h)
+	return preview.New(b.file, plan)
 }

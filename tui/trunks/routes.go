@@ -57,6 +57,7 @@ func (s Routes) Keys(c *view.Context) []view.Key {
 		key(s, "i", "add incoming", api.Administrator, "", dialog(routeForm(true))),
 		key(s, "d", "remove", api.Administrator, when(!ok, "no route is selected"), dialog(removeRouteForm(r))),
 		key(s, "x", "explain", "", "", Explain("")),
+		key(s, "I", "import a file", api.Administrator, c.NoFiles, dialog(importForm())),
 	}, s.window.Keys(c, c.Height, func(w view.Window[api.Route]) view.Screen { return Routes{w} })...)
 }
 

@@ -110,6 +110,7 @@ var imports = map[string][]string{
 	"media/...":           {"media/...", "cscf/digest", "cscf/ibcf/locate", "cscf/role", "cscf/transaction", "cscf/sipmsg", "cscf/token", "cscf/trace", "cscf/cdr", "controller/api", "controller/state", "ha"},
 	"packaging/...":       {},
 	"tui/...":             {"tui/...", "controller/api"},
+	"tui/trunks":          {"tui/...", "controller/api", "controller/trunking/routefile"},
 	"tui/people":          {"tui/...", "controller/api", "controller/provisioning"},
 
 	"cscf/ibcf/locate/locatetest": {"cscf/ibcf/locate"},

@@ -1,176 +1,172 @@
-// Package routefile reads routes from a table in CSV or .xlsx, whose first row names the columns.
+// Package routefile reads routes from a table in CSV or .xlsx, in which a row names the columns.
 //
 // It does not check the routes against the cluster. Price lists and spreadsheets drop the
-// +, so digits are an international prefix unless they follow "ext". Reading stops at the
-// first fault, and the error names its line.
+// +, so digits are an international prefix unless they follow "ext". What can be read in two
+// ways is refused. Reading stops at the first fault or at the limit, and the error names the line.
 package routefile
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/sheet"
+	"bellwether/controller/state"
 )
 
-// File is the content of a table.
+// File is the content of a text, or of all worksheets with routes.
 type File struct {
-	Routes  []api.Route
-	Ignored []string // unknown columns
+	api.RouteImport
+	Warnings []string
 }
 
-var synonyms = map[string]string{"match": "prefix", "number": "prefix", "users": "user", "ringseconds": "ring"}
+// progressEvery is the number of routes between two reports.
+const progressEvery = 50_000
 
-// field returns the address of the field for a column, or nil.
-func field(r *api.Route, column string) any {
-	switch column {
-	case "prefix":
-		return &r.Match
-	case "incoming":
-		return &r.Incoming
-	case "fromtrunk":
-		return &r.FromTrunk
-	case "trunk":
-		return &r.Trunk
-	case "user":
-		return &r.Users
-	case "voicemail":
-		return &r.Voicemail
-	case "subscribers":
-		return &r.Subscribers
-	case "block":
-		return &r.Block
-	case "priority":
-		return &r.Priority
-	case "weight":
-		return &r.Weight
-	case "ring":
-		return &r.RingSeconds
-	case "strip":
-		return &r.Strip
-	case "prepend":
-		return &r.Prepend
-	case "class":
-		return &r.Class
-	}
-	return nil
-}
+var errTooMany = fmt.Errorf("the file has more than %d routes, which is all that a cluster holds; use fewer and shorter prefixes", state.MaxRoutes)
 
 // Read reads at most api.MaxRouteBytes. Rows without a target get the trunk.
-func Read(r io.Reader, trunk string) (File, error) {
+func Read(r io.Reader, trunk string, progress func(api.RouteProgress)) (File, error) {
 	in, err := sheet.Read(r, api.MaxRouteBytes)
-	if err != nil {
+	if errors.Is(err, sheet.ErrTooManyRows) {
+		return File{}, api.Errorf(api.Invalid, "%v", errTooMany)
+	} else if err != nil {
 		return File{}, err
 	}
-	for _, table := range in.Tables {
-		if f, err := readTable(table, trunk); err != nil || len(f.Routes) > 0 {
-			return f, err
+	f := reader{trunk: trunk, progress: progress}
+	headers, best := format.Headers(in)
+	for _, h := range headers {
+		if len(headers) > 1 {
+			f.worksheet = h.Table.Worksheet
+		}
+		if h.Has(format.Keys...) {
+			if line, err := f.table(&h); err != nil {
+				return File{}, api.Errorf(api.Invalid, "%s: %v", api.Place(f.worksheet, line), err)
+			}
+		} else if !h.Empty {
+			f.warnings.Add("unread", 0, "the worksheet %.40q is not imported: it has no column prefix", f.worksheet)
 		}
 	}
-	return File{}, errors.New("the file has no routes; name the columns in the first row, such as prefix,trunk,priority")
+	if len(f.Routes) == 0 {
+		return File{}, noRoutes(&best)
+	}
+	for _, name := range in.Hidden {
+		f.warnings.Add("unread", 0, "the worksheet %.40q is not imported: it is hidden", name)
+	}
+	if len(f.Worksheets) > 1 {
+		for _, w := range f.Worksheets {
+			f.warnings.Add("worksheets", 0, "the worksheet %.40q gives %d of the routes", w.Name, w.Routes)
+		}
+	}
+	for _, w := range f.warnings {
+		f.Warnings = append(f.Warnings, w.String())
+	}
+	return f.File, nil
 }
 
-func readTable(table sheet.Table, trunk string) (f File, err error) {
-	var columns []string
-	for row := range table.Rows {
-		var cells []string
-		for _, c := range row.Cells {
-			cells = append(cells, sheet.Unescape(sheet.Trim(c.Text)))
-		}
+func noRoutes(h *header) error {
+	const advice = "name the columns in the first row, such as prefix,trunk,priority"
+	switch {
+	case h.Has(format.Keys...):
+		return fmt.Errorf("the file has no routes below the column names of line %d", h.Line)
+	case len(h.Names) == 0:
+		return errors.New("the file has no routes; " + advice)
+	}
+	return fmt.Errorf("the file has no column prefix: line %d has %s; %s", h.Line, h.List(func(i int) bool { return h.Names[i] != "" }), advice)
+}
+
+type reader struct {
+	File
+	trunk     string
+	progress  func(api.RouteProgress)
+	worksheet string // that is being read; "" unless there are several
+	warnings  api.ImportWarnings
+}
+
+// table adds the routes below a header, or returns its first fault.
+func (f *reader) table(h *header) (line int, _ error) {
+	t, err := newTable(h)
+	if err != nil {
+		return h.Line, err
+	}
+	body, before := h.Body(), len(f.Routes)
+	widest, widestLine, titled := 0, 0, false
+	for kind, row := range body.Rows {
 		switch {
-		case columns == nil:
-			columns, f.Ignored, err = readHeader(cells)
+		case kind == sheet.Title && t.looksLikeRoute(row.Cells):
+			err = fmt.Errorf("this route is above the column names of line %d; move that line to the top", h.Line)
+		case kind == sheet.Title && titled:
+		case kind == sheet.Title:
+			titled = true
+			f.warnings.Add("title", row.Line, "%s: skipped, like everything above the column names of line %d", api.Place(f.worksheet, row.Line), h.Line)
+		case row.SpansRows && len(h.Names) > 1:
+			err = errors.New("a quoted cell encloses other rows; remove the stray quote")
+		case kind != sheet.Record, isRemark(row.Cells):
+			f.warnings.Add("skipped", row.Line, "%s: skipped: a comment, a total or a note", api.Place(f.worksheet, row.Line))
 		case row.Err != nil:
 			err = row.Err
-		case row.SpansRows:
-			err = errors.New("a quoted cell encloses other rows; remove the stray quote")
-		case strings.Join(cells, "") != "" && !strings.HasPrefix(cells[0], "# "):
-			route := api.Route{Line: row.Line}
-			if err = readRow(&route, columns, cells); route.Target() == "" {
-				route.Trunk = trunk
+		default:
+			if err = f.add(t, row); len(row.Cells) > widest {
+				widest, widestLine = len(row.Cells), row.Line
 			}
-			f.Routes = append(f.Routes, route)
 		}
 		if err != nil {
-			return File{}, api.Errorf(api.Invalid, "%v", err).OnLine(row.Line)
+			return row.Line, err
 		}
 	}
-	return f, nil
+	if err := body.Shifted(widest); err != nil {
+		return widestLine, err
+	}
+	f.describe(t, body)
+	if f.worksheet != "" {
+		f.Worksheets = append(f.Worksheets, api.Worksheet{Name: f.worksheet, Routes: len(f.Routes) - before})
+	}
+	return h.Line, t.prefix.check()
 }
 
-var separators = strings.NewReplacer(" ", "", "_", "", "-", "")
-
-// readHeader returns no columns for a row that is not the header.
-func readHeader(cells []string) (columns, ignored []string, err error) {
-	for _, text := range cells {
-		name := separators.Replace(strings.ToLower(text))
-		name = cmp.Or(synonyms[name], name)
-		if known := field(new(api.Route), name) != nil; known && slices.Contains(columns, name) {
-			err = fmt.Errorf("two columns mean %s; remove one", name)
-		} else if !known && text != "" {
-			ignored = append(ignored, text)
-		}
-		columns = append(columns, name)
+// describe warns of what was not read as it stands.
+func (f *reader) describe(t *table, body *sheet.Body[column]) {
+	if ignored := t.List(func(i int) bool { return body.Unknown(i) || t.prefix.ignores(i) }); ignored != "" {
+		f.warnings.Add("columns", t.Line, "ignored columns: %s", ignored)
 	}
-	if !slices.Contains(columns, "prefix") {
-		return nil, nil, nil
+	if t.prefix.joined > 0 {
+		f.warnings.Add("joined", t.Line, "each prefix is the column %s followed by %s", t.Heading(t.prefix.head), t.Heading(t.prefix.tail))
 	}
-	return columns, ignored, err
+	if body.Repeated > 0 {
+		f.warnings.Add("repeated", body.Repeated, "%s: skipped: the column names again", api.Place(f.worksheet, body.Repeated))
+	}
 }
 
-func readRow(r *api.Route, columns, cells []string) error {
-	for i, text := range cells {
-		if text == "" {
-			continue
-		}
-		if i >= len(columns) {
-			return errors.New("the row has more cells than the header; quote a cell that contains the separator")
-		}
-		if err := set(field(r, columns[i]), text); err != nil {
-			return fmt.Errorf("%s is %.40q; %w", columns[i], text, err)
-		}
-	}
-	r.Class = strings.ToLower(r.Class)
-	switch extension, isExtension := strings.CutPrefix(strings.ToLower(r.Match), "ext "); {
-	case r.Match == "":
-		return errors.New("the row has no prefix; write one such as +4930")
-	case sheet.Rounded(r.Match) || strings.Count(r.Match, ".") == 1 && strings.HasSuffix(strings.TrimRight(r.Match, "0"), "."):
-		return fmt.Errorf("a spreadsheet has turned the prefix into %.40q; format the column as text", r.Match)
-	case isExtension:
-		r.Match = extension
-	case r.Match[0] != '0' && r.Match != "*" && strings.Trim(r.Match, "0123456789 \u00a0-./()*") == "":
-		if !strings.HasPrefix(r.Match, "(0") {
-			r.Match = "+" + r.Match
-		}
-	}
-	return nil
+// isRemark finds the comments and totals that have something in the column of the prefix.
+func isRemark(cells []sheet.Cell) bool {
+	i := slices.IndexFunc(cells, func(c sheet.Cell) bool { return c.Text != "" })
+	return i >= 0 && (strings.HasPrefix(cells[i].Text, "# ") || sheet.IsTotal(cells[i].Text))
 }
 
-var booleans = map[string]bool{"yes": true, "true": true, "1": true, "x": true, "no": false, "false": false, "0": false}
-
-func set(field any, text string) (err error) {
-	switch p := field.(type) {
-	case *string:
-		*p = text
-	case *[]string:
-		*p = strings.Fields(strings.ReplaceAll(text, ",", " "))
-	case **int:
-		*p = new(int)
-		return set(*p, text)
-	case *int:
-		if *p, err = strconv.Atoi(strings.TrimSuffix(strings.TrimSuffix(text, "s"), ".0")); err != nil {
-			return errors.New("write a whole number")
-		}
-	case *bool:
-		var ok bool
-		if *p, ok = booleans[strings.ToLower(text)]; !ok {
-			return errors.New("write yes or no")
-		}
+// add adds a route for each prefix of a row.
+func (f *reader) add(t *table, row sheet.Row) error {
+	route, err := t.route(row)
+	if err != nil {
+		return err
 	}
-	return nil
+	if route.Target() == "" {
+		route.Trunk = f.trunk
+	}
+	incoming := route.Incoming || route.FromTrunk != "" || len(route.Users) > 0 || route.Voicemail != "" || route.Subscribers
+	return t.prefix.each(t.values, incoming, func(match string) error {
+		if len(f.Routes) == state.MaxRoutes {
+			return errTooMany
+		}
+		if len(f.Routes) == cap(f.Routes) { // append grows by a quarter, and would copy much more
+			f.Routes = slices.Grow(f.Routes, min(len(f.Routes), state.MaxRoutes-len(f.Routes)))
+		}
+		route.Match = match
+		if f.Routes = append(f.Routes, route); len(f.Routes)%progressEvery == 0 {
+			f.progress(api.RouteProgress{Phase: api.RoutesRead, Done: len(f.Routes)})
+		}
+		return nil
+	})
 }

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/xuri/excelize/v2"
+
+	"bellwether/controller/api"
+)
+
+func TestADryRunListsTheChangesOfRoutes(t *testing.T) {
+	s := newDialShell(t)
+	s.stdin = "prefix\n33\n34\n"
+	s.expect(OK, "route import - --trunk ACME", "2 routes added")
+	s.stdin = "prefix,priority\n33,5\n34,\n4400-4459,\n"
+	r := s.expect(OK, "route import - --trunk acme --replace -n", "remove calls to numbers that begin with +49: trunk acme",
+		"line 2: update calls to numbers that begin with +33: trunk acme, priority 5", "line 4: add calls to numbers that begin with +4400", "and 10 more to add")
+	if strings.Contains(r.out, "+34") {
+		t.Errorf("an unchanged route is listed: %s", r.out)
+	}
+	s.expect(OK, "route import - --trunk acme --replace -n --json", `"action": "remove"`, `"match": "+4459"`)
+	s.expect(OK, "route list", "out +33 10", "out +49 10")
+}
+
+func TestALongImportOfRoutesShowsProgress(t *testing.T) {
+	s := newDialShell(t)
+	s.stdin = "prefix\n440000-444999\n"
+	s.expect(OK, "route import - --trunk acme", "checked 1000 of 5000 routes", "stored 5000 of 5000 routes", "5000 routes added")
+}
+
+func TestTheNodeNamesTheWorksheetOfAFault(t *testing.T) {
+	book := excelize.NewFile()
+	for _, name := range []string{"Fixed", "Mobile"} {
+		if _, err := book.NewSheet(name); err != nil {
+			t.Fatal(err)
+		}
+		if err := book.SetSheetCol(name, "A1", &[]string{"prefix", "33"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	data, err := book.WriteToBuffer()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newDialShell(t)
+	s.stdin = data.String()
+	s.expect(Failed, "route import - --trunk acme", `line 2 of the worksheet "Mobile": the route for +33 repeats line 2 of the worksheet "Fixed"`)
+}
+
+func TestRoutesAreImportedAtANodeOfAnEarlierRelease(t *testing.T) {
+	s := &ifcShell{T: t, socket: filepath.Join(t.TempDir(), "s"), stdin: "prefix\n33\n"}
+	listener, err := net.Listen("unix", s.socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	earlier := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := `{"text":"dry run: 1 route added"}`
+		if r.URL.Path != api.PathRoutes {
+			w.WriteHeader(http.StatusNotFound)
+			answer = `{"code":"` + string(api.Unsupported) + `"}`
+		}
+		_, _ = w.Write([]byte(answer))
+	})}}
+	earlier.Start()
+	defer earlier.Close()
+	s.expect(OK, "route import - --trunk acme -n", "1 route added", "only counts the changes")
+}
