@@ -143,7 +143,7 @@ func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain 
 	case file == "-":
 		text, err = io.ReadAll(io.LimitReader(in, config.MaxSize+1))
 	case file != "":
-		text, err = os.ReadFile(file)
+		text, err = readUpTo(file, config.MaxSize)
 	case plain || !a.interactive() || strings.HasPrefix(os.Getenv("TERM"), "vt"): // as on serial lines
 		return wizard.Lines(script, func() (string, error) { return readLine(ctx, in) }, a.direct)
 	default:

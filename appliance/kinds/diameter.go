@@ -6,9 +6,9 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net"
-	"os"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/cscf/aka"
 	"bellwether/cscf/cx/gateway"
 	"bellwether/cscf/diameter"
@@ -39,11 +39,11 @@ func newGateway(cfg *config.Config) *gateway.Gateway {
 }
 
 func diameterTLS(d config.Diameter) (*tls.Config, error) {
-	own, err := tls.LoadX509KeyPair(d.Certificate, d.Key)
+	own, err := smallfile.KeyPair(d.Certificate, d.Key)
 	if err != nil {
 		return nil, fmt.Errorf("read diameter.certificate and diameter.key: %w", err)
 	}
-	pem, err := os.ReadFile(d.CA)
+	pem, err := smallfile.Read(d.CA)
 	if err != nil {
 		return nil, fmt.Errorf("read diameter.ca: %w", err)
 	}

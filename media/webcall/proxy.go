@@ -123,6 +123,9 @@ func (n *node) openUA(log *slog.Logger, trace func(*trace.Message, bool)) (*ua.U
 		cfg.Account.Transport = sip.Transport
 	}
 	if sip.CA != "" {
+		if info, err := os.Stat(sip.CA); err == nil && (!info.Mode().IsRegular() || info.Size() > 4<<20) {
+			return nil, fmt.Errorf("read webcall.sip_ca: %s is not a regular file of at most 4 MiB", sip.CA)
+		}
 		pem, err := os.ReadFile(sip.CA)
 		if err != nil {
 			return nil, fmt.Errorf("read webcall.sip_ca: %w", err)

@@ -11,7 +11,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,6 +24,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/controller/api"
 	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/sipmsg"
@@ -204,7 +204,7 @@ func check(file string) error {
 		return err
 	}
 	if cfg.TLS.Key != "" {
-		if _, err := tls.LoadX509KeyPair(cfg.TLS.Certificate, cfg.TLS.Key); err != nil {
+		if _, err := smallfile.KeyPair(cfg.TLS.Certificate, cfg.TLS.Key); err != nil {
 			return fmt.Errorf("read the certificate: %w", err)
 		}
 	}

@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"filippo.io/age"
 
 	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/controller/state"
 )
 
@@ -37,7 +37,7 @@ func KeyFile(dataDir string) string { return filepath.Join(dataDir, "backup.key"
 
 // ReadKey reads such a file.
 func ReadKey(file string) (Key, error) {
-	text, err := os.ReadFile(file)
+	text, err := smallfile.Read(file)
 	return Key(strings.TrimSpace(string(text))), err
 }
 

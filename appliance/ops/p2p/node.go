@@ -22,6 +22,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/cscf/home"
 	"bellwether/cscf/pn"
 	"bellwether/ha"
@@ -83,7 +84,7 @@ func (s Settings) Peer() chord.Peer { return chord.Peer(s.reached(s.RingPort).St
 // Load reads the settings of a directory's PN.
 func Load(dir string) (s Settings, err error) {
 	file := filepath.Join(dir, settingsFile)
-	b, err := os.ReadFile(file)
+	b, err := smallfile.Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, fmt.Errorf("%s %w", dir, ErrNoPN)
 	} else if err != nil {
@@ -279,7 +280,7 @@ func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 // startPN adds the certificates and the ring's port to a configuration, and starts its PN.
 func startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, error) {
 	if s.Certificate != "" {
-		certificate, err := tls.LoadX509KeyPair(s.Certificate, s.Key)
+		certificate, err := smallfile.KeyPair(s.Certificate, s.Key)
 		if err != nil {
 			return nil, fmt.Errorf("read the certificate for phones: %w", err)
 		}

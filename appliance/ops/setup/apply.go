@@ -14,6 +14,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/appliance/trust/identity"
 	"bellwether/tui/wizard"
 )
@@ -117,7 +118,7 @@ func start() error {
 }
 
 func install(from, to string) error {
-	b, err := os.ReadFile(from)
+	b, err := smallfile.Read(from)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,6 @@ package setup
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -27,6 +26,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/checkup"
 	"bellwether/appliance/sys/hostaddr"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/appliance/trust/joining"
 	"bellwether/tui/wizard"
 )
@@ -212,7 +212,7 @@ func importQuestions(a wizard.Answers) []wizard.Question {
 	return []wizard.Question{
 		{Key: certificateFile, Title: "Certificate file", Text: []string{"Which file has the certificate, followed by its chain?"}},
 		{Key: keyFile, Title: "Key file", Text: []string{"Which file has its key?"}, Check: func(s string) error {
-			c, err := tls.LoadX509KeyPair(a[certificateFile], s)
+			c, err := smallfile.KeyPair(a[certificateFile], s)
 			if err == nil && time.Now().After(c.Leaf.NotAfter) {
 				err = fmt.Errorf("the certificate expired on %s", c.Leaf.NotAfter.Format(time.DateOnly))
 			}

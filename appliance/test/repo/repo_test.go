@@ -35,7 +35,7 @@ var role = []string{"cscf/release", "cscf/emergency", "cscf/dialplan", "cscf/ibc
 var imports = map[string][]string{
 	"appliance/sys/...":   wing("appliance/sys/..."),
 	"appliance/config":    wing(),
-	"appliance/kinds":     wing("appliance/ops/p2p", "appliance/trust/sipcert", "appliance/config"),
+	"appliance/kinds":     wing("appliance/ops/p2p", "appliance/sys/smallfile", "appliance/trust/sipcert", "appliance/config"),
 	"appliance/trust/...": wing("appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/ops/...":   wing("appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/lab/...":   wing("appliance/lab/...", "appliance/ops/p2p", "appliance/kinds", "appliance/trust/...", "appliance/config", "appliance/sys/..."),

@@ -20,12 +20,12 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 )
@@ -56,7 +56,7 @@ func New(cfg *config.Config, acme *ACME) *Keeper {
 		k.load = func() (*tls.Certificate, error) { return pki.LoadNode(identity.Dir(cfg.Node.DataDir)) }
 	default:
 		k.load = func() (*tls.Certificate, error) {
-			c, err := tls.LoadX509KeyPair(cfg.TLS.Certificate, cfg.TLS.Key)
+			c, err := smallfile.KeyPair(cfg.TLS.Certificate, cfg.TLS.Key)
 			return &c, err
 		}
 	}
@@ -87,7 +87,7 @@ func (k *Keeper) look() {
 		next.certificate = c
 	}
 	if file := k.cfg.TrunkCA; file != "" {
-		text, err := os.ReadFile(file)
+		text, err := smallfile.Read(file)
 		switch pool := x509.NewCertPool(); {
 		case err != nil:
 			next.err = err
