@@ -77,6 +77,10 @@ func newTable(h *header) (*table, error) {
 	if faults := h.Resolve(); len(faults) > 0 {
 		return nil, faults[0]
 	}
+	// A column "country" mostly has names, but it may have the codes.
+	if i := slices.IndexFunc(h.Names, func(name string) bool { return sheet.Fold(name) == "country" }); i >= 0 && !h.Has(colCountry, colArea) {
+		h.Index[colCountry] = i
+	}
 	t := &table{header: h, columns: slices.Repeat([]column{unknown}, len(h.Names)), prefix: newPrefixColumns(h), values: make([]string, len(h.Names))}
 	for c, i := range h.Index {
 		t.columns[i] = c

@@ -39,14 +39,13 @@ func (p *prefixColumns) ignores(i int) bool {
 
 // each calls add with each match of a row.
 func (p *prefixColumns) each(values []string, incoming bool, add func(string) error) error {
-	text, country := plain(values[p.tail]), ""
-	if p.head >= 0 {
-		if err := checkNumber(values[p.head]); err != nil {
-			return err
-		}
-		if country = strings.TrimPrefix(compact(plain(values[p.head])), "00"); !isDigits(country) {
-			country = "" // such as GB
-		}
+	text := plain(values[p.tail])
+	country, err := p.country(values)
+	if err != nil {
+		return err
+	}
+	if i, ok := p.Index[colArea]; ok && !p.area && !strings.Contains(compact(text), strings.TrimPrefix(compact(values[i]), "0")) {
+		return fmt.Errorf("the column %s lacks the digits of %s; keep one column prefix, or two named country code and area code", p.Heading(p.tail), p.Heading(i))
 	}
 	if text == "" && country != "" && p.joinable() {
 		return add("+" + country)
@@ -67,6 +66,20 @@ func (p *prefixColumns) each(values []string, incoming bool, add func(string) er
 		}
 		return add(match)
 	})
+}
+
+// country returns the first number in the columns before tail; they may hold such as GB.
+func (p *prefixColumns) country(values []string) (string, error) {
+	for _, i := range p.all[:slices.Index(p.all, p.tail)] {
+		if err := checkNumber(values[i]); err != nil {
+			return "", err
+		}
+		if code := strings.TrimPrefix(compact(plain(values[i])), "00"); isDigits(code) {
+			p.head = i
+			return code, nil
+		}
+	}
+	return "", nil
 }
 
 // joinable reports whether the names of the columns allow that head and tail are two halves.

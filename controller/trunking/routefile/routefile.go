@@ -129,7 +129,7 @@ func (f *reader) table(h *header) (line int, _ error) {
 
 // describe warns of what was not read as it stands.
 func (f *reader) describe(t *table, body *sheet.Body[column]) {
-	if ignored := t.List(func(i int) bool { return body.Unknown(i) || t.prefix.ignores(i) }); ignored != "" {
+	if ignored := t.List(func(i int) bool { return t.columns[i] == unknown && body.Unknown(i) || t.prefix.ignores(i) }); ignored != "" {
 		f.warnings.Add("columns", t.Line, "ignored columns: %s", ignored)
 	}
 	if t.prefix.joined > 0 {
