@@ -145,6 +145,14 @@ func TestTheNetworkEndsACall(t *testing.T) {
 			})
 		}
 	}
+	runTrunks(t, "the ringing phone ignores the CANCEL", func(t *testing.T, c *ims) {
+		alice, bob, uri := c.parties("two S-CSCFs", state.Trunk{})
+		invite := alice.Call("INVITE", uri)
+		bob.Answer(bob.Expect(0, "INVITE"), 180)
+		c.order(t, release.Order{CallID: invite.CallID()}, 1, 0)
+		c.Sleep(10 * time.Second)
+		c.wantCause(t, release.Operator)
+	})
 	runTrunks(t, "an answer crosses the CANCEL", func(t *testing.T, c *ims) {
 		alice, bob, uri := c.parties("two S-CSCFs", state.Trunk{})
 		invite := alice.Call("INVITE", uri)

@@ -20,6 +20,9 @@ import (
 // byeStep puts the CSeq of a BYE above requests that are under way, or were not stored.
 const byeStep = 100
 
+// cancelTimeout is how long a cancelled call waits for the callee's final response.
+const cancelTimeout = 4 * time.Second
+
 // respondRelease takes a query. It returns when the ends of the calls are stored.
 func (l *dialogs) respondRelease(q release.Query) (r release.Result, err error) {
 	if len(q.Silent) > 0 {
@@ -104,6 +107,12 @@ func (l *dialogs) release(k hash, e *dialogSet, cause string, now time.Time, sto
 			d.ByeDue = e.addressable(k, d)
 			l.endSession(e, d, &farewell{at: now, by: cdr.Network, outcome: cdr.Answered, reason: e.Cause})
 		}
+	}
+	if e.released.IsZero() {
+		e.released = now
+	} else if now.Sub(e.released) >= cancelTimeout && e.Answered.IsZero() {
+		l.bill(e, 487, farewell{at: now, outcome: cdr.Cancelled, reason: e.Cause})
+		l.clear(e)
 	}
 	l.settle(k, e, now, keeping{safe: stored})
 	if l.c.cfg.Do == nil {
