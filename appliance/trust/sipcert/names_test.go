@@ -89,6 +89,7 @@ func TestListedNamesReplaceThoseOfTheProxies(t *testing.T) {
 }
 
 func TestTheCertificateNamesTheWebCallProxies(t *testing.T) {
+	t.Parallel()
 	c := clusterWithProxies(t, "n1.test", "127.0.0.2")
 	cfg := &config.Config{SIP: config.SIP{Domain: "sip.test"}}
 	follower := NewACME(cfg, c)

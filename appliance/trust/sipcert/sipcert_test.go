@@ -116,6 +116,7 @@ func (c *cluster) Propose(_ context.Context, cmd state.Command) (state.Result, e
 
 // The authority is Pebble, and asks another node than the one that orders.
 func TestACertificateIsOrderedForAllNodes(t *testing.T) {
+	t.Parallel()
 	c := new(cluster)
 	c.Store(state.New())
 	must(c.Propose(t.Context(), state.Command{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}}))
