@@ -53,7 +53,7 @@ func menuFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirec
 
 func (a *app) attendantSet() *cobra.Command {
 	var change api.AttendantChange
-	return askMedia(a, &cobra.Command{
+	c := askMedia(a, &cobra.Command{
 		Use: "set NUMBER FILE", Short: "Assign a menu to a number", Args: exactly(attendantArg, menuArg),
 		Long: "Assign a menu to a number, in place of its current menu or phones. The recordings that the menu\n" +
 			"names are read from the menu's folder, converted and stored. A menu looks like this:\n\n" +
@@ -66,15 +66,20 @@ func (a *app) attendantSet() *cobra.Command {
 		Example:           "  bellwether attendant set 100 menu.yaml",
 		SuggestFor:        []string{"add", "load", "import"},
 		ValidArgsFunction: menuFiles,
-		PreRunE: func(c *cobra.Command, args []string) (err error) { // converting may take longer than the node is given
-			change, err = a.readMenu(c.Context(), args[1])
-			return err
-		},
 	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
 		return s.SetAttendant(ctx, args[0], change)
 	}, func(at api.Attendant) error {
 		return a.printLine("the attendant answers %s, with %d prompt%s of its own", clean(at.Number), len(at.Prompts), ending(len(at.Prompts)))
 	})
+	// Converting may take longer than the node is given. PreRunE would also run by SSH.
+	send := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if change, err = a.readMenu(c.Context(), args[1]); err != nil {
+			return err
+		}
+		return send(c, args)
+	}
+	return c
 }
 
 func (a *app) attendantCheck() *cobra.Command {
