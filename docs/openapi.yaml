@@ -395,6 +395,29 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/calls/hangup:
+    post:
+      operationId: hangUp
+      summary: End a call, or the calls of a user or a trunk
+      tags: [calls]
+      x-role: operator
+      requestBody:
+        content:
+          application/json:
+            example:
+              user: alice
+            schema:
+              $ref: '#/components/schemas/HangUp'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/HangUpResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/export:
     get:
       operationId: exportSubscribers
@@ -794,6 +817,33 @@ paths:
             application/x-ndjson:
               schema:
                 $ref: '#/components/schemas/MergeLine'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/import/routes:
+    post:
+      operationId: importRoutes
+      summary: Add or replace many routes, with progress
+      description: A dry run lists the changes. The last line of the response has result or failed.
+      tags: [dial plan]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              dry_run: true
+              routes:
+                - match: "+33"
+                  trunk: acme
+            schema:
+              $ref: '#/components/schemas/RouteImport'
+        required: true
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                $ref: '#/components/schemas/RouteImportLine'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -2441,6 +2491,8 @@ components:
           description: Seconds from answer to end.
           format: double
           type: number
+        emergency:
+          type: boolean
         end:
           format: date-time
           type: string
@@ -2530,9 +2582,19 @@ components:
           type: string
         impi:
           type: string
+        max_calls:
+          format: int64
+          type: integer
+        max_minutes:
+          format: int64
+          type: integer
         own_caller_id:
           type: boolean
         own_class:
+          type: boolean
+        own_max_calls:
+          type: boolean
+        own_max_minutes:
           type: boolean
       required:
         - impi
@@ -2540,6 +2602,10 @@ components:
         - own_class
         - caller_id
         - own_caller_id
+        - max_calls
+        - own_max_calls
+        - max_minutes
+        - own_max_minutes
       type: object
     CallerChange:
       additionalProperties: false
@@ -2549,6 +2615,10 @@ components:
           type: string
         class:
           description: 'One of: default, internal, national, international, premium.'
+          type: string
+        max_calls:
+          type: string
+        max_minutes:
           type: string
         user:
           type: string
@@ -2985,6 +3055,34 @@ components:
         - registrations_kept
         - calls
         - calls_kept
+      type: object
+    HangUp:
+      additionalProperties: false
+      properties:
+        call_id:
+          type: string
+        force:
+          type: boolean
+        trunk:
+          type: string
+        user:
+          type: string
+      type: object
+    HangUpResult:
+      properties:
+        emergency:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ended:
+          items:
+            type: string
+          nullable: true
+          type: array
+      required:
+        - ended
+        - emergency
       type: object
     History:
       properties:
@@ -4113,6 +4211,65 @@ components:
           nullable: true
           type: array
       type: object
+    RouteDiff:
+      properties:
+        action:
+          type: string
+        routes:
+          items:
+            $ref: '#/components/schemas/Route'
+          nullable: true
+          type: array
+        total:
+          format: int64
+          type: integer
+      required:
+        - action
+        - total
+        - routes
+      type: object
+    RouteImport:
+      additionalProperties: false
+      properties:
+        dry_run:
+          type: boolean
+        replace:
+          description: Removes the other public prefixes of these routes' trunks.
+          type: boolean
+        routes:
+          items:
+            $ref: '#/components/schemas/RouteInput'
+          nullable: true
+          type: array
+        worksheets:
+          items:
+            $ref: '#/components/schemas/Worksheet'
+          type: array
+      type: object
+    RouteImportLine:
+      properties:
+        failed:
+          $ref: '#/components/schemas/Error'
+        progress:
+          $ref: '#/components/schemas/RouteProgress'
+        result:
+          $ref: '#/components/schemas/RouteImportResult'
+      type: object
+    RouteImportResult:
+      properties:
+        changes:
+          items:
+            $ref: '#/components/schemas/RouteDiff'
+          type: array
+        text:
+          type: string
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - text
+      type: object
     RouteInput:
       additionalProperties: false
       properties:
@@ -4175,6 +4332,21 @@ components:
           type: array
       required:
         - routes
+        - total
+      type: object
+    RouteProgress:
+      properties:
+        done:
+          format: int64
+          type: integer
+        phase:
+          type: string
+        total:
+          format: int64
+          type: integer
+      required:
+        - phase
+        - done
         - total
       type: object
     RouteQuery:
@@ -4303,6 +4475,10 @@ components:
           type: integer
         name:
           type: string
+        notes:
+          items:
+            type: string
+          type: array
         otherwise:
           description: The default value.
           type: string
@@ -4343,6 +4519,10 @@ components:
           type: integer
         name:
           type: string
+        notes:
+          items:
+            type: string
+          type: array
         otherwise:
           description: The default value.
           type: string
@@ -4719,6 +4899,11 @@ components:
           type: array
         class:
           type: string
+        client_cert_expires:
+          format: date-time
+          type: string
+        client_cert_subject:
+          type: string
         expires_seconds:
           format: int64
           type: integer
@@ -4762,6 +4947,8 @@ components:
           type: string
         remote:
           type: string
+        require_srtp:
+          type: boolean
         routes:
           format: int64
           type: integer
@@ -4805,6 +4992,10 @@ components:
     TrunkChange:
       additionalProperties: false
       properties:
+        client_cert:
+          type: string
+        client_key:
+          type: string
         password:
           description: 'Absent: unchanged.'
           type: string
@@ -4872,6 +5063,8 @@ components:
           type: boolean
         relay:
           type: string
+        require_srtp:
+          type: boolean
         server:
           type: string
         sources:
@@ -5261,4 +5454,13 @@ components:
         - sync
         - lag
         - traffic
+      type: object
+    Worksheet:
+      additionalProperties: false
+      properties:
+        name:
+          type: string
+        routes:
+          format: int64
+          type: integer
       type: object
