@@ -86,7 +86,7 @@ func TestAsterisk(t *testing.T) {
 		caller.calls(t, desk.with(mobileNumber))
 		colleague.place(t, "9112")
 		colleague.await(t, established, "9112")
-		operate(t, n, "call hangup --trunk acme --yes")
+		operate(t, n, "call hangup --trunk acme")
 		desk.await(t, ended, mobileNumber)
 		colleague.keepsTalkingTo(t, colleague)
 		colleague.hangUp(t, "9112")
