@@ -182,7 +182,7 @@ func (g *leg) session(st *state.State) session.Session {
 
 func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool) session.Side {
 	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version}
-	s.Splice = side == core && g.Trunk != "" && m.Mode == terminated // a transfer changes the phone
+	s.Splice = g.Trunk != "" && m.Mode == terminated // a transfer changes the phone, and direct media the trunk's source
 	if side == access {
 		s.Public, s.Signalling = g.Public, g.Peer.Addr().Unmap()
 	}

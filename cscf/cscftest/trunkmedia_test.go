@@ -278,7 +278,7 @@ func TestAProviderWrapsRekeysAndMovesItsMedia(t *testing.T) {
 		o.first.Send(o.first.InDialog("ACK", again.sent, again.ok, "Route: "+route))
 		o.provider.Expect(0, "ACK")
 		near.reaches(moved)
-		moved.reaches(near)
+		moved.continues(near, 1)
 	})
 	scenario("the phone steps back while the relay fails", func(_ *testing.T, o *mediaOffice, _ trunkCall, far, near *rtpEndpoint) {
 		for range 3 {

@@ -51,7 +51,9 @@ func TestAsterisk(t *testing.T) {
 		asteriskAccount("plain", customer+"alaw")+asteriskAccount("secure", customer+"alaw", "media_encryption=sdes")+asteriskAccount(mobileNumber, customer+"ulaw"),
 		fmt.Sprintf("exten=%s,1,Dial(PJSIP/${EXTEN})\nexten=%s,1,Dial(PJSIP/${EXTEN}@plain)\nexten=%s,1,Dial(PJSIP/${EXTEN}@secure)\nexten=112,1,Answer()\nsame=n,Echo()",
 			mobileNumber, accountNumber, staticNumber))
-	pbx := startAsterisk(t, router.NewHost(t, 60), "PBX", asteriskAccount("201")+
+	// The PBX's trunk has direct media, but not its own extension: baresip 1.0 can discard a source that
+	// follows within a few packets of the first, and Asterisk's packets to it do not pass the cluster.
+	pbx := startAsterisk(t, router.NewHost(t, 60), "PBX", asteriskAccount("201", "direct_media=no")+
 		fmt.Sprintf("[office]\ntype=aor\ncontact=sip:%[1]s\n[office]\ntype=identify\nendpoint=office\nmatch=%[1]s\n[office]\ntype=endpoint\naors=office\nallow=alaw,ulaw", o.cluster.Nodes[border].Service),
 		"exten=201,1,Dial(PJSIP/201)\nexten=_1XXX,1,Dial(PJSIP/${EXTEN}@office)\nexten=202,1,Dial(PJSIP/1002@office)\nexten=203,1,Dial(PJSIP/"+mobileNumber+"@office)")
 	mobile := speaker{listener: startListener(t, internet.NewHost(t, 51), account{mobileNumber, e2e.Password, providerAt, "udp"}, callerHz), hz: callerHz}
