@@ -97,9 +97,12 @@ func (s *side) quality() session.Quality {
 
 func (c *call) report() session.Report {
 	r, found := session.Report{ID: c.id}, false
-	for _, s := range c.sides {
+	for i, s := range c.sides {
 		if !found && s.kind == session.Audio && s.Local.IsValid() {
 			r.Access, r.Core, found = s.quality(), s.other.quality(), true
+		}
+		if last := &r.LastFrom[i%2]; s.meter.last.After(*last) {
+			*last = s.meter.last
 		}
 		if s.meter.last.After(r.LastPacket) {
 			r.LastPacket = s.meter.last

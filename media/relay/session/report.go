@@ -12,6 +12,8 @@ type Report struct {
 	Access     Quality   // of the audio that arrived from the user agent
 	Core       Quality   // of the audio that arrived from the other party
 	LastPacket time.Time `json:",omitzero"` // RTP, RTCP or opaque, of any stream and side
+	// LastFrom is LastPacket of the access side and of the core side. Version 0.1.0 leaves it zero.
+	LastFrom [2]time.Time `json:"-" cbor:"LastFrom"`
 	// Resume lets another gateway continue the session. It holds learned sources, ICE
 	// pairs, DTLS-SRTP keys and rollover counters. It changes a few times at the start
 	// of a call, and with SRTP or Splice about once in 1,024 packets. Only Changes sets it.
