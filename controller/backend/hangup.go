@@ -30,8 +30,9 @@ func (s *Backend) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, e
 		what += " --force"
 	}
 	r, failed := s.endCalls(ctx, order)
-	// The list of calls also has web calls, which need not pass an S-CSCF.
-	if h.CallID != "" && h.CallID != api.AllWebCalls && len(r.Ended)+len(r.Emergency) == 0 && len(s.cfg.Monitor.EndWebCall(ctx, h.CallID).Calls) > 0 {
+	// The list of calls also has web calls, which need not pass an S-CSCF, and ring the next agent
+	// when an S-CSCF cancels them.
+	if h.CallID != "" && h.CallID != api.AllWebCalls && len(r.Emergency) == 0 && len(s.cfg.Monitor.EndWebCall(ctx, h.CallID).Calls) > 0 {
 		r = release.Result{Ended: []string{h.CallID}}
 	}
 	err := hangUpError(st, order, r, failed)

@@ -70,7 +70,8 @@ func (g *group) ifServed(status api.WebCallStatus) ([]byte, error) {
 // end hangs up the calls with a Call-ID. It returns them as they were, once the standby
 // would not continue them.
 func (g *group) end(callID string) ([]byte, error) {
-	named := func(id string) bool { return callID == id || callID == api.AllWebCalls }
+	// Each attempt has its own Call-ID, and the call may ring the next agent by now.
+	named := func(id string) bool { return call.IDOf(callID) == call.IDOf(id) || callID == api.AllWebCalls }
 	status := g.status(false)
 	status.Calls, status.Agents = slices.DeleteFunc(status.Calls, func(c api.WebCall) bool { return !named(c.CallID) }), nil
 	var ends errgroup.Group
