@@ -95,7 +95,7 @@ type ALG struct {
 	changes  []string      // the IDs that the latest revisions changed
 	changed  chan struct{} // closed at the next revision; nil if no poll waits
 
-	shown map[netip.AddrPort]trunkCall // see noteShown; not stored
+	shown map[trunkCall][]netip.AddrPort // see Shown
 
 	silenceReported time.Time
 }
@@ -103,7 +103,7 @@ type ALG struct {
 // New returns an ALG without sessions; see Load.
 func New(cfg Config) *ALG {
 	return &ALG{
-		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{}, shown: map[netip.AddrPort]trunkCall{},
+		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{}, shown: map[trunkCall][]netip.AddrPort{},
 		ports:    ports{used: map[uint16]bool{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},
 		position: control.Position{Instance: rand.Uint64() | 1},
 	}
@@ -163,7 +163,7 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 // without a final response or a BYE through Pass.
 func (a *ALG) Release(callID string, e Edge) {
 	if e.Trunk != "" {
-		a.forgetShown(trunkCall{e.Trunk, callID})
+		a.SetShown(callID, e, nil)
 	}
 	if !a.inUse.Load() {
 		return

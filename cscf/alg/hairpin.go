@@ -1,7 +1,6 @@
 package alg
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -15,28 +14,44 @@ import (
 // or a user may name a relay's port, but only one that it was given in another call.
 
 // trunkCall is a call that is not relayed at its trunk.
-type trunkCall struct{ trunk, callID string }
+type trunkCall struct {
+	trunk, callID string
+	edge          uint64
+}
 
 // noteShown notes the ports of the other party's relay in SDP that reaches a trunk unchanged.
-func (a *ALG) noteShown(m *sipmsg.Message, trunk string) {
+func (a *ALG) noteShown(m *sipmsg.Message, e Edge) {
 	st := a.cfg.State()
 	if !st.IsServiceAddr(firstAddress(m)) || m.Status() >= 300 {
 		return
 	}
 	parsed, _ := sdp.Parse(string(sdp.Body(m)), session.MaxStreams) // malformed SDP has no streams
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	var ports []netip.AddrPort
 	for _, s := range describe(parsed) {
 		if st.IsServiceAddr(s.RTP.Addr()) {
-			a.shown[s.RTP] = trunkCall{trunk, strings.Clone(m.CallID())}
+			ports = append(ports, s.RTP)
 		}
 	}
+	a.SetShown(m.CallID(), e, ports)
 }
 
-func (a *ALG) forgetShown(call trunkCall) {
+// Shown returns the relay's ports that a trunk was last given in a call. That call has no
+// session, so the IBCF stores them.
+func (a *ALG) Shown(callID string, e Edge) []netip.AddrPort {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	maps.DeleteFunc(a.shown, func(_ netip.AddrPort, c trunkCall) bool { return c == call })
+	return a.shown[trunkCall{e.Trunk, callID, e.ID}]
+}
+
+// SetShown replaces what Shown returns, until Release.
+func (a *ALG) SetShown(callID string, e Edge, ports []netip.AddrPort) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(ports) == 0 {
+		delete(a.shown, trunkCall{e.Trunk, callID, e.ID})
+	} else {
+		a.shown[trunkCall{e.Trunk, strings.Clone(callID), e.ID}] = ports
+	}
 }
 
 // describeFrom is describe, with what decides whether the addresses take effect.
@@ -54,8 +69,13 @@ func (a *ALG) hairpins(g *leg, d *dialog, at netip.AddrPort) bool {
 	if st := a.cfg.State(); at.Port() == 0 || !st.IsServiceAddr(st.LocalAddr(at.Addr())) {
 		return false
 	}
-	if g.Trunk != "" && a.shown[at].trunk == g.Trunk || slices.ContainsFunc(d.Agreed[access], func(m media) bool { return m.Hairpin && m.RTP == at }) {
+	if slices.ContainsFunc(d.Agreed[access], func(m media) bool { return m.Hairpin && m.RTP == at }) {
 		return true
+	}
+	for call, ports := range a.shown {
+		if call.trunk == g.Trunk && slices.Contains(ports, at) {
+			return true
+		}
 	}
 	for _, other := range a.live {
 		if other == g || other.Trunk != g.Trunk || other.User != g.User || other.advertised(access) != at.Addr() {

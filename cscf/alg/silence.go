@@ -12,23 +12,21 @@ import (
 // Silence alone ends no call. It is reported to the S-CSCFs, which probe the party.
 
 const (
-	mediaTimeout   = 30 * time.Second // without audio from a side
+	mediaTimeout   = 30 * time.Second // without a packet from a side
 	reportInterval = 10 * time.Second
 	maxSilent      = 2000 // parties in one query
 )
 
-// hear notes which sides have sent audio since the last report.
+// hear notes which sides have sent a packet of any kind since the last report.
 func (g *leg) hear(r session.Report, now time.Time) {
-	d := g.confirmed()
-	fresh := d == nil || now.Sub(g.reported) > reportInterval // nothing is known of the time before
-	if !fresh && !r.LastPacket.Equal(g.report.LastPacket) {   // the packets of a fax are not reported by side
-		fresh = slices.ContainsFunc(d.Agreed[access], func(m media) bool { return m.Mode.relayed() && m.Kind == session.Opaque })
+	fresh := g.confirmed() == nil || now.Sub(g.reported) > reportInterval // nothing is known of the time before
+	if r.LastFrom[access].IsZero() && r.LastFrom[core].IsZero() {         // an earlier version does not tell the side
+		fresh = fresh || !r.LastPacket.Equal(g.report.LastPacket)
 	}
-	if fresh || !r.Access.LastPacket.Equal(g.report.Access.LastPacket) {
-		g.heard[access] = now
-	}
-	if fresh || !r.Core.LastPacket.Equal(g.report.Core.LastPacket) {
-		g.heard[core] = now
+	for side, last := range r.LastFrom {
+		if fresh || !last.Equal(g.report.LastFrom[side]) {
+			g.heard[side] = now
+		}
 	}
 }
 

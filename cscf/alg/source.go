@@ -28,7 +28,7 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	case from == access:
 	case unchanged && e.Trunk != "":
 		m.RemoveNamed(sdp.SourceHeader)
-		a.noteShown(m, e.Trunk)
+		a.noteShown(m, e)
 	case unchanged && sdp.Source(m).IsValid() && rtpstream.IsNode(a.cfg.State(), peer): // a web-call proxy needs it too
 	default:
 		m.RemoveNamed(sdp.SourceHeader)

@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/release"
 )
 
 // emergencyLog plays role.Env.Emergency.
@@ -95,6 +96,26 @@ func TestEachEmergencyCallIsReportedAndRecorded(t *testing.T) {
 			isRefused(alice, invite, 380)
 			c.wantEmergency(t, alice.AOR, "[380] [380]")
 		}
+	})
+	runTrunks(t, "by the successor of a P-CSCF that could not write", func(t *testing.T, c *ims) {
+		alice := c.alice()
+		registered(alice)
+		c.cdrs.full = true
+		isRefused(alice, alice.Call("INVITE", sos), 380)
+		c.wantEmergency(t, alice.AOR, "[380] []")
+		c.cdrs.full = false
+		c.failOverAll()
+		c.wantEmergency(t, alice.AOR, "[] [380]")
+	})
+	runTrunks(t, "ended by force while a server ignores the CANCEL", func(t *testing.T, c *ims) {
+		alice, _, _ := c.parties("outgoing", state.Trunk{})
+		as := c.appServer(2)
+		c.setCriteria("alice", criterion(1, as.uri(), required, origCase))
+		invite := alice.Call("INVITE", sos)
+		as.Answer(as.Expect(0, "INVITE"), 180)
+		c.order(t, release.Order{CallID: invite.CallID(), Emergency: true}, 1, 0)
+		c.Sleep(time.Minute)
+		c.wantEmergency(t, alice.AOR, "[0 487] [487]")
 	})
 	runTrunks(t, "without an S-CSCF", func(t *testing.T, c *ims) {
 		alice := c.alice()

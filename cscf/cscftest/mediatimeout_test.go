@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/cscftest"
 	"bellwether/cscf/release"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
 	"bellwether/ha"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
@@ -20,14 +21,21 @@ import (
 // relayFor plays the media gateway of the first P-CSCF, with or without audio from each side.
 func (c *ims) relayFor(t *testing.T, d time.Duration, access, core bool) {
 	t.Helper()
-	for end := time.Now().Add(d); time.Now().Before(end); c.Sleep(2 * time.Second) {
-		var report session.Report
+	c.reportFor(t, d, func(r *session.Report) {
 		if access {
-			report.Access.LastPacket, report.LastPacket = time.Now(), time.Now()
+			r.Access.LastPacket, r.LastFrom[0], r.LastPacket = time.Now(), time.Now(), time.Now()
 		}
 		if core {
-			report.Core.LastPacket, report.LastPacket = time.Now(), time.Now()
+			r.Core.LastPacket, r.LastFrom[1], r.LastPacket = time.Now(), time.Now(), time.Now()
 		}
+	})
+}
+
+func (c *ims) reportFor(t *testing.T, d time.Duration, fill func(*session.Report)) {
+	t.Helper()
+	for end := time.Now().Add(d); time.Now().Before(end); c.Sleep(2 * time.Second) {
+		var report session.Report
+		fill(&report)
 		poll := control.Poll{Node: "a"}
 		c.Store.Range(1, func(r ha.Record) bool {
 			if id, ok := strings.CutPrefix(r.Key, "media/"); ok {
@@ -81,6 +89,9 @@ func TestMediaTimeout(t *testing.T) {
 					c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
 				}
 				k := answers(caller, callee, offers(caller, uri))
+				caller.Send(caller.InDialog("INFO", k.sent, k.ok))
+				callee.Answer(callee.Expect(0, "INFO"), 200)
+				caller.Expect(200, "INFO")
 				first, second := probed(caller, tt.caller), probed(callee, tt.callee)
 				c.relayFor(t, 10*time.Second, true, true)
 				c.failOverAll()
@@ -122,4 +133,80 @@ func TestMediaTimeout(t *testing.T) {
 		c.relayFor(t, 4*time.Minute, false, false)
 		c.wantCause(t, release.MediaTimeout)
 	})
+	runTrunks(t, "a trunk over TCP takes no connection", func(t *testing.T, c *ims) {
+		trunk := relayedTrunk
+		trunk.Server = "sip:198.51.100.1:5060;transport=tcp"
+		alice, provider, uri := c.parties("outgoing", trunk)
+		provider.Flow.Transport = sipmsg.TCP
+		answers(alice, provider, offers(alice, uri))
+		bye, engine := probed(alice, 200), c.at(1)
+		c.Lose(func(to transaction.Peer, _ *sipmsg.Message) bool {
+			if to.Flow.Remote == provider.Addr {
+				go engine.Lost(to)
+			}
+			return to.Flow.Remote == provider.Addr
+		})
+		if c.relayFor(t, 90*time.Second, false, true); !bye.Load() {
+			t.Fatal("the phone got no BYE")
+		}
+		c.wantCause(t, release.MediaTimeout)
+	})
+}
+
+func TestTheMediaTimeoutSparesAHealthyCall(t *testing.T) {
+	for name, fill := range map[string]func(*session.Report){
+		"its parties send only a fax, video or RTCP": func(r *session.Report) { r.LastPacket, r.LastFrom = time.Now(), [2]time.Time{time.Now(), time.Now()} },
+		"the relay is of version 0.1.0":              func(r *session.Report) { r.LastPacket = time.Now() },
+	} {
+		runRelayed(t, name, func(t *testing.T, c *ims, alice, provider *cscftest.Phone) {
+			k := answers(alice, provider, offers(alice, outside))
+			c.reportFor(t, 3*time.Minute, fill)
+			alice.Silent()
+			provider.Silent()
+			k.end(alice, provider)
+		})
+	}
+	runRelayed(t, "a silent phone ignores OPTIONS, but sends requests", func(t *testing.T, c *ims, alice, provider *cscftest.Phone) {
+		k := answers(alice, provider, offers(alice, outside))
+		for range 4 {
+			c.relayFor(t, 64*time.Second, true, false)
+			alice.Send(alice.InDialog("UPDATE", k.sent, k.ok))
+			provider.Answer(provider.Expect(0, "UPDATE"), 200)
+		}
+		alice.Drain()
+		k.end(alice, provider)
+	})
+	runRelayed(t, "the probe does not take the CSeq of a request that was lost", func(t *testing.T, c *ims, alice, _ *cscftest.Phone) {
+		bob := c.bob()
+		registered(bob)
+		c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
+		k := answers(alice, bob, offers(alice, bob.AOR))
+		c.relayFor(t, 26*time.Second, true, false)
+		c.Lose(func(to transaction.Peer, m *sipmsg.Message) bool { return to.Group == 0 && m.Method() == "INFO" })
+		info := alice.InDialog("INFO", k.sent, k.ok)
+		alice.Send(info)
+		c.relayFor(t, 16*time.Second, true, false)
+		if probe := bob.Expect(0, "OPTIONS"); cseqOf(probe) >= cseqOf(info) {
+			t.Errorf("a strict phone refuses the INFO after:\n%s", probe.Bytes())
+		}
+		bob.Drain()
+		k.end(alice, bob)
+	})
+	for _, g := range []state.GroupID{1, 3} {
+		runRelayed(t, "a probe is lost in a failover", func(t *testing.T, c *ims, alice, provider *cscftest.Phone) {
+			k := answers(alice, provider, offers(alice, outside))
+			c.relayFor(t, 42*time.Second, false, false)
+			alice.Expect(0, "OPTIONS")
+			c.at(g).Die()
+			c.lives(successor, true, g)
+			probed(alice, 500)
+			probed(provider, 200)
+			c.relayFor(t, 3*time.Minute, false, false)
+			for _, p := range []*cscftest.Phone{alice, provider} {
+				p.Hear(nil)
+				p.Drain()
+			}
+			k.end(alice, provider)
+		})
+	}
 }

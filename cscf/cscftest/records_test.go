@@ -18,11 +18,15 @@ type cdrLog struct {
 	mu      sync.Mutex
 	seen    map[string]bool
 	records []cdr.Record
+	full    bool // the disk takes nothing
 }
 
 func (l *cdrLog) charge(r cdr.Record, _ func() bool, written func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.full {
+		return
+	}
 	if l.seen == nil {
 		l.seen = map[string]bool{}
 	}

@@ -302,9 +302,15 @@ func TestNoLimitOrTimeoutEndsAnEmergencyCall(t *testing.T) {
 		registered(bob)
 		k := answers(alice, provider, offers(alice, sos))
 		c.transferOut(k, alice, provider, bob)
+		c.failOverAll()
+		c.relayFor(t, 3*time.Minute, false, false)
 		c.order(t, release.Order{IMPI: "bob"}, 0, 1)
 		c.order(t, release.Order{CallID: k.sent.CallID(), Emergency: true}, 1, 0)
 		getsBye(t, provider, release.Operator)
 		getsBye(t, bob, release.Operator)
+		c.Sleep(3 * time.Second)
+		if r := c.takeRecords(); len(r) != 1 || !r[0].Emergency {
+			t.Errorf("call records %+v, want one of an emergency call", r)
+		}
 	})
 }

@@ -10,20 +10,29 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/charging"
 	"bellwether/cscf/sipmsg"
 )
 
 // mark is a further value of sipmsg.TrunkHeader, which every border removes.
 const mark = ";sos"
 
-// Mark marks an INVITE or a response of the IBCF, after it has got the name of its trunk.
-func Mark(m *sipmsg.Message) { m.AddNamed(sipmsg.TrunkHeader, mark) }
+// Mark marks an INVITE or its response, after it has got the name of its trunk, if it has one.
+func Mark(m *sipmsg.Message) {
+	if !Marked(m) {
+		m.AddNamed(sipmsg.TrunkHeader, mark)
+	}
+}
 
-// Marked reports whether the IBCF has marked a message.
+// IsMark reports whether a value of sipmsg.TrunkHeader is the mark, and so no trunk's name.
+func IsMark(value string) bool { return value == mark }
+
+// Marked reports whether the IBCF or an S-CSCF has marked a message.
 func Marked(m *sipmsg.Message) bool {
 	for value := range m.Named(sipmsg.TrunkHeader) {
-		if value == mark {
+		if IsMark(value) {
 			return true
 		}
 	}
@@ -44,16 +53,23 @@ func IsAlternative(resp *sipmsg.Message) bool {
 	return resp.Status() == 380 && string(resp.Body()) == alternative
 }
 
-// Refused returns the record of an INVITE that a worker has answered itself.
-func Refused(invite *sipmsg.Message, caller string, status int, worker string, epoch uint64, now time.Time) cdr.Record {
+// RecordRefusal records an INVITE that a worker has answered itself, and reports it unless report is nil.
+func RecordRefusal(st *state.State, records *charging.Spool, report func(cdr.Record), invite *sipmsg.Message, caller string, status int) {
+	g, _ := st.Group(records.Group)
+	now := time.Now()
 	clip := func(s string) string { return strings.Clone(strings.ToValidUTF8(s[:min(len(s), cdr.MaxText)], "?")) }
 	from, _ := invite.From()
 	r := cdr.Record{
 		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(caller), Half: "orig",
-		Start: now, End: now, Status: status, Outcome: cdr.Refused, Workers: []string{worker}, Epoch: epoch, Emergency: true,
+		Start: now, End: now, Status: status, Outcome: cdr.Refused, Workers: []string{g.Serving}, Epoch: g.Epoch, Emergency: true,
 	}
 	if status == 487 {
 		r.Outcome = cdr.Cancelled
 	}
-	return r
+	if report != nil {
+		report(r)
+	}
+	if records.Charge != nil {
+		records.Put(r, true)
+	}
 }

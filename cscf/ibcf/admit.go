@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/dialplan"
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -60,7 +61,7 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 		r.Reply(501, "Replaces Not Supported on Trunks", nil)
 		return
 	}
-	c.Number, c.Emergency, c.Attempts = d.Number, d.Emergency, b.trunkAttempts(d.Steps, m.Secure())
+	c.Number, c.Emergency, c.Attempts = d.Number, d.Emergency || emergency.Marked(m), b.trunkAttempts(d.Steps, m.Secure())
 	if len(c.Attempts) == 0 && slices.ContainsFunc(d.Steps, b.starting) {
 		r.Layer().Env().After(servingPoll, func() {
 			if !r.Finished() {

@@ -48,6 +48,8 @@ type call struct {
 	Answered int64  `cbor:",omitempty"` // in Unix milliseconds; guarded by callTable.mu
 	Cause    string `cbor:",omitempty"` // for which we have released the call
 
+	Shown []netip.AddrPort `cbor:",omitempty"` // see alg.ALG.Shown
+
 	trunk      *state.Trunk // as last seen, for a BYE after its removal
 	charged    bool         // it counts for User; guarded by callTable.mu
 	stopExpiry func()       // guarded by callTable.mu

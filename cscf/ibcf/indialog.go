@@ -17,12 +17,13 @@ func (b *IBCF) inDialog(r *transaction.Request) {
 		in.unacked = false
 	}
 	number, method := m.CSeq()
+	probe := method == "OPTIONS" && r.From.Group != 0 // an S-CSCF has no CSeq of its own
 	switch {
 	case c == nil, c.Status >= 300, in.State == terminated && method != "BYE" && !r.Recovered():
 		r.ReplyStateless(481, "", nil)
 	case oversized(m):
 		r.ReplyStateless(513, "", nil)
-	case number < in.RemoteCSeq && method != "BYE" && !r.Recovered(): // RFC 3261 §12.2.2
+	case number < in.RemoteCSeq && method != "BYE" && !probe && !r.Recovered(): // RFC 3261 §12.2.2
 		r.Reply(500, "CSeq Out of Order", nil)
 	case method == "REFER" && in.Trunk == "":
 		b.refer(r, c, in)

@@ -22,6 +22,9 @@ func (b *IBCF) edge(c *call, g *leg) alg.Edge {
 	return e
 }
 
+// channelEdge is the edge of the trunk that a call uses now.
+func (b *IBCF) channelEdge(c *call) alg.Edge { return b.edge(c, &leg{Trunk: c.Channel.Trunk}) }
+
 // receiveMedia rewrites the SDP of a message from a leg. The result is 0, or the status of a refusal.
 func (b *IBCF) receiveMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Message) int {
 	if g.Trunk == "" {

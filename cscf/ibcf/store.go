@@ -45,6 +45,7 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 		c.Expires = now.Add(ringLifetime)
 	}
 	b.trunkOf(c, c.Channel.Trunk)
+	c.Shown = b.alg.Shown(c.CallID, b.channelEdge(c))
 	b.expireAfter(c, time.Until(c.Expires))
 	value, _ := cbor.Marshal(c) // no field of a call can fail
 	put := b.env.Store.Put
@@ -79,6 +80,7 @@ func (b *IBCF) load() map[string]string {
 		} else if b.calls.add(c) {
 			if b.trunkOf(c, c.Channel.Trunk); !c.ended() {
 				b.calls.charge(c, 0)
+				b.alg.SetShown(c.CallID, b.channelEdge(c), c.Shown)
 			}
 			b.expireAfter(c, max(time.Until(c.Expires), linger))
 			for _, g := range c.Legs {
@@ -105,6 +107,7 @@ func (b *IBCF) expireAfter(c *call, d time.Duration) {
 			case slices.ContainsFunc(c.Legs, func(g *leg) bool { return g.State == confirmed }):
 				b.release(l, c, cmp.Or(c.Cause, release.SessionExpired))
 			default:
+				b.releaseMedia(c)
 				b.calls.remove(c)
 				b.env.Store.Delete(b.env.Group.ID, callPrefix+c.ID, nil)
 			}

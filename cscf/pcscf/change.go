@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/assignment"
+	"bellwether/cscf/charging"
 	"bellwether/cscf/deadline"
 	"bellwether/cscf/packed"
 	registrar "bellwether/cscf/registration"
@@ -313,6 +314,12 @@ func (c *CSCF) Load() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.store.Range(c.cfg.Group, func(r ha.Record) bool {
+		if strings.HasPrefix(r.Key, charging.Prefix) {
+			if err := c.records.Load(r); err != nil {
+				c.log.Error("load a call record", "key", r.Key, "err", err)
+			}
+			return true
+		}
 		if !strings.HasPrefix(r.Key, keyPrefix) {
 			c.alg.Load(r)
 			return true

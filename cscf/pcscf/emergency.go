@@ -46,13 +46,6 @@ func (c *CSCF) recordOwnRefusal(r *transaction.Request, caller string) {
 		if a.Status < 300 || a.Status == 407 || a.Origin == transaction.Relayed {
 			return
 		}
-		g, _ := c.core.State().Group(c.cfg.Group)
-		record := emergency.Refused(a.Request, caller, a.Status, g.Serving, g.Epoch, time.Now())
-		if c.cfg.Emergency != nil {
-			c.cfg.Emergency(record)
-		}
-		if c.cfg.Charge != nil {
-			c.cfg.Charge(record, func() bool { return true }, func() {})
-		}
+		emergency.RecordRefusal(c.core.State(), &c.records, c.cfg.Emergency, a.Request, caller, a.Status)
 	})
 }

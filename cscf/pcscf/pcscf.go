@@ -40,12 +40,14 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/assignment"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/charging"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
@@ -113,6 +115,8 @@ type CSCF struct {
 	counts   nonceCounts
 	refusals role.Refusals
 	counters role.Counters
+	records  charging.Spool // of the emergency calls that are refused here
+	stopped  atomic.Bool
 
 	registering registering
 }
@@ -138,6 +142,10 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	}
 	c.users = assignment.New(state.PCSCF, cfg.Group, core, c.log)
 	c.table = newTable(c)
+	c.records = charging.Spool{
+		Group: cfg.Group, Store: store, SyncCalls: cfg.SyncCalls, Charge: cfg.Charge, Stopped: c.stopped.Load,
+		Failed: func(callID string, err error) { c.log.Error("store a call record", "call", callID, "err", err) },
+	}
 	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log, SyncCalls: cfg.SyncCalls, Query: cfg.Query})
 	c.asked.waiting = map[uint64][]func(){}
 	return c
@@ -145,6 +153,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 
 // Stop ends timers. Requests in progress may still end.
 func (c *CSCF) Stop() {
+	c.stopped.Store(true)
 	c.users.Stop()
 	c.table.stop()
 	if c.ibcf != nil {

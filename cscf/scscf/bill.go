@@ -10,7 +10,6 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
-	"bellwether/ha"
 	"bellwether/media/relay/session"
 )
 
@@ -21,10 +20,8 @@ import (
 // writes what was not written, and what was written twice has the same id.
 
 const (
-	billPrefix = "cdr/"
-	billKept   = 7 * 24 * time.Hour // of a record that no file takes
-	billGrace  = time.Hour          // a set with a record due is stored so much longer than it lives
-	maxReason  = 128                // bytes kept of a Reason
+	billGrace  = time.Hour // a set with a record due is stored so much longer than it lives
+	maxReason  = 128       // bytes kept of a Reason
 	maxWorkers = 8
 )
 
@@ -223,45 +220,4 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 	}
 	invite.Bill = ""
 	l.recordWithQuality(e, r, f.quality)
-}
-
-// record stores a call record until a file has it. Only a final one is written now.
-func (c *CSCF) record(r cdr.Record, final bool) {
-	put := c.store.Put
-	if v, ok := c.store.(volatileStore); ok && !c.cfg.SyncCalls {
-		put = v.PutDeferred
-	}
-	put(c.cfg.Group, billPrefix+r.ID, r.Encode(), r.End.Add(billKept), func(err error) {
-		if err != nil && !c.stopped.Load() && c.quiet() {
-			c.log.Error("store a call record", "call", r.CallID, "err", err)
-		}
-		if err == nil && final {
-			c.charge(r)
-		}
-	})
-}
-
-// charge gives a call record to those who write it to a file.
-func (c *CSCF) charge(r cdr.Record) {
-	if c.stopped.Load() || c.cfg.Charge == nil {
-		return // whoever serves the group now finds it in the store
-	}
-	c.cfg.Charge(r, func() bool { return !c.stopped.Load() }, func() {
-		if !c.stopped.Load() {
-			c.store.Delete(c.cfg.Group, billPrefix+r.ID, nil)
-		}
-	})
-}
-
-// loadBill takes a call record from the store that no file may have yet.
-func (c *CSCF) loadBill(r ha.Record) error {
-	rec, err := cdr.Decode(r.Value)
-	if err != nil {
-		return err
-	}
-	if strings.TrimPrefix(r.Key, billPrefix) != rec.ID {
-		return cdr.ErrRecord
-	}
-	c.charge(rec)
-	return nil
 }

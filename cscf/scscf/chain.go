@@ -43,6 +43,9 @@ func (c *CSCF) applyCriteria(r *transaction.Request, m *sipmsg.Message, at odi, 
 			return false
 		}
 		server = criterion.Server.Name
+		if half == Originating && m.Method() == "INVITE" {
+			at.set = setKey(m.CallID(), m.FromTag(), firstLeg)
+		}
 	}
 	if follow, done, ok := c.follow(r, m, half, impi); ok {
 		call := &serverCall{c: c, r: r, m: m, at: at, server: server, follow: follow, done: done, stop: func() {}}
@@ -135,6 +138,9 @@ func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
 	m := r.Message.Clone()
 	m.Remove(sipmsg.Route)
 	c.fromOutside(m)
+	if at.set != (hash{}) {
+		c.dialogs.returnedEmergency(at.set, m)
+	}
 	u, _ := sipmsg.ParseURI(m.RequestURI())
 	identities := hss.Identities(u)
 	if at.terminating() && !slices.Contains(identities, at.User) {

@@ -15,10 +15,7 @@ func (c *CSCF) isEmergency(m *sipmsg.Message) bool {
 	if m.Method() != "INVITE" {
 		return false
 	}
-	if trunkOf(m) != "" {
-		return emergency.Marked(m)
-	}
-	return dialplan.IsEmergency(c.core.State(), c.cfg.Domain, m.RequestURI())
+	return emergency.Marked(m) || trunkOf(m) == "" && dialplan.IsEmergency(c.core.State(), c.cfg.Domain, m.RequestURI())
 }
 
 // recordEarlyRefusal records an emergency call that is refused before it has a dialog set.
@@ -30,14 +27,7 @@ func (c *CSCF) recordEarlyRefusal(r *transaction.Request, caller string) {
 		if a.Status < 300 || a.Status == 422 { // the phone tries again
 			return
 		}
-		g, _ := c.core.State().Group(c.cfg.Group)
-		record := emergency.Refused(a.Request, caller, a.Status, g.Serving, g.Epoch, time.Now())
-		if c.cfg.Emergency != nil {
-			c.cfg.Emergency(record)
-		}
-		if c.cfg.Charge != nil {
-			c.record(record, true)
-		}
+		emergency.RecordRefusal(c.core.State(), &c.records, c.cfg.Emergency, a.Request, caller, a.Status)
 	})
 }
 
@@ -47,7 +37,26 @@ func (l *dialogs) markEmergency(e *dialogSet) {
 	l.reportEmergency(e, 0)
 }
 
-// heardEmergency marks a call that an application server has sent on to an emergency number.
+// returnedEmergency takes an INVITE that the caller's application server returns for the set k. If
+// either is an emergency call, both are: the server may have changed the number, or the Call-ID.
+func (l *dialogs) returnedEmergency(k hash, m *sipmsg.Message) {
+	sos := l.c.isEmergency(m)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.sets[k]
+	if e == nil || e.Halves.Orig == "" {
+		return
+	}
+	if sos && !e.Emergency {
+		l.markEmergency(e)
+		l.settle(k, e, time.Now(), keeping{volatile: true})
+	}
+	if e.Emergency {
+		emergency.Mark(m)
+	}
+}
+
+// heardEmergency marks a call that the callee's application server has sent on to an emergency number.
 func (l *dialogs) heardEmergency(e *dialogSet, resp *sipmsg.Message) {
 	if !e.Emergency && e.Halves.Orig != "" && e.Answered.IsZero() && emergency.Marked(resp) {
 		l.markEmergency(e)

@@ -121,12 +121,14 @@ func (e *dialogSet) addressable(k hash, d *dialog) bool {
 	return d.Callee.Tag != "" && hashOf(e.callID(), e.Caller.Tag).call() == k.call()
 }
 
-// request makes a request to one party in the name of the other. Its CSeq is the other's last
-// one plus step.
-func (e *dialogSet) request(d *dialog, method string, toCallee bool, step uint32) *sipmsg.Message {
-	from, to, number := e.To, e.From, d.CalleeCSeq
+// request makes a BYE or a probe to one party in the name of the other.
+func (e *dialogSet) request(d *dialog, method string, toCallee bool) *sipmsg.Message {
+	from, to, number, last := e.To, e.From, uint32(0), d.CalleeCSeq
 	if toCallee {
-		from, to, number = e.From, e.To, max(e.Invite, d.CallerCSeq)
+		from, to, number, last = e.From, e.To, e.Invite, max(e.Invite, d.CallerCSeq)
+	}
+	if method == "BYE" {
+		number = max(last, min(last+byeStep, 1<<31-1))
 	}
 	receiver := e.endpoint(d, toCallee)
 	m := sipmsg.NewRequest(method, cmp.Or(receiver.Target, "sip:unknown.invalid"))
@@ -136,7 +138,7 @@ func (e *dialogSet) request(d *dialog, method string, toCallee bool, step uint32
 	m.Add(sipmsg.From, "<"+from+">;tag="+e.endpoint(d, !toCallee).Tag)
 	m.Add(sipmsg.To, "<"+to+">;tag="+receiver.Tag)
 	m.Add(sipmsg.CallID, e.callID())
-	m.Add(sipmsg.CSeq, fmt.Sprint(max(number, min(number+step, 1<<31-1)), " ", method))
+	m.Add(sipmsg.CSeq, fmt.Sprint(number, " ", method))
 	m.SetBody("", nil)
 	return m
 }

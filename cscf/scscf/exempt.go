@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/nexthop"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
@@ -19,7 +20,12 @@ const (
 
 // beginsEmergency reports whether an initial request is an emergency call, or the transfer of one.
 func (c *CSCF) beginsEmergency(m *sipmsg.Message, half string) bool {
-	return (half != Terminating || trunkOf(m) != "") && c.isEmergency(m)
+	return (half != Terminating || emergency.Marked(m)) && c.isEmergency(m)
+}
+
+// reserveFull is full for an emergency call, so that a flood of them stays bounded.
+func (l *dialogs) reserveFull(owner string) bool {
+	return len(l.sets) >= 2*l.c.cfg.MaxDialogs || l.owned[owner] >= 2*l.c.cfg.MaxOwned
 }
 
 func (l *dialogs) inEmergency(k hash) bool {
@@ -38,7 +44,7 @@ func (l *dialogs) retainBindings(e *dialogSet, now time.Time) {
 	e.retained = now
 	for i := range e.Dialogs {
 		for _, toCallee := range [...]bool{false, true} {
-			t, _ := l.c.token(e.request(&e.Dialogs[i], "OPTIONS", toCallee, 0))
+			t, _ := l.c.token(e.request(&e.Dialogs[i], "OPTIONS", toCallee))
 			if t.Mode != token.Binding || t.Binding == token.Trunks {
 				continue
 			}

@@ -54,6 +54,7 @@ func (l *dialogs) inside(m *sipmsg.Message, leg uint64, sender string, now time.
 		return hash{}, errStranger
 	}
 	e.unacked = false
+	d.heardFrom(answerer, now)
 	moved := l.refreshContact(e, m, answerer)
 	moved = sender == "" && e.addRemoteTarget(e.routeOf(d, !answerer), m) || moved
 	moved = e.track(d, m, answerer) || moved

@@ -26,9 +26,13 @@ type odi struct {
 	Rank        int  // how many criteria of that priority have been evaluated
 	Terminate   bool // the criterion's default handling
 	Last        bool // the mailbox has had the request, and only the phones are left
+
+	// set is the dialog set of an originating INVITE. It has its own parameter, since version 0.1.0
+	// reads no longer array.
+	set hash
 }
 
-const odiParam = "odi"
+const odiParam, setParam = "odi", "set"
 
 func (o odi) terminating() bool {
 	return o.Case == ifc.TerminatingRegistered || o.Case == ifc.TerminatingUnregistered
@@ -82,6 +86,9 @@ func (c *CSCF) sealODI(o odi, flow sipmsg.Flow) string {
 	if flow.Transport == sipmsg.TCP {
 		params += "transport=tcp;"
 	}
+	if o.set != (hash{}) {
+		params += setParam + "=" + base64.RawURLEncoding.EncodeToString(o.set[:]) + ";"
+	}
 	return "<sip:" + signature + "@" + at.String() + params + odiParam + "=" + text + ">"
 }
 
@@ -92,6 +99,9 @@ func (c *CSCF) openODI(m *sipmsg.Message) (o odi, ok bool) {
 		u, _ := sipmsg.ParseURI(a.URI)
 		text, _ := u.Params.Value(odiParam)
 		if t, _ := c.cfg.Sealer.Open(u.User); t == (token.Token{Mode: token.ODI, Group: c.cfg.Group, Binding: hashOf("", text).short()}) {
+			set, _ := u.Params.Value(setParam)
+			key, _ := base64.RawURLEncoding.DecodeString(set) // with a wrong one, the identifier is not open
+			copy(o.set[:], key)
 			raw, err := base64.RawURLEncoding.DecodeString(text)
 			return o, err == nil && cbor.Unmarshal(raw, &o) == nil
 		}

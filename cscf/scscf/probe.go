@@ -10,8 +10,9 @@ import (
 )
 
 // A party whose media has stopped is probed by the S-CSCF next to it, with an OPTIONS inside the
-// dialog. A proxy has no CSeq of its own, so the probe repeats the other party's last one: a 500
-// for that shows as well as a 200 that the party is there.
+// dialog. A proxy has no CSeq of its own, and the other party's last request may still be under
+// way, so the probe has the dialog's first number: a 500 for that shows as well as a 200 that the
+// party is there.
 
 const (
 	probeInterval = time.Minute      // while the party answers
@@ -51,11 +52,30 @@ func (p *probe) report(held bool, now time.Time) (send, gone bool) {
 func (p *probe) result(status int, sent time.Time) {
 	switch p.pending = false; status {
 	case 408, 430, 481: // RFC 3261 §12.2.1.2, RFC 5626 §11.5
-		if p.failing.IsZero() {
+		if p.failing.IsZero() && sent.After(p.answered) {
 			p.failing = sent
 		}
 	default:
-		p.answered, p.failing = sent, time.Time{}
+		p.alive(sent)
+	}
+}
+
+func (p *probe) alive(at time.Time) { p.answered, p.failing = later(p.answered, at), time.Time{} }
+
+func (d *dialog) probeOf(callee bool) *probe {
+	if d.probes == nil {
+		d.probes = new(halves[probe])
+	}
+	if callee {
+		return &d.probes.Term
+	}
+	return &d.probes.Orig
+}
+
+// heardFrom takes a party's own request, or its 2xx to a session refresh, as the answer to a probe.
+func (d *dialog) heardFrom(callee bool, now time.Time) {
+	if d.probes != nil {
+		d.probeOf(callee).alive(now)
 	}
 }
 
@@ -90,17 +110,11 @@ func (l *dialogs) probeParty(k hash, e *dialogSet, s release.Silence, now time.T
 		if !d.Confirmed {
 			continue
 		}
-		m := e.request(d, "OPTIONS", s.Callee, 0)
+		m := e.request(d, "OPTIONS", s.Callee)
 		if !e.addressable(k, d) || !l.c.lastSCSCF(m) {
 			return false
 		}
-		if d.probes == nil {
-			d.probes = new(halves[probe])
-		}
-		p := &d.probes.Orig
-		if s.Callee {
-			p = &d.probes.Term
-		}
+		p := d.probeOf(s.Callee)
 		send, gone := p.report(s.Held, now)
 		if left = left && gone; send {
 			l.sendProbe(m, p, now)

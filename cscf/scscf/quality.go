@@ -22,10 +22,10 @@ func withQuality(r cdr.Record, s session.Summary) cdr.Record {
 // does not lose it, and is written later. l.mu is held.
 func (l *dialogs) recordWithQuality(e *dialogSet, r cdr.Record, quality session.Summary) {
 	if !e.Relayed || r.Outcome != cdr.Answered || quality.MOS != 0 || e.pending != nil {
-		l.c.record(withQuality(r, quality), true)
+		l.c.records.Put(withQuality(r, quality), true)
 		return
 	}
-	l.c.record(r, false)
+	l.c.records.Put(r, false)
 	e.pending = new(r)
 	l.c.core.After(qualityTimeout, func() {
 		l.mu.Lock()
@@ -45,7 +45,7 @@ func (l *dialogs) byeAnswered(k hash, m *sipmsg.Message) {
 
 func (l *dialogs) writePending(e *dialogSet, quality session.Summary) {
 	if e.pending != nil && !l.stopped {
-		l.c.record(withQuality(*e.pending, quality), true)
+		l.c.records.Put(withQuality(*e.pending, quality), true)
 	}
 	e.pending = nil
 }

@@ -69,15 +69,13 @@ func (e *dialogSet) releasable(k hash) bool {
 	return !e.confirmed() || slices.ContainsFunc(e.Dialogs, func(d dialog) bool { return d.Confirmed && e.addressable(k, &d) })
 }
 
-// removed reports whether a party of a session is no subscriber any more.
-func (l *dialogs) removed(e *dialogSet) bool {
-	return l.c.live != nil && !e.External && slices.ContainsFunc(e.users(), func(impi string) bool {
-		if impi == "" {
-			return false
-		}
-		_, ok := l.c.live.Profile(impi)
-		return !ok
-	})
+// removed reports whether a party of a session is no subscriber any more. An outside HSS says so by an RTR.
+func (l *dialogs) removed(e *dialogSet, impi string) bool {
+	if l.c.live == nil || impi == "" || impi == e.Owner && e.OwnerExternal || impi == e.Callee && e.CalleeExternal {
+		return false
+	}
+	_, ok := l.c.live.Profile(impi)
+	return !ok
 }
 
 // resumeRelease is the sweep's part, and reports whether it has settled the set. With look, the
@@ -88,7 +86,7 @@ func (l *dialogs) resumeRelease(k hash, e *dialogSet, look bool, now time.Time) 
 		return false
 	case e.Cause != "" && (!e.Halves.empty() || slices.ContainsFunc(e.Dialogs, func(d dialog) bool { return d.ByeDue })):
 		l.release(k, e, e.Cause, now, nil)
-	case look && !e.Halves.empty() && !e.Emergency && l.removed(e) && e.releasable(k):
+	case look && !e.Halves.empty() && !e.Emergency && slices.ContainsFunc(e.users(), func(impi string) bool { return l.removed(e, impi) }) && e.releasable(k):
 		l.release(k, e, release.SubscriberRemoved, now, nil)
 	default:
 		return false
@@ -111,6 +109,9 @@ func (l *dialogs) release(k hash, e *dialogSet, cause string, now time.Time, sto
 	if e.released.IsZero() {
 		e.released = now
 	} else if now.Sub(e.released) >= cancelTimeout && e.Answered.IsZero() {
+		if e.Halves.Orig != "" {
+			l.reportEmergency(e, 487)
+		}
 		l.bill(e, 487, farewell{at: now, outcome: cdr.Cancelled, reason: e.Cause})
 		l.clear(e)
 	}
@@ -157,7 +158,7 @@ func (l *dialogs) dueByes(e *dialogSet) (byes []*sipmsg.Message) {
 	}
 	for i := range e.Dialogs {
 		if d := &e.Dialogs[i]; d.ByeDue {
-			byes, d.byeSent = append(byes, e.request(d, "BYE", true, byeStep), e.request(d, "BYE", false, byeStep)), true
+			byes, d.byeSent = append(byes, e.request(d, "BYE", true), e.request(d, "BYE", false)), true
 		}
 	}
 	for _, m := range byes {

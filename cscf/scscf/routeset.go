@@ -147,6 +147,9 @@ func (l *dialogs) refreshRemoteTarget(request, m *sipmsg.Message, now time.Time)
 	defer l.mu.Unlock()
 	if k, e, tag, callee := l.of(request, own.Binding, now); e != nil {
 		d := e.find(tag)
+		if d != nil && refresh {
+			d.heardFrom(!callee, now)
+		}
 		moved := d != nil && refresh && e.endpoint(d, !callee).refreshTarget(m)
 		if d != nil && e.addRemoteTarget(e.routeOf(d, callee), m) || moved {
 			l.settle(k, e, now, keeping{})

@@ -46,6 +46,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/assignment"
 	"bellwether/cscf/cdr"
+	"bellwether/cscf/charging"
 	"bellwether/cscf/digest"
 	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
@@ -148,6 +149,7 @@ type CSCF struct {
 	assigned *assignment.Table
 	users    *registrar
 	dialogs  *dialogs
+	records  charging.Spool
 	targets  targetSealer
 	attempts *attempts
 	refusals role.Refusals
@@ -181,6 +183,14 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 		c.cfg.Digest = digest.NewServer(digest.Config{Secret: core.State().Secret(), Server: cfg.Group, WithoutQOP: cfg.WithoutQOP})
 	}
 	c.log = c.cfg.Log.With("role", "s-cscf", "group", cfg.Group)
+	c.records = charging.Spool{
+		Group: cfg.Group, Store: store, SyncCalls: cfg.SyncCalls, Charge: cfg.Charge, Stopped: c.stopped.Load,
+		Failed: func(callID string, err error) {
+			if c.quiet() {
+				c.log.Error("store a call record", "call", callID, "err", err)
+			}
+		},
+	}
 	c.live, _ = cfg.HSS.(hss.Live)
 	c.orig = cfg.Sealer.Seal(token.Token{Mode: token.Orig, Group: cfg.Group})
 	c.dialog = cfg.Sealer.Seal(token.Token{Mode: token.Dialog, Group: cfg.Group})
@@ -216,8 +226,8 @@ func (c *CSCF) Load() {
 			err = c.users.load(r, now, scratch)
 		case strings.HasPrefix(r.Key, dialogPrefix):
 			err = c.dialogs.load(r, now)
-		case strings.HasPrefix(r.Key, billPrefix):
-			err = c.loadBill(r)
+		case strings.HasPrefix(r.Key, charging.Prefix):
+			err = c.records.Load(r)
 		case strings.HasPrefix(r.Key, acceptedPrefix), strings.HasPrefix(r.Key, progressPrefix):
 			c.marks[r.Key] = true
 		case strings.HasPrefix(r.Key, thirdPartyPrefix):

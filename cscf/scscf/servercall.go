@@ -248,7 +248,7 @@ func (s *serverCall) skip(cause error) bool {
 	if c.quiet() {
 		c.log.Warn("application server failed", "server", s.server, "user", s.at.User, "terminate", s.at.Terminate, "err", cause)
 	}
-	if s.at.Terminate || s.r.Cancelled() {
+	if s.at.Terminate && !c.isEmergency(m) || s.r.Cancelled() {
 		return false
 	}
 	c.returnToSelf(s.r, m, s.at, s.follow)

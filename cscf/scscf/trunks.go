@@ -6,6 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/dialplan"
+	"bellwether/cscf/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
@@ -86,7 +87,9 @@ func directDeposit(_ *state.State, m *sipmsg.Message, _, _ string) mediaRoute {
 // trunkOf is the trunk that a message came from; "" for none.
 func trunkOf(m *sipmsg.Message) string {
 	for name := range m.Named(sipmsg.TrunkHeader) {
-		return text(name)
+		if !emergency.IsMark(name) {
+			return text(name)
+		}
 	}
 	return ""
 }

@@ -27,7 +27,7 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
 // role is what a serving role may build on.
-var role = []string{"cscf/release", "cscf/emergency", "cscf/dialplan", "cscf/ibcf/...", "cscf/alg", "cscf/ifc", "cscf/peering", "cscf/notifier/...", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
+var role = []string{"cscf/charging", "cscf/release", "cscf/emergency", "cscf/dialplan", "cscf/ibcf/...", "cscf/alg", "cscf/ifc", "cscf/peering", "cscf/notifier/...", "cscf/diversion", "cscf/role", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/token", "cscf/assignment", "cscf/nexthop", "cscf/hss", "cscf/digest", "cscf/aka", "cscf/cdr", "cscf/packed", "cscf/cborenc", "cscf/deadline", "controller/state", "ha"}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -77,7 +77,8 @@ var imports = map[string][]string{
 	"cscf/alg":            {"cscf/release", "cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session", "media/stream"},
 	"cscf/release":        {"cscf/cdr", "controller/state"},
 	"cscf/aka":            {},
-	"cscf/emergency":      {"cscf/cdr", "cscf/sipmsg"},
+	"cscf/emergency":      {"cscf/cdr", "cscf/charging", "cscf/sipmsg", "controller/state"},
+	"cscf/charging":       {"cscf/cdr", "controller/state", "ha"},
 	"cscf/cdr":            {"cscf/cborenc", "cscf/sipmsg"},
 	"cscf/failure":        {"cscf/dialplan", "cscf/transaction", "controller/state"},
 	"cscf/cscftest":       role,
@@ -94,7 +95,7 @@ var imports = map[string][]string{
 	"cscf/notifier":       {"cscf/notifier/document", "cscf/registration", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha"},
 	"cscf/dialplan":       {"cscf/home", "cscf/sipmsg", "controller/state"},
 	"cscf/diameter":       {},
-	"cscf/cx/...":         {"cscf/cx/...", "cscf/diameter", "cscf/aka", "cscf/digest", "cscf/home", "cscf/hss", "cscf/ifc", "cscf/icscf", "cscf/role", "cscf/sipmsg", "cscf/trace", "controller/api", "controller/state"},
+	"cscf/cx/...":         {"cscf/cx/...", "cscf/diameter", "cscf/aka", "cscf/digest", "cscf/home", "cscf/hss", "cscf/ifc", "cscf/icscf", "cscf/release", "cscf/role", "cscf/sipmsg", "cscf/trace", "controller/api", "controller/state"},
 	"cscf/pcscf":          role,
 	"cscf/pn":             {"cscf/dialplan", "cscf/emergency", "cscf/notifier/document", "cscf/cbordec", "cscf/cborenc", "cscf/diversion", "cscf/registration", "cscf/home", "cscf/sipmsg", "cscf/transaction", "cscf/digest", "cscf/hss", "cscf/cdr", "media/kv", "media/mediaserver", "controller/api", "controller/guard", "controller/state", "controller/wire", "cscf/timers", "ha", "ha/chord", "ha/chord/overlay"},
 	"cscf/registration":   {"cscf/sipmsg"},

@@ -8,10 +8,14 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/release"
 )
 
 // retryPause is the pause between two queries to an S-CSCF that is failing over.
 const retryPause = 50 * time.Millisecond
+
+// releaseTimeout bounds the wait for the end of a removed user's calls. It outlasts a failover.
+const releaseTimeout = 2 * time.Second
 
 // Handle answers an RTR or a PPR. Neither affects a local subscriber.
 func (c *Client) Handle(ctx context.Context, m *diameter.Message) *diameter.Message {
@@ -68,5 +72,26 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 		case <-time.After(retryPause):
 		}
 	}
+	if reason == cx.PermanentTermination {
+		c.endCalls(ctx, impi)
+	}
 	return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi)}})
+}
+
+// endCalls ends the calls of a removed user (TS 24.229 §5.4.1.5), but for emergency calls.
+func (c *Client) endCalls(ctx context.Context, impi string) {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	for {
+		st := c.cfg.Env.State()
+		_, failed := release.Client(c.cfg.Env.Query).End(ctx, st, release.Order{IMPI: impi, Cause: release.SubscriberRemoved})
+		if len(failed) == 0 {
+			return
+		}
+		if ctx.Err() != nil || st.Schema() < state.CallLimitsVersion { // an earlier version never confirms
+			c.cfg.Log.Warn("end the calls of a removed user: no confirmation", "user", impi, "groups", failed)
+			return
+		}
+		time.Sleep(retryPause)
+	}
 }
