@@ -213,3 +213,15 @@ func TestEachFollowsTheMembers(t *testing.T) {
 		}
 	})
 }
+
+func TestANewLeaderDemotesTheLostVoterAndNotOneThatRestarts(t *testing.T) {
+	v := view(3, "voter", "voter", "voter", "voter")
+	v.Servers[1].Silent, v.Servers[2].Silent = time.Second, time.Second
+	if got := v.Next(); got != (Step{}) {
+		t.Errorf("before either has responded: got %+v, want no step", got)
+	}
+	v.Servers[2].Silent = 0
+	if got := v.Next(); got.Action != Demote || got.Node != "n2" {
+		t.Errorf("after n3 has responded: got %+v, want n2 demoted", got)
+	}
+}

@@ -16,6 +16,9 @@ const (
 	JoinTimeout = 10 * time.Minute
 
 	upWithin = 300 * time.Millisecond // six heartbeats
+
+	// reconnectWithin is how long a new leader may take to reach a member that is up.
+	reconnectWithin = 5 * time.Second
 )
 
 // Server is what the leader knows of a member.
@@ -117,6 +120,8 @@ func (v View) demote(voters []Server) Step {
 	switch {
 	case !quorate(without(voters, worst.Name)):
 		return Step{}
+	case worst.Silent < reconnectWithin && len(filter(voters, Server.up)) < len(voters)-1:
+		return Step{} // a new leader cannot tell yet which of them is lost
 	case !worst.up():
 		return Step{Demote, worst.Name, "the node is down, and another node votes in its place"}
 	}
