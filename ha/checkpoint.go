@@ -45,7 +45,11 @@ func (r *Replicated) beginTimeline(now time.Time, m, before *member) {
 		switch {
 		case !current:
 			f := fork{From: t.Head, Seq: r.j.seq, At: now.UnixNano(), Peer: m.Peer}
-			if f.From.Epoch == 0 { // an earlier release wrote the records
+			switch {
+			case f.From.Epoch != 0:
+			case len(t.Forks) > 0: // damage took the position, so no record is known to be the older one
+				f.Seq = 0
+			default: // an earlier release wrote the records
 				r.j.table.freeze(m.Group).each(func(rec Record) bool { f.From.Epoch = max(f.From.Epoch, rec.Epoch); return true })
 			}
 			t.addFork(f)
@@ -146,7 +150,7 @@ func (r *Replicated) admit(m *member, d *pair.Data) bool {
 	if m.counted = 0; t.Counting {
 		r.j.updateTimeline(m.Group, (*timeline).resync)
 	}
-	if !m.examined && !r.closed && r.overruled(m.Group, t.Head) {
+	if !m.examined && !r.closed && (t.diverged() || r.overruled(m.Group, t.Head)) {
 		m.saving = true
 		group := m.Group
 		r.done.Go(func() {

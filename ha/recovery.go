@@ -63,6 +63,7 @@ func parseName(name string) (kind fileKind, seq uint64, ok bool) {
 type recovered struct {
 	table    *table
 	meta     metadata
+	deleted  metadata // only tombstones: the deletions that salvage has read
 	report   Recovery
 	remove   []string // what earlier runs left and nobody needs
 	last     string   // segment to go on with; "": there is none

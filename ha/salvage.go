@@ -105,6 +105,9 @@ func (rec *recovered) salvageFile(fs fileSystem, path, identity string, kind fil
 		}
 		if rec.meta.apply(&e, kind) {
 			applyTo(into, e)
+			if e.kind == deleteEntry {
+				rec.deleted.timeline(e.Group).addTombstone(e.Key, e.Seq)
+			}
 		}
 	}
 	switch {
@@ -115,6 +118,21 @@ func (rec *recovered) salvageFile(fs fileSystem, path, identity string, kind fil
 		into.freezeAll().each(func(r Record) bool { rec.table.put(r); return true })
 	}
 	return nil
+}
+
+// markDamaged lets any other copy add the records that are missing and not known to be deleted.
+func (rec *recovered) markDamaged() {
+	for _, group := range rec.table.filled() {
+		rec.meta.timeline(group) // the damage may have taken it
+	}
+	for group, t := range rec.meta.timelines {
+		t.Forks = append([]fork{{}}, t.Forks[:min(len(t.Forks), maxForks-1)]...)
+		for key, seq := range rec.deleted.timeline(group).tombstones {
+			if len(t.tombstones) < maxTombstones/2 { // the rest is for deletions to come
+				t.addTombstone(key, seq)
+			}
+		}
+	}
 }
 
 // replace writes what was salvaged as a snapshot, so that the damaged files

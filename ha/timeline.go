@@ -29,6 +29,7 @@ type timeline struct {
 
 // fork is where a copy from the disk began to be served before it was compared with another
 // one. If the disk lost writes, the history went on from there in the other copy, too.
+// The zero value marks a damaged copy: any record may be missing, not only the newest.
 type fork struct {
 	From pair.Position `json:"from"`
 	Seq  uint64        `json:"seq"`            // of the journal; later entries are newer than the other copy
@@ -89,7 +90,19 @@ func (t *timeline) complete() (head, durable pair.Position) {
 	if t.Active || head.Before(durable) {
 		durable = head
 	}
+	// A damaged copy has more than an empty one, and one with changes since its fork has more
+	// than one that ends there. The position of an earlier release's records is only a guess.
+	if head == (pair.Position{}) && slices.Contains(t.Forks, fork{}) || head.Since != 0 && t.diverged() {
+		head.Count++
+	}
 	return head, durable
+}
+
+// diverged reports whether the copy was changed after a fork that no other copy has.
+func (t *timeline) diverged() bool {
+	i := slices.IndexFunc(t.Forks, func(f fork) bool { return !f.Replicated && f != fork{} })
+	changed := func(f fork) bool { return f.From.Count > 0 && t.Forks[i].From.Before(f.From) }
+	return i >= 0 && (changed(fork{From: t.Head}) || slices.ContainsFunc(t.Forks[i:], changed))
 }
 
 // awaits reports whether the copy of a node has yet to be compared with this one.
@@ -98,13 +111,19 @@ func (t *timeline) awaits(node string) bool {
 }
 
 // behind returns the fork after which a node's copy has changes that this one lacks.
-func (t *timeline) behind(node string, head pair.Position) (fork, bool) {
-	for _, f := range slices.Backward(t.Forks) {
-		if (!f.Replicated || f.Peer == node) && f.From.Before(head) {
-			return f, true
+// A start with an old cluster state sets Head back, but not the records, so a fork that is
+// before an earlier one does not count.
+func (t *timeline) behind(node string, head pair.Position) (last fork, ok bool) {
+	var reached pair.Position
+	for _, f := range t.Forks {
+		if f.Replicated && f.Peer != node || f.From.Before(reached) {
+			continue
+		}
+		if reached = f.From; reached.Before(head) {
+			last, ok = f, true
 		}
 	}
-	return fork{}, false
+	return last, ok
 }
 
 // compared takes note that a node's copy adds nothing. partner: it is the pair's other copy.

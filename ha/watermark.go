@@ -49,9 +49,7 @@ func recoverTo(watermark uint64, dir string, o Options) (*recovered, error) {
 	if intact != nil {
 		rec.table, rec.meta = intact.table, intact.meta
 	} else {
-		for _, t := range rec.meta.timelines { // any record may be missing, not only the newest
-			t.Forks = append([]fork{{}}, t.Forks[:min(len(t.Forks), maxForks-1)]...)
-		}
+		rec.markDamaged()
 	}
 	rec.report.LastSeq = max(rec.report.LastSeq, watermark)
 	rec.meta.loss.At, rec.meta.loss.Cause = o.now(), rec.report.Damage
