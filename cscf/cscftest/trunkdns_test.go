@@ -76,6 +76,22 @@ func TestADNSFailureNeverLeavesTLS(t *testing.T) {
 			})
 		}
 	}
+	for missing, zone := range map[string]string{"NAPTR": providerZone, "SRV": selectsTLS + "\nprovider.test. A 198.51.100.1"} {
+		runTrunks(t, "a trunk with SRTP stays on TLS without "+missing+" records", func(t *testing.T, c *ims) {
+			c.useDNS(dns, selectsTLS+providerZone)
+			secure := c.NewPhone("a", "198.51.100.1:5061", "", "")
+			secure.Flow.Transport, secure.Flow.Local = sipmsg.TLS, sipmsg.TLS.At(secure.Flow.Local)
+			plain := c.trunk(1, state.Trunk{Server: "sip:provider.test", SRTP: true, ProbeSeconds: 30})
+			secure.Answer(secure.Expect(0, "OPTIONS"), 200)
+			dns.Zone(zone)
+			c.Sleep(30 * time.Second)
+			secure.Answer(secure.Expect(0, "OPTIONS"), 200)
+			plain.Silent()
+			if check := c.trunkReport("").Trunks[0].Checks[0]; check.OK || !strings.Contains(check.Detail, "--transport") {
+				t.Errorf("the check is %+v", check)
+			}
+		})
+	}
 	runTrunks(t, "a new trunk with SRTP waits for NAPTR", func(t *testing.T, c *ims) {
 		c.useDNS(dns, selectsTLS+providerZone)
 		dns.Fail("NAPTR", locatetest.ServFail)

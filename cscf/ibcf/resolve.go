@@ -129,6 +129,10 @@ func (m *monitor) lookUp(ctx context.Context, t *state.Trunk) (locate.Result, er
 	if r.Guessed && (expectsTLS(t) || !agrees(r, st.TrunkAddresses(t.Name))) {
 		err = fmt.Errorf("%w, so it is not known whether the trunk uses TLS; repair DNS, or set --transport", r.Failure)
 	}
+	// A resolver that filters queries says that there are no records.
+	if err == nil && expectsTLS(t) && q.Last.Transport == sipmsg.TLS && r.Transport != sipmsg.TLS && locate.Transport(q.URI) == 0 {
+		err = fmt.Errorf("DNS selects %s, but the trunk stays on TLS; repair DNS, or set --transport", r.Transport)
+	}
 	return r, cmp.Or(ctx.Err(), err)
 }
 
