@@ -17,6 +17,9 @@ func (c *call) callerID(t *state.Trunk) string {
 // reachesExtension reports whether a route leads to an extension of a PBX, which can call back
 // by extension. A route that strips digits may be an access code to a provider.
 func (c *call) reachesExtension(r *state.Route, number string) bool {
+	if c.service || r.Match == number && c.country.short.matches(number) && c.isProvider(r.Trunk) {
+		return false
+	}
 	return isDigits(r.Match) && r.Strip == 0 && len(number) <= maxExtension && !c.Emergency && !c.country.reserved(c.st, number)
 }
 

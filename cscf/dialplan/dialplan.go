@@ -68,6 +68,7 @@ type call struct {
 	domain  string
 	id      string           // Call-ID
 	user    state.Subscriber // the caller of an outgoing call
+	service bool             // a service number is called
 }
 
 // Class returns the class of a user or trunk, given its own setting, which may be empty.
@@ -100,12 +101,20 @@ func (c *call) follow(lists [][]*state.Route, called number) {
 	}
 }
 
-// toTrunk adds the step of a route, or reports that the caller's class forbids the route.
+// toTrunk adds the step of a route, or reports that a block or the caller's class forbids the route.
 func (c *call) toTrunk(r *state.Route, called number) (allowed bool) {
-	sent := c.country.rewrite(r, called)
+	sent := c.sent(r, called)
 	needs := sent.tariff.class()
 	if r.Class != "" && sent.tariff != PremiumRate {
 		needs = r.Class
+	}
+	switch direct := c.directRoute(r, called, sent); {
+	case direct == nil:
+	case direct.Block:
+		c.Status, c.Reason = 403, ReasonBlocked
+		return false
+	case slices.Index(state.Classes, direct.Class) > slices.Index(state.Classes, needs):
+		needs = direct.Class
 	}
 	if len(c.Steps) == 0 {
 		c.Needs, c.Tariff = needs, sent.tariff

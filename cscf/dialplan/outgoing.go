@@ -106,6 +106,7 @@ func (c *call) cutsServiceNumber(lists [][]*state.Route, dialled string) bool {
 
 // toShort sends a service number, such as 116117, unchanged over some routes and the national ones.
 func (c *call) toShort(dialled string, lists [][]*state.Route) {
+	c.service = true
 	called := number{text: dialled, tariff: National}
 	if c.country.costly(dialled) {
 		called.tariff = PremiumRate
