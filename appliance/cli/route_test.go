@@ -33,7 +33,7 @@ func TestTrunkCommands(t *testing.T) {
 	s.expect(Failed, "trunk add c --server c.test --source 0.0.0.0/0", "whole Internet")
 	s.expect(Failed, "trunk add c --server c.test --ca -", "no certificate")
 	s.expect(Failed, "trunk remove acme", "1 route", "--force")
-	s.expect(OK, "trunk remove acme --force")
+	s.expect(OK, "trunk remove acme --force", "no trunk carries emergency calls")
 	s.expect(OK, "routes", "No route")
 }
 

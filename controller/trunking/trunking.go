@@ -32,6 +32,7 @@ type Admin struct {
 	EndCalls func(ctx context.Context, trunk string) (int, error)
 
 	staged    []state.Command
+	hadRoutes bool                        // before a staged change
 	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil
 
 	EmergencyNumbers []string // sip.emergency_numbers of this node
@@ -44,6 +45,7 @@ func (a *Admin) stage(change state.DialPlanChange) error {
 	if err := results[0].Check(); err != nil {
 		return a.Refusal(err)
 	}
+	a.hadRoutes = a.hadRoutes || a.State.RouteCount() > 0
 	a.State, a.staged = next, append(a.staged, cmd)
 	return nil
 }
@@ -64,7 +66,11 @@ func (a *Admin) commit(ctx context.Context, what, target, text string) (api.Dial
 		}
 	}
 	a.Record(ctx, what, target, text)
-	return api.DialPlanResult{Text: text, Warnings: dialplan.Warnings(a.State, a.Home.Domain)}, nil
+	warnings := dialplan.Warnings(a.State, a.Home.Domain)
+	if a.hadRoutes && a.State.RouteCount() == 0 {
+		warnings = append(warnings, "no route is left, so no trunk carries emergency calls")
+	}
+	return api.DialPlanResult{Text: text, Warnings: warnings}, nil
 }
 
 // apiError gives an error without a code the code Invalid.
