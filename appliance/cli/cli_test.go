@@ -258,6 +258,7 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"metrics", `there is no command "metrics"; a node serves Prometheus metrics at /metrics on metrics.listen, by default 127.0.0.1:9090`},
 		{"node kill n2", `there is no command "node kill"; use systemctl kill --signal=KILL bellwether on that machine, or press K on the node in bellwether demo`},
 		{"node restart n2", `there is no command "node restart"; use systemctl restart bellwether on that machine, or press K and then U on the node in bellwether demo`},
+		{"trunk remove acme --yes", "bellwether trunk remove has no flag --yes; leave it out"},
 		{"call list --failed", "bellwether call list has no flag --failed; use bellwether call failures"},
 		{"cdr show x", `there is no command "cdr show"; use bellwether cdr list, or bellwether call trace CALL-ID`},
 		{"call history", `there is no command "call history"; use bellwether cdr list`},

@@ -160,6 +160,9 @@ func flagError(c *cobra.Command, err error) error {
 		if flag, ok := meantFlag[name]; ok && slices.Contains(all, flag) {
 			return usagef("%s has no flag --%s; write --%s", c.CommandPath(), name, flag)
 		}
+		if name == "yes" && !c.HasSubCommands() {
+			return usagef("%s has no flag --yes; leave it out", c.CommandPath())
+		}
 		if near, ok := config.Nearest(name, all); ok {
 			return usagef("%s has no flag --%s; did you mean --%s?", c.CommandPath(), name, near)
 		}
