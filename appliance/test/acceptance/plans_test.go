@@ -340,7 +340,7 @@ func TestABackupIsBroughtBack(t *testing.T) {
 	if after, err := os.ReadDir(n.DataDir()); err != nil || len(after) != len(before) {
 		t.Errorf("it changed %v to %v, %v", before, after, err)
 	}
-	if r := restore(file); r.code != 0 || strings.Count(r.out, "set aside: ") != 2 {
+	if r := restore(file); r.code != 0 || strings.Count(r.out, "set aside: ") != 2 || !strings.Contains(r.out, "all mailboxes, messages and attendants") {
 		t.Errorf("a whole one: %+v", r)
 	}
 	if err := n.Start(); err != nil {
