@@ -2,9 +2,9 @@ package dialplan
 
 import "bellwether/controller/state"
 
-// afterAccessCode reports whether a user reaches a route by an access code.
+// afterAccessCode reports whether a user or a PBX reaches a route by an access code.
 func (c *call) afterAccessCode(r *state.Route) bool {
-	return !r.Incoming && isDigits(r.Match) && c.isAccessCode(r)
+	return isDigits(r.Match[:1]) && c.isAccessCode(r)
 }
 
 // sent returns the number that a route sends. After an access code, a local number gets the area
@@ -36,7 +36,11 @@ func (c *call) directRoute(r *state.Route, called, sent number) *state.Route {
 			sent = local
 		}
 	}
-	if lists := c.st.MatchRoutes(nil, false, sent.text); len(lists) > 0 && (service || isGlobal(sent.text)) {
+	lists := c.st.MatchRoutes(nil, false, sent.text)
+	if r.Incoming { // a block of "any" only refuses what the trunk's other routes leave
+		lists = incomingRoutes(c.st, sent.text, func(o *state.Route) bool { return o.Match != "*" && (o.From == "" || o.From == r.From) })
+	}
+	if len(lists) > 0 && (service || isGlobal(sent.text)) {
 		return shuffle(lists[0], c.id)[0]
 	}
 	return nil

@@ -19,6 +19,9 @@ func TestNoAccessCodeOrDomainAvoidsABlockOrAClass(t *testing.T) {
 	})
 	st = apply(t, st, set(state.ClassSetting, state.ClassPremium), state.PutRoutes(state.Route{Match: "9", Trunk: "a", Strip: 1, Prepend: "70"}))
 	expect(t, st, map[string]string{"9 312 555 0123": "403", "9 907 555 0123": "a 709075550123"})
+	expectFrom(t, cluster(t, "US", state.Route{Incoming: true, Match: "9*", From: "b", Trunk: "a", Strip: 1},
+		state.Route{Incoming: true, Match: "+1312*", From: "b", Block: true}, state.Route{Incoming: true, Match: "*", From: "b", Block: true}), "b",
+		map[string]string{"913125550123": "403", "912125550123": "a +12125550123", "9911": "SOS a 911"})
 }
 
 func TestALocalNumberAfterAnAccessCodeGetsTheAreaCode(t *testing.T) {
