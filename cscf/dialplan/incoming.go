@@ -60,6 +60,9 @@ func likelier(national, global number, expectGlobal bool) number {
 func (c *call) called(t *state.Trunk, user string) number {
 	national, global := c.country.readings(t, user)
 	if national == global {
+		if dialled := c.country.read(user); dialled != global && c.fit(t, global.text) == unrouted && c.fit(t, dialled.text) != unrouted {
+			return dialled // an access code that looks like a country code
+		}
 		return national
 	}
 	switch n, g := c.fit(t, national.text), c.fit(t, global.text); {

@@ -85,3 +85,11 @@ func TestNumbersOfUnknownCostNeedTheHighestClass(t *testing.T) {
 	}
 	expect(t, cluster(t, "DE", state.Route{Match: "+49700", Trunk: "a", Class: state.ClassNational}), map[string]string{"070012345678": "a +4970012345678"})
 }
+
+func TestAnAccessCodeOfAPBXIsNoCountryCode(t *testing.T) {
+	st := cluster(t, "US", state.Route{Incoming: true, Match: "9*", From: "a", Trunk: "b", Strip: 1})
+	d := Incoming(st, domain, &state.Trunk{Name: "a", Format: state.FormatDigits}, "912125550123", "201", "")
+	if len(d.Steps) != 1 || d.Steps[0].Trunk != "b" {
+		t.Errorf("got %s, want the trunk b", summary(d))
+	}
+}
