@@ -37,7 +37,7 @@ Max-Forwards: 70
 {{- end}}
 <scenario name="application server">
 <recv request="INVITE"><action>
-  <ereg regexp="sip:[a-z2-7]*@[0-9.:]*;lr;[a-z=;]*odi=[A-Za-z0-9_-]*" search_in="msg" check_it="true" assign_to="odi"/>
+  <ereg regexp="sip:[a-z2-7]*@[0-9.:]*;lr;[A-Za-z0-9_=;-]*odi=[A-Za-z0-9_-]*" search_in="msg" check_it="true" assign_to="odi"/>
   <ereg regexp="sescase={{.Case}};regstate=reg" search_in="hdr" header="P-Served-User:" check_it="true" assign_to="served"/>
   <ereg regexp="v=0.*[a-z0-9]" search_in="body" assign_to="sdp"/>
 </action></recv>
