@@ -23,8 +23,8 @@ func TestKeepsTheSurfaceOfACluster(t *testing.T) {
 		users := []string{"alice", "bob", "carol", "dave", "erin", "frank"}
 		addSubscribers(t, n.Admin, users)
 		check(t, crowd.WaitWhole(hangContext(t), n.Admin))
-		// The recorded failover is that of s1, and reports a handover only if s1 has users.
-		var caller *phone.Phone
+		// A recorded plan reports users and calls only if its S-CSCF has some.
+		callers := map[string]*phone.Phone{}
 		var callee string
 		for _, user := range users {
 			a := account{AOR: "sip:" + user + "@" + clusterDomain, User: user + "@" + clusterDomain, Password: e2e.Password}
@@ -36,29 +36,35 @@ func TestKeepsTheSurfaceOfACluster(t *testing.T) {
 				home = u.SCSCF.Home
 				return err
 			})
-			if home == "s1" && caller == nil {
-				caller = p
+			if callers[home] == nil {
+				callers[home] = p
 			} else {
 				callee = a.AOR
 			}
 		}
-		if caller == nil {
-			t.Fatalf("none of %d users is assigned to s1", len(users))
+		if len(callers) != len(c.Nodes) {
+			t.Fatalf("%d users are assigned to only %d S-CSCFs", len(users), len(callers))
 		}
-		talking, ended := make(chan *phone.Talk, 1), make(chan error, 1)
-		go func() {
-			_, err := caller.Call(t.Context(), callee, phone.CallOptions{OnTalk: func(talk *phone.Talk) { talking <- talk }})
-			ended <- err
-		}()
-		select {
-		case talk := <-talking:
-			for _, e := range r.surface.Demo.JSON {
-				n.wantFields(t, e.key, e.value)
+		var talks []*phone.Talk
+		talking, ended := make(chan *phone.Talk, 1), make(chan error, len(callers))
+		for _, caller := range callers {
+			go func() {
+				_, err := caller.Call(t.Context(), callee, phone.CallOptions{OnTalk: func(talk *phone.Talk) { talking <- talk }})
+				ended <- err
+			}()
+			select {
+			case talk := <-talking:
+				talks = append(talks, talk)
+			case err := <-ended:
+				t.Fatalf("the call was not answered: %v", err)
 			}
+		}
+		for _, e := range r.surface.Demo.JSON {
+			n.wantFields(t, e.key, e.value)
+		}
+		for _, talk := range talks {
 			talk.HangUp()
 			check(t, <-ended)
-		case err := <-ended:
-			t.Fatalf("the call was not answered: %v", err)
 		}
 		wantMetrics(t, r.surface.Demo.Metrics, n, r.nodeOf(c, 1), r.nodeOf(c, 2))
 
