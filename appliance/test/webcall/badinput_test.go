@@ -218,6 +218,13 @@ func (g guarded) operatorHangsUp(t *testing.T) {
 	must(t, err)
 	g.run(t, "webcall hangup "+status.Calls[0].CallID)
 	first.refused(t, protocol.EndCall, 200, "the operator")
+	third := connect(t, g.proxy)
+	third.send(t, webCall(t, "operator2"))
+	third.confirm(t)
+	status, err = g.admin.WebCalls(t.Context())
+	must(t, err)
+	g.run(t, "call hangup "+status.Calls[len(status.Calls)-1].CallID)
+	third.refused(t, protocol.EndCall, 200, "")
 	second.echoes(t, "still here")
 	if _, err := g.admin.EndWebCall(t.Context(), "nothing"); err == nil || !strings.Contains(err.Error(), "no web call") {
 		t.Errorf("an unknown Call-ID: got %v", err)
