@@ -327,15 +327,15 @@ func (o *outgoing) talk(ctx context.Context, res *sip.Response, opts CallOptions
 	}
 	ack := d.ack(o.invite)
 	to := flow{p.ep, d.hop()}
-	if err := to.WriteMsg(ack); err != nil {
-		return fmt.Errorf("ACK to %v: %w", to.to, err)
-	}
 	o.mu.Lock()
 	o.ack, o.ackTo, o.taken = ack, to, d.remoteTag
 	o.mu.Unlock()
 	p.mu.Lock()
 	o.remoteTag = d.remoteTag
 	p.mu.Unlock()
+	if err := to.WriteMsg(ack); err != nil {
+		return fmt.Errorf("ACK to %v: %w", to.to, err)
+	}
 
 	far, err := parseSession(res.Body())
 	if err == nil {
