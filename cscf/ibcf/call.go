@@ -38,10 +38,11 @@ type call struct {
 	Alerting bool      // the current attempt has had a 18x
 	Status   int       // of the final response to the caller; 0: none yet
 
-	Legs     []*leg // the caller's is the first
-	Transfer *transfer
-	Expires  time.Time
-	Channel  channel // guarded by callTable.mu
+	Legs       []*leg    // the caller's is the first
+	Transfer   *transfer // while its target is called
+	Reinviting *transfer `cbor:",omitempty"` // from then until the trunk has answered
+	Expires    time.Time
+	Channel    channel // guarded by callTable.mu
 
 	User     string `cbor:",omitempty"` // IMPI of the subscriber whose limits apply
 	External bool   `cbor:",omitempty"` // User is of an outside HSS, and has a profile only while registered

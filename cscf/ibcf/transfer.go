@@ -15,12 +15,12 @@ import (
 
 // A provider cannot call an extension, so the IBCF is the transferee (RFC 5589) on behalf of the
 // outside party. It calls the target with the trunk's last SDP, and offers the answer to the trunk
-// in a re-INVITE.
+// in a re-INVITE. If the trunk refuses that, the call stays with the transferor.
 
 // glareDelay is the wait after a 491 (RFC 3261 §14.1).
 const glareDelay = 2100 * time.Millisecond
 
-// transfer is a REFER whose INVITE is pending.
+// transfer is a REFER that is being carried out.
 type transfer struct {
 	Transferor, Transferee, Target int    // indexes of legs
 	CSeq                           uint32 // of the REFER
@@ -38,7 +38,7 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 		accept()
 	case !local:
 		r.Reply(403, "Transfer to a Trunk Not Allowed", nil)
-	case c.Transfer != nil || in.State != confirmed || outside == nil:
+	case c.Transfer != nil || c.Reinviting != nil || in.State != confirmed || outside == nil:
 		r.Reply(491, "", nil)
 	case len(outside.SDP) == 0 || len(c.Legs) >= maxLegs-2:
 		r.Reply(488, "", nil)
@@ -57,7 +57,7 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 		// The layer takes the INVITE after this request, and the 202 has to wait for its record.
 		l.Env().Post(func() {
 			if accept(); c.Transfer != nil {
-				b.notify(l, c, 100)
+				b.notify(l, c, c.Transfer, 100)
 			}
 		})
 	}
@@ -84,13 +84,13 @@ func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
 }
 
 // notify tells the transferor the status of the INVITE (RFC 3515 §2.4.4).
-func (b *IBCF) notify(l *transaction.Layer, c *call, status int) {
+func (b *IBCF) notify(l *transaction.Layer, c *call, t *transfer, status int) {
 	subscription := "terminated;reason=noresource"
 	if status < 200 {
 		subscription = "active;expires=300"
 	}
-	b.originate(l, c, c.Legs[c.Transfer.Transferor], "NOTIFY", func(m *sipmsg.Message) {
-		m.Add(sipmsg.Event, fmt.Sprint("refer;id=", c.Transfer.CSeq))
+	b.originate(l, c, c.Legs[t.Transferor], "NOTIFY", func(m *sipmsg.Message) {
+		m.Add(sipmsg.Event, fmt.Sprint("refer;id=", t.CSeq))
 		m.AddNamed("Subscription-State", subscription)
 		m.SetBody("message/sipfrag", fmt.Appendf(nil, "SIP/2.0 %d %s\r\n", status, sipmsg.ReasonPhrase(status)))
 	})
@@ -102,9 +102,8 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 	t := c.Transfer
 	switch {
 	case out.Trunk != "":
-		out.Offer = nil
 		c.refreshSession(m, 0)
-		b.save(l, c)
+		b.finishTransfer(l, c, out, 200)
 	case !first:
 	case t == nil || c.Legs[t.Target].LocalTag != out.LocalTag || c.Legs[t.Transferee].State != confirmed:
 		b.hangUp(l, c, out)
@@ -114,10 +113,33 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 		c.connect(outside, out)
 		outside.Origin.Rewrite, outside.Offer, outside.OfferSource = true, slices.Clone(sdp.Body(m)), sdp.Source(m)
 		b.reinvite(l, c, outside)
-		b.notify(l, c, 200)
-		c.Transfer = nil
+		c.Transfer, c.Reinviting = nil, t
 		b.save(l, c)
 	}
+}
+
+// finishTransfer reports the result of the re-INVITE to the transferor.
+func (b *IBCF) finishTransfer(l *transaction.Layer, c *call, outside *leg, status int) {
+	if t := c.Reinviting; t != nil {
+		b.notify(l, c, t, status)
+	}
+	c.Reinviting, outside.Offer = nil, nil
+	b.save(l, c)
+}
+
+// reinviteRefused returns a call to the transferor, with whom the trunk's session goes on
+// (RFC 3261 §14.1). Without either of them, the call ends.
+func (b *IBCF) reinviteRefused(l *transaction.Layer, c *call, outside *leg, status int) {
+	t, target := c.Reinviting, c.peer(outside)
+	gone := outside.State != confirmed || status == 481 || status == 408 && !c.Emergency
+	b.finishTransfer(l, c, outside, status)
+	if gone || t == nil || target == nil || c.Legs[t.Transferor].State != confirmed {
+		b.hangUp(l, c, c.Legs...)
+		return
+	}
+	c.disconnect(outside)
+	c.connect(outside, c.Legs[t.Transferor])
+	b.hangUp(l, c, target)
 }
 
 func (b *IBCF) reinvite(l *transaction.Layer, c *call, g *leg) {
@@ -140,6 +162,8 @@ func (b *IBCF) repeatLater(c *call, g *leg) {
 				} else {
 					b.reinvite(l, c, g)
 				}
+			case g.Offer != nil:
+				b.reinviteRefused(l, c, g, 487)
 			}
 		})
 	})
@@ -150,10 +174,10 @@ func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, refusal 
 	switch t := c.Transfer; {
 	case out.Trunk != "" && refusal.Status() == 491:
 		b.repeatLater(c, out)
-	case out.Trunk != "":
-		b.hangUp(l, c, c.Legs...)
+	case out.Trunk != "" && out.Offer != nil: // else a predecessor has taken the refusal
+		b.reinviteRefused(l, c, out, refusal.Status())
 	case t != nil && c.Legs[t.Target] == out:
-		b.notify(l, c, refusal.Status())
+		b.notify(l, c, t, refusal.Status())
 		if c.Transfer = nil; c.Legs[t.Transferor].State == terminated {
 			b.hangUp(l, c, c.Legs[t.Transferee])
 		}
