@@ -328,8 +328,8 @@ func (a *app) backupRestore() *cobra.Command {
 				a.printManifest(m)
 				fmt.Fprintf(a.out, "Plan         node %s starts alone with this state; raft and store in %s are set aside\n", cfg.Node.Name, clean(cfg.Node.DataDir))
 				fmt.Fprintln(a.out, "Loses        all mailboxes, messages and attendants: a backup has none\n"+
-					"             all registrations: restart the phones, or even their emergency\n"+
-					"             calls fail until they register again")
+					"             all registrations: restart the phones, or they can make only\n"+
+					"             emergency calls until they register again")
 				a.others(cfg, controllers)
 			}
 			if f.dry {

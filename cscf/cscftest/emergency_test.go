@@ -136,6 +136,22 @@ func TestEachEmergencyCallIsReportedAndRecorded(t *testing.T) {
 		k.end(alice, provider)
 		c.wantEmergency(t, alice.AOR, "[482] [482]")
 	})
+	runTrunks(t, "of a phone whose registration is lost", func(t *testing.T, c *ims) {
+		alice, provider := c.alice(), c.trunk(1, state.Trunk{})
+		isRefused(alice, alice.SendChallenged(alice.Request("INVITE", outside)), 403)
+		k := answers(alice, provider, alice.SendChallenged(alice.Request("INVITE", sos)))
+		wantText(t, k.got, "INVITE sip:112@", "!Authorization")
+		c.failOverAll()
+		k.end(alice, provider)
+		c.wantEmergency(t, alice.AOR, "[0 200] [200]")
+
+		k = answers(alice, provider, alice.SendChallenged(alice.Request("INVITE", sos)))
+		isRefused(alice, alice.SendChallenged(alice.Request("INVITE", outside)), 403)
+		c.Sleep(time.Hour)
+		provider.Send(provider.InDialog("BYE", k.got, k.answer))
+		alice.Answer(alice.Expect(0, "BYE"), 200)
+		provider.Expect(200, "BYE")
+	})
 	runTrunks(t, "from a PBX", func(t *testing.T, c *ims) {
 		provider, pbx := c.trunk(1, state.Trunk{}), c.trunk(2, state.Trunk{})
 		c.Apply(state.PutRoutes(state.Route{Incoming: true, Match: "*", From: "t2", Trunk: "t1"}))

@@ -87,10 +87,14 @@ func (b *IBCF) route(params sipmsg.Params) string {
 	return "<sip:" + b.token + "@" + addr.String() + ";lr" + string(params) + ">"
 }
 
-// scscfRoute leads to the S-CSCF that serves the caller's half of a call from a trunk. Any will
-// do, and a successor chooses the same one.
+// scscfRoute leads to the S-CSCF that serves the caller's half of a call from a trunk.
 func (b *IBCF) scscfRoute(callID string) string {
-	st := b.env.State()
+	best := AnySCSCF(b.env.State(), callID)
+	return "<sip:" + b.env.Sealer.Seal(token.Token{Mode: token.Orig, Group: best, Binding: token.Trunks}) + "@" + b.cfg.Home.Domain + ";lr>"
+}
+
+// AnySCSCF chooses an S-CSCF for a caller who is assigned to none. A successor chooses the same one.
+func AnySCSCF(st *state.State, callID string) state.GroupID {
 	best, highest := state.GroupID(0), ""
 	for g := range st.Groups() {
 		if g.Kind != state.SCSCF || g.Serving == "" {
@@ -104,7 +108,7 @@ func (b *IBCF) scscfRoute(callID string) string {
 			best, highest = g.ID, score
 		}
 	}
-	return "<sip:" + b.env.Sealer.Seal(token.Token{Mode: token.Orig, Group: best, Binding: token.Trunks}) + "@" + b.cfg.Home.Domain + ";lr>"
+	return best
 }
 
 // domainOf is the host of a trunk's Request-URI, From and To.

@@ -1,12 +1,15 @@
 package pcscf
 
 import (
+	"strings"
 	"time"
 
 	"bellwether/cscf/dialplan"
 	"bellwether/cscf/emergency"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/ibcf"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 
@@ -48,4 +51,15 @@ func (c *CSCF) recordOwnRefusal(r *transaction.Request, caller string) {
 		}
 		emergency.RecordRefusal(c.core.State(), &c.records, c.cfg.Emergency, a.Request, caller, a.Status)
 	})
+}
+
+// emergencyBinding stands in for the registration of a user who has authenticated an emergency
+// call. A phone does not know that its registration is lost, as after a restore.
+func (c *CSCF) emergencyBinding(r *transaction.Request, user string) *binding {
+	user = strings.Clone(user)
+	scscf := token.Token{Mode: token.Orig, Group: ibcf.AnySCSCF(c.core.State(), r.Message.CallID())}
+	return &binding{
+		AOR: user, Flow: r.From.Flow, Identities: []identity{{URI: user, AOR: user}},
+		ServiceRoute: []string{"<sip:" + c.cfg.Sealer.Seal(scscf) + "@" + c.cfg.Domain + ";lr>"},
+	}
 }

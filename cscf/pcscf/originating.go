@@ -56,10 +56,12 @@ func (c *CSCF) owns(b *binding, claim home.Claim) bool {
 
 // authenticated handles an initial request with the right answer to a challenge.
 func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim) {
-	if c.dialsEmergency(r.Message) {
-		c.recordOwnRefusal(r, claim.User())
-	}
 	b, matches := c.table.phone(claim.User(), r.Message, time.Now())
+	if c.dialsEmergency(r.Message) {
+		if c.recordOwnRefusal(r, claim.User()); b == nil {
+			b = c.emergencyBinding(r, claim.User())
+		}
+	}
 	if b == nil {
 		c.noteRefusal(claim.User(), "it sent a %.20q without being registered", r.Message.Method())
 		c.table.refused.Add(1)

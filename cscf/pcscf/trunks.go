@@ -31,7 +31,7 @@ func (c *CSCF) StraySuccess(l *transaction.Layer, m *sipmsg.Message, from transa
 }
 
 // hasEmergencyRoute reports whether an emergency call can leave by a trunk: it has a route, and
-// its caller may be a registered user.
+// its caller may be a subscriber.
 func (c *CSCF) hasEmergencyRoute(r *transaction.Request) bool {
 	st, m := c.core.State(), r.Message
 	claim := c.home.Claim(st, m)

@@ -42,6 +42,9 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 	s, registered := c.users.find([]string{caller}, time.Now())
 	at := odi{User: caller, Case: ifc.Originating, Registered: registered}
 	switch {
+	case !registered && from == state.PCSCF && c.isEmergency(m) && c.servable(caller):
+		sub, _ := c.core.State().SubscriptionByIdentity(caller)
+		s.profile.IMPI = sub.IMPI
 	case r.Recovered(), registered && !s.identity.Barred:
 	case from == state.ICSCF && c.servable(caller):
 		at.Case = ifc.OriginatingUnregistered
