@@ -145,12 +145,20 @@ func (r *Replicated) admit(m *member, d *pair.Data) bool {
 	if m.counted != 0 && m.recv.Verified() && (d.Stream == m.counted || d.For != m.recv.Ack(m.Group).Session) {
 		return true // changes, or a stream that the receiver ignores
 	}
+	fetched := r.offers[m.Group] != nil
 	delete(r.offers, m.Group)
 	t, _ := r.j.timeline(m.Group)
+	if t.Alone && !fetched && !r.overruled(m.Group, t.Head) {
+		now := time.Now()
+		r.j.updateLoss(func(l *Loss) {
+			*l = Loss{At: now, Served: now, Cause: "what it wrote while serving alone is set aside, since node " + m.Peer + " has taken over"}
+		})
+	}
+	r.SetAlone(m.Group, false)
 	if m.counted = 0; t.Counting {
 		r.j.updateTimeline(m.Group, (*timeline).resync)
 	}
-	if !m.examined && !r.closed && (t.diverged() || r.overruled(m.Group, t.Head)) {
+	if !m.examined && !r.closed && (t.diverged() || t.Alone || r.overruled(m.Group, t.Head)) {
 		m.saving = true
 		group := m.Group
 		r.done.Go(func() {
@@ -162,6 +170,14 @@ func (r *Replicated) admit(m *member, d *pair.Data) bool {
 	}
 	m.examined = true
 	return !m.saving
+}
+
+// SetAlone notes whether a group is served without its standby before that is committed. If the
+// standby takes over meanwhile, the writes that it does not fetch are a Loss.
+func (r *Replicated) SetAlone(group uint32, alone bool) {
+	if t, _ := r.j.timeline(group); t.Alone != alone {
+		r.j.updateTimeline(group, func(t *timeline) { t.Alone = alone })
+	}
 }
 
 func (r *Replicated) overruled(group uint32, head pair.Position) bool {

@@ -23,6 +23,8 @@ type timeline struct {
 	Counting bool   `json:"counting,omitempty"`
 	Active   bool   `json:"active,omitempty"` // Head was reached as the server
 	Forks    []fork `json:"forks,omitempty"`  // oldest first
+	// Alone says that writes were acknowledged without a standby that counts as in sync.
+	Alone bool `json:"alone,omitempty"`
 
 	tombstones map[string]uint64 // seq of the deletions since the first fork
 }

@@ -18,6 +18,7 @@ func flip(d *fakeDisk, text string) {
 func serveAlone(t *testing.T, w *world) map[string]string {
 	w.start("a")
 	a := w.serve()
+	a.SetAlone(1, true)
 	write(t, a, "alone", "changed", "added later")
 	must(t, remove(a, 1, "deleted later"))
 	defer w.stop("a")
@@ -69,6 +70,9 @@ func TestWritesSinceARestartOutliveATakeover(t *testing.T) {
 			}
 			w.takeover(1, true)
 			w.wantAfterStart(t, want)
+			if loss := w.nodes["a"].r.Loss(); !loss.At.IsZero() {
+				t.Errorf("reported %+v", loss)
+			}
 		})
 	}
 }
@@ -82,6 +86,9 @@ func TestWritesToAnOlderCopyAreSetAsideAfterATakeover(t *testing.T) {
 		w.wantAfterStart(t, want)
 		if !strings.Contains(aside(w.nodes["a"].disk), "added lateralone") {
 			t.Error("the writes are gone")
+		}
+		if w.nodes["a"].r.Loss().Served.IsZero() {
+			t.Error("no loss is reported")
 		}
 	})
 }

@@ -281,6 +281,9 @@ func (p *Process) commitSynced(group uint32, epoch uint64, peer string, process 
 		_, err := p.propose(ctx, state.Command{SetSynced: set})
 		if err != nil && !synced && p.isLonely(group) {
 			err = nil // the front commits it as soon as there is a majority
+			p.store.SetAlone(group, true)
+		} else if err == nil && synced {
+			p.store.SetAlone(group, false)
 		}
 		done(err)
 	})
