@@ -18,7 +18,7 @@ import (
 const drainGrace = 2 * time.Second
 
 // nodeSettings are the prefixes of the settings that end in a node's name.
-var nodeSettings = []string{failover.ManualSetting, "installed.", "pn.node.", "webcall.node.", state.RemovalSetting}
+var nodeSettings = []string{failover.ManualSetting, "installed.", "pn.node.", state.WebCallNodeSetting, state.RemovalSetting}
 
 func (m *maker) removeMember(name string, force bool) error {
 	st := m.v.State

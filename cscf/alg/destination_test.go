@@ -35,6 +35,18 @@ func TestAPartyThatIsNotRelayedNamesAPrivateAddress(t *testing.T) {
 	}
 }
 
+func TestOnlyAWebCallProxyIsToldWhereSDPComesFrom(t *testing.T) {
+	for to, want := range map[string]string{"192.0.2.80": sdp.SourceHeader + ": 203.0.113.9", "192.0.2.81": "!" + sdp.SourceHeader} {
+		run(t, to, func(w *world) {
+			w.Apply(state.Command{Set: &state.Set{Name: state.WebCallNodeSetting + "a", Value: `{"address": "192.0.2.80"}`}})
+			m := w.message(core, 200, "1 INVITE", sdpAt("10.0.0.5", audio))
+			sdp.SetSource(m, netip.MustParseAddr("203.0.113.9"))
+			w.equal(w.alg.Pass(nil, m, core, Edge{ID: 2, Flow: sipmsg.Flow{Remote: netip.MustParseAddrPort(to + ":5060")}}), 0)
+			w.has(string(m.Bytes()), want)
+		})
+	}
+}
+
 func TestATrunkNamesAPortOfTheRelay(t *testing.T) {
 	for name, tt := range map[string]struct {
 		trunk, policy string

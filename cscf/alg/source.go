@@ -29,7 +29,7 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	case unchanged && e.Trunk != "":
 		m.RemoveNamed(sdp.SourceHeader)
 		a.noteShown(m, e)
-	case unchanged && sdp.Source(m).IsValid() && rtpstream.IsNode(a.cfg.State(), peer): // a web-call proxy needs it too
+	case unchanged && sdp.Source(m).IsValid() && (rtpstream.IsNode(a.cfg.State(), peer) || a.cfg.State().IsWebCallAddr(peer)): // a web-call proxy needs it too
 	default:
 		m.RemoveNamed(sdp.SourceHeader)
 	}

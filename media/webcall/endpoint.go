@@ -17,12 +17,13 @@ import (
 
 // endpointSetting, followed by a node's name, is the setting that holds the node's
 // endpoint as JSON.
-const endpointSetting = "webcall.node."
+const endpointSetting = state.WebCallNodeSetting
 
 // endpoint is where pages reach the proxy of a node.
 type endpoint struct {
-	Page string `json:"page"` // http or https URL, ending in "/"
-	Raw  string `json:"raw"`  // tcp or tls URI
+	Page    string     `json:"page"`    // http or https URL, ending in "/"
+	Raw     string     `json:"raw"`     // tcp or tls URI
+	Address netip.Addr `json:"address"` // of its SIP, for state.IsWebCallAddr
 }
 
 func (c Config) endpoint() endpoint {
@@ -32,9 +33,9 @@ func (c Config) endpoint() endpoint {
 		if u, err := url.Parse(c.URL); c.NamesOnly && err == nil && u.Path == "/" && cmp.Or(u.Port(), "443") == port {
 			host = net.JoinHostPort(u.Hostname(), port)
 		}
-		return endpoint{cmp.Or(c.URL, "https://"+host+"/"), "tls://" + host}
+		return endpoint{cmp.Or(c.URL, "https://"+host+"/"), "tls://" + host, c.Address}
 	}
-	return endpoint{cmp.Or(c.URL, "http://"+host+"/"), "tcp://" + host}
+	return endpoint{cmp.Or(c.URL, "http://"+host+"/"), "tcp://" + host, c.Address}
 }
 
 // uriOf returns the URI of a worker's proxy for a client of either transport; "" if
@@ -67,7 +68,7 @@ func TLSHosts(st *state.State) (hosts []string) {
 
 // publish keeps the node's endpoint in the cluster state until ctx ends.
 func (c Config) publish(ctx context.Context, p role.Process) {
-	value, _ := json.Marshal(c.endpoint()) // of two strings
+	value, _ := json.Marshal(c.endpoint()) // of strings
 	set := &state.Set{Name: endpointSetting + c.Node, Value: string(value)}
 	for {
 		if stored, _ := p.State().Setting(set.Name); stored != set.Value {
