@@ -76,6 +76,9 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		u := startUpgrade(t, r, build(t, filepath.Join(os.Getenv(insideVariable), r.name), r.name))
 		leader := u.cluster.Node(u.cluster.Leader(hangContext(t)))
 		followers := slices.DeleteFunc(slices.Clone(u.cluster.Nodes), func(n *localcluster.Node) bool { return n == leader })
+		if !r.first() {
+			u.callOverTrunk()
+		}
 
 		u.upgrade(followers[0], today)
 		upgraded := &node{Node: followers[0], binary: program(followers[0]), domain: clusterDomain}
@@ -120,6 +123,7 @@ type upgrade struct {
 	cluster  *localcluster.Cluster
 	crowd    *crowd.Crowd
 	versions map[string]string // that each node must run
+	outside  *trunkCall        // nil if the release has no trunks
 }
 
 func startUpgrade(t *testing.T, r *release, binary string) *upgrade {
@@ -314,5 +318,8 @@ func (u *upgrade) rehearse(name string, do func() error) {
 	e2e.Progress("%s: outage %v", name, verdict.Outage.Round(time.Millisecond))
 	if verdict.Lost() {
 		u.t.Fatalf("%s: %+v", name, verdict)
+	}
+	if u.outside != nil {
+		u.outside.wantAlive(u.t, name)
 	}
 }
