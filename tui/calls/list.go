@@ -100,11 +100,15 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 	if !ok {
 		off = "no call is selected"
 	}
+	over := off
+	if k.State == "ended" {
+		over = "the call has ended"
+	}
 	keys := []view.Key{
 		{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewTrace(k.CallID)}}
 		}},
-		{On: []string{"d"}, Help: "hang up", Hint: true, Off: off, Role: api.Operator, Do: func() (view.Screen, []view.Ask) {
+		{On: []string{"d"}, Help: "hang up", Hint: true, Off: over, Role: api.Operator, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{hangUpCall(k.CallID, parties(c, k.From, k.To))}
 		}},
 		{On: []string{"e"}, Help: "ended calls", Hint: true, Do: func() (view.Screen, []view.Ask) {
