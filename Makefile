@@ -56,7 +56,7 @@ SWEEP_NAMES := OneMessageIsHarmed|AServerDiesAtAnyMessage|ATrunkCallSurvivesAFau
 SWEEPS := ^Test($(SWEEP_NAMES))$$
 SWEPT = $(call folders,^func Test($(SWEEP_NAMES))\b)
 # Slow under the race detector, which can find nothing in them: they start no goroutine.
-SEQUENTIAL := appliance/lab/simulate appliance/test/repo controller/admin/openapi controller/failover cscf/dialplan ha/chord $(addprefix tui/,calls cluster draw export form journal ladder overview plans policy rehearsal ring router view voicemail)
+SEQUENTIAL := appliance/lab/simulate appliance/test/repo controller/admin/openapi controller/failover cscf/service/dialplan ha/chord $(addprefix tui/,calls cluster draw export form journal ladder overview plans policy rehearsal ring router view voicemail)
 # Tests of acceptance that take all processors.
 FLOODS := ^TestBadInput|Flood
 # The other packages that have a part under the build tag soak.

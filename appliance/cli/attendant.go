@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
-	"bellwether/media/attendant"
+	"bellwether/media/mediaserver/attendant"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
-	"bellwether/controller/sheet"
+	"bellwether/controller/provisioning/sheet"
 )
 
 func (a *app) subscriberExport() *cobra.Command {

@@ -75,7 +75,7 @@ func TestIFCsOfPSIs(t *testing.T) {
 }
 
 func TestIFCImportAndExport(t *testing.T) {
-	const file = "../../cscf/ifc/testdata/alice.xml"
+	const file = "../../cscf/hss/ifc/testdata/alice.xml"
 	s := newIFCShell(t)
 	s.expect(OK, "import --dry-run "+file, "would have 2 criteria", "line 33: <Tariff> is unknown", "sip.trusted_peers 192.0.2.7")
 	s.expect(OK, "list", "There are no criteria")

@@ -12,9 +12,9 @@ import (
 
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
-	"bellwether/media/audiofile"
+	"bellwether/media/codec/audiofile"
+	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver"
-	"bellwether/media/wav"
 )
 
 const aboutRings = "With --dir, or on a machine with a PN and no node, the commands apply to the ring of that PN."

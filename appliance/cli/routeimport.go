@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
-	"bellwether/controller/trunking/routefile"
+	"bellwether/controller/backend/trunking/routefile"
 
 	"bellwether/tui/trunks"
 )

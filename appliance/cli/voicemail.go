@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
-	"bellwether/media/voicemail"
+	"bellwether/media/mediaserver/voicemail"
 	"bellwether/tui/export"
 )
 

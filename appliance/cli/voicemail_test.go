@@ -9,12 +9,12 @@ import (
 
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
-	"bellwether/media/kv"
-	"bellwether/media/kv/kvtest"
+	"bellwether/media/codec/tone"
+	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver"
-	"bellwether/media/tone"
-	"bellwether/media/voicemail"
-	"bellwether/media/wav"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/kv/kvtest"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 // mediaNode returns a store, and a function that runs a command against a node that has it.

@@ -21,7 +21,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"bellwether/controller/hep"
+	"bellwether/controller/front/hep"
 	"bellwether/controller/state"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"bellwether/controller/hep"
+	"bellwether/controller/front/hep"
 )
 
 const (

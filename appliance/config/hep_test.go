@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/controller/hep"
+	"bellwether/controller/front/hep"
 )
 
 func parseHEP(keys string) (*Config, error) {

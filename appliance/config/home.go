@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
 )
 
 // Home returns the home network. The name in the phones' certificate is an alias, too.

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/sys/smallfile"
-	"bellwether/cscf/aka"
 	"bellwether/cscf/cx/gateway"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
 )
 
 // newGateway returns the source of the process's HSSs. They share one clock of AKA

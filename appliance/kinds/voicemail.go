@@ -5,7 +5,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/cscf/role"
-	"bellwether/media/voicemailworker"
+	"bellwether/media/mediaserver/voicemailworker"
 )
 
 func voicemail(cfg *config.Config) role.Kind {

@@ -9,7 +9,7 @@ import (
 
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 const (

@@ -35,8 +35,8 @@ import (
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 )
 
 // inUse names, in the environment of a child process, the file with the

@@ -28,7 +28,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/packaging/soak"
 )
 

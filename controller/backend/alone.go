@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/cadence"
-	"bellwether/controller/plan"
-	"bellwether/controller/rpc"
+	"bellwether/controller/failover/plan"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

@@ -10,8 +10,8 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 	"bellwether/media/relay/session"
 )
 

@@ -22,10 +22,10 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/coordinator"
 	"bellwether/controller/front"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor"
-	"bellwether/controller/rpc"
 )
 
 // Config is what a Backend uses.

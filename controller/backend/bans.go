@@ -11,7 +11,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/hub"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 )
 
 // CallRecords asks every node for a page and makes one of them. A node whose

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"bellwether/controller/api"
-	"bellwether/controller/trunking"
+	"bellwether/controller/backend/trunking"
 )
 
 // DialPlan returns the trunks and routes of the current state, for one request.

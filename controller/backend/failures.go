@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/failure"
+	"bellwether/cscf/report/failure"
 )
 
 // Failures asks every worker process for its error responses to phones, and then for

@@ -7,7 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 )
 
 // HangUp has the IBCF and the S-CSCFs end calls.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 )
 
 func TestAHangUpThatLeavesCallsIsAnError(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"bellwether/controller/api"
-	"bellwether/controller/profiles"
+	"bellwether/controller/backend/profiles"
 	"bellwether/controller/state"
-	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/routing/locate"
 )
 
 // FilterCriteria returns the criteria of the current state, for one request.

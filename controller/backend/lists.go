@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"bellwether/controller/api"
-	"bellwether/controller/listing"
+	"bellwether/controller/backend/listing"
 	"bellwether/controller/state"
 )
 

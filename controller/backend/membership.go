@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
+	"bellwether/controller/failover/membership"
+	"bellwether/controller/failover/plan"
 	"bellwether/controller/hub"
-	"bellwether/controller/membership"
-	"bellwether/controller/plan"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"bellwether/controller/api"
-	"bellwether/controller/merge"
+	"bellwether/controller/backend/merge"
 	"bellwether/controller/state"
 )
 

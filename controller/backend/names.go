@@ -5,7 +5,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 )
 

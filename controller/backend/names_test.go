@@ -7,7 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
 )
 
 func stateWith(t *testing.T, subs ...state.Subscriber) *state.State {

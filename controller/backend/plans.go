@@ -14,9 +14,9 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/failover/plan"
 	"bellwether/controller/hub"
-	"bellwether/controller/plan"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 )
 

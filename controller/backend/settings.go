@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/hub"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
-	"bellwether/cscf/dialplan"
+	"bellwether/cscf/service/dialplan"
 )
 
 // settings are what an operator may set for the whole cluster.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/hub"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 const (

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"bellwether/controller/admin"
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
 	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor"
-	"bellwether/controller/rpc"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/trace"
+	"bellwether/cscf/report/trace"
 )
 
 // Trace asks every worker process for the messages of a call or a user and makes

@@ -9,7 +9,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
 )
 
 const mediaTimeout = 25 * time.Second

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 )
 
 // beats is what a member knows of heartbeats: those that it takes, and those that

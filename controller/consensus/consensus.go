@@ -47,8 +47,8 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/machine"
-	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/cadence"
 )
 
 // diskLooks is how often, within the time after which a disk counts as hanging,

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 )
 
 // Members returns the controllers that the log counts as members, and whether

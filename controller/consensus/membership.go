@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
 

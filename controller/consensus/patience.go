@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 
 	"github.com/hashicorp/raft"
 )

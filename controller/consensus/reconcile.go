@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"bellwether/controller/cadence"
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 )
 

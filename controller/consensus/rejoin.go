@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 )
 
 // answerRejoin takes a member's vote, if it has one, and lets it in without.

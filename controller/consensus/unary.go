@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/consensus/unary"
 	"bellwether/controller/mesh"
-	"bellwether/controller/unary"
 )
 
 // unaryProtocol carries the frequent requests to Mux: leases, reservations and proposals.

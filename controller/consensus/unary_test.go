@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"testing"
 
-	"bellwether/controller/unary"
+	"bellwether/controller/consensus/unary"
 )
 
 func TestCallsUseHTTPOnlyWithAnEarlierRelease(t *testing.T) {

@@ -21,9 +21,9 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 )
 
 // Config is what a Coordinator uses.

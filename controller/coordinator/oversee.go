@@ -11,7 +11,7 @@ import (
 
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 // What controllers ask the leader's overseer.

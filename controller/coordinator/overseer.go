@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/failover"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

@@ -8,8 +8,8 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
-	"bellwether/controller/plan"
-	"bellwether/controller/rpc"
+	"bellwether/controller/failover/plan"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 )
 

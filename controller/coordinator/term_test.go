@@ -10,9 +10,9 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/packaging/soak"
 

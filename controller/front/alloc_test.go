@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 func TestPassingADatagramOnAllocatesNothing(t *testing.T) {

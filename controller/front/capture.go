@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"bellwether/controller/hep"
+	"bellwether/controller/front/hep"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/hep"
-	"bellwether/controller/hep/heptest"
+	"bellwether/controller/front/hep"
+	"bellwether/controller/front/hep/heptest"
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
 )

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/cadence"
-	"bellwether/controller/guard"
-	"bellwether/controller/wire"
+	"bellwether/controller/front/guard"
+	"bellwether/controller/machine/cadence"
+	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
 )
 

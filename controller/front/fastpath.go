@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"bellwether/controller/fastpath"
+	"bellwether/controller/front/fastpath"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )

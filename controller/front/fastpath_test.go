@@ -7,12 +7,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"bellwether/controller/fastpath"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/fastpath"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // steerToADeafWorker adds a socket that nobody reads, and has datagrams steered to it.

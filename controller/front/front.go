@@ -39,15 +39,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/guard"
-	"bellwether/controller/hep"
+	"bellwether/controller/front/guard"
+	"bellwether/controller/front/hep"
+	"bellwether/controller/front/policy"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
-	"bellwether/controller/policy"
 	"bellwether/controller/state"
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // Limits of a front.

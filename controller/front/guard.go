@@ -5,8 +5,8 @@ import (
 	"hash/maphash"
 	"time"
 
-	"bellwether/controller/dispatch"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/dispatch"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
 )

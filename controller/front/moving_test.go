@@ -15,8 +15,8 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // apply commits commands to the state of the test cluster.

@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/dispatch"
+	"bellwether/controller/front/dispatch"
 	"bellwether/controller/link"
+	"bellwether/controller/machine/wire"
 	"bellwether/controller/state"
-	"bellwether/controller/wire"
-	"bellwether/cscf/admission"
 	"bellwether/cscf/eventrouter"
-	"bellwether/cscf/home"
+	"bellwether/cscf/eventrouter/admission"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 )
 

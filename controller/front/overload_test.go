@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // settled is a reader of the P entry, which has been there for long. Its time stands still.

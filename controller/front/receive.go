@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/dispatch"
-	"bellwether/controller/fastpath"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/dispatch"
+	"bellwether/controller/front/fastpath"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
+	"bellwether/controller/machine/wire"
 	"bellwether/controller/state"
-	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // TestDispatch sends each row of the dispatch table as a real datagram.

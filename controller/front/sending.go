@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"bellwether/controller/machine"
-	"bellwether/controller/wire"
+	"bellwether/controller/machine/wire"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
-	"bellwether/controller/wire"
+	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"bellwether/controller/link"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/packaging/soak"
 )
 

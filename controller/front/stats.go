@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/dispatch"
+	"bellwether/controller/front/dispatch"
 	"bellwether/cscf/eventrouter"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
+	"bellwether/controller/front/websocket"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
-	"bellwether/controller/websocket"
-	"bellwether/controller/wire"
+	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/guard"
-	"bellwether/cscf/token"
+	"bellwether/controller/front/guard"
+	"bellwether/cscf/routing/token"
 	"bellwether/packaging/soak"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"bellwether/controller/link"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/packaging/soak"
 )
 

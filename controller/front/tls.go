@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/controller/websocket"
+	"bellwether/controller/front/websocket"
 	"bellwether/cscf/sipmsg"
 )
 

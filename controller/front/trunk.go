@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // selfSigned returns a certificate with the names of the template, also as PEM.

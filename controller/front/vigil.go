@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/netip"
 
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
+	"bellwether/controller/front/websocket"
 	"bellwether/controller/state"
-	"bellwether/controller/websocket"
 )
 
 // webSocketMessages is streamMessages for a WebSocket connection, on which each message

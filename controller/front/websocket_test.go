@@ -14,9 +14,9 @@ import (
 
 	"github.com/coder/websocket"
 
-	"bellwether/controller/guard"
-	"bellwether/controller/hep"
-	"bellwether/controller/hep/heptest"
+	"bellwether/controller/front/guard"
+	"bellwether/controller/front/hep"
+	"bellwether/controller/front/hep/heptest"
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"

@@ -9,8 +9,8 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 func TestFromWorker(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/front/websocket"
 	"bellwether/controller/state"
-	"bellwether/controller/websocket"
 	"bellwether/cscf/sipmsg"
 )
 

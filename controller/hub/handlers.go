@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 // Peer is the process at the other end of a link.

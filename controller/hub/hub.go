@@ -18,10 +18,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/front"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
-	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )

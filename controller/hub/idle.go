@@ -3,8 +3,8 @@ package hub
 import (
 	"slices"
 
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 )
 

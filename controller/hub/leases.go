@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 // yieldWithin bounds how long a worker process may take to let go of a group.

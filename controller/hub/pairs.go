@@ -2,7 +2,7 @@ package hub
 
 import (
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/pair"

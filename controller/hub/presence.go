@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 )
 

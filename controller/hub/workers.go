@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
+	"bellwether/controller/machine/wire"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
-	"bellwether/controller/wire"
 )
 
 const (

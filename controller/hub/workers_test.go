@@ -12,7 +12,7 @@ import (
 
 	"bellwether/controller/front"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/packaging/soak"
 )

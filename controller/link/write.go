@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/wire"
+	"bellwether/controller/machine/wire"
 )
 
 // Which part of what is left of its certificates a connection lives. The side

@@ -3,7 +3,7 @@ package mesh
 import (
 	"time"
 
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 )
 
 // SmallCluster is the number of nodes up to which every path is checked at the full rate, even

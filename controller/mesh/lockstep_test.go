@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 )
 
 // answering returns a connection whose peer counts words and, unless cut, echoes them.

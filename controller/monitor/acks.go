@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/cadence"
 	"bellwether/controller/hub"
+	"bellwether/controller/machine/cadence"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

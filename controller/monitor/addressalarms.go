@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 )
 
 // addressAlarms holds the alarms that only one node can detect: those of its probes and of

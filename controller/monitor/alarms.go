@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

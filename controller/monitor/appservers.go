@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"maps"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 )
 
 // applicationServerAlarms returns one alarm for each server and each node whose requests fail there.

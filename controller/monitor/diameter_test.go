@@ -3,7 +3,7 @@ package monitor
 import (
 	"testing"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/cscf/diameter"
 )
 

@@ -1,9 +1,9 @@
 package monitor
 
 import (
-	"bellwether/controller/alarm"
 	"bellwether/controller/hub"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 )
 
 // emergencyCalls raises an alarm for each call, or updates it. After a failover the alarm stays

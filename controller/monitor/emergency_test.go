@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"bellwether/controller/hub"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 func TestAnEmergencyCallHasOneAlarmWithItsLatestState(t *testing.T) {

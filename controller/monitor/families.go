@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 )
 
 const (

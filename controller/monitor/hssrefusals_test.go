@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 func TestARefusalByTheHSSIsAnAlarmForTenMinutes(t *testing.T) {

@@ -1,9 +1,9 @@
 package monitor
 
 import (
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 )
 
 // mediaPortAlarms names the nodes where a P-CSCF has run out of relay ports.

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/hub"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

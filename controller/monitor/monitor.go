@@ -17,17 +17,17 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
 	"bellwether/controller/front"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/mesh"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/monitor/notify"
-	"bellwether/controller/rpc"
 	"bellwether/controller/vip"
 )
 

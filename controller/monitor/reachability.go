@@ -12,10 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
-	"bellwether/controller/cadence"
 	"bellwether/controller/hub"
+	"bellwether/controller/machine/cadence"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

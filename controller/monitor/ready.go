@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

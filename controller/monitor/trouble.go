@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 const (

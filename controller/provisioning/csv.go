@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
-	"bellwether/controller/sheet"
+	"bellwether/controller/provisioning/sheet"
 )
 
 // Faults has a line for each fault of an import file.

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"bellwether/controller/sheet"
+	"bellwether/controller/provisioning/sheet"
 )
 
 // column is a meaning that a column of a file can have.

@@ -16,7 +16,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"bellwether/controller/api"
-	"bellwether/controller/sheet"
+	"bellwether/controller/provisioning/sheet"
 )
 
 // row turns a record into an update. Any cell may hold a secret that slipped out of

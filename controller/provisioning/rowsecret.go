@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"bellwether/controller/api"
-	"bellwether/controller/sheet"
+	"bellwether/controller/provisioning/sheet"
 )
 
 // hexColumns are the columns of hex digits, with how many they have.

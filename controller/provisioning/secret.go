@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
-	"bellwether/cscf/aka"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 )
 
 // Algorithms are the digest algorithms that a password is stored for, and the value

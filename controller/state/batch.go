@@ -7,7 +7,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/cscf/cbordec"
+	"bellwether/cscf/encoding/cbordec"
 )
 
 // MergeBatches makes one batch of the commands of several, in order.

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"bellwether/cscf/cbordec"
-	"bellwether/cscf/cborenc"
+	"bellwether/cscf/encoding/cbordec"
+	"bellwether/cscf/encoding/cborenc"
 )
 
 // Nearly all of a snapshot is subscribers and assignments. A node that starts decodes them

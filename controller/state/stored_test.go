@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"bellwether/cscf/cborenc/cbortest"
+	"bellwether/cscf/encoding/cborenc/cbortest"
 )
 
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {

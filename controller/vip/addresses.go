@@ -14,11 +14,11 @@ import (
 	"syscall"
 	"time"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/failover"
 	"bellwether/controller/front"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 func TestAGrantToAnExitedProcessHoldsNoAddress(t *testing.T) {

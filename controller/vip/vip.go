@@ -18,8 +18,8 @@ import (
 
 	"bellwether/controller/front"
 	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

@@ -28,7 +28,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 	"bellwether/media/relay/session"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/cscf/cborenc/cbortest"
+	"bellwether/cscf/encoding/cborenc/cbortest"
 )
 
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {

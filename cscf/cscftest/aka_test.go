@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	. "bellwether/cscf/cscftest"
-	bwdigest "bellwether/cscf/digest"
+	"bellwether/cscf/hss/aka"
+	bwdigest "bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -9,8 +9,8 @@ import (
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	. "bellwether/cscf/cscftest"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

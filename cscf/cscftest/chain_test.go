@@ -17,12 +17,12 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
-	bwdigest "bellwether/cscf/digest"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/ibcf/locate"
+	bwdigest "bellwether/cscf/hss/digest"
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 )

@@ -7,7 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
-	bwdigest "bellwether/cscf/digest"
+	bwdigest "bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"bellwether/controller/state"
-	bwdigest "bellwether/cscf/digest"
+	bwdigest "bellwether/cscf/hss/digest"
 )
 
 func TestAFirstRegistrationNeedsOneCommit(t *testing.T) {

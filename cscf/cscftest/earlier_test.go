@@ -10,7 +10,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 	"bellwether/ha"
 )
 

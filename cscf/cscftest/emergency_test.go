@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
-	"bellwether/cscf/release"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/release"
 )
 
 // emergencyLog plays role.Env.Emergency.

@@ -9,15 +9,15 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	. "bellwether/cscf/cscftest"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )

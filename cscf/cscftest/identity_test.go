@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

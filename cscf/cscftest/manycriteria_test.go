@@ -8,7 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
 )
 
 // Bad input (thousands of filter criteria): with 8,704 criteria of one priority, the most that

@@ -11,10 +11,10 @@ import (
 	"github.com/icholy/digest"
 
 	"bellwether/controller/state"
-	bwdigest "bellwether/cscf/digest"
-	"bellwether/cscf/home"
+	bwdigest "bellwether/cscf/hss/digest"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // Phone is a user agent that a test plays message by message.

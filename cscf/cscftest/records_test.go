@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/cdr"
 	. "bellwether/cscf/cscftest"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
 	"bellwether/cscf/cscftest"
-	"bellwether/cscf/release"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

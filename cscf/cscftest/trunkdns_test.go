@@ -8,7 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
-	"bellwether/cscf/ibcf/locate/locatetest"
+	"bellwether/cscf/routing/locate/locatetest"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
-	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/sipmsg"
 )
 

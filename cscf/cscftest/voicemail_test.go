@@ -12,7 +12,7 @@ import (
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/media/voicemailworker"
+	"bellwether/media/mediaserver/voicemailworker"
 )
 
 const (

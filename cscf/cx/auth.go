@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"bellwether/cscf/aka"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/hss/aka"
 )
 
 // The values of SIP-Authentication-Scheme (TS 29.229 §6.3.9).

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/aka"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
 )
 
 func maa(result diameter.Result, d AuthData) *diameter.Message {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 var (

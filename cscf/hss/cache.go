@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
 )
 
 // documents serves every state of the process: its keys are immutable, so no entry is stale.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 // names reports whether a digest user name means a private identity: it is the

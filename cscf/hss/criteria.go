@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
 )
 
 // Criteria returns the filter criteria of a canonical public identity or PSI. Of equal

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"bellwether/controller/state"
-	network "bellwether/cscf/home"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
+	network "bellwether/cscf/routing/home"
 )
 
 const ann, annsURI, annsNumber = "ann@ims.test", "sip:ann@ims.test", "tel:+15550100"

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/ifc"
 )
 
 // Config is what an embedded HSS works with.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 // What an HSS may decide against a question (TS 29.229 §6.2).

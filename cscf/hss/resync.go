@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 // Resync returns the command that continues a SIM's sequence numbers above those of an

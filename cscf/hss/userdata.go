@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
 )
 
 // Document returns a stored profile in parsed form; an empty one for nil. The caller may set

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/dialplan"
-	"bellwether/cscf/emergency"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 )
 

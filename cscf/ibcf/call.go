@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
-	"bellwether/cscf/dialplan"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

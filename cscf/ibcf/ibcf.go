@@ -24,11 +24,11 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
-	"bellwether/cscf/home"
-	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/routing/locate"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/dialplan"
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -1,8 +1,8 @@
 package ibcf
 
 import (
-	"bellwether/cscf/release"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

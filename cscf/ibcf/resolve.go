@@ -15,8 +15,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/ibcf/locate"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/routing/locate"
 )
 
 // watchInterval is how soon a changed trunk or a moved address is noticed.

@@ -30,13 +30,13 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/nexthop"
-	"bellwether/cscf/peering"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/routing/peering"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

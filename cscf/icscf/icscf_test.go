@@ -14,8 +14,8 @@ import (
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/icscf"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/home"
-	"bellwether/cscf/peering"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -5,7 +5,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/peering"
+	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/packed"
-	registrar "bellwether/cscf/registration"
+	"bellwether/cscf/encoding/packed"
+	registrar "bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )

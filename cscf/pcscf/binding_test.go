@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/packed"
+	"bellwether/cscf/encoding/packed"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )

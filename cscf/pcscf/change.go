@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/assignment"
-	"bellwether/cscf/charging"
-	"bellwether/cscf/deadline"
-	"bellwether/cscf/packed"
-	registrar "bellwether/cscf/registration"
+	"bellwether/cscf/encoding/packed"
+	"bellwether/cscf/eventrouter/deadline"
+	"bellwether/cscf/report/charging"
+	"bellwether/cscf/routing/assignment"
+	registrar "bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/dialplan"
-	"bellwether/cscf/emergency"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/ibcf"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

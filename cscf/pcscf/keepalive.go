@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"bellwether/cscf/deadline"
+	"bellwether/cscf/eventrouter/deadline"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
-	"bellwether/cscf/emergency"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 // nonceCounts remembers the answers to a 407 that were accepted, so that none can be

@@ -7,11 +7,11 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
-	"bellwether/cscf/emergency"
-	"bellwether/cscf/home"
-	"bellwether/cscf/nexthop"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // dialog lets a phone receive an INVITE and accept it, and gives the entry of

@@ -15,8 +15,8 @@ import (
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/pcscf"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/ha"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/nexthop"
+	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"bellwether/cscf/nexthop"
+	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/transaction"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"bellwether/cscf/cscftest"
-	"bellwether/cscf/nexthop"
+	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/sipmsg"
 )
 

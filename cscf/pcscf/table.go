@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/cscf/deadline"
-	"bellwether/cscf/packed"
+	"bellwether/cscf/encoding/packed"
+	"bellwether/cscf/eventrouter/deadline"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

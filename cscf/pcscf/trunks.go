@@ -3,9 +3,9 @@ package pcscf
 import (
 	"time"
 
-	"bellwether/cscf/dialplan"
 	"bellwether/cscf/ibcf"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

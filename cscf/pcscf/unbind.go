@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
-	"bellwether/cscf/release"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/release"
 )
 
 var _ role.Responder = (*CSCF)(nil)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

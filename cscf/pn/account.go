@@ -9,12 +9,12 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/cscf/cbordec"
-	"bellwether/cscf/digest"
-	"bellwether/cscf/registration"
+	"bellwether/cscf/encoding/cbordec"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 // The names of a user's records in the ring, whose values are CBOR. Each contact is a

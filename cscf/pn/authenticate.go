@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/cscf/cdr"
-	"bellwether/cscf/emergency"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
 )

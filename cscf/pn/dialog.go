@@ -3,7 +3,7 @@ package pn
 import (
 	"slices"
 
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 )
 

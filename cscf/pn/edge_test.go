@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
 )
 
 func TestEachFormOfAURINamesTheSameUser(t *testing.T) {

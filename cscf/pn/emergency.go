@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/dialplan"
-	"bellwether/cscf/emergency"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 const (

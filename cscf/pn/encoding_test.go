@@ -5,8 +5,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/cscf/cborenc/cbortest"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/encoding/cborenc/cbortest"
+	"bellwether/cscf/hss/digest"
 )
 
 func marshal(v any) []byte {

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"bellwether/cscf/diversion"
+	"bellwether/cscf/service/diversion"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
-	"bellwether/media/kv"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/kv"
 )
 
 // Every PN has a media server for voicemail and attendants, whose store is the ring. A

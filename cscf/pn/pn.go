@@ -32,12 +32,12 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"bellwether/controller/guard"
-	"bellwether/cscf/cdr"
-	"bellwether/cscf/digest"
-	"bellwether/cscf/home"
+	"bellwether/controller/front/guard"
+	"bellwether/cscf/eventrouter/timers"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/timers"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"

@@ -16,10 +16,10 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/digest"
 	"bellwether/ha/chord"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 // queryTimeout is how long another PN has to reply to a query that moves no users.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/cscf/notifier/document"
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/notifier/document"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 // A user's owner is the notifier of the user's registration state (RFC 3680). The

@@ -3,7 +3,7 @@ package pn
 import (
 	"time"
 
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

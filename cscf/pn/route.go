@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"bellwether/cscf/diversion"
-	"bellwether/cscf/emergency"
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/diversion"
+	"bellwether/cscf/service/emergency"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"

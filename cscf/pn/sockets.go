@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/guard"
-	"bellwether/controller/wire"
+	"bellwether/controller/front/guard"
+	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"bellwether/ha/chord"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 // maxStoredWithAudio leaves room in a journal for registrations, and for the records of two

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/cscf/cbordec"
-	"bellwether/cscf/cborenc"
+	"bellwether/cscf/encoding/cbordec"
+	"bellwether/cscf/encoding/cborenc"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
 )

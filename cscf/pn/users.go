@@ -13,8 +13,8 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
-	"bellwether/media/kv"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/kv"
 )
 
 // ErrNoUser means that a name is no user of the ring's domain.

@@ -24,11 +24,11 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/trace"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
-	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/aka"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	. "bellwether/cscf/cscftest"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 )

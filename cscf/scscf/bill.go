@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
-	"bellwether/cscf/cdr"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/media/relay/session"
 )
 

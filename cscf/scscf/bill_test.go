@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/ha"
 )
 

@@ -3,7 +3,7 @@ package scscf
 import (
 	"time"
 
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/registration"
 )
 
 // findCallee is find without emergency registrations, which get no initial request. A user

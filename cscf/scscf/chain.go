@@ -6,7 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

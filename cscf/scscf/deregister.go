@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"bellwether/cscf/hss"
-	"bellwether/cscf/nexthop"
-	"bellwether/cscf/notifier"
-	"bellwether/cscf/notifier/document"
-	"bellwether/cscf/release"
 	"bellwether/cscf/role"
-	"bellwether/cscf/token"
+	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/notifier/document"
+	"bellwether/cscf/service/release"
 )
 
 const unbindPause = 100 * time.Millisecond

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )

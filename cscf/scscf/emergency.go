@@ -3,9 +3,9 @@ package scscf
 import (
 	"time"
 
-	"bellwether/cscf/cdr"
-	"bellwether/cscf/dialplan"
-	"bellwether/cscf/emergency"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -1,6 +1,6 @@
 package scscf
 
-import "bellwether/cscf/cborenc"
+import "bellwether/cscf/encoding/cborenc"
 
 // encode appends the dialogRecord of a set, by the keys of the fields' tags.
 func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {

@@ -3,7 +3,7 @@ package scscf
 import (
 	"testing"
 
-	"bellwether/cscf/cborenc/cbortest"
+	"bellwether/cscf/encoding/cborenc/cbortest"
 )
 
 func TestEveryFieldOfADialogIsStored(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // maxEndpointText bounds each text of an endpoint, in bytes.

@@ -6,9 +6,9 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/notifier"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

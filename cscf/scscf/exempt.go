@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"bellwether/cscf/emergency"
-	"bellwether/cscf/nexthop"
+	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // No limit refuses an emergency call, and no timeout ends it.

@@ -3,7 +3,7 @@ package scscf_test
 import (
 	"testing"
 
-	"bellwether/cscf/token"
+	"bellwether/cscf/routing/token"
 )
 
 func TestEmergencyCallsHaveABoundedReserve(t *testing.T) {

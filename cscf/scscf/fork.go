@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // A phone chooses its Call-ID, From tag and CSeq, so two INVITEs that share them

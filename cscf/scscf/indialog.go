@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"bellwether/cscf/notifier"
-	"bellwether/cscf/notifier/document"
+	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/notifier/document"
 )
 
 // lamps lists the calls of a subscriber as a watcher may see them. The first call of this

@@ -3,8 +3,8 @@ package scscf
 import (
 	"encoding/binary"
 
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"bellwether/cscf/notifier"
+	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/encoding/packed"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/packed"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/transaction"
 )
 

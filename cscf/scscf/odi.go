@@ -7,9 +7,9 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // odi is an original dialog identifier (TS 24.229 §5.4.3.4): the position of a request in

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // RFC 5626 (§6, §4.4.1): a flow is confirmed with Require: outbound, over TCP with a Flow-Timer; a first hop that keeps no flows is answered 439.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

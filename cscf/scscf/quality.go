@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/relay/session"
 )

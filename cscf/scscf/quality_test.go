@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/media/relay/session"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/registration"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/registration"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/transaction"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

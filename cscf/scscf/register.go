@@ -8,7 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/assignment"
-	"bellwether/cscf/deadline"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/encoding/packed"
+	"bellwether/cscf/eventrouter/deadline"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/packed"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/routing/assignment"
 	"bellwether/ha"
 )
 

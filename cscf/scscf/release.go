@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
-	"bellwether/cscf/cdr"
-	"bellwether/cscf/release"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

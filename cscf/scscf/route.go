@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // bindingIn is the binding that a Path or Record-Route entry of a P-CSCF names,

@@ -1,7 +1,7 @@
 package scscf
 
 import (
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/ha"
 )
 

@@ -15,11 +15,11 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/ha"
 )
 

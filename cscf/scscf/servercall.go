@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"bellwether/cscf/hss"
-	"bellwether/cscf/nexthop"
-	"bellwether/cscf/peering"
+	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

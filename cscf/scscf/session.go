@@ -8,12 +8,12 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/ifc"
-	"bellwether/cscf/nexthop"
-	"bellwether/cscf/peering"
-	"bellwether/cscf/release"
+	"bellwether/cscf/hss/ifc"
+	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/routing/peering"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

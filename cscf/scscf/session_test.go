@@ -8,9 +8,9 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )

@@ -3,7 +3,7 @@ package scscf
 import (
 	"time"
 
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 // maxSIMExpires is the longest registration that a SIM is granted. Sequence numbers

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/aka"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

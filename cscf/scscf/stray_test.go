@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // An answer whose transaction a predecessor had says the same of the session

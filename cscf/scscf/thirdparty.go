@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"bellwether/cscf/hss"
-	"bellwether/cscf/ifc"
-	"bellwether/cscf/registration"
+	"bellwether/cscf/hss/ifc"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 )
 

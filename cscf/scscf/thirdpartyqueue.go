@@ -9,8 +9,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"bellwether/cscf/notifier/document"
-	"bellwether/cscf/peering"
+	"bellwether/cscf/routing/peering"
+	"bellwether/cscf/service/notifier/document"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"

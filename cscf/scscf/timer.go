@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/registration"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

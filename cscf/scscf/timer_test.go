@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // headers gives what a message says of session timers: Session-Expires, Min-SE,

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/dialplan"
-	"bellwether/cscf/emergency"
+	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

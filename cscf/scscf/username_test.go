@@ -8,7 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/diversion"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/service/diversion"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -6,7 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/notifier"
+	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 )
 

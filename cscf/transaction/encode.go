@@ -3,7 +3,7 @@ package transaction
 import (
 	"strings"
 
-	"bellwether/cscf/cborenc"
+	"bellwether/cscf/encoding/cborenc"
 )
 
 // encode writes the fields by the keys of their tags.

@@ -3,7 +3,7 @@ package transaction
 import (
 	"testing"
 
-	"bellwether/cscf/cborenc/cbortest"
+	"bellwether/cscf/encoding/cborenc/cbortest"
 )
 
 func TestEveryFieldOfAPendingInviteIsStored(t *testing.T) { cbortest.RoundTrip(t, (*record).encode) }

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/media/attendant"
-	"bellwether/media/g711"
-	"bellwether/media/ivr"
-	"bellwether/media/kv"
-	"bellwether/media/voicemail"
-	"bellwether/media/wav"
+	"bellwether/media/codec/g711"
+	"bellwether/media/codec/wav"
+	"bellwether/media/mediaserver/attendant"
+	"bellwether/media/mediaserver/ivr"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 // Admin manages the mailboxes and attendants in a store. It needs no Server, and tells

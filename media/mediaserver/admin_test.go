@@ -8,11 +8,11 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/ivr/ivrtest"
-	"bellwether/media/kv"
-	"bellwether/media/kv/kvtest"
-	"bellwether/media/voicemail"
-	"bellwether/media/wav"
+	"bellwether/media/codec/wav"
+	"bellwether/media/mediaserver/ivr/ivrtest"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/kv/kvtest"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
-	"bellwether/media/kv"
-	"bellwether/media/voicemail"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
-	"bellwether/media/kv"
-	"bellwether/media/kv/kvtest"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/kv/kvtest"
 )
 
 // lamp is a phone of owner at a notifier, in virtual time.

@@ -29,15 +29,15 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/attendant"
-	"bellwether/media/dialog"
-	"bellwether/media/ivr"
-	"bellwether/media/ivr/prompt"
-	"bellwether/media/kv"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/mediaserver/attendant"
+	"bellwether/media/mediaserver/ivr"
+	"bellwether/media/mediaserver/ivr/prompt"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 	"bellwether/media/stream"
+	"bellwether/media/stream/udp"
 	"bellwether/media/ua"
-	"bellwether/media/udp"
-	"bellwether/media/voicemail"
 )
 
 const (

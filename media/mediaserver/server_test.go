@@ -14,13 +14,13 @@ import (
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
-	"bellwether/media/dialog"
-	"bellwether/media/g711"
-	"bellwether/media/ivr/ivrtest"
-	"bellwether/media/kv/kvtest"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/codec/g711"
+	"bellwether/media/codec/wav"
+	"bellwether/media/mediaserver/ivr/ivrtest"
+	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/offer"
 	"bellwether/media/ua"
-	"bellwether/media/wav"
 )
 
 var loopback = netip.MustParseAddrPort("127.0.0.1:0")

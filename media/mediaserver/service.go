@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/attendant"
-	"bellwether/media/dialog"
-	"bellwether/media/kv"
-	"bellwether/media/voicemail"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/mediaserver/attendant"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 // The user parts of a Request-URI that select a service.

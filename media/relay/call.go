@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/secure"
 	"bellwether/media/stream"
-	"bellwether/media/udp"
+	"bellwether/media/stream/secure"
+	"bellwether/media/stream/udp"
 	"bellwether/media/webrtc"
 )
 

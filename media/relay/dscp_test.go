@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/udp/udptest"
+	"bellwether/media/stream/udp/udptest"
 )
 
 func TestRelayedAudioHasPriority(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/secure"
+	"bellwether/media/stream/secure"
 )
 
 // receive is the udp.Handler.

@@ -28,7 +28,7 @@ import (
 	"time"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/udp"
+	"bellwether/media/stream/udp"
 )
 
 // period is the time between two rounds over the sockets under load. A longer one saves

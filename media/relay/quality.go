@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"time"
 
-	"bellwether/media/reception"
 	"bellwether/media/relay/session"
-	"bellwether/media/secure"
+	"bellwether/media/stream/reception"
+	"bellwether/media/stream/secure"
 )
 
 const (

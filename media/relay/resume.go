@@ -6,8 +6,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/secure"
 	"bellwether/media/stream"
+	"bellwether/media/stream/secure"
 	"bellwether/media/webrtc"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/pion/srtp/v3"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/secure"
+	"bellwether/media/stream/secure"
 	"bellwether/media/webrtc/webrtctest"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"bellwether/media/reception"
 	"bellwether/media/rtp/translator"
+	"bellwether/media/stream/reception"
 )
 
 const (

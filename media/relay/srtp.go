@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"bellwether/media/relay/session"
-	"bellwether/media/secure"
+	"bellwether/media/stream/secure"
 )
 
 // The SRTP indexes that a side reserves. For audio, the step at a failover stays below

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"time"
 
-	"bellwether/media/g711"
+	"bellwether/media/codec/g711"
 )
 
 const (

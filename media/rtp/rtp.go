@@ -16,7 +16,7 @@ import (
 	"net/netip"
 	"time"
 
-	"bellwether/media/g711"
+	"bellwether/media/codec/g711"
 )
 
 // FrameTime is the audio in one packet that a session sends.

@@ -12,8 +12,8 @@ import (
 
 	pion "github.com/pion/rtp"
 
-	"bellwether/media/g711"
-	"bellwether/media/tone"
+	"bellwether/media/codec/g711"
+	"bellwether/media/codec/tone"
 	"bellwether/packaging/soak"
 )
 

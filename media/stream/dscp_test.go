@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"bellwether/media/udp"
-	"bellwether/media/udp/udptest"
+	"bellwether/media/stream/udp"
+	"bellwether/media/stream/udp/udptest"
 )
 
 func TestAudioHasPriority(t *testing.T) {

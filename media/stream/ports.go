@@ -7,7 +7,7 @@ import (
 	"sync"
 	"syscall"
 
-	"bellwether/media/udp"
+	"bellwether/media/stream/udp"
 )
 
 // ErrNoPorts means that every port of the range is in use.

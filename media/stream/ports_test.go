@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"bellwether/media/udp"
+	"bellwether/media/stream/udp"
 )
 
 func TestPortsAreEvenAndWithinTheRange(t *testing.T) {

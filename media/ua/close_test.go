@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 )
 
 // closing is a socket that is closed right after it has read a request.

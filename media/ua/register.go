@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 )
 
 const (

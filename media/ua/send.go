@@ -8,7 +8,7 @@ import (
 	"github.com/emiago/sipgo/sip"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 )
 
 // serverTimeout is how long a server may be silent while another one could be tried.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/ibcf/locate/locatetest"
+	"bellwether/cscf/routing/locate/locatetest"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 )
 
 // bySRV returns a user agent whose proxy has SRV records for the ports. A server's timeout

@@ -15,7 +15,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
-	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/sipmsg"
 )
 

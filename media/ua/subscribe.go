@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 )
 
 // Subscription names the state that Subscribe watches (RFC 6665).

@@ -25,10 +25,10 @@ import (
 	"github.com/emiago/sipgo/sip"
 	"golang.org/x/net/netutil"
 
-	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/report/trace"
+	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/packaging/soak"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
-	"bellwether/media/dialog"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/protocol"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
 	"bellwether/ha"
 	"bellwether/media/webcall/call"

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
-	"bellwether/media/bridge"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/protocol"
 )

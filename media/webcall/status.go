@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
-	"bellwether/media/bridge"
 	"bellwether/media/webcall/agents"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/call"
 )
 

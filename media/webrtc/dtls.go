@@ -25,7 +25,7 @@ import (
 	"github.com/pion/dtls/v3"
 	"github.com/pion/srtp/v3"
 
-	"bellwether/media/secure"
+	"bellwether/media/stream/secure"
 )
 
 const (

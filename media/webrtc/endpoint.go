@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"time"
 
-	"bellwether/media/secure"
-	"bellwether/media/udp"
+	"bellwether/media/stream/secure"
+	"bellwether/media/stream/udp"
 )
 
 // Endpoint is a transport on a socket that its owner reads. The owner also chooses the

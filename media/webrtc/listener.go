@@ -26,8 +26,8 @@ import (
 	"net/netip"
 	"sync"
 
-	"bellwether/media/secure"
-	"bellwether/media/udp"
+	"bellwether/media/stream/secure"
+	"bellwether/media/stream/udp"
 )
 
 // MaxPacket is the size in bytes of the largest RTP or RTCP packet that a

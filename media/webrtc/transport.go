@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/media/secure"
+	"bellwether/media/stream/secure"
 )
 
 // ErrNotReady means that a transport has no keys or no consent to send.

@@ -15,7 +15,7 @@ import (
 	"github.com/pion/dtls/v3"
 	"go.uber.org/goleak"
 
-	"bellwether/media/udp"
+	"bellwether/media/stream/udp"
 	"bellwether/media/webrtc/webrtctest"
 	"bellwether/packaging/soak"
 )

@@ -13,8 +13,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"bellwether/controller/admin/admintest"
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/tui/cluster"
 	"bellwether/tui/ladder/laddertest"
 	"bellwether/tui/view"

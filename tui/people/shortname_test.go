@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/tui/form"
 )
 

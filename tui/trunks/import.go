@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
-	"bellwether/controller/trunking/routefile"
+	"bellwether/controller/backend/trunking/routefile"
 	"bellwether/tui/draw"
 	"bellwether/tui/form"
 	"bellwether/tui/preview"

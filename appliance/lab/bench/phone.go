@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -26,7 +26,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/tui/statusline"
 )
 

@@ -17,7 +17,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
 )

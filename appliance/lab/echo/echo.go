@@ -20,8 +20,8 @@ import (
 	"github.com/pion/rtp"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
-	"bellwether/media/g711"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/codec/g711"
 	"bellwether/media/offer"
 	"bellwether/media/ua"
 )

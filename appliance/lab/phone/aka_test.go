@@ -10,7 +10,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"time"
 
+	"bellwether/media/codec/tone"
 	"bellwether/media/rtp"
-	"bellwether/media/tone"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/emiago/sipgo/sip"
 	"github.com/icholy/digest"
 
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 // attempts is how often a request is sent with fresh credentials before the

@@ -6,7 +6,7 @@ import (
 
 	"github.com/icholy/digest"
 
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/emiago/sipgo/sip"
 
 	"bellwether/controller/machine"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
 )

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/sipmsg"
 )
 

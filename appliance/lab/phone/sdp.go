@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"bellwether/media/g711"
+	"bellwether/media/codec/g711"
 )
 
 // session is what a phone needs of a session description (RFC 8866): one audio

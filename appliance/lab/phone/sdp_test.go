@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/media/g711"
+	"bellwether/media/codec/g711"
 )
 
 func sdp(lines ...string) []byte {

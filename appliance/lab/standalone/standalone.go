@@ -26,7 +26,7 @@ import (
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/appliance/sys/smallfile"
 	"bellwether/controller/api"
-	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/webcall"
 )

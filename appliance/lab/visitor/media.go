@@ -13,8 +13,8 @@ import (
 	"github.com/pion/webrtc/v4"
 	samples "github.com/pion/webrtc/v4/pkg/media"
 
-	"bellwether/media/g711"
-	"bellwether/media/tone"
+	"bellwether/media/codec/g711"
+	"bellwether/media/codec/tone"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"bellwether/appliance/ops/backup"
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 )
 
 func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {

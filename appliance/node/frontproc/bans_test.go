@@ -15,7 +15,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/node/workerproc"
 	"bellwether/controller/api"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 )
 
 // knock sends an OPTIONS for a user from an address, which a front without

@@ -14,11 +14,11 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
 	"bellwether/controller/mesh"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/failure"
+	"bellwether/cscf/report/failure"
 	"bellwether/cscf/transaction"
 )
 

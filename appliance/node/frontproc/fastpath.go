@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"bellwether/controller/fastpath"
 	"bellwether/controller/front"
+	"bellwether/controller/front/fastpath"
 	"bellwether/controller/hub"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 // serveFastPath connects the node's own worker process with the front's end of the fast path.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"bellwether/controller/hub"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 )
 

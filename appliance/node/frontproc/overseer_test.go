@@ -10,7 +10,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 	"bellwether/packaging/soak"

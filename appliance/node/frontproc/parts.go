@@ -13,7 +13,7 @@ import (
 	"bellwether/controller/backend"
 	"bellwether/controller/coordinator"
 	"bellwether/controller/front"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/hub"
 	"bellwether/controller/monitor"
 	"bellwether/controller/monitor/notify"

@@ -10,9 +10,9 @@ import (
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 )
 
 func code(err error) api.Code {

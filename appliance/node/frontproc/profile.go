@@ -8,7 +8,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/hub"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 // Profile takes a profile of a process of this node.

@@ -13,7 +13,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/packaging/soak"
 )

@@ -12,7 +12,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )

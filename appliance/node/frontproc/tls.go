@@ -14,9 +14,9 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/sipcert"
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/vip"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 )
 
 // hops answers questions for messages with some, and remembers the question.

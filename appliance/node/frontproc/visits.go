@@ -12,7 +12,7 @@ import (
 	"bellwether/appliance/trust/access"
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )

@@ -25,8 +25,8 @@ import (
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 	"bellwether/packaging/soak"
 )

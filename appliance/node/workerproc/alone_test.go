@@ -3,7 +3,7 @@ package workerproc
 import (
 	"testing"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

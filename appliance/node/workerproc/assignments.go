@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/cadence"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/rpc"
-	"bellwether/cscf/cdr"
+	"bellwether/controller/link/rpc"
+	"bellwether/cscf/report/cdr"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
-	"bellwether/controller/rpc"
-	"bellwether/cscf/cdr"
+	"bellwether/controller/link/rpc"
+	"bellwether/cscf/report/cdr"
 )
 
 // chargesBench is a process of which only the writer of call records runs.

@@ -6,7 +6,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/controller/failover"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha"
 	"bellwether/ha/pair"

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/rpc"
-	"bellwether/cscf/cdr"
+	"bellwether/controller/link/rpc"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 )
 

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/failure"
+	"bellwether/cscf/report/failure"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -9,9 +9,9 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/controller/state"
-	"bellwether/cscf/failure"
+	"bellwether/cscf/report/failure"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 )
 
 func TestAShedRequestIsRecordedAsOverload(t *testing.T) {

@@ -9,14 +9,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"bellwether/controller/dispatch"
-	"bellwether/controller/fastpath"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/dispatch"
+	"bellwether/controller/front/fastpath"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
-	"bellwether/cscf/home"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/failure"
+	"bellwether/cscf/report/failure"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )

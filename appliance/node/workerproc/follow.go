@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"bellwether/appliance/sys/procs"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"

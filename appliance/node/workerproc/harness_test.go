@@ -18,9 +18,9 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/kinds"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 const clusterID = "c1"

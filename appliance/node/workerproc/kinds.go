@@ -6,11 +6,11 @@ import (
 	"net/netip"
 	"slices"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/role"
-	"bellwether/cscf/token"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/transaction"
 )
 

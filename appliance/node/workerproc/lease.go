@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/cadence"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/cscf/eventrouter"
 	"bellwether/ha/lease"
 )

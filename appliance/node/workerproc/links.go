@@ -13,12 +13,12 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/sys/profile"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
-	"bellwether/controller/membership"
+	"bellwether/controller/machine/wire"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
-	"bellwether/controller/wire"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 )

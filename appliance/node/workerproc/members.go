@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )

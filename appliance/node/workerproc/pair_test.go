@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha"
 	"bellwether/ha/pair"

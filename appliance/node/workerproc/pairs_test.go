@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/ha/pair"
 )
 

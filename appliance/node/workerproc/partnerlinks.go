@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
-	"bellwether/controller/cadence"
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 	"bellwether/controller/state"
 )
 

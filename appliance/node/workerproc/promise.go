@@ -3,7 +3,7 @@ package workerproc
 import (
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
 )

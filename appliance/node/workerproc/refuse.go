@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/rpc"
-	"bellwether/cscf/admission"
+	"bellwether/controller/link/rpc"
 	"bellwether/cscf/eventrouter"
-	"bellwether/cscf/home"
+	"bellwether/cscf/eventrouter/admission"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/admission"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/eventrouter/admission"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

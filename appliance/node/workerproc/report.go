@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"bellwether/controller/cadence"
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
 )

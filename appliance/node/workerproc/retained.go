@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/cscf/trace"
+	"bellwether/cscf/report/trace"
 )
 
 // Limits of the messages that are retained of failed requests.

@@ -13,13 +13,13 @@ import (
 	icholy "github.com/icholy/digest"
 
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/admission"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/eventrouter/admission"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"bellwether/controller/cadence"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/cadence"
 	"bellwether/ha/lease"
 )
 

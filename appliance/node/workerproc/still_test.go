@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 )
 
 func TestTheLeaderIsToldOfAnOwnFrontThatStandsStill(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/dispatch"
+	"bellwether/controller/front/dispatch"
+	"bellwether/controller/front/policy"
 	"bellwether/controller/link"
-	"bellwether/controller/policy"
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 )
 
 // errUnserved means that nobody serves what the message is for just now; its

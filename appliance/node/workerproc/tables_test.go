@@ -8,8 +8,8 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
-	"bellwether/cscf/trace"
+	"bellwether/controller/link/rpc"
+	"bellwether/cscf/report/trace"
 )
 
 // Each hop of a message is noted once, by whoever sends it, or takes it from the

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"bellwether/controller/link"
-	"bellwether/controller/rpc"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 	"bellwether/ha/lease"
 )
 

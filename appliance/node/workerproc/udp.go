@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"bellwether/controller/machine"
-	"bellwether/controller/wire"
+	"bellwether/controller/machine/wire"
 )
 
 // socketBytes is how much the kernel may keep for a socket in each direction.

@@ -16,7 +16,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/cscf/pn"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 // maxBootstrap is how many PNs a token names.

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
-	"bellwether/media/kv"
+	"bellwether/media/mediaserver/kv"
 )
 
 // Client reaches the running PN of a directory. It is an api.RingSource and a kv.Store.

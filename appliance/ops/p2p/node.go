@@ -23,8 +23,8 @@ import (
 
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/sys/smallfile"
-	"bellwether/cscf/home"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/routing/home"
 	"bellwether/ha"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"

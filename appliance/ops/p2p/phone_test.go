@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/pion/rtp"
 
 	"bellwether/controller/api"
-	"bellwether/media/g711"
-	"bellwether/media/ivr/ivrtest"
+	"bellwether/media/codec/g711"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/ivr/ivrtest"
 	sdp "bellwether/media/offer"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
 )
 

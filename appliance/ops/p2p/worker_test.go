@@ -13,8 +13,8 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/cdr"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver"

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"bellwether/controller/cadence"
+	"bellwether/controller/machine/cadence"
 )
 
 const (

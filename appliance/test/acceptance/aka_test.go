@@ -19,7 +19,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 )
 
 // usim is the secret of a SIM that the tests made.

@@ -20,7 +20,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
-	"bellwether/media/tone"
+	"bellwether/media/codec/tone"
 )
 
 // toneFor is how long a baresip's tone lasts: longer than its calls.

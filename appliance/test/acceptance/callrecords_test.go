@@ -9,7 +9,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 )
 
 // callRecords are those of all nodes of a cluster, as files.

@@ -11,7 +11,7 @@ import (
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/packaging/soak"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
-	"bellwether/controller/hep/heptest"
+	"bellwether/controller/front/hep/heptest"
 	"bellwether/cscf/sipmsg"
 )
 

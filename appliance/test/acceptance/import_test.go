@@ -7,7 +7,7 @@ import (
 
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 // importFile imports lines at the second node of the shared cluster.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"bellwether/appliance/test/e2e"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 // TestShortNamesWorkWhileANodeIsDown adds subscribers with the default settings, one

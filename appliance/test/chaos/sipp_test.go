@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 // sippEnds is how long sipp may take to end the calls that it has begun.

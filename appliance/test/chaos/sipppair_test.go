@@ -12,7 +12,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 // pairExpires is the lifetime of a pair's bindings, in seconds. It is short, because a

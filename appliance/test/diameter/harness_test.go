@@ -22,8 +22,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
-	"bellwether/cscf/aka"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 const domain, password = "ims.test", "an open secret"

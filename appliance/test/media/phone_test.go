@@ -16,8 +16,8 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
-	"bellwether/media/tone"
-	"bellwether/media/wav"
+	"bellwether/media/codec/tone"
+	"bellwether/media/codec/wav"
 )
 
 // timeout guards each step against a hang.

@@ -8,7 +8,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
-	"bellwether/media/g711"
+	"bellwether/media/codec/g711"
 )
 
 // customer is how a provider sets up an account; a codec follows. With different codecs on its two

@@ -10,7 +10,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
-	"bellwether/media/g711"
+	"bellwether/media/codec/g711"
 )
 
 const (

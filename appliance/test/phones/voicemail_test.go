@@ -17,9 +17,9 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/controller/api"
-	"bellwether/media/g711"
-	"bellwether/media/tone"
-	"bellwether/media/wav"
+	"bellwether/media/codec/g711"
+	"bellwether/media/codec/tone"
+	"bellwether/media/codec/wav"
 )
 
 // notified is the state of a message lamp; its peer is "new/old", as in "1/0".

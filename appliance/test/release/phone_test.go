@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
-	"bellwether/cscf/aka"
+	"bellwether/cscf/hss/aka"
 	"bellwether/packaging/soak"
 )
 

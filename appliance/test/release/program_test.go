@@ -14,7 +14,7 @@ import (
 
 	"bellwether/appliance/ops/setup"
 	"bellwether/appliance/test/e2e"
-	"bellwether/controller/alarm"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/tui/wizard"
 )
 

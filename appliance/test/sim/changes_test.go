@@ -9,7 +9,7 @@ import (
 
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 )
 
 // maxNodes keeps the nodes' numbers at one digit.

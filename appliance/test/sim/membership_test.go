@@ -11,8 +11,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/machine"
-	"bellwether/controller/membership"
 )
 
 // TestEachChange runs each change of the membership, without and with a fault in its middle.

@@ -20,9 +20,9 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/link"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
-	"bellwether/controller/rpc"
 )
 
 // The processes of a node.

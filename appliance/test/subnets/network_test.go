@@ -19,7 +19,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 const domain, password = "ims.test", "routed-password"

@@ -21,7 +21,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"bellwether/appliance/test/e2e"
-	"bellwether/media/tone"
+	"bellwether/media/codec/tone"
 )
 
 const visitorHz = 440

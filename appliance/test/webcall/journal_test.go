@@ -20,8 +20,8 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
-	"bellwether/media/g711"
-	"bellwether/media/wav"
+	"bellwether/media/codec/g711"
+	"bellwether/media/codec/wav"
 )
 
 // The node with the mailboxes has its journal cut in half. Later its data directory is

@@ -31,7 +31,7 @@ func profiled(t *testing.T, n *localcluster.Node, kind, unit string) int {
 	must(t, err)
 	file := filepath.Join(t.TempDir(), kind)
 	must(t, os.WriteFile(file, p.Data, 0o600))
-	out, err := exec.Command("go", "tool", "pprof", "-top", "-nodefraction=0", "-unit="+unit, "-ignore=cscf/trace|cscf/cdr|mailbox", file).CombinedOutput()
+	out, err := exec.Command("go", "tool", "pprof", "-top", "-nodefraction=0", "-unit="+unit, "-ignore=cscf/report/trace|cscf/report/cdr|mailbox", file).CombinedOutput()
 	match := regexp.MustCompile(`accounting for (\d+)`).FindSubmatch(out)
 	if err != nil || match == nil {
 		t.Fatalf("pprof: %v\n%s", err, out)

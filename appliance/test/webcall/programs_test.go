@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"bellwether/appliance/test/e2e"
-	"bellwether/media/tone"
+	"bellwether/media/codec/tone"
 	"bellwether/packaging/soak"
 )
 

@@ -13,9 +13,9 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
-	"bellwether/media/g711"
-	"bellwether/media/tone"
-	"bellwether/media/wav"
+	"bellwether/media/codec/g711"
+	"bellwether/media/codec/tone"
+	"bellwether/media/codec/wav"
 )
 
 // The only agent is not registered, and has a mailbox of its own, which must not answer.

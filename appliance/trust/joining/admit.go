@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	"bellwether/appliance/trust/pki"
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
 

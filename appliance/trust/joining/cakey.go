@@ -13,9 +13,9 @@ import (
 
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
-	"bellwether/controller/cadence"
 	"bellwether/controller/consensus"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )

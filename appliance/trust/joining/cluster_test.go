@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/pki"
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
 

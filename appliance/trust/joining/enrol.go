@@ -9,7 +9,7 @@ import (
 
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/consensus"
-	"bellwether/controller/membership"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
 

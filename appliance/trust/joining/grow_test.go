@@ -17,8 +17,8 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/consensus"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/machine"
-	"bellwether/controller/membership"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/profiles"
+	"bellwether/controller/backend/profiles"
+	"bellwether/controller/backend/trunking"
 	"bellwether/controller/state"
-	"bellwether/controller/trunking"
 	"bellwether/cscf/ibcf/trunkstatus"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
-	"bellwether/controller/profiles"
+	"bellwether/controller/backend/profiles"
 	"bellwether/controller/state"
-	"bellwether/cscf/home"
-	"bellwether/cscf/ibcf/locate"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/routing/locate"
 )
 
 // FilterCriteria is the real implementation, on a state of its own with the subscribers

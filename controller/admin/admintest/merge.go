@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"bellwether/controller/api"
-	"bellwether/controller/merge"
+	"bellwether/controller/backend/merge"
 )
 
 // MergeSubscribers merges as a node does, in one batch.

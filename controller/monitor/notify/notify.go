@@ -22,8 +22,8 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 )
 
 const (

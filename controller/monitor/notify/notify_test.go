@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"bellwether/controller/alarm"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 )
 
 // kept is a target that keeps what it gets, after as many failures as told.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/alarm"
+	"bellwether/controller/monitor/alarm"
 )
 
 // Webhook posts messages in JSON to a URL. An answer of 2xx means that it was

@@ -24,9 +24,9 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
-	"bellwether/cscf/home"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -8,7 +8,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 )
 
 // retryPause is the pause between two queries to an S-CSCF that is failing over.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	"bellwether/cscf/cx"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 )
 
 const maxChallenges = 8 // that are remembered of one identity

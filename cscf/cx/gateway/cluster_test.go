@@ -17,20 +17,20 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	"bellwether/cscf/cscftest"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/cx/gateway"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/diameter/diametertest"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/role"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/trace"
 	"bellwether/cscf/transaction"
 )
 

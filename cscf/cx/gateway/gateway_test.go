@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/report/trace"
 	"bellwether/cscf/role"
-	"bellwether/cscf/trace"
 )
 
 // TS 29.228 (§6.1, §6.3): Users of an outside HSS register with a password or a SIM, are reached,

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"bellwether/cscf/diameter"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
 )
 
 // Bad input (many PPRs at once, each with megabytes of compiled regular expressions): All are

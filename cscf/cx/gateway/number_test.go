@@ -5,8 +5,8 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
-	"bellwether/cscf/dialplan"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/service/dialplan"
 )
 
 // Phones dial a tel identity as a SIP URI (RFC 3261 §19.1.6).

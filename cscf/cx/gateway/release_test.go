@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/release"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 )
 

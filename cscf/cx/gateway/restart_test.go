@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/aka"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/role"
 )
 

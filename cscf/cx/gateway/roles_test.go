@@ -6,8 +6,8 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
-	"bellwether/cscf/digest"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/digest"
 )
 
 // Bad input (a Diameter peer that exceeds its role): A CSCF cannot push profiles or fetch those

@@ -5,7 +5,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/diameter"
-	"bellwether/cscf/trace"
+	"bellwether/cscf/report/trace"
 )
 
 // traceRequest records a request between a CSCF and the HSS. The result records the

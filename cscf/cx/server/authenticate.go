@@ -5,10 +5,10 @@ import (
 	"errors"
 	"strings"
 
-	"bellwether/cscf/aka"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/hss/aka"
 )
 
 const (

@@ -26,7 +26,7 @@ import (
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/ifc"
+	"bellwether/cscf/hss/ifc"
 )
 
 // Config is what a Server works with.

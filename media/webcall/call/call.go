@@ -22,11 +22,11 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/bridge"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/protocol"
 )
 

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/bridge"
 	"bellwether/media/webcall/agents"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/protocol"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/protocol"
 )
 

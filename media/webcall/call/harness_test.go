@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
-	"bellwether/media/bridge"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/protocol"
 )
 

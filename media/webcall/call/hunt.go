@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
-	"bellwether/media/bridge"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/protocol"
 )
 

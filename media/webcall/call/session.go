@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/cscf/cdr"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
-	"bellwether/media/bridge"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/protocol"
 )
 

@@ -3,7 +3,7 @@ package call
 import (
 	"testing"
 
-	"bellwether/cscf/cborenc/cbortest"
+	"bellwether/cscf/encoding/cborenc/cbortest"
 )
 
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {

@@ -3,7 +3,7 @@ package call
 import (
 	"testing"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 )
 
 // An S-CSCF ends its part of the call first, and then the proxy is asked.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/dialog"
+	"bellwether/cscf/ua/dialog"
 )
 
 // transferTimeout is how long the target of a transfer may ring.

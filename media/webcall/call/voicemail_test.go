@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/cdr"
+	"bellwether/cscf/report/cdr"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/protocol"
 )

@@ -19,7 +19,7 @@ import (
 	"bellwether/appliance/lab/bench/hss"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 )
 
 const (

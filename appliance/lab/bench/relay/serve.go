@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"bellwether/controller/front"
-	"bellwether/controller/guard"
+	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
+	"bellwether/controller/machine/wire"
 	"bellwether/controller/state"
-	"bellwether/controller/wire"
 	"bellwether/cscf/sipmsg"
 )
 

@@ -20,9 +20,9 @@ import (
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/pcscf"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/token"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )

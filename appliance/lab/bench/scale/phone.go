@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/digest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 )
 

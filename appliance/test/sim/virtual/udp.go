@@ -7,9 +7,9 @@ import (
 	"slices"
 	"syscall"
 
-	"bellwether/controller/fastpath"
+	"bellwether/controller/front/fastpath"
 	"bellwether/controller/machine"
-	"bellwether/controller/wire"
+	"bellwether/controller/machine/wire"
 )
 
 // maxQueued is how many datagrams wait in a socket; more are lost.

@@ -1,0 +1,119 @@
+package trunking
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/sipmsg"
+)
+
+// Explain decides a call as a worker would, and describes the decision.
+func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation, error) {
+	d, err := a.decide(q)
+	if err != nil {
+		return api.Explanation{}, err
+	}
+	e := api.Explanation{
+		Text: a.outcome(d, q), Number: d.Number, Emergency: d.Emergency, Local: d.Local, Status: d.Status,
+		Warnings: dialplan.Warnings(a.State, a.Home.Domain),
+	}
+	if d.Needs != "" {
+		e.Tariff, e.Class, e.Needs = d.Tariff.String(), d.Class, d.Needs
+	}
+	report, _ := a.Status(ctx, trunkstatus.Query{}) // only for warnings
+	for i, s := range d.Steps {
+		step := api.RouteStep{Route: apiRoute(s.Route), Users: s.Users, Number: s.Number, CallerID: s.CallerID}
+		step.Text = cmp.Or(strings.Join(s.Users, ", "), step.Route.Target())
+		if s.Trunk != "" {
+			step.Text += fmt.Sprintf(" as %s, caller id %s", strings.TrimSuffix(s.Number+"@"+s.Domain, "@"), cmp.Or(s.CallerID, "none"))
+		}
+		if s.Ring > 0 {
+			step.Text += ", for " + s.Ring.String()
+		}
+		step.Text += " (route " + s.Route.Match
+		if i > 0 && d.Steps[i-1].Route.Match == s.Route.Match && d.Steps[i-1].Route.Priority == s.Route.Priority {
+			step.Text += fmt.Sprintf("; swaps with step %d by weight", i)
+		}
+		step.Text += ")"
+		e.Steps = append(e.Steps, step)
+		if status, _ := statusOf(report, s.Trunk); status.State == trunkstatus.Down {
+			e.Warnings = append(e.Warnings, fmt.Sprintf("trunk %s is down: %s", s.Trunk, status.Cause))
+		}
+		if d.Emergency && s.CallerID == "" {
+			e.Warnings = append(e.Warnings, "the emergency services get no number to call back; give trunk "+s.Trunk+" a --number")
+		}
+		if err := a.checkUsers(s.Route); err != nil {
+			e.Warnings = append(e.Warnings, err.Error())
+		}
+	}
+	return e, nil
+}
+
+func (a *Admin) decide(q api.RouteQuery) (d dialplan.Decision, err error) {
+	uri := strings.TrimSpace(q.Number)
+	if !strings.Contains(uri, ":") {
+		user, host, _ := strings.Cut(uri, "@")
+		uri = "sip:" + url.PathEscape(user) + "@" + cmp.Or(host, a.Home.Domain)
+	}
+	u, err := sipmsg.ParseURI(uri)
+	if err != nil {
+		return d, api.Errorf(api.Invalid, "%.60q is not a number or a URI", q.Number).Advise("write what a phone would dial")
+	}
+	if q.FromTrunk != "" {
+		t, err := a.trunk(q.FromTrunk)
+		if err != nil {
+			return d, err
+		}
+		return dialplan.Incoming(a.State, a.Home.Domain, t, u.User, q.From, ""), nil
+	}
+	caller := ""
+	if q.From != "" {
+		sub, err := a.subscriber(q.From)
+		if err != nil {
+			return d, err
+		}
+		caller = sub.Identities[0].URI
+	}
+	d = dialplan.Outgoing(a.State, a.Home.Domain, caller, a.Home.Target(a.State, uri), "")
+	d.Emergency = dialplan.IsEmergency(a.State, a.Home.Domain, uri)
+	if len(d.Steps) == 0 && (d.Emergency && len(a.EmergencyNumbers) > 0 || dialplan.Configured(a.State, a.Home, a.EmergencyNumbers, uri)) {
+		return dialplan.Decision{Number: d.Number, Emergency: true, Status: 380}, nil
+	}
+	return d, nil
+}
+
+func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
+	number := cmp.Or(d.Number, q.Number)
+	refused := fmt.Sprintf("%s is refused with %d: ", number, d.Status)
+	classes := fmt.Sprintf("the tariff is %s and needs the class %s; the caller has %s", d.Tariff, d.Needs, d.Class)
+	identity, _ := a.Home.Identity(a.State, d.Local)
+	switch {
+	case d.Local != "" && dialplan.Exists(a.State, identity):
+		return number + " stays in the cluster: " + identity
+	case d.Local != "" && (number == "*97" || number == "*98"):
+		return number + " stays in the cluster: voicemail"
+	case d.Local != "":
+		return number + " goes to no trunk, and is not a subscriber of the built-in HSS"
+	case d.Emergency && d.Status != 0:
+		return refused + "no trunk carries this emergency call"
+	case d.Emergency:
+		return number + " is an emergency call, which every class may make"
+	case d.Reason == dialplan.ReasonClass:
+		return refused + classes
+	case d.Reason == dialplan.ReasonBlocked:
+		return refused + "a route blocks the number"
+	case d.Reason == dialplan.ReasonIncomplete:
+		return refused + "the country code or the length is wrong"
+	case d.Status != 0:
+		return refused + "there is no route"
+	case d.Needs != "":
+		return number + " is allowed: " + classes
+	}
+	return number + " is accepted"
+}

@@ -1,0 +1,206 @@
+package trunking
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+)
+
+// The default priorities put a block before, and a mailbox after, the other routes of a number.
+const (
+	blockPriority   = 0
+	defaultPriority = 10
+	mailboxPriority = 20
+)
+
+const maxWarnings = 5
+
+// Routes returns a page of routes. after counts the routes before it.
+func (a *Admin) Routes(_ context.Context, match, after string, limit int) (api.RoutePage, error) {
+	page := api.RoutePage{Routes: []api.Route{}}
+	skip, err := strconv.Atoi(cmp.Or(after, "0"))
+	if err != nil {
+		return page, api.Errorf(api.Invalid, "%.40q is not the start of a page", after).Advise("pass next of the previous page")
+	}
+	if after == "" {
+		page.Warnings = dialplan.Warnings(a.State, a.Home.Domain)
+	}
+	for r := range a.State.Routes() {
+		if !strings.Contains(r.Match, match) && !strings.Contains(r.From, match) && !strings.Contains(r.Target(), match) {
+			continue
+		}
+		if after == "" && r.Incoming && len(page.Warnings) < maxWarnings {
+			if err := a.checkUsers(r); err != nil {
+				page.Warnings = append(page.Warnings, fmt.Sprintf("route for %s: %v", r.Match, err))
+			}
+		}
+		if page.Total++; page.Total > skip && len(page.Routes) < limit {
+			page.Routes = append(page.Routes, apiRoute(r))
+		}
+	}
+	if end := skip + len(page.Routes); end < page.Total {
+		page.Next = strconv.Itoa(end)
+	}
+	return page, nil
+}
+
+func apiRoute(r *state.Route) api.Route {
+	return api.Route{
+		Incoming: r.Incoming, Match: r.Match, FromTrunk: r.From,
+		Trunk: r.Trunk, Users: r.Users, Voicemail: r.Mailbox, Subscribers: r.Subscribers, Block: r.Block,
+		Priority: new(r.Priority), Weight: max(r.Weight, 1), RingSeconds: r.RingSeconds, Strip: r.Strip, Prepend: r.Prepend, Class: r.Class,
+	}
+}
+
+// parseRoute makes the match and the identities canonical.
+func (a *Admin) parseRoute(in api.Route) (r state.Route, err error) {
+	r = state.Route{
+		Incoming: in.Incoming || in.FromTrunk != "" || len(in.Users) > 0 || in.Voicemail != "" || in.Subscribers,
+		From:     a.trunkName(in.FromTrunk), Trunk: a.trunkName(in.Trunk), Subscribers: in.Subscribers, Block: in.Block,
+		Priority: defaultPriority, Weight: in.Weight, RingSeconds: in.RingSeconds, Strip: in.Strip, Prepend: in.Prepend, Class: in.Class,
+	}
+	switch {
+	case in.Priority != nil:
+		r.Priority = *in.Priority
+	case in.Block:
+		r.Priority = blockPriority
+	case in.Voicemail != "":
+		r.Priority = mailboxPriority
+	}
+	for _, name := range in.Users {
+		identity, err := a.Identity(name)
+		if err != nil {
+			return r, err
+		}
+		r.Users = append(r.Users, identity)
+	}
+	slices.Sort(r.Users)
+	r.Users = slices.Compact(r.Users)
+	if in.Voicemail != "" {
+		if r.Mailbox, err = a.Identity(in.Voicemail); err != nil {
+			return r, err
+		}
+	}
+	r.Match, err = dialplan.ParseMatch(a.State, in.Match, r.Incoming)
+	return r, err
+}
+
+// newRoute is parseRoute for a route that is to be stored.
+func (a *Admin) newRoute(in api.Route) (state.Route, error) {
+	r, err := a.parseRoute(in)
+	switch {
+	case err != nil:
+		return r, err
+	case r.Strip > 0 && r.Match[0] == '+' && !strings.Contains(in.Match, "+"):
+		return r, fmt.Errorf("strip counts the digits of the international form; write %s for %.40q", r.Match, in.Match)
+	case r.Match[0] == '@' && a.Home.Contains(a.State, r.Match[1:]):
+		return r, fmt.Errorf("%s is this cluster's domain, so calls would loop; route a prefix instead", r.Match[1:])
+	}
+	for _, name := range []string{r.From, r.Trunk} {
+		if name == "" {
+			continue
+		}
+		if _, err := a.trunk(name); err != nil {
+			return r, err
+		}
+	}
+	return r, cmp.Or(r.Validate(), a.checkUsers(&r))
+}
+
+func (a *Admin) checkUsers(r *state.Route) error {
+	for _, identity := range r.Users {
+		if !dialplan.Exists(a.State, identity) {
+			return api.Errorf(api.NotFound, "%s is not a subscriber, an attendant or a PSI", identity).Advise("see 'bellwether subscriber list'")
+		}
+	}
+	if r.Mailbox != "" && a.State.MediaServices(r.Mailbox).RingSeconds == 0 {
+		return api.Errorf(api.NotFound, "%s has no mailbox", r.Mailbox).Advise("create one with 'bellwether voicemail set'")
+	}
+	return nil
+}
+
+// trunkName corrects the letter case of a name, if only one trunk can be meant.
+func (a *Admin) trunkName(name string) string {
+	if _, exact := a.State.Trunk(name); exact || name == "" {
+		return name
+	}
+	var found []string
+	for _, t := range a.State.Trunks() {
+		if strings.EqualFold(t.Name, name) {
+			found = append(found, t.Name)
+		}
+	}
+	if len(found) == 1 {
+		return found[0]
+	}
+	return name
+}
+
+// sharedWith warns of the routes that an incoming route may have been meant to replace.
+func (a *Admin) sharedWith(r *state.Route) (warnings []string) {
+	for _, other := range a.findRoutes(func(o *state.Route) bool {
+		return r.Incoming && o.Incoming && o.Match == r.Match && o.From == r.From && o.Priority == r.Priority && o.ID() != r.ID()
+	}) {
+		warnings = append(warnings, fmt.Sprintf("the route to %s has the same priority, and gets a share of these calls; remove it, or give another --priority", other.Target()))
+	}
+	return warnings
+}
+
+func isPrefixRoute(r *state.Route) bool { return !r.Incoming && r.Trunk != "" && r.Match[0] == '+' }
+
+func (a *Admin) findRoutes(wanted func(*state.Route) bool) (found []state.Route) {
+	for r := range a.State.Routes() {
+		if wanted(r) {
+			found = append(found, *r)
+		}
+	}
+	return found
+}
+
+func (a *Admin) stageRemoval(routes []state.Route) error {
+	for part := range slices.Chunk(routes, state.MaxRouteChanges) {
+		if err := a.stage(state.DialPlanChange{RemoveRoutes: part}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RemoveRoutes removes the routes that fit a description.
+func (a *Admin) RemoveRoutes(ctx context.Context, removal api.RouteRemoval) (result api.DialPlanResult, err error) {
+	written := removal.Route.Match // also counts, since the country may have changed
+	want, err := a.parseRoute(removal.Route)
+	if err != nil {
+		return result, apiError(err)
+	}
+	incoming, _ := dialplan.ParseMatch(a.State, written, true)
+	want.Incoming = want.Incoming || strings.HasSuffix(written, "*")
+	found := a.findRoutes(func(r *state.Route) bool {
+		matches := r.Match == written || r.Incoming && r.Match == incoming || !r.Incoming && r.Match == want.Match
+		return matches && (r.Incoming || !want.Incoming) && (want.From == "" || r.From == want.From) && (want.Target() == "" || r.Target() == want.Target())
+	})
+	if i := slices.IndexFunc(found, func(r state.Route) bool { return r.ID() == want.ID() }); i >= 0 && !removal.All {
+		found = found[i : i+1]
+	}
+	switch {
+	case len(found) == 0:
+		return result, api.Errorf(api.NotFound, "there is no such route for %s", want.Match).Advise("list the routes with 'bellwether route list'")
+	case len(found) > 1 && !removal.All:
+		return result, api.Errorf(api.Conflict, "%s has %d routes", want.Match, len(found)).Advise("name one by its target, such as --trunk NAME, or give --all")
+	}
+	if err := a.stageRemoval(found); err != nil {
+		return result, err
+	}
+	var texts []string
+	for _, r := range found {
+		texts = append(texts, apiRoute(&r).String())
+	}
+	return a.commit(ctx, "route remove", found[0].Match, "removed the route for "+strings.Join(texts, "; and for "))
+}

@@ -1,0 +1,89 @@
+// Package trunking changes and explains trunks, routes and callers, for the admin API.
+//
+// It decides no call; cscf/service/dialplan does.
+//
+// Invariants: a change is tried on a copy of the state before any of it is proposed, and no
+// result, error or audit entry has a password. Failure mode: a change of many routes is
+// several log entries, so a lost quorum can leave a part of it; repeating it is safe.
+package trunking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/dialplan"
+)
+
+// Admin implements api.DialPlanSource for one request.
+type Admin struct {
+	State    *state.State
+	Home     home.Network
+	Propose  func(context.Context, state.Command) error
+	Refusal  func(error) error // turns a state.Error into an api.Error
+	Record   func(ctx context.Context, what, target, detail string)
+	Identity func(name string) (string, error) // the identity that an operator means
+	Status   func(context.Context, trunkstatus.Query) (trunkstatus.Report, error)
+	// EndCalls, if not nil, ends the calls of a trunk that is about to be removed, and counts them.
+	EndCalls func(ctx context.Context, trunk string) (int, error)
+
+	staged    []state.Command
+	hadRoutes bool                        // before a staged change
+	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil
+
+	EmergencyNumbers []string // sip.emergency_numbers of this node
+}
+
+// stage applies a change to State, and keeps it for commit.
+func (a *Admin) stage(change state.DialPlanChange) error {
+	cmd := state.Command{DialPlan: &change}
+	next, results := a.State.Apply(a.State.Index(), []state.Command{cmd})
+	if err := results[0].Check(); err != nil {
+		return a.Refusal(err)
+	}
+	a.hadRoutes = a.hadRoutes || a.State.RouteCount() > 0
+	a.State, a.staged = next, append(a.staged, cmd)
+	return nil
+}
+
+// commit proposes the staged changes, also if the client has left.
+func (a *Admin) commit(ctx context.Context, what, target, text string) (api.DialPlanResult, error) {
+	ctx = context.WithoutCancel(ctx)
+	for i, cmd := range a.staged {
+		if err := a.Propose(ctx, cmd); err != nil {
+			if i > 0 {
+				a.Record(ctx, what, target, fmt.Sprintf("stopped after %d of %d parts", i, len(a.staged)))
+				err = apiError(err).Advise("a part of the change is stored; run the command again")
+			}
+			return api.DialPlanResult{}, err
+		}
+		if a.committed != nil {
+			a.committed(cmd.DialPlan)
+		}
+	}
+	a.Record(ctx, what, target, text)
+	warnings := dialplan.Warnings(a.State, a.Home.Domain)
+	if a.hadRoutes && a.State.RouteCount() == 0 {
+		warnings = append(warnings, "no route is left, so no trunk carries emergency calls")
+	}
+	return api.DialPlanResult{Text: text, Warnings: warnings}, nil
+}
+
+// apiError gives an error without a code the code Invalid.
+func apiError(err error) *api.Error {
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		return e
+	}
+	return api.Errorf(api.Invalid, "%v", err)
+}
+
+func countRoutes(n int) string {
+	if n == 1 {
+		return "1 route"
+	}
+	return fmt.Sprintf("%d routes", n)
+}

@@ -1,0 +1,12 @@
+package cdr
+
+import (
+	"encoding/json"
+	"testing"
+
+	"bellwether/cscf/encoding/cborenc/cbortest"
+)
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[Record](t, "record.json", json.Marshal)
+}

@@ -1,0 +1,162 @@
+package dialplan
+
+import (
+	"strings"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/sipmsg"
+)
+
+// Outgoing decides a call from the user with the canonical identity caller. The
+// Request-URI has the home domain in place of an alias.
+func Outgoing(st *state.State, domain, caller, requestURI, callID string) Decision {
+	country := countryOf(st)
+	if country == noCountry && st.RouteCount() == 0 {
+		return Decision{Local: requestURI}
+	}
+	c := call{st: st, country: country, domain: domain, id: callID}
+	if s := c.sosOf(requestURI); s.applies() {
+		if c.setCaller(caller); c.emergency(s) {
+			return c.Decision
+		}
+		return Decision{Local: requestURI, Number: s.number}
+	}
+	u, err := sipmsg.ParseURI(requestURI)
+	if err != nil || u.User == "" || u.Host == "" && u.Scheme != "tel" || Exists(st, u.AOR()) {
+		return Decision{Local: requestURI}
+	}
+	c.setCaller(caller)
+	if u.Scheme != "tel" && !(home.Network{Domain: domain}).Contains(st, u.Host) {
+		c.toDomain(u)
+	} else if dialled, ok := dialString(u); ok && dialled != "*97" && dialled != "*98" {
+		c.toNumber(dialled)
+	}
+	switch {
+	case c.Status != 0 || len(c.Steps) > 0:
+		return c.decide()
+	case c.Local == "":
+		c.Local = requestURI
+	case u.Scheme == "sips":
+		c.Local = strings.Replace(c.Local, "sip:", "sips:", 1)
+	}
+	return Decision{Local: c.Local, Number: c.Number}
+}
+
+// dialString returns what was dialled, without the # with which some phones end a number.
+func dialString(u sipmsg.URI) (string, bool) {
+	dialled, ok := clean(u.User)
+	if number := strings.TrimSuffix(dialled, "#"); isDigits(strings.TrimPrefix(number, "+")) {
+		return number, true
+	}
+	return dialled, ok
+}
+
+func (c *call) setCaller(identity string) {
+	c.user, _ = c.st.SubscriptionByIdentity(identity)
+	c.Class = Class(c.st, c.st.Caller(c.user.IMPI).Class)
+}
+
+func (c *call) toDomain(u sipmsg.URI) {
+	if routes := c.st.OutgoingRoutes("@" + strings.ToLower(strings.TrimSuffix(u.Host, "."))); routes != nil {
+		called := c.country.read(u.User)
+		c.Number = called.text
+		c.follow([][]*state.Route{routes}, called)
+	}
+}
+
+func (c *call) toNumber(dialled string) {
+	if c.Number, c.Local = dialled, Identity(c.st, c.domain, dialled); c.Local != "" {
+		return
+	}
+	if called, ok := c.country.public(dialled); ok {
+		c.toPublic(called)
+	} else if isGlobal(dialled) || c.country.exits.matches(dialled) {
+		c.Status, c.Reason = 484, ReasonIncomplete
+	} else if routes := c.st.MatchRoutes(nil, false, dialled); c.cutsServiceNumber(routes, dialled) {
+		c.toShort(dialled, routes)
+	} else if routes != nil {
+		c.follow(routes, c.country.private(dialled))
+	} else if c.country.short.matches(dialled) {
+		c.toShort(dialled, nil)
+	} else if called, ok := c.country.local(c.st, dialled); ok {
+		c.toPublic(called)
+	}
+}
+
+func (c *call) toPublic(called number) {
+	c.Number = called.text
+	if c.Local = c.owner(called.text); c.Local != "" || c.st.RouteCount() == 0 {
+		return
+	}
+	c.follow(c.st.MatchRoutes(make([][]*state.Route, 0, 8), false, called.text), called)
+	c.decide()
+}
+
+// cutsServiceNumber reports whether an access code is only the start of a service number. The
+// library also lists wide ranges of SMS codes, so a longer number counts only if it is free.
+func (c *call) cutsServiceNumber(lists [][]*state.Route, dialled string) bool {
+	r := c.firstRoute(lists, dialled)
+	if r == nil || r.Match == dialled || !c.country.short.matches(dialled) || !c.isAccessCode(r) {
+		return false
+	}
+	rest := dialled[r.Strip:]
+	return !c.country.short.matches(rest) && (len(rest) < minService || c.country.free.matches(dialled))
+}
+
+// toShort sends a service number, such as 116117, unchanged over some routes and the national ones.
+func (c *call) toShort(dialled string, lists [][]*state.Route) {
+	c.service = true
+	called := number{text: dialled, tariff: National}
+	if c.country.costly(dialled) {
+		called.tariff = PremiumRate
+	}
+	lists = append(lists, c.st.MatchRoutes(nil, false, c.country.areaPrefix(c.st))...)
+	for i, routes := range lists {
+		lists[i] = nil
+		for _, r := range routes {
+			plain := *r
+			plain.Strip, plain.Prepend = 0, ""
+			lists[i] = append(lists[i], &plain)
+		}
+	}
+	c.follow(lists, called)
+}
+
+// owner returns the one identity that an international number belongs to, or "".
+func (c *call) owner(number string) string {
+	if identity := Identity(c.st, c.domain, number); identity != "" {
+		return identity
+	}
+	for _, routes := range incomingRoutes(c.st, number, func(r *state.Route) bool { return r.Exact() || r.Subscribers }) {
+		if users := c.users(routes[0], number); len(users) == 1 {
+			return users[0]
+		} else if routes[0].Exact() {
+			break
+		}
+	}
+	return ""
+}
+
+// Exists reports whether a canonical identity is a subscriber's, a PSI or an attendant.
+func Exists(st *state.State, identity string) bool {
+	if _, ok := st.SubscriptionByIdentity(identity); ok {
+		return true
+	}
+	_, psi := st.MatchPSI(identity)
+	return psi != nil || st.MediaServices(identity).Attendant
+}
+
+// Identity returns the existing identity with a name, extension or international number, or "".
+func Identity(st *state.State, domain, user string) string {
+	tel := "tel:" + user
+	if !isGlobal(user) {
+		tel += ";phone-context=" + domain
+	}
+	for _, identity := range []string{sipmsg.URI{Scheme: "sip", User: user, Host: domain}.AOR(), tel} {
+		if Exists(st, identity) {
+			return identity
+		}
+	}
+	return home.Network{Domain: domain}.MSISDN(st, sipmsg.URI{Scheme: "tel", User: user})
+}

@@ -1,0 +1,75 @@
+// Package emergency has what the roles share of an emergency call: its mark inside the cluster,
+// the 380 for one that no trunk takes, and the record of one that is refused at once.
+//
+// It does not decide which call is one (package dialplan does), keeps nothing and cannot fail.
+//
+// Invariant: neither a phone nor a trunk can set the mark.
+package emergency
+
+import (
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/charging"
+	"bellwether/cscf/sipmsg"
+)
+
+// mark is a further value of sipmsg.TrunkHeader, which every border removes.
+const mark = ";sos"
+
+// Mark marks an INVITE or its response, after it has got the name of its trunk, if it has one.
+func Mark(m *sipmsg.Message) {
+	if !Marked(m) {
+		m.AddNamed(sipmsg.TrunkHeader, mark)
+	}
+}
+
+// IsMark reports whether a value of sipmsg.TrunkHeader is the mark, and so no trunk's name.
+func IsMark(value string) bool { return value == mark }
+
+// Marked reports whether the IBCF or an S-CSCF has marked a message.
+func Marked(m *sipmsg.Message) bool {
+	for value := range m.Named(sipmsg.TrunkHeader) {
+		if IsMark(value) {
+			return true
+		}
+	}
+	return false
+}
+
+const alternative = `<?xml version="1.0" encoding="UTF-8"?>
+<ims-3gpp version="1"><alternative-service><type>emergency</type><reason>Emergency calls are not handled here</reason></alternative-service></ims-3gpp>
+`
+
+// SetAlternative gives a 380 the body that sends a handset to another network (TS 24.229 §7.6).
+func SetAlternative(resp *sipmsg.Message) {
+	resp.SetBody("application/3gpp-ims+xml", []byte(alternative))
+}
+
+// IsAlternative reports whether a response is a 380 with that body.
+func IsAlternative(resp *sipmsg.Message) bool {
+	return resp.Status() == 380 && string(resp.Body()) == alternative
+}
+
+// RecordRefusal records an INVITE that a worker has answered itself, and reports it unless report is nil.
+func RecordRefusal(st *state.State, records *charging.Spool, report func(cdr.Record), invite *sipmsg.Message, caller string, status int) {
+	g, _ := st.Group(records.Group)
+	now := time.Now()
+	clip := func(s string) string { return strings.Clone(strings.ToValidUTF8(s[:min(len(s), cdr.MaxText)], "?")) }
+	from, _ := invite.From()
+	r := cdr.Record{
+		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(caller), Half: "orig",
+		Start: now, End: now, Status: status, Outcome: cdr.Refused, Workers: []string{g.Serving}, Epoch: g.Epoch, Emergency: true,
+	}
+	if status == 487 {
+		r.Outcome = cdr.Cancelled
+	}
+	if report != nil {
+		report(r)
+	}
+	if records.Charge != nil {
+		records.Put(r, true)
+	}
+}

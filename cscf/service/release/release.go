@@ -1,0 +1,94 @@
+// Package release has what the roles share when the network ends a call (TS 24.229 §5.4.5):
+// the causes, and the queries that ask for it.
+//
+// It ends no call; the S-CSCF and the IBCF do.
+//
+// Invariant: only an Order with Emergency ends an emergency call. Failure mode: a role of an
+// earlier version answers each query with an error.
+package release
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"bellwether/cscf/report/cdr"
+)
+
+// The causes, as values of Reason (RFC 3326). The call record repeats them.
+const (
+	Operator          = `Q.850;cause=31;text="ended by an operator"`
+	SubscriberRemoved = `Q.850;cause=31;text="subscriber removed"`
+	TrunkRemoved      = `Q.850;cause=31;text="trunk removed"`
+	DurationLimit     = `Q.850;cause=102;text="duration limit reached"`
+	MediaTimeout      = `Q.850;cause=102;text="media timeout"`
+	SessionExpired    = `Q.850;cause=102;text="session expired"`
+	NoACK             = `Q.850;cause=102;text="no ACK"`
+)
+
+// IsCause reports whether a Reason is one of the causes.
+func IsCause(reason string) bool {
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, DurationLimit, MediaTimeout, SessionExpired, NoACK}, reason)
+}
+
+// Listed is a Call-ID as the list of calls shows it. Queries and results have this form.
+func Listed(callID string) string {
+	return strings.ToValidUTF8(callID[:min(len(callID), cdr.MaxText)], "?")
+}
+
+// Query has an Order, for an S-CSCF or the IBCF, or else Silent, for an S-CSCF.
+type Query struct {
+	Order  Order     `json:",omitzero"`
+	Silent []Silence `json:",omitempty"`
+}
+
+// Order ends the calls with a Call-ID, of a subscriber, or over a trunk.
+type Order struct {
+	CallID, IMPI, Trunk string
+
+	Cause     string
+	Emergency bool // emergency calls end too
+	DryRun    bool // no call ends
+}
+
+// Selects reports whether the order is for a call with these subscribers and trunks.
+func (o Order) Selects(listedCallID string, impis, trunks []string) bool {
+	return o.CallID != "" && o.CallID == listedCallID || o.IMPI != "" && slices.Contains(impis, o.IMPI) ||
+		o.Trunk != "" && slices.Contains(trunks, o.Trunk)
+}
+
+// Silence says that the relay gets no media from a party of a call.
+type Silence struct {
+	CallID string
+	Callee bool // else the caller
+	Held   bool
+	Trunk  bool // the session is a trunk's, and so outlives a transfer
+}
+
+// Result has Call-IDs.
+type Result struct {
+	Ended     []string `json:",omitempty"`
+	Emergency []string `json:",omitempty"` // were spared
+	// Kept go on: after an Order, the role lacks what a BYE needs; after Silent, they are still established.
+	Kept []string `json:",omitempty"`
+}
+
+const queryPrefix = "release "
+
+// IsQuery reports whether a query to a role is for Respond.
+func IsQuery(query []byte) bool { return bytes.HasPrefix(query, []byte(queryPrefix)) }
+
+// Respond decodes a query, and encodes what do returns.
+func Respond(query []byte, do func(Query) (Result, error)) ([]byte, error) {
+	var q Query
+	if err := json.Unmarshal(bytes.TrimPrefix(query, []byte(queryPrefix)), &q); err != nil {
+		return nil, fmt.Errorf("read the query to end calls: %w", err)
+	}
+	result, err := do(q)
+	if err != nil {
+		return nil, fmt.Errorf("end calls: %w", err)
+	}
+	return json.Marshal(result)
+}

@@ -1,0 +1,272 @@
+// Package dialog builds the requests of a SIP user agent client (RFC 3261 §8.1,
+// §12): the first request, those inside the dialog, ACK, CANCEL, and the answer to
+// a digest challenge.
+//
+// It sends nothing and has no timers; package ua does. A Dialog is a plain value,
+// so that a dialog can be stored and continued by another node.
+//
+// Whatever a string holds, it cannot add a header to a request. A URI that does not
+// parse gives a request that the transport refuses.
+package dialog
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/sipmsg"
+)
+
+// Account is the identity and address of a user agent.
+type Account struct {
+	User     string
+	Domain   string // host of the address-of-record
+	AuthUser string // digest user name; "": User
+	Password string // "": challenges are not answered
+	Addr     netip.AddrPort
+	// Transport is that of the outbound proxy; 0 if there is none.
+	Transport sipmsg.Transport
+	// Pinned sends the requests inside a dialog like first ones, over Transport and to
+	// the outbound proxy, whatever the route set says.
+	Pinned bool
+}
+
+func (a Account) nextHop(d *Dialog) sipmsg.Transport {
+	if a.Pinned {
+		return a.Transport
+	}
+	return d.NextHop()
+}
+
+// AOR returns the account's address-of-record.
+func (a Account) AOR() string { return "sip:" + a.user() + "@" + a.Domain }
+
+func (a Account) user() string { return strings.ReplaceAll(url.PathEscape(a.User), ":", "%3A") }
+
+// Contact returns the value of a Contact header for a transport.
+func (a Account) Contact(t sipmsg.Transport) string {
+	if t == sipmsg.UDP {
+		return fmt.Sprintf("<sip:%s@%s>", a.user(), a.Addr)
+	}
+	return fmt.Sprintf("<sip:%s@%s;transport=%s>", a.user(), a.Addr, strings.ToLower(t.String()))
+}
+
+// Dialog is the state of RFC 3261 §12.1.2, or before Confirm what the first request
+// needs. Its CBOR keys are stored.
+type Dialog struct {
+	CallID     string           `cbor:"1,keyasint"`
+	From       string           `cbor:"2,keyasint"` // header value, with the local tag
+	To         string           `cbor:"3,keyasint"` // URI
+	LocalTag   string           `cbor:"4,keyasint"`
+	RemoteTag  string           `cbor:"5,keyasint"`
+	Target     string           `cbor:"6,keyasint"`
+	Routes     []string         `cbor:"7,keyasint"`
+	Transport  sipmsg.Transport `cbor:"8,keyasint"` // of the first request
+	CSeq       uint32           `cbor:"9,keyasint"`
+	RemoteCSeq uint32           `cbor:"10,keyasint"`
+}
+
+// New returns the state for a first request to a URI. display is any text.
+func (a Account) New(callID, display, uri string) Dialog {
+	tag := strings.ToLower(rand.Text()[:12])
+	from := sipmsg.NameAddr{Display: Text(display, 64), URI: a.AOR(), Params: sipmsg.Params(";tag=" + tag)}
+	d := Dialog{CallID: callID, From: from.String(), To: uri, LocalTag: tag}
+	a.Retarget(&d, uri)
+	return d
+}
+
+// Retarget sends the next first request elsewhere, as after a redirection.
+func (a Account) Retarget(d *Dialog, uri string) {
+	d.Target, d.Transport = uri, cmp.Or(a.Transport, TransportOf(uri), sipmsg.UDP)
+}
+
+// Text makes any text fit for a header: one line of at most limit characters,
+// without control or format characters.
+func Text(s string, limit int) string {
+	runes := []rune(strings.Join(strings.FieldsFunc(s, func(r rune) bool {
+		return unicode.IsSpace(r) || unicode.In(r, unicode.Cc, unicode.Cf)
+	}), " "))
+	return strings.TrimSpace(string(runes[:min(len(runes), limit)]))
+}
+
+// TransportOf returns the transport that a URI demands, 0 if it demands none.
+func TransportOf(uri string) sipmsg.Transport {
+	if sipmsg.IsSIPS(uri) {
+		return sipmsg.TLS
+	}
+	u, _ := sipmsg.ParseURI(uri)
+	name, _ := u.Params.Value("transport")
+	t, _ := sipmsg.ParseTransport(name)
+	return t
+}
+
+// NextHop returns the transport to the next hop of the dialog's requests.
+func (d *Dialog) NextHop() sipmsg.Transport {
+	if d.RemoteTag == "" {
+		return d.Transport
+	}
+	uri := d.Target
+	if len(d.Routes) > 0 {
+		route, _ := sipmsg.ParseNameAddr(d.Routes[0])
+		uri = route.URI
+	}
+	return cmp.Or(TransportOf(uri), d.Transport)
+}
+
+// Request returns the next request of a dialog.
+func (a Account) Request(d *Dialog, method string) *sipmsg.Message {
+	d.CSeq++
+	return a.request(d, method, d.CSeq)
+}
+
+// ACK returns the ACK of a 2xx to the INVITE with that CSeq.
+func (a Account) ACK(d *Dialog, cseq uint32) *sipmsg.Message { return a.request(d, "ACK", cseq) }
+
+func (a Account) request(d *Dialog, method string, cseq uint32) *sipmsg.Message {
+	to := sipmsg.NameAddr{URI: d.To}
+	if d.RemoteTag != "" {
+		to.Params = to.Params.With("tag", d.RemoteTag)
+	}
+	m := sipmsg.NewRequest(method, d.Target)
+	m.Add(sipmsg.ViaHeader, a.via(d))
+	for _, route := range d.Routes {
+		m.Add(sipmsg.Route, route)
+	}
+	m.Add(sipmsg.MaxForwards, "70")
+	m.Add(sipmsg.From, d.From)
+	m.Add(sipmsg.To, to.String())
+	m.Add(sipmsg.CallID, d.CallID)
+	m.Add(sipmsg.CSeq, fmt.Sprint(cseq, " ", method))
+	switch method {
+	case "INVITE", "NOTIFY", "REFER", "REGISTER", "SUBSCRIBE", "UPDATE":
+		m.Add(sipmsg.Contact, a.Contact(a.nextHop(d)))
+		m.Add(sipmsg.UserAgent, "Bellwether")
+	}
+	return m
+}
+
+func (a Account) via(d *Dialog) string {
+	return fmt.Sprintf("SIP/2.0/%s %s;branch=z9hG4bK%s;rport", a.nextHop(d), a.Addr, rand.Text())
+}
+
+// Cancel returns the CANCEL of an INVITE (RFC 3261 §9.1).
+func Cancel(invite *sipmsg.Message) *sipmsg.Message {
+	m := sipmsg.NewRequest("CANCEL", invite.RequestURI())
+	for _, h := range []sipmsg.Header{sipmsg.ViaHeader, sipmsg.Route, sipmsg.MaxForwards, sipmsg.From, sipmsg.To, sipmsg.CallID} {
+		for value := range invite.Values(h) {
+			m.Add(h, value)
+		}
+	}
+	cseq, _ := invite.CSeq()
+	m.Add(sipmsg.CSeq, fmt.Sprint(cseq, " CANCEL"))
+	return m
+}
+
+// Dismiss returns the ACK and the BYE for a 2xx to a first INVITE whose dialog is not
+// wanted; nothing for any other response or request.
+func (a Account) Dismiss(invite, response *sipmsg.Message) []*sipmsg.Message {
+	if invite.Method() != "INVITE" || invite.ToTag() != "" || response.Status()/100 != 2 {
+		return nil
+	}
+	to, _ := invite.To()
+	d := Dialog{CallID: invite.CallID(), To: to.URI}
+	d.From, _ = invite.Value(sipmsg.From)
+	d.CSeq, _ = invite.CSeq()
+	a.Retarget(&d, invite.RequestURI())
+	d = d.Confirm(response)
+	ack := a.ACK(&d, d.CSeq)
+	digest.AnswersOf(invite).AddTo(ack)
+	return []*sipmsg.Message{ack, a.Request(&d, "BYE")}
+}
+
+// Confirm returns the dialog that a 2xx to the first request creates.
+func (d Dialog) Confirm(response *sipmsg.Message) Dialog {
+	d.RemoteTag = strings.Clone(response.ToTag())
+	d.Routes = slices.DeleteFunc(slices.Collect(response.Elements(sipmsg.RecordRoute)), func(element string) bool {
+		route, _ := sipmsg.ParseNameAddr(element)
+		u, err := sipmsg.ParseURI(route.URI)
+		return err != nil || u.Host == ""
+	})
+	slices.Reverse(d.Routes)
+	d.Refresh(response)
+	return d
+}
+
+// Accept returns the dialog that a 2xx to a received first request creates (RFC 3261 §12.1.1).
+func Accept(request *sipmsg.Message) Dialog {
+	from, _ := request.From()
+	to, _ := request.To()
+	tag := strings.ToLower(rand.Text()[:16])
+	d := Dialog{
+		CallID: request.CallID(), From: sipmsg.NameAddr{URI: to.URI, Params: sipmsg.Params(";tag=" + tag)}.String(),
+		To: from.URI, LocalTag: tag, RemoteTag: from.Tag(), Target: Contact(request),
+		Routes: slices.Collect(request.Elements(sipmsg.RecordRoute)), Transport: sipmsg.UDP,
+	}
+	d.RemoteCSeq, _ = request.CSeq()
+	return d
+}
+
+// Refresh takes the remote target from a target refresh request or its 2xx.
+func (d *Dialog) Refresh(m *sipmsg.Message) {
+	if uri := Contact(m); uri != "" {
+		d.Target = uri
+	}
+}
+
+// Contact returns the first SIP URI among the Contacts of a message, without its
+// headers; "" if there is none.
+func Contact(m *sipmsg.Message) string {
+	for element := range m.Elements(sipmsg.Contact) {
+		contact, _ := sipmsg.ParseNameAddr(element)
+		if u, err := sipmsg.ParseURI(contact.URI); err == nil && u.Host != "" {
+			u.Headers = ""
+			return u.String()
+		}
+	}
+	return ""
+}
+
+// Matches reports whether a received request belongs to the dialog.
+func (d *Dialog) Matches(request *sipmsg.Message) bool {
+	return request.CallID() == d.CallID && request.ToTag() == d.LocalTag && request.FromTag() == d.RemoteTag
+}
+
+// InOrder records the CSeq of a received request, and reports false if the request
+// is older than the last one (RFC 3261 §12.2.2).
+func (d *Dialog) InOrder(request *sipmsg.Message) bool {
+	cseq, _ := request.CSeq()
+	if cseq < d.RemoteCSeq {
+		return false
+	}
+	d.RemoteCSeq = cseq
+	return true
+}
+
+// Request is a received request.
+type Request struct {
+	*sipmsg.Message
+	Source netip.Addr
+	// Respond sends a response that Message.Response made, and does not block. A 2xx
+	// to an INVITE is retransmitted by calling Respond again.
+	Respond func(*sipmsg.Message)
+}
+
+// Reply responds with a status and nothing else. An ACK gets no response.
+func (r Request) Reply(status int) {
+	if r.Method() != "ACK" {
+		r.Respond(r.Response(status, "", ""))
+	}
+}
+
+// Response is a received response, or the 408 or 503 that stands for a timeout or a
+// transport error (RFC 3261 §8.1.3.1).
+type Response struct {
+	*sipmsg.Message
+	Source netip.Addr // zero if the response was not received
+}

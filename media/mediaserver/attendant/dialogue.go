@@ -1,0 +1,148 @@
+package attendant
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"time"
+
+	"bellwether/media/mediaserver/ivr"
+	"bellwether/media/mediaserver/ivr/prompt"
+	"bellwether/media/mediaserver/kv"
+)
+
+const (
+	maxSteps     = 30 // actions in one call
+	digitTimeout = 3 * time.Second
+	readTimeout  = 10 * time.Second
+)
+
+// Dialogue is one call to an attendant.
+type Dialogue struct {
+	Call      ivr.Call
+	Attendant *Attendant
+	Store     kv.Store
+	// Deposit takes a message in the call, and reports false if the user has no mailbox.
+	Deposit func(user string) bool
+	Log     *slog.Logger
+}
+
+// Run returns when the call is to be ended. Targets without a domain have the attendant's.
+func (d Dialogue) Run() {
+	c, menus := d.Call, d.Attendant.menus
+	_, domain, _ := strings.Cut(d.Attendant.Number, "@")
+	m, welcome := menus[mainMenu], []ivr.Clip{prompt.Welcome}
+	if !d.Attendant.Open(time.Now()) {
+		if m, welcome = d.Attendant.afterHours(), append(welcome, prompt.Closed); m == nil {
+			c.Say(append(welcome, prompt.Goodbye)...)
+			return
+		}
+	}
+	for step := 0; step < maxSteps && !c.Ended(); step++ {
+		a := d.choose(m, d.prompt(m, welcome))
+		user, _ := Resolve(a.target, domain) // checked by Parse, where it is a user
+		switch welcome = nil; a.verb {
+		case submenu:
+			m = menus[a.target]
+		case transfer:
+			c.Say(prompt.Transferring)
+			err := c.Transfer(user)
+			if err == nil {
+				return
+			}
+			d.Log.Info("the attendant's transfer has failed", "attendant", d.Attendant.Number, "target", user, "err", err)
+			c.DiscardKeys()
+			c.Say(prompt.TransferFailed)
+		case mailbox:
+			if d.Deposit(user) {
+				return
+			}
+			d.Log.Warn("the attendant names a user without a mailbox", "attendant", d.Attendant.Number, "target", user)
+			c.Say(prompt.NoMailbox)
+		}
+		// A menu without choices would only repeat the action that has failed.
+		if a.verb == hangup || (a.verb == transfer || a.verb == mailbox) && !m.hasChoices() {
+			break
+		}
+	}
+	c.Say(prompt.Goodbye)
+}
+
+func (m *menu) hasChoices() bool { return len(m.keys)+len(m.extensions) > 0 }
+
+// choose plays a menu until the caller has chosen, or the tries are used up.
+func (d Dialogue) choose(m *menu, clips []ivr.Clip) action {
+	if !m.hasChoices() {
+		d.Call.Play("", clips...)
+		return m.onTimeout
+	}
+	var fallback action
+	for range m.tries {
+		key := d.Call.Ask(m.timeout, clips...)
+		if fallback = m.onTimeout; key == ivr.NoKey {
+			continue
+		}
+		a, valid := d.dial(m, key)
+		if d.Call.Ended() {
+			return action{verb: hangup}
+		}
+		if valid {
+			return a
+		}
+		fallback = m.onInvalid
+		d.Call.Say(prompt.InvalidKey)
+		d.Call.DiscardKeys() // the rest of a wrong extension
+	}
+	return fallback
+}
+
+// dial collects further digits while they may become an extension.
+func (d Dialogue) dial(m *menu, first byte) (action, bool) {
+	digits := string([]byte{first})
+	complete, partial := m.match(digits)
+	for partial {
+		key := d.Call.Ask(digitTimeout)
+		if key == ivr.NoKey || key == ivr.Hangup || key == '#' {
+			break
+		}
+		digits += string([]byte{key})
+		complete, partial = m.match(digits)
+	}
+	if a, isKey := m.keys[first]; isKey && len(digits) == 1 {
+		return a, true
+	}
+	return action{verb: transfer, target: digits}, complete
+}
+
+// prompt returns the operator's audio, or else welcome and a list of the choices.
+func (d Dialogue) prompt(m *menu, welcome []ivr.Clip) []ivr.Clip {
+	if m.prompt != "" {
+		ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
+		defer cancel()
+		audio, err := d.Attendant.Prompts[m.prompt].Read(ctx, d.Store)
+		if err == nil {
+			return []ivr.Clip{ivr.Audio(audio)}
+		}
+		d.Log.Warn("the default prompt replaces the attendant's own", "attendant", d.Attendant.Number, "prompt", m.prompt, "err", err)
+	}
+	clips := welcome
+	if len(m.extensions) > 0 {
+		clips = append(clips, prompt.DialExtension)
+	}
+	for _, key := range []byte("1234567890*#") {
+		a, exists := m.keys[key]
+		if !exists {
+			continue
+		}
+		if clips = append(clips, purposes[a.verb]); a.verb == transfer {
+			number, _, _ := strings.Cut(a.target, "@")
+			clips = append(clips, prompt.Digits(number)...)
+		}
+		clips = append(append(clips, prompt.Press), prompt.Digits(string(key))...)
+	}
+	return clips
+}
+
+var purposes = map[string]prompt.Prompt{
+	transfer: prompt.ForExtension, submenu: prompt.ForMenu, mailbox: prompt.ForMailbox, repeat: prompt.ForRepeat, hangup: prompt.ForHangup,
+}

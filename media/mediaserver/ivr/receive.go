@@ -1,0 +1,77 @@
+package ivr
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/codec/g711"
+)
+
+const (
+	reorderWindow = g711.Rate / 5  // samples that wait for late packets
+	maxSkew       = g711.Rate      // a larger step of the timestamps is a discontinuity
+	maxUnread     = 30 * g711.Rate // samples
+)
+
+// tape orders received audio by its timestamps, with silence for what was lost or not sent.
+type tape struct {
+	began time.Time
+	audio []byte
+	read  int // samples before audio
+
+	anchored   bool
+	ssrc, zero uint32 // zero is the timestamp of the first sample
+}
+
+func (t *tape) write(ssrc, timestamp uint32, audio []byte, now time.Time) {
+	end := t.read + len(t.audio)
+	due := max(end, int(now.Sub(t.began).Seconds()*g711.Rate)-len(audio))
+	at := int(int32(timestamp - t.zero))
+	if !t.anchored || ssrc != t.ssrc || at < end-maxSkew || at > due+maxSkew {
+		at, t.anchored, t.ssrc, t.zero = due, true, ssrc, timestamp-uint32(due)
+	}
+	if at -= t.read; at < 0 || at+len(audio) > maxUnread {
+		return
+	}
+	if gap := at + len(audio) - len(t.audio); gap > 0 {
+		t.audio = append(t.audio, bytes.Repeat([]byte{g711.PCMU.Silence()}, gap)...)
+	}
+	copy(t.audio[at:], audio)
+}
+
+// take removes and returns all but the last keep samples.
+func (t *tape) take(keep int) []byte {
+	n := max(0, len(t.audio)-keep)
+	audio := t.audio[:n:n]
+	t.audio, t.read = t.audio[n:], t.read+n
+	return audio
+}
+
+// infoKey returns the key in an INFO request. It reports false for a body of another type.
+func infoKey(m *sipmsg.Message) (byte, bool) {
+	signal := ""
+	switch dialog.ContentType(m) {
+	case "application/dtmf":
+		signal = string(m.Body())
+	case "application/dtmf-relay":
+		for line := range strings.Lines(string(m.Body())) {
+			if name, value, _ := strings.Cut(line, "="); strings.EqualFold(strings.TrimSpace(name), "signal") {
+				signal = value
+			}
+		}
+	default:
+		return NoKey, len(m.Body()) == 0
+	}
+	signal = strings.TrimSpace(signal)
+	if n, err := strconv.ParseUint(signal, 10, 8); err == nil && int(n) < len(AnyKey) {
+		return AnyKey[n], true
+	}
+	if signal == "*" || signal == "#" {
+		return signal[0], true
+	}
+	return NoKey, true
+}

@@ -1,0 +1,200 @@
+package ivr
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pion/rtp"
+
+	"bellwether/media/codec/g711"
+	"bellwether/media/stream"
+)
+
+const (
+	catchUp = 5  // frames that are sent at once after a stall
+	leadIn  = 15 // frames of silence before the first clip, while the phone opens its audio path
+	maxKeys = 64 // that wait to be read
+	// duplicateWindow is the time in which a key by INFO and the same by RTP are one key.
+	duplicateWindow = time.Second
+)
+
+// Socket is the RTP socket of a call. *stream.Sockets is one.
+type Socket interface {
+	Addr() netip.AddrPort
+	WriteTo(datagram []byte, to netip.AddrPort) error
+	Close()
+}
+
+// rtpSession is the RTP session of a call. It sends a frame every 20 ms, silent or not.
+type rtpSession struct {
+	socket Socket
+	keys   chan byte
+
+	mu        sync.Mutex
+	media     media
+	peer      stream.Peer
+	events    stream.Events
+	header    rtp.Header
+	lead      int // frames of leadIn that were sent
+	playing   []byte
+	played    chan struct{} // nil if no clip plays
+	listening bool
+	tape      tape
+	lastKey   pressed
+}
+
+type pressed struct {
+	key    byte
+	byInfo bool
+	at     time.Time
+}
+
+func newRTPSession(d stream.Destinations) *rtpSession {
+	return &rtpSession{peer: stream.Peer{Destinations: d}, keys: make(chan byte, maxKeys), header: rtp.Header{
+		Version: 2, Marker: true, SequenceNumber: uint16(rand.Uint32()), Timestamp: rand.Uint32(), SSRC: rand.Uint32(),
+	}}
+}
+
+// configure applies a negotiation. signalling is the sdp.Source of the caller's description.
+func (s *rtpSession) configure(m media, signalling netip.Addr) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.peer.Signal(stream.Remote(m.remote, signalling), signalling, m.version != s.media.version, time.Now())
+	s.media = m
+}
+
+// activity returns when the caller's last packet came, and whether the call is on hold.
+func (s *rtpSession) activity() (heard time.Time, held bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.peer.Heard(), !s.media.sends
+}
+
+// Start implements Line. A clip does not advance while the call is on hold.
+func (s *rtpSession) Start(clip Clip) <-chan struct{} {
+	var audio []byte
+	if clip != nil {
+		audio = clip.Audio()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.playing, s.played = audio, make(chan struct{})
+	return s.played
+}
+
+// Keys implements Line.
+func (s *rtpSession) Keys() <-chan byte { return s.keys }
+
+// Listen implements Line.
+func (s *rtpSession) Listen(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.listening = on; on {
+		s.tape = tape{began: time.Now()}
+	}
+}
+
+// Heard implements Line.
+func (s *rtpSession) Heard() []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.listening {
+		return s.tape.take(reorderWindow)
+	}
+	return s.tape.take(0)
+}
+
+// run sends until done is closed.
+func (s *rtpSession) run(done <-chan struct{}) {
+	began, ticker := time.Now(), time.NewTicker(frameTime)
+	defer ticker.Stop()
+	for frames := 0; ; {
+		select {
+		case <-done:
+			return
+		case <-ticker.C:
+		}
+		for due := int(time.Since(began) / frameTime); frames < due; frames++ {
+			s.send(due-frames > catchUp)
+		}
+	}
+}
+
+// send sends the next frame, or only lets its time pass.
+func (s *rtpSession) send(skip bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.header.Timestamp += frameSamples; skip || !s.media.sends {
+		s.header.Marker = true
+		return
+	}
+	var pcm [frameSamples]int16
+	if s.lead < leadIn {
+		s.lead++
+	} else if s.played != nil {
+		n := len(g711.PCMU.Decode(pcm[:0], s.playing[:min(len(s.playing), frameSamples)]))
+		if s.playing = s.playing[n:]; len(s.playing) == 0 {
+			close(s.played)
+			s.played = nil
+		}
+	}
+	var buf [12 + frameSamples]byte
+	s.header.PayloadType = s.media.audio.PT
+	n, _ := s.header.MarshalTo(buf[:]) // the header has no extensions
+	if to := s.peer.Destination(); to.IsValid() {
+		_ = s.socket.WriteTo(lawOf(s.media.audio).Encode(buf[:n], pcm[:]), to) // an error is a lost packet
+	}
+	s.header.Marker = false
+	s.header.SequenceNumber++
+}
+
+const comfortNoise = 13 // RFC 3389
+
+// receive is the handler of the socket.
+func (s *rtpSession) receive(datagram []byte, from netip.AddrPort) {
+	var p rtp.Packet
+	if p.Unmarshal(datagram) != nil || p.Version != 2 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, law, isEvent := time.Now(), g711.Law(p.PayloadType), s.media.isEvent(p.PayloadType)
+	if p.PayloadType == s.media.audio.PT {
+		law = lawOf(s.media.audio)
+	}
+	switch plausible := isEvent || law.Valid() || p.PayloadType == comfortNoise; {
+	case !plausible || !s.peer.Accept(from, p.SSRC, !s.media.sends, now):
+	case isEvent:
+		event := stream.EventPacket{SSRC: p.SSRC, Timestamp: p.Timestamp, Sequence: p.SequenceNumber, Marker: p.Marker, Payload: p.Payload, Rate: g711.Rate}
+		if key, _ := s.events.Receive(event, now); strings.IndexByte(AnyKey, key) >= 0 {
+			s.press(pressed{key: key, at: now})
+		}
+	case law.Valid() && s.listening && s.media.sends: // music on hold is no message
+		s.tape.write(p.SSRC, p.Timestamp, g711.PCMU.Encode(nil, law.Decode(nil, p.Payload)), now)
+	}
+}
+
+func (s *rtpSession) pressByInfo(key byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.press(pressed{key: key, byInfo: true, at: time.Now()})
+}
+
+// press queues a key. Some phones send each key in both ways.
+func (s *rtpSession) press(p pressed) {
+	if p.key == NoKey {
+		return
+	}
+	if last := s.lastKey; p.key == last.key && p.byInfo != last.byInfo && p.at.Sub(last.at) < duplicateWindow {
+		s.lastKey = pressed{}
+		return
+	}
+	s.lastKey = p
+	select {
+	case s.keys <- p.key:
+	default:
+	}
+}

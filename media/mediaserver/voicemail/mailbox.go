@@ -1,0 +1,247 @@
+// Package voicemail keeps mailboxes in a kv.Store, and has the dialogues in which a
+// caller leaves a message and the owner retrieves it.
+//
+// It speaks no SIP; package mediaserver does.
+//
+// Invariants: each message, and each setting that a phone can change, is a record of its
+// own under the user's key, so writers at different nodes do not overwrite each other.
+// Audio is stored before the record that refers to it, and deleted after it. Retention is
+// the TTL of the records.
+//
+// Failure modes: the quota is checked before the greeting, so simultaneous callers can
+// exceed it. A record that cannot be decoded is ignored.
+package voicemail
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/media/mediaserver/kv"
+)
+
+// Prefix begins the names of a mailbox's records.
+const Prefix = "voicemail/"
+
+const (
+	settingsName  = Prefix + "settings"
+	pinName       = Prefix + "pin"
+	greetingName  = Prefix + "greeting"
+	messagePrefix = Prefix + "message/"
+	heardPrefix   = Prefix + "heard/"
+	attemptPrefix = Prefix + "attempt/"
+)
+
+// The longest recordings.
+const (
+	MaxMessage  = 2 * time.Minute
+	MaxGreeting = time.Minute
+)
+
+// Settings are what the operator sets.
+type Settings struct {
+	RingSeconds   int `json:"ring_seconds"`
+	MaxMessages   int `json:"max_messages"`
+	RetentionDays int `json:"retention_days"`
+}
+
+var defaults = Settings{RingSeconds: 20, MaxMessages: 20, RetentionDays: 30}
+
+// SettingsOf returns the settings among the records of a user; false if there is no mailbox.
+func SettingsOf(records []kv.Record) (Settings, bool) {
+	r, found := kv.Find(records, settingsName)
+	if !found {
+		return Settings{}, false
+	}
+	s := defaults
+	if json.Unmarshal(r.Value, &s) != nil {
+		return defaults, true
+	}
+	return s, true
+}
+
+// Message is an entry of a mailbox.
+type Message struct {
+	ID string `json:"-"`
+	Caller
+	Received time.Time `json:"received"`
+	Audio    kv.Blob   `json:"audio"`
+	Heard    bool      `json:"-"`
+
+	expires time.Time
+}
+
+// Caller is who left a message.
+type Caller struct {
+	From   string `json:"from"`             // for display
+	Number string `json:"number,omitempty"` // to be spoken
+}
+
+// Mailbox is a user's mailbox as it was read. Its methods change the store, not the value.
+type Mailbox struct {
+	User    string // canonical SIP URI
+	Enabled bool
+	Settings
+	Greeting kv.Blob   // zero: the stock greeting
+	Messages []Message // the oldest first
+
+	store    kv.Store
+	names    []string // of all its records
+	pin      *pinHash
+	attempts []string // names of the records of failed logins
+}
+
+// Open reads the mailbox of a user, who need not have one.
+func Open(ctx context.Context, store kv.Store, user string) (*Mailbox, error) {
+	records, err := store.Get(ctx, user)
+	if err != nil {
+		return nil, fmt.Errorf("read the mailbox of %s: %w", user, err)
+	}
+	b := &Mailbox{User: user, store: store}
+	b.Settings, b.Enabled = SettingsOf(records)
+	for _, r := range records {
+		if !strings.HasPrefix(r.Name, Prefix) {
+			continue
+		}
+		b.names = append(b.names, r.Name)
+		switch id, isMessage := strings.CutPrefix(r.Name, messagePrefix); {
+		case isMessage:
+			m := Message{ID: id, expires: time.Now().Add(r.TTL)}
+			if _, m.Heard = kv.Find(records, heardPrefix+id); json.Unmarshal(r.Value, &m) == nil {
+				b.Messages = append(b.Messages, m)
+			}
+		case r.Name == greetingName:
+			_ = json.Unmarshal(r.Value, &b.Greeting)
+		case r.Name == pinName:
+			b.pin = &pinHash{}
+			_ = json.Unmarshal(r.Value, b.pin) // a damaged hash matches no PIN
+		case strings.HasPrefix(r.Name, attemptPrefix):
+			b.attempts = append(b.attempts, r.Name)
+		}
+	}
+	slices.SortFunc(b.Messages, func(x, y Message) int { return cmp.Or(x.Received.Compare(y.Received), cmp.Compare(x.ID, y.ID)) })
+	return b, nil
+}
+
+// Count returns the numbers of new and of heard messages.
+func (b *Mailbox) Count() (unheard, heard int) {
+	for _, m := range b.Messages {
+		if m.Heard {
+			heard++
+		}
+	}
+	return len(b.Messages) - heard, heard
+}
+
+func (b *Mailbox) put(ctx context.Context, records ...kv.Record) error {
+	if err := b.store.Put(ctx, b.User, records...); err != nil {
+		return fmt.Errorf("change the mailbox of %s: %w", b.User, err)
+	}
+	return nil
+}
+
+func record(name string, value any, ttl time.Duration) kv.Record {
+	data, _ := json.Marshal(value) // the types of this package cannot fail
+	return kv.Record{Name: name, Value: data, TTL: ttl}
+}
+
+func deletions(names ...string) (records []kv.Record) {
+	for _, name := range names {
+		records = append(records, kv.Record{Name: name})
+	}
+	return records
+}
+
+// Change is a change of a mailbox. A zero field changes nothing.
+type Change struct {
+	Settings
+	PIN           string
+	Greeting      []byte // mu-law
+	StockGreeting bool
+}
+
+// Check says what is wrong with a change.
+func (c Change) Check() error {
+	for _, s := range []struct {
+		name       string
+		value, max int
+	}{{"ring time in seconds", c.RingSeconds, 170}, {"number of messages", c.MaxMessages, 100}, {"retention in days", c.RetentionDays, 365}} {
+		if s.value < 0 || s.value > s.max {
+			return fmt.Errorf("the %s is %d; give 1 to %d", s.name, s.value, s.max)
+		}
+	}
+	if c.PIN != "" && !validPIN(c.PIN) {
+		return errPIN
+	}
+	if c.Greeting != nil && c.StockGreeting {
+		return errors.New("both a greeting and the stock greeting are given; give one")
+	}
+	return nil
+}
+
+// Apply makes a change that has passed Check, and the mailbox if there is none. A new PIN
+// ends a lockout. A new retention holds for later messages.
+func (b *Mailbox) Apply(ctx context.Context, c Change) error {
+	var records []kv.Record
+	if !b.Enabled || c.Settings != (Settings{}) {
+		records = append(records, record(settingsName, Settings{
+			RingSeconds:   cmp.Or(c.RingSeconds, b.RingSeconds, defaults.RingSeconds),
+			MaxMessages:   cmp.Or(c.MaxMessages, b.MaxMessages, defaults.MaxMessages),
+			RetentionDays: cmp.Or(c.RetentionDays, b.RetentionDays, defaults.RetentionDays),
+		}, 0))
+	}
+	if c.PIN != "" {
+		records = append(append(records, record(pinName, hashPIN(c.PIN), 0)), deletions(b.attempts...)...)
+	}
+	if c.StockGreeting {
+		records = append(records, deletions(greetingName)...)
+	} else if c.Greeting != nil {
+		greeting, err := kv.Write(ctx, b.store, c.Greeting)
+		if err != nil {
+			return err
+		}
+		records = append(records, record(greetingName, greeting, 0))
+	}
+	if len(records) == 0 {
+		return nil
+	}
+	if err := b.put(ctx, records...); err != nil {
+		return err
+	}
+	if c.StockGreeting || c.Greeting != nil {
+		kv.Discard(ctx, b.store, b.Greeting)
+	}
+	return nil
+}
+
+// Remove deletes the mailbox with its messages.
+func (b *Mailbox) Remove(ctx context.Context) error {
+	if err := b.put(ctx, deletions(b.names...)...); err != nil {
+		return err
+	}
+	blobs := []kv.Blob{b.Greeting}
+	for _, m := range b.Messages {
+		blobs = append(blobs, m.Audio)
+	}
+	kv.Discard(ctx, b.store, blobs...)
+	return nil
+}
+
+// Delete deletes a message.
+func (b *Mailbox) Delete(ctx context.Context, m Message) error {
+	if err := b.put(ctx, deletions(messagePrefix+m.ID, heardPrefix+m.ID)...); err != nil {
+		return err
+	}
+	kv.Discard(ctx, b.store, m.Audio)
+	return nil
+}
+
+// markHeard does not write the message's own record, which may just have been deleted.
+func (b *Mailbox) markHeard(ctx context.Context, m Message) error {
+	return b.put(ctx, record(heardPrefix+m.ID, true, max(time.Until(m.expires), 0)+time.Minute))
+}

@@ -1,0 +1,186 @@
+package voicemailworker
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"bellwether/cscf/role"
+	"bellwether/cscf/transaction"
+	"bellwether/ha"
+	"bellwether/media/mediaserver/kv"
+)
+
+// A kv.Record is an ha.Record under recordPrefix, its key, nameSeparator and its name.
+const (
+	recordPrefix  = "kv/"
+	nameSeparator = "\x00"
+)
+
+var errFull = errors.New("the voicemail storage is full; delete messages, or raise voicemail.storage_mb")
+
+// store is a kv.Store on the records of a group. Values are shared with the ha.Store.
+type store struct {
+	env      role.Env
+	maxAudio int64 // bytes
+
+	mu    sync.Mutex
+	keys  map[string]map[string]ha.Record // by key and name
+	audio int64                           // bytes under keys that are no user
+}
+
+func isUser(key string) bool { return strings.HasPrefix(key, "sip:") }
+
+func loadStore(env role.Env, maxAudio int64) *store {
+	s := &store{env: env, maxAudio: maxAudio, keys: map[string]map[string]ha.Record{}}
+	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
+		if rest, ok := strings.CutPrefix(r.Key, recordPrefix); ok {
+			key, name, _ := strings.Cut(rest, nameSeparator)
+			s.set(key, name, r)
+		}
+		return true
+	})
+	return s
+}
+
+// set changes the index; a nil value deletes. The caller holds mu.
+func (s *store) set(key, name string, r ha.Record) {
+	records := s.keys[key]
+	if !isUser(key) {
+		s.audio += int64(len(r.Value) - len(records[name].Value))
+	}
+	switch {
+	case r.Value == nil:
+		if delete(records, name); len(records) == 0 {
+			delete(s.keys, key)
+		}
+	case records == nil:
+		s.keys[key] = map[string]ha.Record{name: r}
+	default:
+		records[name] = r
+	}
+}
+
+// dropExpired frees the index of expired records. The ha.Store expires its own.
+func (s *store) dropExpired() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	for key, records := range s.keys {
+		for name, r := range records {
+			if r.Expired(now) {
+				s.set(key, name, ha.Record{})
+			}
+		}
+	}
+}
+
+// users returns the keys that are SIP URIs.
+func (s *store) users() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Collect(maps.Keys(s.keys)), func(key string) bool { return !isUser(key) })
+}
+
+// Get implements kv.Store.
+func (s *store) Get(_ context.Context, key string) ([]kv.Record, error) { return s.records(key), nil }
+
+func (s *store) records(key string) []kv.Record {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var all []kv.Record
+	now := time.Now()
+	for name, r := range s.keys[key] {
+		if r.Expired(now) {
+			continue
+		}
+		record := kv.Record{Name: name, Value: bytes.Clone(r.Value)}
+		if !r.Expires.IsZero() {
+			record.TTL = r.Expires.Sub(now)
+		}
+		all = append(all, record)
+	}
+	slices.SortFunc(all, func(a, b kv.Record) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Put implements kv.Store. It returns when the journal and the standby have the records.
+func (s *store) Put(ctx context.Context, key string, records ...kv.Record) error {
+	records = slices.Clone(records)
+	for i := range records {
+		records[i].Value = bytes.Clone(records[i].Value)
+	}
+	results := make(chan error, len(records)+1)
+	s.env.Do(key, func(_ *transaction.Layer, err error) {
+		if err == nil {
+			err = s.write(key, records, func(err error) { results <- err })
+		}
+		results <- err
+	})
+	for range cap(results) {
+		select {
+		case err := <-results:
+			if err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return fmt.Errorf("store a record: %w", ctx.Err())
+		}
+	}
+	return nil
+}
+
+// write calls durable once for each record, unless it returns an error.
+func (s *store) write(key string, records []kv.Record, durable func(error)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	if err := s.admit(key, records, now); err != nil {
+		return err
+	}
+	for _, record := range records {
+		r := ha.Record{Key: recordPrefix + key + nameSeparator + record.Name, Value: record.Value}
+		if record.TTL != 0 {
+			r.Expires = now.Add(record.TTL).Round(0)
+		}
+		if s.set(key, record.Name, r); r.Value == nil {
+			s.env.Store.Delete(s.env.Group.ID, r.Key, durable)
+		} else {
+			s.env.Store.Share(s.env.Group.ID, r.Key, r.Value, r.Expires, durable)
+		}
+	}
+	return nil
+}
+
+// admit checks the limits. A full store still takes deletions, and changes of mailboxes.
+func (s *store) admit(key string, records []kv.Record, now time.Time) error {
+	sizes, before, after := map[string]int{}, 0, 0
+	for name, r := range s.keys[key] {
+		if !r.Expired(now) {
+			sizes[name] = len(r.Value)
+			before += len(r.Value)
+		}
+	}
+	for _, r := range records {
+		if sizes[r.Name] = len(r.Value); len(r.Value) > kv.MaxValue {
+			return fmt.Errorf("store a record of %d bytes: %w", len(r.Value), ha.ErrTooLarge)
+		}
+	}
+	for _, size := range sizes {
+		after += size
+	}
+	switch {
+	case after <= before:
+	case after > kv.MaxKeySize:
+		return fmt.Errorf("store %d bytes under one key: %w", after, ha.ErrTooLarge)
+	case !isUser(key) && s.audio+int64(after-before) > s.maxAudio:
+		return errFull
+	}
+	return nil
+}

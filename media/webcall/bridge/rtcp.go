@@ -1,0 +1,144 @@
+package bridge
+
+import (
+	"encoding/binary"
+	"math/rand/v2"
+	"time"
+
+	"github.com/pion/rtcp"
+
+	"bellwether/media/stream/reception"
+)
+
+const (
+	reportInterval   = 5 * time.Second        // on average (RFC 3550 §6.2)
+	keyFrameInterval = 500 * time.Millisecond // at least, between requests to one side
+	ntpEpoch         = 2208988800             // seconds from 1900 to 1970
+)
+
+func nextReport() time.Duration { return reportInterval/2 + rand.N(reportInterval) }
+
+func (b *Bridge) startReports() {
+	if b.reports == nil {
+		b.reports = time.AfterFunc(nextReport()/2, b.report)
+	}
+}
+
+// report sends a report for each stream to each side.
+func (b *Bridge) report() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.closed {
+		return
+	}
+	now := time.Now()
+	for k := range b.streams {
+		b.reportToPage(k, now)
+		b.reportToSIP(k, now)
+	}
+	b.reports.Reset(nextReport())
+}
+
+func (b *Bridge) reportToPage(k int, now time.Time, feedback ...rtcp.Packet) {
+	if s := &b.streams[k]; b.page.transport != nil && b.page.index[k] >= 0 {
+		if data, err := b.compound(&s.down.out, &s.up.in, now, feedback); err == nil {
+			_ = b.page.transport.Write(data) // an error is a lost packet
+		}
+	}
+}
+
+func (b *Bridge) reportToSIP(k int, now time.Time, feedback ...rtcp.Packet) {
+	s := &b.streams[k]
+	if s.sockets == nil {
+		return
+	}
+	conn, to := s.sockets.RTCP, s.rtcp.Destination()
+	if s.rtcp.Remote() == s.rtp.Remote() {
+		conn, to = s.sockets.Socket, s.rtp.Destination()
+	}
+	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && to.IsValid() {
+		_ = conn.WriteTo(data, to) // an error is a lost packet
+	}
+}
+
+// compound returns SR or RR, SDES and the feedback (RFC 3550 §6.1).
+func (b *Bridge) compound(out *sender, in *reception.Receiver, now time.Time, feedback []rtcp.Packet) ([]byte, error) {
+	blocks := in.Report(now)
+	var report rtcp.Packet = &rtcp.ReceiverReport{SSRC: out.ssrc, Reports: blocks}
+	if out.packets != out.reported {
+		out.reported = out.packets
+		report = &rtcp.SenderReport{
+			SSRC: out.ssrc, NTPTime: uint64(now.Unix()+ntpEpoch)<<32 | uint64(now.Nanosecond())<<32/1e9,
+			RTPTime: out.clock(now), PacketCount: out.packets, OctetCount: out.octets, Reports: blocks,
+		}
+	}
+	return rtcp.Marshal(append([]rtcp.Packet{report, rtcp.NewCNAMESourceDescription(out.ssrc, b.cname)}, feedback...))
+}
+
+// readRTCP notes the sender reports of a compound packet in the receivers of
+// their sources, and reports whether it asks for a key frame. It skips the
+// other packets unparsed, so that an extension cannot hide a request.
+func readRTCP(data []byte, now time.Time, receivers ...*reception.Receiver) (keyFrame bool) {
+	for len(data) >= 4 && data[0]>>6 == 2 {
+		size := 4 + 4*int(binary.BigEndian.Uint16(data[2:]))
+		if size > len(data) {
+			break
+		}
+		switch kind, format := rtcp.PacketType(data[1]), data[0]&0x1f; {
+		case kind == rtcp.TypeSenderReport && size >= 28:
+			for _, r := range receivers {
+				r.SenderReport(binary.BigEndian.Uint32(data[4:]), binary.BigEndian.Uint32(data[10:]), now)
+			}
+		case kind == rtcp.TypePayloadSpecificFeedback && (format == rtcp.FormatPLI || format == rtcp.FormatFIR),
+			kind == 192: // the FIR of RFC 2032
+			keyFrame = true
+		}
+		data = data[size:]
+	}
+	return keyFrame
+}
+
+func (b *Bridge) pageRTCP(data []byte, now time.Time) {
+	if readRTCP(data, now, &b.streams[audio].up.in, &b.streams[video].up.in) {
+		b.streams[video].down.needsKeyFrame = true
+		b.requestSIPKeyFrame(now)
+	}
+}
+
+func (b *Bridge) sipRTCP(k int, data []byte, now time.Time) {
+	if readRTCP(data, now, &b.streams[k].down.in) && k == video {
+		b.streams[video].up.needsKeyFrame = true
+		b.requestPageKeyFrame(now)
+	}
+}
+
+// keyFrameRequest returns the PLI or FIR for the flow's source if one is due.
+// A request that comes too early waits for a later packet of the source.
+func (f *flow) keyFrameRequest(own uint32, fir bool, now time.Time) rtcp.Packet {
+	if !f.needsKeyFrame || !f.in.Active() || now.Sub(f.requestedAt) < keyFrameInterval {
+		return nil
+	}
+	f.needsKeyFrame, f.requestedAt = false, now
+	if !fir {
+		return &rtcp.PictureLossIndication{SenderSSRC: own, MediaSSRC: f.in.SSRC()}
+	}
+	f.requests++
+	return &rtcp.FullIntraRequest{SenderSSRC: own, FIR: []rtcp.FIREntry{{SSRC: f.in.SSRC(), SequenceNumber: f.requests}}}
+}
+
+func (b *Bridge) requestPageKeyFrame(now time.Time) {
+	if b.page.transport == nil || b.page.index[video] < 0 {
+		return
+	}
+	s, line := &b.streams[video], &b.page.lines[b.page.index[video]]
+	if request := s.up.keyFrameRequest(s.down.out.ssrc, line.FIR && !line.PLI, now); request != nil {
+		b.reportToPage(video, now, request)
+	}
+}
+
+func (b *Bridge) requestSIPKeyFrame(now time.Time) {
+	s, p := &b.streams[video], &b.sip.media[video].peer
+	if request := s.down.keyFrameRequest(s.up.out.ssrc, p.fir && !p.pli, now); request != nil {
+		b.reportToSIP(video, now, request)
+	}
+}
