@@ -26,8 +26,16 @@ var folders = []string{"appliance", "controller", "cscf", "ha", "media", "packag
 // beside are the other top-level names; those that begin with a dot are free.
 var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bin", "dist", "docs", "go.mod", "go.sum"}
 
+// sip is what most packages of cscf build on.
+func sip(more ...string) []string {
+	return append(more, "cscf/sipmsg/...", "cscf/encoding/...", "cscf/transaction", "controller/state")
+}
+
 // role is what a serving role may build on.
-var role = []string{"cscf/report/charging", "cscf/service/release", "cscf/service/emergency", "cscf/service/dialplan", "cscf/ibcf/...", "cscf/alg", "cscf/hss/ifc", "cscf/routing/peering", "cscf/service/notifier/...", "cscf/service/diversion", "cscf/role", "cscf/service/registration", "cscf/routing/home", "cscf/sipmsg", "cscf/transaction", "cscf/routing/token", "cscf/routing/assignment", "cscf/routing/nexthop", "cscf/hss", "cscf/hss/digest", "cscf/hss/aka", "cscf/report/cdr", "cscf/encoding/packed", "cscf/encoding/cborenc", "cscf/eventrouter/deadline", "controller/state", "ha"}
+func role(more ...string) []string {
+	return append(sip(more...), "cscf/role", "cscf/alg", "cscf/ibcf/...", "cscf/hss/...", "cscf/report/...", "cscf/routing/...",
+		"cscf/service/...", "cscf/eventrouter/deadline", "media/relay/session", "ha")
+}
 
 // imports says which of our packages a package may import. "x/..." stands for
 // x and everything below it; of several rules the longest counts. A package
@@ -51,81 +59,43 @@ var imports = map[string][]string{
 		"cscf/eventrouter/admission", "cscf/report/cdr", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
 	},
 
-	"controller/backend":        running("cscf/alg", "cscf/service/release", "cscf/routing/locate", "media/relay/session", "controller/backend/profiles", "controller/backend/trunking", "cscf/service/dialplan", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin", "controller/backend/listing", "controller/backend/merge", "controller/failover/plan", "cscf/routing/home", "cscf/sipmsg", "cscf/report/cdr", "cscf/report/failure", "cscf/report/trace"),
-	"controller/monitor":        running("media/relay/session", "cscf/diameter", "cscf/ibcf/trunkstatus", "controller/monitor/notify", "controller/vip", "controller/hub", "cscf/sipmsg"),
-	"controller/vip":            running("controller/hub"),
-	"controller/coordinator":    running("controller/hub", "controller/failover/plan"),
-	"controller/hub":            {"controller/api", "controller/machine/cadence", "controller/front", "controller/link", "controller/machine", "controller/failover/membership", "controller/mesh", "controller/link/rpc", "controller/state", "controller/machine/wire", "cscf/sipmsg", "ha/pair"},
-	"controller/link/rpc":       {"controller/link", "controller/state", "cscf/sipmsg", "cscf/report/cdr", "cscf/report/trace", "cscf/eventrouter", "cscf/diameter"},
-	"controller/monitor/notify": {"controller/monitor/alarm", "controller/api"},
+	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin",
+		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
+	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/ibcf/trunkstatus", "media/relay/session"),
+	"controller/vip":         running("controller/hub"),
+	"controller/coordinator": running("controller/hub"),
+	"controller/hub":         {"controller/api", "controller/failover/membership", "controller/front", "controller/link/...", "controller/machine/...", "controller/mesh", "controller/state", "cscf/sipmsg", "ha/pair"},
 
-	"controller/...":             {"controller/...", "cscf/sipmsg", "cscf/routing/home", "cscf/routing/token"},
 	"controller/admin":           {"controller/api"},
-	"controller/api":             {},
-	"controller/link":            {"controller/machine/cadence", "controller/machine/crew", "controller/machine/wire", "cscf/sipmsg"},
-	"controller/front/fastpath":  {"controller/machine/cadence", "controller/link", "controller/machine", "controller/link/rpc", "controller/machine/wire", "cscf/eventrouter", "cscf/sipmsg"},
-	"controller/machine/wire":    {},
-	"controller/consensus/unary": {},
-	"controller/front/hep":       {"cscf/sipmsg", "cscf/report/trace"},
-	"controller/front":           {"controller/...", "cscf/sipmsg", "cscf/routing/home", "cscf/routing/token", "cscf/eventrouter/admission", "cscf/eventrouter"},
-	"controller/mesh":            {"controller/machine/cadence", "controller/machine", "controller/machine/wire"},
+	"controller/admin/admintest": {"controller/...", "cscf/ibcf/trunkstatus", "cscf/routing/..."},
+	"controller/consensus":       {"controller/consensus/unary", "controller/failover/membership", "controller/machine/...", "controller/mesh", "controller/state"},
+	"controller/failover/...":    {"controller/failover/...", "controller/api", "controller/mesh", "controller/state"},
+	"controller/front/...":       {"controller/front/...", "controller/link/...", "controller/machine/...", "controller/state", "cscf/eventrouter/...", "cscf/report/trace", "cscf/routing/home", "cscf/routing/token", "cscf/sipmsg"},
+	"controller/link/...":        {"controller/link", "controller/machine/...", "controller/state", "cscf/diameter", "cscf/eventrouter", "cscf/report/...", "cscf/sipmsg"},
+	"controller/machine":         {"ha/lease"},
+	"controller/mesh/...":        {"controller/mesh", "controller/machine/..."},
+	"controller/provisioning":    {"controller/provisioning/sheet", "controller/api", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
 	"controller/state":           {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
-	"cscf/...":                   {"cscf/sipmsg", "controller/state"},
-	"cscf/eventrouter/admission": {"cscf/sipmsg", "cscf/eventrouter", "cscf/service/dialplan", "controller/state"},
-	"cscf/ibcf":                  role,
-	"cscf/routing/locate":        {"cscf/sipmsg"},
-	"cscf/alg":                   {"cscf/service/release", "cscf/role", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha", "media/relay/control", "media/relay/session", "media/stream"},
-	"cscf/service/release":       {"cscf/report/cdr", "controller/state"},
-	"cscf/hss/aka":               {},
-	"cscf/service/emergency":     {"cscf/report/cdr", "cscf/report/charging", "cscf/sipmsg", "controller/state"},
-	"cscf/report/charging":       {"cscf/report/cdr", "controller/state", "ha"},
-	"cscf/report/cdr":            {"cscf/encoding/cborenc", "cscf/sipmsg"},
-	"cscf/report/failure":        {"cscf/service/dialplan", "cscf/transaction", "controller/state"},
-	"cscf/cscftest":              role,
-	"cscf/eventrouter":           {},
-	"cscf/hss":                   {"cscf/hss/ifc", "cscf/sipmsg", "cscf/hss/digest", "cscf/hss/aka", "controller/state"},
-	"cscf/icscf":                 role,
-	"cscf/eventrouter/deadline":  {},
-	"cscf/eventrouter/timers":    {"controller/machine/cadence"},
-	"cscf/routing/nexthop":       {"cscf/sipmsg", "cscf/transaction"},
-	"cscf/encoding/cbordec":      {},
-	"cscf/encoding/cborenc/...":  {},
-	"cscf/encoding/packed":       {"cscf/sipmsg"},
-	"cscf/routing/peering":       {"cscf/routing/locate", "cscf/sipmsg", "cscf/transaction", "controller/state"},
-	"cscf/service/notifier":      {"cscf/service/notifier/document", "cscf/service/registration", "cscf/sipmsg", "cscf/transaction", "controller/state", "ha"},
-	"cscf/service/dialplan":      {"cscf/routing/home", "cscf/sipmsg", "controller/state"},
-	"cscf/diameter":              {},
-	"cscf/cx/...":                {"cscf/cx/...", "cscf/diameter", "cscf/hss/aka", "cscf/hss/digest", "cscf/routing/home", "cscf/hss", "cscf/hss/ifc", "cscf/icscf", "cscf/service/release", "cscf/role", "cscf/sipmsg", "cscf/report/trace", "controller/api", "controller/state"},
-	"cscf/pcscf":                 role,
-	"cscf/pn":                    {"cscf/service/dialplan", "cscf/service/emergency", "cscf/service/notifier/document", "cscf/encoding/cbordec", "cscf/encoding/cborenc", "cscf/service/diversion", "cscf/service/registration", "cscf/routing/home", "cscf/sipmsg", "cscf/transaction", "cscf/hss/digest", "cscf/hss", "cscf/report/cdr", "media/mediaserver/kv", "media/mediaserver", "controller/api", "controller/front/guard", "controller/state", "controller/machine/wire", "cscf/eventrouter/timers", "ha", "ha/chord", "ha/chord/overlay"},
-	"cscf/service/registration":  {"cscf/sipmsg"},
-	"cscf/role":                  {"cscf/sipmsg", "cscf/transaction", "cscf/routing/token", "cscf/report/trace", "cscf/report/cdr", "cscf/diameter", "controller/state", "ha"},
-	"cscf/scscf":                 append([]string{"media/relay/session"}, role...),
-	"cscf/sipmsg":                {},
-	"cscf/routing/token":         {},
-	"cscf/transaction":           {"cscf/encoding/cborenc", "cscf/sipmsg"},
-	"ha":                         {"ha/pair"},
-	"ha/chord/overlay":           {"ha", "ha/chord"},
-	"ha/chord/sim":               {"ha/chord"},
-	"ha/...":                     {},
-	"media/...":                  {"media/...", "cscf/hss/digest", "cscf/routing/locate", "cscf/role", "cscf/transaction", "cscf/sipmsg", "cscf/routing/token", "cscf/report/trace", "cscf/report/cdr", "controller/api", "controller/state", "ha"},
-	"packaging/...":              {},
-	"tui/...":                    {"tui/...", "controller/api"},
-	"tui/trunks":                 {"tui/...", "controller/api", "controller/backend/trunking/routefile"},
-	"tui/people":                 {"tui/...", "controller/api", "controller/provisioning"},
 
-	"cscf/routing/locate/locatetest": {"cscf/routing/locate"},
+	"cscf/...":             role(),
+	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/relay/control", "media/relay/session", "media/stream"),
+	"cscf/cx/...":          role("cscf/cx/...", "cscf/diameter", "cscf/icscf", "controller/api"),
+	"cscf/diameter/...":    {},
+	"cscf/encoding/...":    {"cscf/sipmsg"},
+	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/service/dialplan", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
+	"cscf/hss/...":         sip("cscf/hss/..."),
+	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/front/guard", "controller/machine/wire", "ha/chord/...", "media/mediaserver", "media/mediaserver/kv"),
+	"cscf/role":            sip("cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
+	"cscf/routing/...":     sip("cscf/routing/..."),
+	"cscf/service/...":     sip("cscf/service/...", "cscf/report/...", "cscf/routing/home", "ha"),
+	"cscf/sipmsg/...":      {"cscf/sipmsg"},
+	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg"},
 
-	"controller/admin/admintest": {"controller/...", "cscf/routing/locate", "cscf/routing/home", "cscf/ibcf/trunkstatus", "cscf/sipmsg"},
-
-	"controller/machine/cadence":      {},
-	"controller/machine":              {"ha/lease"},
-	"controller/backend/merge":        {"controller/api", "cscf/sipmsg"},
-	"controller/backend/trunking/...": {"controller/api", "controller/provisioning/sheet", "controller/state", "cscf/service/dialplan", "cscf/routing/home", "cscf/ibcf/trunkstatus", "cscf/sipmsg"},
-	"controller/backend/profiles":     {"controller/api", "controller/state", "cscf/routing/home", "cscf/hss", "cscf/routing/locate", "cscf/hss/ifc", "cscf/routing/peering", "cscf/sipmsg"},
-	"controller/provisioning/sheet":   {},
-	"media/relay/session":             {},
-	"controller/provisioning":         {"controller/api", "controller/provisioning/sheet", "cscf/sipmsg", "cscf/hss/digest", "cscf/hss/aka"},
+	"ha":               {"ha/pair"},
+	"ha/chord/overlay": {"ha", "ha/chord"},
+	"ha/chord/sim":     {"ha/chord"},
+	"media/...":        sip("media/...", "cscf/hss/digest", "cscf/report/...", "cscf/role", "cscf/routing/locate", "cscf/routing/token", "cscf/ua/...", "controller/api", "ha"),
+	"tui/...":          {"tui/...", "controller/api", "controller/backend/trunking/routefile", "controller/provisioning"},
 }
 
 // wing is the rule of a folder of appliance: everything outside appliance, and these.
@@ -135,8 +105,8 @@ func wing(within ...string) []string {
 
 // running is the rule of a part of the running controller: what all parts build on, and these.
 func running(more ...string) []string {
-	return append(more, "controller/monitor/alarm", "controller/api", "controller/machine/cadence", "controller/consensus", "controller/failover",
-		"controller/front", "controller/front/guard", "controller/link", "controller/machine", "controller/failover/membership", "controller/mesh", "controller/link/rpc", "controller/state", "ha/lease")
+	return append(more, "controller/monitor/alarm", "controller/api", "controller/consensus", "controller/failover/...", "controller/front/...",
+		"controller/link/...", "controller/machine/...", "controller/mesh", "controller/state", "cscf/sipmsg", "ha/lease")
 }
 
 // source is one Go file.
@@ -429,6 +399,6 @@ func allowed(pkg, imported string) bool {
 		if dir, deep := strings.CutSuffix(pattern, "/..."); deep {
 			return imported == dir || strings.HasPrefix(imported, dir+"/")
 		}
-		return imported == pattern || pattern == "cscf/sipmsg" && imported == "cscf/sipmsg/sdp" // who may read a message may read its body
+		return imported == pattern
 	})
 }
