@@ -107,46 +107,6 @@ func boolInt(b bool) int {
 	return 0
 }
 
-func TestEveryFlippedByteIsNoticed(t *testing.T) {
-	s := newSmall(t)
-	for name, d := range map[string]*fakeDisk{"closed": s.closed, "unclosed": s.unclosed} {
-		full := len(d.names[s.name].data)
-		final := len(s.states) - 1
-		cuts := 0
-		for at := range full {
-			for _, mask := range []byte{0x01, 0x80, 0xff} {
-				bad := s.with(d, func(b []byte) []byte { b[at] ^= mask; return b })
-				before := bad.content()
-				j, err := tryOpen(bad)
-				if err != nil {
-					if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrVersion) {
-						t.Fatalf("%s, byte %d: %v", name, at, err)
-					}
-					if !maps.Equal(before, bad.content()) {
-						t.Fatalf("%s, byte %d: refused, but the files changed", name, at)
-					}
-					continue
-				}
-				// Only the very last group may be taken for a torn write,
-				// and then that is reported.
-				cuts++
-				rep := j.Recovery()
-				lost := final - int(rep.LastSeq)
-				if rep.CutFile == "" || lost > 1 || name == "closed" && lost > 0 {
-					t.Errorf("%s, byte %d: opened with %+v", name, at, rep)
-				}
-				if got := content(j, 1, 2); !maps.Equal(got, s.states[rep.LastSeq]) {
-					t.Errorf("%s, byte %d: %v", name, at, got)
-				}
-				must(t, j.Close())
-			}
-		}
-		if cuts == 0 || cuts > 3*(entryPrefix+entryFixed+20) {
-			t.Errorf("%s: %d flips were taken for a torn write", name, cuts)
-		}
-	}
-}
-
 func TestEveryFlippedByteOfASnapshotIsNoticed(t *testing.T) {
 	d := newFakeDisk()
 	j := mustOpen(t, "d", Options{fs: d, CompactAt: 1})

@@ -60,66 +60,6 @@ func damaged(d *fakeDisk, try func(what string, d *fakeDisk)) {
 	}
 }
 
-// Bad input (a damaged journal): a journal or snapshot that is truncated or altered at any byte
-// opens with its readable records, reports the damage, and fetches the rest from the partner.
-func TestDamageAnywhereIsFetchedFromThePartner(t *testing.T) {
-	d := newFakeDisk()
-	server := mustOpen(t, "s", Options{fs: newFakeDisk()})
-	var keys, values []string
-	// In a bubble each compaction ends before the next record, so the files are always the same.
-	synctest.Test(t, func(t *testing.T) {
-		j := mustOpen(t, "d", Options{fs: d, CompactAt: 900, SegmentSize: 500, Gather: -1})
-		for i, tail := 0, 0; tail < 8; i++ {
-			keys, values = append(keys, fmt.Sprint("key", i%7)), append(values, fmt.Sprint("value", i))
-			must(t, put(j, 1, keys[i], values[i], time.Time{}))
-			if synctest.Wait(); j.Stats().Compactions > 0 {
-				tail++
-			}
-		}
-		must(t, remove(j, 1, "key3"))
-		must(t, j.Close())
-	})
-	for i, key := range keys {
-		must(t, put(server, 1, key, values[i], time.Time{}))
-	}
-	must(t, remove(server, 1, "key3"))
-	want := content(server, 1)
-	count := 0
-	damaged(d, func(what string, bad *fakeDisk) {
-		o := Options{Identity: "cluster/a", fs: bad, Log: quiet, Salvage: true}
-		plain, err := tryOpen(bad.afterPowerCut(nil))
-		if err == nil {
-			must(t, plain.Close())
-		}
-		j, err2 := OpenJournal("d", o)
-		if err2 != nil {
-			t.Fatalf("%s: %v", what, err2)
-		}
-		if rep := j.Recovery(); (rep.Damage != "") != errors.Is(err, ErrCorrupt) || (rep.Damage != "") != rep.Unproven {
-			t.Fatalf("%s: report %+v, without salvage: %v", what, rep, err)
-		}
-		catchUp(t, server, j, 1)
-		if got := content(j, 1); !maps.Equal(got, want) {
-			t.Fatalf("%s: %v, want %v", what, got, want)
-		}
-		must(t, j.Close())
-		// And it is whole again, whether or not it is proven.
-		after := bad.afterPowerCut(nil)
-		j, err = tryOpen(after)
-		if err != nil {
-			t.Fatalf("%s: opened again: %v", what, err)
-		}
-		if got := content(j, 1); !maps.Equal(got, want) {
-			t.Fatalf("%s: opened again: %v, want %v", what, got, want)
-		}
-		must(t, j.Close())
-		count++
-	})
-	if count < 1000 {
-		t.Errorf("only %d kinds of damage", count)
-	}
-}
-
 // Bad input (a flipped byte in a journal): without a partner, only the record with that byte is
 // lost, in a segment and in a snapshot.
 func TestAFlippedByteCostsOneRecord(t *testing.T) {

@@ -42,7 +42,7 @@ echo "lint: golangci-lint on $(wc -l <"$work/new") files added after $release"
 cat - "$work/exempt" >"$work/golangci.yml" <<CONFIG
 version: "2"
 run:
-  build-tags: [deb, soak, conformance, interop]
+  build-tags: [integration, deb, soak, conformance, interop]
   relative-path-mode: wd
 issues:
   max-issues-per-linter: 0

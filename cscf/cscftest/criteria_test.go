@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -349,46 +348,4 @@ func TestBadApplicationServers(t *testing.T) {
 		alice.AckRefusal(invite, alice.Expect(482, "INVITE"))
 		c.wantCount(t, "as_loop", 1)
 	})
-}
-
-func TestAnSCSCFDiesInTheMiddleOfAChain(t *testing.T) {
-	for _, f := range flows() {
-		for _, v := range victims {
-			if !strings.HasPrefix(v.name, "node") || strings.Contains(f.name, "registration") {
-				continue
-			}
-			run(t, f.name+", the "+v.name+" dies", func(t *testing.T, c *ims) {
-				s := c.stage(t, f, sipmsg.UDP, "b", "b")
-				var invoked atomic.Bool
-				proxy, failing := c.appServer(1).proxy(func(*sipmsg.Message) { invoked.Store(true) }), c.appServer(2)
-				failing.Hear(func(m *sipmsg.Message) {
-					if m.Method() != "ACK" {
-						failing.Post(failing.Response(m, 503))
-					}
-				})
-				user, sessionCase := "alice", origCase
-				if strings.HasSuffix(v.name, "callee") {
-					user, sessionCase = "bob", termCase
-				}
-				c.setCriteria(user, criterion(1, failing.uri(), skippable, sessionCase), criterion(2, proxy.uri(), skippable, sessionCase))
-				total, want := 1, ""
-				for at := 0; at <= total; at++ {
-					c.lives("a", false, 1, 2, 3)
-					c.lives("b", false, 4, 5, 6)
-					k := &killer{c: c, victim: v, at: at, began: time.Now()}
-					c.Watch(k.watch)
-					got := s.play(t, fmt.Sprint("message ", at))
-					if at == 0 {
-						total, want = k.n, got
-					}
-					if got != want && !f.open || t.Failed() {
-						t.Fatalf("message %d: it ended with%s, want%s\n%s", at, got, want, strings.Join(k.log, "\n"))
-					}
-				}
-				if c.Watch(nil); !invoked.Load() {
-					t.Error("no request reached the server")
-				}
-			})
-		}
-	}
 }

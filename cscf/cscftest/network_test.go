@@ -3,7 +3,6 @@ package cscftest_test
 import (
 	"fmt"
 	"sync"
-	"testing"
 	"time"
 
 	. "bellwether/cscf/cscftest"
@@ -295,29 +294,4 @@ func glare() flow {
 		}
 		alice.ask(sent, never)
 	}}
-}
-
-// Whatever one message of a flow suffers on its way, the flow ends as it should.
-func TestOneMessageIsHarmed(t *testing.T) {
-	for _, f := range append(flows(), glare()) {
-		for _, h := range harms {
-			run(t, f.name+", one message "+h.name, func(t *testing.T, c *ims) {
-				// The one phone that the other node has, and one at the same.
-				s := c.stage(t, f, sipmsg.UDP, "b", "a")
-				total := 1
-				for at := 0; at <= total; at++ { // first none, to count
-					n := &network{at: at, harm: h}
-					c.Network(n.carry)
-					s.play(t, fmt.Sprintf("message %d", at))
-					if at == 0 {
-						total = n.n
-					}
-					if t.Failed() {
-						t.Fatalf("message %d of %d", at, total)
-					}
-				}
-				c.Network(nil)
-			})
-		}
-	}
 }

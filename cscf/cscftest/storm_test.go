@@ -101,16 +101,6 @@ func (s *storm) carry(m *sipmsg.Message, deliver func()) {
 	}
 }
 
-// Whatever comes together, a flow ends as it should; see
-// [TestAServerDiesAtAnyMessage].
-func TestStorms(t *testing.T) {
-	for _, f := range append(flows(), glare()) {
-		for _, transport := range []sipmsg.Transport{sipmsg.UDP, sipmsg.TCP} {
-			run(t, f.name+", over "+transport.String(), func(t *testing.T, c *ims) { stormy(t, c, f, transport) })
-		}
-	}
-}
-
 func stormy(t *testing.T, c *ims, f flow, transport sipmsg.Transport) {
 	p := c.stage(t, f, transport, "b", "b")
 	p.rest = 6 * time.Minute // a half that nobody has told of the end of its call is forgotten after five

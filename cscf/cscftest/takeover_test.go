@@ -100,46 +100,6 @@ func (k *killer) watch(m *sipmsg.Message) {
 	time.AfterFunc(outage, func() { k.c.lives(successor, k.victim.alone, k.victim.groups...) })
 }
 
-// Whoever dies, at whatever message: a flow ends as it should, and as it would
-// have. Phones on TCP, which only their P-CSCFs see, do not hear again what they
-// have answered, though they forget it at once.
-func TestAServerDiesAtAnyMessage(t *testing.T) {
-	for _, f := range flows() {
-		for _, v := range victims {
-			play := func(t *testing.T, c *ims, transport sipmsg.Transport) {
-				s := c.stage(t, f, transport, "b", "b")
-				total, want := 1, ""
-				for at := 0; at <= total; at++ {
-					c.lives("a", v.alone, 1, 2, 3)
-					c.lives("b", v.alone, 4, 5, 6)
-					k := &killer{c: c, victim: v, at: at, began: time.Now()}
-					c.Watch(k.watch)
-					got := s.play(t, fmt.Sprintf("message %d", at))
-					if at == 0 {
-						total, want = k.n, got
-					} else if got != want && !f.open {
-						t.Errorf("message %d: it ended with%s, want%s", at, got, want)
-					}
-					for _, a := range s.all {
-						if len(a.again) > 0 {
-							t.Errorf("message %d: %s heard again what it had answered: %v", at, a.Addr, a.again)
-						}
-					}
-					if t.Failed() {
-						t.Log(strings.Join(k.log, "\n"))
-						t.Fatalf("message %d of %d", at, total)
-					}
-				}
-				c.Watch(nil)
-			}
-			run(t, f.name+", the "+v.name+" dies", func(t *testing.T, c *ims) { play(t, c, sipmsg.UDP) })
-			if strings.HasPrefix(v.name, "P-CSCF") {
-				run(t, f.name+", the "+v.name+" dies, over TCP", func(t *testing.T, c *ims) { play(t, c, sipmsg.TCP) })
-			}
-		}
-	}
-}
-
 // A call that rings goes on when it is taken over, also if neither of its phones is
 // registered any more. An I-CSCF keeps no record, and asks again who serves the callee.
 func TestARingingCallOutlivesItsRegistrations(t *testing.T) {

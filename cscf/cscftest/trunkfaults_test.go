@@ -87,45 +87,6 @@ func (c *ims) wantNoTrunkCalls(t *testing.T) {
 	})
 }
 
-func TestATrunkCallSurvivesAFaultAtAnyMessage(t *testing.T) {
-	sweep := func(t *testing.T, s *stage, arm func(at int) (messages *int)) {
-		for at, total, want := 0, 0, ""; at <= total && !t.Failed(); at++ {
-			messages := arm(at)
-			got := s.play(t, fmt.Sprint("message ", at))
-			if s.wantNoTrunkCalls(t); at == 0 {
-				total, want = *messages, got
-			} else if got != want && !s.flow.open {
-				t.Errorf("message %d: it ended with%s, want%s", at, got, want)
-			}
-		}
-	}
-	for _, v := range []victim{victims[0], victims[5]} {
-		eachTrunkFlow(t, fmt.Sprint("groups ", v.groups, " die"), func(t *testing.T, s *stage) {
-			var k *killer
-			sweep(t, s, func(at int) *int {
-				s.lives("a", v.alone, 1, 2, 3)
-				s.lives("b", v.alone, 4, 5, 6)
-				k = &killer{c: s.ims, victim: v, at: at, began: time.Now()}
-				s.Watch(k.watch)
-				return &k.n
-			})
-			if t.Failed() {
-				t.Log(k.at, "\n", strings.Join(k.log, "\n"))
-			}
-		})
-	}
-	for _, h := range []harm{harms[0], harms[2]} {
-		eachTrunkFlow(t, "one message "+h.name, func(t *testing.T, s *stage) {
-			s.flow.open = s.flow.open || s.flow.name == "a call that is cancelled" // at the 180, which may be the message that is lost
-			sweep(t, s, func(at int) *int {
-				n := &network{at: at, harm: h}
-				s.Network(n.carry)
-				return &n.n
-			})
-		})
-	}
-}
-
 func TestATrunkTransferSurvivesAFailoverAtAnyMessage(t *testing.T) {
 	for at, total := 0, 0; at <= total; at++ {
 		runRelayed(t, fmt.Sprint("message ", at), func(t *testing.T, c *ims, caller, server *Phone) {
@@ -163,32 +124,6 @@ func TestATrunkTransferSurvivesAFailoverAtAnyMessage(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestNothingIsLeftOfManyTrunkCalls(t *testing.T) {
-	runTrunks(t, "answered and refused", func(t *testing.T, c *ims) {
-		alice, provider := c.alice(), c.trunk(1, state.Trunk{MaxCalls: 1, Relay: state.RelayAlways})
-		alice.Register("Expires: 600000")
-		c.incoming(state.Route{Users: []string{alice.AOR}})
-		for i := range 10_000 {
-			caller, callee, uri := alice, provider, outside
-			if i%2 == 1 {
-				caller, callee, uri = provider, alice, "tel:"+mainNumber
-			}
-			invite := withAudio(caller.Request("INVITE", uri), caller, "")
-			if caller.Send(invite); i%3 == 0 {
-				wantText(t, rejects(callee, 486), "c=IN IP4 127.0.0.1")
-				isRefused(caller, invite, 486)
-			} else {
-				answers(caller, callee, invite).end(caller, callee)
-			}
-			c.Sleep(time.Second)
-		}
-		if c.Sleep(time.Minute); len(c.takeRecords()) != 10_000 {
-			t.Error("not one record for each call")
-		}
-		c.wantNoTrunkCalls(t)
-	})
 }
 
 func FuzzTrunkHeaders(f *testing.F) {

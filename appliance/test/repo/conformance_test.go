@@ -68,7 +68,7 @@ func tier(f *ast.File) (string, error) {
 				return "", err
 			}
 			for _, tier := range []struct{ command, tag string }{
-				{"make test", ""}, {"make test", "race"}, {"make soak", "soak"}, {"make conformance", "conformance"}, {"make test-deb", "deb"},
+				{"make test", ""}, {"make test-all", "integration"}, {"make soak", "soak"}, {"make conformance", "conformance"}, {"make test-deb", "deb"},
 			} {
 				if expr.Eval(func(tag string) bool { return tag == tier.tag || tag == "linux" }) {
 					return tier.command, nil
@@ -223,14 +223,15 @@ func TestCommentsAreReadAsClaims(t *testing.T) {
 
 func TestTheBuildTagGivesTheTier(t *testing.T) {
 	for line, want := range map[string]string{
-		"":                         "make test",
-		"//go:build !race":         "make test",
-		"//go:build !soak":         "make test",
-		"//go:build soak":          "make soak",
-		"//go:build linux && soak": "make soak",
-		"//go:build conformance":   "make conformance",
-		"//go:build deb":           "make test-deb",
-		"//go:build ignore":        "",
+		"":                               "make test",
+		"//go:build !race":               "make test",
+		"//go:build !soak":               "make test",
+		"//go:build integration || soak": "make test-all",
+		"//go:build soak":                "make soak",
+		"//go:build linux && soak":       "make soak",
+		"//go:build conformance":         "make conformance",
+		"//go:build deb":                 "make test-deb",
+		"//go:build ignore":              "",
 	} {
 		f, err := parser.ParseFile(token.NewFileSet(), "x_test.go", line+"\n\npackage x\n", parser.ParseComments)
 		if err != nil {

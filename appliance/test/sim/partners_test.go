@@ -1,3 +1,5 @@
+//go:build !race || soak
+
 package sim
 
 import (

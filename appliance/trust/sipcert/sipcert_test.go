@@ -6,17 +6,12 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/pki"
@@ -112,52 +107,4 @@ func (c *cluster) Propose(_ context.Context, cmd state.Command) (state.Result, e
 	st, results := c.Load().Apply(c.Load().Index()+1, []state.Command{cmd})
 	c.Store(st)
 	return results[0], results[0].Check()
-}
-
-// The authority is Pebble, and asks another node than the one that orders.
-func TestACertificateIsOrderedForAllNodes(t *testing.T) {
-	t.Parallel()
-	c := new(cluster)
-	c.Store(state.New())
-	must(c.Propose(t.Context(), state.Command{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}}))
-	free := must(net.Listen("tcp", "127.0.0.1:0"))
-	cfg := &config.Config{SIP: config.SIP{Domain: "localhost"}, TLS: config.TLS{Certificate: config.ACME, ACMEDirectory: fmt.Sprintf("https://%s/dir", free.Addr())}}
-	leader, follower, own := NewACME(cfg, c), NewACME(cfg, c), issue(t)
-	leader.http = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
-	asked := httptest.NewUnstartedServer(follower)
-	asked.Listener.Close()
-	asked.Listener = must(net.Listen("tcp", ":0")) // whichever address localhost has
-	asked.Start()
-	defer asked.Close()
-	pebble := exec.Command("pebble", "-config", file(t, fmt.Appendf(nil, `{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d}}`,
-		free.Addr(), own.certificate, own.key, asked.Listener.Addr().(*net.TCPAddr).Port)))
-	pebble.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"}
-	free.Close()
-	must(0, pebble.Start())
-	defer func() { _, _ = pebble.Process.Kill(), pebble.Wait() }()
-
-	ctx, end := context.WithTimeout(t.Context(), time.Minute)
-	var lead sync.WaitGroup
-	defer lead.Wait()
-	defer end()
-	until := func(wrong func() error) {
-		for tick := time.Tick(50 * time.Millisecond); wrong() != nil; <-tick {
-			if ctx.Err() != nil {
-				t.Fatal(wrong())
-			}
-		}
-	}
-	until(func() error { _, err := leader.account(ctx); return err })
-	lead.Go(func() { leader.Lead(ctx, func(err error) { t.Error(err); end() }) })
-	k := New(cfg, follower)
-	until(func() error { k.look(); _, err := k.Status(); return err })
-	if cfg.TLS.ACMEDirectory += "/other"; follower.due(follower.names()) || !NewACME(cfg, c).due(follower.names()) {
-		t.Error("a fresh one is ordered again, or one of another authority is not")
-	}
-	first, _ := k.Status()
-	must(0, leader.renew(ctx))
-	k.look()
-	if now := k.now.Load().certificate; now.Leaf.Equal(first) || len(now.Certificate) < 2 {
-		t.Errorf("a renewal is not taken up, or the chain has %d certificates", len(now.Certificate))
-	}
 }

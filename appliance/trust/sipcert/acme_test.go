@@ -1,0 +1,151 @@
+//go:build integration || soak
+
+package sipcert
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"bellwether/appliance/config"
+	"bellwether/controller/state"
+	"bellwether/packaging/soak"
+)
+
+// The authority is Pebble, and asks another node than the one that orders.
+func TestACertificateIsOrderedForAllNodes(t *testing.T) {
+	t.Parallel()
+	c := new(cluster)
+	c.Store(state.New())
+	must(c.Propose(t.Context(), state.Command{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}}))
+	free := must(net.Listen("tcp", "127.0.0.1:0"))
+	cfg := &config.Config{SIP: config.SIP{Domain: "localhost"}, TLS: config.TLS{Certificate: config.ACME, ACMEDirectory: fmt.Sprintf("https://%s/dir", free.Addr())}}
+	leader, follower, own := NewACME(cfg, c), NewACME(cfg, c), issue(t)
+	leader.http = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
+	asked := httptest.NewUnstartedServer(follower)
+	asked.Listener.Close()
+	asked.Listener = must(net.Listen("tcp", ":0")) // whichever address localhost has
+	asked.Start()
+	defer asked.Close()
+	pebble := exec.Command("pebble", "-config", file(t, fmt.Appendf(nil, `{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d}}`,
+		free.Addr(), own.certificate, own.key, asked.Listener.Addr().(*net.TCPAddr).Port)))
+	pebble.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"}
+	free.Close()
+	must(0, pebble.Start())
+	defer func() { _, _ = pebble.Process.Kill(), pebble.Wait() }()
+
+	ctx, end := context.WithTimeout(t.Context(), time.Minute)
+	var lead sync.WaitGroup
+	defer lead.Wait()
+	defer end()
+	until := func(wrong func() error) {
+		for tick := time.Tick(50 * time.Millisecond); wrong() != nil; <-tick {
+			if ctx.Err() != nil {
+				t.Fatal(wrong())
+			}
+		}
+	}
+	until(func() error { _, err := leader.account(ctx); return err })
+	lead.Go(func() { leader.Lead(ctx, func(err error) { t.Error(err); end() }) })
+	k := New(cfg, follower)
+	until(func() error { k.look(); _, err := k.Status(); return err })
+	if cfg.TLS.ACMEDirectory += "/other"; follower.due(follower.names()) || !NewACME(cfg, c).due(follower.names()) {
+		t.Error("a fresh one is ordered again, or one of another authority is not")
+	}
+	first, _ := k.Status()
+	must(0, leader.renew(ctx))
+	k.look()
+	if now := k.now.Load().certificate; now.Leaf.Equal(first) || len(now.Certificate) < 2 {
+		t.Errorf("a renewal is not taken up, or the chain has %d certificates", len(now.Certificate))
+	}
+}
+
+// startNameServer resolves every name to 127.0.0.1.
+func startNameServer(t *testing.T) string {
+	conn := must(net.ListenPacket("udp", "127.0.0.1:0"))
+	t.Cleanup(func() { _ = conn.Close() })
+	go func() {
+		_ = dns.ActivateAndServe(nil, conn, dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
+			reply := new(dns.Msg).SetReply(query)
+			if q := query.Question[0]; q.Qtype == dns.TypeA {
+				reply.Answer = []dns.RR{must(dns.NewRR(q.Name + " A 127.0.0.1"))}
+			}
+			_ = w.WriteMsg(reply)
+		}))
+	}()
+	return conn.LocalAddr().String()
+}
+
+// startPebble starts an authority that requires an external account binding.
+func startPebble(t *testing.T, challenges http.HandlerFunc) (directory string, client *http.Client) {
+	asked, own, free := httptest.NewServer(challenges), issue(t), must(net.Listen("tcp", "127.0.0.1:0"))
+	t.Cleanup(asked.Close)
+	pebble := exec.Command("pebble", "-dnsserver", startNameServer(t), "-config", file(t, fmt.Appendf(nil,
+		`{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d,
+		"externalAccountBindingRequired": true, "externalAccountMACKeys": {"kid": %q}}}`,
+		free.Addr(), own.certificate, own.key, asked.Listener.Addr().(*net.TCPAddr).Port, base64.RawURLEncoding.EncodeToString(bindingKey))))
+	pebble.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=100"}
+	must(0, free.Close())
+	must(0, pebble.Start())
+	t.Cleanup(func() { _, _ = pebble.Process.Kill(), pebble.Wait() })
+	directory = fmt.Sprintf("https://%s/dir", free.Addr())
+	client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
+	for tick, began := time.Tick(20*time.Millisecond), time.Now(); ; <-tick {
+		if response, err := client.Get(directory); err == nil {
+			return must(directory, response.Body.Close()), client
+		} else if time.Since(began) > soak.HangTimeout {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestTheCertificateNamesTheWebCallProxies(t *testing.T) {
+	t.Parallel()
+	c := clusterWithProxies(t, "n1.test", "127.0.0.2")
+	cfg := &config.Config{SIP: config.SIP{Domain: "sip.test"}}
+	follower := NewACME(cfg, c)
+	var proxyUp atomic.Bool
+	directory, client := startPebble(t, func(w http.ResponseWriter, r *http.Request) {
+		if proxyUp.Load() || !strings.HasPrefix(r.Host, "n1.") {
+			follower.ServeHTTP(w, r)
+		}
+	})
+	for _, step := range []struct {
+		name, kid      string
+		key            []byte
+		proxyUp        bool
+		failure, lacks string
+	}{
+		{name: "without a binding", failure: "set tls.acme_eab_kid"},
+		{name: "with a wrong key", kid: "kid", key: make([]byte, 32), failure: "create the account"},
+		{name: "while the proxy is down", kid: "kid", key: bindingKey, failure: "n1.test is left out", lacks: "127.0.0.2 n1.test"},
+		{name: "when it is up, with the account that exists", proxyUp: true, failure: "<nil>", lacks: "127.0.0.2"},
+	} {
+		cfg.TLS = config.TLS{ACMEDirectory: directory, ACMEEABKeyID: step.kid, ACMEEABKey: step.key}
+		leader := NewACME(cfg, c)
+		leader.http = client
+		proxyUp.Store(step.proxyUp)
+		if err := leader.renew(t.Context()); !strings.Contains(fmt.Sprint(err), step.failure) {
+			t.Fatalf("%s: got %v, want %s", step.name, err, step.failure)
+		}
+		lacks := ""
+		if certificate, err := follower.certificate(); err == nil {
+			lacks = strings.Join(follower.Lacking(certificate.Leaf), " ")
+		}
+		if due := leader.due(leader.names()); lacks != step.lacks || due == step.proxyUp {
+			t.Fatalf("%s: the certificate lacks %q, want %q; an order is due: %t", step.name, lacks, step.lacks, due)
+		}
+	}
+}

@@ -1,0 +1,146 @@
+// Command testreport reads the output of go test -json, and prints a line for each package, the
+// output of what has failed, and a count. Other lines pass through.
+//
+// It fails if a test has failed or was skipped, or if a line begins with FAIL.
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+// quietLimit is the silence after which the running packages are named.
+const quietLimit = 30 * time.Second
+
+// event is that of go doc test2json.
+type event struct {
+	Action, Package, Test, Output string
+}
+
+// running is a package that has not ended.
+type running struct {
+	output map[string][]string // by test, until that has passed; "" is the package itself
+	passed int
+	latest string // test
+}
+
+type report struct {
+	out              io.Writer
+	running          map[string]*running
+	passed, packages int
+	failed           []string
+	printed          time.Time
+}
+
+func main() {
+	if !summarise(os.Stdin, os.Stdout) {
+		os.Exit(1)
+	}
+}
+
+func summarise(in io.Reader, out io.Writer) (ok bool) {
+	began, lines := time.Now(), make(chan string)
+	go func() {
+		defer close(lines)
+		for reader := bufio.NewReader(in); ; {
+			line, err := reader.ReadString('\n')
+			if lines <- line; err != nil {
+				return
+			}
+		}
+	}()
+	r := report{out: out, running: map[string]*running{}, printed: began}
+	for {
+		select {
+		case line, more := <-lines:
+			if !more {
+				return r.finish(time.Since(began))
+			}
+			r.take(line)
+		case <-time.After(quietLimit - time.Since(r.printed)):
+			r.showRunning()
+		}
+	}
+}
+
+func (r *report) printf(format string, args ...any) {
+	r.printed = time.Now()
+	_, _ = fmt.Fprintf(r.out, format, args...) // the exit code has the result
+}
+
+func (r *report) take(line string) {
+	var e event
+	switch {
+	case json.Unmarshal([]byte(line), &e) != nil:
+		if part, failed := strings.CutPrefix(line, "FAIL"); failed {
+			r.failed = append(r.failed, strings.TrimSpace(part))
+		}
+		r.printf("%s", line)
+		return
+	case e.Package == "": // of the compiler
+		r.printf("%s", e.Output)
+		return
+	case r.running[e.Package] == nil:
+		r.running[e.Package] = &running{output: map[string][]string{}}
+	}
+	switch p := r.running[e.Package]; {
+	case e.Action == "output":
+		p.output[e.Test] = append(p.output[e.Test], e.Output)
+	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
+		p.latest = e.Test
+	case e.Test == "":
+		r.endPackage(e, p)
+	default:
+		r.endTest(e, p)
+	}
+}
+
+func (r *report) endTest(e event, p *running) {
+	if e.Action != "pass" {
+		r.failed = append(r.failed, e.Package+" "+e.Test)
+		r.printf("%s", strings.Join(p.output[e.Test], ""))
+	} else if !strings.Contains(e.Test, "/") {
+		p.passed++
+	}
+	delete(p.output, e.Test)
+}
+
+func (r *report) endPackage(e event, p *running) {
+	delete(r.running, e.Package)
+	r.passed += p.passed
+	switch own := p.output[""]; {
+	case e.Action == "fail": // after a panic or a timeout, tests are left without a result
+		r.failed = append(r.failed, e.Package)
+		for _, test := range slices.Backward(slices.Sorted(maps.Keys(p.output))) {
+			r.printf("%s", strings.Join(p.output[test], ""))
+		}
+	case p.passed > 0 && len(own) > 0:
+		r.packages++
+		r.printf("%s", own[len(own)-1])
+	}
+}
+
+func (r *report) showRunning() {
+	r.printed = time.Now()
+	for _, name := range slices.Sorted(maps.Keys(r.running)) {
+		r.printf("... \t%s\t%d passed, at %s\n", name, r.running[name].passed, r.running[name].latest)
+	}
+}
+
+func (r *report) finish(took time.Duration) bool {
+	for name, p := range r.running {
+		r.endPackage(event{Action: "fail", Package: name}, p)
+	}
+	r.printf("== %d tests passed in %d packages, in %v\n", r.passed, r.packages, took.Round(time.Second))
+	for _, name := range r.failed {
+		r.printf("== FAILED: %s\n", name)
+	}
+	return r.failed == nil
+}

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+)
+
+func TestTheReport(t *testing.T) {
+	line := func(action, test, output string) string {
+		text, _ := json.Marshal(event{action, "p", test, output})
+		return string(text) + "\n"
+	}
+	passes := line("output", "TestA", "chatter\n") + line("pass", "TestA/case", "") + line("pass", "TestA", "")
+	cause, end := line("output", "TestB", "the cause\n"), line("output", "", "ok p\n")+line("pass", "", "")
+	for name, tt := range map[string]struct {
+		in, want string
+		ok       bool
+	}{
+		"all pass":           {passes + end, "ok p\n== 1 tests passed in 1 packages", true},
+		"a test fails":       {passes + cause + line("fail", "TestB", "") + line("fail", "", ""), "the cause", false},
+		"a test is skipped":  {passes + line("skip", "TestB", "") + end, "FAILED: p TestB", false},
+		"a test panics":      {passes + cause + line("fail", "", ""), "the cause", false},
+		"go test is killed":  {passes + cause, "FAILED: p", false},
+		"a part has no JSON": {passes + end + "FAIL smoke\n", "FAILED: smoke", false},
+	} {
+		var out strings.Builder
+		if ok := summarise(strings.NewReader(tt.in), &out); ok != tt.ok || !strings.Contains(out.String(), tt.want) || strings.Contains(out.String(), "chatter") {
+			t.Errorf("%s: got %t and %q, want %t and %q", name, ok, &out, tt.ok, tt.want)
+		}
+	}
+}
