@@ -73,7 +73,7 @@ sim: have-go ## simulate FAULTS (1000) faults and CHANGES (1000) of membership
 
 conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
 	@test -n "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }
-	@test -f "$(CORPUS)/wsinv.dat" -o -f "$(CORPUS)/rfc4475/wsinv.dat" || { echo "conformance: $(CORPUS) is no folder with the .dat files of RFC 4475; see docs/conformance.md, Torture messages" >&2; exit 1; }
+	@test -f "$(CORPUS)/wsinv.dat" -o -f "$(CORPUS)/rfc4475/wsinv.dat" || { echo "conformance: $(CORPUS) is no folder with the .dat files of RFC 4475; see docs/reference/conformance.md, Torture messages" >&2; exit 1; }
 	CORPUS="$$(realpath "$(CORPUS)")" $(GO) test -tags integration,conformance -count=1 -p 1 -run Corpus ./cscf/sipmsg ./appliance/test/acceptance
 
 lint: have-go ## run gofmt, go vet, golangci-lint, and check the widget

@@ -104,7 +104,7 @@ func (a *app) alarmCommands() *cobra.Command {
 	}
 	list := &cobra.Command{
 		Use: "list", Short: "List the alarms", Args: exactly(),
-		Long: "List the alarms known to this node, most severe first. docs/alarms.md gives the meaning and the\nremedy of each code.",
+		Long: "List the alarms known to this node, most severe first. docs/reference/alarms.md gives the meaning and the\nremedy of each code.",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Alarm, error) {
 			st, err := c.Status(ctx)
 			if st.Alarms == nil {

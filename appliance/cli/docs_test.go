@@ -17,7 +17,7 @@ import (
 // screens is one that the program takes.
 func TestCommandsOfTheDocumentationExist(t *testing.T) {
 	files := []string{"../../README.md", "../../CONTRIBUTING.md"}
-	for _, in := range []string{"../../docs/*.md", "../../tui/*/*.go"} {
+	for _, in := range []string{"../../docs/*.md", "../../docs/*/*.md", "../../tui/*/*.go"} {
 		more, err := filepath.Glob(in)
 		if err != nil {
 			t.Fatal(err)

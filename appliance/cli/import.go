@@ -31,7 +31,7 @@ it, an .xlsx workbook, or the JSON of Open5GS. One line names the columns; other
 What the file leaves out, as a column or an empty cell, stays as it is stored. If any line is wrong, nothing
 is imported. If the cluster fails meanwhile, a part may be: import the same file again.
 
-` + fmt.Sprintf("A file has at most %d subscribers, %d identities and %d MiB. See docs/import.md.",
+` + fmt.Sprintf("A file has at most %d subscribers, %d identities and %d MiB. See docs/guides/import.md.",
 	api.MaxImport, api.MaxImportIdentities, api.MaxImportBytes>>20)
 
 func (a *app) subscriberImport() *cobra.Command {

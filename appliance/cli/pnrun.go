@@ -98,7 +98,7 @@ func (a *app) pnFound(dir *string) *cobra.Command {
 	var aliases []string
 	c := &cobra.Command{
 		Use: "found DOMAIN", Short: "Create a ring, and run its first PN", Args: exactly("the SIP domain, such as example.org"),
-		Long:       "Create a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. See docs/p2p.md.",
+		Long:       "Create a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. See docs/guides/ring.md.",
 		Example:    "  bellwether pn found example.org --address 192.0.2.1",
 		SuggestFor: []string{"init", "create", "new"}, ValidArgsFunction: cobra.NoFileCompletions,
 	}

@@ -19,7 +19,7 @@ func (a *app) routeImport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Add routes from a CSV or .xlsx file", Args: exactly("a FILE, or - for standard input"),
 		Long: "Add many routes. One row names the columns: prefix, and any flags of route add. A prefix needs no +;\n" +
-			"write 'ext 8' for extensions. Nothing is stored if a row is wrong. See docs/import.md.",
+			"write 'ext 8' for extensions. Nothing is stored if a row is wrong. See docs/guides/import.md.",
 		Example:           "  bellwether route import prices.csv --trunk acme --replace",
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {

@@ -20,7 +20,7 @@ func (a *app) capacity() *cobra.Command {
 		Use:   "capacity",
 		Short: "Estimate the nodes needed for a number of subscribers",
 		Long: "Estimate how many nodes and clusters a number of subscribers needs, and which limit is reached\n" +
-			"first, with room on each node for its partner's users. It uses measured costs (docs/scaling.md)\n" +
+			"first, with room on each node for its partner's users. It uses measured costs (docs/reference/limits.md)\n" +
 			"or yours; nothing is started.",
 		Example: "  bellwether simulate capacity\n  bellwether simulate capacity --subscribers 3000000 --cores 16 --json",
 		Args:    exactly(),

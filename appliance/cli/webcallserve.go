@@ -44,7 +44,7 @@ func (a *app) webcallServe() *cobra.Command {
 		Use: "serve", Short: "Take web calls for an existing PBX, on this machine alone", Args: exactly(),
 		Long: "Run one web-call proxy in front of an existing SIP system, until it is interrupted, and print the\n" +
 			"address of its page and the tag to embed. It needs no cluster and no configuration, and keeps nothing.\n" +
-			"With a password it registers. docs/webcall.md has the rest.",
+			"With a password it registers. docs/guides/webcall.md has the rest.",
 		Example: "  bellwether webcall serve --server pbx.example.org --user web --agent 1001\n" +
 			"  bellwether webcall serve --agent sip:alice@192.0.2.7",
 		SuggestFor: []string{"run", "start"},

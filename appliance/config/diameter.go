@@ -22,7 +22,7 @@ const (
 	writePeer        = "write {host: hss.example.org, role: hss, connect: 10.0.0.9:3868}"
 )
 
-// Diameter is about Cx, which is off without Peers. docs/configuration.md explains the keys.
+// Diameter is about Cx, which is off without Peers. docs/reference/configuration.md explains the keys.
 type Diameter struct {
 	Host, Realm, HSSRealm, ServerName string
 	Listen                            netip.AddrPort

@@ -10,7 +10,7 @@ import (
 // The page of keys names each key with its default and what a change takes, and
 // its example is a file.
 func TestThePageOfKeysIsTrue(t *testing.T) {
-	text, err := os.ReadFile("../../docs/configuration.md")
+	text, err := os.ReadFile("../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}

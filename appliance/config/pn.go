@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// PN is about the node's worker of the kind pn. docs/configuration.md explains the keys.
+// PN is about the node's worker of the kind pn. docs/reference/configuration.md explains the keys.
 type PN struct {
 	Address, PublicAddress netip.Addr // zero: that of the cluster port; Address
 	SIPPort, RingPort      uint16

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Voicemail is about the media server of a node. docs/configuration.md explains the keys.
+// Voicemail is about the media server of a node. docs/reference/configuration.md explains the keys.
 type Voicemail struct {
 	Address, PublicAddress netip.Addr // zero: that of the cluster port; Address
 	RTPPorts               PortRange

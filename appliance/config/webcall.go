@@ -21,7 +21,7 @@ import (
 )
 
 // WebCall is about the web-call proxy of a node, and the balancer of its front.
-// docs/configuration.md explains the keys.
+// docs/reference/configuration.md explains the keys.
 type WebCall struct {
 	Address, PublicAddress netip.Addr // zero: that of the cluster port; Address
 	Port, BalancerPort     uint16

@@ -12,7 +12,7 @@ import (
 // AskRing passes a query to the first pn worker that answers.
 func (s *Backend) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error) {
 	query, _ := json.Marshal(q) // its types always encode
-	failure := api.Errorf(api.NotFound, "the cluster has no pn worker").Advise("add one to workers in a node's configuration; see docs/p2p.md")
+	failure := api.Errorf(api.NotFound, "the cluster has no pn worker").Advise("add one to workers in a node's configuration; see docs/guides/ring.md")
 	for g := range s.cfg.Controller.State().Groups() {
 		if g.Kind != state.PN {
 			continue

@@ -1,5 +1,5 @@
 // Package pn is a P2P-SIP node: a SIP registrar and proxy whose location service is a
-// Chord ring. Phones use any PN. docs/p2p.md has the way of a request.
+// Chord ring. Phones use any PN. docs/guides/ring.md has the way of a request.
 //
 // It opens its own SIP sockets and needs no controller. It runs a media server for
 // voicemail and attendants, and beside a cluster it keeps call records. It keeps no

@@ -3,7 +3,7 @@
 //
 // It is the shell around packages that decide: call (one call), agents (who gets
 // which agent), balance (which proxy). It opens the sockets, admits visitors, and
-// keeps the calls' records in the group's store. docs/webcall.md has the protocol.
+// keeps the calls' records in the group's store. docs/reference/webcall-protocol.md has the protocol.
 //
 // Invariants:
 //   - A call's events run one at a time, and only while its group is served here.

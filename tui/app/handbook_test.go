@@ -21,7 +21,7 @@ import (
 	"bellwether/tui/viewtest"
 )
 
-const handbook = "../../docs/operations.md"
+const handbook = "../../docs/operate/maintenance.md"
 
 // A recipe of the handbook has a line of keys and the screen that they lead to. What
 // is pressed after the picture stands behind "then".

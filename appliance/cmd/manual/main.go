@@ -1,6 +1,6 @@
 // Command manual writes the manual pages and the completions of the package into a folder:
 // bellwether(8) from the commands, bellwether.yaml(5) from the table of keys in
-// docs/configuration.md, which a test holds to the code.
+// docs/reference/configuration.md, which a test holds to the code.
 //
 // It is run from the top of the source, and is not installed. The same source gives the
 // same bytes. It fails where that table is not found.
@@ -34,7 +34,7 @@ func main() {
 }
 
 func write(dir string) error {
-	doc, err := os.ReadFile("docs/configuration.md")
+	doc, err := os.ReadFile("docs/reference/configuration.md")
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func commands(root *cobra.Command) string {
 		"0: success. 1: failure. 2: usage error. 78: the cluster rejects this node's configuration.\n" +
 		".SH SEE ALSO\n" +
 		".BR bellwether.yaml (5),\n" +
-		".I /usr/share/doc/bellwether/install.md\n")
+		".I /usr/share/doc/bellwether/start/install.md\n")
 	return b.String()
 }
 
@@ -101,7 +101,7 @@ func keys(doc string) (string, error) {
 	example, _, _ := strings.Cut(text, "\n```")
 	rows := key.FindAllStringSubmatch(text, -1)
 	if len(rows) == 0 {
-		return "", errors.New("docs/configuration.md has no example with a table of keys behind it")
+		return "", errors.New("docs/reference/configuration.md has no example with a table of keys behind it")
 	}
 	b := new(strings.Builder)
 	fmt.Fprintf(b, head, "BELLWETHER.YAML", 5, "bellwether.yaml", "configuration of a node")

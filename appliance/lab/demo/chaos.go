@@ -54,7 +54,7 @@ func (s stake) crowd() crowd.Config {
 
 var stakes = map[string]stake{
 	"light": {users: 48, confirmed: 8, ringing: 5},
-	// What the figures of docs/benchmarks.md are taken at.
+	// What the figures of docs/reference/benchmarks.md are taken at.
 	"standard": {users: 544, confirmed: 200, ringing: 20, load: crowd.Load{Registrations: 50, Calls: 20}},
 }
 

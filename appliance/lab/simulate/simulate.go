@@ -4,7 +4,7 @@
 // calls over web-call proxies (Balancing), and how a Chord ring behaves (Chord).
 //
 // Capacity is arithmetic on constants that were measured, each beside the command that
-// measures it; docs/scaling.md explains them. A cluster is taken for even: as many
+// measures it; docs/reference/limits.md explains them. A cluster is taken for even: as many
 // users at each node. Balancing and Chord are simulations in virtual time, and
 // equal seeds give equal results.
 //

@@ -1,7 +1,7 @@
 // Package visitor is a built-in visitor of a web page: it places a web call with
 // pion's WebRTC, sends a tone, and listens for its echo.
 //
-// It speaks PCMU and the WebSocket protocol of docs/webcall.md. Like the widget it
+// It speaks PCMU and the WebSocket protocol of docs/reference/webcall-protocol.md. Like the widget it
 // resumes a call whose connection ends or whose audio stops, and gives up after 30 s.
 package visitor
 

@@ -19,7 +19,7 @@ import (
 func TestRemoteAccessAsThePageSays(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
-	page, err := os.ReadFile("../../../docs/remote-access.md")
+	page, err := os.ReadFile("../../../docs/operate/remote-access.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,7 +100,7 @@ func withConsole(t testing.TB, s *localcluster.Spec) net.Listener {
 	return l
 }
 
-// TestTheConsoleBySSH does what docs/remote-access.md says, with OpenSSH.
+// TestTheConsoleBySSH does what docs/operate/remote-access.md says, with OpenSSH.
 func TestTheConsoleBySSH(t *testing.T) {
 	t.Parallel()
 	var taken net.Listener
@@ -121,7 +121,7 @@ func TestTheConsoleBySSH(t *testing.T) {
 	eventually(t, time.Minute, crashed) // the node is up, and its console is not
 	taken.Close()
 
-	text, err := os.ReadFile("../../../docs/remote-access.md")
+	text, err := os.ReadFile("../../../docs/operate/remote-access.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"bellwether/controller/monitor/alarm"
 )
 
-const alarmPage = "docs/alarms.md"
+const alarmPage = "docs/reference/alarms.md"
 
 // TestAlarmsAreDocumented keeps the page in step with the registry; with
 // -update it writes it.

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	conformance = "docs/conformance.md"
+	conformance = "docs/reference/conformance.md"
 	checks      = 50
 	bugClasses  = 34
 )
@@ -141,7 +141,7 @@ func TestConformanceIsDocumented(t *testing.T) {
 func document(all []claim) []byte {
 	var b bytes.Buffer
 	b.WriteString("# Conformance\n\n" +
-		"The SIP and IMS behaviour that the tests verify. The [README](../README.md#limits) lists what is not implemented. " +
+		"The SIP and IMS behaviour that the tests verify. The [README](../../README.md#limits) lists what is not implemented. " +
 		"`make docs` generates this page from the comments of the tests.\n\n" +
 		"Tests in `appliance/test/acceptance` run a cluster of the real program, over real sockets. " +
 		"`make test` checks order and outcome; a time limit in a row is checked only by `make soak`. To run one test:\n\n" +

@@ -4,5 +4,5 @@
 // path of somebody's machine.
 //
 // It has no code. A rule that stands in the way is changed here, in the table,
-// together with docs/source.md, not worked around.
+// together with docs/internals/source.md, not worked around.
 package repo

@@ -25,7 +25,7 @@ type scene struct {
 	a, b *node // drawn at random; they differ where there are three
 
 	// everyCopy says that the fault hits every copy of a group at once. A call that is being
-	// set up then has no promise: see docs/replication.md.
+	// set up then has no promise: see docs/internals/replication.md.
 	everyCopy bool
 	// refuses says that new calls may be refused during the fault, so none is made.
 	refuses bool

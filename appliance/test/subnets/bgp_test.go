@@ -15,7 +15,7 @@ import (
 )
 
 func TestTheBGPExampleOfTheDocsSurvivesAFailover(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/subnets.md")
+	page, err := os.ReadFile("../../../docs/guides/subnets.md")
 	must(t, err)
 	example := func(language string) string {
 		_, rest, _ := strings.Cut(string(page), "```"+language+"\n")

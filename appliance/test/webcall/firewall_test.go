@@ -24,7 +24,7 @@ import (
 const coturnHost = 50
 
 // TestAWebCallPassesAFirewall has the nodes behind nginx, and a visitor who reaches none
-// of their ports. nginx and coturn are configured as docs/webcall.md shows.
+// of their ports. nginx and coturn are configured as docs/guides/webcall.md shows.
 func TestAWebCallPassesAFirewall(t *testing.T) {
 	t.Parallel()
 	w := newInternet(t)
@@ -69,14 +69,14 @@ func TestAWebCallPassesAFirewall(t *testing.T) {
 	})
 }
 
-// documented returns the example of docs/webcall.md in a language, with replacements.
+// documented returns the example of docs/guides/webcall.md in a language, with replacements.
 func documented(t *testing.T, language string, oldnew ...string) string {
 	t.Helper()
-	docs, err := os.ReadFile("../../../docs/webcall.md")
+	docs, err := os.ReadFile("../../../docs/guides/webcall.md")
 	must(t, err)
 	_, rest, ok := strings.Cut(string(docs), "```"+language+"\n")
 	if !ok {
-		t.Fatalf("docs/webcall.md has no example in %s", language)
+		t.Fatalf("docs/guides/webcall.md has no example in %s", language)
 	}
 	example, _, _ := strings.Cut(rest, "```")
 	return strings.NewReplacer(oldnew...).Replace(example)

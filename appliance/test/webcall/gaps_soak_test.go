@@ -15,7 +15,7 @@ import (
 
 const trials = 20
 
-// judge prints a measurement, which docs/benchmarks.md has, and holds its p95 to a goal.
+// judge prints a measurement, which docs/reference/benchmarks.md has, and holds its p95 to a goal.
 func judge(t *testing.T, what string, took []time.Duration, goal time.Duration) {
 	t.Helper()
 	slices.Sort(took)

@@ -23,7 +23,7 @@ import (
 	"bellwether/packaging/soak"
 )
 
-// observe is added to the page of docs/websocket.md. It keeps the SIP messages in wire and the
+// observe is added to the page of docs/guides/websocket.md. It keeps the SIP messages in wire and the
 // page's states in states; loudest returns the frequency that the page plays.
 const observe = `<script>
 const wire = [], states = [];
@@ -53,14 +53,14 @@ function sendTone(frequency) {
 }
 </script>`
 
-// serveJsSIP serves the page of docs/websocket.md, and returns its URL.
+// serveJsSIP serves the page of docs/guides/websocket.md, and returns its URL.
 func serveJsSIP(t *testing.T, ns netns.Namespace) (url string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "../../../packaging/widget.sh", "jssip")
 	cmd.Stderr = os.Stderr
 	library, err := cmd.Output()
 	must(t, err)
-	doc, err := os.ReadFile("../../../docs/websocket.md")
+	doc, err := os.ReadFile("../../../docs/guides/websocket.md")
 	must(t, err)
 	_, page, _ := strings.Cut(string(doc), "```html\n")
 	page, _, _ = strings.Cut(page, "```")

@@ -11,7 +11,7 @@ import (
 	"bellwether/media/webcall/protocol"
 )
 
-// TestTimeouts waits out the timeouts of docs/webcall-protocol.md. Its cases run at the
+// TestTimeouts waits out the timeouts of docs/reference/webcall-protocol.md. Its cases run at the
 // same time whatever -parallel says, since they only wait.
 func TestTimeouts(t *testing.T) {
 	t.Parallel()

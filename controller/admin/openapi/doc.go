@@ -1,4 +1,4 @@
-// Package openapi holds the tests that write and check docs/openapi.yaml, the
+// Package openapi holds the tests that write and check docs/reference/openapi.yaml, the
 // description of the admin API. It has no code for the program.
 //
 // The description is generated from a table of routes and, by reflection, from the

@@ -22,9 +22,9 @@ import (
 	"bellwether/controller/api"
 )
 
-const file = "../../../docs/openapi.yaml"
+const file = "../../../docs/reference/openapi.yaml"
 
-var update = flag.Bool("update", false, "write docs/openapi.yaml")
+var update = flag.Bool("update", false, "write docs/reference/openapi.yaml")
 
 func routes() (all []route) {
 	for _, s := range sections() {
@@ -100,7 +100,7 @@ func TestTheDescriptionIsUpToDate(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("docs/openapi.yaml is out of date (%v); run: go test ./controller/admin/openapi -update", err)
+		t.Errorf("docs/reference/openapi.yaml is out of date (%v); run: go test ./controller/admin/openapi -update", err)
 	}
 }
 

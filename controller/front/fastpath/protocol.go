@@ -1,6 +1,6 @@
 // Package fastpath lets a worker process read and write the UDP of its own phones, so that
 // their messages wake one process, not two. The front of the node is the slow path, and
-// stays in charge: see docs/routing.md.
+// stays in charge: see docs/internals/message-path.md.
 //
 // The worker process adds a socket to the front's SO_REUSEPORT group. It uses the socket
 // only under a [Grant], which it renews while there is traffic. The front steers datagrams

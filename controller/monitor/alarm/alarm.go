@@ -5,7 +5,7 @@
 // followed by a colon and what it is about, such as node_down:n2.
 //
 // The package decides nothing and keeps no alarms; whoever sees that something
-// is wrong makes one with [Definition.Alarm]. docs/alarms.md is made of it.
+// is wrong makes one with [Definition.Alarm]. docs/reference/alarms.md is made of it.
 package alarm
 
 import (

@@ -1,4 +1,4 @@
-# Alert rules for Bellwether; see /usr/share/doc/bellwether/monitoring.md.
+# Alert rules for Bellwether; see /usr/share/doc/bellwether/operate/monitoring.md.
 #
 # A job is a cluster. Every controller exports its view of the whole cluster, so
 # the rules take the maximum over instances before they add anything up.

@@ -1,4 +1,4 @@
-# A sample configuration for Prometheus; see /usr/share/doc/bellwether/monitoring.md.
+# A sample configuration for Prometheus; see /usr/share/doc/bellwether/operate/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,6 +1,6 @@
 // Command peer measures what registrations and calls cost Bellwether and
 // Kamailio under load by sipp, in turn on the same machine, and prints the
-// medians and their ratios. `make bench-peer` runs it, and docs/benchmarks.md
+// medians and their ratios. `make bench-peer` runs it, and docs/reference/benchmarks.md
 // describes the method.
 //
 // Clusters of one and of three nodes are compared with Kamailio as an IMS core with a stub
