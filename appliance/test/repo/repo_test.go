@@ -51,7 +51,7 @@ var imports = map[string][]string{
 	"appliance/console":   wing("appliance/cli", "appliance/trust/..."),
 	"appliance/node/...":  wing("appliance/node/...", "appliance/console", "appliance/kinds", "appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/cmd/...":   wing("appliance/..."),
-	"appliance/test/...":  wing("appliance/...", "packaging/soak"),
+	"appliance/test/...":  wing("appliance/...", "packaging/eventually", "packaging/soak"),
 
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
