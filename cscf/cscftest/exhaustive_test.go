@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
 )
 
