@@ -5,6 +5,7 @@ import (
 	"flag"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,8 +22,6 @@ import (
 	"bellwether/tui/viewtest"
 )
 
-const handbook = "../../docs/operate/maintenance.md"
-
 // A recipe of the handbook has a line of keys and the screen that they lead to. What
 // is pressed after the picture stands behind "then".
 var recipe = regexp.MustCompile("(?m)^Keys: (.*)\n\n```text\n((?:[^`].*\n|\n)*)```$")
@@ -32,7 +31,23 @@ var inTicks = regexp.MustCompile("`([^`]+)`")
 // TestTheHandbookShowsTheScreens presses the keys of each recipe and compares the
 // window with its picture; -update writes the pictures.
 func TestTheHandbookShowsTheScreens(t *testing.T) {
-	old, err := os.ReadFile(handbook)
+	pages, err := filepath.Glob("../../docs/*/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := 0
+	for _, page := range pages {
+		found += checkRecipes(t, page)
+	}
+	if found < 17 {
+		t.Errorf("only %d recipes have a picture", found)
+	}
+}
+
+// checkRecipes checks the recipes of one page, and returns their number.
+func checkRecipes(t *testing.T, page string) int {
+	t.Helper()
+	old, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,20 +68,19 @@ func TestTheHandbookShowsTheScreens(t *testing.T) {
 			text = strings.Replace(text, "Keys: "+m[1]+"\n\n```text\n"+m[2]+"```", "Keys: "+m[1]+"\n\n```text\n"+got+"```", 1)
 		}
 	}
-	if found < 10 {
-		t.Errorf("only %d recipes have a picture", found)
-	}
-	if update {
-		if err := os.WriteFile(handbook, []byte(text), 0o644); err != nil {
+	if update && found > 0 {
+		if err := os.WriteFile(page, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+	return found
 }
 
 // TestTheHandbookExplainsTheColumns of the workers as the help does; -update writes
 // the table.
 func TestTheHandbookExplainsTheColumns(t *testing.T) {
-	want := "| column | what stands there |\n| --- | --- |\n"
+	const handbook = "../../docs/operate/terminal-ui.md"
+	want := "| column | meaning |\n| --- | --- |\n"
 	for _, x := range cluster.NewWorkers().Legend() {
 		want += "| " + x.Title + " | " + x.Means + " |\n"
 	}

@@ -16,7 +16,7 @@ import (
 // one that is left goes on alone by 'bellwether cluster recover', with every
 // registration; machines in the place of the lost ones join by token.
 //
-// docs/operate/recovery.md tells the same steps.
+// docs/operate/backup.md tells the same steps.
 func TestAMajorityIsLostForGood(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)

@@ -3,6 +3,7 @@ package repo
 import (
 	"bytes"
 	"cmp"
+	_ "embed"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -28,6 +29,11 @@ const (
 )
 
 var update = flag.Bool("update", false, "write "+conformance)
+
+// specifications is the table that opens the page. Unlike the rest, it is not derived from the tests.
+//
+//go:embed testdata/specifications.md
+var specifications string
 
 // claim is what the comment of a test function says it proves.
 type claim struct {
@@ -141,11 +147,14 @@ func TestConformanceIsDocumented(t *testing.T) {
 func document(all []claim) []byte {
 	var b bytes.Buffer
 	b.WriteString("# Conformance\n\n" +
-		"The SIP and IMS behaviour that the tests verify. The [README](../../README.md#limits) lists what is not implemented. " +
-		"`make docs` generates this page from the comments of the tests.\n\n" +
+		"The RFCs and 3GPP specifications that a cluster supports. A ring has [fewer features](../start/modes.md#features-by-mode). " +
+		"*Supported* means implemented for the roles that Bellwether has; it is no certification.\n\n" +
+		specifications + "\n## The tests\n\n" +
+		"The tables below list the behaviour that the tests verify. " +
+		"`make docs` generates them from the comments of the tests.\n\n" +
 		"Tests in `appliance/test/acceptance` run a cluster of the real program, over real sockets. " +
-		"`make test` checks order and outcome; a time limit in a row is checked only by `make soak`. To run one test:\n\n" +
-		"```\ngo test -run TestCheck12 ./appliance/test/acceptance\n```\n")
+		"`make test` and `make test-all` check order and outcome; a time limit in a row is checked only by `make soak`. To run one test:\n\n" +
+		"```\ngo test -tags integration -run TestCheck12 ./appliance/test/acceptance\n```\n")
 	table := func(title, intro, head string, rows []string) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n%s\n", title, intro, head, strings.Join(rows, "\n"))
 	}
@@ -179,7 +188,7 @@ func document(all []claim) []byte {
 		}
 		messages = append(messages, row("`"+m.Name+"`", "§"+m.Section+" `"+m.File+"`", parsed, m.Stranger, m.Phone, m.TCP, m.Description))
 	}
-	table("Torture messages", "`make test` checks each row with a message written for this project, from `cscf/sipmsg/torture` (the tests `TestTorture...`). "+
+	table("Torture messages", "`make test-all` checks each row with a message written for this project, from `cscf/sipmsg/torture` (the tests `TestTorture...`). "+
 		"`make conformance CORPUS=DIR` checks the same row with the message published in RFC 4475 (the tests `TestCorpus...`). "+
 		"The published messages are not part of this project: DIR, or its subfolder `rfc4475`, must hold the 49 `.dat` files of the RFC's archive, "+
 		"and `baddn-blankline.dat`, which is `baddn.dat` with one more CRLF at its end.\n\n"+

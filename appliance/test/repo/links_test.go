@@ -17,8 +17,8 @@ var (
 	inlineLink  = regexp.MustCompile(`\[([^\]\n]*)\]\(([^)\s]+)\)`)
 	headingLine = regexp.MustCompile(`(?m)^#{1,6} +(.+)$`)
 	notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
-	// pageMention is a page of the manual as code and scripts name it.
-	pageMention = regexp.MustCompile(`\bdocs/[a-z0-9-]+\.md(#[a-z0-9_-]+)?`)
+	// pageMention is a page of the manual as code and scripts name it, in the tree or in the package.
+	pageMention = regexp.MustCompile(`\b(?:docs|doc/bellwether)/([\w/-]+\.md(?:#[\w-]+)?)`)
 )
 
 // links returns the relative targets of the links and images of a Markdown page.
@@ -59,6 +59,9 @@ func TestLinksLeadToAFileAndAHeading(t *testing.T) {
 			file = path.Base(from)
 		}
 		file = path.Join(dir, file)
+		if isPage(from) && !strings.HasPrefix(file, "docs/") {
+			t.Errorf("%s links to %s, which the Debian package lacks", from, target)
+		}
 		if _, err := os.Stat(filepath.Join(root(t), filepath.FromSlash(file))); err != nil {
 			t.Errorf("%s links to %s, but %s does not exist", from, target, file)
 		} else if anchor != "" && !slices.Contains(anchors(string(read(t, file))), anchor) {
@@ -74,9 +77,9 @@ func TestLinksLeadToAFileAndAHeading(t *testing.T) {
 			for _, target := range links(text) {
 				check(name, path.Dir(name), target)
 			}
-		} else if strings.Contains(text, "docs/") && !strings.Contains(text, "\x00") {
-			for _, target := range pageMention.FindAllString(text, -1) {
-				check(name, ".", target)
+		} else if strings.Contains(text, ".md") && !strings.Contains(text, "\x00") {
+			for _, m := range pageMention.FindAllStringSubmatch(text, -1) {
+				check(name, "docs", m[1])
 			}
 		}
 	})
@@ -85,15 +88,18 @@ func TestLinksLeadToAFileAndAHeading(t *testing.T) {
 	}
 }
 
-func TestTheReadmeLinksToEveryPage(t *testing.T) {
-	linked := map[string]bool{}
-	for _, target := range links(string(read(t, "README.md"))) {
+func isPage(name string) bool { return strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" }
+
+func TestTheIndexLinksToEveryPage(t *testing.T) {
+	const index = "docs/README.md"
+	linked := map[string]bool{index: true}
+	for _, target := range links(string(read(t, index))) {
 		file, _, _ := strings.Cut(target, "#")
-		linked[file] = true
+		linked[path.Join("docs", file)] = true
 	}
 	walk(t, func(name string) {
-		if path.Dir(name) == "docs" && path.Ext(name) == ".md" && !linked[name] {
-			t.Errorf("README.md has no link to %s; add a row to its table of pages", name)
+		if isPage(name) && !linked[name] {
+			t.Errorf("%s has no link to %s; add a row to one of its tables", index, name)
 		}
 	})
 }

@@ -241,17 +241,17 @@ func TestEveryDependencyIsAccountedFor(t *testing.T) {
 	}
 	listed := map[string]bool{}
 	row := regexp.MustCompile("(?m)^\\| `([^`]+)` \\| [^|]+ \\| [^|]+ \\| [^|]+ \\|$")
-	for _, m := range row.FindAllStringSubmatch(string(read(t, "docs/internals/dependencies.md")), -1) {
+	for _, m := range row.FindAllStringSubmatch(string(read(t, "docs/internals/source.md")), -1) {
 		listed[m[1]] = true
 	}
 	for _, m := range slices.Sorted(maps.Keys(used)) {
 		if !listed[m] {
-			t.Errorf("docs/internals/dependencies.md has no row for %s; say its licence, what for, and how it is kept", m)
+			t.Errorf("docs/internals/source.md has no row for %s; say its licence, what for, and how it is kept", m)
 		}
 	}
 	for _, m := range slices.Sorted(maps.Keys(listed)) {
 		if !used[m] {
-			t.Errorf("docs/internals/dependencies.md has a row for %s, which nothing imports", m)
+			t.Errorf("docs/internals/source.md has a row for %s, which nothing imports", m)
 		}
 	}
 }
