@@ -29,6 +29,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -142,29 +143,17 @@ func (n *single) begin() {
 func (n *single) status(what string, ok func(api.Status) bool) {
 	n.t.Helper()
 	var st api.Status
-	n.eventually(what, func() bool {
+	eventually.True(n.t, within, what, func() bool {
 		var err error
 		st, err = n.Admin.Status(n.t.Context())
 		return err == nil && ok(st)
 	})
 }
 
-func (n *single) eventually(what string, ok func() bool) {
-	n.t.Helper()
-	end := time.After(within)
-	for !ok() {
-		select {
-		case <-end:
-			n.t.Fatalf("not true: %s", what)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
-
 // says waits for a line of the log that has all parts.
 func (n *single) says(from int, parts ...string) {
 	n.t.Helper()
-	n.eventually(fmt.Sprintf("the log says %q", parts), func() bool {
+	eventually.True(n.t, within, fmt.Sprintf("the log says %q", parts), func() bool {
 		for line := range strings.Lines(n.log.String()[from:]) {
 			found := 0
 			for _, p := range parts {
@@ -332,13 +321,13 @@ func TestReload(t *testing.T) {
 			if isolation == config.None {
 				// The node logs nothing below a warning from now on.
 				n.edit("level: warn", "level: loud")
-				n.eventually("a second signal is heard", func() bool {
+				eventually.True(n.t, within, "a second signal is heard", func() bool {
 					_ = syscall.Kill(os.Getpid(), syscall.SIGHUP)
 					return strings.Contains(n.log.String()[mark:], "nothing was changed")
 				})
 				return
 			}
-			n.eventually("every process has the level", func() bool {
+			eventually.True(n.t, within, "every process has the level", func() bool {
 				cfg, err := readConfig(filepath.Join(n.RunDir(), "config.json"))
 				return err == nil && cfg.Log.Level == slog.LevelWarn && cfg.SIP.T1 == 600*time.Millisecond
 			})

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -97,7 +98,7 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 				// The next election begins with short ballots again: since there is a leader,
 				// and not only because no ballot follows, which would take twice as long.
 				began := time.Now()
-				eventually(t, func() bool { return m.raft.ReloadableConfig().ElectionTimeout == electionTimeout })
+				eventually.True(t, pollTimeout, "the election timeout is back to normal", func() bool { return m.raft.ReloadableConfig().ElectionTimeout == electionTimeout })
 				if took := time.Since(began); soak.Exceeds(took, rpcTimeout) {
 					t.Errorf("the ballots of %s stay long for %v", m.cfg.Node, took)
 				}
@@ -113,9 +114,9 @@ func TestACandidateThatIsLeftAloneAsksOftenAgain(t *testing.T) {
 	c.kill("n2")
 	c.kill("n3")
 	one := c.running["n1"]
-	eventually(t, func() bool { _, known := one.Leader(); return !known })
+	eventually.True(t, pollTimeout, "no leader is known", func() bool { _, known := one.Leader(); return !known })
 	allowed := func() time.Duration { return one.raft.ReloadableConfig().ElectionTimeout }
 	one.ballots <- one.raft.CurrentTerm() + 1 // as if they had gone in the midst of one
-	eventually(t, func() bool { return allowed() > one.cfg.electionTimeout })
-	eventually(t, func() bool { return allowed() == one.cfg.electionTimeout })
+	eventually.True(t, pollTimeout, "the election timeout has grown", func() bool { return allowed() > one.cfg.electionTimeout })
+	eventually.True(t, pollTimeout, "the election timeout is back to normal", func() bool { return allowed() == one.cfg.electionTimeout })
 }

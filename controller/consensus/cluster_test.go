@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -175,7 +176,7 @@ func (c *cluster) await(m *member, ok func(*state.State) bool) *state.State {
 func (c *cluster) leader() *member {
 	c.t.Helper()
 	var found *member
-	eventually(c.t, func() bool {
+	eventually.True(c.t, pollTimeout, "a leader is elected", func() bool {
 		for _, m := range c.running {
 			if m.leader.serving.Load() {
 				found = m
@@ -199,20 +200,7 @@ func (c *cluster) followers() []*member {
 	return followers
 }
 
-// eventually polls a condition that raft does not signal.
-func eventually(t testing.TB, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	timeout := time.After(soak.Timeout(20 * time.Second))
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-timeout:
-			t.Fatal("condition did not come true")
-		}
-	}
-}
+var pollTimeout = soak.Timeout(20 * time.Second)
 
 func (c *cluster) propose(m *member, cmd state.Command) state.Result {
 	c.t.Helper()

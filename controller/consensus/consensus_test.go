@@ -19,6 +19,7 @@ import (
 
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 func TestAnyMemberCarriesOutCommandsAndThenShowsThem(t *testing.T) {
@@ -216,7 +217,7 @@ func TestAMirrorOfAnyMemberEqualsTheLeadersState(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, func() bool {
+	eventually.True(t, pollTimeout, "the mirror is up to date", func() bool {
 		leader := c.leader().State()
 		want = encoded(t, leader)
 		for _, m := range mirrors {
@@ -301,7 +302,7 @@ func TestANewLeaderHasNoReservations(t *testing.T) {
 	if err := c.followers()[1].TransferLeadership(c.ctx(), to.cfg.Node); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return to.leader.serving.Load() })
+	eventually.True(t, pollTimeout, "the new leader serves", func() bool { return to.leader.serving.Load() })
 	if g, err := old.Reserve(c.ctx(), state.SCSCF, "b"); err != nil || g != groups[0] {
 		t.Errorf("first reservation of the new leader: %d, %v, want %d", g, err, groups[0])
 	}
@@ -334,7 +335,7 @@ func TestWithoutAMajorityTheOutcomeIsUnknown(t *testing.T) {
 		_, err := alone.Propose(t.Context(), state.Command{Set: &state.Set{Name: "c", Value: "d"}})
 		waiting <- err
 	}()
-	eventually(t, func() bool { return len(alone.slots) > 0 })
+	eventually.True(t, pollTimeout, "a proposal is pending", func() bool { return len(alone.slots) > 0 })
 	c.kill(alone.cfg.Node)
 	if err := <-waiting; !errors.Is(err, ErrClosed) {
 		t.Errorf("propose on a member that closes: %v", err)

@@ -13,6 +13,7 @@ import (
 
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 func TestWhatAMemberWithAnEmptyLogDoes(t *testing.T) {
@@ -69,7 +70,7 @@ func (c *cluster) wipe(name string) {
 // votes waits until a member has its vote.
 func (c *cluster) votes(m *member) {
 	c.t.Helper()
-	eventually(c.t, func() bool {
+	eventually.True(c.t, pollTimeout, "the member votes", func() bool {
 		s, listed, err := m.suffrage(c.ctx(), m.cfg.Node)
 		return err == nil && listed && s == raft.Voter && m.Standing() == Standing{Phase: PhaseMember}
 	})
@@ -114,7 +115,7 @@ func TestAForgottenVoteIsNotGivenAgain(t *testing.T) {
 	c.kill(first)
 	c.wipe(lost)
 	behind, forgot := c.start(stale), c.start(lost)
-	eventually(t, func() bool { return forgot.Standing().Text != "" }) // many elections later
+	eventually.True(t, pollTimeout, "the member reports its standing", func() bool { return forgot.Standing().Text != "" }) // many elections later
 	if node, ok := behind.Leader(); ok {
 		t.Fatalf("%s leads without what was acknowledged", node)
 	}
@@ -133,7 +134,7 @@ func TestAMemberThatComesLateJoins(t *testing.T) {
 	c, meshes := unfounded(t, 3, nil)
 	c.startOn("n1", meshes[0])
 	n1 := c.running["n1"]
-	eventually(t, func() bool { return n1.Standing().Phase == PhaseWaiting })
+	eventually.True(t, pollTimeout, "n1 waits", func() bool { return n1.Standing().Phase == PhaseWaiting })
 	if s := n1.Standing(); !strings.Contains(s.WhatToDo, "start n2 and n3") {
 		t.Errorf("alone it says %+v", s)
 	}
@@ -157,7 +158,7 @@ func TestMembersWithDifferentListsDoNotBegin(t *testing.T) {
 	c.startOn("n2", meshes[1])
 	for _, node := range []string{"n1", "n2"} {
 		m := c.running[node]
-		eventually(t, func() bool { return m.Standing().Phase == PhaseDiffers })
+		eventually.True(t, pollTimeout, "the member sees the difference", func() bool { return m.Standing().Phase == PhaseDiffers })
 		s := m.Standing()
 		if !strings.Contains(s.Text, listing(right)) || !strings.Contains(s.Text, listing(wrong)) || m.raft.LastIndex() != 0 {
 			t.Errorf("%s says %+v, log at %d", node, s, m.raft.LastIndex())
@@ -193,7 +194,7 @@ func TestAClusterThatHasBegunIsNotBegunAgain(t *testing.T) {
 		t.Errorf("alone: %v", err)
 	}
 	for _, m := range c.running {
-		eventually(t, func() bool { return m.Standing().Text != "" })
+		eventually.True(t, pollTimeout, "the member reports its standing", func() bool { return m.Standing().Text != "" })
 		if s := m.Standing(); s.Phase != PhaseReturning || !strings.Contains(s.WhatToDo, "restore a backup") || m.raft.LastIndex() != 0 {
 			t.Errorf("%s says %+v", m.cfg.Node, s)
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 func TestAControllerThatWasRemovedCountsNoMoreUntilItBeginsAnew(t *testing.T) {
@@ -25,11 +26,11 @@ func TestAControllerThatWasRemovedCountsNoMoreUntilItBeginsAnew(t *testing.T) {
 		t.Error("a follower removed the leader")
 	}
 	for _, m := range []*member{l, c.followers()[0]} {
-		eventually(t, func() bool { _, in := m.Members()[gone]; return len(m.Members()) == 2 && !in })
+		eventually.True(t, pollTimeout, "the member is removed", func() bool { _, in := m.Members()[gone]; return len(m.Members()) == 2 && !in })
 	}
 	// With its log it is not heard, and knows why.
 	back := c.start(gone)
-	eventually(t, func() bool { back.compare(); return back.Standing().Phase == PhaseRemoved })
+	eventually.True(t, pollTimeout, "the member knows of its removal", func() bool { back.compare(); return back.Standing().Phase == PhaseRemoved })
 	if c.leader() != l {
 		t.Error("one that was removed had another leader chosen")
 	}
@@ -37,5 +38,5 @@ func TestAControllerThatWasRemovedCountsNoMoreUntilItBeginsAnew(t *testing.T) {
 	c.kill(gone)
 	c.wipe(gone)
 	c.start(gone)
-	eventually(t, func() bool { return l.Members()[gone] })
+	eventually.True(t, pollTimeout, "the member is back", func() bool { return l.Members()[gone] })
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 // gate is a log that hangs when told to, as a dead disk does, or refuses, as a
@@ -96,7 +97,7 @@ func TestAMemberWhoseDiskIsNotInOrderEnds(t *testing.T) {
 				if name == victim {
 					continue
 				}
-				eventually(t, func() bool { leader, ok := m.Leader(); return ok && leader != victim })
+				eventually.True(t, pollTimeout, "another member leads", func() bool { leader, ok := m.Leader(); return ok && leader != victim })
 				c.propose(m, state.Command{Set: &state.Set{Name: "a", Value: name}})
 			}
 			close(hang)
@@ -116,12 +117,12 @@ func TestALeadIsConfirmedWhileTheLogIsWritten(t *testing.T) {
 		cfg.watchPeriod, cfg.stallTime, cfg.diskTime = time.Minute, time.Minute, time.Minute
 	})
 	m := c.leader()
-	eventually(t, func() bool { return m.leader.serving.Load() })
+	eventually.True(t, pollTimeout, "the leader serves", func() bool { return m.leader.serving.Load() })
 	hang := make(chan struct{})
 	gates[m.cfg.Node].set(hang, nil)
 	cmds := []state.Command{{Set: &state.Set{Name: "a", Value: "1"}}}
 	// The log is busy with the first of them; nothing else is taken.
-	eventually(t, func() bool {
+	eventually.True(t, pollTimeout, "the leader is busy", func() bool {
 		ctx, cancel := context.WithTimeout(c.ctx(), 200*time.Millisecond)
 		defer cancel()
 		_, err := m.CommitHere(ctx, cmds)

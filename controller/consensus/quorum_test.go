@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"bellwether/packaging/eventually"
 )
 
 func TestWhichTwoAreAMajority(t *testing.T) {
@@ -31,7 +33,7 @@ func TestAFollowerVerifiesItsLeader(t *testing.T) {
 	var leader, follower *member
 	var term uint64
 	var verified time.Time
-	eventually(t, func() bool {
+	eventually.True(t, pollTimeout, "the leader is verified", func() bool {
 		leader, follower = c.leader(), c.followers()[0]
 		term, verified = leader.VerifyWith(follower.cfg.Node), time.Now()
 		return term != 0 && follower.Follows(term)
@@ -46,5 +48,5 @@ func TestAFollowerVerifiesItsLeader(t *testing.T) {
 		t.Error("a member verifies itself")
 	}
 	cut.Store(follower.cfg.Node)
-	eventually(t, func() bool { return leader.VerifyWith(follower.cfg.Node) == 0 })
+	eventually.True(t, pollTimeout, "the follower that is cut off verifies no more", func() bool { return leader.VerifyWith(follower.cfg.Node) == 0 })
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 var subscriberWithShortHA1 = state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{{
@@ -58,7 +59,7 @@ func TestAnOlderControllerWithAnEmptyLogStaysOut(t *testing.T) {
 	}
 
 	older := reinstall(unreportedVersion)
-	eventually(t, func() bool {
+	eventually.True(t, pollTimeout, "the older controller stays out", func() bool {
 		err := older.comeBack([]foundingMsg{{Leader: c.leader().cfg.Node, History: c.leader().history()}})
 		if err == nil {
 			t.Fatal("the older controller was let in")

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 type unwritableTerms struct{ raft.StableStore }
@@ -62,7 +63,7 @@ func TestAnImportOfFewLargeEntriesIsNotReplayed(t *testing.T) {
 		}
 		c.propose(c.leader(), state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: subscribers}})
 	}
-	eventually(t, func() bool { return c.leader().raft.Stats()["last_snapshot_index"] != "0" })
+	eventually.True(t, pollTimeout, "a snapshot is taken", func() bool { return c.leader().raft.Stats()["last_snapshot_index"] != "0" })
 	c.kill("n1")
 	restarted := c.start("n1")
 	if got := restarted.State().SubscriberCount(); got < entries*each/2 {

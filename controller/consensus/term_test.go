@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 func TestWhatRunsWhileAMemberLeadsEndsBeforeAnotherOneLeads(t *testing.T) {
@@ -67,7 +68,7 @@ func TestCommitHereAsksNobodyElse(t *testing.T) {
 		t.Errorf("a follower commits: %v", err)
 	}
 	m := c.leader()
-	eventually(t, func() bool { return m.leader.serving.Load() })
+	eventually.True(t, pollTimeout, "the leader serves", func() bool { return m.leader.serving.Load() })
 	results, err := m.CommitHere(c.ctx(), cmds)
 	if err != nil || len(results) != 2 || results[0].N != 1 || results[0].Index != results[1].Index || results[1].Err == nil {
 		t.Errorf("%+v, %v", results, err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -43,7 +44,7 @@ func (c *mixedCluster) restart(name string, version int) {
 func (c *mixedCluster) lead(name string) *member {
 	c.t.Helper()
 	m := c.running[name]
-	eventually(c.t, func() bool {
+	eventually.True(c.t, pollTimeout, "the member leads", func() bool {
 		// A transfer fails while an election is under way; serving tells the outcome.
 		return m.leader.serving.Load() || c.leader().TransferLeadership(c.ctx(), name) == nil && m.leader.serving.Load()
 	})

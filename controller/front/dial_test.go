@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -32,7 +33,7 @@ func TestResponseToAClosedConnectionGoesToSentBy(t *testing.T) {
 	c.write(message("OPTIONS sip:127.0.0.1 SIP/2.0", "To: <sip:127.0.0.1>", fmt.Sprintf("Via: SIP/2.0/TCP 127.0.0.1:%d;branch=z9hG4bKx", port)))
 	s := w.next(t)
 	c.Close()
-	eventually(t, "the connection is gone", func() bool { return f.Stats().Connections == 0 })
+	eventually.True(t, pollTimeout, "the connection is gone", func() bool { return f.Stats().Connections == 0 })
 	for i := range 2 { // the second one uses the same connection
 		raw := message("SIP/2.0 200 OK", fmt.Sprint("Call-ID: ", i), fmt.Sprintf("Via: SIP/2.0/TCP 127.0.0.1:%d;branch=z9hG4bKx", port))
 		if err := w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: s.Flow, Raw: []byte(raw)}); err != nil {

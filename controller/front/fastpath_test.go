@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 // steerToADeafWorker adds a socket that nobody reads, and has datagrams steered to it.
@@ -37,7 +38,7 @@ func TestTheFrontTakesItsDatagramsBack(t *testing.T) {
 	for name, cause := range map[string]func(*testing.T, *Front, fastpath.Grant){
 		"the grant expires": func(t *testing.T, f *Front, _ fastpath.Grant) {
 			s := &f.places.entry('p').steering
-			eventually(t, "steering ends", func() bool {
+			eventually.True(t, pollTimeout, "steering ends", func() bool {
 				s.mu.Lock()
 				defer s.mu.Unlock()
 				return !s.steered

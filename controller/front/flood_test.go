@@ -14,6 +14,7 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 func TestGarbageFloodDoesNotDisturb(t *testing.T) {
@@ -56,9 +57,9 @@ func TestGarbageFloodDoesNotDisturb(t *testing.T) {
 			break
 		}
 		// Another reader has the garbage: what it lags behind, the kernel drops.
-		eventually(t, "every datagram is read", func() bool { return f.Stats().Received == total })
+		eventually.True(t, pollTimeout, "every datagram is read", func() bool { return f.Stats().Received == total })
 	}
-	eventually(t, "every datagram is accounted for", func() bool {
+	eventually.True(t, pollTimeout, "every datagram is accounted for", func() bool {
 		s := f.Stats()
 		n := s.KeepAlives + s.Delivered + sum(s.Dropped) + sum(s.Refused)
 		for _, r := range s.Replied {
@@ -102,7 +103,7 @@ func TestJunkSourcesCostNoMemory(t *testing.T) {
 				t.Fatal(err)
 			}
 			if (i+1)%window == 0 { // keep step with the front
-				eventually(t, "what was sent is handled", func() bool { return f.Stats().Received == uint64(i+1) })
+				eventually.True(t, pollTimeout, "what was sent is handled", func() bool { return f.Stats().Received == uint64(i+1) })
 				for ; taken < f.Stats().Delivered; taken++ {
 					w.next(t)
 				}

@@ -267,17 +267,4 @@ func seal(t testing.TB, mode token.Mode, group uint32) string {
 	return s.Seal(token.Token{Mode: mode, Group: group})
 }
 
-// eventually waits until ok holds.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	late := time.After(soak.Timeout(10 * time.Second))
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("not within 10 s: %s", what)
-		}
-	}
-}
+var pollTimeout = soak.Timeout(10 * time.Second)

@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 // apply commits commands to the state of the test cluster.
@@ -60,7 +61,7 @@ func TestAConnectionThatIsAcceptedAsItsAddressGoesIsReset(t *testing.T) {
 	}
 	defer c.Close()
 	f.start(func() { f.accept(at, late, sipmsg.TCP) })
-	eventually(t, "its end is counted", func() bool { return f.Stats().Ended["address-gone"] == 1 })
+	eventually.True(t, pollTimeout, "its end is counted", func() bool { return f.Stats().Ended["address-gone"] == 1 })
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the phone reads %v, want a reset", err)
 	}
@@ -112,7 +113,7 @@ func TestAddressesComeAndGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	eventually(t, "the connection is there", func() bool { return f.Stats().Connections == 1 })
+	eventually.True(t, pollTimeout, "the connection is there", func() bool { return f.Stats().Connections == 1 })
 
 	if err := f.Listen(entries); err != nil {
 		t.Fatal(err)
@@ -120,7 +121,7 @@ func TestAddressesComeAndGo(t *testing.T) {
 	if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a connection at an address that went goes on: %v", err)
 	}
-	eventually(t, "its end is counted", func() bool { return f.Stats().Ended["address-gone"] == 1 })
+	eventually.True(t, pollTimeout, "its end is counted", func() bool { return f.Stats().Ended["address-gone"] == 1 })
 	if l, err := net.ListenPacket("udp4", there.String()); err != nil {
 		t.Errorf("the address is not free: %v", err)
 	} else {
@@ -191,7 +192,7 @@ func TestMessagesWaitForTheNewServer(t *testing.T) {
 		send(fmt.Sprint("held-", i))
 	}
 
-	eventually(t, "five wait", func() bool { return f.Stats().Holding == 5 })
+	eventually.True(t, pollTimeout, "five wait", func() bool { return f.Stats().Holding == 5 })
 	f.Attach(next.near, "b", []uint32{p1, p2})
 	send("after")
 	for i := range 6 {
@@ -218,7 +219,7 @@ func TestANewServerMayBeKnownBeforeTheState(t *testing.T) {
 	ph := newPhone(t)
 	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually(t, "it waits", func() bool { return f.Stats().Holding == 1 })
+	eventually.True(t, pollTimeout, "it waits", func() bool { return f.Stats().Holding == 1 })
 	next.nothing(t)
 	cl.takeover(t)
 	if s := next.next(t); s.To != p1 || s.Epoch != 2 {
@@ -242,7 +243,7 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	if s := f.Stats(); s.Dropped["hold-full"] < 10 || s.Holding > maxHold {
 		t.Errorf("%d wait, %d were dropped", s.Holding, s.Dropped["hold-full"])
 	}
-	eventually(t, "nothing waits for ever", func() bool { return f.Stats().Holding == 0 })
+	eventually.True(t, pollTimeout, "nothing waits for ever", func() bool { return f.Stats().Holding == 0 })
 	if s := f.Stats(); s.Dropped["hold-full"]+s.Dropped["not-connected"] != maxHold+10 {
 		t.Errorf("dropped %d and %d", s.Dropped["hold-full"], s.Dropped["not-connected"])
 	}
@@ -273,14 +274,14 @@ func TestFrontThatStoodStill(t *testing.T) {
 	if err := w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(reply)}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the answer waits", func() bool { return f.Stats().Queued > 0 })
+	eventually.True(t, pollTimeout, "the answer waits", func() bool { return f.Stats().Queued > 0 })
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually(t, "what was received is thrown away", func() bool { return f.Stats().Dropped["stood-still"] == 1 })
+	eventually.True(t, pollTimeout, "what was received is thrown away", func() bool { return f.Stats().Dropped["stood-still"] == 1 })
 	if f.awake() {
 		t.Error("it goes on without a leader")
 	}
 	heard.Store(int64(f.vigil.uptime()))
-	eventually(t, "it goes on", f.awake)
+	eventually.True(t, pollTimeout, "it goes on", f.awake)
 	if got := c.message(); got.CallID() != "waits" {
 		t.Errorf("the phone gets\n%s", got.Bytes())
 	}
@@ -292,7 +293,7 @@ func TestFrontThatStoodStill(t *testing.T) {
 
 	f.SetSilent(true)
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually(t, "a front without a lease takes nothing", func() bool { return f.Stats().Dropped["silent"] == 1 })
+	eventually.True(t, pollTimeout, "a front without a lease takes nothing", func() bool { return f.Stats().Dropped["silent"] == 1 })
 	f.SetSilent(false)
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
 	w.next(t)
@@ -312,12 +313,12 @@ func TestAnAnsweredRequestOverTCPIsNotRepeated(t *testing.T) {
 	if err := w.far.SendSIP(&s); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "one request is left", func() bool { return f.Stats().Pending == 1 })
+	eventually.True(t, pollTimeout, "one request is left", func() bool { return f.Stats().Pending == 1 })
 	next := connect(t, f, p1)
 	if s := next.next(t); !strings.HasPrefix(string(s.Raw), "REGISTER ") {
 		t.Errorf("it gets\n%s", s.Raw)
 	}
-	eventually(t, "that one only", func() bool { return f.Stats().Repeated == 1 })
+	eventually.True(t, pollTimeout, "that one only", func() bool { return f.Stats().Repeated == 1 })
 	next.nothing(t)
 }
 
@@ -330,7 +331,7 @@ func TestARequestOverTCPIsServedOrRefused(t *testing.T) {
 		c, flow := bound(t, f, w)
 		w.near.Close()
 		c.write(message("MESSAGE sip:bob@ims.test SIP/2.0", "Call-ID: once"))
-		eventually(t, "it waits", func() bool { return f.Stats().Pending == 2 })
+		eventually.True(t, pollTimeout, "it waits", func() bool { return f.Stats().Pending == 2 })
 		return f, c, flow
 	}
 	t.Run("served, if another link is there in time", func(t *testing.T) {
@@ -367,7 +368,7 @@ func TestAFinalResponseOverTCPIsGivenToTheNextLinkToo(t *testing.T) {
 		c.write(message("SIP/2.0 "+status, via))
 		w.next(t)
 	}
-	eventually(t, "one of them is kept", func() bool { return f.Stats().Pending == 2 })
+	eventually.True(t, pollTimeout, "one of them is kept", func() bool { return f.Stats().Pending == 2 })
 	next := connect(t, f, p1)
 	next.next(t) // the REGISTER of bound
 	if s := next.next(t); !strings.HasPrefix(string(s.Raw), "SIP/2.0 486 ") {
@@ -389,7 +390,7 @@ func TestASilentFrontLosesNothingThatCameOverAConnection(t *testing.T) {
 	if err := w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(reply)}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the answer waits", func() bool { return f.Stats().Queued > 0 })
+	eventually.True(t, pollTimeout, "the answer waits", func() bool { return f.Stats().Queued > 0 })
 	sent := f.Stats().Sent
 	w.nothing(t)
 	if n := f.Stats().Sent; n != sent {
@@ -408,7 +409,7 @@ func TestASilentFrontLosesNothingThatCameOverAConnection(t *testing.T) {
 	if err := f.Listen(nil); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the connection is gone", func() bool { return f.Stats().Connections == 0 })
+	eventually.True(t, pollTimeout, "the connection is gone", func() bool { return f.Stats().Connections == 0 })
 	f.SetSilent(false)
 	w.nothing(t)
 }

@@ -14,6 +14,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 // TestDispatch sends each row of the dispatch table as a real datagram.
@@ -110,11 +111,11 @@ func TestDispatch(t *testing.T) {
 				if m.Status() != tc.reply || from != f.Addr(tc.entry) {
 					t.Errorf("got %d from %s, want %d from %s", m.Status(), from, tc.reply, f.Addr(tc.entry))
 				}
-				eventually(t, "the answer is counted", func() bool { return f.Stats().Replied[tc.reply] == before.Replied[tc.reply]+1 })
+				eventually.True(t, pollTimeout, "the answer is counted", func() bool { return f.Stats().Replied[tc.reply] == before.Replied[tc.reply]+1 })
 			case tc.drop != "":
-				eventually(t, "the drop is counted", func() bool { return f.Stats().Dropped[tc.drop] == before.Dropped[tc.drop]+1 })
+				eventually.True(t, pollTimeout, "the drop is counted", func() bool { return f.Stats().Dropped[tc.drop] == before.Dropped[tc.drop]+1 })
 			default:
-				eventually(t, "the keep-alive is counted", func() bool { return f.Stats().KeepAlives == before.KeepAlives+1 })
+				eventually.True(t, pollTimeout, "the keep-alive is counted", func() bool { return f.Stats().KeepAlives == before.KeepAlives+1 })
 			}
 			w.nothing(t)
 		})
@@ -155,7 +156,7 @@ func TestNothingIsDeliveredWithoutAWorker(t *testing.T) {
 		"not-connected": message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"), // after it has waited
 	} {
 		ph.send(f.Addr('p'), msg)
-		eventually(t, label, func() bool { return f.Stats().Dropped[label] == 1 })
+		eventually.True(t, pollTimeout, label, func() bool { return f.Stats().Dropped[label] == 1 })
 	}
 }
 
@@ -165,7 +166,7 @@ func TestNothingIsDeliveredBeforeTheClusterExists(t *testing.T) {
 	f := newFront(t, cl)
 	connect(t, f, p1)
 	newPhone(t).send(f.Addr('p'), message("OPTIONS sip:127.0.0.1 SIP/2.0"))
-	eventually(t, "the drop is counted", func() bool { return f.Stats().Dropped["not-ready"] == 1 })
+	eventually.True(t, pollTimeout, "the drop is counted", func() bool { return f.Stats().Dropped["not-ready"] == 1 })
 }
 
 func TestReplyFindsItsWay(t *testing.T) {
@@ -220,7 +221,7 @@ func TestAnswersToOneSourceAreLimited(t *testing.T) {
 	for range requests {
 		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
 	}
-	eventually(t, "all are handled", func() bool {
+	eventually.True(t, pollTimeout, "all are handled", func() bool {
 		s := f.Stats()
 		return s.Replied[403]+s.Dropped["reply-limited"] == requests
 	})

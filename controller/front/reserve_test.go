@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 func TestDatagramsShareAReservationInOrder(t *testing.T) {
@@ -33,7 +34,7 @@ func TestDatagramsShareAReservationInOrder(t *testing.T) {
 	}
 	// The reader goes on meanwhile, and one more datagram is one too many.
 	ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", "CSeq: 99 REGISTER"))
-	eventually(t, "the surplus datagram is dropped", func() bool { return f.Stats().Dropped["reserve-full"] == 1 })
+	eventually.True(t, pollTimeout, "the surplus datagram is dropped", func() bool { return f.Stats().Dropped["reserve-full"] == 1 })
 	if n := f.Stats().Reserving; n != 1 {
 		t.Errorf("%d reservations under way, want 1", n)
 	}
@@ -49,7 +50,7 @@ func TestDatagramsShareAReservationInOrder(t *testing.T) {
 			t.Errorf("datagram %d came as number %d at group %d", n, i+1, got.To)
 		}
 	}
-	eventually(t, "nothing waits", func() bool { return f.Stats().Reserving == 0 })
+	eventually.True(t, pollTimeout, "nothing waits", func() bool { return f.Stats().Reserving == 0 })
 	if len(asked) != 0 {
 		t.Errorf("asked %d times more", len(asked))
 	}
@@ -110,7 +111,7 @@ func TestAClaimOfAWorkerThatIsGoneDoesNotCount(t *testing.T) {
 	if s := gone.next(t); s.To != p1 {
 		t.Errorf("went to group %d, want %d", s.To, p1)
 	}
-	eventually(t, "the reservation is over, which a REGISTER would follow", func() bool {
+	eventually.True(t, pollTimeout, "the reservation is over, which a REGISTER would follow", func() bool {
 		f.waiting.mu.Lock()
 		defer f.waiting.mu.Unlock()
 		return len(f.waiting.flows) == 0
@@ -154,7 +155,7 @@ func TestFailedReservationsAreCounted(t *testing.T) {
 	f := newFront(t, cl)
 	connect(t, f, p1)
 	newPhone(t).send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"))
-	eventually(t, "the drop is counted", func() bool { return f.Stats().Dropped["reserve-failed"] == 1 })
+	eventually.True(t, pollTimeout, "the drop is counted", func() bool { return f.Stats().Dropped["reserve-failed"] == 1 })
 }
 
 func TestReservationsAreBounded(t *testing.T) {
@@ -185,7 +186,7 @@ func TestWaitingBytesAreBounded(t *testing.T) {
 		t.Errorf("%d under way, %d dropped; want %d and 1", s.Reserving, s.Dropped["reserve-full"], fit)
 	}
 	close(release)
-	eventually(t, "nothing waits", func() bool { return f.Stats().Reserving == 0 })
+	eventually.True(t, pollTimeout, "nothing waits", func() bool { return f.Stats().Reserving == 0 })
 	f.waiting.mu.Lock()
 	defer f.waiting.mu.Unlock()
 	if f.waiting.bytes != 0 {

@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 func TestSocketQueueIsBounded(t *testing.T) {
@@ -53,7 +54,7 @@ func TestOneUnsendableDatagramLosesNoOther(t *testing.T) {
 			t.Fatalf("got %s as number %d", m.CallID(), i)
 		}
 	}
-	eventually(t, "refusals are counted", func() bool { return f.Stats().Dropped["send-failed"] == n/3 })
+	eventually.True(t, pollTimeout, "refusals are counted", func() bool { return f.Stats().Dropped["send-failed"] == n/3 })
 }
 
 func TestSocketsShareAnEntry(t *testing.T) {

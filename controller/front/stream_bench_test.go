@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 // rawDial opens a connection that costs this process a file descriptor, to be
@@ -64,7 +65,7 @@ func BenchmarkIdleConnection(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		eventually(b, "all are answered", func() bool { return f.Stats().Replied[403] == uint64(to) })
+		eventually.True(b, pollTimeout, "all are answered", func() bool { return f.Stats().Replied[403] == uint64(to) })
 	}
 	open(0, 100)
 	before := memory()

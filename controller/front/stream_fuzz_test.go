@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/front/guard"
 	"bellwether/cscf/routing/token"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -57,7 +58,7 @@ func FuzzStream(f *testing.F) {
 				t.Fatal("the connection is not closed")
 			}
 		}
-		eventually(t, "it is forgotten", func() bool {
+		eventually.True(t, pollTimeout, "it is forgotten", func() bool {
 			s := fr.Stats()
 			return s.Connections == 0 && s.Held == 0 && s.Queued == 0
 		})

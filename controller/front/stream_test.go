@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -257,7 +258,7 @@ func TestFramingFaultsCloseTheConnection(t *testing.T) {
 			c.closed()
 		})
 	}
-	eventually(t, "all are gone", func() bool { return f.Stats().Connections == 0 })
+	eventually.True(t, pollTimeout, "all are gone", func() bool { return f.Stats().Connections == 0 })
 	if s := f.Stats(); s.Held != 0 || s.Queued != 0 || s.Ended["bad-framing"] != 8 || s.Ended["too-large"] != 2 {
 		t.Errorf("%+v", s)
 	}
@@ -365,7 +366,7 @@ func TestUnboundConnectionsEndInTime(t *testing.T) {
 			c := dialFront(t, f.Addr('p'))
 			c.write(tc.sent)
 			c.closed()
-			eventually(t, "it is gone", func() bool { s := f.Stats(); return s.Connections == 0 && s.Ended[tc.ending] == 1 })
+			eventually.True(t, pollTimeout, "it is gone", func() bool { s := f.Stats(); return s.Connections == 0 && s.Ended[tc.ending] == 1 })
 			if s := f.Stats(); s.Held != 0 {
 				t.Errorf("%d bytes are held", s.Held)
 			}
@@ -421,7 +422,7 @@ func TestPeerThatDoesNotReadIsClosed(t *testing.T) {
 	if m := good.message(); m.Method() != "INFO" {
 		t.Errorf("got %s", m.Method())
 	}
-	eventually(t, "nothing waits", func() bool { return f.Stats().Queued == 0 })
+	eventually.True(t, pollTimeout, "nothing waits", func() bool { return f.Stats().Queued == 0 })
 }
 
 func TestFullTableEndsTheOldestUnboundConnection(t *testing.T) {
@@ -438,19 +439,19 @@ func TestFullTableEndsTheOldestUnboundConnection(t *testing.T) {
 		return newCaller(t, c)
 	}
 	first := from("127.0.0.2")
-	eventually(t, "the first one is there", func() bool { return f.Stats().Connections == 2 })
+	eventually.True(t, pollTimeout, "the first one is there", func() bool { return f.Stats().Connections == 2 })
 	for i := 3; i < 6; i++ {
 		from(fmt.Sprint("127.0.0.", i))
-		eventually(t, "it is there", func() bool { return f.Stats().Accepted == uint64(i) })
+		eventually.True(t, pollTimeout, "it is there", func() bool { return f.Stats().Accepted == uint64(i) })
 	}
 	first.closed()
 	// A source that has its share gets no more, whoever else has how many.
 	for range 2 {
 		from("127.0.0.9")
 	}
-	eventually(t, "they are there", func() bool { return f.Stats().Accepted == 7 })
+	eventually.True(t, pollTimeout, "they are there", func() bool { return f.Stats().Accepted == 7 })
 	from("127.0.0.9")
-	eventually(t, "it is there", func() bool { return f.Stats().Accepted == 8 })
+	eventually.True(t, pollTimeout, "it is there", func() bool { return f.Stats().Accepted == 8 })
 	if c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}}).Dial("tcp", f.Addr('p').String()); err == nil {
 		newCaller(t, c).closed()
 		c.Close()

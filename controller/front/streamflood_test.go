@@ -19,6 +19,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -41,11 +42,11 @@ func TestHalfOpenConnectionsAreBounded(t *testing.T) {
 	for i := range n {
 		fds = append(fds, rawDial(t, [4]byte{127, 0, 2 + byte(i%2), byte(i / 2 % 250)}, f.Addr('p')))
 		if i == unbound {
-			eventually(t, "they are there", func() bool { return f.Stats().Accepted > unbound })
+			eventually.True(t, pollTimeout, "they are there", func() bool { return f.Stats().Accepted > unbound })
 			before = memory()
 		}
 		if i%500 == 0 {
-			eventually(t, "they are there", func() bool { return f.Stats().Accepted == uint64(i+2) })
+			eventually.True(t, pollTimeout, "they are there", func() bool { return f.Stats().Accepted == uint64(i+2) })
 			for ; closed < i-2*unbound; closed++ { // the front has closed these
 				unix.Close(fds[closed])
 			}
@@ -55,7 +56,7 @@ func TestHalfOpenConnectionsAreBounded(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "all came", func() bool { return f.Stats().Accepted == n+1 })
+	eventually.True(t, pollTimeout, "all came", func() bool { return f.Stats().Accepted == n+1 })
 	s := f.Stats()
 	if s.Connections != unbound+1 || s.Unbound != unbound || s.Ended["evicted"] != n-unbound {
 		t.Errorf("%+v", s)
@@ -88,7 +89,7 @@ func TestConnectionsThatBreakOffAreForgotten(t *testing.T) {
 		}
 		c.Close()
 	}
-	eventually(t, "all are forgotten", func() bool {
+	eventually.True(t, pollTimeout, "all are forgotten", func() bool {
 		s := f.Stats()
 		return s.Accepted == n+1 && s.Connections == 1 && s.Held == 0
 	})
@@ -120,7 +121,7 @@ func TestIncompleteMessagesAreBounded(t *testing.T) {
 			t.Fatalf("%d bytes are held", held)
 		}
 	}
-	eventually(t, "some were closed", func() bool { return f.Stats().Ended["held-full"] > 0 })
+	eventually.True(t, pollTimeout, "some were closed", func() bool { return f.Stats().Ended["held-full"] > 0 })
 	phone.write(message("MESSAGE sip:bob@ims.test SIP/2.0"))
 	if s := w.next(t); s.Flow != flow {
 		t.Errorf("over %v", s.Flow)

@@ -11,6 +11,7 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 func TestSIPOverTLS(t *testing.T) {
@@ -47,11 +48,11 @@ func TestSIPOverTLS(t *testing.T) {
 	plain, mute := dialFront(t, at), dialFront(t, at)
 	plain.write(message("OPTIONS sip:ims.test SIP/2.0"))
 	mute.closed()
-	eventually(t, "both count as failed handshakes", func() bool { return f.Stats().Ended["handshake"] == 2 })
+	eventually.True(t, pollTimeout, "both count as failed handshakes", func() bool { return f.Stats().Ended["handshake"] == 2 })
 
 	dialFront(t, f.Addr('p')).closed()
 	newPhone(t).send(f.Addr('p'), message("OPTIONS sip:ims.test SIP/2.0"))
-	eventually(t, "a trunk gets in by neither TCP nor UDP", func() bool {
+	eventually.True(t, pollTimeout, "a trunk gets in by neither TCP nor UDP", func() bool {
 		s := f.Stats()
 		return s.Dropped["without-tls"] == 1 && s.Ended["no-first-message"] == 0
 	})

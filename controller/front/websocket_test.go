@@ -19,6 +19,7 @@ import (
 	"bellwether/controller/front/hep/heptest"
 	"bellwether/controller/link"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -184,7 +185,7 @@ func TestWebSocketHasTheLimitsOfTCP(t *testing.T) {
 				t.Errorf("got %q", got)
 			}
 			must(t, client.Close())
-			eventually(t, "the connection ends as "+c.ending, func() bool {
+			eventually.True(t, pollTimeout, "the connection ends as "+c.ending, func() bool {
 				s := f.Stats()
 				return s.Ended[c.ending] == 1 && s.Connections == 0 && s.Held == 0 && s.Queued == 0
 			})

@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 func TestFromWorker(t *testing.T) {
@@ -89,7 +90,7 @@ func TestFromWorker(t *testing.T) {
 		t.Run("dropped: "+label, func(t *testing.T) {
 			for i, s := range bad {
 				send(s)
-				eventually(t, fmt.Sprintf("drop %d is counted", i), func() bool { return f.Stats().Dropped[label] == uint64(i+1) })
+				eventually.True(t, pollTimeout, fmt.Sprintf("drop %d is counted", i), func() bool { return f.Stats().Dropped[label] == uint64(i+1) })
 			}
 		})
 	}
@@ -99,7 +100,7 @@ func TestFromWorker(t *testing.T) {
 		t.Errorf("got %s", m.Method())
 	}
 	b.nothing(t)
-	eventually(t, "three were sent and one relayed", func() bool { s := f.Stats(); return s.Sent == 3 && s.Relayed == 1 })
+	eventually.True(t, pollTimeout, "three were sent and one relayed", func() bool { s := f.Stats(); return s.Sent == 3 && s.Relayed == 1 })
 }
 
 // What a server said just before it went on in another epoch reaches the phone; what
@@ -176,7 +177,7 @@ func TestNewestClaimToAGroupCounts(t *testing.T) {
 	at(p1, old, "after the other has gone")
 	f.Detach(old.near)
 	ph.send(f.Addr('p'), message("BYE sip:x@127.0.0.9 SIP/2.0", "Route: <sip:"+seal(t, token.Dialog, p1)+"@127.0.0.1;lr>"))
-	eventually(t, "nobody is left", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
+	eventually.True(t, pollTimeout, "nobody is left", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
 }
 
 // Bad input (a worker that reads nothing): the phones of other workers are served without delay.
@@ -200,7 +201,7 @@ func TestAWorkerThatReadsNothingHoldsUpNobody(t *testing.T) {
 			t.Fatalf("call %d: %v", i, err)
 		}
 	}
-	eventually(t, "what the other one does not read is lost", func() bool { return f.Stats().Dropped["link-full"] > 0 })
+	eventually.True(t, pollTimeout, "what the other one does not read is lost", func() bool { return f.Stats().Dropped["link-full"] > 0 })
 }
 
 func TestFullLinkLosesDatagramsOnly(t *testing.T) {
@@ -213,12 +214,12 @@ func TestFullLinkLosesDatagramsOnly(t *testing.T) {
 	for range 20 {
 		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
 	}
-	eventually(t, "all are handled", func() bool {
+	eventually.True(t, pollTimeout, "all are handled", func() bool {
 		s := f.Stats()
 		return s.Delivered+s.Dropped["link-full"] == 20 && s.Dropped["link-full"] > 0
 	})
 	c.Close()
 	far.Close()
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually(t, "a closed link counts as not connected", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
+	eventually.True(t, pollTimeout, "a closed link counts as not connected", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
 }

@@ -21,6 +21,7 @@ import (
 
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -137,26 +138,11 @@ func TestWrongPeersAreRefusedOnBothSidesWithOneLine(t *testing.T) {
 				}
 				_ = c.Close()
 			}
-			waitFor(t, func() bool { return len(log.all()) > i && log.all()[i] != "" })
+			eventually.True(t, soak.Timeout(5*time.Second), "the refusal is logged", func() bool { return len(log.all()) > i && log.all()[i] != "" })
 			if got := log.all(); len(got) != i+1 || !strings.Contains(got[i], tt.expect) {
 				t.Errorf("log is %q, want line %d with %q", got, i, tt.expect)
 			}
 		})
-	}
-}
-
-// waitFor polls a condition of another goroutine that has no channel to wait on.
-func waitFor(t *testing.T, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	timeout := time.After(soak.Timeout(5 * time.Second))
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-timeout:
-			t.Fatal("condition did not come true")
-		}
 	}
 }
 
@@ -368,7 +354,7 @@ func TestGarbageIsRefusedWithOneLine(t *testing.T) {
 		}
 		_ = c.Close()
 	}
-	waitFor(t, func() bool { return log.all()[0] != "" })
+	eventually.True(t, soak.Timeout(5*time.Second), "the refusal is logged", func() bool { return log.all()[0] != "" })
 	if got := log.all(); len(got) != 1 || !strings.Contains(got[0], "does not look like a TLS handshake") {
 		t.Errorf("log is %q", got)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -174,7 +175,7 @@ func TestACutWayIsGoneRound(t *testing.T) {
 				open = append(open, c)
 			}
 			for _, m := range tr.node {
-				waitFor(t, func() bool { return len(m.Cuts()) == 0 }) // c is asked to help while they start
+				eventually.True(t, soak.Timeout(5*time.Second), "no link is cut", func() bool { return len(m.Cuts()) == 0 }) // c is asked to help while they start
 			}
 			tr.ab.Store(tt.ab)
 			tr.ba.Store(tt.ba)
@@ -212,7 +213,7 @@ func TestAllReconnectForAWhileWhenAWayIsCut(t *testing.T) {
 	eachSays := func(want bool) {
 		t.Helper()
 		said := map[string]bool{}
-		waitFor(t, func() bool {
+		eventually.True(t, soak.Timeout(5*time.Second), fmt.Sprint("all say that reconnecting is ", want), func() bool {
 			for by, m := range tr.node {
 				for of := range tr.node {
 					if m.Reconnecting(of) == want {
@@ -310,7 +311,7 @@ func TestAMendedWayIsTakenAgain(t *testing.T) {
 	}
 	defer round.Close()
 	tr.ab.Store(false)
-	waitFor(t, func() bool {
+	eventually.True(t, soak.Timeout(5*time.Second), "the direct link is back", func() bool {
 		c, err := tr.ask(context5(t), "a", "b")
 		if err != nil {
 			t.Fatal(err)

@@ -10,21 +10,9 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
-
-// eventually waits until ok holds; is describes what holds instead.
-func eventually(t *testing.T, what string, ok func() bool, is func() any) {
-	t.Helper()
-	end := time.After(soak.HangTimeout)
-	for !ok() {
-		select {
-		case <-end:
-			t.Fatalf("not true: %s; it is %v", what, is())
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
 
 // responder answers each datagram at a P-CSCF port with a status line and what
 // the request had; "" is no answer.
@@ -95,14 +83,14 @@ func TestReadinessGoesWithTheAnswers(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { defer close(done); p.run(ctx) }()
-	eventually(t, "not ready for a reason", func() bool { err := p.ready(); return err != nil && strings.Contains(err.Error(), "Not Yet") }, func() any { return p.ready() })
+	eventually.True(t, soak.HangTimeout, "not ready for a reason", func() bool { err := p.ready(); return err != nil && strings.Contains(err.Error(), "Not Yet") }, func() any { return p.ready() })
 	say("SIP/2.0 200 OK")
-	eventually(t, "ready", func() bool { return p.ready() == nil }, func() any { return p.ready() })
+	eventually.True(t, soak.HangTimeout, "ready", func() bool { return p.ready() == nil }, func() any { return p.ready() })
 	say("")
 	p.mu.Lock()
 	p.last = p.last.Add(-probeFresh)
 	p.mu.Unlock()
-	eventually(t, "not ready any more", func() bool { return p.ready() != nil }, func() any { return p.ready() })
+	eventually.True(t, soak.HangTimeout, "not ready any more", func() bool { return p.ready() != nil }, func() any { return p.ready() })
 	// In the middle of a probe that nobody answers.
 	began := time.Now()
 	cancel()

@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/hub"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -63,7 +64,7 @@ func TestConnectionsOutliveALeaseThatIsRenewedLate(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			eventually(t, "the connection is there", func() bool { return f.Stats().Connections == 1 }, func() any { return f.Stats() })
+			eventually.True(t, soak.HangTimeout, "the connection is there", func() bool { return f.Stats().Connections == 1 }, func() any { return f.Stats() })
 			now := ends
 			for ; now < ends+tt.late; now += settleEvery {
 				a.settle(now)
@@ -83,7 +84,7 @@ func TestConnectionsOutliveALeaseThatIsRenewedLate(t *testing.T) {
 					t.Errorf("the connection has ended: %v", f.Stats().Ended)
 				}
 			} else {
-				eventually(t, "the connection ends", func() bool { return f.Stats().Connections == 0 }, func() any { return f.Stats() })
+				eventually.True(t, soak.HangTimeout, "the connection ends", func() bool { return f.Stats().Connections == 0 }, func() any { return f.Stats() })
 			}
 		})
 	}
@@ -249,19 +250,6 @@ type nobody struct{}
 func (nobody) State() *state.State { return state.New() }
 func (nobody) Place(_ context.Context, aors []string) []state.Placement {
 	return make([]state.Placement, len(aors))
-}
-
-// eventually waits until ok holds; is describes what holds instead.
-func eventually(t *testing.T, what string, ok func() bool, is func() any) {
-	t.Helper()
-	end := time.After(soak.HangTimeout)
-	for !ok() {
-		select {
-		case <-end:
-			t.Fatalf("not true: %s; it is %v", what, is())
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
 }
 
 // onNode returns the Addresses of node n1, whose service address is ip.

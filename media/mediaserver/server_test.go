@@ -21,6 +21,7 @@ import (
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/offer"
 	"bellwether/media/ua"
+	"bellwether/packaging/eventually"
 )
 
 var loopback = netip.MustParseAddrPort("127.0.0.1:0")
@@ -115,16 +116,9 @@ func (p *proxy) expect(text string) {
 
 // awaitChunk returns when 7 s of a message are stored.
 func (p *proxy) awaitChunk(before int) {
-	for deadline, tick := time.After(time.Minute), time.Tick(50*time.Millisecond); ; {
-		if keys := strings.Join(p.admin.Store.(*kvtest.Store).Keys(), " ") + " "; strings.Count(keys, "/0 ") > before {
-			return
-		}
-		select {
-		case <-tick:
-		case <-deadline:
-			p.Fatal("no audio is stored")
-		}
-	}
+	eventually.True(p, time.Minute, "audio is stored", func() bool {
+		return strings.Count(strings.Join(p.admin.Store.(*kvtest.Store).Keys(), " ")+" ", "/0 ") > before
+	})
 }
 
 func (p *proxy) expectMessage() api.VoiceMessage {

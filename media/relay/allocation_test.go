@@ -12,6 +12,8 @@ import (
 	"github.com/pion/rtcp"
 
 	"bellwether/media/relay/session"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 func TestForwardingDoesNotAllocate(t *testing.T) {
@@ -103,7 +105,7 @@ func TestNothingStaysAllocatedAfter10000Sessions(t *testing.T) {
 	run(100)
 	descriptors, heap := usage()
 	run(10_000)
-	eventually(t, "the handshakes have ended", func() bool { return runtime.NumGoroutine() <= goroutines })
+	eventually.True(t, soak.HangTimeout, "the handshakes have ended", func() bool { return runtime.NumGoroutine() <= goroutines })
 	if d, h := usage(); d != descriptors || h > heap+200_000 {
 		t.Errorf("got %d descriptors and %d bytes, had %d and %d", d, h, descriptors, heap)
 	}

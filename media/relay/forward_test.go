@@ -8,6 +8,8 @@ import (
 
 	"bellwether/media/relay/session"
 	"bellwether/media/stream"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 const rebindTimeout = stream.RebindTimeout
@@ -193,7 +195,7 @@ func TestAPacketThatCirclesThroughTwoGatewaysIsRemoved(t *testing.T) {
 	x.Access.Signalling = a.addr.Addr()
 	must(t, errors.Join(n.Put(first), m.Put(second)))
 	a.Send(audio(1, 1))
-	eventually(t, "the packet is dropped", func() bool { return n.Totals().Dropped == 1 })
+	eventually.True(t, soak.HangTimeout, "the packet is dropped", func() bool { return n.Totals().Dropped == 1 })
 	equal(t, "rounds", m.Totals().Packets, maxUnsequenced)
 }
 

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"bellwether/media/relay/session"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -29,16 +30,6 @@ func equal[T comparable](t testing.TB, what string, got, want T) {
 	t.Helper()
 	if got != want {
 		t.Fatalf("%s: got %v, want %v", what, got, want)
-	}
-}
-
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	poll := time.Tick(time.Millisecond)
-	for deadline := time.Now().Add(soak.HangTimeout); !done(); <-poll {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
 	}
 }
 
@@ -90,7 +81,7 @@ func (n *node) drops(from *phone, packet []byte) {
 func (n *node) accepts(from *phone, packet []byte) bool {
 	before := n.Totals()
 	from.Send(packet)
-	eventually(n.t, "the packet is handled", func() bool { return n.Totals() != before })
+	eventually.True(n.t, soak.HangTimeout, "the packet is handled", func() bool { return n.Totals() != before })
 	return n.Totals().Dropped == before.Dropped
 }
 

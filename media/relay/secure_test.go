@@ -15,6 +15,8 @@ import (
 	"bellwether/media/relay/session"
 	"bellwether/media/stream/secure"
 	"bellwether/media/webrtc/webrtctest"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // securePhone speaks SRTP, and fails the test if the gateway uses an index twice.
@@ -178,7 +180,7 @@ func withWebRTC(t testing.TB, stream *session.Stream) (*webrtctest.Peer, *sessio
 // handshake runs DTLS, and waits until the gateway reports the keys for storing.
 func handshake(n *node, s *session.Session, browser *webrtctest.Peer) {
 	must(n.t, browser.Handshake(dtls.SRTP_AEAD_AES_128_GCM))
-	eventually(n.t, "the keys are reported", func() bool {
+	eventually.True(n.t, soak.HangTimeout, "the keys are reported", func() bool {
 		for _, r := range n.Changes() {
 			s.Resume = r.Resume
 		}

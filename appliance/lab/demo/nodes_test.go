@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 // screen drives a demo as its screen does.
@@ -32,7 +32,7 @@ func (s screen) must(err error) {
 // await waits until the status has the property.
 func (s screen) await(what string, holds func(api.Status) bool) {
 	s.Helper()
-	e2e.Eventually(s, time.Minute, func() error {
+	eventually.NoError(s, time.Minute, func() error {
 		st, err := s.Admin.Status(s.Context())
 		if err == nil && !holds(st) {
 			err = fmt.Errorf("want %s, got %+v", what, st)
@@ -50,7 +50,7 @@ func (s screen) awaitCalls(phones int) {
 		return n
 	}
 	want := succeeded() + phones/2 + 2 // one more for the web call
-	e2e.Eventually(s, 2*time.Minute, func() error {
+	eventually.NoError(s, 2*time.Minute, func() error {
 		if succeeded() < want {
 			return fmt.Errorf("%s, want %d", s.Figures(), want)
 		}
@@ -87,7 +87,7 @@ func (s screen) crashAndRecover(phones int) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		s.must(s.Nodes.Kill(name))
 	}
-	e2e.Eventually(s, time.Minute, func() error {
+	eventually.NoError(s, time.Minute, func() error {
 		if _, err := s.Admin.Status(s.Context()); err == nil || !strings.Contains(err.Error(), "all nodes are down") {
 			return fmt.Errorf("the status without any node: %w", err)
 		}

@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/node/workerproc"
 	"bellwether/controller/api"
 	"bellwether/controller/front/guard"
+	"bellwether/packaging/eventually"
 )
 
 // knock sends an OPTIONS for a user from an address, which a front without
@@ -66,7 +67,7 @@ func TestBansOfOperators(t *testing.T) {
 	if _, err := n.admin.RemoveBan(ctx, net24); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "the ban is hit", func() bool {
+	eventually.True(t, within, "the ban is hit", func() bool {
 		n.knock(enemy, "junk")
 		l, err := n.admin.Bans(ctx)
 		if err != nil || len(l.Bans) != 1 || len(l.Silent) != 0 {
@@ -99,7 +100,7 @@ func TestAFlooderIsBannedUntilItIsLifted(t *testing.T) {
 		}
 		return l.Bans
 	}
-	eventually(t, "the flooder is banned", func() bool {
+	eventually.True(t, within, "the flooder is banned", func() bool {
 		for range 500 {
 			n.knock(enemy, "junk")
 		}

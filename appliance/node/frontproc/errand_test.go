@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 // electWithin is for what a majority has to agree on, beside all other tests.
@@ -64,7 +65,7 @@ func three(t *testing.T) []*node {
 	}
 	leader := ""
 	for _, n := range all {
-		eventuallyIn(t, electWithin, "three nodes have a leader", func() bool {
+		eventually.True(t, electWithin, "three nodes have a leader", func() bool {
 			st, err := n.admin.Status(t.Context())
 			leader = st.Leader
 			return err == nil && leader != "" && len(st.Nodes) == 3 && !slices.ContainsFunc(st.Nodes, func(x api.Node) bool { return x.Version == "" || !x.Connected })
@@ -151,7 +152,7 @@ func TestASwitchIsToldStepByStepAndASecondPlanWaits(t *testing.T) {
 	failover := api.PlanRequest{Kind: api.WorkerFailover, Target: "s1"}
 	var p api.Plan
 	var err error
-	eventually(t, "the plan can be made", func() bool { // a busy machine may have lost the standby
+	eventually.True(t, within, "the plan can be made", func() bool { // a busy machine may have lost the standby
 		one.propose(state.Command{SetSynced: &state.SetSynced{Group: 1, Epoch: one.group(1).Epoch, Standby: "s2", Synced: true}})
 		p, err = n.admin.Plan(t.Context(), failover)
 		return err == nil
@@ -197,7 +198,7 @@ func endsInTheMiddle(t *testing.T, leader, other *node, one, two *holder) {
 	ended := false
 	var res api.PlanResult
 	var err error
-	eventuallyIn(t, electWithin, "the plan is under way", func() bool {
+	eventually.True(t, electWithin, "the plan is under way", func() bool {
 		// On a busy machine the lead may have gone elsewhere, or goes just now.
 		if st, e := leader.admin.Status(ctx); e != nil || st.Leader != leader.cfg.Node.Name {
 			_, err = carryOut(api.PlanRequest{Kind: api.ControllerTransfer, To: leader.cfg.Node.Name}, nil)
@@ -246,7 +247,7 @@ func goesBack(t *testing.T, third *node, s api.Setting) {
 	if v := now(); v != "manual" && time.Now().Before(s.Trial.Until) {
 		t.Errorf("without its leader it is %s at once", v)
 	}
-	eventuallyIn(t, electWithin, "it goes back", func() bool { return now() == "auto" }, func() any { return now() })
+	eventually.True(t, electWithin, "it goes back", func() bool { return now() == "auto" }, func() any { return now() })
 	if early := time.Until(s.Trial.Until); early > 0 {
 		t.Errorf("it went back %v too early", early)
 	}

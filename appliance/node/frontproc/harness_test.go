@@ -27,6 +27,7 @@ import (
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -141,7 +142,7 @@ func (n *node) begin(o Options) {
 	n.status("it leads and is known", func(st api.Status) bool {
 		return st.Leader == "n1" && len(st.Nodes) == 1 && st.Nodes[0].Version != ""
 	})
-	eventually(n.t, "it listens at its service address", func() bool {
+	eventually.True(n.t, within, "it listens at its service address", func() bool {
 		return strings.Count(n.log.String(), "serving service addresses") > before
 	}, func() any { return n.log })
 }
@@ -193,29 +194,12 @@ func (n *node) launch(o Options) (open func()) {
 func (n *node) status(what string, ok func(api.Status) bool) api.Status {
 	n.t.Helper()
 	var st api.Status
-	eventually(n.t, what, func() bool {
+	eventually.True(n.t, within, what, func() bool {
 		var err error
 		st, err = n.admin.Status(n.t.Context())
 		return err == nil && ok(st)
 	}, func() any { return fmt.Sprintf("%+v", st) })
 	return st
-}
-
-func eventually(t testing.TB, what string, ok func() bool, is func() any) {
-	t.Helper()
-	eventuallyIn(t, within, what, ok, is)
-}
-
-func eventuallyIn(t testing.TB, limit time.Duration, what string, ok func() bool, is func() any) {
-	t.Helper()
-	end := time.After(limit)
-	for !ok() {
-		select {
-		case <-end:
-			t.Fatalf("not true: %s; it is %v", what, is())
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
 }
 
 // remote returns the mesh of another node.

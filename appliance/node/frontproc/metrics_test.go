@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 func TestReportsBecomeMetrics(t *testing.T) {
@@ -37,7 +38,7 @@ func TestReportsBecomeMetrics(t *testing.T) {
 		`group_served{kind="p-cscf",worker="p1"} 0`, `group_served{kind="s-cscf",worker="s1"} 1`,
 		`group_standby{kind="s-cscf",worker="s1"} 0`, `node_up{node="n1"} 1`, `takeovers_total{reason="silent"} 0`,
 	} {
-		eventually(t, line, func() bool {
+		eventually.True(t, within, line, func() bool {
 			resp, err := http.Get(fmt.Sprintf("http://%s/metrics", n.cfg.Metrics.Listen))
 			if err != nil {
 				t.Fatal(err)

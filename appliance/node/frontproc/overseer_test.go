@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -120,13 +121,13 @@ func pairOn(n *node, other string) (one, two *holder) {
 		}
 		h.tell(rpc.Groups, rpc.GroupsMsg{Groups: []uint32{uint32(i + 1)}})
 	}
-	eventually(t, "the two are a pair, and hold leases", func() bool {
+	eventually.True(t, within, "the two are a pair, and hold leases", func() bool {
 		return one.group(1).Standby() == "s2" && one.group(2).Standby() == "s1" && one.granted() && two.granted()
 	}, func() any { return one.group(1) })
 	for i, standby := range []string{"s2", "s1"} {
 		id := uint32(i + 1)
 		var r state.Result
-		eventually(t, standby+" is in sync", func() bool {
+		eventually.True(t, within, standby+" is in sync", func() bool {
 			r = one.propose(state.Command{SetSynced: &state.SetSynced{Group: id, Epoch: one.group(id).Epoch, Standby: standby, Synced: true}})
 			return r.Err == nil
 		}, func() any { return r.Err })
@@ -141,7 +142,7 @@ func TestTheSyncedStandbyTakesOverWhenASupervisorSeesAnEnd(t *testing.T) {
 	exit := rpc.ChildExitMsg{Child: "worker", Reason: "signal SIGKILL", At: time.Now(), PID: 11}
 	began := time.Now()
 	supervisor.call(rpc.ChildExit, rpc.Encode(exit), nil)
-	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" && two.group(1).Epoch == 2 }, func() any { return two.group(1) })
+	eventually.True(t, within, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" && two.group(1).Epoch == 2 }, func() any { return two.group(1) })
 	if took := time.Since(began); soak.Exceeds(took, lease.Length/2) {
 		t.Errorf("it took %v: as long as a lease", took)
 	}
@@ -149,7 +150,7 @@ func TestTheSyncedStandbyTakesOverWhenASupervisorSeesAnEnd(t *testing.T) {
 		t.Errorf("its own group: %+v", g)
 	}
 	again := hold(n.local(), "n1", 12, 112)
-	eventually(t, "the process that was started again holds a lease", again.granted, func() any { return again.last })
+	eventually.True(t, within, "the process that was started again holds a lease", again.granted, func() any { return again.last })
 	if again.last.Index < 1 || again.group(1).Epoch > 2 {
 		t.Errorf("%+v, %+v", again.last, again.group(1))
 	}
@@ -159,7 +160,7 @@ func TestASilentProcessIsTakenOverFromWhenItsLeaseIsOver(t *testing.T) {
 	_, one, two := pairOfTwo(t)
 	one.stop()
 	began := one.since
-	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
+	eventually.True(t, within, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
 	if took := time.Since(began); took < lease.Length-100*time.Millisecond {
 		t.Errorf("its lease was waited out for only %v", took)
 	}
@@ -173,7 +174,7 @@ func TestAPartnerHearsAProcessUntilItSaysOtherwise(t *testing.T) {
 	two.mu.Unlock()
 	one.stop()
 	began := one.since
-	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
+	eventually.True(t, within, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
 	if took := time.Since(began); took < failover.HeardFor-failover.AliveWithin {
 		t.Errorf("it was waited for only %v", took)
 	}
@@ -185,7 +186,7 @@ func TestNobodyIsPromotedWithoutBeingInSync(t *testing.T) {
 	one.stop()
 	n.local().call(rpc.ChildExit, rpc.Encode(rpc.ChildExitMsg{Child: "worker", PID: 11, At: time.Now()}), nil)
 	again := hold(n.local(), "n1", 12, 112)
-	eventually(t, "it serves on", again.granted, func() any { return again.last })
+	eventually.True(t, within, "it serves on", again.granted, func() any { return again.last })
 	// A leader that has seen the node down lets s1 resume in the next epoch.
 	st, epoch := two.state(), uint64(1)
 	for e := range st.Audit() {
@@ -234,7 +235,7 @@ func TestTheGroupOfADrainedWorkerIsSwitched(t *testing.T) {
 	case <-time.After(within):
 		t.Fatal("it is not asked to yield")
 	}
-	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
+	eventually.True(t, within, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
 	for e := range two.state().Audit() {
 		if e.What == "takeover" && (e.Reason != state.Planned || e.Target != "s1") {
 			t.Errorf("the log says %+v", e)
@@ -257,7 +258,7 @@ func TestAGroupThatWasMovedGoesBackWhenItsNewServerEnds(t *testing.T) {
 				r, _ := n.carryOut(t.Context(), api.PlanRequest{Kind: api.WorkerFailover, Target: "s1"})
 				moved <- r
 			}()
-			eventually(t, "s2 serves the group of s1", func() bool { return one.group(1).Serving == "s2" }, func() any { return one.group(1) })
+			eventually.True(t, within, "s2 serves the group of s1", func() bool { return one.group(1).Serving == "s2" }, func() any { return one.group(1) })
 			if said {
 				two.tell(rpc.Groups, rpc.GroupsMsg{Groups: []uint32{1, 2}})
 				if r := <-moved; r.Result != api.Done {
@@ -267,7 +268,7 @@ func TestAGroupThatWasMovedGoesBackWhenItsNewServerEnds(t *testing.T) {
 			two.stop()
 			two.c.Close()
 			hold(n.over(n.remote("n2", 2)), "n2", 23, 223) // it was started again
-			eventually(t, "s1 serves its group again", func() bool { return one.group(1).Serving == "s1" }, func() any { return one.group(1) })
+			eventually.True(t, within, "s1 serves its group again", func() bool { return one.group(1).Serving == "s1" }, func() any { return one.group(1) })
 			if !said {
 				if r := <-moved; r.Result == api.Done {
 					t.Errorf("it is said to be done: %+v", r)
@@ -331,7 +332,7 @@ func TestForceMakesNoTwoServers(t *testing.T) {
 	if took := time.Since(began); took < lease.Length-100*time.Millisecond {
 		t.Errorf("its lease was waited out for only %v", took)
 	}
-	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
+	eventually.True(t, within, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
 }
 
 // TestAPlanGoesOnWithoutWhoAskedForIt, who pressed Ctrl+C in the middle of it.
@@ -356,12 +357,12 @@ func TestAPlanGoesOnWithoutWhoAskedForIt(t *testing.T) {
 		t.Fatalf("it was not interrupted: %+v", res)
 	}
 	close(gone)
-	eventually(t, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
+	eventually.True(t, within, "s2 serves the group of s1", func() bool { return two.group(1).Serving == "s2" }, func() any { return two.group(1) })
 	last := func() (e state.AuditEntry) {
 		for e = range two.state().Audit() {
 		}
 		return e
 	}
 	two.tell(rpc.Groups, rpc.GroupsMsg{Groups: []uint32{1, 2}})
-	eventually(t, "the audit log says what came of it", func() bool { return last().What == api.WorkerFailover && last().Result == string(api.Done) }, func() any { return last() })
+	eventually.True(t, within, "the audit log says what came of it", func() bool { return last().What == api.WorkerFailover && last().Result == string(api.Done) }, func() any { return last() })
 }

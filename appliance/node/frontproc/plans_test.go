@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
+	"bellwether/packaging/eventually"
 )
 
 func code(err error) api.Code {
@@ -184,7 +185,7 @@ func TestAForcedFailoverIsDoneWhenTheGroupIsServed(t *testing.T) {
 	}
 	one.c.Close()
 	force.Target = "s2"
-	eventually(t, "nothing goes to the process that is gone", func() bool {
+	eventually.True(t, within, "nothing goes to the process that is gone", func() bool {
 		p, err = n.admin.Plan(ctx, force)
 		return code(err) == api.Conflict && strings.Contains(err.Error(), "is down; start node n1")
 	}, func() any { return err })

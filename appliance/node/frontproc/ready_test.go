@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 )
 
 func TestHealthAndMetrics(t *testing.T) {
@@ -44,7 +45,7 @@ func TestHealthAndMetrics(t *testing.T) {
 		_ = w.c.SendSIP(&link.SIP{From: groups[state.PCSCF], Epoch: 1, Entry: 'p', Flow: s.Flow, Raw: m.Response(200, "", "t").Bytes()})
 	}
 	w.mu.Unlock()
-	eventually(t, "SIP is answered", func() bool { code, _ := get("/readyz"); return code == 200 }, func() any { _, b := get("/readyz"); return b })
+	eventually.True(t, within, "SIP is answered", func() bool { code, _ := get("/readyz"); return code == 200 }, func() any { _, b := get("/readyz"); return b })
 	_, body := get("/metrics")
 	for _, line := range []string{
 		`bellwether_worker_connected{kind="p-cscf",node="n1",worker="p1"} 1`,

@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -187,7 +188,7 @@ func TestImportIsAllOrNothing(t *testing.T) {
 	w := n.local()
 	w.hello("n1")
 	w.tell(rpc.Follow, rpc.FollowMsg{Feed: 1})
-	eventually(t, "the copy is whole", func() bool { return w.state().SubscriberCount() == 1701 }, func() any { return w.state() })
+	eventually.True(t, within, "the copy is whole", func() bool { return w.state().SubscriberCount() == 1701 }, func() any { return w.state() })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.broken != nil || w.updates < 5 {
@@ -397,7 +398,7 @@ func TestKeysOfAUSIMAreStoredAndNotShown(t *testing.T) {
 	s := subscriber("alice")
 	s.HA1, s.AKA = api.Credentials{}, &api.AKA{K: hash, OPc: "f" + hash[1:], AMF: "b9b9"}
 	n.add(s)
-	eventually(t, "the worker has the subscriber", func() bool { return w.state().SubscriberCount() == 1 }, func() any { return w.state() })
+	eventually.True(t, within, "the worker has the subscriber", func() bool { return w.state().SubscriberCount() == 1 }, func() any { return w.state() })
 	sub, _ := w.state().Subscriber("alice@ims.test")
 	if sub.AKA == nil || hex.EncodeToString(sub.AKA.K) != s.AKA.K || hex.EncodeToString(sub.AKA.OPc) != s.AKA.OPc || sub.AKA.AMF != [2]byte{0xb9, 0xb9} {
 		t.Errorf("stored %v", sub)

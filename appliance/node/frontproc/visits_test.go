@@ -28,6 +28,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -358,7 +359,7 @@ func TestAccessEndsWhenItsGrantSays(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := client(t, file)
-	eventually(t, "it ends", func() bool {
+	eventually.True(t, within, "it ends", func() bool {
 		_, err = c.Status(t.Context())
 		return hasCode(err, api.Forbidden)
 	}, func() any { return err })

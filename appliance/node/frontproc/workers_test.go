@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 func TestWhatAWorkerProcessSays(t *testing.T) {
@@ -27,7 +28,7 @@ func TestWhatAWorkerProcessSays(t *testing.T) {
 	if len(st.Workers) != 3 || len(st.Alarms) != 0 || !st.Quorum {
 		t.Errorf("status %+v", st)
 	}
-	eventually(t, "the load of the I-CSCF is told on", func() bool {
+	eventually.True(t, within, "the load of the I-CSCF is told on", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for _, m := range w.loads {
@@ -197,7 +198,7 @@ func TestTheStateIsFed(t *testing.T) {
 	}
 	reaches := func(index uint64) {
 		t.Helper()
-		eventually(t, "the copy is up to date", func() bool { return w.state().Index() >= index }, func() any { return w.state() })
+		eventually.True(t, within, "the copy is up to date", func() bool { return w.state().Index() >= index }, func() any { return w.state() })
 	}
 	set("before")
 	w.tell(rpc.Follow, rpc.FollowMsg{Feed: 1})
@@ -243,8 +244,8 @@ func TestAProcessWithAControlLink(t *testing.T) {
 	}
 	one.tell(rpc.Pair, rpc.PairMsg{To: "n2", Data: []byte("record")})
 	control.tell(rpc.Follow, rpc.FollowMsg{Feed: 1})
-	eventually(t, "the state comes by the control link", func() bool { return control.state().Index() > 0 }, func() any { return control.broken })
-	eventually(t, "each link brings what is its own", func() bool {
+	eventually.True(t, within, "the state comes by the control link", func() bool { return control.state().Index() > 0 }, func() any { return control.broken })
+	eventually.True(t, within, "each link brings what is its own", func() bool {
 		two.mu.Lock()
 		defer two.mu.Unlock()
 		control.mu.Lock()

@@ -28,19 +28,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// eventually waits until check returns nil.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	tick, timeout := time.Tick(20*time.Millisecond), time.After(soak.HangTimeout)
-	for err := check(); err != nil; err = check() {
-		select {
-		case <-tick:
-		case <-timeout:
-			t.Fatal(err)
-		}
-	}
-}
-
 var lastHost atomic.Uint32
 
 // newAddress returns a loopback address of this process alone.

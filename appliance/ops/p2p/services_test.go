@@ -10,6 +10,8 @@ import (
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 func header(m *sipmsg.Message, name string) string {
@@ -201,7 +203,7 @@ func TestAnOrdinaryNodeServesPhonesAndIsPromoted(t *testing.T) {
 	both()
 	ring[super].stop()
 	both()
-	eventually(t, func() error {
+	eventually.NoError(t, soak.HangTimeout, func() error {
 		if got := self().AttachedTo; got == before.AttachedTo || got == "" {
 			return fmt.Errorf("after the end of its super node it is attached to %q", got)
 		}
@@ -211,7 +213,7 @@ func TestAnOrdinaryNodeServesPhonesAndIsPromoted(t *testing.T) {
 	both()
 	ordinary.stop()
 	ordinary = start(t, ordinary.Dir, nil)
-	eventually(t, func() error {
+	eventually.NoError(t, soak.HangTimeout, func() error {
 		if got := self(); got.Tier != api.SuperNode || got.Users+got.Replicas != 2 {
 			return fmt.Errorf("after its promotion and a restart its tier is %s, with %d users and %d replicas", got.Tier, got.Users, got.Replicas)
 		}

@@ -18,6 +18,8 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // cluster stands for a worker process with one pn worker.
@@ -94,7 +96,7 @@ func (c *cluster) run(others ...*node) {
 	}()
 	c.node = &node{Client{dir}, s, sync.OnceFunc(func() { cancel(); must(c.t, <-ended) })}
 	c.t.Cleanup(c.stop)
-	eventually(c.t, func() error { _, err := c.Domain(ctx); return err })
+	eventually.NoError(c.t, soak.HangTimeout, func() error { _, err := c.Domain(ctx); return err })
 }
 
 func (c *cluster) join() *node {
@@ -108,7 +110,7 @@ func (c *cluster) join() *node {
 
 func (c *cluster) awaitSubscriber(user string, want bool) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	eventually.NoError(c.t, soak.HangTimeout, func() error {
 		if u, err := c.LookupUser(c.t.Context(), user); err != nil || u.Subscriber != want {
 			return fmt.Errorf("the ring has %+v, %v", u, err)
 		}
@@ -119,7 +121,7 @@ func (c *cluster) awaitSubscriber(user string, want bool) {
 // awaitRecord waits for the next call record.
 func (c *cluster) awaitRecord(want string) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	eventually.NoError(c.t, soak.HangTimeout, func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if !slices.Equal(c.records, []string{want}) {
@@ -155,7 +157,7 @@ func TestTheRingFollowsTheClustersSubscribers(t *testing.T) {
 	c.awaitSubscriber("1004", true)
 	_, err := branch.SetPassword(t.Context(), "1000", password)
 	must(t, err)
-	eventually(t, func() error {
+	eventually.NoError(t, soak.HangTimeout, func() error {
 		all, err := branch.Subscribers(t.Context())
 		if got := strings.ReplaceAll(fmt.Sprint(all), "@"+domain, ""); got != "[sip:1000 sip:1001 sip:1002 sip:1004]" {
 			return fmt.Errorf("the subscribers are %s, %v", got, err)

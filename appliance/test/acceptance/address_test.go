@@ -15,6 +15,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -60,7 +61,7 @@ func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
 			wants[i] = rounds[i].Load() + 2 // the one under way may be nearly over
 		}
 		for i, want := range wants {
-			eventually(t, 20*time.Second, func() string {
+			eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 				if rounds[i].Load() < want && !t.Failed() {
 					return "the call to " + users[calls+i] + " stands still"
 				}
@@ -87,7 +88,7 @@ func TestCallsOverTCPGoOnWhileTheirAddressMoves(t *testing.T) {
 func moveNode(t *testing.T, n *localcluster.Node, verb string) {
 	t.Helper()
 	away := verb == "failover"
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		if h := planned(t, n, "node", verb, n.Name).Handover; h != nil && !h.Whole() {
 			t.Errorf("node %s kept %v", verb, h)
 		}

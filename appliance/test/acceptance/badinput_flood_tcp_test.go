@@ -15,6 +15,7 @@ import (
 
 	"bellwether/appliance/lab/phone"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -209,7 +210,7 @@ func TestBadInputReadersThatDoNotRead(t *testing.T) {
 		}
 		wg.Wait()
 	})
-	eventually(t, 20*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 		if n := cut() - before; n < readers {
 			return fmt.Sprintf("%g of %d connections were closed", n, readers)
 		}

@@ -20,6 +20,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -390,7 +391,7 @@ func TestBadInputBansHoldOnAllNodes(t *testing.T) {
 		t.Helper()
 		changed := time.Now()
 		for _, n := range s.c.Nodes {
-			eventually(t, 5*time.Second, func() string {
+			eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 				if answered(n) != want {
 					return fmt.Sprintf("node %s answers: %v", n.Name, !want)
 				}

@@ -18,6 +18,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 func replace(line int, with string) func([]string) []string {
@@ -295,7 +297,7 @@ func memory(t testing.TB, n *localcluster.Node) map[string]int {
 	t.Helper()
 	out, reports := map[string]int{}, map[string]bool{}
 	about := regexp.MustCompile(`(?m)^bellwether_(memory_bytes|worker_cpu_cores)\{node="` + n.Name + `"(?:,process="(\w+)")?\} (\S+)$`)
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		for _, m := range about.FindAllStringSubmatch(fetch(t, n.HTTP()+"/metrics"), -1) {
 			if m[1] == "worker_cpu_cores" {
 				reports[m[3]] = true // which is another one each time

@@ -21,6 +21,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -47,7 +48,7 @@ func TestBadInputForgedJoinTokens(t *testing.T) {
 	addr := n1.Address.String() + ":7400"
 	// Without a copy of the CA key, a node renews through the flooded port.
 	for _, n := range c.Nodes[1:] {
-		eventually(t, upWithin, func() string {
+		eventually.Empty(t, soak.Timeout(upWithin), func() string {
 			if err := os.Remove(filepath.Join(identity.CADir(n.DataDir()), pki.CAKeyFile)); err != nil {
 				return err.Error()
 			}
@@ -115,7 +116,7 @@ func TestBadInputForgedJoinTokens(t *testing.T) {
 	}
 	talk(t, phones[0], users[1])
 	for _, n := range c.Nodes {
-		eventually(t, upWithin, func() string {
+		eventually.Empty(t, soak.Timeout(upWithin), func() string {
 			if r := bellwether(t, "", "cluster", "renew", "-c", n.ConfigFile()); r.code != 0 {
 				return r.err
 			}

@@ -23,6 +23,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
 	"bellwether/media/codec/tone"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // toneFor is how long a baresip's tone lasts: longer than its calls.
@@ -126,7 +128,7 @@ statmode_default off
 			t.Logf("baresip of %s:\n%s\nevents: %+v", user, out, b.all())
 		}
 	})
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		select {
 		case <-ended:
 			t.Fatalf("baresip of %s ended at once", user)
@@ -202,7 +204,7 @@ func (b *baresip) do(t *testing.T, command, params string) {
 // until waits for the n-th event of a type.
 func (b *baresip) until(t *testing.T, kind string, n int) {
 	t.Helper()
-	eventually(t, 15*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
 		if got := b.saw(kind); got < n {
 			return fmt.Sprintf("%s saw %d events %s, want %d", b.user, got, kind, n)
 		}
@@ -288,7 +290,7 @@ func TestBaresipPhonesHearEachOther(t *testing.T) {
 			p.until(t, "CALL_ESTABLISHED", i+1)
 		}
 		var call api.Call
-		eventually(t, 5*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 			list, err := c.Node("n3").Admin.Calls(ctx, api.CallQuery{})
 			if err != nil {
 				return err.Error()
@@ -305,7 +307,7 @@ func TestBaresipPhonesHearEachOther(t *testing.T) {
 		}
 		// Two seconds of sound in each recording of this call.
 		for _, p := range phones {
-			eventually(t, 15*time.Second, func() string {
+			eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
 				files := p.recordings()
 				if len(files) <= i {
 					return fmt.Sprintf("%s has %d recordings, want %d", p.user, len(files), i+1)

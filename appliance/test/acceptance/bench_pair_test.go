@@ -14,6 +14,8 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // standingBy is a cluster whose n1 serves everything and whose n2 only stands by
@@ -88,7 +90,7 @@ func BenchmarkPairResync(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		eventually(b, 20*time.Second, func() string {
+		eventually.Empty(b, soak.Timeout(20*time.Second), func() string {
 			if err := allSynced(b, c.Node("n3")); err == "" {
 				return "the standby still counts as in sync"
 			}

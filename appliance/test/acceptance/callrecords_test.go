@@ -12,6 +12,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/report/cdr"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // callRecords are those of all nodes of a cluster, as files.
@@ -34,7 +36,7 @@ func callRecords(t testing.TB, c *localcluster.Cluster) []cdr.Record {
 func recorded(t testing.TB, c *localcluster.Cluster, n int) []cdr.Record {
 	t.Helper()
 	var all []cdr.Record
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		if all = callRecords(t, c); len(all) < n {
 			return fmt.Sprintf("%d call records, want %d", len(all), n)
 		}

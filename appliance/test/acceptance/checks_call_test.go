@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -549,7 +550,7 @@ func TestCheck43InsideDialog(t *testing.T) {
 		called := partyOf(t, newWire(t, host(2), c.Nodes[0].P()), users[1])
 		invite, ok, got := talkBetween(caller, called)
 		old := end(t, c.Nodes[0], "worker", syscall.SIGKILL)
-		eventually(t, 10*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 			if pids := c.Nodes[0].Processes("worker"); len(pids) != 1 || pids[0] == old {
 				return fmt.Sprintf("worker processes: %v", pids)
 			}

@@ -21,6 +21,8 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // ran is what a command line did.
@@ -165,7 +167,7 @@ func TestCommandLineOverARunningCluster(t *testing.T) {
 		_, err := phones[0].Call(within(t, time.Minute), "sip:"+users[1]+"@"+domain, phone.CallOptions{Hold: 3 * time.Second})
 		called <- err
 	}()
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		list, err := n.Admin.Calls(within(t, 2*time.Second), api.CallQuery{})
 		if err != nil {
 			return err.Error()
@@ -284,7 +286,7 @@ func TestAChangeWithoutAMajority(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Kill()
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		st, err := n.Admin.Status(within(t, 2*time.Second))
 		switch {
 		case err != nil:

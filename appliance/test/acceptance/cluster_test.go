@@ -14,7 +14,6 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
-	"bellwether/packaging/soak"
 )
 
 const (
@@ -106,23 +105,5 @@ func subscriber(user string, more ...api.Identity) api.NewSubscriber {
 	return api.NewSubscriber{
 		IMPI: impi, Realm: domain, HA1: ha1,
 		Identities: append([]api.Identity{{URI: "sip:" + impi}}, more...),
-	}
-}
-
-// eventually waits for a condition, which says what is still missing. The limit
-// is that of soak.Timeout.
-func eventually(t testing.TB, within time.Duration, missing func() string) {
-	t.Helper()
-	within = soak.Timeout(within)
-	end := time.Now().Add(within)
-	for {
-		m := missing()
-		if m == "" {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("after %v: %s", within, m)
-		}
-		<-time.After(20 * time.Millisecond)
 	}
 }

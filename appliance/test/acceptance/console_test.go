@@ -20,6 +20,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // person is somebody with a key and the ssh of OpenSSH.
@@ -118,7 +120,7 @@ func TestTheConsoleBySSH(t *testing.T) {
 		}
 		return fmt.Sprintf("no alarm of the console: %+v", st.Alarms)
 	}
-	eventually(t, time.Minute, crashed) // the node is up, and its console is not
+	eventually.Empty(t, time.Minute, crashed) // the node is up, and its console is not
 	taken.Close()
 
 	text, err := os.ReadFile("../../../docs/operate/remote-access.md")
@@ -135,7 +137,7 @@ func TestTheConsoleBySSH(t *testing.T) {
 	onNode, remote := blocks[0][1], strings.Split(strings.TrimSpace(blocks[1][1]), "\n")
 	p := newPerson(t, n.ConfigFile())
 	var before ran
-	eventually(t, 2*time.Minute, func() string { // the pause has grown meanwhile
+	eventually.Empty(t, 2*time.Minute, func() string { // the pause has grown meanwhile
 		if before = p.does(t, remote[0]); strings.Contains(before.err, "Permission denied (publickey)") {
 			return ""
 		}
@@ -175,7 +177,7 @@ func TestTheConsoleBySSH(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = lost.Wait() // it was killed
-	eventually(t, 20*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 		if !strings.Contains(n.LogTail(50), "the client left") {
 			return "the session goes on"
 		}
@@ -187,7 +189,7 @@ func TestTheConsoleBySSH(t *testing.T) {
 	if err := syscall.Kill(n.Processes("console")[0], syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 2*time.Minute, func() string {
+	eventually.Empty(t, 2*time.Minute, func() string {
 		if r := p.does(t, remote[0]); r.code != 0 {
 			return r.err
 		}
@@ -219,7 +221,7 @@ func TestTheConsoleInTheOneProcessOfANode(t *testing.T) {
 	if err := os.Rename(filepath.Join(p.dir, "alice.pub"), filepath.Join(n.DataDir(), "authorized_keys")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		if r := p.does(t, "ssh -p 2222 "+n.Address.String()+" status"); r.code != 0 {
 			return r.err
 		}

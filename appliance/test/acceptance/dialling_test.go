@@ -13,6 +13,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // Phones on TCP dial all the time while the node that they are connected to is
@@ -49,7 +51,7 @@ func TestDrainCostsNoCallThatIsBeingDialled(t *testing.T) {
 	moreCalls := func() {
 		for i := range calls {
 			want := calls[i].Load() + 2
-			eventually(t, 20*time.Second, func() string {
+			eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 				if calls[i].Load() < want && !t.Failed() {
 					return "no more calls of " + users[2*i]
 				}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/packaging/eventually"
 )
 
 // Two calls in a row find no trunk. A third one rings at a trunk, which then refuses it.
@@ -32,7 +33,7 @@ func TestEachEmergencyCallReachesTheAlarmTargets(t *testing.T) {
 	caller, _ := pairOf(t, c, "sos", "udp")
 	told := func(calls int, result string) {
 		t.Helper()
-		eventually(t, time.Minute, func() string {
+		eventually.Empty(t, time.Minute, func() string {
 			in.mu.Lock()
 			defer in.mu.Unlock()
 			keys := map[string]bool{}
@@ -56,7 +57,7 @@ func TestEachEmergencyCallReachesTheAlarmTargets(t *testing.T) {
 	operate("trunk add acme --transport udp --probe 0 --server " + server.String())
 	operate("route add 9 --strip 1 --trunk acme")
 	var border netip.AddrPort
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		trunk, err := c.Nodes[0].Admin.Trunk(within(t, time.Minute), "acme")
 		for _, n := range c.Nodes {
 			if border = n.P(); trunk.State == "up" && strings.Contains(strings.Join(trunk.Addresses, " "), border.String()) {
@@ -73,7 +74,7 @@ func TestEachEmergencyCallReachesTheAlarmTargets(t *testing.T) {
 	caller.refused(invite, 486)
 	told(1, "failed with 486 Busy Here over trunk acme")
 
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		if out := operate("cdr list --json"); strings.Count(out, `"emergency": true`) != 3 {
 			return "the call records are " + out
 		}

@@ -11,6 +11,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 // The callee's phone is busy, then out of service, then silent. The last two requests are
@@ -28,7 +29,7 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 		}
 		return st.Traffic.Failures
 	}
-	eventually(t, time.Minute, func() string { // a node counts from a worker's first report on
+	eventually.Empty(t, time.Minute, func() string { // a node counts from a worker's first report on
 		u, err := node.Admin.User(within(t, time.Minute), caller.uri())
 		if err != nil {
 			return err.Error()
@@ -55,7 +56,7 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 	}
 	caller.hop("ACK", unanswered, resp.Message)
 
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		if n := counted() - before; n != 2 {
 			return fmt.Sprintf("the counter grew by %d, want 2", n)
 		}
@@ -74,7 +75,7 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 	// A reply lacks the records of a node that is slow to answer, so each query is repeated.
 	wantList := func(printed string, want []string, flags ...string) {
 		t.Helper()
-		eventually(t, time.Minute, func() string {
+		eventually.Empty(t, time.Minute, func() string {
 			if text, got := list(flags...); !slices.Equal(got, want) || !strings.Contains(text, printed) {
 				return fmt.Sprintf("the list with %q is\n%q, want\n%q, printed as\n%s", flags, got, want, text)
 			}
@@ -91,7 +92,7 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 		entry(busy.CallID(), "INVITE", 486, "callee busy"),
 	}, "--refused")
 	var next string
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		_, first := cli(t, node, "call", "failures", "--match", caller.user, "--limit", "1")
 		if next = read[api.FailurePage](t, first).Next; next == "" {
 			return "no second page after " + first
@@ -100,7 +101,7 @@ func TestAFailedCallIsFoundFromItsCounter(t *testing.T) {
 	})
 	wantList("callee out of service", want[1:], "--after", next)
 
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		_, asJSON := cli(t, node, "call", "trace", unanswered.CallID())
 		if !slices.ContainsFunc(read[api.Trace](t, asJSON).Messages, func(m api.TraceMessage) bool {
 			return strings.HasPrefix(m.Raw, "SIP/2.0 408 ") && m.To.Address == caller.local

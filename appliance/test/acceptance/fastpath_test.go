@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/packaging/eventually"
 )
 
 func TestABanHoldsOnTheFastPath(t *testing.T) {
@@ -19,7 +20,7 @@ func TestABanHoldsOnTheFastPath(t *testing.T) {
 	b := newPhone(t, n, users[1], func(cfg *phone.Config) { cfg.LocalIP = host(2) })
 	register(t, a, b)
 	callee := "sip:" + users[1] + "@" + domain
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		for range 10 {
 			if status, err := a.Message(within(t, 40*time.Second), callee, "hello"); err != nil || status != 200 {
 				t.Fatalf("message: %d, %v", status, err)
@@ -35,7 +36,7 @@ func TestABanHoldsOnTheFastPath(t *testing.T) {
 	if r := bellwether(t, "", "ban", "add", host(1).String(), "--socket", n.AdminSocket()); r.code != 0 {
 		t.Fatalf("ban: %+v", r)
 	}
-	eventually(t, time.Minute, func() string {
+	eventually.Empty(t, time.Minute, func() string {
 		attempt, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
 		if _, err := a.Message(attempt, callee, "banned"); err == nil {

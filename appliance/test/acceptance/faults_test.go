@@ -19,6 +19,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/media/rtp"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -53,7 +54,7 @@ func cutPower(t testing.TB, nodes ...*localcluster.Node) {
 		wg.Go(n.Kill)
 	}
 	wg.Wait()
-	eventually(t, 5*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 		if i := slices.IndexFunc(pids, func(pid int) bool { return !gone(pid) }); i >= 0 {
 			return fmt.Sprintf("process %d outlives its node", pids[i])
 		}
@@ -121,7 +122,7 @@ func whereabouts(t testing.TB, n *localcluster.Node, users []string) map[string]
 	t.Helper()
 	out := map[string]string{}
 	for _, u := range users {
-		eventually(t, 10*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 			got, err := n.Admin.User(within(t, 5*time.Second), "sip:"+u+"@"+domain)
 			if err != nil {
 				return fmt.Sprintf("node %s about %s: %v", n.Name, u, err)
@@ -150,7 +151,7 @@ func lead(t *testing.T, c *localcluster.Cluster) {
 	t.Helper()
 	n := c.Nodes[0]
 	carryOut(t, n, api.ControllerTransfer, n.Name)
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		if st, err := n.Admin.Status(within(t, 2*time.Second)); err != nil || st.Leader != n.Name {
 			return fmt.Sprintf("%q leads, %v", st.Leader, err)
 		}
@@ -225,7 +226,7 @@ func TestWorkerProcessKilled(t *testing.T) {
 
 	n1 := c.Node("n1")
 	old := end(t, n1, "worker", syscall.SIGKILL)
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		st, err := n1.Admin.Status(within(t, 2*time.Second))
 		if err != nil {
 			return err.Error()
@@ -236,7 +237,7 @@ func TestWorkerProcessKilled(t *testing.T) {
 		}
 		return ""
 	})
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		if pids := n1.Processes("worker"); len(pids) != 1 || pids[0] == old {
 			return fmt.Sprintf("worker processes of n1: %v", pids)
 		}
@@ -277,11 +278,11 @@ func TestFrontProcessKilled(t *testing.T) {
 		}
 		return ""
 	}
-	eventually(t, 10*time.Second, confirmed)
+	eventually.Empty(t, soak.Timeout(10*time.Second), confirmed)
 
 	n1 := c.Node("n1")
 	old := end(t, n1, "front", syscall.SIGKILL)
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		if pids := n1.Processes("front"); len(pids) != 1 || pids[0] == old {
 			return fmt.Sprintf("front processes of n1: %v", pids)
 		}
@@ -289,7 +290,7 @@ func TestFrontProcessKilled(t *testing.T) {
 	})
 	ready(t, c)
 	// Every node tells that, also those that had no link to the front that heard it first.
-	eventually(t, 5*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 		var since []time.Time
 		for _, n := range c.Nodes {
 			st, err := n.Admin.Status(within(t, 2*time.Second))
@@ -314,7 +315,7 @@ func TestFrontProcessKilled(t *testing.T) {
 	if err := <-lasting; err != nil {
 		t.Errorf("the call that was in progress: %v", err)
 	}
-	eventually(t, 5*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 		if list, err := n1.Admin.Calls(within(t, 2*time.Second), api.CallQuery{}); err != nil || len(list.Calls) > 0 {
 			return fmt.Sprintf("calls: %+v, %v", list, err)
 		}

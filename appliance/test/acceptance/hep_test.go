@@ -19,6 +19,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/front/hep/heptest"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // startSngrep runs sngrep as a HEP collector that requires the password, and returns
@@ -40,7 +42,7 @@ func startSngrep(t *testing.T, at netip.AddrPort) (pcap string) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		sockets, _ := exec.Command("ss", "-Hlun", "src", at.String()).Output()
 		if _, err := os.Stat(pcap); err != nil || len(sockets) == 0 {
 			return "sngrep does not listen"
@@ -120,7 +122,7 @@ func TestSIPTracesByHEP(t *testing.T) {
 		}
 		slices.Sort(want)
 		var digests []string
-		eventually(t, 20*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 			// Each round repeats all messages: a datagram to sngrep may be lost.
 			w.final(t, text(w.request("REGISTER", "sip:"+domain, users[2]), ""))
 			register(t)
@@ -168,7 +170,7 @@ func TestSIPTracesByHEP(t *testing.T) {
 		// The queue fills or, on a slow machine, the write times out first. Package hep tests each.
 		lost := func() float64 { return dropped(t, "queue-full") + dropped(t, "disconnected") }
 		w, before := newWire(t, host(3), n1.P()), lost()
-		eventually(t, 20*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 			for range 20 {
 				w.final(t, text(append(w.request("OPTIONS", "sip:"+n1.P().String(), "ping"), "Content-Type: text/plain"), strings.Repeat("x", 50_000)))
 			}
@@ -185,7 +187,7 @@ func TestSIPTracesByHEP(t *testing.T) {
 			down := netip.AddrPortFrom(host(11+i), 9060)
 			configureHEP(t, n1, fmt.Sprintf("collector: %q, transport: %s", down, transport))
 			before := dropped(t, "disconnected")
-			eventually(t, 20*time.Second, func() string {
+			eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 				call(t)
 				if dropped(t, "disconnected") == before || !strings.Contains(n1.LogTail(1000), down.String()+` err=`) {
 					return "the drops are not counted and logged"

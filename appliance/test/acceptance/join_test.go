@@ -19,6 +19,8 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // bare is a cluster of which only the configurations are written.
@@ -82,7 +84,7 @@ func gather(t testing.TB, c *localcluster.Cluster, lifetime string) {
 // answers waits until the admin API of a node does.
 func answers(t testing.TB, n *localcluster.Node) {
 	t.Helper()
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		if _, err := n.Admin.Status(within(t, time.Second)); err != nil {
 			return err.Error()
 		}
@@ -93,7 +95,7 @@ func answers(t testing.TB, n *localcluster.Node) {
 // alarmed waits until a node shows an alarm whose code begins with a match.
 func alarmed(t testing.TB, n *localcluster.Node, code string) (alarm api.Alarm) {
 	t.Helper()
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		st, err := n.Admin.Status(within(t, 2*time.Second))
 		if err != nil {
 			return err.Error()
@@ -138,7 +140,7 @@ func TestAClusterIsBuiltByTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	ready(t, c)
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		st, err := n3.Admin.Status(within(t, 2*time.Second))
 		switch {
 		case err != nil:
@@ -151,7 +153,7 @@ func TestAClusterIsBuiltByTokens(t *testing.T) {
 		return ""
 	})
 	cutPower(t, n2)
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		if r := bellwether(t, password, "subscriber", "add", "late@"+domain, "--password-stdin", "--replace", "--socket", n3.AdminSocket()); r.code != 0 {
 			return r.err
 		}
@@ -275,7 +277,7 @@ func TestSplitListsDoNotBegin(t *testing.T) {
 		if st, err := n.Admin.Status(within(t, 2*time.Second)); err != nil || st.Quorum {
 			t.Errorf("%s has a quorum: %+v, %v", n.Name, st, err)
 		}
-		eventually(t, upWithin, func() string {
+		eventually.Empty(t, soak.Timeout(upWithin), func() string {
 			if !strings.Contains(n.LogTail(1000), "lists the controllers") {
 				return "the log says nothing"
 			}
@@ -340,7 +342,7 @@ func TestCertificatesRotateUnderTraffic(t *testing.T) {
 	}
 	// Every certificate that the cluster began with has run out, and so has
 	// every connection that was made with it.
-	eventually(t, 6*lifetime, func() string {
+	eventually.Empty(t, soak.Timeout(6*lifetime), func() string {
 		for _, n := range c.Nodes {
 			cert, err := pki.ReadNode(identity.Dir(n.DataDir()))
 			if err != nil {
@@ -389,14 +391,14 @@ func TestCertificatesRotateUnderTraffic(t *testing.T) {
 		}
 	}
 	// As it says, a token makes the node good again, with what it has on disk.
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		if r := bellwether(t, tokenFor(t, c, "n3"), "cluster", "join", "-", "-c", n3.ConfigFile()); r.code != 0 {
 			return r.err
 		}
 		return ""
 	})
 	n2.Kill() // its certificate may have run out as well, so it goes the same way
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		if cert, err := pki.ReadNode(identity.Dir(n2.DataDir())); err == nil && !cert.Expired(time.Now()) {
 			return ""
 		}

@@ -12,6 +12,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // homeAt returns the users, and their phones, who are at home at a P- and an S-CSCF.
@@ -37,7 +39,7 @@ func homeAt(t testing.TB, n *localcluster.Node, p, s string, users []string, pho
 func registerAgain(t testing.TB, phones []*phone.Phone) {
 	t.Helper()
 	for _, p := range phones {
-		eventually(t, 15*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
 			attempt, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 			defer cancel()
 			if err := p.Register(attempt); err != nil {
@@ -64,7 +66,7 @@ func TestALoneNodeGoesOn(t *testing.T) {
 		t.Errorf("with a majority: %+v", r)
 	}
 	cutPower(t, n2, n3)
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		st, err := n1.Admin.Status(within(t, 2*time.Second))
 		if err != nil || st.Quorum {
 			return fmt.Sprintf("there is a quorum, or %v", err)
@@ -108,7 +110,7 @@ func TestALoneNodeGoesOn(t *testing.T) {
 	synced(t, n1)
 	servedBy(t, n1, map[string]string{"p1": "p1", "s1": "s1"})
 	reachAll(t, phones, users, 3*time.Second)
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		st, err := n1.Admin.Status(within(t, 2*time.Second))
 		if err != nil {
 			return err.Error()

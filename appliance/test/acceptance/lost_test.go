@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // TestRegistrationsLostWithADisk: where a node lost the journal of its workers,
@@ -28,7 +30,7 @@ func TestRegistrationsLostWithADisk(t *testing.T) {
 	register(t, phones...)
 	var lost, kept []string
 	for _, u := range users {
-		eventually(t, 10*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 			got, err := n3.Admin.User(within(t, 5*time.Second), "sip:"+u+"@"+domain)
 			if err != nil {
 				return err.Error()
@@ -52,7 +54,7 @@ func TestRegistrationsLostWithADisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	ready(t, c)
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		st, err := n3.Admin.Status(within(t, 5*time.Second))
 		if err != nil {
 			return err.Error()

@@ -16,6 +16,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // hop is a message between a worker and somebody else.
@@ -135,7 +137,7 @@ func TestWhatFrontsRelayByEachMethod(t *testing.T) {
 				{"a call at the I-CSCF", r.CallID, "i1", netip.AddrPortFrom(c.Node("n2").Address, 4070), tt.atICSCF},
 				{"a registration at the I-CSCF", registration, "i1", netip.AddrPortFrom(c.Node("n2").Address, 4070), tt.registration},
 			} {
-				eventually(t, 10*time.Second, func() string { // a message is noted after it has left
+				eventually.Empty(t, soak.Timeout(10*time.Second), func() string { // a message is noted after it has left
 					all := count(handled(t, c, x.callID, x.worker), caller, phones[1])
 					past := count(straight(capture.datagrams(), x.callID, x.worker, x.own), caller, phones[1])
 					if got := len(all) - len(past); got != x.relayed {
@@ -211,7 +213,7 @@ func TestCallsGoOnWhileTheMethodChanges(t *testing.T) {
 		}
 	}
 	for _, k := range talks {
-		eventually(t, 10*time.Second, func() string { // hold and resume can take less than one packet's time
+		eventually.Empty(t, soak.Timeout(10*time.Second), func() string { // hold and resume can take less than one packet's time
 			if k.RTPReceived() == 0 {
 				return "no RTP arrives from " + k.Peer
 			}

@@ -13,6 +13,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 func overTCP(c *phone.Config) { c.Transport = sipmsg.TCP }
@@ -169,7 +171,7 @@ func TestDualStackNode(t *testing.T) {
 	calls()
 	end(t, n, "front", syscall.SIGKILL)
 	ready(t, c)
-	eventually(t, 30*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(30*time.Second), func() string {
 		// The connection is back, and the P-CSCF knows it.
 		for _, i := range []int{1, 3} {
 			status, err := phones[0].Message(within(t, 5*time.Second), "sip:"+users[i]+"@"+domain, "hello")
@@ -194,7 +196,7 @@ func TestConnectionsOutliveTheWorkerProcess(t *testing.T) {
 	killed := end(t, n, "worker", syscall.SIGKILL)
 	// What the dying process has taken is lost with it. The next one serves
 	// nobody yet when it is started; requests wait for it.
-	eventually(t, 5*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 		if pids := n.Processes("worker"); len(pids) != 1 || pids[0] == killed {
 			return "no new worker process is there"
 		}

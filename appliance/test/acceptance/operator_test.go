@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -58,7 +59,7 @@ func (c *console) press(keys ...string) {
 func (c *console) sees(patterns ...string) []string {
 	c.t.Helper()
 	var found []string
-	eventually(c.t, 40*time.Second, func() string {
+	eventually.Empty(c.t, soak.Timeout(40*time.Second), func() string {
 		c.last = c.tmux("capture-pane", "-p")
 		for i, p := range patterns {
 			m := regexp.MustCompile(p).FindStringSubmatch(c.last)
@@ -183,7 +184,7 @@ func TestAnOperatorsFirstHour(t *testing.T) {
 	c.sees(`What the keys do now`, `x +export to files`)
 	c.press("Escape")
 	c.sees(`INVITE .*├─*▶│`)
-	eventually(t, 30*time.Second, func() string { // see moves
+	eventually.Empty(t, soak.Timeout(30*time.Second), func() string { // see moves
 		c.press(":")
 		c.sees(`─ command ─`)
 		c.press("-l", "node drain n2")

@@ -16,6 +16,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // datagram is one UDP datagram that was captured.
@@ -103,7 +106,7 @@ func (c *capture) datagrams() []datagram {
 // wait waits until a datagram that ok accepts was seen.
 func (c *capture) wait(t testing.TB, what string, ok func(datagram) bool) {
 	t.Helper()
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		for _, d := range c.datagrams() {
 			if ok(d) {
 				return ""

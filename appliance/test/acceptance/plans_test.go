@@ -22,6 +22,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/controller/monitor/notify"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // inbox keeps what alarms were sent to the outside.
@@ -85,7 +87,7 @@ func (in *inbox) got(event, code string) (posted, logged int) {
 // standby had fallen behind or the lead had changed.
 func planned(t testing.TB, n *localcluster.Node, args ...string) (res api.PlanResult) {
 	t.Helper()
-	eventually(t, 30*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(30*time.Second), func() string {
 		r := bellwether(t, "", append(args, "--yes", "--json", "--socket", n.AdminSocket())...)
 		if r.code != 0 {
 			return fmt.Sprintf("bellwether %s: %+v", strings.Join(args, " "), r)
@@ -154,7 +156,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 	planned(t, n3, "worker", "drain", "p2")
 	planned(t, n1, "worker", "pause", "s2")
 	servedBy(t, n3, map[string]string{"p2": "p1"})
-	eventually(t, 15*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
 		for _, code := range []string{"drained:p2", "paused:s2"} {
 			if posted, logged := in.got("raised", code); posted < 1 || logged < 1 {
 				return fmt.Sprintf("of %s the webhook heard %d times, syslog %d times", code, posted, logged)
@@ -163,7 +165,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 		return ""
 	})
 	planned(t, n2, "worker", "resume", "s2")
-	eventually(t, 15*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
 		if posted, logged := in.got("ended", "paused:s2"); posted < 1 || logged < 1 {
 			return fmt.Sprintf("of its end the webhook heard %d times, syslog %d times", posted, logged)
 		}
@@ -195,7 +197,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 		other = "n2"
 	}
 	planned(t, n3, "controller", "transfer", other)
-	eventually(t, 5*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 		if l := c.Leader(within(t, 5*time.Second)); l != other {
 			return l + " leads, not " + other
 		}
@@ -285,7 +287,7 @@ func spoilLog(t testing.TB, n *localcluster.Node) {
 		t.Fatal(err)
 	}
 	end(t, n, "front", syscall.SIGKILL)
-	eventually(t, 20*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 		if s := n.LogTail(3); !strings.Contains(s, "pause=5s") {
 			return "the supervisor does not wait for long: " + s
 		}

@@ -10,6 +10,8 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // TestAMajorityIsLostForGood destroys two of three nodes with their disks. The
@@ -50,7 +52,7 @@ func TestAMajorityIsLostForGood(t *testing.T) {
 	// It has copies of what the lost ones served. Whether they are complete it
 	// cannot know after its own restart, so an operator has to say so.
 	for _, id := range []string{"p2", "s2"} {
-		eventually(t, 20*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 			w, err := n1.Admin.Worker(within(t, 5*time.Second), id)
 			if err == nil && w.Serving == id {
 				_ = bellwether(t, "", "worker", "failover", id, "--force", "--yes", "--socket", n1.AdminSocket())
@@ -64,7 +66,7 @@ func TestAMajorityIsLostForGood(t *testing.T) {
 	}
 	servedBy(t, n1, map[string]string{"p1": "p1", "s1": "s1", "p2": "p1", "s2": "s1"})
 	// Requests inside calls of those groups go to the address of the lost node.
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		nodes, err := n1.Admin.Nodes(within(t, 5*time.Second))
 		if err != nil {
 			return err.Error()
@@ -90,7 +92,7 @@ func TestAMajorityIsLostForGood(t *testing.T) {
 	synced(t, n3)
 	reachAll(t, phones, users, 3*time.Second)
 	// Now any one of the three may be lost again.
-	eventually(t, 20*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
 		for _, n := range read[[]api.Node](t, does(t, "", "controller", "list", "--json", "--socket", n3.AdminSocket())) {
 			if !n.Votes {
 				return "controller " + n.Name + " has no vote"

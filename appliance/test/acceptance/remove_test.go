@@ -13,6 +13,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 var threeAlike = workersOf{"n1": {"p1", "i1", "s1"}, "n2": {"p2", "i2", "s2"}, "n3": {"p3", "i3", "s3"}}
@@ -55,7 +57,7 @@ func callsInARing(t *testing.T, phones []*phone.Phone, users []string) (hangUp f
 // waitsFor waits until the removal of a node waits for exactly these things.
 func waitsFor(t *testing.T, at *localcluster.Node, node string, want ...string) {
 	t.Helper()
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		p, err := at.Admin.Plan(within(t, upWithin), api.PlanRequest{Kind: api.NodeRemove, Target: node})
 		if err != nil || p.Removal == nil || !slices.EqualFunc(p.Removal.Waiting, want, strings.Contains) {
 			return fmt.Sprintf("the removal is %+v, %v; want it to wait for %q", p.Removal, err, want)
@@ -106,7 +108,7 @@ func TestTheLeaderIsRemovedUnderCalls(t *testing.T) {
 	stopsAsRemoved(t, leader)
 	hangUp()
 	talkInARing(t, phones, users)
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		st, err := at.Admin.Status(within(t, upWithin))
 		remains := slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Node == leader.Name })
 		if err != nil || !st.Quorum || len(st.Nodes) != 2 || len(st.Workers) != 6 || st.Users != len(users) || remains {
@@ -130,7 +132,7 @@ func TestTheLeaderIsReplacedUnderCalls(t *testing.T) {
 	register(t, phones...)
 	// A new leader takes a worker process of the last second or so for a restarted one, and fails it over.
 	started := time.Now()
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		if h, err := at.Admin.History(within(t, upWithin), started); len(h.Samples) < 3 {
 			return fmt.Sprintf("the nodes have run for %d samples of a second, %v", len(h.Samples), err)
 		}
@@ -142,7 +144,7 @@ func TestTheLeaderIsReplacedUnderCalls(t *testing.T) {
 
 	does(t, "", "node", "replace", "n3", "--yes", "--socket", at.AdminSocket())
 	stopsAsRemoved(t, old)
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		if out := does(t, "", "controller", "list", "--socket", at.AdminSocket()); !strings.Contains(out, "(revoked)") {
 			return "the list does not show that n3 is revoked:\n" + out
 		}

@@ -15,6 +15,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // branch is a PN outside the cluster.
@@ -44,13 +46,13 @@ func (b *branch) run(args ...string) {
 			b.t.Errorf("%v; the log of the PN at %v:\n%s", err, b.sip, text)
 		}
 	})
-	eventually(b.t, upWithin, func() string { return bellwether(b.t, "", "pn", "list", "--dir", b.dir).err })
+	eventually.Empty(b.t, soak.Timeout(upWithin), func() string { return bellwether(b.t, "", "pn", "list", "--dir", b.dir).err })
 }
 
 // awaitSubscriber waits until the ring has a user, or has not.
 func (b *branch) awaitSubscriber(user string, want bool) {
 	b.t.Helper()
-	eventually(b.t, upWithin, func() string {
+	eventually.Empty(b.t, soak.Timeout(upWithin), func() string {
 		r := bellwether(b.t, "", "pn", "lookup", user, "--json", "--dir", b.dir)
 		if r.code != 0 || read[api.RingUser](b.t, r.out).Subscriber != want {
 			return fmt.Sprint("the lookup of ", user, " gives ", r)
@@ -64,7 +66,7 @@ func TestARingBesideACluster(t *testing.T) {
 	c := start(t, workersOf{"n1": {"p1", "i1", "s1", "r1"}, "n2": {"r2"}, "n3": nil}, nil)
 	n1, n3 := c.Node("n1"), c.Node("n3")
 	users := subscribe(t, c, "branch", 12)
-	eventually(t, upWithin, func() string {
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		r, err := n3.Admin.Ring(within(t, upWithin))
 		if err != nil || len(r.PNs) != 2 || !r.PNs[0].Cluster || !r.PNs[1].Cluster {
 			return fmt.Sprintf("the ring is %+v, %v", r, err)
@@ -107,7 +109,7 @@ func TestARingBesideACluster(t *testing.T) {
 	talkInARing(t, phones, users)
 	waiting := func(want int) {
 		t.Helper()
-		eventually(t, upWithin, func() string {
+		eventually.Empty(t, soak.Timeout(upWithin), func() string {
 			n := 0
 			for _, pn := range read[api.Ring](t, does(t, "", "pn", "list", "--json", "--dir", super.dir)).PNs {
 				n += pn.CallRecords

@@ -11,6 +11,8 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/cscf/hss/digest"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // TestShortNamesWorkWhileANodeIsDown adds subscribers with the default settings, one
@@ -34,7 +36,7 @@ func TestShortNamesWorkWhileANodeIsDown(t *testing.T) {
 
 	command(password, "subscriber", "add", users[0], "--password-stdin")
 	c.Node("n3").Kill()
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		if st, err := n.Admin.Status(t.Context()); err != nil || st.Leader == "" || st.Leader == "n3" {
 			return fmt.Sprintf("the leader is %q, %v", st.Leader, err)
 		}

@@ -9,6 +9,8 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // TestShapesOfClusters registers, calls and cuts the power in every shape that a
@@ -70,7 +72,7 @@ func TestShapesOfClusters(t *testing.T) {
 // be one, for a minute, where there are two processors.
 func settle(t testing.TB, c *localcluster.Cluster) {
 	t.Helper()
-	eventually(t, 90*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(90*time.Second), func() string {
 		for _, n := range c.Nodes {
 			st, err := n.Admin.Status(within(t, 5*time.Second))
 			if err != nil {

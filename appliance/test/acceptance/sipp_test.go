@@ -18,6 +18,8 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // sippLimit is how long a run of sipp may take.
@@ -93,7 +95,7 @@ func (s sipp) start(t testing.TB) *sippRun {
 	}()
 	t.Cleanup(func() { <-r.ended })
 	if !s.to.IsValid() {
-		eventually(t, 10*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 			select {
 			case <-r.ended:
 				t.Fatalf("%s at %v: %v\n%s", s.scenario, s.at, r.err, r.errors())
@@ -260,7 +262,7 @@ func TestSippRegistersAThousandUsersWhoCallEachOther(t *testing.T) {
 		apart = desks * each / 10
 	}
 	// Workers report their figures from time to time.
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		st := status()
 		held := map[string][]int{}
 		for _, w := range st.Workers {
@@ -297,7 +299,7 @@ func TestSippRegistersAThousandUsersWhoCallEachOther(t *testing.T) {
 // noCallsLeft checks that nothing of finished calls is left in the cluster.
 func noCallsLeft(t testing.TB, c *localcluster.Cluster, prefix string) {
 	t.Helper()
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		calls, err := c.Nodes[0].Admin.Calls(within(t, 5*time.Second), api.CallQuery{Match: prefix})
 		if err != nil {
 			return err.Error()
@@ -380,7 +382,7 @@ func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 	contacts := func(want int) {
 		t.Helper()
 		// Not every node knows at once what a worker holds.
-		eventually(t, 5*time.Second, func() string {
+		eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
 			u, err := c.Node("n3").Admin.User(within(t, 5*time.Second), "sip:"+callee.users[0]+"@"+domain)
 			var no *api.Error
 			if errors.As(err, &no) && want == 0 {

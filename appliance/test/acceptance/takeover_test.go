@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -20,7 +21,7 @@ import (
 // everything, as a node sees it.
 func synced(t testing.TB, n *localcluster.Node) {
 	t.Helper()
-	eventually(t, 20*time.Second, func() string { return allSynced(t, n) })
+	eventually.Empty(t, soak.Timeout(20*time.Second), func() string { return allSynced(t, n) })
 }
 
 // allSynced says which standby is not in sync, "" if each is.
@@ -42,7 +43,7 @@ func allSynced(t testing.TB, n *localcluster.Node) string {
 func servedBy(t testing.TB, n *localcluster.Node, want map[string]string) time.Duration {
 	t.Helper()
 	began := time.Now()
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		all, err := n.Admin.Workers(within(t, 2*time.Second))
 		if err != nil {
 			return err.Error()
@@ -165,7 +166,7 @@ func TestWorkersGoOnWithoutAMajority(t *testing.T) {
 		frozen = append(frozen, end(t, c.Node(n), "front", syscall.SIGSTOP))
 	}
 	// The links to the frozen fronts end, and with them the last lease.
-	eventually(t, 10*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		st, err := c.Node("n1").Admin.Status(within(t, 2*time.Second))
 		if err != nil || st.Quorum {
 			return fmt.Sprintf("there is a quorum, or %v", err)
@@ -188,7 +189,7 @@ func TestWorkersGoOnWithoutAMajority(t *testing.T) {
 func carryOut(t testing.TB, n *localcluster.Node, kind, target string) (res api.PlanResult) {
 	t.Helper()
 	r := api.PlanRequest{Kind: kind, Target: target}
-	eventually(t, 30*time.Second, func() string {
+	eventually.Empty(t, soak.Timeout(30*time.Second), func() string {
 		if kind != api.NodeResume { // a drained node stands by for nobody
 			synced(t, n)
 		}

@@ -15,6 +15,8 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 	"bellwether/tui/export"
 )
 
@@ -46,7 +48,7 @@ func TestACallIsTracedOverAllHops(t *testing.T) {
 	traced := func(args ...string) string {
 		t.Helper()
 		var r ran
-		eventually(t, 20*time.Second, func() string { // a busy process does not answer in time, and is said to be missing
+		eventually.Empty(t, soak.Timeout(20*time.Second), func() string { // a busy process does not answer in time, and is said to be missing
 			r = bellwether(t, "", append([]string{"call", "trace", "--socket", c.Node("n3").AdminSocket()}, args...)...)
 			return r.err
 		})

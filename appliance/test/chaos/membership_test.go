@@ -15,6 +15,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 // TestGrowingAndShrinkingLosesNothing takes a cluster from 1 node to 3, 5, 9 and 3 with the
@@ -148,7 +149,7 @@ func (g *growingBed) remove(name string, victims ...*localcluster.Node) {
 func (g *growingBed) wantStopped(name string) {
 	g.Helper()
 	n := g.Node(name)
-	e2e.Eventually(g, settleWithin, func() error {
+	eventually.NoError(g, settleWithin, func() error {
 		if last := n.LogTail(1); n.Running() || !strings.Contains(last, "this node was removed from the cluster") {
 			return fmt.Errorf("%s has not stopped as removed; its last line is %q", name, last)
 		}
@@ -217,7 +218,7 @@ func (g *growingBed) settle(voters int, named ...string) {
 // giveBack waits as the command advises while a resumed worker is not in sync.
 func (g *growingBed) giveBack(name string) {
 	g.Helper()
-	e2e.Eventually(g, settleWithin, func() error {
+	eventually.NoError(g, settleWithin, func() error {
 		err := g.command("node giveback " + name + " --yes")
 		if err != nil && !strings.Contains(err.Error(), "wait until 'bellwether worker list' shows it in sync") {
 			g.Fatal(err)
@@ -259,7 +260,7 @@ func (g *growingBed) waitFor(what string, ok func(api.Status) bool) api.Status {
 
 func (g *growingBed) waitAt(n *localcluster.Node, what string, ok func(api.Status) bool) (s api.Status) {
 	g.Helper()
-	e2e.Eventually(g, settleWithin, func() (err error) {
+	eventually.NoError(g, settleWithin, func() (err error) {
 		if s, err = n.Admin.Status(g.Context()); err == nil && !ok(s) {
 			err = fmt.Errorf("waiting until %s: %s has the status %+v", what, n.Name, s)
 		}

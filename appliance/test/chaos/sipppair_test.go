@@ -10,9 +10,9 @@ import (
 	"regexp"
 	"strings"
 
-	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
+	"bellwether/packaging/eventually"
 )
 
 // pairExpires is the lifetime of a pair's bindings, in seconds. It is short, because a
@@ -96,7 +96,7 @@ func (b *bed) waitForCalls(pairs []*sippPair) {
 	}
 	for _, p := range pairs {
 		b.noRefusal(p)
-		e2e.Eventually(b, sippEnds, func() error {
+		eventually.NoError(b, sippEnds, func() error {
 			_, good, err := p.caller.figures()
 			if err == nil && good == before[p] {
 				err = fmt.Errorf("pair %d completes no call after %d", p.id, good)

@@ -18,6 +18,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 )
 
 // BenchmarkRoundTripInACluster measures the CPU that a Cx round trip adds to a refresh: that
@@ -75,7 +76,7 @@ func registerUsers(b *testing.B, hss *localcluster.Cluster, prefix string, n int
 	for i := range n {
 		provision(b, hss, fmt.Sprint(prefix, i))
 		p := newPhone(b, fmt.Sprint(prefix, i), proxy)
-		e2e.Eventually(b, timeout, func() error { return p.Register(b.Context()) })
+		eventually.NoError(b, timeout, func() error { return p.Register(b.Context()) })
 		all = append(all, p)
 	}
 	return all
@@ -95,7 +96,7 @@ func cpu(b *testing.B, c *localcluster.Cluster) (sum time.Duration) {
 // receivedRequests waits until the counter of an HSS, which follows the workers' reports, stops changing.
 func receivedRequests(b *testing.B, n *localcluster.Node) (count float64) {
 	series, changed := regexp.MustCompile(`bellwether_diameter_requests_total\{.*"received".*\} (.*)`), time.Now()
-	e2e.Eventually(b, timeout, func() error {
+	eventually.NoError(b, timeout, func() error {
 		response, err := http.Get(n.HTTP() + "/metrics")
 		must(b, err)
 		text, err := io.ReadAll(response.Body)

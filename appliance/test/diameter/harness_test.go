@@ -26,6 +26,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/hss/digest"
+	"bellwether/packaging/eventually"
 )
 
 const (
@@ -134,7 +135,7 @@ func startProgram(t *testing.T, dir string, args ...string) program {
 
 func (p program) awaitLog(t *testing.T, text string, times int) {
 	t.Helper()
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		if log, _ := os.ReadFile(p.log); strings.Count(string(log), text) < times {
 			return fmt.Errorf("%q is not logged %d times", text, times)
 		}
@@ -154,7 +155,7 @@ func capture(t *testing.T, network string) (check func(commands ...string)) {
 	}
 	return func(commands ...string) {
 		t.Helper()
-		e2e.Eventually(t, timeout, func() error {
+		eventually.NoError(t, timeout, func() error {
 			answered, err := tshark("diameter.flags.request == 0", "diameter.cmd.code")
 			for _, code := range commands {
 				if !slices.Contains(strings.Fields(answered), code) {
@@ -174,7 +175,7 @@ func capture(t *testing.T, network string) (check func(commands ...string)) {
 // awaitPeers waits until a cluster has that many Diameter connections.
 func awaitPeers(t testing.TB, n *localcluster.Node, want int) {
 	t.Helper()
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		response, err := http.Get(n.HTTP() + "/metrics")
 		if err != nil {
 			return err

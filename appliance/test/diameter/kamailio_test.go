@@ -11,6 +11,7 @@ import (
 
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 )
 
 // startKamailio starts the P-, I- and S-CSCF of make bench-peer at .11 to .13 of a
@@ -51,7 +52,7 @@ func TestKamailiosCSCFsUseTheEmbeddedHSS(t *testing.T) {
 	alice, sim := newPhone(t, "alice", proxy), newPhone(t, "sim", proxy)
 	for _, p := range []*phone.Phone{alice, sim, newPhone(t, "sim-ahead", proxy)} {
 		// Kamailio sends its 401 before it stores the vector, and refuses an answer that is faster.
-		e2e.Eventually(t, timeout, func() error { return p.Register(ctx) })
+		eventually.NoError(t, timeout, func() error { return p.Register(ctx) })
 	}
 	must(t, call(ctx, alice, uri("sim"), 200))
 	must(t, call(ctx, sim, uri("alice"), 200))

@@ -17,6 +17,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 // The relay connects to the HSS by TLS, and the core connects to the relay by TCP.
@@ -43,7 +44,7 @@ func writeCertificates(t *testing.T, dir string, hosts ...string) {
 
 // diameterNode waits for all standbys, and returns the node of the oldest I-CSCF and another one.
 func diameterNode(t *testing.T, c *localcluster.Cluster) (holder, other *localcluster.Node) {
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		workers, err := c.Nodes[0].Admin.Workers(t.Context())
 		if err != nil || slices.ContainsFunc(workers, func(w api.Worker) bool { return !w.Synced }) {
 			return errors.Join(err, errors.New("a standby is not in sync"))
@@ -98,7 +99,7 @@ func TestFreeDiameterRelaysBetweenTwoClusters(t *testing.T) {
 	provision(t, hss, "alice", "tel:+4930123")
 	must(t, hss.Nodes[0].Admin.RemoveSubscriber(ctx, "bob@"+domain))
 	checkWire("257", "300", "301", "302", "303", "304", "305")
-	e2e.Eventually(t, timeout, func() error { return call(ctx, alice, uri("bob"), 604) })
+	eventually.NoError(t, timeout, func() error { return call(ctx, alice, uri("bob"), 604) })
 	must(t, errors.Join(alice.Register(ctx), sim.Register(ctx)))
 
 	t.Log("the HSS is lost")

@@ -72,18 +72,6 @@ func Progress(format string, args ...any) {
 	fmt.Printf("%4.0fs %s\n", time.Since(began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// Eventually calls f until it returns nil, and fails the test with its last error after the timeout.
-func Eventually(t testing.TB, timeout time.Duration, f func() error) {
-	t.Helper()
-	deadline, tick := time.Now().Add(timeout), time.Tick(50*time.Millisecond)
-	for err := f(); err != nil; err = f() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		<-tick
-	}
-}
-
 var binary = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv(binaryVariable); path != "" {
 		return filepath.Abs(path)

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 var (
@@ -62,19 +63,6 @@ func shell(t *testing.T, format string, args ...any) string {
 		t.Fatalf("%s: %v\n%s", fmt.Sprintf(format, args...), err, out)
 	}
 	return string(out)
-}
-
-func eventually(t *testing.T, what string, wrong func() error) {
-	t.Helper()
-	for began, tick := time.Now(), time.Tick(100*time.Millisecond); ; <-tick {
-		err := wrong()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > time.Minute {
-			t.Fatalf("%s, not within a minute: %v", what, err)
-		}
-	}
 }
 
 // has is nil if a text has all parts.
@@ -129,7 +117,7 @@ func (m *machine) boot(t *testing.T) {
 		strings.Join(m.groups(), " "), m.name))
 	m.nspawn.Dir = m.dir
 	must(t, m.nspawn.Start())
-	eventually(t, m.name+" boots", func() error {
+	eventually.Holds(t, time.Minute, m.name+" boots", func() error {
 		child, _ := exec.Command("pgrep", "--parent", fmt.Sprint(m.nspawn.Process.Pid), "--exact", "systemd").Output()
 		m.init, _ = strconv.Atoi(strings.TrimSpace(string(child)))
 		out, _ := m.try("systemctl is-active multi-user.target && ip address")
@@ -206,7 +194,7 @@ func (t terminal) tmux(args string) string {
 // at waits for a text, presses keys, and returns what was seen.
 func (t terminal) at(text, keys string) (screen string) {
 	t.Helper()
-	eventually(t.T, "the screen", func() error {
+	eventually.Holds(t.T, time.Minute, "the screen", func() error {
 		screen = t.tmux("capture-pane -p -J -S -")
 		return has(screen, text)
 	})
@@ -235,7 +223,7 @@ func (m *machine) console(t *testing.T) (keys *os.File, see func(string)) {
 	return keys, func(text string) {
 		t.Helper()
 		seen, part := "", make([]byte, 4096)
-		eventually(t, "the console", func() error {
+		eventually.Holds(t, time.Minute, "the console", func() error {
 			_ = keys.SetReadDeadline(time.Now().Add(time.Second))
 			n, _ := keys.Read(part) // fails while nobody has the other end
 			seen += string(part[:n])

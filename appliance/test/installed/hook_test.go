@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/appliance/sys/hostaddr"
+	"bellwether/packaging/eventually"
 )
 
 // addressHook runs a hook in the unit's sandbox. The hook uses a Unix socket, reads a file
@@ -36,7 +37,7 @@ func (l *life) addressHook(t *testing.T) {
 	const dropIn = "/etc/systemd/system/bellwether-addresses.service.d"
 	m.do(t, "groupadd cloud; echo key >/etc/cloud-key; chgrp cloud /etc/cloud-key; chmod 640 /etc/cloud-key; mkdir "+dropIn+
 		`; printf '[Service]\nSupplementaryGroups=cloud\n' >`+dropIn+"/cloud.conf; systemctl daemon-reload; systemctl restart bellwether-addresses")
-	eventually(t, "the wrong mode raises an alarm", func() error {
+	eventually.Holds(t, time.Minute, "the wrong mode raises an alarm", func() error {
 		out, _ := l.n1.try("bellwether alarm list --json")
 		return has(out, "address_hook_failed:n3", "not executable")
 	})

@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/ops/upgrade"
 	"bellwether/ha/lease"
+	"bellwether/packaging/eventually"
 )
 
 const (
@@ -57,7 +58,7 @@ func TestALifeOfThreeMachines(t *testing.T) {
 // well waits until every node sees all in sync.
 func well(t *testing.T, all []*machine) {
 	for _, m := range all {
-		eventually(t, "all is well at "+m.name, func() error {
+		eventually.Holds(t, time.Minute, "all is well at "+m.name, func() error {
 			s, err := m.admin.Status(t.Context())
 			if err == nil && len(s.Workers) != 3*len(all) {
 				err = fmt.Errorf("%d workers", len(s.Workers))
@@ -93,7 +94,7 @@ func (l *life) takenBack(t *testing.T) {
 	m.do(t, "systemctl show bellwether-revert.timer", "OnActiveUSec=2min", "ActiveState=active")
 	for _, then := range []string{"bellwether setup --confirm; bellwether status; bellwether setup --revert", "test ! -e /etc/bellwether/bellwether.yaml"} {
 		_, _ = m.try("systemctl start bellwether-revert.service") // as the timer would
-		eventually(t, "it is rolled back", func() error {
+		eventually.Holds(t, time.Minute, "it is rolled back", func() error {
 			_, err := m.try(`test "$(systemctl is-active bellwether bellwether-revert | uniq)" = inactive; ! ip address | grep 192.0.2.77`)
 			return err
 		})
@@ -200,7 +201,7 @@ func (l *life) tools(t *testing.T) {
 	}
 	before := shown()
 	m.do(t, "bellwether cluster renew")
-	eventually(t, "phones are shown the new certificate", func() error { return has(fmt.Sprint(shown().Equal(before)), "false") })
+	eventually.Holds(t, time.Minute, "phones are shown the new certificate", func() error { return has(fmt.Sprint(shown().Equal(before)), "false") })
 }
 
 func (l *life) powerCut(t *testing.T) {
@@ -223,7 +224,7 @@ func (l *life) newPackage(t *testing.T) {
 	// A process that ends meanwhile comes back in the version of its node.
 	const front = `$(grep -l 'front-proces[s]' /proc/[0-9]*/cmdline | cut -d/ -f3)`
 	l.n3.do(t, "kill -9 "+front)
-	eventually(t, "the front is back", func() error {
+	eventually.Holds(t, time.Minute, "the front is back", func() error {
 		out, _ := l.n3.try("bellwether version")
 		return has(out, "node n3 runs")
 	})
@@ -268,7 +269,7 @@ func (l *life) restore(t *testing.T) {
 	m.refuses(t, "bellwether backup restore --yes --key /etc/hostname /srv/kept.tar", "--key")
 	m.refuses(t, "bellwether backup restore --yes /srv/kept.tar", "--key")
 	m.do(t, "bellwether backup restore --yes --key /srv/key /srv/kept.tar; systemctl start bellwether", "start it: systemctl start bellwether")
-	eventually(t, "the node holds the addresses of the others", func() error { return has(m.do(t, "ip address"), "192.0.2.12", "192.0.2.13") })
+	eventually.Holds(t, time.Minute, "the node holds the addresses of the others", func() error { return has(m.do(t, "ip address"), "192.0.2.12", "192.0.2.13") })
 	l.tokens = []string{l.token(t, "n2"), l.token(t, "n3")}
 	l.join(t)
 	firstCall(t, l.n3, l.n1)
@@ -284,18 +285,18 @@ func (l *life) staleLease(t *testing.T) {
 		}
 	}
 	m.do(t, "systemctl stop bellwether-addresses") // it is started again while the node runs
-	eventually(t, "the address comes", func() error {
+	eventually.Holds(t, time.Minute, "the address comes", func() error {
 		m.do(t, fmt.Sprintf("cd /run/bellwether-addresses; for a in 192.0.2.2 192.0.2.99; do echo %s %d 0 >n; mv n $a; done", index, lease.Now()+time.Second))
 		return present(true)()
 	})
-	eventually(t, "it goes", present(false))
+	eventually.Holds(t, time.Minute, "it goes", present(false))
 	m.do(t, "ip address; journalctl --sync; journalctl --unit bellwether-addresses", "192.0.2.2/24", "another program")
 }
 
 func (l *life) hungHelper(t *testing.T) {
 	const pid = mainPID + "-addresses"
 	hung := l.n1.do(t, "systemctl kill --signal STOP bellwether-addresses; "+pid)
-	eventually(t, "another helper holds the address", func() error {
+	eventually.Holds(t, time.Minute, "another helper holds the address", func() error {
 		_, err := l.n1.try(fmt.Sprintf("test $(%[1]s) != %[2]s; test $(%[1]s) != 0; ip address | grep %[3]s/", pid, strings.TrimSpace(hung), l.n1.service()))
 		return err
 	})

@@ -2,7 +2,12 @@
 
 package installed
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"bellwether/packaging/eventually"
+)
 
 const configFile = "/etc/bellwether/bellwether.yaml"
 
@@ -30,7 +35,7 @@ func (l *life) lostFounder(t *testing.T) {
 // staysDown starts a node that the cluster refuses.
 func (m *machine) staysDown(t *testing.T, why string) {
 	_, _ = m.try("systemctl restart bellwether") // it may be up for a moment
-	eventually(t, m.name+" ends", func() error {
+	eventually.Holds(t, time.Minute, m.name+" ends", func() error {
 		return has(m.do(t, "systemctl show --property ActiveState,ExecMainStatus bellwether; journalctl --lines 40 --unit bellwether"), "ActiveState=failed", "ExecMainStatus=78", why)
 	})
 }
@@ -41,7 +46,7 @@ func (l *life) oldLog(t *testing.T) {
 		m.do(t, "systemctl stop bellwether")
 	}
 	l.n1.do(t, "bellwether backup restore --yes /srv/last.tar; systemctl start bellwether")
-	eventually(t, "it leads", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
+	eventually.Holds(t, time.Minute, "it leads", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
 	for _, m := range l.all[1:] {
 		m.staysDown(t, "move the directories raft and store out")
 	}
@@ -60,7 +65,7 @@ func (l *life) addressTwice(t *testing.T) {
 
 func (l *life) noHelper(t *testing.T) {
 	l.n1.do(t, "mv /usr/libexec/bellwether/addresses /srv; systemctl kill --signal KILL bellwether-addresses")
-	eventually(t, "an alarm tells", func() error { return has(l.n2.do(t, "bellwether alarm list"), "address_failed") })
+	eventually.Holds(t, time.Minute, "an alarm tells", func() error { return has(l.n2.do(t, "bellwether alarm list"), "address_failed") })
 	l.n1.do(t, "mv /srv/addresses /usr/libexec/bellwether")
-	eventually(t, "the address is back", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
+	eventually.Holds(t, time.Minute, "the address is back", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
 }

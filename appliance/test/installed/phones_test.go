@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
+	"bellwether/packaging/eventually"
 )
 
 const domain, password = "ims.test", "an open secret"
@@ -34,7 +35,7 @@ func firstCall(t *testing.T, from, to *machine) {
 	must(t, bob.Start())
 	defer func() { _, _ = bob.Process.Signal(os.Interrupt), bob.Wait() }()
 	says := func(text ...string) {
-		eventually(t, "baresip", func() error {
+		eventually.Holds(t, time.Minute, "baresip", func() error {
 			said, _ := os.ReadFile(filepath.Join(dir, "said"))
 			return has(string(said), text...)
 		})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/packaging/eventually"
 )
 
 const pnState = "systemctl show --property ActiveState,Result,UnitFileState,NRestarts bellwether-pn"
@@ -22,7 +23,7 @@ const pnState = "systemctl show --property ActiveState,Result,UnitFileState,NRes
 // seesPNs waits until a machine knows some PNs that are up.
 func (m *machine) seesPNs(t *testing.T, up int) {
 	t.Helper()
-	eventually(t, fmt.Sprint(m.name, " sees ", up, " PNs"), func() error {
+	eventually.Holds(t, time.Minute, fmt.Sprint(m.name, " sees ", up, " PNs"), func() error {
 		_, err := m.try(fmt.Sprintf("test $(bellwether pn list | grep -cw up) = %d", up))
 		return err
 	})
@@ -91,7 +92,7 @@ func (l *life) ring(t *testing.T) {
 
 	for _, m := range l.all[:2] {
 		m.do(t, "bellwether pn leave --yes")
-		eventually(t, "the service ends", func() error { return has(m.do(t, pnState), "ActiveState=inactive", "Result=success") })
+		eventually.Holds(t, time.Minute, "the service ends", func() error { return has(m.do(t, pnState), "ActiveState=inactive", "Result=success") })
 	}
 	l.n3.do(t, "pid="+pid+"; dpkg --purge bellwether; test ! -e /proc/$pid; test ! -e /var/lib/bellwether-pn; dpkg --install /srv/this.deb")
 }

@@ -19,6 +19,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
+	"bellwether/packaging/eventually"
 )
 
 func TestMain(m *testing.M) {
@@ -86,7 +87,7 @@ func says(t *testing.T, got any, want string) {
 
 func awaitKey(t *testing.T, n *localcluster.Node, want bool) {
 	t.Helper()
-	e2e.Eventually(t, time.Minute, func() error {
+	eventually.NoError(t, time.Minute, func() error {
 		if joining.Founder(identity.CADir(n.DataDir())) != want {
 			return fmt.Errorf("node %s has the CA key: %v", n.Name, !want)
 		}
@@ -97,7 +98,7 @@ func awaitKey(t *testing.T, n *localcluster.Node, want bool) {
 // whenLed repeats a command while an election refuses it.
 func whenLed(t *testing.T, n *localcluster.Node, args ...string) {
 	t.Helper()
-	e2e.Eventually(t, time.Minute, func() error {
+	eventually.NoError(t, time.Minute, func() error {
 		_, err := run(t, n, args...)
 		return err
 	})
@@ -146,7 +147,7 @@ func TestTheOnlyVoterPassesTheCAKeyOn(t *testing.T) {
 	must(t, n2.Start())
 	emptyLog(t, n1)
 	must(t, n1.Start())
-	e2e.Eventually(t, time.Minute, func() error { return n3.Join(token) })
+	eventually.NoError(t, time.Minute, func() error { return n3.Join(token) })
 	must(t, n3.Start())
 	ready(t, c)
 }
@@ -179,13 +180,13 @@ func TestAGrownClusterIsRestoredOnAFreshMachine(t *testing.T) {
 	says(t, does(t, n2, restore...), "On n1, n3: stop the node")
 	emptyLog(t, n1)
 	must(t, c.Start())
-	e2e.Eventually(t, time.Minute, func() error {
+	eventually.NoError(t, time.Minute, func() error {
 		_, err := c.Add(node(3))
 		return err
 	})
 	ready(t, c)
 	for _, n := range c.Nodes {
-		e2e.Eventually(t, time.Minute, func() error {
+		eventually.NoError(t, time.Minute, func() error {
 			if m, err := identity.SavedMembers(n.DataDir()); err != nil || len(m.Members) != 3 {
 				return errors.Join(fmt.Errorf("node %s has %+v", n.Name, m), err)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 func TestMain(m *testing.M) { os.Exit(e2e.Main(m)) }
@@ -108,13 +109,13 @@ func TestTonesThroughTheRelay(t *testing.T) {
 		hangUp(t, secure, alice)
 	})
 	step("without a free port a call gets 503, and raises an alarm", func(t *testing.T) {
-		e2e.Eventually(t, timeout, func() error { return s.command(t, "settings", "set", "media.ports", "10000-10007") })
+		eventually.NoError(t, timeout, func() error { return s.command(t, "settings", "set", "media.ports", "10000-10007") })
 		offset := len(alice.output())
 		alice.send(t, "dial", alice.user) // takes both streams of her group
 		alice.awaitOutput(t, offset, "Call established")
 		alice.send(t, "dial", bob.user)
 		alice.awaitOutput(t, 0, "503 No Media Port")
-		e2e.Eventually(t, timeout, func() error {
+		eventually.NoError(t, timeout, func() error {
 			status, err := s.nodes[1].Admin.Status(t.Context())
 			if err == nil && !slices.ContainsFunc(status.Alarms, func(a api.Alarm) bool { return strings.HasPrefix(a.Code, "media_ports_exhausted:") }) {
 				return fmt.Errorf("the alarms are %v", status.Alarms)

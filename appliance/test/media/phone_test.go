@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/media/codec/tone"
 	"bellwether/media/codec/wav"
+	"bellwether/packaging/eventually"
 )
 
 // timeout guards each step against a hang.
@@ -109,7 +109,7 @@ func (p *phone) output() string {
 
 func (p *phone) awaitOutput(t testing.TB, offset int, text string) {
 	t.Helper()
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		if !strings.Contains(p.output()[offset:], text) {
 			return fmt.Errorf("%s has not printed %q", p.user, text)
 		}
@@ -140,7 +140,7 @@ func (p *phone) hears(t testing.TB, peer *phone) {
 	t.Helper()
 	before, old := p.recording()
 	pcm := make([]int16, 2*tone.Block)
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		file, _ := p.recording()
 		audio, _ := os.ReadFile(file)
 		if file != before || int64(len(audio)) < old {
@@ -169,7 +169,7 @@ func (p *phone) receives(t testing.TB) {
 		return n
 	}
 	before := count()
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		if n := count() - before; n < 50 { // more than RTCP and SIP bring within the timeout
 			return fmt.Errorf("%s has received %d datagrams", p.user, n)
 		}

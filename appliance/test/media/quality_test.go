@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 // showsQuality makes a call in which only the caller is relayed. The caller loses every
@@ -31,7 +31,7 @@ func (s *site) showsQuality(t *testing.T) {
 	}
 	awaitLadder := func(text string) {
 		t.Helper()
-		e2e.Eventually(t, timeout, func() error {
+		eventually.NoError(t, timeout, func() error {
 			trace, err := admin.Trace(t.Context(), api.TraceQuery{CallID: callID})
 			if err == nil && !strings.Contains(fmt.Sprint(trace.Events), text) {
 				return fmt.Errorf("the ladder has the events %v, want %q", trace.Events, text)
@@ -39,7 +39,7 @@ func (s *site) showsQuality(t *testing.T) {
 			return err
 		})
 	}
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		list, err := admin.Calls(t.Context(), api.CallQuery{Match: "sip:" + callee.user + "@"})
 		if len(list.Calls) != 1 || !expected(list.Calls[0].Audio) {
 			return fmt.Errorf("the calls are %+v, %v", list.Calls, err)
@@ -57,7 +57,7 @@ func (s *site) showsQuality(t *testing.T) {
 
 	hangUp(t, callee, caller)
 	awaitLadder("audio: no sound from the callee, loss 1")
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		page, err := admin.CallRecords(t.Context(), api.CallRecordQuery{CallID: callID})
 		if len(page.Records) != 1 || !expected(page.Records[0].Audio()) {
 			return fmt.Errorf("the call records are %+v, %v", page.Records, err)

@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 const domain = "media.test"
@@ -119,13 +120,13 @@ func (s *site) checkHolder(t testing.TB, node int, atHome bool) error {
 func (s *site) unplug(t testing.TB, node int) {
 	t.Helper()
 	s.lan.Unplug(t, node+1)
-	e2e.Eventually(t, timeout, func() error { return s.checkHolder(t, node, false) })
+	eventually.NoError(t, timeout, func() error { return s.checkHolder(t, node, false) })
 }
 
 // giveBack returns a node's groups and service address to it.
 func (s *site) giveBack(t testing.TB, node int) {
 	t.Helper()
-	e2e.Eventually(t, timeout, func() error {
+	eventually.NoError(t, timeout, func() error {
 		refusal := s.command(t, "node", "giveback", s.nodes[node].Name, "--yes") // until the node is in sync
 		if err := s.checkHolder(t, node, true); err != nil {
 			return fmt.Errorf("%w; giveback: %v", err, refusal)
@@ -139,7 +140,7 @@ func (s *site) giveBack(t testing.TB, node int) {
 func (s *site) awaitNoMediaPorts(t testing.TB) {
 	t.Helper()
 	for i, ns := range s.namespaces {
-		e2e.Eventually(t, timeout, func() error {
+		eventually.NoError(t, timeout, func() error {
 			out, err := ns.Command("ss", "-Huan", "sport >= :10000 and sport <= :19999").Output()
 			if len(out) > 0 {
 				return fmt.Errorf("%s has media ports open:\n%s", s.nodes[i].Name, out)

@@ -18,6 +18,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -55,7 +56,7 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 	}
 
 	t.Run("the history has calls and their setup time", func(t *testing.T) {
-		e2e.Eventually(t, soak.HangTimeout, func() error {
+		eventually.NoError(t, soak.HangTimeout, func() error {
 			if err := call(); err != nil {
 				return err
 			}
@@ -70,7 +71,7 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 	t.Run("Prometheus sees calls", func(t *testing.T) {
 		prom.await(t, "count(bellwether_call_setup_seconds_count) == 9") // three nodes, as seen by each
 		// A call during a failover is not counted, so the call is repeated.
-		e2e.Eventually(t, 2*soak.HangTimeout, func() error {
+		eventually.NoError(t, 2*soak.HangTimeout, func() error {
 			if err := call(); err != nil {
 				return err
 			}
@@ -139,7 +140,7 @@ func subscribe(t *testing.T, n *localcluster.Node, user string) (impi string) {
 	impi = user + "@" + domain
 	s := api.NewSubscriber{IMPI: impi, Realm: domain, Identities: []api.Identity{{URI: "sip:" + impi}}}
 	s.HA1.MD5 = digest.HA1(digest.MD5, impi, domain, e2e.Password)
-	e2e.Eventually(t, soak.HangTimeout, func() error { return n.Admin.AddSubscriber(t.Context(), s, true) })
+	eventually.NoError(t, soak.HangTimeout, func() error { return n.Admin.AddSubscriber(t.Context(), s, true) })
 	return impi
 }
 
@@ -150,6 +151,6 @@ func register(t *testing.T, n *localcluster.Node, ip netip.Addr, user string) *p
 	p, err := phone.New(phone.Config{AOR: "sip:" + impi, Password: e2e.Password, Domain: domain, Proxy: n.P(), LocalIP: ip, Quiet: true})
 	must(t, err)
 	t.Cleanup(p.Close)
-	e2e.Eventually(t, soak.HangTimeout, func() error { return p.Register(t.Context()) })
+	eventually.NoError(t, soak.HangTimeout, func() error { return p.Register(t.Context()) })
 	return p
 }

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"testing"
 
-	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -92,7 +92,7 @@ func (p prometheus) values(expr string) (values []string, err error) {
 // await waits until a query has a result.
 func (p prometheus) await(t *testing.T, expr string) {
 	t.Helper()
-	e2e.Eventually(t, 2*soak.HangTimeout, func() error {
+	eventually.NoError(t, 2*soak.HangTimeout, func() error {
 		values, err := p.values(expr)
 		if err == nil && len(values) == 0 {
 			err = fmt.Errorf("no data: %s", expr)

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/packaging/eventually"
 )
 
 const asteriskModules = `res_timing_timerfd res_pjproject res_rtp_asterisk res_srtp res_pjsip
@@ -86,7 +87,7 @@ func (a asterisk) console(t *testing.T, line string) string {
 // awaitIdle waits until no call is left.
 func (a asterisk) awaitIdle(t *testing.T) {
 	t.Helper()
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		if out := a.console(t, "core show channels"); !strings.Contains(out, "\n0 active channels") {
 			return fmt.Errorf("calls are left at Asterisk:\n%s", out)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/packaging/eventually"
 )
 
 // baresipConfig replaces the sound card and the keyboard. Of the modules that
@@ -95,7 +96,7 @@ func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accou
 			p.report(notified, voiceMessages.FindString(line))
 		}
 	})
-	eventually(t, func() (err error) {
+	eventually.NoError(t, timeout, func() (err error) {
 		ns.Do(t, func() { b.control, err = net.Dial("tcp", baresipControl) })
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 // endCalls ends an outside call by its user, and an internal one by its Call-ID.
@@ -21,7 +22,7 @@ func (o *office) endCalls(t *testing.T, desk, colleague, mobile speaker) {
 		}
 		caller.await(t, ended, caller.peer)
 		callee.await(t, ended, callee.peer)
-		eventually(t, func() error {
+		eventually.NoError(t, timeout, func() error {
 			var page api.CallRecordPage
 			if err := cli.command(t, &page, "", "cdr", "list"); !slices.ContainsFunc(page.Records, func(r api.CallRecord) bool {
 				return r.CallID == result.Ended[0] && r.EndedBy == "network" && strings.Contains(r.Reason, "operator")

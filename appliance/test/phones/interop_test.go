@@ -9,6 +9,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/media/codec/g711"
+	"bellwether/packaging/eventually"
 )
 
 // customer is how a provider sets up an account; a codec follows. With different codecs on its two
@@ -20,7 +21,7 @@ const customer = "direct_media=no\nrtp_symmetric=yes\nrewrite_contact=yes\ndisal
 func (s speaker) keepsTalkingTo(t *testing.T, other speaker) {
 	t.Helper()
 	until := len(s.heard()) + g711.Rate
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		if len(s.heard()) < until {
 			return fmt.Errorf("%v receives no audio", s.phone)
 		}

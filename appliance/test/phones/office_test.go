@@ -17,6 +17,7 @@ import (
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 const domain = "phones.test"
@@ -108,7 +109,7 @@ func (o *office) phones() []*phone { return slices.Concat(o.baresip, o.linphone)
 // transport and from a NAT's address.
 func (o *office) checkFlow(t *testing.T, a account) {
 	t.Helper()
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		u, err := o.server().Admin.User(t.Context(), "sip:"+a.user+"@"+domain)
 		if err != nil {
 			return err
@@ -125,7 +126,7 @@ func (o *office) checkFlow(t *testing.T, a account) {
 // the server's address stands for the domain.
 func (o *office) checkTrace(t *testing.T, a account) {
 	t.Helper()
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		trace, err := o.server().Admin.Trace(t.Context(), api.TraceQuery{User: a.user + "@" + a.server, Limit: 100})
 		if err == nil && !slices.ContainsFunc(trace.Messages, func(m api.TraceMessage) bool { return strings.HasPrefix(m.Raw, "REGISTER ") }) {
 			return fmt.Errorf("the trace of %s has %d messages, and no REGISTER", a.user, len(trace.Messages))
@@ -142,7 +143,7 @@ func (o *office) powerOff(t *testing.T, i int) {
 	e2e.Progress("    power off %s", lost.Name)
 	o.nodeNS[i].Run(t, "ip link set eth0 down")
 	lost.Kill()
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		st, err := o.cluster.Nodes[2-i/2].Admin.Status(t.Context())
 		if err != nil {
 			return err

@@ -230,16 +230,3 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
-
-// eventually polls until f returns nil.
-func eventually(t *testing.T, f func() error) {
-	t.Helper()
-	deadline, tick := time.After(timeout), time.Tick(50*time.Millisecond)
-	for err := f(); err != nil; err = f() {
-		select {
-		case <-tick:
-		case <-deadline:
-			t.Fatal(err)
-		}
-	}
-}

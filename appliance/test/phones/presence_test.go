@@ -5,6 +5,8 @@ package phones
 import (
 	"fmt"
 	"testing"
+
+	"bellwether/packaging/eventually"
 )
 
 const presenceConfig = baresipConfig + "module_app contact.so\nmodule_app presence.so\n"
@@ -62,7 +64,7 @@ func TestPresenceAndBusyLampsAcrossAFailover(t *testing.T) {
 // itself, but not the first status.
 func (b *baresip) awaitContact(t *testing.T, status state) {
 	t.Helper()
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		if b.send(t, "contacts", ""); !b.phone.dequeue(event{state: status}) {
 			return fmt.Errorf("%v lists no contact as %s", b.phone, status)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/packaging/eventually"
 )
 
 const providerAddr = "10.89.0.50"
@@ -52,7 +53,7 @@ func startProvider(t *testing.T, public netns.LAN, customer netip.Addr) string {
 			t.Logf("Kamailio:\n%s", log)
 		}
 	})
-	eventually(t, func() (err error) {
+	eventually.NoError(t, timeout, func() (err error) {
 		ns.Do(t, func() {
 			var c net.Conn
 			if c, err = net.Dial("tcp", providerAddr+":5070"); err == nil {

@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/media/codec/g711"
+	"bellwether/packaging/eventually"
 )
 
 const (
@@ -63,7 +64,7 @@ func (s speaker) talksTo(t *testing.T, other speaker) {
 	t.Helper()
 	for _, pair := range [][2]speaker{{s, other}, {other, s}} {
 		before := len(pair[0].heard())
-		eventually(t, func() error {
+		eventually.NoError(t, timeout, func() error {
 			if pcm := pair[0].heard(); toneAt(pcm[min(before, len(pcm)):], pair[1].hz) < 0 {
 				return fmt.Errorf("%v does not hear %v in %d samples", pair[0].phone, pair[1].phone, len(pcm)-before)
 			}
@@ -165,7 +166,7 @@ func TestTrunks(t *testing.T) {
 		desk.talksTo(t, mobile)
 		desk.with(mobileDialled).hangsUpOn(t, mobile.with("account"))
 		cli := mediaSystem{flags: []string{"-c", n.ConfigFile()}}
-		eventually(t, func() error {
+		eventually.NoError(t, timeout, func() error {
 			var shown any
 			if err := cli.command(t, &shown, "", "trunk", "show", "acme"); err != nil || !strings.Contains(fmt.Sprint(shown), "state:up") || !strings.Contains(fmt.Sprint(shown), ":5071") {
 				return fmt.Errorf("the trunk is not up over TLS: %v %v", shown, err)
@@ -173,7 +174,7 @@ func TestTrunks(t *testing.T) {
 			return nil
 		})
 		bothWays(t, "account", accountNumber)
-		eventually(t, func() error {
+		eventually.NoError(t, timeout, func() error {
 			var page api.CallRecordPage
 			if err := cli.command(t, &page, "", "cdr", "list"); !slices.ContainsFunc(page.Records, func(r api.CallRecord) bool { return r.TrunkOut == "acme" }) {
 				return fmt.Errorf("no call record names the trunk: %+v %v", page, err)

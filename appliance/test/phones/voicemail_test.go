@@ -22,6 +22,7 @@ import (
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/tone"
 	"bellwether/media/codec/wav"
+	"bellwether/packaging/eventually"
 )
 
 // notified is the state of a message lamp; its peer is "new/old", as in "1/0".
@@ -97,7 +98,7 @@ func toneAt(pcm []int16, hz float64) int {
 // hears waits until the phone has heard a tone, and so many samples since.
 func (l listener) hears(t *testing.T, hz float64, since int) {
 	t.Helper()
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		pcm := l.heard()
 		if at := toneAt(pcm, hz); at < 0 || len(pcm) < at+since {
 			return fmt.Errorf("%v has heard %d samples, and %v Hz at %d", l, len(pcm), hz, at)
@@ -144,7 +145,7 @@ func (s mediaSystem) command(t *testing.T, result any, stdin string, args ...str
 func (s mediaSystem) awaitMessages(t *testing.T, user string, n int) api.VoiceMessage {
 	t.Helper()
 	var b api.Mailbox
-	eventually(t, func() error {
+	eventually.NoError(t, timeout, func() error {
 		err := s.command(t, &b, "", "voicemail", "show", user)
 		if err == nil && len(b.Messages) != n {
 			err = fmt.Errorf("the mailbox is %+v, want %d messages", b, n)
@@ -163,7 +164,7 @@ func (s mediaSystem) voicemailAndAttendant(t *testing.T) {
 	a, ns = s.subscribe(t, "tcp")
 	user := a.user
 	greeting := writeFile(t, dir, "greeting.wav", toneFile(greetingHz, g711.Rate/2))
-	eventually(t, func() error { // the media server may still be starting
+	eventually.NoError(t, timeout, func() error { // the media server may still be starting
 		return s.command(t, new(api.Mailbox), pin, "voicemail", "set", user, "--pin-stdin", "--ring", "170s", "--greeting", greeting)
 	})
 

@@ -33,7 +33,7 @@ func TestKeepsTheSurfaceOfACluster(t *testing.T) {
 			p := n.phone(t, a)
 			check(t, p.Register(hangContext(t)))
 			var home string
-			eventually(t, "the S-CSCF of "+user, func() error {
+			checkSoon(t, "the S-CSCF of "+user, func() error {
 				u, err := n.Admin.User(hangContext(t), a.AOR)
 				home = u.SCSCF.Home
 				return err
@@ -81,7 +81,7 @@ func TestKeepsTheSurfaceOfACluster(t *testing.T) {
 		c.Nodes[1].Kill()
 		c.Nodes[2].Kill()
 		// A request that is still forwarded to the killed leader has an unknown outcome.
-		eventually(t, "the loss of the leader", func() error {
+		checkSoon(t, "the loss of the leader", func() error {
 			status, err := n.Admin.Status(hangContext(t))
 			if err == nil && status.Leader != "" {
 				err = fmt.Errorf("%s leads", status.Leader)

@@ -59,7 +59,7 @@ func (n *node) wantOutput(t *testing.T, want map[string]any) {
 		t.Error("a section of contents.json is empty")
 	}
 	for _, line := range slices.Sorted(maps.Keys(want)) {
-		eventually(t, line, func() error {
+		checkSoon(t, line, func() error {
 			out, err := n.run(t, line+" --json")
 			if err != nil {
 				return err

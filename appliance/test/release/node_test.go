@@ -71,7 +71,7 @@ func TestKeepsTheSurfaceOfANode(t *testing.T) {
 			}
 		})
 		t.Run("file of call records", func(t *testing.T) {
-			eventually(t, "the new record", func() error {
+			checkSoon(t, "the new record", func() error {
 				return hasFields(n.cdrLine(t, withCall.Replace(recordedCall)), r.surface.CDRFile)
 			})
 		})
@@ -85,7 +85,7 @@ func TestKeepsTheSurfaceOfANode(t *testing.T) {
 					return hasFields(body, e.value.Fields)
 				}
 				if strings.HasPrefix(e.key, "GET ") {
-					eventually(t, e.key, ask)
+					checkSoon(t, e.key, ask)
 				} else if err := ask(); err != nil {
 					t.Errorf("%s: %v", e.key, err)
 				}
@@ -93,7 +93,7 @@ func TestKeepsTheSurfaceOfANode(t *testing.T) {
 		})
 		t.Run("metrics and health", func(t *testing.T) {
 			for _, path := range r.surface.HTTP {
-				eventually(t, path, func() error { _, err := n.get(t, path); return err })
+				checkSoon(t, path, func() error { _, err := n.get(t, path); return err })
 			}
 			wantMetrics(t, r.surface.Metrics, n)
 		})
@@ -111,7 +111,7 @@ func (n *node) wantFields(t *testing.T, line string, want []string) {
 		return hasFields(out, want)
 	}
 	if readOnly.MatchString(line) {
-		eventually(t, line, ask)
+		checkSoon(t, line, ask)
 	} else if err := ask(); err != nil {
 		t.Errorf("%s: %v", line, err)
 	}
@@ -202,7 +202,7 @@ var label = regexp.MustCompile(`[{,](\w+)="`)
 // wantMetrics checks for entries like "NAME TYPE" and "NAME{LABEL}" on any of the nodes.
 func wantMetrics(t *testing.T, want []string, nodes ...*node) {
 	t.Helper()
-	eventually(t, "metrics", func() error {
+	checkSoon(t, "metrics", func() error {
 		got := map[string]bool{}
 		for _, n := range nodes {
 			page, err := n.get(t, "/metrics")

@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -208,27 +208,17 @@ func hangContext(t *testing.T) context.Context {
 	return ctx
 }
 
-// eventually polls a condition that changes nothing. What workers report
+// checkSoon polls a condition that changes nothing. What workers report
 // reaches the admin API and the metrics a moment later. Once the test has
 // failed it does not wait, so that one removed field costs one timeout.
-func eventually(t *testing.T, what string, condition func() error) {
+func checkSoon(t *testing.T, what string, condition func() error) {
 	t.Helper()
-	ctx := hangContext(t)
-	for {
-		err := condition()
-		if err == nil {
-			return
-		}
-		if t.Failed() {
-			t.Errorf("%s: %v", what, err)
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Errorf("%s: %v", what, err)
-			return
-		case <-time.After(100 * time.Millisecond):
-		}
+	timeout := soak.HangTimeout
+	if t.Failed() {
+		timeout = 0
+	}
+	if err := eventually.Poll(timeout, condition); err != nil {
+		t.Errorf("%s: %v", what, err)
 	}
 }
 

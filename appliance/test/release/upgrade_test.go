@@ -250,7 +250,7 @@ func (u *upgrade) wantDashboard(n *localcluster.Node, old int) {
 			u.t.Errorf("%s lists the calls %+v, %v; want those of both versions", other.Name, calls, err)
 		}
 	}
-	eventually(u.t, "the dashboard has its data", func() error {
+	checkSoon(u.t, "the dashboard has its data", func() error {
 		page, err := n.Admin.Failures(hangContext(u.t), api.FailureQuery{})
 		if err != nil || page.Silent != old {
 			return errors.Join(err, fmt.Errorf("the failures lack %d nodes, want %d", page.Silent, old))
@@ -297,7 +297,7 @@ func (u *upgrade) waitUntilHome() {
 }
 
 func (u *upgrade) waitFor(what string, n *localcluster.Node, ok func(api.Status) bool) {
-	eventually(u.t, what, func() error {
+	checkSoon(u.t, what, func() error {
 		s, err := n.Admin.Status(hangContext(u.t))
 		if err == nil && !ok(s) {
 			err = fmt.Errorf("%s has the nodes %+v and the workers %+v", n.Name, s.Nodes, s.Workers)

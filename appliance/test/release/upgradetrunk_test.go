@@ -43,7 +43,7 @@ func (u *upgrade) callOverTrunk() {
 	}
 	k := &trunkCall{caller: open("desk", localhost)}
 	check(t, k.caller.Register(hangContext(t)))
-	eventually(t, "the trunk is in service", func() error { return u.command(n, "trunk test acme") })
+	checkSoon(t, "the trunk is in service", func() error { return u.command(n, "trunk test acme") })
 	go func() {
 		r, err := k.caller.Call(t.Context(), outsideNumber, phone.CallOptions{OnTalk: onTalk})
 		ended <- errors.Join(err, &phone.StatusError{Method: "INVITE", Status: r.Status, Reason: r.Reason})
@@ -65,7 +65,7 @@ func (k *trunkCall) wantAlive(t *testing.T, after string) {
 		check(t, talk.Hold(hangContext(t)))
 		check(t, talk.Resume(hangContext(t)))
 		before := talk.RTPReceived()
-		eventually(t, "the trunk call has audio after "+after, func() error {
+		checkSoon(t, "the trunk call has audio after "+after, func() error {
 			if talk.RTPReceived() < before+10 {
 				return errors.New("no RTP from " + talk.Peer)
 			}

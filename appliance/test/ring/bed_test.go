@@ -15,6 +15,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/appliance/test/e2e/sites"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -85,7 +86,7 @@ func (b *bed) subscribe(t *testing.T, at *sites.Site, n int) (users []string) {
 // register adds phones to the last batch. Those that fail try again, as phones do.
 func (b *bed) register(t *testing.T, at *sites.Site, transport string, users []string) (s *sipp) {
 	t.Helper()
-	e2e.Eventually(t, soak.HangTimeout, func() error {
+	eventually.NoError(t, soak.HangTimeout, func() error {
 		s = b.startSipp(t, "register.xml", at, transport, users, 200)
 		if got := s.await(t, len(users)); len(s.acknowledged()) < len(users) {
 			s.kill()
@@ -109,7 +110,7 @@ func (b *bed) contacts() map[string]string {
 // hasContacts waits until the ring has all of a user's contacts.
 func hasContacts(t *testing.T, at *sites.Site, user string, contacts ...string) {
 	t.Helper()
-	e2e.Eventually(t, soak.HangTimeout, func() error {
+	eventually.NoError(t, soak.HangTimeout, func() error {
 		u, err := at.LookupUser(t.Context(), user)
 		missing := slices.Clone(contacts)
 		for _, c := range u.Contacts {
@@ -130,7 +131,7 @@ func (b *bed) call(t *testing.T, from []*sites.Site, contacts map[string]string)
 		t.Fatal("nobody is registered")
 	}
 	contacts = maps.Clone(contacts)
-	e2e.Eventually(t, soak.HangTimeout, func() error {
+	eventually.NoError(t, soak.HangTimeout, func() error {
 		var callers []*sipp
 		for users := range slices.Chunk(slices.Sorted(maps.Keys(contacts)), (len(contacts)+len(from)-1)/len(from)) {
 			callers = append(callers, b.startSipp(t, "call.xml", from[b.turn%len(from)], b.nextTransport(), users, 100))

@@ -15,6 +15,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/sites"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -130,7 +131,7 @@ func (s *sipp) contacts() map[string]string {
 // await waits for a number of outcomes, or for the end of sipp, as after the loss of its connection.
 func (s *sipp) await(t *testing.T, n int) []outcome {
 	t.Helper()
-	e2e.Eventually(t, 2*soak.HangTimeout, func() error {
+	eventually.NoError(t, 2*soak.HangTimeout, func() error {
 		if got := len(s.outcomes()); got < n && s.running() {
 			return fmt.Errorf("%v has %d of %d outcomes\n%s", s, got, n, s.errors())
 		}

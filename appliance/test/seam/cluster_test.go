@@ -22,6 +22,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/seam/testdata/toy"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 // hangTimeout ends a wait that would never end. It bounds nothing that is tested.
@@ -71,25 +72,10 @@ func editConfig(t *testing.T, n *localcluster.Node, pattern, replacement string)
 	must(t, os.WriteFile(n.ConfigFile(), regexp.MustCompile(pattern).ReplaceAll(text, []byte(replacement)), 0o600))
 }
 
-// eventually waits until check returns nil.
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	timeout := time.After(hangTimeout)
-	for err := check(); err != nil; err = check() {
-		select {
-		case <-timeout:
-			t.Fatalf("waiting until %s: %v", what, err)
-		case <-tick.C:
-		}
-	}
-}
-
 // waitWorker waits until the status of a worker satisfies ok, and returns that status.
 func (c cluster) waitWorker(t *testing.T, id, what string, ok func(api.Worker) bool) (w api.Worker) {
 	t.Helper()
-	eventually(t, id+" "+what, func() (err error) {
+	eventually.Holds(t, hangTimeout, id+" "+what, func() (err error) {
 		if w, err = c.n3.Admin.Worker(t.Context(), id); err == nil && !ok(w) {
 			err = fmt.Errorf("its status is %+v", w)
 		}
@@ -154,7 +140,7 @@ func send(method string, n *localcluster.Node, port uint16, path, body string) (
 // The request is repeated after a 503 or a failed connection; any other response is final.
 func (c cluster) request(t *testing.T, method, path, body string) (r response) {
 	t.Helper()
-	eventually(t, method+" "+path+" is served", func() (err error) {
+	eventually.Holds(t, hangTimeout, method+" "+path+" is served", func() (err error) {
 		if r, err = send(method, c.n3, toy.FrontPort, path, body); err == nil && r.status == http.StatusServiceUnavailable {
 			err = errors.New(r.body)
 		}

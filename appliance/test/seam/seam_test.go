@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/test/seam/testdata/toy"
 	"bellwether/controller/api"
 	"bellwether/cscf/role"
+	"bellwether/packaging/eventually"
 	screens "bellwether/tui/cluster"
 	"bellwether/tui/view"
 	"bellwether/tui/viewtest"
@@ -47,7 +48,7 @@ func (c cluster) runsWhereListed(t *testing.T) {
 		"i1 i-cscf", "i2 i-cscf", "n3-i i-cscf", "n3-p p-cscf", "n3-s s-cscf",
 		"p1 p-cscf", "p2 p-cscf", "s1 s-cscf", "s2 s-cscf", "t1 toy", "t2 toy",
 	}
-	eventually(t, "all workers are known", func() error {
+	eventually.Holds(t, hangTimeout, "all workers are known", func() error {
 		workers, err := c.n3.Admin.Workers(t.Context())
 		var got []string
 		for _, w := range workers {
@@ -122,7 +123,7 @@ func (c cluster) remove(t *testing.T) {
 	refused("still has 1 call")
 	c.request(t, http.MethodDelete, "/t3/call", "")
 	c.mustRun(t, "worker remove t3 --yes")
-	eventually(t, "n3 closes the kind's port", func() error { return closed(c.n3) })
+	eventually.Holds(t, hangTimeout, "n3 closes the kind's port", func() error { return closed(c.n3) })
 }
 
 func (c cluster) plannedFailover(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 )
 
 // TestANewKindWaitsUntilEveryControllerKnowsIt upgrades a cluster, node by node,
@@ -42,7 +43,7 @@ func TestANewKindWaitsUntilEveryControllerKnowsIt(t *testing.T) {
 	refused := func(behind string) {
 		t.Helper()
 		want := fmt.Sprintf("worker t1 of kind toy needs schema %d on every controller, but %s;", state.Version+1, behind)
-		eventually(t, "an alarm says why t1 does not serve", func() error {
+		eventually.Holds(t, hangTimeout, "an alarm says why t1 does not serve", func() error {
 			st, err := c.n3.Admin.Status(t.Context())
 			if err == nil && !slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool {
 				return a.Code == "worker_refused:n1/t1" && strings.Contains(a.Text, want)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"bellwether/appliance/lab/phone"
-	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 )
 
 func TestAServerThatRefusesConnectionsRaisesAnAlarm(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAServerThatRefusesConnectionsRaisesAnAlarm(t *testing.T) {
 	server := c.host(peerHost).String() + ":5070"
 	c.run(t, "ifc", "add", "--all", "--method", "REGISTER", "--server", "sip:"+server+";transport=tcp")
 	alice := c.register(t, "alice", phone.Config{Proxy: c.Nodes[0].P()})
-	e2e.Eventually(t, hangTimeout, func() error {
+	eventually.NoError(t, hangTimeout, func() error {
 		must(t, alice.Register(hangContext(t)))
 		status, err := c.Nodes[1].Admin.Status(hangContext(t))
 		if got := fmt.Sprint(status.Alarms); err == nil && !strings.Contains(got, "application_server_down:"+server) {

@@ -19,6 +19,7 @@ import (
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 )
 
 func TestMain(m *testing.M) { os.Exit(e2e.Main(m)) }
@@ -104,7 +105,7 @@ func (c cluster) prepareFailover(t *testing.T, user string) func() {
 		for _, pid := range c.Node("n" + before.SCSCF.Serving[1:]).Processes("worker") {
 			must(t, syscall.Kill(pid, syscall.SIGKILL))
 		}
-		e2e.Eventually(t, hangTimeout, func() error {
+		eventually.NoError(t, hangTimeout, func() error {
 			now, err := admin.User(hangContext(t), user)
 			if err == nil && now.SCSCF.Serving == before.SCSCF.Serving {
 				err = errors.New("the S-CSCF has not failed over")

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
-	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
 )
 
 // sipp is an application server that plays a scenario of testdata.
@@ -42,7 +42,7 @@ func (c cluster) sipp(t *testing.T, port int, scenario string, data any, args ..
 		}
 	})
 	b := addr.Addr().As4()
-	e2e.Eventually(t, hangTimeout, func() error {
+	eventually.NoError(t, hangTimeout, func() error {
 		udp, _ := os.ReadFile("/proc/net/udp")
 		tcp, _ := os.ReadFile("/proc/net/tcp")
 		if !strings.Contains(string(udp)+string(tcp), fmt.Sprintf(": %02X%02X%02X%02X:%04X", b[3], b[2], b[1], b[0], port)) {
@@ -56,7 +56,7 @@ func (c cluster) sipp(t *testing.T, port int, scenario string, data any, args ..
 // logged waits for the n-th line of the scenario's log.
 func (s sipp) logged(t *testing.T, n int) (line string) {
 	t.Helper()
-	e2e.Eventually(t, hangTimeout, func() error {
+	eventually.NoError(t, hangTimeout, func() error {
 		text, _ := os.ReadFile(filepath.Join(s.Dir, "log"))
 		lines := strings.Split(string(text), "\n")
 		if len(lines) <= n {
@@ -145,7 +145,7 @@ func TestSippAsEachKindOfServer(t *testing.T) {
 			}
 			want := []string{"sip:alice@ims.test", "sip:alice@ims.test", "sip:b2bua@ims.test", "sip:proxy@ims.test"}
 			var got []string
-			e2e.Eventually(t, hangTimeout, func() error {
+			eventually.NoError(t, hangTimeout, func() error {
 				for len(rung) > 0 {
 					got = append(got, <-rung)
 				}

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/packaging/eventually"
 )
 
 func TestTheBGPExampleOfTheDocsSurvivesAFailover(t *testing.T) {
@@ -38,7 +39,7 @@ func TestTheBGPExampleOfTheDocsSurvivesAFailover(t *testing.T) {
 	control := bird(n.router, router)
 	call := n.start(t)
 	call()
-	e2e.Eventually(t, time.Minute, func() error {
+	eventually.NoError(t, time.Minute, func() error {
 		out := shell(t, nil, "birdc -s %s show bfd sessions", control)
 		if strings.Count(out, " Up ") != len(n.Nodes) {
 			return fmt.Errorf("BFD is not up:\n%s", out)

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
-	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/packaging/eventually"
 )
 
 // routeHook changes the router's table, as a cloud's API would.
@@ -50,7 +50,7 @@ func TestAHookMovesTheRouteOfAServiceAddress(t *testing.T) {
 		contains(t, awaitAlarms(t, node, "address_hook_failed:n3", "address_unreachable:203.0.113.3"),
 			`hook take 203.0.113.3: exit status 1, output "quota exceeded"`)
 	}
-	e2e.Eventually(t, time.Minute, func() error { return hasMetric(t, n.hosts[0], "bellwether_addresses_unreachable 1") })
+	eventually.NoError(t, time.Minute, func() error { return hasMetric(t, n.hosts[0], "bellwether_addresses_unreachable 1") })
 	n.installHook(t, 2, n.routeHook(2))
 	awaitAlarms(t, n3)
 	call()
@@ -70,7 +70,7 @@ func TestAHookMovesTheRouteOfAServiceAddress(t *testing.T) {
 // awaitAlarms waits until a node shows exactly these address alarms, and returns their texts.
 func awaitAlarms(t *testing.T, node *localcluster.Node, want ...string) (texts string) {
 	t.Helper()
-	e2e.Eventually(t, time.Minute, func() error {
+	eventually.NoError(t, time.Minute, func() error {
 		status, err := node.Admin.Status(t.Context())
 		var codes []string
 		texts = ""

@@ -22,6 +22,7 @@ import (
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
+	"bellwether/packaging/eventually"
 )
 
 const domain, password = "ims.test", "routed-password"
@@ -86,7 +87,7 @@ func (n *network) installHook(t *testing.T, node int, script string) {
 // makes each phone call the other.
 func (n *network) start(t *testing.T) (call func()) {
 	must(t, n.Start())
-	e2e.Eventually(t, time.Minute, func() error { return n.Ready(t.Context()) })
+	eventually.NoError(t, time.Minute, func() error { return n.Ready(t.Context()) })
 	users := []string{"alice@" + domain, "bob@" + domain}
 	var phones []*phone.Phone
 	for i, user := range users {
@@ -102,7 +103,7 @@ func (n *network) start(t *testing.T) (call func()) {
 		must(t, p.Register(t.Context()))
 		phones = append(phones, p)
 	}
-	e2e.Eventually(t, time.Minute, func() error {
+	eventually.NoError(t, time.Minute, func() error {
 		workers, err := n.Nodes[1].Admin.Workers(t.Context())
 		if slices.ContainsFunc(workers, func(w api.Worker) bool { return !w.Synced || w.Standby == "" }) {
 			return fmt.Errorf("not in sync: %+v", workers)
@@ -129,7 +130,7 @@ func (n *network) powerOffFirst(t *testing.T) {
 // awaitRoute waits until the router has, or lacks, a route that contains a text.
 func (n *network) awaitRoute(t *testing.T, route string, want bool) {
 	t.Helper()
-	e2e.Eventually(t, time.Minute, func() error {
+	eventually.NoError(t, time.Minute, func() error {
 		if routes := shell(t, n.router.Prefix(), "ip route"); strings.Contains(routes, route) != want {
 			return fmt.Errorf("want route %q: %v; the router has:\n%s", route, want, routes)
 		}

@@ -20,6 +20,7 @@ import (
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/controller/api"
 	"bellwether/media/webcall/protocol"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -300,7 +301,7 @@ func (g guarded) manyCalls(t *testing.T) {
 
 func (c cluster) descriptorsAreClosed(t *testing.T) {
 	t.Helper()
-	eventually(t, "the calls' descriptors are closed", func() error {
+	eventually.Holds(t, soak.HangTimeout, "the calls' descriptors are closed", func() error {
 		if n := c.descriptors(t); n > 60 {
 			return fmt.Errorf("%d are open", n)
 		}

@@ -24,6 +24,8 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/media/codec/tone"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 const visitorHz = 440
@@ -154,7 +156,7 @@ func evaluate[T any](t *testing.T, p *tab, expression string) T {
 // until waits for a JavaScript condition.
 func (p *tab) until(t *testing.T, what, condition string) {
 	t.Helper()
-	eventually(t, what, func() error {
+	eventually.Holds(t, soak.HangTimeout, what, func() error {
 		if evaluate[bool](t, p, "!!("+condition+")") {
 			return nil
 		}
@@ -195,7 +197,7 @@ func (p *tab) say(t *testing.T, text string) {
 func (p *tab) hears(t *testing.T, hz float64) {
 	t.Helper()
 	samples := 0
-	eventually(t, fmt.Sprintf("the visitor hears %.0f Hz", hz), func() error {
+	eventually.Holds(t, soak.HangTimeout, fmt.Sprintf("the visitor hears %.0f Hz", hz), func() error {
 		got := evaluate[float64](t, p, `widget().dataset.state === "connected" ? heard.hz : -1`)
 		if math.Abs(got-hz) <= 40 {
 			samples++

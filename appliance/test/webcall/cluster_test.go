@@ -18,6 +18,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -97,7 +98,7 @@ func (c cluster) addGroup(t *testing.T, name, options string) {
 // status waits for a status that satisfies ok.
 func (c cluster) status(t *testing.T, what string, ok func(api.WebCallStatus) bool) (s api.WebCallStatus) {
 	t.Helper()
-	eventually(t, what, func() (err error) {
+	eventually.Holds(t, soak.HangTimeout, what, func() (err error) {
 		if s, err = c.admin.WebCalls(t.Context()); err == nil && !ok(s) {
 			err = fmt.Errorf("the status is %+v", s)
 		}
@@ -124,7 +125,7 @@ func (c cluster) idle(t *testing.T) {
 // first call, with its node.
 func (c cluster) server(t *testing.T) (string, *localcluster.Node) {
 	t.Helper()
-	eventually(t, "every standby is in sync", func() error {
+	eventually.Holds(t, soak.HangTimeout, "every standby is in sync", func() error {
 		workers, err := c.admin.Workers(t.Context())
 		if i := slices.IndexFunc(workers, func(w api.Worker) bool { return !w.Connected || !w.Synced && w.Kind != "i-cscf" }); i >= 0 {
 			return fmt.Errorf("%+v", workers[i])

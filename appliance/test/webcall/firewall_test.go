@@ -18,6 +18,8 @@ import (
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // coturnHost is on the public LAN.
@@ -119,7 +121,7 @@ func startServer(t *testing.T, ns netns.Namespace, addr string, cmd *exec.Cmd) {
 	t.Helper()
 	ns.Do(t, func() {
 		p := run(t, filepath.Base(cmd.Path), cmd)
-		eventually(t, p.name+" listens", func() error {
+		eventually.Holds(t, soak.HangTimeout, p.name+" listens", func() error {
 			c, err := net.Dial("tcp", addr)
 			if err != nil {
 				return err

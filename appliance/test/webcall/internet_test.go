@@ -9,6 +9,8 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // TestAWebCallCrossesNATs has the visitor and the nodes behind NATs of their own.
@@ -63,7 +65,7 @@ func TestAWebCallCrossesNATs(t *testing.T) {
 		id := w.status(t, "the call is listed", func(s api.WebCallStatus) bool { return len(s.Calls) == 1 }).Calls[0].CallID
 		mobile.ForgetMappings(t)
 		w.hangUp(t, visitor, w.alice)
-		eventually(t, "the record says that the visitor has hung up", func() error {
+		eventually.Holds(t, soak.HangTimeout, "the record says that the visitor has hung up", func() error {
 			page, err := w.admin.CallRecords(t.Context(), api.CallRecordQuery{CallID: id})
 			if r := page.Records; err == nil && (len(r) != 1 || r[0].EndedBy != "caller") {
 				err = fmt.Errorf("the records are %+v", r)

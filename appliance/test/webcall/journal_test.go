@@ -22,6 +22,8 @@ import (
 	"bellwether/controller/provisioning"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/wav"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // The node with the mailboxes has its journal cut in half. Later its data directory is
@@ -42,7 +44,7 @@ func TestVoiceMessagesOutliveAWorseCopy(t *testing.T) {
 		must(t, c.admin.AddSubscriber(ctx, s, false))
 	}
 	c.prepare(t)
-	eventually(t, "the mailbox is made", func() error {
+	eventually.Holds(t, soak.HangTimeout, "the mailbox is made", func() error {
 		_, err := c.admin.SetMailbox(ctx, "sales", api.MailboxChange{Greeting: wav.Encode(make([]int16, g711.Rate/10))})
 		return err
 	})
@@ -50,7 +52,7 @@ func TestVoiceMessagesOutliveAWorseCopy(t *testing.T) {
 
 	holds := func(messages int) {
 		t.Helper()
-		eventually(t, "the messages can be played", func() error {
+		eventually.Holds(t, soak.HangTimeout, "the messages can be played", func() error {
 			box, err := c.admin.Mailbox(ctx, "sales")
 			if err == nil && len(box.Messages) != messages {
 				return fmt.Errorf("%d messages, want %d", len(box.Messages), messages)
@@ -69,7 +71,7 @@ func TestVoiceMessagesOutliveAWorseCopy(t *testing.T) {
 		})
 		call, err := visitor.Visitor{URL: fmt.Sprintf("ws://%s:8080/ws", host(3)), Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Group: "sales", Hz: 440}.Dial(ctx)
 		must(t, err)
-		eventually(t, "the mailbox has recorded for some seconds", func() error {
+		eventually.Holds(t, soak.HangTimeout, "the mailbox has recorded for some seconds", func() error {
 			if n := call.Packets(); n < 200 {
 				return fmt.Errorf("%d packets have come", n)
 			}
@@ -80,7 +82,7 @@ func TestVoiceMessagesOutliveAWorseCopy(t *testing.T) {
 	}
 	stopInSync := func() (active, standby *localcluster.Node) {
 		t.Helper()
-		eventually(t, "the standby is in sync", func() error {
+		eventually.Holds(t, soak.HangTimeout, "the standby is in sync", func() error {
 			v1, err1 := c.admin.Worker(ctx, "v1")
 			v2, err2 := c.admin.Worker(ctx, "v2")
 			if v2.Group < v1.Group { // the older group has the mailboxes
@@ -104,7 +106,7 @@ func TestVoiceMessagesOutliveAWorseCopy(t *testing.T) {
 	}
 	alarmed := func(n *localcluster.Node) {
 		t.Helper()
-		eventually(t, "the alarm is raised", func() error {
+		eventually.Holds(t, soak.HangTimeout, "the alarm is raised", func() error {
 			st, err := c.admin.Status(ctx)
 			if err == nil && !slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Code == "store_damaged:"+n.Name }) {
 				err = fmt.Errorf("the alarms are %+v", st.Alarms)

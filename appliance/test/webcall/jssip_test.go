@@ -20,6 +20,7 @@ import (
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -102,7 +103,7 @@ func (p jssip) do(t *testing.T, expression string) {
 
 func (p jssip) until(t *testing.T, condition string) {
 	t.Helper()
-	eventually(t, p.user+" has "+condition, func() error {
+	eventually.Holds(t, soak.HangTimeout, p.user+" has "+condition, func() error {
 		if evaluate[bool](t, p.tab, "!!("+condition+")") {
 			return nil
 		}
@@ -128,7 +129,7 @@ func (p jssip) hears(t *testing.T, hz float64) {
 	t.Helper()
 	const packets = `session.connection.getStats().then((all) => [...all.values()].reduce((n, s) => n + (s.type === "inbound-rtp" ? s.packetsReceived : 0), 0))`
 	before := evaluate[int](t, p.tab, packets)
-	eventually(t, p.user+" receives audio", func() error {
+	eventually.Holds(t, soak.HangTimeout, p.user+" receives audio", func() error {
 		n := evaluate[int](t, p.tab, packets)
 		if before = min(before, n); n < before+20 {
 			return fmt.Errorf("%d packets came; the connection is %s", n-before, evaluate[string](t, p.tab, "session.connection.connectionState"))

@@ -14,6 +14,8 @@ import (
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // office is a cluster in front of Kamailio, with two agents.
@@ -107,7 +109,7 @@ func (o office) conversation(t *testing.T) {
 	o.alice.event(t, "CALL_CLOSED")
 	visitor.state(t, "ended")
 	o.idle(t)
-	eventually(t, "the call has a record", func() error {
+	eventually.Holds(t, soak.HangTimeout, "the call has a record", func() error {
 		page, err := o.admin.CallRecords(t.Context(), api.CallRecordQuery{CallID: call.CallID})
 		if r := page.Records; err == nil && (len(r) != 1 || r[0].EndedBy != "callee" || r[0].Callee != o.alice.uri || r[0].Codec != "PCMU" || r[0].MOS < 1) {
 			err = fmt.Errorf("the records are %+v", r)

@@ -21,6 +21,8 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/media/webcall/protocol"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // profiled returns the total of a profile of a node's worker process, without what fills up
@@ -47,7 +49,7 @@ func variedCall(t *testing.T, proxy string, i int) {
 	if i%10 == 0 {
 		call, err := visitor.Visitor{URL: proxy, Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Group: "echo", Hz: 1000}.Dial(t.Context())
 		must(t, err)
-		eventually(t, "audio arrives", func() error {
+		eventually.Holds(t, soak.HangTimeout, "audio arrives", func() error {
 			if call.Packets() == 0 {
 				return visitor.ErrSilent
 			}
@@ -102,7 +104,7 @@ func TestTenThousandCallsLeaveNothingBehind(t *testing.T) {
 	c.idle(t)
 	c.descriptorsAreClosed(t)
 	for i, n := range pair {
-		eventually(t, "the last transactions have ended at "+n.Name, func() error {
+		eventually.Holds(t, soak.HangTimeout, "the last transactions have ended at "+n.Name, func() error {
 			more, grown := profiled(t, n, "goroutine", "count")-goroutines[i], profiled(t, n, "heap", "B")-heap[i]
 			if more > 20 || grown > 5e6 {
 				return fmt.Errorf("it has %d more goroutines and %d more bytes", more, grown)

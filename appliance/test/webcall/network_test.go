@@ -11,6 +11,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // Hosts of the company's LAN, beside the nodes 1 to 3.
@@ -117,7 +119,7 @@ func (w *internet) talksOver(t *testing.T, visitor *tab, protocol string, from n
 	talk(t, visitor, w.alice)
 	_, host := w.serving(t)
 	want := fmt.Sprintf("%s %v %v:8080", protocol, from, w.public.Addr(host))
-	eventually(t, "the selected pair is "+want, func() error {
+	eventually.Holds(t, soak.HangTimeout, "the selected pair is "+want, func() error {
 		if got := evaluate[string](t, visitor, selectedPair); got != want {
 			return fmt.Errorf("it is %q", got)
 		}

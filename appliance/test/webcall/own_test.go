@@ -16,6 +16,8 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // The proxy's node has CSCFs of the call, too, and dies with them. The cluster is also
@@ -81,7 +83,7 @@ func TestServe(t *testing.T) {
 	must(t, cmd.Process.Signal(syscall.SIGINT))
 	alice.event(t, "CALL_CLOSED")
 	visitor.state(t, "ended")
-	eventually(t, "the node's directory is gone", func() error {
+	eventually.Holds(t, soak.HangTimeout, "the node's directory is gone", func() error {
 		if left, _ := filepath.Glob(filepath.Join(tmp, "*")); len(left) > 0 {
 			return fmt.Errorf("%s is left", left[0])
 		}

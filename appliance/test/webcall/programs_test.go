@@ -25,6 +25,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/media/codec/tone"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -34,21 +35,6 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// eventually waits until check returns nil.
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	tick := time.NewTicker(25 * time.Millisecond)
-	defer tick.Stop()
-	timeout := time.After(soak.HangTimeout)
-	for err := check(); err != nil; err = check() {
-		select {
-		case <-timeout:
-			t.Fatalf("waiting until %s: %v", what, err)
-		case <-tick.C:
-		}
 	}
 }
 
@@ -94,7 +80,7 @@ func (p *program) Write(b []byte) (int, error) {
 func (p *program) expect(t *testing.T, pattern string) (match []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	eventually(t, p.name+" prints "+pattern, func() error {
+	eventually.Holds(t, soak.HangTimeout, p.name+" prints "+pattern, func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		rest := p.output.String()[p.read:]
@@ -127,7 +113,7 @@ func startKamailio(t *testing.T, addr netip.Addr, args ...string) *program {
 	must(t, os.WriteFile(filepath.Join(dir, "kamailio.cfg"), []byte(config), 0o600))
 	args = append(args, "-f", filepath.Join(dir, "kamailio.cfg"), "-DD", "-E", "-m", "32", "-M", "8", "-Y", dir)
 	p := run(t, "Kamailio", exec.Command("/usr/sbin/kamailio", args...))
-	eventually(t, "Kamailio listens", func() error {
+	eventually.Holds(t, soak.HangTimeout, "Kamailio listens", func() error {
 		c, err := net.Dial("tcp", netip.AddrPortFrom(addr, 5060).String())
 		if err != nil {
 			return err
@@ -215,7 +201,7 @@ func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, 
 	_, err := cmd.StdinPipe() // for the module stdio, which prints chat
 	must(t, err)
 	p.program = run(t, "baresip "+user, cmd)
-	eventually(t, "baresip listens", func() (err error) {
+	eventually.Holds(t, soak.HangTimeout, "baresip listens", func() (err error) {
 		p.control, err = net.Dial("tcp", control.String())
 		return err
 	})
@@ -288,7 +274,7 @@ func records(t *testing.T, what string, recorded func() []int16, check func([]in
 	t.Helper()
 	const window = 3 * tone.Block
 	from := len(recorded())
-	eventually(t, what, func() error {
+	eventually.Holds(t, soak.HangTimeout, what, func() error {
 		pcm := recorded()
 		if len(pcm) < from { // another file
 			from = 0

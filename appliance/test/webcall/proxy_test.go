@@ -16,6 +16,8 @@ import (
 	"bellwether/appliance/lab/standalone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // proxy is a bellwether webcall serve, which costs less than a cluster.
@@ -51,7 +53,7 @@ func (p proxy) run(t *testing.T, command string) string {
 // status waits until webcall status satisfies ok.
 func (p proxy) status(t *testing.T, what string, ok func(api.WebCallStatus) bool) {
 	t.Helper()
-	eventually(t, what, func() error {
+	eventually.Holds(t, soak.HangTimeout, what, func() error {
 		var s api.WebCallStatus
 		must(t, json.Unmarshal([]byte(p.run(t, "webcall status --json")), &s))
 		if !ok(s) {

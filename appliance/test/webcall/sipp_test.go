@@ -15,6 +15,8 @@ import (
 
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/media/webcall/protocol"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // sipp is an agent that plays a scenario of testdata for one call, and echoes RTP.
@@ -33,7 +35,7 @@ func startSipp(t *testing.T, scenario string, addr netip.Addr, args ...string) s
 	}, args...)...)
 	s := sipp{run(t, "sipp "+scenario, cmd), "sip:" + scenario + "@" + ip}
 	socket := fmt.Appendf(nil, " %08X:%04X ", binary.NativeEndian.Uint32(addr.AsSlice()), 5060)
-	eventually(t, "sipp listens", func() error {
+	eventually.Holds(t, soak.HangTimeout, "sipp listens", func() error {
 		sockets, err := os.ReadFile("/proc/net/udp")
 		if err == nil && !bytes.Contains(sockets, socket) {
 			err = errors.New("it does not")

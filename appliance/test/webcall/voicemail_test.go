@@ -18,6 +18,8 @@ import (
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/tone"
 	"bellwether/media/codec/wav"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // The only agent is not registered, and has a mailbox of its own, which must not answer.
@@ -38,7 +40,7 @@ func TestAWebCallThatNobodyTakesLeavesAMessage(t *testing.T) {
 	}
 	c.prepare(t)
 	for _, user := range []string{"alice", "sales"} {
-		eventually(t, "the mailbox is made", func() error {
+		eventually.Holds(t, soak.HangTimeout, "the mailbox is made", func() error {
 			_, err := c.admin.SetMailbox(t.Context(), user, api.MailboxChange{Greeting: wav.Encode(make([]int16, g711.Rate/10))})
 			return err
 		})
@@ -50,7 +52,7 @@ func TestAWebCallThatNobodyTakesLeavesAMessage(t *testing.T) {
 
 	call, err := visitor.Visitor{URL: fmt.Sprintf("ws://%s:8080/ws", host(1)), Local: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Group: "sales", From: "Visitor 7", Hz: hz}.Dial(t.Context())
 	must(t, err)
-	eventually(t, "the mailbox has recorded for some seconds", func() error {
+	eventually.Holds(t, soak.HangTimeout, "the mailbox has recorded for some seconds", func() error {
 		if n := call.Packets(); n < 200 { // of 20 ms, which the mailbox also sends while it records
 			return fmt.Errorf("%d packets have come", n)
 		}
@@ -58,7 +60,7 @@ func TestAWebCallThatNobodyTakesLeavesAMessage(t *testing.T) {
 	})
 	must(t, call.HangUp())
 	var box api.Mailbox
-	eventually(t, "the message is stored", func() (err error) {
+	eventually.Holds(t, soak.HangTimeout, "the message is stored", func() (err error) {
 		if box, err = c.admin.Mailbox(t.Context(), "sales"); err == nil && len(box.Messages) != 1 {
 			err = fmt.Errorf("the mailbox is %+v", box)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"bellwether/media/codec/g711"
 	"bellwether/media/stream/reception"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -54,21 +55,21 @@ func TestEarlyMediaHuntingAndResume(t *testing.T) {
 	page := c.connectPage(false, gcm)
 	first := c.dial("0")
 	send(page, 1, 0, 1, 0, 1)
-	eventually(t, "the page's packet has arrived", func() bool { return c.Quality().Page.Received == 1 })
+	eventually.True(t, soak.HangTimeout, "the page's packet has arrived", func() bool { return c.Quality().Page.Received == 1 })
 	send(first.rtp[audio], 5, 0, 1, 0, 1)
 	early := receive(t, page)
 
 	c.Detach()
 	send(first.rtp[audio], 5, 0, 2, 160, 2)
-	eventually(t, "the packet is dropped", func() bool { return c.Quality().SIP.Strays == 1 })
+	eventually.True(t, soak.HangTimeout, "the packet is dropped", func() bool { return c.Quality().SIP.Strays == 1 })
 	second := c.dial("0")
 	stranger := newSocket(t, "127.0.0.2")
 	stranger.to = second.rtp[audio].to
 	send(first.rtp[audio], 5, 0, 3, 320, 3)
 	send(stranger, 6, 0, 1, 0, 3)
-	eventually(t, "the packets are dropped", func() bool { return c.Quality().SIP.Strays == 3 })
+	eventually.True(t, soak.HangTimeout, "the packets are dropped", func() bool { return c.Quality().SIP.Strays == 3 })
 	send(page, 1, 0, 2, 160, 2)
-	eventually(t, "the page's packet has arrived", func() bool { return c.Quality().Page.Received == 2 })
+	eventually.True(t, soak.HangTimeout, "the page's packet has arrived", func() bool { return c.Quality().Page.Received == 2 })
 	c.Talk()
 	send(page, 1, 0, 3, 320, 3)
 	before := receive(t, second.rtp[audio])

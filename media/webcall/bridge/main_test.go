@@ -19,6 +19,7 @@ import (
 	"bellwether/media/stream/udp"
 	"bellwether/media/webrtc"
 	"bellwether/media/webrtc/webrtctest"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -38,18 +39,6 @@ func equal[T comparable](t testing.TB, what string, got, want T) {
 	t.Helper()
 	if got != want {
 		t.Fatalf("%s: got %v, want %v", what, got, want)
-	}
-}
-
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	tick, hang := time.Tick(2*time.Millisecond), time.After(soak.HangTimeout)
-	for !done() {
-		select {
-		case <-tick:
-		case <-hang:
-			t.Fatalf("waited in vain until %s", what)
-		}
 	}
 }
 
@@ -171,7 +160,7 @@ func (c *call) connectPage(withVideo bool, profile dtls.SRTPProtectionProfile) *
 	m := c.pageAnswer().Media[0]
 	p.Check(m.Ufrag, m.Pwd, true)
 	must(c.t, p.Handshake(profile))
-	eventually(c.t, "the transport is ready", c.ready)
+	eventually.True(c.t, soak.HangTimeout, "the transport is ready", c.ready)
 	return p
 }
 

@@ -12,6 +12,8 @@ import (
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/tone"
 	"bellwether/media/webrtc"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // toneFrames returns a source of frames of 20 ms.
@@ -87,7 +89,7 @@ func TestPeerConnectionTalksToAPhone(t *testing.T) {
 			}
 
 			negotiate(true)
-			eventually(t, "the page is connected while the phone rings", func() bool {
+			eventually.True(t, soak.HangTimeout, "the page is connected while the phone rings", func() bool {
 				return c.ready() && pc.ConnectionState() == pion.PeerConnectionStateConnected
 			})
 			p := c.dial("0", vp8)
@@ -109,7 +111,7 @@ func TestPeerConnectionTalksToAPhone(t *testing.T) {
 				seq++
 				send(p.rtp[audio], 1, 0, seq, 160*uint32(seq), down()...)
 			}
-			eventually(t, "the page has an audio track", func() bool { play(); return len(tracks) > 0 })
+			eventually.True(t, soak.HangTimeout, "the page has an audio track", func() bool { play(); return len(tracks) > 0 })
 			speaker := <-tracks
 			for range 10 {
 				play()
@@ -119,7 +121,7 @@ func TestPeerConnectionTalksToAPhone(t *testing.T) {
 			}
 			equal(t, "tone at the page", toneOf(atPage), 1000)
 
-			eventually(t, "the page has a video track", func() bool {
+			eventually.True(t, soak.HangTimeout, "the page has a video track", func() bool {
 				seq++
 				send(p.rtp[video], 2, 96, seq, 3000*uint32(seq), 0x10, 0, 0, 0)
 				return len(tracks) > 0

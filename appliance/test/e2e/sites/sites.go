@@ -24,6 +24,7 @@ import (
 	"bellwether/appliance/lab/localring"
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -116,7 +117,7 @@ func (r *Ring) Owner(t testing.TB, user string) *Site {
 // Subscribe adds a subscriber with e2e.Password, as soon as the ring can store it.
 func (s *Site) Subscribe(t testing.TB, user string) {
 	t.Helper()
-	e2e.Eventually(t, soak.HangTimeout, func() error {
+	eventually.NoError(t, soak.HangTimeout, func() error {
 		_, err := s.SetPassword(t.Context(), user, e2e.Password)
 		return err
 	})
@@ -168,7 +169,7 @@ func AwaitRing(t testing.TB, all ...*Site) {
 	}
 	slices.SortFunc(want, netip.Addr.Compare)
 	for _, s := range all {
-		e2e.Eventually(t, soak.HangTimeout, func() error {
+		eventually.NoError(t, soak.HangTimeout, func() error {
 			l, err := s.Ring(t.Context())
 			var got []netip.Addr
 			for _, p := range l.PNs {
