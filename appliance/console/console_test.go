@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -27,6 +28,7 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -65,11 +67,7 @@ func (t *text) String() string {
 // has waits for text.
 func (t *text) has(tb testing.TB, want string) {
 	tb.Helper()
-	for end := time.Now().Add(patience); !strings.Contains(t.String(), want); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			tb.Fatalf("there is no %q in %q", want, t.String())
-		}
-	}
+	eventually.True(tb, patience, "it shows "+want, func() bool { return strings.Contains(t.String(), want) }, func() any { return strconv.Quote(t.String()) })
 }
 
 func open(t *testing.T, idle time.Duration) *place {

@@ -281,10 +281,10 @@ func TestSippRegistersWithAKA(t *testing.T) {
 		}
 		s.trace = true
 		r := s.start(t)
-		<-r.ended // it is a failure for sipp if one call failed
+		_ = r.Wait() // it is a failure for sipp if one call failed
 		good, bad := r.answers(t, u)
-		if figures, err := r.figures(); err != nil || figures.Created != len(users) || figures.Failed != len(bad) {
-			t.Errorf("sipp counts %+v of %d, its messages show %d failures; %v\n%s", figures, len(users), len(bad), err, r.errors())
+		if figures, err := r.Stats(); err != nil || figures.Created != len(users) || figures.Failed != len(bad) {
+			t.Errorf("sipp counts %+v of %d, its messages show %d failures; %v\n%s", figures, len(users), len(bad), err, r.Errors())
 		}
 		registrations, failures = registrations+len(good), failures+len(bad)
 		users = bad
@@ -311,7 +311,7 @@ var userOf = regexp.MustCompile(`(?m)^To: <sip:(\w+)@`)
 // 00.
 func (r *sippRun) answers(t testing.TB, u usim) (good, bad []string) {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(r.dir, "messages"))
+	raw, err := os.ReadFile(filepath.Join(r.Dir, "messages"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,26 +3,22 @@
 package acceptance
 
 import (
-	"bufio"
 	endian "encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e/baresip"
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/controller/api"
 	"bellwether/media/codec/tone"
+	"bellwether/media/codec/wav"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -30,48 +26,26 @@ import (
 // toneFor is how long a baresip's tone lasts: longer than its calls.
 const toneFor = 60 * time.Second
 
-// baresip is a baresip process with one account, driven over its control port
-// (module ctrl_tcp: netstrings of JSON).
-type baresip struct {
-	user    string
-	dir     string
-	control net.Conn
-
-	mu     sync.Mutex
-	events []baresipEvent
-}
-
-type baresipEvent struct {
-	Event bool   `json:"event"`
-	Type  string `json:"type"`
-	Param string `json:"param"`
-	// Of the answer to a command.
-	Response bool   `json:"response"`
-	OK       bool   `json:"ok"`
-	Data     string `json:"data"`
+// softphone is a baresip with one account. Its output includes its events.
+type softphone struct {
+	*baresip.Phone
+	user string
 }
 
 // startBaresip starts one that plays a tone of hz to whom it talks, records what
 // it hears, answers every call, and registers at a node.
-func startBaresip(t *testing.T, n *localcluster.Node, at netip.Addr, user string, hz float64) *baresip {
+func startBaresip(t *testing.T, n *localcluster.Node, at netip.Addr, user string, hz float64) *softphone {
 	t.Helper()
-	b := &baresip{user: user, dir: t.TempDir()}
-	played := filepath.Join(b.dir, "tone.wav")
+	dir := t.TempDir()
+	played := filepath.Join(dir, "tone.wav")
 	pcm := make([]int16, int(toneFor.Seconds())*tone.Rate)
 	tone.NewGenerator(hz, 8000).Fill(pcm)
-	write := func(name, text string) {
-		if err := os.WriteFile(filepath.Join(b.dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("tone.wav", string(wav(pcm)))
-	write("accounts", fmt.Sprintf("<sip:%[1]s@%[2]s>;auth_user=%[1]s@%[2]s;auth_pass=%[3]s;outbound=\"sip:%[4]s;transport=udp\";regint=600;answermode=auto;audio_codecs=PCMA,PCMU;ptime=20\n",
-		user, domain, password, n.P()))
-	write("contacts", "")
+	account := fmt.Sprintf("<sip:%[1]s@%[2]s>;auth_user=%[1]s@%[2]s;auth_pass=%[3]s;outbound=\"sip:%[4]s;transport=udp\";regint=600;answermode=auto;audio_codecs=PCMA,PCMU;ptime=20\n",
+		user, domain, password, n.P())
 	control := netip.AddrPortFrom(at, 4444)
 	// The received sound passes the filter sndfile, which writes it down; the
 	// bridge with nobody at its other end is the sound card.
-	write("config", fmt.Sprintf(`poll_method epoll
+	config := fmt.Sprintf(`poll_method epoll
 sip_listen %[1]s:5060
 net_interface %[1]s
 call_local_timeout 60
@@ -98,140 +72,26 @@ module_app ctrl_tcp.so
 ringback_disabled yes
 redial_attempts 0
 statmode_default off
-`, at, played, b.dir, control, tone.Rate))
-
-	output, err := os.Create(filepath.Join(b.dir, "output"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer output.Close()
-	cmd := exec.Command("baresip", "-4", "-f", b.dir)
-	cmd.Stdout, cmd.Stderr = output, output
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan struct{})
-	go func() {
-		_ = cmd.Wait()
-		close(ended)
-	}()
+`, at, played, dir, control, tone.Rate)
+	files := process.Files{"config": config, "accounts": account, "contacts": "", "tone.wav": string(wav.Encode(pcm))}
+	b := &softphone{baresip.Start(t, process.Options{Name: "baresip " + user, Dir: dir}, files, "-4"), user}
 	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		select {
-		case <-ended:
-		case <-time.After(10 * time.Second):
-			_ = cmd.Process.Kill()
-			<-ended
-		}
-		if t.Failed() {
-			out, _ := os.ReadFile(output.Name())
-			t.Logf("baresip of %s:\n%s\nevents: %+v", user, out, b.all())
-		}
+		_ = b.Cmd.Process.Signal(syscall.SIGTERM) // it unregisters
+		b.EndsWithin(10 * time.Second)
 	})
-	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
-		select {
-		case <-ended:
-			t.Fatalf("baresip of %s ended at once", user)
-		default:
-		}
-		if b.control, err = net.Dial("tcp", control.String()); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
-	listening := make(chan struct{})
-	go func() {
-		defer close(listening)
-		b.listen()
-	}()
-	t.Cleanup(func() { b.control.Close(); <-listening })
+	b.Connect(t, soak.Timeout(10*time.Second), control.String(), func(e baresip.Event) { _, _ = fmt.Fprintln(b, e.Raw) })
 	return b
 }
 
-// listen keeps what the control port says.
-func (b *baresip) listen() {
-	in := bufio.NewReader(b.control)
-	for {
-		length, err := in.ReadString(':')
-		if err != nil {
-			return
-		}
-		n, err := strconv.Atoi(length[:len(length)-1])
-		if err != nil || n < 0 || n > 1<<20 {
-			return
-		}
-		text := make([]byte, n+1) // and a comma
-		if _, err := io.ReadFull(in, text); err != nil {
-			return
-		}
-		var e baresipEvent
-		if json.Unmarshal(text[:n], &e) == nil {
-			b.mu.Lock()
-			b.events = append(b.events, e)
-			b.mu.Unlock()
-		}
-	}
-}
-
-func (b *baresip) all() []baresipEvent {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return append([]baresipEvent(nil), b.events...)
-}
-
-// saw counts the events of a type.
-func (b *baresip) saw(kind string) int {
-	n := 0
-	for _, e := range b.all() {
-		if e.Type == kind {
-			n++
-		}
-	}
-	return n
-}
-
-func (b *baresip) do(t *testing.T, command, params string) {
-	t.Helper()
-	text, err := json.Marshal(map[string]string{"command": command, "params": params})
-	if err == nil {
-		_, err = fmt.Fprintf(b.control, "%d:%s,", len(text), text)
-	}
-	if err != nil {
-		t.Fatalf("%s: %s: %v", b.user, command, err)
-	}
-}
-
 // until waits for the n-th event of a type.
-func (b *baresip) until(t *testing.T, kind string, n int) {
+func (b *softphone) until(t *testing.T, kind string, n int) {
 	t.Helper()
 	eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
-		if got := b.saw(kind); got < n {
+		if got := b.Count(`"type":"` + kind + `"`); got < n {
 			return fmt.Sprintf("%s saw %d events %s, want %d", b.user, got, kind, n)
 		}
 		return ""
 	})
-}
-
-// recordings are the files of received sound, in order of time.
-func (b *baresip) recordings() []string {
-	all, _ := filepath.Glob(filepath.Join(b.dir, "dump-*-dec.wav"))
-	return all
-}
-
-// wav is a RIFF file of 16-bit mono PCM.
-func wav(pcm []int16) []byte {
-	size := uint32(2 * len(pcm))
-	le := endian.LittleEndian
-	out := le.AppendUint32([]byte("RIFF"), 36+size)
-	out = le.AppendUint32(append(out, "WAVEfmt "...), 16)
-	for _, v := range []uint16{1, 1, tone.Rate, 0, 2 * tone.Rate, 0, 2, 16} { // format, channels, rate, bytes a second, frame, bits
-		out = le.AppendUint16(out, v)
-	}
-	out = le.AppendUint32(append(out, "data"...), size)
-	for _, s := range pcm {
-		out = le.AppendUint16(out, uint16(s))
-	}
-	return out
 }
 
 // readWAV returns the samples of such a file.
@@ -278,14 +138,14 @@ func TestBaresipPhonesHearEachOther(t *testing.T) {
 	}
 	addr := freshNet()
 	tones := []float64{740, 1330}
-	phones := []*baresip{
+	phones := []*softphone{
 		startBaresip(t, c.Node("n1"), addr(1), users[0], tones[0]),
 		startBaresip(t, c.Node("n2"), addr(2), users[1], tones[1]),
 	}
 	whereabouts(t, c.Node("n3"), users) // returns when they are registered
 	for i, caller := range phones {
 		called := phones[1-i]
-		caller.do(t, "dial", "sip:"+called.user+"@"+domain)
+		caller.Send(t, "dial", "sip:"+called.user+"@"+domain)
 		for _, p := range phones {
 			p.until(t, "CALL_ESTABLISHED", i+1)
 		}
@@ -308,7 +168,7 @@ func TestBaresipPhonesHearEachOther(t *testing.T) {
 		// Two seconds of sound in each recording of this call.
 		for _, p := range phones {
 			eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
-				files := p.recordings()
+				files := p.Recordings()
 				if len(files) <= i {
 					return fmt.Sprintf("%s has %d recordings, want %d", p.user, len(files), i+1)
 				}
@@ -322,7 +182,7 @@ func TestBaresipPhonesHearEachOther(t *testing.T) {
 				return ""
 			})
 		}
-		caller.do(t, "hangup", "")
+		caller.Send(t, "hangup", "")
 		for _, p := range phones {
 			p.until(t, "CALL_CLOSED", i+1)
 		}
@@ -333,9 +193,9 @@ func TestBaresipPhonesHearEachOther(t *testing.T) {
 }
 
 // checkTone wants the other phone's tone in a recording, and clear.
-func checkTone(t *testing.T, p *baresip, recording int, want float64, candidates []float64) {
+func checkTone(t *testing.T, p *softphone, recording int, want float64, candidates []float64) {
 	t.Helper()
-	pcm, err := readWAV(p.recordings()[recording])
+	pcm, err := readWAV(p.Recordings()[recording])
 	if err != nil {
 		t.Error(err)
 		return

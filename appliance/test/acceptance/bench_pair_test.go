@@ -67,7 +67,7 @@ func BenchmarkPairResync(b *testing.B) {
 	const users, rate, part = 100_000, 500, 5_000
 	c := standingBy(b)
 	host := freshNet()
-	register := func(prefix string, n, rate, from int) sipp {
+	register := func(prefix string, n, rate, from int) sippJob {
 		d := desk{at: netip.AddrPortFrom(host(from), 6000), node: c.Node("n1")}
 		return d.registration(subscribe(b, c, prefix, n), 86_400, rate)
 	}

@@ -69,7 +69,7 @@ func BenchmarkCall(b *testing.B) {
 	callee.register(b)
 	caller.users = slices.Repeat(caller.users, rate*seconds/users) // a call each
 	for b.Loop() {
-		waits := sipp{scenario: "answer_uas.xml", at: callee.at, calls: rate * seconds}.start(b)
+		waits := sippJob{scenario: "answer_uas.xml", at: callee.at, calls: rate * seconds}.start(b)
 		before := cpu(b, c)
 		caller.calls("answer_uac.xml", callee.users, rate, nil).start(b).finish(b)
 		waits.finish(b)

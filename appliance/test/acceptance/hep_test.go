@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e/tshark"
 	"bellwether/controller/front/hep/heptest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
@@ -127,10 +128,9 @@ func TestSIPTracesByHEP(t *testing.T) {
 			w.final(t, text(w.request("REGISTER", "sip:"+domain, users[2]), ""))
 			register(t)
 			call(t)
-			out, err := exec.Command("tshark", "-r", pcap, "-Y", filter, "-T", "fields", "-e", "ip.src", "-e", "udp.srcport",
-				"-e", "ip.dst", "-e", "udp.dstport", "-e", "sip.CSeq.method", "-e", "sip.Status-Code", "-e", "sip.auth.digest.response").Output()
+			out, err := tshark.Fields(t.Context(), pcap, filter, "ip.src udp.srcport ip.dst udp.dstport sip.CSeq.method sip.Status-Code sip.auth.digest.response")
 			var got []string
-			for line := range strings.Lines(string(out)) {
+			for line := range strings.Lines(out) {
 				f := strings.Split(line, "\t")
 				got = append(got, fmt.Sprintf("%s:%s > %s:%s %s %s", f[0], f[1], f[2], f[3], f[4], f[5]))
 				digests = append(digests, strings.Trim(f[6], "\"\n"))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/tshark"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -211,8 +212,8 @@ func TestAnOperatorsFirstHour(t *testing.T) {
 	if got := strings.TrimSpace(c.tmux("display-message", "-p", "#{alternate_on} #{cursor_flag} #{mouse_any_flag}")); got != "0 1 0" {
 		t.Errorf("other screen, cursor and mouse are %s, want 0 1 0", got)
 	}
-	read, err := exec.CommandContext(within(t, 20*time.Second), "tshark", "-r", files[2]+".pcap", "-Y", "sip && !_ws.malformed", "-T", "fields", "-e", "sip.Call-ID").Output()
-	if got := strings.Fields(string(read)); err != nil || fmt.Sprint(len(got)) != files[1] || got[0] != got[len(got)-1] {
+	read, err := tshark.Fields(within(t, 20*time.Second), files[2]+".pcap", "sip && !_ws.malformed", "sip.Call-ID")
+	if got := strings.Fields(read); err != nil || fmt.Sprint(len(got)) != files[1] || got[0] != got[len(got)-1] {
 		t.Errorf("tshark: %v; it reads %d messages, want %s of one call", err, len(got), files[1])
 	}
 	checkLeft(t, dir)

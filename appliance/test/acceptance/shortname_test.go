@@ -48,7 +48,7 @@ func TestShortNamesWorkWhileANodeIsDown(t *testing.T) {
 	for i, user := range users {
 		impi := user + "@" + domain
 		for _, name := range []string{user, impi} {
-			sipp{
+			sippJob{
 				scenario: "register.xml", at: netip.AddrPortFrom(at(i+1), 5060), to: n.P(), calls: 1, rate: 1,
 				rows: [][]string{{user, "[authentication username=" + name + " password=" + password + "]", "600"}},
 			}.start(t).finish(t)

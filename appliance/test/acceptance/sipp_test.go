@@ -3,20 +3,18 @@
 package acceptance
 
 import (
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/controller/api"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -25,8 +23,8 @@ import (
 // sippLimit is how long a run of sipp may take.
 const sippLimit = 60 * time.Second
 
-// sipp is a run of sipp: one process with one scenario behind one address.
-type sipp struct {
+// sippJob is a run of sipp: one process with one scenario behind one address.
+type sippJob struct {
 	scenario string            // file in testdata
 	replace  map[string]string // in its text
 	at       netip.AddrPort    // where it sends from and listens
@@ -38,24 +36,16 @@ type sipp struct {
 	trace    bool              // write every message to the file messages
 }
 
-// sippFigures are what sipp counted itself.
-type sippFigures struct {
-	Created, Successful, Failed int
-}
-
 // sippRun is a process of sipp.
 type sippRun struct {
-	sipp
-	dir   string
-	ended chan struct{}
-	err   error // valid when ended is closed
+	sippJob
+	*sipp.Run
 }
 
 // start starts the process; it does not outlive the test. One that waits for
 // calls is ready for them when start returns.
-func (s sipp) start(t testing.TB) *sippRun {
+func (s sippJob) start(t testing.TB) *sippRun {
 	t.Helper()
-	r := &sippRun{sipp: s, dir: t.TempDir(), ended: make(chan struct{})}
 	raw, err := os.ReadFile(filepath.Join("testdata", s.scenario))
 	if err != nil {
 		t.Fatal(err)
@@ -64,117 +54,37 @@ func (s sipp) start(t testing.TB) *sippRun {
 	for from, to := range s.replace {
 		scenario = strings.ReplaceAll(scenario, from, to)
 	}
-	r.write(t, "scenario.xml", scenario)
-	args := []string{
-		"-sf", "scenario.xml", "-i", s.at.Addr().String(), "-p", strconv.Itoa(int(s.at.Port())), "-bind_local",
-		"-m", strconv.Itoa(s.calls), "-timeout", strconv.Itoa(int(sippLimit.Seconds())), "-timeout_error",
-		"-nostdin", "-trace_stat", "-stf", "figures.csv", "-fd", "1", "-trace_err", "-error_file", "errors",
-	}
+	args := []string{"-m", strconv.Itoa(s.calls), "-timeout", strconv.Itoa(int(sippLimit.Seconds())), "-timeout_error"}
 	if s.atOnce > 0 {
 		args = append(args, "-l", strconv.Itoa(s.atOnce))
 	}
 	if s.trace {
 		args = append(args, "-trace_msg", "-message_file", "messages")
 	}
+	var rows []string
+	for _, row := range s.rows {
+		rows = append(rows, strings.Join(row, ";"))
+	}
 	if s.to.IsValid() {
-		rows := "SEQUENTIAL\n"
-		for _, row := range s.rows {
-			rows += strings.Join(row, ";") + "\n"
-		}
-		r.write(t, "fields.csv", rows)
-		args = append(args, "-auth_uri", domain, "-inf", "fields.csv", "-r", strconv.Itoa(s.rate), s.to.String())
+		args = append(args, "-auth_uri", domain, "-r", strconv.Itoa(s.rate), s.to.String())
 	}
-	cmd := exec.CommandContext(t.Context(), "sipp", args...)
-	cmd.Dir = r.dir
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		r.err = cmd.Wait()
-		close(r.ended)
-	}()
-	t.Cleanup(func() { <-r.ended })
+	r := &sippRun{s, sipp.Play(t, scenario, s.at, rows, args...)}
 	if !s.to.IsValid() {
-		eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
-			select {
-			case <-r.ended:
-				t.Fatalf("%s at %v: %v\n%s", s.scenario, s.at, r.err, r.errors())
-			default:
-			}
-			if !udpBound(t, s.at) {
-				return fmt.Sprintf("%s does not listen at %v", s.scenario, s.at)
-			}
-			return ""
-		})
+		r.AwaitSocket(t, soak.Timeout(10*time.Second), s.at, "udp")
 	}
 	return r
-}
-
-func (r *sippRun) write(t testing.TB, name, text string) {
-	t.Helper()
-	if err := os.WriteFile(filepath.Join(r.dir, name), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// errors is what sipp complained of.
-func (r *sippRun) errors() string {
-	b, _ := os.ReadFile(filepath.Join(r.dir, "errors")) // there is none if it did not complain
-	return fmt.Sprintf("%.6000s", b)
 }
 
 // finish waits for the end of the run: every call must have gone as the
 // scenario says, by sipp's exit code and by its figures.
 func (r *sippRun) finish(t testing.TB) {
 	t.Helper()
-	<-r.ended
-	got, err := r.figures()
-	want := sippFigures{Created: r.calls, Successful: r.calls}
-	if err = errors.Join(r.err, err); err != nil || got != want {
-		t.Errorf("%s at %v: %+v, want %+v; %v\n%s", r.scenario, r.at, got, want, err, r.errors())
+	exit := r.Wait()
+	got, err := r.Stats()
+	want := sipp.Stats{Created: r.calls, Successful: r.calls}
+	if err = errors.Join(exit, err); err != nil || got != want {
+		t.Errorf("%s at %v: %+v, want %+v; %v\n%s", r.scenario, r.at, got, want, err, r.Errors())
 	}
-}
-
-// figures reads the last line of sipp's statistics.
-func (r *sippRun) figures() (f sippFigures, err error) {
-	file, err := os.Open(filepath.Join(r.dir, "figures.csv"))
-	if err != nil {
-		return f, err
-	}
-	defer file.Close()
-	in := csv.NewReader(file)
-	in.Comma, in.FieldsPerRecord = ';', -1
-	lines, err := in.ReadAll()
-	if err != nil {
-		return f, err
-	}
-	if len(lines) < 2 {
-		return f, errors.New("sipp wrote no statistics")
-	}
-	last := lines[len(lines)-1]
-	for name, to := range map[string]*int{"TotalCallCreated": &f.Created, "SuccessfulCall(C)": &f.Successful, "FailedCall(C)": &f.Failed} {
-		i := slices.Index(lines[0], name)
-		if i < 0 || i >= len(last) {
-			return f, fmt.Errorf("sipp's statistics have no %s", name)
-		}
-		n, err := strconv.Atoi(last[i])
-		if err != nil {
-			return f, err
-		}
-		*to = n
-	}
-	return f, nil
-}
-
-// udpBound reports whether a socket is bound to an IPv4 address.
-func udpBound(t testing.TB, a netip.AddrPort) bool {
-	t.Helper()
-	b, err := os.ReadFile("/proc/net/udp")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ip := a.Addr().As4()
-	return strings.Contains(string(b), fmt.Sprintf(" %02X%02X%02X%02X:%04X ", ip[3], ip[2], ip[1], ip[0], a.Port()))
 }
 
 // desk is many phones behind one address, as sipp plays them. A P-CSCF reaches
@@ -188,8 +98,8 @@ type desk struct {
 
 // registration is a run that registers some of the desk's users; 0 seconds
 // remove their contacts.
-func (d desk) registration(users []string, seconds, rate int) sipp {
-	s := sipp{scenario: "register.xml", at: d.at, to: d.node.P(), calls: len(users), rate: rate}
+func (d desk) registration(users []string, seconds, rate int) sippJob {
+	s := sippJob{scenario: "register.xml", at: d.at, to: d.node.P(), calls: len(users), rate: rate}
 	for _, u := range users {
 		s.rows = append(s.rows, []string{u, credentials(u), strconv.Itoa(seconds)})
 	}
@@ -209,8 +119,8 @@ func credentials(user string) string {
 }
 
 // calls is a run in which each user of the desk calls one of the callees.
-func (d desk) calls(scenario string, callees []string, rate int, replace map[string]string) sipp {
-	s := sipp{scenario: scenario, replace: replace, at: d.at, to: d.node.P(), calls: len(d.users), rate: rate}
+func (d desk) calls(scenario string, callees []string, rate int, replace map[string]string) sippJob {
+	s := sippJob{scenario: scenario, replace: replace, at: d.at, to: d.node.P(), calls: len(d.users), rate: rate}
 	for i, u := range d.users {
 		s.rows = append(s.rows, []string{u, callees[i%len(callees)]})
 	}
@@ -285,7 +195,7 @@ func TestSippRegistersAThousandUsersWhoCallEachOther(t *testing.T) {
 	began = time.Now()
 	const called = 20 // of each desk
 	for _, d := range all[desks/2:] {
-		runs = append(runs, sipp{scenario: "answer_uas.xml", at: d.at, calls: called}.start(t))
+		runs = append(runs, sippJob{scenario: "answer_uas.xml", at: d.at, calls: called}.start(t))
 	}
 	for i, d := range all[:desks/2] {
 		d.users = d.users[:called]
@@ -352,7 +262,7 @@ func TestSippCalls(t *testing.T) {
 			var waits *sippRun
 			if tt.callee != nobody {
 				callee.register(t)
-				waits = sipp{scenario: tt.callee, replace: replace, at: callee.at, calls: users}.start(t)
+				waits = sippJob{scenario: tt.callee, replace: replace, at: callee.at, calls: users}.start(t)
 			}
 			caller.calls(tt.caller, callee.users, 10, replace).start(t).finish(t)
 			if waits != nil {
@@ -373,7 +283,7 @@ func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 	other := desk{netip.AddrPortFrom(at(3), 5060), c.Node("n3"), all[2:]}
 	caller.register(t)
 
-	refresh := sipp{scenario: "refresh.xml", at: other.at, to: other.node.P(), calls: 1, rate: 1}
+	refresh := sippJob{scenario: "refresh.xml", at: other.at, to: other.node.P(), calls: 1, rate: 1}
 	refresh.rows = [][]string{{other.users[0], credentials(other.users[0])}}
 	refresh.start(t).finish(t)
 
@@ -395,7 +305,7 @@ func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 		})
 	}
 	contacts(1)
-	waits := sipp{scenario: "answer_uas.xml", at: callee.at, calls: 1}.start(t)
+	waits := sippJob{scenario: "answer_uas.xml", at: callee.at, calls: 1}.start(t)
 	caller.calls("answer_uac.xml", callee.users, 1, nil).start(t).finish(t)
 	waits.finish(t)
 	callee.registration(callee.users, 600, 1).start(t).finish(t)
@@ -428,7 +338,7 @@ func TestSippStrangersAreNotRegistered(t *testing.T) {
 			"register_refused.xml", map[string]string{"STATUS": "401"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			sipp{
+			sippJob{
 				scenario: tt.scenario, replace: tt.replace, at: netip.AddrPortFrom(at(i+1), 5060), to: c.Node("n1").P(),
 				rows: [][]string{{tt.user, tt.credentials, "600"}}, calls: 1, rate: 1,
 			}.start(t).finish(t)

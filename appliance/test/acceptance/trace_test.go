@@ -4,7 +4,6 @@ package acceptance
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e/tshark"
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
@@ -96,7 +96,7 @@ func TestACallIsTracedOverAllHops(t *testing.T) {
 			t.Errorf("%s went\n%s\nwant\n%s", what, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 	}
-	out, err := exec.Command("tshark", "-r", file, "-Y", "sip && !_ws.malformed", "-T", "fields", "-e", "sip.Method", "-e", "sip.Status-Line", "-e", "sip.Call-ID").Output()
+	out, err := tshark.Fields(t.Context(), file, "sip && !_ws.malformed", "sip.Method sip.Status-Line sip.Call-ID")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func TestACallIsTracedOverAllHops(t *testing.T) {
 			fmt.Fprintf(&want, "%s\t\t%s\n", method, r.CallID)
 		}
 	}
-	if string(out) != want.String() {
+	if out != want.String() {
 		t.Errorf("tshark reads\n%s\nwant\n%s", out, &want)
 	}
 

@@ -3,36 +3,25 @@
 package chaos
 
 import (
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
 )
 
 // sippEnds is how long sipp may take to end the calls that it has begun.
 const sippEnds = 60 * time.Second
-
-// sipp is a process of sipp: a peer that knows nothing of us. Its scenarios are
-// those of the acceptance tests.
-type sipp struct {
-	*exec.Cmd
-	dir   string
-	ended chan struct{}
-	err   error // valid when ended is closed
-}
 
 // amidFaults lets a scenario take what a takeover may bring: a challenge anew,
 // since the new server cannot know what the nonce was used for, provisional
@@ -46,7 +35,7 @@ var amidFaults = strings.NewReplacer("acceptance.test", domain,
 
 // sipp starts a scenario behind a port of the phones. With rows it begins calls,
 // so many a second; without it waits for them.
-func (b *bed) sipp(scenario string, port int, rows []string, args ...string) *sipp {
+func (b *bed) sipp(scenario string, port int, rows []string, args ...string) *sipp.Run {
 	b.Helper()
 	return b.sippAt(address(serviceAt+1), b.scenario(scenario), port, rows, args...)
 }
@@ -61,88 +50,31 @@ func (b *bed) scenario(file string) string {
 }
 
 // sippAt is sipp with a proxy and the text of a scenario.
-func (b *bed) sippAt(proxy netip.Addr, scenario string, port int, rows []string, args ...string) *sipp {
+func (b *bed) sippAt(proxy netip.Addr, scenario string, port int, rows []string, args ...string) *sipp.Run {
 	b.Helper()
-	r := &sipp{dir: b.TempDir(), ended: make(chan struct{})}
-	for name, text := range map[string]string{
-		"scenario.xml": scenario,
-		"fields.csv":   "SEQUENTIAL\n" + strings.Join(rows, "\n") + "\n",
-	} {
-		if err := os.WriteFile(filepath.Join(r.dir, name), []byte(text), 0o600); err != nil {
-			b.Fatal(err)
-		}
-	}
-	args = append([]string{
-		"-sf", "scenario.xml", "-i", address(phonesAt).String(), "-p", strconv.Itoa(port), "-bind_local", "-nostdin",
-		"-trace_stat", "-stf", "figures.csv", "-fd", "1", "-trace_err", "-error_file", "errors",
-	}, args...)
 	if len(rows) > 0 {
-		args = append(args, "-auth_uri", domain, "-inf", "fields.csv", netip.AddrPortFrom(proxy, 5060).String())
+		args = slices.Concat(args, []string{"-auth_uri", domain, netip.AddrPortFrom(proxy, 5060).String()})
 	}
-	r.Cmd = exec.CommandContext(b.Context(), "sipp", args...)
-	r.Dir = r.dir
-	r.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := r.Start(); err != nil {
-		b.Fatal(err)
-	}
-	go func() {
-		r.err = r.Wait()
-		close(r.ended)
-	}()
-	b.Cleanup(func() {
-		_ = r.Process.Kill() // it may have ended
-		<-r.ended
-	})
-	return r
+	return sipp.Play(b, scenario, netip.AddrPortFrom(address(phonesAt), uint16(port)), rows, args...)
 }
 
 // finish lets the calls end that have begun, if now is true, waits for the end
 // and reports what did not go as the scenario says.
-func (b *bed) finish(r *sipp, what string, now bool) {
+func (b *bed) finish(r *sipp.Run, what string, now bool) {
 	b.Helper()
 	if now {
-		if err := r.Process.Signal(syscall.SIGUSR1); err != nil {
+		if err := r.Cmd.Process.Signal(syscall.SIGUSR1); err != nil {
 			b.Errorf("%s: %v", what, err)
 		}
 	}
-	select {
-	case <-r.ended:
-	case <-time.After(sippEnds):
-		_ = r.Process.Kill()
-		<-r.ended
+	if !r.EndsWithin(sippEnds) {
 		b.Errorf("%s: no end within %v", what, sippEnds)
 	}
-	made, good, err := r.figures()
-	b.Logf("%s: %d of %d went as they should", what, good, made)
-	if err != nil || made == 0 || good != made {
-		text, _ := os.ReadFile(filepath.Join(r.dir, "errors")) // there is none without a complaint
-		b.Errorf("%s: %d of %d, %v, %v\n%.3000s", what, good, made, err, r.err, text)
+	s, err := r.Stats()
+	b.Logf("%s: %d of %d went as they should", what, s.Successful, s.Created)
+	if err != nil || s.Created == 0 || s.Successful != s.Created {
+		b.Errorf("%s: %+v, %v, %v\n%s", what, s, err, r.Wait(), r.Errors())
 	}
-}
-
-// figures are how many calls sipp made, and how many went as they should.
-func (r *sipp) figures() (made, good int, err error) {
-	text, err := os.ReadFile(filepath.Join(r.dir, "figures.csv"))
-	if err != nil {
-		return 0, 0, err
-	}
-	in := csv.NewReader(strings.NewReader(string(text)))
-	in.Comma, in.FieldsPerRecord = ';', -1
-	lines, err := in.ReadAll()
-	if err != nil || len(lines) < 2 {
-		return 0, 0, errors.Join(err, fmt.Errorf("%d lines of statistics", len(lines)))
-	}
-	last := lines[len(lines)-1]
-	for name, to := range map[string]*int{"TotalCallCreated": &made, "SuccessfulCall(C)": &good} {
-		i := slices.Index(lines[0], name)
-		if i < 0 || i >= len(last) {
-			return 0, 0, fmt.Errorf("the statistics have no %s", name)
-		}
-		if *to, err = strconv.Atoi(last[i]); err != nil {
-			return 0, 0, err
-		}
-	}
-	return made, good, nil
 }
 
 // TestACallGeneratorNoticesNothing lets sipp register and call at a rate, as
@@ -200,8 +132,8 @@ func TestACallGeneratorNoticesNothing(t *testing.T) {
 var failureResponse = regexp.MustCompile(`(?s)\nSIP/2.0 [3-6].*?\r\n\r\n`)
 
 // noFailureResponse wants no response of 300 or more among the messages of sipp.
-func (b *bed) noFailureResponse(r *sipp) {
-	text, err := os.ReadFile(filepath.Join(r.dir, "messages"))
+func (b *bed) noFailureResponse(r *sipp.Run) {
+	text, err := os.ReadFile(filepath.Join(r.Dir, "messages"))
 	if found := failureResponse.Find(text); err != nil || found != nil {
 		b.Errorf("a failure response, or %v:%s", err, found)
 	}
@@ -211,9 +143,10 @@ var ringingResponse = regexp.MustCompile(`(?s)\nSIP/2.0 180 .*?\nCall-ID: (\S+)`
 
 // ringing wants a 180 for 99 % of the calls. A 180 is not retransmitted (RFC 3261
 // §13.3.1.1), so one that is inside a process when that is killed is lost.
-func (b *bed) ringing(r *sipp) {
-	text, err := os.ReadFile(filepath.Join(r.dir, "messages"))
-	made, _, statsErr := r.figures()
+func (b *bed) ringing(r *sipp.Run) {
+	text, err := os.ReadFile(filepath.Join(r.Dir, "messages"))
+	stats, statsErr := r.Stats()
+	made := stats.Created
 	rang := map[string]bool{}
 	for _, m := range ringingResponse.FindAllStringSubmatch(string(text), -1) {
 		rang[m[1]] = true
@@ -228,8 +161,8 @@ var received = regexp.MustCompile(`(?s)\n(INVITE|BYE) sip:.*?\nVia: ([^\r]+).*?\
 
 // eachOnce wants every request that came to sipp twice to be of one transaction
 // (RFC 3261 §17.2.3).
-func (b *bed) eachOnce(r *sipp) {
-	text, err := os.ReadFile(filepath.Join(r.dir, "messages"))
+func (b *bed) eachOnce(r *sipp.Run) {
+	text, err := os.ReadFile(filepath.Join(r.Dir, "messages"))
 	vias := map[string]string{}
 	for _, m := range received.FindAllStringSubmatch(string(text), -1) {
 		request := m[1] + " of " + m[3]

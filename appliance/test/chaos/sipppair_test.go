@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
 	"bellwether/packaging/eventually"
@@ -23,7 +24,7 @@ const pairExpires = 15
 // one port share a P-CSCF. Every two seconds both register, and a call of three seconds begins.
 type sippPair struct {
 	id             int
-	caller, callee *sipp
+	caller, callee *sipp.Run
 }
 
 func (p *sippPair) users() (caller, callee string) {
@@ -50,7 +51,7 @@ func (b *bed) startPair(p *sippPair, proxy netip.Addr) {
 	answer := filepath.Join(b.TempDir(), "answer.xml")
 	b.must(os.WriteFile(answer, []byte(b.scenario("answer_uas.xml")), 0o600))
 
-	run := func(user, scenario string, port int, args ...string) *sipp {
+	run := func(user, scenario string, port int, args ...string) *sipp.Run {
 		row := fmt.Sprintf("%s;[authentication username=%[1]s@%s password=%s];%d", user, domain, password, pairExpires)
 		return b.sippAt(proxy, scenario, port, []string{row}, append(args, "-mp", fmt.Sprint(4*port))...)
 	}
@@ -74,8 +75,8 @@ func (b *bed) finishPair(p *sippPair) {
 
 // noRefusal allows no failure response but a challenge.
 func (b *bed) noRefusal(p *sippPair) {
-	for _, r := range []*sipp{p.caller, p.callee} {
-		text, err := os.ReadFile(filepath.Join(r.dir, "messages"))
+	for _, r := range []*sipp.Run{p.caller, p.callee} {
+		text, err := os.ReadFile(filepath.Join(r.Dir, "messages"))
 		b.must(err)
 		for _, m := range timedFailure.FindAllSubmatch(text, -1) {
 			if string(m[1]) != "401" {
@@ -90,16 +91,16 @@ var timedFailure = regexp.MustCompile(`[\d:.]+\n.*\n\nSIP/2.0 ([3-6]\d\d)(?s:.*?
 
 // waitForCalls waits until each pair has completed another call.
 func (b *bed) waitForCalls(pairs []*sippPair) {
-	before := map[*sippPair]int{}
+	before := map[*sippPair]sipp.Stats{}
 	for _, p := range pairs {
-		_, before[p], _ = p.caller.figures() // none in the first second
+		before[p], _ = p.caller.Stats() // none in the first second
 	}
 	for _, p := range pairs {
 		b.noRefusal(p)
 		eventually.NoError(b, sippEnds, func() error {
-			_, good, err := p.caller.figures()
-			if err == nil && good == before[p] {
-				err = fmt.Errorf("pair %d completes no call after %d", p.id, good)
+			now, err := p.caller.Stats()
+			if err == nil && now.Successful == before[p].Successful {
+				err = fmt.Errorf("pair %d completes no call after %d", p.id, now.Successful)
 			}
 			return err
 		})

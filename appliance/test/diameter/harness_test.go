@@ -23,6 +23,8 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/process"
+	"bellwether/appliance/test/e2e/tshark"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/hss/digest"
@@ -114,33 +116,10 @@ func call(ctx context.Context, from *phone.Phone, target string, want int) error
 	return err
 }
 
-// program is another implementation, which runs until the end of the test.
-type program struct{ log string }
-
-func startProgram(t *testing.T, dir string, args ...string) program {
-	log, err := os.CreateTemp(dir, "log")
-	must(t, err)
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = dir, log, log, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
-	must(t, errors.Join(cmd.Start(), log.Close()))
-	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		_ = cmd.Wait()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("%v:\n%s", args, text[max(len(text)-3000, 0):])
-		}
-	})
-	return program{log.Name()}
-}
-
-func (p program) awaitLog(t *testing.T, text string, times int) {
-	t.Helper()
-	eventually.NoError(t, timeout, func() error {
-		if log, _ := os.ReadFile(p.log); strings.Count(string(log), text) < times {
-			return fmt.Errorf("%q is not logged %d times", text, times)
-		}
-		return nil
-	})
+// startProgram runs another implementation until the end of the test.
+func startProgram(t *testing.T, dir string, args ...string) *process.Process {
+	o := process.Options{Name: args[0], Dir: dir}
+	return o.Start(t, o.Command(args...))
 }
 
 // capture records the Diameter of a network. The result waits until tshark finds the
@@ -148,15 +127,14 @@ func (p program) awaitLog(t *testing.T, text string, times int) {
 func capture(t *testing.T, network string) (check func(commands ...string)) {
 	dir := e2e.Dir(t)
 	file := filepath.Join(dir, "cx.pcap")
-	startProgram(t, dir, "tcpdump", "-n", "-i", "lo", "-Z", "root", "-U", "-w", file, "tcp port 3868 and net "+network).awaitLog(t, "listening on", 1)
-	tshark := func(filter, field string) (string, error) {
-		out, err := exec.Command("tshark", "-n", "-r", file, "-o", "tcp.analyze_sequence_numbers:false", "-Y", filter, "-T", "fields", "-E", "aggregator=/s", "-e", field).Output()
-		return string(out), err
+	startProgram(t, dir, "tcpdump", "-n", "-i", "lo", "-Z", "root", "-U", "-w", file, "tcp port 3868 and net "+network).Await(t, 0, "listening on")
+	read := func(filter, field string) (string, error) {
+		return tshark.Fields(t.Context(), file, filter, field, "-n", "-o", "tcp.analyze_sequence_numbers:false", "-E", "aggregator=/s")
 	}
 	return func(commands ...string) {
 		t.Helper()
 		eventually.NoError(t, timeout, func() error {
-			answered, err := tshark("diameter.flags.request == 0", "diameter.cmd.code")
+			answered, err := read("diameter.flags.request == 0", "diameter.cmd.code")
 			for _, code := range commands {
 				if !slices.Contains(strings.Fields(answered), code) {
 					err = errors.Join(err, fmt.Errorf("the capture has no answer to command %s", code))
@@ -166,7 +144,7 @@ func capture(t *testing.T, network string) (check func(commands ...string)) {
 		})
 		// Kamailio's SAR has a private AVP, 494, which tshark does not know.
 		const faulty = "_ws.expert.severity >= error || (diameter && _ws.expert.severity >= warning && !(diameter.avp.code == 494))"
-		if warnings, err := tshark(faulty, "_ws.expert.message"); err != nil || warnings != "" {
+		if warnings, err := read(faulty, "_ws.expert.message"); err != nil || warnings != "" {
 			t.Errorf("tshark: %v\n%s", err, warnings)
 		}
 	}

@@ -4,13 +4,13 @@ package diameter
 
 import (
 	"net/netip"
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/kamailio"
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/packaging/eventually"
 )
 
@@ -18,22 +18,21 @@ import (
 // network whose HSS is at .10, and returns the address of the P-CSCF.
 func startKamailio(t *testing.T, network string) netip.AddrPort {
 	dir := e2e.Dir(t)
-	modules, _ := filepath.Glob("/usr/lib/*/kamailio/modules")
 	files, _ := filepath.Glob("../../lab/bench/peer/files/*")
-	r := strings.NewReplacer("@DIR@", dir, "@NET@", network, "@CHILDREN@", "1", "@MODULES@", strings.Join(modules, ":"),
+	pairs := []string{
+		"@NET@", network,
 		// Kamailio's default, MD5, wants the password in the clear.
 		`ims_www_challenge("MAR_DONE", HOME);`,
 		`if ($tU =~ "^sim") { ims_www_challenge("MAR_DONE", HOME, "AKAv1-MD5"); } else { ims_www_challenge("MAR_DONE", HOME, "3GPP-Digest"); }`,
 		`resync_auth("MAR_DONE"`, `resync_auth("RESYNCED"`,
 		`route[MAR_DONE]`, `route[RESYNCED] { ims_www_challenge("MAR_DONE", HOME); exit; } route[MAR_DONE]`,
-		`"registration_default_algorithm", "MD5"`, `"registration_default_algorithm", "AKAv1-MD5"`)
+		`"registration_default_algorithm", "MD5"`, `"registration_default_algorithm", "AKAv1-MD5"`,
+	}
 	for _, name := range files {
-		text, err := os.ReadFile(name)
-		must(t, err)
-		must(t, os.WriteFile(filepath.Join(dir, filepath.Base(name)), []byte(r.Replace(string(text))), 0o600))
+		kamailio.Configure(t, dir, name, pairs...)
 	}
 	for _, name := range []string{"pcscf", "icscf", "scscf"} {
-		startProgram(t, dir, "/usr/sbin/kamailio", "-DD", "-E", "-m", "128", "-f", name+".cfg", "-w", dir)
+		kamailio.Start(t, process.Options{Dir: dir}, name+".cfg", "-m", "128", "-w", dir)
 	}
 	return netip.MustParseAddrPort(network + ".11:5060")
 }

@@ -7,45 +7,39 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/test/e2e/baresip"
+	"bellwether/appliance/test/e2e/process"
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
-	"bellwether/packaging/eventually"
 )
 
 const domain, password = "ims.test", "an open secret"
 
 // firstCall has sipp, by UDP at one node, call baresip, which is at another one by TLS.
 func firstCall(t *testing.T, from, to *machine) {
-	dir := t.TempDir()
-	write := func(name, format string, args ...any) {
-		must(t, os.WriteFile(filepath.Join(dir, name), fmt.Appendf(nil, format, args...), 0o600))
-	}
-	write("accounts", `<sip:bob@%[1]s;transport=tls>;auth_user=bob@%[1]s;auth_pass=pw;outbound="sip:%s:5061;transport=tls";regint=600;answermode=auto;audio_codecs=PCMU`+"\n", domain, to.service())
-	write("config", "net_interface %s\naudio_source aubridge,a\naudio_player aubridge,a\naudio_alert aubridge,b\nmodule_path /usr/lib/baresip/modules\n"+
+	accounts := fmt.Sprintf(`<sip:bob@%[1]s;transport=tls>;auth_user=bob@%[1]s;auth_pass=pw;outbound="sip:%s:5061;transport=tls";regint=600;answermode=auto;audio_codecs=PCMU`+"\n", domain, to.service())
+	config := fmt.Sprintf("net_interface %s\naudio_source aubridge,a\naudio_player aubridge,a\naudio_alert aubridge,b\nmodule_path /usr/lib/baresip/modules\n"+
 		"module g711.so\nmodule aubridge.so\nmodule_tmp account.so\nmodule_app menu.so\n", host(phonesAt))
-	write("fields", "SEQUENTIAL\nalice;%s;5090;[authentication username=alice@%s password=pw];bob\n", host(phonesAt), domain)
-	bob := exec.Command("sh", "-c", "exec stdbuf -oL baresip -f $0 >$0/said 2>&1", dir)
-	must(t, bob.Start())
-	defer func() { _, _ = bob.Process.Signal(os.Interrupt), bob.Wait() }()
-	says := func(text ...string) {
-		eventually.Holds(t, time.Minute, "baresip", func() error {
-			said, _ := os.ReadFile(filepath.Join(dir, "said"))
-			return has(string(said), text...)
-		})
-	}
-	says("TLS", "200 OK")
+	fields := fmt.Sprintf("SEQUENTIAL\nalice;%s;5090;[authentication username=alice@%s password=pw];bob\n", host(phonesAt), domain)
+	dir := t.TempDir()
+	bob := baresip.Start(t, process.Options{Name: "baresip", Dir: dir}, process.Files{"accounts": accounts, "config": config})
+	defer func() { _, _ = bob.Cmd.Process.Signal(os.Interrupt), bob.Wait() }()
+	bob.Await(t, 0, "TLS")
+	bob.Await(t, 0, "200 OK")
+	process.Files{"fields": fields}.Write(t, dir)
 	to.do(t, "bellwether user show bob", fmt.Sprintf("tls %s:5061", to.service()))
 	for _, scenario := range []string{"register", "caller"} {
-		shell(t, "sipp -sf ../../lab/bench/peer/files/%s.xml -inf %s/fields -i %s -p 5090 -m 1 -timeout 20s -timeout_error -nostdin %s", scenario, dir, host(phonesAt), from.service())
+		args := fmt.Sprintf("-sf ../../lab/bench/peer/files/%s.xml -inf %s/fields -i %s -p 5090 -m 1 -timeout 20s -timeout_error %s", scenario, dir, host(phonesAt), from.service())
+		sipp.Start(t, process.Options{Name: scenario}, nil, strings.Fields(args)...).Succeeds(t)
 	}
-	says("Call established")
+	bob.Await(t, 0, "Call established")
 }
 
 // withoutLoss lets something happen while phones at all nodes talk, ring, register and dial.

@@ -23,7 +23,7 @@ const mandatorySDES = ";mediaenc=srtp-mand"
 var sdesKey = regexp.MustCompile(`inline:([A-Za-z0-9+/]{40})`)
 
 func (p *phone) keys() (keys []string) {
-	for _, match := range sdesKey.FindAllStringSubmatch(p.output(), -1) {
+	for _, match := range sdesKey.FindAllStringSubmatch(p.Output(), -1) {
 		keys = append(keys, match[1])
 	}
 	slices.Sort(keys)
@@ -52,15 +52,15 @@ func TestTonesThroughTheRelay(t *testing.T) {
 		s.set(t, "media.ports", "10000-14999")
 		call(t, alice, bob)
 		s.set(t, "media.ports", "15000-19999")
-		alice.send(t, "hold", "")
-		alice.awaitOutput(t, 0, "a=recvonly")
-		alice.send(t, "resume", "")
+		alice.Send(t, "hold", "")
+		alice.Await(t, 0, "a=recvonly")
+		alice.Send(t, "resume", "")
 		alice.receives(t)
 		bob.receives(t)
 		hangUp(t, alice, bob)
 		call(t, bob, alice)
 		hangUp(t, alice, bob)
-		if strings.Contains(alice.output()+bob.output(), "Bellwether-Media") {
+		if strings.Contains(alice.Output()+bob.Output(), "Bellwether-Media") {
 			t.Error("a phone saw the quality report")
 		}
 	})
@@ -83,7 +83,7 @@ func TestTonesThroughTheRelay(t *testing.T) {
 	step("two DTLS phones behind one NAT talk directly", func(t *testing.T) {
 		a, b := s.behindNAT(t, 0, ";mediaenc=dtls_srtp"), s.behindNAT(t, 0, ";mediaenc=dtls_srtp")
 		call(t, a, b)
-		a.awaitOutput(t, 0, "DTLS-SRTP complete")
+		a.Await(t, 0, "DTLS-SRTP complete")
 		hangUp(t, a, b)
 	})
 	step("an SDES phone talks with a plain one", func(t *testing.T) {
@@ -110,11 +110,11 @@ func TestTonesThroughTheRelay(t *testing.T) {
 	})
 	step("without a free port a call gets 503, and raises an alarm", func(t *testing.T) {
 		eventually.NoError(t, timeout, func() error { return s.command(t, "settings", "set", "media.ports", "10000-10007") })
-		offset := len(alice.output())
-		alice.send(t, "dial", alice.user) // takes both streams of her group
-		alice.awaitOutput(t, offset, "Call established")
-		alice.send(t, "dial", bob.user)
-		alice.awaitOutput(t, 0, "503 No Media Port")
+		offset := len(alice.Output())
+		alice.Send(t, "dial", alice.user) // takes both streams of her group
+		alice.Await(t, offset, "Call established")
+		alice.Send(t, "dial", bob.user)
+		alice.Await(t, 0, "503 No Media Port")
 		eventually.NoError(t, timeout, func() error {
 			status, err := s.nodes[1].Admin.Status(t.Context())
 			if err == nil && !slices.ContainsFunc(status.Alarms, func(a api.Alarm) bool { return strings.HasPrefix(a.Code, "media_ports_exhausted:") }) {
@@ -122,6 +122,6 @@ func TestTonesThroughTheRelay(t *testing.T) {
 			}
 			return err
 		})
-		alice.send(t, "hangup", "")
+		alice.Send(t, "hangup", "")
 	})
 }

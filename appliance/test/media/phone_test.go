@@ -5,18 +5,15 @@ package media
 import (
 	"encoding/binary"
 	"fmt"
-	"net"
 	"os"
-	"path/filepath"
 	"regexp"
-	"runtime"
 	"strconv"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e/baresip"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/media/codec/tone"
 	"bellwether/media/codec/wav"
 	"bellwether/packaging/eventually"
@@ -47,11 +44,9 @@ snd_path %[1]s
 
 // phone is a baresip that answers every call, and sends its own tone.
 type phone struct {
-	user    string
-	hz      float64
-	dir     string
-	pid     int
-	control net.Conn
+	*baresip.Phone
+	user string
+	hz   float64
 }
 
 func must(t testing.TB, err error) {
@@ -68,66 +63,17 @@ func (p *phone) start(t testing.TB, ns netns.Namespace, account string) {
 	for at := tone.Rate; at < len(pcm); at += tone.Rate {
 		copy(pcm[at:], pcm[:tone.Rate])
 	}
-	for name, content := range map[string][]byte{
-		"config": fmt.Appendf(nil, baresipConfig, p.dir), "accounts": []byte(account + "\n"), "microphone.wav": wav.Encode(pcm),
-	} {
-		must(t, os.WriteFile(filepath.Join(p.dir, name), content, 0o600))
-	}
-	log, err := os.Create(filepath.Join(p.dir, "log"))
-	must(t, err)
-	cmd := ns.Command("stdbuf", "-oL", "baresip", "-s", "-f", p.dir)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	result := make(chan error, 2)
-	go func() {
-		runtime.LockOSThread() // Pdeathsig is tied to the thread
-		result <- cmd.Start()
-		result <- cmd.Wait()
-	}()
-	must(t, <-result)
-	p.pid = cmd.Process.Pid
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have ended
-		if err := <-result; t.Failed() {
-			t.Log("baresip:", err)
-		}
-		must(t, log.Close())
-		if out := p.output(); t.Failed() {
-			t.Logf("end of the output of %s:\n%s", p.user, out[max(0, len(out)-8000):])
-		}
-	})
-	p.awaitOutput(t, 0, "[1 binding]")
-	ns.Do(t, func() { p.control, err = net.Dial("tcp", "127.0.0.1:4444") })
-	must(t, err)
-	t.Cleanup(func() { must(t, p.control.Close()) })
-}
-
-// output returns what baresip has printed, with its SIP messages.
-func (p *phone) output() string {
-	out, _ := os.ReadFile(filepath.Join(p.dir, "log"))
-	return string(out)
-}
-
-func (p *phone) awaitOutput(t testing.TB, offset int, text string) {
-	t.Helper()
-	eventually.NoError(t, timeout, func() error {
-		if !strings.Contains(p.output()[offset:], text) {
-			return fmt.Errorf("%s has not printed %q", p.user, text)
-		}
-		return nil
-	})
-}
-
-func (p *phone) send(t testing.TB, command, params string) {
-	t.Helper()
-	text := fmt.Sprintf(`{"command":%q,"params":%q}`, command, params)
-	_, err := fmt.Fprintf(p.control, "%d:%s,", len(text), text)
-	must(t, err)
+	o := process.Options{Name: "baresip " + p.user, Dir: t.TempDir(), Prefix: ns.Prefix()}
+	p.Phone = baresip.Start(t, o, process.Files{
+		"config": fmt.Sprintf(baresipConfig, o.Dir), "accounts": account + "\n", "microphone.wav": string(wav.Encode(pcm)),
+	}, "-s")
+	p.Await(t, 0, "[1 binding]")
+	ns.Do(t, func() { p.Connect(t, timeout, "127.0.0.1:4444", func(baresip.Event) {}) })
 }
 
 // recording returns the latest file of decoded audio, which grows with each packet.
 func (p *phone) recording() (file string, size int64) {
-	files, _ := filepath.Glob(filepath.Join(p.dir, "dump-*-dec.wav"))
-	for _, name := range files {
+	for _, name := range p.Recordings() {
 		if info, err := os.Stat(name); err == nil {
 			file, size = name, info.Size()
 		}
@@ -163,7 +109,7 @@ var inDatagrams = regexp.MustCompile(`\nUdp: (\d+)`)
 func (p *phone) receives(t testing.TB) {
 	t.Helper()
 	count := func() int {
-		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/snmp", p.pid))
+		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/snmp", p.Cmd.Process.Pid))
 		must(t, err)
 		n, _ := strconv.Atoi(string(inDatagrams.FindSubmatch(counters)[1]))
 		return n
@@ -185,13 +131,13 @@ func talk(t testing.TB, a, b *phone) {
 
 func call(t testing.TB, caller, callee *phone) {
 	t.Helper()
-	caller.send(t, "dial", callee.user)
+	caller.Send(t, "dial", callee.user)
 	talk(t, caller, callee)
 }
 
 func hangUp(t testing.TB, p, peer *phone) {
 	t.Helper()
-	offset := len(peer.output())
-	p.send(t, "hangup", "")
-	peer.awaitOutput(t, offset, "session closed")
+	offset := len(peer.Output())
+	p.Send(t, "hangup", "")
+	peer.Await(t, offset, "session closed")
 }

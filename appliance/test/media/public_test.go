@@ -31,7 +31,7 @@ func TestANodeBehindAOneToOneNAT(t *testing.T) {
 	callBothWays(t, plain, proxied)
 	callBothWays(t, proxied, inside)
 	callBothWays(t, inside, plain)
-	if !regexp.MustCompile(`Service-Route: <[^@]+@` + public.String()).MatchString(plain.output()) {
+	if !regexp.MustCompile(`Service-Route: <[^@]+@` + public.String()).MatchString(plain.Output()) {
 		t.Error("no Service-Route has the public address")
 	}
 }

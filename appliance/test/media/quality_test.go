@@ -23,7 +23,7 @@ func (s *site) showsQuality(t *testing.T) {
 	private.Run(t, filter, "@th,93,3 0") // the low bits of the sequence number
 	public.Run(t, filter, "")
 	caller, callee := s.newPhone(t, private, s.nodes[0].P().String(), ""), s.newPhone(t, public, s.nodes[0].P().String(), "")
-	caller.send(t, "dial", callee.user)
+	caller.Send(t, "dial", callee.user)
 
 	admin, callID := s.nodes[1].Admin, ""
 	expected := func(a api.Audio) bool {

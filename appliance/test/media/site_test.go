@@ -80,7 +80,7 @@ func (s *site) set(t testing.TB, name, value string) {
 func (s *site) newPhone(t testing.TB, ns netns.Namespace, server, params string) *phone {
 	t.Helper()
 	s.phones++
-	p := &phone{user: fmt.Sprint(1000 + s.phones), hz: float64(200 + 150*s.phones), dir: t.TempDir()}
+	p := &phone{user: fmt.Sprint(1000 + s.phones), hz: float64(200 + 150*s.phones)}
 	must(t, s.command(t, "subscriber", "add", p.user, "--password-stdin"))
 	p.start(t, ns, fmt.Sprintf(`<sip:%s@%v>;auth_pass=%s;answermode=auto%s`, p.user, server, e2e.Password, params))
 	return p
@@ -96,7 +96,7 @@ func (s *site) relayOf(t testing.TB, p *phone) (node int) {
 	t.Helper()
 	latest := -1
 	for i, n := range s.nodes {
-		if at := strings.LastIndex(p.output(), "c=IN IP4 "+n.Service.String()); at > latest {
+		if at := strings.LastIndex(p.Output(), "c=IN IP4 "+n.Service.String()); at > latest {
 			node, latest = i, at
 		}
 	}

@@ -3,7 +3,6 @@
 package monitoring
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,9 +13,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -39,17 +38,9 @@ func startPrometheus(t *testing.T, listen netip.AddrPort, targets []netip.AddrPo
 	must(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o600))
 	must(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), []byte(read(t, rulesFile)), 0o600))
 
-	var log bytes.Buffer
 	cmd := exec.Command("prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address="+listen.String())
-	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = dir, &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Logf("Prometheus:\n%s", &log)
-		}
-	})
+	cmd.Dir = dir
+	process.Options{Name: "Prometheus"}.Start(t, cmd)
 	return prometheus("http://" + listen.String())
 }
 

@@ -50,11 +50,11 @@ func startAsterisk(t *testing.T, ns netns.Namespace, name, endpoints, extensions
 		writeFile(t, a.dir, file+".conf", "[general]\n")
 	}
 	p := newPhone("Asterisk", account{user: name})
-	p.start(t, a.command(t, "-f", "-n", "-vvv"), func(line string) {
+	p.options(t, nil, func(line string) {
 		if p.log(line); strings.Contains(line, "Asterisk Ready") {
 			p.report(ready, "")
 		}
-	})
+	}).Start(t, a.command(t, "-f", "-n", "-vvv"))
 	p.await(t, ready, "")
 	t.Log(a.console(t, "core show version"))
 	a.console(t, "pjsip set logger on")

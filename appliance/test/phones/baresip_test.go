@@ -3,19 +3,16 @@
 package phones
 
 import (
-	"bufio"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e/baresip"
 	"bellwether/appliance/test/e2e/netns"
-	"bellwether/packaging/eventually"
+	"bellwether/appliance/test/e2e/process"
 )
 
 // baresipConfig replaces the sound card and the keyboard. Of the modules that
@@ -39,10 +36,10 @@ var baresipRegistered = regexp.MustCompile(`\} 200 OK .*\[1 binding\]`)
 
 var baresipPresence = regexp.MustCompile(`changed status from .* to .*(Online|Offline)`)
 
-// baresip drives baresip by its module ctrl_tcp: netstrings of JSON.
-type baresip struct {
-	phone   *phone
-	control net.Conn
+// baresipDriver follows the calls of a baresip.
+type baresipDriver struct {
+	*baresip.Phone
+	phone *phone
 
 	mu      sync.Mutex
 	callIDs map[string]string // by peer
@@ -66,21 +63,17 @@ func startBaresipWithLamp(t *testing.T, ns netns.Namespace, a account, config st
 	b := startBaresipWith(t, ns, a, config+"module_app mwi.so\n", "")
 	b.phone.await(t, ready, "")
 	<-time.After(5 * time.Millisecond)
-	b.send(t, "uanew", a.baresipLine())
+	b.Send(t, "uanew", a.baresipLine())
 	return b.phone
 }
 
-func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accounts string, contacts ...string) *baresip {
+func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accounts string, contacts ...string) *baresipDriver {
 	t.Helper()
 	p := newPhone("baresip", a)
-	b := &baresip{phone: p, callIDs: map[string]string{}, states: map[string]state{}}
+	b := &baresipDriver{phone: p, callIDs: map[string]string{}, states: map[string]state{}}
 	p.driver = b
-	dir := t.TempDir()
-	writeFile(t, dir, "config", config)
-	writeFile(t, dir, "accounts", accounts+"\n")
-	writeFile(t, dir, "contacts", strings.Join(contacts, "\n")+"\n")
 	inSummary := false // the SIP trace has the same lines
-	p.start(t, ns.Command("stdbuf", "-oL", "baresip", "-s", "-f", dir), func(line string) {
+	o := p.options(t, ns.Prefix(), func(line string) {
 		p.log(line)
 		switch { // these may come before the control connection is open
 		case strings.Contains(line, "baresip is ready"):
@@ -96,42 +89,23 @@ func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accou
 			p.report(notified, voiceMessages.FindString(line))
 		}
 	})
-	eventually.NoError(t, timeout, func() (err error) {
-		ns.Do(t, func() { b.control, err = net.Dial("tcp", baresipControl) })
-		return err
-	})
-	var reader sync.WaitGroup
-	reader.Go(b.readEvents)
-	t.Cleanup(func() {
-		must(t, b.control.Close())
-		reader.Wait()
-	})
+	o.Dir = t.TempDir()
+	b.Phone = baresip.Start(t, o, process.Files{"config": config, "accounts": accounts + "\n", "contacts": strings.Join(contacts, "\n") + "\n"}, "-s")
+	ns.Do(t, func() { b.Connect(t, timeout, baresipControl, b.onEvent) })
 	return b
 }
 
-func (b *baresip) readEvents() {
-	in := bufio.NewReader(b.control)
-	for {
-		var length int
-		if _, err := fmt.Fscanf(in, "%d:", &length); err != nil {
-			return
-		}
-		text := make([]byte, length+len(","))
-		if _, err := io.ReadFull(in, text); err != nil {
-			return
-		}
-		b.phone.log(string(text))
-		var e struct{ Type, Param, ID, PeerURI, Data string }
-		if json.Unmarshal(text[:length], &e) == nil && e.ID != "" {
-			b.handle(e.Type, e.Param, e.ID, userOf(e.PeerURI))
-		}
-		if strings.Contains(e.Data, "Contacts") && strings.Contains(e.Data, "Online") {
-			b.phone.report("Online", "")
-		}
+func (b *baresipDriver) onEvent(e baresip.Event) {
+	b.phone.log(e.Raw)
+	if e.ID != "" {
+		b.handle(e.Type, e.Param, e.ID, userOf(e.PeerURI))
+	}
+	if strings.Contains(e.Data, "Contacts") && strings.Contains(e.Data, "Online") {
+		b.phone.report("Online", "")
 	}
 }
 
-func (b *baresip) handle(kind, param, callID, peer string) {
+func (b *baresipDriver) handle(kind, param, callID, peer string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.callIDs[peer] = callID
@@ -160,30 +134,22 @@ func (b *baresip) handle(kind, param, callID, peer string) {
 	}
 }
 
-func (b *baresip) send(t *testing.T, command, params string) {
-	t.Helper()
-	text, err := json.Marshal(map[string]string{"command": command, "params": params})
-	must(t, err)
-	_, err = fmt.Fprintf(b.control, "%d:%s,", len(text), text)
-	must(t, err)
-}
-
 // sendFor makes the call with peer the current one, and sends a command.
-func (b *baresip) sendFor(t *testing.T, peer, command, params string) {
+func (b *baresipDriver) sendFor(t *testing.T, peer, command, params string) {
 	t.Helper()
 	b.mu.Lock()
 	id := b.callIDs[peer]
 	b.mu.Unlock()
-	b.send(t, "callfind", id)
-	b.send(t, command, params)
+	b.Send(t, "callfind", id)
+	b.Send(t, command, params)
 }
 
-func (b *baresip) dial(t *testing.T, peer string)   { b.send(t, "dial", peer) }
-func (b *baresip) answer(t *testing.T, peer string) { b.sendFor(t, peer, "accept", "") }
-func (b *baresip) hold(t *testing.T, peer string)   { b.sendFor(t, peer, "hold", "") }
-func (b *baresip) resume(t *testing.T, peer string) { b.sendFor(t, peer, "resume", "") }
-func (b *baresip) hangUp(t *testing.T, peer string) { b.sendFor(t, peer, "hangup", "") }
+func (b *baresipDriver) dial(t *testing.T, peer string)   { b.Send(t, "dial", peer) }
+func (b *baresipDriver) answer(t *testing.T, peer string) { b.sendFor(t, peer, "accept", "") }
+func (b *baresipDriver) hold(t *testing.T, peer string)   { b.sendFor(t, peer, "hold", "") }
+func (b *baresipDriver) resume(t *testing.T, peer string) { b.sendFor(t, peer, "resume", "") }
+func (b *baresipDriver) hangUp(t *testing.T, peer string) { b.sendFor(t, peer, "hangup", "") }
 
-func (b *baresip) transfer(t *testing.T, peer, target string) {
+func (b *baresipDriver) transfer(t *testing.T, peer, target string) {
 	b.sendFor(t, peer, "transfer", target)
 }

@@ -80,7 +80,7 @@ func attendedTransfer(t *testing.T, transferor, transferee, target *phone) {
 	hold(t, transferor, transferee)
 	call(t, transferor, target)
 	forget(transferee, target)
-	transferor.driver.(*linphone).join(t, transferee.user, target.user)
+	transferor.driver.(*linphoneDriver).join(t, transferee.user, target.user)
 	connected(t, transferee, target) // Replaces answers without ringing
 	for _, p := range []*phone{transferee, target} {
 		p.await(t, ended, transferor.user)

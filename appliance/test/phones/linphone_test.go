@@ -4,12 +4,11 @@ package phones
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"sync"
 	"testing"
 
+	"bellwether/appliance/test/e2e/linphone"
 	"bellwether/appliance/test/e2e/netns"
 )
 
@@ -38,10 +37,10 @@ var (
 	linphoneSIP   = regexp.MustCompile(`message sent to|new bytes from|belle-sip-error`)
 )
 
-// linphone drives linphonec by its console.
-type linphone struct {
-	phone   *phone
-	console io.Writer
+// linphoneDriver follows the calls of a linphonec.
+type linphoneDriver struct {
+	*linphone.Phone
+	phone *phone
 
 	mu      sync.Mutex
 	callIDs map[string]string // by peer
@@ -51,23 +50,18 @@ type linphone struct {
 func startLinphone(t *testing.T, ns netns.Namespace, a account, hosts, ca string) *phone {
 	t.Helper()
 	p := newPhone("linphonec", a)
-	l := &linphone{phone: p, callIDs: map[string]string{}}
+	l := &linphoneDriver{phone: p, callIDs: map[string]string{}}
 	p.driver = l
 	home := t.TempDir()
-	must(t, os.MkdirAll(home+"/.local/share/linphone", 0o700))
-	config := writeFile(t, home, "linphonerc", fmt.Sprintf(linphoneConfig, ca))
-	cmd := ns.Command("unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec stdbuf -oL linphonec -d 1 -c "$1"`, writeFile(t, home, "hosts", hosts), config)
-	cmd.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH")}
-	var err error
-	l.console, err = cmd.StdinPipe()
-	must(t, err)
-	p.start(t, cmd, l.parse)
-	l.send(t, "soundcard use files")
-	l.send(t, "register sip:%s@%s sip:%[2]s;transport=%s %s", a.user, a.server, a.transport, a.password)
+	withHosts := []string{"unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, writeFile(t, home, "hosts", hosts)}
+	o := p.options(t, append(ns.Prefix(), withHosts...), l.parse)
+	o.Dir = home
+	l.Phone = linphone.Start(t, o, fmt.Sprintf(linphoneConfig, ca), "-d", "1")
+	l.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s;transport=%s %s", a.user, a.server, a.transport, a.password))
 	return p
 }
 
-func (l *linphone) parse(line string) {
+func (l *linphoneDriver) parse(line string) {
 	if !linphoneDebug.MatchString(line) || linphoneSIP.MatchString(line) {
 		l.phone.log(line)
 	}
@@ -85,29 +79,23 @@ func (l *linphone) parse(line string) {
 	}
 }
 
-func (l *linphone) send(t *testing.T, format string, args ...any) {
-	t.Helper()
-	_, err := fmt.Fprintf(l.console, format+"\n", args...)
-	must(t, err)
-}
-
-func (l *linphone) callID(peer string) string {
+func (l *linphoneDriver) callID(peer string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.callIDs[peer]
 }
 
-func (l *linphone) dial(t *testing.T, peer string)   { l.send(t, "call %s", peer) }
-func (l *linphone) answer(t *testing.T, peer string) { l.send(t, "answer %s", l.callID(peer)) }
-func (l *linphone) hold(t *testing.T, _ string)      { l.send(t, "pause") }
-func (l *linphone) resume(t *testing.T, peer string) { l.send(t, "resume %s", l.callID(peer)) }
-func (l *linphone) hangUp(t *testing.T, peer string) { l.send(t, "terminate %s", l.callID(peer)) }
+func (l *linphoneDriver) dial(t *testing.T, peer string)   { l.Send(t, "call", peer) }
+func (l *linphoneDriver) answer(t *testing.T, peer string) { l.Send(t, "answer", l.callID(peer)) }
+func (l *linphoneDriver) hold(t *testing.T, _ string)      { l.Send(t, "pause") }
+func (l *linphoneDriver) resume(t *testing.T, peer string) { l.Send(t, "resume", l.callID(peer)) }
+func (l *linphoneDriver) hangUp(t *testing.T, peer string) { l.Send(t, "terminate", l.callID(peer)) }
 
-func (l *linphone) transfer(t *testing.T, peer, target string) {
-	l.send(t, "transfer %s %s", l.callID(peer), target)
+func (l *linphoneDriver) transfer(t *testing.T, peer, target string) {
+	l.Send(t, "transfer", l.callID(peer), target)
 }
 
 // join transfers the call with peer to the far end of the call with target (RFC 5589 §7).
-func (l *linphone) join(t *testing.T, peer, target string) {
-	l.send(t, "transfer %s --to-call %s", l.callID(peer), l.callID(target))
+func (l *linphoneDriver) join(t *testing.T, peer, target string) {
+	l.Send(t, "transfer", l.callID(peer), "--to-call", l.callID(target))
 }

@@ -3,20 +3,17 @@
 package phones
 
 import (
-	"bufio"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/packaging/soak"
 )
 
@@ -158,48 +155,20 @@ func (m *trace) parse(p *phone, line string) {
 	}
 }
 
-// start runs the phone's program until the test ends, and gives each line of its
-// output to parse.
-func (p *phone) start(t *testing.T, cmd *exec.Cmd, parse func(line string)) {
-	t.Helper()
-	out, in := io.Pipe()
-	cmd.Stdout, cmd.Stderr = in, in
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	started := make(chan error)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		runtime.LockOSThread() // Pdeathsig is tied to the thread
-		err := cmd.Start()
-		started <- err
-		if err == nil {
-			err = cmd.Wait()
-		}
-		in.CloseWithError(err)
-	})
-	must(t, <-started)
-	wg.Go(func() {
-		lines := bufio.NewReader(out)
-		var message trace
-		for {
-			line, err := lines.ReadString('\n')
-			if err != nil {
-				p.log(line + " => " + err.Error())
-				return
-			}
-			line = strings.TrimRight(line, "\r\n")
-			parse(line)
-			message.parse(p, line)
-		}
-	})
+// options give each line of the output of the phone's program to parse.
+func (p *phone) options(t *testing.T, prefix []string, parse func(line string)) process.Options {
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have ended
-		wg.Wait()
 		if t.Failed() {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			t.Logf("end of the output of %v:\n%s", p, strings.Join(p.output[max(0, len(p.output)-outputLines):], "\n"))
 		}
 	})
+	var message trace
+	return process.Options{Name: p.String(), Prefix: prefix, Quiet: true, OnLine: func(line string) {
+		parse(line)
+		message.parse(p, line)
+	}}
 }
 
 // userOf returns the user part of the first SIP URI in s.

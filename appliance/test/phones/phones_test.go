@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/process"
+	"bellwether/appliance/test/e2e/sipp"
 )
 
 func TestMain(m *testing.M) { os.Exit(e2e.Main(m)) }
@@ -40,8 +42,8 @@ func (o *office) newPorts(t *testing.T, p, peer *phone) {
 func (o *office) sippRegisters(t *testing.T) {
 	for _, behind := range o.nats {
 		a, ns := o.subscribe(t, "udp", behind)
-		run(t, ns.Command("sipp", "-sf", "testdata/register.xml", "-m", "1", "-nostdin", "-timeout", fmt.Sprint(timeout.Seconds()), "-timeout_error",
-			"-i", behind.Private.Addr(20+o.users).String(), "-s", a.user, "-ap", a.password, a.server))
+		sipp.Start(t, process.Options{Prefix: ns.Prefix()}, nil, "-sf", "testdata/register.xml", "-m", "1", "-timeout", fmt.Sprint(timeout.Seconds()), "-timeout_error",
+			"-i", behind.Private.Addr(20+o.users).String(), "-s", a.user, "-ap", a.password, a.server).Succeeds(t)
 		o.checkFlow(t, a)
 		o.checkTrace(t, a)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/packaging/eventually"
 )
 
@@ -35,8 +36,8 @@ func TestPresenceAndBusyLampsAcrossAFailover(t *testing.T) {
 	publish := func(command string, s state) {
 		t.Helper()
 		forget(a.phone, b.phone)
-		a.send(t, command, "")
-		b.send(t, command, "")
+		a.Send(t, command, "")
+		b.Send(t, command, "")
 		a.phone.await(t, s, second.user)
 		b.phone.await(t, s, first.user)
 	}
@@ -62,10 +63,10 @@ func TestPresenceAndBusyLampsAcrossAFailover(t *testing.T) {
 
 // awaitContact waits until baresip lists its contact with a status. It prints changes by
 // itself, but not the first status.
-func (b *baresip) awaitContact(t *testing.T, status state) {
+func (b *baresipDriver) awaitContact(t *testing.T, status state) {
 	t.Helper()
 	eventually.NoError(t, timeout, func() error {
-		if b.send(t, "contacts", ""); !b.phone.dequeue(event{state: status}) {
+		if b.Send(t, "contacts", ""); !b.phone.dequeue(event{state: status}) {
 			return fmt.Errorf("%v lists no contact as %s", b.phone, status)
 		}
 		return nil
@@ -78,9 +79,7 @@ func (o *office) startLamp(t *testing.T, watched string) *phone {
 	a, ns := o.subscribe(t, "udp", o.nats[0])
 	p := newPhone("sipp", a)
 	lastCSeq, lastVersion := 0, -1
-	p.start(t, ns.Command("sipp", "-sf", "testdata/lamp.xml", "-m", "1", "-nostdin", "-trace_logs", "-log_file", "/dev/stderr",
-		"-i", o.nats[0].Private.Addr(20+o.users).String(), "-s", a.user, "-ap", a.password, "-key", "watched", watched, a.server,
-	), func(line string) {
+	options := p.options(t, ns.Prefix(), func(line string) {
 		p.log(line)
 		var cseq, version int
 		var s state
@@ -93,6 +92,8 @@ func (o *office) startLamp(t *testing.T, watched string) *phone {
 		lastCSeq, lastVersion = cseq, version
 		p.report(s, "")
 	})
+	sipp.Start(t, options, nil, "-sf", "testdata/lamp.xml", "-m", "1", "-trace_logs", "-log_file", "/dev/stderr",
+		"-i", o.nats[0].Private.Addr(20+o.users).String(), "-s", a.user, "-ap", a.password, "-key", "watched", watched, a.server)
 	p.await(t, "terminated", "")
 	return p
 }

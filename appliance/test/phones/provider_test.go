@@ -3,20 +3,18 @@
 package phones
 
 import (
-	"bytes"
 	"net"
 	"net/netip"
-	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/miekg/dns"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/kamailio"
 	"bellwether/appliance/test/e2e/netns"
-	"bellwether/packaging/eventually"
+	"bellwether/appliance/test/e2e/process"
 )
 
 const providerAddr = "10.89.0.50"
@@ -41,27 +39,9 @@ func startProvider(t *testing.T, public netns.LAN, customer netip.Addr) string {
 	serveZone(t, ns)
 	run(t, exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=provider.test",
 		"-addext", "subjectAltName=DNS:provider.test", "-keyout", dir+"/key.pem", "-out", dir+"/cert.pem"))
-	config, err := os.ReadFile("testdata/provider.cfg")
-	must(t, err)
-	file := writeFile(t, dir, "provider.cfg", strings.NewReplacer("@DIR@", dir, "@CUSTOMER@", customer.String(), "@PASSWORD@", e2e.Password).Replace(string(config)))
-	cmd, log := ns.Command("/usr/sbin/kamailio", "-DD", "-E", "-f", file, "-w", dir, "-Y", dir), new(bytes.Buffer)
-	cmd.Stderr, cmd.SysProcAttr = log, &syscall.SysProcAttr{Setpgid: true}
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		if _ = cmd.Wait(); t.Failed() {
-			t.Logf("Kamailio:\n%s", log)
-		}
-	})
-	eventually.NoError(t, timeout, func() (err error) {
-		ns.Do(t, func() {
-			var c net.Conn
-			if c, err = net.Dial("tcp", providerAddr+":5070"); err == nil {
-				err = c.Close()
-			}
-		})
-		return err
-	})
+	config := kamailio.Configure(t, dir, "testdata/provider.cfg", "@CUSTOMER@", customer.String(), "@PASSWORD@", e2e.Password)
+	p := kamailio.Start(t, process.Options{Prefix: ns.Prefix()}, config, "-w", dir, "-Y", dir)
+	ns.Do(t, func() { must(t, p.Dial(t, timeout, providerAddr+":5070").Close()) })
 	return dir + "/cert.pem"
 }
 

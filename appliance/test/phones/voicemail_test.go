@@ -108,7 +108,7 @@ func (l listener) hears(t *testing.T, hz float64, since int) {
 }
 
 func (l listener) press(t *testing.T, peer, keys string) {
-	l.driver.(*baresip).sendFor(t, peer, "sndcode", keys)
+	l.driver.(*baresipDriver).sendFor(t, peer, "sndcode", keys)
 }
 
 // leaveMessage speaks after the greeting and the beep, and hangs up.

@@ -50,7 +50,7 @@ type bed struct {
 	users   int
 	turn    int           // grows with each choice of a PN and a transport
 	down    []*sites.Site // killed, stopped or unplugged
-	batches [][]*sipp     // the registered phones of the last steps
+	batches [][]*sippRun  // the registered phones of the last steps
 }
 
 func newBed(t *testing.T) *bed {
@@ -84,13 +84,13 @@ func (b *bed) subscribe(t *testing.T, at *sites.Site, n int) (users []string) {
 }
 
 // register adds phones to the last batch. Those that fail try again, as phones do.
-func (b *bed) register(t *testing.T, at *sites.Site, transport string, users []string) (s *sipp) {
+func (b *bed) register(t *testing.T, at *sites.Site, transport string, users []string) (s *sippRun) {
 	t.Helper()
 	eventually.NoError(t, soak.HangTimeout, func() error {
 		s = b.startSipp(t, "register.xml", at, transport, users, 200)
 		if got := s.await(t, len(users)); len(s.acknowledged()) < len(users) {
-			s.kill()
-			return fmt.Errorf("%v cannot register %v: %v\n%s", s, users, got, s.errors())
+			s.Kill()
+			return fmt.Errorf("%v cannot register %v: %v\n%s", s, users, got, s.Errors())
 		}
 		b.batches[len(b.batches)-1] = append(b.batches[len(b.batches)-1], s)
 		return nil
@@ -132,7 +132,7 @@ func (b *bed) call(t *testing.T, from []*sites.Site, contacts map[string]string)
 	}
 	contacts = maps.Clone(contacts)
 	eventually.NoError(t, soak.HangTimeout, func() error {
-		var callers []*sipp
+		var callers []*sippRun
 		for users := range slices.Chunk(slices.Sorted(maps.Keys(contacts)), (len(contacts)+len(from)-1)/len(from)) {
 			callers = append(callers, b.startSipp(t, "call.xml", from[b.turn%len(from)], b.nextTransport(), users, 100))
 		}
@@ -150,11 +150,11 @@ func (b *bed) call(t *testing.T, from []*sites.Site, contacts map[string]string)
 					last = o.answered
 				}
 			}
-			s.kill()
+			s.Kill()
 		}
 		if len(contacts) > 0 {
 			t.Logf("%d phones are called again:%.1000s", len(contacts), report)
-			return fmt.Errorf("%d phones cannot be called\n%s", len(contacts), callers[0].errors())
+			return fmt.Errorf("%d phones cannot be called\n%s", len(contacts), callers[0].Errors())
 		}
 		return nil
 	})
@@ -173,8 +173,8 @@ func (b *bed) verify(t *testing.T) {
 	for i := range b.batches {
 		for _, s := range slices.Clone(b.batches[i]) {
 			if s.transport == "TCP" && (!slices.Contains(up, s.at) || s.at.PID() != s.pid) {
-				s.kill()
-				b.batches[i] = slices.DeleteFunc(b.batches[i], func(other *sipp) bool { return other == s })
+				s.Kill()
+				b.batches[i] = slices.DeleteFunc(b.batches[i], func(other *sippRun) bool { return other == s })
 				if users := s.acknowledged(); len(users) > 0 {
 					b.turn++
 					b.register(t, up[b.turn%len(up)], "TCP", users)
@@ -207,7 +207,7 @@ func (b *bed) run(steps ...step) {
 func (b *bed) underLoad(t *testing.T, change step) {
 	if len(b.batches) > faultsOutlived {
 		for _, s := range b.batches[0] {
-			s.kill()
+			s.Kill()
 		}
 		b.batches = b.batches[1:]
 	}
@@ -217,7 +217,7 @@ func (b *bed) underLoad(t *testing.T, change step) {
 	for _, at := range b.up() {
 		newUsers[at] = b.subscribe(t, at, n)
 	}
-	var phones, callers []*sipp
+	var phones, callers []*sippRun
 	for i, at := range b.up() {
 		var callees []string
 		for j := range n {
@@ -232,7 +232,7 @@ func (b *bed) underLoad(t *testing.T, change step) {
 		s.await(t, 1)
 	}
 	change.change(t)
-	for what, load := range map[string][]*sipp{"registrations": phones, "calls": callers} {
+	for what, load := range map[string][]*sippRun{"registrations": phones, "calls": callers} {
 		statuses := map[string]int{}
 		for _, s := range load {
 			if slices.Contains(b.up(), s.at) {
@@ -251,6 +251,6 @@ func (b *bed) underLoad(t *testing.T, change step) {
 		}
 	}
 	for _, s := range callers {
-		s.kill()
+		s.Kill()
 	}
 }

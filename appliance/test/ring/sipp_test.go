@@ -5,15 +5,15 @@ package ring
 import (
 	"fmt"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"text/template"
 	"time"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/process"
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/appliance/test/e2e/sites"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -22,16 +22,14 @@ import (
 // failures are the statuses that the scenarios log. sipp knows no ranges.
 var failures = []int{400, 403, 404, 408, 480, 481, 482, 483, 487, 500, 503, 504}
 
-// sipp is one process, which runs a scenario once for each of its users against one PN.
-type sipp struct {
+// sippRun is one process, which runs a scenario once for each of its users against one PN.
+type sippRun struct {
+	*sipp.Run
 	at        *sites.Site
 	pid       int // of the PN, at the start
 	transport string
 	address   netip.AddrPort
 	users     []string
-	dir       string
-	kill      func()
-	ended     chan struct{}
 }
 
 // outcome is how a scenario ended for a user.
@@ -43,13 +41,12 @@ type outcome struct {
 }
 
 // startSipp runs a scenario at a rate a second. In a call the next of the users is the caller.
-func (b *bed) startSipp(t *testing.T, scenario string, at *sites.Site, transport string, users []string, rate int) *sipp {
+func (b *bed) startSipp(t *testing.T, scenario string, at *sites.Site, transport string, users []string, rate int) *sippRun {
 	t.Helper()
 	b.ports += 10
-	s := &sipp{at: at, pid: at.PID(), transport: transport, address: netip.AddrPortFrom(b.address, b.ports), users: users, dir: e2e.Dir(t), ended: make(chan struct{})}
+	s := &sippRun{at: at, pid: at.PID(), transport: transport, address: netip.AddrPortFrom(b.address, b.ports), users: users}
 	var text strings.Builder
 	must(t, template.Must(template.ParseFiles(filepath.Join("testdata", scenario))).Execute(&text, failures))
-	must(t, os.WriteFile(filepath.Join(s.dir, scenario), []byte(text.String()), 0o600))
 	fields, next, atOnce := "SEQUENTIAL\n", 0, len(users)
 	if scenario == "call.xml" {
 		next, atOnce = 1, 20 // so a slow machine gets fewer calls a second
@@ -58,47 +55,27 @@ func (b *bed) startSipp(t *testing.T, scenario string, at *sites.Site, transport
 		sender := users[(i+next)%len(users)]
 		fields += fmt.Sprintf("%s;[authentication username=%s password=%s];%[2]s\n", user, sender, e2e.Password)
 	}
-	must(t, os.WriteFile(filepath.Join(s.dir, "fields.csv"), []byte(fields), 0o600))
 	answer, err := filepath.Abs("testdata/answer.xml")
 	must(t, err)
 	// sipp has no transactions, so a late retransmission must not end a scenario.
-	cmd := b.phones.Command(strings.Fields(fmt.Sprintf(
-		"sipp -sf %s -inf fields.csv -t %c1 -i %v -p %d -cp %d -mp %d -r %d -m %d -l %d -nostdin -default_behaviors none -recv_timeout %d "+
+	args := strings.Fields(fmt.Sprintf(
+		"-sf %s -inf fields.csv -t %c1 -i %v -p %d -cp %d -mp %d -r %d -m %d -l %d -default_behaviors none -recv_timeout %d "+
 			"-trace_logs -log_file outcomes -trace_err -error_file errors %v:5060",
-		scenario, strings.ToLower(transport)[0], b.address, b.ports, b.ports+1, b.ports+2, rate, len(users), atOnce, responseTimeout.Milliseconds(), at))...)
-	cmd.Args, cmd.Dir, cmd.SysProcAttr = append(cmd.Args, "-oocsf", answer), s.dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, cmd.Start())
-	go func() {
-		_ = cmd.Wait() // the outcomes tell more
-		close(s.ended)
-	}()
-	s.kill = func() {
-		_ = cmd.Process.Kill() // it may have ended
-		<-s.ended
-	}
-	b.t.Cleanup(s.kill)
+		scenario, strings.ToLower(transport)[0], b.address, b.ports, b.ports+1, b.ports+2, rate, len(users), atOnce, responseTimeout.Milliseconds(), at))
+	o := process.Options{Dir: e2e.Dir(t), Prefix: b.phones.Prefix(), Quiet: true}
+	s.Run = sipp.Start(b.t, o, process.Files{scenario: text.String(), "fields.csv": fields}, append(args, "-oocsf", answer)...)
 	return s
 }
 
-func (s *sipp) String() string { return fmt.Sprintf("sipp at %v over %s", s.at, s.transport) }
+func (s *sippRun) String() string { return fmt.Sprintf("sipp at %v over %s", s.at, s.transport) }
 
-func (s *sipp) contact(user string) string {
+func (s *sippRun) contact(user string) string {
 	return fmt.Sprintf("sip:%s@%v;transport=%s", user, s.address, s.transport)
 }
 
-func (s *sipp) running() bool {
-	select {
-	case <-s.ended:
-		return false
-	default:
-		return true
-	}
-}
-
 // outcomes returns those that are logged so far.
-func (s *sipp) outcomes() (all []outcome) {
-	text, _ := os.ReadFile(filepath.Join(s.dir, "outcomes")) // sipp may not have made it yet
-	for line := range strings.Lines(string(text)) {
+func (s *sippRun) outcomes() (all []outcome) {
+	for line := range strings.Lines(s.File("outcomes")) {
 		var o outcome
 		var seconds, microseconds float64
 		if n, _ := fmt.Sscan(line, &o.user, &o.status, &o.contact, &seconds, &microseconds); n >= 2 && strings.HasSuffix(line, "\n") {
@@ -110,7 +87,7 @@ func (s *sipp) outcomes() (all []outcome) {
 }
 
 // acknowledged returns the users that have got a 200.
-func (s *sipp) acknowledged() (users []string) {
+func (s *sippRun) acknowledged() (users []string) {
 	for _, o := range s.outcomes() {
 		if o.status == "200" {
 			users = append(users, o.user)
@@ -120,7 +97,7 @@ func (s *sipp) acknowledged() (users []string) {
 }
 
 // contacts returns the contact of each user that has got a 200.
-func (s *sipp) contacts() map[string]string {
+func (s *sippRun) contacts() map[string]string {
 	all := map[string]string{}
 	for _, user := range s.acknowledged() {
 		all[user] = s.contact(user)
@@ -129,18 +106,13 @@ func (s *sipp) contacts() map[string]string {
 }
 
 // await waits for a number of outcomes, or for the end of sipp, as after the loss of its connection.
-func (s *sipp) await(t *testing.T, n int) []outcome {
+func (s *sippRun) await(t *testing.T, n int) []outcome {
 	t.Helper()
 	eventually.NoError(t, 2*soak.HangTimeout, func() error {
-		if got := len(s.outcomes()); got < n && s.running() {
-			return fmt.Errorf("%v has %d of %d outcomes\n%s", s, got, n, s.errors())
+		if got := len(s.outcomes()); got < n && s.Running() {
+			return fmt.Errorf("%v has %d of %d outcomes\n%s", s, got, n, s.Errors())
 		}
 		return nil
 	})
 	return s.outcomes()
-}
-
-func (s *sipp) errors() string {
-	text, _ := os.ReadFile(filepath.Join(s.dir, "errors")) // there is none without a complaint
-	return string(text[max(0, len(text)-2000):])
 }

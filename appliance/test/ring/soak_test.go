@@ -58,7 +58,7 @@ func (b *bed) partition(side ...*sites.Site) step {
 			if got := twin.await(t, 1); len(twin.acknowledged()) == 0 {
 				t.Fatalf("%v: %v", twin, got)
 			}
-			twin.kill()
+			twin.Kill()
 			twins = append(twins, twin.contact(both))
 		}
 		heal()
@@ -193,8 +193,8 @@ func TestAFullDisk(t *testing.T) {
 	b.verify(t)
 
 	must(t, os.Remove(ballast))
-	phones.kill()
-	b.batches[0] = slices.DeleteFunc(b.batches[0], func(s *sipp) bool { return s == phones })
+	phones.Kill()
+	b.batches[0] = slices.DeleteFunc(b.batches[0], func(s *sippRun) bool { return s == phones })
 	b.register(t, b.Sites[2], "UDP", refused)
 	b.run(b.kill(b.Sites[3], b.Sites[4]))
 }

@@ -3,7 +3,6 @@
 package services
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net/netip"
@@ -113,19 +112,4 @@ func (c cluster) prepareFailover(t *testing.T, user string) func() {
 			return err
 		})
 	}
-}
-
-// startProgram runs a program in a directory, at most until the end of the test.
-func startProgram(t *testing.T, dir, name string, args ...string) *exec.Cmd {
-	t.Helper()
-	cmd, out := exec.CommandContext(t.Context(), name, args...), new(bytes.Buffer)
-	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = dir, out, &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		if _ = cmd.Wait(); t.Failed() {
-			t.Logf("%s %v:\n%s", name, args, out)
-		}
-	})
-	return cmd
 }

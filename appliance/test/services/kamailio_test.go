@@ -4,26 +4,20 @@ package services
 
 import (
 	"net/netip"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e/kamailio"
+	"bellwether/appliance/test/e2e/process"
 )
 
 func TestBehindKamailiosPCSCF(t *testing.T) {
 	t.Parallel()
 	c := start(t)
-	config, err := os.ReadFile("../../lab/bench/peer/files/pcscf.cfg")
-	must(t, err)
-	modules, _ := filepath.Glob("/usr/lib/*/kamailio/modules")
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "pcscf.cfg"), []byte(strings.NewReplacer(
-		"@NET@.11", c.host(peerHost).String(), "@NET@.12:5060", c.host(3).String()+":4060", `$si == "@NET@.13"`, "$sp == 6060",
-		"@CHILDREN@", "1", "@MODULES@", strings.Join(modules, ":"),
-	).Replace(string(config))), 0o600))
-	startProgram(t, dir, "/usr/sbin/kamailio", "-DD", "-E", "-f", "pcscf.cfg", "-w", dir, "-Y", dir)
+	kamailio.Configure(t, dir, "../../lab/bench/peer/files/pcscf.cfg",
+		"@NET@.11", c.host(peerHost).String(), "@NET@.12:5060", c.host(3).String()+":4060", `$si == "@NET@.13"`, "$sp == 6060")
+	kamailio.Start(t, process.Options{Dir: dir}, "pcscf.cfg", "-w", dir, "-Y", dir)
 
 	alice := c.register(t, "alice", phone.Config{Proxy: netip.AddrPortFrom(c.host(peerHost), 5060)})
 	bob := c.register(t, "bob", phone.Config{Proxy: c.Nodes[0].P(), Ordinary: true})

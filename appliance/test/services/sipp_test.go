@@ -7,58 +7,47 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"text/template"
-	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e/process"
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/packaging/eventually"
 )
 
-// sipp is an application server that plays a scenario of testdata.
-type sipp struct {
-	*exec.Cmd
+// sippServer is an application server that plays a scenario of testdata.
+type sippServer struct {
+	*sipp.Run
 	addr netip.AddrPort
 }
 
-func (c cluster) sipp(t *testing.T, port int, scenario string, data any, args ...string) sipp {
+func (c cluster) sipp(t *testing.T, port int, scenario string, data any, args ...string) sippServer {
 	t.Helper()
-	dir, addr := t.TempDir(), netip.AddrPortFrom(c.host(peerHost), uint16(port))
+	o, addr := process.Options{Name: fmt.Sprint(scenario, " ", data), Dir: t.TempDir()}, netip.AddrPortFrom(c.host(peerHost), uint16(port))
 	var text strings.Builder
 	must(t, template.Must(template.ParseFiles("testdata/"+scenario)).Execute(&text, data))
-	must(t, os.WriteFile(filepath.Join(dir, scenario), []byte(text.String()), 0o600))
 	ip := addr.Addr().String()
-	cmd := startProgram(t, dir, "sipp", append(args, "-sf", scenario, "-i", ip, "-mi", ip, "-ci", ip, "-bind_local", "-p", fmt.Sprint(port),
-		"-mp", fmt.Sprint(port*4), "-nostdin", "-nd", "-trace_logs", "-log_file", "log", "-trace_msg", "-message_file", "messages")...)
+	r := sipp.Start(t, o, process.Files{scenario: text.String()}, append(args, "-sf", scenario, "-i", ip, "-mi", ip, "-ci", ip, "-bind_local", "-p", fmt.Sprint(port),
+		"-mp", fmt.Sprint(port*4), "-nd", "-trace_logs", "-log_file", "log", "-trace_msg", "-message_file", "messages")...)
 	t.Cleanup(func() {
-		if messages, _ := os.ReadFile(filepath.Join(dir, "messages")); t.Failed() {
-			t.Logf("messages of %v:\n%s", data, messages)
+		if t.Failed() {
+			t.Logf("messages of %v:\n%s", data, r.File("messages"))
 		}
 	})
-	b := addr.Addr().As4()
-	eventually.NoError(t, hangTimeout, func() error {
-		udp, _ := os.ReadFile("/proc/net/udp")
-		tcp, _ := os.ReadFile("/proc/net/tcp")
-		if !strings.Contains(string(udp)+string(tcp), fmt.Sprintf(": %02X%02X%02X%02X:%04X", b[3], b[2], b[1], b[0], port)) {
-			return errors.New("sipp does not listen")
-		}
-		return nil
-	})
-	return sipp{cmd, addr}
+	r.AwaitSocket(t, hangTimeout, addr, "udp", "tcp")
+	return sippServer{r, addr}
 }
 
 // logged waits for the n-th line of the scenario's log.
-func (s sipp) logged(t *testing.T, n int) (line string) {
+func (s sippServer) logged(t *testing.T, n int) (line string) {
 	t.Helper()
 	eventually.NoError(t, hangTimeout, func() error {
-		text, _ := os.ReadFile(filepath.Join(s.Dir, "log"))
-		lines := strings.Split(string(text), "\n")
+		text := s.File("log")
+		lines := strings.Split(text, "\n")
 		if len(lines) <= n {
 			return fmt.Errorf("the server at %s has logged only %q", s.addr, text)
 		}
@@ -69,7 +58,7 @@ func (s sipp) logged(t *testing.T, n int) (line string) {
 }
 
 // proceed lets the scenario go on with its call.
-func (s sipp) proceed(t *testing.T) {
+func (s sippServer) proceed(t *testing.T) {
 	conn, err := net.Dial("udp", s.addr.String())
 	must(t, err)
 	_, err = fmt.Fprintf(conn, "INFO sip:server SIP/2.0\r\nTo: <sip:server>\r\nFrom: <sip:test>;tag=1\r\nCall-ID: %s\r\nCSeq: 1 INFO\r\nContent-Length: 0\r\n\r\n", s.logged(t, 1))
@@ -100,7 +89,7 @@ func TestSippAsEachKindOfServer(t *testing.T) {
 		t.Run(round.name, func(t *testing.T) {
 			_, err := c.Nodes[0].Admin.Set(hangContext(t), "routing.s-cscf", round.method)
 			must(t, err)
-			servers := map[string]sipp{}
+			servers := map[string]sippServer{}
 			for kind := range statuses {
 				transport := "udp"
 				if port++; kind == "tcp" {
@@ -137,11 +126,8 @@ func TestSippAsEachKindOfServer(t *testing.T) {
 			}
 			close(proceeded)
 			calls.Wait()
-			for kind, s := range servers {
-				defer time.AfterFunc(hangTimeout, func() { _ = s.Cancel() }).Stop()
-				if err := s.Wait(); err != nil {
-					t.Fatalf("the scenario %s: %v", kind, err)
-				}
+			for _, s := range servers {
+				s.Succeeds(t)
 			}
 			want := []string{"sip:alice@ims.test", "sip:alice@ims.test", "sip:b2bua@ims.test", "sip:proxy@ims.test"}
 			var got []string

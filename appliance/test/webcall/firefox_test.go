@@ -12,6 +12,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/appliance/test/e2e/process"
 )
 
 // firefoxPreferences give Firefox a microphone with a tone, and turn off its own traffic.
@@ -71,7 +72,7 @@ async function frequency(stream) {
 `
 
 // startFirefox opens a page that calls through the widget of base.
-func startFirefox(t *testing.T, ns netns.Namespace, base string) *program {
+func startFirefox(t *testing.T, ns netns.Namespace, base string) *process.Process {
 	t.Helper()
 	dir := e2e.Dir(t)
 	var preferences []byte
@@ -106,9 +107,9 @@ func TestFirefoxCallsWhereIncomingUDPIsDropped(t *testing.T) {
 
 	firefox := startFirefox(t, laptop, p.URL)
 	alice.answer(t)
-	e2e.Progress("Firefox without incoming UDP: %s", firefox.expect(t, "WebRTC is connected.*")[0])
-	firefox.expect(t, "connected: 1000 Hz")
+	e2e.Progress("Firefox without incoming UDP: %s", firefox.Expect(t, "WebRTC is connected.*")[0])
+	firefox.Expect(t, "connected: 1000 Hz")
 	alice.hears(t)
-	alice.command(t, "hangup", "")
-	firefox.expect(t, "ended: ")
+	alice.Send(t, "hangup", "")
+	firefox.Expect(t, "ended: ")
 }

@@ -4,7 +4,6 @@ package webcall
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -18,7 +17,6 @@ import (
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
-	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -121,12 +119,6 @@ func startServer(t *testing.T, ns netns.Namespace, addr string, cmd *exec.Cmd) {
 	t.Helper()
 	ns.Do(t, func() {
 		p := run(t, filepath.Base(cmd.Path), cmd)
-		eventually.Holds(t, soak.HangTimeout, p.name+" listens", func() error {
-			c, err := net.Dial("tcp", addr)
-			if err != nil {
-				return err
-			}
-			return c.Close()
-		})
+		must(t, p.Dial(t, soak.HangTimeout, addr).Close())
 	})
 }

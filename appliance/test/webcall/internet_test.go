@@ -25,7 +25,7 @@ func TestAWebCallCrossesNATs(t *testing.T) {
 	})
 
 	visitor := w.call(t)
-	closed := w.alice.count("CALL_CLOSED")
+	closed := w.alice.Count("CALL_CLOSED")
 	step(t, "media goes by UDP to the public address", func(t *testing.T) {
 		w.talksOver(t, visitor, "udp", w.home.Public)
 	})
@@ -58,7 +58,7 @@ func TestAWebCallCrossesNATs(t *testing.T) {
 	if prompts := evaluate[int](t, visitor, "prompts"); prompts != 1 {
 		t.Errorf("the page asked for the microphone %d times, want once", prompts)
 	}
-	if w.alice.count("CALL_CLOSED") != closed {
+	if w.alice.Count("CALL_CLOSED") != closed {
 		t.Fatal("alice's call has ended")
 	}
 	step(t, "a hang-up arrives though the NAT has forgotten the WebSocket", func(t *testing.T) {

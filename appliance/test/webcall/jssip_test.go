@@ -148,7 +148,7 @@ func (p jssip) talks(t *testing.T, other *phone) {
 func (p jssip) sendsDTMF(t *testing.T, to *phone, key int, transport string) {
 	t.Helper()
 	p.do(t, fmt.Sprintf(`session.sendDTMF("%d", {transportType: %q})`, key, transport))
-	to.expect(t, fmt.Sprintf(`"type":"CALL_DTMF_START"[^}]*"param":"%d"|received.*DTMF: '%[1]d'`, key))
+	to.Expect(t, fmt.Sprintf(`"type":"CALL_DTMF_START"[^}]*"param":"%d"|received.*DTMF: '%[1]d'`, key))
 }
 
 // renegotiate calls hold or unhold, and waits for the 200.
@@ -229,12 +229,12 @@ func TestJsSIP(t *testing.T) {
 	alice.shows(t, "ended Terminated")
 
 	t.Log("baresip calls JsSIP, and holds")
-	bob.command(t, "dial", "sip:alice@"+domain)
+	bob.Send(t, "dial", "sip:alice@"+domain)
 	alice.answer(t)
 	alice.talks(t, bob)
-	bob.command(t, "hold", "")
+	bob.Send(t, "hold", "")
 	alice.until(t, "session.isOnHold().remote && session.isReadyToReOffer() && session.isEstablished() && wire.at(-1).startsWith('ACK')")
-	bob.command(t, "resume", "")
+	bob.Send(t, "resume", "")
 	alice.until(t, "!session.isOnHold().remote")
 	alice.hears(t, bob.hz)
 	alice.sendsDTMF(t, bob, 1, "RFC2833") // after a hold baresip records no more
@@ -259,6 +259,6 @@ func TestJsSIP(t *testing.T) {
 	alice.hears(t, bob.hz)
 	alice.sendsDTMF(t, bob, 2, "RFC2833")
 	alice.sendsDTMF(t, bob, 3, "INFO")
-	bob.command(t, "hangup", "")
+	bob.Send(t, "hangup", "")
 	alice.shows(t, "ended Terminated")
 }

@@ -85,27 +85,27 @@ func (o office) conversation(t *testing.T) {
 	visitor := o.call(t, "data-name=Zoë \"<b>\"\r\nX-Injected: 1")
 	visitor.press(t, "chat")
 	visitor.say(t, "Is it <b>in stock</b> & 有货吗?")
-	o.alice.expect(t, `Is it <b>in stock</b> & 有货吗\?`)
-	o.alice.command(t, "message", "Yes, <i>two</i> of them")
+	o.alice.Expect(t, `Is it <b>in stock</b> & 有货吗\?`)
+	o.alice.Send(t, "message", "Yes, <i>two</i> of them")
 	visitor.shows(t, "Yes, <i>two</i> of them")
 	visitor.press(t, "keypad")
 	visitor.click(t, `[data-digit="7"]`)
-	o.alice.expect(t, `"type":"CALL_DTMF_START".*"param":"7"`)
+	o.alice.Expect(t, `"type":"CALL_DTMF_START".*"param":"7"`)
 
-	o.alice.command(t, "hold", "")
+	o.alice.Send(t, "hold", "")
 	visitor.shows(t, "On hold")
 	// After a hold baresip records no more, so its bit rates stand for what it hears.
-	o.alice.expect(t, `audio=\d+/0 `)
-	o.alice.command(t, "resume", "")
+	o.alice.Expect(t, `audio=\d+/0 `)
+	o.alice.Send(t, "resume", "")
 	visitor.until(t, "the hold has ended", `!part("[data-role=status]").textContent.includes("On hold")`)
 	visitor.hears(t, o.alice.hz)
-	o.alice.expect(t, `audio=\d+/\d{5} `)
+	o.alice.Expect(t, `audio=\d+/\d{5} `)
 	call := o.status(t, "the call has a MOS", func(s api.WebCallStatus) bool { return len(s.Calls) == 1 && s.Calls[0].MOS >= 1 }).Calls[0]
 	if out := o.run(t, "call trace "+call.CallID); !regexp.MustCompile(`(?s)WebCall.*INVITE.*Wait 180.*ACK`).MatchString(out) {
 		t.Errorf("the trace lacks messages of the page or of SIP:\n%s", out)
 	}
 
-	o.alice.command(t, "hangup", "")
+	o.alice.Send(t, "hangup", "")
 	o.alice.event(t, "CALL_CLOSED")
 	visitor.state(t, "ended")
 	o.idle(t)
@@ -123,13 +123,13 @@ func (o office) video(t *testing.T) {
 	visitor.press(t, "video-call")
 	o.alice.answer(t)
 	visitor.until(t, "the agent's frames are shown", `part("[data-role=remote-video]")?.getVideoPlaybackQuality().totalVideoFrames > 5`)
-	o.alice.expect(t, `video: receiving with resolution \d+ x \d+`)
+	o.alice.Expect(t, `video: receiving with resolution \d+ x \d+`)
 	o.hangUp(t, visitor, o.alice)
 }
 
 func (o office) transfer(t *testing.T) {
 	visitor := o.call(t)
-	o.alice.command(t, "transfer", o.bob.uri)
+	o.alice.Send(t, "transfer", o.bob.uri)
 	o.bob.answer(t)
 	o.alice.event(t, "CALL_CLOSED")
 	talk(t, visitor, o.bob)
@@ -144,7 +144,7 @@ func (o office) hunting(t *testing.T) {
 	visitor.press(t, "call")
 	o.bob.event(t, "CALL_INCOMING")
 	visitor.state(t, "ringing")
-	o.bob.command(t, "hangup", "")
+	o.bob.Send(t, "hangup", "")
 	o.alice.event(t, "CALL_INCOMING")
 	o.hangUp(t, visitor, o.alice)
 }
@@ -160,21 +160,21 @@ func (o office) presence(t *testing.T) {
 		})
 	}
 	o.addGroup(t, "online", "--presence --strategy linear --agent "+o.alice.uri+" --agent "+o.bob.uri)
-	o.alice.command(t, "presence_offline", "")
-	o.bob.command(t, "presence_online", "")
+	o.alice.Send(t, "presence_offline", "")
+	o.bob.Send(t, "presence_online", "")
 	has("closed", "open")
-	calls := o.alice.count("CALL_INCOMING")
+	calls := o.alice.Count("CALL_INCOMING")
 	visitor := o.browser.open(t, o.url, "data-group=online")
 	visitor.press(t, "call")
 	o.bob.answer(t)
 	o.hangUp(t, visitor, o.bob)
 
-	o.bob.command(t, "presence_offline", "")
+	o.bob.Send(t, "presence_offline", "")
 	has("closed", "closed")
 	visitor = o.browser.open(t, o.url, "data-group=online")
 	visitor.press(t, "call")
 	visitor.state(t, "error")
-	if got := o.alice.count("CALL_INCOMING"); got != calls {
+	if got := o.alice.Count("CALL_INCOMING"); got != calls {
 		t.Errorf("alice was called %d times while she was offline", got-calls)
 	}
 	o.run(t, "webcall group remove online")
@@ -187,7 +187,7 @@ func (o office) queue(t *testing.T) {
 	first := o.browser.open(t, o.url, "data-group=one")
 	first.press(t, "call")
 	o.bob.answer(t)
-	calls := o.bob.count("CALL_INCOMING")
+	calls := o.bob.Count("CALL_INCOMING")
 	second := o.browser.open(t, o.url, "data-group=one")
 	second.press(t, "call")
 	second.state(t, "queued")
@@ -203,10 +203,10 @@ func (o office) queue(t *testing.T) {
 		})
 	}
 	talk(t, first, o.bob)
-	if got := o.bob.count("CALL_INCOMING"); got != calls {
+	if got := o.bob.Count("CALL_INCOMING"); got != calls {
 		t.Fatalf("bob was given %d more callers during his call", got-calls)
 	}
-	o.bob.command(t, "hangup", "")
+	o.bob.Send(t, "hangup", "")
 	o.bob.answer(t)
 	talk(t, second, o.bob)
 	o.hangUp(t, second, o.bob)
@@ -214,7 +214,7 @@ func (o office) queue(t *testing.T) {
 
 func (o office) survival(t *testing.T) {
 	visitor := o.call(t)
-	closed := o.alice.count("CALL_CLOSED")
+	closed := o.alice.Count("CALL_CLOSED")
 	must(t, chromedp.Do(visitor.ctx, chromedp.Reload()))
 	visitor.state(t, "connected")
 	talk(t, visitor, o.alice)
@@ -240,12 +240,12 @@ func (o office) survival(t *testing.T) {
 	if prompts := evaluate[int](t, visitor, "prompts"); prompts != 1 {
 		t.Errorf("the page asked for the microphone %d times, want once", prompts)
 	}
-	if got := o.alice.count("CALL_CLOSED"); got != closed {
+	if got := o.alice.Count("CALL_CLOSED"); got != closed {
 		t.Fatal("alice's call has ended")
 	}
 	visitor.press(t, "chat")
 	visitor.say(t, "still there?")
-	o.alice.expect(t, `still there\?`)
-	o.alice.command(t, "hangup", "")
+	o.alice.Expect(t, `still there\?`)
+	o.alice.Send(t, "hangup", "")
 	visitor.state(t, "ended")
 }

@@ -4,25 +4,24 @@ package webcall
 
 import (
 	"fmt"
-	"io"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/linphone"
+	"bellwether/appliance/test/e2e/process"
 )
 
-// linphone is a linphonec that is called at its address, sends a tone and records
+// linphoneAgent is a linphonec that is called at its address, sends a tone and records
 // what it hears.
-type linphone struct {
-	*program
+type linphoneAgent struct {
+	*linphone.Phone
 	uri       string
 	hz        float64
 	recording string
-	console   io.Writer
 }
 
 const linphoneConfig = `[sip]
@@ -38,55 +37,43 @@ audio_rtp_port=-1
 `
 
 // startLinphone starts a phone, with further lines of its configuration.
-func startLinphone(t *testing.T, user string, addr netip.Addr, hz float64, lines ...string) *linphone {
+func startLinphone(t *testing.T, user string, addr netip.Addr, hz float64, lines ...string) *linphoneAgent {
 	t.Helper()
 	home := e2e.Dir(t)
-	p := &linphone{uri: fmt.Sprintf("sip:%s@%s", user, addr), hz: hz, recording: filepath.Join(home, "heard.wav")}
-	config, microphone := filepath.Join(home, "linphonerc"), filepath.Join(home, "microphone.wav")
-	must(t, os.MkdirAll(filepath.Join(home, ".local/share/linphone"), 0o700))
-	must(t, os.WriteFile(config, fmt.Appendf(nil, linphoneConfig, addr, strings.Join(lines, "\n")), 0o600))
+	p := &linphoneAgent{uri: fmt.Sprintf("sip:%s@%s", user, addr), hz: hz, recording: filepath.Join(home, "heard.wav")}
+	microphone := filepath.Join(home, "microphone.wav")
 	must(t, os.WriteFile(microphone, toneFile(hz), 0o600))
-	cmd := exec.Command("stdbuf", "-oL", "linphonec", "-c", config)
-	cmd.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH")}
-	var err error
-	p.console, err = cmd.StdinPipe()
-	must(t, err)
-	p.program = run(t, "linphonec "+user, cmd)
-	p.command(t, "soundcard use files\nplay "+microphone+"\nrecord "+p.recording+"\ncalls")
-	p.expect(t, "No active call")
+	o := process.Options{Name: "linphonec " + user, Dir: home, Session: true}
+	p.Phone = linphone.Start(t, o, fmt.Sprintf(linphoneConfig, addr, strings.Join(lines, "\n")))
+	p.Send(t, "play "+microphone+"\nrecord "+p.recording+"\ncalls")
+	p.Expect(t, "No active call")
 	return p
 }
 
-func (p *linphone) command(t *testing.T, line string) {
-	t.Helper()
-	_, err := fmt.Fprintln(p.console, line)
-	must(t, err)
-}
-
 // answer returns linphonec's number of the call.
-func (p *linphone) answer(t *testing.T) string {
+func (p *linphoneAgent) answer(t *testing.T) string {
 	t.Helper()
-	id := p.expect(t, `Receiving new incoming call from .*, assigned id (\d+)`)[1]
-	p.command(t, "answer "+id)
+	id := p.Expect(t, `Receiving new incoming call from .*, assigned id (\d+)`)[1]
+	p.Send(t, "answer "+id)
 	p.established(t)
 	return id
 }
 
-func (p *linphone) established(t *testing.T) string {
+func (p *linphoneAgent) established(t *testing.T) string {
 	t.Helper()
-	return p.expect(t, `Media streams established with .* for call (\d+)`)[1]
+	return p.Expect(t, `Media streams established with .* for call (\d+)`)[1]
 }
 
 // recorded returns what the phone has heard. Its file has no header until the call ends;
 // with Opus it is mono at 48 kHz.
-func (p *linphone) recorded() []int16 {
+func (p *linphoneAgent) recorded() []int16 {
 	b, _ := os.ReadFile(p.recording)
 	return samples(b, 2*48000)
 }
 
 // talk checks the sound in both directions.
-func (p *linphone) talk(t *testing.T, visitor *tab) {
+func (p *linphoneAgent) talk(t *testing.T, visitor *tab) {
 	t.Helper()
 	visitor.hears(t, p.hz)
-	records(t, p.name+" hears the visitor", p.recorded, isVisitor(p.hz))
+	records(t, p.Name+" hears the visitor", p.recorded, isVisitor(p.hz))
 }

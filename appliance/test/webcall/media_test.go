@@ -63,8 +63,8 @@ func (d direct) codec(t *testing.T, name, codec, module string) {
 	evaluate[bool](t, visitor, `addEventListener("bellwether-dtmf", (e) => window.digit = e.detail.digit), true`)
 	visitor.press(t, "keypad")
 	visitor.click(t, `[data-digit="7"]`)
-	agent.expect(t, `"type":"CALL_DTMF_START".*"param":"7"`)
-	agent.command(t, "sndcode", "5")
+	agent.Expect(t, `"type":"CALL_DTMF_START".*"param":"7"`)
+	agent.Send(t, "sndcode", "5")
 	visitor.until(t, "the page has the agent's digit", `window.digit === "5"`)
 	if out := d.run(t, "webcall status"); !strings.Contains(out, " "+name+" ") {
 		t.Errorf("the status lacks the codec %s:\n%s", name, out)
@@ -78,8 +78,8 @@ func (d direct) h264(t *testing.T) {
 	visitor.press(t, "video-call")
 	agent.answer(t)
 	visitor.until(t, "the agent's frames are shown", `part("[data-role=remote-video]")?.getVideoPlaybackQuality().totalVideoFrames > 5`)
-	agent.expect(t, `video: receiving with resolution \d+ x \d+`)
-	if agent.count("Set video decoder: H264") == 0 || agent.count("Set video encoder: H264") == 0 {
+	agent.Expect(t, `video: receiving with resolution \d+ x \d+`)
+	if agent.Count("Set video decoder: H264") == 0 || agent.Count("Set video encoder: H264") == 0 {
 		t.Error("the phone does not use H.264 in both directions")
 	}
 	d.hangUp(t, visitor, agent)
@@ -105,21 +105,21 @@ func (d direct) attendedTransfer(t *testing.T) {
 	visitor.press(t, "call")
 	call := alice.answer(t)
 	alice.talk(t, visitor)
-	alice.command(t, "pause")
-	alice.expect(t, "is now paused")
+	alice.Send(t, "pause")
+	alice.Expect(t, "is now paused")
 	visitor.shows(t, "On hold")
-	alice.command(t, "call "+bob.uri)
+	alice.Send(t, "call "+bob.uri)
 	bob.answer(t)
-	alice.command(t, "transfer "+call+" --to-call "+alice.established(t))
+	alice.Send(t, "transfer "+call+" --to-call "+alice.established(t))
 	visitor.shows(t, "bob")
 	bob.talk(t, visitor)
 	for range 2 {
-		alice.expect(t, `Call \d+ with .* ended`)
+		alice.Expect(t, `Call \d+ with .* ended`)
 	}
 	d.status(t, "the call is bob's", func(s api.WebCallStatus) bool {
 		return len(s.Calls) == 1 && strings.HasPrefix(s.Calls[0].Agent, bob.uri) && !s.Calls[0].Hold
 	})
-	bob.command(t, "terminate")
+	bob.Send(t, "terminate")
 	visitor.state(t, "ended")
 	d.idle(t)
 }

@@ -41,9 +41,9 @@ func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 		t.Helper()
 		c.status(t, "alice is "+presence, func(s api.WebCallStatus) bool { return len(s.Agents) == 1 && s.Agents[0].Presence == presence })
 	}
-	alice.command(t, "presence_offline", "")
+	alice.Send(t, "presence_offline", "")
 	is("closed")
-	alice.command(t, "presence_online", "")
+	alice.Send(t, "presence_online", "")
 	is("open")
 	visitor := browser.open(t, c.url)
 	visitor.press(t, "call")
@@ -53,9 +53,9 @@ func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 	node.Kill()
 	c.moved(t, worker)
 	talk(t, visitor, alice)
-	alice.command(t, "hangup", "")
+	alice.Send(t, "hangup", "")
 	visitor.state(t, "ended")
-	alice.command(t, "presence_offline", "")
+	alice.Send(t, "presence_offline", "")
 	is("closed")
 }
 
@@ -71,7 +71,7 @@ func TestServe(t *testing.T) {
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
 	serve := run(t, "webcall serve", cmd)
 	var node standalone.Node
-	must(t, json.Unmarshal([]byte(serve.expect(t, `(?s)\{.*"config".*\}`)[0]), &node))
+	must(t, json.Unmarshal([]byte(serve.Expect(t, `(?s)\{.*"config".*\}`)[0]), &node))
 	if want := fmt.Sprintf(`<script src="http://%s:8080/widget.js" data-group="default" async></script>`, host(1)); node.Snippet != want {
 		t.Errorf("the snippet is %s, want %s", node.Snippet, want)
 	}

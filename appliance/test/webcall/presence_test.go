@@ -34,7 +34,7 @@ func TestAgentsAreCalledWhileThePresenceServerIsDown(t *testing.T) {
 	is("closed")
 	p.dial(t, "online").refused(t, protocol.Reject, 480, "no agent is available")
 
-	server.stop()
+	server.Kill()
 	is("unknown")
 	c := p.dial(t, "online")
 	c.answeredBy(t, "alice")
@@ -45,7 +45,7 @@ func TestAgentsAreCalledWhileThePresenceServerIsDown(t *testing.T) {
 	is("closed")
 	p.dial(t, "online").refused(t, protocol.Reject, 480, "no agent is available")
 
-	kamailio.stop()
+	kamailio.Kill()
 	p.addGroup(t, "any", "--ring 1s", alice.uri)
 	p.dial(t, "any").refused(t, protocol.Reject, 503, "Service Unavailable")
 }

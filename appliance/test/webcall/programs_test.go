@@ -3,27 +3,22 @@
 package webcall
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
-	"time"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/baresip"
+	"bellwether/appliance/test/e2e/kamailio"
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/media/codec/tone"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -38,88 +33,20 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// program is a running program and its output.
-type program struct {
-	name string
-	cmd  *exec.Cmd
-	stop func()
-
-	mu     sync.Mutex
-	output bytes.Buffer
-	read   int // of output, by expect
-}
-
-var statusLine = regexp.MustCompile(`\r?\[\d:\d\d:\d\d\] audio=[^\r\n]*?\(bit/s\)( efps=\S+)?\s*|\d+:\{[^{]*CALL_RTCP.*?\}\}\},`)
-
-func run(t *testing.T, name string, cmd *exec.Cmd) *program {
+func run(t *testing.T, name string, cmd *exec.Cmd) *process.Process {
 	t.Helper()
-	p := &program{name: name, cmd: cmd}
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p, p, time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	must(t, cmd.Start())
-	p.stop = sync.OnceFunc(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		_ = cmd.Wait()
-	})
-	t.Cleanup(func() {
-		if p.stop(); t.Failed() {
-			text := statusLine.ReplaceAllString(p.output.String(), "")
-			t.Logf("the end of the output of %s:\n%s", name, text[max(len(text)-6000, 0):])
-		}
-	})
-	return p
-}
-
-func (p *program) Write(b []byte) (int, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.output.Write(b)
-}
-
-// expect waits for output after what was expected before, and returns the submatches.
-func (p *program) expect(t *testing.T, pattern string) (match []string) {
-	t.Helper()
-	re := regexp.MustCompile(pattern)
-	eventually.Holds(t, soak.HangTimeout, p.name+" prints "+pattern, func() error {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		rest := p.output.String()[p.read:]
-		at := re.FindStringIndex(rest)
-		if at == nil {
-			return errors.New("it does not")
-		}
-		match, p.read = re.FindStringSubmatch(rest), p.read+at[1]
-		return nil
-	})
-	return match
-}
-
-// count returns how often the program has printed a text.
-func (p *program) count(text string) int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return strings.Count(p.output.String(), text)
+	return process.Options{Name: name, Session: true}.Start(t, cmd)
 }
 
 // startKamailio runs testdata/kamailio.cfg, with further arguments such as its defines.
-func startKamailio(t *testing.T, addr netip.Addr, args ...string) *program {
+func startKamailio(t *testing.T, addr netip.Addr, args ...string) *process.Process {
 	t.Helper()
 	dir := e2e.Dir(t)
 	database := filepath.Join(dir, "database")
 	must(t, os.CopyFS(database, os.DirFS("/usr/share/kamailio/dbtext/kamailio")))
-	template, err := os.ReadFile("testdata/kamailio.cfg")
-	must(t, err)
-	config := strings.NewReplacer("@ADDRESS@", addr.String(), "@DATABASE@", database, "@PASSWORD@", e2e.Password).Replace(string(template))
-	must(t, os.WriteFile(filepath.Join(dir, "kamailio.cfg"), []byte(config), 0o600))
-	args = append(args, "-f", filepath.Join(dir, "kamailio.cfg"), "-DD", "-E", "-m", "32", "-M", "8", "-Y", dir)
-	p := run(t, "Kamailio", exec.Command("/usr/sbin/kamailio", args...))
-	eventually.Holds(t, soak.HangTimeout, "Kamailio listens", func() error {
-		c, err := net.Dial("tcp", netip.AddrPortFrom(addr, 5060).String())
-		if err != nil {
-			return err
-		}
-		return c.Close()
-	})
+	config := kamailio.Configure(t, dir, "testdata/kamailio.cfg", "@ADDRESS@", addr.String(), "@DATABASE@", database, "@PASSWORD@", e2e.Password)
+	p := kamailio.Start(t, process.Options{Session: true}, config, append(args, "-m", "32", "-M", "8", "-Y", dir)...)
+	must(t, p.Dial(t, soak.HangTimeout, netip.AddrPortFrom(addr, 5060).String()).Close())
 	return p
 }
 
@@ -134,11 +61,9 @@ func freePort(t *testing.T, addr netip.Addr) netip.AddrPort {
 
 // phone is a baresip that sends a tone and records what it hears.
 type phone struct {
-	*program
-	uri     string
-	hz      float64
-	dir     string
-	control net.Conn
+	*baresip.Phone
+	uri string
+	hz  float64
 }
 
 // On loopback baresip sends RTP from 127.0.0.1 whatever its SIP address is, so its SDP must say so.
@@ -185,54 +110,36 @@ func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, 
 	} else if !addr.IsLoopback() {
 		media = host
 	}
-	p := &phone{uri: "sip:" + user + "@" + domain, hz: hz, dir: e2e.Dir(t)}
+	p := &phone{uri: "sip:" + user + "@" + domain, hz: hz}
 	account := fmt.Sprintf("<%s>;auth_pass=%s;regint=600;%s\n", p.uri, e2e.Password, parameters)
 	if domain == "" {
 		p.uri += host
 		account = fmt.Sprintf("<%s>;regint=0;%s\n", p.uri, parameters)
 	}
-	for name, text := range map[string]string{
-		"config":   fmt.Sprintf(baresipConfig, sip, hz, p.dir, media, control, strings.Join(config, "\n")),
+	o := process.Options{Name: "baresip " + user, Dir: e2e.Dir(t), Session: true}
+	p.Phone = baresip.Start(t, o, process.Files{
+		"config":   fmt.Sprintf(baresipConfig, sip, hz, o.Dir, media, control, strings.Join(config, "\n")),
 		"accounts": account, "contacts": "<sip:web@" + cmp.Or(domain, host) + ">\n",
-	} {
-		must(t, os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o600))
-	}
-	cmd := exec.Command("stdbuf", "-oL", "baresip", "-f", p.dir)
-	_, err := cmd.StdinPipe() // for the module stdio, which prints chat
-	must(t, err)
-	p.program = run(t, "baresip "+user, cmd)
-	eventually.Holds(t, soak.HangTimeout, "baresip listens", func() (err error) {
-		p.control, err = net.Dial("tcp", control.String())
-		return err
 	})
-	t.Cleanup(func() { _ = p.control.Close() })
-	go func() { _, _ = bufio.NewReader(p.control).WriteTo(p.program) }() // its events
+	p.Connect(t, soak.HangTimeout, control.String(), func(e baresip.Event) { _, _ = fmt.Fprint(p, e.Raw) })
 	if domain != "" {
-		p.expect(t, `200 OK .*\[1 binding\]`)
+		p.Expect(t, `200 OK .*\[1 binding\]`)
 	}
 	return p
 }
 
-func (p *phone) command(t *testing.T, command, params string) {
-	t.Helper()
-	text, err := json.Marshal(map[string]string{"command": command, "params": params})
-	must(t, err)
-	_, err = fmt.Fprintf(p.control, "%d:%s,", len(text), text)
-	must(t, err)
-}
-
-func (p *phone) event(t *testing.T, name string) { t.Helper(); p.expect(t, `"type":"`+name+`"`) }
+func (p *phone) event(t *testing.T, name string) { t.Helper(); p.Expect(t, `"type":"`+name+`"`) }
 
 func (p *phone) answer(t *testing.T) {
 	t.Helper()
 	p.event(t, "CALL_INCOMING")
-	p.command(t, "accept", "")
+	p.Send(t, "accept", "")
 	p.event(t, "CALL_ESTABLISHED")
 }
 
 // recorded returns what the phone has heard in its last call.
 func (p *phone) recorded() []int16 {
-	files, _ := filepath.Glob(filepath.Join(p.dir, "*-dec.wav"))
+	files := p.Recordings()
 	if len(files) == 0 {
 		return nil
 	}
@@ -256,7 +163,7 @@ func samples(wav []byte, bytesPerSecond int) (pcm []int16) {
 // hears waits until the phone has recorded the visitor's tone from now on.
 func (p *phone) hears(t *testing.T) {
 	t.Helper()
-	records(t, p.name+" hears the visitor", p.recorded, isVisitor(p.hz))
+	records(t, p.Name+" hears the visitor", p.recorded, isVisitor(p.hz))
 }
 
 // isVisitor tells the visitor's tone from a phone's own.

@@ -33,10 +33,10 @@ func startProxy(t *testing.T, addr netip.Addr, flags ...string) proxy {
 	serve := run(t, "webcall serve", cmd)
 	t.Cleanup(func() {
 		must(t, cmd.Process.Signal(syscall.SIGINT))
-		_ = cmd.Wait() // it has stopped its node
+		_ = serve.Wait() // it has stopped its node
 	})
 	var p proxy
-	must(t, json.Unmarshal([]byte(serve.expect(t, `(?s)\{.*"config".*\}`)[0]), &p.Node))
+	must(t, json.Unmarshal([]byte(serve.Expect(t, `(?s)\{.*"config".*\}`)[0]), &p.Node))
 	return p
 }
 

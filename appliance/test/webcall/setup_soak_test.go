@@ -24,7 +24,7 @@ func TestCallSetupTimes(t *testing.T) {
 		visitor.state(t, "ringing")
 		w.alice.event(t, "CALL_INCOMING")
 		accepted := time.Now()
-		w.alice.command(t, "accept", "")
+		w.alice.Send(t, "accept", "")
 		talk(t, visitor, w.alice)
 		sound = append(sound, time.UnixMilli(evaluate[int64](t, visitor, "heard.first")).Sub(accepted))
 		w.hangUp(t, visitor, w.alice)

@@ -4,52 +4,32 @@ package webcall
 
 import (
 	"bytes"
-	"encoding/binary"
-	"errors"
-	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"os/exec"
 	"testing"
 
 	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/test/e2e/process"
+	"bellwether/appliance/test/e2e/sipp"
 	"bellwether/media/webcall/protocol"
-	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
-// sipp is an agent that plays a scenario of testdata for one call, and echoes RTP.
-type sipp struct {
-	*program
+// sippAgent is an agent that plays a scenario of testdata for one call, and echoes RTP.
+type sippAgent struct {
+	*sipp.Run
 	uri string
 }
 
-func startSipp(t *testing.T, scenario string, addr netip.Addr, args ...string) sipp {
+func startSipp(t *testing.T, scenario string, addr netip.Addr, args ...string) sippAgent {
 	t.Helper()
 	ip := addr.String()
-	// The shell prints the exit status, which is 0 if the call went as the scenario says.
-	cmd := exec.Command("sh", append([]string{
-		"-c", `sipp "$@"; echo "exit status $?."`, "sh", "-sf", "testdata/" + scenario + ".xml", "-m", "1", "-nostdin",
+	r := sipp.Start(t, process.Options{Name: scenario, Session: true}, nil, append([]string{
+		"-sf", "testdata/" + scenario + ".xml", "-m", "1",
 		"-i", ip, "-p", "5060", "-bind_local", "-ci", ip, "-mi", ip, "-rtp_echo", "-trace_logs", "-log_file", "/dev/stdout",
 	}, args...)...)
-	s := sipp{run(t, "sipp "+scenario, cmd), "sip:" + scenario + "@" + ip}
-	socket := fmt.Appendf(nil, " %08X:%04X ", binary.NativeEndian.Uint32(addr.AsSlice()), 5060)
-	eventually.Holds(t, soak.HangTimeout, "sipp listens", func() error {
-		sockets, err := os.ReadFile("/proc/net/udp")
-		if err == nil && !bytes.Contains(sockets, socket) {
-			err = errors.New("it does not")
-		}
-		return err
-	})
-	return s
-}
-
-func (s sipp) succeeds(t *testing.T) {
-	t.Helper()
-	if status := s.expect(t, `exit status (\d+)\.`)[1]; status != "0" {
-		t.Fatalf("%s ends with status %s", s.name, status)
-	}
+	r.AwaitSocket(t, soak.HangTimeout, netip.AddrPortFrom(addr, 5060), "udp")
+	return sippAgent{r, "sip:" + scenario + "@" + ip}
 }
 
 // dial calls a group, with audio in frames.
@@ -113,10 +93,10 @@ func (a awkward) noAnswer(t *testing.T) {
 	a.addGroup(t, "hunt", "--ring 2s", first.uri, second.uri)
 	c := a.dial(t, "hunt")
 	c.answeredBy(t, "answer")
-	first.succeeds(t)
+	first.Succeeds(t)
 	c.hearsEcho(t, 1)
 	c.hangUp(t)
-	second.succeeds(t)
+	second.Succeeds(t)
 }
 
 func (a awkward) lateAnswer(t *testing.T) {
@@ -126,7 +106,7 @@ func (a awkward) lateAnswer(t *testing.T) {
 	for c.expect(t, protocol.Wait).Code != 180 { // it may be queued first
 	}
 	c.hangUp(t)
-	agent.succeeds(t)
+	agent.Succeeds(t)
 }
 
 func (a awkward) redirect(t *testing.T) {
@@ -135,10 +115,10 @@ func (a awkward) redirect(t *testing.T) {
 	a.addGroup(t, "moved", "", agent.uri)
 	c := a.dial(t, "moved")
 	c.confirm(t)
-	agent.succeeds(t)
+	agent.Succeeds(t)
 	c.hearsEcho(t, 1)
 	c.hangUp(t)
-	target.succeeds(t)
+	target.Succeeds(t)
 }
 
 // The proxy sends its re-INVITE because a call without sound is resumed with sound.
@@ -152,10 +132,10 @@ func (a awkward) glare(t *testing.T) {
 	c.call = text.call
 	c.send(t, protocol.Message{Type: protocol.WebCall, Group: "glare", Audio: true, Resume: token})
 	c.confirm(t)
-	agent.expect(t, "both offers are answered")
+	agent.Expect(t, "both offers are answered")
 	c.hearsEcho(t, 1)
 	c.hangUp(t)
-	agent.succeeds(t)
+	agent.Succeeds(t)
 }
 
 // The stray packets reach the proxy's socket before the echo: once before the agent has
@@ -165,7 +145,7 @@ func (a awkward) strayRTP(t *testing.T) {
 	a.addGroup(t, "stray", "", agent.uri)
 	c := a.dial(t, "stray")
 	c.confirm(t)
-	port := agent.expect(t, `offered m=audio (\d+) `)[1]
+	port := agent.Expect(t, `offered m=audio (\d+) `)[1]
 	dialer := net.Dialer{LocalAddr: &net.UDPAddr{IP: a.host(18).AsSlice()}}
 	stranger, err := dialer.Dial("udp", net.JoinHostPort(a.host(1).String(), port))
 	must(t, err)
@@ -181,5 +161,5 @@ func (a awkward) strayRTP(t *testing.T) {
 		c.hearsEcho(t, round)
 	}
 	c.hangUp(t)
-	agent.succeeds(t)
+	agent.Succeeds(t)
 }

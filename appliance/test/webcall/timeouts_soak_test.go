@@ -41,7 +41,7 @@ func TestTimeouts(t *testing.T) {
 // closedAfter checks that the phone gets a BYE a timeout after since.
 func (p *phone) closedAfter(t *testing.T, since time.Time, timeout time.Duration) {
 	t.Helper()
-	p.expect(t, `"type":"CALL_CLOSED".*"param":"Connection reset by peer"`) // baresip's words for a BYE
+	p.Expect(t, `"type":"CALL_CLOSED".*"param":"Connection reset by peer"`) // baresip's words for a BYE
 	if took := time.Since(since); took < timeout-time.Second || took > timeout+2*time.Second {
 		t.Errorf("the call ended after %v, want %v", took, timeout)
 	}
@@ -84,7 +84,7 @@ func keptAlive(t *testing.T, c *client, agent *phone) {
 		c.send(t, protocol.Message{Type: protocol.KeepAlive})
 		c.expect(t, protocol.KeepAlive)
 	}
-	if agent.count("CALL_CLOSED") > 0 {
+	if agent.Count("CALL_CLOSED") > 0 {
 		t.Error("the agent's call has ended")
 	}
 	c.hangUp(t)

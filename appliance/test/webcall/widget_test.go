@@ -118,7 +118,7 @@ func (a audit) call(t *testing.T) {
 	before := connect(t, a.URL) // keeps the agent busy
 	before.send(t, protocol.Message{Type: protocol.WebCall, Group: "sales", Chat: true})
 	a.agent.event(t, "CALL_INCOMING")
-	a.agent.command(t, "accept", "")
+	a.agent.Send(t, "accept", "")
 	before.confirm(t)
 	visitor := a.open(t, "sales", "")
 	a.check(t, visitor, "idle")
@@ -141,7 +141,7 @@ func (a audit) call(t *testing.T) {
 	visitor.press(t, "devices")
 
 	connected := evaluate[string](t, visitor, `part("[data-role=status]").textContent`)
-	a.agent.command(t, "hold", "")
+	a.agent.Send(t, "hold", "")
 	visitor.until(t, "the call is on hold", fmt.Sprintf(`part("[data-role=status]").textContent !== %q`, connected))
 	a.check(t, visitor, "hold")
 
@@ -153,7 +153,7 @@ func (a audit) call(t *testing.T) {
 	a.check(t, visitor, "reconnecting")
 	offline(false)
 	visitor.state(t, "connected")
-	a.agent.command(t, "hangup", "")
+	a.agent.Send(t, "hangup", "")
 	a.agent.event(t, "CALL_CLOSED")
 	visitor.state(t, "ended")
 	a.check(t, visitor, "ended")

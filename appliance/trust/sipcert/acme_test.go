@@ -20,7 +20,9 @@ import (
 	"github.com/miekg/dns"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/controller/state"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -39,28 +41,16 @@ func TestACertificateIsOrderedForAllNodes(t *testing.T) {
 	asked.Listener = must(net.Listen("tcp", ":0")) // whichever address localhost has
 	asked.Start()
 	defer asked.Close()
-	pebble := exec.Command("pebble", "-config", file(t, fmt.Appendf(nil, `{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d}}`,
-		free.Addr(), own.certificate, own.key, asked.Listener.Addr().(*net.TCPAddr).Port)))
-	pebble.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"}
-	free.Close()
-	must(0, pebble.Start())
-	defer func() { _, _ = pebble.Process.Kill(), pebble.Wait() }()
+	runPebble(t, free, asked, own.certificate, own.key, "", nil)
 
 	ctx, end := context.WithTimeout(t.Context(), time.Minute)
 	var lead sync.WaitGroup
 	defer lead.Wait()
 	defer end()
-	until := func(wrong func() error) {
-		for tick := time.Tick(50 * time.Millisecond); wrong() != nil; <-tick {
-			if ctx.Err() != nil {
-				t.Fatal(wrong())
-			}
-		}
-	}
-	until(func() error { _, err := leader.account(ctx); return err })
+	eventually.NoError(t, time.Minute, func() error { _, err := leader.account(ctx); return err })
 	lead.Go(func() { leader.Lead(ctx, func(err error) { t.Error(err); end() }) })
 	k := New(cfg, follower)
-	until(func() error { k.look(); _, err := k.Status(); return err })
+	eventually.NoError(t, time.Minute, func() error { k.look(); _, err := k.Status(); return err })
 	if cfg.TLS.ACMEDirectory += "/other"; follower.due(follower.names()) || !NewACME(cfg, c).due(follower.names()) {
 		t.Error("a fresh one is ordered again, or one of another authority is not")
 	}
@@ -92,23 +82,28 @@ func startNameServer(t *testing.T) string {
 func startPebble(t *testing.T, challenges http.HandlerFunc) (directory string, client *http.Client) {
 	asked, own, free := httptest.NewServer(challenges), issue(t), must(net.Listen("tcp", "127.0.0.1:0"))
 	t.Cleanup(asked.Close)
-	pebble := exec.Command("pebble", "-dnsserver", startNameServer(t), "-config", file(t, fmt.Appendf(nil,
-		`{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d,
-		"externalAccountBindingRequired": true, "externalAccountMACKeys": {"kid": %q}}}`,
-		free.Addr(), own.certificate, own.key, asked.Listener.Addr().(*net.TCPAddr).Port, base64.RawURLEncoding.EncodeToString(bindingKey))))
-	pebble.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=100"}
-	must(0, free.Close())
-	must(0, pebble.Start())
-	t.Cleanup(func() { _, _ = pebble.Process.Kill(), pebble.Wait() })
+	binding := fmt.Sprintf(`, "externalAccountBindingRequired": true, "externalAccountMACKeys": {"kid": %q}`, base64.RawURLEncoding.EncodeToString(bindingKey))
+	runPebble(t, free, asked, own.certificate, own.key, binding, []string{"PEBBLE_AUTHZREUSE=100"}, "-dnsserver", startNameServer(t))
 	directory = fmt.Sprintf("https://%s/dir", free.Addr())
 	client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
-	for tick, began := time.Tick(20*time.Millisecond), time.Now(); ; <-tick {
-		if response, err := client.Get(directory); err == nil {
-			return must(directory, response.Body.Close()), client
-		} else if time.Since(began) > soak.HangTimeout {
-			t.Fatal(err)
+	eventually.NoError(t, soak.HangTimeout, func() error {
+		response, err := client.Get(directory)
+		if err != nil {
+			return err
 		}
-	}
+		return response.Body.Close()
+	})
+	return directory, client
+}
+
+// runPebble runs Pebble at the address of free, with further keys of its configuration.
+func runPebble(t *testing.T, free net.Listener, asked *httptest.Server, certificate, key, further string, env []string, flags ...string) {
+	settings := file(t, fmt.Appendf(nil, `{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d%s}}`,
+		free.Addr(), certificate, key, asked.Listener.Addr().(*net.TCPAddr).Port, further))
+	pebble := exec.Command("pebble", append(flags, "-config", settings)...)
+	pebble.Env = append([]string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"}, env...)
+	must(0, free.Close())
+	process.Options{Name: "Pebble"}.Start(t, pebble)
 }
 
 func TestTheCertificateNamesTheWebCallProxies(t *testing.T) {
