@@ -145,16 +145,9 @@ func (r *Replicated) admit(m *member, d *pair.Data) bool {
 	if m.counted != 0 && m.recv.Verified() && (d.Stream == m.counted || d.For != m.recv.Ack(m.Group).Session) {
 		return true // changes, or a stream that the receiver ignores
 	}
-	fetched := r.offers[m.Group] != nil
-	delete(r.offers, m.Group)
 	t, _ := r.j.timeline(m.Group)
-	if t.Alone && !fetched && !r.overruled(m.Group, t.Head) {
-		now := time.Now()
-		r.j.updateLoss(func(l *Loss) {
-			*l = Loss{At: now, Served: now, Cause: "what it wrote while serving alone is set aside, since node " + m.Peer + " has taken over"}
-		})
-	}
-	r.SetAlone(m.Group, false)
+	r.reportAlone(m.Group)
+	delete(r.offers, m.Group)
 	if m.counted = 0; t.Counting {
 		r.j.updateTimeline(m.Group, (*timeline).resync)
 	}
@@ -178,6 +171,18 @@ func (r *Replicated) SetAlone(group uint32, alone bool) {
 	if t, _ := r.j.timeline(group); t.Alone != alone {
 		r.j.updateTimeline(group, func(t *timeline) { t.Alone = alone })
 	}
+}
+
+// reportAlone precedes the replacement or removal of a group's copy.
+func (r *Replicated) reportAlone(group uint32) {
+	t, _ := r.j.timeline(group)
+	if o := r.offers[group]; t.Alone && (o == nil || !o.fetched) && !r.overruled(group, t.Head) {
+		now := time.Now()
+		r.j.updateLoss(func(l *Loss) {
+			*l = Loss{At: now, Served: now, Cause: "what it wrote while serving alone is set aside, since another node has taken over"}
+		})
+	}
+	r.SetAlone(group, false)
 }
 
 func (r *Replicated) overruled(group uint32, head pair.Position) bool {

@@ -33,6 +33,7 @@ type offer struct {
 	send     *pair.Sender
 	heard    time.Time
 	declined bool // by a checkpoint without a position
+	fetched  bool
 }
 
 // scratch is a copy of a group in a journal that has only a table.
@@ -108,6 +109,7 @@ func (r *Replicated) Offer(group uint32, epoch uint64, server string) (done bool
 // abandonCopy precedes the removal of a group's records. Unless they were in sync to the
 // end, they may be the only ones of some changes, and are set aside.
 func (r *Replicated) abandonCopy(group uint32) {
+	r.reportAlone(group)
 	if r.j.dropTimeline(group) && r.offers[group] != nil && !r.closed {
 		c := r.j.copyOf(group)
 		r.done.Go(func() { r.j.keepReplaced(r.o.Self, group, c) })
@@ -131,7 +133,7 @@ func (r *Replicated) requested(now time.Time, from string, a *pair.Ack) {
 		o = r.offer(now, a.Group, a.Epoch, from)
 	}
 	if o != nil && o.to == from && o.epoch == a.Epoch {
-		o.heard = now
+		o.heard, o.fetched = now, true
 		o.send.Ack(r.clock.Now(now), a, held{r.j, a.Group})
 		r.poke()
 	}
