@@ -407,6 +407,17 @@ func TestTransferOfATrunkCall(t *testing.T) {
 		provider.Silent()
 		k.end(provider, alice)
 	})
+	scenario("the provider's own offer wins the glare", func(t *testing.T, c *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {
+		bob.Send(withAudio(bob.Response(ringing, 200), bob, ""))
+		bob.Expect(0, "ACK")
+		rejects(provider, 491)
+		provider.Send(withAudio(provider.InDialog("INVITE", k.sent, k.ok), provider, ""))
+		bob.Send(withAudio(bob.Response(bob.Expect(0, "INVITE"), 200), bob, ""))
+		provider.Expect(200, "INVITE")
+		alice.Answer(wantText(t, alice.Expect(0, "NOTIFY"), "SIP/2.0 200", "terminated"), 200)
+		c.Sleep(3 * time.Second)
+		provider.Silent()
+	})
 	scenario("the provider refuses it, and the transferor has left", func(_ *testing.T, _ *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {
 		leaves(alice, k)
 		bob.Send(withAudio(bob.Response(ringing, 200), bob, ""))

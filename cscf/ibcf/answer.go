@@ -52,6 +52,8 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 			in.State = confirmed
 			b.calls.answered(c, time.Now())
 			b.awaitAck(l, c, in)
+		} else if t := c.Reinviting; t != nil { // after glare, the trunk and the target have agreed by themselves
+			b.finishTransfer(l, c, c.Legs[t.Transferee], 200)
 		}
 		c.Status, c.Attempts = m.Status(), nil
 	}

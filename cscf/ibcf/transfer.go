@@ -104,6 +104,7 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 	case out.Trunk != "":
 		c.refreshSession(m, 0)
 		b.finishTransfer(l, c, out, 200)
+		b.save(l, c)
 	case !first:
 	case t == nil || c.Legs[t.Target].LocalTag != out.LocalTag || c.Legs[t.Transferee].State != confirmed:
 		b.hangUp(l, c, out)
@@ -118,20 +119,19 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 	}
 }
 
-// finishTransfer reports the result of the re-INVITE to the transferor.
+// finishTransfer reports the result of the re-INVITE to the transferor. The caller saves the call.
 func (b *IBCF) finishTransfer(l *transaction.Layer, c *call, outside *leg, status int) {
 	if t := c.Reinviting; t != nil {
 		b.notify(l, c, t, status)
 	}
 	c.Reinviting, outside.Offer = nil, nil
-	b.save(l, c)
 }
 
 // reinviteRefused returns a call to the transferor, with whom the trunk's session goes on
 // (RFC 3261 §14.1). Without either of them, the call ends.
 func (b *IBCF) reinviteRefused(l *transaction.Layer, c *call, outside *leg, status int) {
 	t, target := c.Reinviting, c.peer(outside)
-	gone := outside.State != confirmed || status == 481 || status == 408 && !c.Emergency
+	gone := outside.State != confirmed || status == 481 || status == 408
 	b.finishTransfer(l, c, outside, status)
 	if gone || t == nil || target == nil || c.Legs[t.Transferor].State != confirmed {
 		b.hangUp(l, c, c.Legs...)
@@ -172,9 +172,9 @@ func (b *IBCF) repeatLater(c *call, g *leg) {
 // ownInviteFailed takes a refusal from a transfer's target, or from the trunk.
 func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, refusal *sipmsg.Message) {
 	switch t := c.Transfer; {
-	case out.Trunk != "" && refusal.Status() == 491:
+	case out.Trunk != "" && (refusal.Status() == 491 || refusal.Status() == 408 && c.Emergency):
 		b.repeatLater(c, out)
-	case out.Trunk != "" && out.Offer != nil: // else a predecessor has taken the refusal
+	case out.Trunk != "" && (out.Offer != nil || c.Reinviting != nil): // else a predecessor has taken the refusal
 		b.reinviteRefused(l, c, out, refusal.Status())
 	case t != nil && c.Legs[t.Target] == out:
 		b.notify(l, c, t, refusal.Status())

@@ -52,7 +52,9 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 		r.Reply(403, "", nil)
 		return
 	}
-	c.retarget(m, s.profile.IMPI, time.Now())
+	if registered || !c.isEmergency(m) {
+		c.retarget(m, s.profile.IMPI, time.Now())
+	}
 	if m.Method() == "REFER" {
 		c.rewriteReferTo(m, caller, time.Now())
 	}

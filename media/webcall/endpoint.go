@@ -15,10 +15,6 @@ import (
 	"bellwether/cscf/role"
 )
 
-// endpointSetting, followed by a node's name, is the setting that holds the node's
-// endpoint as JSON.
-const endpointSetting = state.WebCallNodeSetting
-
 // endpoint is where pages reach the proxy of a node.
 type endpoint struct {
 	Page    string     `json:"page"`    // http or https URL, ending in "/"
@@ -42,7 +38,7 @@ func (c Config) endpoint() endpoint {
 // it is not known.
 func uriOf(st *state.State, worker string, raw bool) string {
 	w, _ := st.Worker(worker)
-	value, _ := st.Setting(endpointSetting + w.Node)
+	value, _ := st.Setting(state.WebCallNodeSetting + w.Node)
 	var e endpoint
 	switch {
 	case json.Unmarshal([]byte(value), &e) != nil:
@@ -69,7 +65,7 @@ func TLSHosts(st *state.State) (hosts []string) {
 // publish keeps the node's endpoint in the cluster state until ctx ends.
 func (c Config) publish(ctx context.Context, p role.Process) {
 	value, _ := json.Marshal(c.endpoint()) // of strings
-	set := &state.Set{Name: endpointSetting + c.Node, Value: string(value)}
+	set := &state.Set{Name: state.WebCallNodeSetting + c.Node, Value: string(value)}
 	for {
 		if stored, _ := p.State().Setting(set.Name); stored != set.Value {
 			attempt, cancel := context.WithTimeout(ctx, 3*time.Second)
