@@ -85,10 +85,7 @@ func Gather(ctx context.Context, file, version string, since time.Duration) ([]F
 	admin := api.New(cfg.AdminSocket())
 	defer admin.Close()
 	cfg.Text = "" // nobody knows what its comments say
-	shown := *cfg
-	shown.WebCall.Password, shown.WebCall.VisitorSecret, shown.WebCall.TURNSecret = "", "", ""
-	shown.HEP.Password = ""
-	add("config.json", func(context.Context) ([]byte, error) { return indented(shown, nil) })
+	add("config.json", func(context.Context) ([]byte, error) { return indented(withoutSecrets(*cfg), nil) })
 	add("settings.json", func(ctx context.Context) ([]byte, error) { return indented(admin.Settings(ctx)) })
 	add("metrics.txt", func(ctx context.Context) ([]byte, error) { return metrics(ctx, cfg.Metrics.Listen) })
 	add("status.json", func(ctx context.Context) ([]byte, error) {
@@ -168,4 +165,11 @@ func Write(name string, all []File) error {
 		}
 		return cmp.Or(err, t.Close(), z.Close())
 	})
+}
+
+func withoutSecrets(cfg config.Config) config.Config {
+	cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret = "", "", ""
+	cfg.HEP.Password = ""
+	cfg.TLS.ACMEEABKeyID, cfg.TLS.ACMEEABKey = "", nil
+	return cfg
 }
