@@ -47,7 +47,10 @@ func (p *prefixColumns) each(values []string, incoming bool, add func(string) er
 	if i, ok := p.Index[colArea]; ok && !p.area && !strings.Contains(compact(text), strings.TrimPrefix(compact(values[i]), "0")) {
 		return fmt.Errorf("the column %s lacks the digits of %s; keep one column prefix, or two named country code and area code", p.Heading(p.tail), p.Heading(i))
 	}
-	if text == "" && country != "" && p.joinable() {
+	if all := text == "*" || strings.EqualFold(text, "any"); (text == "" || all) && country != "" && p.joinable() {
+		if all && incoming {
+			country += "*"
+		}
 		return add("+" + country)
 	}
 	extension := len(text) > 4 && strings.EqualFold(text[:4], "ext ")

@@ -79,6 +79,7 @@ var priceLists = []struct{ name, text, want string }{
 	{"a country code and whole prefixes", "Country Code,Prefix\n44,4420\nFR,331", "+4420,+331. ignored columns: Country Code"},
 	{"a country code and both", "Country Code,Prefix\n49,30\n49,4921", "line 3: it is unclear whether"},
 	{"an area code that begins like its country", "CC,Area code\n49,30\n49,4921", "+4930,+494921."},
+	{"any area of a country", "CC,Area code\n49,30\n53,*\n54,any", "+4930,+53,+54."},
 	{"area codes that all do", "CC,Area code\n49,4930\n44,4420", "line 1: each value of the column Area code"},
 	{"a country code in merged cells", "Country Code,Prefix\n44,20\n,121", "line 3: the column Country Code has no country code"},
 	{"an area code with its 0", "Country Code,Prefix\n44,020", "line 2: a 0 follows"},
