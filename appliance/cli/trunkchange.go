@@ -13,8 +13,6 @@ import (
 	"bellwether/tui/trunks"
 )
 
-const maxTrunkCA = trunks.MaxPEM
-
 // secondsFlag is a flag that takes a time in whole seconds.
 type secondsFlag int
 
@@ -126,14 +124,14 @@ func (a *app) trunkChange(existing bool, cmd *cobra.Command) *cobra.Command {
 		s := &change.Settings
 		s.Name, err = args[0], applyTrunkFlags(f, s)
 		if err == nil && f.Changed("ca") {
-			s.CA, err = a.readCA(*ca)
+			s.CA, err = a.readPEM(*ca, "the CA of this server")
 		}
 		if err == nil && f.Changed("client-cert") {
 			change.ClientCert = new(string)
-			*change.ClientCert, err = a.readClientPEM(*cert)
+			*change.ClientCert, err = a.readPEM(*cert, "the certificate, its intermediates and its key")
 		}
 		if err == nil && *key != *cert {
-			change.ClientKey, err = a.readClientPEM(*key)
+			change.ClientKey, err = a.readPEM(*key, "the key")
 		}
 		switch {
 		case err != nil:
@@ -155,24 +153,13 @@ func (a *app) trunkChange(existing bool, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-func (a *app) readCA(file string) (string, error) {
-	if file == "" {
-		return "", nil
-	}
-	pem, err := a.readInput(file, maxTrunkCA)
-	if len(pem) > maxTrunkCA {
-		err = api.Errorf(api.TooLarge, "%s has more than %d KiB", file, maxTrunkCA>>10).Advise("give only the CA of this server")
-	}
-	return string(pem), err
-}
-
-func (a *app) readClientPEM(file string) (string, error) {
+func (a *app) readPEM(file, content string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
 	pem, err := a.readInput(file, trunks.MaxPEM)
 	if len(pem) > trunks.MaxPEM {
-		err = api.Errorf(api.TooLarge, "%s has more than %d KiB", file, trunks.MaxPEM>>10).Advise("give only the certificate, its intermediates and its key")
+		err = api.Errorf(api.TooLarge, "%s has more than %d KiB", file, trunks.MaxPEM>>10).Advise("give only " + content)
 	} else if err == nil && len(pem) == 0 {
 		err = api.Errorf(api.Invalid, "%s is empty", file).Advise("give a file in PEM")
 	}
