@@ -3,6 +3,7 @@ package pn
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,9 +25,13 @@ const (
 // while the ring knows no country. The first two always do.
 var usualEmergencyNumbers = []string{"112", "911", "000", "08", "110", "118", "119", "999"}
 
+// countryCode matches a short number behind a country code, which some phones put before every number.
+var countryCode = regexp.MustCompile(`^\+\d{1,3}(\d{3})$`)
+
 // refuseUnknown answers a request for somebody who is no subscriber.
 func (p *PN) refuseUnknown(j *job, m *sipmsg.Message, a account) {
 	number, _, _ := strings.Cut(strings.TrimPrefix(a.aor, "sip:"), "@")
+	number = countryCode.ReplaceAllString(number, "$1")
 	answer := func(numbers []string) {
 		switch {
 		case slices.Contains(numbers, number):

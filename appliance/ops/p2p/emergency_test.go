@@ -10,7 +10,7 @@ import (
 func TestARingSendsEmergencyCallsElsewhere(t *testing.T) {
 	ring := newRing(t, 2, "1001", "110")
 	for uri, status := range map[string]int{
-		"urn:service:sos": 380, "tel:112": 380, "sip:911@" + domain: 380, "sip:999@" + domain: 380, "sip:110@" + domain: 480, "sip:111@" + domain: 404,
+		"urn:service:sos": 380, "tel:112": 380, "sip:+49112@" + domain: 380, "sip:911@" + domain: 380, "sip:999@" + domain: 380, "sip:110@" + domain: 480, "sip:111@" + domain: 404,
 	} {
 		alice := newPhone(t, "1001", ring[1], false)
 		alice.dial(uri)
