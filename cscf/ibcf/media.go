@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"bellwether/cscf/alg"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
@@ -53,6 +54,7 @@ func (b *IBCF) requireSRTP(l *transaction.Layer, c *call) {
 	for _, g := range c.Legs {
 		if g.Trunk != "" && g.State == confirmed && b.alg.LacksSRTP(c.CallID, b.edge(c, g)) {
 			b.env.Log.Warn("end a call without SRTP, which its trunk requires", "trunk", g.Trunk, "call", c.CallID)
+			c.Cause = release.NoSRTP
 			b.hangUp(l, c, c.Legs...)
 			return
 		}

@@ -163,7 +163,7 @@ func (a Admin) Attendant(ctx context.Context, number string) (api.Attendant, err
 	return view, nil
 }
 
-// SetAttendant implements api.AttendantSource. attendant.Files names the files that it needs.
+// SetAttendant implements api.AttendantSource.
 func (a Admin) SetAttendant(ctx context.Context, number string, change api.AttendantChange) (api.Attendant, error) {
 	aor, err := a.Resolve(number)
 	if err != nil {

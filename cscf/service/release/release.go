@@ -26,11 +26,12 @@ const (
 	MediaTimeout      = `Q.850;cause=102;text="media timeout"`
 	SessionExpired    = `Q.850;cause=102;text="session expired"`
 	NoACK             = `Q.850;cause=102;text="no ACK"`
+	NoSRTP            = `Q.850;cause=88;text="SRTP required"`
 )
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, DurationLimit, MediaTimeout, SessionExpired, NoACK}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, DurationLimit, MediaTimeout, SessionExpired, NoACK, NoSRTP}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.
