@@ -37,7 +37,7 @@ func TestACertificateIsOrderedForAllNodes(t *testing.T) {
 	leader, follower, own := NewACME(cfg, c), NewACME(cfg, c), issue(t)
 	leader.http = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
 	asked := httptest.NewUnstartedServer(follower)
-	asked.Listener.Close()
+	_ = asked.Listener.Close()
 	asked.Listener = must(net.Listen("tcp", ":0")) // whichever address localhost has
 	asked.Start()
 	defer asked.Close()
