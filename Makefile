@@ -19,7 +19,7 @@ export GO PKG TESTFLAGS
 .NOTPARALLEL:
 
 help: ## show this list
-	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{ printf "%-20s%s\n", $$1, $$2 }'
+	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{ printf "%-25s%s\n", $$1, $$2 }'
 
 build: have-go ## build bin/bellwether, one static program
 	@packaging/compile.sh "the program" ./appliance/cmd/bellwether
@@ -52,7 +52,8 @@ test: have-go ## run the tests of PKG (all) that need only Go
 	@packaging/gotest.sh unit smoke
 	@echo "Left to make test-all (root): the race detector, further clusters, and outside programs such as sipp and Chromium."
 
-test-all: test test-integration ## run make test and make test-integration; needs root
+test-all: have-go deps ## run make test and make test-integration; needs root
+	@packaging/gotest.sh unit smoke race clusters
 
 test-integration: have-go deps ## run the race detector, all clusters and outside programs; root
 	@packaging/gotest.sh race clusters

@@ -12,38 +12,38 @@
 set -u
 cd "$(dirname "$0")/.." || exit
 go=${GO:-go}
-all=$("$go" list -tags soak -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ${PKG:-./...}) || exit
+"$go" list -tags integration,soak ${PKG:=./...} >/dev/null || exit
 export GORACE=atexit_sleep_ms=0
 
-# folders lists those of PKG that have tests; with and without filter them by their Go files.
-folders() { echo "$all" | sed -n 's/^bellwether/./p'; }
+# folders TAGS lists those of PKG that have tests; with and without filter them by their Go files.
+folders() { "$go" list -e -tags "$1" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $PKG | sed -n 's/^bellwether/./p'; }
 with() { while read -r dir; do ! grep -qE "$1" "$dir"/*.go || echo "$dir"; done; }
 without() { while read -r dir; do grep -qE "$1" "$dir"/*.go || echo "$dir"; done; }
 integration='^//go:build integration'
 nodes='e2e\.(Main|Runner)'
-goroutines='^[[:space:]]+go [[:alpha:]]|\.Go\(|AfterFunc\(|"sync(/atomic)?"|/cscftest"'
+goroutines='^[[:space:]]+go [[:alpha:]]|\.Go\(|AfterFunc\(|"sync(/atomic)?"|/(cscf|ivr|http)test"|tea\.NewProgram'
 floods='^TestBadInput|Flood'
 
 # Compiling comes first: tests with real timers must not compete with the compiler, or wait for its writes.
 compile() { packaging/compile.sh "$@" && sync; }
-run() { "$go" test -json -vet=off -timeout 30m "$@" ${TESTFLAGS:-}; }
+run() { eval '"$go" test -json -vet=off -timeout 30m "$@"' "${TESTFLAGS:-}"; }
 program() {
 	export E2E_BINARY="$PWD/bin/test$*/bellwether"
 	compile "the program" "$@" ./appliance/cmd/bellwether && "$go" build "$@" -o "$E2E_BINARY" ./appliance/cmd/bellwether
 }
 
 unit() {
-	set -- $(folders | grep -v /test/smoke)
+	set -- $(folders '' | grep -v /test/smoke)
 	[ $# = 0 ] || { compile "the unit tests" -test "$@" && run -p $(($(nproc) + 1)) "$@"; }
 }
 
 smoke() {
-	set -- $(folders | grep /test/smoke)
+	set -- $(folders '' | grep /test/smoke)
 	[ $# = 0 ] || { program && run -count=1 "$@"; }
 }
 
 race() {
-	set -- $(folders | without "$nodes" | with "$goroutines|$integration")
+	set -- $(folders integration | without "$nodes" | with "$goroutines|$integration")
 	export CGO_ENABLED=1
 	[ $# = 0 ] || { compile "the unit tests with the race detector" -test -race -tags integration "$@" && run -race -tags integration -p $(($(nproc) + 1)) "$@"; }
 }
@@ -51,7 +51,7 @@ race() {
 # Floods take all processors, and run alone. Other clusters mostly wait, so two packages run at
 # a time. In the lab, the code under test runs in the test's process, with the race detector.
 clusters() {
-	set -- $(folders | with "$nodes" | with "$integration")
+	set -- $(folders integration | with "$nodes" | with "$integration")
 	[ $# != 0 ] || return 0
 	program && compile "the tests of clusters" -test -tags integration "$@" || return
 	lab='' others='' acceptance='' flags='-tags integration -count=1' status=0
@@ -72,12 +72,13 @@ clusters() {
 }
 
 soak() {
-	set -- $(folders | with "^//go:build .*soak|/packaging/soak\"")
+	set -- $(folders soak | with "^//go:build .*soak|/packaging/soak\"")
 	export CGO_ENABLED=1
 	[ $# = 0 ] || { program -race && compile "the soak" -test -race -tags soak "$@" && run -race -tags soak -count=1 -p 1 -parallel 1 -timeout 60m "$@"; }
 }
 
+case " ${TESTFLAGS:-} " in *" -v "*) verbose=true ;; *) verbose=false ;; esac
 for part; do
 	echo "== $part"
 	("$part") || echo "FAIL $part"
-done 2>&1 | "$go" run ./packaging/testreport
+done 2>&1 | "$go" run ./packaging/testreport -v=$verbose

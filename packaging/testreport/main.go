@@ -1,12 +1,13 @@
 // Command testreport reads the output of go test -json, and prints a line for each package, the
 // output of what has failed, and a count. Other lines pass through.
 //
-// It fails if a test has failed or was skipped, or if a line begins with FAIL.
+// It fails if a test has failed or was skipped, if none has run, or if a line begins with FAIL.
 package main
 
 import (
 	"bufio"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -18,6 +19,8 @@ import (
 
 // quietLimit is the silence after which the running packages are named.
 const quietLimit = 30 * time.Second
+
+var verbose = flag.Bool("v", false, "print the output of every test at once")
 
 // event is that of go doc test2json.
 type event struct {
@@ -40,6 +43,7 @@ type report struct {
 }
 
 func main() {
+	flag.Parse()
 	if !summarise(os.Stdin, os.Stdout) {
 		os.Exit(1)
 	}
@@ -91,6 +95,8 @@ func (r *report) take(line string) {
 		r.running[e.Package] = &running{output: map[string][]string{}}
 	}
 	switch p := r.running[e.Package]; {
+	case e.Action == "output" && e.Test != "" && *verbose:
+		r.printf("%s", e.Output)
 	case e.Action == "output":
 		p.output[e.Test] = append(p.output[e.Test], e.Output)
 	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
@@ -104,7 +110,11 @@ func (r *report) take(line string) {
 
 func (r *report) endTest(e event, p *running) {
 	if e.Action != "pass" {
-		r.failed = append(r.failed, e.Package+" "+e.Test)
+		name := e.Package + " " + e.Test
+		if e.Action == "skip" {
+			name += " (no test may be skipped)"
+		}
+		r.failed = append(r.failed, name)
 		r.printf("%s", strings.Join(p.output[e.Test], ""))
 	} else if !strings.Contains(e.Test, "/") {
 		p.passed++
@@ -137,6 +147,9 @@ func (r *report) showRunning() {
 func (r *report) finish(took time.Duration) bool {
 	for name, p := range r.running {
 		r.endPackage(event{Action: "fail", Package: name}, p)
+	}
+	if r.passed == 0 && r.failed == nil {
+		r.failed = []string{"no test has run; CONTRIBUTING.md says which target runs a test"}
 	}
 	r.printf("== %d tests passed in %d packages, in %v\n", r.passed, r.packages, took.Round(time.Second))
 	for _, name := range r.failed {

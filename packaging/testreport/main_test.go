@@ -20,6 +20,7 @@ func TestTheReport(t *testing.T) {
 		"all pass":           {passes + end, "ok p\n== 1 tests passed in 1 packages", true},
 		"a test fails":       {passes + cause + line("fail", "TestB", "") + line("fail", "", ""), "the cause", false},
 		"a test is skipped":  {passes + line("skip", "TestB", "") + end, "FAILED: p TestB", false},
+		"no test runs":       {end, "no test has run", false},
 		"a test panics":      {passes + cause + line("fail", "", ""), "the cause", false},
 		"go test is killed":  {passes + cause, "FAILED: p", false},
 		"a part has no JSON": {passes + end + "FAIL smoke\n", "FAILED: smoke", false},

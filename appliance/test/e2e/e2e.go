@@ -103,7 +103,11 @@ func Build(flags ...string) (string, error) {
 	Progress("building the program under test %v", flags)
 	path := filepath.Join(dir, "bellwether")
 	args := slices.Concat([]string{"build", "-o", path}, flags, []string{"bellwether/appliance/cmd/bellwether"})
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+	cmd := exec.Command("go", args...)
+	if !slices.Contains(flags, "-race") {
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build, whose cache it shares
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the program under test: %w\n%s", err, out)
 	}
 	return path, nil
