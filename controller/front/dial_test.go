@@ -59,9 +59,7 @@ func TestResponseToAClosedConnectionGoesToSentBy(t *testing.T) {
 	if got := w.next(t); got.Flow.Local != f.Addr('p') || got.Flow.Remote.Port() != uint16(port) || got.Flow.Conn == 0 {
 		t.Errorf("over %v", got.Flow)
 	}
-	if s := f.Stats(); s.Dialled != 1 {
-		t.Errorf("%d were dialled", s.Dialled)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Dialled == 1 })
 }
 
 func TestRequestsOpenConnections(t *testing.T) {
@@ -112,7 +110,5 @@ func TestRequestsOpenConnections(t *testing.T) {
 			t.Errorf("%s: it is dialled", name)
 		}
 	}
-	if s := f.Stats(); s.Dialled != 1 || s.Ended["dial-failed"] != 1 {
-		t.Errorf("%+v", s)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Dialled == 1 && s.Ended["dial-failed"] == 1 })
 }

@@ -206,9 +206,7 @@ func TestMessagesWaitForTheNewServer(t *testing.T) {
 		}
 	}
 	old.nothing(t)
-	if n := f.Stats().Holding; n != 0 {
-		t.Errorf("%d still wait", n)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Holding == 0 })
 }
 
 func TestANewServerMayBeKnownBeforeTheState(t *testing.T) {
@@ -244,9 +242,7 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 		t.Errorf("%d wait, %d were dropped", s.Holding, s.Dropped["hold-full"])
 	}
 	eventually.True(t, pollTimeout, "nothing waits for ever", func() bool { return f.Stats().Holding == 0 })
-	if s := f.Stats(); s.Dropped["hold-full"]+s.Dropped["not-connected"] != maxHold+10 {
-		t.Errorf("dropped %d and %d", s.Dropped["hold-full"], s.Dropped["not-connected"])
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Dropped["hold-full"]+s.Dropped["not-connected"] == maxHold+10 })
 }
 
 // TestFrontThatStoodStill: nothing of before is taken or sent until a leader has
@@ -287,9 +283,7 @@ func TestFrontThatStoodStill(t *testing.T) {
 	}
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
 	w.next(t)
-	if n := f.Stats().Stills; n != 1 {
-		t.Errorf("it stood still %d times", n)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Stills == 1 })
 
 	f.SetSilent(true)
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
@@ -352,9 +346,7 @@ func TestARequestOverTCPIsServedOrRefused(t *testing.T) {
 		if m := c.message(); m.Status() != 503 {
 			t.Errorf("the phone gets\n%s", m.Bytes())
 		}
-		if n := f.Stats().Pending; n != 1 {
-			t.Errorf("%d requests are kept for another server, want that of before only", n)
-		}
+		wantStats(t, f.Stats, func(s Stats) bool { return s.Pending == 1 })
 	})
 }
 
@@ -434,4 +426,10 @@ func TestOnlyWhatNobodyRepeatsWaitsForLong(t *testing.T) {
 			t.Errorf("%s waits %v, want %v", name, got, tt.want)
 		}
 	}
+}
+
+// wantStats waits for counters, which can change after a peer has seen what they count.
+func wantStats(t *testing.T, stats func() Stats, ok func(Stats) bool) {
+	t.Helper()
+	eventually.True(t, pollTimeout, "the counters", func() bool { return ok(stats()) }, func() any { return stats() })
 }

@@ -88,9 +88,7 @@ func TestOverloadIsRefusedBeforeALinkIsUsed(t *testing.T) {
 	check("the answer to a challenge", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
 	check("a repeat of that", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
 	check("what would need a reservation", fate(newPhone(t), "REGISTER", "first", "To: <sip:dora@ims.test>"), refused)
-	if n := f.Stats().Refused["overload-invite"]; n != 3 {
-		t.Errorf("%d calls count as refused, want 3", n)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Refused["overload-invite"] == 3 })
 
 	f.Overload("a", classes, 0)
 	check("a peer that is not told to send less", fate(known, "INVITE", "oc", `Via: SIP/2.0/UDP 127.0.0.1;rport;branch=z9hG4bK1;oc;oc-algo="loss"`), refused)

@@ -120,9 +120,7 @@ func TestDispatch(t *testing.T) {
 			w.nothing(t)
 		})
 	}
-	if n := sum(f.Stats().Dropped); n != 7 {
-		t.Errorf("%d messages dropped, want 7: %v", n, f.Stats().Dropped)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return sum(s.Dropped) == 7 })
 }
 
 type userOf struct {
@@ -325,9 +323,7 @@ func TestOneICSCFServesACall(t *testing.T) {
 	if g := ask("INVITE sip:bob@ims.test SIP/2.0", "b"); g != i1 {
 		t.Errorf("the next call went to %d, want the less loaded %d", g, i1)
 	}
-	if n := f.Stats().Calls; n != 2 {
-		t.Errorf("%d calls remembered, want 2", n)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Calls == 2 })
 	// Each dispatch counts as one more until the next report.
 	f.Load(i1, 0)
 	f.Load(i2, 0)

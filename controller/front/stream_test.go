@@ -173,9 +173,7 @@ func TestWorkersSendOverTheConnection(t *testing.T) {
 			}
 		}
 	}
-	if s := f.Stats(); s.Accepted != 1 || s.Dialled != 0 || s.Connections != 1 || s.Unbound != 0 {
-		t.Errorf("%+v", s)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Accepted == 1 && s.Dialled == 0 && s.Connections == 1 && s.Unbound == 0 })
 }
 
 func TestPingsAreAnswered(t *testing.T) {
@@ -199,9 +197,7 @@ func TestPingsAreAnswered(t *testing.T) {
 			}
 		}
 	}
-	if s := f.Stats(); s.KeepAlives != 44 {
-		t.Errorf("%d pings are counted", s.KeepAlives)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.KeepAlives == 44 })
 }
 
 func TestStatelessAnswersOverTCP(t *testing.T) {
@@ -259,9 +255,9 @@ func TestFramingFaultsCloseTheConnection(t *testing.T) {
 		})
 	}
 	eventually.True(t, pollTimeout, "all are gone", func() bool { return f.Stats().Connections == 0 })
-	if s := f.Stats(); s.Held != 0 || s.Queued != 0 || s.Ended["bad-framing"] != 8 || s.Ended["too-large"] != 2 {
-		t.Errorf("%+v", s)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool {
+		return s.Held == 0 && s.Queued == 0 && s.Ended["bad-framing"] == 8 && s.Ended["too-large"] == 2
+	})
 }
 
 func TestFlowEndsWithItsConnection(t *testing.T) {
@@ -272,9 +268,7 @@ func TestFlowEndsWithItsConnection(t *testing.T) {
 	if got := <-gone; got != flow {
 		t.Errorf("gone is %v, want %v", got, flow)
 	}
-	if s := f.Stats(); s.Flows != 0 || s.Connections != 0 {
-		t.Errorf("%+v", s)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Flows == 0 && s.Connections == 0 })
 	// A request over it is undeliverable, and so is a binding.
 	if err := w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(message("INVITE sip:phone SIP/2.0"))}); err != nil {
 		t.Fatal(err)
@@ -335,9 +329,7 @@ func TestRequestIsAnsweredWhenNoWorkerComes(t *testing.T) {
 	if m := c.message(); m.Status() != 503 {
 		t.Errorf("got %d", m.Status())
 	}
-	if s := f.Stats(); s.Dropped["unserved"] != 1 {
-		t.Errorf("%v", s.Dropped)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Dropped["unserved"] == 1 })
 	// Alice's group is not there, Dora would need a reservation.
 	c = dialFront(t, f.Addr('p'))
 	c.write(message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"))
@@ -367,9 +359,7 @@ func TestUnboundConnectionsEndInTime(t *testing.T) {
 			c.write(tc.sent)
 			c.closed()
 			eventually.True(t, pollTimeout, "it is gone", func() bool { s := f.Stats(); return s.Connections == 0 && s.Ended[tc.ending] == 1 })
-			if s := f.Stats(); s.Held != 0 {
-				t.Errorf("%d bytes are held", s.Held)
-			}
+			wantStats(t, f.Stats, func(s Stats) bool { return s.Held == 0 })
 		})
 	}
 }
@@ -413,9 +403,7 @@ func TestPeerThatDoesNotReadIsClosed(t *testing.T) {
 	}
 	close(ended)
 	wg.Wait()
-	if s := f.Stats(); s.Ended["not-reading"]+s.Ended["queue-full"] != 1 {
-		t.Errorf("%v", s.Ended)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Ended["not-reading"]+s.Ended["queue-full"] == 1 })
 	for err := link.ErrFull; err != nil; { // what was sent in vain is still in the link
 		err = w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: goodFlow, Raw: []byte(message("INFO sip:phone SIP/2.0"))})
 	}

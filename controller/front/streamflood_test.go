@@ -217,9 +217,7 @@ func TestABanEndsTheConnectionsThatThereAre(t *testing.T) {
 	case <-time.After(soak.Timeout(10 * time.Second)):
 		t.Error("nobody hears that the flow is gone")
 	}
-	if n := f.Stats().Ended["refused"]; n != 1 {
-		t.Errorf("%d were refused", n)
-	}
+	wantStats(t, f.Stats, func(s Stats) bool { return s.Ended["refused"] == 1 })
 }
 
 // slowCluster is one that takes a while to be asked, and counts who does so at a
