@@ -66,6 +66,7 @@ func (p *patient) AppendEntries(id raft.ServerID, target raft.ServerAddress, arg
 	err := p.reach(id)
 	sent := time.Now()
 	if err == nil {
+		limitCommit(args)
 		err = p.NetworkTransport.AppendEntries(id, target, args, resp)
 	}
 	if err == nil && resp.Success && heartbeat(args) {
@@ -149,6 +150,7 @@ func (t *terse) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.Append
 	// Raft stops reading responses at the first refusal, and its pipeline then blocks the
 	// second request after that one until it is closed.
 	defer time.AfterFunc(rpcTimeout, func() { _ = t.Close() }).Stop()
+	limitCommit(args)
 	return t.AppendPipeline.AppendEntries(args, resp)
 }
 
