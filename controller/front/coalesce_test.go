@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/controller/link"
 	"bellwether/controller/state"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestCoalescedRegistersAllArriveInTheOrderOfTheirSource(t *testing.T) {
@@ -60,7 +60,7 @@ func TestRegistersWithAndWithoutCredentialsTakeTurns(t *testing.T) {
 	ph := newPhone(t)
 	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
 	// The link's goroutines are outside the bubble, so only the counter is observed.
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		r := settled(f)
 		r.at.registers.since, r.at.registers.count = r.now, coalesceAfter
 		<-time.After(time.Millisecond)

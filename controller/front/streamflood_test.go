@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -267,7 +266,7 @@ func TestManyConnectionsLeaveTimeForEverythingElse(t *testing.T) {
 	}
 	// Beside connections it is asked by the watch over states and, for what goes
 	// to a worker, by nobody else.
-	if most, turns := cl.most.Load(), int64(runtime.GOMAXPROCS(0)); most > turns+1 {
+	if most, turns := cl.most.Load(), int64(processors); most > turns+1 {
 		t.Errorf("%d were at work at a time on %d processors", most, turns)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/netip"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -13,6 +12,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/packaging/virtualtime"
 )
 
 // proxyCluster returns a state with an S-CSCF and the proxies w1 to w3, and a query
@@ -66,7 +66,7 @@ func TestTheRepliesOfProxiesAreMerged(t *testing.T) {
 			api.WebCallStatus{Proxies: []api.WebProxy{}, Calls: []api.WebCall{}, Agents: []api.Agent{}, Silent: 3}, proxyTimeout},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				st, send := proxyCluster(t, api.WebCallQuery, tt.replies)
 				start := time.Now()
 				if diff := cmp.Diff(queryProxies(t.Context(), st, send, api.WebCallQuery), tt.want); diff != "" {
@@ -81,7 +81,7 @@ func TestTheRepliesOfProxiesAreMerged(t *testing.T) {
 }
 
 func TestAScrapeLeavesOutAFrozenProxy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		st, send := proxyCluster(t, api.WebCallBriefQuery, map[string]any{
 			"w1": api.WebCallStatus{Proxies: []api.WebProxy{{
 				Registration: "registered", Connections: 1, Queued: 2, Redirected: 3, Started: 4, Answered: 5, Refused: 6, Resumed: 7,

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"bellwether/cscf/diameter/diametertest"
+	"bellwether/packaging/virtualtime"
 )
 
 const (
@@ -85,7 +86,7 @@ func startClient(t *testing.T, network *diametertest.Network, edits ...func(*Con
 }
 
 func inBubble(t *testing.T, name string, f func(*testing.T, *diametertest.Network)) {
-	t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { f(t, new(diametertest.Network)) }) })
+	t.Run(name, func(t *testing.T) { virtualtime.Test(t, func(t *testing.T) { f(t, new(diametertest.Network)) }) })
 }
 
 func wantAnswer(t *testing.T, client *Node, from string, limit time.Duration) {

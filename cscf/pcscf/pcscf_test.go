@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -18,6 +17,7 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -34,7 +34,7 @@ type bench struct {
 func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			b := &bench{Cluster: New(t), t: t}
 			p := b.AddGroup(state.PCSCF, "a")
 			b.i = b.NewEngine(b.AddGroup(state.ICSCF, "a"))

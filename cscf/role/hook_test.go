@@ -10,10 +10,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"bellwether/packaging/virtualtime"
 )
 
 func TestAHookRunsOnlyWhileItIsWanted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var wanted, running atomic.Bool
 		var log bytes.Buffer
 		ctx, cancel := context.WithCancel(t.Context())
@@ -45,7 +47,7 @@ func TestAHookRunsOnlyWhileItIsWanted(t *testing.T) {
 }
 
 func TestAFailingHookIsCalledAgainAndLoggedOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		ctx, cancel := context.WithTimeout(t.Context(), 3*hookInterval+hookInterval/2)
 		defer cancel()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/virtualtime"
 )
 
 // stage is a layer that may die at any step and is followed by another one,
@@ -449,7 +450,7 @@ type tale struct {
 // play performs a tale and returns the number of steps that the layers took.
 func play(t *testing.T, tl tale, s *stage) int {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s.t, s.start = t, time.Now()
 		s.store = map[string][]byte{}
 		s.phones = map[Peer]*phone{}

@@ -16,6 +16,7 @@ import (
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/kv/kvtest"
+	"bellwether/packaging/virtualtime"
 )
 
 // lamp is a phone of owner at a notifier, in virtual time.
@@ -30,7 +31,7 @@ type lamp struct {
 }
 
 func withLamp(t *testing.T, test func(*lamp)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := &lamp{T: t, notifies: make(chan *sipmsg.Message, 100), status: 200}
 		l.admin, l.phone = Admin{Store: &l.mem, Domain: domain}, dialog.Account{User: "1001", Domain: domain, Addr: netip.MustParseAddrPort("192.0.2.7:5060")}
 		must(l.admin.SetMailbox(t.Context(), "1001", api.MailboxChange{}))

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/pion/dtls/v3"
@@ -18,6 +17,7 @@ import (
 	"bellwether/media/stream/udp"
 	"bellwether/media/webrtc/webrtctest"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -203,7 +203,7 @@ func TestCandidatesAreThePublicAddress(t *testing.T) {
 func framed(b []byte) []byte { return append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...) }
 
 func TestSilentTCPConnectionIsClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
 		start := time.Now()
 		(&Listener{conns: map[*tcpConn]struct{}{}}).ServeTCP(server)

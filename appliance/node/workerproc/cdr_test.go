@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/controller/link/rpc"
 	"bellwether/cscf/report/cdr"
+	"bellwether/packaging/virtualtime"
 )
 
 // chargesBench is a process of which only the writer of call records runs.
@@ -47,7 +48,7 @@ func (p *Process) listed(t *testing.T) (ids []string) {
 }
 
 func TestCallRecordsAreWrittenBeforeTheStoreForgetsThem(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p := chargesBench(t)
 		var mu sync.Mutex
 		var written []string
@@ -72,7 +73,7 @@ func TestCallRecordsAreWrittenBeforeTheStoreForgetsThem(t *testing.T) {
 }
 
 func TestCallRecordsWaitForADiskThatTakesNone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p := chargesBench(t)
 		blocker := filepath.Join(p.cfg.Node.DataDir, "cdr")
 		if err := os.WriteFile(blocker, nil, 0o600); err != nil { // no folder can be made
@@ -104,7 +105,7 @@ func TestCallRecordsWaitForADiskThatTakesNone(t *testing.T) {
 }
 
 func TestABusyNodeSyncsCallRecordsOnceASecond(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p := chargesBench(t)
 		var mu sync.Mutex
 		synctest.Wait()

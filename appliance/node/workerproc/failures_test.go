@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/controller/link"
@@ -12,6 +11,7 @@ import (
 	"bellwether/cscf/report/failure"
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestAShedRequestIsRecordedAsOverload(t *testing.T) {
@@ -35,7 +35,7 @@ func TestAShedRequestIsRecordedAsOverload(t *testing.T) {
 }
 
 func TestTheMessagesOfAFailureOutliveTheTraceBuffer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		buffer := trace.New(1)
 		r := newRetained(buffer)
 		add := func(method, callID string) {
@@ -71,7 +71,7 @@ func TestTheMessagesOfAFailureOutliveTheTraceBuffer(t *testing.T) {
 }
 
 func TestAFloodOfFailuresQueuesALimitedNumberOfCopies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		buffer := trace.New(1)
 		r := newRetained(buffer)
 		for i := range 3 * retainQueue {

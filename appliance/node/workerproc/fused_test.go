@@ -5,12 +5,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
+	"bellwether/packaging/virtualtime"
 )
 
 // twoPhones are alice and bob, registered at one P-CSCF.
@@ -119,7 +119,7 @@ func TestACallWaitsForTheStandbyAtTheExit(t *testing.T) {
 func TestACallWaitsForTheDiskOnlyWithSyncCalls(t *testing.T) {
 	for _, syncCalls := range []bool{false, true} {
 		dir := t.TempDir()
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			c := newTwo(t, dir, state.MethodOne)
 			c.syncCalls = syncCalls
 			store := c.begin("n1").store

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"bellwether/packaging/virtualtime"
 )
 
 // sick is a store that is broken between two moments.
@@ -39,7 +41,7 @@ func TestAProcessWhoseStoreFailedEndsWhenItsDiskIsInOrderAgain(t *testing.T) {
 		{"a write that failed once", time.Minute, 0, time.Minute},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancelCause(t.Context())
 				began := time.Now()
 				go watchStore(ctx, sick{began.Add(tt.begins), began.Add(tt.ends)}, cancel)

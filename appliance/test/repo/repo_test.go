@@ -161,6 +161,15 @@ func TestNothingOutsideImportsTheAppliance(t *testing.T) {
 	}
 }
 
+func TestBubblesStartThroughVirtualtime(t *testing.T) {
+	direct := regexp.MustCompile(`synctest\.Test\(`)
+	for _, s := range sources(t) {
+		if s.pkg != "packaging/virtualtime" && direct.Match(read(t, s.name)) {
+			t.Errorf("%s calls synctest.Test, which can crash the race detector; call virtualtime.Test", s.name)
+		}
+	}
+}
+
 func TestTheTableIsRead(t *testing.T) {
 	for _, tt := range []struct {
 		pkg, imports string

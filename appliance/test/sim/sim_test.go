@@ -13,11 +13,11 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"testing/synctest"
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/state"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) {
@@ -63,7 +63,7 @@ func simulate(t *testing.T, name string, s setup, run func(*cluster), options ..
 		t.Parallel()
 		story := &story{active: map[[2]string]string{}}
 		go watch(t, story)
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			run(start(t, s, story, options))
 		})
 	})

@@ -12,13 +12,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
+	"bellwether/packaging/virtualtime"
 )
 
 // renewer is a node n2 of the founder's cluster that can renew.
@@ -154,7 +154,7 @@ func TestSilentStrangersDoNotKeepOthersOut(t *testing.T) {
 func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 	data := t.TempDir()
 	dir, caDir := identity.Dir(data), identity.CADir(data)
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		ca, err := pki.CreateCA("c1", "test")
 		if err != nil {
 			t.Fatal(err)
@@ -169,7 +169,7 @@ func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	synctest.Test(t, func(t *testing.T) { // begins with the same time again
+	virtualtime.Test(t, func(t *testing.T) { // begins with the same time again
 		if _, err := identity.Load(data, "n1"); err == nil || !strings.Contains(err.Error(), "set the clock") {
 			t.Errorf("a certificate that is not good yet: %v", err)
 		}

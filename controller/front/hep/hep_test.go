@@ -18,6 +18,7 @@ import (
 
 	"bellwether/controller/front/hep/heptest"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/virtualtime"
 )
 
 var (
@@ -113,7 +114,7 @@ func TestThePacketOnTheWire(t *testing.T) {
 }
 
 func TestMessagesArriveInOrderAndMasked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		time.Sleep(1500 * time.Microsecond)
@@ -144,7 +145,7 @@ func TestMessagesArriveInOrderAndMasked(t *testing.T) {
 func TestTheLargestPacketIsSentAndALargerOneCounted(t *testing.T) {
 	const overhead = 119 // see TestThePacketOnTheWire
 	for transport, limit := range map[string]int{"udp": 65507, "tcp": 65535} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			b, cfg := newBed(t), homer
 			cfg.Transport = transport
 			b.Configure(cfg)
@@ -160,7 +161,7 @@ func TestTheLargestPacketIsSentAndALargerOneCounted(t *testing.T) {
 }
 
 func TestEachDatagramHoldsOnePacket(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(Config{Collector: homer.Collector, Transport: "udp"})
 		for i := range 10 {
@@ -178,7 +179,7 @@ func TestEachDatagramHoldsOnePacket(t *testing.T) {
 }
 
 func TestASlowCollectorLosesWhatExceedsTheQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		b.Capture(fromPhone("first"))
@@ -204,7 +205,7 @@ func TestASlowCollectorLosesWhatExceedsTheQueue(t *testing.T) {
 }
 
 func TestACollectorThatStopsReadingGetsANewConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		b.Capture(fromPhone("first"))
@@ -228,7 +229,7 @@ func TestACollectorThatStopsReadingGetsANewConnection(t *testing.T) {
 }
 
 func TestACollectorThatRestartsWhileIdleLosesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		_ = (<-b.conns).Close()
@@ -251,7 +252,7 @@ func TestACollectorThatIsDownIsRetriedWithBackoff(t *testing.T) {
 		{"it never answers", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, dialTimeout},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				b := newBed(t)
 				b.setRefuse(tt.refuse)
 				b.Configure(homer)
@@ -280,7 +281,7 @@ func TestACollectorThatIsDownIsRetriedWithBackoff(t *testing.T) {
 }
 
 func TestOnlyAConnectionThatLastedResetsTheBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		c := <-b.conns
@@ -299,7 +300,7 @@ func TestOnlyAConnectionThatLastedResetsTheBackoff(t *testing.T) {
 }
 
 func TestConfigureTurnsOnChangesAndTurnsOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(Config{Transport: "udp"})
 		b.Capture(fromPhone("off"))

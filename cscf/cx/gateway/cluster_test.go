@@ -13,7 +13,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
@@ -32,6 +31,7 @@ import (
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/packaging/virtualtime"
 )
 
 const (
@@ -65,7 +65,7 @@ type world struct {
 
 func inWorld(t *testing.T, name string, f func(*world)) {
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			w.startHSS()
 			w.startCore(w.network.Dialer("10.0.1.1"), state.PCSCF, state.ICSCF, state.SCSCF)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/packaging/virtualtime"
 )
 
 // cluster applies commands to a real state when the test lets it.
@@ -234,7 +235,7 @@ func TestAssignment(t *testing.T) {
 }
 
 func TestAFailedReleaseIsRepeated(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "u", Hint: 2}})
 		table := New(state.SCSCF, 2, c, slog.New(slog.DiscardHandler))

@@ -10,15 +10,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/ha"
 	"bellwether/ha/chord"
+	"bellwether/packaging/virtualtime"
 )
 
 func inNetwork(t *testing.T, test func(t *testing.T, w *network)) {
-	synctest.Test(t, func(t *testing.T) { test(t, newNetwork(t)) })
+	virtualtime.Test(t, func(t *testing.T) { test(t, newNetwork(t)) })
 }
 
 func TestEveryKeyIsServedSoonAfterTwoOfFiveAreUnplugged(t *testing.T) {

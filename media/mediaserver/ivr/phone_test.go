@@ -18,6 +18,7 @@ import (
 	"bellwether/media/codec/tone"
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"
+	"bellwether/packaging/virtualtime"
 )
 
 var (
@@ -62,7 +63,7 @@ func (s sent) reply(status int, body string) {
 }
 
 func withPhone(t *testing.T, test func(*phone)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p := &phone{T: t, cause: make(chan string, 1), responses: make(chan *sipmsg.Message, 100), requests: make(chan sent, 100)}
 		test(p)
 		p.session.Hangup("the test has ended")

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/media/codec/g711"
@@ -16,6 +15,7 @@ import (
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/kv/kvtest"
+	"bellwether/packaging/virtualtime"
 )
 
 const user = "sip:1001@example.org"
@@ -32,7 +32,7 @@ type office struct {
 }
 
 func inOffice(t *testing.T, test func(*office)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		o := &office{T: t}
 		o.Service = &Service{
 			Store: &o.store, Domain: "example.org", Changed: func(string) { o.changes.Add(1) },

@@ -2,7 +2,8 @@ package router
 
 import (
 	"testing"
-	"testing/synctest"
+
+	"bellwether/packaging/virtualtime"
 )
 
 func TestThePublishedDesignDoesWhatIsSaidOfIt(t *testing.T) {
@@ -46,7 +47,7 @@ func TestOneFullQueueRefusesAndTheCallerRunsPastIt(t *testing.T) {
 }
 
 func TestOrderHoldsInTheMeasurement(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		o, err := MeasureOrder(t.Context())
 		if err != nil {
 			t.Fatal(err)
