@@ -35,6 +35,21 @@ func TestResumeStates(t *testing.T) {
 		w.failOver()
 		w.equal(w.installed(1).Handovers, 0)
 	})
+	run(t, "the keys of a handshake outlive a node that fails right after it", func(w *world) {
+		w.establish()
+		for _, keys := range []string{"audio", "video"} {
+			id := w.installed(1).ID
+			w.locked(func() {
+				close(w.keyed)
+				w.changes, w.keyed = []session.Report{{ID: id, Resume: []byte(keys)}}, make(chan struct{})
+			})
+			w.Sleep(time.Millisecond)
+			w.stopFront()
+			w.failOver()
+			w.startFront()
+			w.equal(string(w.installed(1).Resume), keys)
+		}
+	})
 	run(t, "an outdated state replaces none", func(w *world) {
 		w.establish()
 		id := w.installed(1).ID

@@ -39,6 +39,7 @@ type world struct {
 	sessions  map[string]session.Session
 	report    session.Report
 	changes   []session.Report
+	keyed     chan struct{}
 	stored    []string // the resume states that the gateway knows to be safe
 	bound     []netip.AddrPort
 	lose      int // so many replies
@@ -46,7 +47,7 @@ type world struct {
 }
 
 func newWorld(t testing.TB) *world {
-	w := &world{Cluster: cscftest.New(t), t: t, callID: "call", callee: "b", branch: "1"}
+	w := &world{Cluster: cscftest.New(t), t: t, callID: "call", callee: "b", branch: "1", keyed: make(chan struct{})}
 	node, _ := w.State().Node("a")
 	node.Service = netip.MustParseAddr("198.51.100.1")
 	w.Apply(state.Command{PutNode: &node})
@@ -107,7 +108,23 @@ func (w *world) locked(f func()) {
 	f()
 }
 
-func (w *world) query(_ context.Context, _ state.GroupID, query []byte) ([]byte, error) {
+func (w *world) query(ctx context.Context, _ state.GroupID, query []byte) ([]byte, error) {
+	var reply []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		reply, err = w.respond(query)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return reply, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (w *world) respond(query []byte) ([]byte, error) {
 	var a *ALG
 	w.locked(func() { a = w.alg })
 	reply, err := a.Respond(query)
@@ -138,6 +155,11 @@ func (w *world) Report(id string) (r session.Report, ok bool) {
 func (w *world) Changes() (changes []session.Report) {
 	w.locked(func() { changes, w.changes = w.changes, nil })
 	return changes
+}
+
+func (w *world) Keyed() (keyed <-chan struct{}) {
+	w.locked(func() { keyed = w.keyed })
+	return keyed
 }
 
 func (w *world) Stored(_ string, resume []byte) {

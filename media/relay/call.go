@@ -154,7 +154,7 @@ func (s *side) mayReach(to netip.AddrPort) bool {
 
 func (s *side) configureWebRTC(stored webrtc.State) error {
 	if s.endpoint == nil {
-		s.endpoint = webrtc.NewEndpoint(s.rtp.socket, *s.certificate, s.options(), s.call.gateway.config.Log)
+		s.endpoint = webrtc.NewEndpoint(s.rtp.socket, *s.certificate, s.options(), s.call.gateway.signalKeys, s.call.gateway.config.Log)
 	}
 	w := s.WebRTC
 	s.endpoint.Configure(webrtc.Parameters{Ufrag: w.Ufrag, Pwd: w.Pwd},

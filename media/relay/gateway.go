@@ -63,6 +63,7 @@ type Gateway struct {
 
 	changesMu sync.Mutex
 	changes   map[*call]struct{}
+	keyed     chan struct{} // see Keyed
 }
 
 // New returns a gateway without sessions.
@@ -71,7 +72,7 @@ func New(c Config) *Gateway {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	return &Gateway{
-		config: c, now: time.Now,
+		config: c, now: time.Now, keyed: make(chan struct{}),
 		calls: map[string]*call{}, ports: map[netip.AddrPort]*port{}, changes: map[*call]struct{}{},
 	}
 }

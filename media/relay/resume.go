@@ -52,6 +52,21 @@ func (c *call) changed() {
 	g.changesMu.Unlock()
 }
 
+// Keyed returns a channel that is closed when the next DTLS handshake has put keys into
+// Changes. They are urgent: another gateway can learn all else from the packets.
+func (g *Gateway) Keyed() <-chan struct{} {
+	g.changesMu.Lock()
+	defer g.changesMu.Unlock()
+	return g.keyed
+}
+
+func (g *Gateway) signalKeys() {
+	g.changesMu.Lock()
+	defer g.changesMu.Unlock()
+	close(g.keyed)
+	g.keyed = make(chan struct{})
+}
+
 // Changes returns the reports, with Resume, of the sessions whose Resume has changed
 // since the last call.
 func (g *Gateway) Changes() []session.Report {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/rtcp"
@@ -15,7 +16,6 @@ import (
 	"bellwether/media/relay/session"
 	"bellwether/media/stream/secure"
 	"bellwether/media/webrtc/webrtctest"
-	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -179,14 +179,18 @@ func withWebRTC(t testing.TB, stream *session.Stream) (*webrtctest.Peer, *sessio
 
 // handshake runs DTLS, and waits until the gateway reports the keys for storing.
 func handshake(n *node, s *session.Session, browser *webrtctest.Peer) {
+	keyed := n.Keyed()
 	must(n.t, browser.Handshake(dtls.SRTP_AEAD_AES_128_GCM))
-	eventually.True(n.t, soak.HangTimeout, "the keys are reported", func() bool {
-		for _, r := range n.Changes() {
-			s.Resume = r.Resume
-		}
-		sides, _ := decodeResume(s.Resume)
-		return browser.Fingerprint == fingerprint(at(sides, 0).WebRTC.Fingerprint)
-	})
+	select {
+	case <-keyed:
+	case <-time.After(soak.HangTimeout):
+		n.t.Fatal("the keys are not signalled")
+	}
+	for _, r := range n.Changes() {
+		s.Resume = r.Resume
+	}
+	sides, _ := decodeResume(s.Resume)
+	equal(n.t, "the peer of the reported keys", fingerprint(at(sides, 0).WebRTC.Fingerprint), browser.Fingerprint)
 }
 
 func fingerprint(sum []byte) string {

@@ -165,6 +165,9 @@ func (t *Transport) serveDTLS(c *recordConn, peer fingerprint, active bool) erro
 	if err != nil {
 		return fmt.Errorf("derive SRTP keys: %w", err)
 	}
+	if t.keyed != nil {
+		t.keyed()
+	}
 	<-c.ctx.Done()
 	return nil
 }

@@ -31,10 +31,10 @@ func CheckFingerprint(s string) error {
 }
 
 // NewEndpoint returns an endpoint that waits for Configure. o.Changed may be called from
-// another goroutine. It is not called for a new Pair.
-func NewEndpoint(socket *udp.Socket, certificate tls.Certificate, o secure.Options, log *slog.Logger) *Endpoint {
+// another goroutine. It is not called for a new Pair. After a handshake, keyed follows it.
+func NewEndpoint(socket *udp.Socket, certificate tls.Certificate, o secure.Options, keyed func(), log *slog.Logger) *Endpoint {
 	l := &Listener{socket: socket, log: log, pairs: map[netip.AddrPort]*pair{}}
-	return &Endpoint{&Transport{listener: l, certificate: certificate, options: o}}
+	return &Endpoint{&Transport{listener: l, certificate: certificate, options: o, keyed: keyed}}
 }
 
 // Configure sets what SDP has negotiated; active makes the endpoint the DTLS client.

@@ -37,6 +37,7 @@ type Transport struct {
 	handler     Handler
 	certificate tls.Certificate
 	options     secure.Options
+	keyed       func() // called when a handshake has given keys; may be nil
 
 	mu          sync.Mutex
 	closed      bool

@@ -33,6 +33,7 @@ type Gateway interface {
 	Delete(id string) (session.Report, bool)
 	Report(id string) (session.Report, bool)
 	Changes() []session.Report
+	Keyed() <-chan struct{}
 	Stored(id string, resume []byte)
 }
 
@@ -125,7 +126,8 @@ type follower struct {
 	unbound  map[string]bool // sessions whose sockets could not be opened
 
 	id, polls         uint64
-	urgent            bool // SRTP may be waiting for a resume state to be stored
+	urgent            bool            // SRTP may be waiting for a resume state to be stored
+	keyed             <-chan struct{} // of the gateway, from before the last poll
 	reported, scanned time.Time
 }
 
@@ -145,6 +147,8 @@ func (f *follower) run(ctx context.Context) {
 }
 
 func (f *follower) exchange(ctx context.Context) error {
+	keyed := f.Gateway.Keyed()
+	f.urgent, f.keyed = f.urgent || f.keyed != nil && keyed != f.keyed, keyed
 	poll := f.nextPoll(time.Now())
 	query, err := cbor.Marshal(poll)
 	if err != nil {
@@ -152,7 +156,19 @@ func (f *follower) exchange(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, poll.Wait+replyTimeout)
 	defer cancel()
+	if poll.Wait > 0 && len(f.sessions) > 0 {
+		go func() {
+			select {
+			case <-keyed:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+	}
 	reply, err := f.Query(ctx, f.group, append([]byte(QueryPrefix), query...))
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return nil // the next poll takes the keys, without a pause
+	}
 	if err != nil {
 		return err
 	}
