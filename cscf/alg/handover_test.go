@@ -39,16 +39,20 @@ func TestResumeStates(t *testing.T) {
 		w.establish()
 		for _, keys := range []string{"audio", "video"} {
 			id := w.installed(1).ID
-			w.locked(func() {
-				close(w.keyed)
-				w.changes, w.keyed = []session.Report{{ID: id, Resume: []byte(keys)}}, make(chan struct{})
-			})
-			w.Sleep(time.Millisecond)
+			w.signalKeys(session.Report{ID: id, Resume: []byte(keys)})
 			w.stopFront()
 			w.failOver()
 			w.startFront()
 			w.equal(string(w.installed(1).Resume), keys)
 		}
+	})
+	run(t, "interrupted polls do not pile up", func(w *world) {
+		w.establish()
+		w.installed(1)
+		for range 100 {
+			w.signalKeys()
+		}
+		w.equal(w.polls.Load(), 1)
 	})
 	run(t, "an outdated state replaces none", func(w *world) {
 		w.establish()

@@ -24,6 +24,10 @@ func (a *ALG) publish(id string) {
 	}
 	a.changes = append(a.changes, id)
 	a.position.Revision++
+	a.wakePolls()
+}
+
+func (a *ALG) wakePolls() {
 	if a.changed != nil {
 		close(a.changed)
 		a.changed = nil
@@ -71,6 +75,7 @@ func (a *ALG) Respond(query []byte) ([]byte, error) {
 func (a *ALG) receive(p control.Poll) <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.wakePolls() // the gateway has given up an earlier one
 	if p.Scanned {
 		a.ports.busy = map[uint16]bool{}
 		for _, port := range p.Busy {

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,7 @@ type world struct {
 	caller Direction
 	callee string // tag
 	branch string
+	polls  atomic.Int32 // that wait in the ALG
 
 	mu        sync.Mutex
 	alg       *ALG
@@ -125,6 +127,8 @@ func (w *world) query(ctx context.Context, _ state.GroupID, query []byte) ([]byt
 }
 
 func (w *world) respond(query []byte) ([]byte, error) {
+	w.polls.Add(1)
+	defer w.polls.Add(-1)
 	var a *ALG
 	w.locked(func() { a = w.alg })
 	reply, err := a.Respond(query)
@@ -160,6 +164,15 @@ func (w *world) Changes() (changes []session.Report) {
 func (w *world) Keyed() (keyed <-chan struct{}) {
 	w.locked(func() { keyed = w.keyed })
 	return keyed
+}
+
+// signalKeys ends a handshake, and lets a millisecond pass.
+func (w *world) signalKeys(changes ...session.Report) {
+	w.locked(func() {
+		close(w.keyed)
+		w.changes, w.keyed = changes, make(chan struct{})
+	})
+	w.Sleep(time.Millisecond)
 }
 
 func (w *world) Stored(_ string, resume []byte) {
