@@ -36,7 +36,14 @@ func (r *release) binary(t *testing.T) string {
 	made := audit.Entries[len(audit.Entries)-1].At
 	until, err := time.Parse(time.DateOnly, r.contents.RegisteredUntil)
 	check(t, err)
-	if now := time.Now(); now.Before(made) || now.After(until.AddDate(0, 0, -1)) {
+	var users map[string]struct{ Expires time.Time }
+	convert(t, r.contents.Registered, &users)
+	for _, u := range users { // a registration may be shorter than the others
+		if u.Expires.Before(until) {
+			until = u.Expires
+		}
+	}
+	if now := time.Now(); now.Before(made) || now.After(until.Add(-time.Hour)) {
 		return shiftedBinary(t, made.AddDate(0, 0, 1))
 	}
 	return e2e.Binary(t)
