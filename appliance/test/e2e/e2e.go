@@ -102,8 +102,8 @@ func Build(flags ...string) (string, error) {
 	}
 	Progress("building the program under test %v", flags)
 	path := filepath.Join(dir, "bellwether")
-	args := slices.Concat([]string{"build", "-o", path}, flags, []string{"bellwether/appliance/cmd/bellwether"})
-	cmd := exec.Command("go", args...)
+	args := slices.Concat([]string{"-n", "19", "go", "build", "-o", path}, flags, []string{"bellwether/appliance/cmd/bellwether"})
+	cmd := exec.Command("nice", args...) // the clusters of another package may be running
 	if !slices.Contains(flags, "-race") {
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build, whose cache it shares
 	}
