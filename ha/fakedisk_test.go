@@ -260,7 +260,7 @@ func (f *fakeFile) Sync() error {
 	}
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
-	f.safe = slices.Clone(f.data)
+	f.safe = slices.Clip(f.data) // a file is only appended to
 	return nil
 }
 
