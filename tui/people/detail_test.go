@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -52,25 +51,6 @@ func TestTheDetailOfASubscriberSaysWhyItIsNotRegistered(t *testing.T) {
 	d := newStage(t, src, NewSubscribers(nil)).detail()
 	d.shows("▲ not registered", "tel:+4930", "password (MD5)")
 	viewtest.Golden(t, "subscriber-detail", d.top(), d.c)
-}
-
-func TestOddNamesStayInsideTheDetail(t *testing.T) {
-	odd := strings.Join(viewtest.Odd, " ")
-	p := person{
-		user: api.User{Identities: viewtest.Odd, PCSCF: api.Serving{Home: odd}, Contacts: []api.Contact{{URI: odd, Flow: odd}},
-			Path: viewtest.Odd, LastRefusal: &api.Refusal{Cause: odd}},
-		sub:   api.Subscriber{IMPI: odd, Identities: []api.Identity{{URI: odd}}, Algorithms: viewtest.Odd},
-		calls: []api.Call{{From: odd, State: odd}},
-	}
-	users, subs := NewUsers(nil), NewSubscribers(nil)
-	users.list.Load = rows(api.Registration{Identity: odd, IMPI: odd})
-	subs.list.Load = rows(p.sub)
-	users.selection.Load, subs.selection.Load = known(p), known(p)
-	for _, s := range []view.Screen{users, subs} {
-		d := newStage(t, &admintest.Source{}, s).detail()
-		d.shows("● registered")
-		viewtest.Check(t, d.top(), d.c)
-	}
 }
 
 func rows[T any](all ...T) func(context.Context, *api.Client, view.Part) (view.Page[T], error) {

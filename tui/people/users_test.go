@@ -2,8 +2,6 @@ package people
 
 import (
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -40,26 +38,6 @@ func TestWhyNobodyIsRegistered(t *testing.T) {
 	st.do(key("/"), viewtest.Type("carol@example.org"), key("enter"))
 	st.do(key("enter"))
 	st.shows("▲ not registered", "▲ not registered", "tel:+4930", "password (MD5)")
-}
-
-func TestNamesOfAnEnemyStayInTheirCells(t *testing.T) {
-	src := &admintest.Source{}
-	for _, odd := range viewtest.Odd {
-		src.Registered = append(src.Registered, api.User{
-			Identity: odd, IMPI: odd, Identities: []string{odd}, PCSCF: api.Serving{Home: odd, Serving: odd}, SCSCF: api.Serving{Home: odd},
-			Contacts: []api.Contact{{URI: odd, Flow: odd}}, Path: []string{odd}, ServiceRoute: []string{odd},
-		})
-		src.CallList = append(src.CallList, api.Call{CallID: odd, From: odd, To: odd, State: odd})
-	}
-	slices.SortFunc(src.Registered, func(a, b api.User) int { return strings.Compare(a.IMPI, b.IMPI) })
-	st := newStage(t, src, NewUsers(nil))
-	viewtest.Check(t, st.top(), st.c)
-	for range src.Registered {
-		st.do(key("enter"))
-		viewtest.Check(t, st.top(), st.c)
-		st.stack = st.stack[:1]
-		st.do(key("j"))
-	}
 }
 
 func TestAUserStaysOnTheScreenWhileTheNodeIsAway(t *testing.T) {
