@@ -153,10 +153,12 @@ type conn struct {
 	done   <-chan struct{}
 }
 
+// Write drops a query that is to time out. Nothing waits for the server to read such queries,
+// so they could fill its socket, or meet a later fault.
 func (c *conn) Write(b []byte) (int, error) {
-	n, err := c.UDPConn.Write(b)
 	if query := new(dns.Msg); query.Unpack(b) == nil && c.server.faultOf(query.Question[0]) == Timeout {
 		<-c.done
+		return len(b), nil
 	}
-	return n, err
+	return c.UDPConn.Write(b)
 }
