@@ -97,6 +97,12 @@ func (n *node) failover(s *session.Session) *node {
 	return next
 }
 
+// Changes waits for the end of the datagram whose effect the test has seen.
+func (n *node) Changes() []session.Report {
+	n.Totals() // takes the lock under which a datagram is handled
+	return n.Gateway.Changes()
+}
+
 // store does what the ALG does with the gateway's changes.
 func (n *node) store(s *session.Session) {
 	for _, r := range n.Changes() {
