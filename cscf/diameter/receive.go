@@ -20,7 +20,7 @@ const (
 // the connection: the peer may fetch an answer over its next one.
 func (c *conn) receive(ctx context.Context) error {
 	n := c.node
-	for {
+	for c.ctx.Err() == nil { // answers on a closed connection hold no sender back
 		frame, err := readFrame(c.r, MaxSize)
 		if errors.Is(err, io.EOF) {
 			return errDisconnected
@@ -54,6 +54,7 @@ func (c *conn) receive(ctx context.Context) error {
 			c.handle(ctx, m, int64(handlerCost+len(frame)))
 		}
 	}
+	return context.Cause(c.ctx)
 }
 
 // admit decides whether a well-formed request is for this node (RFC 6733 §6.1.4).
