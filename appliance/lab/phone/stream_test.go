@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -106,17 +107,22 @@ func (e *edge) serve() {
 // listenEdge makes edges at an address of the given host.
 func listenEdge(host string) listener {
 	return func(netip.AddrPort) (rtp.Conn, netip.AddrPort, error) {
-		u, addr, err := listenUDP(netip.AddrPortFrom(netip.MustParseAddr(host), 0))
-		if err != nil {
-			return nil, addr, err
+		for {
+			u, addr, err := listenUDP(netip.AddrPortFrom(netip.MustParseAddr(host), 0))
+			if err != nil {
+				return nil, addr, err
+			}
+			l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(addr))
+			if err != nil {
+				if _ = u.Close(); errors.Is(err, syscall.EADDRINUSE) {
+					continue // the port is free for UDP only
+				}
+				return nil, addr, err
+			}
+			e := &edge{UDPConn: u.(*net.UDPConn), tcp: l, in: make(chan datagram, 64), conns: map[netip.AddrPort]net.Conn{}}
+			e.serve()
+			return e, addr, nil
 		}
-		l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(addr))
-		if err != nil {
-			return nil, addr, err
-		}
-		e := &edge{UDPConn: u.(*net.UDPConn), tcp: l, in: make(chan datagram, 64), conns: map[netip.AddrPort]net.Conn{}}
-		e.serve()
-		return e, addr, nil
 	}
 }
 
