@@ -76,14 +76,13 @@ func (f *Front) listenStreams(l *listener) error {
 func (f *Front) listen(e Entry, n int, count *counters) (*listener, error) {
 	for try := 0; ; try++ {
 		l, err := f.listenUDP(e, n, count)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			if err = f.listenStreams(l); err == nil {
+				return l, nil
+			}
+			l.close()
 		}
-		if err = f.listenStreams(l); err == nil {
-			return l, nil
-		}
-		l.close()
-		if e.Addr.Port() != 0 || try == 16 {
+		if e.Addr.Port() != 0 || try == 100 {
 			return nil, err
 		}
 	}
