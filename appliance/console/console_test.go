@@ -29,6 +29,7 @@ import (
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
 	"bellwether/packaging/eventually"
+	"bellwether/packaging/testport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -105,12 +106,7 @@ func open(t *testing.T, idle time.Duration) *place {
 			t.Errorf("the admin API: %v", err)
 		}
 	})
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.at = free.Addr().String()
-	free.Close()
+	p.at = testport.At(t, "127.0.0.1").String()
 	ready := make(chan struct{})
 	running.Go(func() {
 		err := Run(ctx, Config{Listen: netip.MustParseAddrPort(p.at), Keys: p.keys, DataDir: dir, Idle: idle,

@@ -18,6 +18,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 func TestMain(m *testing.M) {
@@ -75,10 +76,11 @@ func unfounded(t testing.TB, n int, tweak func(*Config)) (*cluster, []*mesh.Mesh
 func (c *cluster) unfounded(t testing.TB, n int) []*mesh.Mesh {
 	t.Helper()
 	c.t, c.ca, c.dir, c.running = t, meshtest.NewCA(t, "c1"), t.TempDir(), make(map[string]*member)
+	port := testport.Reserve(t) // a member restarts at it
 	meshes := make([]*mesh.Mesh, n)
 	for i := range n {
 		name := fmt.Sprintf("n%d", i+1)
-		meshes[i] = c.listen(name, fmt.Sprintf("127.0.0.%d:0", i+1))
+		meshes[i] = c.listen(name, fmt.Sprintf("127.0.0.%d:%d", i+1, port))
 		c.members = append(c.members, Member{Name: name, Addr: meshes[i].Addr().String()})
 	}
 	t.Cleanup(c.stop)

@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 // peerAt accepts connections as another SIP element.
@@ -92,9 +93,7 @@ func TestRequestsOpenConnections(t *testing.T) {
 	case <-time.After(soak.Timeout(10 * time.Second)):
 		t.Error("nobody hears that its connection ended before an answer")
 	}
-	free := peerAt(t, "127.0.0.1:0")
-	nobody := free.Addr().String()
-	free.Close()
+	nobody := testport.At(t, "127.0.0.1").String()
 	flow := send(nobody)
 	if got := <-gone; got != flow {
 		t.Errorf("gone is %v, want %v", got, flow)

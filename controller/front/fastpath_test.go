@@ -69,9 +69,9 @@ func TestTheFrontTakesItsDatagramsBack(t *testing.T) {
 			f.SetSilent(false)
 		},
 		"the address leaves and returns": func(t *testing.T, f *Front, has fastpath.Grant) {
-			if err := f.Listen([]Entry{{'p', f.Addr('p')}}); err != nil { // not the entry of port 0
-				t.Fatal(err)
-			}
+			entry := Entry{'p', f.Addr('p')}
+			must(t, f.Listen(nil))
+			must(t, f.Listen([]Entry{entry}))
 			if g := f.Grant(has); len(g) != 0 {
 				t.Errorf("the stale socket has the grant %+v", g)
 			}

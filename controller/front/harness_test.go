@@ -20,6 +20,7 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -94,8 +95,8 @@ func newCluster(t testing.TB) *cluster {
 // newFront listens at free ports of 127.0.0.1.
 func newFront(t testing.TB, cl Cluster) *Front {
 	t.Helper()
-	any := netip.MustParseAddrPort("127.0.0.1:0")
-	f, err := New(Config{Node: "a", Entries: []Entry{{'p', any}, {'i', any}, {'s', any}}}, cl)
+	at := func() netip.AddrPort { return testport.At(t, "127.0.0.1") }
+	f, err := New(Config{Node: "a", Entries: []Entry{{'p', at()}, {'i', at()}, {'s', at()}}}, cl)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +192,7 @@ type phone struct {
 
 func newPhone(t testing.TB) *phone {
 	t.Helper()
-	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(testport.At(t, "127.0.0.1")))
 	if err != nil {
 		t.Fatal(err)
 	}

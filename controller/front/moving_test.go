@@ -18,6 +18,7 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
+	"bellwether/packaging/testport"
 )
 
 // apply commits commands to the state of the test cluster.
@@ -92,7 +93,7 @@ func TestAddressesComeAndGo(t *testing.T) {
 	for e := range own.asked {
 		entries = append(entries, e)
 	}
-	other := Entry{'p', netip.MustParseAddrPort("127.0.0.2:0")}
+	other := Entry{'p', testport.At(t, "127.0.0.2")}
 	if err := f.Listen(append(entries, other)); err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +158,7 @@ func TestAFlowIsToldBeforeItsAddressComes(t *testing.T) {
 	w := connect(t, f, p2)
 	ph := newPhone(t)
 	b, _ := cl.State().Node("b")
-	b.Service = netip.MustParseAddr("127.97.13.2") // nobody else's
+	b.Service = netip.MustParseAddr("127.77.23.2") // nobody else's
 	cl.apply(t, state.Command{PutNode: &b})
 	there := netip.AddrPortFrom(b.Service, b.P)
 	flow := sipmsg.Flow{Node: "a", Transport: sipmsg.UDP, Local: there, Remote: ph.addr}

@@ -13,10 +13,11 @@ import (
 	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
+	"bellwether/packaging/testport"
 )
 
 func TestSocketQueueIsBounded(t *testing.T) {
-	l, err := new(Front).listenUDP(Entry{'p', netip.MustParseAddrPort("127.0.0.1:0")}, 1, &counters{})
+	l, err := new(Front).listenUDP(Entry{'p', testport.At(t, "127.0.0.1")}, 1, &counters{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 // TestTheFrontStandsInForAWorkerProcess that has a port of its own, as long as it is to,
@@ -20,7 +21,7 @@ func TestTheFrontStandsInForAWorkerProcess(t *testing.T) {
 	f := newFront(t, newCluster(t))
 	w := connect(t, f, p1)
 	lc := net.ListenConfig{Control: prepare(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) })}
-	pc, err := lc.ListenPacket(context.Background(), "udp4", "127.0.0.1:0")
+	pc, err := lc.ListenPacket(context.Background(), "udp4", testport.At(t, "127.0.0.1").String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 // cable is what lies between two nodes, in the one direction in which
@@ -88,12 +89,7 @@ func newTriangle(t *testing.T) *triangle {
 	ip := map[string]string{"a": "127.0.0.21", "b": "127.0.0.22", "c": "127.0.0.23"}
 	real := map[string]string{}
 	for n := range ip {
-		l, err := net.Listen("tcp", ip[n]+":0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		real[n] = l.Addr().String()
-		_ = l.Close()
+		real[n] = testport.At(t, ip[n]).String()
 	}
 	lay := func(from, to string, forth, back *atomic.Bool) string {
 		l, err := net.Listen("tcp", ip[to]+":0")

@@ -12,13 +12,14 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 // responder answers each datagram at a P-CSCF port with a status line and what
 // the request had; "" is no answer.
 func responder(t *testing.T) (entry netip.AddrPort, say func(line string)) {
 	t.Helper()
-	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.MustParseAddrPort("127.0.0.1:0")))
+	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(testport.At(t, "127.0.0.1")))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
 	"bellwether/packaging/virtualtime"
@@ -490,7 +491,7 @@ func TestConnectionComesFromOneAddress(t *testing.T) {
 	defer l.Close()
 	p, err := New(Config{
 		AOR: "sip:alice@ims.test", Domain: domain, Proxy: l.Addr().(*net.TCPAddr).AddrPort(),
-		LocalIP: netip.MustParseAddr("127.0.0.1"), Transport: sipmsg.TCP,
+		LocalIP: loopback.Network()(1), Transport: sipmsg.TCP,
 	})
 	if err != nil {
 		t.Fatal(err)

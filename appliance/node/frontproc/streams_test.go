@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/testport"
 )
 
 // dial opens a connection to a SIP port and sends a REGISTER over it, which any
@@ -94,19 +95,9 @@ func TestAWorkerHearsThatAConnectionEnded(t *testing.T) {
 func TestANodeOfBothAddressFamilies(t *testing.T) {
 	n := prepare(t)
 	n.cfg.SIP.Address6 = netip.IPv6Loopback()
-	var free []net.Listener
 	for _, port := range []*uint16{&n.cfg.SIP.PCSCF, &n.cfg.SIP.ICSCF, &n.cfg.SIP.SCSCF} {
 		// There is only one such address on a machine.
-		l, err := net.Listen("tcp", "[::1]:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // where the test ends early
-		free = append(free, l)
-		*port = l.Addr().(*net.TCPAddr).AddrPort().Port()
-	}
-	for _, l := range free {
-		l.Close()
+		*port = testport.Reserve(t)
 	}
 	n.begin(Options{})
 	w, _ := n.serving()

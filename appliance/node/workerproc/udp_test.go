@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/testport"
 )
 
 // A socket is there before its address is, and says so when it cannot send.
@@ -19,8 +20,8 @@ func TestASocketWaitsForItsAddress(t *testing.T) {
 	if early.Write([]byte("x"), netip.MustParseAddrPort("127.0.0.1:9")) {
 		t.Error("something leaves from an address that the machine does not have")
 	}
-	for _, at := range []string{"127.0.0.1:0", "[::1]:0"} {
-		s, err := new(Process).openUDP(netip.MustParseAddrPort(at))
+	for _, at := range []string{"127.0.0.1", "::1"} {
+		s, err := new(Process).openUDP(testport.At(t, at))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,6 @@
 package acceptance
 
 import (
-	"net"
 	"net/netip"
 	"strings"
 	"syscall"
@@ -15,6 +14,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 func overTCP(c *phone.Config) { c.Transport = sipmsg.TCP }
@@ -69,12 +69,7 @@ func TestPhonesOverTCP(t *testing.T) {
 func freePorts(t testing.TB, s *localcluster.Spec) {
 	t.Helper()
 	for _, port := range []*uint16{&s.PortP, &s.PortI, &s.PortS, &s.PortNode, &s.PortHTTP} {
-		l, err := net.Listen("tcp", "[::1]:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // when all are chosen
-		*port = l.Addr().(*net.TCPAddr).AddrPort().Port()
+		*port = testport.Reserve(t)
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 	"bellwether/controller/monitor/notify"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 // inbox keeps what alarms were sent to the outside.
@@ -46,7 +47,7 @@ func (in *inbox) listens(t testing.TB) []string {
 		in.posted = append(in.posted, m)
 	}))
 	t.Cleanup(hook.Close)
-	pc, err := net.ListenPacket("udp", "127.0.0.1:0")
+	pc, err := net.ListenPacket("udp", testport.At(t, "127.0.0.1").String())
 	if err != nil {
 		t.Fatal(err)
 	}

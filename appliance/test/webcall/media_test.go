@@ -10,6 +10,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/controller/api"
+	"bellwether/packaging/testport"
 )
 
 // direct is a browser, and a proxy that calls phones at their addresses.
@@ -126,7 +127,7 @@ func (d direct) attendedTransfer(t *testing.T) {
 
 func (d direct) ipv6(t *testing.T) {
 	addr := netip.IPv6Loopback()
-	d.proxy = startProxy(t, addr, "--port", fmt.Sprint(freePort(t, addr).Port()), "--sip-port", fmt.Sprint(freePort(t, addr).Port()))
+	d.proxy = startProxy(t, addr, "--port", fmt.Sprint(testport.Reserve(t)), "--sip-port", fmt.Sprint(testport.Reserve(t)))
 	agent := startPhone(t, "alice", addr, 1000, "", "audio_codecs=G722/16000/1", "module g722.so") // which only WebRTC carries
 	visitor := d.visit(t, "ipv6", agent.uri)
 	visitor.press(t, "call")

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -22,6 +21,7 @@ import (
 	"bellwether/media/codec/tone"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 func TestMain(m *testing.M) { os.Exit(e2e.Main(m)) }
@@ -48,15 +48,6 @@ func startKamailio(t *testing.T, addr netip.Addr, args ...string) *process.Proce
 	p := kamailio.Start(t, process.Options{Session: true}, config, append(args, "-m", "32", "-M", "8", "-Y", dir)...)
 	must(t, p.Dial(t, soak.HangTimeout, netip.AddrPortFrom(addr, 5060).String()).Close())
 	return p
-}
-
-// freePort returns a TCP port that nothing listens on.
-func freePort(t *testing.T, addr netip.Addr) netip.AddrPort {
-	t.Helper()
-	l, err := net.Listen("tcp", netip.AddrPortFrom(addr, 0).String())
-	must(t, err)
-	must(t, l.Close())
-	return netip.MustParseAddrPort(l.Addr().String())
 }
 
 // phone is a baresip that sends a tone and records what it hears.
@@ -105,7 +96,7 @@ func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, 
 	sip, control, media := netip.AddrPortFrom(addr, 5060), netip.AddrPortFrom(addr, 4444), "127.0.0.1"
 	host := addr.String()
 	if addr.Is6() { // all tests share ::1
-		sip, control, media = freePort(t, addr), freePort(t, addr), addr.String()
+		sip, control, media = testport.At(t, host), testport.At(t, host), addr.String()
 		host = sip.String()
 	} else if !addr.IsLoopback() {
 		media = host

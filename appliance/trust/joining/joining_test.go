@@ -20,6 +20,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/mesh"
+	"bellwether/packaging/testport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -72,7 +73,7 @@ func (f *founder) node(t testing.TB, data, name string) *mesh.Mesh {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := mesh.Listen(id.Mesh("127.0.0.1:0", slog.New(slog.DiscardHandler)))
+	m, err := mesh.Listen(id.Mesh(testport.At(t, "127.0.0.1").String(), slog.New(slog.DiscardHandler)))
 	if err != nil {
 		t.Fatal(err)
 	}

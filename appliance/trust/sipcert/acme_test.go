@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os/exec"
 	"strings"
 	"sync"
@@ -24,6 +25,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/testport"
 )
 
 // The authority is Pebble, and asks another node than the one that orders.
@@ -32,13 +34,13 @@ func TestACertificateIsOrderedForAllNodes(t *testing.T) {
 	c := new(cluster)
 	c.Store(state.New())
 	must(c.Propose(t.Context(), state.Command{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}}))
-	free := must(net.Listen("tcp", "127.0.0.1:0"))
-	cfg := &config.Config{SIP: config.SIP{Domain: "localhost"}, TLS: config.TLS{Certificate: config.ACME, ACMEDirectory: fmt.Sprintf("https://%s/dir", free.Addr())}}
+	free := testport.At(t, "127.0.0.1")
+	cfg := &config.Config{SIP: config.SIP{Domain: "localhost"}, TLS: config.TLS{Certificate: config.ACME, ACMEDirectory: fmt.Sprintf("https://%s/dir", free)}}
 	leader, follower, own := NewACME(cfg, c), NewACME(cfg, c), issue(t)
 	leader.http = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
 	asked := httptest.NewUnstartedServer(follower)
 	_ = asked.Listener.Close()
-	asked.Listener = must(net.Listen("tcp", ":0")) // whichever address localhost has
+	asked.Listener = must(net.Listen("tcp", fmt.Sprint(":", testport.Reserve(t)))) // whichever address localhost has
 	asked.Start()
 	defer asked.Close()
 	runPebble(t, free, asked, own.certificate, own.key, "", nil)
@@ -80,11 +82,11 @@ func startNameServer(t *testing.T) string {
 
 // startPebble starts an authority that requires an external account binding.
 func startPebble(t *testing.T, challenges http.HandlerFunc) (directory string, client *http.Client) {
-	asked, own, free := httptest.NewServer(challenges), issue(t), must(net.Listen("tcp", "127.0.0.1:0"))
+	asked, own, free := httptest.NewServer(challenges), issue(t), testport.At(t, "127.0.0.1")
 	t.Cleanup(asked.Close)
 	binding := fmt.Sprintf(`, "externalAccountBindingRequired": true, "externalAccountMACKeys": {"kid": %q}`, base64.RawURLEncoding.EncodeToString(bindingKey))
 	runPebble(t, free, asked, own.certificate, own.key, binding, []string{"PEBBLE_AUTHZREUSE=100"}, "-dnsserver", startNameServer(t))
-	directory = fmt.Sprintf("https://%s/dir", free.Addr())
+	directory = fmt.Sprintf("https://%s/dir", free)
 	client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: own.trust, ServerName: "localhost"}}}
 	eventually.NoError(t, soak.HangTimeout, func() error {
 		response, err := client.Get(directory)
@@ -96,13 +98,12 @@ func startPebble(t *testing.T, challenges http.HandlerFunc) (directory string, c
 	return directory, client
 }
 
-// runPebble runs Pebble at the address of free, with further keys of its configuration.
-func runPebble(t *testing.T, free net.Listener, asked *httptest.Server, certificate, key, further string, env []string, flags ...string) {
+// runPebble runs Pebble at a free address, with further keys of its configuration.
+func runPebble(t *testing.T, free netip.AddrPort, asked *httptest.Server, certificate, key, further string, env []string, flags ...string) {
 	settings := file(t, fmt.Appendf(nil, `{"pebble": {"listenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d%s}}`,
-		free.Addr(), certificate, key, asked.Listener.Addr().(*net.TCPAddr).Port, further))
+		free, certificate, key, asked.Listener.Addr().(*net.TCPAddr).Port, further))
 	pebble := exec.Command("pebble", append(flags, "-config", settings)...)
 	pebble.Env = append([]string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"}, env...)
-	must(0, free.Close())
 	process.Options{Name: "Pebble"}.Start(t, pebble)
 }
 

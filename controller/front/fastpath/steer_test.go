@@ -2,11 +2,14 @@ package fastpath
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/packaging/testport"
 )
 
 func must[T any](v T, err error) T {
@@ -23,9 +26,7 @@ func TestTheKernelSteersAsSteerableSays(t *testing.T) {
 	}}
 	for _, host := range []string{"127.0.0.1", "[::1]"} {
 		const worker = 2
-		free := must(net.ListenPacket("udp", host+":0"))
-		at, arrived := free.LocalAddr().String(), make(chan int, 1)
-		_ = free.Close()
+		at, arrived := fmt.Sprint(host, ":", testport.Reserve(t)), make(chan int, 1)
 		var sockets []*net.UDPConn
 		for i := range worker + 1 {
 			s := must(shared.ListenPacket(t.Context(), "udp", at)).(*net.UDPConn)

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"bellwether/packaging/testport"
 )
 
 func must[T any](v T, err error) T {
@@ -22,7 +24,7 @@ func must[T any](v T, err error) T {
 }
 
 func socket(t *testing.T, host string) (*net.UDPConn, syscall.RawConn, netip.AddrPort) {
-	c := must(net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(host)}))
+	c := must(net.ListenUDP("udp", net.UDPAddrFromAddrPort(testport.At(t, host))))
 	t.Cleanup(func() { c.Close() })
 	_ = c.SetDeadline(time.Now().Add(time.Minute))
 	return c, must(c.SyscallConn()), netip.MustParseAddrPort(c.LocalAddr().String())

@@ -17,6 +17,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/monitor/alarm"
+	"bellwether/packaging/testport"
 	"bellwether/packaging/virtualtime"
 )
 
@@ -144,7 +145,7 @@ func TestWebhook(t *testing.T) {
 			t.Errorf("%d: %v", code, err)
 		}
 	}
-	srv.Close()
+	w = NewWebhook("http://" + testport.At(t, "127.0.0.1").String() + "/hook?key=secret")
 	if err := w.Send(t.Context(), m); err == nil || errors.Is(err, ErrRefused) || strings.Contains(err.Error()+w.String(), "secret") {
 		t.Errorf("nobody there: %v", err)
 	}
@@ -155,7 +156,7 @@ const line = `<130>1 2026-12-01T00:00:00Z HOST bellwether PID drained [alarm@324
 func TestSyslog(t *testing.T) {
 	m := Message{Event: "raised", Cluster: `k"s`, Node: "n1", At: time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC),
 		Alarm: api.Alarm{Code: "drained:p]1", Key: "drained:p]1@n2", Severity: "critical", Node: "n2", Text: "two\nlines", WhatToDo: "do"}}
-	u, err := net.ListenPacket("udp", "127.0.0.1:0")
+	u, err := net.ListenPacket("udp", testport.At(t, "127.0.0.1").String())
 	if err != nil {
 		t.Fatal(err)
 	}
