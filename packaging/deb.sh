@@ -17,7 +17,7 @@ cp -r packaging/monitoring "$stage/source"
 cd "$stage/source"
 [ -z "${DEBVERSION:-}" ] || sed -i "1s/(.*)/($DEBVERSION)/" debian/changelog
 for architecture; do
-	echo "Building for $architecture; the first time this takes about four minutes on two cores ..." >&2
+	echo "Building for $architecture; the first time this takes four to six minutes on two cores ..." >&2
 	# Go is its own cross compiler, so that of C is not asked for.
 	dpkg-buildpackage --build=binary --no-sign --no-check-builddeps --host-arch "$architecture" >../log 2>&1 || {
 		tail -n 30 ../log >&2
