@@ -1,5 +1,6 @@
 // Command addresses is the one part of a node with privileges: it gives the machine the
-// service addresses for which the node keeps lease files in a folder, and runs root's hook.
+// service addresses for which the node keeps lease files in a folder, probes their stale
+// connections, and runs root's hook.
 //
 // It reads no configuration and nothing from the network, and decides nothing; see
 // hostaddr.Help. Without it addresses go by themselves within two seconds.

@@ -46,7 +46,17 @@ func Help(ctx context.Context, dir string, hook Hook, warn func(error), alive fu
 	defer hooks.wg.Wait()
 	defer killHooks()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(hookTimeout, killHooks) })()
-	h := helper{host: Kernel{}, find: Find, warn: warn, notify: hooks.submit, held: map[netip.Addr]claim{}}
+	requests := newRequestServer(Kernel{})
+	if stop, err := requests.start(dir); err != nil {
+		warn(err) // the node raises an alarm
+	} else {
+		defer stop()
+	}
+	notify := func(event hookEvent, a netip.Addr) {
+		requests.track(event, a)
+		hooks.submit(event, a)
+	}
+	h := helper{host: Kernel{}, find: Find, warn: warn, notify: notify, held: map[netip.Addr]claim{}}
 	h.settle(claims(dir), lease.Now())
 	h.dropOrphans(hookAddresses(dir))
 	for events := make([]byte, 4096); hookCtx.Err() == nil; alive() {

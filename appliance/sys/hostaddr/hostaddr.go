@@ -1,5 +1,5 @@
 // Package hostaddr adds addresses to this machine and takes them away, and tells
-// the neighbours where they are.
+// the neighbours where they are. It also helps TCP peers to reconnect: see Prober.
 //
 // It decides nothing: who holds which address is the cluster's matter. An address
 // that it adds has a lifetime and goes by itself when nobody renews it, so that a
@@ -223,16 +223,7 @@ func advertisement(a netip.Addr, mac net.HardwareAddr) []byte {
 	icmp = append(icmp, 2, 1) // target link-layer address
 	icmp = append(icmp, mac...)
 	// RFC 4443 §2.3: the sum goes over a pseudo header, too.
-	sum := uint32(len(icmp)) + unix.IPPROTO_ICMPV6
-	for _, part := range [][]byte{src[:], all[:], icmp} {
-		for k := 0; k < len(part); k += 2 {
-			sum += uint32(binary.BigEndian.Uint16(part[k:]))
-		}
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	binary.BigEndian.PutUint16(icmp[2:], ^uint16(sum))
+	binary.BigEndian.PutUint16(icmp[2:], checksum(src[:], all[:], unix.IPPROTO_ICMPV6, icmp))
 	f := append([]byte{0x33, 0x33, 0, 0, 0, 1}, mac...)
 	f = append(f, 0x86, 0xdd, 0x60, 0, 0, 0, 0, byte(len(icmp)), unix.IPPROTO_ICMPV6, 255)
 	f = append(f, src[:]...)
