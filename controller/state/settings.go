@@ -39,6 +39,13 @@ const (
 // DefaultTakeovers is the value of TakeoversSetting where it is not set.
 const DefaultTakeovers = 6
 
+// NATExpiresSetting is the longest registration, in seconds, of a phone that is reached only over
+// a connection of its own; 0: no limit.
+const (
+	NATExpiresSetting = "registration.nat_expires"
+	DefaultNATExpires = 120
+)
+
 // Values are those that a setting may have.
 type Values struct {
 	Words     []string // it is one of them; nil: it is a number
@@ -58,6 +65,7 @@ var settingValues = map[string]Values{
 	MaxCallsSetting:   {Low: 0, High: maxCallLimit},
 	MaxMinutesSetting: {Low: 0, High: maxCallLimit},
 
+	NATExpiresSetting: {Low: 0, High: 86400},
 	MediaDSCPSetting:  {Low: 0, High: 63},
 	MediaRelaySetting: {Words: []string{RelayNAT, RelayAlways, RelayNever}},
 	MediaSRTPSetting:  {Words: []string{SRTPEndToEnd, SRTPOptional, SRTPWithTLS}},

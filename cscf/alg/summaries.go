@@ -54,3 +54,13 @@ func (a *ALG) summaries(query []byte) ([]byte, error) {
 	a.mu.Unlock()
 	return json.Marshal(found)
 }
+
+// Users lists the user of each session.
+func (a *ALG) Users() (users []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, g := range a.live {
+		users = append(users, g.User)
+	}
+	return users
+}

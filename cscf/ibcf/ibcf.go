@@ -21,6 +21,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
@@ -49,6 +50,7 @@ type IBCF struct {
 	stop  context.CancelFunc
 
 	calls         callTable
+	connections   connections
 	international burstCounter
 
 	mu       sync.Mutex
@@ -63,6 +65,7 @@ func Start(cfg Config, env role.Env, media *alg.ALG) *IBCF {
 	b := &IBCF{cfg: cfg, env: env, alg: media, monitors: make(map[string]*monitor)}
 	b.token = env.Sealer.Seal(token.Token{Mode: token.Binding, Group: env.Group.ID, Binding: token.Trunks})
 	b.ctx, b.stop = context.WithCancel(context.Background())
+	b.connections.stored = make(map[sipmsg.Flow]time.Time)
 	b.watch(b.load())
 	return b
 }
@@ -92,6 +95,7 @@ func (b *IBCF) Claims(m *sipmsg.Message, from transaction.Peer) bool {
 
 // Request implements transaction.User.
 func (b *IBCF) Request(r *transaction.Request) {
+	b.noteConnection(r.From.Flow)
 	switch m := r.Message; {
 	case r.From.Group == b.env.Group.ID:
 		b.ownRequest(r)

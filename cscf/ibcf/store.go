@@ -71,6 +71,9 @@ func (b *IBCF) load() map[string]string {
 		if name, ok := strings.CutPrefix(r.Key, transportPrefix); ok {
 			transports[name] = string(r.Value)
 		}
+		if strings.HasPrefix(r.Key, connectionPrefix) {
+			b.connections.load(r)
+		}
 		if !strings.HasPrefix(r.Key, callPrefix) {
 			return true
 		}

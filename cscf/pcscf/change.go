@@ -320,6 +320,10 @@ func (c *CSCF) Load() {
 			}
 			return true
 		}
+		if strings.HasPrefix(r.Key, byePrefix) {
+			c.loadBye(r)
+			return true
+		}
 		if !strings.HasPrefix(r.Key, keyPrefix) {
 			c.alg.Load(r)
 			return true

@@ -14,7 +14,7 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.ServiceAddr, cfg.RouteAddr = env.ServiceAddr, env.RouteAddr
 		cfg.HSS, cfg.Do, cfg.Query = newHSS(env), env.Do, env.Query
-		cfg.Charge, cfg.Emergency = env.Charge, env.Emergency
+		cfg.Bound, cfg.Charge, cfg.Emergency = env.Bound, env.Charge, env.Emergency
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
 		c.StartIBCF(env)

@@ -26,7 +26,7 @@
 //
 // Failure modes: a phone whose connection is gone is tried at its contact if no
 // NAT is between, else the S-CSCF is told 430 at once (RFC 5626 §5.3); inside a
-// dialog, and where a service address has moved, only if it is not back within 5 s,
+// dialog, and where the cluster has lost the connection, only if it is not back in time,
 // here or at the P-CSCF that has its user by then. An I- or S-CSCF that nobody serves is waited for (package
 // nexthop) and then answered 504, with the restoration body of TS 24.229 §7.6
 // where a registration would help. A
@@ -90,7 +90,8 @@ type Config struct {
 	DNS       locate.DNS // and SyncCalls: see ibcf.Config
 	SyncCalls bool
 
-	// Charge and Emergency are those of role.Env, or nil.
+	// Bound, Charge and Emergency are those of role.Env, or nil.
+	Bound     func(flow sipmsg.Flow) bool
 	Charge    func(r cdr.Record, wanted func() bool, written func())
 	Emergency func(r cdr.Record)
 
@@ -119,6 +120,7 @@ type CSCF struct {
 	stopped  atomic.Bool
 
 	registering registering
+	byeBytes    byteBudget
 }
 
 var _ transaction.User = (*CSCF)(nil)

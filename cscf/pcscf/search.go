@@ -14,13 +14,21 @@ import (
 // another one and register over it (RFC 5626 §4.5).
 const comesBackWithin = 5 * time.Second
 
+// reconnectsWithin replaces it where the cluster has lost the connection: pjsua waits up to 10 s.
+const reconnectsWithin = 12 * time.Second
+
 // patience is how long a request waits for a phone whose flow is gone. Inside a dialog
 // it has nowhere else to go. Outside, the user's next phone is to ring at once, unless
 // this one is back already, or has no other flow and it may be we who broke this one.
 func (c *CSCF) patience(m *sipmsg.Message, b *binding, gone sipmsg.Flow) time.Duration {
+	only := c.table.sibling(b, []sipmsg.Flow{b.Flow}, time.Now()) == nil
+	stale := b.Flow.Conn != 0 && c.cfg.Bound != nil && c.cfg.Bound(b.Flow)
 	switch {
+	case m.ToTag() != "" && (m.Method() == "BYE" || m.Method() == "OPTIONS"): // one is stored, the other repeated
+	case stale && only:
+		return reconnectsWithin
 	case m.ToTag() != "", c.table.latest(b).Flow != b.Flow:
-	case c.core.State().Displaced(gone.Local.Addr(), gone.Node) && c.table.sibling(b, []sipmsg.Flow{b.Flow}, time.Now()) == nil:
+	case c.core.State().Displaced(gone.Local.Addr(), gone.Node) && only:
 	default:
 		return 0
 	}

@@ -79,7 +79,9 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 			switch status {
 			case 503:
 			case 430:
-				r.Reply(430, "", nil)
+				if !c.deferBye(r, m, b) {
+					r.Reply(430, "", nil)
+				}
 				return
 			default:
 				return

@@ -143,6 +143,10 @@ type Env struct {
 	// Trace is [Process.Trace].
 	Trace func(m *trace.Message)
 
+	// Bound reports whether [Host.Bind] holds for a flow. That ends when the peer closes the
+	// connection, but not while it is expected to replace one that the cluster has lost.
+	Bound func(flow sipmsg.Flow) bool
+
 	// Serving reports whether the role may act for its group now. It is false until
 	// Start has returned. Check it before anything leaves through an own socket.
 	Serving func() bool
@@ -216,6 +220,12 @@ type Binding struct {
 	Flow         sipmsg.Flow // zero if the role does not hold the phone's flow
 	Expires      time.Time
 	Q            float64
+}
+
+// Connected is a role whose peers keep connections to the fronts.
+type Connected interface {
+	// BusyFlows lists the flows of trunks, and of phones in a call. They are probed first after a failover.
+	BusyFlows() []sipmsg.Flow
 }
 
 // CallLister is a role that lists its calls. Its kind has state.ReportsCalls.

@@ -99,6 +99,7 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 // of the contacts at the moment of the change.
 func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int, list []wish, all bool, inherited []contact, allowed func([]contact) bool) {
 	m := r.Message
+	c.limitForNAT(m, list)
 	number, _ := m.CSeq()
 	from := contact{Set: set, CallID: m.CallID(), CSeq: number}
 	for v := range m.Elements(sipmsg.Path) {
@@ -217,7 +218,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 		if flow {
 			resp.Add(sipmsg.Require, "outbound")
 			if transport, _ := sipmsg.ParseTransport(edge); transport.Reliable() {
-				resp.AddNamed("Flow-Timer", flowTimer)
+				resp.AddNamed("Flow-Timer", c.flowTimerFor(m))
 			}
 		}
 		if v, ok := m.Value(sipmsg.PChargingVector); ok {
