@@ -215,6 +215,9 @@ func (a *app) printPlan(p api.Plan) {
 	} else {
 		fmt.Fprintf(a.out, "MAY LOSE: %d call%s; %d user%s may have to register again\n", e.Lost, ending(e.Lost), e.Exposed, ending(e.Exposed))
 	}
+	if e.Reconnect > 0 {
+		fmt.Fprintf(a.out, "Phones:   %d on TCP, TLS or WebSocket must reconnect\n", e.Reconnect)
+	}
 	if q := e.Quorum; q.Controllers > 0 {
 		fmt.Fprintf(a.out, "Quorum:   %d of %d controllers up afterwards, %d needed\n", q.Up, q.Controllers, q.Needed)
 	}
@@ -252,6 +255,9 @@ func (a *app) printResult(r api.PlanResult, shown map[int]api.Outcome) {
 	fmt.Fprintln(a.out)
 	if r.Handover != nil {
 		fmt.Fprintf(a.out, "Kept:   %s\n        (%s)\n", r.Handover, api.HandoverCounts)
+	}
+	if r.Reconnects != nil {
+		fmt.Fprintf(a.out, "Phones: %s\n", r.Reconnects)
 	}
 }
 

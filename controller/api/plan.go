@@ -92,6 +92,8 @@ type Effects struct {
 	Lost      int      `json:"calls_lost"`      // that may end
 	Addresses []string `json:"addresses_moved"` // nodes whose service addresses move
 	Quorum    Quorum   `json:"quorum_after"`
+	// Reconnect counts the phones on TCP, TLS and WebSocket whose connections are reset.
+	Reconnect int `json:"phones_to_reconnect,omitempty"`
 }
 
 // Quorum says how many controllers there are, and how many of them must be there.
@@ -128,6 +130,8 @@ type PlanResult struct {
 	// OutageMS is the longest time, in ms, in which a group was served by
 	// nobody, from the request to give it up until its new server had it.
 	OutageMS float64 `json:"outage_ms"`
+	// Reconnects is set if the plan is done, and phones had to reconnect.
+	Reconnects *Reconnects `json:"reconnects,omitempty"`
 	// Handover is the sum of those of the steps.
 	Handover *Handover `json:"handover,omitempty"`
 	Error    string    `json:"error,omitempty"`

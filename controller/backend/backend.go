@@ -75,7 +75,9 @@ func New(cfg Config) *Backend {
 			return s.bansAsked(from, method, payload)
 		})
 	}
-	cfg.Hub.Handle(rpc.CallSetups, s.handleCallSetups)
+	cfg.Hub.Handle(rpc.CallSetups, s.countHandler(cfg.Front.CallSetups))
+	cfg.Hub.Handle(rpc.ConnectedPhones, s.countHandler(cfg.Front.ConnectedPhones))
+	cfg.Coordinator.BeforeReturn(s.awaitCallSetups)
 	return s
 }
 

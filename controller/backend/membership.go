@@ -44,7 +44,11 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 		v.Phones, v.Uncounted = s.countPhones(ctx, v.State)
 		s.countRemaining(ctx, &v, r.Target)
 	}
-	return plan.Make(v, r)
+	made, err := plan.Make(v, r)
+	if err == nil {
+		made.Effects.Reconnect = s.connectedPhones(ctx, made.Effects.Addresses)
+	}
+	return made, err
 }
 
 // countPhones returns the registered phones by proxy address, and how many P-CSCFs did not answer.

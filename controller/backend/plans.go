@@ -84,6 +84,9 @@ func (s *Backend) RunPlan(ctx context.Context, r api.PlanRun, tell func(api.Plan
 		}
 	}
 	res, err := runs.ask(ctx, s, r, tell)
+	if err == nil && res.Result == api.Done && res.Plan.Effects.Reconnect > 0 {
+		res.Reconnects = s.awaitReconnects(ctx, res.Plan.Effects)
+	}
 	return res, olderLeader(r.Request, err)
 }
 

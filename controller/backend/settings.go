@@ -30,6 +30,7 @@ var settings = []api.Setting{
 	{Name: state.MediaPublicSetting, Value: "", Text: "Public addresses, for SIP and media, of nodes behind a 1:1 NAT, such as 10.0.0.1=203.0.113.5; empty: none"},
 	{Name: state.MediaRelaySetting, Value: state.RelayNAT, Text: "Which phones have their media relayed; nat: those behind a NAT; always; never"},
 	{Name: state.MediaSRTPSetting, Value: state.SRTPEndToEnd, Text: "end-to-end: SRTP passes unchanged; optional, tls: the relay converts SRTP and RTP for all phones, or those on TLS"},
+	{Name: state.NATExpiresSetting, Value: strconv.Itoa(state.DefaultNATExpires), Text: "Longest registration, in seconds, of a phone on TLS or WebSocket, or on TCP behind a NAT; 0: no limit"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
 	{Name: state.TrustedPeersSetting, Value: "", Text: "Addresses and prefixes of application servers and other SIP peers, which may act as any user; empty: none"},
 	{Name: state.CountrySetting, Value: "", Text: "The country whose number forms and emergency numbers apply, such as DE or US"},

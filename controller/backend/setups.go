@@ -3,6 +3,7 @@ package backend
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"time"
 
 	"bellwether/controller/hub"
@@ -10,7 +11,7 @@ import (
 )
 
 const (
-	// setupTimeout is how long a planned move of a service address waits for calls
+	// setupTimeout is how long a planned move or the return of a service address waits for calls
 	// that are being set up over connections to it.
 	setupTimeout      = 10 * time.Second
 	setupPollInterval = 50 * time.Millisecond
@@ -23,14 +24,7 @@ func (s *Backend) awaitCallSetups(ctx context.Context, node string) {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	for {
-		setups := 0
-		s.cfg.Hub.AskFronts(ctx, rpc.CallSetups, rpc.Encode(node), func(_ string, reply []byte) error {
-			var n int
-			err := rpc.Decode(reply, &n)
-			setups += n
-			return err
-		})
-		if setups += s.callSetups(node); setups == 0 && ctx.Err() == nil {
+		if s.countAtFronts(ctx, rpc.CallSetups, node, s.cfg.Front.CallSetups) == 0 && ctx.Err() == nil {
 			return
 		}
 		select {
@@ -42,19 +36,35 @@ func (s *Backend) awaitCallSetups(ctx context.Context, node string) {
 	}
 }
 
-// callSetups counts at this node's front.
-func (s *Backend) callSetups(node string) int {
-	n, _ := s.cfg.Controller.State().Node(node)
-	return s.cfg.Front.CallSetups(n.Service, n.Service6)
+// counter counts something at some service addresses of this node's front.
+type counter func(addresses ...netip.Addr) int
+
+// countAtFronts adds up what all fronts count at the service addresses of a node.
+func (s *Backend) countAtFronts(ctx context.Context, method, node string, here counter) (sum int) {
+	s.cfg.Hub.AskFronts(ctx, method, rpc.Encode(node), func(_ string, reply []byte) error {
+		var n int
+		err := rpc.Decode(reply, &n)
+		sum += n
+		return err
+	})
+	return sum + s.countHere(node, here)
 }
 
-func (s *Backend) handleCallSetups(_ context.Context, from hub.Peer, payload []byte) ([]byte, error) {
-	if from.Sender() != hub.FrontProcess {
-		return nil, errors.New("count call setups: the sender is not a front")
+func (s *Backend) countHere(node string, count counter) int {
+	n, _ := s.cfg.Controller.State().Node(node)
+	return count(n.Service, n.Service6)
+}
+
+// countHandler answers countAtFronts.
+func (s *Backend) countHandler(count counter) hub.Handler {
+	return func(_ context.Context, from hub.Peer, payload []byte) ([]byte, error) {
+		if from.Sender() != hub.FrontProcess {
+			return nil, errors.New("count at a service address: the sender is not a front")
+		}
+		var node string
+		if err := rpc.Decode(payload, &node); err != nil {
+			return nil, err
+		}
+		return rpc.Encode(s.countHere(node, count)), nil
 	}
-	var node string
-	if err := rpc.Decode(payload, &node); err != nil {
-		return nil, err
-	}
-	return rpc.Encode(s.callSetups(node)), nil
 }

@@ -46,6 +46,8 @@ type Coordinator struct {
 
 	granted func(*link.Conn, rpc.LeaseMsg) // see OnGrant
 
+	beforeReturn func(ctx context.Context, node string)
+
 	counts   takeovers
 	instance uint64       // of this front process
 	front    lease.Holder // for the addresses that this node holds
@@ -84,6 +86,8 @@ type reign struct {
 	leaving  map[string]leaver // nodes that are about to stop
 	waiting  int               // requests for leases that wait for a majority
 	switches sync.WaitGroup
+
+	returns map[string]time.Duration // by node, when beforeReturn ended; 0: it runs
 }
 
 type hearing struct {
@@ -114,7 +118,7 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 	cold := l.Contact.IsZero() && o.ended == 0
 	r := &reign{
 		ctx: ctx, term: l.Term, voters: l.Voters, elected: elected, cold: cold, judged: map[string]bool{}, workers: lease.Begin(len(l.Voters), elected, o.ended), fronts: lease.Begin(len(l.Voters), elected, o.ended),
-		machine: failover.Begin(now, cold), sight: sight{last: now},
+		machine: failover.Begin(now, cold), sight: sight{last: now}, returns: map[string]time.Duration{},
 		heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{},
 	}
 	defer func() { o.ended = o.now() }()
@@ -222,6 +226,7 @@ func (o *Coordinator) step(r *reign) {
 			return
 		}
 		v := o.view(r, now)
+		v.MayReturn = func(node string) bool { return o.mayReturn(r, node, now) }
 		act := r.machine.Step(v)
 		for name, n := range v.Nodes {
 			r.judged[name] = n.Ended && !r.switching(name, v.State)

@@ -171,6 +171,9 @@ func (s *step) returned(n state.Node) bool {
 	if s.Now-since < FrontAlone { // groups came back after a hold-down of their own
 		return false
 	}
+	if s.MayReturn != nil && !s.MayReturn(n.Name) {
+		return false
+	}
 	delete(s.settle, n.Name)
 	return true
 }

@@ -89,6 +89,9 @@ type View struct {
 	Nodes map[string]Node
 	// Busy are groups that are being switched.
 	Busy map[state.GroupID]bool
+	// MayReturn reports whether a node's service addresses may return to it now, which resets
+	// their connections. nil: they may.
+	MayReturn func(node string) bool
 }
 
 // Switch is a planned takeover: the server must yield first.

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"bellwether/controller/front/stale"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
 	"bellwether/cscf/sipmsg"
@@ -30,6 +31,7 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 		if s := f.streams.get(frame.Flow.Conn); s != nil && frame.Flow.Node == f.node && s.send(frame.Raw, from) {
 			return
 		}
+		f.CheckConnections(frame.From, stale.Waiting, frame.Flow)
 		if request || transport.WebSocket() {
 			f.undeliverable(frame, NoStream)
 			return

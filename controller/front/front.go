@@ -101,6 +101,9 @@ type Config struct {
 	// ended, or one over which a request of that process could not be sent. It
 	// must not wait. nil: nobody is told.
 	Gone func(to *link.Conn, flow sipmsg.Flow)
+	// Stale is told in place of Gone if the cluster has lost the connection, and expects
+	// its peer to reconnect. nil: Gone is told.
+	Stale func(to *link.Conn, flow sipmsg.Flow)
 	// Heard returns when this node last asked something that a leader answered,
 	// on Clock, its state being as new as the answer. A front that finds that it
 	// stood still takes and sends nothing until it has asked again. nil: standing
@@ -134,6 +137,7 @@ type Front struct {
 	places   places
 	standing standing
 	gone     func(to *link.Conn, flow sipmsg.Flow)
+	stale    func(to *link.Conn, flow sipmsg.Flow)
 	heard    func() time.Duration
 	sealer   atomic.Pointer[sealer]
 	seed     maphash.Seed
@@ -154,7 +158,8 @@ type Front struct {
 	streams streams
 	batches batches
 
-	overload overload
+	overload   overload
+	reconnects reconnects
 
 	certificate func() *tls.Certificate
 	dialLog     dialLog
@@ -174,7 +179,7 @@ type Front struct {
 func New(cfg Config, cl Cluster) (*Front, error) {
 	f := &Front{
 		machine: cfg.Machine,
-		node:    cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, heard: cfg.Heard,
+		node:    cfg.Node, cluster: cl, log: cfg.Log, gone: cfg.Gone, stale: cfg.Stale, heard: cfg.Heard,
 		seed: maphash.MakeSeed(), guard: cfg.Guard, tls: cfg.TLS, trunks: cfg.Trunks, home: cfg.Home, hep: cfg.HEP,
 		wsPort: cfg.WSPort, wssPort: cfg.WSSPort, certificate: cfg.Certificate,
 	}
@@ -196,6 +201,7 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 	f.places.init(cfg.Sockets)
 	f.standing.init()
 	f.held.init()
+	f.reconnects.init()
 	f.overload.gates.Store(&map[string]gate{})
 	f.pending.init(f)
 	if f.heard != nil {
@@ -296,6 +302,10 @@ func (f *Front) Bind(flow sipmsg.Flow, group state.GroupID, until time.Time) {
 // Unbind tells that a group has no phone at a flow any more. If another group has
 // one, the flow is that one's.
 func (f *Front) Unbind(flow sipmsg.Flow, group state.GroupID) {
+	if f.isStale(flow) {
+		f.reconnects.remove(flow)
+		return
+	}
 	k, ok := f.flowKey(flow)
 	if !ok {
 		return
@@ -323,8 +333,16 @@ func (f *Front) Unbind(flow sipmsg.Flow, group state.GroupID) {
 
 // tellGone tells the worker process of a group that a flow is gone.
 func (f *Front) tellGone(group state.GroupID, flow sipmsg.Flow) {
-	if c := f.routed(f.cluster.State()).conns[group]; c != nil && f.gone != nil {
-		f.gone(c, flow)
+	if f.stale != nil && f.isStale(flow) {
+		f.tell(f.stale, group, flow)
+	} else {
+		f.tell(f.gone, group, flow)
+	}
+}
+
+func (f *Front) tell(fn func(*link.Conn, sipmsg.Flow), group state.GroupID, flow sipmsg.Flow) {
+	if c := f.routed(f.cluster.State()).conns[group]; c != nil && fn != nil {
+		fn(c, flow)
 	}
 }
 

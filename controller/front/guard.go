@@ -24,9 +24,9 @@ func (f *Front) source(flow sipmsg.Flow, now time.Time) guard.Source {
 	return s
 }
 
-// mayConnect asks the guard about a new connection.
-func (f *Front) mayConnect(flow sipmsg.Flow, now time.Time) bool {
-	if f.ofTrunk(flow) {
+// mayConnect asks the guard about a new connection. One that is expected is paced, not limited.
+func (f *Front) mayConnect(flow sipmsg.Flow, expected bool, now time.Time) bool {
+	if expected || f.ofTrunk(flow) {
 		return f.guard.Admit(guard.Source{Addr: flow.Remote.Addr(), Trunk: true}, now).Passes()
 	}
 	return f.guard.Connect(flow.Remote.Addr(), now).Passes()

@@ -216,7 +216,7 @@ func (f *Front) open(e Entry) (*listener, error) {
 		l.close()
 		return nil, fmt.Errorf("address %s: too many addresses", l.addr)
 	}
-	l.id = id
+	l.id, l.connsBefore = id, f.streams.lastID()
 	return l, nil
 }
 

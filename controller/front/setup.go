@@ -12,21 +12,22 @@ import (
 // maxSetups bounds the call setups that are remembered of one connection.
 const maxSetups = 32
 
-// noteSetup follows the calls that are being set up over a connection: from an
-// initial INVITE to the ACK of its final response.
+// noteSetup follows the calls that are being set up over a connection, by what the phone sends:
+// from an initial INVITE to its ACK, and from a provisional response to the final one.
 func (s *stream) noteSetup(m *sipmsg.Message, now time.Time) {
-	method := m.Method()
-	if method != "ACK" && (method != "INVITE" || m.ToTag() != "") {
+	_, method := m.CSeq()
+	if method != "ACK" && (method != "INVITE" || m.IsRequest() && m.ToTag() != "") {
 		return
 	}
+	over := method == "ACK" || m.Status() >= 200
 	call := maphash.String(s.front.seed, m.CallID())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.setups, func(other uint64, until time.Time) bool { return other == call || now.After(until) })
 	switch {
-	case method == "ACK" && len(s.setups) == 0:
+	case over && len(s.setups) == 0:
 		s.setups = nil
-	case method == "ACK" || len(s.setups) >= maxSetups:
+	case over || len(s.setups) >= maxSetups:
 	case s.setups == nil:
 		s.setups = map[uint64]time.Time{call: now.Add(inviteKept)}
 	default:
@@ -39,18 +40,8 @@ func (s *stream) noteSetup(m *sipmsg.Message, now time.Time) {
 // its connection is reset, as it is when the address moves.
 func (f *Front) CallSetups(addresses ...netip.Addr) int {
 	now := time.Now()
-	var streams []*stream
-	f.streams.mu.Lock()
-	for _, s := range f.streams.byID {
-		for _, a := range addresses {
-			if s.at.addr.Addr() == a && s.bound.Load() > now.UnixMilli() {
-				streams = append(streams, s)
-			}
-		}
-	}
-	f.streams.mu.Unlock()
 	n := 0
-	for _, s := range streams {
+	for _, s := range f.boundStreams(addresses, now) {
 		s.mu.Lock()
 		for _, until := range s.setups {
 			if now.Before(until) {

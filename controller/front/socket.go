@@ -30,6 +30,8 @@ type listener struct {
 	opened  time.Time
 	left    bool // its connections have been ended; guarded by streams.mu
 
+	connsBefore uint64 // its connections have higher numbers
+
 	registers coalescer
 	steering  steering
 }

@@ -98,6 +98,7 @@ type Stats struct {
 
 	Connections int               // over TCP
 	Unbound     int               // those of them that belong to no registered phone
+	Stale       int               // connections that the cluster has lost, and whose peers are expected
 	Accepted    uint64            // connections
 	Dialled     uint64            // connections that were opened from here
 	Ended       map[string]uint64 // connections, by Ending; all labels are there
@@ -125,6 +126,7 @@ func (f *Front) Stats() Stats {
 	}
 	t := &f.streams
 	s.Connections, s.Unbound = t.sizes()
+	s.Stale = f.reconnects.len()
 	s.Accepted, s.Dialled, s.Held, s.Queued = t.accepted.Load(), t.dialled.Load(), t.held.Load(), t.queued.Load()
 	s.Ended = make(map[string]uint64)
 	for i := range t.ended {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"bellwether/controller/front/guard"
+	"bellwether/controller/front/stale"
 	"bellwether/controller/front/websocket"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
@@ -121,7 +122,8 @@ func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
 
 // admit serves a connection that was accepted, or closes it.
 func (f *Front) admit(s *stream, nc machine.TCPConn) {
-	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.mayConnect(s.flow(), time.Now())
+	expected := f.reconnects.expected(s.remote.Addr())
+	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.mayConnect(s.flow(), expected, time.Now())
 	if ok {
 		why, ok = f.take(s)
 	}
@@ -135,6 +137,9 @@ func (f *Front) admit(s *stream, nc machine.TCPConn) {
 	if !f.start(func() { f.serve(s, nc) }) {
 		f.streams.remove(s)
 		nc.Close()
+	}
+	if expected || time.Since(s.at.opened) < pacedAfterOpen {
+		f.paceAccept()
 	}
 }
 
@@ -236,6 +241,7 @@ func (f *Front) cleanUp(s *stream) {
 			if g, ok := t.get(k, time.Now(), time.Time{}); ok {
 				t.remove(k)
 				f.tellGone(g, s.flow())
+				f.CheckConnections(g, stale.Idle, s.flow()) // its reset may not have left
 			}
 		}
 		f.claims.remove(k)

@@ -83,3 +83,8 @@ func FlowGone(to *link.Conn, flow sipmsg.Flow) {
 	// One that is lost is told again when something is sent over the flow.
 	_ = to.Notify(rpc.FlowGone, rpc.Encode(rpc.FlowGoneMsg{Flow: flow}))
 }
+
+// FlowStale is FlowGone for a connection that the cluster has lost.
+func FlowStale(to *link.Conn, flow sipmsg.Flow) {
+	_ = to.Notify(rpc.FlowGone, rpc.Encode(rpc.FlowGoneMsg{Flow: flow, Stale: true}))
+}

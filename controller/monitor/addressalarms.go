@@ -56,6 +56,9 @@ func (mon *Monitor) ownAddressAlarms() (out []rpc.KnownAlarm) {
 	if cause := mon.cfg.HookFailure(); cause != "" {
 		alarms = append(alarms, alarm.AddressHookFailed.Alarm(self, self, "node "+self+": "+cause))
 	}
+	if cause := mon.cfg.Addresses.ProbeFailure(); cause != "" {
+		alarms = append(alarms, alarm.ReconnectDelayed.Alarm(self, self, "node "+self+": phones may reconnect late after a failover: "+cause))
+	}
 	for _, al := range alarms {
 		out = append(out, rpc.KnownAlarm{Code: al.Code, Node: al.Node, Text: al.Text})
 	}

@@ -37,6 +37,7 @@ var (
 	descBans      = prometheus.NewDesc("bellwether_front_bans", "Sources banned automatically by this node's front.", nil, nil)
 	descReplied   = prometheus.NewDesc("bellwether_front_replied_total", "Stateless responses sent by this node's front, by status code.", []string{"status"}, nil)
 	descConns     = prometheus.NewDesc("bellwether_front_connections", "TCP connections at this node's SIP ports; bound ones belong to registered phones.", []string{"state"}, nil)
+	descStale     = prometheus.NewDesc("bellwether_front_connections_stale", "Connections that a failover or restart ended within two minutes, and that their peers have not replaced.", nil, nil)
 	descAccepted  = prometheus.NewDesc("bellwether_front_connections_accepted_total", "TCP connections that this node's SIP ports accepted.", nil, nil)
 	descDialled   = prometheus.NewDesc("bellwether_front_connections_dialled_total", "Outbound TCP connections opened by this node's front.", nil, nil)
 	descEnded     = prometheus.NewDesc("bellwether_front_connections_ended_total", "TCP connections of this node's front that were closed or rejected, by cause.", []string{"cause"}, nil)
@@ -160,6 +161,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	gauge(descFlows, float64(fs.Flows))
 	gauge(descConns, float64(fs.Connections-fs.Unbound), "bound")
+	gauge(descStale, float64(fs.Stale))
 	gauge(descConns, float64(fs.Unbound), "unbound")
 	count(descAccepted, fs.Accepted)
 	count(descDialled, fs.Dialled)

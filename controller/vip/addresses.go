@@ -89,6 +89,8 @@ type Addresses struct {
 	added   map[netip.Addr]*addition
 	stands  []front.Entry // ports of the worker process that the front has meanwhile
 
+	probing probing
+
 	mu  sync.Mutex
 	why string // what is wrong, for the operator
 }
@@ -173,20 +175,19 @@ func (a *Addresses) may(now time.Duration) bool {
 	return a.extended.Load() || now-ends < withoutLeader
 }
 
-// Run works until ctx ends, and then takes away what it added. It calls failed
-// with an *AddressError if an own address could never be bound.
+// Run works until ctx ends, and then resets the connections and takes away what it added.
+// It calls failed with an *AddressError if an own address could never be bound.
 func (a *Addresses) Run(ctx context.Context, failed func(error)) {
 	a.failed = failed
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { a.watch(ctx) })
-	defer func() {
-		for ip, at := range a.added {
-			_ = a.cfg.Host.Drop(ip, at.index) // it goes by itself
-		}
-	}()
+	wg.Go(func() { a.keepFilter(ctx) })
+	wg.Go(func() { a.probeStale(ctx) })
+	defer a.release(nil)
 	for {
 		a.settle(a.cfg.Machine.Now())
+		a.publishAnnounced()
 		a.standIn(a.cfg.Machine.Now())
 		select {
 		case <-ctx.Done():

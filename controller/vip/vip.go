@@ -1,6 +1,6 @@
 // Package vip holds service addresses (virtual IPs) on the machine: it adds those
-// that the cluster state gives to this node, has the front listen there, and
-// announces them to the neighbours.
+// that the cluster state gives to this node, has the front listen there,
+// announces them to the neighbours, and probes the connections of their last holder.
 //
 // It does not decide which node holds an address; package failover does.
 //
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"bellwether/controller/front"
+	"bellwether/controller/front/stale"
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
@@ -51,6 +52,7 @@ type Config struct {
 	Interface     string                // for added addresses; "": chosen by subnet
 	IsClusterAddr func(netip.Addr) bool // of any member; such an address cannot move
 	Host          Host
+	Prober        Prober
 	Log           *slog.Logger
 
 	// Possible needs none of these.
@@ -74,6 +76,10 @@ func New(cfg Config) *Addresses {
 		if from.Local {
 			a.Leased(from.Conn, m)
 		}
+	})
+	a.probing.changed = make(chan struct{}, 1)
+	hub.Subscribe(cfg.Hub, hub.WorkerProcess, rpc.Connections, func(_ hub.Peer, m rpc.ConnectionsMsg) {
+		cfg.Front.CheckConnections(m.Group, stale.Priority(m.Priority), m.Flows...)
 	})
 	cfg.Hub.OnClose(a.gone)
 	return a

@@ -115,6 +115,9 @@ func (d Dialog) effects(p *page) {
 	default:
 		p.field("Moves", draw.Good, "no users or calls; "+safe)
 	}
+	if e.Reconnect > 0 {
+		p.field("Phones", draw.Normal, fmt.Sprintf("%d on TCP, TLS or WebSocket must reconnect", e.Reconnect))
+	}
 	if d.phase == running {
 		return // the rest would cover the screen behind, which shows the change
 	}
@@ -161,6 +164,9 @@ func (d Dialog) done(c *view.Context, p *page) {
 	if h := d.result.Handover; h != nil {
 		p.field("Kept", goodIf(h.Whole()), h.String())
 		p.field("", draw.Dim, api.HandoverCounts)
+	}
+	if r := d.result.Reconnects; r != nil {
+		p.field("Phones", goodIf(r.Back == r.Phones), r.String())
 	}
 	p.field("Result", goodIf(d.result.Result == api.Done), d.outcome())
 	if d.request.Kind == api.NodeFailover && d.result.Result == api.Done {

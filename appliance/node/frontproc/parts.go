@@ -34,7 +34,7 @@ func (p *Process) assemble() (err error) {
 		return -lease.Length // never
 	}
 	p.front, err = front.New(front.Config{
-		Node: node, Guard: limits, Log: p.log, Gone: hub.FlowGone, Heard: heard, Clock: p.os.Clock(), Machine: p.os,
+		Node: node, Guard: limits, Log: p.log, Gone: hub.FlowGone, Stale: hub.FlowStale, Heard: heard, Clock: p.os.Clock(), Machine: p.os,
 		TLS: p.secure(), Trunks: cfg.TLS.Trunks, Home: cfg.Home(), HEP: p.hep,
 		WSPort: cfg.WebSocket.WSPort, WSSPort: cfg.WebSocket.WSSPort, Certificate: p.sipCertificate,
 	}, p.ctl)
@@ -80,8 +80,9 @@ func (p *Process) machine() vip.Config {
 	vc := vip.Config{
 		Node: p.cfg.Node.Name, Own: entries(p.cfg), Interface: p.cfg.SIP.Interface, Host: host{hostaddr.Here()}, Log: p.log, Machine: p.os,
 	}
+	vc.Prober = hostaddr.ProberHere()
 	if v := p.os.Virtual; v != nil {
-		vc.Host = v.(vip.Host)
+		vc.Host, vc.Prober = v.(vip.Host), v.(vip.Prober)
 	}
 	vc.IsClusterAddr = p.mesh.IsMemberAddr
 	return vc

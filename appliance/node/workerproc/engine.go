@@ -199,6 +199,9 @@ func (p *Process) send(e *engine, shard int, to transaction.Peer, raw []byte) bo
 		if node == p.cfg.Node.Name && to.Flow.Transport == sipmsg.UDP {
 			return p.fast.send(shard, frame)
 		}
+		if node == "" && to.Flow.Conn != 0 {
+			e.tellWaiting(to.Flow)
+		}
 		if node == "" && !isRequest(raw) { // whoever has the address now can open a connection (RFC 3261 §18.2.2)
 			node = p.holder(to.Flow.Local.Addr())
 			// The state may be older than the connection: then the flow's front is the new holder.

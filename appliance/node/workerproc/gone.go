@@ -88,12 +88,15 @@ func (e *engine) closed(closed func(sipmsg.Flow) bool) {
 // gone lets every request fail at once that waits for a first answer over a
 // flow whose connection ended, or could not be made, and what rings there look
 // for another way. The front has forgotten
-// that the flow is a phone's, and need not be told again.
-func (p *Process) gone(flow sipmsg.Flow) {
+// that the flow is a phone's, and need not be told again, unless it is stale: the next
+// holder of the address may have to probe it.
+func (p *Process) gone(flow sipmsg.Flow, stale bool) {
 	for _, e := range *p.engines.Load() {
-		e.flowMu.Lock()
-		e.flows.remove(flow)
-		e.flowMu.Unlock()
+		if !stale {
+			e.flowMu.Lock()
+			e.flows.remove(flow)
+			e.flowMu.Unlock()
+		}
 		for _, shard := range e.awaited.shards(flow) {
 			e.unreachable(shard, transaction.Peer{Flow: flow})
 		}

@@ -2,6 +2,7 @@ package workerproc
 
 import (
 	"strconv"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,13 +95,13 @@ func TestARequestOverAConnectionThatIsGoneFailsAtOnce(t *testing.T) {
 	})
 }
 
-func TestARequestThatCannotLeaveFailsAtOnceOnlyOverAConnection(t *testing.T) {
+func TestARequestWaitsForAPhoneWhoseFrontIsDown(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		flow sipmsg.Flow
 		want bool
 	}{
-		{"over a connection nobody repeats it", connection("n2", 40000, 7), true},
+		{"over a connection for 12 s", connection("n2", 40000, 7), true},
 		{"over UDP it is repeated, and the front may be back", flowAt("n2", 5060), false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -126,7 +127,14 @@ func TestARequestThatCannotLeaveFailsAtOnceOnlyOverAConnection(t *testing.T) {
 					t.Fatal("MESSAGE does not come to the other phone")
 				}
 				busy := &link.SIP{To: g, Entry: 'p', Flow: from, Raw: ringing.Response(486, "", "b").Bytes()}
-				if got := len(w.send("n1", busy)) > 0; got != tt.want {
+				w.send("n1", busy)
+				answered := len(statuses(w.sentOver(from)))
+				sleep(11 * time.Second)
+				if got := statuses(w.sentOver(from)); slices.Max(got) > 401 {
+					t.Fatalf("responses after 11 s: %v", got)
+				}
+				sleep(2 * time.Second)
+				if got := slices.ContainsFunc(statuses(w.sentOver(from))[answered:], func(s int) bool { return s >= 480 }); got != tt.want {
 					t.Errorf("it is over: %t, want %t", got, tt.want)
 				}
 			})

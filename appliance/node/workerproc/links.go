@@ -431,7 +431,7 @@ func (p *Process) Notify(c *link.Conn, method string, payload []byte) {
 	case rpc.FlowGone:
 		var m rpc.FlowGoneMsg
 		if err = rpc.Decode(payload, &m); err == nil {
-			p.gone(m.Flow)
+			p.gone(m.Flow, m.Stale)
 		}
 	}
 	if err != nil {

@@ -128,7 +128,11 @@ func (c core) Unbind(flow sipmsg.Flow) {
 // change tells the front of a flow what is new; one that is not linked hears
 // it when it is back. flowMu is held.
 func (e *engine) change(flow sipmsg.Flow, until time.Time) {
-	if f := e.p.links.front(e.p.owner(flow)); f != nil && e.tellFlow(f, flow, until) != nil {
+	node := e.p.owner(flow)
+	if node == "" && until.IsZero() {
+		node = e.p.holder(flow.Local.Addr()) // which probes the connection
+	}
+	if f := e.p.links.front(node); f != nil && e.tellFlow(f, flow, until) != nil {
 		e.p.count("link_full")
 	}
 }
@@ -147,6 +151,7 @@ func (e *engine) tellFlow(f *front, flow sipmsg.Flow, until time.Time) error {
 // addresses now. It waits while the
 // link is full, and ends with it.
 func (e *engine) tellFlows(f *front) {
+	e.tellConnections(f)
 	e.flowMu.Lock()
 	own := e.flows.which(func(flow sipmsg.Flow) bool { return e.p.owner(flow) == f.node })
 	e.flowMu.Unlock()

@@ -341,6 +341,8 @@ type LoadsMsg struct {
 // over it in vain; Flow is as that process gave it.
 type FlowGoneMsg struct {
 	Flow sipmsg.Flow `cbor:"1,keyasint"`
+	// Stale: the cluster has lost the connection, and expects its peer to reconnect.
+	Stale bool `cbor:"2,keyasint,omitempty"`
 }
 
 // ReserveMsg asks for a soft reservation of a worker of a kind for a user.

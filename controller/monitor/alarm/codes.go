@@ -15,6 +15,9 @@ var (
 	AddressHookFailed = define(Definition{Code: "address_hook_failed", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node's address hook failed, timed out or is not safe to run, so a service address may be routed to the wrong node; the hook is retried",
 		Do:    "fix /etc/bellwether-address-hook on node NODE; 'journalctl -u bellwether-addresses' shows its errors"})
+	ReconnectDelayed = define(Definition{Code: "reconnect_delayed", About: "node", Severity: Warning, After: 3 * time.Second,
+		Means: "a node cannot probe lost connections, or cannot keep its kernel from refusing new ones; after a failover, phones on TCP, TLS and WebSocket may be unreachable until their next refresh",
+		Do:    "on node NODE, restart bellwether-addresses; it needs CAP_NET_ADMIN, CAP_NET_RAW and a kernel with nf_tables"})
 	AddressUnreachable = define(Definition{Code: "address_unreachable", About: "address", Severity: Critical,
 		Means: "a node is up and holds a service address, but 4 SIP probes in a row from another node got no response there, so phones probably get none",
 		Do:    "check that the network routes SUBJECT to node NODE, and that no firewall or ban blocks SIP over UDP from phones or nodes"})

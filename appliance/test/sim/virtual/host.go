@@ -23,6 +23,8 @@ type Host struct {
 	listeners  map[string]*listener
 	lastPort   uint16
 	disk       disk
+
+	neverRefused map[netip.Addr][]uint16 // ports, see DropRefusals
 }
 
 // AddHost adds a machine that has been running for a random time.
@@ -32,7 +34,7 @@ func (n *Network) AddHost(addr netip.Addr) *Host {
 	h := &Host{
 		net: n, addr: addr, booted: time.Now().Add(-time.Minute - time.Duration(n.random.Int64N(int64(time.Hour)))),
 		processes: map[*Process]bool{}, added: map[netip.Addr]time.Time{}, neighbours: map[netip.Addr]*Host{},
-		udp: map[netip.AddrPort][]*udpSocket{}, listeners: map[string]*listener{}, disk: newDisk(),
+		udp: map[netip.AddrPort][]*udpSocket{}, listeners: map[string]*listener{}, disk: newDisk(), neverRefused: map[netip.Addr][]uint16{},
 	}
 	n.hosts = append(n.hosts, h)
 	return h
@@ -48,6 +50,7 @@ func (h *Host) PowerOff() {
 		p.end()
 	}
 	clear(h.added)
+	clear(h.neverRefused)
 	clear(h.neighbours)
 	h.disk.loseUnsynced(h.net.random)
 }

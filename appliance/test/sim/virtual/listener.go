@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -120,6 +121,9 @@ func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error
 		return nil, nil
 	}
 	l := h.listeners[address]
+	if l == nil && slices.Contains(h.neverRefused[to.Addr()], to.Port()) {
+		return nil, nil
+	}
 	if l == nil {
 		return nil, syscall.ECONNREFUSED
 	}
