@@ -190,7 +190,9 @@ func offered(req *sip.Request, tag string) (session, *sip.Response) {
 	if !strings.EqualFold(strings.TrimSpace(kind), "application/sdp") {
 		return session{}, newResponse(req, 415, tag, sip.NewHeader("Accept", "application/sdp"))
 	}
-	offer, err := parseSession(req.Body())
+	body, webRTC := readable(req.Body(), req.Transport())
+	offer, err := parseSession(body)
+	offer.webRTC = webRTC
 	if err != nil {
 		return session{}, newResponse(req, 488, tag)
 	}

@@ -14,9 +14,10 @@
 // connection to the P-CSCF for requests both ways, kept alive by CRLF (RFC 5626
 // §4.4.1), and another goroutine for that; it connects from the address in its
 // Contact and does not listen. With Config.Ordinary it is a desk phone behind a NAT
-// instead of a UE.
+// instead of a UE. With Config.Habit it also speaks TLS and WebSocket, and is as slow to
+// replace a broken connection as a real client.
 //
-// It does not do: TLS, session timers, strict routing, DNS, more than one audio
+// It does not do: session timers, strict routing, DNS, more than one audio
 // stream, or NAT traversal. It is no load generator: each phone keeps real
 // transactions and plays real audio.
 //
@@ -29,7 +30,7 @@
 //
 // Failures: what cannot be parsed is answered 400 or dropped; a core that does
 // not answer ends a call or REGISTER after 32 s (RFC 3261, Timers B and F), and
-// refreshes of a registration are tried again until they work. A broken
+// refreshes of a registration are tried again until they work. Without a Habit, a broken
 // connection ends the requests outside dialogs that wait for their answers, not the
 // calls, nor an INVITE; it is made again with growing pauses, and over it the phone
 // registers again, and then retransmits the INVITE and what waits inside dialogs.

@@ -69,7 +69,13 @@ type Config struct {
 	Port     uint16         // of SIP; 0 is any
 	Instance string         // tells phones of one identity apart; empty: there is one
 
-	Transport sipmsg.Transport // to the P-CSCF: UDP or TCP; 0 is UDP
+	Transport sipmsg.Transport // to the P-CSCF: UDP or TCP, with a Habit any but UDP; 0 is UDP
+
+	// Habit makes it an Ordinary phone that treats its connection as a real client does, and
+	// sends everything to Proxy. Port is ignored, and no certificate is verified.
+	Habit      Habit
+	Seed       uint64          // with AOR and Instance, of the habit's random pauses
+	OnRecovery func(err error) // each attempt of the habit to register after a failure, and each failed refresh
 
 	// Ordinary makes it a desk phone behind a NAT that was given only user, password
 	// and server. Its Via and Contact do not name its source address, an empty IMPI
@@ -84,7 +90,7 @@ type Config struct {
 
 	Ring     time.Duration // how long an answered call rings first
 	Reliable bool          // send 180 reliably (RFC 3262) to callers that can
-	Expires  time.Duration // registration asked for; 0 is 600 s
+	Expires  time.Duration // registration asked for; 0 is 600 s, or as the Habit has it
 	MaxCalls int           // at once; 0 is 8
 
 	// Decide is asked while a call rings, in place of Ring, and rings for as long
@@ -148,6 +154,8 @@ type Phone struct {
 	tasks sync.WaitGroup // goroutines other than the reader
 	reg   registration
 
+	recovery *recovery // nil without a Habit
+
 	mu       sync.Mutex
 	closed   bool
 	calls    map[string]*call // by dialogKey
@@ -157,6 +165,7 @@ type Phone struct {
 // New opens the phone's socket and starts answering requests. It fails if the
 // configuration is incomplete or the socket cannot be bound.
 func New(cfg Config) (*Phone, error) {
+	cfg.Ordinary = cfg.Ordinary || cfg.Habit != 0
 	p := &Phone{cfg: cfg, log: cfg.Log, clock: cfg.Clock, calls: make(map[string]*call)}
 	if err := sip.ParseUri(cfg.AOR, &p.from); err != nil || p.from.Scheme != "sip" || p.from.User == "" || p.from.Host == "" {
 		return nil, fmt.Errorf("new phone: public identity %q is no sip:user@domain", cfg.AOR)
@@ -170,7 +179,9 @@ func New(cfg Config) (*Phone, error) {
 		return nil, fmt.Errorf("new phone %s: no local address", cfg.AOR)
 	case cfg.LocalIP.Is4() != cfg.Proxy.Addr().Is4():
 		return nil, fmt.Errorf("new phone %s: %v cannot reach %v: one is IPv4, the other IPv6", cfg.AOR, cfg.LocalIP, cfg.Proxy)
-	case cfg.Transport != 0 && cfg.Transport != sipmsg.UDP && cfg.Transport != sipmsg.TCP:
+	case cfg.Habit > Baresip, cfg.Habit != 0 && !cfg.Transport.Reliable():
+		return nil, fmt.Errorf("new phone %s: there is no habit %d on transport %q", cfg.AOR, cfg.Habit, cfg.Transport)
+	case cfg.Habit == 0 && cfg.Transport != 0 && cfg.Transport != sipmsg.UDP && cfg.Transport != sipmsg.TCP:
 		return nil, fmt.Errorf("new phone %s: transport %v is neither UDP nor TCP", cfg.AOR, cfg.Transport)
 	case cfg.ToneHz < 0 || cfg.ToneHz >= 4000:
 		return nil, fmt.Errorf("new phone %s: a tone of %d Hz cannot be played at 8 kHz", cfg.AOR, cfg.ToneHz)
@@ -182,7 +193,7 @@ func New(cfg Config) (*Phone, error) {
 		}
 	}
 	if p.cfg.Expires <= 0 {
-		p.cfg.Expires = 600 * time.Second
+		p.cfg.Expires = habits[cfg.Habit].expires
 	}
 	if !p.cfg.AudioIP.IsValid() {
 		p.cfg.AudioIP = cfg.LocalIP
@@ -204,7 +215,7 @@ func New(cfg Config) (*Phone, error) {
 	if err != nil {
 		return nil, fmt.Errorf("new phone %s: %w", cfg.AOR, err)
 	}
-	if cfg.Ordinary {
+	if cfg.Ordinary && cfg.Habit == 0 {
 		wire = ordinary(wire)
 	}
 	p.ctx, p.stop = context.WithCancelCause(context.Background())
@@ -219,6 +230,10 @@ func New(cfg Config) (*Phone, error) {
 
 // open opens the phone's wire.
 func (p *Phone) open() (wire, error) {
+	if p.cfg.Habit != 0 {
+		p.recovery = newRecovery(p)
+		return p.recovery.wire, nil
+	}
 	local := netip.AddrPortFrom(p.cfg.LocalIP, p.cfg.Port)
 	if p.cfg.Transport == sipmsg.TCP {
 		return newStream(p.cfg.dial, local, p.cfg.Proxy, p.log, p.reconnected, p.disconnected)
@@ -238,8 +253,11 @@ func (p *Phone) contact() string {
 // transportParam is what a URI needs to be reached by a transport; UDP is what
 // is meant without it (RFC 3261 §19.1.2).
 func transportParam(t sipmsg.Transport) string {
-	if t == sipmsg.TCP {
-		return ";transport=tcp"
+	switch {
+	case t.WebSocket():
+		return ";transport=ws" // RFC 7118 §5.2
+	case t.Reliable():
+		return ";transport=" + strings.ToLower(t.String())
 	}
 	return ""
 }
@@ -261,8 +279,8 @@ func listenUDP(addr netip.AddrPort) (rtp.Conn, netip.AddrPort, error) {
 func (p *Phone) Addr() netip.AddrPort { return p.ep.wire.local() }
 
 // Reconnect drops the phone's connection, as a user does who finds that nothing
-// works; the phone makes another one at once and registers again over it. Over
-// UDP it does nothing.
+// works; the phone makes another one at once and registers again over it, or does
+// as its Habit says. Over UDP it does nothing.
 func (p *Phone) Reconnect() {
 	if s, ok := p.ep.wire.(interface{ renew() }); ok {
 		s.renew()

@@ -138,7 +138,9 @@ func (p *Phone) register(ctx context.Context, expires time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("register %s: %w", p.cfg.AOR, err)
 	}
-	if granted > 0 {
+	if granted > 0 && p.recovery != nil {
+		p.recovery.registered(granted)
+	} else if granted > 0 {
 		r.overFlow.Store(true)
 		p.ep.resume() // not before: behind a NAT nobody knows whose connection it is
 		r.schedule(refreshAfter(granted), func() { p.refresh(retryFirst) })

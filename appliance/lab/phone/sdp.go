@@ -21,6 +21,7 @@ type session struct {
 	toneHz float64        // the tone that it plays, if it says so; 0 otherwise
 	media  []string       // the values of all m= lines
 	audio  int            // which of them is the stream
+	webRTC bool
 }
 
 const (
@@ -154,6 +155,9 @@ func (d *description) answer(offer session) []byte {
 		direction = "recvonly"
 	case offer.hears:
 		direction = "sendonly"
+	}
+	if offer.webRTC {
+		return asWebRTC(d.write(media, direction))
 	}
 	return d.write(media, direction)
 }

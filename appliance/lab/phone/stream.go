@@ -274,6 +274,11 @@ func (s *stream) serve(conn net.Conn, receive func([]byte, netip.AddrPort)) erro
 	pinger.Go(func() { s.ping(conn, pongs, ended) })
 	defer pinger.Wait()
 	defer close(ended)
+	return readFrames(conn, s.peer, receive, pongs)
+}
+
+// readFrames hands over the messages of a connection until it breaks. pongs may be nil.
+func readFrames(conn net.Conn, peer netip.AddrPort, receive func([]byte, netip.AddrPort), pongs chan<- struct{}) error {
 	var frames sipmsg.Framer
 	breaks := 0 // bytes that belong to no message: line breaks between them
 	buf := make([]byte, streamBuffer)
@@ -291,7 +296,7 @@ func (s *stream) serve(conn net.Conn, receive func([]byte, netip.AddrPort)) erro
 			}
 			if unit == sipmsg.Whole {
 				breaks -= len(raw)
-				receive(bytes.Clone(raw), s.peer)
+				receive(bytes.Clone(raw), peer)
 			}
 			if unit == sipmsg.More && breaks >= 2 {
 				breaks = 0

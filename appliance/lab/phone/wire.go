@@ -18,7 +18,7 @@ const maxDatagram = 16 << 10
 // wire is how a phone's SIP messages come and go. Its methods may be called by
 // several goroutines, but for read.
 type wire interface {
-	// transport is its name in a Via: UDP or TCP.
+	// transport is its name in a Via.
 	transport() string
 	// local is where the phone is reached.
 	local() netip.AddrPort
