@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/api"
 )
 
@@ -22,6 +23,8 @@ type DrillOptions struct {
 	JSON  bool
 	Out   io.Writer // results
 	Err   io.Writer // progress
+
+	Streams crowd.Ports // of TCP, TLS and WebSocket
 }
 
 func (a *app) drill() *cobra.Command {
@@ -69,6 +72,7 @@ func (a *app) drill() *cobra.Command {
 // equip sets what a drill takes from the configuration of a node.
 func (o *DrillOptions) equip(cfg *config.Config, file, socket string) {
 	o.Port, o.Dir = cfg.SIP.PCSCF, filepath.Join(cfg.Node.DataDir, "drills")
+	o.Streams = crowd.PortsOf(cfg)
 	o.Guard = []string{guardCommand, "--config", file, "--socket", socket}
 }
 

@@ -20,7 +20,11 @@ func drilled(end error) view.Context {
 		for i := range 3 {
 			say(fmt.Sprintf("s%d        failover  outage   3%d ms; lost: 0 registrations, 0 confirmed calls, 0 ringing calls", i+1, i))
 		}
-		return "3 switches: outage 31 ms (median), 32 ms at most\nlost: 0 registrations, 0 confirmed calls, 0 ringing calls\n", end
+		return "3 switches: outage 31 ms (median), 32 ms at most\nlost: 0 registrations, 0 confirmed calls, 0 ringing calls\n" +
+			"time until a call rings a phone behind a NAT:\n" +
+			"on   acts like   median       at most   calls missed  refused  BYEs lost\n" +
+			"TLS  linphone     0.1 s         1.0 s        0 of 36        0          0\n" +
+			"TLS  baresip      0.1 s   over 15.0 s       15 of 48        0          0\n", end
 	}
 	return c
 }

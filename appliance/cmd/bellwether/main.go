@@ -111,7 +111,7 @@ func runDrill(ctx context.Context, o cli.DrillOptions) error {
 		return err
 	}
 	defer end()
-	r, err := drill.Run(ctx, drill.Options{Admin: o.Admin, Port: o.Port, Dir: o.Dir, Guarded: guarded, Say: func(format string, args ...any) {
+	r, err := drill.Run(ctx, drill.Options{Admin: o.Admin, Port: o.Port, Streams: o.Streams, Dir: o.Dir, Guarded: guarded, Say: func(format string, args ...any) {
 		fmt.Fprintf(o.Err, format+"\n", args...)
 	}})
 	if err == nil || len(r.Switches) > 0 { // also where it could not be stored, or was interrupted

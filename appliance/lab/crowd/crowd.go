@@ -104,7 +104,8 @@ type Crowd struct {
 	ringing   []*ringing
 	judged    int // faults
 
-	load load
+	load    load
+	streams *streams // nil: none
 
 	mu       sync.Mutex
 	expected map[pair]*expected
@@ -180,6 +181,9 @@ func Open(cfg Config) (*Crowd, error) {
 
 // Close ends every phone.
 func (c *Crowd) Close() {
+	if c.streams != nil {
+		c.streams.close()
+	}
 	var wg sync.WaitGroup
 	for _, m := range c.members {
 		for _, p := range m.phones {

@@ -22,6 +22,10 @@
 // the lanes. A lane is a phone that sends MESSAGE to another one at a fixed
 // rate, each only once.
 //
+// That is the outage on UDP. The users on TCP are made to reconnect, so they show only
+// what the cluster has kept. AddStreams adds phones on TCP, TLS and WebSocket that are
+// left to the habits of real ones. Their outage lasts until a call to them rings.
+//
 // Failure modes: a crowd that cannot be set up is an error, which is no
 // judgement of the cluster's failover. Everything ends with Close.
 package crowd

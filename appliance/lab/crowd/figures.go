@@ -18,6 +18,8 @@ type Verdict struct {
 	ConfirmedLost     int
 	RingingLost       int
 	Failures          []string // what was lost, one line each
+
+	Streams []StreamResult // of the phones of AddStreams, which the fields above leave out
 }
 
 // Lost reports whether anything was lost, or a lane stayed dead.
@@ -34,11 +36,13 @@ type Figures struct {
 	ConfirmedLost     int      `json:"confirmed_lost"`
 	RingingLost       int      `json:"ringing_lost"`
 	Failures          []string `json:"failures"` // at most 100
+
+	Transports Transports `json:"transports"` // of the stream phones, which the fields above leave out
 }
 
 // Sum adds verdicts up. Percentiles are by the nearest rank.
 func Sum(all []Verdict) Figures {
-	f := Figures{Faults: len(all), Failures: []string{}}
+	f := Figures{Faults: len(all), Failures: []string{}, Transports: SumTransports(all...)}
 	var outages []time.Duration
 	for _, v := range all {
 		outages = append(outages, v.Outage)

@@ -35,6 +35,11 @@ func (c *Crowd) Prepare(ctx context.Context) error {
 	if len(c.lanes) == 0 {
 		return errors.New("prepare the calls: the lanes were not chosen")
 	}
+	if c.streams != nil {
+		if err := c.streams.prepare(ctx); err != nil {
+			return err
+		}
+	}
 	talking := c.members[watchers:]
 	rings := talking[2*c.cfg.Calls:]
 	if c.confirmed == nil {
@@ -86,10 +91,13 @@ func (c *Crowd) Rehearse(ctx context.Context, name string, fault func(ctx contex
 		return v, fmt.Errorf("before the fault: %w", err)
 	}
 	began := time.Now()
+	streams := c.watchStreams(ctx)
+	defer streams.close()
 	if err := fault(ctx); err != nil {
 		return v, fmt.Errorf("%s: %w", name, err)
 	}
 	happened := time.Now()
+	close(streams.happened)
 	for i, k := range c.ringing {
 		if !k.late(i) {
 			k.decide()
@@ -102,6 +110,7 @@ func (c *Crowd) Rehearse(ctx context.Context, name string, fault func(ctx contex
 		v.Failures = append(v.Failures, err.Error())
 	}
 	end := time.Now()
+	close(streams.served)
 	stop()
 	lanes.Wait()
 	for _, l := range c.lanes {
@@ -118,6 +127,7 @@ func (c *Crowd) Rehearse(ctx context.Context, name string, fault func(ctx contex
 	}
 	late.Wait()
 	c.judge(ctx, &v)
+	v.Streams = streams.wait()
 	c.load.charge(&v)
 	return v, ctx.Err()
 }

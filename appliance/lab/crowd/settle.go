@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 )
 
@@ -28,18 +29,22 @@ func (c *Crowd) reconnect(ctx context.Context, m *member) (err error) {
 		return nil
 	}
 	for _, p := range m.phones {
-		soon, cancel := context.WithTimeout(ctx, answerIn)
-		failed := p.Register(soon)
-		cancel()
-		if failed != nil && ctx.Err() == nil {
-			p.Reconnect()
-			ctx, cancel := context.WithTimeout(ctx, c.timeout(registerWithin))
-			failed = p.Register(ctx)
-			cancel()
-		}
-		err = errors.Join(err, failed)
+		err = errors.Join(err, c.revive(ctx, p))
 	}
 	return err
+}
+
+// revive is reconnect for one phone.
+func (c *Crowd) revive(ctx context.Context, p *phone.Phone) error {
+	soon, cancel := context.WithTimeout(ctx, answerIn)
+	defer cancel()
+	if err := p.Register(soon); err == nil || ctx.Err() != nil {
+		return err
+	}
+	p.Reconnect()
+	ctx, cancel = context.WithTimeout(ctx, c.timeout(registerWithin))
+	defer cancel()
+	return p.Register(ctx)
 }
 
 // Whole says what is missing until every group of a cluster has a server and a

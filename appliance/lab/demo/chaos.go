@@ -12,8 +12,11 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/appliance/config"
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/lab/phone"
+	"bellwether/controller/api"
 )
 
 // Havoc says what Chaos does.
@@ -136,6 +139,7 @@ func (o Options) printToll(t Toll) error {
 				k.name, f.Faults, f.OutageMSP50, f.OutageMSP99, f.OutageMSMax, f.RegistrationsLost, f.ConfirmedLost, f.RingingLost)
 		}
 	}
+	fmt.Fprint(o.Out, t.Transports.Table())
 	for _, s := range t.Failures {
 		fmt.Fprintln(o.Out, " ", s)
 	}
@@ -197,6 +201,7 @@ func (o Options) havoc(ctx context.Context, c *localcluster.Cluster) (t Toll, er
 		verdicts, by[k.name] = append(verdicts, v), append(by[k.name], v)
 		say("%4d %-34s outage %4d ms; lost: %d registrations, %d confirmed calls, %d ringing calls%s",
 			n, v.Name, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost, left)
+		say("     %s", crowd.SumTransports(v).Line())
 		for _, f := range v.Failures {
 			say("     %s", f)
 		}
@@ -269,9 +274,22 @@ func (o Options) crowd(ctx context.Context, c *localcluster.Cluster, s stake) (*
 	if err := errors.Join(phones.Register(ctx), phones.Cover(ctx, func(ctx context.Context, aor string) ([]string, error) {
 		u, err := admin.User(ctx, aor)
 		return []string{u.PCSCF.Home, u.SCSCF.Home}, err
-	})); err != nil {
+	}), o.addStreams(ctx, phones, c.Nodes[0])); err != nil {
 		phones.Close()
 		return nil, err
 	}
 	return phones, nil
+}
+
+// addStreams adds phones on TCP, TLS and WebSocket with the habits of real ones.
+func (o Options) addStreams(ctx context.Context, phones *crowd.Crowd, n *localcluster.Node) error {
+	cfg, err := config.Load(n.ConfigFile())
+	if err != nil {
+		return err
+	}
+	s := crowd.Streams{Prefix: "stream", Ports: crowd.PortsOf(cfg), Habits: phone.Habits(), Seed: o.Chaos.Seed, Wait: crowd.BriefWait}
+	return phones.AddStreams(ctx, s, func(all []api.NewSubscriber) error {
+		_, err := n.Admin.ImportSubscribers(ctx, all)
+		return err
+	})
 }

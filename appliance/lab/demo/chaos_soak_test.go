@@ -31,7 +31,7 @@ func toll(t *testing.T, ctx context.Context, o Options, out interface{ Bytes() [
 	if got.Seed > 1<<53 {
 		t.Errorf("the seed %d is larger than what a reader of JSON must know exactly (RFC 8259 §6)", got.Seed)
 	}
-	for _, key := range []string{"outage_ms_p50", "outage_ms_p99", "outage_ms_max", "registrations_lost", "confirmed_lost", "ringing_lost", "seed", "kinds", "web_calls_lost", "web_gap_ms_p95"} {
+	for _, key := range []string{"outage_ms_p50", "outage_ms_p99", "outage_ms_max", "registrations_lost", "confirmed_lost", "ringing_lost", "seed", "kinds", "web_calls_lost", "web_gap_ms_p95", "transports", "calls_missed"} {
 		if !strings.Contains(string(out.Bytes()), `"`+key+`"`) {
 			t.Errorf("the result lacks %s", key)
 		}

@@ -146,6 +146,7 @@ func (o *Options) cluster(pairs bool) (c *localcluster.Cluster, done func() erro
 		for i := range spec.Nodes {
 			n := strconv.Itoa(i + 1)
 			spec.Nodes[i].Workers = []string{"p" + n, "i" + n, "s" + n}
+			spec.Nodes[i].Setup = localcluster.EveryTransport()
 		}
 		spec.Flood = []string{"per_source: 100000"} // all phones are one source
 		addProxies(&spec, len(spec.Nodes))

@@ -36,6 +36,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 )
@@ -58,11 +59,15 @@ type Options struct {
 	Dir   string // where reports are stored, made if it is not there; empty: none is
 	Say   func(format string, args ...any)
 
+	// Streams are the ports for phones with the habits of real ones; nil: there are no such phones.
+	Streams crowd.Ports
+
 	// Guarded is read by Guard in another process, which cleans up if this one is
 	// killed; nil: nobody does.
 	Guarded io.Writer
 
-	allowSlowCalls bool // for tests: see crowd.Config
+	allowSlowCalls bool          // for tests: see crowd.Config
+	habits         []phone.Habit // for tests; nil: all
 }
 
 // Switch is one rehearsed switch.
@@ -73,6 +78,8 @@ type Switch struct {
 	RegistrationsLost int    `json:"registrations_lost"`
 	ConfirmedLost     int    `json:"confirmed_lost"`
 	RingingLost       int    `json:"ringing_lost"`
+
+	Transports crowd.Transports `json:"transports"`
 }
 
 // Report is what the drill saw.
@@ -125,6 +132,7 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endWithin)
 		defer cancel()
+		phones.RemoveStreams(ctx)
 		phones.Unregister(ctx)
 	}()
 	r.Figures = crowd.Sum(d.all(ctx, phones, st.Workers, &r))
@@ -202,6 +210,9 @@ func (d *drill) open(ctx context.Context) (*crowd.Crowd, error) {
 		phones.Close()
 		return nil, err
 	}
+	if ordinary {
+		d.addStreams(ctx, phones)
+	}
 	return phones, nil
 }
 
@@ -229,9 +240,13 @@ func (d *drill) all(ctx context.Context, phones *crowd.Crowd, workers []api.Work
 				break
 			}
 			verdicts = append(verdicts, v)
-			r.Switches = append(r.Switches, Switch{w.ID, s.kind, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost})
+			transports := crowd.SumTransports(v)
+			r.Switches = append(r.Switches, Switch{w.ID, s.kind, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost, transports})
 			d.Say("%-9s %-9s outage %4d ms; lost: %d registrations, %d confirmed calls, %d ringing calls",
 				w.ID, s.kind, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost)
+			if len(transports) > 0 {
+				d.Say("  %s", transports.Line())
+			}
 			if s.plan == api.WorkerGiveback {
 				d.back()
 			}

@@ -25,8 +25,10 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
 )
 
@@ -139,9 +141,13 @@ func TestDrill(t *testing.T) {
 
 	t.Run("each group is switched and given back, and the report is kept", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "drills")
-		r, err, said := run(t.Context(), Options{Dir: dir}, "", nil)
+		r, err, said := run(t.Context(), Options{Dir: dir, Streams: crowd.Ports{sipmsg.TCP: sipPort}, habits: []phone.Habit{phone.JsSIP}}, "", nil)
 		if err != nil || !r.Passed() {
 			t.Fatalf("%v: %+v; it said:\n%s", err, r, said)
+		}
+		// The address moves with its P-CSCF, and JsSIP pauses for 2 s.
+		if f := r.Transports; len(f) != 1 || f[0].Transport != "TCP" || f[0].Calls == f[0].CallsMissed || f[0].OutageMSMax < 500 {
+			t.Errorf("the phones on TCP measured %+v; it said:\n%s", f, said)
 		}
 		var order []string
 		for _, s := range r.Switches {
@@ -170,7 +176,7 @@ func TestDrill(t *testing.T) {
 			if err := json.Unmarshal(b, &keys); err != nil {
 				t.Fatal(err)
 			}
-			for _, k := range []string{"outage_ms_p50", "outage_ms_p99", "outage_ms_max", "registrations_lost", "confirmed_lost", "ringing_lost", "switches", "left_out"} {
+			for _, k := range []string{"outage_ms_p50", "outage_ms_p99", "outage_ms_max", "registrations_lost", "confirmed_lost", "ringing_lost", "switches", "left_out", "transports"} {
 				if _, ok := keys[k]; !ok {
 					t.Errorf("the report that is %s lacks %s: %s", what, k, b)
 				}

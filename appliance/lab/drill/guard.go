@@ -26,7 +26,7 @@ const (
 const lastWithin = 2 * time.Second
 
 // maxGuarded bounds what a guard remembers.
-const maxGuarded = 1000
+const maxGuarded = 2000
 
 // Guard cleans up behind a drill in another process that ends without having
 // done so, killed for example: it reads what that process writes to it, and when

@@ -11,8 +11,8 @@ func Print(w io.Writer, r Report, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(w).Encode(r)
 	}
-	_, err := fmt.Fprintf(w, "%d switches: outage %d ms (median), %d ms at most\nlost: %d registrations, %d confirmed calls, %d ringing calls\n",
-		r.Faults, r.OutageMSP50, r.OutageMSMax, r.RegistrationsLost, r.ConfirmedLost, r.RingingLost)
+	_, err := fmt.Fprintf(w, "%d switches: outage %d ms (median), %d ms at most\nlost: %d registrations, %d confirmed calls, %d ringing calls\n%s",
+		r.Faults, r.OutageMSP50, r.OutageMSMax, r.RegistrationsLost, r.ConfirmedLost, r.RingingLost, r.Transports.Table())
 	for _, s := range r.LeftOut {
 		fmt.Fprintln(w, "not rehearsed:", s)
 	}

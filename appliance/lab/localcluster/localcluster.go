@@ -43,6 +43,11 @@ type NodeSpec struct {
 	Binary  string     // in place of Spec.Binary; may be left out
 }
 
+// EveryTransport returns the lines of NodeSpec.Setup that open TLS, WS and WSS.
+func EveryTransport() []string {
+	return []string{"tls: {certificate: built-in}", "websocket: {ws_port: 5066, wss_port: 5067}"}
+}
+
 // Spec is a cluster. Isolation, Detached, SIP and Flood may be left out.
 type Spec struct {
 	Dir       string // created if it is not there; nothing in it is replaced
