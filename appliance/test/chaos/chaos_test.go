@@ -5,12 +5,19 @@ package chaos
 import (
 	"context"
 	"testing"
+
+	"bellwether/appliance/lab/phone"
 )
 
-// TestNothingIsLostWhenNothingHappens judges the judge.
+// TestNothingIsLostWhenNothingHappens judges the judge. Its cluster has no group away that
+// could return meanwhile, so it also serves one fault for phones on TCP, TLS and WebSocket.
 func TestNothingIsLostWhenNothingHappens(t *testing.T) {
 	b := start(t, small)
 	b.suffer(one("nothing", "nothing", func(context.Context) error { return nil }, nil))
+	b.within(t, "stream phones come back when their node is unplugged", func() {
+		b.addStreams(1, phone.Linphone, phone.JsSIP)
+		b.suffer(b.unplug(1))
+	})
 }
 
 func TestEachFault(t *testing.T) {

@@ -79,6 +79,7 @@ func nodeSpec(i int) localcluster.NodeSpec {
 		Name: nodeName(i), Address: address(n), Service: address(serviceAt + n),
 		Workers: []string{fmt.Sprintf("p%d", n), fmt.Sprintf("i%d", n), fmt.Sprintf("s%d", n)},
 		Within:  []string{"ip", "netns", "exec", namespace(nodeName(i))},
+		Setup:   localcluster.EveryTransport(),
 	}
 }
 
@@ -268,9 +269,13 @@ func (b *bed) suffer(f fault) (lost bool) {
 			b.Fatal(err)
 		}
 		kind := strings.TrimSpace(f.kind + " " + p.name)
+		v.Failures = append(v.Failures, streamFailures(v)...)
 		lost = lost || v.Lost()
 		b.verdicts[kind] = append(b.verdicts[kind], v)
 		b.Logf("%-50s outage %5d ms, lost: %d registrations, %d confirmed, %d ringing", name, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost)
+		if len(v.Streams) > 0 {
+			b.Log(crowd.SumTransports(v).Table())
+		}
 		for _, f := range v.Failures[:min(len(v.Failures), 12)] {
 			b.Errorf("%s: %s", name, f)
 		}

@@ -10,9 +10,10 @@
 // the random part last so long, CHAOS_FAULTS=100 makes it count instead, and with
 // either no cluster has the race detector.
 // The random part ends with a report, in JSON: what was lost, and the
-// outages, by kind of fault. CHAOS_METHOD=two has all workers route by method two.
+// outages, by kind of fault and by transport.
+// CHAOS_METHOD=two has all workers route by method two.
 // CHAOS_LOGS=dir keeps the logs of the nodes there. The tag also adds a cluster that
-// grows from one node to nine and shrinks to three, under calls by sipp.
+// grows from one node to nine and shrinks to three, under calls by sipp, and BenchmarkRedial.
 //
 // What it does not do: the clock of the machine is left alone; where the time of day
 // is to jump, it does so in the processes of one node. A crash within a compaction of

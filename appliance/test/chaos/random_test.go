@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/packaging/soak"
 )
@@ -35,7 +36,7 @@ func chaosFor(t *testing.T) time.Duration {
 }
 
 // number reads a number that the environment may ask for.
-func number(t *testing.T, name string, otherwise uint64) uint64 {
+func number(t testing.TB, name string, otherwise uint64) uint64 {
 	s := os.Getenv(name)
 	if s == "" {
 		return otherwise
@@ -74,6 +75,7 @@ func TestRandomFaultsOfProcesses(t *testing.T) {
 func (b *bed) atRandom(t *testing.T, faults []func(r *rand.Rand) fault, d time.Duration, wanted int) {
 	r := report{Seed: soak.Seed(t), Kinds: map[string]crowd.Figures{}}
 	e2e.Progress("    CHAOS_SEED=%d", r.Seed)
+	b.addStreams(r.Seed, phone.Linphone, phone.JsSIP, phone.PJSUA) // baresip would take two minutes a fault
 	random := rand.New(rand.NewPCG(r.Seed, 0))
 	row, until := 0, time.Now().Add(d)
 	for n := 1; n <= wanted || wanted == 0 && time.Now().Before(until); n++ {

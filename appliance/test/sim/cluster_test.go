@@ -130,6 +130,7 @@ func nodeSpec(i int) localcluster.NodeSpec {
 		Name: fmt.Sprint("n", i), Address: address(i), Service: address(10 + i),
 		Workers: []string{fmt.Sprint("p", i), fmt.Sprint("i", i), fmt.Sprint("s", i)},
 		Within:  []string{"simulation"}, // no port of this machine is tried
+		Setup:   localcluster.EveryTransport(),
 	}
 }
 

@@ -94,6 +94,7 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	if bound += s.allowance(s.story.raftTerm() - term); v.Outage > bound {
 		v.Failures = append(v.Failures, fmt.Sprintf("the outage is %v, want at most %v", v.Outage, bound))
 	}
+	v.Failures = append(v.Failures, streamFailures(v, bound)...)
 	if v.Lost() {
 		s.t.Fatalf("%s:\n%s", name, strings.Join(v.Failures, "\n"))
 	}

@@ -37,7 +37,8 @@ func (c *cluster) sufferAtRandom(n uint64) {
 		case draw < 100:
 			c.giveBack()
 		}
-		c.suffer(possible[c.random.IntN(len(possible))])
+		f := possible[c.random.IntN(len(possible))]
+		c.sufferWith(habitsFor(f), f)
 	}
 	c.t.Logf("%d faults in a row without a loss", c.suffered)
 }

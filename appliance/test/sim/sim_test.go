@@ -39,7 +39,7 @@ func TestEachFault(t *testing.T) {
 			i := uint64(slices.IndexFunc(faults, func(o fault) bool { return o.name == f.name }))
 			simulate(t, f.name, setup{seed, nodes, methods[(seed+i)%2]}, func(c *cluster) {
 				c.random = rand.New(rand.NewPCG(seed, i))
-				c.suffer(f)
+				c.sufferWith(habitsFor(f), f)
 			})
 		}
 	}
@@ -117,5 +117,8 @@ func (r *report) print() {
 	for _, step := range slices.Sorted(maps.Keys(r.verdicts)) {
 		f := crowd.Sum(r.verdicts[step])
 		fmt.Printf(row, step, f.Faults, f.OutageMSP50, f.OutageMSMax, f.RegistrationsLost+f.ConfirmedLost+f.RingingLost)
+	}
+	for _, step := range slices.Sorted(maps.Keys(r.verdicts)) {
+		printTransports(step, r.verdicts[step])
 	}
 }
