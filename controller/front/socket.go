@@ -68,7 +68,7 @@ func (f *Front) listenStreams(l *listener) error {
 		if err != nil {
 			return err
 		}
-		l.ports[t] = port
+		l.ports[t] = closedFirst(port)
 	}
 	return nil
 }
