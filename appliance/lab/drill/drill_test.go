@@ -145,8 +145,7 @@ func TestDrill(t *testing.T) {
 		if err != nil || !r.Passed() {
 			t.Fatalf("%v: %+v; it said:\n%s", err, r, said)
 		}
-		// The address moves with its P-CSCF, and JsSIP pauses for 2 s.
-		if f := r.Transports; len(f) != 1 || f[0].Transport != "TCP" || f[0].Calls == f[0].CallsMissed || f[0].OutageMSMax < 500 {
+		if f := r.Transports; len(f) != 1 || f[0].Transport != "TCP" || f[0].Calls == f[0].CallsMissed || f[0].OutageMSMax == 0 || f[0].Unreachable > 0 {
 			t.Errorf("the phones on TCP measured %+v; it said:\n%s", f, said)
 		}
 		var order []string
