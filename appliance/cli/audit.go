@@ -104,7 +104,7 @@ func (a *app) alarmCommands() *cobra.Command {
 	}
 	list := &cobra.Command{
 		Use: "list", Short: "List the alarms", Args: exactly(),
-		Long: "List the alarms known to this node, most severe first. docs/reference/alarms.md gives the meaning and the\nremedy of each code.",
+		Long: "List the alarms known to this node, most severe first, with consequences under their cause. --json is\na flat list. docs/reference/alarms.md gives the meaning and the remedy of each code.",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Alarm, error) {
 			st, err := c.Status(ctx)
 			if st.Alarms == nil {
@@ -115,12 +115,25 @@ func (a *app) alarmCommands() *cobra.Command {
 			if len(l) == 0 {
 				fmt.Fprintln(a.out, "no alarms")
 			}
-			for _, al := range l { // two sentences each: too wide for a table
+			for _, al := range api.RootCauses(l) { // two sentences each: too wide for a table
 				known := ""
 				if al.Known != "" {
 					known = ", acknowledged by " + clean(al.Known)
 				}
-				fmt.Fprintf(a.out, "%s  %s since %s%s\n  %s\n  what to do: %s\n", clean(al.Key), clean(al.Severity), stamp(al.Since), known, clean(al.Text), clean(al.WhatToDo))
+				fmt.Fprintf(a.out, "%s  %s since %s%s\n  %s\n", clean(al.Key), clean(al.Level()), stamp(al.Since), known, clean(al.Text))
+				if al.WhatToDo != "" {
+					fmt.Fprintf(a.out, "  what to do: %s\n", clean(al.WhatToDo))
+				}
+				for _, c := range al.Consequences {
+					text := c.Text
+					if c.Known != "" {
+						text += ", acknowledged by " + c.Known
+					}
+					if al.WhatToDo == "" {
+						text += "; " + c.WhatToDo
+					}
+					fmt.Fprintf(a.out, "    %s  %s\n", clean(c.Key), clean(text))
+				}
 			}
 			return nil
 		}),

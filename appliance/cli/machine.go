@@ -126,8 +126,9 @@ func (a *app) bannerText(ctx context.Context) string {
 		for _, n := range s.Nodes {
 			fmt.Fprintln(b, clean(fmt.Sprintf("Node %-7s up: %s, %s at %s, %s", n.Name, yes(n.Connected), n.Service, cmp.Or(n.Holder, n.Name), n.Versions())))
 		}
-		for _, al := range s.Alarms[:min(len(s.Alarms), 5)] {
-			fmt.Fprintln(b, clean(fmt.Sprintf("Alarm        %s (%s)", al.Key, al.Severity)))
+		causes := api.RootCauses(s.Alarms)
+		for _, al := range causes[:min(len(causes), 5)] {
+			fmt.Fprintln(b, clean(fmt.Sprintf("Alarm        %s (%s)", al.Key, al.Level())))
 		}
 	case !exists(a.config) && setup.HasPN():
 		fmt.Fprintln(b, pnBanner(ctx))

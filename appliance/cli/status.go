@@ -71,6 +71,9 @@ func refused(s api.Status) string {
 
 func (a *app) printStatus(s api.Status) error {
 	head(a.out, s)
+	if in := s.Incident; in != nil {
+		fmt.Fprintf(a.out, "Incidents    %d in 24 h; %s %s\n", s.Incidents, stamp(in.Start), clean(in.Summary()))
+	}
 	fmt.Fprintln(a.out)
 	if err := a.printNodes(a.out, s); err != nil {
 		return err
@@ -111,9 +114,22 @@ func head(w io.Writer, s api.Status) {
 }
 
 func printAlarms(w io.Writer, list []api.Alarm) {
-	for _, al := range list {
-		fmt.Fprintln(w, alarmText(al))
+	for _, r := range api.RootCauses(list) {
+		fmt.Fprintln(w, causeText(r))
 	}
+}
+
+// causeText is one line for a cause, and one for the codes of all its consequences.
+func causeText(r api.RootCause) string {
+	text := alarmText(r.Alarm)
+	if r.Code == "" {
+		text = fmt.Sprintf("%s: %s (since %s); %s", strings.ToUpper(r.Level()), clean(r.Text), stamp(r.Since), clean(cmp.Or(r.WhatToDo, "see 'bellwether alarm list'")))
+	}
+	separator := "\n  consequences: "
+	for _, al := range r.Consequences {
+		text, separator = text+separator+clean(al.Code), ", "
+	}
+	return text
 }
 
 func alarmText(al api.Alarm) string {
@@ -121,7 +137,7 @@ func alarmText(al api.Alarm) string {
 	if al.Known != "" {
 		known = ", acknowledged by " + clean(al.Known)
 	}
-	return fmt.Sprintf("%s: %s (node %s, since %s%s); %s", strings.ToUpper(clean(al.Severity)), clean(al.Text), clean(al.Node), stamp(al.Since), known, clean(al.WhatToDo))
+	return fmt.Sprintf("%s: %s (node %s, since %s%s); %s", strings.ToUpper(clean(al.Level())), clean(al.Text), clean(al.Node), stamp(al.Since), known, clean(al.WhatToDo))
 }
 
 func sortedAlarms(all map[string]api.Alarm) []api.Alarm {

@@ -169,7 +169,9 @@ func (a *app) lines() func(api.Event) error {
 		now := map[string]api.Alarm{}
 		for _, al := range e.Status.Alarms {
 			now[al.Key] = al
-			if _, known := alarms[al.Key]; !known {
+			if _, known := alarms[al.Key]; al.Cause != "" && !known {
+				say("%s: %s", clean(al.CauseText), clean(al.Text))
+			} else if !known || al.Cause == "" && alarms[al.Key].Cause != "" {
 				say("%s", alarmText(al))
 			}
 		}
@@ -197,5 +199,5 @@ func oneLine(s api.Status) string {
 		}
 	}
 	return fmt.Sprintf("%s, nodes %d of %d, workers %d of %d, users %d, calls %d, alarms %d",
-		leader(s), nodes, len(s.Nodes), workers, len(s.Workers), s.Users, s.Calls, len(s.Alarms))
+		leader(s), nodes, len(s.Nodes), workers, len(s.Workers), s.Users, s.Calls, len(api.RootCauses(s.Alarms)))
 }

@@ -15,6 +15,8 @@ import (
 var needs = map[string]api.Role{
 	"GET " + api.PathAccess:      api.Viewer,
 	"GET " + api.PathStatus:      api.Viewer,
+	"GET " + api.PathArchive:     api.Viewer,
+	"GET " + api.PathIncidents:   api.Viewer,
 	"GET " + api.PathHistory:     api.Viewer,
 	"GET " + api.PathVersion:     api.Viewer,
 	"GET " + api.PathNodes:       api.Viewer,

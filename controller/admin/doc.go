@@ -36,6 +36,10 @@ type Source interface {
 	Status(ctx context.Context) (api.Status, error)
 	// History returns the samples after a time; the zero time: all.
 	History(ctx context.Context, since time.Time) (api.History, error)
+	// Archive returns the archive of one of api.ArchiveSpans.
+	Archive(ctx context.Context, span string) (api.Archive, error)
+	// Incidents lists the incidents, the newest first.
+	Incidents(ctx context.Context) ([]api.Incident, error)
 	Version(ctx context.Context) (api.Version, error)
 	Nodes(ctx context.Context) ([]api.Node, error)
 	Workers(ctx context.Context) ([]api.Worker, error)

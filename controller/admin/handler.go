@@ -42,6 +42,8 @@ func Handler(src Source) http.Handler {
 		history.Samples = notNil(history.Samples)
 		return history, err
 	})
+	h.get(api.PathArchive, h.archive)
+	h.get(api.PathIncidents, func(r *http.Request) (any, error) { return listed(src.Incidents(r.Context())) })
 	h.get(api.PathVersion, func(r *http.Request) (any, error) { return src.Version(r.Context()) })
 	h.get(api.PathNodes, func(r *http.Request) (any, error) { return listed(src.Nodes(r.Context())) })
 	h.get(api.PathWorkers, func(r *http.Request) (any, error) { return listed(src.Workers(r.Context())) })

@@ -41,6 +41,10 @@ type Status struct {
 	Rates   Rates   `json:"rates"`
 	// Spread is set while users have yet to move to new workers.
 	Spread *Spread `json:"spread,omitempty"`
+	// Incidents counts those of the last 24 hours.
+	Incidents int `json:"incidents,omitempty"`
+	// Incident is the newest of them that was not planned, or else the newest.
+	Incident *Incident `json:"incident,omitempty"`
 }
 
 // Traffic counts what was done. The figures only grow, until who counts begins
@@ -208,6 +212,13 @@ type Alarm struct {
 	WhatToDo string    `json:"what_to_do"`
 	Key      string    `json:"key"`             // names this alarm when it is acknowledged
 	Known    string    `json:"known,omitempty"` // who acknowledged it
+	// Cause is the key of the alarm that this one follows from, or maintenance:NODE or recovery:NODE.
+	Cause         string `json:"cause,omitempty"`
+	CauseText     string `json:"cause_text,omitempty"`       // the same for an operator
+	CauseWhatToDo string `json:"cause_what_to_do,omitempty"` // the remedy of the cause
+	Planned       bool   `json:"planned,omitempty"`          // it follows from maintenance
+	// Suppressed says that it pages nobody: it has a cause, or waits some seconds for one.
+	Suppressed bool `json:"suppressed,omitempty"`
 }
 
 // Subscriber is one provisioned subscription. Its secret never leaves the node.

@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor"
 	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/monitor/incident"
 	"bellwether/controller/state"
 )
 
@@ -50,6 +51,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 	out.Traffic, out.Rates = seen.Traffic, seen.Rates
 	out.Spread = spreadOf(st)
 	now := time.Now()
+	out.Incident, out.Incidents = incident.Recent(st, now)
 	s.cfg.Monitor.Evaluate(now)
 	out.Alarms = s.cfg.Monitor.Alarms(now)
 	for i := range out.Alarms {

@@ -100,6 +100,9 @@ func (w *Hub) sample(now time.Time, st *state.State, loads map[uint32]rpc.GroupL
 		s.Failovers = w.history.failovers(st)
 	}
 	w.history.push(s)
+	if w.sampled != nil {
+		w.sampled(w.history.samples[len(w.history.samples)-1])
+	}
 }
 
 // report takes the report of a worker process. w.mu is held.
@@ -113,7 +116,7 @@ func (w *Hub) report(pr *peer, m rpc.LoadMsg) {
 		pr.meter.add(before, m, traffic)
 		w.history.setups[0].Add(m.Setups.Since(before.Setups))
 	}
-	pr.counted, pr.load, pr.reported = m, m, true
+	pr.counted, pr.load, pr.reported, pr.reportedAt = m, m, true, time.Now()
 	pr.load.Groups = pr.served(m.Groups)
 }
 

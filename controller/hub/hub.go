@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/controller/failover/membership"
 	"bellwether/controller/front"
 	"bellwether/controller/link"
@@ -74,6 +75,8 @@ type Hub struct {
 	handlers    map[string]Handler
 	subscribers map[topic][]func(Peer, []byte) error
 	closed      []func(*link.Conn)
+	sampled     func(api.Sample)
+	yielding    func(state.GroupID)
 
 	mu      sync.Mutex
 	conns   map[*link.Conn]*peer

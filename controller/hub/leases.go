@@ -27,6 +27,9 @@ func (w *Hub) Yield(ctx context.Context, node string, m rpc.YieldMsg) (rpc.Yield
 	if c == nil {
 		return r, fmt.Errorf("ask node %s to give group %d up: %w", node, m.Group, errNoProcess)
 	}
+	if w.yielding != nil {
+		w.yielding(m.Group)
+	}
 	b, err := c.Call(ctx, rpc.Yield, rpc.Encode(m))
 	if err != nil {
 		return r, fmt.Errorf("ask node %s to give group %d up: %w", node, m.Group, err)

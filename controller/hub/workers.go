@@ -43,6 +43,9 @@ type peer struct {
 	counted  rpc.LoadMsg // load with all groups, also those that it has not announced yet
 	meter    meter
 
+	reportedAt time.Time
+	announced  map[uint32]time.Time // since when it serves each group
+
 	unfeed context.CancelFunc // ends the state feed; nil: there is none
 	feeds  sync.WaitGroup
 }
@@ -177,6 +180,7 @@ func (w *Hub) notify(c *link.Conn, method string, payload []byte) error {
 		}
 		w.mu.Lock()
 		pr.groups, pr.found = m.Groups, m.Found
+		pr.announce(time.Now())
 		w.mu.Unlock()
 		w.stirs.Add(1)
 		w.cfg.Front.Attach(c, pr.node, m.Groups)

@@ -63,7 +63,10 @@ func (mon *Monitor) collectCluster(s sink, st *state.State, seen hub.Picture) {
 	}
 	collectMembers(s, st, mon.cfg.Controller.Members())
 	collectTraffic(s, seen)
-	collectAlarms(s, st, mon.Alarms(time.Now()))
+	now := time.Now()
+	alarms := mon.Alarms(now)
+	collectAlarms(s, st, alarms)
+	mon.collectSuppressed(s, st, alarms, now)
 }
 
 func collectTraffic(s sink, seen hub.Picture) {

@@ -2,7 +2,7 @@
 // cluster state and the reports of processes, exports metrics, and probes the
 // node's own SIP port for readiness and those of other nodes for reachability.
 //
-// It repairs nothing, and changes the cluster state only to end the
+// It repairs nothing, and changes the cluster state only to record incidents and to end the
 // acknowledgement of an alarm that is over.
 //
 // Alarms live in memory, bounded; a front that restarts learns them from the
@@ -27,6 +27,8 @@ import (
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/mesh"
 	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/monitor/archive"
+	"bellwether/controller/monitor/cause"
 	"bellwether/controller/monitor/notify"
 	"bellwether/controller/vip"
 )
@@ -50,6 +52,11 @@ type Config struct {
 	Conditions func(now time.Time) []api.Alarm
 	// HookFailure returns why the machine's address hook is failing, or "".
 	HookFailure func() string
+	// Upgrading returns the node whose turn it is to restart for an upgrade, or "".
+	Upgrading func() string
+	// Renewed returns when each worker process last renewed its lease with this node.
+	Renewed func() map[uint64]time.Time
+	Files   Files
 }
 
 // Monitor keeps the alarms, the metrics and the readiness of a node.
@@ -59,6 +66,9 @@ type Monitor struct {
 	troubles  troubles
 	elections elections
 	ready     *prober
+	timeline  timeline
+	history   *history
+	samples   chan api.Sample // holds one
 
 	hssRefusals   hssRefusals
 	reachability  reachability
@@ -71,6 +81,15 @@ type Monitor struct {
 func New(cfg Config) *Monitor {
 	mon := &Monitor{cfg: cfg, alarms: newAlarms(), ready: &prober{machine: cfg.Machine, entries: cfg.Probes}}
 	mon.ready.idle = func() bool { return withoutSIPEntries(cfg.Controller.State()) }
+	mon.history = &history{files: cfg.Files, log: cfg.Log, wake: make(chan struct{}, 1), archives: new(archive.Set)}
+	mon.samples = make(chan api.Sample, 1)
+	cfg.Hub.OnSample(func(s api.Sample) {
+		select {
+		case mon.samples <- s:
+		default:
+		}
+	})
+	mon.followEvents()
 	hub.Subscribe(cfg.Hub, hub.Supervisor, rpc.ChildExit, func(from hub.Peer, m rpc.ChildExitMsg) {
 		mon.Raise(alarm.ChildCrashed.Alarm(m.Child, from.Node, fmt.Sprintf("%s process of node %s exited (%s) at %s, restart %d",
 			m.Child, from.Node, m.Reason, m.At.UTC().Format(time.DateTime), m.Restarts)), time.Now())
@@ -92,6 +111,7 @@ func (mon *Monitor) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { mon.cfg.Notify.Run(ctx) })
 	wg.Go(func() { mon.endAcks(ctx) })
+	wg.Go(func() { mon.record(ctx) })
 	wg.Go(func() { mon.probePeers(ctx) })
 	wg.Go(func() { mon.pollTrunks(ctx) })
 	wg.Go(func() {
@@ -114,6 +134,7 @@ func (mon *Monitor) publish(now time.Time) {
 	mon.tellTrouble()
 	own := mon.ownAddressAlarms()
 	mon.addressAlarms.set(mon.cfg.Node, own, now)
+	mon.observe(mon.cfg.Controller.State(), now)
 	mon.Evaluate(now)
 	if known := mon.alarms.known(); len(known) > 0 {
 		mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(rpc.AlarmsMsg{Alarms: known, Addresses: own}))
@@ -128,7 +149,8 @@ func (mon *Monitor) Raise(al api.Alarm, now time.Time) { mon.alarms.raise(al, no
 // Evaluate finds the conditions that hold now. Run does so each second.
 func (mon *Monitor) Evaluate(now time.Time) { mon.alarms.hold(mon.conditions(now), now) }
 
-// Alarms lists the events and the conditions last found, the worst first.
+// Alarms lists the events and the conditions last found, the worst first, each with its cause.
 func (mon *Monitor) Alarms(now time.Time) []api.Alarm {
-	return withoutRemoved(mon.cfg.Controller.State().Membership(), mon.alarms.current(now))
+	st := mon.cfg.Controller.State()
+	return cause.Correlate(withoutRemoved(st.Membership(), mon.alarms.current(now)), mon.timeline.facts(st, now))
 }

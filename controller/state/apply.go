@@ -177,6 +177,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.removeNode(cmd.RemoveNode)
 	case cmd.PutAudit != nil:
 		r = c.putAudit(cmd.PutAudit)
+	case cmd.PutIncident != nil:
+		r = c.putIncident(*cmd.PutIncident)
 	case cmd.AckAlarm != nil:
 		r = c.ackAlarm(cmd.AckAlarm)
 	case cmd.PutMembership != nil:

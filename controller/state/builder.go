@@ -67,6 +67,8 @@ func (b *builder) add(r record) (err error) {
 		err = b.address(r.Address)
 	case r.Audit != nil:
 		err = b.audit(*r.Audit)
+	case r.Incident != nil:
+		err = b.incident(*r.Incident)
 	case r.Ack != nil:
 		if err = r.Ack.validate(); err == nil {
 			b.c.acks.put(r.Ack.Key, *r.Ack)

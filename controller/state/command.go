@@ -19,7 +19,7 @@ import (
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
 //   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
-//   - 4: a trunk's client certificate and mandatory SRTP, and a caller's limits.
+//   - 4: a trunk's client certificate and mandatory SRTP, incidents, and a caller's limits.
 const Version = 4
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -82,6 +82,8 @@ type Command struct {
 	PutMembership *Membership `cbor:"members,omitempty"`
 
 	DialPlan *DialPlanChange `cbor:"dial,omitempty"`
+
+	PutIncident *Incident `cbor:"incident,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -214,7 +216,7 @@ func (c *Command) op() string {
 		{"raise schema", c.RaiseSchema != nil}, {"put profile", c.PutProfile != nil},
 		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
 		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
-		{"change dial plan", c.DialPlan != nil},
+		{"change dial plan", c.DialPlan != nil}, {"put incident", c.PutIncident != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -291,6 +293,8 @@ func (c *Command) Validate() error {
 		return checkName("node name", c.RemoveNode.Name)
 	case c.PutAudit != nil:
 		return c.PutAudit.validate()
+	case c.PutIncident != nil:
+		return c.PutIncident.validate()
 	case c.AckAlarm != nil:
 		return c.AckAlarm.validate()
 	case c.PutMembership != nil:

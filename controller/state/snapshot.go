@@ -39,6 +39,7 @@ type record struct {
 	Address     *address        `cbor:"addr,omitempty"`
 	Audit       *AuditEntry     `cbor:"audit,omitempty"`
 	Ack         *AckAlarm       `cbor:"ack,omitempty"`
+	Incident    *Incident       `cbor:"incident,omitempty"`
 	Assignments *assignments    `cbor:"asg,omitempty"`
 	Requests    *requestTable   `cbor:"req,omitempty"`
 	End         *end            `cbor:"end,omitempty"`
@@ -137,6 +138,9 @@ func (s *State) records() iter.Seq[record] {
 			if ok = ok && emit(record{Audit: &v}); !ok {
 				return
 			}
+		}
+		for _, v := range s.incidents {
+			ok = ok && emit(record{Incident: &v})
 		}
 		for v := range s.Acks() {
 			ok = ok && emit(record{Ack: &v})

@@ -23,6 +23,7 @@ type State struct {
 
 	membership Membership
 	dial       dialPlan
+	incidents  []Incident
 
 	settings    tree[string]
 	nodes       tree[Node]

@@ -24,6 +24,8 @@ func (c *Command) Since() int {
 		return MembershipVersion
 	case c.DialPlan != nil:
 		return c.DialPlan.since()
+	case c.PutIncident != nil:
+		return IncidentVersion
 	case c.PutProfile != nil:
 		return ProfileVersion
 	case c.PutExternal != nil, c.RemoveExternal != nil, c.PutRemoteServer != nil:

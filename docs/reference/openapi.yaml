@@ -554,6 +554,28 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/history/archive:
+    get:
+      operationId: getArchive
+      summary: Get the rates of the last hour, day or week
+      tags: [cluster]
+      x-role: viewer
+      parameters:
+        - name: span
+          in: query
+          description: How far to look back.
+          required: true
+          schema: {enum: [hour, day, week], type: string}
+          example: hour
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Archive'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/hss/peers:
     get:
       operationId: listHSSPeers
@@ -844,6 +866,23 @@ paths:
             application/x-ndjson:
               schema:
                 $ref: '#/components/schemas/RouteImportLine'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/incidents:
+    get:
+      operationId: listIncidents
+      summary: List the incidents, the newest first
+      tags: [cluster]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/Incident'
+                type: array
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -2193,6 +2232,12 @@ components:
       type: object
     Alarm:
       properties:
+        cause:
+          type: string
+        cause_text:
+          type: string
+        cause_what_to_do:
+          type: string
         code:
           type: string
         key:
@@ -2202,12 +2247,16 @@ components:
           type: string
         node:
           type: string
+        planned:
+          type: boolean
         severity:
           description: warning or critical.
           type: string
         since:
           format: date-time
           type: string
+        suppressed:
+          type: boolean
         text:
           type: string
         what_to_do:
@@ -2220,6 +2269,53 @@ components:
         - text
         - what_to_do
         - key
+      type: object
+    Archive:
+      properties:
+        span:
+          type: string
+        step_seconds:
+          format: int64
+          type: integer
+        steps:
+          items:
+            $ref: '#/components/schemas/ArchiveStep'
+          nullable: true
+          type: array
+      required:
+        - span
+        - step_seconds
+        - steps
+      type: object
+    ArchiveStep:
+      properties:
+        calls:
+          format: double
+          type: number
+        failures:
+          format: double
+          type: number
+        interrupted:
+          type: boolean
+        registrations:
+          format: double
+          type: number
+        samples:
+          format: int64
+          type: integer
+        setup_p99_ms:
+          format: double
+          type: number
+        time:
+          format: date-time
+          type: string
+      required:
+        - time
+        - samples
+        - calls
+        - registrations
+        - failures
+        - setup_p99_ms
       type: object
     Attendant:
       properties:
@@ -3370,6 +3466,48 @@ components:
         - cause
         - line
         - text
+      type: object
+    Incident:
+      properties:
+        calls_kept:
+          format: int64
+          type: integer
+        calls_lost:
+          format: int64
+          type: integer
+        cause:
+          type: string
+        end:
+          format: date-time
+          type: string
+        id:
+          format: int64
+          minimum: 0
+          type: integer
+        node:
+          type: string
+        outage_ms:
+          format: double
+          type: number
+        planned:
+          type: boolean
+        registrations_kept:
+          format: int64
+          type: integer
+        registrations_lost:
+          format: int64
+          type: integer
+        start:
+          format: date-time
+          type: string
+        text:
+          type: string
+      required:
+        - id
+        - start
+        - cause
+        - text
+        - planned
       type: object
     JoinToken:
       properties:
@@ -4578,6 +4716,11 @@ components:
           type: integer
         domain:
           type: string
+        incident:
+          $ref: '#/components/schemas/Incident'
+        incidents:
+          format: int64
+          type: integer
         leader:
           description: Empty if no leader is known.
           type: string

@@ -128,6 +128,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "router", Ask: view.Go{Page: "router"}},
 		{Words: "alarm list", Ask: view.Go{Page: "alarms"}},
 		{Words: "alarm ack", Takes: "KEY", Names: alarms, With: alarm}, {Words: "alarm unack", Takes: "KEY", Names: alarms, With: alarm},
+		{Words: "incident list", Ask: view.Open{Screen: journal.NewIncidents()}},
 		{Words: "audit", Also: "events", Ask: view.Go{Page: "events"}},
 		{Words: "subscriber list", Ask: subscribers},
 		{Words: "subscriber show", Takes: "IMPI", With: user, Find: provisioned},

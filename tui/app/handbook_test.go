@@ -114,6 +114,9 @@ func sit(t *testing.T, recipe string) *window {
 		}
 		for i := range c.Status.Alarms {
 			a := &c.Status.Alarms[i]
+			if i > 0 {
+				a.Cause, a.CauseText = c.Status.Alarms[0].Key, c.Status.Alarms[0].Text
+			}
 			a.Key, a.Since = alarm.Key(*a), c.Now.Add(-95*time.Second)
 		}
 	}

@@ -89,11 +89,11 @@ func health(s api.Status) draw.Cell {
 	return draw.Cell{Text: "● HEALTHY", Style: draw.Good}
 }
 
-// alarmCount counts the alarms that are not acknowledged.
+// alarmCount counts the causes that are neither acknowledged nor planned.
 func alarmCount(alarms []api.Alarm) string {
 	open, style := 0, draw.Strong
-	for _, a := range alarms {
-		if a.Known != "" {
+	for _, a := range api.RootCauses(alarms) {
+		if a.Known != "" || a.Planned {
 			continue
 		}
 		if open, style = open+1, max(style, draw.Warn); a.Severity == "critical" {

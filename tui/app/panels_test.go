@@ -49,8 +49,8 @@ func TestTheDetailFollowsTheSelection(t *testing.T) {
 
 func TestNoKeyDoesNothingSilently(t *testing.T) {
 	w := sit(t, "")
-	w.press("z")
-	w.shows("z does nothing here; ? lists the keys")
+	w.press("y")
+	w.shows("y does nothing here; ? lists the keys")
 	w.press("right")
 	w.hides("does nothing")
 	w.follow("`F` `3`")

@@ -30,9 +30,14 @@ func workerAlarms(c *view.Context, x api.Worker) []api.Alarm {
 // alarmLines wraps the alarms where they all fit into room lines, and else cuts each to one line.
 func alarmLines(all []api.Alarm, room, w int) []string {
 	var wrapped, cut []string
-	for _, a := range all {
-		style, text := draw.Warn, a.Severity+": "+a.Text
+	for _, a := range api.RootCauses(all) {
+		if a.Code == "" && len(a.Consequences) == 1 { // such as the one about a worker
+			a = api.RootCause{Alarm: a.Consequences[0]}
+		}
+		style, text := draw.Warn, a.Level()+": "+view.Headline(a)
 		switch {
+		case a.Planned:
+			style = draw.Dim
 		case a.Known != "":
 			style, text = draw.Dim, "acknowledged: "+a.Text
 		case a.Severity == "critical":

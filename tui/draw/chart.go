@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -15,10 +16,18 @@ type Chart struct {
 	Marks  []bool  // of the values at which something happened; may be nil
 	Least  float64 // the scale goes at least this high
 	Style  Style
+	// Label names the span of values that are not seconds. All of them are shown.
+	Label string
 }
+
+// Gap is the value of a time that was not measured. It is drawn without the baseline.
+const Gap = -1.0
 
 // span is how many seconds the chart shows: the most that its values nearly fill.
 func (c Chart) span() int {
+	if c.Label != "" {
+		return len(c.Values)
+	}
 	for _, seconds := range []int{300, 120, 60} {
 		if len(c.Values) >= seconds*9/10 {
 			return seconds
@@ -40,6 +49,9 @@ func (c Chart) Top() float64 {
 
 // at is the part of all that falls into the ith of n columns over a span of seconds.
 func at[T any](all []T, span, i, n int) []T {
+	if len(all) == 0 {
+		return nil
+	}
 	first := len(all) - span + i*span/n
 	end := max(first+1, len(all)-span+(i+1)*span/n)
 	return all[max(0, first):max(0, end)]
@@ -53,7 +65,9 @@ func (c Chart) Lines(w, h int) []string {
 	}
 	canvas, top, dots := NewCanvas(w, h, false), c.Top(), 4*h
 	for x := range 2 * w {
-		canvas.Dot(Point{float64(x), float64(dots - 1)}, Dim)
+		if values := at(c.Values, c.span(), x, 2*w); len(values) == 0 && c.Label == "" || len(values) > 0 && slices.Max(values) != Gap {
+			canvas.Dot(Point{float64(x), float64(dots - 1)}, Dim)
+		}
 	}
 	for x := range 2 * w {
 		values := at(c.Values, c.span(), x, 2*w)
@@ -82,7 +96,7 @@ func (c Chart) Panel(title, value string, w, h int) []string {
 			axis[x] = '▲'
 		}
 	}
-	span := " " + Span(time.Duration(c.span())*time.Second) + " "
+	span := " " + cmp.Or(c.Label, Span(time.Duration(c.span())*time.Second)) + " "
 	if len(c.Values) == 0 {
 		label(axis, " no data ")
 	} else if !label(axis, span+"· 0–"+strconv.FormatFloat(c.Top(), 'f', -1, 64)+" ") {

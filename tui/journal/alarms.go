@@ -33,10 +33,13 @@ func (s Alarms) Typing() bool { return s.list.Typing() }
 const critical = "critical"
 
 // sorted are the alarms, critical first, then those that nobody knows of, then
-// causes, then the newest.
+// causes, then the newest. Consequences follow their cause, and maintenance is last.
 func sorted(c *view.Context) []api.Alarm {
 	rank := func(a api.Alarm) int {
 		n := 0
+		if a.Planned {
+			n += 4
+		}
 		if a.Severity != critical {
 			n += 2
 		}
@@ -45,9 +48,13 @@ func sorted(c *view.Context) []api.Alarm {
 		}
 		return n
 	}
-	return slices.SortedStableFunc(slices.Values(c.Status.Alarms), func(a, b api.Alarm) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), view.CausesFirst(a, b), b.Since.Compare(a.Since))
-	})
+	var out []api.Alarm
+	for _, r := range slices.SortedStableFunc(slices.Values(api.RootCauses(c.Status.Alarms)), func(a, b api.RootCause) int {
+		return cmp.Or(cmp.Compare(rank(a.Alarm), rank(b.Alarm)), view.CausesFirst(a.Alarm, b.Alarm), b.Since.Compare(a.Since))
+	}) {
+		out = append(append(out, r.Alarm), r.Consequences...)
+	}
+	return out
 }
 
 // severity is the word, and the style of the alarm.
@@ -55,6 +62,9 @@ func severity(a api.Alarm) draw.Cell {
 	cell := draw.Cell{Text: "▲ " + a.Severity, Style: draw.Warn}
 	if a.Severity == critical {
 		cell = draw.Cell{Text: "✗ CRITICAL", Style: draw.Bad}
+	}
+	if a.Planned {
+		cell = draw.Text("○ planned")
 	}
 	if a.Known != "" {
 		cell.Style = draw.Dim
@@ -70,6 +80,9 @@ func alarmItems(c *view.Context) []view.Item {
 		if a.Known != "" {
 			text.Style = draw.Dim
 		}
+		if a.Cause != "" {
+			word, text = draw.Text(""), draw.Cell{Text: "└ " + a.Text, Style: draw.Dim}
+		}
 		in := func(s string) draw.Cell { return draw.Cell{Text: s, Style: text.Style} }
 		out = append(out, view.Item{ID: a.Key, Cells: []draw.Cell{word, in(draw.Span(c.Now.Sub(a.Since))), in(a.Node), text, in(a.Known)},
 			Order: []float64{float64(i), -float64(a.Since.Unix())}})
@@ -79,11 +92,12 @@ func alarmItems(c *view.Context) []view.Item {
 
 // find is the alarm of a key, which may be over.
 func find(c *view.Context, key string) (api.Alarm, bool) {
-	i := slices.IndexFunc(c.Status.Alarms, func(a api.Alarm) bool { return a.Key == key })
+	all := sorted(c)
+	i := slices.IndexFunc(all, func(a api.Alarm) bool { return a.Key == key })
 	if i < 0 {
 		return api.Alarm{}, false
 	}
-	return c.Status.Alarms[i], true
+	return all[i], true
 }
 
 // acknowledge are the keys by which somebody says that they know of an alarm, and takes
@@ -98,6 +112,8 @@ func acknowledge(s view.Screen, a api.Alarm, there bool) []view.Key {
 		switch {
 		case !there:
 			k.Off = "no alarm is selected"
+		case a.Code == "" && a.Suppressed:
+			k.Off = "it pages nobody"
 		case known && a.Known != "":
 			k.Off = "already acknowledged by " + a.Known
 		case !known && a.Known == "":
@@ -128,7 +144,7 @@ func (s Alarms) Keys(c *view.Context) []view.Key {
 		open.Off = "no alarm is selected"
 	}
 	bans := view.Key{On: []string{"b"}, Help: "bans", Do: func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: policy.NewBans()}} }}
-	return append(append(append([]view.Key{open}, acknowledge(s, a, there)...), bans), s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
+	return append(append(append([]view.Key{open}, acknowledge(s, a, there)...), bans, IncidentsKey(s)), s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Update moves in the list.
@@ -158,7 +174,7 @@ func (s Alarms) Detail(c *view.Context, w, h int) (string, []string) {
 	if !ok {
 		return "", nil
 	}
-	return a.Code, NewAlarm(a).View(c, w, h)
+	return NewAlarm(a).Title(), NewAlarm(a).View(c, w, h)
 }
 
 // Alarm is the page of one alarm.
@@ -171,7 +187,7 @@ type Alarm struct {
 func NewAlarm(a api.Alarm) Alarm { return Alarm{last: a} }
 
 // Title is its code.
-func (p Alarm) Title() string { return p.last.Code }
+func (p Alarm) Title() string { return cmp.Or(p.last.Code, p.last.Key) }
 
 // Command shows the same.
 func (Alarm) Command() string { return "bellwether alarm list" }
@@ -194,7 +210,7 @@ func (p Alarm) lines(c *view.Context, w int) []string {
 		lines = slices.Concat(lines, []string{"", view.Heading("What to do", w)}, draw.Paragraph(draw.Normal, a.WhatToDo, w))
 	}
 	return slices.Concat(lines, []string{""}, view.PropertyColumns(w,
-		[]view.Property{view.Prop("Since", stamp(c, a.Since)+", "+draw.Span(c.Now.Sub(a.Since))+" ago"), view.Prop("Node", a.Node)},
+		[]view.Property{view.Prop("Since", stamp(c, a.Since)+", "+draw.Span(c.Now.Sub(a.Since))+" ago"), view.Prop("Node", a.Node), view.Prop("Cause", a.CauseText)},
 		[]view.Property{view.Prop("Key", a.Key), view.Prop("Ack by", a.Known)}))
 }
 

@@ -13,7 +13,7 @@ import (
 // urgency is the style of an alarm; the order of the styles is that of the alarms.
 func urgency(a api.Alarm) draw.Style {
 	switch {
-	case a.Known != "":
+	case a.Known != "", a.Planned:
 		return draw.Dim
 	case a.Severity == "critical":
 		return draw.Bad
@@ -23,8 +23,8 @@ func urgency(a api.Alarm) draw.Style {
 
 // alarms draws the most urgent alarms, as many of them with their remedies as there is room for.
 func alarms(c *view.Context, w, h int) []string {
-	all := slices.SortedStableFunc(slices.Values(c.Status.Alarms), func(a, b api.Alarm) int {
-		return cmp.Or(cmp.Compare(urgency(b), urgency(a)), view.CausesFirst(a, b))
+	all := slices.SortedStableFunc(slices.Values(api.RootCauses(c.Status.Alarms)), func(a, b api.RootCause) int {
+		return cmp.Or(cmp.Compare(urgency(b.Alarm), urgency(a.Alarm)), view.CausesFirst(a.Alarm, b.Alarm))
 	})
 	if len(all) == 0 {
 		return draw.Panel("Alarms", "", []string{draw.Good.In(" ✓ No alarms")}, w, h)
@@ -36,8 +36,8 @@ func alarms(c *view.Context, w, h int) []string {
 	spare := room - len(all)
 	texts := make([][]string, len(all))
 	for i, a := range all {
-		if texts[i] = draw.Paragraph(urgency(a), a.Text, w-6); len(texts[i]) == 0 || len(texts[i])-1 > spare {
-			texts[i] = []string{urgency(a).In(draw.Cut(draw.Clean(a.Text), w-6))}
+		if texts[i] = draw.Paragraph(urgency(a.Alarm), view.Headline(a), w-6); len(texts[i]) == 0 || len(texts[i])-1 > spare {
+			texts[i] = []string{urgency(a.Alarm).In(draw.Cut(draw.Clean(view.Headline(a)), w-6))}
 		}
 		spare -= len(texts[i]) - 1
 	}
@@ -48,10 +48,12 @@ func alarms(c *view.Context, w, h int) []string {
 			text, spare = append(text, remedy...), spare-len(remedy)
 		}
 		mark := " ▲"
-		if a.Severity == "critical" {
+		if a.Planned {
+			mark = " ○"
+		} else if a.Severity == "critical" {
 			mark = " ✗"
 		}
-		lines = append(lines, draw.Beside([]string{urgency(a).In(mark)}, text, 3)...)
+		lines = append(lines, draw.Beside([]string{urgency(a.Alarm).In(mark)}, text, 3)...)
 	}
 	return draw.Panel("Alarms", note, lines, w, h)
 }

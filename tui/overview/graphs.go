@@ -41,11 +41,14 @@ var allGraphs = []graph{
 func shownGraphs(w int) []graph { return allGraphs[:max(1, min(len(allGraphs), w/18))] }
 
 // graphs draws panels, or sparklines if h is one line.
-func graphs(c *view.Context, w, h int) []string {
+func graphs(c *view.Context, p past, w, h int) []string {
 	all := shownGraphs(w)
 	return columns(w, len(all), func(i, w int) []string {
 		g := all[i]
 		chart, figure := c.Chart(g.style, g.sample), g.figure(c)
+		if p.span != "" {
+			chart, figure = p.chart(g)
+		}
 		title := g.title
 		if len(title)+draw.Width(figure)+8 > w {
 			title = g.short
@@ -54,6 +57,9 @@ func graphs(c *view.Context, w, h int) []string {
 			return chart.Panel(title, figure, w, h)
 		}
 		label := " " + draw.Dim.In(g.short) + " " + figure + " "
+		if i == 0 && p.span != "" {
+			label = " " + p.span + label
+		}
 		return draw.Beside([]string{label}, chart.Lines(w-draw.Width(label), 1), min(w, draw.Width(label)))
 	})
 }
@@ -68,6 +74,10 @@ func (g graph) figure(c *view.Context) string {
 	default:
 		now = g.sample(c.History[n-1])
 	}
+	return g.format(now)
+}
+
+func (g graph) format(now float64) string {
 	style := draw.Strong
 	if g.failures && now > 0 {
 		style = draw.Bad

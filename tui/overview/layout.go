@@ -14,6 +14,7 @@ const (
 // layout divides the room into three bands: graphs, nodes, and events beside alarms.
 type layout struct {
 	graphs, nodes int  // lines; one line of graphs is sparklines
+	incident      int  // lines, below the graphs
 	events        int  // columns
 	cards         bool // else a table
 }
@@ -24,7 +25,10 @@ func newLayout(s api.Status, w, h int) layout {
 	if h >= 18 {
 		l.graphs = h * 27 / 100
 	}
-	rest := max(0, h-l.graphs)
+	if s.Incident != nil {
+		l.incident = 1
+	}
+	rest := max(0, h-l.graphs-l.incident)
 	most := rest - min(rest/3, minPanel+2) // for the nodes
 	l.cards = n > 0 && n <= maxCards && w/n >= minCardWidth && cardHeight(s) <= most
 	l.nodes = min(most, n+rowsAbove+1)

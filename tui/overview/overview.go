@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/tui/cluster"
 	"bellwether/tui/draw"
+	"bellwether/tui/journal"
 	"bellwether/tui/rehearsal"
 	"bellwether/tui/view"
 )
@@ -20,6 +21,7 @@ type Screen struct {
 	failures view.Screen // opened from the graph that counts them
 	selected string      // node; "": the first
 	audit    audit
+	past     past
 }
 
 // New returns the overview; failures lists the failed requests.
@@ -70,6 +72,13 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		[]view.Key{
 			{On: []string{"enter"}, Help: "details", Hint: true, Off: off, Do: open(view.Open{Screen: cluster.NewNode(name)})},
 			{On: []string{"f"}, Help: "failures", Hint: true, Do: open(view.Open{Screen: s.failures})},
+			{On: []string{"z"}, Help: "hour/day/week", Hint: true, Do: func() (view.Screen, []view.Ask) {
+				next := s
+				var asks []view.Ask
+				next.past, asks = s.past.next(c)
+				return next, asks
+			}},
+			journal.IncidentsKey(s),
 		})
 	if c.Drill != nil {
 		keys = append(keys, view.Key{
@@ -85,20 +94,29 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	if i := s.selection(c); i >= 0 {
 		s.selected = c.Status.Nodes[i].Name // stays, whatever joins before it
 	}
+	var asks, more []view.Ask
 	switch m := m.(type) {
+	case view.Answer:
+		if m.Name == archiveCall {
+			s.past, asks = s.past.take(m)
+			return s, asks
+		}
+	case view.Tick:
+		s.past, more = s.past.refresh(c)
 	case view.Click:
 		return s.click(c, m)
 	case view.Wheel:
 		return s.move(c, max(-1, min(1, m.Lines))), nil
 	}
-	var asks []view.Ask
 	s.audit, asks = s.audit.update(c, m)
-	return s, asks
+	return s, append(asks, more...)
 }
 
 func (s Screen) click(c *view.Context, at view.Click) (view.Screen, []view.Ask) {
 	l := newLayout(c.Status, c.Width, c.Height)
-	switch y := at.Y - l.graphs; {
+	switch y := at.Y - l.graphs - l.incident; {
+	case y < 0 && at.Y >= l.graphs:
+		return journal.IncidentsKey(s).Do()
 	case y < 0:
 		if all := shownGraphs(c.Width); all[column(at.X, c.Width, len(all))].failures {
 			return s, []view.Ask{view.Open{Screen: s.failures}}
@@ -127,9 +145,10 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	if l.cards {
 		nodes = cards
 	}
-	bottom := h - l.graphs - l.nodes
+	bottom := h - l.graphs - l.incident - l.nodes
 	return draw.Crop(slices.Concat(
-		graphs(c, w, l.graphs),
+		graphs(c, s.past, w, l.graphs),
+		incidentLine(c, w),
 		nodes(c, s.selection(c), w, l.nodes),
 		draw.Beside(s.audit.panel(c, l.events, bottom), alarms(c, w-l.events, bottom), l.events),
 	), w, h)
@@ -139,6 +158,7 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 func (Screen) Legend() []view.Term {
 	return []view.Term{
 		{Title: "Graphs", Means: "up to five minutes, the newest at the right; a column shows the peak of its seconds. The bottom edge has the time span and the scale; ▲ marks a failover."},
+		{Title: "hour, day, week", Means: "z changes the span. ↑ is the highest value, ▲ a failover, an outage or a start, and a blank is time in which this node was down."},
 		{Title: "Failures/s", Means: "requests of phones that were answered 408 or 5xx. f lists them."},
 		{Title: "Call setup p99", Means: "99 % of the calls ring or are answered within this time from their INVITE."},
 		{Title: "cpu", Means: "the worker process of a node; 100 % is one core."},

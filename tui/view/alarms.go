@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"bellwether/controller/api"
@@ -15,4 +16,12 @@ func CausesFirst(a, b api.Alarm) int {
 		return slices.Index([]string{"node_down", "no_quorum"}, code)
 	}
 	return cmp.Compare(rank(b), rank(a))
+}
+
+// Headline is the text of a cause, with the number of its consequences.
+func Headline(r api.RootCause) string {
+	if n := len(r.Consequences); n > 0 {
+		return r.Text + " (+" + strconv.Itoa(n) + ")"
+	}
+	return r.Text
 }

@@ -62,10 +62,11 @@ func (p *Process) assemble() (err error) {
 	}
 	p.monitor = monitor.New(monitor.Config{
 		Node: node, Probes: probes, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
-		Addresses: p.addresses, Notify: notify.New(node, targets(cfg), p.log), Log: p.log, Machine: p.os,
+		Addresses: p.addresses, Notify: notify.New(node, append(targets(cfg), p.targets...), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 
 		HookFailure: hostaddr.HookFailure, Relay: p.relay,
+		Upgrading: func() string { return p.backend.Upgrading() }, Renewed: p.coordinator.Renewed, Files: p.historyFiles(),
 	})
 	p.backend = backend.New(backend.Config{
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,

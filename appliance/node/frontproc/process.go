@@ -45,6 +45,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/monitor"
+	"bellwether/controller/monitor/notify"
 	"bellwether/controller/state"
 	"bellwether/controller/vip"
 	"bellwether/cscf/role"
@@ -73,6 +74,8 @@ type Options struct {
 
 	// Installation is nil where nobody would start the node again.
 	Installation backend.Installation
+	// Targets get the alarms, beside those of the configuration.
+	Targets []notify.Target
 
 	made func(*Process) // of a benchmark
 }
@@ -94,6 +97,7 @@ type Process struct {
 	coordinator *coordinator.Coordinator
 	addresses   *vip.Addresses
 	monitor     *monitor.Monitor
+	targets     []notify.Target
 	backend     *backend.Backend
 	joins       atomic.Pointer[joining.Server] // nil while the CA is not here
 	renewer     *joining.Renewer
@@ -131,7 +135,7 @@ func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelC
 // Run serves until ctx ends. It returns an error only when it cannot start, or
 // not close the log.
 func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
-	p := &Process{os: o.Machine, cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload}
+	p := &Process{os: o.Machine, cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload, targets: o.Targets}
 	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
 	mc.Machine = p.os
 	members, err := identity.Members(cfg)

@@ -159,7 +159,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 	servedBy(t, n3, map[string]string{"p2": "p1"})
 	eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
 		for _, code := range []string{"drained:p2", "paused:s2"} {
-			if posted, logged := in.got("raised", code); posted < 1 || logged < 1 {
+			if posted, logged := in.got("raised", code); posted > 0 || logged < 1 { // maintenance is logged, and pages nobody
 				return fmt.Sprintf("of %s the webhook heard %d times, syslog %d times", code, posted, logged)
 			}
 		}
@@ -167,7 +167,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 	})
 	planned(t, n2, "worker", "resume", "s2")
 	eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
-		if posted, logged := in.got("ended", "paused:s2"); posted < 1 || logged < 1 {
+		if posted, logged := in.got("ended", "paused:s2"); posted > 0 || logged < 1 {
 			return fmt.Sprintf("of its end the webhook heard %d times, syslog %d times", posted, logged)
 		}
 		return ""
@@ -208,6 +208,13 @@ func TestPlansOfAnOperator(t *testing.T) {
 		t.Errorf("a controller that is there: %+v", r)
 	}
 	cutPower(t, n3)
+	eventually.Empty(t, soak.Timeout(15*time.Second), func() string {
+		incidents := does(t, "", "incident", "list", "--socket", n1.AdminSocket())
+		if posted, _ := in.got("raised", "node_down:n3"); posted < 1 || !strings.Contains(incidents, "(ongoing)") {
+			return fmt.Sprintf("the webhook heard of n3 %d times; the incidents are:\n%s", posted, incidents)
+		}
+		return ""
+	})
 	planned(t, n1, "node", "remove", "n3", "--force") // two phones use its address
 	nodes := read[[]api.Node](t, does(t, "", "controller", "list", "--json", "--socket", n2.AdminSocket()))
 	if len(nodes) != 2 || slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == "n3" || !n.Votes }) {

@@ -88,7 +88,7 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 		for _, q := range readDashboard(t).Annotations.List { // at once: it looks back only a minute
 			prom.await(t, q.Expr)
 		}
-		prom.await(t, `ALERTS{alertname="BellwetherFailover", alertstate="firing", severity="warning"}`)
+		prom.await(t, `ALERTS{alertname="BellwetherFailover", alertstate="pending", severity="warning"}`)
 		prom.await(t, `ALERTS{alertname="BellwetherNodeDown", node="n3"}`)
 		prom.await(t, `bellwether_alarm{code="node_down", subject="n3", severity="critical"}`)
 	})

@@ -59,7 +59,7 @@ var imports = map[string][]string{
 		"cscf/eventrouter/admission", "cscf/report/cdr", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
 	},
 
-	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/coordinator", "controller/hub", "controller/admin",
+	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
 		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
 	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/ibcf/trunkstatus", "media/relay/session"),
 	"controller/vip":         running("controller/hub"),

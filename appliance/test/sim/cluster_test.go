@@ -59,6 +59,7 @@ type cluster struct {
 	inFlight inFlight
 	suffered int // faults
 	running  sync.WaitGroup
+	pager    pager
 
 	syncCalls  bool
 	replicated atomic.Int64 // writes to partner links of the size of a pending INVITE

@@ -156,7 +156,7 @@ func (n *node) current() *config.Config { return n.cfg }
 func (n *node) runFront(p *virtual.Process, log *slog.Logger) error {
 	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
 	return frontproc.Run(p.Context(), n.cfg, n.id, frontproc.Options{
-		Machine: machine.Machine{Virtual: p}, Version: version, Log: log, Kinds: kinds.All(n.current),
+		Machine: machine.Machine{Virtual: p}, Version: version, Log: log, Kinds: kinds.All(n.current), Targets: n.c.pager.targets(),
 	})
 }
 

@@ -12,6 +12,8 @@ var Calls = []struct {
 	{api.Viewer, "GET /v1/access", ""},
 	{api.Viewer, "GET /v1/status", ""},
 	{api.Viewer, "GET /v1/history", ""},
+	{api.Viewer, "GET /v1/history/archive?span=day", ""},
+	{api.Viewer, "GET /v1/incidents", ""},
 	{api.Viewer, "GET /v1/version", ""},
 	{api.Viewer, "GET /v1/nodes", ""},
 	{api.Viewer, "GET /v1/workers", ""},

@@ -29,6 +29,8 @@ type Source struct {
 	Registered []api.User // ordered by IMPI
 	CallList   []api.Call
 	Samples    []api.Sample // the oldest first
+	Archived   []api.ArchiveStep
+	Happened   []api.Incident
 	Reloaded   api.Reload
 	Release    api.Version
 	Banned     []api.Ban // changes with AddBan and RemoveBan

@@ -39,6 +39,8 @@ type Definition struct {
 	After time.Duration
 	// Updates says that the targets get the alarm again when its text changes.
 	Updates bool
+	// Moves says that maintenance moves the alarm from node to node. The targets get it once.
+	Moves bool
 }
 
 // registry is only added to while the package is initialised.

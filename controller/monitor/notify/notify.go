@@ -8,6 +8,9 @@
 // Around a change of leader, and between parts of a cluster that do not reach
 // each other, a message may come twice.
 //
+// A suppressed alarm goes only to syslog, as a notice. It is raised again, for every
+// target, if it stops being suppressed.
+//
 // It decides nothing about alarms. Failure modes: what cannot be sent is tried
 // again with growing pauses for ten minutes, then dropped and logged; of more
 // than 256 messages that wait, the oldest are dropped.
@@ -30,6 +33,7 @@ const (
 	maxWaiting = 256
 	overlap    = 5 * time.Second  // in which the last leader may not have said what it saw
 	standIn    = 10 * time.Second // without a leader until another one speaks
+	moveWithin = time.Minute      // an alarm that moves is back at another node
 	firstPause = time.Second
 	lastPause  = time.Minute
 	giveUp     = 10 * time.Minute
@@ -68,7 +72,8 @@ type Sender struct {
 type told struct {
 	api.Alarm
 	seen time.Time
-	own  bool // this node sent it while nobody led: maybe nobody else knows of it
+	last time.Time // when an alarm that moves was last seen
+	own  bool      // this node sent it while nobody led: maybe nobody else knows of it
 }
 
 // New returns a sender of a node.
@@ -98,11 +103,26 @@ func (s *Sender) See(cluster string, alarms []api.Alarm, leader string, reached 
 	next := make(map[string]told, len(alarms))
 	for _, a := range alarms {
 		a.Key = alarm.Key(a)
+		d, _ := alarm.Find(a.Code)
+		if d.Moves {
+			t, known := s.told[d.Code]
+			if !known {
+				if t.Alarm = a; speaks {
+					s.put(Message{Event: "raised", Cluster: cluster, Node: s.node, At: now, Alarm: a})
+				}
+			}
+			t.last = now
+			s.told[d.Code] = t
+			continue
+		}
 		t, known := s.told[a.Key]
-		if d, _ := alarm.Find(a.Code); d.Updates && t.Text != a.Text {
+		if d.Updates && t.Text != a.Text {
 			known = false
 		}
-		if !known {
+		if known && !t.Suppressed && (speaks && !begins || now.Sub(t.seen) > overlap) {
+			a.Suppressed = false // whoever was paged hears of its end
+		}
+		if known = known && t.Suppressed == a.Suppressed; !known {
 			t.seen = now
 		}
 		// What began shortly before the last leader went it may not have told.
@@ -115,7 +135,9 @@ func (s *Sender) See(cluster string, alarms []api.Alarm, leader string, reached 
 		next[a.Key] = t
 	}
 	for key, t := range s.told {
-		if _, there := next[key]; !there && (speaks || t.own) {
+		if now.Sub(t.last) < moveWithin {
+			next[key] = t
+		} else if _, there := next[key]; !there && (speaks || t.own) {
 			s.put(Message{Event: "ended", Cluster: cluster, Node: s.node, At: now, Alarm: t.Alarm})
 		}
 	}
@@ -139,6 +161,9 @@ func (s *Sender) speaker(leader string, reached []string, now time.Time) bool {
 
 func (s *Sender) put(m Message) {
 	for _, q := range s.queues {
+		if _, logs := q.target.(*Syslog); m.Alarm.Suppressed && !logs {
+			continue
+		}
 		if dropped := q.put(m); dropped {
 			s.log.Warn("alarm queue is full; dropped the oldest notification", "to", q.target.String())
 		}

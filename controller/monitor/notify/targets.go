@@ -129,7 +129,7 @@ const (
 func (s *Syslog) format(m Message) string {
 	severity := warning
 	switch {
-	case m.Event == "ended":
+	case m.Event == "ended", m.Alarm.Suppressed:
 		severity = notice
 	case m.Alarm.Severity == alarm.Critical:
 		severity = critical

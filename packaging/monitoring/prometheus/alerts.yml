@@ -2,11 +2,20 @@
 #
 # A job is a cluster. Every controller exports its view of the whole cluster, so
 # the rules take the maximum over instances before they add anything up.
+#
+# The metrics that end in _suppressed leave out maintenance, and the consequences of
+# a cause that has its own alert.
 groups:
   - name: bellwether-availability
     rules:
+      # A node that is down is left to BellwetherNodeDown.
       - alert: BellwetherScrapeFailing
-        expr: up{job=~"bellwether.*"} == 0
+        expr: |
+          up{job=~"bellwether.*"} == 0
+          unless on (job, instance) (
+            last_over_time(bellwether_build_info[7d])
+            and on (job, node) (bellwether_node_up == 0 and on (job, instance) bellwether_quorum == 1)
+          )
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -23,7 +32,9 @@ groups:
 
       # A node without quorum may itself be the one that is cut off.
       - alert: BellwetherNodeDown
-        expr: min by (job, node) (bellwether_node_up and on (job, instance) bellwether_quorum == 1) == 0
+        expr: |
+          min by (job, node) (bellwether_node_up and on (job, instance) bellwether_quorum == 1) == 0
+          unless on (job, node) bellwether_alarm_suppressed{code="node_down"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -38,8 +49,17 @@ groups:
           summary: "{{ $labels.job }} has no quorum: no failover and no new assignment is possible."
           remedy: "Start the controllers that are down or restore connectivity. If they are lost, see 'bellwether cluster recover --help'."
 
+      # Others stand in for the I-CSCF or the PN of a node that is down; its alarm takes 30 s.
       - alert: BellwetherGroupWithoutService
-        expr: max by (job, worker, kind) (bellwether_group_served) == 0
+        expr: |
+          max by (job, worker, kind) (bellwether_group_served) == 0
+          unless on (job, worker) (
+            bellwether_group_served{kind=~"i-cscf|pn"}
+            and on (job, worker) label_replace(bellwether_alarm_suppressed{code=~"unserved|worker_down"}, "worker", "$1", "subject", "(.+)")
+          )
+          unless on (job, worker) (
+            bellwether_group_served{kind=~"i-cscf|pn"} and on (job) min_over_time(bellwether_node_up[1m]) < max_over_time(bellwether_node_up[1m])
+          )
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -47,7 +67,10 @@ groups:
           remedy: "Start the node of the worker or of its standby; 'bellwether alarm list' gives the cause."
 
       - alert: BellwetherFailover
-        expr: sum by (job) (increase(bellwether_takeovers_total{reason=~"exit|silent|yield"}[10m])) > 0
+        expr: |
+          sum by (job) (increase(bellwether_takeovers_total{reason=~"exit|silent|yield"}[10m])) > 0
+          unless on (job) max_over_time(ALERTS{alertname="BellwetherNodeDown", alertstate="firing"}[10m])
+        for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} had an unplanned failover in the last 10 minutes."
@@ -55,10 +78,20 @@ groups:
 
   - name: bellwether-redundancy
     rules:
+      # The alarm moves with the vote; the alert stays the same.
+      - alert: BellwetherSinglePointOfFailure
+        expr: max by (job) (max_over_time(bellwether_alarm{code="single_point_of_failure", acknowledged="false"}[2m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "One machine of {{ $labels.job }} must not fail."
+          remedy: "Add a witness or a third controller; 'bellwether alarm ack' ends this alert."
+
       - alert: BellwetherNoStandby
         expr: |
           max by (job, worker, kind) (bellwether_group_standby) == 0
           and on (job) count by (job) (max by (job, node) (bellwether_node_up)) > 1
+          unless on (job, worker) bellwether_group_standby_suppressed == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -69,6 +102,7 @@ groups:
         expr: |
           max by (job, worker, kind) (bellwether_group_synced) == 0
           and max by (job, worker, kind) (bellwether_group_standby) == 1
+          unless on (job, worker) bellwether_group_standby_suppressed == 1
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -76,7 +110,9 @@ groups:
           remedy: "Look at 'bellwether worker list'. Unless a resync is running, check the standby's node, its disk and the network."
 
       - alert: BellwetherNotGivenBack
-        expr: max by (job, worker, kind) (bellwether_group_at_home) == 0
+        expr: |
+          max by (job, worker, kind) (bellwether_group_at_home) == 0
+          unless on (job, worker) label_replace(bellwether_alarm_suppressed{code="taken_over"}, "worker", "$1", "subject", "(.+)")
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -176,6 +212,7 @@ groups:
             severity="critical", acknowledged="false",
             code!~"node_down|no_quorum|no_leader|unserved|worker_down|silenced|out_of_sync|unpaired"
           })
+          unless on (job, code, subject, node) bellwether_alarm_suppressed
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -185,8 +222,9 @@ groups:
       - alert: BellwetherWarningAlarm
         expr: |
           max by (job, code, subject, node) (bellwether_alarm{
-            severity="warning", acknowledged="false", code!~"no_standby|taken_over"
+            severity="warning", acknowledged="false", code!~"no_standby|taken_over|single_point_of_failure"
           })
+          unless on (job, code, subject, node) bellwether_alarm_suppressed
         for: 5m
         labels: {severity: warning}
         annotations:

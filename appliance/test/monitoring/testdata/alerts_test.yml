@@ -329,3 +329,58 @@ tests:
             exp_annotations:
               summary: "Alarm defect on node n1."
               remedy: "'bellwether alarm list' gives the cause and the remedy; 'bellwether alarm ack' ends this alert."
+
+  # A dead node fires one alert.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="bellwether",instance="a"}', values: 1x30}
+      - {series: 'up{job="bellwether",instance="b"}', values: 1x1 0x30}
+      - {series: 'bellwether_build_info{job="bellwether",instance="b",node="n2"}', values: 1x1 stale}
+      - {series: 'bellwether_quorum{job="bellwether",instance="a"}', values: 1x30}
+      - {series: 'bellwether_node_up{job="bellwether",instance="a",node="n2"}', values: 1x1 0x30}
+      - {series: 'bellwether_group_at_home{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 1x1 0x30}
+      - {series: 'bellwether_group_synced{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 1x1 0x30}
+      - {series: 'bellwether_group_standby{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 1x30}
+      - {series: 'bellwether_group_standby_suppressed{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 0x1 1x30}
+      - {series: 'bellwether_alarm_suppressed{job="bellwether",instance="a",code="taken_over",subject="s2",node="n2"}', values: _ _ 1x30}
+      - {series: 'bellwether_takeovers_total{job="bellwether",instance="a",reason="silent"}', values: 0x1 3x30}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="BellwetherNodeDown"}', value: 1}]
+
+  # A drained node that is off fires none.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="bellwether",instance="a"}', values: 1x30}
+      - {series: 'up{job="bellwether",instance="b"}', values: 1x1 0x30}
+      - {series: 'bellwether_build_info{job="bellwether",instance="b",node="n2"}', values: 1x1 stale}
+      - {series: 'bellwether_quorum{job="bellwether",instance="a"}', values: 1x30}
+      - {series: 'bellwether_node_up{job="bellwether",instance="a",node="n2"}', values: 1x1 0x30}
+      - {series: 'bellwether_group_at_home{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 1x1 0x30}
+      - {series: 'bellwether_group_synced{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 1x1 0x30}
+      - {series: 'bellwether_group_standby{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 1x30}
+      - {series: 'bellwether_group_standby_suppressed{job="bellwether",instance="a",worker="s2",kind="s-cscf"}', values: 0x1 1x30}
+      - {series: 'bellwether_alarm_suppressed{job="bellwether",instance="a",code="taken_over",subject="s2",node="n2"}', values: _ _ 1x30}
+      - {series: 'bellwether_alarm_suppressed{job="bellwether",instance="a",code="node_down",subject="n2",node="n2"}', values: _ _ 1x30}
+      - {series: 'bellwether_alarm{job="bellwether",instance="a",code="drained",subject="s2",node="n2",severity="warning",acknowledged="false"}', values: 1x30}
+      - {series: 'bellwether_alarm_suppressed{job="bellwether",instance="a",code="drained",subject="s2",node="n2"}', values: 1x30}
+      - {series: 'bellwether_group_served{job="bellwether",instance="a",worker="r2",kind="pn"}', values: 1x1 0x30}
+      - {series: 'bellwether_alarm_suppressed{job="bellwether",instance="a",code="unserved",subject="r2",node="n2"}', values: _ _ _ 1x30}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples: []
+
+  - interval: 1m
+    input_series:
+      - {series: 'bellwether_alarm{job="bellwether",code="single_point_of_failure",node="n1",acknowledged="false"}', values: 1x17 stale}
+      - {series: 'bellwether_alarm{job="bellwether",code="single_point_of_failure",node="n2",acknowledged="false"}', values: _x19 1x10}
+    alert_rule_test:
+      - alertname: BellwetherSinglePointOfFailure
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: bellwether, severity: warning}
+            exp_annotations:
+              summary: "One machine of bellwether must not fail."
+              remedy: "Add a witness or a third controller; 'bellwether alarm ack' ends this alert."

@@ -1,0 +1,173 @@
+package monitor
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/cause"
+	"bellwether/controller/monitor/incident"
+	"bellwether/controller/state"
+)
+
+// stopWithin is how long a node may stay up after it has announced its stop.
+const stopWithin = 15 * time.Second
+
+// timeline is what has recently happened to the nodes. It explains alarms and incidents.
+type timeline struct {
+	mu       sync.Mutex
+	nodes    map[string]*nodeEvents
+	switched map[state.GroupID]time.Time
+}
+
+type nodeEvents struct {
+	incident.Node
+	down    time.Time
+	planned bool // the node was down for maintenance
+}
+
+func (n *nodeEvents) stopping() bool { return n.Stop != "" && !n.Back }
+
+func (t *timeline) note(node string, change func(*nodeEvents)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.nodes[node] == nil {
+		t.nodes[node] = &nodeEvents{}
+	}
+	change(t.nodes[node])
+}
+
+func (t *timeline) noteSwitch(g state.GroupID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.switched[g] = time.Now()
+}
+
+// followEvents fills the timeline from the hub.
+func (mon *Monitor) followEvents() {
+	t, h := &mon.timeline, mon.cfg.Hub
+	t.nodes, t.switched = map[string]*nodeEvents{}, map[state.GroupID]time.Time{}
+	tell := func(m rpc.PlannedMsg) {
+		if mon.cfg.Controller.State().Schema() >= state.IncidentVersion {
+			h.TellFronts(rpc.Planned, rpc.Encode(m))
+		}
+	}
+	h.OnYield(func(g state.GroupID) {
+		t.noteSwitch(g)
+		tell(rpc.PlannedMsg{Switch: g})
+	})
+	h.OnCall(rpc.Leave, func(from hub.Peer) {
+		if from.Local {
+			tell(rpc.PlannedMsg{Stop: true})
+			mon.history.stop(mon.noteStop(mon.cfg.Node))
+		}
+	})
+	hub.Subscribe(h, hub.FrontProcess, rpc.Planned, func(from hub.Peer, m rpc.PlannedMsg) {
+		if m.Stop {
+			mon.noteStop(from.Node)
+		} else if _, ok := mon.cfg.Controller.State().Group(m.Switch); ok {
+			t.noteSwitch(m.Switch)
+		}
+	})
+	hub.Subscribe(h, hub.FrontProcess, rpc.Hello, func(from hub.Peer, _ rpc.HelloMsg) {
+		t.note(from.Node, func(n *nodeEvents) { n.Back = true })
+	})
+	hub.Subscribe(h, hub.Supervisor, rpc.ChildExit, func(from hub.Peer, m rpc.ChildExitMsg) {
+		t.note(from.Node, func(n *nodeEvents) {
+			switch m.Child {
+			case "worker":
+				n.WorkerExit = time.Now()
+			case "front": // only its successor can report that
+				n.FrontExit, n.FrontBack = m.At, time.Now()
+			}
+		})
+	})
+}
+
+// noteStop notes the beginning of an orderly stop, and returns its cause.
+func (mon *Monitor) noteStop(node string) string {
+	why := incident.Stop
+	if mon.cfg.Upgrading() == node {
+		why = incident.Upgrade
+	}
+	mon.timeline.note(node, func(n *nodeEvents) { n.Stop, n.Stopped, n.Back = why, time.Now(), false })
+	return why
+}
+
+// observe brings the timeline up to date with who is linked.
+func (mon *Monitor) observe(st *state.State, now time.Time) {
+	if node := mon.cfg.Upgrading(); node != "" && st.Schema() < state.IncidentVersion { // it announces no stop
+		mon.noteStop(node)
+	}
+	t, seen := &mon.timeline, mon.cfg.Hub.Picture()
+	_, led := mon.cfg.Controller.Leader()
+	if led {
+		t.recall(st, seen.Nodes, now)
+	}
+	for node := range st.Nodes() {
+		t.note(node.Name, func(n *nodeEvents) {
+			r := seen.Reports[node.Name]
+			n.Up, n.StoreFailed, n.Started = seen.Nodes[node.Name], r.StoreError != "", time.Time{}
+			if r.Uptime > 0 {
+				n.Started = now.Add(-r.Uptime)
+			}
+			if n.Up {
+				n.Seen, n.Back = now, n.Back || now.Sub(n.Stopped) > stopWithin
+			}
+			if !n.Up && (led || !n.Seen.IsZero()) || n.stopping() {
+				n.down, n.planned = now, n.stopping() || cause.Drained(st, node.Name)
+			}
+		})
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.switched, func(_ state.GroupID, at time.Time) bool { return now.Sub(at) > time.Minute })
+	maps.DeleteFunc(t.nodes, func(name string, _ *nodeEvents) bool { _, ok := st.Node(name); return led && !ok && !seen.Nodes[name] })
+}
+
+// recall takes from the incidents what happened before this front started.
+func (t *timeline) recall(st *state.State, up map[string]bool, now time.Time) {
+	for _, in := range st.Incidents() {
+		stop, end := in.Cause == incident.Stop || in.Cause == incident.Upgrade, time.UnixMilli(in.End)
+		if in.Node == "" || !stop && in.Cause != incident.NodeDown || in.End != 0 && now.Sub(end).Abs() > cause.Recovery {
+			continue
+		}
+		t.note(in.Node, func(n *nodeEvents) {
+			switch {
+			case in.End == 0 && stop && n.Seen.IsZero() && !up[in.Node]:
+				n.Stop, n.Stopped, n.Back = in.Cause, time.UnixMilli(in.Start), false
+			case in.End != 0 && n.Seen.IsZero(), in.End != 0 && stop && end.After(n.down):
+				n.down, n.planned = end, stop
+			}
+		})
+	}
+}
+
+func (t *timeline) facts(st *state.State, now time.Time) cause.Facts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := cause.Facts{Now: now, State: st, Nodes: make(map[string]cause.Node, len(t.nodes))}
+	for name, n := range t.nodes {
+		node := cause.Node{Down: n.down, Planned: n.planned, Crashed: n.WorkerExit}
+		if n.FrontBack.After(node.Crashed) {
+			node.Crashed = n.FrontBack
+		}
+		if n.stopping() {
+			node.Stopped, node.Upgrade = n.Stopped, n.Stop == incident.Upgrade
+		}
+		f.Nodes[name] = node
+	}
+	return f
+}
+
+func (t *timeline) view(st *state.State, now time.Time) incident.View {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	v := incident.View{Now: now, State: st, Nodes: make(map[string]incident.Node, len(t.nodes)), Switched: maps.Clone(t.switched)}
+	for name, n := range t.nodes {
+		v.Nodes[name] = n.Node
+	}
+	return v
+}
