@@ -17,7 +17,8 @@ var errStopped = errors.New("the journal is closing")
 type compaction struct {
 	seq   uint64
 	view  view
-	bytes int64 // more than its snapshot takes
+	bytes int64  // more than its snapshot takes
+	to    string // directory to which the journal moves with it; "": none
 }
 
 // compacted is how a compaction ended.
@@ -54,12 +55,12 @@ func (j *Journal) settle(c compacted) {
 // compact writes a snapshot and removes what it makes superfluous, beside the
 // writer.
 func (j *Journal) compact(c compaction) error {
-	if err := j.room(c); err != nil {
+	if err := j.room(j.in, c); err != nil {
 		return err
 	}
 	now := j.o.now()
 	passive := j.observer() != nil
-	f, err := publish(j.o.fs, j.dir, fileName(snapshotFile, c.seq), func(f file) error {
+	f, err := publish(j.o.fs, j.in, fileName(snapshotFile, c.seq), func(f file) error {
 		return j.writeSnapshot(f, c, func(r Record) bool { return passive || !r.Expired(now) })
 	})
 	if err != nil {
@@ -79,27 +80,32 @@ func (j *Journal) compact(c compaction) error {
 		}
 		j.mu.Unlock()
 	}
-	names, err := j.o.fs.Names(j.dir)
+	return j.removeBefore(c.seq)
+}
+
+// removeBefore removes the files that a snapshot makes superfluous.
+func (j *Journal) removeBefore(snapshot uint64) error {
+	names, err := j.o.fs.Names(j.in)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
 		kind, seq, ok := parseName(name)
-		if !ok || seq > c.seq || kind == snapshotFile && seq == c.seq {
+		if !ok || seq > snapshot || kind == snapshotFile && seq == snapshot {
 			continue
 		}
-		if err := j.o.fs.Remove(filepath.Join(j.dir, name)); err != nil {
+		if err := j.o.fs.Remove(filepath.Join(j.in, name)); err != nil {
 			return err
 		}
 	}
-	return j.o.fs.SyncDir(j.dir)
+	return j.o.fs.SyncDir(j.in)
 }
 
 // room returns an error unless the disk has room for a snapshot, and for as much
 // again, which may be put meanwhile: one that fills the disk would take from the
 // journal what it needs to go on.
-func (j *Journal) room(c compaction) error {
-	free, err := j.o.fs.Free(j.dir)
+func (j *Journal) room(dir string, c compaction) error {
+	free, err := j.o.fs.Free(dir)
 	if need := 2 * c.bytes; err == nil && free < need {
 		err = fmt.Errorf("the disk has %d MB free and compaction needs %d MB: free space, or the journal will fill the disk", free>>20, need>>20+1)
 	}

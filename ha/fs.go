@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -126,6 +127,12 @@ func (disk) Free(dir string) (int64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, os.NewSyscallError("statfs", err)
+	}
+	switch {
+	case st.Files > 0 && st.Ffree < 4: // a snapshot, a segment and the watermark need inodes
+		return 0, nil
+	case st.Blocks == 0: // it has no limit
+		return math.MaxInt64, nil
 	}
 	return int64(st.Bavail) * st.Bsize, nil
 }

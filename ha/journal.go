@@ -34,6 +34,11 @@ type Options struct {
 	// it, an entry that needs no sync is written with the next sync. nil: at once.
 	Tail []byte
 
+	// Overflow is a directory of its own, in memory that outlives the process. With it, the journal
+	// goes on while its disk is full: see CheckSpace. "": a full disk turns the journal failed.
+	Overflow   string
+	OnOverflow func() // called when the journal leaves its disk; must not block
+
 	Gather      time.Duration // longest wait for callers of the last sync group to come again; default 1 ms, negative: none
 	SegmentSize int64         // bytes at which a segment ends; default 16 MiB
 	CompactAt   int64         // bytes of segments, beyond twice the live records, that cause a compaction; default 8 MiB
@@ -100,6 +105,10 @@ type Journal struct {
 	written func(uint64, error) // of the owner, if there is one
 	handed  func()              // the same
 
+	in        string    // directory of the segment: dir, Overflow, or "" for none; changed by the writer
+	moveTo    string    // directory in which the writer is to continue; "": the same
+	moveAfter time.Time // no move is requested before
+
 	enough chan struct{} // capacity 1: pending has reached goal
 	late   *time.Timer   // makes pending urgent while a group is open
 	log                  // of the writer goroutine
@@ -134,6 +143,7 @@ type JournalStats struct {
 	Refused     uint64 // records that were not taken
 	Compactions uint64
 	Uncompacted uint64 // compactions that went wrong
+	Overflowed  bool   // the disk is full: what is acknowledged survives no power cut
 }
 
 // OpenJournal opens the journal in dir, or creates it there. Errors are
@@ -158,18 +168,22 @@ func openJournal(dir string, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := finishMove(dir, o); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
 	watermark := readWatermark(o)
 	rec, err := recoverTo(watermark, dir, o)
 	if err != nil {
 		lock.Close()
 		return nil, err
 	}
+	in, rec := recoverOverflow(dir, rec, o)
 	j := &Journal{
-		dir: dir, o: o, recovery: rec.report, lock: lock, done: make(chan struct{}), enough: make(chan struct{}, 1),
+		dir: dir, in: in, o: o, recovery: rec.report, lock: lock, done: make(chan struct{}), enough: make(chan struct{}, 1),
 		table: rec.table, seq: rec.report.LastSeq, meta: rec.meta, synced: make(chan struct{}, 1), replacing: make(chan struct{}, 1),
 	}
 	j.wake.L = &j.mu
-	j.stats.Durable = j.seq
+	j.stats.Durable, j.stats.Overflowed = j.seq, in != dir
 	if err := j.begin(rec); err != nil {
 		lock.Close()
 		return nil, err
@@ -204,7 +218,11 @@ func (j *Journal) hurry() {
 // begin makes the directory ready for appending.
 func (j *Journal) begin(rec *recovered) error {
 	if rec.report.Damage == "" {
-		return j.log.open(j, rec)
+		err := j.log.open(j, rec)
+		if rec.last != "" && j.outlasts(err) {
+			return nil
+		}
+		return err
 	}
 	if err := j.replace(); err != nil {
 		return fmt.Errorf("replace what is damaged: %w", err)

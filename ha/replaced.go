@@ -39,7 +39,7 @@ func (j *Journal) writeReplaced(name string, c compaction) error {
 	j.replacing <- struct{}{}
 	defer func() { <-j.replacing }()
 	c.view.each(func(r Record) bool { c.bytes += cost(r.Key, len(r.Value)); return true })
-	if err := j.room(c); err != nil {
+	if err := j.room(j.dir, c); err != nil {
 		return err
 	}
 	f, err := publish(j.o.fs, j.dir, name, func(f file) error {

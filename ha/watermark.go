@@ -63,8 +63,9 @@ func (j *Journal) keepWatermark(seq uint64) (stop func()) {
 	}
 	failing := false
 	raise := func() {
-		durable := j.Stats().Durable
-		if durable == seq {
+		stats := j.Stats()
+		durable := stats.Durable
+		if durable == seq || stats.Overflowed {
 			return
 		}
 		err := j.writeWatermark(durable)

@@ -27,14 +27,14 @@ type log struct {
 func (l *log) open(j *Journal, rec *recovered) error {
 	l.finished = make(chan compacted, 1)
 	for _, name := range rec.remove {
-		if err := j.o.fs.Remove(filepath.Join(j.dir, name)); err != nil {
+		if err := j.o.fs.Remove(filepath.Join(j.in, name)); err != nil {
 			return err
 		}
 	}
 	if rec.last == "" {
 		return l.create(j, j.seq+1)
 	}
-	f, err := j.o.fs.Append(filepath.Join(j.dir, rec.last))
+	f, err := j.o.fs.Append(filepath.Join(j.in, rec.last))
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (l *log) open(j *Journal, rec *recovered) error {
 func (l *log) create(j *Journal, first uint64) error {
 	b := appendHeader(nil, header{segmentFile, first, j.o.Identity})
 	name := fileName(segmentFile, first)
-	f, err := publish(j.o.fs, j.dir, name, func(f file) error {
+	f, err := publish(j.o.fs, j.in, name, func(f file) error {
 		_, err := f.Write(b)
 		return err
 	})
@@ -141,6 +141,10 @@ func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 	if j.pending.waiting > 0 {
 		j.gather()
 	}
+	moves := j.moveTo != "" && j.pending.urgent && j.err == nil && !j.closed
+	if moves { // an entry more, so that the snapshot is later than any file
+		j.addMeta(putEntry, lossKey, encodeMeta(j.meta.loss))
+	}
 	if j.o.Tail != nil {
 		spare.bytes = j.tail.flip()
 	}
@@ -155,7 +159,9 @@ func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 	if g.count == 0 {
 		g.first = j.seq + 1
 	}
-	if j.err == nil && j.due(int64(len(g.bytes))) {
+	if moves {
+		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes, to: j.moveTo}
+	} else if j.err == nil && j.in != "" && j.due(int64(len(g.bytes))) {
 		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes}
 	}
 	return g, c, true
@@ -200,7 +206,7 @@ func (j *Journal) commit(g group) error {
 		return err
 	}
 	begin := time.Now()
-	if _, err := j.file.Write(g.bytes); err != nil {
+	if _, err := j.file.Write(g.bytes); err != nil && !j.outlasts(err) {
 		return fmt.Errorf("write journal: %w", err)
 	}
 	j.mu.Lock()
@@ -215,7 +221,7 @@ func (j *Journal) commit(g group) error {
 	if !g.urgent {
 		return nil
 	}
-	if err := j.file.Sync(); err != nil {
+	if err := j.file.Sync(); err != nil && !j.outlasts(err) {
 		return fmt.Errorf("sync journal: %w", err)
 	}
 	j.took = time.Since(begin)
@@ -243,12 +249,18 @@ func (j *Journal) tidy(next uint64, c *compaction) {
 		j.settle(done)
 	default:
 	}
-	if c == nil && j.size < j.o.SegmentSize {
+	if c != nil && c.to != "" {
+		j.move(*c)
+		return
+	}
+	if j.in == "" || c == nil && j.size < j.o.SegmentSize {
 		return
 	}
 	before := j.log.bytes
 	if err := j.rotate(next); err != nil {
-		j.fail(err)
+		if !j.outlasts(err) {
+			j.fail(err)
+		}
 		return
 	}
 	if c != nil {
@@ -300,9 +312,7 @@ func (j *Journal) fail(err error) {
 // finish ends the writer.
 func (j *Journal) finish() {
 	j.late.Stop()
-	if j.busy {
-		j.settle(<-j.finished)
-	}
+	j.awaitCompaction()
 	if j.Err() == nil {
 		if err := j.seal(j.seq + 1); err != nil { // nothing changes seq any more
 			j.fail(err)

@@ -230,11 +230,11 @@ func (s *Sender) decide(now time.Time) {
 			s.pause = 0
 		}
 	case unsure:
-		s.propose(now, s.verified && s.covered(s.released) && !s.trouble(now))
+		s.propose(now, s.verified && !s.full && s.covered(s.released) && !s.trouble(now))
 	case out:
 		switch {
 		case !s.joining:
-			if s.verified && s.items.bytes <= nearlyDone && now.Sub(s.heard) < Recent && !now.Before(s.joinAt) {
+			if s.verified && !s.full && s.items.bytes <= nearlyDone && now.Sub(s.heard) < Recent && !now.Before(s.joinAt) {
 				s.joining = true
 				s.since = now
 			}

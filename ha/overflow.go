@@ -1,0 +1,219 @@
+package ha
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"path/filepath"
+	"slices"
+	"syscall"
+)
+
+// A journal with Options.Overflow outlasts a full disk. It leaves its directory as it is, and
+// goes on in the overflow directory, or without files if that has no room either. It moves
+// there, and back, by a snapshot of its memory, so no failed write is ever repeated.
+
+const (
+	minFree    = 1 << 20 // bytes below which a disk counts as full
+	resumeFree = 4 << 20 // bytes that a move needs beyond the room for a compaction
+)
+
+func noSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// discard is the segment of a journal without files.
+type discard struct{}
+
+func (discard) Read([]byte) (int, error)    { return 0, io.EOF }
+func (discard) Write(b []byte) (int, error) { return len(b), nil }
+func (discard) Truncate(int64) error        { return nil }
+func (discard) Sync() error                 { return nil }
+func (discard) Close() error                { return nil }
+
+// SpaceNeeded returns the free bytes with which a journal that has overflowed returns to its disk.
+func (s JournalStats) SpaceNeeded() int64 { return resumeFree + 2*s.Bytes }
+
+// CheckSpace has the journal leave a disk that is full, or return to one that has room. The
+// owner of a journal with Options.Overflow calls it regularly. It may wait for the disk.
+func (j *Journal) CheckSpace() {
+	needed := j.Stats().SpaceNeeded()
+	j.mu.Lock()
+	in, busy := j.in, j.moveTo != "" || j.err != nil
+	j.mu.Unlock()
+	var to string
+	switch {
+	case busy:
+		return
+	case in == j.dir && !j.hasRoom(j.dir, minFree):
+		to = j.o.Overflow
+	case in != j.dir && j.hasRoom(j.dir, needed) && !noSpace(j.Probe()): // only a write shows a quota
+		to = j.dir
+	case in == "" && j.hasRoom(filepath.Dir(j.o.Overflow), needed):
+		to = j.o.Overflow
+	default:
+		return
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.in == in && j.moveTo == "" && !j.o.now().Before(j.moveAfter) {
+		j.requestMove(to)
+	}
+}
+
+func (j *Journal) hasRoom(dir string, bytes int64) bool {
+	free, err := j.o.fs.Free(dir)
+	return err != nil || free >= bytes
+}
+
+// requestMove has the writer move after its next group. mu is held.
+func (j *Journal) requestMove(to string) {
+	j.moveTo, j.pending.urgent = to, true
+	j.wake.Signal()
+}
+
+// outlasts reports whether the journal goes on after an error of the writer.
+func (j *Journal) outlasts(err error) bool {
+	if j.o.Overflow == "" || !noSpace(err) || j.Err() != nil {
+		return false
+	}
+	j.switchTo("", discard{})
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.requestMove(j.o.Overflow)
+	return true
+}
+
+// switchTo has the writer append to a segment in dir.
+func (j *Journal) switchTo(dir string, segment file) {
+	j.awaitCompaction()
+	if j.file != nil {
+		_ = j.file.Close() // a snapshot supersedes it
+	}
+	switch {
+	case dir == j.dir:
+		j.o.Log.Info("journal: the disk has room again, and all records are on it", "dir", j.dir)
+	case j.in == j.dir:
+		j.o.Log.Error("journal: the disk is full, continuing in memory", "dir", j.dir)
+		if j.o.OnOverflow != nil {
+			defer j.o.OnOverflow()
+		}
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.file, j.in, j.stats.Overflowed = segment, dir, dir != j.dir
+}
+
+func (j *Journal) awaitCompaction() {
+	if j.busy {
+		j.settle(<-j.finished)
+	}
+}
+
+// move continues the journal in c.to. If that fails, the journal stays away from its disk.
+func (j *Journal) move(c compaction) {
+	if j.awaitCompaction(); j.in == j.dir {
+		j.switchTo("", discard{})
+	}
+	began := j.o.now()
+	segment, size, err := j.beginIn(c)
+	switch {
+	case err == nil:
+		j.switchTo(c.to, segment)
+		j.first, j.size, j.log.bytes, j.retryAt = c.seq+1, size, size, 0
+		if err := j.removeBefore(c.seq); err != nil {
+			j.o.Log.Warn("journal: remove old segments", "dir", c.to, "err", err)
+		}
+		if c.to == j.dir {
+			clearOverflow(j.o)
+		}
+	case c.to == j.dir && !noSpace(err) && !errors.Is(err, errStopped):
+		j.fail(err)
+	default:
+		j.o.Log.Warn("journal: write the records that are in memory", "dir", c.to, "err", err)
+	}
+	j.mu.Lock()
+	j.moveTo = ""
+	if now := j.o.now(); err != nil {
+		j.moveAfter = now.Add(10 * now.Sub(began)) // the writer has other work
+	}
+	j.mu.Unlock()
+	if written := j.observer(); written != nil {
+		written(c.seq, j.Err())
+	}
+}
+
+// beginIn writes a snapshot and an empty segment into c.to. Recovery takes either one alone
+// for damage, so the segment is complete first and gets its name last: see finishMove.
+func (j *Journal) beginIn(c compaction) (segment file, size int64, err error) {
+	fs, path := j.o.fs, filepath.Join(c.to, fileName(segmentFile, c.seq+1))
+	if err := fs.MakeDir(c.to); err != nil {
+		return nil, 0, err
+	}
+	if !j.hasRoom(c.to, minFree+2*c.bytes) {
+		return nil, 0, syscall.ENOSPC
+	}
+	if segment, err = fs.Create(path + tempSuffix); err != nil {
+		return nil, 0, err
+	}
+	n, err := segment.Write(appendHeader(nil, header{segmentFile, c.seq + 1, j.o.Identity}))
+	name := fileName(snapshotFile, c.seq)
+	var snapshot file
+	if err = cmp.Or(err, segment.Sync(), fs.SyncDir(c.to)); err == nil {
+		snapshot, err = publish(fs, c.to, name, func(f file) error {
+			return j.writeSnapshot(f, c, func(Record) bool { return true })
+		})
+	}
+	if err == nil {
+		err = cmp.Or(snapshot.Close(), fs.Rename(path+tempSuffix, path), fs.SyncDir(c.to))
+	}
+	if err != nil {
+		if names, unknown := fs.Names(c.to); unknown == nil && !slices.Contains(names, name) {
+			_ = fs.Remove(path + tempSuffix) // else the next opening does it
+		}
+		return nil, 0, errors.Join(err, segment.Close())
+	}
+	return segment, int64(n), nil
+}
+
+// finishMove names the segment of a move that was interrupted after its snapshot.
+func finishMove(dir string, o Options) error {
+	if o.Overflow == "" {
+		return nil
+	}
+	names, err := o.fs.Names(dir)
+	for _, name := range names {
+		kind, seq, _ := parseName(name)
+		next := fileName(segmentFile, seq+1)
+		if kind == snapshotFile && !slices.Contains(names, next) && checkHeader(o.fs, dir, next+tempSuffix, header{segmentFile, seq + 1, o.Identity}) == nil {
+			err = errors.Join(err, o.fs.Rename(filepath.Join(dir, next+tempSuffix), filepath.Join(dir, next)), o.fs.SyncDir(dir))
+		}
+	}
+	return err
+}
+
+// recoverOverflow returns the overflow directory and its content if that continues the
+// journal that was found in dir, and otherwise dir and that journal.
+func recoverOverflow(dir string, found *recovered, o Options) (string, *recovered) {
+	if o.Overflow == "" {
+		return dir, found
+	}
+	if r := found.report; r.LastSeq > 0 && r.Damage == "" && finishMove(o.Overflow, o) == nil {
+		later, err := recoverDir(o.fs, o.Overflow, o.Identity, o.now())
+		if err != nil {
+			o.Log.Error("journal: the records of the time of a full disk are unreadable", "dir", o.Overflow, "err", err)
+		} else if later.report.LastSeq > r.LastSeq {
+			later.report.Unproven = r.Unproven
+			return o.Overflow, later
+		}
+	}
+	clearOverflow(o)
+	return dir, found
+}
+
+func clearOverflow(o Options) {
+	names, _ := o.fs.Names(o.Overflow) // mostly there is no such directory
+	for _, name := range names {
+		if err := o.fs.Remove(filepath.Join(o.Overflow, name)); err != nil {
+			o.Log.Warn("journal: empty the overflow directory", "err", err)
+		}
+	}
+}
