@@ -343,7 +343,7 @@ func refused(err error) error {
 		code = api.Conflict
 	case state.Limit:
 		code = api.TooLarge
-	case state.NoWorker:
+	case state.NoWorker, state.DiskFull:
 		code = api.Unavailable
 	}
 	return api.Errorf(code, "%s", e.Error())

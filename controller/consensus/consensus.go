@@ -27,6 +27,7 @@
 // it does for any member whose disk refuses a write, or hangs for 1.5 s: that
 // one would learn nothing more and hold what it has all the same. Disks that are
 // only slow make an election take longer: each ballot gets twice the time of the last.
+// A member with a full disk ends only if the others are a quorum: see Space.
 package consensus
 
 import (
@@ -142,6 +143,7 @@ type Controller struct {
 	store    *raftboltdb.BoltStore
 	merging  barrier[*mergedBatch]
 	disk     *disk // around store
+	spaces   spaces
 	stalled  sync.Once
 	mux      *http.ServeMux
 	server   *http.Server
@@ -208,10 +210,7 @@ func start(cfg Config) (*Controller, error) {
 	if err := claim(cfg.DataDir, cfg.ClusterID, cfg.Node, members); err != nil {
 		return nil, err
 	}
-	if err := cfg.Machine.AwaitDisk(cfg.DataDir); err != nil {
-		return nil, err
-	}
-	if err := probe(cfg.DataDir); err != nil {
+	if err := checkDisk(cfg, len(known.Members) == 1); err != nil {
 		return nil, err
 	}
 	if err := examine(cfg.DataDir, len(known.Members) == 1); errors.Is(err, ErrDamaged) {
@@ -248,6 +247,7 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.guard)
 	c.run(c.watchReplay)
 	c.run(c.watchDisk)
+	c.run(c.watchSpace)
 	c.run(c.compact)
 	c.run(c.keepStanding)
 	c.run(c.followMembership)
@@ -308,7 +308,7 @@ func (c *Controller) open() (err error) {
 	}()
 	c.beats = newBeats(time.Now()) // the log is locked: no process before this one follows anybody
 	logger := raftLogger(c.log)
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(c.cfg.DataDir, keptSnapshots, logger)
+	snapshots, err := openSnapshots(c.cfg.DataDir, c.log)
 	if err != nil {
 		return fmt.Errorf("open snapshots in %s: %w", c.cfg.DataDir, err)
 	}
@@ -370,7 +370,7 @@ func (c *Controller) open() (err error) {
 		}
 		c.takePart()
 	}
-	c.trans = transport
+	c.trans, c.disk.patient = transport, true
 	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, newPatient(c, transport)); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,6 +16,7 @@ import (
 
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/cadence"
+	"bellwether/controller/machine/diskspace"
 )
 
 // diskLooks is how often, within the time after which a disk counts as hanging,
@@ -51,17 +53,42 @@ type disk struct {
 	dir     string
 	quiet   quiescence // is told of each new entry
 
+	patient   bool          // a write waits for space; set before Raft starts
+	blocked   atomic.Int64  // writes that do
+	exhausted chan struct{} // capacity 1: one has begun to
+
 	mu    sync.Mutex
 	next  uint64
 	under map[uint64]time.Time // writes that are under way, by when they began
 }
 
 func newDisk(ctx context.Context, logs raft.LogStore, votes raft.StableStore, fail func(error)) *disk {
-	return &disk{LogStore: logs, votes: votes, ctx: ctx, fail: fail, under: make(map[uint64]time.Time)}
+	return &disk{LogStore: logs, votes: votes, ctx: ctx, fail: fail, under: make(map[uint64]time.Time), exhausted: make(chan struct{}, 1)}
 }
 
 // write does a write.
 func (d *disk) write(do func() error) error {
+	err := d.attempt(do)
+	if d.patient && diskspace.Exhausted(err) {
+		d.blocked.Add(1)
+		defer d.blocked.Add(-1)
+		offer(d.exhausted, struct{}{})
+		for diskspace.Exhausted(err) { // bbolt has rolled back, and writes every page again
+			select {
+			case <-d.ctx.Done():
+				return err
+			case <-time.After(rewriteAfter):
+			}
+			err = d.attempt(do)
+		}
+	}
+	if err != nil && d.ctx.Err() == nil {
+		d.fail(err)
+	}
+	return err
+}
+
+func (d *disk) attempt(do func() error) error {
 	d.mu.Lock()
 	d.next++
 	id := d.next
@@ -74,9 +101,6 @@ func (d *disk) write(do func() error) error {
 	d.mu.Lock()
 	delete(d.under, id)
 	d.mu.Unlock()
-	if err != nil && d.ctx.Err() == nil {
-		d.fail(err)
-	}
 	return err
 }
 

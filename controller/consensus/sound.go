@@ -211,7 +211,7 @@ func snapshotted(dir string) (uint64, error) {
 	if err != nil || len(there) == 0 {
 		return 0, err
 	}
-	store, err := raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshots, raftLogger(slog.New(slog.DiscardHandler)))
+	store, err := openSnapshots(dir, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return 0, err
 	}

@@ -50,7 +50,8 @@ func (c *Controller) guard() {
 	for {
 		select {
 		case now := <-tick.C:
-			leads := c.raft.State() == raft.Leader
+			full, _ := c.shortage() // then the log has no room to spare, and no other leader would do better
+			leads := c.raft.State() == raft.Leader && full == ""
 			if p.stalled(now, leads, c.raft.CommitIndex()) {
 				c.stall("leader cannot commit; its disk may be stalled", "for", now.Sub(p.since))
 				return

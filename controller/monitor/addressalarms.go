@@ -49,10 +49,10 @@ func (a *addressAlarms) list(now time.Time) (out []api.Alarm) {
 	return out
 }
 
-// ownAddressAlarms returns the alarms of this node's probes and hook.
+// ownAddressAlarms returns the alarms of this node's probes, hook and disk.
 func (mon *Monitor) ownAddressAlarms() (out []rpc.KnownAlarm) {
 	self := mon.cfg.Node
-	alarms := mon.reachability.alarms(self)
+	alarms := append(mon.reachability.alarms(self), controllerDiskAlarms(self, mon.cfg.Controller.Space())...)
 	if cause := mon.cfg.HookFailure(); cause != "" {
 		alarms = append(alarms, alarm.AddressHookFailed.Alarm(self, self, "node "+self+": "+cause))
 	}

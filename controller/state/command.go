@@ -155,6 +155,7 @@ const (
 	NoWorker    Code = "no-worker"   // no worker of the kind can take the user
 	Limit       Code = "limit"       // the state would grow too large
 	Unsupported Code = "unsupported" // of a later version, or unreadable
+	DiskFull    Code = "disk-full"   // not proposed: the log has no room for it now
 )
 
 // Error is a refusal. errors.Is matches an *Error that has the same Code and no Text.

@@ -74,8 +74,11 @@ var imports = map[string][]string{
 	"controller/link/...":        {"controller/link", "controller/machine/...", "controller/state", "cscf/diameter", "cscf/eventrouter", "cscf/report/...", "cscf/sipmsg"},
 	"controller/machine":         {"ha/lease"},
 	"controller/mesh/...":        {"controller/mesh", "controller/machine/..."},
-	"controller/provisioning":    {"controller/provisioning/sheet", "controller/api", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
-	"controller/state":           {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
+
+	"controller/machine/diskspace": {"controller/machine"},
+
+	"controller/provisioning": {"controller/provisioning/sheet", "controller/api", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
+	"controller/state":        {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
 
 	"cscf/...":             role(),
 	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/relay/control", "media/relay/session", "media/stream"),

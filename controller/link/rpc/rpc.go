@@ -296,6 +296,9 @@ type LoadMsg struct {
 
 	StoreLoss *StoreLoss `cbor:"30,keyasint,omitempty"`
 
+	DiskLow  string `cbor:"31,keyasint,omitempty"` // what is left on the journal's disk, if that is little
+	DiskFull string `cbor:"32,keyasint,omitempty"` // the same, while the journal is not written there
+
 	CDRError string `cbor:"11,keyasint,omitempty"` // why call records cannot be written; empty while they can
 	CDRLost  uint64 `cbor:"12,keyasint,omitempty"` // call records lost for want of room, since the start
 
@@ -461,7 +464,7 @@ type TroubleMsg struct {
 // that has just begun learns what happened before, and since when.
 type AlarmsMsg struct {
 	Alarms []KnownAlarm `cbor:"1,keyasint"`
-	// Addresses are the alarms of the sender's own address probes and address hook.
+	// Addresses are the alarms of the sender's own address probes, address hook and disk.
 	Addresses []KnownAlarm `cbor:"2,keyasint,omitempty"`
 }
 

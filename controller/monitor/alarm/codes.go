@@ -131,7 +131,7 @@ var (
 		Do:    "start any node that is down, and check the disk of node NODE; what was replaced is set aside in the store directory of its node.data_dir"})
 	StoreFailed = define(Definition{Code: "store_failed", About: "node", Severity: Critical,
 		Means: "a node cannot write its journal: groups with a standby in sync fail over, and the other groups reject registrations",
-		Do:    "repair the disk or free space; the worker process of node NODE then restarts automatically"})
+		Do:    "repair the disk; the worker process of node NODE then restarts automatically"})
 	TakenOver = define(Definition{Code: "taken_over", About: "worker", Severity: Warning,
 		Means: "a worker's group has failed over to another worker, after a failure or at an operator's request",
 		Do:    "once the worker is up and in sync, run 'bellwether worker giveback SUBJECT'"})

@@ -211,7 +211,7 @@ func (t *Table) done(name string, u *user, cmd state.Command, r state.Result, er
 	t.mu.Lock()
 	u.busy = false
 	var failed []func(state.GroupID, error)
-	if refusal := new(state.Error); cmd.Unassign != nil && errors.As(err, &refusal) && refusal.Code != state.Conflict {
+	if refusal := new(state.Error); cmd.Unassign != nil && errors.As(err, &refusal) && refusal.Code != state.Conflict && refusal.Code != state.DiskFull {
 		err = nil // what the state refuses to end is not there, unless only the epoch has changed
 	}
 	switch {
