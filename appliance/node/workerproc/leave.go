@@ -37,7 +37,7 @@ type stall struct {
 // vain.
 func (s *stall) look(j ha.JournalStats, now time.Time) time.Duration {
 	switch {
-	case j.Durable >= j.Seq:
+	case j.Durable >= j.Seq || j.Overflowed:
 		s.since = time.Time{}
 		return 0
 	case s.since.IsZero() || j.Durable != s.durable:
@@ -62,7 +62,11 @@ func (p *Process) leave(ctx context.Context) {
 		}
 		now := time.Now()
 		why := ""
-		waited := disk.look(p.store.Stats(), now)
+		journal := p.store.Stats()
+		if journal.Overflowed {
+			why = "disk of the active worker is full"
+		}
+		waited := disk.look(journal, now)
 		if waited >= stalledAfter {
 			why = fmt.Sprintf("disk of the active worker stalled for %v", waited.Round(time.Millisecond))
 		}
@@ -96,6 +100,14 @@ func (p *Process) leave(ctx context.Context) {
 	}
 }
 
+// leaveSoon has leave look at the store.
+func (p *Process) leaveSoon() {
+	select {
+	case p.storeFailed <- struct{}{}:
+	default:
+	}
+}
+
 // storeTrouble is what keeps the store from making records safe.
 func (p *Process) storeTrouble() string {
 	if err := p.store.Err(); err != nil {
@@ -122,6 +134,9 @@ func (p *Process) leaveGroup(ctx context.Context, e *engine, why string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaveWithin)
 	defer cancel()
+	if p.store.Stats().Overflowed && !p.canLeaveFullDisk(ctx, g.ID) {
+		return nil
+	}
 	if _, err := p.yield(ctx, rpc.YieldMsg{Group: g.ID, Epoch: g.Epoch}); err != nil {
 		return err
 	}

@@ -31,7 +31,8 @@
 // messages, which is counted, and their retransmission is served. A store that
 // failed, or whose disk stalls, takes no registration: groups go to standbys
 // that are in sync; once the disk is in order again the process ends, to be
-// started anew. An event router that hangs ends the lease. A worker that the
+// started anew. On a full disk the groups that stay are served from memory.
+// An event router that hangs ends the lease. A worker that the
 // cluster does not take, because another node has its id, is left out, logged
 // and reported to the fronts.
 //
@@ -111,6 +112,7 @@ type Process struct {
 	loaded      func()        // told whenever engines are as the state wants them
 	storeFailed chan struct{} // capacity 1
 	stalled     atomic.Bool   // the disk of the store makes nothing safe
+	space       atomic.Pointer[spaceReport]
 	links       *links
 	members     *membership.Watcher
 	tables      *tables
@@ -254,7 +256,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.unmapTail = unmap
 	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
 		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(), Tail: tail, Watermark: watermarkPath(cfg),
-		OnFail: func(error) { p.storeFailed <- struct{}{} }, // called once
+		Overflow: filepath.Join(cfg.Node.RunDir, "journal.overflow"), OnOverflow: p.leaveSoon, OnFail: func(error) { p.leaveSoon() },
 	}.On(disk))
 	if err != nil {
 		unmap()
@@ -283,6 +285,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	wg.Go(func() { p.writeCharges(ctx) })
 	wg.Go(func() { p.renew(ctx) })
 	wg.Go(func() { p.leave(ctx) })
+	wg.Go(func() { p.watchSpace(ctx) })
 	wg.Go(func() { watchStore(ctx, p.store, cancel) })
 	for _, k := range p.kinds {
 		if k.Serve != nil {

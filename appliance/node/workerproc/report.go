@@ -62,6 +62,9 @@ func (p *Process) report(ctx context.Context) {
 			}
 		}
 		m.Memory, m.StoreError = rpc.Memory(), p.storeTrouble()
+		if s := p.space.Load(); s != nil {
+			m.DiskLow, m.DiskFull = s.low, s.full
+		}
 		m.StoreLoss = storeLoss(p.store.Loss(), now)
 		m.CDRError, m.CDRLost = p.charges.trouble()
 		m.Pairs, m.Leased = p.pairLoads(), p.lease.Valid(p.clock())

@@ -72,18 +72,16 @@ func (b *bed) fillDisk(i int, folder string) fault {
 	}
 }
 
-// press lets the cluster write into its log until the front process of a node,
-// whose disk is full, ends: what the log's file has already got takes some.
+// press lets the cluster write into its log, which a node whose disk is full takes in its reserve.
 func (b *bed) press(ctx context.Context, i int) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
 	pids := b.Nodes[i].Processes("front")
-	for n := 0; slices.Equal(pids, b.Nodes[i].Processes("front")); n++ {
-		if ctx.Err() != nil {
-			return fmt.Errorf("the log of %s takes more than its disk has room for", b.Nodes[i].Name)
+	for n := range 100 {
+		if _, err := b.Nodes[i].Admin.Set(ctx, "ha.takeovers_per_hour", strconv.Itoa(1000+n%2)); err != nil {
+			return err
 		}
-		// An error is that of the node whose disk is full, or of the cluster without a leader.
-		_, _ = b.Nodes[(i+1)%nodes].Admin.Set(ctx, "ha.takeovers_per_hour", strconv.Itoa(1000+n%2))
+	}
+	if !slices.Equal(pids, b.Nodes[i].Processes("front")) {
+		return fmt.Errorf("the front process of %s has ended in spite of its reserve", b.Nodes[i].Name)
 	}
 	return nil
 }

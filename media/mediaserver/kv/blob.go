@@ -12,6 +12,9 @@ import (
 // BlobPrefix begins the key of each chunk of a Blob.
 const BlobPrefix = "audio/"
 
+// ProbeSuffix ends the key with which Upload.Probe asks whether a recording may begin.
+const ProbeSuffix = "/probe"
+
 const (
 	chunkSize = 56_000 // 7 s of G.711
 	chunkName = "chunk"
@@ -71,7 +74,7 @@ func NewUpload(s Store, ttl time.Duration) *Upload {
 
 // Probe reports whether the store accepts a write. It comes before Append.
 func (u *Upload) Probe(ctx context.Context) error {
-	return u.store.Put(ctx, u.written.key(0)+"/probe", Record{Name: chunkName, Value: []byte{0}, TTL: time.Minute})
+	return u.store.Put(ctx, u.written.key(0)+ProbeSuffix, Record{Name: chunkName, Value: []byte{0}, TTL: time.Minute})
 }
 
 // Append writes the whole chunks of data that are not stored yet. data is all of the value so far.

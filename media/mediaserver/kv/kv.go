@@ -12,6 +12,7 @@ package kv
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -21,6 +22,9 @@ const (
 	// MaxKeySize is the size of all values of a key at most, in bytes.
 	MaxKeySize = 256 << 10
 )
+
+// ErrDiskFull is the error of a Put that had no effect, and is not worth repeating soon.
+var ErrDiskFull = errors.New("the disk of the voicemail worker's node is full; free space in its node.data_dir")
 
 // Record is a named value of a key.
 type Record struct {

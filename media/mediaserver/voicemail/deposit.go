@@ -2,6 +2,7 @@ package voicemail
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,9 @@ func retry(op func(context.Context) error) error {
 	defer cancel()
 	first := op(ctx) // names the cause; the last error may be the timeout
 	for err := first; err != nil; err = op(ctx) {
+		if errors.Is(err, kv.ErrDiskFull) {
+			return err
+		}
 		select {
 		case <-ctx.Done():
 			return first

@@ -158,8 +158,17 @@ func (s *store) write(key string, records []kv.Record, durable func(error)) erro
 	return nil
 }
 
+// needsDisk reports whether a Put begins a message or stores something for good. A message
+// that is being spoken is completed in memory, since its caller may hang up without a warning.
+func needsDisk(key string, records []kv.Record) bool {
+	return strings.HasSuffix(key, kv.ProbeSuffix) || slices.ContainsFunc(records, func(r kv.Record) bool { return r.Value != nil && r.TTL == 0 })
+}
+
 // admit checks the limits. A full store still takes deletions, and changes of mailboxes.
 func (s *store) admit(key string, records []kv.Record, now time.Time) error {
+	if disk, ok := s.env.Store.(interface{ DiskFull() bool }); ok && disk.DiskFull() && needsDisk(key, records) {
+		return kv.ErrDiskFull
+	}
 	sizes, before, after := map[string]int{}, 0, 0
 	for name, r := range s.keys[key] {
 		if !r.Expired(now) {

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"syscall"
 	"time"
+
+	"bellwether/controller/machine/diskspace"
 )
 
 // syncTime is what a sync takes on a healthy disk.
@@ -13,7 +16,9 @@ const syncTime = time.Millisecond
 
 // DiskFault is what is wrong with the disk of a directory; the zero value is nothing.
 type DiskFault struct {
+	Low      bool // 100 MB are free
 	Full     bool
+	Reserve  bool          // with Full: the Raft log still has preallocated space
 	Stalled  bool          // writes and syncs wait
 	SyncTime time.Duration // 0: 1 ms
 }
@@ -38,6 +43,7 @@ func newDisk() disk {
 // loseUnsynced is a power cut. Of the bytes that were not synced, half of the files
 // keep none and the others a random prefix.
 func (d *disk) loseUnsynced(random *rand.Rand) {
+	maps.DeleteFunc(d.durable, func(name string, _ *inode) bool { return strings.Contains(name, "/journal.overflow/") }) // a tmpfs
 	d.files = maps.Clone(d.durable)
 	for _, f := range d.files {
 		f.synced += random.IntN(2) * random.IntN(len(f.data)-f.synced+1)
@@ -98,5 +104,23 @@ func (d *disk) room(dir string) error {
 
 // AwaitDisk implements machine.Virtual.
 func (p *Process) AwaitDisk(dir string) error {
-	return p.sync(dir, func(d *disk) error { return d.room(dir) })
+	return p.sync(dir, func(d *disk) error {
+		if d.faults[dir].Reserve {
+			return nil
+		}
+		return d.room(dir)
+	})
+}
+
+// DiskUsage is what diskspace.Of returns.
+func (p *Process) DiskUsage(dir string) diskspace.Usage {
+	p.net.mu.Lock()
+	defer p.net.mu.Unlock()
+	u := diskspace.Usage{Bytes: 1 << 40, FreeBytes: 1 << 40}
+	if f := p.host.disk.faults[dir]; f.Full {
+		u.FreeBytes = 0
+	} else if f.Low {
+		u.FreeBytes = 100 << 20
+	}
+	return u
 }
