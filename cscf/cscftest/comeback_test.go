@@ -169,11 +169,11 @@ func TestARequestInsideADialogWaitsForItsPhone(t *testing.T) {
 		alice.Silent()
 		return alice, bob
 	}
-	run(t, "for 5 s", func(t *testing.T, c *ims) {
+	run(t, "for 5 s, after which the P-CSCF stores a BYE and answers it", func(t *testing.T, c *ims) {
 		alice, _ := waiting(c)
 		c.Sleep(time.Second)
 		m, _ := alice.Take()
-		is(t, m, 480, "BYE")
+		is(t, m, 200, "BYE")
 	})
 	run(t, "and comes to it once where only the way to its front was cut", func(t *testing.T, c *ims) {
 		alice, bob := waiting(c)

@@ -184,6 +184,9 @@ func (t *table) put(old, b *binding) {
 		if had, unbind = t.drop(old); unbind && old.Flow != b.Flow {
 			t.c.core.Unbind(old.Flow)
 		}
+		if had.talks && old.Flow.Conn != 0 && old.Flow != b.Flow {
+			t.noteReconnect(b.ID)
+		}
 	}
 	t.add(b.pack(), had)
 	if !b.Gone {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ type bench struct {
 	p       *pcscf.CSCF
 	e, i, s *Engine
 	serial  int
+	stale   atomic.Bool // it is the cluster that loses connections
 }
 
 func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
@@ -63,7 +65,7 @@ func (b *bench) start(g state.GroupID) {
 		}
 		return b.ServiceAddrs(g)(remote)
 	}
-	b.p = pcscf.New(pcscf.Config{Group: g, Sealer: b.Sealer, ServiceAddr: b.ServiceAddrs(g), RouteAddr: routes, Domain: Domain}, b.e, b.Store)
+	b.p = pcscf.New(pcscf.Config{Group: g, Sealer: b.Sealer, ServiceAddr: b.ServiceAddrs(g), RouteAddr: routes, Domain: Domain, Do: b.e.Do, Bound: func(sipmsg.Flow) bool { return b.stale.Load() }}, b.e, b.Store)
 	b.p.Load()
 	b.e.Start(b.p)
 }

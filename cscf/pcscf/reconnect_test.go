@@ -239,8 +239,8 @@ func TestAPhoneThatNamesThePortOfItsConnectionInADialog(t *testing.T) {
 		run(t, tt.name, func(t *testing.T, b *bench) {
 			p := b.phone()
 			p.Reconnect("192.0.2.1:40000")
-			bye := b.toPhone("BYE", b.path(p), "To: <"+aliceURI+">;tag=x")
-			bye.SetRequestURI("sip:alice@192.0.2.1:40000;transport=tcp")
+			info := b.toPhone("INFO", b.path(p), "To: <"+aliceURI+">;tag=x")
+			info.SetRequestURI("sip:alice@192.0.2.1:40000;transport=tcp")
 			began := time.Now()
 			b.Lose(func(to transaction.Peer, _ *sipmsg.Message) bool {
 				lost := to.Group == 0 && (to.Flow.Remote == p.Addr || time.Since(began) < tt.deaf)
@@ -249,7 +249,7 @@ func TestAPhoneThatNamesThePortOfItsConnectionInADialog(t *testing.T) {
 				}
 				return lost
 			})
-			b.s.Send(b.e, bye)
+			b.s.Send(b.e, info)
 			b.Sleep(6 * time.Second)
 			if m, ok := p.Take(); ok {
 				p.Answer(m, 200)

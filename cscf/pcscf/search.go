@@ -20,8 +20,8 @@ const reconnectsWithin = 12 * time.Second
 // patience is how long a request waits for a phone whose flow is gone. Inside a dialog
 // it has nowhere else to go. Outside, the user's next phone is to ring at once, unless
 // this one is back already, or has no other flow and it may be we who broke this one.
-func (c *CSCF) patience(m *sipmsg.Message, b *binding, gone sipmsg.Flow) time.Duration {
-	only := c.table.sibling(b, []sipmsg.Flow{b.Flow}, time.Now()) == nil
+func (c *CSCF) patience(m *sipmsg.Message, noQueue bool, b *binding, gone sipmsg.Flow) time.Duration {
+	only := !noQueue && c.table.sibling(b, []sipmsg.Flow{b.Flow}, time.Now()) == nil
 	stale := b.Flow.Conn != 0 && c.cfg.Bound != nil && c.cfg.Bound(b.Flow)
 	switch {
 	case m.ToTag() != "" && (m.Method() == "BYE" || m.Method() == "OPTIONS"): // one is stored, the other repeated

@@ -40,6 +40,7 @@ type table struct {
 	registered  int                    // users with a live binding
 	proxies     map[netip.AddrPort]int // live bindings by the local address of their flow
 	removals    removals
+	reconnected []uint64 // see noteReconnect
 	stopped     bool
 }
 

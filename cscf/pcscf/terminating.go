@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -55,7 +56,7 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 // then over the other flows that it registered (RFC 5626 §5.3), and reached there
 // until it registers again.
 func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow sipmsg.Flow, tried ...sipmsg.Flow) {
-	answered, sips := b.called(m), needsTLS(r.Message)
+	answered, sips, noQueue := b.called(m), needsTLS(r.Message), nexthop.NoQueue(r.Message)
 	var looked search
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
@@ -72,7 +73,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 			c.alg.Pass(r.Layer(), m, alg.FromAccess, b.edge(flow))
 			return transaction.Pass
 		},
-		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, b, at.Flow) },
+		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, noQueue, b, at.Flow) },
 		Lost:     func(at transaction.Peer) { c.lookFor(m, c.table.latest(b), looked.failed(at.Flow, time.Now())) },
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) {
 			defer c.releaseMedia(r, b)

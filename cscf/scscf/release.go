@@ -28,6 +28,10 @@ func (l *dialogs) respondRelease(q release.Query) (r release.Result, err error) 
 	if len(q.Silent) > 0 {
 		return l.silent(q.Silent, time.Now()), nil
 	}
+	if len(q.Reconnected) > 0 {
+		l.reconnected(q.Reconnected, time.Now())
+		return r, nil
+	}
 	var stored sync.WaitGroup
 	var failed sync.Once
 	o, now := q.Order, time.Now()

@@ -244,6 +244,9 @@ func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Tar
 		fork := m.Clone()
 		fork.SetRequestURI(a.Target())
 		fork.Set(sipmsg.Route, routeFor(m, strings.Join(a.Path, ", ")))
+		if a.Q > contacts[len(contacts)-1].Q {
+			nexthop.SetNoQueue(fork)
+		}
 		to, err := c.next(fork)
 		if err != nil {
 			failed = err

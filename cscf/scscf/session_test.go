@@ -138,7 +138,7 @@ func TestTerminating(t *testing.T) {
 		if first.RequestURI() != "sip:2@192.0.2.2" || b.p.Pending() != 0 {
 			t.Fatalf("first:\n%s", first.Bytes())
 		}
-		if got := slices.Collect(first.Elements(sipmsg.Route)); !slices.Equal(got, []string{b.path(2), "<sip:edge;lr>"}) {
+		if got := slices.Collect(first.Elements(sipmsg.Route)); !slices.Equal(got, []string{b.path(2) + ";no-queue", "<sip:edge;lr>"}) {
 			t.Errorf("Route %q", got)
 		}
 		if v, _ := first.Value(sipmsg.PCalledPartyID); v != "<sip:bob@ims.test;x=y>" {

@@ -43,6 +43,11 @@ func (c Client) Report(ctx context.Context, st *state.State, silent []Silence) [
 	return r.Kept
 }
 
+// Reconnected has the S-CSCFs end the calls that these phones have left meanwhile.
+func (c Client) Reconnected(ctx context.Context, st *state.State, bindings []uint64) {
+	c.ask(ctx, Query{Reconnected: bindings}, new(Result), scscfs(st)...)
+}
+
 func scscfs(st *state.State) (groups []state.GroupID) {
 	for g := range st.Groups() {
 		if g.Kind == state.SCSCF {

@@ -26,12 +26,13 @@ const (
 	MediaTimeout      = `Q.850;cause=102;text="media timeout"`
 	SessionExpired    = `Q.850;cause=102;text="session expired"`
 	NoACK             = `Q.850;cause=102;text="no ACK"`
+	ByeLost           = `Q.850;cause=31;text="BYE lost"`
 	NoSRTP            = `Q.850;cause=88;text="SRTP required"`
 )
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, DurationLimit, MediaTimeout, SessionExpired, NoACK, NoSRTP}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.
@@ -39,10 +40,12 @@ func Listed(callID string) string {
 	return strings.ToValidUTF8(callID[:min(len(callID), cdr.MaxText)], "?")
 }
 
-// Query has an Order, for an S-CSCF or the IBCF, or else Silent, for an S-CSCF.
+// Query has an Order, for an S-CSCF or the IBCF, or else Silent or Reconnected, for an S-CSCF.
 type Query struct {
 	Order  Order     `json:",omitzero"`
 	Silent []Silence `json:",omitempty"`
+	// Reconnected are the bindings of phones that have replaced their connections.
+	Reconnected []uint64 `json:",omitempty"`
 }
 
 // Order ends the calls with a Call-ID, of a subscriber, or over a trunk.
