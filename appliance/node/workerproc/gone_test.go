@@ -127,14 +127,14 @@ func TestARequestWaitsForAPhoneWhoseFrontIsDown(t *testing.T) {
 					t.Fatal("MESSAGE does not come to the other phone")
 				}
 				busy := &link.SIP{To: g, Entry: 'p', Flow: from, Raw: ringing.Response(486, "", "b").Bytes()}
-				w.send("n1", busy)
-				answered := len(statuses(w.sentOver(from)))
+				final := func(status int) bool { return status >= 200 }
+				early := w.send("n1", busy)
 				sleep(11 * time.Second)
-				if got := statuses(w.sentOver(from)); slices.Max(got) > 401 {
+				if got := statuses(append(early, w.sentOver(from)...)); slices.ContainsFunc(got, final) {
 					t.Fatalf("responses after 11 s: %v", got)
 				}
 				sleep(2 * time.Second)
-				if got := slices.ContainsFunc(statuses(w.sentOver(from))[answered:], func(s int) bool { return s >= 480 }); got != tt.want {
+				if got := slices.ContainsFunc(statuses(w.sentOver(from)), final); got != tt.want {
 					t.Errorf("it is over: %t, want %t", got, tt.want)
 				}
 			})

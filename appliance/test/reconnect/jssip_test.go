@@ -22,7 +22,8 @@ ua.on("newRTCSession", (e) => report(session = e.session, "progress", "confirmed
 ua.start();
 for (;;) {
 	const command = await (await fetch("command")).text();
-	session[command]({mediaConstraints: {audio: true, video: false}});
+	const options = {mediaConstraints: {audio: true, video: false}};
+	isNaN(command) ? session[command](options) : ua.call(command, options);
 }
 </script>`
 
@@ -54,6 +55,7 @@ func (s *site) jssip(t *testing.T) *phone {
 		"--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream", web.URL))
 	p.answer = func() { commands <- "answer" }
 	p.hangUp = func() { commands <- "terminate" }
+	p.dial = func(to *phone) { commands <- to.user }
 	p.await(t, registered)
 	return p
 }

@@ -133,6 +133,7 @@ func (s *site) linphone(t *testing.T, transport string, server netip.Addr) *phon
 	program.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s;transport=%s %s", user, domain, transport, e2e.Password))
 	p.answer = func() { program.Send(t, "answer") }
 	p.hangUp = func() { program.Send(t, "terminate") }
+	p.dial = func(to *phone) { program.Send(t, "call", to.user) }
 	p.await(t, registered)
 	return p
 }

@@ -69,6 +69,7 @@ func TestOutageOfIdlePhones(t *testing.T) {
 			began := time.Now()
 			note := func(p *phone, at time.Time) {
 				row := p.name + ", " + fault.name
+				t.Log(row, at.Sub(began))
 				outages[row] = append(outages[row], at.Sub(began))
 			}
 			dial(pairs)
@@ -86,7 +87,7 @@ func TestOutageOfIdlePhones(t *testing.T) {
 				p.near.await(t, registered)
 			}
 		}
-		e2e.Progress("%s: %v", fault.name, outages)
+		e2e.Progress("%d faults: %s", rounds, fault.name)
 	}
 	for _, await := range later {
 		await()
@@ -103,18 +104,9 @@ func TestCallsEndAcrossAFault(t *testing.T) {
 	for _, fault := range faults {
 		t.Run(fault.name, func(t *testing.T) {
 			s := newSite(t)
-			var pairs []pair
-			for range 2 {
-				pairs = append(pairs, s.pairs(t, s.linphone(t, "tls", s.Nodes[0].Service), s.jssip(t), s.baresip(t, "tcp"))...)
-			}
-			dial(pairs)
-			answer(t, pairs)
-			s.awaitStandbys(t)
+			pairs, _ := s.callsInBothDirections(t)
 			defer fault.inject(t, s)()
 			began := time.Now()
-			for i := range pairs[:len(pairs)/2] {
-				pairs[i].near, pairs[i].far = pairs[i].far, pairs[i].near
-			}
 			for _, p := range pairs {
 				p.near.hangUp()
 			}
@@ -125,4 +117,39 @@ func TestCallsEndAcrossAFault(t *testing.T) {
 			s.awaitNoCalls(t, limit-time.Since(began))
 		})
 	}
+}
+
+func TestCallsOutlastTheReconnect(t *testing.T) {
+	s := newSite(t)
+	pairs, phones := s.callsInBothDirections(t)
+	s.lan.Unplug(t, 1)
+	for _, p := range phones {
+		p.awaitWithin(t, registered, 2*time.Minute)
+	}
+	someEnded := func() error {
+		if slices.ContainsFunc(pairs, func(p pair) bool { return len(p.near.seen[ended])+len(p.far.seen[ended]) > 0 }) {
+			return nil
+		}
+		return errors.New("none")
+	}
+	if eventually.Poll(10*time.Second, someEnded) == nil { // by then the S-CSCF has asked for each dialog
+		t.Fatal("a call has ended by itself")
+	}
+	hangUpFar(t, pairs)
+	s.awaitNoCalls(t, soak.HangTimeout)
+}
+
+// callsInBothDirections sets up a call to and from each program. The callee of a pair is near.
+func (s *site) callsInBothDirections(t *testing.T) (pairs []pair, behindNAT []*phone) {
+	for range 2 {
+		behindNAT = append(behindNAT, s.linphone(t, "tls", s.Nodes[0].Service), s.jssip(t), s.baresip(t, "tcp"))
+	}
+	pairs = s.pairs(t, behindNAT...)
+	for i := range len(pairs) / 2 {
+		pairs[i].near, pairs[i].far = pairs[i].far, pairs[i].near
+	}
+	dial(pairs)
+	answer(t, pairs)
+	s.awaitStandbys(t)
+	return pairs, behindNAT
 }
