@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,8 @@ const planIn = 3 * time.Minute
 // consent says how a plan is agreed to.
 type consent struct {
 	yes, dry bool
-	noWait   bool // for a removal to complete
+	noWait   bool   // for a removal to complete
+	question string // in place of "Do it?"
 }
 
 func (f *consent) flags(c *cobra.Command) {
@@ -100,6 +102,9 @@ func (a *app) confirmAndRun(ctx context.Context, c *api.Client, r api.PlanReques
 	if f.dry || idle {
 		return nil
 	}
+	if r.Kind == api.ClusterTakeover {
+		f.question = "Is " + clean(p.Request.Target) + " switched off, and shall this node take over?"
+	}
 	if err := a.agree(ctx, f); err != nil {
 		return err
 	}
@@ -176,7 +181,7 @@ func (a *app) agree(ctx context.Context, f consent) error {
 	if !ok {
 		return usagef("there is no terminal to ask for confirmation; check with --dry-run, then give --yes")
 	}
-	fmt.Fprint(a.err, "Do it? [y/N] ")
+	fmt.Fprint(a.err, cmp.Or(f.question, "Do it?"), " [y/N] ")
 	line, err := readLine(ctx, bufio.NewReader(tty))
 	if err != nil {
 		return fmt.Errorf("ask: %w", err)
@@ -248,6 +253,9 @@ func (a *app) printResult(r api.PlanResult, shown map[int]api.Outcome) {
 	if removal := r.Plan.Removal; r.Result == api.Done && removal != nil && len(removal.Waiting) > 0 {
 		result = "the removal has begun"
 	}
+	if q := r.Plan.Request; r.Result == api.Done && q.Kind == api.WorkerServeAlone && !q.Off {
+		result = "only the groups that were active on this node are served"
+	}
 	fmt.Fprintf(a.out, "Result: %s", result)
 	if r.OutageMS > 0 {
 		fmt.Fprintf(a.out, ", outage %.1f ms", r.OutageMS)
@@ -310,7 +318,7 @@ func (a *app) workerServeAlone() *cobra.Command {
 			"Normally they stop serving then, to prevent a split brain. Run it on their own node, and only if the\n" +
 			"other nodes are down. Registered users of their groups can call and re-register; new users cannot\n" +
 			"register. It ends when the quorum returns, or with --off. If the other nodes are lost permanently,\n" +
-			"see bellwether cluster recover --help.",
+			"see bellwether cluster recover --help. Of two nodes, bellwether cluster takeover serves all users.",
 		Args: between(0, "the ID of a worker of this node"), SuggestFor: []string{"alone", "override"},
 		Example:           "  bellwether worker serve-alone --yes\n  bellwether worker serve-alone p1 --off --yes",
 		ValidArgsFunction: a.completed(workerIDs),

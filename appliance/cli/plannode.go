@@ -44,7 +44,7 @@ func (a *app) nodeDrain() *cobra.Command {
 		Use: "drain NAME", Short: "Move everything off a node, so that it can be stopped",
 		Long: "Move everything off a node, so that it can be stopped: its groups to their standbys, and its service\n" +
 			"addresses and, if it is the leader, the leadership to other nodes. Its workers stay drained, and are no\n" +
-			"standbys, until bellwether node resume.",
+			"standbys, until bellwether node resume. Of two nodes, the other one becomes the only voter.",
 		Example:    "  bellwether node drain n2\n  bellwether node drain n2 --to n3 --dry-run",
 		SuggestFor: []string{"evacuate", "stop", "maintenance"},
 	})

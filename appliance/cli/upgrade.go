@@ -50,8 +50,8 @@ func (a *app) clusterUpgrade() *cobra.Command {
 				return api.Errorf(api.Conflict, "no node can be restarted safely: %v", unwell).Advise("fix what 'bellwether status' shows, then run this again")
 			case len(s.Nodes) == 1 && !force:
 				return errors.New("restarting the only node interrupts service; give --force to do it anyway")
-			case voters == 1 && !force:
-				return errors.New("restarting the only voter interrupts service; add nodes until three vote, or give --force")
+			case voters == 1 && !upgrade.HandsOverVote(s) && !force:
+				return errors.New("restarting the only voter interrupts service, because its release cannot hand over the vote; add nodes until three vote, or give --force")
 			default:
 				if err = a.agree(ctx, f); err == nil {
 					err = upgrade.Run(ctx, c, steps, patience, a.progress)
@@ -64,7 +64,7 @@ func (a *app) clusterUpgrade() *cobra.Command {
 		}),
 	}
 	f.flags(c)
-	c.Flags().BoolVar(&force, "force", false, "upgrade a cluster with a single voter, with an outage")
+	c.Flags().BoolVar(&force, "force", false, "upgrade a single node, or a voter that cannot hand over, with an outage")
 	c.Flags().DurationVar(&patience, "within", 5*time.Minute, "`TIME` allowed for each node to come back up")
 	return c
 }

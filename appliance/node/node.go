@@ -106,6 +106,9 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
 		return err
 	}
+	if err := os.RemoveAll(frontproc.StartedFile(cfg)); err != nil {
+		return fmt.Errorf("clear node.run_dir: %w", err)
+	}
 	if cfg.Node.Isolation == config.None {
 		return n.alone(ctx, cfg, id)
 	}
@@ -210,7 +213,7 @@ func (n *Node) worker(ctx context.Context, cfg *config.Config, id *identity.Iden
 	defer m.Close()
 	return workerproc.Run(ctx, cfg, workerproc.Options{
 		Version: n.Version, ClusterID: id.ClusterID, Dialer: m, Membership: members, Current: n.current.Load, Log: n.log, Ready: ready,
-		Kinds: kinds.All(n.current.Load),
+		Kinds: kinds.All(n.current.Load), Fenced: frontproc.Fenced(cfg),
 	})
 }
 

@@ -24,7 +24,7 @@ var planRole = map[string]api.Role{
 	api.WorkerResume: api.Operator, api.WorkerPause: api.Operator, api.NodeDrain: api.Operator,
 	api.NodeResume: api.Operator, api.ControllerTransfer: api.Operator, api.NodeFailover: api.Operator, api.NodeGiveback: api.Operator,
 	api.WorkerAdd: api.Administrator, api.WorkerRemove: api.Administrator, api.WorkerServeAlone: api.Administrator,
-	api.NodeReplace: api.Administrator, api.NodeRemove: api.Administrator, api.ControllerRemove: api.Administrator,
+	api.NodeReplace: api.Administrator, api.NodeRemove: api.Administrator, api.ControllerRemove: api.Administrator, api.ClusterTakeover: api.Administrator,
 	"worker upgrade": api.Administrator, // what nobody knows is nothing for operators
 }
 

@@ -38,12 +38,13 @@ const (
 	NodeReplace        = "node replace"        // revoke a node's certificate, so that another machine can take its name
 	ControllerRemove   = "controller remove"   // a controller that is gone for good counts no more
 	ControllerTransfer = "controller transfer" // the lead goes to another controller
+	ClusterTakeover    = "cluster takeover"    // the answering node of two gets the vote, all groups and all addresses; the target, if any, is the other
 )
 
 // PlanKinds lists every kind.
 var PlanKinds = []string{
 	WorkerFailover, WorkerGiveback, WorkerDrain, WorkerResume, WorkerPause, WorkerAdd, WorkerRemove, WorkerServeAlone,
-	NodeFailover, NodeGiveback, NodeDrain, NodeResume, NodeRemove, NodeReplace, ControllerRemove, ControllerTransfer,
+	NodeFailover, NodeGiveback, NodeDrain, NodeResume, NodeRemove, NodeReplace, ControllerRemove, ControllerTransfer, ClusterTakeover,
 }
 
 // Plan says what a change would do, before anything is done.

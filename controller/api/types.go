@@ -25,6 +25,8 @@ type Status struct {
 	Trunks int `json:"trunks,omitempty"`
 	// DesiredVoters is how many nodes should vote; 0 from release 87528a0, where all do.
 	DesiredVoters int `json:"desired_voters,omitempty"`
+	// Schema is that of the cluster state, which all nodes know.
+	Schema int `json:"schema,omitempty"`
 	// Subscribers that are provisioned.
 	Subscribers int     `json:"subscribers"`
 	Users       int     `json:"users"` // registered private identities (IMPI)

@@ -122,7 +122,7 @@ func (a *alone) end(ctx context.Context, marks map[string]mark) {
 	}
 }
 
-// runAlone carries out the one plan that needs no leader. The audit log has it
+// runAlone carries out a plan that needs no leader. The audit log has it
 // when it is over.
 func (s *Backend) runAlone(ctx context.Context, who string, r api.PlanRun, tell func(api.PlanProgress)) (api.PlanResult, error) {
 	made, err := plan.Make(s.view(ctx, who), r.Request)

@@ -44,6 +44,12 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 		v.Phones, v.Uncounted = s.countPhones(ctx, v.State)
 		s.countRemaining(ctx, &v, r.Target)
 	}
+	if r.Kind == api.ClusterTakeover && v.Leader == "" {
+		var err error
+		if v.State, err = s.cfg.Controller.LoggedState(); err != nil {
+			return nil, err
+		}
+	}
 	made, err := plan.Make(v, r)
 	if err == nil {
 		made.Effects.Reconnect = s.connectedPhones(ctx, made.Effects.Addresses)

@@ -78,6 +78,9 @@ func (s *Backend) RunPlan(ctx context.Context, r api.PlanRun, tell func(api.Plan
 	if r.Request.Kind == api.WorkerServeAlone {
 		return s.runAlone(ctx, s.Caller(ctx), r, tell)
 	}
+	if leader, _ := s.cfg.Controller.Leader(); r.Request.Kind == api.ClusterTakeover && leader != s.cfg.Node {
+		return s.runTakeover(ctx, s.Caller(ctx), r, tell)
+	}
 	if r.Request.Kind == api.NodeReplace {
 		if err := s.prepareReplace(ctx, r); err != nil {
 			return api.PlanResult{}, err
@@ -102,35 +105,49 @@ func olderLeader(r api.PlanRequest, err error) error {
 
 // runPlan carries a plan out on the leader, one at a time, and writes it down.
 func (s *Backend) runPlan(ctx context.Context, who string, r api.PlanRun, tell func(api.PlanProgress)) (api.PlanResult, error) {
-	what := fmt.Sprintf("%.40s %.80s, by %s", r.Request.Kind, r.Request.Target, who)
-	for !s.planning.CompareAndSwap(nil, &what) {
-		if other := s.planning.Load(); other != nil {
-			return api.PlanResult{}, api.Errorf(api.Conflict, "another plan is running: %s", *other).Advise("wait for it to end, then try again")
-		}
-	}
-	defer s.planning.Store(nil)
-	made, err := s.makePlan(ctx, who, r.Request)
+	made, done, err := s.beginPlan(ctx, who, r)
 	if err != nil {
 		return api.PlanResult{}, err
 	}
-	if err := plan.Stale(r.Basis, made); err != nil {
-		return api.PlanResult{}, err
-	}
+	defer done()
 	// First a line without a result: what is under way shows, whatever happens.
 	if err := s.audit(ctx, who, made.Request.Kind, made.Request.Target, planText(made.Plan), "begun"); err != nil {
 		return api.PlanResult{}, err
 	}
-	out := plan.Run(ctx, made, planner{s, who}, tell)
+	return s.endPlan(ctx, who, plan.Run(ctx, made, planner{s, who}, tell)), nil
+}
+
+// beginPlan makes the plan that was shown, and keeps others from running until done is called.
+func (s *Backend) beginPlan(ctx context.Context, who string, r api.PlanRun) (made *plan.Plan, done func(), err error) {
+	what := fmt.Sprintf("%.40s %.80s, by %s", r.Request.Kind, r.Request.Target, who)
+	for !s.planning.CompareAndSwap(nil, &what) {
+		if other := s.planning.Load(); other != nil {
+			return nil, nil, api.Errorf(api.Conflict, "another plan is running: %s", *other).Advise("wait for it to end, then try again")
+		}
+	}
+	done = func() { s.planning.Store(nil) }
+	if made, err = s.makePlan(ctx, who, r.Request); err == nil {
+		err = plan.Stale(r.Basis, made)
+	}
+	if err != nil {
+		done()
+		return nil, nil, err
+	}
+	return made, done, nil
+}
+
+// endPlan writes a result to the audit log.
+func (s *Backend) endPlan(ctx context.Context, who string, out api.PlanResult) api.PlanResult {
 	detail := planText(out.Plan)
 	if out.Error != "" {
 		detail = out.Error
 	} else if out.OutageMS > 0 {
 		detail += fmt.Sprintf("; outage %.1f ms", out.OutageMS)
 	}
-	if err := s.audit(ctx, who, made.Request.Kind, made.Request.Target, detail, string(out.Result)); err != nil {
+	if err := s.audit(ctx, who, out.Plan.Request.Kind, out.Plan.Request.Target, detail, string(out.Result)); err != nil {
 		s.cfg.Log.Error("write the audit log", "err", err)
 	}
-	return out, nil
+	return out
 }
 
 // planText says in a line what a plan does.

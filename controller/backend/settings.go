@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/hub"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
@@ -25,6 +26,7 @@ var settings = []api.Setting{
 	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
+	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
 	{Name: state.MediaDSCPSetting, Value: strconv.Itoa(state.DefaultDSCP), Text: "DSCP of the audio that the relay, voicemail and web calls send; 0: no priority"},
 	{Name: state.MediaPortsSetting, Value: state.DefaultMediaPorts, Text: "UDP ports of the media relay at each service address; a relayed phone takes four for each stream"},
 	{Name: state.MediaPublicSetting, Value: "", Text: "Public addresses, for SIP and media, of nodes behind a 1:1 NAT, such as 10.0.0.1=203.0.113.5; empty: none"},
@@ -65,8 +67,9 @@ func (s *Backend) Settings(context.Context) ([]api.Setting, error) {
 	for i := range out {
 		x := &out[i]
 		x.Otherwise = x.Value
-		values, _ := state.SettingValues(x.Name)
-		x.Words, x.Low, x.High = values.Words, values.Low, values.High
+		if values, ok := state.SettingValues(x.Name); ok {
+			x.Words, x.Low, x.High = values.Words, values.Low, values.High
+		}
 		_, set := st.Setting(x.Name)
 		x.Value, x.Default = inForce(st, x.Name), !set
 		if t, tried := st.Trial(x.Name); tried {
@@ -93,6 +96,9 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == c.Name })
 	if i < 0 {
 		return api.Setting{}, api.Errorf(api.NotFound, "there is no setting %q", c.Name).Advise("list them with 'bellwether settings list'; other keys are in each node's configuration file")
+	}
+	if words := settings[i].Words; words != nil && c.Value != "" && !slices.Contains(words, c.Value) {
+		return api.Setting{}, api.Errorf(api.Invalid, "setting %s: %.40q is not %s", c.Name, c.Value, strings.Join(words, " or "))
 	}
 	if c.Name == state.TrustedPeersSetting {
 		if _, err := state.ParsePeers(c.Value); err != nil {

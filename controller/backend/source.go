@@ -36,6 +36,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 		Leader: leader, Term: cs.Term, Quorum: ok, Subscribers: st.SubscriberCount(), TLS: s.cfg.TLS, Trunks: len(st.Trunks()),
 	}
 	out.DesiredVoters = monitor.DesiredVoters(st, s.cfg.Controller.Members())
+	out.Schema = st.Schema()
 	out.Received = s.cfg.Front.Stats().Received
 	out.Refused, out.Bans = s.cfg.Monitor.Refusals(time.Now())
 	seen := s.cfg.Hub.Picture()

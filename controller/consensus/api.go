@@ -79,6 +79,7 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+rejoinPath, c.onlyMembers(c.answerRejoin))
 	c.mux.HandleFunc("POST "+votePath, c.onlyMembers(c.answerVote))
 	if !c.cfg.firstRelease {
+		c.mux.HandleFunc("POST "+handOverPath, c.onlyMembers(c.answerHandOver))
 		c.mux.HandleFunc("POST "+versionPath, c.onlyMembers(c.serveVersion))
 		c.mux.HandleFunc("POST "+spacePath, c.onlyMembers(c.answerSpace))
 		calls := c.cfg.Mesh.Handle(unaryProtocol)

@@ -107,6 +107,11 @@ type Config struct {
 	// Secret in it is replaced by a random one. Members may all have one: the
 	// first to be committed wins.
 	Init *state.Init
+	// Settings are set by the member whose Init wins.
+	Settings []state.Set
+	// Restarted says that the node has kept running since a controller before this one had a
+	// leader. The only voter of two then does not wait for the other node.
+	Restarted bool
 	// Begun says that the cluster is known to have begun: with an empty log this
 	// member only comes back to it.
 	Begun bool
@@ -155,6 +160,7 @@ type Controller struct {
 	founding founding
 	replayed chan struct{} // see watchReplay
 	ousted   chan error    // capacity 1
+	fencing  chan struct{} // capacity 1: wakes keepFence
 	batches  chan *proposal
 	slots    chan struct{} // one per batch under way
 
@@ -203,6 +209,9 @@ func start(cfg Config) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := Superseded(cfg.DataDir); err != nil {
+		return nil, err
+	}
 	known := cfg.orInitial(cfg.Membership)
 	if known.Revision > 0 {
 		members, cfg.Begun = nil, true
@@ -231,7 +240,7 @@ func start(cfg Config) (*Controller, error) {
 	}
 	c := &Controller{
 		cfg: cfg, log: cfg.Log, local: newReplica(cfg.Log), ousted: make(chan error, 1), replayed: make(chan struct{}),
-		known: membership.NewWatcher(known), gossip: make(chan state.Membership, 1), reconciler: newReconciler(),
+		known: membership.NewWatcher(known), gossip: make(chan state.Membership, 1), reconciler: newReconciler(), fencing: make(chan struct{}, 1),
 		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -251,6 +260,10 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.compact)
 	c.run(c.keepStanding)
 	c.run(c.followMembership)
+	c.run(c.keepFence)
+	if c.elections.asking.Load() {
+		c.run(c.askPeer)
+	}
 	c.run(func() { c.WhileLeading(c.ctx, c.reconcile) })
 	if !c.founding.took.Load() {
 		c.run(c.found)
@@ -333,6 +346,9 @@ func (c *Controller) open() (err error) {
 		return err
 	}
 	c.elections.held = own.CatchingUp
+	_, paired := c.activePeer()
+	c.elections.asking.Store(paired)
+	c.founding.fenced.Store(&own.Fenced)
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.cfg.Node)
 	conf.HeartbeatTimeout, conf.ElectionTimeout = c.followerTimeout(), c.followerTimeout()

@@ -31,6 +31,9 @@ type owner struct {
 	History   history  `json:"history,omitempty"`
 
 	CatchingUp bool `json:"catching_up,omitempty"` // see holdElections
+
+	Fenced       string `json:"fenced,omitempty"`        // the node from which this one has taken over
+	SupersededBy string `json:"superseded_by,omitempty"` // the node that has taken over from this one
 }
 
 // claim makes the directory this member's, or finds that it is. members is nil once the

@@ -12,7 +12,7 @@ import (
 // no connections of that protocol: Raft must not hear of votes and entries.
 type door struct {
 	mesh   *mesh.Mesh
-	opened chan struct{}
+	conns  chan net.Conn
 	closed chan struct{}
 
 	mu sync.Mutex
@@ -20,17 +20,33 @@ type door struct {
 }
 
 func newDoor(m *mesh.Mesh) *door {
-	return &door{mesh: m, opened: make(chan struct{}), closed: make(chan struct{})}
+	return &door{mesh: m, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
+// open takes connections of a protocol, in place of the one before.
 func (d *door) open(protocol string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.l != nil || d.isClosed() {
+	if d.isClosed() {
 		return
 	}
+	if d.l != nil {
+		_ = d.l.Close() // never fails
+	}
 	d.l = d.mesh.Handle(protocol)
-	close(d.opened)
+	go func(l net.Listener) {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			d.admit(d.mesh.Heartbeats(conn))
+		}
+	}(d.l)
+}
+
+func (d *door) admit(conn net.Conn) {
+	select {
+	case d.conns <- conn:
+	case <-d.closed:
+		_ = conn.Close()
+	}
 }
 
 func (d *door) isClosed() bool {
@@ -44,8 +60,8 @@ func (d *door) isClosed() bool {
 
 func (d *door) Accept() (net.Conn, error) {
 	select {
-	case <-d.opened:
-		return d.l.Accept()
+	case conn := <-d.conns:
+		return conn, nil
 	case <-d.closed:
 		return nil, fmt.Errorf("accept %s: %w", RaftProtocol, mesh.ErrClosed)
 	}

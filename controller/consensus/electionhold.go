@@ -3,6 +3,7 @@ package consensus
 import (
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,7 +16,8 @@ const never = 10 * 365 * 24 * time.Hour
 // electionHold guards the changes of Raft's timeouts.
 type electionHold struct {
 	sync.Mutex
-	held bool
+	held   bool
+	asking atomic.Bool // see askPeer
 }
 
 // holdElections forbids or allows that this member starts elections, also after a restart.
@@ -29,6 +31,11 @@ func (c *Controller) holdElections(held bool) error {
 		return err
 	}
 	c.elections.held = held
+	return c.reloadTimeouts()
+}
+
+// reloadTimeouts is called with c.elections locked.
+func (c *Controller) reloadTimeouts() error {
 	conf := c.raft.ReloadableConfig()
 	conf.HeartbeatTimeout, conf.ElectionTimeout = c.followerTimeout(), c.followerTimeout()
 	return c.raft.ReloadConfig(conf)
@@ -36,17 +43,21 @@ func (c *Controller) holdElections(held bool) error {
 
 // followerTimeout is called with c.elections locked, or before Raft starts.
 func (c *Controller) followerTimeout() time.Duration {
-	if c.elections.held {
+	if c.elections.held || c.elections.asking.Load() {
 		return never
 	}
 	return c.cfg.electionTimeout
 }
 
 func markCatchingUp(dir string, catchingUp bool) error {
+	return editOwner(dir, func(o *owner) { o.CatchingUp = catchingUp })
+}
+
+func editOwner(dir string, edit func(*owner)) error {
 	own, err := readOwner(dir)
 	if err != nil {
 		return err
 	}
-	own.CatchingUp = catchingUp
+	edit(&own)
 	return write(dir, filepath.Join(dir, ownerFile), own)
 }

@@ -47,7 +47,7 @@ const (
 // Phases of a Standing.
 const (
 	PhaseMember    = "member"    // takes part
-	PhaseWaiting   = "waiting"   // for a majority of members to begin with
+	PhaseWaiting   = "waiting"   // for a majority of members to begin with, or for the other node of two
 	PhaseDiffers   = "differs"   // others list other members
 	PhaseReturning = "returning" // into a cluster that has begun
 	PhaseRemoved   = "removed"   // others have taken it out
@@ -73,6 +73,8 @@ type foundingMsg struct {
 	Reconfigured bool `cbor:"r,omitempty"`
 	// Membership is that of its state; in answers only.
 	Membership state.Membership `cbor:"s,omitzero"`
+	// Fenced is the node from which it has taken over.
+	Fenced string `cbor:"f,omitempty"`
 }
 
 type rejoinRequest struct {
@@ -94,6 +96,7 @@ type voteReply struct {
 type founding struct {
 	took    atomic.Bool // this member takes part in Raft
 	history atomic.Int64
+	fenced  atomic.Pointer[string] // see Controller.Fenced
 
 	mu       sync.Mutex // nothing is called with it held
 	standing Standing
@@ -136,7 +139,7 @@ func (c *Controller) stand(s Standing) {
 func (c *Controller) says() foundingMsg {
 	leader, _ := c.Leader()
 	msg := foundingMsg{Node: c.cfg.Node, Members: c.members(), Begun: c.raft.LastIndex() > 1, Leader: leader, History: c.history(), Reconfigured: c.reconfigured()}
-	if msg.Begun {
+	if msg.Fenced = c.fenced(); msg.Begun {
 		msg.In = slices.Sorted(maps.Keys(c.Members()))
 	}
 	return msg
@@ -158,6 +161,9 @@ func (c *Controller) answerFounding(w http.ResponseWriter, r *http.Request) {
 		c.founding.hear(msg, time.Now())
 	}
 	own := c.says()
+	if c.known.Has(msg.Node) && msg.supersedes(own) {
+		c.meet(own, msg)
+	}
 	own.Membership = c.State().Membership()
 	answer(w, own, nil)
 }
@@ -460,7 +466,7 @@ func (c *Controller) keepStanding() {
 // compare tells, of a member that takes part, whether others list other members, or have
 // another history.
 func (c *Controller) compare() {
-	if c.size() == 1 || c.Standing().Phase == PhaseReturning && !c.reconfigured() {
+	if c.size() == 1 || c.elections.asking.Load() || c.Standing().Phase == PhaseReturning && !c.reconfigured() {
 		return
 	}
 	own := c.says() // a round may last until it has a leader of its own
@@ -470,9 +476,7 @@ func (c *Controller) compare() {
 	}
 	for _, a := range answers {
 		if c.rival(a) {
-			if err := yields(own, a); err != nil {
-				c.oust(err)
-			}
+			c.meet(own, a)
 			continue
 		}
 		if !slices.Equal(a.Members, own.Members) {

@@ -36,11 +36,13 @@ func (c *Controller) rival(other foundingMsg) bool {
 
 // yields says why a member has to end that has met a rival; nil if it stays. A history
 // with a leader goes before one without. Of two with leaders the older one stays: its
-// majority was never stopped.
+// majority was never stopped. A takeover goes before both rules.
 func yields(own, rival foundingMsg) error {
 	const rejoin = "move the directories raft and store out of its node.data_dir, then start it"
 	switch {
-	case rival.Leader == "", own.Leader != "" && own.History < rival.History:
+	case rival.supersedes(own):
+		return takenOver(rival.Node)
+	case own.supersedes(rival), rival.Leader == "", own.Leader != "" && own.History < rival.History:
 		return nil
 	case own.History < rival.History:
 		return fmt.Errorf("%w: %s was restored or recovered, and this node has the earlier history; %s", ErrOtherHistory, rival.Node, rejoin)

@@ -24,6 +24,7 @@ type reconciler struct {
 	wake     chan struct{}        // capacity 1
 	busy     chan struct{}        // capacity 1: one change at a time
 	caughtUp map[string]time.Time // last report of each non-voter; guarded by busy
+	stopping stopping             // guarded by busy
 }
 
 func newReconciler() reconciler {
@@ -57,7 +58,12 @@ func (c *Controller) reconcile(ctx context.Context, l Leadership) {
 		err := c.take(ctx, st, step)
 		unlock()
 		switch {
-		case step.Action == "" || step.Action == membership.Transfer || ctx.Err() != nil:
+		case step.Action == membership.Transfer:
+			select { // one transfer at a time
+			case <-ctx.Done():
+			case <-time.After(handOver):
+			}
+		case step.Action == "" || ctx.Err() != nil:
 		case err != nil:
 			c.log.Warn("change the membership", "step", step.Action, "member", step.Node, "err", err)
 		default:
@@ -71,6 +77,9 @@ func (c *Controller) reconcile(ctx context.Context, l Leadership) {
 func (c *Controller) view(st *state.State, l Leadership) membership.View {
 	m, votes := c.membershipOf(st), c.Members()
 	v := membership.View{Leader: c.cfg.Node, Voters: m.Voters, Revision: m.Revision}
+	if s := c.reconciler.stopping; time.Now().Before(s.until) {
+		v.Stopping = s.node
+	}
 	for _, member := range m.Members {
 		s := membership.Server{Member: member, Draining: st.Leaving(member.Name), CaughtUp: time.Since(c.reconciler.caughtUp[member.Name]) < caughtUpFor}
 		s.Voter, s.Listed = votes[s.Name]

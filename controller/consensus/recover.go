@@ -78,7 +78,8 @@ func recoverAlone(dir, node, clusterID string) (Recovery, error) {
 	if err := locked(dir, func() error { return copyTree(backup, dir) }); err != nil {
 		return Recovery{}, err
 	}
-	if err := errors.Join(settle(dir, newHistory()), markCatchingUp(dir, false)); err != nil {
+	reset := func(o *owner) { o.CatchingUp, o.Fenced, o.SupersededBy = false, "", "" }
+	if err := errors.Join(settle(dir, newHistory()), editOwner(dir, reset)); err != nil {
 		return Recovery{}, err
 	}
 	r, err := alone(dir, node)

@@ -25,7 +25,7 @@ func (c *Controller) awaitReplay(ctx context.Context) {
 	for {
 		leader, changed := c.leader.leader()
 		var timeout <-chan time.Time
-		if leader == "" {
+		if leader == "" && c.size() != 2 { // one of two takes over instead, with the whole log
 			timeout = time.After(leaderTimeout)
 		}
 		select {

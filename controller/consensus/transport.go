@@ -45,6 +45,11 @@ func (s *streams) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 
 // Dial implements raft.StreamLayer.
 func (s *streams) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	if addr == s.self { // see appendAlone
+		near, far := net.Pipe()
+		s.c.door.admit(far)
+		return near, nil
+	}
 	ctx, cancel := context.WithTimeout(s.c.ctx, timeout)
 	defer cancel()
 	for _, m := range s.c.members() {
@@ -74,7 +79,22 @@ func (s *streams) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.c.cfg.Mesh.Heartbeats(c), nil
+	return ofHistory{c, s.c, s.c.history()}, nil
+}
+
+// ofHistory is a connection that ends with a takeover: the old leader may still have it.
+type ofHistory struct {
+	net.Conn
+	c       *Controller
+	history history
+}
+
+func (o ofHistory) Read(b []byte) (int, error) {
+	n, err := o.Conn.Read(b)
+	if o.c.history() != o.history {
+		return 0, ErrOtherHistory
+	}
+	return n, err
 }
 
 // lockstep has the heartbeats on a new connection take the place of the mesh's pings.

@@ -65,6 +65,9 @@ func New(cfg Config) *Coordinator {
 // the clock of package lease; 0 if the node never had one.
 func (o *Coordinator) LeaseEnds() time.Duration { return o.front.Ends() }
 
+// Leased reports whether this node has that lease now.
+func (o *Coordinator) Leased() bool { return o.now() < o.front.Ends() }
+
 // OnGrant has fn called when this front passes a lease to its own worker process.
 // It must be called before the Hub accepts links.
 func (o *Coordinator) OnGrant(fn func(*link.Conn, rpc.LeaseMsg)) { o.granted = fn }

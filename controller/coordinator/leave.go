@@ -44,7 +44,7 @@ func (o *Coordinator) leave(ctx context.Context) error {
 			err = o.ctl.AskLeader(ctx, leavePath, leaveRequest{Instance: o.instance}, &struct{}{})
 		}
 		if err == nil {
-			return nil
+			return o.handOverVote(ctx)
 		}
 		_, led := o.ctl.Leader()
 		if ctx.Err() != nil || !led && o.now()-began > leaveNoLeader {
@@ -55,6 +55,19 @@ func (o *Coordinator) leave(ctx context.Context) error {
 		case <-time.After(leaveAgain):
 		}
 	}
+}
+
+// handOverVote leaves the other nodes a quorum, unless they are down or stop, too.
+func (o *Coordinator) handOverVote(ctx context.Context) error {
+	for node := range o.ctl.Members() {
+		if node != o.node && o.leaves(node) {
+			return nil
+		}
+	}
+	if err := o.ctl.HandOverVote(ctx, o.node); !errors.Is(err, consensus.ErrNoSuccessor) {
+		return err
+	}
+	return nil
 }
 
 // Abandon is leave for a node whose controller can write nothing any more. The

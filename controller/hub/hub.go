@@ -58,6 +58,8 @@ type Config struct {
 	Log        *slog.Logger
 	// PeerCertificate reads the certificate of a connection from another node.
 	PeerCertificate func(net.Conn) Certificate
+	// Fenced reports whether a node must get no link; may be nil.
+	Fenced func(node string) bool
 }
 
 // Hub holds the links to worker processes, to the fronts of other nodes and

@@ -86,6 +86,10 @@ func (w *Hub) Accept(ctx context.Context, l net.Listener, node string) {
 		pr := &peer{node: node, local: node != "", since: time.Now()}
 		if !pr.local {
 			pr.node, pr.cert = mesh.PeerNode(nc), w.cfg.PeerCertificate(nc)
+			if w.cfg.Fenced != nil && w.cfg.Fenced(pr.node) {
+				_ = nc.Close()
+				continue
+			}
 		}
 		wg.Go(func() { w.serve(ctx, nc, pr) })
 	}

@@ -229,6 +229,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	}
 	out = append(out, pairAlarms(mon.cfg.Controller.State(), seen.Processes, now)...)
 	out = append(out, membershipAlarms(mon.cfg.Controller.State(), mon.cfg.Controller.Members(), own)...)
+	out = append(out, singlePointAlarms(mon.cfg.Controller.Voters(), len(mon.cfg.Controller.Membership().Get().Members), led)...)
 	out = append(out, familyAlarms(mon.cfg.Controller.State())...)
 	out = append(out, mon.addressAlarms.list(now)...)
 	out = append(out, applicationServerAlarms(seen.Reports)...)

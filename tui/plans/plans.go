@@ -57,7 +57,7 @@ func (d Dialog) Title() string { return strings.TrimSpace(d.request.Kind + " " +
 // grave reports whether the name of the target has to be typed.
 func (d Dialog) grave() bool {
 	e := d.plan.Effects
-	removes := []string{api.WorkerRemove, api.NodeRemove, api.NodeReplace, api.ControllerRemove, api.WorkerServeAlone}
+	removes := []string{api.WorkerRemove, api.NodeRemove, api.NodeReplace, api.ControllerRemove, api.WorkerServeAlone, api.ClusterTakeover}
 	return d.request.Target != "" && (e.Lost+e.Exposed > 0 || d.request.Force || slices.Contains(removes, d.request.Kind))
 }
 
@@ -177,7 +177,7 @@ func syncing(c *view.Context, r api.PlanRequest) string {
 // verb is what a kind of plan does, for a button.
 func verb(kind string) string {
 	_, v, _ := strings.Cut(kind, " ")
-	return strings.NewReplacer("failover", "fail over", "giveback", "give back", "-", " ").Replace(v)
+	return strings.NewReplacer("failover", "fail over", "giveback", "give back", "takeover", "take over", "-", " ").Replace(v)
 }
 
 // Update takes the cluster's answers.
@@ -219,6 +219,9 @@ func (d Dialog) answered(m view.Answer) (view.Screen, []view.Ask) {
 		d.phase, d.err = over, m.Err
 	case m.Name == "plan":
 		d.phase, d.plan = shown, m.Value.(api.Plan)
+		if d.request.Kind == api.ClusterTakeover { // the node names the other one
+			d.request.Target = d.plan.Request.Target
+		}
 		if d.note != "" {
 			d.note += " This is the current plan."
 		}

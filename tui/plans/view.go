@@ -172,6 +172,9 @@ func (d Dialog) done(c *view.Context, p *page) {
 	if d.request.Kind == api.NodeFailover && d.result.Result == api.Done {
 		p.field("Next", draw.Normal, d.request.Target+" stays a standby until you give it back")
 	}
+	if d.request.Kind == api.ClusterTakeover && d.result.Result == api.Done && d.plan.Basis["the leader"] == "" {
+		p.field("Next", draw.Normal, "when "+d.request.Target+" is back, run 'bellwether cluster rejoin' on it")
+	}
 	if name := d.request.Target; d.request.Kind == api.NodeReplace && d.result.Result == api.Done {
 		p.field("Next", draw.Normal, "join the new machine with a token from 'bellwether cluster token "+name+"', then resume "+name)
 	}
@@ -197,6 +200,9 @@ func (d Dialog) outcome() string {
 	if d.waits() && d.result.Result == api.Done {
 		text = "begun"
 	}
+	if d.request.Kind == api.WorkerServeAlone && !d.request.Off && d.result.Result == api.Done {
+		text = "only the groups that were active on " + d.request.Target + " are served"
+	}
 	if d.result.OutageMS > 0 {
 		text += fmt.Sprintf(", longest outage %.1f ms", d.result.OutageMS)
 	}
@@ -211,6 +217,9 @@ func (d Dialog) foot(c *view.Context, w int) []string {
 	lines := []string{"", d.buttons(c).Line()}
 	if d.Typing() {
 		ask := "Type " + draw.Strong.In(draw.Clean(d.request.Target)) + " to confirm: "
+		if d.request.Kind == api.ClusterTakeover {
+			ask = strings.TrimSuffix(ask, ": ") + " that it is off: "
+		}
 		if d.wrong != "" {
 			ask = draw.Bad.In("This is not "+draw.Clean(d.request.Target)) + ": "
 		}

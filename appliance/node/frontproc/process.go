@@ -167,8 +167,12 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		SaveMembership: func(m state.Membership) error { return identity.SaveMembers(cfg.Node.DataDir, m) },
 		Init:           &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
 		OnStall: func() { close(stalled) }, Machine: p.os,
+		Settings: []state.Set{{Name: membership.WaitSetting, Value: "on"}}, Restarted: restarted(cfg),
 	})
 	loaded()
+	if errors.Is(err, consensus.ErrOtherHistory) {
+		return supervisor.Unfit{Why: err}
+	}
 	if err != nil {
 		return fmt.Errorf("start the controller: %w", err)
 	}
@@ -215,6 +219,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	wg.Go(func() { p.renewer.Run(ctx) })
 	wg.Go(func() { p.monitor.Run(ctx) })
 	wg.Go(func() { p.markBegun(ctx) })
+	wg.Go(func() { p.markStarted(ctx) })
 	wg.Go(func() { p.nightly(ctx) })
 	if o.Installation != nil {
 		wg.Go(func() { p.backend.FollowInstallation(ctx, o.Installation) })

@@ -49,6 +49,8 @@ type links struct {
 	cut  func(node string) bool // the direct way to a node is known to be cut
 	ways ways
 
+	fenced func(node string) bool // see Options
+
 	mu    sync.Mutex
 	order []string          // nodes with a front, the own one first
 	up    map[string]*front // by node
@@ -291,6 +293,9 @@ func (l *links) session(ctx context.Context, node string) (linked bool, err erro
 	if err != nil {
 		nc.Close()
 		return false, err
+	}
+	if l.refuses(node) {
+		return false, errors.Join(errFenced, nc.Close(), control.Close())
 	}
 	mayIdle := func() bool { return l.mayIdle(node) }
 	f := &front{

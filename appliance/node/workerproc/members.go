@@ -2,6 +2,7 @@ package workerproc
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -24,6 +25,11 @@ func (p *Process) setMembers(m state.Membership) {
 	p.partnerLinks.mesh.SetMembers(membership.MeshMembers(m), m.Revoked)
 	p.members.Set(m)
 }
+
+var errFenced = errors.New("the node has not rejoined since the takeover")
+
+// refuses reports whether a node must get no link, because its state and records are outdated.
+func (l *links) refuses(node string) bool { return l.fenced != nil && l.fenced(node) }
 
 // nodes lists the nodes with a front, the own one first.
 func (l *links) nodes() []string {

@@ -109,6 +109,10 @@ func (l *partnerLinks) dial(ctx context.Context, node string, addr netip.AddrPor
 // serve runs a link until it ends. A new link takes the place of an older one.
 func (l *partnerLinks) serve(ctx context.Context, nc net.Conn) {
 	node := mesh.PeerNode(nc)
+	if l.p.links.refuses(node) {
+		_ = nc.Close()
+		return
+	}
 	path := &front{node: directPath, control: link.New(nc, partnerHandler{l.p, node}, link.Options{ReusePayload: true})}
 	defer context.AfterFunc(ctx, path.control.Close)()
 	l.up.Store(node, path)

@@ -89,6 +89,8 @@ type Options struct {
 	Current func() *config.Config
 	Log     *slog.Logger
 	Ready   func() // called once the store is open; the groups follow with the cluster state
+	// Fenced reports whether this node has taken over from another that has not rejoined; may be nil.
+	Fenced func(node string) bool
 }
 
 // Process is a running worker process.
@@ -193,7 +195,7 @@ func Run(ctx context.Context, cfg *config.Config, o Options) error {
 	if err != nil {
 		return err
 	}
-	p.loaded = loaded
+	p.loaded, p.links.fenced = loaded, o.Fenced
 	return p.serve(ctx, o.Ready)
 }
 

@@ -72,6 +72,7 @@ func All(file string) (all []Finding) {
 	if c := cfg.TLS.Certificate; c != "" && c != config.ACME {
 		all = append(all, forPhones(cfg))
 	}
+	all = append(all, quorum(cfg)...)
 	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
 		all = append(all, failure("data", err, ""))
 	}

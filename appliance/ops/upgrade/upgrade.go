@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
 
@@ -70,11 +71,11 @@ func Unwell(s api.Status) error {
 			return fmt.Errorf("node %s is %s", n.Name, s.NodeState(n))
 		case !n.Connected:
 			return fmt.Errorf("node %s is down", n.Name)
-		case n.Controller && !n.Votes && (s.DesiredVoters == 0 || voters < s.DesiredVoters):
+		case n.Controller && !n.Votes && !HandsOverVote(s) && (s.DesiredVoters == 0 || voters < s.DesiredVoters):
 			return fmt.Errorf("node %s is not a voter yet", n.Name)
 		}
 	}
-	if voters == 2 {
+	if voters == 2 && !HandsOverVote(s) {
 		return errors.New("one of two voters is not a quorum")
 	}
 	for _, w := range s.Workers {
@@ -89,6 +90,11 @@ func Unwell(s api.Status) error {
 		}
 	}
 	return nil
+}
+
+// HandsOverVote reports whether a voter that the quorum needs hands its vote over when it stops.
+func HandsOverVote(s api.Status) bool {
+	return s.Schema >= membership.PairSchema && (len(s.Nodes) == 2 || len(s.Nodes) > 2 && s.DesiredVoters == 1)
 }
 
 // mayHaveRecords reports whether a worker of a kind without users has something to

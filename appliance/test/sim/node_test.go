@@ -127,7 +127,7 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 			log.Info("process starts")
 			err := run(p, log)
 			log.Warn("process exits", "err", err)
-			if errors.Is(err, consensus.ErrRemoved) && ctx.Err() == nil {
+			if (errors.Is(err, consensus.ErrRemoved) || errors.Is(err, consensus.ErrOtherHistory)) && ctx.Err() == nil {
 				parent.Exit(1)
 				n.process(worker).Exit(0)
 			}
@@ -173,6 +173,7 @@ func (n *node) runWorker(p *virtual.Process, log *slog.Logger) error {
 	}
 	return errors.Join(workerproc.Run(p.Context(), n.cfg, workerproc.Options{
 		Machine: mc.Machine, Version: version, ClusterID: n.id.ClusterID, Dialer: m, Membership: members, Log: log, Kinds: n.busy.watch(kinds.All(n.current)),
+		Fenced: frontproc.Fenced(n.cfg),
 	}), m.Close())
 }
 

@@ -124,7 +124,7 @@ func sections() []section {
 			description: "Nothing is changed.", request: api.PlanRequest{}, example: failover, response: api.Plan{}},
 		{id: "runPlan", method: "POST", path: api.PathRunPlan, summary: "Run a plan",
 			description: "Send the request and the basis of a plan. A stale basis is a conflict. The plan continues if the client disconnects. " +
-				"The last line has result or failed. Adding or removing a worker, removing a node or controller, and serve-alone need the role administrator.",
+				"The last line has result or failed. Adding or removing a worker, removing a node or controller, a takeover and serve-alone need the role administrator.",
 			request: api.PlanRun{}, example: `{"request":` + failover + `,"basis":{}}`, response: lines{api.PlanLine{}}},
 	}}, {"calls", []route{
 		{id: "listUsers", method: "GET", path: api.PathUsers, summary: "List the registered users", description: short,

@@ -43,6 +43,7 @@ type View struct {
 	Voters   int      // the desired number
 	Revision uint64
 	Age      time.Duration // of that revision, or of the leadership if that is younger
+	Stopping string        // a node that wants to hand over its vote, or ""
 }
 
 // Action names a step, as in the audit log.
@@ -69,7 +70,7 @@ type Step struct {
 // Next returns the leader's next step. A successor is promoted before a voter goes.
 func (v View) Next() Step {
 	voters := filter(v.Servers, func(s Server) bool { return s.Voter })
-	return cmp.Or(v.join(), v.promote(voters), v.leave(voters), v.demote(voters))
+	return cmp.Or(v.join(), v.handOver(voters), v.promote(voters), v.leave(voters), v.demote(voters))
 }
 
 func (v View) join() Step {

@@ -6,7 +6,7 @@ import (
 )
 
 // alone lets a worker go on that neither the controllers nor its standby let
-// serve, as they are gone. It is the one plan that needs no leader, and refuses
+// serve, as they are gone. It needs no leader, and refuses
 // to be made where there is one.
 func (m *maker) alone(w state.Worker, on bool) error {
 	id := w.ID
@@ -42,6 +42,7 @@ func (m *maker) alone(w state.Worker, on bool) error {
 		m.unsafe = append(m.unsafe, g.ID)
 		m.warn("registrations and calls of the group of %s are not replicated until the other nodes are up", g.Home)
 	}
+	m.warnOfTheRest()
 	m.warn("make sure that the other nodes are down: if they still have a quorum, two workers serve the same users (split brain)")
 	m.warn("this ends automatically when the quorum returns, or when this node's front process exits")
 	m.step(Step{Alone: &Alone{Worker: id, On: true}}, "let %s on node %s serve alone", id, w.Node)

@@ -23,7 +23,11 @@ func (m *maker) drainNode(n state.Node, r api.PlanRequest) error {
 	if err := m.evacuate(n, r); err != nil {
 		return err
 	}
-	m.stepDown(n)
+	if to := m.voteSuccessor(n.Name); to != "" {
+		m.handOverVote(n.Name, to)
+	} else {
+		m.stepDown(n)
+	}
 	return nil
 }
 
@@ -63,8 +67,8 @@ func (m *maker) evacuate(n state.Node, r api.PlanRequest) error {
 	}
 	if _, member := m.v.Controllers[n.Name]; member {
 		m.p.Effects.Quorum = m.quorum(n.Name)
-		if q := m.p.Effects.Quorum; q.Up < q.Needed {
-			m.warn("without node %s there is no quorum (%d of %d controllers): new users cannot register while it is stopped", n.Name, q.Up, q.Controllers)
+		if q := m.p.Effects.Quorum; q.Up < q.Needed && m.voteSuccessor(n.Name) == "" {
+			m.warn("without node %s there is no quorum (%d of %d controllers): while it is stopped, new users cannot register, and workers whose standby is down serve nobody", n.Name, q.Up, q.Controllers)
 		}
 	}
 	return m.moveAddresses(n, r.To, heirs)

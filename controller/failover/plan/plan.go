@@ -50,7 +50,7 @@ type View struct {
 	Remaining    int                    // phones still bound at the target's P-CSCFs, whose users have moved
 }
 
-// Step is one action. Exactly one of its fields beside Text is set.
+// Step is one action. At most one of its fields beside Text is set.
 type Step struct {
 	Text     string
 	Switch   *Switch
@@ -59,6 +59,7 @@ type Step struct {
 	Alone    *Alone
 	Remove   *Remove
 	Change   membership.Change
+	HandOver string // the node that hands over its vote
 
 	undo *state.Command // takes Command back; nil: nothing does
 	move *api.Move
@@ -163,6 +164,8 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 		err = m.removeMember(r.Target, r.Force)
 	case api.NodeReplace:
 		err = m.node(r.Target, func(n state.Node) error { return m.replaceNode(n, r) })
+	case api.ClusterTakeover:
+		err = m.takeover(r.Target)
 	case api.ControllerRemove:
 		err = m.removeController(r.Target)
 	case api.ControllerTransfer:

@@ -27,6 +27,8 @@ type Executor interface {
 	Remove(ctx context.Context, controller string) error
 	// ChangeMembership commits a change of the members.
 	ChangeMembership(ctx context.Context, change membership.Change) error
+	// HandOverVote has another node vote in the place of this one.
+	HandOverVote(ctx context.Context, node string) error
 	// ServeAlone lets a worker of this node serve alone, or ends that.
 	ServeAlone(ctx context.Context, worker string, on bool) error
 }
@@ -104,6 +106,8 @@ func (s Step) run(ctx context.Context, e Executor, now func(api.Outcome)) (Switc
 		return Switched{}, e.Remove(ctx, s.Remove.Controller)
 	case s.Change != nil:
 		return Switched{}, e.ChangeMembership(ctx, s.Change)
+	case s.HandOver != "":
+		return Switched{}, e.HandOverVote(ctx, s.HandOver)
 	case s.Alone != nil:
 		return Switched{}, e.ServeAlone(ctx, s.Alone.Worker, s.Alone.On)
 	}

@@ -60,7 +60,7 @@ var (
 		Means: "a controller with an empty log is rejoining its cluster",
 		Do:    "wait; if the alarm persists, check the other controllers"})
 	ControllersWaiting = define(Definition{Code: "controllers_waiting", Severity: Critical,
-		Means: "a new cluster is waiting for a quorum of its controllers",
+		Means: "a new cluster is waiting for a quorum of its controllers, or the voter of two nodes has started and is waiting for the other",
 		Do:    "start the other controllers or restore connectivity to them"})
 	Defect = define(Definition{Code: "defect", About: "node", Severity: Warning,
 		Means: "a worker process hit an internal error, dropped one message and continued",
@@ -88,7 +88,7 @@ var (
 		Do:    "wait for the election; if the alarm persists, check for an overloaded machine or a slow network"})
 	NoQuorum = define(Definition{Code: "no_quorum", Severity: Critical,
 		Means: "a majority of the controllers is down or unreachable: new assignments and failovers are suspended",
-		Do:    "start the controllers that are down or restore connectivity; if they are permanently lost, see 'bellwether cluster recover --help'"})
+		Do:    "start the controllers that are down or restore connectivity; if one of two nodes is off, run 'bellwether cluster takeover'; if more are permanently lost, see 'bellwether cluster recover --help'"})
 	NoStandby = define(Definition{Code: "no_standby", About: "worker", Severity: Warning, After: 30 * time.Second,
 		Means: "no other node has a worker of this kind, so the worker's group cannot fail over; not raised in a single-node cluster",
 		Do:    "add a worker of that kind on another node with 'bellwether worker add'"})
@@ -124,8 +124,11 @@ var (
 		Do:    "restore the other nodes, which ends this mode; to end it now, run 'bellwether worker serve-alone SUBJECT --off'"})
 	Silenced = define(Definition{Code: "silenced", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node's workers have stopped serving their users to avoid split brain: they reach neither a quorum nor their standbys",
-		Do: "start the other nodes or restore connectivity; only if they are down and will stay down, run 'bellwether worker serve-alone' on " +
-			"node NODE: if another node is still running, both serve the same users with diverging state (split brain)"})
+		Do: "start the other nodes or restore connectivity; only if they are down and will stay down, run on node NODE 'bellwether cluster takeover' " +
+			"(two nodes: serves all users) or 'bellwether worker serve-alone' (more nodes: serves only its own); if another node is still running, both serve the same users (split brain)"})
+	SinglePointOfFailure = define(Definition{Code: "single_point_of_failure", About: "node", Severity: Warning, After: 5 * time.Second,
+		Means: "a cluster of several nodes has fewer than three voters, so all service stops if this node fails, until an operator acts",
+		Do:    "add a witness or a third controller (see 'bellwether cluster token --help'); until then, if NODE fails, the other node of two needs 'bellwether cluster takeover'"})
 	StoreDamaged = define(Definition{Code: "store_damaged", About: "node", Severity: Warning,
 		Means: "a node's journal was damaged, cut short or replaced by an older one, and its partners' copies are used; the alarm clears after an hour",
 		Do:    "start any node that is down, and check the disk of node NODE; what was replaced is set aside in the store directory of its node.data_dir"})

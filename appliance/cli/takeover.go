@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/ops/setup"
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+)
+
+func (a *app) clusterTakeover() *cobra.Command {
+	return a.plans(api.ClusterTakeover, &cobra.Command{
+		Use: "takeover [NAME]", Short: "Serve all users on this node when the other of two is off",
+		Long: "Make this running node the only voter of a cluster of two, and give it all groups and both service\n" +
+			"addresses, with the registrations, calls and mailboxes of its copies. The other node, NAME, must be\n" +
+			"switched off, which --yes confirms: if it is only cut off, both serve the same users. A takeover is\n" +
+			"refused while that node answers. When it is back, run bellwether cluster rejoin on it.",
+		Args: between(0, "the NAME of the node that is off"), ValidArgsFunction: a.completed(nodeNames),
+		Example: "  bellwether cluster takeover --dry-run\n  bellwether cluster takeover n1 --yes --json",
+	}, "", nil)
+}
+
+// rejoined is the result of cluster rejoin.
+type rejoined struct {
+	Node    string   `json:"node"`
+	Aside   []string `json:"set_aside"`
+	Started bool     `json:"started"`
+}
+
+func (a *app) clusterRejoin() *cobra.Command {
+	var f consent
+	c := &cobra.Command{
+		Use: "rejoin", Short: "Rejoin the cluster after the other node has taken over", Args: exactly(),
+		Long: "Bring back a node that has stopped because the other one has taken over. Its log and its store are set\n" +
+			"aside, not deleted, and it copies everything from the other node. A packaged node is started at once.",
+		Example: "  bellwether cluster rejoin\n  bellwether cluster rejoin --yes -c n1.yaml",
+		PreRunE: a.readsData,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := a.shows(f); err != nil {
+				return err
+			}
+			cfg, err := config.Load(a.config)
+			if err != nil {
+				return err
+			}
+			return a.rejoin(cmd.Context(), cfg, f)
+		},
+	}
+	f.flags(c)
+	return c
+}
+
+func (a *app) rejoin(ctx context.Context, cfg *config.Config, f consent) error {
+	if consensus.Superseded(filepath.Join(cfg.Node.DataDir, "raft")) == nil {
+		return api.Errorf(api.Conflict, "node %s has not heard of a takeover, so its data may be the only current copy", cfg.Node.Name).
+			Advise("let it run and reach the other node; after a takeover it stops by itself")
+	}
+	out := rejoined{Node: cfg.Node.Name, Aside: []string{}}
+	if !a.json {
+		fmt.Fprintf(a.out, "Plan: node %s sets raft and store in %s aside, and copies everything from the other node\n", out.Node, clean(cfg.Node.DataDir))
+	}
+	if !f.dry {
+		held, err := stopped(cfg)
+		if err != nil {
+			return err
+		}
+		if err = a.agree(ctx, f); err == nil {
+			out.Aside, err = backup.Rejoin(cfg)
+		}
+		if _ = held.Close(); err != nil { // it is only a lock
+			return err
+		}
+		out.Started = a.packaged() && exec.CommandContext(ctx, "systemctl", "start", setup.Unit).Run() == nil
+	}
+	if a.json {
+		return a.print(out)
+	}
+	for _, dir := range out.Aside {
+		fmt.Fprintf(a.out, "set aside: %s\n", clean(dir))
+	}
+	if out.Started {
+		fmt.Fprintln(a.out, "done; the node runs, and 'bellwether status' shows when it is in sync")
+	} else if !f.dry {
+		fmt.Fprintf(a.out, "done; start it: %s\n", a.starter())
+	}
+	return nil
+}

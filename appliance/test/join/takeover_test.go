@@ -1,0 +1,61 @@
+//go:build integration || soak
+
+package join
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/packaging/eventually"
+)
+
+func TestOneOfTwoMachinesTakesOverAndTheOtherRejoins(t *testing.T) {
+	t.Parallel()
+	c, _ := grown(t, "controller")
+	n1, n2 := c.Nodes[0], c.Nodes[1]
+	inSync := func() {
+		eventually.NoError(t, time.Minute, func() error {
+			workers, err := n2.Admin.Workers(t.Context())
+			return errors.Join(err, crowd.Whole(workers))
+		})
+	}
+	does(t, n1, "worker", "add", "v1", "--kind", "voicemail", "--node", "n1", "--yes")
+	does(t, n1, "worker", "add", "v2", "--kind", "voicemail", "--node", "n2", "--yes")
+	_, err := n1.Admin.ImportSubscribers(t.Context(), crowd.Config{Domain: "ims.test", Users: []string{"alice"}, Password: "a long password"}.Subscribers())
+	must(t, err)
+	whenLed(t, n1, "voicemail", "set", "alice", "--keep-days", "77")
+	inSync()
+	_, err = run(t, n2, "cluster", "takeover", "--yes")
+	says(t, err, "node n1 is up")
+
+	n1.Kill()
+	_, err = run(t, n1, "cluster", "rejoin", "--yes")
+	says(t, err, "has not heard of a takeover")
+	whenLed(t, n2, "cluster", "takeover", "--dry-run")
+	says(t, does(t, n2, "cluster", "takeover", "--yes"), "Result: done")
+	says(t, does(t, n2, "audit"), "cluster takeover")
+	says(t, does(t, n2, "voicemail", "show", "alice"), "Keep days  77")
+
+	must(t, n1.Start())
+	select {
+	case <-n1.Done():
+	case <-time.After(time.Minute):
+		t.Fatal("n1 keeps running with its old state")
+	}
+	_, err = run(t, n1, "check")
+	says(t, err, "run 'bellwether cluster rejoin' here")
+	does(t, n1, "cluster", "rejoin", "--yes")
+	if aside, _ := filepath.Glob(filepath.Join(n1.DataDir(), "*.before-rejoin-*")); len(aside) != 2 {
+		t.Errorf("got %v set aside, want raft and store", aside)
+	}
+	must(t, n1.Start())
+	inSync()
+
+	whenLed(t, n2, "node", "drain", "n2", "--yes")
+	n2.Kill()
+	whenLed(t, n1, "settings", "set", "ha.wait_for_all", "off")
+	says(t, does(t, n1, "voicemail", "show", "alice"), "Keep days  77")
+}
