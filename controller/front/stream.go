@@ -114,7 +114,7 @@ func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
 		remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort()
 		s := &stream{front: f, at: l, transport: t, remote: netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nc: nc}
 		if t.Secure() {
-			s.tls = tls.Server(nc, f.tls)
+			s.tls = tls.Server(&handshakeConn{Conn: nc}, f.tls)
 		}
 		f.admit(s, nc)
 	}
@@ -140,6 +140,9 @@ func (f *Front) admit(s *stream, nc machine.TCPConn) {
 	}
 	if expected || time.Since(s.at.opened) < pacedAfterOpen {
 		f.paceAccept()
+	}
+	if expected {
+		f.awaitReturns(s)
 	}
 }
 
