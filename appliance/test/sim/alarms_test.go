@@ -237,3 +237,27 @@ func TestASingleNodeRemembersItsPast(t *testing.T) {
 		c.cost(all[3], time.Minute, time.Minute+restart, "0 registrations, calls unknown")
 	})
 }
+
+func TestTheVoteOfTwoMachinesMovesWithoutPages(t *testing.T) {
+	t.Parallel()
+	simulateTwo(t, "alarms of two", 1, func(s *scene) {
+		time.Sleep(7 * time.Second)
+		if got := s.pager.take(); !slices.Contains(got, "single_point_of_failure:n1") {
+			s.t.Errorf("a second node paged for %v", got)
+		}
+		s.must(s.b.carryOut(api.NodeDrain, s.a.name))
+		s.a.powerOff()
+		time.Sleep(35 * time.Second) // a missing standby shows after 30 s
+		s.a.boot()
+		time.Sleep(5 * time.Second)
+		s.must(s.b.carryOut(api.NodeResume, s.a.name))
+		s.giveBack()
+		time.Sleep(7 * time.Second)
+		s.b.shutDown()
+		s.restart(12*time.Second, s.b)
+		s.paged()
+		for _, in := range s.incidents("planned: stop of n2", "planned: drain of n1") {
+			s.cost(in, 0, handover, "nothing")
+		}
+	})
+}

@@ -126,7 +126,7 @@ var (
 		Means: "a node's workers have stopped serving their users to avoid split brain: they reach neither a quorum nor their standbys",
 		Do: "start the other nodes or restore connectivity; only if they are down and will stay down, run on node NODE 'bellwether cluster takeover' " +
 			"(two nodes: serves all users) or 'bellwether worker serve-alone' (more nodes: serves only its own); if another node is still running, both serve the same users (split brain)"})
-	SinglePointOfFailure = define(Definition{Code: "single_point_of_failure", About: "node", Severity: Warning, After: 5 * time.Second,
+	SinglePointOfFailure = define(Definition{Code: "single_point_of_failure", About: "node", Severity: Warning, After: 5 * time.Second, Moves: true,
 		Means: "a cluster of several nodes has fewer than three voters, so all service stops if this node fails, until an operator acts",
 		Do:    "add a witness or a third controller (see 'bellwether cluster token --help'); until then, if NODE fails, the other node of two needs 'bellwether cluster takeover'"})
 	StoreDamaged = define(Definition{Code: "store_damaged", About: "node", Severity: Warning,

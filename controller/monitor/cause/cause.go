@@ -183,8 +183,8 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		}
 	case alarm.UnstableLeader.Code: // each restart of a leader is an election
 		return c.restarts(time.Minute), false
-	case alarm.StoreFailed.Code, alarm.CallRecordsFailed.Code, alarm.BackupFailed.Code, "disk_low":
-		return c.find("disk_full", a.Node), code == alarm.StoreFailed.Code || code == alarm.CallRecordsFailed.Code
+	case alarm.StoreFailed.Code, alarm.CallRecordsFailed.Code, alarm.BackupFailed.Code, alarm.DiskLow.Code:
+		return c.find(alarm.DiskFull.Code, a.Node), code == alarm.StoreFailed.Code || code == alarm.CallRecordsFailed.Code
 	case alarm.RegistrationsLost.Code:
 		return c.find(alarm.RecordsLost.Code, a.Node), true
 	}
@@ -221,7 +221,7 @@ func (c correlation) restarts(within time.Duration) root {
 }
 
 func (c correlation) fault(node string) root {
-	r := cmp.Or(c.down(node), c.find("disk_full", node), c.find(alarm.StoreFailed.Code, node))
+	r := cmp.Or(c.down(node), c.find(alarm.DiskFull.Code, node), c.find(alarm.StoreFailed.Code, node))
 	if r.key == "" && c.recent(c.Nodes[node].Crashed, Recovery) {
 		return cmp.Or(c.find(alarm.ChildCrashed.Code+":worker", node), c.find(alarm.ChildCrashed.Code+":front", node))
 	}
@@ -275,7 +275,8 @@ func (c correlation) standby(w state.Worker) (r root) {
 	g, _ := c.State.Group(w.Group)
 	for o := range c.State.Workers() {
 		if o.ID == g.Standby() || g.Standby() == "" && o.Kind == w.Kind && o.ID != g.Serving {
-			if r = cmp.Or(r, c.absence(o.Node)); r.key == "" && o.Mode == state.Drained {
+			resumed := o.Mode == "" && c.recent(time.UnixMilli(o.ModeAt), Recovery)
+			if r = cmp.Or(r, c.absence(o.Node)); r.key == "" && (o.Mode == state.Drained || resumed) {
 				r = c.maintenance(o.Node)
 			}
 		}
