@@ -86,8 +86,13 @@ func (s *scene) stopsWithin(n *node, d time.Duration) {
 	n.powerOff()
 }
 
+// awaitPhones outlasts the resets of the connections that ended while nobody served.
+func (s *scene) awaitPhones() {
+	s.await("the phones have reconnected", func() error { return s.crowd.Settle(s.t.Context()) })
+}
+
 func (s *scene) rejoin(n *node) {
-	s.must(s.crowd.Settle(s.t.Context()))
+	s.awaitPhones()
 	s.judge("rejoined", detour, func() {
 		_, err := backup.Rejoin(n.cfg)
 		s.must(err)
@@ -158,7 +163,7 @@ func TestAMachineThatWasNotOffYieldsToTheTakeover(t *testing.T) {
 		s.cut(s.a.host, s.phones)
 		time.Sleep(5 * time.Second) // a takes the groups of b, in its own history
 		s.takeOver(s.b)
-		s.must(s.crowd.Settle(s.t.Context()))
+		s.awaitPhones()
 		s.everyCopy, s.refuses = true, true // both nodes announce the addresses for a moment
 		s.judge("heard again", diskStall, func() {
 			s.net.Restore()
