@@ -16,7 +16,7 @@ type Incident struct {
 	End   time.Time `json:"end,omitzero"`   // absent while it goes on
 	Node  string    `json:"node,omitempty"` // absent: the whole cluster
 	// Cause is node_down, worker_crashed, front_crashed, lease_expired, store_failed, no_quorum,
-	// handed_over, cluster_down, failover, drain, stop or upgrade.
+	// disk_full, handed_over, cluster_down, failover, drain, stop or upgrade.
 	Cause   string `json:"cause"`
 	Text    string `json:"text"` // the same for an operator
 	Planned bool   `json:"planned"`

@@ -114,6 +114,9 @@ func (t *trials) takeBack(ctx context.Context, who, name string, trial state.Tri
 // commit commits all of it at once.
 func (t *trials) commit(ctx context.Context, cmds ...state.Command) error {
 	results, err := t.ctl.CommitHere(ctx, cmds)
+	if errors.Is(err, &state.Error{Code: state.DiskFull}) {
+		return refused(err)
+	}
 	if errors.Is(err, consensus.ErrNoLeader) {
 		return noLeader()
 	}

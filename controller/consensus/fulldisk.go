@@ -170,6 +170,11 @@ func (c *Controller) checkSpace(cmd *state.Command) *state.Error {
 	return &state.Error{Code: state.DiskFull, Text: fmt.Sprintf("the disk of node %s is full, so nothing was changed; free space in its node.data_dir", node)}
 }
 
+// Writable returns a *state.Error while a full disk lets nothing at all be committed.
+func (c *Controller) Writable() error {
+	return state.Result{Err: c.checkSpace(&state.Command{})}.Check()
+}
+
 // commitAdmitted is commit for those commands of a batch that checkSpace admits.
 func (c *Controller) commitAdmitted(ctx context.Context, data []byte, cmds []state.Command) ([]state.Result, error) {
 	if node, _ := c.shortage(); node == "" || len(cmds) == 0 {

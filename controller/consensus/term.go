@@ -142,6 +142,9 @@ func (c *Controller) CommitHere(ctx context.Context, cmds []state.Command) ([]st
 	if !c.leader.serving.Load() {
 		return nil, fmt.Errorf("commit: %w", ErrNoLeader)
 	}
+	if err := c.Writable(); err != nil {
+		return nil, fmt.Errorf("commit: %w accepting changes: %w", ErrNoLeader, err)
+	}
 	f := c.raft.Apply(data, enqueueWithin)
 	switch err := await(ctx, f); {
 	case errors.Is(err, raft.ErrEnqueueTimeout):

@@ -94,6 +94,9 @@ func unheard(api.Outcome) {}
 
 // force is called with the group busy.
 func (o *Coordinator) force(ctx context.Context, r *reign, q switchRequest) (done plan.Switched, err error) {
+	if err := o.ctl.Writable(); err != nil { // a group that has yielded is silent until the commit
+		return plan.Switched{}, err
+	}
 	began := o.now()
 	st := o.ctl.State()
 	g, ok := st.Group(q.Group)
@@ -166,6 +169,9 @@ func (o *Coordinator) unfence(r *reign, node string) {
 // everything, the takeover is committed, and the server is the standby in sync
 // from then on.
 func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, now func(api.Outcome)) (done plan.Switched, err error) {
+	if err := o.ctl.Writable(); err != nil { // a group that has yielded is silent until the commit
+		return plan.Switched{}, err
+	}
 	st := o.ctl.State()
 	g, ok := st.Group(id)
 	if !ok {

@@ -109,6 +109,7 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 	for node := range st.Nodes() {
 		t.note(node.Name, func(n *nodeEvents) {
 			r := seen.Reports[node.Name]
+			n.DiskFull = r.DiskFull != ""
 			n.Up, n.StoreFailed, n.Started = seen.Nodes[node.Name], r.StoreError != "", time.Time{}
 			if r.Uptime > 0 {
 				n.Started = now.Add(-r.Uptime)

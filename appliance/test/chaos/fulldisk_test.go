@@ -55,7 +55,6 @@ func TestASingleNodeOutlastsAFullDisk(t *testing.T) {
 			if strings.Contains(strings.Join(strings.Fields(out), " "), text) != shown {
 				return errors.New(out)
 			}
-			t.Log(out)
 			return nil
 		})
 	}
@@ -105,15 +104,17 @@ func TestASingleNodeOutlastsAFullDisk(t *testing.T) {
 	}
 
 	must(errors.Join(n.Stop(), fill(filepath.Join(junk, "freed"))))
-	for i := 0; !errors.Is(os.WriteFile(filepath.Join(junk, fmt.Sprint(i)), nil, 0o600), syscall.ENOSPC) && i < 400; i++ {
+	for i := range 400 {
+		if err := os.WriteFile(filepath.Join(junk, fmt.Sprint(i)), nil, 0o600); !errors.Is(err, syscall.ENOSPC) {
+			must(err)
+		}
 	}
 	must(n.Start())
 	eventually.NoError(t, time.Minute, func() error { return alice.Register(ctx) })
 	call("bob")
 	for _, line := range []string{"subscriber add carol --password-stdin", "voicemail set alice"} {
-		err := do(line)
-		if t.Log(err); !strings.Contains(fmt.Sprint(err), "is full") {
-			t.Errorf("%s is not refused for the full disk", line)
+		if err := do(line); !strings.Contains(fmt.Sprint(err), "is full") {
+			t.Errorf("%s is not refused for the full disk: %v", line, err)
 		}
 	}
 

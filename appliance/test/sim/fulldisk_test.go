@@ -157,6 +157,13 @@ func TestAFullDiskWithNobodyToHandOverTo(t *testing.T) {
 					c.t.Fatalf("a new subscriber at %v: %v", n, err)
 				}
 			}
+			_, err := up[0].admin.Set(ctx, "dial.max_calls", "9")
+			if row.disk.Reserve && err != nil || !row.disk.Reserve && !strings.Contains(fmt.Sprint(err), "is full") {
+				c.t.Fatalf("a setting: %v", err)
+			}
+			if !row.disk.Reserve && len(up) == 2 && up[0].carryOut(api.NodeFailover, up[0].name) == nil {
+				c.t.Fatal("a failover is done that cannot be committed")
+			}
 
 			go func() { calls <- o.call(o.bob, "alice", 8*time.Second) }()
 			time.Sleep(time.Second)
@@ -224,6 +231,9 @@ func TestANodeWithAFullDiskHandsOverAndKeepsItsVote(t *testing.T) {
 				}
 			}
 			s.wantDiskAlarms(s.all, "disk_full", n)
+			if all, err := n.admin.Incidents(s.t.Context()); len(all) != 1 || all[0].Cause != "disk_full" || !all[0].End.IsZero() {
+				s.t.Fatalf("the incidents are %+v, %v; want the full disk, ongoing", all, err)
+			}
 			s.judge("freed", leaseEnd, func() { setDisks(virtual.DiskFault{}, n) })
 		}})
 	})

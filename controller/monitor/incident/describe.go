@@ -17,6 +17,7 @@ const (
 	FrontCrashed  = "front_crashed"
 	LeaseExpired  = "lease_expired"
 	StoreFailed   = "store_failed"
+	DiskFull      = "disk_full"
 	HandedOver    = "handed_over"
 	NoQuorum      = "no_quorum"
 	ClusterDown   = "cluster_down"
@@ -33,6 +34,7 @@ var texts = map[string]string{
 	FrontCrashed:  "front process of NODE crashed",
 	LeaseExpired:  "NODE lost its lease",
 	StoreFailed:   "journal of NODE failed",
+	DiskFull:      "disk of NODE was full",
 	HandedOver:    "NODE handed its groups over",
 	NoQuorum:      "quorum was lost",
 	ClusterDown:   "all nodes went down",

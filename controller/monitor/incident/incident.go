@@ -38,6 +38,7 @@ type Node struct {
 
 	WorkerExit           time.Time
 	FrontExit, FrontBack time.Time
+	DiskFull             bool
 	StoreFailed          bool
 }
 

@@ -169,6 +169,11 @@ func (l *ledger) openNode(name string) {
 	case why != "" || n.Stop != "" && l.recent(n.Stopped):
 		l.open(name, n.Stop, n.Stopped)
 	}
+	if n.DiskFull {
+		if in := l.open(name, DiskFull, l.Now); in.Cause == StoreFailed { // its failover was known first
+			in.Cause = DiskFull
+		}
+	}
 	if l.recent(n.WorkerExit) {
 		l.open(name, WorkerCrashed, n.WorkerExit)
 	}
@@ -219,6 +224,8 @@ func (l *ledger) attach(p interruption) {
 	why := intent(l.View, p.node)
 	switch {
 	case why == Stop || why == Upgrade:
+	case n.DiskFull:
+		why = DiskFull
 	case n.StoreFailed || p.reason == state.Yield:
 		why = StoreFailed
 	case p.reason == state.Operator || p.reason == state.Planned && (why != "" || p.ordered):
@@ -251,7 +258,7 @@ func (l *ledger) followNode(in *state.Incident) {
 	}
 	in.Measured = !waits && (in.Measured || idle || len(in.Outages) > 0) && len(in.Outages) < state.MaxOutages
 	_, member := l.State.Node(in.Node)
-	if !member || n.Up && !waits && !n.StoreFailed && (!in.Planned || intent(l.View, in.Node) == "") {
+	if !member || n.Up && !waits && !n.StoreFailed && !n.DiskFull && (!in.Planned || intent(l.View, in.Node) == "") {
 		in.End = max(in.Start, l.Now.UnixMilli())
 	}
 }
