@@ -17,6 +17,7 @@ import (
 	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
+	"bellwether/packaging/soak"
 )
 
 var (
@@ -143,7 +144,7 @@ func TestAFullDiskWithNobodyToHandOverTo(t *testing.T) {
 			setDisks(row.disk, full...)
 			c.must(o.alice.Register(ctx))
 			o.connects()
-			if len(up) == 1 {
+			if len(up) == 1 || soak.Enabled {
 				time.Sleep(125 * time.Second) // what is on the disk expires
 			}
 			c.must(errors.Join(<-calls, c.crowd.Refresh(ctx)))
@@ -222,7 +223,9 @@ func TestANodeWithAFullDiskHandsOverAndKeepsItsVote(t *testing.T) {
 		c.suffer(fault{name: "disk full", run: func(s *scene) {
 			n := s.leader()
 			s.judge("full", diskStall, func() { setDisks(fullDisk, n) })
-			time.Sleep(70 * time.Second) // a giveback would be due
+			if time.Sleep(6 * time.Second); soak.Enabled {
+				time.Sleep(time.Minute) // a giveback would be due
+			}
 			st, err := n.status()
 			s.must(errors.Join(err, s.addUsers(n, "late")))
 			for _, w := range st.Workers {
