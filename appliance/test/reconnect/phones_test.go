@@ -130,7 +130,8 @@ func (s *site) linphone(t *testing.T, transport string, server netip.Addr) *phon
 	o.Noise = regexp.MustCompile(`.*(mediastreamer|ortp|bctbx)-.*\n`)
 	process.Files{"hosts": fmt.Sprintln(server, domain)}.Write(t, o.Dir)
 	program := linphone.Start(t, o, "[sip]\nroot_ca="+filepath.Join(s.Nodes[0].DataDir(), "pki/ca.pem")+"\n", "-d", "1")
-	program.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s;transport=%s %s", user, domain, transport, e2e.Password))
+	port := map[string]int{"tcp": 5060, "tls": 5061}[transport] // this network has no DNS server to answer an SRV query
+	program.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s:%d;transport=%s %s", user, domain, port, transport, e2e.Password))
 	p.answer = func() { program.Send(t, "answer") }
 	p.hangUp = func() { program.Send(t, "terminate") }
 	p.dial = func(to *phone) { program.Send(t, "call", to.user) }
