@@ -12,7 +12,7 @@ const PathJoinToken = "/v1/join-token"
 // JoinTokenRequest asks a node with the CA key for a token.
 type JoinTokenRequest struct {
 	Node     string        `json:"node"`
-	Role     string        `json:"role,omitempty"`        // controller or worker; default: a member's role, or controller
+	Role     string        `json:"role,omitempty"`        // controller, worker or witness; default: a member's role, or controller
 	Validity time.Duration `json:"validity_ns,omitempty"` // default: 30 minutes
 	DryRun   bool          `json:"dry_run,omitempty"`     // return only node, role and effects
 }

@@ -84,6 +84,8 @@ type Node struct {
 	Version string `json:"version"`
 	// SIPPort is the port for phones at the service addresses, UDP and TCP.
 	SIPPort uint16 `json:"sip_port,omitempty"`
+	// Witness says that the node only votes: it has no workers and no service address.
+	Witness bool `json:"witness,omitempty"`
 	// Joining and Leaving are set while the node is being added or removed.
 	Joining bool `json:"joining,omitempty"`
 	Leaving bool `json:"leaving,omitempty"`

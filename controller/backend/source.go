@@ -75,9 +75,9 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 	out := []api.Node{}
 	for n := range st.Nodes() {
 		node := api.Node{
-			Name: n.Name, Address: n.ClusterAddr, Service: n.Service.String(), Controller: n.Controller,
+			Name: n.Name, Address: n.ClusterAddr, Controller: n.Controller, Witness: n.Witness(),
 			Leader: n.Name == leader, Votes: members[n.Name], Connected: seen.Nodes[n.Name], Version: n.Version, Installed: installed(st, n),
-			CPU: seen.Reports[n.Name].CPU, Memory: seen.Reports[n.Name].Memory, CertificateEnd: seen.Certs[n.Name], SIPPort: n.P,
+			CPU: seen.Reports[n.Name].CPU, Memory: seen.Reports[n.Name].Memory, CertificateEnd: seen.Certs[n.Name],
 		}
 		if r := seen.Reports[n.Name]; r.Executors > 0 {
 			node.Router = &api.Router{Executors: r.Executors, Occupancy: r.Occupancy, DelayMS: r.Delay.Milliseconds(), Refused: r.Shed}
@@ -88,6 +88,9 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 		node.FailedOver = failover.Manual(st, n.Name)
 		if h := st.Holder(n.Name); h != n.Name {
 			node.Holder = h
+		}
+		if n.Service.IsValid() {
+			node.Service, node.SIPPort = n.Service.String(), n.P
 		}
 		if n.Service6.IsValid() {
 			node.Service6 = n.Service6.String()
@@ -104,7 +107,7 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 	for i, n := range out {
 		member, _ := listed.Member(n.Name)
 		out[i].Joining, out[i].Leaving = member.Status == state.MemberJoining, st.Leaving(n.Name)
-		out[i].Replaced = member.Replaced && !n.Connected // a join without a quorum leaves the mark
+		out[i].Replaced = member.Replaced && listed.Revoked[n.Name] != 0 && !n.Connected // a join without a quorum leaves the mark
 	}
 	slices.SortFunc(out, func(a, b api.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return out

@@ -103,6 +103,8 @@ type Config struct {
 	// Membership is what SaveMembership last got. Unless its revision is 0, it supersedes Members.
 	Membership     state.Membership
 	SaveMembership func(state.Membership) error // may be nil
+	// Renumbered says that Membership has new addresses, which the log may lack: see state.Renumber.
+	Renumbered bool
 	// Init, if not nil, is proposed until the cluster has an identity. An empty
 	// Secret in it is replaced by a random one. Members may all have one: the
 	// first to be committed wins.

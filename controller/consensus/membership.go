@@ -121,7 +121,7 @@ func (c *Controller) followMembership() {
 			m = c.State().Membership()
 		case <-replayed:
 			// The log now overrules the saved copy, which is ahead after the restore of a backup.
-			if replayed = nil; c.reconfigured() {
+			if replayed = nil; c.reconfigured() && !c.cfg.Renumbered {
 				c.adopt(c.membershipOf(c.State()))
 			}
 		}

@@ -88,3 +88,10 @@ func seed(dir, node string, members []string, st *state.State) error {
 	}
 	return errors.Join(db.SetUint64([]byte("CurrentTerm"), term), db.Close())
 }
+
+// RecoverWith is Recover for a state that was derived from that of Survey.
+func (r Recovery) RecoverWith(dir, node string, members []string, st *state.State) (_ Recovery, err error) {
+	r.State, _ = st.Apply(max(r.Index, st.Index())+1, nil)
+	r.Backup, err = Restore(dir, node, members, r.State)
+	return r, err
+}

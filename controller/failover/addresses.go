@@ -11,7 +11,7 @@ import (
 // those of nodes that are back.
 func (s *step) addresses() {
 	for n := range s.State.Nodes() {
-		if !n.Controller {
+		if !n.Fronts() {
 			continue
 		}
 		holder := s.State.Holder(n.Name)
@@ -87,7 +87,7 @@ func (s *step) shelter(n state.Node, not string) string {
 	}
 	var all []candidate
 	for other := range s.State.Nodes() {
-		if other.Name == not || !other.Controller || !s.node(other.Name).FrontAlive() || !s.node(other.Name).stays() {
+		if other.Name == not || !other.Fronts() || !s.node(other.Name).FrontAlive() || !s.node(other.Name).stays() {
 			continue
 		}
 		c := candidate{name: other.Name}

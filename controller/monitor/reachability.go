@@ -38,6 +38,9 @@ type probeTarget struct {
 // probeTargets returns the addresses held by the probedPeers running nodes that follow
 // self by name. Other alarms cover the nodes that are down.
 func probeTargets(st *state.State, seen hub.Picture, self string) (targets []probeTarget) {
+	if own, _ := st.Node(self); own.Witness() {
+		return nil // it needs no route to the service addresses
+	}
 	served := false
 	for g := range st.Groups() {
 		load, ok := seen.Loads[g.ID]
@@ -48,7 +51,7 @@ func probeTargets(st *state.State, seen hub.Picture, self string) (targets []pro
 	}
 	var peers []string
 	for n := range st.Nodes() {
-		if _, started := seen.Reports[n.Name]; started && seen.Nodes[n.Name] && n.Name != self {
+		if _, started := seen.Reports[n.Name]; started && !n.Witness() && seen.Nodes[n.Name] && n.Name != self {
 			peers = append(peers, n.Name)
 		}
 	}

@@ -118,9 +118,16 @@ func (p *prober) ready() error {
 	return errors.New("not probed yet")
 }
 
-// Ready returns nil while this node answers at its own service addresses.
+// Ready returns nil while this node answers at its own service addresses, or is a witness
+// that has a leader.
 func (mon *Monitor) Ready() error {
 	own := mon.cfg.Node
+	if n, _ := mon.cfg.Controller.State().Node(own); n.Witness() {
+		if _, led := mon.cfg.Controller.Leader(); !led {
+			return errors.New("this witness has no leader")
+		}
+		return nil
+	}
 	if h := mon.cfg.Controller.State().Holder(own); h != own {
 		return fmt.Errorf("node %s holds the service addresses of this node", h)
 	}

@@ -183,6 +183,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.ackAlarm(cmd.AckAlarm)
 	case cmd.PutMembership != nil:
 		r = c.putMembership(*cmd.PutMembership)
+	case cmd.Renumber != nil:
+		r = c.renumber(cmd.Renumber)
 	case cmd.DialPlan != nil:
 		r = c.changeDialPlan(cmd.DialPlan)
 	case cmd.PutProfile != nil:
@@ -220,6 +222,9 @@ func (c *change) putNode(n Node) Result {
 	} else if !ok && c.nodes.n >= maxNodes {
 		return refused(Limit, "the cluster has reached its limit of %d nodes", maxNodes)
 	}
+	if err := c.checkWitness(n); err != nil {
+		return Result{Err: err}
+	}
 	for other := range c.nodes.values() {
 		for _, a := range []netip.Addr{n.Service, n.Service6} {
 			if other.Name != n.Name && a.IsValid() && !a.IsLoopback() && (a == other.Service || a == other.Service6) {
@@ -254,8 +259,10 @@ func (c *change) putWorker(w Worker) Result {
 		c.workers.put(key, old)
 		return Result{Group: old.Group, N: 1}
 	}
-	if _, ok := c.nodes.get(w.Node); !ok {
+	if n, ok := c.nodes.get(w.Node); !ok {
 		return refused(NotFound, "worker %s: node %s is unknown", w.ID, w.Node)
+	} else if n.Witness() {
+		return refused(Conflict, "worker %s: node %s is a witness", w.ID, w.Node)
 	}
 	if !c.s.membership.Admits(w.Node) {
 		return refused(Conflict, "worker %s: node %s is leaving the cluster", w.ID, w.Node)

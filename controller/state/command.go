@@ -80,6 +80,7 @@ type Command struct {
 	PutRemoteServer *RemoteServer   `cbor:"remote,omitempty"`
 
 	PutMembership *Membership `cbor:"members,omitempty"`
+	Renumber      *Renumber   `cbor:"renumber,omitempty"`
 
 	DialPlan *DialPlanChange `cbor:"dial,omitempty"`
 
@@ -218,6 +219,7 @@ func (c *Command) op() string {
 		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
 		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
 		{"change dial plan", c.DialPlan != nil}, {"put incident", c.PutIncident != nil},
+		{"renumber", c.Renumber != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -298,6 +300,8 @@ func (c *Command) Validate() error {
 		return c.PutIncident.validate()
 	case c.AckAlarm != nil:
 		return c.AckAlarm.validate()
+	case c.Renumber != nil:
+		return c.Renumber.validate()
 	case c.PutMembership != nil:
 		return c.PutMembership.Validate()
 	case c.DialPlan != nil:
@@ -342,7 +346,7 @@ func (n *Node) validate() error {
 			return invalid("node %s: cluster address %q is not host:port", n.Name, n.ClusterAddr)
 		}
 	}
-	if !plain(n.Service) {
+	if !plain(n.Service) && !n.withoutService() {
 		return invalid("node %s: service address %q is not a plain unicast IP address", n.Name, n.Service)
 	}
 	if n.Service6.IsValid() && (!plain(n.Service6) || !n.Service6.Is6() || !n.Service.Is4()) {

@@ -32,7 +32,8 @@ type Member struct {
 	// Worker is set for a node that votes only in place of a lost or removed controller.
 	Worker bool         `cbor:"w,omitempty" json:"worker,omitempty"`
 	Status MemberStatus `cbor:"s,omitempty" json:"status,omitempty"`
-	// Replaced is set from the revocation of a member until another machine joins in its place.
+	// Replaced is set from the revocation of a member, or a restore at other addresses, until
+	// another machine joins in its place.
 	Replaced bool `cbor:"p,omitempty" json:"replaced,omitempty"`
 }
 

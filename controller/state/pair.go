@@ -214,7 +214,7 @@ func (s *State) Displaced(service netip.Addr, at string) bool {
 func (s *State) HeldBy(node string) iter.Seq[Node] {
 	return func(yield func(Node) bool) {
 		for n := range s.Nodes() {
-			if s.Holder(n.Name) == node && !yield(n) {
+			if !n.Witness() && s.Holder(n.Name) == node && !yield(n) {
 				return
 			}
 		}
@@ -324,7 +324,8 @@ func (c *change) unserve(u *Unserve) Result {
 }
 
 func (c *change) moveAddress(m *MoveAddress) Result {
-	if _, ok := c.nodes.get(m.Node); !ok {
+	owner, ok := c.nodes.get(m.Node)
+	if !ok {
 		return refused(NotFound, "node %s is unknown", m.Node)
 	}
 	to, ok := c.nodes.get(m.To)
@@ -342,6 +343,8 @@ func (c *change) moveAddress(m *MoveAddress) Result {
 		return Result{}
 	case m.To == m.Node:
 		c.holders.remove(m.Node)
+	case owner.Witness() || to.Witness():
+		return refused(Conflict, "a witness neither has nor takes a service address")
 	case !to.Controller:
 		return refused(Conflict, "node %s is not a controller: it has no front to hold the service address of %s", m.To, m.Node)
 	default:

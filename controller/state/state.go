@@ -220,6 +220,9 @@ func (s *State) home(g GroupID) (Node, uint16, bool) {
 		return Node{}, 0, false
 	}
 	n, ok := s.Node(w.Node)
+	if ok && !n.Service.IsValid() {
+		n, ok = s.standIn(n.Name)
+	}
 	port := n.Port(group.Kind)
 	return n, port, ok && port != 0
 }

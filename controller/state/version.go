@@ -20,6 +20,8 @@ func (c *Command) Since() int {
 		return max(ShortNameVersion, c.RaiseSchema.To)
 	case c.PutSubscribers != nil && slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasShortHA1):
 		return ShortNameVersion
+	case c.Renumber != nil, c.PutNode != nil && c.PutNode.withoutService():
+		return WitnessVersion
 	case c.PutMembership != nil:
 		return MembershipVersion
 	case c.DialPlan != nil:

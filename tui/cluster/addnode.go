@@ -21,10 +21,10 @@ func addNodeKey(s view.Screen) view.Key {
 func AddNode(name string) view.Ask {
 	return view.Open{Modal: true, Screen: form.New(form.Spec{
 		Title: "Add a node", Verb: "continue",
-		Note: "The third and the fifth controller raise the number of voters. A worker votes only in place of a lost controller.",
+		Note: "The third and the fifth controller raise the number of voters. A worker votes only in place of a lost controller. A witness only votes: it lets two machines fail over.",
 		Fields: []form.Field{
 			{Name: "name", Label: "Name", Value: name, Hint: "such as n4"},
-			{Name: "role", Label: "Role", Value: "controller", Choice: []string{"controller", "worker"}},
+			{Name: "role", Label: "Role", Value: "controller", Choice: []string{"controller", "worker", "witness"}},
 		},
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
 			return c.CreateJoinToken(ctx, api.JoinTokenRequest{Node: strings.TrimSpace(v["name"]), Role: v["role"], DryRun: true})

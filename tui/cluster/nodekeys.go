@@ -76,7 +76,7 @@ func NodeKeys(c *view.Context, s view.Screen, name string) []view.Key {
 	}
 	isDrained := when(c.Status.NodeState(n) == api.StateDrained, "is drained; R resumes it")
 	keys := []view.Key{
-		plan("F", "fail over", true, api.NodeFailover, when(len(c.Status.Nodes) == 1, "is the only node, so it has no standby"),
+		plan("F", "fail over", true, api.NodeFailover, when(n.Witness, "is a witness, and serves nobody"), when(len(c.Status.Nodes) == 1, "is the only node, so it has no standby"),
 			when(!n.Connected && !active(c, n), "is down, and its groups have already failed over"), isDrained,
 			when(n.FailedOver && !active(c, n), "is already failed over; B gives it back")),
 		plan("B", "give back", true, api.NodeGiveback, down, isDrained, when(!displaced(c, n), "is not failed over")),
@@ -96,7 +96,7 @@ func NodeKeys(c *view.Context, s view.Screen, name string) []view.Key {
 	}
 	only := when(len(c.Status.Nodes) == 1, "is the only node")
 	return append(keys,
-		plan("D", "drain", c.Demo == nil, api.NodeDrain, when(empty(c, n), "is already drained")),
+		plan("D", "drain", c.Demo == nil, api.NodeDrain, when(n.Witness && !n.Leader, "is a witness, and needs no drain"), when(empty(c, n), "is already drained")),
 		plan("R", "resume", true, api.NodeResume, noResume),
 		plan("L", "make leader", false, api.ControllerTransfer, when(n.Leader, "is already the leader"), when(!n.Votes, "is a non-voter"), down),
 		plan("d", "remove permanently", false, api.NodeRemove, only),

@@ -93,7 +93,7 @@ func nodes(c *view.Context) []view.Item {
 	return out
 }
 
-// Role is leader, follower, non-voter or workers only. A node that is down while it leaves
+// Role is leader, follower, witness, non-voter or workers only. A node that is down while it leaves
 // says so here, because its state is down.
 func Role(n api.Node) string {
 	if n.Down() {
@@ -117,8 +117,14 @@ func Change(n api.Node) string {
 
 func role(n api.Node) string {
 	switch {
+	case n.Leader && n.Witness:
+		return "witness, leader"
 	case n.Leader:
 		return "leader"
+	case n.Witness && n.Votes:
+		return "witness"
+	case n.Witness:
+		return "witness, no vote"
 	case n.Controller && !n.Votes:
 		return "non-voter"
 	case n.Controller:

@@ -89,6 +89,9 @@ func addresses(s api.Status, n api.Node, w int) draw.Cell {
 	if n.Holder != "" {
 		return draw.Cell{Text: n.Service + " → " + n.Holder, Style: draw.Warn}
 	}
+	if n.Witness {
+		return draw.Text("witness")
+	}
 	own := cmp.Or(n.Service, n.Service6, "no service address")
 	long, short := own, own
 	for _, other := range s.Nodes {

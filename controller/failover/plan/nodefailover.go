@@ -64,6 +64,8 @@ func (m *maker) groupsAt(n state.Node) (groups []state.Group) {
 
 func (m *maker) checkFailover(n state.Node, groups []state.Group, force bool) error {
 	switch {
+	case n.Witness():
+		return onlyVotes(n)
 	case len(slices.Collect(m.v.State.Nodes())) == 1:
 		return api.Errorf(api.Conflict, "%s is the only node, so there is no standby to fail over to", n.Name).
 			Advise("add a node first; see 'bellwether cluster token --help'")

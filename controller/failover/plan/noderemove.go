@@ -56,6 +56,9 @@ func (m *maker) wait(format string, args ...any) {
 }
 
 func (m *maker) removeRegistered(n state.Node, force bool) error {
+	if n.Witness() {
+		return m.removeWitness(n)
+	}
 	mark, _ := m.v.State.Setting(state.RemovalSetting + n.Name)
 	member, _ := m.v.Membership.Member(n.Name)
 	forced := force || mark == state.RemovalForced || member.Status == state.MemberLeaving
@@ -146,6 +149,9 @@ func (m *maker) mayHaveRequests(w state.Worker) bool {
 }
 
 func (m *maker) waitForPhones(n state.Node, forced bool) {
+	if !n.Service.IsValid() && m.v.Remaining+m.v.Uncounted == 0 { // it has not started since a renumbering
+		return
+	}
 	phones := m.phonesAt(n)
 	m.warn("no node answers at the service address %s afterwards: take it out of DNS and of the settings of phones and peers", n.Service)
 	switch {
@@ -209,7 +215,7 @@ func (m *maker) finishRemoval(n state.Node) error {
 // nextHolder chooses the node for a service address that a leaving node holds: its own node if that is up.
 func (m *maker) nextHolder(owner state.Node, leaving string) string {
 	for _, n := range slices.AppendSeq([]state.Node{owner}, m.v.State.Nodes()) {
-		if n.Name != leaving && n.Controller && m.v.Up[n.Name] {
+		if n.Name != leaving && n.Fronts() && m.v.Up[n.Name] {
 			return n.Name
 		}
 	}

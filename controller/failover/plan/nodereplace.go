@@ -15,6 +15,10 @@ func (m *maker) replaceNode(n state.Node, r api.PlanRequest) error {
 	if err := m.checkReplace(n, revoke); err != nil {
 		return err
 	}
+	if n.Witness() {
+		m.replaceWitness(n, revoke)
+		return nil
+	}
 	for _, g := range m.groupsAt(n) {
 		if !g.MayHaveRecords() || m.v.Up[n.Name] && m.heir(g, r.Force) != "" {
 			continue

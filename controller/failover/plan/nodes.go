@@ -88,11 +88,14 @@ func (m *maker) stepDown(n state.Node) {
 
 // moveAddresses gives the service addresses that a node holds to another one.
 func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) error {
-	fit := func(o state.Node) bool { return o.Name != n.Name && o.Controller && m.v.Up[o.Name] }
+	fit := func(o state.Node) bool { return o.Name != n.Name && o.Fronts() && m.v.Up[o.Name] }
 	if to != "" {
 		err := m.node(to, func(o state.Node) error {
 			if fit(o) {
 				return nil
+			}
+			if o.Witness() {
+				return onlyVotes(o)
 			}
 			return api.Errorf(api.Conflict, "node %s cannot hold the service addresses of node %s: they need another controller that is up", to, n.Name).
 				Advise("name another one, or omit --to")

@@ -246,6 +246,9 @@ func (m *maker) add(r api.PlanRequest) error {
 		if m.v.State.Leaving(n.Name) {
 			return leaving(n.Name)
 		}
+		if n.Witness() {
+			return onlyVotes(n)
+		}
 		if kind.Is(state.SIPEntry) && n.Port(kind) == 0 {
 			return api.Errorf(api.Conflict, "node %s has no port for %s workers", n.Name, kind)
 		}
@@ -356,6 +359,9 @@ func (m *maker) transfer(to string) error {
 		return api.Errorf(api.Conflict, "node %s is a non-voter, and cannot be the leader", to).Advise("choose a voter from 'bellwether controller list'")
 	case m.p.Effects.Quorum.Up < 2:
 		return api.Errorf(api.Conflict, "no other voter is up").Advise("see 'bellwether controller list'")
+	}
+	if n, _ := m.v.State.Node(to); n.Witness() {
+		m.warn("%s is a witness, and passes the leadership on after a few seconds", to)
 	}
 	whom := to
 	if whom == "" {

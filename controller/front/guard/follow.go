@@ -50,7 +50,9 @@ func (g *Guard) Follow(st *state.State) {
 func addresses(st *state.State) []netip.Addr {
 	var own []netip.Addr
 	for n := range st.Nodes() {
-		own = append(own, n.Service)
+		if n.Service.IsValid() {
+			own = append(own, n.Service)
+		}
 		if n.Service6.IsValid() {
 			own = append(own, n.Service6)
 		}
