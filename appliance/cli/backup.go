@@ -18,7 +18,6 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/sys/durable"
-	"bellwether/appliance/sys/hostaddr"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
@@ -218,17 +217,20 @@ func (a *app) others(cfg *config.Config, controllers []string) {
 
 // restorable returns the configuration by which a backup is restored here: on a bare
 // machine that of the node which made it.
-func (a *app) restorable(b backup.Backup) (cfg *config.Config, err error) {
+func (a *app) restorable(b backup.Backup, to newAddresses) (cfg *config.Config, err error) {
 	if cfg, err = config.Load(a.config); errors.Is(err, fs.ErrNotExist) {
-		cfg, err = config.Parse(a.config, b.Node.Config)
+		cfg, err = config.ParseKeeping(a.config, b.Node.Config)
 	}
 	if err != nil {
 		return nil, err
 	}
-	m, at := b.Manifest, cfg.Cluster.Address.Addr()
-	if p, err := hostaddr.Find(at, ""); err == nil && !p.Present && !at.IsLoopback() {
-		return nil, fmt.Errorf("node %s has the address %s, which this machine lacks; restore the backup on the machine with that address", cfg.Node.Name, at)
+	if cfg, err = to.in(cfg, nil); err != nil {
+		return nil, err
 	}
+	if err := checkPresent(cfg, giveAddresses); err != nil {
+		return nil, err
+	}
+	m := b.Manifest
 	switch own, err := pki.LoadCluster(identity.Dir(cfg.Node.DataDir)); {
 	case err == nil && own.ID != m.ClusterID:
 		return nil, fmt.Errorf("the backup belongs to cluster %s (%s), this node to %s (%s); nothing was changed", m.Cluster, m.ClusterID, own.Name, own.ID)
@@ -280,6 +282,7 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 
 func (a *app) backupRestore() *cobra.Command {
 	var nodeOnly bool
+	var to newAddresses
 	var key string
 	var f consent
 	c := &cobra.Command{
@@ -287,18 +290,22 @@ func (a *app) backupRestore() *cobra.Command {
 		Long: "Restore the cluster state from a backup, on a stopped node. The whole file is verified before anything\n" +
 			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
 			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
-			"Phones re-register. A machine without a configuration becomes the node that made the backup.",
-		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml",
+			"Phones re-register. A machine without a configuration becomes the node that made the backup.\n" +
+			"In another subnet, the node takes its addresses from the configuration or from the flags.",
+		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --key backup.key --cluster-address 10.1.0.1 --service-address 10.1.0.11",
 		SuggestFor: []string{"load", "import"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.shows(f); err != nil {
 				return err
 			}
+			if nodeOnly && to != (newAddresses{}) {
+				return usagef("--node-only keeps the node's addresses; for a machine at another address, use 'bellwether node replace'")
+			}
 			b, err := a.openBackup(args[0], key)
 			if err != nil {
 				return err
 			}
-			cfg, err := a.restorable(b)
+			cfg, err := a.restorable(b, to)
 			if err != nil {
 				return err
 			}
@@ -313,14 +320,15 @@ func (a *app) backupRestore() *cobra.Command {
 			if nodeOnly {
 				return a.restoreNode(cmd.Context(), b, cfg, f)
 			}
-			members, err := backup.Members(cfg, b.State)
+			move, err := moveTo(cfg, b.State)
 			if err != nil {
 				return err
 			}
-			if err := othersStopped(cfg, members); err != nil && !f.dry {
+			b.State, b.Node.Config = move.State, []byte(cfg.Text)
+			if err := othersStopped(cfg, move.Members); err != nil && !f.dry {
 				return err
 			}
-			m, controllers := b.Manifest, memberNames(members)
+			m, controllers := b.Manifest, memberNames(move.Members)
 			if f.dry && a.json {
 				return a.print(m)
 			}
@@ -330,7 +338,7 @@ func (a *app) backupRestore() *cobra.Command {
 				fmt.Fprintln(a.out, "Loses        all mailboxes, messages and attendants: a backup has none\n"+
 					"             all registrations: restart the phones, or they can make only\n"+
 					"             emergency calls until they register again")
-				a.others(cfg, controllers)
+				a.printMove(cfg, move)
 			}
 			if f.dry {
 				return nil
@@ -341,6 +349,9 @@ func (a *app) backupRestore() *cobra.Command {
 			r, err := b.Restore(cfg.Node.DataDir, cfg.Node.Name, m.ClusterID, controllers)
 			if err == nil && cfg.Node.Name == m.Node {
 				err = b.Node.Settle(cfg)
+			}
+			if err == nil {
+				err = to.save(cfg)
 			}
 			if err != nil {
 				return err
@@ -357,18 +368,21 @@ func (a *app) backupRestore() *cobra.Command {
 	}
 	c.Flags().StringVar(&key, "key", "", keyFlag)
 	c.Flags().BoolVar(&nodeOnly, "node-only", false, "restore only the configuration and certificates, to replace a lost machine in a running cluster")
+	to.flags(c)
 	f.flags(c)
 	return c
 }
 
 func (a *app) clusterRecover() *cobra.Command {
+	var to newAddresses
 	var f consent
 	c := &cobra.Command{
 		Use: "recover", Short: "Recover with one controller after permanent loss of quorum", Args: exactly(),
 		Long: "Continue with this controller alone after a majority of the controllers is permanently lost. This node\n" +
 			"must be stopped, and the others must stay down. Every entry of its log counts as committed, even if it\n" +
 			"was never acknowledged. If several controllers are left, run --dry-run on each and choose the one with\n" +
-			"the highest term, then the highest index. A copy of the original log is kept.",
+			"the highest term, then the highest index. A copy of the original log is kept.\n" +
+			"In another subnet, the node takes its addresses from the configuration or from the flags.",
 		Example:    "  bellwether cluster recover --dry-run -c n2.yaml\n  bellwether cluster recover -c n2.yaml",
 		SuggestFor: []string{"rescue", "force", "quorum"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -376,6 +390,9 @@ func (a *app) clusterRecover() *cobra.Command {
 				return err
 			}
 			cfg, id, err := a.offline()
+			if err == nil {
+				cfg, err = to.in(cfg, nil)
+			}
 			if err != nil {
 				return err
 			}
@@ -389,7 +406,7 @@ func (a *app) clusterRecover() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			members, err := backup.Members(cfg, r.State)
+			move, err := moveTo(cfg, r.State)
 			if err != nil {
 				return err
 			}
@@ -399,16 +416,21 @@ func (a *app) clusterRecover() *cobra.Command {
 				if r.Out > 0 {
 					fmt.Fprintf(a.out, "Lost         %d corrupt log entries\n", r.Out)
 				}
-				a.others(cfg, memberNames(members))
+				a.printMove(cfg, move)
 			}
 			if !f.dry {
 				if err := a.agree(cmd.Context(), f); err != nil {
 					return err
 				}
-				if r, err = consensus.Recover(dir, cfg.Node.Name, id.ClusterID); err != nil {
+				if move.Moved() {
+					r, err = r.RecoverWith(dir, cfg.Node.Name, memberNames(move.Members), move.State)
+				} else {
+					r, err = consensus.Recover(dir, cfg.Node.Name, id.ClusterID)
+				}
+				if err != nil {
 					return err
 				}
-				if err := identity.SaveMembers(cfg.Node.DataDir, members); err != nil {
+				if err := cmp.Or(identity.SaveMembers(cfg.Node.DataDir, move.Members), to.save(cfg)); err != nil {
 					return err
 				}
 			}
@@ -427,6 +449,7 @@ func (a *app) clusterRecover() *cobra.Command {
 			return nil
 		},
 	}
+	to.flags(c)
 	f.flags(c)
 	return c
 }

@@ -63,7 +63,7 @@ type workerSummary struct {
 func summary(c *config.Config) configSummary {
 	s := configSummary{
 		File: c.File, OK: true, Node: c.Node.Name, Isolation: string(c.Node.Isolation), DataDir: c.Node.DataDir, AdminSocket: c.AdminSocket(),
-		Cluster: c.Cluster.Address.String(), Domain: c.SIP.Domain, Workers: []workerSummary{},
+		Cluster: c.Cluster.Address.String(), Domain: c.SIP.Domain, Entries: []string{}, Workers: []workerSummary{},
 		Metrics: c.Metrics.Listen.String(), Log: strings.ToLower(c.Log.Level.String()) + " " + c.Log.Format,
 	}
 	for _, m := range c.Cluster.Controllers {
@@ -99,6 +99,9 @@ func (a *app) printSummary(s configSummary) error {
 	t.add("Domain", s.Domain)
 	for e := range slices.Chunk(s.Entries, 3) {
 		t.add("SIP", "P-CSCF "+e[0]+", I-CSCF "+e[1]+", S-CSCF "+e[2])
+	}
+	if len(s.Entries) == 0 {
+		t.add("SIP", "none: this node is a witness")
 	}
 	t.add("Workers", strings.Join(workers, " "))
 	t.add("Metrics", s.Metrics)

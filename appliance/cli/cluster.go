@@ -22,7 +22,7 @@ import (
 func (a *app) cluster() *cobra.Command {
 	status := a.status() // where some look for it first
 	status.Hidden = true
-	return group("cluster", "Create a cluster and issue node certificates", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterIssue(), a.clusterRecover(), a.clusterTakeover(), a.clusterRejoin(), a.clusterMethod(), a.clusterSRV(), a.clusterUpgrade(), status)
+	return group("cluster", "Create a cluster and issue node certificates", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterRenumber(), a.clusterIssue(), a.clusterRecover(), a.clusterTakeover(), a.clusterRejoin(), a.clusterMethod(), a.clusterSRV(), a.clusterUpgrade(), status)
 }
 
 // caDir holds the cluster's own certificate authority, on the voters.
@@ -108,7 +108,7 @@ func addresses(all ...netip.Addr) []netip.Addr {
 	var list []netip.Addr
 	seen := map[netip.Addr]bool{}
 	for _, a := range all {
-		if !seen[a] {
+		if a.IsValid() && !seen[a] {
 			list = append(list, a)
 		}
 		seen[a] = true

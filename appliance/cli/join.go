@@ -44,7 +44,7 @@ func (a *app) clusterToken() *cobra.Command {
 			"the name of a member is for a machine that takes its place.\n" +
 			"The token tells the new machine which certificate authority to trust, so transfer it over a confidential,\n" +
 			"authenticated channel.",
-		Example:           "  bellwether cluster token n2 -c n1.yaml\n  bellwether cluster token n6 --role worker --for 2h\n  bellwether cluster token --list\n  bellwether cluster token --revoke n2",
+		Example:           "  bellwether cluster token n2 -c n1.yaml\n  bellwether cluster token n6 --role worker --for 2h\n  bellwether cluster token w --role witness\n  bellwether cluster token --list\n  bellwether cluster token --revoke n2",
 		Args:              between(0, "the name of a NODE"),
 		ValidArgsFunction: a.otherNodes,
 		PreRunE:           a.readsData,
@@ -74,15 +74,15 @@ func (a *app) clusterToken() *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&good, "for", joining.DefaultValidity, "how long the token is valid, such as 30m or 2h, at most 168h")
-	c.Flags().StringVar(&role, "role", "", "`ROLE` of a new node: controller (the default), or worker, which votes only in place of a lost controller")
+	c.Flags().StringVar(&role, "role", "", "`ROLE` of a new node: controller (the default); worker, which votes only in place of a lost controller; or witness, which only votes")
 	c.Flags().BoolVar(&list, "list", false, "list the tokens, without their secrets")
 	c.Flags().StringVar(&revoke, "revoke", "", "revoke the tokens of a `NODE`")
 	return c
 }
 
 func (a *app) makeToken(cfg *config.Config, node, role string, good time.Duration) error {
-	if role != "" && !pki.IsRole(role) {
-		return usagef("there is no role %q; write --role controller or --role worker", role)
+	if role != "" && !joining.IsRole(role) {
+		return usagef("there is no role %q; write --role controller, worker or witness", role)
 	}
 	if good <= 0 || good > joining.Longest {
 		return usagef("a token cannot be valid for %v; use --for with at most %v", good, joining.Longest)
@@ -123,7 +123,7 @@ func newToken(cfg *config.Config, r api.JoinTokenRequest) (api.JoinToken, error)
 	in := joining.Invitation{Node: r.Node, Role: r.Role, Validity: r.Validity}
 	for _, n := range knownNodes(cfg) {
 		if n.Name == r.Node {
-			in.Service = n.Service
+			in.Service, in.Witness = n.Service, n.Witness
 		}
 	}
 	t, err := joining.Invite(cfg, m, in)

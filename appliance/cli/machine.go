@@ -124,7 +124,11 @@ func (a *app) bannerText(ctx context.Context) string {
 	case err == nil:
 		head(b, s)
 		for _, n := range s.Nodes {
-			fmt.Fprintln(b, clean(fmt.Sprintf("Node %-7s up: %s, %s at %s, %s", n.Name, yes(n.Connected), n.Service, cmp.Or(n.Holder, n.Name), n.Versions())))
+			service := n.Service + " at " + cmp.Or(n.Holder, n.Name)
+			if n.Witness {
+				service = "witness"
+			}
+			fmt.Fprintln(b, clean(fmt.Sprintf("Node %-7s up: %s, %s, %s", n.Name, yes(n.Connected), service, n.Versions())))
 		}
 		causes := api.RootCauses(s.Alarms)
 		for _, al := range causes[:min(len(causes), 5)] {

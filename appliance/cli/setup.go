@@ -36,6 +36,8 @@ func (a *app) setup() *cobra.Command {
 		Long: "Make this machine the first node of a new cluster, or join it to one: ask for the settings, check the machine,\n" +
 			"write the configuration, start the service and report its status. An interactive setup is rolled back after\n" +
 			"120 s unless it is confirmed, in case the service address cuts you off.\n\n" +
+			"Two nodes need a witness for automatic failover: with one other node, also answer witness (NAME=ADDRESS or none).\n" +
+			"The witness itself answers cluster: witness, token and fingerprint.\n\n" +
 			"Or make it a PN that creates or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
 			"With --answers nothing is asked, and a node that has started counts as confirmed. For a cluster the file may also\n" +
 			"set address (of a node that is added), administrator and certificate (built-in, none, or import with certificate_file\n" +
@@ -132,7 +134,7 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 			return err
 		}
 	}
-	return a.printInstalled(cfg, r, founder)
+	return a.printInstalled(cfg, r, answers, founder)
 }
 
 func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain bool) (wizard.Answers, error) {
@@ -175,6 +177,8 @@ func health(ctx context.Context, cfg *config.Config, founder bool) string {
 			serving := slices.DeleteFunc(s.Workers, func(w api.Worker) bool { return w.Node != cfg.Node.Name || !w.Connected })
 			if how = "is running, but not all of its workers are active yet; see 'bellwether status'"; !s.Quorum {
 				how = waits
+			} else if cfg.Witness() {
+				return "is running as a witness; 'bellwether node list' shows the voters"
 			} else if len(serving) == len(cfg.Workers) {
 				return fmt.Sprintf("serves phones at %s; 'bellwether node list' shows which other nodes are up", cfg.SIP.Address)
 			}
@@ -197,22 +201,29 @@ type installed struct {
 	Tokens      map[string]string `json:"tokens"` // of a founder, by the node that is to join
 }
 
-func (a *app) printInstalled(cfg *config.Config, r installed, founder bool) error {
+func (a *app) printInstalled(cfg *config.Config, r installed, answers wizard.Answers, founder bool) error {
 	var text strings.Builder
 	if ca, err := pki.LoadCA(caDir(cfg)); err == nil && founder {
 		r.Fingerprint = joining.Short(ca.Fingerprint())
 		members := cfg.InitialMembership()
-		for _, m := range joining.Others(members, cfg.Node.Name) {
-			t, err := joining.Invite(cfg, members, joining.Invitation{Node: m.Name})
+		for _, in := range setup.Invitations(answers) {
+			t, err := joining.Invite(cfg, members, in)
 			if err != nil {
 				return err
 			}
-			r.Tokens[m.Name] = t.Text
-			fmt.Fprintf(&text, "\nOn %s, within 30 minutes, run 'sudo bellwether' and join with this token\n%s\nand the fingerprint %s\n", m.Name, r.Tokens[m.Name], r.Fingerprint)
+			r.Tokens[in.Node] = t.Text
+			fmt.Fprintf(&text, "\nOn %s, within 30 minutes, run 'sudo bellwether' and join with this token\n%s\nand the fingerprint %s\n", in.Node, t.Text, r.Fingerprint)
 		}
 	}
 	if a.json {
 		return a.print(r)
+	}
+	if cfg.Witness() {
+		return nil
+	}
+	if len(knownNodes(cfg)) == 2 {
+		fmt.Fprintf(&text, "\nTwo machines fail over automatically only with a witness, which may be a small machine in another subnet:\n"+
+			"  sudo bellwether cluster token NAME --role witness\nNote that %s.\n", joining.WitnessSecrets)
 	}
 	fmt.Fprintf(a.out, "%s\n"+
 		"Next, once a quorum of the nodes is up:\n"+

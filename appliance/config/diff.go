@@ -76,7 +76,7 @@ func values(c *Config) []value {
 		fixed("sip.aliases", strings.Join(c.SIP.Aliases, " ")),
 		fixed("sip.emergency_numbers", strings.Join(c.SIP.EmergencyNumbers, " ")),
 		fixed("sip.nat_keepalive", int64(c.SIP.NATKeepAlive.Seconds())),
-		fixed("sip.address", c.SIP.Address),
+		fixed("sip.address", written(c.SIP.Address)),
 		fixed("sip.address6", written(c.SIP.Address6)),
 		fixed("sip.interface", c.SIP.Interface),
 		fixed("sip.p_cscf", c.SIP.PCSCF),

@@ -68,7 +68,7 @@ func (r *reader) config(root *yaml.Node) *Config {
 	top := fields{
 		"node":    func(n *yaml.Node) { r.node(n, c) },
 		"cluster": func(n *yaml.Node) { r.cluster(n, c) },
-		"sip":     func(n *yaml.Node) { r.sip(n, c) },
+		"sip":     func(n *yaml.Node) { r.sip(n, c, withoutWorkers(root)) },
 		"tls":     func(n *yaml.Node) { r.tls(n, &c.TLS) },
 		"workers": func(n *yaml.Node) { r.workers(n, c) },
 		"flood":   func(n *yaml.Node) { r.flood(n, &c.Flood) },
@@ -223,7 +223,7 @@ func (r *reader) membership(c *Config) {
 		fmt.Sprintf("add {name: %s, address: %s}, fix node.name, or delete the list to join a running cluster", c.Node.Name, c.Cluster.Address))
 }
 
-func (r *reader) sip(n *yaml.Node, c *Config) {
+func (r *reader) sip(n *yaml.Node, c *Config, mayWitness bool) {
 	s := &c.SIP
 	entry := func(path string, dst *uint16) func(*yaml.Node) {
 		return parsed(r, path, dst, "write a port from 1 to 65535", func(s string) (uint16, error) {
@@ -259,7 +259,7 @@ func (r *reader) sip(n *yaml.Node, c *Config) {
 	if seen["domain"] == nil {
 		r.problem(n.Line, "sip.domain is missing", "write the home domain, such as ims.example.org")
 	}
-	if seen["address"] == nil {
+	if seen["address"] == nil && (!mayWitness || seen["address6"] != nil) {
 		r.problem(n.Line, "sip.address is missing", "write this node's own IP address, such as 10.0.0.1")
 	}
 	if s.Address6.IsValid() && s.Address.IsValid() {

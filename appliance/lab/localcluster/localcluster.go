@@ -39,7 +39,7 @@ type NodeSpec struct {
 	Service netip.Addr // for SIP, in place of Address: one that may move to another node; may be left out
 	Within  []string   // a command that runs the node elsewhere, such as ip netns exec NAME; may be left out
 	Setup   []string   // further lines of the configuration file; may be left out
-	Role    string     // of a node that is added: controller or worker; may be left out
+	Role    string     // witness, or of a node that is added controller or worker; may be left out
 	Binary  string     // in place of Spec.Binary; may be left out
 }
 

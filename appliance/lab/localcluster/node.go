@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"bellwether/appliance/trust/joining"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 )
@@ -76,7 +77,10 @@ func (n *Node) config() string {
 	for _, m := range n.spec.Nodes {
 		fmt.Fprintf(&b, "    - {name: %s, address: %s}\n", m.Name, at(m.Address, n.spec.PortNode))
 	}
-	fmt.Fprintf(&b, "sip:\n  domain: %s\n  address: %s\n  p_cscf: %d\n  i_cscf: %d\n  s_cscf: %d\n", n.spec.Domain, ip(n.service()), n.spec.PortP, n.spec.PortI, n.spec.PortS)
+	fmt.Fprintf(&b, "sip:\n  domain: %s\n", n.spec.Domain)
+	if n.Role != joining.Witness {
+		fmt.Fprintf(&b, "  address: %s\n  p_cscf: %d\n  i_cscf: %d\n  s_cscf: %d\n", ip(n.service()), n.spec.PortP, n.spec.PortI, n.spec.PortS)
+	}
 	if n.Address6.IsValid() {
 		fmt.Fprintf(&b, "  address6: %s\n", ip(n.Address6))
 	}

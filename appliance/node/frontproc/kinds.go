@@ -15,7 +15,7 @@ import (
 // kind, until ctx ends.
 func (p *Process) startHooks(ctx context.Context, wg *sync.WaitGroup, kinds []role.Kind) {
 	for _, k := range kinds {
-		if k.Front == nil {
+		if k.Front == nil || p.cfg.Witness() {
 			continue
 		}
 		wanted := func() bool {

@@ -119,6 +119,9 @@ func entries(cfg *config.Config) []front.Entry {
 
 // serviceAddrs are the node's service addresses, the main one first.
 func serviceAddrs(cfg *config.Config) []netip.Addr {
+	if cfg.Witness() {
+		return nil
+	}
 	out := []netip.Addr{cfg.SIP.Address}
 	if cfg.SIP.Address6.IsValid() {
 		out = append(out, cfg.SIP.Address6)

@@ -145,7 +145,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if own, ok := members.Member(cfg.Node.Name); !ok {
 		return supervisor.Unfit{Why: fmt.Errorf("%s in node.data_dir does not list node %s; copy the current file from another node", identity.MembersFile, cfg.Node.Name)}
 	} else if own.Addr != mc.Addr {
-		return fmt.Errorf("cluster.address is %s, but the cluster knows node %s at %s; restore that address, or use 'bellwether node replace %[2]s'", mc.Addr, own.Name, own.Addr)
+		return fmt.Errorf("cluster.address is %s, but the cluster knows node %s at %s; restore that address, or stop all nodes and run 'bellwether cluster renumber %[2]s=%[1]s' on each, naming every node that has moved", mc.Addr, own.Name, own.Addr)
 	}
 	mc.Members, mc.Revoked = membership.MeshMembers(members), members.Revoked
 	m, err := mesh.Listen(mc)
@@ -163,7 +163,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	loaded := loading.Begin()
 	p.ctl, err = consensus.Start(ctx, consensus.Config{
 		Node: cfg.Node.Name, ClusterID: id.ClusterID, DataDir: filepath.Join(cfg.Node.DataDir, "raft"), Mesh: m,
-		Members: consensus.MembersOf(cfg.InitialMembership()), Membership: members,
+		Members: consensus.MembersOf(cfg.InitialMembership()), Membership: members, Renumbered: identity.Renumbered(cfg.Node.DataDir),
 		SaveMembership: func(m state.Membership) error { return identity.SaveMembers(cfg.Node.DataDir, m) },
 		Init:           &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
 		OnStall: func() { close(stalled) }, Machine: p.os,
@@ -243,7 +243,9 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		if err := p.introduce(ctx); err != nil {
 			cancel(err)
 		}
+		p.finishRenumbering(ctx, members)
 	})
+	wg.Go(func() { p.passLeadership(ctx) })
 	if inUse {
 		p.addresses.Settled(ctx)
 	}

@@ -445,6 +445,9 @@ func NodeOf(cfg *config.Config, version string) state.Node {
 		Name: cfg.Node.Name, ClusterAddr: cfg.Cluster.Address.String(), Service: cfg.SIP.Address, Service6: cfg.SIP.Address6,
 		P: cfg.SIP.PCSCF, I: cfg.SIP.ICSCF, S: cfg.SIP.SCSCF, Version: version, Domain: cfg.SIP.Domain,
 	}
+	if cfg.Witness() {
+		n.P, n.I, n.S = 0, 0, 0
+	}
 	for _, c := range cfg.Cluster.Controllers {
 		if c.Name == n.Name {
 			n.Controller = true

@@ -68,7 +68,10 @@ func All(file string) (all []Finding) {
 		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}
 	}
 	all = append([]Finding{{What: "config", Result: OK, Text: file}}, Machine(cfg)...)
-	all = append(all, media(cfg), certificate(cfg))
+	if !cfg.Witness() {
+		all = append(all, media(cfg))
+	}
+	all = append(all, certificate(cfg))
 	if c := cfg.TLS.Certificate; c != "" && c != config.ACME {
 		all = append(all, forPhones(cfg))
 	}
@@ -81,7 +84,11 @@ func All(file string) (all []Finding) {
 
 // Machine is what can be looked at before there is a node.
 func Machine(cfg *config.Config) []Finding {
-	all := []Finding{addresses(cfg), ports(cfg), Clock(), disk(cfg.Node.DataDir), buffers()}
+	all := []Finding{addresses(cfg), ports(cfg), Clock(), disk(cfg.Node.DataDir)}
+	if cfg.Witness() {
+		return all
+	}
+	all = append(all, buffers())
 	if hook := hostaddr.SystemHook(); hook.Installed() {
 		all = append(all, addressHook(hook))
 	}
@@ -118,6 +125,9 @@ func addresses(cfg *config.Config) Finding {
 		case i > 0 && p.Lasting && len(members.Members) > 1:
 			return Finding{"addresses", Warning, fmt.Sprintf("%s cannot move to another node", a), "use a free address for phones that is not configured on the machine"}
 		}
+	}
+	if cfg.Witness() {
+		return Finding{What: "addresses", Result: OK, Text: fmt.Sprintf("%s for nodes; a witness has none for phones", cfg.Cluster.Address.Addr())}
 	}
 	return Finding{What: "addresses", Result: OK, Text: fmt.Sprintf("%s for nodes, %s for phones", cfg.Cluster.Address.Addr(), cfg.SIP.Address)}
 }

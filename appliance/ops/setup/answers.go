@@ -14,7 +14,7 @@ import (
 )
 
 var answerKeys = []string{
-	cluster, token, fingerprint, name, address, nodes, domain, service, administrator, certificate, certificateFile, keyFile, publicAddress, tier,
+	cluster, token, fingerprint, name, address, nodes, witness, domain, service, administrator, certificate, certificateFile, keyFile, publicAddress, tier,
 }
 
 // ParseAnswers reads a file of answers: YAML as [config.Document] accepts it, with a

@@ -30,7 +30,10 @@ func nodeOf(a wizard.Answers) node {
 	if t, err := joining.ParseToken(a[token]); err == nil {
 		return invited(t, a[address])
 	}
-	all, _ := members(a[name] + "=" + a[address] + " " + a[nodes])
+	all, _ := founders(a, a[witness])
+	if len(all) == 2 {
+		all = all[:1] // the second node joins the running cluster, without a vote
+	}
 	return node{a[name], joining.Setting{Domain: a[domain], Controllers: all}}
 }
 
@@ -68,8 +71,8 @@ func members(list string) (all []joining.Member, err error) {
 		}
 		all = append(all, joining.Member{Name: name, Addr: netip.AddrPortFrom(a, clusterPort).String()})
 	}
-	if len(all)%2 == 0 || len(all) > 5 {
-		return nil, fmt.Errorf("a cluster cannot have %d nodes; name two or four others, or write none", len(all))
+	if len(all) == 4 || len(all) > 5 {
+		return nil, fmt.Errorf("a cluster cannot begin with %d nodes; name one, two or four others, or write none", len(all))
 	}
 	return all, nil
 }
@@ -86,6 +89,9 @@ func Config(a wizard.Answers) []byte {
 		for _, m := range n.Controllers {
 			b = fmt.Appendf(b, "    - {name: %q, address: %q}\n", m.Name, m.Addr)
 		}
+	}
+	if isWitness(a) {
+		return fmt.Appendf(b, "sip:\n  domain: %q\nworkers: [] # and no sip.address: a witness\n", n.Domain)
 	}
 	b = fmt.Appendf(b, "sip:\n  domain: %q\n  address: %q\n", n.Domain, a[service])
 	switch a[certificate] {

@@ -45,7 +45,7 @@ const join, none, imported = "join", "none", "import"
 
 const clusterPort = 7400
 
-const clusterAddressText = "At which address do the other nodes reach this machine? It must never change."
+const clusterAddressText = "At which address do the other nodes reach this machine? It must be static."
 
 // Machine is what the questions know of where they are asked.
 type Machine struct {
@@ -74,7 +74,7 @@ func (m *Machine) Next(a wizard.Answers) (wizard.Question, bool) {
 	switch {
 	case IsRing(a):
 		all = m.ringQuestions(a)
-	case a[cluster] == join:
+	case a[cluster] == join || a[cluster] == witness:
 		all = append(m.joining(a), m.common(a)...)
 	default:
 		all = append(m.founding(a), m.common(a)...)
@@ -98,6 +98,7 @@ func (m *Machine) first() wizard.Question {
 		Choices: []wizard.Choice{
 			{Value: "new", Means: "create a cluster, with this machine as its first node"}, {Value: join, Means: "join a cluster, with a token from one of its nodes"},
 			{Value: newRing, Means: "create a P2P-SIP ring, which needs no quorum or common subnet"}, {Value: joinRing, Means: "join a ring, with a token from any of its PNs"},
+			{Value: witness, Means: "join two nodes as their third voter, for automatic failover"},
 		},
 		Check: func(string) error {
 			if len(m.Addresses) == 0 {
@@ -109,18 +110,17 @@ func (m *Machine) first() wizard.Question {
 }
 
 func (m *Machine) founding(a wizard.Answers) []wizard.Question {
-	return []wizard.Question{
+	return slices.Concat([]wizard.Question{
 		{Key: name, Title: "Name", Default: m.Name, Text: []string{"What is this node called?"}, Check: config.CheckName},
 		m.addressQuestion(clusterAddressText),
 		{Key: nodes, Title: "Other nodes", Text: []string{
-			"Name the two or four other machines with their addresses, as in", "  n2=192.0.2.2 n3=192.0.2.3",
+			"Name the one, two or four other machines with their addresses, as in", "  n2=192.0.2.2 n3=192.0.2.3",
 			"Enter none to begin with a single node, without failover. Nodes can be added later.",
 		}, Check: func(s string) error {
 			_, err := members(a[name] + "=" + a[address] + " " + s)
 			return err
 		}},
-		domainQuestion(),
-	}
+	}, witnessQuestions(a), []wizard.Question{domainQuestion()})
 }
 
 func domainQuestion() wizard.Question {
@@ -148,6 +148,10 @@ func (m *Machine) joining(a wizard.Answers) []wizard.Question {
 				}
 				return nil
 			}},
+	}
+	if a[cluster] == witness {
+		all[0].Text = []string{"A witness has no workers and no service address, and may be a small machine in another subnet.", secretsText, "",
+			"Paste the token for this machine. 'bellwether cluster token NODE --role witness' on a voter prints one."}
 	}
 	if t, err := joining.ParseToken(a[token]); err == nil && len(t.Setting.Controllers) == 0 {
 		q := m.addressQuestion(clusterAddressText)
@@ -194,6 +198,9 @@ func (m *Machine) common(a wizard.Answers) []wizard.Question {
 				{Value: config.BuiltIn, Means: "issued by the cluster's CA, renewed automatically"},
 				{Value: imported, Means: "your own, from two PEM files"}, {Value: none, Means: "no TLS"},
 			}},
+	}
+	if isWitness(a) {
+		return all[1:2] // only the administrator
 	}
 	if a[nodes] == none {
 		all[0].Default = a[address]
@@ -271,6 +278,9 @@ func (m *Machine) review(a wizard.Answers) wizard.Question {
 	}
 	if a[cluster] == join && len(n.Controllers) == 1 {
 		q.Text[0] = fmt.Sprintf("Node %s at %s joins a running cluster", n.name, n.own())
+	}
+	if isWitness(a) {
+		q.Text = witnessReview(a, n)
 	}
 	for _, f := range look() {
 		q.Text = append(q.Text, fmt.Sprintf("%s (%s): %v", f.What, f.Result, f))

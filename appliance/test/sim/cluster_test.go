@@ -279,7 +279,7 @@ func (c *cluster) healthy() error {
 }
 
 func (c *cluster) complete(st api.Status) error {
-	if st.Leader == "" || len(st.Workers) < 3*c.nodes {
+	if st.Leader == "" || len(st.Workers) < 3*len(c.servers()) {
 		return errors.New("the leader or a worker is missing")
 	}
 	if voters := slices.DeleteFunc(slices.Clone(st.Nodes), func(n api.Node) bool { return !n.Votes }); len(voters) != c.voters || len(st.Nodes) != c.nodes {

@@ -18,6 +18,9 @@ func (c *cluster) newMachine(name, role string) *node {
 	files.Spec.Dir = filepath.Join(c.spec.Dir, fmt.Sprint(len(c.machines)))
 	spec := nodeSpec(int(name[1] - '0'))
 	spec.Address = address(100 + len(c.machines))
+	if role == joining.Witness {
+		spec.Role, spec.Workers, spec.Setup = role, nil, nil
+	}
 	f, err := files.Prepare(spec)
 	c.must(err)
 	n := c.addMachine(f)

@@ -33,6 +33,7 @@ type Applicant struct {
 	Service6 netip.Addr     `json:"service6,omitzero"`
 	Port     uint16         `json:"port"` // of the P-CSCF
 	Workers  []string       `json:"workers"`
+	Witness  bool           `json:"witness,omitempty"`
 	OldData  string         `json:"old_data,omitempty"` // a folder with data of an earlier node
 }
 
@@ -66,7 +67,7 @@ func stillLeaving(name string) error {
 }
 
 func (a Applicant) checkAddress(m state.Membership, name string) error {
-	if !a.Addr.IsValid() || !a.Service.IsValid() {
+	if !a.Addr.IsValid() || a.Service.IsValid() == a.Witness {
 		return refusef(badRequest, "the request lacks the machine's addresses")
 	}
 	for _, o := range m.Members {
@@ -75,7 +76,7 @@ func (a Applicant) checkAddress(m state.Membership, name string) error {
 		case o.Name == name:
 		case addr == a.Addr:
 			return refusef(duplicate, "%s is the cluster address of node %s; change cluster.address, then join again", addr, o.Name)
-		case addr.Addr().IsLoopback() != a.Addr.Addr().IsLoopback():
+		case !o.Replaced && addr.Addr().IsLoopback() != a.Addr.Addr().IsLoopback():
 			return mixedLoopback("cluster.address", o.Name, addr.Addr(), a.Addr.Addr())
 		case a.serves(addr.Addr()):
 			return refusef(duplicate, "%s is an address of node %s; choose a free service address, then join again", addr.Addr(), o.Name)
@@ -89,6 +90,9 @@ func (a Applicant) checkCluster(st *state.State, name string) error {
 	if a.Version < max(st.Schema(), state.MembershipVersion) {
 		return refusef(olderVersion, "this machine runs an older release than the cluster; install the cluster's release, then join again")
 	}
+	if a.Witness && st.Schema() < state.WitnessVersion {
+		return refusef(olderVersion, "a witness needs this release on every node; start the nodes that are down, or run 'bellwether cluster upgrade', then join again")
+	}
 	if domain, ok := st.Setting(state.DomainSetting); ok && domain != a.Domain {
 		return refusef(otherDomain, "the cluster's SIP domain is %s, not %s; change sip.domain, then join again", domain, a.Domain)
 	}
@@ -99,11 +103,14 @@ func (a Applicant) checkCluster(st *state.State, name string) error {
 			}
 			continue
 		}
-		if n.Service.IsLoopback() != a.Service.IsLoopback() {
+		if !n.Service.IsValid() {
+			continue
+		}
+		if !a.Witness && n.Service.IsLoopback() != a.Service.IsLoopback() {
 			return mixedLoopback("sip.address", n.Name, n.Service, a.Service)
 		}
 		for _, service := range []netip.Addr{n.Service, n.Service6} {
-			if a.serves(service) || service == a.Service && n.P == a.Port || service == a.Addr.Addr() && !service.IsLoopback() {
+			if a.serves(service) || !a.Witness && service == a.Service && n.P == a.Port || service == a.Addr.Addr() && !service.IsLoopback() {
 				return refusef(duplicate, "%s is the service address of node %s; choose a free address, then join again", service, n.Name)
 			}
 		}
@@ -119,7 +126,10 @@ func (a Applicant) checkCluster(st *state.State, name string) error {
 // checkSuccession keeps the service address of a node, which its phones use. An address that
 // was also the cluster address belongs to the old machine.
 func (a Applicant) checkSuccession(old state.Node) error {
-	if cluster, _ := netip.ParseAddrPort(old.ClusterAddr); a.Service != old.Service && old.Service != cluster.Addr() {
+	if a.Witness && !old.Witness() {
+		return refusef(otherRole, "node %s is not a witness; set sip.address, or join under another name", old.Name)
+	}
+	if cluster, _ := netip.ParseAddrPort(old.ClusterAddr); old.Service.IsValid() && a.Service != old.Service && old.Service != cluster.Addr() {
 		return refusef(badRequest, "phones reach node %s at %s; set sip.address to that address, then join again", old.Name, old.Service)
 	}
 	return nil

@@ -14,6 +14,9 @@ import (
 // configuration stands in its way.
 func Effects(cfg *config.Config, m state.Membership, node, role string) []string {
 	lines := []string{votes(m, node, role)}
+	if role == Witness {
+		lines = append(lines, WitnessSecrets)
+	}
 	if len(m.Members) > 1 {
 		return lines
 	}
@@ -45,7 +48,7 @@ func votes(m state.Membership, node, role string) string {
 	case next.Voters > m.Voters || len(m.Members) < m.Voters:
 		return fmt.Sprintf("node %s will vote; the cluster then has %d voters, of which %d may fail", node, next.Voters, next.Voters/2)
 	case m.Voters == 1:
-		return fmt.Sprintf("node %s will not vote; until the cluster has 3 controllers it has 1 voter, which must not fail", node)
+		return fmt.Sprintf("node %s will not vote; until the cluster has 3 controllers it has 1 voter, which must not fail; the third may be a witness", node)
 	}
 	return fmt.Sprintf("node %s will not vote, except in place of a lost voter; the cluster keeps %d voters, of which %d may fail", node, m.Voters, m.Voters/2)
 }

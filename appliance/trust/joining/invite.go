@@ -26,6 +26,7 @@ type Invitation struct {
 	Role     string // default: the member's role, or pki.Controller for a new node
 	Validity time.Duration
 	Service  string // the service address that a member has registered
+	Witness  bool   // the member has registered as a witness
 }
 
 // Issued is a new token. Text holds the secret.
@@ -47,18 +48,23 @@ func (t Issued) API() api.JoinToken {
 // Check returns the role that the node would have, or why it can get no token.
 func (in Invitation) Check(self string, m state.Membership) (role string, err error) {
 	member, known := m.Member(in.Node)
-	role = cmp.Or(in.Role, roleOf(member))
+	has := roleOf(member)
+	// A controller that has registered no service address may yet be a witness.
+	if in.Witness || in.Role == Witness && in.Service == "" && !member.Worker {
+		has = Witness
+	}
+	role = cmp.Or(in.Role, has)
 	switch {
-	case !pki.IsRole(role):
-		return "", fmt.Errorf("there is no role %.20q; choose controller or worker", role)
+	case !IsRole(role):
+		return "", fmt.Errorf("there is no role %.20q; choose controller, worker or witness", role)
 	case in.Validity < 0 || in.Validity > Longest:
 		return "", fmt.Errorf("a token cannot be valid for %v; choose at most %v", in.Validity, Longest)
 	case in.Node == self:
 		return "", fmt.Errorf("node %s is this node, and is already in the cluster; name another", self)
 	case member.Status == state.MemberLeaving:
 		return "", stillLeaving(in.Node)
-	case known && role != roleOf(member):
-		return "", fmt.Errorf("the cluster already has a node %s, as a %s; choose another name, or remove that node to change its role", in.Node, roleOf(member))
+	case known && role != has:
+		return "", fmt.Errorf("the cluster already has a node %s, as a %s; choose another name, or remove that node to change its role", in.Node, has)
 	case !known && len(m.Members) >= state.MaxMembers:
 		return "", errFull
 	}
@@ -82,7 +88,10 @@ func Invite(cfg *config.Config, m state.Membership, in Invitation) (Issued, erro
 	}
 	t := Token{
 		ClusterID: ca.ID, Node: in.Node, Role: role, Founders: []netip.AddrPort{cfg.Cluster.Address}, Fingerprint: ca.Fingerprint(),
-		Setting: Setting{Domain: cfg.SIP.Domain, Service: cfg.SIP.Address.String(), Own: in.Service},
+		Setting: Setting{Domain: cfg.SIP.Domain, Own: in.Service},
+	}
+	if !cfg.Witness() {
+		t.Setting.Service = cfg.SIP.Address.String()
 	}
 	if _, listed := m.Member(in.Node); listed && m.Revision == 0 {
 		t.Setting.Controllers = Others(m, "")

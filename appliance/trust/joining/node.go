@@ -34,6 +34,9 @@ func JoinNode(ctx context.Context, host machine.Machine, cfg *config.Config, tok
 	if old != nil && old.ID != t.ClusterID {
 		return nil, belongsTo(*old)
 	}
+	if err := checkRole(cfg, t.Role); err != nil {
+		return nil, err
+	}
 	data := cfg.Node.DataDir
 	if err := pki.Vacant(identity.Dir(data)); old == nil && err != nil {
 		return nil, fmt.Errorf("check the certificate directory: %w; move it away if no node needs it", err)
@@ -72,7 +75,7 @@ func JoinNode(ctx context.Context, host machine.Machine, cfg *config.Config, tok
 }
 
 func applicantOf(cfg *config.Config) *Applicant {
-	a := &Applicant{Version: state.Version, Addr: cfg.Cluster.Address, Domain: cfg.SIP.Domain, Service: cfg.SIP.Address, Service6: cfg.SIP.Address6, Port: cfg.SIP.PCSCF}
+	a := &Applicant{Version: state.Version, Addr: cfg.Cluster.Address, Domain: cfg.SIP.Domain, Service: cfg.SIP.Address, Service6: cfg.SIP.Address6, Port: cfg.SIP.PCSCF, Witness: cfg.Witness()}
 	for _, w := range cfg.Workers {
 		a.Workers = append(a.Workers, w.ID)
 	}

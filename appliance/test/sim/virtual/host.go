@@ -14,6 +14,7 @@ type Host struct {
 	net  *Network
 	addr netip.Addr
 
+	distance   time.Duration
 	off        bool
 	booted     time.Time
 	processes  map[*Process]bool
@@ -38,6 +39,13 @@ func (n *Network) AddHost(addr netip.Addr) *Host {
 	}
 	n.hosts = append(n.hosts, h)
 	return h
+}
+
+// SetDistance delays every packet from and to the host.
+func (h *Host) SetDistance(d time.Duration) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.distance = d
 }
 
 // PowerOff ends all processes without a packet to their peers, and loses what was not

@@ -111,7 +111,7 @@ func (n *Network) delay(from, to *Host) time.Duration {
 	if from == to {
 		return 0
 	}
-	return latency + n.impairment.Delay + time.Duration(n.random.Int64N(int64(n.impairment.Jitter)+1))
+	return latency + from.distance + to.distance + n.impairment.Delay + time.Duration(n.random.Int64N(int64(n.impairment.Jitter)+1))
 }
 
 // after runs fn under the lock, which the caller holds: at once if d is 0.
