@@ -129,7 +129,7 @@ func TestARequestWaitsForAPhoneWhoseFrontIsDown(t *testing.T) {
 				busy := &link.SIP{To: g, Entry: 'p', Flow: from, Raw: ringing.Response(486, "", "b").Bytes()}
 				final := func(status int) bool { return status >= 200 }
 				early := w.send("n1", busy)
-				sleep(11 * time.Second)
+				sleep(9 * time.Second) // each send has taken one
 				if got := statuses(append(early, w.sentOver(from)...)); slices.ContainsFunc(got, final) {
 					t.Fatalf("responses after 11 s: %v", got)
 				}

@@ -76,6 +76,9 @@ func (p *phone) awaitWithin(t *testing.T, e event, timeout time.Duration) (at ti
 	return at
 }
 
+// microphone outlasts each call: baresip hangs up at its end.
+var microphone = string(wav.Encode(make([]int16, 300*tone.Rate)))
+
 // baresipConfig loads no STUN, TURN or ICE.
 const baresipConfig = `module_path /usr/lib/baresip/modules
 module g711.so
@@ -102,7 +105,7 @@ func (s *site) baresip(t *testing.T, transport string) *phone {
 	user, ns := s.newUser(t, node == s.Nodes[0])
 	p, o := newPhone(t, "baresip on "+transport, user, ns.Prefix(), "^P-Associated-URI", "CALL_INCOMING", "CALL_ESTABLISHED", "CALL_CLOSED")
 	program := baresip.Start(t, o, process.Files{
-		"config": baresipConfig, "microphone.wav": string(wav.Encode(make([]int16, 300*tone.Rate))), // it hangs up at the end
+		"config": baresipConfig, "microphone.wav": microphone,
 		"accounts": fmt.Sprintf("<sip:%s@%v;transport=%s>;auth_pass=%s\n", user, node.Service, transport, e2e.Password),
 	}, "-s")
 	ns.Do(t, func() {
@@ -128,8 +131,9 @@ func (s *site) linphone(t *testing.T, transport string, server netip.Addr) *phon
 	p, o := newPhone(t, name, user, withHosts,
 		`to \[LinphoneRegistrationOk\]`, "Receiving new incoming call", "Media streams established", `Call \d+ with .* (ended|error)`)
 	o.Noise = regexp.MustCompile(`.*(mediastreamer|ortp|bctbx)-.*\n`)
-	process.Files{"hosts": fmt.Sprintln(server, domain)}.Write(t, o.Dir)
+	process.Files{"hosts": fmt.Sprintln(server, domain), "microphone.wav": microphone}.Write(t, o.Dir)
 	program := linphone.Start(t, o, "[sip]\nroot_ca="+filepath.Join(s.Nodes[0].DataDir(), "pki/ca.pem")+"\n", "-d", "1")
+	program.Send(t, "play microphone.wav")
 	port := map[string]int{"tcp": 5060, "tls": 5061}[transport] // this network has no DNS server to answer an SRV query
 	program.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s:%d;transport=%s %s", user, domain, port, transport, e2e.Password))
 	p.answer = func() { program.Send(t, "answer") }
