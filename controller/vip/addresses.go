@@ -381,7 +381,7 @@ func (a *Addresses) renew(now time.Duration) {
 			}
 			at.kept = now
 		}
-		if at.tell(now) {
+		if a.lost == 0 && at.tell(now) { // or the neighbours would turn from a new holder
 			if err := a.cfg.Host.Announce(ip, at.index); err != nil {
 				a.cfg.Log.Warn("announce a service address", "err", err)
 			}
