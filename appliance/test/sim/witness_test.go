@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/packaging/soak"
 )
 
 // witnessDistance is half the round trip to a witness at another site.
@@ -78,8 +79,10 @@ func witnessFaults(t *testing.T, leader string) {
 }
 
 func TestAPairWithAWitnessBearsEachFault(t *testing.T) {
-	witnessFaults(t, "n1")
 	witnessFaults(t, "n3")
+	if soak.Enabled {
+		witnessFaults(t, "n1")
+	}
 }
 
 func TestAWitnessOnlyVotes(t *testing.T) {
