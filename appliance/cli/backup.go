@@ -292,7 +292,7 @@ func (a *app) backupRestore() *cobra.Command {
 			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
 			"Phones re-register. A machine without a configuration becomes the node that made the backup.\n" +
 			"In another subnet, the node takes its addresses from the configuration or from the flags.",
-		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --key backup.key --cluster-address 10.1.0.1 --service-address 10.1.0.11",
+		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --key backup.key \\\n    --cluster-address 10.1.0.1 --service-address 10.1.0.11",
 		SuggestFor: []string{"load", "import"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.shows(f); err != nil {

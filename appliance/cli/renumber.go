@@ -145,7 +145,7 @@ func (a *app) clusterRenumber() *cobra.Command {
 		Long: "Give the nodes of a stopped cluster other addresses, and keep all their data. Stop every node and change\n" +
 			"the machines' networks. Run this on every node, with the same list of new cluster addresses and with its own\n" +
 			"new service address, then start the nodes. The command rewrites the configuration file.",
-		Example:    "  bellwether cluster renumber n1=10.1.0.1 n2=10.1.0.2 n3=10.1.0.3 --service-address 10.1.0.11",
+		Example:    "  bellwether cluster renumber n1=10.1.0.1 n2=10.1.0.2 n3=10.1.0.3 \\\n    --service-address 10.1.0.11",
 		SuggestFor: []string{"move", "readdress", "relocate"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
