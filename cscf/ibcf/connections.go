@@ -14,6 +14,7 @@ import (
 
 const (
 	connectionPrefix   = "trunk-connection/"
+	connectionVersion  = 1
 	connectionLifetime = 7 * 24 * time.Hour // after its last request
 	connectionRefresh  = time.Hour
 	maxConnections     = 256 // the least recently stored one makes room
@@ -49,6 +50,7 @@ func (b *IBCF) noteConnection(flow sipmsg.Flow) {
 	flow.Node = strings.Clone(flow.Node) // it outlives the frame's buffer
 	c.stored[flow] = now
 	var w packed.Writer
+	w.Number(connectionVersion)
 	w.Flow(flow)
 	b.env.Store.Put(b.env.Group.ID, connectionPrefix+flow.String(), w.Piece().Bytes(), now.Add(connectionLifetime), nil)
 	if len(c.stored) > maxConnections {
@@ -60,7 +62,7 @@ func (b *IBCF) noteConnection(flow sipmsg.Flow) {
 
 func (c *connections) load(r ha.Record) {
 	in := packed.Of(r.Value).Read()
-	if flow := in.Flow(); in.Err() == nil {
+	if version, flow := in.Number(), in.Flow(); version == connectionVersion && in.Err() == nil {
 		c.stored[flow] = r.Expires.Add(-connectionLifetime)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 const (
 	byePrefix   = "bye/"
+	byeVersion  = 1
 	byeLifetime = 2 * time.Minute
 	byePoll     = time.Second      // for a new flow
 	byeRetry    = 10 * time.Second // over the same flow: only the way to its front may have been lost
@@ -55,6 +56,7 @@ func (c *CSCF) deferBye(r *transaction.Request, m *sipmsg.Message, b *binding) b
 		return false
 	}
 	var w packed.Writer
+	w.Number(byeVersion)
 	w.Fixed(b.ID)
 	w.Bool(needsTLS(r.Message))
 	w.Text(string(m.Bytes()))
@@ -79,6 +81,9 @@ func (c *CSCF) deferBye(r *transaction.Request, m *sipmsg.Message, b *binding) b
 // loadBye begins to wait for the phone of a stored BYE.
 func (c *CSCF) loadBye(r ha.Record) bool {
 	in := packed.Of(r.Value).Read()
+	if in.Number() != byeVersion {
+		return false
+	}
 	bye := &lateBye{key: r.Key, binding: in.Fixed(), sips: in.Bool(), size: int64(len(r.Value)), until: r.Expires}
 	m, err := sipmsg.Parse([]byte(in.Text()))
 	if err = cmp.Or(in.Err(), err); err != nil {

@@ -957,7 +957,7 @@ paths:
     post:
       operationId: runPlan
       summary: Run a plan
-      description: Send the request and the basis of a plan. A stale basis is a conflict. The plan continues if the client disconnects. The last line has result or failed. Adding or removing a worker, removing a node or controller, and serve-alone need the role administrator.
+      description: Send the request and the basis of a plan. A stale basis is a conflict. The plan continues if the client disconnects. The last line has result or failed. Adding or removing a worker, removing a node or controller, a takeover and serve-alone need the role administrator.
       tags: [plans]
       x-role: operator
       requestBody:
@@ -2797,6 +2797,9 @@ components:
         calls_moved:
           format: int64
           type: integer
+        phones_to_reconnect:
+          format: int64
+          type: integer
         quorum_after:
           $ref: '#/components/schemas/Quorum'
         users_exposed:
@@ -3865,6 +3868,8 @@ components:
           type: string
         votes:
           type: boolean
+        witness:
+          type: boolean
       required:
         - name
         - address
@@ -4019,7 +4024,7 @@ components:
           description: Proceed even if users or calls may be lost.
           type: boolean
         kind:
-          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer.'
+          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer, cluster takeover.'
           type: string
         node:
           description: The node of the worker to add.
@@ -4047,7 +4052,7 @@ components:
           description: Proceed even if users or calls may be lost.
           type: boolean
         kind:
-          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer.'
+          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer, cluster takeover.'
           type: string
         node:
           description: The node of the worker to add.
@@ -4077,6 +4082,8 @@ components:
           type: number
         plan:
           $ref: '#/components/schemas/Plan'
+        reconnects:
+          $ref: '#/components/schemas/Reconnects'
         result:
           description: done, rolled back, stopped, unknown or not tried.
           type: string
@@ -4162,6 +4169,22 @@ components:
         - registrations
         - failures
         - messages
+      type: object
+    Reconnects:
+      properties:
+        after_ms:
+          format: int64
+          type: integer
+        phones:
+          format: int64
+          type: integer
+        reconnected:
+          format: int64
+          type: integer
+      required:
+        - phones
+        - reconnected
+        - after_ms
       type: object
     Refusal:
       properties:
@@ -4751,6 +4774,9 @@ components:
           description: Messages and connections that this node refused since it started, by reason.
           nullable: true
           type: object
+        schema:
+          format: int64
+          type: integer
         spread:
           $ref: '#/components/schemas/Spread'
         subscribers:
