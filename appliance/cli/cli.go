@@ -230,6 +230,9 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 		last.What, last.Write = "so the node's admin socket is unknown", "fix the file, or name the node's socket with --socket"
 		return nil, append(problems, last)
 	}
+	if err == nil && !exists(socket) {
+		err = a.checkSuperseded()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -105,6 +105,9 @@ func head(w io.Writer, s api.Status) {
 	}
 	fmt.Fprintf(w, "Answered by  %s, version %s\n", clean(s.Node), clean(s.Version))
 	fmt.Fprintf(w, "Users        %d registered, %d subscriber%s\n", s.Users, s.Subscribers, ending(s.Subscribers))
+	if s.Cluster == "" {
+		fmt.Fprintln(w, "             stored data is shown once there is a leader")
+	}
 	if s.Spread != nil {
 		fmt.Fprintf(w, "             %s\n", clean(s.Spread.String()))
 	}

@@ -27,6 +27,14 @@ func (a *app) clusterTakeover() *cobra.Command {
 	}, "", nil)
 }
 
+// checkSuperseded explains a node that stays stopped after a takeover.
+func (a *app) checkSuperseded() error {
+	if cfg, err := config.Load(a.config); err == nil && consensus.Superseded(filepath.Join(cfg.Node.DataDir, "raft")) != nil {
+		return api.Errorf(api.Unreachable, "no node is running here, because the other node has taken over").Advise("run 'bellwether cluster rejoin' here")
+	}
+	return nil
+}
+
 // rejoined is the result of cluster rejoin.
 type rejoined struct {
 	Node    string   `json:"node"`

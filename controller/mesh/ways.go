@@ -149,7 +149,7 @@ func (w *way) turned(via string) {
 	default:
 	}
 	if via == "" {
-		w.m.log.Info("direct link to a node is restored", "to", w.node)
+		w.m.log.Info("no longer relaying; using the direct link to a node", "to", w.node)
 		w.m.comeBack(w.node)
 		return
 	}

@@ -27,7 +27,7 @@ func familyAlarms(st *state.State) []api.Alarm {
 		var with, without []string
 		for n := range st.Nodes() {
 			switch {
-			case !serving[n.Name]:
+			case !serving[n.Name], !n.Service.IsValid(): // or it has not started since a renumbering
 			case f.of(n.Service) || f.of(n.Service6):
 				with = append(with, n.Name)
 			default:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/consensus"
+	"bellwether/controller/failover/membership"
 	"bellwether/controller/hub"
 	"bellwether/controller/monitor/incident"
 	"bellwether/controller/state"
@@ -19,9 +20,12 @@ type succession struct {
 }
 
 // leading is for Controller.WhileLeading.
-func (s *succession) leading(ctx context.Context, self string, l consensus.Leadership) {
+func (s *succession) leading(ctx context.Context, self string, l consensus.Leadership, tookOver bool) {
 	s.mu.Lock()
 	lead := s.next
+	if tookOver && lead.Previous == "" {
+		l.Contact = time.Time{} // Raft counts the takeover as one
+	}
 	if lead.Elected = l.Elected; !l.Contact.IsZero() && (lead.Previous != self || l.Contact.After(lead.Vacant)) {
 		if lead.Vacant = l.Contact; lead.Previous == "" { // it led for less than a sample
 			lead.Previous = "?"
@@ -58,7 +62,10 @@ func (mon *Monitor) record(ctx context.Context) {
 	wg.Go(func() { mon.history.keep(ctx) })
 	wg.Go(func() { mon.commitIncidents(ctx, changes) })
 	wg.Go(func() {
-		ctl.WhileLeading(ctx, func(ctx context.Context, l consensus.Leadership) { leaders.leading(ctx, self, l) })
+		ctl.WhileLeading(ctx, func(ctx context.Context, l consensus.Leadership) {
+			peer, _ := membership.Peer(ctl.Membership().Get(), self)
+			leaders.leading(ctx, self, l, ctl.Fenced(peer.Name))
+		})
 	})
 	var tracker incident.Tracker
 	for {

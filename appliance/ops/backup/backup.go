@@ -292,7 +292,7 @@ func unassigned(st *state.State, node string) *state.State {
 			all = append(all, state.Command{SetSynced: &state.SetSynced{Group: g.ID, Epoch: g.Epoch, Standby: g.Standby()}})
 		}
 	}
-	st, _ = st.Apply(st.Index()+1, all)
+	st, _ = st.Apply(st.Index()+1, append(all, intoService(st, node)...))
 	return st
 }
 

@@ -22,7 +22,8 @@ func quorum(cfg *config.Config) (all []Finding) {
 	defer c.Close()
 	s, _ := c.Status(ctx) // the node need not be running
 	for _, a := range s.Alarms {
-		if d, _ := alarm.Find(a.Code); d.Code == alarm.SinglePointOfFailure.Code || d.Code == alarm.ControllersWaiting.Code {
+		switch d, _ := alarm.Find(a.Code); d.Code {
+		case alarm.SinglePointOfFailure.Code, alarm.ControllersWaiting.Code, alarm.NoQuorum.Code, alarm.NoLeader.Code:
 			all = append(all, Finding{"quorum", Warning, a.Text, a.WhatToDo})
 		}
 	}

@@ -240,6 +240,8 @@ func (l *life) upgrade(t *testing.T) {
 	})
 	for _, m := range l.all {
 		m.do(t, "bellwether version | grep 'runs .*+next'; bellwether backup list; bellwether backup verify /var/lib/bellwether/backups/*", "-upgrade.tar", "The backup is intact")
+		m.do(t, "! ls -l /proc/$("+mainPID+"-addresses)/exe | grep deleted") // the address helper is upgraded too
+		m.do(t, "! journalctl --unit bellwether | grep -E 'raw socket|nftables rules'")
 	}
 	l.n2.do(t, "bellwether cluster upgrade", "restart 0 nodes")
 }

@@ -45,6 +45,8 @@ func TestOneOfTwoMachinesTakesOverAndTheOtherRejoins(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("n1 keeps running with its old state")
 	}
+	_, err = run(t, n1, "status")
+	says(t, err, "the other node has taken over")
 	_, err = run(t, n1, "check")
 	says(t, err, "run 'bellwether cluster rejoin' here")
 	does(t, n1, "cluster", "rejoin", "--yes")

@@ -123,6 +123,8 @@ func (v View) demote(voters []Server) Step {
 		return Step{}
 	case worst.Silent < reconnectWithin && len(filter(voters, Server.up)) < len(voters)-1:
 		return Step{} // a new leader cannot tell yet which of them is lost
+	case v.Voters == 1:
+		return Step{Demote, worst.Name, "one of two nodes votes"}
 	case !worst.up():
 		return Step{Demote, worst.Name, "the node is down, and another node votes in its place"}
 	}

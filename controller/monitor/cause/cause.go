@@ -165,7 +165,7 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		return c.standby(w), true
 	case alarm.WorkerDown.Code, alarm.Unserved.Code:
 		if !c.replicated(a) { // another I-CSCF or PN stands in
-			r = c.absence(w.Node)
+			r = cmp.Or(c.fault(c.State.ActiveNode(w.Group)), c.absence(w.Node))
 		}
 		return cmp.Or(r, c.find(alarm.NoQuorum.Code, "")), true
 	case alarm.Silenced.Code:
@@ -221,6 +221,9 @@ func (c correlation) restarts(within time.Duration) root {
 }
 
 func (c correlation) fault(node string) root {
+	if node == "" {
+		return root{}
+	}
 	r := cmp.Or(c.down(node), c.find(alarm.DiskFull.Code, node), c.find(alarm.StoreFailed.Code, node))
 	if r.key == "" && c.recent(c.Nodes[node].Crashed, Recovery) {
 		return cmp.Or(c.find(alarm.ChildCrashed.Code+":worker", node), c.find(alarm.ChildCrashed.Code+":front", node))

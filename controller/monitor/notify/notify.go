@@ -8,6 +8,9 @@
 // Around a change of leader, and between parts of a cluster that do not reach
 // each other, a message may come twice.
 //
+// A node that reached nobody, and then finds a leader, was itself cut off: it withdraws what
+// it could not send meanwhile.
+//
 // A suppressed alarm goes only to syslog, as a notice. It is raised again, for every
 // target, if it stops being suppressed.
 //
@@ -23,6 +26,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/api"
@@ -65,6 +69,7 @@ type Sender struct {
 	told     map[string]told // by key: what there was when somebody spoke last
 	speaks   bool            // it was this node
 	heard    time.Time       // when another one led last
+	isolated *atomic.Bool    // while this node reaches nobody: see pending
 	leadless time.Time       // since when nobody leads; zero: somebody does
 }
 
@@ -94,6 +99,12 @@ func (s *Sender) See(cluster string, alarms []api.Alarm, leader string, reached 
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if leader != "" && s.isolated != nil {
+		s.isolated.Store(leader != s.node)
+		s.isolated = nil
+	} else if leader == "" && len(reached) == 0 && s.isolated == nil {
+		s.isolated = new(atomic.Bool)
+	}
 	speaks := s.speaker(leader, reached, now)
 	if leader == "" && !speaks {
 		return // who speaks next says what began and ended meanwhile
@@ -164,7 +175,7 @@ func (s *Sender) put(m Message) {
 		if _, logs := q.target.(*Syslog); m.Alarm.Suppressed && !logs {
 			continue
 		}
-		if dropped := q.put(m); dropped {
+		if dropped := q.put(pending{m, s.isolated}); dropped {
 			s.log.Warn("alarm queue is full; dropped the oldest notification", "to", q.target.String())
 		}
 	}
@@ -185,10 +196,18 @@ type queue struct {
 	wake   chan struct{}
 
 	mu      sync.Mutex
-	waiting []Message
+	waiting []pending
 }
 
-func (q *queue) put(m Message) (dropped bool) {
+// pending is a message in a queue.
+type pending struct {
+	Message
+	withdrawn *atomic.Bool // nil: never
+}
+
+var errWithdrawn = errors.New("withdrawn")
+
+func (q *queue) put(m pending) (dropped bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) == maxWaiting {
@@ -202,11 +221,11 @@ func (q *queue) put(m Message) (dropped bool) {
 	return dropped
 }
 
-func (q *queue) next() (Message, bool) {
+func (q *queue) next() (pending, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) == 0 {
-		return Message{}, false
+		return pending{}, false
 	}
 	m := q.waiting[0]
 	q.waiting = q.waiting[1:]
@@ -214,6 +233,7 @@ func (q *queue) next() (Message, bool) {
 }
 
 func (q *queue) run(ctx context.Context, log *slog.Logger) {
+	unsent := map[string]bool{} // by key: withdrawn, so their end is no news
 	for {
 		m, ok := q.next()
 		if !ok {
@@ -224,7 +244,13 @@ func (q *queue) run(ctx context.Context, log *slog.Logger) {
 			}
 			continue
 		}
-		if err := q.send(ctx, m, log); err != nil && ctx.Err() == nil {
+		skip := unsent[m.Alarm.Key] && m.Event == "ended"
+		if delete(unsent, m.Alarm.Key); skip {
+			continue
+		}
+		if err := q.send(ctx, m, log); errors.Is(err, errWithdrawn) {
+			unsent[m.Alarm.Key] = true
+		} else if err != nil && ctx.Err() == nil {
 			log.Error("send an alarm", "to", q.target.String(), "code", m.Alarm.Code, "event", m.Event, "err", err)
 		}
 		if ctx.Err() != nil {
@@ -236,11 +262,14 @@ func (q *queue) run(ctx context.Context, log *slog.Logger) {
 // ErrRefused means that a target will not take the message, however often it is sent.
 var ErrRefused = errors.New("refused")
 
-func (q *queue) send(ctx context.Context, m Message, log *slog.Logger) error {
+func (q *queue) send(ctx context.Context, m pending, log *slog.Logger) error {
 	begun, pause := time.Now(), firstPause
 	for {
+		if m.Event == "raised" && m.withdrawn != nil && m.withdrawn.Load() {
+			return errWithdrawn
+		}
 		sctx, cancel := context.WithTimeout(ctx, sendWithin)
-		err := q.target.Send(sctx, m)
+		err := q.target.Send(sctx, m.Message)
 		cancel()
 		switch {
 		case err == nil:
