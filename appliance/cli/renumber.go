@@ -49,7 +49,10 @@ func (n newAddresses) in(cfg *config.Config, nodes map[string]netip.AddrPort) (_
 	if to.Service6, err = config.ParseServiceAddress(n.service6); n.service6 != "" && err != nil {
 		return nil, usagef("--service-address6 %.60q %v; write one such as 2001:db8::11", n.service6, err)
 	}
-	return cfg.Renumbered(to)
+	if cfg, err = cfg.Renumbered(to); err != nil {
+		return nil, err
+	}
+	return cfg, checkNewAddresses(cfg)
 }
 
 // save writes the configuration, if a flag was given.
@@ -223,7 +226,23 @@ func (a *app) renumbering(args []string, to newAddresses) (r renumbering, err er
 	if r.members.Revision > 0 {
 		err = r.members.Validate()
 	}
-	return r, cmp.Or(err, checkNewAddresses(r.cfg))
+	return r, cmp.Or(err, r.checkPeers())
+}
+
+// checkPeers refuses an address at which this node could not reach another.
+func (r renumbering) checkPeers() error {
+	own := r.cfg.Cluster.Address.Addr()
+	for _, m := range r.members.Members {
+		at, _ := netip.ParseAddrPort(m.Addr) // validated when read
+		switch a := at.Addr(); {
+		case a == own:
+		case a == r.cfg.SIP.Address || a == r.cfg.SIP.Address6:
+			return usagef("%s would be both the address of %s and the service address of %s; choose a free one", a, m.Name, r.cfg.Node.Name)
+		case a.IsLoopback() != own.IsLoopback() || !a.IsLoopback() && !a.IsGlobalUnicast():
+			return usagef("%s cannot be reached at %s from %s; write the address of its machine", m.Name, a, own)
+		}
+	}
+	return nil
 }
 
 func (a *app) printRenumbering(r renumbering) {

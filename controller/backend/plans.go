@@ -32,6 +32,11 @@ func (s *Backend) view(ctx context.Context, who string) plan.View {
 		v.Workers[node] = true
 	}
 	v.Leader, _ = s.cfg.Controller.Leader()
+	select {
+	case <-s.cfg.Controller.Replayed():
+	default:
+		v.NeverLed = true
+	}
 	v.Self, v.Alone = s.cfg.Node, map[string]bool{}
 	for w := range s.alone.list() {
 		v.Alone[w] = true

@@ -109,11 +109,14 @@ func write(dir, path string, o owner) error {
 		return fmt.Errorf("claim data directory: %w", err)
 	}
 	tmp := path + ".new"
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NOFOLLOW, 0o600)
+	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return fmt.Errorf("claim data directory: %w", err)
 	}
 	_, err = f.Write(append(text, '\n'))
+	if err == nil { // in this order, the file keeps the block of reserveOwner
+		err = f.Truncate(int64(len(text) + 1))
+	}
 	if err == nil {
 		err = f.Sync()
 	}

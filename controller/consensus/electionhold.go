@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -59,5 +60,8 @@ func editOwner(dir string, edit func(*owner)) error {
 		return err
 	}
 	edit(&own)
-	return write(dir, filepath.Join(dir, ownerFile), own)
+	path := filepath.Join(dir, ownerFile)
+	_ = os.Rename(filepath.Join(dir, spareOwnerFile), path+".new") // it matters only on a full disk
+	defer reserveOwner(dir)
+	return write(dir, path, own)
 }

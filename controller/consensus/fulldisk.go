@@ -84,6 +84,7 @@ func (c *Controller) measureSpace() Space {
 
 // watchSpace keeps Space and the reserve up to date.
 func (c *Controller) watchSpace() {
+	reserveOwner(c.cfg.DataDir)
 	for {
 		s := c.measureSpace()
 		needed := s.Needed

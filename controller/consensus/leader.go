@@ -236,10 +236,27 @@ func (c *Controller) TransferLeadership(ctx context.Context, to string) error {
 	default:
 		err = c.askTransfer(ctx, leader, to)
 	}
-	if err != nil {
+	if err != nil && (leader == "" || !c.Members()[to] || !c.becomesLeader(ctx, to)) {
 		return fmt.Errorf("transfer leadership: %w", c.reason(err))
 	}
 	return nil
+}
+
+// becomesLeader waits for a distant member, whose election outlasts Raft's timeout of a transfer.
+func (c *Controller) becomesLeader(ctx context.Context, name string) bool {
+	ctx, cancel := context.WithTimeout(ctx, handOver)
+	defer cancel()
+	for {
+		leader, changed := c.leader.leader()
+		if leader == name {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 // transferHere stops whatever runs while this member leads, and waits until what

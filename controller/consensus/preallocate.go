@@ -44,3 +44,13 @@ func openSnapshots(dir string, log *slog.Logger) (*raft.FileSnapshotStore, error
 	defer func() { _ = os.WriteFile(spare, nil, 0o600) }()
 	return raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshots, raftLogger(log))
 }
+
+const spareOwnerFile = "spare-block"
+
+// reserveOwner keeps a block for editOwner, so that a takeover can be recorded on a full disk.
+func reserveOwner(dir string) {
+	if f, err := os.OpenFile(filepath.Join(dir, spareOwnerFile), os.O_WRONLY|os.O_CREATE|unix.O_NOFOLLOW, 0o600); err == nil {
+		_, _ = f.Write(make([]byte, 4096))
+		_ = f.Close()
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -57,7 +58,8 @@ func (c *Controller) checkTakeover() (string, error) {
 		return "", fmt.Errorf("the cluster has %d nodes, not two", c.size())
 	case own.CatchingUp || !c.founding.took.Load():
 		return "", fmt.Errorf("node %s has not received the whole cluster state", c.cfg.Node)
-	case len(c.round(c.says())) > 0:
+	// After an interrupted takeover, the other node may have set its log aside already.
+	case slices.ContainsFunc(c.round(c.says()), func(a foundingMsg) bool { return a.Begun || !c.Fenced(a.Node) }):
 		return "", fmt.Errorf("node %s is up", peer.Name)
 	}
 	if leader, led := c.Leader(); led {
@@ -158,7 +160,7 @@ func (c *Controller) meet(own, rival foundingMsg) bool {
 	}
 	if rival.supersedes(own) {
 		if err := c.editOwner(func(o *owner) { o.SupersededBy = rival.Node }); err != nil {
-			c.log.Error("record the takeover", "err", err)
+			why = fmt.Errorf("%w; before that, repair the disk and start the node once more (%w)", why, err)
 		}
 	}
 	c.oust(why)

@@ -137,5 +137,8 @@ func (s *step) pair(g state.Group, home state.Worker, want map[string]string, fi
 	if to == "" && g.Serving != g.Home {
 		return // its home stays its standby, for want of a better one
 	}
+	if to == "" && s.Now-s.seen[standby.Node] < AwayFor && standby.Node != server.Node && !s.State.Leaving(standby.Node) {
+		return // a drained standby is better than none
+	}
 	s.act.Commands = append(s.act.Commands, state.Command{SetPartner: &state.SetPartner{Worker: home.ID, Partner: partner}})
 }

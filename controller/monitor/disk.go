@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	whileNeeded = "new users, subscriber changes and voice messages are refused; registered phones and emergency calls work"
+	whileNeeded = "new users, subscriber changes and voice messages are refused; registered phones and emergency calls work, but this node is no standby for another"
 	whileSpared = "its groups fail over; one without a standby in sync goes on, but refuses voice messages"
 )
 

@@ -1,8 +1,8 @@
 package workerproc
 
 import (
-	"strconv"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"

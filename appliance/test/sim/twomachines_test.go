@@ -157,6 +157,20 @@ func TestTheSurvivorOfTwoMachinesTakesOver(t *testing.T) {
 	}
 }
 
+func TestADrainedOneOfTwoMachinesCanTakeOver(t *testing.T) {
+	simulateTwo(t, "two, one drained", 1, func(s *scene) {
+		s.judge("drained", detour, func() { s.must(s.b.carryOut(api.NodeDrain, s.a.name)) })
+		time.Sleep(5 * time.Second)
+		s.awaitPhones()
+		s.refuses = true
+		s.judge("taken over", linkEnd+linkEnd, func() {
+			s.b.powerOff()
+			s.takeOver(s.a)
+		})
+		s.rejoin(s.b)
+	})
+}
+
 func TestAMachineThatWasNotOffYieldsToTheTakeover(t *testing.T) {
 	simulateTwo(t, "two, one cut off", 1, func(s *scene) {
 		s.cut(s.a.host, s.b.host)
@@ -202,6 +216,13 @@ func TestTheVoterOfTwoMachinesAsksBeforeItServes(t *testing.T) {
 
 		startsAlone(s.a, false)
 		s.takeOver(s.a)
+		time.Sleep(6 * time.Second)
+		all, err := s.a.admin.Incidents(s.t.Context())
+		if !slices.ContainsFunc(all, func(in api.Incident) bool {
+			return in.Cause == "cluster_down" && time.Since(in.Start) < 20*time.Second && in.OutageMS != nil && *in.OutageMS >= 8000
+		}) {
+			s.t.Fatalf("the incidents lack the power cut: %+v, %v", all, err)
+		}
 		s.rejoin(s.b)
 
 		s.set(membership.WaitSetting, "") // as in a cluster of an earlier release
@@ -209,8 +230,8 @@ func TestTheVoterOfTwoMachinesAsksBeforeItServes(t *testing.T) {
 		otherStarts()
 		startsAlone(s.b, false)
 		p, err := s.b.admin.Plan(s.t.Context(), api.PlanRequest{Kind: api.ClusterTakeover})
-		if !strings.Contains(fmt.Sprint(p.Warnings), membership.WaitSetting+" is off") {
-			s.t.Fatalf("got %v, %v; want a warning of the setting", p.Warnings, err)
+		if !strings.Contains(fmt.Sprint(p.Warnings), membership.WaitSetting+" is off") || p.Effects.Exposed == 0 {
+			s.t.Fatalf("got %v, %v; want warnings of the setting, and of what it may have missed", p.Warnings, err)
 		}
 		s.takeOver(s.b)
 		s.a.boot()

@@ -31,6 +31,9 @@ import (
 
 // View is what a plan is made from.
 type View struct {
+	// NeverLed says that this node has had no leader since its start.
+	NeverLed bool
+
 	State       *state.State
 	Leader      string
 	Controllers map[string]bool   // the members of the Raft group, and whether each has a vote

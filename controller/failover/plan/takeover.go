@@ -47,6 +47,12 @@ func (m *maker) takeover(target string) error {
 	case !membership.Waits(st):
 		m.warn("%s is off: if %s starts and cannot reach %s, it serves its old state; set that to on for the next time", membership.WaitSetting, peer, self)
 	}
+	if m.v.NeverLed && !m.v.Controllers[self] {
+		for g := range st.Groups() {
+			m.unsafe, m.exposed = append(m.unsafe, g.ID), append(m.exposed, g.ID)
+		}
+		m.warn("%s has not reached %s since its start: if %[2]s ran while %[1]s was off, ALL CHANGES OF THAT TIME ARE LOST, also subscribers and voice messages; if you can, start %[2]s instead", self, peer)
+	}
 	m.warn("what %s did since its last contact with %s is lost; when it is back, run 'bellwether cluster rejoin' on it", peer, self)
 	m.warn("%s MUST BE OFF: if it is only cut off, both serve the same users (split brain)", peer)
 	return nil
@@ -83,7 +89,7 @@ func (m *maker) takeGroup(g state.Group) error {
 		return m.leave(g, was.Standby(), true)
 	default:
 		m.unsafe, m.exposed = append(m.unsafe, g.ID), append(m.exposed, g.ID)
-		m.warn("%s has no copy of the group of %s (%s), which stays without service", m.v.Self, g.Home, g.Kind)
+		m.warn("%s has no copy of the group of %s (%s), which stays without service; a rejoin sets its only copy aside", m.v.Self, g.Home, g.Kind)
 	}
 	return nil
 }

@@ -170,9 +170,10 @@ func (l *ledger) openNode(name string) {
 		l.open(name, n.Stop, n.Stopped)
 	}
 	if n.DiskFull {
-		if in := l.open(name, DiskFull, l.Now); in.Cause == StoreFailed { // its failover was known first
-			in.Cause = DiskFull
+		if in := l.since(name, l.Now.Add(-cause.Settle)); in != nil && in.Cause == StoreFailed { // its failover was known first
+			in.Cause, in.End = DiskFull, 0
 		}
+		l.open(name, DiskFull, l.Now)
 	}
 	if l.recent(n.WorkerExit) {
 		l.open(name, WorkerCrashed, n.WorkerExit)
