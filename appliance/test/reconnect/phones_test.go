@@ -4,15 +4,19 @@ package reconnect
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"path/filepath"
 	"regexp"
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
+
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/baresip"
 	"bellwether/appliance/test/e2e/linphone"
+	"bellwether/appliance/test/e2e/netns"
 	"bellwether/appliance/test/e2e/process"
 	"bellwether/media/codec/tone"
 	"bellwether/media/codec/wav"
@@ -127,20 +131,39 @@ func (s *site) linphone(t *testing.T, transport string, server netip.Addr) *phon
 		ns.Run(t, "ip addr add fd00:99::%d/64 dev eth0 nodad", s.hosts)
 		ns.Run(t, "ip route add default via fd00:99::1")
 	}
-	withHosts := append(ns.Prefix(), "unshare", "--mount", "sh", "-c", `mount --bind hosts /etc/hosts && exec "$@"`, "sh")
-	p, o := newPhone(t, name, user, withHosts,
+	serveDNS(t, ns, server)
+	withDNS := append(ns.Prefix(), "unshare", "--mount", "sh", "-c", `mount --bind resolv.conf /etc/resolv.conf && exec "$@"`, "sh")
+	p, o := newPhone(t, name, user, withDNS,
 		`to \[LinphoneRegistrationOk\]`, "Receiving new incoming call", "Media streams established", `Call \d+ with .* (ended|error)`)
 	o.Noise = regexp.MustCompile(`.*(mediastreamer|ortp|bctbx)-.*\n`)
-	process.Files{"hosts": fmt.Sprintln(server, domain), "microphone.wav": microphone}.Write(t, o.Dir)
+	process.Files{"resolv.conf": "nameserver 127.0.0.1\n", "microphone.wav": microphone}.Write(t, o.Dir)
 	program := linphone.Start(t, o, "[sip]\nroot_ca="+filepath.Join(s.Nodes[0].DataDir(), "pki/ca.pem")+"\n", "-d", "1")
 	program.Send(t, "play microphone.wav")
-	port := map[string]int{"tcp": 5060, "tls": 5061}[transport] // this network has no DNS server to answer an SRV query
-	program.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s:%d;transport=%s %s", user, domain, port, transport, e2e.Password))
+	program.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s;transport=%s %s", user, domain, transport, e2e.Password))
 	p.answer = func() { program.Send(t, "answer") }
 	p.hangUp = func() { program.Send(t, "terminate") }
 	p.dial = func(to *phone) { program.Send(t, "call", to.user) }
 	p.await(t, registered)
 	return p
+}
+
+// serveDNS gives a machine a resolver that knows the domain. linphonec asks at each reconnect.
+func serveDNS(t *testing.T, ns netns.Namespace, addr netip.Addr) {
+	record, err := dns.NewRR(fmt.Sprint(domain, map[bool]string{false: ". A ", true: ". AAAA "}[addr.Is6()], addr))
+	must(t, err)
+	var socket net.PacketConn
+	ns.Do(t, func() { socket, err = net.ListenPacket("udp", "127.0.0.1:53") })
+	must(t, err)
+	t.Cleanup(func() { _ = socket.Close() })
+	go func() {
+		_ = dns.ActivateAndServe(nil, socket, dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
+			reply := new(dns.Msg).SetReply(query)
+			if q := query.Question[0]; q.Name == record.Header().Name && q.Qtype == record.Header().Rrtype {
+				reply.Answer = []dns.RR{record}
+			}
+			_ = w.WriteMsg(reply)
+		}))
+	}()
 }
 
 // pair is a phone under test, and its far end.

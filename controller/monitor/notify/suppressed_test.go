@@ -31,7 +31,7 @@ func TestASuppressedAlarmIsOnlyANotice(t *testing.T) {
 			webhook += m.Event + " "
 		}
 		for _, m := range s.queues[1].waiting {
-			syslog += log.format(m)[:5]
+			syslog += log.format(m.Message)[:5]
 		}
 		if webhook != tt.webhook || syslog != tt.syslog {
 			t.Errorf("%s: got %q and %q, want %q and %q", tt.name, webhook, syslog, tt.webhook, tt.syslog)
