@@ -118,7 +118,7 @@ func (j *Journal) move(c compaction) {
 	switch {
 	case err == nil:
 		j.switchTo(c.to, segment)
-		j.first, j.size, j.log.bytes, j.retryAt = c.seq+1, size, size, 0
+		j.first, j.size, j.bytes, j.retryAt = c.seq+1, size, size, 0
 		if err := j.removeBefore(c.seq); err != nil {
 			j.o.Log.Warn("journal: remove old segments", "dir", c.to, "err", err)
 		}

@@ -116,13 +116,13 @@ func (a *app) printMove(cfg *config.Config, m backup.Move) {
 		a.others(cfg, names)
 		return
 	}
-	fmt.Fprintf(a.out, "Moves        node %s from %s to %s\n", cfg.Node.Name, clean(m.From.ClusterAddr), m.To.ClusterAddr)
+	_, _ = fmt.Fprintf(a.out, "Moves        node %s from %s to %s\n", cfg.Node.Name, clean(m.From.ClusterAddr), m.To.ClusterAddr)
 	if len(m.Dropped) > 0 {
-		fmt.Fprintf(a.out, "Drops        the service addresses %s\n", strings.Trim(fmt.Sprint(m.Dropped), "[]"))
+		_, _ = fmt.Fprintf(a.out, "Drops        the service addresses %s\n", strings.Trim(fmt.Sprint(m.Dropped), "[]"))
 		a.printAddressChange(cfg)
 	}
 	if names = slices.DeleteFunc(names, func(n string) bool { return n == cfg.Node.Name }); len(names) > 0 {
-		fmt.Fprintf(a.out, "For %s: keep the old node stopped. Join it at its new address, with an empty data\n"+
+		_, _ = fmt.Fprintf(a.out, "For %s: keep the old node stopped. Join it at its new address, with an empty data\n"+
 			"directory and a token: 'bellwether cluster token NODE'.\n", clean(strings.Join(names, ", ")))
 	}
 }
@@ -133,7 +133,7 @@ func (a *app) printAddressChange(cfg *config.Config) {
 	if !cfg.Witness() {
 		at = cfg.SIP.Address.String()
 	}
-	fmt.Fprintf(a.out, "Phones       must register again, at %s or another node's address;\n"+
+	_, _ = fmt.Fprintf(a.out, "Phones       must register again, at %s or another node's address;\n"+
 		"             'bellwether cluster srv' prints the new DNS records\n"+
 		"Trunks       a provider that knows the cluster by its address needs the new one;\n"+
 		"             behind a NAT, change the setting %s\n"+
@@ -176,7 +176,7 @@ func (a *app) clusterRenumber() *cobra.Command {
 				if err := r.save(); err != nil {
 					return err
 				}
-				fmt.Fprintf(a.err, "done; do the same on every other node, then start each: %s\n", a.starter())
+				_, _ = fmt.Fprintf(a.err, "done; do the same on every other node, then start each: %s\n", a.starter())
 			}
 			if a.json {
 				return a.print(r.members.Members)
@@ -248,12 +248,12 @@ func (r renumbering) checkPeers() error {
 func (a *app) printRenumbering(r renumbering) {
 	for i, m := range r.members.Members {
 		if old := r.before.Members[i].Addr; old != m.Addr {
-			fmt.Fprintf(a.out, "Moves        node %s from %s to %s\n", m.Name, old, m.Addr)
+			_, _ = fmt.Fprintf(a.out, "Moves        node %s from %s to %s\n", m.Name, old, m.Addr)
 		} else {
-			fmt.Fprintf(a.out, "Stays        node %s at %s\n", m.Name, m.Addr)
+			_, _ = fmt.Fprintf(a.out, "Stays        node %s at %s\n", m.Name, m.Addr)
 		}
 	}
-	fmt.Fprintf(a.out, "Plan         %s gets the new addresses\nKeeps        subscribers, trunks, mailboxes, attendants and call records\n", clean(r.cfg.File))
+	_, _ = fmt.Fprintf(a.out, "Plan         %s gets the new addresses\nKeeps        subscribers, trunks, mailboxes, attendants and call records\n", clean(r.cfg.File))
 	a.printAddressChange(r.cfg)
 }
 

@@ -72,7 +72,7 @@ func (a *app) rejoin(ctx context.Context, cfg *config.Config, f consent) error {
 	}
 	out := rejoined{Node: cfg.Node.Name, Aside: []string{}}
 	if !a.json {
-		fmt.Fprintf(a.out, "Plan: node %s sets raft and store in %s aside, and copies everything from the other node\n", out.Node, clean(cfg.Node.DataDir))
+		_, _ = fmt.Fprintf(a.out, "Plan: node %s sets raft and store in %s aside, and copies everything from the other node\n", out.Node, clean(cfg.Node.DataDir))
 	}
 	if !f.dry {
 		held, err := stopped(cfg)
@@ -91,12 +91,12 @@ func (a *app) rejoin(ctx context.Context, cfg *config.Config, f consent) error {
 		return a.print(out)
 	}
 	for _, dir := range out.Aside {
-		fmt.Fprintf(a.out, "set aside: %s\n", clean(dir))
+		_, _ = fmt.Fprintf(a.out, "set aside: %s\n", clean(dir))
 	}
 	if out.Started {
-		fmt.Fprintln(a.out, "done; the node runs, and 'bellwether status' shows when it is in sync")
+		_, _ = fmt.Fprintln(a.out, "done; the node runs, and 'bellwether status' shows when it is in sync")
 	} else if !f.dry {
-		fmt.Fprintf(a.out, "done; start it: %s\n", a.starter())
+		_, _ = fmt.Fprintf(a.out, "done; start it: %s\n", a.starter())
 	}
 	return nil
 }
