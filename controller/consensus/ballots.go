@@ -24,6 +24,8 @@ func (c *Controller) awaitVotes() {
 		case <-c.ctx.Done():
 			return
 		case <-changed:
+		case <-c.campaigns:
+			c.forgetLeader()
 		case <-idle:
 			c.allowBallot(c.cfg.electionTimeout)
 		case asked := <-c.ballots:
@@ -46,4 +48,16 @@ func (c *Controller) allowBallot(d time.Duration) {
 	if err := c.raft.ReloadConfig(conf); err != nil {
 		c.log.Error("set the time of an election", "err", err)
 	}
+}
+
+// forgetLeader makes a candidate that still names a leader a follower of nobody. In hashicorp/raft,
+// the target of a failed transfer keeps the leader of its last heartbeat, and so refuses every
+// pre-vote. If that leader dies and the target's own log is too short, nobody is ever elected.
+func (c *Controller) forgetLeader() {
+	term := c.raft.CurrentTerm()
+	if leader, _ := c.raft.LeaderWithID(); leader == "" || c.raft.State() != raft.Candidate {
+		return
+	}
+	request := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}
+	_ = c.trans.AppendEntries(raft.ServerID(c.cfg.Node), c.trans.LocalAddr(), request, new(raft.AppendEntriesResponse)) // the next pre-vote repeats it
 }

@@ -89,7 +89,7 @@ func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 			c, leader, left := slowCluster(t, tt.slow, 120*time.Millisecond)
 			if tt.handsOver {
 				// The first by name writes its own vote before it asks the other one, so its
-				// ballot takes longest. The leader gives up before that ends.
+				// ballot takes longest. The leader gives up before that ends, and may commit without it.
 				_ = c.running[leader].TransferLeadership(c.ctx(), min(left[0].cfg.Node, left[1].cfg.Node))
 			}
 			c.kill(leader)

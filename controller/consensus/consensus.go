@@ -138,33 +138,34 @@ type Config struct {
 
 // Controller is this member. Its methods may be called from any goroutine.
 type Controller struct {
-	cfg      Config
-	log      *slog.Logger
-	known    *membership.Watcher
-	gossip   chan state.Membership // capacity 1: see learn
-	local    *replica
-	raft     *raft.Raft
-	trans    *raft.NetworkTransport
-	ballots  chan uint64 // terms in which this member asks for votes; capacity 1
-	mute     atomic.Bool // nothing of raft leaves any more: see stall
-	store    *raftboltdb.BoltStore
-	merging  barrier[*mergedBatch]
-	disk     *disk // around store
-	spaces   spaces
-	stalled  sync.Once
-	mux      *http.ServeMux
-	server   *http.Server
-	client   *client
-	urgent   *client // for what must not wait behind proposals
-	leader   leaderWatch
-	beats    *beats
-	door     *door
-	founding founding
-	replayed chan struct{} // see watchReplay
-	ousted   chan error    // capacity 1
-	fencing  chan struct{} // capacity 1: wakes keepFence
-	batches  chan *proposal
-	slots    chan struct{} // one per batch under way
+	cfg       Config
+	log       *slog.Logger
+	known     *membership.Watcher
+	gossip    chan state.Membership // capacity 1: see learn
+	local     *replica
+	raft      *raft.Raft
+	trans     *raft.NetworkTransport
+	ballots   chan uint64 // terms in which this member asks for votes; capacity 1
+	mute      atomic.Bool // nothing of raft leaves any more: see stall
+	store     *raftboltdb.BoltStore
+	merging   barrier[*mergedBatch]
+	disk      *disk // around store
+	spaces    spaces
+	stalled   sync.Once
+	mux       *http.ServeMux
+	server    *http.Server
+	client    *client
+	urgent    *client // for what must not wait behind proposals
+	leader    leaderWatch
+	beats     *beats
+	door      *door
+	founding  founding
+	replayed  chan struct{} // see watchReplay
+	ousted    chan error    // capacity 1
+	campaigns chan struct{} // capacity 1: see forgetLeader
+	fencing   chan struct{} // capacity 1: wakes keepFence
+	batches   chan *proposal
+	slots     chan struct{} // one per batch under way
 
 	reconciler reconciler
 	elections  electionHold
@@ -243,7 +244,8 @@ func start(cfg Config) (*Controller, error) {
 	c := &Controller{
 		cfg: cfg, log: cfg.Log, local: newReplica(cfg.Log), ousted: make(chan error, 1), replayed: make(chan struct{}),
 		known: membership.NewWatcher(known), gossip: make(chan state.Membership, 1), reconciler: newReconciler(), fencing: make(chan struct{}, 1),
-		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
+		campaigns: make(chan struct{}, 1),
+		door:      newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if err := c.open(); err != nil {

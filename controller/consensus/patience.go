@@ -40,6 +40,8 @@ type patient struct {
 	quiet   *quiescence
 	// suspend waits while the log of this leader ends at index.
 	suspend func(term, index uint64)
+	// campaign is called before each request for a pre-vote.
+	campaign func()
 
 	mu   sync.Mutex
 	away map[raft.ServerID]chan struct{} // closed when the member answers again
@@ -49,7 +51,7 @@ type patient struct {
 func newPatient(c *Controller, t *raft.NetworkTransport) *patient {
 	return &patient{
 		NetworkTransport: t, ctx: c.ctx, cut: c.cfg.cut, mute: &c.mute, beats: c.beats, ballots: c.ballots, quiet: &c.disk.quiet, suspend: c.suspend,
-		heard: c.cfg.Mesh.Heartbeat, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
+		heard: c.cfg.Mesh.Heartbeat, campaign: func() { offer(c.campaigns, struct{}{}) }, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
 	}
 }
 
@@ -168,6 +170,7 @@ func (p *patient) RequestVote(id raft.ServerID, target raft.ServerAddress, args 
 
 // RequestPreVote implements raft.WithPreVote.
 func (p *patient) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	p.campaign()
 	if err := p.reach(id); err != nil {
 		return err
 	}
