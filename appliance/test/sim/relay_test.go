@@ -34,7 +34,7 @@ func TestARestoredLinkDelaysNoFailover(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			s.judge("frozen", 1200*ms, func() { // a lease, and no election
 				s.net.Restore()
-				for !s.story.logged(`restored" node=` + leader.name) {
+				for !s.story.logged(`using the direct link to a node" node=` + leader.name) {
 					time.Sleep(10 * ms)
 				}
 				leader.process(worker).Freeze()
