@@ -154,6 +154,11 @@ func TestBadInputConnectionFlood(t *testing.T) {
 			}
 		}
 	})
+	// A new listener paces its backlog. This connection is accepted after those of the flood.
+	other := dialWire(t, netip.AddrFrom4(soldier(90_001)), s.n.P())
+	if m := other.ask(t, text(other.request("OPTIONS", "sip:"+s.n.P().String(), "other"), ""), soak.Timeout(10*time.Second)); m == nil || m.status != 200 {
+		t.Errorf("another one is answered %+v", m)
+	}
 	if s.refusals(t, "connection-limited") == limited {
 		t.Error("no connection was refused")
 	}
@@ -162,10 +167,6 @@ func TestBadInputConnectionFlood(t *testing.T) {
 	}
 	if _, err := s.n.Admin.RemoveBan(within(t, 5*time.Second), source); err != nil {
 		t.Error(err)
-	}
-	other := dialWire(t, netip.AddrFrom4(soldier(90_001)), s.n.P())
-	if m := other.ask(t, text(other.request("OPTIONS", "sip:"+s.n.P().String(), "other"), ""), soak.Timeout(10*time.Second)); m == nil || m.status != 200 {
-		t.Errorf("another one is answered %+v", m)
 	}
 }
 
