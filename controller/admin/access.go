@@ -11,101 +11,6 @@ import (
 	"bellwether/controller/api"
 )
 
-// needs says which role a call takes. What is not here is not served.
-var needs = map[string]api.Role{
-	"GET " + api.PathAccess:      api.Viewer,
-	"GET " + api.PathStatus:      api.Viewer,
-	"GET " + api.PathArchive:     api.Viewer,
-	"GET " + api.PathIncidents:   api.Viewer,
-	"GET " + api.PathHistory:     api.Viewer,
-	"GET " + api.PathVersion:     api.Viewer,
-	"GET " + api.PathNodes:       api.Viewer,
-	"GET " + api.PathWorkers:     api.Viewer,
-	"GET " + api.PathWorker:      api.Viewer,
-	"GET " + api.PathUsers:       api.Viewer,
-	"GET " + api.PathUser:        api.Viewer,
-	"GET " + api.PathCalls:       api.Viewer,
-	"GET " + api.PathCallRecords: api.Viewer,
-	"GET " + api.PathFailures:    api.Viewer,
-	"GET " + api.PathSubscribers: api.Viewer,
-	"GET " + api.PathSubscriber:  api.Viewer,
-	"GET " + api.PathBans:        api.Viewer,
-	"GET " + api.PathAudit:       api.Viewer,
-	"GET " + api.PathSettings:    api.Viewer,
-	"GET " + api.PathWatch:       api.Viewer,
-	"GET " + api.PathGrants:      api.Viewer,
-	"GET " + api.PathWebCalls:    api.Viewer,
-	"GET " + api.PathAgentGroups: api.Viewer,
-	"GET " + api.PathAgentGroup:  api.Viewer,
-	"POST " + api.PathPlan:       api.Viewer, // it does nothing
-
-	"GET " + api.PathTrace:    api.Operator, // it shows what people write to each other
-	"POST " + api.PathRunPlan: api.Operator, // at least, see planNeeds
-	"PUT " + api.PathBans:     api.Operator,
-	"DELETE " + api.PathBans:  api.Operator,
-	"PUT " + api.PathAlarm:    api.Operator,
-	"DELETE " + api.PathAlarm: api.Operator,
-
-	"DELETE " + api.PathWebCall: api.Operator,
-	"POST " + api.PathHangUp:    api.Operator,
-
-	"GET " + api.PathIFC:         api.Viewer,
-	"GET " + api.PathIFCXML:      api.Viewer,
-	"POST " + api.PathIFCCheck:   api.Viewer,
-	"POST " + api.PathDeregister: api.Operator,
-	"POST " + api.PathIFC:        api.Administrator,
-	"DELETE " + api.PathIFC:      api.Administrator,
-	"PUT " + api.PathIFCXML:      api.Administrator,
-
-	"GET " + api.PathTrunks:       api.Viewer,
-	"GET " + api.PathTrunk:        api.Viewer,
-	"POST " + api.PathTrunkTest:   api.Operator,
-	"PUT " + api.PathTrunk:        api.Administrator,
-	"DELETE " + api.PathTrunk:     api.Administrator,
-	"GET " + api.PathRoutes:       api.Viewer,
-	"PUT " + api.PathRoutes:       api.Administrator,
-	"POST " + api.PathRouteImport: api.Administrator,
-	"DELETE " + api.PathRoutes:    api.Administrator,
-	"POST " + api.PathExplain:     api.Viewer,
-	"GET " + api.PathCallers:      api.Viewer,
-	"PUT " + api.PathCallers:      api.Administrator,
-
-	"GET " + api.PathMailbox:         api.Viewer,
-	"GET " + api.PathAttendant:       api.Viewer,
-	"GET " + api.PathVoiceMessage:    api.Operator, // as a trace
-	"DELETE " + api.PathVoiceMessage: api.Operator,
-	"PUT " + api.PathMailbox:         api.Administrator,
-	"DELETE " + api.PathMailbox:      api.Administrator,
-	"PUT " + api.PathAttendant:       api.Administrator,
-	"DELETE " + api.PathAttendant:    api.Administrator,
-	"GET " + api.PathHSSPeers:        api.Viewer,
-	"GET " + api.PathHSSProbe:        api.Viewer,
-	"GET " + api.PathRing:            api.Viewer,
-	"GET " + api.PathVirtualNodes:    api.Viewer,
-	"GET " + api.PathRingUser:        api.Viewer,
-	"POST " + api.PathRingLeave:      api.Administrator,
-	"POST " + api.PathRingPromote:    api.Administrator,
-
-	"PUT " + api.PathSubscriber:     api.Administrator,
-	"DELETE " + api.PathSubscriber:  api.Administrator,
-	"DELETE " + api.PathSubscribers: api.Administrator,
-	"POST " + api.PathImport:        api.Administrator,
-	"POST " + api.PathMerge:         api.Administrator,
-	"GET " + api.PathExport:         api.Administrator,
-	"PUT " + api.PathGrants:         api.Administrator,
-	"DELETE " + api.PathGrants:      api.Administrator,
-	"PUT " + api.PathAgentGroup:     api.Administrator,
-	"DELETE " + api.PathAgentGroup:  api.Administrator,
-	"PUT " + api.PathSettings:       api.Administrator,
-	"POST " + api.PathConfirm:       api.Administrator,
-	"POST " + api.PathRollBack:      api.Administrator,
-	"POST " + api.PathUpgrade:       api.Administrator,
-	"POST " + api.PathBackup:        api.Administrator,
-	"POST " + api.PathJoinToken:     api.Administrator,
-	"POST " + api.PathReload:        api.Administrator,
-	"GET " + api.PathProfile:        api.Administrator, // it costs the node
-}
-
 // planNeeds lists the plans that an operator may run; others take an
 // administrator.
 var planNeeds = map[string]api.Role{
@@ -120,16 +25,6 @@ func planNeed(kind string) api.Role {
 		return need
 	}
 	return api.Administrator
-}
-
-// routes takes no route for which needs has no role.
-type routes struct{ *http.ServeMux }
-
-func (m routes) HandleFunc(pattern string, f func(http.ResponseWriter, *http.Request)) {
-	if _, ok := needs[pattern]; !ok {
-		panic("admin: say in needs which role " + pattern + " takes")
-	}
-	m.ServeMux.HandleFunc(pattern, f)
 }
 
 // maxWho bounds the name of who asks, in bytes.

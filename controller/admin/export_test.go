@@ -6,4 +6,4 @@ import (
 )
 
 // Stated lists the calls for which a role is stated.
-func Stated() []string { return slices.Sorted(maps.Keys(needs)) }
+func Stated() []string { return slices.Sorted(maps.Keys(Handler(nil).(*handler).needs)) }

@@ -20,169 +20,31 @@ const (
 
 // Handler serves the API from src.
 func Handler(src Source) http.Handler {
-	h := &handler{src: src, mux: routes{http.NewServeMux()}, watchers: make(chan struct{}, maxWatchers)}
-	h.get(api.PathAccess, func(r *http.Request) (any, error) { return src.Access(r.Context()) })
-	h.get(api.PathGrants, func(r *http.Request) (any, error) { return listed(src.Grants(r.Context())) })
-	h.answer("PUT "+api.PathGrants, received(func(r *http.Request, g api.Grant) (any, error) {
-		if err := g.Check(time.Now()); err != nil {
-			return nil, err
+	h := &handler{src: src, mux: http.NewServeMux(), needs: map[string]api.Role{}, watchers: make(chan struct{}, maxWatchers)}
+	for _, s := range h.sections() {
+		for _, r := range s.Routes {
+			if h.needs[r.Pattern()] = r.Role; r.stream != nil {
+				h.mux.Handle(r.Pattern(), r.stream)
+			} else {
+				h.answer(r.Pattern(), r.answer)
+			}
 		}
-		return struct{}{}, src.Grant(r.Context(), g)
-	}))
-	h.answer("DELETE "+api.PathGrants, named("name", func(r *http.Request, name string) (any, error) {
-		return struct{}{}, src.Revoke(r.Context(), name)
-	}))
-	h.get(api.PathStatus, func(r *http.Request) (any, error) { return src.Status(r.Context()) })
-	h.get(api.PathHistory, func(r *http.Request) (any, error) {
-		since, err := timed(r, "since")
-		if err != nil {
-			return nil, err
-		}
-		history, err := src.History(r.Context(), since)
-		history.Samples = notNil(history.Samples)
-		return history, err
-	})
-	h.get(api.PathArchive, h.archive)
-	h.get(api.PathIncidents, func(r *http.Request) (any, error) { return listed(src.Incidents(r.Context())) })
-	h.get(api.PathVersion, func(r *http.Request) (any, error) { return src.Version(r.Context()) })
-	h.get(api.PathNodes, func(r *http.Request) (any, error) { return listed(src.Nodes(r.Context())) })
-	h.get(api.PathWorkers, func(r *http.Request) (any, error) { return listed(src.Workers(r.Context())) })
-	h.get(api.PathCalls, paged(func(r *http.Request, after string, limit int) (any, error) {
-		q, err := api.ParseCallQuery(r.URL.Query())
-		if err != nil {
-			return nil, err
-		}
-		q.After, q.Limit = after, limit
-		list, err := src.Calls(r.Context(), q)
-		list.Calls = notNil(list.Calls)
-		return list, err
-	}))
-	h.get(api.PathWorker, named("id", func(r *http.Request, id string) (any, error) { return src.Worker(r.Context(), id) }))
-	h.get(api.PathUser, named("identity", func(r *http.Request, id string) (any, error) { return src.User(r.Context(), id) }))
-	h.get(api.PathSubscriber, named("impi", func(r *http.Request, id string) (any, error) { return src.Subscriber(r.Context(), id) }))
-	h.get(api.PathUsers, paged(func(r *http.Request, after string, limit int) (any, error) {
-		q, err := api.ParseUserQuery(r.URL.Query())
-		if err != nil {
-			return nil, err
-		}
-		q.After, q.Limit = after, limit
-		page, err := src.Users(r.Context(), q)
-		page.Users = notNil(page.Users)
-		return page, err
-	}))
-	h.get(api.PathSubscribers, paged(func(r *http.Request, after string, limit int) (any, error) {
-		q, err := api.ParseSubscriberQuery(r.URL.Query())
-		if err != nil {
-			return nil, err
-		}
-		q.After, q.Limit = after, limit
-		page, err := src.Subscribers(r.Context(), q)
-		page.Subscribers = notNil(page.Subscribers)
-		return page, err
-	}))
-	h.answer("PUT "+api.PathSubscriber, named("impi", h.addSubscriber))
-	h.answer("DELETE "+api.PathSubscriber, named("impi", func(r *http.Request, impi string) (any, error) {
-		return struct{}{}, src.RemoveSubscriber(r.Context(), impi)
-	}))
-	h.answer("DELETE "+api.PathSubscribers, received(func(r *http.Request, impis []string) (any, error) {
-		return struct{}{}, src.RemoveSubscribers(r.Context(), impis)
-	}))
-	h.get(api.PathBans, func(r *http.Request) (any, error) {
-		list, err := src.Bans(r.Context())
-		list.Bans, list.Silent = notNil(list.Bans), notNil(list.Silent)
-		return list, err
-	})
-	h.answer("PUT "+api.PathBans, received(func(r *http.Request, b api.NewBan) (any, error) {
-		if err := b.Check(); err != nil {
-			return nil, err
-		}
-		return src.AddBan(r.Context(), b)
-	}))
-	h.answer("DELETE "+api.PathBans, named("prefix", func(r *http.Request, text string) (any, error) {
-		p, err := api.ParsePrefix(text)
-		if err != nil {
-			return nil, err
-		}
-		return src.RemoveBan(r.Context(), p)
-	}))
-	h.answer("POST "+api.PathPlan, received(func(r *http.Request, q api.PlanRequest) (any, error) { return src.Plan(r.Context(), q) }))
-	h.mux.HandleFunc("POST "+api.PathRunPlan, h.runPlan)
-	h.answer("POST "+api.PathUpgrade, received(func(r *http.Request, u api.Upgrade) (any, error) { return u, src.Upgrade(r.Context(), u) }))
-	h.answer("POST "+api.PathBackup, received(func(r *http.Request, q api.BackupRequest) (any, error) { return src.Backup(r.Context(), q.File) }))
-	h.get(api.PathAudit, func(r *http.Request) (any, error) {
-		since, err := timed(r, "since")
-		if err != nil {
-			return nil, err
-		}
-		log, err := src.Audit(r.Context(), since)
-		log.Entries = notNil(log.Entries)
-		return log, err
-	})
-	h.get(api.PathCallRecords, paged(func(r *http.Request, after string, limit int) (any, error) {
-		q, err := api.ParseCallRecordQuery(r.URL.Query())
-		if err != nil {
-			return nil, err
-		}
-		q.After, q.Limit = after, limit
-		page, err := src.CallRecords(r.Context(), q)
-		page.Records = notNil(page.Records)
-		return page, err
-	}))
-	h.routeWebCalls()
-	h.routeMedia()
-	h.routeRing()
-	h.routeIFCs()
-	h.routeDialPlan()
-	h.get(api.PathHSSPeers, func(r *http.Request) (any, error) { return src.HSSPeers(r.Context()) })
-	h.get(api.PathHSSProbe, named("identity", func(r *http.Request, identity string) (any, error) {
-		return src.ProbeHSS(r.Context(), identity, r.URL.Query().Get("impi"))
-	}))
-	h.answer("POST "+api.PathDeregister, named("identity", func(r *http.Request, identity string) (any, error) {
-		reregister, err := boolean(r, "reregister")
-		if err != nil {
-			return nil, err
-		}
-		return src.Deregister(r.Context(), identity, reregister)
-	}))
-	h.answer("POST "+api.PathHangUp, received(func(r *http.Request, order api.HangUp) (any, error) {
-		if err := order.Validate(); err != nil {
-			return nil, err
-		}
-		return src.HangUp(r.Context(), order)
-	}))
-	h.get(api.PathFailures, paged(h.failures))
-	h.get(api.PathTrace, h.trace)
-	h.get(api.PathProfile, h.profile)
-	h.get(api.PathSettings, func(r *http.Request) (any, error) { return listed(src.Settings(r.Context())) })
-	h.answer("PUT "+api.PathSettings, received(h.set))
-	h.answer("POST "+api.PathConfirm, named("name", func(r *http.Request, name string) (any, error) { return h.endTrial(r, name, true) }))
-	h.answer("POST "+api.PathRollBack, named("name", func(r *http.Request, name string) (any, error) { return h.endTrial(r, name, false) }))
-	h.answer("PUT "+api.PathAlarm, named("key", func(r *http.Request, key string) (any, error) {
-		return struct{}{}, src.Acknowledge(r.Context(), key, true)
-	}))
-	h.answer("DELETE "+api.PathAlarm, named("key", func(r *http.Request, key string) (any, error) {
-		return struct{}{}, src.Acknowledge(r.Context(), key, false)
-	}))
-	h.answer("POST "+api.PathJoinToken, received(func(r *http.Request, q api.JoinTokenRequest) (any, error) { return src.CreateJoinToken(r.Context(), q) }))
-	h.answer("POST "+api.PathReload, func(r *http.Request) (any, error) { return src.Reload(r.Context()) })
-	h.answer("POST "+api.PathImport, h.importSubscribers)
-	h.mux.HandleFunc("POST "+api.PathMerge, h.mergeSubscribers)
-	h.mux.HandleFunc("GET "+api.PathExport, h.exportSubscribers)
-	h.mux.HandleFunc("GET "+api.PathWatch, h.watch)
+	}
 	return h
 }
 
 type handler struct {
 	src      Source
-	mux      routes
-	watchers chan struct{} // holds one token for each watch
+	mux      *http.ServeMux
+	needs    map[string]api.Role // by pattern
+	watchers chan struct{}       // holds one token for each watch
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The answer before this one on the connection may have left its deadline.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	_, pattern := h.mux.Handler(r)
-	need, ok := needs[pattern]
+	need, ok := h.needs[pattern]
 	if !ok {
 		fail(w, api.Errorf(api.Unsupported, "the API has no %s %q", r.Method, r.URL.Path).Advise("check that client and node run the same version"))
 		return
@@ -194,8 +56,6 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h.mux.ServeHTTP(w, r)
 }
-
-func (h *handler) get(path string, f func(*http.Request) (any, error)) { h.answer("GET "+path, f) }
 
 // answer serves what f returns.
 func (h *handler) answer(pattern string, f func(*http.Request) (any, error)) {

@@ -6,8 +6,7 @@ import (
 	"bellwether/controller/api"
 )
 
-// routeRing adds the routes of the ring beside the cluster.
-func (h *handler) routeRing() {
+func (h *handler) ringRoutes() []Route {
 	aboutPN := func(op string) func(*http.Request) (any, error) {
 		return named("pn", func(r *http.Request, pn string) (any, error) {
 			force, err := boolean(r, "force")
@@ -17,11 +16,29 @@ func (h *handler) routeRing() {
 			return h.src.AskRing(r.Context(), api.RingQuery{Op: op, PN: pn, Force: force})
 		})
 	}
-	h.get(api.PathRing, func(r *http.Request) (any, error) { return h.src.AskRing(r.Context(), api.RingQuery{Op: api.RingOp}) })
-	h.get(api.PathRingUser, named("user", func(r *http.Request, user string) (any, error) {
-		return h.src.AskRing(r.Context(), api.RingQuery{Op: api.LookupOp, User: user})
-	}))
-	h.get(api.PathVirtualNodes, aboutPN(api.VirtualNodesOp))
-	h.answer("POST "+api.PathRingLeave, aboutPN(api.LeaveOp))
-	h.answer("POST "+api.PathRingPromote, aboutPN(api.PromoteOp))
+	pn := required("pn", "The address of the PN's ring port.", "192.0.2.1:7500")
+	return []Route{{
+		ID: "getRing", Method: "GET", Path: api.PathRing, Role: api.Viewer,
+		Summary: "Get the PNs of the P2P-SIP ring beside the cluster", Response: api.Ring{},
+		answer: func(r *http.Request) (any, error) { return h.src.AskRing(r.Context(), api.RingQuery{Op: api.RingOp}) },
+	}, {
+		ID: "listVirtualNodes", Method: "GET", Path: api.PathVirtualNodes, Role: api.Viewer,
+		Summary: "List the virtual nodes of a PN with their finger tables", Params: []Param{pn}, Response: Nullable{[]api.VirtualNode{}},
+		answer: aboutPN(api.VirtualNodesOp),
+	}, {
+		ID: "lookUpRingUser", Method: "GET", Path: api.PathRingUser, Role: api.Viewer,
+		Summary: "Look a user up in the ring", Params: []Param{userParam}, Response: api.RingUser{},
+		answer: named("user", func(r *http.Request, user string) (any, error) {
+			return h.src.AskRing(r.Context(), api.RingQuery{Op: api.LookupOp, User: user})
+		}),
+	}, {
+		ID: "leaveRing", Method: "POST", Path: api.PathRingLeave, Role: api.Administrator,
+		Summary: "Make a PN hand its users over and stop",
+		Params:  []Param{pn, flagged("force", "Leave even if this is the last super node.")}, Response: Nullable{struct{}{}},
+		answer: aboutPN(api.LeaveOp),
+	}, {
+		ID: "promotePN", Method: "POST", Path: api.PathRingPromote, Role: api.Administrator,
+		Summary: "Make an ordinary node a super node", Params: []Param{pn}, Response: Nullable{struct{}{}},
+		answer: aboutPN(api.PromoteOp),
+	}}
 }

@@ -6,33 +6,62 @@ import (
 	"bellwether/controller/api"
 )
 
-// routeMedia adds the routes of mailboxes and attendants.
-func (h *handler) routeMedia() {
-	for pattern, op := range map[string]api.MediaOp{
-		"GET " + api.PathMailbox:         api.ShowMailbox,
-		"PUT " + api.PathMailbox:         api.SetMailbox,
-		"DELETE " + api.PathMailbox:      api.RemoveMailbox,
-		"GET " + api.PathVoiceMessage:    api.GetMessage,
-		"DELETE " + api.PathVoiceMessage: api.DeleteMessage,
-		"GET " + api.PathAttendant:       api.ShowAttendant,
-		"PUT " + api.PathAttendant:       api.SetAttendant,
-		"DELETE " + api.PathAttendant:    api.RemoveAttendant,
-	} {
-		h.answer(pattern, named("user", func(r *http.Request, user string) (any, error) {
-			q := api.MediaQuery{Op: op, User: user, ID: r.URL.Query().Get("id")}
-			var err error
-			switch op {
-			case api.GetMessage, api.DeleteMessage:
-				return named("id", func(r *http.Request, _ string) (any, error) { return h.src.Media(r.Context(), q) })(r)
-			case api.SetMailbox:
-				err = decoder(r, api.MaxMediaChange).Decode(&q.Mailbox)
-			case api.SetAttendant:
-				err = decoder(r, api.MaxMediaChange).Decode(&q.Attendant)
-			}
-			if err != nil {
-				return nil, malformed(err)
-			}
-			return h.src.Media(r.Context(), q)
-		}))
-	}
+func (h *handler) voicemailRoutes() []Route {
+	message := required("id", "The id of the message.", "1")
+	number := required("user", "The number of the attendant.", "100")
+	return []Route{{
+		ID: "getMailbox", Method: "GET", Path: api.PathMailbox, Role: api.Viewer,
+		Summary: "Get a mailbox with the list of its messages", Params: []Param{userParam}, Response: api.Mailbox{},
+		answer: h.media(api.ShowMailbox),
+	}, {
+		ID: "putMailbox", Method: "PUT", Path: api.PathMailbox, Role: api.Administrator,
+		Summary: "Create or change a mailbox", Description: "A field that is left out keeps its value.",
+		Params: []Param{userParam}, Request: api.MailboxChange{}, Example: `{"ring_seconds":20}`, Response: api.Mailbox{},
+		answer: h.media(api.SetMailbox),
+	}, {
+		ID: "deleteMailbox", Method: "DELETE", Path: api.PathMailbox, Role: api.Administrator,
+		Summary: "Remove a mailbox with its messages", Params: []Param{userParam}, Response: struct{}{},
+		answer: h.media(api.RemoveMailbox),
+	}, {
+		ID: "getVoiceMessage", Method: "GET", Path: api.PathVoiceMessage, Role: api.Operator, // as a trace
+		Summary: "Get a recording, as a WAV file in base64", Params: []Param{userParam, message}, Response: []byte{},
+		answer: h.media(api.GetMessage),
+	}, {
+		ID: "deleteVoiceMessage", Method: "DELETE", Path: api.PathVoiceMessage, Role: api.Operator,
+		Summary: "Delete a recording", Params: []Param{userParam, message}, Response: struct{}{},
+		answer: h.media(api.DeleteMessage),
+	}, {
+		ID: "getAttendant", Method: "GET", Path: api.PathAttendant, Role: api.Viewer,
+		Summary: "Get an auto-attendant", Params: []Param{number}, Response: api.Attendant{},
+		answer: h.media(api.ShowAttendant),
+	}, {
+		ID: "putAttendant", Method: "PUT", Path: api.PathAttendant, Role: api.Administrator,
+		Summary: "Replace the menu and the prompts of an auto-attendant",
+		Params:  []Param{number}, Request: api.AttendantChange{}, Response: api.Attendant{},
+		answer: h.media(api.SetAttendant),
+	}, {
+		ID: "deleteAttendant", Method: "DELETE", Path: api.PathAttendant, Role: api.Administrator,
+		Summary: "Remove an auto-attendant", Params: []Param{number}, Response: struct{}{},
+		answer: h.media(api.RemoveAttendant),
+	}}
+}
+
+// media answers with an operation on a mailbox or an attendant.
+func (h *handler) media(op api.MediaOp) func(*http.Request) (any, error) {
+	return named("user", func(r *http.Request, user string) (any, error) {
+		q := api.MediaQuery{Op: op, User: user, ID: r.URL.Query().Get("id")}
+		var err error
+		switch op {
+		case api.GetMessage, api.DeleteMessage:
+			return named("id", func(r *http.Request, _ string) (any, error) { return h.src.Media(r.Context(), q) })(r)
+		case api.SetMailbox:
+			err = decoder(r, api.MaxMediaChange).Decode(&q.Mailbox)
+		case api.SetAttendant:
+			err = decoder(r, api.MaxMediaChange).Decode(&q.Attendant)
+		}
+		if err != nil {
+			return nil, malformed(err)
+		}
+		return h.src.Media(r.Context(), q)
+	})
 }

@@ -9,24 +9,45 @@ import (
 	"bellwether/controller/api"
 )
 
-// routeWebCalls adds the routes of web calls and agent groups.
-func (h *handler) routeWebCalls() {
-	h.get(api.PathWebCalls, func(r *http.Request) (any, error) {
-		s, err := h.src.WebCalls(r.Context())
-		s.Proxies, s.Calls, s.Agents = notNil(s.Proxies), notNil(s.Calls), notNil(s.Agents)
-		return s, err
-	})
-	h.answer("DELETE "+api.PathWebCall, named("call_id", func(r *http.Request, callID string) (any, error) {
-		return h.src.EndWebCall(r.Context(), callID)
-	}))
-	h.get(api.PathAgentGroups, func(r *http.Request) (any, error) { return listed(h.src.AgentGroups(r.Context())) })
-	h.get(api.PathAgentGroup, named("name", func(r *http.Request, name string) (any, error) {
-		return h.src.AgentGroup(r.Context(), name)
-	}))
-	h.answer("PUT "+api.PathAgentGroup, h.putAgentGroup)
-	h.answer("DELETE "+api.PathAgentGroup, named("name", func(r *http.Request, name string) (any, error) {
-		return struct{}{}, h.src.RemoveAgentGroup(r.Context(), name)
-	}))
+func (h *handler) webCallRoutes() []Route {
+	group := required("name", "The name of the agent group.", "sales")
+	return []Route{{
+		ID: "getWebCalls", Method: "GET", Path: api.PathWebCalls, Role: api.Viewer,
+		Summary: "Get the web-call proxies, their calls and the agents", Response: api.WebCallStatus{},
+		answer: func(r *http.Request) (any, error) {
+			s, err := h.src.WebCalls(r.Context())
+			s.Proxies, s.Calls, s.Agents = notNil(s.Proxies), notNil(s.Calls), notNil(s.Agents)
+			return s, err
+		},
+	}, {
+		ID: "endWebCall", Method: "DELETE", Path: api.PathWebCall, Role: api.Operator,
+		Summary: "Hang up a web call", Description: "The response lists the calls that were ended.",
+		Params: []Param{required("call_id", "A Call-ID, or * for all calls.", "*")}, Response: api.WebCallStatus{},
+		answer: named("call_id", func(r *http.Request, callID string) (any, error) {
+			return h.src.EndWebCall(r.Context(), callID)
+		}),
+	}, {
+		ID: "listAgentGroups", Method: "GET", Path: api.PathAgentGroups, Role: api.Viewer,
+		Summary: "List the agent groups", Response: []api.AgentGroup{},
+		answer: func(r *http.Request) (any, error) { return listed(h.src.AgentGroups(r.Context())) },
+	}, {
+		ID: "getAgentGroup", Method: "GET", Path: api.PathAgentGroup, Role: api.Viewer,
+		Summary: "Get an agent group", Params: []Param{group}, Response: api.AgentGroup{},
+		answer: named("name", func(r *http.Request, name string) (any, error) {
+			return h.src.AgentGroup(r.Context(), name)
+		}),
+	}, {
+		ID: "putAgentGroup", Method: "PUT", Path: api.PathAgentGroup, Role: api.Administrator,
+		Summary: "Add or replace an agent group", Description: "A field that is left out has its default.",
+		Params: []Param{replaceParam}, Request: api.AgentGroup{}, Example: `{"name":"sales","agents":["sip:1001@example.org"]}`, Response: struct{}{},
+		answer: h.putAgentGroup,
+	}, {
+		ID: "deleteAgentGroup", Method: "DELETE", Path: api.PathAgentGroup, Role: api.Administrator,
+		Summary: "Remove an agent group", Params: []Param{group}, Response: struct{}{},
+		answer: named("name", func(r *http.Request, name string) (any, error) {
+			return struct{}{}, h.src.RemoveAgentGroup(r.Context(), name)
+		}),
+	}}
 }
 
 // putAgentGroup stores a group. A field that the body leaves out has its default.

@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
 )
@@ -60,16 +61,16 @@ func generate(t *testing.T) []byte {
 	t.Helper()
 	g := &generator{t: t, schemas: object{}, inResponses: map[reflect.Type]bool{}, descriptions: fieldDescriptions(), described: map[string]bool{}}
 	for _, r := range routes() { // the name of a request's schema depends on these
-		g.content(r.response, response)
+		g.content(r.Response, response)
 	}
 	paths, tags := map[string]object{}, []object{}
-	for _, s := range sections() {
-		tags = append(tags, object{"name": s.tag})
-		for _, r := range s.routes {
-			if paths[r.path] == nil {
-				paths[r.path] = object{}
+	for _, s := range admin.Sections() {
+		tags = append(tags, object{"name": s.Tag})
+		for _, r := range s.Routes {
+			if paths[r.Path] == nil {
+				paths[r.Path] = object{}
 			}
-			paths[r.path][strings.ToLower(r.method)] = g.operation(s.tag, r)
+			paths[r.Path][strings.ToLower(r.Method)] = g.operation(s.Tag, r)
 		}
 	}
 	var meanings strings.Builder
@@ -117,23 +118,23 @@ type parameter struct {
 	Example     any    `yaml:"example,omitempty"`
 }
 
-func (g *generator) operation(tag string, r route) operation {
-	op := operation{ID: r.id, Summary: r.summary, Description: r.description, Tags: []string{tag}, Role: roles()[r.pattern()]}
+func (g *generator) operation(tag string, r admin.Route) operation {
+	op := operation{ID: r.ID, Summary: r.Summary, Description: r.Description, Tags: []string{tag}, Role: r.Role}
 	op.Responses = object{
-		"200":     object{"description": "Success.", "content": g.content(r.response, response)},
+		"200":     object{"description": "Success.", "content": g.content(r.Response, response)},
 		"default": object{"$ref": "#/components/responses/Error"},
 	}
-	for _, p := range r.params {
-		op.Parameters = append(op.Parameters, parameter{p.name, "query", p.description, p.required, p.schema, p.example})
+	for _, p := range r.Params {
+		op.Parameters = append(op.Parameters, parameter{p.Name, "query", p.Description, p.Required, p.Schema, p.Example})
 	}
-	if r.request != nil {
-		content := g.content(r.request, request)
-		if r.example != "" {
+	if r.Request != nil {
+		content := g.content(r.Request, request)
+		if r.Example != "" {
 			var example any
-			if err := json.Unmarshal([]byte(r.example), &example); err != nil {
-				g.t.Fatalf("the example of %s: %v", r.id, err)
+			if err := json.Unmarshal([]byte(r.Example), &example); err != nil {
+				g.t.Fatalf("the example of %s: %v", r.ID, err)
 			}
-			content[mediaType(r.request)].(object)["example"] = example
+			content[mediaType(r.Request)].(object)["example"] = example
 		}
 		op.RequestBody = object{"required": true, "content": content}
 	}
@@ -141,7 +142,7 @@ func (g *generator) operation(tag string, r route) operation {
 }
 
 func mediaType(body any) string {
-	if _, ok := body.(lines); ok {
+	if _, ok := body.(admin.Lines); ok {
 		return ndjsonType
 	}
 	return jsonType
@@ -150,10 +151,10 @@ func mediaType(body any) string {
 func (g *generator) content(body any, d direction) object {
 	var schema object
 	switch b := body.(type) {
-	case lines:
-		schema = g.schema(reflect.TypeOf(b.of), d)
-	case nullable:
-		schema = annotate(g.schema(reflect.TypeOf(b.of), d), "nullable", true)
+	case admin.Lines:
+		schema = g.schema(reflect.TypeOf(b.Of), d)
+	case admin.Nullable:
+		schema = annotate(g.schema(reflect.TypeOf(b.Of), d), "nullable", true)
 	default:
 		schema = g.schema(reflect.TypeOf(b), d)
 	}
@@ -163,7 +164,7 @@ func (g *generator) content(body any, d direction) object {
 // schema describes what encoding/json makes of a type.
 func (g *generator) schema(t reflect.Type, d direction) object {
 	switch t {
-	case reflect.TypeFor[empty]():
+	case reflect.TypeFor[struct{}]():
 		return object{"type": "object"}
 	case reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}

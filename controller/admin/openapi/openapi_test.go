@@ -27,19 +27,21 @@ const file = "../../../docs/reference/openapi.yaml"
 var update = flag.Bool("update", false, "write docs/reference/openapi.yaml")
 
 func routes() (all []route) {
-	for _, s := range sections() {
-		all = append(all, s.routes...)
+	for _, s := range admin.Sections() {
+		for _, r := range s.Routes {
+			all = append(all, route{r})
+		}
 	}
 	return all
 }
 
-func (r route) pattern() string { return r.method + " " + r.path }
+type route struct{ admin.Route }
 
 func (r route) exampleQuery() url.Values {
 	q := url.Values{}
-	for _, p := range r.params {
-		if p.example != nil {
-			q.Set(p.name, fmt.Sprint(p.example))
+	for _, p := range r.Params {
+		if p.Example != nil {
+			q.Set(p.Name, fmt.Sprint(p.Example))
 		}
 	}
 	return q
@@ -47,7 +49,7 @@ func (r route) exampleQuery() url.Values {
 
 // call sends the route's example body to the handler.
 func (r route) call(t *testing.T, src admin.Source, role api.Role, query url.Values) *httptest.ResponseRecorder {
-	req := httptest.NewRequestWithContext(admin.WithCaller(t.Context(), "alice", role), r.method, r.path+"?"+query.Encode(), strings.NewReader(cmp.Or(r.example, "{}")))
+	req := httptest.NewRequestWithContext(admin.WithCaller(t.Context(), "alice", role), r.Method, r.Path+"?"+query.Encode(), strings.NewReader(cmp.Or(r.Example, "{}")))
 	w := httptest.NewRecorder()
 	admin.Handler(src).ServeHTTP(w, req)
 	return w
@@ -72,7 +74,7 @@ func load(t *testing.T) *openapi3.T {
 
 // conforms checks a response against the description of its route.
 func conforms(doc *openapi3.T, r route, w *httptest.ResponseRecorder) error {
-	responses := doc.Paths.Value(r.path).GetOperation(r.method).Responses
+	responses := doc.Paths.Value(r.Path).GetOperation(r.Method).Responses
 	content := cmp.Or(responses.Status(w.Code), responses.Default()).Value.Content[w.Header().Get("Content-Type")]
 	if content == nil || w.Body.Len() == 0 {
 		return fmt.Errorf("%d bytes of %q are not described", w.Body.Len(), w.Header().Get("Content-Type"))
@@ -82,7 +84,7 @@ func conforms(doc *openapi3.T, r route, w *httptest.ResponseRecorder) error {
 		if err := json.Unmarshal(line, &v); err != nil {
 			return err
 		}
-		if m, ok := v.(object); ok && len(m) > 0 && r.response == any(empty{}) && w.Code == 200 {
+		if m, ok := v.(object); ok && len(m) > 0 && r.Response == any(struct{}{}) && w.Code == 200 {
 			return fmt.Errorf("%s is not empty", line)
 		}
 		if err := content.Schema.Value.VisitJSON(v, openapi3.EnableFormatValidation()); err != nil {
@@ -115,15 +117,15 @@ func TestEveryRouteIsDescribedAndNoOther(t *testing.T) {
 		}
 	}
 	for pattern := range served {
-		t.Errorf("%s is not described; add it to routes_test.go", pattern)
+		t.Errorf("%s is not described", pattern)
 	}
 }
 
 func TestResponsesMatchTheDescription(t *testing.T) {
 	doc := load(t)
 	for _, r := range routes() {
-		t.Run(r.id, func(t *testing.T) {
-			role := api.Role(doc.Paths.Value(r.path).GetOperation(r.method).Extensions["x-role"].(string))
+		t.Run(r.ID, func(t *testing.T) {
+			role := api.Role(doc.Paths.Value(r.Path).GetOperation(r.Method).Extensions["x-role"].(string))
 			check := func(what string, w *httptest.ResponseRecorder, status int) {
 				t.Helper()
 				if err := conforms(doc, r, w); err != nil || w.Code != status {
@@ -134,13 +136,13 @@ func TestResponsesMatchTheDescription(t *testing.T) {
 			check("with zero values", r.call(t, newSource(t, false), role, r.exampleQuery()), 200)
 			lesser := append([]api.Role{""}, api.Roles...)[slices.Index(api.Roles, role)]
 			check("with a lesser role", r.call(t, newSource(t, false), lesser, r.exampleQuery()), 403)
-			for _, p := range r.params {
+			for _, p := range r.Params {
 				q := r.exampleQuery()
-				if q.Del(p.name); p.required {
-					check("without "+p.name, r.call(t, newSource(t, false), role, q), 400)
+				if q.Del(p.Name); p.Required {
+					check("without "+p.Name, r.call(t, newSource(t, false), role, q), 400)
 				}
-				if q.Set(p.name, "nonsense"); len(p.schema) > 1 { // more than a string
-					check("with a bad "+p.name, r.call(t, newSource(t, false), role, q), 400)
+				if q.Set(p.Name, "nonsense"); len(p.Schema) > 1 { // more than a string
+					check("with a bad "+p.Name, r.call(t, newSource(t, false), role, q), 400)
 				}
 			}
 		})
@@ -167,8 +169,8 @@ func TestErrorsHaveTheirDescribedStatus(t *testing.T) {
 func TestTheHandlerReadsTheDescribedParametersAndNoOthers(t *testing.T) {
 	described := map[string]bool{}
 	for _, r := range routes() {
-		for _, p := range r.params {
-			described[p.name] = true
+		for _, p := range r.Params {
+			described[p.Name] = true
 		}
 	}
 	read := literals(t, `(?:(?:\bv|Query\(\))\.(?:Get|Has)\(|\bnamed\(|\b(?:timed|boolean)\(r, )"(\w+)"`)

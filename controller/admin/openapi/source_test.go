@@ -138,3 +138,5 @@ func (source) Promote(context.Context, string) error                    { return
 func (source) RemoveMailbox(context.Context, string) error              { return nil }
 func (source) DeleteVoiceMessage(context.Context, string, string) error { return nil }
 func (source) RemoveAttendant(context.Context, string) error            { return nil }
+
+const alice = `{"impi":"alice@example.org","realm":"example.org","identities":[{"uri":"sip:alice@example.org"}],"ha1":{"md5":"0123456789abcdef0123456789abcdef"}}`

@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"net/http"
+
+	"bellwether/controller/api"
+)
+
+func (h *handler) callRoutes() []Route {
+	worker := optional("worker", "Only entries of this P-CSCF or S-CSCF.", "p1")
+	return []Route{{
+		ID: "listUsers", Method: "GET", Path: api.PathUsers, Role: api.Viewer,
+		Summary: "List the registered users", Description: shortPage,
+		Params: []Param{matchParam, worker, sortBy(api.UserColumns), pageAfter, pageBefore, pageLimit}, Response: api.UserPage{},
+		answer: paged(func(r *http.Request, after string, limit int) (any, error) {
+			q, err := api.ParseUserQuery(r.URL.Query())
+			if err != nil {
+				return nil, err
+			}
+			q.After, q.Limit = after, limit
+			page, err := h.src.Users(r.Context(), q)
+			page.Users = notNil(page.Users)
+			return page, err
+		}),
+	}, {
+		ID: "deregisterUser", Method: "POST", Path: api.PathDeregister, Role: api.Operator,
+		Summary: "End all registrations of a subscriber",
+		Params:  []Param{required("identity", "A public or private identity.", "sip:alice@example.org"), flagged("reregister", "Ask the phones to register again.")}, Response: api.Deregistration{},
+		answer: named("identity", func(r *http.Request, identity string) (any, error) {
+			reregister, err := boolean(r, "reregister")
+			if err != nil {
+				return nil, err
+			}
+			return h.src.Deregister(r.Context(), identity, reregister)
+		}),
+	}, {
+		ID: "hangUp", Method: "POST", Path: api.PathHangUp, Role: api.Operator,
+		Summary: "End a call, or the calls of a user or a trunk",
+		Request: api.HangUp{}, Example: `{"user":"alice"}`, Response: api.HangUpResult{},
+		answer: received(func(r *http.Request, order api.HangUp) (any, error) {
+			if err := order.Validate(); err != nil {
+				return nil, err
+			}
+			return h.src.HangUp(r.Context(), order)
+		}),
+	}, {
+		ID: "listHSSPeers", Method: "GET", Path: api.PathHSSPeers, Role: api.Viewer,
+		Summary: "List the Diameter peers", Response: api.HSSPeers{},
+		answer: func(r *http.Request) (any, error) { return h.src.HSSPeers(r.Context()) },
+	}, {
+		ID: "probeHSS", Method: "GET", Path: api.PathHSSProbe, Role: api.Viewer,
+		Summary: "Ask the outside HSS about an identity", Response: api.HSSProbe{},
+		Params: []Param{required("identity", "A public identity.", "sip:alice@example.org"), optional("impi", "The private identity.", "alice@example.org")},
+		answer: named("identity", func(r *http.Request, identity string) (any, error) {
+			return h.src.ProbeHSS(r.Context(), identity, r.URL.Query().Get("impi"))
+		}),
+	}, {
+		ID: "getUser", Method: "GET", Path: api.PathUser, Role: api.Viewer,
+		Summary: "Get a registered user with its contacts",
+		Params:  []Param{required("identity", "A public identity.", "sip:alice@example.org")}, Response: api.User{},
+		answer: named("identity", func(r *http.Request, id string) (any, error) { return h.src.User(r.Context(), id) }),
+	}, {
+		ID: "listCalls", Method: "GET", Path: api.PathCalls, Role: api.Viewer,
+		Summary: "List the calls in progress", Description: shortPage,
+		Params: []Param{
+			optional("match", "Only calls with this text in the Call-ID or an identity, in any case.", "alice"),
+			oneOf("state", "Only calls in this state.", false, "trying", "ringing", "confirmed"), worker, sortBy(api.CallColumns), pageAfter, pageLimit,
+		}, Response: api.CallList{},
+		answer: paged(func(r *http.Request, after string, limit int) (any, error) {
+			q, err := api.ParseCallQuery(r.URL.Query())
+			if err != nil {
+				return nil, err
+			}
+			q.After, q.Limit = after, limit
+			list, err := h.src.Calls(r.Context(), q)
+			list.Calls = notNil(list.Calls)
+			return list, err
+		}),
+	}, {
+		ID: "listCallRecords", Method: "GET", Path: api.PathCallRecords, Role: api.Viewer,
+		Summary: "List the records of ended calls, the newest first",
+		Params: []Param{
+			instant("since", "Only calls that ended from this time on."), instant("until", "Only calls that ended before this time."),
+			optional("user", "The identity of either party, or its user part.", "alice"), optional("call", "A Call-ID.", "a84b4c76"), pageAfter, pageLimit,
+		}, Response: api.CallRecordPage{},
+		answer: paged(func(r *http.Request, after string, limit int) (any, error) {
+			q, err := api.ParseCallRecordQuery(r.URL.Query())
+			if err != nil {
+				return nil, err
+			}
+			q.After, q.Limit = after, limit
+			page, err := h.src.CallRecords(r.Context(), q)
+			page.Records = notNil(page.Records)
+			return page, err
+		}),
+	}, {
+		ID: "listFailures", Method: "GET", Path: api.PathFailures, Role: api.Viewer,
+		Summary: "List the requests that were answered 408 or 5xx, the newest first",
+		Params: []Param{
+			flagged("refused", "List 380, 4xx and 6xx instead, except 401, 408, 487 and 407 but to a BYE."),
+			optional("match", "Only requests with this text in From, To, Call-ID, method or status.", "alice"), pageAfter, pageLimit,
+		}, Response: api.FailurePage{},
+		answer: paged(h.failures),
+	}, {
+		ID: "getTrace", Method: "GET", Path: api.PathTrace, Role: api.Operator, // it shows what people write to each other
+		Summary:     "Get the SIP messages of a call or a user",
+		Description: "Give either call or user. Credentials in the messages are masked.",
+		Params: []Param{
+			optional("call", "A Call-ID.", "a84b4c76"), {Name: "user", Description: "An identity.", Schema: object{"type": "string"}},
+			limit(api.TraceDefault, api.MaxTrace),
+		}, Response: api.Trace{},
+		answer: h.trace,
+	}}
+}

@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"net/http"
+
+	"bellwether/controller/api"
+)
+
+func (h *handler) nodeRoutes() []Route {
+	return []Route{{
+		ID: "getVersion", Method: "GET", Path: api.PathVersion, Role: api.Viewer,
+		Summary: "Get the version of this node", Response: api.Version{},
+		answer: func(r *http.Request) (any, error) { return h.src.Version(r.Context()) },
+	}, {
+		ID: "createJoinToken", Method: "POST", Path: api.PathJoinToken, Role: api.Administrator,
+		Summary:     "Create a token with which a machine joins the cluster",
+		Description: "Only a node with the CA key, such as a voter, makes tokens. The token is a secret.",
+		Request:     api.JoinTokenRequest{}, Example: `{"node":"n4","role":"worker"}`, Response: api.JoinToken{},
+		answer: received(func(r *http.Request, q api.JoinTokenRequest) (any, error) {
+			return h.src.CreateJoinToken(r.Context(), q)
+		}),
+	}, {
+		ID: "reload", Method: "POST", Path: api.PathReload, Role: api.Administrator,
+		Summary: "Reload the configuration file of this node", Response: api.Reload{},
+		answer: func(r *http.Request) (any, error) { return h.src.Reload(r.Context()) },
+	}, {
+		ID: "backUp", Method: "POST", Path: api.PathBackup, Role: api.Administrator,
+		Summary: "Write a backup of the cluster state to a file on this node",
+		Request: api.BackupRequest{}, Example: `{}`, Response: api.Backup{},
+		answer: received(func(r *http.Request, q api.BackupRequest) (any, error) { return h.src.Backup(r.Context(), q.File) }),
+	}, {
+		ID: "upgrade", Method: "POST", Path: api.PathUpgrade, Role: api.Administrator,
+		Summary:     "Take, renew or release the lease of a rolling upgrade",
+		Description: "For bellwether cluster upgrade. A lease that another client holds is a conflict.",
+		Request:     api.Upgrade{}, Example: `{"id":"c0ffee"}`, Response: api.Upgrade{},
+		answer: received(func(r *http.Request, u api.Upgrade) (any, error) { return u, h.src.Upgrade(r.Context(), u) }),
+	}, {
+		ID: "getProfile", Method: "GET", Path: api.PathProfile, Role: api.Administrator, // it costs the node
+		Summary: "Get a pprof profile of a process of this node",
+		Params: []Param{
+			oneOf("process", "The process.", true, api.FrontProcess, api.WorkerProcess), oneOf("kind", "The kind of profile.", true, "cpu", "heap", "goroutine"),
+			required("for", "How long the CPU is sampled, at most 1m.", "10s"),
+		}, Response: api.Profile{},
+		answer: h.profile,
+	}}
+}
