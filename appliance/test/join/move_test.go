@@ -123,6 +123,10 @@ func (o *office) renumber() {
 	says(t, err, "stop it first")
 	must(t, o.Stop())
 	o.carry()
+	for peer, want := range map[string]string{n1.Service.String(): "would be both", "192.0.2.2": "cannot be reached"} {
+		_, err = run(t, n1, "cluster", "renumber", "n1="+o.at(1).String(), "n2="+peer, "--service-address", n1.Service.String(), "--yes")
+		says(t, err, want)
+	}
 	for _, n := range o.Nodes {
 		args := strings.Fields(fmt.Sprintf("cluster renumber --yes n1=%v n2=%v n3=%v", o.at(1), o.at(2), o.at(3)))
 		if n.Service.IsValid() {

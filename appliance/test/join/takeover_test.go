@@ -9,25 +9,28 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/localcluster"
 	"bellwether/packaging/eventually"
 )
+
+func awaitWhole(t *testing.T, n *localcluster.Node) {
+	t.Helper()
+	eventually.NoError(t, time.Minute, func() error {
+		workers, err := n.Admin.Workers(t.Context())
+		return errors.Join(err, crowd.Whole(workers))
+	})
+}
 
 func TestOneOfTwoMachinesTakesOverAndTheOtherRejoins(t *testing.T) {
 	t.Parallel()
 	c, _ := grown(t, "controller")
 	n1, n2 := c.Nodes[0], c.Nodes[1]
-	inSync := func() {
-		eventually.NoError(t, time.Minute, func() error {
-			workers, err := n2.Admin.Workers(t.Context())
-			return errors.Join(err, crowd.Whole(workers))
-		})
-	}
 	does(t, n1, "worker", "add", "v1", "--kind", "voicemail", "--node", "n1", "--yes")
 	does(t, n1, "worker", "add", "v2", "--kind", "voicemail", "--node", "n2", "--yes")
 	_, err := n1.Admin.ImportSubscribers(t.Context(), crowd.Config{Domain: "ims.test", Users: []string{"alice"}, Password: "a long password"}.Subscribers())
 	must(t, err)
 	whenLed(t, n1, "voicemail", "set", "alice", "--keep-days", "77")
-	inSync()
+	awaitWhole(t, n2)
 	_, err = run(t, n2, "cluster", "takeover", "--yes")
 	says(t, err, "node n1 is up")
 
@@ -54,7 +57,7 @@ func TestOneOfTwoMachinesTakesOverAndTheOtherRejoins(t *testing.T) {
 		t.Errorf("got %v set aside, want raft and store", aside)
 	}
 	must(t, n1.Start())
-	inSync()
+	awaitWhole(t, n2)
 
 	whenLed(t, n2, "node", "drain", "n2", "--yes")
 	n2.Kill()
