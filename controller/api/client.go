@@ -232,7 +232,7 @@ func (c *Client) Plan(ctx context.Context, r PlanRequest) (Plan, error) {
 	return post[Plan](ctx, c, http.MethodPost, PathPlan, r)
 }
 
-// Backup has the node write the cluster state into a new file on its machine.
+// Backup has the node write a backup into a new file on its machine.
 func (c *Client) Backup(ctx context.Context, file string) (Backup, error) {
 	return post[Backup](ctx, c, http.MethodPost, PathBackup, BackupRequest{File: file})
 }

@@ -22,7 +22,7 @@ const (
 	PathRunPlan     = "/v1/plan/run"          // POST a PlanRun: one PlanLine a line
 	PathCallRecords = "/v1/call-records"      // ?since= ?until= in RFC 3339, ?user= ?call= ?after= ?limit=
 	PathFailures    = "/v1/failures"          // ?refused= ?match= ?after= ?limit=: a FailurePage
-	PathBackup      = "/v1/backup"            // POST a BackupRequest: a Backup
+	PathBackup      = "/v1/backup"            // POST a BackupRequest: a Backup; GET: a BackupProgress
 	PathAudit       = "/v1/audit"             // ?since= in RFC 3339
 	PathSettings    = "/v1/settings"          // GET, PUT a Setting: an empty value is its default
 	PathConfirm     = "/v1/settings/confirm"  // POST ?name= &until=: the Setting, which stays

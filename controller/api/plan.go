@@ -287,4 +287,6 @@ type Backup struct {
 	Subscribers int       `json:"subscribers"`
 	Bytes       int64     `json:"bytes"`
 	SHA256      string    `json:"sha256"` // of the cluster state in it
+
+	Contents *BackupContents `json:"contents,omitempty"` // nil from a node that writes format 2
 }
