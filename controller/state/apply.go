@@ -287,6 +287,9 @@ func (c *change) removeWorker(r *RemoveWorker) Result {
 	if !ok {
 		return refused(NotFound, "worker %s is unknown", id)
 	}
+	if r.NewHome != "" {
+		return c.rehome(w, r.NewHome)
+	}
 	g, ok := c.groups.get(groupKey(w.Group))
 	if ok && g.Users > 0 && !(r.Unserved && g.Serving == "") {
 		return refused(Conflict, "worker %s still has %s", id, users(g.Users))

@@ -101,6 +101,8 @@ type Init struct {
 type RemoveWorker struct {
 	ID       string `cbor:"i"`
 	Unserved bool   `cbor:"u,omitempty"`
+	// NewHome keeps the group of a voicemail worker, as that of the worker that serves it.
+	NewHome string `cbor:"h,omitempty"`
 }
 
 // Assign gives a user a group. A user who has one that is served keeps it,

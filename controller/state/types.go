@@ -56,7 +56,8 @@ func (n Node) Port(k Kind) uint16 {
 }
 
 // Worker is one serving role on a node. Group is chosen by the state when the
-// worker is first put, and is that worker's home group ever after.
+// worker is first put, and is that worker's home group ever after, but see
+// RemoveWorker.NewHome.
 type Worker struct {
 	ID    string  `cbor:"i" json:"id"`
 	Kind  Kind    `cbor:"k" json:"kind"`

@@ -26,6 +26,8 @@ func (c *Command) Since() int {
 		return MembershipVersion
 	case c.DialPlan != nil:
 		return c.DialPlan.since()
+	case c.RemoveWorker != nil && c.RemoveWorker.NewHome != "":
+		return RehomeVersion
 	case c.PutIncident != nil:
 		return IncidentVersion
 	case c.PutProfile != nil:
