@@ -6,8 +6,8 @@
 // of writing), a JSON object a line, for people, scripts and billing.
 //
 // It does not decide when a call begins or ends (package scscf does), does not
-// replicate, and keeps no index: a question reads the files of the days that it
-// is about.
+// replicate (package replica does), and keeps no index: a question reads the
+// files of the days that it is about.
 //
 // Invariants:
 //   - The id of a record is stored with its call from the INVITE on, so whoever
@@ -20,8 +20,7 @@
 //
 // Failure modes: a line that a crash cut off is cut away when the log is opened;
 // its record is still in the store and written again. A disk that takes nothing
-// makes Append fail, and nothing else. Lines that cannot be read are skipped. A
-// node whose disk is lost has lost its files.
+// makes Append fail, and nothing else. Lines that cannot be read are skipped.
 package cdr
 
 import (

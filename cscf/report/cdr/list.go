@@ -103,14 +103,21 @@ func Merge(q Query, pages ...[]Record) (page []Record, more bool) {
 
 // List reads a page of the records in a directory. It needs memory for one page
 // and reads the files of the days in question, one line at a time. A directory
-// that does not exist holds none.
-func List(dir string, q Query) (page []Record, more bool, err error) {
+// that does not exist holds none. It also reads the files at the paths in copies,
+// whose names begin with their day and a dot.
+func List(dir string, q Query, copies ...string) (page []Record, more bool, err error) {
 	names, err := files(dir)
 	if err != nil {
 		return nil, false, err
 	}
-	for _, name := range slices.Backward(names) {
-		day, _ := dayOf(name)
+	paths := slices.Clone(copies)
+	for _, name := range names {
+		paths = append(paths, filepath.Join(dir, name))
+	}
+	slices.SortFunc(paths, func(a, b string) int { return cmp.Compare(filepath.Base(a), filepath.Base(b)) })
+	for _, path := range slices.Backward(paths) {
+		date, _, _ := strings.Cut(filepath.Base(path), ".")
+		day, _ := dayOf(date + suffix)
 		// A record is written soon after its end, but a disk that was full may
 		// have delayed it: a file holds calls of its day or before.
 		end := day.AddDate(0, 0, 1)
@@ -123,7 +130,7 @@ func List(dir string, q Query) (page []Record, more bool, err error) {
 			break
 		}
 		more = more || cut
-		if err := each(filepath.Join(dir, name), func(r Record) {
+		if err := each(path, func(r Record) {
 			if !q.Wants(r) {
 				return
 			}

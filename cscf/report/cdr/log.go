@@ -145,7 +145,13 @@ func (l *Log) Append(records []Record, now time.Time) error {
 func (l *Log) turn(now time.Time) error {
 	day := now.UTC().Format(time.DateOnly)
 	if l.f != nil && l.day == day {
-		return nil
+		// A file that was moved away or edited would be neither listed nor copied.
+		if info, err := os.Stat(l.f.Name()); err == nil && info.Size() == l.size {
+			return nil
+		}
+	}
+	if err := os.MkdirAll(l.dir, 0o750); err != nil {
+		return fmt.Errorf("write call records: %w", err)
 	}
 	if l.f != nil {
 		l.f.Close() // every line of it is on disk
