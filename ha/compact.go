@@ -11,6 +11,10 @@ import (
 // since the journal's own syncs have to wait for that.
 const syncEvery = 4 << 20
 
+// shrunkBy is how many bytes of records, beyond half of all, are deleted before a snapshot that
+// has them is replaced. Each start would load them.
+const shrunkBy = 4 << 20
+
 var errStopped = errors.New("the journal is closing")
 
 // compaction is the content of the store after the record seq.
@@ -30,7 +34,7 @@ type compacted struct {
 // due reports whether, with so many bytes more, a compaction is to begin.
 func (j *Journal) due(more int64) bool {
 	size := j.log.bytes + more
-	return !j.busy && size >= j.retryAt && size > j.o.CompactAt+2*j.table.bytes
+	return !j.busy && size >= j.retryAt && (size > j.o.CompactAt+2*j.table.bytes || j.peak > shrunkBy+2*j.table.bytes)
 }
 
 // settle takes note of a compaction that has ended.

@@ -19,6 +19,7 @@ type log struct {
 	size     int64          // of the segment
 	bytes    int64          // of all segments
 	retryAt  int64          // bytes of all before which no compaction is tried
+	peak     int64          // the most bytes of records since a compaction began
 	busy     bool           // a compaction is under way
 	finished chan compacted // capacity 1
 }
@@ -159,10 +160,12 @@ func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 	if g.count == 0 {
 		g.first = j.seq + 1
 	}
+	j.peak = max(j.peak, j.table.bytes)
 	if moves {
 		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes, to: j.moveTo}
 	} else if j.err == nil && j.in != "" && j.due(int64(len(g.bytes))) {
 		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes}
+		j.peak = j.table.bytes
 	}
 	return g, c, true
 }

@@ -71,8 +71,8 @@ func TestAMailboxIsSetShownAndRemoved(t *testing.T) {
 	bw("", "voicemail delete 1001 m1").is(t, "message m1 is deleted\n", "", OK)
 	bw("", "voicemail remove 1001").is(t, "the mailbox of sip:1001@example.test is removed\n", "", OK)
 	var b api.Mailbox
-	if r := bw("", "voicemail show 1001 --json"); json.Unmarshal([]byte(r.out), &b) != nil || b.Enabled || len(store.Keys()) > 0 {
-		t.Errorf("after the removal the mailbox is %s, and the store has %q", r.out, store.Keys())
+	if r := bw("", "voicemail show 1001 --json"); json.Unmarshal([]byte(r.out), &b) != nil || b.Enabled || len(store.AllKeys()) > 0 {
+		t.Errorf("after the removal the mailbox is %s, and the store has %q", r.out, store.AllKeys())
 	}
 }
 
@@ -100,7 +100,7 @@ func TestBadMailboxesAndMenusGetOneLineAndStoreNothing(t *testing.T) {
 			t.Errorf("%s: %+v, want one line with %q", tt.command, r, tt.want)
 		}
 	}
-	if keys := store.Keys(); len(keys) > 0 {
+	if keys := store.AllKeys(); len(keys) > 0 {
 		t.Errorf("the store has %q", keys)
 	}
 }

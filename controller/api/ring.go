@@ -89,6 +89,8 @@ type PN struct {
 	Users       int            `json:"users"`                // that it owns
 	Replicas    int            `json:"replicas"`             // users of other owners
 	CallRecords int            `json:"waiting_call_records"` // on its disk, for the cluster
+
+	Storage *VoicemailStorage `json:"voicemail_storage,omitempty"` // none in version 0.1.0
 }
 
 // VirtualNode is one place of a PN on the circle.

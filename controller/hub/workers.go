@@ -283,6 +283,12 @@ func (w *Hub) CallContext(ctx context.Context, c *link.Conn, method string, payl
 			return nil, err
 		}
 		return w.Query(ctx, m.Group, m.Query)
+	case rpc.Node:
+		var m rpc.NodeMsg
+		if err := rpc.Decode(payload, &m); err != nil {
+			return nil, err
+		}
+		return w.AskNode(ctx, m)
 	case rpc.Contacts:
 		var m rpc.ContactsMsg
 		if err := rpc.Decode(payload, &m); err != nil {

@@ -42,6 +42,7 @@ import (
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/kv"
 )
 
 const maxTransactions = 100_000
@@ -66,6 +67,8 @@ type Config struct {
 
 // PN is a running node. Its exported methods are safe for concurrent use.
 type PN struct {
+	kv.Audio
+
 	cfg     Config
 	self    chord.Peer
 	public  netip.AddrPort
@@ -108,6 +111,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
 		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
+	p.Audio = kv.Chunks{Records: p}
 	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
 	if p.sockets, err = listen(p); err != nil {
 		_ = cfg.Ring.Listener.Close()

@@ -34,6 +34,8 @@ const (
 	totalOp     // of the checksums of the cluster's users
 	checksumsOp // of a page of the users with a record Name, after Key
 	chargeOp    // Calls, at a PN of the cluster
+	membersOp   // the PNs that it knows
+	keysOp      // a page of its keys with mailboxes or attendants, after Key
 )
 
 // query is what one PN asks of another. Its CBOR keys are on the wire.
@@ -58,6 +60,9 @@ type reply struct {
 	Records      []kv.Record       `cbor:"7,keyasint,omitempty"`
 	Total        uint64            `cbor:"8,keyasint,omitzero"`
 	Checksums    checksums         `cbor:"9,keyasint,omitempty"`
+	Keys         []string          `cbor:"20,keyasint,omitempty"`
+	Up           []chord.Peer      `cbor:"21,keyasint,omitempty"`
+	Down         []chord.Peer      `cbor:"22,keyasint,omitempty"`
 }
 
 // queries are those that wait for their replies.
@@ -202,6 +207,10 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		r.Total = p.ownChecksums(clusterPasswordName, "", math.MaxInt).total()
 	case checksumsOp:
 		r.Checksums = p.ownChecksums(q.Name, q.Key, auditPage)
+	case membersOp:
+		r.Up, r.Down, r.Attached = p.ring.Members()
+	case keysOp:
+		r.Keys = p.ownKeys(q.Key)
 	case chargeOp:
 		err = p.charge(ctx, q.Calls)
 	default:

@@ -26,6 +26,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/storage"
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
@@ -48,6 +49,9 @@ type Kind struct {
 	// Front, if not nil, runs until ctx ends, for example as a load balancer. Every
 	// front process runs it while the cluster has a worker of the kind.
 	Front func(ctx context.Context, c Cluster) error
+
+	// Resident, if not nil, is called once by each worker process, before any Start.
+	Resident func(Node) Resident
 
 	// Diameter, if not nil, returns the Diameter peers of a worker process for its load report.
 	Diameter func() *diameter.Status
@@ -201,6 +205,8 @@ type Stats struct {
 
 	ServersDown map[string]string // causes, by the host and port of an application server
 	NoMediaPort bool              // the media relay ran out of ports within the last minute
+
+	Storage *storage.Usage // of the group that has the mailboxes
 }
 
 // Registrar is a role that holds registrations.

@@ -85,7 +85,7 @@ func TestARefusedChangeNamesItsCauseAndStoresNothing(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	if keys := store.Keys(); len(keys) > 0 {
+	if keys := store.AllKeys(); len(keys) > 0 {
 		t.Errorf("stored %v", keys)
 	}
 }

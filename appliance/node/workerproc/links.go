@@ -491,6 +491,8 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 			return nil, err
 		}
 		return p.respond(m)
+	case rpc.Node:
+		return p.answerNode(ctx, payload)
 	case rpc.CDRs:
 		return p.callRecords(payload)
 	case rpc.Failures:

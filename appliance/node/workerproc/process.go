@@ -128,6 +128,7 @@ type Process struct {
 	shares                         *transaction.Shares
 
 	overload *overload
+	services map[string]nodeService // by name; complete before the links run
 
 	wakeFollow atomic.Pointer[context.CancelFunc] // see reconcileSoon
 
@@ -225,6 +226,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		ringing:     transaction.NewBudget(maxRinging),
 		shares:      transaction.NewShares(maxWaiting),
 		overload:    newOverload(),
+		services:    map[string]nodeService{},
 		counts:      map[string]uint64{},
 
 		loaded: func() {}, clock: o.Machine.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
@@ -279,6 +281,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
+	p.startResidents(ctx, &wg)
 	wg.Go(func() { p.links.run(ctx) })
 	wg.Go(func() { p.partnerLinks.run(ctx) })
 	wg.Go(func() { p.introduce(ctx) })

@@ -40,9 +40,10 @@ func listenAdmin(dir string) (net.Listener, error) {
 // request is the body of each call on the socket.
 type request struct {
 	api.RingQuery
-	Password string      `json:"password,omitempty"`
-	Key      string      `json:"key,omitempty"`
-	Records  []kv.Record `json:"records,omitempty"`
+	Password string       `json:"password,omitempty"`
+	Key      string       `json:"key,omitempty"`
+	Records  []kv.Record  `json:"records,omitempty"`
+	Store    storeRequest `json:"store,omitzero"`
 }
 
 // The operations of the socket beside those of api.RingQuery.
@@ -74,6 +75,8 @@ func answer(ctx context.Context, p *pn.PN, s Settings, r request) (any, error) {
 		return p.Remove(ctx, r.User, r.Force)
 	case getOp:
 		return p.Get(ctx, r.Key)
+	case keysOp, probeOp, writeAudioOp, readAudioOp, dropAudioOp:
+		return r.Store.answer(ctx, p, r.Op)
 	case putOp:
 		return nil, p.Put(ctx, r.Key, r.Records...)
 	}
@@ -98,7 +101,7 @@ func serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settings) {
 	server := &http.Server{ReadTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, hr *http.Request) {
 		var r request
 		var result any
-		err := json.NewDecoder(io.LimitReader(hr.Body, 2*kv.MaxKeySize)).Decode(&r)
+		err := json.NewDecoder(io.LimitReader(hr.Body, 2*kv.MaxBlob)).Decode(&r)
 		if err == nil {
 			result, err = answer(hr.Context(), p, s, r)
 		}

@@ -88,7 +88,7 @@ var imports = map[string][]string{
 	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/service/dialplan", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
 	"cscf/hss/...":         sip("cscf/hss/..."),
 	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/front/guard", "controller/machine/wire", "ha/chord/...", "media/mediaserver", "media/mediaserver/kv"),
-	"cscf/role":            sip("cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
+	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),
 	"cscf/service/...":     sip("cscf/service/...", "cscf/report/...", "cscf/routing/home", "ha"),
 	"cscf/sipmsg/...":      {"cscf/sipmsg"},

@@ -29,6 +29,7 @@ import (
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/storage"
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
 )
@@ -273,6 +274,8 @@ type GroupLoad struct {
 
 	ServersDown map[string]string `cbor:"16,keyasint,omitempty"` // of an S-CSCF: causes, by application server
 	NoMediaPort bool              `cbor:"20,keyasint,omitempty"` // of a P-CSCF: see role.Stats
+
+	Storage *storage.Usage `cbor:"25,keyasint,omitempty"` // of the group that has the mailboxes; nil in version 0.1.0
 }
 
 // Defect is the cause, in LoadMsg.Dropped, of what a defect of the program broke.

@@ -128,12 +128,12 @@ func TestAudioIsReplacedAndRemovedWithItsMenu(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var store kvtest.Store
 		old := save(t, &store, office)
-		if save(t, &store, office); len(store.Keys()) != 2 {
-			t.Errorf("keys %v, want one of audio and the number", store.Keys())
+		if save(t, &store, office); len(store.AllKeys()) != 2 {
+			t.Errorf("keys %v, want one of audio and the number", store.AllKeys())
 		}
 		dial(t, &store, old, monday).Expect("Thank you for calling. If you know the extension")
-		if err := Remove(t.Context(), &store, number); err != nil || len(store.Keys()) != 0 {
-			t.Errorf("%v; keys %v", err, store.Keys())
+		if err := Remove(t.Context(), &store, number); err != nil || len(store.AllKeys()) != 0 {
+			t.Errorf("%v; keys %v", err, store.AllKeys())
 		}
 	})
 }

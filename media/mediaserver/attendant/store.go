@@ -158,3 +158,12 @@ func (s stored) replace(ctx context.Context, store kv.Store, number string, valu
 func (s stored) discard(ctx context.Context, store kv.Store) {
 	kv.Discard(ctx, store, slices.Collect(maps.Values(s.Prompts))...)
 }
+
+// Blobs returns the prompts of an attendant's record; none for any other or a damaged record.
+func Blobs(r kv.Record) []kv.Blob {
+	var s stored
+	if r.Name != recordName || json.Unmarshal(r.Value, &s) != nil {
+		return nil
+	}
+	return slices.SortedFunc(maps.Values(s.Prompts), func(a, b kv.Blob) int { return cmp.Compare(a.ID, b.ID) })
+}

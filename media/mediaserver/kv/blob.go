@@ -9,102 +9,74 @@ import (
 	"time"
 )
 
-// BlobPrefix begins the key of each chunk of a Blob.
+// BlobPrefix begins the keys under which a Store keeps track of audio.
 const BlobPrefix = "audio/"
 
-// ProbeSuffix ends the key with which Upload.Probe asks whether a recording may begin.
-const ProbeSuffix = "/probe"
+// MaxBlob is the size of a Blob at most, in bytes.
+const MaxBlob = 4 << 20
 
-const (
-	chunkSize = 56_000 // 7 s of G.711
-	chunkName = "chunk"
-	maxBlob   = 4 << 20
-)
+// ErrIncomplete means that no node that can be reached has all of a Blob.
+var ErrIncomplete = errors.New("the audio is missing or damaged")
 
-// ErrIncomplete means that a chunk of a Blob has expired, was deleted, or is on the
-// other side of a partition.
-var ErrIncomplete = errors.New("a part of the audio is missing")
-
-// Blob names a value that is stored in chunks, each under its own key. It never changes.
+// Blob names audio, by both of its fields. The audio never changes.
 type Blob struct {
 	ID   string `json:"id"`
 	Size int    `json:"size"` // in bytes
 }
 
-func (b Blob) key(offset int) string { return fmt.Sprint(BlobPrefix, b.ID, "/", offset/chunkSize) }
-
-// Read returns the value.
-func (b Blob) Read(ctx context.Context, s Store) ([]byte, error) {
-	var data []byte
-	for len(data) < min(b.Size, maxBlob) {
-		records, err := s.Get(ctx, b.key(len(data)))
-		if err != nil {
-			return nil, fmt.Errorf("read audio: %w", err)
-		}
-		chunk, _ := Find(records, chunkName)
-		if len(chunk.Value) != min(chunkSize, b.Size-len(data)) {
-			return nil, ErrIncomplete
-		}
-		data = append(data, chunk.Value...)
-	}
-	return data, nil
+// Ref is a record's reference to a Blob.
+type Ref struct {
+	Blob
+	TTL time.Duration // that the record has left; 0: it does not expire
 }
 
-// Delete deletes the chunks.
-func (b Blob) Delete(ctx context.Context, s Store) error {
-	for offset := 0; offset < min(b.Size, maxBlob); offset += chunkSize {
-		if err := s.Put(ctx, b.key(offset), Record{Name: chunkName}); err != nil {
-			return fmt.Errorf("delete audio: %w", err)
-		}
+// NewBlobID returns a random id of 20 characters.
+func NewBlobID() string { return strings.ToLower(rand.Text()[:20]) }
+
+// Check returns an error unless the Blob is safe in a key and in the name of a file.
+func (b Blob) Check() error {
+	if b.ID == "" || len(b.ID) > 64 || strings.Trim(b.ID, "abcdefghijklmnopqrstuvwxyz0123456789") != "" {
+		return fmt.Errorf("the audio id %.70q is not 1 to 64 lower-case letters and digits", b.ID)
+	}
+	if b.Size < 0 || b.Size > MaxBlob {
+		return fmt.Errorf("the audio has %d bytes, and the limit is %d", b.Size, MaxBlob)
 	}
 	return nil
 }
 
-// Upload stores a value while the value grows. A call that failed may be repeated.
-type Upload struct {
-	store   Store
-	ttl     time.Duration
-	written Blob
-}
-
-// NewUpload begins a Blob whose chunks have a TTL.
-func NewUpload(s Store, ttl time.Duration) *Upload {
-	return &Upload{store: s, ttl: ttl, written: Blob{ID: strings.ToLower(rand.Text()[:20])}}
-}
-
-// Probe reports whether the store accepts a write. It comes before Append.
-func (u *Upload) Probe(ctx context.Context) error {
-	return u.store.Put(ctx, u.written.key(0)+ProbeSuffix, Record{Name: chunkName, Value: []byte{0}, TTL: time.Minute})
-}
-
-// Append writes the whole chunks of data that are not stored yet. data is all of the value so far.
-func (u *Upload) Append(ctx context.Context, data []byte) error {
-	_, err := u.Finish(ctx, data[:len(data)-len(data)%chunkSize])
-	return err
-}
-
-// Finish writes what is not stored yet of the complete value. After an error, the Blob
-// is the part that was written.
-func (u *Upload) Finish(ctx context.Context, data []byte) (Blob, error) {
-	for b := &u.written; b.Size < len(data); {
-		chunk := data[b.Size:min(b.Size+chunkSize, len(data))]
-		if err := u.store.Put(ctx, b.key(b.Size), Record{Name: chunkName, Value: chunk, TTL: u.ttl}); err != nil {
-			return *b, fmt.Errorf("store audio: %w", err)
-		}
-		b.Size += len(chunk)
+// Read returns the audio.
+func (b Blob) Read(ctx context.Context, s Store) ([]byte, error) {
+	if b.Size == 0 {
+		return nil, nil
 	}
-	return u.written, nil
+	return s.ReadBlob(ctx, b)
 }
 
-// Write stores a value that does not expire. After an error it tries to delete what it wrote.
-func Write(ctx context.Context, s Store, data []byte) (Blob, error) {
-	b, err := NewUpload(s, 0).Finish(ctx, data)
+// Probe returns why a recording should not begin.
+func Probe(ctx context.Context, s Store) error { return s.Probe(ctx) }
+
+// WriteBlob stores audio for a time, or with a ttl of 0 until it is discarded. It may be
+// repeated, also at another node.
+func WriteBlob(ctx context.Context, s Store, id string, data []byte, ttl time.Duration) (Blob, error) {
+	b := Blob{ID: id, Size: len(data)}
+	err := b.Check()
+	if err == nil && b.Size > 0 {
+		err = s.WriteBlob(ctx, id, data, ttl)
+	}
 	if err != nil {
-		b.Size++ // the chunk that failed may be stored
-		Discard(ctx, s, b)
-		return Blob{}, err
+		return Blob{}, fmt.Errorf("store audio: %w", err)
 	}
 	return b, nil
+}
+
+// Write stores audio that does not expire. After an error it tries to delete what it wrote.
+func Write(ctx context.Context, s Store, data []byte) (Blob, error) {
+	id := NewBlobID()
+	b, err := WriteBlob(ctx, s, id, data, 0)
+	if err != nil {
+		Discard(ctx, s, Blob{ID: id, Size: len(data)})
+	}
+	return b, err
 }
 
 // Discard tries for some seconds, also after ctx has ended, to delete Blobs to which no
@@ -113,7 +85,9 @@ func Discard(ctx context.Context, s Store, blobs ...Blob) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	for _, b := range blobs {
-		_ = b.Delete(ctx, s) // the change that freed the Blob has succeeded or failed already
+		if b.Size > 0 {
+			_ = s.DeleteBlob(ctx, b) // the change that freed the Blob has succeeded or failed already
+		}
 	}
 }
 

@@ -128,14 +128,14 @@ func TestSilenceIsNotStored(t *testing.T) {
 	inOffice(t, func(o *office) {
 		o.leave(0, 7500*time.Millisecond)
 		time.Sleep(time.Minute)
-		o.equal(strings.Join(o.store.Keys(), " "), user)
+		o.equal(strings.Join(o.store.AllKeys(), " "), user)
 	})
 }
 
 func TestAudioIsStoredDuringTheCallAndTheEntryLast(t *testing.T) {
 	inOffice(t, func(o *office) {
 		o.call(false).Speak(440, 65*time.Second)
-		if chunks := len(o.store.Keys()) - 1; chunks != 9 || o.messages() != "" {
+		if chunks := len(o.store.AllKeys()) - 1; chunks != 9 || o.messages() != "" {
 			o.Errorf("%d chunks and the messages %q after 65 s, want 9 and none", chunks, o.messages())
 		}
 	})
@@ -209,7 +209,7 @@ func TestMessagesExpireWithAllTheirRecords(t *testing.T) {
 		c.Expect("twenty nine days ago. [440 Hz, 8.0 s]")
 		c.HangUp()
 		time.Sleep(26 * time.Hour)
-		o.equal(strings.Join(o.store.Keys(), " "), user)
+		o.equal(strings.Join(o.store.AllKeys(), " "), user)
 		o.equal(strings.Join(slices.Sorted(slices.Values(o.mailbox().names)), " "), pinName+" "+settingsName)
 	})
 }
@@ -242,7 +242,7 @@ func TestTheOwnerListensAndDeletes(t *testing.T) {
 			o.Errorf("%d changes were reported, want 3 deposits, 3 messages heard and 1 deleted", got)
 		}
 		time.Sleep(time.Minute)
-		if keys := o.store.Keys(); len(keys) != 3 {
+		if keys := o.store.AllKeys(); len(keys) != 3 {
 			o.Errorf("keys %v, want the user's and two of audio", keys)
 		}
 	})
@@ -347,6 +347,6 @@ func TestTheOwnerChangesGreetingAndPIN(t *testing.T) {
 		o.retrieve(user, "1234#").Expect("You have no messages.")
 		o.call(true).Expect("is on the phone.")
 		time.Sleep(2 * time.Minute)
-		o.equal(strings.Join(o.store.Keys(), " "), user)
+		o.equal(strings.Join(o.store.AllKeys(), " "), user)
 	})
 }

@@ -3,7 +3,6 @@ package voicemailworker
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -23,10 +23,9 @@ const (
 	nameSeparator = "\x00"
 )
 
-var errFull = errors.New("the voicemail storage is full; delete messages, or raise voicemail.storage_mb")
-
 // store is a kv.Store on the records of a group. Values are shared with the ha.Store.
 type store struct {
+	kv.Audio
 	env      role.Env
 	maxAudio int64 // bytes
 
@@ -37,8 +36,11 @@ type store struct {
 
 func isUser(key string) bool { return strings.HasPrefix(key, "sip:") }
 
+func isAudio(key string) bool { return strings.HasPrefix(key, kv.BlobPrefix) }
+
 func loadStore(env role.Env, maxAudio int64) *store {
 	s := &store{env: env, maxAudio: maxAudio, keys: map[string]map[string]ha.Record{}}
+	s.Audio = kv.Chunks{Records: s}
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
 		if rest, ok := strings.CutPrefix(r.Key, recordPrefix); ok {
 			key, name, _ := strings.Cut(rest, nameSeparator)
@@ -52,7 +54,7 @@ func loadStore(env role.Env, maxAudio int64) *store {
 // set changes the index; a nil value deletes. The caller holds mu.
 func (s *store) set(key, name string, r ha.Record) {
 	records := s.keys[key]
-	if !isUser(key) {
+	if isAudio(key) {
 		s.audio += int64(len(r.Value) - len(records[name].Value))
 	}
 	switch {
@@ -86,6 +88,29 @@ func (s *store) users() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Collect(maps.Keys(s.keys)), func(key string) bool { return !isUser(key) })
+}
+
+// Keys implements kv.Store.
+func (s *store) Keys(_ context.Context, after string, limit int) (keys []string, _ error) {
+	s.mu.Lock()
+	now := time.Now()
+	for key, records := range s.keys {
+		for name, r := range records {
+			if kv.Listed(name) && !r.Expired(now) {
+				keys = append(keys, key)
+				break
+			}
+		}
+	}
+	s.mu.Unlock()
+	return kv.Page(keys, after, limit), nil
+}
+
+// Storage returns the use of the store.
+func (s *store) Storage() api.VoicemailStorage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return api.VoicemailStorage{Bytes: s.audio, InMemory: s.audio, Limit: s.maxAudio}
 }
 
 // Get implements kv.Store.
@@ -188,8 +213,8 @@ func (s *store) admit(key string, records []kv.Record, now time.Time) error {
 	case after <= before:
 	case after > kv.MaxKeySize:
 		return fmt.Errorf("store %d bytes under one key: %w", after, ha.ErrTooLarge)
-	case !isUser(key) && s.audio+int64(after-before) > s.maxAudio:
-		return errFull
+	case isAudio(key) && s.audio+int64(after-before) > s.maxAudio:
+		return kv.ErrFull
 	}
 	return nil
 }

@@ -45,8 +45,20 @@ func (s *Store) live(key string) map[string]entry {
 	return entries
 }
 
-// Keys returns the keys that have records, sorted.
-func (s *Store) Keys() []string {
+// Keys implements kv.Store.
+func (s *Store) Keys(ctx context.Context, after string, limit int) (keys []string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key := range s.keys {
+		if slices.ContainsFunc(slices.Collect(maps.Keys(s.live(key))), kv.Listed) {
+			keys = append(keys, key)
+		}
+	}
+	return kv.Page(keys, after, limit), cmp.Or(ctx.Err(), s.getErr)
+}
+
+// AllKeys returns the keys that have records, sorted.
+func (s *Store) AllKeys() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.keys)), func(key string) bool { return len(s.live(key)) == 0 })

@@ -1,0 +1,27 @@
+package overlay
+
+import (
+	"net"
+	"time"
+
+	"bellwether/ha/chord"
+)
+
+// Select is chord.Node.Select. match is called with a lock held.
+func (o *Overlay) Select(match func(key, name string) bool) (records []chord.Record) {
+	o.step(func(now time.Time) { records = o.node.Select(now, match) })
+	return records
+}
+
+// Successors is chord.Node.Successors.
+func (o *Overlay) Successors(key string) (peers []chord.Peer, err error) {
+	err = net.ErrClosed
+	o.step(func(time.Time) { peers, err = o.node.Successors(key) })
+	return peers, err
+}
+
+// Members returns Peers, Down and Attached of Status, without the cost of counting users.
+func (o *Overlay) Members() (up, down, attached []chord.Peer) {
+	o.step(func(time.Time) { up, down, attached = o.node.Peers(), o.node.DownPeers(), o.node.Attached() })
+	return up, down, attached
+}

@@ -1,0 +1,78 @@
+package kv
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// ProbeSuffix ends the key with which Chunks.Probe asks whether records can be written.
+const ProbeSuffix = "/probe"
+
+const (
+	chunkSize = 56_000 // 7 s of G.711
+	chunkName = "chunk"
+)
+
+// Chunks is Audio in the form of version 0.1.0: in records, and so in memory. It is written
+// until every node is upgraded.
+type Chunks struct{ Records Records }
+
+func (b Blob) key(offset int) string { return fmt.Sprint(BlobPrefix, b.ID, "/", offset/chunkSize) }
+
+// ParseChunk returns the id of the Blob of which a key has a chunk, and whether that is the first.
+func ParseChunk(key string) (id string, first, ok bool) {
+	rest, audio := strings.CutPrefix(key, BlobPrefix)
+	id, number, chunk := strings.Cut(rest, "/")
+	return id, number == "0", audio && chunk && !strings.HasSuffix(key, ProbeSuffix)
+}
+
+// Probe implements Audio.
+func (c Chunks) Probe(ctx context.Context) error {
+	return c.Records.Put(ctx, Blob{ID: NewBlobID()}.key(0)+ProbeSuffix, Record{Name: chunkName, Value: []byte{0}, TTL: time.Minute})
+}
+
+// WriteBlob implements Audio.
+func (c Chunks) WriteBlob(ctx context.Context, id string, data []byte, ttl time.Duration) error {
+	for offset := 0; offset < len(data); offset += chunkSize {
+		chunk := Record{Name: chunkName, Value: data[offset:min(offset+chunkSize, len(data))], TTL: ttl}
+		if err := c.Records.Put(ctx, Blob{ID: id}.key(offset), chunk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ReadBlob implements Audio.
+func (c Chunks) ReadBlob(ctx context.Context, b Blob) ([]byte, error) {
+	var data []byte
+	for len(data) < min(b.Size, MaxBlob) {
+		records, err := c.Records.Get(ctx, b.key(len(data)))
+		if err != nil {
+			return nil, fmt.Errorf("read audio: %w", err)
+		}
+		chunk, _ := Find(records, chunkName)
+		if len(chunk.Value) != min(chunkSize, b.Size-len(data)) {
+			return nil, ErrIncomplete
+		}
+		data = append(data, chunk.Value...)
+	}
+	return data, nil
+}
+
+// Has reports whether the first chunk of a Blob is stored, which is written first and deleted last.
+func (c Chunks) Has(ctx context.Context, b Blob) (bool, error) {
+	records, err := c.Records.Get(ctx, b.key(0))
+	return len(records) > 0, err
+}
+
+// DeleteBlob implements Audio.
+func (c Chunks) DeleteBlob(ctx context.Context, b Blob) error {
+	for offset := (min(b.Size, MaxBlob) - 1) / chunkSize * chunkSize; offset >= 0; offset -= chunkSize {
+		if err := c.Records.Put(ctx, b.key(offset), Record{Name: chunkName}); err != nil {
+			return fmt.Errorf("delete audio: %w", err)
+		}
+	}
+	return nil
+}
