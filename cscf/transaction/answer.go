@@ -81,7 +81,9 @@ func (r *Request) report(m *sipmsg.Message) {
 			a.Next = o.next.To
 		}
 	}
-	r.layer.answered(a)
+	if !r.tx.own {
+		r.layer.answered(a)
+	}
 	if r.onFinal != nil {
 		r.onFinal(a)
 	}

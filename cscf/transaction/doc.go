@@ -12,8 +12,8 @@
 //
 // What it does not do: it opens no socket and resolves no name, starts no
 // goroutine and holds no lock. It does not route, record-route, authenticate
-// or keep dialogs. It does not repeat a 2xx that the role itself answered to
-// an INVITE (RFC 3261 §13.3.1.4 gives that to the user agent core).
+// or keep dialogs. A 2xx that the role itself answered to an INVITE is repeated
+// by the user agent core (RFC 3261 §13.3.1.4), through [Request.Respond].
 //
 // Invariants:
 //   - All methods, and the callbacks of [Env.After] and [Env.Post], run in the

@@ -3,6 +3,7 @@ package transaction
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -53,6 +54,7 @@ func (l *Layer) Recover(raw, update []byte) error {
 	r.loop, r.breadth = loopPart(m), breadth(m)
 	r.tx.kept, r.tx.updated, r.writes = l.recordKey(r), update != nil, rec.Number
 	r.occupy()
+	r.tx.own = from.Group != 0 && strings.HasPrefix(via.Branch(), ownBranch)
 	r.tx.cancelled = rec.Cancelled
 	l.user.Request(r)
 	r.handed()

@@ -28,6 +28,7 @@ type server struct {
 	method   string
 	peer     Peer // where responses go
 	state    state
+	own      bool   // the role began the request, so responses go nowhere
 	call     uint32 // callOf its request
 	last     []byte // answers a repeat of the request
 	interval time.Duration
@@ -72,12 +73,18 @@ func (s *server) enter(next state) {
 }
 
 func (s *server) send(raw []byte) {
+	if s.own {
+		return
+	}
 	s.follow()
 	s.layer.send(s.peer, raw)
 }
 
 // pass sends a response for the first time.
 func (s *server) pass(m *sipmsg.Message) {
+	if s.own {
+		return
+	}
 	s.follow()
 	s.layer.pass(s.peer, m, nil)
 }
