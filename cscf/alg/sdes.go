@@ -1,81 +1,28 @@
 package alg
 
 import (
-	"bytes"
-	"encoding/base64"
-	"math/big"
 	"slices"
-	"strconv"
-	"strings"
 
-	"bellwether/media/relay/session"
+	sdes "bellwether/media/offer"
 )
 
-const (
-	maxKeys = 16  // of one a=crypto
-	maxMKI  = 128 // bytes (RFC 4568 §6.1)
-
-	// mkiVersion is the first state.Version whose relays read packets with an MKI.
-	mkiVersion = 4
-)
+// mkiVersion is the first state.Version whose relays read packets with an MKI.
+const mkiVersion = 4
 
 // readCrypto reads a=crypto (RFC 4568 §9.1). The first that the gateway supports counts,
 // and one without an MKI before any with one.
 func (m *media) readCrypto(value string) {
-	fields := strings.Fields(value)
-	if m.Suite != "" && m.Keys == nil || len(fields) < 3 || slices.ContainsFunc(fields[3:], changesSRTP) {
+	if m.Suite != "" && m.Keys == nil {
 		return
 	}
-	tag, err := strconv.ParseUint(fields[0], 10, 32)
-	keys := readKeys(fields[2], session.KeyLength(fields[1]))
-	if err != nil || keys == nil || m.Suite != "" && keys[0].MKI != nil {
+	c := sdes.ParseCrypto(value)
+	if !c.Valid() || m.Suite != "" && c.HasMKI() {
 		return
 	}
-	m.CryptoTag, m.Suite, m.Key, m.Keys = uint32(tag), keep(fields[1]), keys[0].Master, nil
-	if keys[0].MKI != nil {
-		m.Keys = keys
+	m.CryptoTag, m.Suite, m.Key, m.Keys = c.Tag, c.Suite, c.Keys[0].Master, nil
+	if c.HasMKI() {
+		m.Keys = c.Keys
 	}
-}
-
-// changesSRTP reports whether a session parameter is more than a hint, a default or an
-// optional extension (RFC 4568 §6.3).
-func changesSRTP(parameter string) bool {
-	p := strings.ToUpper(parameter)
-	return p != "KDR=0" && p != "FEC_ORDER=FEC_SRTP" && !strings.HasPrefix(p, "WSH=") && !strings.HasPrefix(p, "-")
-}
-
-// readKeys reads key parameters such as "inline:KEY|2^31|1:4;inline:KEY|2:4", whose keys
-// have size bytes. It returns nil unless all are valid.
-func readKeys(text string, size int) (keys []session.IdentifiedKey) {
-	for parameter := range strings.SplitSeq(text, ";") {
-		info, inline := strings.CutPrefix(parameter, "inline:")
-		encoded, rest, _ := strings.Cut(info, "|")
-		master, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
-		mki, ok := readMKI(rest)
-		ambiguous := slices.ContainsFunc(keys, func(k session.IdentifiedKey) bool { return len(k.MKI) != len(mki) || bytes.Equal(k.MKI, mki) })
-		if !inline || err != nil || size == 0 || len(master) != size || !ok || ambiguous || len(keys) == maxKeys {
-			return nil
-		}
-		keys = append(keys, session.IdentifiedKey{MKI: mki, Master: master})
-	}
-	return keys
-}
-
-// readMKI reads what follows a key: a lifetime and an MKI, both optional.
-func readMKI(text string) (mki []byte, ok bool) {
-	text, length, found := strings.Cut(text, ":")
-	if !found {
-		return nil, true
-	}
-	size, err := strconv.Atoi(length)
-	if err != nil || size < 1 || size > maxMKI || len(text) > 3*maxMKI {
-		return nil, false
-	}
-	value, ok := new(big.Int).SetString(text[strings.LastIndexByte(text, '|')+1:], 10)
-	if !ok || value.Sign() < 0 || value.BitLen() > 8*size {
-		return nil, false
-	}
-	return value.FillBytes(make([]byte, size)), true
 }
 
 // withoutMKI removes the keys that have an MKI.

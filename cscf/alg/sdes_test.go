@@ -45,7 +45,7 @@ func FuzzReadCrypto(f *testing.F) {
 	f.Add(strings.TrimPrefix(crypto, "a=crypto:") + "|1:4;inline:" + key + "|2:4 WSH=64")
 	f.Fuzz(func(t *testing.T, value string) {
 		var m media
-		if m.readCrypto(value); len(m.Key) != session.KeyLength(m.Suite) || len(m.Keys) > maxKeys {
+		if m.readCrypto(value); len(m.Key) != session.KeyLength(m.Suite) || len(m.Keys) > 16 {
 			t.Errorf("got a key of %d bytes for %q, and %d with an MKI", len(m.Key), m.Suite, len(m.Keys))
 		}
 	})

@@ -53,6 +53,7 @@ func (m Media) append(b []byte, session netip.Addr) []byte {
 	line(m.Pwd != "", "a=ice-pwd:%s", m.Pwd)
 	line(m.Fingerprint != "", "a=fingerprint:%s", m.Fingerprint)
 	line(m.Setup != "", "a=setup:%s", m.Setup)
+	line(m.Crypto.Valid(), "a=crypto:%s", m.Crypto)
 	line(m.RTCPMux, "a=rtcp-mux")
 	for _, c := range m.Codecs {
 		line(c.Name != Opus, "a=rtpmap:%d %s/%d", c.PT, c.Name, c.Rate)

@@ -79,6 +79,7 @@ type Media struct {
 	RTCPMux   bool
 	PLI, FIR  bool   // a=rtcp-fb "nack pli" and "ccm fir", for any payload type
 	Bandwidth uint32 // b=AS, in kbit/s; 0: none
+	Crypto    Crypto // the first that is supported
 
 	Mid         string
 	BundleOnly  bool

@@ -121,6 +121,10 @@ func (m *Media) parseAttribute(name, value string) {
 		}
 	case "rtcp":
 		m.RTCPPort, m.RTCPAddr = uint16(number(first, 16)), sdp.Address(rest)
+	case "crypto":
+		if !m.Crypto.Valid() && m.Port != 0 {
+			m.Crypto = ParseCrypto(value)
+		}
 	case "rtcp-mux":
 		m.RTCPMux = true
 	case "rtcp-fb":

@@ -34,7 +34,7 @@ func sip(more ...string) []string {
 // role is what a serving role may build on.
 func role(more ...string) []string {
 	return append(sip(more...), "cscf/role", "cscf/alg", "cscf/ibcf/...", "cscf/hss/...", "cscf/report/...", "cscf/routing/...",
-		"cscf/service/...", "cscf/eventrouter/deadline", "media/relay/session", "ha")
+		"cscf/service/...", "cscf/ua/...", "cscf/eventrouter/deadline", "media/relay/session", "ha")
 }
 
 // imports says which of our packages a package may import. "x/..." stands for
@@ -81,7 +81,7 @@ var imports = map[string][]string{
 	"controller/state":        {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
 
 	"cscf/...":             role(),
-	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/relay/control", "media/relay/session", "media/stream"),
+	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/offer", "media/relay/control", "media/relay/session", "media/stream"),
 	"cscf/cx/...":          role("cscf/cx/...", "cscf/diameter", "cscf/icscf", "controller/api"),
 	"cscf/diameter/...":    {},
 	"cscf/encoding/...":    {"cscf/sipmsg"},

@@ -13,6 +13,9 @@ type Receiver struct {
 	direction
 	trailer int    // bytes after the index of an SRTCP packet
 	buf     []byte // for a trial, which must leave the packet whole
+
+	searches bool  // for a rollover counter that no State tells
+	searched int64 // how far
 }
 
 // NewReceiver returns a Receiver that continues from s.
@@ -62,16 +65,19 @@ func (r *Receiver) decrypt(s *source, packet []byte) []byte {
 	// With a new key, a peer keeps its rollover counter (RFC 3711 §3.3.1) or starts at 0
 	// (RFC 4568 §7.1.4). It may also have wrapped before the first packet that arrives here.
 	r.buf = slices.Grow(r.buf[:0], len(packet))
-	known := int64(s.rollover())
+	known := int64(s.rollover()) + r.searched
 	counters := [...]int64{known, known + 1, known - 1, 0, 1}
 	for i, counter := range counters {
 		if slices.Contains(counters[:i], counter) {
 			continue
 		}
 		if plain := r.decryptRTP(s, r.buf, packet, counter<<16|int64(seq)); plain != nil {
-			s.authenticated = true
+			s.authenticated, r.searched = true, 0
 			return packet[:copy(packet, plain)]
 		}
+	}
+	if r.searches {
+		r.searched = (r.searched + 3) % maxRollover
 	}
 	return nil
 }
