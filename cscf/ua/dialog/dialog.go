@@ -61,8 +61,8 @@ func (a Account) Contact(t sipmsg.Transport) string {
 // needs. Its CBOR keys are stored.
 type Dialog struct {
 	CallID     string           `cbor:"1,keyasint"`
-	From       string           `cbor:"2,keyasint"` // header value, with the local tag
-	To         string           `cbor:"3,keyasint"` // URI
+	From       string           `cbor:"2,keyasint"` // name-addr, with or without the local tag
+	To         string           `cbor:"3,keyasint"` // URI, or name-addr without a tag
 	LocalTag   string           `cbor:"4,keyasint"`
 	RemoteTag  string           `cbor:"5,keyasint"`
 	Target     string           `cbor:"6,keyasint"`
@@ -129,26 +129,69 @@ func (a Account) Request(d *Dialog, method string) *sipmsg.Message {
 func (a Account) ACK(d *Dialog, cseq uint32) *sipmsg.Message { return a.request(d, "ACK", cseq) }
 
 func (a Account) request(d *Dialog, method string, cseq uint32) *sipmsg.Message {
-	to := sipmsg.NameAddr{URI: d.To}
-	if d.RemoteTag != "" {
-		to.Params = to.Params.With("tag", d.RemoteTag)
-	}
-	m := sipmsg.NewRequest(method, d.Target)
-	m.Add(sipmsg.ViaHeader, a.via(d))
-	for _, route := range d.Routes {
-		m.Add(sipmsg.Route, route)
-	}
-	m.Add(sipmsg.MaxForwards, "70")
-	m.Add(sipmsg.From, d.From)
-	m.Add(sipmsg.To, to.String())
-	m.Add(sipmsg.CallID, d.CallID)
-	m.Add(sipmsg.CSeq, fmt.Sprint(cseq, " ", method))
-	switch method {
-	case "INVITE", "NOTIFY", "REFER", "REGISTER", "SUBSCRIBE", "UPDATE":
-		m.Add(sipmsg.Contact, a.Contact(a.nextHop(d)))
+	m := d.NewRequest(method, cseq, a.ContactIn(d))
+	m.Push(sipmsg.MaxForwards, "70")
+	m.Push(sipmsg.ViaHeader, a.via(d))
+	if hasContact(method) {
 		m.Add(sipmsg.UserAgent, "Bellwether")
 	}
 	return m
+}
+
+// ContactIn returns the value of the Contact header in a dialog.
+func (a Account) ContactIn(d *Dialog) string { return a.Contact(a.nextHop(d)) }
+
+func hasContact(method string) bool {
+	return slices.Contains([]string{"INVITE", "NOTIFY", "REFER", "REGISTER", "SUBSCRIBE", "UPDATE"}, method)
+}
+
+// NewRequest returns a request without Via and Max-Forwards (RFC 3261 §12.2.1.1). It has the
+// Contact if its method needs one.
+func (d *Dialog) NewRequest(method string, cseq uint32, contact string) *sipmsg.Message {
+	m, to := sipmsg.NewRequest(method, d.Target), d.To
+	for _, route := range d.Routes {
+		m.Add(sipmsg.Route, route)
+	}
+	if !strings.HasSuffix(to, ">") {
+		to = sipmsg.NameAddr{URI: to}.String()
+	}
+	m.Add(sipmsg.From, withTag(d.From, d.LocalTag))
+	m.Add(sipmsg.To, withTag(to, d.RemoteTag))
+	m.Add(sipmsg.CallID, d.CallID)
+	m.Add(sipmsg.CSeq, fmt.Sprint(cseq, " ", method))
+	if hasContact(method) {
+		m.Add(sipmsg.Contact, contact)
+	}
+	return m
+}
+
+// withTag adds a tag to a name-addr that has no parameters.
+func withTag(address, tag string) string {
+	if tag == "" || !strings.HasSuffix(address, ">") {
+		return address
+	}
+	return address + ";tag=" + tag
+}
+
+// Response returns a response with the local tag. One that forms the dialog or refreshes its
+// target has the Contact and the request's Record-Route (RFC 3261 §12.1.1).
+func (d *Dialog) Response(request *sipmsg.Message, status int, reason, contact string) *sipmsg.Message {
+	m := request.Response(status, reason, d.LocalTag)
+	if _, method := request.CSeq(); status < 300 && hasContact(method) {
+		m.Add(sipmsg.Contact, contact)
+		for route := range request.Values(sipmsg.RecordRoute) {
+			m.Add(sipmsg.RecordRoute, route)
+		}
+	}
+	return m
+}
+
+// RecordedRoutes copies Record-Route, so that a dialog does not hold on to the message.
+func RecordedRoutes(m *sipmsg.Message) (routes []string) {
+	for route := range m.Elements(sipmsg.RecordRoute) {
+		routes = append(routes, strings.Clone(route))
+	}
+	return routes
 }
 
 func (a Account) via(d *Dialog) string {
@@ -188,7 +231,7 @@ func (a Account) Dismiss(invite, response *sipmsg.Message) []*sipmsg.Message {
 // Confirm returns the dialog that a 2xx to the first request creates.
 func (d Dialog) Confirm(response *sipmsg.Message) Dialog {
 	d.RemoteTag = strings.Clone(response.ToTag())
-	d.Routes = slices.DeleteFunc(slices.Collect(response.Elements(sipmsg.RecordRoute)), func(element string) bool {
+	d.Routes = slices.DeleteFunc(RecordedRoutes(response), func(element string) bool {
 		route, _ := sipmsg.ParseNameAddr(element)
 		u, err := sipmsg.ParseURI(route.URI)
 		return err != nil || u.Host == ""
@@ -206,7 +249,7 @@ func Accept(request *sipmsg.Message) Dialog {
 	d := Dialog{
 		CallID: request.CallID(), From: sipmsg.NameAddr{URI: to.URI, Params: sipmsg.Params(";tag=" + tag)}.String(),
 		To: from.URI, LocalTag: tag, RemoteTag: from.Tag(), Target: Contact(request),
-		Routes: slices.Collect(request.Elements(sipmsg.RecordRoute)), Transport: sipmsg.UDP,
+		Routes: RecordedRoutes(request), Transport: sipmsg.UDP,
 	}
 	d.RemoteCSeq, _ = request.CSeq()
 	return d
