@@ -24,12 +24,13 @@ func (a *app) nodeRemove() *cobra.Command {
 		Use: "remove NAME", Short: "Remove a node permanently", Args: exactly("the NAME of a node"),
 		Long: "Remove a node that is up, down or joining, with its workers and its service address. The node is drained\n" +
 			"first. The leader removes it and revokes its certificate once its users have re-registered, its calls have\n" +
-			"ended, and no phone uses its service address. A non-voter takes over its vote.\n\n" +
+			"ended, other nodes have its call records and mailboxes, and no phone uses its service address.\n" +
+			"A non-voter takes over its vote.\n\n" +
 			"The command shows what remains until then. The removal continues if the command is interrupted;\n" +
 			"bellwether node resume cancels it.",
 		Example:    "  bellwether node remove n4\n  bellwether node remove n4 --yes --no-wait",
 		SuggestFor: []string{"forget", "decommission"}, ValidArgsFunction: a.completed(nodeNames),
-	}, "cut off phones that use the service address, and discard mailboxes and groups without service", nil)
+	}, "cut off phones that use the service address, and discard what only a node that is down has", nil)
 	c.Flags().Bool("no-wait", false, "return as soon as the removal has begun")
 	return c
 }

@@ -215,9 +215,12 @@ func (a *app) printPlan(p api.Plan) {
 		loses = "no registration or call state"
 	}
 	fmt.Fprintln(a.out)
-	if e.Lost+e.Exposed == 0 {
+	for _, data := range e.Data {
+		fmt.Fprintf(a.out, "MAY LOSE: %s\n", clean(data))
+	}
+	if e.Lost+e.Exposed+len(e.Data) == 0 {
 		fmt.Fprintf(a.out, "Loses:    %s\n", loses)
-	} else {
+	} else if e.Lost+e.Exposed > 0 {
 		fmt.Fprintf(a.out, "MAY LOSE: %d call%s; %d user%s may have to register again\n", e.Lost, ending(e.Lost), e.Exposed, ending(e.Exposed))
 	}
 	if e.Reconnect > 0 {
@@ -306,7 +309,8 @@ func (a *app) worker() *cobra.Command {
 		a.workerAdd(),
 		a.ofWorker(api.WorkerRemove, "remove", "Remove a worker that has no users left",
 			"Remove a worker from the running cluster, once it is drained and its users are registered elsewhere.\n"+
-				"Its node does not start it again, even if its configuration lists it.", unserved, "delete", "rm", "del"),
+				"Its node does not start it again, even if its configuration lists it. The mailboxes of a voicemail\n"+
+				"worker stay with its partner.", unserved, "delete", "rm", "del"),
 	), "workers", a.workerList())
 }
 

@@ -95,6 +95,8 @@ type Effects struct {
 	Quorum    Quorum   `json:"quorum_after"`
 	// Reconnect counts the phones on TCP, TLS and WebSocket whose connections are reset.
 	Reconnect int `json:"phones_to_reconnect,omitempty"`
+	// Data names the call records, mailboxes and voice messages that may be lost.
+	Data []string `json:"data_lost,omitempty"`
 }
 
 // Quorum says how many controllers there are, and how many of them must be there.

@@ -2797,6 +2797,10 @@ components:
         calls_moved:
           format: int64
           type: integer
+        data_lost:
+          items:
+            type: string
+          type: array
         phones_to_reconnect:
           format: int64
           type: integer

@@ -58,7 +58,7 @@ func (d Dialog) Title() string { return strings.TrimSpace(d.request.Kind + " " +
 func (d Dialog) grave() bool {
 	e := d.plan.Effects
 	removes := []string{api.WorkerRemove, api.NodeRemove, api.NodeReplace, api.ControllerRemove, api.WorkerServeAlone, api.ClusterTakeover}
-	return d.request.Target != "" && (e.Lost+e.Exposed > 0 || d.request.Force || slices.Contains(removes, d.request.Kind))
+	return d.request.Target != "" && (e.Lost+e.Exposed+len(e.Data) > 0 || d.request.Force || slices.Contains(removes, d.request.Kind))
 }
 
 // waits reports whether the plan is a removal that the leader completes later.

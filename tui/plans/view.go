@@ -110,10 +110,15 @@ func (d Dialog) effects(p *page) {
 	case e.Lost+e.Exposed > 0:
 		p.field("Moves", draw.Normal, moved)
 		p.field("Risk", draw.Bad, fmt.Sprintf("MAY LOSE %s; %s may have to register again", plural(e.Lost, "call"), plural(e.Exposed, "user")))
+	case len(e.Data) > 0:
+		p.field("Moves", draw.Normal, moved)
 	case e.Users+e.Calls > 0:
 		p.field("Moves", draw.Good, moved+"; "+safe)
 	default:
 		p.field("Moves", draw.Good, "no users or calls; "+safe)
+	}
+	for _, data := range e.Data {
+		p.field("Risk", draw.Bad, "MAY LOSE "+data)
 	}
 	if e.Reconnect > 0 {
 		p.field("Phones", draw.Normal, fmt.Sprintf("%d on TCP, TLS or WebSocket must reconnect", e.Reconnect))

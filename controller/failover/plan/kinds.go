@@ -31,10 +31,9 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 	case g.Serving != "" && w.Mode != state.Drained:
 		return api.Errorf(api.Conflict, "worker %s is in service and may have records", w.ID).
 			Advise("drain it first, with 'bellwether worker drain " + w.ID + "'")
-	case force:
 	case m.v.State.HasMailboxes(g.ID):
-		return api.Errorf(api.Conflict, "the group of %s has all mailboxes and attendants, which would be deleted", w.ID).
-			Advise("leave the worker drained, so that its partner serves them").OrForce()
+		return m.checkMailboxHome(w, force)
+	case force:
 	case g.Serving == "":
 		return api.Errorf(api.Conflict, "the group of %s is not served and may have records", w.ID).
 			Advise("start the node of worker " + g.Last + ", which served it last").OrForce()

@@ -18,7 +18,7 @@ import (
 const drainGrace = 2 * time.Second
 
 // nodeSettings are the prefixes of the settings that end in a node's name.
-var nodeSettings = []string{failover.ManualSetting, "installed.", "pn.node.", state.WebCallNodeSetting, state.RemovalSetting}
+var nodeSettings = []string{failover.ManualSetting, "installed.", "pn.node.", state.WebCallNodeSetting, state.CallRecordsSetting, state.RemovalSetting}
 
 func (m *maker) removeMember(name string, force bool) error {
 	st := m.v.State
@@ -62,13 +62,16 @@ func (m *maker) removeRegistered(n state.Node, force bool) error {
 	mark, _ := m.v.State.Setting(state.RemovalSetting + n.Name)
 	member, _ := m.v.Membership.Member(n.Name)
 	forced := force || mark == state.RemovalForced || member.Status == state.MemberLeaving
-	if err := m.checkWorkers(n, forced); err != nil {
+	if err := m.checkWorkers(n); err != nil {
+		return err
+	}
+	if err := m.evacuateMailboxes(n, force, forced); err != nil {
 		return err
 	}
 	m.warnOfTrunks(m.on(n.Name)...)
 	m.waitForWorkers(n, force)
 	m.waitForPhones(n, forced)
-	m.warn("the call records on the disk of %s leave with the node; copy the folder cdr of its node.data_dir", n.Name)
+	m.waitForCallRecords(n, force, forced)
 	if len(m.p.Removal.Waiting) == 0 {
 		m.p.Basis["node "+n.Name] = "empty"
 		return m.finishRemoval(n)
@@ -90,18 +93,12 @@ func (m *maker) removeRegistered(n state.Node, force bool) error {
 }
 
 // checkWorkers refuses a removal that no wait makes safe.
-func (m *maker) checkWorkers(n state.Node, forced bool) error {
+func (m *maker) checkWorkers(n state.Node) error {
+	_, mailboxes := m.mailboxes()
 	for _, w := range m.on(n.Name) {
-		switch {
-		case !m.dispensable(w, true):
+		if replaced := w.Kind == state.Voicemail && mailboxes; !replaced && !m.dispensable(w, true) {
 			return api.Errorf(api.Conflict, "no other node has a %s worker that is up and in service, and registrations need one", w.Kind).
 				Advise("start, add or resume one first")
-		case !m.v.State.HasMailboxes(w.Group):
-		case forced:
-			m.warn("all mailboxes and attendants are deleted with worker %s", w.ID)
-		default:
-			return api.Errorf(api.Conflict, "worker %s on node %s has all mailboxes and attendants, which would be deleted", w.ID, n.Name).
-				Advise("keep them with 'bellwether node replace " + n.Name + "'").OrForce()
 		}
 	}
 	return nil
@@ -126,7 +123,6 @@ func (m *maker) waitForWorkers(n state.Node, force bool) {
 	}
 	if count := countUsers(m.v.State, served); count > 0 {
 		m.wait("%s must re-register, and thereby move to other workers", users(count))
-		m.warn("presence and busy-lamp subscriptions do not move: they pause from the removal until the phone renews them")
 	}
 	if count := m.calls(served...); count > 0 {
 		m.wait("%s must end", Plural(count, "call"))

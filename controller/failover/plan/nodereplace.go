@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"time"
 
 	"bellwether/controller/api"
@@ -18,6 +19,9 @@ func (m *maker) replaceNode(n state.Node, r api.PlanRequest) error {
 	if n.Witness() {
 		m.replaceWitness(n, revoke)
 		return nil
+	}
+	if err := cmp.Or(m.checkMailboxes(n, r.Force), m.checkCallRecords(n)); err != nil {
+		return err
 	}
 	for _, g := range m.groupsAt(n) {
 		if !g.MayHaveRecords() || m.v.Up[n.Name] && m.heir(g, r.Force) != "" {

@@ -51,6 +51,9 @@ type View struct {
 	Phones       map[netip.AddrPort]int // registered phones by proxy address; only for a node's removal
 	Uncounted    int                    // P-CSCFs that are missing from Phones
 	Remaining    int                    // phones still bound at the target's P-CSCFs, whose users have moved
+
+	AudioUncopied bool // voicemail audio may not have reached both workers of the pair yet
+	AudioMissing  bool // some of it is only on a node that is down
 }
 
 // Step is one action. At most one of its fields beside Text is set.

@@ -35,6 +35,12 @@ func (m *maker) takeover(target string) error {
 			return err
 		}
 	}
+	if b, ok := m.mailboxes(); ok && b.active.Node == peer && !b.Synced {
+		m.lose("the mailboxes and voice messages that only %s has", peer)
+	}
+	if !m.callRecordsKept(peer) {
+		m.warn("some call records of %s may be missing until it rejoins", peer)
+	}
 	for n := range st.HeldBy(peer) {
 		m.moveAddress(n, self)
 	}

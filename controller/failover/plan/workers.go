@@ -279,9 +279,12 @@ func (m *maker) remove(w state.Worker, force bool) error {
 
 // forget removes a worker that empty lets go.
 func (m *maker) forget(w state.Worker) {
+	if m.rehome(w) {
+		return
+	}
 	g, _ := m.v.State.Group(w.Group)
 	c := &state.Command{RemoveWorker: &state.RemoveWorker{ID: w.ID, Unserved: g.MayHaveRecords()}}
-	if g.Kind.RecordsOnly() {
+	if b, _ := m.mailboxes(); g.Kind.RecordsOnly() && (g.Kind != state.Voicemail || g.ID == b.ID) {
 		m.exposed = append(m.exposed, g.ID)
 		m.step(Step{Command: c}, "remove worker %s and its group, and delete the group's records", w.ID)
 		return

@@ -1,0 +1,15 @@
+package backend
+
+import "bellwether/controller/failover/plan"
+
+// noteAudioCopies adds to a view what the active voicemail worker reports of its files.
+func (s *Backend) noteAudioCopies(v *plan.View) {
+	g, _ := v.State.VoicemailGroup()
+	storage := s.cfg.Hub.Picture().Loads[g.ID].Storage
+	if storage == nil {
+		return
+	}
+	standby, paired := v.State.Worker(g.Standby())
+	v.AudioMissing = storage.Missing > 0
+	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || paired && !v.AudioMissing && storage.Standby != standby.Node
+}
