@@ -58,9 +58,9 @@ func (a *app) callRecords() *cobra.Command {
 		Use: "list", Short: "List call records, newest first", Args: exactly(),
 		Long: "List the call records of all nodes, newest first. Each call appears once, also after a failover.\n" +
 			"SECONDS is the time from answer to end, STATUS the final response to the INVITE, and ENDED BY the party\n" +
-			"that hung up. The records of nodes that did not answer are missing; standard error and silent in the JSON\n" +
-			"give their number. Each node stores its records as JSON lines in data_dir/cdr, one file a day, for\n" +
-			"cdr.keep_days days.\n\n" +
+			"that hung up. Each node stores its records as JSON lines in data_dir/cdr, one file a day, for\n" +
+			"cdr.keep_days days, and another node has a copy. If records may be missing, standard error and silent in\n" +
+			"the JSON give the number of nodes that did not answer.\n\n" +
 			"Where calls have them, the list adds TRUNK, CODEC, LOSS, JITTER and an estimated MOS.",
 		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
 	}
@@ -91,7 +91,7 @@ func (a *app) callRecords() *cobra.Command {
 			}
 		}
 		if all.Silent > 0 {
-			fmt.Fprintf(a.err, "bellwether: nodes that did not answer, whose records are missing: %d\n", all.Silent)
+			fmt.Fprintf(a.err, "bellwether: nodes that did not answer, whose records may be missing: %d\n", all.Silent)
 		}
 		if a.json {
 			return a.print(all)

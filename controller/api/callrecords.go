@@ -53,7 +53,7 @@ type CallRecordQuery struct {
 type CallRecordPage struct {
 	Records []CallRecord `json:"records"`
 	Next    string       `json:"next,omitempty"`   // names the next page; "": there is none
-	Silent  int          `json:"silent,omitempty"` // nodes that did not answer, whose records are missing
+	Silent  int          `json:"silent,omitempty"` // nodes that did not answer, and may have records that no other has
 }
 
 // values is the query as it is sent.

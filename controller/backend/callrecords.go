@@ -9,10 +9,10 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/cdr/replica"
 )
 
-// CallRecords asks every node for a page and makes one of them. A node whose
-// worker process is not linked counts as silent: it has records, too.
+// CallRecords asks every node for a page and makes one of them.
 func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
 	ask := cdr.Query{Since: q.Since, Until: q.Until, User: q.User, CallID: q.CallID, Limit: q.Limit}
 	if q.After != "" {
@@ -23,30 +23,55 @@ func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.C
 		}
 		ask.After = cdr.Cursor{End: end, ID: id}
 	}
-	var pages [][]cdr.Record
-	further := false
-	missing := s.cfg.Hub.AskAll(ctx, rpc.CDRs, rpc.Encode(ask), func(b []byte) error {
-		var m rpc.CDRsReply
-		if err := rpc.Decode(b, &m); err != nil {
-			return err
-		}
-		pages, further = append(pages, m.Records), further || m.More
-		return nil
-	})
-	missing += s.unlinked(func(state.Worker) bool { return true })
-	if missing > 0 && len(pages) == 0 {
+	list := s.listCopiedRecords
+	if s.cfg.Controller.State().Schema() < state.CallRecordsVersion {
+		list = s.listOwnRecords
+	}
+	records, more, answered, missing := list(ctx, ask)
+	if missing > 0 && answered == 0 {
 		return api.CallRecordPage{}, silent(missing)
 	}
-	records, more := cdr.Merge(ask, pages...)
 	out := api.CallRecordPage{Silent: missing}
 	for _, r := range records {
 		out.Records = append(out.Records, api.CallRecord(r))
 	}
-	if n := len(records); n > 0 && (more || further) {
+	if n := len(records); n > 0 && more {
 		last := records[n-1].Cursor()
 		out.Next = last.End.Format(time.RFC3339Nano) + " " + last.ID
 	}
 	return out, nil
+}
+
+// CallRecordFiles returns the files of call records that the nodes have now.
+func (s *Backend) CallRecordFiles(ctx context.Context) *replica.Catalog {
+	_, led := s.cfg.Controller.Leader()
+	return replica.NewCatalog(ctx, s.cfg.Controller.State(), led, func(ctx context.Context, node string, r replica.Request) (reply replica.Reply, err error) {
+		b, err := s.cfg.Hub.AskNode(ctx, rpc.NodeMsg{Node: node, Service: replica.Service, Request: rpc.Encode(r)})
+		if err == nil {
+			err = rpc.Decode(b, &reply)
+		}
+		return reply, err
+	})
+}
+
+func (s *Backend) listCopiedRecords(ctx context.Context, q cdr.Query) (page []cdr.Record, more bool, answered, missing int) {
+	files := s.CallRecordFiles(ctx)
+	page, more = files.List(ctx, q)
+	return page, more, len(files.Answered), len(files.Missing)
+}
+
+// listOwnRecords is for a cluster with nodes of a release that keeps no copies.
+func (s *Backend) listOwnRecords(ctx context.Context, q cdr.Query) (page []cdr.Record, more bool, answered, missing int) {
+	missing = s.cfg.Hub.AskAll(ctx, rpc.CDRs, rpc.Encode(q), func(b []byte) error {
+		var m rpc.CDRsReply
+		if err := rpc.Decode(b, &m); err != nil {
+			return err
+		}
+		page, more, answered = append(page, m.Records...), more || m.More, answered+1
+		return nil
+	})
+	page, cut := cdr.Merge(q, page)
+	return page, more || cut, answered, missing + s.unlinked(func(state.Worker) bool { return true })
 }
 
 // unlinked counts the nodes whose worker process is not linked and that have a

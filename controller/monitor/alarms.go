@@ -234,6 +234,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, mon.addressAlarms.list(now)...)
 	out = append(out, applicationServerAlarms(seen.Reports)...)
 	out = withJournalDiskAlarms(out, seen.Reports)
+	out = append(out, callRecordAlarms(mon.cfg.Controller.State())...)
 	out = append(out, storeLossAlarms(seen.Reports)...)
 	out = append(out, mediaPortAlarms(seen.Reports)...)
 	out = append(out, mon.hssRefusals.alarms(seen.Reports, now)...)

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/link/rpc"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/cdr/replica"
 )
 
 const (
@@ -90,15 +91,15 @@ func (c *charges) done(n int, err error) {
 }
 
 // writeCharges writes call records until ctx ends. A disk that takes none is
-// tried again: calls go on meanwhile.
-func (p *Process) writeCharges(ctx context.Context) {
+// tried again: calls go on meanwhile. appended is that of replica.Replicator.
+func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, done []func())) {
 	var log *cdr.Log
 	defer func() {
 		if log != nil {
 			log.Close()
 		}
 	}()
-	write := func(batch []charge) (err error) {
+	write := func(batch []charge, now time.Time) (err error) {
 		if log == nil {
 			if log, err = cdr.Open(p.cdrDir(), p.cfg.CDR.KeepDays); err != nil {
 				return err
@@ -110,23 +111,26 @@ func (p *Process) writeCharges(ctx context.Context) {
 				records = append(records, c.record)
 			}
 		}
-		return log.Append(records, time.Now())
+		return log.Append(records, now)
 	}
 	said := ""
 	for {
 		pause := chargeGather
 		batch := p.charges.next()
 		if len(batch) > 0 {
-			err := write(batch)
+			now := time.Now()
+			err := write(batch, now)
 			switch {
 			case err == nil:
 				if said != "" {
 					p.log.Info("call records are written again")
 				}
 				said = ""
-				for _, c := range batch {
-					c.written()
+				done := make([]func(), len(batch))
+				for i, c := range batch {
+					done[i] = c.written
 				}
+				appended(now, done)
 			case err.Error() != said:
 				said = err.Error()
 				p.log.Error("call records are queued until the disk recovers; calls are not affected", "err", err)
@@ -152,7 +156,7 @@ func (p *Process) writeCharges(ctx context.Context) {
 }
 
 // cdrDir is where the files of call records are.
-func (p *Process) cdrDir() string { return filepath.Join(p.cfg.Node.DataDir, "cdr") }
+func (p *Process) cdrDir() string { return filepath.Join(p.cfg.Node.DataDir, replica.OwnDir) }
 
 // callRecords answers a question for call records from the files of this node.
 func (p *Process) callRecords(payload []byte) ([]byte, error) {

@@ -25,7 +25,12 @@ func chargesBench(t *testing.T) *Process {
 	p := &Process{cfg: &config.Config{Node: config.Node{DataDir: t.TempDir()}, CDR: config.CDR{KeepDays: 30}}, log: slog.New(slog.DiscardHandler), charges: newCharges()}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); p.writeCharges(ctx) }()
+	alone := func(_ time.Time, written []func()) {
+		for _, f := range written {
+			f()
+		}
+	}
+	go func() { defer close(done); p.writeCharges(ctx, alone) }()
 	t.Cleanup(func() { cancel(); <-done })
 	return p
 }

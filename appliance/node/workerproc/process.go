@@ -65,6 +65,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/eventrouter/timers"
+	"bellwether/cscf/report/cdr/replica"
 	"bellwether/cscf/report/failure"
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/role"
@@ -157,7 +158,8 @@ type Process struct {
 	told     bool                                    // it was told something
 	left     []uint32                                // groups without a role here whose records are kept until their pair has them; of follow
 
-	charges *charges
+	charges    *charges
+	replicator *replica.Replicator
 
 	emergencies emergencies
 	trace       *trace.Log
@@ -246,7 +248,8 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.partnerLinks.p, p.partnerLinks.mesh = p, o.Dialer
 	p.direct = newDirect(p)
 	p.fast = newFastPath(p)
-	p.charges = newCharges()
+	p.charges, p.replicator = newCharges(), p.newReplicator()
+	p.services[replica.Service] = p.answerReplica
 	p.trace = trace.New(cfg.Trace.MemoryMB)
 	p.retained = newRetained(p.trace)
 	if o.Membership.Revision == 0 {
@@ -287,7 +290,8 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	wg.Go(func() { p.introduce(ctx) })
 	wg.Go(func() { p.report(ctx) })
 	wg.Go(func() { p.gate(ctx) })
-	wg.Go(func() { p.writeCharges(ctx) })
+	wg.Go(func() { p.writeCharges(ctx, p.replicator.Appended) })
+	wg.Go(func() { p.replicator.Run(ctx) })
 	wg.Go(func() { p.renew(ctx) })
 	wg.Go(func() { p.leave(ctx) })
 	wg.Go(func() { p.watchSpace(ctx) })

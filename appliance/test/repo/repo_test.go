@@ -56,7 +56,7 @@ var imports = map[string][]string{
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
 		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/role",
-		"cscf/eventrouter/admission", "cscf/report/cdr", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
+		"cscf/eventrouter/admission", "cscf/report/cdr/...", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
 	},
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",

@@ -24,6 +24,9 @@ var (
 	ApplicationServerDown = define(Definition{Code: "application_server_down", About: "server", Severity: Warning,
 		Means: "an application server failed 3 requests of an S-CSCF in a row; the alarm clears when a request succeeds, or 10 minutes after the last failure",
 		Do:    "start SUBJECT or restore connectivity from node NODE; 'bellwether ifc list' shows its criteria, and warns if it is not trusted"})
+	CallRecordsOneCopy = define(Definition{Code: "call_records_one_copy", About: "node", Severity: Warning, After: time.Minute,
+		Means: "for a minute, a node has had call records that no other node has, so they would be lost with its disk",
+		Do:    "start the other nodes, or free space on their disks; the log of node NODE says why a copy fails"})
 	CallRecordsFailed = define(Definition{Code: "call_records_failed", About: "node", Severity: Warning,
 		Means: "a node cannot write call records, or its queue overflowed and records were lost; calls are not affected",
 		Do:    "repair the disk of node NODE, or free space in the cdr directory of its node.data_dir"})

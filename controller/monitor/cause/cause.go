@@ -185,6 +185,10 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		return c.restarts(time.Minute), false
 	case alarm.StoreFailed.Code, alarm.CallRecordsFailed.Code, alarm.BackupFailed.Code, alarm.DiskLow.Code:
 		return c.find(alarm.DiskFull.Code, a.Node), code == alarm.StoreFailed.Code || code == alarm.CallRecordsFailed.Code
+	case alarm.CallRecordsOneCopy.Code:
+		for _, node := range append(c.State.CallRecordPeers(a.Node), a.Node) {
+			r = cmp.Or(r, c.fault(node), c.find(alarm.DiskLow.Code, node), c.recovery(node))
+		}
 	case alarm.RegistrationsLost.Code:
 		return c.find(alarm.RecordsLost.Code, a.Node), true
 	}
