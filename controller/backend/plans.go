@@ -225,6 +225,9 @@ func (e planner) Commit(ctx context.Context, c state.Command) error {
 	if c.MoveAddress != nil {
 		e.p.awaitCallSetups(ctx, c.MoveAddress.Node)
 	}
+	if c.RemoveWorker != nil {
+		e.p.endSubscriptions(ctx, c.RemoveWorker.ID)
+	}
 	err := e.p.commit(ctx, c)
 	var refusal *api.Error
 	if errors.As(err, &refusal) && refusal.Code == api.NoLeader {

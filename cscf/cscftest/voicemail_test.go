@@ -207,7 +207,7 @@ func TestRequestsForTheMediaServer(t *testing.T) {
 		alice.AckRefusal(invite, alice.Expect(480, "INVITE"))
 		c.wantRecords(t, "480 sip:100@ims.test 0")
 	})
-	withMediaServer(t, "the message lamp", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
+	withMediaServer(t, "the message lamp, until every node is upgraded", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
 		alice.Call("SUBSCRIBE", bobsNumber, "Event: message-summary")
 		alice.Expect(489, "SUBSCRIBE")
 		bob.Call("SUBSCRIBE", "sip:alice@ims.test", "Event: message-summary")

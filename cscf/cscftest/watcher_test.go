@@ -70,7 +70,9 @@ type notification struct {
 func (w *watcher) read(m *sipmsg.Message) string {
 	w.t.Helper()
 	var doc notification
-	if err := xml.Unmarshal(m.Body(), &doc); err != nil && len(m.Body()) > 0 {
+	if lamp := lampIn(m); lamp != "" {
+		doc.Notes = []string{lamp}
+	} else if err := xml.Unmarshal(m.Body(), &doc); err != nil && len(m.Body()) > 0 {
 		w.t.Fatal(err)
 	}
 	cseq, _ := m.CSeq()

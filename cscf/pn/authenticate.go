@@ -117,8 +117,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 		return
 	}
 	j.caller = a.aor
-	if subscribes(m, "reg") {
-		p.subscribe(j, m, a)
+	if p.subscribe(j, m, a) {
 		return
 	}
 	m.Remove(sipmsg.PPreferredIdentity)

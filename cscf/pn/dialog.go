@@ -36,21 +36,29 @@ func (p *PN) toRecordedFlow(j *job, m *sipmsg.Message) bool {
 // registered the Request-URI since the dialog began gets it over that registration's flow.
 // Without a route set only a registered phone without a NAT is reached.
 func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
-	recorded, routed := p.recordedFlow(m)
+	if recorded, routed := p.recordedFlow(m); routed {
+		p.toFlow(j, m, p.latestFlow(m, a, recorded))
+		return
+	}
 	requestURI, _ := sipmsg.ParseURI(m.RequestURI())
 	target, _ := requestURI.HostPort()
 	for _, c := range a.contacts {
-		flow, _ := p.sealer.open(pathScope, c.Path[0])
-		asSecure := flow.Transport == sipmsg.TLS || recorded.Transport != sipmsg.TLS
-		moved := routed && registration.SameURI(c.Target(), m.RequestURI()) && flow.Expires >= recorded.Expires && asSecure
-		if moved || !routed && flow.Direct && flow.Remote == target {
+		if flow, _ := p.sealer.open(pathScope, c.Path[0]); flow.Direct && flow.Remote == target {
 			p.toFlow(j, m, flow)
 			return
 		}
 	}
-	if routed {
-		p.toFlow(j, m, recorded)
-	} else {
-		p.refuseStranger(j, inDialog)
+	p.refuseStranger(j, inDialog)
+}
+
+// latestFlow returns the flow over which the Request-URI has been registered since a flow was recorded, or else that one.
+func (p *PN) latestFlow(m *sipmsg.Message, a account, recorded flowToken) flowToken {
+	for _, c := range a.contacts {
+		flow, _ := p.sealer.open(pathScope, c.Path[0])
+		asSecure := flow.Transport == sipmsg.TLS || recorded.Transport != sipmsg.TLS
+		if registration.SameURI(c.Target(), m.RequestURI()) && flow.Expires >= recorded.Expires && asSecure {
+			return flow
+		}
 	}
+	return recorded
 }

@@ -2,16 +2,12 @@ package pn
 
 import (
 	"net/netip"
-	"slices"
-	"strings"
 
 	"bellwether/cscf/service/diversion"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
-	"bellwether/ha/chord"
 	"bellwether/media/mediaserver"
-	"bellwether/media/mediaserver/kv"
 )
 
 // Every PN has a media server for voicemail and attendants, whose store is the ring. A
@@ -62,13 +58,10 @@ func (p *PN) toOwnMailbox(j *job, m *sipmsg.Message, sender account) bool {
 	dials := func(number string) bool {
 		return m.Method() == "INVITE" && p.identity(m.RequestURI()) == "sip:"+number+"@"+domain
 	}
-	lamp, uri := subscribes(m, "message-summary"), mediaserver.RetrievalURI(domain)
+	uri := mediaserver.RetrievalURI(domain)
 	switch {
-	case m.ToTag() != "" || !lamp && !dials(mediaserver.RetrievalNumber) && !dials(mediaserver.LoginNumber):
+	case m.ToTag() != "" || !dials(mediaserver.RetrievalNumber) && !dials(mediaserver.LoginNumber):
 		return false
-	case lamp && !mediaserver.Services(sender.records).Mailbox:
-		p.refuse(j, 489)
-		return true
 	case dials(mediaserver.LoginNumber):
 		uri = mediaserver.LoginURI(domain)
 	}
@@ -123,20 +116,4 @@ func (p *PN) diverts(j *job, resp *sipmsg.Message) bool {
 	j.deposit.stop()
 	cause := diversion.Cause(resp.Status())
 	return cause != 0 && p.divert(j, cause)
-}
-
-// announceMailbox tells the PNs of a user's phones, whose media servers have the
-// subscriptions to the lamp, of changed records of the user's mailbox.
-func (p *PN) announceMailbox(aor string, changed []kv.Record) {
-	if !slices.ContainsFunc(changed, func(r kv.Record) bool { return strings.HasPrefix(r.Name, mediaserver.VoicemailPrefix) }) {
-		return
-	}
-	records, _ := p.get(aor)
-	told := map[chord.Peer]bool{}
-	for _, c := range readAccount(aor, records).contacts {
-		if flow, _ := p.sealer.open(pathScope, c.Path[0]); !told[flow.PN] {
-			told[flow.PN] = true
-			p.wg.Go(func() { _, _ = p.ask(p.ctx, flow.PN, query{Op: mailboxOp, Key: aor}) }) // the lamp is right after its next refresh
-		}
-	}
 }

@@ -37,6 +37,7 @@ import (
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
@@ -88,6 +89,10 @@ type PN struct {
 	left    chan struct{}
 	hasLeft func() // closes left
 
+	notifier *notifier.Notifier
+	edge     *edgeNotifier
+	rescan   chan struct{} // capacity 1; see scanUsers
+
 	mu     sync.Mutex
 	events []func()
 	wake   chan struct{} // capacity 1
@@ -122,11 +127,13 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		_ = cfg.Ring.Listener.Close()
 		return nil, fmt.Errorf("start the media server: %w", err)
 	}
+	p.startNotifier()
 	cfg.Ring.IsUser = func(_, name string) bool { return name == passwordName || name == clusterPasswordName }
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
 	cfg.Ring.Down = func(peer chord.Peer) {
 		p.post(func() { // behind what the peer has sent
 			p.queries.down(peer)
+			p.ringChanged()
 			p.layer.Unreachable(p.peerOf(peer))
 		})
 	}
@@ -149,6 +156,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	if p.calls != nil {
 		p.wg.Go(p.deliverCalls)
 	}
+	p.wg.Go(p.scanUsers)
 	p.sockets.serve()
 	return p, nil
 }
@@ -156,6 +164,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 // Close stops the PN, which is then down for the others.
 func (p *PN) Close() {
 	p.media.Close()
+	p.stopNotifier()
 	p.cancel()
 	p.sockets.close()
 	if p.ring != nil { // else Start has failed early
@@ -247,7 +256,6 @@ func (e env) Post(fn func())                                 { e.post(fn) }
 
 func (e env) Send(to transaction.Peer, raw []byte) {
 	switch {
-	case to.Group != 0 && e.peers[to.Group-1] == e.self: // the response to a NOTIFY of this PN
 	case to.Group != 0:
 		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
 	case !e.sockets.send(to.Flow, raw):

@@ -48,6 +48,8 @@ type query struct {
 	Force   bool        `cbor:"6,keyasint,omitzero"`
 	Calls   [][]byte    `cbor:"7,keyasint,omitempty"` // as cdr.Record.Encode writes them
 	Name    string      `cbor:"8,keyasint,omitzero"`
+
+	Notifies bool `cbor:"20,keyasint,omitzero"` // the owner that sends a mailboxOp serves the lamps itself
 }
 
 type reply struct {
@@ -202,7 +204,7 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 	case putOp:
 		err = p.put(ctx, q.Key, q.Records)
 	case mailboxOp:
-		p.media.MailboxChanged(q.Key)
+		p.edge.changed(ctx, q)
 	case totalOp:
 		r.Total = p.ownChecksums(clusterPasswordName, "", math.MaxInt).total()
 	case checksumsOp:

@@ -40,7 +40,7 @@ func (p *PN) register(j *job, m *sipmsg.Message, a account) {
 		}
 	}
 	changes := a.changes(next, from.CallID, cseq, now)
-	changed := len(a.subscriptions()) > 0 && len(changes) > 0
+	changed := len(changes) > 0
 	p.ring.Put(a.aor, changes, func(err error) {
 		p.post(func() {
 			if err != nil {
@@ -49,7 +49,7 @@ func (p *PN) register(j *job, m *sipmsg.Message, a account) {
 				p.reply(r, 200, "", granted)
 			}
 			if changed {
-				p.notifyAll(a.aor)
+				p.notifyRegistered(a, from.CallID)
 			}
 		})
 	})

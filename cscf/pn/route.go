@@ -206,6 +206,10 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 
 // toFlow sends a request to one phone, and leaves its Request-URI as it is.
 func (p *PN) toFlow(j *job, m *sipmsg.Message, t flowToken) {
+	if m.Method() == "SUBSCRIBE" && t.PN == p.self && !t.Remote.IsValid() {
+		p.edge.subscribe(j, m, t)
+		return
+	}
 	p.toFlows(j, m, [][]hop{{{m.RequestURI(), t}}})
 }
 

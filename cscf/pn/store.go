@@ -48,7 +48,7 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	p.ring.Put(key, changes, func(err error) { stored <- err })
 	select {
 	case err := <-stored:
-		p.announceMailbox(key, records)
+		p.mailboxChanged(key, records)
 		return err
 	case <-ctx.Done():
 		return ctx.Err()

@@ -94,13 +94,22 @@ func (s *sealer) seal(scope string, t flowToken) string {
 	return tokenEncoding.EncodeToString(b)
 }
 
-// open reads the token in an entry of Route, Record-Route or Path.
-func (s *sealer) open(scope, entry string) (flowToken, bool) {
+// tokenBytes decodes the user part of an entry; nil if it is no token.
+func tokenBytes(entry string) []byte {
 	a, _ := sipmsg.ParseNameAddr(entry)
 	_, rest, _ := strings.Cut(a.URI, ":")
 	user, _, _ := strings.Cut(rest, "@")
 	b, err := tokenEncoding.DecodeString(strings.ToLower(user))
-	if err != nil || len(b) <= macSize {
+	if err != nil {
+		return nil
+	}
+	return b
+}
+
+// open reads the token in an entry of Route, Record-Route or Path.
+func (s *sealer) open(scope, entry string) (flowToken, bool) {
+	b := tokenBytes(entry)
+	if len(b) <= macSize {
 		return flowToken{}, false
 	}
 	if mac := s.mac(scope, b[macSize:]); !hmac.Equal(b[:macSize], mac[:]) {

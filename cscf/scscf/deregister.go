@@ -14,6 +14,7 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/document"
+	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/service/release"
 )
 
@@ -21,7 +22,7 @@ const unbindPause = 100 * time.Millisecond
 
 var _ role.Responder = (*CSCF)(nil)
 
-// Respond implements role.Responder. Besides a release.Query and the queries of other groups' notifiers, it takes
+// Respond implements role.Responder. Besides a release.Query and the queries about subscriptions, it takes
 // "deregister rejected IMPI" and "deregister deactivated IMPI", and replies with the decimal
 // number of contacts removed, once that is durable.
 func (c *CSCF) Respond(query []byte) ([]byte, error) {
@@ -31,6 +32,13 @@ func (c *CSCF) Respond(query []byte) ([]byte, error) {
 	text := string(query)
 	if strings.HasPrefix(text, notifier.QueryPrefix) {
 		return c.notifier.Respond(query)
+	}
+	if strings.HasPrefix(text, mwi.QueryPrefix) {
+		return c.summaries.Respond(query)
+	}
+	if args, ok := strings.CutPrefix(text, deactivatePrefix); ok {
+		c.beforeRemoval(args)
+		return nil, nil
 	}
 	for _, event := range []document.ContactEvent{document.Rejected, document.Deactivated} {
 		if impi, ok := strings.CutPrefix(text, "deregister "+string(event)+" "); ok {

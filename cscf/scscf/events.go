@@ -16,6 +16,7 @@ func newNotifier(c *CSCF) *notifier.Notifier {
 	return notifier.New(notifier.Config{
 		Group: c.cfg.Group, Store: c.store, Users: watched{c},
 		State: c.core.State, After: c.core.After, Do: c.cfg.Do, Query: c.cfg.Query,
+		Mailboxes: watched{c}, MessageAccount: "sip:*97@" + c.cfg.Domain, Moved: c.watcherMoved,
 		Send: func(l *transaction.Layer, m *sipmsg.Message, done func(int)) {
 			if to, err := c.next(m); err == nil {
 				l.Send(m, to, done)
@@ -31,6 +32,10 @@ func newNotifier(c *CSCF) *notifier.Notifier {
 func (c *CSCF) serveNetwork(r *transaction.Request, m *sipmsg.Message, sender string, peer bool) {
 	u, _ := sipmsg.ParseURI(m.RequestURI())
 	event, identities, users := notifier.EventOf(m), hss.Identities(u), watched{c}
+	if event == notifier.SummaryEvent {
+		c.serveSummary(r, m, sender)
+		return
+	}
 	if event == "" || len(identities) == 0 {
 		answerLocally(r)
 		return

@@ -23,6 +23,7 @@ func (c *CSCF) Contacts(impi string) ([]byte, error) {
 	if u == nil || len(u.Contacts) == 0 {
 		return nil, nil
 	}
+	c.notifier.ExpectMoves()
 	if c.notifier.Watched() { // see movedAway
 		c.core.After(max(stateLag, moveWithin-time.Since(u.lastRegistered())), func() { c.notifier.Changed(impi) })
 	}

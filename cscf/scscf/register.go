@@ -136,7 +136,7 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 			}
 			next, no := c.rules().Merge(old, list, all, from, now)
 			did = effect{
-				changed: !registration.OnlyEmergency(list), left: len(next) == 0,
+				changed: !registration.OnlyEmergency(list), left: len(next) == 0, newPath: newPath(old, from.Path),
 				was: slices.ContainsFunc(registration.Normal(old), func(a contact) bool { return a.Set == set }),
 			}
 			if no == nil && adds && len(old) == 0 {
@@ -157,6 +157,8 @@ type effect struct {
 	changed bool // it was no query, and no emergency registration
 	was     bool // its implicit registration set was registered before
 	left    bool // the user has no contact any more
+
+	newPath string // see the function
 }
 
 // flowTimer is how many seconds a phone may let pass between two pings of its
@@ -228,6 +230,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 			c.registerAtServers(registrationChange{profile: p, set: set, was: did.was, contacts: contacts, request: m, response: resp})
 		}
 	})
+	c.notifyRegistered(m, p, did)
 	if did.left && !c.users.holds(p.IMPI) {
 		q := hss.ServerAssignment{IMPI: p.IMPI, IMPU: p.Associated(set)[0], Server: c.cfg.Group, Type: hss.UserDeregistration, CallID: m.CallID()}
 		c.cfg.HSS.ServerAssignment(q, func(hss.ServerAssignmentAnswer, error) {})

@@ -55,6 +55,7 @@ import (
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -163,6 +164,7 @@ type CSCF struct {
 	marks      map[string]bool // of predecessors, see mark; constant after Load
 	thirdParty thirdPartyQueue
 	notifier   *notifier.Notifier
+	summaries  *mwi.Replica
 	counters   role.Counters
 
 	rejected, registered, started atomic.Uint64 // see Figures
@@ -199,6 +201,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c.dialogs, c.targets = newDialogs(c), newTargetSealer(core.State().Secret())
 	c.attempts = newAttempts()
 	c.notifier = newNotifier(c)
+	c.summaries = newSummaries(c)
 	return c
 }
 
@@ -213,6 +216,7 @@ func (c *CSCF) Stop() {
 	c.users.stop()
 	c.dialogs.stop()
 	c.notifier.Stop()
+	c.summaries.Stop()
 }
 
 // Load takes the group's records from the store, when the worker begins to

@@ -78,6 +78,9 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, 
 		r.Reply(404, "", nil)
 		return
 	}
+	if c.subscribesToMailbox(r, m, caller, half, impi) {
+		return
+	}
 	media := c.serveMedia(r, m, caller, originatingMedia)
 	if !media.direct() && addressedToNetwork(m) && !c.targetHasServer(m) {
 		c.serveNetwork(r, m, caller, false)

@@ -14,7 +14,7 @@ import (
 )
 
 // The media server is the last application server of each chain, without a criterion: for the
-// caller's feature codes and message lamp, and for the callee's attendant or mailbox.
+// caller's feature codes, and for the callee's attendant or mailbox.
 
 // mediaTimeout is how long the media server has for its final response: longer than
 // a failover.
@@ -36,14 +36,6 @@ func originatingMedia(st *state.State, m *sipmsg.Message, caller, domain string)
 	u, err := sipmsg.ParseURI(m.RequestURI())
 	if err != nil {
 		return mediaRoute{}
-	}
-	if m.Method() == "SUBSCRIBE" {
-		event, _ := m.Value(sipmsg.Event)
-		name, _, _ := strings.Cut(event, ";")
-		if !strings.EqualFold(strings.TrimSpace(name), "message-summary") {
-			return mediaRoute{}
-		}
-		return messageSummary(st, u, caller, domain)
 	}
 	return retrieval(st, u, caller, domain)
 }
@@ -81,17 +73,6 @@ func retrieval(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute 
 	return mediaRoute{uri: "sip:voicemail@" + domain, identity: own}
 }
 
-// messageSummary decides about a subscription (RFC 3842). Phones address it to their own
-// identity or to any voicemail number; another subscriber's mailbox is not shown.
-func messageSummary(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute {
-	own, _ := hss.MailboxOf(st, caller)
-	named, _ := hss.MailboxOf(st, u.AOR())
-	if _, subscriber := st.SubscriptionByIdentity(u.AOR()); own == "" || subscriber && named != own {
-		return mediaRoute{}
-	}
-	return mediaRoute{uri: "sip:voicemail@" + domain + ";target=" + url.QueryEscape(own), identity: own}
-}
-
 // takesVoicemail is also false for the INVITE of a transfer to one phone.
 func takesVoicemail(m *sipmsg.Message) bool {
 	_, sealed := cutTarget(m.RequestURI())
@@ -117,7 +98,7 @@ type mediaCall struct {
 func (c *CSCF) serveMedia(r *transaction.Request, m *sipmsg.Message, caller string,
 	decide func(st *state.State, m *sipmsg.Message, caller, domain string) mediaRoute,
 ) *mediaCall {
-	if method := m.Method(); method != "INVITE" && method != "SUBSCRIBE" {
+	if m.Method() != "INVITE" {
 		return nil
 	}
 	st := c.core.State()

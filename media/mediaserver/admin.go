@@ -16,8 +16,8 @@ import (
 	"bellwether/media/mediaserver/voicemail"
 )
 
-// Admin manages the mailboxes and attendants in a store. It needs no Server, and tells
-// none: its host calls Server.MailboxChanged. It does not check that a user is a
+// Admin manages the mailboxes and attendants in a store. It needs no Server.
+// It does not check that a user is a
 // subscriber. Its errors are *api.Error.
 type Admin struct {
 	Store  kv.Store

@@ -1,13 +1,13 @@
-// Package mediaserver is the SIP user agent that runs voicemail, its message-waiting
-// indication, and auto-attendants, behind a proxy of a ring or a cluster.
+// Package mediaserver is the SIP user agent that runs voicemail and
+// auto-attendants, behind a proxy of a ring or a cluster.
 //
 // It authenticates nobody: the proxy states the caller in P-Asserted-Identity and its address
 // in sdp.SourceHeader, and datagrams of other sources are dropped.
 // The user part of the Request-URI selects the
 // service. All that lasts is in a kv.Store, so any server can take any call.
 //
-// Failure modes: calls and subscriptions end with their server. A phone subscribes again
-// within ten minutes. A recording is lost if its server dies before the call has ended.
+// Failure modes: calls end with their server.
+// A recording is lost if its server dies before the call has ended.
 //
 // Lock order: no lock of this package is held while another one is taken.
 package mediaserver
@@ -64,9 +64,8 @@ type Config struct {
 
 // Stats are the figures of a server.
 type Stats struct {
-	Calls         int    // now
-	Subscriptions int    // now
-	Recorded      uint64 // messages since the start
+	Calls    int    // now
+	Recorded uint64 // messages since the start
 }
 
 // Server is safe for concurrent use.
@@ -76,7 +75,6 @@ type Server struct {
 	loop      *udp.Loop
 	endpoint  ivr.Endpoint
 	voicemail voicemail.Service
-	notifier  *notifier
 	ready     chan struct{} // closed when Start has set the fields above
 	wg        sync.WaitGroup
 	closeOnce sync.Once
@@ -121,8 +119,7 @@ func Start(cfg Config) (*Server, error) {
 		Listen:       func(h udp.Handler) (ivr.Socket, error) { return ports.Take(true, h, nil) },
 		Destinations: stream.NewDestinations(cfg.RTP, cfg.Public, cfg.State, cfg.Log),
 	}
-	s.notifier = newNotifier(s.ua.Account(), s.ua.Send, cfg.Store, cfg.Log)
-	s.voicemail = voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Changed: s.MailboxChanged, Log: cfg.Log}
+	s.voicemail = voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Log: cfg.Log}
 	close(s.ready)
 	return s, nil
 }
@@ -141,21 +138,17 @@ func admit(cfg Config) func(netip.AddrPort) bool {
 // Addr returns the SIP address.
 func (s *Server) Addr() netip.AddrPort { return s.ua.Account().Addr }
 
-// MailboxChanged reads a mailbox again, and notifies its subscriptions at this server if
-// its summary differs. It does not block.
-func (s *Server) MailboxChanged(aor string) { s.notifier.changed(aor) }
-
 // Stats returns the figures.
 func (s *Server) Stats() Stats {
-	stats := Stats{Subscriptions: s.notifier.count(), Recorded: s.voicemail.Recorded()}
+	stats := Stats{Recorded: s.voicemail.Recorded()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stats.Calls = s.calls
 	return stats
 }
 
-// Close ends the calls with a BYE, stores the recordings in progress, and tells the
-// subscribers to subscribe again. The store and the proxy should outlive it.
+// Close ends the calls with a BYE, and stores the recordings in progress.
+// The store and the proxy should outlive it.
 func (s *Server) Close() {
 	s.closeOnce.Do(func() {
 		s.mu.Lock()
@@ -166,7 +159,6 @@ func (s *Server) Close() {
 			session.Hangup("the server is closing")
 		}
 		s.wg.Wait()
-		s.notifier.close()
 		_, _ = s.ua.Close(), s.loop.Close() // nothing is left to lose
 	})
 }
@@ -177,8 +169,6 @@ func (s *Server) handle(r dialog.Request) {
 	session := s.sessions[r.ToTag()]
 	s.mu.Unlock()
 	switch method := r.Method(); {
-	case method == "SUBSCRIBE":
-		s.notifier.subscribe(r)
 	case session != nil:
 		session.Handle(r)
 	case r.ToTag() != "" || method == "CANCEL":

@@ -135,23 +135,16 @@ func (p *proxy) expectMessage() api.VoiceMessage {
 	return m
 }
 
-func TestAMessageIsRecordedAndLightsTheLamp(t *testing.T) {
+func TestAMessageIsRecorded(t *testing.T) {
 	p := startProxy(t, 0)
-	p.send("SUBSCRIBE", RetrievalURI(p.host()), func(m *sipmsg.Message) {
-		m.Add(sipmsg.Event, eventPackage)
-		m.Add(sipmsg.PAssertedIdentity, "<"+owner+">")
-	})
-	p.expect("Messages-Waiting: no")
 	_, d := p.call(DepositURI(p.host(), owner, 486))
 	p.awaitChunk(1)
-	if got := p.server.Stats(); got != (Stats{Calls: 1, Subscriptions: 1}) {
+	if got := p.server.Stats(); got != (Stats{Calls: 1}) {
 		t.Errorf("got %+v", got)
 	}
 	p.ua.Send(p.ua.Account().Request(d, "BYE"), nil)
-	p.expect("Voice-Message: 1/0")
-	must(0, p.admin.DeleteVoiceMessage(t.Context(), owner, p.expectMessage().ID))
-	p.server.MailboxChanged(owner)
-	p.expect("Voice-Message: 0/0")
+	eventually.True(p, time.Minute, "the message is stored", func() bool { return p.server.Stats().Recorded == 1 })
+	p.expectMessage()
 }
 
 func TestCloseKeepsARecordingThatBeganAtTheAttendant(t *testing.T) {

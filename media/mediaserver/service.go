@@ -51,8 +51,7 @@ func DepositURI(host, aor string, cause int) string {
 	return fmt.Sprintf("%s;target=%s;cause=%d", RetrievalURI(host), escape(aor), cause)
 }
 
-// RetrievalURI returns the Request-URI that opens the caller's own mailbox, and that of a
-// SUBSCRIBE to its message summary.
+// RetrievalURI returns the Request-URI that opens the caller's own mailbox.
 func RetrievalURI(host string) string { return "sip:" + VoicemailUser + "@" + host }
 
 // LoginURI returns the Request-URI that asks for a mailbox number.

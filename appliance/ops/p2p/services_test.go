@@ -120,8 +120,6 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 	alice, bob := newPhone(t, "1001", ring[0], true), newPhone(t, "1002", ring[1], true)
 	alice.dial(uriOf(bob))
 	alice.expect(480)
-	bob.call("SUBSCRIBE", uriOf(bob), "Event: message-summary")
-	bob.expect(489)
 
 	admin := mediaserver.Admin{Store: ring[2].Client, Domain: domain}
 	_, err := admin.SetMailbox(t.Context(), bob.user, api.MailboxChange{PIN: "4711", RingSeconds: 120})

@@ -87,7 +87,7 @@ var imports = map[string][]string{
 	"cscf/encoding/...":    {"cscf/sipmsg"},
 	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/service/dialplan", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
 	"cscf/hss/...":         sip("cscf/hss/..."),
-	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/front/guard", "controller/machine/wire", "ha/chord/...", "media/mediaserver", "media/mediaserver/kv"),
+	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/front/guard", "controller/machine/wire", "ha/chord/...", "media/mediaserver/..."),
 	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),
 	"cscf/service/...":     sip("cscf/service/...", "cscf/report/...", "cscf/routing/home", "ha"),
@@ -97,7 +97,7 @@ var imports = map[string][]string{
 	"ha":               {"ha/pair"},
 	"ha/chord/overlay": {"ha", "ha/chord"},
 	"ha/chord/sim":     {"ha/chord"},
-	"media/...":        sip("media/...", "cscf/hss/digest", "cscf/report/...", "cscf/role", "cscf/routing/locate", "cscf/routing/token", "cscf/ua/...", "controller/api", "ha"),
+	"media/...":        sip("media/...", "cscf/hss/digest", "cscf/report/...", "cscf/role", "cscf/routing/locate", "cscf/routing/token", "cscf/service/...", "cscf/ua/...", "controller/api", "ha"),
 	"tui/...":          {"tui/...", "controller/api", "controller/backend/trunking/routefile", "controller/provisioning"},
 }
 

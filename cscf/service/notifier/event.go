@@ -1,6 +1,7 @@
 package notifier
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -19,10 +20,11 @@ const (
 	RegEvent      Event = "reg"
 	PresenceEvent Event = "presence"
 	DialogEvent   Event = "dialog"
+	SummaryEvent  Event = "message-summary"
 )
 
 // AllowEvents is the value of an Allow-Events header.
-const AllowEvents = "reg, presence, dialog"
+const AllowEvents = "reg, presence, dialog, message-summary"
 
 const minExpires = time.Minute
 
@@ -33,6 +35,7 @@ var packages = map[Event]struct {
 	RegEvent:      {document.ReginfoType, 3761 * time.Second, 600000 * time.Second}, // RFC 3680 §4.4, TS 24.229 §5.1.1.3
 	PresenceEvent: {document.PIDFType, time.Hour, time.Hour},
 	DialogEvent:   {document.DialogInfoType, time.Hour, time.Hour},
+	SummaryEvent:  {document.SummaryType, 10 * time.Minute, 10 * time.Minute},
 }
 
 // EventOf returns the event package of a SUBSCRIBE or PUBLISH that a Notifier serves, else "".
@@ -84,15 +87,15 @@ func accepts(m *sipmsg.Message, contentType string) bool {
 }
 
 // grant returns the duration of a subscription or publication, or refuses the request.
-func grant(r *transaction.Request) (time.Duration, bool) {
+func (n *Notifier) grant(r *transaction.Request) (time.Duration, bool) {
 	m := r.Message
 	if required := header(m, sipmsg.Require); required != "" {
 		refuse(r, 420, "Unsupported", required)
 		return 0, false
 	}
 	p := packages[EventOf(m)]
-	d := min(registration.Lifetime(header(m, sipmsg.Expires), p.defaultExpires), p.maxExpires)
-	if d > 0 && d < minExpires {
+	d := min(registration.Lifetime(header(m, sipmsg.Expires), p.defaultExpires), p.maxExpires, cmp.Or(n.cfg.MaxExpires, p.maxExpires))
+	if d > 0 && d < minExpires && EventOf(m) != SummaryEvent {
 		refuse(r, 423, "Min-Expires", seconds(minExpires))
 		return 0, false
 	}

@@ -1,17 +1,18 @@
-// Package notifier is the notifier (RFC 6665) of one S-CSCF group, for the event packages
-// reg (RFC 3680), presence (RFC 3856) and dialog (RFC 4235), and its compositor of
-// published presence (RFC 3903).
+// Package notifier is the notifier (RFC 6665) of an S-CSCF group or a PN, for the event packages
+// reg (RFC 3680), presence (RFC 3856), dialog (RFC 4235) and message-summary (RFC 3842), and the
+// compositor of published presence (RFC 3903).
 //
 // A subscription is a record of the group that accepted it. The state of the watched user
 // is soft: the group polls every S-CSCF group for changes (poll.go), and those wake it when
-// they have one (feed.go). The package authenticates nobody and routes nothing.
+// they have one (feed.go). State that the host has at hand is not polled (local.go).
+// The package authenticates nobody and routes nothing.
 //
 // Invariants:
 //   - A 200 or a NOTIFY leaves when its record is durable, so CSeq and version also rise
 //     across a failover.
 //   - A subscription has at most one NOTIFY in progress, and each has the full state.
-//   - Nothing is polled while a group has no subscription.
-//   - Locks are taken in the order Notifier.mu, those of Users, feeds.mu.
+//   - Nothing is polled while a group has no subscription that needs it.
+//   - Locks are taken in the order Notifier.mu, those of Users, Mailboxes and Shared, feeds.mu.
 //
 // Failure modes: the users of a group that does not answer keep their state for
 // groupTimeout; then they count as idle, and as open while they are assigned to the group.
@@ -23,6 +24,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/state"
@@ -34,7 +36,8 @@ import (
 // tickInterval is how often subscriptions expire and groups are polled.
 const tickInterval = time.Second
 
-// Config is what a Notifier needs of its S-CSCF. State, After, Do and Query are those of role.Env.
+// Config is what a Notifier needs of its host. State, After, Do and Query are those of role.Env.
+// Without State and Query no group is polled, and without Users only message-summary is served.
 type Config struct {
 	Group state.GroupID
 	Store ha.Store
@@ -45,6 +48,13 @@ type Config struct {
 	Query func(context.Context, state.GroupID, []byte) ([]byte, error)
 	// Send routes a NOTIFY, and calls done once with the final status.
 	Send func(l *transaction.Layer, m *sipmsg.Message, done func(status int))
+
+	Mailboxes      Mailboxes
+	MessageAccount string        // the URI at which phones retrieve messages
+	MaxExpires     time.Duration // 0: that of each package
+	Shared         Shared        // if not nil, in place of Store
+	// Moved, if not nil, reports whether a subscription belongs at another host by now.
+	Moved func(Offer) bool
 }
 
 // Users is what a group knows of users. Its methods are safe for concurrent use.
@@ -65,22 +75,34 @@ type Notifier struct {
 	ctx    context.Context // ends with Stop
 	cancel context.CancelFunc
 
+	began      time.Time
+	lamps      sync.Map // *lamps by IMPI; written with mu held
+	movesUntil atomic.Pointer[time.Time]
+
 	feeds           feeds
 	publications    *table[[]publication]  // by IMPI
 	deregistrations *table[deregistration] // by public identity
 
 	mu            sync.Mutex
-	subscriptions map[string]*subscription // by the key of the record
-	owned         map[string]int           // subscriptions by the watcher's IMPI
+	subscriptions map[string]*subscription   // by the key of the record
+	owned         map[string][]*subscription // by the watcher's IMPI, unless that is ""
 	resources     map[Topic]*resource
 	pollers       map[state.GroupID]*poller
 	stopTick      func() // nil: no tick is due
+	polled        int    // resources that are not local
+
+	queue        []string // IMPIs, see Update
+	queued       map[string]bool
+	updating     bool // the queue is being worked off
+	movesChecked time.Time
+	drained      func(Offer) bool // see Drain
 }
 
 // New returns a Notifier without records; see Load and Start.
 func New(cfg Config) *Notifier {
 	n := &Notifier{
-		cfg: cfg, subscriptions: map[string]*subscription{}, owned: map[string]int{},
+		cfg: cfg, subscriptions: map[string]*subscription{}, owned: map[string][]*subscription{},
+		began: time.Now(), queued: map[string]bool{}, drained: func(Offer) bool { return false },
 		resources: map[Topic]*resource{}, pollers: map[state.GroupID]*poller{},
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -94,7 +116,11 @@ func New(cfg Config) *Notifier {
 func (n *Notifier) Load(r ha.Record) error {
 	switch {
 	case strings.HasPrefix(r.Key, subscriptionPrefix):
+		n.mu.Lock()
+		defer n.mu.Unlock()
 		return n.loadSubscription(r)
+	case strings.HasPrefix(r.Key, lampPrefix):
+		return n.loadLamps(r)
 	case strings.HasPrefix(r.Key, publicationPrefix):
 		return n.publications.load(r)
 	case strings.HasPrefix(r.Key, deregistrationPrefix):
@@ -104,7 +130,11 @@ func (n *Notifier) Load(r ha.Record) error {
 }
 
 // Start resumes the loaded subscriptions, once Users is complete.
-func (n *Notifier) Start() { n.tick() }
+func (n *Notifier) Start() {
+	n.ExpectMoves()
+	n.tick()
+	n.UpdateAll()
+}
 
 // Stop ends timers and queries.
 func (n *Notifier) Stop() {
@@ -129,8 +159,10 @@ func (n *Notifier) tick() {
 	}
 	n.startTicking()
 	now := time.Now()
+	n.checkMoves(now)
 	for _, s := range n.subscriptions {
 		if s.Owed || !now.Before(s.Expires) {
+			n.reload(s.Watcher.IMPI)
 			n.notify(s)
 		}
 	}
@@ -140,6 +172,8 @@ func (n *Notifier) tick() {
 func (n *Notifier) startTicking() {
 	if n.stopTick == nil {
 		n.stopTick = n.cfg.After(tickInterval, n.tick)
+		n.pollAll()
+	} else if len(n.pollers) == 0 {
 		n.pollAll()
 	}
 }

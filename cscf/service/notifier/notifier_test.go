@@ -24,6 +24,8 @@ type oneCall struct{ id atomic.Int32 }
 
 func (*oneCall) IMPI(string) string               { return "bob" }
 func (*oneCall) Registration(string) Registration { return Registration{} }
+func (*oneCall) Mailbox(string) Mailbox           { return Mailbox{} }
+func (*oneCall) Phones(string) []Phone            { return []Phone{{Sent: func([]string) bool { return false }}} }
 func (*oneCall) MayWatch(Watcher, Topic) bool     { return true }
 func (c *oneCall) Dialogs(_, _ string) []Dialog {
 	return []Dialog{{ID: fmt.Sprint("call", c.id.Load()), State: document.Confirmed}}
@@ -40,7 +42,7 @@ func twoGroups(t testing.TB) Config {
 	store := ha.Memory()
 	t.Cleanup(func() { _ = store.Close() })
 	return Config{
-		Group: 1, Store: store, Users: new(oneCall), State: func() *state.State { return st },
+		Group: 1, Store: store, Users: new(oneCall), Mailboxes: new(oneCall), State: func() *state.State { return st },
 		After: func(d time.Duration, fn func()) func() {
 			timer := time.AfterFunc(d, fn)
 			return func() { timer.Stop() }
@@ -114,13 +116,14 @@ func watchWith(t *testing.T, fault func(*Notifier, []byte) ([]byte, error)) {
 
 func FuzzRecordsAndQueries(f *testing.F) {
 	f.Add(lampRecord())
+	f.Add(encode([]*lamp{{Phone: "a", Unsure: true}, nil}))
 	f.Add(encode([]publication{{ETag: "a"}}))
 	f.Add(encode(request{From: 2, Add: []Topic{{PresenceEvent, "bob"}, {RegEvent, "bob"}}, Scan: true}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		virtualtime.Test(t, func(t *testing.T) {
 			n := New(twoGroups(t))
 			defer n.Stop()
-			for _, prefix := range []string{subscriptionPrefix, publicationPrefix, deregistrationPrefix} {
+			for _, prefix := range []string{subscriptionPrefix, publicationPrefix, deregistrationPrefix, lampPrefix} {
 				_ = n.Load(ha.Record{Key: prefix + "bob", Value: raw, Expires: time.Now().Add(time.Hour)})
 			}
 			n.Start()

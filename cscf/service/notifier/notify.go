@@ -29,11 +29,14 @@ func (n *Notifier) notifyAll(res *resource) {
 
 // notify sends a NOTIFY if one is due, once all groups have reported. mu is held.
 func (n *Notifier) notify(s *subscription) {
-	res, now := n.resources[s.Topic], time.Now()
-	if !n.serves(s) || s.busy > 0 || now.Before(s.retryAt) || len(res.reports) < len(n.pollers) {
+	now := time.Now()
+	if !n.serves(s) || s.busy > 0 || now.Before(s.retryAt) {
 		return
 	}
-	r := merge(res.reports)
+	r, ok := n.current(s, now)
+	if !ok && !s.deactivated {
+		return
+	}
 	if s.Topic.Event == RegEvent && r.presumed { // the contacts are unknown, not gone
 		r.Registration = s.Shown.Registration
 	}
@@ -41,7 +44,7 @@ func (n *Notifier) notify(s *subscription) {
 	if !s.Owed && now.Before(s.Expires) && fingerprint == s.Fingerprint {
 		return
 	}
-	body, reason := s.content(r, n.cfg.Users.MayWatch(s.Watcher, s.Topic), now)
+	body, reason := s.content(r, n.mayWatch(s), now)
 	shown := view{r.Registration, r.Dialogs}
 	if s.Version++; s.Version == 1 { // a successor must know it even if the response is lost
 		s.Shown = shown
@@ -49,20 +52,27 @@ func (n *Notifier) notify(s *subscription) {
 	s.Owed, s.Fingerprint, s.terminated = false, "", reason != ""
 	s.busy++
 	m := s.request(body, reason, now)
-	done := func(status int) { n.notified(s, status, fingerprint, shown) }
-	n.persist(s, func(stored error) {
-		n.cfg.Do(s.CallID, func(l *transaction.Layer, err error) {
-			if err != nil || errors.Is(stored, ha.ErrNotServing) {
+	n.persist(s, n.sendWhenStored(m, func(status int) { n.notified(s, status, fingerprint, shown) }))
+}
+
+// sendWhenStored returns the callback of a write, which sends a NOTIFY.
+func (n *Notifier) sendWhenStored(m *sipmsg.Message, done func(status int)) func(error) {
+	return func(stored error) {
+		n.cfg.Do(m.CallID(), func(l *transaction.Layer, err error) {
+			if err != nil || errors.Is(stored, ha.ErrNotServing) || errors.Is(stored, ErrMoved) {
 				done(503)
 				return
 			}
 			n.cfg.Send(l, m, done)
 		})
-	})
+	}
 }
 
 // content returns the body of the next NOTIFY, and its reason if that is the last one.
 func (s *subscription) content(r report, allowed bool, now time.Time) (body []byte, reason string) {
+	if s.deactivated || !allowed && s.Topic.Event == SummaryEvent { // a phone that registers again needs its lamp
+		return nil, "deactivated"
+	}
 	if !allowed {
 		if s.Topic.Event == RegEvent {
 			body, _ = s.render(report{Deregistration: deregistration{document.Rejected, now}}, now)
@@ -82,7 +92,7 @@ func (s *subscription) content(r report, allowed bool, now time.Time) (body []by
 // request returns a NOTIFY (RFC 6665 §4.2.2).
 func (s *subscription) request(body []byte, reason string, now time.Time) *sipmsg.Message {
 	m := sipmsg.NewRequest("NOTIFY", s.Target)
-	for _, route := range s.RecordRoute[1:] {
+	for _, route := range s.RecordRoute[min(1, s.OwnRoutes):] {
 		m.Add(sipmsg.Route, route)
 	}
 	for _, route := range slices.Backward(s.RecordRoute[:s.OwnRoutes]) {
@@ -110,6 +120,7 @@ func (n *Notifier) notified(s *subscription, status int, fingerprint string, sho
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s.busy--
+	n.reload(s.Watcher.IMPI)
 	switch {
 	case !n.serves(s):
 	case transient(status) && s.failures < maxRetries:
@@ -117,6 +128,9 @@ func (n *Notifier) notified(s *subscription, status int, fingerprint string, sho
 		s.failures++
 	case s.terminated, transient(status), endsSubscription(status):
 		n.remove(s)
+		if s.Topic.Event == SummaryEvent && status >= 300 {
+			n.owe(s.Watcher.IMPI, func(p Phone) bool { return p.holds(s) })
+		}
 	default:
 		s.Fingerprint, s.Shown, s.failures = fingerprint, shown, 0
 		n.persist(s, nil)

@@ -33,6 +33,10 @@ func (p *poller) down() bool {
 
 // pollAll polls every S-CSCF group, and forgets the groups that were removed. mu is held.
 func (n *Notifier) pollAll() {
+	if n.polled == 0 {
+		clear(n.pollers)
+		return
+	}
 	st := n.cfg.State()
 	for g := range st.Groups() {
 		if g.Kind == state.SCSCF && n.pollers[g.ID] == nil {
@@ -55,6 +59,14 @@ func (n *Notifier) pollAll() {
 
 // announce tells all groups that a topic is watched, or no longer. mu is held.
 func (n *Notifier) announce(t Topic, watched bool) {
+	switch {
+	case n.local(t):
+		return
+	case watched:
+		n.polled++
+	default:
+		n.polled--
+	}
 	for _, p := range n.pollers {
 		switch {
 		case p.seq > 0:
@@ -122,7 +134,9 @@ func (p *poller) nextRequest() request {
 func (n *Notifier) pollAnswered(p *poller, r reply) {
 	if p.seq++; p.seq == 1 {
 		for t := range n.resources {
-			p.pending[t] = true
+			if !n.local(t) {
+				p.pending[t] = true
+			}
 		}
 	} else {
 		p.failingSince = time.Time{}
@@ -145,7 +159,9 @@ func (n *Notifier) pollFailed(p *poller, reset bool) {
 	}
 	if p.down() {
 		for t := range n.resources {
-			n.presume(p.group, t)
+			if !n.local(t) {
+				n.presume(p.group, t)
+			}
 		}
 	}
 }

@@ -25,7 +25,7 @@ type publication struct {
 
 // Publish answers a subscriber's PUBLISH of the own presence (RFC 3903 §6).
 func (n *Notifier) Publish(r *transaction.Request, impi string) {
-	lifetime, ok := grant(r)
+	lifetime, ok := n.grant(r)
 	if !ok {
 		return
 	}

@@ -56,7 +56,8 @@ type report struct {
 	Published      []document.Presence `cbor:"5,keyasint,omitempty"`
 	Dialogs        []Dialog            `cbor:"6,keyasint,omitempty"`
 
-	presumed bool // the user is assigned to a group that does not answer
+	presumed bool   // the user is assigned to a group that does not answer
+	summary  []byte // the body for message-summary
 }
 
 // Deregistering records why the network is about to remove the contacts of an identity.

@@ -9,14 +9,15 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// Offer is the S-CSCF's part of a subscription that it has authorised.
+// Offer is the host's part of a subscription that it has authorised.
 type Offer struct {
 	Watcher     Watcher
 	Topic       Topic
 	Contact     string   // header value
-	RecordRoute []string // the S-CSCF's entry, then those of the SUBSCRIBE
-	// OwnRoutes is how many of those entries a NOTIFY is sent with, at least 1. A NOTIFY may
+	RecordRoute []string // the host's entry, then those of the SUBSCRIBE
+	// OwnRoutes is how many of those entries a NOTIFY is sent with. A NOTIFY may
 	// create the dialog (RFC 6665 §4.4.1), and the cluster's proxies do not record-route it.
+	// It is 0 for a host without an entry of its own.
 	OwnRoutes int
 }
 
@@ -52,7 +53,7 @@ func newSubscription(m *sipmsg.Message, o Offer) *subscription {
 
 // Subscribe answers an initial SUBSCRIBE (RFC 6665 §4.2.1.1).
 func (n *Notifier) Subscribe(r *transaction.Request, o Offer) {
-	lifetime, ok := grant(r)
+	lifetime, ok := n.grant(r)
 	if !ok {
 		return
 	}
@@ -86,11 +87,14 @@ func (n *Notifier) admit(r *transaction.Request, s *subscription, lifetime time.
 	default:
 		n.remove(old)
 	}
-	if !n.makeRoom(s) {
+	if n.drained(s.offer()) || !n.makeRoom(s) {
 		return 500
 	}
 	n.add(s)
 	n.startTicking()
+	if n.cfg.Moved != nil && n.cfg.Moved(s.offer()) { // or our copy of the cluster state lags
+		n.ExpectMoves()
+	}
 	n.accept(r, s, lifetime)
 	return 0
 }
@@ -98,7 +102,7 @@ func (n *Notifier) admit(r *transaction.Request, s *subscription, lifetime time.
 // Refresh answers a SUBSCRIBE inside a dialog (RFC 6665 §4.2.1.2). isSender reports whether a
 // watcher sent the request. Refresh reports whether it answered 403.
 func (n *Notifier) Refresh(r *transaction.Request, isSender func(Watcher) bool) (forbidden bool) {
-	lifetime, ok := grant(r)
+	lifetime, ok := n.grant(r)
 	if !ok {
 		return false
 	}
@@ -107,6 +111,15 @@ func (n *Notifier) Refresh(r *transaction.Request, isSender func(Watcher) bool) 
 		r.Reply(status, "", nil)
 	}
 	return status == 403
+}
+
+// Reroute gives a watcher's subscription the route of a refresh, at a host without an entry of its own.
+func (n *Notifier) Reroute(refresh *sipmsg.Message, o Offer) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if s, next := n.subscriptions[keyOf(refresh)], newSubscription(refresh, o); s != nil && next != nil && s.Watcher == o.Watcher {
+		s.RecordRoute = next.RecordRoute
+	}
 }
 
 // renew accepts a refresh, or returns the status of its refusal.
@@ -119,7 +132,7 @@ func (n *Notifier) renew(r *transaction.Request, lifetime time.Duration, isSende
 	switch {
 	case s == nil || s.terminated || !strings.EqualFold(s.LocalTag, m.ToTag()):
 		return 481
-	case !isSender(s.Watcher), lifetime > 0 && !n.cfg.Users.MayWatch(s.Watcher, s.Topic):
+	case !isSender(s.Watcher), lifetime > 0 && !n.mayWatch(s):
 		return 403
 	case cseq < s.RemoteCSeq: // RFC 3261 §12.2.2
 		return 500
@@ -136,11 +149,11 @@ func (n *Notifier) renew(r *transaction.Request, lifetime time.Duration, isSende
 func (n *Notifier) accept(r *transaction.Request, s *subscription, lifetime time.Duration) {
 	s.Expires, s.Owed, s.retryAt = time.Now().Add(lifetime), true, time.Time{}
 	s.busy++
-	initial := r.Message.ToTag() == ""
+	initial, routes := r.Message.ToTag() == "", s.RecordRoute
 	n.persist(s, replyWhenStored(r, func(resp *sipmsg.Message) {
 		if initial {
 			resp.Set(sipmsg.To, s.Local+";tag="+s.LocalTag)
-			for _, route := range s.RecordRoute {
+			for _, route := range routes {
 				resp.Add(sipmsg.RecordRoute, route)
 			}
 		}

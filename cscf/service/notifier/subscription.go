@@ -50,25 +50,25 @@ type subscription struct {
 	Fingerprint string `cbor:"17,keyasint,omitempty"` // of the state that the watcher has; "" during a NOTIFY
 	Shown       view   `cbor:"18,keyasint"`
 
-	key        string
-	busy       int  // transactions in progress, which the next NOTIFY waits for
-	terminated bool // the last NOTIFY was sent
-	failures   int  // of NOTIFYs in a row
-	retryAt    time.Time
+	key         string
+	stored      []byte // the record
+	deactivated bool   // the next NOTIFY is the last
+	busy        int    // transactions in progress, which the next NOTIFY waits for
+	terminated  bool   // the last NOTIFY was sent
+	failures    int    // of NOTIFYs in a row
+	retryAt     time.Time
 }
 
-// The methods below, but for loadSubscription, are called with mu held.
+// The methods below are called with mu held.
 
 func (n *Notifier) loadSubscription(r ha.Record) error {
-	s := &subscription{key: r.Key}
+	s := &subscription{key: r.Key, stored: r.Value}
 	if err := decoding.Unmarshal(r.Value, s); err != nil {
 		return fmt.Errorf("decode subscription: %w", err)
 	}
-	if _, ok := packages[s.Topic.Event]; !ok || s.OwnRoutes < 1 || s.OwnRoutes > len(s.RecordRoute) {
+	if _, ok := packages[s.Topic.Event]; !ok || s.OwnRoutes < 0 || s.OwnRoutes > len(s.RecordRoute) {
 		return fmt.Errorf("decode subscription: unknown event %q, or no route", s.Topic.Event)
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	n.add(s)
 	return nil
 }
@@ -81,7 +81,7 @@ func (n *Notifier) makeRoom(s *subscription) bool {
 		duplicates = res.subscriptions[s.Watcher]
 	}
 	full := func() bool {
-		return len(n.subscriptions) >= maxSubscriptions || s.Watcher.IMPI != "" && n.owned[s.Watcher.IMPI] >= maxOwned
+		return len(n.subscriptions) >= maxSubscriptions || len(n.owned[s.Watcher.IMPI]) >= maxOwned
 	}
 	if len(duplicates) >= maxDuplicates || len(duplicates) > 0 && full() {
 		n.remove(slices.MinFunc(duplicates, func(a, b *subscription) int { return a.Expires.Compare(b.Expires) }))
@@ -91,7 +91,9 @@ func (n *Notifier) makeRoom(s *subscription) bool {
 
 func (n *Notifier) add(s *subscription) {
 	n.subscriptions[s.key] = s
-	n.owned[s.Watcher.IMPI]++
+	if impi := s.Watcher.IMPI; impi != "" {
+		n.owned[impi] = append(n.owned[impi], s)
+	}
 	if n.resources[s.Topic] == nil {
 		n.resources[s.Topic] = &resource{subscriptions: map[Watcher][]*subscription{}, reports: map[state.GroupID]report{}}
 		n.announce(s.Topic, true)
@@ -101,20 +103,28 @@ func (n *Notifier) add(s *subscription) {
 }
 
 func (n *Notifier) remove(s *subscription) {
+	n.forget(s)
+	n.put(s.Watcher.IMPI, ha.Record{Key: s.key}, nil)
+}
+
+// forget is remove that leaves the record.
+func (n *Notifier) forget(s *subscription) {
 	delete(n.subscriptions, s.key)
-	if n.owned[s.Watcher.IMPI]--; n.owned[s.Watcher.IMPI] == 0 {
-		delete(n.owned, s.Watcher.IMPI)
-	}
+	deleteFrom(n.owned, s.Watcher.IMPI, s)
 	res := n.resources[s.Topic]
 	if deleteFrom(res.subscriptions, s.Watcher, s); len(res.subscriptions) == 0 {
 		delete(n.resources, s.Topic)
 		n.announce(s.Topic, false)
 	}
-	n.cfg.Store.Delete(n.cfg.Group, s.key, nil)
 }
 
 func (n *Notifier) persist(s *subscription, durable func(error)) {
-	n.cfg.Store.Share(n.cfg.Group, s.key, encode(s), s.Expires.Add(recordGrace), durable)
+	s.stored = encode(s)
+	n.put(s.Watcher.IMPI, ha.Record{Key: s.key, Value: s.stored, Expires: s.Expires.Add(recordGrace)}, durable)
+}
+
+func (n *Notifier) mayWatch(s *subscription) bool {
+	return n.cfg.Users == nil || n.cfg.Users.MayWatch(s.Watcher, s.Topic)
 }
 
 // serves reports whether a subscription is still this Notifier's.

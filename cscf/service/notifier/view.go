@@ -18,6 +18,9 @@ func (r report) open() bool { return r.presumed || !r.Registered.IsZero() }
 
 // fingerprint changes when the watchers of a merged report need a NOTIFY.
 func (r report) fingerprint() string {
+	if r.summary != nil {
+		return digest(r.summary)
+	}
 	if !r.open() {
 		return digest(r.Dialogs)
 	}
@@ -30,6 +33,8 @@ func (s *subscription) render(r report, now time.Time) (body []byte, reason stri
 	switch s.Topic.Event {
 	case RegEvent:
 		return s.reginfo(r, now)
+	case SummaryEvent:
+		return r.summary, ""
 	case PresenceEvent:
 		return document.PIDF(s.Entity, r.open(), document.Compose(r.Published)), ""
 	default:

@@ -19,10 +19,9 @@ const (
 
 // Service runs the dialogues. It is safe for concurrent use.
 type Service struct {
-	Store   kv.Store
-	Domain  string            // of the mailbox numbers that callers enter
-	Changed func(user string) // after a change of a mailbox's messages; must not block
-	Log     *slog.Logger
+	Store  kv.Store
+	Domain string // of the mailbox numbers that callers enter
+	Log    *slog.Logger
 
 	recorded atomic.Uint64
 }
@@ -83,7 +82,6 @@ func (s *Service) Deposit(c ivr.Call, b *Mailbox, caller Caller, busy bool) {
 		c.Say(prompt.NoSound)
 	default:
 		s.recorded.Add(1)
-		s.Changed(b.User)
 		log.Info("voicemail stored", "id", stored.ID, "seconds", ivr.Seconds(stored.Audio.Size))
 		c.Say(prompt.Saved)
 	}

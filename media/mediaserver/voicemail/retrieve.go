@@ -156,7 +156,6 @@ func (r *retrieval) listen(b *Mailbox) (bool, error) {
 			if err := retry(func(ctx context.Context) error { return b.Delete(ctx, messages[i]) }); err != nil {
 				return false, err
 			}
-			r.Changed(b.User)
 			messages = slices.Delete(messages, i, i+1)
 			r.Say(prompt.Deleted)
 		case '*':
@@ -188,7 +187,6 @@ func (r *retrieval) play(b *Mailbox, m *Message, position int) byte {
 			r.Log.Warn("voicemail not marked as heard", "mailbox", b.User, "id", m.ID, "err", err)
 		}
 		m.Heard = true
-		r.Changed(b.User)
 	}
 	return r.Play(messageKeys, audio)
 }

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,16 +25,15 @@ var errDisk = errors.New("no space left on device")
 type office struct {
 	*testing.T
 	*Service
-	store   kvtest.Store
-	log     bytes.Buffer
-	changes atomic.Int32
+	store kvtest.Store
+	log   bytes.Buffer
 }
 
 func inOffice(t *testing.T, test func(*office)) {
 	virtualtime.Test(t, func(t *testing.T) {
 		o := &office{T: t}
 		o.Service = &Service{
-			Store: &o.store, Domain: "example.org", Changed: func(string) { o.changes.Add(1) },
+			Store: &o.store, Domain: "example.org",
 			Log: slog.New(slog.NewTextHandler(&o.log, &slog.HandlerOptions{Level: slog.LevelWarn})),
 		}
 		o.must(o.mailbox().Apply(t.Context(), Change{PIN: "4711"}))
@@ -116,8 +114,8 @@ func TestARecordingEnds(t *testing.T) {
 				tt.end(c)
 				o.equal(c.Rest(), tt.heard)
 				o.equal(o.messages(), tt.kept)
-				if got, want := o.changes.Load() == 1 && o.Recorded() == 1, tt.kept != ""; got != want {
-					o.Errorf("%d changes and %d recordings were reported", o.changes.Load(), o.Recorded())
+				if got, want := o.Recorded() == 1, tt.kept != ""; got != want {
+					o.Errorf("%d recordings were reported", o.Recorded())
 				}
 			})
 		})
@@ -238,9 +236,6 @@ func TestTheOwnerListensAndDeletes(t *testing.T) {
 		}
 		o.equal(c.Rest(), "")
 		o.equal(o.messages(), "[600 Hz, 1.0 s] [800 Hz, 1.0 s]")
-		if got := o.changes.Load(); got != 7 {
-			o.Errorf("%d changes were reported, want 3 deposits, 3 messages heard and 1 deleted", got)
-		}
 		time.Sleep(time.Minute)
 		if keys := o.store.AllKeys(); len(keys) != 3 {
 			o.Errorf("keys %v, want the user's and two of audio", keys)

@@ -52,7 +52,6 @@ func (g *group) answer(ctx context.Context, q api.MediaQuery) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.server.MailboxChanged(q.User)
 	if err := g.publish(shard, g.services(func(s int) bool { return s == shard })[shard]); err != nil {
 		return nil, api.Errorf(api.Unavailable, "the change is stored, but does not apply to calls yet: %v", err).
 			Advise("see bellwether status; it is retried every minute")

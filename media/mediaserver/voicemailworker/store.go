@@ -27,7 +27,8 @@ const (
 type store struct {
 	kv.Audio
 	env      role.Env
-	maxAudio int64 // bytes
+	maxAudio int64            // bytes
+	written  func(key string) // see changed
 
 	mu    sync.Mutex
 	keys  map[string]map[string]ha.Record // by key and name
@@ -137,6 +138,7 @@ func (s *store) records(key string) []kv.Record {
 
 // Put implements kv.Store. It returns when the journal and the standby have the records.
 func (s *store) Put(ctx context.Context, key string, records ...kv.Record) error {
+	defer s.changed(key)
 	records = slices.Clone(records)
 	for i := range records {
 		records[i].Value = bytes.Clone(records[i].Value)

@@ -57,6 +57,7 @@ type group struct {
 	Relay
 	env    role.Env
 	store  *store
+	lamps  *lamps
 	admin  mediaserver.Admin
 	server *mediaserver.Server
 	socket *net.UDPConn    // the relay's
@@ -94,9 +95,19 @@ func (cfg Config) start(env role.Env) (role.Role, error) {
 		Server: sipmsg.Flow{Transport: sipmsg.UDP, Local: addr, Remote: g.server.Addr()},
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
+	g.lamps = startLamps(g.store, cfg.Domain)
 	go g.receive()
 	go g.maintain()
 	return g, nil
+}
+
+// Request implements transaction.User.
+func (g *group) Request(r *transaction.Request) {
+	if sender, _ := g.env.State().Group(r.From.Group); sender.Kind == state.SCSCF && r.Message.Method() == "SUBSCRIBE" {
+		g.lamps.subscribe(r)
+	} else {
+		g.Relay.Request(r)
+	}
 }
 
 // SentBy implements role.Transport.
@@ -164,6 +175,7 @@ func (g *group) Stats() role.Stats { return role.Stats{Calls: g.server.Stats().C
 // it, and must not delay the group's next role.
 func (g *group) Stop() {
 	g.stop()
+	g.lamps.stop()
 	go func() {
 		g.server.Close()
 		_ = g.socket.Close() // nothing is left to send

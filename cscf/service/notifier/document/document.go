@@ -1,9 +1,10 @@
 // Package document writes the bodies of notifications: registration state (RFC 3680),
-// presence (RFC 3863) and dialog state (RFC 4235). It also reads published presence.
+// presence (RFC 3863), dialog state (RFC 4235) and message summaries (RFC 3842).
+// It also reads published presence.
 //
 // The package is pure, and does not decide what a watcher may see.
 //
-// Invariant: every document is well-formed XML in UTF-8 with the full state, whatever
+// Invariant: every document but a summary is well-formed XML in UTF-8 with the full state, whatever
 // the text in its fields. Failure mode: only ParsePIDF fails.
 package document
 

@@ -1,0 +1,36 @@
+// Package mwi copies the message counts of all mailboxes from the voicemail group to every
+// S-CSCF group, so that neither a REGISTER nor a SUBSCRIBE needs a query.
+//
+// It stores nothing and sends no SIP; package notifier does.
+//
+// Invariants:
+//   - An empty mailbox takes no memory, and one that does not change takes no time.
+//   - A Replica never shows a part of a copy.
+//
+// Failure modes: after a lost update or a failover of either group, a new session copies all
+// counts. Until that is complete a Replica keeps the ones that it has.
+package mwi
+
+import (
+	"time"
+
+	"bellwether/cscf/service/notifier/document"
+)
+
+const (
+	// QueryPrefix begins the queries of a Publisher.
+	QueryPrefix = "mwi "
+	// Schema is the first in which every S-CSCF serves message-summary. Before it, an S-CSCF
+	// forwards a SUBSCRIBE to the voicemail group.
+	Schema = 4
+
+	tickInterval = time.Second
+)
+
+// update is a query of a Publisher. One is in progress at a time for each group.
+type update struct {
+	Session   uint64                      `cbor:"1,keyasint"`
+	Seq       uint64                      `cbor:"2,keyasint,omitempty"` // 0 begins a session, without summaries
+	Summaries map[string]document.Summary `cbor:"3,keyasint,omitempty"` // by mailbox
+	More      bool                        `cbor:"4,keyasint,omitempty"`
+}
