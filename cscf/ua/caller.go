@@ -40,8 +40,14 @@ func (s *Session) Dial(d dialog.Dialog, offer []byte) {
 	s.outgoing.invite = s.newInvite(offer)
 }
 
-// Invite returns the INVITE of Dial in its latest form, which a successor has to cancel.
-func (s *Session) Invite() *sipmsg.Message { return s.outgoing.invite }
+// Invite returns the INVITE of Dial in its latest form, which a successor has to cancel; nil
+// once it is answered.
+func (s *Session) Invite() *sipmsg.Message {
+	if s.outgoing == nil || s.outgoing.answered {
+		return nil
+	}
+	return s.outgoing.invite
+}
 
 // Proceeding reports whether that INVITE has had a provisional response.
 func (s *Session) Proceeding() bool { return s.outgoing.proceeding }

@@ -1,5 +1,5 @@
 // Package bridge carries the media of one call between a page, which uses
-// WebRTC or frames of audio, and a SIP peer, which uses plain RTP and RTCP.
+// WebRTC or frames of audio, and a SIP peer, which uses RTP, or SRTP with SDES.
 //
 // It negotiates with both sides (RFC 3264) and forwards packets without
 // decoding them. It knows no signalling, has no jitter buffer, retransmits
@@ -30,6 +30,7 @@ import (
 
 	"bellwether/media/offer"
 	"bellwether/media/stream"
+	"bellwether/media/stream/secure"
 	"bellwether/media/webrtc"
 )
 
@@ -93,6 +94,7 @@ type Bridge struct {
 type track struct {
 	sockets   *stream.Sockets // nil until the stream is described to SIP
 	rtp, rtcp stream.Peer
+	srtp      secure.Session
 	version   uint64 // of the SDP that they have
 	up, down  flow   // page to SIP, and SIP to page
 	strays    uint64

@@ -90,7 +90,7 @@ func (b *Bridge) sendEvent() {
 		payload: []byte{byte(strings.IndexByte(stream.Digits, e.digit)), flags, byte(duration >> 8), byte(duration)},
 	}
 	out.insert(&p)
-	b.writeRTP(voice, p)
+	b.writeRTP(voice, p, time.Now())
 	if s.ends < endPackets {
 		s.timer.Reset(eventInterval)
 		return

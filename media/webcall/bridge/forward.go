@@ -104,6 +104,7 @@ func (b *Bridge) route() {
 		}
 		now, renewed := time.Now(), m.peer.version != s.version
 		s.version = m.peer.version
+		s.srtp.SetKeys(m.key, m.peer.key)
 		s.rtcp.Signal(m.peer.rtcp, m.peer.signalling, renewed, now)
 		if s.rtp.Signal(m.peer.rtp, m.peer.signalling, renewed, now) {
 			s.down.in.Restart()
@@ -173,16 +174,18 @@ func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 	s := &b.streams[k]
 	open := b.sendsToSIP(k) && (k != audio || !b.sending.active)
 	if s.up.pass(k, &p, r, open, now) {
-		b.writeRTP(s, p)
+		b.writeRTP(s, p, now)
 		if k == video {
 			b.requestPageKeyFrame(now)
 		}
 	}
 }
 
-func (b *Bridge) writeRTP(s *track, p packet) {
+func (b *Bridge) writeRTP(s *track, p packet, now time.Time) {
 	if to := s.rtp.Destination(); s.sockets != nil && to.IsValid() {
-		_ = s.sockets.WriteTo(p.append(b.buf[:0]), to) // an error is a lost packet
+		if data := s.srtp.Encrypt(p.append(b.buf[:0]), now); data != nil {
+			_ = s.sockets.WriteTo(data, to) // an error is a lost packet
+		}
 	}
 }
 

@@ -16,6 +16,8 @@ type negotiation struct {
 	attached bool // there is an agreement with a peer
 	held     bool // the peer refuses the audio that the page would send
 	restored bool // no description was sent since Restore
+
+	eitherProfile bool // see Bridge.OtherProfile
 }
 
 // media is the negotiation of one kind of media.
@@ -23,6 +25,7 @@ type media struct {
 	page      capability
 	described offer.Direction // page.direction when local was made
 	bound     []offer.Codec   // the payload types of our descriptions, which last (RFC 3264 §8.3.2)
+	key       offer.Crypto    // ours, once SRTP was offered or answered
 	peer      peer
 }
 
@@ -42,6 +45,7 @@ type peer struct {
 	version    uint64 // of the o= line; not stored
 	pli, fir   bool
 	bandwidth  uint32
+	key        offer.Crypto // none: plain RTP
 }
 
 // anyPort marks an m-line as accepted until Bridge.describe knows its port.
@@ -151,9 +155,12 @@ func (n negotiation) offer() (negotiation, error) {
 		}
 		i := activeLine(last, k)
 		if i >= 0 {
-			line.Proto, line.RTCPMux, line.Mid = last[i].Proto, last[i].RTCPMux, last[i].Mid
+			line.Proto, line.Crypto, line.RTCPMux, line.Mid = last[i].Proto, last[i].Crypto, last[i].RTCPMux, last[i].Mid
 		} else {
 			i = slices.IndexFunc(last, func(l offer.Media) bool { return l.Kind == kind })
+			if slices.ContainsFunc(last, func(l offer.Media) bool { return l.Port != 0 && l.RequiresSRTP() }) {
+				line = m.otherProfile(line)
+			}
 		}
 		if i >= 0 {
 			lines[i] = line
@@ -161,7 +168,7 @@ func (n negotiation) offer() (negotiation, error) {
 			lines = append(lines, line)
 		}
 	}
-	n.local.Media = lines
+	n.local.Media, n.eitherProfile = lines, false
 	return n, nil
 }
 
@@ -171,6 +178,7 @@ func (n negotiation) accept(remote *offer.Session, signalling, own netip.Addr) (
 	if len(n.local.Media) == 0 {
 		return n, errors.New("there was no offer")
 	}
+	n.local.Media = slices.Clone(n.local.Media)
 	for k := range kinds {
 		m := &n.media[k]
 		before := m.peer
@@ -181,13 +189,16 @@ func (n negotiation) accept(remote *offer.Session, signalling, own netip.Addr) (
 		}
 		line := n.local.Media[i]
 		j, codecs, err := choose(remote, k, line.Codecs, own, "answer")
+		if err == nil {
+			line, err = n.answeredLine(k, line, remote.Media[j])
+		}
 		if err != nil {
 			if k == audio && m.described != offer.Inactive {
 				return n, err
 			}
 			continue
 		}
-		m.peer = newPeer(remote.Media[j], line, codecs, signalling, remote.Version, before)
+		n.local.Media[i], m.peer = line, newPeer(remote.Media[j], line, codecs, signalling, remote.Version, before)
 	}
 	n.settle()
 	return n, nil
@@ -224,6 +235,9 @@ func (n negotiation) answer(remote *offer.Session, signalling, own netip.Addr) (
 			Direction: m.page.direction & theirs.Direction.Reverse(), RTCPMux: theirs.RTCPMux, Mid: theirs.Mid,
 			PLI: k == video && theirs.PLI, FIR: k == video && theirs.FIR,
 		}
+		if line.Crypto = theirs.Crypto.Answer(m.key); line.Crypto.Valid() {
+			m.key = line.Crypto
+		}
 		if e, ok := eventFor(telephoneEvents(theirs.Codecs), chosen); ok && k == audio {
 			e.Fmtp = telephoneEvent(e.Rate).Fmtp
 			line.Codecs = append(line.Codecs, e)
@@ -254,8 +268,8 @@ func choose(remote *offer.Session, k int, ours []offer.Codec, own netip.Addr, wh
 		}
 		codecs := slices.DeleteFunc(offer.Common(m.Codecs, ours), func(c offer.Codec) bool { return c.Kind() != m.Kind })
 		switch {
-		case m.Proto != "RTP/AVP" && m.Proto != "RTP/AVPF":
-			cause = "the " + what + " does not use plain RTP"
+		case !m.IsRTP():
+			cause = "the " + what + " uses neither plain RTP nor SRTP with a supported key"
 		case !m.Addr.IsValid():
 			cause = "the " + what + " has no IP address"
 		case m.Addr.Is4() != own.Is4() && !m.Addr.IsUnspecified():
@@ -275,6 +289,9 @@ func newPeer(theirs, ours offer.Media, codecs []offer.Codec, signalling netip.Ad
 		direction: theirs.Direction & ours.Direction.Reverse(),
 		rtp:       netip.AddrPortFrom(theirs.Addr, theirs.Port), rtcp: theirs.RTCP(),
 		pli: theirs.PLI, fir: theirs.FIR, bandwidth: theirs.Bandwidth, signalling: signalling, version: version,
+	}
+	if ours.Crypto.Valid() {
+		p.key = theirs.Crypto
 	}
 	switch {
 	case theirs.Addr.IsUnspecified():

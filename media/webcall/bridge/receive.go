@@ -43,6 +43,10 @@ func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, 
 	if b.closed {
 		return d
 	}
+	if data = s.srtp.Decrypt(data); data == nil {
+		s.strays++
+		return d
+	}
 	if isRTCP := webrtc.IsRTCP(data); isRTCP || control {
 		multiplexed := !control && from == s.rtp.Destination()
 		ssrc, _ := secure.SSRC(data)

@@ -57,7 +57,9 @@ func (b *Bridge) reportToSIP(k int, now time.Time, feedback ...rtcp.Packet) {
 		conn, to = s.sockets.Socket, s.rtp.Destination()
 	}
 	if data, err := b.compound(&s.up.out, &s.down.in, now, feedback); err == nil && to.IsValid() {
-		_ = conn.WriteTo(data, to) // an error is a lost packet
+		if data = s.srtp.Encrypt(data, now); data != nil {
+			_ = conn.WriteTo(data, to) // an error is a lost packet
+		}
 	}
 }
 

@@ -40,6 +40,8 @@ type storedMedia struct {
 	FIR           bool            `cbor:"11,keyasint,omitempty"`
 	Bandwidth     uint32          `cbor:"12,keyasint,omitempty"`
 	Signalling    netip.Addr      `cbor:"13,keyasint,omitzero"`
+	LocalKey      string          `cbor:"14,keyasint,omitempty"` // as in a=crypto
+	RemoteKey     string          `cbor:"15,keyasint,omitempty"`
 }
 
 type storedCodec struct {
@@ -57,8 +59,8 @@ func storeCodecs(list []offer.Codec) (s []storedCodec) {
 	return s
 }
 
-// State returns the negotiation with the SIP peer, for Restore. It holds no
-// keys and no counters, so it changes only when a method changes the session.
+// State returns the negotiation with the SIP peer, for Restore. It holds the keys
+// of SDES but no counters, so it changes only when a method changes the session.
 func (b *Bridge) State() []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -71,6 +73,7 @@ func (b *Bridge) State() []byte {
 			Bound: storeCodecs(m.bound), Codecs: storeCodecs(m.peer.codecs), Events: storeCodecs(m.peer.events),
 			Direction: m.peer.direction, RTP: m.peer.rtp, RTCP: m.peer.rtcp,
 			PLI: m.peer.pli, FIR: m.peer.fir, Bandwidth: m.peer.bandwidth, Signalling: m.peer.signalling,
+			LocalKey: m.key.String(), RemoteKey: m.peer.key.String(),
 		}
 	}
 	data, _ := cbor.Marshal(s) // every value of these types can be encoded
@@ -125,9 +128,10 @@ func decodeState(state []byte) (n negotiation, talking bool, err error) {
 	for k, m := range s.Media {
 		n.media[k] = media{
 			page: capability{load(m.PageCodecs), m.PageDirection}, described: m.Described, bound: load(m.Bound),
+			key: offer.ParseCrypto(m.LocalKey),
 			peer: peer{
 				codecs: load(m.Codecs), events: load(m.Events), direction: m.Direction, rtp: m.RTP, rtcp: m.RTCP,
-				pli: m.PLI, fir: m.FIR, bandwidth: m.Bandwidth, signalling: m.Signalling,
+				pli: m.PLI, fir: m.FIR, bandwidth: m.Bandwidth, signalling: m.Signalling, key: offer.ParseCrypto(m.RemoteKey),
 			},
 		}
 	}

@@ -2,7 +2,8 @@
 // one side, and the SIP dialog with an agent on the other.
 //
 // It holds no sockets, goroutines or clocks; its effects go through Env. It does not
-// choose agents (package agents does) and does not read SDP (Media does).
+// choose agents (package agents does), does not read SDP (Media does), and leaves the rules
+// of SIP to one ua.Session for each agent.
 //
 // Invariants:
 //   - An INVITE is saved before it is sent, and a dialog before the page gets OK, so
@@ -19,11 +20,10 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"slices"
 	"time"
 
 	"bellwether/cscf/report/cdr"
-	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/bridge"
@@ -53,13 +53,11 @@ const (
 // Env carries out a call's effects. No method blocks, and each callback runs later,
 // in turn with the call's other events.
 type Env interface {
+	ua.Transport
 	Now() time.Time
-	After(d time.Duration, fn func()) (stop func())
 	// Page sends a message to the page, if one is attached. Env fills in Seq, Call,
 	// Token and Backup.
 	Page(m protocol.Message)
-	// Send sends a request; see ua.UA.Send.
-	Send(m *sipmsg.Message, respond func(dialog.Response))
 	// Save replaces the call's record, and calls saved, if not nil, once the record is
 	// replicated or cannot be.
 	Save(record []byte, saved func())
@@ -75,6 +73,7 @@ type Media interface {
 	PageAnswer() string
 	NeedsOffer() bool
 	Offer() ([]byte, error)
+	OtherProfile(refused []byte) []byte
 	SetAnswer(sdp []byte, from bridge.Source) error
 	Answer(offer []byte, from bridge.Source) ([]byte, error)
 	Detach()
@@ -96,30 +95,13 @@ type Call struct {
 	progress  int    // the code of the last Wait
 	queue     agents.Assignment
 
-	attempts []*attempt // INVITEs without a final response
+	legs     []*leg // whose sessions are not closed
 	tried    []string
-	status   int      // why the agents that were tried failed
-	closing  []string // agents with a BYE in progress
-	fallback func()   // refuses the call if the voicemail fails; nil while agents are sought
+	status   int    // why the agents that were tried failed
+	fallback func() // refuses the call if the voicemail fails; nil while agents are sought
+	outbox   []outgoing
 
-	session // of the dialog with the agent
-
-	wait, ring, retry, ack, resume timer
-}
-
-// timer is a timer that is running or not.
-type timer struct{ cancel func() }
-
-func (t *timer) start(env Env, d time.Duration, fn func()) {
-	t.stop()
-	t.cancel = env.After(d, fn)
-}
-
-func (t *timer) stop() {
-	if t.cancel != nil {
-		t.cancel()
-		t.cancel = nil
-	}
+	wait, ring, retry, ack, resume ua.Timeout
 }
 
 // Start begins a call with the page's WebCall.
@@ -140,7 +122,7 @@ func pageOf(m protocol.Message) bridge.Page {
 
 // startWaiting bounds the time until an agent answers.
 func (c *Call) startWaiting() {
-	c.wait.start(c.env, c.Since.Add(c.MaxWait).Sub(c.env.Now()), func() { c.unanswered(480, "no agent answered in time") })
+	c.wait.Start(c.env, c.Since.Add(c.MaxWait).Sub(c.env.Now()), func() { c.unanswered(480, "no agent answered in time") })
 }
 
 // sendAnswer gives the page the answer to its offer, if that has changed.
@@ -173,7 +155,7 @@ func (c *Call) Receive(m protocol.Message) {
 	case c.State == Ended, m.Type == protocol.Error:
 	case m.Type == protocol.EndCall:
 		c.end(cdr.Caller, 487, "")
-	case m.Type == protocol.ACK && c.State == Answered && c.ack.cancel != nil:
+	case m.Type == protocol.ACK && c.State == Answered && c.ack.Running():
 		c.establish()
 	case m.Type == protocol.ACK && c.State == Established: // of the OK after a resume or a transfer
 	case m.Type == protocol.Media && m.SDP != "":
@@ -199,7 +181,7 @@ func (c *Call) setPage(m protocol.Message, p bridge.Page) bool {
 		return false
 	}
 	c.answer = ""
-	c.nextReinvite()
+	c.reinviteIfStale()
 	return true
 }
 
@@ -210,8 +192,8 @@ func (c *Call) Resume(m protocol.Message) bool {
 		return false
 	}
 	c.detached = false
-	c.resume.stop()
-	if c.State == Established || c.State == Answered && c.ack.cancel != nil {
+	c.resume.Stop()
+	if c.State == Established || c.State == Answered && c.ack.Running() {
 		c.sendOK()
 		return true
 	}
@@ -232,7 +214,7 @@ func (c *Call) Lost() {
 		c.end(cdr.Network, 487, "the connection to the page was lost")
 	default:
 		c.detached = true
-		c.resume.start(c.env, ResumeTimeout, func() { c.end(cdr.Network, 487, "the page did not resume") })
+		c.resume.Start(c.env, ResumeTimeout, func() { c.end(cdr.Network, 487, "the page did not resume") })
 	}
 }
 
@@ -275,8 +257,8 @@ func (c *Call) end(by string, status int, reason string) {
 	if c.State == Ended {
 		return
 	}
-	for _, t := range []*timer{&c.wait, &c.ring, &c.retry, &c.ack, &c.resume} {
-		t.stop()
+	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.ack, &c.resume} {
+		t.Stop()
 	}
 	c.cancelAttempts()
 	r := cdr.Record{
@@ -293,10 +275,7 @@ func (c *Call) end(by string, status int, reason string) {
 		r.Outcome = cdr.Refused
 	}
 	if c.Leg != nil {
-		if c.State == Answered {
-			c.acknowledge()
-		}
-		c.bye(c.leave())
+		c.leave().Hangup()
 	}
 	c.State = Ended
 	c.env.Ended(r)
@@ -325,13 +304,13 @@ type Snapshot struct {
 func (c *Call) Snapshot() Snapshot {
 	s := Snapshot{
 		Params: c.Params, CallID: c.callID(), State: c.State, Since: c.Since, Detached: c.detached,
-		Position: c.queue.Position, To: c.called(), Callee: c.Callee, Holds: slices.Clone(c.closing),
+		Position: c.queue.Position, To: c.called(), Callee: c.Callee,
 	}
-	for _, a := range c.attempts {
-		s.Holds = append(s.Holds, a.Agent)
+	for _, l := range c.legs {
+		s.Holds = append(s.Holds, l.Agent)
 	}
 	if c.Leg != nil {
-		s.Peer, s.Source, s.Holds = c.Leg.Agent, c.Leg.Source, append(s.Holds, c.Leg.Agent)
+		s.Peer, s.Source = c.Leg.Agent, c.Leg.Source
 	}
 	if c.seeking() {
 		s.Caller = &agents.Caller{ID: c.ID, Group: c.Group, Agent: c.Agent, Since: c.Since, Tried: c.tried, Queued: c.resumable}

@@ -27,6 +27,13 @@ type outgoing struct {
 	cause                     protocol.Message
 }
 
+func (o outgoing) complete(m *sipmsg.Message) {
+	if o.cause.Lang != "" {
+		m.AddNamed("Content-Language", o.cause.Lang)
+	}
+	m.SetBody(o.contentType, []byte(o.body))
+}
+
 func (c *Call) sendText(m protocol.Message) {
 	c.post(outgoing{"MESSAGE", "text/plain;charset=UTF-8", m.Text, m})
 }
@@ -50,12 +57,7 @@ func (c *Call) post(o outgoing) {
 
 func (c *Call) sendNext() {
 	l, o := c.Leg, c.outbox[0]
-	m := c.account.Request(&l.Dialog, o.method)
-	if o.cause.Lang != "" {
-		m.AddNamed("Content-Language", o.cause.Lang)
-	}
-	m.SetBody(o.contentType, []byte(o.body))
-	c.request(l, m, func(r dialog.Response) {
+	l.session.Send(o.method, o.complete, func(r dialog.Response) {
 		if l != c.Leg {
 			return
 		}
@@ -66,6 +68,18 @@ func (c *Call) sendNext() {
 			c.sendNext()
 		}
 	})
+}
+
+// receiveChat takes a MESSAGE or an INFO inside a dialog.
+func (c *Call) receiveChat(l *leg, r dialog.Request) {
+	switch {
+	case l != c.Leg || r.FromTag() != l.Dialog.RemoteTag:
+		r.Reply(480)
+	case r.Method() == "INFO":
+		c.receiveInfo(r)
+	default:
+		c.Message(r)
+	}
 }
 
 // Message passes a MESSAGE of the agent, inside the dialog or not, to the page.

@@ -60,6 +60,7 @@ func (m *media) Answer(sdp []byte, from bridge.Source) ([]byte, error) {
 }
 func (m *media) PageAnswer() string                { return "answer for " + m.peer }
 func (m *media) NeedsOffer() bool                  { return m.stale }
+func (m *media) OtherProfile([]byte) []byte        { return []byte("other offer") }
 func (m *media) Detach()                           { m.peer = "" }
 func (m *media) Talk()                             { m.talking = true }
 func (m *media) SendDTMF(byte, time.Duration) bool { return false }

@@ -7,45 +7,30 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/protocol"
 )
 
-const (
-	maxRedirects = 3
-	// retryAgents is how long a caller is queued before the agents that did not answer
-	// are tried again.
-	retryAgents = 30 * time.Second
-	allow       = "INVITE, ACK, CANCEL, BYE, UPDATE, OPTIONS, INFO, MESSAGE, REFER, NOTIFY"
-)
-
-// attempt is the INVITE to one agent, with its repetitions after a challenge or a
-// redirection.
-type attempt struct {
-	leg
-	invite      *sipmsg.Message
-	sent        bool
-	provisional bool // a CANCEL may be sent (RFC 3261 §9.1)
-	cancelled   bool
-	challenges  int
-	redirects   int
-	transfer    *transfer                  // nil unless an agent asked for this INVITE
-	acks        map[string]*sipmsg.Message // by To tag of a 2xx; nil until the ACK is sent
-}
+// retryAgents is how long a caller is queued before the agents that did not answer
+// are tried again.
+const retryAgents = 30 * time.Second
 
 // seeking reports whether the call waits for the dispatcher.
 func (c *Call) seeking() bool {
 	return c.State != Ended && c.Leg == nil && !c.detached && !c.ringing()
 }
 
-func (c *Call) ringing() bool {
-	return slices.ContainsFunc(c.attempts, func(a *attempt) bool { return !a.cancelled })
+// attempts returns the legs that may yet answer.
+func (c *Call) attempts() []*leg {
+	return slices.DeleteFunc(slices.Clone(c.legs), func(l *leg) bool { return l.session.Phase() != ua.Early })
 }
+
+func (c *Call) ringing() bool { return len(c.attempts()) > 0 }
 
 // Assign takes the dispatcher's decision.
 func (c *Call) Assign(a agents.Assignment) {
@@ -70,7 +55,7 @@ func (c *Call) enqueue(a agents.Assignment) {
 	if c.State != Queued {
 		c.State = Queued
 		c.save(nil)
-		c.retry.start(c.env, retryAgents, func() { c.tried = nil })
+		c.retry.Start(c.env, retryAgents, func() { c.tried = nil })
 	}
 	c.sendWait(182)
 	if a.Position != c.queue.Position || (a.ETA-c.queue.ETA).Abs() > 10*time.Second {
@@ -91,113 +76,65 @@ func (c *Call) dial(uris []string) {
 		return
 	}
 	c.State, c.queue = Calling, agents.Assignment{}
-	c.retry.stop()
-	var batch []*attempt
+	c.retry.Stop()
+	c.invite(offer, nil, uris...)
+	c.ring.Start(c.env, c.Ring, c.ringTimeout)
+}
+
+// invite saves the INVITEs to agents, and then sends them. referral may be nil.
+func (c *Call) invite(offer []byte, referral *ua.Referral, uris ...string) {
+	var batch []*ua.Session
 	for _, uri := range uris {
-		batch = append(batch, c.newAttempt(uri, offer))
-	}
-	c.invite(batch...)
-	c.ring.start(c.env, c.Ring, c.ringTimeout)
-}
-
-func (c *Call) newAttempt(uri string, offer []byte) *attempt {
-	c.Dialled++
-	a := &attempt{acks: map[string]*sipmsg.Message{}}
-	a.leg = leg{Agent: uri, Dialog: c.account.New(c.nthCallID(c.Dialled), cmp.Or(strings.TrimSpace(c.From), "Web visitor"), uri)}
-	a.invite = c.newInvite(&a.Dialog, offer)
-	c.attempts = append(c.attempts, a)
-	return a
-}
-
-func (c *Call) newInvite(d *dialog.Dialog, offer []byte) *sipmsg.Message {
-	m := c.account.Request(d, "INVITE")
-	m.Add(sipmsg.Allow, allow)
-	if subject := dialog.Text(c.Subject, 128); subject != "" && d.RemoteTag == "" {
-		m.Add(sipmsg.Subject, subject)
-	}
-	if c.fallback == nil && c.Answer.IsZero() { // an agent's own mailbox must not end the hunt (RFC 4596 §3.8)
-		m.AddNamed("Reject-Contact", `*;actor="msg-taker"`)
-	}
-	m.SetBody(sdp.ContentType, offer)
-	return m
-}
-
-// invite saves the INVITEs of attempts, and then sends them.
-func (c *Call) invite(batch ...*attempt) {
-	for _, a := range batch {
-		a.sent, a.provisional = false, false
+		c.Dialled++
+		l := &leg{Agent: uri, referral: referral}
+		c.addLeg(l)
+		l.session.Dial(c.account.New(c.nthCallID(c.Dialled), cmp.Or(strings.TrimSpace(c.From), "Web visitor"), uri), offer)
+		batch = append(batch, l.session)
 	}
 	c.save(func() {
-		for _, a := range batch {
-			if invite := a.invite; !a.cancelled {
-				a.sent = true
-				c.env.Send(invite, func(r dialog.Response) { c.inviteResponse(a, invite, r) })
-			}
+		for _, s := range batch {
+			s.Start()
 		}
 	})
 }
 
+// completeInvite adds the call's headers to a message that is a leg's first INVITE.
+func (c *Call) completeInvite(l *leg, m *sipmsg.Message) {
+	if m.ToTag() != "" {
+		return
+	}
+	if subject := dialog.Text(c.Subject, 128); subject != "" {
+		m.Add(sipmsg.Subject, subject)
+	}
+	if l.referral != nil {
+		l.referral.AddTo(m)
+	} else if c.fallback == nil && c.Answer.IsZero() { // an agent's own mailbox must not end the hunt (RFC 4596 §3.8)
+		m.AddNamed("Reject-Contact", `*;actor="msg-taker"`)
+	}
+}
+
 func (c *Call) ringTimeout() {
-	for _, a := range slices.Clone(c.attempts) {
-		if !a.cancelled {
-			c.cancel(a)
-			if a.provisional {
-				c.failed(a, 480, "no answer")
-			} else {
-				c.failed(a, 503, "no response from the SIP server or the phone")
-			}
+	for _, l := range c.attempts() {
+		if l.session.Hangup(); l.session.Proceeding() {
+			c.failed(l, 480, "no answer")
+		} else {
+			c.failed(l, 503, "no response from the SIP server or the phone")
 		}
 	}
 }
 
 func (c *Call) cancelAttempts() {
-	for _, a := range slices.Clone(c.attempts) {
-		if !a.cancelled {
-			c.cancel(a)
-		}
+	for _, l := range c.attempts() {
+		l.session.Hangup()
 	}
 }
 
-func (c *Call) cancel(a *attempt) {
-	a.cancelled = true
-	switch {
-	case !a.sent:
-		c.forget(a)
-	case a.provisional:
-		c.env.Send(dialog.Cancel(a.invite), nil)
-	}
-}
-
-func (c *Call) forget(a *attempt) {
-	c.attempts = slices.DeleteFunc(c.attempts, func(other *attempt) bool { return other == a })
-}
-
-func (c *Call) inviteResponse(a *attempt, invite *sipmsg.Message, r dialog.Response) {
-	switch status := r.Status(); {
-	case invite != a.invite:
-	case status < 200:
-		c.provisionalResponse(a, r)
-	case status < 300:
-		c.successResponse(a, r)
-	case a.cancelled || !slices.Contains(c.attempts, a):
-		c.forget(a)
-	case !c.sendAgain(a, r):
-		c.forget(a)
-		c.failed(a, status, r.Reason())
-	}
-}
-
-func (c *Call) provisionalResponse(a *attempt, r dialog.Response) {
-	if !a.provisional && a.cancelled {
-		c.env.Send(dialog.Cancel(a.invite), nil)
-	}
-	a.provisional = true
-	if a.cancelled || r.Status() == 100 || c.Leg != nil {
+func (c *Call) provisionalResponse(l *leg, r dialog.Response) {
+	if c.Leg != nil {
 		return
 	}
 	c.State = Waiting
-	// Of several ringing phones none is heard.
-	if answer := sdp.Body(r.Message); answer != nil && len(c.attempts) == 1 && c.media.SetAnswer(answer, bridge.SourceOf(r.Message, r.Source)) == nil {
+	if answer := sdp.Body(r.Message); answer != nil && c.hasMedia(l) && c.media.SetAnswer(answer, bridge.SourceOf(r.Message, r.Source)) == nil {
 		c.sendAnswer()
 		c.sendWait(183)
 	} else if c.progress != 183 {
@@ -205,24 +142,10 @@ func (c *Call) provisionalResponse(a *attempt, r dialog.Response) {
 	}
 }
 
-// sendAgain answers a challenge or follows a redirection, and reports whether it did.
-func (c *Call) sendAgain(a *attempt, r dialog.Response) bool {
-	if contact := dialog.Contact(r.Message); r.Status() <= 302 && contact != "" && a.redirects < maxRedirects {
-		a.redirects++
-		c.account.Retarget(&a.Dialog, contact)
-		a.invite = c.newInvite(&a.Dialog, a.invite.Body())
-		a.transfer.addHeaders(a.invite)
-	} else if m := c.account.Authorize(&a.Dialog, a.invite, r.Message); m != nil && a.challenges < dialog.MaxChallenges {
-		a.challenges++
-		a.invite = m
-	} else {
-		return false
-	}
+func (c *Call) retried() {
 	if c.progress == 183 {
 		c.endEarlyMedia()
 	}
-	c.invite(a)
-	return true
 }
 
 // endEarlyMedia forgets the answer of an early dialog that has ended (RFC 3261 §12.3),
@@ -235,10 +158,10 @@ func (c *Call) endEarlyMedia() {
 }
 
 // failed notes that an agent was not reached. The dispatcher names the next one.
-func (c *Call) failed(a *attempt, status int, reason string) {
-	c.env.Failed(a.Agent, status, reason)
-	if a.transfer != nil {
-		c.transferFailed(a.transfer, status)
+func (c *Call) failed(l *leg, status int, reason string) {
+	c.env.Failed(l.Agent, status, reason)
+	if l.referral != nil {
+		c.transferFailed(*l.referral, status)
 		return
 	}
 	if c.fallback != nil {
@@ -256,62 +179,32 @@ func (c *Call) failed(a *attempt, status int, reason string) {
 	if c.status == 0 || status != 486 && status != 600 {
 		c.status = status
 	}
-	c.tried = append(c.tried, a.Agent)
+	c.tried = append(c.tried, l.Agent)
 	if !c.ringing() {
 		c.State = Calling
-		c.ring.stop()
+		c.ring.Stop()
 		c.endEarlyMedia()
 	}
 }
 
-// successResponse handles a 2xx: the first one, a retransmission, or one of a fork.
-func (c *Call) successResponse(a *attempt, r dialog.Response) {
-	tag := r.ToTag()
-	if ack, seen := a.acks[tag]; seen {
-		if ack != nil {
-			c.env.Send(ack, nil)
-		}
-		return
-	}
-	unwanted := a.cancelled || len(a.acks) > 0
-	a.acks[tag] = nil
-	c.forget(a)
-	l := &leg{Agent: a.Agent, Dialog: a.Dialog.Confirm(r.Message), Source: r.Source, Name: nameOf(a.Agent, r.Message)}
-	acknowledge := func() {
-		ack := c.account.ACK(&l.Dialog, a.Dialog.CSeq)
-		digest.AnswersOf(a.invite).AddTo(ack)
-		a.acks[tag] = ack
-		c.env.Send(ack, nil)
-	}
-	var err error
-	// A 2xx without SDP leaves the answer of the 183 in force.
-	if answer := sdp.Body(r.Message); !unwanted && (answer != nil || c.progress != 183) {
-		err = c.media.SetAnswer(answer, bridge.SourceOf(r.Message, r.Source))
-	}
-	if unwanted || err != nil {
-		acknowledge()
-		c.bye(l)
-		if err != nil {
-			c.failed(a, 488, err.Error())
-		}
-		return
-	}
-	c.ring.stop()
-	c.wait.stop()
+// answered gives the call to the first agent whose 2xx has usable media.
+func (c *Call) answered(l *leg, r dialog.Response) {
+	l.Source, l.Name = r.Source, nameOf(l.Agent, r.Message)
+	c.ring.Stop()
+	c.wait.Stop()
 	c.cancelAttempts()
-	if c.Callee, c.CallID = a.Agent, a.Dialog.CallID; c.Answer.IsZero() {
+	if c.Callee, c.CallID = l.Agent, l.session.State().Dialog.CallID; c.Answer.IsZero() {
 		c.Answer = c.env.Now()
 	}
 	if c.Leg != nil {
-		acknowledge()
-		c.transferred(a.transfer, l)
+		c.transferred(l)
 		return
 	}
-	c.Leg, c.State, c.acknowledge = l, Answered, acknowledge
+	c.Leg, c.State = l, Answered
 	c.save(func() {
 		if c.Leg == l {
 			c.sendOK()
-			c.ack.start(c.env, ACKTimeout, func() { c.hangUp(408, "the page did not confirm the call") })
+			c.ack.Start(c.env, ACKTimeout, func() { c.hangUp(408, "the page did not confirm the call") })
 		}
 	})
 }
@@ -327,10 +220,9 @@ func nameOf(agent string, ok *sipmsg.Message) string {
 
 // establish acknowledges the agent's 2xx after the page's ACK.
 func (c *Call) establish() {
-	c.ack.stop()
-	c.acknowledge()
+	c.ack.Stop()
 	c.State = Established
 	c.media.Talk()
-	c.save(nil)
-	c.nextReinvite()
+	c.Leg.session.Acknowledge()
+	c.reinviteIfStale()
 }

@@ -11,12 +11,9 @@ import (
 
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 )
-
-// cseqJump is added to the CSeq of a restored dialog, to pass the requests that were
-// sent and not yet saved.
-const cseqJump = 100
 
 // Params are what is fixed when a call starts. Its CBOR keys are stored.
 type Params struct {
@@ -36,9 +33,14 @@ type Params struct {
 // leg is the SIP side of a call towards one agent.
 type leg struct {
 	Agent  string        `cbor:"1,keyasint"`
-	Dialog dialog.Dialog `cbor:"2,keyasint"`
-	Source netip.Addr    `cbor:"3,keyasint"` // of the 2xx
-	Name   string        `cbor:"4,keyasint"` // for the page, which is not told the URI
+	Dialog dialog.Dialog `cbor:"2,keyasint"`          // set by save
+	Source netip.Addr    `cbor:"3,keyasint"`          // of the 2xx
+	Name   string        `cbor:"4,keyasint"`          // for the page, which is not told the URI
+	Timer  ua.Timer      `cbor:"5,keyasint,omitzero"` // set by save
+
+	session  *ua.Session
+	referral *ua.Referral // nil unless an agent asked for this leg
+	left     bool         // it had the call, and has it no more
 }
 
 // record is what another node needs to continue a call.
@@ -82,8 +84,13 @@ func (c *Call) save(saved func()) {
 	}
 	r := c.record
 	r.Media = c.media.State()
-	for _, a := range c.attempts {
-		r.Cancels = append(r.Cancels, dialog.Cancel(a.invite).Bytes())
+	for _, l := range c.legs {
+		if l == c.Leg {
+			st := l.session.State()
+			l.Dialog, l.Timer = st.Dialog, st.Timer
+		} else if invite := l.session.Invite(); invite != nil {
+			r.Cancels = append(r.Cancels, dialog.Cancel(invite).Bytes())
+		}
 	}
 	b, _ := encoding.Marshal(r) // its types always encode
 	c.env.Save(b, saved)
@@ -103,13 +110,14 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 			env.Send(cancel, nil)
 		}
 	}
-	unacknowledged := c.State == Answered
+	phase := ua.Established
+	if c.State == Answered {
+		phase = ua.Answered
+	}
 	if c.State = Calling; c.Leg != nil {
-		if unacknowledged {
-			env.Send(account.ACK(&c.Leg.Dialog, c.Leg.Dialog.CSeq), nil)
-		}
 		c.State = Established
-		c.Leg.Dialog.CSeq += cseqJump
+		c.addLeg(c.Leg)
+		c.Leg.session.Restore(ua.State{Dialog: c.Leg.Dialog, Phase: phase, Caller: true, Timer: c.Leg.Timer})
 	}
 	var err error
 	if c.media, err = open(c.Media); err != nil {
@@ -123,7 +131,7 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 		c.startWaiting()
 	} else {
 		c.media.Talk()
-		c.reinvite()
+		c.Leg.session.Reinvite()
 	}
 	return c, nil
 }

@@ -12,10 +12,10 @@ func (c *Call) unanswered(code int, reason string) {
 		return
 	}
 	c.fallback = func() { c.refuse(code, reason) }
-	c.wait.stop()
+	c.wait.Stop()
 	c.cancelAttempts()
 	c.endEarlyMedia()
 	if c.dial([]string{c.Voicemail}); c.State != Ended {
-		c.ring.start(c.env, voicemailTimeout, c.ringTimeout)
+		c.ring.Start(c.env, voicemailTimeout, c.ringTimeout)
 	}
 }

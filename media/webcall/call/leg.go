@@ -1,0 +1,130 @@
+package call
+
+import (
+	"cmp"
+	"slices"
+
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/webcall/bridge"
+	"bellwether/media/webcall/protocol"
+)
+
+// addLeg gives a leg its session. The agent stays held until that is closed, so that the next
+// caller's INVITE does not overtake the BYE.
+func (c *Call) addLeg(l *leg) {
+	c.legs = append(c.legs, l)
+	l.session = ua.New(ua.Config{
+		Account: c.account, Transport: c.env, Media: legMedia{c, l}, Allow: "INFO, MESSAGE",
+		Save:       c.save,
+		Edit:       func(m *sipmsg.Message) { c.completeInvite(l, m) },
+		Fallback:   func() []byte { return c.media.OtherProfile(l.session.Invite().Body()) },
+		Progress:   func(r dialog.Response) { c.provisionalResponse(l, r) },
+		Retried:    c.retried,
+		Answered:   func(r dialog.Response) { c.answered(l, r) },
+		Negotiated: c.negotiated,
+		Request:    func(r dialog.Request) { c.receiveChat(l, r) },
+		Refer:      func(r ua.Referral) int { return c.receiveRefer(l, r) },
+		Ended:      func(e ua.End) { c.legEnded(l, e) },
+		Closed:     func() { c.legs = slices.DeleteFunc(c.legs, func(other *leg) bool { return other == l }) },
+	})
+}
+
+// Request handles a SIP request with one of the call's Call-IDs.
+func (c *Call) Request(r dialog.Request) {
+	if i := slices.IndexFunc(c.legs, func(l *leg) bool { return l.session.Matches(r.Message) }); i >= 0 {
+		c.legs[i].session.Handle(r)
+	} else {
+		r.Reply(481)
+	}
+}
+
+// legMedia is a leg's share of the call's one Media.
+type legMedia struct {
+	c *Call
+	l *leg
+}
+
+// hasMedia reports whether a leg alone negotiates. Of several ringing phones none is heard.
+func (c *Call) hasMedia(l *leg) bool {
+	if c.Leg != nil {
+		return l == c.Leg && !c.ringing()
+	}
+	return slices.Equal(c.attempts(), []*leg{l})
+}
+
+func (m legMedia) Offer() ([]byte, error) {
+	if !m.c.hasMedia(m.l) {
+		return nil, ua.ErrPending
+	}
+	return m.c.media.Offer()
+}
+
+func (m legMedia) Answer(offer ua.Description) ([]byte, error) {
+	if !m.c.hasMedia(m.l) {
+		return nil, ua.ErrPending
+	}
+	return m.c.media.Answer(offer.SDP, bridge.SourceOf(offer.Message, offer.Source))
+}
+
+func (m legMedia) SetAnswer(answer ua.Description) error {
+	if m.l.left {
+		return nil
+	}
+	m.l.Source = cmp.Or(answer.Source, m.l.Source)
+	return m.c.media.SetAnswer(answer.SDP, bridge.SourceOf(answer.Message, answer.Source))
+}
+
+func (c *Call) negotiated() {
+	c.sendAnswer()
+	c.reinviteIfStale()
+}
+
+// reinviteIfStale offers the media anew if the agreement does not fit the page.
+func (c *Call) reinviteIfStale() {
+	if c.State == Established && c.media.NeedsOffer() {
+		c.Leg.session.Reinvite()
+	}
+}
+
+// leave takes the call from its agent, and returns that session.
+func (c *Call) leave() *ua.Session {
+	l := c.Leg
+	c.ack.Stop()
+	c.Leg, c.outbox, l.left = nil, nil, true
+	return l.session
+}
+
+func (c *Call) legEnded(l *leg, e ua.End) {
+	switch {
+	case l.left:
+	case l != c.Leg:
+		c.failed(l, e.Status, e.Reason)
+	case e.Cause == ua.PeerLeft:
+		c.agentLeft()
+	case e.Cause == ua.ReinviteFailed:
+		c.env.Failed(l.Agent, e.Status, e.Reason)
+		c.hangUp(502, "the agent's phone did not accept the new media")
+	case e.Cause == ua.NoACK:
+		c.hangUp(408, "the agent's phone did not acknowledge a response")
+	case e.Cause == ua.Expired:
+		c.hangUp(408, "the session with the agent's phone has expired")
+	default:
+		c.hangUp(e.Status, e.Reason)
+	}
+}
+
+// agentLeft handles the end of the dialog by the agent.
+func (c *Call) agentLeft() {
+	if c.leave(); c.ringing() { // a transferor need not wait for the target
+		c.State = Waiting
+		c.media.Detach()
+		c.sendWait(180)
+		c.save(nil)
+		return
+	}
+	c.env.Page(protocol.Message{Type: protocol.EndCall, Code: 200})
+	c.end(cdr.Callee, 200, "")
+}
