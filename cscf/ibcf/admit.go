@@ -13,6 +13,8 @@ import (
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
+	"bellwether/cscf/ua/dialog"
 )
 
 // invite takes an initial INVITE from either side.
@@ -26,11 +28,10 @@ func (b *IBCF) invite(r *transaction.Request) {
 	}
 	from, to := firstAddress(m, sipmsg.From), firstAddress(m, sipmsg.To)
 	c := &call{ID: id, CallID: strings.Clone(m.CallID())}
-	in := c.add(leg{
-		Local: nameAddr(to.Display, to.URI), LocalTag: id, Remote: nameAddr(from.Display, from.URI), RemoteTag: strings.Clone(m.FromTag()),
-		Routes: recordedRoutes(m),
-	})
-	in.refreshTarget(m)
+	in := c.add(leg{Dialog: dialog.Dialog{
+		From: nameAddr(to.Display, to.URI), LocalTag: id, To: nameAddr(from.Display, from.URI), RemoteTag: strings.Clone(m.FromTag()),
+		Target: dialog.Contact(m), Routes: dialog.RecordedRoutes(m),
+	}})
 	in.receiveInvite(r)
 	switch {
 	case r.Recovered(): // without its call
@@ -57,7 +58,7 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 		r.Reply(cmp.Or(d.Status, 404), d.Reason, nil)
 		return
 	}
-	for range m.Named("Replaces") { // it would ring the outside party a second time
+	if _, replaces := ua.ReplacesOf(m); replaces { // it would ring the outside party a second time
 		r.Reply(501, "Replaces Not Supported on Trunks", nil)
 		return
 	}

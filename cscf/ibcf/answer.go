@@ -1,13 +1,13 @@
 package ibcf
 
 import (
-	"slices"
 	"strings"
 	"time"
 
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 )
 
 // inviteResponse takes a 1xx or 2xx to any INVITE of ours, with or without a transaction. It
@@ -88,7 +88,7 @@ func (b *IBCF) dialogOf(m *sipmsg.Message, from transaction.Peer) (*call, *leg) 
 		return c, g
 	}
 	c, invite := b.findLeg(m.CallID(), m.FromTag(), "", from)
-	if _, reliable := m.Value(sipmsg.RSeq); invite == nil || m.Status() < 200 && !reliable && len(m.Body()) == 0 {
+	if invite == nil || m.Status() < 200 && ua.RSeq(m) == 0 && len(m.Body()) == 0 {
 		return c, invite
 	}
 	return c, c.addDialog(invite, m)
@@ -96,11 +96,11 @@ func (b *IBCF) dialogOf(m *sipmsg.Message, from transaction.Peer) (*call, *leg) 
 
 // updateDialog takes target, route set and state from a response (RFC 3261 §12.1.2, §13.2.2.4).
 func (b *IBCF) updateDialog(g *leg, m *sipmsg.Message) {
-	if g.refreshTarget(m); g.State != early {
+	if g.State != early {
+		g.Refresh(m)
 		return
 	}
-	g.Routes = recordedRoutes(m)
-	if slices.Reverse(g.Routes); len(g.Routes) > 0 && strings.Contains(strings.ToLower(g.Routes[0]), b.token) {
+	if g.Dialog = g.Confirm(m); len(g.Routes) > 0 && strings.Contains(strings.ToLower(g.Routes[0]), b.token) {
 		g.Routes = g.Routes[1:]
 	}
 	if m.Status() >= 200 {
@@ -110,7 +110,7 @@ func (b *IBCF) updateDialog(g *leg, m *sipmsg.Message) {
 
 // ack acknowledges a 2xx, with the content of an ACK from the other side unless that is nil.
 func (b *IBCF) ack(l *transaction.Layer, c *call, out *leg, from *sipmsg.Message, cseq uint32) {
-	m := out.newRequest("ACK", c.CallID, cseq)
+	m := out.NewRequest("ACK", cseq, out.Contact)
 	if cseq == out.Invite.CSeq {
 		out.Invite.Credentials.AddTo(m)
 	}

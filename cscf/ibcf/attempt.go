@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua/dialog"
 )
 
 const (
@@ -81,18 +82,18 @@ func (b *IBCF) trunkInvite(c *call, t *state.Trunk, a attempt, m *sipmsg.Message
 	if t.From == state.FromUser {
 		user = t.User
 	}
-	g := leg{
-		Trunk: t.Name, Flow: a.Flow, Contact: b.contact(t, cmp.Or(t.User, user), a.Flow), Routes: preloadedRoutes(t),
-		Local: nameAddr(from.Display, sipURI(user, domain)), Remote: nameAddr("", sipURI(a.Number, cmp.Or(a.Domain, domain))), Target: serverURI(t, a.Number),
-	}
+	g := leg{Trunk: t.Name, Flow: a.Flow, Contact: b.contact(t, cmp.Or(t.User, user), a.Flow), Dialog: dialog.Dialog{
+		From: nameAddr(from.Display, sipURI(user, domain)), To: nameAddr("", sipURI(a.Number, cmp.Or(a.Domain, domain))),
+		Target: serverURI(t, a.Number), Routes: preloadedRoutes(t),
+	}}
 	if a.Domain != "" {
 		g.Target = sipURI(a.Number, a.Domain)
 	}
 	withheld := anonymous(m) && !c.Emergency
 	if withheld && t.From == state.FromUser { // the provider finds the account by From
-		g.Local = nameAddr("Anonymous", sipURI(user, domain))
+		g.From = nameAddr("Anonymous", sipURI(user, domain))
 	} else if withheld {
-		g.Local, g.Contact = anonymousAddress, b.contact(t, cmp.Or(t.User, "anonymous"), a.Flow)
+		g.From, g.Contact = anonymousAddress, b.contact(t, cmp.Or(t.User, "anonymous"), a.Flow)
 	}
 	out := c.newLeg(0, g)
 	invite := out.request(m, out.number(m, false).CSeq)
@@ -119,7 +120,7 @@ func (b *IBCF) coreTargets(c *call, a attempt) []string {
 // coreLeg is the leg of an INVITE from the outside party to a target in the cluster.
 func (b *IBCF) coreLeg(c *call, target string) leg {
 	u, _ := sipmsg.ParseURI(target)
-	return leg{Local: c.Outside, Remote: nameAddr("", u.AOR()), Target: target, Contact: c.Outside, Routes: []string{b.scscfRoute(c.CallID)}}
+	return leg{Contact: c.Outside, Dialog: dialog.Dialog{From: c.Outside, To: nameAddr("", u.AOR()), Target: target, Routes: []string{b.scscfRoute(c.CallID)}}}
 }
 
 // enterCore adds to an initial INVITE or its response what a P-CSCF would, and the trunk's name.

@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua/dialog"
 )
 
 const (
@@ -81,12 +82,8 @@ type leg struct {
 	Peer    int  // index of the leg on the other side, or noLeg
 	unacked bool // our first 2xx has had no ACK, and no other request
 
-	Local, Remote       string // name-addr without the tag
-	LocalTag, RemoteTag string
-	Contact             string // ours
-	Target              string
-	Routes              []string
-	CSeq, RemoteCSeq    uint32
+	dialog.Dialog `cbor:"-"` // see storedLeg; From and To are name-addrs without tags
+	Contact       string     // ours
 
 	Invite, NonInvite sent // the last requests that we sent
 
@@ -146,7 +143,7 @@ func (c *call) peer(g *leg) *leg {
 }
 
 func (c *call) add(g leg) *leg {
-	g.Peer = noLeg
+	g.Peer, g.CallID = noLeg, c.CallID
 	c.Legs = append(c.Legs, &g)
 	return &g
 }
@@ -207,13 +204,6 @@ func (g *leg) number(m *sipmsg.Message, own bool) *sent {
 		s.Received, _ = m.CSeq()
 	}
 	return s
-}
-
-// refreshTarget takes the Contact of a message (RFC 3261 §12.2).
-func (g *leg) refreshTarget(m *sipmsg.Message) {
-	if a := firstAddress(m, sipmsg.Contact); a.URI != "" && a.URI != "*" {
-		g.Target = strings.Clone(a.URI)
-	}
 }
 
 // receiveInvite keeps what the responses to an INVITE need.

@@ -1,7 +1,6 @@
 package ibcf
 
 import (
-	"crypto/rand"
 	"slices"
 
 	"bellwether/controller/state"
@@ -88,8 +87,8 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 		r.Reply(status, "", nil)
 		return
 	}
-	if in.RemoteCSeq = max(in.RemoteCSeq, number); refreshesTarget(method) {
-		in.refreshTarget(m)
+	if in.RemoteCSeq = max(in.RemoteCSeq, number); method == "INVITE" || method == "UPDATE" {
+		in.Refresh(m)
 	}
 	if method == "INVITE" {
 		in.receiveInvite(r)
@@ -103,7 +102,7 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 			resp.AddNamed(sipmsg.TrunkHeader, out.Trunk) // else the S-CSCF sends another BYE
 		}
 		if method == "UPDATE" && final.Status() < 300 {
-			out.refreshTarget(final)
+			out.Refresh(final)
 			c.refreshSession(final, callersInterval(m))
 			b.save(l, c)
 		}
@@ -184,15 +183,13 @@ func (b *IBCF) trunkOf(c *call, name string) *state.Trunk {
 	return c.trunk
 }
 
-// originate sends a request of our own on a leg. The request enters the transaction layer as if
-// the group had sent it, so that an INVITE is replicated and cancelled like any other.
-func (b *IBCF) originate(l *transaction.Layer, c *call, g *leg, method string, edit func(*sipmsg.Message)) {
-	m := g.newRequest(method, c.CallID, 0)
-	m.Push(sipmsg.ViaHeader, "SIP/2.0/UDP ibcf.invalid;branch=z9hG4bK"+rand.Text())
+// originate sends a request of our own on a leg. It gets its CSeq in ownRequest.
+func (b *IBCF) originate(l *transaction.Layer, g *leg, method string, edit func(*sipmsg.Message)) {
+	m := g.NewRequest(method, 0, g.Contact)
 	if edit != nil {
 		edit(m)
 	}
-	l.Receive(m, transaction.Peer{Group: b.env.Group.ID, InProcess: true})
+	l.Originate(m, b.env.Group.ID)
 }
 
 // ownRequest takes a request of originate.
@@ -222,7 +219,7 @@ func (b *IBCF) hangUp(l *transaction.Layer, c *call, legs ...*leg) {
 	for _, g := range legs {
 		if g.State == confirmed {
 			g.State, g.ByeDue = terminated, true
-			b.originate(l, c, g, "BYE", nil)
+			b.originate(l, g, "BYE", nil)
 		}
 	}
 	b.save(l, c)

@@ -59,25 +59,9 @@ func (g *leg) copyContent(to, from *sipmsg.Message) {
 	copyHeaders(to, from, sdp.SourceHeader) // the ALG sets and removes it at the trunk
 }
 
-// newRequest starts a request of the leg, without a Via (RFC 3261 §12.2.1.1).
-func (g *leg) newRequest(method, callID string, cseq uint32) *sipmsg.Message {
-	m := sipmsg.NewRequest(method, g.Target)
-	if len(g.Routes) > 0 {
-		m.Add(sipmsg.Route, strings.Join(g.Routes, ", "))
-	}
-	m.Add(sipmsg.From, withTag(g.Local, g.LocalTag))
-	m.Add(sipmsg.To, withTag(g.Remote, g.RemoteTag))
-	m.Add(sipmsg.CallID, callID)
-	m.Add(sipmsg.CSeq, fmt.Sprint(cseq, " ", method))
-	if refreshesTarget(method) || method == "NOTIFY" || method == "REGISTER" {
-		m.Add(sipmsg.Contact, g.Contact)
-	}
-	return m
-}
-
 // request is the request of the leg for one from the other side.
 func (g *leg) request(from *sipmsg.Message, cseq uint32) *sipmsg.Message {
-	m := g.newRequest(from.Method(), from.CallID(), cseq)
+	m := g.NewRequest(from.Method(), cseq, g.Contact)
 	if rack, ok := from.Value(sipmsg.RAck); ok {
 		rseq, _, _ := strings.Cut(rack, " ")
 		m.Add(sipmsg.RAck, fmt.Sprint(rseq, " ", g.Invite.CSeq, " INVITE"))
@@ -95,22 +79,9 @@ func (g *leg) response(request, from *sipmsg.Message) *sipmsg.Message {
 	case status/100 == 3:
 		status, reason = 480, "Redirection Not Followed"
 	}
-	m := request.Response(status, reason, g.LocalTag)
-	if _, method := request.CSeq(); status < 300 && refreshesTarget(method) {
-		m.Add(sipmsg.Contact, g.Contact)
-		copyHeaders(m, request, "Record-Route")
-	}
+	m := g.Response(request, status, reason, g.Contact)
 	g.copyContent(m, from)
 	return m
-}
-
-func refreshesTarget(method string) bool { return method == "INVITE" || method == "UPDATE" }
-
-func withTag(address, tag string) string {
-	if tag == "" {
-		return address
-	}
-	return address + ";tag=" + tag
 }
 
 // firstAddress is the first name-addr of a header; zero if there is none.
@@ -154,12 +125,4 @@ func seconds(m *sipmsg.Message, h sipmsg.Header) time.Duration {
 func parseSeconds(v string) time.Duration {
 	n, _ := strconv.ParseUint(v[:len(v)-len(strings.TrimLeft(v, "0123456789"))], 10, 32)
 	return time.Duration(n) * time.Second
-}
-
-// recordedRoutes copies Record-Route, so that a leg does not hold on to the message.
-func recordedRoutes(m *sipmsg.Message) (routes []string) {
-	for route := range m.Elements(sipmsg.RecordRoute) {
-		routes = append(routes, strings.Clone(route))
-	}
-	return routes
 }

@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua/dialog"
 )
 
 // servingPoll is the wait for a role that is starting, or has no lease.
@@ -87,17 +88,19 @@ func (b *IBCF) exchange(ctx context.Context, key string, m *sipmsg.Message, flow
 }
 
 // accountLeg has the headers of a trunk's OPTIONS and REGISTER.
-func (b *IBCF) accountLeg(t *state.Trunk, flow sipmsg.Flow) *leg {
+func (b *IBCF) accountLeg(t *state.Trunk, flow sipmsg.Flow, callID string) *leg {
 	user := cmp.Or(t.User, t.Number, "bellwether")
 	account := nameAddr("", sipURI(user, domainOf(t)))
-	return &leg{Local: account, Remote: account, LocalTag: rand.Text()[:12], Target: serverURI(t, ""), Routes: preloadedRoutes(t), Contact: b.contact(t, user, flow)}
+	return &leg{Contact: b.contact(t, user, flow), Dialog: dialog.Dialog{
+		CallID: callID, From: account, To: account, LocalTag: rand.Text()[:12], Target: serverURI(t, ""), Routes: preloadedRoutes(t),
+	}}
 }
 
 // probe sends OPTIONS. Any response but 503 shows that the server is up.
 func (b *IBCF) probe(ctx context.Context, t *state.Trunk, flow sipmsg.Flow) (answer, error) {
-	g := b.accountLeg(t, flow)
-	g.Remote = nameAddr("", "sip:"+domainOf(t))
-	m := g.newRequest("OPTIONS", rand.Text(), 1)
+	g := b.accountLeg(t, flow, rand.Text())
+	g.To = nameAddr("", "sip:"+domainOf(t))
+	m := g.NewRequest("OPTIONS", 1, g.Contact)
 	m.Add(sipmsg.Contact, g.Contact)
 	return b.exchange(ctx, m.CallID(), m, flow)
 }

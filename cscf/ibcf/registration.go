@@ -75,12 +75,12 @@ func (r *registration) refresh(ctx context.Context, b *IBCF, flow sipmsg.Flow, i
 
 // send runs one registration with its challenges, and returns the time that was granted.
 func (r *registration) send(ctx context.Context, b *IBCF, flow sipmsg.Flow, expires time.Duration) (answer, time.Duration, error) {
-	t, g := r.trunk, b.accountLeg(r.trunk, flow)
+	t, g := r.trunk, b.accountLeg(r.trunk, flow, r.callID)
 	aor, _ := sipmsg.ParseURI(sipURI(t.User, domainOf(t))) // the shard of a REGISTER is that of its To
 	var auth credentials
 	for raised := false; ; {
 		r.cseq++
-		m := g.newRequest("REGISTER", r.callID, r.cseq)
+		m := g.NewRequest("REGISTER", r.cseq, g.Contact)
 		m.Add(sipmsg.Expires, strconv.Itoa(int(expires/time.Second)))
 		auth.authorize(t, m)
 		a, err := b.exchange(ctx, aor.AOR(), m, flow)

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 	"bellwether/ha"
 )
 
@@ -80,7 +81,12 @@ func (b *IBCF) load() map[string]string {
 		c := new(call)
 		if err := decoder.Unmarshal(r.Value, c); err != nil || len(c.Legs) == 0 {
 			b.env.Log.Error("load a trunk call", "key", r.Key, "err", err)
-		} else if b.calls.add(c) {
+			return true
+		}
+		for _, g := range c.Legs {
+			g.CallID = c.CallID
+		}
+		if b.calls.add(c) {
 			if b.trunkOf(c, c.Channel.Trunk); !c.ended() {
 				b.calls.charge(c, 0)
 				b.alg.SetShown(c.CallID, b.channelEdge(c), c.Shown)
@@ -121,10 +127,8 @@ func (b *IBCF) expireAfter(c *call, d time.Duration) {
 // callersInterval is the session interval that the S-CSCF puts into a 2xx without one: that of
 // the request, if its sender can refresh (RFC 4028 §8.2).
 func callersInterval(request *sipmsg.Message) time.Duration {
-	for option := range request.Elements(sipmsg.Supported) {
-		if strings.EqualFold(option, "timer") {
-			return seconds(request, sipmsg.SessionExpires)
-		}
+	if interval, _ := ua.SessionExpires(request); ua.Supports(request, "timer") {
+		return interval
 	}
 	return 0
 }
@@ -132,7 +136,8 @@ func callersInterval(request *sipmsg.Message) time.Duration {
 // refreshSession takes a 2xx to an INVITE or UPDATE (RFC 4028 §7.2), and the request's callersInterval.
 func (c *call) refreshSession(m *sipmsg.Message, requested time.Duration) {
 	lifetime := sessionLifetime
-	if interval := cmp.Or(seconds(m, sipmsg.SessionExpires), requested); interval > 0 && !c.Emergency {
+	granted, _ := ua.SessionExpires(m)
+	if interval := cmp.Or(granted, requested); interval > 0 && !c.Emergency {
 		lifetime = min(interval+sessionSlack, 2*sessionLifetime)
 	}
 	c.Expires = time.Now().Add(lifetime)

@@ -2,23 +2,17 @@ package ibcf
 
 import (
 	"cmp"
-	"fmt"
-	"net/url"
 	"slices"
-	"strings"
-	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 )
 
 // A provider cannot call an extension, so the IBCF is the transferee (RFC 5589) on behalf of the
 // outside party. It calls the target with the trunk's last SDP, and offers the answer to the trunk
 // in a re-INVITE. If the trunk refuses that, the call stays with the transferor.
-
-// glareDelay is the wait after a 491 (RFC 3261 §14.1).
-const glareDelay = 2100 * time.Millisecond
 
 // transfer is a REFER that is being carried out.
 type transfer struct {
@@ -29,13 +23,14 @@ type transfer struct {
 // refer takes a REFER of a phone or an attendant.
 func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 	l, outside := r.Layer(), c.peer(in)
-	number, _ := r.Message.CSeq()
-	referTo := firstAddress(r.Message, sipmsg.ReferTo).URI
-	target, local := b.localTarget(referTo)
+	referral, refusal := ua.ParseRefer(r.Message)
+	target, local := b.localTarget(referral.Target)
 	accept := func() { r.Reply(202, "", func(m *sipmsg.Message) { m.Add(sipmsg.Contact, in.Contact) }) }
 	switch {
 	case c.find(requestID(r.Message), "") != nil: // a predecessor has accepted it
 		accept()
+	case refusal != 0:
+		r.Reply(refusal, "", nil)
 	case !local:
 		r.Reply(403, "Transfer to a Trunk Not Allowed", nil)
 	case c.Transfer != nil || c.Reinviting != nil || in.State != confirmed || outside == nil:
@@ -44,13 +39,10 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 		r.Reply(488, "", nil)
 	default:
 		out := c.add(b.coreLeg(c, target))
-		out.LocalTag, in.RemoteCSeq = requestID(r.Message), number
-		c.Transfer = &transfer{Transferor: outside.Peer, Transferee: in.Peer, Target: len(c.Legs) - 1, CSeq: number}
-		b.originate(l, c, out, "INVITE", func(m *sipmsg.Message) {
-			copyHeaders(m, r.Message, "Referred-By")
-			if replaces := uriHeader(referTo, "Replaces"); replaces != "" {
-				m.AddNamed("Replaces", replaces)
-			}
+		out.LocalTag, in.RemoteCSeq = requestID(r.Message), referral.CSeq
+		c.Transfer = &transfer{Transferor: outside.Peer, Transferee: in.Peer, Target: len(c.Legs) - 1, CSeq: referral.CSeq}
+		b.originate(l, out, "INVITE", func(m *sipmsg.Message) {
+			referral.AddTo(m)
 			setAllow(m)
 			setOffer(m, withoutDirection(outside.SDP), outside.SDPSource)
 		})
@@ -63,18 +55,6 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 	}
 }
 
-// uriHeader is the value of a header in a URI (RFC 3261 §19.1.1).
-func uriHeader(uri, name string) string {
-	_, headers, _ := strings.Cut(uri, "?")
-	for header := range strings.SplitSeq(headers, "&") {
-		key, escaped, _ := strings.Cut(header, "=")
-		if value, err := url.PathUnescape(escaped); err == nil && strings.EqualFold(key, name) && !strings.ContainsAny(value, "\r\n") {
-			return value
-		}
-	}
-	return ""
-}
-
 // completeOwn adds to a request the headers of an originated one that cross no border.
 func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
 	copyHeaders(request, own, "Referred-By", "Replaces", "Event", "Subscription-State")
@@ -85,15 +65,7 @@ func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
 
 // notify tells the transferor the status of the INVITE (RFC 3515 §2.4.4).
 func (b *IBCF) notify(l *transaction.Layer, c *call, t *transfer, status int) {
-	subscription := "terminated;reason=noresource"
-	if status < 200 {
-		subscription = "active;expires=300"
-	}
-	b.originate(l, c, c.Legs[t.Transferor], "NOTIFY", func(m *sipmsg.Message) {
-		m.Add(sipmsg.Event, fmt.Sprint("refer;id=", t.CSeq))
-		m.AddNamed("Subscription-State", subscription)
-		m.SetBody("message/sipfrag", fmt.Appendf(nil, "SIP/2.0 %d %s\r\n", status, sipmsg.ReasonPhrase(status)))
-	})
+	b.originate(l, c.Legs[t.Transferor], "NOTIFY", func(m *sipmsg.Message) { ua.Referral{CSeq: t.CSeq}.Report(m, status) })
 }
 
 // ownInviteAnswered takes a 2xx from a transfer's target, or from the trunk. first is false for a
@@ -113,7 +85,7 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 		c.disconnect(outside)
 		c.connect(outside, out)
 		outside.Origin.Rewrite, outside.Offer, outside.OfferSource = true, slices.Clone(sdp.Body(m)), sdp.Source(m)
-		b.reinvite(l, c, outside)
+		b.reinvite(l, outside)
 		c.Transfer, c.Reinviting = nil, t
 		b.save(l, c)
 	}
@@ -131,7 +103,7 @@ func (b *IBCF) finishTransfer(l *transaction.Layer, c *call, outside *leg, statu
 // (RFC 3261 §14.1). Without either of them, the call ends.
 func (b *IBCF) reinviteRefused(l *transaction.Layer, c *call, outside *leg, status int) {
 	t, target := c.Reinviting, c.peer(outside)
-	gone := outside.State != confirmed || status == 481 || status == 408
+	gone := outside.State != confirmed || ua.DialogGone(status)
 	b.finishTransfer(l, c, outside, status)
 	if gone || t == nil || target == nil || c.Legs[t.Transferor].State != confirmed {
 		b.hangUp(l, c, c.Legs...)
@@ -142,25 +114,26 @@ func (b *IBCF) reinviteRefused(l *transaction.Layer, c *call, outside *leg, stat
 	b.hangUp(l, c, target)
 }
 
-func (b *IBCF) reinvite(l *transaction.Layer, c *call, g *leg) {
-	b.originate(l, c, g, "INVITE", func(m *sipmsg.Message) { setOffer(m, slices.Clone(g.Offer), g.OfferSource) })
+func (b *IBCF) reinvite(l *transaction.Layer, g *leg) {
+	b.originate(l, g, "INVITE", func(m *sipmsg.Message) { setOffer(m, slices.Clone(g.Offer), g.OfferSource) })
 }
 
 // repeatLater repeats our own BYE or the offer of a transfer, unless it is answered by then.
+// It waits as a caller does on either leg, so that after glare the trunk's own offer comes first.
 func (b *IBCF) repeatLater(c *call, g *leg) {
-	b.env.After(glareDelay, func() {
+	b.env.After(ua.GlareDelay(true), func() {
 		b.env.Do(c.CallID, func(l *transaction.Layer, err error) {
 			switch {
 			case b.ctx.Err() != nil:
 			case err != nil:
 				b.repeatLater(c, g)
 			case g.ByeDue:
-				b.originate(l, c, g, "BYE", nil)
+				b.originate(l, g, "BYE", nil)
 			case g.Offer != nil && g.State == confirmed:
 				if pendingRequest(l, g.Invite.ID) != nil {
 					b.repeatLater(c, g)
 				} else {
-					b.reinvite(l, c, g)
+					b.reinvite(l, g)
 				}
 			case g.Offer != nil:
 				b.reinviteRefused(l, c, g, 487)

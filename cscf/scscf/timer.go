@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 )
 
 // Session timers (RFC 4028): a call whose phones are gone ends by itself. The
@@ -18,9 +19,6 @@ import (
 // sessionSlack is how long a session is remembered after its interval: a refresh
 // may be under way.
 const sessionSlack = time.Minute
-
-// leastInterval is that of RFC 4028 §4.
-const leastInterval = 90 * time.Second
 
 // longestInterval bounds what may be agreed on without us.
 const longestInterval = 24 * time.Hour
@@ -39,7 +37,7 @@ func (c *CSCF) session() Session {
 	if c.cfg.Session != nil {
 		s = c.cfg.Session()
 	}
-	s.Min = max(s.Min, leastInterval)
+	s.Min = max(s.Min, ua.MinInterval)
 	if s.Interval > 0 {
 		s.Interval = max(s.Interval, s.Min)
 	}
@@ -53,14 +51,7 @@ type refresh struct {
 	Interval time.Duration `cbor:"2,keyasint,omitempty"` // of the request as it went on; 0: none
 }
 
-// seconds reads the number at the beginning of Session-Expires or Min-SE.
-func seconds(v string) (time.Duration, bool) {
-	digits, _, _ := strings.Cut(v, ";")
-	n, err := strconv.ParseUint(strings.TrimSpace(digits), 10, 32)
-	return time.Duration(n) * time.Second, err == nil && n > 0
-}
-
-// withSeconds replaces that number.
+// withSeconds replaces the number at the beginning of Session-Expires.
 func withSeconds(v string, d time.Duration) string {
 	_, params, has := strings.Cut(v, ";")
 	out := strconv.Itoa(int(d / time.Second))
@@ -76,16 +67,11 @@ func withSeconds(v string, d time.Duration) string {
 func (c *CSCF) wishInterval(m *sipmsg.Message) (f refresh, ok bool) {
 	want := c.session()
 	f.UAC = registration.Lists(m, sipmsg.Supported, "timer")
-	least := time.Duration(0)
-	for v := range m.Named(minSE) {
-		if d, ok := seconds(v); ok {
-			least = max(least, d)
-		}
-	}
+	least := ua.MinSE(m)
 	v, has := m.Value(sipmsg.SessionExpires)
-	asked, readable := seconds(v)
+	asked, _ := ua.SessionExpires(m)
 	switch {
-	case has && !readable: // for the phone to refuse
+	case has && asked == 0: // for the phone to refuse
 		return f, true
 	case has && asked < want.Min && f.UAC:
 		return f, false
@@ -119,8 +105,8 @@ func (c *CSCF) tooSmall(r *transaction.Request) {
 // knows no session timers but the caller does, the caller is to refresh (RFC
 // 4028 §8.2).
 func (f refresh) agreed(m *sipmsg.Message) time.Duration {
-	if v, has := m.Value(sipmsg.SessionExpires); has {
-		d, _ := seconds(v)
+	if _, has := m.Value(sipmsg.SessionExpires); has {
+		d, _ := ua.SessionExpires(m)
 		return min(d, longestInterval)
 	}
 	if !f.UAC || f.Interval == 0 {

@@ -1,11 +1,11 @@
 package scscf
 
 import (
-	"net/url"
 	"strings"
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua"
 )
 
 // In an attended transfer a phone writes the Contact of the transfer target into
@@ -28,8 +28,9 @@ func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
 		return
 	}
 	uri, headers, _ := strings.Cut(a.URI, "?")
-	callID, fromTag, toTag := replacesIn(headers)
-	t, ok := c.dialogs.byDialog(user.IMPI, callID, fromTag, toTag)
+	referral, _ := ua.ParseRefer(m)
+	replaces := ua.ParseReplaces(referral.Replaces)
+	t, ok := c.dialogs.byDialog(user.IMPI, replaces.CallID, replaces.FromTag, replaces.ToTag)
 	if !ok {
 		t, ok = c.dialogs.byContact(user.IMPI, uri)
 	}
@@ -45,21 +46,6 @@ func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
 		a.URI += "?" + headers
 	}
 	m.Set(sipmsg.ReferTo, a.String())
-}
-
-// replacesIn reads the Replaces among the headers of a URI (RFC 3891 §6.1). What
-// is missing is empty.
-func replacesIn(headers string) (callID, fromTag, toTag string) {
-	for header := range strings.SplitSeq(headers, "&") {
-		name, escaped, _ := strings.Cut(header, "=")
-		if value, err := url.PathUnescape(escaped); err == nil && strings.EqualFold(name, "Replaces") {
-			callID, params, _ := strings.Cut(value, ";")
-			fromTag, _ = sipmsg.Params(";" + params).Value("from-tag")
-			toTag, _ = sipmsg.Params(";" + params).Value("to-tag")
-			return strings.TrimSpace(callID), fromTag, toTag
-		}
-	}
-	return "", "", ""
 }
 
 // retarget gives a user's initial request the Request-URI of the identity that it

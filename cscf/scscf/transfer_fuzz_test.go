@@ -1,7 +1,6 @@
 package scscf
 
 import (
-	"strings"
 	"testing"
 	"time"
 )
@@ -20,10 +19,6 @@ func FuzzTransferURI(f *testing.F) {
 	f.Fuzz(func(t *testing.T, uri string) {
 		if got, ok := sealer.open(uri, now); ok && got != genuine {
 			t.Errorf("open(%q) = %+v, which was not sealed", uri, got)
-		}
-		_, headers, _ := strings.Cut(uri, "?")
-		if callID, _, _ := replacesIn(headers); strings.Contains(callID, ";") {
-			t.Errorf("replacesIn(%q) has parameters in its Call-ID %q", headers, callID)
 		}
 	})
 }
