@@ -20,8 +20,8 @@ func (m *maker) lose(format string, args ...any) {
 
 // callRecordsKept reports whether the nodes that stay have all call records of a node.
 func (m *maker) callRecordsKept(node string) bool {
-	status, _ := m.v.State.CallRecordStatus(node)
-	return status.CopiedTo(m.v.State.CallRecordPeers(node))
+	status, published := m.v.State.CallRecordStatus(node)
+	return status.CopiedTo(m.v.State.CallRecordPeers(node)) || !published && len(m.on(node)) == 0
 }
 
 // copiesCallRecords reports whether a node is copying call records that no remaining node has.

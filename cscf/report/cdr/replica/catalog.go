@@ -32,8 +32,12 @@ type Catalog struct {
 // without a leader cannot know: then each node that does not answer is missing.
 func NewCatalog(ctx context.Context, st *state.State, current bool, call Call) *Catalog {
 	c := &Catalog{state: st, current: current, call: call}
+	hasWorker := map[string]bool{}
+	for w := range st.Workers() {
+		hasWorker[w.Node] = true
+	}
 	for n := range st.Nodes() {
-		if !n.Witness() {
+		if _, published := st.CallRecordStatus(n.Name); published || hasWorker[n.Name] { // else it may have no worker process
 			c.nodes = append(c.nodes, n.Name)
 		}
 	}
