@@ -2,8 +2,10 @@ package kinds
 
 import (
 	"cmp"
+	"slices"
 
 	"bellwether/appliance/config"
+	"bellwether/cscf/diameter"
 	"bellwether/cscf/role"
 	"bellwether/media/mediaserver/voicemailworker"
 )
@@ -13,5 +15,6 @@ func voicemail(cfg *config.Config) role.Kind {
 	return voicemailworker.Kind(voicemailworker.Config{
 		Domain: cfg.SIP.Domain, Address: cmp.Or(v.Address, cfg.Cluster.Address.Addr()), PublicAddress: v.PublicAddress,
 		RTPLow: v.RTPPorts.Low, RTPHigh: v.RTPPorts.High, MaxCalls: v.MaxCalls, MaxBytes: int64(v.StorageMB) << 20,
+		OutsideHSS: slices.ContainsFunc(cfg.Diameter.Peers, func(p diameter.Peer) bool { return p.Role == "hss" }),
 	})
 }

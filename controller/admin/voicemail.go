@@ -9,7 +9,12 @@ import (
 func (h *handler) voicemailRoutes() []Route {
 	message := required("id", "The id of the message.", "1")
 	number := required("user", "The number of the attendant.", "100")
+	page := []Param{matchParam, pageAfter, pageLimit}
 	return []Route{{
+		ID: "listMailboxes", Method: "GET", Path: api.PathMailboxes, Role: api.Viewer,
+		Summary: "List the mailboxes, with the use of the store", Description: shortPage, Params: page, Response: api.MailboxPage{},
+		answer: h.mediaList(api.ListMailboxes),
+	}, {
 		ID: "getMailbox", Method: "GET", Path: api.PathMailbox, Role: api.Viewer,
 		Summary: "Get a mailbox with the list of its messages", Params: []Param{userParam}, Response: api.Mailbox{},
 		answer: h.media(api.ShowMailbox),
@@ -31,6 +36,19 @@ func (h *handler) voicemailRoutes() []Route {
 		Summary: "Delete a recording", Params: []Param{userParam, message}, Response: struct{}{},
 		answer: h.media(api.DeleteMessage),
 	}, {
+		ID: "getGreeting", Method: "GET", Path: api.PathGreeting, Role: api.Operator,
+		Summary: "Get a user's own greeting, as a WAV file in base64", Params: []Param{userParam}, Response: []byte{},
+		answer: h.media(api.GetGreeting),
+	}, {
+		ID: "listAttendants", Method: "GET", Path: api.PathAttendants, Role: api.Viewer,
+		Summary: "List the auto-attendants, with the use of the store", Description: shortPage, Params: page, Response: api.AttendantPage{},
+		answer: h.mediaList(api.ListAttendants),
+	}, {
+		ID: "getPrompt", Method: "GET", Path: api.PathPrompt, Role: api.Operator,
+		Summary: "Get a prompt of an auto-attendant, as a WAV file in base64",
+		Params:  []Param{number, required("name", "The name of the prompt in the menu.", "welcome.wav")}, Response: []byte{},
+		answer: h.media(api.GetPrompt),
+	}, {
 		ID: "getAttendant", Method: "GET", Path: api.PathAttendant, Role: api.Viewer,
 		Summary: "Get an auto-attendant", Params: []Param{number}, Response: api.Attendant{},
 		answer: h.media(api.ShowAttendant),
@@ -46,6 +64,12 @@ func (h *handler) voicemailRoutes() []Route {
 	}}
 }
 
+func (h *handler) mediaList(op api.MediaOp) func(*http.Request) (any, error) {
+	return paged(func(r *http.Request, after string, limit int) (any, error) {
+		return h.src.Media(r.Context(), api.MediaQuery{Op: op, List: api.MediaListQuery{Match: r.URL.Query().Get("match"), After: after, Limit: limit}})
+	})
+}
+
 // media answers with an operation on a mailbox or an attendant.
 func (h *handler) media(op api.MediaOp) func(*http.Request) (any, error) {
 	return named("user", func(r *http.Request, user string) (any, error) {
@@ -54,6 +78,8 @@ func (h *handler) media(op api.MediaOp) func(*http.Request) (any, error) {
 		switch op {
 		case api.GetMessage, api.DeleteMessage:
 			return named("id", func(r *http.Request, _ string) (any, error) { return h.src.Media(r.Context(), q) })(r)
+		case api.GetPrompt:
+			return named("name", func(r *http.Request, name string) (any, error) { q.ID = name; return h.src.Media(r.Context(), q) })(r)
 		case api.SetMailbox:
 			err = decoder(r, api.MaxMediaChange).Decode(&q.Mailbox)
 		case api.SetAttendant:

@@ -43,6 +43,7 @@ type MediaQuery struct {
 	ID        string          `json:"id,omitempty"`
 	Mailbox   MailboxChange   `json:"mailbox,omitzero"`
 	Attendant AttendantChange `json:"attendant,omitzero"`
+	List      MediaListQuery  `json:"list,omitzero"`
 }
 
 // MediaReply answers a MediaQuery.
@@ -71,7 +72,7 @@ func (q MediaQuery) Ask(ctx context.Context, s MediaSource) (any, error) {
 	case RemoveAttendant:
 		return struct{}{}, s.RemoveAttendant(ctx, q.User)
 	}
-	return nil, Errorf(Unsupported, "the voicemail worker does not support the operation %.64q", q.Op)
+	return q.askCatalog(ctx, s)
 }
 
 // Mailbox implements VoicemailSource.

@@ -237,6 +237,8 @@ type Subscriber struct {
 	UserNames []string `json:"user_names,omitempty"`
 	// External marks the stored profile of a user of the outside HSS. An export has none.
 	External bool `json:"external,omitempty"`
+	// Mailboxes are the identities that have one. An export has none.
+	Mailboxes []string `json:"mailboxes,omitempty"`
 	// Revision is another one when anything of it was changed, also a secret. An export
 	// has none.
 	Revision string `json:"revision,omitempty"`

@@ -21,7 +21,7 @@ type VoicemailSource interface {
 
 // Mailbox is a user's voicemail.
 type Mailbox struct {
-	User          string         `json:"user"` // canonical SIP URI
+	User          string         `json:"user"` // canonical SIP URI; see also CutSetAside
 	Enabled       bool           `json:"enabled"`
 	RingSeconds   int            `json:"ring_seconds"` // until a call counts as not answered
 	MaxMessages   int            `json:"max_messages"`
@@ -29,6 +29,10 @@ type Mailbox struct {
 	HasPIN        bool           `json:"has_pin"` // without one, only the user's own phones open the mailbox
 	OwnGreeting   bool           `json:"own_greeting"`
 	Messages      []VoiceMessage `json:"messages"` // the newest first
+
+	// SetAsideUntil is when the mailbox of a former subscriber expires.
+	SetAsideUntil time.Time     `json:"set_aside_until,omitzero"`
+	AddedWorkers  []AddedWorker `json:"added_workers,omitempty"` // by this change
 }
 
 // MailboxChange leaves a setting as it is, or at its default, where its field is zero.
@@ -66,6 +70,8 @@ type Attendant struct {
 	Menu    string            `json:"menu"`   // YAML
 	Open    bool              `json:"open"`   // now, by the opening hours
 	Prompts []AttendantPrompt `json:"prompts"`
+
+	AddedWorkers []AddedWorker `json:"added_workers,omitempty"` // by this change
 }
 
 // AttendantPrompt is a stored WAV file of a menu.

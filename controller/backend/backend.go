@@ -90,6 +90,7 @@ func (s *Backend) Run(ctx context.Context) {
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.trials.lead) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.cfg.Controller.FinishUpgrade) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.finishRemovals) })
+	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.addVoicemailStandby) })
 	s.board.run(ctx, s.pulse, func() api.Status {
 		st, _ := s.Status(ctx) // it never fails
 		return st

@@ -31,6 +31,7 @@ func shown(sub state.Subscriber) api.Subscriber {
 func revised(st *state.State, sub state.Subscriber) api.Subscriber {
 	out := shown(sub)
 	out.Revision, out.External = st.Revision(sub), st.External(sub.IMPI)
+	out.Mailboxes = mailboxesOf(st, sub)
 	return out
 }
 

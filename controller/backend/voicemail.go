@@ -16,42 +16,85 @@ const mediaTimeout = 25 * time.Second
 
 // Media has the voicemail worker answer a query. Changes, and the reading of a
 // recording, are audited.
-func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (any, error) {
-	st := s.cfg.Controller.State()
-	g, ok := st.VoicemailGroup()
+func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error) {
+	lists := q.Op == api.ListMailboxes || q.Op == api.ListAttendants
+	if !lists {
+		if q.User, err = mediaUser(s.cfg.Controller.State(), s.home(), q); err != nil {
+			return nil, err
+		}
+	}
+	var added []api.AddedWorker
+	if q.Op == api.SetMailbox || q.Op == api.SetAttendant {
+		if added, err = s.ensureVoicemailWorkers(ctx); err != nil {
+			return nil, err
+		}
+	}
+	g, ok := s.cfg.Controller.State().VoicemailGroup()
 	if !ok {
-		return nil, api.Errorf(api.Unavailable, "the cluster has no voicemail worker").
-			Advise("add one on each of two nodes with 'bellwether worker add v1 --kind voicemail --node NODE'")
-	}
-	var err error
-	if q.User, err = mediaUser(st, s.home(), q); err != nil {
-		return nil, err
-	}
-	query, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
+		return withoutVoicemailWorker(q.Op)
 	}
 	queryCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), mediaTimeout)
 	defer cancel()
-	var reply api.MediaReply
-	raw, err := s.cfg.Hub.Query(queryCtx, g.ID, query)
-	if err == nil {
-		err = json.Unmarshal(raw, &reply)
-	}
+	reply, err := s.askMedia(queryCtx, g, q)
 	switch {
 	case err != nil:
 		return nil, api.Errorf(api.Unavailable, "voicemail worker %s did not answer: %v", g.Home, err).Advise("see bellwether status, then try again")
+	case reply.Error != nil && reply.Error.Code == api.Unsupported:
+		return nil, reply.Error.Advise("upgrade the node of worker " + g.Serving)
 	case reply.Error != nil:
 		return nil, reply.Error
-	case q.Op != api.ShowMailbox && q.Op != api.ShowAttendant:
+	case !lists && q.Op != api.ShowMailbox && q.Op != api.ShowAttendant:
 		s.Record(ctx, string(q.Op), q.User, mediaDetail(q))
 	}
-	return reply.Result, nil
+	switch {
+	case added == nil:
+		return reply.Result, nil
+	case q.Op == api.SetMailbox:
+		result := &api.Mailbox{AddedWorkers: added}
+		return result, json.Unmarshal(reply.Result, result)
+	}
+	result := &api.Attendant{AddedWorkers: added}
+	return result, json.Unmarshal(reply.Result, result)
 }
 
-// mediaUser returns the canonical SIP URI that a query is about. A mailbox outlives its
-// subscriber, so only setting one needs a subscriber.
+func withoutVoicemailWorker(op api.MediaOp) (any, error) {
+	switch op {
+	case api.ListMailboxes:
+		return api.MailboxPage{Mailboxes: []api.MailboxSummary{}}, nil
+	case api.ListAttendants:
+		return api.AttendantPage{Attendants: []api.AttendantSummary{}}, nil
+	}
+	return nil, api.Errorf(api.Unavailable, api.NoVoicemailWorker).Advise("the first 'bellwether voicemail set' or 'bellwether attendant set' adds them")
+}
+
+func (s *Backend) askMedia(ctx context.Context, g state.Group, q api.MediaQuery) (reply api.MediaReply, _ error) {
+	query, _ := json.Marshal(q) // its types always encode
+	raw, err := s.cfg.Hub.Query(ctx, g.ID, query)
+	if err == nil {
+		err = json.Unmarshal(raw, &reply)
+	}
+	return reply, err
+}
+
+// mailboxesOf returns the identities of a subscriber that have a mailbox.
+func mailboxesOf(st *state.State, sub state.Subscriber) (identities []string) {
+	for _, id := range sub.Identities {
+		if st.UserServices(id.URI).Mailbox() {
+			identities = append(identities, id.URI)
+		}
+	}
+	return identities
+}
+
+// mediaUser returns the canonical SIP URI that a query is about, or the name of a mailbox that
+// is set aside. Only setting a mailbox needs a subscriber.
 func mediaUser(st *state.State, network home.Network, q api.MediaQuery) (string, error) {
+	if _, id := api.CutSetAside(q.User); id != "" {
+		if q.Op == api.SetMailbox || q.Op == api.SetAttendant {
+			return "", api.Errorf(api.Invalid, "%.80q is a mailbox that is set aside, which cannot be changed", q.User)
+		}
+		return "sip:" + strings.TrimPrefix(q.User, "sip:"), nil
+	}
 	aor, err := resolveIdentity(st, network, q.User)
 	if err != nil {
 		return "", err
@@ -90,6 +133,8 @@ func mediaDetail(q api.MediaQuery) string {
 	}
 	c := q.Mailbox
 	add(q.Op == api.GetMessage || q.Op == api.DeleteMessage, "message %s", q.ID)
+	add(q.Op == api.GetGreeting, "greeting")
+	add(q.Op == api.GetPrompt, "prompt %s", q.ID)
 	add(c.PIN != "", "new PIN")
 	add(c.RingSeconds != 0, "ring %ds", c.RingSeconds)
 	add(c.MaxMessages != 0, "max messages %d", c.MaxMessages)

@@ -33,6 +33,10 @@ type change struct {
 
 	externals     table[uint64]
 	remoteServers table[*RemoteServer]
+
+	services table[UserServices]
+	vacated  table[struct{}]
+	touched  []string // see touch
 }
 
 func (s *State) change() *change {
@@ -43,6 +47,7 @@ func (s *State) change() *change {
 		holders: open(s.holders), audit: open(s.audit), acks: open(s.acks), recent: open(s.recent),
 		profiles: open(s.profiles), shared: open(s.shared), psis: open(s.psis), wildcards: open(s.wildcards),
 		externals: open(s.externals), remoteServers: open(s.remoteServers),
+		services: open(s.services), vacated: open(s.vacated),
 	}
 	for i := range c.assignments {
 		c.assignments[i] = open(s.assignments[i])
@@ -58,6 +63,7 @@ func (c *change) commit() *State {
 	s.holders, s.audit, s.acks = c.holders.fixed(), c.audit.fixed(), c.acks.fixed()
 	s.profiles, s.shared, s.psis, s.wildcards = c.profiles.fixed(), c.shared.fixed(), c.psis.fixed(), c.wildcards.fixed()
 	s.externals, s.remoteServers = c.externals.fixed(), c.remoteServers.fixed()
+	s.services, s.vacated = c.services.fixed(), c.vacated.fixed()
 	for i := range c.assignments {
 		s.assignments[i] = c.assignments[i].fixed()
 	}
@@ -132,7 +138,7 @@ func (c *change) once(cmd *Command) Result {
 
 // run carries out a valid command.
 func (c *change) run(cmd *Command) Result {
-	c.s.raiseSchema(cmd.Since()) // all that RaiseSchema does
+	c.raiseSchema(cmd.Since()) // all that RaiseSchema does
 	var r Result
 	switch {
 	case cmd.Init != nil:
@@ -195,7 +201,10 @@ func (c *change) run(cmd *Command) Result {
 		r = c.removeExternal(cmd.RemoveExternal)
 	case cmd.PutRemoteServer != nil:
 		r = c.putRemoteServer(*cmd.PutRemoteServer)
+	case cmd.PutServices != nil:
+		r = c.putServices(cmd.PutServices)
 	}
+	c.checkOwners(cmd)
 	c.endSpreads()
 	r.Index = c.s.index
 	return r
@@ -498,6 +507,7 @@ func (c *change) addSubscriber(sub Subscriber) {
 	own := c.keep(sub)
 	for _, id := range own.Identities {
 		c.identities.put(id.URI, own.IMPI)
+		c.touch(id.URI)
 	}
 }
 
@@ -509,6 +519,7 @@ func (c *change) dropSubscriber(impi string) bool {
 	}
 	for _, id := range old.Identities {
 		c.identities.remove(id.URI)
+		c.touch(id.URI)
 	}
 	return ok
 }
@@ -533,6 +544,8 @@ func (c *change) set(s *Set) Result {
 	key := s.Name
 	old, ok := c.settings.get(key)
 	switch {
+	case c.obsolete(key):
+		return refused(Conflict, "schema %d has no setting %s", c.s.Schema(), key)
 	case s.Value == "":
 		if !ok {
 			return Result{}

@@ -57,6 +57,8 @@ func (b *builder) add(r record) (err error) {
 		err = b.external(r.External)
 	case r.Remote != nil:
 		err = b.remoteServer(r.Remote)
+	case r.Services != nil:
+		err = b.services(r.Services)
 	case r.DialPlan != nil:
 		err = b.dialPlan(r.DialPlan)
 	case r.Ban != nil:

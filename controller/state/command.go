@@ -19,7 +19,7 @@ import (
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
 //   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
-//   - 4: a trunk's client certificate and mandatory SRTP, incidents, and a caller's limits.
+//   - 4: a trunk's client certificate and mandatory SRTP, incidents, a caller's limits, and users' services.
 const Version = 4
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -84,7 +84,8 @@ type Command struct {
 
 	DialPlan *DialPlanChange `cbor:"dial,omitempty"`
 
-	PutIncident *Incident `cbor:"incident,omitempty"`
+	PutIncident *Incident    `cbor:"incident,omitempty"`
+	PutServices *PutServices `cbor:"services,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -221,7 +222,7 @@ func (c *Command) op() string {
 		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
 		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
 		{"change dial plan", c.DialPlan != nil}, {"put incident", c.PutIncident != nil},
-		{"renumber", c.Renumber != nil},
+		{"renumber", c.Renumber != nil}, {"put services", c.PutServices != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -300,6 +301,8 @@ func (c *Command) Validate() error {
 		return c.PutAudit.validate()
 	case c.PutIncident != nil:
 		return c.PutIncident.validate()
+	case c.PutServices != nil:
+		return c.PutServices.validate()
 	case c.AckAlarm != nil:
 		return c.AckAlarm.validate()
 	case c.Renumber != nil:

@@ -18,6 +18,8 @@ type PutExternal struct {
 type RemoveExternal struct {
 	IMPI     string `cbor:"i"`
 	Revision uint64 `cbor:"r"`
+	// Permanent says that the subscription has ended, and so its services.
+	Permanent bool `cbor:"p,omitempty"`
 }
 
 // externalRecord marks a subscriber of a snapshot as external.

@@ -34,6 +34,7 @@ type record struct {
 	Profile     *Profile        `cbor:"profile,omitempty"`
 	External    *externalRecord `cbor:"ext,omitempty"`
 	Remote      *RemoteServer   `cbor:"remote,omitempty"`
+	Services    *PutServices    `cbor:"services,omitempty"`
 	DialPlan    *DialPlanChange `cbor:"dial,omitempty"`
 	Ban         *Ban            `cbor:"ban,omitempty"`
 	Address     *address        `cbor:"addr,omitempty"`
@@ -120,10 +121,13 @@ func (s *State) records() iter.Seq[record] {
 			ok = ok && emit(record{Profile: v})
 		}
 		for impi, revision := range s.Externals() {
-			ok = ok && emit(record{External: &externalRecord{impi, revision}})
+			ok = ok && emit(record{External: &externalRecord{IMPI: impi, Revision: revision}})
 		}
 		for v := range s.remoteServers.values() {
 			ok = ok && emit(record{Remote: v})
+		}
+		for v := range s.serviceRecords {
+			ok = ok && emit(record{Services: v})
 		}
 		for v := range s.dial.changes {
 			ok = ok && emit(record{DialPlan: v})

@@ -45,6 +45,9 @@ type State struct {
 	externals     tree[uint64]        // revisions by IMPI
 	remoteServers tree[*RemoteServer] // by IMPI
 
+	services tree[UserServices] // by identity
+	vacated  tree[struct{}]     // the identities whose services are Vacated
+
 	// Results of recent requests, in two generations: when recent is full it
 	// becomes older, so at least the last maxRequests are remembered.
 	recent, older tree[Result]

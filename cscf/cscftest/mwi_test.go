@@ -43,8 +43,10 @@ func withMessages(t *testing.T, name string, story func(t *testing.T, c *ims, bo
 
 // list puts the mailbox into the cluster state, or with 0 takes it out.
 func (b *bobsMessages) list(ringSeconds int) {
-	cmd, _, _ := b.c.State().PublishMediaServices(state.MediaShard(bobAOR), map[string]state.MediaServices{bobAOR: {RingSeconds: ringSeconds}})
-	b.c.Apply(cmd)
+	cmds, _ := b.c.State().PublishServices(map[string]state.UserServices{bobAOR: {RingSeconds: ringSeconds, Owner: b.c.State().OwnerOf(bobAOR)}})
+	for _, cmd := range cmds {
+		b.c.Apply(cmd)
+	}
 }
 
 func (b *bobsMessages) start() {

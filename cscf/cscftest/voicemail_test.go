@@ -30,11 +30,13 @@ func (c *ims) mediaServer(t testing.TB) *Phone {
 	e.Play(&voicemailworker.Relay{Host: e, Group: g, Sealer: c.Sealer, Addr: netip.MustParseAddrPort("127.0.0.1:40000"), Server: server.Flow})
 	c.serve(e)
 	server.Direct = func(m *sipmsg.Message) { e.Deliver(transaction.Peer{Flow: server.Flow}, m) }
-	for identity, services := range map[string]state.MediaServices{bobsNumber: {RingSeconds: 20}, "sip:100@ims.test": {Attendant: true}} {
-		cmd, _, err := c.State().PublishMediaServices(state.MediaShard(identity), map[string]state.MediaServices{identity: services})
-		if err != nil {
-			t.Fatal(err)
-		}
+	cmds, err := c.State().PublishServices(map[string]state.UserServices{
+		bobsNumber: {RingSeconds: 20, Owner: c.State().OwnerOf(bobsNumber)}, "sip:100@ims.test": {Attendant: true},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, cmd := range cmds {
 		c.Apply(cmd)
 	}
 	return server

@@ -19,7 +19,7 @@ func MailboxOf(st *state.State, identity string) (mailbox string, ringTime time.
 		if id.Set != sub.Identities[i].Set || mailbox != "" && id.URI != identity {
 			continue
 		}
-		if seconds := st.MediaServices(id.URI).RingSeconds; seconds > 0 {
+		if seconds := st.UserServices(id.URI).RingSeconds; seconds > 0 {
 			mailbox, ringTime = id.URI, time.Duration(seconds)*time.Second
 		}
 	}

@@ -13,7 +13,7 @@ func (c *CSCF) locationInfo(m *sipmsg.Message, identity string, mailboxes bool, 
 	st, q := c.core.State(), hss.LocationInfo{IMPU: identity, CallID: m.CallID()}
 	method := m.Method()
 	switch call := method == "INVITE" || method == "CANCEL" || method == "ACK"; {
-	case call && st.MediaServices(identity).Attendant:
+	case call && st.UserServices(identity).Attendant:
 		reply(hss.LocationInfoAnswer{}, nil)
 	case call && mailboxes:
 		c.cfg.HSS.LocationInfo(q, func(a hss.LocationInfoAnswer, err error) {

@@ -87,7 +87,7 @@ func (p *PN) callWithMailbox(j *job, m *sipmsg.Message, a account, phones [][]ho
 	}
 	if j.deposit == nil { // else the call is routed anew
 		// The phones ring on until the mailbox answers, and so also if it does not.
-		j.deposit = &deposit{aor: a.aor, invite: m, stop: p.after(mediaserver.Services(a.records).RingTime, func() { p.divert(j, 408) })}
+		j.deposit = &deposit{aor: a.aor, invite: m, stop: p.after(mediaserver.Services(a.records).RingTime(), func() { p.divert(j, 408) })}
 	}
 	p.forward(j, m, targets)
 }

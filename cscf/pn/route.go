@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/service/diversion"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/registration"
@@ -188,16 +189,16 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
-	var services mediaserver.Service
+	var services state.UserServices
 	if m.Method() == "INVITE" && j.r != nil {
 		services = mediaserver.Services(a.records)
 	}
 	switch {
 	case services.Attendant:
 		p.toFlows(j, m, p.mediaHop(m, mediaserver.AttendantURI(p.cfg.Home.Domain, a.aor)))
-	case a.password == nil && (p.authoritative(a) || !services.Mailbox):
+	case a.password == nil && (p.authoritative(a) || !services.Mailbox()):
 		p.refuseUnknown(j, m, a)
-	case services.Mailbox && diversion.Allowed(m):
+	case services.Mailbox() && diversion.Allowed(m):
 		p.callWithMailbox(j, m, a, groups)
 	default:
 		p.toFlows(j, m, groups)

@@ -54,7 +54,7 @@ func (o owned) Mailbox(aor string) notifier.Mailbox {
 }
 
 func mailboxIn(records []kv.Record) (box notifier.Mailbox) {
-	if box.Exists = mediaserver.Services(records).Mailbox; box.Exists {
+	if box.Exists = mediaserver.Services(records).Mailbox(); box.Exists {
 		box.Summary, _ = voicemail.Summary(records)
 	}
 	return box

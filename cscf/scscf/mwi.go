@@ -96,7 +96,7 @@ func (c *CSCF) notifyRegistered(m *sipmsg.Message, p hss.Profile, did effect) {
 		c.followPCSCF(p.IMPI, did.newPath)
 	}
 	st := c.core.State()
-	hasMailbox := func(id state.Identity) bool { return st.MediaServices(id.URI).RingSeconds > 0 }
+	hasMailbox := func(id state.Identity) bool { return st.UserServices(id.URI).Mailbox() }
 	c.notifier.Registered(p.IMPI, m.CallID(), slices.ContainsFunc(p.Identities, hasMailbox))
 }
 

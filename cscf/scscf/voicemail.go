@@ -47,7 +47,7 @@ func terminatingMedia(st *state.State, m *sipmsg.Message, _, domain string) medi
 		return mediaRoute{}
 	}
 	for _, id := range hss.Identities(u) {
-		if st.MediaServices(id).Attendant {
+		if st.UserServices(id).Attendant {
 			return mediaRoute{uri: "sip:attendant@" + domain + ";target=" + url.QueryEscape(id)}
 		}
 		if mailbox, ringTime := hss.MailboxOf(st, id); mailbox != "" && takesVoicemail(m) {
@@ -63,7 +63,7 @@ func retrieval(st *state.State, u sipmsg.URI, caller, domain string) mediaRoute 
 	if code, _ = url.PathUnescape(code); code != "*97" && code != "*98" {
 		return mediaRoute{}
 	}
-	if _, taken := st.SubscriptionByIdentity(u.AOR()); taken || st.MediaServices(u.AOR()).Attendant {
+	if _, taken := st.SubscriptionByIdentity(u.AOR()); taken || st.UserServices(u.AOR()).Attendant {
 		return mediaRoute{}
 	}
 	own, _ := hss.MailboxOf(st, caller)

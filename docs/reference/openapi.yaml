@@ -155,6 +155,66 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/attendant/prompt:
+    get:
+      operationId: getPrompt
+      summary: Get a prompt of an auto-attendant, as a WAV file in base64
+      tags: [voicemail]
+      x-role: operator
+      parameters:
+        - name: user
+          in: query
+          description: The number of the attendant.
+          required: true
+          schema: {type: string}
+          example: "100"
+        - name: name
+          in: query
+          description: The name of the prompt in the menu.
+          required: true
+          schema: {type: string}
+          example: welcome.wav
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                format: byte
+                type: string
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/attendants:
+    get:
+      operationId: listAttendants
+      summary: List the auto-attendants, with the use of the store
+      description: A page may be short, or empty, and still have a next.
+      tags: [voicemail]
+      x-role: viewer
+      parameters:
+        - name: match
+          in: query
+          description: Only entries with this text in an identity, in any case.
+          schema: {type: string}
+          example: alice
+        - name: after
+          in: query
+          description: The value of next in the previous page.
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: The most entries to return.
+          schema: {default: 100, maximum: 1000, minimum: 1, type: integer}
+          example: 10
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AttendantPage'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/audit:
     get:
       operationId: getAudit
@@ -1775,6 +1835,29 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/voicemail/greeting:
+    get:
+      operationId: getGreeting
+      summary: Get a user's own greeting, as a WAV file in base64
+      tags: [voicemail]
+      x-role: operator
+      parameters:
+        - name: user
+          in: query
+          description: A user as 1001, 1001@domain or a SIP URI.
+          required: true
+          schema: {type: string}
+          example: "1001"
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                format: byte
+                type: string
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/voicemail/mailbox:
     delete:
       operationId: deleteMailbox
@@ -1845,6 +1928,37 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Mailbox'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/voicemail/mailboxes:
+    get:
+      operationId: listMailboxes
+      summary: List the mailboxes, with the use of the store
+      description: A page may be short, or empty, and still have a next.
+      tags: [voicemail]
+      x-role: viewer
+      parameters:
+        - name: match
+          in: query
+          description: Only entries with this text in an identity, in any case.
+          schema: {type: string}
+          example: alice
+        - name: after
+          in: query
+          description: The value of next in the previous page.
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: The most entries to return.
+          schema: {default: 100, maximum: 1000, minimum: 1, type: integer}
+          example: 10
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MailboxPage'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -2131,6 +2245,16 @@ components:
         - who
         - role
       type: object
+    AddedWorker:
+      properties:
+        id:
+          type: string
+        node:
+          type: string
+      required:
+        - id
+        - node
+      type: object
     Agent:
       properties:
         calls:
@@ -2319,6 +2443,10 @@ components:
       type: object
     Attendant:
       properties:
+        added_workers:
+          items:
+            $ref: '#/components/schemas/AddedWorker'
+          type: array
         menu:
           type: string
         number:
@@ -2351,6 +2479,20 @@ components:
           nullable: true
           type: string
       type: object
+    AttendantPage:
+      properties:
+        attendants:
+          items:
+            $ref: '#/components/schemas/AttendantSummary'
+          nullable: true
+          type: array
+        next:
+          type: string
+        storage:
+          $ref: '#/components/schemas/VoicemailStorage'
+      required:
+        - attendants
+      type: object
     AttendantPrompt:
       properties:
         name:
@@ -2361,6 +2503,26 @@ components:
       required:
         - name
         - seconds
+      type: object
+    AttendantSummary:
+      properties:
+        bytes:
+          format: int64
+          type: integer
+        error:
+          type: string
+        number:
+          type: string
+        open:
+          type: boolean
+        prompts:
+          format: int64
+          type: integer
+      required:
+        - number
+        - open
+        - prompts
+        - bytes
       type: object
     Audio:
       properties:
@@ -2430,6 +2592,8 @@ components:
           type: integer
         cluster:
           type: string
+        contents:
+          $ref: '#/components/schemas/BackupContents'
         file:
           type: string
         index:
@@ -2463,6 +2627,38 @@ components:
         - subscribers
         - bytes
         - sha256
+      type: object
+    BackupContents:
+      properties:
+        attendants:
+          format: int64
+          type: integer
+        audio_bytes:
+          format: int64
+          type: integer
+        call_records:
+          format: int64
+          type: integer
+        greetings:
+          format: int64
+          type: integer
+        lacks:
+          items:
+            type: string
+          type: array
+        mailboxes:
+          format: int64
+          type: integer
+        messages:
+          format: int64
+          type: integer
+      required:
+        - mailboxes
+        - messages
+        - greetings
+        - attendants
+        - audio_bytes
+        - call_records
       type: object
     BackupRequest:
       additionalProperties: false
@@ -3559,6 +3755,10 @@ components:
       type: object
     Mailbox:
       properties:
+        added_workers:
+          items:
+            $ref: '#/components/schemas/AddedWorker'
+          type: array
         enabled:
           type: boolean
         has_pin:
@@ -3579,6 +3779,9 @@ components:
         ring_seconds:
           format: int64
           type: integer
+        set_aside_until:
+          format: date-time
+          type: string
         user:
           type: string
       required:
@@ -3611,6 +3814,52 @@ components:
           type: integer
         stock_greeting:
           type: boolean
+      type: object
+    MailboxPage:
+      properties:
+        mailboxes:
+          items:
+            $ref: '#/components/schemas/MailboxSummary'
+          nullable: true
+          type: array
+        next:
+          type: string
+        storage:
+          $ref: '#/components/schemas/VoicemailStorage'
+      required:
+        - mailboxes
+      type: object
+    MailboxSummary:
+      properties:
+        bytes:
+          format: int64
+          type: integer
+        has_pin:
+          type: boolean
+        max_messages:
+          format: int64
+          type: integer
+        messages:
+          format: int64
+          type: integer
+        new:
+          format: int64
+          type: integer
+        own_greeting:
+          type: boolean
+        set_aside_until:
+          format: date-time
+          type: string
+        user:
+          type: string
+      required:
+        - user
+        - messages
+        - new
+        - max_messages
+        - bytes
+        - has_pin
+        - own_greeting
       type: object
     MergeChange:
       properties:
@@ -3933,6 +4182,8 @@ components:
         users:
           format: int64
           type: integer
+        voicemail_storage:
+          $ref: '#/components/schemas/VoicemailStorage'
         waiting_call_records:
           format: int64
           type: integer
@@ -4872,6 +5123,10 @@ components:
           type: array
         impi:
           type: string
+        mailboxes:
+          items:
+            type: string
+          type: array
         realm:
           type: string
         revision:
@@ -5411,6 +5666,44 @@ components:
         - received
         - seconds
         - heard
+      type: object
+    VoicemailStorage:
+      properties:
+        bytes:
+          format: int64
+          type: integer
+        copies:
+          format: int64
+          type: integer
+        error:
+          type: string
+        files:
+          format: int64
+          type: integer
+        in_memory_bytes:
+          format: int64
+          type: integer
+        limit_bytes:
+          format: int64
+          type: integer
+        limited_by_disk:
+          type: boolean
+        lost_files:
+          format: int64
+          type: integer
+        missing_files:
+          format: int64
+          type: integer
+        standby:
+          type: string
+        uncopied_files:
+          format: int64
+          type: integer
+      required:
+        - bytes
+        - limit_bytes
+        - files
+        - copies
       type: object
     WebCall:
       properties:

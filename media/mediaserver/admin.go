@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/attendant"
@@ -22,12 +23,12 @@ import (
 type Admin struct {
 	Store  kv.Store
 	Domain string // of a user who is given without one
+
+	Owner   state.Owner                                 // of a mailbox that SetMailbox makes; in a ring the PN adds it
+	Storage func(context.Context) *api.VoicemailStorage // for the lists; may be nil
 }
 
-var (
-	_ api.VoicemailSource = Admin{}
-	_ api.AttendantSource = Admin{}
-)
+var _ api.MediaCatalog = Admin{}
 
 // Resolve returns the canonical URI of "1001", "1001@domain" or a SIP URI.
 func (a Admin) Resolve(user string) (string, error) {
@@ -47,11 +48,12 @@ func coded(code api.Code, err error) error {
 }
 
 func (a Admin) open(ctx context.Context, user string) (*voicemail.Mailbox, error) {
+	user, id := api.CutSetAside(user)
 	aor, err := a.Resolve(user)
 	if err != nil {
 		return nil, err
 	}
-	b, err := voicemail.Open(ctx, a.Store, aor)
+	b, err := voicemail.Open(ctx, a.Store, api.JoinSetAside(aor, id))
 	return b, coded(api.Unavailable, err)
 }
 
@@ -63,7 +65,7 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 	}
 	view := api.Mailbox{
 		User: b.User, Enabled: b.Enabled, RingSeconds: b.RingSeconds, MaxMessages: b.MaxMessages, RetentionDays: b.RetentionDays,
-		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{},
+		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{}, SetAsideUntil: b.SetAsideUntil(),
 	}
 	for _, m := range slices.Backward(b.Messages) {
 		view.Messages = append(view.Messages, api.VoiceMessage{
@@ -73,12 +75,22 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 	return view, nil
 }
 
-// SetMailbox implements api.VoicemailSource. A change that is refused changes nothing.
-func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
-	c := voicemail.Change{
+// CheckMailboxChange says what is wrong with a change, apart from its greeting.
+func CheckMailboxChange(change api.MailboxChange) error {
+	return coded(api.Invalid, mailboxChange(change).Check())
+}
+
+func mailboxChange(change api.MailboxChange) voicemail.Change {
+	return voicemail.Change{
 		Settings: voicemail.Settings{RingSeconds: change.RingSeconds, MaxMessages: change.MaxMessages, RetentionDays: change.RetentionDays},
 		PIN:      change.PIN, StockGreeting: change.StockGreeting,
 	}
+}
+
+// SetMailbox implements api.VoicemailSource. A change that is refused changes nothing.
+func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
+	c := mailboxChange(change)
+	c.Owner = a.Owner
 	if change.Greeting != nil {
 		pcm, err := wav.Decode(change.Greeting, voicemail.MaxGreeting)
 		if err != nil {
@@ -105,7 +117,7 @@ func (a Admin) RemoveMailbox(ctx context.Context, user string) error {
 	if err != nil {
 		return err
 	}
-	if !b.Enabled && len(b.Messages) == 0 {
+	if !b.Exists() {
 		return api.Errorf(api.NotFound, "%s has no mailbox", b.User)
 	}
 	return coded(api.Unavailable, b.Remove(ctx))
@@ -130,11 +142,7 @@ func (a Admin) VoiceMessage(ctx context.Context, user, id string) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	audio, err := m.Audio.Read(ctx, a.Store)
-	if err != nil {
-		return nil, coded(api.Unavailable, err)
-	}
-	return wav.Encode(g711.PCMU.Decode(nil, audio)), nil
+	return a.asWAV(ctx, m.Audio)
 }
 
 // DeleteVoiceMessage implements api.VoicemailSource.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/ivr/ivrtest"
@@ -33,15 +34,15 @@ func must[T any](v T, err error) T {
 func TestServicesFollowTheAdminAndOtherRecordsStay(t *testing.T) {
 	a, ctx := Admin{Store: &kvtest.Store{}, Domain: domain}, t.Context()
 	must(0, a.Store.Put(ctx, owner, kv.Record{Name: "password", Value: []byte("x")}))
-	expect := func(want Service) {
+	expect := func(want state.UserServices) {
 		t.Helper()
 		if got := Services(must(a.Store.Get(ctx, owner))); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
-	expect(Service{})
+	expect(state.UserServices{})
 	must(a.SetMailbox(ctx, "1001", api.MailboxChange{PIN: "1234", Greeting: greeting, MaxMessages: 5}))
-	expect(Service{Mailbox: true, RingTime: 20 * time.Second})
+	expect(state.UserServices{RingSeconds: 20})
 	b := must(a.SetMailbox(ctx, "1001@EXAMPLE.org", api.MailboxChange{RingSeconds: 7}))
 	if b.User != owner || !b.HasPIN || !b.OwnGreeting || b.MaxMessages != 5 || b.RetentionDays != 30 {
 		t.Errorf("got %+v", b)
@@ -50,7 +51,7 @@ func TestServicesFollowTheAdminAndOtherRecordsStay(t *testing.T) {
 	if shown.Menu != menu || !shown.Open || len(shown.Prompts) != 1 || shown.Prompts[0] != (api.AttendantPrompt{Name: "a.wav", Seconds: 0.2}) {
 		t.Errorf("got %+v", shown)
 	}
-	expect(Service{Mailbox: true, RingTime: 7 * time.Second, Attendant: true})
+	expect(state.UserServices{RingSeconds: 7, Attendant: true})
 	must(0, errors.Join(a.RemoveMailbox(ctx, "1001"), a.RemoveAttendant(ctx, "1001")))
 	if keys, records := a.Store.(*kvtest.Store).Keys(), must(a.Store.Get(ctx, owner)); len(keys) != 1 || len(records) != 1 {
 		t.Errorf("the keys %v and the records %v are left", keys, records)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/mediaserver/attendant"
@@ -32,17 +32,13 @@ const (
 	AudioPrefix     = kv.BlobPrefix
 )
 
-// Service says what the media server does for a user or number.
-type Service struct {
-	Mailbox   bool
-	RingTime  time.Duration // until a call counts as not answered
-	Attendant bool
-}
-
-// Services reads the records of a user's key. It is pure.
-func Services(records []kv.Record) Service {
-	settings, mailbox := voicemail.SettingsOf(records)
-	return Service{Mailbox: mailbox, RingTime: time.Duration(settings.RingSeconds) * time.Second, Attendant: attendant.Exists(records)}
+// Services returns what the records of a user's key amount to. It is pure.
+func Services(records []kv.Record) state.UserServices {
+	u := state.UserServices{Attendant: attendant.Exists(records)}
+	if settings, ok := voicemail.SettingsOf(records); ok {
+		u.RingSeconds, u.Owner = settings.RingSeconds, voicemail.OwnerOf(records)
+	}
+	return u
 }
 
 // DepositURI returns the Request-URI that leaves a message for aor (RFC 4458). host may

@@ -129,6 +129,17 @@ func (s source) SetAttendant(context.Context, string, api.AttendantChange) (api.
 	return sample[api.Attendant](s)
 }
 
+func (s source) Mailboxes(context.Context, api.MediaListQuery) (api.MailboxPage, error) {
+	return sample[api.MailboxPage](s)
+}
+
+func (s source) Attendants(context.Context, api.MediaListQuery) (api.AttendantPage, error) {
+	return sample[api.AttendantPage](s)
+}
+
+func (source) Greeting(context.Context, string) ([]byte, error)       { return []byte("RIFF"), nil }
+func (source) Prompt(context.Context, string, string) ([]byte, error) { return []byte("RIFF"), nil }
+
 func (source) VoiceMessage(context.Context, string, string) ([]byte, error) {
 	return []byte("RIFF"), nil
 }

@@ -120,7 +120,7 @@ func (a *Admin) checkUsers(r *state.Route) error {
 			return api.Errorf(api.NotFound, "%s is not a subscriber, an attendant or a PSI", identity).Advise("see 'bellwether subscriber list'")
 		}
 	}
-	if r.Mailbox != "" && a.State.MediaServices(r.Mailbox).RingSeconds == 0 {
+	if r.Mailbox != "" && a.State.UserServices(r.Mailbox).RingSeconds == 0 {
 		return api.Errorf(api.NotFound, "%s has no mailbox", r.Mailbox).Advise("create one with 'bellwether voicemail set'")
 	}
 	return nil

@@ -75,7 +75,8 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 	if reason == cx.PermanentTermination {
 		c.endCalls(ctx, impi)
 	}
-	return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi)}})
+	permanent := reason == cx.PermanentTermination && st.Schema() >= state.ServicesVersion
+	return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Permanent: permanent}})
 }
 
 // endCalls ends the calls of a removed user (TS 24.229 §5.4.1.5), but for emergency calls.

@@ -31,7 +31,7 @@ func (n Network) MSISDN(st *state.State, u sipmsg.URI) string {
 		return ""
 	}
 	for _, exact := range []string{u.AOR(), tel.AOR(), "sip:" + strings.TrimPrefix(tel.AOR(), "tel:") + "@" + n.Domain} {
-		if _, psi := st.MatchPSI(exact); psi != nil || subscribed(st, exact) || st.MediaServices(exact).Attendant {
+		if _, psi := st.MatchPSI(exact); psi != nil || subscribed(st, exact) || st.UserServices(exact).Attendant {
 			return ""
 		}
 	}

@@ -81,11 +81,11 @@ func TestAnExtensionKeepsItsNumber(t *testing.T) {
 		state.Route{Match: "7", Trunk: "pbx", Strip: 1, Class: state.ClassInternal},
 		state.Route{Incoming: true, Match: "*", From: "pbx", Subscribers: true}, state.Route{Incoming: true, Match: "*", From: "pbx", Trunk: "a", Priority: 1},
 		state.Route{Incoming: true, Match: "*", From: "b", Trunk: "pbx"})
-	attendant, _, err := st.PublishMediaServices(state.MediaShard(uri("141")), map[string]state.MediaServices{uri("141"): {Attendant: true}})
+	attendant, err := st.PublishServices(map[string]state.UserServices{uri("141"): {Attendant: true}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	st = apply(t, st, attendant, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{
+	st = apply(t, st, attendant[0], state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{
 		{IMPI: "carol", Identities: []state.Identity{{URI: uri("140")}, {URI: uri("9112")}}},
 	}}})
 	expect(t, st, map[string]string{

@@ -144,7 +144,7 @@ func Exists(st *state.State, identity string) bool {
 		return true
 	}
 	_, psi := st.MatchPSI(identity)
-	return psi != nil || st.MediaServices(identity).Attendant
+	return psi != nil || st.UserServices(identity).Attendant
 }
 
 // Identity returns the existing identity with a name, extension or international number, or "".

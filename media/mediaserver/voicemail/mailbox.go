@@ -15,6 +15,7 @@ package voicemail
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -50,17 +52,30 @@ type Settings struct {
 	RetentionDays int `json:"retention_days"`
 }
 
+// firstID is the ID of a mailbox of version 0.1.0.
+const firstID = "0"
+
 var defaults = Settings{RingSeconds: 20, MaxMessages: 20, RetentionDays: 30}
 
 // SettingsOf returns the settings among the records of a user; false if there is no mailbox.
 func SettingsOf(records []kv.Record) (Settings, bool) {
+	s, found := readSettings(records)
+	return s.Settings, found
+}
+
+type storedSettings struct {
+	Settings
+	ID string `json:"id,omitempty"`
+}
+
+func readSettings(records []kv.Record) (storedSettings, bool) {
 	r, found := kv.Find(records, settingsName)
 	if !found {
-		return Settings{}, false
+		return storedSettings{}, false
 	}
-	s := defaults
+	s := storedSettings{Settings: defaults, ID: firstID}
 	if json.Unmarshal(r.Value, &s) != nil {
-		return defaults, true
+		s.Settings = defaults
 	}
 	return s, true
 }
@@ -85,13 +100,14 @@ type Caller struct {
 // Mailbox is a user's mailbox as it was read. Its methods change the store, not the value.
 type Mailbox struct {
 	User    string // canonical SIP URI
+	ID      string // tells the successive mailboxes of a user apart
 	Enabled bool
 	Settings
 	Greeting kv.Blob   // zero: the stock greeting
 	Messages []Message // the oldest first
 
 	store    kv.Store
-	names    []string // of all its records
+	records  []kv.Record
 	pin      *pinHash
 	attempts []string // names of the records of failed logins
 }
@@ -102,13 +118,18 @@ func Open(ctx context.Context, store kv.Store, user string) (*Mailbox, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the mailbox of %s: %w", user, err)
 	}
-	b := &Mailbox{User: user, store: store}
-	b.Settings, b.Enabled = SettingsOf(records)
+	return Read(store, user, records), nil
+}
+
+// Read is Open for the records of a user's key.
+func Read(store kv.Store, user string, records []kv.Record) *Mailbox {
+	s, enabled := readSettings(records)
+	b := &Mailbox{User: user, ID: s.ID, Enabled: enabled, Settings: s.Settings, store: store}
 	for _, r := range records {
 		if !strings.HasPrefix(r.Name, Prefix) {
 			continue
 		}
-		b.names = append(b.names, r.Name)
+		b.records = append(b.records, r)
 		switch id, isMessage := strings.CutPrefix(r.Name, messagePrefix); {
 		case isMessage:
 			m := Message{ID: id, expires: time.Now().Add(r.TTL)}
@@ -125,8 +146,11 @@ func Open(ctx context.Context, store kv.Store, user string) (*Mailbox, error) {
 		}
 	}
 	slices.SortFunc(b.Messages, func(x, y Message) int { return cmp.Or(x.Received.Compare(y.Received), cmp.Compare(x.ID, y.ID)) })
-	return b, nil
+	return b
 }
+
+// Exists reports whether there is a mailbox, or a message that came after its removal.
+func (b *Mailbox) Exists() bool { return b.Enabled || len(b.Messages) > 0 }
 
 // Count returns the numbers of new and of heard messages.
 func (b *Mailbox) Count() (unheard, heard int) {
@@ -139,7 +163,11 @@ func (b *Mailbox) Count() (unheard, heard int) {
 }
 
 func (b *Mailbox) put(ctx context.Context, records ...kv.Record) error {
-	if err := b.store.Put(ctx, b.User, records...); err != nil {
+	key, err := b.keyFor(ctx, records)
+	if err == nil {
+		err = b.store.Put(ctx, key, records...)
+	}
+	if err != nil {
 		return fmt.Errorf("change the mailbox of %s: %w", b.User, err)
 	}
 	return nil
@@ -163,6 +191,7 @@ type Change struct {
 	PIN           string
 	Greeting      []byte // mu-law
 	StockGreeting bool
+	Owner         state.Owner // of a new mailbox
 }
 
 // Check says what is wrong with a change.
@@ -188,12 +217,20 @@ func (c Change) Check() error {
 // ends a lockout. A new retention holds for later messages.
 func (b *Mailbox) Apply(ctx context.Context, c Change) error {
 	var records []kv.Record
+	if !b.Enabled && b.ID == "" {
+		if err := b.SetAside(ctx); err != nil { // what is left of an earlier mailbox
+			return err
+		}
+		if b = Read(b.store, b.User, nil); c.Owner != (state.Owner{}) {
+			records = append(records, OwnerRecord(c.Owner))
+		}
+	}
 	if !b.Enabled || c.Settings != (Settings{}) {
-		records = append(records, record(settingsName, Settings{
+		records = append(records, record(settingsName, storedSettings{ID: cmp.Or(b.ID, strings.ToLower(rand.Text()[:6])), Settings: Settings{
 			RingSeconds:   cmp.Or(c.RingSeconds, b.RingSeconds, defaults.RingSeconds),
 			MaxMessages:   cmp.Or(c.MaxMessages, b.MaxMessages, defaults.MaxMessages),
 			RetentionDays: cmp.Or(c.RetentionDays, b.RetentionDays, defaults.RetentionDays),
-		}, 0))
+		}}, 0))
 	}
 	if c.PIN != "" {
 		records = append(append(records, record(pinName, hashPIN(c.PIN), 0)), deletions(b.attempts...)...)
@@ -221,7 +258,7 @@ func (b *Mailbox) Apply(ctx context.Context, c Change) error {
 
 // Remove deletes the mailbox with its messages.
 func (b *Mailbox) Remove(ctx context.Context) error {
-	if err := b.put(ctx, deletions(b.names...)...); err != nil {
+	if err := b.deleteRecords(ctx); err != nil {
 		return err
 	}
 	blobs := []kv.Blob{b.Greeting}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {
-	cbortest.Released[Settings](t, "settings.json", json.Marshal)
+	cbortest.Released[storedSettings](t, "settings.json", json.Marshal)
 	cbortest.Released[Message](t, "message.json", json.Marshal)
 	cbortest.Released[pinHash](t, "pin.json", json.Marshal)
 	cbortest.Released[kv.Blob](t, "greeting.json", json.Marshal)

@@ -208,7 +208,11 @@ func TestMessagesExpireWithAllTheirRecords(t *testing.T) {
 		c.HangUp()
 		time.Sleep(26 * time.Hour)
 		o.equal(strings.Join(o.store.AllKeys(), " "), user)
-		o.equal(strings.Join(slices.Sorted(slices.Values(o.mailbox().names)), " "), pinName+" "+settingsName)
+		var names []string
+		for _, r := range o.mailbox().records {
+			names = append(names, r.Name)
+		}
+		o.equal(strings.Join(slices.Sorted(slices.Values(names)), " "), pinName+" "+settingsName)
 	})
 }
 
@@ -246,7 +250,7 @@ func TestTheOwnerListensAndDeletes(t *testing.T) {
 func TestAMessageWithoutItsAudioStaysNew(t *testing.T) {
 	inOffice(t, func(o *office) {
 		o.leave(440, time.Second)
-		o.must(o.mailbox().Messages[0].Audio.Delete(o.Context(), &o.store))
+		o.must(o.store.DeleteBlob(o.Context(), o.mailbox().Messages[0].Audio))
 		c := o.retrieve(user, "4711#1")
 		c.Expect("cannot be played now.")
 		c.Press("*")

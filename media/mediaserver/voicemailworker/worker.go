@@ -21,8 +21,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"sync"
-	"time"
+	"sync/atomic"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
@@ -31,11 +30,7 @@ import (
 	"bellwether/media/mediaserver"
 )
 
-const (
-	pollInterval  = 250 * time.Millisecond
-	sweepInterval = time.Minute
-	maxQueued     = 1024 // messages of the media server that wait for their shard
-)
+const maxQueued = 1024 // messages of the media server that wait for their shard
 
 var loopback = netip.MustParseAddrPort("127.0.0.1:0")
 
@@ -47,6 +42,7 @@ type Config struct {
 	RTPLow, RTPHigh uint16
 	MaxCalls        int
 	MaxBytes        int64 // of all audio
+	OutsideHSS      bool  // a user may be no subscriber while not registered
 }
 
 // Kind returns the worker kind voicemail for one process.
@@ -64,7 +60,9 @@ type group struct {
 	ctx    context.Context // ends with the role
 	stop   context.CancelFunc
 
-	changing sync.Mutex // held while mailboxes and attendants are made, removed or published
+	outsideHSS  bool
+	changing    chan struct{} // capacity 1; see exclusively
+	unpublished atomic.Bool   // a change of the store has not reached the cluster state
 }
 
 var (
@@ -80,12 +78,13 @@ func (cfg Config) start(env role.Env) (role.Role, error) {
 	}
 	addr := socket.LocalAddr().(*net.UDPAddr).AddrPort()
 	g := &group{env: env, socket: socket, store: loadStore(env, cfg.MaxBytes)}
+	g.outsideHSS, g.changing = cfg.OutsideHSS, make(chan struct{}, 1)
 	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain}
 	g.server, err = mediaserver.Start(mediaserver.Config{
 		SIP: loopback, Proxy: addr.String(), Trusted: func(source netip.AddrPort) bool { return source == addr },
 		Domain: cfg.Domain, RTP: cfg.Address, Public: cfg.PublicAddress, RTPLow: cfg.RTPLow, RTPHigh: cfg.RTPHigh,
 		DSCP:     func() int { return env.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
-		MaxCalls: cfg.MaxCalls, State: env.State, Store: g.store, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
+		MaxCalls: cfg.MaxCalls, State: env.State, Store: ownedStore{g.store, cfg.OutsideHSS}, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
 	})
 	if err != nil {
 		return nil, errors.Join(err, socket.Close())
@@ -143,28 +142,6 @@ func (g *group) receive() {
 				l.Receive(m, transaction.Peer{Flow: g.Server})
 			}
 		})
-	}
-}
-
-// maintain sweeps the store, and keeps the cluster state in step with the store while
-// this group has the mailboxes.
-func (g *group) maintain() {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for due := time.Now(); ; {
-		select {
-		case <-g.ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if holder, _ := g.env.State().VoicemailGroup(); holder.ID != g.Group || !g.env.Serving() || time.Now().Before(due) {
-			continue
-		}
-		g.store.dropExpired()
-		if err := g.publishAll(); err != nil {
-			g.env.Log.Warn("publish the list of mailboxes and attendants; retrying in a minute", "err", err)
-		}
-		due = time.Now().Add(sweepInterval)
 	}
 }
 

@@ -104,7 +104,7 @@ func (r *Replica) announce(changed []string) {
 }
 
 func (r *Replica) listed(mailbox string) bool {
-	return r.State().MediaServices(mailbox).RingSeconds > 0
+	return r.State().UserServices(mailbox).Mailbox()
 }
 
 // startTicking is called with mu held.
