@@ -2,7 +2,6 @@ package cscftest_test
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +11,6 @@ import (
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/media/mediaserver/voicemailworker"
 )
 
 const (
@@ -22,12 +20,12 @@ const (
 )
 
 // mediaServer adds a voicemail worker, with a mailbox for bob and an attendant at 100.
-// The test plays the media server behind the worker's real relay.
+// The test plays the media server.
 func (c *ims) mediaServer(t testing.TB) *Phone {
 	g := c.AddGroup(state.Voicemail, "a")
 	server := c.NewPhone("a", "127.0.0.1:40001", "", "")
 	e := c.NewEngineAt(g, "media")
-	e.Play(&voicemailworker.Relay{Host: e, Group: g, Sealer: c.Sealer, Addr: netip.MustParseAddrPort("127.0.0.1:40000"), Server: server.Flow})
+	e.Play(mediaPeer{g, c.Sealer, server})
 	c.serve(e)
 	server.Direct = func(m *sipmsg.Message) { e.Deliver(transaction.Peer{Flow: server.Flow}, m) }
 	cmds, err := c.State().PublishServices(map[string]state.UserServices{

@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
+	"bellwether/media/mediaserver"
 )
 
 const (
@@ -47,8 +48,8 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 func (p *PN) callee(invite, resp *sipmsg.Message) string {
 	contact, _ := sipmsg.ParseNameAddr(top(resp, sipmsg.Contact))
 	u, _ := sipmsg.ParseURI(contact.URI)
-	if addr, _ := u.HostPort(); addr == p.media.Addr() {
-		return "sip:" + u.User + "@" + p.cfg.Home.Domain
+	if u.Host == mediaserver.Host {
+		return "sip:media@" + p.cfg.Home.Domain
 	}
 	return p.identity(invite.RequestURI())
 }

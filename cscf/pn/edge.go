@@ -135,9 +135,8 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	// A phone without a NAT takes the datagrams of another PN, and some NATs let them in.
 	flow := sipmsg.Flow{Transport: t.Transport, Remote: t.Remote, Conn: t.Conn}
 	if !t.Remote.IsValid() {
-		flow.Remote = p.media.Addr()
-	}
-	if !p.sockets.has(flow) {
+		flow = mediaFlow
+	} else if !p.sockets.has(flow) {
 		return transaction.Peer{}, false
 	}
 	p.sdpTo(m, flow)

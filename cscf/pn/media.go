@@ -1,8 +1,6 @@
 package pn
 
 import (
-	"net/netip"
-
 	"bellwether/cscf/service/diversion"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
@@ -13,34 +11,16 @@ import (
 // Every PN has a media server for voicemail and attendants, whose store is the ring. A
 // request goes to the server of its sender's PN, which the sender is known to reach.
 
-const (
-	rtpLow, rtpHigh = 32000, 32767
-	maxMediaCalls   = 100
-)
-
-// startMedia starts a server that takes SIP from this PN alone, on the loopback interface.
-func (p *PN) startMedia() (*mediaserver.Server, error) {
-	loopback := netip.IPv6Loopback()
-	if p.cfg.SIP.Addr().Is4() {
-		loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	}
-	return mediaserver.Start(mediaserver.Config{
-		SIP: netip.AddrPortFrom(loopback, 0), Proxy: p.cfg.SIP.String(), Trusted: func(source netip.AddrPort) bool { return source == p.cfg.SIP },
-		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, RTPLow: rtpLow, RTPHigh: rtpHigh, MaxCalls: maxMediaCalls,
-		Store: p, Log: p.cfg.Log,
-	})
-}
-
 // sdpFrom notes, for the media server, from where a message enters the ring.
 func (p *PN) sdpFrom(m *sipmsg.Message, f sipmsg.Flow) {
-	if f.Remote != p.media.Addr() {
+	if !isMedia(f) {
 		sdp.SetSource(m, f.Remote.Addr())
 	}
 }
 
 // sdpTo keeps that note from a phone.
 func (p *PN) sdpTo(m *sipmsg.Message, f sipmsg.Flow) {
-	if f.Remote != p.media.Addr() {
+	if !isMedia(f) {
 		m.RemoveNamed(sdp.SourceHeader)
 	}
 }

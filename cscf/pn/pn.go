@@ -103,6 +103,8 @@ type PN struct {
 	peers    []chord.Peer          // by that number less one
 	logGuess rate.Sometimes
 	uses     map[string]*digest.Uses
+
+	mediaLayer *transaction.Layer // below media; also under sipMu
 }
 
 // Start opens the SIP ports and enters the ring. It returns when phones are served, or
@@ -258,6 +260,8 @@ func (e env) Send(to transaction.Peer, raw []byte) {
 	switch {
 	case to.Group != 0:
 		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
+	case isMedia(to.Flow):
+		e.overMediaFlow(e.mediaLayer, raw)
 	case !e.sockets.send(to.Flow, raw):
 		e.post(func() { e.layer.Unreachable(to) })
 	}

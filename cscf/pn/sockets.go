@@ -123,8 +123,7 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		source.Flow = r.id
 	}
 	s.mu.Unlock()
-	own := f.Remote == p.media.Addr()
-	if !own && !p.guard.Admit(source, now).Passes() {
+	if !p.guard.Admit(source, now).Passes() {
 		return
 	}
 	m := new(sipmsg.Message)
@@ -135,7 +134,7 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		}
 		return
 	}
-	if !own && source.Flow == 0 && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
+	if source.Flow == 0 && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
 		if !p.guard.Stranger(source, now).Passes() {
 			return
 		}

@@ -132,7 +132,7 @@ func (p *PN) entry(scope string, t flowToken, secure bool) string {
 
 // tokenOf returns the flow of a phone's request.
 func (p *PN) tokenOf(m *sipmsg.Message, f sipmsg.Flow) flowToken {
-	if f.Remote == p.media.Addr() {
+	if isMedia(f) {
 		return flowToken{PN: p.self, Transport: f.Transport}
 	}
 	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))

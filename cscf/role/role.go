@@ -23,6 +23,7 @@ import (
 	"net/netip"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/report/cdr"
@@ -125,6 +126,9 @@ type Env struct {
 	Sealer *token.Sealer
 	Log    *slog.Logger
 
+	// Machine opens the role's own sockets.
+	Machine machine.Machine
+
 	// Store holds the group's records, under Group.ID, if the kind is
 	// state.Replicated. Keys that begin with "pending/" are the worker process's.
 	Store   ha.Store
@@ -176,16 +180,6 @@ type Role interface {
 	Stats() Stats
 	// Stop ends the role's timers and goroutines. Requests in progress may still end.
 	Stop()
-}
-
-// Transport is a role that is a transaction.User and has a socket of its own, in
-// place of the fronts, for the peers that are no groups. It hands what it receives
-// there to the layer of [Env.Do].
-type Transport interface {
-	// SentBy returns the host:port of the role's Via.
-	SentBy() string
-	// Send does not block. It is called only while the group is served here.
-	Send(to sipmsg.Flow, raw []byte)
 }
 
 // Stats is a role's part of its worker's load report.

@@ -53,7 +53,7 @@ func TestServicesFollowTheAdminAndOtherRecordsStay(t *testing.T) {
 	}
 	expect(state.UserServices{RingSeconds: 7, Attendant: true})
 	must(0, errors.Join(a.RemoveMailbox(ctx, "1001"), a.RemoveAttendant(ctx, "1001")))
-	if keys, records := a.Store.(*kvtest.Store).Keys(), must(a.Store.Get(ctx, owner)); len(keys) != 1 || len(records) != 1 {
+	if keys, records := a.Store.(*kvtest.Store).AllKeys(), must(a.Store.Get(ctx, owner)); len(keys) != 1 || len(records) != 1 {
 		t.Errorf("the keys %v and the records %v are left", keys, records)
 	}
 }

@@ -33,7 +33,6 @@ type engine struct {
 	port     uint16 // at which its process takes messages for it by itself
 	role     role.Role
 	user     transaction.User // the role; nil if it takes no SIP messages
-	wire     role.Transport   // the role; nil if the fronts carry its messages
 	found    rpc.Held         // what the group had at the start
 	layerCfg transaction.Config
 	layers   []*transaction.Layer // by shard; nil until first used
@@ -164,10 +163,6 @@ func (v *shardEnv) Pass(to transaction.Peer, m *sipmsg.Message) {
 // carry sends a message of an engine that speaks. A request over a connection is
 // not repeated, so one that cannot even leave fails at once.
 func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
-	if v.e.wire != nil && to.Group == 0 {
-		v.e.wire.Send(to.Flow, raw)
-		return
-	}
 	connected := to.Group == 0 && to.Flow.Transport.Reliable()
 	if connected {
 		v.e.awaited.note(to.Flow, v.shard, time.Now())

@@ -23,7 +23,7 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 		return fmt.Errorf("this version does not know the kind %q of group %d; upgrade the node", g.Kind, g.ID)
 	}
 	env := role.Env{
-		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: e.store(), Doubted: doubted,
+		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: e.store(), Doubted: doubted, Machine: p.machine,
 		ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr),
 		Serving: e.serving, Do: e.do, Query: p.query, Trace: p.trace.Add, Emergency: p.emergencyCall, Bound: e.bound,
 	}
@@ -36,8 +36,8 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 	}
 	e.role = r
 	e.user, _ = r.(transaction.User)
-	if e.wire, _ = r.(role.Transport); e.wire != nil {
-		e.layerCfg.SentBy = func(transaction.Peer) string { return e.wire.SentBy() }
+	if !g.Kind.Is(state.SIPEntry) { // responses find it by the token alone
+		e.layerCfg.SentBy = func(transaction.Peer) string { return string(g.Kind) + ".invalid" }
 	}
 	return nil
 }

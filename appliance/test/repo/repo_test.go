@@ -97,7 +97,7 @@ var imports = map[string][]string{
 	"ha":               {"ha/pair"},
 	"ha/chord/overlay": {"ha", "ha/chord"},
 	"ha/chord/sim":     {"ha/chord"},
-	"media/...":        sip("media/...", "cscf/hss/digest", "cscf/report/...", "cscf/role", "cscf/routing/locate", "cscf/routing/token", "cscf/service/...", "cscf/ua/...", "controller/api", "ha"),
+	"media/...":        sip("media/...", "cscf/hss/digest", "cscf/report/...", "cscf/role", "cscf/routing/locate", "cscf/routing/token", "cscf/service/...", "cscf/ua/...", "controller/api", "controller/machine", "ha"),
 	"tui/...":          {"tui/...", "controller/api", "controller/backend/trunking/routefile", "controller/provisioning"},
 }
 

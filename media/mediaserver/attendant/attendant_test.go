@@ -218,3 +218,23 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestAMenuRepeatsItsPromptAfterAFailover(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		store := &kvtest.Store{}
+		a := save(t, store, office)
+		successor := func(c ivr.Call) { Dialogue{Call: c, Attendant: a, Store: store}.Run() }
+		c := dial(t, store, a, "2027-01-04T11:59:59+01:00")
+		c.Press("2")
+		c.Expect("For more options") // and now the office is closed
+		c = c.FailOver(successor)
+		if before := c.Expect("For extension two zero"); before != "" {
+			t.Errorf("heard %q", before)
+		}
+		c.Press("1")
+		c.Expect("One moment")
+		if got := c.FailOver(successor).Rest(); got != "[transfer sip:20@example.net]" {
+			t.Errorf("heard %q", got)
+		}
+	})
+}

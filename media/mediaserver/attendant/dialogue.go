@@ -1,6 +1,7 @@
 package attendant
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"strings"
@@ -27,30 +28,56 @@ type Dialogue struct {
 	Log     *slog.Logger
 }
 
+const dialogueName = "attendant" // in a call's checkpoint
+
+// position is where a caller is. It is stored.
+type position struct {
+	Menu     string `json:"menu,omitempty"`   // "": the first one
+	Closed   bool   `json:"closed,omitempty"` // when the call began
+	Steps    int    `json:"steps,omitempty"`
+	Transfer string `json:"transfer,omitempty"` // the target of one in progress
+}
+
 // Run returns when the call is to be ended. Targets without a domain have the attendant's.
 func (d Dialogue) Run() {
 	c, menus := d.Call, d.Attendant.menus
 	_, domain, _ := strings.Cut(d.Attendant.Number, "@")
 	m, welcome := menus[mainMenu], []ivr.Clip{prompt.Welcome}
-	if !d.Attendant.Open(time.Now()) {
+	var at position
+	if !c.Restore(dialogueName, &at) {
+		at.Closed = !d.Attendant.Open(time.Now())
+	}
+	if at.Closed {
 		if m, welcome = d.Attendant.afterHours(), append(welcome, prompt.Closed); m == nil {
 			c.Say(append(welcome, prompt.Goodbye)...)
 			return
 		}
 	}
-	for step := 0; step < maxSteps && !c.Ended(); step++ {
-		a := d.choose(m, d.prompt(m, welcome))
+	if at.Steps > 0 {
+		m, welcome = cmp.Or(menus[at.Menu], m), nil // the operator may have changed the menus
+	}
+	for ; at.Steps < maxSteps && !c.Ended(); at.Steps++ {
+		c.Checkpoint(dialogueName, at)
+		a := action{verb: transfer, target: at.Transfer}
+		if at.Transfer == "" {
+			a = d.choose(m, d.prompt(m, welcome))
+		}
 		user, _ := Resolve(a.target, domain) // checked by Parse, where it is a user
 		switch welcome = nil; a.verb {
 		case submenu:
-			m = menus[a.target]
+			m, at.Menu = menus[a.target], a.target
 		case transfer:
-			c.Say(prompt.Transferring)
+			if at.Transfer == "" {
+				at.Transfer = a.target
+				c.Checkpoint(dialogueName, at)
+				c.Say(prompt.Transferring)
+			}
 			err := c.Transfer(user)
-			if err == nil {
+			if at.Transfer = ""; err == nil {
 				return
 			}
 			d.Log.Info("the attendant's transfer has failed", "attendant", d.Attendant.Number, "target", user, "err", err)
+			c.Checkpoint(dialogueName, at)
 			c.DiscardKeys()
 			c.Say(prompt.TransferFailed)
 		case mailbox:

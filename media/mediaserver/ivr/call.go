@@ -3,15 +3,17 @@
 //
 // A dialogue is plain sequential code on a Call. A Call runs on a Line, which is a
 // Session with its SIP dialog and RTP stream, or the fake of package ivrtest. All audio
-// at these interfaces is mu-law at 8 kHz. There is no RTCP, no SRTP, and no detection of
-// keys in the audio.
+// at these interfaces is mu-law at 8 kHz. There is no RTCP, and no detection of keys in the
+// audio.
+//
+// Another server can continue a call from its records: the SIP session, the dialogue's last
+// Checkpoint, and the recording in progress.
 //
 // After the end of the call every method returns at once, and Hangup in place of a key.
-//
-// Lock order: Session.mu, then stream.mu.
 package ivr
 
 import (
+	"context"
 	"strings"
 	"time"
 
@@ -50,10 +52,24 @@ type Line interface {
 	Listen(on bool)
 	// Heard returns the audio that was collected since the last call.
 	Heard() []byte
+	// Inherited returns what earlier servers have collected since the last Erase.
+	Inherited() []byte
+	// Erase deletes the collected audio from the call's records.
+	Erase()
+	// Checkpoint stores where a dialogue is, as JSON, in place of the last position.
+	Checkpoint(dialogue string, position any)
+	// Restore reads the position at which an earlier server has left the call. It reports
+	// false unless that is a position of this dialogue.
+	Restore(dialogue string, position any) bool
 	// Transfer asks the caller's phone to call a URI, and waits for the result.
 	Transfer(uri string) error
 	// Done is closed when the call has ended.
 	Done() <-chan struct{}
+	// Hangup ends the call. Its records stay until the dialogue returns.
+	Hangup(cause string)
+	// Context ends when this server gives the call up, and before Done is closed for that
+	// reason. The dialogue must then store nothing, since another server may continue it.
+	Context() context.Context
 }
 
 // Call is used by one goroutine.
@@ -140,19 +156,21 @@ const (
 	frameTime    = 20 * time.Millisecond
 	frameSamples = g711.Rate / 50
 
-	pollInterval   = 200 * time.Millisecond
+	pollInterval   = 80 * time.Millisecond // also the most audio that is not in the records
 	silenceTimeout = 8 * time.Second
 	soundLevel     = 150 // mean amplitude of a frame, about 45 dB below full scale
 	minSound       = 20  // frames; more than a click, or the echo of the beep
 )
 
 // Record records until #, silence, limit or the end of the call. It returns the audio
-// without the silence at its end; nil if there was no sound. progress, if not nil, gets
-// growing prefixes of the result, must not block, and ends the recording by returning false.
-func (c Call) Record(limit time.Duration, progress func([]byte) bool) []byte {
-	c.DiscardKeys()
+// without the silence at its end; nil if there was no sound. It continues an inherited
+// recording, so Erase must come between two recordings.
+func (c Call) Record(limit time.Duration) []byte {
+	r := c.inherited(limit)
+	if len(r.audio) == 0 {
+		c.DiscardKeys()
+	}
 	c.Listen(true)
-	r := recording{limit: int(limit.Seconds() * g711.Rate)}
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
 	// Time is counted in polls, so that a stall of the process is not taken for silence.
@@ -167,12 +185,21 @@ func (c Call) Record(limit time.Duration, progress func([]byte) bool) []byte {
 			if r.add(c.Heard()) {
 				silent = 0
 			}
-			more = elapsed < limit && len(r.audio) < r.limit && silent < silenceTimeout && (progress == nil || progress(r.sound()))
+			more = elapsed < limit && len(r.audio) < r.limit && silent < silenceTimeout
 		}
 	}
 	c.Listen(false)
 	r.add(c.Heard())
 	return r.sound()
+}
+
+// Recorded returns the result of a Record that has ended at an earlier server.
+func (c Call) Recorded(limit time.Duration) []byte { return c.inherited(limit).sound() }
+
+func (c Call) inherited(limit time.Duration) *recording {
+	r := &recording{limit: int(limit.Seconds() * g711.Rate)}
+	r.add(c.Inherited())
+	return r
 }
 
 // recording tells sound from silence.

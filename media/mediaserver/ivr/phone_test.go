@@ -1,7 +1,9 @@
 package ivr
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"sync"
@@ -41,6 +43,9 @@ type phone struct {
 	cseq      int
 	deliver   udp.Handler
 	source    netip.Addr // of its SIP, as the proxy states it
+	records   memoryRecords
+	stop      context.CancelFunc // the server
+	events    chan func()        // of the shard
 
 	mu       sync.Mutex
 	received []rtp.Packet
@@ -65,13 +70,53 @@ func (s sent) reply(status int, body string) {
 func withPhone(t *testing.T, test func(*phone)) {
 	virtualtime.Test(t, func(t *testing.T) {
 		p := &phone{T: t, cause: make(chan string, 1), responses: make(chan *sipmsg.Message, 100), requests: make(chan sent, 100)}
+		p.events = make(chan func(), 1000)
+		go func() {
+			for {
+				select {
+				case fn := <-p.events:
+					fn()
+				case <-t.Context().Done():
+					return
+				}
+			}
+		}()
 		test(p)
 		p.session.Hangup("the test has ended")
 		time.Sleep(time.Minute)
 		if synctest.Wait(); !p.closed {
 			t.Error("the RTP socket is still open")
 		}
+		if left := p.records.Load(""); len(left) > 0 {
+			t.Errorf("%d records are left", len(left))
+		}
 	})
+}
+
+func (p *phone) Post(fn func())          { p.events <- fn }
+func (p *phone) Hold(string) func(error) { return func(error) {} }
+
+func (p *phone) After(d time.Duration, fn func()) func() {
+	t := time.AfterFunc(d, func() { p.Post(fn) })
+	return func() { t.Stop() }
+}
+
+func (p *phone) Send(m *sipmsg.Message, respond func(dialog.Response)) {
+	p.requests <- sent{m, func(r dialog.Response) { p.Post(func() { respond(r) }) }}
+}
+
+func (p *phone) inShard(fn func()) {
+	p.Post(fn)
+	synctest.Wait()
+}
+
+func (p *phone) endpoint(at netip.Addr) *Endpoint {
+	e := &Endpoint{
+		Public: at, Records: &p.records, Log: slog.New(slog.DiscardHandler), Serving: func() bool { return true },
+		Listen: func(h udp.Handler) (Socket, error) { p.deliver = h; return p, nil }, Destinations: stream.Destinations{Own: at},
+	}
+	e.Context, p.stop = context.WithCancel(p.Context())
+	return e
 }
 
 func (p *phone) Addr() netip.AddrPort { return serverAddr }
@@ -110,7 +155,7 @@ func (p *phone) request(method, body string, headers ...string) dialog.Request {
 	}
 	tag := ""
 	if p.session != nil {
-		tag = ";tag=" + p.session.Tag()
+		tag = ";tag=" + p.session.ID().ToTag
 	}
 	if strings.HasPrefix(body, "v=0") {
 		headers = append(headers, "Content-Type: application/sdp")
@@ -127,16 +172,10 @@ func (p *phone) request(method, body string, headers ...string) dialog.Request {
 
 // invite returns the response to a first INVITE.
 func (p *phone) invite(dialogue func(Call), body string, headers ...string) *sipmsg.Message {
-	e := &Endpoint{
-		Account: dialog.Account{User: "media", Addr: serverAddr, Transport: sipmsg.UDP, Pinned: true}, Public: serverAddr.Addr(),
-		Send:   func(m *sipmsg.Message, respond func(dialog.Response)) { p.requests <- sent{m, respond} },
-		Listen: func(h udp.Handler) (Socket, error) { p.deliver = h; return p, nil },
-
-		Destinations: stream.Destinations{Own: serverAddr.Addr()},
-	}
 	r := p.request("INVITE", body, headers...)
-	p.session, _ = e.NewSession(r.Message)
-	go func() { p.cause <- p.session.Run(r, dialogue) }()
+	p.session = p.endpoint(serverAddr.Addr()).NewSession(Service{})
+	p.inShard(func() { p.session.Answer(p, r) })
+	go func() { p.cause <- p.session.Run(dialogue) }()
 	return <-p.responses
 }
 
@@ -148,13 +187,11 @@ func (p *phone) connect(dialogue func(Call), headers ...string) *sipmsg.Message 
 }
 
 func (p *phone) ack(body string) {
-	p.session.Handle(p.request("ACK", body))
-	synctest.Wait()
+	p.inShard(func() { p.session.Handle(p.request("ACK", body)) })
 }
 
 func (p *phone) send(method, body string, headers ...string) *sipmsg.Message {
-	p.session.Handle(p.request(method, body, headers...))
-	synctest.Wait()
+	p.inShard(func() { p.session.Handle(p.request(method, body, headers...)) })
 	return <-p.responses
 }
 

@@ -19,15 +19,19 @@ const (
 
 // tape orders received audio by its timestamps, with silence for what was lost or not sent.
 type tape struct {
-	began time.Time
-	audio []byte
-	read  int // samples before audio
+	began  time.Time // zero: at the first packet
+	audio  []byte
+	read   int // samples before audio
+	copied int // samples that fresh has returned
 
 	anchored   bool
 	ssrc, zero uint32 // zero is the timestamp of the first sample
 }
 
 func (t *tape) write(ssrc, timestamp uint32, audio []byte, now time.Time) {
+	if t.began.IsZero() {
+		t.began = now
+	}
 	end := t.read + len(t.audio)
 	due := max(end, int(now.Sub(t.began).Seconds()*g711.Rate)-len(audio))
 	at := int(int32(timestamp - t.zero))
@@ -41,6 +45,14 @@ func (t *tape) write(ssrc, timestamp uint32, audio []byte, now time.Time) {
 		t.audio = append(t.audio, bytes.Repeat([]byte{g711.PCMU.Silence()}, gap)...)
 	}
 	copy(t.audio[at:], audio)
+}
+
+// fresh returns a copy of what has come since its last call, without waiting for late
+// packets. It precedes take.
+func (t *tape) fresh() []byte {
+	audio := bytes.Clone(t.audio[t.copied-t.read:])
+	t.copied += len(audio)
+	return audio
 }
 
 // take removes and returns all but the last keep samples.

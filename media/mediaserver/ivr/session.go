@@ -1,280 +1,289 @@
 package ivr
 
 import (
-	"math/rand/v2"
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"sync"
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
-	"bellwether/media/offer"
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"
 )
 
-// Methods is the value of Allow.
-const Methods = "INVITE, ACK, BYE, CANCEL, OPTIONS, INFO, UPDATE, NOTIFY, SUBSCRIBE"
+// Host is the server's name in SIP. It has no address: only its proxies reach it.
+const Host = "media.invalid"
 
 const (
-	t1, t2     = 500 * time.Millisecond, 4 * time.Second // RFC 3261 §17.1.1.1
-	ackTimeout = 64 * t1
-	byeTimeout = 2 * time.Second // how long Run waits for the response
+	rtpTimeout  = time.Minute
+	holdTimeout = 10 * time.Minute
+	maxDuration = 4 * time.Hour   // of a call
+	byeTimeout  = 2 * time.Second // how long Run waits for the response
 )
 
 // Endpoint is what the sessions of a server share.
 type Endpoint struct {
-	Account dialog.Account
-	Send    func(*sipmsg.Message, func(dialog.Response)) // as of ua.UA
-	Listen  func(udp.Handler) (Socket, error)
-	Public  netip.Addr // in SDP
+	Context     context.Context // that of Line
+	Domain      string
+	RecordRoute string  // if not "", responses have it, and assert the service's identity
+	Records     Records // nil: calls end with the server
+	Log         *slog.Logger
 
+	Listen       func(udp.Handler) (Socket, error)
+	Public       netip.Addr // in SDP
 	Destinations stream.Destinations
+	Serving      func() bool // whether RTP may be sent
 }
 
-// Session is the Line of a received INVITE. It is safe for concurrent use.
+// Shard runs the SIP events of a call, one at a time.
+type Shard interface {
+	ua.Transport
+	// Post runs fn in the shard. It is safe from any goroutine.
+	Post(fn func())
+	// Hold is that of transaction.Layer.
+	Hold(callID string) (release func(error))
+}
+
+// Service is what the first INVITE has asked for. It is stored.
+type Service struct {
+	URI      string `cbor:"1,keyasint"`
+	Asserted string `cbor:"2,keyasint,omitempty"` // the caller's identity, if the proxy states one
+	From     string `cbor:"3,keyasint,omitempty"` // for display
+	Number   string `cbor:"4,keyasint,omitempty"` // to be spoken
+}
+
+// Session is the Line of a received INVITE. Answer or Resume comes first, and then Run. The
+// methods that take a Shard or a SIP message are called in the shard.
 type Session struct {
 	*rtpSession
-	endpoint    *Endpoint
-	established chan struct{} // closed at the first ACK
-	done        chan struct{}
-	released    chan struct{} // closed when a BYE was received or answered
+	endpoint  *Endpoint
+	key       string // of its record
+	first     record // as it was answered or inherited
+	call      context.Context
+	end       context.CancelCauseFunc
+	connected chan struct{} // closed when the caller has our media address
+	closed    chan struct{} // closed when a BYE was received or answered
+	referred  chan error    // capacity 1
+	shard     Shard
 
-	mu       sync.Mutex
-	dialog   dialog.Dialog
+	// Of the dialogue's goroutine.
+	inherited []byte // audio
+	referring bool   // a predecessor has sent the REFER of the next Transfer
+
+	// Of the shard.
+	sip      *ua.Session
 	sdp      negotiation
-	pending  *accepted // waits for its ACK
-	ended    string    // the cause; "" during the call
+	record   record
+	segments []int     // the offsets of those in the records
+	recorded int       // samples
 	active   time.Time // of the last request
-	timer    sessionTimer
-	transfer chan error // capacity 1; nil unless a REFER is in progress
+	deleted  bool
 }
 
-// accepted is an INVITE that got a 2xx.
-type accepted struct {
-	cseq    uint32
-	offered bool // the ACK has the answer
+// NewSession returns the session for an INVITE.
+func (e *Endpoint) NewSession(service Service) *Session {
+	return e.newSession(recordPrefix+strings.ToLower(rand.Text()[:16]), record{Service: service, Began: time.Now().Unix()})
 }
 
-// NewSession opens the RTP socket for an INVITE. Run must follow.
-func (e *Endpoint) NewSession(invite *sipmsg.Message) (*Session, error) {
+func (e *Endpoint) newSession(key string, r record) *Session {
 	s := &Session{
-		rtpSession: newRTPSession(e.Destinations), endpoint: e, dialog: dialog.Accept(invite), active: time.Now(),
-		established: make(chan struct{}), done: make(chan struct{}), released: make(chan struct{}),
+		rtpSession: newRTPSession(e.Destinations), endpoint: e, key: key, first: r, record: r, referring: r.SIP.Referring,
+		connected: make(chan struct{}), closed: make(chan struct{}), referred: make(chan error, 1),
 	}
-	var err error
-	if s.socket, err = e.Listen(s.receive); err != nil {
-		return nil, err
-	}
-	s.sdp = negotiation{port: s.socket.Addr().Port(), event: ownEvent, local: offer.Session{ID: uint64(rand.Uint32()), Addr: e.Public}}
-	return s, nil
+	s.call, s.end = context.WithCancelCause(e.Context)
+	return s
 }
 
-// Tag returns the To tag of the requests that belong to the session.
-func (s *Session) Tag() string { return s.dialog.LocalTag }
+// Answer answers the INVITE, or refuses it and ends the call.
+func (s *Session) Answer(shard Shard, invite dialog.Request) {
+	if s.attach(shard, false); s.socket == nil {
+		invite.Reply(503)
+		s.Hangup("no RTP port")
+		close(s.closed)
+		s.sip = nil
+	} else if s.sip.Receive(invite) {
+		s.sip.Answer()
+		s.first.SIP = s.sip.State()
+	}
+}
+
+// Resume continues an inherited call, and offers the caller this server's media address. It
+// reports false if the session has begun already.
+func (s *Session) Resume(shard Shard) bool {
+	switch {
+	case s.shard != nil:
+		return false
+	case s.record.PeerLeft:
+		s.shard = shard
+		s.Hangup(string(ua.PeerLeft))
+		close(s.closed)
+		return true
+	}
+	s.listening = len(s.inherited) > 0 // RTP may be faster than the answer
+	s.attach(shard, true)
+	s.sdp.restore(s.record.Media)
+	if s.sip.Restore(s.record.SIP); s.sip.Phase() == ua.Ended {
+		s.Hangup("the predecessor has hung up")
+	}
+	s.sip.Reinvite()
+	return true
+}
+
+// attach opens the RTP socket, and makes the SIP session.
+func (s *Session) attach(shard Shard, resumed bool) {
+	var local netip.AddrPort
+	if socket, err := s.endpoint.Listen(s.receive); err != nil {
+		s.endpoint.Log.Error("the media server cannot serve a call", "err", err)
+	} else {
+		s.socket, local = socket, netip.AddrPortFrom(s.endpoint.Public, socket.Addr().Port())
+	}
+	s.shard, s.sdp, s.active = shard, newNegotiation(local, s.configure), time.Now()
+	connect := sync.OnceFunc(func() { close(s.connected) })
+	cfg := ua.Config{
+		Account: dialog.Account{Transport: sipmsg.UDP, Pinned: true}, Transport: shard, Media: &s.sdp, Allow: "INFO", Supported: "replaces",
+		Save: func(func()) { s.save() }, Edit: s.edit, Negotiated: connect, Request: s.info, Referred: s.transferred, Ended: s.ended,
+		Closed: func() { close(s.closed) },
+	}
+	if !resumed {
+		cfg.Established = connect
+	}
+	s.sip = ua.New(cfg)
+}
+
+func (s *Session) edit(m *sipmsg.Message) {
+	if _, has := m.Value(sipmsg.Contact); has {
+		m.Set(sipmsg.Contact, "<sip:media@"+Host+">")
+	}
+	if route := s.endpoint.RecordRoute; route != "" && s.sip.Phase() == ua.Early {
+		service, _ := sipmsg.ParseURI(s.record.Service.URI)
+		m.Push(sipmsg.RecordRoute, route)
+		m.Set(sipmsg.PAssertedIdentity, "<"+service.AOR()+">") // for the call record
+	}
+}
+
+func (s *Session) ended(e ua.End) {
+	if s.record.PeerLeft = e.Cause == ua.PeerLeft; e.Cause != ua.Refused {
+		s.save()
+	}
+	s.Hangup(string(e.Cause))
+}
+
+func (s *Session) info(r dialog.Request) {
+	if key, known := infoKey(r.Message); known {
+		s.pressByInfo(key)
+		r.Reply(200)
+	} else {
+		r.Reply(415)
+	}
+}
+
+// Handle answers a request, and reports false for one of another session.
+func (s *Session) Handle(r dialog.Request) bool {
+	if s.sip == nil || !s.sip.Matches(r.Message) {
+		return false
+	}
+	s.active = time.Now()
+	s.sip.Handle(r)
+	return true
+}
+
+// Stray takes a 2xx to an INVITE that has no transaction.
+func (s *Session) Stray(m *sipmsg.Message) {
+	if s.sip != nil && m.FromTag() == s.ID().ToTag {
+		s.sip.Stray(m)
+	}
+}
+
+// ID names the dialog.
+func (s *Session) ID() ua.Replaces {
+	d := &s.first.SIP.Dialog
+	return ua.Replaces{CallID: d.CallID, ToTag: d.LocalTag, FromTag: d.RemoteTag}
+}
+
+// Service returns what the caller has asked for.
+func (s *Session) Service() Service { return s.first.Service }
 
 // Done implements Line.
-func (s *Session) Done() <-chan struct{} { return s.done }
+func (s *Session) Done() <-chan struct{} { return s.call.Done() }
 
-// Run answers the INVITE, runs a dialogue once the call is established, and hangs up.
-// It returns why the call ended.
-func (s *Session) Run(invite dialog.Request, dialogue func(Call)) string {
-	defer s.socket.Close()
-	s.mu.Lock()
-	if s.ended != "" {
-		invite.Reply(503)
-	} else if !s.negotiate(invite) {
-		s.end("the INVITE was refused", false)
-	}
-	s.mu.Unlock()
+// Context implements Line.
+func (s *Session) Context() context.Context { return s.endpoint.Context }
 
+// Hangup implements Line. It is safe from any goroutine.
+func (s *Session) Hangup(cause string) { s.end(errors.New(cause)) }
+
+// post runs fn in the shard, unless the server has given the call up by then.
+func (s *Session) post(fn func()) {
+	s.shard.Post(func() {
+		if s.Context().Err() == nil {
+			fn()
+		}
+	})
+}
+
+// Run runs a dialogue once the call is connected, hangs up, and deletes the call's records. An
+// inherited dialogue runs also if the call has ended. Run returns why the call ended.
+func (s *Session) Run(dialogue func(Call)) string {
 	var wg sync.WaitGroup
+	wg.Go(s.supervise)
 	select {
-	case <-s.established:
-		wg.Go(func() { s.run(s.done) })
-		wg.Go(s.supervise)
+	case <-s.connected:
+		wg.Go(func() { s.run(s.Done(), s.endpoint.Serving) })
 		dialogue(Call{s})
-	case <-s.done:
+	case <-s.Done():
+		if s.first.Dialogue != "" {
+			dialogue(Call{s})
+		}
 	}
 	s.Hangup("the dialogue has ended")
 	wg.Wait()
+	s.post(s.delete)
+	return context.Cause(s.call).Error()
+}
+
+// supervise ends a call whose caller is gone, and releases one that has ended.
+func (s *Session) supervise() {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	for s.call.Err() == nil {
+		select {
+		case <-s.Done():
+		case <-ticker.C:
+			s.post(s.check)
+		}
+	}
+	if s.socket != nil {
+		s.socket.Close()
+	}
+	s.post(func() {
+		if s.sip != nil && s.sip.Phase() != ua.Ended {
+			s.sip.Hangup()
+			s.save()
+		}
+	})
 	select {
-	case <-s.released:
+	case <-s.closed:
+	case <-s.Context().Done():
 	case <-time.After(byeTimeout):
 	}
-	return s.ended
 }
 
-// Hangup ends the call with a BYE, unless it has ended.
-func (s *Session) Hangup(cause string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.end(cause, s.sdp.sent != nil)
-}
-
-func (s *Session) end(cause string, bye bool) {
-	if s.ended != "" {
-		return
+func (s *Session) check() {
+	heard, held := s.activity()
+	timeout := rtpTimeout
+	if held || s.sip.Referring() {
+		timeout = holdTimeout
 	}
-	s.ended, s.pending = cause, nil
-	close(s.done)
-	if !bye {
-		close(s.released)
-		return
-	}
-	release := sync.OnceFunc(func() { close(s.released) })
-	s.endpoint.Send(s.request("BYE"), func(r dialog.Response) {
-		if r.Status() >= 200 {
-			release()
-		}
-	})
-}
-
-func (s *Session) request(method string) *sipmsg.Message {
-	return s.endpoint.Account.Request(&s.dialog, method)
-}
-
-// Handle answers a request inside the dialog.
-func (s *Session) Handle(r dialog.Request) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.dialog.Matches(r.Message) || s.ended != "" && r.Method() != "BYE" {
-		r.Reply(481)
-		return
-	}
-	s.active = time.Now()
-	switch r.Method() {
-	case "ACK":
-		s.acknowledge(r)
-	case "BYE":
-		r.Reply(200)
-		s.end("the caller hung up", false)
-	case "INVITE", "UPDATE":
-		s.renegotiate(r)
-	case "INFO":
-		if key, known := infoKey(r.Message); known {
-			s.pressByInfo(key)
-			r.Reply(200)
-		} else {
-			r.Reply(415)
-		}
-	case "NOTIFY":
-		s.notified(r)
-	case "OPTIONS":
-		r.Reply(200)
-	default:
-		refusal := r.Response(405, "", "")
-		refusal.Add(sipmsg.Allow, Methods)
-		r.Respond(refusal)
-	}
-}
-
-func (s *Session) renegotiate(r dialog.Request) {
-	negotiates := r.Method() == "INVITE" || sdp.Body(r.Message) != nil
 	switch {
-	case !s.dialog.InOrder(r.Message):
-		r.Reply(500)
-	case negotiates && (s.timer.inviting || s.pending != nil && s.pending.offered):
-		r.Reply(491)
-	default:
-		s.negotiate(r)
+	case min(time.Since(heard), time.Since(s.active)) >= timeout:
+		s.Hangup("no RTP")
+	case time.Since(time.Unix(s.record.Began, 0)) >= maxDuration:
+		s.Hangup("the call has lasted too long")
 	}
-}
-
-// negotiate responds to an INVITE or UPDATE, and reports whether with a 200.
-func (s *Session) negotiate(r dialog.Request) bool {
-	if refusal := refuse(r.Message); refusal != nil {
-		r.Respond(refusal)
-		return false
-	}
-	ok, remote := r.Response(200, "", s.dialog.LocalTag), sdp.Body(r.Message)
-	if remote != nil {
-		answer, media, err := s.sdp.answer(remote)
-		if err != nil {
-			refusal := r.Response(488, "", "")
-			refusal.Add(sipmsg.Warning, "305 bellwether "+sipmsg.Quote(err.Error()))
-			r.Respond(refusal)
-			return false
-		}
-		s.configure(media, sdp.Source(r.Message))
-		ok.SetBody(sdp.ContentType, answer)
-	} else if r.Method() == "INVITE" {
-		ok.SetBody(sdp.ContentType, s.sdp.offer())
-	}
-	s.dialog.Refresh(r.Message)
-	s.timer.accept(r.Message, ok)
-	ok.Add(sipmsg.Contact, s.endpoint.Account.Contact(sipmsg.UDP))
-	ok.Add(sipmsg.Allow, Methods)
-	ok.Add(sipmsg.Supported, "timer")
-	r.Respond(ok)
-	if r.Method() == "INVITE" {
-		cseq, _ := r.CSeq()
-		s.pending = &accepted{cseq: cseq, offered: remote == nil}
-		s.retransmit(s.pending, func() { r.Respond(ok) }, t1, ackTimeout)
-	}
-	return true
-}
-
-// refuse returns the response to an INVITE or UPDATE that demands too much, or nil.
-func refuse(m *sipmsg.Message) *sipmsg.Message {
-	for option := range m.Elements(sipmsg.Require) {
-		if !strings.EqualFold(option, "timer") {
-			refusal := m.Response(420, "", "")
-			refusal.Add(sipmsg.Unsupported, option)
-			return refusal
-		}
-	}
-	if m.ToTag() == "" && dialog.Contact(m) == "" {
-		return m.Response(400, "Missing Contact", "")
-	}
-	if interval, _ := sessionExpires(m); interval > 0 && interval < minInterval && supportsTimer(m) {
-		refusal := m.Response(422, "", "")
-		refusal.AddNamed("Min-SE", wholeSeconds(minInterval))
-		return refusal
-	}
-	return nil
-}
-
-// retransmit sends a 2xx again until its ACK comes (RFC 3261 §13.3.1.4).
-func (s *Session) retransmit(a *accepted, respond func(), interval, left time.Duration) {
-	time.AfterFunc(min(interval, left), func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		switch {
-		case s.pending != a:
-		case left <= interval:
-			s.end("no ACK", true)
-		default:
-			respond()
-			s.retransmit(a, respond, min(2*interval, t2), left-interval)
-		}
-	})
-}
-
-func (s *Session) acknowledge(r dialog.Request) {
-	a := s.pending
-	if cseq, _ := r.CSeq(); a == nil || cseq != a.cseq {
-		return
-	}
-	if s.pending = nil; a.offered && !s.acceptAnswer(r.Message) {
-		return
-	}
-	select {
-	case <-s.established:
-	default:
-		close(s.established)
-	}
-}
-
-// acceptAnswer applies the answer in a message, or ends the call.
-func (s *Session) acceptAnswer(m *sipmsg.Message) bool {
-	media, err := s.sdp.accept(sdp.Body(m))
-	if err != nil {
-		s.end("the answer is not usable: "+err.Error(), true)
-		return false
-	}
-	s.configure(media, sdp.Source(m))
-	return true
 }

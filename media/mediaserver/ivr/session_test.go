@@ -23,9 +23,9 @@ func TestTheAnswerTakesTheFirstG711AndRejectsTheRest(t *testing.T) {
 func TestAnINVITEIsRefused(t *testing.T) {
 	for _, tt := range []struct{ body, header, want string }{
 		{description("9"), "Subject: G.722 only", " 488 "},
-		{strings.Replace(description("0"), "AVP", "SAVP", 1), "Subject: SRTP only", " 488 "},
+		{strings.Replace(description("0"), "AVP", "SAVP", 1), "Subject: SRTP without a key", " 488 "},
 		{"v=0\r\nm=audio", "Subject: broken", " 488 "},
-		{description("0"), "Require: timer, 100rel", "Unsupported: 100rel"},
+		{description("0"), "Require: timer, 100rel, precondition", "Unsupported: precondition"},
 		{description("0"), "Supported: timer\r\nSession-Expires: 30", "Min-SE: 90"},
 	} {
 		withPhone(t, func(p *phone) {

@@ -11,6 +11,7 @@ import (
 
 	"bellwether/media/codec/g711"
 	"bellwether/media/stream"
+	"bellwether/media/stream/secure"
 )
 
 const (
@@ -36,6 +37,7 @@ type rtpSession struct {
 	mu        sync.Mutex
 	media     media
 	peer      stream.Peer
+	srtp      secure.Session
 	events    stream.Events
 	header    rtp.Header
 	lead      int // frames of leadIn that were sent
@@ -63,6 +65,7 @@ func (s *rtpSession) configure(m media, signalling netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.peer.Signal(stream.Remote(m.remote, signalling), signalling, m.version != s.media.version, time.Now())
+	s.srtp.SetKeys(m.ours, m.theirs)
 	s.media = m
 }
 
@@ -92,23 +95,24 @@ func (s *rtpSession) Keys() <-chan byte { return s.keys }
 func (s *rtpSession) Listen(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.listening = on; on {
+	if on && !s.listening {
 		s.tape = tape{began: time.Now()}
 	}
+	s.listening = on
 }
 
-// Heard implements Line.
-func (s *rtpSession) Heard() []byte {
+// heard returns the result of Line.Heard, and the audio that is not in the records yet.
+func (s *rtpSession) heard() (ordered, fresh []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.listening {
-		return s.tape.take(reorderWindow)
+	if fresh = s.tape.fresh(); s.listening {
+		return s.tape.take(reorderWindow), fresh
 	}
-	return s.tape.take(0)
+	return s.tape.take(0), fresh
 }
 
-// run sends until done is closed.
-func (s *rtpSession) run(done <-chan struct{}) {
+// run sends while serving reports true, until done is closed.
+func (s *rtpSession) run(done <-chan struct{}, serving func() bool) {
 	began, ticker := time.Now(), time.NewTicker(frameTime)
 	defer ticker.Stop()
 	for frames := 0; ; {
@@ -118,7 +122,7 @@ func (s *rtpSession) run(done <-chan struct{}) {
 		case <-ticker.C:
 		}
 		for due := int(time.Since(began) / frameTime); frames < due; frames++ {
-			s.send(due-frames > catchUp)
+			s.send(due-frames > catchUp || !serving())
 		}
 	}
 }
@@ -144,8 +148,9 @@ func (s *rtpSession) send(skip bool) {
 	var buf [12 + frameSamples]byte
 	s.header.PayloadType = s.media.audio.PT
 	n, _ := s.header.MarshalTo(buf[:]) // the header has no extensions
-	if to := s.peer.Destination(); to.IsValid() {
-		_ = s.socket.WriteTo(lawOf(s.media.audio).Encode(buf[:n], pcm[:]), to) // an error is a lost packet
+	packet := s.srtp.Encrypt(lawOf(s.media.audio).Encode(buf[:n], pcm[:]), time.Now())
+	if to := s.peer.Destination(); to.IsValid() && packet != nil {
+		_ = s.socket.WriteTo(packet, to) // an error is a lost packet
 	}
 	s.header.Marker = false
 	s.header.SequenceNumber++
@@ -155,12 +160,12 @@ const comfortNoise = 13 // RFC 3389
 
 // receive is the handler of the socket.
 func (s *rtpSession) receive(datagram []byte, from netip.AddrPort) {
-	var p rtp.Packet
-	if p.Unmarshal(datagram) != nil || p.Version != 2 {
-		return
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var p rtp.Packet
+	if p.Unmarshal(s.srtp.Decrypt(datagram)) != nil || p.Version != 2 {
+		return
+	}
 	now, law, isEvent := time.Now(), g711.Law(p.PayloadType), s.media.isEvent(p.PayloadType)
 	if p.PayloadType == s.media.audio.PT {
 		law = lawOf(s.media.audio)

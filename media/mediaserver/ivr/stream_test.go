@@ -37,7 +37,7 @@ func TestClipsAreSentWithoutAGapInTheAgreedLaw(t *testing.T) {
 func TestARecordingIsOrderedAndKeepsItsTiming(t *testing.T) {
 	withPhone(t, func(p *phone) {
 		recorded := make(chan []byte, 1)
-		p.connect(func(c Call) { recorded <- c.Record(time.Minute, nil) })
+		p.connect(func(c Call) { recorded <- c.Record(time.Minute) })
 		frames := slices.Collect(slices.Chunk(toneIn(g711.PCMU, 3*time.Second), frameSamples))
 		for i := range frames {
 			time.Sleep(frameTime)
@@ -164,8 +164,8 @@ func FuzzReceive(f *testing.F) {
 		s.Listen(true)
 		s.receive(first, phoneAddr)
 		s.receive(second, phoneAddr)
-		if n := len(s.Heard()); n > maxUnread {
-			t.Errorf("%d samples", n)
+		if audio, _ := s.heard(); len(audio) > maxUnread {
+			t.Errorf("%d samples", len(audio))
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 const (
 	storeTimeout  = 10 * time.Second // of one operation with its retries
 	retryInterval = 500 * time.Millisecond
+	retryPause    = 5 * time.Second // between the rounds of retries for a message that waits
 )
 
 // Service runs the dialogues. It is safe for concurrent use.
@@ -31,8 +33,11 @@ func (s *Service) Recorded() uint64 { return s.recorded.Load() }
 
 // retry repeats an operation that may be repeated, so that it outlasts a failover of the
 // store. The end of the call does not cancel it.
-func retry(op func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
+func retry(c ivr.Call, op func(context.Context) error) error {
+	if err := c.Context().Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), storeTimeout)
 	defer cancel()
 	first := op(ctx) // names the cause; the last error may be the timeout
 	for err := first; err != nil; err = op(ctx) {
@@ -64,79 +69,155 @@ func (s *Service) read(b kv.Blob) (ivr.Audio, error) {
 	return once(func(ctx context.Context) (ivr.Audio, error) { return b.Read(ctx, s.Store) })
 }
 
+// The names of the dialogues in a call's checkpoint. They are stored.
+const (
+	depositDialogue   = "deposit"
+	retrievalDialogue = "retrieval"
+)
+
+// Resume continues the dialogue of a call that another server has begun, and reports false
+// if the call was in none of this package.
+func (s *Service) Resume(c ivr.Call) bool {
+	d, r := deposit{Service: s, Call: c}, retrieval{Service: s, Call: c}
+	switch {
+	case c.Restore(depositDialogue, &d.at):
+		d.run()
+	case c.Restore(retrievalDialogue, &r.at):
+		s.takeLeave(c, r.run())
+	default:
+		return false
+	}
+	return true
+}
+
+// depositPosition is how far a caller has got. It is stored.
+type depositPosition struct {
+	User     string    `json:"user"`
+	Mailbox  string    `json:"mailbox"` // its ID
+	Days     int       `json:"days"`    // of retention
+	Caller   Caller    `json:"caller"`
+	Busy     bool      `json:"busy,omitempty"`
+	ID       string    `json:"id,omitempty"`      // of the message; set after the beep
+	Received time.Time `json:"received,omitzero"` // set when the recording has ended
+	Stored   bool      `json:"stored,omitempty"`
+}
+
+// deposit is the dialogue with a caller who leaves a message.
+type deposit struct {
+	*Service
+	ivr.Call
+	at depositPosition
+}
+
 // Deposit greets a caller and records a message. It returns when the message is stored,
 // which may be after the end of the call.
 func (s *Service) Deposit(c ivr.Call, b *Mailbox, caller Caller, busy bool) {
-	log := s.Log.With("mailbox", b.User)
 	if len(b.Messages) >= b.MaxMessages {
-		log.Warn("voicemail refused: the mailbox is full", "messages", len(b.Messages))
+		s.Log.Warn("voicemail refused: the mailbox is full", "mailbox", b.User, "messages", len(b.Messages))
 		c.Say(stockGreeting(busy), prompt.Full, prompt.Goodbye)
 		return
 	}
-	stored, err := s.deposit(c, b, caller, busy)
-	switch {
-	case err != nil:
-		log.Error("voicemail not stored", "err", err)
-		c.Say(prompt.NotSaved)
-	case stored.ID == "":
-		c.Say(prompt.NoSound)
-	default:
-		s.recorded.Add(1)
-		log.Info("voicemail stored", "id", stored.ID, "seconds", ivr.Seconds(stored.Audio.Size))
-		c.Say(prompt.Saved)
-	}
-	c.Say(prompt.Goodbye)
+	d := deposit{Service: s, Call: c, at: depositPosition{User: b.User, Mailbox: b.ID, Days: b.RetentionDays, Caller: caller, Busy: busy}}
+	d.checkpoint()
+	d.run()
 }
 
-func (s *Service) deposit(c ivr.Call, b *Mailbox, caller Caller, busy bool) (Message, error) {
-	retention := time.Duration(b.RetentionDays) * 24 * time.Hour
-	upload := kv.NewUpload(s.Store, retention+time.Hour) // the audio outlives its entry
+func (d *deposit) checkpoint() { d.Checkpoint(depositDialogue, d.at) }
 
+func (d *deposit) run() {
+	switch err := d.take(); {
+	case d.Context().Err() != nil:
+	case err != nil:
+		d.Log.Error("voicemail not stored", "mailbox", d.at.User, "err", err)
+		d.Say(prompt.NotSaved, prompt.Goodbye)
+	case d.at.Stored:
+		d.Say(prompt.Saved, prompt.Goodbye)
+	default:
+		d.Say(prompt.NoSound, prompt.Goodbye)
+	}
+}
+
+// take does the steps that are left.
+func (d *deposit) take() error {
+	switch {
+	case d.at.Stored:
+		return nil
+	case !d.at.Received.IsZero():
+		return d.deliver(d.Call.Recorded(MaxMessage))
+	case d.at.ID == "":
+		if err := d.greet(); err != nil {
+			return err
+		}
+		d.at.ID = kv.NewBlobID()[:8]
+		d.checkpoint()
+	}
+	audio := d.Record(MaxMessage)
+	d.at.Received = time.Now().UTC()
+	d.checkpoint()
+	return d.deliver(audio)
+}
+
+func (d *deposit) greet() error {
 	// Most callers hang up after speaking, so a failing store must be known before the beep.
 	probed := make(chan error, 1)
-	go func() { probed <- retry(upload.Probe) }()
-	c.Play("#", s.greeting(b, busy)...)
-	if err := <-probed; err != nil {
-		return Message{}, err
+	go func() { probed <- retry(d.Call, func(ctx context.Context) error { return kv.Probe(ctx, d.Store) }) }()
+	b, err := d.Open(d.at.User)
+	if err == nil {
+		d.Play("#", d.greeting(b, d.at.Busy)...)
+		err = <-probed
 	}
-	c.Say(prompt.Beep)
-
-	audio, err := recordTo(c, upload)
-	if err != nil || audio == nil {
-		return Message{}, err
+	if err == nil {
+		d.Say(prompt.Beep)
 	}
-	m := Message{Caller: caller, Received: time.Now().UTC()}
-	if err := retry(func(ctx context.Context) (err error) { m.Audio, err = upload.Finish(ctx, audio); return err }); err != nil {
-		return Message{}, err
-	}
-	m.ID = m.Audio.ID[:8]
-	return m, retry(func(ctx context.Context) error { return b.put(ctx, record(messagePrefix+m.ID, m, retention)) })
+	return err
 }
 
-// recordTo records, and stores the audio meanwhile. A failing store ends the recording.
-func recordTo(c ivr.Call, upload *kv.Upload) ([]byte, error) {
-	var err error
-	recorded, stopped := make(chan []byte), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for audio := range recorded {
-			if err = retry(func(ctx context.Context) error { return upload.Append(ctx, audio) }); err != nil {
-				return
-			}
+// deliver makes a message of a recording. If the store fails, the recording waits for it in
+// the call's records: a caller who has hung up believes that the message was left.
+func (d *deposit) deliver(audio []byte) error {
+	if audio == nil {
+		return nil
+	}
+	blob := kv.NewBlobID() // not a predecessor's, whose audio may differ by a late packet
+	store := func(ctx context.Context) error { return d.store(ctx, blob, audio) }
+	err := retry(d.Call, store)
+	for first := true; err != nil && d.Context().Err() == nil; err, first = retry(d.Call, store), false {
+		if first {
+			d.Log.Error("voicemail not stored yet; the recording is kept, and stored as soon as possible", "mailbox", d.at.User, "err", err)
+			d.Say(prompt.NotSaved, prompt.Goodbye)
+			d.Hangup("the store has failed")
 		}
-	}()
-	audio := c.Record(MaxMessage, func(audio []byte) bool {
 		select {
-		case <-stopped:
-			return false
-		case recorded <- audio:
-		default: // the store is busy
+		case <-d.Context().Done():
+		case <-time.After(retryPause):
 		}
-		return true
-	})
-	close(recorded)
-	<-stopped
-	return audio, err
+	}
+	if err != nil {
+		return err
+	}
+	d.at.Stored = true
+	d.checkpoint()
+	d.Erase()
+	d.recorded.Add(1)
+	d.Log.Info("voicemail stored", "mailbox", d.at.User, "id", d.at.ID, "seconds", ivr.Seconds(len(audio)))
+	return nil
+}
+
+// store puts the message into the mailbox, also if that was set aside. Every server writes the
+// same record, so there is one message however often this is repeated.
+func (d *deposit) store(ctx context.Context, blob string, audio []byte) error {
+	b, err := Open(ctx, d.Store, d.at.User)
+	if err != nil {
+		return err
+	}
+	b.ID = d.at.Mailbox // not that of the number's next holder
+	m, retention := Message{Caller: d.at.Caller, Received: d.at.Received}, time.Duration(d.at.Days)*24*time.Hour
+	if i := slices.IndexFunc(b.Messages, func(m Message) bool { return m.ID == d.at.ID }); i >= 0 {
+		m = b.Messages[i] // its record may not be safe yet
+	} else if m.Audio, err = kv.WriteBlob(ctx, d.Store, blob, audio, retention+time.Hour); err != nil { // the audio outlives its entry
+		return err
+	}
+	return b.put(ctx, record(messagePrefix+d.at.ID, m, retention))
 }
 
 func (s *Service) greeting(b *Mailbox, busy bool) []ivr.Clip {

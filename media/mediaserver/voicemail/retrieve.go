@@ -20,9 +20,14 @@ const (
 func (s *Service) Retrieve(c ivr.Call, user string) {
 	b, err := s.login(c, user)
 	if b != nil {
-		err = (&retrieval{Service: s, Call: c, user: b.User}).mainMenu()
+		err = (&retrieval{Service: s, Call: c, at: retrievalPosition{User: b.User, Mailbox: b.ID}}).run()
 	}
+	s.takeLeave(c, err)
+}
+
+func (s *Service) takeLeave(c ivr.Call, err error) {
 	switch {
+	case c.Context().Err() != nil:
 	case errors.Is(err, errLocked):
 		c.Say(prompt.Locked)
 	case err != nil:
@@ -74,7 +79,71 @@ func (s *Service) login(c ivr.Call, own string) (*Mailbox, error) {
 type retrieval struct {
 	*Service
 	ivr.Call
-	user string
+	at retrievalPosition
+}
+
+// retrievalPosition is where an owner who has logged in is. It is stored.
+type retrievalPosition struct {
+	User     string   `json:"user"`
+	Mailbox  string   `json:"mailbox"` // its ID
+	Menu     menu     `json:"menu,omitempty"`
+	Messages []string `json:"messages,omitempty"` // ids, in the order of playback
+	Current  int      `json:"current,omitempty"`  // index in Messages
+}
+
+// menu is a step of a retrieval, which a successor begins again.
+type menu string
+
+const (
+	mainMenu      menu = ""
+	messagesMenu  menu = "messages"
+	optionsMenu   menu = "options"
+	pinMenu       menu = "pin"
+	greetingMenu  menu = "greeting"
+	recordingMenu menu = "recording"
+	reviewMenu    menu = "review"
+	exit          menu = "exit"
+)
+
+// run goes from menu to menu.
+func (r *retrieval) run() error {
+	for r.at.Menu != exit && !r.Ended() {
+		r.Checkpoint(retrievalDialogue, r.at)
+		b, err := r.Open(r.at.User)
+		if err != nil || !b.Enabled || b.ID != r.at.Mailbox {
+			return err
+		}
+		if r.at.Menu, err = r.step(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// step runs the current menu, and returns the next.
+func (r *retrieval) step(b *Mailbox) (menu, error) {
+	switch r.at.Menu {
+	case messagesMenu:
+		return r.listen(b)
+	case optionsMenu:
+		return r.options(b)
+	case pinMenu:
+		if pin := r.Digits(keyTimeout, prompt.NewPIN); validPIN(pin) && pin == r.Digits(keyTimeout, prompt.RepeatPIN) {
+			return r.apply(b, Change{PIN: pin})
+		}
+		r.Say(prompt.NotChanged)
+		return mainMenu, nil
+	case greetingMenu:
+		r.Erase()
+		r.Play("#", prompt.RecordGreeting)
+		r.Say(prompt.Beep)
+		return recordingMenu, nil
+	case recordingMenu:
+		return r.review(b, r.Record(MaxGreeting))
+	case reviewMenu:
+		return r.review(b, r.Call.Recorded(MaxGreeting))
+	}
+	return r.mainMenu(b), nil
 }
 
 // choose returns one of the valid keys, or # if the caller presses none.
@@ -92,25 +161,17 @@ func (r *retrieval) choose(valid string, menu ...ivr.Clip) byte {
 	return '#'
 }
 
-func (r *retrieval) mainMenu() error {
-	for more := true; more; {
-		b, err := r.Open(r.user)
-		if err != nil || !b.Enabled {
-			return err
-		}
-		switch r.choose("10*", append(summary(b), prompt.MainMenu)...) {
-		case '1':
-			more, err = r.listen(b)
-		case '0':
-			more, err = r.options(b)
-		case '#':
-			more = false
-		}
-		if err != nil {
-			return err
-		}
+func (r *retrieval) mainMenu(b *Mailbox) menu {
+	switch r.choose("10*", append(summary(b), prompt.MainMenu)...) {
+	case '1':
+		r.at.Messages, r.at.Current = newFirst(b.Messages), 0
+		return messagesMenu
+	case '0':
+		return optionsMenu
+	case '*':
+		return mainMenu
 	}
-	return nil
+	return exit
 }
 
 func summary(b *Mailbox) []ivr.Clip {
@@ -131,41 +192,51 @@ func summary(b *Mailbox) []ivr.Clip {
 		count(heard, prompt.OldMessage, prompt.OldMessages), []ivr.Clip{prompt.PressToListen})
 }
 
-// listen plays the new messages and then the old ones. It reports whether the main menu follows.
-func (r *retrieval) listen(b *Mailbox) (bool, error) {
-	var unheard, heard []Message
-	for _, m := range b.Messages {
+// newFirst returns the ids of the new messages and then those of the old ones.
+func newFirst(messages []Message) []string {
+	var unheard, heard []string
+	for _, m := range messages {
 		if m.Heard {
-			heard = append(heard, m)
+			heard = append(heard, m.ID)
 		} else {
-			unheard = append(unheard, m)
+			unheard = append(unheard, m.ID)
 		}
 	}
-	messages := append(unheard, heard...)
-	for i := 0; i < len(messages); {
-		key := r.play(b, &messages[i], i+1)
-		if key == ivr.NoKey {
-			key = r.choose(messageKeys, prompt.MessageMenu)
-		}
-		switch key {
-		case '4':
-			i = max(0, i-1)
-		case '6':
-			i++
-		case '7':
-			if err := retry(func(ctx context.Context) error { return b.Delete(ctx, messages[i]) }); err != nil {
-				return false, err
-			}
-			messages = slices.Delete(messages, i, i+1)
-			r.Say(prompt.Deleted)
-		case '*':
-			return true, nil
-		case '#', ivr.Hangup:
-			return false, nil
-		}
+	return append(unheard, heard...)
+}
+
+// listen plays the current message.
+func (r *retrieval) listen(b *Mailbox) (menu, error) {
+	at := &r.at
+	if at.Current < 0 || at.Current >= len(at.Messages) {
+		r.Say(prompt.NoMore)
+		return mainMenu, nil
 	}
-	r.Say(prompt.NoMore)
-	return true, nil
+	i := slices.IndexFunc(b.Messages, func(m Message) bool { return m.ID == at.Messages[at.Current] })
+	if i < 0 { // deleted
+		at.Messages = slices.Delete(at.Messages, at.Current, at.Current+1)
+		return messagesMenu, nil
+	}
+	key := r.play(b, &b.Messages[i], at.Current+1)
+	if key == ivr.NoKey {
+		key = r.choose(messageKeys, prompt.MessageMenu)
+	}
+	switch key {
+	case '4':
+		at.Current = max(0, at.Current-1)
+	case '6':
+		at.Current++
+	case '7':
+		if err := retry(r.Call, func(ctx context.Context) error { return b.Delete(ctx, b.Messages[i]) }); err != nil {
+			return exit, err
+		}
+		r.Say(prompt.Deleted)
+	case '*':
+		return mainMenu, nil
+	case '#', ivr.Hangup:
+		return exit, nil
+	}
+	return messagesMenu, nil
 }
 
 const messageKeys = "4567*#"
@@ -211,53 +282,44 @@ func envelope(m Message, position int) []ivr.Clip {
 
 var pause = ivr.Audio(slices.Repeat([]byte{0xff}, 2400))
 
-// options changes the greeting or the PIN. It reports whether the main menu follows.
-func (r *retrieval) options(b *Mailbox) (bool, error) {
-	var change Change
+func (r *retrieval) options(b *Mailbox) (menu, error) {
 	switch r.choose("125*", prompt.OptionsMenu) {
 	case '1':
-		change.Greeting = r.recordGreeting()
+		return greetingMenu, nil
 	case '2':
-		change.StockGreeting = true
+		return r.apply(b, Change{StockGreeting: true})
 	case '5':
-		if pin := r.Digits(keyTimeout, prompt.NewPIN); validPIN(pin) && pin == r.Digits(keyTimeout, prompt.RepeatPIN) {
-			change.PIN = pin
-		}
+		return pinMenu, nil
 	case '*':
-		return true, nil
-	default:
-		return false, nil
+		return mainMenu, nil
 	}
-	if change.Greeting == nil && !change.StockGreeting && change.PIN == "" {
-		r.Say(prompt.NotChanged)
-		return true, nil
-	}
-	if _, err := once(func(ctx context.Context) (any, error) { return nil, b.Apply(ctx, change) }); err != nil {
-		return false, err
-	}
-	r.Say(prompt.Changed)
-	return true, nil
+	return exit, nil
 }
 
-// recordGreeting returns nil unless the owner accepts a recording.
-func (r *retrieval) recordGreeting() []byte {
-	var audio ivr.Audio
-	for key := byte('3'); ; {
-		menu := []ivr.Clip{prompt.ReviewGreeting}
-		switch key {
-		case '1':
-			return audio
-		case '2':
-			menu = []ivr.Clip{audio, prompt.ReviewGreeting}
-		case '3':
-			r.Play("#", prompt.RecordGreeting)
-			r.Say(prompt.Beep)
-			if audio = r.Record(MaxGreeting, nil); audio == nil {
-				return nil
-			}
-		default:
-			return nil
-		}
-		key = r.choose("123*", menu...)
+func (r *retrieval) apply(b *Mailbox, change Change) (menu, error) {
+	if _, err := once(func(ctx context.Context) (any, error) { return nil, b.Apply(ctx, change) }); err != nil {
+		return exit, err
 	}
+	r.Say(prompt.Changed)
+	return mainMenu, nil
+}
+
+// review lets the owner accept a recording as the greeting.
+func (r *retrieval) review(b *Mailbox, audio ivr.Audio) (menu, error) {
+	r.at.Menu = reviewMenu
+	r.Checkpoint(retrievalDialogue, r.at)
+	for clips := []ivr.Clip{prompt.ReviewGreeting}; audio != nil; {
+		switch r.choose("123*", clips...) {
+		case '1':
+			return r.apply(b, Change{Greeting: audio})
+		case '2':
+			clips = []ivr.Clip{audio, prompt.ReviewGreeting}
+		case '3':
+			return greetingMenu, nil
+		default:
+			audio = nil
+		}
+	}
+	r.Say(prompt.NotChanged)
+	return mainMenu, nil
 }

@@ -130,15 +130,6 @@ func TestSilenceIsNotStored(t *testing.T) {
 	})
 }
 
-func TestAudioIsStoredDuringTheCallAndTheEntryLast(t *testing.T) {
-	inOffice(t, func(o *office) {
-		o.call(false).Speak(440, 65*time.Second)
-		if chunks := len(o.store.AllKeys()) - 1; chunks != 9 || o.messages() != "" {
-			o.Errorf("%d chunks and the messages %q after 65 s, want 9 and none", chunks, o.messages())
-		}
-	})
-}
-
 func TestSimultaneousCallersBothLeaveTheirMessage(t *testing.T) {
 	inOffice(t, func(o *office) {
 		first := o.call(false)
@@ -174,15 +165,17 @@ func TestAFailingStore(t *testing.T) {
 			o.logged(errDisk.Error())
 		})
 	})
-	t.Run("interrupts the caller", func(t *testing.T) {
+	t.Run("tells the caller, and takes the message when it has recovered", func(t *testing.T) {
 		inOffice(t, func(o *office) {
 			c := o.call(false)
 			time.AfterFunc(15*time.Second, func() { o.store.Fail(nil, errDisk) })
 			c.Speak(440, 30*time.Second)
-			c.HangUp()
 			c.Expect(sorry)
+			time.Sleep(time.Hour)
+			o.store.Fail(nil, nil)
+			o.equal(c.Rest(), "Please try again later. Goodbye.")
 			o.logged(errDisk.Error())
-			o.equal(o.messages(), "")
+			o.equal(o.messages(), "[440 Hz, 30.0 s]")
 		})
 	})
 	t.Run("loses nothing if it recovers within seconds", func(t *testing.T) {

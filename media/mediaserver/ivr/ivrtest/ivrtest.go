@@ -4,6 +4,8 @@
 package ivrtest
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,6 +48,10 @@ type Caller struct {
 	done     chan struct{}
 	hangUp   func()
 	finished chan struct{}
+	ctx      context.Context
+	giveUp   context.CancelFunc
+
+	kept, inherited records // of the dialogue's goroutine
 
 	mu          sync.Mutex
 	unread      string // of what was heard
@@ -54,16 +60,33 @@ type Caller struct {
 	transferErr error
 }
 
+// records are what a server leaves to its successor.
+type records struct {
+	dialogue        string
+	position, audio []byte
+}
+
 // Dial starts a dialogue. The caller hangs up at the end of the test.
-func Dial(t *testing.T, dialogue func(ivr.Call)) *Caller {
-	c := &Caller{t: t, keys: make(chan byte, 64), done: make(chan struct{}), finished: make(chan struct{})}
+func Dial(t *testing.T, dialogue func(ivr.Call)) *Caller { return dial(t, records{}, dialogue) }
+
+func dial(t *testing.T, inherited records, dialogue func(ivr.Call)) *Caller {
+	c := &Caller{t: t, keys: make(chan byte, 64), done: make(chan struct{}), finished: make(chan struct{}), kept: inherited, inherited: inherited}
 	c.hangUp = sync.OnceFunc(func() { close(c.done) })
+	c.ctx, c.giveUp = context.WithCancel(t.Context())
 	go func() {
 		defer close(c.finished)
 		dialogue(ivr.Call{Line: line{c}})
 	}()
 	t.Cleanup(c.HangUp)
 	return c
+}
+
+// FailOver stops the dialogue, and returns the same call at another server.
+func (c *Caller) FailOver(successor func(ivr.Call)) *Caller {
+	synctest.Wait()
+	c.giveUp()
+	c.HangUp()
+	return dial(c.t, c.kept, successor)
 }
 
 // HangUp ends the call, and waits for the end of the dialogue.
@@ -116,6 +139,11 @@ func (c *Caller) Rest() string {
 func (c *Caller) Speak(hz float64, d time.Duration) {
 	c.t.Helper()
 	c.Expect(string(prompt.Beep))
+	c.SpeakOn(hz, d)
+}
+
+// SpeakOn sends a tone after a short pause.
+func (c *Caller) SpeakOn(hz float64, d time.Duration) {
 	time.Sleep(3 * step)
 	for audio := range slices.Chunk(g711.PCMU.Encode(nil, Tone(hz, d)), g711.Rate/10) {
 		c.mu.Lock()
@@ -166,7 +194,35 @@ func (l line) Heard() (audio []byte) {
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
 	audio, l.c.spoken = l.c.spoken, nil
+	l.keep(func(r *records) { r.audio = append(r.audio, audio...) })
 	return audio
+}
+
+func (l line) keep(change func(*records)) {
+	if l.c.ctx.Err() == nil {
+		change(&l.c.kept)
+	}
+}
+
+func (l line) Inherited() []byte        { return l.c.inherited.audio }
+func (l line) Hangup(string)            { l.c.hangUp() }
+func (l line) Context() context.Context { return l.c.ctx }
+
+func (l line) Erase() {
+	l.c.inherited.audio = nil
+	l.keep(func(r *records) { r.audio = nil })
+}
+
+func (l line) Checkpoint(dialogue string, position any) {
+	value, err := json.Marshal(position)
+	if err != nil {
+		l.c.t.Error(err)
+	}
+	l.keep(func(r *records) { r.dialogue, r.position = dialogue, value })
+}
+
+func (l line) Restore(dialogue string, position any) bool {
+	return l.c.inherited.dialogue == dialogue && json.Unmarshal(l.c.inherited.position, position) == nil
 }
 
 func (l line) Transfer(uri string) error {

@@ -1,0 +1,48 @@
+package pn
+
+import (
+	"crypto/rand"
+	"net/netip"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/media/mediaserver"
+)
+
+const (
+	rtpLow, rtpHigh = 32000, 32767
+	maxMediaCalls   = 100
+)
+
+// mediaFlow joins the transaction layers of the PN and of its media server, in memory. The flow
+// of a socket has no Node, so no phone can pass for the server.
+var mediaFlow = sipmsg.Flow{Node: "media", Transport: sipmsg.UDP, Remote: netip.AddrPortFrom(netip.IPv4Unspecified(), 5060)}
+
+func isMedia(f sipmsg.Flow) bool { return f.Node == mediaFlow.Node }
+
+// startMedia starts a server that takes SIP from this PN alone.
+func (p *PN) startMedia() (*mediaserver.Server, error) {
+	server, err := mediaserver.Start(mediaserver.Config{
+		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, RTPLow: rtpLow, RTPHigh: rtpHigh, MaxCalls: maxMediaCalls,
+		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) { return transaction.Peer{Flow: mediaFlow}, true },
+		Store:   p, Log: p.cfg.Log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.mediaLayer = transaction.New(transaction.Config{
+		SentBy: func(transaction.Peer) string { return mediaserver.Host }, Token: rand.Text()[:8], Secret: p.cfg.Secret, Max: maxTransactions,
+	}, mediaEnv{env{p}}, server)
+	return server, nil
+}
+
+// mediaEnv is the transaction.Env of the media server.
+type mediaEnv struct{ env }
+
+func (e mediaEnv) Send(_ transaction.Peer, raw []byte) { e.overMediaFlow(e.layer, raw) }
+
+func (p *PN) overMediaFlow(to *transaction.Layer, raw []byte) {
+	if m, err := sipmsg.Parse(raw); err == nil {
+		p.post(func() { to.Receive(m, transaction.Peer{Flow: mediaFlow}) })
+	}
+}

@@ -1,0 +1,98 @@
+package mediaserver
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/media/mediaserver/attendant"
+	"bellwether/media/mediaserver/ivr"
+	"bellwether/media/mediaserver/ivr/prompt"
+	"bellwether/media/mediaserver/voicemail"
+)
+
+const readTimeout = 10 * time.Second
+
+func serviceOf(invite *sipmsg.Message) ivr.Service {
+	caller := callerOf(invite)
+	return ivr.Service{URI: invite.RequestURI(), Asserted: asserted(invite), From: caller.From, Number: caller.Number}
+}
+
+// resumed returns the dialogue of an inherited call.
+func (s *Server) resumed(asked ivr.Service) func(ivr.Call) {
+	return func(c ivr.Call) {
+		if s.voicemail.Resume(c) || c.Ended() {
+			return
+		}
+		if dialogue, _ := s.route(asked); dialogue != nil {
+			dialogue(c)
+		}
+	}
+}
+
+// route returns the dialogue for an INVITE, or the status that refuses it.
+func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
+	u, _ := sipmsg.ParseURI(asked.URI)
+	caller := voicemail.Caller{From: asked.From, Number: asked.Number}
+	switch {
+	case u.User == AttendantUser:
+		return s.attend(targetOf(u), caller)
+	case u.User != VoicemailUser:
+		return nil, 404
+	case u.Params.Has("target"):
+		cause, _ := u.Params.Value("cause")
+		return s.deposit(targetOf(u), caller, cause == "486" || cause == "600")
+	case u.Params.Has("prompt"):
+		return func(c ivr.Call) { s.voicemail.Retrieve(c, "") }, 0
+	case asked.Asserted == "":
+		return nil, 403
+	}
+	return s.withMailbox(asked.Asserted, func(c ivr.Call, b *voicemail.Mailbox) { s.voicemail.Retrieve(c, b.User) })
+}
+
+func (s *Server) deposit(user string, caller voicemail.Caller, busy bool) (func(ivr.Call), int) {
+	return s.withMailbox(user, func(c ivr.Call, b *voicemail.Mailbox) { s.voicemail.Deposit(c, b, caller, busy) })
+}
+
+func (s *Server) withMailbox(user string, dialogue func(ivr.Call, *voicemail.Mailbox)) (func(ivr.Call), int) {
+	if user == "" {
+		return nil, 404
+	}
+	switch b, err := s.voicemail.Open(user); {
+	case err != nil:
+		return s.apologise(err), 0
+	case !b.Enabled:
+		return nil, 404
+	default:
+		return func(c ivr.Call) { dialogue(c, b) }, 0
+	}
+}
+
+func (s *Server) attend(number string, caller voicemail.Caller) (func(ivr.Call), int) {
+	if number == "" {
+		return nil, 404
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
+	defer cancel()
+	a, err := attendant.Load(ctx, s.cfg.Store, number)
+	if errors.Is(err, attendant.ErrNone) {
+		return nil, 404
+	} else if err != nil {
+		return s.apologise(err), 0
+	}
+	return func(c ivr.Call) {
+		attendant.Dialogue{Call: c, Attendant: a, Store: s.cfg.Store, Log: s.cfg.Log, Deposit: func(user string) bool {
+			dialogue, _ := s.deposit(user, caller, false)
+			if dialogue != nil {
+				dialogue(c)
+			}
+			return dialogue != nil
+		}}.Run()
+	}, 0
+}
+
+func (s *Server) apologise(err error) func(ivr.Call) {
+	s.cfg.Log.Error("the media server cannot serve a call", "err", err)
+	return func(c ivr.Call) { c.Say(prompt.Unavailable, prompt.Goodbye) }
+}
