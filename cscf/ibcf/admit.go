@@ -30,8 +30,9 @@ func (b *IBCF) invite(r *transaction.Request) {
 	c := &call{ID: id, CallID: strings.Clone(m.CallID())}
 	in := c.add(leg{Dialog: dialog.Dialog{
 		From: nameAddr(to.Display, to.URI), LocalTag: id, To: nameAddr(from.Display, from.URI), RemoteTag: strings.Clone(m.FromTag()),
-		Target: dialog.Contact(m), Routes: dialog.RecordedRoutes(m),
+		Routes: dialog.RecordedRoutes(m),
 	}})
+	in.refreshTarget(m)
 	in.receiveInvite(r)
 	switch {
 	case r.Recovered(): // without its call

@@ -36,6 +36,8 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 		if success {
 			b.ownInviteAnswered(l, c, out, first, m)
 			b.ack(l, c, out, nil, number) // after the call is stored, since the ACK ends the retransmissions
+		} else if first && out.RemoteTag != "" {
+			b.prack(l, out, m)
 		}
 		return nil, nil
 	case in == nil || first && (c.Status != 0 || in.State == terminated || out.Trunk != "" && out.Attempt != c.Attempt):
@@ -96,8 +98,7 @@ func (b *IBCF) dialogOf(m *sipmsg.Message, from transaction.Peer) (*call, *leg) 
 
 // updateDialog takes target, route set and state from a response (RFC 3261 §12.1.2, §13.2.2.4).
 func (b *IBCF) updateDialog(g *leg, m *sipmsg.Message) {
-	if g.State != early {
-		g.Refresh(m)
+	if g.refreshTarget(m); g.State != early {
 		return
 	}
 	if g.Dialog = g.Confirm(m); len(g.Routes) > 0 && strings.Contains(strings.ToLower(g.Routes[0]), b.token) {

@@ -78,9 +78,10 @@ type leg struct {
 	Flow    sipmsg.Flow
 	Attempt int
 	State   legState
-	ByeDue  bool // our own BYE has had no final response
-	Peer    int  // index of the leg on the other side, or noLeg
-	unacked bool // our first 2xx has had no ACK, and no other request
+	ByeDue  bool   // our own BYE has had no final response
+	Peer    int    // index of the leg on the other side, or noLeg
+	unacked bool   // our first 2xx has had no ACK, and no other request
+	rseq    uint32 // of the last response that got a PRACK of our own
 
 	dialog.Dialog `cbor:"-"` // see storedLeg; From and To are name-addrs without tags
 	Contact       string     // ours
@@ -91,7 +92,7 @@ type leg struct {
 	InviteHead []byte
 	InviteFrom transaction.Peer
 
-	// Of a trunk's leg, for a transfer.
+	// Of a trunk's leg, for a transfer. A target's leg has the SDP of its reliable 1xx.
 	SDP    []byte // the last one received, as the phones saw it
 	Offer  []byte // the target's SDP, until the trunk has accepted it
 	Origin origin
@@ -204,6 +205,14 @@ func (g *leg) number(m *sipmsg.Message, own bool) *sent {
 		s.Received, _ = m.CSeq()
 	}
 	return s
+}
+
+// refreshTarget is Dialog.Refresh for any Contact. Some gateways write a malformed one, which
+// does no harm, since it does not decide the next hop.
+func (g *leg) refreshTarget(m *sipmsg.Message) {
+	if a := firstAddress(m, sipmsg.Contact); a.URI != "" && a.URI != "*" {
+		g.Target = strings.Clone(a.URI)
+	}
 }
 
 // receiveInvite keeps what the responses to an INVITE need.

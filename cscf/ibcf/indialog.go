@@ -88,7 +88,7 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 		return
 	}
 	if in.RemoteCSeq = max(in.RemoteCSeq, number); method == "INVITE" || method == "UPDATE" {
-		in.Refresh(m)
+		in.refreshTarget(m)
 	}
 	if method == "INVITE" {
 		in.receiveInvite(r)
@@ -102,7 +102,7 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 			resp.AddNamed(sipmsg.TrunkHeader, out.Trunk) // else the S-CSCF sends another BYE
 		}
 		if method == "UPDATE" && final.Status() < 300 {
-			out.Refresh(final)
+			out.refreshTarget(final)
 			c.refreshSession(final, callersInterval(m))
 			b.save(l, c)
 		}

@@ -32,10 +32,16 @@ func (b *IBCF) receiveMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Mes
 		return 0
 	}
 	refusal := b.alg.Pass(l, m, alg.FromAccess, b.edge(c, g))
-	if part, ok := findSDP(m); ok && refusal == 0 && len(part.Bytes()) <= maxSDPBytes {
-		g.SDP, g.SDPSource = slices.Clone(part.Bytes()), sdp.Source(m)
+	if refusal == 0 {
+		g.keepSDP(m)
 	}
 	return refusal
+}
+
+func (g *leg) keepSDP(m *sipmsg.Message) {
+	if part, ok := findSDP(m); ok && len(part.Bytes()) <= maxSDPBytes {
+		g.SDP, g.SDPSource = slices.Clone(part.Bytes()), sdp.Source(m)
+	}
 }
 
 // sendMedia is receiveMedia for a message to a leg.

@@ -14,6 +14,9 @@ import (
 // outside party. It calls the target with the trunk's last SDP, and offers the answer to the trunk
 // in a re-INVITE. If the trunk refuses that, the call stays with the transferor.
 
+// prackVersion is the schema from which a successor, too, sends the PRACKs for a target.
+const prackVersion = 4
+
 // transfer is a REFER that is being carried out.
 type transfer struct {
 	Transferor, Transferee, Target int    // indexes of legs
@@ -43,7 +46,9 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 		c.Transfer = &transfer{Transferor: outside.Peer, Transferee: in.Peer, Target: len(c.Legs) - 1, CSeq: referral.CSeq}
 		b.originate(l, out, "INVITE", func(m *sipmsg.Message) {
 			referral.AddTo(m)
-			setAllow(m)
+			if setAllow(m); b.env.State().Schema() >= prackVersion {
+				m.Add(sipmsg.Supported, "100rel")
+			}
 			setOffer(m, withoutDirection(outside.SDP), outside.SDPSource)
 		})
 		// The layer takes the INVITE after this request, and the 202 has to wait for its record.
@@ -68,6 +73,15 @@ func (b *IBCF) notify(l *transaction.Layer, c *call, t *transfer, status int) {
 	b.originate(l, c.Legs[t.Transferor], "NOTIFY", func(m *sipmsg.Message) { ua.Referral{CSeq: t.CSeq}.Report(m, status) })
 }
 
+// prack acknowledges a target's reliable provisional response, and keeps its answer, which the
+// 2xx need not repeat.
+func (b *IBCF) prack(l *transaction.Layer, out *leg, m *sipmsg.Message) {
+	if rack := ua.NextRAck(&out.rseq, m); rack != "" {
+		out.keepSDP(m)
+		b.originate(l, out, "PRACK", func(prack *sipmsg.Message) { prack.Add(sipmsg.RAck, rack) })
+	}
+}
+
 // ownInviteAnswered takes a 2xx from a transfer's target, or from the trunk. first is false for a
 // dialog that was confirmed before.
 func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first bool, m *sipmsg.Message) {
@@ -85,6 +99,9 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 		c.disconnect(outside)
 		c.connect(outside, out)
 		outside.Origin.Rewrite, outside.Offer, outside.OfferSource = true, slices.Clone(sdp.Body(m)), sdp.Source(m)
+		if outside.Offer == nil {
+			outside.Offer, outside.OfferSource = out.SDP, out.SDPSource
+		}
 		b.reinvite(l, outside)
 		c.Transfer, c.Reinviting = nil, t
 		b.save(l, c)

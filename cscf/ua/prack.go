@@ -27,16 +27,25 @@ func rack(rseq uint32, m *sipmsg.Message) string {
 	return fmt.Sprint(rseq, " ", cseq, " INVITE")
 }
 
-// prack acknowledges a reliable provisional response, and reports whether it is the next one
-// after last (RFC 3262 §4).
-func (s *Session) prack(d *dialog.Dialog, last *uint32, r dialog.Response) bool {
-	rseq := RSeq(r.Message)
+// NextRAck returns the RAck for a reliable provisional response, and notes it in last. It
+// returns "" for any other, also one that is retransmitted or out of order (RFC 3262 §4).
+func NextRAck(last *uint32, m *sipmsg.Message) string {
+	rseq := RSeq(m)
 	if rseq == 0 || *last != 0 && rseq != *last+1 {
-		return false
+		return ""
 	}
 	*last = rseq
+	return rack(rseq, m)
+}
+
+// prack acknowledges the next reliable provisional response, and reports whether r is that.
+func (s *Session) prack(d *dialog.Dialog, last *uint32, r dialog.Response) bool {
+	value := NextRAck(last, r.Message)
+	if value == "" {
+		return false
+	}
 	m := s.newRequest(d, "PRACK")
-	m.Add(sipmsg.RAck, rack(rseq, r.Message))
+	m.Add(sipmsg.RAck, value)
 	s.exchange(d, m, 0, func(*sipmsg.Message, dialog.Response) {})
 	return true
 }
