@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -26,29 +27,32 @@ func TestSubscriptionsLeaveAWorkerThatGoes(t *testing.T) {
 				alice.Silent()
 			})
 		}
-		drain := func(c *ims, w *watcher, worker string) {
+		// move drains a worker, and has the phone register at a P-CSCF.
+		move := func(c *ims, w *watcher, worker string, pcscf state.GroupID) {
 			c.Apply(state.Command{SetMode: &state.SetMode{Worker: worker, Mode: state.Drained}})
 			c.Sleep(time.Minute)
 			w.Silent()
-		}
-		test("the user moves to another S-CSCF", func(_ *testing.T, c *ims, w *watcher) {
-			drain(c, w, "s3")
-			w.Register()
-			c.Sleep(time.Second)
-			w.sees(deactivated)
-		})
-		test("the phone moves to another P-CSCF", func(_ *testing.T, c *ims, w *watcher) {
-			drain(c, w, "p1")
 			through := func(g state.GroupID) {
 				w.Direct = func(m *sipmsg.Message) { c.at(g).Deliver(transaction.Peer{Flow: w.Flow}, m) }
 			}
-			through(4)
-			w.Register()
-			c.Sleep(300 * time.Millisecond)
+			through(pcscf)
+			w.Send(w.RegisterRequest())
+			if worker == "s3" {
+				w.Challenged(w.Next(), digest.SHA256)
+				w.Send(w.RegisterRequest())
+			}
 			through(1)
-			w.sees(deactivated)
-			through(4)
-		})
+			if event == "message-summary" {
+				w.sees(deactivated)
+			}
+			c.Sleep(time.Second)
+			if w.Expect(200, "REGISTER"); event != "message-summary" {
+				w.sees(deactivated)
+			}
+			through(pcscf)
+		}
+		test("the user moves to another S-CSCF", func(_ *testing.T, c *ims, w *watcher) { move(c, w, "s3", 1) })
+		test("the phone moves to another P-CSCF", func(_ *testing.T, c *ims, w *watcher) { move(c, w, "p1", 4) })
 		for _, removed := range []string{"p1 ", "s3 ", "i2 a"} {
 			test("the leader announces the removal of "+removed, func(t *testing.T, c *ims, w *watcher) {
 				_, _ = c.s[0].Respond([]byte("deactivate p4 b"))

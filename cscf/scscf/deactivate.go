@@ -3,6 +3,7 @@ package scscf
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
@@ -11,6 +12,12 @@ import (
 )
 
 // This file decides which subscriptions end so that their phones subscribe again by another route.
+//
+// Those of a user who moves end after the 200 to the REGISTER, which gives the phone the new route.
+// Those to message-summary also end before it, because baresip renews them only upon such a 200.
+
+// notifyLead is how long a REGISTER waits for the response to such a NOTIFY.
+const notifyLead = 250 * time.Millisecond
 
 // deactivatePrefix begins a query of the leader before it removes a worker: "deactivate WORKER NODE".
 // NODE is empty unless the worker's node is removed too.
@@ -33,23 +40,49 @@ func (c *CSCF) pcscfIn(routes []string) token.Token {
 	return token.Token{}
 }
 
-// newPath returns the first Path entry of a REGISTER, if the user has only contacts with other ones.
-func newPath(old []contact, path []string) string {
-	if len(old) == 0 || len(path) == 0 || slices.ContainsFunc(old, func(a contact) bool { return slices.Equal(a.Path, path) }) {
-		return ""
+// newPCSCF returns the token in the Path of a REGISTER whose phone has a contact at another P-CSCF; else zero.
+func (c *CSCF) newPCSCF(old []contact, path []string) token.Token {
+	if len(old) == 0 || slices.ContainsFunc(old, func(a contact) bool { return slices.Equal(a.Path, path) }) {
+		return token.Token{}
 	}
-	return path[0]
+	now := c.pcscfIn(path)
+	if slices.ContainsFunc(old, func(a contact) bool { return c.leftBehind(a.Path, now) }) {
+		return now
+	}
+	return token.Token{}
 }
 
-// followPCSCF ends the subscriptions of a phone that has registered at another P-CSCF.
-func (c *CSCF) followPCSCF(impi, path string) {
-	now := c.tokenIn(path)
-	c.core.After(stateLag, func() { // the 200 must have passed that P-CSCF
-		c.notifier.Deactivate(impi, func(o notifier.Offer) bool {
-			was := c.pcscfIn(o.RecordRoute)
-			return was.Binding == now.Binding && was.Group != now.Group
-		})
-	})
+// leftBehind reports whether a route leads to a binding through another P-CSCF than its current one.
+func (c *CSCF) leftBehind(route []string, now token.Token) bool {
+	was := c.pcscfIn(route)
+	return was.Binding == now.Binding && was.Group != now.Group
+}
+
+func isSummary(o notifier.Offer) bool { return o.Topic.Event == notifier.SummaryEvent }
+
+// beforeMove is called when a user registers at another S-CSCF. It blocks.
+func (c *CSCF) beforeMove(impi string) {
+	c.notifier.ExpectMoves()
+	if wait := c.notifier.Deactivate(impi, isSummary); wait != nil {
+		wait(notifyLead)
+	}
+}
+
+// followPCSCF posts the answer to a REGISTER, and ends the phone's subscriptions if it has come to
+// another P-CSCF. now is that of newPCSCF. It does not block.
+func (c *CSCF) followPCSCF(impi string, now token.Token, post func(func()), answer func()) {
+	if now.Group == 0 {
+		post(answer)
+		return
+	}
+	stale := func(o notifier.Offer) bool { return c.leftBehind(o.RecordRoute, now) }
+	go func() {
+		if wait := c.notifier.Deactivate(impi, func(o notifier.Offer) bool { return isSummary(o) && stale(o) }); wait != nil {
+			wait(notifyLead)
+		}
+		post(answer)
+		c.core.After(time.Second, func() { c.notifier.Deactivate(impi, stale) })
+	}()
 }
 
 // beforeRemoval ends the subscriptions whose route has a worker or a node. It blocks.

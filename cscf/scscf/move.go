@@ -17,13 +17,13 @@ const moveWithin = 10 * time.Second
 // Contacts is what the S-CSCF of another group needs to go on with a user who
 // moves there: who is registered here, encoded; nil if nobody is.
 func (c *CSCF) Contacts(impi string) ([]byte, error) {
+	c.beforeMove(impi)
 	c.users.mu.RLock()
 	defer c.users.mu.RUnlock()
 	u := c.users.at(impi)
 	if u == nil || len(u.Contacts) == 0 {
 		return nil, nil
 	}
-	c.notifier.ExpectMoves()
 	if c.notifier.Watched() { // see movedAway
 		c.core.After(max(stateLag, moveWithin-time.Since(u.lastRegistered())), func() { c.notifier.Changed(impi) })
 	}

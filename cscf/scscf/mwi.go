@@ -92,9 +92,6 @@ func (c *CSCF) notifyRegistered(m *sipmsg.Message, p hss.Profile, did effect) {
 	if !did.changed || did.left {
 		return
 	}
-	if did.newPath != "" {
-		c.followPCSCF(p.IMPI, did.newPath)
-	}
 	st := c.core.State()
 	hasMailbox := func(id state.Identity) bool { return st.UserServices(id.URI).Mailbox() }
 	c.notifier.Registered(p.IMPI, m.CallID(), slices.ContainsFunc(p.Identities, hasMailbox))

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -136,7 +137,7 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 			}
 			next, no := c.rules().Merge(old, list, all, from, now)
 			did = effect{
-				changed: !registration.OnlyEmergency(list), left: len(next) == 0, newPath: newPath(old, from.Path),
+				changed: !registration.OnlyEmergency(list), left: len(next) == 0, pcscf: c.newPCSCF(old, from.Path),
 				was: slices.ContainsFunc(registration.Normal(old), func(a contact) bool { return a.Set == set }),
 			}
 			if no == nil && adds && len(old) == 0 {
@@ -145,7 +146,7 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 			return next, no
 		},
 		func(err error) {
-			post(func() { c.answer(r, p, set, flow, edge, did, err) })
+			c.followPCSCF(p.IMPI, did.pcscf, post, func() { c.answer(r, p, set, flow, edge, did, err) })
 		})
 	if no != nil {
 		c.reject(r, p.IMPI, no)
@@ -158,7 +159,7 @@ type effect struct {
 	was     bool // its implicit registration set was registered before
 	left    bool // the user has no contact any more
 
-	newPath string // see the function
+	pcscf token.Token // see newPCSCF
 }
 
 // flowTimer is how many seconds a phone may let pass between two pings of its

@@ -1,6 +1,8 @@
 package notifier
 
 import (
+	"iter"
+	"maps"
 	"slices"
 	"time"
 )
@@ -20,21 +22,35 @@ func (s *subscription) offer() Offer {
 	return Offer{Watcher: s.Watcher, Topic: s.Topic, Contact: s.Contact, RecordRoute: s.RecordRoute, OwnRoutes: s.OwnRoutes}
 }
 
-// Deactivate ends the selected subscriptions of a subscriber.
-func (n *Notifier) Deactivate(impi string, selected func(Offer) bool) {
+// Deactivate ends the selected subscriptions of a subscriber. wait blocks until the phones have
+// responded, or for its limit; it is nil if nothing was selected.
+func (n *Notifier) Deactivate(impi string, selected func(Offer) bool) (wait func(limit time.Duration)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, s := range n.owned[impi] {
-		if selected(s.offer()) {
-			n.deactivate(s)
-		}
-	}
+	return n.deactivateAll(slices.Values(n.owned[impi]), selected)
 }
 
-// deactivate is called with mu held.
-func (n *Notifier) deactivate(s *subscription) {
-	s.deactivated, s.Owed, s.retryAt = true, true, time.Time{}
-	n.notify(s)
+// deactivateAll is called with mu held, and wait without it.
+func (n *Notifier) deactivateAll(all iter.Seq[*subscription], selected func(Offer) bool) (wait func(limit time.Duration)) {
+	var ending []*subscription
+	for s := range all {
+		if !s.deactivated && selected(s.offer()) {
+			ending = append(ending, s)
+			s.deactivated, s.Owed, s.retryAt = true, true, time.Time{}
+			n.notify(s)
+		}
+	}
+	if len(ending) == 0 {
+		return nil
+	}
+	return func(limit time.Duration) {
+		for began := time.Now(); len(ending) > 0 && time.Since(began) < limit; {
+			time.Sleep(drainPause)
+			n.mu.Lock()
+			ending = slices.DeleteFunc(ending, func(s *subscription) bool { return !n.serves(s) })
+			n.mu.Unlock()
+		}
+	}
 }
 
 // ExpectMoves has Config.Moved asked at each of the next ticks, and not only at each recheckInterval.
@@ -47,31 +63,18 @@ func (n *Notifier) checkMoves(now time.Time) {
 		return
 	}
 	n.movesChecked = now
-	for _, s := range n.subscriptions {
-		if !s.deactivated && n.cfg.Moved(s.offer()) {
-			n.deactivate(s)
-		}
-	}
+	n.deactivateAll(maps.Values(n.subscriptions), n.cfg.Moved)
 }
 
 // Drain ends all selected subscriptions, and refuses new ones for a while. It blocks until the
 // phones have responded, for two seconds at most.
 func (n *Notifier) Drain(selected func(Offer) bool) {
-	var ending []*subscription
 	began := time.Now()
 	n.mu.Lock()
 	n.drained = func(o Offer) bool { return time.Since(began) < moveTimeout && selected(o) }
-	for _, s := range n.subscriptions {
-		if !s.deactivated && selected(s.offer()) {
-			ending = append(ending, s)
-			n.deactivate(s)
-		}
-	}
+	wait := n.deactivateAll(maps.Values(n.subscriptions), selected)
 	n.mu.Unlock()
-	for len(ending) > 0 && time.Since(began) < drainTimeout {
-		time.Sleep(drainPause)
-		n.mu.Lock()
-		ending = slices.DeleteFunc(ending, func(s *subscription) bool { return !n.serves(s) })
-		n.mu.Unlock()
+	if wait != nil {
+		wait(drainTimeout)
 	}
 }

@@ -67,6 +67,9 @@ func (s *store) changed(key string) {
 }
 
 func (l *lamps) read(mailbox string) (document.Summary, time.Duration) {
+	if voicemail.IsSetAside(mailbox) {
+		return document.Summary{}, 0
+	}
 	return voicemail.Summary(l.store.records(mailbox))
 }
 
