@@ -12,6 +12,7 @@ import (
 
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
+	"bellwether/media/mediaserver/filestore"
 )
 
 const (
@@ -86,9 +87,10 @@ func (a *app) pnList(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "list", Short: "List the PNs, with their share of the users", Args: exactly(), SuggestFor: []string{"status", "show"},
 		Long: "List the PNs that this one knows. SHARE is a PN's part of the identifier space, USERS are those that it owns,\n" +
-			"and REPLICAS those that it stores for other PNs. CALL RECORDS are queued on its disk for the cluster.",
+			"and REPLICAS those that it stores for other PNs. CALL RECORDS are queued on its disk for the cluster.\n" +
+			"AUDIO is that of mailboxes and attendants, and how much its disk has room for.",
 	}, listPNs, func(l api.Ring) error {
-		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS")
+		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO")
 		for _, m := range l.PNs {
 			tier := m.Tier
 			if m.AttachedTo != "" {
@@ -96,10 +98,17 @@ func (a *app) pnList(dir *string) *cobra.Command {
 			} else if m.Cluster {
 				tier += ", of the cluster"
 			}
+			audio := ""
+			if s := m.Storage; s != nil {
+				audio = fmt.Sprintf("%d of %d MB", (s.Bytes+1<<20-1)>>20, (s.Limit+1<<20-1)>>20)
+				for _, line := range filestore.Warnings(*s) {
+					a.warn(m.Address + ": " + line)
+				}
+			}
 			if m.Up {
-				t.add(m.Address, "up", tier, m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicas, m.CallRecords)
+				t.add(m.Address, "up", tier, m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicas, m.CallRecords, audio)
 			} else {
-				t.add(m.Address, "down", "", "", "", "", "", "")
+				t.add(m.Address, "down", "", "", "", "", "", "", "")
 			}
 		}
 		return t.end()

@@ -15,9 +15,9 @@ type Voicemail struct {
 
 func voicemailSection() section {
 	return section{
-		key: "voicemail", example: "voicemail: {storage_mb: 256}",
+		key: "voicemail", example: "voicemail: {storage_mb: 8192}",
 		setDefaults: func(c *Config) {
-			c.Voicemail = Voicemail{RTPPorts: PortRange{30000, 31999}, MaxCalls: 100, StorageMB: 256}
+			c.Voicemail = Voicemail{RTPPorts: PortRange{30000, 31999}, MaxCalls: 100, StorageMB: 8192}
 		},
 		fields: func(r *reader, c *Config) fields {
 			v := &c.Voicemail

@@ -236,6 +236,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = withJournalDiskAlarms(out, seen.Reports)
 	out = append(out, callRecordAlarms(mon.cfg.Controller.State())...)
 	out = append(out, storeLossAlarms(seen.Reports)...)
+	out = append(out, mon.voicemail.alarms(mon.cfg.Controller.State(), seen, now)...)
 	out = append(out, mediaPortAlarms(seen.Reports)...)
 	out = append(out, mon.hssRefusals.alarms(seen.Reports, now)...)
 	out = append(out, diameterAlarms(seen.Reports)...)

@@ -64,6 +64,7 @@ func (mon *Monitor) collectCluster(s sink, st *state.State, seen hub.Picture) {
 	collectMembers(s, st, mon.cfg.Controller.Members())
 	collectTraffic(s, seen)
 	now := time.Now()
+	mon.voicemail.collect(s, st, seen, now)
 	alarms := mon.Alarms(now)
 	collectAlarms(s, st, alarms)
 	mon.collectSuppressed(s, st, alarms, now)

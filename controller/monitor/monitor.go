@@ -61,6 +61,8 @@ type Config struct {
 
 // Monitor keeps the alarms, the metrics and the readiness of a node.
 type Monitor struct {
+	voicemail voicemailStorage
+
 	cfg       Config
 	alarms    *alarms
 	troubles  troubles

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
@@ -50,8 +51,15 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 	case !force && inProgress > 0:
 		return fmt.Errorf("calls are in progress there, whose records would be lost (%d); wait, or give --force", inProgress)
 	}
+	began := time.Now()
+	if err := p.audio.node.HandOver(p.ctx, 0); err != nil && (!force || p.ctx.Err() != nil) {
+		return fmt.Errorf("%w; give --force to leave anyway", err)
+	}
 	p.wg.Go(func() {
 		p.media.Close() // which stores its recordings in the ring
+		if err := p.audio.node.HandOver(p.ctx, time.Since(began)); err != nil {
+			p.cfg.Log.Warn("the last recordings may have fewer copies", "err", err)
+		}
 		if p.ring.Leave(p.ctx) == nil {
 			p.hasLeft()
 		}

@@ -57,7 +57,10 @@ type Config struct {
 	TLS    *tls.Config    // nil: phones cannot use TLS
 	Ring   overlay.Config // without its callbacks
 	// Stored, if not nil, returns the size of Ring.Store in bytes.
-	Stored func() int64
+	Stored   func() int64
+	AudioDir string
+	// Upgraded, if not nil, is called before the first audio file is written.
+	Upgraded func()
 	// Calls, if not nil, says that the ring is beside a cluster. It has been opened.
 	Calls *Calls
 	// Charge, if not nil, makes the PN one of the cluster. It returns when the cluster has
@@ -69,6 +72,7 @@ type Config struct {
 // PN is a running node. Its exported methods are safe for concurrent use.
 type PN struct {
 	kv.Audio
+	audio *ringAudio
 
 	cfg     Config
 	self    chord.Peer
@@ -118,7 +122,8 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
 		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
-	p.Audio = kv.Chunks{Records: p}
+	p.audio = newRingAudio(p)
+	p.Audio = p.audio.store
 	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
 	if p.sockets, err = listen(p); err != nil {
 		_ = cfg.Ring.Listener.Close()
@@ -150,6 +155,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		p.ring = o
 		close(p.entered)
 		p.wg.Go(p.run)
+		p.audio.enter()
 	}
 	if _, err = overlay.Start(ctx, cfg.Ring); err != nil {
 		p.Close()
@@ -159,6 +165,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		p.wg.Go(p.deliverCalls)
 	}
 	p.wg.Go(p.scanUsers)
+	p.audio.start()
 	p.sockets.serve()
 	return p, nil
 }

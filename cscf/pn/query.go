@@ -36,6 +36,7 @@ const (
 	chargeOp    // Calls, at a PN of the cluster
 	membersOp   // the PNs that it knows
 	keysOp      // a page of its keys with mailboxes or attendants, after Key
+	audioOp     // Audio is a request of package filestore
 )
 
 // query is what one PN asks of another. Its CBOR keys are on the wire.
@@ -49,7 +50,8 @@ type query struct {
 	Calls   [][]byte    `cbor:"7,keyasint,omitempty"` // as cdr.Record.Encode writes them
 	Name    string      `cbor:"8,keyasint,omitzero"`
 
-	Notifies bool `cbor:"20,keyasint,omitzero"` // the owner that sends a mailboxOp serves the lamps itself
+	Notifies bool   `cbor:"20,keyasint,omitzero"` // the owner that sends a mailboxOp serves the lamps itself
+	Audio    []byte `cbor:"23,keyasint,omitempty"`
 }
 
 type reply struct {
@@ -65,6 +67,7 @@ type reply struct {
 	Keys         []string          `cbor:"20,keyasint,omitempty"`
 	Up           []chord.Peer      `cbor:"21,keyasint,omitempty"`
 	Down         []chord.Peer      `cbor:"22,keyasint,omitempty"`
+	Audio        []byte            `cbor:"23,keyasint,omitempty"`
 }
 
 // queries are those that wait for their replies.
@@ -211,6 +214,8 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		r.Checksums = p.ownChecksums(q.Name, q.Key, auditPage)
 	case membersOp:
 		r.Up, r.Down, r.Attached = p.ring.Members()
+	case audioOp:
+		r.Audio, err = p.audio.node.Answer(ctx, q.Audio)
 	case keysOp:
 		r.Keys = p.ownKeys(q.Key)
 	case chargeOp:

@@ -3,14 +3,14 @@ package pn
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"bellwether/ha/chord"
+	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
 )
 
-// maxStoredWithAudio leaves room in a journal for registrations, and for the records of two
-// PNs that fail.
+// maxStoredWithAudio bounds the audio in records, until every PN knows files. It leaves room in a
+// journal for registrations, and for the records of two PNs that fail.
 const maxStoredWithAudio = 256 << 20
 
 // Get is that of kv.Store, for any key of the ring.
@@ -39,8 +39,8 @@ func (p *PN) get(key string) ([]kv.Record, error) {
 func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	changes := make([]chord.Record, len(records))
 	for i, r := range records {
-		if r.Value != nil && strings.HasPrefix(key, kv.BlobPrefix) && p.cfg.Stored != nil && p.cfg.Stored() > maxStoredWithAudio {
-			return fmt.Errorf("the PN has %d MB of records, and accepts no more audio; delete messages, or add PNs", maxStoredWithAudio>>20)
+		if r.Value != nil && filestore.InMemory(key) && p.cfg.Stored != nil && p.cfg.Stored() > maxStoredWithAudio {
+			return fmt.Errorf("the PN has %d MB of records, and accepts no more audio until every PN is upgraded", maxStoredWithAudio>>20)
 		}
 		changes[i] = chord.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
 	}

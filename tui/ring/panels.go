@@ -27,6 +27,9 @@ func (s Screen) layout(w, h int) (l layout) {
 	l.left, l.circle = circleSize(w, h)
 	l.right, l.events = w-l.left, h-l.circle
 	l.detail = frame + 4
+	if slices.ContainsFunc(s.ring.Value.PNs, func(p api.PN) bool { return p.Storage != nil }) {
+		l.detail++
+	}
 	if s.user != "" {
 		l.detail = frame + max(4, len(s.lookupLines(l.right-frame-1)))
 	}
@@ -201,7 +204,24 @@ func (m model) describe(p api.PN, w int) []string {
 	if p.CallRecords > 0 {
 		records = draw.Warn.In(fmt.Sprint(p.CallRecords, " queued for the cluster"))
 	}
-	return []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Stores", keeps), field("CDRs", records)}
+	lines := []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Stores", keeps), field("CDRs", records)}
+	if p.Storage != nil {
+		lines = append(lines, field("Audio", audio(*p.Storage)))
+	}
+	return lines
+}
+
+func audio(u api.VoicemailStorage) string {
+	use := fmt.Sprintf("%d of %d MB", (u.Bytes+1<<20-1)>>20, (u.Limit+1<<20-1)>>20)
+	switch {
+	case u.Lost+u.Missing > 0:
+		return draw.Warn.In(count(u.Lost+u.Missing, "file") + " missing, " + use)
+	case u.Full():
+		return draw.Warn.In("full, " + use)
+	case u.NearlyFull():
+		return draw.Warn.In("nearly full, " + use)
+	}
+	return use
 }
 
 func (s Screen) lookupLines(w int) []string {

@@ -28,6 +28,7 @@ import (
 	"bellwether/ha"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
+	"bellwether/media/mediaserver/filestore"
 )
 
 // The files of a PN's directory.
@@ -47,8 +48,8 @@ const (
 	DefaultPromoteAbove = 5000
 )
 
-// settingsVersion is the format of the directory.
-const settingsVersion = 1
+// settingsVersion is the format of the directory. Version 1 has no audio files.
+const settingsVersion = 2
 
 // ErrNoPN means that a directory has no PN.
 var ErrNoPN = errors.New("has no PN")
@@ -94,7 +95,7 @@ func Load(dir string) (s Settings, err error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	switch err := decoder.Decode(&s); {
-	case s.Version > settingsVersion || err == nil && s.Version != settingsVersion:
+	case s.Version > settingsVersion || err == nil && s.Version < 1:
 		return s, fmt.Errorf("read %s: it has version %d, and this program supports %d", file, s.Version, settingsVersion)
 	case err != nil:
 		return s, fmt.Errorf("read %s: %w", file, err)
@@ -131,15 +132,29 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 	s.Version = settingsVersion
 	stored := false
 	err := n.serve(ctx, s, func() error {
-		text, _ := json.MarshalIndent(s, "", "  ") // its types always encode
-		err := durable.WriteFile(filepath.Join(n.Dir, settingsFile), append(text, '\n'), 0o600)
+		err := n.save(s)
 		stored = err == nil
 		return err
 	})
 	if !stored {
-		err = errors.Join(err, os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, callsDir)))
+		err = errors.Join(err, os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, callsDir)), n.setAside(filestore.Folder))
 	}
 	return err
+}
+
+func (n Node) save(s Settings) error {
+	text, _ := json.MarshalIndent(s, "", "  ") // its types always encode
+	return durable.WriteFile(filepath.Join(n.Dir, settingsFile), append(text, '\n'), 0o600)
+}
+
+// markUpgraded keeps an earlier program, which would find no audio, from running in the directory.
+func (n Node) markUpgraded() {
+	if s, err := Load(n.Dir); err == nil && s.Version < settingsVersion {
+		s.Version = settingsVersion
+		if err := n.save(s); err != nil {
+			n.Log.Warn("raise the version of the PN's directory", "err", err)
+		}
+	}
 }
 
 // Run serves the directory's PN until ctx ends, or until it has left the ring. Then its
@@ -181,11 +196,19 @@ func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, 
 	return j, nil
 }
 
-// retire removes the settings of a PN that has left, and sets its journals aside.
+// retire removes the settings of a PN that has left, and sets its journals and its audio aside.
 func (n Node) retire() error {
+	err := os.Remove(filepath.Join(n.Dir, settingsFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return errors.Join(err, n.setAside(journalDir, callsDir, filestore.Folder))
+}
+
+func (n Node) setAside(names ...string) error {
 	suffix := ".left-" + time.Now().UTC().Format("20060102T150405.000")
-	errs := []error{os.Remove(filepath.Join(n.Dir, settingsFile))}
-	for _, name := range []string{journalDir, callsDir} {
+	var errs []error
+	for _, name := range names {
 		errs = append(errs, os.Rename(filepath.Join(n.Dir, name), filepath.Join(n.Dir, name+suffix)))
 	}
 	return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, fs.ErrNotExist) })...)
@@ -266,6 +289,7 @@ func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 	cfg := pn.Config{
 		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
 		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log, Stored: func() int64 { return store.Stats().Bytes },
+		AudioDir: filepath.Join(n.Dir, filestore.Folder), Upgraded: n.markUpgraded,
 		Ring: overlay.Config{
 			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
 			Dial: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}).DialContext,

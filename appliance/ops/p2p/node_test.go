@@ -91,7 +91,7 @@ func TestSettingsAsPeopleSaveThem(t *testing.T) {
 		"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"):                  "",
 		strings.Replace(clean, "sip_port", "sip-port", 1):                   `unknown field "sip-port"`,
 		strings.Replace(clean, "15060", "0", 1):                             "sip_port is 0",
-		strings.Replace(clean, `"version": 1`, `"version": 2, "new": 1`, 1): "version 2",
+		strings.Replace(clean, `"version": 2`, `"version": 3, "new": 1`, 1): "version 3",
 		clean[:len(clean)/2]: "unexpected EOF",
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))

@@ -75,6 +75,7 @@ var imports = map[string][]string{
 	"controller/machine":         {"ha/lease"},
 	"controller/mesh/...":        {"controller/mesh", "controller/machine/..."},
 
+	"media/mediaserver/filestore":  {"media/mediaserver/kv", "controller/api", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 
 	"controller/provisioning": {"controller/provisioning/sheet", "controller/api", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
@@ -87,7 +88,7 @@ var imports = map[string][]string{
 	"cscf/encoding/...":    {"cscf/sipmsg"},
 	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/service/dialplan", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
 	"cscf/hss/...":         sip("cscf/hss/..."),
-	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/front/guard", "controller/machine/wire", "ha/chord/...", "media/mediaserver/..."),
+	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/front/guard", "controller/machine/...", "ha/chord/...", "media/mediaserver/..."),
 	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),
 	"cscf/service/...":     sip("cscf/service/...", "cscf/report/...", "cscf/routing/home", "ha"),

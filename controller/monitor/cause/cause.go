@@ -130,6 +130,7 @@ func Correlate(alarms []api.Alarm, f Facts) []api.Alarm {
 			a.Cause, a.CauseText, a.CauseWhatToDo, a.Suppressed = r.key, r.text, r.do, true
 		}
 	}
+	c.underPair(out)
 	return out
 }
 
@@ -189,6 +190,10 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		for _, node := range append(c.State.CallRecordPeers(a.Node), a.Node) {
 			r = cmp.Or(r, c.fault(node), c.find(alarm.DiskLow.Code, node), c.recovery(node))
 		}
+	case alarm.VoicemailFull.Code, alarm.VoicemailOneCopy.Code, alarm.AudioMissing.Code:
+		return c.voicemail(code), true
+	case alarm.NoStandby.Code:
+		return c.loneVoicemail(subject), false
 	case alarm.RegistrationsLost.Code:
 		return c.find(alarm.RecordsLost.Code, a.Node), true
 	}

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/api"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
+	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -23,6 +23,26 @@ const (
 	nameSeparator = "\x00"
 )
 
+// maxNewChunks is how many bytes of audio are added to the memory until every node is upgraded.
+const maxNewChunks = 256 << 20
+
+// record is what the index keeps of an ha.Record. It is small, since each message has two.
+type record struct {
+	name    string
+	value   []byte
+	expires int64 // in Unix nanoseconds; 0: never
+}
+
+func (r record) expired(now time.Time) bool { return r.expires != 0 && r.expires <= now.UnixNano() }
+
+// at shares the value.
+func (r record) at(now time.Time) kv.Record {
+	if r.expires == 0 {
+		return kv.Record{Name: r.name, Value: r.value}
+	}
+	return kv.Record{Name: r.name, Value: r.value, TTL: time.Duration(r.expires - now.UnixNano())}
+}
+
 // store is a kv.Store on the records of a group. Values are shared with the ha.Store.
 type store struct {
 	kv.Audio
@@ -30,9 +50,12 @@ type store struct {
 	maxAudio int64            // bytes
 	written  func(key string) // see changed
 
-	mu    sync.Mutex
-	keys  map[string]map[string]ha.Record // by key and name
-	audio int64                           // bytes under keys that are no user
+	mu     sync.Mutex
+	keys   map[string][]record // each sorted by name, and not empty
+	chunks int64               // bytes
+
+	maxChunks int64
+	files     *filestore.Store // see useFiles
 }
 
 func isUser(key string) bool { return strings.HasPrefix(key, "sip:") }
@@ -40,33 +63,45 @@ func isUser(key string) bool { return strings.HasPrefix(key, "sip:") }
 func isAudio(key string) bool { return strings.HasPrefix(key, kv.BlobPrefix) }
 
 func loadStore(env role.Env, maxAudio int64) *store {
-	s := &store{env: env, maxAudio: maxAudio, keys: map[string]map[string]ha.Record{}}
+	s := &store{env: env, maxAudio: maxAudio, keys: map[string][]record{}}
 	s.Audio = kv.Chunks{Records: s}
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
-		if rest, ok := strings.CutPrefix(r.Key, recordPrefix); ok {
-			key, name, _ := strings.Cut(rest, nameSeparator)
-			s.set(key, name, r)
+		if strings.HasPrefix(r.Key, recordPrefix) {
+			s.set(r)
 		}
 		return true
 	})
+	s.maxChunks = min(maxAudio, s.chunks+maxNewChunks)
 	return s
 }
 
 // set changes the index; a nil value deletes. The caller holds mu.
-func (s *store) set(key, name string, r ha.Record) {
-	records := s.keys[key]
-	if isAudio(key) {
-		s.audio += int64(len(r.Value) - len(records[name].Value))
+func (s *store) set(r ha.Record) {
+	key, name, _ := strings.Cut(r.Key[len(recordPrefix):], nameSeparator)
+	s.drop(key, func(old record) bool { return old.name == name })
+	if r.Value == nil {
+		return
 	}
-	switch {
-	case r.Value == nil:
-		if delete(records, name); len(records) == 0 {
-			delete(s.keys, key)
+	kept := record{name: name, value: r.Value}
+	if !r.Expires.IsZero() {
+		kept.expires = r.Expires.UnixNano()
+	}
+	i, _ := slices.BinarySearchFunc(s.keys[key], name, func(r record, name string) int { return strings.Compare(r.name, name) })
+	if s.keys[key] = slices.Insert(s.keys[key], i, kept); filestore.InMemory(key) {
+		s.chunks += int64(len(r.Value))
+	}
+}
+
+// drop takes records out of the index. The caller holds mu.
+func (s *store) drop(key string, gone func(record) bool) {
+	s.keys[key] = slices.DeleteFunc(s.keys[key], func(r record) bool {
+		if gone(r) && filestore.InMemory(key) {
+			s.chunks -= int64(len(r.value))
 		}
-	case records == nil:
-		s.keys[key] = map[string]ha.Record{name: r}
-	default:
-		records[name] = r
+		return gone(r)
+	})
+	if len(s.keys[key]) == 0 {
+		delete(s.keys, key)
 	}
 }
 
@@ -75,12 +110,8 @@ func (s *store) dropExpired() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	for key, records := range s.keys {
-		for name, r := range records {
-			if r.Expired(now) {
-				s.set(key, name, ha.Record{})
-			}
-		}
+	for key := range s.keys {
+		s.drop(key, func(r record) bool { return r.expired(now) })
 	}
 }
 
@@ -96,22 +127,19 @@ func (s *store) Keys(_ context.Context, after string, limit int) (keys []string,
 	s.mu.Lock()
 	now := time.Now()
 	for key, records := range s.keys {
-		for name, r := range records {
-			if kv.Listed(name) && !r.Expired(now) {
-				keys = append(keys, key)
-				break
-			}
+		if slices.ContainsFunc(records, func(r record) bool { return kv.Listed(r.name) && !r.expired(now) }) {
+			keys = append(keys, key)
 		}
 	}
 	s.mu.Unlock()
 	return kv.Page(keys, after, limit), nil
 }
 
-// Storage returns the use of the store.
-func (s *store) Storage() api.VoicemailStorage {
+// InMemory returns the bytes of the audio that is in chunks.
+func (s *store) InMemory() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return api.VoicemailStorage{Bytes: s.audio, InMemory: s.audio, Limit: s.maxAudio}
+	return s.chunks
 }
 
 // Get implements kv.Store.
@@ -122,17 +150,12 @@ func (s *store) records(key string) []kv.Record {
 	defer s.mu.Unlock()
 	var all []kv.Record
 	now := time.Now()
-	for name, r := range s.keys[key] {
-		if r.Expired(now) {
-			continue
+	for _, r := range s.keys[key] {
+		if !r.expired(now) {
+			r.value = bytes.Clone(r.value)
+			all = append(all, r.at(now))
 		}
-		record := kv.Record{Name: name, Value: bytes.Clone(r.Value)}
-		if !r.Expires.IsZero() {
-			record.TTL = r.Expires.Sub(now)
-		}
-		all = append(all, record)
 	}
-	slices.SortFunc(all, func(a, b kv.Record) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
@@ -176,7 +199,7 @@ func (s *store) write(key string, records []kv.Record, durable func(error)) erro
 		if record.TTL != 0 {
 			r.Expires = now.Add(record.TTL).Round(0)
 		}
-		if s.set(key, record.Name, r); r.Value == nil {
+		if s.set(r); r.Value == nil {
 			s.env.Store.Delete(s.env.Group.ID, r.Key, durable)
 		} else {
 			s.env.Store.Share(s.env.Group.ID, r.Key, r.Value, r.Expires, durable)
@@ -197,10 +220,10 @@ func (s *store) admit(key string, records []kv.Record, now time.Time) error {
 		return kv.ErrDiskFull
 	}
 	sizes, before, after := map[string]int{}, 0, 0
-	for name, r := range s.keys[key] {
-		if !r.Expired(now) {
-			sizes[name] = len(r.Value)
-			before += len(r.Value)
+	for _, r := range s.keys[key] {
+		if !r.expired(now) {
+			sizes[r.name] = len(r.value)
+			before += len(r.value)
 		}
 	}
 	for _, r := range records {
@@ -215,7 +238,7 @@ func (s *store) admit(key string, records []kv.Record, now time.Time) error {
 	case after <= before:
 	case after > kv.MaxKeySize:
 		return fmt.Errorf("store %d bytes under one key: %w", after, ha.ErrTooLarge)
-	case isAudio(key) && s.audio+int64(after-before) > s.maxAudio:
+	case filestore.InMemory(key) && s.chunks+int64(after-before) > s.maxChunks:
 		return kv.ErrFull
 	}
 	return nil

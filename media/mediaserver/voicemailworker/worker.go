@@ -24,6 +24,7 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/filestore"
 )
 
 // Config is the part of a node's configuration that is about voicemail.
@@ -33,13 +34,23 @@ type Config struct {
 	PublicAddress   netip.Addr // behind a 1:1 NAT; zero: Address
 	RTPLow, RTPHigh uint16
 	MaxCalls        int
-	MaxBytes        int64 // of all audio
-	OutsideHSS      bool  // a user may be no subscriber while not registered
-	SyncCalls       bool  // a SIP message waits until its call is on disk
+	MaxBytes        int64  // of all audio
+	Dir             string // of the audio files
+	OutsideHSS      bool   // a user may be no subscriber while not registered
+	SyncCalls       bool   // a SIP message waits until its call is on disk
 }
 
 // Kind returns the worker kind voicemail for one process.
-func Kind(cfg Config) role.Kind { return role.Kind{Name: state.Voicemail, Start: cfg.start} }
+func Kind(cfg Config) role.Kind {
+	var files *filestore.Node
+	return role.Kind{
+		Name: state.Voicemail, Start: func(env role.Env) (role.Role, error) { return cfg.start(env, files) },
+		Resident: func(n role.Node) role.Resident {
+			files = newFiles(n, cfg.Dir)
+			return files
+		},
+	}
+}
 
 // group is the role of one group.
 type group struct {
@@ -63,9 +74,11 @@ var (
 	_ role.Responder   = (*group)(nil)
 )
 
-func (cfg Config) start(env role.Env) (role.Role, error) {
+func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) {
 	g := &group{env: env, store: loadStore(env, cfg.MaxBytes)}
 	g.outsideHSS, g.changing = cfg.OutsideHSS, make(chan struct{}, 1)
+	g.ctx, g.stop = context.WithCancel(context.Background())
+	g.store.useFiles(g.ctx, files)
 	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain}
 	var err error
 	g.server, err = mediaserver.Start(mediaserver.Config{
@@ -76,10 +89,10 @@ func (cfg Config) start(env role.Env) (role.Role, error) {
 		MaxCalls: cfg.MaxCalls, State: env.State, Store: ownedStore{g.store, cfg.OutsideHSS}, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
 	})
 	if err != nil {
+		g.stop()
 		return nil, err
 	}
 	g.UserAgent = g.server
-	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.lamps = startLamps(g.store, cfg.Domain)
 	go g.maintain()
 	return g, nil
@@ -95,7 +108,9 @@ func (g *group) Request(r *transaction.Request) {
 }
 
 // Stats implements role.Role. The calls began, and are listed, at the S-CSCFs.
-func (g *group) Stats() role.Stats { return role.Stats{Calls: g.server.Stats().Calls} }
+func (g *group) Stats() role.Stats {
+	return role.Stats{Calls: g.server.Stats().Calls, Storage: g.store.report()}
+}
 
 // Stop implements role.Role.
 func (g *group) Stop() {

@@ -1,0 +1,106 @@
+package monitor
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/hub"
+	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/state"
+)
+
+var (
+	descAudioBytes  = desc("voicemail_storage_bytes", "Audio of messages, greetings and prompts at the active voicemail worker.")
+	descAudioLimit  = desc("voicemail_storage_limit_bytes", "Audio from which callers are refused: voicemail.storage_mb, or the room on the disk.")
+	descAudioMemory = desc("voicemail_unmigrated_bytes", "Audio that is still in memory, in the form of version 0.1.0.")
+	descAudioCopies = desc("voicemail_copies", "Nodes that have the audio file with the fewest copies.")
+	descAudioFiles  = desc("voicemail_files", "Audio files: stored at the active worker, uncopied, missing while a node is down, or lost.", "state")
+)
+
+// storageFor is how long the last report stands, so that a failover does not raise its alarms anew.
+const storageFor = 30 * time.Second
+
+// voicemailStorage is the last report of the active voicemail worker.
+type voicemailStorage struct {
+	mu   sync.Mutex
+	last api.VoicemailStorage
+	at   time.Time
+}
+
+func (v *voicemailStorage) get(st *state.State, seen hub.Picture, now time.Time) (api.VoicemailStorage, bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	g, ok := st.VoicemailGroup()
+	if s := seen.Loads[g.ID].Storage; s != nil && s.Copies > 0 {
+		v.last, v.at = api.VoicemailStorage(*s), now
+	}
+	return v.last, ok && now.Sub(v.at) < storageFor
+}
+
+func (v *voicemailStorage) alarms(st *state.State, seen hub.Picture, now time.Time) (out []api.Alarm) {
+	g, _ := st.VoicemailGroup()
+	u, ok := v.get(st, seen, now)
+	if !ok || u.Bytes == 0 && !st.HasMailboxes(g.ID) {
+		return nil
+	}
+	say := func(d alarm.Definition, format string, args ...any) {
+		out = append(out, d.Alarm("", st.HomeNode(g.ID), fmt.Sprintf(format, args...)))
+	}
+	active, limit := st.ActiveNode(g.ID), "voicemail.storage_mb"
+	if u.ByDisk {
+		limit = "the disk of node " + active
+	}
+	use := fmt.Sprintf("%d of %d MB, limited by %s", u.Bytes>>20, u.Limit>>20, limit)
+	switch {
+	case u.Full():
+		say(alarm.VoicemailFull, "the voicemail storage is full (%s): callers cannot leave messages", use)
+	case u.NearlyFull() && (!u.ByDisk || seen.Reports[active].DiskLow == ""):
+		say(alarm.VoicemailLow, "the voicemail storage is nearly full (%s)", use)
+	}
+	if why := oneCopy(st, g, u); why != "" {
+		say(alarm.VoicemailOneCopy, "voice messages are stored on only one node: %s", why)
+	}
+	if u.Missing > 0 {
+		say(alarm.AudioMissing, "audio files of mailboxes or attendants are on no node that is up (%d)", u.Missing)
+	}
+	if u.Lost > 0 {
+		say(alarm.AudioLost, "audio files of mailboxes or attendants are missing or damaged on every node (%d)", u.Lost)
+	}
+	return out
+}
+
+// oneCopy says why messages have no second copy, unless that is being made or cannot exist.
+func oneCopy(st *state.State, g state.Group, u api.VoicemailStorage) string {
+	nodes := 0
+	for n := range st.Nodes() {
+		if !n.Witness() {
+			nodes++
+		}
+	}
+	switch {
+	case nodes < 2 || g.Serving == "":
+	case g.Standby() == "":
+		return "worker " + g.Serving + " has no standby"
+	case !g.Synced:
+		return "standby " + g.Standby() + " is out of sync"
+	case u.Uncopied > 0:
+		return u.Error
+	}
+	return ""
+}
+
+func (v *voicemailStorage) collect(s sink, st *state.State, seen hub.Picture, now time.Time) {
+	u, ok := v.get(st, seen, now)
+	if !ok {
+		return
+	}
+	s.gauge(descAudioBytes, float64(u.Bytes))
+	s.gauge(descAudioLimit, float64(u.Limit))
+	s.gauge(descAudioMemory, float64(u.InMemory))
+	s.gauge(descAudioCopies, float64(u.Copies))
+	for label, n := range map[string]int{"stored": u.Files, "uncopied": u.Uncopied, "missing": u.Missing, "lost": u.Lost} {
+		s.gauge(descAudioFiles, float64(n), label)
+	}
+}
