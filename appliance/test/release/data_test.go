@@ -32,6 +32,7 @@ func TestStartsOnTheDataDirectory(t *testing.T) {
 		})
 		n.wantAuthenticated(t, r.contents.Phones)
 		if v := r.contents.Voicemail; v != nil {
+			awaitMigration(t, n.DataDir(), n.LogFile())
 			n.wantVoicemail(t, *v)
 		}
 	})

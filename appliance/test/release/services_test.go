@@ -60,6 +60,7 @@ func TestStartsOnTheDirectoryOfAPN(t *testing.T) {
 		for _, e := range r.surface.PNJSON {
 			n.wantFields(t, e.key, e.value)
 		}
+		awaitMigration(t, pn.Dir, pn.LogFile())
 		n.wantVoicemail(t, r.contents.PN.Voicemail)
 	})
 }
