@@ -227,7 +227,11 @@ func start(cfg Config) (*Controller, error) {
 	}
 	if err := examine(cfg.DataDir, len(known.Members) == 1); errors.Is(err, ErrDamaged) {
 		if len(known.Members) == 1 {
-			return nil, fmt.Errorf("%w; no other controller has its state: stop the node, then restore a backup with 'bellwether backup restore', or discard the damaged entries with 'bellwether cluster recover'", err)
+			advice := "restore a backup with 'bellwether backup restore'"
+			if errors.Is(err, errAltered) {
+				advice += ", or discard the damaged entries with 'bellwether cluster recover'"
+			}
+			return nil, fmt.Errorf("%w; no other controller has its state: stop the node, then %s", err, advice)
 		}
 		aside, moved := setAside(cfg.DataDir)
 		if moved != nil {

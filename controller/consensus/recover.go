@@ -122,7 +122,11 @@ func openLog(dir string) (*raftboltdb.BoltStore, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNothingToRecover
 	}
-	if err := examine(dir, true); err != nil && !errors.Is(err, errAltered) {
+	switch err := examine(dir, true); {
+	case errors.Is(err, errAltered):
+	case errors.Is(err, ErrDamaged):
+		return nil, fmt.Errorf("%w; use another controller, or restore a backup with 'bellwether backup restore'", err)
+	case err != nil:
 		return nil, err
 	}
 	return makeLog(dir)

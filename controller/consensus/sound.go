@@ -107,8 +107,8 @@ func (s summed) GetLog(index uint64, l *raft.Log) error {
 func examine(dir string, alone bool) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
-		if p := recover(); p != nil {
-			err = errors.Join(err, fmt.Errorf("read %s: %w: %v", dir, ErrDamaged, p))
+		if recover() != nil {
+			err = errors.Join(err, fmt.Errorf("read %s: %w: raft.db is cut short or overwritten", dir, ErrDamaged))
 		}
 	}()
 	covered, err := snapshotted(dir)

@@ -131,8 +131,16 @@ func TestABackupIsBroughtBackOverADamagedLog(t *testing.T) {
 	c.populate(1)
 	want := c.leader().State()
 	c.stop()
-	for _, cut := range []int{100, 16 << 10} {
+	for _, cut := range []int{100, 8 << 10} {
 		c.spoil("n1", func(b []byte) []byte { return b[:cut] })
+		mesh := c.listen("n1", c.members[0].Addr)
+		_, started := Start(t.Context(), c.config("n1", mesh))
+		_, recovered := Recover(filepath.Join(c.dir, "n1"), "n1", "c1")
+		for _, err := range []error{errors.Join(started, mesh.Close()), recovered} {
+			if err == nil || !strings.HasSuffix(err.Error(), "'bellwether backup restore'") || strings.Contains(err.Error(), "runtime error") {
+				t.Errorf("a log of %d bytes gives %v, want the advice to restore and no other", cut, err)
+			}
+		}
 		if aside, err := Restore(filepath.Join(c.dir, "n1"), "n1", []string{"n1"}, want); err != nil || aside == "" {
 			t.Fatalf("over a log of %d bytes: %q, %v", cut, aside, err)
 		}
