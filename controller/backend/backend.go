@@ -59,6 +59,8 @@ type Backend struct {
 	board    *board
 	leasing  sync.Mutex             // held while the lease of upgrades changes
 	planning atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
+
+	traceReaders traceReaders
 }
 
 // New returns a Backend that answers other controllers through cfg.Controller
