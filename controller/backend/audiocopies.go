@@ -11,5 +11,5 @@ func (s *Backend) noteAudioCopies(v *plan.View) {
 	}
 	standby, paired := v.State.Worker(g.Standby())
 	v.AudioMissing = storage.Missing > 0
-	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || paired && !v.AudioMissing && storage.Standby != standby.Node
+	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || paired && g.Synced && !v.AudioMissing && storage.Standby != standby.Node
 }

@@ -245,3 +245,10 @@ func TestALongPlanIsReadInALowWindow(t *testing.T) {
 		t.Errorf("at the beginning it shows:\n%s", got)
 	}
 }
+
+func TestAPlanThatMayLoseDataSaysSo(t *testing.T) {
+	c, p := viewtest.Small(), proposal()
+	p.Effects.Data = []string{"call records that only n1 has"}
+	s, _ := viewtest.Fold(t, New(failover), &c, view.Opened{}, planned(p))
+	viewtest.Golden(t, "dataloss", s, c)
+}

@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/cdr/replica"
 	"bellwether/packaging/eventually"
 )
 
@@ -77,13 +78,18 @@ func TestCallRecordsOfANodeThatIsNotLinkedAreMissed(t *testing.T) {
 	n := start(t, Options{})
 	w, _ := n.serving()
 	w.answers(func(_ context.Context, method string, _ []byte) ([]byte, error) {
-		if method == rpc.CDRs {
-			return rpc.Encode(rpc.CDRsReply{Records: []cdr.Record{{CallID: "c1"}}}), nil
+		switch records := []cdr.Record{{CallID: "c1"}}; method {
+		case rpc.CDRs: // until the schema is raised
+			return rpc.Encode(rpc.CDRsReply{Records: records}), nil
+		case rpc.Node:
+			return rpc.Encode(replica.Reply{Records: records}), nil
 		}
 		return nil, nil
 	})
-	if r := w.propose(state.Command{PutNode: &state.Node{Name: "n2", Service: n.host(2)}}); r.Err != nil {
-		t.Fatal(r.Err)
+	for i, name := range []string{"n2", "without-workers"} {
+		if r := w.propose(state.Command{PutNode: &state.Node{Name: name, Service: n.host(2 + i)}}); r.Err != nil {
+			t.Fatal(r.Err)
+		}
 	}
 	for _, id := range []string{"p8", "p9"} {
 		if r := w.propose(state.Command{PutWorker: &state.Worker{ID: id, Kind: state.PCSCF, Node: "n2"}}); r.Err != nil {

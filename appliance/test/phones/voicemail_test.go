@@ -253,8 +253,8 @@ func TestVoicemailInACluster(t *testing.T) {
 		},
 	}.voicemailAndAttendant(t)
 	run(t, exec.Command(e2e.Binary(t), append(flags, "worker", "drain", "v2", "--yes")...))
-	if _, err := o.server().Admin.Plan(t.Context(), api.PlanRequest{Kind: api.WorkerRemove, Target: "v2"}); err == nil || !strings.Contains(err.Error(), "all mailboxes") {
-		t.Errorf("the removal of the worker with the mailboxes: %v", err)
+	if p, err := o.server().Admin.Plan(t.Context(), api.PlanRequest{Kind: api.WorkerRemove, Target: "v2"}); err != nil || !strings.Contains(fmt.Sprint(p.Steps), "v3 keeps its group") {
+		t.Errorf("the removal of the worker with the mailboxes: %v, %v", p.Steps, err)
 	}
 	log, err := o.server().Admin.Audit(t.Context(), time.Time{})
 	must(t, err)

@@ -35,29 +35,26 @@ func (m *maker) hasVoicemail(node string) bool {
 // voicemailNodes returns the other nodes that are up and stay: those with a voicemail worker
 // in service, and those that could get one.
 func (m *maker) voicemailNodes(without string) (have, could []string) {
-	for n := range m.v.State.Nodes() {
-		inService := slices.DeleteFunc(m.on(n.Name), func(w state.Worker) bool { return w.Mode == state.Drained })
+	inService := func(w state.Worker) bool { return w.Kind == state.Voicemail && w.Mode != state.Drained }
+	for _, node := range nodesForVoicemail(m.v.State, m.v.Workers) {
 		switch {
-		case n.Name == without, !m.v.Workers[n.Name], m.v.State.Leaving(n.Name), len(inService) == 0:
-		case slices.ContainsFunc(inService, func(w state.Worker) bool { return w.Kind == state.Voicemail }):
-			have = append(have, n.Name)
-		case !m.hasVoicemail(n.Name):
-			could = append(could, n.Name)
+		case node == without:
+		case slices.ContainsFunc(m.on(node), inService):
+			have = append(have, node)
+		case !m.hasVoicemail(node):
+			could = append(could, node)
 		}
 	}
 	return have, could
 }
 
-// unusedVoicemailIDs returns ids that no worker has, or had until an operator removed it.
-func (m *maker) unusedVoicemailIDs(count int) (ids []string) {
-	for i := 1; len(ids) < count; i++ {
-		id := fmt.Sprint("v", i)
-		_, exists := m.v.State.Worker(id)
-		if decided, _ := m.v.State.Setting(WorkerSetting + id); !exists && decided != Removed {
-			ids = append(ids, id)
-		}
+// newVoicemailID returns an id that no configuration is likely to list later.
+func (m *maker) newVoicemailID(node string) string {
+	id := "v-" + node
+	for i := 2; !unusedID(m.v.State, id); i++ {
+		id = fmt.Sprintf("v%d-%s", i, node)
 	}
-	return ids
+	return id
 }
 
 // evacuateMailboxes is the part of a node's removal that keeps the mailboxes on two other nodes.
@@ -73,7 +70,8 @@ func (m *maker) evacuateMailboxes(n state.Node, force, forced bool) error {
 	}
 	m.warn("the mailboxes and attendants are kept, on the other nodes")
 	have, could := m.voicemailNodes(n.Name)
-	for i, id := range m.unusedVoicemailIDs(min(2-len(have), len(could))) {
+	for i := range min(2-len(have), len(could)) {
+		id := m.newVoicemailID(could[i])
 		m.decide(id, Added, "let node "+could[i]+" run "+id+", even if its configuration does not list it")
 		m.step(Step{Command: &state.Command{PutWorker: &state.Worker{ID: id, Kind: state.Voicemail, Node: could[i]}}},
 			"add the voicemail worker %s on node %s, for a copy of the mailboxes", id, could[i])
@@ -135,7 +133,7 @@ func (m *maker) abandonActive(b mailboxes) error {
 func (m *maker) refuseOnlyCopy(b mailboxes) error {
 	err := api.Errorf(api.Conflict, "only worker %s has all mailboxes and attendants", b.active.ID)
 	if have, could := m.voicemailNodes(b.active.Node); len(have) == 0 && len(could) > 0 {
-		return err.Advise(fmt.Sprintf("run 'bellwether worker add %s --kind voicemail --node %s', and try again when that is in sync", m.unusedVoicemailIDs(1)[0], could[0]))
+		return err.Advise(fmt.Sprintf("run 'bellwether worker add %s --kind voicemail --node %s', and try again when that is in sync", m.newVoicemailID(could[0]), could[0]))
 	}
 	return err.Advise("try again when 'bellwether worker list' shows another node's voicemail worker in service and in sync")
 }
@@ -148,7 +146,8 @@ func (m *maker) checkMailboxes(n state.Node, force bool) error {
 	case up && here && (!b.Synced || !m.v.Workers[b.standby.Node]):
 		return m.refuseOnlyCopy(b)
 	case up && m.v.AudioUncopied:
-		return api.Errorf(api.Conflict, "node %s may have voicemail audio that no other node has yet", n.Name).Advise("try again when it is copied")
+		return api.Errorf(api.Conflict, "node %s may have voicemail audio that no other node has yet", n.Name).
+			Advise("try again when it is copied; if that lasts, see 'bellwether status', or stop the node to give it up")
 	case here && !m.v.Up[n.Name] && force:
 		return m.abandonActive(b)
 	case here && !b.Synced:

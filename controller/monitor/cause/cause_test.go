@@ -26,6 +26,7 @@ func TestWhatPages(t *testing.T) {
 	failed, moved := move(state.Silent), move(state.Planned)
 	drain := state.Command{SetMode: &state.SetMode{Worker: "s1", Mode: state.Drained}}
 	order := state.Command{PutAudit: &state.PutAudit{Entry: state.AuditEntry{Who: "root", What: api.WorkerFailover, Target: "s1"}}}
+	keeps := state.Command{Set: state.CallRecordStatus{KeepDays: 30}.Set("n1")}
 	const away = "taken_over:s1 out_of_sync:s1 out_of_sync:s2"
 	type commands = []state.Command
 	for _, tt := range []struct {
@@ -48,6 +49,9 @@ func TestWhatPages(t *testing.T) {
 		{"it took a group with it", commands{drain}, Node{Stopped: ago(1)}, "node_down:n1 drained:s1", "node_down:n1"},
 		{"no service during maintenance", commands{drain, moved}, Node{}, "node_down:n1 worker_down:s1 trunk_down:t", "worker_down:s1 trunk_down:t"},
 		{"no quorum during maintenance", commands{drain, moved}, Node{}, "node_down:n1 no_quorum silenced:n2", "no_quorum"},
+		{"call records have one copy while their other node is down", commands{failed, keeps}, Node{}, "node_down:n1 call_records_one_copy:n2", "node_down:n1"},
+		{"or is short of space", commands{keeps}, Node{}, "disk_low:n1 call_records_one_copy:n2", "disk_low:n1"},
+		{"or for no known cause", commands{keeps}, Node{}, "call_records_one_copy:n2", "call_records_one_copy:n2"},
 		{"a full disk", commands{failed}, Node{}, "store_failed:n1 disk_full:n1 disk_low:n1 disk_low:n2 " + away, "disk_full:n1 disk_low:n2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
