@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
+	"bellwether/cscf/service"
 	"bellwether/media/mediaserver/voicemail"
 	"bellwether/tui/export"
 )
@@ -31,8 +32,8 @@ func (a *app) voicemailSet() *cobra.Command {
 	c := askMedia(a, &cobra.Command{
 		Use: "set USER", Short: "Give a subscriber a mailbox, or change it", Args: exactly(pnUserArg),
 		Long: "Give a subscriber a mailbox, or change it. Options that are not given are unchanged. The mailbox takes a call when\n" +
-			"the user is busy, does not answer, or is not registered. The user's phones reach it at *97; with a PIN any\n" +
-			"phone does, at *98.",
+			"the user is busy, does not answer, or is not registered. The user's phones reach it at " + service.OwnMailboxCode + "; with a PIN any\n" +
+			"phone does, at " + service.AnyMailboxCode + ".",
 		Example:    "  bellwether voicemail set 1001 --pin\n  bellwether voicemail set 1001 --ring 15s --greeting hello.wav",
 		SuggestFor: []string{"add", "enable", "pin"},
 		PreRunE: func(c *cobra.Command, args []string) (err error) {

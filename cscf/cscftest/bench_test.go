@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
@@ -97,6 +98,7 @@ func BenchmarkCallWithServices(b *testing.B) {
 	for _, service := range []string{"none", "mailbox", "proxy"} {
 		b.Run(service, func(b *testing.B) {
 			c := newIMS(b)
+			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 			switch service {
 			case "mailbox":
 				c.mediaServer(b)
@@ -114,6 +116,27 @@ func BenchmarkCallWithServices(b *testing.B) {
 			b.ReportMetric(cpu/float64(b.N), "cpu-µs/call")
 		})
 	}
+}
+
+// BenchmarkMailboxRatio compares calls to a user with a mailbox with calls in a cluster without
+// voicemail. The two take turns, so that other work on the machine slows both alike.
+func BenchmarkMailboxRatio(b *testing.B) {
+	var callers [2][]deskPhone
+	for i := range callers {
+		c := newIMS(b)
+		if c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}}); i == 1 {
+			c.mediaServer(b)
+		}
+		newDeskPhone(b, c.bob(), nil)
+		callers[i] = c.office(b, 100, nil)
+	}
+	var cpu [2]float64
+	for n := 0; b.Loop(); n += 2 {
+		for i, phones := range callers {
+			cpu[i] += cpuOf(func() { phones[n%len(phones)].call(bobsNumber)() })
+		}
+	}
+	b.ReportMetric(cpu[1]/cpu[0], "mailbox/none")
 }
 
 // BenchmarkOffice measures 1,000 phones with 20 busy lamps each. An operation is a call

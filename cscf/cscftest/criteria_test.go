@@ -139,7 +139,7 @@ func TestAChainOfApplicationServers(t *testing.T) {
 			sender.Expect(200, method)
 		}
 	})
-	withMediaServer(t, "a criterion leads to the mailbox", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+	inEachSchema(t, "a criterion leads to the mailbox", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		c.setCriteria("bob", criterion(1, "sip:voicemail@ims.test", skippable, termCase))
 		invite := alice.Call("INVITE", "tel:+4930222", "Privacy: id")
 		got := expectAt(t, server, "INVITE", "sip:voicemail@ims.test;target=sip%3Abob%40ims.test")
@@ -147,7 +147,7 @@ func TestAChainOfApplicationServers(t *testing.T) {
 		c.converse(alice, server, invite, got)
 		bob.Silent()
 	})
-	withMediaServer(t, "a call that the callee's server refuses or diverts leaves the mailbox out", func(t *testing.T, c *ims, alice, _, server *Phone) {
+	inEachSchema(t, "a call that the callee's server refuses or diverts leaves the mailbox out", func(t *testing.T, c *ims, alice, _, server *Phone) {
 		as := c.appServer(1)
 		c.setCriteria("bob", criterion(1, as.uri(), required, termCase))
 		invite := alice.Call("INVITE", bobsNumber)
@@ -158,7 +158,7 @@ func TestAChainOfApplicationServers(t *testing.T) {
 		decline(alice, as.Phone, invite, got, 603)
 		server.Silent()
 	})
-	withMediaServer(t, "a trusted peer reaches mailbox and attendant", func(t *testing.T, c *ims, _, bob, server *Phone) {
+	inEachSchema(t, "a trusted peer reaches mailbox and attendant", func(t *testing.T, c *ims, _, bob, server *Phone) {
 		as := c.appServer(1)
 		invite := as.Call("INVITE", bobsNumber)
 		refuse(bob, 486)
@@ -173,7 +173,7 @@ func TestAChainOfApplicationServers(t *testing.T) {
 		c.wantRecords(t, "200 sip:bob@ims.test sip:voicemail@ims.test 10", "200 sip:100@ims.test sip:attendant@ims.test 10",
 			"200 sip:bob@ims.test sip:bob@ims.test 10")
 	})
-	withMediaServer(t, "a busy callee's mailbox answers behind a server", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+	inEachSchema(t, "a busy callee's mailbox answers behind a server", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		c.setCriteria("alice", criterion(1, c.appServer(1).proxy(nil).uri(), required, origCase))
 		invite := alice.Call("INVITE", bobsNumber)
 		refuse(bob, 486)

@@ -49,6 +49,16 @@ func withMediaServer(t *testing.T, name string, story func(t *testing.T, c *ims,
 	})
 }
 
+// inEachSchema is withMediaServer beside nodes of version 0.1.0, and without them.
+func inEachSchema(t *testing.T, name string, story func(t *testing.T, c *ims, alice, bob, server *Phone)) {
+	t.Helper()
+	withMediaServer(t, name+", during an upgrade", story)
+	withMediaServer(t, name, func(t *testing.T, c *ims, alice, bob, server *Phone) {
+		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+		story(t, c, alice, bob, server)
+	})
+}
+
 func expectAt(t *testing.T, server *Phone, method, uri string) *sipmsg.Message {
 	t.Helper()
 	m := server.Expect(0, method)
@@ -81,7 +91,7 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 		{"declined", bobsNumber, 603, 486},
 		{"do not disturb, at another identity of the user", "tel:+4930222", 480, 480},
 	} {
-		withMediaServer(t, tt.name, func(t *testing.T, c *ims, alice, bob, server *Phone) {
+		inEachSchema(t, tt.name, func(t *testing.T, c *ims, alice, bob, server *Phone) {
 			invite := alice.Call("INVITE", tt.called)
 			refuse(bob, tt.status)
 			c.converse(alice, server, invite, expectAt(t, server, "INVITE", fmt.Sprint(bobsBox, tt.cause)))
@@ -95,7 +105,7 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 		c.Sleep(250 * time.Millisecond) // the I-CSCF asks twice
 		c.converse(alice, server, invite, expectAt(t, server, "INVITE", bobsBox+"480"))
 	})
-	withMediaServer(t, "no answer, and the phone lists a missed call", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+	inEachSchema(t, "no answer, and the phone lists a missed call", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		invite := alice.Call("INVITE", bobsNumber)
 		ringing := bob.Expect(0, "INVITE")
 		bob.Answer(ringing, 180)
@@ -116,12 +126,35 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 			t.Errorf("calls are left: %v", calls)
 		}
 	})
-	withMediaServer(t, "a phone that is unplugged does not delay the mailbox", func(t *testing.T, c *ims, alice, _, server *Phone) {
+	inEachSchema(t, "a phone that is unplugged does not delay the mailbox", func(t *testing.T, c *ims, alice, _, server *Phone) {
 		invite := alice.Call("INVITE", bobsNumber)
 		c.Sleep(ringTime)
 		c.converse(alice, server, invite, expectAt(t, server, "INVITE", bobsBox+"408"))
 	})
-	withMediaServer(t, "a withheld identity is not given to the mailbox", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
+	inEachSchema(t, "a successor keeps the ring time, also if the upgrade has ended meanwhile", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+		alice.Call("INVITE", bobsNumber)
+		bob.Answer(bob.Expect(0, "INVITE"), 180)
+		rang := time.Now()
+		c.Sleep(ringTime / 2)
+		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+		c.failOver(6)
+		c.Sleep(ringTime - time.Since(rang) - time.Second)
+		server.Silent()
+		c.Sleep(time.Second)
+		expectAt(t, server, "INVITE", bobsBox+"408")
+	})
+	inEachSchema(t, "the callee is no party to the call with the mailbox", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+		invite := alice.Call("INVITE", bobsNumber)
+		refuse(bob, 486)
+		ok := server.Answer(server.Expect(0, "INVITE"), 200)
+		alice.Send(alice.InDialog("ACK", invite, alice.Expect(200, "INVITE")))
+		server.Expect(0, "ACK")
+		c.removeSubscriber("bob")
+		c.Sleep(time.Minute)
+		alice.Silent()
+		sendBye(alice, server, invite, ok)
+	})
+	inEachSchema(t, "a withheld identity is not given to the mailbox", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
 		alice.Call("INVITE", bobsNumber, "Privacy: id")
 		refuse(bob, 486)
 		want(t, server.Expect(0, "INVITE"), sipmsg.PAssertedIdentity)
@@ -138,32 +171,32 @@ func TestTheCallerGetsTheRefusalOfTheCallee(t *testing.T) {
 		{"a caller who wants no voicemail", bobsNumber, 486, []string{`Reject-Contact: *;actor="msg-taker"`}},
 		{"a call that replaces a dialog", bobsNumber, 603, []string{"Replaces: a;to-tag=b;from-tag=c"}},
 	} {
-		withMediaServer(t, tt.name, func(t *testing.T, _ *ims, alice, bob, server *Phone) {
+		inEachSchema(t, tt.name, func(t *testing.T, _ *ims, alice, bob, server *Phone) {
 			invite := alice.Call("INVITE", tt.called, tt.headers...)
 			decline(alice, bob, invite, bob.Expect(0, "INVITE"), tt.status)
 			server.Silent()
 		})
 	}
-	withMediaServer(t, "a user without a mailbox", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
+	inEachSchema(t, "a user without a mailbox", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
 		invite := bob.Call("INVITE", "sip:alice@ims.test")
 		decline(bob, alice, invite, alice.Expect(0, "INVITE"), 486)
 		server.Silent()
 	})
-	withMediaServer(t, "the media server refuses", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+	inEachSchema(t, "the media server refuses", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		invite := alice.Call("INVITE", bobsNumber)
 		refuse(bob, 603)
 		refuse(server, 404)
 		alice.AckRefusal(invite, alice.Expect(603, "INVITE"))
 		c.wantRecords(t, "603 sip:bob@ims.test 0")
 	})
-	withMediaServer(t, "the media server is silent", func(t *testing.T, c *ims, alice, bob, _ *Phone) {
+	inEachSchema(t, "the media server is silent", func(t *testing.T, c *ims, alice, bob, _ *Phone) {
 		invite := alice.Call("INVITE", bobsNumber)
 		refuse(bob, 486)
 		c.Sleep(5 * time.Second)
 		alice.AckRefusal(invite, alice.Expect(486, "INVITE"))
 		c.wantRecords(t, "486 sip:bob@ims.test 0")
 	})
-	withMediaServer(t, "the phone rings on if the mailbox refuses", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+	inEachSchema(t, "the phone rings on if the mailbox refuses", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		invite := alice.Call("INVITE", bobsNumber)
 		ringing := bob.Expect(0, "INVITE")
 		bob.Answer(ringing, 180)
@@ -229,15 +262,21 @@ func TestRequestsForTheMediaServer(t *testing.T) {
 
 // At whatever message the node of the callee's S-CSCF dies, the mailbox gets the call once.
 func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
+	declines := func(b *agent) { party(b, []int{180}, 603, false) }
+	rings := func(b *agent) { b.request = func(m *sipmsg.Message) { b.answer(m, 180) } }
 	for _, tt := range []struct {
 		name   string
 		scscf  state.GroupID // of the callee
 		callee func(*agent)
+		schema int
 	}{
-		{"declined", 6, func(b *agent) { party(b, []int{180}, 603, false) }},
-		{"no answer, with both halves at one S-CSCF", 3, func(b *agent) { b.request = func(m *sipmsg.Message) { b.answer(m, 180) } }},
+		{"declined", 6, declines, state.Version},
+		{"no answer, with both halves at one S-CSCF", 3, rings, state.Version},
+		{"declined, during an upgrade", 6, declines, 3},
+		{"no answer, during an upgrade", 3, rings, 3},
 	} {
 		run(t, tt.name, func(t *testing.T, c *ims) {
+			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: tt.schema}})
 			c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice", Hint: 3}})
 			c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "bob", Hint: tt.scscf}})
 			node := victim{groups: []state.GroupID{tt.scscf - 2, tt.scscf - 1, tt.scscf}}
@@ -274,7 +313,7 @@ func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
 }
 
 func TestALateRefusalOfTheMailboxLeavesNoPendingInvite(t *testing.T) {
-	withMediaServer(t, "the caller has the callee's refusal", func(t *testing.T, c *ims, _, bob, server *Phone) {
+	inEachSchema(t, "the caller has the callee's refusal", func(t *testing.T, c *ims, _, bob, server *Phone) {
 		peer := c.appServer(1)
 		invite := peer.Call("INVITE", bobsNumber)
 		refuse(bob, 486)

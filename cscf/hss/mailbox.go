@@ -2,26 +2,35 @@ package hss
 
 import (
 	"slices"
-	"time"
 
 	"bellwether/controller/state"
 )
 
-// MailboxOf returns the mailbox of an identity, or else of another one in its implicit
-// registration set; "" if there is none, or the identity is barred.
-func MailboxOf(st *state.State, identity string) (mailbox string, ringTime time.Duration) {
+// ServicesOf returns a subscriber's services at an identity, or else at another one in its implicit
+// registration set, and the identity that has them; "" if there are none, or the identity is
+// barred. An attendant is none of them: it belongs to its number.
+func ServicesOf(st *state.State, identity string) (at string, services state.UserServices) {
 	sub, _ := st.SubscriptionByIdentity(identity)
 	i := slices.IndexFunc(sub.Identities, func(id state.Identity) bool { return id.URI == identity })
 	if i < 0 || sub.Identities[i].Barred {
-		return "", 0
+		return "", services
 	}
 	for _, id := range sub.Identities {
-		if id.Set != sub.Identities[i].Set || mailbox != "" && id.URI != identity {
+		if id.Set != sub.Identities[i].Set || at != "" && id.URI != identity {
 			continue
 		}
-		if seconds := st.UserServices(id.URI).RingSeconds; seconds > 0 {
-			mailbox, ringTime = id.URI, time.Duration(seconds)*time.Second
+		u := st.UserServices(id.URI)
+		if u.Attendant, u.Vacated = false, false; u != (state.UserServices{}) {
+			at, services = id.URI, u
 		}
 	}
-	return mailbox, ringTime
+	return at, services
+}
+
+// MailboxOf returns the identity of the mailbox among those services; "" if there is none.
+func MailboxOf(st *state.State, identity string) string {
+	if at, services := ServicesOf(st, identity); services.Mailbox() {
+		return at
+	}
+	return ""
 }

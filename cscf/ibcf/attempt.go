@@ -2,12 +2,12 @@ package ibcf
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
@@ -112,7 +112,7 @@ func (b *IBCF) coreTargets(c *call, a attempt) []string {
 	case a.Trunk != "":
 		return []string{sipURI(cmp.Or(c.Number, a.Number), b.cfg.Home.Domain)}
 	case a.Mailbox != "":
-		return []string{"sip:voicemail@" + b.cfg.Home.Domain + ";target=" + url.QueryEscape(a.Mailbox) + ";cause=302"}
+		return []string{service.DepositURI(b.cfg.Home.Domain, a.Mailbox, 302)}
 	}
 	return a.Users
 }

@@ -17,7 +17,7 @@ func (c *CSCF) locationInfo(m *sipmsg.Message, identity string, mailboxes bool, 
 		reply(hss.LocationInfoAnswer{}, nil)
 	case call && mailboxes:
 		c.cfg.HSS.LocationInfo(q, func(a hss.LocationInfoAnswer, err error) {
-			if mailbox, _ := hss.MailboxOf(st, identity); mailbox != "" && errors.Is(err, hss.ErrIdentityNotRegistered) {
+			if errors.Is(err, hss.ErrIdentityNotRegistered) && hss.MailboxOf(st, identity) != "" {
 				err = nil
 			}
 			reply(a, err)

@@ -121,7 +121,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 		return
 	}
 	m.Remove(sipmsg.PPreferredIdentity)
-	if p.toOwnMailbox(j, m, a) {
+	if p.dialled(j, m, a) {
 		return
 	}
 	if from, _ := m.From(); !anonymous(from.URI) && !m.WithholdsIdentity() {

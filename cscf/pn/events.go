@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -25,7 +26,7 @@ const (
 // notifierConfig has what the owner's notifier and the edge's have in common.
 func (p *PN) notifierConfig(mailboxes notifier.Mailboxes) notifier.Config {
 	return notifier.Config{
-		Mailboxes: mailboxes, MessageAccount: "sip:" + mediaserver.RetrievalNumber + "@" + p.cfg.Home.Domain, MaxExpires: p.rules().Max,
+		Mailboxes: mailboxes, MessageAccount: service.MessageAccount(p.cfg.Home.Domain), MaxExpires: p.rules().Max,
 		Do: func(_ string, fn func(*transaction.Layer, error)) { p.post(func() { fn(p.layer, nil) }) },
 		After: func(d time.Duration, fn func()) func() {
 			timer := time.AfterFunc(d, fn)
@@ -79,7 +80,7 @@ func (p *PN) watchesSelf(m *sipmsg.Message, aor string) bool {
 	named := p.identity(to.URI)
 	number, _, _ := strings.Cut(strings.TrimPrefix(named, "sip:"), "@")
 	return named == aor || notifier.EventOf(m) == notifier.SummaryEvent &&
-		slices.Contains([]string{mediaserver.VoicemailUser, mediaserver.RetrievalNumber, mediaserver.LoginNumber}, number)
+		slices.Contains([]string{service.VoicemailUser, service.OwnMailboxCode, service.AnyMailboxCode}, number)
 }
 
 // sendNotify sends a NOTIFY over its phone's latest flow. A flow ends with its PN, and the phone

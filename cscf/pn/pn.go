@@ -166,6 +166,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	}
 	p.wg.Go(p.scanUsers)
 	p.audio.start()
+	p.wg.Go(p.auditServices)
 	p.sockets.serve()
 	return p, nil
 }

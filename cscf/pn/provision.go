@@ -91,11 +91,25 @@ func differences(have, wanted checksums) (users []string) {
 	return users
 }
 
+// newOwners returns the users with an unchanged password who may be other subscribers than in
+// an earlier state; all of them if that is nil.
+func newOwners(before, now *state.State, have, wanted checksums) (users []string) {
+	if before != nil && before.SameSubscribers(now) {
+		return nil
+	}
+	for user, sum := range wanted {
+		if have[user] == sum && (before == nil || before.OwnerOf(user) != now.OwnerOf(user)) {
+			users = append(users, user)
+		}
+	}
+	return users
+}
+
 // Provision keeps a copy of the cluster's subscribers in the ring, and has the ring send
 // call records here, until ctx ends. current is nil while the state may be stale. Every PN
 // of the cluster does this; they write the same.
 func (p *PN) Provision(ctx context.Context, current func() *state.State) {
-	var last *state.State
+	var last, copied *state.State // copied: the ring has its owners
 	var passwords map[string][]byte
 	var wanted checksums
 	var audit time.Time // the next one
@@ -122,8 +136,8 @@ func (p *PN) Provision(ctx context.Context, current func() *state.State) {
 		}
 		var copies errgroup.Group
 		copies.SetLimit(provisionWidth)
-		for _, user := range differences(have, wanted) {
-			copies.Go(func() error { return p.copyPassword(ctx, user, passwords[user]) })
+		for _, user := range append(differences(have, wanted), newOwners(copied, st, have, wanted)...) {
+			copies.Go(func() error { return p.copyPassword(ctx, user, passwords[user], cmp.Or(current(), st).OwnerOf(user)) })
 		}
 		err := cmp.Or(errAudit, copies.Wait(), errAnnounce)
 		if err != nil {
@@ -131,7 +145,9 @@ func (p *PN) Provision(ctx context.Context, current func() *state.State) {
 				p.cfg.Log.Warn("the cluster's subscribers are not all copied to the ring yet", "err", err)
 			}
 		}
-		failing = err != nil
+		if failing = err != nil; !failing {
+			copied = st
+		}
 	}
 }
 
@@ -190,13 +206,18 @@ func (p *PN) ownChecksums(name, after string, limit int) checksums {
 }
 
 // copyPassword stores a user's password. If that is nil, the user's registrations end, too.
-func (p *PN) copyPassword(ctx context.Context, user string, password []byte) error {
+func (p *PN) copyPassword(ctx context.Context, user string, password []byte, owner state.Owner) error {
 	records, err := p.Get(ctx, user)
-	if err != nil || slices.ContainsFunc(records, func(r kv.Record) bool { return r.Name == clusterPasswordName && bytes.Equal(r.Value, password) }) {
+	a := readAccount(user, records)
+	if err != nil || a.ofCluster && bytes.Equal(a.password, password) && clusterOwner(records) == owner {
+		return err
+	}
+	ownerRecord, err := p.changeOwner(ctx, a, owner)
+	if err != nil {
 		return err
 	}
 	// A password that was set at the ring must not come back when the cluster's is removed.
-	changes := []kv.Record{{Name: clusterPasswordName, Value: password}}
+	changes := []kv.Record{ownerRecord, {Name: clusterPasswordName, Value: password}}
 	for _, r := range records {
 		if r.Name == passwordName || password == nil && (strings.HasPrefix(r.Name, contactPrefix) || strings.HasPrefix(r.Name, subscriptionPrefix)) {
 			changes = append(changes, kv.Record{Name: r.Name})

@@ -6,14 +6,12 @@ import (
 	"strconv"
 	"time"
 
-	"bellwether/controller/state"
-	"bellwether/cscf/service/diversion"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
-	"bellwether/media/mediaserver"
 )
 
 // stage says what the owner of a user is to do with a request. Between PNs it is the user
@@ -36,11 +34,11 @@ const (
 
 // job is a request on its way through this PN.
 type job struct {
-	r       *transaction.Request // nil for an ACK
-	start   time.Time
-	tries   int
-	deposit *deposit // nil: the callee has no mailbox
-	caller  string   // whom this PN has authenticated, or a response has named
+	r      *transaction.Request // nil for an ACK
+	start  time.Time
+	tries  int
+	call   *service.Call // nil: no service applies
+	caller string        // whom this PN has authenticated, or a response has named
 }
 
 func (p *PN) refuse(j *job, status int) {
@@ -189,20 +187,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
-	var services state.UserServices
-	if m.Method() == "INVITE" && j.r != nil {
-		services = mediaserver.Services(a.records)
-	}
-	switch {
-	case services.Attendant:
-		p.toFlows(j, m, p.mediaHop(m, mediaserver.AttendantURI(p.cfg.Home.Domain, a.aor)))
-	case a.password == nil && (p.authoritative(a) || !services.Mailbox()):
-		p.refuseUnknown(j, m, a)
-	case services.Mailbox() && diversion.Allowed(m):
-		p.callWithMailbox(j, m, a, groups)
-	default:
-		p.toFlows(j, m, groups)
-	}
+	p.offered(j, m, a, groups)
 }
 
 // toFlow sends a request to one phone, and leaves its Request-URI as it is.
@@ -260,8 +245,8 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 				p.retry(j, m)
 				return transaction.Drop
 			}
-			if p.diverts(j, resp) {
-				return transaction.Drop
+			if j.call != nil {
+				return j.call.Response(j.r, t, resp)
 			}
 			return p.pass(j, resp)
 		},

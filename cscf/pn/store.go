@@ -37,6 +37,7 @@ func (p *PN) get(key string) ([]kv.Record, error) {
 
 // put changes records of a key that this PN owns.
 func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
+	records = p.withServices(key, records)
 	changes := make([]chord.Record, len(records))
 	for i, r := range records {
 		if r.Value != nil && filestore.InMemory(key) && p.cfg.Stored != nil && p.cfg.Stored() > maxStoredWithAudio {

@@ -15,6 +15,7 @@ import (
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 // ErrNoUser means that a name is no user of the ring's domain.
@@ -96,6 +97,15 @@ func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUs
 	u, err := p.ownUser(ctx, name)
 	if err != nil {
 		return u, err
+	}
+	if !u.Subscriber { // a former one may have left a mailbox
+		left, err := voicemail.Open(ctx, p, u.AOR)
+		if err == nil {
+			err = left.SetAside(ctx)
+		}
+		if err != nil {
+			return u, err
+		}
 	}
 	value, _ := cbor.Marshal(newPassword(u.AOR, p.cfg.Home.Domain, password)) // its types always encode
 	return u, p.Put(ctx, u.AOR, kv.Record{Name: passwordName, Value: value})

@@ -7,7 +7,6 @@ import (
 
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/registration"
-	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
 )
@@ -54,7 +53,7 @@ func (o owned) Mailbox(aor string) notifier.Mailbox {
 }
 
 func mailboxIn(records []kv.Record) (box notifier.Mailbox) {
-	if box.Exists = mediaserver.Services(records).Mailbox(); box.Exists {
+	if box.Exists = servicesIn(records).Mailbox(); box.Exists {
 		box.Summary, _ = voicemail.Summary(records)
 	}
 	return box

@@ -121,6 +121,7 @@ func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 	e.Relayed = e.Relayed || alg.Relayed(m)
 	by, _ := asserted(m)
 	e.Answerer = text(by)
+	l.releaseCallee(e)
 	if e.Owner != "" {
 		l.indexContacts(e, -1)
 		e.UAS = l.c.partyOf(m)

@@ -156,11 +156,13 @@ func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
 	}
 }
 
-// terminate gives a request to what comes next for the callee: a server, the media server, or the phones.
+// terminate gives a request to what comes next for the callee: a server, the services, or the phones.
 func (c *CSCF) terminate(r *transaction.Request, m *sipmsg.Message, at odi, s served) {
 	barred := s.identity.Barred && !r.Recovered()
-	if at.Last || barred || !c.applyCriteria(r, m, at, transit, "") && !c.applyMedia(r, m, at) {
-		c.deliver(r, m, s)
+	if at.Last || barred {
+		c.deliver(r, m, s, nil)
+	} else if !c.applyCriteria(r, m, at, transit, "") {
+		c.applyServices(r, m, at, s)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -16,7 +17,7 @@ func newNotifier(c *CSCF) *notifier.Notifier {
 	return notifier.New(notifier.Config{
 		Group: c.cfg.Group, Store: c.store, Users: watched{c},
 		State: c.core.State, After: c.core.After, Do: c.cfg.Do, Query: c.cfg.Query,
-		Mailboxes: watched{c}, MessageAccount: "sip:*97@" + c.cfg.Domain, Moved: c.watcherMoved,
+		Mailboxes: watched{c}, MessageAccount: service.MessageAccount(c.cfg.Domain), Moved: c.watcherMoved,
 		Send: func(l *transaction.Layer, m *sipmsg.Message, done func(int)) {
 			if to, err := c.next(m); err == nil {
 				l.Send(m, to, done)

@@ -1,7 +1,6 @@
 package scscf
 
 import (
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/ifc"
 	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/service/registration"
@@ -30,8 +30,7 @@ func (c *CSCF) mailboxOf(identity string) string {
 	if _, ok := st.VoicemailGroup(); !ok {
 		return ""
 	}
-	mailbox, _ := hss.MailboxOf(st, identity)
-	return mailbox
+	return hss.MailboxOf(st, identity)
 }
 
 // summaryTopic returns what a SUBSCRIBE to message-summary watches. Phones address it to their own
@@ -61,7 +60,7 @@ func (c *CSCF) subscribesToMailbox(r *transaction.Request, m *sipmsg.Message, se
 		c.serveSummary(r, m, sender)
 	} else if follow, done, ok := c.follow(r, m, half, impi); ok {
 		g, _ := c.core.State().VoicemailGroup()
-		m.SetRequestURI("sip:voicemail@" + c.cfg.Domain + ";target=" + url.QueryEscape(mailbox))
+		m.SetRequestURI(service.MailboxURI(c.cfg.Domain, mailbox))
 		m.Set(sipmsg.PAssertedIdentity, "<"+mailbox+">")
 		nexthop.Send(r, nexthop.Hop{
 			Message: m, Response: follow, Lost: func(error) { r.Reply(504, "", nil); done(504) },

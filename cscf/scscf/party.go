@@ -2,8 +2,8 @@ package scscf
 
 import (
 	"strconv"
-	"strings"
 
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -17,11 +17,7 @@ type party struct {
 
 // partyOf describes the phone that sent an INVITE or its 2xx.
 func (c *CSCF) partyOf(m *sipmsg.Message) party {
-	p := party{Contact: contactIn(m), Binding: c.recordedBinding(m), Public: !m.WithholdsIdentity()}
-	if from, _ := m.Value(sipmsg.From); m.IsRequest() && strings.Contains(strings.ToLower(from), "anonymous@") {
-		p.Public = false
-	}
-	return p
+	return party{Contact: contactIn(m), Binding: c.recordedBinding(m), Public: !service.Anonymous(m)}
 }
 
 // contactHash hashes the user, host and port of a URI; 0 if it is malformed.

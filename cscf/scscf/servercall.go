@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/peering"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -120,28 +121,28 @@ func (s *serverCall) target() (t transaction.Target, err error) {
 
 // isMediaServer reports whether a server name is that of the built-in voicemail or attendant.
 func (c *CSCF) isMediaServer(u sipmsg.URI) bool {
-	return (u.User == "voicemail" || u.User == "attendant") && c.home(u.String())
+	return service.IsMedia(u) && c.home(u.String())
 }
 
 // toMediaServer addresses m to a service (RFC 4458). On the terminating side the default
 // target is the served user.
-func (s *serverCall) toMediaServer(m *sipmsg.Message, service sipmsg.URI) (transaction.Peer, error) {
+func (s *serverCall) toMediaServer(m *sipmsg.Message, u sipmsg.URI) (transaction.Peer, error) {
 	st := s.c.core.State()
 	g, ok := st.VoicemailGroup()
 	if !ok || !st.Served(g.ID) {
 		return transaction.Peer{}, errNoMediaServer
 	}
-	if s.at.terminating() && !service.Params.Has("target") {
+	if s.at.terminating() && !u.Params.Has("target") {
 		target := s.at.User
-		if mailbox, _ := hss.MailboxOf(st, target); mailbox != "" && service.User == "voicemail" {
+		if mailbox := hss.MailboxOf(st, target); mailbox != "" && u.User == service.VoicemailUser {
 			target = mailbox
 		}
-		service.Params = service.Params.With("target", url.QueryEscape(target))
+		u.Params = u.Params.With("target", url.QueryEscape(target))
 	}
-	if service.User == "voicemail" && service.Params.Has("target") && !s.c.partyOf(m).Public {
+	if service.IsDeposit(u) && service.Anonymous(m) {
 		m.Remove(sipmsg.PAssertedIdentity) // the mailbox would show it to the callee
 	}
-	m.SetRequestURI(service.String())
+	m.SetRequestURI(u.String())
 	return transaction.Peer{Group: g.ID}, nil
 }
 

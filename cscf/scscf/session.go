@@ -81,8 +81,7 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, 
 	if c.subscribesToMailbox(r, m, caller, half, impi) {
 		return
 	}
-	media := c.serveMedia(r, m, caller, originatingMedia)
-	if !media.direct() && addressedToNetwork(m) && !c.targetHasServer(m) {
+	if addressedToNetwork(m) && !c.targetHasServer(m) {
 		c.serveNetwork(r, m, caller, false)
 		return
 	}
@@ -90,8 +89,8 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, 
 	if !ok {
 		return
 	}
-	if media.direct() {
-		media.send(follow, done)
+	if call := c.dialled(r, m, caller); call != nil {
+		call.send(follow, done)
 	} else {
 		c.send(r, m, state.ICSCF, follow, done)
 	}
@@ -187,8 +186,8 @@ func (c *CSCF) terminating(r *transaction.Request) {
 }
 
 // deliver forks m, the copy of r that has had its terminating services, to the phones of
-// a user. s is zero if the user is not registered.
-func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served) {
+// a user. s is zero if the user is not registered; call is nil if no service follows the phones.
+func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call *serviceCall) {
 	switch {
 	case r.Recovered():
 	case addressedToNetwork(m):
@@ -212,20 +211,25 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served) {
 	if !ok {
 		return
 	}
+	leg := c.legOf(r, Terminating)
 	nexthop.Until(r, func() error {
 		if r.Recovered() { // its forks are those that were rung
-			r.Forward(transaction.Forward{Response: follow})
+			r.Forward(transaction.Forward{Response: call.ring(follow, done, leg)})
 			return nil
 		}
 		groups, err := c.forks(m, s.contacts)
 		if err != nil {
 			return err
 		}
-		c.dialogs.through(setKey(m.CallID(), m.FromTag(), c.legOf(r, Terminating)), Terminating, groups[0][0].To.Group, false)
-		r.Forward(transaction.Forward{Groups: groups, Response: follow})
+		c.dialogs.through(setKey(m.CallID(), m.FromTag(), leg), Terminating, groups[0][0].To.Group, false)
+		r.Forward(transaction.Forward{Groups: groups, Response: call.ring(follow, done, leg)})
 		return nil
 	}, func(err error) {
 		c.log.Warn("route to a P-CSCF", "user", s.profile.IMPI, "err", err)
+		if call != nil && !r.Finished() {
+			call.unreachable(follow, done)
+			return
+		}
 		r.Reply(480, "", nil)
 		done(ended(err, 480))
 	})

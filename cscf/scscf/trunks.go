@@ -69,19 +69,11 @@ func (c *CSCF) fromTrunk(r *transaction.Request) {
 	if !ok {
 		return
 	}
-	if media := c.serveMedia(r, m, "", directDeposit); media.direct() {
-		media.send(follow, done)
+	if call := c.addressedToMailbox(r, m); call != nil {
+		call.send(follow, done)
 	} else {
 		c.send(r, m, state.ICSCF, follow, done)
 	}
-}
-
-// directDeposit decides about a call that is addressed to a mailbox (RFC 4458).
-func directDeposit(_ *state.State, m *sipmsg.Message, _, _ string) mediaRoute {
-	if u, _ := sipmsg.ParseURI(m.RequestURI()); u.User == "voicemail" && u.Params.Has("target") {
-		return mediaRoute{uri: m.RequestURI()}
-	}
-	return mediaRoute{}
 }
 
 // trunkOf is the trunk that a message came from; "" for none.

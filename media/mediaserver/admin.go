@@ -26,6 +26,9 @@ type Admin struct {
 
 	Owner   state.Owner                                 // of a mailbox that SetMailbox makes; in a ring the PN adds it
 	Storage func(context.Context) *api.VoicemailStorage // for the lists; may be nil
+	// Vacant, if not nil, reports whether an identity has no subscriber. It then stands for its
+	// mailbox that is set aside.
+	Vacant func(ctx context.Context, aor string) bool
 }
 
 var _ api.MediaCatalog = Admin{}
@@ -54,6 +57,9 @@ func (a Admin) open(ctx context.Context, user string) (*voicemail.Mailbox, error
 		return nil, err
 	}
 	b, err := voicemail.Open(ctx, a.Store, api.JoinSetAside(aor, id))
+	if err == nil && id == "" && !b.Exists() && a.Vacant != nil && a.Vacant(ctx, aor) {
+		b, err = a.lastSetAside(ctx, aor)
+	}
 	return b, coded(api.Unavailable, err)
 }
 
@@ -90,7 +96,7 @@ func mailboxChange(change api.MailboxChange) voicemail.Change {
 // SetMailbox implements api.VoicemailSource. A change that is refused changes nothing.
 func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
 	c := mailboxChange(change)
-	c.Owner = a.Owner
+	c.Owner, a.Vacant = a.Owner, nil
 	if change.Greeting != nil {
 		pcm, err := wav.Decode(change.Greeting, voicemail.MaxGreeting)
 		if err != nil {

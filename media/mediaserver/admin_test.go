@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/ivr/ivrtest"
@@ -94,7 +95,7 @@ func TestARefusedChangeNamesItsCauseAndStoresNothing(t *testing.T) {
 func TestATargetSurvivesItsURI(t *testing.T) {
 	for _, aor := range []string{owner, "sip:+4930123@example.org", "sip:a%20b;c=d&e@[2001:db8::1]"} {
 		want := must(sipmsg.ParseURI(aor)).AOR()
-		for _, uri := range []string{DepositURI("192.0.2.1:5070", want, 486), AttendantURI(domain, want)} {
+		for _, uri := range []string{service.DepositURI("192.0.2.1:5070", want, 486), service.AttendantURI(domain, want)} {
 			if got := targetOf(must(sipmsg.ParseURI(uri))); got != want {
 				t.Errorf("%s has the target %q, want %q", uri, got, want)
 			}

@@ -133,15 +133,17 @@ func (a Admin) asWAV(ctx context.Context, b kv.Blob) ([]byte, error) {
 	return wav.Encode(g711.PCMU.Decode(nil, audio)), nil
 }
 
-// LastSetAside returns the name of a user's mailbox that is set aside and expires last; "" if
-// there is none.
-func (a Admin) LastSetAside(ctx context.Context, aor string) (name string, _ error) {
+// lastSetAside opens the mailbox of a user that is set aside and expires last, if there is one.
+func (a Admin) lastSetAside(ctx context.Context, aor string) (*voicemail.Mailbox, error) {
 	page, err := a.Mailboxes(ctx, api.MediaListQuery{Match: aor, After: aor})
-	var until time.Time
+	if err != nil {
+		return nil, err
+	}
+	name, until := aor, time.Time{}
 	for _, b := range page.Mailboxes {
 		if user, _ := api.CutSetAside(b.User); user == aor && b.SetAsideUntil.After(until) {
 			name, until = b.User, b.SetAsideUntil
 		}
 	}
-	return name, err
+	return voicemail.Open(ctx, a.Store, name)
 }

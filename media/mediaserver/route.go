@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/ivr"
@@ -36,9 +37,9 @@ func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
 	u, _ := sipmsg.ParseURI(asked.URI)
 	caller := voicemail.Caller{From: asked.From, Number: asked.Number}
 	switch {
-	case u.User == AttendantUser:
+	case u.User == service.AttendantUser:
 		return s.attend(targetOf(u), caller)
-	case u.User != VoicemailUser:
+	case u.User != service.VoicemailUser:
 		return nil, 404
 	case u.Params.Has("target"):
 		cause, _ := u.Params.Value("cause")

@@ -1,7 +1,6 @@
 package mediaserver
 
 import (
-	"fmt"
 	"net/url"
 	"strings"
 
@@ -11,18 +10,6 @@ import (
 	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
-)
-
-// The user parts of a Request-URI that select a service.
-const (
-	VoicemailUser = "voicemail"
-	AttendantUser = "attendant"
-)
-
-// The numbers that a proxy maps to RetrievalURI and to LoginURI.
-const (
-	RetrievalNumber = "*97"
-	LoginNumber     = "*98"
 )
 
 // The prefixes of the names of records under a user's key, and of the keys of audio.
@@ -40,25 +27,6 @@ func Services(records []kv.Record) state.UserServices {
 	}
 	return u
 }
-
-// DepositURI returns the Request-URI that leaves a message for aor (RFC 4458). host may
-// have a port. The cause 486 or 600 selects the greeting for busy.
-func DepositURI(host, aor string, cause int) string {
-	return fmt.Sprintf("%s;target=%s;cause=%d", RetrievalURI(host), escape(aor), cause)
-}
-
-// RetrievalURI returns the Request-URI that opens the caller's own mailbox.
-func RetrievalURI(host string) string { return "sip:" + VoicemailUser + "@" + host }
-
-// LoginURI returns the Request-URI that asks for a mailbox number.
-func LoginURI(host string) string { return RetrievalURI(host) + ";prompt=mailbox" }
-
-// AttendantURI returns the Request-URI of the attendant of aor.
-func AttendantURI(host, aor string) string {
-	return "sip:" + AttendantUser + "@" + host + ";target=" + escape(aor)
-}
-
-func escape(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
 
 // targetOf returns the canonical URI in the parameter target; "" if it has no SIP URI.
 func targetOf(u sipmsg.URI) string {

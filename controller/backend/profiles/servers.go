@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/peering"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -33,7 +34,7 @@ func checkTransport(server string) error {
 
 func (a *Admin) builtIn(server string) bool {
 	u, _ := sipmsg.ParseURI(server)
-	return strings.EqualFold(strings.TrimSuffix(u.Host, "."), a.Home.Domain) && (u.User == "voicemail" || u.User == "attendant")
+	return strings.EqualFold(strings.TrimSuffix(u.Host, "."), a.Home.Domain) && service.IsMedia(u)
 }
 
 // untrusted returns the addresses of a server that are not among the trusted peers.

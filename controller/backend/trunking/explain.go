@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
@@ -96,7 +97,7 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 	switch {
 	case d.Local != "" && dialplan.Exists(a.State, identity):
 		return number + " stays in the cluster: " + identity
-	case d.Local != "" && (number == "*97" || number == "*98"):
+	case d.Local != "" && service.IsFeatureCode(number):
 		return number + " stays in the cluster: voicemail"
 	case d.Local != "":
 		return number + " goes to no trunk, and is not a subscriber of the built-in HSS"

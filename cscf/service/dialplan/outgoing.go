@@ -5,6 +5,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -29,7 +30,7 @@ func Outgoing(st *state.State, domain, caller, requestURI, callID string) Decisi
 	c.setCaller(caller)
 	if u.Scheme != "tel" && !(home.Network{Domain: domain}).Contains(st, u.Host) {
 		c.toDomain(u)
-	} else if dialled, ok := dialString(u); ok && dialled != "*97" && dialled != "*98" {
+	} else if dialled, ok := dialString(u); ok && !service.IsFeatureCode(dialled) {
 		c.toNumber(dialled)
 	}
 	switch {

@@ -73,7 +73,10 @@ func (b *Mailbox) SetAside(ctx context.Context) error {
 			return fmt.Errorf("set the mailbox of %s aside: %w", b.User, err)
 		}
 	}
-	return b.deleteRecords(ctx)
+	if err := b.deleteRecords(ctx); !errors.Is(err, ErrRemoved) { // another PN may have been first
+		return err
+	}
+	return nil
 }
 
 // deleteRecords deletes the settings and the owner last: what a crash leaves is still known

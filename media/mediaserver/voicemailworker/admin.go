@@ -1,7 +1,6 @@
 package voicemailworker
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +9,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/voicemail"
 )
 
@@ -38,48 +38,33 @@ func (g *group) Respond(query []byte) ([]byte, error) {
 func (g *group) answer(ctx context.Context, q api.MediaQuery) (result any, err error) {
 	admin := g.admin
 	admin.Storage = func(context.Context) *api.VoicemailStorage { return new(g.store.Storage()) }
+	admin.Vacant = func(_ context.Context, aor string) bool { return g.env.State().OwnerOf(aor) == state.Owner{} }
 	switch q.Op {
 	case api.ListMailboxes:
 		_ = g.setAsideVacated(ctx) // maintain retries it
-		return q.Ask(ctx, admin)
-	case api.ShowMailbox, api.GetMessage, api.GetGreeting, api.DeleteMessage, api.RemoveMailbox:
-		if q.User, err = g.mailboxName(ctx, q.User); err != nil {
-			return nil, err
-		}
-	}
-	switch q.Op {
 	case api.SetMailbox, api.RemoveMailbox, api.DeleteMessage, api.SetAttendant, api.RemoveAttendant:
-		err = g.exclusively(ctx, func() error { result, err = g.change(ctx, q); return err })
+		err = g.exclusively(ctx, func() error { result, err = g.change(ctx, admin, q); return err })
 		return result, err
+	case api.ShowMailbox, api.GetMessage, api.GetGreeting:
+		if g.isVacated(q.User) {
+			if err := g.reconcile(ctx, q.User); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return q.Ask(ctx, admin)
 }
 
-// mailboxName returns the mailbox that an operator means by an identity: while that has no
-// subscriber, the one that was set aside.
-func (g *group) mailboxName(ctx context.Context, identity string) (string, error) {
-	st, records := g.env.State(), g.store.records(identity)
-	if voicemail.IsSetAside(identity) {
-		return identity, nil
-	}
-	if slices.ContainsFunc(records, ofMailbox) {
-		if _, kept := owner(st, identity, records, g.outsideHSS); kept {
-			return identity, nil
-		}
-		if err := g.reconcile(ctx, identity); err != nil {
-			return "", err
-		}
-	}
-	if _, subscribed := st.PrivateIdentity(identity); subscribed {
-		return identity, nil
-	}
-	name, err := g.admin.LastSetAside(ctx, identity)
-	return cmp.Or(name, identity), err
+// isVacated reports whether the mailbox of an identity is yet to be set aside.
+func (g *group) isVacated(identity string) bool {
+	records := g.store.records(identity)
+	_, kept := owner(g.env.State(), identity, records, g.outsideHSS)
+	return !kept && !voicemail.IsSetAside(identity) && slices.ContainsFunc(records, ofMailbox)
 }
 
 // change carries a query out, and publishes what follows from it.
-func (g *group) change(ctx context.Context, q api.MediaQuery) (any, error) {
-	st, admin := g.env.State(), g.admin
+func (g *group) change(ctx context.Context, admin mediaserver.Admin, q api.MediaQuery) (any, error) {
+	st := g.env.State()
 	if q.Op == api.SetMailbox || q.Op == api.SetAttendant {
 		longest := state.UserServices{RingSeconds: 100, Attendant: true}
 		if _, err := st.PublishServices(map[string]state.UserServices{q.User: longest}); err != nil {

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/document"
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
-	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/voicemail"
 )
 
@@ -29,7 +29,7 @@ func startLamps(s *store, domain string) *lamps {
 	env, l := s.env, &lamps{store: s, domain: domain}
 	l.notifier = notifier.New(notifier.Config{
 		Group: env.Group.ID, Store: env.Store, After: env.After, Do: env.Do,
-		Mailboxes: l, MessageAccount: "sip:" + mediaserver.RetrievalNumber + "@" + domain,
+		Mailboxes: l, MessageAccount: service.MessageAccount(domain),
 		Moved: func(notifier.Offer) bool { return env.State().Schema() >= mwi.Schema },
 		Send: func(layer *transaction.Layer, m *sipmsg.Message, done func(int)) {
 			if scscf, ok := env.Sealer.Open(m.RouteUser()); ok {
@@ -97,7 +97,7 @@ func (l *lamps) subscribe(r *transaction.Request) {
 		routes := slices.AppendSeq([]string{own}, m.Elements(sipmsg.RecordRoute))
 		l.notifier.Subscribe(r, notifier.Offer{
 			Watcher: notifier.Watcher{IMPI: mailbox.URI}, Topic: notifier.Topic{Event: notifier.SummaryEvent, Identity: mailbox.URI},
-			Contact: "<" + mediaserver.RetrievalURI(l.domain) + ">", RecordRoute: routes, OwnRoutes: len(routes),
+			Contact: "<" + service.RetrievalURI(l.domain) + ">", RecordRoute: routes, OwnRoutes: len(routes),
 		})
 	}
 }

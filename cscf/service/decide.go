@@ -1,0 +1,104 @@
+// Package service decides what a user's services do with a call, and carries that out, for the
+// S-CSCF and the PN alike.
+//
+// Decide is pure. A Call applies its decisions to a transaction.Request. Neither knows where a
+// user's record, the phones or the media server are; the proxy does.
+//
+// Invariants: a call is diverted once, also across a failover. The phones ring until the new
+// target has answered, and so also if it does not.
+//
+// Failure modes: if the media server refuses or is silent, the caller gets the callee's
+// refusal, or 480.
+package service
+
+import (
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+)
+
+// User is the served user: the caller for Dialled, else the callee.
+type User struct {
+	Identity string // that has the record
+	Domain   string // of the home network
+	state.UserServices
+}
+
+// Event is what has happened to a call.
+type Event int
+
+// The events.
+const (
+	Dialled Event = iota + 1 // by the user
+	Offered                  // to the user, before a phone rings
+	Busy
+	NoAnswer
+	Unreachable
+)
+
+// causes are those of RFC 4458 §2.2.
+var causes = map[Event]int{Busy: 486, NoAnswer: 408, Unreachable: 480}
+
+// eventOf returns what a final response of the phones says about their user; 0 if nothing.
+func eventOf(status int) Event {
+	switch status {
+	case 486, 600, 603:
+		return Busy
+	case 408:
+		return NoAnswer
+	case 480:
+		return Unreachable
+	}
+	return 0
+}
+
+// Decision says how a call goes on. The zero value is as without services.
+type Decision struct {
+	// RingTime has the phones ring, with NoAnswer after that time, and with their refusal as an event.
+	RingTime time.Duration
+
+	Target   string // the new Request-URI
+	Assert   string // the identity that Target gets in place of the caller's
+	Withhold bool   // Target gets none
+}
+
+// Decide applies a user's services to an initial request.
+func Decide(u User, m *sipmsg.Message, e Event) Decision {
+	switch {
+	case m.Method() != "INVITE":
+	case e == Dialled:
+		if feature := featureOf(m.RequestURI()); feature != nil {
+			return feature(u)
+		}
+	case e == Offered && u.Attendant:
+		return Decision{Target: AttendantURI(u.Domain, u.Identity)}
+	case !u.Mailbox() || !mayDivert(m):
+	case e == Offered:
+		return Decision{RingTime: u.RingTime()}
+	case causes[e] != 0: // the mailbox would show the caller to the callee
+		return Decision{Target: DepositURI(u.Domain, u.Identity, causes[e]), Withhold: Anonymous(m)}
+	}
+	return Decision{}
+}
+
+// mayDivert is false for an INVITE that is for one dialog or one phone (RFC 5627), or whose
+// caller wants no voicemail (RFC 3841 §9.2, RFC 4596 §3.8).
+func mayDivert(m *sipmsg.Message) bool {
+	for range m.Named("Replaces") {
+		return false
+	}
+	for v := range m.Named("Reject-Contact") {
+		if strings.Contains(v, "msg-taker") {
+			return false
+		}
+	}
+	return !strings.Contains(m.RequestURI(), ";gr=")
+}
+
+// Anonymous reports whether the other party must not learn who has sent a message (RFC 3323).
+func Anonymous(m *sipmsg.Message) bool {
+	from, _ := m.Value(sipmsg.From)
+	return m.WithholdsIdentity() || m.IsRequest() && strings.Contains(strings.ToLower(from), "anonymous@")
+}

@@ -1,0 +1,43 @@
+package service
+
+import (
+	"net/url"
+	"strconv"
+	"strings"
+
+	"bellwether/cscf/sipmsg"
+)
+
+// The user parts of a Request-URI that select a service of the media server.
+const (
+	VoicemailUser = "voicemail"
+	AttendantUser = "attendant"
+)
+
+// IsMedia reports whether a URI of the home domain names a service of the media server.
+func IsMedia(u sipmsg.URI) bool { return u.User == VoicemailUser || u.User == AttendantUser }
+
+// IsDeposit reports whether a URI of the home domain is that of a mailbox.
+func IsDeposit(u sipmsg.URI) bool { return u.User == VoicemailUser && u.Params.Has("target") }
+
+// RetrievalURI returns the Request-URI that opens the caller's own mailbox.
+func RetrievalURI(host string) string { return "sip:" + VoicemailUser + "@" + host }
+
+// LoginURI returns the Request-URI that asks for a mailbox number.
+func LoginURI(host string) string { return RetrievalURI(host) + ";prompt=mailbox" }
+
+// MailboxURI returns the URI of the mailbox of aor (RFC 4458).
+func MailboxURI(host, aor string) string { return RetrievalURI(host) + ";target=" + escape(aor) }
+
+// DepositURI returns the Request-URI that leaves a message for aor. The cause 486 or 600 selects
+// the greeting for busy.
+func DepositURI(host, aor string, cause int) string {
+	return MailboxURI(host, aor) + ";cause=" + strconv.Itoa(cause)
+}
+
+// AttendantURI returns the Request-URI of the attendant of aor.
+func AttendantURI(host, aor string) string {
+	return "sip:" + AttendantUser + "@" + host + ";target=" + escape(aor)
+}
+
+func escape(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
