@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/media/mediaserver/attendant"
+	"bellwether/tui/export"
 )
 
 const (
@@ -19,11 +21,14 @@ const (
 
 func (a *app) attendant() *cobra.Command {
 	return a.withDir(group("attendant", "Manage the auto-attendants", []string{"ivr", "menu"},
-		a.attendantSet(), a.attendantCheck(), a.attendantShow(), a.attendantRemove()))
+		a.attendantList(), a.attendantSet(), a.attendantCheck(), a.attendantShow(), a.attendantExport(), a.attendantRemove()))
 }
 
-// readMenu reads and checks a menu file with the prompts beside it.
+// readMenu reads and checks a menu file with the prompts beside it, or the folder of an export.
 func (a *app) readMenu(ctx context.Context, file string) (change api.AttendantChange, err error) {
+	if info, err := os.Stat(file); err == nil && info.IsDir() {
+		file = filepath.Join(file, export.MenuFile)
+	}
 	if change.Menu, err = readUpTo(file, attendant.MaxSize); err != nil {
 		return change, err
 	}
@@ -56,7 +61,7 @@ func (a *app) attendantSet() *cobra.Command {
 	c := askMedia(a, &cobra.Command{
 		Use: "set NUMBER FILE", Short: "Assign a menu to a number", Args: exactly(attendantArg, menuArg),
 		Long: "Assign a menu to a number, in place of its current menu or phones. The recordings that the menu\n" +
-			"names are read from the menu's folder, converted and stored. A menu looks like this:\n\n" +
+			"names are read from the menu's folder, converted and stored. FILE may be the folder of an export.\nA menu looks like this:\n\n" +
 			"  menus:\n" +
 			"    main:\n" +
 			"      keys:\n" +
@@ -66,9 +71,12 @@ func (a *app) attendantSet() *cobra.Command {
 		Example:           "  bellwether attendant set 100 menu.yaml",
 		SuggestFor:        []string{"add", "load", "import"},
 		ValidArgsFunction: menuFiles,
-	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		return s.SetAttendant(ctx, args[0], change)
 	}, func(at api.Attendant) error {
+		if err := a.printAdded(at.AddedWorkers); err != nil {
+			return err
+		}
 		return a.printLine("the attendant answers %s, with %d prompt%s of its own", clean(at.Number), len(at.Prompts), ending(len(at.Prompts)))
 	})
 	// Converting may take longer than the node is given. PreRunE would also run by SSH.
@@ -102,9 +110,9 @@ func (a *app) attendantCheck() *cobra.Command {
 
 func (a *app) attendantShow() *cobra.Command {
 	return askMedia(a, &cobra.Command{
-		Use: "show NUMBER", Short: "Show the menu of a number", Args: exactly(attendantArg), SuggestFor: []string{"get", "list"},
+		Use: "show NUMBER", Short: "Show the menu of a number", Args: exactly(attendantArg), SuggestFor: []string{"get"},
 		Long: "Show the menu of a number. The output is a menu file; its first lines are comments.",
-	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		return s.Attendant(ctx, args[0])
 	}, func(at api.Attendant) error {
 		var out strings.Builder
@@ -119,7 +127,7 @@ func (a *app) attendantShow() *cobra.Command {
 func (a *app) attendantRemove() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "remove NUMBER", Short: "Remove the menu of a number, with its prompts", Args: exactly(attendantArg),
-	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Attendant, error) {
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		at, err := s.Attendant(ctx, args[0])
 		if err != nil {
 			return at, err

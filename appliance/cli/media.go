@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ const aboutRings = "With --dir, or on a machine with a PN and no node, the comma
 
 // withDir gives the commands of a group the flag that selects a ring.
 func (a *app) withDir(c *cobra.Command) *cobra.Command {
-	c.Long = c.Short + " of a cluster, which needs a worker of the kind voicemail.\n" + aboutRings
+	c.Long = c.Short + " of a cluster. The first one adds its voicemail workers.\n" + aboutRings
 	if a.distant == nil {
 		c.PersistentFlags().String("dir", "", "the `DIRECTORY` of a PN, for a ring; also $"+pnDirVariable)
 	}
@@ -60,6 +61,33 @@ type ringMedia struct {
 	pn p2p.Client
 }
 
+func newRingMedia(pn p2p.Client, domain string) ringMedia {
+	r := ringMedia{pn: pn}
+	r.Admin = mediaserver.Admin{Store: pn, Domain: domain, Storage: r.storage, Vacant: func(ctx context.Context, aor string) bool {
+		u, err := pn.LookupUser(ctx, aor)
+		return err == nil && !u.Subscriber
+	}}
+	return r
+}
+
+// storage adds up the super nodes that are up, and so counts each copy. It is nil if none reports any.
+func (r ringMedia) storage(ctx context.Context) (sum *api.VoicemailStorage) {
+	ring, _ := r.pn.Ring(ctx) // the list has the error
+	for _, m := range ring.PNs {
+		s := m.Storage
+		if s == nil || m.Tier != api.SuperNode {
+			continue
+		}
+		sum = cmp.Or(sum, new(api.VoicemailStorage))
+		sum.Bytes, sum.Limit, sum.InMemory, sum.Files = sum.Bytes+s.Bytes, sum.Limit+s.Limit, sum.InMemory+s.InMemory, sum.Files+s.Files
+		sum.Uncopied, sum.Missing, sum.Lost = sum.Uncopied+s.Uncopied, sum.Missing+s.Missing, sum.Lost+s.Lost
+		if s.Copies > 0 {
+			sum.Copies = min(cmp.Or(sum.Copies, s.Copies), s.Copies)
+		}
+	}
+	return sum
+}
+
 func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
 	u, err := r.pn.LookupUser(ctx, user)
 	if err != nil {
@@ -73,12 +101,16 @@ func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.Mailb
 
 // askMedia completes a command that asks the media server of a cluster or a ring. With
 // --json the result is printed, and else show is called with it.
-func askMedia[T any](a *app, c *cobra.Command, ask func(context.Context, api.MediaSource, []string) (T, error), show func(T) error) *cobra.Command {
+func askMedia[T any](a *app, c *cobra.Command, ask func(context.Context, api.MediaCatalog, []string) (T, error), show func(T) error) *cobra.Command {
+	return askMediaWithin(a, changeIn, c, ask, show)
+}
+
+func askMediaWithin[T any](a *app, timeout time.Duration, c *cobra.Command, ask func(context.Context, api.MediaCatalog, []string) (T, error), show func(T) error) *cobra.Command {
 	if c.ValidArgsFunction == nil {
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		ctx, cancel := context.WithTimeout(c.Context(), changeIn)
+		ctx, cancel := context.WithTimeout(c.Context(), timeout)
 		defer cancel()
 		source, done, err := a.mediaSource(ctx, c)
 		if err != nil {
@@ -88,7 +120,7 @@ func askMedia[T any](a *app, c *cobra.Command, ask func(context.Context, api.Med
 		result, err := ask(ctx, source, args)
 		switch {
 		case err != nil:
-			return late(err, changeIn)
+			return late(err, timeout)
 		case a.json:
 			return a.print(result)
 		}
@@ -97,7 +129,7 @@ func askMedia[T any](a *app, c *cobra.Command, ask func(context.Context, api.Med
 	return c
 }
 
-func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaSource, done func(), _ error) {
+func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaCatalog, done func(), _ error) {
 	dir, err := a.ringDir(c)
 	if err != nil {
 		return nil, nil, err
@@ -105,7 +137,7 @@ func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaSou
 	if dir != "" {
 		pn := p2p.Client{Dir: dir}
 		domain, err := pn.Domain(ctx)
-		return ringMedia{mediaserver.Admin{Store: pn, Domain: domain}, pn}, func() {}, advisePN(err)
+		return newRingMedia(pn, domain), func() {}, advisePN(err)
 	}
 	client, err := a.client(c)
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/ops/setup"
 	"bellwether/controller/api"
-	"bellwether/media/mediaserver"
 	screens "bellwether/tui/app"
 )
 
@@ -49,7 +48,7 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 		return !slices.Contains([]string{"pn", "voicemail", "attendant"}, strings.Fields(c.Words)[0])
 	})
 	return screens.Run(ctx, screens.Config{
-		Ring: pn, Voicemail: ringMedia{mediaserver.Admin{Store: pn, Domain: r.Domain}, pn},
+		Ring: pn, Voicemail: newRingMedia(pn, r.Domain),
 		Name: "at PN " + r.Self, Aside: figures, CommandLine: line,
 	})
 }

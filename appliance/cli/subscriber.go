@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
+	"bellwether/tui/voicemail"
 )
 
 func (a *app) subscribers() *cobra.Command {
@@ -244,11 +245,15 @@ func (a *app) subscriberRemove() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
 		Use: "remove IMPI", Short: "Remove a subscriber, named by its IMPI or a public identity", Args: exactly("the IMPI or a public identity of a subscriber"),
-		Long: "Remove a subscriber, named by its IMPI or a public identity. At a terminal it asks first.\nIts calls end within 10 s, except emergency calls.",
+		Long: "Remove a subscriber, named by its IMPI or a public identity. At a terminal it asks first.\nIts calls end within 10 s, except emergency calls.\nIts mailbox is set aside until its retention ends; the number's next holder does not get it.",
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error { // time to think
 			s, err := subscriber(ctx, c, args[0])
 			if err != nil {
 				return err
+			}
+			mailbox := voicemail.SetAsideNote(s)
+			if mailbox != "" {
+				mailbox = clean(mailbox) + "; see bellwether voicemail list\n"
 			}
 			// Scripts of a time when nothing was asked go on working.
 			_, asked := a.terminal()
@@ -261,7 +266,7 @@ func (a *app) subscriberRemove() *cobra.Command {
 				if slices.ContainsFunc(s.Identities, func(id api.Identity) bool { _, err := c.User(ctx, id.URI); return err == nil }) {
 					now = "REGISTERED NOW"
 				}
-				fmt.Fprintf(a.out, "Plan: remove %s, with %s; %s\n", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), now)
+				fmt.Fprintf(a.out, "Plan: remove %s, with %s; %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), now, mailbox)
 			}
 			if f.dry {
 				return nil
@@ -278,10 +283,11 @@ func (a *app) subscriberRemove() *cobra.Command {
 			}
 			if a.json {
 				return a.print(struct {
-					Removed string `json:"removed"`
-				}{s.IMPI})
+					Removed  string   `json:"removed"`
+					SetAside []string `json:"mailboxes_set_aside,omitempty"`
+				}{s.IMPI, s.Mailboxes})
 			}
-			fmt.Fprintf(a.out, "%s is removed, with %s\n", clean(s.IMPI), clean(provisioning.Notation(s.Identities)))
+			fmt.Fprintf(a.out, "%s is removed, with %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), mailbox)
 			return nil
 		}),
 		ValidArgsFunction: a.completed(impis),

@@ -20,7 +20,7 @@ var inShell = []string{
 	"check", "cluster init", "cluster issue", "cluster join", "cluster recover", "cluster rejoin", "cluster renew", "cluster renumber", "cluster upgrade",
 	"completion bash", "completion fish", "completion powershell", "completion zsh", "config check", "console", "debug profile", "demo",
 	"pn forget", "pn found", "pn join", "pn run", "pn srv", "pn subscriber add", "pn subscriber list", "pn subscriber remove", "pn token", "pn tui",
-	"attendant check", "attendant remove", "attendant set", "attendant show", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set",
+	"attendant check", "attendant set", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set",
 	"reload", "setup", "simulate capacity", "simulate chord", "simulate lb", "simulate queue", "subscriber export", "support-bundle", "tui", "version", "webcall serve", "worker add",
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/cscf/service"
+	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/voicemail"
 	"bellwether/tui/export"
 )
@@ -21,7 +22,7 @@ const messageArg = "the ID of a message, as voicemail show lists it"
 
 func (a *app) voicemail() *cobra.Command {
 	return a.withDir(group("voicemail", "Manage the mailboxes and messages", []string{"mailbox", "mailboxes", "vm"},
-		a.voicemailSet(), a.voicemailShow(), a.voicemailGet(), a.voicemailDelete(), a.voicemailRemove()))
+		a.voicemailList(), a.voicemailSet(), a.voicemailShow(), a.voicemailGet(), a.voicemailExport(), a.voicemailDelete(), a.voicemailRemove()))
 }
 
 func (a *app) voicemailSet() *cobra.Command {
@@ -53,9 +54,12 @@ func (a *app) voicemailSet() *cobra.Command {
 			}
 			return err
 		},
-	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Mailbox, error) {
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Mailbox, error) {
+		if err := mediaserver.CheckMailboxChange(change); err != nil { // before it adds workers
+			return api.Mailbox{}, err
+		}
 		return s.SetMailbox(ctx, args[0], change)
-	}, a.printMailbox)
+	}, func(b api.Mailbox) error { return cmp.Or(a.printAdded(b.AddedWorkers), a.printMailbox(b)) })
 	f := c.Flags()
 	f.BoolVar(&askPIN, "pin", false, "ask for a new PIN of 4 to 12 digits")
 	f.BoolVar(&pinStdin, "pin-stdin", false, "read the new PIN from standard input")
@@ -92,22 +96,22 @@ func (a *app) pin(ctx context.Context, user string, stdin bool) (pin string, err
 
 func (a *app) voicemailShow() *cobra.Command {
 	return askMedia(a, &cobra.Command{
-		Use: "show USER", Short: "Show a mailbox with its messages", Args: exactly(pnUserArg), SuggestFor: []string{"list", "status"},
-	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Mailbox, error) {
+		Use: "show USER", Short: "Show a mailbox with its messages", Args: exactly(pnUserArg), SuggestFor: []string{"status"},
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Mailbox, error) {
 		return s.Mailbox(ctx, args[0])
 	}, a.printMailbox)
 }
 
 func (a *app) printMailbox(b api.Mailbox) error {
-	if !b.Enabled {
+	if !b.Enabled && len(b.Messages) == 0 {
 		return a.printLine("%s has no mailbox; make one with bellwether voicemail set", clean(b.User))
 	}
-	greeting := "stock"
-	if b.OwnGreeting {
-		greeting = "own"
+	name := clean(b.User)
+	if !b.SetAsideUntil.IsZero() {
+		name += ", set aside until " + stamp(b.SetAsideUntil)
 	}
 	err := a.printLine("Mailbox    %s\nRing       %s\nPIN        %s\nGreeting   %s\nKeep days  %d\nMessages   %d of %d",
-		clean(b.User), flagTime(b.RingSeconds), yes(b.HasPIN), greeting, b.RetentionDays, len(b.Messages), b.MaxMessages)
+		name, flagTime(b.RingSeconds), yes(b.HasPIN), greetingKind(b.OwnGreeting), b.RetentionDays, len(b.Messages), b.MaxMessages)
 	if err != nil || len(b.Messages) == 0 {
 		return err
 	}
@@ -121,7 +125,14 @@ func (a *app) printMailbox(b api.Mailbox) error {
 	return t.end()
 }
 
-func findMessage(ctx context.Context, s api.MediaSource, user, id string) (api.VoiceMessage, error) {
+func greetingKind(own bool) string {
+	if own {
+		return "own"
+	}
+	return "stock"
+}
+
+func findMessage(ctx context.Context, s api.MediaCatalog, user, id string) (api.VoiceMessage, error) {
 	b, err := s.Mailbox(ctx, user)
 	if err != nil {
 		return api.VoiceMessage{}, err
@@ -142,7 +153,7 @@ func (a *app) voicemailGet() *cobra.Command {
 		Use: "get USER ID", Short: "Save a message as a WAV file", Args: exactly(pnUserArg, messageArg),
 		Long:       "Save a message as a new WAV file that only you can read. The message stays new for its user.",
 		Example:    "  bellwether voicemail get 1001 q3k7m2ab -o - | aplay",
-		SuggestFor: []string{"play", "save", "download", "export"},
+		SuggestFor: []string{"play", "save", "download"},
 		PreRunE: func(*cobra.Command, []string) error {
 			switch {
 			case output == "-" && a.json:
@@ -152,7 +163,7 @@ func (a *app) voicemailGet() *cobra.Command {
 			}
 			return nil
 		},
-	}, func(ctx context.Context, s api.MediaSource, args []string) (saved, error) {
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (saved, error) {
 		m, err := findMessage(ctx, s, args[0], args[1])
 		if err != nil {
 			return saved{}, err
@@ -180,7 +191,7 @@ func (a *app) voicemailGet() *cobra.Command {
 func (a *app) voicemailDelete() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "delete USER ID", Short: "Delete a message", Args: exactly(pnUserArg, messageArg),
-	}, func(ctx context.Context, s api.MediaSource, args []string) (api.VoiceMessage, error) {
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.VoiceMessage, error) {
 		m, err := findMessage(ctx, s, args[0], args[1])
 		if err != nil {
 			return m, err
@@ -193,7 +204,7 @@ func (a *app) voicemailRemove() *cobra.Command {
 	var force bool
 	c := askMedia(a, &cobra.Command{
 		Use: "remove USER", Short: "Remove a mailbox", Args: exactly(pnUserArg), SuggestFor: []string{"disable"},
-	}, func(ctx context.Context, s api.MediaSource, args []string) (api.Mailbox, error) {
+	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Mailbox, error) {
 		b, err := s.Mailbox(ctx, args[0])
 		if err != nil {
 			return b, err

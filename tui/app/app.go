@@ -32,7 +32,7 @@ type Config struct {
 	// Ring and Voicemail take the place of Client at a PN without a cluster. The ring is then
 	// the only page, and Name is shown in the first line.
 	Ring      api.RingSource
-	Voicemail api.VoicemailSource
+	Voicemail api.MediaCatalog
 	Name      string
 	// Env is the terminal's environment, as os.Environ gives it: LANG and the like
 	// say whether it shows more than ASCII.

@@ -18,6 +18,7 @@ import (
 	"bellwether/tui/rehearsal"
 	"bellwether/tui/router"
 	"bellwether/tui/view"
+	"bellwether/tui/voicemail"
 	"bellwether/tui/webcalls"
 )
 
@@ -74,7 +75,7 @@ func searched(page view.Ask) func(text string) view.Ask {
 // commands are all that have a screen, in the order in which they are offered.
 func commands(c *view.Context) []view.Command {
 	if c.NoCluster {
-		return append(ringCommands(), frameCommands("PN")...)
+		return slices.Concat(ringCommands(), voicemail.Commands(c), frameCommands("PN"))
 	}
 	var workers, nodes, voters, alarms []string
 	for _, w := range c.Status.Workers {
@@ -174,7 +175,7 @@ func commands(c *view.Context) []view.Command {
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})
 	}
-	return slices.Concat(out, dialPlanCommands(), ringCommands(), frameCommands("cluster"))
+	return slices.Concat(out, dialPlanCommands(), ringCommands(), voicemail.Commands(c), frameCommands("cluster"))
 }
 
 // frameCommands are those of the UI itself, at a cluster or a PN.

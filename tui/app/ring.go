@@ -9,7 +9,6 @@ import (
 	"bellwether/tui/draw"
 	"bellwether/tui/ring"
 	"bellwether/tui/view"
-	"bellwether/tui/voicemail"
 )
 
 // connect gives the screens the ring and the mailboxes of the cluster, or of a PN without one.
@@ -53,6 +52,5 @@ func ringCommands() []view.Command {
 		{Words: "pn lookup", Takes: "USER", With: request(ring.Lookup)},
 		{Words: "pn leave", Takes: "PN", Role: api.Administrator, Ask: request(ring.Leave)(""), With: request(ring.Leave)},
 		{Words: "pn promote", Takes: "PN", Role: api.Administrator, Ask: request(ring.Promote)(""), With: request(ring.Promote)},
-		{Words: "voicemail show", Takes: "USER", With: func(user string) view.Ask { return view.Open{Screen: voicemail.New(user)} }},
 	}
 }

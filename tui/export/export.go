@@ -1,7 +1,8 @@
 // Package export shows a trace of SIP messages as steps and as text, and writes it
-// as a capture file that tshark, Wireshark and sngrep open.
+// as a capture file that tshark, Wireshark and sngrep open. It also writes mailboxes
+// and attendants into folders.
 //
-// It asks nobody for anything: the trace is what the admin API gave, and secrets
+// For a trace it asks nobody: the trace is what the admin API gave, and secrets
 // are masked in it already. Text is harmless for a terminal; a capture has the
 // messages byte by byte. Nothing in a message makes it fail, only the writer does.
 package export

@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/provisioning"
 	"bellwether/tui/form"
 	"bellwether/tui/view"
+	"bellwether/tui/voicemail"
 )
 
 // Names of the fields.
@@ -243,6 +244,9 @@ func losses(ctx context.Context, c *api.Client, name string) (string, error) {
 	text := "Deletes the credentials, " + secrets(p.sub) + ", and the identities"
 	for _, id := range p.sub.Identities {
 		text += " " + id.URI
+	}
+	if note := voicemail.SetAsideNote(p.sub); note != "" {
+		text += "; " + note
 	}
 	if p.absent != nil {
 		return text + "\nNot registered now.", nil

@@ -56,7 +56,7 @@ func (s Subscribers) Keys(c *view.Context) []view.Key {
 		{On: []string{"enter"}, Help: "details", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewUser(sub.IMPI, s.ladder)}}
 		}},
-	}, append(s.changes(c), voicemail.Key(c, s, firstIdentity(sub)), criteria.Key(s, firstIdentity(sub)), hss.Key(s))...), s.listKeys(c)...)
+	}, append(s.changes(c), voicemail.Key(c, s, firstIdentity(sub)), voicemail.ListKey(c, s), criteria.Key(s, firstIdentity(sub)), hss.Key(s))...), s.listKeys(c)...)
 }
 
 func firstIdentity(s api.Subscriber) string {

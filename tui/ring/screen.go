@@ -105,19 +105,20 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	if !s.ring.Read {
 		unread = "the ring has not loaded yet"
 	}
-	messages := voicemail.Key(c, s, s.user)
+	messages, mailboxes := voicemail.Key(c, s, s.user), voicemail.ListKey(c, s)
 	if s.user == "" && c.Voicemail != nil {
 		messages.Off, messages.Do = unread, prompt(mailbox)
 	}
 	if !c.NoCluster { // c.Voicemail has the cluster's mailboxes
 		messages.Off = "the ring's mailboxes are in bellwether pn tui, at a PN"
+		mailboxes.Off = messages.Off
 	}
 	keys := []view.Key{
 		{On: []string{"enter"}, Help: "fingers", Hint: true, Off: cmp.Or(unselected, noTables), Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newTables(s.ring.Value, pn.Address)}}
 		}},
 		{On: []string{"f"}, Help: "find user", Hint: true, Off: unread, Do: prompt(Lookup)},
-		plan("L", Leave), plan("P", Promote), messages,
+		plan("L", Leave), plan("P", Promote), messages, mailboxes,
 	}
 	if filter, _ := s.list.Filter(); s.user != "" && filter == "" {
 		keys = append(keys, view.Key{On: []string{"esc"}, Help: "end lookup", Hint: true, Do: func() (view.Screen, []view.Ask) {

@@ -43,7 +43,7 @@ type Context struct {
 	Demo Demo
 	// Ring and Voicemail are what those screens read and change; nil: there is none.
 	Ring      api.RingSource
-	Voicemail api.VoicemailSource
+	Voicemail api.MediaCatalog
 	// NoCluster is true at a PN that runs without one. Status is zero then, and a Call
 	// gets no client.
 	NoCluster bool

@@ -8,9 +8,12 @@ import (
 	"bellwether/controller/api"
 )
 
-// Voicemail is an api.VoicemailSource with one mailbox, which every user has. A recording is
+// Voicemail is an api.MediaCatalog with one mailbox, which every user has. A recording is
 // its ID. It is not safe for concurrent use.
 type Voicemail struct {
+	api.MediaCatalog // nil: what no test of a screen calls
+
+	Menu   api.Attendant
 	Box    api.Mailbox
 	Change api.MailboxChange // the last one
 }
@@ -20,7 +23,10 @@ func NewVoicemail() *Voicemail {
 	return &Voicemail{Box: api.Mailbox{Enabled: true, HasPIN: true, RingSeconds: 20, MaxMessages: 10, RetentionDays: 30, Messages: []api.VoiceMessage{
 		{ID: "m2", From: "sip:1002@example.org", Received: Now.Add(-9 * time.Minute), Seconds: 74.6},
 		{ID: "m1", From: "sip:1003@example.org", Received: Now.Add(-26 * time.Hour), Seconds: 8, Heard: true},
-	}}}
+	}}, Menu: api.Attendant{
+		Number: "sip:100@example.org", Open: true, Prompts: []api.AttendantPrompt{{Name: "welcome.wav", Seconds: 12}},
+		Menu: "menus:\n  main:\n    prompt: welcome.wav\n    keys:\n      1: transfer 1001\n",
+	}}
 }
 
 // Mailbox returns Box.
@@ -51,3 +57,35 @@ func (v *Voicemail) DeleteVoiceMessage(_ context.Context, _, id string) error {
 	v.Box.Messages = slices.DeleteFunc(slices.Clone(v.Box.Messages), func(m api.VoiceMessage) bool { return m.ID == id })
 	return nil
 }
+
+var storage = &api.VoicemailStorage{Bytes: 12 << 20, Limit: 256 << 20, Copies: 2}
+
+// Mailboxes lists a usual one, a full one, and one that is set aside.
+func (*Voicemail) Mailboxes(context.Context, api.MediaListQuery) (api.MailboxPage, error) {
+	return api.MailboxPage{Storage: storage, Mailboxes: []api.MailboxSummary{
+		{User: "sip:1001@example.org", Messages: 2, New: 1, MaxMessages: 10, Bytes: 660_800},
+		{User: "sip:1002@example.org", Messages: 20, New: 20, MaxMessages: 20, Bytes: 10 << 20},
+		{User: "sip:1003@example.org~k3q7ma", Messages: 3, MaxMessages: 20, Bytes: 1 << 20, SetAsideUntil: Now.AddDate(0, 0, 28)},
+	}}, nil
+}
+
+// Attendants lists Menu, unless it is removed.
+func (v *Voicemail) Attendants(context.Context, api.MediaListQuery) (api.AttendantPage, error) {
+	page := api.AttendantPage{Storage: storage}
+	if v.Menu.Number != "" {
+		page.Attendants = []api.AttendantSummary{{Number: v.Menu.Number, Open: v.Menu.Open, Prompts: len(v.Menu.Prompts), Bytes: 96_000}}
+	}
+	return page, nil
+}
+
+// Attendant returns Menu.
+func (v *Voicemail) Attendant(context.Context, string) (api.Attendant, error) { return v.Menu, nil }
+
+// RemoveAttendant empties Menu.
+func (v *Voicemail) RemoveAttendant(context.Context, string) error {
+	v.Menu = api.Attendant{}
+	return nil
+}
+
+// Prompt returns the name.
+func (*Voicemail) Prompt(_ context.Context, _, name string) ([]byte, error) { return []byte(name), nil }

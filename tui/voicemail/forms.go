@@ -28,7 +28,7 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 		return form.Field{Name: name, Label: label, Value: strconv.Itoa(value), Hint: "unchanged"}
 	}
 	s := form.Spec{
-		Title: "mailbox of " + box.User, Verb: "save", Changes: api.Administrator,
+		Title: "mailbox of " + box.User, Verb: "save", Changes: api.Administrator, Within: time.Minute,
 		Fields: []form.Field{
 			{Name: pin, Label: "PIN", Secret: true, Hint: "unchanged"},
 			number(ringTime, "Ring time, seconds", box.RingSeconds),
@@ -38,7 +38,10 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 		Check: func(v form.Values) map[string]string { _, faults := parseChange(v); return faults },
 		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
 			change, _ := parseChange(v)
-			_, err := source.SetMailbox(ctx, box.User, change)
+			saved, err := source.SetMailbox(ctx, box.User, change)
+			if added := api.DescribeAdded(saved.AddedWorkers); added != "" {
+				return "the mailbox is saved; " + added, err
+			}
 			return "the mailbox of " + box.User + " is saved", err
 		},
 	}
@@ -137,4 +140,38 @@ func (s fetch) View(_ *view.Context, w, h int) []string {
 		lines = append(lines, draw.Strong.In(draw.Clean(l)))
 	}
 	return draw.Crop(lines, w, h)
+}
+
+// exportForm returns the dialog that writes one row of the list, or with "" all, into a new folder.
+func (k *kind) exportForm(c *view.Context, name string) view.Open {
+	source, title := c.Voicemail, "export all "+k.title
+	if name != "" {
+		title = "export " + name
+	}
+	return modal(form.Spec{
+		Title: title, Verb: "export", Within: 24 * time.Hour,
+		Fields: []form.Field{{Name: file, Label: "Folder", Value: k.command + c.Now.Format("-20060102-150405")}},
+		Check: func(v form.Values) map[string]string {
+			if strings.TrimSpace(v[file]) == "" {
+				return map[string]string{file: "enter the name of a new folder"}
+			}
+			return nil
+		},
+		Does: func(v form.Values) []draw.Cell { return []draw.Cell{{Text: export.Path(v[file]), Style: draw.Strong}} },
+		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
+			result, err := k.export(ctx, source, name, export.Path(v[file]))
+			return result.String(), err
+		},
+	})
+}
+
+func removeAttendant(c *view.Context, number string) view.Open {
+	source := c.Voicemail
+	return modal(form.Spec{
+		Title: "remove an attendant", Verb: "remove", Changes: api.Administrator,
+		Note: "The attendant " + draw.Clean(number) + " is removed with its prompts.\nThis cannot be undone.",
+		Send: func(ctx context.Context, _ *api.Client, _ form.Values) (any, error) {
+			return "the attendant is removed", source.RemoveAttendant(ctx, number)
+		},
+	})
 }

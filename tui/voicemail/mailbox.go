@@ -1,4 +1,4 @@
-// Package voicemail is the screen of a user's mailbox, at a cluster or at a ring.
+// Package voicemail has the screens of mailboxes and attendants, at a cluster or at a ring.
 //
 // It plays no sound: a message is saved as a WAV file, or where the UI may write no files
 // fetched by a command that the screen shows.
@@ -61,6 +61,8 @@ func (s Screen) Command() string { return "bellwether voicemail show " + view.Ar
 // Typing reports whether the filter is being written.
 func (s Screen) Typing() bool { return s.list.Typing() }
 
+func exists(box api.Mailbox) bool { return box.Enabled || len(box.Messages) > 0 }
+
 func length(m api.VoiceMessage) string {
 	seconds := int(math.Round(m.Seconds))
 	return fmt.Sprintf("%d:%02d", seconds/60, seconds%60)
@@ -97,14 +99,21 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	}
 	edit, missing := "PIN and ring time", ""
 	if !box.Enabled {
-		edit, missing = "create mailbox", "the user has no mailbox"
+		edit = "create mailbox"
+	}
+	if !exists(box) {
+		missing = "the user has no mailbox"
+	}
+	fixed := ""
+	if _, id := api.CutSetAside(box.User); id != "" {
+		fixed = "the mailbox is set aside"
 	}
 	remove := key("D", "remove mailbox", missing, func() view.Open { return removeMailbox(c.Voicemail, box) })
 	remove.Hint = false
 	return append([]view.Key{
 		key("w", "save as WAV", unselected, func() view.Open { return save(c, box, message) }),
 		key("d", "delete", unselected, func() view.Open { return deleteMessage(c, box, message) }),
-		key("e", edit, "", func() view.Open { return settings(c.Voicemail, box) }),
+		key("e", edit, fixed, func() view.Open { return settings(c.Voicemail, box) }),
 		remove,
 	}, s.list.Keys(items, c.Height-len(s.head(c.Width))-2, func(l view.List) view.Screen { s.list = l; return s })...)
 }
@@ -117,7 +126,11 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 		if source == nil {
 			return api.Mailbox{}, errors.New(noSource)
 		}
-		return source.Mailbox(ctx, user)
+		box, err := source.Mailbox(ctx, user)
+		if e, ok := errors.AsType[*api.Error](err); ok && e.Message == api.NoVoicemailWorker { // the first mailbox adds them
+			return api.Mailbox{User: user}, nil
+		}
+		return box, err
 	})
 	above := len(s.head(c.Width))
 	s.list = s.list.Update(s.items(c), above+1, c.Height-above-2, m)
@@ -130,7 +143,7 @@ func (s Screen) head(w int) []string {
 	if !s.box.Read {
 		return lines
 	}
-	if !box.Enabled {
+	if !exists(box) {
 		return append(lines, draw.Paragraph(draw.Normal, box.User+" has no mailbox, so callers cannot leave a message.", w)...)
 	}
 	greeting, used := "stock greeting", draw.Cell{Text: fmt.Sprintf(" %d of %d messages", len(box.Messages), box.MaxMessages), Style: draw.Good}
@@ -141,7 +154,9 @@ func (s Screen) head(w int) []string {
 		used = draw.Cell{Text: used.Text + ", full", Style: draw.Bad}
 	}
 	note := ""
-	if !box.HasPIN {
+	if !box.SetAsideUntil.IsZero() {
+		note = draw.Warn.In(State(api.MailboxSummary{SetAsideUntil: box.SetAsideUntil}, time.Local))
+	} else if !box.HasPIN {
 		note = draw.Warn.In("no PIN")
 	}
 	return append(lines, draw.Panel(box.User, note, draw.Indent([]string{
@@ -153,7 +168,7 @@ func (s Screen) head(w int) []string {
 // View draws the mailbox's settings above its messages.
 func (s Screen) View(c *view.Context, w, h int) []string {
 	lines, messages := s.head(w), s.box.Value.Messages
-	if !s.box.Value.Enabled {
+	if !exists(s.box.Value) {
 		return draw.Crop(lines, w, h)
 	}
 	room, unheard := h-len(lines), 0
