@@ -33,7 +33,7 @@ var (
 	mailboxes = &kind{
 		title: "mailboxes", one: "mailbox", command: "voicemail", takes: "USER", page: mailboxPage, export: export.Mailboxes,
 		open:    func(user string) view.Screen { return New(user) },
-		columns: []draw.Column{{Title: "MAILBOX", Least: 16}, {Title: "NEW", Right: true, Spare: 2}, {Title: "MESSAGES", Right: true}, {Title: "AUDIO", Right: true, Spare: 1}, {Title: "STATE", Least: 9}},
+		columns: []draw.Column{{Title: "MAILBOX", Least: 16}, {Title: "NEW", Right: true, Spare: 2}, {Title: "STORED", Right: true}, {Title: "AUDIO", Right: true, Spare: 1}, {Title: "STATE", Least: 9}},
 	}
 	attendants = &kind{
 		title: "attendants", one: "attendant", command: "attendant", takes: "NUMBER", page: attendantPage, export: export.Attendants,
@@ -46,7 +46,7 @@ func mailboxPage(ctx context.Context, c view.Context, q api.MediaListQuery) (row
 	page, err := c.Voicemail.Mailboxes(ctx, q)
 	for _, b := range page.Mailboxes {
 		rows.Rows = append(rows.Rows, view.Item{ID: b.User, Cells: []draw.Cell{
-			draw.Text(strings.TrimPrefix(b.User, "sip:")), draw.Text(fmt.Sprint(b.New)), draw.Text(fmt.Sprint(b.Messages, " of ", b.MaxMessages)),
+			draw.Text(strings.TrimPrefix(b.User, "sip:")), draw.Text(fmt.Sprint(b.New)), draw.Text(fmt.Sprint(b.Messages, "/", b.MaxMessages)),
 			draw.Text(Size(b.Bytes)), {Text: State(b, c.Now.Location()), Style: draw.Warn},
 		}})
 	}

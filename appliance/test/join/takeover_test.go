@@ -25,11 +25,9 @@ func TestOneOfTwoMachinesTakesOverAndTheOtherRejoins(t *testing.T) {
 	t.Parallel()
 	c, _ := grown(t, "controller")
 	n1, n2 := c.Nodes[0], c.Nodes[1]
-	does(t, n1, "worker", "add", "v1", "--kind", "voicemail", "--node", "n1", "--yes")
-	does(t, n1, "worker", "add", "v2", "--kind", "voicemail", "--node", "n2", "--yes")
 	_, err := n1.Admin.ImportSubscribers(t.Context(), crowd.Config{Domain: "ims.test", Users: []string{"alice"}, Password: "a long password"}.Subscribers())
 	must(t, err)
-	whenLed(t, n1, "voicemail", "set", "alice", "--keep-days", "77")
+	says(t, does(t, n1, "voicemail", "set", "alice", "--keep-days", "77"), "added the voicemail workers v1 on n1 and v2 on n2")
 	awaitWhole(t, n2)
 	_, err = run(t, n2, "cluster", "takeover", "--yes")
 	says(t, err, "node n1 is up")
@@ -63,4 +61,6 @@ func TestOneOfTwoMachinesTakesOverAndTheOtherRejoins(t *testing.T) {
 	n2.Kill()
 	whenLed(t, n1, "settings", "set", "ha.wait_for_all", "off")
 	says(t, does(t, n1, "voicemail", "show", "alice"), "Keep days  77")
+	says(t, does(t, n1, "subscriber", "remove", "alice"), "is set aside until its retention ends")
+	says(t, does(t, n1, "voicemail", "list"), "sip:alice@ims.test~")
 }

@@ -97,6 +97,9 @@ func TestAWitnessOnlyVotes(t *testing.T) {
 				c.t.Errorf("%+v: got %v, want a refusal", r, err)
 			}
 		}
+		if b := witness.addWithMailbox(api.MailboxChange{}); fmt.Sprint(b.AddedWorkers) != "[{v1 n1} {v2 n2}]" {
+			c.t.Errorf("the first mailbox has added %v", b.AddedWorkers)
+		}
 		c.must(n1.carryOut(api.ControllerTransfer, witness.name))
 		time.Sleep(20 * time.Second)
 		for _, n := range c.all {

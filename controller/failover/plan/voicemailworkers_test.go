@@ -1,0 +1,26 @@
+package plan
+
+import (
+	"fmt"
+	"testing"
+
+	"bellwether/controller/state"
+)
+
+func TestVoicemailWorkersGoToNodesThatAreUp(t *testing.T) {
+	up := map[string]bool{"n2": true, "n3": true}
+	var got string
+	for _, w := range FirstVoicemailWorkers(three(t, state.Command{Set: &state.Set{Name: WorkerSetting + "v1", Value: Removed}}), up) {
+		got += fmt.Sprint(w.ID, "@", w.Node, " ")
+	}
+	if got != "v2@n2 v3@n3 " {
+		t.Errorf("got %s", got)
+	}
+	lone := state.Command{PutWorker: &state.Worker{ID: "v1", Kind: state.Voicemail, Node: "n2"}}
+	if w, needed := VoicemailStandby(three(t, lone), up); needed {
+		t.Errorf("an operator's single worker gets %+v", w)
+	}
+	if w, _ := VoicemailStandby(three(t, lone, state.Command{Set: &state.Set{Name: VoicemailStandbySetting, Value: "yes"}}), up); w.Node != "n3" {
+		t.Errorf("a cluster that has grown gets %+v", w)
+	}
+}
