@@ -8,11 +8,11 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
-	"time"
+
+	"bellwether/appliance/sys/hook"
 )
 
 const (
@@ -22,8 +22,7 @@ const (
 	// helper's own environment decides what the helper runs.
 	HookVariable = "BELLWETHER_ADDRESS_HOOK"
 
-	maxHookOutput = 200 // bytes, from the end
-	loopbackIndex = 1   // in every network namespace
+	loopbackIndex = 1 // in every network namespace
 )
 
 // Hook is the path of the program that the helper runs as "HOOK take|drop ADDRESS" after
@@ -85,34 +84,6 @@ func (h Hook) run(ctx context.Context, event hookEvent, a netip.Addr) error {
 	if err := h.Check(); err != nil {
 		return err
 	}
-	var output tailWriter
-	cmd := exec.CommandContext(ctx, string(h), string(event), a.String())
 	// Programs read settings from the home folder, and the node can write that of the helper's user.
-	cmd.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/nonexistent"}
-	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", &output, &output
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = 100 * time.Millisecond // for a child that keeps the output open
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("%w; check the hook's mode and its #! line", err)
-	}
-	err := cmd.Wait()
-	_ = cmd.Cancel() // fails if no child is left
-	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
-		return nil
-	}
-	err = cmp.Or(context.Cause(ctx), err)
-	if text := strings.TrimSpace(string(output)); text != "" {
-		return fmt.Errorf("%w, output %q", err, text)
-	}
-	return err
-}
-
-// tailWriter keeps the last maxHookOutput bytes.
-type tailWriter []byte
-
-func (w *tailWriter) Write(p []byte) (int, error) {
-	all := append(*w, p...)
-	*w = append(all[:0], all[max(len(all)-maxHookOutput, 0):]...)
-	return len(p), nil
+	return hook.Run(ctx, "/nonexistent", string(h), string(event), a.String())
 }
