@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -22,25 +22,27 @@ import (
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/machine/diskspace"
 	"bellwether/controller/state"
 )
 
 func (a *app) backups() *cobra.Command {
-	return group("backup", "Back up and restore the cluster state", []string{"dump", "snapshot"},
+	return group("backup", "Back up and restore the cluster", []string{"dump", "snapshot"},
 		a.backupCreate(), a.backupList(), a.backupVerify(), a.backupRestore())
 }
 
 func (a *app) backupCreate() *cobra.Command {
 	return &cobra.Command{
-		Use: "create [FILE]", Short: "Write the cluster state to a new backup file", Args: between(0, "a FILE"),
-		Long: "Write the cluster state to a new file on the node (by default under backups in its data directory):\n" +
-			"nodes, workers, subscribers with their secrets, settings, bans, the audit log, the node's\n" +
-			"configuration and certificates and, on a voter, the certificate authority. Registrations and\n" +
-			"calls are not included: phones re-register. The file is encrypted: keep a copy of backup.key from the\n" +
-			"data directory, which is the same on every node. Each node also makes a nightly backup, and keeps 14.",
+		Use: "create [FILE]", Short: "Write a new backup file", Args: between(0, "a FILE"),
+		Long: "Write a backup to a new file on the node: the cluster state with the subscribers' secrets, mailboxes,\n" +
+			"messages, attendants, call records, the node's configuration and certificates and, on a voter, the\n" +
+			"certificate authority. A part that cannot be fetched is left out, and named. Without FILE, the backup\n" +
+			"goes to backups in the data directory, and backup.hook copies it. Registrations and calls are not\n" +
+			"included: phones re-register. The file is encrypted: keep a copy of backup.key from the data\n" +
+			"directory, which is the same on every node. Each node also makes a nightly backup, and keeps 14.",
 		Example:    "  bellwether backup create\n  bellwether backup create /var/backups/bellwether-monday.tar",
 		SuggestFor: []string{"make", "save", "write", "export"},
-		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {
+		RunE: a.askWithin(math.MaxInt64, func(ctx context.Context, c *api.Client, args []string) error {
 			file := ""
 			if len(args) > 0 {
 				var err error
@@ -52,11 +54,16 @@ func (a *app) backupCreate() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			b.Contents = cmp.Or(b.Contents, &api.BackupContents{Lacks: []string{backup.LacksInFormat2}})
+			if len(b.Contents.Lacks) > 0 {
+				fmt.Fprintln(a.err, "warning: the backup is incomplete")
+			}
 			if a.json {
 				return a.print(b)
 			}
 			fmt.Fprintf(a.out, "%s holds %d subscriber%s, %d worker%s and %d node%s, at index %d\n", clean(b.File),
 				b.Subscribers, ending(b.Subscribers), b.Workers, ending(b.Workers), b.Nodes, ending(b.Nodes), b.Index)
+			a.printContents(*b.Contents)
 			fmt.Fprintf(a.out, "it cannot be read without %s; keep a copy of that key elsewhere\n", clean(b.Key))
 			return nil
 		}),
@@ -67,13 +74,14 @@ func (a *app) backupCreate() *cobra.Command {
 // machine, so it writes one of its own, which is moved.
 func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Backup, err error) {
 	if file == "" || !a.packaged() || a.socket != "" || a.pass != "" || len(a.at) > 0 || !exists(defaultSocket) {
-		return c.Backup(ctx, file)
+		return a.watchBackup(ctx, c, file)
 	}
 	if os.Geteuid() != 0 {
 		return b, errors.New("only root can write a backup outside the node's directory; use sudo, or name no file")
 	}
-	err = durable.Create(file, 0o600, func(w io.Writer) error {
-		if b, err = c.Backup(ctx, ""); err != nil {
+	err = durable.Create(file, 0o600, durable.Seekable(func(w *os.File) error {
+		temp := filepath.Join(backup.Dir(a.dataDir()), fmt.Sprint(durable.TempPrefix, time.Now().UnixNano()))
+		if b, err = a.watchBackup(ctx, c, temp); err != nil {
 			return err
 		}
 		own, err := os.OpenRoot(backup.Dir(a.dataDir()))
@@ -86,9 +94,8 @@ func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Bac
 			return err
 		}
 		defer f.Close()
-		_, err = io.Copy(w, f)
-		return cmp.Or(err, own.Remove(filepath.Base(b.File)))
-	})
+		return cmp.Or(own.Remove(filepath.Base(b.File)), backup.Copy(ctx, w, f, a.backupProgress()))
+	}))
 	if errors.Is(err, fs.ErrExist) {
 		return b, fmt.Errorf("%s exists; choose another file name", file)
 	}
@@ -116,9 +123,16 @@ func (a *app) backupList() *cobra.Command {
 			if a.json {
 				return a.print(all)
 			}
-			t := newTable(a.out, "FILE", "VERSION", "SUBSCRIBERS")
+			t := newTable(a.out, "FILE", "VERSION", "SUBSCRIBERS", "MESSAGES", "MB", "NOTE")
 			for _, b := range all {
-				t.add(b.File, cmp.Or(b.Error, b.Version), b.Subscribers)
+				var notes []string
+				if len(b.Contents.Lacks) > 0 {
+					notes = append(notes, "incomplete")
+				}
+				if b.Incremental {
+					notes = append(notes, "needs later files")
+				}
+				t.add(b.File, cmp.Or(b.Error, b.Version), b.Subscribers, b.Contents.Messages, roundedUpMB(b.Bytes), strings.Join(notes, ", "))
 			}
 			return t.end()
 		},
@@ -128,9 +142,9 @@ func (a *app) backupList() *cobra.Command {
 const keyFlag = "`FILE` with the cluster's backup key (default: backup.key in the data directory)"
 
 // openBackup verifies one with the key in a file.
-func (a *app) openBackup(file, keyFile string) (backup.Backup, error) {
+func (a *app) openBackup(ctx context.Context, file, keyFile string) (backup.Backup, error) {
 	key, unread := backup.ReadKey(cmp.Or(keyFile, backup.KeyFile(a.dataDir())))
-	b, err := backup.Verify(file, key)
+	b, err := backup.Verify(ctx, file, key, a.backupProgress())
 	if errors.Is(err, backup.ErrKey) {
 		err = fmt.Errorf("%w; name your copy of backup.key of cluster %s with --key", cmp.Or(unread, err), b.Manifest.Cluster)
 	}
@@ -144,18 +158,25 @@ func (a *app) backupVerify() *cobra.Command {
 	var key string
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify a backup and show its contents", Args: exactly("a FILE"),
-		Long:       "Verify the checksums of a backup and show what it would restore. No running node is needed.",
+		Long:       "Check and decrypt all of a backup, and count what it would restore. No running node is needed.",
 		SuggestFor: []string{"check", "test", "show"},
-		RunE: func(_ *cobra.Command, args []string) error {
-			b, err := a.openBackup(args[0], key)
+		RunE: func(cmd *cobra.Command, args []string) error {
+			b, err := a.openBackup(cmd.Context(), args[0], key)
+			defer b.Close()
 			if err != nil {
 				return err
+			}
+			if b.Unresolved != nil {
+				return fmt.Errorf("verify %s: %w", args[0], b.Unresolved)
 			}
 			if a.json {
 				return a.print(b.Manifest)
 			}
 			a.printManifest(b.Manifest)
 			fmt.Fprintln(a.out, "The backup is intact.")
+			if len(b.Manifest.Contents.Lacks) > 0 {
+				fmt.Fprintln(a.out, "It is incomplete: see Lacks.")
+			}
 			return nil
 		},
 	}
@@ -166,6 +187,10 @@ func (a *app) backupVerify() *cobra.Command {
 func (a *app) printManifest(m backup.Manifest) {
 	fmt.Fprintf(a.out, "Cluster      %s (%s)\nMade         %s on node %s, version %s\n", clean(m.Cluster), clean(m.ClusterID), stamp(m.Made), clean(m.Node), clean(m.Version))
 	fmt.Fprintf(a.out, "Holds        %d subscriber%s, %d worker%s, %d node%s, at index %d\n", m.Subscribers, ending(m.Subscribers), m.Workers, ending(m.Workers), m.Nodes, ending(m.Nodes), m.Index)
+	a.printContents(m.Contents)
+	if m.Incremental {
+		a.printItem("Needs", "the later backups in its folder")
+	}
 }
 
 // offline loads the configuration and the identity of a node that is stopped.
@@ -264,6 +289,7 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 	}
 	if !a.json {
 		fmt.Fprintf(a.out, "Plan: node %s gets its missing configuration and certificates; the rest is replicated from the other nodes\n", cfg.Node.Name)
+		a.printNodeOnlyLoss(b.State, cfg.Node.Name)
 	}
 	if !f.dry {
 		if err := a.agree(ctx, f); err != nil {
@@ -286,10 +312,11 @@ func (a *app) backupRestore() *cobra.Command {
 	var key string
 	var f consent
 	c := &cobra.Command{
-		Use: "restore FILE", Short: "Restore the cluster state from a backup, on a stopped node", Args: exactly("a FILE"),
-		Long: "Restore the cluster state from a backup, on a stopped node. The whole file is verified before anything\n" +
+		Use: "restore FILE", Short: "Restore the cluster from a backup, on a stopped node", Args: exactly("a FILE"),
+		Long: "Restore the cluster from a backup, on a stopped node. The whole file is verified before anything\n" +
 			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
 			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
+			"Voicemail returns to the time of the backup; its call records are added to those on the disks.\n" +
 			"Phones re-register. A machine without a configuration becomes the node that made the backup.\n" +
 			"In another subnet, the node takes its addresses from the configuration or from the flags.",
 		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --key backup.key \\\n    --cluster-address 10.1.0.1 --service-address 10.1.0.11",
@@ -301,7 +328,8 @@ func (a *app) backupRestore() *cobra.Command {
 			if nodeOnly && to != (newAddresses{}) {
 				return usagef("--node-only keeps the node's addresses; for a machine at another address, use 'bellwether node replace'")
 			}
-			b, err := a.openBackup(args[0], key)
+			b, err := a.openBackup(cmd.Context(), args[0], key)
+			defer b.Close()
 			if err != nil {
 				return err
 			}
@@ -335,9 +363,7 @@ func (a *app) backupRestore() *cobra.Command {
 			if !a.json {
 				a.printManifest(m)
 				fmt.Fprintf(a.out, "Plan         node %s starts alone with this state; raft and store in %s are set aside\n", cfg.Node.Name, clean(cfg.Node.DataDir))
-				fmt.Fprintln(a.out, "Loses        all mailboxes, messages and attendants: a backup has none\n"+
-					"             all registrations: restart the phones, or they can make only\n"+
-					"             emergency calls until they register again")
+				a.printRestorePlan(b, cfg)
 				a.printMove(cfg, move)
 			}
 			if f.dry {
@@ -346,7 +372,12 @@ func (a *app) backupRestore() *cobra.Command {
 			if err := a.agree(cmd.Context(), f); err != nil {
 				return err
 			}
-			r, err := b.Restore(cfg.Node.DataDir, cfg.Node.Name, m.ClusterID, controllers)
+			r, err := b.Restore(cmd.Context(), backup.Target{
+				DataDir: cfg.Node.DataDir, Node: cfg.Node.Name, ClusterID: m.ClusterID, Controllers: controllers, Progress: a.backupProgress(),
+			})
+			if diskspace.Exhausted(err) {
+				return fmt.Errorf("%w; free space there, and restore again", err)
+			}
 			if err == nil && cfg.Node.Name == m.Node {
 				err = b.Node.Settle(cfg)
 			}
@@ -416,6 +447,7 @@ func (a *app) clusterRecover() *cobra.Command {
 				if r.Out > 0 {
 					fmt.Fprintf(a.out, "Lost         %d corrupt log entries\n", r.Out)
 				}
+				a.printRecoveryLoss(r.State, cfg.Node.Name)
 				a.printMove(cfg, move)
 			}
 			if !f.dry {

@@ -73,6 +73,8 @@ func (a *app) rejoin(ctx context.Context, cfg *config.Config, f consent) error {
 	out := rejoined{Node: cfg.Node.Name, Aside: []string{}}
 	if !a.json {
 		_, _ = fmt.Fprintf(a.out, "Plan: node %s sets raft and store in %s aside, and copies everything from the other node\n", out.Node, clean(cfg.Node.DataDir))
+		a.printItem("Keeps", "this node's call records")
+		a.printItem("Loses", "messages, mailboxes and other changes that the other node did not have", "when it took over")
 	}
 	if !f.dry {
 		held, err := stopped(cfg)

@@ -59,6 +59,7 @@ type Config struct {
 	Workers []Worker // without the key one of each default kind, such as n1-p, n1-i and n1-s; none where the list is empty
 	Flood   Flood
 	CDR     CDR
+	Backup  Backup
 	Trace   Trace
 	HEP     hep.Config // without a NodeName, Node.Name is sent
 	Metrics Metrics
@@ -76,7 +77,7 @@ type Config struct {
 // sections returns the parts of the file that are each defined in one place. The
 // settings of a worker kind are a field of Config and an entry here.
 func sections() []section {
-	return []section{webSocketSection(), cdrSection(), traceSection(), hepSection(), webCallSection(), voicemailSection(), pnSection(), diameterSection()}
+	return []section{webSocketSection(), cdrSection(), backupSection(), traceSection(), hepSection(), webCallSection(), voicemailSection(), pnSection(), diameterSection()}
 }
 
 // Node names this machine and its directories.

@@ -302,7 +302,7 @@ func (n *Node) reload() (applied, pending []config.Change, err error) {
 	now.SIP.T1 = next.SIP.T1
 	now.SIP.MinExpires, now.SIP.MaxExpires, now.SIP.DefaultExpires = next.SIP.MinExpires, next.SIP.MaxExpires, next.SIP.DefaultExpires
 	now.SIP.SessionExpires, now.SIP.MinSE = next.SIP.SessionExpires, next.SIP.MinSE
-	now.HEP = next.HEP
+	now.HEP, now.Backup = next.HEP, next.Backup
 	n.level.Set(now.Log.Level)
 	n.current.Store(&now)
 	for _, apply := range n.appliers {

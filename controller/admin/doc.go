@@ -114,8 +114,7 @@ type Source interface {
 	RunPlan(ctx context.Context, r api.PlanRun, tell func(api.PlanProgress)) (api.PlanResult, error)
 	// Upgrade takes, prolongs or ends the lease of upgrades.
 	Upgrade(ctx context.Context, u api.Upgrade) error
-	// Backup writes the cluster state into a new file, see api.BackupRequest.
-	Backup(ctx context.Context, file string) (api.Backup, error)
+	api.BackupSource
 	// Audit returns what was done since a time; the zero time: all that is kept.
 	Audit(ctx context.Context, since time.Time) (api.AuditLog, error)
 	// CallRecords returns calls that have ended, at most q.Limit (1 to

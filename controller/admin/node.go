@@ -25,9 +25,14 @@ func (h *handler) nodeRoutes() []Route {
 		answer: func(r *http.Request) (any, error) { return h.src.Reload(r.Context()) },
 	}, {
 		ID: "backUp", Method: "POST", Path: api.PathBackup, Role: api.Administrator,
-		Summary: "Write a backup of the cluster state to a file on this node",
+		Summary: "Write a backup to a file on this node",
 		Request: api.BackupRequest{}, Example: `{}`, Response: api.Backup{},
 		answer: received(func(r *http.Request, q api.BackupRequest) (any, error) { return h.src.Backup(r.Context(), q.File) }),
+	}, {
+		ID: "backupProgress", Method: "GET", Path: api.PathBackup, Role: api.Viewer,
+		Summary:  "The progress of the backup that this node is writing",
+		Response: api.BackupProgress{},
+		answer:   func(r *http.Request) (any, error) { return h.src.BackupProgress(r.Context()) },
 	}, {
 		ID: "upgrade", Method: "POST", Path: api.PathUpgrade, Role: api.Administrator,
 		Summary:     "Take, renew or release the lease of a rolling upgrade",

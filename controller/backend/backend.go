@@ -44,8 +44,8 @@ type Config struct {
 	Log         *slog.Logger
 	// CertificateEnd returns when the node's own certificate expires.
 	CertificateEnd func() time.Time
-	// BackUp makes a backup of the cluster state, named after its occasion.
-	BackUp func(occasion string) error
+	// BackUp makes a backup, named after its occasion.
+	BackUp func(ctx context.Context, occasion string) error
 
 	EmergencyNumbers []string // sip.emergency_numbers of this node
 }

@@ -125,7 +125,7 @@ func (s *Backend) FollowInstallation(ctx context.Context, in Installation) {
 // restart has the node stop, if it would come back, has a backup, and can still be spared then.
 func (s *Backend) restart(ctx context.Context, in Installation, version string) (stops bool, err error) {
 	if err = in.Check(ctx); err == nil {
-		err = s.cfg.BackUp("upgrade")
+		err = s.cfg.BackUp(ctx, "upgrade")
 	}
 	if err != nil || upgrading(s.cfg.Controller.State()).Restart != s.cfg.Node {
 		return false, err

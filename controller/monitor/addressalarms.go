@@ -49,7 +49,7 @@ func (a *addressAlarms) list(now time.Time) (out []api.Alarm) {
 	return out
 }
 
-// ownAddressAlarms returns the alarms of this node's probes, hook and disk.
+// ownAddressAlarms returns the alarms of this node's probes, hook, disk and backups.
 func (mon *Monitor) ownAddressAlarms() (out []rpc.KnownAlarm) {
 	self := mon.cfg.Node
 	alarms := append(mon.reachability.alarms(self), controllerDiskAlarms(self, mon.cfg.Controller.Space())...)
@@ -58,6 +58,9 @@ func (mon *Monitor) ownAddressAlarms() (out []rpc.KnownAlarm) {
 	}
 	if cause := mon.cfg.Addresses.ProbeFailure(); cause != "" {
 		alarms = append(alarms, alarm.ReconnectDelayed.Alarm(self, self, "node "+self+": phones may reconnect late after a failover: "+cause))
+	}
+	if mon.cfg.OwnAlarms != nil {
+		alarms = append(alarms, mon.cfg.OwnAlarms()...)
 	}
 	for _, al := range alarms {
 		out = append(out, rpc.KnownAlarm{Code: al.Code, Node: al.Node, Text: al.Text})

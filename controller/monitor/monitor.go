@@ -50,6 +50,8 @@ type Config struct {
 	Log        *slog.Logger
 	// Conditions returns the alarms that only others know of, such as those of certificates.
 	Conditions func(now time.Time) []api.Alarm
+	// OwnAlarms returns alarms that only this node can detect, and that all nodes show. It may be nil.
+	OwnAlarms func() []api.Alarm
 	// HookFailure returns why the machine's address hook is failing, or "".
 	HookFailure func() string
 	// Upgrading returns the node whose turn it is to restart for an upgrade, or "".

@@ -237,9 +237,23 @@ paths:
         default:
           $ref: '#/components/responses/Error'
   /v1/backup:
+    get:
+      operationId: backupProgress
+      summary: The progress of the backup that this node is writing
+      tags: [node]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BackupProgress'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
     post:
       operationId: backUp
-      summary: Write a backup of the cluster state to a file on this node
+      summary: Write a backup to a file on this node
       tags: [node]
       x-role: administrator
       requestBody:
@@ -2643,6 +2657,7 @@ components:
           format: int64
           type: integer
         lacks:
+          description: Each missing part, with the cause. Absent if the backup is complete.
           items:
             type: string
           type: array
@@ -2659,6 +2674,18 @@ components:
         - attendants
         - audio_bytes
         - call_records
+      type: object
+    BackupProgress:
+      properties:
+        done_bytes:
+          format: int64
+          type: integer
+        total_bytes:
+          format: int64
+          type: integer
+      required:
+        - done_bytes
+        - total_bytes
       type: object
     BackupRequest:
       additionalProperties: false

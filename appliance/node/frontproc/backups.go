@@ -1,31 +1,29 @@
 package frontproc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"syscall"
-	"time"
 
+	"bellwether/appliance/config"
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/api"
-	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/machine/diskspace"
+	"bellwether/controller/state"
+	"bellwether/media/mediaserver/voicemailworker"
 )
 
 func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
-	now, st := time.Now(), s.p.ctl.State()
-	if st.ClusterID() == "" {
+	if s.p.ctl.State().ClusterID() == "" {
 		return api.Backup{}, api.Errorf(api.Unavailable, "the cluster is not bootstrapped yet, so there is nothing to back up").Advise("see 'bellwether status'")
 	}
-	if file == "" {
-		file = backup.Name(s.p.cfg, "", now)
-	}
-	m, err := backup.Create(file, s.p.cfg, s.p.version, st, now)
+	file, m, err := s.p.backups.Create(ctx, file)
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		return api.Backup{}, api.Errorf(api.Conflict, "%s exists", file).Advise("name another file")
-	case errors.Is(err, syscall.ENOSPC):
+	case diskspace.Exhausted(err):
 		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("free space there, for example by removing old backups")
 	case err != nil:
 		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("name a file that the node may write, or none")
@@ -34,33 +32,49 @@ func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
 	return api.Backup{
 		File: file, Key: backup.KeyFile(s.p.cfg.Node.DataDir), Made: m.Made, Cluster: m.ClusterID, Index: m.Index,
 		Nodes: m.Nodes, Workers: m.Workers, Subscribers: m.Subscribers, Bytes: m.Parts[0].Size, SHA256: m.Parts[0].SHA256,
+		Contents: &m.Contents,
 	}, nil
 }
 
-// backUp makes a backup that nobody has asked for, and removes old ones of the occasion.
-func (p *Process) backUp(occasion string) error {
-	now := time.Now()
-	_, err := backup.Create(backup.Name(p.cfg, occasion, now), p.cfg, p.version, p.ctl.State(), now)
-	if err == nil {
-		err = backup.Prune(p.cfg, occasion)
-	}
-	if err != nil {
-		p.log.Error("make a backup", "occasion", occasion, "err", err)
-		p.monitor.Raise(alarm.BackupFailed.Alarm(p.cfg.Node.Name, p.cfg.Node.Name, err.Error()), now)
-	}
-	return err
+func (s source) BackupProgress(context.Context) (api.BackupProgress, error) {
+	return s.p.backups.Progress(), nil
 }
 
-// nightly makes a backup each night, until ctx ends.
-func (p *Process) nightly(ctx context.Context) {
-	for tick := time.Tick(10 * time.Minute); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-tick:
-			if p.ctl.State().ClusterID() != "" && backup.Due(p.cfg, now) {
-				_ = p.backUp(backup.Nightly) // an alarm tells, and it stays due
-			}
-		}
+func (p *Process) newKeeper() *backup.Keeper {
+	return backup.NewKeeper(backup.Host{
+		Config: p.cfg, Version: p.version, Log: p.log, State: p.ctl.State, Voicemail: voicemailworker.RemoteStore(p.queryVoicemail),
+		Disk: func(dir string) diskspace.Usage { return diskspace.Of(p.os, dir) },
+		Propose: func(ctx context.Context, cmd state.Command) error {
+			_, err := p.ctl.Propose(ctx, cmd)
+			return err
+		},
+		CallRecords: func(ctx context.Context) backup.CallRecords {
+			c := p.backend.CallRecordFiles(ctx)
+			return backup.CallRecords{Files: c.Files, Missing: c.Missing, Open: c.Open}
+		},
+	})
+}
+
+// keepBackups runs the Keeper, whose hook follows reloads, until ctx ends.
+func (p *Process) keepBackups(ctx context.Context, o Options) {
+	if o.OnReload != nil {
+		o.OnReload(func(cfg *config.Config) { p.backups.SetHook(cfg.Backup.Hook) })
 	}
+	p.backups.Run(ctx)
+}
+
+func (p *Process) queryVoicemail(ctx context.Context, query []byte) ([]byte, error) {
+	st := p.ctl.State()
+	g, ok := st.VoicemailGroup()
+	if !ok {
+		return nil, errors.New("the cluster has no voicemail worker")
+	}
+	reply, err := p.hub.Query(ctx, g.ID, query)
+	if err == nil {
+		return reply, nil
+	}
+	if n, ok := st.Node(st.ActiveNode(g.ID)); ok && n.Version != p.version && st.Schema() < state.Version {
+		return nil, fmt.Errorf("voicemail worker %s is not upgraded yet", g.Serving)
+	}
+	return nil, fmt.Errorf("voicemail worker %s did not answer: %w", cmp.Or(g.Serving, g.Home), err)
 }

@@ -60,18 +60,19 @@ func (p *Process) assemble() (err error) {
 	for _, a := range serviceAddrs(cfg) {
 		probes = append(probes, netip.AddrPortFrom(a, cfg.SIP.PCSCF))
 	}
+	p.backups = p.newKeeper()
 	p.monitor = monitor.New(monitor.Config{
 		Node: node, Probes: probes, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
 		Addresses: p.addresses, Notify: notify.New(node, append(targets(cfg), p.targets...), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 
-		HookFailure: hostaddr.HookFailure, Relay: p.relay,
+		HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.backups.Alarms,
 		Upgrading: func() string { return p.backend.Upgrading() }, Renewed: p.coordinator.Renewed, Files: p.historyFiles(),
 	})
 	p.backend = backend.New(backend.Config{
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
-		CertificateEnd: p.certificateEnd, BackUp: p.backUp, EmergencyNumbers: cfg.SIP.EmergencyNumbers, TLS: cfg.TLS.Certificate != "",
+		CertificateEnd: p.certificateEnd, BackUp: p.backups.Automatic, EmergencyNumbers: cfg.SIP.EmergencyNumbers, TLS: cfg.TLS.Certificate != "",
 	})
 	return nil
 }

@@ -164,7 +164,7 @@ func TestABackupOfARunningNodeCanBeVerified(t *testing.T) {
 		t.Fatalf("Backup = %+v, %v", b, err)
 	}
 	key, _ := backup.ReadKey(b.Key)
-	if m, err := backup.Verify(b.File, key); err != nil || m.Manifest.Parts[0].SHA256 != b.SHA256 || m.State.SubscriberCount() != 1 {
+	if m, err := backup.Verify(ctx, b.File, key, nil); err != nil || m.Manifest.Parts[0].SHA256 != b.SHA256 || m.State.SubscriberCount() != 1 {
 		t.Errorf("Verify = %+v, %v", m, err)
 	}
 	if _, err := n.admin.Backup(ctx, b.File); code(err) != api.Conflict {

@@ -27,6 +27,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/sys/loading"
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/appliance/trust/access"
@@ -99,6 +100,7 @@ type Process struct {
 	monitor     *monitor.Monitor
 	targets     []notify.Target
 	backend     *backend.Backend
+	backups     *backup.Keeper
 	joins       atomic.Pointer[joining.Server] // nil while the CA is not here
 	renewer     *joining.Renewer
 	sipcert     *sipcert.Keeper // nil without TLS
@@ -220,7 +222,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	wg.Go(func() { p.monitor.Run(ctx) })
 	wg.Go(func() { p.markBegun(ctx) })
 	wg.Go(func() { p.markStarted(ctx) })
-	wg.Go(func() { p.nightly(ctx) })
+	wg.Go(func() { p.keepBackups(ctx, o) })
 	if o.Installation != nil {
 		wg.Go(func() { p.backend.FollowInstallation(ctx, o.Installation) })
 	}

@@ -1,12 +1,16 @@
-// Package backup writes the cluster state into one file, checks such a file, and
+// Package backup writes what a cluster cannot rebuild into one file, checks such a file, and
 // puts it back on a node that is stopped.
 //
-// A backup holds what the cluster state holds: nodes, workers, subscribers with
-// their secrets, settings, bans, the audit log. It holds no registrations and no
-// calls, which phones make anew. Beside it stand the configuration and the certificates of
-// the node that made it, of the founder with the certificate authority.
-// The file is a tar of manifest.json, the parts that it lists, and the SHA-256 of
-// all that stands before it. The parts are encrypted, see Key.
+// A backup holds the cluster state, the voicemail and the call records. It holds no registrations
+// and no calls, which phones make anew. Beside it stand the configuration and the certificates of
+// the node that made it, of a voter with the certificate authority.
+// The file is a tar of manifest.json, the parts that it lists, the objects that the index lists,
+// and the SHA-256 of all that stands before it. Parts and objects are encrypted, see Key. One
+// object at a time is in memory. Format 2 has only the parts of the state and the node.
+//
+// A new backup restores by itself; earlier automatic ones become incremental. What cannot be
+// fetched is left out, and named in the manifest. A restore stages the voicemail, and the
+// Keeper of the started node loads it through the voicemail worker.
 //
 // A file is verified whole before anything is touched, and what a restore
 // replaces is set aside, not removed. Failure modes: a file that is cut short,
@@ -18,6 +22,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -33,6 +38,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/trust/identity"
+	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
 	"bellwether/controller/state"
@@ -40,12 +46,16 @@ import (
 
 const (
 	// Format is the version of the files that this package writes.
-	Format       = 2
+	Format       = 3
 	manifestName = "manifest.json"
 	stateName    = "state.age"
 	nodeName     = "node.age"
 	sumName      = "sha256"
 	maxManifest  = 1 << 20
+	maxNode      = 16 << 20
+
+	// LacksInFormat2 is what no backup of format 2 has.
+	LacksInFormat2 = "all voicemail and call records: an earlier release wrote it"
 )
 
 // Errors of a file that cannot be used.
@@ -70,6 +80,10 @@ type Manifest struct {
 	Workers     int       `json:"workers"`
 	Subscribers int       `json:"subscribers"`
 	Parts       []Part    `json:"parts"`
+
+	Contents api.BackupContents `json:"contents"`
+	// Incremental says that some of its objects are only in later backups of its folder.
+	Incremental bool `json:"incremental,omitempty"`
 }
 
 // Part is one file in a backup.
@@ -81,16 +95,16 @@ type Part struct {
 
 // Create writes a backup of st and of a node to a new file at path, which must be absolute
 // and not exist.
-func Create(path string, cfg *config.Config, version string, st *state.State, now time.Time) (Manifest, error) {
+func Create(ctx context.Context, path string, cfg *config.Config, version string, st *state.State, now time.Time, src Source) (Manifest, error) {
 	m := describe(st)
 	m.Format, m.Schema, m.Made, m.Version, m.Node = Format, state.Version, now.UTC().Truncate(time.Second), version, cfg.Node.Name
-	if err := create(path, cfg, &m, st); err != nil {
+	if err := create(ctx, path, cfg, &m, st, src); err != nil {
 		return m, fmt.Errorf("create a backup: %w", err)
 	}
 	return m, nil
 }
 
-func create(path string, cfg *config.Config, m *Manifest, st *state.State) error {
+func create(ctx context.Context, path string, cfg *config.Config, m *Manifest, st *state.State, src Source) error {
 	if !filepath.IsAbs(path) {
 		return fmt.Errorf("%q is not an absolute path", path)
 	}
@@ -98,28 +112,17 @@ func create(path string, cfg *config.Config, m *Manifest, st *state.State) error
 	if err = cmp.Or(err, KeyOf(st).Save(cfg.Node.DataDir), os.MkdirAll(Dir(cfg.Node.DataDir), 0o750)); err != nil {
 		return err
 	}
-	// The manifest comes first and has the sums of the parts, so these wait in a file without a name.
-	parts, err := os.CreateTemp(filepath.Dir(path), ".bellwether-")
-	if err != nil {
-		return err
+	key := KeyOf(st)
+	fill := func(w *archiveWriter) error {
+		if err := cmp.Or(
+			w.addPart(stateName, key, func(w io.Writer) error { return state.EncodeSnapshot(w, st) }),
+			w.addPart(nodeName, key, func(w io.Writer) error { return json.NewEncoder(w).Encode(node) }),
+		); err != nil {
+			return err
+		}
+		return collect(ctx, w, key, src)
 	}
-	defer parts.Close()
-	size := int64(0)
-	add := func(name string, write func(io.Writer) error) error {
-		sum := sha256.New()
-		sealed := KeyOf(st).seal(io.MultiWriter(parts, sum), write)
-		end, err := parts.Seek(0, io.SeekCurrent)
-		m.Parts, size = append(m.Parts, Part{name, end - size, hex.EncodeToString(sum.Sum(nil))}), end
-		return cmp.Or(sealed, err)
-	}
-	if err := cmp.Or(
-		os.Remove(parts.Name()),
-		add(stateName, func(w io.Writer) error { return state.EncodeSnapshot(w, st) }),
-		add(nodeName, func(w io.Writer) error { return json.NewEncoder(w).Encode(node) }),
-	); err != nil {
-		return err
-	}
-	return durable.Create(path, 0o600, func(w io.Writer) error { return write(w, *m, io.NewSectionReader(parts, 0, size)) })
+	return durable.Create(path, 0o600, durable.Seekable(func(f *os.File) error { return writeArchive(ctx, f, src.Disk, m, fill) }))
 }
 
 // describe says what a state holds.
@@ -132,34 +135,6 @@ func describe(st *state.State) Manifest {
 		m.Workers++
 	}
 	return m
-}
-
-func write(f io.Writer, m Manifest, parts io.Reader) error {
-	text, err := json.MarshalIndent(m, "", "  ")
-	if err != nil {
-		return err
-	}
-	sum := sha256.New()
-	t := tar.NewWriter(io.MultiWriter(f, sum))
-	if err := t.WriteHeader(&tar.Header{Name: manifestName, Mode: 0o600, Size: int64(len(text)), ModTime: m.Made}); err != nil {
-		return err
-	}
-	if _, err := t.Write(text); err != nil {
-		return err
-	}
-	for _, p := range m.Parts {
-		if err := t.WriteHeader(&tar.Header{Name: p.Name, Mode: 0o600, Size: p.Size, ModTime: m.Made}); err != nil {
-			return err
-		}
-		if _, err := io.CopyN(t, parts, p.Size); err != nil {
-			return err
-		}
-	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	_, err = f.Write(ending(sum))
-	return err
 }
 
 // ending is the end of a backup: the sum of what stands before it, as a file of
@@ -180,21 +155,30 @@ type Backup struct {
 	Manifest Manifest
 	State    *state.State
 	Node     Node
+
+	Expired    int   // messages whose retention has ended
+	Unresolved error // says what an incremental backup has not found in its folder
+
+	contents contents
+	files    openFiles
 }
 
 // Verify reads all of a backup, and returns what it holds. ErrKey is the last thing to be
-// wrong: the sums are right then.
-func Verify(path string, key Key) (b Backup, err error) {
+// wrong: the sums are right then. The caller closes the Backup, also after an error.
+func Verify(ctx context.Context, path string, key Key, progress Progress) (b Backup, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return b, fmt.Errorf("verify a backup: %w", err)
 	}
-	defer f.Close()
+	defer func() { b.files = append(b.files, f) }()
 	info, err := f.Stat()
 	if err != nil {
 		return b, fmt.Errorf("verify a backup: %w", err)
 	}
-	if b, err = read(f, info.Size(), key); err != nil {
+	if b, err = read(f, info.Size(), key, progress.begin(ctx, "checked", info.Size())); err == nil && b.Manifest.Format > 2 {
+		err = b.verifyContents(ctx, path, progress)
+	}
+	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return b, fmt.Errorf("verify %s: %w", path, err)
 	}
 	return b, nil
@@ -215,24 +199,25 @@ func manifest(t *tar.Reader) (m Manifest, err error) {
 	if m.Format > Format || m.Schema > state.Version {
 		return m, fmt.Errorf("%w: it has format %d and schema %d, this program supports up to %d and %d; use version %.40q or a later one", ErrNewer, m.Format, m.Schema, Format, state.Version, m.Version)
 	}
+	if m.Format <= 2 {
+		m.Contents = api.BackupContents{Lacks: []string{LacksInFormat2}}
+	}
 	return m, nil
 }
 
-func read(f io.ReaderAt, size int64, key Key) (b Backup, err error) {
+func read(f io.ReaderAt, size int64, key Key, progress io.Writer) (b Backup, err error) {
 	t := tar.NewReader(io.NewSectionReader(f, 0, size))
 	if b.Manifest, err = manifest(t); err != nil {
 		return b, err
 	}
-	if err := whole(f, size); err != nil {
+	if err := whole(f, size, progress); err != nil {
 		return b, damaged("%w", err)
 	}
-	part := func(name string) (io.Reader, error) {
-		if h, err := t.Next(); err != nil || h.Name != name {
-			return nil, damaged("it holds no %s", name)
-		}
-		return key.open(t)
+	b.contents.key = key
+	if b.contents.entries, err = scan(f, size); err != nil {
+		return b, err
 	}
-	r, err := part(stateName)
+	r, err := b.contents.open(stateName)
 	if err != nil {
 		return b, err
 	}
@@ -242,23 +227,23 @@ func read(f io.ReaderAt, size int64, key Key) (b Backup, err error) {
 	if id := b.State.ClusterID(); id == "" || id != b.Manifest.ClusterID {
 		return b, damaged("its cluster was not bootstrapped, or does not match its manifest")
 	}
-	if r, err = part(nodeName); err != nil {
+	if r, err = b.contents.open(nodeName); err != nil {
 		return b, err
 	}
-	if err := json.NewDecoder(r).Decode(&b.Node); err != nil {
+	if err := json.NewDecoder(io.LimitReader(r, maxNode)).Decode(&b.Node); err != nil {
 		return b, damaged("%w", err)
 	}
 	return b, nil
 }
 
 // whole checks the sum at the end of a backup.
-func whole(f io.ReaderAt, size int64) error {
+func whole(f io.ReaderAt, size int64, progress io.Writer) error {
 	sum := sha256.New()
 	n := size - int64(len(ending(sum)))
 	if n < 0 {
 		return errors.New("it is truncated")
 	}
-	if _, err := io.Copy(sum, io.NewSectionReader(f, 0, n)); err != nil {
+	if _, err := io.Copy(io.MultiWriter(sum, progress), io.NewSectionReader(f, 0, n)); err != nil {
 		return err
 	}
 	want := ending(sum)
@@ -292,21 +277,38 @@ func unassigned(st *state.State, node string) *state.State {
 			all = append(all, state.Command{SetSynced: &state.SetSynced{Group: g.ID, Epoch: g.Epoch, Standby: g.Standby()}})
 		}
 	}
-	st, _ = st.Apply(st.Index()+1, append(all, intoService(st, node)...))
-	return st
+	return takeOverSingletons(apply(st, append(all, intoService(st, node)...)...), node)
+}
+
+// Target is the node on which a backup is restored.
+type Target struct {
+	DataDir, Node, ClusterID string
+	Controllers              []string
+	Disk                     Disk
+	Progress                 Progress
 }
 
 // Restore puts a backup back on a node that is stopped: the node begins alone
 // with its state, but nobody registered, and the other controllers come back without their logs. The
 // node's log and its store of registrations are set aside.
-func (b Backup) Restore(dataDir, node, clusterID string, controllers []string) (Restored, error) {
+func (b Backup) Restore(ctx context.Context, to Target) (Restored, error) {
+	dataDir, node, clusterID := to.DataDir, to.Node, to.ClusterID
 	m, st := b.Manifest, b.State
 	out := Restored{Manifest: m, Aside: []string{}}
 	if m.ClusterID != clusterID {
 		return out, fmt.Errorf("restore a backup: %w: it belongs to cluster %s (%s), this node has a certificate of %s", ErrForeign, m.ClusterID, m.Cluster, clusterID)
 	}
-	aside, err := consensus.Restore(filepath.Join(dataDir, "raft"), node, controllers, unassigned(st, node))
+	staged := state.Set{Name: restoringSetting}
+	if b.HasVoicemail() {
+		staged.Value = node + " " + b.stagedName()
+	}
+	var aside string
+	undo, err := b.stage(ctx, to)
+	if err == nil {
+		aside, err = consensus.Restore(filepath.Join(dataDir, "raft"), node, to.Controllers, apply(unassigned(st, node), state.Command{Set: &staged}))
+	}
 	if err != nil {
+		undo()
 		return out, fmt.Errorf("restore a backup: %w", err)
 	}
 	if aside != "" {
@@ -320,7 +322,7 @@ func (b Backup) Restore(dataDir, node, clusterID string, controllers []string) (
 	case err != nil:
 		return out, fmt.Errorf("restore a backup: the cluster state is restored, but %s still exists; move it away: %w", store, err)
 	}
-	if err := identity.SaveMembers(dataDir, st.Membership()); err != nil {
+	if err := cmp.Or(unstage(dataDir, b.stagedName()), identity.SaveMembers(dataDir, st.Membership())); err != nil {
 		return out, fmt.Errorf("restore a backup: %w", err)
 	}
 	if err := os.RemoveAll(identity.SchemaFile(dataDir)); err != nil { // what a later version wrote is set aside

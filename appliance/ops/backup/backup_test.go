@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -51,7 +52,8 @@ func node(t testing.TB) *config.Config {
 }
 
 func opened(t testing.TB, path string) Backup {
-	b, err := Verify(path, KeyOf(cluster(t)))
+	b, err := Verify(t.Context(), path, KeyOf(cluster(t)), nil)
+	t.Cleanup(b.Close)
 	must(t, err)
 	return b
 }
@@ -59,7 +61,7 @@ func opened(t testing.TB, path string) Backup {
 func made(t testing.TB) (path string, m Manifest) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "b")
-	m, err := Create(path, node(t), "v1", cluster(t), time.Unix(1, 0))
+	m, err := Create(t.Context(), path, node(t), "v1", cluster(t), time.Unix(1, 0), Source{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +73,7 @@ func TestABackupHoldsTheClusterState(t *testing.T) {
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file: %v, %v", info, err)
 	}
-	b, err := Verify(path, KeyOf(cluster(t)))
+	b, err := Verify(t.Context(), path, KeyOf(cluster(t)), nil)
 	got, st := b.Manifest, b.State
 	if err != nil || fmt.Sprint(got) != fmt.Sprint(m) || got.Subscribers != 1 || got.Workers != 1 || got.Index != 7 {
 		t.Fatalf("Verify = %+v, %v, want %+v", got, err, m)
@@ -79,17 +81,17 @@ func TestABackupHoldsTheClusterState(t *testing.T) {
 	if sub, ok := st.Subscriber("alice@x"); !ok || sub.HA1["MD5"] == "" {
 		t.Error("the subscriber lost its secret")
 	}
-	if _, err := Create(path, node(t), "v1", cluster(t), time.Now()); !errors.Is(err, os.ErrExist) {
+	if _, err := Create(t.Context(), path, node(t), "v1", cluster(t), time.Now(), Source{}); !errors.Is(err, os.ErrExist) {
 		t.Errorf("a backup was overwritten: %v", err)
 	}
 	absent := filepath.Join(t.TempDir(), "absent")
-	if _, err := Create(filepath.Join(absent, "b"), node(t), "v1", cluster(t), time.Now()); !errors.Is(err, os.ErrNotExist) {
+	if _, err := Create(t.Context(), filepath.Join(absent, "b"), node(t), "v1", cluster(t), time.Now(), Source{}); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a folder that was misspelt: %v", err)
 	}
 	if _, err := os.Stat(absent); err == nil {
 		t.Error("a folder that was misspelt was made")
 	}
-	if _, err := Create("b", node(t), "v1", cluster(t), time.Now()); err == nil {
+	if _, err := Create(t.Context(), "b", node(t), "v1", cluster(t), time.Now(), Source{}); err == nil {
 		t.Error("a relative path was taken")
 	}
 }
@@ -104,7 +106,7 @@ func TestADamagedBackupIsRefused(t *testing.T) {
 	}
 	refused := func(what string, at int, b []byte) {
 		t.Helper()
-		if _, err := read(bytes.NewReader(b), int64(len(b)), ""); !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
+		if _, err := read(bytes.NewReader(b), int64(len(b)), "", io.Discard); !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
 			t.Errorf("%s %d of %d: %v", what, at, len(whole), err)
 		}
 	}
@@ -124,11 +126,11 @@ func TestABackupOfALaterVersionOrAnotherClusterIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	later := bytes.Replace(whole, fmt.Appendf(nil, `"schema": %d`, state.Version), []byte(`"schema": 9`), 1)
-	if _, err := read(bytes.NewReader(later), int64(len(later)), ""); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), `use version "v1" or a later one`) {
+	if _, err := read(bytes.NewReader(later), int64(len(later)), "", io.Discard); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), `use version "v1" or a later one`) {
 		t.Errorf("a later schema: %v", err)
 	}
 	dir := t.TempDir()
-	if _, err := opened(t, path).Restore(dir, "n1", "c2", []string{"n1"}); !errors.Is(err, ErrForeign) {
+	if _, err := opened(t, path).Restore(t.Context(), Target{DataDir: dir, Node: "n1", ClusterID: "c2", Controllers: []string{"n1"}}); !errors.Is(err, ErrForeign) {
 		t.Errorf("another cluster: %v", err)
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
@@ -141,7 +143,7 @@ func TestABackupOfALaterVersionOrAnotherClusterIsRefused(t *testing.T) {
 func TestAfterARestoreNobodyIsRegistered(t *testing.T) {
 	path, _ := made(t)
 	dir := t.TempDir()
-	if _, err := opened(t, path).Restore(dir, "n1", "c1", []string{"n1"}); err != nil {
+	if _, err := opened(t, path).Restore(t.Context(), Target{DataDir: dir, Node: "n1", ClusterID: "c1", Controllers: []string{"n1"}}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := consensus.Survey(filepath.Join(dir, "raft"), "n1", "c1")
@@ -165,7 +167,7 @@ func TestARestoreSetsAsideWhatWasThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, want := range []int{1, 1} { // first the store, then the log that the first one made
-		r, err := opened(t, path).Restore(dir, "n1", "c1", []string{"n1"})
+		r, err := opened(t, path).Restore(t.Context(), Target{DataDir: dir, Node: "n1", ClusterID: "c1", Controllers: []string{"n1"}})
 		if err != nil || len(r.Aside) != want {
 			t.Fatalf("restore %d: %+v, %v", i, r, err)
 		}
@@ -180,13 +182,15 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add(whole)
 	f.Add(whole[:600])
-	f.Fuzz(func(t *testing.T, b []byte) { _, _ = read(bytes.NewReader(b), int64(len(b)), KeyOf(cluster(t))) })
+	f.Fuzz(func(t *testing.T, b []byte) {
+		_, _ = read(bytes.NewReader(b), int64(len(b)), KeyOf(cluster(t)), io.Discard)
+	})
 }
 
 func TestOnlyTheKeyOpensABackupAndThenItMakesTheNode(t *testing.T) {
 	path, _ := made(t)
 	whole, err := os.ReadFile(path)
-	if _, refused := Verify(path, "another"); err != nil || !errors.Is(refused, ErrKey) || bytes.Contains(whole, []byte("alice")) {
+	if _, refused := Verify(t.Context(), path, "another", nil); err != nil || !errors.Is(refused, ErrKey) || bytes.Contains(whole, []byte("alice")) {
 		t.Errorf("it can be read without its key: %v, %v", err, refused)
 	}
 	n, dir := opened(t, path).Node, t.TempDir()
@@ -197,21 +201,5 @@ func TestOnlyTheKeyOpensABackupAndThenItMakesTheNode(t *testing.T) {
 		if got, _ := os.ReadFile(filepath.Join(dir, file)); string(got) != want {
 			t.Errorf("%s has %q, want %q", file, got, want)
 		}
-	}
-}
-
-func TestEachNightHasOneAndFourteenAreKept(t *testing.T) {
-	cfg, st, now := node(t), cluster(t), time.Date(2030, 1, 1, 12, 0, 0, 0, time.FixedZone("", 7200))
-	_, err := Create(Name(cfg, "", now), cfg, "by hand", st, now)
-	must(t, err)
-	for range 20 * 24 {
-		if now = now.Add(time.Hour); Due(cfg, now) {
-			_, err := Create(Name(cfg, Nightly, now), cfg, "v1", st, now)
-			must(t, err, Prune(cfg, Nightly))
-		}
-	}
-	all, err := List(Dir(cfg.Node.DataDir))
-	if err != nil || len(all) != 15 || all[0].Version != "by hand" || all[1].Made.Format(time.DateTime) != "2030-01-08 01:00:00" {
-		t.Errorf("%+v, %v", all, err)
 	}
 }

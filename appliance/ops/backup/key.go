@@ -22,8 +22,9 @@ import (
 // their parts, which are files of age (age-encryption.org/v1).
 type Key string
 
-// workFactor is that of scrypt. A key of 256 random bits needs no stretching.
-const workFactor = 10
+// workFactor is that of scrypt. A key of 256 random bits needs no stretching, and each
+// recording would pay for it. Format 2 has maxWorkFactor.
+const workFactor, maxWorkFactor = 1, 10
 
 // KeyOf is that of a cluster.
 func KeyOf(st *state.State) Key {
@@ -67,7 +68,7 @@ func (k Key) open(from io.Reader) (io.Reader, error) {
 	if err != nil {
 		return nil, ErrKey
 	}
-	id.SetMaxWorkFactor(workFactor)
+	id.SetMaxWorkFactor(maxWorkFactor)
 	r, err := age.Decrypt(from, id)
 	if _, other := errors.AsType[*age.NoIdentityMatchError](err); other {
 		return nil, ErrKey

@@ -49,18 +49,10 @@ func Due(cfg *config.Config, now time.Time) bool {
 	return !slices.ContainsFunc(all, func(name string) bool { return from <= name && name <= to })
 }
 
-// Prune removes all but the last 14 backups of an occasion.
-func Prune(cfg *config.Config, occasion string) error {
-	all, err := files(Dir(cfg.Node.DataDir), "-"+occasion+".tar")
-	for _, name := range all[:max(0, len(all)-kept)] {
-		err = errors.Join(err, os.Remove(name))
-	}
-	return err
-}
-
 // Listed is a file and what it says of itself.
 type Listed struct {
-	File string `json:"file"`
+	File  string `json:"file"`
+	Bytes int64  `json:"bytes"`
 	Manifest
 	Error string `json:"error,omitempty"`
 }
@@ -70,14 +62,24 @@ func List(dir string) ([]Listed, error) {
 	names, err := files(dir, ".tar")
 	all := make([]Listed, len(names))
 	for i, name := range names {
-		f, err := os.Open(name)
-		if all[i].File = name; err == nil {
-			all[i].Manifest, err = manifest(tar.NewReader(f))
-			f.Close()
-		}
-		if err != nil {
+		var err error
+		if all[i], err = readListed(name); err != nil {
 			all[i].Error = err.Error()
 		}
 	}
 	return all, err
+}
+
+func readListed(name string) (Listed, error) {
+	b := Listed{File: name}
+	f, err := os.Open(name)
+	if err != nil {
+		return b, err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err == nil {
+		b.Bytes = info.Size()
+	}
+	b.Manifest, err = manifest(tar.NewReader(f))
+	return b, err
 }

@@ -36,7 +36,7 @@ func publish(name string, mode fs.FileMode, write func(io.Writer) error) error {
 		return err
 	}
 	defer dir.Close()
-	f, err := os.CreateTemp(dir.Name(), ".bellwether-")
+	f, err := os.CreateTemp(dir.Name(), TempPrefix)
 	if err != nil {
 		return err
 	}

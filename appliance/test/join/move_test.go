@@ -144,7 +144,7 @@ func (o *office) renumber() {
 func (o *office) restore() {
 	t, n1, dir := o.t, o.Nodes[0], e2e.Dir(o.t)
 	file, key := filepath.Join(dir, "backup.tar"), filepath.Join(dir, "key")
-	does(t, n1, "backup", "create", file)
+	says(t, does(t, n1, "backup", "create", file), "1 mailbox,")
 	n1.Kill()
 	must(t, errors.Join(o.Forget("n2"), o.Forget("n3"), os.Rename(backup.KeyFile(n1.DataDir()), key), os.RemoveAll(n1.DataDir()), os.Remove(n1.ConfigFile())))
 	o.carry()
@@ -153,6 +153,18 @@ func (o *office) restore() {
 		says(t, plan, want)
 	}
 	must(t, n1.Start())
+	eventuallySays(t, n1, `"enabled": true`, "voicemail", "show", "alice", "--json")
+}
+
+func eventuallySays(t *testing.T, n *localcluster.Node, want string, args ...string) {
+	t.Helper()
+	eventually.NoError(t, time.Minute, func() error {
+		out, err := run(t, n, args...)
+		if !strings.Contains(out, want) {
+			return errors.Join(fmt.Errorf("%v lacks %q:\n%s", args, want, out), err)
+		}
+		return nil
+	})
 }
 
 func TestAGrownClusterMovesToOtherSubnets(t *testing.T) {

@@ -93,6 +93,7 @@ var Calls = []struct {
 	{api.Administrator, "POST /v1/ifc", "{}"},
 	{api.Administrator, "DELETE /v1/ifc", "{}"},
 	{api.Administrator, "PUT /v1/ifc/xml", "{}"},
+	{api.Viewer, "GET /v1/backup", ""},
 	{api.Administrator, "POST /v1/backup", "{}"},
 	{api.Administrator, "POST /v1/upgrade", "{}"},
 	{api.Administrator, "POST /v1/join-token", `{"node":"n4"}`},

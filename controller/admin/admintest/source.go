@@ -467,6 +467,11 @@ func (s *Source) RunPlan(_ context.Context, r api.PlanRun, tell func(api.PlanPro
 	return s.Ran(r)
 }
 
+// BackupProgress reports that no backup is being written.
+func (s *Source) BackupProgress(context.Context) (api.BackupProgress, error) {
+	return api.BackupProgress{}, s.Err
+}
+
 // Backup writes nothing.
 func (s *Source) Backup(_ context.Context, file string) (api.Backup, error) {
 	return api.Backup{File: file, Subscribers: len(s.subscribers)}, s.Err

@@ -151,6 +151,7 @@ func fieldDescriptions() map[string]string {
 		"Setting.words":          "The allowed values, unless it is a number from low to high.",
 		"Grant.certificate":      "The SHA-256 of the certificate, in lower-case hex.",
 		"BackupRequest.file":     "An absolute path that does not exist. By default the file is in backups in the data directory.",
+		"BackupContents.lacks":   "Each missing part, with the cause. Absent if the backup is complete.",
 		"Reload.pending":         "Changes that need a restart.",
 		"AuditLog.fault":         "Where the hash chain is broken. Absent if it is intact.",
 		"AgentGroup.strategy":    "One of: " + strings.Join(api.Strategies(), ", ") + ".",

@@ -31,8 +31,17 @@ var (
 		Means: "a node cannot write call records, or its queue overflowed and records were lost; calls are not affected",
 		Do:    "repair the disk of node NODE, or free space in the cdr directory of its node.data_dir"})
 	BackupFailed = define(Definition{Code: "backup_failed", About: "node", Severity: Warning,
-		Means: "a nightly or pre-upgrade backup failed (the latter stops the upgrade); the alarm clears 10 minutes after the last failure",
+		Means: "a nightly or pre-upgrade backup failed (the latter stops the upgrade); the alarm clears when a backup succeeds",
 		Do:    "free space in the node's data directory, then test with 'bellwether backup create' on that node"})
+	BackupIncomplete = define(Definition{Code: "backup_incomplete", About: "node", Severity: Warning,
+		Means: "the nightly backup lacks voicemail or call records; the last complete one is kept, and the alarm clears with the next",
+		Do:    "start the nodes that are down, or free disk space; then run 'bellwether backup create' on node NODE"})
+	BackupHookFailed = define(Definition{Code: "backup_hook_failed", About: "node", Severity: Warning,
+		Means: "the program backup.hook did not copy a backup off the machine; it is retried until it succeeds",
+		Do:    "fix the hook of node NODE or its destination; 'bellwether reload' there retries at once"})
+	RestoreUnfinished = define(Definition{Code: "restore_unfinished", About: "node", Severity: Warning,
+		Means: "a restored node has yet to load some mailboxes, attendants or messages of its backup",
+		Do:    "keep node NODE running; if the load is waiting, start the voicemail worker or free space for it"})
 	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node", Severity: Warning,
 		Means: "the SIP TLS certificate expires soon: a sixth of its lifetime is left, and at most 30 days",
 		Do:    "replace the tls.certificate and tls.key files (no restart needed); with acme, check the leader's log"})

@@ -18,6 +18,9 @@ const queryTimeout = 20 * time.Second
 // Respond implements role.Responder: it answers an api.MediaQuery, whose user is
 // canonical, with an api.MediaReply.
 func (g *group) Respond(query []byte) ([]byte, error) {
+	if rest, ok := cutStoreQuery(query); ok {
+		return g.respondStore(rest)
+	}
 	var q api.MediaQuery
 	if err := json.Unmarshal(query, &q); err != nil {
 		return nil, err

@@ -1,0 +1,65 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// Close releases the files of a verified backup.
+func (b *Backup) Close() { b.files.close() }
+
+// verifyContents decrypts every object, and counts anew.
+func (b *Backup) verifyContents(ctx context.Context, path string, progress Progress) (err error) {
+	c, m := &b.contents, &b.Manifest
+	if *c, err = readContents(c.entries, c.key); err != nil {
+		return err
+	}
+	verified := progress.begin(ctx, "decrypted", sizeOf(c.objects))
+	var elsewhere []object
+	for _, o := range c.objects {
+		if m.Incremental && c.entries[o.Name] == nil {
+			elsewhere = append(elsewhere, o)
+		} else if _, err := c.read(o); err != nil {
+			return err
+		} else if err := verified.add(o.Size); err != nil {
+			return err
+		}
+	}
+	lacks := m.Contents.Lacks
+	if elsewhere = b.findIn(filepath.Dir(path), elsewhere, verified); len(elsewhere) > 0 {
+		b.Unresolved = fmt.Errorf("%d MB of its audio and call records are in the later backups of node %s; put those, intact, in the same folder", megabytes(sizeOf(elsewhere)), m.Node)
+		lacks = append(lacks, b.Unresolved.Error())
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	m.Contents, b.Expired, err = c.count(time.Now())
+	m.Contents.Lacks = lacks
+	return err
+}
+
+// findIn takes objects from the backups of a folder, and returns those that none has intact.
+func (b *Backup) findIn(dir string, wanted []object, verified *meter) []object {
+	names, _ := files(dir, ".tar") // the caller reports what is not found
+	for _, name := range slices.Backward(names) {
+		if len(wanted) == 0 {
+			break
+		}
+		other := contents{key: b.contents.key}
+		other.entries, _ = b.files.scan(name) // a damaged backup has intact objects too
+		wanted = slices.DeleteFunc(wanted, func(o object) bool {
+			if other.entries[o.Name] == nil || verified.ctx.Err() != nil {
+				return false
+			}
+			if _, err := other.read(o); err != nil {
+				return false
+			}
+			b.contents.entries[o.Name] = other.entries[o.Name]
+			return verified.add(o.Size) == nil
+		})
+	}
+	return wanted
+}

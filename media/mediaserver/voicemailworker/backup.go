@@ -1,0 +1,152 @@
+package voicemailworker
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/media/mediaserver/kv"
+)
+
+const (
+	// storePrefix begins a storeQuery. It is CBOR, since JSON would inflate the audio.
+	storePrefix = "store "
+	// storeTries, a second apart, outlast a failover.
+	storeTries = 4
+)
+
+// RestoringSetting is set while a restore fills the store. The worker withdraws no mailbox meanwhile.
+const RestoringSetting = restoringSetting
+
+type storeOp string
+
+const (
+	opKeys      storeOp = "keys"
+	opGet       storeOp = "get"
+	opPut       storeOp = "put"
+	opReadBlob  storeOp = "read"
+	opWriteBlob storeOp = "write"
+)
+
+// storeQuery is a call of a method of kv.Store.
+type storeQuery struct {
+	Op      storeOp
+	Key     string
+	Limit   int
+	Records []kv.Record
+	Ref     kv.Ref
+	Data    []byte
+}
+
+type storeReply struct {
+	Keys       []string
+	Records    []kv.Record
+	Data       []byte
+	Error      string
+	Incomplete bool // the error is kv.ErrIncomplete
+}
+
+func cutStoreQuery(query []byte) ([]byte, bool) { return bytes.CutPrefix(query, []byte(storePrefix)) }
+
+// respondStore answers a RemoteStore.
+func (g *group) respondStore(query []byte) ([]byte, error) {
+	var q storeQuery
+	err := cbor.Unmarshal(query, &q)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
+	defer cancel()
+	var r storeReply
+	switch q.Op {
+	case opKeys:
+		r.Keys, err = g.store.Keys(ctx, q.Key, q.Limit)
+	case opGet:
+		r.Records, err = g.store.Get(ctx, q.Key)
+	case opPut:
+		err = g.store.Put(ctx, q.Key, q.Records...)
+	case opReadBlob:
+		r.Data, err = q.Ref.Read(ctx, g.store)
+	case opWriteBlob:
+		_, err = kv.WriteBlob(ctx, g.store, q.Ref.ID, q.Data, q.Ref.TTL)
+	default:
+		err = fmt.Errorf("the operation %.20q is unknown", q.Op)
+	}
+	if err != nil {
+		r = storeReply{Error: err.Error(), Incomplete: errors.Is(err, kv.ErrIncomplete)}
+	}
+	return cbor.Marshal(r)
+}
+
+// RemoteStore sends a query to the group that has the mailboxes. It has the methods of
+// kv.Store that a backup and a restore need.
+type RemoteStore func(ctx context.Context, query []byte) ([]byte, error)
+
+func (s RemoteStore) call(ctx context.Context, q storeQuery) (storeReply, error) {
+	encoded, err := cbor.Marshal(q)
+	if err != nil {
+		return storeReply{}, err
+	}
+	query := append([]byte(storePrefix), encoded...)
+	for try := 1; ; try++ {
+		r, err := s.once(ctx, query)
+		if err == nil || r.Incomplete || try == storeTries {
+			return r, err
+		}
+		select {
+		case <-ctx.Done():
+			return r, ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+func (s RemoteStore) once(ctx context.Context, query []byte) (r storeReply, err error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout+time.Second)
+	defer cancel()
+	raw, err := s(ctx, query)
+	if err == nil {
+		err = cbor.Unmarshal(raw, &r)
+	}
+	switch {
+	case r.Incomplete:
+		err = kv.ErrIncomplete
+	case r.Error != "":
+		err = errors.New(r.Error)
+	}
+	return r, err
+}
+
+// Keys is that of kv.Store.
+func (s RemoteStore) Keys(ctx context.Context, after string, limit int) ([]string, error) {
+	r, err := s.call(ctx, storeQuery{Op: opKeys, Key: after, Limit: limit})
+	return r.Keys, err
+}
+
+// Get is that of kv.Store.
+func (s RemoteStore) Get(ctx context.Context, key string) ([]kv.Record, error) {
+	r, err := s.call(ctx, storeQuery{Op: opGet, Key: key})
+	return r.Records, err
+}
+
+// Put is that of kv.Store.
+func (s RemoteStore) Put(ctx context.Context, key string, records ...kv.Record) error {
+	_, err := s.call(ctx, storeQuery{Op: opPut, Key: key, Records: records})
+	return err
+}
+
+// ReadBlob is that of kv.Store.
+func (s RemoteStore) ReadBlob(ctx context.Context, b kv.Blob) ([]byte, error) {
+	r, err := s.call(ctx, storeQuery{Op: opReadBlob, Ref: kv.Ref{Blob: b}})
+	return r.Data, err
+}
+
+// WriteBlob is that of kv.Store.
+func (s RemoteStore) WriteBlob(ctx context.Context, id string, data []byte, ttl time.Duration) error {
+	_, err := s.call(ctx, storeQuery{Op: opWriteBlob, Ref: kv.Ref{Blob: kv.Blob{ID: id}, TTL: ttl}, Data: data})
+	return err
+}
