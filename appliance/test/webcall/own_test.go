@@ -21,7 +21,7 @@ import (
 )
 
 // The proxy's node has CSCFs of the call, too, and dies with them. The cluster is also
-// the presence server.
+// the presence server, and the phone requires SRTP.
 func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 	t.Parallel()
 	host := loopback.Network()
@@ -34,7 +34,7 @@ func TestAWebCallThroughOurOwnClusterSurvivesItsNode(t *testing.T) {
 		_, err := c.admin.ImportSubscribers(t.Context(), []api.NewSubscriber{s})
 		must(t, err)
 	}
-	alice := startPhone(t, "alice", host(11), 1000, domain, fmt.Sprintf(`outbound="sip:%s";pubint=600`, host(3)))
+	alice := startPhone(t, "alice", host(11), 1000, domain, fmt.Sprintf(`outbound="sip:%s";pubint=600;mediaenc=srtp-mand`, host(3)), "module srtp.so")
 	c.registered(t)
 	c.addGroup(t, "default", "--presence --agent "+alice.uri)
 	is := func(presence string) {
