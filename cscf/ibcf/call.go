@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 )
 
@@ -78,10 +79,11 @@ type leg struct {
 	Flow    sipmsg.Flow
 	Attempt int
 	State   legState
-	ByeDue  bool   // our own BYE has had no final response
-	Peer    int    // index of the leg on the other side, or noLeg
-	unacked bool   // our first 2xx has had no ACK, and no other request
-	rseq    uint32 // of the last response that got a PRACK of our own
+	ByeDue  bool // our own BYE has had no final response
+	Peer    int  // index of the leg on the other side, or noLeg
+	unacked bool // our first 2xx has had no ACK, and no other request
+
+	reliable ua.Provisionals // to an INVITE of our own
 
 	dialog.Dialog `cbor:"-"` // see storedLeg; From and To are name-addrs without tags
 	Contact       string     // ours

@@ -76,7 +76,7 @@ func (b *IBCF) notify(l *transaction.Layer, c *call, t *transfer, status int) {
 // prack acknowledges a target's reliable provisional response, and keeps its answer, which the
 // 2xx need not repeat.
 func (b *IBCF) prack(l *transaction.Layer, out *leg, m *sipmsg.Message) {
-	if rack := ua.NextRAck(&out.rseq, m); rack != "" {
+	if rack := out.reliable.Next(m); rack != "" {
 		out.keepSDP(m)
 		b.originate(l, out, "PRACK", func(prack *sipmsg.Message) { prack.Add(sipmsg.RAck, rack) })
 	}

@@ -27,10 +27,10 @@ type outgoing struct {
 }
 
 type earlyDialog struct {
-	dialog  dialog.Dialog
-	rseq    uint32
-	remote  Description
-	updated bool // remote is of an UPDATE, and newer than the SDP of any response
+	dialog   dialog.Dialog
+	reliable Provisionals
+	remote   Description
+	updated  bool // remote is of an UPDATE, and newer than the SDP of any response
 }
 
 // Dial prepares the INVITE of a new dialog. Start sends it.
@@ -104,10 +104,10 @@ func (s *Session) receiveProvisional(r dialog.Response) {
 	}
 	answer := descriptionOf(r.Message, r.Source)
 	if e := o.early[tag]; e != nil {
-		if e.rseq == 0 { // an unreliable response may lack Contact and Record-Route
+		if e.reliable.count == 0 { // an unreliable response may lack Contact and Record-Route
 			e.dialog = s.state.Dialog.Confirm(r.Message)
 		}
-		if RSeq(r.Message) != 0 && !s.prack(&e.dialog, &e.rseq, r) || e.updated {
+		if RSeq(r.Message) != 0 && !s.prack(&e.dialog, &e.reliable, r) || e.updated {
 			return
 		}
 		e.remote = answer.or(e.remote)
@@ -166,6 +166,9 @@ func (s *Session) receiveSuccess(r dialog.Response) {
 		return
 	}
 	if o.answered && tag == s.state.Dialog.RemoteTag { // the ACK waits for the owner
+		return
+	}
+	if s.byes >= maxForks { // it is retransmitted
 		return
 	}
 	d, answer := s.state.Dialog.Confirm(r.Message), descriptionOf(r.Message, r.Source)

@@ -27,20 +27,26 @@ func rack(rseq uint32, m *sipmsg.Message) string {
 	return fmt.Sprint(rseq, " ", cseq, " INVITE")
 }
 
-// NextRAck returns the RAck for a reliable provisional response, and notes it in last. It
-// returns "" for any other, also one that is retransmitted or out of order (RFC 3262 §4).
-func NextRAck(last *uint32, m *sipmsg.Message) string {
+// maxPRACKs bounds the transactions that the responses of one dialog to one INVITE cause.
+const maxPRACKs = 64
+
+// Provisionals is the sequence of the reliable provisional responses in a dialog.
+type Provisionals struct{ last, count uint32 }
+
+// Next returns the RAck for the next response of the sequence. It returns "" for any other,
+// also one that is retransmitted or out of order (RFC 3262 §4).
+func (p *Provisionals) Next(m *sipmsg.Message) string {
 	rseq := RSeq(m)
-	if rseq == 0 || *last != 0 && rseq != *last+1 {
+	if rseq == 0 || p.count != 0 && rseq != p.last+1 || p.count == maxPRACKs {
 		return ""
 	}
-	*last = rseq
+	p.last, p.count = rseq, p.count+1
 	return rack(rseq, m)
 }
 
 // prack acknowledges the next reliable provisional response, and reports whether r is that.
-func (s *Session) prack(d *dialog.Dialog, last *uint32, r dialog.Response) bool {
-	value := NextRAck(last, r.Message)
+func (s *Session) prack(d *dialog.Dialog, p *Provisionals, r dialog.Response) bool {
+	value := p.Next(r.Message)
 	if value == "" {
 		return false
 	}

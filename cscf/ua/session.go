@@ -200,10 +200,10 @@ func (s *Session) exchange(d *dialog.Dialog, m *sipmsg.Message, challenges int, 
 	if d == &s.state.Dialog {
 		s.save() // for the CSeq
 	}
-	var rseq uint32
+	var reliable Provisionals
 	s.cfg.Transport.Send(m, func(r dialog.Response) {
 		if r.Status() < 200 {
-			if m.Method() == "INVITE" && s.prack(d, &rseq, r) {
+			if m.Method() == "INVITE" && s.prack(d, &reliable, r) {
 				s.earlyAnswer = descriptionOf(r.Message, r.Source).or(s.earlyAnswer)
 			}
 		} else if again := s.cfg.Account.Authorize(d, m, r.Message); again != nil && challenges < dialog.MaxChallenges {

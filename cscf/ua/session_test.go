@@ -61,6 +61,18 @@ func TestTheCaller(t *testing.T) {
 			w.respond("BYE", 200, "")
 			w.want("CANCEL", "ACK", "BYE", "closed")
 		},
+		"a callee cannot cause transactions without end": func(w *world) {
+			w.dial()
+			for i := range 500 {
+				w.respond("INVITE", 180, "", reliably, fmt.Sprint("RSeq: ", i+1))
+			}
+			for i := range 500 {
+				w.respond("INVITE", 200, "phone", fmt.Sprint(fork, i))
+			}
+			if _, clients := w.layer.Len(); clients > 100 {
+				w.Errorf("%d client transactions", clients)
+			}
+		},
 		"a silent callee ends the session": func(w *world) {
 			w.dial()
 			w.wait(32 * time.Second)
