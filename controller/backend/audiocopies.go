@@ -1,12 +1,16 @@
 package backend
 
-import "bellwether/controller/failover/plan"
+import (
+	"bellwether/controller/failover/plan"
+	"bellwether/controller/state"
+)
 
 // noteAudioCopies adds to a view what the active voicemail worker reports of its files.
 func (s *Backend) noteAudioCopies(v *plan.View) {
 	g, _ := v.State.VoicemailGroup()
 	storage := s.cfg.Hub.Picture().Loads[g.ID].Storage
-	if storage == nil {
+	if storage == nil { // it has not reported yet, or its release keeps the audio in records
+		v.AudioUncopied = v.State.Schema() >= state.RehomeVersion && v.Workers[v.State.ActiveNode(g.ID)]
 		return
 	}
 	standby, paired := v.State.Worker(g.Standby())
