@@ -78,6 +78,7 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g := &group{env: env, store: loadStore(env, cfg.MaxBytes)}
 	g.outsideHSS, g.changing = cfg.OutsideHSS, make(chan struct{}, 1)
 	g.ctx, g.stop = context.WithCancel(context.Background())
+	g.lamps = startLamps(g.store, cfg.Domain)
 	g.store.useFiles(g.ctx, files)
 	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain}
 	var err error
@@ -90,10 +91,10 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	})
 	if err != nil {
 		g.stop()
+		g.lamps.stop()
 		return nil, err
 	}
 	g.UserAgent = g.server
-	g.lamps = startLamps(g.store, cfg.Domain)
 	go g.maintain()
 	return g, nil
 }
