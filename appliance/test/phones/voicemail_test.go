@@ -54,11 +54,14 @@ func startListener(t *testing.T, ns netns.Namespace, a account, hz float64) list
 	t.Helper()
 	dir := t.TempDir()
 	microphone := writeFile(t, dir, "microphone.wav", toneFile(hz, 300*g711.Rate)) // baresip hangs up at its end
-	config := strings.Replace(baresipConfig, "aubridge,microphone", "aufile,"+microphone, 1) +
-		"module aufile.so\nmodule sndfile.so\nsnd_path " + dir + "\n"
-	l := listener{startBaresipWithLamp(t, ns, a, config), dir}
+	l := listener{startBaresipWithLamp(t, ns, a, listenerConfig(dir, microphone)), dir}
 	l.await(t, registered, "")
 	return l
+}
+
+func listenerConfig(recordings, microphone string) string {
+	return strings.Replace(baresipConfig, "aubridge,microphone", "aufile,"+microphone, 1) +
+		"module aufile.so\nmodule sndfile.so\nsnd_path " + recordings + "\n"
 }
 
 // place dials a number. What the phone heard in earlier calls is deleted.
@@ -242,14 +245,16 @@ func TestVoicemailInACluster(t *testing.T) {
 		subscribe: func(t *testing.T, transport string) (account, netns.Namespace) {
 			return o.subscribe(t, transport, o.nats[o.users%2])
 		},
-		fail: func(t *testing.T, _ string) {
+		fail: func(t *testing.T, user string) {
 			o.awaitStandbys(t)
 			first, err1 := o.server().Admin.Worker(t.Context(), "v2")
 			second, err2 := o.server().Admin.Worker(t.Context(), "v3")
 			if must(t, errors.Join(err1, err2)); first.Group > second.Group || first.Serving != "v2" {
 				t.Fatalf("v2 does not serve the mailboxes: %+v, %+v", first, second)
 			}
-			o.powerOff(t, 1)
+			a, ns := o.subscribe(t, "udp", o.nats[1])
+			speaker := startSpeaker(t, ns, a, ";mediaenc=srtp-mand")
+			mediaSystem{flags: flags}.recordAcross(t, speaker, user, 1, func() { o.powerOff(t, 1) })
 		},
 	}.voicemailAndAttendant(t)
 	run(t, exec.Command(e2e.Binary(t), append(flags, "worker", "drain", "v2", "--yes")...))

@@ -53,6 +53,8 @@ type cluster struct {
 	machines []*node // also the removed ones
 	spec     localcluster.Spec
 	phones   *virtual.Host
+	provider *virtual.Host // of the trunk
+	office   *office       // nil: no trunk and no voicemail
 	crowd    *crowd.Crowd
 	story    *story
 	load     sync.WaitGroup // of the crowd
@@ -96,6 +98,9 @@ func start(t *testing.T, s setup, story *story, options []func(*cluster)) *clust
 		c.set(state.PlacementSetting, state.PlaceByArrival)
 	}
 	c.openPhones(c.all)
+	if c.office != nil {
+		c.office.open()
+	}
 	time.Sleep(time.Second) // the partners have dialled each other
 	return c
 }
@@ -114,6 +119,9 @@ func (c *cluster) create() {
 	}
 	for i := 1; i <= c.nodes; i++ {
 		spec.Nodes = append(spec.Nodes, nodeSpec(i))
+		if n := &spec.Nodes[i-1]; c.office != nil && i <= 2 {
+			n.Workers = append(n.Workers, fmt.Sprint("v", i))
+		}
 	}
 	files, err := localcluster.Create(spec)
 	c.must(err)
@@ -124,6 +132,9 @@ func (c *cluster) create() {
 		c.all = append(c.all, n)
 	}
 	c.spec, c.phones = files.Spec, c.net.AddHost(address(100))
+	if c.office != nil {
+		c.provider = c.net.AddHost(address(101))
+	}
 }
 
 func nodeSpec(i int) localcluster.NodeSpec {
@@ -169,7 +180,7 @@ func (c *cluster) openPhones(proxies []*node) {
 		cfg.Users = append(cfg.Users, fmt.Sprintf("user%02d", i))
 	}
 	for _, n := range proxies {
-		cfg.Proxies = append(cfg.Proxies, netip.AddrPortFrom(n.cfg.SIP.Address, n.cfg.SIP.PCSCF))
+		cfg.Proxies = append(cfg.Proxies, n.proxy())
 	}
 	_, err := admin.ImportSubscribers(ctx, cfg.Subscribers())
 	c.must(err)
@@ -219,6 +230,10 @@ func (c *cluster) stop() {
 		c.crowd.Close()
 	}
 	c.inFlight.close()
+	if c.office != nil {
+		c.office.close()
+		c.provider.PowerOff()
+	}
 	c.phones.PowerOff()
 	c.running.Wait()
 	time.Sleep(5 * time.Minute) // time stops with the test, so the last timeouts have to pass before

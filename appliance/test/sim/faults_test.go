@@ -67,7 +67,7 @@ var faults = []fault{
 	{"worker restarted while cut from a front", false, (*scene).restartFiltered},
 	{"workers cut from each other", false, func(s *scene) { s.cutLink(linkEnd, func() { s.filter(s.a, s.b); s.filter(s.b, s.a) }) }},
 	{"node cut from the nodes", false, func(s *scene) { s.isolate() }},
-	{"node cut from everything", false, func(s *scene) { s.isolate(s.phones) }},
+	{"node cut from everything", false, func(s *scene) { s.isolate(s.outside()...) }},
 	{"packets delayed", true, func(s *scene) { s.impair(handover, virtual.Impairment{Delay: s.upTo(10 * ms)}) }},
 	{"packets reordered and duplicated", true, func(s *scene) { s.impair(handover, virtual.Impairment{Jitter: 10 * ms, Duplicate: 0.2}) }},
 	{"packets lost", true, func(s *scene) { s.impair(linkEnd, virtual.Impairment{Loss: 0.01}) }},

@@ -64,6 +64,7 @@ func (c *cluster) upTo(d time.Duration) time.Duration {
 func (s *scene) judge(step string, bound time.Duration, do func()) {
 	s.t.Helper()
 	ctx, name := s.t.Context(), s.name+": "+step
+	office := s.office.begin()
 	if err := s.crowd.Prepare(ctx); err != nil {
 		s.t.Fatalf("before %s: %v", name, err)
 	}
@@ -79,8 +80,10 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 			time.Sleep(time.Second) // the bounds are for paths that are no longer idle
 		}
 		time.Sleep(s.upTo(pace)) // any phase of the heartbeats
+		office.dial(!s.everyCopy && !s.refuses)
 		inFlight = s.inFlight.begin(!s.everyCopy && !s.refuses)
 		s.story.tell("  %s", step)
+		office.hangUpSoon()
 		do()
 		return nil
 	})
@@ -90,9 +93,16 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	if err := inFlight(); err != nil {
 		v.Failures = append(v.Failures, err.Error())
 	}
-	outages.add(fmt.Sprintf("%s (%d)", name, s.nodes), v)
+	speech, err := office.verdict()
+	if err != nil {
+		v.Failures = append(v.Failures, err.Error())
+	}
+	outages.add(fmt.Sprintf("%s (%d)", name, s.nodes), v, speech)
 	if bound += s.allowance(s.story.raftTerm() - term); v.Outage > bound {
 		v.Failures = append(v.Failures, fmt.Sprintf("the outage is %v, want at most %v", v.Outage, bound))
+	}
+	if most := bound + 500*ms; speech > most { // a re-INVITE may need a retransmission
+		v.Failures = append(v.Failures, fmt.Sprintf("a message lacks %v of speech, want at most %v", speech, most))
 	}
 	v.Failures = append(v.Failures, streamFailures(v, bound)...)
 	if v.Lost() {

@@ -19,7 +19,7 @@ func TestRandomFaults(t *testing.T) {
 		if seed%9 == 0 {
 			s.nodes = 1
 		}
-		simulate(t, "row", s, func(c *cluster) { c.sufferAtRandom(min(faultsEach, total-done)) })
+		simulate(t, "row", s, func(c *cluster) { c.sufferAtRandom(min(faultsEach, total-done)) }, withOffice)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/state"
@@ -37,10 +38,14 @@ func TestEachFault(t *testing.T) {
 	for _, nodes := range []int{3, 1} {
 		for _, f := range possible(t, nodes) {
 			i := uint64(slices.IndexFunc(faults, func(o fault) bool { return o.name == f.name }))
+			var options []func(*cluster)
+			if soak.Enabled || slices.Contains(movesMediaServer, f.name) {
+				f, options = atMediaServer(f), append(options, withOffice)
+			}
 			simulate(t, f.name, setup{seed, nodes, methods[(seed+i)%2]}, func(c *cluster) {
 				c.random = rand.New(rand.NewPCG(seed, i))
 				c.sufferWith(habitsFor(f), f)
-			})
+			}, options...)
 		}
 	}
 }
@@ -98,25 +103,27 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 }
 
 // outages are the verdicts of all tests, by step of a fault.
-var outages = report{verdicts: map[string][]crowd.Verdict{}}
+var outages = report{verdicts: map[string][]crowd.Verdict{}, speech: map[string]time.Duration{}}
 
 type report struct {
 	mu       sync.Mutex
 	verdicts map[string][]crowd.Verdict
+	speech   map[string]time.Duration // the most that a message has lacked
 }
 
-func (r *report) add(step string, v crowd.Verdict) {
+func (r *report) add(step string, v crowd.Verdict, speech time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.verdicts[step] = append(r.verdicts[step], v)
+	r.speech[step] = max(r.speech[step], speech)
 }
 
 func (r *report) print() {
-	const row = "%-60s %6v %10v %7v %5v\n"
-	fmt.Printf(row, "fault: step (nodes)", "times", "median ms", "max ms", "lost")
+	const row = "%-60s %6v %10v %7v %5v %15v\n"
+	fmt.Printf(row, "fault: step (nodes)", "times", "median ms", "max ms", "lost", "speech lost ms")
 	for _, step := range slices.Sorted(maps.Keys(r.verdicts)) {
 		f := crowd.Sum(r.verdicts[step])
-		fmt.Printf(row, step, f.Faults, f.OutageMSP50, f.OutageMSMax, f.RegistrationsLost+f.ConfirmedLost+f.RingingLost)
+		fmt.Printf(row, step, f.Faults, f.OutageMSP50, f.OutageMSMax, f.RegistrationsLost+f.ConfirmedLost+f.RingingLost, r.speech[step].Milliseconds())
 	}
 	for _, step := range slices.Sorted(maps.Keys(r.verdicts)) {
 		printTransports(step, r.verdicts[step])
