@@ -16,7 +16,7 @@ func (s *step) addresses() {
 		}
 		holder := s.State.Holder(n.Name)
 		switch {
-		case s.frontGone(holder), s.node(holder).leaves() && !s.hasMore(holder):
+		case s.frontGone(holder), s.node(holder).leaves() && !s.hasMore(holder, state.Voicemail):
 			if to := s.shelter(n, holder); to != "" {
 				s.moveAddress(n.Name, holder, to)
 			}
@@ -48,10 +48,10 @@ func (s *step) frontGone(name string) bool {
 
 // hasMore reports whether a group that a node serves will be moved away, or is
 // being moved: its addresses follow.
-func (s *step) hasMore(node string) bool {
+func (s *step) hasMore(node string, except ...state.Kind) bool {
 	for g := range s.State.Groups() {
 		server, _ := s.State.Worker(g.Serving)
-		if server.Node != node {
+		if server.Node != node || slices.Contains(except, g.Kind) {
 			continue
 		}
 		failed, tried := s.failed[g.ID]

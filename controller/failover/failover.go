@@ -309,6 +309,7 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 		delete(s.ready, g.ID)
 	case server.Mode == state.Drained:
 		s.change(g, standby, fmt.Sprintf("worker %s is drained", server.ID))
+	case from.leaves() && g.Kind == state.Voicemail && s.hasAddress(server.Node): // its re-INVITEs would meet a moving address
 	case from.leaves():
 		s.change(g, standby, fmt.Sprintf("node %s is stopping", server.Node))
 	case g.Serving == g.Home || standby.ID != home.ID || giveBack == "manual" || Manual(s.State, home.Node):

@@ -14,10 +14,15 @@ func (m *Machine) Left(v View, node string) bool {
 			return false
 		}
 	}
-	for n := range v.State.HeldBy(node) {
+	return !s.hasAddress(node)
+}
+
+// hasAddress reports whether a node holds a service address that another one can take.
+func (s *step) hasAddress(node string) bool {
+	for n := range s.State.HeldBy(node) {
 		if n.Controller && s.shelter(n, node) != "" {
-			return false
+			return true
 		}
 	}
-	return true
+	return false
 }

@@ -73,7 +73,7 @@ func TestNodeFailoverAndGiveback(t *testing.T) {
 		{name: "the address goes to the named node", request: api.PlanRequest{Kind: api.NodeFailover, Target: "n2", To: "n1"},
 			want: hold + ", p2 p2>p3, s2 s2>s3, 10.0.0.2 n2>n1"},
 		{name: "web calls move", request: over, state: pair(state.WebCall, "w"), want: hold + ", p2 p2>p3, s2 s2>s3, w2 w2>w3, 10.0.0.2 n2>n3"},
-		{name: "mailboxes move", request: over, state: pair(state.Voicemail, "v"), want: hold + ", p2 p2>p3, s2 s2>s3, v2 v2>v3, 10.0.0.2 n2>n3"},
+		{name: "mailboxes move", request: over, state: pair(state.Voicemail, "v"), want: hold + ", p2 p2>p3, s2 s2>s3, 10.0.0.2 n2>n3, v2 v2>v3"},
 		{name: "a PN stays", request: over, state: pair(state.PN, "r"), want: all, warning: "the PN of node n2 stays in its ring"},
 		{name: "a group without a standby stays", request: over, state: commands{unpair("p2")},
 			want: hold + ", s2 s2>s3, 10.0.0.2 n2>n3", warning: "the group of p2 stays on n2: it has no standby that is up"},

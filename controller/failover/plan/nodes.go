@@ -124,6 +124,7 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 		}
 		m.moveAddress(held, to)
 	}
+	m.switchMediaServerLast()
 	return nil
 }
 
