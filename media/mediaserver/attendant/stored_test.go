@@ -10,3 +10,11 @@ import (
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {
 	cbortest.Released[stored](t, "attendant.json", json.Marshal)
 }
+
+func TestAStoredPositionLoadsWhole(t *testing.T) {
+	var at position
+	err := json.Unmarshal([]byte(`{"menu":"support","closed":true,"steps":2,"transfer":"1001"}`), &at)
+	if err != nil || at != (position{"support", true, 2, "1001"}) {
+		t.Errorf("got %+v, %v", at, err)
+	}
+}

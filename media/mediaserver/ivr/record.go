@@ -42,6 +42,7 @@ type record struct {
 	PeerLeft bool         `cbor:"5,keyasint,omitempty"`
 	Dialogue string       `cbor:"6,keyasint,omitempty"`
 	Position []byte       `cbor:"7,keyasint,omitempty"`
+	Frame    uint32       `cbor:"8,keyasint"` // the number of the RTP frame at Began
 }
 
 // Headers need not be UTF-8.

@@ -149,6 +149,20 @@ func TestASuccessorReachesACallerBehindANAT(t *testing.T) {
 	})
 }
 
+func TestASuccessorsRTPNumbersStepForward(t *testing.T) {
+	withPhone(t, func(p *phone) {
+		p.connect(wait)
+		before, _ := p.listen(30 * time.Second)
+		p.failOver(wait)
+		(<-p.requests).reply(200, description("0"))
+		after, _ := p.listen(frameTime)
+		last, first := before[len(before)-1], after[0]
+		if step := first.SequenceNumber - last.SequenceNumber; step == 0 || step > 200 || first.Timestamp-last.Timestamp > 200*frameSamples {
+			t.Errorf("%v follows %v", first.Header, last.Header)
+		}
+	})
+}
+
 func TestASuccessorWaitsForATransferInProgress(t *testing.T) {
 	withPhone(t, func(p *phone) {
 		const target = "sip:1001@example.org"

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	mathrand "math/rand/v2"
 	"net/netip"
 	"strings"
 	"sync"
@@ -25,6 +26,7 @@ const (
 	holdTimeout = 10 * time.Minute
 	maxDuration = 4 * time.Hour   // of a call
 	byeTimeout  = 2 * time.Second // how long Run waits for the response
+	clockSkew   = 2 * time.Second // by which a successor's clock may be behind
 )
 
 // Endpoint is what the sessions of a server share.
@@ -88,7 +90,7 @@ type Session struct {
 
 // NewSession returns the session for an INVITE.
 func (e *Endpoint) NewSession(service Service) *Session {
-	return e.newSession(recordPrefix+strings.ToLower(rand.Text()[:16]), record{Service: service, Began: time.Now().Unix()})
+	return e.newSession(recordPrefix+strings.ToLower(rand.Text()[:16]), record{Service: service, Began: time.Now().Unix(), Frame: mathrand.Uint32() &^ 0x8000})
 }
 
 func (e *Endpoint) newSession(key string, r record) *Session {
@@ -144,6 +146,9 @@ func (s *Session) attach(shard Shard, resumed bool) {
 		s.socket, local = socket, netip.AddrPortFrom(s.endpoint.Public, socket.Addr().Port())
 	}
 	s.shard, s.sdp, s.active = shard, newNegotiation(local, s.configure), time.Now()
+	// Numbers follow the clock, since some phones drop a new source whose numbers step back.
+	s.record.Frame += uint32(clockSkew / frameTime)
+	s.startAt(s.record.Frame + uint32(time.Since(time.Unix(s.record.Began, 0))/frameTime))
 	connect := sync.OnceFunc(func() { close(s.connected) })
 	cfg := ua.Config{
 		Account: dialog.Account{Transport: sipmsg.UDP, Pinned: true}, Transport: shard, Media: &s.sdp, Allow: "INFO", Supported: "replaces",

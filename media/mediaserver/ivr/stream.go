@@ -55,9 +55,12 @@ type pressed struct {
 }
 
 func newRTPSession(d stream.Destinations) *rtpSession {
-	return &rtpSession{peer: stream.Peer{Destinations: d}, keys: make(chan byte, maxKeys), header: rtp.Header{
-		Version: 2, Marker: true, SequenceNumber: uint16(rand.Uint32()), Timestamp: rand.Uint32(), SSRC: rand.Uint32(),
-	}}
+	return &rtpSession{peer: stream.Peer{Destinations: d}, keys: make(chan byte, maxKeys), header: rtp.Header{Version: 2, Marker: true, SSRC: rand.Uint32()}}
+}
+
+// startAt numbers the first frame. It precedes run.
+func (s *rtpSession) startAt(frame uint32) {
+	s.header.SequenceNumber, s.header.Timestamp = uint16(frame), frame*frameSamples
 }
 
 // configure applies a negotiation. signalling is the sdp.Source of the caller's description.
