@@ -5,6 +5,7 @@ package release
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -19,17 +20,19 @@ import (
 func TestARingingCallReachesTheMailboxAcrossVersions(t *testing.T) {
 	today := build(t, "../../..", todaysVersion)
 	eachReleaseWith(t, func(r *release) bool { return !r.first() }, func(t *testing.T, r *release) {
-		spec := localSpec(clusterDomain, 2)
+		spec := localSpec(clusterDomain, 3)
 		spec.Binary = filepath.Join(e2e.Dir(t), "launcher")
 		check(t, os.WriteFile(spec.Binary, []byte(launcher), 0o700))
 		u := &upgrade{t: t, cluster: e2e.Create(t, spec)}
 		n := u.cluster.Nodes[0]
 		u.install(n, today)
-		u.install(u.cluster.Nodes[1], build(t, filepath.Join(os.Getenv(insideVariable), r.name), r.name))
+		released := build(t, filepath.Join(os.Getenv(insideVariable), r.name), r.name)
+		u.install(u.cluster.Nodes[1], released)
+		u.install(u.cluster.Nodes[2], released)
 		check(t, u.cluster.Start())
 		check(t, u.cluster.WaitReady(hangContext(t)))
-		addSubscribers(t, n.Admin, []string{"alice", "bob"})
-		check(t, u.command(n, "voicemail set bob --ring 8s"))
+		users := []string{"alice", "bob", "carol"}
+		addSubscribers(t, n.Admin, users)
 		register := func(user string) *phone.Phone {
 			p, err := phone.New(phone.Config{
 				AOR: "sip:" + user + "@" + clusterDomain, Password: e2e.Password, Domain: clusterDomain, Proxy: n.P(), LocalIP: localhost, Quiet: true, Mode: phone.NoAnswer,
@@ -39,15 +42,24 @@ func TestARingingCallReachesTheMailboxAcrossVersions(t *testing.T) {
 			check(t, p.Register(hangContext(t)))
 			return p
 		}
-		alice, _ := register("alice"), register("bob")
-		bob, err := n.Admin.User(hangContext(t), "bob")
-		check(t, err)
+		var caller *phone.Phone
+		var callee api.User // at the upgraded node
+		for _, name := range users {
+			p := register(name)
+			user, err := n.Admin.User(hangContext(t), name)
+			if check(t, err); callee.Identity == "" && slices.Contains(n.Workers, user.SCSCF.Home) {
+				callee = user
+			} else {
+				caller = p
+			}
+		}
+		check(t, u.command(n, "voicemail set "+callee.Identity+" --ring 8s"))
 		u.waitFor("the standbys are in sync", n, func(s api.Status) bool { return crowd.Whole(s.Workers) == nil })
 		for _, verb := range []string{"failover", "giveback"} {
 			moved := make(chan error, 1)
-			result, err := alice.Call(hangContext(t), "sip:bob@"+clusterDomain, phone.CallOptions{
+			result, err := caller.Call(hangContext(t), callee.Identity, phone.CallOptions{
 				Hold: 10 * time.Millisecond, CancelAfter: 20 * time.Second,
-				OnRinging: sync.OnceFunc(func() { go func() { moved <- u.command(n, "worker "+verb+" "+bob.SCSCF.Home+" --yes") }() }),
+				OnRinging: sync.OnceFunc(func() { go func() { moved <- u.command(n, "worker "+verb+" "+callee.SCSCF.Home+" --yes") }() }),
 			})
 			if err != nil || result.Status != 200 || len(moved) == 0 {
 				t.Fatalf("%s: got %d, %v, after %d moves; want 200 after one", verb, result.Status, err, len(moved))
