@@ -14,6 +14,6 @@ func (s *Backend) noteAudioCopies(v *plan.View) {
 		return
 	}
 	standby, paired := v.State.Worker(g.Standby())
-	v.AudioMissing = storage.Missing > 0
+	v.AudioStored, v.AudioMissing = storage.Bytes > 0 || storage.Uncopied > 0, storage.Missing > 0
 	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || paired && g.Synced && !v.AudioMissing && storage.Standby != standby.Node
 }

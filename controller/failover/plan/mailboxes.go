@@ -25,7 +25,8 @@ func (m *maker) mailboxes() (b mailboxes, ok bool) {
 	b.home, _ = st.Worker(b.Home)
 	b.active, _ = st.Worker(last.Serving)
 	b.standby, _ = st.Worker(last.Standby())
-	return b, ok && st.HasMailboxes(b.ID)
+	// Mailboxes that are set aside do not keep an operator from removing the last worker.
+	return b, ok && (st.HasMailboxes(b.ID) || m.v.AudioStored && m.p.Request.Kind != api.WorkerRemove)
 }
 
 func (m *maker) hasVoicemail(node string) bool {

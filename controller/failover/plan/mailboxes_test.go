@@ -135,3 +135,13 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		})
 	}
 }
+
+func TestMailboxesThatAreSetAsideMoveToo(t *testing.T) {
+	c := newMembers(t)
+	c.voicemail("v1", "n1")
+	c.AudioStored = true
+	c.forced()
+	if _, added := c.State.Worker("v-n2"); !added {
+		t.Error("no other node gets a voicemail worker")
+	}
+}
