@@ -19,7 +19,7 @@ import (
 
 // cluster is replicators on real files, in virtual time.
 type cluster struct {
-	t       *testing.T
+	t       testing.TB
 	dir     string
 	written []string     // ids
 	acked   atomic.Int64 // records
@@ -37,7 +37,7 @@ type node struct {
 	stop func()
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -217,3 +217,17 @@ func FuzzRequestsStayInTheFolderOfCopies(f *testing.F) {
 		}
 	})
 }
+
+// BenchmarkCopy is both nodes' work for a second of 100 calls, without the link.
+func BenchmarkCopy(b *testing.B) {
+	c := &cluster{t: b, dir: b.TempDir()}
+	batch := bytes.Repeat([]byte(strings.Repeat("x", 449)+"\n"), 100)
+	must(b, errors.Join(os.MkdirAll(c.path("n1", OwnDir), 0o700), os.WriteFile(c.today("n1"), batch, 0o600)))
+	from, to := NewStore(c.path("n1"), "n1"), NewStore(c.path("n2"), "n2")
+	for b.Loop() {
+		f, err1 := from.stat(File{Name: filepath.Base(c.today("n1")), Own: true})
+		data, _, err2 := from.read(f, 0, f.Size)
+		copied, err3 := to.append(File{Name: f.Name}, data)
+		must(b, errors.Join(err1, err2, err3, os.Remove(to.path(copied))))
+	}
+}
