@@ -64,8 +64,7 @@ func (p *Process) keepBackups(ctx context.Context, o Options) {
 }
 
 func (p *Process) queryVoicemail(ctx context.Context, query []byte) ([]byte, error) {
-	st := p.ctl.State()
-	g, ok := st.VoicemailGroup()
+	g, ok := p.ctl.State().VoicemailGroup()
 	if !ok {
 		return nil, errors.New("the cluster has no voicemail worker")
 	}
@@ -73,7 +72,7 @@ func (p *Process) queryVoicemail(ctx context.Context, query []byte) ([]byte, err
 	if err == nil {
 		return reply, nil
 	}
-	if n, ok := st.Node(st.ActiveNode(g.ID)); ok && n.Version != p.version && st.Schema() < state.Version {
+	if voicemailworker.PredatesRemoteStore(err) {
 		return nil, fmt.Errorf("voicemail worker %s is not upgraded yet", g.Serving)
 	}
 	return nil, fmt.Errorf("voicemail worker %s did not answer: %w", cmp.Or(g.Serving, g.Home), err)

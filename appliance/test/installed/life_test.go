@@ -252,6 +252,12 @@ func (l *life) downgrade(t *testing.T) {
 }
 
 func (l *life) purge(t *testing.T) {
+	l.n2.do(t, `printf '#!/bin/sh\ncp "$1" "$HOME/copy.tar"\n' >/usr/local/bin/copy-backup; chmod 755 /usr/local/bin/copy-backup`)
+	l.n2.do(t, "echo 'backup: {hook: /usr/local/bin/copy-backup}' >>"+configFile+"; bellwether reload; bellwether backup create")
+	eventually.Holds(t, time.Minute, "the hook copies the backup", func() error {
+		_, err := l.n2.try("bellwether backup verify /var/lib/bellwether/copy.tar")
+		return err
+	})
 	l.n1.do(t, "bellwether backup create /srv/kept.tar; ! grep alice /srv/kept.tar")
 	shell(t, "cp %s %s", l.n2.path("/var/lib/bellwether/backup.key"), l.n1.path("/srv/key"))
 	for _, m := range l.all {
