@@ -5,8 +5,8 @@
 // and no calls, which phones make anew. Beside it stand the configuration and the certificates of
 // the node that made it, of a voter with the certificate authority.
 // The file is a tar of manifest.json, the parts that it lists, the objects that the index lists,
-// and the SHA-256 of all that stands before it. Parts and objects are encrypted, see Key. One
-// object at a time is in memory. Format 2 has only the parts of the state and the node.
+// and the SHA-256 of all that stands before it. Parts and objects are encrypted, see Key. Few
+// objects are in memory at a time. Format 2 has only the parts of the state and the node.
 //
 // A new backup restores by itself; earlier automatic ones become incremental. What cannot be
 // fetched is left out, and named in the manifest. A restore stages the voicemail, and the

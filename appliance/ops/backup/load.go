@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"strconv"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/sys/smallfile"
 	"bellwether/controller/monitor/alarm"
@@ -20,7 +23,10 @@ import (
 	"bellwether/media/mediaserver/voicemail"
 )
 
-const loadRetry = time.Second
+const (
+	loadRetry = time.Second
+	loadWidth = 4 // recordings that wait for the disks at a time
+)
 
 // finishRestore loads the voicemail that a restore has staged here. It tries until ctx ends.
 func (k *Keeper) finishRestore(ctx context.Context) {
@@ -140,20 +146,29 @@ func (l *loader) step(ctx context.Context, s savedKey, expiring bool) error {
 
 // put stores records, which are some of all that the backup has of a key.
 func (l *loader) put(ctx context.Context, key string, all, records []kv.Record) error {
-	for _, ref := range mediaserver.Blobs(records) {
-		if o, ok := l.recording(ref.Blob); ok {
-			data, err := l.read(o)
-			if err == nil {
-				err = l.to.WriteBlob(ctx, ref.ID, data, ref.TTL)
-			}
-			if err != nil {
-				return err
-			}
-		}
+	if err := l.writeAudio(ctx, mediaserver.Blobs(records)); err != nil {
+		return err
 	}
 	current, err := l.to.Get(ctx, key)
 	if key, records = voicemail.ToRestore(key, records, all, current); err != nil || len(records) == 0 {
 		return err
 	}
 	return l.to.Put(ctx, key, records...)
+}
+
+func (l *loader) writeAudio(ctx context.Context, refs []kv.Ref) error {
+	writes, ctx := errgroup.WithContext(ctx)
+	writes.SetLimit(loadWidth)
+	for _, ref := range refs {
+		if o, ok := l.recording(ref.Blob); ok {
+			writes.Go(func() error {
+				data, err := l.read(o)
+				if err = cmp.Or(ctx.Err(), err); err != nil {
+					return err
+				}
+				return l.to.WriteBlob(ctx, ref.ID, data, ref.TTL)
+			})
+		}
+	}
+	return writes.Wait()
 }
