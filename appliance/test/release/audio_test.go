@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/localring"
 	"bellwether/appliance/test/e2e"
@@ -52,12 +54,26 @@ func (m message) id() string    { return fmt.Sprintf("%08d", m) }
 func (m message) blob() kv.Blob { return kv.Blob{ID: m.id() + "abcdefghijkl", Size: 30 * g711.Rate} }
 func (m message) audio() []byte { return bytes.Repeat([]byte(m.id()), m.blob().Size/8) }
 
-func (m message) store(t testing.TB, records kv.Records, write func(context.Context, string, []byte, time.Duration) error) {
+type writer = func(ctx context.Context, id string, audio []byte, ttl time.Duration) error
+
+// storeAll stores the messages of a range, several at a time.
+func storeAll(t testing.TB, from, to message, records kv.Records, write writer) {
 	t.Helper()
-	must(t, write(t.Context(), m.blob().ID, m.audio(), month))
+	var all errgroup.Group
+	all.SetLimit(16)
+	for m := from; m < to; m++ {
+		all.Go(func() error { return m.store(t.Context(), records, write) })
+	}
+	must(t, all.Wait())
+}
+
+func (m message) store(ctx context.Context, records kv.Records, write writer) error {
+	if err := write(ctx, m.blob().ID, m.audio(), month); err != nil {
+		return err
+	}
 	value, _ := json.Marshal(map[string]any{"from": "Alice <sip:1002@example.org>", "number": "1002", "received": time.Now(), "audio": m.blob()})
-	must(t, records.Put(t.Context(), m.user(), kv.Record{Name: "voicemail/settings", Value: []byte("{}")},
-		kv.Record{Name: "voicemail/message/" + m.id(), Value: value, TTL: month}))
+	return records.Put(ctx, m.user(), kv.Record{Name: "voicemail/settings", Value: []byte("{}")},
+		kv.Record{Name: "voicemail/message/" + m.id(), Value: value, TTL: month})
 }
 
 // stoppedGroup writes the records of the mailboxes into the journal of a node that is stopped.
@@ -154,9 +170,7 @@ func (o office) whileStopped(change func(dataDir string, records kv.Records)) {
 
 func (o office) storeChunks(messages message) {
 	o.whileStopped(func(_ string, records kv.Records) {
-		for m := range messages {
-			m.store(o, records, kv.Chunks{Records: records}.WriteBlob)
-		}
+		storeAll(o, 0, messages, records, kv.Chunks{Records: records}.WriteBlob)
 	})
 }
 
@@ -274,9 +288,8 @@ func TestARingsAudioMigratesAfterTheLastUpgrade(t *testing.T) {
 		pn.Binary = e2e.Binary(t)
 		must(t, errors.Join(pn.Stop(), pn.Run()))
 	}
-	for m := range message(messages) {
-		m.store(t, ring[0], ring[0].WriteBlob)
-	}
+	storeAll(t, 0, 10, ring[2], ring[2].WriteBlob)
+	storeAll(t, 10, messages, ring[0], ring[0].WriteBlob)
 	plays := func(audio kv.Audio) {
 		t.Helper()
 		for m := range message(messages) {
@@ -285,7 +298,7 @@ func TestARingsAudioMigratesAfterTheLastUpgrade(t *testing.T) {
 			}
 		}
 	}
-	plays(kv.Chunks{Records: ring[2]})
+	plays(ring[2])
 	if keys, err := ring[1].Keys(t.Context(), "", 10); len(keys) != messages/perMailbox {
 		t.Errorf("the ring lists %q, %v", keys, err)
 	}

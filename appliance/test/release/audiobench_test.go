@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/lab/localring"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/machine"
 	"bellwether/media/mediaserver/filestore"
@@ -20,7 +21,7 @@ import (
 const (
 	nineHours   message = 9 * 120
 	ninetyHours         = 10 * nineHours
-	restFor             = 20 * time.Second
+	restFor             = 15 * time.Second
 )
 
 // resident returns the MB that processes occupy, without the pages of the program's file.
@@ -39,7 +40,7 @@ func resident(b *testing.B, pids ...int) (mb float64) {
 
 // meter returns a function that reports how much more memory than at first the largest holder has.
 func meter(b *testing.B, largest func() float64) (report func(name string)) {
-	time.Sleep(restFor)
+	time.Sleep(restFor / 4)
 	empty := largest()
 	b.ReportMetric(empty, "MB-empty")
 	return func(name string) {
@@ -50,50 +51,58 @@ func meter(b *testing.B, largest func() float64) (report func(name string)) {
 	}
 }
 
-// BenchmarkAudioMemory measures the memory of a node and of a PN with messages of 30 s. It needs 6 GB of disk.
+// BenchmarkAudioMemory measures the memory of a node and of a PN with messages of 30 s. It needs 3 GB of disk.
 func BenchmarkAudioMemory(b *testing.B) {
-	b.Run("cluster", func(b *testing.B) {
+	cluster := func(b *testing.B) (office, func(string)) {
 		o := startOffice(b, e2e.Binary(b), ninetyHours)
-		report := meter(b, func() float64 {
+		return o, meter(b, func() float64 {
 			return max(resident(b, o.Nodes[0].Processes("")...), resident(b, o.Nodes[1].Processes("")...))
 		})
+	}
+	ring := func(b *testing.B) (*localring.PN, func(string)) {
+		pn := startRing(b, e2e.Binary(b), 1)[0]
+		return pn, meter(b, func() float64 { return resident(b, pn.PID()) })
+	}
+	b.Run("cluster-migrated", func(b *testing.B) {
+		o, report := cluster(b)
 		o.storeChunks(nineHours)
 		began := time.Now()
 		o.awaitFiles(nineHours)
 		b.ReportMetric(time.Since(began).Seconds(), "s-migration")
-		report("9h-migrated")
+		report("9h")
+	})
+	b.Run("cluster-90h", func(b *testing.B) {
+		o, report := cluster(b)
+		first := filepath.Join(o.Nodes[0].DataDir(), filestore.Folder)
 		o.whileStopped(func(dataDir string, records kv.Records) {
-			dir := filestore.OpenDir(machine.Machine{}, filepath.Join(dataDir, filestore.Folder))
-			for m := nineHours; m < ninetyHours; m++ {
-				m.store(b, records, func(_ context.Context, id string, audio []byte, _ time.Duration) error {
-					if dataDir != o.Nodes[0].DataDir() { // the cluster copies it
-						return nil
-					}
+			folder := filepath.Join(dataDir, filestore.Folder)
+			must(b, os.MkdirAll(folder, 0o700))
+			dir := filestore.OpenDir(machine.Machine{}, folder)
+			storeAll(b, 0, ninetyHours, records, func(ctx context.Context, id string, audio []byte, ttl time.Duration) error {
+				name := fmt.Sprint(id, ".", len(audio))
+				if err := records.Put(ctx, kv.BlobPrefix+name, kv.Record{Name: "file", Value: []byte("{}"), TTL: 2 * ttl}); err != nil {
+					return err
+				} else if folder == first {
 					return dir.Write(id, audio)
-				})
-			}
+				}
+				return os.Link(filepath.Join(first, name), filepath.Join(folder, name))
+			})
 		})
-		began = time.Now()
-		for len(audioFiles(o.Nodes[1].DataDir())) < int(ninetyHours) && time.Since(began) < copyWithin {
-			time.Sleep(time.Second)
-		}
 		o.awaitFiles(ninetyHours)
-		b.ReportMetric(time.Since(began).Seconds(), "s-copy-81h")
+		o.plays(100)
 		report("90h")
 	})
-	b.Run("PN", func(b *testing.B) {
-		pn := startRing(b, e2e.Binary(b), 1)[0]
-		report := meter(b, func() float64 { return resident(b, pn.PID()) })
-		for m := range nineHours {
-			m.store(b, pn, kv.Chunks{Records: pn}.WriteBlob)
-		}
+	b.Run("PN-migrated", func(b *testing.B) {
+		pn, report := ring(b)
+		storeAll(b, 0, nineHours, pn, kv.Chunks{Records: pn}.WriteBlob)
 		must(b, pn.Stop())
 		must(b, pn.Run())
 		awaitRingFiles(b, pn, int(nineHours))
-		report("9h-migrated")
-		for m := nineHours; m < ninetyHours; m++ {
-			m.store(b, pn, pn.WriteBlob)
-		}
+		report("9h")
+	})
+	b.Run("PN-90h", func(b *testing.B) {
+		pn, report := ring(b)
+		storeAll(b, 0, ninetyHours, pn, pn.WriteBlob)
 		report("90h")
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // ProbeSuffix ends the key with which Chunks.Probe asks whether records can be written.
@@ -69,10 +71,16 @@ func (c Chunks) Has(ctx context.Context, b Blob) (bool, error) {
 
 // DeleteBlob implements Audio.
 func (c Chunks) DeleteBlob(ctx context.Context, b Blob) error {
-	for offset := (min(b.Size, MaxBlob) - 1) / chunkSize * chunkSize; offset >= 0; offset -= chunkSize {
-		if err := c.Records.Put(ctx, b.key(offset), Record{Name: chunkName}); err != nil {
-			return fmt.Errorf("delete audio: %w", err)
-		}
+	var rest errgroup.Group // together, so that they share a sync of the journal
+	for offset := chunkSize; offset < min(b.Size, MaxBlob); offset += chunkSize {
+		rest.Go(func() error { return c.Records.Put(ctx, b.key(offset), Record{Name: chunkName}) })
+	}
+	err := rest.Wait()
+	if err == nil {
+		err = c.Records.Put(ctx, b.key(0), Record{Name: chunkName})
+	}
+	if err != nil {
+		return fmt.Errorf("delete audio: %w", err)
 	}
 	return nil
 }

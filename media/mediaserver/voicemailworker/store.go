@@ -208,8 +208,8 @@ func (s *store) write(key string, records []kv.Record, durable func(error)) erro
 	return nil
 }
 
-// needsDisk reports whether a Put begins a message or stores something for good. A message
-// that is being spoken is completed in memory, since its caller may hang up without a warning.
+// needsDisk reports whether a Put begins a message or stores something for good. The records
+// of a message that is being spoken are kept in memory, since its caller may hang up without a warning.
 func needsDisk(key string, records []kv.Record) bool {
 	return strings.HasSuffix(key, kv.ProbeSuffix) || slices.ContainsFunc(records, func(r kv.Record) bool { return r.Value != nil && r.TTL == 0 })
 }
