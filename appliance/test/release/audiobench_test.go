@@ -21,7 +21,7 @@ import (
 const (
 	nineHours   message = 9 * 120
 	ninetyHours         = 10 * nineHours
-	restFor             = 15 * time.Second
+	restFor             = 25 * time.Second
 )
 
 // resident returns the MB that processes occupy, without the pages of the program's file.
@@ -92,6 +92,11 @@ func BenchmarkAudioMemory(b *testing.B) {
 		o.plays(100)
 		report("90h")
 	})
+	b.Run("PN-90h", func(b *testing.B) {
+		pn, report := ring(b)
+		storeAll(b, 0, ninetyHours, pn, pn.WriteBlob)
+		report("90h")
+	})
 	b.Run("PN-migrated", func(b *testing.B) {
 		pn, report := ring(b)
 		storeAll(b, 0, nineHours, pn, kv.Chunks{Records: pn}.WriteBlob)
@@ -99,10 +104,5 @@ func BenchmarkAudioMemory(b *testing.B) {
 		must(b, pn.Run())
 		awaitRingFiles(b, pn, int(nineHours))
 		report("9h")
-	})
-	b.Run("PN-90h", func(b *testing.B) {
-		pn, report := ring(b)
-		storeAll(b, 0, ninetyHours, pn, pn.WriteBlob)
-		report("90h")
 	})
 }

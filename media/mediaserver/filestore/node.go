@@ -33,7 +33,8 @@ type Node struct {
 	dir      *Dir
 	stores   sync.Map      // with each running *Store as a key
 	sending  chan struct{} // a slot for each upload to another node
-	migrated chan struct{} // capacity 1: chunks are about to be deleted here
+	bulk     chan struct{} // capacity 1: work is under way that leaves much garbage
+	received atomic.Int64  // bytes since that was released
 	refusal  atomic.Pointer[refusedUpload]
 
 	mu      sync.Mutex
@@ -42,7 +43,7 @@ type Node struct {
 
 // NewNode returns a Node that answers. Run looks after its files.
 func NewNode(cfg Config) *Node {
-	return &Node{cfg: cfg, dir: cfg.Dir, sending: make(chan struct{}, maxUploads/4), migrated: make(chan struct{}, 1), uploads: map[uint64]*upload{}}
+	return &Node{cfg: cfg, dir: cfg.Dir, sending: make(chan struct{}, maxUploads/4), bulk: make(chan struct{}, 1), uploads: map[uint64]*upload{}}
 }
 
 // operation is what a request asks for. The numbers are on the wire.
@@ -156,7 +157,7 @@ func (n *Node) answer(ctx context.Context, q request) (r reply, err error) {
 	case verifyOp:
 		r.Lacking = slices.DeleteFunc(slices.Clone(q.Blobs), func(b kv.Blob) bool { return n.load(b) != nil })
 		if q.Migrating {
-			signal(n.migrated)
+			signal(n.bulk)
 		}
 	case readOp:
 		r.Data = n.piece(q.Blobs[0], q.Offset)

@@ -15,8 +15,10 @@ const (
 	scrubPeriod = 24 * time.Hour // in which every file is read
 	// strayAfter is how long no owner has claimed a file before the node asks about it.
 	strayAfter = 5 * syncAtMost / 2
-	// releaseAfter is when the memory of migrated chunks is returned to the system.
+	// releaseAfter is how long after a migration, or after loading or receiving bulkBytes, memory is
+	// returned to the system. A quiet process would keep it for minutes.
 	releaseAfter = 5 * time.Second
+	bulkBytes    = 128 << 20
 )
 
 // Run finds damaged and deleted files, which their owners then replace, and removes those that
@@ -26,13 +28,17 @@ func (n *Node) Run(ctx context.Context) {
 	defer tick.Stop()
 	var unread []kv.Blob
 	var release <-chan time.Time
+	if _, bytes, _ := n.dir.totals(); bytes > bulkBytes {
+		signal(n.bulk)
+	}
 	for failing := false; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-n.migrated:
+		case <-n.bulk:
 			release = time.After(releaseAfter)
 		case <-release:
+			n.received.Store(0)
 			debug.FreeOSMemory()
 		case <-tick.C:
 			err := n.dir.rescan()

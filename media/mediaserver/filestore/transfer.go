@@ -90,6 +90,9 @@ func (n *Node) receive(q request) (r reply, err error) {
 	if !intact(b, file) {
 		return r, errors.New("the audio file has not arrived whole")
 	}
+	if n.received.Add(int64(len(file))) > bulkBytes {
+		signal(n.bulk)
+	}
 	if err := n.dir.save(b, file); err != nil {
 		r.Refused, r.Full = err.Error(), errors.Is(err, kv.ErrDiskFull)
 		n.refusal.Store(&refusedUpload{q.Upload, r})
