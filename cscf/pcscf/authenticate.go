@@ -18,11 +18,14 @@ import (
 // nonce counts do not survive a takeover.
 const nonceLifetime = 64 * time.Second
 
+// stateLag is how long a front may take to learn of an assignment that this process knows.
+const stateLag = 200 * time.Millisecond
+
 // authenticate challenges a request that did not come over a registered flow of the
 // identity that it claims (RFC 3261 §22.3), and calls then once the request carries
 // that subscriber's credentials. Responses are stateless, and are the same whether
 // or not the identity exists or is registered.
-func (c *CSCF) authenticate(r *transaction.Request, impu string, then func()) {
+func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(hss.MultimediaAuthAnswer)) {
 	hss.Await(r.Layer().Env().Post,
 		func(reply func(hss.MultimediaAuthAnswer, error)) {
 			c.cfg.HSS.MultimediaAuth(hss.MultimediaAuth{IMPU: impu, Server: c.cfg.Group, CallID: r.Message.CallID()}, reply)
@@ -40,7 +43,7 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, then func()) {
 		})
 }
 
-func (c *CSCF) verify(r *transaction.Request, a hss.MultimediaAuthAnswer, then func()) {
+func (c *CSCF) verify(r *transaction.Request, a hss.MultimediaAuthAnswer, then func(hss.MultimediaAuthAnswer)) {
 	m, flow := r.Message, r.From.Flow
 	cred, ok := proxyCredentials(m, a.Realm)
 	if !ok {
@@ -53,7 +56,7 @@ func (c *CSCF) verify(r *transaction.Request, a hss.MultimediaAuthAnswer, then f
 	})
 	switch verdict {
 	case digest.Right:
-		then()
+		then(a)
 	case digest.Stale:
 		c.challenge(r, a, true)
 	default:

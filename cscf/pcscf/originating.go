@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/hss"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/token"
@@ -38,7 +39,7 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 			c.refuse(r, 403)
 			return
 		}
-		c.authenticate(r, claim.User(), func() { c.authenticated(r, claim) })
+		c.authenticate(r, claim.User(), func(a hss.MultimediaAuthAnswer) { c.authenticated(r, claim, a) })
 	}
 }
 
@@ -55,12 +56,17 @@ func (c *CSCF) owns(b *binding, claim home.Claim) bool {
 }
 
 // authenticated handles an initial request with the right answer to a challenge.
-func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim) {
+func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim, a hss.MultimediaAuthAnswer) {
 	b, matches := c.table.phone(claim.User(), r.Message, time.Now())
 	if c.dialsEmergency(r.Message) {
 		if c.recordOwnRefusal(r, claim.User()); b == nil {
 			b = c.emergencyBinding(r, claim.User())
 		}
+	}
+	if g, ok := c.core.State().Assignment(state.PCSCF, claim.User()); b == nil && ok && g != c.cfg.Group && slices.Index(claim.Identities, claim.User()) == 0 {
+		// The user has just registered, and the front has yet to learn where. The phone sends the request again.
+		r.Layer().Env().After(stateLag, func() { c.challenge(r, a, true) })
+		return
 	}
 	if b == nil {
 		c.noteRefusal(claim.User(), "it sent a %.20q without being registered", r.Message.Method())
@@ -131,7 +137,7 @@ func (c *CSCF) insideDialog(r *transaction.Request, ask bool) {
 		c.forwardFromPhone(r, m, b, "")
 	case b != nil && ask && c.askSuccessor(b, func() { env.Post(func() { c.insideDialog(r, false) }) }):
 	case refused == 407 && !r.Recovered():
-		c.authenticate(r, b.AOR, func() {
+		c.authenticate(r, b.AOR, func(hss.MultimediaAuthAnswer) {
 			m := r.Message.Clone()
 			if _, refused := c.dialogFromPhone(m, r.From, func(*binding, sipmsg.Flow) bool { return true }); refused != 0 {
 				c.refuse(r, refused)
