@@ -78,6 +78,8 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		followers := slices.DeleteFunc(slices.Clone(u.cluster.Nodes), func(n *localcluster.Node) bool { return n == leader })
 		if !r.first() {
 			u.callOverTrunk()
+			u.callFromTheWeb(followers)
+			u.keepMailboxes(followers)
 		}
 
 		u.upgrade(followers[0], today)
@@ -110,6 +112,13 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		upgraded.setPassword(t, "password", "1001", early.Password)
 		upgraded.wantShortName(t, early, true)
 		check(t, u.command(leader, limit))
+		if !r.first() {
+			awaitFiles(t, func() (*api.VoicemailStorage, error) {
+				page, err := leader.Admin.Mailboxes(t.Context(), api.MediaListQuery{})
+				return page.Storage, err
+			})
+			u.kill(followers[0]) // so the messages are read from the files of both nodes
+		}
 
 		if done := u.crowd.Done(); done.Calls == 0 || done.Registrations == 0 {
 			t.Errorf("got the load %+v, want calls and registrations", done)
@@ -123,13 +132,18 @@ type upgrade struct {
 	cluster  *localcluster.Cluster
 	crowd    *crowd.Crowd
 	versions map[string]string // that each node must run
-	outside  *trunkCall        // nil if the release has no trunks
+	checks   []func(step string)
 }
 
 func startUpgrade(t *testing.T, r *release, binary string) *upgrade {
 	t.Helper()
 	spec := localSpec(clusterDomain, 3)
 	spec.Binary, spec.Flood = filepath.Join(e2e.Dir(t), "launcher"), []string{"per_source: 100000"} // all phones are one source
+	for i := range spec.Nodes {
+		if !r.first() {
+			spec.Nodes[i].Setup = []string{"webcall: {balancer_port: 8090}"}
+		}
+	}
 	check(t, os.WriteFile(spec.Binary, []byte(launcher), 0o700))
 	u := &upgrade{t: t, cluster: e2e.Create(t, spec), versions: map[string]string{}}
 	cfg := crowd.Config{
@@ -319,7 +333,13 @@ func (u *upgrade) rehearse(name string, do func() error) {
 	if verdict.Lost() {
 		u.t.Fatalf("%s: %+v", name, verdict)
 	}
-	if u.outside != nil {
-		u.outside.wantAlive(u.t, name)
+	for _, check := range u.checks {
+		check(name)
 	}
+}
+
+// afterEach runs a check now, and after each step.
+func (u *upgrade) afterEach(check func(step string)) {
+	check("the start")
+	u.checks = append(u.checks, check)
 }

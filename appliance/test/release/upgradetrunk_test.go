@@ -55,7 +55,7 @@ func (u *upgrade) callOverTrunk() {
 			t.Fatal(err)
 		}
 	}
-	u.outside = k
+	u.afterEach(func(step string) { k.wantAlive(t, step) })
 }
 
 // wantAlive has each end hold and resume the call and hear the other, and makes a new call.
