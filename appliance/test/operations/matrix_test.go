@@ -48,6 +48,7 @@ var stories = []story{
 		{"n1 is replaced", replace("n1")},
 		{"n1 is killed", duringARecording(kill("n1"))},
 		{"n1 returns", start("n1")},
+		{"it is restored on new machines", restore(false)},
 		{"n1 is removed by force", remove("n1", "--force")},
 	}},
 	{"leaving", false, []row{
@@ -71,7 +72,6 @@ var stories = []story{
 	}},
 	{"restores", false, []row{
 		{"it grows to three nodes", growTo(3)},
-		{"it is restored on new machines", restore(false)},
 		{"it is restored at other addresses", restore(true)},
 		{"the restored node is killed", kill("n1")},
 	}},
