@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"os/exec"
@@ -287,6 +288,15 @@ func TestARingsAudioMigratesAfterTheLastUpgrade(t *testing.T) {
 	for _, pn := range ring[:2] {
 		pn.Binary = e2e.Binary(t)
 		must(t, errors.Join(pn.Stop(), pn.Run()))
+		// The founder of so young a ring may not have stored its peers, and starts alone.
+		eventually.True(t, copyWithin, "the ring is whole", func() bool {
+			listed, _ := pn.Ring(t.Context())
+			share := 0.0
+			for _, m := range listed.PNs {
+				share += m.Share
+			}
+			return len(listed.PNs) == len(ring) && math.Abs(share-1) < 1e-9
+		})
 	}
 	storeAll(t, 0, 10, ring[2], ring[2].WriteBlob)
 	storeAll(t, 10, messages, ring[0], ring[0].WriteBlob)
