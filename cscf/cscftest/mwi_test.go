@@ -164,6 +164,11 @@ func TestASubscriptionFollowsTheMailbox(t *testing.T) {
 		box.has(0, 0)
 		told(w.t, w.Phone, "no 0/0", 200)
 	})
+	test("a removed subscriber's lamp goes out", func(c *ims, box *bobsMessages, w *watcher) {
+		c.Apply(state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "bob"}})
+		box.has(0, 0)
+		w.sees("no 0/0 " + deactivated)
+	})
 	test("an unregistered phone learns no more, and may subscribe again", func(_ *ims, box *bobsMessages, w *watcher) {
 		w.Register("Expires: 0")
 		box.has(2, 0)
@@ -258,6 +263,11 @@ func TestPhonesWithoutASubscriptionGetTheLamp(t *testing.T) {
 		box.list(0)
 		registered(bob)
 		c.Sleep(2 * time.Second)
+		told(t, bob, "no 0/0", 200)
+	})
+	test("the subscriber is removed", func(t *testing.T, c *ims, box *bobsMessages, bob *cscftest.Phone) {
+		c.Apply(state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "bob"}})
+		box.has(0, 0)
 		told(t, bob, "no 0/0", 200)
 	})
 	test("the last voicemail worker is removed", func(t *testing.T, c *ims, box *bobsMessages, bob *cscftest.Phone) {

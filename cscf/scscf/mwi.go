@@ -108,7 +108,7 @@ func (c watched) Mailbox(identity string) notifier.Mailbox {
 
 // Phones implements notifier.Mailboxes.
 func (c watched) Phones(impi string) (phones []notifier.Phone) {
-	if g, _ := c.core.State().Assignment(state.SCSCF, impi); g != c.cfg.Group {
+	if g, assigned := c.core.State().Assignment(state.SCSCF, impi); assigned && g != c.cfg.Group { // a removed subscriber has no group
 		return nil
 	}
 	c.users.mu.RLock()

@@ -45,6 +45,9 @@ func (n *Notifier) notify(s *subscription) {
 		return
 	}
 	body, reason := s.content(r, n.mayWatch(s), now)
+	if body == nil && !s.deactivated && s.Topic.Event == SummaryEvent && n.cfg.Mailboxes.Mailbox(s.Topic.Identity) == (Mailbox{}) {
+		body = r.summary // the lamp of a removed subscriber goes out
+	}
 	shown := view{r.Registration, r.Dialogs}
 	if s.Version++; s.Version == 1 { // a successor must know it even if the response is lost
 		s.Shown = shown
