@@ -29,7 +29,7 @@ func TestCallRecords(t *testing.T) {
 		}
 	}
 	src.SilentWorkers = 1
-	for list, missing := range map[string]string{"cdr": "records are missing", "call": "calls may be missing"} {
+	for list, missing := range map[string]string{"cdr": "records may be missing", "call": "calls may be missing"} {
 		for _, args := range [][]string{nil, {"--json"}} {
 			r := run(t, Hooks{}, "", append([]string{list, "list", "--socket", socket}, args...)...)
 			if r.err != "bellwether: nodes that did not answer, whose "+missing+": 1\n" || strings.Contains(r.out, `"silent": 1`) != (args != nil) {

@@ -132,8 +132,8 @@ func measureBackup(b *testing.B, mailboxes int) {
 	fatalIf(b, err)
 	key, _ := backup.ReadKey(small.Key)
 	base, err := backup.Verify(b.Context(), small.File, key, nil)
-	defer base.Close()
 	fatalIf(b, err)
+	defer base.Close()
 	_, err = backup.Create(b.Context(), file, cfg, "benchmark", base.State, time.Now(), backup.Source{Voicemail: store})
 	fatalIf(b, err)
 

@@ -33,7 +33,7 @@ func TestCallersWhoGiveUpWhileAllNodesAreDownHaveLeftTheirMessages(t *testing.T)
 			k.HangUp()
 		}
 		for _, k := range calls.messages {
-			<-k.ended // its BYE has timed out
+			c.t.Log(<-k.ended) // its BYE has timed out
 		}
 		for _, n := range c.all {
 			n.boot()

@@ -11,6 +11,7 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
+	"bellwether/controller/failover"
 	"bellwether/packaging/soak"
 )
 
@@ -63,7 +64,11 @@ func (c *cluster) sufferWith(habits []phone.Habit, f fault) {
 // streamFailures allows a stream phone the bound of UDP, the delay of its habit, and one
 // retransmission of its SYN or of the caller's INVITE.
 func streamFailures(v crowd.Verdict, udp time.Duration) []string {
-	return v.StreamFailures(func(h phone.Habit) time.Duration { return udp + h.Delay(natExpires) + time.Second })
+	bound := udp + time.Second
+	if udp == leaseEnd+failover.FrontAlone { // the SYN after 3 s is lost too, and the next follows at 7 s (RFC 6298 §5.5)
+		bound = 7*time.Second + handover
+	}
+	return v.StreamFailures(func(h phone.Habit) time.Duration { return bound + h.Delay(natExpires) })
 }
 
 func printTransports(step string, verdicts []crowd.Verdict) {
