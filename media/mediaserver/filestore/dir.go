@@ -104,6 +104,9 @@ func (d *Dir) Read(b kv.Blob) ([]byte, error) {
 	return audioOf(file), nil
 }
 
+// Has reports whether a file is listed. It does not read the file.
+func (d *Dir) Has(b kv.Blob) bool { return d.has(b) }
+
 // Write returns when the file is on disk.
 func (d *Dir) Write(id string, audio []byte) error {
 	b := kv.Blob{ID: id, Size: len(audio)}

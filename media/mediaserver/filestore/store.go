@@ -60,6 +60,7 @@ type Store struct {
 	last       survey // by the last sync
 	shortfalls int    // counts the writes that may have missed a holder
 	migration  error  // why it does not proceed
+	verified   verification
 }
 
 // NewStore returns a Store for a limit in bytes; 0: as much as the disks take. Run keeps its copies.

@@ -141,6 +141,33 @@ func TestAFullStoreCompletesAMessageAndBeginsNone(t *testing.T) {
 	})
 }
 
+func TestFilesThatARestoreHasLeftDoNotFillTheStore(t *testing.T) {
+	simulate(t, func(w *world) {
+		b := w.leave(limit, 0)
+		w.powerOff("a")
+		w.unrefer(b)
+		w.want(w.records.Put(w.Context(), keyOf(b), kv.Record{Name: entryName}), nil)
+		w.start("a")
+		time.Sleep(2 * time.Second)
+		w.leave(limit, 0)
+		w.haveAll("a", "b")
+	})
+}
+
+func TestVerifiedCopiesAreIntact(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.damage("a", w.leave(1000, month))
+		w.damage("b", w.leave(1000, month))
+		if w.powerOff("b"); w.active().Verified(w.Context()) {
+			w.Error("verified without the standby")
+		}
+		if w.start("b"); !w.active().Verified(w.Context()) {
+			w.Error("not verified")
+		}
+		w.haveAll("a", "b")
+	})
+}
+
 func TestAudioNeverFillsADisk(t *testing.T) {
 	simulate(t, func(w *world) {
 		free := func(node string, mb uint64) {

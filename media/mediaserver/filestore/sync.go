@@ -131,6 +131,7 @@ func (s *Store) sync(ctx context.Context, found, last survey) survey {
 func (r *round) compare(ctx context.Context) {
 	entries, chunked := r.owned()
 	r.chunked = len(chunked)
+	r.markOrphans(entries)
 	keep, drop := map[string][]kv.Blob{r.node.cfg.Self: nil}, map[string][]kv.Blob{}
 	if r.view.Upgraded && r.view.Standby != "" {
 		keep[r.view.Standby] = nil
@@ -164,6 +165,16 @@ func (r *round) compare(ctx context.Context) {
 	for node, blobs := range drop {
 		for page := range slices.Chunk(blobs, claimPage) {
 			r.ask(ctx, node, about(sweepOp, page...))
+		}
+	}
+}
+
+// markOrphans keeps the files that a restore has left without an entry from counting against the limit.
+func (r *round) markOrphans(entries map[kv.Blob]entry) {
+	for _, b := range r.node.dir.list(func(_ kv.Blob, f fileState) bool { return f.checked == 0 }) {
+		_, entered := entries[b]
+		if _, _, err := r.host.Holders(keyOf(b)); err == nil && !entered {
+			r.node.dir.checked(b, false)
 		}
 	}
 }

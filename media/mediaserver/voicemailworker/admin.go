@@ -13,13 +13,20 @@ import (
 	"bellwether/media/mediaserver/voicemail"
 )
 
-const queryTimeout = 20 * time.Second
+const (
+	queryTimeout = 20 * time.Second
+	// verifyQuery comes from the plan of a node that leaves. The answer is a JSON boolean.
+	verifyQuery = "verify audio"
+)
 
 // Respond implements role.Responder: it answers an api.MediaQuery, whose user is
 // canonical, with an api.MediaReply.
 func (g *group) Respond(query []byte) ([]byte, error) {
 	if rest, ok := cutStoreQuery(query); ok {
 		return g.respondStore(rest)
+	}
+	if string(query) == verifyQuery {
+		return json.Marshal(g.store.files == nil || g.store.files.Verified(g.ctx))
 	}
 	var q api.MediaQuery
 	if err := json.Unmarshal(query, &q); err != nil {
@@ -39,6 +46,9 @@ func (g *group) Respond(query []byte) ([]byte, error) {
 }
 
 func (g *group) answer(ctx context.Context, q api.MediaQuery) (result any, err error) {
+	if err := g.checkLoaded(ctx, q); err != nil {
+		return nil, err
+	}
 	admin := g.admin
 	admin.Storage = func(context.Context) *api.VoicemailStorage { return new(g.store.Storage()) }
 	admin.Vacant = func(_ context.Context, aor string) bool { return g.env.State().OwnerOf(aor) == state.Owner{} }

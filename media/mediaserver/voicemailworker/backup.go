@@ -2,6 +2,7 @@ package voicemailworker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,9 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -22,6 +26,32 @@ const (
 
 // RestoringSetting is set while a restore fills the store. The worker withdraws no mailbox meanwhile.
 const RestoringSetting = restoringSetting
+
+// unloaded reports whether a restore has yet to load the mailbox or attendant of an identity.
+func (g *group) unloaded(identity string) bool {
+	st, none := g.env.State(), state.UserServices{}
+	_, restoring := st.Setting(restoringSetting)
+	return restoring && st.UserServices(identity) != none && mediaserver.Services(g.store.records(identity)) == none
+}
+
+// checkLoaded refuses a query that would take what a restore has yet to load for absent, or
+// that the load could undo.
+func (g *group) checkLoaded(ctx context.Context, q api.MediaQuery) error {
+	const advice = "try again; 'bellwether status' shows the progress"
+	waits := g.unloaded(q.User)
+	switch _, restoring := g.env.State().Setting(restoringSetting); {
+	case !restoring:
+	case q.Op == api.RemoveMailbox || q.Op == api.RemoveAttendant:
+		return api.Errorf(api.Unavailable, "a restore has yet to load some voicemail, and could bring %s back", q.User).Advise(advice)
+	case q.User == "":
+		keys, _ := g.store.Keys(ctx, "", 1)
+		waits = len(keys) == 0
+	}
+	if !waits {
+		return nil
+	}
+	return api.Errorf(api.Unavailable, "a restore has yet to load %s", cmp.Or(q.User, "the mailboxes and attendants")).Advise(advice)
+}
 
 type storeOp string
 

@@ -145,7 +145,7 @@ func (g *group) publish(ctx context.Context, st *state.State, users map[string]s
 
 // setAsideVacated follows the subscribers who have lost an identity.
 func (g *group) setAsideVacated(ctx context.Context) error {
-	return g.reconcile(ctx, g.env.State().Vacated(reconcileBatch)...)
+	return g.reconcile(ctx, slices.DeleteFunc(g.env.State().Vacated(reconcileBatch), g.unloaded)...)
 }
 
 // audit reconciles all keys of the store, and all identities that have services.

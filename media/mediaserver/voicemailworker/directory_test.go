@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -190,6 +191,37 @@ func TestAStoreThatIsLoadedLateLosesNothing(t *testing.T) {
 		put(t, d.store, user, nil, saved...)
 		if d.serve(); !d.st.UserServices(user).Mailbox() {
 			t.Error("a mailbox that was loaded later takes no calls")
+		}
+	})
+}
+
+func TestAMailboxIsNotChangedBeforeItIsLoaded(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		d := newDirectory(t, local("ann", user), local("eve", "sip:eve@example.org"), upgrade)
+		d.ask(api.SetMailbox, user)
+		saved, env := d.store.records(user), d.env
+		env.Store = newEnv(t).Store
+		d.store = loadStore(env, 1<<20)
+		d.admin.Store = d.store
+		d.apply(state.Command{Set: &state.Set{Name: restoringSetting, Value: "x"}})
+		waits := func(op api.MediaOp, user string) {
+			t.Helper()
+			if _, err := d.answer(t.Context(), api.MediaQuery{Op: op, User: user}); !strings.Contains(fmt.Sprint(err), "yet to load") {
+				t.Errorf("%v: %v", op, err)
+			}
+		}
+		waits(api.ListMailboxes, "")
+		waits(api.ShowMailbox, user)
+		waits(api.SetMailbox, user)
+		d.ask(api.SetMailbox, "sip:eve@example.org")
+		waits(api.RemoveMailbox, "sip:eve@example.org")
+		d.apply(removeAnn, local("ben", user))
+		d.ask(api.ListMailboxes, "")
+		waits(api.SetMailbox, user)
+		put(t, d.store, user, nil, saved...)
+		d.ask(api.SetMailbox, user)
+		if all := d.ask(api.ListMailboxes, "").(api.MailboxPage).Mailboxes; len(all) != 3 {
+			t.Errorf("got %+v, want those of ann, ben and eve", all)
 		}
 	})
 }
