@@ -1,6 +1,10 @@
 package backend
 
 import (
+	"context"
+	"time"
+
+	"bellwether/controller/api"
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/state"
 )
@@ -16,4 +20,17 @@ func (s *Backend) noteAudioCopies(v *plan.View) {
 	standby, paired := v.State.Worker(g.Standby())
 	v.AudioStored, v.AudioMissing = storage.Bytes > 0 || storage.Uncopied > 0, storage.Missing > 0
 	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || paired && g.Synced && !v.AudioMissing && storage.Standby != standby.Node
+}
+
+// verifyAudioCopies has the pair read its files before a node leaves that may have the only intact ones.
+func (s *Backend) verifyAudioCopies(ctx context.Context, v *plan.View, r api.PlanRequest) {
+	leaves := (r.Kind == api.NodeRemove || r.Kind == api.NodeReplace) && v.Workers[r.Target]
+	if !leaves || !v.AudioStored || v.AudioUncopied || v.State.Schema() < state.RehomeVersion {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	g, _ := v.State.VoicemailGroup()
+	reply, err := s.cfg.Hub.Query(ctx, g.ID, []byte("verify audio"))
+	v.AudioUncopied = err != nil || string(reply) != "true"
 }

@@ -41,6 +41,7 @@ func (s *Backend) members(st *state.State) state.Membership {
 func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (*plan.Plan, error) {
 	v := s.view(ctx, who)
 	s.noteAudioCopies(&v)
+	s.verifyAudioCopies(ctx, &v, r)
 	if r.Kind == api.NodeRemove {
 		v.Phones, v.Uncounted = s.countPhones(ctx, v.State)
 		s.countRemaining(ctx, &v, r.Target)

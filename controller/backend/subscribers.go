@@ -101,6 +101,9 @@ func (s *Backend) AddSubscriber(ctx context.Context, n api.NewSubscriber, replac
 			return err
 		}
 	}
+	if err := inheritsMailbox(st, sub); err != nil {
+		return err
+	}
 	refusal := s.Propose(context.WithoutCancel(ctx), state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}, New: !replace}})
 	if refusal == nil {
 		what := "subscriber add"
@@ -214,6 +217,9 @@ func (s *Backend) ImportSubscribers(ctx context.Context, all []api.NewSubscriber
 	subs := make([]state.Subscriber, 0, len(all))
 	for _, n := range all {
 		sub, err := s.stored(n)
+		if err == nil {
+			err = inheritsMailbox(st, sub)
+		}
 		if err != nil {
 			return api.ImportResult{}, err.OnLine(n.Line)
 		}

@@ -86,6 +86,21 @@ func mailboxesOf(st *state.State, sub state.Subscriber) (identities []string) {
 	return identities
 }
 
+// inheritsMailbox refuses to give away an identity with a mailbox during an upgrade: a voicemail
+// worker of version 0.1.0 sets none aside.
+func inheritsMailbox(st *state.State, sub state.Subscriber) *api.Error {
+	if st.Schema() >= state.ServicesVersion {
+		return nil
+	}
+	for _, identity := range mailboxesOf(st, sub) {
+		if st.OwnerOf(identity).IMPI != sub.IMPI {
+			return api.Errorf(api.Conflict, "%s still has the mailbox of another subscriber", identity).
+				Advise("finish the upgrade first, which sets a former subscriber's mailbox aside")
+		}
+	}
+	return nil
+}
+
 // mediaUser returns the canonical SIP URI that a query is about, or the name of a mailbox that
 // is set aside. Only setting a mailbox needs a subscriber.
 func mediaUser(st *state.State, network home.Network, q api.MediaQuery) (string, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -86,7 +87,9 @@ func (m *maker) evacuateMailboxes(n state.Node, force, forced bool) error {
 		m.wait("%s", mustUpgrade)
 	case !m.v.Workers[b.active.Node] && !force:
 		m.wait("the mailboxes have no service; start node %s, or repeat the command with --force", b.active.Node)
-	case up && m.v.AudioUncopied:
+	case up && m.v.AudioMissing: // it may have just returned with that audio
+		m.wait("missing voicemail audio must be fetched; start or remove any node that is down")
+	case (up || !forced && !m.v.AudioMissing) && m.v.AudioUncopied:
 		m.wait("the audio of the mailboxes must be copied to the other nodes")
 	case !up && m.v.AudioMissing && !force:
 		m.wait("some voicemail audio is only on a node that is down; start %s, or discard the audio with --force", n.Name)
@@ -139,6 +142,26 @@ func (m *maker) refuseOnlyCopy(b mailboxes) error {
 	return err.Advise("try again when 'bellwether worker list' shows another node's voicemail worker in service and in sync")
 }
 
+// restoringSetting is voicemailworker.RestoringSetting. It begins with the name of the loading node.
+const restoringSetting = "backup.restoring"
+
+// checkRestore keeps a node that has yet to load the voicemail of a backup.
+func (m *maker) checkRestore(node string, force bool) error {
+	if value, _ := m.v.State.Setting(restoringSetting); !strings.HasPrefix(value, node+" ") {
+		return nil
+	}
+	err := api.Errorf(api.Conflict, "node %s has yet to load the voicemail of a restored backup", node)
+	switch {
+	case m.v.Up[node]:
+		return err.Advise("try again when the alarm restore_unfinished has cleared")
+	case !force:
+		return err.Advise("start it").OrForce()
+	}
+	m.lose("the restored voicemail that %s has not loaded", node)
+	m.set(restoringSetting, "", "end the restore")
+	return nil
+}
+
 // checkMailboxes is the part of a node's replacement that keeps the mailboxes.
 func (m *maker) checkMailboxes(n state.Node, force bool) error {
 	b, ok := m.mailboxes()
@@ -146,9 +169,9 @@ func (m *maker) checkMailboxes(n state.Node, force bool) error {
 	case !ok || !m.hasVoicemail(n.Name):
 	case up && here && (!b.Synced || !m.v.Workers[b.standby.Node]):
 		return m.refuseOnlyCopy(b)
-	case up && m.v.AudioUncopied:
+	case up && (m.v.AudioUncopied || m.v.AudioMissing):
 		return api.Errorf(api.Conflict, "node %s may have voicemail audio that no other node has yet", n.Name).
-			Advise("try again when it is copied; if that lasts, see 'bellwether status', or stop the node to give it up")
+			Advise("try again when it is copied and verified; if that lasts, see 'bellwether status', or stop the node to give it up")
 	case here && !m.v.Up[n.Name] && force:
 		return m.abandonActive(b)
 	case here && !b.Synced:

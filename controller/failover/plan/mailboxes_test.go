@@ -67,7 +67,13 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		"uncopied": func(c *members) { c.AudioUncopied = true },
 		"missing":  func(c *members) { c.AudioMissing = true },
 		"single":   func(c *members) { c.callRecords("n1") },
-		"holder":   func(c *members) { c.callRecords("n3", "n1") },
+		"loading":  func(c *members) { c.commit(state.Command{Set: &state.Set{Name: restoringSetting, Value: "n1 x.tar"}}) },
+		"aside": func(c *members) {
+			cmds, _ := c.State.PublishServices(map[string]state.UserServices{"sip:100@x": {}})
+			c.commit(cmds[0])
+			c.AudioStored = true
+		},
+		"holder": func(c *members) { c.callRecords("n3", "n1") },
 	}
 	for _, tt := range []struct {
 		facts, plan string // "!" is --force
@@ -99,6 +105,16 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		{"paired moved down single", "node replace", "revoke", "call records", "v1"},
 		{"behind down", "node replace!", "from v1 to v2", "that v2 lacks", "v1"},
 		{"paired moved drained", "worker remove", "v2 keeps its group", "", "v2"},
+		{"paired begun moved repaired missing", "node remove!", "audio must be fetched", "", "v1"},
+		{"paired moved down begun uncopied", "node remove", "must be copied", "", "v1"},
+		{"paired missing", "node replace!", "refused: node n1 may have voicemail audio", "", "v1"},
+		{"paired loading", "node remove!", "refused: node n1 has yet to load", "", "v1"},
+		{"paired loading", "node replace!", "refused: node n1 has yet to load", "", "v1"},
+		{"paired begun moved repaired loading", "node remove", "has yet to load", "", "v1"},
+		{"paired moved down loading", "node replace", "refused: node n1 has yet to load", "", "v1"},
+		{"paired moved down loading", "node replace!", "end the restore", "restored voicemail", "v1"},
+		{"aside drained", "worker remove", "delete the group's records", "set aside", ""},
+		{"aside paired moved drained", "worker remove", "v2 keeps its group", "", "v2"},
 		{"beside drained", "worker remove", "v2 keeps its group", "", "v2"},
 		{"drained", "worker remove!", "refused: only worker v1 has all", "", "v1"},
 		{"behind down unserved", "worker remove", "refused: worker v1 has all mailboxes and attendants, and is down", "", "v1"},

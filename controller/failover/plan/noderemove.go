@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -32,7 +33,7 @@ func (m *maker) removeMember(name string, force bool) error {
 	}
 	m.p.Removal = &api.Removal{Begun: st.Leaving(name), Waiting: []string{}}
 	m.p.Basis["the removal"] = map[bool]string{false: "not in progress", true: "in progress"}[st.Leaving(name)]
-	if err := m.checkLeave(name); err != nil && !st.Leaving(name) {
+	if err := cmp.Or(m.checkLeave(name), m.checkRestore(name, force)); err != nil && !st.Leaving(name) {
 		return err
 	} else if err != nil {
 		m.wait("%v", err)

@@ -13,7 +13,7 @@ import (
 // node is cut off at once, so it can neither run the plan nor report the result.
 func (m *maker) replaceNode(n state.Node, r api.PlanRequest) error {
 	revoke := membership.Replace(n.Name, time.UnixMilli(m.v.At))
-	if err := m.checkReplace(n, revoke); err != nil {
+	if err := cmp.Or(m.checkReplace(n, revoke), m.checkRestore(n.Name, r.Force)); err != nil {
 		return err
 	}
 	if n.Witness() {

@@ -284,7 +284,11 @@ func (m *maker) forget(w state.Worker) {
 	}
 	g, _ := m.v.State.Group(w.Group)
 	c := &state.Command{RemoveWorker: &state.RemoveWorker{ID: w.ID, Unserved: g.MayHaveRecords()}}
-	if b, _ := m.mailboxes(); g.Kind.RecordsOnly() && (g.Kind != state.Voicemail || g.ID == b.ID) {
+	b, inUse := m.mailboxes()
+	if g.ID == b.ID && !inUse && m.v.AudioStored {
+		m.lose("the mailboxes that are set aside, with their messages")
+	}
+	if g.Kind.RecordsOnly() && (g.Kind != state.Voicemail || g.ID == b.ID) {
 		m.exposed = append(m.exposed, g.ID)
 		m.step(Step{Command: c}, "remove worker %s and its group, and delete the group's records", w.ID)
 		return
