@@ -362,7 +362,6 @@ func (a *app) backupRestore() *cobra.Command {
 			}
 			if !a.json {
 				a.printManifest(m)
-				fmt.Fprintf(a.out, "Plan         node %s starts alone with this state; raft and store in %s are set aside\n", cfg.Node.Name, clean(cfg.Node.DataDir))
 				a.printRestorePlan(b, cfg)
 				a.printMove(cfg, move)
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"path/filepath"
 	"strings"
 
 	"bellwether/appliance/config"
@@ -41,6 +42,11 @@ func (a *app) printContents(c api.BackupContents) {
 // printRestorePlan says what a restore does with users' data.
 func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 	m, node := b.Manifest, cfg.Node.Name
+	plan := "node " + node + " starts alone with this state"
+	if dir := cfg.Node.DataDir; exists(filepath.Join(dir, "raft")) || exists(filepath.Join(dir, "store")) {
+		plan += "; raft and store in " + dir + " are set aside"
+	}
+	a.printItem("Plan", plan)
 	if id := backup.NewVoicemailWorker(b.State, node); id != "" {
 		a.printItem("Adds", "the voicemail worker "+id+" on "+node+", so that voicemail needs no other node")
 	}
@@ -51,7 +57,7 @@ func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 		}
 		a.printItem("Loads", "mailboxes and attendants "+when+";", "'bellwether status' shows the progress")
 	}
-	a.printItem("Keeps", "the call records that are on the nodes' disks")
+	a.printItem("Keeps", "the call records of any machine that still has its disk")
 	loses := []string{"messages left, and all changes made, after " + stamp(m.Made)}
 	if m.Format < backup.Format {
 		loses = append(loses, "all mailboxes, messages and attendants, also on intact machines")

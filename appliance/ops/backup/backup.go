@@ -277,7 +277,7 @@ func unassigned(st *state.State, node string) *state.State {
 			all = append(all, state.Command{SetSynced: &state.SetSynced{Group: g.ID, Epoch: g.Epoch, Standby: g.Standby()}})
 		}
 	}
-	return takeOverSingletons(apply(st, append(all, intoService(st, node)...)...), node)
+	return unserveOthers(takeOverSingletons(apply(st, append(all, intoService(st, node)...)...), node), node)
 }
 
 // Target is the node on which a backup is restored.

@@ -28,8 +28,12 @@ func uncopiedMark(file string) string {
 }
 
 // SetHook sets the program that copies each backup, "" for none, and retries what has failed.
+// It ends a run of another program.
 func (k *Keeper) SetHook(program string) {
-	k.hook.Store(&program)
+	changed := *k.hook.Swap(&program) != program
+	if stop := k.stopHook.Load(); changed && stop != nil {
+		(*stop)()
+	}
 	k.wakeHook()
 }
 
@@ -44,14 +48,17 @@ func (k *Keeper) wakeHook() {
 func (k *Keeper) runHook(ctx context.Context) {
 	for wait := firstHookRetry; ; {
 		var retry <-chan time.Time
-		if err := k.copyMarked(ctx); err == nil {
+		run, stop := context.WithCancel(ctx)
+		k.stopHook.Store(&stop)
+		if err := k.copyMarked(run); err == nil {
 			k.clear(alarm.BackupHookFailed)
 			wait = firstHookRetry
-		} else if ctx.Err() == nil {
+		} else if run.Err() == nil {
 			k.Log.Error("copy a backup", "err", err)
 			k.raise(alarm.BackupHookFailed, err.Error())
 			retry, wait = time.After(wait), min(2*wait, lastHookRetry)
 		}
+		stop()
 		select {
 		case <-ctx.Done():
 			return

@@ -44,6 +44,18 @@ func takeOverSingletons(st *state.State, node string) *state.State {
 	return st
 }
 
+// unserveOthers keeps users from being assigned to the CSCFs of nodes that have not returned.
+// The leader resumes each group as soon as its node is up.
+func unserveOthers(st *state.State, node string) *state.State {
+	var cmds []state.Command
+	for g := range st.Groups() {
+		if g.Kind.Is(state.Default) && g.Serving != "" && st.ActiveNode(g.ID) != node {
+			cmds = append(cmds, state.Command{Unserve: &state.Unserve{Group: g.ID, Epoch: g.Epoch, At: time.Now().UnixMilli()}})
+		}
+	}
+	return apply(st, cmds...)
+}
+
 // NewVoicemailWorker returns the id of the worker that a restore adds to a node; "" if it adds none.
 func NewVoicemailWorker(st *state.State, node string) string {
 	if _, used := st.VoicemailGroup(); !used || workerOn(st, node, state.Voicemail) != "" {

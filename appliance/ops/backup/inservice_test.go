@@ -28,4 +28,7 @@ func TestABackupOfADrainedNodeRestoresOneThatServes(t *testing.T) {
 	if w, _ := st.Worker("s1"); st.ActiveNode(w.Group) != "n1" || st.Holder("n1") != "n1" || w.Mode != "" {
 		t.Errorf("the group is on %q, the address on %q, and the worker is %q", st.ActiveNode(w.Group), st.Holder("n1"), w.Mode)
 	}
+	if g, _ := st.Group(2); g.Serving != "" || g.Last != "s2" {
+		t.Errorf("the group of the absent node is %+v, so it gets users or does not resume", g)
+	}
 }

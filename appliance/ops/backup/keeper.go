@@ -42,6 +42,8 @@ type Keeper struct {
 	hookDue       chan struct{}
 	hook, copying atomic.Pointer[string] // the program, and the file that it is given
 	progress      atomic.Pointer[api.BackupProgress]
+	stopHook      atomic.Pointer[context.CancelFunc]
+	unrestored    bool // a load has left something out; only for finishRestore
 
 	mu     sync.Mutex
 	alarms map[string]api.Alarm

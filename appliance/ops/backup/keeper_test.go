@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/mediaserver/voicemail"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/virtualtime"
 )
 
@@ -311,4 +313,22 @@ func TestTheHookIsRetriedAcrossARestartAndGetsAWholeBackup(t *testing.T) {
 			t.Errorf("the further copies are %+v", copies)
 		}
 	})
+}
+
+func TestAnotherHookEndsOneThatHangs(t *testing.T) {
+	o, dir := emptyOffice(t), t.TempDir()
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	hooks := []string{dir + "/first", dir + "/second"}
+	for _, hook := range hooks {
+		must(t, os.WriteFile(hook, []byte("#!/bin/sh\n: >\"$0.ran\"\nexec sleep 999\n"), 0o700))
+	}
+	o.SetHook(hooks[0])
+	o.backUp()
+	wg.Go(func() { o.runHook(t.Context()) })
+	for _, hook := range hooks {
+		o.SetHook(hook)
+		eventually.NoError(t, time.Minute, func() error { return os.Remove(hook + ".ran") })
+	}
+	o.wantAlarm("")
 }

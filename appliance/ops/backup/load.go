@@ -25,12 +25,20 @@ import (
 
 const (
 	loadRetry = time.Second
-	loadWidth = 4 // recordings that wait for the disks at a time
+	// replayTime is for the state of a starting node, which may show a restore that has ended.
+	replayTime = 10 * time.Second
+	loadWidth  = 4 // recordings that wait for the disks at a time
 )
 
 // finishRestore loads the voicemail that a restore has staged here. It tries until ctx ends.
 func (k *Keeper) finishRestore(ctx context.Context) {
-	defer k.clear(alarm.RestoreUnfinished)
+	defer func() {
+		if k.unrestored {
+			k.raise(alarm.RestoreUnfinished, "some voicemail of the backup was not loaded, see the log; repeat 'bellwether backup restore', or restart the node to accept the loss")
+		} else {
+			k.clear(alarm.RestoreUnfinished)
+		}
+	}()
 	for said := ""; ; {
 		err := k.loadStaged(ctx)
 		if err == nil || ctx.Err() != nil {
@@ -53,17 +61,20 @@ func (k *Keeper) loadStaged(ctx context.Context) error {
 	node, name := restoring(st)
 	_, member := st.Node(node)
 	own, file := node == k.Config.Node.Name, filepath.Join(stageDir(dataDir), name)
-	if _, err := os.Stat(file); own && !errors.Is(err, fs.ErrNotExist) {
-		err := load(ctx, file, KeyOf(st), k.Voicemail, func(_ string, done, total int64) {
-			k.raise(alarm.RestoreUnfinished, fmt.Sprintf("%d of %d MB of the restored voicemail are loaded", done>>20, megabytes(total)))
-		})
-		if err != nil {
+	_, err := os.Stat(file)
+	switch {
+	case own && !errors.Is(err, fs.ErrNotExist):
+		if err := k.load(ctx, file, KeyOf(st)); errors.Is(err, ErrDamaged) {
+			return fmt.Errorf("%s is damaged; repeat 'bellwether backup restore'", file)
+		} else if err != nil {
 			return err
 		}
 		k.Log.Info("the restored voicemail is loaded")
-	}
-	if own || node != "" && !member {
-		if err := k.Propose(ctx, state.Command{Set: &state.Set{Name: restoringSetting}}); err != nil {
+		if err := k.endRestore(ctx); err != nil {
+			return err
+		}
+	case own || node != "" && !member:
+		if err := k.giveUp(ctx); err != nil {
 			return err
 		}
 	}
@@ -73,11 +84,34 @@ func (k *Keeper) loadStaged(ctx context.Context) error {
 	return unstage(dataDir, "")
 }
 
+func (k *Keeper) endRestore(ctx context.Context) error {
+	return k.Propose(ctx, state.Command{Set: &state.Set{Name: restoringSetting}})
+}
+
+// giveUp ends a restore whose staged file is gone.
+func (k *Keeper) giveUp(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(replayTime):
+	}
+	node, _ := restoring(k.State())
+	if node == "" {
+		return nil
+	}
+	if err := k.endRestore(ctx); err != nil {
+		return err
+	}
+	k.unrestored = true
+	k.Log.Error("the rest of the restored voicemail is not loaded: the folder restore is gone", "of", node)
+	return nil
+}
+
 // load adds the voicemail of a staged file to a store that is in use: first all that does not
 // expire, so that PINs and attendants work soon, then the messages. It continues where it has
 // stopped, so that what a user has deleted meanwhile does not return.
-func load(ctx context.Context, file string, key Key, to Store, progress Progress) error {
-	if _, err := to.Keys(ctx, "", 1); err != nil { // cheaper to repeat than reading the index
+func (k *Keeper) load(ctx context.Context, file string, key Key) error {
+	if _, err := k.Voicemail.Keys(ctx, "", 1); err != nil { // cheaper to repeat than reading the index
 		return err
 	}
 	var open openFiles
@@ -90,7 +124,14 @@ func load(ctx context.Context, file string, key Key, to Store, progress Progress
 	if err != nil {
 		return err
 	}
-	l := loader{contents: c, to: to, progress: progress.begin(ctx, "loaded", 0), cursor: file + ".loaded"}
+	progress := Progress(func(_ string, done, total int64) {
+		k.raise(alarm.RestoreUnfinished, fmt.Sprintf("%d of %d MB of the restored voicemail are loaded", done>>20, megabytes(total)))
+	})
+	skipped := func(key string) {
+		k.unrestored = true
+		k.Log.Error("a restored recording is damaged, and is skipped", "of", key, "file", file)
+	}
+	l := loader{contents: c, to: k.Voicemail, skipped: skipped, progress: progress.begin(ctx, "loaded", 0), cursor: file + ".loaded"}
 	for b := range c.audio {
 		l.progress.total += int64(b.Size)
 	}
@@ -110,6 +151,7 @@ type loader struct {
 	contents
 	to       Store
 	progress *meter
+	skipped  func(key string)
 
 	cursor             string // the file with the number of steps that are done
 	steps, done, saved int
@@ -125,8 +167,10 @@ func (l *loader) saveCursor() {
 
 // step loads the records of a key that expire, or the others.
 func (l *loader) step(ctx context.Context, s savedKey, expiring bool) error {
-	all := l.usable(s, time.Now())
-	records := slices.DeleteFunc(slices.Clone(all), func(r kv.Record) bool { return (r.TTL != 0) != expiring })
+	due := func() []kv.Record {
+		return slices.DeleteFunc(l.usable(s, time.Now()), func(r kv.Record) bool { return (r.TTL != 0) != expiring })
+	}
+	records := due()
 	size := 0
 	for _, ref := range mediaserver.Blobs(records) {
 		size += ref.Size
@@ -135,7 +179,10 @@ func (l *loader) step(ctx context.Context, s savedKey, expiring bool) error {
 		l.progress.done += int64(size)
 		return ctx.Err()
 	}
-	if err := l.put(ctx, s.Key, all, records); err != nil {
+	if err := l.writeAudio(ctx, s.Key, mediaserver.Blobs(records)); err != nil {
+		return err
+	}
+	if err := l.put(ctx, s.Key, l.usable(s, time.Now()), due()); err != nil {
 		return err
 	}
 	if l.done = l.steps; time.Since(l.savedAt) >= time.Second {
@@ -146,9 +193,6 @@ func (l *loader) step(ctx context.Context, s savedKey, expiring bool) error {
 
 // put stores records, which are some of all that the backup has of a key.
 func (l *loader) put(ctx context.Context, key string, all, records []kv.Record) error {
-	if err := l.writeAudio(ctx, mediaserver.Blobs(records)); err != nil {
-		return err
-	}
 	current, err := l.to.Get(ctx, key)
 	if key, records = voicemail.ToRestore(key, records, all, current); err != nil || len(records) == 0 {
 		return err
@@ -156,18 +200,23 @@ func (l *loader) put(ctx context.Context, key string, all, records []kv.Record) 
 	return l.to.Put(ctx, key, records...)
 }
 
-func (l *loader) writeAudio(ctx context.Context, refs []kv.Ref) error {
+// writeAudio drops damaged recordings from the contents, so that their records are not usable.
+func (l *loader) writeAudio(ctx context.Context, key string, refs []kv.Ref) error {
 	writes, ctx := errgroup.WithContext(ctx)
 	writes.SetLimit(loadWidth)
 	for _, ref := range refs {
-		if o, ok := l.recording(ref.Blob); ok {
-			writes.Go(func() error {
-				data, err := l.read(o)
-				if err = cmp.Or(ctx.Err(), err); err != nil {
-					return err
-				}
-				return l.to.WriteBlob(ctx, ref.ID, data, ref.TTL)
-			})
+		o, ok := l.recording(ref.Blob)
+		if !ok {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return cmp.Or(writes.Wait(), err)
+		}
+		if data, err := l.read(o); err == nil {
+			writes.Go(func() error { return l.to.WriteBlob(ctx, ref.ID, data, ref.TTL) })
+		} else {
+			delete(l.audio, ref.Blob)
+			l.skipped(key)
 		}
 	}
 	return writes.Wait()

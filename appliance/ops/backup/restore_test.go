@@ -133,10 +133,38 @@ func TestAnInterruptedLoadContinuesAndRespectsLaterChanges(t *testing.T) {
 	}
 }
 
+func TestALoadSkipsWhatIsDamagedAndSaysSo(t *testing.T) {
+	for name, gone := range map[string]bool{"a recording is damaged": false, "the file is gone": true} {
+		t.Run(name, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
+				o := emptyOffice(t)
+				must(t, o.restore(newOffice(t).backUp()))
+				_, file := restoring(o.st)
+				file = filepath.Join(stageDir(o.Config.Node.DataDir), file)
+				data, err := os.ReadFile(file)
+				must(t, err, os.Remove(file))
+				if data[len(data)/4] ^= 1; !gone {
+					must(t, os.WriteFile(file, data, 0o600))
+				}
+				o.start()
+				pass(2 * checkEvery)
+				o.wantAlarm("was not loaded")
+				if a, b := o.mailbox(alice), o.mailbox(bob); !gone && (!a.HasPIN() || !b.HasPIN() || len(a.Messages)+len(b.Messages) != 1) {
+					t.Errorf("the mailboxes have %v and %v", a.Messages, b.Messages)
+				}
+			})
+		})
+	}
+}
+
 func TestARestoreThatCannotFinishChangesNothing(t *testing.T) {
 	b := opened(t, newOffice(t).backUp())
 	for name, fault := range map[string]func(*office, *Target, context.CancelFunc){
 		"no room for the load": func(o *office, _ *Target, _ context.CancelFunc) { o.capacity = 4 << 20 },
+		"other audio takes the room": func(o *office, to *Target, _ context.CancelFunc) {
+			o.capacity = 7 << 20
+			must(o.t, os.Mkdir(to.DataDir+"/voicemail", 0o700), os.WriteFile(to.DataDir+"/voicemail/other", noise(3<<20), 0o600))
+		},
 		"the disk fills": func(o *office, to *Target, _ context.CancelFunc) {
 			to.Progress = func(string, int64, int64) { o.capacity = 1 << 20 }
 		},
@@ -148,8 +176,9 @@ func TestARestoreThatCannotFinishChangesNothing(t *testing.T) {
 			o := emptyOffice(t)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			to, before := o.target(), o.usedBytes()
+			to := o.target()
 			fault(o, &to, cancel)
+			before := o.usedBytes()
 			if _, err := b.Restore(ctx, to); !diskspace.Exhausted(err) && !errors.Is(err, context.Canceled) || o.usedBytes() != before {
 				t.Errorf("%v; %d bytes are used, and were %d", err, o.usedBytes(), before)
 			}

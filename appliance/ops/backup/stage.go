@@ -14,8 +14,10 @@ import (
 	"strings"
 
 	"bellwether/appliance/sys/durable"
+	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr/replica"
+	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/voicemailworker"
 )
 
@@ -63,7 +65,7 @@ func (b Backup) stage(ctx context.Context, to Target) (undo func(), err error) {
 	var need int64
 	if n, _ := b.State.Node(to.Node); !n.Witness() {
 		calls = b.contents.callFiles()
-		need = max(0, audio-used(to.DataDir, "voicemail")) + max(0, sizeOf(slices.Concat(calls...))-used(to.DataDir, replica.OwnDir, replica.CopiesDir))
+		need = b.newAudio(to.DataDir) + max(0, sizeOf(slices.Concat(calls...))-used(to.DataDir, replica.OwnDir, replica.CopiesDir))
 	}
 	if fresh {
 		need += audio
@@ -84,6 +86,17 @@ func (b Backup) stage(ctx context.Context, to Target) (undo func(), err error) {
 		}
 	}
 	return undo, nil
+}
+
+// newAudio returns the bytes of the recordings that a node does not have.
+func (b Backup) newAudio(dataDir string) (size int64) {
+	dir := filestore.OpenDir(machine.Machine{}, filepath.Join(dataDir, filestore.Folder))
+	for blob := range b.contents.audio {
+		if _, ok := b.contents.recording(blob); ok && !dir.Has(blob) {
+			size += int64(blob.Size)
+		}
+	}
+	return size
 }
 
 // used returns the bytes in folders of the data directory. A restore needs no second copy of them.

@@ -352,7 +352,7 @@ func TestABackupIsBroughtBack(t *testing.T) {
 	if after, err := os.ReadDir(n.DataDir()); err != nil || len(after) != len(before) {
 		t.Errorf("it changed %v to %v, %v", before, after, err)
 	}
-	if r := restore(file); r.code != 0 || strings.Count(r.out, "set aside: ") != 2 || !strings.Contains(r.out, "all mailboxes, messages and attendants") {
+	if r := restore(file); r.code != 0 || strings.Count(r.out, "set aside: ") != 2 || !strings.Contains(r.out, "messages left, and all changes made, after") {
 		t.Errorf("a whole one: %+v", r)
 	}
 	if err := n.Start(); err != nil {

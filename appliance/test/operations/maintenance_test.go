@@ -160,8 +160,8 @@ func restore(elsewhere bool) func(*office) {
 		}
 		o.doAt(n1, line)
 		o.must(n1.Start())
+		o.connect(n1) // before the others have joined
 		growTo(3)(o)
-		o.connect(n1)
 	}
 }
 
