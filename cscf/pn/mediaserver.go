@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"net/netip"
 
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
@@ -12,6 +13,8 @@ import (
 const (
 	rtpLow, rtpHigh = 32000, 32767
 	maxMediaCalls   = 100
+	// mediaGroup has the media server's calls in the PN's journal, beside the ring's records.
+	mediaGroup = 1
 )
 
 // mediaFlow joins the transaction layers of the PN and of its media server, in memory. The flow
@@ -20,12 +23,19 @@ var mediaFlow = sipmsg.Flow{Node: "media", Transport: sipmsg.UDP, Remote: netip.
 
 func isMedia(f sipmsg.Flow) bool { return f.Node == mediaFlow.Node }
 
-// startMedia starts a server that takes SIP from this PN alone.
+// startMedia starts a server that takes SIP from this PN alone. After a crash it continues its calls.
 func (p *PN) startMedia() (*mediaserver.Server, error) {
 	server, err := mediaserver.Start(mediaserver.Config{
 		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, RTPLow: rtpLow, RTPHigh: rtpHigh, MaxCalls: maxMediaCalls,
 		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) { return transaction.Peer{Flow: mediaFlow}, true },
-		Store:   p, Log: p.cfg.Log,
+		Store:   p, Log: p.cfg.Log, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},
+		Do: func(_ string, fn func(*transaction.Layer, error)) {
+			if !p.serving.Load() {
+				fn(nil, role.ErrNotServing)
+				return
+			}
+			p.post(func() { fn(p.mediaLayer, nil) })
+		},
 	})
 	if err != nil {
 		return nil, err

@@ -28,6 +28,7 @@ import (
 	mathrand "math/rand/v2"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -89,6 +90,7 @@ type PN struct {
 	media   *mediaserver.Server
 	calls   *Calls
 	entered chan struct{} // closed when ring and media are set
+	serving atomic.Bool   // Start has succeeded
 	queries queries
 	left    chan struct{}
 	hasLeft func() // closes left
@@ -168,12 +170,17 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.audio.start()
 	p.wg.Go(p.auditServices)
 	p.sockets.serve()
+	p.serving.Store(true)
 	return p, nil
 }
 
 // Close stops the PN, which is then down for the others.
 func (p *PN) Close() {
-	p.media.Close()
+	if !p.serving.Load() {
+		p.media.Stop() // its stored calls wait for the next start
+	} else {
+		p.media.Close()
+	}
 	p.stopNotifier()
 	p.cancel()
 	p.sockets.close()

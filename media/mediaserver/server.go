@@ -59,12 +59,13 @@ type Config struct {
 	RTPLow, RTPHigh uint16     // 0: any port
 	DSCP            func() int // as in udp.Options
 
+	Records ivr.Records
+	Do      func(callID string, fn func(*transaction.Layer, error)) // as in role.Env; needed with Records
+
 	// These are zero outside a cluster. The functions are those of role.Env.
 	RecordRoute string // by which the requests of a dialog find the group
-	Records     ivr.Records
 	State       func() *state.State
 	Serving     func() bool
-	Do          func(callID string, fn func(*transaction.Layer, error))
 }
 
 // Stats are the figures of a server.
@@ -135,7 +136,7 @@ func (s *Server) Stop() {
 	s.sockets.close()
 }
 
-// Close is for a server without a successor. It ends the calls with a BYE, and stores the
+// Close is for a server without a standby. It ends the calls with a BYE, and stores the
 // recordings in progress. The store and the transaction layer should outlive it.
 func (s *Server) Close() {
 	select {

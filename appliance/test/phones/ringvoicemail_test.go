@@ -32,3 +32,18 @@ func TestVoicemailAtARing(t *testing.T) {
 		fail: func(*testing.T, string) { sites.Kill(r.Sites[2:]...) },
 	}.voicemailAndAttendant(t)
 }
+
+func TestARecordingOutlastsTheCrashOfItsPN(t *testing.T) {
+	public := netns.NewLAN(t, [3]byte{10, 92, 0})
+	nat := netns.NewNAT(t, public, 201, [3]byte{192, 168, 1}, "")
+	pn := sites.Start(t, public, domain, 1).Sites[0]
+	pn.Subscribe(t, "1001")
+	pn.Subscribe(t, "1002")
+	s := mediaSystem{flags: []string{"--dir", pn.Dir}}
+	must(t, s.command(t, new(any), "", "voicemail", "set", "1002", "--greeting", writeFile(t, t.TempDir(), "greeting.wav", toneFile(greetingHz, 4000))))
+	speaker := startSpeaker(t, nat.NewHost(t, 20), account{"1001", e2e.Password, pn.Public.String(), "udp"}, "")
+	s.recordAcross(t, speaker, "1002", 0, func() {
+		sites.Kill(pn)
+		must(t, pn.Run())
+	})
+}

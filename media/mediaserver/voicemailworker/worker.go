@@ -84,7 +84,8 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	var err error
 	g.server, err = mediaserver.Start(mediaserver.Config{
 		Admit: g.admit, NextHop: g.nextHop, RecordRoute: g.recordRoute(),
-		Records: callRecords{env, cfg.SyncCalls}, Serving: env.Serving, Do: env.Do, Machine: env.Machine,
+		Records: mediaserver.StoreRecords{Store: env.Store, Group: env.Group.ID, Sync: cfg.SyncCalls},
+		Serving: env.Serving, Do: env.Do, Machine: env.Machine,
 		Domain: cfg.Domain, RTP: cfg.Address, Public: cfg.PublicAddress, RTPLow: cfg.RTPLow, RTPHigh: cfg.RTPHigh,
 		DSCP:     func() int { return env.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
 		MaxCalls: cfg.MaxCalls, State: env.State, Store: ownedStore{g.store, cfg.OutsideHSS}, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
