@@ -42,8 +42,9 @@ type office struct {
 	st       *state.State
 	store    *kvtest.Store
 	calls    []byte
-	down     []string // nodes whose call records cannot be fetched
-	capacity int64    // of the disk
+	down     []string   // nodes whose call records cannot be fetched
+	capacity int64      // of the disk
+	stateMu  sync.Mutex // for the goroutines of the Keeper
 }
 
 func emptyOffice(t *testing.T) *office {
@@ -53,8 +54,17 @@ func emptyOffice(t *testing.T) *office {
 	cfg.Workers = []config.Worker{{ID: "v1"}}
 	o.Keeper = NewKeeper(Host{
 		Config: cfg, Version: "v1", Log: slog.New(slog.DiscardHandler), Voicemail: o.store,
-		State:   func() *state.State { return o.st },
-		Propose: func(_ context.Context, cmd state.Command) error { o.st = apply(o.st, cmd); return nil },
+		State: func() *state.State {
+			o.stateMu.Lock()
+			defer o.stateMu.Unlock()
+			return o.st
+		},
+		Propose: func(_ context.Context, cmd state.Command) error {
+			o.stateMu.Lock()
+			defer o.stateMu.Unlock()
+			o.st = apply(o.st, cmd)
+			return nil
+		},
 		Disk: func(string) diskspace.Usage {
 			return diskspace.Usage{Bytes: uint64(o.capacity), FreeBytes: uint64(max(0, o.capacity-o.usedBytes()))}
 		},
