@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -97,6 +98,11 @@ func create(t testing.TB, spec localcluster.Spec) *localcluster.Cluster {
 		Progress("%s", t.Name())
 	}
 	c, err := localcluster.Create(spec)
+	// A socket of the previous test's cluster can outlast its supervisor by a moment.
+	for began := time.Now(); errors.Is(err, syscall.EADDRINUSE) && time.Since(began) < 5*time.Second; {
+		time.Sleep(10 * time.Millisecond)
+		c, err = localcluster.Create(spec)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
