@@ -44,6 +44,7 @@ type admission struct {
 // ticket is nil if the page has none.
 func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *claims) (admission, *refusal) {
 	a := admission{Params: call.Params{ID: cdr.NewID(), From: m.From, Subject: m.Subject, Video: m.Video, Visitor: network(from.address)}}
+	a.Page, a.Fields, a.TextOnly, a.PageCall = m.Page, m.Fields, !m.Audio && !m.Video && m.SDP == "", m.Call
 	if ticket != nil {
 		a.once = append(a.once, *ticket)
 	} else if from.foreign != "" {

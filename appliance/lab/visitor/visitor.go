@@ -36,6 +36,9 @@ type Visitor struct {
 	Group string
 	From  string
 	Hz    float64 // of the tone; 0: the call has no media
+
+	Subject, Page string
+	Fields        []protocol.Field
 }
 
 // Call is an answered call. Its methods are safe for concurrent use.
@@ -122,6 +125,7 @@ func (c *Call) connect(ctx context.Context, ask func(sdp string) (*page, protoco
 // request sends the WebCall, follows a Redirect, and waits for the OK.
 func (c *Call) request(ctx context.Context, uri, sdp string) (*page, protocol.Message, error) {
 	request := protocol.Message{Type: protocol.WebCall, Group: c.Group, From: c.From, Audio: sdp != "", Chat: true, SDP: sdp, Resume: c.ok.Token}
+	request.Subject, request.Page, request.Fields = c.Subject, c.Page, c.Fields
 	for {
 		p, err := dial(ctx, uri, c.id)
 		if err != nil {

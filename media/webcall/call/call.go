@@ -113,6 +113,7 @@ func Start(env Env, media Media, account dialog.Account, p Params, m protocol.Me
 	}
 	c.sendAnswer()
 	c.startWaiting()
+	c.turnAwayIfClosed()
 	return c
 }
 
@@ -203,6 +204,7 @@ func (c *Call) Resume(m protocol.Message) bool {
 		code = 182
 	}
 	c.sendWait(code)
+	c.turnAwayIfClosed()
 	return true
 }
 

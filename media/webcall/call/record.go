@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
+	"bellwether/media/webcall/protocol"
 )
 
 // Params are what is fixed when a call starts. Its CBOR keys are stored.
@@ -28,6 +29,12 @@ type Params struct {
 	Visitor string        `cbor:"9,keyasint"` // against whose limits the call counts
 
 	Voicemail string `cbor:"10,keyasint,omitempty"` // URI that is called when no agent takes the call
+
+	Page     string           `cbor:"11,keyasint,omitempty"` // URL, as the page states it
+	Fields   []protocol.Field `cbor:"12,keyasint,omitempty"` // of the form before the call
+	TextOnly bool             `cbor:"13,keyasint,omitempty"` // a chat without audio or video
+	PageCall string           `cbor:"14,keyasint,omitempty"` // the page's name for the call
+	Closed   bool             `cbor:"15,keyasint,omitempty"` // outside opening hours: no agent is called
 }
 
 // leg is the SIP side of a call towards one agent.

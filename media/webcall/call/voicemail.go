@@ -5,9 +5,16 @@ import "time"
 // voicemailTimeout is how long the voicemail URI may ring: its user's phones ring first.
 const voicemailTimeout = 3 * time.Minute
 
+// turnAwayIfClosed keeps a call outside opening hours from the agents.
+func (c *Call) turnAwayIfClosed() {
+	if c.Closed && c.seeking() {
+		c.unanswered(480, "outside opening hours")
+	}
+}
+
 // unanswered sends a call that no agent takes to the group's voicemail, or refuses it.
 func (c *Call) unanswered(code int, reason string) {
-	if c.Voicemail == "" || c.detached {
+	if c.Voicemail == "" || c.detached || c.TextOnly {
 		c.refuse(code, reason)
 		return
 	}

@@ -71,3 +71,24 @@ func TestOnlyTheCallToVoicemailAcceptsAMailbox(t *testing.T) {
 		}
 	}
 }
+
+func TestOutsideOpeningHoursNoAgentIsCalled(t *testing.T) {
+	closed := func(p Params) *world {
+		w := newWorld(t)
+		p.ID, p.Closed, p.MaxWait = "1", true, time.Minute
+		w.call = Start(w, w.media, accountAt("192.0.2.1:7060"), p, resume)
+		w.flush()
+		return w
+	}
+	for _, p := range []Params{{}, {Voicemail: mailbox, TextOnly: true}} {
+		w := closed(p)
+		w.want("page Media", "page Reject 480")
+		w.wantEnd(cdr.Refused, "", 480)
+	}
+	w := closed(Params{Voicemail: mailbox})
+	w.want("page Media", "INVITE mailbox")
+	w = w.failOver()
+	w.call.Resume(resume)
+	w.flush()
+	w.want("CANCEL mailbox", "page Media", "page Wait 182", "INVITE mailbox")
+}

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -79,6 +80,7 @@ func filled(t Type, s string, n int) Message {
 	m := Message{
 		Type: t, Call: s, Group: s, Agent: s, From: s, Subject: s, SDP: s, Ticket: s, Visitor: s, Resume: s, URI: s,
 		Reason: s, Token: s, Backup: s, ICE: s, Text: s, ID: s, Lang: s, Position: n, Code: n, Digit: byte(n),
+		Page: s, Fields: slices.Repeat([]Field{{s, s}}, n&15),
 	}
 	if n%2 != 0 {
 		m.Frame = &Frame{Kind: s, Payload: []byte(s)}

@@ -193,7 +193,7 @@ func (p *parser) attributes(e *element, tag xml.StartElement) error {
 // unexpected says why a child of that name may not come next in e.
 func (e *element) unexpected(name string) error {
 	if _, child := find(e.children, name); child != nil {
-		return fmt.Errorf("element %s in %s is repeated, out of order, or excluded by an earlier element", name, e.name)
+		return fmt.Errorf("element %s in %s is repeated too often, out of order, or excluded by an earlier element", name, e.name)
 	}
 	return fmt.Errorf("element %s has an unknown child %.40q", e.name, name)
 }

@@ -31,6 +31,9 @@ var accepted = []struct {
 		"<group>sales</group><from>Ann</from><subject>Hi</subject><media>audio video text</media><sdp>v=0&#13;\n</sdp>"),
 		Message{Type: WebCall, Ticket: "t", Visitor: "v", Resume: "r", Group: "sales", From: "Ann", Subject: "Hi",
 			Audio: true, Video: true, Chat: true, SDP: "v=0\r\n"}},
+	{"a call has its page and a form", root(WebCall, "",
+		`<group/><page>https://a.test/b</page><field name="number">1 &lt; 2</field><field name=""/><media>text</media>`),
+		Message{Type: WebCall, Page: "https://a.test/b", Fields: []Field{{"number", "1 < 2"}, {}}, Chat: true}},
 	{"white space and comments separate elements",
 		root(WebCall, "", "\n <agent> sip:bob@example.test </agent> <!-- c -->\n<media> text\ntext </media>\n"),
 		Message{Type: WebCall, Agent: "sip:bob@example.test", Chat: true}},
@@ -104,6 +107,10 @@ var refused = []struct {
 	{"a call has two targets", root(WebCall, "", "<group/><agent/><media>audio</media>"), 400, "excluded"},
 	{"a call has no media", root(WebCall, "", "<group/>"), 400, "needs media"},
 	{"children are out of order", root(WebCall, "", "<group/><subject/><from/><media>audio</media>"), 400, "order"},
+	{"a form has nine fields", root(WebCall, "", "<group/>"+strings.Repeat(`<field name="a"/>`, 9)), 400, "too often"},
+	{"a field has no name", root(WebCall, "", "<group/><field>a</field>"), 400, "needs the attribute name"},
+	{"a field's name is too long", root(WebCall, "", `<group/><field name="`+strings.Repeat("x", 65)+`"/>`), 400, "longer than 64"},
+	{"an answer is too long", root(WebCall, "", `<group/><field name="a">`+strings.Repeat("x", 257)+"</field>"), 400, "longer than 256"},
 	{"a child is repeated", root(ACK, "", "<sdp/><sdp/>"), 400, "repeated"},
 	{"the media list is empty", root(WebCall, "", "<group/><media/>"), 400, "not a list"},
 	{"a medium is unknown", root(WebCall, "", "<group/><media>audio fax</media>"), 400, "not a list"},
@@ -164,7 +171,7 @@ func TestFaultRefersToTheMessage(t *testing.T) {
 				t.Fatalf("error = %v, want a Fault", err)
 			}
 			want := Message{Type: Error, Call: tt.call, Code: f.Code, Reason: f.Reason, Ref: tt.ref}
-			if got := f.Message(); got != want {
+			if got := f.Message(); !reflect.DeepEqual(got, want) {
 				t.Errorf("Message = %+v, want %+v", got, want)
 			}
 		})

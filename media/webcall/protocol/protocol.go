@@ -27,7 +27,7 @@ type Type string
 // The types of message, each with the fields of Message that the type carries
 // besides Seq and Call.
 const (
-	WebCall   Type = "WebCall"   // Group or Agent, From, Subject, Audio, Video, Chat, SDP, Ticket, Visitor, Resume
+	WebCall   Type = "WebCall"   // Group or Agent, From, Subject, Page, Fields, Audio, Video, Chat, SDP, Ticket, Visitor, Resume
 	Redirect  Type = "Redirect"  // URI, Ticket, TTL
 	Queue     Type = "Queue"     // Position, ETA
 	Wait      Type = "Wait"      // Code, Token, Backup
@@ -54,6 +54,8 @@ type Message struct {
 	Agent   string // in WebCall the URI to call; in OK the agent who answered
 	From    string
 	Subject string
+	Page    string  // URL of the page that calls, without query and fragment
+	Fields  []Field // at most MaxFields
 
 	Audio, Video, Chat bool // the media list: audio, video, text
 
@@ -84,6 +86,19 @@ type Message struct {
 	MS    uint16 // duration of Digit, in milliseconds
 
 	Ref uint32 // Seq of the message that caused an Error
+}
+
+// The limits of a form. Lengths are in characters.
+const (
+	MaxFields     = 8
+	MaxFieldName  = 64
+	MaxFieldValue = maxShort
+)
+
+// Field is an answer of the form before a call. Its CBOR keys are stored.
+type Field struct {
+	Name  string `cbor:"1,keyasint" json:"name"`
+	Value string `cbor:"2,keyasint" json:"value"`
 }
 
 // Frame is the payload of one RTP packet, carried in a Media message.

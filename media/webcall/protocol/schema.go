@@ -1,5 +1,7 @@
 package protocol
 
+import "slices"
+
 // The longest strings, in characters.
 const (
 	maxShort = 256
@@ -70,16 +72,18 @@ func newSchema() map[Type]*element {
 				optional("visitor", text(maxToken, func(m *Message) *string { return &m.Visitor })),
 				optional("resume", text(maxToken, func(m *Message) *string { return &m.Resume })),
 			},
-			children: []choice{
+			children: slices.Concat([]choice{
 				oneOf(
 					leaf("group", text(maxShort, func(m *Message) *string { return &m.Group })),
 					leaf("agent", anyURI(func(m *Message) *string { return &m.Agent })),
 				),
 				maybe(leaf("from", text(maxShort, func(m *Message) *string { return &m.From }))),
 				maybe(leaf("subject", text(maxShort, func(m *Message) *string { return &m.Subject }))),
+				maybe(leaf("page", text(maxShort, func(m *Message) *string { return &m.Page }))),
+			}, fields(), []choice{
 				oneOf(leaf("media", mediaList)),
 				maybe(sdp),
-			},
+			}),
 		},
 		Redirect: {attributes: []attribute{
 			call,
@@ -130,6 +134,27 @@ func newSchema() map[Type]*element {
 		root.attributes = append([]attribute{required("v", version), seq}, root.attributes...)
 	}
 	return roots
+}
+
+// fields returns one place for each answer of a form.
+func fields() (places []choice) {
+	for i := range MaxFields {
+		name := text(MaxFieldName, func(m *Message) *string {
+			if i == len(m.Fields) { // the parser reads the name first
+				m.Fields = append(m.Fields, Field{})
+			}
+			return &m.Fields[i].Name
+		})
+		value := text(MaxFieldValue, func(m *Message) *string { return &m.Fields[i].Value })
+		value.format = func(m *Message, _ int) (string, bool) {
+			if i >= len(m.Fields) {
+				return "", false
+			}
+			return truncate(m.Fields[i].Value, MaxFieldValue), true
+		}
+		places = append(places, maybe(leaf("field", value, required("name", name))))
+	}
+	return places
 }
 
 // frame returns m.Frame, which is created if need be.
