@@ -27,6 +27,15 @@ var (
 // Script returns widget.js. The caller must not change the bytes.
 func Script() []byte { return script }
 
+// File returns a file that sites load, by its name. The caller must not change the bytes.
+func File(name string) (body []byte, contentType string, ok bool) {
+	switch name {
+	case "widget.js":
+		return script, "text/javascript; charset=utf-8", true
+	}
+	return nil, "", false
+}
+
 // PageData fills the page.
 type PageData struct {
 	// Groups are the groups of agents that a visitor may call.
