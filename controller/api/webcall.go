@@ -14,6 +14,8 @@ type WebCallStatus struct {
 	Calls   []WebCall  `json:"calls"` // the oldest first; at most MaxWebCalls of each proxy
 	Agents  []Agent    `json:"agents"`
 	Silent  int        `json:"silent,omitempty"` // proxies that did not answer
+
+	MissedOpen *int `json:"missed_open,omitempty"` // missed calls that are not done; nil: not known yet
 }
 
 // WebCallQuery is the query that a proxy's role answers with a WebCallStatus.
@@ -43,6 +45,8 @@ type WebProxy struct {
 	Answered     uint64 `json:"answered"`
 	Refused      uint64 `json:"refused"` // before they started: origin, token, limits
 	Resumed      uint64 `json:"resumed"`
+	// NoMessages is why the proxy takes no messages of visitors; "" if it does.
+	NoMessages string `json:"no_messages,omitempty"`
 	// Means over the established calls; 0 without any.
 	LossPercent float64 `json:"loss_percent"`
 	JitterMS    float64 `json:"jitter_ms"`

@@ -144,6 +144,9 @@ type Env struct {
 	// node keeps no CDRs.
 	Charge func(r cdr.Record, wanted func() bool, written func())
 
+	// Missed stores missed web calls and messages beside the CDRs.
+	Missed MissedLog
+
 	// Emergency logs an emergency call and has the alarm targets told: when it begins,
 	// with Status 0, and at its final response. It does not block.
 	Emergency func(r cdr.Record)

@@ -105,17 +105,22 @@ func (l *Log) remember(id string) {
 // Append writes records that are not there yet and waits for the disk. After an
 // error none of them counts as written, and the same call may be made again.
 func (l *Log) Append(records []Record, now time.Time) error {
+	return appendLines(l, records, func(r Record) string { return r.ID }, Record.line, now)
+}
+
+func appendLines[T any](l *Log, records []T, idOf func(T) string, lineOf func(T) ([]byte, error), now time.Time) error {
 	var buf []byte
 	var ids []string
 	for _, r := range records {
-		if l.seen[r.ID] || slices.Contains(ids, r.ID) {
+		id := idOf(r)
+		if l.seen[id] || slices.Contains(ids, id) {
 			continue
 		}
-		line, err := r.line()
+		line, err := lineOf(r)
 		if err != nil {
 			return fmt.Errorf("write call records: %w", err)
 		}
-		buf, ids = append(buf, line...), append(ids, r.ID)
+		buf, ids = append(buf, line...), append(ids, id)
 	}
 	if len(ids) == 0 {
 		return nil
