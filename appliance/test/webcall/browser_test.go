@@ -23,6 +23,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/firefox"
 	"bellwether/media/codec/tone"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -30,16 +31,16 @@ import (
 
 const visitorHz = 440
 
-// browser is a Chromium whose microphone plays visitorHz, and a site for it to visit.
+// browser is a Chromium or a Firefox whose microphone plays visitorHz, and a site for it to visit.
 type browser struct {
-	ctx  context.Context
-	site *httptest.Server
+	ctx     context.Context // of Chromium
+	firefox *firefox.Browser
+	site    *httptest.Server
 }
 
-// listen is part of the site's page. It keeps in heard the loudest frequency that the
-// widget plays, the time of day of the first sound, and the longest time between two
-// moments with sound; in peers the widget's connections.
-const listen = `
+// watchWidget is part of the site's page. It keeps in peers the widget's connections, and in
+// prompts how often it has asked for a device.
+const watchWidget = `
 window.widget = () => document.querySelector("bellwether-call");
 window.part = (selector) => widget()?.shadowRoot.querySelector(selector);
 window.heard = {hz: 0, first: 0, last: 0, gap: 0};
@@ -50,6 +51,11 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
 };
 const getUserMedia = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 navigator.mediaDevices.getUserMedia = (c) => (prompts++, getUserMedia(c));
+`
+
+// listen also keeps in heard the loudest frequency that the widget plays, the time of day
+// of the first sound, and the longest time between two moments with sound.
+const listen = watchWidget + `
 const context = new AudioContext({sampleRate: 8000});
 const analyser = new AnalyserNode(context, {fftSize: 256, smoothingTimeConstant: 0});
 const levels = new Float32Array(128);
@@ -97,16 +103,21 @@ func startBrowser(t *testing.T, within ...string) *browser {
 	ctx, cancel := chromedp.NewContext(allocator)
 	t.Cleanup(cancel)
 	must(t, chromedp.Do(ctx))
+	return &browser{ctx: ctx, site: startSite(t, listen)}
+}
+
+// startSite serves a page with a script, and the widget's tag with the attributes of the query.
+func startSite(t *testing.T, script string) *httptest.Server {
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var attributes strings.Builder
 		for name, values := range r.URL.Query() {
 			_, _ = fmt.Fprintf(&attributes, ` %s="%s"`, name, html.EscapeString(values[0]))
 		}
 		_, _ = fmt.Fprintf(w, `<!doctype html><html lang="en"><meta charset="utf-8"><title>Shop</title><h1>Shop</h1><script>%s</script><script%s data-processing="off" async></script>`,
-			listen, attributes.String())
+			script, attributes.String())
 	}))
 	t.Cleanup(site.Close)
-	return &browser{ctx, site}
+	return site
 }
 
 // toneFile returns a second of a tone as a WAV file.
@@ -126,28 +137,62 @@ func toneFile(hz float64) []byte {
 
 // tab shows the site's page with the widget.
 type tab struct {
-	ctx   context.Context
-	close context.CancelFunc
+	ctx     context.Context // of Chromium
+	firefox *firefox.Tab
+	close   func()
+}
+
+func (b *browser) newTab(t *testing.T) *tab {
+	t.Helper()
+	p := &tab{}
+	if b.firefox != nil {
+		p.firefox = b.firefox.NewTab(t)
+		p.close = p.firefox.Close
+	} else {
+		p.ctx, p.close = chromedp.NewContext(b.ctx)
+	}
+	t.Cleanup(p.close)
+	return p
+}
+
+func (p *tab) navigate(t *testing.T, url string) {
+	t.Helper()
+	if p.firefox != nil {
+		p.firefox.Navigate(t, url)
+	} else {
+		must(t, chromedp.Do(p.ctx, chromedp.Navigate(url)))
+	}
+}
+
+func (p *tab) reload(t *testing.T) {
+	t.Helper()
+	if p.firefox != nil {
+		p.firefox.Reload(t)
+	} else {
+		must(t, chromedp.Do(p.ctx, chromedp.Reload()))
+	}
 }
 
 // open loads a page that embeds the widget of base, with attributes such as "data-group=sales".
 func (b *browser) open(t *testing.T, base string, attributes ...string) *tab {
 	t.Helper()
-	ctx, cancel := chromedp.NewContext(b.ctx)
-	t.Cleanup(cancel)
 	query := url.Values{"src": {base + "widget.js"}}
 	for _, attribute := range attributes {
 		name, value, _ := strings.Cut(attribute, "=")
 		query.Set(name, value)
 	}
-	must(t, chromedp.Do(ctx, chromedp.Navigate(b.site.URL+"/?"+query.Encode())))
-	p := &tab{ctx, cancel}
+	p := b.newTab(t)
+	p.navigate(t, b.site.URL+"/?"+query.Encode())
 	p.state(t, "idle")
 	return p
 }
 
-func evaluate[T any](t *testing.T, p *tab, expression string) T {
+func evaluate[T any](t *testing.T, p *tab, expression string) (result T) {
 	t.Helper()
+	if p.firefox != nil {
+		p.firefox.Evaluate(t, expression, &result)
+		return result
+	}
 	result, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	must(t, err)
 	return result

@@ -85,7 +85,7 @@ func (b *browser) register(t *testing.T, url, server, user string) jssip {
 	ctx, cancel := chromedp.NewContext(b.ctx)
 	t.Cleanup(cancel)
 	must(t, chromedp.Do(ctx, chromedp.Navigate(url)))
-	p := jssip{&tab{ctx, cancel}, user}
+	p := jssip{&tab{ctx: ctx, close: cancel}, user}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the last messages of %s:\n%s", user, evaluate[string](t, p.tab, `wire.slice(-10).join("\n")`))

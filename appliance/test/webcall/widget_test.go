@@ -79,7 +79,7 @@ func (a audit) open(t *testing.T, group, policy string) *tab {
 <script src="%swidget.js" data-group="%s" data-video data-processing="off" async></script>`, a.lang, listen, html.EscapeString(a.URL), group)
 	}))
 	t.Cleanup(site.Close)
-	return (&browser{a.browser.ctx, site}).open(t, a.URL)
+	return (&browser{ctx: a.browser.ctx, site: site}).open(t, a.URL)
 }
 
 // devTools sends a command of the Chrome DevTools Protocol.
