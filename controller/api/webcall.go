@@ -51,6 +51,8 @@ type WebProxy struct {
 	LossPercent float64 `json:"loss_percent"`
 	JitterMS    float64 `json:"jitter_ms"`
 	MOS         float64 `json:"mos"`
+
+	Webhook WebhookStatus `json:"webhook,omitzero"` // zero without webcall.webhook
 }
 
 // WebCall is a visitor's call. From and Subject are what the visitor typed.

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/ha"
 	"bellwether/media/webcall/call"
+	"bellwether/media/webcall/webhook"
 )
 
 // The keys of a group's records, each followed by a call's ID.
@@ -30,6 +31,7 @@ type group struct {
 	restored atomic.Bool // each of them has its session
 	wake     chan struct{}
 	arbiter  arbiter
+	webhook  *webhook.Queue // nil without webcall.webhook
 
 	started, redirected, answered, refused, resumed atomic.Uint64
 
@@ -41,6 +43,7 @@ type group struct {
 func (n *node) start(env role.Env) (role.Role, error) {
 	g := &group{node: n, env: env, wake: make(chan struct{}, 1)}
 	g.ctx, g.stop = context.WithCancel(context.Background())
+	g.openWebhook()
 	var records []ha.Record
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
 		if records = append(records, r); strings.HasPrefix(r.Key, callKey) {

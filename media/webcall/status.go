@@ -108,6 +108,9 @@ func (g *group) status(brief bool) api.WebCallStatus {
 	if sockets := g.node.sockets.Load(); sockets != nil && uriOf(g.env.State(), current.Serving, false) != "" {
 		p.URL, p.Registration = g.node.cfg.endpoint().Page, sockets.registration.Load().(string)
 	}
+	if g.webhook != nil {
+		p.Webhook = g.webhook.Status()
+	}
 	var status api.WebCallStatus
 	heard := 0.0
 	for _, s := range g.node.allSessions(g) {

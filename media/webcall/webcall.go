@@ -32,6 +32,7 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/webcall/balance"
+	"bellwether/media/webcall/webhook"
 )
 
 // Config is the part of a node's configuration that is about web calls.
@@ -56,6 +57,8 @@ type Config struct {
 	VisitorRate    int // calls per minute; 0: no limit
 	TURN           []string
 	TURNSecret     string
+
+	Webhook *webhook.Receiver // nil: there is none
 
 	SIP             SIP
 	RTPLow, RTPHigh uint16

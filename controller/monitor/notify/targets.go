@@ -1,9 +1,9 @@
 package notify
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -13,30 +13,20 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/machine/httppost"
 	"bellwether/controller/monitor/alarm"
 )
 
 // Webhook posts messages in JSON to a URL. An answer of 2xx means that it was
 // taken; one of 4xx, save 408 and 429, that it never will be. Redirects are not
 // followed.
-type Webhook struct {
-	url    string
-	client *http.Client
-}
+type Webhook struct{ client *httppost.Client }
 
 // NewWebhook returns a target for an http or https URL.
-func NewWebhook(u string) *Webhook {
-	return &Webhook{url: u, client: &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
-}
+func NewWebhook(u string) *Webhook { return &Webhook{httppost.New(u)} }
 
 // String names the host only: a URL may hold a secret.
-func (w *Webhook) String() string {
-	u, err := url.Parse(w.url)
-	if err != nil {
-		return "webhook"
-	}
-	return "webhook at " + u.Host
-}
+func (w *Webhook) String() string { return "webhook at " + w.client.Host() }
 
 // Send posts m.
 func (w *Webhook) Send(ctx context.Context, m Message) error {
@@ -44,28 +34,14 @@ func (w *Webhook) Send(ctx context.Context, m Message) error {
 	if err != nil {
 		return fmt.Errorf("encode an alarm: %w: %w", ErrRefused, err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(body))
-	if err != nil {
-		return fmt.Errorf("post an alarm: %w", ErrRefused)
-	}
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("User-Agent", "bellwether")
-	resp, err := w.client.Do(req)
-	if err != nil {
-		if e, ok := err.(*url.Error); ok { // it would show the URL
-			err = e.Err
-		}
-		return fmt.Errorf("post an alarm: %w", err)
-	}
-	defer resp.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10)) // so that the connection can be used again
-	switch c := resp.StatusCode; {
-	case c/100 == 2:
+	err = w.client.Post(ctx, nil, body)
+	switch c, _ := errors.AsType[httppost.Status](err); {
+	case err == nil:
 		return nil
 	case c/100 == 4 && c != http.StatusRequestTimeout && c != http.StatusTooManyRequests:
-		return fmt.Errorf("post an alarm: %w: %s", ErrRefused, resp.Status)
+		return fmt.Errorf("post an alarm: %w: %w", ErrRefused, err)
 	}
-	return fmt.Errorf("post an alarm: %s", resp.Status)
+	return fmt.Errorf("post an alarm: %w", err)
 }
 
 // Syslog sends messages as RFC 5424 says, over UDP (RFC 5426) or TCP with octet

@@ -1,0 +1,79 @@
+// Package httppost posts JSON to an operator's URL, for the webhooks of alarms and of web calls.
+//
+// It neither queues nor retries, and follows no redirect.
+//
+// Invariants: of the URL, which may hold a secret, only the host is ever named. At most 64 KiB each
+// of a response's header and body are read.
+//
+// Failure mode: only the caller's context ends a request that gets no response.
+package httppost
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+const maxResponse = 64 << 10
+
+// Status is the error for a response other than 2xx.
+type Status int
+
+func (s Status) Error() string {
+	return strings.TrimSpace(fmt.Sprint(int(s), " ", http.StatusText(int(s))))
+}
+
+// Client posts to one URL. It is safe for concurrent use.
+type Client struct {
+	url  string
+	http http.Client
+}
+
+// New returns the client of an http or https URL. A user in the URL is sent by basic authentication.
+func New(u string) *Client {
+	return &Client{url: u, http: http.Client{
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, MaxResponseHeaderBytes: maxResponse, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
+}
+
+// Host returns the host of the URL, with its port if it has one.
+func (c *Client) Host() string {
+	u, err := url.Parse(c.url)
+	if err != nil {
+		return ""
+	}
+	return u.Host
+}
+
+// Post returns nil after a response of 2xx. header may be nil.
+func (c *Client) Post(ctx context.Context, header http.Header, body []byte) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, bytes.NewReader(body))
+	if err != nil {
+		return errors.New("the URL is malformed")
+	}
+	maps.Copy(req.Header, header)
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", "bellwether")
+	resp, err := c.http.Do(req)
+	if err != nil {
+		// The outer error has the URL, and what the inner one quotes of a response may repeat it.
+		if text, _, quotes := strings.Cut(errors.Unwrap(err).Error(), ` "`); quotes {
+			return errors.New(text)
+		}
+		return errors.Unwrap(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse)) // so that the connection can be used again
+	if resp.StatusCode/100 != 2 {
+		return Status(resp.StatusCode)
+	}
+	return nil
+}
