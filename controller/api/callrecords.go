@@ -37,7 +37,7 @@ type CallRecord struct {
 	LossPercent float64 `json:"loss_percent,omitempty"`  // of the worse direction
 	JitterMS    float64 `json:"jitter_ms,omitempty"`     // of the worse direction
 	MOS         float64 `json:"mos,omitempty"`           // estimated, 1 to 4.5
-	NoSoundFrom string  `json:"no_sound_from,omitempty"` // caller or callee: the sound was one-way at the end
+	NoSoundFrom string  `json:"no_sound_from,omitempty"` // caller, callee or both: whose sound was missing at the end
 }
 
 // CallRecordQuery asks for call records. Zero values ask for all.

@@ -47,7 +47,8 @@ type WebProxy struct {
 	Resumed      uint64 `json:"resumed"`
 	// NoMessages is why the proxy takes no messages of visitors; "" if it does.
 	NoMessages string `json:"no_messages,omitempty"`
-	// Means over the established calls; 0 without any.
+	NoSound    int    `json:"no_sound"` // calls with WebCall.NoSoundFrom
+	// Means over the calls that have a MOS; 0 without any.
 	LossPercent float64 `json:"loss_percent"`
 	JitterMS    float64 `json:"jitter_ms"`
 	MOS         float64 `json:"mos"`
@@ -71,7 +72,11 @@ type WebCall struct {
 	Hold        bool      `json:"hold"`
 	LossPercent float64   `json:"loss_percent"` // of the worse direction
 	JitterMS    float64   `json:"jitter_ms"`    // of the worse direction
-	MOS         float64   `json:"mos"`          // estimated, 1 to 4.5; 0 without audio
+	MOS         float64   `json:"mos"`          // estimated, 1 to 4.5; 0 without audio from both sides
+	// NoSoundFrom is "caller" (the visitor), "callee" (the agent) or "both" while audio is missing.
+	NoSoundFrom string `json:"no_sound_from,omitempty"`
+	// DroppedFrom is the address and port of packets that are dropped while the agent's are missing.
+	DroppedFrom string `json:"dropped_from,omitempty"`
 }
 
 // Agent is a member of one or more agent groups.
