@@ -27,7 +27,7 @@ func TestARangeClosesEachOfItsDays(t *testing.T) {
 			}
 		}
 		earlier := must(Parse(must(load(t.Context(), &store, number)).Menu))
-		if !strings.Contains(a.Text, days) || len(earlier.ranges) > 0 || !slices.Equal(earlier.hours.closedDays, a.hours.closedDays) {
+		if !strings.Contains(a.Text, days) || len(earlier.ranges) > 0 || !slices.Equal(earlier.hours.ClosedDays, a.hours.ClosedDays) {
 			t.Errorf("the menu is shown as %q, and an earlier release reads %q", a.Text, earlier.Text)
 		}
 	}

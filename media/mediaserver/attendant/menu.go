@@ -15,6 +15,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"bellwether/cscf/service/hours"
 )
 
 // The menus at which a call begins.
@@ -36,7 +38,7 @@ const (
 type Plan struct {
 	Text   string // the file as UTF-8
 	menus  map[string]*menu
-	hours  hours
+	hours  hours.Schedule
 	ranges []string // of closed days: each as it is written, then as a list
 }
 

@@ -185,19 +185,17 @@ func (r *reader) plan(root *yaml.Node) *Plan {
 		case "menus":
 			r.mapping(value, "menus", func(name, value *yaml.Node) { p.menus[name.Value] = r.menu(name.Value, value) })
 		case "timezone":
-			p.hours.zone = r.zone(value)
+			p.hours.Zone = r.zone(value)
 		case "hours":
-			p.hours.week, needsZone = r.week(value), key
+			p.hours.Week, needsZone = r.week(value), key
 		case "closed_days":
-			p.hours.closedDays, needsZone = r.dates(value), key
+			p.hours.ClosedDays, needsZone = r.dates(value), key
 		default:
 			r.fail(key, "unknown key %s; the top level has menus, timezone, hours and closed_days", quote(key.Value))
 		}
 	})
-	if p.hours.zone == nil {
-		if p.hours.zone = time.UTC; needsZone != nil {
-			r.fail(needsZone, "%s needs a time zone; add such as timezone: Europe/Berlin", needsZone.Value)
-		}
+	if p.hours.Zone == nil && needsZone != nil {
+		r.fail(needsZone, "%s needs a time zone; add such as timezone: Europe/Berlin", needsZone.Value)
 	}
 	if p.menus[mainMenu] == nil {
 		r.fail(root, "there is no menu main; write it under menus")

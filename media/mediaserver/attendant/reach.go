@@ -20,7 +20,7 @@ func (p *Plan) afterHours() *menu {
 // Warnings has a line for each menu that no call reaches.
 func (p *Plan) Warnings() (warnings []string) {
 	reached := []*menu{p.menus[mainMenu]}
-	if closed := p.afterHours(); closed != nil && (p.hours.week != nil || len(p.hours.closedDays) > 0) {
+	if closed := p.afterHours(); closed != nil && p.hours.Restricted() {
 		reached = append(reached, closed)
 	}
 	for i := 0; i < len(reached); i++ {
