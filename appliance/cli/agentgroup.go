@@ -3,9 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,16 +19,11 @@ func (a *app) agentGroups() *cobra.Command {
 }
 
 func (a *app) agentGroupAdd() *cobra.Command {
-	g, replace := api.NewAgentGroup(""), false
-	times := []struct {
-		flag, usage string
-		seconds     *int
-		value       time.Duration
-	}{
-		{flag: "ring", usage: "`TIME` that an agent rings before the next is tried", seconds: &g.RingSeconds},
-		{flag: "wrap-up", usage: "`TIME` that an agent gets between two calls", seconds: &g.WrapUpSeconds},
-		{flag: "max-wait", usage: "`TIME` after which an unanswered call is abandoned", seconds: &g.WaitSeconds},
-	}
+	var (
+		agents  []string
+		replace bool
+		options func(api.AgentGroup) (api.AgentGroup, error)
+	)
 	c := &cobra.Command{
 		Use: "add NAME --agent URI", Short: "Add or replace an agent group", Args: exactly(agentGroupArg),
 		Long: "Add a group of SIP agents that visitors of a web page may call. An agent is a SIP URI;\n" +
@@ -43,22 +36,18 @@ func (a *app) agentGroupAdd() *cobra.Command {
 			"  ring-all      all free agents ring, and the first to answer gets the call",
 		Example: "  bellwether webcall group add sales --agent 1001@pbx.example.org\n" +
 			"  bellwether webcall group add sales --replace --strategy ring-all \\\n" +
-			"    --agent 1001@pbx.example.org --agent 1002@pbx.example.org",
+			"    --agent 1001@pbx.example.org --agent 1002@pbx.example.org\n" +
+			"  bellwether webcall group add support --agent 2001@pbx.example.org \\\n" +
+			"    --hours \"mon-fri 09:00-17:00\" --timezone Europe/Berlin",
 		SuggestFor:        []string{"put", "set", "edit", "change"},
 		ValidArgsFunction: a.completed(agentGroupNames),
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
-			g.Name = args[0]
-			if len(g.Agents) == 0 {
+			if len(agents) == 0 {
 				return usagef("the group has no agent; give --agent for each, such as --agent sip:1001@pbx.example.org")
 			}
-			if !slices.Contains(api.Strategies(), g.Strategy) {
-				return usagef("--strategy is %q; write one of %s", g.Strategy, strings.Join(api.Strategies(), ", "))
-			}
-			for _, t := range times {
-				if t.value < 0 || t.value%time.Second != 0 {
-					return usagef("--%s is %v; write whole seconds or minutes, such as 20s", t.flag, t.value)
-				}
-				*t.seconds = int(t.value / time.Second)
+			g, err := options(api.NewAgentGroup(args[0], agents...))
+			if err != nil {
+				return err
 			}
 			if err := c.PutAgentGroup(ctx, g, replace); err != nil {
 				return err
@@ -70,28 +59,14 @@ func (a *app) agentGroupAdd() *cobra.Command {
 				}
 				return a.print(stored)
 			}
-			_, err := fmt.Fprintf(a.out, "agent group %s is stored, with %d agent%s\n", clean(g.Name), len(g.Agents), ending(len(g.Agents)))
+			_, err = fmt.Fprintf(a.out, "agent group %s is stored, with %d agent%s\n", clean(g.Name), len(g.Agents), ending(len(g.Agents)))
 			return err
 		}),
 	}
-	f := c.Flags()
-	f.StringArrayVar(&g.Agents, "agent", nil, "SIP `URI` of an agent; once for each agent")
-	f.StringVar(&g.Strategy, "strategy", g.Strategy, "`STRATEGY` that picks the agent")
-	f.BoolVar(&g.Presence, "presence", false, "subscribe to the agents' presence, and call only available agents")
-	f.BoolVar(&g.Direct, "direct", false, "let a page call one agent of the group by URI")
-	f.IntVar(&g.CallsPerAgent, "calls-per-agent", g.CallsPerAgent, "`NUMBER` of concurrent calls per agent")
-	f.IntVar(&g.MaxQueue, "max-queue", g.MaxQueue, "`NUMBER` of callers who may wait; 0: no queue")
-	f.StringVar(&g.Voicemail, "voicemail", "", "SIP `URI` of a mailbox that takes the calls that no agent takes")
-	f.BoolVar(&replace, "replace", false, "replace a group of the same name")
-	for i := range times {
-		t := &times[i]
-		f.DurationVar(&t.value, t.flag, time.Duration(*t.seconds)*time.Second, t.usage)
-	}
-	// Registration fails only for a flag that does not exist.
-	_ = c.RegisterFlagCompletionFunc("strategy", cobra.FixedCompletions(api.Strategies(), cobra.ShellCompDirectiveNoFileComp))
-	for _, flag := range []string{"agent", "calls-per-agent", "max-queue", "ring", "wrap-up", "max-wait", "voicemail"} {
-		_ = c.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions)
-	}
+	c.Flags().StringArrayVar(&agents, "agent", nil, "SIP `URI` of an agent; once for each agent")
+	c.Flags().BoolVar(&replace, "replace", false, "replace a group of the same name")
+	_ = c.RegisterFlagCompletionFunc("agent", cobra.NoFileCompletions) // the flag exists
+	options = agentGroupFlags(c)
 	return c
 }
 
@@ -145,8 +120,10 @@ func (a *app) printAgentGroup(g api.AgentGroup) error {
 	row("Wrap-up", flagTime(g.WrapUpSeconds))
 	row("Max queue", g.MaxQueue)
 	row("Max wait", flagTime(g.WaitSeconds))
-	if g.Voicemail != "" {
-		row("Voicemail", g.Voicemail)
+	for _, field := range [][2]string{{"Voicemail", g.Voicemail}, {"Hours", g.Hours}, {"Closed days", g.ClosedDays}, {"Time zone", g.Timezone}} {
+		if field[1] != "" {
+			row(field[0], field[1])
+		}
 	}
 	_, err := a.out.WriteString(out.String())
 	return err

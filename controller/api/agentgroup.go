@@ -24,6 +24,10 @@ type AgentGroup struct {
 	WaitSeconds   int      `json:"wait_seconds"`    // until an unanswered call is given up
 
 	Voicemail string `json:"voicemail,omitempty"` // SIP URI that is called when no agent takes a call
+
+	Hours      string `json:"hours,omitempty"`       // such as "mon-fri 09:00-17:00; sat 10:00-12:00"; "": all day, every day
+	Timezone   string `json:"timezone,omitempty"`    // of the hours and the closed days, such as Europe/Berlin
+	ClosedDays string `json:"closed_days,omitempty"` // such as "12-25, 2027-08-01..2027-08-14"
 }
 
 // Strategies lists the strategies by which a caller is given an agent, the default first.

@@ -15,6 +15,8 @@ type WebCallStatus struct {
 	Agents  []Agent    `json:"agents"`
 	Silent  int        `json:"silent,omitempty"` // proxies that did not answer
 
+	Groups []GroupAvailability `json:"groups,omitempty"` // by name; absent while it is not known
+
 	MissedOpen *int `json:"missed_open,omitempty"` // missed calls that are not done; nil: not known yet
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/hours"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -65,14 +66,16 @@ func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace b
 	if err := s.Propose(context.WithoutCancel(ctx), put); err != nil {
 		return err
 	}
-	voicemail := ""
-	if g.Voicemail != "" {
-		voicemail = ", voicemail " + g.Voicemail
+	optional := ""
+	for _, field := range [][2]string{{"voicemail", g.Voicemail}, {"hours", g.Hours}, {"closed days", g.ClosedDays}, {"time zone", g.Timezone}} {
+		if field[1] != "" {
+			optional += ", " + field[0] + " " + field[1]
+		}
 	}
 	s.Record(ctx, what, g.Name, fmt.Sprintf(
 		"%s, presence %t, direct %t, calls per agent %d, ring %ds, wrap-up %ds, max queue %d, max wait %ds%s: %s",
 		g.Strategy, g.Presence, g.Direct, g.CallsPerAgent, g.RingSeconds, g.WrapUpSeconds, g.MaxQueue, g.WaitSeconds,
-		voicemail, strings.Join(g.Agents, " ")))
+		optional, strings.Join(g.Agents, " ")))
 	return nil
 }
 
@@ -106,11 +109,20 @@ func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
 		}
 		g.Voicemail = uri
 	}
+	g.Hours, g.Timezone, g.ClosedDays = joinLines(g.Hours), joinLines(g.Timezone), joinLines(g.ClosedDays)
+	if _, err := hours.Parse(g.Hours, g.Timezone, g.ClosedDays); err != nil {
+		return g, state.Command{}, api.Errorf(api.Invalid, "%v", err)
+	}
 	put, err := state.AgentGroup(g).Put()
 	if err != nil {
 		return g, put, refused(err)
 	}
 	return g, put, nil
+}
+
+// joinLines makes one line of a pasted list.
+func joinLines(text string) string {
+	return strings.Join(strings.Fields(strings.NewReplacer("\r", "", "\n", "; ").Replace(strings.TrimSpace(text))), " ")
 }
 
 // agentURI returns an agent's SIP or SIPS URI (RFC 3261 §19.1); user@host is

@@ -69,7 +69,7 @@ func queryProxies(ctx context.Context, st *state.State, send queryFunc, query st
 		all.Proxies = append(all.Proxies, proxy)
 		all.Calls = append(all.Calls, part.Calls...)
 		if len(all.Agents) == 0 { // during a failover two proxies may list the agents
-			all.Agents = append(all.Agents, part.Agents...)
+			all.Agents, all.Groups = append(all.Agents, part.Agents...), part.Groups
 		}
 	}
 	slices.SortStableFunc(all.Calls, func(a, b api.WebCall) int { return a.Started.Compare(b.Started) })

@@ -41,6 +41,10 @@ type AgentGroup struct {
 	WaitSeconds   int      `json:"wait_seconds"`    // until an unanswered call is given up
 
 	Voicemail string `json:"voicemail,omitempty"` // SIP URI that is called when no agent takes a call
+
+	Hours      string `json:"hours,omitempty"`       // such as "mon-fri 09:00-17:00; sat 10:00-12:00"; "": all day, every day
+	Timezone   string `json:"timezone,omitempty"`    // of the hours and the closed days, such as Europe/Berlin
+	ClosedDays string `json:"closed_days,omitempty"` // such as "12-25, 2027-08-01..2027-08-14"
 }
 
 // NewAgentGroup returns a group with the default settings.
@@ -52,7 +56,7 @@ func NewAgentGroup(name string, agents ...string) AgentGroup {
 }
 
 // Put returns the command that stores the group, or why the group is invalid. The
-// syntax of the agents' URIs is the caller's to check.
+// syntax of the agents' URIs and of the opening hours is the caller's to check.
 func (g AgentGroup) Put() (Command, error) {
 	if len(g.Name) > 64 {
 		return Command{}, invalid("the group's name has %d bytes, more than 64", len(g.Name))
@@ -99,6 +103,15 @@ func (g AgentGroup) Put() (Command, error) {
 		return Command{}, refuse(Limit, "the group takes %d bytes, more than %d; list fewer agents", len(value), maxValue)
 	}
 	return Command{Set: &Set{Name: agentGroupSetting + g.Name, Value: string(value)}}, nil
+}
+
+// HoursVersion is the first Version whose proxies keep to an agent group's opening hours.
+const HoursVersion = 4
+
+// hasHours reports whether s stores an agent group with a field of HoursVersion.
+func (s *Set) hasHours() bool {
+	var g AgentGroup
+	return strings.HasPrefix(s.Name, agentGroupSetting) && json.Unmarshal([]byte(s.Value), &g) == nil && g.Hours+g.Timezone+g.ClosedDays != ""
 }
 
 // RemoveAgentGroup returns the command that removes a group.

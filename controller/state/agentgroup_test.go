@@ -81,3 +81,16 @@ func TestInvalidAgentGroupsAreRefused(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyOpeningHoursWaitForTheUpgrade(t *testing.T) {
+	g := state.NewAgentGroup("sales", "sip:1001@pbx.example.org")
+	versions := map[string]int{"n1": state.Version, "n2": 3}
+	if cmd := putAgentGroup(t, g); cmd.CheckVersions(cmd.Since(), versions) != nil {
+		t.Error("a group without hours is refused")
+	}
+	g.Timezone, g.ClosedDays = "UTC", "12-25"
+	cmd := putAgentGroup(t, g)
+	if err := cmd.CheckVersions(cmd.Since(), versions); err == nil || !strings.Contains(err.Text, "opening hours needs schema 4") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -32,6 +32,8 @@ func (c *Command) Since() int {
 		return IncidentVersion
 	case c.PutServices != nil, c.RemoveExternal != nil && c.RemoveExternal.Permanent:
 		return ServicesVersion
+	case c.Set != nil && c.Set.hasHours():
+		return HoursVersion
 	case c.PutProfile != nil:
 		return ProfileVersion
 	case c.PutExternal != nil, c.RemoveExternal != nil, c.PutRemoteServer != nil:
@@ -76,6 +78,9 @@ func (c *Command) CheckVersions(need int, versions map[string]int) *Error {
 	what := fmt.Sprintf("the command %q", c.op())
 	if c.PutWorker != nil {
 		what = fmt.Sprintf("worker %s of kind %s", c.PutWorker.ID, c.PutWorker.Kind)
+	}
+	if c.Set != nil && c.Set.hasHours() {
+		what = "an agent group with opening hours"
 	}
 	var advice []string
 	if older {

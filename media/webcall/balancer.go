@@ -37,7 +37,7 @@ func (c Config) balance(ctx context.Context, cluster role.Cluster) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	b := &balancer{cfg: c, cluster: cluster, counts: balance.New(c.Policy, rand.New(rand.NewPCG(rand.Uint64(), 0)))}
-	l, err := site{c, cluster.Log(), cluster.State, b.handle}.listen(ctx, c.BalancerPort)
+	l, err := site{cfg: c, log: cluster.Log(), state: cluster.State, handle: b.handle, query: cluster.Query}.listen(ctx, c.BalancerPort)
 	if err != nil {
 		return fmt.Errorf("open webcall.balancer_port: %w", err)
 	}

@@ -42,6 +42,7 @@ type site struct {
 	log    *slog.Logger
 	state  func() *state.State
 	handle func(*conn, protocol.Message)
+	query  func(context.Context, state.GroupID, []byte) ([]byte, error) // for ask
 }
 
 // listen opens a TCP port of the node.
@@ -78,6 +79,11 @@ func remoteOf(c net.Conn) netip.Addr {
 	return addr.Addr().Unmap()
 }
 
+// visitor returns the address by which the limits count a request.
+func (s site) visitor(r *http.Request) netip.Addr {
+	return s.cfg.visitorAddress(remoteOf(socketOf(r)), r.Header.Values("X-Forwarded-For"))
+}
+
 func (s site) raw(socket *socket) {
 	c := newConn(socket, rawTransport{socket, bufio.NewReaderSize(socket, 1024)}, remoteOf(socket))
 	if s.cfg.TLS != nil && !socket.secure {
@@ -97,7 +103,7 @@ func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
 	ws.SetReadLimit(-1) // webSocket.read has the limit
 	socket := socketOf(r)
 	_ = socket.SetDeadline(time.Time{})
-	c := newConn(socket, webSocket{ws}, s.cfg.visitorAddress(remoteOf(socket), r.Header.Values("X-Forwarded-For")))
+	c := newConn(socket, webSocket{ws}, s.visitor(r))
 	if origin := r.Header.Get("Origin"); !s.cfg.allowedOrigin(origin, r.Host) {
 		c.foreign = origin
 	}
