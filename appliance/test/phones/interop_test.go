@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/test/e2e/asterisk"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/media/codec/g711"
 	"bellwether/packaging/eventually"
@@ -48,15 +49,18 @@ func TestAsterisk(t *testing.T) {
 	n, border := o.server(), o.trunkNode(t)
 	providerAt, pbxAt := internet.Addr(50).String(), o.public.Addr(60).String()
 
-	provider := startAsterisk(t, internet.NewHost(t, 50), "provider",
-		asteriskAccount("plain", customer+"alaw")+asteriskAccount("secure", customer+"alaw", "media_encryption=sdes")+asteriskAccount(mobileNumber, customer+"ulaw"),
-		fmt.Sprintf("exten=%s,1,Dial(PJSIP/${EXTEN})\nexten=%s,1,Dial(PJSIP/${EXTEN}@plain)\nexten=%s,1,Dial(PJSIP/${EXTEN}@secure)\nexten=112,1,Answer()\nsame=n,Echo()",
-			mobileNumber, accountNumber, staticNumber))
+	provider := asterisk.Start(t, internet.NewHost(t, 50), "provider", asterisk.Config{
+		Endpoints: asterisk.Account("plain", customer+"alaw") + asterisk.Account("secure", customer+"alaw", "media_encryption=sdes") + asterisk.Account(mobileNumber, customer+"ulaw"),
+		DialPlan: fmt.Sprintf("exten=%s,1,Dial(PJSIP/${EXTEN})\nexten=%s,1,Dial(PJSIP/${EXTEN}@plain)\nexten=%s,1,Dial(PJSIP/${EXTEN}@secure)\nexten=112,1,Answer()\nsame=n,Echo()",
+			mobileNumber, accountNumber, staticNumber),
+	})
 	// The PBX's trunk has direct media, but not its own extension: baresip 1.0 can discard a source that
 	// follows within a few packets of the first, and Asterisk's packets to it do not pass the cluster.
-	pbx := startAsterisk(t, router.NewHost(t, 60), "PBX", asteriskAccount("201", "direct_media=no")+
-		fmt.Sprintf("[office]\ntype=aor\ncontact=sip:%[1]s\n[office]\ntype=identify\nendpoint=office\nmatch=%[1]s\n[office]\ntype=endpoint\naors=office\nallow=alaw,ulaw", o.cluster.Nodes[border].Service),
-		"exten=201,1,Dial(PJSIP/201)\nexten=_1XXX,1,Dial(PJSIP/${EXTEN}@office)\nexten=202,1,Dial(PJSIP/1002@office)\nexten=203,1,Dial(PJSIP/"+mobileNumber+"@office)")
+	pbx := asterisk.Start(t, router.NewHost(t, 60), "PBX", asterisk.Config{
+		Endpoints: asterisk.Account("201", "direct_media=no") +
+			fmt.Sprintf("[office]\ntype=aor\ncontact=sip:%[1]s\n[office]\ntype=identify\nendpoint=office\nmatch=%[1]s\n[office]\ntype=endpoint\naors=office\nallow=alaw,ulaw", o.cluster.Nodes[border].Service),
+		DialPlan: "exten=201,1,Dial(PJSIP/201)\nexten=_1XXX,1,Dial(PJSIP/${EXTEN}@office)\nexten=202,1,Dial(PJSIP/1002@office)\nexten=203,1,Dial(PJSIP/" + mobileNumber + "@office)",
+	})
 	mobile := speaker{listener: startListener(t, internet.NewHost(t, 51), account{mobileNumber, e2e.Password, providerAt, "udp"}, callerHz), hz: callerHz}
 	extension := speaker{listener: startListener(t, router.NewHost(t, 61), account{"201", e2e.Password, pbxAt, "udp"}, greetingHz), hz: greetingHz}
 	desk, colleague := o.newSpeaker(t, "udp", ownerHz), o.newSpeaker(t, "udp", 1300)
@@ -93,7 +97,7 @@ func TestAsterisk(t *testing.T) {
 		desk.await(t, ended, mobileNumber)
 		colleague.keepsTalkingTo(t, colleague)
 		colleague.hangUp(t, "9112")
-		provider.awaitIdle(t)
+		provider.AwaitIdle(t)
 	})
 	for _, c := range [][2]string{{"plain", accountNumber}, {"secure --srtp", staticNumber}} {
 		flags := c[0]
@@ -116,6 +120,6 @@ func TestAsterisk(t *testing.T) {
 		colleague.handsOver(t, mobile, desk)
 		desk.hangUp(t, mobileNumber)
 	})
-	provider.awaitIdle(t)
-	pbx.awaitIdle(t)
+	provider.AwaitIdle(t)
+	pbx.AwaitIdle(t)
 }

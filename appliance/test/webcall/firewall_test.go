@@ -72,11 +72,16 @@ func TestAWebCallPassesAFirewall(t *testing.T) {
 // documented returns the example of docs/guides/webcall.md in a language, with replacements.
 func documented(t *testing.T, language string, oldnew ...string) string {
 	t.Helper()
-	docs, err := os.ReadFile("../../../docs/guides/webcall.md")
+	return documentedIn(t, "webcall.md", language, oldnew...)
+}
+
+func documentedIn(t *testing.T, guide, language string, oldnew ...string) string {
+	t.Helper()
+	docs, err := os.ReadFile("../../../docs/guides/" + guide)
 	must(t, err)
 	_, rest, ok := strings.Cut(string(docs), "```"+language+"\n")
 	if !ok {
-		t.Fatalf("docs/guides/webcall.md has no example in %s", language)
+		t.Fatalf("docs/guides/%s has no example in %s", guide, language)
 	}
 	example, _, _ := strings.Cut(rest, "```")
 	return strings.NewReplacer(oldnew...).Replace(example)
@@ -99,8 +104,12 @@ uwsgi_temp_path tmp;
 // startNginx starts nginx with the certificate of a node's identity.
 func startNginx(t *testing.T, ns netns.Namespace, identityDir string) {
 	t.Helper()
+	runNginx(t, ns, documented(t, "nginx", "/etc/nginx/call.pem", filepath.Join(identityDir, pki.NodeFile), "/etc/nginx/call.key", filepath.Join(identityDir, pki.NodeKeyFile)))
+}
+
+func runNginx(t *testing.T, ns netns.Namespace, site string) {
+	t.Helper()
 	dir := e2e.Dir(t)
-	site := documented(t, "nginx", "/etc/nginx/call.pem", filepath.Join(identityDir, pki.NodeFile), "/etc/nginx/call.key", filepath.Join(identityDir, pki.NodeKeyFile))
 	must(t, os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, site), 0o600))
 	startServer(t, ns, "127.0.0.1:443", exec.Command("/usr/sbin/nginx", "-p", dir, "-c", "nginx.conf", "-e", "stderr"))
 }

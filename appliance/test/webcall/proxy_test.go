@@ -28,8 +28,13 @@ type proxy struct{ standalone.Node }
 func startProxy(t *testing.T, addr netip.Addr, flags ...string) proxy {
 	t.Helper()
 	unused := "sip:unused@" + netip.AddrPortFrom(addr, 5060).String()
-	cmd := exec.Command(e2e.Binary(t), append([]string{"webcall", "serve", "--json", "--address", addr.String(), "--agent", unused, "--origin", "*"}, flags...)...)
-	cmd.Env = append(os.Environ(), "TMPDIR="+e2e.Dir(t), "BELLWETHER_SIP_PASSWORD=")
+	return runServe(t, "", append([]string{"--address", addr.String(), "--agent", unused, "--origin", "*"}, flags...)...)
+}
+
+func runServe(t *testing.T, password string, flags ...string) proxy {
+	t.Helper()
+	cmd := exec.Command(e2e.Binary(t), append([]string{"webcall", "serve", "--json"}, flags...)...)
+	cmd.Env = append(os.Environ(), "TMPDIR="+e2e.Dir(t), "BELLWETHER_SIP_PASSWORD="+password)
 	serve := run(t, "webcall serve", cmd)
 	t.Cleanup(func() {
 		must(t, cmd.Process.Signal(syscall.SIGINT))
