@@ -36,10 +36,14 @@ func (s *Session) receiveOffer(r dialog.Request, d *dialog.Dialog) {
 		s.state.Timer.accept(r.Message, ok)
 		s.restartTimer()
 	}
+	identified := s.identify(r.Message, d)
 	if s.save(); invite {
 		s.respondUntilACK(r.Respond, ok, offer.SDP == nil)
 	} else {
 		r.Respond(ok)
+	}
+	if identified {
+		call(s.cfg.Identified)
 	}
 	if offer.SDP != nil {
 		call(s.cfg.Negotiated)

@@ -22,7 +22,8 @@ type incoming struct {
 func (s *Session) Receive(invite dialog.Request) bool {
 	via, _ := invite.TopVia()
 	s.state.Dialog, s.state.Branch = dialog.Accept(invite.Message), strings.Clone(via.Branch())
-	s.incoming = &incoming{Request: invite}
+	from, _ := invite.From()
+	s.incoming, s.state.Party = &incoming{Request: invite}, partyAt(from).after(invite.Message, &s.state.Dialog)
 	refusal := s.refusal(invite.Message)
 	if s.state.Dialog.Target == "" {
 		refusal = invite.Response(400, "Missing Contact", s.state.Dialog.LocalTag)

@@ -29,6 +29,7 @@ type outgoing struct {
 type earlyDialog struct {
 	dialog   dialog.Dialog
 	reliable Provisionals
+	party    Party
 	remote   Description
 	updated  bool // remote is of an UPDATE, and newer than the SDP of any response
 }
@@ -70,7 +71,7 @@ func (s *Session) Start() {
 			s.receiveProvisional(r)
 		default:
 			if o.pending = false; s.state.Phase == Early && !s.retry(r) {
-				s.end(End{Refused, status, r.Reason()})
+				s.end(End{Refused, status, reasonOf(r.Message)})
 			}
 		}
 		s.checkClosed()
@@ -100,14 +101,17 @@ func (s *Session) receiveProvisional(r dialog.Response) {
 		return
 	}
 	if o.early[tag] == nil && tag != "" && len(o.early) < maxForks {
-		o.early[tag] = &earlyDialog{}
+		o.early[tag] = &earlyDialog{dialog: s.state.Dialog}
 	}
 	answer := descriptionOf(r.Message, r.Source)
 	if e := o.early[tag]; e != nil {
 		if e.reliable.count == 0 { // an unreliable response may lack Contact and Record-Route
-			e.dialog = s.state.Dialog.Confirm(r.Message)
+			e.dialog = e.dialog.Confirm(r.Message)
 		}
-		if RSeq(r.Message) != 0 && !s.prack(&e.dialog, &e.reliable, r) || e.updated {
+		if RSeq(r.Message) != 0 && !s.prack(&e.dialog, &e.reliable, r) {
+			return
+		}
+		if s.identify(r.Message, &e.dialog); e.updated {
 			return
 		}
 		e.remote = answer.or(e.remote)
@@ -127,6 +131,7 @@ func (s *Session) retry(r dialog.Response) bool {
 		return false
 	}
 	o.invite, o.proceeding, o.answer = next, false, Description{}
+	s.state.Party = Party{}
 	clear(o.early)
 	if call(s.cfg.Retried); s.cfg.Save != nil {
 		s.cfg.Save(s.Start)
@@ -172,7 +177,9 @@ func (s *Session) receiveSuccess(r dialog.Response) {
 		return
 	}
 	d, answer := s.state.Dialog.Confirm(r.Message), descriptionOf(r.Message, r.Source)
+	var party Party
 	if e := o.early[tag]; e != nil {
+		d.To, party = e.dialog.To, e.party
 		d.CSeq, d.RemoteCSeq = max(d.CSeq, e.dialog.CSeq), e.dialog.RemoteCSeq
 		if answer = answer.or(e.remote); e.updated {
 			answer = e.remote
@@ -185,6 +192,7 @@ func (s *Session) receiveSuccess(r dialog.Response) {
 		return
 	}
 	s.state.Dialog, s.state.Phase, o.answered = d, Answered, true
+	s.state.Party = party.after(r.Message, &d)
 	if !s.setAnswer(answer.or(o.answer)) {
 		return
 	}

@@ -32,6 +32,15 @@ func named(m *sipmsg.Message, name string) string {
 	return ""
 }
 
+// reasonOf returns the phrase of a response, with the text of its Warning (RFC 3261 §20.43).
+func reasonOf(m *sipmsg.Message) string {
+	warning, _ := m.Value(sipmsg.Warning)
+	if _, text, ok := strings.Cut(warning, `"`); ok {
+		return m.Reason() + ": " + dialog.Text(strings.TrimSuffix(text, `"`), 120)
+	}
+	return m.Reason()
+}
+
 // hasUnknownBody reports a body that is not SDP and may not be ignored (RFC 3261 §20.11).
 func hasUnknownBody(m *sipmsg.Message) bool {
 	kind := dialog.ContentType(m)

@@ -106,6 +106,9 @@ func (s *Session) modified(r dialog.Response, invite, newOffer bool) {
 	s.failures, s.deferred = 0, 0
 	s.state.Timer.granted(r.Message)
 	s.restartTimer()
+	if s.identify(r.Message, &s.state.Dialog) {
+		call(s.cfg.Identified)
+	}
 	if s.save(); negotiated {
 		call(s.cfg.Negotiated)
 	}
@@ -125,7 +128,7 @@ func (s *Session) modifyFailed(r dialog.Response, newOffer bool) {
 		s.end(End{PeerLeft, status, r.Reason()})
 		return
 	case DialogGone(status) || status == 488 || s.failures+1 == maxReinvites || s.deferred > transactionTimeout:
-		s.end(End{ReinviteFailed, status, r.Reason()})
+		s.end(End{ReinviteFailed, status, reasonOf(r.Message)})
 		return
 	case status == 491:
 		s.deferred += delay

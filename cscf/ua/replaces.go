@@ -29,9 +29,16 @@ func ReplacesOf(invite *sipmsg.Message) (Replaces, bool) {
 	return ParseReplaces(value), value != ""
 }
 
-// ReplacedBy reports whether r names the session, and may replace it (RFC 3891 §3). The owner
-// then answers the new INVITE, and hangs up this session.
+// ReplacedBy reports whether r names the session, and may replace it (RFC 3891 §3); a caller's
+// early dialog is replaced by a call pickup. The owner then answers the new INVITE, and hangs up
+// this session.
 func (s *Session) ReplacedBy(r Replaces) bool {
-	d := &s.state.Dialog
-	return r == Replaces{CallID: d.CallID, ToTag: d.LocalTag, FromTag: d.RemoteTag} && (s.state.Phase == Answered || s.state.Phase == Established)
+	switch d := &s.state.Dialog; {
+	case r.CallID != d.CallID || r.ToTag != d.LocalTag || s.state.Phase == Ended:
+		return false
+	case s.state.Phase == Early:
+		return s.earlyOf(r.FromTag) != nil
+	default:
+		return r.FromTag == d.RemoteTag && !r.EarlyOnly
+	}
 }

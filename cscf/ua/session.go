@@ -25,6 +25,8 @@ type Session struct {
 	byes   int  // in progress
 	closed bool // Config.Closed was called
 
+	messagesOutside bool // see Message
+
 	expiry, refresh, referral Timeout
 }
 
@@ -166,11 +168,21 @@ func (s *Session) refusal(request *sipmsg.Message) *sipmsg.Message {
 }
 
 // Send sends a request inside the dialog, such as INFO or MESSAGE, which edit completes. done,
-// unless nil, gets the final response.
+// unless nil, gets the final response. Before the answer, a caller uses the dialog of the early media.
 func (s *Session) Send(method string, edit func(*sipmsg.Message), done func(dialog.Response)) {
-	m := s.newRequest(&s.state.Dialog, method)
+	d := &s.state.Dialog
+	if o := s.outgoing; o != nil && !o.answered && o.answer.SDP != nil {
+		if e := o.early[o.answer.Message.ToTag()]; e != nil {
+			d = &e.dialog
+		}
+	}
+	s.sendIn(d, method, edit, done)
+}
+
+func (s *Session) sendIn(d *dialog.Dialog, method string, edit func(*sipmsg.Message), done func(dialog.Response)) {
+	m := s.newRequest(d, method)
 	edit(m)
-	s.exchange(&s.state.Dialog, m, 0, func(_ *sipmsg.Message, r dialog.Response) { tell(done, r) })
+	s.exchange(d, m, 0, func(_ *sipmsg.Message, r dialog.Response) { tell(done, r) })
 }
 
 func (s *Session) newRequest(d *dialog.Dialog, method string) *sipmsg.Message {

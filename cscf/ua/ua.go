@@ -1,7 +1,8 @@
 // Package ua is the core of a SIP user agent. A [Session] is one INVITE session, as caller or
 // callee: offer and answer (RFC 3264), reliable provisional responses (RFC 3262), UPDATE
-// (RFC 3311), session timers (RFC 4028), glare, digest challenges, and both sides of REFER
-// (RFC 3515). A back-to-back user agent, which passes most of these from end to end, uses the
+// (RFC 3311), session timers (RFC 4028), glare, digest challenges, the connected party
+// (RFC 4916, RFC 5876), and both sides of REFER (RFC 3515).
+// A back-to-back user agent, which passes most of these from end to end, uses the
 // same rules without a Session.
 //
 // It has no sockets, goroutines or clocks, and does not read SDP: its effects go through
@@ -77,6 +78,8 @@ type Config struct {
 	Established func()
 	// Negotiated follows each later offer that was answered.
 	Negotiated func()
+	// Identified reports that an UPDATE, a re-INVITE or the 2xx to one has changed Session.Party.
+	Identified func()
 	// Request answers a request with a method of Allow.
 	Request func(r dialog.Request)
 	// Refer returns the status for a REFER. After 202, Session.Notify is due.
@@ -107,7 +110,7 @@ const (
 type End struct {
 	Cause  Cause
 	Status int    // of the response that ended it, or the one that fits the cause
-	Reason string // that response's phrase, or the error of Media; may be empty
+	Reason string // that response's phrase and Warning, or the error of Media; may be empty
 }
 
 // Phase is the progress of a session. Its values are stored.
@@ -128,6 +131,7 @@ type State struct {
 	Caller    bool          `cbor:"3,keyasint,omitempty"` // we have sent the first INVITE
 	Timer     Timer         `cbor:"4,keyasint,omitzero"`
 	Referring bool          `cbor:"5,keyasint,omitempty"` // the peer carries out our REFER
+	Party     Party         `cbor:"9,keyasint,omitzero"`
 
 	// Of a callee.
 	Branch    string `cbor:"6,keyasint,omitempty"` // of the first INVITE

@@ -76,14 +76,30 @@ type Dialog struct {
 func (a Account) New(callID, display, uri string) Dialog {
 	tag := strings.ToLower(rand.Text()[:12])
 	from := sipmsg.NameAddr{Display: Text(display, 64), URI: a.AOR(), Params: sipmsg.Params(";tag=" + tag)}
-	d := Dialog{CallID: callID, From: from.String(), To: uri, LocalTag: tag}
+	d := Dialog{CallID: callID, From: from.String(), To: escapeHash(uri), LocalTag: tag}
 	a.Retarget(&d, uri)
 	return d
 }
 
 // Retarget sends the next first request elsewhere, as after a redirection.
 func (a Account) Retarget(d *Dialog, uri string) {
-	d.Target, d.Transport = uri, cmp.Or(a.Transport, TransportOf(uri), sipmsg.UDP)
+	d.Target, d.Transport = escapeHash(uri), cmp.Or(a.Transport, TransportOf(uri), sipmsg.UDP)
+}
+
+// escapeHash escapes the one character that sipmsg takes in a SIP URI and RFC 3261 §25.1 does not.
+func escapeHash(uri string) string {
+	if !strings.Contains(uri, "@") {
+		return uri
+	}
+	return strings.ReplaceAll(uri, "#", "%23")
+}
+
+// RemoteURI returns the URI of To.
+func (d *Dialog) RemoteURI() string {
+	if to, err := sipmsg.ParseNameAddr(d.To); err == nil && strings.HasSuffix(d.To, ">") {
+		return to.URI
+	}
+	return d.To
 }
 
 // Text makes any text fit for a header: one line of at most limit characters,
