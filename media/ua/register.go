@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -18,11 +19,12 @@ const (
 	// so that a server that lost its state soon has it again.
 	askExpires = 120 * time.Second
 	// maxRefresh keeps a NAT binding open, and a lost connection is soon opened again.
-	maxRefresh       = 25 * time.Second
-	minRetry         = time.Second
-	maxRetry         = 30 * time.Second
-	maxRefusedRetry  = 5 * time.Minute // servers ban those who keep trying a wrong password
-	terminateTimeout = time.Second     // for the request that ends a registration or subscription
+	maxRefresh          = 25 * time.Second
+	minRetry            = time.Second
+	maxRetry            = 30 * time.Second
+	maxUnreachableRetry = 4 * time.Second // of a registration, so that a restarted server soon has it
+	maxRefusedRetry     = 5 * time.Minute // servers ban those who keep trying a wrong password
+	terminateTimeout    = time.Second     // for the request that ends a registration or subscription
 )
 
 // Do sends a request other than INVITE, answers challenges, and returns the final
@@ -102,19 +104,24 @@ func (u *UA) Register(ctx context.Context, report func(error)) {
 		if ctx.Err() == nil {
 			report(err)
 		}
-		pause := retry
+		var pause time.Duration
+		early := u.reregister
 		if err == nil {
 			registered, retry = true, minRetry
-			pause = min(max(granted(r.Message, account, expires)/2, minRetry), maxRefresh)
+			contact := netip.AddrPortFrom(u.public(account.Addr.Addr(), r.Source), account.Addr.Port())
+			pause = min(max(granted(r.Message, contact, expires)/2, minRetry), maxRefresh)
 		} else {
 			limit := maxRetry
-			if r.Source.IsValid() && r.Status() < 408 {
-				limit = maxRefusedRetry
+			if !r.Source.IsValid() {
+				limit = maxUnreachableRetry
+			} else if r.Status() < 408 {
+				limit, early = maxRefusedRetry, nil
 			}
-			retry = min(2*retry, limit)
+			pause, retry = min(retry, limit), min(2*retry, limit)
 		}
 		select {
 		case <-time.After(pause):
+		case <-early:
 		case <-ctx.Done():
 			if registered {
 				u.terminate(&d, "REGISTER", func(*sipmsg.Message) {})
@@ -124,13 +131,21 @@ func (u *UA) Register(ctx context.Context, report func(error)) {
 	}
 }
 
+// Reregister has Register refresh the binding now, unless the server refuses the account.
+func (u *UA) Reregister() {
+	select {
+	case u.reregister <- struct{}{}:
+	default:
+	}
+}
+
 // granted returns the interval that a registrar gave the account's binding.
-func granted(r *sipmsg.Message, account dialog.Account, asked time.Duration) time.Duration {
+func granted(r *sipmsg.Message, own netip.AddrPort, asked time.Duration) time.Duration {
 	header, _ := r.Value(sipmsg.Expires)
 	interval := seconds(header, asked)
 	for element := range r.Elements(sipmsg.Contact) {
 		contact, _ := sipmsg.ParseNameAddr(element)
-		if value, ok := contact.Params.Value("expires"); ok && strings.Contains(contact.URI, "@"+account.Addr.String()) {
+		if value, ok := contact.Params.Value("expires"); ok && strings.Contains(contact.URI, "@"+own.String()) {
 			interval = seconds(value, interval)
 		}
 	}

@@ -24,6 +24,7 @@ type outgoing struct {
 	at        target
 	limit     *time.Timer // ends its transaction
 	cancelled bool
+	queued    bool // limit is maxQueued
 }
 
 // Send sends a request in a client transaction, or an ACK without one. respond,
@@ -71,9 +72,14 @@ func (o *outgoing) unsent(err error) dialog.Response {
 
 // pass gives a response to the sender.
 func (o *outgoing) pass(r dialog.Response) {
-	if r.Status() >= 200 && o.m.Method() == "INVITE" {
+	if status := r.Status(); o.m.Method() == "INVITE" {
 		o.u.mu.Lock()
-		delete(o.u.invites, branchOf(o.m))
+		if status >= 200 {
+			delete(o.u.invites, branchOf(o.m))
+		} else if (status == 182 || status == 183) && o.m.ToTag() == "" && !o.cancelled && !o.queued {
+			o.queued = true
+			o.limit.Reset(maxQueued)
+		}
 		o.u.mu.Unlock()
 	}
 	o.respond(r)

@@ -32,8 +32,9 @@ import (
 )
 
 const (
-	transactionTimeout = 32 * time.Second // 64 × T1
-	maxRinging         = 4 * time.Minute  // of a first INVITE
+	transactionTimeout = 32 * time.Second  // 64 × T1
+	maxRinging         = 4 * time.Minute   // of a first INVITE
+	maxQueued          = 125 * time.Minute // of one that has had a 182 or 183; more than any caller waits
 	dialTimeout        = 5 * time.Second
 	maxConnections     = 512 // accepted over TCP
 	// maxSources bounds the addresses that sipgo remembers, for ever, of received
@@ -51,6 +52,8 @@ type Config struct {
 	Proxy   string         // host[:port] of the outbound proxy; "": requests go to their Request-URI
 	TLS     *tls.Config    // nil: the system's roots
 	DNS     locate.DNS     // nil: the system's
+	// Public, if not nil, returns the address of a local one beyond a 1:1 NAT, or zero.
+	Public func(local netip.Addr) netip.Addr
 	// Admit, if not nil, selects the sources whose datagrams are read. No TCP connection
 	// is accepted then.
 	Admit func(source netip.AddrPort) bool
@@ -73,6 +76,7 @@ type UA struct {
 	ctx           context.Context
 	cancelTimeout time.Duration
 	close         func() error
+	reregister    chan struct{} // capacity 1
 
 	mu          sync.Mutex
 	last        map[string]chan struct{}  // by Call-ID: closed when the last queued message has left
@@ -114,6 +118,7 @@ func Listen(cfg Config) (*UA, error) {
 	u := &UA{
 		cfg: cfg, ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*outgoing{},
 		sources: map[netip.AddrPort]bool{}, peers: map[netip.Addr]bool{}, subscribers: map[string]*subscriber{},
+		reregister: make(chan struct{}, 1),
 	}
 	u.servers.DNS, u.after, u.layers = cfg.DNS, time.AfterFunc, u.newLayers(cfg.TLS)
 	u.byName, u.byAddr = map[string]layers{"": u.layers}, map[netip.AddrPort]layers{}
@@ -246,7 +251,7 @@ func failure(request *sipmsg.Message, err error) dialog.Response {
 }
 
 func (u *UA) start(m *sipmsg.Message, to target) (*sip.ClientTx, error) {
-	parsed, err := sip.ParseMessage(m.Bytes())
+	parsed, err := sip.ParseMessage(u.advertise(m, to.addr.Addr()).Bytes())
 	if err != nil {
 		return nil, fmt.Errorf("build the request: %w", err)
 	}
@@ -353,7 +358,7 @@ func (u *UA) receive(request *sip.Request, tx *sip.ServerTx) {
 	}
 	callID := m.CallID()
 	received := dialog.Request{Message: m, Source: source.Addr().Unmap(), Respond: func(r *sipmsg.Message) {
-		response := convert(request, r)
+		response := convert(request, u.advertise(r, source.Addr()))
 		if contact := response.Contact(); contact != nil && request.Transport() == "TLS" {
 			contact.Address.Port = tx.Connection().LocalAddr().(*net.TCPAddr).Port
 		}
