@@ -18,6 +18,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/offer"
 	"bellwether/media/webcall/balance"
+	"bellwether/media/webcall/header"
 )
 
 // WebCall is about the web-call proxy of a node, and the balancer of its front.
@@ -43,6 +44,7 @@ type WebCall struct {
 	Password               string
 	Register               bool
 	RTPPorts               PortRange
+	Headers                []header.Template
 	Codecs                 []string
 }
 
@@ -125,6 +127,7 @@ func (r *reader) webCallFields(w *WebCall) fields {
 		"domain":    parsed(r, "webcall.domain", &w.Domain, "write the SIP domain, such as pbx.example.org", oneHost),
 		"password":  secret("password", &w.Password),
 		"register":  parsed(r, "webcall.register", &w.Register, "write true or false", boolean),
+		"headers":   r.webCallHeaders(&w.Headers),
 		"rtp_ports": parsed(r, "webcall.rtp_ports", &w.RTPPorts, "write a range such as 20000-29999", portRange),
 		"codecs":    wordList(parsed(r, "webcall.codecs", &w.Codecs, "write some of "+strings.Join(offer.Codecs(), ", "), codecs)),
 	}
@@ -143,7 +146,7 @@ func (w *WebCall) values() []value {
 		{"max_calls", w.MaxCalls}, {"visitor_calls", w.VisitorCalls}, {"visitor_rate", w.VisitorRate},
 		{"turn", list(w.TURN)}, {"turn_secret", masked(w.TURNSecret)},
 		{"server", w.Server}, {"sip_port", w.SIPPort}, {"sip_ca", w.SIPCA}, {"user", w.User}, {"auth_user", w.AuthUser},
-		{"domain", w.Domain}, {"password", masked(w.Password)}, {"register", w.Register},
+		{"domain", w.Domain}, {"password", masked(w.Password)}, {"register", w.Register}, {"headers", list(headerNames(w.Headers))},
 		{"rtp_ports", w.RTPPorts}, {"codecs", list(w.Codecs)},
 	} {
 		all = append(all, value{key: "webcall." + v.key, value: fmt.Sprint(v.value)})

@@ -22,7 +22,7 @@ func webCall(cfg *config.Config) role.Kind {
 		TURN: w.TURN, TURNSecret: w.TURNSecret,
 		SIP: webcall.SIP{
 			Port: w.SIPPort, Server: w.Server.HostPort, Transport: w.Server.Transport, CA: w.SIPCA,
-			User: w.User, AuthUser: w.AuthUser, Domain: w.Domain, Password: w.Password, Register: w.Register,
+			User: w.User, AuthUser: w.AuthUser, Domain: w.Domain, Password: w.Password, Register: w.Register, Headers: w.Headers,
 		},
 		RTPLow: w.RTPPorts.Low, RTPHigh: w.RTPPorts.High, Codecs: w.Codecs,
 	}

@@ -27,6 +27,9 @@ const (
 	messageRate    = 150             // per second; a faster page is read more slowly
 )
 
+// pageHidden is the code with which the widget closes its WebSocket at pagehide.
+const pageHidden websocket.StatusCode = 4001
+
 // transport carries whole messages.
 type transport interface {
 	// read returns a message. After a *protocol.Fault the transport is unusable.
@@ -179,7 +182,8 @@ func (c *conn) serve(handle func(*conn, protocol.Message)) {
 	}
 	c.close()
 	if s := c.session.Load(); s != nil {
-		s.lost(c)
+		code := websocket.CloseStatus(err)
+		s.lost(c, code == pageHidden || code == websocket.StatusGoingAway)
 	}
 	<-written
 	if fault != nil && c.raw { // unread input would reset the connection and lose the Error

@@ -17,9 +17,10 @@ import (
 
 // endpoint is where pages reach the proxy of a node.
 type endpoint struct {
-	Page    string     `json:"page"`    // http or https URL, ending in "/"
-	Raw     string     `json:"raw"`     // tcp or tls URI
-	Address netip.Addr `json:"address"` // of its SIP, for state.IsWebCallAddr
+	Page    string     `json:"page"`            // http or https URL, ending in "/"
+	Raw     string     `json:"raw"`             // tcp or tls URI
+	Address netip.Addr `json:"address"`         // of its SIP, for state.IsWebCallAddr
+	Public  netip.Addr `json:"public,omitzero"` // of Address
 }
 
 func (c Config) endpoint() endpoint {
@@ -29,9 +30,9 @@ func (c Config) endpoint() endpoint {
 		if u, err := url.Parse(c.URL); c.NamesOnly && err == nil && u.Path == "/" && cmp.Or(u.Port(), "443") == port {
 			host = net.JoinHostPort(u.Hostname(), port)
 		}
-		return endpoint{cmp.Or(c.URL, "https://"+host+"/"), "tls://" + host, c.Address}
+		return endpoint{cmp.Or(c.URL, "https://"+host+"/"), "tls://" + host, c.Address, c.PublicAddress}
 	}
-	return endpoint{cmp.Or(c.URL, "http://"+host+"/"), "tcp://" + host, c.Address}
+	return endpoint{cmp.Or(c.URL, "http://"+host+"/"), "tcp://" + host, c.Address, c.PublicAddress}
 }
 
 // uriOf returns the URI of a worker's proxy for a client of either transport; "" if
@@ -47,6 +48,20 @@ func uriOf(st *state.State, worker string, raw bool) string {
 		return e.Raw
 	}
 	return "ws" + strings.TrimPrefix(e.Page, "http") + "ws"
+}
+
+// publicOf returns the public address of the proxy at a local one, or zero.
+func (c Config) publicOf(st *state.State, local netip.Addr) netip.Addr {
+	if local == c.Address {
+		return c.PublicAddress
+	}
+	for n := range st.Nodes() {
+		value, _ := st.Setting(state.WebCallNodeSetting + n.Name)
+		if e := new(endpoint); json.Unmarshal([]byte(value), e) == nil && e.Address == local {
+			return e.Public
+		}
+	}
+	return netip.Addr{}
 }
 
 // TLSHosts returns the hosts, names or addresses, at which pages reach the proxies that serve TLS.

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/netip"
 	"os"
@@ -23,6 +22,7 @@ import (
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
+	sipua "bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"
@@ -42,7 +42,8 @@ type sockets struct {
 	ports        *stream.Ports
 	destinations stream.Destinations
 	trace        func(m *trace.Message, sent bool)
-	registration atomic.Value // string, as api.WebProxy.Registration
+	registration atomic.Value              // string, as api.WebProxy.Registration
+	registeredAt atomic.Pointer[time.Time] // of the last attempt
 }
 
 // serve is role.Kind.Serve.
@@ -73,7 +74,8 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	}
 	defer s.webrtc.Close()
 	n.moved()
-	if s.ua, err = n.openUA(p.Log, s.trace); err != nil {
+	n.chats.Store(newChatRouter(ctx, p))
+	if s.ua, err = n.openUA(p, s.trace); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.ua.Close()) }()
@@ -91,33 +93,20 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	wg.Go(func() { cfg.publish(ctx, p) })
 	if cfg.SIP.Register {
 		s.registration.Store(Registering)
-		wg.Go(func() { s.ua.Register(ctx, func(err error) { s.registered(p.Log, err) }) })
+		wg.Go(func() { n.register(ctx, p, s) })
 	}
 	l.run(ctx)
 	return nil
 }
 
-func (s *sockets) registered(log *slog.Logger, err error) {
-	now := "registered"
-	if err != nil {
-		now = err.Error()
-	}
-	switch {
-	case s.registration.Swap(now) == now:
-	case err != nil:
-		log.Error("register the web-call proxy", "user", s.ua.Account().AOR(), "err", err)
-	default:
-		log.Info("the web-call proxy is registered", "user", s.ua.Account().AOR())
-	}
-}
-
-func (n *node) openUA(log *slog.Logger, trace func(*trace.Message, bool)) (*ua.UA, error) {
+func (n *node) openUA(p role.Process, trace func(*trace.Message, bool)) (*ua.UA, error) {
 	sip := n.cfg.SIP
 	addr := netip.AddrPortFrom(n.cfg.Address, sip.Port)
 	domain := cmp.Or(sip.Domain, hostOf(sip.Server), hostOf(addr.String()))
 	cfg := ua.Config{
 		Account: dialog.Account{User: sip.User, AuthUser: sip.AuthUser, Domain: domain, Password: sip.Password, Addr: addr},
-		Proxy:   sip.Server, Handle: n.request, Trace: trace, Log: log,
+		Proxy:   sip.Server, Handle: n.request, Trace: trace, Log: p.Log,
+		Public: func(local netip.Addr) netip.Addr { return n.cfg.publicOf(p.State(), local) },
 	}
 	if sip.Server != "" {
 		cfg.Account.Transport = sip.Transport
@@ -227,6 +216,7 @@ func (n *node) begin(st *state.State, c *conn, m protocol.Message) *refusal {
 	if g.started.Add(1); ticket != nil {
 		g.redirected.Add(1)
 	}
+	a.SetHeaders(n.cfg.SIP.Headers)
 	g.newSession(a.ID, sockets).start(c, a.Params, m)
 	return nil
 }
@@ -263,7 +253,7 @@ func (n *node) moving() bool {
 
 // request takes a SIP request that no subscription wanted.
 func (n *node) request(r dialog.Request) {
-	switch s := n.session(call.IDOf(r.CallID())); {
+	switch s := n.sessionOf(r.CallID()); {
 	case s != nil && r.ToTag() != "":
 		s.request(r, (*call.Call).Request)
 	case r.Method() == "ACK" || r.Method() == "BYE" || r.Method() == "CANCEL" || r.Method() == "NOTIFY":
@@ -278,32 +268,34 @@ func (n *node) request(r dialog.Request) {
 	case r.Method() == "OPTIONS":
 		r.Reply(200)
 	case r.Method() == "MESSAGE":
-		n.message(r)
+		n.chats.Load().route(r)
+	case r.Method() == "INVITE":
+		n.invite(r)
 	default:
-		r.Reply(480) // nobody can call a visitor
+		r.Reply(480)
 	}
 }
 
-// message passes a MESSAGE outside a dialog to the visitor whom its sender talks to.
-// It must come from the host from which the dialog's messages come. If the sender has
-// several calls, no visitor gets it.
-func (n *node) message(r dialog.Request) {
-	from, _ := r.From()
-	sender, _ := sipmsg.ParseURI(from.URI)
-	found := slices.DeleteFunc(n.allSessions(nil), func(s *session) bool {
-		v := s.view()
-		agent, _ := sipmsg.ParseURI(v.Peer)
-		return v.Peer == "" || v.Source != r.Source || agent.User != sender.User
-	})
-	if len(found) > 1 {
-		found = slices.DeleteFunc(found, func(s *session) bool {
-			agent, _ := sipmsg.ParseURI(s.view().Peer)
-			return agent.AOR() != sender.AOR()
-		})
+// sessionOf returns the session that a Call-ID belongs to, or nil.
+func (n *node) sessionOf(callID string) *session {
+	if s, ok := n.routes.Load(callID); ok {
+		return s.(*session)
 	}
-	if len(found) != 1 || !found[0].group.onlyCall(found[0].view().Peer) {
-		r.Reply(480)
-		return
+	return n.session(call.IDOf(callID))
+}
+
+// invite takes an INVITE outside a dialog.
+func (n *node) invite(r dialog.Request) {
+	switch replaces, ok := sipua.ReplacesOf(r.Message); {
+	case !ok:
+		r.Reply(480) // nobody can call a visitor
+	case n.sessionOf(r.CallID()) != nil:
+		r.Reply(482)
+	default:
+		if s := n.sessionOf(replaces.CallID); s != nil {
+			s.request(r, (*call.Call).Replace)
+		} else {
+			r.Reply(481)
+		}
 	}
-	found[0].request(r, (*call.Call).Message)
 }

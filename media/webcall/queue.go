@@ -94,14 +94,6 @@ func (g *group) exchange(dispatcher state.GroupID, r agents.Report, waiting map[
 	wg.Wait()
 }
 
-// onlyCall reports whether the dispatcher knows of no second call of an agent.
-func (g *group) onlyCall(agent string) bool {
-	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
-	defer cancel()
-	proxies, calls := served(g.env.State()), 0
-	return len(proxies) > 0 && ask(ctx, g.env.Query, proxies[0].ID, query{CallsOf: agent}, &calls) == nil && calls <= 1
-}
-
 // ask sends a query to a group and decodes the reply.
 func ask(ctx context.Context, send func(context.Context, state.GroupID, []byte) ([]byte, error), to state.GroupID, q query, reply any) error {
 	b, err := json.Marshal(q)

@@ -3,6 +3,7 @@ package webcall
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,6 +39,7 @@ type session struct {
 	media    *bridge.Bridge
 	snapshot call.Snapshot
 	visitor  string // against whose limits the call counts
+	route    string // see Route
 	released bool
 }
 
@@ -114,6 +116,10 @@ func (s *session) observe() {
 	s.mu.Unlock()
 	if before.Callee == "" && now.Callee != "" && before.ID != "" {
 		s.group.answered.Add(1)
+		s.sockets.expectChat()
+	}
+	if now.CallerID != before.CallerID && now.CallerID.Agent != "" {
+		s.group.announce(now.CallerID)
 	}
 	if (now.Caller == nil) != (before.Caller == nil) || !slices.Equal(now.Holds, before.Holds) {
 		s.group.wakeReporter()
@@ -151,6 +157,7 @@ func (s *session) release() {
 	if s.visitor != "" {
 		s.group.node.limits.count(s.visitor, -1)
 	}
+	s.group.node.routes.CompareAndDelete(s.route, s)
 	s.media, s.visitor, s.released = nil, "", true
 }
 
@@ -288,10 +295,14 @@ func (s *session) terminate() error {
 	return <-deleted
 }
 
-// lost reports the end of a page's connection.
-func (s *session) lost(c *conn) {
+// lost reports the end of a page's connection. left: the page has said that it goes away.
+func (s *session) lost(c *conn, left bool) {
 	s.post(func() {
-		if s.page.CompareAndSwap(c, nil) {
+		switch {
+		case !s.page.CompareAndSwap(c, nil):
+		case left:
+			s.call.Left()
+		default:
 			s.call.Lost()
 		}
 	})
@@ -399,6 +410,16 @@ func (s *session) Send(m *sipmsg.Message, respond func(dialog.Response)) {
 	})
 }
 
+// Route is call.Env.Route.
+func (s *session) Route(callID string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.group.node.routes.CompareAndDelete(s.route, s); !s.released {
+		s.route = callID
+		s.group.node.routes.Store(callID, s)
+	}
+}
+
 // Save is call.Env.Save.
 func (s *session) Save(record []byte, saved func()) {
 	env := s.group.env
@@ -415,13 +436,17 @@ func (s *session) Save(record []byte, saved func()) {
 // Failed is call.Env.Failed.
 func (s *session) Failed(agent string, status int, reason string) {
 	log := s.group.env.Log.Warn
-	if status == 480 || status == 486 || status >= 600 {
+	if status == 480 || status == 486 || status >= 600 && status != 606 {
 		log = s.group.env.Log.Debug
 	}
-	if status == 401 || status == 407 {
+	switch reason = dialog.Text(reason, 200); status {
+	case 488, 606:
+		reason += "; the SIP system must accept RTP or SRTP with SDES, and one of " + strings.Join(s.group.node.cfg.Codecs, ", ") +
+			" (G.711 for audio over the WebSocket)"
+	case 401, 407:
 		reason += "; check the proxy's user and password"
 	}
-	log("a web call did not reach an agent", "agent", agent, "status", status, "reason", dialog.Text(reason, 200), "call_id", s.id)
+	log("a web call did not reach an agent", "agent", agent, "status", status, "reason", reason, "call_id", s.id)
 }
 
 // Ended is call.Env.Ended.

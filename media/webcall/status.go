@@ -24,6 +24,11 @@ type query struct {
 	Load    bool           `json:"load,omitempty"`     // for the number of the node's calls
 	Report  *agents.Report `json:"report,omitempty"`   // for the assignments
 	CallsOf string         `json:"calls_of,omitempty"` // for the number of an agent's calls in the cluster
+
+	Sender   *sender          `json:"sender,omitempty"` // for the recipients of a MESSAGE
+	Chat     *chat            `json:"chat,omitempty"`   // for the response to it
+	CallerID *agents.CallerID `json:"caller_id,omitempty"`
+	Register bool             `json:"register,omitempty"` // again, now
 }
 
 // Respond is role.Responder.Respond.
@@ -47,6 +52,18 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		g.arbiter.mu.Lock()
 		defer g.arbiter.mu.Unlock()
 		return json.Marshal(g.arbiter.dispatcher.Holds()[agents.Key(q.CallsOf)])
+	case q.Sender != nil:
+		return g.recipients(*q.Sender)
+	case q.Chat != nil:
+		return g.receiveChat(*q.Chat)
+	case q.CallerID != nil:
+		g.learn(*q.CallerID)
+		return json.Marshal(true)
+	case q.Register:
+		if sockets := g.node.sockets.Load(); sockets != nil {
+			sockets.ua.Reregister()
+		}
+		return json.Marshal(true)
 	case q.Report != nil:
 		assignments, err := g.dispatch(*q.Report)
 		if err != nil {

@@ -31,7 +31,9 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/balance"
+	"bellwether/media/webcall/header"
 	"bellwether/media/webcall/webhook"
 )
 
@@ -76,6 +78,7 @@ type SIP struct {
 	Domain    string
 	Password  string
 	Register  bool
+	Headers   []header.Template // of each first INVITE
 }
 
 // node is what the groups of one worker process share.
@@ -83,11 +86,14 @@ type node struct {
 	cfg     Config
 	sockets atomic.Pointer[sockets] // nil while the ports are not open
 	limits  limits
+	chats   atomic.Pointer[chatRouter]
+	routes  sync.Map // *session by a Call-ID that a peer has chosen
 
-	mu       sync.Mutex
-	groups   map[state.GroupID]*group
-	sessions map[string]*session // by the call's ID
-	lastMove time.Time
+	mu        sync.Mutex
+	groups    map[state.GroupID]*group
+	sessions  map[string]*session // by the call's ID
+	lastMove  time.Time
+	directory agents.Directory
 }
 
 // Kind returns the worker kind webcall for one process.

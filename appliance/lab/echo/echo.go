@@ -2,11 +2,12 @@
 // spoken greeting and a line of chat, and then returns the caller's audio and chat.
 //
 // It speaks PCMU over UDP, is called directly, and registers nowhere. It is meant for
-// one machine: a response is not retransmitted. A call without audio for a minute is
-// forgotten.
+// one machine: a response is not retransmitted. A call without audio or requests for a
+// minute is forgotten.
 package echo
 
 import (
+	"bytes"
 	"crypto/rand"
 	_ "embed"
 	"errors"
@@ -84,7 +85,11 @@ func (a *Agent) Close() error {
 func (a *Agent) handle(r dialog.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch c, method := a.calls[r.CallID()], r.Method(); {
+	c := a.calls[r.CallID()]
+	if c != nil {
+		_ = c.socket.SetReadDeadline(time.Now().Add(idleTimeout))
+	}
+	switch method := r.Method(); {
 	case method == "INVITE" && a.calls != nil && (c != nil) == (r.ToTag() != ""):
 		if err := a.answer(c, r); err != nil {
 			r.Reply(488)
@@ -95,8 +100,9 @@ func (a *Agent) handle(r dialog.Request) {
 		c.greeted = true
 		a.say(c, []byte(Greeting))
 	case method == "MESSAGE":
-		r.Reply(200)
-		a.say(c, r.Body())
+		if r.Reply(200); !bytes.HasPrefix(r.Body(), []byte("[Web c")) { // the proxy's introduction
+			a.say(c, r.Body())
+		}
 	case method == "BYE":
 		_ = c.socket.Close()
 		fallthrough

@@ -128,6 +128,7 @@ func (a awkward) glare(t *testing.T) {
 	text := connect(t, a.URL)
 	text.send(t, protocol.Message{Type: protocol.WebCall, Group: "glare", Chat: true})
 	token := text.answeredBy(t, "glare")
+	agent.Expect(t, "the chat is introduced")
 	c := connect(t, a.URL)
 	c.call = text.call
 	c.send(t, protocol.Message{Type: protocol.WebCall, Group: "glare", Audio: true, Resume: token})

@@ -43,6 +43,7 @@ type Caller struct {
 	Agent  string    `json:"agent,omitempty"` // the only member that will do
 	Since  time.Time `json:"since"`
 	Tried  []string  `json:"tried,omitempty"`  // agents that did not answer
+	Busy   []string  `json:"busy,omitempty"`   // those of them who are in another call, and worth waiting for
 	Queued bool      `json:"queued,omitempty"` // it has had a position, so a full queue does not refuse it
 }
 
@@ -59,6 +60,7 @@ type Report struct {
 // Assignment is the decision for a caller. One of Agents, Position and Refusal is set.
 type Assignment struct {
 	Agents   []string      `json:"agents,omitempty"` // held from now on, until a report lacks them
+	Last     bool          `json:"last,omitempty"`   // no other agent is left to try
 	Position int           `json:"position,omitempty"`
 	ETA      time.Duration `json:"eta,omitempty"`
 	// Refusal is 404 if the group is gone, 480 if no agent is left to try, 486 if the
@@ -186,6 +188,9 @@ func (d *Dispatcher) assign(now time.Time, to *proxy, c Cluster) {
 			groups[w.Group] = d.group(w.Group, c)
 		}
 		g := groups[w.Group]
+		if g.MaxQueue > 0 {
+			g.busy = append(g.busy, w.Busy...)
+		}
 		free, busy, pending := g.candidates(now, w.Caller, holds)
 		var a Assignment
 		switch {
@@ -202,7 +207,7 @@ func (d *Dispatcher) assign(now time.Time, to *proxy, c Cluster) {
 					d.next[w.Group] = m.index + 1
 				}
 			}
-			g.next = free[0].index + 1
+			g.next, a.Last = free[0].index+1, g.left(w.Caller) == len(free)
 		case busy == 0:
 			a.Refusal = 480
 		case ahead[w.Group] >= g.MaxQueue && !w.Queued:
@@ -223,6 +228,7 @@ type group struct {
 	state.AgentGroup
 	members []member
 	next    int
+	busy    []string // by a 486 to an earlier caller, whom a later one must not pass
 }
 
 type member struct {
@@ -253,15 +259,31 @@ func (g *group) wrapUp() time.Duration {
 	return time.Duration(g.WrapUpSeconds) * time.Second
 }
 
+// serves reports whether a member may take a caller, now or later.
+func (g *group) serves(m member, caller Caller) bool {
+	waits := g.MaxQueue > 0 && slices.Contains(caller.Busy, m.uri)
+	return (caller.Agent == "" || caller.Agent == m.uri) && m.presence != Closed && (waits || !slices.Contains(caller.Tried, m.uri))
+}
+
+// left returns how many members may take a caller.
+func (g *group) left(caller Caller) (n int) {
+	for _, m := range g.members {
+		if g.serves(m, caller) {
+			n++
+		}
+	}
+	return n
+}
+
 // candidates returns the agents to ring for a caller, how many are worth waiting
 // for, and whether the presence of one is about to be known.
 func (g *group) candidates(now time.Time, caller Caller, holds map[string]int) (free []member, busy int, pending bool) {
 	for _, m := range g.members {
 		switch {
-		case caller.Agent != "" && caller.Agent != m.uri, slices.Contains(caller.Tried, m.uri), m.presence == Closed:
+		case !g.serves(m, caller):
 		case m.presence == Pending:
 			pending = true
-		case m.presence == Busy, holds[m.key] >= g.CallsPerAgent, now.Sub(m.idle) < g.wrapUp():
+		case m.presence == Busy, slices.Contains(g.busy, m.uri), holds[m.key] >= g.CallsPerAgent, now.Sub(m.idle) < g.wrapUp():
 			busy++
 		default:
 			free = append(free, m)

@@ -140,7 +140,7 @@ func TestPresence(t *testing.T) {
 		a, b Presence
 		want Assignment
 	}{
-		{"an absent agent is passed over", Closed, Open, Assignment{Agents: []string{b}}},
+		{"an absent agent is passed over", Closed, Open, Assignment{Agents: []string{b}, Last: true}},
 		{"a busy agent is waited for", Closed, Busy, Assignment{Position: 1, ETA: 3 * time.Minute}},
 		{"nobody is present", Closed, Closed, Assignment{Refusal: 480}},
 		{"without a presence server the agents are hunted", Unknown, Unknown, Assignment{Agents: []string{a}}},
@@ -240,4 +240,16 @@ func FuzzParsePresence(f *testing.F) {
 			t.Errorf("got %q", got)
 		}
 	})
+}
+
+func TestCallersWaitInOrderForAnAgentWhoHasSaidBusy(t *testing.T) {
+	o := newOffice(t, state.Linear, a)
+	o.reports[1].Callers = []Caller{{ID: "first", Group: "sales", Tried: []string{a}, Busy: []string{a}}}
+	first := o.report(1)["first"]
+	if _, second := o.call(2); first.Position != 1 || second.Position != 2 {
+		t.Errorf("got %+v and %+v", first, second)
+	}
+	if o.group.MaxQueue = 0; o.report(1)["first"].Refusal == 0 {
+		t.Error("a caller waits in a group without a queue")
+	}
 }

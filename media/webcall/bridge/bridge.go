@@ -78,6 +78,7 @@ type Bridge struct {
 	mu      sync.Mutex
 	closed  bool
 	talking bool
+	early   bool // see TalkEarly
 	page    page
 	sip     negotiation
 	streams [len(kinds)]track
@@ -245,7 +246,7 @@ func (b *Bridge) Detach() {
 	for k := range kinds {
 		b.sip.media[k].peer = peer{}
 	}
-	b.sip.attached, b.sip.held = false, false
+	b.sip.attached, b.sip.held, b.early = false, false, false
 	b.sending.clear()
 	b.events = stream.Events{}
 	b.route()
@@ -257,6 +258,13 @@ func (b *Bridge) Talk() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.talking = true
+}
+
+// TalkEarly forwards the page's audio before Talk, until Detach (RFC 3960 §3.3).
+func (b *Bridge) TalkEarly() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.early = true
 }
 
 // Close releases the ports and the transport. Quality and State keep working.

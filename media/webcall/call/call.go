@@ -20,7 +20,10 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/ua"
@@ -35,6 +38,8 @@ const (
 	ACKTimeout = 10 * time.Second
 	// ResumeTimeout is how long a call waits for a page whose connection is lost.
 	ResumeTimeout = 30 * time.Second
+	// reloadTimeout is how long it waits for a page that was closed or is being reloaded.
+	reloadTimeout = 5 * time.Second
 )
 
 // State is the progress of a call. Its values are stored.
@@ -61,6 +66,10 @@ type Env interface {
 	// Save replaces the call's record, and calls saved, if not nil, once the record is
 	// replicated or cannot be.
 	Save(record []byte, saved func())
+	// AgentOf returns the listed agent who is the party of a call to dialled, or "".
+	AgentOf(p ua.Party, dialled string) string
+	// Route has the requests with a peer's Call-ID reach the call, in place of the last such Call-ID.
+	Route(callID string)
 	// Failed reports why an agent was not reached.
 	Failed(agent string, status int, reason string)
 	// Ended reports the end of the call, once. The record is obsolete.
@@ -78,6 +87,7 @@ type Media interface {
 	Answer(offer []byte, from bridge.Source) ([]byte, error)
 	Detach()
 	Talk()
+	TalkEarly()
 	SendDTMF(digit byte, d time.Duration) bool
 	State() []byte
 }
@@ -91,17 +101,21 @@ type Call struct {
 
 	detached  bool
 	resumable bool   // the page has a token
+	confirmed bool   // the page has sent its first ACK
 	answer    string // the last SDP sent to the page
 	progress  int    // the code of the last Wait
 	queue     agents.Assignment
 
 	legs     []*leg // whose sessions are not closed
 	tried    []string
-	status   int    // why the agents that were tried failed
-	fallback func() // refuses the call if the voicemail fails; nil while agents are sought
-	outbox   []outgoing
+	status   int      // why the agents that were tried failed
+	fallback func()   // refuses the call if the voicemail fails; nil while agents are sought
+	busy     []string // agents who have answered 486 lately
+	last     bool     // no agent is left beside those who are being called
+	sending  bool     // something of the outbox
+	typing   *rate.Limiter
 
-	wait, ring, retry, ack, resume ua.Timeout
+	wait, ring, retry, redial, ack, resume ua.Timeout
 }
 
 // Start begins a call with the page's WebCall.
@@ -164,9 +178,9 @@ func (c *Call) Receive(m protocol.Message) {
 			c.sendAnswer()
 		}
 	case m.Type == protocol.Media: // ICE-lite needs no candidates
-	case m.Type == protocol.Text && c.State == Established:
+	case m.Type == protocol.Text && c.confirmed:
 		c.sendText(m)
-	case m.Type == protocol.DTMF && c.State == Established:
+	case m.Type == protocol.DTMF && (c.State == Established || c.earlyLeg() != nil):
 		c.sendDTMF(m)
 	case c.State == Answered && (m.Type == protocol.Text || m.Type == protocol.DTMF):
 		c.sendError(m, 400, "%s is not expected before the ACK", m.Type)
@@ -181,7 +195,7 @@ func (c *Call) setPage(m protocol.Message, p bridge.Page) bool {
 		c.sendError(m, 488, "%v", err)
 		return false
 	}
-	c.answer = ""
+	c.answer, c.TextOnly = "", c.TextOnly && !p.Audio && !p.Video
 	c.reinviteIfStale()
 	return true
 }
@@ -194,6 +208,7 @@ func (c *Call) Resume(m protocol.Message) bool {
 	}
 	c.detached = false
 	c.resume.Stop()
+	defer c.redeliver()
 	if c.State == Established || c.State == Answered && c.ack.Running() {
 		c.sendOK()
 		return true
@@ -209,14 +224,19 @@ func (c *Call) Resume(m protocol.Message) bool {
 }
 
 // Lost reports that the page's connection has ended.
-func (c *Call) Lost() {
+func (c *Call) Lost() { c.awaitResume(ResumeTimeout, cdr.Network, "the page did not resume") }
+
+// Left reports that the visitor has closed, left or reloaded the page.
+func (c *Call) Left() { c.awaitResume(reloadTimeout, cdr.Caller, "the visitor left the page") }
+
+func (c *Call) awaitResume(timeout time.Duration, by, reason string) {
 	switch {
 	case c.State == Ended || c.detached:
 	case !c.resumable:
 		c.end(cdr.Network, 487, "the connection to the page was lost")
 	default:
 		c.detached = true
-		c.resume.Start(c.env, ResumeTimeout, func() { c.end(cdr.Network, 487, "the page did not resume") })
+		c.resume.Start(c.env, timeout, func() { c.end(by, 487, reason) })
 	}
 }
 
@@ -259,7 +279,7 @@ func (c *Call) end(by string, status int, reason string) {
 	if c.State == Ended {
 		return
 	}
-	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.ack, &c.resume} {
+	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.redial, &c.ack, &c.resume} {
 		t.Stop()
 	}
 	c.cancelAttempts()
@@ -284,7 +304,9 @@ func (c *Call) end(by string, status int, reason string) {
 }
 
 // called returns the agent, or before an answer a URI that stands for the group.
-func (c *Call) called() string { return cmp.Or(c.Callee, c.Agent, "sip:"+c.Group+"@webcall.invalid") }
+func (c *Call) called() string {
+	return cmp.Or(c.To, c.Callee, c.Agent, "sip:"+c.Group+"@webcall.invalid")
+}
 
 // Snapshot is what the shell and the dispatcher need to know of a call.
 type Snapshot struct {
@@ -294,12 +316,15 @@ type Snapshot struct {
 	Since    time.Time
 	Detached bool
 	Position int
-	To       string         // the agent, or before an answer a URI that stands for the group
-	Callee   string         // the last agent who answered
-	Peer     string         // the agent of the confirmed dialog
-	Source   netip.Addr     // the host from which the dialog's messages come
-	Caller   *agents.Caller // nil unless the call waits for an agent
-	Holds    []string       // agents; an ended call without any may be forgotten
+	To       string          // the agent, or before an answer a URI that stands for the group
+	Callee   string          // the last agent who answered
+	Peer     string          // the connected party
+	Source   netip.Addr      // the host from which the dialog's messages come
+	Caller   *agents.Caller  // nil unless the call waits for an agent
+	Holds    []string        // agents; an ended call without any may be forgotten
+	CallerID agents.CallerID // of the agent who has answered, if that is another number
+
+	senders []string // see Match
 }
 
 // Snapshot returns the state after the last event.
@@ -309,13 +334,17 @@ func (c *Call) Snapshot() Snapshot {
 		Position: c.queue.Position, To: c.called(), Callee: c.Callee,
 	}
 	for _, l := range c.legs {
-		s.Holds = append(s.Holds, l.Agent)
+		s.Holds = append(s.Holds, l.holds()...)
 	}
 	if c.Leg != nil {
-		s.Peer, s.Source = c.Leg.Agent, c.Leg.Source
+		s.Peer, s.Source, s.senders = c.Leg.peer(), c.Leg.Source, c.Leg.senders()
+		if c.Leg.CallerID.URI != "" {
+			s.CallerID = agents.CallerID{Agent: c.Leg.Agent, Party: c.Leg.CallerID}
+		}
 	}
 	if c.seeking() {
-		s.Caller = &agents.Caller{ID: c.ID, Group: c.Group, Agent: c.Agent, Since: c.Since, Tried: c.tried, Queued: c.resumable}
+		s.Caller = &agents.Caller{ID: c.ID, Group: c.Group, Agent: c.Agent, Since: c.Since, Queued: c.resumable}
+		s.Caller.Tried, s.Caller.Busy = slices.Concat(c.tried, c.busy), c.busy
 	}
 	return s
 }

@@ -50,7 +50,9 @@ func TestTheAgentHangsUp(t *testing.T) {
 }
 
 func TestWhatTheVisitorTypesAddsNoHeader(t *testing.T) {
-	invite := ringing(t).last("INVITE", alice)
+	w := startWith(t, Params{From: "Zoë \"Z\"\r\nX-Evil: 1", Subject: "a\r\nX-Evil: 2"})
+	w.assign(alice)
+	invite := w.last("INVITE", alice)
 	from, _ := invite.From()
 	subject, _ := invite.Value(sipmsg.Subject)
 	if from.Display != `Zoë "Z" X-Evil: 1` || from.URI != "sip:web@pbx.test" || subject != "a X-Evil: 2" || len(slices.Collect(invite.Named("X-Evil"))) > 0 {
@@ -146,7 +148,7 @@ func TestWhatThePageHearsWhenNoAgentIsLeft(t *testing.T) {
 			w.respond("INVITE", alice, tt.alice, "")
 			w.assign(bob)
 			w.respond("INVITE", bob, tt.bob, "")
-			if got := w.call.Snapshot().Caller.Tried; !slices.Equal(got, []string{alice, bob}) {
+			if got := w.call.Snapshot().Caller.Tried; !slices.Equal(slices.Sorted(slices.Values(got)), []string{alice, bob}) {
 				t.Errorf("tried: %q", got)
 			}
 			w.call.Assign(agents.Assignment{Refusal: 480})
@@ -289,7 +291,7 @@ func TestALostPage(t *testing.T) {
 		w.request("MESSAGE", "hello?", "Content-Type: text/plain")
 		w.call.Resume(resume)
 		w.wait(time.Hour)
-		w.want("480", "page OK")
+		w.want("200", "page OK", "page Text")
 		w.call.Lost()
 		w.wait(30 * time.Second)
 		w.want("BYE alice")
@@ -305,6 +307,7 @@ func TestFailover(t *testing.T) {
 	t.Run("the standby re-INVITEs the agent", func(t *testing.T) {
 		before := established(t)
 		before.send(protocol.Message{Type: protocol.Text, Text: "hi"})
+		before.respond("MESSAGE", alice, 200, "")
 		w := before.failOver()
 		w.want("INVITE alice")
 		invite, message := w.last("INVITE", alice), before.last("MESSAGE", alice)

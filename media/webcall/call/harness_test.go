@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/bridge"
@@ -28,8 +29,8 @@ func accountAt(addr string) dialog.Account {
 
 // media accepts every description but "bad".
 type media struct {
-	talking, noPorts, stale bool
-	peer                    string
+	talking, early, noPorts, stale bool
+	peer                           string
 }
 
 func (m *media) SetPage(p bridge.Page) (bool, error) {
@@ -62,6 +63,7 @@ func (m *media) PageAnswer() string                { return "answer for " + m.pe
 func (m *media) NeedsOffer() bool                  { return m.stale }
 func (m *media) OtherProfile([]byte) []byte        { return []byte("other offer") }
 func (m *media) Detach()                           { m.peer = "" }
+func (m *media) TalkEarly()                        { m.early = true }
 func (m *media) Talk()                             { m.talking = true }
 func (m *media) SendDTMF(byte, time.Duration) bool { return false }
 func (m *media) State() []byte                     { return []byte(m.peer) }
@@ -95,14 +97,18 @@ type world struct {
 	slow     bool // saves wait for flush
 	ended    []cdr.Record
 	cseq     int
+	route    string
+	source   netip.Addr // of requests
 }
 
 func newWorld(t *testing.T) *world { return &world{T: t, media: &media{}, now: time.Unix(1e9, 0)} }
 
 // start returns a world whose call waits for an agent.
-func start(t *testing.T) *world {
+func start(t *testing.T) *world { return startWith(t, Params{}) }
+
+func startWith(t *testing.T, p Params) *world {
 	w := newWorld(t)
-	p := Params{ID: "c0ffee", Group: "sales", From: "Zoë \"Z\"\r\nX-Evil: 1", Subject: "a\r\nX-Evil: 2", Ring: 20 * time.Second, MaxWait: 10 * time.Minute}
+	p.ID, p.Group, p.Ring, p.MaxWait = "c0ffee", "sales", 20*time.Second, 10*time.Minute
 	w.call = Start(w, w.media, accountAt("192.0.2.1:7060"), p, protocol.Message{SDP: "page", Audio: true})
 	w.want("page Media")
 	return w
@@ -170,6 +176,12 @@ func (w *world) Save(record []byte, saved func()) {
 
 func (w *world) Failed(string, int, string) {}
 func (w *world) Ended(r cdr.Record)         { w.ended = append(w.ended, r) }
+
+func (w *world) Route(callID string) { w.route = callID }
+
+func (w *world) AgentOf(p ua.Party, dialled string) string {
+	return new(agents.Directory).Find(p, dialled, []string{alice, bob})
+}
 
 func userOf(uri string) string {
 	u, _ := sipmsg.ParseURI(uri)
@@ -294,7 +306,11 @@ func (w *world) request(method, body string, headers ...string) {
 	if err != nil {
 		w.Fatal(err)
 	}
-	w.call.Request(dialog.Request{Message: m, Respond: func(r *sipmsg.Message) {
+	handle := w.call.Request
+	if m.ToTag() == "" {
+		handle = w.call.Replace
+	}
+	handle(dialog.Request{Message: m, Source: w.source, Respond: func(r *sipmsg.Message) {
 		w.answers, w.seen = append(w.answers, r), append(w.seen, fmt.Sprint(r.Status()))
 	}})
 	w.flush()

@@ -1,10 +1,8 @@
 package call
 
 import (
-	"cmp"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -19,6 +17,9 @@ import (
 // retryAgents is how long a caller is queued before the agents that did not answer
 // are tried again.
 const retryAgents = 30 * time.Second
+
+// A busy agent is called again after a quarter of the wait so far, within these bounds.
+const minRedial, maxRedial = 5 * time.Second, 30 * time.Second
 
 // seeking reports whether the call waits for the dispatcher.
 func (c *Call) seeking() bool {
@@ -37,6 +38,7 @@ func (c *Call) Assign(a agents.Assignment) {
 	switch {
 	case !c.seeking():
 	case len(a.Agents) > 0:
+		c.last = a.Last
 		c.dial(a.Agents)
 	case a.Position > 0:
 		c.enqueue(a)
@@ -55,7 +57,13 @@ func (c *Call) enqueue(a agents.Assignment) {
 	if c.State != Queued {
 		c.State = Queued
 		c.save(nil)
-		c.retry.Start(c.env, retryAgents, func() { c.tried = nil })
+	}
+	if !c.retry.Running() {
+		c.retry.Start(c.env, retryAgents, func() {
+			if c.progress == 182 { // else the hunt has gone on
+				c.tried = nil
+			}
+		})
 	}
 	c.sendWait(182)
 	if a.Position != c.queue.Position || (a.ETA-c.queue.ETA).Abs() > 10*time.Second {
@@ -76,7 +84,6 @@ func (c *Call) dial(uris []string) {
 		return
 	}
 	c.State, c.queue = Calling, agents.Assignment{}
-	c.retry.Stop()
 	c.invite(offer, nil, uris...)
 	c.ring.Start(c.env, c.Ring, c.ringTimeout)
 }
@@ -88,7 +95,7 @@ func (c *Call) invite(offer []byte, referral *ua.Referral, uris ...string) {
 		c.Dialled++
 		l := &leg{Agent: uri, referral: referral}
 		c.addLeg(l)
-		l.session.Dial(c.account.New(c.nthCallID(c.Dialled), cmp.Or(strings.TrimSpace(c.From), "Web visitor"), uri), offer)
+		l.session.Dial(c.account.New(c.nthCallID(c.Dialled), c.display(), uri), offer)
 		batch = append(batch, l.session)
 	}
 	c.save(func() {
@@ -100,11 +107,14 @@ func (c *Call) invite(offer []byte, referral *ua.Referral, uris ...string) {
 
 // completeInvite adds the call's headers to a message that is a leg's first INVITE.
 func (c *Call) completeInvite(l *leg, m *sipmsg.Message) {
-	if m.ToTag() != "" {
+	if m.Method() != "INVITE" || m.ToTag() != "" {
 		return
 	}
 	if subject := dialog.Text(c.Subject, 128); subject != "" {
 		m.Add(sipmsg.Subject, subject)
+	}
+	for _, h := range c.Headers {
+		m.AddNamed(h.Name, h.Value)
 	}
 	if l.referral != nil {
 		l.referral.AddTo(m)
@@ -113,8 +123,16 @@ func (c *Call) completeInvite(l *leg, m *sipmsg.Message) {
 	}
 }
 
+// inQueue reports whether the SIP system has queued a leg, so that MaxWait limits it in place of
+// Ring. Early media stands for a queue if no agent is left, unless a phone rings and there is a
+// voicemail to go to.
+func (c *Call) inQueue(l *leg) bool {
+	phone := l.rang || l.Party.URI != ""
+	return c.wait.Running() && (l.queued || l.earlyMedia && c.last && (!phone || c.Voicemail == ""))
+}
+
 func (c *Call) ringTimeout() {
-	for _, l := range c.attempts() {
+	for _, l := range slices.DeleteFunc(c.attempts(), c.inQueue) {
 		if l.session.Hangup(); l.session.Proceeding() {
 			c.failed(l, 480, "no answer")
 		} else {
@@ -130,13 +148,20 @@ func (c *Call) cancelAttempts() {
 }
 
 func (c *Call) provisionalResponse(l *leg, r dialog.Response) {
-	if c.Leg != nil {
+	status := r.Status()
+	l.Source, l.rang, l.queued = r.Source, l.rang || status == 180, l.queued || status == 182
+	l.earlyMedia = l.earlyMedia || sdp.Body(r.Message) != nil
+	c.noteCallerID(l, status)
+	if c.follow(l); c.Leg != nil {
 		return
 	}
 	c.State = Waiting
 	if answer := sdp.Body(r.Message); answer != nil && c.hasMedia(l) && c.media.SetAnswer(answer, bridge.SourceOf(r.Message, r.Source)) == nil {
 		c.sendAnswer()
+		c.media.TalkEarly()
 		c.sendWait(183)
+	} else if c.progress != 183 && status == 182 {
+		c.sendWait(182)
 	} else if c.progress != 183 {
 		c.sendWait(180)
 	}
@@ -152,6 +177,7 @@ func (c *Call) retried() {
 // so that the page plays its own ringing tone again.
 func (c *Call) endEarlyMedia() {
 	c.media.Detach()
+	c.dropDigits()
 	if c.progress == 183 {
 		c.sendWait(180)
 	}
@@ -179,7 +205,12 @@ func (c *Call) failed(l *leg, status int, reason string) {
 	if c.status == 0 || status != 486 && status != 600 {
 		c.status = status
 	}
-	c.tried = append(c.tried, l.Agent)
+	if status == 486 && !l.rang { // a phone that has rung declines with 486
+		c.busy = append(c.busy, l.Agent)
+		c.redial.Start(c.env, min(max(c.env.Now().Sub(c.Since)/4, minRedial), maxRedial), func() { c.busy = nil })
+	} else {
+		c.tried = append(c.tried, l.Agent)
+	}
 	if !c.ringing() {
 		c.State = Calling
 		c.ring.Stop()
@@ -189,11 +220,17 @@ func (c *Call) failed(l *leg, status int, reason string) {
 
 // answered gives the call to the first agent whose 2xx has usable media.
 func (c *Call) answered(l *leg, r dialog.Response) {
-	l.Source, l.Name = r.Source, nameOf(l.Agent, r.Message)
+	l.Source, l.Unsure, c.CallID = r.Source, l.Party.URI == "", r.CallID()
+	c.connect(l)
+}
+
+// connect gives the call to a leg whose dialog is confirmed.
+func (c *Call) connect(l *leg) {
+	c.follow(l)
 	c.ring.Stop()
 	c.wait.Stop()
 	c.cancelAttempts()
-	if c.Callee, c.CallID = l.Agent, l.session.State().Dialog.CallID; c.Answer.IsZero() {
+	if c.Callee, c.To = l.peer(), l.Agent; c.Answer.IsZero() {
 		c.Answer = c.env.Now()
 	}
 	if c.Leg != nil {
@@ -201,6 +238,7 @@ func (c *Call) answered(l *leg, r dialog.Response) {
 		return
 	}
 	c.Leg, c.State = l, Answered
+	c.introduce()
 	c.save(func() {
 		if c.Leg == l {
 			c.sendOK()
@@ -209,20 +247,12 @@ func (c *Call) answered(l *leg, r dialog.Response) {
 	})
 }
 
-// nameOf returns the display name that the SIP system asserts of an agent, else the
-// user part of the agent's URI.
-func nameOf(agent string, ok *sipmsg.Message) string {
-	value, _ := ok.Value(sipmsg.PAssertedIdentity)
-	asserted, _ := sipmsg.ParseNameAddr(value)
-	uri, _ := sipmsg.ParseURI(agent)
-	return dialog.Text(cmp.Or(asserted.Display, uri.User), 64)
-}
-
 // establish acknowledges the agent's 2xx after the page's ACK.
 func (c *Call) establish() {
 	c.ack.Stop()
-	c.State = Established
+	c.State, c.confirmed = Established, true
 	c.media.Talk()
 	c.Leg.session.Acknowledge()
 	c.reinviteIfStale()
+	c.sendNext()
 }

@@ -16,15 +16,20 @@ import (
 // caller's INVITE does not overtake the BYE.
 func (c *Call) addLeg(l *leg) {
 	c.legs = append(c.legs, l)
+	supported := "replaces"
+	if !l.Incoming { // a callee would have to confirm its identity (RFC 4916 §4.2)
+		supported += ", from-change"
+	}
 	l.session = ua.New(ua.Config{
-		Account: c.account, Transport: c.env, Media: legMedia{c, l}, Allow: "INFO, MESSAGE",
+		Account: c.account, Transport: c.env, Media: legMedia{c, l}, Allow: "INFO, MESSAGE", Supported: supported,
 		Save:       c.save,
 		Edit:       func(m *sipmsg.Message) { c.completeInvite(l, m) },
 		Fallback:   func() []byte { return c.media.OtherProfile(l.session.Invite().Body()) },
 		Progress:   func(r dialog.Response) { c.provisionalResponse(l, r) },
 		Retried:    c.retried,
 		Answered:   func(r dialog.Response) { c.answered(l, r) },
-		Negotiated: c.negotiated,
+		Negotiated: func() { c.negotiated(l) },
+		Identified: func() { c.identified(l) },
 		Request:    func(r dialog.Request) { c.receiveChat(l, r) },
 		Refer:      func(r ua.Referral) int { return c.receiveRefer(l, r) },
 		Ended:      func(e ua.End) { c.legEnded(l, e) },
@@ -49,6 +54,9 @@ type legMedia struct {
 
 // hasMedia reports whether a leg alone negotiates. Of several ringing phones none is heard.
 func (c *Call) hasMedia(l *leg) bool {
+	if l.Incoming && l.session.Phase() == ua.Early { // it replaces another at once
+		return true
+	}
 	if c.Leg != nil {
 		return l == c.Leg && !c.ringing()
 	}
@@ -77,9 +85,11 @@ func (m legMedia) SetAnswer(answer ua.Description) error {
 	return m.c.media.SetAnswer(answer.SDP, bridge.SourceOf(answer.Message, answer.Source))
 }
 
-func (c *Call) negotiated() {
+func (c *Call) negotiated(l *leg) {
+	l.restored = false
 	c.sendAnswer()
 	c.reinviteIfStale()
+	c.sendNext()
 }
 
 // reinviteIfStale offers the media anew if the agreement does not fit the page.
@@ -93,13 +103,14 @@ func (c *Call) reinviteIfStale() {
 func (c *Call) leave() *ua.Session {
 	l := c.Leg
 	c.ack.Stop()
-	c.Leg, c.outbox, l.left = nil, nil, true
+	c.dropDigits()
+	c.Leg, l.left = nil, true
 	return l.session
 }
 
 func (c *Call) legEnded(l *leg, e ua.End) {
 	switch {
-	case l.left:
+	case l.left, l.Incoming && l != c.Leg:
 	case l != c.Leg:
 		c.failed(l, e.Status, e.Reason)
 	case e.Cause == ua.PeerLeft:

@@ -35,19 +35,30 @@ type Params struct {
 	TextOnly bool             `cbor:"13,keyasint,omitempty"` // a chat without audio or video
 	PageCall string           `cbor:"14,keyasint,omitempty"` // the page's name for the call
 	Closed   bool             `cbor:"15,keyasint,omitempty"` // outside opening hours: no agent is called
+	Headers  []protocol.Field `cbor:"16,keyasint,omitempty"` // see SetHeaders
 }
 
 // leg is the SIP side of a call towards one agent.
 type leg struct {
 	Agent  string        `cbor:"1,keyasint"`
 	Dialog dialog.Dialog `cbor:"2,keyasint"`          // set by save
-	Source netip.Addr    `cbor:"3,keyasint"`          // of the 2xx
+	Source netip.Addr    `cbor:"3,keyasint"`          // of the last response to the INVITE
 	Name   string        `cbor:"4,keyasint"`          // for the page, which is not told the URI
 	Timer  ua.Timer      `cbor:"5,keyasint,omitzero"` // set by save
+
+	Party     ua.Party `cbor:"6,keyasint,omitzero"`
+	CallerID  ua.Party `cbor:"7,keyasint,omitzero"`   // of Agent, if that is another number
+	Connected string   `cbor:"8,keyasint,omitempty"`  // Party, if not Agent; as an agent group lists it, if one does
+	Unsure    bool     `cbor:"9,keyasint,omitempty"`  // only the 2xx named Party, which may be Agent's caller ID
+	Incoming  bool     `cbor:"10,keyasint,omitempty"` // the peer has sent the INVITE
 
 	session  *ua.Session
 	referral *ua.Referral // nil unless an agent asked for this leg
 	left     bool         // it had the call, and has it no more
+	restored bool         // the peer does not know this node yet
+
+	// What the provisional responses have told.
+	progressed, rang, queued, earlyMedia bool
 }
 
 // record is what another node needs to continue a call.
@@ -55,11 +66,16 @@ type record struct {
 	Params  `cbor:"1,keyasint"`
 	State   State     `cbor:"2,keyasint"`
 	Since   time.Time `cbor:"3,keyasint"`
-	Answer  time.Time `cbor:"4,keyasint"`  // of the first agent
-	Callee  string    `cbor:"5,keyasint"`  // the last agent who answered
-	Dialled int       `cbor:"6,keyasint"`  // Call-IDs used
-	Leg     *leg      `cbor:"7,keyasint"`  // the confirmed dialog
-	CallID  string    `cbor:"10,keyasint"` // of the dialog with Callee
+	Answer  time.Time `cbor:"4,keyasint"`            // of the first agent
+	Callee  string    `cbor:"5,keyasint"`            // the last agent who answered
+	Dialled int       `cbor:"6,keyasint"`            // Call-IDs used
+	Leg     *leg      `cbor:"7,keyasint"`            // the confirmed dialog
+	CallID  string    `cbor:"10,keyasint"`           // of the dialog with Callee
+	To      string    `cbor:"11,keyasint,omitempty"` // what was dialled to reach Callee
+
+	Inbox      []line      `cbor:"12,keyasint,omitempty"`
+	Outbox     []*outgoing `cbor:"13,keyasint,omitempty"`
+	Unanswered []*outgoing `cbor:"14,keyasint,omitempty"` // the visitor's lines since the agent's last
 
 	// Set by save.
 	Cancels [][]byte `cbor:"8,keyasint"` // for the INVITEs in progress
@@ -117,14 +133,18 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 			env.Send(cancel, nil)
 		}
 	}
+	c.confirmed = !c.Answer.IsZero()
 	phase := ua.Established
-	if c.State == Answered {
+	if c.State == Answered && c.Leg != nil && !c.Leg.Incoming {
 		phase = ua.Answered
 	}
 	if c.State = Calling; c.Leg != nil {
 		c.State = Established
 		c.addLeg(c.Leg)
-		c.Leg.session.Restore(ua.State{Dialog: c.Leg.Dialog, Phase: phase, Caller: true, Timer: c.Leg.Timer})
+		c.Leg.session.Restore(ua.State{Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party})
+		if c.Leg.restored = true; c.Leg.Incoming {
+			env.Route(c.Leg.Dialog.CallID)
+		}
 	}
 	var err error
 	if c.media, err = open(c.Media); err != nil {
@@ -132,6 +152,7 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 		return c, fmt.Errorf("restore web call %s: %w", c.ID, err)
 	}
 	c.Cancels, c.Media = nil, nil
+	c.dropDigits()
 	c.Lost()
 	if c.Leg == nil {
 		c.media.Detach()

@@ -36,6 +36,7 @@ func (c *Call) transferFailed(r ua.Referral, status int) {
 		return
 	}
 	c.Leg.session.Notify(r, status, nil)
+	c.sendNext()
 }
 
 // transferred continues the call with the target, and ends the transferor's dialog.
@@ -43,7 +44,14 @@ func (c *Call) transferred(target *leg) {
 	transferor := c.leave()
 	c.Leg = target
 	target.session.Acknowledge()
-	transferor.Notify(*target.referral, 200, func(dialog.Response) { transferor.Hangup() })
+	if referral := target.referral; referral != nil {
+		transferor.Notify(*referral, 200, func(dialog.Response) { transferor.Hangup() })
+	} else {
+		transferor.Hangup()
+	}
+	c.introduce()
+	c.save(nil)
 	c.sendOK()
 	c.reinviteIfStale()
+	c.sendNext()
 }

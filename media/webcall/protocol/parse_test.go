@@ -39,6 +39,8 @@ var accepted = []struct {
 		Message{Type: WebCall, Agent: "sip:bob@example.test", Chat: true}},
 	{"a SIP URI has an IPv6 address", root(WebCall, "", "<agent>sip:bob@[::1]:5060</agent><media>audio</media>"),
 		Message{Type: WebCall, Agent: "sip:bob@[::1]:5060", Audio: true}},
+	{"an agent is a feature code", root(WebCall, "", "<agent>sip:#8#@pbx.test</agent><media>audio</media>"),
+		Message{Type: WebCall, Agent: "sip:%238%23@pbx.test", Audio: true}},
 	{"a redirect names a proxy", root(Redirect, `uri="wss://[::1]:8443/call?a=1&amp;b" ticket="" ttl="4294967295"`, ""),
 		Message{Type: Redirect, URI: "wss://[::1]:8443/call?a=1&b", TTL: 4294967295}},
 	{"numbers have a sign or leading zeros", root(Queue, `position="+2" eta="030"`, ""),

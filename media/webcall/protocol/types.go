@@ -140,7 +140,10 @@ var escapeDelimiters = strings.NewReplacer("%", "%25", "#", "%23", ":", "%3A", "
 func anyURI(field func(*Message) *string) simpleType {
 	return simpleType{
 		parse: func(m *Message, s string) error {
-			if s = collapse(s); !uriReference.MatchString(s) {
+			if s = collapse(s); strings.HasPrefix(s, "sip") { // which has no fragment, and may be a feature code
+				s = strings.ReplaceAll(s, "#", "%23")
+			}
+			if !uriReference.MatchString(s) {
 				return errors.New("is not a URI")
 			}
 			*field(m) = s

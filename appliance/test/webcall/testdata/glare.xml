@@ -21,6 +21,20 @@
       m=audio [media_port] RTP/AVP 0
   ]]></send>
   <recv request="ACK"/>
+  <recv request="MESSAGE"/>
+  <send><![CDATA[
+      SIP/2.0 200 OK
+      [last_Via:]
+      [last_From:]
+      [last_To:]
+      [last_Call-ID:]
+      [last_CSeq:]
+      Content-Length: 0
+  ]]>
+    <action>
+      <log message="the chat is introduced"/>
+    </action>
+  </send>
 
   <recv request="INVITE">
     <action>

@@ -1,0 +1,92 @@
+package call
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/webcall/protocol"
+)
+
+const (
+	maxLine       = 10 << 10 // bytes of an agent's line, which must fit a message when escaped
+	maxInbox      = 64       // an agent's lines that are kept
+	maxInboxBytes = 64 << 10 // of them together
+	// keepLines exceeds the time in which a dead connection is noticed and the page resumes.
+	keepLines = 2 * time.Minute
+)
+
+// line is a chat message of the agent. Its CBOR keys are stored.
+type line struct {
+	ID   string    `cbor:"1,keyasint"` // the same for each copy of the MESSAGE
+	Text string    `cbor:"2,keyasint"`
+	Sent time.Time `cbor:"3,keyasint,omitzero"` // to a page, for the first time
+}
+
+// Message passes a MESSAGE of the agent, inside the dialog or not, to the page. It is accepted
+// once the standby has it too.
+func (c *Call) Message(r dialog.Request) {
+	cseq, _ := r.CSeq()
+	id := fmt.Sprintf("a%.9x", sha256.Sum256(fmt.Appendln(nil, r.CallID(), r.FromTag(), cseq)))
+	switch contentType, body := dialog.Content(r.Message); {
+	case contentType == "application/im-iscomposing+xml", contentType == "message/imdn+xml":
+		r.Reply(200)
+	case contentType != "text/plain":
+		m := r.Response(415, "", "")
+		m.AddNamed("Accept", "text/plain, message/cpim")
+		r.Respond(m)
+	case len(body) > maxLine:
+		r.Reply(413)
+	case c.Leg == nil || !c.keep(line{ID: id, Text: strings.ToValidUTF8(string(body), "\uFFFD")}):
+		r.Reply(480)
+	default:
+		c.Unanswered = nil
+		c.deliver(false)
+		c.save(func() { r.Reply(200) })
+	}
+}
+
+// keep adds a line to the inbox, and reports false if that is full of lines that no page has had.
+func (c *Call) keep(next line) bool {
+	size := len(next.Text)
+	for _, l := range c.Inbox {
+		if size += len(l.Text); l.ID == next.ID {
+			return true
+		}
+	}
+	full := func() bool { return len(c.Inbox) >= maxInbox || size > maxInboxBytes }
+	for len(c.Inbox) > 0 && !c.Inbox[0].Sent.IsZero() && (full() || c.env.Now().Sub(c.Inbox[0].Sent) > keepLines) {
+		size -= len(c.Inbox[0].Text)
+		c.Inbox = slices.Delete(c.Inbox, 0, 1)
+	}
+	if full() {
+		return false
+	}
+	c.Inbox = append(c.Inbox, next)
+	return true
+}
+
+// deliver sends the page the lines that no page has had, or all.
+func (c *Call) deliver(all bool) {
+	for i := range c.Inbox {
+		l := &c.Inbox[i]
+		if c.detached || !all && !l.Sent.IsZero() {
+			continue
+		}
+		if c.env.Page(protocol.Message{Type: protocol.Text, ID: l.ID, Text: l.Text}); l.Sent.IsZero() {
+			l.Sent = c.env.Now()
+		}
+	}
+}
+
+// redeliver follows a resume. Text has no acknowledgement, so the last connection may have lost
+// lines. Only a client that states its page is known to drop a line that it has had.
+func (c *Call) redeliver() {
+	if len(c.Inbox) > 0 {
+		c.deliver(c.Page != "")
+		c.save(nil)
+	}
+}

@@ -1,0 +1,104 @@
+package call
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua"
+	"bellwether/cscf/ua/dialog"
+)
+
+// peer returns who is at the other end of a leg, which need not be who was dialled.
+func (l *leg) peer() string { return cmp.Or(l.Connected, l.Agent) }
+
+// noteCallerID tells an extension from a queue or a ring group. A PBX names the former, by its
+// caller ID, as soon as it rings; a member of the latter only once it is chosen.
+func (c *Call) noteCallerID(l *leg, status int) {
+	switch p := l.session.Party(); {
+	case l.progressed:
+		if p.URI != "" && !p.Same(l.CallerID) {
+			l.CallerID = ua.Party{}
+		}
+	case status != 180 && status != 183:
+	case ua.UserOf(c.env.AgentOf(p, l.Agent)) != ua.UserOf(p.URI): // not an agent's own number
+		l.CallerID = p
+	}
+	l.progressed = true
+}
+
+// follow takes a leg's party from its session.
+func (c *Call) follow(l *leg) {
+	p := l.session.Party()
+	l.Party, l.Connected, l.Name = p, "", ""
+	if p.URI != "" && ua.UserOf(p.URI) != ua.UserOf(l.Agent) && !p.Same(l.CallerID) && !c.isVoicemail(l) {
+		l.Connected = cmp.Or(c.env.AgentOf(p, l.Agent), p.URI)
+	}
+	if !p.Private {
+		l.Name = dialog.Text(cmp.Or(p.Name, ua.UserOf(l.peer())), 64)
+	}
+}
+
+// identified handles a change of party inside a dialog, as when the PBX transfers the call.
+func (c *Call) identified(l *leg) {
+	peer, name := l.peer(), l.Name
+	if c.follow(l); l != c.Leg {
+		return
+	}
+	if l.peer() != peer {
+		c.Callee, l.Unsure = l.peer(), false
+		c.introduce()
+	}
+	if c.save(nil); (l.peer() != peer || l.Name != name) && (c.State == Established || c.ack.Running()) {
+		c.sendOK()
+	}
+	c.sendNext()
+}
+
+// holds returns the agents whom a leg occupies. A queue is free once its member has answered.
+func (l *leg) holds() []string {
+	if l.session.Invite() != nil {
+		return slices.Compact([]string{l.Agent, l.peer()})
+	}
+	return []string{l.peer()}
+}
+
+// senders returns the URIs from which the connected party may write.
+func (l *leg) senders() []string {
+	uris := []string{l.peer()}
+	if l.Party.URI != "" {
+		uris = append(uris, l.Party.URI)
+	}
+	if l.Unsure {
+		uris = append(uris, l.Agent)
+	}
+	return uris
+}
+
+// Match is how well the sender of a MESSAGE outside a dialog fits a call.
+type Match int
+
+// The matches, from the worst.
+const (
+	NoMatch  Match = iota
+	SameUser       // a PBX has several host names
+	SameAOR
+)
+
+// Match compares a sender with the connected party. The MESSAGE must come from the host from
+// which the dialog's messages come.
+func (s Snapshot) Match(from string, source netip.Addr) (best Match) {
+	if source != s.Source {
+		return NoMatch
+	}
+	sender, _ := sipmsg.ParseURI(from)
+	for _, uri := range s.senders {
+		if u, _ := sipmsg.ParseURI(uri); u.AOR() == sender.AOR() {
+			return SameAOR
+		} else if ua.UserOf(uri) == ua.UserOf(from) {
+			best = SameUser
+		}
+	}
+	return best
+}

@@ -1,0 +1,221 @@
+package webcall
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/media/webcall/call"
+)
+
+const (
+	// chatTimeout is how long a MESSAGE waits for a takeover; less than its sender does (Timer F).
+	chatTimeout = 25 * time.Second
+	chatRetry   = 100 * time.Millisecond
+	maxChats    = 1024 // MESSAGEs that are being routed
+	maxChatsOf  = 256  // from one host
+)
+
+// sender is who has sent a MESSAGE outside a dialog.
+type sender struct {
+	URI    string     `json:"uri"`
+	Source netip.Addr `json:"source"`
+}
+
+// recipient is a call whose connected party fits a sender.
+type recipient struct {
+	Proxy state.GroupID `json:"proxy"`
+	Call  string        `json:"call"`
+	Agent string        `json:"agent"`
+	Match call.Match    `json:"match"`
+}
+
+// chat is a MESSAGE on its way to the proxy that has the call.
+type chat struct {
+	Call    string `json:"call"`
+	Message []byte `json:"message"`
+}
+
+// chatRouter passes a MESSAGE outside a dialog to the visitor whom its sender talks to. The SIP
+// system sends it to any of the proxies, or to all.
+type chatRouter struct {
+	ctx context.Context
+	role.Process
+	refusals rate.Sometimes
+
+	mu     sync.Mutex
+	last   map[sender]chan struct{} // closed when the sender's last MESSAGE is answered
+	total  int
+	byHost map[netip.Addr]int
+}
+
+func newChatRouter(ctx context.Context, p role.Process) *chatRouter {
+	return &chatRouter{
+		ctx: ctx, Process: p, refusals: rate.Sometimes{First: 5, Interval: time.Minute},
+		last: map[sender]chan struct{}{}, byHost: map[netip.Addr]int{},
+	}
+}
+
+// route answers a MESSAGE. While a proxy that may have the call is silent, it tries again.
+func (c *chatRouter) route(r dialog.Request) {
+	ctx, cancel := context.WithTimeout(c.ctx, chatTimeout)
+	defer cancel()
+	address, _ := r.From()
+	from := sender{address.URI, r.Source}
+	done := c.takeTurn(from)
+	if done == nil {
+		r.Reply(503)
+		return
+	}
+	defer done()
+	to, err := c.find(ctx, from)
+	for errors.Is(err, errMoving) && sleep(ctx, chatRetry) {
+		to, err = c.find(ctx, from)
+	}
+	if err == nil {
+		for err = c.forward(ctx, to, r); err != nil && sleep(ctx, chatRetry); {
+			err = c.forward(ctx, to, r)
+		}
+	}
+	if err != nil {
+		c.refusals.Do(func() {
+			c.Log.Warn("a chat message reaches no visitor", "from", dialog.Text(from.URI, 100), "source", from.Source, "err", err)
+		})
+		r.Reply(480)
+	}
+}
+
+// takeTurn waits for the sender's earlier MESSAGEs. It returns nil if too many wait.
+func (c *chatRouter) takeTurn(from sender) (done func()) {
+	c.mu.Lock()
+	if c.total == maxChats || c.byHost[from.Source] == maxChatsOf {
+		c.mu.Unlock()
+		return nil
+	}
+	before, own := c.last[from], make(chan struct{})
+	c.last[from] = own
+	c.total++
+	c.byHost[from.Source]++
+	if c.mu.Unlock(); before != nil {
+		<-before
+	}
+	return func() {
+		close(own)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.total--; c.last[from] == own {
+			delete(c.last, from)
+		}
+		if c.byHost[from.Source]--; c.byHost[from.Source] == 0 {
+			delete(c.byHost, from.Source)
+		}
+	}
+}
+
+func (c *chatRouter) ask(ctx context.Context, to state.GroupID, q query, reply any) error {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	return ask(ctx, c.Query, to, q, reply)
+}
+
+// find returns the only call of a sender. It fails with errMoving if that is not known yet.
+func (c *chatRouter) find(ctx context.Context, from sender) (recipient, error) {
+	proxies := slices.DeleteFunc(slices.Collect(c.State().Groups()), func(g state.Group) bool { return g.Kind != state.WebCall })
+	parts, errs := make([][]recipient, len(proxies)), make([]error, len(proxies))
+	var wg sync.WaitGroup
+	for i, g := range proxies {
+		if errs[i] = errMoving; g.Serving != "" {
+			wg.Go(func() { errs[i] = c.ask(ctx, g.ID, query{Sender: &from}, &parts[i]) })
+		}
+	}
+	wg.Wait()
+	found := slices.Concat(parts...)
+	slices.SortFunc(found, func(a, b recipient) int { return cmp.Compare(b.Match, a.Match) })
+	switch {
+	case len(found) > 1 && found[0].Match == found[1].Match:
+		return recipient{}, errors.New("the sender has several web calls")
+	case len(found) > 0 && (errors.Join(errs...) == nil || c.onlyCall(ctx, found[0].Agent)):
+		return found[0], nil
+	case slices.ContainsFunc(errs, mayAnswerLater):
+		return recipient{}, errMoving
+	}
+	return recipient{}, errors.New("the sender is not the party of one web call; a PBX must name the party in P-Asserted-Identity")
+}
+
+// mayAnswerLater is false for a proxy of version 0.1.0, which knows no such query.
+func mayAnswerLater(err error) bool {
+	return err != nil && !strings.Contains(err.Error(), "the query is unknown")
+}
+
+// onlyCall reports whether the dispatcher knows of no second call of an agent.
+func (c *chatRouter) onlyCall(ctx context.Context, agent string) bool {
+	proxies, calls := served(c.State()), 0
+	return len(proxies) > 0 && c.ask(ctx, proxies[0].ID, query{CallsOf: agent}, &calls) == nil && calls <= 1
+}
+
+// forward has a call answer a MESSAGE. The call takes a repeated one once.
+func (c *chatRouter) forward(ctx context.Context, to recipient, r dialog.Request) error {
+	var raw []byte
+	if err := c.ask(ctx, to.Proxy, query{Chat: &chat{to.Call, r.Bytes()}}, &raw); err != nil {
+		return err
+	}
+	response, err := sipmsg.Parse(raw)
+	if err == nil {
+		r.Respond(response)
+	}
+	return err
+}
+
+// recipients answers query.Sender.
+func (g *group) recipients(from sender) ([]byte, error) {
+	var found []recipient
+	restored := g.restored.Load()
+	for _, s := range g.node.allSessions(g) {
+		v := s.view()
+		if match := v.Match(from.URI, from.Source); match != call.NoMatch {
+			found = append(found, recipient{g.env.Group.ID, s.id, v.Peer, match})
+		}
+	}
+	if !restored || g.ctx.Err() != nil {
+		return nil, errMoving
+	}
+	return json.Marshal(found)
+}
+
+// receiveChat answers query.Chat.
+func (g *group) receiveChat(c chat) ([]byte, error) {
+	m, err := sipmsg.Parse(c.Message)
+	if err != nil {
+		return nil, err
+	}
+	if !g.restored.Load() {
+		return nil, errMoving
+	}
+	responses := make(chan *sipmsg.Message, 1)
+	r := dialog.Request{Message: m, Respond: func(response *sipmsg.Message) { responses <- response }}
+	if s := g.node.session(c.Call); s != nil {
+		s.request(r, (*call.Call).Message)
+	} else {
+		r.Reply(480)
+	}
+	select {
+	case response := <-responses:
+		if response.Status() != 503 && g.ctx.Err() == nil {
+			return json.Marshal(response.Bytes())
+		}
+	case <-time.After(queryTimeout):
+	}
+	return nil, errMoving
+}

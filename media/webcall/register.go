@@ -1,0 +1,74 @@
+package webcall
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/role"
+)
+
+const (
+	takeoverPoll = 50 * time.Millisecond
+	// registeredRecently is how long an answered call relies on the last REGISTER.
+	registeredRecently = 5 * time.Second
+)
+
+// register keeps the proxy registered until ctx ends. A registrar may keep only the last contact
+// of the account. So that is left with a proxy that serves a group, whose loss shows in the
+// cluster state, and after each such change the others register again.
+func (n *node) register(ctx context.Context, p role.Process, s *sockets) {
+	serves := func(st *state.State) bool {
+		return slices.ContainsFunc(served(st), func(g state.Group) bool {
+			w, _ := st.Worker(g.Serving)
+			return w.Node == n.cfg.Node
+		})
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		for before := p.State(); sleep(ctx, takeoverPoll); {
+			st := p.State()
+			if st != before && !slices.EqualFunc(served(st), served(before), sameServer) && serves(st) {
+				s.ua.Reregister()
+			}
+			before = st
+		}
+	})
+	s.ua.Register(ctx, func(err error) {
+		s.registered(p.Log, err)
+		if st := p.State(); err == nil && !serves(st) && len(served(st)) > 0 {
+			attempt, cancel := context.WithTimeout(ctx, queryTimeout)
+			defer cancel()
+			_ = ask(attempt, p.Query, served(st)[0].ID, query{Register: true}, new(bool)) // else its refresh does
+		}
+	})
+}
+
+func sameServer(a, b state.Group) bool { return a.ID == b.ID && a.Epoch == b.Epoch }
+
+// expectChat makes sure of the registration when an agent has answered: the SIP system may have
+// been restarted since the last refresh.
+func (s *sockets) expectChat() {
+	if last := s.registeredAt.Load(); last == nil || time.Since(*last) > registeredRecently {
+		s.ua.Reregister()
+	}
+}
+
+func (s *sockets) registered(log *slog.Logger, err error) {
+	s.registeredAt.Store(new(time.Now()))
+	now := "registered"
+	if err != nil {
+		now = err.Error()
+	}
+	switch {
+	case s.registration.Swap(now) == now:
+	case err != nil:
+		log.Error("register the web-call proxy", "user", s.ua.Account().AOR(), "err", err)
+	default:
+		log.Info("the web-call proxy is registered", "user", s.ua.Account().AOR())
+	}
+}
