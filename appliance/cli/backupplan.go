@@ -36,6 +36,9 @@ func (a *app) printContents(c api.BackupContents) {
 	a.printItem("Voicemail", fmt.Sprintf("%s, %s, %s, %s; %s MB of audio", counted(c.Mailboxes, "mailbox"), counted(c.Messages, "message"),
 		counted(c.Greetings, "greeting"), counted(c.Attendants, "attendant"), roundedUpMB(c.AudioBytes)))
 	a.printItem("Calls", counted(c.CallRecords, "call record"))
+	if c.MissedCallRecords > 0 {
+		a.printItem("", counted(c.MissedCallRecords, "record")+" of missed web calls, messages and marks")
+	}
 	a.printItem("Lacks", c.Lacks...)
 }
 
@@ -67,7 +70,7 @@ func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 	if b.Expired > 0 {
 		loses = append(loses, counted(b.Expired, "message")+" of the backup whose retention has ended")
 	}
-	if m.Contents.CallRecords > 0 {
+	if m.Contents.CallRecords+m.Contents.MissedCallRecords > 0 {
 		if len(cfg.Workers) == 0 {
 			loses = append(loses, "the backup's call records: a node without workers keeps none")
 		} else {

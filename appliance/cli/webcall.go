@@ -20,7 +20,7 @@ const (
 
 func (a *app) webcall() *cobra.Command {
 	return group("webcall", "Manage calls from web pages to SIP agents", []string{"web", "webrtc", "agent", "agents", "queue"},
-		a.webcallServe(), a.webcallStatus(), a.webcallHangUp(), a.agentGroups())
+		a.webcallServe(), a.webcallStatus(), a.webcallHangUp(), a.webcallMissed(), a.agentGroups())
 }
 
 func (a *app) webcallStatus() *cobra.Command {
@@ -88,6 +88,7 @@ func (a *app) printWebCalls(s api.WebCallStatus, groups int, now time.Time) erro
 	if connections > len(s.Calls) && len(s.Calls) >= api.MaxWebCalls {
 		fmt.Fprintf(&out, "Only %d of %d calls are listed.\n", len(s.Calls), connections)
 	}
+	out.WriteString(missedNotes(s))
 	if groups == 0 {
 		out.WriteString("There is no agent group; " + adviseAgentGroup + ".\n")
 	}

@@ -98,6 +98,8 @@ type Source interface {
 	FilterCriteria() api.IFCSource
 	// DialPlan returns the trunks, routes and callers, for one request.
 	DialPlan() api.DialPlanSource
+	// Missed returns the missed web calls.
+	Missed() api.MissedCallSource
 	// HangUp is that of api.Client. The request is valid.
 	HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error)
 	// Deregister is that of api.Client.

@@ -51,6 +51,7 @@ func (h *handler) sections() []Section {
 		{"access", h.grantRoutes()},
 		{"node", h.nodeRoutes()},
 		{"web calls", h.webCallRoutes()},
+		{"missed web calls", h.missedRoutes()},
 		{"filter criteria", h.ifcRoutes()},
 		{"dial plan", h.dialPlanRoutes()},
 		{"voicemail", h.voicemailRoutes()},

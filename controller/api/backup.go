@@ -18,6 +18,8 @@ type BackupContents struct {
 	Attendants  int   `json:"attendants"`
 	AudioBytes  int64 `json:"audio_bytes"`
 	CallRecords int   `json:"call_records"`
+	// MissedCallRecords counts missed web calls, visitors' messages and marks.
+	MissedCallRecords int `json:"missed_call_records,omitempty"`
 	// Lacks names each missing part, with the cause. A complete backup has none.
 	Lacks []string `json:"lacks,omitempty"`
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/missed"
 	"bellwether/controller/consensus"
 	"bellwether/controller/coordinator"
 	"bellwether/controller/front"
@@ -61,12 +62,14 @@ type Backend struct {
 	planning atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
 
 	traceReaders traceReaders
+	missed       *missed.List
 }
 
 // New returns a Backend that answers other controllers through cfg.Controller
 // and cfg.Hub.
 func New(cfg Config) *Backend {
 	s := &Backend{cfg: cfg, board: newBoard()}
+	s.missed = s.newMissedList()
 	s.alone = newAlone(s)
 	s.trials = &trials{ctl: cfg.Controller, log: cfg.Log, busy: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	runs.serve(s)

@@ -45,13 +45,15 @@ func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.C
 // CallRecordFiles returns the files of call records that the nodes have now.
 func (s *Backend) CallRecordFiles(ctx context.Context) *replica.Catalog {
 	_, led := s.cfg.Controller.Leader()
-	return replica.NewCatalog(ctx, s.cfg.Controller.State(), led, func(ctx context.Context, node string, r replica.Request) (reply replica.Reply, err error) {
-		b, err := s.cfg.Hub.AskNode(ctx, rpc.NodeMsg{Node: node, Service: replica.Service, Request: rpc.Encode(r)})
-		if err == nil {
-			err = rpc.Decode(b, &reply)
-		}
-		return reply, err
-	})
+	return replica.NewCatalog(ctx, s.cfg.Controller.State(), led, s.askReplica)
+}
+
+func (s *Backend) askReplica(ctx context.Context, node string, r replica.Request) (reply replica.Reply, err error) {
+	b, err := s.cfg.Hub.AskNode(ctx, rpc.NodeMsg{Node: node, Service: replica.Service, Request: rpc.Encode(r)})
+	if err == nil {
+		err = rpc.Decode(b, &reply)
+	}
+	return reply, err
 }
 
 func (s *Backend) listCopiedRecords(ctx context.Context, q cdr.Query) (page []cdr.Record, more bool, answered, missing int) {

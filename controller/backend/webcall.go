@@ -13,7 +13,10 @@ import (
 
 // WebCalls returns the web-call proxies with their calls, and the agents.
 func (s *Backend) WebCalls(ctx context.Context) (api.WebCallStatus, error) {
-	return s.cfg.Monitor.WebCalls(ctx), nil
+	open := s.MissedOpen()
+	status := s.cfg.Monitor.WebCalls(ctx)
+	status.MissedOpen = open
+	return status, nil
 }
 
 // EndWebCall is that of api.Client.

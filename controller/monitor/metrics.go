@@ -114,6 +114,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	c.mon.collectCluster(ch, st, seen)
 	collectTrunks(ch, st, c.mon.trunks.get(time.Now()))
 	collectDiameter(ch, seen.Reports)
+	collectMissed(ch, st, c.mon.cfg.MissedOpen)
 	collectWebCalls(ch, st, c.mon.cfg.Hub.Query)
 	for node, r := range seen.Reports {
 		ch <- prometheus.MustNewConstMetric(descCDRLost, prometheus.CounterValue, float64(r.CDRLost), node)

@@ -54,6 +54,8 @@ type Config struct {
 	OwnAlarms func() []api.Alarm
 	// HookFailure returns why the machine's address hook is failing, or "".
 	HookFailure func() string
+	// MissedOpen returns the number of open missed web calls, or nil.
+	MissedOpen func() *int
 	// Upgrading returns the node whose turn it is to restart for an upgrade, or "".
 	Upgrading func() string
 	// Renewed returns when each worker process last renewed its lease with this node.

@@ -19,6 +19,8 @@ import (
 const (
 	callKey = "call/" // a call in progress, as package call encodes it
 	cdrKey  = "cdr/"  // a CDR as JSON, until a file has it
+
+	missedKey = "missed/" // a line of cdr.Missed, until the files have it
 )
 
 // group is the role of one group.
@@ -79,6 +81,8 @@ func (g *group) restore(records []ha.Record) bool {
 			wg.Go(func() { s.restore(r.Value) })
 		} else if strings.HasPrefix(r.Key, cdrKey) && json.Unmarshal(r.Value, &ended) == nil {
 			g.charge(ended)
+		} else if strings.HasPrefix(r.Key, missedKey) {
+			g.restoreMissed(r.Value)
 		}
 	}
 	wg.Wait()

@@ -451,6 +451,11 @@ func (s *session) Failed(agent string, status int, reason string) {
 
 // Ended is call.Env.Ended.
 func (s *session) Ended(r cdr.Record) {
+	if s.call == nil { // it has ended inside call.Start or call.Restore
+		s.post(func() { s.Ended(r) })
+		return
+	}
+	s.group.listIfMissed(s.call, r)
 	if media := s.bridge(); media != nil && !r.Answer.IsZero() {
 		q := audioOf(media.Quality())
 		r.Codec, r.LossPercent, r.JitterMS, r.MOS = q.Codec, q.LossPercent, q.JitterMS, q.MOS

@@ -57,6 +57,7 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("GET /config", s.config)
 	mux.HandleFunc("GET /ws", s.webSocket)
+	s.routeMessages(mux)
 	l := &listener{Listener: tcp, raw: s.raw}
 	l.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")

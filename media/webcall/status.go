@@ -18,6 +18,8 @@ import (
 
 // query is what a group's role is asked, as JSON.
 type query struct {
+	Leave *admittedMessage `json:"leave,omitempty"` // for a messageReply
+
 	Status  bool           `json:"status,omitempty"`   // for an api.WebCallStatus
 	Brief   bool           `json:"brief,omitempty"`    // without calls and agents
 	End     string         `json:"end,omitempty"`      // a Call-ID or api.AllWebCalls; for an api.WebCallStatus of the ended calls
@@ -44,6 +46,8 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return g.ifServed(g.status(q.Brief))
 	case q.End != "":
 		return g.end(q.End)
+	case q.Leave != nil:
+		return json.Marshal(g.storeMessage(*q.Leave))
 	case q.Load && g.node.sockets.Load() == nil:
 		return nil, errors.New("the proxy's ports are not open")
 	case q.Load:
@@ -127,6 +131,9 @@ func (g *group) status(brief bool) api.WebCallStatus {
 	}
 	if g.webhook != nil {
 		p.Webhook = g.webhook.Status()
+	}
+	if err := g.takesMessages(); err != nil {
+		p.NoMessages = err.Error()
 	}
 	var status api.WebCallStatus
 	heard := 0.0

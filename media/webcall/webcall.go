@@ -88,6 +88,7 @@ type node struct {
 	limits  limits
 	chats   atomic.Pointer[chatRouter]
 	routes  sync.Map // *session by a Call-ID that a peer has chosen
+	quota   quota
 
 	mu        sync.Mutex
 	groups    map[state.GroupID]*group

@@ -103,6 +103,7 @@ func commands(c *view.Context) []view.Command {
 		return view.Say{Text: "there is no alarm " + key + " now", Bad: true}
 	}
 	subscribers, settings, bans := view.Go{Page: "subscribers"}, view.Go{Page: "settings"}, view.Open{Screen: policy.NewBans()}
+	missed := view.Open{Screen: webcalls.NewMissed()}
 	agentGroups := view.Open{Screen: webcalls.New(ladder).AtGroups()}
 	peers := view.Open{Screen: hss.New()}
 	ifcs := view.Open{Screen: criteria.New(api.IFCOwner{})}
@@ -143,6 +144,9 @@ func commands(c *view.Context) []view.Command {
 		{Words: "ban remove", Takes: "ADDRESS", Role: api.Operator, Ask: bans, With: searched(bans)},
 		{Words: "webcall status", Ask: view.Go{Page: "web calls"}},
 		{Words: "webcall hangup", Takes: "CALL-ID", Role: api.Operator, Ask: view.Go{Page: "web calls"}, With: webcalls.HangUp},
+		{Words: "webcall missed list", Role: api.Operator, Ask: missed},
+		{Words: "webcall missed show", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.ShowMissed, Find: webcalls.MissedIDs},
+		{Words: "webcall missed done", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.MarkMissed, Find: webcalls.MissedIDs},
 		{Words: "webcall group list", Ask: agentGroups},
 		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
 		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},

@@ -196,6 +196,7 @@ func known(t *testing.T, c *view.Context) *admintest.Source {
 	}
 	src.Banned = []api.Ban{{Prefix: netip.MustParsePrefix("198.51.100.9/32"), Automatic: true, Node: "n2", Since: c.Now.Add(-9 * time.Second), Until: c.Now.Add(51 * time.Second), Reason: "too many requests", Hits: 17}}
 	src.Web, src.Groups = viewtest.WebCalls()
+	src.Unanswered, src.Web.MissedOpen = viewtest.MissedCalls(), new(3)
 	src.Planned = func(r api.PlanRequest) (api.Plan, error) { return planned(c, r), nil }
 	src.Ran = func(r api.PlanRun) (api.PlanResult, error) {
 		p := planned(c, r.Request)

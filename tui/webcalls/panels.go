@@ -59,7 +59,7 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	default:
 		lines = append(lines, draw.Indent(s.lists[s.section].View(items, l.listW-4, l.rows()))...)
 	}
-	list := draw.Panel("Web calls", "", lines, l.listW, l.listH)
+	list := draw.Panel("Web calls", s.missedNote(), lines, l.listW, l.listH)
 	title, left, right := s.detail(c, s.lists[s.section].Chosen(items))
 	text := view.PropertyColumns(l.detailW-4, left, right)
 	if title == "" {

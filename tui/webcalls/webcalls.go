@@ -116,6 +116,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		{On: []string{"left", "h"}, Help: "previous list", Do: turn(sections - 1)},
 		{On: []string{"a"}, Help: "add group", Hint: s.section == groups || len(s.data.groups) == 0, Role: api.Administrator,
 			Do: func() (view.Screen, []view.Ask) { return s.show(c, groups), []view.Ask{addGroup()} }},
+		s.missedKey(),
 	}
 	switch s.section {
 	case calls, queue:
@@ -276,6 +277,9 @@ func (s Screen) notices(c *view.Context, w int) []string {
 		if registration(p).Style == draw.Bad {
 			return draw.Paragraph(draw.Warn, "Proxy "+p.Worker+" is not registered: "+p.Registration, w)
 		}
+	}
+	if p, ok := first(s.data.Proxies, func(p api.WebProxy) bool { return p.NoMessages != "" }); ok {
+		return draw.Paragraph(draw.Warn, "Proxy "+p.Worker+" takes no messages: "+p.NoMessages, w)
 	}
 	return nil
 }

@@ -68,6 +68,7 @@ func (p *Process) assemble() (err error) {
 
 		HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.backups.Alarms,
 		Upgrading: func() string { return p.backend.Upgrading() }, Renewed: p.coordinator.Renewed, Files: p.historyFiles(),
+		MissedOpen: func() *int { return p.backend.MissedOpen() },
 	})
 	p.backend = backend.New(backend.Config{
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,

@@ -28,6 +28,7 @@ type charge struct {
 	record  cdr.Record
 	wanted  func() bool
 	written func()
+	missed  *cdr.Missed // instead of record and wanted
 }
 
 // charges are the call records that wait for a file. They are in the store, too,
@@ -44,22 +45,26 @@ func newCharges() *charges { return &charges{wake: make(chan struct{}, 1)} }
 
 // put takes a record. It does not block.
 func (c *charges) put(r cdr.Record, wanted func() bool, written func()) {
+	if !c.add(charge{record: r, wanted: wanted, written: written}) {
+		written() // the store is no place for them either
+	}
+}
+
+// add reports false if the queue is full.
+func (c *charges) add(next charge) bool {
 	c.mu.Lock()
 	full := len(c.queue) >= maxCharges
 	if full {
 		c.lost++
 	} else {
-		c.queue = append(c.queue, charge{r, wanted, written})
+		c.queue = append(c.queue, next)
 	}
 	c.mu.Unlock()
-	if full {
-		written() // the store is no place for them either
-		return
-	}
 	select {
 	case c.wake <- struct{}{}:
 	default:
 	}
+	return !full
 }
 
 // trouble says what is wrong with the call records, and how many were lost.
@@ -93,10 +98,13 @@ func (c *charges) done(n int, err error) {
 // writeCharges writes call records until ctx ends. A disk that takes none is
 // tried again: calls go on meanwhile. appended is that of replica.Replicator.
 func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, done []func())) {
-	var log *cdr.Log
+	var log, missedLog *cdr.Log
 	defer func() {
 		if log != nil {
 			log.Close()
+		}
+		if missedLog != nil {
+			missedLog.Close()
 		}
 	}()
 	write := func(batch []charge, now time.Time) (err error) {
@@ -106,12 +114,23 @@ func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, 
 			}
 		}
 		records := make([]cdr.Record, 0, len(batch))
+		var missed []cdr.Missed
 		for _, c := range batch {
-			if c.wanted() {
+			if c.missed != nil {
+				missed = append(missed, *c.missed)
+			} else if c.wanted() {
 				records = append(records, c.record)
 			}
 		}
-		return log.Append(records, now)
+		if err = log.Append(records, now); err != nil || len(missed) == 0 {
+			return err
+		}
+		if missedLog == nil {
+			if missedLog, err = cdr.Open(filepath.Join(p.cfg.Node.DataDir, replica.MissedDir), p.cfg.CDR.KeepDays); err != nil {
+				return err
+			}
+		}
+		return missedLog.AppendMissed(missed, now)
 	}
 	said := ""
 	for {

@@ -25,7 +25,7 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 	env := role.Env{
 		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: e.store(), Doubted: doubted, Machine: p.machine,
 		ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr),
-		Serving: e.serving, Do: e.do, Query: p.query, Trace: p.trace.Add, Emergency: p.emergencyCall, Bound: e.bound,
+		Serving: e.serving, Do: e.do, Query: p.query, Trace: p.trace.Add, Emergency: p.emergencyCall, Bound: e.bound, Missed: &p.missed,
 	}
 	if p.cfg.CDR.KeepDays != 0 {
 		env.Charge = p.charges.put

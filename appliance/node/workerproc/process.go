@@ -159,6 +159,7 @@ type Process struct {
 	left     []uint32                                // groups without a role here whose records are kept until their pair has them; of follow
 
 	charges    *charges
+	missed     missedLog
 	replicator *replica.Replicator
 
 	emergencies emergencies
@@ -250,6 +251,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.fast = newFastPath(p)
 	p.charges, p.replicator = newCharges(), p.newReplicator()
 	p.services[replica.Service] = p.answerReplica
+	p.missed.p, p.services[replica.MissedService] = p, p.missed.answer
 	p.trace = trace.New(cfg.Trace.MemoryMB)
 	p.retained = newRetained(p.trace)
 	if o.Membership.Revision == 0 {

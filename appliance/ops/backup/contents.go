@@ -235,7 +235,11 @@ func (c *contents) count(now time.Time) (n api.BackupContents, expired int, err 
 		}
 	}
 	for _, o := range slices.Concat(c.callFiles()...) {
-		n.CallRecords += o.Records
+		if (replica.File{Name: o.File}).Missed() {
+			n.MissedCallRecords += o.Records
+		} else {
+			n.CallRecords += o.Records
+		}
 	}
 	err = eachLine(c, voicemailName, func(s savedKey) error {
 		records := c.usable(s, time.Time{})

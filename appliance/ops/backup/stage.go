@@ -65,7 +65,7 @@ func (b Backup) stage(ctx context.Context, to Target) (undo func(), err error) {
 	var need int64
 	if n, _ := b.State.Node(to.Node); !n.Witness() {
 		calls = b.contents.callFiles()
-		need = b.newAudio(to.DataDir) + max(0, sizeOf(slices.Concat(calls...))-used(to.DataDir, replica.OwnDir, replica.CopiesDir))
+		need = b.newAudio(to.DataDir) + max(0, sizeOf(slices.Concat(calls...))-used(to.DataDir, replica.OwnDir, replica.MissedDir, replica.CopiesDir))
 	}
 	if fresh {
 		need += audio

@@ -42,6 +42,7 @@ type Source struct {
 	Failed     []api.Failure
 	Refused    []api.Failure
 	Traced     func(api.TraceQuery) api.Trace // nil: there is nothing
+	Unanswered []api.MissedCall
 	Web        api.WebCallStatus
 	Groups     []api.AgentGroup // ordered by name; changes with PutAgentGroup and RemoveAgentGroup
 

@@ -118,6 +118,15 @@ func fieldDescriptions() map[string]string {
 		"BanList.silent":       "The nodes that did not answer.",
 		"WebCallStatus.silent": "The number of proxies that did not answer.",
 
+		"MissedCall.id":         "That of the message if there is one, else that of the call record.",
+		"MissedCall.cause":      "unanswered, busy, abandoned, closed, voicemail or failed. Absent for a message without a call.",
+		"MissedCall.waited":     "Seconds.",
+		"MissedCall.marked_by":  "Who last marked it as done or open.",
+		"MissedCallPage.open":   "The open ones on all pages.",
+		"MissedCallPage.next":   next,
+		"MissedCallPage.silent": silent,
+		"WebProxy.no_messages":  "Why the proxy takes no messages of visitors. Absent if it does.",
+
 		"PlanRequest.kind":        "One of: " + strings.Join(api.PlanKinds, ", ") + ".",
 		"PlanRequest.target":      "A worker, node or controller.",
 		"PlanRequest.to":          "The node that gets the leadership or an address. By default the cluster chooses.",

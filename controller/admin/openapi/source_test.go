@@ -30,6 +30,7 @@ func newSource(t *testing.T, full bool) source {
 	s.Registered = append(s.Registered, api.User{Identity: "sip:alice@example.org"})
 	s.SettingOf = append(s.SettingOf, api.Setting{Name: "ha.giveback"})
 	s.Groups = append(s.Groups, api.AgentGroup{Name: "sales"})
+	s.Unanswered = append(s.Unanswered, api.MissedCall{ID: "5f0c2a91", Group: "sales"})
 	s.Banned = append(s.Banned, api.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24")})
 	s.TrialEnd, s.MediaServer = noon, s
 	s.Planned = func(api.PlanRequest) (api.Plan, error) { return sample[api.Plan](s) }

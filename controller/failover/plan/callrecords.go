@@ -37,7 +37,7 @@ func (m *maker) noteCallRecords(node string) {
 	case m.copiesCallRecords(node):
 	case !m.callRecordsKept(node):
 		m.lose("call records that only %s has", node)
-		m.warn("the call records of %s stay in the folders cdr and cdr-copies of its node.data_dir; copy them from there", node)
+		m.warn("the call records of %s stay in the folders cdr, missed and cdr-copies of its node.data_dir; copy them from there", node)
 	case len(status.Holders) > 0:
 		m.warn("the call records of %s are kept: they are also on %s", node, strings.Join(status.Holders, ", "))
 	}

@@ -171,7 +171,7 @@ func (l *Log) turn(now time.Time) error {
 		l.size, err = f.Seek(0, io.SeekEnd)
 	}
 	if err == nil {
-		err = syncDir(l.dir)
+		err = errors.Join(syncDir(l.dir), syncDir(filepath.Dir(l.dir))) // the folder may be new, too
 	}
 	if err != nil {
 		f.Close()

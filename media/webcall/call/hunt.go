@@ -231,7 +231,7 @@ func (c *Call) connect(l *leg) {
 	c.wait.Stop()
 	c.cancelAttempts()
 	if c.Callee, c.To = l.peer(), l.Agent; c.Answer.IsZero() {
-		c.Answer = c.env.Now()
+		c.Answer, c.ByVoicemail = c.env.Now(), c.fallback != nil
 	}
 	if c.Leg != nil {
 		c.transferred(l)

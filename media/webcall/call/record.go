@@ -77,6 +77,8 @@ type record struct {
 	Outbox     []*outgoing `cbor:"13,keyasint,omitempty"`
 	Unanswered []*outgoing `cbor:"14,keyasint,omitempty"` // the visitor's lines since the agent's last
 
+	ByVoicemail bool `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
+
 	// Set by save.
 	Cancels [][]byte `cbor:"8,keyasint"` // for the INVITEs in progress
 	Media   []byte   `cbor:"9,keyasint"`

@@ -31,6 +31,10 @@ type Catalog struct {
 // NewCatalog asks every node for its files. current says that st is up to date, which a node
 // without a leader cannot know: then each node that does not answer is missing.
 func NewCatalog(ctx context.Context, st *state.State, current bool, call Call) *Catalog {
+	return newCatalog(ctx, st, current, call, Request{Op: opFiles})
+}
+
+func newCatalog(ctx context.Context, st *state.State, current bool, call Call, request Request) *Catalog {
 	c := &Catalog{state: st, current: current, call: call}
 	hasWorker := map[string]bool{}
 	for w := range st.Workers() {
@@ -41,7 +45,7 @@ func NewCatalog(ctx context.Context, st *state.State, current bool, call Call) *
 			c.nodes = append(c.nodes, n.Name)
 		}
 	}
-	c.replies = call.each(ctx, callTimeout, c.nodes, func(string) Request { return Request{Op: opFiles} })
+	c.replies = call.each(ctx, callTimeout, c.nodes, func(string) Request { return request })
 	c.merge()
 	return c
 }
@@ -72,8 +76,8 @@ func (c *Catalog) List(ctx context.Context, q cdr.Query) (page []cdr.Record, mor
 	for {
 		copies := map[string][]string{}
 		for _, f := range c.Files {
-			if !f.Own {
-				node := c.Answered[slices.IndexFunc(c.Answered, func(n string) bool { return c.replies[n].Files[f.Name] == f })]
+			if !f.Own && !f.Missed() {
+				node := c.holder(f)
 				copies[node] = append(copies[node], f.Name)
 			}
 		}
@@ -93,8 +97,11 @@ func (c *Catalog) List(ctx context.Context, q cdr.Query) (page []cdr.Record, mor
 }
 
 // Open returns the f.Size bytes of one of Files. If a node fails, it continues at another.
-func (c *Catalog) Open(ctx context.Context, f File) io.Reader {
-	r := &reader{ctx: ctx, call: c.call, file: f}
+func (c *Catalog) Open(ctx context.Context, f File) io.Reader { return c.OpenRange(ctx, f, 0, f.Size) }
+
+// OpenRange is Open for the bytes between two offsets.
+func (c *Catalog) OpenRange(ctx context.Context, f File, offset, end int64) io.Reader {
+	r := &reader{ctx: ctx, call: c.call, file: f, offset: offset, end: end}
 	for _, node := range c.Answered {
 		if have, ok := c.replies[node].Files[f.Name]; have == f {
 			r.nodes = slices.Insert(r.nodes, 0, node)
@@ -111,18 +118,19 @@ type reader struct {
 	nodes  []string
 	file   File
 	offset int64 // of the end of chunk
+	end    int64
 	chunk  []byte
 }
 
 func (r *reader) Read(p []byte) (int, error) {
 	for cause := io.ErrUnexpectedEOF; len(r.chunk) == 0; {
-		if r.offset >= r.file.Size {
+		if r.offset >= r.end {
 			return 0, io.EOF
 		}
 		if len(r.nodes) == 0 {
 			return 0, fmt.Errorf("read the call records %s: %w", r.file.Name, cause)
 		}
-		reply, err := r.call.within(r.ctx, readTimeout, r.nodes[0], Request{Op: opRead, File: r.file, Offset: r.offset})
+		reply, err := r.call.within(r.ctx, readTimeout, r.nodes[0], Request{Op: opRead, File: r.file, Offset: r.offset, End: r.end})
 		if err != nil {
 			cause, r.nodes = fmt.Errorf("node %s: %w", r.nodes[0], err), r.nodes[1:]
 			continue

@@ -1,4 +1,4 @@
-// Package replica keeps each file of call records on two nodes.
+// Package replica keeps each file of call records, and of missed web calls, on two nodes.
 //
 // A node's own files stay as package cdr writes them. A copy is the same bytes in another
 // folder of another node, under a name that is unique in the cluster. Each node's [Replicator]
@@ -33,20 +33,25 @@ const sumBytes = 2 << 10
 // File is a file of call records as one node has it.
 type File struct {
 	// Name is DAY.NODE.HASH, with the hash of the first line: a node with a new disk
-	// begins another file on the same day.
+	// begins another file on the same day. That of missed web calls has ".missed" after it.
 	Name string `cbor:"1,keyasint"`
 	Size int64  `cbor:"2,keyasint"`
 	Sum  uint32 `cbor:"3,keyasint"`           // of the last sumBytes
 	Own  bool   `cbor:"4,keyasint,omitempty"` // the original
 }
 
-var namePattern = regexp.MustCompile(`^\d{4}-\d\d-\d\d\.[^/\x00]+\.[0-9a-f]{16}$`)
+var namePattern = regexp.MustCompile(`^\d{4}-\d\d-\d\d\.[^/\x00]+\.[0-9a-f]{16}(\.missed)?$`)
 
 func checkName(name string) error {
 	if !namePattern.MatchString(name) {
 		return fmt.Errorf("%.80q is not the name of a file of call records", name)
 	}
 	return nil
+}
+
+// ownFile is what Store.stat needs of the node's own file of a day.
+func ownFile(day time.Time, series string) File {
+	return File{Name: day.UTC().Format(time.DateOnly) + series, Own: true}
 }
 
 func dayOf(name string) string { return name[:len(time.DateOnly)] }
@@ -56,7 +61,7 @@ func hashOf(b []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(b)) }
 // divergedName is the name for a copy that differs from its original.
 func (f File) divergedName() string {
 	hash := hashOf(fmt.Append(nil, f.Name, f.Size, f.Sum))
-	return f.Name[:len(f.Name)-len(hash)] + hash
+	return f.Name[:len(f.Name)-len(hash+f.series())] + hash + f.series()
 }
 
 // covers reports whether f has all of other. A copy that is longer than its original has diverged.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type Request struct {
 	Data   []byte          `cbor:"6,keyasint,omitempty"`
 	Query  cdr.Query       `cbor:"7,keyasint,omitzero"`
 	Copies []string        `cbor:"8,keyasint,omitempty"`
+	Missed bool            `cbor:"9,keyasint,omitempty"`  // opFiles: only those of missed web calls
+	End    int64           `cbor:"10,keyasint,omitempty"` // opRead: an offset; 0: the size of File
 }
 
 // Reply answers a Request.
@@ -59,7 +62,7 @@ func (r *Replicator) Respond(q Request) (reply Reply, err error) {
 		if q.From != "" {
 			r.post(func() { r.peer(q.From).listed(q.Files) })
 		}
-		reply.Files, err = r.Store.scan()
+		reply.Files, err = r.Store.scan(q.Missed)
 	case opAppend:
 		if r.DiskLow() {
 			return reply, errors.New("its disk is nearly full")
@@ -78,7 +81,7 @@ func (r *Replicator) Respond(q Request) (reply Reply, err error) {
 			err = errors.New("the file was changed or removed")
 		}
 		if err == nil {
-			reply.Data, _, err = r.Store.read(f, q.Offset, min(chunkSize, q.File.Size-q.Offset))
+			reply.Data, _, err = r.Store.read(f, q.Offset, min(chunkSize, cmp.Or(q.End, q.File.Size)-q.Offset))
 		}
 		return reply, err
 	case opList:

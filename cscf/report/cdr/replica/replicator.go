@@ -85,11 +85,13 @@ func (r *Replicator) post(event func()) {
 func (r *Replicator) Appended(at time.Time, done []func()) {
 	r.post(func() {
 		r.held = append(r.held, done...)
-		f, err := r.Store.stat(File{Name: at.UTC().Format(time.DateOnly), Own: true})
-		if err != nil {
-			r.surveySoon()
-		} else if f.Size > 0 {
-			r.files[f.Name], r.changed[f.Name] = f, true
+		for _, series := range []string{"", missedSuffix} {
+			f, err := r.Store.stat(ownFile(at, series))
+			if err != nil {
+				r.surveySoon()
+			} else if f.Size > 0 {
+				r.files[f.Name], r.changed[f.Name] = f, true
+			}
 		}
 	})
 }
@@ -216,7 +218,7 @@ func (r *Replicator) survey(ctx context.Context, st *state.State) {
 
 // rescan reads the folders, and deletes the copies that no node's retention covers any more.
 func (r *Replicator) rescan(st *state.State, now time.Time) {
-	files, err := r.Store.scan()
+	files, err := r.Store.scan(false)
 	if r.unreadable = err != nil; err != nil {
 		r.warn(err)
 		return
@@ -233,7 +235,7 @@ func (r *Replicator) rescan(st *state.State, now time.Time) {
 			continue
 		}
 		delete(files, name)
-		if f.Own { // cdr.Log deletes it
+		if f.Own && !f.Missed() { // cdr.Log deletes it at its next write, for which a message must not wait
 			continue
 		}
 		if err := os.Remove(r.Store.path(f)); err != nil {

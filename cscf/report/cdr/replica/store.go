@@ -18,31 +18,35 @@ import (
 // The folders in a node's data directory.
 const (
 	OwnDir    = "cdr"
-	CopiesDir = "cdr-copies"
+	MissedDir = "missed"
+	CopiesDir = "cdr-copies" // of both
 )
 
 const suffix = ".jsonl"
 
 // Store is the files of one node. It is safe for concurrent use, also beside a cdr.Log.
 type Store struct {
-	node, own, copies string
+	node, own, missed, copies string
 
 	mu sync.Mutex // held while a copy changes
 }
 
 // NewStore returns the store in a node's data directory. It creates nothing yet.
 func NewStore(dataDir, node string) *Store {
-	return &Store{node: node, own: filepath.Join(dataDir, OwnDir), copies: filepath.Join(dataDir, CopiesDir)}
+	return &Store{node: node, own: filepath.Join(dataDir, OwnDir), missed: filepath.Join(dataDir, MissedDir), copies: filepath.Join(dataDir, CopiesDir)}
 }
 
 func (s *Store) path(f File) string {
+	if f.Own && f.Missed() {
+		return filepath.Join(s.missed, dayOf(f.Name)+suffix)
+	}
 	if f.Own {
 		return filepath.Join(s.own, dayOf(f.Name)+suffix)
 	}
 	return filepath.Join(s.copies, f.Name+suffix)
 }
 
-// stat fills in size and checksum, and the name of an own file, of which it needs only the day.
+// stat fills in size and checksum, and the name of an own file, of which it needs only day and series.
 // A file that does not exist has the size 0.
 func (s *Store) stat(f File) (File, error) {
 	in, err := os.Open(s.path(f))
@@ -57,7 +61,7 @@ func (s *Store) stat(f File) (File, error) {
 		if line == nil {
 			return f, err
 		}
-		f.Name = dayOf(f.Name) + "." + s.node + "." + hashOf(line)
+		f.Name = dayOf(f.Name) + "." + s.node + "." + hashOf(line) + f.series()
 	}
 	if f.Size, err = in.Seek(0, io.SeekEnd); err == nil {
 		f.Sum, err = sumAt(in, f.Size)
@@ -71,7 +75,7 @@ func (s *Store) find(name string) (File, error) {
 		return File{}, err
 	}
 	if day := dayOf(name); strings.HasPrefix(name, day+"."+s.node+".") {
-		if f, err := s.stat(File{Name: day, Own: true}); err != nil || f.Name == name {
+		if f, err := s.stat(File{Name: name, Own: true}); err != nil || f.Name == name && f.Size > 0 {
 			return f, err
 		}
 	}
@@ -79,11 +83,11 @@ func (s *Store) find(name string) (File, error) {
 }
 
 // scan returns the own files and the copies, by name.
-func (s *Store) scan() (map[string]File, error) {
+func (s *Store) scan(onlyMissed bool) (map[string]File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	files := map[string]File{}
-	for _, dir := range []string{s.own, s.copies} {
+	for _, dir := range []string{s.own, s.missed, s.copies} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
@@ -93,10 +97,14 @@ func (s *Store) scan() (map[string]File, error) {
 			if _, err = time.Parse(time.DateOnly, name); dir == s.copies {
 				err = checkName(name)
 			}
-			if !ok || err != nil || !e.Type().IsRegular() {
+			f := File{Name: name, Own: dir != s.copies}
+			if dir == s.missed {
+				f.Name += missedSuffix
+			}
+			if !ok || err != nil || !e.Type().IsRegular() || onlyMissed && !f.Missed() {
 				continue
 			}
-			f, err := s.stat(File{Name: name, Own: dir == s.own})
+			f, err := s.stat(f)
 			if original, twice := files[f.Name]; twice && original.Own && err == nil {
 				f, err = s.giveWay(f, original)
 			}
