@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
 
 	"bellwether/controller/api"
@@ -19,6 +20,17 @@ func audioHeads[T any](rows []T, audio func(T) api.Audio) []string {
 }
 
 func audioCells(a api.Audio) []any {
-	loss, jitter, mos := audioQuality(a.LossPercent, a.JitterMS, a.MOS)
+	loss, jitter, mos := audioQuality(a)
 	return []any{loss, jitter, mos, a.NoSoundFrom}
+}
+
+// audioQuality formats a call's audio statistics; those that it lacks are empty.
+func audioQuality(a api.Audio) (loss, jitter, mos string) {
+	if a.Measured() {
+		loss, jitter = fmt.Sprintf("%.1f%%", a.LossPercent), fmt.Sprintf("%.0fms", a.JitterMS)
+	}
+	if a.MOS != 0 {
+		mos = fmt.Sprintf("%.1f", a.MOS)
+	}
+	return loss, jitter, mos
 }

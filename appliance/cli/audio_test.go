@@ -9,12 +9,12 @@ import (
 
 func TestRelayedCallsAndTheirRecordsHaveTheirAudio(t *testing.T) {
 	src := cluster()
-	src.Records = []api.CallRecord{{CallID: "c", Start: at(5), LossPercent: 2.5, JitterMS: 12, MOS: 4.1, NoSoundFrom: "callee", TrunkIn: "pbx", TrunkOut: "acme"}}
+	src.Records = []api.CallRecord{{CallID: "c", Start: at(5), LossPercent: 2.5, JitterMS: 12, NoSoundFrom: "callee", TrunkIn: "pbx", TrunkOut: "acme"}}
 	src.CallList = []api.Call{{CallID: "c", Audio: src.Records[0].Audio()}}
 	socket := node(t, src)
-	table := []string{"LOSS  JITTER  MOS  NO SOUND FROM", "2.5%  12ms    4.1  callee"}
+	table := []string{"LOSS  JITTER  MOS  NO SOUND FROM", "2.5%  12ms    -    callee"}
 	for command, wanted := range map[string][]string{
-		"call list": table, "cdr list": append(table, "pbx > acme"), "cdr list --csv": {",mos,no_sound_from", ",2.50,12.00,4.10,callee,pbx,acme"},
+		"call list": table, "cdr list": append(table, "pbx > acme"), "cdr list --csv": {",mos,no_sound_from", ",2.50,12.00,,callee,pbx,acme"},
 	} {
 		r := run(t, Hooks{}, "", append(strings.Fields(command), "--socket", socket)...)
 		for _, want := range wanted {

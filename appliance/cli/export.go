@@ -55,9 +55,10 @@ func writeCallRecords(out io.Writer, records []api.CallRecord) error {
 		row := []string{r.ID, r.CallID, r.From, r.To, r.Caller, r.Callee, r.Half, csvTime(r.Start), csvTime(r.Answer), csvTime(r.End),
 			strconv.FormatFloat(r.Duration, 'f', 3, 64), strconv.Itoa(r.Status), r.Outcome, r.EndedBy, r.Reason,
 			strings.Join(r.Workers, " "), strconv.FormatUint(r.Epoch, 10), r.Codec}
-		for _, figure := range []float64{r.LossPercent, r.JitterMS, r.MOS} {
+		known := []bool{r.Audio().Measured(), r.Audio().Measured(), r.MOS != 0}
+		for i, figure := range []float64{r.LossPercent, r.JitterMS, r.MOS} {
 			text := ""
-			if r.MOS != 0 { // a call without audio statistics has empty cells, not zeros
+			if known[i] { // a call without audio statistics has empty cells, not zeros
 				text = strconv.FormatFloat(figure, 'f', 2, 64)
 			}
 			row = append(row, text)

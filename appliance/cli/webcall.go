@@ -73,6 +73,11 @@ func (a *app) printWebCalls(s api.WebCallStatus, groups int, now time.Time) erro
 		}
 		out.WriteByte('\n')
 	}
+	for _, c := range calls {
+		if fault := c.AudioFault(); fault != "" {
+			fmt.Fprintf(&out, "Call %s: %s.\n", clean(c.CallID), clean(fault))
+		}
+	}
 	connections := 0
 	for _, p := range s.Proxies {
 		connections += p.Connections
@@ -135,10 +140,12 @@ func (a *app) webCallTable(out *strings.Builder, calls []api.WebCall, now time.T
 			state = "detached"
 		case c.Hold:
 			state = "on hold"
+		case c.NoSoundFrom != "":
+			state = "no audio"
 		case state == "waiting":
 			state = "ringing"
 		}
-		loss, jitter, mos := audioQuality(c.LossPercent, c.JitterMS, c.MOS)
+		loss, jitter, mos := audioQuality(c.Audio())
 		t.add(c.From, c.Group, strings.TrimPrefix(c.Agent, "sip:"), state, callAge(c, now), c.Codec, loss, jitter, mos,
 			c.Worker, c.CallID, c.Subject)
 	}
@@ -156,12 +163,4 @@ func (a *app) agentTable(out *strings.Builder, agents []api.Agent) *table {
 // callAge is the time since a call started, in whole seconds.
 func callAge(c api.WebCall, now time.Time) time.Duration {
 	return max(0, now.Sub(c.Started)).Truncate(time.Second) // the node's clock may be ahead
-}
-
-// audioQuality formats a call's audio statistics; all are empty for a call without audio.
-func audioQuality(lossPercent, jitterMS, score float64) (loss, jitter, mos string) {
-	if score == 0 {
-		return "", "", ""
-	}
-	return fmt.Sprintf("%.1f%%", lossPercent), fmt.Sprintf("%.0fms", jitterMS), fmt.Sprintf("%.1f", score)
 }

@@ -65,10 +65,10 @@ func (s *Backend) addAudio(ctx context.Context, calls []api.Call) {
 // withAudioEvent adds the quality of a relayed call to its events, after its last message.
 func (s *Backend) withAudioEvent(ctx context.Context, events []api.TraceEvent, callID string, messages []trace.Message) []api.TraceEvent {
 	label, summary := "audio: ", finalAudio(messages)
-	if summary.MOS == 0 {
+	if !summary.Measured() {
 		label, summary = "audio so far: ", s.liveAudio(ctx, callID)[callID]
 	}
-	if summary.MOS == 0 {
+	if !summary.Measured() {
 		return events
 	}
 	at := messages[len(messages)-1].At.Round(time.Microsecond).Add(time.Microsecond).UTC()
@@ -90,7 +90,7 @@ func finalAudio(messages []trace.Message) (summary session.Summary) {
 			callerTag = m.FromTag()
 		}
 	}
-	if callerTag == "" && summary.NoSoundFrom != "" {
+	if callerTag == "" && summary.NoSoundFrom != "" && summary.NoSoundFrom != session.Both {
 		summary.NoSoundFrom = "caller or the callee" // the trace has lost the INVITE
 	}
 	return summary

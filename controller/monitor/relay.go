@@ -21,17 +21,21 @@ var (
 	descRelayDropped  = relayDesc("bellwether_media_dropped_total", "Packets that the media relay dropped: from elsewhere, malformed, looping or not authentic.")
 	descRelayLoss     = relayDesc("bellwether_media_loss_ratio", "Mean packet loss of the relayed sessions with sound, 0 to 1; 0 without any.")
 	descRelayJitter   = relayDesc("bellwether_media_jitter_seconds", "Mean interarrival jitter of the relayed sessions with sound; 0 without any.")
-	descRelayMOS      = relayDesc("bellwether_media_mos", "Mean estimated MOS of the relayed sessions with sound, 1 to 4.5; 0 without any.")
+	descRelayMOS      = relayDesc("bellwether_media_mos", "Mean estimated MOS of the relayed sessions with sound in both directions, 1 to 4.5; 0 without any.")
 )
 
 func collectRelay(ch chan<- prometheus.Metric, relay Relay) {
 	if relay == nil {
 		return
 	}
-	var n, loss, jitter, mos float64
+	var n, scored, loss, jitter, mos float64
 	for _, r := range relay.Reports() {
-		if s := r.Summary(true); s.MOS > 0 {
-			n, loss, jitter, mos = n+1, loss+s.LossPercent/100, jitter+s.JitterMS/1000, mos+s.MOS
+		s := r.Summary(true)
+		if s.MOS > 0 || r.OneWay() {
+			n, loss, jitter = n+1, loss+s.LossPercent/100, jitter+s.JitterMS/1000
+		}
+		if s.MOS > 0 {
+			scored, mos = scored+1, mos+s.MOS
 		}
 	}
 	gauge := func(d *prometheus.Desc, v float64) { ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v) }
@@ -40,7 +44,7 @@ func collectRelay(ch chan<- prometheus.Metric, relay Relay) {
 	gauge(descRelayOneWay, float64(totals.OneWay))
 	gauge(descRelayLoss, loss/max(n, 1))
 	gauge(descRelayJitter, jitter/max(n, 1))
-	gauge(descRelayMOS, mos/max(n, 1))
+	gauge(descRelayMOS, mos/max(scored, 1))
 	ch <- prometheus.MustNewConstMetric(descRelayPackets, prometheus.CounterValue, float64(totals.Packets))
 	ch <- prometheus.MustNewConstMetric(descRelayDropped, prometheus.CounterValue, float64(totals.Dropped))
 }

@@ -91,6 +91,7 @@ var (
 	descWebLoss        = proxyDesc("bellwether_webcall_loss_ratio", "Mean packet loss of a web-call proxy's established calls, 0 to 1; 0 without any.")
 	descWebJitter      = proxyDesc("bellwether_webcall_jitter_seconds", "Mean interarrival jitter of a web-call proxy's established calls; 0 without any.")
 	descWebMOS         = proxyDesc("bellwether_webcall_mos", "Mean estimated MOS of a web-call proxy's established calls, 1 to 4.5; 0 without any.")
+	descWebNoSound     = proxyDesc("bellwether_webcall_no_sound_calls", "Calls of a web-call proxy without audio from the agent or the visitor; the means leave them out.")
 	descWebRegistered  = proxyDesc("bellwether_webcall_registered", "1 while a web-call proxy is registered at the SIP system; absent if the proxy does not register.")
 )
 
@@ -115,6 +116,7 @@ func collectWebCalls(ch chan<- prometheus.Metric, st *state.State, send queryFun
 		gauge(descWebLoss, p.LossPercent/100)
 		gauge(descWebJitter, p.JitterMS/1000)
 		gauge(descWebMOS, p.MOS)
+		gauge(descWebNoSound, float64(p.NoSound))
 		if p.Registration != "" {
 			gauge(descWebRegistered, number(p.Registration == "registered"))
 		}

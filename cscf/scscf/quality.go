@@ -21,7 +21,7 @@ func withQuality(r cdr.Record, s session.Summary) cdr.Record {
 // quality comes with the response. The record is then stored at once, so that a failover
 // does not lose it, and is written later. l.mu is held.
 func (l *dialogs) recordWithQuality(e *dialogSet, r cdr.Record, quality session.Summary) {
-	if !e.Relayed || r.Outcome != cdr.Answered || quality.MOS != 0 || e.pending != nil {
+	if !e.Relayed || r.Outcome != cdr.Answered || quality.Measured() || e.pending != nil {
 		l.c.records.Put(withQuality(r, quality), true)
 		return
 	}

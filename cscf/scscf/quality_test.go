@@ -20,7 +20,7 @@ func TestCallRecordsHaveTheQualityOfRelayedCalls(t *testing.T) {
 		}
 	}
 	oneWay := func(party string) session.Summary {
-		return session.Summary{LossPercent: 5, JitterMS: 12.5, MOS: 3.8, NoSoundFrom: party}
+		return session.Summary{LossPercent: 5, JitterMS: 12.5, NoSoundFrom: party}
 	}
 	for _, tt := range []struct {
 		name  string

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/media/relay/session"
 	"bellwether/media/stream"
+	"bellwether/media/stream/reception"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -213,7 +214,8 @@ func TestReportsShowLossJitterAndOneWaySound(t *testing.T) {
 	r := n.report()
 	equal(t, "packets and lost", [2]uint64{r.Access.Packets, r.Access.Lost}, [2]uint64{271, 30})
 	equal(t, "jitter", r.Access.Jitter.Round(time.Millisecond), 5*time.Millisecond)
-	equal(t, "tenths of MOS", int(10*r.MOS()), 33)
+	equal(t, "tenths of MOS", int(10*r.Access.MOS), 33)
+	equal(t, "MOS of the one-way call", r.Summary(true).MOS, 0)
 	equal(t, "core", r.Core, session.Quality{Silent: true})
 	equal(t, "one-way sessions", n.Totals().OneWay, 1)
 
@@ -221,7 +223,7 @@ func TestReportsShowLossJitterAndOneWaySound(t *testing.T) {
 	monologue := func() bool {
 		for range 2 {
 			seq++
-			n.advance(silenceTimeout)
+			n.advance(reception.SilenceTimeout)
 			passes(t, a, b, audio(1, seq))
 		}
 		return n.report().OneWay()
@@ -232,7 +234,7 @@ func TestReportsShowLossJitterAndOneWaySound(t *testing.T) {
 		equal(t, "one-way later", monologue(), !stream.Held)
 	}
 	noise := audio(2, 1)[:13]
-	noise[1] = comfortNoise
+	noise[1] = reception.ComfortNoise
 	passes(t, b, a, noise)
 	equal(t, "one-way with silence suppression", monologue(), false)
 }

@@ -10,24 +10,20 @@ import (
 )
 
 const (
-	// silenceTimeout is how long only one side must send for the sound to count as one-way.
-	silenceTimeout = 5 * time.Second
 	// maxUnsequenced is how many packets a second a side accepts that do not continue an
 	// RTP sequence. The limit removes a packet that circles through other machines.
 	maxUnsequenced = 1000
 
-	comfortNoise = 13             // the payload type of RFC 3389
-	headerSize   = 12             // of RTP
-	eventSize    = headerSize + 4 // of a packet with a telephone event (RFC 4733)
+	headerSize = 12             // of RTP
+	eventSize  = headerSize + 4 // of a packet with a telephone event (RFC 4733)
 )
 
 // meter measures what arrives at a side.
 type meter struct {
 	receiver  reception.Receiver
 	last      time.Time // of any packet
-	alone     time.Time // of the first RTP packet since the other side's last
-	paused    bool      // the last RTP packet was comfort noise, which announces silence
-	timestamp uint32    // of the last packet that counted for the jitter
+	silence   reception.Silence
+	timestamp uint32 // of the last packet that counted for the jitter
 	dropped   uint64
 
 	second      time.Time // the start of the second that unsequenced counts
@@ -37,7 +33,7 @@ type meter struct {
 // restart keeps a gap that the signalling has caused from counting as loss or silence.
 func (m *meter) restart() {
 	m.receiver.Restart()
-	m.alone = time.Time{}
+	m.silence.Stop()
 }
 
 // count measures an admitted packet, and reports whether it is to be forwarded.
@@ -63,7 +59,7 @@ func (s *side) count(packet []byte, now time.Time) bool {
 // clockRate returns the clock of an audio packet, in Hz.
 func (s *side) clockRate(packet []byte) uint32 {
 	switch packet[1] & 0x7f {
-	case 0, 3, 8, 9, comfortNoise, 18: // RFC 3551 §6; the peer need not use the first codec of the answer
+	case 0, 3, 8, 9, reception.ComfortNoise, 18: // RFC 3551 §6; the peer need not use the first codec of the answer
 		return 8000
 	}
 	return s.rate
@@ -76,18 +72,16 @@ func (s *side) measureAudio(packet []byte, now time.Time) {
 		m.receiver.Measure(timestamp, rate, now)
 		m.timestamp = timestamp
 	}
-	if m.alone.IsZero() {
-		m.alone = now
-	}
-	m.paused, s.other.meter.alone = payloadType == comfortNoise, time.Time{}
+	m.silence.Heard(payloadType, now)
+	s.other.meter.silence.Start(now)
 }
 
 func (s *side) quality() session.Quality {
-	r, other := &s.meter.receiver, &s.other.meter
+	r := &s.meter.receiver
 	q := session.Quality{
 		Source: s.rtp.Source(), Packets: r.Received(), Lost: r.Lost(), Dropped: s.meter.dropped,
 		Jitter: r.Jitter(), MOS: reception.MOS(r.Received(), r.Lost(), r.Jitter()), LastPacket: r.Last(),
-		Silent: !s.held && !s.meter.paused && !other.alone.IsZero() && other.receiver.Last().Sub(other.alone) >= silenceTimeout,
+		Silent: !s.held && s.meter.silence.Exceeded(s.call.gateway.now()),
 	}
 	if s.chained != nil && q.Packets > 0 {
 		q.Source = s.Remote

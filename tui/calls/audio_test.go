@@ -12,7 +12,7 @@ import (
 func TestRelayedCallsShowTheirAudio(t *testing.T) {
 	src := cluster()
 	src.CallList = src.CallList[:3]
-	src.CallList[0].Audio = api.Audio{JitterMS: 2, MOS: 4.4, NoSoundFrom: "callee"}
+	src.CallList[0].Audio = api.Audio{JitterMS: 2, NoSoundFrom: "callee"}
 	src.CallList[1].Audio = api.Audio{LossPercent: 6.5, JitterMS: 48, MOS: 3}
 	src.Records[0].MOS, src.Records[0].NoSoundFrom = 4.4, "callee"
 	st := newStage(t, src, New())

@@ -129,7 +129,7 @@ func describeCall(c *view.Context, call api.WebCall) (left, right []view.Propert
 			{Label: "State", Value: state}, view.Prop("Agent", call.Agent), view.Prop("Group", call.Group), view.Prop("Subject", call.Subject),
 			view.Prop("Started", draw.Span(c.Now.Sub(call.Started))+" ago"),
 		}, slices.Concat(
-			audio(call.LossPercent, call.JitterMS, call.MOS),
+			audio(call.LossPercent, call.JitterMS, call.MOS), audioFault(call),
 			[]view.Property{view.Prop("Codec", call.Codec), view.Prop("Proxy", call.Worker), view.Prop("Call-ID", call.CallID)})
 }
 
@@ -142,6 +142,15 @@ func audio(lossPercent, jitterMS, mos float64) []view.Property {
 		{Label: "MOS", Value: draw.Cell{Text: fmt.Sprintf("%s %.1f", draw.Meter((mos-1)/(bestMOS-1), 14), mos), Style: view.MOSStyle(mos)}},
 		view.Prop("Audio", fmt.Sprintf("%.1f %% loss, %.0f ms jitter", lossPercent, jitterMS)),
 	}
+}
+
+// audioFault takes the place of the figures.
+func audioFault(call api.WebCall) []view.Property {
+	fault, _, _ := strings.Cut(call.AudioFault(), ";")
+	if fault == "" {
+		return nil
+	}
+	return []view.Property{{Label: "Audio", Value: draw.Cell{Text: fault, Style: draw.Bad}}, view.Prop("Dropped", call.DroppedFrom)}
 }
 
 func (s Screen) describeAgent(a api.Agent) (left, right []view.Property) {

@@ -106,6 +106,8 @@ func callState(call api.WebCall) draw.Cell {
 		return draw.Cell{Text: "✗ detached", Style: draw.Bad}
 	case call.Hold:
 		return draw.Text("○ on hold")
+	case call.NoSoundFrom != "":
+		return draw.Cell{Text: "✗ no audio", Style: draw.Bad}
 	case call.State == "established":
 		return draw.Cell{Text: "● talking", Style: draw.Good}
 	case call.State == "waiting":

@@ -27,7 +27,7 @@ func (s *site) showsQuality(t *testing.T) {
 
 	admin, callID := s.nodes[1].Admin, ""
 	expected := func(a api.Audio) bool {
-		return a.NoSoundFrom == "callee" && a.LossPercent > 10 && a.LossPercent < 15 && a.MOS >= 1 && a.MOS < 3.5
+		return a.NoSoundFrom == "callee" && a.LossPercent > 10 && a.LossPercent < 15 && a.MOS == 0
 	}
 	awaitLadder := func(text string) {
 		t.Helper()
@@ -49,7 +49,7 @@ func (s *site) showsQuality(t *testing.T) {
 	})
 	awaitLadder("audio so far: no sound from the callee, loss 1")
 	metrics := s.metrics(t, s.relayOf(t, caller))
-	for _, want := range []string{`sessions 1\n`, `one_way_sessions 1\n`, `loss_ratio 0\.1`, `mos [1-3]`, `packets_total [1-9]`} {
+	for _, want := range []string{`sessions 1\n`, `one_way_sessions 1\n`, `loss_ratio 0\.1`, `mos 0\n`, `packets_total [1-9]`} {
 		if !regexp.MustCompile(`\nbellwether_media_` + want).Match(metrics) {
 			t.Errorf("the metrics lack bellwether_media_%s", want)
 		}

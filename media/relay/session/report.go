@@ -29,21 +29,13 @@ type Quality struct {
 	Jitter     time.Duration  `json:",omitempty"` // RFC 3550 A.8
 	MOS        float64        `json:",omitempty"` // 1 to 4.5; 0 without packets
 	LastPacket time.Time      `json:",omitzero"`
-	// Silent means one-way sound: the other side has been sending for 5 s without a
-	// packet from this side, while the stream was not Held.
+	// Silent means that this side has sent no RTP for 5 s, while the stream was not Held, and
+	// without announcing that by comfort noise. The time runs from the first packet of either side.
 	Silent bool `json:",omitempty"`
 }
 
 // OneWay reports whether sound flows in one direction only.
-func (r Report) OneWay() bool { return r.Access.Silent || r.Core.Silent }
-
-// MOS returns the score of the worse direction that has packets, or 0.
-func (r Report) MOS() float64 {
-	if r.Access.MOS == 0 || r.Core.MOS == 0 {
-		return max(r.Access.MOS, r.Core.MOS)
-	}
-	return min(r.Access.MOS, r.Core.MOS)
-}
+func (r Report) OneWay() bool { return r.Access.Silent != r.Core.Silent }
 
 // Totals are the counters of a gateway since its start.
 type Totals struct {
