@@ -77,6 +77,8 @@ func TestWebCallTablesStayAligned(t *testing.T) {
 			{CallID: "c1", Worker: "w1", Group: "sales", From: "山田太郎", Subject: "\x1b[2J", Agent: "sip:1001@pbx", State: "established",
 				Started: at(0), Codec: "PCMU", LossPercent: 0.5, JitterMS: 12, MOS: 4.31},
 			{CallID: "c2", Worker: "w1", Group: "sales", From: "Ann", Agent: "sip:1002@pbx", State: "waiting", Started: at(50)},
+			{CallID: "c3", Worker: "w1", Group: "sales", From: "Dan", Agent: "sip:1003@pbx", State: "established", Started: at(50),
+				NoSoundFrom: "callee", DroppedFrom: "192.0.2.9:4000"},
 			{Worker: "w1", Group: "sales", From: "Bob\r\n", State: "queued", Position: 2, Started: at(60)},
 			{Worker: "w1", Group: "sales", From: "Eve", Subject: "order 7", State: "queued", Position: 1, Started: at(70)},
 		},
@@ -103,10 +105,12 @@ sales  2         5s       Bob\r\n  w1     -
 FROM      GROUP  AGENT     STATE        FOR   CODEC  LOSS  JITTER  MOS  PROXY  CALL-ID  SUBJECT
 山田太郎  sales  1001@pbx  established  1m5s  PCMU   0.5%  12ms    4.3  w1     c1       \x1b[2J
 Ann       sales  1002@pbx  ringing      15s   -      -     -       -    w1     c2       -
+Dan       sales  1003@pbx  no audio     15s   -      0.0%  0ms     -    w1     c3       -
 
 AGENT         GROUPS          PRESENCE  CALLS
 sip:1001@pbx  sales, support  busy      1
 
+Call c3: no audio from the agent; dropped packets from 192.0.2.9:4000.
 Proxies that did not answer, whose calls are missing: 1; see 'bellwether worker list'.
 `
 	if got.String() != want {

@@ -59,6 +59,7 @@ func (m Media) append(b []byte, session netip.Addr) []byte {
 		line(c.Name != Opus, "a=rtpmap:%d %s/%d", c.PT, c.Name, c.Rate)
 		line(c.Name == Opus, "a=rtpmap:%d %s/%d/2", c.PT, c.Name, c.Rate) // RFC 7587 §7
 		line(c.Fmtp != "", "a=fmtp:%d %s", c.PT, c.Fmtp)
+		line(m.NACK, "a=rtcp-fb:%d nack", c.PT)
 		line(m.PLI, "a=rtcp-fb:%d nack pli", c.PT)
 		line(m.FIR, "a=rtcp-fb:%d ccm fir", c.PT)
 	}

@@ -78,6 +78,7 @@ type Media struct {
 	RTCPPort  uint16     // of a=rtcp, if any; not written
 	RTCPMux   bool
 	PLI, FIR  bool   // a=rtcp-fb "nack pli" and "ccm fir", for any payload type
+	NACK      bool   // a=rtcp-fb "nack", likewise
 	Bandwidth uint32 // b=AS, in kbit/s; 0: none
 	Crypto    Crypto // the first that is supported
 

@@ -128,6 +128,7 @@ func (m *Media) parseAttribute(name, value string) {
 	case "rtcp-mux":
 		m.RTCPMux = true
 	case "rtcp-fb":
+		m.NACK = m.NACK || rest == "nack"
 		m.PLI = m.PLI || rest == "nack pli"
 		m.FIR = m.FIR || rest == "ccm fir"
 	case "bundle-only":

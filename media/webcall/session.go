@@ -180,6 +180,7 @@ func (s *session) bridgeConfig() bridge.Config {
 		OnDTMF: func(digit byte, d time.Duration) {
 			s.Page(protocol.Message{Type: protocol.DTMF, Digit: digit, MS: uint16(d.Milliseconds())})
 		},
+		OnKeyFrameNeeded: func() { s.post(func() { s.call.RequestKeyFrame() }) },
 		OnFrame: func(ts uint32, pcmu []byte) {
 			s.Page(protocol.Message{Type: protocol.Media, Frame: &protocol.Frame{Kind: "audio", TS: ts, Payload: pcmu}})
 		},
@@ -457,8 +458,7 @@ func (s *session) Ended(r cdr.Record) {
 	}
 	s.group.listIfMissed(s.call, r)
 	if media := s.bridge(); media != nil && !r.Answer.IsZero() {
-		q := audioOf(media.Quality())
-		r.Codec, r.LossPercent, r.JitterMS, r.MOS = q.Codec, q.LossPercent, q.JitterMS, q.MOS
+		r = withAudio(r, media.Quality())
 	}
 	s.group.ended(s.view().Group, r)
 }

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
 	"bellwether/media/webcall/agents"
-	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/call"
 )
 
@@ -107,18 +105,6 @@ func (g *group) end(callID string) ([]byte, error) {
 	return g.ifServed(status)
 }
 
-// audioOf returns a call with nothing but the figures of its audio.
-func audioOf(q bridge.Quality) api.WebCall {
-	c := api.WebCall{Codec: q.Codec, Hold: q.Hold, MOS: round(q.MOS)}
-	for _, leg := range []bridge.Leg{q.Page, q.SIP} {
-		c.LossPercent = max(c.LossPercent, round(100*float64(leg.Lost)/float64(max(leg.Received+leg.Lost, 1))))
-		c.JitterMS = max(c.JitterMS, round(leg.Jitter.Seconds()*1000))
-	}
-	return c
-}
-
-func round(f float64) float64 { return math.Round(f*100) / 100 }
-
 func (g *group) status(brief bool) api.WebCallStatus {
 	current, _ := g.env.State().Group(g.env.Group.ID)
 	p := api.WebProxy{
@@ -151,7 +137,9 @@ func (g *group) status(brief bool) api.WebCallStatus {
 		if p.Connections++; v.State == call.Queued {
 			p.Queued++
 		}
-		if c.MOS > 0 {
+		if c.NoSoundFrom != "" {
+			p.NoSound++
+		} else if c.MOS > 0 {
 			heard++
 			p.LossPercent, p.JitterMS, p.MOS = p.LossPercent+c.LossPercent, p.JitterMS+c.JitterMS, p.MOS+c.MOS
 		}

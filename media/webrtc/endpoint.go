@@ -81,13 +81,6 @@ func (e *Endpoint) Receive(b []byte, from netip.AddrPort) (packet []byte, ok boo
 		return nil, true
 	}
 	packet = e.t.decrypt(p, b)
-	if secure.IsRTCP(packet) {
-		e.t.mu.Lock()
-		defer e.t.mu.Unlock()
-		if e.t.out != nil {
-			e.t.out.Reverse(packet)
-		}
-	}
 	return packet, packet != nil
 }
 

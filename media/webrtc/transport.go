@@ -176,6 +176,9 @@ func (t *Transport) decrypt(p *pair, b []byte) []byte {
 	if b = t.in.Decrypt(b); b == nil {
 		return nil
 	}
+	if secure.IsRTCP(b) {
+		t.out.Reverse(b)
+	}
 	t.endDTLS() // the peer has the keys
 	p.used = true
 	// A peer may nominate several pairs; its media shows which one it uses.

@@ -207,3 +207,12 @@ func TestAnEndedCallLeavesNoSelectionUntilTheNextVisit(t *testing.T) {
 		shows(t, s, c, want)
 	}
 }
+
+func TestMissingAudioIsNamed(t *testing.T) {
+	src, c := busy(), viewtest.Small()
+	call := &src.Web.Calls[0]
+	call.MOS, call.NoSoundFrom, call.DroppedFrom = 0, "callee", "192.0.2.9:4000"
+	s, _ := open(t, &c, src)
+	shows(t, s, c, "✗ no audio", "no audio from the agent", "192.0.2.9:4000")
+	viewtest.Golden(t, "no-audio", s, c)
+}

@@ -17,7 +17,7 @@ func Ticks(d time.Duration, rate uint32) int64 { return d.Microseconds() * int64
 // Limits of a continuous source.
 const (
 	MaxDropout  = 3000 // packets (RFC 3550 A.1)
-	maxMisorder = 64   // packets: the bits of Receiver.seen
+	MaxMisorder = 64   // packets: the bits of Receiver.seen
 	// MaxSkew is how far a timestamp may be from the one that the clock
 	// predicts before it counts as the start of a new source.
 	MaxSkew = 10 * time.Second
@@ -42,6 +42,7 @@ type Receiver struct {
 	jitter       float64 // in units of the clock
 
 	expectedPrior, countPrior int64
+	repaired                  int64 // since the last report
 	lastSR                    uint32
 	lastSRAt                  time.Time
 }
@@ -54,7 +55,7 @@ func (r *Receiver) Restart() { r.active = false }
 func (r *Receiver) Update(ssrc uint32, seq uint16, now time.Time) (index int64, first, ok bool) {
 	delta := int64(int16(seq - uint16(r.highest)))
 	first = !r.active || ssrc != r.ssrc
-	if !first && (delta > MaxDropout || delta <= -maxMisorder) {
+	if !first && (delta > MaxDropout || delta <= -MaxMisorder) {
 		if !r.jumped || seq != r.afterJump {
 			r.jumped, r.afterJump = true, seq+1
 			return 0, false, false
@@ -82,6 +83,10 @@ func (r *Receiver) Update(ssrc uint32, seq uint16, now time.Time) (index int64, 
 	r.received++
 	return index, first, true
 }
+
+// Repaired makes the next report's fraction lost include packets that had to be sent again,
+// since the source adapts its rate to that fraction.
+func (r *Receiver) Repaired(packets int) { r.repaired += int64(packets) }
 
 // Measure updates the interarrival jitter.
 func (r *Receiver) Measure(ts, rate uint32, now time.Time) {
@@ -115,6 +120,7 @@ func (r *Receiver) Report(now time.Time) []rtcp.ReceptionReport {
 		SSRC: r.ssrc, TotalLost: uint32(min(r.expected()-r.count, 1<<23-1)),
 		LastSequenceNumber: uint32(r.highest), Jitter: uint32(r.jitter),
 	}
+	received, r.repaired = max(received-r.repaired, 1), 0
 	if expected > received {
 		block.FractionLost = uint8((expected - received) << 8 / expected)
 	}

@@ -10,6 +10,9 @@ import (
 	"bellwether/media/rtp/translator"
 )
 
+// RetransmitWindow is how many of its last packets a Sender encrypts again, and a Receiver takes late.
+const RetransmitWindow = window
+
 const (
 	// restartTimeout is how long a source must send no new sequence number before old
 	// numbers in sequence count as a restart, and not as retransmissions.

@@ -75,3 +75,10 @@ func (s *Session) Decrypt(packet []byte) []byte {
 	}
 	return s.in.Decrypt(packet)
 }
+
+// Reverse is Sender.Reverse.
+func (s *Session) Reverse(compound []byte) {
+	if s.keyed && s.out != nil {
+		s.out.Reverse(compound)
+	}
+}

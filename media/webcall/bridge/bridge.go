@@ -3,11 +3,11 @@
 //
 // It negotiates with both sides (RFC 3264) and forwards packets without
 // decoding them. It knows no signalling, has no jitter buffer, retransmits
-// nothing, and transcodes only between the two laws of G.711 for frames.
+// only video, and transcodes only between the two laws of G.711 for frames.
 //
 // Each side sees one SSRC for each kind of media, whose sequence numbers and
-// timestamps continue when the source changes; the gaps and the order of a
-// source are preserved. Package stream decides whose RTP is taken, and where
+// timestamps continue when the source changes; the gaps of a source are
+// preserved, and so is the order of its audio. Package stream decides whose RTP is taken, and where
 // it may be sent. A negotiation that fails changes nothing. A
 // packet that cannot be forwarded is dropped, and silence never ends a call.
 //
@@ -58,6 +58,9 @@ type Config struct {
 	// until OnFrame returns. Both callbacks run on the goroutine of the udp.Loop,
 	// without a lock, and must not block. One may still run after Close.
 	OnFrame func(ts uint32, pcmu []byte)
+	// OnKeyFrameNeeded is called, on a goroutine of its own, to ask a SIP peer that has agreed
+	// to neither PLI nor FIR for a key frame.
+	OnKeyFrameNeeded func()
 
 	Log *slog.Logger // nil: no log
 }
@@ -88,7 +91,11 @@ type Bridge struct {
 	frames  uint16 // the sequence number of the page's last frame
 	buf     [webrtc.MaxPacket]byte
 
-	pageStrays uint64
+	established bool
+	silence     silence
+	backlog     backlog
+	videoTimer  *time.Timer // nil unless video packets wait
+	pageStrays  uint64
 }
 
 // track is the forwarding state of one kind of media.
@@ -247,6 +254,7 @@ func (b *Bridge) Detach() {
 		b.sip.media[k].peer = peer{}
 	}
 	b.sip.attached, b.sip.held, b.early = false, false, false
+	b.established, b.backlog = false, backlog{}
 	b.sending.clear()
 	b.events = stream.Events{}
 	b.route()

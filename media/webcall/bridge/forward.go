@@ -25,9 +25,13 @@ type flow struct {
 	in     reception.Receiver
 	out    sender
 
+	// Of video.
+	order         reorderBuffer
+	sent          *history // nil until a packet is kept
 	needsKeyFrame bool
 	requestedAt   time.Time
-	requests      uint8 // the sequence number of FIR
+	requestedSeq  uint16 // out.seq at that time
+	requests      uint8  // the sequence number of FIR
 }
 
 // route says what becomes of a payload type.
@@ -109,8 +113,14 @@ func (b *Bridge) route() {
 		if s.rtp.Signal(m.peer.rtp, m.peer.signalling, renewed, now) {
 			s.down.in.Restart()
 			s.up.needsKeyFrame = true
+			if k == video {
+				b.restartVideo(&s.down, &s.up)
+			} else {
+				b.silence.sip = reception.Silence{}
+			}
 		}
 	}
+	b.expectAudio(time.Now())
 }
 
 // pass accounts for p and, if open, rewrites p for the other side. It reports
@@ -172,12 +182,13 @@ func (b *Bridge) sendsToSIP(k int) bool {
 
 func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 	s := &b.streams[k]
-	open := b.sendsToSIP(k) && (k != audio || !b.sending.active)
-	if s.up.pass(k, &p, r, open, now) {
+	if k == video {
+		b.receiveVideo(&s.up, p, r, now)
+		return
+	}
+	b.silence.page.Heard(p.pt, now)
+	if s.up.pass(k, &p, r, b.sendsToSIP(k) && !b.sending.active, now) {
 		b.writeRTP(s, p, now)
-		if k == video {
-			b.requestPageKeyFrame(now)
-		}
 	}
 }
 

@@ -172,6 +172,7 @@ func TestKeyFrameRequestsAreTranslated(t *testing.T) {
 	page := c.connectPage(true, gcm)
 	p := c.dial("0", vp8+"|a=rtcp-fb:96 ccm fir")
 	c.Talk()
+	c.Establish(false)
 	send(page, 11, 120, 1, 0, 1)
 	equal(t, "type at the phone", receive(t, p.rtp[video]).PayloadType, 96)
 	equal(t, "PLI for a new side", receiveRTCP[*rtcp.PictureLossIndication](t, page).MediaSSRC, 11)
@@ -236,15 +237,16 @@ func TestJitterAndMOS(t *testing.T) {
 		r.Measure(uint32(160*i), 8000, start.Add(time.Duration(20*i+i%2*5)*time.Millisecond))
 	}
 	equal(t, "jitter", leg(&r, 0).Jitter.Round(100*time.Microsecond), 5*time.Millisecond)
-	equal(t, "tenths of MOS without loss", int(10*Leg{Received: 100}.mos()), 43)
-	equal(t, "tenths of MOS with 10 % loss", int(10*Leg{Received: 90, Lost: 10}.mos()), 33)
+	equal(t, "tenths of MOS without loss", int(10*Leg{Received: 100}.MOS()), 43)
+	equal(t, "tenths of MOS with 10 % loss", int(10*Leg{Received: 90, Lost: 10}.MOS()), 33)
 }
 
 func FuzzPacket(f *testing.F) {
 	f.Add([]byte{0xb1, 101, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 2, 0xbe, 0xde, 0, 0, 1, 0x80, 0, 160, 1})
 	f.Add([]byte{0x81, 206, 0, 2, 0, 0, 0, 1, 0, 0, 0, 2})
+	f.Add([]byte{0x81, 205, 0, 3, 0, 0, 0, 1, 0, 0, 0, 2, 0, 1, 0, 3})
 	f.Fuzz(func(t *testing.T, data []byte) {
-		readRTCP(data, time.Time{}, &reception.Receiver{})
+		readRTCP(data, time.Time{}, &flow{out: sender{ssrc: 2}}, &reception.Receiver{})
 		if p, ok := parsePacket(data); ok {
 			equal(t, "packet grew", len(p.append(nil)) > len(data), false)
 		}

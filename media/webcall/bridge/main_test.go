@@ -148,7 +148,7 @@ func browserOffer(session int, p *webrtctest.Peer) string {
 		"m=audio 9 UDP/TLS/RTP/SAVPF 109 9 0 8 126\n" + transport + "a=mid:0\na=rtpmap:109 opus/48000/2\n" +
 		"a=rtpmap:126 telephone-event/8000\n" +
 		"m=video 9 UDP/TLS/RTP/SAVPF 120 121 102\n" + transport + "a=mid:1\na=rtpmap:120 VP8/90000\n" +
-		"a=rtcp-fb:120 nack pli\na=rtpmap:121 rtx/90000\na=rtpmap:102 H264/90000\n" +
+		"a=rtcp-fb:120 nack\na=rtcp-fb:120 nack pli\na=rtpmap:121 rtx/90000\na=rtpmap:102 H264/90000\n" +
 		"a=fmtp:102 packetization-mode=1;profile-level-id=42e01f\n" +
 		"m=application 9 UDP/DTLS/SCTP webrtc-datachannel\n" + transport + "a=mid:2\n"
 }

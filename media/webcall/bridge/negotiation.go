@@ -43,6 +43,7 @@ type peer struct {
 	rtp, rtcp  netip.AddrPort // the same if multiplexed
 	signalling netip.Addr
 	version    uint64 // of the o= line; not stored
+	nack       bool
 	pli, fir   bool
 	bandwidth  uint32
 	key        offer.Crypto // none: plain RTP
@@ -144,7 +145,7 @@ func (n negotiation) offer() (negotiation, error) {
 		m.described = m.page.direction
 		line := offer.Media{
 			Kind: kind, Port: anyPort, Proto: "RTP/AVP", Codecs: m.offered(k), Direction: m.page.direction,
-			PLI: k == video, FIR: k == video,
+			NACK: k == video, PLI: k == video, FIR: k == video,
 		}
 		if len(line.Codecs) == 0 {
 			continue
@@ -233,7 +234,7 @@ func (n negotiation) answer(remote *offer.Session, signalling, own netip.Addr) (
 		line := offer.Media{
 			Kind: kind, Port: anyPort, Proto: theirs.Proto, Format: format(ours), Codecs: []offer.Codec{ours},
 			Direction: m.page.direction & theirs.Direction.Reverse(), RTCPMux: theirs.RTCPMux, Mid: theirs.Mid,
-			PLI: k == video && theirs.PLI, FIR: k == video && theirs.FIR,
+			NACK: k == video && theirs.NACK, PLI: k == video && theirs.PLI, FIR: k == video && theirs.FIR,
 		}
 		if line.Crypto = theirs.Crypto.Answer(m.key); line.Crypto.Valid() {
 			m.key = line.Crypto
@@ -288,7 +289,7 @@ func newPeer(theirs, ours offer.Media, codecs []offer.Codec, signalling netip.Ad
 		codecs: codecs, events: offer.Common(telephoneEvents(theirs.Codecs), ours.Codecs),
 		direction: theirs.Direction & ours.Direction.Reverse(),
 		rtp:       netip.AddrPortFrom(theirs.Addr, theirs.Port), rtcp: theirs.RTCP(),
-		pli: theirs.PLI, fir: theirs.FIR, bandwidth: theirs.Bandwidth, signalling: signalling, version: version,
+		nack: theirs.NACK, pli: theirs.PLI, fir: theirs.FIR, bandwidth: theirs.Bandwidth, signalling: signalling, version: version,
 	}
 	if ours.Crypto.Valid() {
 		p.key = theirs.Crypto

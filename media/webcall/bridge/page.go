@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"bellwether/media/offer"
 	"bellwether/media/webrtc"
@@ -29,6 +30,14 @@ type page struct {
 	remote    webrtc.Parameters
 	transport *webrtc.Transport // nil without WebRTC
 	answer    offer.Session     // the last one
+}
+
+// videoLine returns the offer's m-line for video; zero if there is none.
+func (p *page) videoLine() offer.Media {
+	if p.transport == nil || p.index[video] < 0 {
+		return offer.Media{}
+	}
+	return p.lines[p.index[video]]
 }
 
 func format(c offer.Codec) string { return strconv.Itoa(int(c.PT)) }
@@ -55,6 +64,11 @@ func (b *Bridge) SetPage(p Page) (reoffer bool, err error) {
 			b.streams[k].up.in.Restart()
 			b.streams[k].down.needsKeyFrame = true
 		}
+		b.restartVideo(&b.streams[video].up, &b.streams[video].down)
+	}
+	if !b.silence.pageLost.IsZero() {
+		b.silence.page.Stop()
+		b.silence.pageLost = time.Time{}
 	}
 	next.answer = b.page.answer
 	b.page = next
@@ -196,7 +210,7 @@ func (b *Bridge) PageAnswer() string {
 			line.Ufrag, line.Pwd, line.Fingerprint = local.Ufrag, local.Pwd, local.Fingerprint
 			line.SSRC, line.CNAME = b.streams[k].down.out.ssrc, b.cname
 			if k == video {
-				line.PLI, line.FIR, line.Bandwidth = theirs.PLI, theirs.FIR, b.sip.media[k].peer.bandwidth
+				line.NACK, line.PLI, line.FIR, line.Bandwidth = theirs.NACK, theirs.PLI, theirs.FIR, b.sip.media[k].peer.bandwidth
 			}
 			if next.Bundle == nil {
 				line.Candidates = b.config.Listener.Candidates()

@@ -95,6 +95,7 @@ func TestPeerConnectionTalksToAPhone(t *testing.T) {
 			p := c.dial("0", vp8)
 			negotiate(false)
 			c.Talk()
+			c.Establish(false)
 
 			var seq uint16
 			up, down := toneFrames(g711.PCMU, 440), toneFrames(g711.PCMU, 1000)

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"net/netip"
 	"time"
 
 	"bellwether/media/offer"
@@ -12,7 +13,8 @@ type Quality struct {
 	Codec     string // the first agreed one; "" without an agreement on audio
 	Hold      bool   // the SIP peer has put the call on hold
 	Page, SIP Leg
-	MOS       float64 // of the worse direction, 1 to 4.5; 0 without audio
+	// DroppedFrom is the source of the last datagram that was dropped since the SIP peer's last audio.
+	DroppedFrom netip.AddrPort
 }
 
 // Leg describes the audio packets that arrived from one side.
@@ -21,10 +23,13 @@ type Leg struct {
 	Strays         uint64        // dropped: malformed, from elsewhere (SIP), or of an unknown type (page)
 	Jitter         time.Duration // RFC 3550 A.8
 	LastPacket     time.Time     // zero if there was none
+	Silent         bool          // by reception.Silence, in an established call with audio in both directions
 }
 
 // Quality returns the statistics of the call's audio.
-func (b *Bridge) Quality() Quality {
+func (b *Bridge) Quality() Quality { return b.qualityAt(time.Now()) }
+
+func (b *Bridge) qualityAt(now time.Time) Quality {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s, m := &b.streams[audio], &b.sip.media[audio]
@@ -32,11 +37,8 @@ func (b *Bridge) Quality() Quality {
 	if len(m.peer.codecs) > 0 && m.page.direction != offer.Inactive {
 		q.Codec = m.peer.codecs[0].Name
 	}
-	for _, l := range []Leg{q.Page, q.SIP} {
-		if l.Received > 0 && (q.MOS == 0 || l.mos() < q.MOS) {
-			q.MOS = l.mos()
-		}
-	}
+	q.Page.Silent, q.SIP.Silent = b.silence.missing(now)
+	q.DroppedFrom = b.silence.droppedFrom
 	return q
 }
 
@@ -44,4 +46,5 @@ func leg(r *reception.Receiver, strays uint64) Leg {
 	return Leg{Received: r.Received(), Lost: r.Lost(), Strays: strays, Jitter: r.Jitter(), LastPacket: r.Last()}
 }
 
-func (l Leg) mos() float64 { return reception.MOS(l.Received, l.Lost, l.Jitter) }
+// MOS is reception.MOS.
+func (l Leg) MOS() float64 { return reception.MOS(l.Received, l.Lost, l.Jitter) }

@@ -39,12 +39,30 @@ func (b *Bridge) handler(k int, control bool) udp.Handler {
 func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, now time.Time) (d delivery) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s, m := &b.streams[k], &b.sip.media[k]
-	if b.closed {
+	if b.closed || k == video && !control && !webrtc.IsRTCP(data) && b.addToBacklog(data, from, now) {
 		return d
 	}
+	return b.receive(k, control, data, from, now)
+}
+
+// drop counts a datagram that is malformed, not authentic or not the peer's.
+func (b *Bridge) drop(k int, control bool, from netip.AddrPort) {
+	if b.streams[k].strays++; k == audio && !control {
+		b.silence.droppedFrom = from
+	}
+}
+
+// sendsToPage reports whether the peer's media of a kind can go to the page. The peer's direction
+// is not enforced: some play music on an inactive stream.
+func (b *Bridge) sendsToPage(k int) bool {
+	t := b.page.transport
+	return b.sip.media[k].page.direction.Receives() && (b.page.frames && k == audio || t != nil && t.Ready())
+}
+
+func (b *Bridge) receive(k int, control bool, data []byte, from netip.AddrPort, now time.Time) (d delivery) {
+	s, m := &b.streams[k], &b.sip.media[k]
 	if data = s.srtp.Decrypt(data); data == nil {
-		s.strays++
+		b.drop(k, control, from)
 		return d
 	}
 	if isRTCP := webrtc.IsRTCP(data); isRTCP || control {
@@ -61,12 +79,15 @@ func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, 
 	before := s.rtp.Destination()
 	plausible := negotiated || from == before || from == s.rtp.Remote()
 	if !valid || !plausible || !s.rtp.Accept(from, p.ssrc, m.peer.direction != offer.SendRecv, now) {
-		s.strays++
+		b.drop(k, control, from)
 		return d
 	}
 	if from != before {
 		s.up.needsKeyFrame = true
 		b.config.Log.Debug("RTP latched", "signalled", s.rtp.Remote(), "source", from)
+	}
+	if k == audio {
+		b.silence.fromSIP(p, negotiated, from, now)
 	}
 	if r.event {
 		_, d.events = b.events.Receive(stream.EventPacket{SSRC: p.ssrc, Timestamp: p.ts, Sequence: p.seq, Marker: p.marker, Payload: p.payload, Rate: r.rate}, now)
@@ -77,18 +98,14 @@ func (b *Bridge) fromSIP(k int, control bool, data []byte, from netip.AddrPort, 
 		return d // some gateways send events and keep-alives with an SSRC of their own
 	}
 
-	// The peer's direction is not enforced: some play music on an inactive stream.
-	t := b.page.transport
-	open := m.page.direction.Receives() && (b.page.frames || t != nil && t.Ready())
 	switch {
-	case !s.down.pass(k, &p, r, open, now):
+	case k == video:
+		b.receiveVideo(&s.down, p, r, now)
+	case !s.down.pass(k, &p, r, b.sendsToPage(k), now):
 	case b.page.frames:
 		d.ts, d.frame = p.ts, p.payload
-	case k == audio:
-		_ = t.WriteAudio(p.append(b.buf[:0])) // an error is a lost packet
 	default:
-		_ = t.Write(p.append(b.buf[:0]))
-		b.requestSIPKeyFrame(now)
+		_ = b.page.transport.WriteAudio(p.append(b.buf[:0])) // an error is a lost packet
 	}
 	return d
 }

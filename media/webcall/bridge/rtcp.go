@@ -7,6 +7,7 @@ import (
 
 	"github.com/pion/rtcp"
 
+	"bellwether/media/rtp/translator"
 	"bellwether/media/stream/reception"
 )
 
@@ -78,40 +79,45 @@ func (b *Bridge) compound(out *sender, in *reception.Receiver, now time.Time, fe
 }
 
 // readRTCP notes the sender reports of a compound packet in the receivers of
-// their sources, and reports whether it asks for a key frame. It skips the
+// their sources, and its feedback in the flow towards its sender. It skips the
 // other packets unparsed, so that an extension cannot hide a request.
-func readRTCP(data []byte, now time.Time, receivers ...*reception.Receiver) (keyFrame bool) {
-	for len(data) >= 4 && data[0]>>6 == 2 {
-		size := 4 + 4*int(binary.BigEndian.Uint16(data[2:]))
-		if size > len(data) {
-			break
-		}
-		switch kind, format := rtcp.PacketType(data[1]), data[0]&0x1f; {
-		case kind == rtcp.TypeSenderReport && size >= 28:
+func readRTCP(compound []byte, now time.Time, to *flow, receivers ...*reception.Receiver) (feedback bool) {
+	for p, rest := translator.Next(compound); p != nil; p, rest = translator.Next(rest) {
+		switch kind, format := rtcp.PacketType(p[1]), p[0]&0x1f; {
+		case kind == rtcp.TypeSenderReport && len(p) >= translator.SenderReportSize:
 			for _, r := range receivers {
-				r.SenderReport(binary.BigEndian.Uint32(data[4:]), binary.BigEndian.Uint32(data[10:]), now)
+				r.SenderReport(binary.BigEndian.Uint32(p[4:]), binary.BigEndian.Uint32(p[10:]), now)
 			}
+		case kind == rtcp.TypeTransportSpecificFeedback && format == rtcp.FormatTLN:
+			to.receiveNACK(p)
+			feedback = true
 		case kind == rtcp.TypePayloadSpecificFeedback && (format == rtcp.FormatPLI || format == rtcp.FormatFIR),
 			kind == 192: // the FIR of RFC 2032
-			keyFrame = true
+			to.needsKeyFrame, feedback = true, true
 		}
-		data = data[size:]
 	}
-	return keyFrame
+	return feedback
 }
 
 func (b *Bridge) pageRTCP(data []byte, now time.Time) {
-	if readRTCP(data, now, &b.streams[audio].up.in, &b.streams[video].up.in) {
-		b.streams[video].down.needsKeyFrame = true
+	if readRTCP(data, now, &b.streams[video].down, &b.streams[audio].up.in, &b.streams[video].up.in) {
 		b.requestSIPKeyFrame(now)
 	}
 }
 
 func (b *Bridge) sipRTCP(k int, data []byte, now time.Time) {
-	if readRTCP(data, now, &b.streams[k].down.in) && k == video {
-		b.streams[video].up.needsKeyFrame = true
+	s := &b.streams[k]
+	if s.srtp.Reverse(data); readRTCP(data, now, &s.up, &s.down.in) && k == video {
 		b.requestPageKeyFrame(now)
 	}
+}
+
+// RequestKeyFrame asks the page for a key frame, as the SIP peer's PLI does.
+func (b *Bridge) RequestKeyFrame() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.streams[video].up.needsKeyFrame = true
+	b.requestPageKeyFrame(time.Now())
 }
 
 // keyFrameRequest returns the PLI or FIR for the flow's source if one is due.
@@ -120,7 +126,7 @@ func (f *flow) keyFrameRequest(own uint32, fir bool, now time.Time) rtcp.Packet 
 	if !f.needsKeyFrame || !f.in.Active() || now.Sub(f.requestedAt) < keyFrameInterval {
 		return nil
 	}
-	f.needsKeyFrame, f.requestedAt = false, now
+	f.needsKeyFrame, f.requestedAt, f.requestedSeq = false, now, f.out.seq
 	if !fir {
 		return &rtcp.PictureLossIndication{SenderSSRC: own, MediaSSRC: f.in.SSRC()}
 	}
@@ -129,10 +135,7 @@ func (f *flow) keyFrameRequest(own uint32, fir bool, now time.Time) rtcp.Packet 
 }
 
 func (b *Bridge) requestPageKeyFrame(now time.Time) {
-	if b.page.transport == nil || b.page.index[video] < 0 {
-		return
-	}
-	s, line := &b.streams[video], &b.page.lines[b.page.index[video]]
+	s, line := &b.streams[video], b.page.videoLine()
 	if request := s.up.keyFrameRequest(s.down.out.ssrc, line.FIR && !line.PLI, now); request != nil {
 		b.reportToPage(video, now, request)
 	}
@@ -142,5 +145,8 @@ func (b *Bridge) requestSIPKeyFrame(now time.Time) {
 	s, p := &b.streams[video], &b.sip.media[video].peer
 	if request := s.down.keyFrameRequest(s.up.out.ssrc, p.fir && !p.pli, now); request != nil {
 		b.reportToSIP(video, now, request)
+		if !p.pli && !p.fir && b.config.OnKeyFrameNeeded != nil {
+			go b.config.OnKeyFrameNeeded()
+		}
 	}
 }

@@ -42,6 +42,7 @@ type storedMedia struct {
 	Signalling    netip.Addr      `cbor:"13,keyasint,omitzero"`
 	LocalKey      string          `cbor:"14,keyasint,omitempty"` // as in a=crypto
 	RemoteKey     string          `cbor:"15,keyasint,omitempty"`
+	NACK          bool            `cbor:"16,keyasint,omitempty"`
 }
 
 type storedCodec struct {
@@ -72,7 +73,7 @@ func (b *Bridge) State() []byte {
 			PageCodecs: storeCodecs(m.page.codecs), PageDirection: m.page.direction, Described: m.described,
 			Bound: storeCodecs(m.bound), Codecs: storeCodecs(m.peer.codecs), Events: storeCodecs(m.peer.events),
 			Direction: m.peer.direction, RTP: m.peer.rtp, RTCP: m.peer.rtcp,
-			PLI: m.peer.pli, FIR: m.peer.fir, Bandwidth: m.peer.bandwidth, Signalling: m.peer.signalling,
+			NACK: m.peer.nack, PLI: m.peer.pli, FIR: m.peer.fir, Bandwidth: m.peer.bandwidth, Signalling: m.peer.signalling,
 			LocalKey: m.key.String(), RemoteKey: m.peer.key.String(),
 		}
 	}
@@ -131,7 +132,7 @@ func decodeState(state []byte) (n negotiation, talking bool, err error) {
 			key: offer.ParseCrypto(m.LocalKey),
 			peer: peer{
 				codecs: load(m.Codecs), events: load(m.Events), direction: m.Direction, rtp: m.RTP, rtcp: m.RTCP,
-				pli: m.PLI, fir: m.FIR, bandwidth: m.Bandwidth, signalling: m.Signalling, key: offer.ParseCrypto(m.RemoteKey),
+				nack: m.NACK, pli: m.PLI, fir: m.FIR, bandwidth: m.Bandwidth, signalling: m.Signalling, key: offer.ParseCrypto(m.RemoteKey),
 			},
 		}
 	}

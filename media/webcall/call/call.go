@@ -72,6 +72,8 @@ type Env interface {
 	Route(callID string)
 	// Failed reports why an agent was not reached.
 	Failed(agent string, status int, reason string)
+	// NoAudio reports that a side has become silent, once for each side and agent.
+	NoAudio(q bridge.Quality)
 	// Ended reports the end of the call, once. The record is obsolete.
 	Ended(r cdr.Record)
 }
@@ -90,6 +92,10 @@ type Media interface {
 	TalkEarly()
 	SendDTMF(digit byte, d time.Duration) bool
 	State() []byte
+	Establish(voicemail bool)
+	PageLost()
+	Quality() bridge.Quality
+	RequestKeyFrame()
 }
 
 // Call is not safe for concurrent use.
@@ -116,6 +122,8 @@ type Call struct {
 	typing   *rate.Limiter
 
 	wait, ring, retry, redial, ack, resume ua.Timeout
+
+	inactivity inactivity
 }
 
 // Start begins a call with the page's WebCall.
@@ -236,6 +244,7 @@ func (c *Call) awaitResume(timeout time.Duration, by, reason string) {
 		c.end(cdr.Network, 487, "the connection to the page was lost")
 	default:
 		c.detached = true
+		c.media.PageLost()
 		c.resume.Start(c.env, timeout, func() { c.end(by, 487, reason) })
 	}
 }
@@ -282,6 +291,7 @@ func (c *Call) end(by string, status int, reason string) {
 	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.redial, &c.ack, &c.resume} {
 		t.Stop()
 	}
+	c.inactivity.timer.Stop()
 	c.cancelAttempts()
 	r := cdr.Record{
 		ID: c.ID, CallID: c.callID(), From: c.account.AOR(), To: c.called(), Callee: c.Callee, Half: "orig",

@@ -26,6 +26,7 @@ func (c *Call) receiveChat(l *leg, r dialog.Request) {
 var dtmfRelay = regexp.MustCompile(`(?i)Signal\s*=\s*([0-9A-D*#])\s+(?:Duration\s*=\s*([0-9]{1,4}))?`)
 
 func (c *Call) receiveInfo(r dialog.Request) {
+	c.receiveFastUpdate(r.Message)
 	if signal := dtmfRelay.FindStringSubmatch(string(r.Body()) + "\n"); signal != nil && dialog.ContentType(r.Message) == dtmfType {
 		ms, _ := strconv.Atoi(signal[2])
 		c.env.Page(protocol.Message{Type: protocol.DTMF, Digit: strings.ToUpper(signal[1])[0], MS: uint16(ms)})

@@ -29,6 +29,7 @@ func accountAt(addr string) dialog.Account {
 
 // media accepts every description but "bad".
 type media struct {
+	activity
 	talking, early, noPorts, stale bool
 	peer                           string
 }

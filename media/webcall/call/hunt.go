@@ -252,6 +252,7 @@ func (c *Call) establish() {
 	c.ack.Stop()
 	c.State, c.confirmed = Established, true
 	c.media.Talk()
+	c.watchActivity()
 	c.Leg.session.Acknowledge()
 	c.reinviteIfStale()
 	c.sendNext()

@@ -59,6 +59,8 @@ type leg struct {
 
 	// What the provisional responses have told.
 	progressed, rang, queued, earlyMedia bool
+
+	noFastUpdate bool // one is in progress, or was refused
 }
 
 // record is what another node needs to continue a call.
@@ -161,6 +163,7 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 		c.startWaiting()
 	} else {
 		c.media.Talk()
+		c.watchActivity()
 		c.Leg.session.Reinvite()
 	}
 	return c, nil
