@@ -74,21 +74,38 @@ func (a *app) agentGroupList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the agent groups", Args: exactly(),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.AgentGroup, error) {
-			return c.AgentGroups(ctx)
-		}, a.printAgentGroups),
+		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
+			groups, err := c.AgentGroups(ctx)
+			if err != nil {
+				return err
+			}
+			if a.json {
+				return a.print(groups)
+			}
+			status, _ := c.WebCalls(ctx) // the groups are listed without it
+			return a.printAgentGroups(groups, status)
+		}),
 	}
 }
 
-func (a *app) printAgentGroups(groups []api.AgentGroup) error {
+func (a *app) availabilityTable(out *strings.Builder, groups []api.GroupAvailability) *table {
+	t := a.table(out, "GROUP", "VISITORS SEE", "DETAIL")
+	for _, g := range groups {
+		t.add(g.Name, g.Availability, g.Detail())
+	}
+	return t
+}
+
+func (a *app) printAgentGroups(groups []api.AgentGroup, status api.WebCallStatus) error {
 	if len(groups) == 0 {
 		_, err := fmt.Fprintf(a.out, "There is no agent group; %s.\n", adviseAgentGroup)
 		return err
 	}
-	t := a.table(a.out, "GROUP", "AGENTS", "STRATEGY", "PRESENCE", "DIRECT", "RING", "MAX QUEUE", "MAX WAIT").
+	t := a.table(a.out, "GROUP", "AGENTS", "STRATEGY", "PRESENCE", "DIRECT", "RING", "MAX QUEUE", "MAX WAIT", "VISITORS SEE").
 		spared("DIRECT", "RING", "MAX WAIT").keyed("GROUP")
 	for _, g := range groups {
-		t.add(g.Name, len(g.Agents), g.Strategy, yes(g.Presence), yes(g.Direct), flagTime(g.RingSeconds), g.MaxQueue, flagTime(g.WaitSeconds))
+		t.add(g.Name, len(g.Agents), g.Strategy, yes(g.Presence), yes(g.Direct), flagTime(g.RingSeconds), g.MaxQueue, flagTime(g.WaitSeconds),
+			status.AvailabilityOf(g.Name).Availability)
 	}
 	return t.end()
 }

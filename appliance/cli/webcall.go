@@ -64,6 +64,7 @@ func (a *app) printWebCalls(s api.WebCallStatus, groups int, now time.Time) erro
 	for _, t := range []*table{
 		a.proxyTable(&out, s.Proxies), a.balancerTable(&out, s.Proxies),
 		a.queueTable(&out, queue, now), a.webCallTable(&out, calls, now), a.agentTable(&out, s.Agents),
+		a.availabilityTable(&out, s.Groups),
 	} {
 		if len(t.rows) == 1 {
 			continue

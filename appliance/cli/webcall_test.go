@@ -25,14 +25,16 @@ func TestAgentGroupCommands(t *testing.T) {
 		{add + "--strategy random", "", "write one of longest-idle, round-robin, linear, ring-all", Usage},
 		{add + "--ring 20", "", "write 20s", Usage},
 		{add + "--wrap-up 1.5s", "", "--wrap-up is 1.5s; write whole seconds", Usage},
+		{add + "--closed-days 12-25", "", "add such as --timezone Europe/Berlin", Usage},
+		{add + "--hours 9-17 --timezone UTC", "", "write such as mon-fri 09:00-17:00", Usage},
 		{add + "--ring 1h", "", "not 1 to 170", Failed},
 		{add, "agent group sales is stored, with 1 agent\n", "", OK},
 		{add, "", "already exists", Failed},
-		{"webcall group list", `GROUP  AGENTS  STRATEGY      PRESENCE  DIRECT  RING  MAX QUEUE  MAX WAIT
-sales  1       longest-idle  no        no      20s   50         10m
+		{"webcall group list", `GROUP  AGENTS  STRATEGY      PRESENCE  DIRECT  RING  MAX QUEUE  MAX WAIT  VISITORS SEE
+sales  1       longest-idle  no        no      20s   50         10m       -
 `, "", OK},
 		{add + "--agent sip:1002@pbx --replace --strategy linear --presence --direct --calls-per-agent 2 --ring 90s " +
-			"--wrap-up 0s --max-queue 0 --max-wait 2m", "agent group sales is stored, with 2 agents\n", "", OK},
+			"--wrap-up 0s --max-queue 0 --max-wait 2m --hours mon:09:00-17:00 --closed-days 12-25 --closed-days 01-01 --timezone UTC", "agent group sales is stored, with 2 agents\n", "", OK},
 		{"webcall group show sales", `Group            sales
 Agents           sip:1001@pbx
                  sip:1002@pbx
@@ -44,6 +46,9 @@ Ring             90s
 Wrap-up          0s
 Max queue        0
 Max wait         2m
+Hours            mon:09:00-17:00
+Closed days      12-25, 01-01
+Time zone        UTC
 `, "", OK},
 		{"webcall group remove sales", "agent group sales is removed\n", "", OK},
 		{"webcall group remove sales", "", `there is no agent group "sales"`, Failed},

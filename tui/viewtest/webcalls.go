@@ -12,7 +12,7 @@ func WebCalls() (api.WebCallStatus, []api.AgentGroup) {
 	agent := func(user string) string { return "sip:" + user + "@pbx.example.org" }
 	ago := func(seconds time.Duration) time.Time { return Now.Add(-seconds * time.Second) }
 	sales := api.NewAgentGroup("sales", agent("1001"), agent("1002"))
-	sales.Presence = true
+	sales.Presence, sales.Hours, sales.Timezone = true, "mon-sat 08:00-20:00", "Europe/Berlin"
 	support := api.NewAgentGroup("support", agent("2001"), agent("2002"))
 	support.Strategy, support.Direct = "round-robin", true
 	return api.WebCallStatus{
@@ -34,6 +34,7 @@ func WebCalls() (api.WebCallStatus, []api.AgentGroup) {
 			{CallID: "c6", Worker: "w1", Group: "support", From: "Frank", Subject: "Cannot log in", Agent: agent("2002"), State: "waiting",
 				Started: ago(3)},
 		},
+		Groups: []api.GroupAvailability{{Name: "sales", Availability: api.GroupBusy}, {Name: "support", Availability: api.GroupBusy}},
 		Agents: []api.Agent{
 			{URI: agent("1001"), Groups: []string{"sales"}, Presence: "busy", Calls: 1},
 			{URI: agent("1002"), Groups: []string{"sales"}, Presence: "open", Calls: 1},

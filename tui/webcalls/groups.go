@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/cscf/service/hours"
 	"bellwether/tui/form"
 	"bellwether/tui/view"
 )
@@ -26,6 +27,10 @@ const (
 	fieldWrapUp   = "wrap-up"
 	fieldQueue    = "queue"
 	fieldWait     = "wait"
+	fieldMailbox  = "voicemail"
+	fieldHours    = "hours"
+	fieldClosed   = "closed"
+	fieldZone     = "zone"
 )
 
 func dialog(spec form.Spec) view.Ask { return view.Open{Screen: form.New(spec), Modal: true} }
@@ -64,7 +69,6 @@ func editSpec(seen api.AgentGroup) form.Spec {
 			}
 		}
 		g, _ := parseGroup(v)
-		g.Voicemail = current.Voicemail // the form has no field for it
 		return "agent group " + g.Name + " is saved", c.PutAgentGroup(ctx, g, true)
 	}
 	return spec
@@ -97,6 +101,10 @@ func groupSpec(g api.AgentGroup) form.Spec {
 			{Name: fieldWrapUp, Label: "Wrap-up", Value: formatSeconds(g.WrapUpSeconds), Hint: "between two calls of an agent"},
 			{Name: fieldQueue, Label: "Max queue", Value: strconv.Itoa(g.MaxQueue), Hint: "callers; 0: no queue"},
 			{Name: fieldWait, Label: "Max wait", Value: formatSeconds(g.WaitSeconds), Hint: "until a queued call times out"},
+			{Name: fieldMailbox, Label: "Voicemail", Value: g.Voicemail, Hint: "SIP URI for the calls that no agent takes"},
+			{Name: fieldHours, Label: "Hours", Value: g.Hours, Hint: "such as mon-fri 09:00-17:00; sat 10:00-12:00"},
+			{Name: fieldClosed, Label: "Closed days", Value: g.ClosedDays, Hint: "such as 12-25, 2027-08-01..2027-08-14"},
+			{Name: fieldZone, Label: "Time zone", Value: g.Timezone, Hint: "such as Europe/Berlin"},
 		},
 		Check: func(v form.Values) map[string]string {
 			_, faults := parseGroup(v)
@@ -131,14 +139,19 @@ func parseGroup(v form.Values) (api.AgentGroup, map[string]string) {
 		Presence: v[fieldPresence] == yesNo(true), Direct: v[fieldDirect] == yesNo(true),
 		CallsPerAgent: number(fieldCalls), MaxQueue: number(fieldQueue),
 		RingSeconds: seconds(fieldRing), WrapUpSeconds: seconds(fieldWrapUp), WaitSeconds: seconds(fieldWait),
+		Voicemail: strings.TrimSpace(v[fieldMailbox]), Hours: v[fieldHours], ClosedDays: v[fieldClosed], Timezone: v[fieldZone],
+	}
+	if _, err := hours.ParseWeek(g.Hours); err != nil {
+		faults[fieldHours] = err.Error()
+	} else if _, err := hours.ParseClosedDays(g.ClosedDays); err != nil {
+		faults[fieldClosed] = err.Error()
+	} else if _, err := hours.Parse(g.Hours, g.Timezone, g.ClosedDays); err != nil {
+		faults[fieldZone] = err.Error()
 	}
 	for word := range strings.FieldsSeq(v[fieldAgents]) {
 		agent := strings.TrimSuffix(word, ",")
 		if agent == "" {
 			continue
-		}
-		if !strings.ContainsAny(agent, "@:") {
-			faults[fieldAgents] = agent + " has no host; enter a SIP URI, such as sip:1001@pbx.example.org"
 		}
 		g.Agents = append(g.Agents, agent)
 	}

@@ -108,7 +108,7 @@ func (s Screen) detail(c *view.Context, id string) (title string, left, right []
 		}
 	case groups:
 		if g, ok := s.group(id); ok {
-			left, right = describeGroup(g)
+			left, right = describeGroup(g, s.data.AvailabilityOf(id))
 			return id, left, right
 		}
 	case proxies:
@@ -162,8 +162,18 @@ func (s Screen) describeAgent(a api.Agent) (left, right []view.Property) {
 	return []view.Property{{Label: "Presence", Value: presence(a)}, view.Prop("Groups", strings.Join(a.Groups, ", ")), view.Prop("Calls", strconv.Itoa(a.Calls))}, right
 }
 
-func describeGroup(g api.AgentGroup) (left, right []view.Property) {
-	return []view.Property{view.Prop("Strategy", g.Strategy), view.Prop("Agents", strings.Join(g.Agents, " "))}, []view.Property{
+func describeGroup(g api.AgentGroup, a api.GroupAvailability) (left, right []view.Property) {
+	now := availability(a)
+	if detail := a.Detail(); detail != "" {
+		now.Text += ", " + detail
+	}
+	left = []view.Property{{Label: "Now", Value: now}, view.Prop("Strategy", g.Strategy), view.Prop("Agents", strings.Join(g.Agents, " "))}
+	for _, field := range [][2]string{{"Hours", g.Hours}, {"Closed", g.ClosedDays}, {"Zone", g.Timezone}, {"Voicemail", g.Voicemail}} {
+		if field[1] != "" {
+			left = append(left, view.Prop(field[0], field[1]))
+		}
+	}
+	return left, []view.Property{
 		view.Prop("Presence", yesNo(g.Presence)), view.Prop("Direct calls", yesNo(g.Direct)), view.Prop("Calls/agent", strconv.Itoa(g.CallsPerAgent)),
 		view.Prop("Ring", formatSeconds(g.RingSeconds)+", wrap-up "+formatSeconds(g.WrapUpSeconds)),
 		view.Prop("Max queue", fmt.Sprintf("%d calls, %s", g.MaxQueue, formatSeconds(g.WaitSeconds))),

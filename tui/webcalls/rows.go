@@ -28,7 +28,7 @@ var columns = [sections][]draw.Column{
 	},
 	agents: {{Title: "AGENT", Least: 20}, {Title: "PRESENCE"}, {Title: "CALLS", Right: true}, {Title: "GROUPS", Least: 10}},
 	groups: {
-		{Title: "GROUP", Least: 12}, {Title: "AGENTS", Right: true}, {Title: "STRATEGY"}, {Title: "PRESENCE", Spare: 1},
+		{Title: "GROUP", Least: 12}, {Title: "VISITORS SEE"}, {Title: "AGENTS", Right: true}, {Title: "STRATEGY"}, {Title: "PRESENCE", Spare: 1},
 		{Title: "DIRECT", Spare: 5}, {Title: "CALLS PER AGENT", Right: true, Spare: 7}, {Title: "RING", Right: true, Spare: 3},
 		{Title: "WRAP-UP", Right: true, Spare: 6}, {Title: "MAX QUEUE", Right: true, Spare: 2}, {Title: "MAX WAIT", Right: true, Spare: 4},
 	},
@@ -90,7 +90,7 @@ func (s Screen) items(c *view.Context, of section) []view.Item {
 		}
 	case groups:
 		for _, g := range s.data.groups {
-			items = append(items, groupRow(g))
+			items = append(items, groupRow(g, s.data.AvailabilityOf(g.Name)))
 		}
 	case proxies:
 		for _, p := range s.data.Proxies {
@@ -150,10 +150,16 @@ func agentRow(a api.Agent) view.Item {
 	return view.Item(r)
 }
 
-func groupRow(g api.AgentGroup) view.Item {
+func availability(a api.GroupAvailability) draw.Cell {
+	styles := map[string]draw.Style{api.GroupAvailable: draw.Good, api.GroupBusy: draw.Warn, api.GroupAway: draw.Bad, api.GroupClosed: draw.Dim}
+	return draw.Cell{Text: cmp.Or(a.Availability, "-"), Style: styles[a.Availability]}
+}
+
+func groupRow(g api.AgentGroup, a api.GroupAvailability) view.Item {
 	r := row{ID: g.Name}
 	seconds := func(n int) { r.add(draw.Text(formatSeconds(n)), float64(n)) }
 	r.text(g.Name)
+	r.add(availability(a), 0)
 	r.counts(uint64(len(g.Agents)))
 	r.text(g.Strategy, yesNo(g.Presence), yesNo(g.Direct))
 	r.counts(uint64(g.CallsPerAgent))

@@ -97,6 +97,7 @@ func (Screen) Legend() []view.Term {
 		{Title: "MOS", Means: "estimated mean opinion score, 1 to 4.5: good from 4.0, poor below 3.1"},
 		{Title: "detached", Means: "the visitor's page is gone and may resume the call"},
 		{Title: "PRESENCE", Means: "what the presence server reports of an agent; - where no group subscribes"},
+		{Title: "VISITORS SEE", Means: "available; busy: they would queue; away: no agent would get the call; closed: outside the hours"},
 		{Title: "DIRECT", Means: "a page may call one agent of the group by URI"},
 	}
 }

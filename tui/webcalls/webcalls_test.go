@@ -131,7 +131,7 @@ func TestTheFormAddsAGroup(t *testing.T) {
 	}{
 		{"a name and agents are enough", []view.Msg{text("billing"), enter, text(agents)}, ""},
 		{"agents are needed", []view.Msg{text("billing")}, "enter at least one agent"},
-		{"a bare number is no agent", []view.Msg{text("billing"), enter, text("1001")}, "1001 has no host"},
+		{"hours need a zone", []view.Msg{text("billing"), enter, text(agents), viewtest.Point("Hours"), text("mon 09:00-17:00")}, "need a time zone"},
 		{"the name is taken", []view.Msg{text("sales"), enter, text(agents)}, "exists already"},
 		{"a time has a unit", []view.Msg{text("billing"), enter, text(agents), viewtest.Point("Ring"), text("long")}, "enter whole seconds"},
 		{"the node has limits", []view.Msg{text("billing"), enter, text(agents), viewtest.Point("Ring"), text("999")}, "not 1 to 170"},
@@ -215,4 +215,25 @@ func TestMissingAudioIsNamed(t *testing.T) {
 	s, _ := open(t, &c, src)
 	shows(t, s, c, "✗ no audio", "no audio from the agent", "192.0.2.9:4000")
 	viewtest.Golden(t, "no-audio", s, c)
+}
+
+func TestAnEditKeepsEveryField(t *testing.T) {
+	c, src := viewtest.Small(), busy()
+	want := api.AgentGroup{
+		Name: "sales", Agents: []string{"sip:1@pbx"}, Strategy: "linear", Presence: true, Direct: true, CallsPerAgent: 2,
+		RingSeconds: 3, WrapUpSeconds: 4, MaxQueue: 5, WaitSeconds: 6, Voicemail: "sip:9@pbx",
+		Hours: "mon 09:00-17:00; sat 10:00-12:00", Timezone: "UTC", ClosedDays: strings.Repeat("12-24, ", 140) + "12-25",
+	}
+	for field, value := range reflect.ValueOf(want).Fields() {
+		if value.IsZero() {
+			t.Errorf("the test does not set %s", field.Name)
+		}
+	}
+	src.Groups[0] = want
+	s, node := open(t, &c, src)
+	submit(t, dialog(t, s, &c, viewtest.Point("groups"), press("e")), &c, node, "Save", text(" sip:2@pbx"))
+	want.Agents = []string{"sip:1@pbx", "sip:2@pbx"}
+	if got, err := node.AgentGroup(t.Context(), "sales"); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
 }

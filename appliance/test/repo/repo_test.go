@@ -99,7 +99,7 @@ var imports = map[string][]string{
 	"ha/chord/overlay": {"ha", "ha/chord"},
 	"ha/chord/sim":     {"ha/chord"},
 	"media/...":        sip("media/...", "cscf/hss/digest", "cscf/report/...", "cscf/role", "cscf/routing/locate", "cscf/routing/token", "cscf/service/...", "cscf/ua/...", "controller/api", "controller/machine", "ha"),
-	"tui/...":          {"tui/...", "controller/api", "controller/backend/trunking/routefile", "controller/provisioning/..."},
+	"tui/...":          {"tui/...", "controller/api", "controller/backend/trunking/routefile", "controller/provisioning/...", "cscf/service/hours"},
 }
 
 // wing is the rule of a folder of appliance: everything outside appliance, and these.
