@@ -26,7 +26,7 @@ import (
 type WebCall struct {
 	Address, PublicAddress netip.Addr // zero: that of the cluster port; Address
 	Port, BalancerPort     uint16
-	URL                    string // ends in "/"
+	URL, BalancerURL       string // end in "/"
 	TLS                    bool
 	Policy                 balance.Policy
 
@@ -107,6 +107,7 @@ func (r *reader) webCallFields(w *WebCall) fields {
 		"port":           port("port", &w.Port, 1),
 		"balancer_port":  port("balancer_port", &w.BalancerPort, 0),
 		"url":            parsed(r, "webcall.url", &w.URL, "write a URL such as https://n1.example.org/call/", baseURL),
+		"balancer_url":   parsed(r, "webcall.balancer_url", &w.BalancerURL, "write a URL such as https://call.example.org:8090/", baseURL),
 		"tls":            parsed(r, "webcall.tls", &w.TLS, "write true or false", boolean),
 		"policy":         parsed(r, "webcall.policy", &w.Policy, "write least-connection, weighted-random or two-choices", oneOf(balance.Policies()...)),
 
@@ -141,7 +142,7 @@ func (w *WebCall) values() []value {
 		value any
 	}{
 		{"address", written(w.Address)}, {"public_address", written(w.PublicAddress)}, {"port", w.Port},
-		{"balancer_port", w.BalancerPort}, {"url", w.URL}, {"tls", w.TLS}, {"policy", w.Policy},
+		{"balancer_port", w.BalancerPort}, {"url", w.URL}, {"balancer_url", w.BalancerURL}, {"tls", w.TLS}, {"policy", w.Policy},
 		{"origins", list(w.Origins)}, {"trusted_proxies", list(w.TrustedProxies)}, {"visitor_secret", masked(w.VisitorSecret)},
 		{"max_calls", w.MaxCalls}, {"visitor_calls", w.VisitorCalls}, {"visitor_rate", w.VisitorRate},
 		{"turn", list(w.TURN)}, {"turn_secret", masked(w.TURNSecret)},

@@ -17,6 +17,7 @@ func webCall(cfg *config.Config) role.Kind {
 	c := webcall.Config{
 		Node: cfg.Node.Name, Address: cfg.WebCallAddress(), PublicAddress: w.PublicAddress,
 		Port: w.Port, BalancerPort: w.BalancerPort, URL: w.URL, Policy: w.Policy,
+		BalancerURL: w.BalancerURL, OnServiceAddresses: cfg.BalancerOnServiceAddresses(),
 		Origins: w.Origins, TrustedProxies: w.TrustedProxies, VisitorSecret: w.VisitorSecret,
 		MaxCalls: w.MaxCalls, VisitorCalls: w.VisitorCalls, VisitorRate: w.VisitorRate,
 		TURN: w.TURN, TURNSecret: w.TURNSecret,

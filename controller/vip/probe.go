@@ -83,6 +83,9 @@ func (a *Addresses) keepFilter(ctx context.Context) {
 		var err error
 		for _, ip := range slices.SortedFunc(maps.Keys(a.probing.addresses()), netip.Addr.Compare) {
 			if ports := a.cfg.Front.StreamPorts(ip); len(ports) > 0 {
+				if a.cfg.OtherPorts != nil {
+					ports = append(ports, a.cfg.OtherPorts()...)
+				}
 				err = cmp.Or(err, a.cfg.Prober.DropRefusals(ip, ports), a.cfg.Prober.Probe(netip.AddrPortFrom(ip, ports[0]), nil))
 			}
 		}

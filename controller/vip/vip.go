@@ -58,7 +58,9 @@ type Config struct {
 	// Possible needs none of these.
 	Front *front.Front
 	Hub   *hub.Hub
-	State func() *state.State
+	// OtherPorts, if not nil, returns the TCP ports beside those of SIP that move with an address.
+	OtherPorts func() []uint16
+	State      func() *state.State
 	// Wait returns the first state for which ok holds.
 	Wait func(ctx context.Context, ok func(*state.State) bool) (*state.State, error)
 	// LeaseEnds returns when the front's lease ends, 0 if the front never had one.

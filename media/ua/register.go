@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/netip"
 	"strconv"
@@ -73,11 +74,19 @@ func (u *UA) terminate(d *dialog.Dialog, method string, add func(*sipmsg.Message
 	_, _ = u.refresh(ctx, d, method, new(time.Duration), add) // else it expires
 }
 
+// Causes of a failed registration or subscription.
+var (
+	ErrUnreachable = errors.New("cannot be reached")
+	ErrCredentials = errors.New("check the user and the password")
+)
+
 func (u *UA) refusal(r dialog.Response) error {
 	switch {
 	case !r.Source.IsValid():
-		return fmt.Errorf("%s cannot be reached: %s", cmp.Or(u.cfg.Proxy, "the server"), r.Reason())
-	case r.Status() == 401 || r.Status() == 403 || r.Status() == 407:
+		return fmt.Errorf("%s %w: %s", cmp.Or(u.cfg.Proxy, "the server"), ErrUnreachable, r.Reason())
+	case r.Status() == 401 || r.Status() == 407:
+		return fmt.Errorf("the server answers %d %s; %w", r.Status(), dialog.Text(r.Reason(), 80), ErrCredentials)
+	case r.Status() == 403: // which has other causes, too
 		return fmt.Errorf("the server answers %d %s; check the user and the password", r.Status(), dialog.Text(r.Reason(), 80))
 	}
 	return fmt.Errorf("the server answers %d %s", r.Status(), dialog.Text(r.Reason(), 80))

@@ -76,6 +76,7 @@ func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *c
 		return a, refuse(403, "the visitor token is for another group")
 	}
 	a.Group, a.Agent, a.Voicemail = g.Name, agent, g.Voicemail
+	_, a.Closed = closedUntil(g, time.Now())
 	a.Ring, a.MaxWait = time.Duration(g.RingSeconds)*time.Second, time.Duration(g.WaitSeconds)*time.Second
 	return a, nil
 }

@@ -1,6 +1,7 @@
 package webcall
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/state"
@@ -16,16 +18,31 @@ import (
 	"bellwether/media/webcall/protocol"
 )
 
-const pollInterval = time.Second
+const (
+	pollInterval  = time.Second
+	confirmMaxAge = 10 * time.Millisecond  // of the reply on which a redirect relies
+	confirmWait   = 250 * time.Millisecond // for that reply, before another proxy is tried
+)
 
 // balancer redirects pages to proxies. Every front process has one.
 type balancer struct {
 	cfg     Config
 	cluster role.Cluster
 
-	mu     sync.Mutex
-	counts *balance.Balancer
-	up     map[state.GroupID]bool // whether the last poll was answered
+	mu      sync.Mutex
+	counts  *balance.Balancer
+	proxies map[server]*liveness
+}
+
+// server is a group at one worker. What is known of it ends with a takeover.
+type server struct {
+	group  state.GroupID
+	worker string
+}
+
+type liveness struct {
+	confirmation refresher
+	down         atomic.Bool // the last query has failed
 }
 
 // balance is role.Kind.Front.
@@ -53,33 +70,49 @@ func (c Config) balance(ctx context.Context, cluster role.Cluster) error {
 	return nil
 }
 
+// candidates returns the proxies that take new calls, and forgets the others.
+func (b *balancer) candidates() map[state.GroupID]*liveness {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	st, before, byGroup := b.cluster.State(), b.proxies, map[state.GroupID]*liveness{}
+	b.proxies = map[server]*liveness{}
+	for _, id := range open(st) {
+		g, _ := st.Group(id)
+		at := server{id, g.Serving}
+		b.proxies[at] = cmp.Or(before[at], &liveness{})
+		byGroup[id] = b.proxies[at]
+	}
+	for at := range before {
+		if byGroup[at.group] == nil {
+			b.counts.Forget(at.group)
+		}
+	}
+	return byGroup
+}
+
+// load asks a proxy for its number of calls.
+func (b *balancer) load(ctx context.Context, id state.GroupID, l *liveness) (connections int, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, pollInterval)
+	defer cancel()
+	err := ask(ctx, b.cluster.Query, id, query{Load: true}, &connections)
+	l.down.Store(err != nil)
+	return connections, err == nil
+}
+
 // poll replaces the counts by the proxies' own, which also drops the redirects whose
 // tickets were not used.
 func (b *balancer) poll(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, pollInterval)
-	defer cancel()
-	up := map[state.GroupID]bool{}
 	var wg sync.WaitGroup
-	for _, id := range open(b.cluster.State()) {
+	for id, l := range b.candidates() {
 		wg.Go(func() {
-			var connections int
-			err := ask(ctx, b.cluster.Query, id, query{Load: true}, &connections)
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			if up[id] = err == nil; err == nil {
+			if connections, ok := b.load(ctx, id, l); ok {
+				b.mu.Lock()
+				defer b.mu.Unlock()
 				b.counts.Report(id, connections)
 			}
 		})
 	}
 	wg.Wait()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for id := range b.up {
-		if !up[id] {
-			b.counts.Forget(id)
-		}
-	}
-	b.up = up
 }
 
 // listenToOthers counts the redirects of the other balancers.
@@ -98,16 +131,32 @@ func (b *balancer) listenToOthers(ctx context.Context) {
 	}
 }
 
-// pick chooses among the proxies that answered the last poll; among all if none did,
-// as just after a takeover.
-func (b *balancer) pick(st *state.State) (state.GroupID, bool) {
-	all := slices.Sorted(maps.Values(open(st)))
+// pick chooses a proxy that answers now: a page that is sent to an unplugged node waits for
+// its own timeout. If none answers, it chooses among all.
+func (b *balancer) pick() (state.GroupID, bool) {
+	for tried := map[*liveness]bool{}; ; {
+		proxies := b.candidates()
+		all := slices.Sorted(maps.Keys(proxies))
+		up := slices.DeleteFunc(slices.Clone(all), func(id state.GroupID) bool { return tried[proxies[id]] || proxies[id].down.Load() })
+		id, ok := b.pickOf(up)
+		if !ok {
+			return b.pickOf(all)
+		}
+		l, wait := proxies[id], confirmWait
+		if len(all) == 1 {
+			wait = pollInterval // by then its standby has taken over
+		}
+		if l.confirmation.await(confirmMaxAge, wait, func() { b.load(context.Background(), id, l) }) && !l.down.Load() {
+			return id, true
+		}
+		tried[l] = true
+	}
+}
+
+func (b *balancer) pickOf(candidates []state.GroupID) (state.GroupID, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if up := slices.DeleteFunc(slices.Clone(all), func(id state.GroupID) bool { return !b.up[id] }); len(up) > 0 {
-		all = up
-	}
-	return b.counts.Pick(all)
+	return b.counts.Pick(candidates)
 }
 
 func (b *balancer) handle(c *conn, m protocol.Message) {
@@ -126,7 +175,7 @@ func (b *balancer) handle(c *conn, m protocol.Message) {
 	default:
 		if _, r := b.cfg.admit(st, c, m, nil); r != nil {
 			c.reject(m, r)
-		} else if id, ok := b.pick(st); ok && redirect(st, c, m, id) {
+		} else if id, ok := b.pick(); ok && redirect(b.cluster.State(), c, m, id) {
 			b.cluster.Broadcast(binary.BigEndian.AppendUint32(nil, id))
 			c.close()
 		} else {

@@ -35,14 +35,20 @@ func (c Config) endpoint() endpoint {
 	return endpoint{cmp.Or(c.URL, "http://"+host+"/"), "tcp://" + host, c.Address, c.PublicAddress}
 }
 
+// endpointOf returns what a node has published; the zero value if nothing.
+func endpointOf(st *state.State, node string) (e endpoint) {
+	value, _ := st.Setting(state.WebCallNodeSetting + node)
+	_ = json.Unmarshal([]byte(value), &e)
+	return e
+}
+
 // uriOf returns the URI of a worker's proxy for a client of either transport; "" if
 // it is not known.
 func uriOf(st *state.State, worker string, raw bool) string {
 	w, _ := st.Worker(worker)
-	value, _ := st.Setting(state.WebCallNodeSetting + w.Node)
-	var e endpoint
+	e := endpointOf(st, w.Node)
 	switch {
-	case json.Unmarshal([]byte(value), &e) != nil:
+	case e.Page == "":
 		return ""
 	case raw:
 		return e.Raw

@@ -28,6 +28,8 @@ type listener struct {
 	http http.Handler
 	raw  func(*socket)
 	ice  func(net.Conn) // nil: there is no ICE-TCP
+	// others, if not nil, opens the port at further addresses until ctx ends.
+	others func(ctx context.Context, accept func(net.Listener))
 
 	mu      sync.Mutex
 	pending list.List // of *socket, the oldest first
@@ -117,14 +119,25 @@ func (l *listener) run(ctx context.Context) {
 	}
 	server.SetKeepAlivesEnabled(false)
 	go func() { _ = server.Serve(web) }() // closes the port when ctx ends
+	var wg sync.WaitGroup
+	if l.others != nil {
+		wg.Go(func() { l.others(ctx, func(port net.Listener) { l.accept(port, web) }) })
+	}
+	l.accept(l.Listener, web)
+	wg.Wait()
+	l.evict(0)
+}
+
+// accept takes connections until the port is closed.
+func (l *listener) accept(port net.Listener, web handoff) {
 	for {
-		tcp, err := l.Accept()
+		tcp, err := port.Accept()
 		if errors.Is(err, net.ErrClosed) {
-			break
+			return
 		}
 		if err != nil { // no file descriptor is left
 			l.evict(maxPending / 4)
-			sleep(ctx, 50*time.Millisecond)
+			sleep(web.ctx, 50*time.Millisecond)
 			continue
 		}
 		s := &socket{Conn: tcp, tcp: tcp, accepted: time.Now(), l: l}
@@ -134,7 +147,6 @@ func (l *listener) run(ctx context.Context) {
 		l.evict(maxPending)
 		go l.dispatch(s, web)
 	}
-	l.evict(0)
 }
 
 // evict closes the oldest connections without a call, until keep are left.

@@ -42,6 +42,7 @@ type sockets struct {
 	ports        *stream.Ports
 	destinations stream.Destinations
 	trace        func(m *trace.Message, sent bool)
+	probe        serverProbe
 	registration atomic.Value              // string, as api.WebProxy.Registration
 	registeredAt atomic.Pointer[time.Time] // of the last attempt
 }
@@ -91,6 +92,9 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { cfg.publish(ctx, p) })
+	if cfg.SIP.Server != "" {
+		wg.Go(func() { s.probe.run(ctx, p.Log, s.ua.Account(), s.ua.Send) })
+	}
 	if cfg.SIP.Register {
 		s.registration.Store(Registering)
 		wg.Go(func() { n.register(ctx, p, s) })

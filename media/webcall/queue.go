@@ -81,7 +81,7 @@ func (g *group) exchange(dispatcher state.GroupID, r agents.Report, waiting map[
 	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
 	defer cancel()
 	var assignments map[string]agents.Assignment
-	if err := ask(ctx, g.env.Query, dispatcher, query{Report: &r}, &assignments); err != nil {
+	if err := ask(ctx, g.env.Query, dispatcher, query{Report: &r, Readiness: g.readiness()}, &assignments); err != nil {
 		g.env.Log.Debug("report to the dispatcher of web calls", "err", err)
 		return
 	}
@@ -112,6 +112,7 @@ type arbiter struct {
 	mu         sync.Mutex
 	active     bool
 	dispatcher agents.Dispatcher
+	readiness  map[state.GroupID]readiness
 	watched    map[string]*watched // by the agent's URI
 	groupsOf   *state.State        // the state that watched follows
 }
@@ -180,18 +181,32 @@ func (a *arbiter) presence(uri string) agents.Presence {
 	return w.presence
 }
 
-// dispatch answers the report of a group.
-func (g *group) dispatch(r agents.Report) (map[string]agents.Assignment, error) {
-	st, a := g.env.State(), &g.arbiter
+// dispatching returns what the dispatcher decides by, if the group has the dispatcher.
+func (g *group) dispatching(st *state.State) (agents.Cluster, error) {
+	a := &g.arbiter
 	c := agents.Cluster{Group: st.AgentGroup, Presence: a.presence}
 	for _, proxy := range served(st) {
 		c.Proxies = append(c.Proxies, proxy.ID)
 	}
 	if len(c.Proxies) == 0 || c.Proxies[0] != g.env.Group.ID {
-		return nil, errors.New("another group has the dispatcher")
+		return c, errors.New("another group has the dispatcher")
 	}
 	a.watch(g, st, true)
+	return c, nil
+}
+
+// dispatch answers the report of a group.
+func (g *group) dispatch(r agents.Report, ready readiness) (map[string]agents.Assignment, error) {
+	c, err := g.dispatching(g.env.State())
+	if err != nil {
+		return nil, err
+	}
+	a := &g.arbiter
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.readiness == nil {
+		a.readiness = map[state.GroupID]readiness{}
+	}
+	a.readiness[r.Proxy] = ready
 	return a.dispatcher.Report(time.Now(), r, c)
 }

@@ -2,16 +2,7 @@ package webcall
 
 import (
 	"bufio"
-	"bytes"
-	"compress/gzip"
 	"context"
-	"crypto/hmac"
-	"crypto/rand"
-	"crypto/sha1"
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/json"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -20,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/coder/websocket"
@@ -31,10 +21,6 @@ import (
 	"bellwether/media/webcall/widget"
 )
 
-// turnLifetime is how long the credentials for a TURN server are valid. A TURN server
-// checks them at each refresh, so it is longer than a call.
-const turnLifetime = 6 * time.Hour
-
 // site is what the port of a proxy and that of a balancer have in common: the page,
 // the widget, and connections that carry the protocol.
 type site struct {
@@ -43,6 +29,8 @@ type site struct {
 	state  func() *state.State
 	handle func(*conn, protocol.Message)
 	query  func(context.Context, state.GroupID, []byte) ([]byte, error) // for ask
+
+	forecasts *forecastCache // set by listen
 }
 
 // listen opens a TCP port of the node.
@@ -51,14 +39,21 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.forecasts = &forecastCache{}
+	go s.keepForecast(ctx)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.page)
-	mux.HandleFunc("GET /widget.js", serveScript)
+	for _, name := range []string{"widget.js", "widget.mjs", "widget.d.ts"} {
+		mux.Handle("GET /"+name, widgetFile(name))
+	}
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("GET /config", s.config)
 	mux.HandleFunc("GET /ws", s.webSocket)
 	s.routeMessages(mux)
 	l := &listener{Listener: tcp, raw: s.raw}
+	if port == s.cfg.BalancerPort {
+		l.others = s.followServiceAddresses
+	}
 	l.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		if l.tls != nil && !socketOf(r).secure {
@@ -80,9 +75,19 @@ func remoteOf(c net.Conn) netip.Addr {
 	return addr.Addr().Unmap()
 }
 
+// peer is remoteOf, but gives the node's own address for a program of this machine that has
+// connected to a service address, and so from it.
+func (c Config) peer(conn net.Conn) netip.Addr {
+	local, _ := netip.ParseAddrPort(conn.LocalAddr().String())
+	if remote := remoteOf(conn); remote != local.Addr().Unmap() || c.trusts(remote) {
+		return remote
+	}
+	return c.Address
+}
+
 // visitor returns the address by which the limits count a request.
 func (s site) visitor(r *http.Request) netip.Addr {
-	return s.cfg.visitorAddress(remoteOf(socketOf(r)), r.Header.Values("X-Forwarded-For"))
+	return s.cfg.visitorAddress(s.cfg.peer(socketOf(r)), r.Header.Values("X-Forwarded-For"))
 }
 
 func (s site) raw(socket *socket) {
@@ -113,7 +118,7 @@ func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
 	case no == nil:
 	case no.code != 429:
 		refusalLog.Do(func() { s.log.Warn("a page's web call is refused", "code", no.code, "reason", no.reason) })
-	case r.Header.Get("X-Forwarded-For") != "" && !s.cfg.trusts(remoteOf(socket)):
+	case r.Header.Get("X-Forwarded-For") != "" && !s.cfg.trusts(s.cfg.peer(socket)):
 		refusalLog.Do(func() {
 			s.log.Warn("visitors behind a proxy share one visitor's limits; if the proxy is yours, name it in webcall.trusted_proxies or --trusted-proxy", "proxy", remoteOf(socket))
 		})
@@ -156,7 +161,8 @@ func (c Config) visitorAddress(peer netip.Addr, forwardedFor []string) netip.Add
 // client that is no browser sends no origin.
 func (c Config) allowedOrigin(origin, host string) bool {
 	origin = strings.ToLower(origin)
-	if u, err := url.Parse(origin); origin == "" || err == nil && strings.EqualFold(u.Host, host) || strings.HasPrefix(c.URL, origin+"/") {
+	if u, err := url.Parse(origin); origin == "" || err == nil && strings.EqualFold(u.Host, host) ||
+		strings.HasPrefix(c.URL, origin+"/") || strings.HasPrefix(c.BalancerURL, origin+"/") {
 		return true
 	}
 	return slices.ContainsFunc(c.Origins, func(pattern string) bool {
@@ -182,63 +188,31 @@ func (c Config) pageURL(r *http.Request, peer netip.Addr, secure bool) string {
 	return scheme + path.Join(r.Host, prefix) + "/"
 }
 
+// scriptBase returns the URL for the tag. It prefers to that of the page one that outlives this node.
+func (c Config) scriptBase(st *state.State, page string) string {
+	if c.BalancerURL != "" {
+		return c.BalancerURL
+	}
+	own, _ := st.Node(c.Node)
+	if u, err := url.Parse(page); err == nil {
+		at, _ := netip.ParseAddrPort(u.Host)
+		if moving := c.serviceAddresses(own); len(moving) > 0 && at.Addr() == c.Address && (at.Port() == c.Port || at.Port() == c.BalancerPort) {
+			u.Host = netip.AddrPortFrom(moving[0], c.BalancerPort).String()
+			return u.String()
+		}
+	}
+	return page
+}
+
 func (s site) page(w http.ResponseWriter, r *http.Request) {
 	data := widget.PageData{Group: r.URL.Query().Get("group")}
 	for _, g := range s.state().AgentGroups() {
 		data.Groups = append(data.Groups, g.Name)
 	}
 	socket := socketOf(r)
-	data.ScriptURL = s.cfg.pageURL(r, remoteOf(socket), socket.secure) + "widget.js"
+	data.ScriptURL = s.cfg.scriptBase(s.state(), s.cfg.pageURL(r, s.cfg.peer(socket), socket.secure)) + "widget.js"
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", "default-src 'self'; connect-src 'self' ws: wss:; img-src 'self' data:; frame-ancestors 'none'")
+	w.Header().Set("Content-Security-Policy", "default-src 'self'; connect-src http: https: ws: wss:; img-src 'self' data:; frame-ancestors 'none'")
 	w.Header().Set("Cache-Control", "no-store")
 	_ = widget.Page(w, data) // the visitor has left
-}
-
-var script = sync.OnceValues(func() (compressed []byte, etag string) {
-	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
-	_, _ = z.Write(widget.Script()) // to memory
-	_ = z.Close()
-	sum := sha256.Sum256(widget.Script())
-	return b.Bytes(), fmt.Sprintf(`W/"%x"`, sum[:8])
-})
-
-func serveScript(w http.ResponseWriter, r *http.Request) {
-	body, etag := script()
-	h := w.Header()
-	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
-		h.Set("Content-Encoding", "gzip")
-	} else {
-		body = widget.Script()
-	}
-	h.Set("Content-Type", "text/javascript; charset=utf-8")
-	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Cache-Control", "max-age=300")
-	h.Set("Vary", "Accept-Encoding")
-	h.Set("ETag", etag)
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
-}
-
-// iceServer is an RTCIceServer of the WebRTC API.
-type iceServer struct {
-	URLs       []string `json:"urls"`
-	Username   string   `json:"username"`
-	Credential string   `json:"credential"`
-}
-
-// config gives a page the TURN servers, with credentials as coturn's use-auth-secret
-// checks them.
-func (s site) config(w http.ResponseWriter, r *http.Request) {
-	servers := []iceServer{}
-	if len(s.cfg.TURN) > 0 && s.cfg.allowedOrigin(r.Header.Get("Origin"), r.Host) {
-		username := fmt.Sprint(time.Now().Add(turnLifetime).Unix(), ":", rand.Text()[:8])
-		mac := hmac.New(sha1.New, []byte(s.cfg.TURNSecret))
-		mac.Write([]byte(username))
-		servers = append(servers, iceServer{s.cfg.TURN, username, base64.StdEncoding.EncodeToString(mac.Sum(nil))})
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Access-Control-Allow-Origin", "*")
-	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(map[string][]iceServer{"ice_servers": servers}) // the visitor has left
 }

@@ -16,7 +16,9 @@ import (
 
 // query is what a group's role is asked, as JSON.
 type query struct {
-	Leave *admittedMessage `json:"leave,omitempty"` // for a messageReply
+	Leave     *admittedMessage `json:"leave,omitempty"`    // for a messageReply
+	Forecast  bool             `json:"forecast,omitempty"` // for a forecast
+	Readiness readiness        `json:"readiness,omitzero"` // with Report
 
 	Status  bool           `json:"status,omitempty"`   // for an api.WebCallStatus
 	Brief   bool           `json:"brief,omitempty"`    // without calls and agents
@@ -48,6 +50,14 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return json.Marshal(g.storeMessage(*q.Leave))
 	case q.Load && g.node.sockets.Load() == nil:
 		return nil, errors.New("the proxy's ports are not open")
+	case q.Load && g.readiness().Outage != "":
+		return nil, errors.New("the proxy's calls do not reach the SIP server")
+	case q.Forecast:
+		f, err := g.forecast()
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(f)
 	case q.Load:
 		return json.Marshal(g.node.limits.connections())
 	case q.CallsOf != "":
@@ -67,7 +77,7 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		}
 		return json.Marshal(true)
 	case q.Report != nil:
-		assignments, err := g.dispatch(*q.Report)
+		assignments, err := g.dispatch(*q.Report, q.Readiness)
 		if err != nil {
 			return nil, err
 		}
@@ -153,6 +163,7 @@ func (g *group) status(brief bool) api.WebCallStatus {
 	}
 	slices.SortFunc(status.Calls, func(a, b api.WebCall) int { return a.Started.Compare(b.Started) })
 	status.Proxies, status.Calls, status.Agents = []api.WebProxy{p}, status.Calls[:min(len(status.Calls), api.MaxWebCalls)], g.agents()
+	status.Groups = g.availabilities()
 	return status
 }
 

@@ -51,6 +51,9 @@ type Config struct {
 	NamesOnly bool
 	Policy    balance.Policy
 
+	BalancerURL        string // of the balancers as pages reach them, ending in "/"; "": not known
+	OnServiceAddresses bool   // the balancer also listens there
+
 	Origins        []string // of sites that may embed the widget; see allowedOrigin
 	TrustedProxies []netip.Prefix
 	VisitorSecret  string // key of visitor tokens; "": none is demanded

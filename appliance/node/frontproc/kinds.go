@@ -18,17 +18,27 @@ func (p *Process) startHooks(ctx context.Context, wg *sync.WaitGroup, kinds []ro
 		if k.Front == nil || p.cfg.Witness() {
 			continue
 		}
-		wanted := func() bool {
-			for w := range p.ctl.State().Workers() {
-				if w.Kind == k.Name {
-					return true
-				}
-			}
-			return false
-		}
+		wanted := func() bool { return p.clusterHas(k.Name) }
 		hook := func(ctx context.Context) error { return k.Front(ctx, clusterView{p, k.Name}) }
 		wg.Go(func() { role.RunHook(ctx, p.log.With("kind", k.Name), wanted, hook) })
 	}
+}
+
+func (p *Process) clusterHas(kind state.Kind) bool {
+	for w := range p.ctl.State().Workers() {
+		if w.Kind == kind {
+			return true
+		}
+	}
+	return false
+}
+
+// balancerPorts is vip.Config.OtherPorts. A browser does not ask twice for a script.
+func (p *Process) balancerPorts() []uint16 {
+	if p.cfg.BalancerOnServiceAddresses() && p.clusterHas(state.WebCall) {
+		return []uint16{p.cfg.WebCall.BalancerPort}
+	}
+	return nil
 }
 
 // clusterView implements role.Cluster.

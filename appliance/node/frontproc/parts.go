@@ -87,7 +87,7 @@ func (p *Process) machine() vip.Config {
 	if v := p.os.Virtual; v != nil {
 		vc.Host, vc.Prober = v.(vip.Host), v.(vip.Prober)
 	}
-	vc.IsClusterAddr = p.mesh.IsMemberAddr
+	vc.IsClusterAddr, vc.OtherPorts = p.mesh.IsMemberAddr, p.balancerPorts
 	return vc
 }
 

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,6 +24,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/appliance/trust/sipcert"
+	"bellwether/controller/state"
 )
 
 // Result says how bad a finding is.
@@ -146,6 +148,11 @@ func ports(cfg *config.Config) Finding {
 		ws, wss := cfg.WebSocket.At(a)
 		wanted[unix.SOCK_DGRAM] = append(wanted[unix.SOCK_DGRAM], sip...)
 		wanted[unix.SOCK_STREAM] = append(wanted[unix.SOCK_STREAM], append(sip, cfg.Secured(a), ws, wss)...)
+	}
+	if slices.ContainsFunc(cfg.Workers, func(w config.Worker) bool { return w.Kind == state.WebCall }) {
+		proxy := []netip.AddrPort{netip.AddrPortFrom(cfg.WebCallAddress(), cfg.WebCall.Port), netip.AddrPortFrom(cfg.WebCallAddress(), cfg.WebCall.SIPPort)}
+		wanted[unix.SOCK_DGRAM] = append(wanted[unix.SOCK_DGRAM], proxy...)
+		wanted[unix.SOCK_STREAM] = slices.Concat(wanted[unix.SOCK_STREAM], proxy, cfg.BalancerAddresses())
 	}
 	for kind, all := range wanted {
 		for _, at := range all {

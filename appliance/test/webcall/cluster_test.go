@@ -121,9 +121,7 @@ func (c cluster) idle(t *testing.T) {
 	})
 }
 
-// server waits until every standby is in sync, and returns the worker that serves the
-// first call, with its node.
-func (c cluster) server(t *testing.T) (string, *localcluster.Node) {
+func (c cluster) inSync(t *testing.T) {
 	t.Helper()
 	eventually.Holds(t, soak.HangTimeout, "every standby is in sync", func() error {
 		workers, err := c.admin.Workers(t.Context())
@@ -132,6 +130,13 @@ func (c cluster) server(t *testing.T) (string, *localcluster.Node) {
 		}
 		return err
 	})
+}
+
+// server waits until every standby is in sync, and returns the worker that serves the
+// first call, with its node.
+func (c cluster) server(t *testing.T) (string, *localcluster.Node) {
+	t.Helper()
+	c.inSync(t)
 	worker := c.status(t, "a call is listed", func(s api.WebCallStatus) bool { return len(s.Calls) > 0 }).Calls[0].Worker
 	return worker, c.Node("n" + worker[1:])
 }

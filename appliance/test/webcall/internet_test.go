@@ -29,11 +29,20 @@ func TestAWebCallCrossesNATs(t *testing.T) {
 	step(t, "media goes by UDP to the public address", func(t *testing.T) {
 		w.talksOver(t, visitor, "udp", w.home.Public)
 	})
-	step(t, "the call goes on when its node is unplugged, and when that is back", func(t *testing.T) {
+	step(t, "the call goes on when its node is unplugged, and others call at that node's address", func(t *testing.T) {
+		_, host := w.serving(t)
+		earlier := w.browser.open(t, w.serviceURL(host), "data-group=sales")
 		visitor.gap(t)
 		plug := w.unplugNode(t)
 		talk(t, visitor, w.alice)
 		e2e.Progress("unplugged node: the sound had a gap of %v", visitor.gap(t))
+		for _, other := range []*tab{earlier, w.browser.open(t, w.serviceURL(host), "data-group=sales")} {
+			other.press(t, "call")
+			other.state(t, "queued")
+			other.press(t, "hangup")
+			w.status(t, "the queue is empty", func(s api.WebCallStatus) bool { return s.Silent == 0 && len(s.Calls) == 1 })
+			other.close()
+		}
 		plug()
 		w.server(t)
 		w.talksOver(t, visitor, "udp", w.home.Public)

@@ -20,6 +20,7 @@ const (
 	nginxHost    = 4
 	kamailioHost = 10
 	aliceHost    = 11
+	serviceHosts = 20 // plus the number of a node: its service address
 )
 
 // internet is an office behind a 1:1 NAT, and a visitor behind a NAT with random
@@ -29,6 +30,7 @@ type internet struct {
 	public        netns.LAN
 	company, home netns.NAT
 	laptop        netns.Namespace // the visitor's
+	inFirefox     bool
 }
 
 func newInternet(t *testing.T) *internet {
@@ -55,6 +57,8 @@ func (w *internet) start(t *testing.T, url string, keys func(node int) string) {
 	spec := newSpec(t)
 	for i := 1; i <= 3; i++ {
 		n := localcluster.NodeSpec{Name: fmt.Sprint("n", i), Address: w.company.Private.Addr(i), Within: w.newServer(t, i).Prefix()}
+		n.Service = w.company.Private.Addr(serviceHosts + i)
+		w.company.Map(t, serviceHosts+i, w.public.Addr(serviceHosts+i))
 		n.Setup = []string{"tls: {certificate: built-in}", fmt.Sprintf(
 			`webcall: {server: %v, user: web, password: %s, register: true, origins: ["*"], visitor_rate: 0, public_address: %v, %s}`,
 			pbx, e2e.Password, w.public.Addr(i), keys(i))}
@@ -72,7 +76,18 @@ func (w *internet) start(t *testing.T, url string, keys func(node int) string) {
 	w.company.Router.Do(t, func() { w.prepare(t) })
 	w.registered(t)
 	w.addGroup(t, "sales", "--wrap-up 0s --agent "+w.alice.uri)
-	w.laptop.Do(t, func() { w.browser = startBrowser(t, w.laptop.Prefix()...) })
+	w.laptop.Do(t, func() {
+		if w.inFirefox {
+			w.browser = startFirefox(t)
+		} else {
+			w.browser = startBrowser(t, w.laptop.Prefix()...)
+		}
+	})
+}
+
+// serviceURL returns the URL of the balancer at a node's service address.
+func (w *internet) serviceURL(node int) string {
+	return fmt.Sprintf("https://%v:8090/", w.public.Addr(serviceHosts+node))
 }
 
 // startDirect starts an internet in which pages reach the nodes themselves, by HTTPS.

@@ -32,10 +32,12 @@ func TestAgentsAreCalledWhileThePresenceServerIsDown(t *testing.T) {
 		})
 	}
 	is("closed")
+	p.pagesSee(t, "online", "away")
 	p.dial(t, "online").refused(t, protocol.Reject, 480, "no agent is available")
 
 	server.Kill()
 	is("unknown")
+	p.pagesSee(t, "online", "available")
 	c := p.dial(t, "online")
 	c.answeredBy(t, "alice")
 	c.hangUp(t)

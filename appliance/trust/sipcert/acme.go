@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -53,6 +54,7 @@ type ACME struct {
 	directory string
 	name      string
 	further   []string // nil: those of the web-call proxies
+	balancer  []string // the host of webcall.balancer_url, if that has TLS
 	binding   *acme.ExternalAccountBinding
 	http      *http.Client // nil: the usual one
 	failed    atomic.Pointer[error]
@@ -61,6 +63,9 @@ type ACME struct {
 // NewACME orders nothing yet.
 func NewACME(cfg *config.Config, c Cluster) *ACME {
 	a := &ACME{cluster: c, directory: cfg.TLS.ACMEDirectory, name: cmp.Or(cfg.TLS.ACMEName, cfg.SIP.Domain), further: cfg.TLS.ACMENames}
+	if u, err := url.Parse(cfg.WebCall.BalancerURL); err == nil && u.Scheme == "https" && cfg.WebCall.TLS {
+		a.balancer = []string{u.Hostname()}
+	}
 	if cfg.TLS.ACMEEABKeyID != "" {
 		a.binding = &acme.ExternalAccountBinding{KID: cfg.TLS.ACMEEABKeyID, Key: cfg.TLS.ACMEEABKey}
 	}

@@ -16,7 +16,7 @@ import (
 func (a *ACME) hosts() []string {
 	all := a.further
 	if all == nil {
-		all = webcall.TLSHosts(a.cluster.State())
+		all = append(webcall.TLSHosts(a.cluster.State()), a.balancer...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(all)))
 }

@@ -36,3 +36,10 @@ func TestListedNamesReplaceThoseOfTheProxies(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestTheBalancersNameIsOrdered(t *testing.T) {
+	cfg := &config.Config{SIP: config.SIP{Domain: "sip.test"}, WebCall: config.WebCall{TLS: true, BalancerURL: "https://call.test:8090/"}}
+	if got := NewACME(cfg, clusterWithProxies(t, "n1.test")).names(); !slices.Equal(got, []string{"sip.test", "call.test", "n1.test"}) {
+		t.Errorf("got %q", got)
+	}
+}

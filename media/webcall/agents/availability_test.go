@@ -1,0 +1,32 @@
+package agents
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"bellwether/controller/state"
+)
+
+func TestAProspectIsWhatTheNextCallerGets(t *testing.T) {
+	rng, seen := rand.New(rand.NewPCG(1, 2)), map[Prospect]bool{}
+	presence := func() Presence { return []Presence{Open, Busy, Closed, Unknown}[rng.IntN(4)] }
+	for range 200 {
+		o := newOffice(t, state.Strategies()[rng.IntN(4)], a, b)
+		o.group.Direct, o.group.Presence, o.group.MaxQueue, o.group.CallsPerAgent = true, rng.IntN(3) > 0, rng.IntN(3), 1+rng.IntN(2)
+		o.presence = map[string]Presence{a: presence(), b: presence()}
+		for i := range 8 {
+			caller, proxy := Caller{ID: fmt.Sprint(i), Group: "sales", Agent: []string{"", a, b}[rng.IntN(3)], Since: o.now}, 1+rng.Uint32N(2)
+			prospect := o.Prospects(o.now, "sales", o.cluster())[caller.Agent]
+			o.reports[proxy].Callers = append(o.reports[proxy].Callers, caller)
+			got := o.report(proxy)[caller.ID]
+			happened := map[Prospect]bool{Rings: got.Agents != nil, Queues: got.Position > 0, QueueFull: got.Refusal == 486, NoAgent: got.Refusal == 480}
+			if seen[prospect] = true; !happened[prospect] {
+				t.Fatalf("%+v with %v: %+v has the prospect %q, and gets %+v", o.group, o.presence, caller, prospect, got)
+			}
+		}
+	}
+	if len(seen) != 4 {
+		t.Errorf("only %v occurred", seen)
+	}
+}
