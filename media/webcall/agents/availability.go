@@ -21,6 +21,7 @@ func (d *Dispatcher) Prospects(now time.Time, name string, c Cluster) map[string
 		for _, caller := range p.Callers {
 			if caller.Group == name && p.reply[caller.ID].Position > 0 && now.Sub(p.at) <= ReportTimeout {
 				queued++
+				g.busy = append(g.busy, caller.Busy...)
 			}
 		}
 	}

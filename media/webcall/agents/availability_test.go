@@ -30,3 +30,12 @@ func TestAProspectIsWhatTheNextCallerGets(t *testing.T) {
 		t.Errorf("only %v occurred", seen)
 	}
 }
+
+func TestAnAgentWhoToldAWaitingCaller486IsBusy(t *testing.T) {
+	o := newOffice(t, state.Linear, a)
+	o.reports[1].Callers = []Caller{{ID: "first", Group: "sales", Tried: []string{a}, Busy: []string{a}}}
+	o.report(1)
+	if got := o.Prospects(o.now, "sales", o.cluster())[""]; got != Queues {
+		t.Errorf("got %q", got)
+	}
+}
