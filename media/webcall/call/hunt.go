@@ -139,6 +139,9 @@ func (c *Call) ringTimeout() {
 			c.failed(l, 503, "no response from the SIP server or the phone")
 		}
 	}
+	if c.Leg == nil {
+		c.checkActivity() // of a leg that stays in a queue
+	}
 }
 
 func (c *Call) cancelAttempts() {

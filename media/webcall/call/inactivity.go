@@ -35,17 +35,26 @@ type inactivity struct {
 // watchActivity begins when the call is established.
 func (c *Call) watchActivity() {
 	c.media.Establish(c.Callee == c.Voicemail)
+	c.inactivity.leg = nil
 	c.checkActivity()
 }
 
+// watched returns the leg that has the call, or that has played the music of a PBX's queue; or nil.
+func (c *Call) watched() *leg {
+	if ringing := c.attempts(); c.Leg == nil && c.progress == 183 && len(ringing) == 1 && c.media.Quality().SIP.Received > 0 {
+		return ringing[0]
+	}
+	return c.Leg
+}
+
 func (c *Call) checkActivity() {
-	a, q := &c.inactivity, c.media.Quality()
-	if c.Leg == nil {
+	a, l, q := &c.inactivity, c.watched(), c.media.Quality()
+	if l == nil {
 		return
 	}
 	a.timer.Start(c.env, activityInterval, c.checkActivity)
-	if a.idle += activityInterval; a.leg != c.Leg {
-		*a = inactivity{timer: a.timer, leg: c.Leg}
+	if a.idle += activityInterval; a.leg != l {
+		*a = inactivity{timer: a.timer, leg: l}
 	}
 	if q.SIP.Received != a.packets {
 		a.packets, a.idle = q.SIP.Received, 0
@@ -63,10 +72,10 @@ func (c *Call) checkActivity() {
 }
 
 func (c *Call) probe(method string) {
-	a, l := &c.inactivity, c.Leg
+	a, l, phase := &c.inactivity, c.inactivity.leg, c.inactivity.leg.session.Phase()
 	a.probing = true
 	l.session.Send(method, func(*sipmsg.Message) {}, func(r dialog.Response) {
-		if l != c.Leg {
+		if l != c.watched() || phase != l.session.Phase() {
 			return
 		}
 		switch a.probing = false; r.Status() {
@@ -83,13 +92,18 @@ func (c *Call) probe(method string) {
 	})
 }
 
-// dialogLost ends the dialog (RFC 3261 §12.2.1.2), and the call unless the target of a transfer rings.
+// dialogLost ends the dialog (RFC 3261 §12.2.1.2).
 func (c *Call) dialogLost(status int) {
-	l := c.Leg
-	if c.env.Failed(l.Agent, status, DialogLost); !c.ringing() {
-		c.hangUp(504, DialogLost)
+	l := c.watched()
+	if l != c.Leg {
+		l.session.Hangup()
+		c.failed(l, 503, DialogLost)
 		return
 	}
-	c.agentLeft()
-	l.session.Hangup()
+	if c.env.Failed(l.Agent, status, DialogLost); c.ringing() { // the target of a transfer
+		c.agentLeft()
+		l.session.Hangup()
+	} else {
+		c.hangUp(504, DialogLost)
+	}
 }

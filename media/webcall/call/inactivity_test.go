@@ -105,6 +105,18 @@ func TestACallWithoutRTPEndsOnlyIfItsDialogIsGone(t *testing.T) {
 	}
 }
 
+func TestAVisitorLeavesTheQueueOfAPBXThatHasRestarted(t *testing.T) {
+	w := start(t)
+	w.assign(alice)
+	w.respond("INVITE", alice, 182, "music")
+	w.wait(time.Minute)
+	w.want("INVITE alice", "page Media", "page Wait 183")
+	probed(w).respond("INFO", alice, 200, "")
+	probed(w).respond("INFO", alice, 481, "")
+	w.assign(bob)
+	w.want("CANCEL alice", "page Wait 180", "INVITE bob")
+}
+
 func TestMissingAudioIsReportedOnce(t *testing.T) {
 	w := established(t)
 	w.media.quality.Page.Silent = true
