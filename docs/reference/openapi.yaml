@@ -22,6 +22,7 @@ tags:
   - name: access
   - name: node
   - name: web calls
+  - name: missed web calls
   - name: filter criteria
   - name: dial plan
   - name: voicemail
@@ -2162,6 +2163,90 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/webcall/missed:
+    get:
+      operationId: listMissedCalls
+      summary: List the missed web calls and messages, the newest first
+      tags: [missed web calls]
+      x-role: operator
+      parameters:
+        - name: all
+          in: query
+          description: Also those that are done.
+          schema: {default: false, type: boolean}
+          example: true
+        - name: group
+          in: query
+          description: Only those of this agent group.
+          schema: {type: string}
+          example: sales
+        - name: after
+          in: query
+          description: The value of next in the previous page.
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: The most entries to return.
+          schema: {default: 100, maximum: 1000, minimum: 1, type: integer}
+          example: 10
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MissedCallPage'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/webcall/missed/call:
+    get:
+      operationId: getMissedCall
+      summary: Get a missed web call with its message
+      tags: [missed web calls]
+      x-role: operator
+      parameters:
+        - name: id
+          in: query
+          description: At least the first 6 characters of the id of the call or its message.
+          required: true
+          schema: {type: string}
+          example: 5f0c2a91
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MissedCall'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/webcall/missed/done:
+    post:
+      operationId: markMissedCalls
+      summary: Mark missed web calls as done, or as open again
+      description: Marks all or none. The id that a call had before its visitor left a message is answered with conflict.
+      tags: [missed web calls]
+      x-role: operator
+      requestBody:
+        content:
+          application/json:
+            example:
+              ids:
+                - 5f0c2a91
+            schema:
+              $ref: '#/components/schemas/MissedCallMark'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/MissedCall'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/webcall/status:
     get:
       operationId: getWebCalls
@@ -2298,8 +2383,12 @@ components:
         calls_per_agent:
           format: int64
           type: integer
+        closed_days:
+          type: string
         direct:
           type: boolean
+        hours:
+          type: string
         max_queue:
           format: int64
           type: integer
@@ -2312,6 +2401,8 @@ components:
           type: integer
         strategy:
           description: 'One of: longest-idle, round-robin, linear, ring-all.'
+          type: string
+        timezone:
           type: string
         voicemail:
           type: string
@@ -2344,8 +2435,12 @@ components:
         calls_per_agent:
           format: int64
           type: integer
+        closed_days:
+          type: string
         direct:
           type: boolean
+        hours:
+          type: string
         max_queue:
           format: int64
           type: integer
@@ -2358,6 +2453,8 @@ components:
           type: integer
         strategy:
           description: 'One of: longest-idle, round-robin, linear, ring-all.'
+          type: string
+        timezone:
           type: string
         voicemail:
           type: string
@@ -2665,6 +2762,9 @@ components:
           format: int64
           type: integer
         messages:
+          format: int64
+          type: integer
+        missed_call_records:
           format: int64
           type: integer
       required:
@@ -3222,6 +3322,16 @@ components:
         - id
         - pn
       type: object
+    FormAnswer:
+      properties:
+        name:
+          type: string
+        value:
+          type: string
+      required:
+        - name
+        - value
+      type: object
     Grant:
       properties:
         certificate:
@@ -3261,6 +3371,21 @@ components:
         until:
           format: date-time
           type: string
+      type: object
+    GroupAvailability:
+      properties:
+        availability:
+          type: string
+        name:
+          type: string
+        opens:
+          format: date-time
+          type: string
+        reason:
+          type: string
+      required:
+        - name
+        - availability
       type: object
     HSSPeer:
       properties:
@@ -3968,6 +4093,95 @@ components:
       required:
         - added
         - replaced
+      type: object
+    MissedCall:
+      properties:
+        agent:
+          type: string
+        call_id:
+          type: string
+        cause:
+          description: unanswered, busy, abandoned, closed, voicemail or failed. Absent for a message without a call.
+          type: string
+        chat:
+          type: boolean
+        done:
+          type: boolean
+        fields:
+          items:
+            $ref: '#/components/schemas/FormAnswer'
+          type: array
+        group:
+          type: string
+        id:
+          description: That of the message if there is one, else that of the call record.
+          type: string
+        marked_at:
+          format: date-time
+          type: string
+        marked_by:
+          description: Who last marked it as done or open.
+          type: string
+        message_at:
+          format: date-time
+          type: string
+        name:
+          type: string
+        number:
+          type: string
+        page:
+          type: string
+        reason:
+          type: string
+        subject:
+          type: string
+        text:
+          type: string
+        time:
+          format: date-time
+          type: string
+        waited:
+          description: Seconds.
+          format: double
+          type: number
+      required:
+        - id
+        - time
+        - group
+        - done
+      type: object
+    MissedCallMark:
+      additionalProperties: false
+      properties:
+        ids:
+          items:
+            type: string
+          nullable: true
+          type: array
+        undo:
+          type: boolean
+      type: object
+    MissedCallPage:
+      properties:
+        calls:
+          items:
+            $ref: '#/components/schemas/MissedCall'
+          nullable: true
+          type: array
+        next:
+          description: The value of after for the next page. Absent on the last page.
+          type: string
+        open:
+          description: The open ones on all pages.
+          format: int64
+          type: integer
+        silent:
+          description: The number of nodes that did not answer. Their entries are missing.
+          format: int64
+          type: integer
+      required:
+        - calls
+        - open
       type: object
     Move:
       properties:
@@ -5742,6 +5956,8 @@ components:
           type: string
         detached:
           type: boolean
+        dropped_from:
+          type: string
         from:
           type: string
         group:
@@ -5757,6 +5973,8 @@ components:
         mos:
           format: double
           type: number
+        no_sound_from:
+          type: string
         position:
           format: int64
           type: integer
@@ -5794,6 +6012,13 @@ components:
             $ref: '#/components/schemas/WebCall'
           nullable: true
           type: array
+        groups:
+          items:
+            $ref: '#/components/schemas/GroupAvailability'
+          type: array
+        missed_open:
+          format: int64
+          type: integer
         proxies:
           items:
             $ref: '#/components/schemas/WebProxy'
@@ -5826,6 +6051,12 @@ components:
         mos:
           format: double
           type: number
+        no_messages:
+          description: Why the proxy takes no messages of visitors. Absent if it does.
+          type: string
+        no_sound:
+          format: int64
+          type: integer
         node:
           type: string
         queued:
@@ -5853,6 +6084,8 @@ components:
           type: integer
         url:
           type: string
+        webhook:
+          $ref: '#/components/schemas/WebhookStatus'
         worker:
           type: string
       required:
@@ -5867,9 +6100,42 @@ components:
         - answered
         - refused
         - resumed
+        - no_sound
         - loss_percent
         - jitter_ms
         - mos
+      type: object
+    WebhookStatus:
+      properties:
+        delay_seconds:
+          format: int64
+          type: integer
+        delivered:
+          format: int64
+          minimum: 0
+          type: integer
+        dropped:
+          format: int64
+          minimum: 0
+          type: integer
+        error:
+          type: string
+        failed:
+          format: int64
+          minimum: 0
+          type: integer
+        host:
+          type: string
+        pending:
+          format: int64
+          type: integer
+      required:
+        - host
+        - pending
+        - delivered
+        - failed
+        - dropped
+        - delay_seconds
       type: object
     Worker:
       properties:

@@ -11,6 +11,9 @@ import (
 	"bellwether/controller/api"
 )
 
+// requestTimes lists the page's requests, with their start and end in milliseconds.
+const requestTimes = `performance.getEntriesByType("resource").map((r) => [r.name.split("?")[0], r.startTime | 0, r.responseEnd | 0].join(" ")).join(", ")`
+
 // TestFirefoxCallsAfterAnUnplug measures from the loss of the node that serves the script to
 // the ringing of the agent's phone. The node also has a proxy, and every other time the dispatcher.
 func TestFirefoxCallsAfterAnUnplug(t *testing.T) {
@@ -42,7 +45,7 @@ func TestFirefoxCallsAfterAnUnplug(t *testing.T) {
 				clicked := time.Since(unplugged)
 				w.alice.event(t, "CALL_INCOMING")
 				took = append(took, time.Since(unplugged))
-				t.Logf("n%d: clicked after %v, ringing after %v", host, clicked, took[trial])
+				t.Logf("n%d: clicked after %v, ringing after %v; requests: %s", host, clicked, took[trial], evaluate[string](t, visitor, requestTimes))
 				w.alice.Send(t, "accept", "")
 				talk(t, visitor, w.alice)
 				w.company.Private.Plug(t, host)
