@@ -20,7 +20,7 @@ const (
 
 func (a *app) webcall() *cobra.Command {
 	return group("webcall", "Manage calls from web pages to SIP agents", []string{"web", "webrtc", "agent", "agents", "queue"},
-		a.webcallServe(), a.webcallStatus(), a.webcallHangUp(), a.webcallMissed(), a.agentGroups())
+		a.webcallServe(), a.webcallStatus(), a.webcallCheck(), a.webcallHangUp(), a.webcallMissed(), a.agentGroups())
 }
 
 func (a *app) webcallStatus() *cobra.Command {
@@ -62,7 +62,7 @@ func (a *app) printWebCalls(s api.WebCallStatus, groups int, now time.Time) erro
 	}
 	var out strings.Builder
 	for _, t := range []*table{
-		a.proxyTable(&out, s.Proxies), a.balancerTable(&out, s.Proxies),
+		a.proxyTable(&out, s.Proxies), a.balancerTable(&out, s.Proxies), a.webhookTable(&out, s.Proxies),
 		a.queueTable(&out, queue, now), a.webCallTable(&out, calls, now), a.agentTable(&out, s.Agents),
 		a.availabilityTable(&out, s.Groups),
 	} {
@@ -115,6 +115,16 @@ func (a *app) balancerTable(out *strings.Builder, proxies []api.WebProxy) *table
 		spared("RESUMED", "STARTED", "QUEUED")
 	for _, p := range proxies {
 		t.add(p.Worker, p.Connections, p.Queued, p.Redirected, p.Started, p.Answered, p.Refused, p.Resumed)
+	}
+	return t
+}
+
+func (a *app) webhookTable(out *strings.Builder, proxies []api.WebProxy) *table {
+	t := a.table(out, "PROXY", "WEBHOOK", "PENDING", "DELIVERED", "DROPPED", "STATE").spared("DELIVERED", "WEBHOOK")
+	for _, p := range proxies {
+		if w := p.Webhook; w.Host != "" {
+			t.add(p.Worker, w.Host, w.Pending, w.Delivered, w.Dropped, w.State())
+		}
 	}
 	return t
 }

@@ -37,6 +37,8 @@ type WebCall struct {
 	TURN                                []string
 	TURNSecret                          string
 
+	Webhook, WebhookSecret string
+
 	Server                 SIPServer
 	SIPPort                uint16
 	SIPCA                  string
@@ -119,6 +121,8 @@ func (r *reader) webCallFields(w *WebCall) fields {
 		"visitor_rate":    parsed(r, "webcall.visitor_rate", &w.VisitorRate, "write how many calls a visitor may start in a minute, or 0 for no limit", upTo(maxPerSecond)),
 		"turn":            wordList(parsed(r, "webcall.turn", &w.TURN, `write a list such as ["turns:turn.example.org:443"]`, turnURIs)),
 		"turn_secret":     secret("turn_secret", &w.TURNSecret),
+		"webhook":         secret("webhook", &w.Webhook),
+		"webhook_secret":  secret("webhook_secret", &w.WebhookSecret),
 
 		"server":    parsed(r, "webcall.server", &w.Server, `write a host, such as pbx.example.org or "10.0.0.5:5061;transport=tls"`, ParseSIPServer),
 		"sip_port":  port("sip_port", &w.SIPPort, 1),
@@ -146,6 +150,7 @@ func (w *WebCall) values() []value {
 		{"origins", list(w.Origins)}, {"trusted_proxies", list(w.TrustedProxies)}, {"visitor_secret", masked(w.VisitorSecret)},
 		{"max_calls", w.MaxCalls}, {"visitor_calls", w.VisitorCalls}, {"visitor_rate", w.VisitorRate},
 		{"turn", list(w.TURN)}, {"turn_secret", masked(w.TURNSecret)},
+		{"webhook", Alarms{Webhook: w.Webhook}.hook()}, {"webhook_secret", masked(w.WebhookSecret)},
 		{"server", w.Server}, {"sip_port", w.SIPPort}, {"sip_ca", w.SIPCA}, {"user", w.User}, {"auth_user", w.AuthUser},
 		{"domain", w.Domain}, {"password", masked(w.Password)}, {"register", w.Register}, {"headers", list(headerNames(w.Headers))},
 		{"rtp_ports", w.RTPPorts}, {"codecs", list(w.Codecs)},
@@ -169,6 +174,7 @@ func (r *reader) checkWebCall(c *Config) {
 	if w.VisitorSecret != "" && len(w.VisitorSecret) < minSecret {
 		problem("visitor_secret", fmt.Sprintf("has %d bytes, fewer than %d", len(w.VisitorSecret), minSecret), "write the output of: openssl rand -hex 32")
 	}
+	w.checkWebhook(problem)
 	if len(w.TURN) > 0 && w.TURNSecret == "" {
 		problem("turn", "needs webcall.turn_secret", "write the static-auth-secret of the TURN server")
 	}

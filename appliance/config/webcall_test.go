@@ -36,18 +36,22 @@ func TestWebCallKeysAsPeopleWriteThem(t *testing.T) {
 
 func TestWrongWebCallKeys(t *testing.T) {
 	for keys, want := range map[string]string{
-		`origins: [www.example.org]`:        "not a scheme and a host",
-		`origins: ["https://a.test/page"]`:  "not a scheme and a host",
-		`origins: ["https://*example.org"]`: "not a scheme and a host",
-		`server: web@pbx.test`:              "not a host",
-		`server: "pbx.test;transport=ws"`:   "other than udp",
-		`register: true`:                    "needs a registrar",
-		`tls: true`:                         "needs a certificate",
-		`turn: ["turn:t.test"]`:             "needs webcall.turn_secret",
-		`visitor_secret: hunter2`:           "fewer than 32",
-		`rtp_ports: 5000-4000`:              "not a range",
-		`codecs: [VP8]`:                     "no audio codec",
-		`sip_port: 5060`:                    "and sip.p_cscf both use 10.0.0.1:5060",
+		`origins: [www.example.org]`:                          "not a scheme and a host",
+		`origins: ["https://a.test/page"]`:                    "not a scheme and a host",
+		`origins: ["https://*example.org"]`:                   "not a scheme and a host",
+		`server: web@pbx.test`:                                "not a host",
+		`server: "pbx.test;transport=ws"`:                     "other than udp",
+		`register: true`:                                      "needs a registrar",
+		`tls: true`:                                           "needs a certificate",
+		`turn: ["turn:t.test"]`:                               "needs webcall.turn_secret",
+		`visitor_secret: hunter2`:                             "fewer than 32",
+		`webhook: "u:hunter2@crm.test"`:                       "is not a URL",
+		`webhook: "https://a.test/hunter2"`:                   "needs webcall.webhook_secret",
+		`webhook: "https://a.test", webhook_secret: hunter2`:  "is not base64",
+		`webhook: "https://a.test", webhook_secret: hunter22`: "fewer than 24",
+		`rtp_ports: 5000-4000`:                                "not a range",
+		`codecs: [VP8]`:                                       "no audio codec",
+		`sip_port: 5060`:                                      "and sip.p_cscf both use 10.0.0.1:5060",
 	} {
 		if _, err := parseWebCall(keys); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v, want %q", keys, err, want)

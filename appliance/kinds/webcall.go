@@ -7,9 +7,11 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/sipcert"
+	"bellwether/controller/machine/httppost"
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/media/webcall"
+	"bellwether/media/webcall/webhook"
 )
 
 func webCall(cfg *config.Config) role.Kind {
@@ -26,6 +28,10 @@ func webCall(cfg *config.Config) role.Kind {
 			User: w.User, AuthUser: w.AuthUser, Domain: w.Domain, Password: w.Password, Register: w.Register, Headers: w.Headers,
 		},
 		RTPLow: w.RTPPorts.Low, RTPHigh: w.RTPPorts.High, Codecs: w.Codecs,
+	}
+	if w.Webhook != "" {
+		key, _ := webhook.ParseSecret(w.WebhookSecret) // the configuration has checked it
+		c.Webhook = &webhook.Receiver{Poster: httppost.New(w.Webhook), Key: key}
 	}
 	if w.TLS {
 		c.NamesOnly = cfg.TLS.Certificate == config.ACME

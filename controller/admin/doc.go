@@ -84,6 +84,8 @@ type Source interface {
 
 	// WebCalls returns the web-call proxies with their calls, and the agents.
 	WebCalls(ctx context.Context) (api.WebCallStatus, error)
+	// CheckWebCalls is that of api.Client.
+	CheckWebCalls(ctx context.Context, check api.WebCheck) ([]api.WebFinding, error)
 	// EndWebCall is that of api.Client.
 	EndWebCall(ctx context.Context, callID string) (api.WebCallStatus, error)
 	// AgentGroups lists the agent groups, by name.

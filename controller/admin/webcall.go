@@ -27,6 +27,13 @@ func (h *handler) webCallRoutes() []Route {
 			return h.src.EndWebCall(r.Context(), callID)
 		}),
 	}, {
+		ID: "checkWebCalls", Method: "POST", Path: api.PathWebCheck, Role: api.Administrator,
+		Summary: "Try the certificate, the PBX, each agent, the audio and the webhook", Description: "Phones ring, and the response can take minutes.",
+		Request: api.WebCheck{}, Example: `{"no_calls":true}`, Response: []api.WebFinding{},
+		answer: received(func(r *http.Request, check api.WebCheck) (any, error) {
+			return listed(h.src.CheckWebCalls(r.Context(), check))
+		}),
+	}, {
 		ID: "listAgentGroups", Method: "GET", Path: api.PathAgentGroups, Role: api.Viewer,
 		Summary: "List the agent groups", Response: []api.AgentGroup{},
 		answer: func(r *http.Request) (any, error) { return listed(h.src.AgentGroups(r.Context())) },

@@ -80,6 +80,7 @@ type Monitor struct {
 	reachability  reachability
 	addressAlarms addressAlarms
 	trunks        trunkReport
+	webhooks      webhooks
 }
 
 // New returns a Monitor that learns through cfg.Hub what supervisors and the
@@ -120,6 +121,7 @@ func (mon *Monitor) Run(ctx context.Context) {
 	wg.Go(func() { mon.record(ctx) })
 	wg.Go(func() { mon.probePeers(ctx) })
 	wg.Go(func() { mon.pollTrunks(ctx) })
+	wg.Go(func() { mon.pollWebhooks(ctx) })
 	wg.Go(func() {
 		mon.cfg.Addresses.Settled(ctx)
 		mon.ready.run(ctx)

@@ -117,6 +117,7 @@ func collectWebCalls(ch chan<- prometheus.Metric, st *state.State, send queryFun
 		gauge(descWebJitter, p.JitterMS/1000)
 		gauge(descWebMOS, p.MOS)
 		gauge(descWebNoSound, float64(p.NoSound))
+		collectWebhook(p.Webhook, gauge, counter)
 		if p.Registration != "" {
 			gauge(descWebRegistered, number(p.Registration == "registered"))
 		}

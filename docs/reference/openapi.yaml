@@ -2072,6 +2072,32 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/webcall/check:
+    post:
+      operationId: checkWebCalls
+      summary: Try the certificate, the PBX, each agent, the audio and the webhook
+      description: Phones ring, and the response can take minutes.
+      tags: [web calls]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              no_calls: true
+            schema:
+              $ref: '#/components/schemas/WebCheck'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/WebFinding'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/webcall/group:
     delete:
       operationId: deleteAgentGroup
@@ -6033,6 +6059,38 @@ components:
         - calls
         - agents
       type: object
+    WebCheck:
+      additionalProperties: false
+      properties:
+        echo:
+          description: 'An extension or URI that sends the audio back. Absent: an agent must answer.'
+          type: string
+        group:
+          type: string
+        no_calls:
+          description: No agent is called.
+          type: boolean
+        proxy:
+          type: string
+      type: object
+    WebFinding:
+      properties:
+        proxy:
+          type: string
+        result:
+          description: ok, warning, failed, or skipped if it was not tried.
+          type: string
+        text:
+          type: string
+        what:
+          type: string
+        what_to_do:
+          type: string
+      required:
+        - what
+        - result
+        - text
+      type: object
     WebProxy:
       properties:
         answered:
@@ -6121,6 +6179,7 @@ components:
         error:
           type: string
         failed:
+          description: Requests that failed. Their events are sent again.
           format: int64
           minimum: 0
           type: integer

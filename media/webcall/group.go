@@ -34,6 +34,7 @@ type group struct {
 	wake     chan struct{}
 	arbiter  arbiter
 	webhook  *webhook.Queue // nil without webcall.webhook
+	checker  checker
 
 	started, redirected, answered, refused, resumed atomic.Uint64
 

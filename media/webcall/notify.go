@@ -1,12 +1,22 @@
 package webcall
 
-import "bellwether/media/webcall/webhook"
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"bellwether/cscf/report/cdr"
+	"bellwether/media/webcall/call"
+	"bellwether/media/webcall/webhook"
+)
 
 // openWebhook loads the group's pending events, and delivers them until the role stops.
 func (g *group) openWebhook() {
 	if to := g.node.cfg.Webhook; to != nil {
 		g.webhook = webhook.Open(webhook.Config{Receiver: to, Group: g.env.Group.ID, Store: g.env.Store, Serving: g.env.Serving, Log: g.env.Log})
 		go g.webhook.Run(g.ctx)
+		go g.handOverEvents()
 	}
 }
 
@@ -16,4 +26,77 @@ func (g *group) notify(e webhook.Event) {
 	if g.webhook != nil {
 		g.webhook.Add(e)
 	}
+}
+
+// notifyAnswer runs before a call's record is saved, so that no standby has an answer without its event.
+func (s *session) notifyAnswer() {
+	if before := s.view(); before.ID == "" || before.Callee != "" || s.call.ByVoicemail {
+		return
+	}
+	if v := s.call.Snapshot(); v.Callee != "" {
+		data := eventData(v.Params)
+		data.CallID, data.Agent, data.Start, data.Answer = v.CallID, v.Callee, v.Since, s.call.Answer
+		s.group.notify(webhook.Event{Type: webhook.Answered, At: data.Answer, Data: data})
+	}
+}
+
+// endEvent reports the end of a call.
+func endEvent(c *call.Call, r cdr.Record) webhook.Event {
+	data := eventData(c.Params)
+	data.CallID, data.Start, data.Reason = r.CallID, r.Start, r.Reason
+	if data.Cause = c.Missed(r); data.Cause != "" {
+		return webhook.Event{Type: webhook.Missed, At: r.End, Data: data}
+	}
+	data.Agent, data.Answer, data.Duration, data.EndedBy = r.Callee, r.Answer, r.Duration, r.EndedBy
+	return webhook.Event{Type: webhook.Ended, At: r.End, Data: data}
+}
+
+func eventData(p call.Params) webhook.Data {
+	data := webhook.Data{
+		ID: p.ID, Call: p.PageCall, Group: p.Group, Agent: p.Agent, Media: "audio",
+		Visitor: webhook.Visitor{Name: p.From, Subject: p.Subject, Page: p.Page},
+	}
+	if p.Video {
+		data.Media = "video"
+	} else if p.TextOnly {
+		data.Media = "text"
+	}
+	for _, f := range p.Fields {
+		if data.Visitor.Fields = append(data.Visitor.Fields, webhook.Field(f)); strings.EqualFold(f.Name, "number") {
+			data.Visitor.Number = f.Value
+		}
+	}
+	return data
+}
+
+// handOverEvents moves the pending events to other proxies while the group's worker is drained, as
+// it is before a removal.
+func (g *group) handOverEvents() {
+	for sleep(g.ctx, time.Second) {
+		st := g.env.State()
+		if !st.Draining(g.env.Group.ID) || !g.restored.Load() || !g.env.Serving() {
+			continue
+		}
+		inProgress := map[string]bool{}
+		for _, s := range g.node.allSessions(g) {
+			inProgress[s.id], inProgress[s.view().PageCall] = true, true
+		}
+		for _, heir := range open(st) {
+			err := g.webhook.HandOver(inProgress, func(events []webhook.Record) error {
+				ctx, cancel := context.WithTimeout(g.ctx, 5*time.Second)
+				defer cancel()
+				return ask(ctx, g.env.Query, heir, query{Events: events}, new(struct{}))
+			})
+			if err != nil {
+				g.env.Log.Debug("hand over webhook events", "to", heir, "err", err)
+			}
+		}
+	}
+}
+
+func (g *group) adoptEvents(events []webhook.Record) error {
+	if g.webhook == nil || g.env.State().Draining(g.env.Group.ID) {
+		return errors.New("the proxy has no webhook, or is drained")
+	}
+	return g.webhook.Adopt(events)
 }

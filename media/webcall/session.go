@@ -114,7 +114,7 @@ func (s *session) observe() {
 	before := s.snapshot
 	s.snapshot = now
 	s.mu.Unlock()
-	if before.Callee == "" && now.Callee != "" && before.ID != "" {
+	if before.Callee == "" && now.Callee != "" && before.Group != "" { // neither restored nor a test call
 		s.group.answered.Add(1)
 		s.sockets.expectChat()
 	}
@@ -423,6 +423,7 @@ func (s *session) Route(callID string) {
 
 // Save is call.Env.Save.
 func (s *session) Save(record []byte, saved func()) {
+	s.notifyAnswer()
 	env := s.group.env
 	env.Store.Share(env.Group.ID, callKey+s.id, record, time.Time{}, func(err error) {
 		if err != nil {
@@ -460,5 +461,6 @@ func (s *session) Ended(r cdr.Record) {
 	if media := s.bridge(); media != nil && !r.Answer.IsZero() {
 		r = withAudio(r, media.Quality())
 	}
+	s.group.notify(endEvent(s.call, r))
 	s.group.ended(s.view().Group, r)
 }

@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/call"
+	"bellwether/media/webcall/webhook"
 )
 
 // query is what a group's role is asked, as JSON.
@@ -31,6 +32,9 @@ type query struct {
 	Chat     *chat            `json:"chat,omitempty"`   // for the response to it
 	CallerID *agents.CallerID `json:"caller_id,omitempty"`
 	Register bool             `json:"register,omitempty"` // again, now
+
+	Check  *api.WebCheckQuery `json:"check,omitempty"`
+	Events []webhook.Record   `json:"events,omitempty"` // of a drained proxy, to be delivered here
 }
 
 // Respond is role.Responder.Respond.
@@ -44,6 +48,10 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return nil, errMoving
 	case q.Status:
 		return g.ifServed(g.status(q.Brief))
+	case q.Check != nil:
+		return g.check(*q.Check)
+	case q.Events != nil:
+		return []byte("{}"), g.adoptEvents(q.Events)
 	case q.End != "":
 		return g.end(q.End)
 	case q.Leave != nil:

@@ -147,6 +147,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "webcall missed list", Role: api.Operator, Ask: missed},
 		{Words: "webcall missed show", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.ShowMissed, Find: webcalls.MissedIDs},
 		{Words: "webcall missed done", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.MarkMissed, Find: webcalls.MissedIDs},
+		{Words: "webcall check", Role: api.Administrator, Ask: webcalls.Check()},
 		{Words: "webcall group list", Ask: agentGroups},
 		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
 		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},

@@ -114,7 +114,7 @@ func (s Screen) detail(c *view.Context, id string) (title string, left, right []
 	case proxies:
 		if p, ok := first(s.data.Proxies, func(p api.WebProxy) bool { return p.Worker == id }); ok {
 			left, right = describeProxy(p)
-			return id, left, right
+			return id, append(left, describeWebhook(p.Webhook)...), right
 		}
 	}
 	return "", nil, nil
@@ -178,6 +178,20 @@ func describeGroup(g api.AgentGroup, a api.GroupAvailability) (left, right []vie
 		view.Prop("Ring", formatSeconds(g.RingSeconds)+", wrap-up "+formatSeconds(g.WrapUpSeconds)),
 		view.Prop("Max queue", fmt.Sprintf("%d calls, %s", g.MaxQueue, formatSeconds(g.WaitSeconds))),
 	}
+}
+
+func describeWebhook(w api.WebhookStatus) []view.Property {
+	if w.Host == "" {
+		return nil
+	}
+	state := draw.Text(fmt.Sprintf("%d pending, %s", w.Pending, w.State()))
+	if w.Dropped > 0 {
+		state.Text = fmt.Sprintf("%d dropped, %s", w.Dropped, state.Text)
+	}
+	if w.Late() || w.Dropped > 0 {
+		state.Style = draw.Warn
+	}
+	return []view.Property{{Label: "Webhook", Value: state}}
 }
 
 func describeProxy(p api.WebProxy) (left, right []view.Property) {

@@ -115,6 +115,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	keys := []view.Key{
 		{On: []string{"right", "l"}, Help: "next list", Hint: true, Do: turn(1)},
 		{On: []string{"left", "h"}, Help: "previous list", Do: turn(sections - 1)},
+		{On: []string{"c"}, Help: "check", Hint: s.section == proxies || s.section == agents, Role: api.Administrator, Do: open(Check)},
 		{On: []string{"a"}, Help: "add group", Hint: s.section == groups || len(s.data.groups) == 0, Role: api.Administrator,
 			Do: func() (view.Screen, []view.Ask) { return s.show(c, groups), []view.Ask{addGroup()} }},
 		s.missedKey(),
@@ -277,6 +278,9 @@ func (s Screen) notices(c *view.Context, w int) []string {
 	for _, p := range s.data.Proxies {
 		if registration(p).Style == draw.Bad {
 			return draw.Paragraph(draw.Warn, "Proxy "+p.Worker+" is not registered: "+p.Registration, w)
+		}
+		if p.Webhook.Late() {
+			return draw.Paragraph(draw.Warn, "The webhook of proxy "+p.Worker+" is "+p.Webhook.State(), w)
 		}
 	}
 	if p, ok := first(s.data.Proxies, func(p api.WebProxy) bool { return p.NoMessages != "" }); ok {

@@ -136,9 +136,11 @@ func secrets(cfg *config.Config) (all []string) {
 		text, _ := os.ReadFile(file) // not each node has each
 		all = append(all, strings.Fields(string(text))...)
 	}
-	all = append(all, cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret, cfg.HEP.Password)
-	if u, err := url.Parse(cfg.Alarms.Webhook); err == nil {
-		all = append(all, u.User.String(), u.RawQuery)
+	all = append(all, cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret, cfg.WebCall.WebhookSecret, cfg.HEP.Password)
+	for _, webhook := range []string{cfg.Alarms.Webhook, cfg.WebCall.Webhook} {
+		if u, err := url.Parse(webhook); err == nil {
+			all = append(all, u.User.String(), u.RawQuery)
+		}
 	}
 	return slices.DeleteFunc(all, func(s string) bool { return len(s) < 12 })
 }
@@ -169,6 +171,7 @@ func Write(name string, all []File) error {
 
 func withoutSecrets(cfg config.Config) config.Config {
 	cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret = "", "", ""
+	cfg.WebCall.Webhook, cfg.WebCall.WebhookSecret = "", ""
 	cfg.HEP.Password = ""
 	cfg.TLS.ACMEEABKeyID, cfg.TLS.ACMEEABKey = "", nil
 	return cfg

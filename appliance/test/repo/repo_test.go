@@ -75,6 +75,7 @@ var imports = map[string][]string{
 	"controller/machine":         {"ha/lease"},
 	"controller/mesh/...":        {"controller/mesh", "controller/machine/..."},
 
+	"media/webcall/check":          sip("media/webcall/...", "controller/api", "controller/machine/httppost"),
 	"media/mediaserver/filestore":  {"media/mediaserver/kv", "controller/api", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 

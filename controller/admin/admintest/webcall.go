@@ -19,6 +19,16 @@ func (s *Source) EndWebCall(_ context.Context, callID string) (api.WebCallStatus
 	return ended, s.Err
 }
 
+// CheckWebCalls finds an agent that fails unless no calls are placed.
+func (s *Source) CheckWebCalls(_ context.Context, check api.WebCheck) ([]api.WebFinding, error) {
+	agent := api.WebFinding{Proxy: "w1", What: "agent", Result: api.FindingFailed,
+		Text: "1002@pbx.example.org has no registered phone (480 Temporarily Unavailable)", Do: "switch the phone on, and register it at the PBX"}
+	if check.NoCalls {
+		agent.Result, agent.Text, agent.Do = api.FindingSkipped, "no agent was called, as asked", ""
+	}
+	return []api.WebFinding{{Proxy: "w1", What: "registration", Result: api.FindingOK, Text: "sip:web@pbx.example.org is registered"}, agent}, s.Err
+}
+
 // AgentGroups lists Groups.
 func (s *Source) AgentGroups(context.Context) ([]api.AgentGroup, error) {
 	s.mu.Lock()

@@ -127,6 +127,11 @@ func fieldDescriptions() map[string]string {
 		"MissedCallPage.silent": silent,
 		"WebProxy.no_messages":  "Why the proxy takes no messages of visitors. Absent if it does.",
 
+		"WebCheck.echo":        "An extension or URI that sends the audio back. Absent: an agent must answer.",
+		"WebCheck.no_calls":    "No agent is called.",
+		"WebFinding.result":    "ok, warning, failed, or skipped if it was not tried.",
+		"WebhookStatus.failed": "Requests that failed. Their events are sent again.",
+
 		"PlanRequest.kind":        "One of: " + strings.Join(api.PlanKinds, ", ") + ".",
 		"PlanRequest.target":      "A worker, node or controller.",
 		"PlanRequest.to":          "The node that gets the leadership or an address. By default the cluster chooses.",

@@ -41,5 +41,5 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 		return api.Errorf(api.Conflict, "worker %s still has %s", w.ID, Plural(calls, "call")).
 			Advise("wait until the calls have ended").OrForce()
 	}
-	return nil
+	return m.checkWebhook(w, force)
 }

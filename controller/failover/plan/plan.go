@@ -52,6 +52,8 @@ type View struct {
 	Uncounted    int                    // P-CSCFs that are missing from Phones
 	Remaining    int                    // phones still bound at the target's P-CSCFs, whose users have moved
 
+	WebhookPending map[string]bool // web-call proxies that may have undelivered events; only for a removal
+
 	AudioStored   bool // there is voicemail audio, if only of mailboxes that are set aside
 	AudioUncopied bool // it may not have reached both workers of the pair yet
 	AudioMissing  bool // some of it is only on a node that is down

@@ -95,6 +95,9 @@ var (
 	MediaPortsExhausted = define(Definition{Code: "media_ports_exhausted", About: "node", Severity: Critical,
 		Means: "the media relay had no free port for a call within the last minute, and the call was refused",
 		Do:    "widen the range with 'bellwether settings set media.ports LOW-HIGH', and open it in the firewall"})
+	WebhookFailing = define(Definition{Code: "webhook_failing", About: "worker", Severity: Warning,
+		Means: "an event of a web call has waited 10 s for webcall.webhook, which is down, slow or refuses it; it is retried for 3 days",
+		Do:    "repair the receiver; 'bellwether webcall check --no-calls' tries it, and then sends what is pending"})
 	NoLeader = define(Definition{Code: "no_leader", Severity: Critical,
 		Means: "the controllers are connected but have no leader: new assignments and failovers are suspended",
 		Do:    "wait for the election; if the alarm persists, check for an overloaded machine or a slow network"})

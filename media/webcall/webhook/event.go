@@ -53,7 +53,7 @@ type Data struct {
 	Answer   time.Time `json:"answer,omitzero"`
 	Duration float64   `json:"duration,omitempty"` // seconds from the answer
 	EndedBy  string    `json:"ended_by,omitempty"`
-	Outcome  string    `json:"outcome,omitempty"` // of a missed call
+	Cause    string    `json:"cause,omitempty"` // of a missed call
 	Reason   string    `json:"reason,omitempty"`
 }
 

@@ -11,7 +11,7 @@ const batchBytes = 32 << 10
 
 // HandOver passes events to adopt, in batches, and removes those for which adopt returns nil. To keep
 // their order, the events of a call stay while it is in progress or one of them is being sent.
-func (q *Queue) HandOver(inProgress func(call string) bool, adopt func([]Record) error) error {
+func (q *Queue) HandOver(inProgress map[string]bool, adopt func([]Record) error) error {
 	for {
 		batch, records := q.batch(inProgress)
 		if len(batch) == 0 {
@@ -31,12 +31,12 @@ func (q *Queue) HandOver(inProgress func(call string) bool, adopt func([]Record)
 	}
 }
 
-func (q *Queue) batch(inProgress func(call string) bool) (batch []*entry, records []Record) {
+func (q *Queue) batch(inProgress map[string]bool) (batch []*entry, records []Record) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	size := 0
 	for call, events := range q.calls {
-		if inProgress(call) || slices.ContainsFunc(events, func(e *entry) bool { return e.busy }) {
+		if inProgress[call] || slices.ContainsFunc(events, func(e *entry) bool { return e.busy }) {
 			continue
 		}
 		for i, e := range events {
