@@ -55,6 +55,9 @@ type WebProxy struct {
 	JitterMS    float64 `json:"jitter_ms"`
 	MOS         float64 `json:"mos"`
 
+	Outage      string `json:"outage,omitempty"`       // why no call would reach the SIP server
+	MessagesOff bool   `json:"messages_off,omitempty"` // by the configuration, or until an upgrade has ended
+
 	Webhook WebhookStatus `json:"webhook,omitzero"` // zero without webcall.webhook
 }
 

@@ -240,7 +240,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, mediaPortAlarms(seen.Reports)...)
 	out = append(out, mon.hssRefusals.alarms(seen.Reports, now)...)
 	out = append(out, diameterAlarms(seen.Reports)...)
-	out = append(out, mon.webhooks.alarms(mon.cfg.Controller.State())...)
+	out = append(out, mon.webProxies.alarms(now, mon.cfg.Controller.State())...)
 	out = append(out, trunkAlarms(mon.cfg.Controller.State(), mon.trunks.get(now))...)
 	out = append(out, serviceAlarms(mon.cfg.Controller.State())...)
 	return append(out, mon.cfg.Conditions(now)...)

@@ -80,7 +80,7 @@ type Monitor struct {
 	reachability  reachability
 	addressAlarms addressAlarms
 	trunks        trunkReport
-	webhooks      webhooks
+	webProxies    webProxies
 }
 
 // New returns a Monitor that learns through cfg.Hub what supervisors and the
@@ -121,7 +121,7 @@ func (mon *Monitor) Run(ctx context.Context) {
 	wg.Go(func() { mon.record(ctx) })
 	wg.Go(func() { mon.probePeers(ctx) })
 	wg.Go(func() { mon.pollTrunks(ctx) })
-	wg.Go(func() { mon.pollWebhooks(ctx) })
+	wg.Go(func() { mon.pollWebProxies(ctx) })
 	wg.Go(func() {
 		mon.cfg.Addresses.Settled(ctx)
 		mon.ready.run(ctx)

@@ -84,7 +84,7 @@ func TestAScrapeLeavesOutAFrozenProxy(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		st, send := proxyCluster(t, api.WebCallBriefQuery, map[string]any{
 			"w1": api.WebCallStatus{Proxies: []api.WebProxy{{
-				Registration: "registered", Connections: 1, Queued: 2, Redirected: 3, Started: 4, Answered: 5, Refused: 6, Resumed: 7,
+				Registration: "registered", Connections: 1, Queued: 2, Redirected: 3, Started: 4, Answered: 5, Refused: 6, Resumed: 7, NoSound: 8,
 				LossPercent: 50, JitterMS: 250, MOS: 4.25,
 			}}},
 			"w2": api.WebCallStatus{Proxies: []api.WebProxy{{Registration: "403 Forbidden"}}},
@@ -104,7 +104,7 @@ func TestAScrapeLeavesOutAFrozenProxy(t *testing.T) {
 		want := map[string][]float64{}
 		for name, value := range map[string]float64{
 			"connections": 1, "queued": 2, "redirects_total": 3, "calls_total": 4, "answered_total": 5, "refused_total": 6,
-			"resumed_total": 7, "loss_ratio": 0.5, "jitter_seconds": 0.25, "mos": 4.25, "registered": 1,
+			"resumed_total": 7, "no_sound_calls": 8, "loss_ratio": 0.5, "jitter_seconds": 0.25, "mos": 4.25, "registered": 1,
 		} {
 			want["bellwether_webcall_"+name] = []float64{value, 0}
 		}

@@ -2,55 +2,15 @@ package monitor
 
 import (
 	"context"
-	"fmt"
-	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"bellwether/controller/api"
-	"bellwether/controller/machine/cadence"
-	"bellwether/controller/monitor/alarm"
-	"bellwether/controller/state"
 )
-
-const webhookInterval = 2 * time.Second
-
-// webhooks has what each web-call proxy last said of its webhook, so that an alarm outlasts a failover.
-type webhooks struct{ byWorker sync.Map }
-
-func (w *webhooks) note(proxies []api.WebProxy) {
-	for _, p := range proxies {
-		w.byWorker.Store(p.Worker, p.Webhook)
-	}
-}
-
-func (w *webhooks) alarms(st *state.State) (out []api.Alarm) {
-	for id, value := range w.byWorker.Range {
-		if worker, exists := st.Worker(id.(string)); !exists {
-			w.byWorker.Delete(id)
-		} else if s := value.(api.WebhookStatus); s.Late() {
-			out = append(out, alarm.WebhookFailing.Alarm(worker.ID, worker.Node,
-				fmt.Sprintf("the webhook at %s is %s; pending events of proxy %s: %d", s.Host, s.State(), worker.ID, s.Pending)))
-		}
-	}
-	return out
-}
 
 // WebProxies returns the web-call proxies that answer.
 func (mon *Monitor) WebProxies(ctx context.Context) []api.WebProxy {
 	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, api.WebCallBriefQuery).Proxies
-}
-
-func (mon *Monitor) pollWebhooks(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-cadence.After(webhookInterval):
-			mon.webhooks.note(mon.WebProxies(ctx))
-		}
-	}
 }
 
 var (

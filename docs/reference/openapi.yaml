@@ -6106,6 +6106,8 @@ components:
         loss_percent:
           format: double
           type: number
+        messages_off:
+          type: boolean
         mos:
           format: double
           type: number
@@ -6116,6 +6118,8 @@ components:
           format: int64
           type: integer
         node:
+          type: string
+        outage:
           type: string
         queued:
           format: int64

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	forecastMaxAge = 250 * time.Millisecond // after which a page view asks the dispatcher again
-	forecastWait   = 200 * time.Millisecond // for its reply
-	forecastIdle   = 3 * time.Second        // between two queries without page views
-	forecastKept   = 10 * time.Second       // while the dispatcher does not answer
+	availabilityMaxAge = 250 * time.Millisecond // after which a page view asks the dispatcher again
+	availabilityWait   = 200 * time.Millisecond // for its reply
+	availabilityIdle   = 3 * time.Second        // between two queries without page views
+	availabilityKept   = 10 * time.Second       // while the dispatcher does not answer
 )
 
 // readiness is what a proxy can do for a new visitor. It goes with each report to the
@@ -34,27 +34,27 @@ func (g *group) readiness() readiness {
 	return r
 }
 
-// forecast is what the dispatcher expects for new visitors. The zero value knows nothing.
-type forecast struct {
-	readiness                                       // of the best proxy
-	Groups    map[string]map[string]agents.Prospect `json:"groups"`
+// availability is what the dispatcher expects for new visitors. The zero value knows nothing.
+type availability struct {
+	readiness                                           // of the best proxy
+	Groups    map[string]map[string]agents.Availability `json:"groups"`
 }
 
-// forecast fails unless the group has the dispatcher.
-func (g *group) forecast() (forecast, error) {
+// availability fails unless the group has the dispatcher.
+func (g *group) availability() (availability, error) {
 	st, a := g.env.State(), &g.arbiter
 	c, err := g.dispatching(st)
 	if err != nil {
-		return forecast{}, err
+		return availability{}, err
 	}
 	groups := st.AgentGroups()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	f := forecast{readiness: bestOf(st, a.readiness), Groups: map[string]map[string]agents.Prospect{}}
+	av := availability{readiness: bestOf(st, a.readiness), Groups: map[string]map[string]agents.Availability{}}
 	for _, group := range groups {
-		f.Groups[group.Name] = a.dispatcher.Prospects(time.Now(), group.Name, c)
+		av.Groups[group.Name] = a.dispatcher.Availability(time.Now(), group.Name, c)
 	}
-	return f, nil
+	return av, nil
 }
 
 // bestOf has an outage only if every proxy that takes calls has reported one.
@@ -68,81 +68,81 @@ func bestOf(st *state.State, reported map[state.GroupID]readiness) readiness {
 	return best
 }
 
-// availability decides what visitors see of a group, or of one agent of it. The result has
+// of decides what visitors see of a group, or of one agent of it. The result has
 // no Availability if that is not known.
-func (f forecast) availability(g state.AgentGroup, agent string, now time.Time) api.GroupAvailability {
+func (av availability) of(g state.AgentGroup, agent string, now time.Time) api.GroupAvailability {
 	a := api.GroupAvailability{Name: g.Name}
 	opens, closed := closedUntil(g, now)
-	switch prospect := f.Groups[g.Name][agent]; {
+	switch expected := av.Groups[g.Name][agent]; {
 	case closed:
 		a.Availability, a.Opens = api.GroupClosed, opens
-	case f.Outage != "":
-		a.Availability, a.Reason = api.GroupAway, f.Outage
-	case prospect == agents.NoAgent:
+	case av.Outage != "":
+		a.Availability, a.Reason = api.GroupAway, av.Outage
+	case expected == agents.NoAgent:
 		a.Availability, a.Reason = api.GroupAway, "no agent is present"
-	case prospect == agents.QueueFull:
+	case expected == agents.QueueFull:
 		a.Availability, a.Reason = api.GroupAway, "all agents are busy, and the queue is full"
-	case prospect == agents.Queues:
+	case expected == agents.Queues:
 		a.Availability = api.GroupBusy
-	case prospect == agents.Rings:
+	case expected == agents.Rings:
 		a.Availability = api.GroupAvailable
 	}
 	return a
 }
 
-// availabilities lists the agent groups, if the group has the dispatcher.
-func (g *group) availabilities() (all []api.GroupAvailability) {
-	if f, err := g.forecast(); err == nil {
+// groupAvailabilities lists the agent groups, if the group has the dispatcher.
+func (g *group) groupAvailabilities() (all []api.GroupAvailability) {
+	if av, err := g.availability(); err == nil {
 		for _, group := range g.env.State().AgentGroups() {
-			all = append(all, f.availability(group, "", time.Now()))
+			all = append(all, av.of(group, "", time.Now()))
 		}
 	}
 	return all
 }
 
-// forecastCache has the dispatcher's last forecast, for the page views of one port.
-type forecastCache struct {
+// availabilityCache has the dispatcher's last availability, for the page views of one port.
+type availabilityCache struct {
 	refresher refresher
 
 	mu     sync.Mutex
-	last   forecast
+	last   availability
 	at     time.Time
 	failed bool // the last query
 }
 
-// forecast returns the last forecast, and whether the dispatcher has just confirmed it.
-func (s site) forecast() (f forecast, current bool) {
-	c := s.forecasts
-	ended := c.refresher.await(forecastMaxAge, forecastWait, s.refreshForecast)
+// availability returns the last availability, and whether the dispatcher has just confirmed it.
+func (s site) availability() (av availability, current bool) {
+	c := s.cache
+	ended := c.refresher.await(availabilityMaxAge, availabilityWait, s.refreshAvailability)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.at) > forecastKept {
-		return forecast{}, false
+	if time.Since(c.at) > availabilityKept {
+		return availability{}, false
 	}
 	return c.last, ended && !c.failed
 }
 
-func (s site) refreshForecast() {
+func (s site) refreshAvailability() {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
-	var f forecast
+	var av availability
 	var err error
 	if proxies := served(s.state()); len(proxies) > 0 {
-		err = ask(ctx, s.query, proxies[0].ID, query{Forecast: true}, &f)
+		err = ask(ctx, s.query, proxies[0].ID, query{Availability: true}, &av)
 	} else {
-		f.Outage = errNoProxy.reason
+		av.Outage = errNoProxy.reason
 	}
-	c := s.forecasts
+	c := s.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.failed = err != nil; err == nil {
-		c.last, c.at = f, time.Now()
+		c.last, c.at = av, time.Now()
 	}
 }
 
-// keepForecast sees to it that there is a forecast for the first visitor of a failover.
-func (s site) keepForecast(ctx context.Context) {
-	for sleep(ctx, forecastIdle) {
-		s.forecast()
+// keepAvailability sees to it that there is an availability for the first visitor of a failover.
+func (s site) keepAvailability(ctx context.Context) {
+	for sleep(ctx, availabilityIdle) {
+		s.availability()
 	}
 }

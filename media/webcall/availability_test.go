@@ -22,13 +22,13 @@ import (
 	"bellwether/packaging/virtualtime"
 )
 
-// twoProxies is a cluster whose proxies give one forecast, unless they are unplugged.
+// twoProxies is a cluster whose proxies give one availability, unless they are unplugged.
 type twoProxies struct {
 	role.Cluster
-	st        *state.State
-	forecast  forecast
-	unplugged atomic.Uint32 // a group
-	queries   atomic.Int32
+	st           *state.State
+	availability availability
+	unplugged    atomic.Uint32 // a group
+	queries      atomic.Int32
 }
 
 func newTwoProxies(t *testing.T, groups ...state.AgentGroup) *twoProxies {
@@ -63,13 +63,13 @@ func (c *twoProxies) Query(ctx context.Context, id state.GroupID, q []byte) ([]b
 	if strings.Contains(string(q), "load") {
 		return []byte("0"), nil
 	}
-	return json.Marshal(c.forecast)
+	return json.Marshal(c.availability)
 }
 
 // site returns a function that gets /config with a query, and a header if one is given.
 func (c *twoProxies) site() func(query string, header ...string) pageConfig {
 	cfg := Config{Origins: []string{"https://shop.test"}, BalancerURL: "https://call.test/"}
-	s := site{cfg: cfg, state: c.State, query: c.Query, forecasts: &forecastCache{}}
+	s := site{cfg: cfg, state: c.State, query: c.Query, cache: &availabilityCache{}}
 	return func(query string, header ...string) (body pageConfig) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "https://n1.test:8090/config?"+query, nil)
 		if header != nil {
@@ -87,7 +87,7 @@ func TestAPageLearnsWhetherAnybodyIsThere(t *testing.T) {
 	sales.Direct, sales.Voicemail = true, "sip:box@pbx.test"
 	for _, tt := range []struct {
 		name, query string
-		prospect    agents.Prospect
+		expected    agents.Availability
 		outage      string
 		want        string
 		voicemail   bool
@@ -103,7 +103,7 @@ func TestAPageLearnsWhetherAnybodyIsThere(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				c := newTwoProxies(t, sales)
-				c.forecast = forecast{readiness{Outage: tt.outage}, map[string]map[string]agents.Prospect{"sales": {"": tt.prospect, alice: agents.NoAgent}}}
+				c.availability = availability{readiness{Outage: tt.outage}, map[string]map[string]agents.Availability{"sales": {"": tt.expected, alice: agents.NoAgent}}}
 				if got := c.site()(tt.query); got.Availability != tt.want || got.Voicemail != tt.voicemail {
 					t.Errorf("got %+v", got)
 				}
@@ -132,14 +132,14 @@ func TestAGroupOpensOnTheSecond(t *testing.T) {
 func TestPageViewsShareAQueryAndOutlastTheDispatcher(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c := newTwoProxies(t, state.NewAgentGroup("default", "sip:alice@pbx.test"))
-		c.forecast.readiness = readiness{Outage: "down", Messages: true}
+		c.availability.readiness = readiness{Outage: "down", Messages: true}
 		get := c.site()
 		for _, want := range []string{"away", ""} {
 			var wg sync.WaitGroup
 			start := time.Now()
 			for range 100 {
 				wg.Go(func() {
-					if got := get(""); got.Availability != want || !got.Messages || time.Since(start) > forecastWait {
+					if got := get(""); got.Availability != want || !got.Messages || time.Since(start) > availabilityWait {
 						t.Errorf("got %+v after %v, want %q", got, time.Since(start), want)
 					}
 				})

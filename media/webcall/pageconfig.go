@@ -59,12 +59,12 @@ func (s site) config(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s site) groupConfig(g state.AgentGroup, agent string) pageConfig {
-	f, current := s.forecast()
-	a := f.availability(g, agent, time.Now())
+	av, current := s.availability()
+	a := av.of(g, agent, time.Now())
 	if a.Availability == api.GroupAway && !current {
-		a.Availability = "" // an old forecast turns nobody away
+		a.Availability = "" // an old availability turns nobody away
 	}
-	return pageConfig{Availability: a.Availability, Opens: a.Opens, Voicemail: g.Voicemail != "" && f.Outage == "", Messages: f.Messages}
+	return pageConfig{Availability: a.Availability, Opens: a.Opens, Voicemail: g.Voicemail != "" && av.Outage == "", Messages: av.Messages}
 }
 
 // iceServers returns the TURN servers, with credentials as coturn's use-auth-secret checks them.

@@ -21,14 +21,15 @@ const (
 
 // serverProbe finds out whether calls would reach the SIP server, by OPTIONS (RFC 3261 §11)
 // and from the registration. Any response shows that the server is up. The probe answers no
-// challenge, so a wrong password gets nobody banned. The zero value knows of no outage.
+// challenge. The zero value knows of no outage.
 type serverProbe struct {
 	mu           sync.Mutex
 	status       int       // of the last response to a probe; 0: the server may ignore OPTIONS
 	heard        time.Time // the last response
 	unanswered   time.Time // the first probe since then
 	unsent       string    // why a probe since then could not be sent
-	registration error
+	registers    bool      // a REGISTER has ended
+	registration error     // its result
 }
 
 // run probes until ctx ends. send is that of the user agent.
@@ -57,11 +58,20 @@ func (p *serverProbe) run(ctx context.Context, log *slog.Logger, account dialog.
 func (p *serverProbe) begin(now, last time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	due := now.Sub(last) >= probeInterval || p.unsent != "" || p.silent()
+	due := last.IsZero() || !p.risksBan() && (now.Sub(last) >= probeInterval || p.unsent != "" || p.silent())
 	if due && p.unanswered.IsZero() {
 		p.unanswered = now
 	}
 	return due
+}
+
+// risksBan reports whether the server may not know the account. Asterisk logs each request of
+// an unknown one, and fail2ban counts those lines.
+func (p *serverProbe) risksBan() bool {
+	if p.registers {
+		return p.registration != nil && !errors.Is(p.registration, ua.ErrUnreachable)
+	}
+	return p.status == 401 || p.status == 403 || p.status == 407
 }
 
 // silent reports whether a response is missing that a running server would have sent.
@@ -89,7 +99,7 @@ func (p *serverProbe) received(sent time.Time, r dialog.Response) {
 func (p *serverProbe) registered(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.registration = err; !errors.Is(err, ua.ErrUnreachable) {
+	if p.registers, p.registration = true, err; !errors.Is(err, ua.ErrUnreachable) {
 		p.hear()
 	}
 }

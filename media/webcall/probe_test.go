@@ -63,3 +63,26 @@ func TestAnOutageNeedsEvidenceAndEndsWithAResponse(t *testing.T) {
 		})
 	}
 }
+
+func TestAServerThatMayNotKnowTheAccountIsNotProbedAgain(t *testing.T) {
+	for _, tt := range []struct {
+		name          string
+		status        int
+		registrations []error
+		again         bool
+	}{
+		{"the account is registered", 401, []error{nil}, true},
+		{"the account is refused", 401, []error{nil, ua.ErrCredentials}, false},
+		{"nothing vouches for the account", 401, nil, false},
+		{"the server trusts the address", 200, nil, true},
+	} {
+		var p serverProbe
+		p.received(time.Now(), dialog.Response{Message: sipmsg.NewRequest("OPTIONS", "sip:pbx.test").Response(tt.status, "", ""), Source: netip.MustParseAddr("192.0.2.2")})
+		for _, err := range tt.registrations {
+			p.registered(err)
+		}
+		if p.begin(time.Now().Add(time.Hour), time.Now()) != tt.again {
+			t.Errorf("%s: a further probe is not %v", tt.name, tt.again)
+		}
+	}
+}

@@ -30,7 +30,7 @@ type site struct {
 	handle func(*conn, protocol.Message)
 	query  func(context.Context, state.GroupID, []byte) ([]byte, error) // for ask
 
-	forecasts *forecastCache // set by listen
+	cache *availabilityCache // set by listen
 }
 
 // listen opens a TCP port of the node.
@@ -39,8 +39,8 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.forecasts = &forecastCache{}
-	go s.keepForecast(ctx)
+	s.cache = &availabilityCache{}
+	go s.keepAvailability(ctx)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.page)
 	for _, name := range []string{"widget.js", "widget.mjs", "widget.d.ts"} {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/webhook"
@@ -17,9 +18,9 @@ import (
 
 // query is what a group's role is asked, as JSON.
 type query struct {
-	Leave     *admittedMessage `json:"leave,omitempty"`    // for a messageReply
-	Forecast  bool             `json:"forecast,omitempty"` // for a forecast
-	Readiness readiness        `json:"readiness,omitzero"` // with Report
+	Leave        *admittedMessage `json:"leave,omitempty"`        // for a messageReply
+	Availability bool             `json:"availability,omitempty"` // for an availability
+	Readiness    readiness        `json:"readiness,omitzero"`     // with Report
 
 	Status  bool           `json:"status,omitempty"`   // for an api.WebCallStatus
 	Brief   bool           `json:"brief,omitempty"`    // without calls and agents
@@ -60,12 +61,12 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return nil, errors.New("the proxy's ports are not open")
 	case q.Load && g.readiness().Outage != "":
 		return nil, errors.New("the proxy's calls do not reach the SIP server")
-	case q.Forecast:
-		f, err := g.forecast()
+	case q.Availability:
+		av, err := g.availability()
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(f)
+		return json.Marshal(av)
 	case q.Load:
 		return json.Marshal(g.node.limits.connections())
 	case q.CallsOf != "":
@@ -132,12 +133,13 @@ func (g *group) status(brief bool) api.WebCallStatus {
 	}
 	if sockets := g.node.sockets.Load(); sockets != nil && uriOf(g.env.State(), current.Serving, false) != "" {
 		p.URL, p.Registration = g.node.cfg.endpoint().Page, sockets.registration.Load().(string)
+		p.Outage = sockets.probe.outage()
 	}
 	if g.webhook != nil {
 		p.Webhook = g.webhook.Status()
 	}
 	if err := g.takesMessages(); err != nil {
-		p.NoMessages = err.Error()
+		p.NoMessages, p.MessagesOff = err.Error(), g.env.Charge == nil || g.env.State().Schema() < state.CallRecordsVersion
 	}
 	var status api.WebCallStatus
 	heard := 0.0
@@ -171,7 +173,7 @@ func (g *group) status(brief bool) api.WebCallStatus {
 	}
 	slices.SortFunc(status.Calls, func(a, b api.WebCall) int { return a.Started.Compare(b.Started) })
 	status.Proxies, status.Calls, status.Agents = []api.WebProxy{p}, status.Calls[:min(len(status.Calls), api.MaxWebCalls)], g.agents()
-	status.Groups = g.availabilities()
+	status.Groups = g.groupAvailabilities()
 	return status
 }
 

@@ -27,6 +27,7 @@ func TestEachFailureSaysWhatToDo(t *testing.T) {
 		{"the node has not joined", at(taken.Addr()), "certificate", "bellwether cluster"},
 		{"the address is another machine's", at("203.0.113.9:7400"), "addresses", "cluster.address"},
 		{"the metrics port is taken", at("127.0.0.1:1") + "metrics: {listen: " + taken.Addr().String() + "}\n", "ports", "ss -lnptu"},
+		{"the balancer's port is taken", at("127.0.0.1:1") + fmt.Sprintf("workers: [{id: w1, kind: webcall}]\nwebcall: {balancer_port: %d}\n", taken.Addr().(*net.TCPAddr).Port), "ports", "ss -lnptu"},
 		{"the metrics address is another machine's", at(taken.Addr()) + "metrics: {listen: 203.0.113.9:9090}\n", "addresses", "metrics.listen"},
 		{"the certificate for phones is not there", at(taken.Addr()) + "tls: {certificate: /absent, key: /absent}\n", "tls", "replace the files"},
 	} {

@@ -95,6 +95,12 @@ var (
 	MediaPortsExhausted = define(Definition{Code: "media_ports_exhausted", About: "node", Severity: Critical,
 		Means: "the media relay had no free port for a call within the last minute, and the call was refused",
 		Do:    "widen the range with 'bellwether settings set media.ports LOW-HIGH', and open it in the firewall"})
+	WebCallServerDown = define(Definition{Code: "webcall_server_down", About: "worker", Severity: Critical,
+		Means: "for 30 s, webcall.server has been unreachable for a web-call proxy, or has refused its registration",
+		Do:    "find the failing step with 'bellwether webcall check --no-calls'"})
+	WebCallMessagesRefused = define(Definition{Code: "webcall_messages_refused", About: "worker", Severity: Warning,
+		Means: "a web-call proxy cannot store visitors' messages: its node has reached the daily limit, or its disk is full or failing",
+		Do:    "free or repair the disk; at the daily limit, look for a flood among the missed calls"})
 	WebhookFailing = define(Definition{Code: "webhook_failing", About: "worker", Severity: Warning,
 		Means: "an event of a web call has waited 10 s for webcall.webhook, which is down, slow or refuses it; it is retried for 3 days",
 		Do:    "repair the receiver; 'bellwether webcall check --no-calls' tries it, and then sends what is pending"})

@@ -2,20 +2,20 @@ package agents
 
 import "time"
 
-// Prospect is what would happen to a new caller.
-type Prospect string
+// Availability is what would happen to a new caller.
+type Availability string
 
-// The values of Prospect.
+// The values of Availability.
 const (
-	Rings     Prospect = "rings"
-	Queues    Prospect = "queues"
-	QueueFull Prospect = "full"
-	NoAgent   Prospect = "nobody"
+	Rings     Availability = "rings"
+	Queues    Availability = "queues"
+	QueueFull Availability = "full"
+	NoAgent   Availability = "nobody"
 )
 
-// Prospects returns the prospect of a caller of a group under "", and if the group has
-// direct calls, that of a caller of each member under its URI. It changes nothing.
-func (d *Dispatcher) Prospects(now time.Time, name string, c Cluster) map[string]Prospect {
+// Availability returns the availability for a caller of a group under "", and if the group has
+// direct calls, that for a caller of each member under its URI. It changes nothing.
+func (d *Dispatcher) Availability(now time.Time, name string, c Cluster) map[string]Availability {
 	g, holds, queued := d.group(name, c), d.Holds(), 0
 	for _, p := range d.proxies {
 		for _, caller := range p.Callers {
@@ -25,7 +25,7 @@ func (d *Dispatcher) Prospects(now time.Time, name string, c Cluster) map[string
 			}
 		}
 	}
-	prospect := func(agent string) Prospect {
+	expected := func(agent string) Availability {
 		switch free, busy, pending := g.candidates(now, Caller{Group: name, Agent: agent, Since: now}, holds); {
 		case len(free) > 0 || pending:
 			return Rings
@@ -36,10 +36,10 @@ func (d *Dispatcher) Prospects(now time.Time, name string, c Cluster) map[string
 		}
 		return Queues
 	}
-	all := map[string]Prospect{"": prospect("")}
+	all := map[string]Availability{"": expected("")}
 	if g.Direct {
 		for _, uri := range g.Agents {
-			all[uri] = prospect(uri)
+			all[uri] = expected(uri)
 		}
 	}
 	return all
