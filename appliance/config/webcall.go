@@ -152,7 +152,7 @@ func (w *WebCall) values() []value {
 		{"turn", list(w.TURN)}, {"turn_secret", masked(w.TURNSecret)},
 		{"webhook", Alarms{Webhook: w.Webhook}.hook()}, {"webhook_secret", masked(w.WebhookSecret)},
 		{"server", w.Server}, {"sip_port", w.SIPPort}, {"sip_ca", w.SIPCA}, {"user", w.User}, {"auth_user", w.AuthUser},
-		{"domain", w.Domain}, {"password", masked(w.Password)}, {"register", w.Register}, {"headers", list(headerNames(w.Headers))},
+		{"domain", w.Domain}, {"password", masked(w.Password)}, {"register", w.Register}, {"headers", list(w.Headers)},
 		{"rtp_ports", w.RTPPorts}, {"codecs", list(w.Codecs)},
 	} {
 		all = append(all, value{key: "webcall." + v.key, value: fmt.Sprint(v.value)})

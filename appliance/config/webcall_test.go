@@ -50,6 +50,8 @@ func TestWrongWebCallKeys(t *testing.T) {
 		`webhook: "https://a.test", webhook_secret: hunter2`:  "is not base64",
 		`webhook: "https://a.test", webhook_secret: hunter22`: "fewer than 24",
 		`rtp_ports: 5000-4000`:                                "not a range",
+		`headers: {Via: x}`:                                   "neither an X- header",
+		`headers: {X-A: {name}}`:                              "webcall.headers",
 		`codecs: [VP8]`:                                       "no audio codec",
 		`sip_port: 5060`:                                      "and sip.p_cscf both use 10.0.0.1:5060",
 	} {

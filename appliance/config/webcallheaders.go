@@ -38,11 +38,3 @@ func (r *reader) webCallHeaders(dst *[]header.Template) func(*yaml.Node) {
 		}
 	}
 }
-
-// headerNames leaves out the values, which may hold a key of the PBX.
-func headerNames(all []header.Template) (names []string) {
-	for _, t := range all {
-		names = append(names, t.Name)
-	}
-	return names
-}

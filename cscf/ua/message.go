@@ -11,9 +11,7 @@ import (
 // has refused the method there, outside it to uri. done gets the final response.
 func (s *Session) Message(uri string, edit func(*sipmsg.Message), done func(dialog.Response)) {
 	if s.messagesOutside {
-		from, _ := sipmsg.ParseNameAddr(s.state.Dialog.From)
-		d := s.cfg.Account.New(rand.Text(), from.Display, uri)
-		s.sendIn(&d, "MESSAGE", edit, done)
+		s.MessageTo(uri, edit, done)
 		return
 	}
 	s.Send("MESSAGE", edit, func(r dialog.Response) {
@@ -23,4 +21,11 @@ func (s *Session) Message(uri string, edit func(*sipmsg.Message), done func(dial
 			done(r)
 		}
 	})
+}
+
+// MessageTo sends a MESSAGE outside the dialog, with the dialog's display name.
+func (s *Session) MessageTo(uri string, edit func(*sipmsg.Message), done func(dialog.Response)) {
+	from, _ := sipmsg.ParseNameAddr(s.state.Dialog.From)
+	d := s.cfg.Account.New(rand.Text(), from.Display, uri)
+	s.sendIn(&d, "MESSAGE", edit, done)
 }

@@ -63,7 +63,8 @@ func TestARegistrationIsMadeAndRemoved(t *testing.T) {
 	registrar, requests := server(t)
 	ctx, stop := context.WithCancel(t.Context())
 	results := make(chan error, 4)
-	go listen(t, registrar, nil).Register(ctx, func(err error) { results <- err })
+	u := listen(t, registrar, nil)
+	go u.Register(ctx, func(err error) { results <- err })
 	respond(next(t, requests), 423, "Min-Expires: 600")
 	respond(next(t, requests), 401, `WWW-Authenticate: Digest realm="pbx.test", nonce="n", algorithm=AKAv1-MD5`, `WWW-Authenticate: Digest realm="pbx.test", nonce="m"`)
 	r := next(t, requests)
@@ -74,6 +75,11 @@ func TestARegistrationIsMadeAndRemoved(t *testing.T) {
 	respond(r, 200)
 	if err := next(t, results); err != nil {
 		t.Error(err)
+	}
+	u.Reregister()
+	respond(next(t, requests), 200)
+	if err := next(t, results); err != nil || len(u.reregister) > 0 {
+		t.Errorf("the early refresh: %v", err)
 	}
 	stop()
 	if expires, _ := next(t, requests).Value(sipmsg.Expires); expires != "0" {

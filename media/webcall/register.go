@@ -21,31 +21,35 @@ const (
 // of the account. So that is left with a proxy that serves a group, whose loss shows in the
 // cluster state, and after each such change the others register again.
 func (n *node) register(ctx context.Context, p role.Process, s *sockets) {
-	serves := func(st *state.State) bool {
-		return slices.ContainsFunc(served(st), func(g state.Group) bool {
-			w, _ := st.Worker(g.Serving)
-			return w.Node == n.cfg.Node
-		})
-	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() {
-		for before := p.State(); sleep(ctx, takeoverPoll); {
-			st := p.State()
-			if st != before && !slices.EqualFunc(served(st), served(before), sameServer) && serves(st) {
-				s.ua.Reregister()
-			}
-			before = st
-		}
-	})
+	wg.Go(func() { n.cfg.watchProxies(ctx, p.State, s.ua.Reregister) })
 	s.ua.Register(ctx, func(err error) {
 		s.registered(p.Log, err)
-		if st := p.State(); err == nil && !serves(st) && len(served(st)) > 0 {
+		if st := p.State(); err == nil && !n.cfg.servesGroup(st) && len(served(st)) > 0 {
 			attempt, cancel := context.WithTimeout(ctx, queryTimeout)
 			defer cancel()
 			_ = ask(attempt, p.Query, served(st)[0].ID, query{Register: true}, new(bool)) // else its refresh does
 		}
 	})
+}
+
+func (c Config) servesGroup(st *state.State) bool {
+	return slices.ContainsFunc(served(st), func(g state.Group) bool {
+		w, _ := st.Worker(g.Serving)
+		return w.Node == c.Node
+	})
+}
+
+// watchProxies reports each change of who serves the groups, while this node serves one.
+func (c Config) watchProxies(ctx context.Context, current func() *state.State, changed func()) {
+	for before := current(); sleep(ctx, takeoverPoll); {
+		st := current()
+		if st != before && !slices.EqualFunc(served(st), served(before), sameServer) && c.servesGroup(st) {
+			changed()
+		}
+		before = st
+	}
 }
 
 func sameServer(a, b state.Group) bool { return a.ID == b.ID && a.Epoch == b.Epoch }

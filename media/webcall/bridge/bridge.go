@@ -275,6 +275,13 @@ func (b *Bridge) TalkEarly() {
 	b.early = true
 }
 
+// PeerSSRC returns the source of the SIP peer's last audio; 0 if there was none.
+func (b *Bridge) PeerSSRC() uint32 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.streams[audio].down.in.SSRC()
+}
+
 // Close releases the ports and the transport. Quality and State keep working.
 func (b *Bridge) Close() {
 	b.mu.Lock()

@@ -90,6 +90,7 @@ type Media interface {
 	Detach()
 	Talk()
 	TalkEarly()
+	PeerSSRC() uint32
 	SendDTMF(digit byte, d time.Duration) bool
 	State() []byte
 	Establish(voicemail bool)
@@ -121,7 +122,7 @@ type Call struct {
 	sending  bool     // something of the outbox
 	typing   *rate.Limiter
 
-	wait, ring, retry, redial, ack, resume ua.Timeout
+	wait, ring, retry, redial, settle, poll, ack, resume ua.Timeout
 
 	inactivity inactivity
 }
@@ -215,7 +216,10 @@ func (c *Call) Resume(m protocol.Message) bool {
 		return false
 	}
 	c.detached = false
-	c.resume.Stop()
+	if c.resume.Stop(); !c.HungUp.IsZero() {
+		c.deliverLast()
+		return true
+	}
 	defer c.redeliver()
 	if c.State == Established || c.State == Answered && c.ack.Running() {
 		c.sendOK()
@@ -288,7 +292,7 @@ func (c *Call) end(by string, status int, reason string) {
 	if c.State == Ended {
 		return
 	}
-	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.redial, &c.ack, &c.resume} {
+	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.redial, &c.settle, &c.poll, &c.ack, &c.resume} {
 		t.Stop()
 	}
 	c.inactivity.timer.Stop()
@@ -296,6 +300,9 @@ func (c *Call) end(by string, status int, reason string) {
 	r := cdr.Record{
 		ID: c.ID, CallID: c.callID(), From: c.account.AOR(), To: c.called(), Callee: c.Callee, Half: "orig",
 		Start: c.Since, Answer: c.Answer, End: c.env.Now(), Status: status, Outcome: cdr.Cancelled, Reason: reason,
+	}
+	if !c.HungUp.IsZero() {
+		r.End, r.Reason, by = c.HungUp, "", cdr.Callee
 	}
 	switch {
 	case !c.Answer.IsZero():

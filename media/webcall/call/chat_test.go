@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/cscf/report/cdr"
 	"bellwether/media/webcall/header"
 	"bellwether/media/webcall/protocol"
 )
@@ -93,7 +94,12 @@ func TestNoLineOfTheVisitorIsLost(t *testing.T) {
 			w.say("one")
 			w.reads(alice, 202, "one")
 			w.request("UPDATE", "", assertsBob)
-			w.reads(alice, 202, introduction, "one")
+			w.wait(10 * time.Second)
+			w.say("two")
+			w.reads(alice, 202, introduction, "one", "two")
+			w.media.ssrc++ // bob answers
+			w.wait(time.Second)
+			w.reads(alice, 202, introduction, "one", "two")
 		},
 		"at a failover": func(w *world) {
 			w.say("one")
@@ -160,5 +166,43 @@ func TestTheLimitsOfAChat(t *testing.T) {
 	w.call.Resume(resume)
 	if w.request("MESSAGE", strings.Repeat("x", maxLine), plainText); len(w.lines()) != 7 {
 		t.Errorf("the page has %d lines, want 7", len(w.lines()))
+	}
+}
+
+func TestAChatAloneReachesAPartyWhosePhoneRings(t *testing.T) {
+	w := answeredWith(t, Params{TextOnly: true})
+	introduction := w.call.introduction()
+	w.reads(alice, 202, introduction)
+	w.request("UPDATE", "", assertsBob)
+	w.say("one")
+	w.wait(time.Second)
+	w.reads(bob, 202, introduction, "one")
+	w.request("MESSAGE", "hello", plainText)
+	w.say("two")
+	w.reads(alice, 202, "two") // the dialog's target
+
+	w.request("UPDATE", "", "P-Asserted-Identity: <sip:carol@pbx.test>")
+	w.wait(time.Second)
+	w.reads("sip:carol@pbx.test", 404, introduction)
+	w.reads(alice, 202, introduction, "two")
+}
+
+func TestAnAgentsLastLineOutlastsTheDialog(t *testing.T) {
+	before := established(t)
+	before.call.Left()
+	before.request("MESSAGE", "goodbye", plainText)
+	before.request("BYE", "")
+	before.want("200", "200")
+	resumed, abandoned := before.failOver(), before.failOver()
+	for _, w := range []*world{before, resumed} {
+		w.wait(time.Second)
+		w.call.Resume(resume)
+		w.want("page OK", "page Text", "page EndCall 200")
+	}
+	abandoned.wait(ResumeTimeout)
+	for _, w := range []*world{before, resumed, abandoned} {
+		if w.wantEnd(cdr.Answered, cdr.Callee, 200); w.ended[0].Duration != 0 {
+			t.Errorf("the record is %+v", w.ended[0])
+		}
 	}
 }

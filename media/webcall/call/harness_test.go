@@ -29,6 +29,7 @@ func accountAt(addr string) dialog.Account {
 
 // media accepts every description but "bad".
 type media struct {
+	ssrc uint32
 	activity
 	talking, early, noPorts, stale bool
 	peer                           string
@@ -65,6 +66,7 @@ func (m *media) NeedsOffer() bool                  { return m.stale }
 func (m *media) OtherProfile([]byte) []byte        { return []byte("other offer") }
 func (m *media) Detach()                           { m.peer = "" }
 func (m *media) TalkEarly()                        { m.early = true }
+func (m *media) PeerSSRC() uint32                  { return m.ssrc }
 func (m *media) Talk()                             { m.talking = true }
 func (m *media) SendDTMF(byte, time.Duration) bool { return false }
 func (m *media) State() []byte                     { return []byte(m.peer) }

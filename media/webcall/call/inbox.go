@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/protocol"
 )
@@ -43,7 +44,7 @@ func (c *Call) Message(r dialog.Request) {
 	case c.Leg == nil || !c.keep(line{ID: id, Text: strings.ToValidUTF8(string(body), "\uFFFD")}):
 		r.Reply(480)
 	default:
-		c.Unanswered = nil
+		c.Unanswered, c.Leg.MayRing = nil, false
 		c.deliver(false)
 		c.save(func() { r.Reply(200) })
 	}
@@ -89,4 +90,12 @@ func (c *Call) redeliver() {
 		c.deliver(c.Page != "")
 		c.save(nil)
 	}
+}
+
+// deliverLast ends a call whose agent wrote and hung up while the page was away.
+func (c *Call) deliverLast() {
+	c.env.Page(protocol.Message{Type: protocol.OK})
+	c.redeliver()
+	c.env.Page(protocol.Message{Type: protocol.EndCall, Code: 200})
+	c.end(cdr.Callee, 200, "")
 }

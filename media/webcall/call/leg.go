@@ -86,6 +86,9 @@ func (m legMedia) SetAnswer(answer ua.Description) error {
 }
 
 func (c *Call) negotiated(l *leg) {
+	if l.restored && l.MayRing && l == c.Leg {
+		c.awaitAnswer()
+	}
 	l.restored = false
 	c.sendAnswer()
 	c.reinviteIfStale()
@@ -133,6 +136,12 @@ func (c *Call) agentLeft() {
 		c.State = Waiting
 		c.media.Detach()
 		c.sendWait(180)
+		c.save(nil)
+		return
+	}
+	if n := len(c.Inbox); c.detached && n > 0 && c.Inbox[n-1].Sent.IsZero() { // see deliverLast
+		c.State, c.HungUp = Calling, c.env.Now()
+		c.media.Detach()
 		c.save(nil)
 		return
 	}

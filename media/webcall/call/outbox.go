@@ -100,20 +100,27 @@ func (c *Call) sendNext() {
 	if c.State != Established || c.ringing() {
 		l, i = c.earlyLeg(), slices.IndexFunc(c.Outbox, (*outgoing).isDigit)
 	}
-	if c.sending || l == nil || l.restored || i < 0 || i == len(c.Outbox) {
+	if c.sending || c.settle.Running() || l == nil || l.restored || i < 0 || i == len(c.Outbox) {
 		return
 	}
 	o, peer := c.Outbox[i], l.peer()
+	outside := c.TextOnly && l.MayRing && !o.isDigit()
 	done := func(r dialog.Response) {
-		// A line that has crossed a transfer stays for the new party.
-		if c.sending = false; o.Type != protocol.Text || l == c.Leg && l.peer() == peer && !c.ringing() {
+		switch c.sending = false; {
+		case o.Type == protocol.Text && (l != c.Leg || l.peer() != peer || c.ringing()): // it stays for the new party
+		case outside && r.Status() >= 300: // it is tried inside
+			l.MayRing = false
+		default:
 			c.sent(o, r.Status())
 		}
 		c.sendNext()
 	}
-	if c.sending = true; o.isDigit() {
+	switch c.sending = true; {
+	case o.isDigit():
 		l.session.Send("INFO", o.complete, done)
-	} else {
+	case outside:
+		l.session.MessageTo(peer, o.complete, done)
+	default:
 		l.session.Message(peer, o.complete, done)
 	}
 }

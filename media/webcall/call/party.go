@@ -42,18 +42,17 @@ func (c *Call) follow(l *leg) {
 
 // identified handles a change of party inside a dialog, as when the PBX transfers the call.
 func (c *Call) identified(l *leg) {
-	peer, name := l.peer(), l.Name
+	peer, name, named := l.peer(), l.Name, l.Party.URI != ""
 	if c.follow(l); l != c.Leg {
 		return
 	}
-	if l.peer() != peer {
+	if l.peer() != peer || !named && l.Party.URI != "" {
 		c.Callee, l.Unsure = l.peer(), false
-		c.introduce()
+		c.newParty(named || c.env.AgentOf(l.Party, l.Agent) != "") // a queue names its member at the answer
 	}
 	if c.save(nil); (l.peer() != peer || l.Name != name) && (c.State == Established || c.ack.Running()) {
 		c.sendOK()
 	}
-	c.sendNext()
 }
 
 // holds returns the agents whom a leg occupies. A queue is free once its member has answered.

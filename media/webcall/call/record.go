@@ -51,6 +51,7 @@ type leg struct {
 	Connected string   `cbor:"8,keyasint,omitempty"`  // Party, if not Agent; as an agent group lists it, if one does
 	Unsure    bool     `cbor:"9,keyasint,omitempty"`  // only the 2xx named Party, which may be Agent's caller ID
 	Incoming  bool     `cbor:"10,keyasint,omitempty"` // the peer has sent the INVITE
+	MayRing   bool     `cbor:"11,keyasint,omitempty"` // see newParty
 
 	session  *ua.Session
 	referral *ua.Referral // nil unless an agent asked for this leg
@@ -78,6 +79,7 @@ type record struct {
 	Inbox      []line      `cbor:"12,keyasint,omitempty"`
 	Outbox     []*outgoing `cbor:"13,keyasint,omitempty"`
 	Unanswered []*outgoing `cbor:"14,keyasint,omitempty"` // the visitor's lines since the agent's last
+	HungUp     time.Time   `cbor:"15,keyasint,omitzero"`  // by the agent, while lines wait for the page
 
 	ByVoicemail bool `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
 
@@ -157,7 +159,9 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 	}
 	c.Cancels, c.Media = nil, nil
 	c.dropDigits()
-	c.Lost()
+	if c.Lost(); !c.HungUp.IsZero() {
+		return c, nil
+	}
 	if c.Leg == nil {
 		c.media.Detach()
 		c.startWaiting()

@@ -42,6 +42,8 @@ type Template struct {
 	parts       []part
 }
 
+func (t Template) String() string { return t.Name + ": " + t.Value }
+
 // part is literal text, or a placeholder if it has escape.
 type part struct {
 	text   string
