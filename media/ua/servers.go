@@ -76,6 +76,13 @@ func (u *UA) locate(m *sipmsg.Message) (servers []target, err error) {
 	return servers, nil
 }
 
+// IsServer reports whether a host is one of the outbound proxy's.
+func (u *UA) IsServer(host netip.Addr) bool {
+	uri, _ := sipmsg.ParseURI("sip:" + u.cfg.Proxy)
+	addrs, _ := u.servers.Servers(uri, u.cfg.Account.Transport) // none without a proxy
+	return slices.ContainsFunc(addrs, func(a netip.AddrPort) bool { return a.Addr() == host })
+}
+
 func (u *UA) admitPeers(addrs []netip.AddrPort) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -28,6 +28,8 @@ const (
 	maxChatsOf  = 256  // from one host
 )
 
+var errOldProxy = errors.New("the call may be at a proxy of version 0.1.0")
+
 // sender is who has sent a MESSAGE outside a dialog.
 type sender struct {
 	URI    string     `json:"uri"`
@@ -68,7 +70,7 @@ func newChatRouter(ctx context.Context, p role.Process) *chatRouter {
 	}
 }
 
-// route answers a MESSAGE. While a proxy that may have the call is silent, it tries again.
+// route answers a MESSAGE.
 func (c *chatRouter) route(r dialog.Request) {
 	ctx, cancel := context.WithTimeout(c.ctx, chatTimeout)
 	defer cancel()
@@ -80,21 +82,43 @@ func (c *chatRouter) route(r dialog.Request) {
 		return
 	}
 	defer done()
+	response, err := c.deliver(ctx, from, r)
+	switch {
+	case err != nil:
+		response = r.Response(480, "", "")
+	case response.Status() == 413:
+		err = errors.New("the message is too long")
+	case response.Status() == 480:
+		err = errors.New("the visitor is not connected")
+	}
+	if r.Respond(response); err == nil {
+		return
+	}
+	c.refusals.Do(func() {
+		c.Log.Warn("a chat message reaches no visitor", "from", dialog.Text(from.URI, 100), "source", from.Source, "err", err)
+	})
+	if !errors.Is(err, errOldProxy) { // which may have had a copy
+		c.bounce(r, bounce{from, err.Error()})
+	}
+}
+
+// deliver returns the response of the sender's call. While a proxy that may have the call is
+// silent, it tries again; the call takes a repeated MESSAGE once.
+func (c *chatRouter) deliver(ctx context.Context, from sender, r dialog.Request) (*sipmsg.Message, error) {
 	to, err := c.find(ctx, from)
 	for errors.Is(err, errMoving) && sleep(ctx, chatRetry) {
 		to, err = c.find(ctx, from)
 	}
-	if err == nil {
-		for err = c.forward(ctx, to, r); err != nil && sleep(ctx, chatRetry); {
-			err = c.forward(ctx, to, r)
+	if err != nil {
+		return nil, err
+	}
+	var response []byte
+	for c.ask(ctx, to.Proxy, query{Chat: &chat{to.Call, r.Bytes()}}, &response) != nil {
+		if !sleep(ctx, chatRetry) {
+			return nil, errMoving
 		}
 	}
-	if err != nil {
-		c.refusals.Do(func() {
-			c.Log.Warn("a chat message reaches no visitor", "from", dialog.Text(from.URI, 100), "source", from.Source, "err", err)
-		})
-		r.Reply(480)
-	}
+	return sipmsg.Parse(response)
 }
 
 // takeTurn waits for the sender's earlier MESSAGEs. It returns nil if too many wait.
@@ -150,8 +174,10 @@ func (c *chatRouter) find(ctx context.Context, from sender) (recipient, error) {
 		return found[0], nil
 	case slices.ContainsFunc(errs, mayAnswerLater):
 		return recipient{}, errMoving
+	case errors.Join(errs...) != nil:
+		return recipient{}, errOldProxy
 	}
-	return recipient{}, errors.New("the sender is not the party of one web call; a PBX must name the party in P-Asserted-Identity")
+	return recipient{}, errors.New("the sender has no web call, or the PBX has not named the sender in P-Asserted-Identity")
 }
 
 // mayAnswerLater is false for a proxy of version 0.1.0, which knows no such query.
@@ -163,19 +189,6 @@ func mayAnswerLater(err error) bool {
 func (c *chatRouter) onlyCall(ctx context.Context, agent string) bool {
 	proxies, calls := served(c.State()), 0
 	return len(proxies) > 0 && c.ask(ctx, proxies[0].ID, query{CallsOf: agent}, &calls) == nil && calls <= 1
-}
-
-// forward has a call answer a MESSAGE. The call takes a repeated one once.
-func (c *chatRouter) forward(ctx context.Context, to recipient, r dialog.Request) error {
-	var raw []byte
-	if err := c.ask(ctx, to.Proxy, query{Chat: &chat{to.Call, r.Bytes()}}, &raw); err != nil {
-		return err
-	}
-	response, err := sipmsg.Parse(raw)
-	if err == nil {
-		r.Respond(response)
-	}
-	return err
 }
 
 // recipients answers query.Sender.

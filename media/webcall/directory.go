@@ -27,24 +27,32 @@ func (s *session) AgentOf(p ua.Party, dialled string) string {
 	return n.directory.Find(p, dialled, all)
 }
 
-// announce tells every proxy an agent's caller ID, for a later transfer to that agent.
-func (g *group) announce(id agents.CallerID) {
+// AnswersFirst is call.Env.AnswersFirst.
+func (s *session) AnswersFirst(agent string) bool {
+	n := s.group.node
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.directory.AnswersFirst(agent)
+}
+
+// announce tells every proxy what a call has shown of an agent.
+func (g *group) announce(e agents.Entry) {
 	st := g.env.State()
-	if !slices.Contains(allAgents(st), id.Agent) {
+	if !slices.Contains(allAgents(st), e.Agent) {
 		return
 	}
 	for _, proxy := range served(st) {
 		go func() {
 			ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
 			defer cancel()
-			_ = ask(ctx, g.env.Query, proxy.ID, query{CallerID: &id}, new(bool)) // the next call tells it again
+			_ = ask(ctx, g.env.Query, proxy.ID, query{Entry: &e}, new(bool)) // the next call tells it again
 		}()
 	}
 }
 
-func (g *group) learn(id agents.CallerID) {
+func (g *group) learn(e agents.Entry) {
 	all := allAgents(g.env.State())
 	g.node.mu.Lock()
 	defer g.node.mu.Unlock()
-	g.node.directory.Learn(id, all)
+	g.node.directory.Learn(e, all)
 }

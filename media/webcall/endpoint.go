@@ -62,8 +62,7 @@ func (c Config) publicOf(st *state.State, local netip.Addr) netip.Addr {
 		return c.PublicAddress
 	}
 	for n := range st.Nodes() {
-		value, _ := st.Setting(state.WebCallNodeSetting + n.Name)
-		if e := new(endpoint); json.Unmarshal([]byte(value), e) == nil && e.Address == local {
+		if e := endpointOf(st, n.Name); e.Address == local {
 			return e.Public
 		}
 	}

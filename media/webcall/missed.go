@@ -35,7 +35,11 @@ func (g *group) listIfMissed(c *call.Call, r cdr.Record) {
 	}
 	m := entryOf(cdr.MissedCall, c.Params)
 	m.ID, m.Time, m.CallID, m.Chat, m.Cause, m.Reason = r.ID, r.Start, r.CallID, c.TextOnly, cause, dialog.Text(r.Reason, 200)
-	m.Waited = round(max(0, r.End.Sub(r.Start).Seconds()-r.Duration))
+	waited := r.End.Sub(r.Start).Seconds()
+	if c.ByVoicemail {
+		waited -= r.Duration
+	}
+	m.Waited, m.Text = round(max(0, waited)), c.UnansweredText()
 	why := ""
 	if err := g.env.Missed.Accepts(m.Kind); err != nil {
 		why = err.Error()

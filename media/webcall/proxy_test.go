@@ -29,3 +29,13 @@ func TestAnUnknownDialogIsNotDeniedWhileCallsMove(t *testing.T) {
 		want("INVITE", 481)
 	})
 }
+
+func TestASenderGetsOneBounceAtATime(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var n node
+		first, second, other := n.mayBounce("a"), n.mayBounce("a"), n.mayBounce("b")
+		if time.Sleep(bounceInterval + 1); !first || second || !other || !n.mayBounce("a") {
+			t.Errorf("got %v, %v and %v", first, second, other)
+		}
+	})
+}

@@ -118,8 +118,8 @@ func (s *session) observe() {
 		s.group.answered.Add(1)
 		s.sockets.expectChat()
 	}
-	if now.CallerID != before.CallerID && now.CallerID.Agent != "" {
-		s.group.announce(now.CallerID)
+	if now.Entry != before.Entry && now.Entry.Agent != "" {
+		s.group.announce(now.Entry)
 	}
 	if (now.Caller == nil) != (before.Caller == nil) || !slices.Equal(now.Holds, before.Holds) {
 		s.group.wakeReporter()

@@ -29,10 +29,11 @@ type query struct {
 	Report  *agents.Report `json:"report,omitempty"`   // for the assignments
 	CallsOf string         `json:"calls_of,omitempty"` // for the number of an agent's calls in the cluster
 
-	Sender   *sender          `json:"sender,omitempty"` // for the recipients of a MESSAGE
-	Chat     *chat            `json:"chat,omitempty"`   // for the response to it
-	CallerID *agents.CallerID `json:"caller_id,omitempty"`
-	Register bool             `json:"register,omitempty"` // again, now
+	Sender   *sender       `json:"sender,omitempty"` // for the recipients of a MESSAGE
+	Chat     *chat         `json:"chat,omitempty"`   // for the response to it
+	Bounce   *bounce       `json:"bounce,omitempty"`
+	Entry    *agents.Entry `json:"entry,omitempty"`
+	Register bool          `json:"register,omitempty"` // again, now
 
 	Check  *api.WebCheckQuery `json:"check,omitempty"`
 	Events []webhook.Record   `json:"events,omitempty"` // of a drained proxy, to be delivered here
@@ -77,9 +78,11 @@ func (g *group) Respond(b []byte) ([]byte, error) {
 		return g.recipients(*q.Sender)
 	case q.Chat != nil:
 		return g.receiveChat(*q.Chat)
-	case q.CallerID != nil:
-		g.learn(*q.CallerID)
+	case q.Entry != nil:
+		g.learn(*q.Entry)
 		return json.Marshal(true)
+	case q.Bounce != nil:
+		return json.Marshal(g.node.sendBounce(g.ctx, *q.Bounce))
 	case q.Register:
 		if sockets := g.node.sockets.Load(); sockets != nil {
 			sockets.ua.Reregister()

@@ -98,6 +98,7 @@ type node struct {
 	sessions  map[string]*session // by the call's ID
 	lastMove  time.Time
 	directory agents.Directory
+	bounced   map[string]time.Time // by sender
 }
 
 // Kind returns the worker kind webcall for one process.

@@ -35,6 +35,7 @@ type oneContactPBX struct {
 	mu      sync.Mutex
 	contact string
 	dialogs map[string]dialog.Dialog // by member
+	bounced []string                 // Request-URIs
 }
 
 func startOneContactPBX(t *testing.T, addr netip.Addr) *oneContactPBX {
@@ -62,6 +63,8 @@ func (p *oneContactPBX) handle(r dialog.Request) {
 	defer p.mu.Unlock()
 	if r.Method() == "REGISTER" {
 		p.contact = dialog.Contact(r.Message)
+	} else if strings.HasPrefix(string(r.Body()), "[Web chat] Not delivered: ") {
+		p.bounced = append(p.bounced, r.RequestURI())
 	}
 	switch {
 	case r.Method() != "INVITE":
@@ -182,7 +185,15 @@ func TestEveryReplyArrivesWithOneContactForThreeProxies(t *testing.T) {
 		}
 	}
 	converse()
-	pbx.write(t, "eve", pbx.registered(), 480)
+	pbx.write(t, "eve", contactOf(2), 480)
+	eventually.Holds(t, soak.HangTimeout, "eve is told that she has no visitor", func() error {
+		pbx.mu.Lock()
+		defer pbx.mu.Unlock()
+		if !slices.Equal(pbx.bounced, []string{pbx.phone("eve").AOR()}) {
+			return fmt.Errorf("%q were told", pbx.bounced)
+		}
+		return nil
+	})
 
 	c.server(t)
 	pbx.mu.Lock()

@@ -9,23 +9,27 @@ import (
 	"bellwether/cscf/ua"
 )
 
-// CallerID is the identity that a PBX asserts of an agent, where that is not the agent's number.
-type CallerID struct {
-	Agent string   `json:"agent"`
-	Party ua.Party `json:"party"`
+// Entry is what a call has shown of an agent.
+type Entry struct {
+	Agent        string   `json:"agent"`
+	CallerID     ua.Party `json:"caller_id,omitzero"`      // if the PBX asserts another number
+	AnswersFirst bool     `json:"answers_first,omitempty"` // it is a queue that answers, and names a member later
 }
 
-// Directory finds the agent behind an identity. The zero value knows no caller ID.
-type Directory struct{ callerIDs map[string]ua.Party }
+// Directory has the last Entry of each agent. The zero value is empty.
+type Directory struct{ entries map[string]Entry }
 
-// Learn notes a caller ID, and forgets those of agents who are not among all.
-func (d *Directory) Learn(id CallerID, all []string) {
-	if d.callerIDs == nil {
-		d.callerIDs = map[string]ua.Party{}
+// Learn notes an entry, and forgets those of agents who are not among all.
+func (d *Directory) Learn(e Entry, all []string) {
+	if d.entries == nil {
+		d.entries = map[string]Entry{}
 	}
-	d.callerIDs[id.Agent] = id.Party
-	maps.DeleteFunc(d.callerIDs, func(agent string, _ ua.Party) bool { return !slices.Contains(all, agent) })
+	d.entries[e.Agent] = e
+	maps.DeleteFunc(d.entries, func(agent string, _ Entry) bool { return !slices.Contains(all, agent) })
 }
+
+// AnswersFirst returns that of the agent's Entry.
+func (d *Directory) AnswersFirst(agent string) bool { return d.entries[agent].AnswersFirst }
 
 // Find returns the one among all who is the party of a call to dialled, or "". The party's host
 // may be any name of the PBX.
@@ -33,14 +37,13 @@ func (d *Directory) Find(p ua.Party, dialled string, all []string) string {
 	pbx, _ := sipmsg.ParseURI(dialled)
 	var byNumber, byCallerID []string
 	for _, agent := range all {
-		id, known := d.callerIDs[agent]
 		switch u, _ := sipmsg.ParseURI(agent); {
 		case u.AOR() == p.URI:
 			return agent
 		case !strings.EqualFold(u.Host, pbx.Host):
 		case ua.UserOf(agent) == ua.UserOf(p.URI):
 			byNumber = append(byNumber, agent)
-		case known && id.Same(p) && !slices.Contains(byCallerID, agent):
+		case p.URI != "" && d.entries[agent].CallerID.Same(p) && !slices.Contains(byCallerID, agent):
 			byCallerID = append(byCallerID, agent)
 		}
 	}

@@ -61,6 +61,7 @@ type Report struct {
 type Assignment struct {
 	Agents   []string      `json:"agents,omitempty"` // held from now on, until a report lacks them
 	Last     bool          `json:"last,omitempty"`   // no other agent is left to try
+	Shared   bool          `json:"shared,omitempty"` // the agents take several calls at a time
 	Position int           `json:"position,omitempty"`
 	ETA      time.Duration `json:"eta,omitempty"`
 	// Refusal is 404 if the group is gone, 480 if no agent is left to try, 486 if the
@@ -207,7 +208,7 @@ func (d *Dispatcher) assign(now time.Time, to *proxy, c Cluster) {
 					d.next[w.Group] = m.index + 1
 				}
 			}
-			g.next, a.Last = free[0].index+1, g.left(w.Caller) == len(free)
+			g.next, a.Last, a.Shared = free[0].index+1, g.left(w.Caller) == len(free), g.CallsPerAgent > 1
 		case busy == 0:
 			a.Refusal = 480
 		case ahead[w.Group] >= g.MaxQueue && !w.Queued:

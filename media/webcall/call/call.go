@@ -68,6 +68,8 @@ type Env interface {
 	Save(record []byte, saved func())
 	// AgentOf returns the listed agent who is the party of a call to dialled, or "".
 	AgentOf(p ua.Party, dialled string) string
+	// AnswersFirst reports whether an earlier call has shown agents.Entry.AnswersFirst.
+	AnswersFirst(agent string) bool
 	// Route has the requests with a peer's Call-ID reach the call, in place of the last such Call-ID.
 	Route(callID string)
 	// Failed reports why an agent was not reached.
@@ -115,11 +117,11 @@ type Call struct {
 
 	legs     []*leg // whose sessions are not closed
 	tried    []string
-	status   int      // why the agents that were tried failed
-	fallback func()   // refuses the call if the voicemail fails; nil while agents are sought
-	busy     []string // agents who have answered 486 lately
-	last     bool     // no agent is left beside those who are being called
-	sending  bool     // something of the outbox
+	status   int               // why the agents that were tried failed
+	fallback func()            // refuses the call if the voicemail fails; nil while agents are sought
+	busy     []string          // agents who have answered 486 lately
+	assigned agents.Assignment // of the agents who are being called
+	sending  bool              // something of the outbox
 	typing   *rate.Limiter
 
 	wait, ring, retry, redial, settle, poll, ack, resume ua.Timeout
@@ -333,13 +335,13 @@ type Snapshot struct {
 	Since    time.Time
 	Detached bool
 	Position int
-	To       string          // the agent, or before an answer a URI that stands for the group
-	Callee   string          // the last agent who answered
-	Peer     string          // the connected party
-	Source   netip.Addr      // the host from which the dialog's messages come
-	Caller   *agents.Caller  // nil unless the call waits for an agent
-	Holds    []string        // agents; an ended call without any may be forgotten
-	CallerID agents.CallerID // of the agent who has answered, if that is another number
+	To       string         // the agent, or before an answer a URI that stands for the group
+	Callee   string         // the last agent who answered
+	Peer     string         // the connected party
+	Source   netip.Addr     // the host from which the dialog's messages come
+	Caller   *agents.Caller // nil unless the call waits for an agent
+	Holds    []string       // agents; an ended call without any may be forgotten
+	Entry    agents.Entry   // of the agent who was dialled; zero if there is nothing to note
 
 	senders []string // see Match
 }
@@ -355,8 +357,8 @@ func (c *Call) Snapshot() Snapshot {
 	}
 	if c.Leg != nil {
 		s.Peer, s.Source, s.senders = c.Leg.peer(), c.Leg.Source, c.Leg.senders()
-		if c.Leg.CallerID.URI != "" {
-			s.CallerID = agents.CallerID{Agent: c.Leg.Agent, Party: c.Leg.CallerID}
+		if c.Leg.CallerID.URI != "" || c.Leg.answeredFirst {
+			s.Entry = agents.Entry{Agent: c.Leg.Agent, CallerID: c.Leg.CallerID, AnswersFirst: c.Leg.answeredFirst}
 		}
 	}
 	if c.seeking() {

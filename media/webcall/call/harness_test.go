@@ -102,6 +102,8 @@ type world struct {
 	cseq     int
 	route    string
 	source   netip.Addr // of requests
+
+	answersFirst bool
 }
 
 func newWorld(t *testing.T) *world { return &world{T: t, media: &media{}, now: time.Unix(1e9, 0)} }
@@ -180,7 +182,8 @@ func (w *world) Save(record []byte, saved func()) {
 func (w *world) Failed(string, int, string) {}
 func (w *world) Ended(r cdr.Record)         { w.ended = append(w.ended, r) }
 
-func (w *world) Route(callID string) { w.route = callID }
+func (w *world) AnswersFirst(string) bool { return w.answersFirst }
+func (w *world) Route(callID string)      { w.route = callID }
 
 func (w *world) AgentOf(p ua.Party, dialled string) string {
 	return new(agents.Directory).Find(p, dialled, []string{alice, bob})

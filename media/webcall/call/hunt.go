@@ -38,7 +38,7 @@ func (c *Call) Assign(a agents.Assignment) {
 	switch {
 	case !c.seeking():
 	case len(a.Agents) > 0:
-		c.last = a.Last
+		c.assigned = a
 		c.dial(a.Agents)
 	case a.Position > 0:
 		c.enqueue(a)
@@ -124,11 +124,12 @@ func (c *Call) completeInvite(l *leg, m *sipmsg.Message) {
 }
 
 // inQueue reports whether the SIP system has queued a leg, so that MaxWait limits it in place of
-// Ring. Early media stands for a queue if no agent is left, unless a phone rings and there is a
-// voicemail to go to.
+// Ring. If no agent is left, early media or several calls per agent stand for a queue, unless a
+// phone rings and there is a voicemail to go to.
 func (c *Call) inQueue(l *leg) bool {
+	likely := l.earlyMedia || l.progressed && c.assigned.Shared
 	phone := l.rang || l.Party.URI != ""
-	return c.wait.Running() && (l.queued || l.earlyMedia && c.last && (!phone || c.Voicemail == ""))
+	return c.wait.Running() && (l.queued || likely && c.assigned.Last && (!phone || c.Voicemail == ""))
 }
 
 func (c *Call) ringTimeout() {
@@ -230,6 +231,7 @@ func (c *Call) answered(l *leg, r dialog.Response) {
 // connect gives the call to a leg whose dialog is confirmed.
 func (c *Call) connect(l *leg) {
 	c.follow(l)
+	c.Unnamed = c.Answer.IsZero() && !l.rang && l.Party == ua.Party{}
 	c.ring.Stop()
 	c.wait.Stop()
 	c.cancelAttempts()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/webcall/agents"
@@ -93,4 +94,36 @@ func TestAClosedTabHangsUpAndAReloadDoesNot(t *testing.T) {
 	w.want("page OK", "BYE alice")
 	w.respond("BYE", alice, 200, "")
 	w.wantEnd(cdr.Answered, cdr.Caller, 200)
+}
+
+func TestALastAgentWithSeveralCallsIsAQueueThoughItOnlyRings(t *testing.T) {
+	w := start(t)
+	w.call.Assign(agents.Assignment{Agents: []string{alice}, Last: true, Shared: true})
+	w.flush()
+	w.respond("INVITE", alice, 180, "")
+	w.wait(10*time.Minute - 1)
+	w.want("INVITE alice", "page Wait 180")
+}
+
+func TestAnAnsweredCallThatReachesNobodyIsMissed(t *testing.T) {
+	want := func(w *world, cause, text string) {
+		t.Helper()
+		w.send(hangUp)
+		if got := w.call.Missed(w.ended[0]); got != cause || w.call.UnansweredText() != text {
+			t.Errorf("got %q with %q, want %q with %q", got, w.call.UnansweredText(), cause, text)
+		}
+	}
+	want(answeredWith(t, Params{}), "", "") // nothing is known of the agent
+	served, waiting := answeredWith(t, Params{}), answeredWith(t, Params{}).failOver()
+	served.request("UPDATE", "", assertsBob)
+	served.answersFirst, waiting.answersFirst = true, served.call.Snapshot().Entry.AnswersFirst
+	want(served, "", "")
+	want(waiting, api.MissedAbandoned, "")
+
+	ignored, replied := answeredWith(t, Params{TextOnly: true}), answeredWith(t, Params{TextOnly: true})
+	ignored.say("hello?")
+	want(ignored, api.MissedAbandoned, "hello?")
+	replied.request("MESSAGE", "yes", plainText)
+	replied.say("thanks")
+	want(replied, "", "thanks")
 }

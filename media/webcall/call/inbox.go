@@ -44,7 +44,7 @@ func (c *Call) Message(r dialog.Request) {
 	case c.Leg == nil || !c.keep(line{ID: id, Text: strings.ToValidUTF8(string(body), "\uFFFD")}):
 		r.Reply(480)
 	default:
-		c.Unanswered, c.Leg.MayRing = nil, false
+		c.Unanswered, c.Replied, c.Leg.MayRing = nil, true, false
 		c.deliver(false)
 		c.save(func() { r.Reply(200) })
 	}

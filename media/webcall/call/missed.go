@@ -1,8 +1,12 @@
 package call
 
 import (
+	"slices"
+	"strings"
+
 	"bellwether/controller/api"
 	"bellwether/cscf/report/cdr"
+	"bellwether/media/webcall/protocol"
 )
 
 // Missed returns why no agent answered the call that ended with r, as api.MissedCall.Cause, or ""
@@ -11,8 +15,12 @@ func (c *Call) Missed(r cdr.Record) (cause string) {
 	switch {
 	case c.ByVoicemail:
 		return api.MissedVoicemail
-	case r.Outcome == cdr.Answered:
+	case r.Outcome == cdr.Answered && !c.reachedNobody():
 		return ""
+	case r.Outcome == cdr.Answered && r.EndedBy == cdr.Callee:
+		return api.MissedUnanswered
+	case r.Outcome == cdr.Answered:
+		return api.MissedAbandoned
 	case c.Closed:
 		return api.MissedClosed
 	case r.Outcome == cdr.Cancelled && (r.Status == 487 || r.Status == 408):
@@ -23,4 +31,24 @@ func (c *Call) Missed(r cdr.Record) (cause string) {
 		return api.MissedUnanswered
 	}
 	return api.MissedFailed
+}
+
+// reachedNobody reports whether an answered call has stayed in a queue that answers first, or is a
+// chat alone that has had no reply.
+func (c *Call) reachedNobody() bool {
+	return !c.Replied && (c.Unnamed && c.env.AnswersFirst(c.To) || c.TextOnly && c.UnansweredText() != "")
+}
+
+// UnansweredText returns what the visitor has written since the agent's last line, cut to the
+// length of a message that a visitor leaves.
+func (c *Call) UnansweredText() string {
+	const limit = 2000 // characters
+	var lines []string
+	for _, o := range slices.Concat(c.Unanswered, c.Outbox) {
+		if o.Type == protocol.Text {
+			lines = append(lines, o.Body)
+		}
+	}
+	text := []rune(strings.Join(lines, "\n"))
+	return string(text[:min(len(text), limit)])
 }

@@ -48,7 +48,8 @@ func (c *Call) identified(l *leg) {
 	}
 	if l.peer() != peer || !named && l.Party.URI != "" {
 		c.Callee, l.Unsure = l.peer(), false
-		c.newParty(named || c.env.AgentOf(l.Party, l.Agent) != "") // a queue names its member at the answer
+		l.answeredFirst, c.Unnamed = l.answeredFirst || c.Unnamed, false
+		c.newParty(named || l.rang || c.env.AgentOf(l.Party, l.Agent) != "") // a queue names its member at the answer
 	}
 	if c.save(nil); (l.peer() != peer || l.Name != name) && (c.State == Established || c.ack.Running()) {
 		c.sendOK()

@@ -53,10 +53,11 @@ type leg struct {
 	Incoming  bool     `cbor:"10,keyasint,omitempty"` // the peer has sent the INVITE
 	MayRing   bool     `cbor:"11,keyasint,omitempty"` // see newParty
 
-	session  *ua.Session
-	referral *ua.Referral // nil unless an agent asked for this leg
-	left     bool         // it had the call, and has it no more
-	restored bool         // the peer does not know this node yet
+	session       *ua.Session
+	referral      *ua.Referral // nil unless an agent asked for this leg
+	left          bool         // it had the call, and has it no more
+	restored      bool         // the peer does not know this node yet
+	answeredFirst bool         // see agents.Entry
 
 	// What the provisional responses have told.
 	progressed, rang, queued, earlyMedia bool
@@ -80,6 +81,8 @@ type record struct {
 	Outbox     []*outgoing `cbor:"13,keyasint,omitempty"`
 	Unanswered []*outgoing `cbor:"14,keyasint,omitempty"` // the visitor's lines since the agent's last
 	HungUp     time.Time   `cbor:"15,keyasint,omitzero"`  // by the agent, while lines wait for the page
+	Replied    bool        `cbor:"16,keyasint,omitempty"` // an agent has written
+	Unnamed    bool        `cbor:"17,keyasint,omitempty"` // the call was answered without ringing, and no party is named yet
 
 	ByVoicemail bool `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
 

@@ -36,11 +36,8 @@ var (
 	placeholders = []string{"name", "subject", "page", "group", "call", "media", "visitor"}
 )
 
-// Template is a header with placeholders.
-type Template struct {
-	Name, Value string
-	parts       []part
-}
+// Template is a header with placeholders. It reaches the worker process as JSON.
+type Template struct{ Name, Value string }
 
 func (t Template) String() string { return t.Name + ": " + t.Value }
 
@@ -74,7 +71,7 @@ func Parse(name, value string) (Template, error) {
 	case t.Value == "" || len(t.Value) > MaxValue || strings.ContainsFunc(t.Value, unicode.IsControl):
 		return t, fmt.Errorf("is not one line of 1 to %d bytes", MaxValue)
 	}
-	if err := t.split(); err != nil {
+	if _, err := t.split(); err != nil {
 		return t, err
 	}
 	// The space of the sample is percent-encoded, which no host allows.
@@ -85,7 +82,7 @@ func Parse(name, value string) (Template, error) {
 }
 
 // split finds the placeholders, and the escaping that each one's place needs.
-func (t *Template) split() error {
+func (t Template) split() (parts []part, err error) {
 	inQuotes, start := false, 0
 	for i := 0; i < len(t.Value); i++ {
 		switch c := t.Value[i]; {
@@ -96,7 +93,7 @@ func (t *Template) split() error {
 		case c == '{':
 			key, rest, closed := strings.Cut(t.Value[i+1:], "}")
 			if !closed || !slices.Contains(placeholders, key) && (!strings.HasPrefix(key, FieldPrefix) || key == FieldPrefix) {
-				return fmt.Errorf("has a placeholder other than {%s} and {%sLABEL}", strings.Join(placeholders, "}, {"), FieldPrefix)
+				return nil, fmt.Errorf("has a placeholder other than {%s} and {%sLABEL}", strings.Join(placeholders, "}, {"), FieldPrefix)
 			}
 			p := part{key, percent}
 			switch {
@@ -107,21 +104,22 @@ func (t *Template) split() error {
 			case i == 0 && rest == "" && extension.MatchString(t.Name):
 				p.escape = plain
 			}
-			t.parts = append(t.parts, part{text: t.Value[start:i]}, p)
+			parts = append(parts, part{text: t.Value[start:i]}, p)
 			i += len(key) + 1
 			start = i + 1
 		}
 	}
-	if t.parts = append(t.parts, part{text: t.Value[start:]}); inQuotes {
-		return errors.New("has a quote that is not closed")
+	if parts = append(parts, part{text: t.Value[start:]}); inQuotes {
+		return nil, errors.New("has a quote that is not closed")
 	}
-	return nil
+	return parts, nil
 }
 
 // Fill returns the header's value, or "" if the header is to be left out.
 func (t Template) Fill(lookup func(placeholder string) string) string {
 	var b strings.Builder
-	for _, p := range t.parts {
+	parts, _ := t.split() // Parse has checked it
+	for _, p := range parts {
 		if p.escape != nil {
 			p.text = p.escape(dialog.Text(lookup(p.text), MaxValue))
 		}
