@@ -161,10 +161,19 @@ func (w *web) callUntil(ctx, abort context.Context) {
 	for n := 0; n == 0 || ctx.Err() == nil; n++ {
 		err := w.call(ctx, abort, w.visitor(n))
 		w.count(err)
+		if n == 0 {
+			w.leaveMessage(ctx)
+		}
 		if err != nil {
 			pause(ctx)
 		}
 	}
+}
+
+// leaveMessage gives the list of missed calls a row. The demo does not judge it.
+func (w *web) leaveMessage(ctx context.Context) {
+	v := visitor.Visitor{URL: w.balancers[0], Group: webGroup, From: "Grace Ito", Subject: "Order 4711", Page: w.pages[0]}
+	_ = v.Leave(ctx, visitor.Message{ID: "demo-message", Number: "+1 202 555 0123", Text: "Please call me back about my order."})
 }
 
 func (w *web) count(err error) {
