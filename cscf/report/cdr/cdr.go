@@ -4,6 +4,7 @@
 // call, by the S-CSCF of the caller; of a call from outside the cluster, by that
 // of the user who was called. The files of a node are one a day (UTC, of the day
 // of writing), a JSON object a line, for people, scripts and billing.
+// Missed web calls and visitors' messages have such files of their own; see [Missed].
 //
 // It does not decide when a call begins or ends (package scscf does), does not
 // replicate (package replica does), and keeps no index: a question reads the

@@ -9,4 +9,5 @@ import (
 
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {
 	cbortest.Released[Record](t, "record.json", json.Marshal)
+	cbortest.Released[Missed](t, "missed.json", json.Marshal)
 }
