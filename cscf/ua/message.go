@@ -23,9 +23,9 @@ func (s *Session) Message(uri string, edit func(*sipmsg.Message), done func(dial
 	})
 }
 
-// MessageTo sends a MESSAGE outside the dialog, with the dialog's display name.
+// MessageTo sends a MESSAGE outside the dialog. From has no display name: Asterisk would drop its
+// quotes, and then read it as a part of the URI.
 func (s *Session) MessageTo(uri string, edit func(*sipmsg.Message), done func(dialog.Response)) {
-	from, _ := sipmsg.ParseNameAddr(s.state.Dialog.From)
-	d := s.cfg.Account.New(rand.Text(), from.Display, uri)
+	d := s.cfg.Account.New(rand.Text(), "", uri)
 	s.sendIn(&d, "MESSAGE", edit, done)
 }

@@ -177,6 +177,9 @@ func TestAChatAloneReachesAPartyWhosePhoneRings(t *testing.T) {
 	w.say("one")
 	w.wait(time.Second)
 	w.reads(bob, 202, introduction, "one")
+	if from, _ := w.last("MESSAGE", bob).From(); from.Display != "" {
+		t.Errorf("From has the name %q, which Asterisk garbles", from.Display)
+	}
 	w.request("MESSAGE", "hello", plainText)
 	w.say("two")
 	w.reads(alice, 202, "two") // the dialog's target
