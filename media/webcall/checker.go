@@ -80,7 +80,7 @@ func (g *group) newCheck(q api.WebCheckQuery, sockets *sockets) check.Check {
 		Groups: g.env.State().AgentGroups(), Calls: q.Caller == g.env.Group.Home, Webhook: g.webhook,
 		Site: check.Site{
 			URL: cfg.endpoint().Page, BalancerURL: cfg.BalancerURL, Balancer: cfg.BalancerPort != 0, Origins: cfg.Origins, TURN: len(cfg.TURN) > 0,
-			Media: netip.AddrPortFrom(cmp.Or(cfg.PublicAddress, cfg.Address), cfg.Port),
+			Address: cfg.Address, Media: netip.AddrPortFrom(cmp.Or(cfg.PublicAddress, cfg.Address), cfg.Port),
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package webcall
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -133,12 +134,18 @@ func (t *testCall) Send(m *sipmsg.Message, respond func(dialog.Response)) {
 	t.session.Send(m, func(r dialog.Response) {
 		t.note(func(p *check.Progress) {
 			p.Trying, p.Rang, p.Early = true, p.Rang || r.Status() == 180, p.Early || r.Status() == 182 || r.Status() == 183
+			p.Named = p.Named || namesParty(r)
 			if r.Status() >= 300 {
 				p.Refusal = responseOf(r)
 			}
 		})
 		respond(r)
 	})
+}
+
+func namesParty(r dialog.Response) bool {
+	_, asserted := r.Value(sipmsg.PAssertedIdentity)
+	return asserted || len(slices.Collect(r.Named("Remote-Party-ID"))) > 0
 }
 
 // Save is call.Env.Save.

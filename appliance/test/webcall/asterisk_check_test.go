@@ -17,7 +17,8 @@ func TestAsteriskIsChecked(t *testing.T) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { // it fails for the built-in certificate
-		checks(t, config, 1, "ok registration", "ok agent 1001.* answers", "ok agent 1002.* rings", "ok audio sound arrives from 1001", "ok audio 1001.* key")
+		checks(t, config, 1, "warning widget .*public address", "ok widget", "failed certificate", "ok websocket", "ok registration", "ok identity",
+			"ok agent 1001.* answers", "ok agent 1002.* rings", "ok audio sound arrives from 1001", "ok audio 1001.* key")
 	})
 	o.alice.answer(t)
 	o.alice.hearsTheCheck(t)

@@ -147,7 +147,7 @@ func TestWebhookEventsOutliveTheirReceiverAndTheirProxy(t *testing.T) {
 		t.Errorf("the status is\n%s", out)
 	}
 	receiver.up.Store(true)
-	checks(t, "--no-calls --json"+socket, 0, `.*accepts a test event`)
+	checks(t, "--no-calls --json"+socket, 0, `.*accepts a.* test event`)
 	alarmed(false)
 	c.status(t, "nothing is pending", func(s api.WebCallStatus) bool { return s.Silent == 0 && s.Proxies[0].Webhook.Pending == 0 })
 	want := map[string]string{"": "[test]", ann: "[answered sales 555][ended sales 555 network]", "Bob": "[missed later 555 closed][message later hello]"}

@@ -1,9 +1,7 @@
 package check
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -36,6 +34,7 @@ type Progress struct {
 	Trying, Early, Rang, Answered, Ended bool // Early: 183
 	Refusal                              Response
 	Fault                                string // why the proxy itself gave up
+	Named                                bool   // a response has asserted who is called
 
 	// Since the answer.
 	Codec       string
@@ -100,6 +99,9 @@ func (c Check) calls(ctx context.Context) (all []finding) {
 	}
 	for _, r := range results {
 		all = append(all, r.reached("agent"))
+	}
+	if c.Server != "" && len(results) > 0 {
+		all = append(all, identity(results))
 	}
 	if c.Echo != "" {
 		r := c.try(ctx, c.Echo, true, new(atomic.Bool))
@@ -186,63 +188,4 @@ func (p Progress) patience(listen, enough bool) time.Duration {
 		return minRing
 	}
 	return responseTimeout
-}
-
-// reached says whether the call got to a phone.
-func (r result) reached(what string) finding {
-	name := nameOf(r.uri)
-	rangOut := r.Rang && r.Refusal.Cause != noRoute && r.Refusal.Cause != subscriberAbsent && r.lasted > minRing
-	switch {
-	case r.Fault != "" && !r.Answered:
-		return failed(what, name+" was not called: "+r.Fault, "see the node's log")
-	case r.Ended && !r.Answered && (!rangOut || r.Refusal.noCodec()), !r.Trying:
-		return refusal(what, name, r.Refusal)
-	case !r.Rang && !r.Early && !r.Answered:
-		return failed(what, "the server takes the call to "+name+", but no phone rings", "check that the phone is on, and that the PBX reaches it")
-	case r.noG711:
-		return warning(what, name+" takes no G.711, so its audio was not tried, and visitors behind a strict firewall cannot call it", "allow PCMU or PCMA at the PBX and in webcall.codecs")
-	case r.Answered && !r.Rang:
-		return ok(what, name+" answers without ringing, as a queue or a mailbox does")
-	case r.Answered:
-		return ok(what, name+" answers")
-	case r.Rang:
-		return ok(what, name+" rings")
-	}
-	return warning(what, name+" plays music or an announcement, and reports no ringing", "if no phone rang, call it from a phone and listen")
-}
-
-// audio judges both directions of an answered call.
-func (r result) audio(echo bool) []finding {
-	const (
-		what      = "audio"
-		poorLoss  = 3 // percent
-		advisePBX = "open UDP between the PBX and webcall.rtp_ports; across a NAT, turn on symmetric RTP and turn off direct media at the PBX"
-	)
-	name := nameOf(r.uri)
-	from := ok(what, fmt.Sprintf("sound arrives from %s (%s)", name, r.Codec))
-	switch {
-	case r.Packets == 0 && r.Dropped != "":
-		from = failed(what, "no audio from "+name+": RTP from "+r.Dropped+" is dropped, since neither SDP nor SIP names that address",
-			"let the PBX name that address in its SDP (Asterisk: external_media_address, local_net)")
-	case r.Packets == 0 && r.Ended:
-		from = failed(what, "no audio from "+name+" before the call ended: "+cmp.Or(r.Fault, "it hung up"), "stay on the line; else "+advisePBX)
-	case r.Packets == 0:
-		from = failed(what, "no audio from "+name+": no RTP arrives", advisePBX)
-	case !r.Sound:
-		from = warning(what, "RTP arrives from "+name+", but only silence", "unmute the phone and speak")
-	case r.LossPercent >= poorLoss:
-		from = warning(what, fmt.Sprintf("%.0f %% of the audio from %s is lost", r.LossPercent, name), "check the network to the PBX")
-	}
-	to := skipped(what, "nobody confirmed that "+name+" hears the tone", "press a key when you hear it; if there was none, "+advisePBX)
-	switch {
-	case r.Echo:
-		to = ok(what, name+" sends the tone back")
-	case r.Key:
-		to = ok(what, name+" confirmed the tone with a key")
-	case echo && r.Packets == 0:
-		to = skipped(what, "without an echo it is unknown whether audio reaches "+name, "")
-	case echo:
-		to = failed(what, "no audio to "+name+": the tone does not come back", "check that it is an echo test; "+advisePBX)
-	}
-	return []finding{from, to}
 }

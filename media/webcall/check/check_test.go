@@ -130,12 +130,12 @@ func TestAgentsAndAudio(t *testing.T) {
 		want         string
 	}{
 		{"", "", 0, "failed agent there is no agent group; skipped audio"},
-		{"idle short", "", 30, "ok agent idle.* rings; ok agent short.* rings; skipped audio; ok presence idle; warning presence short.*hint"},
+		{"idle short", "", 30, "ok agent idle.* rings; ok agent short.* rings; skipped audio; skipped identity; ok presence idle; warning presence short.*hint"},
 		{"unknown off busy g729 locked", "", 0, "failed agent unknown.* unknown extension; failed agent off.*no registered phone; warning agent busy; failed agent g729.*no codec; failed agent locked.*password"},
 		{"gone unplugged", "", 10, "failed agent gone.*unreachable; failed agent .*unplugged.*no phone rings"},
 		{"announced", "", 30, "warning agent .*announcement"},
 		{"opus", "", 1, "warning agent .*no G.711; skipped audio"},
-		{"idle person", "", 20, "ok agent idle; ok agent person.* answers; ok audio sound; ok audio .*confirmed"},
+		{"idle person", "", 20, "ok agent idle; ok agent person.* answers; ok audio sound; ok audio .*confirmed; warning identity .*send_pai"},
 		{"music person", "", 30, "ok agent music.*without ringing; skipped audio nobody confirmed that music; ok audio person"},
 		{"muted", "", 30, "warning audio .*only silence"},
 		{"silent nat", "", 10, "failed audio no audio from silent.*no RTP; failed audio .*192.0.2.9:4000 is dropped"},

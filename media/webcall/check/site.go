@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -29,11 +30,12 @@ type Site struct {
 	URL, BalancerURL string // end in "/"; the latter may be ""
 	Origins          []string
 	Media            netip.AddrPort // of the ICE candidates
+	Address          netip.Addr     // of this machine; behind a NAT not that of Media
 	Balancer, TURN   bool
 
 	// For tests; nil: the system's.
 	roots *x509.CertPool
-	dial  func(ctx context.Context, network, address string) (net.Conn, error)
+	dial  dialFunc
 }
 
 func (s Site) check(ctx context.Context) []finding {
@@ -51,9 +53,10 @@ func (s Site) check(ctx context.Context) []finding {
 func (s Site) visit(ctx context.Context, base, key string) (all []finding, at netip.Addr) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
+	var inside atomic.Bool
 	client := &http.Client{
 		// The certificate is verified below, so that a bad one hides no other finding. Nothing secret is sent.
-		Transport:     &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DialContext: s.dial, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10},
+		Transport:     &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DialContext: s.dialer(&inside), DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
@@ -69,7 +72,35 @@ func (s Site) visit(ctx context.Context, base, key string) (all []finding, at ne
 		return []finding{notLoaded(base, key, err), skipped("certificate", "the URL was not reached", ""), skipped("websocket", "the URL was not reached", "")}, at
 	}
 	defer func() { _ = resp.Body.Close() }()
-	return []finding{loaded(resp, key), s.certificate(req.URL, resp.TLS, time.Now()), webSocket(ctx, client, base)}, at
+	if inside.Load() {
+		all = append(all, warning("widget", fmt.Sprintf("this machine does not reach its public address, so %s is tried at %v", base, s.Address),
+			"open the URL from outside; a NAT without hairpinning does no harm, a closed port does"))
+	}
+	return append(all, loaded(resp, key), s.certificate(req.URL, resp.TLS, time.Now()), webSocket(ctx, client, base)), at
+}
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// dialer falls back from the public address to the machine's own, and then sets inside.
+func (s Site) dialer(inside *atomic.Bool) dialFunc {
+	dial := s.dial
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: responseTimeout / 3}).DialContext
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		op, _ := errors.AsType[*net.OpError](err)
+		if op == nil || op.Addr == nil || s.Address == s.Media.Addr() {
+			return c, err
+		}
+		if to, _ := netip.ParseAddrPort(op.Addr.String()); to.Addr() == s.Media.Addr() {
+			if c, err := dial(ctx, network, netip.AddrPortFrom(s.Address, to.Port()).String()); err == nil {
+				inside.Store(true)
+				return c, nil
+			}
+		}
+		return nil, err
+	}
 }
 
 func notLoaded(base, key string, err error) finding {
@@ -83,7 +114,7 @@ func notLoaded(base, key string, err error) finding {
 		err = errors.New("no response")
 	}
 	return failed("widget", fmt.Sprintf("%s is unreachable from this machine: %v", base, err),
-		"start the reverse proxy, open the port, or correct "+key+"; behind a NAT without hairpinning, try the URL from outside")
+		"start the reverse proxy, open the port, or correct "+key+"; behind a NAT without hairpinning, set webcall.public_address or try the URL from outside")
 }
 
 func loaded(resp *http.Response, key string) finding {
