@@ -20,10 +20,13 @@ func (g *group) openWebhook() {
 	}
 }
 
-// notify stores an event for the webhook, if there is one. It does not block. The store keeps the
-// order of writes, so the event is safe once a record that is written after it is.
-func (g *group) notify(e webhook.Event) {
-	if g.webhook != nil {
+// notify stores events for the webhook, if there is one. It does not block. The store keeps the
+// order of writes, so an event is safe once a record that is written after it is.
+func (g *group) notify(events ...webhook.Event) {
+	if g.webhook == nil {
+		return
+	}
+	for _, e := range events {
 		g.webhook.Add(e)
 	}
 }
@@ -40,15 +43,20 @@ func (s *session) notifyAnswer() {
 	}
 }
 
-// endEvent reports the end of a call.
-func endEvent(c *call.Call, r cdr.Record) webhook.Event {
+// endEvents report the end of a call. One that was answered and reached nobody has both.
+func endEvents(c *call.Call, r cdr.Record) (events []webhook.Event) {
 	data := eventData(c.Params)
 	data.CallID, data.Start, data.Reason = r.CallID, r.Start, r.Reason
-	if data.Cause = c.Missed(r); data.Cause != "" {
-		return webhook.Event{Type: webhook.Missed, At: r.End, Data: data}
+	if cause := c.Missed(r); cause != "" {
+		missed := data
+		missed.Cause, missed.Text = cause, c.UnansweredText()
+		events = append(events, webhook.Event{Type: webhook.Missed, At: r.End, Data: missed})
 	}
-	data.Agent, data.Answer, data.Duration, data.EndedBy = r.Callee, r.Answer, r.Duration, r.EndedBy
-	return webhook.Event{Type: webhook.Ended, At: r.End, Data: data}
+	if r.Outcome == cdr.Answered && !c.ByVoicemail {
+		data.Agent, data.Answer, data.Duration, data.EndedBy = r.Callee, r.Answer, r.Duration, r.EndedBy
+		events = append(events, webhook.Event{Type: webhook.Ended, At: r.End, Data: data})
+	}
+	return events
 }
 
 func eventData(p call.Params) webhook.Data {

@@ -461,6 +461,6 @@ func (s *session) Ended(r cdr.Record) {
 	if media := s.bridge(); media != nil && !r.Answer.IsZero() {
 		r = withAudio(r, media.Quality())
 	}
-	s.group.notify(endEvent(s.call, r))
+	s.group.notify(endEvents(s.call, r)...)
 	s.group.ended(s.view().Group, r)
 }

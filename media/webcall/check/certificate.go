@@ -36,12 +36,12 @@ func (s Site) certificate(u *url.URL, c *tls.ConnectionState, now time.Time) fin
 		return failed(what, its+" is not valid yet", "set this machine's clock")
 	case err != nil && bytes.Equal(leaf.RawIssuer, leaf.RawSubject):
 		return failed(what, its+" is self-signed, so browsers refuse it", obtain)
-	case leaf.VerifyHostname(host) != nil:
-		return failed(what, fmt.Sprintf("%s is for other names: [%.200s]", its, strings.Join(leaf.DNSNames, " ")), "get one for "+host+", or use one of its names in the URL")
 	case err != nil && len(c.PeerCertificates) == 1 && len(leaf.IssuingCertificateURL) > 0:
 		return failed(what, fmt.Sprintf("%s comes without that of its issuer, %.80q", its, leaf.Issuer.CommonName), "use the file with the whole chain, such as fullchain.pem")
 	case err != nil:
-		return failed(what, fmt.Sprintf("%s, issued by %.80q, is not trusted: %v", its, leaf.Issuer.CommonName, err), "serve the whole chain, or "+obtain)
+		return failed(what, fmt.Sprintf("%s, issued by %.80q, is not trusted: %v", its, leaf.Issuer.CommonName, err), obtain+"; if it is from one, serve the whole chain")
+	case leaf.VerifyHostname(host) != nil:
+		return failed(what, fmt.Sprintf("%s is for other names: [%.200s]", its, strings.Join(leaf.DNSNames, " ")), "get one for "+host+", or use one of its names in the URL")
 	case leaf.NotAfter.Sub(now) < min(leaf.NotAfter.Sub(leaf.NotBefore)/6, 30*24*time.Hour):
 		return warning(what, its+" expires on "+end, renew)
 	default:

@@ -36,7 +36,7 @@ func identity(results []result) finding {
 	case slices.ContainsFunc(results, func(r result) bool { return r.Named }):
 		return ok(what, "the PBX names the connected party")
 	case slices.ContainsFunc(results, func(r result) bool { return r.Rang && r.Answered }):
-		return warning(what, "the PBX does not name who answers, so name and chat cannot follow its queues and transfers", do)
+		return warning(what, "the PBX did not name who answered; name and chat need that to follow its queues and transfers", do)
 	}
 	return skipped(what, "the PBX has named no party, but no ringing phone was answered", do)
 }

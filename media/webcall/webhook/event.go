@@ -22,7 +22,7 @@ import (
 // Type says what has happened.
 type Type string
 
-// The types. A call has Answered and then Ended, or only Missed.
+// The types. Each Answered gets its Ended.
 const (
 	Answered Type = "answered"
 	Ended    Type = "ended"
@@ -45,7 +45,7 @@ type Data struct {
 	Group   string  `json:"group,omitempty"`
 	Agent   string  `json:"agent,omitempty"`
 	Visitor Visitor `json:"visitor,omitzero"`
-	Text    string  `json:"text,omitempty"` // of a message
+	Text    string  `json:"text,omitempty"` // of a message, or the chat of a missed call
 
 	CallID   string    `json:"call_id,omitempty"` // of SIP
 	Media    string    `json:"media,omitempty"`   // audio, video or text
@@ -90,4 +90,4 @@ func (e Event) record() Record {
 func (r Record) age() time.Duration { return time.Since(time.UnixMilli(r.At)) }
 
 // rank orders the events of a call, whose times may be of different nodes' clocks.
-var rank = map[Type]int{Answered: -2, Ended: -1, Missed: -1}
+var rank = map[Type]int{Answered: -3, Missed: -2, Ended: -1}
