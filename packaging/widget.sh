@@ -1,6 +1,6 @@
 #!/bin/sh
-# widget.sh build writes media/webcall/widget/widget.js from its sources.
-# widget.sh lint checks types and style, runs the unit tests, and fails if widget.js is stale.
+# widget.sh build writes media/webcall/widget/widget.js and widget.mjs from their sources.
+# widget.sh lint checks types and style, runs the unit tests, and fails if either file is stale.
 # widget.sh axe prints the path of axe-core's script, which the end-to-end tests run in the page.
 # widget.sh jssip prints JsSIP as one script, for the tests of SIP over WebSocket.
 # All work on a copy in the user's cache, so node_modules never enters the tree.
@@ -45,22 +45,33 @@ if [ "$1" = jssip ]; then
 fi
 
 esbuild src/*.css --minify --log-level=warning --outdir=src --allow-overwrite
-esbuild src/main.ts --bundle --minify --format=iife --target=es2020 --loader:.css=text --log-level=warning --outfile=widget.js
+# Terser saves another 2 % after gzip.
+bundle() {
+	esbuild "src/$1.ts" --format="$2" --bundle --minify --target=es2020 --loader:.css=text --log-level=warning --outfile=bundle.js
+	terser bundle.js --ecma 2020 --toplevel --compress --mangle --output "$3"
+}
+bundle main iife widget.js
+bundle module esm widget.mjs
 
 if [ "$1" = build ]; then
-	cp widget.js "$widget/widget.js"
+	cp widget.js widget.mjs "$widget/"
 	exit
 fi
 
 echo "lint: tsc, ESLint and unit tests of the widget"
 tsc --noEmit
+# Sites get api.ts as widget.d.ts, so it must be valid as that, and by itself.
+cp src/api.ts widget.d.ts
+tsc --noEmit --strict --skipDefaultLibCheck --lib es2020,dom --typeRoots none widget.d.ts
 eslint --max-warnings 0 src
 esbuild src/*.test.ts --bundle --platform=node --format=esm --log-level=warning --outdir=tests
 if ! node --test tests/*.test.js >tests.log 2>&1; then
 	cat tests.log
 	exit 1
 fi
-if ! cmp -s widget.js "$widget/widget.js"; then
-	echo "lint: media/webcall/widget/widget.js differs from a fresh build; run make widget and commit the result" >&2
-	exit 1
-fi
+for file in widget.js widget.mjs; do
+	if ! cmp -s $file "$widget/$file"; then
+		echo "lint: media/webcall/widget/$file differs from a fresh build; run make widget and commit the result" >&2
+		exit 1
+	fi
+done

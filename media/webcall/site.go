@@ -43,7 +43,7 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 	go s.keepAvailability(ctx)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.page)
-	for _, name := range []string{"widget.js", "widget.mjs", "widget.d.ts"} {
+	for _, name := range []string{"widget.js", "widget.mjs", "widget.d.ts", "page.css"} {
 		mux.Handle("GET /"+name, widgetFile(name))
 	}
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })

@@ -173,6 +173,20 @@ func (p *tab) reload(t *testing.T) {
 	}
 }
 
+func (p *tab) back(t *testing.T) {
+	t.Helper()
+	if p.firefox != nil {
+		p.firefox.Back(t)
+		return
+	}
+	// A page from the back/forward cache has no load event, for which chromedp would wait.
+	from := evaluate[string](t, p, "setTimeout(() => history.back()), location.href")
+	eventually.Holds(t, soak.HangTimeout, "Chromium has gone back", func() error {
+		_, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](fmt.Sprintf(`if (location.href === %q || document.readyState === "loading") throw "not yet"; true`, from)))
+		return err
+	})
+}
+
 // open loads a page that embeds the widget of base, with attributes such as "data-group=sales".
 func (b *browser) open(t *testing.T, base string, attributes ...string) *tab {
 	t.Helper()
@@ -243,12 +257,12 @@ func (p *tab) hears(t *testing.T, hz float64) {
 	t.Helper()
 	samples := 0
 	eventually.Holds(t, soak.HangTimeout, fmt.Sprintf("the visitor hears %.0f Hz", hz), func() error {
-		got := evaluate[float64](t, p, `widget().dataset.state === "connected" ? heard.hz : -1`)
+		got := evaluate[float64](t, p, `widget()?.dataset.state === "connected" ? heard.hz : -1`)
 		if math.Abs(got-hz) <= 40 {
 			samples++
 		}
 		if samples < 10 {
-			return fmt.Errorf("the visitor hears %.0f Hz; the widget is %s", got, evaluate[string](t, p, "widget().dataset.state"))
+			return fmt.Errorf("the visitor hears %.0f Hz; the widget is %s", got, evaluate[string](t, p, "String(widget()?.dataset.state)"))
 		}
 		return nil
 	})

@@ -1,6 +1,6 @@
 // Package webcall tests web calls end to end, with programs that are not ours:
-// Chromium as the visitor, baresip, linphonec and sipp as the agents, Kamailio as their
-// registrar, proxy and presence server, and axe-core. Sound is judged by tone. Some tests
+// Chromium and Firefox as the visitor, baresip, linphonec and sipp as the agents, Kamailio
+// as their registrar, proxy and presence server, and axe-core. Sound is judged by tone. Some tests
 // put NATs, firewalls, nginx and coturn between the visitor and the nodes, in network
 // namespaces, and need root. Those with the tag interop have Asterisk as the PBX.
 //

@@ -47,9 +47,11 @@ func startFirefox(t *testing.T) *browser {
 // slowClock keeps a busy machine from running into the widget's deadline for WebRTC: without a
 // sound card, Firefox cannot fall back to audio over the WebSocket. The widget then also takes
 // ten times as long to notice a dead proxy.
+const slowClock = `{const now = performance.now.bind(performance), from = now(); performance.now = () => from + (now() - from) / 10; true}`
+
 func (p *tab) slowClock(t *testing.T) {
 	t.Helper()
-	evaluate[bool](t, p, `{const now = performance.now.bind(performance), from = now(); performance.now = () => from + (now() - from) / 10; true}`)
+	evaluate[bool](t, p, slowClock)
 }
 
 // Firefox's checks reach the proxy by UDP, and only those by TCP get their responses.

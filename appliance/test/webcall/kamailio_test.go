@@ -173,7 +173,7 @@ func (o office) presence(t *testing.T) {
 	has("closed", "closed")
 	visitor = o.browser.open(t, o.url, "data-group=online")
 	visitor.press(t, "call")
-	visitor.state(t, "error")
+	visitor.sees(t, "[data-action=leave]")
 	if got := o.alice.Count("CALL_INCOMING"); got != calls {
 		t.Errorf("alice was called %d times while she was offline", got-calls)
 	}

@@ -34,7 +34,7 @@ func TestFirefoxCallsAfterAnUnplug(t *testing.T) {
 				}
 				if visit == "an open page" {
 					load()
-					visitor.until(t, "the page has its configuration", "widget().dataset.availability")
+					visitor.until(t, "the page has its configuration", `widget().dataset.availability !== "unknown"`)
 				}
 				w.company.Private.Unplug(t, host)
 				unplugged := time.Now()

@@ -1,5 +1,6 @@
 // Package widget holds what a browser loads to make a web call: the script
-// that a site embeds, and the page at a node's own address.
+// that a site embeds, the same as a module with its types, and the page at a
+// node's own address.
 //
 // It serves nothing itself. The script is built from src by make widget and is
 // committed, so building the program needs no Node.js; make lint fails when the
@@ -18,20 +19,29 @@ import (
 var (
 	//go:embed widget.js
 	script []byte
+	//go:embed widget.mjs
+	module []byte
+	//go:embed src/api.ts
+	declarations []byte
+	//go:embed page.css
+	style []byte
 	//go:embed index.html
 	index string
 
 	page = template.Must(template.New("index.html").Parse(index))
 )
 
-// Script returns widget.js. The caller must not change the bytes.
-func Script() []byte { return script }
-
-// File returns a file that sites load, by its name. The caller must not change the bytes.
+// File returns a file that sites or the page load, by its name. The caller must not change the bytes.
 func File(name string) (body []byte, contentType string, ok bool) {
 	switch name {
 	case "widget.js":
 		return script, "text/javascript; charset=utf-8", true
+	case "widget.mjs":
+		return module, "text/javascript; charset=utf-8", true
+	case "widget.d.ts":
+		return declarations, "text/plain; charset=utf-8", true
+	case "page.css":
+		return style, "text/css; charset=utf-8", true
 	}
 	return nil, "", false
 }
@@ -46,7 +56,7 @@ type PageData struct {
 	Group, ScriptURL string
 }
 
-// Page writes the HTML page, which loads widget.js from the page's own folder.
+// Page writes the HTML page, which loads widget.js and page.css from the page's own folder.
 func Page(w io.Writer, d PageData) error {
 	if len(d.Groups) > 0 && !slices.Contains(d.Groups, d.Group) {
 		d.Group = d.Groups[0]

@@ -8,16 +8,19 @@ import (
 )
 
 func TestTheScriptIsSmall(t *testing.T) {
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	if _, err := w.Write(Script()); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if len(Script()) == 0 || packed.Len() > 30_000 {
-		t.Errorf("widget.js has %d bytes, %d gzipped; want at most 30000 gzipped", len(Script()), packed.Len())
+	for _, name := range []string{"widget.js", "widget.mjs", "widget.d.ts", "page.css"} {
+		body, _, _ := File(name)
+		var packed bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		if _, err := w.Write(body); err != nil {
+			t.Fatal(err)
+		}
+		if err := w.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if len(body) == 0 || packed.Len() > 30_000 {
+			t.Errorf("%s has %d bytes, %d gzipped; want at most 30000 gzipped", name, len(body), packed.Len())
+		}
 	}
 }
 

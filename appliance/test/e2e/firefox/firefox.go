@@ -2,12 +2,14 @@
 //
 // The browser has a microphone that plays a tone and a camera, accepts any certificate,
 // and by default resolves no name, so it reaches none of Mozilla's servers. Without a
-// sound card it runs no AudioContext. Whatever goes wrong fails the test that asked.
+// sound card it runs no AudioContext, and its WebRTC does not reach a loopback address.
+// Whatever goes wrong fails the test that asked.
 package firefox
 
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -19,6 +21,7 @@ import (
 	"github.com/coder/websocket"
 
 	"bellwether/appliance/test/e2e/process"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -27,8 +30,8 @@ type Preferences map[string]any
 
 var defaults = Preferences{
 	"media.navigator.streams.fake": true, "media.navigator.permission.disabled": true, "media.autoplay.default": 0,
-	"media.peerconnection.ice.loopback": true, "media.peerconnection.ice.obfuscate_host_addresses": false,
 	"devtools.console.stdout.content": true, "devtools.console.stdout.chrome": false,
+	"extensions.webcompat.enable_interventions": false, "extensions.webcompat.enable_shims": false,
 	"dom.ipc.processPrelaunch.enabled": false, "browser.newtabpage.enabled": false, "browser.aboutwelcome.enabled": false,
 
 	"media.peerconnection.default_iceservers": "[]", "network.proxy.type": 0, "network.dns.disabled": true, "network.trr.mode": 5,
@@ -138,27 +141,44 @@ func (p *Tab) Reload(t testing.TB) {
 	p.browser.must(t, "browsingContext.reload", object{"context": p.id, "wait": "interactive"}, nil)
 }
 
+// Back goes to the previous page, and returns when that has been parsed.
+func (p *Tab) Back(t testing.TB) {
+	t.Helper()
+	var from string
+	p.Evaluate(t, "location.href", &from)
+	p.browser.must(t, "browsingContext.traverseHistory", object{"context": p.id, "delta": -1}, nil)
+	eventually.Holds(t, soak.HangTimeout, "Firefox has gone back", func() error {
+		return p.evaluate(fmt.Sprintf(`if (location.href === %q || document.readyState === "loading") throw "not yet"`, from), new(any))
+	})
+}
+
 // Close closes the tab, if it is open.
 func (p *Tab) Close() { _ = p.browser.command("browsingContext.close", object{"context": p.id}, nil) }
 
 // Evaluate runs a script, awaits its value, and decodes that into result as if it were JSON.
 func (p *Tab) Evaluate(t testing.TB, script string, result any) {
 	t.Helper()
+	if err := p.evaluate(script, result); err != nil {
+		t.Fatalf("Firefox: %.200s: %v", script, err)
+	}
+}
+
+func (p *Tab) evaluate(script string, result any) error {
 	var outcome struct {
 		Result           any
 		ExceptionDetails *struct{ Text string }
 	}
-	p.browser.must(t, "script.evaluate", object{"expression": script, "target": object{"context": p.id}, "awaitPromise": true}, &outcome)
+	if err := p.browser.command("script.evaluate", object{"expression": script, "target": object{"context": p.id}, "awaitPromise": true}, &outcome); err != nil {
+		return err
+	}
 	if outcome.ExceptionDetails != nil {
-		t.Fatalf("Firefox: %.200s: %s", script, outcome.ExceptionDetails.Text)
+		return errors.New(outcome.ExceptionDetails.Text)
 	}
 	data, err := json.Marshal(plain(outcome.Result))
-	if err == nil {
-		err = json.Unmarshal(data, result)
-	}
 	if err != nil {
-		t.Fatalf("Firefox: %.200s: %v", script, err)
+		return err
 	}
+	return json.Unmarshal(data, result)
 }
 
 // plain takes the type tags off a script.RemoteValue.

@@ -1,8 +1,13 @@
 // The clock, the sockets and the HTTP requests of a browser.
 
+import type { Options } from "./api";
 import type { Platform } from "./link";
+import type { Http } from "./service";
 
-export const browser: Platform = {
+/** Tells the site's developer. */
+export const warn = (...words: unknown[]) => console.warn("bellwether-call:", ...words);
+
+export const browser: Platform & Http = {
   now: () => performance.now(),
   after(ms, run) {
     const timer = setTimeout(run, ms);
@@ -16,30 +21,29 @@ export const browser: Platform = {
       socket.onclose = socket.onerror = () => events.close();
       return socket;
     } catch (error) {
-      console.warn("bellwether-call: connect:", error);
+      warn("connect:", error);
       setTimeout(() => events.close());
       return { send() {}, close() {}, bufferedAmount: 0 };
     }
   },
   randomId: () => Array.from(crypto.getRandomValues(new Uint8Array(12)), (b) => b.toString(16).padStart(2, "0")).join(""),
+  async request(url, timeout, body) {
+    const abort = new AbortController();
+    setTimeout(() => abort.abort(), timeout);
+    try {
+      const response = await fetch(url, { method: body ? "POST" : "GET", body, signal: abort.signal, cache: "no-store" });
+      return { status: response.status, body: (await response.text()).trim() };
+    } catch {
+      return { status: 0, body: "" };
+    }
+  },
 };
 
-/** Returns the body, or undefined after any failure. */
-export async function get(url: string, timeout: number): Promise<string | undefined> {
-  const abort = new AbortController();
-  setTimeout(() => abort.abort(), timeout);
-  try {
-    const response = await fetch(url, { signal: abort.signal, cache: "no-store" });
-    return response.ok ? (await response.text()).trim() : undefined;
-  } catch {
-    return undefined;
-  }
+export async function visitorToken({ visitor, visitorUrl }: Options): Promise<string | undefined> {
+  if (!visitorUrl) return visitor;
+  const { status, body } = await browser.request(visitorUrl, 5000);
+  return (status < 300 && body) || undefined;
 }
 
-export async function iceServers(base: string): Promise<RTCIceServer[]> {
-  try {
-    return (JSON.parse((await get(`${base}config`, 1500)) ?? "") as { ice_servers?: RTCIceServer[] }).ice_servers ?? [];
-  } catch {
-    return [];
-  }
-}
+/** Query and fragment are left out, since they may hold secrets. */
+export const pageUrl = () => `${location.protocol}//${location.host}${location.pathname}`.slice(0, 256);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Call, Client } from "./client";
+import { FakeClock } from "./fakeclock";
 import type { Platform, Socket, SocketEvents } from "./link";
 import { type Attributes, child, type Element, field, parse, write } from "./xml";
 
@@ -9,6 +10,7 @@ const SDP = "v=0\r\nm=audio 9\r\na=sendrecv\r\n";
 class FakeSocket implements Socket {
   readonly sent: Element[] = [];
   closed = false;
+  code?: number;
   bufferedAmount = 0;
   /** Answers each message that the page sends. */
   serve?: (message: Element) => void;
@@ -25,7 +27,8 @@ class FakeSocket implements Socket {
     this.serve?.(message);
   }
 
-  close(): void {
+  close(code?: number): void {
+    if (!this.closed) this.code = code;
     this.closed = true;
   }
 
@@ -44,10 +47,12 @@ class FakeSocket implements Socket {
 }
 
 /** A client with a fake clock and fake sockets. */
-class World implements Platform {
-  time = 0;
+class World extends FakeClock implements Platform {
+  /** The balancer that answers, and what each refresh was told. */
+  socket = "balancer";
+  fallback = false;
+  readonly refreshes: boolean[] = [];
   readonly sockets: FakeSocket[] = [];
-  readonly timers = new Set<{ at: number; run: () => void }>();
   readonly log: string[] = [];
   readonly client: Client;
   /** Whether RTP arrives. */
@@ -57,12 +62,14 @@ class World implements Platform {
   private offers = 0;
 
   constructor(stored: Partial<Call> = {}) {
+    super();
+    this.beforeTimer = () => this.rtp && this.client.mediaArrived();
     const call = { id: "stored-call", group: "sales", video: false, frames: false, ...stored };
     const note = (what: string) => (value: string) => void this.log.push(`${what} ${value}`);
-    this.client = new Client(this, "balancer", call, {
-      offer: () => this.microphone.then(() => (call.frames ? undefined : `offer ${++this.offers}`)),
+    this.client = new Client(this, this, call, {
+      offer: () => this.microphone.then(() => (call.frames || call.textOnly ? undefined : `offer ${++this.offers}`)),
       visitor: () => Promise.resolve("signed"),
-      answer: note("answer"),
+      answer: (sdp) => Promise.resolve(note("answer")(sdp)),
       frame: note("frame"),
       text: note("text"),
       undelivered: note("undelivered"),
@@ -71,14 +78,8 @@ class World implements Platform {
     });
   }
 
-  now = () => this.time;
+  refresh = (failed = false) => Promise.resolve(void this.refreshes.push(failed));
   randomId = () => `call-id-${++this.ids}`;
-
-  after(ms: number, run: () => void): () => void {
-    const timer = { at: this.time + ms, run };
-    this.timers.add(timer);
-    return () => this.timers.delete(timer);
-  }
 
   connect(uri: string, events: SocketEvents): Socket {
     const socket = new FakeSocket(uri, events);
@@ -91,20 +92,6 @@ class World implements Platform {
     const socket = this.sockets.filter((s) => s.uri === uri).pop();
     assert.ok(socket, `no socket to ${uri}`);
     return socket;
-  }
-
-  async pass(ms = 0): Promise<void> {
-    const end = this.time + ms;
-    for (;;) {
-      await new Promise(setImmediate);
-      const timer = [...this.timers].sort((a, b) => a.at - b.at)[0];
-      if (!timer || timer.at > end) break;
-      this.timers.delete(timer);
-      this.time = Math.max(this.time, timer.at);
-      if (this.rtp) this.client.mediaArrived();
-      timer.run();
-    }
-    this.time = end;
   }
 
   echo(socket: FakeSocket, delay = 10): void {
@@ -165,7 +152,7 @@ test("a call is redirected, rings, is queued, and every OK is confirmed", async 
 for (const [name, code, outcome] of [
   ["Reject", 401, "unverified"], ["Reject", 403, "forbidden"], ["Reject", 404, "unknown"], ["Reject", 429, "tooMany"],
   ["Reject", 480, "nobody"], ["Reject", 488, "noMedia"], ["Reject", 500, "failed"], ["Error", 503, "unavailable"],
-  ["Busy", 486, "busy"], ["EndCall", 200, "ended"], ["EndCall", 408, "timeout"], ["EndCall", 409, "moved"],
+  ["Busy", 486, "busy"], ["EndCall", 200, "ended"], ["EndCall", 408, "timeout"], ["EndCall", 409, "moved"], ["EndCall", 504, "lost"],
 ] as const) {
   test(`${name} ${code} ends the call as ${outcome}`, async () => {
     const w = new World();
@@ -195,6 +182,7 @@ test("a slow permission prompt costs no attempt", async () => {
   const w = new World();
   w.microphone = new Promise((resolve) => w.after(60_000, resolve));
   w.client.start();
+  await w.pass();
   w.to("balancer").open().events.close();
   await w.pass(60_000);
   assert.equal(w.to("balancer").open().all("WebCall").length, 1);
@@ -450,4 +438,117 @@ test("a call without an offer waits for a phone that is slow to ring", async () 
   assert.equal(w.client.state, "connecting");
   assert.equal(w.sockets.length, 2);
   assert.deepEqual(a.all("EndCall"), []);
+});
+
+test("a redirect to an unplugged proxy costs little more than a second, and a slow proxy gets longer", async () => {
+  const w = new World();
+  w.client.start();
+  await w.pass();
+  w.to("balancer").open().say("Redirect", { uri: "a", ticket: "1" });
+  await w.pass(1100);
+  w.to("balancer").open().say("Redirect", { uri: "b", ticket: "2" });
+  await w.pass(1500);
+  assert.deepEqual([w.to("a").closed, w.to("b").open().all("WebCall").length, w.refreshes], [true, 1, [false, false]]);
+});
+
+test("after a balancer has failed, the call and its resume go to one that answers", async () => {
+  const w = new World();
+  w.client.start();
+  await w.pass();
+  w.to("balancer").events.close();
+  w.socket = "second";
+  await w.pass(300);
+  assert.deepEqual(w.refreshes, [false, true]);
+  w.to("second").open().say("OK", { token: "t" });
+  w.client.networkChanged();
+  w.socket = "third";
+  await w.pass();
+  assert.equal(w.to("third").open().sent[0]?.attrs.resume, "t");
+});
+
+const details = { page: "https://shop.example/", fields: [{ name: 'a"b', value: "<c>" }] };
+const children = (message?: Element) => message?.children.map((c) => c.name).join(" ");
+
+test("page and fields go with the first WebCall, and not with a resume", async () => {
+  const w = new World(details);
+  const a = await w.dial();
+  assert.equal(children(a.sent[0]), "group page field media sdp");
+  assert.deepEqual([a.sent[0]?.children[2]?.attrs.name, body(a.sent[0], "field")], ['a"b', "<c>"]);
+  a.say("OK", { token: "t" });
+  a.events.close();
+  await w.pass();
+  assert.equal(children(w.to("a").open().sent[0]), "group media sdp");
+});
+
+test("a node of an earlier release gets the WebCall once more, without page and fields", async () => {
+  const w = new World({ ...details, textOnly: true });
+  w.client.start();
+  await w.pass();
+  const balancer = w.to("balancer").open();
+  balancer.say("Error", { code: 400, ref: 1 });
+  balancer.say("KeepAlive", { seq: 2 });
+  assert.equal(children(balancer.all("WebCall")[1]), "group media");
+  balancer.say("Redirect", { uri: "a", ticket: "x" });
+  const a = w.to("a").open();
+  assert.deepEqual([children(a.sent[0]), body(a.sent[0], "media")], ["group media", "text"]);
+  a.say("Error", { code: 400 });
+  w.assertOver("failed");
+});
+
+test("digits and frames are sent in early media, and not while a phone only rings", async () => {
+  const w = new World({ frames: true });
+  const a = await w.dial();
+  for (const [code, sent] of [[180, 0], [183, 1]]) {
+    a.say("Wait", { code, token: "t" });
+    w.client.sendDigit("1");
+    w.client.sendFrame("AAAA", 0);
+    assert.deepEqual([a.all("DTMF").length, a.all("Media").length], [sent, sent]);
+  }
+});
+
+test("a page that goes away closes with 4001, and does not hang up", async () => {
+  const [w, a] = await connected();
+  w.client.suspend();
+  assert.deepEqual([a.code, a.all("EndCall")], [4001, []]);
+  w.assertOver("moved");
+});
+
+test("a chat stays alive in a tab whose chained timers stand still", async () => {
+  const w = new World({ textOnly: true });
+  const a = await w.dial();
+  a.say("OK", { token: "t" });
+  w.timers.clear();
+  w.echo(a);
+  a.say("KeepAlive", { seq: 2 });
+  await w.pass(300_000);
+  a.sent.length = 0;
+  await w.pass(30_000);
+  assert.notEqual(a.all("KeepAlive").length, 0);
+});
+
+test("a refusal by another balancer than the script's own is not the last word", async () => {
+  const w = new World();
+  w.client.start();
+  for (const fallback of [true, false]) {
+    w.fallback = fallback;
+    await w.pass(300);
+    assert.equal(w.client.state, "connecting");
+    w.to("balancer").open().say("Reject", { code: 403 });
+  }
+  w.assertOver("forbidden");
+});
+
+test("a video call is confirmed once the browser has the answer, and no line goes before that", async () => {
+  const w = new World({ video: true });
+  const a = await w.dial();
+  a.say("OK", {}, field("sdp", SDP));
+  assert.deepEqual([a.all("ACK").length, w.client.sendText("1", "hi", "en")], [0, false]);
+  await w.pass();
+  assert.deepEqual([a.all("ACK").length, w.client.sendText("1", "hi", "en")], [1, true]);
+});
+
+test("a new party without a name does not keep the last one's", async () => {
+  const [w, a] = await connected();
+  a.say("OK");
+  assert.equal(w.client.agentName, undefined);
 });

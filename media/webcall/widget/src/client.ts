@@ -1,5 +1,7 @@
 // The state machine of one call. It knows neither the DOM nor WebRTC.
 
+import type { Outcome, State } from "./api";
+import type { Answer } from "./fields";
 import { deliver } from "./hangup";
 import { Link, type Platform } from "./link";
 import { Liveness, TICK } from "./liveness";
@@ -9,6 +11,8 @@ import { child, type Element, escape, field, write } from "./xml";
 
 const DIAL_ATTEMPTS = 4;
 const DIAL_TIMEOUT = 4000;
+/** For the socket to a proxy, which may have died since the balancer polled it. Doubles with each attempt. */
+const OPEN_TIMEOUT = 800;
 const DIAL_PAUSE = 300;
 const RESUME_TIMEOUT = 30_000;
 const ICE_TIMEOUT = 4000;
@@ -17,15 +21,14 @@ const ICE_FAILURE_WINDOW = 30_000;
 /** About 300 ms of audio frames, in bytes. */
 const MAX_BACKLOG = 5000;
 const DTMF_MS = 160;
-
-export type State = "idle" | "connecting" | "queued" | "ringing" | "connected" | "reconnecting" | "ended" | "error";
+/** The close code after which the proxy waits only briefly for a resume. */
+const PAGE_HIDDEN = 4001;
+const BACKGROUND_KEEP_ALIVE = 20_000;
 
 const refusals = {
   401: "unverified", 403: "forbidden", 404: "unknown", 408: "timeout", 429: "tooMany", 480: "nobody",
-  486: "busy", 488: "noMedia", 503: "unavailable", 600: "busy", 603: "nobody",
+  486: "busy", 488: "noMedia", 503: "unavailable", 504: "lost", 600: "busy", 603: "nobody",
 } as const;
-
-export type Outcome = (typeof refusals)[keyof typeof refusals] | "ended" | "moved" | "unreachable" | "lost" | "failed";
 
 /** What outlives a reload of the page. */
 export interface Call {
@@ -34,7 +37,12 @@ export interface Call {
   agent?: string;
   from?: string;
   subject?: string;
+  page?: string;
+  fields?: Answer[];
+  /** A node of an earlier release has refused page and fields. */
+  legacy?: boolean;
   video: boolean;
+  textOnly?: boolean;
   /** Audio goes over the WebSocket. */
   frames: boolean;
   token?: string;
@@ -42,14 +50,24 @@ export interface Call {
   proxy?: string;
 }
 
+export interface Balancers {
+  /** The URI of the one that answered last. */
+  readonly socket: string;
+  /** That is not the script's own. */
+  readonly fallback: boolean;
+  /** Looks for one that answers; for another one first if the last has failed. */
+  refresh(failed?: boolean): Promise<void>;
+}
+
 export interface ClientEvents {
-  /** Prepares the media anew, and returns the SDP offer unless the call is in frame mode. */
+  /** Prepares the media anew, and returns the SDP offer unless the call is in frame mode or has no audio. */
   offer(): Promise<string | undefined>;
   /** Returns the visitor token of a new call. */
   visitor(): Promise<string | undefined>;
-  answer(sdp: string): void;
+  /** The promise is fulfilled when the browser has applied the answer, or failed to. */
+  answer(sdp: string): Promise<void> | undefined;
   frame(base64: string): void;
-  text(text: string): void;
+  text(text: string, id?: string): void;
   undelivered(id: string): void;
   dtmf(digit: string): void;
   changed(): void;
@@ -58,6 +76,8 @@ export interface ClientEvents {
 export class Client {
   state: State = "connecting";
   outcome?: Outcome;
+  /** The proxy's words for a refusal. */
+  reason?: string;
   /** Seconds after which a refused call may be tried again. */
   retry?: number;
   agentName?: string;
@@ -68,6 +88,7 @@ export class Client {
   private liveness?: Liveness;
   private search?: Search;
   private cancelTimer?: () => void;
+  private cancelKeepAlive?: () => void;
   private cancelGiveUp?: () => void;
   /** Grows whenever an offer that is still being made becomes useless. */
   private generation = 0;
@@ -75,6 +96,9 @@ export class Client {
   private sdp?: string;
   private visitor?: string;
   private lastAnswer?: string;
+  private applied?: Promise<void>;
+  /** An OK waits for its ACK. */
+  private unconfirmed = false;
   private iceDeadline?: number;
   private iceFailedAt = -Infinity;
   private wantFrames = false;
@@ -85,7 +109,7 @@ export class Client {
 
   constructor(
     private readonly platform: Platform,
-    private readonly balancer: string,
+    private readonly balancers: Balancers,
     readonly call: Call,
     private readonly events: ClientEvents,
   ) {}
@@ -103,9 +127,14 @@ export class Client {
     return this.state === "ended" || this.state === "error";
   }
 
+  /** Audio and digits reach the far end. */
+  private get audible(): boolean {
+    return this.state === "connected" || (this.state === "ringing" && this.earlyMedia && !this.call.legacy);
+  }
+
   /** Where the call may be served. */
   private get candidates(): (string | undefined)[] {
-    return [this.call.backup, this.call.proxy, this.balancer];
+    return [this.call.backup, this.call.proxy, this.balancers.socket];
   }
 
   /** Places the call, or resumes a call that has a token. */
@@ -114,7 +143,7 @@ export class Client {
     else this.dial();
   }
 
-  hangUp(): void {
+  hangUp(outcome: Outcome = "ended"): void {
     if (this.over) return;
     const end = (link?: Link) => link?.send("EndCall", { call: this.call.id, code: 200 });
     end(this.search?.outstanding);
@@ -124,12 +153,19 @@ export class Client {
     } else if (this.call.proxy) {
       end(this.link);
     }
-    this.finish("ended");
+    this.finish(outcome);
+  }
+
+  /** Lets go of the call without ending it, because the page is going away. */
+  suspend(): void {
+    this.search?.outstanding?.close(PAGE_HIDDEN);
+    this.link?.close(PAGE_HIDDEN);
+    this.finish("moved");
   }
 
   /** Returns false if the line cannot be sent now. */
   sendText(id: string, text: string, lang: string): boolean {
-    const seq = this.state === "connected" && this.link?.send("Text", { call: this.call.id, id, lang }, escape(text));
+    const seq = this.state === "connected" && !this.unconfirmed && this.link?.send("Text", { call: this.call.id, id, lang }, escape(text));
     if (!seq) return false;
     this.texts.set(seq, id);
     // Text has no reply, and a socket can be dead while media flows.
@@ -138,11 +174,11 @@ export class Client {
   }
 
   sendDigit(digit: string): boolean {
-    return this.state === "connected" && !!this.link?.send("DTMF", { call: this.call.id, digit, ms: DTMF_MS });
+    return this.audible && !!this.link?.send("DTMF", { call: this.call.id, digit, ms: DTMF_MS });
   }
 
   sendFrame(base64: string, ts: number): void {
-    if (this.state !== "connected" || !this.link || this.link.backlog > MAX_BACKLOG) return;
+    if (!this.audible || !this.link || this.link.backlog > MAX_BACKLOG) return;
     this.link.send("Media", { call: this.call.id }, write("frame", { kind: "audio", pt: 0, ts }, base64));
   }
 
@@ -180,6 +216,7 @@ export class Client {
   private interrupt(): void {
     this.generation++;
     this.cancelTimer?.();
+    this.cancelKeepAlive?.();
     this.search?.stop();
     this.search = this.iceDeadline = this.lastAnswer = undefined;
   }
@@ -206,7 +243,8 @@ export class Client {
   }
 
   private ask(link: Link, ticket?: string): void {
-    const { id, group, agent, from, subject, video, frames, token } = this.call;
+    const { id, group, agent, from, subject, page, fields = [], legacy, video, frames, token } = this.call;
+    const details = field("page", page) + fields.map(({ name, value }) => write("field", { name }, escape(value))).join("");
     // A hang-up may resume the call before there is an offer, and "audio" would then mean frames.
     const media = frames ? "audio text" : !this.sdp ? "text" : video ? "audio video text" : "audio text";
     link.send(
@@ -215,40 +253,52 @@ export class Client {
       (agent ? field("agent", agent) : field("group", group)) +
         field("from", from) +
         field("subject", subject) +
+        (legacy || token ? "" : details) +
         field("media", media) +
         field("sdp", this.sdp),
     );
   }
 
-  private dial(): void {
+  private dial(balancerFailed = false): void {
     this.interrupt();
     this.call.id = this.platform.randomId();
     this.call.proxy = undefined;
     this.attempts++;
-    // The socket opens while the visitor decides about the microphone, and may close meanwhile.
-    let closed = false;
-    const early = new Link(this.platform, this.balancer, { message() {}, close: () => (closed = true) });
-    this.link = early;
-    this.prepare(this.events.visitor(), () => this.request(this.balancer, undefined, closed ? undefined : early));
+    const generation = this.generation;
+    void this.balancers.refresh(balancerFailed).then(() => {
+      if (generation !== this.generation) return;
+      // The socket opens while the visitor decides about the microphone, and may close meanwhile.
+      let early: Link | undefined;
+      this.prepare(this.events.visitor(), () => this.request(this.balancers.socket, DIAL_TIMEOUT, undefined, early));
+      if (!this.over) this.link = early = new Link(this.platform, this.balancers.socket, { message() {}, close: () => (early = undefined) });
+    });
     this.enter("connecting");
   }
 
-  private request(uri: string, ticket?: string, early?: Link): void {
+  private request(uri: string, openTimeout: number, ticket?: string, early?: Link): void {
+    let echo = 0;
     const events = {
       open: () => {
+        this.schedule(DIAL_TIMEOUT, events.close);
         this.ask(link, ticket);
         // Without an offer nothing comes until a phone rings; the echo shows that the proxy has the call.
-        if (!this.sdp) link.send("KeepAlive", {});
+        if (!this.sdp) echo = link.send("KeepAlive", {});
       },
       close: () => this.redial(),
       message: (message: Element) => {
-        if (message.name === "Redirect") {
-          if (this.call.proxy || !message.attrs.uri) return this.redial();
+        const { name, attrs } = message;
+        if (name === "Redirect") {
+          if (this.call.proxy || !attrs.uri) return this.redial();
           link.close();
-          this.request((this.call.proxy = message.attrs.uri), message.attrs.ticket);
-        } else if (message.name === "Error") {
-          this.refuse(message);
-        } else {
+          this.request((this.call.proxy = attrs.uri), (OPEN_TIMEOUT + 2 * link.handshake) * 2 ** (this.attempts - 1), attrs.ticket);
+        } else if (this.balancers.fallback && this.attempts < DIAL_ATTEMPTS && (attrs.code === "403" || attrs.code === "503")) {
+          // Another may have room, and only the script's own knows the node's own page.
+          this.redial(attrs.code === "503");
+        } else if (name === "Error") {
+          if (attrs.code !== "400" || this.call.legacy) return this.refuse(message);
+          this.call.legacy = true;
+          events.open();
+        } else if (name !== "KeepAlive" || Number(attrs.seq) === echo) {
           this.adopt(link, [message]);
         }
       },
@@ -256,16 +306,16 @@ export class Client {
     const link: Link = early ?? new Link(this.platform, uri, events);
     link.events = events;
     this.link = link;
-    this.schedule(DIAL_TIMEOUT, events.close);
+    this.schedule(openTimeout, events.close);
     if (link.isOpen) events.open();
   }
 
-  private redial(): void {
+  private redial(balancerFailed = !this.call.proxy): void {
     if (this.call.proxy) this.link?.send("EndCall", { call: this.call.id, code: 408 });
     if (this.attempts >= DIAL_ATTEMPTS) return this.finish("unreachable");
     this.interrupt();
     this.link?.close();
-    this.schedule(DIAL_PAUSE * this.attempts, () => this.dial());
+    this.schedule(DIAL_PAUSE * this.attempts, () => this.dial(balancerFailed));
     this.enter("connecting");
   }
 
@@ -288,6 +338,7 @@ export class Client {
       refused: (message) => (message.name === "EndCall" ? this.receive(message) : this.finish("ended")),
     });
     this.search = search;
+    void this.balancers.refresh().then(() => this.search === search && search.candidate(this.balancers.socket));
     this.prepare(undefined, () => search.start());
     this.enter("reconnecting");
   }
@@ -311,7 +362,7 @@ export class Client {
     const tick = () => {
       this.schedule(TICK, tick);
       if (liveness.awake >= (this.iceDeadline ?? Infinity)) this.wantFrames = true;
-      if (!liveness.tick(this.state === "connected")) this.recover();
+      if (!liveness.tick(this.state === "connected" && !this.call.textOnly)) this.recover();
       else if (this.wantFrames && !this.call.frames && this.call.token) this.resume();
     };
     this.schedule(TICK, tick);
@@ -332,7 +383,7 @@ export class Client {
     if (sdp && sdp !== this.lastAnswer) {
       if (!this.lastAnswer) this.iceDeadline = (this.liveness?.awake ?? 0) + ICE_TIMEOUT;
       this.lastAnswer = sdp;
-      this.events.answer(sdp);
+      this.applied = this.events.answer(sdp);
       this.events.changed();
     }
     this.call.token = attrs.token || this.call.token;
@@ -340,13 +391,15 @@ export class Client {
     switch (name) {
       case "Wait":
         this.earlyMedia = code === 183;
+        // A queue of the PBX, which may follow, tells no position.
+        if (code !== 182) this.queue = undefined;
         return this.enter(code === 182 ? "queued" : "ringing");
       case "Queue":
         this.queue = { position: Number(attrs.position), eta: attrs.eta ? Number(attrs.eta) : undefined };
         return this.enter("queued");
       case "OK":
-        this.link?.send("ACK", { call: this.call.id });
-        this.agentName = attrs.agent || this.agentName;
+        this.confirm();
+        this.agentName = attrs.agent || undefined;
         return this.enter("connected");
       case "Media": {
         const frame = child(message, "frame");
@@ -356,9 +409,12 @@ export class Client {
       }
       case "KeepAlive":
         this.echoed = Number(attrs.seq);
+        // In a hidden tab without WebRTC, Chromium runs chained timers once a minute. This one is not chained.
+        this.cancelKeepAlive?.();
+        this.cancelKeepAlive = this.platform.after(BACKGROUND_KEEP_ALIVE, () => this.link?.send("KeepAlive", {}));
         return;
       case "Text":
-        return this.events.text(message.text);
+        return this.events.text(message.text, attrs.id);
       case "DTMF":
         return this.events.dtmf(attrs.digit ?? "");
       case "Error": {
@@ -375,8 +431,21 @@ export class Client {
     }
   }
 
+  /** The proxy sends the agent's first key frame at the ACK, and a browser discards video until it has the answer. */
+  private confirm(): void {
+    const { link, applied } = this;
+    const ack = () => {
+      this.unconfirmed = false;
+      link?.send("ACK", { call: this.call.id });
+    };
+    if (!this.call.video || !applied) return ack();
+    this.unconfirmed = true;
+    void applied.then(ack).then(() => this.events.changed());
+  }
+
   private refuse({ name, attrs }: Element): void {
     const known: Record<string, Outcome | undefined> = refusals;
+    this.reason = attrs.reason;
     this.retry = Number(attrs.retry) || undefined;
     this.finish(name === "Busy" ? "busy" : (known[Number(attrs.code)] ?? "failed"));
   }

@@ -43,6 +43,14 @@ export class Devices {
   }
 }
 
+/** Names what keeps this page from using any microphone. */
+export function pageProblem(): "insecure" | "unsupported" | "micPolicy" | undefined {
+  if (!isSecureContext) return "insecure";
+  if (!navigator.mediaDevices || !window.AudioContext) return "unsupported";
+  const { featurePolicy, permissionsPolicy = featurePolicy } = document as unknown as Record<string, { allowsFeature(name: string): boolean }>;
+  return permissionsPolicy?.allowsFeature("microphone") === false ? "micPolicy" : undefined;
+}
+
 /** Names the words for an error of getUserMedia. */
 export function microphoneProblem(error: unknown): "micRefused" | "micMissing" | "micBusy" {
   const name = (error as Partial<Error>).name ?? "";

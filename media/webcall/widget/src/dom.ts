@@ -16,6 +16,10 @@ const icons = {
   devices: "M3 7h10m5 0h3M3 17h3m5 0h10M13 7a2.5 2.5 0 1 0 0-.01M6 17a2.5 2.5 0 1 0 0-.01",
   send: "M12 19V5M6 11l6-6 6 6",
   close: "M6 6l12 12M18 6L6 18",
+  minimize: "M6 12h12",
+  expand: "M14 5h5v5M10 19H5v-5",
+  check: "M5 12l5 5 9-10",
+  mail: "M5 5h14a2 2 0 0 1 2 2v10a2 2 0 0 1-2 2H5a2 2 0 0 1-2-2V7a2 2 0 0 1 2-2zM3 8l9 6 9-6",
   person: "M8 8a4 4 0 1 0 0-.01M5 20a7 5 0 0 1 14 0",
   alert: "M3 12a9 9 0 1 0 0-.01M12 7.5v5M12 16v.01",
 };
@@ -58,13 +62,45 @@ export function setIcon(parent: Element, name: Icon): void {
   if (path) set(path, "d", icons[name]);
 }
 
-export function adopt(root: Document | ShadowRoot, css: string): void {
+export function button(action: string, label: string, image: Icon, click: () => void): HTMLButtonElement {
+  const element = h("button", { type: "button", "data-action": action, title: label }, h("i", {}, icon(image)), h("span", {}, label));
+  // The second half of a double click would land on the control that took this one's place.
+  element.onclick = (event) => (event.detail < 2 || !/call|start|hangup|give-up/.test(action)) && click();
+  return element;
+}
+
+export function relabel(element: HTMLButtonElement, label: string, image: Icon): void {
+  set(element, "title", label);
+  setText(element.children[1] as Element, label);
+  setIcon(element, image);
+}
+
+export const setCount = (badge: Element, count: number) => set(badge, "data-count", count > 9 ? "9+" : String(count));
+
+/** Opens in another tab, so that the call goes on. */
+export const link = (href: string, text: string) => h("a", { href, target: "_blank", rel: "noopener noreferrer" }, text);
+
+/** Returns red, green and blue of a CSS colour. */
+export function parseColor(color: string): number[] | undefined {
+  const context = h("canvas").getContext("2d");
+  if (!context) return undefined;
+  context.fillStyle = "transparent";
+  context.fillStyle = color;
+  // Pixels are the last resort, since browsers falsify them against fingerprinting.
+  const hex = /^#(..)(..)(..)$/.exec(context.fillStyle);
+  if (hex) return hex.slice(1).map((digits) => parseInt(digits, 16));
+  context.fillRect(0, 0, 1, 1);
+  const pixel = [...context.getImageData(0, 0, 1, 1).data];
+  return pixel.pop() ? pixel : undefined;
+}
+
+export function adopt(root: ShadowRoot, css: string): void {
   try {
     const sheet = new CSSStyleSheet();
     sheet.replaceSync(css);
-    root.adoptedStyleSheets = [...root.adoptedStyleSheets, sheet];
+    root.adoptedStyleSheets = [sheet];
   } catch {
     // Safari before 16.4 has no constructable style sheets.
-    (root instanceof Document ? root.head : root).append(h("style", {}, css));
+    root.append(h("style", {}, css));
   }
 }

@@ -39,7 +39,8 @@ export class FrameAudio {
     this.source.connect(this.input);
   }
 
-  play(base64: string): void {
-    this.buffer.write(base64);
+  /** Returns the frame's peak. */
+  play(base64: string): number {
+    return this.buffer.write(base64);
   }
 }

@@ -4,7 +4,7 @@ import { type Attributes, type Element, parse, write } from "./xml";
 
 export interface Socket {
   send(data: string): void;
-  close(): void;
+  close(code?: number): void;
   readonly bufferedAmount: number;
 }
 
@@ -14,11 +14,15 @@ export interface SocketEvents {
   close(): void;
 }
 
-/** What the client needs from the browser. Times are in ms; no callback runs before its function returns. */
-export interface Platform {
+/** Times are in ms; no callback runs before its function returns. */
+export interface Clock {
   now(): number;
   /** Returns a function that cancels the timer. */
   after(ms: number, run: () => void): () => void;
+}
+
+/** What the client needs from the browser. */
+export interface Platform extends Clock {
   connect(uri: string, events: SocketEvents): Socket;
   randomId(): string;
 }
@@ -74,9 +78,9 @@ export class Link {
   }
 
   /** No event follows. */
-  close(): void {
+  close(code?: number): void {
     this.closed = true;
     this.isOpen = false;
-    this.socket.close();
+    this.socket.close(code);
   }
 }

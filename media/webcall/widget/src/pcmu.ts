@@ -54,14 +54,21 @@ export class JitterBuffer {
 
   constructor(private readonly rate: number) {}
 
-  write(base64: string): void {
+  /** Returns the frame's peak. */
+  write(base64: string): number {
+    let peak = 0;
     try {
-      for (const byte of atob(base64)) this.samples.push(decode(byte.charCodeAt(0)));
+      for (const byte of atob(base64)) {
+        const sample = decode(byte.charCodeAt(0));
+        this.samples.push(sample);
+        peak = Math.max(peak, sample);
+      }
     } catch {
       // A malformed frame is a lost frame.
     }
     if (this.samples.length > LIMIT) this.samples = this.samples.slice(-TARGET);
     if (this.samples.length >= TARGET) this.playing = true;
+    return peak;
   }
 
   read(out: Float32Array): void {

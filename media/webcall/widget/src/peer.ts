@@ -1,5 +1,7 @@
 // One RTCPeerConnection to an ICE-lite proxy, which only ever answers.
 
+import { warn } from "./browser";
+import type { Kind } from "./devices";
 import { TICK } from "./liveness";
 
 export interface PeerEvents {
@@ -9,18 +11,22 @@ export interface PeerEvents {
   failed(): void;
   /** More RTP has arrived. */
   media(): void;
+  /** More audio has arrived, with a peak from 0 to 1. */
+  audio(level: number): void;
 }
 
 export class Peer {
   private readonly pc: RTCPeerConnection;
   private readonly senders = new Map<string, RTCRtpSender>();
   private answers = Promise.resolve();
-  private bytes = 0;
+  /** Bytes received, by the id of the stream's report. */
+  private readonly bytes = new Map<string, number>();
   private retired = false;
 
   constructor(
     iceServers: RTCIceServer[],
-    tracks: MediaStreamTrack[],
+    /** A kind stands for a track that replace will bring. */
+    tracks: (MediaStreamTrack | Kind)[],
     private readonly events: PeerEvents,
   ) {
     const pc = new RTCPeerConnection({ bundlePolicy: "max-bundle", rtcpMuxPolicy: "require" });
@@ -30,8 +36,11 @@ export class Peer {
       // Most calls connect without STUN or TURN, so a malformed server is not fatal.
     }
     this.pc = pc;
-    const stream = new MediaStream(tracks);
-    for (const track of tracks) this.senders.set(track.kind, pc.addTrack(track, stream));
+    const stream = new MediaStream();
+    for (const track of tracks) {
+      if (typeof track === "string") this.senders.set(track, pc.addTransceiver(track, { streams: [stream] }).sender);
+      else this.senders.set(track.kind, pc.addTrack(track, stream));
+    }
     pc.ontrack = ({ track }) => events.track(track);
     pc.oniceconnectionstatechange = pc.onconnectionstatechange = () => {
       if (this.retired) return;
@@ -49,7 +58,7 @@ export class Peer {
     return offer.sdp;
   }
 
-  answer(sdp: string): void {
+  answer(sdp: string): Promise<void> {
     this.answers = this.answers
       .then(async () => {
         // A further answer needs a local offer, which the proxy need not see.
@@ -57,9 +66,10 @@ export class Peer {
         await this.pc.setRemoteDescription({ type: "answer", sdp });
       })
       .catch((error: unknown) => {
-        if (!this.retired) console.warn("bellwether-call: apply the answer:", error);
+        if (!this.retired) warn("apply the answer:", error);
         this.fail();
       });
+    return this.answers;
   }
 
   async replace(track: MediaStreamTrack): Promise<void> {
@@ -85,13 +95,14 @@ export class Peer {
   private async poll(): Promise<void> {
     while (!this.retired) {
       const pause = new Promise((resolve) => setTimeout(resolve, TICK));
-      let bytes = 0;
       const stats = await this.pc.getStats().catch(() => undefined);
-      stats?.forEach((report: RTCInboundRtpStreamStats) => {
-        if (report.type === "inbound-rtp") bytes += report.bytesReceived ?? 0;
+      // Audio whose level the browser does not report counts as loud.
+      stats?.forEach(({ type, id, kind, bytesReceived, audioLevel = 1 }: RTCInboundRtpStreamStats) => {
+        if (type !== "inbound-rtp" || !bytesReceived || bytesReceived === this.bytes.get(id) || this.retired) return;
+        this.bytes.set(id, bytesReceived);
+        this.events.media();
+        if (kind === "audio") this.events.audio(audioLevel);
       });
-      if (bytes !== this.bytes && !this.retired) this.events.media();
-      this.bytes = bytes;
       await pause;
     }
   }

@@ -1,31 +1,39 @@
 // Joins the client, the devices and the media of one call.
 
-import { browser, get, iceServers } from "./browser";
+import type { Mode, Options, Phrase } from "./api";
+import { browser, visitorToken, warn } from "./browser";
 import { Client } from "./client";
-import { Devices, type Kind, microphoneProblem } from "./devices";
+import { Devices, type Kind, microphoneProblem, pageProblem } from "./devices";
 import { FrameAudio } from "./frames";
 import { Peer } from "./peer";
-import { ringback } from "./ringback";
+import type { Service } from "./service";
+import { Silence } from "./silence";
 import { type Line, save, type Saved } from "./store";
-import type { Phrase } from "./strings";
+import { playTone, type Tone } from "./tones";
 
 const MAX_LINES = 200;
-
-export interface Settings {
-  /** The script's URL without its file name. */
-  base: string;
-  processing: boolean;
-  visitor?: string;
-  visitorUrl?: string;
-}
+/** Fewer than a proxy takes at once. */
+const MAX_PENDING = 20;
+const TICK = 250;
+const LONG_RINGING = 10_000;
+/** After a reload the proxy waits only briefly, so the call resumes while the browser still asks for the microphone. */
+const PROMPT_PATIENCE = 1000;
 
 export interface Output {
   readonly audio: HTMLAudioElement;
   readonly remoteVideo: HTMLVideoElement;
   readonly selfVideo: HTMLVideoElement;
-  render(): void;
+  readonly lang: string;
   received(line: Line): void;
+}
+
+export interface PhoneEvents {
+  changed(): void;
+  /** Time has passed. */
+  tick(): void;
   dtmf(digit: string): void;
+  answered(): void;
+  ended(): void;
 }
 
 /** Plays one track in an element. */
@@ -36,52 +44,102 @@ function attach(element: HTMLMediaElement, track?: MediaStreamTrack): void {
 export class Phone {
   readonly client: Client;
   readonly devices: Devices;
-  /** Why the call could not begin. */
-  problem?: Phrase;
-  /** What is amiss in a call that goes on. */
-  notice?: Phrase;
-  soundBlocked = false;
   ended?: number;
 
-  private ready?: Promise<[RTCIceServer[], void]>;
+  private notice?: Phrase;
+  private soundBlocked = false;
+  private readonly began = browser.now();
+  private readonly silence = new Silence(() => browser.now());
+  private readonly timer: number;
+  private ready?: Promise<unknown>;
   private offers = 0;
   private context?: AudioContext;
   private peer?: Peer;
   /** Carries the sound until the next peer has an answer. */
   private oldPeer?: Peer;
   private frames?: FrameAudio;
-  private stopRingback?: () => void;
+  private tone?: Tone;
+  private stopTone?: () => void;
 
   constructor(
-    private readonly settings: Settings,
+    private readonly service: Service,
+    options: Options,
     readonly saved: Saved,
     private readonly output: Output,
+    private readonly events: PhoneEvents,
   ) {
-    this.devices = new Devices(settings.processing, (kind) => void this.choose(kind));
-    this.client = new Client(browser, `${settings.base.replace(/^http/, "ws")}ws`, saved.call, {
+    this.devices = new Devices(options.processing !== false, (kind) => void this.choose(kind));
+    this.client = new Client(browser, service, saved.call, {
       offer: () => this.offer(),
-      visitor: async () => (settings.visitorUrl ? get(settings.visitorUrl, 5000) : settings.visitor),
+      visitor: () => visitorToken(options),
       answer: (sdp) => {
         this.oldPeer?.close();
         this.oldPeer = undefined;
-        this.peer?.answer(sdp);
+        return this.peer?.answer(sdp);
       },
-      frame: (base64) => this.frames?.play(base64),
-      text: (text) => {
-        output.received(this.add({ id: browser.randomId(), from: "agent", text }));
+      frame: (base64) => this.heard(this.frames?.play(base64) ?? 0),
+      text: (text, id = browser.randomId()) => {
+        // The proxy repeats its last lines after a resume.
+        if (saved.chat.some((line) => line.id === id)) return;
+        output.received(this.add({ id, from: "agent", text }));
         this.changed();
       },
       undelivered: (id) => {
         for (const line of saved.chat) if (line.id === id) line.undelivered = true;
         this.changed();
       },
-      dtmf: (digit) => output.dtmf(digit),
+      dtmf: (digit) => events.dtmf(digit),
       changed: () => this.changed(),
     });
+    let ticks = 0;
+    this.timer = window.setInterval(() => {
+      if (++ticks % 20 === 0) this.persist();
+      this.applyTone();
+      events.tick();
+    }, TICK);
   }
 
-  persist(): void {
-    if (this.saved.call.token && !this.client.over) save(this.settings.base, this.saved);
+  get mode(): Mode {
+    const { textOnly, video } = this.saved.call;
+    return textOnly ? "chat" : video ? "video" : "audio";
+  }
+
+  /** The time since the answer, in ms. */
+  get duration(): number {
+    return Math.max(0, (this.ended ?? Date.now()) - (this.saved.started ?? Infinity));
+  }
+
+  /** A person has answered. A queue of the PBX may answer first, but has only a number and writes no line. */
+  get attended(): boolean {
+    const { started, chat, call } = this.saved;
+    return !!started && (chat.some((line) => line.from === "agent") || (!call.textOnly && /\p{L}/u.test(this.client.agentName ?? "")));
+  }
+
+  get keptWaiting(): boolean {
+    return !this.attended && (this.client.state === "queued" || browser.now() - this.began >= LONG_RINGING);
+  }
+
+  /** What is amiss in a call that goes on. */
+  get advice(): Phrase | undefined {
+    const { audio, video } = this.devices.tracks;
+    if (!this.ready) return undefined;
+    if (!audio) return "allowMic";
+    if (this.soundBlocked) return "soundBlocked";
+    if (this.silence.noAudio) return "noAudio";
+    if (this.saved.minimized) return undefined;
+    return this.notice ?? (video && this.client.noFarVideo && !this.client.held ? "noFarVideo" : undefined);
+  }
+
+  /** Stores the call for the tab's next page, and lets go of it. No event follows. */
+  suspend(): void {
+    this.persist();
+    this.release();
+    this.client.suspend();
+  }
+
+  minimize(minimized: boolean): void {
+    this.saved.minimized = minimized;
+    this.changed();
   }
 
   toggle(what: "muted" | "cameraOff"): void {
@@ -89,10 +147,10 @@ export class Phone {
     this.changed();
   }
 
-  say(text: string, lang: string): boolean {
-    const id = browser.randomId();
-    if (!this.client.sendText(id, text, lang)) return false;
-    this.add({ id, from: "visitor", text });
+  /** Sends a line as soon as the call is connected. Returns false if too many wait. */
+  say(text: string): boolean {
+    if (this.ended || this.saved.chat.filter((line) => line.pending).length >= MAX_PENDING) return false;
+    this.add({ id: browser.randomId(), from: "visitor", text, pending: true });
     this.changed();
     return true;
   }
@@ -104,10 +162,7 @@ export class Phone {
         await this.output.audio.setSinkId(id ?? "");
       } else {
         await this.devices.open([kind], { [kind]: id });
-        this.applyMute();
-        const track = this.devices.tracks[kind];
-        if (track && kind === "audio") this.frames?.capture(track);
-        if (track) await this.peer?.replace(track);
+        await this.capture(kind);
       }
       this.saved.deviceIds[kind] = id;
       this.notice = undefined;
@@ -121,7 +176,7 @@ export class Phone {
   play(): void {
     const blocked = (value: boolean) => {
       this.soundBlocked = value;
-      this.output.render();
+      this.events.changed();
     };
     void this.context?.resume().catch(() => undefined);
     this.output.audio.play().then(
@@ -131,6 +186,18 @@ export class Phone {
     if (this.frames) setTimeout(() => this.context?.state === "suspended" && blocked(true), 1000);
   }
 
+  private persist(): void {
+    if (this.saved.call.token && !this.client.over) save(this.service.home, this.saved);
+  }
+
+  /** Sends what an open device captures. */
+  private async capture(kind: Kind): Promise<void> {
+    this.applyMute();
+    const track = this.devices.tracks[kind];
+    if (track && kind === "audio") this.frames?.capture(track);
+    if (track) await this.peer?.replace(track);
+  }
+
   private add(line: Line): Line {
     if (this.saved.chat.push(line) > MAX_LINES) this.saved.chat.shift();
     return line;
@@ -138,9 +205,9 @@ export class Phone {
 
   private async openDevices(): Promise<void> {
     const { call, deviceIds } = this.saved;
-    if (!isSecureContext) this.problem = "insecure";
-    else if (!navigator.mediaDevices || !window.AudioContext) this.problem = "unsupported";
-    if (this.problem) throw new Error(this.problem);
+    const problem = pageProblem();
+    if (problem === "micPolicy") warn('the page needs Permissions-Policy: microphone=(self), and an iframe allow="microphone"');
+    if (problem) return this.client.hangUp(problem);
     if (!window.RTCPeerConnection) call.frames = true;
     const video = call.video && !call.frames;
     const opened = this.devices.open(video ? ["audio", "video"] : ["audio"], deviceIds);
@@ -152,27 +219,40 @@ export class Phone {
         if (video) this.notice = "noCamera";
         call.video = false;
       });
+      await this.capture("audio");
+      await this.capture("video");
     } catch (error) {
-      if (!this.client.over) this.problem = microphoneProblem(error);
-      throw error;
+      return this.client.hangUp(microphoneProblem(error));
     }
+    if (this.soundBlocked) this.play();
     if (deviceIds.speaker) void this.choose("speaker", deviceIds.speaker);
     this.changed();
   }
 
+  private prepare(): Promise<unknown> {
+    const opened = this.openDevices();
+    if (!this.saved.call.token) return opened;
+    return Promise.all([this.service.refresh(), Promise.race([opened, new Promise((resolve) => setTimeout(resolve, PROMPT_PATIENCE))])]);
+  }
+
   private async offer(): Promise<string | undefined> {
+    const { call } = this.saved;
+    const absence = !call.token && !this.ready && this.service.absence(this.mode);
+    if (absence) this.client.hangUp(absence);
+    if (absence || call.textOnly) return undefined;
     const turn = ++this.offers;
     this.peer?.retire();
     if (this.oldPeer) this.peer?.close();
     else this.oldPeer = this.peer;
     this.peer = undefined;
-    const [servers] = await (this.ready ??= Promise.all([iceServers(this.settings.base), this.openDevices()]));
+    await (this.ready ??= this.prepare());
     if (turn !== this.offers || this.client.over) return undefined;
-    if (this.saved.call.frames) {
+    if (call.frames) {
       this.startFrames();
       return undefined;
     }
-    this.peer = new Peer(servers, [this.devices.tracks.audio, this.devices.tracks.video].filter((track) => !!track), {
+    const { audio = "audio", video = "video" } = this.devices.tracks;
+    this.peer = new Peer(this.service.config.ice_servers ?? [], call.video ? [audio, video] : [audio], {
       track: (track) => {
         attach(track.kind === "audio" ? this.output.audio : this.output.remoteVideo, track);
         this.play();
@@ -180,19 +260,20 @@ export class Phone {
       connected: () => this.client.iceConnected(),
       failed: () => this.client.iceFailed(),
       media: () => this.client.mediaArrived(),
+      audio: (level) => this.heard(level),
     });
     return this.peer.offer();
   }
 
   private startFrames(): void {
     const { tracks } = this.devices;
-    if (this.frames || !this.context || !tracks.audio) return;
+    if (this.frames || !this.context) return;
     this.oldPeer?.close();
     if (this.saved.call.video) this.notice = "audioOnly";
     tracks.video?.stop();
     delete tracks.video;
     this.frames = new FrameAudio(this.context, (base64, ts) => this.client.sendFrame(base64, ts));
-    this.frames.capture(tracks.audio);
+    if (tracks.audio) this.frames.capture(tracks.audio);
     this.output.audio.srcObject = this.frames.stream;
     attach(this.output.remoteVideo);
     this.play();
@@ -205,26 +286,52 @@ export class Phone {
     if (video) video.enabled = !this.saved.cameraOff;
   }
 
+  private heard(level: number): void {
+    this.silence.audio(level);
+    this.applyTone();
+  }
+
+  private applyTone(): void {
+    const { tone } = this.silence;
+    if (tone === this.tone || !this.context) return;
+    this.stopTone?.();
+    this.tone = tone;
+    this.stopTone = tone && playTone(this.context, tone);
+  }
+
+  private answered(): void {
+    const { legacy, fields = [] } = this.saved.call;
+    this.saved.started = Date.now();
+    const text = fields.map(({ name, value }) => `${name}: ${value}`).join("\n");
+    if (legacy && text) this.saved.chat.unshift({ id: browser.randomId(), from: "visitor", text, pending: true });
+    this.events.answered();
+  }
+
   private changed(): void {
-    const { client, output } = this;
+    const { client, output, saved } = this;
     if (this.ended) return;
-    if (client.state === "connected") this.saved.started ??= Date.now();
-    if (client.state === "ringing" && !client.earlyMedia && this.context) {
-      this.stopRingback ??= ringback(this.context);
-    } else {
-      this.stopRingback?.();
-      this.stopRingback = undefined;
+    if (client.state === "connected" && !saved.started) this.answered();
+    for (const line of saved.chat) {
+      if (line.pending && client.over) line.undelivered = true;
+      line.pending &&= !client.sendText(line.id, line.text, output.lang);
     }
+    this.silence.enter(client.held ? "held" : client.state === "ringing" && client.earlyMedia ? "early" : client.state);
+    this.applyTone();
     this.applyMute();
     attach(output.selfVideo, this.devices.tracks.video);
-    if (client.over) this.release();
+    if (client.over) {
+      saved.minimized = false;
+      if (saved.call.token) save(this.service.home);
+      this.release();
+      this.events.ended();
+    }
     this.persist();
-    output.render();
+    this.events.changed();
   }
 
   private release(): void {
     this.ended = Date.now();
-    if (this.saved.call.token) save(this.settings.base);
+    clearInterval(this.timer);
     this.peer?.close();
     this.oldPeer?.close();
     this.devices.close();

@@ -63,7 +63,8 @@ export class Search {
     }
   }
 
-  private candidate(uri: string): Candidate | undefined {
+  /** Adds a candidate, unless it is known. */
+  candidate(uri: string): Candidate | undefined {
     let c = this.candidates.find((known) => known.uri === uri);
     if (!c && this.candidates.length < MAX_CANDIDATES) {
       this.candidates.push((c = { uri, failures: 0, due: 0 }));

@@ -1,6 +1,8 @@
-// Keeps a call in sessionStorage, so that the next page of the tab can resume the call.
+// Keeps a call and the entries of the forms in sessionStorage, for the next page of the tab.
 
 import type { Call } from "./client";
+import type { Values } from "./fields";
+import type { Target } from "./service";
 
 /** No proxy waits longer for a page. */
 const MAX_AGE = 90_000;
@@ -9,6 +11,8 @@ export interface Line {
   id: string;
   from: "agent" | "visitor";
   text: string;
+  /** Waits for the call to be connected. */
+  pending?: boolean;
   undelivered?: boolean;
 }
 
@@ -21,25 +25,54 @@ export interface Saved {
   started?: number;
   chat: Line[];
   unread: number;
+  minimized?: boolean;
 }
 
-const key = (base: string) => `bellwether-call ${base}`;
+export interface Draft {
+  values: Values;
+  /** The message form is open, and has entries. */
+  open?: boolean;
+  /** The id with which these values were sent, perhaps in vain. */
+  id?: string;
+  /** The call that nobody answered. */
+  call?: Target & { call?: string };
+}
 
-/** Forgets the stored call if saved is undefined. */
-export function save(base: string, saved?: Saved): void {
+function write(key: string, value?: object): void {
   try {
-    if (saved) sessionStorage.setItem(key(base), JSON.stringify({ ...saved, at: Date.now() }));
-    else sessionStorage.removeItem(key(base));
+    if (value) sessionStorage.setItem(key, JSON.stringify(value));
+    else sessionStorage.removeItem(key);
   } catch {
-    // Without storage a call works, but does not outlive the page.
+    // Without storage everything works, but does not outlive the page.
   }
 }
 
-export function load(base: string): Saved | undefined {
+function read<T>(key: string, valid: (value: T) => unknown): T | undefined {
   try {
-    const saved = JSON.parse(sessionStorage.getItem(key(base)) ?? "") as Saved & { at: number };
-    return saved.call.token && saved.deviceIds && Array.isArray(saved.chat) && Date.now() - saved.at < MAX_AGE ? saved : undefined;
+    const value = JSON.parse(sessionStorage.getItem(key) ?? "") as T;
+    return valid(value) ? value : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** Forgets the stored call if saved is undefined. */
+export function save(base: string, saved?: Saved): void {
+  write(`bellwether-call ${base}`, saved && { ...saved, at: Date.now() });
+}
+
+export function load(base: string): Saved | undefined {
+  return read<Saved & { at: number }>(
+    `bellwether-call ${base}`,
+    (saved) => saved.call.token && saved.deviceIds && Array.isArray(saved.chat) && Date.now() - saved.at < MAX_AGE,
+  );
+}
+
+/** Stores nothing for a visitor who has entered nothing. */
+export function saveDraft(key: string, draft: Draft): void {
+  write(`bellwether-draft ${key}`, Object.values(draft.values).some(Boolean) ? draft : undefined);
+}
+
+export function loadDraft(key: string): Draft {
+  return read<Draft>(`bellwether-draft ${key}`, ({ values }) => Object.values(values).every((value) => typeof value === "string")) ?? { values: {} };
 }

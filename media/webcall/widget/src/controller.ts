@@ -1,0 +1,235 @@
+// Leads the visitor from the button through the form to a call, or to a message.
+
+import type { Events, Field, Mode, Options, State, Visitor } from "./api";
+import { browser, pageUrl, visitorToken, warn } from "./browser";
+import { answers, entryProblem, short, toField } from "./fields";
+import { Phone } from "./phone";
+import { Service } from "./service";
+import { type Draft, load, loadDraft, type Saved, saveDraft } from "./store";
+import { View } from "./view";
+
+/** What the card shows when it shows no call. */
+export type Panel = "form" | "message" | "sent";
+
+export class Controller {
+  readonly service: Service;
+  readonly view: View;
+  readonly fields: Field[];
+  draft: Draft;
+  phone?: Phone;
+  panel?: Panel;
+  /** What the visitor has asked for last. */
+  mode: Mode = "audio";
+  delivery?: "sending" | "notSent";
+
+  private readonly draftKey: string;
+  /** The details of the last events, as JSON. */
+  private readonly reported: Record<string, string> = { state: '{"state":"idle"}' };
+
+  constructor(
+    private readonly host: HTMLElement,
+    readonly options: Options,
+    home: string,
+  ) {
+    const { agent, form = [] } = options;
+    const group = short(options.group) || "default";
+    this.fields = form.map(toField);
+    this.draftKey = `${home} ${agent ?? group}`;
+    this.draft = loadDraft(this.draftKey);
+    this.service = new Service(browser, home, agent ? { agent } : { group }, () => {
+      const { availability, opens } = this.service;
+      this.emitChange("availability", { availability, opens });
+      if (this.panel === "form" && this.service.absence(this.mode)) this.show("message");
+      else this.changed();
+    });
+    this.view = new View(host, this);
+    this.changed();
+  }
+
+  get state(): State {
+    return this.phone?.client.state ?? "idle";
+  }
+
+  get live(): boolean {
+    return !!this.phone && !this.phone.client.over;
+  }
+
+  /** A form that has entries stays, whichever balancer has answered last. */
+  get takesMessages(): boolean {
+    return !!(this.service.config.messages || this.draft.open);
+  }
+
+  /** The site's own fields are asked unless they were answered before the call. */
+  get messageFields(): Field[] {
+    const contact = ["name", "number"].map((name) => this.fields.find((field) => field.name === name) ?? { name });
+    const own = this.fields.filter((field) => !contact.includes(field) && (!this.draft.call || entryProblem(field, this.draft.values)));
+    return [...contact, ...own.filter((field) => !field.checkbox), { name: "text" }, ...own.filter((field) => field.checkbox)];
+  }
+
+  /** What the visitor has entered, over what the site has given. */
+  get values(): Draft["values"] {
+    return { name: short(this.options.name), subject: short(this.options.subject), ...this.draft.values };
+  }
+
+  set(visitor: Visitor): void {
+    for (const key of ["name", "subject", "visitor"] as const) {
+      if (key in visitor) this.options[key] = visitor[key];
+    }
+    this.changed();
+  }
+
+  enter(name: string, value: string): void {
+    this.draft.values[name] = value;
+    // With the old id, a changed message would be dropped as a repetition.
+    this.draft.id = undefined;
+    this.draft.open = this.panel === "message";
+    this.saveDraft();
+  }
+
+  begin(mode: Mode): void {
+    this.mode = mode;
+    if (!this.fields.length) return this.dial();
+    void this.service.refresh();
+    this.phone = undefined;
+    this.show("form");
+  }
+
+  dial(): void {
+    const { mode, values } = this;
+    const call = {
+      id: "",
+      ...this.service.target,
+      from: short(values.name),
+      subject: short(values.subject),
+      page: pageUrl(),
+      fields: answers(this.fields, values),
+      video: mode === "video",
+      textOnly: mode === "chat",
+      frames: mode !== "chat" && this.options.transport === "websocket",
+    };
+    this.emit("start", { mode });
+    this.start({ call, muted: false, cameraOff: false, deviceIds: {}, chat: [], unread: 0 });
+  }
+
+  /** Gives up a call that waits. */
+  openMessage(): void {
+    this.phone?.client.hangUp();
+    this.phone = undefined;
+    void this.service.refresh();
+    this.show("message");
+  }
+
+  close(): void {
+    this.phone = undefined;
+    this.show();
+  }
+
+  async sendMessage(): Promise<void> {
+    const { draft, values } = this;
+    if (this.delivery === "sending") return;
+    const id = (draft.id ??= browser.randomId());
+    draft.open = true;
+    this.saveDraft();
+    this.delivery = "sending";
+    this.changed();
+    const { status, body } = await this.service.leave({
+      id,
+      ...(draft.call ?? this.service.target),
+      name: short(values.name),
+      number: short(values.number),
+      text: values.text?.trim(),
+      subject: short(values.subject),
+      page: pageUrl(),
+      fields: answers(this.fields, { ...values, number: "" }),
+      visitor: await visitorToken(this.options),
+    });
+    const stored = status === 204;
+    this.delivery = stored ? undefined : "notSent";
+    if (!stored) warn("the message was not sent:", status || "no response", body);
+    else this.emit("message", { id });
+    if (stored && this.draft.id === id) this.draft = { values: {} };
+    this.saveDraft();
+    if (this.live) return;
+    // Also a visitor who has closed the card meanwhile learns the result.
+    if (stored) this.phone = undefined;
+    this.show(stored ? "sent" : "message");
+  }
+
+  /** Leaves the call to the next page of the tab. */
+  suspend(): void {
+    if (!this.live) return;
+    this.phone?.suspend();
+    this.phone = undefined;
+    this.view.render();
+  }
+
+  /** Takes up the call or the message of the tab's previous page. */
+  restore(): void {
+    const saved = load(this.service.home);
+    this.draft = loadDraft(this.draftKey);
+    // Of several widgets on a page, only the first resumes the stored call.
+    if (saved && !document.querySelector("bellwether-call:not([data-state=idle],[data-state=ended],[data-state=error])")) this.start(saved);
+    else if (this.draft.open && !this.live) this.show("message");
+    else this.changed();
+  }
+
+  private start(saved: Saved): void {
+    const phone: Phone = new Phone(this.service, this.options, saved, this.view.call, {
+      changed: () => this.changed(),
+      // A site that removes the widget must not leave the microphone open with no way to hang up.
+      tick: () => (this.host.isConnected || !document.body ? this.view.render() : phone.client.hangUp()),
+      dtmf: (digit) => this.emit("dtmf", { digit }),
+      answered: () => this.emit("answer", { agent: phone.client.agentName }),
+      ended: () => this.ended(phone),
+    });
+    this.phone = phone;
+    this.draft.call = undefined;
+    this.show();
+    phone.client.start();
+  }
+
+  private ended({ saved, client, duration, attended }: Phone): void {
+    const { outcome = "ended", reason } = client;
+    const { id, group, agent } = saved.call;
+    // A message would be refused for the same reason.
+    const misconfigured = outcome === "forbidden" || outcome === "unknown" || outcome === "unverified";
+    if (misconfigured) warn("the call is refused:", reason);
+    this.emit("end", { answered: !!saved.started, seconds: Math.round(duration / 1000), outcome });
+    if (attended || misconfigured || outcome === "moved") return;
+    const absent = outcome === "away" || outcome === "closed";
+    if (absent) this.phone = undefined;
+    if (absent || (this.takesMessages && outcome !== "ended")) this.panel = "message";
+    this.draft.call = { call: saved.call.proxy && id, ...(agent ? { agent } : { group }) };
+    const typed = [...saved.chat.filter((line) => line.from === "visitor").map((line) => line.text), this.view.call.chat.typed];
+    if (this.takesMessages && typed.join("")) this.enter("text", [this.draft.values.text, ...typed].filter(Boolean).join("\n"));
+  }
+
+  private show(panel?: Panel): void {
+    this.panel = panel;
+    if (panel !== "message" && this.delivery === "notSent") this.delivery = undefined;
+    const { text, number } = this.draft.values;
+    this.draft.open = panel === "message" && this.takesMessages && !!(this.draft.open || text || number);
+    this.saveDraft();
+    this.changed();
+  }
+
+  private saveDraft(): void {
+    saveDraft(this.draftKey, this.draft);
+  }
+
+  private changed(): void {
+    this.emitChange("state", { state: this.state });
+    this.view.render();
+  }
+
+  private emitChange<K extends keyof Events>(type: K, detail: Events[K]): void {
+    const json = JSON.stringify(detail);
+    if (this.reported[type] !== json) this.emit(type, detail);
+    this.reported[type] = json;
+  }
+
+  /** Listeners run after the change is complete, so they may use the API. */
+  private emit<K extends keyof Events>(type: K, detail: Events[K]): void {
+    queueMicrotask(() => this.host.dispatchEvent(new CustomEvent(`bellwether-${type}`, { detail, bubbles: true })));
+  }
+}
