@@ -50,6 +50,11 @@ func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 		plan += "; raft and store in " + dir + " are set aside"
 	}
 	a.printItem("Plan", plan)
+	if cfg.Standalone {
+		a.printItem("Keeps", "the call records and visitors' messages that this machine has")
+		a.printItem("Loses", "changes of groups and settings made after "+stamp(m.Made), "records and messages older than "+counted(cfg.CDR.KeepDays, "day")+" (cdr.keep_days)")
+		return
+	}
 	if id := backup.NewVoicemailWorker(b.State, node); id != "" {
 		a.printItem("Adds", "the voicemail worker "+id+" on "+node+", so that voicemail needs no other node")
 	}

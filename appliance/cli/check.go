@@ -53,6 +53,7 @@ type configSummary struct {
 	Workers     []workerSummary `json:"workers"`
 	Metrics     string          `json:"metrics"`
 	Log         string          `json:"log"`
+	Standalone  bool            `json:"standalone,omitempty"` // only web calls
 }
 
 type workerSummary struct {
@@ -62,7 +63,7 @@ type workerSummary struct {
 
 func summary(c *config.Config) configSummary {
 	s := configSummary{
-		File: c.File, OK: true, Node: c.Node.Name, Isolation: string(c.Node.Isolation), DataDir: c.Node.DataDir, AdminSocket: c.AdminSocket(),
+		File: c.File, OK: true, Standalone: c.Standalone, Node: c.Node.Name, Isolation: string(c.Node.Isolation), DataDir: c.Node.DataDir, AdminSocket: c.AdminSocket(),
 		Cluster: c.Cluster.Address.String(), Domain: c.SIP.Domain, Entries: []string{}, Workers: []workerSummary{},
 		Metrics: c.Metrics.Listen.String(), Log: strings.ToLower(c.Log.Level.String()) + " " + c.Log.Format,
 	}
@@ -95,6 +96,11 @@ func (a *app) printSummary(s configSummary) error {
 	t := newTable(a.out, "Node", s.Node+", isolation "+s.Isolation)
 	t.add("Data", s.DataDir)
 	t.add("Admin socket", s.AdminSocket)
+	if s.Standalone {
+		t.add("Mode", "web calls for an existing PBX")
+		t.add("Metrics", s.Metrics)
+		return t.end()
+	}
 	t.add("Cluster", s.Cluster+", controllers "+strings.Join(s.Controllers, " "))
 	t.add("Domain", s.Domain)
 	for e := range slices.Chunk(s.Entries, 3) {

@@ -56,6 +56,9 @@ func (a *app) clusterToken() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if cfg.Standalone {
+				return errors.New("this machine only takes web calls, and no node can join it; for failover, set up a cluster as docs/guides/webcall.md shows")
+			}
 			if _, err := os.Stat(filepath.Join(caDir(cfg), pki.CAKeyFile)); errors.Is(err, fs.ErrNotExist) {
 				return notFounder(cfg)
 			} else if err != nil {

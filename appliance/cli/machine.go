@@ -176,6 +176,9 @@ func (a *app) starter() string {
 	if a.packaged() {
 		return "systemctl start bellwether"
 	}
+	if cfg, err := config.Load(a.config); err == nil && cfg.Standalone {
+		return "bellwether webcall serve -c " + clean(a.config) + " --data-dir " + clean(cfg.Node.DataDir)
+	}
 	return "bellwether node -c " + clean(a.config)
 }
 

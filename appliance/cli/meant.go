@@ -13,7 +13,7 @@ var meant = map[string]string{
 	"call log":           aboutEndedCalls,
 	"history":            aboutEndedCalls,
 	"webcall agent":      "use bellwether webcall status for the agents, or bellwether webcall group to change them",
-	"webcall stop":       "press Ctrl+C where webcall serve runs; bellwether webcall hangup ends a call",
+	"webcall stop":       "press Ctrl+C where webcall serve runs, or use systemctl stop bellwether; bellwether webcall hangup ends a call",
 	"webcall group edit": aboutEditingGroups,
 	"webcall group set":  aboutEditingGroups,
 	"call hangup":        "only a web call can be ended, by bellwether webcall hangup",

@@ -112,7 +112,7 @@ func moveTo(cfg *config.Config, st *state.State) (backup.Move, error) {
 // printMove ends the plan of a restore or a recovery.
 func (a *app) printMove(cfg *config.Config, m backup.Move) {
 	names := memberNames(m.Members)
-	if !m.Moved() {
+	if !m.Moved() || cfg.Standalone {
 		a.others(cfg, names)
 		return
 	}

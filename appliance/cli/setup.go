@@ -39,6 +39,8 @@ func (a *app) setup() *cobra.Command {
 			"Two nodes need a witness for automatic failover: with one other node, also answer witness (NAME=ADDRESS or none).\n" +
 			"The witness itself answers cluster: witness, token and fingerprint.\n\n" +
 			"Or make it a PN that creates or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
+			"Or let it take web calls for an existing PBX (cluster: webcall). Its certificate is acme (with acme_directory), import, or\n" +
+			"proxy (with proxy_address); port, address, public_address and administrator are optional.\n\n" +
 			"With --answers nothing is asked, and a node that has started counts as confirmed. For a cluster the file may also\n" +
 			"set address (of a node that is added), administrator and certificate (built-in, none, or import with certificate_file\n" +
 			"and key_file); for a ring, address, public_address, certificate (none or import) and, when joining, tier (super or ordinary).",
@@ -46,7 +48,9 @@ func (a *app) setup() *cobra.Command {
 			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: new-ring\n  domain: example.org\n  END\n" +
-			"  bellwether setup --answers - <<END\n  cluster: join-ring\n  token: bwpn1-...\n  END",
+			"  bellwether setup --answers - <<END\n  cluster: join-ring\n  token: bwpn1-...\n  END\n" +
+			"  bellwether setup --answers - <<END\n  cluster: webcall\n  pbx: pbx.example.org\n  user: web\n  password: ...\n  agents: 1001 1002\n" +
+			"  site: www.example.org\n  public_name: call.example.org\n  certificate: acme\n  END",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case a.config != DefaultConfig:
@@ -107,6 +111,9 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 	if setup.IsRing(answers) {
 		return a.setUpPN(ctx, answers)
 	}
+	if setup.IsWebCall(answers) {
+		return a.setUpWebCalls(ctx, answers)
+	}
 	began, founder := time.Now(), false
 	cfg, err := setup.Job{File: a.config, Answers: answers, Trial: file == "", Say: a.progress, Certify: func(cfg *config.Config, token string) (err error) {
 		if founder = token == ""; founder {
@@ -147,7 +154,13 @@ func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain 
 	case file != "":
 		text, err = readUpTo(file, config.MaxSize)
 	case plain || !a.interactive() || strings.HasPrefix(os.Getenv("TERM"), "vt"): // as on serial lines
-		return wizard.Lines(script, func() (string, error) { return readLine(ctx, in) }, a.direct)
+		return wizard.Lines(script, func(secret bool) (string, error) {
+			if tty, ok := a.terminal(); ok && secret {
+				line, err := a.prompt(ctx, tty, "")
+				return strings.Join(line, ""), err
+			}
+			return readLine(ctx, in)
+		}, a.direct)
 	default:
 		return wizard.Screen("Bellwether "+a.hooks.Version+": first boot", script, screens.Options(ctx, os.Environ())...)
 	}

@@ -12,11 +12,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
+	"bellwether/tui/view"
 )
 
 func (a *app) status() *cobra.Command {
 	var watch bool
-	once := show(a, func(ctx context.Context, c *api.Client, _ []string) (api.Status, error) { return c.Status(ctx) }, a.printStatus)
+	once := a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
+		s, err := c.Status(ctx)
+		switch {
+		case err != nil:
+			return err
+		case a.json:
+			return a.print(s)
+		case view.Standalone(s):
+			return a.printStandaloneStatus(ctx, c, s)
+		}
+		return a.printStatus(s)
+	})
 	c := &cobra.Command{
 		Use: "status", Short: "Show the state of the cluster and its alarms", Args: exactly(),
 		Long: "Show the state of the cluster and its alarms, as seen by the node that answers. --watch runs until\n" +
@@ -91,6 +103,10 @@ func (a *app) printStatus(s api.Status) error {
 
 // head says how the cluster is as a whole.
 func head(w io.Writer, s api.Status) {
+	if view.Standalone(s) {
+		standaloneHead(w, s)
+		return
+	}
 	cluster := "not formed yet"
 	switch {
 	case s.Cluster != "" && s.Name != "":

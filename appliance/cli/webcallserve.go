@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,87 +13,155 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/lab/standalone"
 	"bellwether/controller/api"
+	"bellwether/cscf/report/cdr"
 )
 
 const sipPasswordVariable = "BELLWETHER_SIP_PASSWORD"
 
+// serveKeyFlags are the flags that are keys of the section webcall, with "-" for "_".
+var serveKeyFlags = []struct{ flag, usage string }{
+	{"server", "the PBX, as `HOST`[:PORT][;transport=tcp|tls] (default: call the agents' phones directly)"},
+	{"user", "the proxy's `USER` at the PBX (default webcall)"},
+	{"password", "the user's `PASSWORD`, which other users of this machine can see; better set " + sipPasswordVariable},
+	{"auth-user", "`NAME` for digest authentication (default: the user)"},
+	{"domain", "SIP `DOMAIN` of the user (default: the server's host)"},
+	{"sip-ca", "PEM `FILE` that the certificate of the PBX is checked against"},
+	{"sip-port", "`PORT` for SIP (default 7060)"},
+	{"address", "this machine's `ADDRESS` (default: the one from which the PBX is reached)"},
+	{"public-address", "the `ADDRESS` that browsers reach, behind a 1:1 NAT"},
+	{"port", "`PORT` for pages and their media, TCP and UDP (default 8080)"},
+	{"url", "the `URL` at which browsers reach that port, by a name or a reverse proxy"},
+}
+
 func (a *app) webcallServe() *cobra.Command {
-	o := standalone.Options{Group: api.NewAgentGroup("default"), WebCall: map[string]any{}}
-	var origins, proxies []string
-	ring := time.Duration(o.Group.RingSeconds) * time.Second
-	// The flags that are keys of the section webcall, with "-" for "_".
-	keys := []struct{ flag, usage string }{
-		{"server", "the PBX, as `HOST`[:PORT][;transport=tcp|tls] (default: call the agents' phones directly)"},
-		{"user", "the proxy's `USER` at the PBX (default webcall)"},
-		{"password", "the user's `PASSWORD`, which other users of this machine can see; better set " + sipPasswordVariable},
-		{"auth-user", "`NAME` for digest authentication (default: the user)"},
-		{"domain", "SIP `DOMAIN` of the user (default: the server's host)"},
-		{"sip-ca", "PEM `FILE` that the certificate of the PBX is checked against"},
-		{"sip-port", "`PORT` for SIP (default 7060)"},
-		{"address", "this machine's `ADDRESS` (default: the one from which the PBX is reached)"},
-		{"public-address", "the `ADDRESS` that browsers reach, behind a 1:1 NAT"},
-		{"port", "`PORT` for pages and their media, TCP and UDP (default 8080)"},
-		{"url", "the `URL` at which browsers reach that port, by a name or a reverse proxy"},
-	}
 	c := &cobra.Command{
 		Use: "serve", Short: "Take web calls for an existing PBX, on this machine alone", Args: exactly(),
 		Long: "Run one web-call proxy in front of an existing SIP system, until it is interrupted, and print the\n" +
-			"address of its page and the tag to embed. It needs no cluster and no configuration, and keeps nothing.\n" +
-			"With a password it registers. docs/guides/webcall.md has the rest.",
+			"address of its page and the tag to embed. With a password it registers.\n\n" +
+			"With --data-dir it keeps its settings, groups, call records and visitors' messages, and a later start\n" +
+			"needs no other flag. Otherwise it keeps nothing, and prints the messages. With -c it reads a\n" +
+			"configuration file, which the flags override. The flags of a group are for the group default.\n\n" +
+			"For a service that starts at boot, run bellwether setup. docs/guides/webcall-pbx.md has the rest.",
 		Example: "  bellwether webcall serve --server pbx.example.org --user web --agent 1001\n" +
-			"  bellwether webcall serve --agent sip:alice@192.0.2.7",
+			"  bellwether webcall serve --agent sip:alice@192.0.2.7\n" +
+			"  bellwether webcall serve -c webcall.yaml --data-dir /srv/webcall --agent 600",
 		SuggestFor: []string{"run", "start"},
-		RunE: func(c *cobra.Command, _ []string) (err error) {
-			if a.distant != nil {
-				return usagef("%s works on the machine itself, not by SSH", c.CommandPath())
-			}
-			for _, key := range keys {
-				if value := c.Flag(key.flag).Value.String(); value != "" {
-					o.WebCall[strings.ReplaceAll(key.flag, "-", "_")] = value
-				}
-			}
-			o.Group.RingSeconds = int(ring.Round(time.Second) / time.Second)
-			if len(origins) > 0 {
-				o.WebCall["origins"] = strings.Join(origins, " ")
-			}
-			if o.WebCall["trusted_proxies"], err = trustedProxies(proxies); err != nil {
-				return err
-			}
-			if err := completeServe(&o, os.Getenv(sipPasswordVariable), c.Flag("register").Value.String() == "true"); err != nil {
-				return err
-			}
-			if o.Binary, err = os.Executable(); err != nil {
-				return fmt.Errorf("find the program: %w", err)
-			}
-			ctx, out, log, end := a.attended(c.Context())
-			defer end()
-			o.Log, o.Ready = log, func(n standalone.Node) error {
-				return a.printServing(out, n, c.Flag("server").Value.String(), len(origins) > 0)
-			}
-			if err := standalone.Run(ctx, o); !errors.Is(err, context.Canceled) {
-				return err
-			}
-			return nil
-		},
 	}
+	groupFlags := serveGroupFlags(c)
+	c.RunE = func(c *cobra.Command, _ []string) error { return a.serveWebCalls(c, groupFlags()) }
 	f := c.Flags()
-	for _, key := range keys {
+	for _, key := range serveKeyFlags {
 		f.String(key.flag, "", key.usage)
 	}
-	f.StringSliceVar(&o.Group.Agents, "agent", nil, "SIP `URI` or extension of an agent; repeatable")
-	f.StringVar(&o.Group.Strategy, "strategy", o.Group.Strategy, "`NAME` of the strategy that picks an agent: "+strings.Join(api.Strategies(), ", "))
-	f.BoolVar(&o.Group.Presence, "presence", false, "call only agents whose presence at the PBX is open")
-	f.DurationVar(&ring, "ring", ring, "`TIME` that an agent rings before the next is tried")
+	f.String("data-dir", "", "`DIRECTORY` that keeps everything (default: node.data_dir of the file, or none)")
 	f.Bool("register", false, "register even without a password")
-	f.StringArrayVar(&origins, "origin", nil, "`ORIGIN` of a site that may embed the widget, such as https://www.example.org; repeatable")
-	f.StringSliceVar(&proxies, "trusted-proxy", nil, "`ADDRESS` or network of a reverse proxy on another machine; repeatable")
-	f.StringVar(&o.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for HTTPS")
-	f.StringVar(&o.Key, "tls-key", "", "PEM `FILE` with its key")
+	f.StringArray("origin", nil, "`ORIGIN` of a site that may embed the widget, such as https://www.example.org; repeatable")
+	f.StringSlice("trusted-proxy", nil, "`ADDRESS` or network of a reverse proxy on another machine; repeatable")
+	f.String("tls-certificate", "", "PEM `FILE` with the certificate chain for HTTPS")
+	f.String("tls-key", "", "PEM `FILE` with its key")
 	return c
+}
+
+// serveGroupFlags gives a command without flags those of a group. The result reads them.
+func serveGroupFlags(c *cobra.Command) func() standalone.GroupFlags {
+	options, f := agentGroupFlags(c), c.Flags()
+	var all []*pflag.Flag
+	f.VisitAll(func(flag *pflag.Flag) { all = append(all, flag) })
+	f.Lookup("strategy").Usage += ": " + strings.Join(api.Strategies(), ", ")
+	agents := f.StringSlice("agent", nil, "SIP `URI` or extension of an agent; repeatable")
+	apply := func(g api.AgentGroup, only map[string]string) (api.AgentGroup, error) {
+		for _, flag := range all {
+			_, flag.Changed = only[flag.Name]
+		}
+		return options(g)
+	}
+	return func() standalone.GroupFlags {
+		ring, _ := f.GetDuration("ring")
+		_ = f.Lookup("ring").Value.Set(ring.Round(time.Second).String()) // this command takes fractions
+		given := map[string]string{}
+		for _, flag := range all {
+			if flag.Changed {
+				given[flag.Name] = flag.Value.String()
+			}
+		}
+		return standalone.GroupFlags{Agents: *agents, Given: given, Apply: apply}
+	}
+}
+
+func (a *app) serveWebCalls(c *cobra.Command, group standalone.GroupFlags) (err error) {
+	if a.distant != nil {
+		return usagef("%s works on the machine itself, not by SSH", c.CommandPath())
+	}
+	o := standalone.Options{Group: group, Found: foundStandalone}
+	if c.Flags().Changed("config") { // the variable and the default name the file of a running node
+		o.File = a.config
+	}
+	if o.Keys, err = serveKeys(c.Flags()); err != nil {
+		return err
+	}
+	if _, err := group.Apply(api.AgentGroup{}, nil); err != nil { // before anything starts
+		return err
+	}
+	if o.Binary, err = os.Executable(); err != nil {
+		return fmt.Errorf("find the program: %w", err)
+	}
+	ctx, out, log, end := a.attended(c.Context())
+	defer end()
+	o.Dir, o.Log = o.Keys["node.data_dir"], log
+	o.Ready = func(n standalone.Node) error { return a.printAtOnce(out, n, servingText(n)) }
+	o.Message = func(m cdr.Missed) { _ = a.printAtOnce(out, m, visitorMessageText(m)) } // without a reader, ctx ends
+	err = standalone.Run(ctx, o)
+	if mistake, ok := errors.AsType[standalone.UsageError](err); ok {
+		return usagef("%v", mistake)
+	}
+	return err
+}
+
+// serveKeys returns the keys of the configuration that the flags and the environment set.
+func serveKeys(f *pflag.FlagSet) (keys map[string]string, err error) {
+	keys = map[string]string{}
+	text := func(flag string) string { return f.Lookup(flag).Value.String() }
+	for _, key := range serveKeyFlags {
+		if f.Changed(key.flag) {
+			keys["webcall."+strings.ReplaceAll(key.flag, "-", "_")] = text(key.flag)
+		}
+	}
+	if _, err := config.ParseSIPServer(text("server")); err != nil && text("server") != "" {
+		return nil, usagef("--server %q %v; write a host, such as pbx.example.org", text("server"), err)
+	}
+	if password := cmp.Or(text("password"), os.Getenv(sipPasswordVariable)); password != "" {
+		keys["webcall.password"] = password
+	}
+	if f.Changed("register") {
+		keys["webcall.register"] = strings.TrimPrefix(text("register"), "false") // a password still registers
+	}
+	if origins, _ := f.GetStringArray("origin"); f.Changed("origin") {
+		keys["webcall.origins"] = strings.Join(origins, " ")
+	}
+	if proxies, _ := f.GetStringSlice("trusted-proxy"); f.Changed("trusted-proxy") {
+		if keys["webcall.trusted_proxies"], err = trustedProxies(proxies); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case (text("tls-certificate") == "") != (text("tls-key") == ""):
+		return nil, usagef("--tls-certificate and --tls-key belong together; write both")
+	case f.Changed("data-dir") && text("data-dir") == "":
+		return nil, usagef("--data-dir is empty; name a directory, or leave the flag out to keep nothing")
+	case text("tls-key") != "":
+		keys["tls.acme_directory"], keys["webcall.tls"] = "", ""
+	}
+	for flag, key := range map[string]string{"sip-ca": "webcall.sip_ca", "tls-certificate": "tls.certificate", "tls-key": "tls.key", "data-dir": "node.data_dir"} {
+		if text(flag) != "" && err == nil {
+			keys[key], err = filepath.Abs(text(flag))
+		}
+	}
+	return keys, err
 }
 
 // trustedProxies returns webcall.trusted_proxies for this machine and some others.
@@ -111,72 +178,57 @@ func trustedProxies(others []string) (string, error) {
 	return all, nil
 }
 
-// completeServe fills in what follows from the flags.
-func completeServe(o *standalone.Options, password string, register bool) (err error) {
-	if len(o.Group.Agents) == 0 {
-		return usagef("no agent is named; write --agent sip:1001@pbx.example.org")
+// printAtOnce prints a text, or with --json a value on one line, before the command ends.
+func (a *app) printAtOnce(out io.Writer, value any, text string) error {
+	if a.json {
+		encoder := json.NewEncoder(out)
+		encoder.SetEscapeHTML(false)
+		return encoder.Encode(value)
 	}
-	if (o.Certificate == "") != (o.Key == "") {
-		return usagef("--tls-certificate and --tls-key belong together; write both")
-	}
-	if o.WebCall["password"] == nil && password != "" {
-		o.WebCall["password"] = password
-	}
-	server, _ := o.WebCall["server"].(string)
-	o.WebCall["register"] = register || server != "" && o.WebCall["password"] != nil
-	if server != "" {
-		s, err := config.ParseSIPServer(server)
-		if err != nil {
-			return usagef("--server %q %v; write a host, such as pbx.example.org", server, err)
-		}
-		domain, _ := o.WebCall["domain"].(string)
-		for i, agent := range o.Group.Agents {
-			if !strings.Contains(agent, "@") {
-				o.Group.Agents[i] = agent + "@" + cmp.Or(domain, s.URI().Host)
-			}
-		}
-	}
-	for _, agent := range o.Group.Agents {
-		if !strings.ContainsAny(agent, "@:") {
-			return usagef("the agent %q has no host; add --server, or write sip:USER@HOST", agent)
-		}
-	}
-	if ca, ok := o.WebCall["sip_ca"].(string); ok {
-		o.WebCall["sip_ca"], err = filepath.Abs(ca)
-	}
-	for _, file := range []*string{&o.Certificate, &o.Key} {
-		if *file != "" && err == nil {
-			*file, err = filepath.Abs(*file)
-		}
-	}
+	_, err := io.WriteString(out, text)
 	return err
 }
 
-func (a *app) printServing(out io.Writer, n standalone.Node, server string, origins bool) error {
-	if a.json {
-		encoder := json.NewEncoder(out) // at once, not when the command ends
-		encoder.SetEscapeHTML(false)
-		return encoder.Encode(n)
-	}
+func servingText(n standalone.Node) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Call from a browser:  %s\n", n.URL)
+	line := func(label, text string) { fmt.Fprintf(&b, "%-22s%s\n", label, clean(text)) }
+	config := " -c " + api.ShellQuote(n.Config)
+	line("Call from a browser:", n.URL)
 	if n.SelfSigned {
-		b.WriteString("                      Browsers warn of this certificate, and a site needs another: add --tls-certificate or --url.\n")
+		line("", "Browsers warn of this certificate, and a site needs another: add --tls-certificate or --url.")
 	}
-	fmt.Fprintf(&b, "Embed in a page:      %s\n", n.Snippet)
-	if !origins {
-		b.WriteString("                      Allow the page's site first, with --origin https://www.example.org\n")
+	line("Embed in a page:", n.Snippet)
+	if len(n.Settings.Origins) == 0 {
+		line("", "Allow the page's site first, with --origin https://www.example.org")
 	}
-	if n.Registration != "" {
-		fmt.Fprintf(&b, "At the PBX:           %s\n", n.Registration)
+	if server := n.Settings.Server.HostPort; server != "" {
+		line("At the PBX:", cmp.Or(n.Registration, "not registered; if "+server+" asks for a password, set "+sipPasswordVariable))
 	}
 	if n.Unanswered {
-		b.WriteString("                      Calls fail until it responds; check the host, port and transport of --server.\n")
+		line("", "Calls fail until it responds; check the host, port and transport of --server.")
 	}
-	if server != "" && n.Registration == "" {
-		fmt.Fprintf(&b, "At the PBX:           not registered; if %s asks for a password, set %s\n", server, sipPasswordVariable)
+	if n.Groups == 0 {
+		line("Add the first agent:", "bellwether webcall group add default --agent 1001"+config)
 	}
-	fmt.Fprintf(&b, "Watch the calls:      bellwether webcall status -c %s\nCtrl+C ends.\n", n.Config)
-	_, err := io.WriteString(out, b.String())
-	return err
+	line("Try everything:", "bellwether webcall check"+config)
+	line("Watch the calls:", "bellwether webcall status"+config)
+	if n.Temporary {
+		line("Nothing is kept:", "visitors' messages are printed here, and discarded with the call records")
+		line("", "at the end. --data-dir DIRECTORY keeps them.")
+	} else {
+		line("Settings and data:", filepath.Dir(n.Config))
+	}
+	return b.String() + "Ctrl+C ends.\n"
+}
+
+func visitorMessageText(m cdr.Missed) string {
+	text := fmt.Sprintf("Message for %s at %s\n", clean(cmp.Or(m.Agent, m.Group)), stamp(m.Time))
+	for _, f := range append([]cdr.Field{
+		{Name: "Name", Value: m.Name}, {Name: "Number", Value: m.Number}, {Name: "Subject", Value: m.Subject}, {Name: "Page", Value: m.Page}, {Name: "Text", Value: m.Text},
+	}, m.Fields...) {
+		for line := range strings.Lines(f.Value) {
+			text, f.Name = text+fmt.Sprintf("  %-8s %s\n", clean(f.Name), clean(strings.TrimSpace(line))), ""
+		}
+	}
+	return text
 }

@@ -72,6 +72,10 @@ type Config struct {
 	Voicemail Voicemail
 	PN        PN
 	Diameter  Diameter
+
+	// Standalone: the file has the section webcall, and none of cluster, sip and workers.
+	Standalone bool
+	Located    netip.Addr // by ServeAt
 }
 
 // sections returns the parts of the file that are each defined in one place. The

@@ -65,6 +65,7 @@ func defaults() *Config {
 
 func (r *reader) config(root *yaml.Node) *Config {
 	c := defaults()
+	c.Standalone = isStandalone(root)
 	top := fields{
 		"node":    func(n *yaml.Node) { r.node(n, c) },
 		"cluster": func(n *yaml.Node) { r.cluster(n, c) },
@@ -102,11 +103,13 @@ func (r *reader) config(root *yaml.Node) *Config {
 	}
 	seen := r.mapping(root, "", top)
 	for _, need := range []string{"node", "cluster", "sip"} {
-		if root.Kind == yaml.MappingNode && seen[need] == nil {
+		if root.Kind == yaml.MappingNode && seen[need] == nil && !c.Standalone {
 			r.problem(1, need+" is missing", "write "+examples[need])
 		}
 	}
-	if seen["workers"] == nil && c.Node.Name != "" {
+	if c.Standalone {
+		r.standalone(c)
+	} else if seen["workers"] == nil && c.Node.Name != "" {
 		for _, k := range state.KindsWith(state.Default) {
 			c.Workers = append(c.Workers, Worker{ID: c.Node.Name + "-" + string(k.Entry()), Kind: k})
 		}
@@ -150,11 +153,11 @@ func (r *reader) node(n *yaml.Node, c *Config) {
 		"name":     parsed(r, "node.name", &c.Node.Name, writeName, name),
 		"data_dir": parsed(r, "node.data_dir", &c.Node.DataDir, "write a path such as /var/lib/bellwether", directory(4000)),
 		// A unix socket's path has at most 107 bytes.
-		"run_dir":    parsed(r, "node.run_dir", &c.Node.RunDir, "write a short path such as /run/bellwether", directory(80)),
+		"run_dir":    parsed(r, "node.run_dir", &c.Node.RunDir, "write a short path such as /run/bellwether", directory(maxRunDir)),
 		"isolation":  parsed(r, "node.isolation", &c.Node.Isolation, "write process or none", oneOf(Process, None)),
 		"sync_calls": parsed(r, "node.sync_calls", &c.Node.SyncCalls, "write true or false", boolean),
 	})
-	if n.Kind == yaml.MappingNode && seen["name"] == nil {
+	if n.Kind == yaml.MappingNode && seen["name"] == nil && !c.Standalone {
 		r.problem(n.Line, "node.name is missing", writeName)
 	}
 }

@@ -25,12 +25,16 @@ func Parse(name string, data []byte) (*Config, error) {
 	if root == nil {
 		return nil, r.sorted()
 	}
+	return r.checked(root)
+}
+
+func (r *reader) checked(root *yaml.Node) (*Config, error) {
 	c := r.config(root)
 	r.unchallenged(c)
 	if len(r.problems) > 0 {
 		return nil, r.sorted()
 	}
-	c.File = name
+	c.File = r.file
 	return c, nil
 }
 

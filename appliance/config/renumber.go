@@ -72,13 +72,18 @@ func (c *Config) Renumbered(to Addresses) (*Config, error) {
 	if !changed {
 		return c, nil
 	}
+	return rewritten(c.File, root)
+}
+
+// rewritten returns the configuration of a document that was changed.
+func rewritten(file string, root *yaml.Node) (*Config, error) {
 	var text bytes.Buffer
 	enc := yaml.NewEncoder(&text)
 	enc.SetIndent(2)
 	if err := errors.Join(enc.Encode(root), enc.Close()); err != nil {
 		return nil, fmt.Errorf("write the configuration: %w", err)
 	}
-	return ParseKeeping(c.File, text.Bytes())
+	return ParseKeeping(file, text.Bytes())
 }
 
 // ParseKeeping is Parse, and keeps the text in the result, as Load does.

@@ -28,6 +28,7 @@ type WebCall struct {
 	Port, BalancerPort     uint16
 	URL, BalancerURL       string // end in "/"
 	TLS                    bool
+	TLSIfPublic            bool // see Config.ServeAt
 	Policy                 balance.Policy
 
 	Origins                             []string
@@ -205,10 +206,7 @@ func (r *reader) checkWebCall(c *Config) {
 
 // WebCallAddress returns the address of the web-call ports.
 func (c *Config) WebCallAddress() netip.Addr {
-	if c.WebCall.Address.IsValid() {
-		return c.WebCall.Address
-	}
-	return c.Cluster.Address.Addr()
+	return cmp.Or(c.WebCall.Address, c.Located, c.Cluster.Address.Addr())
 }
 
 // ParseSIPServer reads HOST[:PORT][;transport=udp|tcp|tls], which may begin with

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"os"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/sipcert"
@@ -24,7 +25,7 @@ func webCall(cfg *config.Config) role.Kind {
 		MaxCalls: w.MaxCalls, VisitorCalls: w.VisitorCalls, VisitorRate: w.VisitorRate,
 		TURN: w.TURN, TURNSecret: w.TURNSecret,
 		SIP: webcall.SIP{
-			Port: w.SIPPort, Server: w.Server.HostPort, Transport: w.Server.Transport, CA: w.SIPCA,
+			Port: w.SIPPort, Server: cfg.WebCallServer(), Transport: w.Server.Transport, CA: w.SIPCA,
 			User: w.User, AuthUser: w.AuthUser, Domain: w.Domain, Password: w.Password, Register: w.Register, Headers: w.Headers,
 		},
 		RTPLow: w.RTPPorts.Low, RTPHigh: w.RTPPorts.High, Codecs: w.Codecs,
@@ -32,6 +33,12 @@ func webCall(cfg *config.Config) role.Kind {
 	if w.Webhook != "" {
 		key, _ := webhook.ParseSecret(w.WebhookSecret) // the configuration has checked it
 		c.Webhook = &webhook.Receiver{Poster: httppost.New(w.Webhook), Key: key}
+	}
+	if cfg.Standalone {
+		c.Stopping = func() bool {
+			_, err := os.Stat(cfg.StoppingFile())
+			return err == nil
+		}
 	}
 	if w.TLS {
 		c.NamesOnly = cfg.TLS.Certificate == config.ACME

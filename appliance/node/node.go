@@ -10,6 +10,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -93,7 +94,7 @@ func (n *Node) config(process string) (*config.Config, error) {
 }
 
 // Run runs the whole node until ctx ends.
-func (n *Node) Run(ctx context.Context) error {
+func (n *Node) Run(ctx context.Context) (err error) {
 	cfg, id, err := n.load("")
 	if err != nil {
 		return err
@@ -106,9 +107,14 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(frontproc.StartedFile(cfg)); err != nil {
+	if err := cmp.Or(os.RemoveAll(frontproc.StartedFile(cfg)), os.RemoveAll(cfg.StoppingFile())); err != nil {
 		return fmt.Errorf("clear node.run_dir: %w", err)
 	}
+	ctx, finish, err := followAddress(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, finish()) }()
 	if cfg.Node.Isolation == config.None {
 		return n.alone(ctx, cfg, id)
 	}
@@ -134,11 +140,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	socket := filepath.Join(cfg.Node.RunDir, rpc.SocketName)
 	reports := newExits(socket, n.log)
-	handOver := func() {
-		if isController(cfg) {
-			leave(socket, n.log)
-		}
-	}
+	handOver := func() { n.beforeStop(cfg) }
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -268,9 +270,7 @@ func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Ident
 		case <-stop.Done():
 		}
 		supervisor.Notify(n.log, daemon.SdNotifyStopping)
-		if isController(cfg) {
-			leave(filepath.Join(cfg.Node.RunDir, rpc.SocketName), n.log)
-		}
+		n.beforeStop(cfg)
 		return nil
 	})
 	return g.Wait()
@@ -297,6 +297,7 @@ func (n *Node) reload() (applied, pending []config.Change, err error) {
 		return nil, nil, err
 	}
 	now := *n.current.Load()
+	next.ServeAt(now.Located)
 	applied, pending = split(config.Diff(&now, next))
 	now.Log.Level = next.Log.Level
 	now.SIP.T1 = next.SIP.T1

@@ -211,7 +211,7 @@ func (n *node) begin(st *state.State, c *conn, m protocol.Message) *refusal {
 		return r
 	}
 	g, sockets := n.group(id), n.sockets.Load()
-	if g == nil || sockets == nil {
+	if g == nil || sockets == nil || n.cfg.Stopping != nil && n.cfg.Stopping() {
 		return errNoProxy
 	}
 	if r := n.limits.take(n.cfg, time.Now(), a); r != nil {

@@ -50,6 +50,7 @@ type Config struct {
 	// NamesOnly: the certificate names no address, so raw clients too are sent to the host of URL.
 	NamesOnly bool
 	Policy    balance.Policy
+	Stopping  func() bool // whether new calls are refused because the node stops; may be nil
 
 	BalancerURL        string // of the balancers as pages reach them, ending in "/"; "": not known
 	OnServiceAddresses bool   // the balancer also listens there

@@ -204,8 +204,12 @@ func (m Model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		cmd = tea.Batch(tick(m.feed.ctx), m.tellAll(view.Tick{}))
 	case newsMsg:
 		back := m.c.Lost != "" && msg.Lost == ""
+		first := m.c.At.IsZero()
 		m.take(msg)
 		cmd = tea.Batch(m.feed.next, m.tellAll(view.News{}))
+		if first && view.Standalone(m.c.Status) && m.tab == 0 && len(m.layers) == 1 {
+			cmd = tea.Batch(cmd, m.turn(m.listed()[0]))
+		}
 		if back && strings.Contains(m.said, notConnected) {
 			m.said = ""
 		}

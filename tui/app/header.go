@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/overview"
+	"bellwether/tui/view"
 )
 
 // stale is the age from which a picture is called old: the node speaks each second.
@@ -51,12 +52,16 @@ func (m Model) header() string {
 	if m.w >= splitWidth {
 		room -= min(draw.Width(who)+4, m.w/4)
 	}
-	left := draw.Join(room, append(parts,
+	parts = append(parts,
 		draw.Part{Text: draw.Dim.In("quorum ") + fmt.Sprintf("%d/%d", up, voters), Spare: 5},
 		draw.Part{Text: alarmCount(s.Alarms), Spare: 1},
 		draw.Part{Text: count(draw.Strong, s.Users, "user"), Spare: 3},
 		draw.Part{Text: count(draw.Strong, s.Calls, "call"), Spare: 2},
-	)...)
+	)
+	if view.Standalone(s) {
+		parts = append(parts[:2], draw.Part{Text: alarmCount(s.Alarms), Spare: 1}, parts[len(parts)-1])
+	}
+	left := draw.Join(room, parts...)
 	room = m.w - draw.Width(left) - 2
 	right := draw.Join(room,
 		draw.Part{Text: who, Spare: 1},

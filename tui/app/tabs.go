@@ -55,6 +55,14 @@ func tabs() []tab {
 // listed are the indexes of the tabs in the tab line.
 func (m Model) listed() []int {
 	var out []int
+	if view.Standalone(m.c.Status) {
+		for _, key := range []string{"w", "5", "7", "8", m.tabs[m.tab].key} {
+			if i := slices.IndexFunc(m.tabs, func(t tab) bool { return t.key == key }); !slices.Contains(out, i) {
+				out = append(out, i)
+			}
+		}
+		return out
+	}
 	for i, t := range m.tabs {
 		if t.kind == "" || i == m.tab || t.kind == withTrunks && m.c.Status.Trunks > 0 ||
 			slices.ContainsFunc(m.c.Status.Workers, func(w api.Worker) bool { return w.Kind == t.kind }) {

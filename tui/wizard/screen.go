@@ -46,6 +46,9 @@ func (m *screen) Init() tea.Cmd { return nil }
 // show begins with the present question.
 func (m *screen) show() {
 	m.input, m.wrong = view.Field(m.now.Default).Mark(true), nil
+	if m.now.Secret {
+		m.input = m.input.Secret()
+	}
 	m.chosen = max(0, slices.IndexFunc(m.now.Choices, func(c Choice) bool { return c.Value == m.now.Default }))
 }
 

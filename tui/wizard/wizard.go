@@ -32,6 +32,7 @@ type Question struct {
 	Text    []string // paragraphs
 	Choices []Choice // none: the answer is written
 	Default string
+	Secret  bool                      // the answer is never shown, so going back forgets it
 	Check   func(answer string) error // may take a second; nil: any will do
 }
 
@@ -81,7 +82,9 @@ func begin(s Script) *way {
 }
 
 func (w *way) forward(answer string) {
-	w.answers[w.now.Key], w.now.Default = answer, answer
+	if w.answers[w.now.Key] = answer; !w.now.Secret {
+		w.now.Default = answer
+	}
 	w.before = append(w.before, w.now)
 	w.now, w.more = w.script(w.answers)
 }
@@ -115,7 +118,7 @@ func (w *way) lines(width, chosen int) (out []string) {
 }
 
 // Lines asks by lines of plain text. It reads no further than the last answer.
-func Lines(s Script, read func() (string, error), out io.Writer) (Answers, error) {
+func Lines(s Script, read func(secret bool) (string, error), out io.Writer) (Answers, error) {
 	fmt.Fprintln(out, "Enter accepts the default in brackets, < goes back, Ctrl+C quits.")
 	w := begin(s)
 	for again := false; w.more; {
@@ -123,7 +126,7 @@ func Lines(s Script, read func() (string, error), out io.Writer) (Answers, error
 			fmt.Fprintf(out, "\n%d. %s\n%s\n", len(w.before)+1, w.now.Title, strings.Join(w.lines(78, -1), "\n"))
 		}
 		fmt.Fprintf(out, "%s [%s]: ", w.now.Title, draw.Clean(w.now.Default))
-		line, err := read()
+		line, err := read(w.now.Secret)
 		if err != nil {
 			return nil, ErrLeft
 		}

@@ -29,7 +29,7 @@ func TestLinesAskAgainAndGoBack(t *testing.T) {
 		"1\n":                  nil,
 	} {
 		in := bufio.NewReader(strings.NewReader(typed))
-		got, err := Lines(script, func() (string, error) { return in.ReadString('\n') }, io.Discard)
+		got, err := Lines(script, func(bool) (string, error) { return in.ReadString('\n') }, io.Discard)
 		if !maps.Equal(got, want) || errors.Is(err, ErrLeft) != (want == nil) {
 			t.Errorf("%q gives %v, %v", typed, got, err)
 		}

@@ -89,7 +89,8 @@ func commands(root *cobra.Command) string {
 		"0: success. 1: failure. 2: usage error. 78: the cluster rejects this node's configuration.\n" +
 		".SH SEE ALSO\n" +
 		".BR bellwether.yaml (5),\n" +
-		".I /usr/share/doc/bellwether/start/install.md\n")
+		".I /usr/share/doc/bellwether/start/install.md\n" +
+		".br\n.I /usr/share/doc/bellwether/guides/webcall\\-pbx.md\n")
 	return b.String()
 }
 

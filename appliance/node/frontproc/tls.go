@@ -78,13 +78,16 @@ func (p *Process) tlsAlarms(now time.Time) (out []api.Alarm) {
 	if p.sipcert == nil {
 		return nil
 	}
-	node := p.cfg.Node.Name
+	node, use := p.cfg.Node.Name, "SIP over TLS"
+	if p.cfg.Standalone {
+		use = "HTTPS"
+	}
 	c, err := p.sipcert.Status()
 	switch {
 	case err != nil:
-		out = append(out, alarm.TLSUnusable.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s: %v", node, err)))
+		out = append(out, alarm.TLSUnusable.Alarm(node, node, fmt.Sprintf("the certificate for %s of node %s: %v", use, node, err)))
 	case sipcert.Ending(c, now):
-		out = append(out, alarm.TLSEnding.Alarm(node, node, fmt.Sprintf("the certificate for SIP over TLS of node %s expires on %s", node, c.NotAfter.UTC().Format(time.DateTime))))
+		out = append(out, alarm.TLSEnding.Alarm(node, node, fmt.Sprintf("the certificate for %s of node %s expires on %s", use, node, c.NotAfter.UTC().Format(time.DateTime))))
 	}
 	if c != nil && p.cfg.TLS.Certificate == config.ACME {
 		if names := p.acme.Lacking(c); len(names) > 0 {

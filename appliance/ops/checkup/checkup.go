@@ -70,7 +70,7 @@ func All(file string) (all []Finding) {
 		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}
 	}
 	all = append([]Finding{{What: "config", Result: OK, Text: file}}, Machine(cfg)...)
-	if !cfg.Witness() {
+	if !cfg.Witness() && !cfg.Standalone {
 		all = append(all, media(cfg))
 	}
 	all = append(all, certificate(cfg))
@@ -86,6 +86,9 @@ func All(file string) (all []Finding) {
 
 // Machine is what can be looked at before there is a node.
 func Machine(cfg *config.Config) []Finding {
+	if cfg.Standalone {
+		return standalone(*cfg)
+	}
 	all := []Finding{addresses(cfg), ports(cfg), Clock(), disk(cfg.Node.DataDir)}
 	if cfg.Witness() {
 		return all
@@ -245,7 +248,11 @@ func forPhones(cfg *config.Config) Finding {
 	if err != nil {
 		return Finding{"tls", Failed, err.Error(), replace}
 	}
-	f := Finding{"tls", Warning, "the certificate for phones expires on " + c.NotAfter.Format(time.DateOnly), replace}
+	whom := "phones"
+	if cfg.Standalone {
+		whom = "browsers"
+	}
+	f := Finding{"tls", Warning, "the certificate for " + whom + " expires on " + c.NotAfter.Format(time.DateOnly), replace}
 	if !sipcert.Ending(c, time.Now()) {
 		f.Result, f.Do = OK, ""
 	}

@@ -15,6 +15,7 @@ import (
 
 var answerKeys = []string{
 	cluster, token, fingerprint, name, address, nodes, witness, domain, service, administrator, certificate, certificateFile, keyFile, publicAddress, tier,
+	pbx, pbxUser, password, agents, site, publicName, webPort, acmeDirectory, proxyAddress,
 }
 
 // ParseAnswers reads a file of answers: YAML as [config.Document] accepts it, with a
@@ -41,7 +42,7 @@ func ParseAnswers(text []byte) (wizard.Answers, error) {
 			return nil, config.Problem{File: file, Line: line, What: fmt.Sprintf("%s is written twice, first on line %d", key, first), Write: "write it once"}
 		}
 		value, ok := scalar(pair[1])
-		if key == nodes {
+		if key == nodes || (key == agents || key == site) && pair[1].Kind == yaml.SequenceNode && len(pair[1].Content) > 0 {
 			value, ok = nodeList(pair[1])
 		}
 		if !ok {
@@ -55,6 +56,9 @@ func ParseAnswers(text []byte) (wizard.Answers, error) {
 	}
 	if a[token] != "" && a[cluster] == "" {
 		return nil, errors.New("cluster: a token is given, and the default is a new cluster; write cluster: join, or cluster: join-ring")
+	}
+	if a[pbx] != "" && a[cluster] == "" {
+		a[cluster] = webCalls
 	}
 	return a, nil
 }

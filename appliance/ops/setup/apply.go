@@ -49,6 +49,8 @@ type Job struct {
 	Trial   bool // it has to be confirmed
 	// Certify founds a cluster, or with a token joins one.
 	Certify func(cfg *config.Config, token string) error
+	// Started, if not nil, is the last step, when the service runs.
+	Started func(*config.Config) error
 	Say     func(format string, args ...any)
 }
 
@@ -101,7 +103,11 @@ func (j Job) steps(cfg *config.Config, text []byte) error {
 		return fmt.Errorf("write %s: %w; fix that, then run this again", j.File, err)
 	}
 	j.Say("%s is written; starting the node ...", j.File)
-	if err := start(); err != nil || a[administrator] == "root" {
+	err := start()
+	if err == nil && j.Started != nil {
+		err = cmp.Or(j.Started(cfg), run("systemctl", "enable", Unit))
+	}
+	if err != nil || a[administrator] == "root" {
 		return err
 	}
 	if err := run("/usr/sbin/usermod", "--append", "--groups", "bellwether", "--", a[administrator]); err != nil {

@@ -80,10 +80,15 @@ func members(list string) (all []joining.Member, err error) {
 // Where a certificate that is imported goes: with the node's data, and so into its backups.
 const importedCertificate, importedKey = "/var/lib/bellwether/sip.pem", "/var/lib/bellwether/sip.key"
 
+const header = "# Written by bellwether setup. All keys: man bellwether.yaml\n"
+
 // Config is the configuration file for answers.
 func Config(a wizard.Answers) []byte {
+	if IsWebCall(a) {
+		return webCallConfig(a)
+	}
 	n := nodeOf(a)
-	b := fmt.Appendf(nil, "# Written by bellwether setup. All keys: man bellwether.yaml\nnode:\n  name: %q\ncluster:\n  address: %q\n", n.name, n.own())
+	b := fmt.Appendf(nil, header+"node:\n  name: %q\ncluster:\n  address: %q\n", n.name, n.own())
 	if len(n.Controllers) > 1 {
 		b = append(b, "  controllers:\n"...)
 		for _, m := range n.Controllers {
@@ -94,7 +99,13 @@ func Config(a wizard.Answers) []byte {
 		return fmt.Appendf(b, "sip:\n  domain: %q\nworkers: [] # and no sip.address: a witness\n", n.Domain)
 	}
 	b = fmt.Appendf(b, "sip:\n  domain: %q\n  address: %q\n", n.Domain, a[service])
+	return appendTLS(b, a)
+}
+
+func appendTLS(b []byte, a wizard.Answers) []byte {
 	switch a[certificate] {
+	case config.ACME:
+		b = fmt.Appendf(b, "tls:\n  certificate: %s\n  acme_directory: %q\n", config.ACME, a[acmeDirectory])
 	case config.BuiltIn:
 		b = fmt.Appendf(b, "tls:\n  certificate: %s\n", config.BuiltIn)
 	case imported:

@@ -52,7 +52,8 @@ type Machine struct {
 	Name      string
 	Addresses []netip.Prefix
 	Taken     func(netip.Addr) bool // by another machine
-	Hook      hostaddr.Hook         // if installed, a service address may be in any subnet
+	PortInUse func(uint16) bool
+	Hook      hostaddr.Hook // if installed, a service address may be in any subnet
 	Check     func(*config.Config) []checkup.Finding
 	// Offset is that of the clock from the founder's of a token; an error if it is too large.
 	Offset func(joining.Token) (time.Duration, error)
@@ -64,7 +65,7 @@ type Machine struct {
 func Here(ctx context.Context) *Machine {
 	host, _ := os.Hostname() // then none is proposed
 	host, _, _ = strings.Cut(strings.ToLower(host), ".")
-	return &Machine{Name: host, Addresses: hostaddr.Own(), Taken: hostaddr.Taken, Hook: hostaddr.SystemHook(), Check: checkup.Machine,
+	return &Machine{Name: host, Addresses: hostaddr.Own(), Taken: hostaddr.Taken, PortInUse: checkup.PortInUse, Hook: hostaddr.SystemHook(), Check: checkup.Machine,
 		Offset: func(t joining.Token) (time.Duration, error) { return joining.Probe(ctx, t, time.Now) }}
 }
 
@@ -74,6 +75,8 @@ func (m *Machine) Next(a wizard.Answers) (wizard.Question, bool) {
 	switch {
 	case IsRing(a):
 		all = m.ringQuestions(a)
+	case IsWebCall(a):
+		all = m.webCallQuestions(a)
 	case a[cluster] == join || a[cluster] == witness:
 		all = append(m.joining(a), m.common(a)...)
 	default:
@@ -99,6 +102,7 @@ func (m *Machine) first() wizard.Question {
 			{Value: "new", Means: "create a cluster, with this machine as its first node"}, {Value: join, Means: "join a cluster, with a token from one of its nodes"},
 			{Value: newRing, Means: "create a P2P-SIP ring, which needs no quorum or common subnet"}, {Value: joinRing, Means: "join a ring, with a token from any of its PNs"},
 			{Value: witness, Means: "join two nodes as their third voter, for automatic failover"},
+			{Value: webCalls, Means: "web calls for an existing PBX: a call button for your site"},
 		},
 		Check: func(string) error {
 			if len(m.Addresses) == 0 {
@@ -185,14 +189,7 @@ func (m *Machine) common(a wizard.Answers) []wizard.Question {
 	all := []wizard.Question{
 		{Key: service, Title: "Service address", Default: nodeOf(a).Own, Check: func(s string) error { return m.checkService(nodeOf(a), s) }, Text: []string{
 			"Which address will this node's phones use? Choose a free address in the machine's subnet, a different one for each node. It moves to a partner when this node fails."}},
-		{Key: administrator, Title: "Administrator", Default: cmp.Or(os.Getenv("SUDO_USER"), "root"),
-			Text: []string{"Which local account may manage the cluster, besides root? It is added to the group bellwether."},
-			Check: func(s string) error {
-				if _, err := user.Lookup(s); err != nil {
-					return fmt.Errorf("there is no account %.40q; create it with adduser, or write root", s)
-				}
-				return nil
-			}},
+		administratorQuestion(),
 		{Key: certificate, Title: "Certificate", Default: config.BuiltIn, Text: []string{"Which certificate should SIP over TLS (port 5061) use? Choose the same on every node."},
 			Choices: []wizard.Choice{
 				{Value: config.BuiltIn, Means: "issued by the cluster's CA, renewed automatically"},
@@ -209,6 +206,17 @@ func (m *Machine) common(a wizard.Answers) []wizard.Question {
 		all[0].Text = append(all[0].Text, "This machine has an address hook, so the address may also be outside its subnet.")
 	}
 	return append(all, importQuestions(a)...)
+}
+
+func administratorQuestion() wizard.Question {
+	return wizard.Question{Key: administrator, Title: "Administrator", Default: cmp.Or(os.Getenv("SUDO_USER"), "root"),
+		Text: []string{"Which local account may manage Bellwether, besides root? It is added to the group bellwether."},
+		Check: func(s string) error {
+			if _, err := user.Lookup(s); err != nil {
+				return fmt.Errorf("there is no account %.40q; create it with adduser, or write root", s)
+			}
+			return nil
+		}}
 }
 
 // importQuestions ask for the files of a certificate that is imported.
@@ -281,6 +289,9 @@ func (m *Machine) review(a wizard.Answers) wizard.Question {
 	}
 	if isWitness(a) {
 		q.Text = witnessReview(a, n)
+	}
+	if IsWebCall(a) {
+		q.Text = webCallReview(a)
 	}
 	for _, f := range look() {
 		q.Text = append(q.Text, fmt.Sprintf("%s (%s): %v", f.What, f.Result, f))

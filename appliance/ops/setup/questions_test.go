@@ -24,6 +24,7 @@ func answer(text string) (wizard.Answers, error) {
 	m := Machine{
 		Name: "n1", Addresses: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")},
 		Taken: func(a netip.Addr) bool { return a.String() == "192.0.2.50" }, Check: func(*config.Config) []checkup.Finding { return nil },
+		PortInUse: func(port uint16) bool { return port == 443 || port == 8080 },
 		Offset: func(t joining.Token) (time.Duration, error) {
 			if t.ClusterID == "late" {
 				return 0, errors.New("the clock is off; set it")
@@ -72,6 +73,7 @@ func TestAnswersAreRefusedByTheirKey(t *testing.T) {
 // FuzzAnswers: what is taken gives a configuration.
 func FuzzAnswers(f *testing.F) {
 	f.Add(founder)
+	f.Add(siteOwner)
 	f.Add(ringFounder)
 	f.Add(joiner("c", "192.0.2.50"))
 	f.Fuzz(func(t *testing.T, text string) {

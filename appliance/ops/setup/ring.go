@@ -57,12 +57,7 @@ func (m *Machine) ringQuestions(a wizard.Answers) []wizard.Question {
 	all := []wizard.Question{
 		first,
 		m.addressQuestion("At which address do phones and other PNs reach this machine? It must never change."),
-		{Key: publicAddress, Title: "Public address", Default: none, Text: []string{"Behind a 1:1 NAT, as in a cloud, enter the public address. Otherwise enter none."}, Check: func(s string) error {
-			if ip, err := netip.ParseAddr(s); !strings.EqualFold(s, none) && (err != nil || !ip.IsGlobalUnicast() || ip.Zone() != "") {
-				return fmt.Errorf("%.50q is not a public address; write one IP address, or none", s)
-			}
-			return nil
-		}},
+		publicAddressQuestion(),
 		{Key: certificate, Title: "Certificate", Default: none, Text: []string{"Which certificate should SIP over TLS (port 5061) use?"},
 			Choices: []wizard.Choice{{Value: none, Means: "no TLS"}, {Value: imported, Means: "your own, from two PEM files"}}},
 	}
@@ -80,6 +75,15 @@ func (m *Machine) ringQuestions(a wizard.Answers) []wizard.Question {
 			fmt.Sprintf("All other PNs must reach %s by TCP.", s.Peer()),
 		},
 	})
+}
+
+func publicAddressQuestion() wizard.Question {
+	return wizard.Question{Key: publicAddress, Title: "Public address", Default: none, Text: []string{"Behind a 1:1 NAT, as in a cloud, enter the public address. Otherwise enter none."}, Check: func(s string) error {
+		if ip, err := netip.ParseAddr(s); !strings.EqualFold(s, none) && (err != nil || !ip.IsGlobalUnicast() || ip.Zone() != "") {
+			return fmt.Errorf("%.50q is not a public address; write one IP address, or none", s)
+		}
+		return nil
+	}}
 }
 
 // pnSettings returns the settings for checked answers. A new ring gets a new secret.

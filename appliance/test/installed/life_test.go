@@ -41,7 +41,7 @@ func TestALifeOfThreeMachines(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
-		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"ring", l.ring}, {"rolled back", l.takenBack}, {"wizard", l.wizard},
+		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"web calls", l.webCalls}, {"ring", l.ring}, {"rolled back", l.takenBack}, {"wizard", l.wizard},
 		{"bad answers", l.badAnswers}, {"join", l.join}, {"first call", l.firstCall}, {"tools", l.tools},
 		{"power cut", l.powerCut}, {"new package", l.newPackage}, {"refused upgrade", l.refusedUpgrade}, {"upgrade", l.upgrade}, {"downgrade", l.downgrade},
 		{"backup and purge", l.purge}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},

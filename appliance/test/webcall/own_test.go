@@ -5,6 +5,7 @@ package webcall
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -80,7 +81,9 @@ func TestServe(t *testing.T) {
 	alice.answer(t)
 	talk(t, visitor, alice)
 
+	leaveMessage(t, http.DefaultClient, node.URL, "ring me back")
 	must(t, cmd.Process.Signal(syscall.SIGINT))
+	serve.Expect(t, `"text":"ring me back"`)
 	alice.event(t, "CALL_CLOSED")
 	visitor.state(t, "ended")
 	eventually.Holds(t, soak.HangTimeout, "the node's directory is gone", func() error {
