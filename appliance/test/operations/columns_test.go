@@ -153,8 +153,9 @@ func (o *office) onTwoDisks(pattern string, items func(content []byte) [][]byte)
 	return nil
 }
 
+// callRecordsCopied looks into cdr, missed and cdr-copies.
 func (o *office) callRecordsCopied() error {
-	return o.onTwoDisks("cdr*/*", func(content []byte) [][]byte { return slices.Collect(bytes.Lines(content)) })
+	return o.onTwoDisks("[cm]*/*.jsonl", func(content []byte) [][]byte { return slices.Collect(bytes.Lines(content)) })
 }
 
 func (o *office) audioCopied() error {

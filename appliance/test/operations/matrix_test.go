@@ -32,6 +32,7 @@ var columns = []column{
 	{"mailbox and message lamp", (*office).checkMailbox},
 	{"attendant", (*office).checkAttendant},
 	{"call records", (*office).checkCallRecords},
+	{"web visitors' messages", (*office).checkWebMessages},
 }
 
 // story is rows that happen to one office, which begins on the node n1.
@@ -67,7 +68,7 @@ var stories = []story{
 		{"the store is deleted", whileStopped(deleteFolders("store"))},
 		{"a bit of the journal is flipped", whileStopped(flipJournalBit)},
 		{"the journal is cut", whileStopped(cutJournal)},
-		{"audio and call records are deleted", whileStopped(deleteFolders("voicemail", "cdr", "cdr-copies"))},
+		{"audio and call records are deleted", whileStopped(deleteFolders("voicemail", "cdr", "missed", "cdr-copies"))},
 		{"one disk is full", fillDisk},
 	}},
 	{"restores", false, []row{

@@ -77,6 +77,7 @@ func (o *office) open() {
 	o.do("route add 3 --trunk acme")
 	o.do("route add any --from-trunk acme --user 100")
 	o.outside = o.phone(outsideUser, providerDomain, provider, 0)
+	o.takeWebMessages()
 	o.connect(n1)
 	o.record(func(*office) {})
 }
