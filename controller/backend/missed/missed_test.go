@@ -149,6 +149,14 @@ func TestACallAndItsMessageAreOneRow(t *testing.T) {
 	}
 }
 
+func TestAMessageDoesNotHideAnUnansweredChat(t *testing.T) {
+	for text, want := range map[string]string{"": "Hello?", "Call me": "Hello?\nCall me", "Hello? Call me": "Hello? Call me"} {
+		if got := describe(row{call: &entry{}}, cdr.Missed{Text: "Hello?"}, cdr.Missed{Text: text}).Text; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestMarks(t *testing.T) {
 	d := newDesk(t)
 	d.append("n1", call(1, "a"), call(20, "b"), call(21, "c"))

@@ -105,9 +105,12 @@ func find(rows []row, prefix string) (row, error) {
 func describe(r row, call, message cdr.Missed) api.MissedCall {
 	m := api.MissedCall{
 		ID: r.id(), Time: time.UnixMilli(r.first().time).UTC(), Group: r.first().group, Agent: cmp.Or(call.Agent, message.Agent),
-		Name: cmp.Or(message.Name, call.Name), Number: message.Number, Text: cmp.Or(message.Text, call.Text), MessageAt: message.Time,
+		Name: cmp.Or(message.Name, call.Name), Number: message.Number, Text: message.Text, MessageAt: message.Time,
 		Subject: cmp.Or(message.Subject, call.Subject), Page: cmp.Or(message.Page, call.Page),
 		CallID: call.CallID, Chat: call.Chat, Cause: call.Cause, Reason: call.Reason, Waited: call.Waited, Done: r.done(),
+	}
+	if !strings.Contains(m.Text, call.Text) { // an unanswered chat, which the widget may have copied into its form
+		m.Text = strings.TrimSpace(call.Text + "\n" + m.Text)
 	}
 	for _, f := range slices.Concat(message.Fields, call.Fields) {
 		if !slices.Contains(m.Fields, api.FormAnswer(f)) {
