@@ -48,6 +48,7 @@ func FuzzOverride(f *testing.F) {
 		f.Add(text, " a: #b")
 	}
 	f.Fuzz(func(t *testing.T, text, password string) {
+		password = strings.Join(strings.Fields(password), " ") // Document reads no-break spaces and code fences as syntax
 		if c, err := Override("f", []byte(text), map[string]string{"webcall.password": password}); err == nil && c.WebCall.Password != password {
 			t.Errorf("the password %q became %q", password, c.WebCall.Password)
 		}

@@ -46,7 +46,7 @@ var imports = map[string][]string{
 	"appliance/kinds":     wing("appliance/ops/p2p", "appliance/sys/smallfile", "appliance/trust/sipcert", "appliance/config"),
 	"appliance/trust/...": wing("appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/ops/...":   wing("appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
-	"appliance/lab/...":   wing("appliance/lab/...", "appliance/ops/p2p", "appliance/kinds", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
+	"appliance/lab/...":   wing("appliance/lab/...", "appliance/ops/p2p", "appliance/ops/webproxy", "appliance/kinds", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/cli/...":   wing("appliance/lab/...", "appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/console":   wing("appliance/cli", "appliance/trust/..."),
 	"appliance/node/...":  wing("appliance/node/...", "appliance/console", "appliance/kinds", "appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
