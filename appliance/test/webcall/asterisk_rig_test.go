@@ -3,7 +3,6 @@
 package webcall
 
 import (
-	"cmp"
 	"crypto/rand"
 	"fmt"
 	"slices"
@@ -21,8 +20,10 @@ const (
 	asteriskHost = 10 // of the company's LAN; the agents follow
 )
 
-// officeDialPlan takes the options of Dial and Queue. 1003 has no phone.
-const officeDialPlan = `exten => _100X,1,Dial(PJSIP/${EXTEN},,%[1]s)
+// officeDialPlan takes the options of Dial and Queue. 1003 and 1004 have no phone.
+const officeDialPlan = `include => internal
+[internal]
+exten => _100X,1,Dial(PJSIP/${EXTEN},,%[1]s)
 exten => _100X,hint,PJSIP/${EXTEN}
 exten => 500,1,Dial(PJSIP/1001&PJSIP/1002,,%[1]s)
 exten => 600,1,Progress()
@@ -48,9 +49,10 @@ const (
 
 // asteriskSetup is how an office differs from the guide.
 type asteriskSetup struct {
-	defaults bool     // Asterisk's own: direct media, no send_pai, no feature codes
-	web      []string // further options of the proxy's endpoint
-	phones   []string // further lines of baresip's configuration
+	noPAI  bool     // send_pai has its default
+	direct bool     // no feature codes, and so direct media
+	web    []string // further options of the proxy's endpoint
+	phones []string // further lines of baresip's configuration
 }
 
 // asteriskOffice is an Asterisk with Alice (1001) and Bob (1002) in the company's LAN.
@@ -72,12 +74,15 @@ func startAsterisk(t *testing.T, s asteriskSetup) *asteriskOffice {
 	company := o.net.company
 	o.server = company.Private.Addr(asteriskHost).String()
 	web, messages, _ := strings.Cut(documentedIn(t, pbxGuide, "ini", "SECRET", e2e.Password), "; extensions.conf")
+	if s.noPAI {
+		web = strings.Replace(web, "send_pai=yes", "", 1)
+	}
 	features := "t"
-	if s.defaults {
-		web, features = strings.Replace(web, "send_pai=yes", "", 1), ""
+	if s.direct {
+		features = ""
 	}
 	endpoints := web + strings.Join(s.web, "\n") + "\n"
-	for i, name := range []string{"Alice", "Bob", "Carol"} {
+	for i, name := range []string{"Alice", "Bob", "Carol", "Dave"} {
 		endpoints += asterisk.Account(fmt.Sprint(1001+i), fmt.Sprintf("callerid=%s <%d>", name, 1001+i), "allow=vp8", "message_context=messages")
 	}
 	o.pbx = asterisk.Start(t, company.NewHost(t, asteriskHost), "PBX", asterisk.Config{
@@ -112,7 +117,7 @@ func (o *asteriskOffice) serve(t *testing.T, flags ...string) *asteriskOffice {
 // dial has a new visitor press the button.
 func (o *asteriskOffice) dial(t *testing.T, attributes ...string) *tab {
 	t.Helper()
-	visitor := o.browser.open(t, cmp.Or(o.URL, o.net.url), attributes...)
+	visitor := o.browser.open(t, o.URL, attributes...)
 	visitor.press(t, "call")
 	return visitor
 }
