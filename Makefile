@@ -63,7 +63,7 @@ soak: have-go deps ## run race-built clusters, random faults, time bounds; root
 
 # Asterisk comes from Debian sid, which changes daily, so CI does not run this.
 interop: build ## test trunks and web calls with Asterisk; needs root
-	@packaging/deps.sh baresip:baresip ip:iproute2 nft:nftables linphonec:linphone-cli chromium:chromium nginx:nginx-light openssl:openssl
+	@packaging/deps.sh baresip:baresip ip:iproute2 nft:nftables linphonec:linphone-cli chromium:chromium firefox-esr:firefox-esr nginx:nginx-light openssl:openssl
 	root=$$(packaging/asterisk.sh) && ASTERISK_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
 		$(GO) test -tags integration,interop -count=1 -p 1 -v -timeout 20m -run TestAsterisk $(TESTFLAGS) ./appliance/test/phones ./appliance/test/webcall
 
