@@ -28,6 +28,7 @@ type flow struct {
 	// Of video.
 	order         reorderBuffer
 	sent          *history // nil until a packet is kept
+	givenUp       *uint16  // the last packet that never came, as the receiver numbers it; may be nil
 	needsKeyFrame bool
 	requestedAt   time.Time
 	requestedSeq  uint16 // out.seq at that time

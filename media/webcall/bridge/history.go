@@ -1,6 +1,8 @@
 package bridge
 
 import (
+	"time"
+
 	"github.com/pion/interceptor"
 	"github.com/pion/interceptor/pkg/nack"
 	"github.com/pion/rtcp"
@@ -53,7 +55,7 @@ func (h *history) add(p packet) {
 }
 
 // receiveNACK has packets of the flow sent again, or a key frame if they are not kept.
-func (f *flow) receiveNACK(data []byte) {
+func (f *flow) receiveNACK(data []byte, now time.Time) {
 	var request rtcp.TransportLayerNack
 	if request.Unmarshal(data) != nil || request.MediaSSRC != f.out.ssrc {
 		return
@@ -61,6 +63,9 @@ func (f *flow) receiveNACK(data []byte) {
 	var granted []uint16
 	for _, pair := range request.Nacks {
 		for seq := range pair.Range {
+			if f.givenUp != nil && seq == *f.givenUp && !f.needsKeyFrame && now.Sub(f.requestedAt) >= keyFrameInterval {
+				f.needsKeyFrame, f.givenUp = true, nil // a key frame would have ended the NACKs, so the request was lost
+			}
 			if f.sent != nil && f.out.seq-seq < historySize && f.sent.credit > 0 {
 				f.sent.credit--
 				granted = append(granted, seq)

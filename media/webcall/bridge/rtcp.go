@@ -89,7 +89,7 @@ func readRTCP(compound []byte, now time.Time, to *flow, receivers ...*reception.
 				r.SenderReport(binary.BigEndian.Uint32(p[4:]), binary.BigEndian.Uint32(p[10:]), now)
 			}
 		case kind == rtcp.TypeTransportSpecificFeedback && format == rtcp.FormatTLN:
-			to.receiveNACK(p)
+			to.receiveNACK(p, now)
 			feedback = true
 		case kind == rtcp.TypePayloadSpecificFeedback && (format == rtcp.FormatPLI || format == rtcp.FormatFIR),
 			kind == 192: // the FIR of RFC 2032

@@ -35,7 +35,9 @@ func (b *Bridge) repairVideo(f *flow, now time.Time) {
 	for f.order.due(timeout, now) {
 		w, lost := f.order.pop()
 		f.needsKeyFrame = f.needsKeyFrame || lost
-		b.forwardVideo(f, w.packet, w.route, now)
+		if b.forwardVideo(f, w.packet, w.route, now); lost {
+			f.givenUp = new(f.out.seq - 1)
+		}
 	}
 	if len(f.order.waiting) == 0 {
 		return

@@ -111,7 +111,13 @@ func TestAPhoneWithoutFeedbackIsAskedForAKeyFrameAfterALoss(t *testing.T) {
 	page, phone := videoCall(c, vp8, false)
 	next(t, asked)
 	phone.send(3)
-	equal(t, "payload", receive(t, page.rtp).Payload[0], 3)
+	after := receive(t, page.rtp)
+	receiveRTCP[*rtcp.PictureLossIndication](t, phone.rtcp)
+	next(t, asked)
+
+	c.mu.Lock()
+	c.pageRTCP(nackOf(t, after.SSRC, after.SequenceNumber-1), time.Now().Add(keyFrameInterval)) // no key frame has come
+	c.mu.Unlock()
 	receiveRTCP[*rtcp.PictureLossIndication](t, phone.rtcp)
 	next(t, asked)
 
@@ -156,7 +162,7 @@ func TestAFloodOfNACKsGetsFewRetransmissions(t *testing.T) {
 		f := flow{out: sender{ssrc: 1, seq: 9}, sent: newHistory(1, func(*history, packet) { resent.Add(1) })}
 		f.sent.add(packet{ssrc: 1, seq: 9})
 		for range 100 {
-			f.receiveNACK(nackOf(t, 1, 9))
+			f.receiveNACK(nackOf(t, 1, 9), time.Now())
 			time.Sleep(time.Second)
 		}
 		equal(t, "retransmissions", resent.Load(), creditPerPacket)
