@@ -7,7 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -74,6 +76,7 @@ func TestChromiumCallsBaresipThroughKamailio(t *testing.T) {
 		{"agents are chosen by presence", o.presence},
 		{"a queue survives a failover", o.queue},
 		{"a call survives a reload, a drain, a kill and a freeze", o.survival},
+		{"an open page calls though the node of its script is gone", o.otherBalancer},
 	} {
 		if !t.Run(step.name, step.run) {
 			t.FailNow()
@@ -248,4 +251,20 @@ func (o office) survival(t *testing.T) {
 	o.alice.Expect(t, `still there\?`)
 	o.alice.Send(t, "hangup", "")
 	visitor.state(t, "ended")
+}
+
+// otherBalancer loads the script from a node's own address, which does not move.
+func (o office) otherBalancer(t *testing.T) {
+	o.idle(t)
+	o.inSync(t)
+	node := o.Node("n1")
+	visitor := o.browser.open(t, fmt.Sprintf("http://%v:8090/", o.Spec.Nodes[0].Address), "data-group=sales")
+	visitor.shows(t, "Available now")
+	signal(t, node, syscall.SIGSTOP)
+	defer signal(t, node, syscall.SIGCONT)
+	frozen := time.Now()
+	visitor.press(t, "call")
+	o.alice.answer(t)
+	e2e.Progress("freeze of the script's node: a new call was answered after %v", time.Since(frozen))
+	talk(t, visitor, o.alice)
 }

@@ -92,17 +92,13 @@ export class CallView implements Output {
     else if (textOnly) this.drawer = "chat";
     else if (this.drawer && b[this.drawer].hidden) this.drawer = undefined;
 
-    const chatWasHidden = this.drawers.chat.hidden;
     for (const name of ["keypad", "chat", "devices"] as const) {
       this.drawers[name].hidden = this.drawer !== name || !!minimized;
       set(b[name], "aria-expanded", this.drawer === name);
     }
     this.chat.compose.hidden = !live;
     this.chat.render(chat);
-    if (phone && chatWasHidden && !this.drawers.chat.hidden) {
-      phone.saved.unread = 0;
-      this.chat.scroll();
-    }
+    if (phone && !this.drawers.chat.hidden) phone.saved.unread = 0;
     const unread = phone?.saved.unread ?? 0;
     set(b.chat, "aria-label", unread ? t("unread", unread) : undefined);
     setCount(this.badge, unread);

@@ -17,6 +17,8 @@ export class ChatView {
     private readonly say: (text: string) => boolean,
   ) {
     this.compose = h("div", { class: "compose" }, this.input, button("send", t("send"), "send", () => this.send()));
+    // Also when the log is shown, or a phone's keyboard shrinks it.
+    new ResizeObserver(() => this.scroll()).observe(this.log);
     set(this.log, "aria-label", t("chat"));
     set(this.log, "data-empty", t("noLines"));
     set(this.input, "aria-label", (this.input.placeholder = t("message")));
@@ -29,10 +31,6 @@ export class ChatView {
   send(): void {
     if (this.typed && this.say(this.typed)) this.input.value = "";
     this.input.focus();
-  }
-
-  scroll(): void {
-    this.log.scrollTop = this.log.scrollHeight;
   }
 
   render(chat: Line[]): void {
@@ -50,6 +48,10 @@ export class ChatView {
       setText(mark, words);
       this.scroll();
     }
+  }
+
+  private scroll(): void {
+    this.log.scrollTop = this.log.scrollHeight;
   }
 
   private add(line: Line) {

@@ -19,14 +19,17 @@ export function contrast(a: Color, b: Color): number {
 }
 
 const mix = (from: Color, to: Color, share: number) => from.map((c, i) => Math.round(c + ((to[i] ?? 0) - c) * share));
+const darker = (color: Color) => mix(color, BLACK, 0.05);
+/** Mixing with white alone would turn a colour grey. */
+const lighter = (color: Color) => color.map((c) => Math.min(255, Math.round(c * 1.05) + 4));
 
 /** Returns the custom properties of widget.css. */
 export function palette(brand: Color): Record<string, Color> {
   const colors: Record<string, Color> = { brand, "on-brand": contrast(brand, WHITE) >= 4.5 ? WHITE : BLACK };
-  for (const [theme, surface, ink] of [["light", WHITE, BLACK], ["dark", DARK, WHITE]] as const) {
+  for (const [theme, surface, shift] of [["light", WHITE, darker], ["dark", DARK, lighter]] as const) {
     let accent = brand;
     // The margin over 4.5 is for the tint.
-    while (contrast(accent, surface) < 6) accent = mix(accent, ink, 0.05);
+    while (contrast(accent, surface) < 6) accent = shift(accent);
     colors[`accent-${theme}`] = accent;
     colors[`tint-${theme}`] = mix(surface, accent, 0.12);
     colors[`edge-${theme}`] = contrast(brand, surface) < 1.5 ? accent : brand;

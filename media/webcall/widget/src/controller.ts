@@ -113,6 +113,7 @@ export class Controller {
 
   /** Gives up a call that waits. */
   openMessage(): void {
+    this.panel = "message";
     this.phone?.client.hangUp();
     this.phone = undefined;
     void this.service.refresh();

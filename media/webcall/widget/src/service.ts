@@ -102,7 +102,7 @@ export class Service {
       void this.first(failed).then((winner) => {
         if (turn !== this.races) return;
         if (winner) [this.base, this.config] = winner;
-        else this.config.availability = undefined;
+        else if (!this.absence()) this.config.availability = undefined;
         resolve();
         this.changed();
       });

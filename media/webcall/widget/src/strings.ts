@@ -128,5 +128,5 @@ export function when(time: Date, now: Date, locale: string): string {
     days < 2
       ? new Intl.RelativeTimeFormat(locale, { numeric: "auto" }).format(days, "day")
       : time.toLocaleDateString(locale, days < 7 ? { weekday: "long" } : { day: "numeric", month: "short" });
-  return `${day} ${time.toLocaleTimeString(locale, { timeStyle: "short" })}`;
+  return midnight(time) === +time ? day : `${day} ${time.toLocaleTimeString(locale, { timeStyle: "short" })}`;
 }

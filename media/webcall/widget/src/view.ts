@@ -118,7 +118,7 @@ export class View {
     const notice = live ? phone?.advice : undefined;
     setText(this.notice, notice ? this.t(notice) : "");
     b.sound.hidden = notice !== "soundBlocked";
-    b.giveUp.hidden = !(takesMessages && !minimized && !panel && (live ? phone?.keptWaiting : state === "ended" && !phone?.attended));
+    b.giveUp.hidden = !(takesMessages && !minimized && !panel && (live ? phone?.keptWaiting : state === "ended" || phone?.attended));
     b.minimize.hidden = !live || (!!options.inline && !minimized);
     b.close.hidden = live || !open;
     this.renderLauncher(open, !!form);
@@ -136,12 +136,13 @@ export class View {
 
   private renderHead(): void {
     const { t, buttons: b } = this;
-    const { phone, panel, state, options, takesMessages } = this.controller;
+    const { phone, panel, state, options, draft, service, takesMessages } = this.controller;
     const { started, minimized, muted, unread = 0 } = phone?.saved ?? {};
     const chat = (phone ?? this.controller).mode === "chat";
     let image: Icon = state === "error" ? "alert" : minimized && muted ? "microphoneOff" : started && !phone?.ended ? "person" : chat ? "chat" : "handset";
     let title = phone?.client.agentName ?? (chat ? t("chat") : (options.label ?? t("title")));
-    let status = phone ? this.describe(phone) : this.describeAvailability();
+    // "Available now" would mock a visitor whom nobody has answered.
+    let status = phone ? this.describe(phone) : draft.call && service.availability === "available" ? "" : this.describeAvailability();
     if (panel === "sent") [image, title, status] = ["check", t("thanks"), t("sent")];
     else if (panel === "form") status = t("formIntro");
     else if (panel && takesMessages) [image, title] = ["mail", t("leave")];
@@ -169,7 +170,7 @@ export class View {
     b.call.hidden = hopeless || ((!!panel || !b.giveUp.hidden) && !!service.absence("audio"));
     b.videoCall.hidden = hopeless || absent;
     b.chat.hidden = absent || !options.chat;
-    b.message.hidden = !takesMessages || form || onlyMessage || !(phone ? phone.attended : absent);
+    b.message.hidden = !takesMessages || open || onlyMessage || !absent;
     this.launcher.hidden = live || panel === "form" || panel === "sent" || (b.call.hidden && b.chat.hidden);
   }
 
