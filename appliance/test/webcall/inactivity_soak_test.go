@@ -37,6 +37,12 @@ func TestOnlyDeadCallsAreEnded(t *testing.T) {
 	third, carol := call("carol", 13)
 	carol.Send(t, "hold", "")
 	third.shows(t, "On hold")
+	dave := startLinphone(t, "dave", d.host(14), 1000)
+	other := direct{browser: d.browser, proxy: startProxy(t, d.host(2))} // a visitor may have three calls at one
+	chat := other.visit(t, "dave", dave.uri, "data-chat=true")
+	chat.press(t, "start-chat")
+	chat.say(t, "Hello")
+	dave.answer(t)
 	bob.Kill()
 	carol.Kill()
 	killed := time.Now()
@@ -52,12 +58,14 @@ func TestOnlyDeadCallsAreEnded(t *testing.T) {
 		t.Error("that is more than a minute")
 	}
 
-	var status api.WebCallStatus
-	if must(t, json.Unmarshal([]byte(d.run(t, "webcall status --json")), &status)); len(status.Calls) != 1 || !status.Calls[0].Hold {
-		t.Fatalf("the calls are %+v, want alice's on hold", status.Calls)
-	}
-	if trace := d.run(t, "call trace "+status.Calls[0].CallID); !strings.Contains(trace, "INFO") {
-		t.Errorf("alice was not probed:\n%s", trace)
+	for name, p := range map[string]proxy{"alice's held call": d.proxy, "dave's chat": other.proxy} {
+		var status api.WebCallStatus
+		if must(t, json.Unmarshal([]byte(p.run(t, "webcall status --json")), &status)); len(status.Calls) != 1 || status.Calls[0].NoSoundFrom != "" {
+			t.Fatalf("the calls are %+v, want %s without a fault", status.Calls, name)
+		}
+		if trace := p.run(t, "call trace "+status.Calls[0].CallID); !strings.Contains(trace, "INFO") {
+			t.Errorf("%s was not probed:\n%s", name, trace)
+		}
 	}
 	eventually.NoError(t, soak.HangTimeout, func() error {
 		if out := d.run(t, "cdr list --json"); strings.Count(out, "no audio from the agent") != 2 || strings.Contains(out, `"mos"`) {
