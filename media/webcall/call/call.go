@@ -146,9 +146,13 @@ func pageOf(m protocol.Message) bridge.Page {
 	return bridge.Page{SDP: m.SDP, Audio: m.Audio, Video: m.Video}
 }
 
-// startWaiting bounds the time until an agent answers.
+// startWaiting bounds the time until an agent answers. After a lost transfer that time begins anew.
 func (c *Call) startWaiting() {
-	c.wait.Start(c.env, c.Since.Add(c.MaxWait).Sub(c.env.Now()), func() { c.unanswered(480, "no agent answered in time") })
+	left := c.MaxWait
+	if c.Answer.IsZero() {
+		left -= c.env.Now().Sub(c.Since)
+	}
+	c.wait.Start(c.env, left, func() { c.unanswered(480, "no agent answered in time") })
 }
 
 // sendAnswer gives the page the answer to its offer, if that has changed.

@@ -140,6 +140,7 @@ func established(t *testing.T) *world {
 // failOver continues the call at another node.
 func (w *world) failOver() *world {
 	next := newWorld(w.T)
+	next.now = w.now
 	var err error
 	next.call, err = Restore(next, func(state []byte) (Media, error) {
 		next.media.peer = string(state)

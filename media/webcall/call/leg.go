@@ -89,6 +89,9 @@ func (c *Call) negotiated(l *leg) {
 	if l.restored && l.MayRing && l == c.Leg {
 		c.awaitAnswer()
 	}
+	if l.restored && l.Refer != nil && l == c.Leg && !c.ringing() { // Restore has cancelled the target
+		c.transferFailed(ua.Referral{CSeq: *l.Refer}, 503)
+	}
 	l.restored = false
 	c.sendAnswer()
 	c.reinviteIfStale()
@@ -132,8 +135,12 @@ func (c *Call) legEnded(l *leg, e ua.End) {
 
 // agentLeft handles the end of the dialog by the agent.
 func (c *Call) agentLeft() {
-	if c.leave(); c.ringing() { // a transferor need not wait for the target
-		c.State = Waiting
+	transferring := c.Leg.Refer != nil
+	if c.leave(); transferring { // a transferor need not wait for the target
+		if c.State = Waiting; !c.ringing() { // Restore has cancelled it
+			c.State = Calling
+			c.startWaiting()
+		}
 		c.media.Detach()
 		c.sendWait(180)
 		c.save(nil)

@@ -52,6 +52,7 @@ type leg struct {
 	Unsure    bool     `cbor:"9,keyasint,omitempty"`  // only the 2xx named Party, which may be Agent's caller ID
 	Incoming  bool     `cbor:"10,keyasint,omitempty"` // the peer has sent the INVITE
 	MayRing   bool     `cbor:"11,keyasint,omitempty"` // see newParty
+	Refer     *uint32  `cbor:"12,keyasint,omitempty"` // CSeq of the peer's REFER, until it is told the result
 
 	session       *ua.Session
 	referral      *ua.Referral // nil unless an agent asked for this leg

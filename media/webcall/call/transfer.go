@@ -23,6 +23,7 @@ func (c *Call) receiveRefer(by *leg, r ua.Referral) int {
 	if err != nil {
 		return 503
 	}
+	by.Refer = &r.CSeq
 	c.invite(offer, &r, r.Target)
 	c.ring.Start(c.env, transferTimeout, c.ringTimeout)
 	return 202
@@ -35,6 +36,7 @@ func (c *Call) transferFailed(r ua.Referral, status int) {
 		c.refuse(480, "the transfer failed")
 		return
 	}
+	c.Leg.Refer = nil
 	c.Leg.session.Notify(r, status, nil)
 	c.sendNext()
 }

@@ -1,0 +1,77 @@
+package call
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/sipmsg"
+)
+
+// isHuntedAgain has the page resume, and an agent answer.
+func (w *world) isHuntedAgain(agent string) {
+	w.Helper()
+	w.wait(time.Second)
+	if w.call.Resume(resume); w.call.Snapshot().Caller == nil {
+		w.Fatalf("the call asks for no agent after %q", w.seen)
+	}
+	w.seen = nil
+	w.assign(agent)
+	w.respond("INVITE", agent, 200, "again")
+	w.send(confirm)
+	w.want("INVITE "+userOf(agent), "page OK", "ACK "+userOf(agent))
+}
+
+func TestAFailoverBeforeTheStandbyKnowsOfTheAnswer(t *testing.T) {
+	before := ringing(t)
+	replicated := before.record
+	before.slow = true
+	before.respond("INVITE", alice, 200, "alice")
+	before.want()
+	before.record = replicated
+	w := before.failOver()
+	w.want("CANCEL alice")
+	w.isHuntedAgain(bob)
+}
+
+func TestAFailoverWhileTheTargetOfATransferRings(t *testing.T) {
+	transferring := func(t *testing.T) *world {
+		w := established(t)
+		w.wait(2 * w.call.MaxWait)
+		w.request("REFER", "", "Refer-To: <"+bob+">")
+		w.respond("INVITE", bob, 180, "")
+		return w
+	}
+	t.Run("the transferor keeps the call, and is told once", func(t *testing.T) {
+		w := transferring(t).failOver()
+		w.want("CANCEL bob", "INVITE alice")
+		w.respond("INVITE", alice, 200, "alice")
+		w.call.Resume(resume)
+		w.want("ACK alice", "NOTIFY alice", "page OK")
+		m := w.last("NOTIFY", alice)
+		if event, _ := m.Value(sipmsg.Event); event != "refer;id=1" || !strings.HasPrefix(string(m.Body()), "SIP/2.0 503") {
+			t.Errorf("the NOTIFY is\n%s", m.Bytes())
+		}
+		w = w.failOver()
+		w.respond("INVITE", alice, 200, "alice")
+		w.want("INVITE alice", "ACK alice")
+	})
+	t.Run("the transferor has left", func(t *testing.T) {
+		before := transferring(t)
+		before.request("BYE", "")
+		w := before.failOver()
+		w.want("CANCEL bob")
+		w.isHuntedAgain(bob)
+	})
+	t.Run("the transferor's BYE went to the dead proxy, and nobody answers", func(t *testing.T) {
+		w := transferring(t).failOver()
+		w.call.Resume(resume)
+		w.respond("INVITE", alice, 481, "")
+		if w.wait(w.call.MaxWait - time.Second); w.call.Snapshot().Caller == nil {
+			t.Fatalf("the call asks for no agent after %q", w.seen)
+		}
+		w.wait(time.Minute)
+		w.wantEnd(cdr.Answered, cdr.Callee, 200)
+	})
+}
