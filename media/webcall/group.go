@@ -58,9 +58,13 @@ func (n *node) start(env role.Env) (role.Role, error) {
 	n.groups[env.Group.ID] = g
 	n.mu.Unlock()
 	go func() {
-		if g.restore(records) {
-			g.report()
+		if !g.restore(records) {
+			return
 		}
+		if n.cfg.SIP.Server != "" { // a phone that is called directly sees its own MESSAGE fail
+			go g.watchLosses()
+		}
+		g.report()
 	}()
 	return g, nil
 }

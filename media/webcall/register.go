@@ -45,7 +45,7 @@ func (c Config) servesGroup(st *state.State) bool {
 func (c Config) watchProxies(ctx context.Context, current func() *state.State, changed func()) {
 	for before := current(); sleep(ctx, takeoverPoll); {
 		st := current()
-		if st != before && !slices.EqualFunc(served(st), served(before), sameServer) && c.servesGroup(st) {
+		if proxiesChanged(before, st) && c.servesGroup(st) {
 			changed()
 		}
 		before = st

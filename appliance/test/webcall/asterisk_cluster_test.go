@@ -57,6 +57,9 @@ func TestAsteriskCluster(t *testing.T) {
 	c.status(t, "both calls go on", func(s api.WebCallStatus) bool {
 		return len(s.Calls) == 2 && !slices.ContainsFunc(s.Calls, func(call api.WebCall) bool { return call.Worker == "w1" || call.Detached })
 	})
+	for _, agent := range []*phone{o.alice, o.bob} {
+		agent.Await(t, 0, `Your last message to arrive was "reply `)
+	}
 	converse(moving, o.bob)
 	converse(staying, o.alice)
 	o.bob.hangsUpOn(t, moving)

@@ -36,6 +36,7 @@ type oneContactPBX struct {
 	contact string
 	dialogs map[string]dialog.Dialog // by member
 	bounced []string                 // Request-URIs
+	notices []string                 // of an interruption
 }
 
 func startOneContactPBX(t *testing.T, addr netip.Addr) *oneContactPBX {
@@ -65,6 +66,8 @@ func (p *oneContactPBX) handle(r dialog.Request) {
 		p.contact = dialog.Contact(r.Message)
 	} else if strings.HasPrefix(string(r.Body()), "[Web chat] Not delivered: ") {
 		p.bounced = append(p.bounced, r.RequestURI())
+	} else if strings.HasPrefix(string(r.Body()), "[Web chat] The connection was interrupted.") {
+		p.notices = append(p.notices, string(r.Body()))
 	}
 	switch {
 	case r.Method() != "INVITE":
@@ -175,11 +178,12 @@ func TestEveryReplyArrivesWithOneContactForThreeProxies(t *testing.T) {
 		oks[i] = visitors[i].expect(t, protocol.OK)
 		visitors[i].send(t, protocol.Message{Type: protocol.ACK})
 	}
-	replies := 0
+	replies, last := 0, map[string]string{}
 	converse := func() {
 		for range 8 {
 			for i, member := range members {
-				visitors[i].reads(t, pbx.write(t, member, pbx.registered(), 200))
+				last[member] = pbx.write(t, member, pbx.registered(), 200)
+				visitors[i].reads(t, last[member])
 				replies++
 			}
 		}
@@ -212,6 +216,15 @@ func TestEveryReplyArrivesWithOneContactForThreeProxies(t *testing.T) {
 	visitors[0].send(t, resume)
 	visitors[0].answeredBy(t, "alice")
 	visitors[0].reads(t, during)
+	eventually.Holds(t, soak.HangTimeout, "each member is told which line was the last to arrive", func() error {
+		pbx.mu.Lock()
+		defer pbx.mu.Unlock()
+		told := func(line string) bool { return strings.Contains(strings.Join(pbx.notices, " "), line) }
+		if !told(last["bob"]) || !told(last["carol"]) || !told(last["alice"]) && !told(during) {
+			return fmt.Errorf("they read %q", pbx.notices)
+		}
+		return nil
+	})
 	converse()
 	e2e.Progress("all %d replies arrived", replies+1)
 

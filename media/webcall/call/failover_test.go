@@ -75,3 +75,30 @@ func TestAFailoverWhileTheTargetOfATransferRings(t *testing.T) {
 		w.wantEnd(cdr.Answered, cdr.Callee, 200)
 	})
 }
+
+func TestTheAgentOfAChatIsToldWhatArrivedBeforeAProxyWasLost(t *testing.T) {
+	const interrupted = "[Web chat] The connection was interrupted. "
+	lose := func(w *world) {
+		w.wait(2 * time.Second)
+		w.call.ProxyLost(w.now)
+	}
+	w := established(t)
+	lose(w)
+	w.want()
+	w.request("MESSAGE", "one", plainText)
+	w.request("MESSAGE", strings.Repeat("ü", maxQuote+1), plainText)
+
+	w = w.failOver()
+	lose(w)
+	w.respond("INVITE", alice, 200, "alice")
+	w.reads(alice, 202, interrupted+`Your last message to arrive was "`+strings.Repeat("ü", maxQuote)+`...". If you wrote more, send it again.`)
+
+	w = w.failOver() // back, as planned
+	w.call.ProxyLost(w.now)
+	w.respond("INVITE", alice, 200, "alice")
+	w.want("INVITE alice", "ACK alice")
+
+	w.request("UPDATE", "", assertsBob, "CSeq: 9 UPDATE")
+	lose(w)
+	w.reads(alice, 202, interrupted+"No message of yours has arrived. If you wrote one, send it again.")
+}

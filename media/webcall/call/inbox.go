@@ -66,7 +66,7 @@ func (c *Call) keep(next line) bool {
 	if full() {
 		return false
 	}
-	c.Inbox = append(c.Inbox, next)
+	c.Inbox, c.LastLine = append(c.Inbox, next), quote(next.Text)
 	return true
 }
 

@@ -78,5 +78,5 @@ func (c *Call) introduce() {
 		first = append(first, &outgoing{Body: text})
 	}
 	waiting := slices.DeleteFunc(c.Outbox, func(o *outgoing) bool { return o.Type == "" })
-	c.Outbox, c.Unanswered = slices.Concat(first, c.Unanswered, waiting), nil
+	c.Outbox, c.Unanswered, c.LastLine = slices.Concat(first, c.Unanswered, waiting), nil, ""
 }

@@ -27,7 +27,7 @@ const (
 // outgoing is a MESSAGE or an INFO. They are sent one at a time, to keep their order
 // (RFC 3428 §8). Its CBOR keys are stored.
 type outgoing struct {
-	Type protocol.Type `cbor:"1,keyasint,omitempty"` // Text or DTMF; "" for the introduction
+	Type protocol.Type `cbor:"1,keyasint,omitempty"` // Text or DTMF; "" for a line of the proxy
 	Body string        `cbor:"2,keyasint"`
 	Lang string        `cbor:"3,keyasint,omitempty"`
 

@@ -84,6 +84,8 @@ type record struct {
 	HungUp     time.Time   `cbor:"15,keyasint,omitzero"`  // by the agent, while lines wait for the page
 	Replied    bool        `cbor:"16,keyasint,omitempty"` // an agent has written
 	Unnamed    bool        `cbor:"17,keyasint,omitempty"` // the call was answered without ringing, and no party is named yet
+	LastLine   string      `cbor:"18,keyasint,omitempty"` // of the connected party, as a quotation
+	LastLoss   time.Time   `cbor:"19,keyasint,omitzero"`  // see ProxyLost
 
 	ByVoicemail bool `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
 
