@@ -3,11 +3,16 @@ package webcall
 import (
 	"context"
 	"slices"
+	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 	"bellwether/media/webcall/agents"
 )
+
+// directoryKey is the record of a group's agents.Directory.
+const directoryKey = "directory"
 
 func allAgents(st *state.State) (all []string) {
 	for _, g := range st.AgentGroups() {
@@ -21,18 +26,18 @@ func (s *session) AgentOf(p ua.Party, dialled string) string {
 	if p.URI == "" {
 		return ""
 	}
-	n, all := s.group.node, allAgents(s.group.env.State())
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.directory.Find(p, dialled, all)
+	g, all := s.group, allAgents(s.group.env.State())
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.directory.Find(p, dialled, all)
 }
 
 // AnswersFirst is call.Env.AnswersFirst.
 func (s *session) AnswersFirst(agent string) bool {
-	n := s.group.node
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.directory.AnswersFirst(agent)
+	g := s.group
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.directory.AnswersFirst(agent)
 }
 
 // announce tells every proxy what a call has shown of an agent.
@@ -50,9 +55,13 @@ func (g *group) announce(e agents.Entry) {
 	}
 }
 
+// learn answers query.Entry.
 func (g *group) learn(e agents.Entry) {
-	all := allAgents(g.env.State())
-	g.node.mu.Lock()
-	defer g.node.mu.Unlock()
-	g.node.directory.Learn(e, all)
+	g.env.Do(directoryKey, func(_ *transaction.Layer, err error) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if err == nil && g.directory.Learn(e, allAgents(g.env.State())) {
+			g.env.Store.Share(g.env.Group.ID, directoryKey, g.directory.Bytes(), time.Time{}, nil)
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
 	"bellwether/ha"
+	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/webhook"
 )
@@ -38,8 +39,9 @@ type group struct {
 
 	started, redirected, answered, refused, resumed atomic.Uint64
 
-	mu     sync.Mutex
-	talked map[string][]time.Duration // for the next report
+	mu        sync.Mutex
+	talked    map[string][]time.Duration // for the next report
+	directory agents.Directory
 }
 
 // start is role.Kind.Start.
@@ -51,6 +53,8 @@ func (n *node) start(env role.Env) (role.Role, error) {
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
 		if records = append(records, r); strings.HasPrefix(r.Key, callKey) {
 			g.found++
+		} else if r.Key == directoryKey {
+			g.directory = agents.ParseDirectory(r.Value)
 		}
 		return true
 	})

@@ -31,7 +31,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/balance"
 	"bellwether/media/webcall/header"
 	"bellwether/media/webcall/webhook"
@@ -94,12 +93,11 @@ type node struct {
 	routes  sync.Map // *session by a Call-ID that a peer has chosen
 	quota   quota
 
-	mu        sync.Mutex
-	groups    map[state.GroupID]*group
-	sessions  map[string]*session // by the call's ID
-	lastMove  time.Time
-	directory agents.Directory
-	bounced   map[string]time.Time // by sender
+	mu       sync.Mutex
+	groups   map[state.GroupID]*group
+	sessions map[string]*session // by the call's ID
+	lastMove time.Time
+	bounced  map[string]time.Time // by sender
 }
 
 // Kind returns the worker kind webcall for one process.

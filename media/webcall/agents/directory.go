@@ -1,6 +1,7 @@
 package agents
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -9,7 +10,7 @@ import (
 	"bellwether/cscf/ua"
 )
 
-// Entry is what a call has shown of an agent.
+// Entry is what a call has shown of an agent. Its JSON is stored.
 type Entry struct {
 	Agent        string   `json:"agent"`
 	CallerID     ua.Party `json:"caller_id,omitzero"`      // if the PBX asserts another number
@@ -19,13 +20,28 @@ type Entry struct {
 // Directory has the last Entry of each agent. The zero value is empty.
 type Directory struct{ entries map[string]Entry }
 
-// Learn notes an entry, and forgets those of agents who are not among all.
-func (d *Directory) Learn(e Entry, all []string) {
+// ParseDirectory reads what Bytes has returned.
+func ParseDirectory(b []byte) (d Directory) {
+	_ = json.Unmarshal(b, &d.entries) // what is unreadable is learned again
+	return d
+}
+
+// Bytes returns the stored form.
+func (d *Directory) Bytes() []byte {
+	b, _ := json.Marshal(d.entries) // its types always encode
+	return b
+}
+
+// Learn notes an entry, forgets those of agents who are not among all, and reports whether the
+// entry is new.
+func (d *Directory) Learn(e Entry, all []string) (isNew bool) {
 	if d.entries == nil {
 		d.entries = map[string]Entry{}
 	}
+	isNew = d.entries[e.Agent] != e
 	d.entries[e.Agent] = e
 	maps.DeleteFunc(d.entries, func(agent string, _ Entry) bool { return !slices.Contains(all, agent) })
+	return isNew
 }
 
 // AnswersFirst returns that of the agent's Entry.
