@@ -108,8 +108,13 @@ func (u *UA) Register(ctx context.Context, report func(error)) {
 	d := account.New(rand.Text(), "", account.AOR())
 	account.Retarget(&d, "sip:"+account.Domain)
 	expires, retry := askExpires, minRetry
-	for registered := false; ; {
+	for registered, refused := false, false; ; {
 		r, err := u.refresh(ctx, &d, "REGISTER", &expires, func(*sipmsg.Message) {})
+		u.wrongPassword.Store(errors.Is(err, ErrCredentials))
+		if now := err != nil && r.Source.IsValid() && r.Status() < 408; now != refused {
+			refused = now
+			u.refused.Store(now)
+		}
 		if ctx.Err() == nil {
 			report(err)
 		}
@@ -123,14 +128,17 @@ func (u *UA) Register(ctx context.Context, report func(error)) {
 			limit := maxRetry
 			if !r.Source.IsValid() {
 				limit = maxUnreachableRetry
-			} else if r.Status() < 408 {
+			} else if refused {
 				limit, early = maxRefusedRetry, nil
 			}
 			pause, retry = min(retry, limit), min(2*retry, limit)
 		}
+		due := make(chan struct{})
+		u.after(pause, func() { close(due) })
 		select {
-		case <-time.After(pause):
+		case <-due:
 		case <-early:
+		case <-u.registerNow:
 		case <-ctx.Done():
 			if registered {
 				u.terminate(&d, "REGISTER", func(*sipmsg.Message) {})
@@ -141,10 +149,28 @@ func (u *UA) Register(ctx context.Context, report func(error)) {
 }
 
 // Reregister has Register refresh the binding now, unless the server refuses the account.
-func (u *UA) Reregister() {
+func (u *UA) Reregister() { wake(u.reregister) }
+
+// RegisterNow is Reregister for a caller who has seen the server accept the password.
+func (u *UA) RegisterNow() { wake(u.registerNow) }
+
+func wake(c chan<- struct{}) {
 	select {
-	case u.reregister <- struct{}{}:
+	case c <- struct{}{}:
 	default:
+	}
+}
+
+// noteAccepted repeats a refused registration when a call gets through with the password. It does
+// so once: the refusal may have another cause, and each one counts towards a ban.
+func (u *UA) noteAccepted(m *sipmsg.Message, status int) {
+	if m.Method() != "INVITE" || m.ToTag() != "" || status == 100 || status >= 300 {
+		return
+	}
+	_, forServer := m.Value(sipmsg.Authorization)
+	_, forProxy := m.Value(sipmsg.ProxyAuthorization)
+	if (forServer || forProxy) && u.refused.Swap(false) {
+		u.RegisterNow()
 	}
 }
 

@@ -82,6 +82,7 @@ func (o *outgoing) pass(r dialog.Response) {
 		}
 		o.u.mu.Unlock()
 	}
+	o.u.noteAccepted(o.m, r.Status())
 	o.respond(r)
 }
 

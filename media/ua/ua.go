@@ -20,6 +20,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
@@ -77,6 +78,9 @@ type UA struct {
 	cancelTimeout time.Duration
 	close         func() error
 	reregister    chan struct{} // capacity 1
+	registerNow   chan struct{} // likewise; also ends the pause after a refusal
+	refused       atomic.Bool   // the registration is, and no other request has got through since that began
+	wrongPassword atomic.Bool   // by the last REGISTER
 
 	mu          sync.Mutex
 	last        map[string]chan struct{}  // by Call-ID: closed when the last queued message has left
@@ -118,7 +122,7 @@ func Listen(cfg Config) (*UA, error) {
 	u := &UA{
 		cfg: cfg, ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*outgoing{},
 		sources: map[netip.AddrPort]bool{}, peers: map[netip.Addr]bool{}, subscribers: map[string]*subscriber{},
-		reregister: make(chan struct{}, 1),
+		reregister: make(chan struct{}, 1), registerNow: make(chan struct{}, 1),
 	}
 	u.servers.DNS, u.after, u.layers = cfg.DNS, time.AfterFunc, u.newLayers(cfg.TLS)
 	u.byName, u.byAddr = map[string]layers{"": u.layers}, map[netip.AddrPort]layers{}

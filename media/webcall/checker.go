@@ -93,6 +93,13 @@ type testPhone struct {
 
 func (p testPhone) Registration() string { return p.sockets.registration.Load().(string) }
 
+func (p testPhone) Register(ctx context.Context) {
+	last := p.sockets.registeredAt.Load()
+	p.sockets.ua.RegisterNow()
+	for p.sockets.registeredAt.Load() == last && sleep(ctx, testFrame) {
+	}
+}
+
 func (p testPhone) Ask(ctx context.Context, method string) check.Response {
 	account := p.sockets.ua.Account()
 	d := account.New(rand.Text(), "", account.AOR())

@@ -64,7 +64,7 @@ func (s *sockets) expectChat() {
 
 func (s *sockets) registered(log *slog.Logger, err error) {
 	s.probe.registered(err)
-	s.registeredAt.Store(new(time.Now()))
+	defer s.registeredAt.Store(new(time.Now()))
 	now := "registered"
 	if err != nil {
 		now = err.Error()

@@ -32,6 +32,8 @@ type Phone interface {
 	Ask(ctx context.Context, method string) Response
 	// Registration is api.WebProxy.Registration.
 	Registration() string
+	// Register repeats the proxy's registration, and waits for the result.
+	Register(ctx context.Context)
 	// Presence returns what the first NOTIFY of a new subscription says.
 	Presence(ctx context.Context, uri string) (agents.Presence, error)
 	// Dial offers G.711 or, without audio, every codec of the proxy.

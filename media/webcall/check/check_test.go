@@ -49,6 +49,12 @@ type pbx struct {
 func (p *pbx) Ask(context.Context, string) Response { return p.response }
 func (p *pbx) Registration() string                 { return p.registration }
 
+func (p *pbx) Register(context.Context) {
+	if p.registration == "401" { // the password has been corrected
+		p.registration = "registered"
+	}
+}
+
 func (p *pbx) Presence(_ context.Context, uri string) (agents.Presence, error) {
 	if strings.Contains(uri, "idle") {
 		return agents.Open, nil
@@ -116,6 +122,7 @@ func TestTheAccountsFaultsAreToldApart(t *testing.T) {
 		"failed server .*valid for a":                              {response: Response{Reason: "tls: failed to verify certificate: x509: certificate is valid for a, not pbx"}},
 		"ok server; failed registration .*password; skipped agent": {response: Response{Status: 401}, registration: "registered"},
 		"warning registration the password is right":               {response: Response{Status: 200}, registration: "403"},
+		"ok registration":                                          {response: Response{Status: 200}, registration: "401"},
 		"failed registration .*refuses":                            {response: Response{Status: 405}, registration: "405"},
 		"ok server; skipped registration; ok agent":                {response: Response{Status: 404}},
 	} {

@@ -42,6 +42,9 @@ func (c Check) account(ctx context.Context) (server, registration finding) {
 		method = "OPTIONS"
 	}
 	r := c.Phone.Ask(ctx, method)
+	if method == "REGISTER" && r.Status/100 == 2 && c.Phone.Registration() != "registered" {
+		c.Phone.Register(ctx)
+	}
 	server = ok("server", c.Server+" responds")
 	switch own := c.Phone.Registration(); {
 	case r.Status == 0:
@@ -56,7 +59,7 @@ func (c Check) account(ctx context.Context) (server, registration finding) {
 		return server, warning(what, fmt.Sprintf("%s was registered, but a query of its bindings gets %v", c.Account, r), "repeat the check in a minute; some servers refuse all such queries")
 	case r.Status < 300:
 		return server, warning(what, fmt.Sprintf("the password is right, but %s is not registered: %s", c.Account, own),
-			"the proxy tries again within 5 minutes; if that fails, allow the account more contacts (Asterisk: max_contacts, remove_existing)")
+			"allow the account more contacts (Asterisk: max_contacts, remove_existing), and repeat the check")
 	}
 	return server, failed(what, fmt.Sprintf("the server refuses to register %s (%v)", c.Account, r), "see the PBX's log; if it has no registrar, turn webcall.register off")
 }
