@@ -40,7 +40,7 @@ func (a *app) setup() *cobra.Command {
 			"The witness itself answers cluster: witness, token and fingerprint.\n\n" +
 			"Or make it a PN that creates or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
 			"Or let it take web calls for an existing PBX (cluster: webcall). Its certificate is acme (with acme_directory), import, or\n" +
-			"proxy (with proxy_address); port, address, public_address and administrator are optional.\n\n" +
+			"proxy (with proxy_address); presence (yes or no), port, address, public_address and administrator are optional.\n\n" +
 			"With --answers nothing is asked, and a node that has started counts as confirmed. For a cluster the file may also\n" +
 			"set address (of a node that is added), administrator and certificate (built-in, none, or import with certificate_file\n" +
 			"and key_file); for a ring, address, public_address, certificate (none or import) and, when joining, tier (super or ordinary).",

@@ -43,10 +43,13 @@ func (u *UA) Subscribe(ctx context.Context, s Subscription) {
 		if time.Since(began) > transactionTimeout+maxRefresh {
 			retry = minRetry
 		}
-		select {
-		case <-time.After(retry):
-		case <-ctx.Done():
-			return
+		// Only Register tries a wrong password again, since each attempt counts towards a ban.
+		for wait := true; wait; wait = errors.Is(err, ErrCredentials) && u.wrongPassword.Load() {
+			select {
+			case <-time.After(retry):
+			case <-ctx.Done():
+				return
+			}
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 var answerKeys = []string{
 	cluster, token, fingerprint, name, address, nodes, witness, domain, service, administrator, certificate, certificateFile, keyFile, publicAddress, tier,
-	pbx, pbxUser, password, agents, site, publicName, webPort, acmeDirectory, proxyAddress,
+	pbx, pbxUser, password, agents, presence, site, publicName, webPort, acmeDirectory, proxyAddress,
 }
 
 // ParseAnswers reads a file of answers: YAML as [config.Document] accepts it, with a

@@ -23,6 +23,7 @@ const (
 	pbx, pbxUser, password, agents = "pbx", "user", "password", "agents"
 	site, publicName, webPort      = "site", "public_name", "port"
 	acmeDirectory, proxyAddress    = "acme_directory", "proxy_address"
+	presence                       = "presence"
 )
 
 // Answers that have a meaning.
@@ -40,7 +41,9 @@ func IsWebCall(a wizard.Answers) bool { return a[cluster] == webCalls }
 
 // AgentGroup returns the group that such answers name.
 func AgentGroup(a wizard.Answers) api.AgentGroup {
-	return api.NewAgentGroup(webproxy.DefaultGroup, list(a[agents])...)
+	g := api.NewAgentGroup(webproxy.DefaultGroup, list(a[agents])...)
+	g.Presence = a[presence] == "yes"
+	return g
 }
 
 func list(s string) []string { return strings.Fields(strings.ReplaceAll(s, ",", " ")) }
@@ -57,6 +60,12 @@ func (m *Machine) webCallQuestions(a wizard.Answers) []wizard.Question {
 		{Key: password, Title: "Password", Secret: true, Check: valueOf("webcall.password"), Text: []string{
 			"What is its password? Enter none if the PBX trusts this machine's address."}},
 		{Key: agents, Title: "Agents", Check: checkAgents, Text: []string{"Which extensions take the calls? A ring group or a queue is one, too.", "  1001 1002"}},
+		{Key: presence, Title: "Presence", Default: "yes", Text: []string{
+			"Should the button follow the phones, as a busy lamp does? An extension for which the PBX has no presence counts as available."},
+			Choices: []wizard.Choice{
+				{Value: "yes", Means: "offer to leave a message while all phones are off"},
+				{Value: "no", Means: "always call, as for extensions that forward to a mobile"},
+			}},
 		{Key: site, Title: "Site", Check: func(s string) error { return valueOf("webcall.origins")(strings.Join(origins(s), " ")) }, Text: []string{
 			"Which sites will show the button? Name each as browsers show it, as in", "  www.example.org example.org"}},
 		{Key: publicName, Title: "Public name", Check: checkPublicName, Text: []string{
@@ -215,6 +224,6 @@ func webCallConfig(a wizard.Answers) []byte {
 func webCallReview(a wizard.Answers) []string {
 	return []string{
 		fmt.Sprintf("Visitors of %s reach %s, certificate %s.", strings.Join(origins(a[site]), " "), publicURL(a), a[certificate]),
-		fmt.Sprintf("The account %s at %s calls %s.", a[pbxUser], a[pbx], strings.Join(list(a[agents]), " ")), "",
+		fmt.Sprintf("The account %s at %s calls %s; presence: %s.", a[pbxUser], a[pbx], strings.Join(list(a[agents]), " "), a[presence]), "",
 	}
 }

@@ -27,7 +27,7 @@ func (l *life) webCalls(t *testing.T) {
 	}
 	tty.at("4. Password", "secret")
 	for _, step := range [][2]string{
-		{"> ******", ""}, {"5. Agents", "1001"}, {"6. Site", "www.example.org"}, {"7. Public name", domain}, {"8. HTTPS", "2"},
+		{"> ******", ""}, {"5. Agents", "1001"}, {"6. Presence", ""}, {"7. Site", "www.example.org"}, {"8. Public name", domain}, {"9. HTTPS", "2"},
 		{"Certificate file", "/srv/call.pem"}, {"Key file", "/srv/call.pem"}, {". Port", ""}, {". Address", ""}, {". Public address", ""}, {". Administrator", ""},
 	} {
 		tty.at(step[0], step[1]+" Enter")

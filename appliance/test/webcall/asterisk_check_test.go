@@ -17,7 +17,7 @@ func TestAsteriskIsChecked(t *testing.T) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { // it fails for the built-in certificate
-		checks(t, config, 1, "warning widget .*public address", "ok widget", "failed certificate", "ok websocket", "ok registration", "ok identity",
+		checks(t, config, 1, "warning widget .*public address", "ok widget", "failed certificate", "ok websocket", "ok registration", "ok identity", "warning presence group default",
 			"ok agent 1001.* answers", "ok agent 1002.* rings", "ok audio sound arrives from 1001", "ok audio 1001.* key")
 	})
 	o.alice.answer(t)

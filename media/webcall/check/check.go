@@ -87,7 +87,7 @@ func (c Check) sip(ctx context.Context) []finding {
 	case !c.Calls:
 		return append(all, skipped("audio", "proxy "+c.Caller+" places the calls", "to try this one, name it with --proxy"))
 	default:
-		return slices.Concat(all, c.presence(ctx), c.calls(ctx))
+		return slices.Concat(all, c.presence(ctx), c.unusedPresence(ctx), c.calls(ctx))
 	}
 }
 

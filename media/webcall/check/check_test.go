@@ -162,3 +162,13 @@ func TestAgentsAndAudio(t *testing.T) {
 		})
 	}
 }
+
+func TestPresenceIsAdvisedWhereThePBXHasIt(t *testing.T) {
+	c := newCheck(&pbx{}, "idle")
+	c.Groups = append(c.Groups,
+		state.AgentGroup{Name: "sales", Agents: []string{"sip:music@pbx", "sip:idle@pbx"}}, state.AgentGroup{Name: "queue", Agents: []string{"sip:music@pbx"}})
+	all := c.unusedPresence(t.Context())
+	if shows(t, all, "warning presence group sales .*--presence"); len(all) != 1 {
+		t.Errorf("got %+v", all)
+	}
+}

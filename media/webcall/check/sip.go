@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"bellwether/media/webcall/agents"
@@ -126,4 +127,22 @@ func (c Check) presence(ctx context.Context) []finding {
 			return ok(what, nameOf(uri)+" is "+string(presence))
 		}
 	})
+}
+
+// unusedPresence advises --presence for the groups of whose agents the server has it. Closed shows
+// nothing: a server says that, too, of a phone that does not publish.
+func (c Check) unusedPresence(ctx context.Context) (all []finding) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	defer cancel()
+	offered := func(uri string) bool {
+		presence, err := c.Phone.Presence(ctx, uri)
+		return err == nil && (presence == agents.Open || presence == agents.Busy)
+	}
+	for _, g := range c.Groups {
+		if c.Server != "" && !g.Presence && (c.Group == "" || c.Group == g.Name) && slices.Contains(each(g.Agents, offered), true) {
+			all = append(all, warning("presence", "group "+g.Name+" does not use the PBX's presence, so it counts as available with all phones off",
+				"give the group --presence, or turn on \"Use presence\" in 'bellwether tui'"))
+		}
+	}
+	return all
 }
