@@ -257,8 +257,13 @@ func (o office) survival(t *testing.T) {
 func (o office) otherBalancer(t *testing.T) {
 	o.idle(t)
 	o.inSync(t)
-	node := o.Node("n1")
-	visitor := o.browser.open(t, fmt.Sprintf("http://%v:8090/", o.Spec.Nodes[0].Address), "data-group=sales")
+	// Earlier steps have moved the proxies. One must be on the other node.
+	gone := 0
+	if o.status(t, "the proxies are listed", func(s api.WebCallStatus) bool { return len(s.Proxies) == 2 }).Proxies[1].Serving == "w1" {
+		gone = 1
+	}
+	node := o.Nodes[gone]
+	visitor := o.browser.open(t, fmt.Sprintf("http://%v:8090/", o.Spec.Nodes[gone].Address), "data-group=sales")
 	visitor.shows(t, "Available now")
 	signal(t, node, syscall.SIGSTOP)
 	defer signal(t, node, syscall.SIGCONT)
