@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"bellwether/controller/api"
 	"bellwether/media/codec/tone"
 )
 
@@ -36,6 +37,20 @@ func TestAsteriskIsChecked(t *testing.T) {
 
 	o.pbx.Kill()
 	checks(t, config, 1, "failed server .*unreachable", "skipped registration", "skipped agent")
+}
+
+func TestAsteriskCorrectedPassword(t *testing.T) {
+	const right, wrong = "username=web\npassword=", "username=web\npassword=wrong"
+	o := startAsterisk(t, asteriskSetup{}).serve(t, "--agent", "1001", "--presence")
+	o.pbx.Reconfigure(t, right, wrong)
+	o.pbx.Expect(t, "Request 'REGISTER'") // as fail2ban reads it
+	subscribes := o.pbx.Count("Request 'SUBSCRIBE'")
+	if o.pbx.Expect(t, `(?s)(Request 'REGISTER'.*?){4}`); o.pbx.Count("Request 'SUBSCRIBE'") > subscribes+1 { // one may be on its way
+		t.Error("SUBSCRIBE repeats the wrong password")
+	}
+	o.pbx.Reconfigure(t, wrong, right)
+	checks(t, "--no-calls --config "+o.Config, 1, "ok registration")
+	o.status(t, "the agent's presence is known", func(s api.WebCallStatus) bool { return len(s.Agents) == 1 && s.Agents[0].Presence == "open" })
 }
 
 func (p *phone) hearsTheCheck(t *testing.T) {

@@ -129,6 +129,15 @@ func (s *Server) Restart(t testing.TB) {
 	s.run(t)
 }
 
+// Reconfigure replaces a text in pjsip.conf, and restarts Asterisk.
+func (s *Server) Reconfigure(t testing.TB, from, to string) {
+	t.Helper()
+	b, err := os.ReadFile(s.options.Dir + "/pjsip.conf")
+	must(t, err)
+	process.Files{"pjsip.conf": strings.Replace(string(b), from, to, 1)}.Write(t, s.options.Dir)
+	s.Restart(t)
+}
+
 func (s *Server) command(args ...string) *exec.Cmd {
 	lib, dir := filepath.Dir(s.loader), s.options.Dir
 	cmd := s.options.Command(append([]string{s.loader, "--library-path", lib + ":" + s.root + "/usr/lib", s.root + "/usr/sbin/asterisk", "-C", dir + "/asterisk.conf"}, args...)...)
