@@ -42,3 +42,10 @@ test("missing audio is noticed, but neither a quiet agent nor a hold", () => {
   assert.ok(!after("connected", [60_000, 0]).noAudio);
   assert.ok(!after("held", [60_000]).noAudio);
 });
+
+test("audio that stops, as in a hold without signalling, has a tone until it is back", () => {
+  assert.equal(after("connected", [100, 0.1], [8000]).tone, "waiting");
+  assert.equal(after("connected", [100, 0.1], [8000], [20, 0]).tone, undefined);
+  assert.equal(after("connected", [100, 0.1], [5000]).tone, undefined);
+  assert.equal(after("connected", [60_000]).tone, undefined);
+});

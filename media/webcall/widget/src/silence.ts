@@ -11,6 +11,8 @@ const MUSIC_PAUSE = 4000;
 const FIRST_PACKET = 5000;
 /** Longer, since some phones send nothing while their user listens. */
 const NEXT_PACKET = 15_000;
+/** A PBX without music may hold a call by just sending nothing. */
+const SILENT_HOLD = 8000;
 
 export type Phase = State | "early" | "held";
 
@@ -25,6 +27,7 @@ export class Silence {
   get tone(): Tone | undefined {
     const { phase } = this;
     if (phase === "queued" || phase === "held") return this.lacks(this.lastSound, MUSIC_START, MUSIC_PAUSE) ? "waiting" : undefined;
+    if (phase === "connected") return this.lacks(this.lastPacket, Infinity, SILENT_HOLD) ? "waiting" : undefined;
     // RFC 3960 §3.2: ring locally unless early media arrives.
     return phase === "ringing" || (phase === "early" && this.lacks(this.lastPacket, MUSIC_START, Infinity)) ? "ringback" : undefined;
   }
