@@ -29,8 +29,6 @@ const (
 	ReportTimeout = 3 * time.Second
 	// holdTimeout is how long its agents stay held: until its calls can no longer resume.
 	holdTimeout = 30 * time.Second
-	// initialMeanCall is the mean duration of a call before any has ended.
-	initialMeanCall = 3 * time.Minute
 )
 
 // ErrStale means that the proxy has sent a later report.
@@ -131,7 +129,7 @@ func (d *Dispatcher) Report(now time.Time, r Report, c Cluster) (map[string]Assi
 	}
 	for group, durations := range r.Talked {
 		for _, took := range durations {
-			mean := cmp.Or(d.meanCall[group], initialMeanCall)
+			mean := cmp.Or(d.meanCall[group], took)
 			d.meanCall[group] = mean + (took-mean)/5
 		}
 	}
@@ -216,7 +214,9 @@ func (d *Dispatcher) assign(now time.Time, to *proxy, c Cluster) {
 		default:
 			ahead[w.Group]++
 			a.Position = ahead[w.Group]
-			a.ETA = erlang.Wait(a.Position, busy*g.CallsPerAgent, cmp.Or(d.meanCall[w.Group], initialMeanCall)+g.wrapUp())
+			if mean := d.meanCall[w.Group]; mean > 0 {
+				a.ETA = erlang.Wait(a.Position, busy*g.CallsPerAgent, mean+g.wrapUp())
+			}
 		}
 		if w.at == to {
 			to.reply[w.ID] = a

@@ -108,6 +108,7 @@ func TestStrategies(t *testing.T) {
 func TestOneQueueForAllProxies(t *testing.T) {
 	o := newOffice(t, state.Linear, a)
 	o.group.MaxQueue = 2
+	o.reports[1].Talked = map[string][]time.Duration{"sales": {3 * time.Minute}}
 	o.call(1)
 	second, got2 := o.call(2)
 	third, got3 := o.call(1)
@@ -124,6 +125,7 @@ func TestOneQueueForAllProxies(t *testing.T) {
 func TestWrapUp(t *testing.T) {
 	o := newOffice(t, state.Linear, a)
 	o.group.WrapUpSeconds = 2
+	o.reports[1].Talked = map[string][]time.Duration{"sales": {3 * time.Minute}}
 	o.call(1)
 	next, got := o.call(1)
 	if want := 3*time.Minute + 2*time.Second; got.ETA != want {
@@ -141,7 +143,7 @@ func TestPresence(t *testing.T) {
 		want Assignment
 	}{
 		{"an absent agent is passed over", Closed, Open, Assignment{Agents: []string{b}, Last: true}},
-		{"a busy agent is waited for", Closed, Busy, Assignment{Position: 1, ETA: 3 * time.Minute}},
+		{"a busy agent is waited for", Closed, Busy, Assignment{Position: 1}},
 		{"nobody is present", Closed, Closed, Assignment{Refusal: 480}},
 		{"without a presence server the agents are hunted", Unknown, Unknown, Assignment{Agents: []string{a}}},
 		{"the first NOTIFY is waited for", Pending, Open, Assignment{}},
