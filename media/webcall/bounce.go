@@ -9,10 +9,10 @@ import (
 
 	sipua "bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
+	"bellwether/media/webcall/call"
 )
 
 const (
-	bouncePrefix = "[Web chat] Not delivered: "
 	// bounceInterval, for each sender, also ends the exchange with an automatic reply.
 	bounceInterval = 10 * time.Second
 	maxBounces     = 100 // in that time
@@ -28,7 +28,7 @@ type bounce struct {
 // bounce leaves it to one proxy, since each may have had a copy of the MESSAGE.
 func (c *chatRouter) bounce(r dialog.Request, b bounce) {
 	contentType, body := dialog.Content(r.Message)
-	if proxies := served(c.State()); len(proxies) > 0 && contentType == "text/plain" && !bytes.Contains(body, []byte(bouncePrefix)) {
+	if proxies := served(c.State()); len(proxies) > 0 && contentType == "text/plain" && !bytes.Contains(body, []byte(call.BouncePrefix)) {
 		_ = c.ask(c.ctx, proxies[0].ID, query{Bounce: &b}, new(bool)) // the log has the refusal
 	}
 }
@@ -41,7 +41,7 @@ func (n *node) sendBounce(ctx context.Context, b bounce) bool {
 	}
 	d := s.ua.Account().New(rand.Text(), "", b.To.URI)
 	m := s.ua.Account().Request(&d, "MESSAGE")
-	m.SetBody("text/plain;charset=UTF-8", []byte(bouncePrefix+b.Reason))
+	m.SetBody("text/plain;charset=UTF-8", []byte(call.BouncePrefix+b.Reason))
 	go func() { _, _ = s.ua.Do(ctx, &d, m) }()
 	return true
 }

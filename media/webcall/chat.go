@@ -1,7 +1,6 @@
 package webcall
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,18 +35,11 @@ type sender struct {
 	Source netip.Addr `json:"source"`
 }
 
-// recipient is a call whose connected party fits a sender.
-type recipient struct {
-	Proxy state.GroupID `json:"proxy"`
-	Call  string        `json:"call"`
-	Agent string        `json:"agent"`
-	Match call.Match    `json:"match"`
-}
-
 // chat is a MESSAGE on its way to the proxy that has the call.
 type chat struct {
-	Call    string `json:"call"`
-	Message []byte `json:"message"`
+	Call    string     `json:"call"`
+	Message []byte     `json:"message"`
+	Doubt   call.Doubt `json:"doubt,omitzero"`
 }
 
 // chatRouter passes a MESSAGE outside a dialog to the visitor whom its sender talks to. The SIP
@@ -105,15 +97,15 @@ func (c *chatRouter) route(r dialog.Request) {
 // deliver returns the response of the sender's call. While a proxy that may have the call is
 // silent, it tries again; the call takes a repeated MESSAGE once.
 func (c *chatRouter) deliver(ctx context.Context, from sender, r dialog.Request) (*sipmsg.Message, error) {
-	to, err := c.find(ctx, from)
+	to, doubt, err := c.find(ctx, from)
 	for errors.Is(err, errMoving) && sleep(ctx, chatRetry) {
-		to, err = c.find(ctx, from)
+		to, doubt, err = c.find(ctx, from)
 	}
 	if err != nil {
 		return nil, err
 	}
 	var response []byte
-	for c.ask(ctx, to.Proxy, query{Chat: &chat{to.Call, r.Bytes()}}, &response) != nil {
+	for c.ask(ctx, to.Proxy, query{Chat: &chat{to.Call, r.Bytes(), doubt}}, &response) != nil {
 		if !sleep(ctx, chatRetry) {
 			return nil, errMoving
 		}
@@ -155,7 +147,7 @@ func (c *chatRouter) ask(ctx context.Context, to state.GroupID, q query, reply a
 }
 
 // find returns the only call of a sender. It fails with errMoving if that is not known yet.
-func (c *chatRouter) find(ctx context.Context, from sender) (recipient, error) {
+func (c *chatRouter) find(ctx context.Context, from sender) (recipient, call.Doubt, error) {
 	proxies := slices.DeleteFunc(slices.Collect(c.State().Groups()), func(g state.Group) bool { return g.Kind != state.WebCall })
 	parts, errs := make([][]recipient, len(proxies)), make([]error, len(proxies))
 	var wg sync.WaitGroup
@@ -165,19 +157,15 @@ func (c *chatRouter) find(ctx context.Context, from sender) (recipient, error) {
 		}
 	}
 	wg.Wait()
-	found := slices.Concat(parts...)
-	slices.SortFunc(found, func(a, b recipient) int { return cmp.Compare(b.Match, a.Match) })
+	to, doubt, err := choose(slices.Concat(parts...))
 	switch {
-	case len(found) > 1 && found[0].Match == found[1].Match:
-		return recipient{}, errors.New("the sender has several web calls")
-	case len(found) > 0 && (errors.Join(errs...) == nil || c.onlyCall(ctx, found[0].Agent)):
-		return found[0], nil
+	case errors.Join(errs...) == nil, errors.Is(err, errSeveralCalls), err == nil && c.onlyCall(ctx, to.Agent):
 	case slices.ContainsFunc(errs, mayAnswerLater):
-		return recipient{}, errMoving
-	case errors.Join(errs...) != nil:
-		return recipient{}, errOldProxy
+		err = errMoving
+	default:
+		err = errOldProxy
 	}
-	return recipient{}, errors.New("the sender has no web call, or the PBX has not named the sender in P-Asserted-Identity")
+	return to, doubt, err
 }
 
 // mayAnswerLater is false for a proxy of version 0.1.0, which knows no such query.
@@ -189,22 +177,6 @@ func mayAnswerLater(err error) bool {
 func (c *chatRouter) onlyCall(ctx context.Context, agent string) bool {
 	proxies, calls := served(c.State()), 0
 	return len(proxies) > 0 && c.ask(ctx, proxies[0].ID, query{CallsOf: agent}, &calls) == nil && calls <= 1
-}
-
-// recipients answers query.Sender.
-func (g *group) recipients(from sender) ([]byte, error) {
-	var found []recipient
-	restored := g.restored.Load()
-	for _, s := range g.node.allSessions(g) {
-		v := s.view()
-		if match := v.Match(from.URI, from.Source); match != call.NoMatch {
-			found = append(found, recipient{g.env.Group.ID, s.id, v.Peer, match})
-		}
-	}
-	if !restored || g.ctx.Err() != nil {
-		return nil, errMoving
-	}
-	return json.Marshal(found)
 }
 
 // receiveChat answers query.Chat.
@@ -219,7 +191,7 @@ func (g *group) receiveChat(c chat) ([]byte, error) {
 	responses := make(chan *sipmsg.Message, 1)
 	r := dialog.Request{Message: m, Respond: func(response *sipmsg.Message) { responses <- response }}
 	if s := g.node.session(c.Call); s != nil {
-		s.request(r, (*call.Call).Message)
+		s.request(r, func(to *call.Call, r dialog.Request) { to.MessageOutside(r, c.Doubt) })
 	} else {
 		r.Reply(480)
 	}

@@ -42,6 +42,7 @@ type group struct {
 	mu        sync.Mutex
 	talked    map[string][]time.Duration // for the next report
 	directory agents.Directory
+	past      []pastCall // oldest first
 }
 
 // start is role.Kind.Start.

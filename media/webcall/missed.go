@@ -20,7 +20,7 @@ var unlistedLog = rate.Sometimes{First: 1, Interval: time.Minute}
 
 // entryOf returns what a call and a message have in common.
 func entryOf(kind cdr.MissedKind, p call.Params) cdr.Missed {
-	m := cdr.Missed{Kind: kind, Group: p.Group, Agent: p.Agent, PageCall: p.PageCall, Name: p.From, Subject: p.Subject, Page: p.Page}
+	m := cdr.Missed{Kind: kind, Group: p.Group, Agent: p.Agent, PageCall: p.PageCall, Name: p.From, Subject: p.Subject, Page: p.PageURL()}
 	for _, f := range p.Fields {
 		m.Fields = append(m.Fields, cdr.Field(f))
 	}

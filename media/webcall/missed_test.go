@@ -8,6 +8,7 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
+	"bellwether/media/webcall/call"
 	"bellwether/packaging/virtualtime"
 )
 
@@ -52,4 +53,13 @@ func TestAMessageIsConfirmedByTheFilesAndWrittenByASuccessor(t *testing.T) {
 			t.Error("a message that the files have is refused, or written again")
 		}
 	})
+}
+
+func TestOnlyAWebURLIsPassedOnAsThePage(t *testing.T) {
+	for page, want := range map[string]string{"javascript:alert(1)": "", "https://example.org/": "https://example.org/"} {
+		p := call.Params{Page: page}
+		if row, event := entryOf(cdr.MissedMessage, p).Page, eventData(p).Visitor.Page; row != want || event != want {
+			t.Errorf("%s is listed as %q, and sent as %q", page, row, event)
+		}
+	}
 }

@@ -62,7 +62,7 @@ func endEvents(c *call.Call, r cdr.Record) (events []webhook.Event) {
 func eventData(p call.Params) webhook.Data {
 	data := webhook.Data{
 		ID: p.ID, Call: p.PageCall, Group: p.Group, Agent: p.Agent, Media: "audio",
-		Visitor: webhook.Visitor{Name: p.From, Subject: p.Subject, Page: p.Page},
+		Visitor: webhook.Visitor{Name: p.From, Subject: p.Subject, Page: p.PageURL()},
 	}
 	if p.Video {
 		data.Media = "video"

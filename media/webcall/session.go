@@ -109,9 +109,9 @@ func (s *session) observe() {
 	if s.call == nil {
 		return
 	}
-	now := s.call.Snapshot()
+	before, now := s.view(), s.call.Snapshot()
+	s.group.notePastCall(before, now) // first, so that a MESSAGE finds the call as one or the other
 	s.mu.Lock()
-	before := s.snapshot
 	s.snapshot = now
 	s.mu.Unlock()
 	if before.Callee == "" && now.Callee != "" && before.Group != "" { // neither restored nor a test call

@@ -111,6 +111,7 @@ type Call struct {
 	detached  bool
 	resumable bool   // the page has a token
 	confirmed bool   // the page has sent its first ACK
+	asked     bool   // see Snapshot
 	answer    string // the last SDP sent to the page
 	progress  int    // the code of the last Wait
 	queue     agents.Assignment
@@ -118,6 +119,7 @@ type Call struct {
 	legs     []*leg // whose sessions are not closed
 	tried    []string
 	status   int               // why the agents that were tried failed
+	declined bool              // one of them rang first
 	fallback func()            // refuses the call if the voicemail fails; nil while agents are sought
 	busy     []string          // agents who have answered 486 lately
 	assigned agents.Assignment // of the agents who are being called
@@ -186,8 +188,10 @@ func (c *Call) Receive(m protocol.Message) {
 	case m.Type == protocol.EndCall:
 		c.end(cdr.Caller, 487, "")
 	case m.Type == protocol.ACK && c.State == Answered && c.ack.Running():
+		c.confirm()
 		c.establish()
 	case m.Type == protocol.ACK && c.State == Established: // of the OK after a resume or a transfer
+		c.confirm()
 	case m.Type == protocol.Media && m.SDP != "":
 		if c.setPage(m, bridge.Page{SDP: m.SDP, Audio: true, Video: c.Video}) {
 			c.sendAnswer()
@@ -320,9 +324,10 @@ func (c *Call) end(by string, status int, reason string) {
 		r.Outcome = cdr.Refused
 	}
 	if c.Leg != nil {
+		c.asked = c.awaitsReply()
 		c.leave().Hangup()
 	}
-	c.State = Ended
+	c.State, c.Unconfirmed = Ended, !c.confirmed
 	c.env.Ended(r)
 }
 
@@ -347,20 +352,32 @@ type Snapshot struct {
 	Holds    []string       // agents; an ended call without any may be forgotten
 	Entry    agents.Entry   // of the agent who was dialled; zero if there is nothing to note
 
-	senders []string // see Match
+	PeerSince   time.Time
+	PeerUnknown bool   // Peer is only what was dialled, and has not written
+	SSRC        uint32 // the first of a Peer whom the PBX has not named, else 0
+	Asked       bool   // the visitor has left while awaiting a reply
+
+	// See Match.
+	senders []string
+	dialled string
 }
 
 // Snapshot returns the state after the last event.
 func (c *Call) Snapshot() Snapshot {
 	s := Snapshot{
 		Params: c.Params, CallID: c.callID(), State: c.State, Since: c.Since, Detached: c.detached,
-		Position: c.queue.Position, To: c.called(), Callee: c.Callee,
+		Position: c.queue.Position, To: c.called(), Callee: c.Callee, Asked: c.asked,
 	}
 	for _, l := range c.legs {
 		s.Holds = append(s.Holds, l.holds()...)
 	}
 	if c.Leg != nil {
 		s.Peer, s.Source, s.senders = c.Leg.peer(), c.Leg.Source, c.Leg.senders()
+		if s.PeerSince = c.Leg.Since; c.Leg.Party.URI == "" {
+			s.PeerUnknown, s.SSRC = !c.Replied && !c.isVoicemail(c.Leg), c.Leg.SSRC
+		} else if c.Leg.Unsure {
+			s.dialled = c.Leg.Agent
+		}
 		if c.Leg.CallerID.URI != "" || c.Leg.answeredFirst {
 			s.Entry = agents.Entry{Agent: c.Leg.Agent, CallerID: c.Leg.CallerID, AnswersFirst: c.Leg.answeredFirst}
 		}

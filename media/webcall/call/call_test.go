@@ -416,7 +416,7 @@ func TestChatAndDigitsKeepTheirOrder(t *testing.T) {
 		t.Errorf("the Error is for %d, and the INFO has %q", ref, body)
 	}
 	for range maxOutbox {
-		w.send(protocol.Message{Type: protocol.Text})
+		w.send(protocol.Message{Type: protocol.Text, Text: "more"})
 	}
 	w.want("page Error 429")
 

@@ -209,3 +209,11 @@ func TestAnAgentsLastLineOutlastsTheDialog(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyLineIsNotSent(t *testing.T) {
+	w := established(t)
+	for _, text := range []string{"", " \n", "\u009b"} {
+		w.send(protocol.Message{Type: protocol.Text, Text: text})
+	}
+	w.want()
+}

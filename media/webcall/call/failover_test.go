@@ -62,7 +62,10 @@ func TestAFailoverWhileTheTargetOfATransferRings(t *testing.T) {
 		before.request("BYE", "")
 		w := before.failOver()
 		w.want("CANCEL bob")
-		w.isHuntedAgain(bob)
+		w.call.Resume(resume)
+		w.assign(alice)
+		w.respond("INVITE", bob, 480, "") // the target comes before the group
+		w.isHuntedAgain(alice)
 	})
 	t.Run("the transferor's BYE went to the dead proxy, and nobody answers", func(t *testing.T) {
 		w := transferring(t).failOver()

@@ -37,6 +37,9 @@ func (c *Call) ringing() bool { return len(c.attempts()) > 0 }
 func (c *Call) Assign(a agents.Assignment) {
 	switch {
 	case !c.seeking():
+	case c.Target != "": // a failover has cancelled it
+		c.dial([]string{c.Target})
+		c.Target = ""
 	case len(a.Agents) > 0:
 		c.assigned = a
 		c.dial(a.Agents)
@@ -213,7 +216,7 @@ func (c *Call) failed(l *leg, status int, reason string) {
 		c.busy = append(c.busy, l.Agent)
 		c.redial.Start(c.env, min(max(c.env.Now().Sub(c.Since)/4, minRedial), maxRedial), func() { c.busy = nil })
 	} else {
-		c.tried = append(c.tried, l.Agent)
+		c.tried, c.declined = append(c.tried, l.Agent), c.declined || l.rang
 	}
 	if !c.ringing() {
 		c.State = Calling
@@ -224,13 +227,15 @@ func (c *Call) failed(l *leg, status int, reason string) {
 
 // answered gives the call to the first agent whose 2xx has usable media.
 func (c *Call) answered(l *leg, r dialog.Response) {
-	l.Source, l.Unsure, c.CallID = r.Source, l.Party.URI == "", r.CallID()
+	l.Source, c.CallID = r.Source, r.CallID()
+	l.Unsure = l.Party.URI == "" && c.env.AgentOf(l.session.Party(), l.Agent) == ""
 	c.connect(l)
 }
 
 // connect gives the call to a leg whose dialog is confirmed.
 func (c *Call) connect(l *leg) {
 	c.follow(l)
+	l.Since, c.Target = c.env.Now(), ""
 	c.Unnamed = c.Answer.IsZero() && !l.rang && l.Party == ua.Party{}
 	c.ring.Stop()
 	c.wait.Stop()
@@ -245,17 +250,39 @@ func (c *Call) connect(l *leg) {
 	c.Leg, c.State = l, Answered
 	c.introduce()
 	c.save(func() {
-		if c.Leg == l {
+		if c.Leg == l && c.detached {
+			c.withoutACK()
+		} else if c.Leg == l {
 			c.sendOK()
-			c.ack.Start(c.env, ACKTimeout, func() { c.hangUp(408, "the page did not confirm the call") })
+			c.ack.Start(c.env, ACKTimeout, c.withoutACK)
 		}
 	})
 }
 
-// establish acknowledges the agent's 2xx after the page's ACK.
+// withoutACK ends the call, unless the page may still resume. The agent's 2xx cannot wait for that.
+func (c *Call) withoutACK() {
+	if !c.detached {
+		c.hangUp(408, "the page did not confirm the call")
+		return
+	}
+	c.Unconfirmed = !c.confirmed
+	c.establish()
+	c.save(nil)
+}
+
+// confirm notes an ACK of the page.
+func (c *Call) confirm() {
+	if c.confirmed = true; c.Unconfirmed {
+		c.Unconfirmed = false
+		c.save(nil)
+	}
+}
+
+// establish acknowledges the agent's 2xx.
 func (c *Call) establish() {
 	c.ack.Stop()
-	c.State, c.confirmed = Established, true
+	c.State = Established
+	c.noteSource()
 	c.media.Talk()
 	c.watchActivity()
 	c.Leg.session.Acknowledge()

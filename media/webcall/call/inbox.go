@@ -27,11 +27,14 @@ type line struct {
 	Sent time.Time `cbor:"3,keyasint,omitzero"` // to a page, for the first time
 }
 
+func lineID(r dialog.Request) string {
+	cseq, _ := r.CSeq()
+	return fmt.Sprintf("a%.9x", sha256.Sum256(fmt.Appendln(nil, r.CallID(), r.FromTag(), cseq)))
+}
+
 // Message passes a MESSAGE of the agent, inside the dialog or not, to the page. It is accepted
 // once the standby has it too.
 func (c *Call) Message(r dialog.Request) {
-	cseq, _ := r.CSeq()
-	id := fmt.Sprintf("a%.9x", sha256.Sum256(fmt.Appendln(nil, r.CallID(), r.FromTag(), cseq)))
 	switch contentType, body := dialog.Content(r.Message); {
 	case contentType == "application/im-iscomposing+xml", contentType == "message/imdn+xml":
 		r.Reply(200)
@@ -41,7 +44,7 @@ func (c *Call) Message(r dialog.Request) {
 		r.Respond(m)
 	case len(body) > maxLine:
 		r.Reply(413)
-	case c.Leg == nil || !c.keep(line{ID: id, Text: strings.ToValidUTF8(string(body), "\uFFFD")}):
+	case c.Leg == nil || !c.keep(line{ID: lineID(r), Text: strings.ToValidUTF8(string(body), "\uFFFD")}):
 		r.Reply(480)
 	default:
 		c.Unanswered, c.Replied, c.Leg.MayRing = nil, true, false

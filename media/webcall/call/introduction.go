@@ -26,6 +26,9 @@ func oneLine(s string) string { return dialog.Text(s, protocol.MaxFieldValue) }
 
 var webURL = regexp.MustCompile(`^(?i)https?://\S+$`)
 
+// PageURL returns Page if it is safe as a link, else "".
+func (p Params) PageURL() string { return webURL.FindString(p.Page) }
+
 // introduction returns the first chat line, or "" if there is nothing to say. A PBX passes it on
 // where it replaces From and drops Subject.
 func (p Params) introduction() string {
@@ -38,9 +41,8 @@ func (p Params) introduction() string {
 			lines = append(lines, label+": "+value)
 		}
 	}
-	if add("Subject", p.Subject); webURL.MatchString(p.Page) {
-		add("Page", p.Page)
-	}
+	add("Subject", p.Subject)
+	add("Page", p.PageURL())
 	for _, f := range p.Fields {
 		add("- "+oneLine(f.Name), f.Value) // the page chooses the label too
 	}

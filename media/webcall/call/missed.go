@@ -15,9 +15,9 @@ func (c *Call) Missed(r cdr.Record) (cause string) {
 	switch {
 	case c.ByVoicemail:
 		return api.MissedVoicemail
-	case r.Outcome == cdr.Answered && !c.reachedNobody():
+	case r.Outcome == cdr.Answered && !c.Unconfirmed && !c.reachedNobody():
 		return ""
-	case r.Outcome == cdr.Answered && r.EndedBy == cdr.Callee:
+	case r.Outcome == cdr.Answered && !c.Unconfirmed && r.EndedBy == cdr.Callee:
 		return api.MissedUnanswered
 	case r.Outcome == cdr.Answered:
 		return api.MissedAbandoned
@@ -25,6 +25,8 @@ func (c *Call) Missed(r cdr.Record) (cause string) {
 		return api.MissedClosed
 	case r.Outcome == cdr.Cancelled && (r.Status == 487 || r.Status == 408):
 		return api.MissedAbandoned
+	case c.declined && (r.Status == 486 || r.Status == 600):
+		return api.MissedUnanswered
 	case r.Status == 486, r.Status == 600:
 		return api.MissedBusy
 	case r.Status == 408, r.Status == 480, r.Status == 487, r.Status == 603:

@@ -30,3 +30,60 @@ func TestWhyACallWasMissed(t *testing.T) {
 		}
 	}
 }
+
+func (w *world) wantCause(want string) {
+	w.Helper()
+	if len(w.ended) != 1 || w.call.Missed(w.ended[0]) != want {
+		w.Errorf("the cause of %+v is not %q", w.ended, want)
+	}
+}
+
+func TestADeclinedCallIsUnanswered(t *testing.T) {
+	w := ringing(t)
+	w.respond("INVITE", alice, 486, "")
+	w.refuseByDispatcher(480)
+	w.wantCause("unanswered")
+}
+
+func TestAChatWhoseLinesAreRefusedIsMissed(t *testing.T) {
+	w := established(t)
+	w.call.TextOnly = true
+	w.send(protocol.Message{Type: protocol.Text, Text: "call me"})
+	w.respond("MESSAGE", alice, 403, "")
+	w.request("BYE", "")
+	if w.wantCause("unanswered"); w.call.UnansweredText() != "call me" {
+		t.Errorf("the text is %q", w.call.UnansweredText())
+	}
+}
+
+func TestAnAnswerWhileThePageIsAway(t *testing.T) {
+	for _, noticed := range []bool{true, false} {
+		w := ringing(t)
+		if noticed {
+			w.call.Lost()
+		}
+		w.respond("INVITE", alice, 200, "alice")
+		w.call.Lost()
+		w.wait(ResumeTimeout - time.Second)
+		w.last("ACK", alice)
+
+		gone := w.failOver()
+		gone.wait(ResumeTimeout)
+		gone.wantCause("abandoned")
+
+		w.seen = nil
+		w.call.Resume(resume)
+		w.send(confirm)
+		w.send(protocol.Message{Type: protocol.Text, Text: "hello"})
+		w.want("page OK", "MESSAGE alice")
+		w.send(hangUp)
+		w.wantCause("")
+	}
+}
+
+func TestACallThatThePageNeverConfirmsIsMissed(t *testing.T) {
+	w := ringing(t)
+	w.respond("INVITE", alice, 200, "alice")
+	w.wait(ACKTimeout)
+	w.wantCause("abandoned")
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -55,11 +56,15 @@ func sizeOf(all []*outgoing) (n int) {
 }
 
 func (c *Call) sendText(m protocol.Message) {
+	text := visitorsLine(m.Text)
+	if strings.TrimSpace(text) == "" {
+		return
+	}
 	if c.typing == nil {
 		c.typing = rate.NewLimiter(lineRate, maxOutbox)
 	}
 	if c.typing.AllowN(c.env.Now(), 1) {
-		c.post(m, visitorsLine(m.Text))
+		c.post(m, text)
 	} else {
 		c.sendError(m, 429, "a visitor may send %d chat messages a second", lineRate)
 	}
@@ -127,12 +132,12 @@ func (c *Call) sendNext() {
 
 func (c *Call) sent(o *outgoing, status int) {
 	c.Outbox = slices.DeleteFunc(c.Outbox, func(other *outgoing) bool { return other == o })
-	switch {
-	case status >= 300 && o.Type != "":
+	if status >= 300 && o.Type != "" {
 		c.sendError(protocol.Message{Seq: o.ref}, 502, "the %s was not delivered: %d %s", o.Type, status, sipmsg.ReasonPhrase(status))
-	case o.Type == protocol.Text:
+	}
+	if o.Type == protocol.Text {
 		o.ref, c.Unanswered = 0, append(c.Unanswered, o)
-		for len(c.Unanswered) > maxUnanswered || sizeOf(c.Unanswered) > maxUnansweredBytes {
+		for len(c.Unanswered) > maxUnanswered || len(c.Unanswered) > 1 && sizeOf(c.Unanswered) > maxUnansweredBytes {
 			c.Unanswered = slices.Delete(c.Unanswered, 0, 1)
 		}
 	}

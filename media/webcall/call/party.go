@@ -47,7 +47,7 @@ func (c *Call) identified(l *leg) {
 		return
 	}
 	if l.peer() != peer || !named && l.Party.URI != "" {
-		c.Callee, l.Unsure = l.peer(), false
+		c.Callee, l.Unsure, l.Since = l.peer(), false, c.env.Now()
 		l.answeredFirst, c.Unnamed = l.answeredFirst || c.Unnamed, false
 		c.newParty(named || l.rang || c.env.AgentOf(l.Party, l.Agent) != "") // a queue names its member at the answer
 	}
@@ -70,9 +70,6 @@ func (l *leg) senders() []string {
 	if l.Party.URI != "" {
 		uris = append(uris, l.Party.URI)
 	}
-	if l.Unsure {
-		uris = append(uris, l.Agent)
-	}
 	return uris
 }
 
@@ -82,18 +79,27 @@ type Match int
 // The matches, from the worst.
 const (
 	NoMatch  Match = iota
+	Dialled        // the sender was called, and the answer named another number
 	SameUser       // a PBX has several host names
 	SameAOR
 )
 
 // Match compares a sender with the connected party. The MESSAGE must come from the host from
 // which the dialog's messages come.
-func (s Snapshot) Match(from string, source netip.Addr) (best Match) {
+func (s Snapshot) Match(from string, source netip.Addr) Match {
 	if source != s.Source {
 		return NoMatch
 	}
+	match := matchURIs(from, s.senders...)
+	if match == NoMatch && s.dialled != "" && matchURIs(from, s.dialled) != NoMatch {
+		return Dialled
+	}
+	return match
+}
+
+func matchURIs(from string, uris ...string) (best Match) {
 	sender, _ := sipmsg.ParseURI(from)
-	for _, uri := range s.senders {
+	for _, uri := range uris {
 		if u, _ := sipmsg.ParseURI(uri); u.AOR() == sender.AOR() {
 			return SameAOR
 		} else if ua.UserOf(uri) == ua.UserOf(from) {

@@ -54,6 +54,11 @@ type leg struct {
 	MayRing   bool     `cbor:"11,keyasint,omitempty"` // see newParty
 	Refer     *uint32  `cbor:"12,keyasint,omitempty"` // CSeq of the peer's REFER, until it is told the result
 
+	Since   time.Time `cbor:"13,keyasint,omitzero"`  // when the party was connected
+	SSRC    uint32    `cbor:"14,keyasint,omitempty"` // see noteSource
+	Doubted time.Time `cbor:"15,keyasint,omitzero"`  // Since of the last Doubt that the party was told
+	Bounced string    `cbor:"16,keyasint,omitempty"` // ID of the line that was refused for it
+
 	session       *ua.Session
 	referral      *ua.Referral // nil unless an agent asked for this leg
 	left          bool         // it had the call, and has it no more
@@ -87,7 +92,9 @@ type record struct {
 	LastLine   string      `cbor:"18,keyasint,omitempty"` // of the connected party, as a quotation
 	LastLoss   time.Time   `cbor:"19,keyasint,omitzero"`  // see ProxyLost
 
-	ByVoicemail bool `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
+	Target      string `cbor:"21,keyasint,omitempty"` // of a blind transfer, while it rings
+	Unconfirmed bool   `cbor:"20,keyasint,omitempty"` // established or ended without the page's first ACK
+	ByVoicemail bool   `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
 
 	// Set by save.
 	Cancels [][]byte `cbor:"8,keyasint"` // for the INVITEs in progress
@@ -145,7 +152,7 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 			env.Send(cancel, nil)
 		}
 	}
-	c.confirmed = !c.Answer.IsZero()
+	c.confirmed = !c.Answer.IsZero() && !c.Unconfirmed
 	phase := ua.Established
 	if c.State == Answered && c.Leg != nil && !c.Leg.Incoming {
 		phase = ua.Answered
@@ -154,6 +161,7 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 		c.State = Established
 		c.addLeg(c.Leg)
 		c.Leg.session.Restore(ua.State{Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party})
+		c.Leg.Since = cmp.Or(c.Leg.Since, c.Answer) // 0.1.0 stored none
 		if c.Leg.restored = true; c.Leg.Incoming {
 			env.Route(c.Leg.Dialog.CallID)
 		}

@@ -23,7 +23,9 @@ func (c *Call) receiveRefer(by *leg, r ua.Referral) int {
 	if err != nil {
 		return 503
 	}
-	by.Refer = &r.CSeq
+	if by.Refer = &r.CSeq; r.Replaces == "" {
+		c.Target = r.Target
+	}
 	c.invite(offer, &r, r.Target)
 	c.ring.Start(c.env, transferTimeout, c.ringTimeout)
 	return 202
@@ -32,7 +34,7 @@ func (c *Call) receiveRefer(by *leg, r ua.Referral) int {
 // transferFailed leaves the call with the transferor, unless the transferor has left.
 func (c *Call) transferFailed(r ua.Referral, status int) {
 	c.ring.Stop()
-	if c.Leg == nil {
+	if c.Target = ""; c.Leg == nil {
 		c.refuse(480, "the transfer failed")
 		return
 	}
@@ -51,6 +53,7 @@ func (c *Call) transferred(target *leg) {
 	} else {
 		transferor.Hangup()
 	}
+	c.noteSource()
 	c.introduce()
 	c.save(nil)
 	c.sendOK()
