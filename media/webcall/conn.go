@@ -182,8 +182,7 @@ func (c *conn) serve(handle func(*conn, protocol.Message)) {
 	}
 	c.close()
 	if s := c.session.Load(); s != nil {
-		code := websocket.CloseStatus(err)
-		s.lost(c, code == pageHidden || code == websocket.StatusGoingAway)
+		s.lost(c, websocket.CloseStatus(err) == pageHidden)
 	}
 	<-written
 	if fault != nil && c.raw { // unread input would reset the connection and lose the Error

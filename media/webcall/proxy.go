@@ -81,7 +81,7 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	}
 	defer func() { err = errors.Join(err, s.ua.Close()) }()
 	handle := func(c *conn, m protocol.Message) { n.handle(p.State(), c, m) }
-	l, err := site{cfg: cfg, log: p.Log, state: p.State, handle: handle, query: p.Query}.listen(ctx, cfg.Port)
+	l, err := site{cfg: cfg, log: p.Log, state: p.State, handle: handle, query: p.Query, pageHide: n.pageHide(p.State)}.listen(ctx, cfg.Port)
 	if err != nil {
 		return fmt.Errorf("open webcall.port: %w", err)
 	}

@@ -30,6 +30,8 @@ type site struct {
 	handle func(*conn, protocol.Message)
 	query  func(context.Context, state.GroupID, []byte) ([]byte, error) // for ask
 
+	pageHide http.Handler // nil at a balancer
+
 	cache *availabilityCache // set by listen
 }
 
@@ -50,6 +52,9 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 	mux.HandleFunc("GET /config", s.config)
 	mux.HandleFunc("GET /ws", s.webSocket)
 	s.routeMessages(mux)
+	if s.pageHide != nil {
+		mux.Handle("POST /pagehide", s.pageHide)
+	}
 	l := &listener{Listener: tcp, raw: s.raw}
 	if port == s.cfg.BalancerPort {
 		l.others = s.followServiceAddresses

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ type shop struct {
 	browser *browser
 	agent   *phone
 	site    string
+	loaded  *atomic.Bool // the site's /loaded was asked for
 }
 
 // watchPage keeps the widget's events and warnings, and what goes wrong in the page.
@@ -56,7 +58,7 @@ func visitShop(t *testing.T, script string, start func(netns.Namespace) *browser
 	t.Parallel()
 	public := netns.NewLAN(t, [3]byte{203, 0, 113})
 	laptop := netns.NewNAT(t, public, 101, [3]byte{192, 168, 1}, "").NewHost(t, 2)
-	var s shop
+	s := shop{loaded: new(atomic.Bool)}
 	laptop.Do(t, func() { s.browser = start(laptop) })
 	public.NewHost(t, 1).Do(t, func() {
 		s.proxy = startProxy(t, public.Addr(1), "--user", "web", "--url", fmt.Sprintf("http://%v:8080/", public.Addr(1)))
@@ -67,6 +69,7 @@ func visitShop(t *testing.T, script string, start func(netns.Namespace) *browser
 	s.addGroup(t, "closed", closedToday(), s.agent.uri)
 	s.addGroup(t, "sales", "--ring 2m", s.agent.uri)
 	page := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.loaded.CompareAndSwap(false, r.URL.Path == "/loaded")
 		w.Header().Set("Content-Security-Policy", fmt.Sprintf(
 			"default-src 'none'; img-src 'self'; script-src 'nonce-shop' %[1]s; connect-src %[1]s ws%s; require-trusted-types-for 'script'", s.URL, s.URL[len("http"):]))
 		_, _ = fmt.Fprintf(w, `<!doctype html><html lang="en"><meta charset="utf-8"><title>Shop</title><script nonce="shop">%s</script><button>Call us</button>%s`,
@@ -158,6 +161,14 @@ navigator.mediaDevices.getUserMedia = (c) => new Promise((resolve) => window.all
 	s.agent.hears(t)
 
 	visitor.back(t)
+	talk(t, visitor, s.agent)
+
+	// A link leads to a page that starts the widget later than a closed tab's call would end.
+	slow := fmt.Sprintf(`<script nonce="shop">new Image().src = "/loaded";
+setTimeout(async () => (await import("%swidget.mjs")).create({group: "sales", processing: false}), 6000)</script>`, s.URL)
+	evaluate[bool](t, visitor, fmt.Sprintf(`setTimeout(() => document.body.appendChild(Object.assign(document.createElement("a"), {href: %q})).click()), true`,
+		"/slow?html="+url.QueryEscape(slow)))
+	eventually.True(t, soak.HangTimeout, "the slow page has loaded", s.loaded.Load)
 	talk(t, visitor, s.agent)
 	visitor.has(t, "faults", "")
 	closed := time.Now()

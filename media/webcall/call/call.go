@@ -246,14 +246,18 @@ func (c *Call) Resume(m protocol.Message) bool {
 }
 
 // Lost reports that the page's connection has ended.
-func (c *Call) Lost() { c.awaitResume(ResumeTimeout, cdr.Network, "the page did not resume") }
+func (c *Call) Lost() {
+	if !c.detached {
+		c.awaitResume(ResumeTimeout, cdr.Network, "the page did not resume")
+	}
+}
 
-// Left reports that the visitor has closed, left or reloaded the page.
+// Left reports that the visitor has closed, left or reloaded the page. It may follow Lost.
 func (c *Call) Left() { c.awaitResume(reloadTimeout, cdr.Caller, "the visitor left the page") }
 
 func (c *Call) awaitResume(timeout time.Duration, by, reason string) {
 	switch {
-	case c.State == Ended || c.detached:
+	case c.State == Ended:
 	case !c.resumable:
 		c.end(cdr.Network, 487, "the connection to the page was lost")
 	default:

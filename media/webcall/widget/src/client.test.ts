@@ -508,7 +508,7 @@ test("digits and frames are sent in early media, and not while a phone only ring
 
 test("a page that goes away closes with 4001, and does not hang up", async () => {
   const [w, a] = await connected();
-  w.client.suspend();
+  w.client.suspend(false);
   assert.deepEqual([a.code, a.all("EndCall")], [4001, []]);
   w.assertOver("moved");
 });

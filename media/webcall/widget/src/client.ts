@@ -156,10 +156,11 @@ export class Client {
     this.finish(outcome);
   }
 
-  /** Lets go of the call without ending it, because the page is going away. */
-  suspend(): void {
-    this.search?.outstanding?.close(PAGE_HIDDEN);
-    this.link?.close(PAGE_HIDDEN);
+  /** Lets go of the call without ending it, because the page is going away. sameOrigin: a page of the site follows. */
+  suspend(sameOrigin: boolean): void {
+    const code = sameOrigin ? undefined : PAGE_HIDDEN;
+    this.search?.outstanding?.close(code);
+    this.link?.close(code);
     this.finish("moved");
   }
 

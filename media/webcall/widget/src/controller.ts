@@ -157,9 +157,9 @@ export class Controller {
   }
 
   /** Leaves the call to the next page of the tab. */
-  suspend(): void {
+  suspend(sameOrigin: boolean): void {
     if (!this.live) return;
-    this.phone?.suspend();
+    this.phone?.suspend(sameOrigin);
     this.phone = undefined;
     this.view.render();
   }

@@ -131,10 +131,13 @@ export class Phone {
   }
 
   /** Stores the call for the tab's next page, and lets go of it. No event follows. */
-  suspend(): void {
+  suspend(sameOrigin: boolean): void {
     this.persist();
     this.release();
-    this.client.suspend();
+    this.client.suspend(sameOrigin);
+    // Firefox has closed the WebSocket already, without our close code.
+    const { proxy, token } = this.saved.call;
+    if (!sameOrigin && proxy && token) navigator.sendBeacon?.(new URL("pagehide", proxy.replace(/^ws/, "http")), token);
   }
 
   minimize(minimized: boolean): void {

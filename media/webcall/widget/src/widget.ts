@@ -7,6 +7,8 @@ import { check } from "./options";
 import { folder } from "./service";
 
 const REFRESH = 30_000;
+/** How long after a click or a submit a pagehide counts as its result. */
+const NAVIGATION = 15_000;
 
 /** source is the script's URL. */
 export function mount(options: Options, source: string, tag?: Element): Widget {
@@ -27,7 +29,16 @@ export function mount(options: Options, source: string, tag?: Element): Widget {
   const listen = <K extends keyof WindowEventMap>(type: K, run: (event: WindowEventMap[K]) => unknown) => addEventListener(type, run, { signal });
   listen("online", () => (controller.live ? controller.phone?.client.networkChanged() : service.refresh()));
   listen("offline", () => view.render());
-  listen("pagehide", () => controller.suspend());
+  // A slow page of the site keeps the call, and a closed tab soon ends it. Firefox lacks pageswap.
+  let navigated = 0;
+  const navigate = (sameOrigin: unknown) => (navigated = sameOrigin ? Date.now() : 0);
+  listen("pageswap", ({ activation }) => navigate(activation));
+  listen("click", (event) => navigate(event.composedPath().some((node) => node instanceof HTMLAnchorElement && node.origin === location.origin)));
+  listen("submit", navigate);
+  listen("pagehide", () => {
+    controller.suspend(Date.now() - navigated < NAVIGATION);
+    navigated = 0;
+  });
   listen("pageshow", ({ persisted }) => persisted && controller.restore());
   document.addEventListener("visibilitychange", refresh, { signal });
   navigator.mediaDevices?.addEventListener("devicechange", () => view.call.devicesChanged(), { signal });
