@@ -105,3 +105,11 @@ func TestTheAgentOfAChatIsToldWhatArrivedBeforeAProxyWasLost(t *testing.T) {
 	lose(w)
 	w.reads(alice, 202, interrupted+"No message of yours has arrived. If you wrote one, send it again.")
 }
+
+func TestAnAgentWhoMayHaveWrittenFirstIsToldOfALostProxy(t *testing.T) {
+	w := established(t)
+	w.call.Page = "https://www.example.org/"
+	w.wait(2 * time.Second)
+	w.call.ProxyLost(w.now)
+	w.reads(alice, 202, "[Web chat] The connection was interrupted. No message of yours has arrived. If you wrote one, send it again.")
+}

@@ -25,7 +25,7 @@ func (c *Call) ProxyLost(at time.Time) {
 	if c.Leg == nil || at.Before(c.Answer) || at.Sub(c.LastLoss) < sameLoss {
 		return
 	}
-	chatting := c.TextOnly || c.Replied || c.UnansweredText() != ""
+	chatting := c.TextOnly || c.Replied || c.UnansweredText() != "" || c.Page != "" // the agent may be replying to the introduction
 	if c.LastLoss = at; !chatting || c.isVoicemail(c.Leg) {
 		return
 	}

@@ -295,7 +295,9 @@ export class Phone {
   }
 
   private applyTone(): void {
-    const { tone } = this.silence;
+    // A voicemail sends nothing while it records.
+    const recording = this.service.config.voicemail && this.client.state === "connected" && !this.client.held && !this.attended;
+    const tone = recording ? undefined : this.silence.tone;
     if (tone === this.tone || !this.context) return;
     this.stopTone?.();
     this.tone = tone;
