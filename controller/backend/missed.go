@@ -11,7 +11,7 @@ import (
 
 func (s *Backend) newMissedList() *missed.List {
 	return missed.New(missed.Config{
-		Caller: s.Caller, Audit: s.Record,
+		Caller: s.Caller, Audit: s.Record, Log: s.cfg.Log,
 		Catalog: func(ctx context.Context) *replica.Catalog {
 			_, led := s.cfg.Controller.Leader()
 			return replica.NewMissedCatalog(ctx, s.cfg.Controller.State(), led, s.askReplica)

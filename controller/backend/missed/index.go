@@ -2,10 +2,12 @@ package missed
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 
 	"bellwether/controller/api"
@@ -25,10 +27,12 @@ type file struct {
 	replica.File
 	read    int64 // bytes of whole lines
 	entries []*entry
+	skipped int // lines that cannot be read
 }
 
 // index is the rows of the cluster's files. It is not safe for concurrent use.
 type index struct {
+	log     *slog.Logger
 	catalog *replica.Catalog
 	files   map[string]*file
 	rows    []row
@@ -51,8 +55,11 @@ func (x *index) update(ctx context.Context, catalog *replica.Catalog) error {
 			x.files[now.Name] = f
 		}
 		f.File = now
-		before := len(f.entries)
+		before, skipped := len(f.entries), f.skipped
 		err := f.readOn(ctx, catalog)
+		if f.skipped > skipped {
+			x.log.Warn("a file of missed calls has unreadable lines, which are not listed", "file", f.Name, "lines", f.skipped)
+		}
 		if len(f.entries) > before {
 			x.rows = nil
 		}
@@ -95,7 +102,9 @@ func (f *file) add(line []byte) {
 	offset := f.read
 	f.read += int64(len(line))
 	switch m, ok := cdr.ParseMissed(line); {
+	case len(bytes.TrimSpace(line)) == 0:
 	case !ok:
+		f.skipped++
 	case m.Kind == cdr.MissedCall, m.Kind == cdr.MissedMessage:
 		f.entries = append(f.entries, &entry{
 			id: m.ID, kind: m.Kind, time: m.Time.UnixMilli(), group: m.Group, pageCall: m.PageCall, file: f, offset: offset, end: f.read,

@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,6 +45,7 @@ type Config struct {
 	Store  func(ctx context.Context, node string, line []byte) error
 	Caller func(context.Context) string
 	Audit  func(ctx context.Context, what, target, detail string)
+	Log    *slog.Logger
 }
 
 // List is an api.MissedCallSource. It is safe for concurrent use.
@@ -58,7 +60,7 @@ type List struct {
 
 // New returns a List, which reads nothing until it is asked.
 func New(cfg Config) *List {
-	return &List{cfg: cfg, turn: semaphore.NewWeighted(1), index: index{files: map[string]*file{}, cache: map[*entry]cdr.Missed{}}}
+	return &List{cfg: cfg, turn: semaphore.NewWeighted(1), index: index{log: cfg.Log, files: map[string]*file{}, cache: map[*entry]cdr.Missed{}}}
 }
 
 func unavailable(err error) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -27,6 +28,7 @@ type desk struct {
 	hung    string // nodes that do not answer
 	read    int    // bytes
 	audited []string
+	log     strings.Builder
 }
 
 func newDesk(t testing.TB) *desk {
@@ -39,6 +41,7 @@ func newDesk(t testing.TB) *desk {
 		})
 	}
 	d.List = New(Config{
+		Log:     slog.New(slog.NewTextHandler(&d.log, nil)),
 		Catalog: func(ctx context.Context) *replica.Catalog { return replica.NewMissedCatalog(ctx, st, true, d.ask) },
 		Caller:  func(context.Context) string { return "ops" },
 		Audit:   func(_ context.Context, what, target, _ string) { d.audited = append(d.audited, what+" "+target) },
@@ -249,5 +252,19 @@ func BenchmarkPoll(b *testing.B) {
 	poll()
 	for b.Loop() {
 		poll()
+	}
+}
+
+func TestAFileFromAnEditorReadsWholeAndDamageIsLogged(t *testing.T) {
+	d := newDesk(t)
+	d.append("n1", "\ufeff", message(1, ""), "\r\n", "x", message(2, ""), strings.TrimSpace(message(3, "")))
+	log, err := cdr.Open(filepath.Dir(d.path("n1")), 100_000)
+	d.must(err)
+	d.must(log.Close())
+	for range 2 {
+		d.want(api.MissedCallQuery{}, "/text-3 /text-1")
+	}
+	if got := d.log.String(); strings.Count(got, "lines=1\n") != 1 || !strings.Contains(got, "2026-11-30") {
+		t.Errorf("the log is %q", got)
 	}
 }

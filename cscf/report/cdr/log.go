@@ -76,7 +76,7 @@ func mend(path string) error {
 		}
 		to = from
 	}
-	if whole < end {
+	if whole < end && !endMissedLine(f, whole, end) {
 		err = f.Truncate(whole)
 	}
 	if err == nil {

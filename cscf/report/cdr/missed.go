@@ -1,8 +1,10 @@
 package cdr
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"os"
 	"time"
 )
 
@@ -68,11 +70,26 @@ func (m Missed) Line() ([]byte, error) {
 
 // ParseMissed reads a line, and reports whether it is one.
 func ParseMissed(line []byte) (m Missed, ok bool) {
-	ok = json.Unmarshal(line, &m) == nil
+	ok = json.Unmarshal(bytes.TrimPrefix(line, []byte("\ufeff")), &m) == nil // an editor may add a byte order mark
 	return m, ok && m.ID != ""
 }
 
 // AppendMissed is Append for the log of missed web calls.
 func (l *Log) AppendMissed(entries []Missed, now time.Time) error {
 	return appendLines(l, entries, func(m Missed) string { return m.ID }, Missed.Line, now)
+}
+
+// endMissedLine gives a whole last line the line feed that an editor has left out, and reports
+// whether it did.
+func endMissedLine(f *os.File, from, end int64) bool {
+	if end-from >= MaxMissedLine {
+		return false
+	}
+	line := make([]byte, end-from)
+	_, err := f.ReadAt(line, from)
+	if m, ok := ParseMissed(line); err != nil || !ok || m.Kind == "" {
+		return false
+	}
+	_, err = f.WriteAt([]byte{'\n'}, end)
+	return err == nil
 }
