@@ -41,7 +41,7 @@ func webCall(cfg *config.Config) role.Kind {
 		}
 	}
 	if w.TLS {
-		c.NamesOnly = cfg.TLS.Certificate == config.ACME
+		c.NamesOnly, c.Trial = cfg.TLS.Certificate == config.ACME, w.TLSIfPublic
 		c.TLS = func(ctx context.Context, current func() *state.State) *tls.Config {
 			keeper := sipcert.New(cfg, sipcert.NewACME(cfg, readOnly(current)))
 			go keeper.Run(ctx)

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"net/http"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -79,8 +80,8 @@ func (g *group) newCheck(q api.WebCheckQuery, sockets *sockets) check.Check {
 		WebCheckQuery: q, Phone: testPhone{g, sockets}, Server: cfg.SIP.Server, Account: account.AOR(),
 		Groups: g.env.State().AgentGroups(), Calls: q.Caller == g.env.Group.Home, Webhook: g.webhook,
 		Site: check.Site{
-			URL: cfg.endpoint().Page, BalancerURL: cfg.BalancerURL, Balancer: cfg.BalancerPort != 0, Origins: cfg.Origins, TURN: len(cfg.TURN) > 0,
-			Address: cfg.Address, Media: netip.AddrPortFrom(cmp.Or(cfg.PublicAddress, cfg.Address), cfg.Port),
+			URL: cfg.endpoint().Page, BalancerURL: cfg.BalancerURL, BalancerPort: cfg.BalancerPort, Origins: cfg.Origins, TURN: len(cfg.TURN) > 0,
+			Address: cfg.Address, Media: netip.AddrPortFrom(cmp.Or(cfg.PublicAddress, cfg.Address), cfg.Port), TLS: cfg.TLS != nil, Trial: cfg.Trial,
 		},
 	}
 }
@@ -136,4 +137,17 @@ func (p testPhone) Presence(ctx context.Context, uri string) (presence agents.Pr
 	}})
 	first.Do(func() { err = errors.New("no NOTIFY arrives") })
 	return presence, err
+}
+
+// tellForwarded answers check.ForwardedHeader.
+func (s site) tellForwarded(w http.ResponseWriter, r *http.Request) {
+	switch {
+	case r.Header.Get(check.ForwardedHeader) == "":
+	case r.Header.Get("X-Forwarded-For") == "":
+		w.Header().Set(check.ForwardedHeader, check.ForwardedAbsent)
+	case s.cfg.trusts(s.cfg.peer(socketOf(r))):
+		w.Header().Set(check.ForwardedHeader, check.ForwardedTrusted)
+	default:
+		w.Header().Set(check.ForwardedHeader, check.ForwardedUntrusted)
+	}
 }

@@ -105,6 +105,7 @@ func (s site) raw(socket *socket) {
 }
 
 func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
+	s.tellForwarded(w, r)
 	// The origin is checked at the WebCall, where the page can be told.
 	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true})
 	if err != nil {

@@ -48,8 +48,10 @@ type Config struct {
 	TLS func(ctx context.Context, current func() *state.State) *tls.Config
 	// NamesOnly: the certificate names no address, so raw clients too are sent to the host of URL.
 	NamesOnly bool
-	Policy    balance.Policy
-	Stopping  func() bool // whether new calls are refused because the node stops; may be nil
+	// Trial: the certificate is the built-in one, since neither a certificate nor a URL is configured.
+	Trial    bool
+	Policy   balance.Policy
+	Stopping func() bool // whether new calls are refused because the node stops; may be nil
 
 	BalancerURL        string // of the balancers as pages reach them, ending in "/"; "": not known
 	OnServiceAddresses bool   // the balancer also listens there

@@ -17,8 +17,8 @@ func TestAsteriskIsChecked(t *testing.T) {
 	config := " --config " + o.Config
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { // it fails for the built-in certificate
-		checks(t, config, 1, "warning widget .*public address", "ok widget", "failed certificate", "ok websocket", "ok registration", "ok identity", "warning presence group default",
+	wg.Go(func() {
+		checks(t, config, 0, "warning widget .*public address", "ok widget", "warning certificate .*built-in", "ok websocket", "ok registration", "ok identity", "warning presence group default",
 			"ok agent 1001.* answers", "ok agent 1002.* rings", "ok audio sound arrives from 1001", "ok audio 1001.* key")
 	})
 	o.alice.answer(t)
@@ -49,7 +49,7 @@ func TestAsteriskCorrectedPassword(t *testing.T) {
 		t.Error("SUBSCRIBE repeats the wrong password")
 	}
 	o.pbx.Reconfigure(t, wrong, right)
-	checks(t, "--no-calls --config "+o.Config, 1, "ok registration")
+	checks(t, "--no-calls --config "+o.Config, 0, "ok registration")
 	o.status(t, "the agent's presence is known", func(s api.WebCallStatus) bool { return len(s.Agents) == 1 && s.Agents[0].Presence == "open" })
 }
 

@@ -34,6 +34,8 @@ func (s Site) certificate(u *url.URL, c *tls.ConnectionState, now time.Time) fin
 		return failed(what, its+" expired on "+end, renew)
 	case now.Before(leaf.NotBefore):
 		return failed(what, its+" is not valid yet", "set this machine's clock")
+	case err != nil && s.Trial:
+		return warning(what, its+" is the built-in one: browsers warn of it, and no site can embed the widget", obtain)
 	case err != nil && bytes.Equal(leaf.RawIssuer, leaf.RawSubject):
 		return failed(what, its+" is self-signed, so browsers refuse it", obtain)
 	case err != nil && len(c.PeerCertificates) == 1 && len(leaf.IssuingCertificateURL) > 0:

@@ -100,7 +100,7 @@ func (c Check) webhook(ctx context.Context) finding {
 	do := "start the receiver, or correct webcall.webhook"
 	switch code, _ := errors.AsType[httppost.Status](err); {
 	case err == nil && status.Late():
-		return warning("webhook", fmt.Sprintf("%s accepts a test event, but older events are pending (%s)", status.Host, status.State()),
+		return warning("webhook", fmt.Sprintf("%s accepts a test event, but older events have been pending for %d s", status.Host, status.DelaySeconds),
 			"see in 'bellwether webcall status' whether they arrive now")
 	case err == nil:
 		return ok("webhook", status.Host+" accepts a signed test event")

@@ -31,7 +31,9 @@ type Site struct {
 	Origins          []string
 	Media            netip.AddrPort // of the ICE candidates
 	Address          netip.Addr     // of this machine; behind a NAT not that of Media
-	Balancer, TURN   bool
+	BalancerPort     uint16         // 0: there is none
+	TLS, TURN        bool
+	Trial            bool // URL is the proxy's own port, with the built-in certificate
 
 	// For tests; nil: the system's.
 	roots *x509.CertPool
@@ -39,18 +41,18 @@ type Site struct {
 }
 
 func (s Site) check(ctx context.Context) []finding {
-	all, at := s.visit(ctx, s.URL, "webcall.url")
+	all, at := s.visit(ctx, s.URL, "webcall.url", s.Media.Port())
 	if s.BalancerURL != "" {
-		more, _ := s.visit(ctx, s.BalancerURL, "webcall.balancer_url")
+		more, _ := s.visit(ctx, s.BalancerURL, "webcall.balancer_url", cmp.Or(s.BalancerPort, s.Media.Port()))
 		all = append(all, more...)
-	} else if s.Balancer {
+	} else if s.BalancerPort != 0 {
 		all = append(all, skipped("widget", "the URL of the balancers is not known", "set webcall.balancer_url"))
 	}
 	return append(all, s.origins(), s.media(at))
 }
 
 // visit does at a URL what a page does before its call. at is the address that it connected to.
-func (s Site) visit(ctx context.Context, base, key string) (all []finding, at netip.Addr) {
+func (s Site) visit(ctx context.Context, base, key string, port uint16) (all []finding, at netip.Addr) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	var inside atomic.Bool
@@ -76,7 +78,22 @@ func (s Site) visit(ctx context.Context, base, key string) (all []finding, at ne
 		all = append(all, warning("widget", fmt.Sprintf("this machine does not reach its public address, so %s is tried at %v", base, s.Address),
 			"open the URL from outside; a NAT without hairpinning does no harm, a closed port does"))
 	}
-	return append(all, loaded(resp, key), s.certificate(req.URL, resp.TLS, time.Now()), webSocket(ctx, client, base)), at
+	forward := fmt.Sprintf("let the reverse proxy forward all paths below %s to %s", base, s.upstream(port))
+	script := loaded(resp, key, forward)
+	socket, header := webSocket(ctx, client, base)
+	if script.Do == forward && socket.Do != "" {
+		socket.Do = forward
+	}
+	return slices.Concat(all, []finding{script, s.certificate(req.URL, resp.TLS, time.Now()), socket}, s.forwarded(base, header)), at
+}
+
+// upstream is the URL at which the node itself listens.
+func (s Site) upstream(port uint16) string {
+	scheme := "http"
+	if s.TLS {
+		scheme = "https"
+	}
+	return fmt.Sprintf("%s://%v/", scheme, netip.AddrPortFrom(s.Address, port))
 }
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -117,11 +134,11 @@ func notLoaded(base, key string, err error) finding {
 		"start the reverse proxy, open the port, or correct "+key+"; behind a NAT without hairpinning, set webcall.public_address or try the URL from outside")
 }
 
-func loaded(resp *http.Response, key string) finding {
+func loaded(resp *http.Response, key, forward string) finding {
 	const what = "widget"
 	own, _, _ := widget.File("widget.js")
 	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(len(own))+1))
-	switch u, forward := resp.Request.URL.String(), "let the reverse proxy forward all paths below "+key+" to this node, without that prefix"; {
+	switch u := resp.Request.URL.String(); {
 	case resp.StatusCode/100 == 3:
 		return failed(what, fmt.Sprintf("%s redirects to %.200s, which a WebSocket cannot follow", u, resp.Header.Get("Location")), "set "+key+" to the final URL")
 	case resp.StatusCode != http.StatusOK:
@@ -135,13 +152,13 @@ func loaded(resp *http.Response, key string) finding {
 	}
 }
 
-// webSocket has a KeepAlive echoed.
-func webSocket(ctx context.Context, client *http.Client, base string) finding {
+// webSocket has a KeepAlive echoed, and then also returns the header of the handshake's response.
+func webSocket(ctx context.Context, client *http.Client, base string) (finding, http.Header) {
 	const what, do = "websocket", "let the reverse proxy pass WebSockets (nginx: proxy_http_version 1.1, and the headers Upgrade and Connection)"
 	uri := "ws" + strings.TrimPrefix(base, "http") + "ws"
-	ws, resp, err := websocket.Dial(ctx, uri, &websocket.DialOptions{HTTPClient: client})
+	ws, resp, err := websocket.Dial(ctx, uri, &websocket.DialOptions{HTTPClient: client, HTTPHeader: http.Header{ForwardedHeader: {"?"}}})
 	if err != nil && resp != nil {
-		return failed(what, fmt.Sprintf("%s answers %.80s", uri, resp.Status), do)
+		return failed(what, fmt.Sprintf("%s answers %.80s", uri, resp.Status), do), nil
 	}
 	var reply []byte
 	if err == nil {
@@ -152,9 +169,9 @@ func webSocket(ctx context.Context, client *http.Client, base string) finding {
 		}
 	}
 	if m, err := protocol.Parse(reply); err != nil || m.Type != protocol.KeepAlive {
-		return failed(what, uri+" carries no messages", do)
+		return failed(what, uri+" carries no messages", do), nil
 	}
-	return ok(what, uri+" carries messages")
+	return ok(what, uri+" carries messages"), resp.Header
 }
 
 func (s Site) origins() finding {

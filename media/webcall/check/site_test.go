@@ -70,6 +70,7 @@ func reverseProxy(w http.ResponseWriter, r *http.Request) {
 	case location == "noupgrade":
 		w.WriteHeader(http.StatusUpgradeRequired)
 	default:
+		w.Header().Set(ForwardedHeader, location)
 		ws, _ := websocket.Accept(w, r, nil)
 		kind, m, _ := ws.Read(r.Context())
 		_ = ws.Write(r.Context(), kind, m)
@@ -87,17 +88,22 @@ func TestTheURLIsVisited(t *testing.T) {
 		}
 		return nil, &net.DNSError{Err: "no such host"}
 	}
+	own := netip.MustParseAddrPort("10.0.0.1:8080")
 	for base, want := range map[string]string{
 		"https://call.test/good/":     "ok widget; failed certificate .*self-signed; ok websocket; warning origins no site",
 		"http://call.test/noupgrade/": "ok widget; failed certificate .*plain HTTP; failed websocket .*426.*Upgrade",
-		"http://call.test/down/":      "failed widget .*502",
+		"http://call.test/down/":      "failed widget .*502.* to http://10.0.0.1:8080/; failed websocket .* to http://10.0.0.1:8080/",
+		"https://call.test/absent/":   "warning websocket .*no X-Forwarded-For",
+		"http://call.test/untrusted/": "warning websocket .*--trusted-proxy",
 		"http://call.test/moved/":     "failed widget .*redirects",
 		"http://call.test/homepage/":  "failed widget .*not the widget; failed websocket",
 		"https://call.test:80/":       "failed widget the handshake",
 		"https://typo.test/":          "failed widget DNS; skipped certificate; skipped websocket",
 	} {
-		shows(t, Site{URL: base, dial: dial}.check(t.Context()), want)
+		shows(t, Site{URL: base, Address: own.Addr(), Media: own, dial: dial}.check(t.Context()), want)
 	}
+	trial := Site{URL: "https://call.test/absent/", TLS: true, Trial: true, dial: dial}
+	shows(t, trial.check(t.Context()), `warning certificate .*built-in.*\nok websocket.*\nwarning origins`)
 }
 
 func TestAPrivateMediaAddressFailsBehindAPublicURL(t *testing.T) {
