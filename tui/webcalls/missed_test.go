@@ -2,12 +2,15 @@ package webcalls_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
 	"bellwether/tui/view"
 	"bellwether/tui/viewtest"
+	"bellwether/tui/webcalls"
 )
 
 // openMissed returns the screen of missed calls, and what folds a message with the node's answers.
@@ -54,4 +57,11 @@ func TestAnOddMessageStaysText(t *testing.T) {
 	s, do := openMissed(t, &c, []api.MissedCall{m})
 	viewtest.Check(t, s, c)
 	viewtest.Check(t, do(dialog(t, s, &c, enter), view.Opened{}), c)
+}
+
+func TestTheNumberIsShownOnce(t *testing.T) {
+	m := api.MissedCall{Number: "4711", Fields: []api.FormAnswer{{Name: "number", Value: "4711"}, {Name: "number", Value: "0815"}}}
+	if got := fmt.Sprint(webcalls.DescribeMissed(m, time.Time.String)); strings.Count(got, "4711") != 1 || !strings.Contains(got, "0815") {
+		t.Error(got)
+	}
 }

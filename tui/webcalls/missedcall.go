@@ -47,7 +47,9 @@ func DescribeMissed(m api.MissedCall, stamp func(time.Time) string) (all []view.
 	}
 	var answers []string
 	for _, f := range m.Fields {
-		answers = append(answers, f.Name+": "+f.Value)
+		if !strings.EqualFold(f.Name, "number") || f.Value != m.Number {
+			answers = append(answers, f.Name+": "+f.Value)
+		}
 	}
 	add("From", m.Name)
 	add("Number", m.Number)

@@ -25,8 +25,12 @@ func (l layout) rows() int { return l.listH - 3 }
 func (s Screen) layout(c *view.Context, w, h int) layout {
 	const beside, below = 110, 7 // the width from which the detail is beside the list, and its height otherwise
 	l := layout{above: draw.Crop(draw.Indent(s.notices(c, w-1)), w, h/4), listW: w}
-	if table := s.balancer(w-4, max(h/3-2, min(3, h/4))); len(table) > 0 {
-		l.above = append(l.above, draw.Panel("Load balancer", "", draw.Indent(table), w, len(table)+2)...)
+	title, standalone := "Load balancer", view.Standalone(c.Status)
+	if standalone {
+		title = "This machine"
+	}
+	if table := s.balancer(standalone, w-4, max(h/3-2, min(3, h/4))); len(table) > 0 {
+		l.above = append(l.above, draw.Panel(title, "", draw.Indent(table), w, len(table)+2)...)
 	}
 	l.listH = h - len(l.above)
 	switch {

@@ -46,7 +46,7 @@ var balancerColumns = []draw.Column{
 }
 
 // balancer draws the proxies' counts in at most h lines.
-func (s Screen) balancer(w, h int) []string {
+func (s Screen) balancer(standalone bool, w, h int) []string {
 	if len(s.data.Proxies) == 0 || h < 3 {
 		return nil
 	}
@@ -62,6 +62,13 @@ func (s Screen) balancer(w, h int) []string {
 		r.counts(uint64(p.Connections), uint64(p.Queued), p.Redirected, p.Started, p.Answered, p.Refused, p.Resumed)
 		r.quality(p.LossPercent, p.JitterMS, p.MOS)
 		t.Rows = append(t.Rows, draw.Row{ID: p.Worker, Cells: r.Cells})
+	}
+	if standalone {
+		at := slices.IndexFunc(t.Columns, func(c draw.Column) bool { return c.Title == "REDIRECTED" })
+		t.Columns = slices.Concat(t.Columns[:at], t.Columns[at+1:])
+		for i, r := range t.Rows {
+			t.Rows[i].Cells = slices.Delete(r.Cells, at, at+1)
+		}
 	}
 	return append(t.Lines(w), more...)
 }

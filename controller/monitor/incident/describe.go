@@ -52,7 +52,7 @@ func planned(cause string) bool {
 func List(st *state.State) []api.Incident {
 	out := []api.Incident{}
 	for _, in := range slices.Backward(st.Incidents()) {
-		out = append(out, describe(in))
+		out = append(out, describeIn(st, in))
 	}
 	return out
 }
@@ -73,7 +73,16 @@ func Recent(st *state.State, now time.Time) (*api.Incident, int) {
 	if n == 0 {
 		return nil, 0
 	}
-	return new(describe(shown)), n
+	return new(describeIn(st, shown)), n
+}
+
+// describeIn does not speak of all nodes on a machine that only takes web calls.
+func describeIn(st *state.State, in state.Incident) api.Incident {
+	out, workers := describe(in), slices.Collect(st.Workers())
+	if len(workers) == 1 && workers[0].Kind == state.WebCall {
+		out.Text = strings.Replace(out.Text, "all nodes", "the service", 1)
+	}
+	return out
 }
 
 func describe(in state.Incident) api.Incident {
