@@ -24,6 +24,7 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/machine/diskspace"
 	"bellwether/controller/state"
+	"bellwether/tui/view"
 )
 
 func (a *app) backups() *cobra.Command {
@@ -61,9 +62,14 @@ func (a *app) backupCreate() *cobra.Command {
 			if a.json {
 				return a.print(b)
 			}
-			fmt.Fprintf(a.out, "%s holds %d subscriber%s, %d worker%s and %d node%s, at index %d\n", clean(b.File),
-				b.Subscribers, ending(b.Subscribers), b.Workers, ending(b.Workers), b.Nodes, ending(b.Nodes), b.Index)
-			a.printContents(*b.Contents)
+			if s, err := c.Status(ctx); err == nil && view.Standalone(s) {
+				fmt.Fprintf(a.out, "%s holds %s\n", clean(b.File), standaloneContents)
+				a.printRecordCounts(*b.Contents)
+			} else {
+				fmt.Fprintf(a.out, "%s holds %d subscriber%s, %d worker%s and %d node%s, at index %d\n", clean(b.File),
+					b.Subscribers, ending(b.Subscribers), b.Workers, ending(b.Workers), b.Nodes, ending(b.Nodes), b.Index)
+				a.printContents(*b.Contents)
+			}
 			fmt.Fprintf(a.out, "it cannot be read without %s; keep a copy of that key elsewhere\n", clean(b.Key))
 			return nil
 		}),
@@ -172,7 +178,7 @@ func (a *app) backupVerify() *cobra.Command {
 			if a.json {
 				return a.print(b.Manifest)
 			}
-			a.printManifest(b.Manifest)
+			a.printManifest(b)
 			fmt.Fprintln(a.out, "The backup is intact.")
 			if len(b.Manifest.Contents.Lacks) > 0 {
 				fmt.Fprintln(a.out, "It is incomplete: see Lacks.")
@@ -184,10 +190,16 @@ func (a *app) backupVerify() *cobra.Command {
 	return c
 }
 
-func (a *app) printManifest(m backup.Manifest) {
+func (a *app) printManifest(b backup.Backup) {
+	m := b.Manifest
 	fmt.Fprintf(a.out, "Cluster      %s (%s)\nMade         %s on node %s, version %s\n", clean(m.Cluster), clean(m.ClusterID), stamp(m.Made), clean(m.Node), clean(m.Version))
-	fmt.Fprintf(a.out, "Holds        %d subscriber%s, %d worker%s, %d node%s, at index %d\n", m.Subscribers, ending(m.Subscribers), m.Workers, ending(m.Workers), m.Nodes, ending(m.Nodes), m.Index)
-	a.printContents(m.Contents)
+	if cfg, err := config.Parse("", b.Node.Config); err == nil && cfg.Standalone {
+		a.printItem("Holds", standaloneContents)
+		a.printRecordCounts(m.Contents)
+	} else {
+		fmt.Fprintf(a.out, "Holds        %d subscriber%s, %d worker%s, %d node%s, at index %d\n", m.Subscribers, ending(m.Subscribers), m.Workers, ending(m.Workers), m.Nodes, ending(m.Nodes), m.Index)
+		a.printContents(m.Contents)
+	}
 	if m.Incremental {
 		a.printItem("Needs", "the later backups in its folder")
 	}
@@ -246,6 +258,9 @@ func (a *app) restorable(b backup.Backup, to newAddresses) (cfg *config.Config, 
 	if cfg, err = config.Load(a.config); errors.Is(err, fs.ErrNotExist) {
 		cfg, err = config.ParseKeeping(a.config, b.Node.Config)
 	}
+	if err == nil {
+		cfg, err = restoreTarget(cfg)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -287,7 +302,9 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 	if b.Manifest.Node != cfg.Node.Name {
 		return fmt.Errorf("the backup has the files of node %s, and this is %s; use a backup made by this node", b.Manifest.Node, cfg.Node.Name)
 	}
-	if !a.json {
+	if !a.json && cfg.Standalone {
+		a.printItem("Plan", cfg.Node.DataDir+" gets its missing configuration and certificates, and nothing else")
+	} else if !a.json {
 		fmt.Fprintf(a.out, "Plan: node %s gets its missing configuration and certificates; the rest is replicated from the other nodes\n", cfg.Node.Name)
 		a.printNodeOnlyLoss(b.State, cfg.Node.Name)
 	}
@@ -345,6 +362,7 @@ func (a *app) backupRestore() *cobra.Command {
 				}
 				defer held.Close()
 			}
+			b.Node.Config = []byte(cfg.Text)
 			if nodeOnly {
 				return a.restoreNode(cmd.Context(), b, cfg, f)
 			}
@@ -352,7 +370,7 @@ func (a *app) backupRestore() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			b.State, b.Node.Config = move.State, []byte(cfg.Text)
+			b.State = move.State
 			if err := othersStopped(cfg, move.Members); err != nil && !f.dry {
 				return err
 			}
@@ -361,7 +379,7 @@ func (a *app) backupRestore() *cobra.Command {
 				return a.print(m)
 			}
 			if !a.json {
-				a.printManifest(m)
+				a.printManifest(b)
 				a.printRestorePlan(b, cfg)
 				a.printMove(cfg, move)
 			}

@@ -35,6 +35,10 @@ func roundedUpMB(bytes int64) string {
 func (a *app) printContents(c api.BackupContents) {
 	a.printItem("Voicemail", fmt.Sprintf("%s, %s, %s, %s; %s MB of audio", counted(c.Mailboxes, "mailbox"), counted(c.Messages, "message"),
 		counted(c.Greetings, "greeting"), counted(c.Attendants, "attendant"), roundedUpMB(c.AudioBytes)))
+	a.printRecordCounts(c)
+}
+
+func (a *app) printRecordCounts(c api.BackupContents) {
 	a.printItem("Calls", counted(c.CallRecords, "call record"))
 	if c.MissedCallRecords > 0 {
 		a.printItem("", counted(c.MissedCallRecords, "record")+" of missed web calls, messages and marks")
@@ -46,6 +50,9 @@ func (a *app) printContents(c api.BackupContents) {
 func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 	m, node := b.Manifest, cfg.Node.Name
 	plan := "node " + node + " starts alone with this state"
+	if cfg.Standalone {
+		plan = "restore into " + cfg.Node.DataDir
+	}
 	if dir := cfg.Node.DataDir; exists(filepath.Join(dir, "raft")) || exists(filepath.Join(dir, "store")) {
 		plan += "; raft and store in " + dir + " are set aside"
 	}

@@ -126,6 +126,9 @@ func (a *app) printCallRecords(l api.CallRecordPage) error {
 		if r.Emergency {
 			r.Outcome += " (emergency)"
 		}
+		if r.Caller == "" && r.Half == "orig" && r.Callee != "" { // a web call, which the PBX may have passed on
+			r.To = r.Callee
+		}
 		cells := []any{r.Start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID}
 		if trunks {
 			cells = append(cells, trunkCell(r))

@@ -197,6 +197,9 @@ func servingText(n standalone.Node) string {
 	if n.SelfSigned {
 		line("", "Browsers warn of this certificate, and a site needs another: add --tls-certificate or --url.")
 	}
+	if n.Upstream != "" {
+		line("", "Let the reverse proxy forward that to "+n.Upstream)
+	}
 	line("Embed in a page:", n.Snippet)
 	if len(n.Settings.Origins) == 0 {
 		line("", "Allow the page's site first, with --origin https://www.example.org")

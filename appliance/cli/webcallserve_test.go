@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"bellwether/appliance/config"
+	"bellwether/controller/api"
 	"bellwether/cscf/report/cdr"
 )
 
@@ -42,5 +44,46 @@ func TestAPrintedMessageStaysText(t *testing.T) {
 	got := visitorMessageText(cdr.Missed{Name: "Ann\x1b[2J", Text: "one\nMessage for you"})
 	if strings.Contains(got, "\x1b") || !strings.HasSuffix(got, "  Text     one\n           Message for you\n") {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestServeRefusesToStartWithoutItsSettings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("pki", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	const good = "webcall: {user: web}"
+	write(t, "pki/begun", "")
+	write(t, "bellwether.yaml.old", good)
+	for _, text := range []string{"deleted", "", "# nothing\n", "webcall:\n"} {
+		if text != "deleted" {
+			write(t, "bellwether.yaml", text)
+		}
+		r := run(t, Hooks{}, "", "webcall", "serve", "--data-dir", ".")
+		if old, _ := os.ReadFile("bellwether.yaml.old"); r.code != Failed || !strings.Contains(r.err, "bellwether.yaml.old") || string(old) != good {
+			t.Errorf("%q: %+v; the previous settings are %q", text, r, old)
+		}
+	}
+}
+
+func TestACopiedConfigurationRollsNothingBack(t *testing.T) {
+	original, copied := t.TempDir(), t.TempDir()
+	for _, dir := range []string{original, copied} {
+		write(t, dir+"/bellwether.yaml", "webcall: {}\nnode: {run_dir: /nowhere, data_dir: "+original+"}")
+		cfg, err := config.Load(dir + "/bellwether.yaml")
+		if err == nil {
+			_, err = restoreTarget(cfg)
+		}
+		if (err != nil) != (dir == copied) {
+			t.Errorf("%s: %v", dir, err)
+		}
+	}
+}
+
+func TestTheRecordOfAWebCallShowsWhoTalked(t *testing.T) {
+	src := cluster()
+	src.Records = []api.CallRecord{{ID: "1", From: "sip:web@pbx", To: "sip:600@pbx", Callee: "sip:bob@pbx", Half: "orig"}}
+	if r := run(t, Hooks{}, "", "cdr", "list", "--socket", node(t, src)); !strings.Contains(r.out, "bob@pbx") {
+		t.Errorf("%+v", r)
 	}
 }

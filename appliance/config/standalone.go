@@ -150,3 +150,18 @@ func (c *Config) WebCallServer() string {
 	}
 	return s.HostPort
 }
+
+// MovedTo returns a standalone node's configuration for another data directory; "" is the default.
+func (c *Config) MovedTo(dir string) (*Config, error) {
+	if dir = cmp.Or(dir, defaults().Node.DataDir); dir == c.Node.DataDir {
+		return c, nil
+	}
+	keys := map[string]string{"node.data_dir": dir}
+	if strings.HasPrefix(c.Node.RunDir, c.Node.DataDir+"/") {
+		keys["node.run_dir"] = ""
+	}
+	if c.TLS.Certificate == filepath.Join(c.Node.DataDir, "sip.pem") && c.TLS.Key == filepath.Join(c.Node.DataDir, "sip.key") { // a backup has those
+		keys["tls.certificate"], keys["tls.key"] = filepath.Join(dir, "sip.pem"), filepath.Join(dir, "sip.key")
+	}
+	return Override(c.File, []byte(c.Text), keys)
+}

@@ -72,7 +72,7 @@ func (n *Node) load(process string) (*config.Config, *identity.Identity, error) 
 	}
 	id, err := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, identityError(cfg, err)
 	}
 	if err := os.MkdirAll(cfg.Node.RunDir, 0o750); err != nil {
 		return nil, nil, fmt.Errorf("create node.run_dir: %w", err)
@@ -360,6 +360,9 @@ func (n *Node) reloads(ctx context.Context) (wait func()) {
 // writeConfig writes the configuration that the node runs with, all or nothing.
 func writeConfig(file string, cfg *config.Config) error {
 	b, err := json.Marshal(cfg)
+	if old, _ := os.ReadFile(file); err == nil && slices.Equal(old, b) {
+		return nil // node.run_dir may be on a full disk
+	}
 	if err == nil {
 		err = os.WriteFile(file+".new", b, 0o600)
 	}

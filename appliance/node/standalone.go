@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -43,7 +44,16 @@ func (n *Node) beforeStop(cfg *config.Config) {
 		if err := errors.Join(os.WriteFile(cfg.StoppingFile(), nil, 0o600), webproxy.HangUp(admin)); err != nil {
 			n.log.Warn("end the web calls", "err", err)
 		}
-	} else if isController(cfg) {
+	}
+	if isController(cfg) {
 		leave(filepath.Join(cfg.Node.RunDir, rpc.SocketName), n.log)
 	}
+}
+
+// identityError replaces the advice for a damaged certificate where there is no other node to ask.
+func identityError(cfg *config.Config, err error) error {
+	if cause := errors.Unwrap(err); cfg.Standalone && cause != nil && !errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("read the node's certificates: %w; 'bellwether backup restore --node-only' brings them back", cause)
+	}
+	return err
 }

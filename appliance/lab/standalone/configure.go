@@ -15,10 +15,12 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/webproxy"
 	"bellwether/appliance/sys/smallfile"
+	"bellwether/appliance/trust/identity"
 	"bellwether/cscf/sipmsg"
 )
 
-const configName = "bellwether.yaml"
+// ConfigName is the file in a data directory with the stored settings.
+const ConfigName = "bellwether.yaml"
 
 // UsageError is a mistake in the flags.
 type UsageError string
@@ -33,13 +35,35 @@ func (o *Options) readFile() ([]byte, error) {
 	if !named && o.Dir == "" {
 		return nil, nil
 	}
-	o.File = cmp.Or(o.File, filepath.Join(o.Dir, configName))
+	o.File = cmp.Or(o.File, filepath.Join(o.Dir, ConfigName))
 	text, err := smallfile.Read(o.File)
 	if err != nil && (named || !errors.Is(err, fs.ErrNotExist)) {
 		return nil, fmt.Errorf("read configuration: %w", err)
 	}
 	o.Dir = cmp.Or(o.Dir, config.DataDirIn(text))
-	return text, nil
+	if o.Dir == "" || !isEmpty(text) || !identity.Begun(o.Dir) {
+		return text, nil
+	}
+	advice := "name a file with the settings with -c, or remove any empty file and restore a backup"
+	previous := filepath.Join(o.Dir, ConfigName+".old")
+	if old, _ := smallfile.Read(previous); !isEmpty(old) {
+		advice = "start with the previous settings, by -c " + previous + ", or remove any empty file and restore a backup"
+	}
+	return nil, fmt.Errorf("%s is empty or missing, but %s has been in use; %s", o.File, o.Dir, advice)
+}
+
+// isEmpty reports whether a configuration has no value at all.
+func isEmpty(text []byte) bool {
+	root, err := config.Document("", text)
+	if root == nil {
+		return err == nil
+	}
+	for i := 1; i < len(root.Content); i += 2 {
+		if section := root.Content[i]; section.Value != "" || len(section.Content) > 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // configure returns the node's configuration, with its address. It writes nothing.
@@ -88,7 +112,7 @@ func (r *run) override(text []byte) (*config.Config, error) {
 	if !cfg.Standalone {
 		return nil, fmt.Errorf("%s is for a node of a cluster; run 'bellwether node -c %[1]s', or remove its sections cluster, sip and workers", r.File)
 	}
-	cfg.File = filepath.Join(r.Dir, configName)
+	cfg.File = filepath.Join(r.Dir, ConfigName)
 	return cfg, nil
 }
 

@@ -55,8 +55,12 @@ func (r *run) install(cfg *config.Config) error {
 	old, err := os.ReadFile(cfg.File)
 	if string(old) == cfg.Text {
 		return nil
-	} else if err == nil {
-		err = durable.WriteFile(cfg.File+".old", old, 0o600)
+	} else if !isEmpty(old) {
+		suffix := ".old"
+		if _, damaged := config.Document("", old); damaged != nil {
+			suffix = ".damaged"
+		}
+		err = durable.WriteFile(cfg.File+suffix, old, 0o600)
 	}
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = durable.WriteFile(cfg.File, []byte(cfg.Text), 0o600)

@@ -27,9 +27,10 @@ type process struct {
 	cancel  context.CancelFunc
 	exited  chan struct{}
 
-	mu   sync.Mutex
-	log  io.Writer
-	last []string
+	mu     sync.Mutex
+	log    io.Writer
+	last   []string
+	damage string // warnings from before logTo that still hold after the start
 }
 
 func startProcess(ctx context.Context, binary, file string) (*process, error) {
@@ -70,6 +71,9 @@ func (p *process) follow(log *bufio.Reader) {
 		if !info || strings.Contains(line, "registered") || strings.Contains(line, "SIP server again") {
 			p.mu.Lock()
 			p.last = append(p.last[max(0, len(p.last)-keptLines+1):], strings.TrimPrefix(line, "bellwether: "))
+			if p.log == io.Discard && strings.Contains(line, "unreadable") {
+				p.damage += line
+			}
 			_, _ = io.WriteString(p.log, line) // calls go on without a reader
 			p.mu.Unlock()
 		}
@@ -80,6 +84,7 @@ func (p *process) logTo(w io.Writer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.log = w
+	_, _ = io.WriteString(w, p.damage)
 }
 
 // problems returns the last lines that follow has passed on.

@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -54,6 +55,7 @@ type Node struct {
 	Temporary    bool   `json:"temporary"`              // nothing is kept
 
 	Unanswered bool           `json:"-"` // the registration has no result yet
+	Upstream   string         `json:"-"` // where a reverse proxy forwards to; "" if none is needed
 	Groups     int            `json:"-"`
 	Settings   config.WebCall `json:"-"`
 }
@@ -154,7 +156,7 @@ func (r *run) prepare(ctx context.Context, cfg *config.Config) (Node, error) {
 	return Node{
 		URL: proxy.URL, Snippet: webproxy.Snippet(proxy.URL, cmp.Or(name, webproxy.DefaultGroup)), Registration: proxy.Registration,
 		SelfSigned: cfg.WebCall.TLS && cfg.TLS.Certificate == config.BuiltIn, Config: cfg.File, Temporary: r.temporary,
-		Unanswered: proxy.Registration == webcall.Registering, Groups: len(groups), Settings: cfg.WebCall,
+		Unanswered: proxy.Registration == webcall.Registering, Groups: len(groups), Settings: cfg.WebCall, Upstream: upstream(cfg),
 	}, err
 }
 
@@ -162,4 +164,12 @@ func (r *run) reportMessages() {
 	if r.temporary {
 		r.messages.read(r.Dir, r.Message)
 	}
+}
+
+func upstream(cfg *config.Config) string {
+	own := "http://" + netip.AddrPortFrom(cfg.WebCallAddress(), cfg.WebCall.Port).String() + "/"
+	if w := cfg.WebCall; w.TLS || w.URL == "" || w.URL == own {
+		return ""
+	}
+	return own
 }

@@ -17,7 +17,7 @@ func (p *tab) enters(t *testing.T, name, text string) {
 
 // TestAsteriskForm has Asterisk replace the visitor's name in From, and drop the Subject.
 func TestAsteriskForm(t *testing.T) {
-	o := startAsterisk(t, asteriskSetup{web: []string{"callerid=Website <web>"}}).serve(t, "--agent", "1001")
+	o := startAsterisk(t, asteriskSetup{web: []string{"callerid=Website <1000>"}}).serve(t, "--agent", "1001")
 	visitor := o.dial(t, "data-subject=Order 4711", "data-form=name* number")
 	visitor.enters(t, "name", `Zoë "${EXTEN}" <b>`)
 	visitor.enters(t, "number", "+49 30 123456")
@@ -27,6 +27,9 @@ func TestAsteriskForm(t *testing.T) {
 	for _, text := range []string{`[Web call] Zoë "${EXTEN}" <b>`, "+49 30 123456", "Order 4711", o.browser.site.URL} {
 		o.alice.Await(t, 0, text)
 	}
+	o.alice.Send(t, "contact_next", "") // she replies to the number that her phone shows
+	visitor.chatsWith(t, o.alice)
+	o.pbx.Await(t, 0, "MESSAGE sip:1000@")
 	visitor.hangsUpOn(t, o.alice)
 	o.ended(t)
 }

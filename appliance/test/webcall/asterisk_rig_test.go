@@ -73,7 +73,7 @@ func startAsterisk(t *testing.T, s asteriskSetup) *asteriskOffice {
 	o := &asteriskOffice{net: newInternet(t)}
 	company := o.net.company
 	o.server = company.Private.Addr(asteriskHost).String()
-	web, messages, _ := strings.Cut(documentedIn(t, pbxGuide, "ini", "SECRET", e2e.Password), "; extensions.conf")
+	web, messages, _ := strings.Cut(documentedIn(t, pbxGuide, "ini", "SECRET", e2e.Password, "NUMBER", "1000"), "; extensions.conf")
 	if s.noPAI {
 		web = strings.Replace(web, "send_pai=yes", "", 1)
 	}

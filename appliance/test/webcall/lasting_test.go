@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -101,10 +100,15 @@ func TestServeKeepsItsData(t *testing.T) {
 	alice.event(t, "CALL_CLOSED")
 	must(t, in.serve.Wait())
 
-	t.Log("a new machine needs only the backup and its key")
-	must(t, os.Rename(in.dir+"/kept", in.dir+"/lost"))
+	t.Log("a new machine needs only the backup and its key, and may have another directory")
+	old := in.dir
+	in.dir = e2e.Dir(t)
+	in.Config = in.dir + "/kept/bellwether.yaml"
 	in.machine, in.address = lan.NewHost(t, 3), lan.Addr(3)
-	in.run(t, fmt.Sprintf("backup restore --yes --key %s/lost/backup.key %[1]s/backup.tar", in.dir))
+	plan := in.run(t, fmt.Sprintf("backup restore --yes --key %s/kept/backup.key %[1]s/backup.tar", old))
+	if !strings.Contains(plan, "restore into "+in.dir+"/kept") || strings.Contains(plan, "set aside") || strings.Contains(plan, "subscribers") {
+		t.Errorf("the plan is\n%s", plan)
+	}
 	in.start(t, "--data-dir kept")
 	kept()
 	in.shows(t, "cdr list", "answered")

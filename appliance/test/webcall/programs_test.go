@@ -110,7 +110,7 @@ func startPhone(t *testing.T, user string, addr netip.Addr, hz float64, domain, 
 	o := process.Options{Name: "baresip " + user, Dir: e2e.Dir(t), Session: true}
 	p.Phone = baresip.Start(t, o, process.Files{
 		"config":   fmt.Sprintf(baresipConfig, sip, hz, o.Dir, media, control, strings.Join(config, "\n")),
-		"accounts": account, "contacts": "<sip:web@" + cmp.Or(domain, host) + ">\n",
+		"accounts": account, "contacts": fmt.Sprintf("<sip:web@%s>\n<sip:1000@%[1]s>\n", cmp.Or(domain, host)),
 	})
 	p.Connect(t, soak.HangTimeout, control.String(), func(e baresip.Event) { _, _ = fmt.Fprint(p, e.Raw) })
 	if domain != "" {
