@@ -33,7 +33,7 @@ func (a *app) webcallCheck() *cobra.Command {
 			} else if err != nil {
 				return err
 			}
-			if len(status.Agents) > 0 && !check.NoCalls {
+			if len(status.Proxies)+status.Silent > 0 && !check.NoCalls {
 				notice := "The agents' phones will ring for up to 30 s. Answer one, speak, and press a key when you hear the tone."
 				if check.Echo != "" {
 					notice = "The agents' phones will ring briefly. Nobody needs to answer."
