@@ -212,7 +212,8 @@ func (c *Call) failed(l *leg, status int, reason string) {
 	if c.status == 0 || status != 486 && status != 600 {
 		c.status = status
 	}
-	if status == 486 && !l.rang { // a phone that has rung declines with 486
+	// A phone that has rung declines with 486. One on do-not-disturb must not keep a caller from the voicemail.
+	if status == 486 && !l.rang && (c.Voicemail == "" || c.TextOnly) {
 		c.busy = append(c.busy, l.Agent)
 		c.redial.Start(c.env, min(max(c.env.Now().Sub(c.Since)/4, minRedial), maxRedial), func() { c.busy = nil })
 	} else {
