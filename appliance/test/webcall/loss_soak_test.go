@@ -16,8 +16,10 @@ const watchVideo = `(async (fps) => {
 	const read = async () => {
 		const video = [...(await peers.at(-1).getStats()).values()].filter((s) => s.kind === "video");
 		const [i, o] = ["inbound-rtp", "outbound-rtp"].map((type) => video.find((s) => s.type === type));
-		return {frames: i.framesDecoded, nacksSent: i.nackCount, nacksReceived: o.nackCount, plisSent: i.pliCount, plisReceived: o.pliCount};
+		return i && o && {frames: i.framesDecoded, nacksSent: i.nackCount, nacksReceived: o.nackCount, plisSent: i.pliCount, plisReceived: o.pliCount};
 	};
+	// A browser caches its statistics, so they can lag behind the first picture.
+	while (!await read()) await new Promise((resolve) => setTimeout(resolve, 20));
 	const freeze = Math.max(3000 / fps, 1000 / fps + 150), first = await read(), start = performance.now();
 	let last = first, shown = start, frozen = 0;
 	for (let over = false; !over;) {
@@ -74,8 +76,8 @@ func TestVideoSurvivesLoss(t *testing.T) {
 					alice.answer(t)
 					visitor.until(t, "there is a picture", `part("[data-role=remote-video]")?.videoWidth > 16`)
 					path.to.Run(t, lose, lan.Addr(path.from))
+					defer path.to.Run(t, "nft delete table ip loss")
 					got := evaluate[struct{ FrozenPercent, Frames, NACKsSent, NACKsReceived, PLIsSent, PLIsReceived float64 }](t, visitor, fmt.Sprintf(watchVideo, path.fps))
-					path.to.Run(t, "nft delete table ip loss")
 					e2e.Progress("%s, 2 %% loss %s, 30 s at %d frames/s: %+v", name, path.name, path.fps, got)
 					if got.FrozenPercent > path.limit {
 						t.Errorf("the picture was frozen for %v %% of the time, want at most %v %%", got.FrozenPercent, path.limit)

@@ -5,10 +5,13 @@ package webcall
 import (
 	"fmt"
 	"net/url"
+	"os/exec"
 	"testing"
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 // requestTimes lists the page's requests, with their start and end in milliseconds.
@@ -52,6 +55,9 @@ func TestFirefoxCallsAfterAnUnplug(t *testing.T) {
 				w.inSync(t)
 				w.hangUp(t, visitor, w.alice)
 				visitor.close()
+				eventually.Holds(t, soak.HangTimeout, "n3, too, has its link to the node again", func() error {
+					return exec.CommandContext(t.Context(), w.Spec.Binary, "node", "giveback", fmt.Sprint("n", host), "--dry-run", "--socket", w.Node("n3").AdminSocket()).Run()
+				})
 				w.run(t, fmt.Sprintf("node giveback n%d --yes", host))
 				w.status(t, "the proxies are at home", func(s api.WebCallStatus) bool {
 					return len(s.Proxies) == 2 && s.Proxies[0].Serving == "w1" && s.Proxies[1].Serving == "w2"
