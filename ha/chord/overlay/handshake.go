@@ -3,7 +3,6 @@ package overlay
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -64,24 +63,6 @@ func readFrame(r io.Reader, value any) error {
 // decoding takes keys that are not UTF-8, as the encoder writes them.
 var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 
-// tlsConfig serves both ends. The name is checked against the hello, since a bootstrap
-// address need not be the one that a peer goes by.
-func (o *Overlay) tlsConfig() *tls.Config {
-	return &tls.Config{
-		Certificates: []tls.Certificate{o.cfg.Certificate}, MinVersion: tls.VersionTLS13, NextProtos: []string{protocol},
-		ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true, SessionTicketsDisabled: true,
-		VerifyConnection: func(s tls.ConnectionState) error {
-			if _, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: o.cfg.Roots}); err != nil {
-				return fmt.Errorf("its certificate does not belong to this ring: %w", err)
-			}
-			if s.NegotiatedProtocol != protocol {
-				return errors.New("it does not speak " + protocol)
-			}
-			return nil
-		},
-	}
-}
-
 func (o *Overlay) writeHello(conn *tls.Conn) error {
 	h := hello{Self: o.cfg.Self, Clock: time.Now().Unix()}
 	o.step(func(time.Time) { h.Joined, h.Super = o.joined && !o.node.Left() && !o.node.Ordinary(), o.node.Super() })
@@ -89,6 +70,12 @@ func (o *Overlay) writeHello(conn *tls.Conn) error {
 }
 
 func (o *Overlay) readHello(conn *tls.Conn) (h hello, err error) {
+	if err := conn.Handshake(); err != nil {
+		return h, err
+	}
+	if conn.ConnectionState().NegotiatedProtocol == GuestProtocol {
+		return h, errGuest
+	}
 	if err := readFrame(conn, &h); err != nil {
 		return h, err
 	}
@@ -99,7 +86,7 @@ func (o *Overlay) readHello(conn *tls.Conn) (h hello, err error) {
 	if h.Self == o.cfg.Self {
 		return h, errors.New("it has this peer's own address")
 	}
-	return h, nil
+	return h, o.letIn(conn, h.Self)
 }
 
 // dial opens a link to an address.
@@ -110,6 +97,7 @@ func (o *Overlay) dial(ctx context.Context, address string) (*tls.Conn, hello, e
 	if err != nil {
 		return nil, hello{}, err
 	}
+	raw = o.gated(raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	conn := tls.Client(raw, o.tlsConfig())
 	var remote hello

@@ -178,6 +178,7 @@ func (o *Overlay) accept() {
 			handshakes[0].end()
 		}
 		o.wg.Go(func() {
+			raw := o.gated(raw)
 			defer func() { _ = raw.Close() }()
 			if err := o.serveInbound(ctx, end, raw); err != nil && o.ctx.Err() == nil {
 				o.refusal.Do(func() { o.cfg.Log.Warn("a link of the ring is refused", "from", raw.RemoteAddr(), "cause", err) })
@@ -194,7 +195,10 @@ func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc
 	remote, err := o.readHello(conn)
 	if err != nil {
 		stop()
-		end()
+		if end(); err == errGuest {
+			o.serveGuest(conn)
+			return nil
+		}
 		return err
 	}
 	ctx, cancel := context.WithCancel(o.ctx)

@@ -40,6 +40,7 @@ type Config struct {
 	Listener    net.Listener // the Overlay closes it
 	Certificate tls.Certificate
 	Roots       *x509.CertPool // of the ring
+	Trust       Trust          // if not nil, in place of Certificate and Roots
 	Bootstrap   string         // host:port values, separated by spaces; "": found a ring
 	NewRing     bool           // found a ring also if no bootstrap peer answers
 	Store       ha.Store       // of this peer alone
@@ -78,6 +79,7 @@ type Overlay struct {
 	journal *journal
 	joins   *rate.Limiter
 	refusal rate.Sometimes // bounds what strangers can log
+	gate    gate
 
 	mu       sync.Mutex
 	node     *chord.Node
@@ -94,7 +96,7 @@ type Overlay struct {
 // Start returns when the peer is in a ring and has the records of its keys, or as an
 // ordinary node is attached, or when ctx ends. Records of more than 4 kB follow; see Status.Fetching.
 func Start(ctx context.Context, cfg Config) (*Overlay, error) {
-	if cfg.Roots == nil { // which would mean those of the system
+	if cfg.Roots == nil && cfg.Trust == nil { // which would mean those of the system
 		return nil, errors.Join(errors.New("start a peer: it has no roots to check certificates against"), cfg.Listener.Close())
 	}
 	if cfg.Dial == nil {
