@@ -67,6 +67,15 @@ type Ring struct {
 	Domain string `json:"domain"`
 	Self   string `json:"self"`
 	PNs    []PN   `json:"pns"` // by address
+
+	Cuts []RingCut `json:"cuts,omitempty"` // by One and Other
+}
+
+// RingCut is two PNs that are up and cannot reach each other directly.
+type RingCut struct {
+	One   string `json:"one"` // the lower address
+	Other string `json:"other"`
+	Via   string `json:"via,omitempty"` // the PN that forwards between them; "": none does
 }
 
 // The tiers of PNs.

@@ -278,3 +278,10 @@ func (o *Overlay) receive(ctx context.Context, from chord.Peer, conn io.Reader) 
 		batch = nil
 	}
 }
+
+// Direct reports whether a peer is up, and reached without another peer in between. It is cheap.
+func (o *Overlay) Direct(p chord.Peer) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.outbound[p] != nil && !o.node.IsDown(p)
+}
