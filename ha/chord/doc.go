@@ -16,7 +16,8 @@
 //   - A virtual node serves a key that is new to it only after it has copied the key's
 //     records from its successors.
 //   - What is under way to a peer for the copying of arcs is bounded by a window.
-//   - An ordinary node keeps no records, and the ring does not wait for one that is down.
+//   - An ordinary node has only the copies of a [Keeper], and the ring does not wait for one
+//     that is down, nor for any other keeper.
 //
 // Failure modes: each side of a partition, also a single peer, becomes a ring of its own,
 // with the records that its peers hold, and goes on taking Puts. The rings merge when a

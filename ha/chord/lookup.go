@@ -50,7 +50,7 @@ func (n *Node) sendRequest(seq uint64) {
 	}
 	if n.ticks-r.since > timeoutTicks {
 		n.endRequest(Result{Seq: seq, Err: timeout})
-	} else if (m.To != "" || !n.ordinary) && (m.Type != MsgHandOver || (n.ticks-r.since)%retransmitTicks == 0) {
+	} else if (m.To != "" || !n.ordinary) && (m.Type != MsgHandOver && m.Digest == 0 || (n.ticks-r.since)%retransmitTicks == 0) {
 		m.To = cmp.Or(m.To, n.cfg.Self)
 		n.send(m)
 	}
@@ -65,7 +65,7 @@ func (n *Node) endRequest(result Result) {
 
 func (n *Node) found(m Message) {
 	if n.usable(m.Src) && !m.Incomplete {
-		n.endRequest(Result{Seq: m.Seq, Owner: m.Src, Path: m.Path})
+		n.endRequest(Result{Seq: m.Seq, Owner: m.Src, Path: m.Path, digest: m.Digest})
 	}
 }
 
@@ -141,8 +141,13 @@ func (n *Node) arrive(v *vnode, m Message) {
 	found := Message{Type: MsgFound, To: m.Origin, Src: v.VNode, Seq: m.Seq, Path: m.Path}
 	switch {
 	case m.Origin == "" || m.Type == MsgHandOver && n.leaving:
-	case m.Type == MsgLookup:
+	case m.Type == MsgLookup && m.Digest == 0:
 		n.send(found)
+	case m.Type == MsgLookup:
+		if n.serving(m.Key) != nil { // else its records are still coming
+			found.Digest = n.answerComparison(m)
+			n.send(found)
+		}
 	case m.Type == MsgLoad:
 		n.coordinate(m)
 	default:

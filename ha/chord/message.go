@@ -23,11 +23,11 @@ const (
 	MsgNotMember                 // Src is not in the ring
 
 	// These travel towards Key, with Final and Path.
-	MsgLookup   // Origin, Seq
+	MsgLookup   // Origin, Seq; from a keeper, the Digest of its copy
 	MsgHandOver // Origin, Seq, Records, Offers: for the owner to store
 	MsgMerge    // Node, whose ID is Key: for the node before Key to query
 
-	MsgFound // Seq, Path; Src is the owner
+	MsgFound // Seq, Path, and Digest if that was asked; Src is the owner
 
 	// The records.
 	MsgStore  // Seq, Records, Offers
@@ -53,6 +53,8 @@ const (
 	MsgBatch   // Seq, Records, Offers
 	MsgFetch   // Seq, Offers
 	MsgFetched // Seq; the batches with the records came before
+
+	MsgCopy // Records of one key, from its owner to a keeper
 )
 
 // Message goes from one peer to another. Its CBOR keys are on the wire.

@@ -59,6 +59,7 @@ type Output struct {
 	Changes  []Change
 	Results  []Result
 	Faults   []Fault
+	Copies   []string // the keys whose records have changed at this keeper
 	// Promote, unless zero, is why the shell is to call Node.Promote.
 	Promote Overload
 }
@@ -77,6 +78,8 @@ type Result struct {
 	Err   error
 	Owner VNode   // of a lookup
 	Path  []VNode // its hops; empty if this peer is the owner
+
+	digest uint64 // of the owner's records, if the lookup had one
 }
 
 // Node is one peer. It is not safe for concurrent use.
@@ -113,6 +116,9 @@ type Node struct {
 	contacted   map[Peer]int // members, with the tick of the last message to each
 	unreachable map[Peer]int // other peers that are down, with the rounds since
 
+	keeperName string // of this peer's Keeper
+	copies     copies
+
 	ordinary    bool
 	attachment  *attachment // nil at a super node
 	attached    map[Peer]*attached
@@ -123,7 +129,7 @@ type Node struct {
 func New(cfg Config) *Node {
 	cfg.VirtualNodes, cfg.Successors = cmp.Or(cfg.VirtualNodes, 64), cmp.Or(cfg.Successors, 8)
 	n := &Node{
-		cfg: cfg, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{},
+		cfg: cfg, keeperName: Keeper(cfg.Self, 0).Name, seq: cfg.FirstSeq, requests: map[uint64]*request{}, writes: map[uint64]*write{},
 		contacted: map[Peer]int{}, unreachable: map[Peer]int{}, attached: map[Peer]*attached{},
 		returning: map[Peer]int{}, streams: map[Peer]*stream{}, fetch: fetchState{wanted: map[ID][]*want{}},
 	}
@@ -199,6 +205,8 @@ func (n *Node) step(m Message) {
 		n.receiveFetch(m)
 	case MsgFetched:
 		n.receiveFetched(m)
+	case MsgCopy:
+		n.receiveCopy(m)
 	case MsgNotMember:
 		n.remove(func(x VNode) bool { return x == m.Src })
 	case MsgProbe:
@@ -279,15 +287,16 @@ func (n *Node) Tick(now time.Time) {
 	if n.ticks%RoundTicks == 0 {
 		n.probeUnreachable()
 	}
+	if n.ticks%RepublishTicks == 0 {
+		n.sweep()
+	}
+	n.tickCopies()
 	if n.tickAttachment(); n.ordinary {
 		return
 	}
 	n.tickAttached()
 	n.checkReturning()
 	n.round()
-	if n.ticks%RepublishTicks == 0 {
-		n.sweep()
-	}
 	for _, v := range n.vnodes {
 		n.watchQuery(v)
 		n.syncIfDue(v)
@@ -326,6 +335,7 @@ func (n *Node) Flush() Output {
 	for i := 0; i < len(n.local); i++ {
 		n.step(n.local[i])
 	}
+	n.sendChanges()
 	out := n.out
 	n.local, n.out = nil, Output{}
 	return out

@@ -40,15 +40,7 @@ func (n *Node) Get(now time.Time, key string) ([]Record, error) {
 	if n.serving(id) == nil {
 		return nil, ErrNotOwner
 	}
-	var current []Record
-	if e := n.store.get(id); e != nil {
-		for _, it := range e.items {
-			if it.current(now) {
-				current = append(current, it.record(now))
-			}
-		}
-	}
-	return current, nil
+	return n.store.get(id).current(now), nil
 }
 
 // Put changes records of a key that this peer owns, each given by Name, Value and TTL.
@@ -56,21 +48,28 @@ func (n *Node) Get(now time.Time, key string) ([]Record, error) {
 // them; after an error they may still stay. The records of a key take 256 kB at most.
 func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, err error) {
 	n.now = now
-	id := Hash(key)
-	v := n.serving(id)
+	v := n.serving(Hash(key))
 	if v == nil {
 		return 0, ErrNotOwner
 	}
+	if records, err = n.change(key, records); err != nil {
+		return 0, err
+	}
+	return n.replicate(v, Message{Records: records}, n.report), nil
+}
+
+// change stores new versions of a key's records at this peer, and returns them.
+func (n *Node) change(key string, records []Record) ([]Record, error) {
 	records = slices.Clone(records)
-	sizes, before := map[string]int{}, 0
-	if e := n.store.get(id); e != nil {
+	now, sizes, before := n.now, map[string]int{}, 0
+	if e := n.store.get(Hash(key)); e != nil {
 		for _, r := range e.records(now) {
 			sizes[r.Name], before = r.size(), before+r.size()+recordOverhead
 		}
 	}
 	for i := range records {
 		if records[i].Key, records[i].Version = key, 0; !records[i].valid() {
-			return 0, ErrTooLarge
+			return nil, ErrTooLarge
 		}
 		sizes[records[i].Name] = records[i].size()
 	}
@@ -79,15 +78,15 @@ func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, er
 		after += size + recordOverhead
 	}
 	if after > max(maxKey, before) {
-		return 0, ErrTooLarge
+		return nil, ErrTooLarge
 	}
 	for i, r := range records {
 		if records[i] = supersede(n.store.item(key, r.Name), r, now); !records[i].valid() {
-			return 0, ErrTooLarge // its version
+			return nil, ErrTooLarge // its version
 		}
 		n.mergeAll(records[i : i+1])
 	}
-	return n.replicate(v, Message{Records: records}, n.report), nil
+	return records, nil
 }
 
 // supersede gives r a version above that of old, which may be nil, whatever the clocks
@@ -117,7 +116,7 @@ func (n *Node) mergeAll(records []Record) (changed bool) {
 	for _, r := range records {
 		if c := r.change(n.now); n.store.merge(c, n.now, n.ticks) {
 			n.out.Changes, changed = append(n.out.Changes, c), true
-			if n.Fetching() > 0 {
+			if n.noteChange(r); n.Fetching() > 0 {
 				n.pruneWants(Hash(r.Key))
 			}
 		}

@@ -103,7 +103,7 @@ func (n *Node) count(counts func(*entry) bool) (owned, replicated int) {
 		}
 		if _, v := n.around(e.id); v != nil && v.owns(e.id) {
 			owned++
-		} else {
+		} else if !n.ordinary && (!n.unclaimed(e) || !n.keeps(e)) {
 			replicated++
 		}
 	}

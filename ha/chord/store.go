@@ -69,6 +69,19 @@ type entry struct {
 	// claimed is the tick at which this peer last owned the key, or was asked by its
 	// owner to keep it.
 	claimed int
+	contact contact // at a keeper
+}
+
+// current returns the records that are neither deleted nor expired. e may be nil.
+func (e *entry) current(now time.Time) (all []Record) {
+	if e != nil {
+		for _, it := range e.items {
+			if it.current(now) {
+				all = append(all, it.record(now))
+			}
+		}
+	}
+	return all
 }
 
 func (e *entry) find(name string) (int, bool) {

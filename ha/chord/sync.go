@@ -150,7 +150,9 @@ func (n *Node) sweep() {
 	}
 }
 
-func (n *Node) stray(e *entry) bool { return e != nil && n.ticks-e.claimed >= strayTicks }
+func (n *Node) stray(e *entry) bool { return e != nil && n.unclaimed(e) && !n.keeps(e) }
+
+func (n *Node) unclaimed(e *entry) bool { return n.ticks-e.claimed >= strayTicks }
 
 func (n *Node) forget(e *entry, gone func(item) bool) {
 	e.items = slices.DeleteFunc(e.items, func(it item) bool {

@@ -58,6 +58,8 @@ type Config struct {
 	Receive func(from chord.Peer, payload []byte)
 	// Down, if not nil, hears that messages to a peer may have been lost.
 	Down func(chord.Peer)
+	// Changed, if not nil, hears of the keys whose records have changed at this keeper.
+	Changed func(keys []string)
 	// Entering, if not nil, gets the Overlay before Start enters a ring. A joining peer takes
 	// its keys over one arc after the other, and can so serve each before Start returns.
 	Entering func(*Overlay)
@@ -198,6 +200,9 @@ func (o *Overlay) step(f func(now time.Time)) bool {
 		delete(o.puts, r.Seq)
 	}
 	o.mu.Unlock()
+	if len(out.Copies) > 0 && o.cfg.Changed != nil {
+		o.cfg.Changed(out.Copies)
+	}
 	for _, callback := range callbacks {
 		callback()
 	}

@@ -1,0 +1,36 @@
+package overlay
+
+import (
+	"net"
+	"time"
+
+	"bellwether/ha/chord"
+)
+
+// Copy is chord.Node.Copy. A peer that is still entering the ring counts as cut off.
+func (o *Overlay) Copy(key string) chord.Copy {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	c := o.node.Copy(time.Now(), key)
+	c.CutOff = c.CutOff || !o.joined
+	return c
+}
+
+// Kept is chord.Node.Kept.
+func (o *Overlay) Kept() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.node.Kept(time.Now())
+}
+
+// PutCopy is chord.Node.PutCopy. done is called once, perhaps before PutCopy returns, and
+// without an error only when the records are in the journal.
+func (o *Overlay) PutCopy(key string, records []chord.Record, done func(error)) {
+	err := net.ErrClosed
+	o.step(func(now time.Time) { err = o.node.PutCopy(now, key, records...) })
+	if err != nil {
+		done(err)
+	} else if !o.step(func(time.Time) { o.journal.afterWrite(done) }) {
+		done(net.ErrClosed)
+	}
+}
