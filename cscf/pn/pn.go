@@ -34,6 +34,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"bellwether/controller/front/guard"
+	"bellwether/controller/machine"
 	"bellwether/cscf/eventrouter/timers"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/report/cdr"
@@ -68,6 +69,8 @@ type Config struct {
 	// call records on disk.
 	Charge func(context.Context, []cdr.Record) error
 	Log    *slog.Logger
+	// Machine opens the sockets.
+	Machine machine.Machine
 }
 
 // PN is a running node. Its exported methods are safe for concurrent use.
@@ -94,6 +97,9 @@ type PN struct {
 	queries queries
 	left    chan struct{}
 	hasLeft func() // closes left
+
+	handlers sync.Map // of Handle, by service
+	copies   copies
 
 	notifier *notifier.Notifier
 	edge     *edgeNotifier
@@ -124,6 +130,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
 		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
+	p.copies.init()
 	p.audio = newRingAudio(p)
 	p.Audio = p.audio.store
 	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
@@ -139,6 +146,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.startNotifier()
 	cfg.Ring.IsUser = func(_, name string) bool { return name == passwordName || name == clusterPasswordName }
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
+	cfg.Ring.Changed = p.copies.add
 	cfg.Ring.Down = func(peer chord.Peer) {
 		p.post(func() { // behind what the peer has sent
 			p.queries.down(peer)
@@ -158,6 +166,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		close(p.entered)
 		p.wg.Go(p.run)
 		p.audio.enter()
+		p.wg.Go(p.watchCopies)
 	}
 	if _, err = overlay.Start(ctx, cfg.Ring); err != nil {
 		p.Close()
@@ -167,6 +176,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		p.wg.Go(p.deliverCalls)
 	}
 	p.wg.Go(p.scanUsers)
+	p.wg.Go(p.keepShared)
 	p.audio.start()
 	p.wg.Go(p.auditServices)
 	p.sockets.serve()

@@ -37,6 +37,8 @@ const (
 	membersOp   // the PNs that it knows
 	keysOp      // a page of its keys with mailboxes or attendants, after Key
 	audioOp     // Audio is a request of package filestore
+	serviceOp   // Body is a request for the service Name; see Handle
+	sharedOp    // putOp at an owner that knows keepers
 )
 
 // query is what one PN asks of another. Its CBOR keys are on the wire.
@@ -52,6 +54,9 @@ type query struct {
 
 	Notifies bool   `cbor:"20,keyasint,omitzero"` // the owner that sends a mailboxOp serves the lamps itself
 	Audio    []byte `cbor:"23,keyasint,omitempty"`
+	Body     []byte `cbor:"24,keyasint,omitempty"`
+
+	from chord.Peer
 }
 
 type reply struct {
@@ -68,6 +73,7 @@ type reply struct {
 	Up           []chord.Peer      `cbor:"21,keyasint,omitempty"`
 	Down         []chord.Peer      `cbor:"22,keyasint,omitempty"`
 	Audio        []byte            `cbor:"23,keyasint,omitempty"`
+	Body         []byte            `cbor:"24,keyasint,omitempty"`
 }
 
 // queries are those that wait for their replies.
@@ -121,7 +127,7 @@ func (p *PN) ask(ctx context.Context, to chord.Peer, q query) (r reply, err erro
 		ctx, cancel = context.WithTimeout(ctx, queryTimeout)
 		defer cancel()
 	}
-	if to == p.self {
+	if q.from = p.self; to == p.self {
 		r = p.answer(ctx, q)
 	} else {
 		q.ID = rand.Uint64()
@@ -134,7 +140,9 @@ func (p *PN) ask(ctx context.Context, to chord.Peer, q query) (r reply, err erro
 			return r, fmt.Errorf("%s does not answer: %w", to, ctx.Err())
 		}
 	}
-	if r.Err != "" {
+	if r.Err == ErrUnsupported.Error() {
+		return r, fmt.Errorf("%s: %w", to, ErrUnsupported)
+	} else if r.Err != "" {
 		return r, fmt.Errorf("%s: %s", to, r.Err)
 	}
 	return r, nil
@@ -144,6 +152,12 @@ func (p *PN) ask(ctx context.Context, to chord.Peer, q query) (r reply, err erro
 func (p *PN) askOwner(ctx context.Context, q query) (reply, chord.Result, error) {
 	<-p.entered
 	for deadline := time.Now().Add(queryTimeout); ; { // audio reaches a new owner later than users do
+		if servesAlone(p.ring.Copy(q.Key)) {
+			r, err := p.ask(ctx, p.self, q)
+			if !r.Retry || !sleep(ctx, retryDelay) {
+				return r, chord.Result{Owner: chord.VNode{Peer: p.self}}, err
+			}
+		}
 		lookup := make(chan chord.Result, 1)
 		p.ring.Lookup(q.Key, func(r chord.Result) { lookup <- r })
 		var found chord.Result
@@ -180,7 +194,7 @@ func (p *PN) receiveReply(from chord.Peer, b []byte) {
 }
 
 func (p *PN) receiveQuery(from chord.Peer, b []byte) {
-	var q query
+	q := query{from: from}
 	if decoding.Unmarshal(b, &q) == nil {
 		p.wg.Go(func() { p.sendTo(from, replyPayload, p.answer(p.ctx, q)) })
 	}
@@ -204,7 +218,7 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 	case getOp:
 		r.PN.SIP = p.public
 		r.Records, err = p.get(q.Key)
-	case putOp:
+	case putOp, sharedOp:
 		err = p.put(ctx, q.Key, q.Records)
 	case mailboxOp:
 		p.edge.changed(ctx, q)
@@ -220,8 +234,10 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		r.Keys = p.ownKeys(q.Key)
 	case chargeOp:
 		err = p.charge(ctx, q.Calls)
+	case serviceOp:
+		r.Body, err = p.answerService(ctx, q)
 	default:
-		err = errors.New("the query is from a later version")
+		err = ErrUnsupported
 	}
 	if err != nil {
 		r.Err, r.Retry = err.Error(), errors.Is(err, chord.ErrNotOwner)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"bellwether/controller/front/guard"
+	"bellwether/controller/machine"
 	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -30,7 +31,7 @@ const (
 // sockets are the PN's ends of the phones' flows.
 type sockets struct {
 	pn        *PN
-	udp       *net.UDPConn
+	udp       machine.UDPConn
 	listeners map[sipmsg.Transport]net.Listener
 	wg        sync.WaitGroup
 	reader    *wire.Reader
@@ -58,17 +59,19 @@ func listen(p *PN) (_ *sockets, err error) {
 		pn: p, listeners: map[sipmsg.Transport]net.Listener{},
 		flows: map[sipmsg.Flow]*registered{}, conns: map[uint64]*conn{}, bySource: map[netip.Addr]int{},
 	}
-	if s.udp, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(p.cfg.SIP)); err != nil {
+	if s.udp, err = p.cfg.Machine.ListenUDP(net.ListenConfig{}, "udp", p.cfg.SIP); err != nil {
 		return nil, fmt.Errorf("open the SIP port: %w", err)
 	}
-	_ = s.udp.SetReadBuffer(4 << 20) // the kernel may grant less
-	raw, _ := s.udp.SyscallConn()    // fails for nil only
+	if udp, ok := s.udp.(*net.UDPConn); ok {
+		_ = udp.SetReadBuffer(4 << 20) // the kernel may grant less
+	}
+	raw, _ := s.udp.SyscallConn() // fails for nil only
 	s.reader, s.writer = wire.NewReader(raw), wire.NewWriter(raw)
 	for _, t := range []sipmsg.Transport{sipmsg.TCP, sipmsg.TLS} {
 		if t == sipmsg.TLS && p.cfg.TLS == nil {
 			continue
 		}
-		l, err := net.Listen("tcp", t.At(p.cfg.SIP).String())
+		l, err := p.cfg.Machine.Listen(net.ListenConfig{}, "tcp", t.At(p.cfg.SIP).String())
 		if err != nil {
 			s.close()
 			return nil, fmt.Errorf("open the SIP port: %w", err)

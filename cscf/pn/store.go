@@ -2,6 +2,7 @@ package pn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"bellwether/ha/chord"
@@ -25,17 +26,40 @@ func (p *PN) Put(ctx context.Context, key string, records ...kv.Record) error {
 	return err
 }
 
-// get returns the records of a key that this PN owns.
+// get returns the records of a key that this PN owns, or serves alone.
 func (p *PN) get(key string) ([]kv.Record, error) {
 	stored, err := p.ring.Get(key)
+	if errors.Is(err, chord.ErrNotOwner) {
+		if c := p.ring.Copy(key); servesAlone(c) {
+			stored, err = c.Records, nil
+		}
+	}
+	return plain(stored), err
+}
+
+// servesAlone reports whether this PN stands in for the owner of a key.
+func servesAlone(c chord.Copy) bool { return c.Kept && c.CutOff }
+
+// write changes records of a key that this PN owns, or serves alone; see overlay.Overlay.Put.
+func (p *PN) write(key string, records []chord.Record, done func(error)) {
+	p.ring.Put(key, records, func(err error) {
+		if errors.Is(err, chord.ErrNotOwner) && servesAlone(p.ring.Copy(key)) {
+			p.ring.PutCopy(key, records, done)
+		} else {
+			done(err)
+		}
+	})
+}
+
+func plain(stored []chord.Record) []kv.Record {
 	records := make([]kv.Record, len(stored))
 	for i, r := range stored {
 		records[i] = kv.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
 	}
-	return records, err
+	return records
 }
 
-// put changes records of a key that this PN owns.
+// put changes records of a key that this PN owns, or serves alone.
 func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	records = p.withServices(key, records)
 	changes := make([]chord.Record, len(records))
@@ -46,7 +70,7 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 		changes[i] = chord.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
 	}
 	stored := make(chan error, 1)
-	p.ring.Put(key, changes, func(err error) { stored <- err })
+	p.write(key, changes, func(err error) { stored <- err })
 	select {
 	case err := <-stored:
 		p.mailboxChanged(key, records)
