@@ -1,4 +1,4 @@
-// Package alg is the application-level gateway of a P-CSCF group (TS 23.334, TS 24.229
+// Package alg is the application-level gateway of a P-CSCF group or a PN (TS 23.334, TS 24.229
 // §6.7.2). It decides which calls are relayed, chooses their ports, and rewrites their
 // SDP. Each relayed user agent has a session with two sides: access, towards that user
 // agent, and core, towards the other party.
@@ -74,6 +74,7 @@ type Config struct {
 	Store ha.Store // keys that begin with "media/" are the ALG's
 	Log   *slog.Logger
 	Query release.Client // nil: silence is not reported
+	Site  Site           // nil: the service address of Group
 
 	SyncCalls bool // the session of an answered call waits for the disk, not only for the standby
 }
@@ -102,6 +103,9 @@ type ALG struct {
 
 // New returns an ALG without sessions; see Load.
 func New(cfg Config) *ALG {
+	if cfg.Site == nil {
+		cfg.Site = groupSite{cfg.Group, cfg.State}
+	}
 	return &ALG{
 		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{}, shown: map[trunkCall][]netip.AddrPort{},
 		ports:    ports{used: map[uint16]bool{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},

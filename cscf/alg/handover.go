@@ -23,7 +23,7 @@ var errNotHolder = errors.New("answer the media gateway's poll: another gateway 
 func (a *ALG) handOver(p control.Poll) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if st := a.cfg.State(); st.Holder(st.HomeNode(a.cfg.Group)) != p.Node {
+	if a.cfg.Site.Holder() != p.Node {
 		return false
 	}
 	if a.gateway != p.Gateway {

@@ -39,6 +39,8 @@ type leg struct {
 	Local  [2]netip.Addr
 	Public netip.Addr `json:",omitzero"` // of the access side
 
+	CorePublic netip.Addr `json:",omitzero"`
+
 	Secret      []byte // all keys are derived from it
 	Terminates  bool   `json:",omitempty"` // encryption ends at the relay
 	RequireSDES bool   `json:",omitempty"` // of the access side
@@ -102,12 +104,9 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		remotes[core] = firstAddress(m)
 	}
 	for side, remote := range remotes {
-		at, _ := st.ServiceAddrFor(a.cfg.Group, remote)
-		g.Local[side] = at.Addr().Unmap()
+		g.Local[side] = a.cfg.Site.Local(remote)
 	}
-	if !state.IsPrivate(peer) {
-		g.Public = st.PublicAddresses()[g.Local[access]]
-	}
+	g.Public, g.CorePublic = a.cfg.Site.Public(access, g.Local[access], peer), a.cfg.Site.Public(core, g.Local[core], peer)
 	srtp := srtpSetting(st)
 	g.Terminates = e.webRTC() || e.SDES || e.Trunk != "" || srtp != state.SRTPEndToEnd
 	switch {
@@ -129,7 +128,7 @@ func (g *leg) advertised(side Direction) netip.Addr {
 	if side == access {
 		return cmp.Or(g.Public, g.Local[access])
 	}
-	return g.Local[core]
+	return cmp.Or(g.CorePublic, g.Local[core])
 }
 
 func (g *leg) port(side Direction, index int) uint16 { return g.Streams[index].Port + 2*uint16(side) }
@@ -183,7 +182,7 @@ func (g *leg) session(st *state.State) session.Session {
 func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool) session.Side {
 	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version}
 	s.Splice = g.Trunk != "" && m.Mode == terminated // a transfer changes the phone, and direct media the trunk's source
-	if side == access {
+	if s.Public = g.CorePublic; side == access {
 		s.Public, s.Signalling = g.Public, g.Peer.Addr().Unmap()
 	}
 	if g.isWebRTC(side) {

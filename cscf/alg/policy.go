@@ -32,8 +32,8 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 		return true
 	}
 	peer := e.Flow.Remote.Addr().Unmap()
-	if len(st.PublicAddresses()) > 0 && !state.IsPrivate(peer) {
-		return true // the cluster is behind a NAT
+	if a.cfg.Site.Isolates(peer) {
+		return true
 	}
 	offered := firstAddress(m)
 	switch {

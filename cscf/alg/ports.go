@@ -41,7 +41,7 @@ func (a *ALG) allocate(g *leg, index int) bool {
 	}
 	st, p := a.cfg.State(), &a.ports
 	low, high := st.MediaPorts()
-	rank, groups := rankAtAddress(st, a.cfg.Group)
+	rank, groups := a.cfg.Site.Share()
 	slots := (high - low + 1) / portsPerStream / groups
 	for range slots {
 		if !g.Emergency && len(p.used)/2 >= slots-slots/emergencyShare {
@@ -49,7 +49,7 @@ func (a *ALG) allocate(g *leg, index int) bool {
 		}
 		p.next = (p.next + 1) % slots
 		port := uint16(low + (rank*slots+p.next)*portsPerStream)
-		if p.used[port] || p.used[port+2] || p.busy[port] || p.busy[port+2] {
+		if p.used[port] || p.used[port+2] || p.busy[port] || p.busy[port+2] || !a.isFree(port) {
 			continue
 		}
 		if g.Trunk == "" && !g.Emergency && p.streams[g.User] >= max(slots/userShare, minUserStreams) {
@@ -61,6 +61,15 @@ func (a *ALG) allocate(g *leg, index int) bool {
 	}
 	p.exhausted = time.Now()
 	return false
+}
+
+func (a *ALG) isFree(first uint16) bool {
+	for i := range uint16(portsPerStream) {
+		if !a.cfg.Site.Free(first + i) {
+			return false
+		}
+	}
+	return true
 }
 
 // rankAtAddress returns a group's position among the P-CSCF groups of its node, and their number.

@@ -8,11 +8,11 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
+	"bellwether/media/stream"
 )
 
 const (
-	rtpLow, rtpHigh = 32000, 32767
-	maxMediaCalls   = 100
+	maxMediaCalls = 100
 	// mediaGroup has the media server's calls in the PN's journal, beside the ring's records.
 	mediaGroup = 1
 )
@@ -26,7 +26,8 @@ func isMedia(f sipmsg.Flow) bool { return f.Node == mediaFlow.Node }
 // startMedia starts a server that takes SIP from this PN alone. After a crash it continues its calls.
 func (p *PN) startMedia() (*mediaserver.Server, error) {
 	server, err := mediaserver.Start(mediaserver.Config{
-		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, RTPLow: rtpLow, RTPHigh: rtpHigh, MaxCalls: maxMediaCalls,
+		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, MaxCalls: maxMediaCalls,
+		RTPLow: uint16(stream.RingMediaPorts.Low), RTPHigh: uint16(stream.RingMediaPorts.High), State: p.state,
 		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) { return transaction.Peer{Flow: mediaFlow}, true },
 		Store:   p, Log: p.cfg.Log, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},
 		Do: func(_ string, fn func(*transaction.Layer, error)) {

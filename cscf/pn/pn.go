@@ -35,6 +35,8 @@ import (
 
 	"bellwether/controller/front/guard"
 	"bellwether/controller/machine"
+	"bellwether/controller/state"
+	"bellwether/cscf/alg"
 	"bellwether/cscf/eventrouter/timers"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/report/cdr"
@@ -46,6 +48,7 @@ import (
 	"bellwether/ha/chord/overlay"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/relay"
 )
 
 const maxTransactions = 100_000
@@ -101,6 +104,10 @@ type PN struct {
 	handlers sync.Map // of Handle, by service
 	copies   copies
 
+	st    atomic.Pointer[state.State] // see state
+	alg   *alg.ALG
+	relay *relay.Gateway
+
 	notifier *notifier.Notifier
 	edge     *edgeNotifier
 	rescan   chan struct{} // capacity 1; see scanUsers
@@ -134,6 +141,10 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.audio = newRingAudio(p)
 	p.Audio = p.audio.store
 	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
+	if err = p.loadRelay(); err != nil {
+		_ = cfg.Ring.Listener.Close()
+		return nil, err
+	}
 	if p.sockets, err = listen(p); err != nil {
 		_ = cfg.Ring.Listener.Close()
 		return nil, err
@@ -160,6 +171,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.wg.Go(p.runRelay)
 	// A joining PN owns its first users long before its last, and serves them meanwhile.
 	cfg.Ring.Entering = func(o *overlay.Overlay) {
 		p.ring = o
