@@ -22,6 +22,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"bellwether/appliance/trust/identity"
@@ -276,12 +277,11 @@ func (c *Cluster) Leader(ctx context.Context) string {
 
 // Stop stops every node and returns when all have ended.
 func (c *Cluster) Stop() error {
-	var errs []error
-	for _, n := range c.Nodes {
-		n.terminate()
+	errs := make([]error, len(c.Nodes))
+	var wg sync.WaitGroup
+	for i, n := range c.Nodes {
+		wg.Go(func() { errs[i] = n.Stop() }) // one SIGTERM each: a second would end the node at once
 	}
-	for _, n := range c.Nodes {
-		errs = append(errs, n.Stop())
-	}
+	wg.Wait()
 	return errors.Join(errs...)
 }

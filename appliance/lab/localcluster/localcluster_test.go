@@ -17,6 +17,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/appliance/trust/identity"
+	"bellwether/packaging/eventually"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -148,6 +149,28 @@ func TestWaitingHasAnEnd(t *testing.T) {
 	defer cancel()
 	if err := c.WaitReady(ctx); err == nil || !strings.Contains(err.Error(), "node n1 is not ready") {
 		t.Errorf("error %v", err)
+	}
+}
+
+func TestEachNodeGetsOneSIGTERM(t *testing.T) {
+	spec := three(t)
+	spec.Binary = program(t, `trap 'echo SIGTERM; told=1' TERM; echo ready
+while [ -z "$told" ]; do sleep 0.02; done
+case $3 in */n1/*) sleep 0.1 ;; *) sleep 0.3 ;; esac`)
+	c := create(t, spec)
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range c.Nodes {
+		eventually.True(t, time.Minute, n.Name+" handles signals", func() bool { return strings.Contains(n.LogTail(9), "ready") })
+	}
+	if err := c.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range c.Nodes {
+		if got := strings.Count(n.LogTail(9), "SIGTERM"); got != 1 {
+			t.Errorf("%s got %d signals, want 1", n.Name, got)
+		}
 	}
 }
 
