@@ -11,7 +11,8 @@
 //     it, for example with a full disk, gets it later.
 //   - Audio is returned, or stored from another node, only if its checksum matches.
 //   - A file is deleted because its entry says so, or because it is verified at two or more
-//     holders. The mere lack of an entry or of a reference must last for a week.
+//     holders and [Store.Keep] does not name it. The mere lack of an entry or of a reference
+//     must last for a week.
 //   - Audio in kv.Chunks is deleted only after every holder has read its file back.
 //
 // Failure modes: each step can be repeated, so a kill only delays it. Audio that was written

@@ -36,6 +36,7 @@ type Node struct {
 	bulk     chan struct{} // capacity 1: work is under way that leaves much garbage
 	received atomic.Int64  // bytes since that was released
 	refusal  atomic.Pointer[refusedUpload]
+	kept     atomic.Pointer[map[kv.Blob]bool] // see Store.Keep
 
 	mu      sync.Mutex
 	uploads map[uint64]*upload

@@ -78,7 +78,7 @@ func (n *Node) sweepStrays(ctx context.Context) {
 		case l.Deleted, orphan > grace && l.Settled:
 			n.dir.remove(b, fresh)
 		case l.HasEntry && !slices.Contains(l.Holders, n.cfg.Self):
-			if n.spread(ctx, l.Holders, b) == nil && l.Settled && len(l.Holders) > 1 {
+			if n.spread(ctx, l.Holders, b) == nil && l.Settled && len(l.Holders) > 1 && !n.keeps(b) {
 				n.dir.remove(b, fresh)
 			}
 		}

@@ -42,6 +42,7 @@ type View struct {
 	Partial  bool     // Peers lacks nodes that are down
 	Copies   int      // of a record
 	Standby  string   // of a cluster: the node of the standby, while that is in sync
+	Alone    bool     // a PN that reaches no owner; new audio has it as its only holder
 	Epoch    uint64   // changes when a holder may have been restarted or replaced
 }
 
@@ -212,6 +213,8 @@ func (s *Store) replicate(ctx context.Context, b kv.Blob, file []byte) (stored [
 func (s *Store) holders(ctx context.Context, b kv.Blob) ([]string, error) {
 	if holders, _, err := s.host.Holders(keyOf(b)); err == nil {
 		return holders, nil
+	} else if s.host.View().Alone {
+		return []string{s.node.cfg.Self}, nil
 	}
 	l, err := s.node.locate(ctx, b)
 	if err == nil && len(l.Holders) == 0 {
