@@ -58,16 +58,29 @@ func newRingAudio(p *PN) *ringAudio {
 }
 
 // enter precedes the entry into the ring, during which the PN owns its first files.
-func (a *ringAudio) enter() { a.wg.Go(func() { a.store.Run(a.ctx) }) }
+func (a *ringAudio) enter() {
+	if _, a.marked = kv.Find(a.Shared(formatKey), filesName); a.marked {
+		a.view.Store(&filestore.View{Active: true, Partial: true, Upgraded: true})
+	}
+	a.wg.Go(func() { a.store.Run(a.ctx) })
+}
 
 // start follows the PN's entry into the ring.
 func (a *ringAudio) start() {
 	a.wg.Go(func() { a.node.Run(a.ctx) })
 	a.wg.Go(a.watchMembers)
 	a.wg.Go(a.watchUsage)
+	a.wg.Go(a.keepAudio)
+	a.wg.Go(a.spreadAudio)
 }
 
-func (a *ringAudio) View() filestore.View { return *a.view.Load() }
+func (a *ringAudio) View() filestore.View {
+	v := *a.view.Load()
+	if a.alone() {
+		v.Alone, v.Settled = true, false
+	}
+	return v
+}
 
 func (*ringAudio) Refs(records []kv.Record) []kv.Ref { return mediaserver.Blobs(records) }
 
@@ -118,7 +131,9 @@ func (a *ringAudio) watchMembers() {
 		} else if time.Now().Before(due) {
 			continue
 		}
-		v.Upgraded = a.upgraded()
+		if v.Upgraded = a.upgraded(); v.Upgraded {
+			_ = a.share(a.ctx, formatKey) // the next survey repeats it
+		}
 		a.view.Store(&v)
 		if due = time.Now().Add(surveyEvery); !v.Upgraded {
 			due, retry = time.Now().Add(retry), min(2*retry, time.Minute)

@@ -76,7 +76,7 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 			p.uses[a.aor] = uses
 			return true
 		case verdict == digest.Stale:
-		case !p.authoritative(a): // the password may be with the PNs that are down
+		case !p.ring.Settled() || !p.authoritative(a): // it may have been changed at a PN that is cut off
 			p.reply(r, 480, sipmsg.WrongCredentials, (*sipmsg.Message).RetryLater)
 			return false
 		default:
@@ -103,15 +103,15 @@ func (p *PN) authoritative(a account) bool {
 	if !p.ring.Complete() {
 		return false
 	}
-	records, err := p.get(a.aor)
-	return err == nil && bytes.Equal(readAccount(a.aor, records).password, a.password)
+	records, err := p.ring.Get(a.aor)
+	return err == nil && bytes.Equal(readAccount(a.aor, plain(records)).password, a.password)
 }
 
 func (p *PN) forgetNonces(now time.Time) {
 	maps.DeleteFunc(p.uses, func(_ string, u *digest.Uses) bool { return u.Until(p.digest.Lifetime()).Before(now) })
 }
 
-// originate authenticates a request at the owner of its sender.
+// originate authenticates a request at its sender's own PN, or else at the owner.
 func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 	if j.r == nil || !p.authenticate(j.r, m, a) {
 		return

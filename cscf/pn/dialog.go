@@ -5,6 +5,7 @@ import (
 
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
 )
 
 // recordedFlow returns the flow in a dialog's route set, which is the Route below the stage.
@@ -32,7 +33,25 @@ func (p *PN) toRecordedFlow(j *job, m *sipmsg.Message) bool {
 	return ok
 }
 
-// continueDialog passes a request of a dialog on, at the owner of To. A phone that has
+// bypassOwner sends a request of a dialog straight to the PN of its recorded flow, which has a
+// copy of To, and reports whether it could.
+func (p *PN) bypassOwner(j *job, m *sipmsg.Message) bool {
+	t, ok := p.recordedFlow(m)
+	fromPhone := len(slices.Collect(m.Elements(sipmsg.ViaHeader))) == 1
+	switch {
+	case !ok || p.ring.IsDown(t.PN) && t.Remote.IsValid():
+		return false
+	case !t.Remote.IsValid() || t.PN == p.self && p.ring.Copy("").CutOff: // no registration can replace it
+		p.toFlow(j, m, t)
+	case t.PN != p.self && fromPhone:
+		p.forward(j, m, [][]transaction.Target{{{Message: m.Clone(), To: p.peerOf(t.PN)}}})
+	default:
+		return false
+	}
+	return true
+}
+
+// continueDialog passes a request of a dialog on, at a PN that has the records of To. A phone that has
 // registered the Request-URI since the dialog began gets it over that registration's flow.
 // Without a route set only a registered phone without a NAT is reached.
 func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {

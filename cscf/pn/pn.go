@@ -7,7 +7,9 @@
 //
 // Invariants:
 //   - findResponsiblePN is all that the SIP layer knows of the ring's shape.
-//   - A REGISTER gets its 200 when the owner and its replicas have stored the contacts.
+//   - A REGISTER gets its 200 when the owner and its replicas have stored the contacts, or
+//     this PN alone if it reaches no owner.
+//   - A call between two phones of one PN waits for no other PN.
 //   - A request leaves the ring only to a flow that a phone has registered or called
 //     from. It has been authenticated by then, or has the tokens of a dialog, or is an ACK.
 //   - All SIP runs under one lock: a phone's message on the reader of its socket, the rest
@@ -72,6 +74,9 @@ type Config struct {
 	// call records on disk.
 	Charge func(context.Context, []cdr.Record) error
 	Log    *slog.Logger
+	// Serving, if not nil, is called once when phones are served. After a restart that is before
+	// the PN has rejoined the ring, and before Start returns. It must not block.
+	Serving func(*PN)
 	// Machine opens the sockets.
 	Machine machine.Machine
 }
@@ -96,7 +101,7 @@ type PN struct {
 	media   *mediaserver.Server
 	calls   *Calls
 	entered chan struct{} // closed when ring and media are set
-	serving atomic.Bool   // Start has succeeded
+	serving atomic.Bool   // phones are served
 	queries queries
 	left    chan struct{}
 	hasLeft func() // closes left
@@ -126,8 +131,8 @@ type PN struct {
 	mediaLayer *transaction.Layer // below media; also under sipMu
 }
 
-// Start opens the SIP ports and enters the ring. It returns when phones are served, or
-// when ctx ends.
+// Start opens the SIP ports and enters the ring. It returns when the PN is in the ring, or
+// has found that it is cut off, or when ctx ends.
 func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p := &PN{
 		cfg: cfg, self: cfg.Ring.Self, public: netip.AddrPortFrom(cmp.Or(cfg.Public, cfg.SIP.Addr()), cfg.SIP.Port()),
@@ -179,6 +184,10 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		p.wg.Go(p.run)
 		p.audio.enter()
 		p.wg.Go(p.watchCopies)
+		if kept := o.Kept(); len(kept) > 0 { // after a restart its own phones do not wait for the ring
+			p.resumeFlows(kept)
+			p.serve()
+		}
 	}
 	if _, err = overlay.Start(ctx, cfg.Ring); err != nil {
 		p.Close()
@@ -191,9 +200,17 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.wg.Go(p.keepShared)
 	p.audio.start()
 	p.wg.Go(p.auditServices)
-	p.sockets.serve()
-	p.serving.Store(true)
+	p.serve()
 	return p, nil
+}
+
+// serve begins to read the phones' sockets, once.
+func (p *PN) serve() {
+	if !p.serving.Swap(true) {
+		if p.sockets.serve(); p.cfg.Serving != nil {
+			p.cfg.Serving(p)
+		}
+	}
 }
 
 // Close stops the PN, which is then down for the others.

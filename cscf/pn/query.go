@@ -152,7 +152,7 @@ func (p *PN) ask(ctx context.Context, to chord.Peer, q query) (r reply, err erro
 func (p *PN) askOwner(ctx context.Context, q query) (reply, chord.Result, error) {
 	<-p.entered
 	for deadline := time.Now().Add(queryTimeout); ; { // audio reaches a new owner later than users do
-		if servesAlone(p.ring.Copy(q.Key)) {
+		if p.servesAlone(q.Key) {
 			r, err := p.ask(ctx, p.self, q)
 			if !r.Retry || !sleep(ctx, retryDelay) {
 				return r, chord.Result{Owner: chord.VNode{Peer: p.self}}, err

@@ -1,11 +1,13 @@
 package pn
 
 import (
+	"slices"
 	"time"
 
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/ha/chord"
 )
 
 // rules grant ten minutes at most, so that a phone soon notices that its PN is down.
@@ -16,7 +18,7 @@ func (p *PN) rules() registration.Rules {
 	}}
 }
 
-// register changes a user's contacts at the user's owner (RFC 3261 §10.3).
+// register changes a user's contacts (RFC 3261 §10.3), at the user's owner or in its place.
 func (p *PN) register(j *job, m *sipmsg.Message, a account) {
 	r := j.r
 	if r == nil || !p.authenticate(r, m, a) {
@@ -41,7 +43,10 @@ func (p *PN) register(j *job, m *sipmsg.Message, a account) {
 	}
 	changes := a.changes(next, from.CallID, cseq, now)
 	changed := len(changes) > 0
-	p.ring.Put(a.aor, changes, func(err error) {
+	if slices.ContainsFunc(changes, func(r chord.Record) bool { return r.Value != nil }) {
+		changes = append(changes, keeperOf(from))
+	}
+	p.write(a.aor, changes, func(err error) {
 		p.post(func() {
 			if err != nil {
 				r.Reply(500, "Registration Could Not Be Stored", (*sipmsg.Message).RetryLater)

@@ -30,6 +30,8 @@ const (
 	// maxTries times in all.
 	retryDelay = 50 * time.Millisecond
 	maxTries   = 60
+	// directTimeout is how long a phone whose PN is down has for its first response.
+	directTimeout = 4 * time.Second
 )
 
 // job is a request on its way through this PN.
@@ -82,11 +84,17 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 		return
 	}
 	records, err := p.get(name)
-	if err != nil {
-		p.toOwner(j, m, s, name)
+	a, served := readAccount(name, records), err == nil
+	if !served {
+		a, served = p.localAccount(j, m, s, name)
+	}
+	if !served {
+		if s != inDialog || !p.bypassOwner(j, m) {
+			p.toOwner(j, m, s, name)
+		}
 		return
 	}
-	switch a := readAccount(name, records); s {
+	switch s {
 	case registrar:
 		p.register(j, m, a)
 	case originating:
@@ -148,6 +156,8 @@ func (p *PN) withoutOwner(j *job, m *sipmsg.Message) {
 func (p *PN) toOwner(j *job, m *sipmsg.Message, s stage, name string) {
 	p.findResponsiblePN(name, func(found chord.Result) {
 		switch {
+		case found.Err != nil && p.servesAlone(name): // since the lookup began
+			p.retry(j, m)
 		case found.Err != nil:
 			p.withoutOwner(j, m)
 		case found.Owner.Peer == p.self: // and its records are being copied
@@ -214,8 +224,16 @@ func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Tar
 		for _, h := range group {
 			next := m.Clone()
 			next.SetRequestURI(h.uri)
-			if to, ok := p.deliver(next, h.flow); ok {
-				targets = append(targets, transaction.Target{Message: next, To: to})
+			to, ok := p.deliver(next, h.flow)
+			if !ok {
+				continue
+			}
+			if targets = append(targets, transaction.Target{Message: next, To: to}); h.flow.PN != p.self && to.Group == 0 && m.Method() != "ACK" {
+				p.after(directTimeout, func() {
+					if p.layer.Unanswered(next) {
+						p.layer.Unreachable(to)
+					}
+				})
 			}
 		}
 		if len(targets) > 0 {
@@ -231,11 +249,12 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		p.layer.Relay(groups[0][0].Message, groups[0][0].To)
 		return
 	}
-	down := false
+	down, gone := false, false
 	j.r.Forward(transaction.Forward{
 		Groups: groups,
 		Failed: func(_ *transaction.Request, t *transaction.Target, status int) {
 			down = down || status == 503 && t.To.Group != 0
+			gone = gone || status == 503 && t.To.Group == 0
 		},
 		Response: func(_ *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 			if t != nil && t.To.Group == 0 {
@@ -245,12 +264,23 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 				p.retry(j, m)
 				return transaction.Drop
 			}
-			if j.call != nil {
-				return j.call.Response(j.r, t, resp)
+			if !gone || resp.Status() != 500 {
+				return p.response(j, t, resp)
 			}
-			return p.pass(j, resp)
+			if unavailable := j.r.Message.Response(480, "", resp.ToTag()); p.response(j, t, unavailable) == transaction.Pass {
+				j.r.Pass(unavailable)
+			}
+			return transaction.Drop
 		},
 	})
+}
+
+// response gives a target's response to the callee's services, if any apply.
+func (p *PN) response(j *job, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+	if j.call != nil {
+		return j.call.Response(j.r, t, resp)
+	}
+	return p.pass(j, resp)
 }
 
 // pass lets a response go upstream.

@@ -91,8 +91,12 @@ func (p *PN) auditServices() {
 				continue
 			}
 			seen[r.Key] = true
-			records, _ := p.get(r.Key) // none at a replica
+			records, err := p.get(r.Key)
+			if err != nil {
+				continue
+			}
 			// The next audit repeats what fails.
+			_ = p.shareAttendant(p.ctx, r.Key, records)
 			if hasOtherOwner(voicemail.OwnerOf(records), records) {
 				_ = voicemail.Read(p, r.Key, records).SetAside(p.ctx)
 			} else if changes := serviceChanges(records); len(changes) > 0 {

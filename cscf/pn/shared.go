@@ -104,7 +104,7 @@ func (p *PN) PutShared(ctx context.Context, key string, records ...kv.Record) er
 	if err := p.share(ctx, key); err != nil {
 		return err
 	}
-	return p.putKept(ctx, key, 0, records...)
+	return p.putKept(ctx, key, records...)
 }
 
 // share has every PN keep a key.
@@ -112,13 +112,13 @@ func (p *PN) share(ctx context.Context, key string) error {
 	if _, listed := kv.Find(p.Shared(indexKey), indexPrefix+key); listed {
 		return nil
 	}
-	return p.putKept(ctx, indexKey, 0, kv.Record{Name: indexPrefix + key, Value: []byte{1}})
+	return p.putKept(ctx, indexKey, kv.Record{Name: indexPrefix + key, Value: []byte{1}})
 }
 
 // putKept is Put that leaves this PN a keeper of the key. The owner sends the copy before its reply.
-func (p *PN) putKept(ctx context.Context, key string, ttl time.Duration, records ...kv.Record) error {
-	if c := p.ring.Copy(key); len(records) == 0 || !c.Kept || ttl != 0 {
-		records = append(slices.Clip(records), plain([]chord.Record{chord.Keeper(p.self, ttl)})...)
+func (p *PN) putKept(ctx context.Context, key string, records ...kv.Record) error {
+	if !p.ring.Copy(key).Kept {
+		records = append(slices.Clip(records), plain([]chord.Record{chord.Keeper(p.self, 0)})...)
 	}
 	_, _, err := p.askOwner(ctx, query{Op: sharedOp, Key: key, Records: records})
 	if errors.Is(err, ErrUnsupported) {
@@ -134,7 +134,7 @@ func (p *PN) keepShared() {
 		fetches.SetLimit(keepWidth)
 		for _, key := range append(p.SharedKeys(""), indexKey) {
 			if !p.ring.Copy(key).Kept {
-				fetches.Go(func() error { return p.putKept(p.ctx, key, 0) })
+				fetches.Go(func() error { return p.putKept(p.ctx, key) })
 			}
 		}
 		pause := auditInterval

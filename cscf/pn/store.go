@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/filestore"
@@ -28,25 +30,30 @@ func (p *PN) Put(ctx context.Context, key string, records ...kv.Record) error {
 
 // get returns the records of a key that this PN owns, or serves alone.
 func (p *PN) get(key string) ([]kv.Record, error) {
-	stored, err := p.ring.Get(key)
-	if errors.Is(err, chord.ErrNotOwner) {
-		if c := p.ring.Copy(key); servesAlone(c) {
-			stored, err = c.Records, nil
-		}
-	}
+	stored, err := p.stored(key)
 	return plain(stored), err
 }
 
-// servesAlone reports whether this PN stands in for the owner of a key.
-func servesAlone(c chord.Copy) bool { return c.Kept && c.CutOff }
+// stored is get with the versions of the records.
+func (p *PN) stored(key string) ([]chord.Record, error) {
+	stored, err := p.ring.Get(key)
+	if errors.Is(err, chord.ErrNotOwner) && p.servesAlone(key) {
+		return p.ring.Copy(key).Records, nil
+	}
+	return stored, err
+}
 
 // write changes records of a key that this PN owns, or serves alone; see overlay.Overlay.Put.
 func (p *PN) write(key string, records []chord.Record, done func(error)) {
 	p.ring.Put(key, records, func(err error) {
-		if errors.Is(err, chord.ErrNotOwner) && servesAlone(p.ring.Copy(key)) {
-			p.ring.PutCopy(key, records, done)
-		} else {
+		switch {
+		case !errors.Is(err, chord.ErrNotOwner) || !p.servesAlone(key):
 			done(err)
+		case slices.ContainsFunc(records, func(r chord.Record) bool { return r.Name == passwordName }):
+			// The owner could not know of it, and would refuse the right password.
+			done(errors.New("this PN does not reach the ring now; change the subscriber at another PN, or later"))
+		default:
+			p.ring.PutCopy(key, records, done)
 		}
 	})
 }
@@ -74,6 +81,11 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	select {
 	case err := <-stored:
 		p.mailboxChanged(key, records)
+		if slices.ContainsFunc(records, func(r kv.Record) bool { return strings.HasPrefix(r.Name, "attendant/") }) {
+			if all, errGet := p.get(key); errGet == nil {
+				_ = p.shareAttendant(ctx, key, all) // the next audit repeats it
+			}
+		}
 		return err
 	case <-ctx.Done():
 		return ctx.Err()

@@ -55,7 +55,7 @@ func (n notifierRecords) Get(aor string) (all []ha.Record) {
 			all = append(all, ha.Record{Key: key, Value: r.Value})
 		} else if strings.HasPrefix(r.Name, subscriptionPrefix) && decoding.Unmarshal(r.Value, &s) == nil {
 			converted := s.convert(aor, r.TTL)
-			n.pn.ring.Put(aor, []chord.Record{ringRecord(converted), {Name: r.Name}}, func(error) {})
+			n.pn.write(aor, []chord.Record{ringRecord(converted), {Name: r.Name}}, func(error) {})
 			all = append(all, converted)
 		}
 	}
@@ -63,7 +63,7 @@ func (n notifierRecords) Get(aor string) (all []ha.Record) {
 }
 
 func (n notifierRecords) Put(aor string, r ha.Record, durable func(error)) {
-	n.pn.ring.Put(aor, []chord.Record{ringRecord(r)}, func(err error) {
+	n.pn.write(aor, []chord.Record{ringRecord(r)}, func(err error) {
 		if errors.Is(err, chord.ErrNotOwner) {
 			err = notifier.ErrMoved
 		}

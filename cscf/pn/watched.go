@@ -31,7 +31,7 @@ func (o owned) MayWatch(w notifier.Watcher, _ notifier.Topic) bool {
 // Registration dates a contact by the version of its record, which unlike the TTL stays the same.
 func (o owned) Registration(aor string) notifier.Registration {
 	reg := notifier.Registration{Identities: []string{aor}}
-	records, _ := o.pn.ring.Get(aor)
+	records, _ := o.pn.stored(aor)
 	for _, r := range records {
 		if !strings.HasPrefix(r.Name, contactPrefix) {
 			continue

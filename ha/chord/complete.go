@@ -30,9 +30,15 @@ func (n *Node) Complete() bool {
 	return true
 }
 
+// Settled reports whether no super node can have a later version of a record than its owner: none
+// is down, and the arcs have been compared since the last one came back.
+func (n *Node) Settled() bool {
+	return n.Complete() && len(n.DownPeers()) == 0 && len(n.returning) == 0 && n.ticks >= n.unsettled
+}
+
 // awaitRecords notes that a peer is up again that may have the only copy of some records.
 func (n *Node) awaitRecords(a *absence) {
-	if n.ordinary || n.Complete() {
+	if n.unsettled = n.ticks + RepublishTicks; n.ordinary || n.Complete() {
 		return
 	}
 	n.returning[a.peer], n.changed = a.since, n.ticks

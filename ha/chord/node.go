@@ -108,6 +108,7 @@ type Node struct {
 
 	returning map[Peer]int // peers that are up again and whose records are awaited, with absence.since
 	changed   int          // the tick at which a successor list last changed
+	unsettled int          // the tick until which a peer that is up again may bring later versions
 
 	streams map[Peer]*stream
 	fetch   fetchState

@@ -16,6 +16,13 @@ func (o *Overlay) Copy(key string) chord.Copy {
 	return c
 }
 
+// Settled is chord.Node.Settled, for a peer that has entered the ring.
+func (o *Overlay) Settled() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.joined && o.node.Settled()
+}
+
 // Kept is chord.Node.Kept.
 func (o *Overlay) Kept() []string {
 	o.mu.Lock()

@@ -1,0 +1,76 @@
+package pn
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/registration"
+	"bellwether/cscf/sipmsg"
+	"bellwether/ha/chord"
+	"bellwether/media/mediaserver/kv"
+)
+
+// A PN is a keeper of each user who has registered through it, and of every attendant. The owner
+// stays the authority, and sends it each change. So the PN connects its own phones without a word
+// to another PN, and while it is cut off it stands in for the owner.
+
+// copyLifetime is for how long after a user's last registration through a PN that keeps its copy.
+const copyLifetime = 90 * 24 * time.Hour
+
+// servesAlone reports whether this PN stands in for the owner of a key: it is an ordinary node
+// without a super node, or has not rejoined the ring yet, or the owner does not answer. A super
+// node that is cut off becomes the owner of every key.
+func (p *PN) servesAlone(key string) bool {
+	c := p.ring.Copy(key)
+	return c.CutOff && (c.Kept || p.serving.Load() && strings.HasPrefix(key, kv.BlobPrefix))
+}
+
+// localAccount returns this PN's copy of a user, if a stage needs no more than that.
+func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (account, bool) {
+	c := p.ring.Copy(aor)
+	if !c.Kept || c.Stale {
+		return account{}, false
+	}
+	switch a := readAccount(aor, plain(c.Records)); s {
+	case originating:
+		event := notifier.EventOf(m)
+		ownersEvent := m.Method() == "SUBSCRIBE" && (event == notifier.RegEvent || event == notifier.SummaryEvent)
+		return a, j.r != nil && j.r.From.Group == 0 && a.password != nil && !ownersEvent && !p.contradicts(m, a)
+	case terminating:
+		return a, slices.ContainsFunc(a.contacts, p.holdsFlow) || servicesIn(a.records).Attendant
+	case inDialog:
+		return a, true
+	}
+	return account{}, false
+}
+
+func (p *PN) holdsFlow(c registration.Contact) bool { return readToken(c.Path[0]).PN == p.self }
+
+// contradicts reports whether a request has another password than a copy. Only the owner may refuse that.
+func (p *PN) contradicts(m *sipmsg.Message, a account) bool {
+	c, answered := p.credentials(m, sipmsg.ProxyAuthorization)
+	if !answered {
+		return false
+	}
+	ha1, _ := a.ha1(c.Algorithm, c.Username)
+	return p.digest.CheckFrom("", c, m.Method(), ha1, new(digest.Uses), time.Now()) == digest.Wrong
+}
+
+// keeperOf returns the record that has the PN of a registration keep the user.
+func keeperOf(c registration.Contact) chord.Record {
+	return chord.Keeper(readToken(c.Path[0]).PN, copyLifetime)
+}
+
+// resumeFlows goes on with the keep-alives of the phones that were registered before a restart.
+func (p *PN) resumeFlows(keys []string) {
+	for _, key := range keys {
+		for _, c := range readAccount(key, plain(p.ring.Copy(key).Records)).contacts {
+			if t := readToken(c.Path[0]); t.PN == p.self && t.Transport == sipmsg.UDP {
+				p.sockets.registered(sipmsg.Flow{Transport: t.Transport, Remote: t.Remote}, !t.Direct, c.Expires)
+			}
+		}
+	}
+}
