@@ -96,7 +96,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	var tokens []string
 	scope := scopeOf(m)
 	for entry := range m.Elements(sipmsg.Route) {
-		if _, ok := p.sealer.open(scope, entry); ok {
+		if _, ok := p.presented(scope, entry); ok {
 			tokens = append(tokens, entry)
 		}
 	}
@@ -109,7 +109,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
 		if m.Method() == "NOTIFY" { // which may form the dialog (RFC 6665 §4.3)
-			m.Set(sipmsg.RecordRoute, p.entry(scope, p.tokenOf(m, f), secure))
+			m.Set(sipmsg.RecordRoute, p.recordRoute(scope, p.tokenOf(m, f), secure))
 		}
 	case secure && f.Transport != sipmsg.TLS:
 		return false
@@ -119,7 +119,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	case m.Method() == "ACK": // which cannot be challenged
 		p.setStage(m, inDialog)
 	default:
-		m.Push(sipmsg.RecordRoute, p.entry(scope, p.tokenOf(m, f), secure))
+		m.Push(sipmsg.RecordRoute, p.recordRoute(scope, p.tokenOf(m, f), secure))
 		p.setStage(m, originating)
 	}
 	return true
@@ -148,7 +148,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 		m.Remove(sipmsg.RecordRoute) // the dialog has its route set, or needs no PN
 	} else {
 		t.PN = p.self
-		m.Push(sipmsg.RecordRoute, p.entry(scopeOf(m), t, m.Secure()))
+		m.Push(sipmsg.RecordRoute, p.recordRoute(scopeOf(m), t, m.Secure()))
 	}
 	return transaction.Peer{Flow: flow}, true
 }

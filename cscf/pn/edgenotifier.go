@@ -72,7 +72,7 @@ func (e *edgeNotifier) subscribe(j *job, m *sipmsg.Message, server flowToken) {
 	case aor == "" || notifier.EventOf(m) != notifier.SummaryEvent || !p.watchesSelf(m, aor):
 		p.refuse(j, 403)
 	default:
-		offer := offerTo(aor, notifier.SummaryEvent, p.entry(scopeOf(m), server, m.Secure()), top(m, sipmsg.RecordRoute))
+		offer := offerTo(aor, notifier.SummaryEvent, p.recordRoute(scopeOf(m), server, m.Secure()), top(m, sipmsg.RecordRoute))
 		offer.OwnRoutes = 1
 		p.wg.Go(func() {
 			e.fetch(p.ctx, aor)

@@ -51,6 +51,11 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 	case !force && inProgress > 0:
 		return fmt.Errorf("calls are in progress there, whose records would be lost (%d); wait, or give --force", inProgress)
 	}
+	if p.cfg.Trust != nil {
+		if err := p.cfg.Trust.Leaving(ctx, force); err != nil {
+			return err
+		}
+	}
 	began := time.Now()
 	if err := p.audio.node.HandOver(p.ctx, 0); err != nil && (!force || p.ctx.Err() != nil) {
 		return fmt.Errorf("%w; give --force to leave anyway", err)

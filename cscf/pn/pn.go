@@ -58,11 +58,13 @@ const maxTransactions = 100_000
 // Config describes a PN.
 type Config struct {
 	Home   home.Network
-	Secret []byte         // of the ring
+	Secret []byte         // of the ring; a PN that has been removed knows it, too
 	SIP    netip.AddrPort // for UDP and TCP; TLS is one port above
 	Public netip.Addr     // what phones reach, behind a 1:1 NAT; zero: the address of SIP
 	TLS    *tls.Config    // nil: phones cannot use TLS
 	Ring   overlay.Config // without its callbacks
+	// Trust, if nil, has a flow token count without a signature.
+	Trust Trust
 	// Stored, if not nil, returns the size of Ring.Store in bytes.
 	Stored   func() int64
 	AudioDir string
@@ -138,7 +140,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		cfg: cfg, self: cfg.Ring.Self, public: netip.AddrPortFrom(cmp.Or(cfg.Public, cfg.SIP.Addr()), cfg.SIP.Port()),
 		guard: guard.New(guard.Default()), sealer: newSealer(cfg.Secret), timers: timers.New(), wake: make(chan struct{}, 1),
 		// The counts of nonces are in memory, so a nonce is good only in this run of this PN.
-		digest: digest.NewServer(digest.Config{Secret: cfg.Secret, Server: mathrand.Uint32()}),
+		digest: digest.NewServer(digest.Config{Secret: []byte(rand.Text()), Server: mathrand.Uint32()}),
 		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
 		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
@@ -172,7 +174,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	}
 	p.layer = transaction.New(transaction.Config{
 		SentBy: func(to transaction.Peer) string { return to.Flow.Transport.At(p.public).String() },
-		Token:  rand.Text()[:8], Secret: cfg.Secret, Max: maxTransactions,
+		Token:  rand.Text()[:8], Secret: []byte(rand.Text()), Max: maxTransactions,
 		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
