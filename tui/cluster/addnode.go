@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"bellwether/controller/api"
@@ -43,36 +42,16 @@ func confirmJoin(plan api.JoinToken) form.Form {
 			return c.CreateJoinToken(ctx, api.JoinTokenRequest{Node: plan.Node, Role: plan.Role})
 		},
 		Done: func(token any) []view.Ask {
-			return []view.Ask{view.Close{}, view.Open{Screen: tokenScreen{token: token.(api.JoinToken)}}}
+			return []view.Ask{view.Close{}, view.Open{Screen: tokenScreen(token.(api.JoinToken))}}
 		},
 	})
 }
 
-// tokenScreen shows a join token. It has no frame, so that a selection holds only the token.
-type tokenScreen struct {
-	token  api.JoinToken
-	scroll view.Scroll
-}
-
-func (tokenScreen) Tiled()        {}
-func (tokenScreen) Title() string { return "join token" }
-
-func (s tokenScreen) Keys(c *view.Context) []view.Key {
-	return s.scroll.Keys(len(s.lines(c, c.Width)), c.Height, func(to view.Scroll) view.Screen { return tokenScreen{s.token, to} })
-}
-
-func (s tokenScreen) Update(*view.Context, view.Msg) (view.Screen, []view.Ask) { return s, nil }
-
-func (s tokenScreen) View(c *view.Context, w, h int) []string {
-	return s.scroll.View(s.lines(c, w), w, h)
-}
-
-func (s tokenScreen) lines(c *view.Context, w int) []string {
-	t := s.token
-	lines := append(draw.Paragraph(draw.Normal, "On "+t.Node+", run 'sudo bellwether setup', choose join, and paste this token; without the package, run 'bellwether cluster join -'. "+
-		"Hold Shift to select it; line breaks do not matter. It is not shown again.", w), "")
-	for part := range slices.Chunk([]rune(draw.Clean(t.Token)), max(w, 1)) {
-		lines = append(lines, string(part))
+func tokenScreen(t api.JoinToken) view.Token {
+	return view.Token{
+		Use: "On " + t.Node + ", run 'sudo bellwether setup', choose join, and paste this token; without the package, run 'bellwether cluster join -'.", Text: t.Token,
+		Below: func(c *view.Context) string {
+			return "Fingerprint " + t.Fingerprint + ". Valid for " + draw.Span(max(t.Expires.Sub(c.Now), 0)) + "."
+		},
 	}
-	return append(append(lines, ""), draw.Paragraph(draw.Normal, "Fingerprint "+t.Fingerprint+". Valid for "+draw.Span(max(t.Expires.Sub(c.Now), 0))+".", w)...)
 }
