@@ -175,7 +175,7 @@ func (a *app) root() *cobra.Command {
 	f := root.PersistentFlags()
 	if a.distant == nil {
 		f.StringVarP(&a.config, "config", "c", cmp.Or(os.Getenv(configVariable), DefaultConfig), "the node's configuration `FILE`; also $"+configVariable)
-		f.StringVar(&a.socket, "socket", "", "`PATH` of the node's admin socket (default: from the configuration)")
+		f.StringVar(&a.socket, "socket", "", "`PATH` of the admin socket of a node or a PN (default: from the configuration)")
 		f.StringSliceVar(&a.at, "cluster", nil, "connect to a remote cluster at `HOST[:PORT]` (default: from the access file)")
 		f.StringVar(&a.pass, "access", "", "access `FILE` for a remote cluster; also $"+accessVariable)
 	}
@@ -211,12 +211,12 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 	if a.socket != "" {
 		return api.New(a.socket), nil
 	}
+	if dir := a.onlyPN(c); dir != "" {
+		return p2p.Client{Dir: dir}.Admin(c.Context())
+	}
 	socket, err := config.Socket(a.config)
 	if err != nil && !c.Flags().Changed("config") && a.config == DefaultConfig {
 		socket, err = defaultSocket, nil // a file that nobody named need not be there
-		if _, err := p2p.Load(pnDir()); !errors.Is(err, p2p.ErrNoPN) && !exists(socket) && !exists(DefaultConfig) {
-			return nil, api.Errorf(api.Unreachable, "no node is running here, only a PN").Advise("its commands are in bellwether pn --help")
-		}
 		if demo := demoConfig(os.TempDir()); demo != "" && !exists(socket) {
 			return nil, api.Errorf(api.Unreachable, "no node is running here, except those of a demo").Advise("to use these, export BELLWETHER_CONFIG=" + demo)
 		}

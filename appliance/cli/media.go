@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/ops/p2p"
+	"bellwether/appliance/ops/p2p/pnadmin"
 	"bellwether/controller/api"
 	"bellwether/media/codec/audiofile"
 	"bellwether/media/codec/wav"
-	"bellwether/media/mediaserver"
 )
 
 const aboutRings = "With --dir, or on a machine with a PN and no node, the commands apply to the ring of that PN."
@@ -53,50 +52,6 @@ func (a *app) ringDir(c *cobra.Command) (string, error) {
 		return "", nil
 	}
 	return defaultPNDir, nil
-}
-
-// ringMedia is the media server of a ring. Like a cluster, it gives mailboxes only to subscribers.
-type ringMedia struct {
-	mediaserver.Admin
-	pn p2p.Client
-}
-
-func newRingMedia(pn p2p.Client, domain string) ringMedia {
-	r := ringMedia{pn: pn}
-	r.Admin = mediaserver.Admin{Store: pn, Domain: domain, Storage: r.storage, Vacant: func(ctx context.Context, aor string) bool {
-		u, err := pn.LookupUser(ctx, aor)
-		return err == nil && !u.Subscriber
-	}}
-	return r
-}
-
-// storage adds up the super nodes that are up, and so counts each copy. It is nil if none reports any.
-func (r ringMedia) storage(ctx context.Context) (sum *api.VoicemailStorage) {
-	ring, _ := r.pn.Ring(ctx) // the list has the error
-	for _, m := range ring.PNs {
-		s := m.Storage
-		if s == nil || m.Tier != api.SuperNode {
-			continue
-		}
-		sum = cmp.Or(sum, new(api.VoicemailStorage))
-		sum.Bytes, sum.Limit, sum.InMemory, sum.Files = sum.Bytes+s.Bytes, sum.Limit+s.Limit, sum.InMemory+s.InMemory, sum.Files+s.Files
-		sum.Uncopied, sum.Missing, sum.Lost = sum.Uncopied+s.Uncopied, sum.Missing+s.Missing, sum.Lost+s.Lost
-		if s.Copies > 0 {
-			sum.Copies = min(cmp.Or(sum.Copies, s.Copies), s.Copies)
-		}
-	}
-	return sum
-}
-
-func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
-	u, err := r.pn.LookupUser(ctx, user)
-	if err != nil {
-		return api.Mailbox{}, err
-	}
-	if !u.Subscriber {
-		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is not a subscriber", u.AOR).Advise("add it with bellwether pn subscriber add")
-	}
-	return r.Admin.SetMailbox(ctx, u.AOR, change)
 }
 
 // askMedia completes a command that asks the media server of a cluster or a ring. With
@@ -137,7 +92,7 @@ func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaCat
 	if dir != "" {
 		pn := p2p.Client{Dir: dir}
 		domain, err := pn.Domain(ctx)
-		return newRingMedia(pn, domain), func() {}, advisePN(err)
+		return pnadmin.NewMedia(pn, domain), func() {}, advisePN(err)
 	}
 	client, err := a.client(c)
 	if err != nil {

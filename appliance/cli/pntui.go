@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/ops/p2p"
+	"bellwether/appliance/ops/p2p/pnadmin"
 	"bellwether/appliance/ops/setup"
 	"bellwether/controller/api"
 	screens "bellwether/tui/app"
@@ -48,7 +49,7 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 		return !slices.Contains([]string{"pn", "voicemail", "attendant"}, strings.Fields(c.Words)[0])
 	})
 	return screens.Run(ctx, screens.Config{
-		Ring: pn, Voicemail: newRingMedia(pn, r.Domain),
+		Ring: pn, Voicemail: pnadmin.NewMedia(pn, r.Domain),
 		Name: "at PN " + r.Self, Aside: figures, CommandLine: line,
 	})
 }

@@ -30,7 +30,7 @@ func (a *app) status() *cobra.Command {
 		return a.printStatus(s)
 	})
 	c := &cobra.Command{
-		Use: "status", Short: "Show the state of the cluster and its alarms", Args: exactly(),
+		Use: "status", Short: "Show the state of the cluster or ring, and its alarms", Args: exactly(),
 		Long: "Show the state of the cluster and its alarms, as seen by the node that answers. --watch runs until\n" +
 			"interrupted, also across a restart of the node: it redraws a terminal at each change, and otherwise\n" +
 			"prints one line per change, or one object with --json. bellwether worker list --help explains the\n" +
@@ -87,11 +87,7 @@ func (a *app) printStatus(s api.Status) error {
 		fmt.Fprintf(a.out, "Incidents    %d in 24 h; %s %s\n", s.Incidents, stamp(in.Start), clean(in.Summary()))
 	}
 	fmt.Fprintln(a.out)
-	if err := a.printNodes(a.out, s); err != nil {
-		return err
-	}
-	fmt.Fprintln(a.out)
-	if err := a.printWorkers(a.out, s.Workers); err != nil {
+	if err := a.printMembers(a.out, s); err != nil {
 		return err
 	}
 	if len(s.Alarms) > 0 {
@@ -101,8 +97,24 @@ func (a *app) printStatus(s api.Status) error {
 	return nil
 }
 
+// printMembers prints the nodes and workers of a cluster, or the PNs of a ring.
+func (a *app) printMembers(w io.Writer, s api.Status) error {
+	if s.Ring != nil {
+		return a.printPNs(w, s)
+	}
+	if err := a.printNodes(w, s); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	return a.printWorkers(w, s.Workers)
+}
+
 // head says how the cluster is as a whole.
 func head(w io.Writer, s api.Status) {
+	if s.Ring != nil {
+		ringHead(w, s)
+		return
+	}
 	if view.Standalone(s) {
 		standaloneHead(w, s)
 		return

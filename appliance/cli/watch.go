@@ -123,11 +123,7 @@ func (a *app) redraw(tty *os.File, e api.Event) error {
 		printAlarms(&text, e.Status.Alarms)
 		fmt.Fprintln(&text)
 	}
-	if err := a.printNodes(&text, *e.Status); err != nil {
-		return err
-	}
-	fmt.Fprintln(&text)
-	if err := a.printWorkers(&text, e.Status.Workers); err != nil {
+	if err := a.printMembers(&text, *e.Status); err != nil {
 		return err
 	}
 	whole := strings.TrimRight(text.String(), "\n")
@@ -187,6 +183,9 @@ func (a *app) lines() func(api.Event) error {
 }
 
 func oneLine(s api.Status) string {
+	if s.Ring != nil {
+		return ringLine(s)
+	}
 	nodes, workers := 0, 0
 	for _, n := range s.Nodes {
 		if n.Connected {

@@ -47,6 +47,8 @@ type Status struct {
 	Incidents int `json:"incidents,omitempty"`
 	// Incident is the newest of them that was not planned, or else the newest.
 	Incident *Incident `json:"incident,omitempty"`
+	// Ring is set where a PN answers. Nodes are the PNs then, and there is no leader, quorum or worker.
+	Ring *Ring `json:"ring,omitempty"`
 }
 
 // Traffic counts what was done. The figures only grow, until who counts begins

@@ -2,17 +2,8 @@ package p2p
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"net"
-	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"bellwether/controller/api"
 	"bellwether/cscf/pn"
@@ -21,21 +12,6 @@ import (
 
 // maxBootstrap is how many PNs a token names.
 const maxBootstrap = 5
-
-// listenAdmin opens the directory's socket, which only its owner may use. The caller has
-// the journal's lock, so a socket that is there is stale.
-func listenAdmin(dir string) (net.Listener, error) {
-	name := filepath.Join(dir, socketFile)
-	_ = os.Remove(name)
-	l, err := net.Listen("unix", name)
-	if err != nil {
-		return nil, fmt.Errorf("open the PN's socket, whose path may have 107 bytes: %w", err)
-	}
-	if err := os.Chmod(name, 0o600); err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	return l, nil
-}
 
 // request is the body of each call on the socket.
 type request struct {
@@ -94,29 +70,4 @@ func token(s Settings, ring api.Ring) string {
 		}
 	}
 	return s.Ring.Token(strings.Join(bootstrap[:min(len(bootstrap), maxBootstrap)], " "))
-}
-
-// serveAdmin serves until ctx ends, or until the PN has left the ring.
-func serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settings) {
-	server := &http.Server{ReadTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, hr *http.Request) {
-		var r request
-		var result any
-		err := json.NewDecoder(io.LimitReader(hr.Body, 2*kv.MaxBlob)).Decode(&r)
-		if err == nil {
-			result, err = answer(hr.Context(), p, s, r)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusConflict)
-		} else {
-			_ = json.NewEncoder(w).Encode(result) // the command has ended
-		}
-	})}
-	go func() { _ = server.Serve(l) }()
-	select {
-	case <-ctx.Done():
-	case <-p.Left():
-	}
-	grace, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	_, _ = server.Shutdown(grace), server.Close()
 }

@@ -19,17 +19,25 @@ import (
 // Client reaches the running PN of a directory. It is an api.RingSource and a kv.Store.
 type Client struct{ Dir string }
 
-func call[T any](ctx context.Context, c Client, r request) (result T, err error) {
+func (c Client) dial(ctx context.Context) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(c.Dir, socketFile))
 	if err != nil {
 		if _, err := Load(c.Dir); err != nil {
-			return result, err
+			return nil, err
 		}
 		how := "bellwether pn run"
 		if c.Dir == DefaultDir {
 			how = "systemctl start bellwether-pn, or without the package with " + how
 		}
-		return result, fmt.Errorf("the PN of %s is not running; start it with %s", c.Dir, how)
+		return nil, fmt.Errorf("the PN of %s is not running; start it with %s", c.Dir, how)
+	}
+	return conn, nil
+}
+
+func call[T any](ctx context.Context, c Client, r request) (result T, err error) {
+	conn, err := c.dial(ctx)
+	if err != nil {
+		return result, err
 	}
 	defer func() { _ = conn.Close() }()
 	body, _ := json.Marshal(r) // its types always encode

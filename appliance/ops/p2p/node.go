@@ -109,8 +109,9 @@ func Load(dir string) (s Settings, err error) {
 
 // Node is a PN that is to run.
 type Node struct {
-	Dir string
-	Log *slog.Logger
+	Dir     string
+	Version string // of the program
+	Log     *slog.Logger
 	// Ready is called once phones are served.
 	Ready func(Settings)
 
@@ -276,11 +277,11 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	}
 	if n.worker != nil {
 		var wg sync.WaitGroup
-		wg.Go(func() { serveAdmin(ctx, socket, p, s) })
+		wg.Go(func() { n.serveAdmin(ctx, socket, p, s) })
 		n.worker.run(ctx, p)
 		wg.Wait()
 	} else {
-		serveAdmin(ctx, socket, p, s)
+		n.serveAdmin(ctx, socket, p, s)
 	}
 	return nil
 }

@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/controller/api"
+)
+
+// onlyPN returns the directory of this machine's PN, if there is no node and no flag names one.
+func (a *app) onlyPN(c *cobra.Command) string {
+	if c.Flags().Changed("config") || a.config != DefaultConfig || exists(DefaultConfig) || exists(defaultSocket) {
+		return ""
+	}
+	if _, err := p2p.Load(pnDir()); errors.Is(err, p2p.ErrNoPN) {
+		return ""
+	}
+	return pnDir()
+}
+
+func countUp(s api.Status) (up int) {
+	for _, n := range s.Nodes {
+		if n.Connected {
+			up++
+		}
+	}
+	return up
+}
+
+// ringHead is head for a ring.
+func ringHead(w io.Writer, s api.Status) {
+	_, _ = fmt.Fprintf(w, "Ring         %s, %d of %d PNs up\nAnswered by  PN %s, version %s\nUsers        %d registered, %d subscriber%s\nCalls        %d\n",
+		clean(s.Domain), countUp(s), len(s.Nodes), clean(s.Node), clean(s.Version), s.Users, s.Subscribers, ending(s.Subscribers), s.Calls)
+}
+
+// ringLine is oneLine for a ring.
+func ringLine(s api.Status) string {
+	return fmt.Sprintf("PNs %d of %d, users %d, calls %d, alarms %d", countUp(s), len(s.Nodes), s.Users, s.Calls, len(api.RootCauses(s.Alarms)))
+}
+
+// printPNs prints the nodes of a ring, which are in the order of its PNs.
+func (a *app) printPNs(w io.Writer, s api.Status) error {
+	t := a.table(w, "PN", "STATE", "TIER", "SIP", "VERSION").spared("VERSION", "SIP")
+	for i, m := range s.Ring.PNs[:min(len(s.Ring.PNs), len(s.Nodes))] {
+		sip := ""
+		if m.Up {
+			sip = m.SIP.String()
+		}
+		t.add(m.Address, s.NodeState(s.Nodes[i]), m.Tier, sip, s.Nodes[i].Version)
+	}
+	return t.end()
+}

@@ -1,0 +1,66 @@
+package pnadmin
+
+import (
+	"cmp"
+	"context"
+
+	"bellwether/controller/api"
+	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/kv"
+)
+
+// MediaHost is a PN, or a client of one.
+type MediaHost interface {
+	kv.Store
+	api.RingSource
+}
+
+// Media is that of admin.Source.
+func (s *Source) Media(ctx context.Context, q api.MediaQuery) (any, error) {
+	return q.Ask(ctx, NewMedia(s.pn, s.cfg.Domain))
+}
+
+// ringMedia is the media server of a ring. Like a cluster, it gives mailboxes only to subscribers.
+type ringMedia struct {
+	mediaserver.Admin
+	pn MediaHost
+}
+
+// NewMedia returns the mailboxes and attendants of a ring.
+func NewMedia(pn MediaHost, domain string) api.MediaCatalog {
+	r := ringMedia{pn: pn}
+	r.Admin = mediaserver.Admin{Store: pn, Domain: domain, Storage: r.storage, Vacant: func(ctx context.Context, aor string) bool {
+		u, err := pn.LookupUser(ctx, aor)
+		return err == nil && !u.Subscriber
+	}}
+	return r
+}
+
+// storage adds up the super nodes that are up, and so counts each copy. It is nil if none reports any.
+func (r ringMedia) storage(ctx context.Context) (sum *api.VoicemailStorage) {
+	ring, _ := r.pn.Ring(ctx) // the list has the error
+	for _, m := range ring.PNs {
+		s := m.Storage
+		if s == nil || m.Tier != api.SuperNode {
+			continue
+		}
+		sum = cmp.Or(sum, new(api.VoicemailStorage))
+		sum.Bytes, sum.Limit, sum.InMemory, sum.Files = sum.Bytes+s.Bytes, sum.Limit+s.Limit, sum.InMemory+s.InMemory, sum.Files+s.Files
+		sum.Uncopied, sum.Missing, sum.Lost = sum.Uncopied+s.Uncopied, sum.Missing+s.Missing, sum.Lost+s.Lost
+		if s.Copies > 0 {
+			sum.Copies = min(cmp.Or(sum.Copies, s.Copies), s.Copies)
+		}
+	}
+	return sum
+}
+
+func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
+	u, err := r.pn.LookupUser(ctx, user)
+	if err != nil {
+		return api.Mailbox{}, err
+	}
+	if !u.Subscriber {
+		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is not a subscriber", u.AOR).Advise("add it with bellwether pn subscriber add")
+	}
+	return r.Admin.SetMailbox(ctx, u.AOR, change)
+}

@@ -1,0 +1,104 @@
+package p2p
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"bellwether/appliance/ops/p2p/pnadmin"
+	"bellwether/controller/admin"
+	"bellwether/controller/api"
+	"bellwether/cscf/pn"
+	"bellwether/media/mediaserver/kv"
+)
+
+// listenAdmin opens the directory's socket, which only its owner may use. The caller has
+// the journal's lock, so a socket that is there is stale.
+func listenAdmin(dir string) (net.Listener, error) {
+	name := filepath.Join(dir, socketFile)
+	_ = os.Remove(name)
+	l, err := admin.ListenPrivate(name)
+	if err != nil {
+		return nil, fmt.Errorf("open the PN's socket, whose path may have 107 bytes: %w", err)
+	}
+	return l, nil
+}
+
+// serveAdmin serves the admin API, and the requests of Client at POST /, until ctx ends or the
+// PN has left the ring.
+func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settings) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	source := pnadmin.New(p, pnadmin.Config{Self: string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log})
+	wg.Go(func() { source.Run(ctx) })
+	var requests sync.RWMutex // held for reading while a request is answered
+	wg.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-p.Left(): // the request that made it leave gets its answer
+			stop := time.AfterFunc(2*time.Second, cancel).Stop
+			requests.Lock()
+			defer requests.Unlock()
+			stop()
+			cancel()
+		}
+	})
+	routes := admin.Handler(source)
+	err := admin.Serve(ctx, l, http.HandlerFunc(func(w http.ResponseWriter, hr *http.Request) {
+		if hr.URL.Path != api.PathWatch {
+			requests.RLock()
+			defer requests.RUnlock()
+		}
+		if hr.URL.Path != "/" {
+			routes.ServeHTTP(w, hr)
+			return
+		}
+		var r request
+		var result any
+		err := json.NewDecoder(io.LimitReader(hr.Body, 2*kv.MaxBlob)).Decode(&r)
+		if err == nil {
+			result, err = answer(hr.Context(), p, s, r)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+		} else {
+			_ = json.NewEncoder(w).Encode(result) // the command has ended
+		}
+	}), n.Log)
+	if err != nil {
+		n.Log.Error("serve the PN's socket", "err", err)
+	}
+	<-ctx.Done() // phones are served without it
+}
+
+// Admin returns a client of the PN's admin API. It fails with api.Unsupported if the PN is of version 0.1.0.
+func (c Client) Admin(ctx context.Context) (*api.Client, error) {
+	client := api.Over(filepath.Join(c.Dir, socketFile), func(ctx context.Context) (net.Conn, error) {
+		conn, err := c.dial(ctx)
+		if errors.Is(err, fs.ErrPermission) {
+			return nil, api.Errorf(api.Unreachable, "permission denied for the PN of %s", c.Dir).Advise("run this with sudo")
+		} else if err != nil {
+			return nil, api.Errorf(api.Unreachable, "%v", err)
+		}
+		return conn, nil
+	})
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, err := client.Version(ctx) // any other error recurs with the caller's request
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.Internal {
+		client.Close()
+		return nil, api.Errorf(api.Unsupported, "the PN of %s runs an earlier version, which has only the commands of bellwether pn", c.Dir).Advise("restart it")
+	}
+	return client, nil
+}
