@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -17,9 +18,13 @@ import (
 
 const (
 	// protocol is the name in ALPN. A change that an older peer would misread needs another.
-	protocol         = "bw-ring/1"
-	handshakeTimeout = 3 * time.Second
+	protocol = "bw-ring/1"
+	// connectTimeout is for TCP's handshake. Those of TLS and of the hellos have as long again,
+	// and on a long path up to handshakeTimeout.
+	connectTimeout   = 3 * time.Second
+	handshakeTimeout = 10 * time.Second
 	maxFrame         = 4 << 20
+	maxAddress       = 300 // bytes
 )
 
 // hello is the first frame of each end. Its CBOR keys are on the wire.
@@ -28,6 +33,20 @@ type hello struct {
 	Joined bool       `cbor:"2,keyasint"`
 	Super  chord.Peer `cbor:"3,keyasint,omitzero"` // that an ordinary node is attached to
 	Clock  int64      `cbor:"4,keyasint,omitzero"` // in Unix seconds
+
+	// A peer of version 0.1.0 neither sends nor reads the rest.
+	identity
+	To       chord.Peer `cbor:"7,keyasint,omitzero"`  // with which the dialler has Session
+	Resumes  uint64     `cbor:"8,keyasint,omitzero"`  // the Session of the other end, if the dialler knows it
+	DialBack bool       `cbor:"9,keyasint,omitzero"`  // the dialler asks whether it can be dialled
+	InUse    bool       `cbor:"10,keyasint,omitzero"` // the dialler is refused with ErrAddressInUse
+	Seen     netip.Addr `cbor:"11,keyasint,omitzero"` // where the other end's packets come from
+}
+
+// identity names one end of a session. Its CBOR keys are on the wire.
+type identity struct {
+	Instance uint64 `cbor:"5,keyasint,omitzero"` // random for each run of a peer
+	Session  uint64 `cbor:"6,keyasint,omitzero"` // rises within a run; 0: the connection ends after the hellos
 }
 
 // writeFrame writes a value as CBOR, behind its length.
@@ -63,10 +82,11 @@ func readFrame(r io.Reader, value any) error {
 // decoding takes keys that are not UTF-8, as the encoder writes them.
 var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 
-func (o *Overlay) writeHello(conn *tls.Conn) error {
-	h := hello{Self: o.cfg.Self, Clock: time.Now().Unix()}
+// hello adds to h what every hello of this peer has.
+func (o *Overlay) hello(conn net.Conn, h hello) hello {
+	h.Self, h.Clock, h.Instance, h.Seen = o.cfg.Self, time.Now().Unix(), o.instance, remoteIP(conn)
 	o.step(func(time.Time) { h.Joined, h.Super = o.joined && !o.node.Left() && !o.node.Ordinary(), o.node.Super() })
-	return writeFrame(conn, h)
+	return h
 }
 
 func (o *Overlay) readHello(conn *tls.Conn) (h hello, err error) {
@@ -89,26 +109,45 @@ func (o *Overlay) readHello(conn *tls.Conn) (h hello, err error) {
 	return h, o.letIn(conn, h.Self)
 }
 
-// dial opens a link to an address.
-func (o *Overlay) dial(ctx context.Context, address string) (*tls.Conn, hello, error) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+// connection has passed the handshakes.
+type connection struct {
+	*tls.Conn
+	remote hello
+	rtt    time.Duration // as the handshakes suggest
+}
+
+func (c connection) close() { _ = c.NetConn().Close() }
+
+// dial opens a connection to an address.
+func (o *Overlay) dial(ctx context.Context, address string, own hello) (connection, error) {
+	connecting, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	raw, err := o.cfg.Dial(ctx, "tcp", address)
+	began := time.Now()
+	raw, err := o.cfg.Dial(connecting, "tcp", address)
 	if err != nil {
-		return nil, hello{}, err
+		return connection{}, err
 	}
-	raw = o.gated(raw)
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn := tls.Client(raw, o.tlsConfig())
-	var remote hello
-	if err = o.writeHello(conn); err == nil {
-		remote, err = o.readHello(conn)
+	return o.shakeHands(ctx, raw, own, min(connectTimeout+8*time.Since(began), handshakeTimeout))
+}
+
+// shakeHands is the dialler's part. It closes raw if it fails.
+func (o *Overlay) shakeHands(ctx context.Context, raw net.Conn, own hello, timeout time.Duration) (connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c, began := connection{Conn: tls.Client(o.gated(raw), o.tlsConfig())}, time.Now()
+	stop := context.AfterFunc(ctx, c.close)
+	err := writeFrame(c, o.hello(c, own))
+	if c.rtt = time.Since(began); err == nil {
+		c.remote, err = o.readHello(c.Conn)
 	}
 	if !stop() {
 		err = ctx.Err()
+	} else if err == nil && c.remote.InUse {
+		err = fmt.Errorf("%w, %s", ErrAddressInUse, o.cfg.Self)
 	}
 	if err != nil {
-		_ = raw.Close()
+		c.close()
+		return connection{}, err
 	}
-	return conn, remote, err
+	return c, nil
 }

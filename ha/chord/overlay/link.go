@@ -4,43 +4,56 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
-	"net"
-	"os"
+	"net/netip"
 	"slices"
 	"time"
 
 	"bellwether/ha/chord"
 )
 
-// A link carries messages one way, from the peer that dialled, and heartbeats back.
-const (
-	heartbeatTimeout = 4 * chord.TickInterval
-	idleTimeout      = 2 * time.Minute // of a link without messages
-	maxUnsent        = 100_000         // messages; a peer that reads no more is down
-	maxHandshakes    = 512             // at a time; one more ends the oldest
-)
+// maxBatch is how many frames are written, or passed to the node, at a time.
+const maxBatch = 256
 
-var errIdle = errors.New("the link is idle")
-
-// outbound is a link that this peer has dialled. Overlay.mu guards its fields.
-type outbound struct {
-	queue  []chord.Message
-	unsent int // in queue, or being written
-	used   time.Time
-	wake   chan struct{} // capacity 1
-	ctx    context.Context
-	fail   context.CancelCauseFunc
+// frame is what a link carries after the hellos: a message, or one of the other parts. Its
+// CBOR keys are on the wire, and a peer of version 0.1.0 reads it as a message.
+type frame struct {
+	chord.Message
+	N       uint64     `cbor:"100,keyasint,omitzero"` // counts the frames of a session, but for heartbeats
+	Beat    *heartbeat `cbor:"101,keyasint,omitempty"`
+	Reach   *reach     `cbor:"102,keyasint,omitempty"`
+	Segment *segment   `cbor:"103,keyasint,omitempty"`
+	Idle    bool       `cbor:"104,keyasint,omitzero"` // the receiver may end the session
 }
 
-// inbound is a link of another peer.
-type inbound struct {
-	beat   chan struct{} // capacity 1
-	close  context.CancelFunc
+// link is a TLS connection of a session. It carries frames both ways, whoever has dialled.
+// Overlay.mu guards the fields after wake.
+type link struct {
+	conn   *tls.Conn
+	via    chord.Peer // that forwards it; "": it is direct
+	oneWay bool       // to a peer of version 0.1.0; see inbound
+	seen   netip.Addr // see Route
 	opened time.Time
+	meter  meter
+	wake   chan struct{} // capacity 1
+
+	beatDue       bool
+	echo          time.Duration // Sent of the last heartbeat that came; 0: none has
+	echoed        time.Time     // when it came
+	sent, written uint64        // N of the last frame that the writer has taken, and has flushed
 }
+
+func newLink(c connection) *link {
+	l := &link{
+		conn: c.Conn, via: tunnelOf(c).via, oneWay: c.remote.Instance == 0, seen: c.remote.Seen,
+		opened: time.Now(), wake: make(chan struct{}, 1), beatDue: true,
+	}
+	l.meter.start(c.Conn, c.rtt, l.via != "")
+	return l
+}
+
+func (l *link) close() { _ = l.conn.NetConn().Close() }
 
 func signal(c chan<- struct{}) {
 	select {
@@ -49,239 +62,136 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// send queues a message, and opens its link if need be. o.mu is held.
-func (o *Overlay) send(m chord.Message) {
-	l := o.outbound[m.To]
-	if l == nil {
-		ctx, fail := context.WithCancelCause(o.ctx)
-		l = &outbound{wake: make(chan struct{}, 1), ctx: ctx, fail: fail}
-		o.outbound[m.To] = l
-		o.wg.Go(func() {
-			fail(o.serveOutbound(ctx, m.To, l))
-			cause := context.Cause(ctx)
-			if cause != errIdle && o.step(func(time.Time) { o.linkEnded(m.To, cause) }) && o.cfg.Down != nil {
-				o.cfg.Down(m.To)
-			}
-		})
-	}
-	if l.unsent >= maxUnsent {
-		l.fail(errors.New("it does not read its messages"))
-		return
-	}
-	l.queue, l.unsent, l.used = append(l.queue, m), l.unsent+1, time.Now()
-	signal(l.wake)
-}
-
-// linkEnded takes a peer for down. o.mu is held.
-func (o *Overlay) linkEnded(p chord.Peer, cause error) {
-	delete(o.outbound, p)
-	o.node.Down(p)
-	o.reportDown(p, cause)
-}
-
-// tendLinks sends the heartbeats, and closes idle links. o.mu is held.
-func (o *Overlay) tendLinks(now time.Time) {
-	for _, l := range o.inbound {
-		signal(l.beat)
-	}
-	for p, l := range o.outbound {
-		if now.Sub(l.used) > idleTimeout && l.unsent == 0 {
-			if l.fail(errIdle); context.Cause(l.ctx) == errIdle {
-				delete(o.outbound, p)
-			}
-		}
-	}
-}
-
-func (o *Overlay) serveOutbound(ctx context.Context, p chord.Peer, l *outbound) error {
-	conn, remote, err := o.dial(ctx, string(p))
-	if err != nil {
-		return err
-	}
-	context.AfterFunc(ctx, func() { _ = conn.NetConn().Close() })
-	if remote.Self != p {
-		o.step(func(time.Time) { // p is a bootstrap value, or the old address of that peer
-			if o.node.Forget(p); !slices.Contains(o.node.Peers(), remote.Self) {
-				o.node.Expect(remote.Self)
-			}
-		})
-		return fmt.Errorf("%s answers at its address", remote.Self)
-	}
-	o.wg.Go(func() {
-		heard, err := awaitHeartbeats(conn)
-		l.fail(err)
-		// The peer's answers may be lost, too, so it must take this peer for down as well.
-		o.step(func(time.Time) {
-			if in := o.inbound[p]; in != nil && in.opened.Before(heard) && context.Cause(ctx) != errIdle {
-				in.close()
-			}
-		})
-	})
-	for w := bufio.NewWriter(conn); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-l.wake:
-		}
-		o.mu.Lock()
-		queue := l.queue
-		l.queue = nil
-		o.mu.Unlock()
-		for _, m := range queue {
-			if err := writeFrame(w, m); err != nil {
-				return err
-			}
-		}
-		if err := w.Flush(); err != nil {
-			return err
-		}
-		o.mu.Lock()
-		l.unsent -= len(queue)
-		o.mu.Unlock()
-	}
-}
-
-// awaitHeartbeats returns when the last one came, and why no more did. It waits in two
-// halves of the timeout, since a stall of this process uses up only one of them.
-func awaitHeartbeats(conn net.Conn) (time.Time, error) {
-	for beats := make([]byte, 16); ; {
-		heard := time.Now()
-		err := os.ErrDeadlineExceeded
-		for half := 0; half < 2 && errors.Is(err, os.ErrDeadlineExceeded); half++ {
-			_ = conn.SetReadDeadline(time.Now().Add(heartbeatTimeout / 2)) // if this fails, so does the read
-			_, err = conn.Read(beats)
-		}
-		if err != nil {
-			return heard, fmt.Errorf("wait for a heartbeat: %w", err)
-		}
-	}
-}
-
-func (o *Overlay) accept() {
-	type handshake struct {
-		ctx context.Context
-		end context.CancelFunc
-	}
-	var handshakes []handshake
-	for o.ctx.Err() == nil {
-		raw, err := o.cfg.Listener.Accept()
-		if err != nil { // closed, or out of descriptors
-			select {
-			case <-o.ctx.Done():
-			case <-time.After(chord.TickInterval):
-			}
-			continue
-		}
-		ctx, end := context.WithTimeout(o.ctx, handshakeTimeout)
-		handshakes = slices.DeleteFunc(handshakes, func(h handshake) bool { return h.ctx.Err() != nil })
-		if handshakes = append(handshakes, handshake{ctx, end}); len(handshakes) > maxHandshakes {
-			handshakes[0].end()
-		}
-		o.wg.Go(func() {
-			raw := o.gated(raw)
-			defer func() { _ = raw.Close() }()
-			if err := o.serveInbound(ctx, end, raw); err != nil && o.ctx.Err() == nil {
-				o.refusal.Do(func() { o.cfg.Log.Warn("a link of the ring is refused", "from", raw.RemoteAddr(), "cause", err) })
-			}
-		})
-	}
-}
-
-// serveInbound returns an error only if the other end is at fault.
-func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc, raw net.Conn) error {
-	closeRaw := func() { _ = raw.Close() }
-	stop := context.AfterFunc(handshake, closeRaw)
-	conn := tls.Server(raw, o.tlsConfig())
-	remote, err := o.readHello(conn)
-	if err != nil {
-		stop()
-		if end(); err == errGuest {
-			o.serveGuest(conn)
-			return nil
-		}
-		return err
-	}
-	ctx, cancel := context.WithCancel(o.ctx)
+// serveLink runs a link that addLink has taken, until it ends.
+func (o *Overlay) serveLink(s *session, l *link) (err error) {
+	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
-	context.AfterFunc(ctx, closeRaw)
-	l := &inbound{make(chan struct{}, 1), cancel, time.Now()}
-	o.step(func(now time.Time) {
-		o.reportClock(remote, now)
-		if former := o.inbound[remote.Self]; former != nil {
-			former.close()
-		}
-		o.inbound[remote.Self] = l
-	})
-	defer o.step(func(time.Time) {
-		if o.inbound[remote.Self] == l {
-			delete(o.inbound, remote.Self)
-		}
-	})
-	// The hello comes last: the peer's next link must find this one, and replace it.
-	err = o.writeHello(conn)
-	inTime := stop()
-	if end(); !inTime || err != nil {
-		return err
+	context.AfterFunc(ctx, l.close)
+	o.wg.Go(func() { o.write(ctx, s, l) })
+	if l.oneWay {
+		err = discard(&l.meter)
+	} else {
+		err = o.receive(s.peer, &l.meter, s.turn, func(now time.Time, f *frame) (bool, error) { return o.receiveFrame(now, s, l, f) })
 	}
-	o.wg.Go(func() { l.sendHeartbeats(ctx, conn) })
-	if err := o.receive(ctx, remote.Self, conn); errors.Is(err, errMalformed) {
-		return err
-	}
-	return nil
+	o.step(func(now time.Time) { o.removeLink(now, s, l, fmt.Errorf("wait for a heartbeat: %w", err)) })
+	return err
 }
 
-func (l *inbound) sendHeartbeats(ctx context.Context, conn net.Conn) {
-	defer l.close()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-l.beat:
+// write sends a link's heartbeats, and while it is the current one the session's frames.
+// After an error it leaves the link to the reader, for which there may be frames left.
+func (o *Overlay) write(ctx context.Context, s *session, l *link) {
+	for w := bufio.NewWriter(l.conn); ; {
+		o.mu.Lock()
+		l.written = l.sent
+		batch := s.dequeue(time.Now(), l)
+		o.mu.Unlock()
+		for _, f := range batch {
+			if writeFrame(w, f) != nil {
+				return
+			}
 		}
-		if _, err := conn.Write([]byte{0}); err != nil {
+		if w.Flush() != nil {
 			return
+		}
+		if len(batch) == 0 {
+			select {
+			case <-ctx.Done():
+				return
+			case <-l.wake:
+			}
 		}
 	}
 }
 
-// receive passes a peer's messages to the node, those that came together in one step.
-func (o *Overlay) receive(ctx context.Context, from chord.Peer, conn io.Reader) error {
-	const maxBatch = 256
-	var batch []chord.Message
-	for r := bufio.NewReader(conn); ; {
-		m := chord.Message{From: from, To: o.cfg.Self}
-		if err := readFrame(r, &m); err != nil {
-			return err
+// dequeue returns what a link is to write next. Overlay.mu is held.
+func (s *session) dequeue(now time.Time, l *link) (batch []*frame) {
+	if l.oneWay {
+		s.acknowledge(l.written)
+	} else if l.beatDue {
+		beat := &heartbeat{Received: s.received, Sent: now.Sub(l.opened) + 1}
+		if l.echo != 0 {
+			beat.Echo = l.echo + now.Sub(l.echoed)
 		}
-		if joins := m.Type == chord.MsgLookup && m.Joining && m.Dst.IsZero(); !joins || o.joins.Allow() {
-			batch = append(batch, m)
-		} else {
-			o.step(func(time.Time) {
-				o.reportFault(chord.Fault{Peer: o.cfg.Self, Cause: "too many peers are joining through this one; some must wait"})
-			})
+		batch, l.beatDue = append(batch, &frame{Beat: beat}), false
+	}
+	if unsent := s.queue[len(s.queue)-int(min(s.last-l.sent, uint64(len(s.queue)))):]; l == s.current && len(unsent) > 0 {
+		batch = append(batch, unsent[:min(len(unsent), maxBatch)]...)
+		l.sent = batch[len(batch)-1].N
+	}
+	return batch
+}
+
+// receiveFrame reports whether a frame has a message that is new. o.mu is held.
+func (o *Overlay) receiveFrame(now time.Time, s *session, l *link, f *frame) (bool, error) {
+	switch {
+	case s.ctx.Err() != nil:
+		return false, s.ctx.Err()
+	case f.Beat != nil:
+		s.acknowledge(f.Beat.Received)
+		if l.echo, l.echoed = f.Beat.Sent, now; f.Beat.Echo != 0 {
+			l.meter.sample(now.Sub(l.opened) + 1 - f.Beat.Echo)
 		}
-		if r.Buffered() > 0 && len(batch) < maxBatch && len(m.Records) == 0 {
-			continue
+		return false, nil
+	case f.N <= s.received: // it came on another link
+		return false, nil
+	case f.N != s.received+1:
+		return false, fmt.Errorf("%w: it has the number %d, after %d", errMalformed, f.N, s.received)
+	}
+	switch s.received++; {
+	case f.Reach != nil:
+		o.receiveReach(s, f.Reach)
+	case f.Idle:
+		if !slices.ContainsFunc(s.queue, (*frame).used) {
+			o.closeSession(s)
 		}
+	case f.Segment != nil:
+		s.use(now)
+		o.receiveSegment(now, s, f.Segment)
+	default:
+		s.use(now)
+		return true, nil
+	}
+	return false, nil
+}
+
+// used reports whether a frame keeps its session from being idle.
+func (f *frame) used() bool { return f.Reach == nil && !f.Idle }
+
+// receive passes a peer's messages to the node, those that came together in one step. isNew
+// sees each frame first, with o.mu held. turn, of capacity 1, is full during the callbacks.
+func (o *Overlay) receive(from chord.Peer, conn io.Reader, turn chan struct{}, isNew func(time.Time, *frame) (bool, error)) (err error) {
+	var batch []*frame
+	for r := bufio.NewReader(conn); err == nil; {
+		f := &frame{Message: chord.Message{From: from, To: o.cfg.Self}}
+		if err = readFrame(r, f); err == nil {
+			if batch = append(batch, f); r.Buffered() > 0 && len(batch) < maxBatch && len(f.Records) == 0 && f.Segment == nil {
+				continue
+			}
+		}
+		var payloads [][]byte
+		turn <- struct{}{}
 		o.step(func(now time.Time) {
-			for _, m := range batch {
-				if ctx.Err() == nil { // else a later link has overtaken this one
-					o.node.Step(now, m)
+			for _, f := range batch {
+				switch ok, errFrame := isNew(now, f); {
+				case errFrame != nil:
+					err = errFrame
+					return
+				case !ok:
+				case f.Type == chord.MsgLookup && f.Joining && f.Dst.IsZero() && !o.joins.Allow():
+					o.reportFault(chord.Fault{Peer: o.cfg.Self, Cause: "too many peers are joining through this one; some must wait"})
+				default:
+					o.declined = o.declined || f.Type == chord.MsgAttached && len(f.Peers) == 0
+					if o.node.Step(now, f.Message); f.Type == chord.MsgPayload && o.cfg.Receive != nil {
+						payloads = append(payloads, f.Payload)
+					}
 				}
 			}
 		})
-		for _, m := range batch {
-			if m.Type == chord.MsgPayload && o.cfg.Receive != nil {
-				o.cfg.Receive(from, m.Payload)
-			}
+		for _, payload := range payloads {
+			o.cfg.Receive(from, payload)
 		}
+		<-turn
 		batch = nil
 	}
-}
-
-// Direct reports whether a peer is up, and reached without another peer in between. It is cheap.
-func (o *Overlay) Direct(p chord.Peer) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.outbound[p] != nil && !o.node.IsDown(p)
+	return err
 }

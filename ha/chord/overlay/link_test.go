@@ -59,7 +59,10 @@ func TestAStallOfItsOwnDoesNotMakeAPNTakeAPeerForDown(t *testing.T) {
 		ours, peer := net.Pipe()
 		start := time.Now()
 		go func() { _, _ = peer.Write([]byte{0}) }() // its last heartbeat
-		heard, err := awaitHeartbeats(stalling{ours, new(sync.Once)})
+		var m meter
+		m.start(stalling{ours, new(sync.Once)}, 0, false)
+		err := discard(&m)
+		heard, _, _ := m.state()
 		if !errors.Is(err, os.ErrDeadlineExceeded) || heard.Sub(start) != 3*heartbeatTimeout || time.Since(heard) != heartbeatTimeout {
 			t.Errorf("heard after %v, and down %v later: %v", heard.Sub(start), time.Since(heard), err)
 		}

@@ -14,8 +14,9 @@ import (
 	"bellwether/ha/chord"
 )
 
-// joinTimeout is how long a join may make no progress by way of one peer.
-const joinTimeout = 30 * time.Second
+// joinTimeout is how long a join may make no progress by way of one peer, beside joinRoundTrips
+// to that peer: on a long path with loss, a successor is mostly busy with a query of its own.
+const joinTimeout, joinRoundTrips = 30 * time.Second, 200
 
 // ErrNoRing means that no bootstrap peer let this peer join.
 var ErrNoRing = errors.New("no bootstrap peer answers")
@@ -54,9 +55,12 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 	}
 	var causes []string
 	for _, address := range addresses {
-		err := o.join(ctx, address)
+		err := o.join(ctx, address, !ordinary && len(former) == 0)
 		if err == nil || ctx.Err() != nil {
 			return err
+		}
+		if len(former) == 0 && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse)) {
+			return fmt.Errorf("join the ring by way of %s: %w", address, err)
 		}
 		causes = append(causes, fmt.Sprintf("%s: %v", address, err))
 	}
@@ -79,36 +83,37 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 	return nil
 }
 
-func (o *Overlay) join(ctx context.Context, address string) error {
-	conn, remote, err := o.dial(ctx, address)
+func (o *Overlay) join(ctx context.Context, address string, dialBack bool) error {
+	remote, err := o.greet(ctx, address, dialBack)
 	if err != nil {
 		return err
 	}
-	_ = conn.NetConn().Close()
 	if !remote.Joined && remote.Super == "" {
 		return errors.New("it is in no ring yet")
 	}
 	super, ordinary := cmp.Or(remote.Super, remote.Self), false
 	o.step(func(time.Time) {
 		if ordinary = o.node.Ordinary(); ordinary {
+			o.declined = false
 			o.node.Attach(super)
 		} else {
 			o.node.Join(super)
 		}
 	})
 	if ordinary {
-		return o.awaitAttachment(ctx)
+		return o.awaitAttachment(ctx, super)
 	}
 	serving, since := 0, time.Now()
 	return o.await(ctx, func(now time.Time) (bool, error) {
 		if n := len(slices.DeleteFunc(o.node.VNodes(), func(v chord.VNodeStatus) bool { return !v.Serving })); n > serving {
 			serving, since = n, now
 		}
+		route, _ := o.route(super)
 		switch {
 		case o.node.Joined():
 			return true, nil
-		case now.Sub(since) > joinTimeout || slices.Contains(o.node.DownPeers(), super):
-			return true, errors.New("it stopped answering")
+		case now.Sub(since) > joinTimeout+joinRoundTrips*route.RTT || slices.Contains(o.node.DownPeers(), super):
+			return true, o.silence(super)
 		}
 		return false, nil
 	})
@@ -135,14 +140,7 @@ func (o *Overlay) await(ctx context.Context, condition func(now time.Time) (done
 // before, the peer goes on leaving.
 func (o *Overlay) Leave(ctx context.Context) error {
 	o.step(func(time.Time) { o.node.Leave() })
-	err := o.await(ctx, func(time.Time) (bool, error) {
-		for _, l := range o.outbound {
-			if l.unsent > 0 {
-				return false, nil
-			}
-		}
-		return o.node.Left(), nil
-	})
+	err := o.await(ctx, func(time.Time) (bool, error) { return o.node.Left() && o.flushed(), nil })
 	o.mu.Lock()
 	left := o.node.Left() // the ring may know it, although the wait was cut short
 	o.mu.Unlock()

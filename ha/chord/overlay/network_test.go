@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	mathrand "math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -97,6 +98,8 @@ type host struct {
 	side     atomic.Int32
 	up, down line
 	log      lockedBuffer
+	nat      bool     // it can only connect outwards
+	deaf     sync.Map // the hosts whose packets do not reach it
 
 	listener atomic.Pointer[listener]
 }
@@ -173,10 +176,16 @@ type network struct {
 	ca      *authority
 	hosts   [8]*host
 	latency time.Duration
+	loss    float64 // of a segment; if not 0, TCP's handshake takes its time, too
+	random  struct {
+		sync.Mutex
+		*mathrand.Rand
+	}
 }
 
 func newNetwork(t *testing.T) *network {
 	w := &network{t: t, ca: newAuthority(t), latency: 5 * time.Millisecond}
+	w.random.Rand = mathrand.New(mathrand.NewPCG(1, 2))
 	for i := range w.hosts {
 		w.hosts[i] = &host{name: chord.Peer(fmt.Sprintf("10.0.%d.1:7500", i)), disk: &disk{Store: ha.Memory()}}
 	}
@@ -187,7 +196,7 @@ func newNetwork(t *testing.T) *network {
 			}
 			must(t, h.disk.Close())
 		}
-		time.Sleep(time.Second) // for what is under way
+		time.Sleep(time.Minute) // for what is under way
 	})
 	return w
 }
@@ -214,10 +223,32 @@ func (w *network) config(h *host, bootstrap string) Config {
 	}
 }
 
+func (h *host) hears(from *host) bool {
+	_, deaf := h.deaf.Load(from)
+	return !deaf && h.side.Load() == from.side.Load()
+}
+
+// retransmissions returns how long TCP takes to make up for the losses of a segment.
+func (w *network) retransmissions(each time.Duration) (delay time.Duration) {
+	w.random.Lock()
+	defer w.random.Unlock()
+	for w.random.Float64() < w.loss {
+		delay += each
+	}
+	return delay
+}
+
 func (w *network) dial(ctx context.Context, from, to *host) (net.Conn, error) {
-	if to == nil || from.side.Load() != to.side.Load() {
+	if to == nil || to.nat || to == from || !to.hears(from) || !from.hears(to) {
 		<-ctx.Done()
 		return nil, ctx.Err()
+	}
+	if w.loss > 0 {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(2*w.latency + w.retransmissions(time.Second) + w.retransmissions(time.Second)):
+		}
 	}
 	refused := errors.New("connection refused")
 	l := to.listener.Load()
@@ -231,15 +262,15 @@ func (w *network) dial(ctx context.Context, from, to *host) (net.Conn, error) {
 	case <-l.closed.Done():
 		return nil, refused
 	}
-	var cut atomic.Bool // once a byte is lost, the connection stays silent
-	lost := func() bool {
-		if from.side.Load() != to.side.Load() {
-			cut.Store(true)
+	lost := func(from, to *host) func() bool {
+		cut := false // once a byte is lost, that direction stays silent
+		return func() bool {
+			cut = cut || !to.hears(from)
+			return cut
 		}
-		return cut.Load()
 	}
-	w.carry(near, far, &from.up, &to.down, lost)
-	w.carry(far, near, &to.up, &from.down, lost)
+	w.carry(near, far, &from.up, &to.down, lost(from, to))
+	w.carry(far, near, &to.up, &from.down, lost(to, from))
 	return client, nil
 }
 
@@ -258,7 +289,8 @@ func (w *network) carry(from io.Reader, to io.WriteCloser, up, down *line, lost 
 				return
 			}
 			sent, received := up.pass(n), down.pass(n)
-			segments <- segment{bytes.Clone(b[:n]), slices.MaxFunc([]time.Time{sent, received}, time.Time.Compare).Add(w.latency)}
+			delay := w.latency + w.retransmissions(2*w.latency+chord.TickInterval)
+			segments <- segment{bytes.Clone(b[:n]), slices.MaxFunc([]time.Time{sent, received}, time.Time.Compare).Add(delay)}
 		}
 	}()
 	go func() {

@@ -7,9 +7,12 @@
 //   - A peer is its address, and its certificate names that host. So its places on the
 //     circle are not its own choice, but for the port.
 //   - A record is acknowledged only when it is in the journal.
+//   - Messages to a peer arrive once and in order, or it is reported down. That holds while its
+//     link changes between a direct one and one that a third peer forwards.
 //   - A new peer founds no ring because its bootstrap peers are down, unless told to.
 //
-// Failure modes: a peer without a heartbeat for a second is down. While the journal
+// Failure modes: a peer is down when neither this one nor one that could forward has had its
+// heartbeat for a second, or on a long path for some round trips. While the journal
 // fails, a Put that needs this peer fails, and lookups go on.
 //
 // No lock is held during a callback but IsUser, which must not block.
@@ -83,16 +86,15 @@ type Overlay struct {
 	refusal rate.Sometimes // bounds what strangers can log
 	gate    gate
 
-	mu       sync.Mutex
-	node     *chord.Node
-	joined   bool // Start has returned
-	lookups  map[uint64]func(chord.Result)
-	puts     map[uint64]func(error)
-	outbound map[chord.Peer]*outbound
-	inbound  map[chord.Peer]*inbound
-	outages  map[chord.Peer]outages
-	faults   map[chord.Fault]time.Time // when each was logged
-	super    chord.Peer                // as logged
+	mu      sync.Mutex
+	node    *chord.Node
+	joined  bool // Start has returned
+	lookups map[uint64]func(chord.Result)
+	puts    map[uint64]func(error)
+	links
+	outages map[chord.Peer]outages
+	faults  map[chord.Fault]time.Time // when each was logged
+	super   chord.Peer                // as logged
 }
 
 // Start returns when the peer is in a ring and has the records of its keys, or as an
@@ -112,7 +114,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 			Self: cfg.Self, VirtualNodes: virtualNodes, FirstSeq: rand.Uint64() >> 1, IsUser: cfg.IsUser, PromoteAbove: cfg.PromoteAbove,
 		}),
 		lookups: map[uint64]func(chord.Result){}, puts: map[uint64]func(error){},
-		outbound: map[chord.Peer]*outbound{}, inbound: map[chord.Peer]*inbound{},
+		links:   newLinks(),
 		outages: map[chord.Peer]outages{}, faults: map[chord.Fault]time.Time{},
 	}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
@@ -237,7 +239,7 @@ func (o *Overlay) tick() {
 		}
 		o.step(func(now time.Time) {
 			o.node.Tick(now)
-			o.tendLinks(now)
+			o.tendLinks(now, ticks)
 			o.reportPeers(now)
 			o.reportSuper()
 			if ticks%chord.RoundTicks == 0 && o.joined {

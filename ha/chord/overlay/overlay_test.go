@@ -276,6 +276,7 @@ func TestIdleConnectionsAndNonsenseDoNotKeepAPeerOut(t *testing.T) {
 			defer func() { _ = conn.Close() }()
 		}
 		w.start(w.hosts[2], string(ring[0].name))
+		time.Sleep(handshakeTimeout) // the idle connections use up what may be logged
 		for _, frame := range []string{"\xff\xff\xff\xff", "\x00\x00\x00\x02no"} {
 			time.Sleep(10 * time.Second)
 			conn := w.link(ring[1], ring[0], 0)

@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -61,10 +62,23 @@ func (o *Overlay) reportPeers(now time.Time) {
 	}
 }
 
-func (o *Overlay) reportFault(f chord.Fault, attrs ...any) {
+func (o *Overlay) reportFault(f chord.Fault, attrs ...any) { o.logOnce(slog.LevelWarn, f, attrs...) }
+
+func (o *Overlay) logOnce(level slog.Level, f chord.Fault, attrs ...any) {
 	if _, logged := o.faults[f]; !logged && len(o.faults) < maxReported {
 		o.faults[f] = time.Now()
-		o.cfg.Log.Warn(f.Cause, append([]any{"peer", f.Peer}, attrs...)...)
+		o.cfg.Log.Log(o.ctx, level, f.Cause, append([]any{"peer", f.Peer}, attrs...)...)
+	}
+}
+
+// reportRoute logs that a peer is forwarded to, and the end of that. l is to be its link.
+func (o *Overlay) reportRoute(s *session, l *link) {
+	switch forwarded := s.current != nil && s.current.via != ""; {
+	case l == nil:
+	case l.via != "" && !forwarded:
+		o.logOnce(slog.LevelInfo, chord.Fault{Peer: s.peer, Cause: "a peer of the ring is not reached directly, and another forwards to it"}, "via", l.via)
+	case l.via == "" && forwarded:
+		o.logOnce(slog.LevelInfo, chord.Fault{Peer: s.peer, Cause: "a peer of the ring is reached directly again"})
 	}
 }
 

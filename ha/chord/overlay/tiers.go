@@ -5,22 +5,34 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"bellwether/ha/chord"
 )
 
 // attachTimeout is how long a starting ordinary node waits for one super node.
-const attachTimeout = 2 * handshakeTimeout
+const attachTimeout = handshakeTimeout
 
-func (o *Overlay) awaitAttachment(ctx context.Context) error {
+func (o *Overlay) awaitAttachment(ctx context.Context, super chord.Peer) error {
 	since := time.Now()
 	return o.await(ctx, func(now time.Time) (bool, error) {
-		if o.node.Super() == "" && now.Sub(since) > attachTimeout {
+		switch {
+		case o.node.Super() != "" || now.Sub(since) <= attachTimeout:
+			return o.node.Super() != "", nil
+		case o.declined:
 			return true, errors.New("it accepts no ordinary nodes")
 		}
-		return o.node.Super() != "", nil
+		return true, o.silence(super)
 	})
+}
+
+// silence returns the error for a super node that has not let this peer in. o.mu is held.
+func (o *Overlay) silence(super chord.Peer) error {
+	if s := o.sessions[super]; s != nil && s.current != nil && s.current.oneWay && o.inbound[super] == nil {
+		return fmt.Errorf("%w to %s, which %s of version 0.1.0 has to", ErrNoWayBack, o.cfg.Self, super)
+	}
+	return errors.New("it stopped answering")
 }
 
 // Promote makes an ordinary node a super node, and returns when it serves its keys. Its
@@ -44,6 +56,9 @@ func (o *Overlay) Promote(ctx context.Context) error {
 
 // beginPromotion has the tier on disk before the ring counts on this peer.
 func (o *Overlay) beginPromotion(ctx context.Context) error {
+	if err := o.checkWayBack(ctx); err != nil {
+		return err
+	}
 	result := make(chan error, 1)
 	running := o.step(func(time.Time) {
 		switch {
@@ -73,6 +88,23 @@ func (o *Overlay) beginPromotion(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// checkWayBack fails at an ordinary node that none of a few super nodes can dial.
+func (o *Overlay) checkWayBack(ctx context.Context) (err error) {
+	var supers []chord.Peer
+	o.step(func(time.Time) {
+		if o.node.Ordinary() {
+			supers = o.node.Peers()
+		}
+	})
+	supers = slices.DeleteFunc(supers, func(p chord.Peer) bool { return !o.Direct(p) })
+	for _, p := range supers[:min(len(supers), maxTries)] {
+		if _, err = o.greet(ctx, string(p), true); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // promoteFor carries out an automatic promotion.
