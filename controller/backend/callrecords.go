@@ -2,10 +2,9 @@ package backend
 
 import (
 	"context"
-	"strings"
-	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/callreport"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
@@ -14,14 +13,9 @@ import (
 
 // CallRecords asks every node for a page and makes one of them.
 func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
-	ask := cdr.Query{Since: q.Since, Until: q.Until, User: q.User, CallID: q.CallID, Limit: q.Limit}
-	if q.After != "" {
-		at, id, ok := strings.Cut(q.After, " ")
-		end, err := time.Parse(time.RFC3339Nano, at)
-		if !ok || err != nil {
-			return api.CallRecordPage{}, api.Errorf(api.Invalid, "after is %q", q.After).Advise("give the next of the previous page")
-		}
-		ask.After = cdr.Cursor{End: end, ID: id}
+	ask, err := callreport.RecordQuery(q)
+	if err != nil {
+		return api.CallRecordPage{}, err
 	}
 	list := s.listCopiedRecords
 	if s.cfg.Controller.State().Schema() < state.CallRecordsVersion {
@@ -31,15 +25,7 @@ func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.C
 	if missing > 0 && answered == 0 {
 		return api.CallRecordPage{}, silent(missing)
 	}
-	out := api.CallRecordPage{Silent: missing}
-	for _, r := range records {
-		out.Records = append(out.Records, api.CallRecord(r))
-	}
-	if n := len(records); n > 0 && more {
-		last := records[n-1].Cursor()
-		out.Next = last.End.Format(time.RFC3339Nano) + " " + last.ID
-	}
-	return out, nil
+	return callreport.RecordPage(records, more, missing), nil
 }
 
 // CallRecordFiles returns the files of call records that the nodes have now.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/callreport"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/release"
 )
@@ -48,22 +49,12 @@ func (s *Backend) endCalls(ctx context.Context, o release.Order) (release.Result
 
 // hangUpError says why an order was not carried out in full.
 func hangUpError(st *state.State, o release.Order, r release.Result, failed []state.GroupID) error {
-	switch {
-	case o.CallID != "" && len(r.Ended) > 0:
-		return nil
-	case o.CallID != "" && len(r.Emergency) > 0:
-		return api.Errorf(api.Conflict, "%.64q is an emergency call", o.CallID).Advise("leave it to its parties").OrForce()
-	case len(failed) > 0:
+	silent := ""
+	if len(failed) > 0 {
 		g, _ := st.Group(failed[0])
-		return api.Errorf(api.Unavailable, "ended calls: %d; worker %s did not confirm, so others may go on", len(r.Ended), cmp.Or(g.Serving, g.Home)).
-			Advise("see in 'bellwether status' whether it is down or not upgraded, then try again")
-	case len(r.Kept) > 0:
-		return api.Errorf(api.Conflict, "ended calls: %d; calls that began before an upgrade, or have oversized identifiers, go on: %d, such as %.256q",
-			len(r.Ended), len(r.Kept), r.Kept[0]).Advise("end an outside call by its Call-ID, and any other at a phone")
-	case o.CallID != "":
-		return api.Errorf(api.NotFound, "there is no call %.64q", o.CallID).Advise("see 'bellwether call list'")
+		silent = "worker " + cmp.Or(g.Serving, g.Home)
 	}
-	return nil
+	return callreport.HangUpError(o, r, silent)
 }
 
 // endTrunkCalls runs before a trunk is removed, while its connection and credentials are still

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/callreport"
 	"bellwether/controller/backend/listing"
 	"bellwether/controller/state"
 )
@@ -20,9 +21,9 @@ func page(st *state.State, q listing.Query) (listing.Page, error) {
 	case err == nil:
 		return p, nil
 	case q.Before != "":
-		return p, noPlace("before", q.Before)
+		return p, callreport.NoPlace("before", q.Before)
 	}
-	return p, noPlace("after", q.After)
+	return p, callreport.NoPlace("after", q.After)
 }
 
 func (s *Backend) Subscribers(_ context.Context, q api.SubscriberQuery) (api.SubscriberPage, error) {

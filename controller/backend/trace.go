@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/callreport"
 	"bellwether/controller/consensus"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
@@ -46,19 +46,7 @@ func (s *Backend) Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error
 	if out.Silent > 0 && len(lists) == 0 {
 		return api.Trace{}, silent(out.Silent)
 	}
-	found, more := trace.Merge(q.Limit, lists...)
-	size := 0
-	for i := len(found) - 1; i >= 0; i-- { // the newest that fit into an answer
-		if size += len(found[i].Raw); size > rpc.MaxTrace {
-			found, more = found[i+1:], true
-			break
-		}
-	}
-	out.More = out.More || more
-	parties := parties{st, map[string]api.Party{}}
-	for i := range found {
-		out.Messages = append(out.Messages, parties.message(&found[i]))
-	}
+	found := callreport.Trace(&out, q.Limit, lists, parties{st, map[string]api.Party{}}.worker)
 	if len(found) > 0 {
 		out.Events = s.meanwhile(found[0].At, found[len(found)-1].At)
 		if q.CallID != "" {
@@ -102,29 +90,6 @@ func (p parties) worker(id string) api.Party {
 		}
 	}
 	p.known[id] = out
-	return out
-}
-
-func (p parties) message(m *trace.Message) api.TraceMessage {
-	out := api.TraceMessage{At: m.At.Round(time.Microsecond).UTC(), Node: m.Node, Transport: strings.ToLower(m.Transport.String()), Raw: string(m.Raw)}
-	if !utf8.Valid(m.Raw) {
-		out.Raw, out.Bytes = strings.ToValidUTF8(out.Raw, string(utf8.RuneError)), m.Raw
-	}
-	end := func(worker string, outside bool) api.Party {
-		switch {
-		case outside && m.Remote.IsValid():
-			return api.Party{Address: m.Remote.String()}
-		case outside, worker == "": // a group that nobody served just then
-			return api.Party{}
-		}
-		party := p.worker(worker)
-		if m.Local.IsValid() {
-			party.Address = m.Local.String()
-		}
-		return party
-	}
-	wire := m.Transport != 0
-	out.From, out.To = end(m.From, wire && m.From == ""), end(m.To, wire && m.To == "")
 	return out
 }
 

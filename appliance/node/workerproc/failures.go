@@ -1,13 +1,9 @@
 package workerproc
 
 import (
-	"cmp"
-	"time"
-
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/report/failure"
-	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
@@ -24,18 +20,9 @@ func (e *engine) answered(a transaction.Answer) {
 	if !failed && !failure.Refused(m.Method(), a.Status) {
 		return
 	}
-	from, _ := m.From() // a malformed header leaves its URI empty
-	to, _ := m.To()
-	cseq, _ := m.CSeq()
-	e.p.failures.Add(failure.Record{
-		Cursor: failure.Cursor{At: time.Now().UnixNano()},
-		CallID: m.CallID(), CSeq: cseq, Method: m.Method(), From: from.URI, To: to.URI,
-		Status: a.Status, Reason: cmp.Or(a.Reason, sipmsg.ReasonPhrase(a.Status)), Origin: a.Origin, Received: a.Received,
-		Previous: e.p.party(a.From), Next: e.p.party(a.Next), Trunk: a.Trunk,
-		Worker: failure.Party{Group: e.group.ID, Kind: e.group.Kind, Name: e.workerID},
-	})
+	e.p.failures.Add(failure.Of(a, failure.Party{Group: e.group.ID, Kind: e.group.Kind, Name: e.workerID}, e.p.party))
 	if failed && a.Origin != transaction.Overload { // an overloaded process has no time for it
-		e.p.retained.add(m.CallID())
+		e.p.retained.Add(m.CallID())
 	}
 	if failed && (e.group.Kind != state.PCSCF || a.From.Group == 0) {
 		e.failed.Add(1)

@@ -166,7 +166,7 @@ type Process struct {
 	trace       *trace.Log
 
 	failures failure.Log
-	retained *retained
+	retained *trace.Retained
 
 	telling sync.Mutex // held while groups are told, so that the newest word is the last
 
@@ -253,7 +253,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.services[replica.Service] = p.answerReplica
 	p.missed.p, p.services[replica.MissedService] = p, p.missed.answer
 	p.trace = trace.New(cfg.Trace.MemoryMB)
-	p.retained = newRetained(p.trace)
+	p.retained = trace.NewRetained(p.trace)
 	if o.Membership.Revision == 0 {
 		o.Membership = cfg.InitialMembership()
 	}

@@ -48,6 +48,6 @@ func (p *Process) traced(payload []byte) ([]byte, error) {
 		return nil, err
 	}
 	q.Bytes = min(q.Bytes, rpc.MaxTrace)
-	found, more := p.retained.find(q)
+	found, more := p.retained.Find(q)
 	return rpc.Encode(rpc.TraceReply{Node: p.cfg.Node.Name, Messages: found, More: more}), nil
 }

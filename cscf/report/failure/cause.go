@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
@@ -80,7 +81,7 @@ func (p Party) String() string {
 
 // KindName is the kind as the standards write it, such as "S-CSCF".
 func (p Party) KindName() string {
-	if strings.HasSuffix(string(p.Kind), "-cscf") {
+	if strings.HasSuffix(string(p.Kind), "-cscf") || p.Kind == state.PN {
 		return strings.ToUpper(string(p.Kind))
 	}
 	return string(p.Kind)
@@ -111,7 +112,7 @@ var calleeCauses = map[int]string{
 // localCause explains a response that a CSCF decided itself; "" if its phrase says as much.
 func localCause(r Record) string {
 	switch kind := r.Worker.Kind; {
-	case !slices.Contains([]state.Kind{state.PCSCF, state.ICSCF, state.SCSCF}, kind):
+	case !slices.Contains([]state.Kind{state.PCSCF, state.ICSCF, state.SCSCF, state.PN}, kind):
 	case r.Status == 380:
 		return "emergency calls are not served"
 	case r.Reason == dialplan.ReasonClass:
@@ -123,7 +124,7 @@ func localCause(r Record) string {
 	case kind == state.PCSCF && strings.Contains(r.Reason, "Trunk"):
 	case r.Status == 407:
 		return "challenged: not sent from the registered address"
-	case r.Status == 403 && r.Method == "REGISTER" && r.Reason == "Forbidden":
+	case r.Status == 403 && r.Method == "REGISTER" && r.Reason == "Forbidden", kind == state.PN && r.Reason == sipmsg.WrongCredentials:
 		return "wrong credentials or unknown subscriber"
 	case r.Status == 404, r.Status == 604:
 		return "unknown or barred callee"

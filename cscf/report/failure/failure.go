@@ -20,8 +20,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
@@ -74,6 +76,20 @@ type Record struct {
 	Trunk    string             `cbor:"14,keyasint,omitempty"` // that was tried last
 }
 
+// Of returns the record of a worker's response. party names its neighbours.
+func Of(a transaction.Answer, worker Party, party func(transaction.Peer) Party) Record {
+	m := a.Request
+	from, _ := m.From() // a malformed header leaves its URI empty
+	to, _ := m.To()
+	cseq, _ := m.CSeq()
+	return Record{
+		Cursor: Cursor{At: time.Now().UnixNano()},
+		CallID: m.CallID(), CSeq: cseq, Method: m.Method(), From: from.URI, To: to.URI,
+		Status: a.Status, Reason: cmp.Or(a.Reason, sipmsg.ReasonPhrase(a.Status)), Origin: a.Origin, Received: a.Received,
+		Previous: party(a.From), Next: party(a.Next), Trunk: a.Trunk, Worker: worker,
+	}
+}
+
 // Party is a worker or, with Group 0, an address outside the cluster.
 type Party struct {
 	Group state.GroupID `cbor:"1,keyasint,omitempty"`
@@ -90,8 +106,10 @@ type Cursor struct {
 // newestFirst orders cursors as records are listed.
 func newestFirst(a, b Cursor) int { return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(b.Seq, a.Seq)) }
 
-// Edge reports whether the record is a P-CSCF's response to a phone.
-func (r *Record) Edge() bool { return r.Worker.Kind == state.PCSCF && r.Previous.Group == 0 }
+// Edge reports whether the record is a P-CSCF's or a PN's response to a phone.
+func (r *Record) Edge() bool {
+	return (r.Worker.Kind == state.PCSCF || r.Worker.Kind == state.PN) && r.Previous.Group == 0
+}
 
 // Log holds the last records. The zero value is empty and safe for concurrent use.
 type Log struct {

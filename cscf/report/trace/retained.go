@@ -1,12 +1,10 @@
-package workerproc
+package trace
 
 import (
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"bellwether/cscf/report/trace"
 )
 
 // Limits of the messages that are retained of failed requests.
@@ -18,19 +16,20 @@ const (
 	retainBytes    = 256 << 10
 )
 
-// retained copies the messages of failed requests out of the trace, where successful calls
+// Retained copies the messages of failed requests out of the trace, where successful calls
 // soon overwrite them. It is safe for concurrent use.
-type retained struct {
-	from, log *trace.Log
+type Retained struct {
+	from, log *Log
 
 	mu    sync.Mutex
 	queue []string // Call-IDs; a timer runs while there are any
 }
 
-func newRetained(from *trace.Log) *retained { return &retained{from: from, log: trace.New(retainedMB)} }
+// NewRetained returns what retains messages of a log.
+func NewRetained(from *Log) *Retained { return &Retained{from: from, log: New(retainedMB)} }
 
-// add has a call copied soon, when its response and the ACK have been traced.
-func (r *retained) add(callID string) {
+// Add has a call copied soon, when its response and the ACK have been traced.
+func (r *Retained) Add(callID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if callID == "" || len(r.queue) >= retainQueue || slices.Contains(r.queue, callID) {
@@ -41,9 +40,9 @@ func (r *retained) add(callID string) {
 	}
 }
 
-func (r *retained) copyNext() {
+func (r *Retained) copyNext() {
 	r.mu.Lock()
-	q := trace.Query{CallID: r.queue[0], Limit: retainMessages, Bytes: retainBytes}
+	q := Query{CallID: r.queue[0], Limit: retainMessages, Bytes: retainBytes}
 	if r.queue = slices.Delete(r.queue, 0, 1); len(r.queue) > 0 {
 		time.AfterFunc(retainInterval, r.copyNext)
 	}
@@ -60,17 +59,17 @@ func (r *retained) copyNext() {
 	}
 }
 
-func byTime(a, b trace.Message) int { return a.At.Compare(b.At) }
+func byTime(a, b Message) int { return a.At.Compare(b.At) }
 
-// find is trace.Log.Find on the trace, with the retained messages that it has lost.
-func (r *retained) find(q trace.Query) (found []trace.Message, more bool) {
+// Find is Log.Find on the trace, with the retained messages that it has lost.
+func (r *Retained) Find(q Query) (found []Message, more bool) {
 	if found, more = r.from.Find(q); more {
 		return found, true
 	}
 	older, more := r.log.Find(q)
 	if len(found) > 0 {
 		oldest := slices.MinFunc(found, byTime).At
-		older = slices.DeleteFunc(older, func(m trace.Message) bool { return !m.At.Before(oldest) })
+		older = slices.DeleteFunc(older, func(m Message) bool { return !m.At.Before(oldest) })
 	}
 	found = append(older, found...)
 	size := 0
