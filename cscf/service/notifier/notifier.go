@@ -55,6 +55,9 @@ type Config struct {
 	Shared         Shared        // if not nil, in place of Store
 	// Moved, if not nil, reports whether a subscription belongs at another host by now.
 	Moved func(Offer) bool
+	// Groups, if not nil, lists the groups to poll, in place of the S-CSCF groups of State.
+	Groups       func() []state.GroupID
+	QueryTimeout time.Duration // 0: a second
 }
 
 // Users is what a group knows of users. Its methods are safe for concurrent use.
@@ -147,6 +150,13 @@ func (n *Notifier) Stop() {
 	if n.stopTick != nil {
 		n.stopTick()
 	}
+}
+
+// Subscriptions counts the subscriptions.
+func (n *Notifier) Subscriptions() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.subscriptions)
 }
 
 func (n *Notifier) tick() {

@@ -2,6 +2,7 @@ package notifier
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"bellwether/controller/state"
@@ -37,14 +38,14 @@ func (n *Notifier) pollAll() {
 		clear(n.pollers)
 		return
 	}
-	st := n.cfg.State()
-	for g := range st.Groups() {
-		if g.Kind == state.SCSCF && n.pollers[g.ID] == nil {
-			n.pollers[g.ID] = &poller{group: g.ID, pending: map[Topic]bool{}}
+	groups := n.groups()
+	for _, g := range groups {
+		if n.pollers[g] == nil {
+			n.pollers[g] = &poller{group: g, pending: map[Topic]bool{}}
 		}
 	}
 	for g, p := range n.pollers {
-		if _, ok := st.Group(g); ok {
+		if slices.Contains(groups, g) {
 			p.scan = true
 			n.poll(p)
 			continue
@@ -55,6 +56,18 @@ func (n *Notifier) pollAll() {
 			n.notifyAll(res)
 		}
 	}
+}
+
+func (n *Notifier) groups() (groups []state.GroupID) {
+	if n.cfg.Groups != nil {
+		return n.cfg.Groups()
+	}
+	for g := range n.cfg.State().Groups() {
+		if g.Kind == state.SCSCF {
+			groups = append(groups, g.ID)
+		}
+	}
+	return groups
 }
 
 // announce tells all groups that a topic is watched, or no longer. mu is held.

@@ -1,6 +1,7 @@
 package notifier
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -43,7 +44,7 @@ func (n *Notifier) query(g state.GroupID, q request) (r reply, err error) {
 	if g == n.cfg.Group {
 		raw, err = n.Respond(raw)
 	} else {
-		ctx, cancel := context.WithTimeout(n.ctx, queryTimeout)
+		ctx, cancel := context.WithTimeout(n.ctx, cmp.Or(n.cfg.QueryTimeout, queryTimeout))
 		defer cancel()
 		raw, err = n.cfg.Query(ctx, g, raw)
 	}

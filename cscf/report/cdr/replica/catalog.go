@@ -21,7 +21,7 @@ type Catalog struct {
 	Answered []string // nodes
 	Missing  []string // nodes that did not answer, and may have records that no other has
 
-	state   *state.State
+	state   Nodes
 	current bool
 	call    Call
 	nodes   []string
@@ -31,20 +31,16 @@ type Catalog struct {
 // NewCatalog asks every node for its files. current says that st is up to date, which a node
 // without a leader cannot know: then each node that does not answer is missing.
 func NewCatalog(ctx context.Context, st *state.State, current bool, call Call) *Catalog {
-	return newCatalog(ctx, st, current, call, Request{Op: opFiles})
+	return NewCatalogOf(ctx, clusterNodes{st}, current, call)
 }
 
-func newCatalog(ctx context.Context, st *state.State, current bool, call Call, request Request) *Catalog {
-	c := &Catalog{state: st, current: current, call: call}
-	hasWorker := map[string]bool{}
-	for w := range st.Workers() {
-		hasWorker[w.Node] = true
-	}
-	for n := range st.Nodes() {
-		if _, published := st.CallRecordStatus(n.Name); published || hasWorker[n.Name] { // else it may have no worker process
-			c.nodes = append(c.nodes, n.Name)
-		}
-	}
+// NewCatalogOf is NewCatalog for any nodes.
+func NewCatalogOf(ctx context.Context, nodes Nodes, current bool, call Call) *Catalog {
+	return newCatalog(ctx, nodes, current, call, Request{Op: opFiles})
+}
+
+func newCatalog(ctx context.Context, st Nodes, current bool, call Call, request Request) *Catalog {
+	c := &Catalog{state: st, current: current, call: call, nodes: st.Names()}
 	c.replies = call.each(ctx, callTimeout, c.nodes, func(string) Request { return request })
 	c.merge()
 	return c

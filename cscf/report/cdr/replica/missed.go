@@ -39,7 +39,7 @@ func (s *Store) MissedBytes(day time.Time) int64 {
 
 // NewMissedCatalog is NewCatalog of only the files of missed web calls.
 func NewMissedCatalog(ctx context.Context, st *state.State, current bool, call Call) *Catalog {
-	return newCatalog(ctx, st, current, call, Request{Op: opFiles, Missed: true})
+	return newCatalog(ctx, clusterNodes{st}, current, call, Request{Op: opFiles, Missed: true})
 }
 
 // Extends reports whether f, one of Files, is known to begin with all that it had earlier.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,12 @@ type Config struct {
 	Propose  func(context.Context, state.Command) (state.Result, error)
 	DiskLow  func() bool             // then the node takes no copies
 	Tick     func() <-chan time.Time // fires once, within a second
+
+	// Nodes, if not nil, and Publish are in place of State and Propose.
+	Nodes   func() Nodes
+	Publish func(ctx context.Context, node string, status state.CallRecordStatus) error
+	// SurveyEvery is how often the lists of files are exchanged with all nodes; 0: each minute.
+	SurveyEvery time.Duration
 }
 
 // Replicator copies the files of one node to others, and takes theirs.
@@ -59,10 +66,16 @@ type Replicator struct {
 	unreadable bool      // files may be incomplete
 	emptied    bool      // the node started without its copies, and statuses may still name it
 	logged     map[string]bool
+
+	handingOver chan<- bool // is told whether all is copied, when no more can be
 }
 
 // New returns a Replicator that answers requests. Run makes it copy.
 func New(cfg Config) *Replicator {
+	if cfg.Nodes == nil {
+		cfg.inCluster()
+	}
+	cfg.SurveyEvery = cmp.Or(cfg.SurveyEvery, surveyEvery)
 	_, err := os.Stat(cfg.Store.copies)
 	return &Replicator{
 		Config: cfg, wake: make(chan struct{}, 1), emptied: errors.Is(err, fs.ErrNotExist), logged: map[string]bool{},
@@ -108,7 +121,7 @@ func (r *Replicator) Run(ctx context.Context) {
 			event()
 		}
 		var again <-chan time.Time
-		if r.step(ctx, r.State()) {
+		if r.step(ctx, r.Nodes()) {
 			again = time.After(chunkPause)
 		}
 		select {
@@ -123,14 +136,18 @@ func (r *Replicator) Run(ctx context.Context) {
 }
 
 // step copies at most one chunk, and reports whether another can follow at once.
-func (r *Replicator) step(ctx context.Context, st *state.State) (more bool) {
-	self, registered := st.Node(r.Store.node)
-	if !registered || self.Witness() || st.Schema() < state.CallRecordsVersion {
+func (r *Replicator) step(ctx context.Context, st Nodes) (more bool) {
+	self := r.Store.node
+	if !st.Replicates(self) {
 		r.release()
 		return false
 	}
 	r.survey(ctx, st)
-	published, ok := st.CallRecordStatus(self.Name)
+	published, ok := st.CallRecordStatus(self)
+	if r.handingOver != nil {
+		published.Holders = nil
+		r.forgetDown()
+	}
 	f, holders := r.next(published.Holders, time.Now())
 	if node := r.target(f); f.Size > 0 && node != "" {
 		if err := r.send(ctx, node, f); err != nil && ctx.Err() == nil {
@@ -144,8 +161,12 @@ func (r *Replicator) step(ctx context.Context, st *state.State) (more bool) {
 	if copied {
 		clear(r.logged)
 	}
+	if r.handingOver != nil && !more {
+		r.handingOver <- copied
+		r.handingOver = nil
+	}
 	if lacked := since(&r.lacking, !copied); copied || !ok || lacked >= singleAfter || !r.urgent(f) {
-		r.publish(ctx, st, self.Name, state.CallRecordStatus{KeepDays: r.KeepDays, Copied: copied, Holders: holders})
+		r.publish(ctx, st, self, state.CallRecordStatus{KeepDays: r.KeepDays, Copied: copied, Holders: holders})
 	}
 	r.retract(ctx, st)
 	waits := r.urgent(f) || r.unreadable
@@ -185,10 +206,10 @@ func (r *Replicator) warn(err error) {
 func (r *Replicator) surveySoon() { r.surveyed = time.Time{} }
 
 // survey exchanges the list of files with the nodes for which that is due.
-func (r *Replicator) survey(ctx context.Context, st *state.State) {
+func (r *Replicator) survey(ctx context.Context, st Nodes) {
 	order, now := st.CallRecordPeers(r.Store.node), time.Now()
 	age := now.Sub(r.surveyed)
-	all := age >= surveyEvery || r.unreadable && age >= retryEvery || !slices.Equal(order, r.order)
+	all := age >= r.SurveyEvery || r.unreadable && age >= retryEvery || !slices.Equal(order, r.order)
 	if all {
 		r.order, r.surveyed = order, now
 		maps.DeleteFunc(r.peers, func(node string, _ *peer) bool { return !slices.Contains(order, node) })
@@ -217,15 +238,15 @@ func (r *Replicator) survey(ctx context.Context, st *state.State) {
 }
 
 // rescan reads the folders, and deletes the copies that no node's retention covers any more.
-func (r *Replicator) rescan(st *state.State, now time.Time) {
+func (r *Replicator) rescan(st Nodes, now time.Time) {
 	files, err := r.Store.scan(false)
 	if r.unreadable = err != nil; err != nil {
 		r.warn(err)
 		return
 	}
 	days := r.KeepDays
-	for n := range st.Nodes() {
-		if status, _ := st.CallRecordStatus(n.Name); n.Name != r.Store.node {
+	for _, node := range st.Names() {
+		if status, _ := st.CallRecordStatus(node); node != r.Store.node {
 			days = max(days, status.KeepDays)
 		}
 	}
@@ -252,7 +273,7 @@ func (r *Replicator) send(ctx context.Context, node string, f File) error {
 	offset := min(theirs[f.Name].Size, f.Size)
 	data, sum, err := r.Store.read(f, offset, min(chunkSize, f.Size-offset))
 	if err != nil {
-		r.surveyed = time.Now().Add(retryEvery - surveyEvery) // the file may be gone
+		r.surveyed = time.Now().Add(retryEvery - r.SurveyEvery) // the file may be gone
 		return err
 	}
 	reply, err := r.Call.within(ctx, callTimeout, node, Request{Op: opAppend, From: r.Store.node, File: File{Name: f.Name, Size: offset, Sum: sum}, Data: data})
@@ -272,16 +293,15 @@ func (r *Replicator) send(ctx context.Context, node string, f File) error {
 }
 
 // publish proposes a status that the state lacks, in the background: copying needs no quorum.
-func (r *Replicator) publish(ctx context.Context, st *state.State, node string, status state.CallRecordStatus) {
-	set := status.Set(node)
-	if have, _ := st.Setting(set.Name); have == set.Value || !st.Membership().Admits(node) || r.proposing.Swap(true) {
+func (r *Replicator) publish(ctx context.Context, st Nodes, node string, status state.CallRecordStatus) {
+	if have, ok := st.CallRecordStatus(node); ok && have.Set(node).Value == status.Set(node).Value || !st.Admits(node) || r.proposing.Swap(true) {
 		return
 	}
 	r.proposals.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		pause := 100 * time.Millisecond // the copy of the state follows
-		if _, err := r.Propose(ctx, state.Command{Set: set}); err != nil {
+		if err := r.Publish(ctx, node, status); err != nil {
 			pause = retryEvery
 		}
 		select {
@@ -294,7 +314,7 @@ func (r *Replicator) publish(ctx context.Context, st *state.State, node string, 
 }
 
 // retract corrects the status of nodes that are down and count on copies that this node has lost.
-func (r *Replicator) retract(ctx context.Context, st *state.State) {
+func (r *Replicator) retract(ctx context.Context, st Nodes) {
 	if !r.emptied {
 		return
 	}
