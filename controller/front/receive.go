@@ -14,6 +14,7 @@ import (
 	"bellwether/controller/front/dispatch"
 	"bellwether/controller/front/fastpath"
 	"bellwether/controller/front/guard"
+	"bellwether/controller/front/stun"
 	"bellwether/controller/link"
 	"bellwether/controller/machine/wire"
 	"bellwether/controller/state"
@@ -132,7 +133,7 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 	}
 	if keepAlive(raw) {
 		r.count.keepAlives.Add(1)
-		if resp := stunAnswer(raw, remote); resp != nil && r.limit.allow(remote.Addr(), r.now) {
+		if resp := stun.Answer(raw, remote); resp != nil && r.limit.allow(remote.Addr(), r.now) {
 			r.send(r.socket, resp, remote)
 		}
 		return
@@ -240,7 +241,7 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 // §3.5.1 has them for streams; phones send them over UDP, too), or of STUN
 // (§3.5.2), which phones use to keep NATs open.
 func keepAlive(raw []byte) bool {
-	if stun(raw) {
+	if stun.Is(raw) {
 		return true
 	}
 	for _, b := range raw {

@@ -55,12 +55,17 @@ type Edge struct {
 	ID    uint64
 	Trunk string // its name. SDES ends at the relay, and there is no quota of ports
 	Flow  sipmsg.Flow
+	// Transit says that both sides lead to other proxies, which cannot reach each other. The
+	// access side is the caller's, and Flow has the address of its proxy.
+	Transit bool
 
 	// Only an initial INVITE needs these.
 	User   string // whose quota of ports is charged
 	Policy string // "always", "nat" or "never"; "": state.MediaRelaySetting
 	NAT    bool   // a NAT was seen before, as at registration
 	SDES   bool   // offer RTP/SAVP
+
+	CoreNAT netip.Addr // of a NAT in front of the core side's peer, if there is one
 
 	RequireSDES bool // with SDES: refuse every stream without it, except in an emergency call
 
@@ -118,7 +123,9 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	_, method := m.CSeq()
 	switch method {
 	case "BYE", "INVITE":
-		m.RemoveNamed(QualityHeader)
+		if !e.Transit {
+			m.RemoveNamed(QualityHeader)
+		}
 	case "ACK", "PRACK", "UPDATE":
 	default:
 		return 0
@@ -131,7 +138,7 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g, tag := a.find(m, from, e)
-	if from == access && (wanted || g != nil && method == "INVITE" && m.Status()/100 == 2) {
+	if from == access && !e.Transit && (wanted || g != nil && method == "INVITE" && m.Status()/100 == 2) {
 		m.AddNamed(QualityHeader, relayed)
 	}
 	switch {
@@ -187,12 +194,7 @@ func (a *ALG) find(m *sipmsg.Message, from Direction, e Edge) (found *leg, calle
 	if len(legs) == 0 {
 		return nil, ""
 	}
-	client := from
-	if !m.IsRequest() {
-		client = from.other()
-	}
-	var tags [2]string
-	tags[client], tags[client.other()] = m.FromTag(), m.ToTag()
+	tags := tagsOf(m, from)
 	for _, g := range legs {
 		tag := tags[g.Caller.other()]
 		switch {
@@ -209,6 +211,16 @@ func (a *ALG) find(m *sipmsg.Message, from Direction, e Edge) (found *leg, calle
 		}
 	}
 	return found, calleeTag
+}
+
+// tagsOf returns the tag of each side.
+func tagsOf(m *sipmsg.Message, from Direction) (tags [2]string) {
+	client := from
+	if !m.IsRequest() {
+		client = from.other()
+	}
+	tags[client], tags[client.other()] = m.FromTag(), m.ToTag()
+	return tags
 }
 
 // begin makes the session of an initial INVITE.
@@ -251,7 +263,7 @@ func (a *ALG) bye(g *leg, tag string, m *sipmsg.Message, from Direction) {
 	if d == nil {
 		return
 	}
-	if from == access && g.Active == tag && g.report.ID != "" {
+	if from == access && !g.Transit && g.Active == tag && g.report.ID != "" {
 		m.AddNamed(QualityHeader, formatQuality(g.report))
 	}
 	if !d.Confirmed || d.Closed {

@@ -40,6 +40,8 @@ type leg struct {
 	Public netip.Addr `json:",omitzero"` // of the access side
 
 	CorePublic netip.Addr `json:",omitzero"`
+	CoreNAT    netip.Addr `json:",omitzero"`
+	Transit    bool       `json:",omitempty"`
 
 	Secret      []byte // all keys are derived from it
 	Terminates  bool   `json:",omitempty"` // encryption ends at the relay
@@ -98,6 +100,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		Secret: []byte(rand.Text() + rand.Text()), Profile: profile{Proto: protoRTP}, Dialogs: []*dialog{{}},
 	}
 	g.Gateway, g.RequireSDES = a.gateway, e.RequireSDES && !e.Emergency
+	g.Transit, g.CoreNAT = e.Transit, e.CoreNAT
 	g.Ports.Low, g.Ports.High = st.MediaPorts()
 	remotes := [2]netip.Addr{access: peer}
 	if from == core {
@@ -107,6 +110,9 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		g.Local[side] = a.cfg.Site.Local(remote)
 	}
 	g.Public, g.CorePublic = a.cfg.Site.Public(access, g.Local[access], peer), a.cfg.Site.Public(core, g.Local[core], peer)
+	if e.Transit {
+		return g
+	}
 	srtp := srtpSetting(st)
 	g.Terminates = e.webRTC() || e.SDES || e.Trunk != "" || srtp != state.SRTPEndToEnd
 	switch {
@@ -182,7 +188,7 @@ func (g *leg) session(st *state.State) session.Session {
 func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool) session.Side {
 	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version}
 	s.Splice = g.Trunk != "" && m.Mode == terminated // a transfer changes the phone, and direct media the trunk's source
-	if s.Public = g.CorePublic; side == access {
+	if s.Public, s.Signalling = g.CorePublic, g.CoreNAT; side == access {
 		s.Public, s.Signalling = g.Public, g.Peer.Addr().Unmap()
 	}
 	if g.isWebRTC(side) {

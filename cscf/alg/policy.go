@@ -57,7 +57,7 @@ func srtpSetting(st *state.State) string {
 func (e Edge) webRTC() bool { return e.Flow.Transport == sipmsg.WS || e.Flow.Transport == sipmsg.WSS }
 
 func (e Edge) behindNAT(m *sipmsg.Message, from Direction) bool {
-	if e.NAT || from == core {
+	if e.NAT || from == core || e.Transit {
 		return e.NAT
 	}
 	via, _ := m.TopVia()
@@ -74,6 +74,8 @@ func (g *leg) destination(st *state.State, side Direction, m media, at netip.Add
 		return netip.AddrPort{}
 	}
 	switch inner := st.LocalAddr(addr); {
+	case side == core && g.CoreNAT.IsValid() && state.IsPrivate(addr):
+		addr = g.CoreNAT
 	case side == core:
 		addr = st.LocalAddr(rtpstream.Remote(at, m.Source).Addr())
 	case m.Hairpin && addr == m.RTP.Addr() && at.Port()-m.RTP.Port() <= 1:

@@ -84,7 +84,7 @@ func (c *CSCF) challenge(r *transaction.Request, a hss.MultimediaAuthAnswer, sta
 		for _, v := range c.digest.ChallengesFor(source(r.From.Flow), a.Realm, offered, stale, time.Now()) {
 			resp.Add(sipmsg.ProxyAuthenticate, v)
 		}
-		endWithMD5(resp, sipmsg.ProxyAuthenticate, r.From.Flow)
+		digest.EndWithMD5(resp, sipmsg.ProxyAuthenticate, r.From.Flow)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -82,7 +83,7 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 	defer c.registering.remove(t.Any.(*registration).id)
 	cleanTowardsPhone(m)
 	withoutKeys(m)
-	endWithMD5(m, sipmsg.WWWAuthenticate, r.From.Flow)
+	digest.EndWithMD5(m, sipmsg.WWWAuthenticate, r.From.Flow)
 	if m.Status() != 200 {
 		return transaction.Pass
 	}

@@ -23,11 +23,20 @@ const (
 // conn is a phone's connection.
 type conn struct {
 	tcp    net.Conn
+	framed bool          // by WebSocket
 	unsent chan []byte   // capacity maxUnsent
 	place  *list.Element // among the strangers, or last there
 }
 
+// enqueue queues a message. sockets.mu is held.
 func (c *conn) enqueue(raw []byte) bool {
+	if c.framed {
+		raw = webSocketFrame(raw)
+	}
+	return c.enqueueBytes(raw)
+}
+
+func (c *conn) enqueueBytes(raw []byte) bool {
 	select {
 	case c.unsent <- raw:
 		return true
@@ -55,7 +64,7 @@ func (s *sockets) accept(t sipmsg.Transport, l net.Listener) {
 			continue
 		}
 		f := sipmsg.Flow{Transport: t, Remote: unmapped(tcp.RemoteAddr().(*net.TCPAddr).AddrPort()), Conn: rand.Uint64() | 1}
-		c := &conn{tcp: tcp, unsent: make(chan []byte, maxUnsent)}
+		c := &conn{tcp: tcp, framed: t.WebSocket(), unsent: make(chan []byte, maxUnsent)}
 		s.mu.Lock()
 		if s.conns == nil || s.bySource[f.Remote.Addr()] == maxPerSource || !s.pn.guard.Connect(f.Remote.Addr(), time.Now()).Passes() {
 			_ = tcp.Close()
@@ -71,7 +80,7 @@ func (s *sockets) accept(t sipmsg.Transport, l net.Listener) {
 
 func (s *sockets) serveConn(f sipmsg.Flow, c *conn) {
 	stream := c.tcp
-	if f.Transport == sipmsg.TLS {
+	if f.Transport.Secure() {
 		stream = tls.Server(c.tcp, s.pn.cfg.TLS)
 	}
 	s.wg.Go(func() {
@@ -83,7 +92,11 @@ func (s *sockets) serveConn(f sipmsg.Flow, c *conn) {
 		}
 		_ = c.tcp.Close()
 	})
-	s.readStream(f, stream)
+	if c.framed {
+		s.readWebSocket(f, c, stream)
+	} else {
+		s.readStream(f, stream)
+	}
 	s.mu.Lock()
 	delete(s.conns, f.Conn)
 	delete(s.flows, f)

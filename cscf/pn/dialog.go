@@ -74,7 +74,7 @@ func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
 func (p *PN) latestFlow(m *sipmsg.Message, a account, recorded flowToken) flowToken {
 	for _, c := range a.contacts {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])
-		asSecure := flow.Transport == sipmsg.TLS || recorded.Transport != sipmsg.TLS
+		asSecure := flow.Transport.Secure() || !recorded.Transport.Secure()
 		if registration.SameURI(c.Target(), m.RequestURI()) && flow.Expires >= recorded.Expires && asSecure {
 			return flow
 		}

@@ -61,14 +61,18 @@ func (u user) Request(r *transaction.Request) {
 		}
 	}
 	now := time.Now()
+	j := &job{r: r, start: now}
+	if !u.mediaFrom(j, m, r.From) {
+		return
+	}
 	if m.Method() == "BYE" && u.calls != nil && u.followsDialog(m) {
 		u.calls.bye(m, now)
 	}
-	u.route(&job{r: r, start: now}, m)
+	u.route(j, m)
 }
 
 func (u user) Ack(_ *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
-	if m.ToTag() != "" && (from.Group != 0 || u.admit(m, from.Flow)) {
+	if m.ToTag() != "" && (from.Group != 0 || u.admit(m, from.Flow)) && u.mediaFrom(&job{}, m, from) {
 		u.route(&job{}, m)
 	}
 }
@@ -108,10 +112,11 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	case m.ToTag() != "" && len(tokens) == 2 && tokens[0] != tokens[1]: // the sender's own, and that of the other phone
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
+		followHub(m, tokens)
 		if m.Method() == "NOTIFY" { // which may form the dialog (RFC 6665 §4.3)
 			m.Set(sipmsg.RecordRoute, p.recordRoute(scope, p.tokenOf(m, f), secure))
 		}
-	case secure && f.Transport != sipmsg.TLS:
+	case secure && !f.Transport.Secure():
 		return false
 	case m.Method() == "REGISTER":
 		m.Add(sipmsg.Path, p.entry(pathScope, p.tokenOf(m, f), false))
@@ -139,7 +144,10 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	} else if !p.sockets.has(flow) {
 		return transaction.Peer{}, false
 	}
-	p.sdpTo(m, flow)
+	if hub, ok := p.detour(m, t); ok {
+		return hub, true
+	}
+	hub := passedHub(m)
 	// A phone that challenges its caller must not get an answer that the ring would take.
 	for _, h := range []sipmsg.Header{sipmsg.Route, sipmsg.Authorization, sipmsg.ProxyAuthorization} {
 		m.Remove(h)
@@ -148,7 +156,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 		m.Remove(sipmsg.RecordRoute) // the dialog has its route set, or needs no PN
 	} else {
 		t.PN = p.self
-		m.Push(sipmsg.RecordRoute, p.recordRoute(scopeOf(m), t, m.Secure()))
+		m.Push(sipmsg.RecordRoute, withHub(p.recordRoute(scopeOf(m), t, m.Secure()), hub))
 	}
 	return transaction.Peer{Flow: flow}, true
 }

@@ -3,7 +3,7 @@
 //
 // It opens its own SIP sockets and needs no controller. It runs a media server for
 // voicemail and attendants, and beside a cluster it keeps call records. It keeps no
-// dialogs of calls, relays no media, and reaches nobody outside its domain.
+// dialogs of calls, and reaches nobody outside its domain.
 //
 // Invariants:
 //   - findResponsiblePN is all that the SIP layer knows of the ring's shape.
@@ -68,6 +68,8 @@ type Config struct {
 	// Stored, if not nil, returns the size of Ring.Store in bytes.
 	Stored   func() int64
 	AudioDir string
+	// WSPort and WSSPort are for SIP over WebSocket; 0: none. WSSPort needs TLS.
+	WSPort, WSSPort uint16
 	// Upgraded, if not nil, is called before the first audio file is written.
 	Upgraded func()
 	// Calls, if not nil, says that the ring is beside a cluster. It has been opened.
@@ -114,6 +116,7 @@ type PN struct {
 	st    atomic.Pointer[state.State] // see state
 	alg   *alg.ALG
 	relay *relay.Gateway
+	lan   *lan
 
 	notifier *notifier.Notifier
 	edge     *edgeNotifier
@@ -173,8 +176,10 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		})
 	}
 	p.layer = transaction.New(transaction.Config{
-		SentBy: func(to transaction.Peer) string { return to.Flow.Transport.At(p.public).String() },
-		Token:  rand.Text()[:8], Secret: []byte(rand.Text()), Max: maxTransactions,
+		SentBy: func(to transaction.Peer) string {
+			return p.addressFor(to.Flow.Transport, to.Flow.Remote.Addr()).String()
+		},
+		Token: rand.Text()[:8], Secret: []byte(rand.Text()), Max: maxTransactions,
 		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -314,6 +319,8 @@ func (e env) Post(fn func())                                 { e.post(fn) }
 
 func (e env) Send(to transaction.Peer, raw []byte) {
 	switch {
+	case to.Group != 0 && e.peers[to.Group-1] == e.self: // as its own hub
+		e.post(func() { e.fromRing(e.self, append([]byte{sipPayload}, raw...)) })
 	case to.Group != 0:
 		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
 	case isMedia(to.Flow):

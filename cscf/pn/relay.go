@@ -50,6 +50,7 @@ func (p *PN) loadRelay() error {
 		return err
 	}
 	p.st.Store(st)
+	p.lan = newLAN(p.cfg)
 	p.alg = alg.New(alg.Config{Group: relayGroup, State: p.state, Store: p.cfg.Ring.Store, Log: p.cfg.Log, Site: relaySite{p}})
 	p.cfg.Ring.Store.Range(relayGroup, func(r ha.Record) bool {
 		p.alg.Load(r)
@@ -107,7 +108,11 @@ type relaySite struct{ *PN }
 func (relaySite) Holder() string                { return nodeName }
 func (relaySite) Share() (rank, of int)         { return 0, 1 }
 func (s relaySite) Local(netip.Addr) netip.Addr { return s.cfg.SIP.Addr().Unmap() }
-func (s relaySite) Isolates(netip.Addr) bool    { return s.public != s.cfg.SIP }
+
+// Isolates holds behind a NAT, and for a private network of a PN that other PNs reach at a public address.
+func (s relaySite) Isolates(peer netip.Addr) bool {
+	return s.public != s.cfg.SIP || s.masqueraded() || state.IsPrivate(peer) && !state.IsPrivate(s.public.Addr())
+}
 
 // Free tries the port, since all PNs at one address have the same range.
 func (s relaySite) Free(port uint16) bool {
@@ -119,7 +124,7 @@ func (s relaySite) Free(port uint16) bool {
 }
 
 func (s relaySite) Public(side alg.Direction, _, peer netip.Addr) netip.Addr {
-	if side == alg.FromAccess && state.IsPrivate(peer) {
+	if side == alg.FromAccess && s.lan.has(peer) {
 		return netip.Addr{}
 	}
 	return s.cfg.Public

@@ -41,6 +41,7 @@ type job struct {
 	tries  int
 	call   *service.Call // nil: no service applies
 	caller string        // whom this PN has authenticated, or a response has named
+	media  jobMedia
 }
 
 func (p *PN) refuse(j *job, status int) {
@@ -69,6 +70,9 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	}
 	if j.tries < maxReferTries && p.overtakesRefer(m) {
 		p.retry(j, m)
+		return
+	}
+	if p.transit(j, m) {
 		return
 	}
 	route, _ := m.TopRoute()
@@ -185,7 +189,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])
 		uri, _ := sipmsg.ParseURI(c.Target())
 		switch {
-		case m.Secure() && flow.Transport != sipmsg.TLS:
+		case m.Secure() && !flow.Transport.Secure():
 			continue
 		case m.Secure():
 			uri.Scheme = "sips"
@@ -228,7 +232,7 @@ func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Tar
 			if !ok {
 				continue
 			}
-			if targets = append(targets, transaction.Target{Message: next, To: to}); h.flow.PN != p.self && to.Group == 0 && m.Method() != "ACK" {
+			if targets = append(targets, transaction.Target{Message: next, To: to, Any: h.flow}); h.flow.PN != p.self && to.Group == 0 && m.Method() != "ACK" {
 				p.after(directTimeout, func() {
 					if p.layer.Unanswered(next) {
 						p.layer.Unreachable(to)
@@ -245,6 +249,9 @@ func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Tar
 
 // forward sends a request on, and routes m anew if that fails for a PN that is down.
 func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
+	if groups = p.mediaTargets(j, groups); len(groups) == 0 {
+		return
+	}
 	if j.r == nil {
 		p.layer.Relay(groups[0][0].Message, groups[0][0].To)
 		return
@@ -257,9 +264,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 			gone = gone || status == 503 && t.To.Group == 0
 		},
 		Response: func(_ *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
-			if t != nil && t.To.Group == 0 {
-				p.sdpFrom(resp, t.To.Flow)
-			}
+			p.mediaOfResponse(j, t, resp)
 			if down && resp.Status() == 500 {
 				p.retry(j, m)
 				return transaction.Drop
@@ -285,10 +290,8 @@ func (p *PN) response(j *job, t *transaction.Target, resp *sipmsg.Message) trans
 
 // pass lets a response go upstream.
 func (p *PN) pass(j *job, resp *sipmsg.Message) transaction.Verdict {
-	if j.r.From.Group == 0 {
-		p.sdpTo(resp, j.r.From.Flow)
-	}
 	p.observe(j.r, resp)
 	p.account(j, resp)
+	p.mediaUpstream(j, resp)
 	return transaction.Pass
 }

@@ -16,7 +16,8 @@ type serviceProxy struct {
 func (s serviceProxy) Route(m *sipmsg.Message) (transaction.Target, bool) {
 	sender, _ := s.pn.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
 	to, ok := s.pn.deliver(m, flowToken{PN: sender.PN, Transport: sipmsg.UDP})
-	return transaction.Target{Message: m, To: to}, ok
+	t := transaction.Target{Message: m, To: to}
+	return t, ok && s.pn.mediaTarget(s.job, t) == 0
 }
 
 func (s serviceProxy) Pass(_ *transaction.Target, m *sipmsg.Message) transaction.Verdict {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"bellwether/controller/front/guard"
+	"bellwether/controller/front/stun"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
@@ -67,11 +68,8 @@ func listen(p *PN) (_ *sockets, err error) {
 	}
 	raw, _ := s.udp.SyscallConn() // fails for nil only
 	s.reader, s.writer = wire.NewReader(raw), wire.NewWriter(raw)
-	for _, t := range []sipmsg.Transport{sipmsg.TCP, sipmsg.TLS} {
-		if t == sipmsg.TLS && p.cfg.TLS == nil {
-			continue
-		}
-		l, err := p.cfg.Machine.Listen(net.ListenConfig{}, "tcp", t.At(p.cfg.SIP).String())
+	for _, t := range p.cfg.transports() {
+		l, err := p.cfg.Machine.Listen(net.ListenConfig{}, "tcp", p.cfg.at(t, p.cfg.SIP).String())
 		if err != nil {
 			s.close()
 			return nil, fmt.Errorf("open the SIP port: %w", err)
@@ -111,21 +109,37 @@ func (s *sockets) readUDP() {
 			return
 		}
 		for _, d := range batch {
-			if len(bytes.TrimLeft(d.Bytes, "\r\n\x00 ")) > 0 { // else a keep-alive
-				s.receive(sipmsg.Flow{Transport: sipmsg.UDP, Remote: d.Peer}, d.Bytes)
+			if f := (sipmsg.Flow{Transport: sipmsg.UDP, Remote: d.Peer}); stun.Is(d.Bytes) {
+				s.answerSTUN(f, d.Bytes)
+			} else if len(bytes.TrimLeft(d.Bytes, "\r\n\x00 ")) > 0 { // else a keep-alive
+				s.receive(f, d.Bytes)
 			}
 		}
 	}
 }
 
-// receive handles a message to its end, on the goroutine that has read it.
-func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
-	p, now, source := s.pn, time.Now(), guard.Source{Addr: f.Remote.Addr()}
+// sourceOf returns a flow as the guard knows it.
+func (s *sockets) sourceOf(f sipmsg.Flow, now time.Time) guard.Source {
+	source := guard.Source{Addr: f.Remote.Addr()}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if r := s.flows[f]; r != nil && now.Sub(r.guessed) > time.Minute {
 		source.Flow = r.id
 	}
-	s.mu.Unlock()
+	return source
+}
+
+// answerSTUN answers a keep-alive (RFC 5626 §4.4.2), within the limits of its source.
+func (s *sockets) answerSTUN(f sipmsg.Flow, raw []byte) {
+	if answer, now := stun.Answer(raw, f.Remote), time.Now(); answer != nil && s.pn.guard.Admit(s.sourceOf(f, now), now).Passes() {
+		s.send(f, answer)
+	}
+}
+
+// receive handles a message to its end, on the goroutine that has read it.
+func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
+	p, now := s.pn, time.Now()
+	source := s.sourceOf(f, now)
 	if !p.guard.Admit(source, now).Passes() {
 		return
 	}
@@ -225,6 +239,6 @@ func (s *sockets) keepAlive(now time.Time) {
 	s.mu.Unlock()
 	for _, f := range due {
 		s.send(f, fmt.Appendf(nil, "OPTIONS sip:%[1]v SIP/2.0\r\nVia: SIP/2.0/UDP %[2]v;branch=z9hG4bK%[3]s\r\nMax-Forwards: 70\r\n"+
-			"From: <sip:%[2]v>;tag=%[3]s\r\nTo: <sip:%[1]v>\r\nCall-ID: %[3]s\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n", f.Remote, s.pn.public, rand.Text()))
+			"From: <sip:%[2]v>;tag=%[3]s\r\nTo: <sip:%[1]v>\r\nCall-ID: %[3]s\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n", f.Remote, s.pn.addressFor(f.Transport, f.Remote.Addr()), rand.Text()))
 	}
 }

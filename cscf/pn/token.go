@@ -124,10 +124,12 @@ func (p *PN) entry(scope string, t flowToken, secure bool) string {
 	scheme, transport := "sip:", ""
 	if secure {
 		scheme = "sips:"
+	} else if t.Transport.WebSocket() {
+		transport = ";transport=ws" // also over TLS (RFC 7118 §5.2)
 	} else if t.Transport != sipmsg.UDP {
 		transport = ";transport=" + strings.ToLower(t.Transport.String())
 	}
-	return "<" + scheme + p.sealer.seal(scope, t) + "@" + t.Transport.At(p.public).String() + transport + ";lr>"
+	return "<" + scheme + p.sealer.seal(scope, t) + "@" + p.addressFor(t.Transport, t.Remote.Addr()).String() + transport + ";lr>"
 }
 
 // tokenOf returns the flow of a phone's request.

@@ -1,4 +1,4 @@
-package front
+package stun
 
 import (
 	"encoding/hex"
@@ -16,7 +16,7 @@ func TestSTUNKeepAlive(t *testing.T) {
 		{"IPv4 as IPv6", "[::ffff:192.0.2.1]:32853", "0101000c2112a442b7e7a701bc34d686fa87dfae" + "002000080001a147e112a643"},
 		{"IPv6", "[2001:db8:1234:5678:11:2233:4455:6677]:32853", "010100182112a442b7e7a701bc34d686fa87dfae" + "002000140002a1470113a9faa5d3f179bc25f4b5bed2b9d9"},
 	} {
-		if got := hex.EncodeToString(stunAnswer(request, netip.MustParseAddrPort(c.remote))); got != c.want {
+		if got := hex.EncodeToString(Answer(request, netip.MustParseAddrPort(c.remote))); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}
@@ -29,7 +29,7 @@ func TestSTUNKeepAlive(t *testing.T) {
 		"nothing":            "",
 	} {
 		raw, _ := hex.DecodeString(text)
-		if got := stunAnswer(raw, netip.MustParseAddrPort("192.0.2.1:1")); got != nil {
+		if got := Answer(raw, netip.MustParseAddrPort("192.0.2.1:1")); got != nil {
 			t.Errorf("%s is answered %x", name, got)
 		}
 	}
@@ -38,7 +38,7 @@ func TestSTUNKeepAlive(t *testing.T) {
 func FuzzSTUN(f *testing.F) {
 	f.Add([]byte("\x00\x01\x00\x00\x21\x12\xa4\x42 transaction"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if out := stunAnswer(raw, netip.MustParseAddrPort("192.0.2.1:1")); out != nil && (!stun(out) || len(out) > len(raw)+24) {
+		if out := Answer(raw, netip.MustParseAddrPort("192.0.2.1:1")); out != nil && (!Is(out) || len(out) > len(raw)+24) {
 			t.Errorf("%x is answered %x", raw, out)
 		}
 	})

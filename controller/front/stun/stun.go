@@ -1,13 +1,15 @@
-package front
+// Package stun is STUN as a keep-alive of a phone's UDP flow (RFC 5626 §4.4.2): a Binding
+// request is answered with the address that it came from, so that the phone sees
+// when its NAT has given it another one. Nothing else of STUN is known here.
+//
+// It has no socket and no limit of its own. What is malformed gets no answer.
+package stun
 
 import (
 	"encoding/binary"
 	"net/netip"
 )
 
-// STUN as a keep-alive of a phone's UDP flow (RFC 5626 §4.4.2): a Binding
-// request is answered with the address that it came from, so that the phone sees
-// when its NAT has given it another one. Nothing else of STUN is known here.
 const (
 	stunHeader  = 20
 	stunCookie  = 0x2112A442
@@ -16,16 +18,16 @@ const (
 	stunXORAddr = 0x0020
 )
 
-// stun reports whether a datagram is of STUN (RFC 5389 §6).
-func stun(raw []byte) bool {
+// Is reports whether a datagram is of STUN (RFC 5389 §6).
+func Is(raw []byte) bool {
 	return len(raw) >= stunHeader && raw[0]&0xC0 == 0 && binary.BigEndian.Uint32(raw[4:]) == stunCookie &&
 		int(binary.BigEndian.Uint16(raw[2:])) == len(raw)-stunHeader
 }
 
-// stunAnswer is the response to a Binding request, nil for anything else. It is
+// Answer is the response to a Binding request, nil for anything else. It is
 // at most 24 bytes longer than the request.
-func stunAnswer(raw []byte, remote netip.AddrPort) []byte {
-	if !stun(raw) || binary.BigEndian.Uint16(raw) != stunRequest {
+func Answer(raw []byte, remote netip.AddrPort) []byte {
+	if !Is(raw) || binary.BigEndian.Uint16(raw) != stunRequest {
 		return nil
 	}
 	addr := remote.Addr().Unmap().AsSlice()

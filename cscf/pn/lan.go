@@ -1,0 +1,88 @@
+package pn
+
+import (
+	"net"
+	"net/netip"
+	"sync"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+)
+
+// maxOutsiders bounds lan.outsiders. One more replaces any, until its next request.
+const maxOutsiders = 4096
+
+// lan tells who is on the inner side of a PN's 1:1 NAT, whose router may do no hairpinning. It is
+// safe for concurrent use.
+type lan struct {
+	local, public netip.Addr
+	subnet        netip.Prefix // of the interface
+
+	mu        sync.Mutex
+	outsiders map[netip.Addr]bool // private addresses that reach the PN at its public one
+}
+
+func newLAN(cfg Config) *lan {
+	l := &lan{local: cfg.SIP.Addr(), public: cfg.Public, outsiders: map[netip.Addr]bool{}}
+	addrs, _ := net.InterfaceAddrs() // without them the other rules decide
+	for _, a := range addrs {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil && prefix.Addr() == l.local {
+			l.subnet = prefix
+		}
+	}
+	return l
+}
+
+// has holds for the PN's subnet, and for the private networks that are routed to it. If the public
+// address is private too, those are taken to be outside.
+func (l *lan) has(a netip.Addr) bool {
+	if !l.public.IsValid() || a == l.local || l.subnet.Contains(a) {
+		return true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return a.IsValid() && state.IsPrivate(a) && !state.IsPrivate(l.public) && !l.outsiders[a]
+}
+
+// note records at which address a peer reaches the PN. Any but the PN's two says nothing.
+func (l *lan) note(peer, reached netip.Addr) {
+	if !l.public.IsValid() || !state.IsPrivate(peer) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if reached == l.local {
+		delete(l.outsiders, peer)
+	} else if reached == l.public && !l.outsiders[peer] {
+		for other := range l.outsiders {
+			if len(l.outsiders) < maxOutsiders {
+				break
+			}
+			delete(l.outsiders, other)
+		}
+		l.outsiders[peer] = true
+	}
+}
+
+// noteRequest is note for the address to which a phone says that it has sent a request.
+func (l *lan) noteRequest(m *sipmsg.Message, source netip.Addr) {
+	if !l.public.IsValid() || m.ToTag() != "" { // the Route of a dialog is the PN's own choice
+		return
+	}
+	next := m.RequestURI()
+	if route, ok := m.TopRoute(); ok {
+		next = route.URI
+	}
+	u, _ := sipmsg.ParseURI(next)
+	at, _ := u.HostPort()
+	l.note(source, at.Addr())
+}
+
+// addressFor returns where a peer reaches the PN over a transport.
+func (p *PN) addressFor(t sipmsg.Transport, peer netip.Addr) netip.AddrPort {
+	at := p.public
+	if peer.IsValid() && !peer.IsUnspecified() && p.lan.has(peer) {
+		at = p.cfg.SIP
+	}
+	return p.cfg.at(t, at)
+}
