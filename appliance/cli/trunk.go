@@ -54,6 +54,13 @@ func (a *app) printTrunks(all []api.Trunk) error {
 	if len(all) == 0 {
 		return a.printWithWarnings(nil, "There is no trunk; add one with 'bellwether trunk add'.")
 	}
+	if all[0].PN != "" {
+		t := a.table(a.out, "TRUNK", "PN", "SHARED", "SERVER", "STATE", "CALLS", "ROUTES", "CAUSE").spared("ROUTES").keyed("TRUNK")
+		for _, trunk := range all {
+			t.add(trunk.Name, trunk.PN, trunks.Shared(trunk), trunk.Server, trunk.State, trunk.Calls, trunk.Routes, trunk.Cause)
+		}
+		return t.end()
+	}
 	t := a.table(a.out, "TRUNK", "SERVER", "STATE", "CALLS", "ROUTES", "CAUSE").spared("ROUTES").keyed("TRUNK")
 	for _, trunk := range all {
 		t.add(trunk.Name, trunk.Server, trunk.State, trunk.Calls, trunk.Routes, trunk.Cause)

@@ -53,6 +53,9 @@ func trunkFlags(f *pflag.FlagSet, s *api.TrunkSettings) {
 	f.StringVar(&s.Relay, "relay", s.Relay, "`WHEN` to relay the sound: always, nat or never")
 	f.BoolVar(&s.SRTP, "srtp", s.SRTP, "offer SRTP with SDES")
 	f.BoolVar(&s.RequireSRTP, "require-srtp", s.RequireSRTP, "refuse calls without SRTP; implies --srtp")
+	f.StringVar(&s.PN, "pn", s.PN, "in a ring, the `ADDRESS` of the PN that runs the trunk; empty: this one")
+	f.BoolVar(&s.Share, "share", s.Share, "in a ring, let the other PNs use the trunk, except for emergency calls")
+	f.BoolVar(&s.ShareEmergency, "share-emergency", s.ShareEmergency, "in a ring, let the other PNs use it for emergency calls, which then show this location")
 }
 
 // applyTrunkFlags copies the flags that were given to settings.

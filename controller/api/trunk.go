@@ -38,6 +38,11 @@ type TrunkSettings struct {
 	Relay          string   `json:"relay"`
 	SRTP           bool     `json:"srtp"`
 	RequireSRTP    bool     `json:"require_srtp,omitempty"` // implies SRTP
+
+	// Only in a ring.
+	PN             string `json:"pn,omitempty"`              // that runs the trunk; "": the one that is asked
+	Share          bool   `json:"share,omitempty"`           // the other PNs may use it, except for emergency calls
+	ShareEmergency bool   `json:"share_emergency,omitempty"` // the other PNs may use it for emergency calls
 }
 
 // DefaultTrunk returns the settings of a new trunk.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/trunking"
 	"bellwether/controller/failover/membership"
 	"bellwether/controller/hub"
 	"bellwether/controller/monitor/alarm"
@@ -18,7 +19,7 @@ import (
 )
 
 // settings are what an operator may set for the whole cluster.
-var settings = []api.Setting{
+var settings = append([]api.Setting{
 	{Name: state.DrainSetting, Value: "", Text: "Maximum users per second, of each kind, moved off drained workers at re-registration; empty: no limit"},
 	{Name: state.FillSetting, Value: "", Text: "Maximum users per second assigned to a worker that has fewer than the others; empty: no limit"},
 	{Name: state.GivebackSetting, Value: "auto", Text: "auto: a group moves back after its worker has been healthy for a minute; manual: only by giveback"},
@@ -35,14 +36,7 @@ var settings = []api.Setting{
 	{Name: state.NATExpiresSetting, Value: strconv.Itoa(state.DefaultNATExpires), Text: "Longest registration, in seconds, of a phone on TLS or WebSocket, or on TCP behind a NAT; 0: no limit"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
 	{Name: state.TrustedPeersSetting, Value: "", Text: "Addresses and prefixes of application servers and other SIP peers, which may act as any user; empty: none"},
-	{Name: state.CountrySetting, Value: "", Text: "The country whose number forms and emergency numbers apply, such as DE or US"},
-	{Name: state.AreaCodeSetting, Value: "", Text: "The area code of numbers that are dialled without one; empty: users must dial it"},
-	{Name: state.ClassSetting, Value: state.ClassNational, Text: "What users without their own class may call over trunks"},
-	{Name: state.EmergencySetting, Value: "", Text: "Emergency numbers beside those of the country; the first also takes calls to urn:service:sos"},
-	{Name: state.BurstSetting, Value: strconv.Itoa(state.DefaultBurst), Text: "International calls within 10 minutes that raise an alarm; 0: no alarm"},
-	{Name: state.MaxCallsSetting, Value: "0", Text: "Outside calls that a user without an own limit may have at once; 0: no limit"},
-	{Name: state.MaxMinutesSetting, Value: "0", Text: "Minutes after which an outside call of a user without an own limit is ended; 0: no limit"},
-}
+}, trunking.Settings...)
 
 // routing is the setting of how workers of a kind send.
 func routing(k state.Kind) api.Setting {
@@ -66,12 +60,7 @@ func (s *Backend) Settings(context.Context) ([]api.Setting, error) {
 	out := slices.Clone(settings)
 	for i := range out {
 		x := &out[i]
-		x.Otherwise = x.Value
-		if values, ok := state.SettingValues(x.Name); ok {
-			x.Words, x.Low, x.High = values.Words, values.Low, values.High
-		}
-		_, set := st.Setting(x.Name)
-		x.Value, x.Default = inForce(st, x.Name), !set
+		*x = trunking.InForce(st, *x)
 		if t, tried := st.Trial(x.Name); tried {
 			x.Trial = &api.Trial{Old: cmp.Or(t.Old, x.Otherwise), Until: time.UnixMilli(t.Until).UTC(), By: t.By}
 		}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/trunking"
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
@@ -337,21 +338,4 @@ func (s *Backend) settle(ctx context.Context) {
 	s.cfg.Hub.AskAll(ctx, rpc.Await, rpc.Encode(m), func([]byte) error { return nil })
 }
 
-func refused(err error) error {
-	var e *state.Error
-	if !errors.As(err, &e) {
-		return err
-	}
-	code := api.Invalid
-	switch e.Code {
-	case state.NotFound:
-		code = api.NotFound
-	case state.Exists, state.Conflict:
-		code = api.Conflict
-	case state.Limit:
-		code = api.TooLarge
-	case state.NoWorker, state.DiskFull:
-		code = api.Unavailable
-	}
-	return api.Errorf(code, "%s", e.Error())
-}
+func refused(err error) error { return trunking.Refused(err) }

@@ -2,7 +2,6 @@ package ibcf
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -51,11 +50,8 @@ func (b *IBCF) invite(r *transaction.Request) {
 // outgoing takes a call from an S-CSCF.
 func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 	m, caller := r.Message, firstAddress(r.Message, sipmsg.PServedUser).URI
-	d, transit := transitDecision(m)
-	if !transit {
-		d = dialplan.Outgoing(b.env.State(), b.cfg.Home.Domain, caller, m.RequestURI(), c.CallID)
-	}
-	if len(d.Steps) == 0 {
+	d, more := b.decide(m, caller)
+	if c.More = more; len(d.Steps) == 0 {
 		r.Reply(cmp.Or(d.Status, 404), d.Reason, nil)
 		return
 	}
@@ -86,7 +82,7 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 // starting reports whether the first check of a step's trunk may yet find its addresses.
 func (b *IBCF) starting(step dialplan.Step) bool {
 	t, ok := b.env.State().Trunk(step.Trunk)
-	return ok && b.status(t).State == trunkstatus.Starting
+	return ok && b.runs(t.Name) && b.status(t).State == trunkstatus.Starting
 }
 
 // incoming takes a call from a trunk.
@@ -118,7 +114,7 @@ func (b *IBCF) incoming(r *transaction.Request, c *call) {
 	}
 	if !b.seize(c, t, flow) {
 		b.calls.remove(c)
-		r.ReplyStateless(486, "Trunk Call Limit Reached", nil)
+		r.ReplyStateless(486, reasonTrunkLimit, nil)
 		return
 	}
 	b.count(t.Name, func(s *status) { s.Incoming++ })
@@ -144,7 +140,7 @@ func (b *IBCF) identify(m *sipmsg.Message, flow sipmsg.Flow) (best *state.Trunk,
 	line, _ := u.Params.Value(lineParam)
 	highest := -1
 	for _, t := range st.Trunks() {
-		if !st.FromTrunk(t, flow.Remote.Addr()) || !asSecure(flow.Transport, b.status(t).transport) {
+		if !b.runs(t.Name) || !st.FromTrunk(t, flow.Remote.Addr()) || !asSecure(flow.Transport, b.status(t).transport) {
 			continue
 		}
 		d := b.incomingRoute(st, t, m)
@@ -179,6 +175,9 @@ func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message)
 			d = dialplan.Incoming(st, b.cfg.Home.Domain, t, user, calling, m.CallID())
 		}
 	}
+	if site := b.cfg.Site; site != nil {
+		d, _ = site.Trunks().Arrange(d)
+	}
 	return d
 }
 
@@ -208,22 +207,4 @@ func (b *IBCF) outsideURI(number, user, host string) string {
 		}
 	}
 	return sipURI(user, "trunk.invalid")
-}
-
-// transitParams carries a step from trunk to trunk in the Route by which the S-CSCF returns the call.
-func transitParams(a attempt, emergency bool) sipmsg.Params {
-	v := url.Values{"trunk": {a.Trunk}, "number": {a.Number}, "domain": {a.Domain}, "caller": {a.CallerID}}
-	if emergency {
-		v.Set("sos", "")
-	}
-	return sipmsg.Params(";transit=" + url.QueryEscape(v.Encode()))
-}
-
-func transitDecision(m *sipmsg.Message) (dialplan.Decision, bool) {
-	u, _ := sipmsg.ParseURI(firstAddress(m, sipmsg.Route).URI)
-	escaped, ok := u.Params.Value("transit")
-	query, _ := url.QueryUnescape(escaped)
-	v, _ := url.ParseQuery(query)
-	step := dialplan.Step{Trunk: v.Get("trunk"), Number: v.Get("number"), Domain: v.Get("domain"), CallerID: v.Get("caller")}
-	return dialplan.Decision{Steps: []dialplan.Step{step}, Number: userOf(m.RequestURI()), Emergency: v.Has("sos")}, ok
 }

@@ -46,7 +46,7 @@ func (b *IBCF) trunkAttempts(steps []dialplan.Step, needsTLS bool) []attempt {
 	st := b.env.State()
 	for _, step := range steps {
 		t, ok := st.Trunk(step.Trunk)
-		if !ok {
+		if !ok || !b.runs(t.Name) {
 			continue
 		}
 		s, list := b.status(t), &up
@@ -129,7 +129,9 @@ func (b *IBCF) enterCore(c *call, trunk string, m *sipmsg.Message) {
 		emergency.Mark(m)
 	}
 	if m.Status() < 300 {
-		m.Push(sipmsg.RecordRoute, b.route(""))
+		if b.cfg.Site == nil { // a PN records the route to its IBCF itself
+			m.Push(sipmsg.RecordRoute, b.route(""))
+		}
 		m.Add(sipmsg.PAssertedIdentity, c.Outside)
 	}
 }

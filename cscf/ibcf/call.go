@@ -35,6 +35,7 @@ type call struct {
 
 	Attempts []attempt
 	Attempt  int       // the current one
+	More     bool      `cbor:",omitempty"` // the Site has further trunks to try
 	Deadline time.Time // of the current attempt's ring time; zero: none
 	Heard    bool      // an attempt has had a response, or has timed out
 	Alerting bool      // the current attempt has had a 18x

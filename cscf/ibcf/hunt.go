@@ -74,7 +74,7 @@ func (b *IBCF) resume(r *transaction.Request, c *call) {
 
 func (h *hunt) outgoing() bool { return h.c.caller().Trunk == "" }
 
-func (h *hunt) last() bool { return h.c.Attempt >= len(h.c.Attempts)-1 }
+func (h *hunt) last() bool { return h.c.Attempt >= len(h.c.Attempts)-1 && !h.c.More }
 
 // try sends the current attempt, or else the next one that is possible.
 func (h *hunt) try() {
@@ -114,7 +114,7 @@ func (h *hunt) toTrunk(a attempt, m *sipmsg.Message) []transaction.Target {
 	}
 	first := h.c.Channel.Trunk != t.Name
 	if !h.seize(h.c, t, a.Flow) {
-		h.status, h.reason = 480, "Trunk Call Limit Reached"
+		h.status, h.reason = 480, reasonTrunkLimit
 		return nil
 	}
 	if first {
@@ -140,7 +140,8 @@ func (h *hunt) toCore(a attempt, m *sipmsg.Message) (targets []transaction.Targe
 		invite := out.request(m, out.number(m, false).CSeq)
 		h.enterCore(h.c, h.c.caller().Trunk, invite)
 		if a.Trunk != "" {
-			invite.Add(sipmsg.Route, h.route(transitParams(a, h.c.Emergency)))
+			step := dialplan.Step{Trunk: a.Trunk, Number: a.Number, Domain: a.Domain, CallerID: a.CallerID}
+			invite.Add(sipmsg.Route, h.route(transitParams(dialplan.Decision{Steps: []dialplan.Step{step}, Emergency: h.c.Emergency}, false)))
 		}
 		if len(a.Users) > 1 || !h.last() { // one user's mailbox must not take the call from the others
 			invite.Add(sipmsg.RejectContact, `*;actor="msg-taker"`)

@@ -1,6 +1,6 @@
 // Package ibcf is the border between the cluster and its trunks (TS 24.229 §5.10). It runs
 // inside the P-CSCF of state.TrunkGroup, and shares that group's address, transaction layers
-// and replicated store.
+// and replicated store. In a ring, each PN hosts one for its own trunks; see Site.
 //
 // The IBCF is a back-to-back user agent: a trunk sees one Via, no Record-Route and the
 // cluster's Contact. Only the Call-ID is the same on both sides. Where a call goes is the
@@ -38,6 +38,7 @@ type Config struct {
 	Home      home.Network
 	DNS       locate.DNS // nil: the system's
 	SyncCalls bool       // calls wait for the disk, not only for the standby
+	Site      *Site      // nil: the IBCF is that of a cluster
 }
 
 // IBCF is safe for use by many shards.
@@ -63,7 +64,9 @@ func Start(cfg Config, env role.Env, media *alg.ALG) *IBCF {
 		cfg.DNS = new(locate.System)
 	}
 	b := &IBCF{cfg: cfg, env: env, alg: media, monitors: make(map[string]*monitor)}
-	b.token = env.Sealer.Seal(token.Token{Mode: token.Binding, Group: env.Group.ID, Binding: token.Trunks})
+	if b.token = "trunks.ibcf"; cfg.Site == nil {
+		b.token = env.Sealer.Seal(token.Token{Mode: token.Binding, Group: env.Group.ID, Binding: token.Trunks})
+	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.connections.stored = make(map[sipmsg.Flow]time.Time)
 	b.watch(b.load())
@@ -78,7 +81,7 @@ func (b *IBCF) Stop() {
 
 func (b *IBCF) hasTrunks(st *state.State) bool {
 	g, _ := st.TrunkGroup()
-	return g.ID == b.env.Group.ID
+	return b.cfg.Site != nil || g.ID == b.env.Group.ID
 }
 
 // Claims reports whether a request is for the IBCF, provided that no registered phone has its flow.

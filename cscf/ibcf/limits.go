@@ -56,6 +56,8 @@ func (b *IBCF) releaseOverdue() {
 	b.calls.eachActive(func(c *call) {
 		if cause := c.overdue(b.env.State(), now); cause != "" { // a state from before the lock may lack a new trunk
 			causes[c] = cause
+		} else if !c.Emergency && !b.runs(c.Channel.Trunk) { // it has moved to another PN
+			causes[c] = release.TrunkRemoved
 		}
 	})
 	for c, cause := range causes {

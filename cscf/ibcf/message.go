@@ -77,7 +77,7 @@ func (g *leg) response(request, from *sipmsg.Message) *sipmsg.Message {
 	case status == 401 || status == 407: // the other side has no credentials for that
 		status, reason = 502, "Authentication Failed"
 	case status/100 == 3:
-		status, reason = 480, "Redirection Not Followed"
+		status, reason = 480, reasonRedirected
 	}
 	m := g.Response(request, status, reason, g.Contact)
 	g.copyContent(m, from)

@@ -21,6 +21,9 @@ func (b *IBCF) flowTo(transport sipmsg.Transport, remote netip.AddrPort) sipmsg.
 
 // holder is the node that has the group's service address.
 func (b *IBCF) holder() string {
+	if site := b.cfg.Site; site != nil {
+		return site.Trunks().Self
+	}
 	st := b.env.State()
 	w, _ := st.Worker(b.env.Group.Home)
 	return st.Holder(w.Node)
@@ -44,6 +47,9 @@ func (b *IBCF) redial(trunk string, f sipmsg.Flow) sipmsg.Flow {
 func (b *IBCF) nextHop(g *leg, m *sipmsg.Message) (transaction.Peer, bool) {
 	if g.Trunk != "" {
 		return transaction.Peer{Flow: b.trunkFlow(g, m)}, true
+	}
+	if site := b.cfg.Site; site != nil {
+		return site.Core, true
 	}
 	t, _ := b.env.Sealer.Open(m.RouteUser())
 	if group, _ := b.env.State().Group(t.Group); group.Kind != state.SCSCF {
@@ -83,12 +89,18 @@ func (b *IBCF) contact(t *state.Trunk, user string, f sipmsg.Flow) string {
 
 // route is our Route or Record-Route inside the cluster.
 func (b *IBCF) route(params sipmsg.Params) string {
+	if b.cfg.Site != nil {
+		return "<sip:" + b.cfg.Home.Domain + ";lr" + string(params) + ">"
+	}
 	addr, _ := b.env.State().ServiceAddr(b.env.Group.ID)
 	return "<sip:" + b.token + "@" + addr.String() + ";lr" + string(params) + ">"
 }
 
 // scscfRoute leads to the S-CSCF that serves the caller's half of a call from a trunk.
 func (b *IBCF) scscfRoute(callID string) string {
+	if b.cfg.Site != nil {
+		return b.route("")
+	}
 	best := AnySCSCF(b.env.State(), callID)
 	return "<sip:" + b.env.Sealer.Seal(token.Token{Mode: token.Orig, Group: best, Binding: token.Trunks}) + "@" + b.cfg.Home.Domain + ";lr>"
 }

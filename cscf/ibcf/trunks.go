@@ -37,7 +37,7 @@ func (b *IBCF) reconcile(lookups map[string]string) {
 	defer b.mu.Unlock()
 	st := b.env.State()
 	for name, m := range b.monitors {
-		if _, ok := st.Trunk(name); !ok {
+		if _, ok := st.Trunk(name); !ok || !b.runs(name) {
 			m.remove()
 			delete(b.monitors, name)
 		}
@@ -47,6 +47,7 @@ func (b *IBCF) reconcile(lookups map[string]string) {
 	}
 	for _, t := range st.Trunks() {
 		switch m, holder := b.monitors[t.Name], b.holder(); {
+		case !b.runs(t.Name):
 		case m == nil:
 			m = &monitor{IBCF: b, trunk: t, node: holder, wake: make(chan struct{}, 1), current: initialStatus(t)}
 			m.dns.last = storedLookup(t, st.TrunkAddresses(t.Name), lookups)
@@ -103,17 +104,25 @@ func (b *IBCF) Respond(query []byte) ([]byte, error) {
 	if err := json.Unmarshal(query, &q); err != nil {
 		return nil, fmt.Errorf("read the query about trunks: %w", err)
 	}
+	return json.Marshal(b.Report(q))
+}
+
+// Report returns the state of the trunks that run here.
+func (b *IBCF) Report(q trunkstatus.Query) trunkstatus.Report {
 	b.reconcile(nil)
 	b.withMonitor(q.Test, func(m *monitor) { m.checkNow(true) })
 	report := trunkstatus.Report{International: b.international.sum(time.Now())}
 	for _, t := range b.env.State().Trunks() {
+		if !b.runs(t.Name) {
+			continue
+		}
 		s := b.status(t)
 		s.Calls, s.Transport = b.calls.count(t.Name), strings.ToLower(s.transport.String())
 		s.Local = b.env.State().Advertised(b.flowTo(s.transport, s.Remote).Local, s.Remote.Addr())
 		s.Testing = s.Testing || s.State == trunkstatus.Starting
 		report.Trunks = append(report.Trunks, s.Trunk)
 	}
-	return json.Marshal(report)
+	return report
 }
 
 // preferring returns the servers to try, with the one in use first.

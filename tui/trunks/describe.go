@@ -61,10 +61,15 @@ func at(word string, at time.Time) string {
 func status(t api.Trunk) []view.Property {
 	return append([]view.Property{
 		{Label: "State", Value: draw.Cell{Text: t.State + at(" since ", t.Since), Style: stateStyle(t)}},
-		view.Prop("Cause", t.Cause),
+		view.Prop("Cause", t.Cause), view.Prop("PN", t.PN), view.Prop("Shared", when(t.PN != "", Shared(t))),
 		view.Prop("Our address", when(len(t.Addresses) > 0, strings.Join(t.Addresses, " or ")+when(!t.Register, " (give this to the provider)"))),
 		view.Prop("Calls", fmt.Sprintf("%s now; %d in, %d out, %d failed", calls(t), t.Incoming, t.Outgoing, t.Failed)),
 	}, Checks(t)...)
+}
+
+// Shared says for which calls the other PNs of a ring may use a trunk.
+func Shared(t api.Trunk) string {
+	return cmp.Or(when(t.Share && t.ShareEmergency, "all"), when(t.Share, "ordinary"), when(t.ShareEmergency, "emergency"), "no")
 }
 
 func account(t api.Trunk) []view.Property {

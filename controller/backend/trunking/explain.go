@@ -16,7 +16,7 @@ import (
 
 // Explain decides a call as a worker would, and describes the decision.
 func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation, error) {
-	d, err := a.decide(q)
+	d, withheld, err := a.decide(q)
 	if err != nil {
 		return api.Explanation{}, err
 	}
@@ -24,6 +24,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		Text: a.outcome(d, q), Number: d.Number, Emergency: d.Emergency, Local: d.Local, Status: d.Status,
 		Warnings: dialplan.Warnings(a.State, a.Home.Domain),
 	}
+	e.Warnings = append(e.Warnings, a.notShared(withheld, d.Emergency)...)
 	if d.Needs != "" {
 		e.Tariff, e.Class, e.Needs = d.Tariff.String(), d.Class, d.Needs
 	}
@@ -32,19 +33,21 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		step := api.RouteStep{Route: apiRoute(s.Route), Users: s.Users, Number: s.Number, CallerID: s.CallerID}
 		step.Text = cmp.Or(strings.Join(s.Users, ", "), step.Route.Target())
 		if s.Trunk != "" {
-			step.Text += fmt.Sprintf(" as %s, caller id %s", strings.TrimSuffix(s.Number+"@"+s.Domain, "@"), cmp.Or(s.CallerID, "none"))
+			step.Text += a.at(s.Trunk) + fmt.Sprintf(" as %s, caller id %s", strings.TrimSuffix(s.Number+"@"+s.Domain, "@"), cmp.Or(s.CallerID, "none"))
 		}
 		if s.Ring > 0 {
 			step.Text += ", for " + s.Ring.String()
 		}
 		step.Text += " (route " + s.Route.Match
-		if i > 0 && d.Steps[i-1].Route.Match == s.Route.Match && d.Steps[i-1].Route.Priority == s.Route.Priority {
+		if i > 0 && d.Steps[i-1].Route.Match == s.Route.Match && d.Steps[i-1].Route.Priority == s.Route.Priority && a.own(d.Steps[i-1].Trunk) == a.own(s.Trunk) {
 			step.Text += fmt.Sprintf("; swaps with step %d by weight", i)
 		}
 		step.Text += ")"
 		e.Steps = append(e.Steps, step)
 		if status, _ := statusOf(report, s.Trunk); status.State == trunkstatus.Down {
 			e.Warnings = append(e.Warnings, fmt.Sprintf("trunk %s is down: %s", s.Trunk, status.Cause))
+		} else if status.State == trunkstatus.Unknown {
+			e.Warnings = append(e.Warnings, fmt.Sprintf("trunk %s is skipped: %s", s.Trunk, status.Cause))
 		}
 		if d.Emergency && s.CallerID == "" {
 			e.Warnings = append(e.Warnings, "the emergency services get no number to call back; give trunk "+s.Trunk+" a --number")
@@ -56,7 +59,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 	return e, nil
 }
 
-func (a *Admin) decide(q api.RouteQuery) (d dialplan.Decision, err error) {
+func (a *Admin) decide(q api.RouteQuery) (d dialplan.Decision, withheld []dialplan.Step, err error) {
 	uri := strings.TrimSpace(q.Number)
 	if !strings.Contains(uri, ":") {
 		user, host, _ := strings.Cut(uri, "@")
@@ -64,29 +67,38 @@ func (a *Admin) decide(q api.RouteQuery) (d dialplan.Decision, err error) {
 	}
 	u, err := sipmsg.ParseURI(uri)
 	if err != nil {
-		return d, api.Errorf(api.Invalid, "%.60q is not a number or a URI", q.Number).Advise("write what a phone would dial")
+		return d, nil, api.Errorf(api.Invalid, "%.60q is not a number or a URI", q.Number).Advise("write what a phone would dial")
 	}
 	if q.FromTrunk != "" {
 		t, err := a.trunk(q.FromTrunk)
 		if err != nil {
-			return d, err
+			return d, nil, err
 		}
-		return dialplan.Incoming(a.State, a.Home.Domain, t, u.User, q.From, ""), nil
+		if d = dialplan.Incoming(a.State, a.Home.Domain, t, u.User, q.From, ""); a.Ring != nil {
+			sites := a.Ring.Sites
+			sites.Self = sites.Trunks[t.Name].PN
+			d, withheld = sites.Arrange(d)
+		}
+		return d, withheld, nil
 	}
 	caller := ""
 	if q.From != "" {
 		sub, err := a.subscriber(q.From)
 		if err != nil {
-			return d, err
+			return d, nil, err
 		}
 		caller = sub.Identities[0].URI
+	}
+	if a.Ring != nil {
+		d, withheld = a.Ring.Decide(a.State, caller, uri)
+		return d, withheld, nil
 	}
 	d = dialplan.Outgoing(a.State, a.Home.Domain, caller, a.Home.Target(a.State, uri), "")
 	d.Emergency = dialplan.IsEmergency(a.State, a.Home.Domain, uri)
 	if len(d.Steps) == 0 && (d.Emergency && len(a.EmergencyNumbers) > 0 || dialplan.Configured(a.State, a.Home, a.EmergencyNumbers, uri)) {
-		return dialplan.Decision{Number: d.Number, Emergency: true, Status: 380}, nil
+		return dialplan.Decision{Number: d.Number, Emergency: true, Status: 380}, nil, nil
 	}
-	return d, nil
+	return d, nil, nil
 }
 
 func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
@@ -96,9 +108,11 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 	identity, _ := a.Home.Identity(a.State, d.Local)
 	switch {
 	case d.Local != "" && dialplan.Exists(a.State, identity):
-		return number + " stays in the cluster: " + identity
+		return number + " stays in the " + a.network() + ": " + identity
 	case d.Local != "" && service.IsFeatureCode(number):
-		return number + " stays in the cluster: voicemail"
+		return number + " stays in the " + a.network() + ": voicemail"
+	case d.Local != "" && a.Ring != nil:
+		return number + " goes to no trunk, and stays in the ring"
 	case d.Local != "":
 		return number + " goes to no trunk, and is not a subscriber of the built-in HSS"
 	case d.Emergency && d.Status != 0:

@@ -101,7 +101,7 @@ func (a *Admin) newRoute(in api.Route) (state.Route, error) {
 	case r.Strip > 0 && r.Match[0] == '+' && !strings.Contains(in.Match, "+"):
 		return r, fmt.Errorf("strip counts the digits of the international form; write %s for %.40q", r.Match, in.Match)
 	case r.Match[0] == '@' && a.Home.Contains(a.State, r.Match[1:]):
-		return r, fmt.Errorf("%s is this cluster's domain, so calls would loop; route a prefix instead", r.Match[1:])
+		return r, fmt.Errorf("%s is this %s's domain, so calls would loop; route a prefix instead", r.Match[1:], a.network())
 	}
 	for _, name := range []string{r.From, r.Trunk} {
 		if name == "" {

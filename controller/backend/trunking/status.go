@@ -79,14 +79,20 @@ func (a *Admin) describe(report trunkstatus.Report, failure error, trunks ...*st
 			State: s.State, Cause: s.Cause, Since: s.Since, RegisteredUntil: s.RegisteredUntil,
 			Calls: s.Calls, Incoming: s.Incoming, Outgoing: s.Outgoing, Failed: s.Failed,
 		}
+		if a.Ring != nil {
+			site := a.Ring.Sites.Trunks[t.Name]
+			out.PN, out.Share, out.ShareEmergency = site.PN, site.Share, site.ShareEmergency
+		}
 		if leaf := leafOf(t.ClientCert); leaf != nil {
 			out.ClientCertSubject, out.ClientCertExpires = leaf.Subject.String(), leaf.NotAfter
 		}
 		if failure != nil {
-			out.State, out.Cause = "unknown", failure.Error()
+			out.State, out.Cause = trunkstatus.Unknown, failure.Error()
 		}
 		if out.Addresses = a.ownAddresses(out.Transport); s.Local.IsValid() {
 			out.Addresses = []string{s.Local.String()}
+		} else if !a.own(t.Name) {
+			out.Addresses = nil
 		}
 		if s.Remote.IsValid() {
 			out.Remote = s.Remote.String() + " " + s.Transport

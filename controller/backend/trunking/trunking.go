@@ -30,6 +30,8 @@ type Admin struct {
 	Status   func(context.Context, trunkstatus.Query) (trunkstatus.Report, error)
 	// EndCalls, if not nil, ends the calls of a trunk that is about to be removed, and counts them.
 	EndCalls func(ctx context.Context, trunk string) (int, error)
+	// Ring, if not nil, takes the place of Propose.
+	Ring *Ring
 
 	staged    []state.Command
 	hadRoutes bool                        // before a staged change
@@ -53,8 +55,15 @@ func (a *Admin) stage(change state.DialPlanChange) error {
 // commit proposes the staged changes, also if the client has left.
 func (a *Admin) commit(ctx context.Context, what, target, text string) (api.DialPlanResult, error) {
 	ctx = context.WithoutCancel(ctx)
+	propose := a.Propose
+	if a.Ring != nil {
+		if err := a.Ring.Store(ctx, a.staged, a.Ring.Sites); err != nil {
+			return api.DialPlanResult{}, err
+		}
+		propose = func(context.Context, state.Command) error { return nil }
+	}
 	for i, cmd := range a.staged {
-		if err := a.Propose(ctx, cmd); err != nil {
+		if err := propose(ctx, cmd); err != nil {
 			if i > 0 {
 				a.Record(ctx, what, target, fmt.Sprintf("stopped after %d of %d parts", i, len(a.staged)))
 				err = apiError(err).Advise("a part of the change is stored; run the command again")
@@ -71,6 +80,26 @@ func (a *Admin) commit(ctx context.Context, what, target, text string) (api.Dial
 		warnings = append(warnings, "no route is left, so no trunk carries emergency calls")
 	}
 	return api.DialPlanResult{Text: text, Warnings: warnings}, nil
+}
+
+// Refused turns a state.Error into an api.Error.
+func Refused(err error) error {
+	var e *state.Error
+	if !errors.As(err, &e) {
+		return err
+	}
+	code := api.Invalid
+	switch e.Code {
+	case state.NotFound:
+		code = api.NotFound
+	case state.Exists, state.Conflict:
+		code = api.Conflict
+	case state.Limit:
+		code = api.TooLarge
+	case state.NoWorker, state.DiskFull:
+		code = api.Unavailable
+	}
+	return api.Errorf(code, "%s", e.Error())
 }
 
 // apiError gives an error without a code the code Invalid.

@@ -54,6 +54,10 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 	if text += certificate; t.RequireSRTP {
 		text += ", SRTP required"
 	}
+	site, err := a.setSite(ctx, change.Settings)
+	if text += site; err != nil {
+		return api.DialPlanResult{}, err
+	}
 	if err := a.stage(state.DialPlanChange{PutTrunk: &t, New: !change.Replace}); err != nil {
 		return api.DialPlanResult{}, err
 	}
@@ -104,7 +108,7 @@ func (a *Admin) parseServers(s api.TrunkSettings) (server, proxy string, err err
 		return "", "", err
 	}
 	if addr, ok := next.HostPort(); ok && a.isOwn(addr) {
-		return "", "", fmt.Errorf("%s is this cluster, so calls would loop; give the address of the other side", addr)
+		return "", "", fmt.Errorf("%s is this %s, so calls would loop; give the address of the other side", addr, a.network())
 	}
 	if transport != "" {
 		transport = transportParam + transport

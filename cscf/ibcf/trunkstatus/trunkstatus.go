@@ -31,6 +31,7 @@ const (
 	Starting = "starting"
 	Up       = "up"
 	Down     = "down"
+	Unknown  = "unknown" // the worker or the PN that runs it does not answer
 )
 
 // Trunk is the state of one trunk.

@@ -69,6 +69,7 @@ type call struct {
 	id      string           // Call-ID
 	user    state.Subscriber // the caller of an outgoing call
 	service bool             // a service number is called
+	limit   int              // of steps; 0: MaxSteps
 }
 
 // Class returns the class of a user or trunk, given its own setting, which may be empty.
@@ -144,7 +145,7 @@ func (c *call) add(r *state.Route, step Step) {
 	repeated := slices.ContainsFunc(c.Steps, func(s Step) bool {
 		return s.Trunk == step.Trunk && s.Number == step.Number && s.Mailbox == step.Mailbox && slices.Equal(s.Users, step.Users)
 	})
-	if !repeated && len(c.Steps) < MaxSteps {
+	if !repeated && len(c.Steps) < cmp.Or(c.limit, MaxSteps) {
 		step.Route, step.Ring = r, time.Duration(r.RingSeconds)*time.Second
 		c.Steps = append(c.Steps, step)
 	}

@@ -12,11 +12,15 @@ import (
 // Outgoing decides a call from the user with the canonical identity caller. The
 // Request-URI has the home domain in place of an alias.
 func Outgoing(st *state.State, domain, caller, requestURI, callID string) Decision {
+	return outgoing(st, domain, caller, requestURI, callID, MaxSteps)
+}
+
+func outgoing(st *state.State, domain, caller, requestURI, callID string, limit int) Decision {
 	country := countryOf(st)
 	if country == noCountry && st.RouteCount() == 0 {
 		return Decision{Local: requestURI}
 	}
-	c := call{st: st, country: country, domain: domain, id: callID}
+	c := call{st: st, country: country, domain: domain, id: callID, limit: limit}
 	if s := c.sosOf(requestURI); s.applies() {
 		if c.setCaller(caller); c.emergency(s) {
 			return c.Decision

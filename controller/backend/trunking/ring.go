@@ -1,0 +1,84 @@
+package trunking
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+)
+
+// Ring is what an Admin needs of a PN.
+type Ring struct {
+	Sites dialplan.Sites
+	// Store stores the commands of a change together. sites has the trunks that they put.
+	Store func(ctx context.Context, cmds []state.Command, sites dialplan.Sites) error
+	// Check returns an error unless a PN can run a trunk.
+	Check func(ctx context.Context, pn string) error
+	// Decide decides a call from a phone of the PN, as dialplan.Sites.Outgoing does.
+	Decide func(st *state.State, caller, requestURI string) (dialplan.Decision, []dialplan.Step)
+}
+
+func (a *Admin) network() string {
+	if a.Ring != nil {
+		return "ring"
+	}
+	return "cluster"
+}
+
+// setSite stages where a trunk runs and who shares it, and returns its words for the audit log.
+func (a *Admin) setSite(ctx context.Context, s api.TrunkSettings) (text string, err error) {
+	site := dialplan.Site{PN: s.PN, Share: s.Share, ShareEmergency: s.ShareEmergency}
+	if a.Ring == nil {
+		if site != (dialplan.Site{}) {
+			err = api.Errorf(api.Invalid, "only the trunk of a ring has a PN, or is shared").Advise("run the command at a PN, or leave these settings out")
+		}
+		return "", err
+	}
+	sites := &a.Ring.Sites
+	was := sites.Trunks[s.Name].PN
+	if site.PN = cmp.Or(site.PN, was, sites.Self); site.PN != was {
+		if err := a.Ring.Check(ctx, site.PN); err != nil {
+			return "", err
+		}
+	}
+	trunks := map[string]dialplan.Site{}
+	maps.Copy(trunks, sites.Trunks)
+	trunks[s.Name], sites.Trunks, text = site, trunks, ", at PN "+site.PN
+	if site.Share {
+		text += ", shared"
+	}
+	if site.ShareEmergency {
+		text += ", shared for emergency calls"
+	}
+	return text, nil
+}
+
+func (a *Admin) own(trunk string) bool { return a.Ring == nil || a.Ring.Sites.Own(trunk) }
+
+// at names the PN of a trunk that is not this PN's.
+func (a *Admin) at(trunk string) string {
+	if a.own(trunk) {
+		return ""
+	}
+	return " at PN " + a.Ring.Sites.Trunks[trunk].PN
+}
+
+// notShared names the trunks that a call would try if it might.
+func (a *Admin) notShared(withheld []dialplan.Step, emergency bool) (warnings []string) {
+	kind, flag := "", "--share"
+	if emergency {
+		kind, flag = " for emergency calls", "--share-emergency"
+	}
+	for _, s := range withheld {
+		text := fmt.Sprintf("trunk %s%s is not shared%s; see %s of 'bellwether trunk set'", s.Trunk, a.at(s.Trunk), kind, flag)
+		if !slices.Contains(warnings, text) && len(warnings) < maxWarnings {
+			warnings = append(warnings, text)
+		}
+	}
+	return warnings
+}

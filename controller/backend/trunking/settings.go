@@ -1,0 +1,31 @@
+package trunking
+
+import (
+	"strconv"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+)
+
+// Settings are those of the dial plan, with their defaults.
+var Settings = []api.Setting{
+	{Name: state.CountrySetting, Value: "", Text: "The country whose number forms and emergency numbers apply, such as DE or US"},
+	{Name: state.AreaCodeSetting, Value: "", Text: "The area code of numbers that are dialled without one; empty: users must dial it"},
+	{Name: state.ClassSetting, Value: state.ClassNational, Text: "What users without their own class may call over trunks"},
+	{Name: state.EmergencySetting, Value: "", Text: "Emergency numbers beside those of the country; the first also takes calls to urn:service:sos"},
+	{Name: state.BurstSetting, Value: strconv.Itoa(state.DefaultBurst), Text: "International calls within 10 minutes that raise an alarm; 0: no alarm"},
+	{Name: state.MaxCallsSetting, Value: "0", Text: "Outside calls that a user without an own limit may have at once; 0: no limit"},
+	{Name: state.MaxMinutesSetting, Value: "0", Text: "Minutes after which an outside call of a user without an own limit is ended; 0: no limit"},
+}
+
+// InForce gives a setting that has its default the value of a state, and the possible ones.
+func InForce(st *state.State, x api.Setting) api.Setting {
+	if values, ok := state.SettingValues(x.Name); ok {
+		x.Words, x.Low, x.High = values.Words, values.Low, values.High
+	}
+	value, set := st.Setting(x.Name)
+	if x.Otherwise, x.Default = x.Value, !set; set {
+		x.Value = value
+	}
+	return x
+}

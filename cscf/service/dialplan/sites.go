@@ -1,0 +1,68 @@
+package dialplan
+
+import (
+	"cmp"
+	"slices"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/routing/home"
+)
+
+// Site says which PN of a ring runs a trunk, and which calls of the other PNs may use it.
+type Site struct {
+	PN             string `cbor:"p"`
+	Share          bool   `cbor:"s,omitempty"`
+	ShareEmergency bool   `cbor:"e,omitempty"`
+}
+
+// Sites are a ring's trunks as the callers of one PN see them.
+type Sites struct {
+	Self   string
+	Trunks map[string]Site // by name
+}
+
+// Own reports whether a trunk is at Self.
+func (s Sites) Own(trunk string) bool { return s.Trunks[trunk].PN == s.Self }
+
+// Allows reports whether a call of Self may use a trunk.
+func (s Sites) Allows(trunk string, emergency bool) bool {
+	t := s.Trunks[trunk]
+	return t.PN == s.Self || emergency && t.ShareEmergency || !emergency && t.Share
+}
+
+// Outgoing is that of the package for a caller at Self. An emergency call without a trunk has
+// the status 380. withheld are the steps over trunks that the caller may not use.
+func (s Sites) Outgoing(st *state.State, domain, caller, requestURI, callID string) (d Decision, withheld []Step) {
+	d, withheld = s.Arrange(outgoing(st, domain, caller, requestURI, callID, state.MaxTrunks*MaxSteps))
+	if len(d.Steps) > 0 || !IsEmergency(st, domain, requestURI) {
+		return d, withheld
+	}
+	if identity, _ := (home.Network{Domain: domain}).Identity(st, requestURI); Exists(st, identity) {
+		return Decision{Local: requestURI, Number: d.Number}, withheld
+	}
+	return Decision{Status: 380, Number: d.Number, Emergency: true}, withheld
+}
+
+// Arrange takes out the steps that Self may not use. Its own trunks come first: of an
+// emergency call before all others, and else before those of the same prefix.
+func (s Sites) Arrange(d Decision) (_ Decision, withheld []Step) {
+	var steps []Step
+	for _, step := range d.Steps {
+		switch {
+		case step.Trunk != "" && !s.Allows(step.Trunk, d.Emergency):
+			withheld = append(withheld, step)
+		case step.Trunk != "" && s.Own(step.Trunk):
+			i := len(steps)
+			for i > 0 && steps[i-1].Trunk != "" && !s.Own(steps[i-1].Trunk) && (d.Emergency || steps[i-1].Route.Match == step.Route.Match) {
+				i--
+			}
+			steps = slices.Insert(steps, i, step)
+		default:
+			steps = append(steps, step)
+		}
+	}
+	if d.Steps = steps[:min(len(steps), MaxSteps)]; len(steps) == 0 && d.Local == "" {
+		d.Status, d.Reason = cmp.Or(d.Status, 404), cmp.Or(d.Reason, ReasonNoRoute)
+	}
+	return d, withheld
+}
