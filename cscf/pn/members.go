@@ -57,21 +57,21 @@ func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 	s := p.ring.Status()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	found := map[chord.Peer]api.PN{}
+	found, reports := map[chord.Peer]api.PN{}, map[chord.Peer]reach{}
 	var visit func([]chord.Peer)
 	visit = func(peers []chord.Peer) { // with mu held
 		for _, peer := range peers {
 			if _, seen := found[peer]; seen {
 				continue
 			}
-			if found[peer] = (api.PN{Address: string(peer)}); slices.Contains(s.Down, peer) {
+			if found[peer] = (api.PN{Address: string(peer)}); slices.Contains(s.Down, peer) || p.ring.IsDown(peer) {
 				continue
 			}
 			wg.Go(func() {
 				if r, err := p.ask(ctx, peer, query{Op: describeOp}); err == nil {
 					mu.Lock()
 					defer mu.Unlock()
-					found[peer] = r.PN
+					found[peer], reports[peer] = r.PN, r.Reach
 					visit(r.Attached)
 				}
 			})
@@ -81,7 +81,7 @@ func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 	visit(slices.Concat(s.Peers, s.Down, []chord.Peer{p.self}))
 	mu.Unlock()
 	wg.Wait()
-	ring := api.Ring{Domain: p.cfg.Home.Domain, Self: string(p.self)}
+	ring := api.Ring{Domain: p.cfg.Home.Domain, Self: string(p.self), Cuts: cutsOf(reports)}
 	for _, m := range found {
 		ring.PNs = append(ring.PNs, m)
 	}

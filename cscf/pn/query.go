@@ -72,6 +72,7 @@ type reply struct {
 	Keys         []string          `cbor:"20,keyasint,omitempty"`
 	Up           []chord.Peer      `cbor:"21,keyasint,omitempty"`
 	Down         []chord.Peer      `cbor:"22,keyasint,omitempty"`
+	Reach        reach             `cbor:"40,keyasint,omitzero"`
 	Audio        []byte            `cbor:"23,keyasint,omitempty"`
 	Body         []byte            `cbor:"24,keyasint,omitempty"`
 }
@@ -207,6 +208,7 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 	switch q.Op {
 	case describeOp:
 		r.PN, r.Attached = p.describe()
+		r.Reach = p.reach()
 	case virtualNodesOp:
 		r.VirtualNodes = p.virtualNodes()
 	case forgetOp:

@@ -360,7 +360,8 @@ func TestLinksHoldOverASatelliteWithLoss(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		w.latency, w.loss = 300*time.Millisecond, 0.05
 		f := newTraffic(w)
-		ring := f.ring(3)
+		ring := w.hosts[:3]
+		w.start(ring[2], string(f.ring(2)[0].name), ordinary, f.watch)
 		f.run(20*time.Second, ring...)
 		cut(ring[1:]...)
 		f.run(30*time.Second, ring...)
