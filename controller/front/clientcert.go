@@ -5,19 +5,26 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+
+	"bellwether/controller/front/trunktls"
 )
 
 // maxUnconfirmed is how many messages can be sent again after a refused certificate.
 const maxUnconfirmed = 64
 
+// proves reports whether the connection was opened for all of these identities, and with no
+// other client certificate.
+func (s *stream) proves(all []trunktls.Identity) bool {
+	return !slices.ContainsFunc(all, func(id trunktls.Identity) bool { return !slices.Contains(s.identities, id) }) &&
+		!slices.ContainsFunc(s.identities, func(id trunktls.Identity) bool { return id.ClientCert != "" && !slices.Contains(all, id) })
+}
+
 // clientCertificate answers a server that asks for a certificate: with a trunk's own, or else
 // with the node's, unless the server has just refused that.
 func (s *stream) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	for _, id := range s.identities {
-		if id.clientCert != "" {
-			own, err := tls.X509KeyPair([]byte(id.clientCert), []byte(id.clientKey))
-			return &own, err
-		}
+	if own, err := trunktls.ClientCertificate(s.identities); own != nil {
+		return own, err
 	}
 	if s.front.certificate != nil && s.refusal == nil {
 		if node := s.front.certificate(); node != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/front/stale"
+	"bellwether/controller/front/trunktls"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
 	"bellwether/cscf/sipmsg"
@@ -49,10 +50,10 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 			remote = transport.At(remote)
 		}
 	}
-	var identities []serverIdentity
+	var identities []trunktls.Identity
 	if transport == sipmsg.TLS {
 		// Only trunks are dialled: a phone has no certificate to be known by.
-		if identities = identitiesAt(f.cluster.State(), remote); identities == nil {
+		if identities = trunktls.At(f.cluster.State(), remote); identities == nil {
 			f.undeliverable(frame, NoStream)
 			return
 		}
@@ -124,7 +125,7 @@ func (f *Front) connect(ctx context.Context, s *stream) {
 	}
 	c, err := f.machine.Dial(ctx, d, network("tcp", s.remote.Addr()), s.remote.String())
 	if err == nil && s.transport == sipmsg.TLS {
-		if s.tls, err = s.clientHandshake(ctx, c); err != nil {
+		if s.tls, err = trunktls.Handshake(ctx, c, s.identities, s.clientCertificate); err != nil {
 			c.Close()
 		}
 	}

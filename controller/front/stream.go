@@ -15,6 +15,7 @@ import (
 
 	"bellwether/controller/front/guard"
 	"bellwether/controller/front/stale"
+	"bellwether/controller/front/trunktls"
 	"bellwether/controller/front/websocket"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
@@ -64,9 +65,9 @@ type stream struct {
 	dialled   bool
 	cancel    context.CancelFunc // ends the dial; nil for one that was accepted
 
-	identities []serverIdentity // that the server of a dialled TLS connection must prove
-	refusal    error            // of the node's certificate, on the connection before this one
-	kept       atomic.Bool      // as a trunk's; written with streams.mu held
+	identities []trunktls.Identity // that the server of a dialled TLS connection must prove
+	refusal    error               // of the node's certificate, on the connection before this one
+	kept       atomic.Bool         // as a trunk's; written with streams.mu held
 
 	last  atomic.Int64 // when the last message came or went, Unix milliseconds
 	bound atomic.Int64 // until when it is a registered phone's, Unix milliseconds

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"bellwether/controller/front/guard"
+	"bellwether/controller/front/trunktls"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
@@ -58,7 +59,7 @@ func TestTheIdentityOfATrunksServer(t *testing.T) {
 		{"an expired certificate", x509.Certificate{DNSNames: []string{host}, NotAfter: time.Unix(1, 0)}, false},
 	} {
 		certificate, ca := selfSigned(t, c.certificate)
-		if err := (serverIdentity{host: host, ca: ca}).verify([]*x509.Certificate{certificate.Leaf}); (err == nil) != c.ok {
+		if err := (trunktls.Identity{Host: host, CA: ca}).Verify([]*x509.Certificate{certificate.Leaf}); (err == nil) != c.ok {
 			t.Errorf("%s: got %v", c.name, err)
 		}
 	}
