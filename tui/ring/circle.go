@@ -143,6 +143,7 @@ func (c circle) overview(chosen string) []string {
 	for _, p := range filter(c.PNs, c.isAttached) {
 		c.link(p.Address, p.AttachedTo, draw.Dim)
 	}
+	c.cuts(chosen)
 	if t := c.totals(); c.inner >= 20 {
 		c.Text(draw.Point{X: c.center.X, Y: c.center.Y - 2}, count(t.users, "user"), draw.Strong)
 		c.Text(draw.Point{X: c.center.X, Y: c.center.Y + 2}, fmt.Sprintf("%d/%d up", t.up, len(c.PNs)), draw.Dim)

@@ -119,7 +119,8 @@ func (m model) health() string {
 	switch t := m.totals(); {
 	case t.supers == 0:
 		return draw.Bad.In("✗ no super node")
-	case t.up < len(m.PNs), slices.ContainsFunc(m.PNs, func(p api.PN) bool { return !isSuper(p) && !m.isAttached(p) }):
+	case t.up < len(m.PNs), slices.ContainsFunc(m.Cuts, unforwarded),
+		slices.ContainsFunc(m.PNs, func(p api.PN) bool { return !isSuper(p) && !m.isAttached(p) }):
 		return draw.Warn.In("▲ degraded")
 	}
 	return draw.Good.In("● healthy")

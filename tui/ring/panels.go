@@ -18,6 +18,7 @@ type layout struct {
 	left, right         int // widths
 	circle, events      int // heights at the left
 	table, detail, arcs int // heights at the right
+	cuts                int
 }
 
 func (s Screen) layout(w, h int) (l layout) {
@@ -38,7 +39,11 @@ func (s Screen) layout(w, h int) (l layout) {
 	if filter, _ := s.list.Filter(); filter != "" || s.list.Typing() {
 		l.table = min(h-l.detail, l.table+1)
 	}
-	if l.arcs = h - l.table - l.detail; l.arcs < minArcs {
+	if lines := len(s.ring.Value.cutLines(l.right - frame - 1)); lines > 0 && h-l.detail > 2*minTable {
+		l.cuts = min(frame+lines, max(h-l.detail-l.table, (h-l.detail)/3, frame+1))
+		l.table = min(l.table, h-l.detail-l.cuts)
+	}
+	if l.arcs = h - l.table - l.detail - l.cuts; l.arcs < minArcs {
 		l.table, l.arcs = l.table+l.arcs, 0
 	}
 	return l
@@ -72,6 +77,7 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	}
 	right := slices.Concat(
 		draw.Panel(fmt.Sprintf("PNs: %d of %d up", t.up, len(m.PNs)), health, draw.Indent(list.View(s.items(meter), l.right-4, l.table-2)), l.right, l.table),
+		m.cutsPanel(l.right, l.cuts),
 		s.detail(pn, l.right, l.detail),
 		s.arcsPanel(pn, l.right, l.arcs))
 	return draw.Crop(append(lines, draw.Beside(left, right, l.left)...), w, h)

@@ -61,6 +61,7 @@ func (Screen) Legend() []view.Term {
 		{Title: "fingers", Means: "a super node's shortcuts to PNs further round the circle, which keep a lookup to a few hops. Enter lists them."},
 		{Title: "● ○ ✗", Means: "a super node, an ordinary node, a PN that is down. Their places within the circle have no meaning."},
 		{Title: "◆", Means: "the key of the user that is looked up. The lines are the hops to its owner."},
+		{Title: "via, no route", Means: "pairs of PNs without a direct link: the PN that forwards between them, or none. The circle has their lines."},
 		{Title: "STATE", Means: "up, down, or detached: an ordinary node without a super node."},
 		{Title: "USERS", Means: "users that the PN owns."},
 		{Title: "REPLICAS", Means: "users that the PN replicates for other PNs."},

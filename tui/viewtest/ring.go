@@ -19,6 +19,7 @@ import (
 // It is not safe for concurrent use.
 type Ring struct {
 	PNs     []api.PN // only Address, Up, Tier, AttachedTo and CallRecords are read
+	Cuts    []api.RingCut
 	Err     error    // of every call
 	Changes []string // that were asked for
 }
@@ -70,7 +71,7 @@ func successor(all []place, at float64) place {
 
 // Ring describes the PNs.
 func (r *Ring) Ring(context.Context) (api.Ring, error) {
-	out, places := api.Ring{Domain: "example.org", Self: PN(1), PNs: slices.Clone(r.PNs)}, r.places()
+	out, places := api.Ring{Domain: "example.org", Self: PN(1), PNs: slices.Clone(r.PNs), Cuts: slices.Clone(r.Cuts)}, r.places()
 	for i := range out.PNs {
 		p := &out.PNs[i]
 		if !p.Up {
