@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -128,7 +129,7 @@ func (e *dialogSet) request(d *dialog, method string, toCallee bool) *sipmsg.Mes
 		from, to, number, last = e.From, e.To, e.Invite, max(e.Invite, d.CallerCSeq)
 	}
 	if method == "BYE" {
-		number = max(last, min(last+byeStep, 1<<31-1))
+		number = release.ByeCSeq(last)
 	}
 	receiver := e.endpoint(d, toCallee)
 	m := sipmsg.NewRequest(method, cmp.Or(receiver.Target, "sip:unknown.invalid"))

@@ -17,9 +17,6 @@ import (
 // parties of an established session get a BYE. The cause is stored first, and each sweep takes
 // up what is left to do, also at a successor.
 
-// byeStep puts the CSeq of a BYE above requests that are under way, or were not stored.
-const byeStep = 100
-
 // cancelTimeout is how long a cancelled call waits for the callee's final response.
 const cancelTimeout = 4 * time.Second
 

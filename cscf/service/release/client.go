@@ -3,7 +3,6 @@ package release
 import (
 	"context"
 	"encoding/json"
-	"slices"
 	"sync"
 	"time"
 
@@ -25,14 +24,7 @@ func (c Client) End(ctx context.Context, st *state.State, o Order) (r Result, fa
 	if o.Trunk == "" {
 		failed = append(failed, c.ask(ctx, Query{Order: o}, &r, scscfs(st)...)...)
 	}
-	for _, ids := range []*[]string{&r.Ended, &r.Emergency, &r.Kept} {
-		slices.Sort(*ids)
-		*ids = slices.Compact(*ids)
-	}
-	r.Kept = slices.DeleteFunc(r.Kept, func(id string) bool {
-		_, ended := slices.BinarySearch(r.Ended, id)
-		return ended
-	})
+	r.Compact()
 	return r, failed
 }
 
@@ -77,7 +69,7 @@ func (c Client) ask(ctx context.Context, q Query, sum *Result, groups ...state.G
 		if json.Unmarshal(reply, &r) != nil {
 			failed = append(failed, groups[i])
 		}
-		sum.Ended, sum.Emergency, sum.Kept = append(sum.Ended, r.Ended...), append(sum.Emergency, r.Emergency...), append(sum.Kept, r.Kept...)
+		sum.Add(r)
 	}
 	return failed
 }

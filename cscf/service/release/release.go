@@ -79,6 +79,29 @@ type Result struct {
 	Kept []string `json:",omitempty"`
 }
 
+// Add adds the calls of another result.
+func (r *Result) Add(other Result) {
+	r.Ended, r.Emergency, r.Kept = append(r.Ended, other.Ended...), append(r.Emergency, other.Emergency...), append(r.Kept, other.Kept...)
+}
+
+// Compact leaves each call once in the sum of the results of an Order.
+func (r *Result) Compact() {
+	for _, ids := range []*[]string{&r.Ended, &r.Emergency, &r.Kept} {
+		slices.Sort(*ids)
+		*ids = slices.Compact(*ids)
+	}
+	r.Kept = slices.DeleteFunc(r.Kept, func(id string) bool {
+		_, ended := slices.BinarySearch(r.Ended, id)
+		return ended
+	})
+}
+
+// byeStep puts the CSeq of a BYE above requests that are under way, or were not stored.
+const byeStep = 100
+
+// ByeCSeq returns the CSeq of the network's BYE in the name of a party whose last known one is given.
+func ByeCSeq(last uint32) uint32 { return max(last, min(last+byeStep, 1<<31-1)) }
+
 const queryPrefix = "release "
 
 // IsQuery reports whether a query to a role is for Respond.

@@ -56,6 +56,7 @@ type Replicator struct {
 
 	proposals sync.WaitGroup
 	proposing atomic.Bool
+	oneCopy   atomic.Bool
 
 	// Only Run uses the rest.
 	placement
@@ -67,7 +68,7 @@ type Replicator struct {
 	emptied    bool      // the node started without its copies, and statuses may still name it
 	logged     map[string]bool
 
-	handingOver chan<- bool // is told whether all is copied, when no more can be
+	handingOver []chan<- bool // are told whether all is copied, when no more can be
 }
 
 // New returns a Replicator that answers requests. Run makes it copy.
@@ -162,10 +163,13 @@ func (r *Replicator) step(ctx context.Context, st Nodes) (more bool) {
 		clear(r.logged)
 	}
 	if r.handingOver != nil && !more {
-		r.handingOver <- copied
+		for _, covered := range r.handingOver {
+			covered <- copied
+		}
 		r.handingOver = nil
 	}
-	if lacked := since(&r.lacking, !copied); copied || !ok || lacked >= singleAfter || !r.urgent(f) {
+	lacked := since(&r.lacking, !copied)
+	if r.oneCopy.Store(lacked >= time.Minute); copied || !ok || lacked >= singleAfter || !r.urgent(f) {
 		r.publish(ctx, st, self, state.CallRecordStatus{KeepDays: r.KeepDays, Copied: copied, Holders: holders})
 	}
 	r.retract(ctx, st)
