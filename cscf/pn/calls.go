@@ -14,15 +14,15 @@ import (
 
 const (
 	// maxCalls bounds the call records of a PN: those of calls in progress, and those that
-	// wait for the cluster.
+	// wait for a file or for the cluster.
 	maxCalls = 200_000
 	// callTimeout ends the record of a call whose BYE has not come by.
 	callTimeout = 12 * time.Hour
 	callsGroup  = 1
 )
 
-// Calls keeps the records of the calls that phones begin at this PN, from the final
-// response until the cluster has them. In the store, a record's key is its ID, followed
+// Calls keeps the records of the calls that begin at this PN, from the final response until
+// a file or the cluster has them. In the store, a record's key is its ID, followed
 // for a call in progress by a space and the dialog's ID. A nil *Calls keeps nothing.
 type Calls struct {
 	log   *slog.Logger
@@ -96,61 +96,84 @@ func clip(s string) string {
 	return strings.Clone(strings.ToValidUTF8(s[:min(len(s), cdr.MaxText)], "?"))
 }
 
-// answered records an INVITE by its first final response. callee may be "".
-func (c *Calls) answered(invite, resp *sipmsg.Message, caller, callee, pn string, start, now time.Time) {
+// recordOf returns the record of a caller's half at the first final response. callee may be "".
+func recordOf(invite, resp *sipmsg.Message, h *half, callee, pn string, now time.Time) cdr.Record {
 	from, _ := invite.From()
 	r := cdr.Record{
-		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(caller),
-		Half: "orig", Start: start, Status: resp.Status(), Workers: []string{pn}, Emergency: emergency.IsAlternative(resp),
+		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(h.From),
+		Half: "orig", Start: h.Started, Status: resp.Status(), Workers: []string{pn}, TrunkOut: trunkOf(resp),
+		Emergency: h.Emergency || emergency.IsAlternative(resp),
+	}
+	if name, transferred := strings.CutSuffix(trunkOf(invite), sipmsg.TrunkOutgoing); h.User == "" && transferred {
+		r.TrunkOut = name
+	} else if h.User == "" {
+		r.TrunkIn = name
+	}
+	switch {
+	case r.Status == 487:
+		r.End, r.Outcome, r.Reason = now, cdr.Cancelled, h.cancelReason()
+	case r.Status >= 300:
+		r.End, r.Outcome = now, cdr.Refused
+	default:
+		r.Answer, r.Callee = now, clip(callee)
+	}
+	return r
+}
+
+// add takes a record of recordOf.
+func (c *Calls) add(dialog string, r cdr.Record) {
+	if c == nil {
+		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch dialog := dialogID(r.CallID, invite.FromTag(), resp.ToTag()); {
+	switch {
 	case len(c.open)+len(c.complete) >= maxCalls:
-		c.report("too many are queued for the cluster")
-	case r.Status == 487:
-		r.End, r.Outcome = now, cdr.Cancelled
-		c.finish(r)
-	case r.Status >= 300:
-		r.End, r.Outcome = now, cdr.Refused
+		c.report("too many are queued")
+	case r.Answer.IsZero():
 		c.finish(r)
 	default:
-		c.end(dialog, cdr.Network, now) // two phones cannot merge their calls into one record
-		r.Answer, r.Callee = now, clip(callee)
+		c.end(dialog, ending{At: r.Answer, By: cdr.Network}) // two phones cannot merge their calls into one record
 		c.open[dialog] = r
 		c.write(r.ID+" "+dialog, r)
 	}
 }
 
-// bye ends the record of a BYE's dialog, if it is here.
-func (c *Calls) bye(m *sipmsg.Message, now time.Time) {
+// bye ends the record of a dialog, if it is here.
+func (c *Calls) bye(dialog string, e ending) {
+	if c == nil {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.end(dialogID(m.CallID(), m.FromTag(), m.ToTag()), cdr.Caller, now)
-	c.end(dialogID(m.CallID(), m.ToTag(), m.FromTag()), cdr.Callee, now)
+	c.end(dialog, e)
 }
 
-// expire ends the records whose BYE is overdue.
-func (c *Calls) expire(now time.Time) {
+// expire ends the records that have waited for their BYE for longer than timeout.
+func (c *Calls) expire(now time.Time, timeout time.Duration) {
+	if c == nil {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for dialog, r := range c.open {
-		if now.Sub(r.Answer) > callTimeout {
-			c.end(dialog, cdr.Network, now)
+		if now.Sub(r.Answer) > timeout {
+			c.end(dialog, ending{At: now, By: cdr.Network})
 		}
 	}
 }
 
 // end completes the record of a call in progress. Without a BYE its duration is 0.
-func (c *Calls) end(dialog, by string, now time.Time) {
+func (c *Calls) end(dialog string, e ending) {
 	r, ok := c.open[dialog]
 	if !ok {
 		return
 	}
-	r.End, r.EndedBy, r.Outcome = now, by, cdr.Expired
-	if by != cdr.Network {
-		r.Outcome, r.Duration = cdr.Answered, max(0, now.Sub(r.Answer).Round(time.Millisecond).Seconds())
+	r.End, r.EndedBy, r.Reason, r.Outcome = e.At, e.By, e.Reason, cdr.Expired
+	if e.By != cdr.Network || e.Reason != "" {
+		r.Outcome, r.Duration = cdr.Answered, max(0, e.At.Sub(r.Answer).Round(time.Millisecond).Seconds())
 	}
+	r.LossPercent, r.JitterMS, r.MOS, r.NoSoundFrom = e.audio.LossPercent, e.audio.JitterMS, e.audio.MOS, e.audio.NoSoundFrom
 	delete(c.open, dialog)
 	c.finish(r)
 	c.store.Delete(callsGroup, r.ID+" "+dialog, nil)
@@ -168,12 +191,26 @@ func (c *Calls) write(key string, r cdr.Record) []byte {
 	value := r.Encode()
 	c.store.Share(callsGroup, key, value, time.Time{}, func(err error) {
 		if err != nil {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.report(err.Error())
+			c.fail(err)
 		}
 	})
 	return value
+}
+
+func (c *Calls) fail(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.report(err.Error())
+}
+
+// failure returns why records are not stored, or "".
+func (c *Calls) failure() string {
+	if c == nil {
+		return ""
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.trouble
 }
 
 func (c *Calls) report(cause string) {

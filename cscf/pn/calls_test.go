@@ -43,7 +43,7 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	}
 	final := func(callID string, status int) {
 		invite := request("INVITE", callID, "a", "")
-		c.answered(invite, invite.Response(status, "", "b"), "sip:alice@example.org", "sip:bob@example.org", "pn", start, start.Add(time.Second))
+		c.add(dialogID(callID, "a", "b"), recordOf(invite, invite.Response(status, "", "b"), &half{User: "sip:alice@example.org", Started: start}, "sip:bob@example.org", "pn", start.Add(time.Second)))
 	}
 	want := func(want ...string) {
 		t.Helper()
@@ -72,18 +72,18 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	want()
 	end := start.Add(time.Minute + time.Second)
 	for range 2 {
-		c.bye(request("BYE", "1", "a", "b"), end)
-		c.bye(request("BYE", "2", "b", "a"), end)
-		c.bye(request("BYE", "3", "a", "other"), end)
-		c.bye(request("BYE", long, "a", "b"), end)
+		c.bye(dialogID("1", "a", "b"), ending{At: end, By: cdr.Caller})
+		c.bye(dialogID("2", "a", "b"), ending{At: end, By: cdr.Callee})
+		c.bye(dialogID("3", "a", "other"), ending{At: end, By: cdr.Caller})
+		c.bye(dialogID(long, "a", "b"), ending{At: end, By: cdr.Caller})
 	}
-	c.expire(start.Add(callTimeout))
+	c.expire(start.Add(callTimeout), callTimeout)
 
 	restart()
 	want("1 answered caller 60", "2 answered callee 60", "6?6?6?6? answered caller 60")
 	c.delivered(3)
 	final("3", 200) // with the Call-ID and the tags of a call in progress
-	c.expire(start.Add(callTimeout + time.Minute))
+	c.expire(start.Add(callTimeout+time.Minute), callTimeout)
 	want("3 expired network 0", "3 expired network 0")
 
 	restart()
@@ -93,6 +93,6 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	final("8", 200)
 	reopen()
 	restart()
-	c.bye(request("BYE", "8", "a", "b"), end)
+	c.bye(dialogID("8", "a", "b"), ending{At: end, By: cdr.Caller})
 	want("7 refused  0", "8 answered caller 60")
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver"
@@ -25,55 +26,72 @@ const (
 	chargeRetry = 2 * time.Second
 )
 
-// account sees each response to an initial INVITE, before the response leaves this PN.
+// account sees each response before it leaves this PN.
 func (p *PN) account(j *job, resp *sipmsg.Message) {
-	if _, method := resp.CSeq(); p.calls == nil || method != "INVITE" {
+	_, method := resp.CSeq()
+	if resp.Status()/100 == 2 && !j.r.Finished() && j.r.Message.ToTag() != "" && (method == "INVITE" || method == "UPDATE" || method == "BYE") {
+		p.inCall(resp, j.r.From)
+	}
+	if method != "INVITE" {
 		return
 	}
-	j.caller = cmp.Or(j.caller, strings.Trim(strings.Join(slices.Collect(resp.Named(servedUser)), ""), "<>"))
-	if resp.RemoveNamed(servedUser); j.caller == "" {
-		return
+	if j.r.From.Group != 0 || isPhone(j.r.From) { // a call from a trunk has no user
+		j.caller = cmp.Or(j.caller, strings.Trim(strings.Join(slices.Collect(resp.Named(servedUser)), ""), "<>"))
 	}
-	if j.r.From.Group != 0 {
+	if resp.RemoveNamed(servedUser); j.r.From.Group != 0 && j.caller != "" {
 		resp.AddNamed(servedUser, "<"+j.caller+">")
+	}
+	if !j.opensCall() || p.trackCaller(j) == nil {
 		return
+	}
+	h := j.halves[callerSide]
+	if h.Emergency = h.Emergency || emergency.Marked(resp); resp.Status() >= 200 && trunkOf(resp) != "" {
+		h.Trunks = append(h.Trunks, trunkOf(resp))
 	}
 	again := slices.Contains([]int{401, 407, 422}, resp.Status()) // the phone sends the INVITE again
-	if resp.Status() >= 200 && !again && !j.r.Finished() && j.r.Message.ToTag() == "" {
-		p.calls.answered(j.r.Message, resp, j.caller, p.callee(j.r.Message, resp), string(p.self), j.start, time.Now())
+	if resp.Status() >= 200 && !again {
+		r := recordOf(j.r.Message, resp, h, p.callee(j.r.Message, resp), string(p.self), time.Now())
+		p.cdrs.add(dialogID(r.CallID, resp.FromTag(), resp.ToTag()), r)
+		if last := p.halves.emergencies; r.Emergency {
+			p.halves.emergencies = append(last[max(0, len(last)+1-maxEmergencies):], r)
+		}
 	}
+	p.advance(h, resp)
 }
 
 // callee returns the identity that has answered an INVITE.
 func (p *PN) callee(invite, resp *sipmsg.Message) string {
 	contact, _ := sipmsg.ParseNameAddr(top(resp, sipmsg.Contact))
 	u, _ := sipmsg.ParseURI(contact.URI)
+	if trunkOf(resp) != "" {
+		return ""
+	}
 	if u.Host == mediaserver.Host {
 		return "sip:media@" + p.cfg.Home.Domain
 	}
 	return p.identity(invite.RequestURI())
 }
 
-// deliverCalls sends the complete call records to the cluster until the PN is closed.
-func (p *PN) deliverCalls() {
+// deliverCalls passes the complete call records on until the PN is closed.
+func (p *PN) deliverCalls(to string, deliver func(batch [][]byte) error) {
 	expiry := time.NewTicker(time.Minute)
 	defer expiry.Stop()
 	for away := false; ; {
-		for batch := p.calls.oldest(chargeBatch); len(batch) > 0; batch = p.calls.oldest(chargeBatch) {
-			err := p.sendToCluster(batch)
+		for batch := p.cdrs.oldest(chargeBatch); len(batch) > 0; batch = p.cdrs.oldest(chargeBatch) {
+			err := deliver(batch)
 			if err == nil {
-				p.calls.delivered(len(batch))
+				p.cdrs.delivered(len(batch))
 			} else if !away && p.ctx.Err() == nil {
-				p.cfg.Log.Warn("call records are queued on disk for the cluster", "err", err)
+				p.cfg.Log.Warn("call records are queued on disk for "+to, "err", err)
 			}
 			if away = err != nil; away && !sleep(p.ctx, chargeRetry) {
 				return
 			}
 		}
 		select {
-		case <-p.calls.ended:
+		case <-p.cdrs.ended:
 		case now := <-expiry.C:
-			p.calls.expire(now)
+			p.cdrs.expire(now, callTimeout)
 		case <-p.ctx.Done():
 			return
 		}
@@ -100,15 +118,23 @@ func (p *PN) sendToCluster(batch [][]byte) error {
 }
 
 // charge takes call records at a PN of the cluster.
-func (p *PN) charge(ctx context.Context, batch [][]byte) (err error) {
+func (p *PN) charge(ctx context.Context, batch [][]byte) error {
 	if p.cfg.Charge == nil {
 		return errors.New("the PN is not a worker of the cluster")
 	}
-	records := make([]cdr.Record, len(batch))
-	for i, value := range batch {
-		if records[i], err = cdr.Decode(value); err != nil {
-			return err
-		}
+	records, err := decodeRecords(batch)
+	if err != nil {
+		return err
 	}
 	return p.cfg.Charge(ctx, records)
+}
+
+func decodeRecords(batch [][]byte) (records []cdr.Record, err error) {
+	records = make([]cdr.Record, len(batch))
+	for i, value := range batch {
+		if records[i], err = cdr.Decode(value); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -65,8 +66,8 @@ func (u user) Request(r *transaction.Request) {
 	if !u.mediaFrom(j, m, r.From) {
 		return
 	}
-	if m.Method() == "BYE" && u.calls != nil && u.followsDialog(m) {
-		u.calls.bye(m, now)
+	if m.ToTag() != "" && u.followsDialog(m) {
+		u.inCall(m, r.From)
 	}
 	u.route(j, m)
 }
@@ -88,7 +89,7 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 	case m.ToTag() != "":
 	case m.Method() == "OPTIONS" && target.User == "":
 		return 200, nil
-	case m.Method() == "PUBLISH":
+	case m.Method() == "PUBLISH" && notifier.EventOf(m) == "":
 		return 489, nil
 	}
 	return 0, nil
@@ -124,7 +125,9 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	case m.Method() == "ACK": // which cannot be challenged
 		p.setStage(m, inDialog)
 	default:
-		m.Push(sipmsg.RecordRoute, p.recordRoute(scope, p.tokenOf(m, f), secure))
+		t := p.tokenOf(m, f)
+		t.Direct = false // else a PN of version 0.1.0 would leave the route set empty
+		m.Push(sipmsg.RecordRoute, p.recordRoute(scope, t, secure))
 		p.setStage(m, originating)
 	}
 	return true
@@ -152,21 +155,11 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	for _, h := range []sipmsg.Header{sipmsg.Route, sipmsg.Authorization, sipmsg.ProxyAuthorization} {
 		m.Remove(h)
 	}
-	if m.ToTag() != "" && m.Method() != "NOTIFY" || t.Direct && p.calls == nil && p.fromDirectPhone(m) {
-		m.Remove(sipmsg.RecordRoute) // the dialog has its route set, or needs no PN
+	if m.ToTag() != "" && m.Method() != "NOTIFY" {
+		m.Remove(sipmsg.RecordRoute) // the dialog has its route set
 	} else {
 		t.PN = p.self
 		m.Push(sipmsg.RecordRoute, withHub(p.recordRoute(scopeOf(m), t, m.Secure()), hub))
 	}
 	return transaction.Peer{Flow: flow}, true
-}
-
-// fromDirectPhone reports whether a request comes straight from a phone without a NAT.
-func (p *PN) fromDirectPhone(m *sipmsg.Message) bool {
-	routes := slices.Collect(m.Elements(sipmsg.RecordRoute))
-	if len(routes) != 1 {
-		return false
-	}
-	caller, _ := p.sealer.open(scopeOf(m), routes[0])
-	return caller.Direct
 }

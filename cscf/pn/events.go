@@ -48,11 +48,11 @@ func (p *PN) stopNotifier() {
 	p.notifier.Stop()
 }
 
-// subscribe answers an authenticated SUBSCRIBE to an event that a PN serves, and reports whether m is one.
+// subscribe answers an authenticated SUBSCRIBE or PUBLISH of an event that a PN serves, and reports whether m is one.
 func (p *PN) subscribe(j *job, m *sipmsg.Message, a account) bool {
 	event := notifier.EventOf(m)
 	if event != notifier.RegEvent && event != notifier.SummaryEvent {
-		return false
+		return p.watch(j, m, a)
 	}
 	p.notifier.Reload(a.aor)
 	offer := offerTo(a.aor, event, top(m, sipmsg.RecordRoute))
@@ -92,7 +92,7 @@ func (p *PN) sendNotify(l *transaction.Layer, m *sipmsg.Message, done func(int))
 			done(481)
 			return
 		}
-		flow = p.latestFlow(m, owned{p}.account(p.userOf(inDialog, m)), flow)
+		flow = p.latestFlow(m, p.knownAccount(p.userOf(inDialog, m)), flow)
 	}
 	to, ok := p.deliver(m, flow)
 	if !ok {

@@ -37,7 +37,7 @@ func (p *PN) LeaveRing(ctx context.Context, pn string, force bool) error {
 func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 	ring, err := p.Ring(ctx)
 	self, _ := p.describe()
-	inProgress, _ := p.calls.count()
+	inProgress := p.recordedCalls()
 	others := slices.ContainsFunc(ring.PNs, func(m api.PN) bool { return m.Tier == api.SuperNode && m.Address != self.Address })
 	switch {
 	case err != nil:
@@ -56,6 +56,9 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 			return err
 		}
 	}
+	if err := p.handOverRecords(p.ctx); err != nil && (!force || p.ctx.Err() != nil) {
+		return fmt.Errorf("%w; give --force to leave anyway", err)
+	}
 	began := time.Now()
 	if err := p.audio.node.HandOver(p.ctx, 0); err != nil && (!force || p.ctx.Err() != nil) {
 		return fmt.Errorf("%w; give --force to leave anyway", err)
@@ -64,6 +67,9 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 		p.media.Close() // which stores its recordings in the ring
 		if err := p.audio.node.HandOver(p.ctx, time.Since(began)); err != nil {
 			p.cfg.Log.Warn("the last recordings may have fewer copies", "err", err)
+		}
+		if err := p.handOverRecords(p.ctx); err != nil {
+			p.cfg.Log.Warn("the last call records are only in this PN's directory", "err", err)
 		}
 		if p.ring.Leave(p.ctx) == nil {
 			p.hasLeft()

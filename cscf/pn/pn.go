@@ -2,8 +2,8 @@
 // Chord ring. Phones use any PN. docs/guides/ring.md has the way of a request.
 //
 // It opens its own SIP sockets and needs no controller. It runs a media server for
-// voicemail and attendants, and beside a cluster it keeps call records. It keeps no
-// dialogs of calls, and reaches nobody outside its domain.
+// voicemail and attendants, and knows the calls of its own phones, whose records it keeps.
+// It reaches nobody outside its domain.
 //
 // Invariants:
 //   - findResponsiblePN is all that the SIP layer knows of the ring's shape.
@@ -42,6 +42,7 @@ import (
 	"bellwether/cscf/eventrouter/timers"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/cdr/replica"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
@@ -74,6 +75,8 @@ type Config struct {
 	Upgraded func()
 	// Calls, if not nil, says that the ring is beside a cluster. It has been opened.
 	Calls *Calls
+	// Records is for a standalone ring.
+	Records Records
 	// Charge, if not nil, makes the PN one of the cluster. It returns when the cluster has
 	// call records on disk.
 	Charge func(context.Context, []cdr.Record) error
@@ -117,6 +120,13 @@ type PN struct {
 	alg   *alg.ALG
 	relay *relay.Gateway
 	lan   *lan
+
+	halves     halves
+	cdrs       *Calls              // nil: it keeps no call records
+	replicator *replica.Replicator // nil beside a cluster
+	reports    reports
+	lamps      *notifier.Notifier
+	attachedTo sync.Map // the ordinary nodes of each super node; see askOne
 
 	notifier *notifier.Notifier
 	edge     *edgeNotifier
@@ -165,6 +175,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		return nil, fmt.Errorf("start the media server: %w", err)
 	}
 	p.startNotifier()
+	p.loadCalls()
 	cfg.Ring.IsUser = func(_, name string) bool { return name == passwordName || name == clusterPasswordName }
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
 	cfg.Ring.Changed = p.copies.add
@@ -179,7 +190,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		SentBy: func(to transaction.Peer) string {
 			return p.addressFor(to.Flow.Transport, to.Flow.Remote.Addr()).String()
 		},
-		Token: rand.Text()[:8], Secret: []byte(rand.Text()), Max: maxTransactions,
+		Token: rand.Text()[:8], Secret: []byte(rand.Text()), Max: maxTransactions, Answered: p.answered,
 		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
 	}, env{p}, user{p})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -191,6 +202,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		p.wg.Go(p.run)
 		p.audio.enter()
 		p.wg.Go(p.watchCopies)
+		p.startCalls()
 		if kept := o.Kept(); len(kept) > 0 { // after a restart its own phones do not wait for the ring
 			p.resumeFlows(kept)
 			p.serve()
@@ -199,9 +211,6 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	if _, err = overlay.Start(ctx, cfg.Ring); err != nil {
 		p.Close()
 		return nil, err
-	}
-	if p.calls != nil {
-		p.wg.Go(p.deliverCalls)
 	}
 	p.wg.Go(p.scanUsers)
 	p.wg.Go(p.keepShared)
@@ -318,6 +327,7 @@ func (e env) After(d time.Duration, fn func()) (stop func()) { return e.after(d,
 func (e env) Post(fn func())                                 { e.post(fn) }
 
 func (e env) Send(to transaction.Peer, raw []byte) {
+	e.traceSent(to, raw)
 	switch {
 	case to.Group != 0 && e.peers[to.Group-1] == e.self: // as its own hub
 		e.post(func() { e.fromRing(e.self, append([]byte{sipPayload}, raw...)) })

@@ -42,6 +42,9 @@ type job struct {
 	call   *service.Call // nil: no service applies
 	caller string        // whom this PN has authenticated, or a response has named
 	media  jobMedia
+
+	halves    [2]*half // of its call that are here, by side
+	emergency bool
 }
 
 func (p *PN) refuse(j *job, status int) {
@@ -256,6 +259,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		p.layer.Relay(groups[0][0].Message, groups[0][0].To)
 		return
 	}
+	p.track(j, slices.Concat(groups...))
 	down, gone := false, false
 	j.r.Forward(transaction.Forward{
 		Groups: groups,
@@ -265,6 +269,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		},
 		Response: func(_ *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 			p.mediaOfResponse(j, t, resp)
+			p.calleeResponded(j, t, resp)
 			if down && resp.Status() == 500 {
 				p.retry(j, m)
 				return transaction.Drop

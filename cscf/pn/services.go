@@ -54,6 +54,9 @@ func (p *PN) dialled(j *job, m *sipmsg.Message, sender account) bool {
 
 // offered gives a request to the callee's services and phones.
 func (p *PN) offered(j *job, m *sipmsg.Message, a account, phones [][]hop) {
+	if j.opensCall() {
+		m.Set(sipmsg.PCalledPartyID, "<"+a.aor+">") // for the phone's PN
+	}
 	switch d := p.decide(j, m, a, service.Offered); {
 	case d.Target != "":
 		j.call.Send(d)

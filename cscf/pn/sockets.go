@@ -160,6 +160,7 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 			return
 		}
 	}
+	p.traceReceived(f, m, raw)
 	// A datagram may lack the Content-Length that a stream needs (RFC 3261 §16.6 step 9).
 	if _, ok := m.Value(sipmsg.ContentLength); !ok {
 		m.Set(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))

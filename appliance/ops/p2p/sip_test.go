@@ -197,10 +197,10 @@ func directCall(t *testing.T, _ []*node, alice, bob *phone) {
 	alice.call("INVITE", uriOf(bob))
 	bob.respond(bob.expect("INVITE"), 200)
 	ok := alice.expect(200)
-	if route, routed := ok.Value(sipmsg.RecordRoute); routed {
-		t.Errorf("the dialog has the route %s", route)
+	if routes := slices.Collect(ok.Elements(sipmsg.RecordRoute)); len(routes) != 2 {
+		t.Errorf("the dialog has the route set %q, want both PNs", routes)
 	}
-	// A phone with an outbound proxy sends these to its PN all the same.
+	ok.Remove(sipmsg.RecordRoute) // as in a call that began before an upgrade
 	alice.send(inDialog(alice, "ACK", "sip:"+bob.contact, ok, true))
 	bob.expect("ACK")
 	alice.send(alice.authorized(inDialog(alice, "BYE", "sip:"+bob.contact, ok, true)))
@@ -239,7 +239,7 @@ func ownAnswers(_ *testing.T, _ []*node, alice, bob *phone) {
 		status int
 	}{
 		{alice.request("OPTIONS", "sip:"+domain), 200},
-		{alice.request("PUBLISH", uriOf(alice), "Event: presence"), 489},
+		{alice.request("PUBLISH", uriOf(alice), "Event: dialog"), 489},
 		{alice.request("MESSAGE", uriOf(bob), "Proxy-Require: sec-agree"), 420},
 		{alice.request("MESSAGE", "sips:"+bob.user+"@"+domain), 403},
 		{alice.request("MESSAGE", uriOf(bob), "From: <sip:a@other.example>;tag=1"), 403},

@@ -1,0 +1,90 @@
+package pn
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/backend/callreport"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/release"
+	"bellwether/cscf/sipmsg"
+	"bellwether/ha/chord"
+)
+
+const hangUpService = "hangup"
+
+// hangUp is an order for the halves of one side. Its CBOR keys are on the wire.
+type hangUp struct {
+	Order  release.Order `cbor:"1,keyasint"`
+	Side   side          `cbor:"2,keyasint"`
+	Except []string      `cbor:"3,keyasint,omitempty"` // Call-IDs
+}
+
+// HangUp is that of admin.Source. The caller's PN ends a call, or else the callee's.
+func (p *PN) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error) {
+	order := release.Order{CallID: release.Listed(h.CallID), Trunk: h.Trunk, Cause: release.Operator, Emergency: h.Force}
+	if h.User != "" {
+		var err error
+		if order.IMPI, err = p.namedUser(h.User); err != nil {
+			return api.HangUpResult{}, err
+		}
+	}
+	var sum release.Result
+	silent := ""
+	for _, s := range []side{callerSide, calleeSide} {
+		q := hangUp{Order: order, Side: s, Except: slices.Concat(sum.Ended, sum.Emergency)}
+		failed := askAll(context.WithoutCancel(ctx), p, hangUpService, q, func(_ chord.Peer, r release.Result) { sum.Add(r) })
+		if len(failed) > 0 {
+			silent = "PN " + string(failed[0])
+		}
+	}
+	sum.Compact()
+	return api.HangUpResult{Ended: append([]string{}, sum.Ended...), Emergency: append([]string{}, sum.Emergency...)},
+		callreport.HangUpError(order, sum, silent)
+}
+
+// namedUser returns the user whom an operator means.
+func (p *PN) namedUser(name string) (string, error) {
+	aor, err := p.aorOf(name)
+	if err != nil {
+		return "", api.Errorf(api.Invalid, "%v", err)
+	}
+	return aor, nil
+}
+
+func (p *PN) answerHangUp(q hangUp) (r release.Result, _ error) {
+	p.sipMu.Lock()
+	defer p.sipMu.Unlock()
+	o := q.Order
+	for _, h := range slices.Collect(p.halves.all()) {
+		switch {
+		case h.Side != q.Side || !o.Selects(h.CallID, []string{h.User}, h.Trunks) || slices.Contains(q.Except, h.CallID):
+		case h.Emergency && !o.Emergency:
+			r.Emergency = append(r.Emergency, h.CallID)
+		case h.invite == nil && !h.addressable():
+			r.Kept = append(r.Kept, h.CallID)
+		default:
+			if r.Ended = append(r.Ended, h.CallID); !o.DryRun {
+				p.release(h, o.Cause)
+			}
+		}
+	}
+	return r, nil
+}
+
+// release cancels a call, or sends both parties a BYE.
+func (p *PN) release(h *half, cause string) {
+	p.cfg.Log.Info("end a call", "call", h.CallID, "cause", cause)
+	if h.invite != nil {
+		h.invite.Cancel(cause)
+		return
+	}
+	p.endCall(h.key.dialog, ending{At: time.Now(), By: cdr.Network, Reason: cause})
+	for sender, d := range h.Dialogs {
+		bye := h.request(side(sender), "BYE", release.ByeCSeq(d.CSeq))
+		bye.Add(sipmsg.ReasonHeader, cause)
+		p.sendInCall(bye, func(int) {})
+	}
+}

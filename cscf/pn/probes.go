@@ -1,0 +1,145 @@
+package pn
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/ha/chord"
+	"bellwether/media/relay/session"
+)
+
+// A BYE may never come, or pass a PN by while that is down. So a PN asks its phone, with an OPTIONS
+// in the dialog, and the other party's PN. It cannot tell whether audio flows, and so cuts no call
+// for a phone's silence: that hides the half, and leaves the record open for a BYE.
+
+const (
+	sweepInterval = 2 * time.Second
+	probeInterval = time.Minute
+	maxMissed     = 2 // probes in a row
+	maxEndings    = 10_000
+	endingService = "ending"
+)
+
+// probe is what a PN knows of its phone in a call.
+type probe struct {
+	probed time.Time
+	missed int
+}
+
+// gone reports whether the phone has left the call, as it seems.
+func (p probe) gone() bool { return p.missed >= maxMissed }
+
+// result takes the status of a probe. A 500 for its old CSeq shows as well as a 200 that the phone is there.
+func (p *probe) result(status int) {
+	switch status {
+	case 481:
+		p.missed = maxMissed
+	case 408, 480:
+		p.missed++
+	default:
+		p.missed = 0
+	}
+}
+
+// ending is how an answered call has ended. Its CBOR keys are on the wire.
+type ending struct {
+	At     time.Time     `cbor:"-"`
+	Ago    time.Duration `cbor:"1,keyasint"` // in place of At, since clocks differ
+	By     string        `cbor:"2,keyasint"` // as in cdr.Record; "": it is not known to have ended
+	Reason string        `cbor:"3,keyasint,omitzero"`
+
+	audio session.Summary
+}
+
+// endings are the last ones of calls whose other half is elsewhere.
+type endings struct {
+	byDialog map[string]ending
+	order    []string
+}
+
+func (es *endings) add(dialog string, e ending) {
+	if es.byDialog == nil {
+		es.byDialog = map[string]ending{}
+	}
+	if len(es.order) == maxEndings {
+		delete(es.byDialog, es.order[0])
+		es.order = es.order[1:]
+	}
+	es.byDialog[dialog], es.order = e, append(es.order, dialog)
+}
+
+func (p *PN) answerEnding(dialog []byte) (ending, error) {
+	p.sipMu.Lock()
+	defer p.sipMu.Unlock()
+	e := p.halves.endings.byDialog[string(dialog)]
+	e.Ago = time.Since(e.At)
+	return e, nil
+}
+
+// sweepHalves runs until the PN is closed.
+func (p *PN) sweepHalves() {
+	for sleep(p.ctx, sweepInterval) {
+		p.post(func() {
+			for invite, j := range p.halves.pending {
+				if j.r.Finished() { // without a response
+					p.inviteEnded(invite)
+				}
+			}
+			for _, h := range p.halves.answered {
+				if time.Since(h.Heard) > callTimeout {
+					p.removeHalf(h)
+				} else if time.Since(h.probed) >= probeInterval {
+					p.probeCall(h)
+				}
+			}
+		})
+	}
+}
+
+func (p *PN) probeCall(h *half) {
+	h.probed = time.Now()
+	if !h.addressable() {
+		return
+	}
+	if far := readToken(h.Dialogs[h.Side].Routes[1]).PN; far != p.self && !p.ring.IsDown(far) {
+		id := h.key.dialog
+		p.wg.Go(func() { p.askEnding(p.ctx, far, id) })
+	}
+	if h.User == "" {
+		return
+	}
+	// A proxy has no CSeq of its own, so the probe has the sender's first.
+	p.sendInCall(h.request(h.Side.other(), "OPTIONS", [...]uint32{calleeSide: h.FirstCSeq}[h.Side]), func(status int) {
+		h.result(status)
+		p.lampChanged(h)
+	})
+}
+
+func (p *PN) askEnding(ctx context.Context, far chord.Peer, dialog string) {
+	if e, err := askOne[ending](ctx, p, far, endingService, []byte(dialog)); err == nil && e.By != "" {
+		e.At = time.Now().Add(-e.Ago)
+		p.post(func() { p.endCall(dialog, e) })
+	}
+}
+
+func (h *half) addressable() bool {
+	return len(h.Dialogs[callerSide].Routes) == 2 && len(h.Dialogs[calleeSide].Routes) == 2
+}
+
+// request makes a request in the name of a party.
+func (h *half) request(sender side, method string, cseq uint32) *sipmsg.Message {
+	d := h.Dialogs[sender]
+	d.Target = cmp.Or(d.Target, "sip:unknown.invalid")
+	m := d.NewRequest(method, cseq, "")
+	m.Remove(sipmsg.Contact)
+	m.SetBody("", nil)
+	return m
+}
+
+// sendInCall has a request enter the PN as those of its media server do, and so routed like a party's own.
+func (p *PN) sendInCall(m *sipmsg.Message, done func(status int)) {
+	p.mediaLayer.Send(m, transaction.Peer{Flow: mediaFlow}, done)
+}
