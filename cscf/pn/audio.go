@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/machine"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/filestore"
@@ -43,7 +42,7 @@ func newRingAudio(p *PN) *ringAudio {
 	a := &ringAudio{PN: p, founder: p.cfg.Ring.Bootstrap == "" && p.cfg.Stored != nil && p.cfg.Stored() == 0}
 	a.view.Store(&filestore.View{Active: true, Partial: true})
 	a.node = filestore.NewNode(filestore.Config{
-		Self: string(p.self), Dir: filestore.OpenDir(machine.Machine{}, p.cfg.AudioDir), Log: p.cfg.Log,
+		Self: string(p.self), Dir: filestore.OpenDir(p.cfg.Machine, p.cfg.AudioDir), Log: p.cfg.Log,
 		Ask: func(ctx context.Context, node string, request []byte) ([]byte, error) {
 			r, err := p.ask(ctx, chord.Peer(node), query{Op: audioOp, Audio: request})
 			return r.Audio, err

@@ -56,9 +56,6 @@ func (p *PN) loadRelay() error {
 		p.alg.Load(r)
 		return true
 	})
-	if p.cfg.Machine.Virtual != nil {
-		return nil // the gateway needs real sockets
-	}
 	d := stream.NewDestinations(p.cfg.SIP.Addr(), p.cfg.Public, p.state, p.cfg.Log)
 	low, high, _ := state.ParseMediaPorts(state.DefaultMediaPorts)
 	d.IsRTP = func(port uint16) bool { // other PNs, or a node of the ring's cluster, may share the machine
@@ -72,12 +69,12 @@ func (p *PN) loadRelay() error {
 
 // runRelay relays the sessions until the PN stops. They stay in the journal for its next start.
 func (p *PN) runRelay() {
+	defer p.relay.Close()
 	defer p.alg.Stop()
-	if p.relay == nil {
-		<-p.ctx.Done()
+	if p.cfg.Machine.Virtual != nil {
+		<-p.ctx.Done() // the gateway needs real sockets
 		return
 	}
-	defer p.relay.Close()
 	control.Run(p.ctx, control.Config{
 		Node: nodeName, Gateway: p.relay, State: p.state, Query: p.pollALG, Log: p.cfg.Log,
 		Bound: func() []netip.AddrPort { return nil }, // see relaySite.Free
