@@ -25,7 +25,7 @@ const (
 func (a *app) pn() *cobra.Command {
 	dir := new(string)
 	c := group("pn", "Run a P2P-SIP ring, which needs no controllers", []string{"p2p", "ring", "chord"},
-		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir), a.pnTUI(dir),
+		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir), a.pnRemove(dir), a.pnCA(dir), a.pnTUI(dir),
 		group("subscriber", "Add, list and remove the ring's subscribers", []string{"user"}, a.pnSubscriberAdd(dir), a.pnSubscriberList(dir), a.pnSubscriberRemove(dir)))
 	c.PersistentFlags().StringVar(dir, "dir", pnDir(), "the PN's `DIRECTORY`; also $"+pnDirVariable)
 	return c
@@ -71,14 +71,6 @@ func askPN[T any](a *app, dir *string, c *cobra.Command, ask func(context.Contex
 func (a *app) printLine(format string, args ...any) error {
 	_, err := fmt.Fprintf(a.out, format+"\n", args...)
 	return err
-}
-
-func (a *app) pnToken(dir *string) *cobra.Command {
-	return askPN(a, dir, &cobra.Command{
-		Use: "token", Short: "Print the token with which a machine joins the ring", Args: exactly(),
-		Long: "Print the token for 'bellwether pn join'. It holds the ring's secret and does not expire: keep it like a password.",
-	}, func(ctx context.Context, c p2p.Client, _ []string) (string, error) { return c.Token(ctx) },
-		func(token string) error { return a.printLine("%s", token) })
 }
 
 func listPNs(ctx context.Context, c p2p.Client, _ []string) (api.Ring, error) { return c.Ring(ctx) }
@@ -177,8 +169,7 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 func (a *app) pnForget(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "forget ADDRESS", Short: "Forget a PN that is permanently down", Args: exactly("a PN as pn list shows it"),
-		Long:       "Remove a PN that is down from the member lists of all running PNs. It keeps the ring's secret, and rejoins if started.",
-		SuggestFor: []string{"remove"},
+		Long: "Remove a PN that is down from the member lists of all running PNs. It keeps its certificate, and rejoins if started;\n'bellwether pn remove' locks it out.",
 	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) {
 		return args[0], c.Forget(ctx, args[0])
 	},

@@ -66,7 +66,7 @@ func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error
 	ctx, out, log, end := a.attended(ctx)
 	defer end()
 	go procs.Govern(ctx)
-	node := p2p.Node{Dir: dir, Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(s p2p.Settings) {
+	node := p2p.Node{Dir: dir, Version: a.hooks.Version, Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(s p2p.Settings) {
 		if a.json { // at once, not when the command ends
 			_ = json.NewEncoder(out).Encode(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": dir})
 			return
@@ -87,6 +87,8 @@ func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error
 		_, err = fmt.Fprintln(out, "This PN has left the ring; 'bellwether pn join' makes a new one.")
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%w; --address must be an address of this machine, and that of a NAT in front of it is --public-address", err)
+	case errors.Is(err, p2p.ErrTokenRefused):
+		return fmt.Errorf("%w; 'bellwether pn token' creates another at a PN that holds the CA's key", err)
 	case errors.Is(err, overlay.ErrNoRing):
 		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or give --bootstrap", err)
 	}
@@ -98,7 +100,7 @@ func (a *app) pnFound(dir *string) *cobra.Command {
 	var aliases []string
 	c := &cobra.Command{
 		Use: "found DOMAIN", Short: "Create a ring, and run its first PN", Args: exactly("the SIP domain, such as example.org"),
-		Long:       "Create a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. See docs/guides/ring.md.",
+		Long:       "Create a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. That PN holds the key of\nthe ring's CA. See docs/guides/ring.md.",
 		Example:    "  bellwether pn found example.org --address 192.0.2.1",
 		SuggestFor: []string{"init", "create", "new"}, ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -111,6 +113,7 @@ func (a *app) pnFound(dir *string) *cobra.Command {
 		if err := complete(); err != nil {
 			return err
 		}
+		s.CA = true
 		return a.runPN(c.Context(), *dir, &s)
 	}
 	return c
@@ -121,6 +124,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 	c := &cobra.Command{
 		Use: "join [TOKEN]", Short: "Join a ring with a token, and run this PN", Args: between(0, "the token"),
 		Long: "Join the ring whose token 'bellwether pn token' has printed, and run this PN until it is interrupted.\n" +
+			"The machine makes its own key, and a PN that holds the CA's key must be up to certify it.\n" +
 			"Other users of this machine can see an argument, so better set " + pnTokenVariable + ".",
 		Example:           "  bellwether pn join --address 198.51.100.1",
 		ValidArgsFunction: cobra.NoFileCompletions,

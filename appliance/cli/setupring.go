@@ -7,7 +7,7 @@ import (
 	"bellwether/tui/wizard"
 )
 
-// setUpPN carries out the wizard's answers for a ring. The token never expires, so it is not printed.
+// setUpPN carries out the wizard's answers for a ring.
 func (a *app) setUpPN(ctx context.Context, answers wizard.Answers) error {
 	s, err := setup.Job{File: a.config, Answers: answers, Say: a.progress}.ApplyRing(ctx)
 	if err != nil {
@@ -18,5 +18,5 @@ func (a *app) setUpPN(ctx context.Context, answers wizard.Answers) error {
 		return a.print(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": setup.PNDir})
 	}
 	return a.printLine("\nNext:\n  sudo bellwether pn subscriber add 1001\n    (give the phone the user 1001, the password and %s)\n"+
-		"  sudo bellwether pn token\n    (another machine joins with it, in its own wizard)\n  sudo bellwether\n    (shows the ring)", s.SIP().Addr())
+		"  sudo bellwether pn token\n    (at a holder of the CA's key, such as the first PN; another machine joins with it, in its own wizard)\n  sudo bellwether\n    (shows the ring)", s.SIP().Addr())
 }

@@ -28,6 +28,7 @@ type PN struct {
 	Prefix []string // a command that executes the program in its own process, such as nsenter
 	Flags  []string // of pn found and pn join
 
+	via  *PN // the member of Join
 	cmd  *exec.Cmd
 	wait func() error
 }
@@ -37,12 +38,16 @@ func (p *PN) Found(domain string) error {
 	return p.start("", append([]string{"found", domain}, p.Flags...))
 }
 
-// Join starts a new PN with the token of a member, and returns when it serves.
+// Join starts a new PN with the token of a member, and returns when it serves. If the member
+// does not hold the CA's key, the PN that it has joined by is asked.
 func (p *PN) Join(ctx context.Context, member *PN) error {
 	token, err := member.Token(ctx)
-	if err != nil {
+	if err != nil && member.via != nil {
+		return p.Join(ctx, member.via)
+	} else if err != nil {
 		return err
 	}
+	p.via = member
 	return p.start(token, append([]string{"join"}, p.Flags...))
 }
 

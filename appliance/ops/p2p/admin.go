@@ -2,8 +2,6 @@ package p2p
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/cscf/pn"
@@ -16,10 +14,11 @@ const maxBootstrap = 5
 // request is the body of each call on the socket.
 type request struct {
 	api.RingQuery
-	Password string       `json:"password,omitempty"`
-	Key      string       `json:"key,omitempty"`
-	Records  []kv.Record  `json:"records,omitempty"`
-	Store    storeRequest `json:"store,omitzero"`
+	Password string              `json:"password,omitempty"`
+	Key      string              `json:"key,omitempty"`
+	Records  []kv.Record         `json:"records,omitempty"`
+	Store    storeRequest        `json:"store,omitzero"`
+	Trust    api.RingTrustChange `json:"trust,omitzero"`
 }
 
 // The operations of the socket beside those of api.RingQuery.
@@ -38,9 +37,8 @@ func answer(ctx context.Context, p *pn.PN, s Settings, r request) (any, error) {
 	switch r.Op {
 	case domainOp:
 		return s.Ring.Domain, nil
-	case tokenOp:
-		ring, err := p.Ring(ctx)
-		return token(s, ring), err
+	case tokenOp, trustOp, changeTrustOp:
+		return p.Trust().(*trust).answer(ctx, r)
 	case forgetOp:
 		return nil, p.Forget(ctx, r.PN)
 	case listOp:
@@ -57,17 +55,4 @@ func answer(ctx context.Context, p *pn.PN, s Settings, r request) (any, error) {
 		return nil, p.Put(ctx, r.Key, r.Records...)
 	}
 	return r.Ask(ctx, p)
-}
-
-// token returns a token that names super nodes that are up, this PN first.
-func token(s Settings, ring api.Ring) string {
-	var bootstrap []string
-	for _, m := range ring.PNs {
-		if m.Tier == api.SuperNode && m.Address == ring.Self {
-			bootstrap = slices.Insert(bootstrap, 0, m.Address)
-		} else if m.Tier == api.SuperNode {
-			bootstrap = append(bootstrap, m.Address)
-		}
-	}
-	return s.Ring.Token(strings.Join(bootstrap[:min(len(bootstrap), maxBootstrap)], " "))
 }

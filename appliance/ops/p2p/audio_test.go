@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
@@ -59,13 +60,14 @@ func TestAudioFollowsItsRecordsThroughTheRing(t *testing.T) {
 	t.Parallel()
 	founder, g := newRing(t, 1)[0], greetings{}
 	join := func(by *node) *node {
-		return start(t, newDir(t), new(newSettings(by.Settings.Ring, string(by.Peer()))))
+		return start(t, newDir(t), settingsOf(t, by.newToken(t)))
 	}
 	for range 10 {
 		g.add(t, founder)
 	}
 	g.await(t, founder)
 	ring := []*node{join(founder)}
+	founder.change(t, ring[0].to(api.AddHolderOp))
 	must(t, founder.LeaveRing(t.Context(), string(founder.Peer()), false))
 	for range 3 {
 		ring = append(ring, join(ring[0]))

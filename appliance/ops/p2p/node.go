@@ -24,6 +24,7 @@ import (
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/sys/smallfile"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/role"
 	"bellwether/cscf/routing/home"
 	"bellwether/ha"
 	"bellwether/ha/chord"
@@ -48,7 +49,7 @@ const (
 	DefaultPromoteAbove = 5000
 )
 
-// settingsVersion is the format of the directory. Version 1 has no audio files.
+// settingsVersion is the format of the directory. Version 1 has no audio files, and no CA.
 const settingsVersion = 2
 
 // ErrNoPN means that a directory has no PN.
@@ -65,6 +66,9 @@ type Settings struct {
 	Bootstrap string     `json:"bootstrap,omitempty"`
 	NewRing   bool       `json:"new_ring,omitempty"` // found a ring if no bootstrap peer answers
 	Ordinary  bool       `json:"ordinary,omitempty"` // the PN joins as an ordinary node
+	// CA says that the ring has a CA of its own, so that its secret admits no PN. For a new PN
+	// without a token, it makes one.
+	CA bool `json:"ca,omitempty"`
 	// PromoteAbove is how many users this PN owns before it has an ordinary node promoted; 0: never.
 	PromoteAbove int `json:"promote_above,omitempty"`
 	// PEM files for the phones' TLS; "": there is none.
@@ -81,6 +85,10 @@ func (s Settings) SIP() netip.AddrPort { return s.reached(s.SIPPort) }
 
 // Peer is the PN's name in the ring.
 func (s Settings) Peer() chord.Peer { return chord.Peer(s.reached(s.RingPort).String()) }
+
+func (s Settings) dial() dialer {
+	return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}).DialContext
+}
 
 // Load reads the settings of a directory's PN.
 func Load(dir string) (s Settings, err error) {
@@ -115,7 +123,8 @@ type Node struct {
 	// Ready is called once phones are served.
 	Ready func(Settings)
 
-	worker *worker // nil: the node is no worker of a cluster
+	worker  *worker      // nil: the node is no worker of a cluster
+	process role.Process // of a worker
 }
 
 // Create is Run for a new PN. The settings are stored once it is in the ring.
@@ -132,13 +141,16 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 	}
 	s.Version = settingsVersion
 	stored := false
-	err := n.serve(ctx, s, func() error {
-		err := n.save(s)
-		stored = err == nil
-		return err
-	})
+	s, err := n.enrol(ctx, s, s.dial())
+	if err == nil {
+		err = n.serve(ctx, s, func() error {
+			err := n.save(s)
+			stored = err == nil
+			return err
+		})
+	}
 	if !stored {
-		err = errors.Join(err, os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, callsDir)), n.setAside(filestore.Folder))
+		err = errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, callsDir)), n.setAside(filestore.Folder))
 	}
 	return err
 }
@@ -197,13 +209,13 @@ func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, 
 	return j, nil
 }
 
-// retire removes the settings of a PN that has left, and sets its journals and its audio aside.
+// retire removes the settings and the keys of a PN that has left, and sets its journals and its audio aside.
 func (n Node) retire() error {
 	err := os.Remove(filepath.Join(n.Dir, settingsFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, n.setAside(journalDir, callsDir, filestore.Folder))
+	return errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), n.setAside(journalDir, callsDir, filestore.Folder))
 }
 
 func (n Node) setAside(names ...string) error {
@@ -260,6 +272,11 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 		return err
 	}
 	defer func() { _ = socket.Close() }()
+	t, err := n.openTrust(s, cfg.Ring.Dial)
+	if err != nil {
+		return err
+	}
+	defer t.attach(&cfg)()
 	p, err := startPN(ctx, s, cfg)
 	if err != nil {
 		return err
@@ -293,7 +310,7 @@ func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 		AudioDir: filepath.Join(n.Dir, filestore.Folder), Upgraded: n.markUpgraded,
 		Ring: overlay.Config{
 			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
-			Dial: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}).DialContext,
+			Dial: s.dial(),
 		},
 	}
 	if n.worker != nil {
@@ -302,7 +319,7 @@ func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 	return cfg
 }
 
-// startPN adds the certificates and the ring's port to a configuration, and starts its PN.
+// startPN adds the certificate for phones and the ring's port to a configuration, and starts its PN.
 func startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, error) {
 	if s.Certificate != "" {
 		certificate, err := smallfile.KeyPair(s.Certificate, s.Key)
@@ -312,9 +329,6 @@ func startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, error) {
 		cfg.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12}
 	}
 	var err error
-	if cfg.Ring.Certificate, cfg.Ring.Roots, err = s.Ring.certify(s.SIP().Addr()); err != nil {
-		return nil, fmt.Errorf("make the PN's certificate: %w", err)
-	}
 	if cfg.Ring.Listener, err = net.Listen("tcp", netip.AddrPortFrom(s.Address, s.RingPort).String()); err != nil {
 		return nil, fmt.Errorf("open the ring port: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"bellwether/controller/api"
 	"bellwether/ha/chord/overlay"
 )
 
@@ -35,8 +36,9 @@ func TestTokens(t *testing.T) {
 
 func FuzzParseToken(f *testing.F) {
 	f.Add(Ring{Domain: domain, Secret: make([]byte, secretSize)}.Token("192.0.2.1:7500"))
+	f.Add(invitation{Domain: domain, Secret: make([]byte, 64)}.text(tokenPrefix))
 	f.Fuzz(func(t *testing.T, token string) {
-		if ring, _, err := ParseToken(token); err == nil && (len(ring.Secret) != secretSize || ring.Domain == "") {
+		if ring, _, err := ParseToken(token); err == nil && (len(ring.Secret) != secretSize && ring.admission == nil || ring.Domain == "") {
 			t.Errorf("got %+v", ring)
 		}
 	})
@@ -65,6 +67,7 @@ func TestTheLastPNKeepsEverythingOverARestart(t *testing.T) {
 	ring := newRing(t, 2, "1001", "1002")
 	alice, bob := newPhone(t, "1001", ring[1], true), newPhone(t, "1002", ring[1], true)
 	bob.register(200)
+	ring[0].change(t, ring[1].to(api.AddHolderOp))
 	must(t, ring[1].LeaveRing(t.Context(), string(ring[0].Peer()), false))
 	if r, err := ring[1].Client.Ring(t.Context()); err != nil || len(r.PNs) != 1 {
 		t.Errorf("after the leave %d PNs are listed, %v", len(r.PNs), err)

@@ -82,9 +82,10 @@ func start(t *testing.T, dir string, s *Settings) *node {
 func newRing(t *testing.T, size int, users ...string) (all []*node) {
 	ring, err := NewRing(domain, []string{"pbx.example.org"})
 	must(t, err)
-	for bootstrap := ""; len(all) < size; bootstrap = string(all[0].Peer()) {
-		s := newSettings(ring, bootstrap)
-		all = append(all, start(t, newDir(t), &s))
+	founder := newSettings(ring, "")
+	founder.CA = true
+	for all = []*node{start(t, newDir(t), &founder)}; len(all) < size; {
+		all = append(all, start(t, newDir(t), settingsOf(t, all[0].newToken(t))))
 	}
 	for i, user := range users {
 		_, err := all[i%size].SetPassword(t.Context(), user, password)

@@ -3,45 +3,48 @@
 //
 // It knows nothing of a cluster, and installs no service.
 //
-// Invariants: whoever has the ring's secret is a full member, since every PN derives the
-// ring's CA from it. The secret is in the token and in the directory, which only its owner
-// can read. A directory that has a PN is never given another.
+// Invariants: package ringca says who belongs to the ring. The ring's secret admits a PN only
+// in a ring of version 0.1.0, until that has a CA of its own. Only the local socket changes who
+// belongs, never another PN. Only its owner can read the directory, and one that has a PN is
+// never given another.
 //
-// Failure modes: a PN that could not join leaves its directory as it was. A token cannot be
-// revoked but by founding a new ring.
+// Failure modes: a PN that could not join leaves its directory as it was. One that is locked
+// out serves its phones alone.
 package p2p
 
 import (
-	"crypto/ed25519"
 	"crypto/hkdf"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"net"
-	"net/netip"
 	"strings"
-	"time"
 
+	"bellwether/appliance/trust/ringca"
 	"bellwether/cscf/sipmsg"
 )
 
 const secretSize = 32
 
-// Ring is what all PNs of a ring share. Its JSON is stored, and in tokens.
+// Ring is what all PNs of a ring share. Its JSON is stored, and in tokens of version 0.1.0.
 type Ring struct {
 	Domain  string   `json:"domain"`
 	Aliases []string `json:"aliases,omitempty"`
 	Secret  []byte   `json:"secret"`
 	// Cluster says that the ring is beside a cluster, which gets its call records.
 	Cluster bool `json:"cluster,omitempty"`
+
+	admission *admission // of a token, in place of all but Domain
+}
+
+// admission is what a token of a ring with a CA has in place of the secret.
+type admission struct {
+	ringca.Token
+	ring []byte // Ring.id
 }
 
 // NewRing returns a ring with a new secret. Aliases are other names that phones use for the domain.
@@ -62,58 +65,63 @@ func NewRing(domain string, aliases []string) (Ring, error) {
 	return r, nil
 }
 
-const tokenPrefix = "bwpn1-"
+const (
+	secretPrefix = "bwpn1-" // of a token that has the ring's secret
+	tokenPrefix  = "bwpn2-"
+)
 
 // invitation is the content of a token.
 type invitation struct {
-	Ring
-	Bootstrap string `json:"bootstrap"`
+	Domain    string   `json:"domain"`
+	Aliases   []string `json:"aliases,omitempty"`
+	Secret    []byte   `json:"secret"` // the ring's, or a ringca.Token
+	Cluster   bool     `json:"cluster,omitempty"`
+	Ring      []byte   `json:"ring,omitempty"`
+	Bootstrap string   `json:"bootstrap"`
 }
 
-// Token returns what lets a machine join the ring by way of the bootstrap peers.
+func (in invitation) text(prefix string) string {
+	b, _ := json.Marshal(in) // its types always encode
+	return prefix + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+}
+
+// Token returns what lets a machine join a ring of version 0.1.0 by way of the bootstrap peers.
 func (r Ring) Token(bootstrap string) string {
-	b, _ := json.Marshal(invitation{r, bootstrap}) // its types always encode
-	return tokenPrefix + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+	return invitation{Domain: r.Domain, Aliases: r.Aliases, Secret: r.Secret, Cluster: r.Cluster, Bootstrap: bootstrap}.text(secretPrefix)
 }
 
-// ParseToken reads a token, also one that a mail program has broken into lines.
+func (r Ring) tokenOf(t ringca.Token, bootstrap string) string {
+	return invitation{Domain: r.Domain, Secret: t.Bytes(), Ring: r.id(), Bootstrap: bootstrap}.text(tokenPrefix)
+}
+
+// ParseToken reads a token, also one that a mail program has broken into lines. Of a ring
+// with a CA it has only the domain, and Node.Create asks for the rest.
 func ParseToken(token string) (r Ring, bootstrap string, err error) {
-	text, ok := strings.CutPrefix(strings.Trim(strings.Join(strings.Fields(token), ""), "\ufeff\"'`"), tokenPrefix)
-	if !ok {
-		return r, "", errors.New("the token does not begin with " + tokenPrefix)
+	token = strings.Trim(strings.Join(strings.Fields(token), ""), "\ufeff\"'`")
+	hasCA := strings.HasPrefix(token, tokenPrefix)
+	if !hasCA && !strings.HasPrefix(token, secretPrefix) {
+		return r, "", errors.New("the token does not begin with " + tokenPrefix + " or " + secretPrefix)
 	}
 	var in invitation
-	b, err := base64.RawURLEncoding.DecodeString(text)
+	damaged := errors.New("the token is damaged or truncated")
+	b, err := base64.RawURLEncoding.DecodeString(token[len(tokenPrefix):])
 	end := len(b) - crc32.Size
-	if err != nil || end < 0 || binary.BigEndian.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) ||
-		json.Unmarshal(b[:end], &in) != nil || len(in.Secret) != secretSize || in.Domain == "" {
-		return r, "", errors.New("the token is damaged or truncated")
+	if err != nil || end < 0 || binary.BigEndian.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) || json.Unmarshal(b[:end], &in) != nil || in.Domain == "" {
+		return r, "", damaged
 	}
-	return in.Ring, in.Bootstrap, nil
+	switch t, ok := ringca.ParseToken(in.Secret); {
+	case hasCA && ok:
+		return Ring{Domain: in.Domain, admission: &admission{t, in.Ring}}, in.Bootstrap, nil
+	case !hasCA && len(in.Secret) == secretSize:
+		return Ring{Domain: in.Domain, Aliases: in.Aliases, Secret: in.Secret, Cluster: in.Cluster}, in.Bootstrap, nil
+	}
+	return r, "", damaged
 }
+
+// id tells rings of one domain apart, whatever their CA.
+func (r Ring) id() []byte { return r.key("id")[:6] }
 
 func (r Ring) key(use string) []byte {
 	key, _ := hkdf.Key(sha256.New, r.Secret, nil, "bellwether pn "+use, 32) // fails only for a longer key
 	return key
-}
-
-// certify returns a new certificate for a PN's address, and the ring's CA. They are valid
-// at any time, since a PN's clock may be wrong.
-func (r Ring) certify(addr netip.Addr) (tls.Certificate, *x509.CertPool, error) {
-	forever := time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // RFC 5280 §4.1.2.5
-	signer := ed25519.NewKeyFromSeed(r.key("ca"))
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "ring of " + r.Domain}, NotBefore: time.Unix(0, 0), NotAfter: forever, IsCA: true, BasicConstraintsValid: true}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, signer.Public(), signer)
-	if err != nil {
-		return tls.Certificate{}, nil, err
-	}
-	ca, err := x509.ParseCertificate(der)
-	if err != nil {
-		return tls.Certificate{}, nil, err
-	}
-	public, key, _ := ed25519.GenerateKey(nil) // never fails
-	der, err = x509.CreateCertificate(rand.Reader, &x509.Certificate{IPAddresses: []net.IP{addr.AsSlice()}, NotBefore: ca.NotBefore, NotAfter: forever}, ca, public, signer)
-	roots := x509.NewCertPool()
-	roots.AddCert(ca)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, roots, err
 }

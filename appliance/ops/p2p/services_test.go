@@ -176,7 +176,7 @@ func TestASubscriberIsRemovedWithItsMailbox(t *testing.T) {
 
 func TestAnOrdinaryNodeServesPhonesAndIsPromoted(t *testing.T) {
 	ring := newRing(t, 3, "1001", "1002")
-	s := newSettings(ring[0].Settings.Ring, string(ring[0].Peer()))
+	s := *settingsOf(t, ring[0].newToken(t))
 	s.Ordinary = true
 	ordinary := start(t, newDir(t), &s)
 	self := func() api.PN {

@@ -42,6 +42,7 @@ func TestALeaveKeepsTheRecordingInProgress(t *testing.T) {
 		must(t, err)
 		time.Sleep(20 * time.Millisecond)
 	}
+	ring[0].change(t, ring[1].to(api.AddHolderOp))
 	must(t, ring[1].LeaveRing(t.Context(), string(ring[0].Peer()), false))
 	if box, err := admin.Mailbox(t.Context(), "1002"); len(box.Messages) != 1 {
 		t.Errorf("got %+v, %v, want one message", box, err)

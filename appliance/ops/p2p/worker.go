@@ -110,6 +110,9 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 	if nodes := workerNodes(st); slices.Index(nodes, w.node) >= maxWorkers {
 		return fmt.Errorf("%s have pn workers already, and a ring survives the loss of two PNs; remove this one", strings.Join(nodes[:maxWorkers], " and "))
 	}
+	if err := w.foundCA(ctx, process); err != nil {
+		return err
+	}
 	// Of two nodes that start together, the later one finds the address of the other.
 	if published, _ := st.Setting(peerSetting + w.node); published != string(s.Peer()) {
 		_, err := process.Propose(ctx, state.Command{Set: &state.Set{Name: peerSetting + w.node, Value: string(s.Peer())}})
@@ -120,12 +123,12 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 			s.Bootstrap += peer + " "
 		}
 	}
-	s.NewRing, s.Ring.Cluster = true, true
+	s.NewRing, s.Ring.Cluster, s.CA = true, true, caOf(st).endsDerived()
 	s.Ring.Secret, _ = hkdf.Key(sha256.New, st.Secret(), nil, "bellwether ring", secretSize) // fails only for a longer key
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return fmt.Errorf("make the PN's directory: %w", err)
 	}
-	n := Node{Dir: w.dir, Log: process.Log, worker: w, Ready: func(s Settings) { process.Log.Info("PN is serving", "sip", s.SIP()) }}
+	n := Node{Dir: w.dir, Log: process.Log, worker: w, process: process, Ready: func(s Settings) { process.Log.Info("PN is serving", "sip", s.SIP()) }}
 	return n.serve(ctx, s, func() error { return nil })
 }
 

@@ -63,6 +63,13 @@ func (c *cluster) set(users ...string) {
 			Identities: []state.Identity{{URI: "sip:" + user + "@" + domain, Barred: barred}, {URI: "tel:+1555" + user}},
 		})
 	}
+	var settings []state.Command
+	if st := c.State(); st != nil {
+		for name, value := range st.Settings() {
+			settings = append(settings, state.Command{Set: &state.Set{Name: name, Value: value}})
+		}
+	}
+	defer func() { c.apply(c.State(), settings...) }()
 	c.apply(state.New(), state.Command{Init: &state.Init{ClusterID: "c1", Name: "lab", Secret: bytes.Repeat([]byte{7}, 32)}},
 		state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: all}})
 }
@@ -88,12 +95,14 @@ func (c *cluster) run(others ...*node) {
 	}
 	c.kind = Kind("n1", dir, s)
 	c.startGroup()
-	c.apply(c.State(), state.Command{Set: &state.Set{Name: peerSetting + "n1", Value: string(s.Peer())}})
+	process := role.Process{Log: slog.New(slog.NewTextHandler(c.t.Output(), nil)), State: c.State, Propose: func(_ context.Context, cmd state.Command) (state.Result, error) {
+		c.apply(c.State(), cmd)
+		return state.Result{}, nil
+	}}
+	must(c.t, c.kind.Serve(c.t.Context(), process)) // which publishes its address
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() {
-		ended <- c.kind.Serve(ctx, role.Process{Log: slog.New(slog.NewTextHandler(c.t.Output(), nil)), State: c.State})
-	}()
+	go func() { ended <- c.kind.Serve(ctx, process) }()
 	c.node = &node{Client{dir}, s, sync.OnceFunc(func() { cancel(); must(c.t, <-ended) })}
 	c.t.Cleanup(c.stop)
 	eventually.NoError(c.t, soak.HangTimeout, func() error { _, err := c.Domain(ctx); return err })

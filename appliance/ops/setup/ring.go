@@ -47,7 +47,7 @@ func HasPN() bool {
 func (m *Machine) ringQuestions(a wizard.Answers) []wizard.Question {
 	first := domainQuestion()
 	if a[cluster] == joinRing {
-		first = wizard.Question{Key: token, Title: "Token", Text: []string{"Paste what 'sudo bellwether pn token' prints at a PN of the ring."}, Check: func(s string) error {
+		first = wizard.Question{Key: token, Title: "Token", Text: []string{"Paste what 'sudo bellwether pn token' prints at the ring's first PN, or another holder of its CA's key."}, Check: func(s string) error {
 			if _, _, err := p2p.ParseToken(s); err != nil {
 				return fmt.Errorf("%w; copy all that 'bellwether pn token' prints at a PN of the ring", err)
 			}
@@ -86,7 +86,7 @@ func publicAddressQuestion() wizard.Question {
 	}}
 }
 
-// pnSettings returns the settings for checked answers. A new ring gets a new secret.
+// pnSettings returns the settings for checked answers. A new ring gets a new secret, and a CA.
 func pnSettings(a wizard.Answers) (s p2p.Settings, err error) {
 	own, _ := netip.ParseAddr(a[address])
 	public, _ := netip.ParseAddr(a[publicAddress]) // none gives the zero value
@@ -101,6 +101,7 @@ func pnSettings(a wizard.Answers) (s p2p.Settings, err error) {
 		s.Ring, s.Bootstrap, err = p2p.ParseToken(a[token])
 	} else {
 		s.Ring, err = p2p.NewRing(a[domain], nil)
+		s.CA = true
 	}
 	return s, err
 }
@@ -129,7 +130,7 @@ func (j Job) ApplyRing(ctx context.Context) (s p2p.Settings, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pnStartTimeout)
 	defer cancel()
 	for {
-		if _, err := (p2p.Client{Dir: PNDir}).Token(ctx); err == nil {
+		if _, err := (p2p.Client{Dir: PNDir}).Domain(ctx); err == nil {
 			return s, nil
 		}
 		select {
@@ -155,6 +156,8 @@ func (j Job) createPN(ctx context.Context, s p2p.Settings) (err error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	switch err := (p2p.Node{Dir: PNDir, Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { stop() }}).Create(ctx, s); {
+	case errors.Is(err, p2p.ErrTokenRefused):
+		return fmt.Errorf("%w; 'sudo bellwether pn token' creates another at a PN that holds the CA's key", err)
 	case errors.Is(err, overlay.ErrNoRing):
 		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or get a new token", err)
 	case err != nil:

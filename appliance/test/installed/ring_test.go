@@ -90,6 +90,8 @@ func (l *life) ring(t *testing.T) {
 	}
 	l.n1.do(t, "bellwether pn lookup alice; "+pnState, host(phonesAt).String()+":5090", "NRestarts=1")
 
+	l.n1.do(t, "! bellwether pn leave --yes", "no other holder")
+	l.n1.do(t, "bellwether pn ca add-holder 192.0.2.3", "holds the CA's key")
 	for _, m := range l.all[:2] {
 		m.do(t, "bellwether pn leave --yes")
 		eventually.Holds(t, time.Minute, "the service ends", func() error { return has(m.do(t, pnState), "ActiveState=inactive", "Result=success") })

@@ -1,0 +1,183 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/appliance/trust/joining"
+	"bellwether/controller/api"
+	"bellwether/tui/ringtrust"
+)
+
+const pnArg = "a PN as pn ca status shows it"
+
+func validityFlag(c *cobra.Command, good *time.Duration) {
+	c.Flags().DurationVar(good, "for", 0, "how long the token is valid, a `TIME` such as 30m or 2h, at most 168h (default 24h)")
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		if c.Flags().Changed("for") && (*good < time.Second || *good > joining.Longest) {
+			return usagef("a token cannot be valid for %v; use --for with at most %v", *good, joining.Longest)
+		}
+		return nil
+	}
+}
+
+func (a *app) pnToken(dir *string) *cobra.Command {
+	var good time.Duration
+	var list bool
+	var revoke string
+	c := &cobra.Command{
+		Use: "token", Short: "Create a token with which machines join the ring", Args: exactly(),
+		Long: "Create a token for 'bellwether pn join' and 'bellwether pn ca install', at a PN that holds the CA's key. It admits\n" +
+			"any number of PNs until it expires or is revoked, so keep it like a password. In a ring of version 0.1.0 that has\n" +
+			"no CA of its own yet, the token holds the ring's secret and does not expire. See docs/guides/ring-security.md.",
+		Example: "  bellwether pn token --for 2h\n  bellwether pn token --list\n  bellwether pn token --revoke 3f9c2a7be410",
+	}
+	validityFlag(c, &good)
+	c.Flags().BoolVar(&list, "list", false, "list the tokens, without their secrets")
+	c.Flags().StringVar(&revoke, "revoke", "", "revoke the token of an `ID`; the PNs that it has admitted stay")
+	c.MarkFlagsMutuallyExclusive("for", "list", "revoke")
+	return askPN(a, dir, c, func(ctx context.Context, client p2p.Client, _ []string) (any, error) {
+		switch {
+		case list:
+			r, err := client.Trust(ctx)
+			return r.Tokens, err
+		case c.Flags().Changed("revoke"):
+			return client.ChangeTrust(ctx, api.RingTrustChange{Op: api.RevokeTokenOp, Token: revoke})
+		case good == 0: // which a PN of version 0.1.0 answers, too
+			return client.Token(ctx)
+		}
+		r, err := client.ChangeTrust(ctx, api.RingTrustChange{Op: api.CreateTokenOp, TTL: good})
+		return r.Token, err
+	}, func(result any) error {
+		switch result := result.(type) {
+		case string:
+			return a.printLine("%s", result)
+		case []api.RingJoinToken:
+			t := a.table(a.out, "ID", "STATE", "MADE", "EXPIRES", "ADMITTED")
+			for _, token := range result {
+				t.add(token.ID, token.State, token.Created, token.Expires, strings.Join(token.Admitted, ", "))
+			}
+			return t.end()
+		}
+		return a.printLine("the token is revoked")
+	})
+}
+
+// pnTrustChange completes a command that makes a change, with f after its effects were shown.
+func (a *app) pnTrustChange(dir *string, c *cobra.Command, change *api.RingTrustChange, f *consent) *cobra.Command {
+	if f != nil {
+		f.flags(c)
+	}
+	return askPN(a, dir, c, func(ctx context.Context, client p2p.Client, args []string) (api.RingTrust, error) {
+		r, err := client.Trust(ctx)
+		if err != nil {
+			return r, err
+		}
+		if change.Op == api.InstallCAOp {
+			if change.Token = append(args, os.Getenv(pnTokenVariable))[0]; change.Token == "" {
+				return r, usagef("%s needs a token; set %s to what 'bellwether pn ca replace' has printed", c.CommandPath(), pnTokenVariable)
+			}
+		} else if len(args) > 0 {
+			change.PN = ringtrust.Named(r, args[0])
+		}
+		if f != nil {
+			effects, err := ringtrust.Effects(r, *change)
+			if err != nil {
+				return r, err
+			}
+			if !a.json && change.Op == api.ReplaceCAOp { // whose output is the token
+				a.warnLines(effects)
+			} else if !a.json {
+				err = a.printLine("%s", strings.Join(effects, "\n"))
+			}
+			if err != nil || f.dry {
+				return r, err
+			}
+			if err := a.agree(ctx, *f); err != nil {
+				return r, err
+			}
+		}
+		return client.ChangeTrust(ctx, *change)
+	}, func(r api.RingTrust) error {
+		if f != nil && f.dry {
+			return nil
+		}
+		defer a.warnLines(ringtrust.Advice(r))
+		return a.printLine("%s", cmp.Or(r.Token, clean(ringtrust.Done(r, *change))))
+	})
+}
+
+func (a *app) warnLines(lines []string) {
+	for _, line := range lines {
+		a.warn(line)
+	}
+}
+
+func (a *app) pnRemove(dir *string) *cobra.Command {
+	return a.pnTrustChange(dir, &cobra.Command{
+		Use: "remove PN", Short: "Revoke a PN's certificate, so that every PN refuses it", Args: exactly(pnArg), SuggestFor: []string{"revoke", "stolen"},
+		Long: "Lock a PN out, whether it is up or down, and forget it. Run this at a PN that holds the CA's key. It also revokes\n" +
+			"every token. A PN that is cut off refuses the removed one as soon as it reaches another PN again. To take a\n" +
+			"working PN out of the ring, run 'bellwether pn leave' first. See docs/guides/ring-security.md.",
+		Example: "  bellwether pn remove 198.51.100.1:7500",
+	}, &api.RingTrustChange{Op: api.RemovePNOp}, &consent{})
+}
+
+func (a *app) pnCA(dir *string) *cobra.Command {
+	replace, finish := &api.RingTrustChange{Op: api.ReplaceCAOp}, &api.RingTrustChange{Op: api.FinishCAOp}
+	replacing := a.pnTrustChange(dir, &cobra.Command{
+		Use: "replace", Short: "Make a new CA at this PN, and print the token that installs it", Args: exactly(), SuggestFor: []string{"new", "create", "rotate"},
+		Long: "Make a new CA, whose key this PN holds: after an upgrade from version 0.1.0, or when a holder is stolen or the last\n" +
+			"one is lost. Give the token to 'bellwether pn ca install' at every other PN, then run 'bellwether pn ca finish'.\n" +
+			"The ring serves meanwhile. Beside a cluster, run this at a pn worker.",
+	}, replace, &consent{})
+	validityFlag(replacing, &replace.TTL)
+	replacing.Flags().BoolVar(&replace.Force, "force", false, "even though the ring is beside a cluster, if that is permanently lost")
+	finishing := a.pnTrustChange(dir, &cobra.Command{
+		Use: "finish", Short: "End the trust in the old CA", Args: exactly(),
+		Long: "Have every PN trust only the new CA. Run this at a PN that holds its key. It is refused while a PN lacks the new CA.",
+	}, finish, nil)
+	finishing.Flags().BoolVar(&finish.Force, "force", false, "even though PNs lack the new CA, which locks them out until it is installed there")
+	return group("ca", "Show and replace the ring's certificate authority, and name who holds its key", []string{"holder", "trust", "certificate"},
+		a.pnCAStatus(dir), replacing, finishing,
+		a.pnTrustChange(dir, &cobra.Command{
+			Use: "install [TOKEN]", Short: "Trust a token's CA at this PN, and get a certificate of it", Args: between(0, "the token"),
+			Long: "Install the CA of a token that 'bellwether pn ca replace' or 'bellwether pn token' has printed. It also readmits a PN\n" +
+				"that was locked out. Other users of this machine can see an argument, so better set " + pnTokenVariable + ".",
+		}, &api.RingTrustChange{Op: api.InstallCAOp}, nil),
+		a.pnTrustChange(dir, &cobra.Command{
+			Use: "add-holder PN", Short: "Give the CA's key to another PN", Args: exactly(pnArg),
+			Long: "Give the CA's key to a PN that is up. A holder creates tokens, admits PNs and removes them; if it is stolen, the CA\n" +
+				"must be replaced. Run this at a holder.",
+		}, &api.RingTrustChange{Op: api.AddHolderOp}, nil),
+		a.pnTrustChange(dir, &cobra.Command{
+			Use: "remove-holder PN", Short: "Have a PN delete the CA's key", Args: exactly(pnArg),
+			Long: "Have a holder delete the CA's key; one that is down does so when it is back. Run this at a holder. It does not\n" +
+				"help against a thief: see 'bellwether pn ca replace'.",
+		}, &api.RingTrustChange{Op: api.RemoveHolderOp}, nil))
+}
+
+func (a *app) pnCAStatus(dir *string) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{
+		Use: "status", Short: "Show the CA, who holds its key, and which PNs lack it", Args: exactly(), SuggestFor: []string{"list", "show"},
+		Long: "Show the CA's fingerprint, and each PN that is in the ring or has been given a certificate. An absent PN has left,\n" +
+			"is forgotten, or is an ordinary node that is down. TOKEN is the one that admitted the PN.",
+	}, func(ctx context.Context, c p2p.Client, _ []string) (api.RingTrust, error) { return c.Trust(ctx) }, func(r api.RingTrust) error {
+		defer a.warnLines(ringtrust.Advice(r))
+		if _, err := fmt.Fprintf(a.out, "CA  %s\n\n", ringtrust.CA(r)); err != nil {
+			return err
+		}
+		t := a.table(a.out, "PN", "STATE", "CERTIFICATE", "CA'S KEY", "TOKEN", "ADMITTED")
+		for _, m := range r.PNs {
+			t.add(m.Address, m.State, m.Certificate, ringtrust.Holds(m), m.Token, m.Admitted)
+		}
+		return t.end()
+	})
+}
