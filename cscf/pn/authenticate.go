@@ -127,6 +127,9 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 	if from, _ := m.From(); !anonymous(from.URI) && !m.WithholdsIdentity() {
 		m.Add(sipmsg.PAssertedIdentity, "<"+a.aor+">")
 	}
+	if p.callOut(j, m) {
+		return
+	}
 	if p.setStage(m, terminating); m.ToTag() != "" {
 		p.setStage(m, inDialog)
 	}

@@ -69,7 +69,9 @@ func (u user) Request(r *transaction.Request) {
 	if m.ToTag() != "" && u.followsDialog(m) {
 		u.inCall(m, r.From)
 	}
-	u.route(j, m)
+	if !u.callIn(j, m) {
+		u.route(j, m)
+	}
 }
 
 func (u user) Ack(_ *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
@@ -143,7 +145,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	// A phone without a NAT takes the datagrams of another PN, and some NATs let them in.
 	flow := sipmsg.Flow{Transport: t.Transport, Remote: t.Remote, Conn: t.Conn}
 	if !t.Remote.IsValid() {
-		flow = mediaFlow
+		flow = inner(t.Conn)
 	} else if !p.sockets.has(flow) {
 		return transaction.Peer{}, false
 	}

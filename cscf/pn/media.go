@@ -108,6 +108,7 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 		return refusal
 	}
 	defer m.RemoveNamed(sdp.SourceHeader)
+	defer m.RemoveNamed(sipmsg.TrunkHeader)
 	if j.r == nil || !isInitial(m) {
 		return p.alg.Pass(p.layer, m, alg.FromCore, p.dialogEdge(m, alg.FromCore, t.To.Flow))
 	}
@@ -189,5 +190,6 @@ func (p *PN) mediaUpstream(j *job, resp *sipmsg.Message) {
 	if isPhone(j.r.From) {
 		resp.RemoveNamed(sdp.SourceHeader)
 		resp.RemoveNamed(alg.QualityHeader)
+		resp.RemoveNamed(sipmsg.TrunkHeader)
 	}
 }

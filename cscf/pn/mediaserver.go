@@ -53,7 +53,5 @@ type mediaEnv struct{ env }
 func (e mediaEnv) Send(_ transaction.Peer, raw []byte) { e.overMediaFlow(e.layer, raw) }
 
 func (p *PN) overMediaFlow(to *transaction.Layer, raw []byte) {
-	if m, err := sipmsg.Parse(raw); err == nil {
-		p.post(func() { to.Receive(m, transaction.Peer{Flow: mediaFlow}) })
-	}
+	p.inMemory(to, transaction.Peer{Flow: mediaFlow}, raw)
 }

@@ -128,6 +128,10 @@ type PN struct {
 	lamps      *notifier.Notifier
 	attachedTo sync.Map // the ordinary nodes of each super node; see askOne
 
+	plan      plan
+	directory directory
+	trunks    trunks
+
 	notifier *notifier.Notifier
 	edge     *edgeNotifier
 	rescan   chan struct{} // capacity 1; see scanUsers
@@ -158,6 +162,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
 	p.copies.init()
+	p.initTrunks()
 	p.audio = newRingAudio(p)
 	p.Audio = p.audio.store
 	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
@@ -199,6 +204,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	cfg.Ring.Entering = func(o *overlay.Overlay) {
 		p.ring = o
 		close(p.entered)
+		p.startTrunks()
 		p.wg.Go(p.run)
 		p.audio.enter()
 		p.wg.Go(p.watchCopies)
@@ -333,6 +339,8 @@ func (e env) Send(to transaction.Peer, raw []byte) {
 		e.post(func() { e.fromRing(e.self, append([]byte{sipPayload}, raw...)) })
 	case to.Group != 0:
 		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
+	case isTrunks(to.Flow):
+		e.inMemory(e.trunks.layer, corePeer, raw)
 	case isMedia(to.Flow):
 		e.overMediaFlow(e.mediaLayer, raw)
 	case !e.sockets.send(to.Flow, raw):

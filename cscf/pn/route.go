@@ -81,6 +81,9 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	route, _ := m.TopRoute()
 	u, _ := sipmsg.ParseURI(route.URI)
 	s := stage(u.User)
+	if s == inDialog && p.toTrunks(j, m) {
+		return
+	}
 	name := p.userOf(s, m)
 	if name == "" {
 		if t, ok := p.flowOf(m); ok {

@@ -126,6 +126,7 @@ func (s *sockets) sourceOf(f sipmsg.Flow, now time.Time) guard.Source {
 	if r := s.flows[f]; r != nil && now.Sub(r.guessed) > time.Minute {
 		source.Flow = r.id
 	}
+	source.Trunk = s.flows[f] == nil && s.pn.hasTrunkAt(f)
 	return source
 }
 
@@ -151,7 +152,12 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		}
 		return
 	}
-	if source.Flow == 0 && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
+	if source.Trunk && m.Method() == "REGISTER" { // of a phone at a trunk's address
+		if source.Trunk = false; !p.guard.Admit(source, now).Passes() {
+			return
+		}
+	}
+	if source.Flow == 0 && !source.Trunk && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
 		if !p.guard.Stranger(source, now).Passes() {
 			return
 		}
@@ -164,6 +170,9 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 	// A datagram may lack the Content-Length that a stream needs (RFC 3261 §16.6 step 9).
 	if _, ok := m.Value(sipmsg.ContentLength); !ok {
 		m.Set(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
+	}
+	if m.RemoveNamed(sipmsg.TrunkHeader); p.receiveFromTrunk(m, f, source.Trunk) {
+		return
 	}
 	m.Remove(sipmsg.PAssertedIdentity) // no phone is trusted (RFC 3325 §5)
 	m.RemoveNamed("Remote-Party-ID")

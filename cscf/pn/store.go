@@ -81,6 +81,7 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	select {
 	case err := <-stored:
 		p.mailboxChanged(key, records)
+		p.directory.note(key, records)
 		if slices.ContainsFunc(records, func(r kv.Record) bool { return strings.HasPrefix(r.Name, "attendant/") }) {
 			if all, errGet := p.get(key); errGet == nil {
 				_ = p.shareAttendant(ctx, key, all) // the next audit repeats it

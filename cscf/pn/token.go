@@ -22,7 +22,7 @@ type flowToken struct {
 	_         struct{} `cbor:",toarray"`
 	PN        chord.Peer
 	Transport sipmsg.Transport
-	Remote    netip.AddrPort // zero: the PN's media server
+	Remote    netip.AddrPort // zero: a flow in memory; with Conn 0, to the PN's media server
 	Conn      uint64
 	// Direct says that the phone takes UDP at its Contact, with no NAT in front.
 	Direct  bool
@@ -135,7 +135,7 @@ func (p *PN) entry(scope string, t flowToken, secure bool) string {
 // tokenOf returns the flow of a phone's request.
 func (p *PN) tokenOf(m *sipmsg.Message, f sipmsg.Flow) flowToken {
 	if isMedia(f) {
-		return flowToken{PN: p.self, Transport: f.Transport}
+		return flowToken{PN: p.self, Transport: f.Transport, Conn: f.Conn}
 	}
 	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))
 	u, _ := sipmsg.ParseURI(contact.URI)

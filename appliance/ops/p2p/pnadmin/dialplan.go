@@ -1,0 +1,87 @@
+package pnadmin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/backend/trunking"
+	"bellwether/controller/state"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/dialplan"
+)
+
+// freshUsers is how many users of a request are looked up although the directory has them.
+const freshUsers = state.MaxRouteUsers
+
+// DialPlan is that of admin.Source.
+func (s *Source) DialPlan() api.DialPlanSource {
+	st, sites := s.pn.DialPlan()
+	a := &trunking.Admin{
+		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.RingTrunkReport, Record: s.record,
+		Ring: &trunking.Ring{
+			Sites: sites, Decide: s.pn.Decide,
+			Check: func(ctx context.Context, pn string) error {
+				if err := s.pn.CheckTrunkPN(ctx, pn); err != nil {
+					return api.Errorf(api.Conflict, "%v", err)
+				}
+				return nil
+			},
+			Store: func(ctx context.Context, cmds []state.Command, sites dialplan.Sites) error {
+				return unavailable(s.pn.ChangeDialPlan(ctx, cmds, sites))
+			},
+		},
+	}
+	named := 0
+	a.Identity = func(name string) (identity string, err error) {
+		named++
+		identity, a.State, err = s.pn.ListUser(a.State, name, named <= freshUsers)
+		return identity, unavailable(err)
+	}
+	return a
+}
+
+// Settings is that of admin.Source. A ring has those of the dial plan.
+func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
+	st, _ := s.pn.DialPlan()
+	for _, x := range trunking.Settings {
+		all = append(all, trunking.InForce(st, x))
+	}
+	return all, nil
+}
+
+// Set is that of admin.Source.
+func (s *Source) Set(ctx context.Context, name, value string, was *string, within time.Duration) (x api.Setting, err error) {
+	st, sites := s.pn.DialPlan()
+	i := slices.IndexFunc(trunking.Settings, func(x api.Setting) bool { return x.Name == name })
+	switch {
+	case i < 0:
+		return x, api.Errorf(api.NotFound, "a ring has no setting %.60q", name).Advise("list them with 'bellwether settings list'")
+	case within != 0:
+		return x, errTrial
+	}
+	if now := trunking.InForce(st, trunking.Settings[i]).Value; was != nil && *was != now {
+		return x, api.Errorf(api.Conflict, "%s has been changed to %q meanwhile", name, now).Advise("check it, and set it again")
+	}
+	if value, err = dialplan.ParseSetting(st, name, value); err != nil {
+		return x, api.Errorf(api.Invalid, "setting %s: %v", name, err)
+	}
+	cmd := state.Command{Set: &state.Set{Name: name, Value: value}}
+	if err := cmd.Validate(); err != nil {
+		return x, trunking.Refused(err)
+	}
+	if err := s.pn.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
+		return x, unavailable(err)
+	}
+	s.record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))
+	st, _ = s.pn.DialPlan()
+	x = trunking.InForce(st, trunking.Settings[i])
+	x.Notes = dialplan.Notes(st, s.cfg.Domain, name)
+	return x, nil
+}
+
+func (s *Source) record(_ context.Context, what, target, detail string) {
+	s.cfg.Log.Info(what, "target", target, "detail", detail)
+}
