@@ -29,7 +29,7 @@ func (p *PN) startMedia() (*mediaserver.Server, error) {
 		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, MaxCalls: maxMediaCalls,
 		RTPLow: uint16(stream.RingMediaPorts.Low), RTPHigh: uint16(stream.RingMediaPorts.High), State: p.state,
 		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) { return transaction.Peer{Flow: mediaFlow}, true },
-		Store:   p, Log: p.cfg.Log, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},
+		Store:   p, Log: p.cfg.Log, Machine: p.cfg.Machine, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},
 		Do: func(_ string, fn func(*transaction.Layer, error)) {
 			if !p.serving.Load() {
 				fn(nil, role.ErrNotServing)

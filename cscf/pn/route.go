@@ -61,8 +61,16 @@ func (p *PN) setStage(m *sipmsg.Message, s stage) {
 	m.Push(sipmsg.Route, "<sip:"+string(s)+"@"+p.cfg.Home.Domain+";lr;hops="+strconv.Itoa(hops)+">")
 }
 
-// findResponsiblePN finds the PN that owns a user. done runs on this PN's goroutine.
-func (p *PN) findResponsiblePN(user string, done func(chord.Result)) {
+// findResponsiblePN finds the PN that owns a user. done runs on this PN's goroutine. A phone's
+// request first goes to the likely owner, which saves the round trips of a lookup; if that is wrong,
+// it looks the owner up.
+func (p *PN) findResponsiblePN(j *job, user string, done func(chord.Result)) {
+	if j.tries == 0 && j.r != nil && j.r.From.Group == 0 {
+		if likely := p.ring.LikelyOwner(user); likely != "" {
+			done(chord.Result{Owner: chord.VNode{Peer: likely}})
+			return
+		}
+	}
 	p.ring.Lookup(user, func(r chord.Result) { p.post(func() { done(r) }) })
 }
 
@@ -164,7 +172,7 @@ func (p *PN) withoutOwner(j *job, m *sipmsg.Message) {
 }
 
 func (p *PN) toOwner(j *job, m *sipmsg.Message, s stage, name string) {
-	p.findResponsiblePN(name, func(found chord.Result) {
+	p.findResponsiblePN(j, name, func(found chord.Result) {
 		switch {
 		case found.Err != nil && p.servesAlone(name): // since the lookup began
 			p.retry(j, m)

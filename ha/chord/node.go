@@ -119,6 +119,7 @@ type Node struct {
 
 	keeperName string // of this peer's Keeper
 	copies     copies
+	circle     circle
 
 	ordinary    bool
 	attachment  *attachment // nil at a super node

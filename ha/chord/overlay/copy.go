@@ -23,6 +23,16 @@ func (o *Overlay) Settled() bool {
 	return o.joined && o.node.Settled()
 }
 
+// LikelyOwner is chord.Node.LikelyOwner, and "" while the peer enters the ring.
+func (o *Overlay) LikelyOwner(key string) chord.Peer {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.joined {
+		return ""
+	}
+	return o.node.LikelyOwner(chord.Hash(key))
+}
+
 // Kept is chord.Node.Kept.
 func (o *Overlay) Kept() []string {
 	o.mu.Lock()
