@@ -1,0 +1,5 @@
+//go:build soak
+
+package branches
+
+const desksOfTen, randomSteps = 10, 60
