@@ -15,14 +15,16 @@ import (
 
 const hangUpService = "hangup"
 
-// hangUp is an order for the halves of one side. Its CBOR keys are on the wire.
+// hangUp is an order for the IBCF, or else for the halves of one side. Its CBOR keys are on the wire.
 type hangUp struct {
-	Order  release.Order `cbor:"1,keyasint"`
-	Side   side          `cbor:"2,keyasint"`
-	Except []string      `cbor:"3,keyasint,omitempty"` // Call-IDs
+	Order release.Order  `cbor:"1,keyasint"`
+	IBCF  bool           `cbor:"2,keyasint,omitzero"`
+	Side  side           `cbor:"3,keyasint"`
+	Done  release.Result `cbor:"4,keyasint"` // by the orders before it
 }
 
-// HangUp is that of admin.Source. The caller's PN ends a call, or else the callee's.
+// HangUp is that of admin.Source. A call is ended by the IBCF of its trunk, or else by the caller's
+// PN, or else by the callee's. The IBCF would try the next route of a call that a PN cancels.
 func (p *PN) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error) {
 	order := release.Order{CallID: release.Listed(h.CallID), Trunk: h.Trunk, Cause: release.Operator, Emergency: h.Force}
 	if h.User != "" {
@@ -31,10 +33,15 @@ func (p *PN) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error)
 			return api.HangUpResult{}, err
 		}
 	}
+	if _, ok := p.state().Trunk(h.Trunk); !ok && h.Trunk != "" {
+		return api.HangUpResult{}, api.Errorf(api.NotFound, "there is no trunk %.64q", h.Trunk).Advise("see 'bellwether trunk list'")
+	}
 	var sum release.Result
 	silent := ""
-	for _, s := range []side{callerSide, calleeSide} {
-		q := hangUp{Order: order, Side: s, Except: slices.Concat(sum.Ended, sum.Emergency)}
+	for _, q := range []hangUp{{IBCF: true}, {Side: callerSide}, {Side: calleeSide}} {
+		if q.Order, q.Done = order, sum; q.IBCF && len(p.state().Trunks()) == 0 {
+			continue
+		}
 		failed := askAll(context.WithoutCancel(ctx), p, hangUpService, q, func(_ chord.Peer, r release.Result) { sum.Add(r) })
 		if len(failed) > 0 {
 			silent = "PN " + string(failed[0])
@@ -55,15 +62,19 @@ func (p *PN) namedUser(name string) (string, error) {
 }
 
 func (p *PN) answerHangUp(q hangUp) (r release.Result, _ error) {
+	if q.IBCF && p.serving.Load() {
+		return p.ReleaseTrunkCalls(release.Query{Order: q.Order})
+	}
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()
 	o := q.Order
 	for _, h := range slices.Collect(p.halves.all()) {
 		switch {
-		case h.Side != q.Side || !o.Selects(h.CallID, []string{h.User}, h.Trunks) || slices.Contains(q.Except, h.CallID):
+		case h.Side != q.Side || !o.Selects(h.CallID, []string{h.User}, h.Trunks):
+		case slices.Contains(q.Done.Emergency, h.CallID), h.invite == nil && slices.Contains(q.Done.Ended, h.CallID): // its BYEs are under way
 		case h.Emergency && !o.Emergency:
 			r.Emergency = append(r.Emergency, h.CallID)
-		case h.invite == nil && !h.addressable():
+		case h.invite == nil && !p.addressable(h):
 			r.Kept = append(r.Kept, h.CallID)
 		default:
 			if r.Ended = append(r.Ended, h.CallID); !o.DryRun {

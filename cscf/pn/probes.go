@@ -3,10 +3,12 @@ package pn
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/ha/chord"
 	"bellwether/media/relay/session"
 )
@@ -101,7 +103,7 @@ func (p *PN) sweepHalves() {
 
 func (p *PN) probeCall(h *half) {
 	h.probed = time.Now()
-	if !h.addressable() {
+	if !p.addressable(h) {
 		return
 	}
 	if far := readToken(h.Dialogs[h.Side].Routes[1]).PN; far != p.self && !p.ring.IsDown(far) {
@@ -125,8 +127,14 @@ func (p *PN) askEnding(ctx context.Context, far chord.Peer, dialog string) {
 	}
 }
 
-func (h *half) addressable() bool {
-	return len(h.Dialogs[callerSide].Routes) == 2 && len(h.Dialogs[calleeSide].Routes) == 2
+// addressable reports whether a half has a route set that admit takes. It comes from the callee.
+func (p *PN) addressable(h *half) bool {
+	scope := scopeOf(h.request(callerSide, "BYE", 0))
+	forged := func(entry string) bool {
+		_, ok := p.presented(scope, entry)
+		return !ok
+	}
+	return !slices.ContainsFunc(h.Dialogs[:], func(d dialog.Dialog) bool { return len(d.Routes) != 2 }) && !slices.ContainsFunc(h.Dialogs[h.Side].Routes, forged)
 }
 
 // request makes a request in the name of a party.

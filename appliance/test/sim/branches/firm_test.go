@@ -54,6 +54,7 @@ type branch struct {
 	host     *virtual.Host
 	lan      machine.Machine // of the phones
 	desks    []*desk
+	dir      string // of the files of call records, which are real ones
 	stop     func()
 	joined   chan struct{} // closed when Start has returned
 }
@@ -144,6 +145,13 @@ func (b *branch) start() {
 			},
 		},
 	}
+	queue, err := ha.OpenJournal("/pn/calls", ha.Options{Identity: b.peer(), Log: log}.On(process))
+	b.must(err)
+	if b.dir == "" {
+		b.dir = b.TempDir()
+	}
+	cfg.Records = pn.Records{Dir: b.dir, KeepDays: 30, Queue: pn.NewCalls(log)}
+	cfg.Records.Queue.Open(queue)
 	if b.number > 1 {
 		cfg.Ring.Bootstrap = b.branches[0].peer()
 	}
@@ -164,7 +172,7 @@ func (b *branch) start() {
 		if <-joined; started != nil {
 			started.Close()
 		}
-		_ = store.Close() // its process has no disk any more
+		_, _ = store.Close(), queue.Close() // its process has no disk any more
 	}
 	if b.PN = <-serving; b.PN == nil {
 		b.FailNow()
