@@ -28,14 +28,16 @@ var settings = append([]api.Setting{
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
-	{Name: state.MediaDSCPSetting, Value: strconv.Itoa(state.DefaultDSCP), Text: "DSCP of the audio that the relay, voicemail and web calls send; 0: no priority"},
+	trunking.DSCPSetting,
 	{Name: state.MediaPortsSetting, Value: state.DefaultMediaPorts, Text: "UDP ports of the media relay at each service address; a relayed phone takes four for each stream"},
 	{Name: state.MediaPublicSetting, Value: "", Text: "Public addresses, for SIP and media, of nodes behind a 1:1 NAT, such as 10.0.0.1=203.0.113.5; empty: none"},
-	{Name: state.MediaRelaySetting, Value: state.RelayNAT, Text: "Which phones have their media relayed; nat: those behind a NAT; always; never"},
-	{Name: state.MediaSRTPSetting, Value: state.SRTPEndToEnd, Text: "end-to-end: SRTP passes unchanged; optional, tls: the relay converts SRTP and RTP for all phones, or those on TLS"},
+	trunking.RelaySetting,
+	trunking.SRTPSetting,
 	{Name: state.NATExpiresSetting, Value: strconv.Itoa(state.DefaultNATExpires), Text: "Longest registration, in seconds, of a phone on TLS or WebSocket, or on TCP behind a NAT; 0: no limit"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
 	{Name: state.TrustedPeersSetting, Value: "", Text: "Addresses and prefixes of application servers and other SIP peers, which may act as any user; empty: none"},
+	{Name: dialplan.RingCallsSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the phones of the ring beside the cluster may use its dial plan and trunks, except for emergency calls"},
+	{Name: dialplan.RingEmergencySetting, Value: "off", Words: []string{"on", "off"}, Text: "on: emergency calls that the ring's own trunks do not take leave by the cluster's, and show its location"},
 }, trunking.Settings...)
 
 // routing is the setting of how workers of a kind send.

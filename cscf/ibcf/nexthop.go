@@ -52,7 +52,7 @@ func (b *IBCF) nextHop(g *leg, m *sipmsg.Message) (transaction.Peer, bool) {
 		return site.Core, true
 	}
 	t, _ := b.env.Sealer.Open(m.RouteUser())
-	if group, _ := b.env.State().Group(t.Group); group.Kind != state.SCSCF {
+	if group, _ := b.env.State().Group(t.Group); group.Kind != state.SCSCF && group.Kind != state.PN {
 		return transaction.Peer{}, false
 	}
 	to, err := b.env.Route(state.SCSCF, m)

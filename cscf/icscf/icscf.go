@@ -96,7 +96,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 	case !ok: // newer than our copy of the state
 		r.Reply(504, "", nil)
 		return
-	case registers && g.Kind != state.PCSCF, !registers && g.Kind != state.SCSCF:
+	case registers && g.Kind != state.PCSCF, !registers && g.Kind != state.SCSCF && g.Kind != state.PN:
 		r.Reply(403, "", nil)
 		return
 	}
@@ -343,7 +343,7 @@ func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause tim
 			case errors.Is(err, hss.ErrUserUnknown) && u.Scheme == "tel":
 				r.Reply(404, "", nil) // somebody else may have the number
 			case errors.Is(err, hss.ErrUserUnknown):
-				r.Reply(604, "", nil)
+				nexthop.ToRing(r, r.Message, c.core.State(), c.cfg.Sealer, 604)
 			case errors.Is(err, hss.ErrIdentityNotRegistered) && pause > 0:
 				r.Layer().Env().After(pause, func() {
 					if !r.Finished() {
@@ -351,7 +351,7 @@ func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause tim
 					}
 				})
 			case errors.Is(err, hss.ErrIdentityNotRegistered):
-				r.Reply(480, "", nil)
+				nexthop.ToRing(r, r.Message, c.core.State(), c.cfg.Sealer, 480)
 			case err != nil:
 				c.warnOfHSS("locate a user", err)
 				r.Reply(504, "", nil)

@@ -139,7 +139,7 @@ func (p *PN) hasPlan() bool {
 
 func (p *PN) applySettings(changed map[string][]byte) (err error) {
 	for name, value := range changed {
-		if strings.HasPrefix(name, "dial.") {
+		if strings.HasPrefix(name, "dial.") || slices.Contains([]string{state.MediaDSCPSetting, state.MediaRelaySetting, state.MediaSRTPSetting}, name) {
 			err = errors.Join(err, p.applyCommands(state.Command{Set: &state.Set{Name: name, Value: string(value)}}))
 		}
 	}

@@ -69,7 +69,7 @@ func (u user) Request(r *transaction.Request) {
 	if m.ToTag() != "" && u.followsDialog(m) {
 		u.inCall(m, r.From)
 	}
-	if !u.callIn(j, m) {
+	if !u.callIn(j, m) && !u.fromCluster(j, m) {
 		u.route(j, m)
 	}
 }
@@ -108,6 +108,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 		}
 	}
 	secure := m.Secure()
+	keepClusterRoute(m, tokens)
 	m.Remove(sipmsg.Route)
 	m.Remove(sipmsg.Path)
 	p.sdpFrom(m, f)

@@ -33,9 +33,11 @@ func (p *PN) refuseUnknown(j *job, m *sipmsg.Message, a account) {
 	number, _, _ := strings.Cut(strings.TrimPrefix(a.aor, "sip:"), "@")
 	number = countryCode.ReplaceAllString(number, "$1")
 	answer := func(numbers []string) {
-		switch {
+		switch phones := p.phonesInCluster(m, a.aor); {
 		case slices.Contains(numbers, number):
 			p.refuseEmergency(j)
+		case phones != nil: // it may be an attendant or a PSI of the cluster
+			p.toFlows(j, m, phones)
 		case p.authoritative(a):
 			p.refuse(j, 404)
 		default:
@@ -60,7 +62,7 @@ func (p *PN) refuseUnknown(j *job, m *sipmsg.Message, a account) {
 	}
 }
 
-// refuseEmergency sends a subscriber's emergency call to another network: a ring has no trunks.
+// refuseEmergency sends a subscriber's emergency call to another network, since no trunk takes it.
 func (p *PN) refuseEmergency(j *job) {
 	if j.r == nil || j.r.Finished() {
 		return

@@ -242,7 +242,8 @@ func (p *PN) advance(h *half, resp *sipmsg.Message) {
 // dialogsOf returns the dialog that a 2xx confirms, with the PNs' entries as its route set.
 func (p *PN) dialogsOf(invite, ok *sipmsg.Message) (both [2]dialog.Dialog) {
 	scope := scopeOf(invite)
-	routes := slices.DeleteFunc(dialog.RecordedRoutes(ok), func(entry string) bool {
+	recorded := dialog.RecordedRoutes(ok)
+	routes := slices.DeleteFunc(slices.Clone(recorded), func(entry string) bool {
 		_, ours := p.sealer.open(scope, entry)
 		return !ours
 	})
@@ -254,13 +255,19 @@ func (p *PN) dialogsOf(invite, ok *sipmsg.Message) (both [2]dialog.Dialog) {
 	callID, from, to := own(invite.CallID()), "<"+own(uriIn(invite, sipmsg.From))+">", "<"+own(uriIn(invite, sipmsg.To))+">"
 	fromTag, toTag := own(invite.FromTag()), own(ok.ToTag())
 	callerTarget, calleeTarget := own(dialog.Contact(invite)), own(dialog.Contact(ok))
-	if len(routes) != 2 || size+len(routes[0])+len(routes[1]) > maxDialogsSize {
+	if len(routes) != 2 {
+		return both
+	}
+	toCaller := withClusterRoute(routes, recorded)
+	slices.Reverse(recorded)
+	toCallee := withClusterRoute([]string{routes[1], routes[0]}, recorded)
+	if size+max(len(strings.Join(toCaller, "")), len(strings.Join(toCallee, ""))) > maxDialogsSize {
 		return both
 	}
 	cseq, _ := invite.CSeq()
 	return [2]dialog.Dialog{
-		callerSide: {CallID: callID, From: from, To: to, LocalTag: fromTag, RemoteTag: toTag, Target: calleeTarget, Routes: []string{routes[1], routes[0]}, CSeq: cseq},
-		calleeSide: {CallID: callID, From: to, To: from, LocalTag: toTag, RemoteTag: fromTag, Target: callerTarget, Routes: routes},
+		callerSide: {CallID: callID, From: from, To: to, LocalTag: fromTag, RemoteTag: toTag, Target: calleeTarget, Routes: toCallee, CSeq: cseq},
+		calleeSide: {CallID: callID, From: to, To: from, LocalTag: toTag, RemoteTag: fromTag, Target: callerTarget, Routes: toCaller},
 	}
 }
 

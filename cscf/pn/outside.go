@@ -30,19 +30,22 @@ func (p *PN) Decide(st *state.State, caller, requestURI string) (dialplan.Decisi
 }
 
 func (p *PN) decideAt(st *state.State, sites dialplan.Sites, caller, requestURI, callID string) (dialplan.Decision, []dialplan.Step) {
-	uri := requestURI
-	if u, err := sipmsg.ParseURI(uri); err == nil {
-		if _, literal := u.HostPort(); literal { // see identity
-			u.Host, u.Port = p.cfg.Home.Domain, 0
-			uri = u.String()
-		}
-	}
-	uri = p.cfg.Home.Target(st, uri)
+	uri := p.cfg.Home.Target(st, p.inDomain(requestURI))
 	d, withheld := sites.Outgoing(st, p.cfg.Home.Domain, caller, uri, callID)
 	if d.Local == uri {
 		d.Local = requestURI
 	}
-	return d, withheld
+	return p.withCluster(st, d, uri), withheld
+}
+
+// inDomain puts the domain in place of an IP address; see identity.
+func (p *PN) inDomain(uri string) string {
+	u, _ := sipmsg.ParseURI(uri)
+	if _, literal := u.HostPort(); !literal {
+		return uri
+	}
+	u.Host, u.Port = p.cfg.Home.Domain, 0
+	return u.String()
 }
 
 // callOut applies the dial plan to an authenticated request, and reports whether that has taken it.
@@ -54,7 +57,7 @@ func (p *PN) callOut(j *job, m *sipmsg.Message) bool {
 	sites.Self = string(p.callerOf(m))
 	d, _ := p.decideAt(st, sites, j.caller, m.RequestURI(), m.CallID())
 	switch j.emergency = j.emergency || d.Emergency; {
-	case len(d.Steps) > 0:
+	case len(d.Steps) > 0 || d.Cluster:
 		m.Set(sipmsg.PServedUser, "<"+j.caller+">")
 		p.hunt(j, m, d, sites)
 	case d.Emergency:
@@ -107,6 +110,7 @@ type hunt struct {
 	invite   *sipmsg.Message
 	decision dialplan.Decision // with the steps that are left
 	sites    dialplan.Sites
+	gateways []flowToken     // to the cluster, that are left
 	refusal  *sipmsg.Message // of the last IBCF
 }
 
@@ -120,29 +124,58 @@ func (p *PN) hunt(j *job, m *sipmsg.Message, d dialplan.Decision, sites dialplan
 		}
 		d.Steps = slices.Concat(slices.DeleteFunc(slices.Clone(d.Steps), down), slices.DeleteFunc(d.Steps, func(s dialplan.Step) bool { return !down(s) }))
 	}
-	(&hunt{PN: p, job: j, invite: m, decision: d, sites: sites}).next()
+	h := &hunt{PN: p, job: j, invite: m, decision: d, sites: sites}
+	if d.Cluster {
+		h.gateways = p.gateways(m)
+	}
+	h.next()
 }
 
-// next gives the call to the next PN that is up, with the steps in a row that are its own.
+// next gives the call to the next PN that is up, with the steps in a row that are its own, and
+// at last to the cluster.
 func (h *hunt) next() {
-	d, r := h.decision, h.job.r
+	d, m := h.decision, h.invite.Clone()
 	pnOf := func(s dialplan.Step) chord.Peer { return chord.Peer(h.sites.Trunks[s.Trunk].PN) }
 	left := slices.DeleteFunc(d.Steps, func(s dialplan.Step) bool { return pnOf(s) != h.self && h.ring.IsDown(pnOf(s)) })
-	if len(left) == 0 || r.Cancelled() {
+	switch {
+	case h.job.r.Cancelled() || len(left)+len(h.gateways) == 0:
 		h.giveUp()
-		return
+	case len(left) == 0:
+		gateway := h.gateways[0]
+		h.decision.Steps, h.gateways = nil, h.gateways[1:]
+		m.SetRequestURI(h.inDomain(m.RequestURI()))
+		h.send(m, gateway, func(refusal *sipmsg.Message) bool {
+			if refusal.Reason() == ReasonNoGateway {
+				return true
+			}
+			if h.refusal == nil || refusal.Status() != 380 && refusal.Reason() != dialplan.ReasonNoRoute { // else it has no trunk for the call
+				h.refusal = refusal
+			}
+			h.gateways = nil
+			return true
+		})
+	default:
+		n := 1
+		for n < len(left) && pnOf(left[n]) == pnOf(left[0]) {
+			n++
+		}
+		d.Steps, h.decision.Steps = left[:n], left[n:]
+		uri := ibcf.Target(h.cfg.Home.Domain, d, n < len(left) || len(h.gateways) > 0)
+		if m.Secure() {
+			uri = strings.Replace(uri, "sip:", "sips:", 1)
+		}
+		m.SetRequestURI(uri)
+		h.send(m, flowToken{PN: pnOf(left[0]), Transport: sipmsg.UDP, Conn: trunksConn}, func(refusal *sipmsg.Message) bool {
+			h.refusal = refusal
+			return ibcf.Exhausted(refusal, left[n-1], d.Emergency)
+		})
 	}
-	n := 1
-	for n < len(left) && pnOf(left[n]) == pnOf(left[0]) {
-		n++
-	}
-	d.Steps, h.decision.Steps = left[:n], left[n:]
-	m, uri := h.invite.Clone(), ibcf.Target(h.cfg.Home.Domain, d, n < len(left))
-	if m.Secure() {
-		uri = strings.Replace(uri, "sip:", "sips:", 1)
-	}
-	m.SetRequestURI(uri)
-	to, _ := h.deliver(m, flowToken{PN: pnOf(left[0]), Transport: sipmsg.UDP, Conn: trunksConn}) // a flow in memory is never gone
+}
+
+// send forwards the call to a flow in memory. refused reports whether it goes on after a refusal.
+func (h *hunt) send(m *sipmsg.Message, flow flowToken, refused func(*sipmsg.Message) bool) {
+	r := h.job.r
+	to, _ := h.deliver(m, flow) // such a flow is never gone
 	targets := h.mediaTargets(h.job, [][]transaction.Target{{{Message: m, To: to}}})
 	if len(targets) == 0 {
 		return
@@ -162,11 +195,8 @@ func (h *hunt) next() {
 		Groups: targets,
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) { unreachable = status == 503 },
 		Response: func(_ *transaction.Request, _ *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
-			if pending = false; resp.Status() < 300 || !unreachable && !ibcf.Exhausted(resp, d.Steps[n-1], d.Emergency) {
+			if pending = false; resp.Status() < 300 || !unreachable && !refused(resp) {
 				return h.pass(h.job, resp)
-			}
-			if !unreachable {
-				h.refusal = resp
 			}
 			h.next()
 			return transaction.Drop

@@ -131,6 +131,7 @@ type PN struct {
 	plan      plan
 	directory directory
 	trunks    trunks
+	gateway   *transaction.Layer // see Attach; under sipMu
 
 	notifier *notifier.Notifier
 	edge     *edgeNotifier
@@ -341,6 +342,8 @@ func (e env) Send(to transaction.Peer, raw []byte) {
 		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
 	case isTrunks(to.Flow):
 		e.inMemory(e.trunks.layer, corePeer, raw)
+	case isCluster(to.Flow):
+		e.toGateway(to, raw)
 	case isMedia(to.Flow):
 		e.overMediaFlow(e.mediaLayer, raw)
 	case !e.sockets.send(to.Flow, raw):

@@ -57,6 +57,9 @@ func (p *PN) offered(j *job, m *sipmsg.Message, a account, phones [][]hop) {
 	if j.opensCall() {
 		m.Set(sipmsg.PCalledPartyID, "<"+a.aor+">") // for the phone's PN
 	}
+	if len(phones) == 0 && a.ofCluster {
+		phones = p.phonesInCluster(m, a.aor)
+	}
 	switch d := p.decide(j, m, a, service.Offered); {
 	case d.Target != "":
 		j.call.Send(d)

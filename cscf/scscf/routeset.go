@@ -30,7 +30,7 @@ type routeSet struct {
 type routeEntry struct {
 	uri   sipmsg.URI
 	token token.Token // zero outside the cluster
-	edge  bool        // of a P-CSCF or the media server, which deliver to one user agent only
+	edge  bool        // of a P-CSCF, the media server or a ring's gateway, which deliver to one user agent only
 }
 
 func (e routeEntry) ours() bool { return e.token.Mode != 0 }
@@ -44,7 +44,7 @@ func (c *CSCF) routeEntries(m *sipmsg.Message, h sipmsg.Header) []routeEntry {
 		u, _ := sipmsg.ParseURI(a.URI)
 		t, _ := c.cfg.Sealer.Open(u.User)
 		g, _ := c.core.State().Group(t.Group)
-		entries = append(entries, routeEntry{u, t, t.Mode == token.Binding || g.Kind == state.Voicemail})
+		entries = append(entries, routeEntry{u, t, t.Mode == token.Binding || g.Kind == state.Voicemail || g.Kind == state.PN})
 	}
 	return entries
 }

@@ -195,7 +195,7 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 		c.serveNetwork(r, m, sender, !c.originatedHere(m))
 		return
 	case len(s.contacts) == 0:
-		r.Reply(480, "", nil)
+		nexthop.ToRing(r, m, c.core.State(), c.cfg.Sealer, 480)
 		return
 	case s.identity.Barred:
 		r.Reply(404, "", nil)

@@ -17,8 +17,12 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/gateway"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/transaction"
+	"bellwether/ha/chord"
 )
 
 const (
@@ -40,6 +44,7 @@ type worker struct {
 
 	pn       atomic.Pointer[pn.PN] // nil while none runs
 	groups   sync.Map              // with each *group that is served here as a key
+	gateway  gateway.Gateway
 	charging atomic.Int32
 	reported recentIDs // of emergency calls: a PN repeats its records until they are written
 }
@@ -65,8 +70,10 @@ func (r *recentIDs) first(id string) bool {
 // derived from the cluster's.
 func Kind(node, dir string, s Settings) role.Kind {
 	w := &worker{node: node, dir: dir, settings: s}
+	w.gateway.Home, w.gateway.Serving = home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, w.serving
 	return role.Kind{Name: state.PN, Serve: w.serve, Start: func(env role.Env) (role.Role, error) {
-		g := &group{w, env}
+		g := &group{worker: w, env: env}
+		g.User = gateway.FromCluster{Gateway: &w.gateway, Env: &g.env}
 		w.groups.Store(g, nil)
 		return g, nil
 	}}
@@ -75,6 +82,7 @@ func Kind(node, dir string, s Settings) role.Kind {
 // group is the role of one group. All groups of a node have the same PN.
 type group struct {
 	*worker
+	transaction.User
 	env role.Env
 }
 
@@ -136,12 +144,29 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 func (w *worker) run(ctx context.Context, p *pn.PN) {
 	w.pn.Store(p)
 	defer w.pn.Store(nil)
-	p.Provision(ctx, func() *state.State {
+	w.gateway.Attach(p)
+	defer w.gateway.Attach(nil)
+	current := func() *state.State {
 		if env := w.serving(); env != nil {
 			return env.State()
 		}
 		return nil
-	})
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() { p.OfferCluster(ctx, current, workerPeers) })
+	p.Provision(ctx, current)
+	wg.Wait()
+}
+
+// workerPeers returns the PNs of a cluster's workers.
+func workerPeers(st *state.State) (peers []chord.Peer) {
+	nodes := workerNodes(st)
+	for _, node := range nodes[:min(len(nodes), maxWorkers)] {
+		if peer, ok := st.Setting(peerSetting + node); ok {
+			peers = append(peers, chord.Peer(peer))
+		}
+	}
+	return peers
 }
 
 // charge returns when the records are in the node's files.

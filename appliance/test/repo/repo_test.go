@@ -90,6 +90,7 @@ var imports = map[string][]string{
 	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/service/dialplan", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
 	"cscf/hss/...":         sip("cscf/hss/..."),
 	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/backend/callreport", "controller/link/rpc", "controller/front/guard", "controller/front/stun", "controller/front/trunktls", "controller/front/websocket", "controller/machine/...", "ha/chord/...", "media/mediaserver/...", "media/relay/...", "media/stream"),
+	"cscf/pn/gateway":      role("cscf/pcscf", "cscf/pn"),
 	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),
 	"cscf/service/...":     sip("cscf/service/...", "cscf/report/...", "cscf/routing/home", "ha"),

@@ -56,6 +56,9 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 			e.Warnings = append(e.Warnings, err.Error())
 		}
 	}
+	if d.Cluster {
+		e.Steps = append(e.Steps, api.RouteStep{Text: "the dial plan of the cluster; explain the call there"})
+	}
 	return e, nil
 }
 
@@ -107,6 +110,8 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 	classes := fmt.Sprintf("the tariff is %s and needs the class %s; the caller has %s", d.Tariff, d.Needs, d.Class)
 	identity, _ := a.Home.Identity(a.State, d.Local)
 	switch {
+	case d.Cluster && len(d.Steps) == 0 && !d.Emergency:
+		return number + " has no route in the ring, and goes to the cluster"
 	case d.Local != "" && dialplan.Exists(a.State, identity):
 		return number + " stays in the " + a.network() + ": " + identity
 	case d.Local != "" && service.IsFeatureCode(number):

@@ -18,6 +18,13 @@ var Settings = []api.Setting{
 	{Name: state.MaxMinutesSetting, Value: "0", Text: "Minutes after which an outside call of a user without an own limit is ended; 0: no limit"},
 }
 
+// The settings of the media relay that a ring has, too.
+var (
+	DSCPSetting  = api.Setting{Name: state.MediaDSCPSetting, Value: strconv.Itoa(state.DefaultDSCP), Text: "DSCP of the audio that the relay, voicemail and web calls send; 0: no priority"}
+	RelaySetting = api.Setting{Name: state.MediaRelaySetting, Value: state.RelayNAT, Text: "Which phones have their media relayed; nat: those behind a NAT; always; never"}
+	SRTPSetting  = api.Setting{Name: state.MediaSRTPSetting, Value: state.SRTPEndToEnd, Text: "end-to-end: SRTP passes unchanged; optional, tls: the relay converts SRTP and RTP for all phones, or those on TLS"}
+)
+
 // InForce gives a setting that has its default the value of a state, and the possible ones.
 func InForce(st *state.State, x api.Setting) api.Setting {
 	if values, ok := state.SettingValues(x.Name); ok {

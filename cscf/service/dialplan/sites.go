@@ -8,6 +8,19 @@ import (
 	"bellwether/cscf/routing/home"
 )
 
+// The settings of a cluster that let the ring beside it use its dial plan; "on" or "off".
+const (
+	RingCallsSetting     = "pn.outside_calls"
+	RingEmergencySetting = "pn.emergency_calls"
+)
+
+// RingUse reports which calls of the ring beside a cluster may use the cluster's dial plan.
+func RingUse(st *state.State) (calls, emergency bool) {
+	ordinary, _ := st.Setting(RingCallsSetting)
+	sos, _ := st.Setting(RingEmergencySetting)
+	return ordinary == "on", sos == "on"
+}
+
 // Site says which PN of a ring runs a trunk, and which calls of the other PNs may use it.
 type Site struct {
 	PN             string `cbor:"p"`

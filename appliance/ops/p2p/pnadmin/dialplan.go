@@ -43,10 +43,13 @@ func (s *Source) DialPlan() api.DialPlanSource {
 	return a
 }
 
-// Settings is that of admin.Source. A ring has those of the dial plan.
+// settings are those that a ring has.
+var settings = append([]api.Setting{trunking.DSCPSetting, trunking.RelaySetting, trunking.SRTPSetting}, trunking.Settings...)
+
+// Settings is that of admin.Source.
 func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
 	st, _ := s.pn.DialPlan()
-	for _, x := range trunking.Settings {
+	for _, x := range settings {
 		all = append(all, trunking.InForce(st, x))
 	}
 	return all, nil
@@ -55,14 +58,14 @@ func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
 // Set is that of admin.Source.
 func (s *Source) Set(ctx context.Context, name, value string, was *string, within time.Duration) (x api.Setting, err error) {
 	st, sites := s.pn.DialPlan()
-	i := slices.IndexFunc(trunking.Settings, func(x api.Setting) bool { return x.Name == name })
+	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == name })
 	switch {
 	case i < 0:
 		return x, api.Errorf(api.NotFound, "a ring has no setting %.60q", name).Advise("list them with 'bellwether settings list'")
 	case within != 0:
 		return x, errTrial
 	}
-	if now := trunking.InForce(st, trunking.Settings[i]).Value; was != nil && *was != now {
+	if now := trunking.InForce(st, settings[i]).Value; was != nil && *was != now {
 		return x, api.Errorf(api.Conflict, "%s has been changed to %q meanwhile", name, now).Advise("check it, and set it again")
 	}
 	if value, err = dialplan.ParseSetting(st, name, value); err != nil {
@@ -77,7 +80,7 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 	}
 	s.record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))
 	st, _ = s.pn.DialPlan()
-	x = trunking.InForce(st, trunking.Settings[i])
+	x = trunking.InForce(st, settings[i])
 	x.Notes = dialplan.Notes(st, s.cfg.Domain, name)
 	return x, nil
 }

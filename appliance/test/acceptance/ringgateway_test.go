@@ -1,0 +1,112 @@
+//go:build integration || soak
+
+package acceptance
+
+import (
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
+)
+
+func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
+	t.Parallel()
+	c := start(t, workersOf{"n1": {"p1", "i1", "s1", "r1", "v1"}}, nil)
+	n1, users, host := c.Node("n1"), subscribe(t, c, "both", 4), freshNet()
+	var token string
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
+		r := bellwether(t, "", "pn", "token", "--dir", filepath.Join(n1.DataDir(), "pn"))
+		token = strings.TrimSpace(r.out)
+		return r.err[:len(r.err)*min(r.code, 1)]
+	})
+	b := &branch{t: t, dir: filepath.Join(e2e.Dir(t), "branch"), sip: netip.AddrPortFrom(host(1), 5060)}
+	b.run("join", token, "--address", host(1).String())
+	for _, user := range users {
+		b.awaitSubscriber(user, true)
+	}
+	atCluster := func(command string) string {
+		return does(t, "", append(strings.Fields(command), "--socket", n1.AdminSocket())...)
+	}
+	atBranch := func(command string) string {
+		return does(t, password, append(strings.Fields(command), "--dir", b.dir)...)
+	}
+	atBranch("pn subscriber add guest --password-stdin")
+	atCluster("voicemail set " + users[2])
+	talks := make(chan *phone.Talk, 16)
+	inRing := func(user string, i int) *phone.Phone {
+		return newPhone(t, n1, user, func(cfg *phone.Config) { cfg.Proxy, cfg.LocalIP, cfg.Ordinary = b.sip, host(10+i), true })
+	}
+	office := newPhone(t, n1, users[0], func(cfg *phone.Config) { cfg.OnTalk = func(talk *phone.Talk) { talks <- talk } })
+	desk, withMailbox, guest := inRing(users[1], 1), inRing(users[2], 2), inRing("guest", 3)
+	register(t, office, desk, withMailbox, guest)
+	ends := func(from *phone.Phone, user string, status int) {
+		t.Helper()
+		if r, _ := from.Call(within(t, 20*time.Second), "sip:"+user+"@"+domain, phone.CallOptions{}); r.Status != status {
+			t.Errorf("the call to %s ends with %+v, want %d", user, r, status)
+		}
+	}
+	explains := func(number, want string) {
+		t.Helper()
+		eventually.Empty(t, soak.Timeout(upWithin), func() string {
+			if got := atBranch("route explain " + number); !strings.Contains(got, want) {
+				return fmt.Sprintf("%s is explained as %q", number, got)
+			}
+			return ""
+		})
+	}
+
+	talk(t, desk, users[0])
+	talk(t, guest, users[0])
+	for _, user := range []string{users[1], users[2], "guest"} {
+		talk(t, office, user)
+	}
+	recorded(t, c, 5)
+	ends(office, users[3], 480)
+	ends(desk, users[3], 480)
+	ends(office, "nobody", 604)
+	ends(desk, "nobody", 404)
+
+	<-talks
+	<-talks
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_, _ = desk.Call(within(t, upWithin), "sip:"+users[0]+"@"+domain, phone.CallOptions{Hold: time.Hour}) // it is ended below
+	}()
+	answered := <-talks
+	if err := answered.Hold(within(t, upWithin)); err != nil {
+		t.Errorf("the cluster's phone holds: %v", err)
+	}
+	atBranch("call hangup --yes --user " + users[1])
+	select {
+	case <-answered.FarEnded():
+	case <-time.After(soak.Timeout(upWithin)):
+		t.Error("the cluster's phone gets no BYE")
+	}
+	<-ended
+
+	provider := newPhone(t, n1, "provider", func(cfg *phone.Config) { cfg.LocalIP = host(20) })
+	atCluster("settings set dial.country DE")
+	atCluster("trunk add acme --number +4930555000 --transport udp --probe 0 --server " + provider.Addr().String())
+	atCluster("route add any --trunk acme")
+	ends(desk, "0891234567", 404)
+	ends(desk, "112", 380)
+	atCluster("settings set pn.outside_calls on")
+	explains("0891234567", "goes to the cluster")
+	talk(t, desk, "0891234567")
+	talk(t, desk, "guest")
+	ends(desk, "00442079460000", 403)
+	ends(desk, "112", 380)
+	atCluster("settings set pn.outside_calls off")
+	atCluster("settings set pn.emergency_calls on")
+	explains("110", "the dial plan of the cluster")
+	talk(t, guest, "110")
+	ends(desk, "0891234567", 404)
+}
