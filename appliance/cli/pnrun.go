@@ -89,6 +89,10 @@ func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error
 		return fmt.Errorf("%w; --address must be an address of this machine, and that of a NAT in front of it is --public-address", err)
 	case errors.Is(err, p2p.ErrTokenRefused):
 		return fmt.Errorf("%w; 'bellwether pn token' creates another at a PN that holds the CA's key", err)
+	case errors.Is(err, overlay.ErrNoWayBack):
+		return fmt.Errorf("%w; open or forward the ring port to this machine (behind a 1:1 NAT give --public-address), or join with --ordinary, which needs only outgoing connections", err)
+	case errors.Is(err, overlay.ErrAddressInUse):
+		return fmt.Errorf("%w; give this one another --ring-port or --address", err)
 	case errors.Is(err, overlay.ErrNoRing):
 		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or give --bootstrap", err)
 	}
@@ -131,7 +135,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 	}
 	complete := pnFlags(c, &s)
 	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "bootstrap `PNS`, as space-separated host:port (default: those in the token)")
-	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "start alone if no PN answers, and merge when one does")
+	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "with a token of version 0.1.0, start alone if no PN answers, and merge when one does")
 	c.Flags().BoolVar(&s.Ordinary, "ordinary", false, "serve phones but keep no users, until this PN is promoted")
 	c.MarkFlagsMutuallyExclusive("ordinary", "new-ring")
 	c.RunE = func(c *cobra.Command, args []string) error {

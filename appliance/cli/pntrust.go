@@ -16,7 +16,7 @@ import (
 	"bellwether/tui/ringtrust"
 )
 
-const pnArg = "a PN as pn ca status shows it"
+const pnArg = "a PN as pn ca show shows it"
 
 func validityFlag(c *cobra.Command, good *time.Duration) {
 	c.Flags().DurationVar(good, "for", 0, "how long the token is valid, a `TIME` such as 30m or 2h, at most 168h (default 24h)")
@@ -146,7 +146,7 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 	}, finish, nil)
 	finishing.Flags().BoolVar(&finish.Force, "force", false, "even though PNs lack the new CA, which locks them out until it is installed there")
 	return group("ca", "Show and replace the ring's certificate authority, and name who holds its key", []string{"holder", "trust", "certificate"},
-		a.pnCAStatus(dir), replacing, finishing,
+		a.pnCAShow(dir), replacing, finishing,
 		a.pnTrustChange(dir, &cobra.Command{
 			Use: "install [TOKEN]", Short: "Trust a token's CA at this PN, and get a certificate of it", Args: between(0, "the token"),
 			Long: "Install the CA of a token that 'bellwether pn ca replace' or 'bellwether pn token' has printed. It also readmits a PN\n" +
@@ -164,9 +164,9 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 		}, &api.RingTrustChange{Op: api.RemoveHolderOp}, nil))
 }
 
-func (a *app) pnCAStatus(dir *string) *cobra.Command {
+func (a *app) pnCAShow(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
-		Use: "status", Short: "Show the CA, who holds its key, and which PNs lack it", Args: exactly(), SuggestFor: []string{"list", "show"},
+		Use: "show", Short: "Show the CA, who holds its key, and which PNs lack it", Args: exactly(), SuggestFor: []string{"list", "status"},
 		Long: "Show the CA's fingerprint, and each PN that is in the ring or has been given a certificate. An absent PN has left,\n" +
 			"is forgotten, or is an ordinary node that is down. TOKEN is the one that admitted the PN.",
 	}, func(ctx context.Context, c p2p.Client, _ []string) (api.RingTrust, error) { return c.Trust(ctx) }, func(r api.RingTrust) error {

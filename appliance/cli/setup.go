@@ -48,7 +48,7 @@ func (a *app) setup() *cobra.Command {
 			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: new-ring\n  domain: example.org\n  END\n" +
-			"  bellwether setup --answers - <<END\n  cluster: join-ring\n  token: bwpn1-...\n  END\n" +
+			"  bellwether setup --answers - <<END\n  cluster: join-ring\n  token: bwpn2-...\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: webcall\n  pbx: pbx.example.org\n  user: web\n  password: ...\n  agents: 1001 1002\n" +
 			"  site: www.example.org\n  public_name: call.example.org\n  certificate: acme\n  END",
 		RunE: func(cmd *cobra.Command, _ []string) error {

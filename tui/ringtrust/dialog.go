@@ -25,7 +25,7 @@ func Commands(c *view.Context) (all []view.Command) {
 	if !Available(c) {
 		return nil
 	}
-	all = append(all, view.Command{Words: "pn ca status", Ask: view.Go{Page: New().Title()}})
+	all = append(all, view.Command{Words: "pn ca show", Ask: view.Go{Page: New().Title()}})
 	for _, op := range []string{api.CreateTokenOp, api.ReplaceCAOp, api.InstallCAOp, api.FinishCAOp} {
 		all = append(all, view.Command{Words: words[op][0], Role: api.Administrator, Ask: dialog(c, api.RingTrustChange{Op: op})})
 	}

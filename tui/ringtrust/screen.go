@@ -50,7 +50,7 @@ func (s Screen) Command() string {
 	if s.tokens {
 		return "bellwether pn token --list"
 	}
-	return "bellwether pn ca status"
+	return "bellwether pn ca show"
 }
 
 // Typing reports whether the filter is being written.

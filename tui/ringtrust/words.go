@@ -111,7 +111,7 @@ func Effects(r api.RingTrust, c api.RingTrustChange) ([]string, error) {
 	case c.Op == api.FinishCAOp:
 		return []string{"Only the new CA is trusted."}, nil
 	case at < 0:
-		return nil, fmt.Errorf("%.100q is not a PN of the ring; see bellwether pn ca status", c.PN)
+		return nil, fmt.Errorf("%.100q is not a PN of the ring; see bellwether pn ca show", c.PN)
 	case c.Op == api.AddHolderOp:
 		return []string{c.PN + " gets the CA's key. If that machine is stolen, the CA must be replaced."}, nil
 	case c.Op == api.RemoveHolderOp:

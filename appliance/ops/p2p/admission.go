@@ -78,7 +78,7 @@ func (t *trust) answerAdmission(ctx context.Context, _ chord.Peer, request []byt
 				return answer, nil
 			}
 		}
-		err = errors.New("no holder of the CA's key answers; see bellwether pn ca status")
+		err = errors.New("no holder of the CA's key answers; see bellwether pn ca show")
 	}
 	if err != nil {
 		v = verdict{Refusal: err.Error()}

@@ -232,13 +232,13 @@ func (s survey) decide(k *ringca.Keyring, c api.RingTrustChange) (*ringca.Keyrin
 		return k.Revoke(c.Token)
 	case api.RemovePNOp:
 		if !slices.ContainsFunc(members, func(m api.RingMember) bool { return m.Address == c.PN }) {
-			return k, fmt.Errorf("%.100q is not a PN of the ring; see bellwether pn ca status", c.PN)
+			return k, fmt.Errorf("%.100q is not a PN of the ring; see bellwether pn ca show", c.PN)
 		}
 		return k.Remove(peer)
 	case api.AddHolderOp:
 		standing, up := s.standings[c.PN]
 		if !up {
-			return k, fmt.Errorf("%.100q is not a PN of this version that is up; see bellwether pn ca status", c.PN)
+			return k, fmt.Errorf("%.100q is not a PN of this version that is up; see bellwether pn ca show", c.PN)
 		}
 		return k.AddHolder(peer, standing.Key)
 	case api.RemoveHolderOp:

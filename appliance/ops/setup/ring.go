@@ -158,6 +158,10 @@ func (j Job) createPN(ctx context.Context, s p2p.Settings) (err error) {
 	switch err := (p2p.Node{Dir: PNDir, Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { stop() }}).Create(ctx, s); {
 	case errors.Is(err, p2p.ErrTokenRefused):
 		return fmt.Errorf("%w; 'sudo bellwether pn token' creates another at a PN that holds the CA's key", err)
+	case errors.Is(err, overlay.ErrNoWayBack):
+		return fmt.Errorf("%w; open or forward that port to this machine, or choose the tier ordinary, which needs only outgoing connections", err)
+	case errors.Is(err, overlay.ErrAddressInUse):
+		return fmt.Errorf("%w; give this machine another address", err)
 	case errors.Is(err, overlay.ErrNoRing):
 		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or get a new token", err)
 	case err != nil:

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"bellwether/appliance/lab/localring"
@@ -74,6 +76,19 @@ func TestTheUpgradeOfARingKeepsMessagesAndLamps(t *testing.T) {
 				return ring.PNs[i].Storage, err
 			})
 		}
+		oldToken, err := pns[0].Token(hangContext(t))
+		check(t, err)
+		replaced, err := pns[0].ChangeTrust(hangContext(t), api.RingTrustChange{Op: api.ReplaceCAOp})
+		check(t, err)
+		_, err = pns[1].ChangeTrust(hangContext(t), api.RingTrustChange{Op: api.InstallCAOp, Token: replaced.Token})
+		check(t, err)
+		_, err = pns[0].ChangeTrust(hangContext(t), api.RingTrustChange{Op: api.FinishCAOp})
+		check(t, err)
+		out, err := exec.CommandContext(hangContext(t), released, "pn", "join", oldToken, "--address", "127.0.0.13", "--dir", e2e.Dir(t)).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), "does not belong to this ring") {
+			t.Errorf("with the new CA, the release joins by its token with %v:\n%s", err, out)
+		}
+		m.leaveMessages("the new CA")
 		for i, pn := range pns {
 			localring.Kill(pn)
 			check(t, pn.Run())

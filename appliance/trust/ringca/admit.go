@@ -48,7 +48,7 @@ var (
 	ErrUnknownToken = errors.New("the ring does not know the token")
 	ErrExpired      = errors.New("the token has expired")
 	ErrRevoked      = errors.New("the token is revoked")
-	ErrReplacing    = errors.New("no PN can join while the ring's CA is being replaced; see bellwether pn ca status")
+	ErrReplacing    = errors.New("no PN can join while the ring's CA is being replaced; see bellwether pn ca show")
 	// ErrNewKey is answered by another request, with a new key.
 	ErrNewKey = errors.New("the PN needs a new key")
 )

@@ -111,7 +111,7 @@ func (k *Keyring) Remove(peer chord.Peer) (*Keyring, error) {
 		}
 	}
 	if k.Holder() && s.Removed == nil && !k.derived {
-		return k, fmt.Errorf("this PN knows of no certificate for %.100q; see bellwether pn ca status", peer)
+		return k, fmt.Errorf("this PN knows of no certificate for %.100q; see bellwether pn ca show", peer)
 	}
 	return k.state(s)
 }
@@ -134,7 +134,7 @@ func (k *Keyring) RemoveHolder(peer chord.Peer) (*Keyring, error) {
 		}
 	}
 	if k.Holder() && s.Holders == nil {
-		return k, fmt.Errorf("%.100q is not a holder; see bellwether pn ca status", peer)
+		return k, fmt.Errorf("%.100q is not a holder; see bellwether pn ca show", peer)
 	}
 	return k.state(s)
 }
