@@ -8,7 +8,6 @@ import (
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/cscf/ua/dialog"
 	"bellwether/ha/chord"
 	"bellwether/media/relay/session"
 )
@@ -134,7 +133,8 @@ func (p *PN) addressable(h *half) bool {
 		_, ok := p.presented(scope, entry)
 		return !ok
 	}
-	return !slices.ContainsFunc(h.Dialogs[:], func(d dialog.Dialog) bool { return len(d.Routes) != 2 }) && !slices.ContainsFunc(h.Dialogs[h.Side].Routes, forged)
+	routes := h.Dialogs[h.Side].Routes // those of a cluster may follow the PNs'
+	return len(routes) >= 2 && !slices.ContainsFunc(routes[:2], forged)
 }
 
 // request makes a request in the name of a party.
