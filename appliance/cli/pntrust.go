@@ -145,7 +145,7 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 		Long: "Have every PN trust only the new CA. Run this at a PN that holds its key. It is refused while a PN lacks the new CA.",
 	}, finish, nil)
 	finishing.Flags().BoolVar(&finish.Force, "force", false, "even though PNs lack the new CA, which locks them out until it is installed there")
-	return group("ca", "Show and replace the ring's certificate authority, and name who holds its key", []string{"holder", "trust", "certificate"},
+	return group("ca", "Show and replace the ring's CA, and name who holds its key", []string{"holder", "trust", "certificate"},
 		a.pnCAShow(dir), replacing, finishing,
 		a.pnTrustChange(dir, &cobra.Command{
 			Use: "install [TOKEN]", Short: "Trust a token's CA at this PN, and get a certificate of it", Args: between(0, "the token"),
