@@ -72,12 +72,25 @@ func change(spec form.Spec, send func(context.Context, *api.Client, values) (api
 	return spec
 }
 
-func trunkForm(old api.TrunkSettings) form.Spec {
+// ringFields are the settings that only the trunk of a ring has.
+func ringFields(old api.TrunkSettings) []form.Field {
+	return []form.Field{
+		{Name: "pn", Label: "PN", Value: old.PN, Hint: "this one"},
+		choice("share", "Share", when(old.Share, "yes"), "no", "yes"),
+		choice("emergency", "Share emergency", when(old.ShareEmergency, "yes"), "no", "yes"),
+	}
+}
+
+func trunkForm(old api.TrunkSettings, ring bool) form.Spec {
+	var more []form.Field
+	if ring {
+		more = ringFields(old)
+	}
 	exists := old.Name != ""
 	verb := cmp.Or(when(exists, "change"), "add")
 	return change(form.Spec{
 		Title: verb + " a trunk", Verb: verb, Check: requiring("name", "server"),
-		Fields: []form.Field{
+		Fields: append([]form.Field{
 			{Name: "name", Label: "Name", Value: old.Name, Hint: "acme", Fixed: exists},
 			{Name: "server", Label: "Server", Value: old.Server, Hint: "sip.example.net, or 192.0.2.7:5070"},
 			{Name: "user", Label: "User", Value: old.User, Hint: "none"},
@@ -96,7 +109,7 @@ func trunkForm(old api.TrunkSettings) form.Spec {
 			classChoice("Transit class", old.Class),
 			{Name: "probe", Label: "Probe, seconds", Value: fmt.Sprint(old.ProbeSeconds), Hint: "no probes"},
 			{Name: "expires", Label: "Expiry, seconds", Value: fmt.Sprint(old.ExpiresSeconds)},
-		},
+		}, more...),
 	}, func(ctx context.Context, c *api.Client, v values) (api.DialPlanResult, error) {
 		change := api.TrunkChange{Replace: exists, Settings: api.TrunkSettings{
 			Name: v.text("name"), Server: v.text("server"), Proxy: v.text("proxy"), Transport: v.word("transport"),
@@ -104,6 +117,7 @@ func trunkForm(old api.TrunkSettings) form.Spec {
 			ExpiresSeconds: v.number("expires"), ProbeSeconds: v.number("probe"), Sources: v.list("sources"), MaxCalls: v.number("calls"),
 			Class: v.word("class"), Number: v.text("number"), Format: v["format"], From: v.word("from"),
 			CA: old.CA, Relay: v["relay"], SRTP: v["srtp"] == "yes", RequireSRTP: v["srtp"] == "required",
+			PN: v.text("pn"), Share: v["share"] == "yes", ShareEmergency: v["emergency"] == "yes",
 		}}
 		if password := v["password"]; password != "" {
 			change.Password = &password

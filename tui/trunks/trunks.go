@@ -18,11 +18,14 @@ type Screen struct {
 }
 
 // New returns the page of the trunks.
-func New() Screen {
-	return Screen{list: view.List{Sort: -1, Columns: []draw.Column{
-		{Title: "TRUNK", Least: 8, Max: 24}, {Title: "STATE"}, {Title: "SERVER", Least: 16, Max: 40},
-		{Title: "CALLS", Right: true}, {Title: "ROUTES", Right: true, Spare: 1},
-	}}}
+func New() Screen { return Screen{list: view.List{Sort: -1, Columns: columns[:clusterColumns]}} }
+
+// Only a ring has the columns after the first clusterColumns.
+const clusterColumns = 5
+
+var columns = []draw.Column{
+	{Title: "TRUNK", Least: 8, Max: 24}, {Title: "STATE"}, {Title: "SERVER", Least: 16, Max: 40},
+	{Title: "CALLS", Right: true}, {Title: "ROUTES", Right: true, Spare: 1}, {Title: "PN"}, {Title: "SHARED", Spare: 2},
 }
 
 // Title names the page.
@@ -38,7 +41,8 @@ func (s Screen) items() (items []view.Item) {
 	for _, t := range s.reader.Value {
 		items = append(items, view.Item{ID: t.Name, Order: []float64{3: float64(t.Calls), float64(t.Routes)}, Cells: []draw.Cell{
 			draw.Text(t.Name), view.StateCell(api.State(t.State)), draw.Text(t.Server), draw.Text(calls(t)), draw.Text(fmt.Sprint(t.Routes)),
-		}})
+			draw.Text(t.PN), draw.Text(Shared(t)),
+		}[:len(s.list.Columns)]})
 	}
 	return items
 }
@@ -64,11 +68,11 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	t, ok := s.selected()
 	off := when(!ok, "no trunk is selected")
 	return append([]view.Key{
-		key(s, "a", "add", api.Administrator, "", dialog(trunkForm(api.DefaultTrunk()))),
+		key(s, "a", "add", api.Administrator, "", dialog(trunkForm(api.DefaultTrunk(), c.NoCluster))),
 		key(s, "o", "routes", "", "", view.Open{Screen: NewRoutes()}),
 		key(s, "x", "explain", "", "", Explain("")),
 		key(s, "T", "test", api.Operator, off, view.Say{Text: "testing trunk " + t.Name + " ..."}, Test(t.Name)),
-		key(s, "e", "edit", api.Administrator, off, dialog(trunkForm(t.TrunkSettings))),
+		key(s, "e", "edit", api.Administrator, off, dialog(trunkForm(t.TrunkSettings, t.PN != ""))),
 		key(s, "d", "remove", api.Administrator, off, dialog(removeTrunkForm(t))),
 		key(s, "u", "callers", "", "", view.Open{Screen: NewCallers()}),
 		key(s, "c", "certificates", api.Administrator, cmp.Or(off, c.NoFiles), dialog(certificatesForm(t.TrunkSettings))),
@@ -91,6 +95,9 @@ func Test(name string) view.Ask {
 func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	var asks []view.Ask
 	s.reader, asks = s.reader.Poll(c, m, func(ctx context.Context, c *api.Client) ([]api.Trunk, error) { return c.Trunks(ctx) })
+	if all := s.reader.Value; len(all) > 0 && all[0].PN != "" {
+		s.list.Columns = columns
+	}
 	above := len(s.head(c.Width))
 	s.list = s.list.Update(s.items(), above, c.Height-above, m)
 	return s, asks

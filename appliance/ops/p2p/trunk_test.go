@@ -1,6 +1,13 @@
 package p2p
 
 import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -293,4 +300,114 @@ func TestWhichBranchsTrunkACallTakes(t *testing.T) {
 	_, err := south.RemoveTrunk(t.Context(), api.TrunkRemoval{Name: "own", Force: true})
 	must(t, err)
 	dial(number("112")).expect(380)
+}
+
+func TestRingGroupsTransitAndManyRoutes(t *testing.T) {
+	ring := newRing(t, 2, "1001", "1002")
+	north, south := operate(t, ring[0]), operate(t, ring[1])
+	north.set("dial.country", "DE")
+	acme := north.provider("acme", func(s *api.TrunkSettings) { s.Share = true })
+	pbx, s := newPhone(t, "pbx", ring[1], false), api.DefaultTrunk()
+	s.Name, s.Server, s.ProbeSeconds, s.PN = "pbx", pbx.contact, 0, "192.0.2.1:7500"
+	if _, err := north.PutTrunk(t.Context(), api.TrunkChange{Settings: s}); err == nil || !strings.Contains(err.Error(), "not a PN") {
+		t.Errorf("a trunk is added at no PN: %v", err)
+	}
+	s.PN = string(ring[1].Peer())
+	_, err := north.PutTrunk(t.Context(), api.TrunkChange{Settings: s})
+	must(t, err)
+	routes := []api.Route{{Match: "+4930555009", Users: []string{"1001", "1002"}}, {Match: "any", FromTrunk: "pbx", Trunk: "acme"}}
+	for i := range 2000 {
+		routes = append(routes, api.Route{Match: fmt.Sprint("+44", 1_000_000+i), Trunk: "acme"})
+	}
+	north.route(routes...)
+	eventually.NoError(t, soak.HangTimeout, func() error {
+		if page, err := south.Routes(t.Context(), "", "", 1); err != nil || page.Total != len(routes)+1 || !strings.Contains(fmt.Sprint(page.Warnings), "of this PN") {
+			return fmt.Errorf("the other PN has %+v, %v", page, err)
+		}
+		return nil
+	})
+	south.awaitTrunk("pbx", "up")
+	pbx.ring("0891234567", offer)
+	acme.refuses(486)
+	pbx.expect(486)
+
+	alice, bob := newPhone(t, "1001", ring[0], false), newPhone(t, "1002", ring[1], false)
+	alice.register(200)
+	bob.register(200)
+	acme.ring("+4930555009", offer)
+	ringing := alice.expect("INVITE")
+	alice.respond(ringing, 180)
+	acme.expect(180)
+	bob.answer(bob.expect("INVITE"), offer)
+	acme.expect(200)
+	alice.expect("CANCEL")
+}
+
+func TestATrunkRegistersOverTCPAndTLS(t *testing.T) {
+	n := newRing(t, 1, "1001")[0]
+	o := operate(t, n)
+	for transport, prefix := range map[string]string{"tcp": "7", "tls": "8"} {
+		host := newAddress()
+		certificate, ca := selfSigned(t, host)
+		l, err := net.Listen("tcp", netip.AddrPortFrom(host, 0).String())
+		must(t, err)
+		if transport == "tls" {
+			l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{certificate}})
+		}
+		t.Cleanup(func() { must(t, l.Close()) })
+		s := api.DefaultTrunk()
+		s.Name, s.Server, s.Proxy, s.Transport, s.User, s.Register = transport, "provider.test", l.Addr().String(), transport, "account", true
+		if transport == "tls" {
+			s.CA = ca
+		}
+		_, err = o.PutTrunk(t.Context(), api.TrunkChange{Settings: s, Password: new(password)})
+		must(t, err)
+		c, err := l.Accept()
+		must(t, err)
+		must(t, c.SetDeadline(time.Now().Add(soak.HangTimeout)))
+		var framer sipmsg.Framer
+		answer := func(method string, status int, headers ...string) *sipmsg.Message {
+			t.Helper()
+			unit, raw, err := framer.Next()
+			for b := make([]byte, 4096); unit != sipmsg.Whole; unit, raw, err = framer.Next() {
+				n, errRead := c.Read(b)
+				must(t, errors.Join(err, errRead))
+				framer.Push(b[:n])
+			}
+			m, err := sipmsg.Parse(bytes.Clone(raw))
+			if must(t, err); m.Method() != method {
+				t.Fatalf("the provider wants %s, and gets\n%s", method, raw)
+			}
+			resp := m.Response(status, "", "provider")
+			for _, h := range headers {
+				name, value, _ := strings.Cut(h, ": ")
+				resp.AddNamed(name, value)
+			}
+			_, err = c.Write(resp.Bytes())
+			must(t, err)
+			return m
+		}
+		answer("OPTIONS", 200)
+		answer("REGISTER", 401, `WWW-Authenticate: Digest realm="provider.test", nonce="1"`)
+		if m := answer("REGISTER", 200); !strings.Contains(header(m, "Authorization"), `username="account"`) {
+			t.Errorf("the provider gets\n%s", m.Bytes())
+		}
+		o.awaitTrunk(transport, "up")
+		o.route(api.Route{Match: prefix, Trunk: transport})
+		alice := newPhone(t, "1001", n, false)
+		alice.dial(number(prefix + "1"))
+		answer("INVITE", 486)
+		alice.expect(486)
+		must(t, c.Close())
+	}
+}
+
+// selfSigned returns the certificate of a server, and its PEM.
+func selfSigned(t *testing.T, host netip.Addr) (tls.Certificate, string) {
+	public, private, err := ed25519.GenerateKey(nil)
+	must(t, err)
+	template := &x509.Certificate{NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{host.AsSlice()}}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	must(t, err)
+	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }

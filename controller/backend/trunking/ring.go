@@ -58,6 +58,18 @@ func (a *Admin) setSite(ctx context.Context, s api.TrunkSettings) (text string, 
 	return text, nil
 }
 
+// warnings are those of the dial plan, and in a ring also those of this PN.
+func (a *Admin) warnings() []string {
+	const sos = "urn:service:sos"
+	all := dialplan.Warnings(a.State, a.Home.Domain)
+	if a.Ring != nil && dialplan.Emergency(a.State, sos) {
+		if d, _ := a.Ring.Decide(a.State, "", sos); d.Status != 0 {
+			all = append(all, "no trunk carries the emergency calls of this PN; give it a trunk, or see --share-emergency of 'bellwether trunk set'")
+		}
+	}
+	return all
+}
+
 func (a *Admin) own(trunk string) bool { return a.Ring == nil || a.Ring.Sites.Own(trunk) }
 
 // at names the PN of a trunk that is not this PN's.

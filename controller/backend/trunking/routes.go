@@ -30,7 +30,7 @@ func (a *Admin) Routes(_ context.Context, match, after string, limit int) (api.R
 		return page, api.Errorf(api.Invalid, "%.40q is not the start of a page", after).Advise("pass next of the previous page")
 	}
 	if after == "" {
-		page.Warnings = dialplan.Warnings(a.State, a.Home.Domain)
+		page.Warnings = a.warnings()
 	}
 	for r := range a.State.Routes() {
 		if !strings.Contains(r.Match, match) && !strings.Contains(r.From, match) && !strings.Contains(r.Target(), match) {

@@ -16,7 +16,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/routing/home"
-	"bellwether/cscf/service/dialplan"
 )
 
 // Admin implements api.DialPlanSource for one request.
@@ -75,7 +74,7 @@ func (a *Admin) commit(ctx context.Context, what, target, text string) (api.Dial
 		}
 	}
 	a.Record(ctx, what, target, text)
-	warnings := dialplan.Warnings(a.State, a.Home.Domain)
+	warnings := a.warnings()
 	if a.hadRoutes && a.State.RouteCount() == 0 {
 		warnings = append(warnings, "no route is left, so no trunk carries emergency calls")
 	}
