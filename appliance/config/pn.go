@@ -9,6 +9,7 @@ import (
 type PN struct {
 	Address, PublicAddress netip.Addr // zero: that of the cluster port; Address
 	SIPPort, RingPort      uint16
+	WSPort, WSSPort        uint16 // 0: none
 }
 
 func pnSection() section {
@@ -25,6 +26,8 @@ func pnSection() section {
 				"public_address": parsed(r, "pn.public_address", &c.PN.PublicAddress, "write the address that phones and PNs reach, such as 203.0.113.5", serviceAddress),
 				"sip_port":       parsed(r, "pn.sip_port", &c.PN.SIPPort, "write a port such as 5160", port),
 				"ring_port":      parsed(r, "pn.ring_port", &c.PN.RingPort, "write a port such as 7500", port),
+				"ws_port":        parsed(r, "pn.ws_port", &c.PN.WSPort, "write a port such as 8188, or 0 for none", browserPort),
+				"wss_port":       parsed(r, "pn.wss_port", &c.PN.WSSPort, "write a port such as 8189, or 0 for none", browserPort),
 			}
 		},
 		values: func(c *Config) []value {
@@ -33,6 +36,19 @@ func pnSection() section {
 				{key: "pn.public_address", value: written(c.PN.PublicAddress)},
 				{key: "pn.sip_port", value: strconv.Itoa(int(c.PN.SIPPort))},
 				{key: "pn.ring_port", value: strconv.Itoa(int(c.PN.RingPort))},
+				{key: "pn.ws_port", value: strconv.Itoa(int(c.PN.WSPort))},
+				{key: "pn.wss_port", value: strconv.Itoa(int(c.PN.WSSPort))},
+			}
+		},
+		check: func(r *reader, c *Config) {
+			if c.PN.WSSPort != 0 && c.TLS.Key == "" {
+				r.problem(r.lines["pn.wss_port"], "pn.wss_port needs a certificate file", "write tls.certificate and tls.key")
+			}
+			for _, port := range []uint16{c.PN.SIPPort, c.PN.SIPPort + 1, c.PN.RingPort} {
+				if port == c.PN.WSPort || port == c.PN.WSSPort || c.PN.WSPort != 0 && c.PN.WSPort == c.PN.WSSPort {
+					r.problem(max(r.lines["pn.ws_port"], r.lines["pn.wss_port"]), "a WebSocket port of pn is another of its ports", "write a different port")
+					break
+				}
 			}
 		},
 	}

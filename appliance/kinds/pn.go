@@ -14,6 +14,7 @@ func pn(cfg *config.Config) role.Kind {
 		Ring:    p2p.Ring{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases},
 		Address: cmp.Or(cfg.PN.Address, cfg.Cluster.Address.Addr()), Public: cfg.PN.PublicAddress,
 		SIPPort: cfg.PN.SIPPort, RingPort: cfg.PN.RingPort, PromoteAbove: p2p.DefaultPromoteAbove,
+		WSPort: cfg.PN.WSPort, WSSPort: cfg.PN.WSSPort,
 	}
 	if cfg.TLS.Key != "" { // the certificate is a file
 		s.Certificate, s.Key = cfg.TLS.Certificate, cfg.TLS.Key

@@ -57,9 +57,8 @@ func (p *PN) loadRelay() error {
 		return true
 	})
 	d := stream.NewDestinations(p.cfg.SIP.Addr(), p.cfg.Public, p.state, p.cfg.Log)
-	low, high, _ := state.ParseMediaPorts(state.DefaultMediaPorts)
 	d.IsRTP = func(port uint16) bool { // other PNs, or a node of the ring's cluster, may share the machine
-		return stream.IsRingRTP(port) || p.cfg.Calls != nil && int(port) >= low && int(port) <= high
+		return stream.IsRingRTP(port) || p.cfg.Calls != nil && stream.NodePorts.Contains(port)
 	}
 	p.relay = relay.New(relay.Config{
 		Log: p.cfg.Log, Allow: d.Allow, DSCP: func() int { return p.state().Number(state.MediaDSCPSetting, state.DefaultDSCP) },

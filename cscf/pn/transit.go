@@ -39,7 +39,7 @@ func setTransit(m *sipmsg.Message, step string, hub chord.Peer) {
 
 // hubFor returns the hub for a call from another PN, or "" if it needs none.
 func (p *PN) hubFor(caller chord.Peer) chord.Peer {
-	switch r, _ := p.routeTo(caller); {
+	switch r, _ := p.ring.Route(caller); {
 	case r.Via != "":
 		return r.Via
 	case translated(caller, r.Remote):
@@ -103,7 +103,7 @@ func followHub(m *sipmsg.Message, entries []string) {
 func (p *PN) transit(j *job, m *sipmsg.Message) bool {
 	switch step, hub := transitOf(m); step {
 	case toHub:
-		if _, up := p.routeTo(hub); !up && hub != p.self { // it is down, or the phone has made it up
+		if _, up := p.ring.Route(hub); !up && hub != p.self { // it is down, or the phone has made it up
 			m.RemoveNamed(transitHeader)
 			return false
 		}
@@ -164,7 +164,7 @@ func (p *PN) sourceOf(pn chord.Peer) (source netip.Addr, nat bool) {
 	if pn == p.self {
 		return p.cfg.SIP.Addr(), false
 	}
-	if r, _ := p.routeTo(pn); translated(pn, r.Remote) {
+	if r, _ := p.ring.Route(pn); translated(pn, r.Remote) {
 		return r.Remote, true
 	}
 	return hostOf(pn), false
@@ -172,18 +172,10 @@ func (p *PN) sourceOf(pn chord.Peer) (source netip.Addr, nat bool) {
 
 // masqueraded reports whether any PN sees this one behind such a NAT.
 func (p *PN) masqueraded() bool {
-	for _, r := range map[chord.Peer]route{} {
+	for _, r := range p.ring.Routes() {
 		if translated(p.self, r.Seen) {
 			return true
 		}
 	}
 	return false
 }
-
-type route struct {
-	Via          chord.Peer
-	Remote, Seen netip.Addr
-}
-
-// routeTo knows only direct links, as the overlay does.
-func (p *PN) routeTo(pn chord.Peer) (route, bool) { return route{}, p.ring.Direct(pn) }

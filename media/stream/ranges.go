@@ -2,8 +2,10 @@ package stream
 
 import "bellwether/media/relay/session"
 
-// The RTP ports of a PN, which lie above the default ranges of a cluster's node and outside Linux's
-// ephemeral ports.
+// NodePorts span the default ranges of a cluster's relay, web calls and voicemail.
+var NodePorts = session.PortRange{Low: 10000, High: 31999}
+
+// The RTP ports of a PN, which lie above NodePorts and outside Linux's ephemeral ports.
 var (
 	RingMediaPorts = session.PortRange{Low: 32000, High: 32767}
 	RingRelayPorts = session.PortRange{Low: 61000, High: 64999}

@@ -16,10 +16,20 @@ func (p *Process) newRelay() *relay.Gateway {
 	within := func(r config.PortRange, port uint16) bool { return port >= r.Low && port <= r.High }
 	d := stream.NewDestinations(p.cfg.SIP.Address, netip.Addr{}, func() *state.State { return p.ctl.State() }, p.log)
 	d.IsRTP = func(port uint16) bool {
-		return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port)
+		return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port) || stream.IsRingRTP(port) && hasRing(p.ctl.State())
 	}
 	dscp := func() int { return p.ctl.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
 	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Allow: d.Allow})
+}
+
+// hasRing reports whether a PN may share a machine with a node.
+func hasRing(st *state.State) bool {
+	for g := range st.Groups() {
+		if g.Kind == state.PN {
+			return true
+		}
+	}
+	return false
 }
 
 // runRelay relays the media at the service addresses that the node holds, until ctx ends.

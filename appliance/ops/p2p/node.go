@@ -74,6 +74,9 @@ type Settings struct {
 	// PEM files for the phones' TLS; "": there is none.
 	Certificate string `json:"tls_certificate,omitempty"`
 	Key         string `json:"tls_key,omitempty"`
+	// The ports of SIP over WebSocket; 0: none.
+	WSPort  uint16 `json:"ws_port,omitempty"`
+	WSSPort uint16 `json:"wss_port,omitempty"`
 }
 
 func (s Settings) reached(port uint16) netip.AddrPort {
@@ -111,6 +114,9 @@ func Load(dir string) (s Settings, err error) {
 		return s, fmt.Errorf("read %s: the ring's secret or domain, or the address, is missing", file)
 	case s.SIPPort == 0 || s.SIPPort == 65535 || s.RingPort == 0:
 		return s, fmt.Errorf("read %s: sip_port is %d and ring_port is %d; write ports from 1 to 65534", file, s.SIPPort, s.RingPort)
+	}
+	if err := s.CheckWebSocket([2]string{"ws_port", "wss_port"}); err != nil {
+		return s, fmt.Errorf("read %s: %w", file, err)
 	}
 	return s, nil
 }
@@ -307,7 +313,7 @@ func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 	cfg := pn.Config{
 		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
 		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log, Stored: func() int64 { return store.Stats().Bytes },
-		AudioDir: filepath.Join(n.Dir, filestore.Folder), Upgraded: n.markUpgraded,
+		AudioDir: filepath.Join(n.Dir, filestore.Folder), Upgraded: n.markUpgraded, WSPort: s.WSPort, WSSPort: s.WSSPort,
 		Ring: overlay.Config{
 			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
 			Dial: s.dial(),
