@@ -24,6 +24,7 @@ import (
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/sys/smallfile"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/report/cdr/replica"
 	"bellwether/cscf/role"
 	"bellwether/cscf/routing/home"
 	"bellwether/ha"
@@ -71,6 +72,8 @@ type Settings struct {
 	CA bool `json:"ca,omitempty"`
 	// PromoteAbove is how many users this PN owns before it has an ordinary node promoted; 0: never.
 	PromoteAbove int `json:"promote_above,omitempty"`
+	// CDRKeepDays is how long a PN of a standalone ring keeps call records; nil: defaultKeepDays, 0: it keeps none.
+	CDRKeepDays *int `json:"cdr_keep_days,omitempty"`
 	// PEM files for the phones' TLS; "": there is none.
 	Certificate string `json:"tls_certificate,omitempty"`
 	Key         string `json:"tls_key,omitempty"`
@@ -112,6 +115,8 @@ func Load(dir string) (s Settings, err error) {
 		return s, fmt.Errorf("read %s: %w", file, err)
 	case len(s.Ring.Secret) != secretSize || s.Ring.Domain == "" || !s.Address.IsValid():
 		return s, fmt.Errorf("read %s: the ring's secret or domain, or the address, is missing", file)
+	case s.keepDays() < 0 || s.keepDays() > maxKeepDays:
+		return s, fmt.Errorf("read %s: cdr_keep_days is %d; write up to %d days, or 0 for no call records", file, s.keepDays(), maxKeepDays)
 	case s.SIPPort == 0 || s.SIPPort == 65535 || s.RingPort == 0:
 		return s, fmt.Errorf("read %s: sip_port is %d and ring_port is %d; write ports from 1 to 65534", file, s.SIPPort, s.RingPort)
 	}
@@ -221,7 +226,7 @@ func (n Node) retire() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), n.setAside(journalDir, callsDir, filestore.Folder))
+	return errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), n.setAside(journalDir, callsDir, filestore.Folder, replica.OwnDir, replica.CopiesDir))
 }
 
 func (n Node) setAside(names ...string) error {
@@ -264,14 +269,13 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 		}
 	}()
 	cfg := n.config(s, store)
-	if s.Ring.Cluster {
+	if n.withCalls(&cfg, s, calls); cfg.Calls != nil || cfg.Records.Queue != nil {
 		records, errOpen := n.openJournal(ctx, restart, s, callsDir)
 		if errOpen != nil {
 			return errOpen
 		}
 		defer func() { err = errors.Join(err, records.Close()) }()
 		calls.Open(records)
-		cfg.Calls = calls
 	}
 	socket, err := listenAdmin(n.Dir)
 	if err != nil {
