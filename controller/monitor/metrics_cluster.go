@@ -96,6 +96,13 @@ func collectTraffic(s sink, seen hub.Picture) {
 }
 
 func collectAlarms(s sink, st *state.State, alarms []api.Alarm) {
+	collectAlarmList(s, alarms, func(al api.Alarm) bool {
+		_, acknowledged := st.Ack(alarm.Key(al))
+		return acknowledged
+	})
+}
+
+func collectAlarmList(s sink, alarms []api.Alarm, acknowledged func(api.Alarm) bool) {
 	sent := map[string]bool{} // a duplicate series would fail the whole scrape
 	for _, al := range alarms {
 		key := alarm.Key(al)
@@ -104,7 +111,6 @@ func collectAlarms(s sink, st *state.State, alarms []api.Alarm) {
 		}
 		sent[key] = true
 		code, subject, _ := strings.Cut(al.Code, ":")
-		_, acknowledged := st.Ack(key)
-		s.gauge(descAlarm, 1, code, subject, al.Node, al.Severity, strconv.FormatBool(acknowledged))
+		s.gauge(descAlarm, 1, code, subject, al.Node, al.Severity, strconv.FormatBool(acknowledged(al)))
 	}
 }

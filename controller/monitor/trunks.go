@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -85,14 +86,22 @@ func (mon *Monitor) pollTrunks(ctx context.Context) {
 func trunkAlarms(st *state.State, report trunkstatus.Report) (out []api.Alarm) {
 	g, _ := st.TrunkGroup()
 	w, _ := st.Worker(g.Home)
+	report.Trunks = slices.DeleteFunc(slices.Clone(report.Trunks), func(t trunkstatus.Trunk) bool {
+		_, exists := st.Trunk(t.Name)
+		return !exists
+	})
+	return reportedTrunkAlarms(w.Node, report, st.Number(state.BurstSetting, state.DefaultBurst))
+}
+
+func reportedTrunkAlarms(node string, report trunkstatus.Report, limit int) (out []api.Alarm) {
 	for _, t := range report.Trunks {
-		if _, exists := st.Trunk(t.Name); exists && t.State == trunkstatus.Down {
-			out = append(out, alarm.TrunkDown.Alarm(t.Name, w.Node, fmt.Sprintf("trunk %s is down: %s", t.Name, t.Cause)))
+		if t.State == trunkstatus.Down {
+			out = append(out, alarm.TrunkDown.Alarm(t.Name, node, fmt.Sprintf("trunk %s is down: %s", t.Name, t.Cause)))
 		}
 	}
 	total, top := internationalCalls(report)
-	if limit := st.Number(state.BurstSetting, state.DefaultBurst); limit > 0 && total >= limit {
-		out = append(out, alarm.InternationalBurst.Alarm("", w.Node, fmt.Sprintf("%d international calls within %.0f minutes, %d of them by %s",
+	if limit > 0 && total >= limit {
+		out = append(out, alarm.InternationalBurst.Alarm("", node, fmt.Sprintf("%d international calls within %.0f minutes, %d of them by %s",
 			total, trunkstatus.BurstWindow.Minutes(), report.International[top], top)))
 	}
 	return out
@@ -118,6 +127,14 @@ var (
 )
 
 func collectTrunks(ch chan<- prometheus.Metric, st *state.State, report trunkstatus.Report) {
+	var names []string
+	for _, t := range st.Trunks() {
+		names = append(names, t.Name)
+	}
+	collectReportedTrunks(ch, names, report)
+}
+
+func collectReportedTrunks(ch chan<- prometheus.Metric, names []string, report trunkstatus.Report) {
 	up := map[string]bool{}
 	for _, t := range report.Trunks {
 		up[t.Name] = t.State == trunkstatus.Up
@@ -126,8 +143,8 @@ func collectTrunks(ch chan<- prometheus.Metric, st *state.State, report trunksta
 		ch <- prometheus.MustNewConstMetric(descTrunkCalls, prometheus.CounterValue, float64(t.Outgoing), t.Name, "outgoing")
 		ch <- prometheus.MustNewConstMetric(descTrunkFailed, prometheus.CounterValue, float64(t.Failed), t.Name)
 	}
-	for _, t := range st.Trunks() {
-		ch <- prometheus.MustNewConstMetric(descTrunkUp, prometheus.GaugeValue, number(up[t.Name]), t.Name)
+	for _, name := range names {
+		ch <- prometheus.MustNewConstMetric(descTrunkUp, prometheus.GaugeValue, number(up[name]), name)
 	}
 	if total, _ := internationalCalls(report); len(report.Trunks) > 0 {
 		ch <- prometheus.MustNewConstMetric(descInternational, prometheus.GaugeValue, float64(total))

@@ -92,10 +92,12 @@ func oneCopy(st *state.State, g state.Group, u api.VoicemailStorage) string {
 }
 
 func (v *voicemailStorage) collect(s sink, st *state.State, seen hub.Picture, now time.Time) {
-	u, ok := v.get(st, seen, now)
-	if !ok {
-		return
+	if u, ok := v.get(st, seen, now); ok {
+		collectStorage(s, u)
 	}
+}
+
+func collectStorage(s sink, u api.VoicemailStorage) {
 	s.gauge(descAudioBytes, float64(u.Bytes))
 	s.gauge(descAudioLimit, float64(u.Limit))
 	s.gauge(descAudioMemory, float64(u.InMemory))

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"bellwether/controller/admin"
+	"bellwether/controller/monitor"
 	"bellwether/controller/vip"
 )
 
@@ -41,18 +42,13 @@ func (p *Process) serveMetrics(ctx context.Context, wg *sync.WaitGroup) error {
 	return nil
 }
 
-var (
-	descInfo     = prometheus.NewDesc("bellwether_build_info", "Always 1; the labels give this node's name and version.", []string{"node", "version"}, nil)
-	descDiskFree = prometheus.NewDesc("bellwether_disk_available_bytes", "Available space on the file system of this node's data directory.", nil, nil)
-	descDiskSize = prometheus.NewDesc("bellwether_disk_size_bytes", "Size of the file system of this node's data directory.", nil, nil)
-	descTLSEnd   = prometheus.NewDesc("bellwether_tls_certificate_end_seconds", "Expiry of this node's certificate for SIP over TLS, as Unix time; absent without one.", nil, nil)
-)
+var descTLSEnd = prometheus.NewDesc("bellwether_tls_certificate_end_seconds", "Expiry of this node's certificate for SIP over TLS, as Unix time; absent without one.", nil, nil)
 
 // nodeCollector exports the version, the disk and the TLS certificate of this node.
 type nodeCollector struct{ p *Process }
 
 func (nodeCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descInfo, descDiskFree, descDiskSize, descTLSEnd} {
+	for _, d := range []*prometheus.Desc{monitor.DescInfo, monitor.DescDiskFree, monitor.DescDiskSize, descTLSEnd} {
 		ch <- d
 	}
 }
@@ -61,11 +57,11 @@ func (c nodeCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	gauge(descInfo, 1, c.p.cfg.Node.Name, c.p.version)
+	gauge(monitor.DescInfo, 1, c.p.cfg.Node.Name, c.p.version)
 	var fs unix.Statfs_t
 	if unix.Statfs(c.p.cfg.Node.DataDir, &fs) == nil {
-		gauge(descDiskFree, float64(fs.Bavail)*float64(fs.Bsize))
-		gauge(descDiskSize, float64(fs.Blocks)*float64(fs.Bsize))
+		gauge(monitor.DescDiskFree, float64(fs.Bavail)*float64(fs.Bsize))
+		gauge(monitor.DescDiskSize, float64(fs.Blocks)*float64(fs.Bsize))
 	}
 	if c.p.sipcert != nil {
 		if cert, _ := c.p.sipcert.Status(); cert != nil { // errors raise an alarm

@@ -1,0 +1,19 @@
+package alarm
+
+import "time"
+
+// The codes that only a PN raises.
+var (
+	CutOff = define(Definition{Code: "cut_off", Severity: Critical,
+		Means: "a PN reaches no other PN of its ring: it serves its own phones alone",
+		Do:    "restore the network of PN NODE, or start the other PNs; the ring then merges by itself"})
+	RingIncomplete = define(Definition{Code: "ring_incomplete", Severity: Critical,
+		Means: "three or more PNs are down or still rejoining, so some users may be missing from the ring",
+		Do:    "start the PNs or restore connectivity; run 'bellwether pn forget' for one that is permanently lost"})
+	PairUnreachable = define(Definition{Code: "pair_unreachable", About: "PN/PN", Severity: Critical, After: 10 * time.Second,
+		Means: "two PNs are up, but reach each other neither directly nor by way of a third, so some users and calls are not served",
+		Do:    "open the ring port between PNs SUBJECT, or from both to a third PN"})
+	ClockSkew = define(Definition{Code: "clock_skew", About: "PN", Severity: Warning,
+		Means: "the clocks of two PNs are more than a minute apart, so after a partition the earlier of two changes may win",
+		Do:    "set the clocks of PNs NODE and SUBJECT by NTP"})
+)
