@@ -9,11 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
 )
@@ -98,17 +97,57 @@ func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUs
 	if err != nil {
 		return u, err
 	}
-	if !u.Subscriber { // a former one may have left a mailbox
-		left, err := voicemail.Open(ctx, p, u.AOR)
-		if err == nil {
-			err = left.SetAside(ctx)
-		}
-		if err != nil {
-			return u, err
+	return u, p.PutPassword(ctx, u.AOR, newPassword(u.AOR, p.cfg.Home.Domain, password), !u.Subscriber)
+}
+
+// PutPassword stores the password of a user who is not the cluster's. With setAside it first sets
+// aside the mailbox that a former subscriber may have left.
+func (p *PN) PutPassword(ctx context.Context, aor string, password Password, setAside bool) error {
+	if setAside {
+		if err := p.setMailboxAside(ctx, aor); err != nil {
+			return err
 		}
 	}
-	value, _ := cbor.Marshal(newPassword(u.AOR, p.cfg.Home.Domain, password)) // its types always encode
-	return u, p.Put(ctx, u.AOR, kv.Record{Name: passwordName, Value: value})
+	value, _ := passwordEncoding.Marshal(password) // its types always encode
+	return p.Put(ctx, aor, kv.Record{Name: passwordName, Value: value})
+}
+
+func (p *PN) setMailboxAside(ctx context.Context, aor string) error {
+	box, err := voicemail.Open(ctx, p, aor)
+	if err != nil {
+		return err
+	}
+	return box.SetAside(ctx)
+}
+
+var errIncomplete = errors.New("three or more PNs are down or still rejoining, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
+
+// RemoveSubscriber is Remove for a user who is not the cluster's, but sets the mailbox aside.
+func (p *PN) RemoveSubscriber(ctx context.Context, aor string) error {
+	if !p.ring.Complete() {
+		return errIncomplete
+	}
+	if err := p.setMailboxAside(ctx, aor); err != nil {
+		return err
+	}
+	_, err := p.deleteRecords(ctx, aor, func(name string) bool { return !strings.HasPrefix(name, attendant.Prefix) && name != servicesName })
+	return err
+}
+
+// Deregister removes the contacts of a user, and returns how many there were.
+func (p *PN) Deregister(ctx context.Context, aor string) (int, error) {
+	return p.deleteRecords(ctx, aor, func(name string) bool { return strings.HasPrefix(name, contactPrefix) })
+}
+
+func (p *PN) deleteRecords(ctx context.Context, key string, match func(name string) bool) (int, error) {
+	records, err := p.Get(ctx, key)
+	if records = slices.DeleteFunc(records, func(r kv.Record) bool { return !match(r.Name) }); err != nil || len(records) == 0 {
+		return 0, err
+	}
+	for i, r := range records {
+		records[i] = kv.Record{Name: r.Name}
+	}
+	return len(records), p.Put(ctx, key, records...)
 }
 
 // Remove deletes a subscriber with its contacts and its mailbox, and returns the user as
@@ -119,7 +158,7 @@ func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser,
 		return u, err
 	}
 	if !p.ring.Complete() {
-		return u, errors.New("three or more PNs are down or still rejoining, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
+		return u, errIncomplete
 	}
 	admin := mediaserver.Admin{Store: p, Domain: p.cfg.Home.Domain}
 	box, err := admin.Mailbox(ctx, u.AOR)
@@ -132,12 +171,6 @@ func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser,
 	if err != nil {
 		return u, err
 	}
-	records, err := p.Get(ctx, u.AOR)
-	if err != nil {
-		return u, err
-	}
-	for i, r := range records {
-		records[i] = kv.Record{Name: r.Name}
-	}
-	return u, p.Put(ctx, u.AOR, records...)
+	_, err = p.deleteRecords(ctx, u.AOR, func(string) bool { return true })
+	return u, err
 }

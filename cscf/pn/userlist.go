@@ -1,0 +1,321 @@
+package pn
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+	"golang.org/x/sync/errgroup"
+
+	"bellwether/controller/api"
+	"bellwether/cscf/hss/digest"
+	"bellwether/ha/chord"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
+)
+
+const (
+	usersService = "users"
+	// maxUsersReply bounds the users in a reply, in bytes.
+	maxUsersReply = 256 << 10
+	// mailboxName is the record that every mailbox has.
+	mailboxName = "voicemail/settings"
+)
+
+// User is what the ring has of a user. Its CBOR keys are on the wire.
+type User struct {
+	AOR      string     `cbor:"1,keyasint"`
+	Password Password   `cbor:"2,keyasint,omitempty"` // nil: a former subscriber has left a mailbox
+	Revision uint64     `cbor:"3,keyasint"`           // changes with the password
+	Cluster  bool       `cbor:"4,keyasint,omitzero"`  // the subscriber is the cluster's
+	Mailbox  bool       `cbor:"5,keyasint,omitzero"`
+	Owner    chord.Peer `cbor:"6,keyasint"`
+	Phones   []Phone    `cbor:"7,keyasint,omitempty"`
+}
+
+// Phone is a registered contact.
+type Phone struct {
+	URI  string        `cbor:"1,keyasint"`
+	PN   chord.Peer    `cbor:"2,keyasint"` // that holds the flow
+	Flow string        `cbor:"3,keyasint"` // its transport and source
+	Q    int           `cbor:"4,keyasint"` // in thousandths
+	TTL  time.Duration `cbor:"5,keyasint"`
+}
+
+// Algorithms returns those for which the user has a hash, in order.
+func (u User) Algorithms() []string {
+	all := []string{}
+	for _, a := range slices.Sorted(maps.Keys(u.Password)) {
+		all = append(all, string(a))
+	}
+	return all
+}
+
+// PN returns the PN of the user's first phone, or "".
+func (u User) PN() chord.Peer {
+	if len(u.Phones) == 0 {
+		return ""
+	}
+	return u.Phones[0].PN
+}
+
+// UserQuery selects subscribers. Its CBOR keys are on the wire.
+type UserQuery struct {
+	Match      string     `cbor:"1,keyasint,omitzero"` // a part of the AOR, in any case
+	Registered bool       `cbor:"2,keyasint,omitzero"`
+	PN         chord.Peer `cbor:"3,keyasint,omitzero"` // it owns the user, or holds a flow
+	Order      string     `cbor:"4,keyasint,omitzero"` // a column of api.UserColumns or api.SubscriberColumns
+	Descending bool       `cbor:"5,keyasint,omitzero"`
+	After      string     `cbor:"6,keyasint,omitzero"` // the Place of a user; "": from the first
+	Limit      int        `cbor:"7,keyasint,omitzero"` // 0: all
+	// Secrets asks for the hashes, which are "" otherwise, and for former subscribers with a mailbox.
+	Secrets bool `cbor:"8,keyasint,omitzero"`
+	// Inclusive lets the user at After be the first.
+	Inclusive bool `cbor:"9,keyasint,omitzero"`
+}
+
+// Place returns the text by which q orders a user.
+func (q UserQuery) Place(u User) string {
+	switch q.Order {
+	case "secret":
+		return strings.Join(u.Algorithms(), ",") + " " + u.AOR
+	case "p-cscf":
+		return string(u.PN()) + " " + u.AOR
+	case "s-cscf":
+		return string(u.Owner) + " " + u.AOR
+	}
+	return u.AOR
+}
+
+func (q UserQuery) compare(a, b string) int {
+	if q.Descending {
+		return cmp.Compare(b, a)
+	}
+	return cmp.Compare(a, b)
+}
+
+func (q UserQuery) matches(aor string) bool {
+	return strings.Contains(strings.ToLower(aor), strings.ToLower(strings.TrimSpace(q.Match)))
+}
+
+// page returns the users that q selects, each once.
+func (q UserQuery) page(users []User) []User {
+	seen := map[string]bool{}
+	users = slices.DeleteFunc(users, func(u User) bool {
+		twice := seen[u.AOR]
+		seen[u.AOR] = true
+		at := q.PN == "" || q.PN == u.Owner || slices.ContainsFunc(u.Phones, func(c Phone) bool { return c.PN == q.PN })
+		return twice || !at || u.Password == nil && !(q.Secrets && u.Mailbox) || q.Registered && len(u.Phones) == 0 ||
+			q.After != "" && (q.compare(q.Place(u), q.After) < 0 || q.Place(u) == q.After && !q.Inclusive)
+	})
+	slices.SortFunc(users, func(a, b User) int { return q.compare(q.Place(a), q.Place(b)) })
+	if q.Limit > 0 {
+		users = users[:min(len(users), q.Limit)]
+	}
+	return users
+}
+
+func readUser(aor string, owner chord.Peer, records []kv.Record, secrets bool) User {
+	a := readAccount(aor, records)
+	_, mailbox := kv.Find(records, mailboxName)
+	u := User{AOR: aor, Revision: checksum(aor, a.password), Cluster: a.ofCluster, Mailbox: mailbox, Owner: owner}
+	if a.password != nil {
+		u.Password = Password{}
+		_ = decoding.Unmarshal(a.password, &u.Password) // a damaged one has no hashes
+	}
+	for _, hashes := range u.Password {
+		for name := range hashes {
+			if !secrets {
+				hashes[name] = ""
+			}
+		}
+	}
+	for _, c := range a.contacts {
+		t := readToken(c.Path[0])
+		flow := strings.ToLower(t.Transport.String()) + " " + t.Remote.String()
+		u.Phones = append(u.Phones, Phone{clip(c.URI), t.PN, flow, c.Q, time.Until(c.Expires)})
+	}
+	return u
+}
+
+// User returns a user without its hashes, by any name that LookupUser takes.
+func (p *PN) User(ctx context.Context, name string) (User, error) {
+	aor, err := p.aorOf(name)
+	if err != nil {
+		return User{}, err
+	}
+	r, found, err := p.askOwner(ctx, query{Op: getOp, Key: aor})
+	return readUser(aor, found.Owner.Peer, r.Records, false), err
+}
+
+// AOR returns the user that a name of LookupUser means, or ErrNoUser.
+func (p *PN) AOR(name string) (string, error) { return p.aorOf(name) }
+
+// servedUsers returns the users with a record that matches, of those that this PN owns or serves alone.
+func (p *PN) servedUsers(match func(name string) bool) map[string]bool {
+	users := map[string]bool{}
+	for _, r := range p.ring.Select(func(_, name string) bool { return match(name) }) {
+		users[r.Key] = true
+	}
+	for _, key := range p.ring.Kept() {
+		if c := p.ring.Copy(key); c.CutOff && slices.ContainsFunc(c.Records, func(r chord.Record) bool { return match(r.Name) }) {
+			users[key] = true
+		}
+	}
+	return users
+}
+
+func isPassword(name string) bool { return name == passwordName || name == clusterPasswordName }
+
+// CountUsers counts those that this PN owns or serves alone.
+func (p *PN) CountUsers() (subscribers, registered int) {
+	<-p.entered
+	return len(p.servedUsers(isPassword)), len(p.servedUsers(func(name string) bool { return strings.HasPrefix(name, contactPrefix) }))
+}
+
+// Complete reports false while so many PNs are down or rejoining that some users may be missing.
+func (p *PN) Complete() bool {
+	<-p.entered
+	return p.ring.Complete()
+}
+
+// usersPage answers a UserQuery.
+type usersPage struct {
+	Users []User  `cbor:"1,keyasint,omitempty"`
+	More  bool    `cbor:"2,keyasint,omitzero"`
+	Share float64 `cbor:"3,keyasint,omitzero"` // of the circle, for which the PN has all records
+}
+
+// ServeUsers has this PN answer Users. Until then it is asked like one of version 0.1.0.
+func (p *PN) ServeUsers() { p.Handle(usersService, p.answerUsers) }
+
+func (p *PN) answerUsers(_ context.Context, _ chord.Peer, request []byte) ([]byte, error) {
+	var q UserQuery
+	if err := decoding.Unmarshal(request, &q); err != nil {
+		return nil, err
+	}
+	<-p.entered
+	return cbor.Marshal(p.ownUsers(q))
+}
+
+func (p *PN) ownUsers(q UserQuery) (page usersPage) {
+	for _, v := range p.ring.Status().VNodes {
+		if v.Serving {
+			page.Share += v.Share()
+		}
+	}
+	if !p.ring.Complete() {
+		page.Share = 0
+	}
+	for aor := range p.servedUsers(func(name string) bool { return isPassword(name) || name == mailboxName }) {
+		if !q.matches(aor) || voicemail.IsSetAside(aor) {
+			continue
+		}
+		records, err := p.get(aor)
+		if err != nil { // it has moved meanwhile
+			page.Share = 0
+		}
+		page.Users = append(page.Users, readUser(aor, p.self, records, q.Secrets))
+	}
+	page.Users = q.page(page.Users)
+	size := 0
+	for i, u := range page.Users {
+		b, _ := cbor.Marshal(u) // its types always encode
+		if size += len(b); size > maxUsersReply && i > 0 {
+			page.Users, page.More = page.Users[:i], true
+			break
+		}
+	}
+	return page
+}
+
+// Users returns the subscribers that the PNs which answer have. whole is false if there may be others.
+func (p *PN) Users(ctx context.Context, q UserQuery) (users []User, whole bool) {
+	<-p.entered
+	ring, _ := p.Ring(ctx) // fails only with ctx, and so do the queries
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	share := 0.0
+	for _, m := range ring.PNs {
+		if m.Tier != api.SuperNode && m.Address != ring.Self {
+			continue
+		}
+		wg.Go(func() {
+			page, err := p.usersOf(ctx, chord.Peer(m.Address), q)
+			if errors.Is(err, ErrUnsupported) {
+				page, err = p.usersOfRelease(ctx, m, q)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				users, share = append(users, page.Users...), share+page.Share
+			}
+		})
+	}
+	wg.Wait()
+	return q.page(users), share > 1-1e-9
+}
+
+func (p *PN) usersOf(ctx context.Context, pn chord.Peer, q UserQuery) (all usersPage, _ error) {
+	for all.Share = 1; ; {
+		var page usersPage
+		request, _ := cbor.Marshal(q) // its types always encode
+		reply, err := p.Ask(ctx, pn, usersService, request)
+		if err == nil {
+			err = decoding.Unmarshal(reply, &page)
+		}
+		all.Users, all.Share = append(all.Users, page.Users...), min(all.Share, page.Share)
+		if err != nil || !page.More || len(page.Users) == 0 || q.Limit > 0 && len(all.Users) >= q.Limit {
+			return all, err
+		}
+		q.After, q.Inclusive = q.Place(page.Users[len(page.Users)-1]), false
+	}
+}
+
+// usersOfRelease is usersOf for a PN of version 0.1.0, which lists only names.
+func (p *PN) usersOfRelease(ctx context.Context, m api.PN, q UserQuery) (usersPage, error) {
+	names := checksums{}
+	for _, name := range []string{passwordName, clusterPasswordName, mailboxName} {
+		found, err := p.checksumsOf(ctx, []api.PN{m}, name)
+		if err != nil {
+			return usersPage{}, err
+		}
+		maps.Copy(names, found)
+	}
+	maps.DeleteFunc(names, func(aor string, _ uint64) bool { return !q.matches(aor) || voicemail.IsSetAside(aor) })
+	page := usersPage{Users: make([]User, len(names)), Share: m.Share}
+	var gets errgroup.Group
+	gets.SetLimit(provisionWidth)
+	for i, aor := range slices.Collect(maps.Keys(names)) {
+		gets.Go(func() error {
+			r, err := p.ask(ctx, chord.Peer(m.Address), query{Op: getOp, Key: aor})
+			page.Users[i] = readUser(aor, chord.Peer(m.Address), r.Records, q.Secrets)
+			return err
+		})
+	}
+	return page, gets.Wait()
+}
+
+// Credentials returns the hashes of a digest user name.
+func (p Password) Credentials(name string) api.Credentials {
+	return api.Credentials{MD5: p[digest.MD5][name], SHA256: p[digest.SHA256][name]}
+}
+
+// PasswordOf returns the hashes of a subscriber.
+func PasswordOf(s api.NewSubscriber) Password {
+	hashes := Password{}
+	for name, c := range map[string]api.Credentials{s.IMPI: s.HA1, api.ShortName(s.IMPI): s.ShortHA1} {
+		for a, ha1 := range map[digest.Algorithm]string{digest.MD5: c.MD5, digest.SHA256: c.SHA256} {
+			if ha1 != "" {
+				hashes.set(a, name, ha1)
+			}
+		}
+	}
+	return hashes
+}
