@@ -23,7 +23,7 @@ const (
 	maxEntries   = 2 << 20
 )
 
-var entryName = regexp.MustCompile(`^(manifest\.json|sha256|(state|node|voicemail|index|objects/[0-9a-f]{32})\.age)$`)
+var entryName = regexp.MustCompile(`^(manifest\.json|sha256|(state|ring|node|voicemail|index|objects/[0-9a-f]{32})\.age)$`)
 
 // entries are the files of a tar by name, still encrypted.
 type entries map[string]*io.SectionReader

@@ -12,6 +12,9 @@
 // fetched is left out, and named in the manifest. A restore stages the voicemail, and the
 // Keeper of the started node loads it through the voicemail worker.
 //
+// A PN's backup has the subscribers and the shared records of its ring in the place of the cluster
+// state. It is restored into a running ring, and overwrites nothing there.
+//
 // A file is verified whole before anything is touched, and what a restore
 // replaces is set aside, not removed. Failure modes: a file that is cut short,
 // altered, of a later version or of another cluster is refused with a sentence
@@ -82,6 +85,8 @@ type Manifest struct {
 	Parts       []Part    `json:"parts"`
 
 	Contents api.BackupContents `json:"contents"`
+	// Ring says that a PN made it. Cluster is the ring's domain then, and Nodes counts PNs.
+	Ring bool `json:"ring,omitempty"`
 	// Incremental says that some of its objects are only in later backups of its folder.
 	Incremental bool `json:"incremental,omitempty"`
 }
@@ -105,17 +110,24 @@ func Create(ctx context.Context, path string, cfg *config.Config, version string
 }
 
 func create(ctx context.Context, path string, cfg *config.Config, m *Manifest, st *state.State, src Source) error {
+	node, err := readNode(cfg)
+	if err = cmp.Or(err, KeyOf(st).Save(cfg.Node.DataDir)); err != nil {
+		return err
+	}
+	return createFile(ctx, path, cfg.Node.DataDir, KeyOf(st), m, stateName, func(w io.Writer) error { return state.EncodeSnapshot(w, st) }, node, src)
+}
+
+// createFile writes a backup whose first part is that of a cluster or a ring.
+func createFile(ctx context.Context, path, dataDir string, key Key, m *Manifest, first string, write func(io.Writer) error, node Node, src Source) error {
 	if !filepath.IsAbs(path) {
 		return fmt.Errorf("%q is not an absolute path", path)
 	}
-	node, err := readNode(cfg)
-	if err = cmp.Or(err, KeyOf(st).Save(cfg.Node.DataDir), os.MkdirAll(Dir(cfg.Node.DataDir), 0o750)); err != nil {
+	if err := os.MkdirAll(Dir(dataDir), 0o750); err != nil {
 		return err
 	}
-	key := KeyOf(st)
 	fill := func(w *archiveWriter) error {
 		if err := cmp.Or(
-			w.addPart(stateName, key, func(w io.Writer) error { return state.EncodeSnapshot(w, st) }),
+			w.addPart(first, key, write),
 			w.addPart(nodeName, key, func(w io.Writer) error { return json.NewEncoder(w).Encode(node) }),
 		); err != nil {
 			return err
@@ -153,7 +165,8 @@ func ending(sum hash.Hash) []byte {
 // Backup is one that was verified.
 type Backup struct {
 	Manifest Manifest
-	State    *state.State
+	State    *state.State // nil in a PN's backup
+	Ring     *Ring        // nil in a cluster's
 	Node     Node
 
 	Expired    int   // messages whose retention has ended
@@ -217,23 +230,35 @@ func read(f io.ReaderAt, size int64, key Key, progress io.Writer) (b Backup, err
 	if b.contents.entries, err = scan(f, size); err != nil {
 		return b, err
 	}
-	r, err := b.contents.open(stateName)
-	if err != nil {
+	readFirst := b.readState
+	if b.Manifest.Ring {
+		readFirst = b.readRing
+	}
+	if err := readFirst(); err != nil {
 		return b, err
 	}
-	if b.State, err = state.DecodeSnapshot(r); err != nil {
-		return b, damaged("%w", err)
-	}
-	if id := b.State.ClusterID(); id == "" || id != b.Manifest.ClusterID {
-		return b, damaged("its cluster was not bootstrapped, or does not match its manifest")
-	}
-	if r, err = b.contents.open(nodeName); err != nil {
+	r, err := b.contents.open(nodeName)
+	if err != nil {
 		return b, err
 	}
 	if err := json.NewDecoder(io.LimitReader(r, maxNode)).Decode(&b.Node); err != nil {
 		return b, damaged("%w", err)
 	}
 	return b, nil
+}
+
+func (b *Backup) readState() error {
+	r, err := b.contents.open(stateName)
+	if err != nil {
+		return err
+	}
+	if b.State, err = state.DecodeSnapshot(r); err != nil {
+		return damaged("%w", err)
+	}
+	if id := b.State.ClusterID(); id == "" || id != b.Manifest.ClusterID {
+		return damaged("its cluster was not bootstrapped, or does not match its manifest")
+	}
+	return nil
 }
 
 // whole checks the sum at the end of a backup.

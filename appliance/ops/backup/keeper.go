@@ -32,6 +32,10 @@ type Host struct {
 	Propose     func(context.Context, state.Command) error
 	Voicemail   Store
 	CallRecords func(context.Context) CallRecords
+	// Ring takes the place of State and Propose at a PN, whose Config has only a name, a directory and a hook.
+	Ring func(context.Context) Ring
+	// Nightly says whether a PN makes nightly backups now.
+	Nightly func() bool
 }
 
 // Keeper makes the backups of a running node, one at a time. It also runs the hook, and
@@ -87,12 +91,16 @@ func (k *Keeper) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { k.runHook(ctx) })
-	wg.Go(func() {
-		k.finishRestore(ctx)
-		regularly(ctx, func() { k.finishRestore(ctx) })
-	})
+	nightly := k.Nightly
+	if k.Ring == nil {
+		nightly = func() bool { return k.State().ClusterID() != "" }
+		wg.Go(func() {
+			k.finishRestore(ctx)
+			regularly(ctx, func() { k.finishRestore(ctx) })
+		})
+	}
 	regularly(ctx, func() {
-		if k.State().ClusterID() != "" && Due(k.Config, time.Now()) {
+		if nightly() && Due(k.Config, time.Now()) {
 			_ = k.Automatic(ctx, Nightly) // an alarm tells, and it stays due
 		}
 	})
@@ -163,17 +171,14 @@ func (k *Keeper) write(ctx context.Context, file string, own bool, src Source) (
 			return Manifest{}, fmt.Errorf("create a backup: %w", err)
 		}
 	}
-	st := k.State()
-	if _, ok := st.VoicemailGroup(); ok {
-		src.Voicemail = k.Voicemail
-	}
-	if node, _ := restoring(st); node != "" {
-		src.Lacks = []string{"voicemail that node " + node + " has yet to load after a restore"}
-	}
 	src.CallRecords, src.Disk = k.CallRecords(ctx), k.Disk
 	src.Progress = func(_ string, done, total int64) { k.progress.Store(&api.BackupProgress{Done: done, Total: total}) }
 	defer k.progress.Store(nil)
-	m, err := Create(ctx, file, k.Config, k.Version, st, time.Now(), src)
+	create := k.createOfCluster
+	if k.Ring != nil {
+		create = k.createOfRing
+	}
+	m, err := create(ctx, file, src)
 	if err != nil {
 		return m, err
 	}
@@ -185,10 +190,21 @@ func (k *Keeper) write(ctx context.Context, file string, own bool, src Source) (
 	return m, nil
 }
 
+func (k *Keeper) createOfCluster(ctx context.Context, file string, src Source) (Manifest, error) {
+	st := k.State()
+	if _, ok := st.VoicemailGroup(); ok {
+		src.Voicemail = k.Voicemail
+	}
+	if node, _ := restoring(st); node != "" {
+		src.Lacks = []string{"voicemail that node " + node + " has yet to load after a restore"}
+	}
+	return Create(ctx, file, k.Config, k.Version, st, time.Now(), src)
+}
+
 // judge raises an alarm for an incomplete nightly backup. A witness may be too small for the audio,
 // which matters only if its backups are copied.
 func (k *Keeper) judge(m Manifest) {
-	if len(m.Contents.Lacks) > 0 && (!k.Config.Witness() || *k.hook.Load() != "") {
+	if len(m.Contents.Lacks) > 0 && (m.Ring || !k.Config.Witness() || *k.hook.Load() != "") {
 		k.raise(alarm.BackupIncomplete, "the nightly backup lacks "+strings.Join(m.Contents.Lacks, "; "))
 	}
 }

@@ -139,8 +139,12 @@ func (k *Keeper) load(ctx context.Context, file string, key Key) error {
 	l.done, _ = strconv.Atoi(string(text))
 	l.saved = l.done
 	defer l.saveCursor()
+	return l.run(ctx)
+}
+
+func (l *loader) run(ctx context.Context) error {
 	for _, expiring := range []bool{false, true} {
-		if err := eachLine(&c, voicemailName, func(s savedKey) error { return l.step(ctx, s, expiring) }); err != nil {
+		if err := eachLine(&l.contents, voicemailName, func(s savedKey) error { return l.step(ctx, s, expiring) }); err != nil {
 			return err
 		}
 	}
@@ -159,7 +163,7 @@ type loader struct {
 }
 
 func (l *loader) saveCursor() {
-	if l.saved != l.done {
+	if l.saved != l.done && l.cursor != "" {
 		_ = durable.WriteFile(l.cursor, []byte(strconv.Itoa(l.done)), 0o600) // at worst, steps are repeated
 		l.saved, l.savedAt = l.done, time.Now()
 	}

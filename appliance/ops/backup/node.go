@@ -34,16 +34,22 @@ func readNode(cfg *config.Config) (n Node, err error) {
 	if now, err := config.Load(cfg.File); err == nil { // unless it is being edited
 		n.Config = []byte(now.Text)
 	}
-	n.Files = map[string][]byte{}
-	for _, name := range nodeFiles() {
-		b, err := os.ReadFile(filepath.Join(cfg.Node.DataDir, name))
+	n.Files, err = readFiles(cfg.Node.DataDir, nodeFiles())
+	return n, err
+}
+
+// readFiles returns those that a directory has.
+func readFiles(dir string, names []string) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	for _, name := range names {
+		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err == nil {
-			n.Files[name] = b
+			files[name] = b
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return n, err
+			return nil, err
 		}
 	}
-	return n, nil
+	return files, nil
 }
 
 // Settle writes those of the files that are not there, the configuration last: without
