@@ -29,8 +29,8 @@ import (
 // Config is what New needs.
 type Config struct {
 	Client *api.Client
-	// Ring and Voicemail take the place of Client at a PN without a cluster. The ring is then
-	// the only page, and Name is shown in the first line.
+	// Ring and Voicemail are given at a PN. The ring is then the first page, and Name is shown
+	// in the first line. A PN of version 0.1.0 has no Client, and no other page.
 	Ring      api.RingSource
 	Voicemail api.MediaCatalog
 	Name      string
@@ -174,7 +174,7 @@ func tick(ctx context.Context) tea.Cmd {
 // Init begins to listen to the node.
 func (m Model) Init() tea.Cmd {
 	var news tea.Cmd
-	if !m.c.NoCluster {
+	if m.feed.client != nil {
 		news = m.feed.start()
 	}
 	return tea.Batch(news, tick(m.feed.ctx), func() tea.Msg { return openedMsg{} })

@@ -74,7 +74,7 @@ func searched(page view.Ask) func(text string) view.Ask {
 
 // commands are all that have a screen, in the order in which they are offered.
 func commands(c *view.Context) []view.Command {
-	if c.NoCluster {
+	if c.NoCluster && c.Status.Ring == nil {
 		return slices.Concat(ringCommands(), voicemail.Commands(c), frameCommands("PN"))
 	}
 	var workers, nodes, voters, alarms []string
@@ -180,7 +180,10 @@ func commands(c *view.Context) []view.Command {
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})
 	}
-	return slices.Concat(out, dialPlanCommands(), ringCommands(), voicemail.Commands(c), frameCommands("cluster"))
+	if out = slices.Concat(out, dialPlanCommands(), ringCommands(), voicemail.Commands(c)); c.NoCluster {
+		return pnCommands(out)
+	}
+	return append(out, frameCommands("cluster")...)
 }
 
 // frameCommands are those of the UI itself, at a cluster or a PN.

@@ -30,12 +30,7 @@ func (m Model) header() string {
 		}
 		return draw.Dim.In("connecting ...")
 	}
-	state := health(s)
-	if age := m.c.Now.Sub(m.c.At).Truncate(time.Second); m.c.Lost != "" {
-		state = draw.Cell{Text: fmt.Sprint("LOST ", age, " ago"), Style: draw.Bad}
-	} else if age >= stale {
-		state = draw.Cell{Text: fmt.Sprint("STALE ", age), Style: draw.Bad}
-	}
+	state := m.aged(health(s))
 	name := " " + draw.Strong.In(draw.Clean(cmp.Or(s.Name, s.Cluster)))
 	if m.w >= brandWidth {
 		name = draw.Title.In(" bellwether") + " " + name
@@ -68,6 +63,16 @@ func (m Model) header() string {
 		draw.Part{Text: m.c.At.Format(time.TimeOnly), Spare: 2},
 		draw.Part{})
 	return left + draw.Dim.In(draw.Right(right, room+2))
+}
+
+// aged replaces a state that is no longer current.
+func (m Model) aged(state draw.Cell) draw.Cell {
+	if age := m.c.Now.Sub(m.c.At).Truncate(time.Second); m.c.Lost != "" {
+		state = draw.Cell{Text: fmt.Sprint("LOST ", age, " ago"), Style: draw.Bad}
+	} else if age >= stale {
+		state = draw.Cell{Text: fmt.Sprint("STALE ", age), Style: draw.Bad}
+	}
+	return state
 }
 
 // health is CRITICAL where users have no service, and DEGRADED where one more fault could bring that.

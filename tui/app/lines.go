@@ -28,7 +28,7 @@ func (m Model) lines() []string {
 
 // old reports whether the cluster may be otherwise than it is shown.
 func (m Model) old() bool {
-	return !m.c.NoCluster && (m.c.Lost != "" || m.c.Now.Sub(m.c.At) >= stale)
+	return (!m.c.NoCluster || !m.c.At.IsZero()) && (m.c.Lost != "" || m.c.Now.Sub(m.c.At) >= stale)
 }
 
 // lowest is the place of the highest screen that covers those below it.

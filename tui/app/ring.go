@@ -1,6 +1,8 @@
 package app
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -9,6 +11,7 @@ import (
 	"bellwether/tui/draw"
 	"bellwether/tui/ring"
 	"bellwether/tui/view"
+	"bellwether/tui/voicemail"
 )
 
 // connect gives the screens the ring and the mailboxes of the cluster, or of a PN without one.
@@ -19,18 +22,59 @@ func (m *Model) connect(cfg Config) {
 	}
 	m.c.Ring, m.c.Voicemail, m.c.NoCluster = cfg.Ring, cfg.Voicemail, true
 	m.c.Access.Role = api.Administrator // a PN's socket has no roles
-	m.tabs = []tab{ringTab()}
+	pages := []tab{ringTab()}
+	for _, t := range m.tabs {
+		if t.kind = ""; cfg.Client != nil && slices.Contains(pnPages, t.label) {
+			pages = append(pages, t)
+		}
+	}
+	if m.tabs = pages; cfg.Client != nil {
+		m.tabs = append(m.tabs, tab{"V", "Voicemail", "Voicemail", "", voicemail.NewList()})
+	}
+}
+
+// pnPages are those of a cluster that a PN has, too.
+var pnPages = []string{"Users", "Calls", "Subscribers", "Alarms", "Settings", "Trunks"}
+
+// AtPN reports whether a PN has a command, such as "worker list".
+func AtPN(words string) bool {
+	group, _, _ := strings.Cut(words, " ")
+	return words != "settings confirm" && words != "settings rollback" && slices.Contains([]string{
+		"alarm", "attendant", "backup", "call", "caller", "cdr", "find", "pn", "route", "settings", "status", "subscriber", "trunk", "user", "version", "voicemail",
+	}, group)
+}
+
+// pnCommands returns those of a cluster's commands that a PN has.
+func pnCommands(all []view.Command) []view.Command {
+	all = slices.DeleteFunc(all, func(c view.Command) bool { return !AtPN(c.Words) || c.Words == "status" })
+	return slices.Concat(all, []view.Command{{Words: "status", Ask: act((*Model).showRing)}}, frameCommands("PN"))
+}
+
+// ringHealth is health for a ring.
+func ringHealth(s api.Status) draw.Cell {
+	switch {
+	case slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Code == "cut_off" }):
+		return draw.Cell{Text: "✗ CUT OFF", Style: draw.Bad}
+	case slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Severity == "critical" }):
+		return draw.Cell{Text: "▲ DEGRADED", Style: draw.Warn}
+	}
+	return draw.Cell{Text: "● HEALTHY", Style: draw.Good}
 }
 
 // pnHeader is the first line at a PN without a cluster.
 func (m Model) pnHeader() string {
 	clock := "  " + m.c.Now.Format(time.TimeOnly)
 	room := m.w - len(clock)
-	line := draw.Join(room,
-		draw.Part{Text: draw.Title.In("bellwether"), Spare: 2},
-		draw.Part{Text: draw.Strong.In(draw.Clean(m.name)), Spare: 1},
-		draw.Part{Text: draw.Clean(m.beside)})
-	return draw.Fit(line, room) + draw.Dim.In(clock)
+	parts := []draw.Part{{Text: draw.Title.In("bellwether"), Spare: 6}, {Text: draw.Strong.In(draw.Clean(m.name)), Spare: 2}}
+	if s := m.c.Status; s.Ring != nil {
+		state := m.aged(ringHealth(s))
+		parts = append(parts, draw.Part{Text: state.Style.Badge(state.Text), Spare: 1}, draw.Part{Text: alarmCount(s.Alarms), Spare: 3},
+			draw.Part{Text: count(draw.Strong, s.Users, "user"), Spare: 5}, draw.Part{Text: count(draw.Strong, s.Calls, "call"), Spare: 4})
+	}
+	if m.beside != "" {
+		parts = append(parts, draw.Part{Text: draw.Clean(m.beside)})
+	}
+	return draw.Fit(draw.Join(room, parts...), room) + draw.Dim.In(clock)
 }
 
 // showRing shows the ring's page.

@@ -144,7 +144,11 @@ func (s Alarms) Keys(c *view.Context) []view.Key {
 		open.Off = "no alarm is selected"
 	}
 	bans := view.Key{On: []string{"b"}, Help: "bans", Do: func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: policy.NewBans()}} }}
-	return append(append(append([]view.Key{open}, acknowledge(s, a, there)...), bans, IncidentsKey(s)), s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
+	keys := append([]view.Key{open}, acknowledge(s, a, there)...)
+	if !c.NoCluster {
+		keys = append(keys, bans, IncidentsKey(s))
+	}
+	return append(keys, s.list.Keys(all, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Update moves in the list.

@@ -109,9 +109,10 @@ func (p person) state(c *view.Context) []view.Property {
 	if u.OutsideSCSCF != "" && len(u.Contacts) == 0 {
 		return []view.Property{styled("State", draw.Good, "● served by another core"), view.Prop("S-CSCF", u.OutsideSCSCF)}
 	}
+	edge, home := view.ServingTitles(u.SCSCF)
 	rows := []view.Property{
 		styled("State", draw.Good, "● registered, "+left(c.Now, u.Expires)),
-		{Label: "P-CSCF", Value: at(c, u.PCSCF)}, {Label: "S-CSCF", Value: at(c, u.SCSCF)},
+		{Label: edge, Value: at(c, u.PCSCF)}, {Label: home, Value: at(c, u.SCSCF)},
 	}
 	if r := u.LastRefusal; r != nil {
 		rows = append(rows, styled("Last refusal", draw.Warn, draw.Span(c.Now.Sub(r.At))+" ago, because "+r.Cause))

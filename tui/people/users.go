@@ -87,12 +87,14 @@ func (s Users) Keys(c *view.Context) []view.Key {
 			return s, []view.Ask{view.Open{Screen: NewUser(name, s.ladder)}}
 		}},
 	}
-	if s.worker == "" {
+	if s.worker == "" && !c.NoCluster {
 		keys = append(keys, view.Key{On: []string{"W"}, Help: "by worker", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: newWorkers(s.ladder), Modal: true}}
 		}})
 	}
-	keys = append(keys, deregisterKey(s, r.Identity, false), deregisterKey(s, r.Identity, true))
+	if keys = append(keys, deregisterKey(s, r.Identity, false)); !c.NoCluster {
+		keys = append(keys, deregisterKey(s, r.Identity, true))
+	}
 	return append(keys, s.listKeys(c)...)
 }
 
@@ -120,6 +122,9 @@ func (s Users) updateDetail(c *view.Context, m view.Msg) (view.Screen, []view.As
 func (s Users) View(c *view.Context, w, h int) []string {
 	if s.worker == "" {
 		s.list.About, s.list.Counted = strconv.Itoa(c.Status.Users)+" registered", true
+	}
+	if c.NoCluster {
+		s.list.Columns = append(s.list.Columns[:2:2], draw.Column{Title: "PN"}, draw.Column{Title: "OWNER"})
 	}
 	return s.list.View(c, w, h)
 }

@@ -104,7 +104,7 @@ func (s Settings) Keys(c *view.Context) []view.Key {
 	items := s.items(c)
 	x, there := s.chosen(items)
 	edit := view.Key{On: []string{"enter", "e"}, Help: "change", Hint: true, Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
-		return s, []view.Ask{view.Open{Screen: form.New(editor(x)), Modal: true}}
+		return s, []view.Ask{view.Open{Screen: form.New(editor(x, !c.NoCluster)), Modal: true}}
 	}}
 	switch {
 	case !there:
@@ -126,14 +126,20 @@ func (s Settings) Keys(c *view.Context) []view.Key {
 		}
 		keys = append(keys, k)
 	}
-	end("c", "confirm", "%s stays %s", (*api.Client).ConfirmSetting)
-	end("r", "roll back", "%s is %s again", (*api.Client).RollBackSetting)
+	if !c.NoCluster {
+		end("c", "confirm", "%s stays %s", (*api.Client).ConfirmSetting)
+		end("r", "roll back", "%s is %s again", (*api.Client).RollBackSetting)
+	}
 	return append(keys, s.list.Keys(items, c.Height-len(s.above(c, c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
-// editor is the form in which a setting gets a value.
-func editor(x api.Setting) form.Spec {
+// editor is the form in which a setting gets a value. A ring has no trials.
+func editor(x api.Setting, trial bool) form.Spec {
 	const value = "value"
+	within, applies := time.Duration(0), "Applies at once on all PNs that are connected."
+	if trial {
+		within, applies = confirmWithin, fmt.Sprintf("Applies at once on all nodes, and rolls back unless confirmed within %s.", draw.Span(confirmWithin))
+	}
 	was := valueText(x.Value)
 	if x.Default {
 		was += " (default)"
@@ -161,14 +167,14 @@ func editor(x api.Setting) form.Spec {
 			}
 			return []draw.Cell{
 				{Text: "- was:     " + was, Style: draw.Bad}, {Text: "+ will be: " + will, Style: draw.Good},
-				draw.Text(fmt.Sprintf("Applies at once on all nodes, and rolls back unless confirmed within %s.", draw.Span(confirmWithin))),
+				draw.Text(applies),
 			}
 		},
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
 			will, _ := meant(x, v[value])
-			now, err := c.ChangeSetting(ctx, x, will, confirmWithin)
+			now, err := c.ChangeSetting(ctx, x, will, within)
 			if err != nil {
-				return nil, changed(ctx, c, x, err)
+				return nil, changed(ctx, c, x, trial, err)
 			}
 			notes := strings.Join(append([]string{""}, now.Notes...), "; ")
 			if now.Trial == nil {
@@ -181,7 +187,7 @@ func editor(x api.Setting) form.Spec {
 
 // changed is the error of a change that was refused; if it is because the setting has
 // another value than the one that was seen, the form goes on from that.
-func changed(ctx context.Context, c *api.Client, seen api.Setting, err error) error {
+func changed(ctx context.Context, c *api.Client, seen api.Setting, trial bool, err error) error {
 	var e *api.Error
 	if !errors.As(err, &e) || e.Code != api.Conflict {
 		return err
@@ -189,7 +195,7 @@ func changed(ctx context.Context, c *api.Client, seen api.Setting, err error) er
 	all, _ := c.Settings(ctx)
 	for _, now := range all {
 		if now.Name == seen.Name && now.Value != seen.Value {
-			return form.Changed{Spec: editor(now), Err: err}
+			return form.Changed{Spec: editor(now, trial), Err: err}
 		}
 	}
 	return err

@@ -44,8 +44,8 @@ type Context struct {
 	// Ring and Voicemail are what those screens read and change; nil: there is none.
 	Ring      api.RingSource
 	Voicemail api.MediaCatalog
-	// NoCluster is true at a PN that runs without one. Status is zero then, and a Call
-	// gets no client.
+	// NoCluster is true at a PN. At one of version 0.1.0 Status stays zero, and a Call gets
+	// no client.
 	NoCluster bool
 	// Detail is true where the detail of a Detailer can be visible.
 	Detail bool

@@ -71,6 +71,9 @@ func attendantPage(ctx context.Context, c view.Context, q api.MediaListQuery) (r
 	return rows, err
 }
 
+// NewList returns the list of mailboxes.
+func NewList() List { return newList(mailboxes) }
+
 func newList(k *kind) List {
 	return List{kind: k, rows: view.Window[view.Item]{
 		Columns: k.columns, Forward: true, Item: func(_ *view.Context, row view.Item) view.Item { return row },
