@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
@@ -28,7 +29,7 @@ import (
 )
 
 func (a *app) backups() *cobra.Command {
-	return group("backup", "Back up and restore the cluster", []string{"dump", "snapshot"},
+	return group("backup", "Back up and restore the cluster or ring", []string{"dump", "snapshot"},
 		a.backupCreate(), a.backupList(), a.backupVerify(), a.backupRestore())
 }
 
@@ -40,7 +41,7 @@ func (a *app) backupCreate() *cobra.Command {
 			"certificate authority. A part that cannot be fetched is left out, and named. Without FILE, the backup\n" +
 			"goes to backups in the data directory, and backup.hook copies it. Registrations and calls are not\n" +
 			"included: phones re-register. The file is encrypted: keep a copy of backup.key from the data\n" +
-			"directory, which is the same on every node. Each node also makes a nightly backup, and keeps 14.",
+			"directory, which is the same on every node. Each node also makes a nightly backup, and keeps 14.\n\n" + aboutRingBackups,
 		Example:    "  bellwether backup create\n  bellwether backup create /var/backups/bellwether-monday.tar",
 		SuggestFor: []string{"make", "save", "write", "export"},
 		RunE: a.askWithin(math.MaxInt64, func(ctx context.Context, c *api.Client, args []string) error {
@@ -62,7 +63,10 @@ func (a *app) backupCreate() *cobra.Command {
 			if a.json {
 				return a.print(b)
 			}
-			if s, err := c.Status(ctx); err == nil && view.Standalone(s) {
+			if s, err := c.Status(ctx); err == nil && s.Ring != nil {
+				fmt.Fprintf(a.out, "%s holds %s\n", clean(b.File), ringContents(b.Subscribers))
+				a.printContents(*b.Contents)
+			} else if err == nil && view.Standalone(s) {
 				fmt.Fprintf(a.out, "%s holds %s\n", clean(b.File), standaloneContents)
 				a.printRecordCounts(*b.Contents)
 			} else {
@@ -79,7 +83,7 @@ func (a *app) backupCreate() *cobra.Command {
 // backUp has a backup written to a file. The service of the package sees little of the
 // machine, so it writes one of its own, which is moved.
 func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Backup, err error) {
-	if file == "" || !a.packaged() || a.socket != "" || a.pass != "" || len(a.at) > 0 || !exists(defaultSocket) {
+	if file == "" || !a.packaged() || a.socket != "" || a.pass != "" || len(a.at) > 0 || !exists(defaultSocket) && a.pnHome() != p2p.DefaultDir {
 		return a.watchBackup(ctx, c, file)
 	}
 	if os.Geteuid() != 0 {
@@ -109,8 +113,11 @@ func (a *app) backUp(ctx context.Context, c *api.Client, file string) (b api.Bac
 	return b, err
 }
 
-// dataDir is that of the configuration, or the usual one.
+// dataDir is that of the PN or the configuration, or the usual one.
 func (a *app) dataDir() string {
+	if dir := a.pnHome(); dir != "" {
+		return dir
+	}
 	if cfg, err := config.Load(a.config); err == nil {
 		return cfg.Node.DataDir
 	}
@@ -151,7 +158,9 @@ const keyFlag = "`FILE` with the cluster's backup key (default: backup.key in th
 func (a *app) openBackup(ctx context.Context, file, keyFile string) (backup.Backup, error) {
 	key, unread := backup.ReadKey(cmp.Or(keyFile, backup.KeyFile(a.dataDir())))
 	b, err := backup.Verify(ctx, file, key, a.backupProgress())
-	if errors.Is(err, backup.ErrKey) {
+	if errors.Is(err, backup.ErrKey) && b.Manifest.Ring {
+		err = fmt.Errorf("%w; name your copy of backup.key of PN %s with --key", cmp.Or(unread, errOtherPN), clean(b.Manifest.Node))
+	} else if errors.Is(err, backup.ErrKey) {
 		err = fmt.Errorf("%w; name your copy of backup.key of cluster %s with --key", cmp.Or(unread, err), b.Manifest.Cluster)
 	}
 	if _, missing := os.Stat(file); err != nil && errors.Is(missing, fs.ErrNotExist) {
@@ -192,6 +201,10 @@ func (a *app) backupVerify() *cobra.Command {
 
 func (a *app) printManifest(b backup.Backup) {
 	m := b.Manifest
+	if m.Ring {
+		a.printRingManifest(m)
+		return
+	}
 	fmt.Fprintf(a.out, "Cluster      %s (%s)\nMade         %s on node %s, version %s\n", clean(m.Cluster), clean(m.ClusterID), stamp(m.Made), clean(m.Node), clean(m.Version))
 	if cfg, err := config.Parse("", b.Node.Config); err == nil && cfg.Standalone {
 		a.printItem("Holds", standaloneContents)
@@ -329,13 +342,13 @@ func (a *app) backupRestore() *cobra.Command {
 	var key string
 	var f consent
 	c := &cobra.Command{
-		Use: "restore FILE", Short: "Restore the cluster from a backup, on a stopped node", Args: exactly("a FILE"),
+		Use: "restore FILE", Short: "Restore a backup, on a stopped node or at a running PN", Args: exactly("a FILE"),
 		Long: "Restore the cluster from a backup, on a stopped node. The whole file is verified before anything\n" +
 			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
 			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
 			"Voicemail returns to the time of the backup; its call records are added to those on the disks.\n" +
 			"Phones re-register. A machine without a configuration becomes the node that made the backup.\n" +
-			"In another subnet, the node takes its addresses from the configuration or from the flags.",
+			"In another subnet, the node takes its addresses from the configuration or from the flags.\n\n" + aboutRingRestores,
 		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --key backup.key \\\n    --cluster-address 10.1.0.1 --service-address 10.1.0.11",
 		SuggestFor: []string{"load", "import"},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -349,6 +362,9 @@ func (a *app) backupRestore() *cobra.Command {
 			defer b.Close()
 			if err != nil {
 				return err
+			}
+			if b.Ring != nil || a.pnHome() != "" {
+				return a.restoreRing(cmd.Context(), b, nodeOnly, to, f)
 			}
 			cfg, err := a.restorable(b, to)
 			if err != nil {

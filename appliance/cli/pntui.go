@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,8 +19,9 @@ import (
 func (a *app) pnTUI(dir *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "tui", Short: "Show the ring on one screen", Args: exactly(), ValidArgsFunction: cobra.NoFileCompletions,
-		Long: "Show the ring of this machine's PN: arcs, PNs, fingers, lookups and mailboxes. A PN leaves or is promoted only\n" +
-			"after its plan was shown. ? lists the keys. Without a terminal this prints what 'bellwether pn list' does.",
+		Long: "Show the ring of this machine's PN: arcs, PNs, fingers and lookups, with pages for users, calls, subscribers,\n" +
+			"alarms, settings, trunks and voicemail. A PN leaves or is promoted only after its plan was shown. ? lists\n" +
+			"the keys. Without a terminal this prints what 'bellwether pn list' does.",
 		RunE: func(c *cobra.Command, _ []string) error { return a.runPNTUI(c, *dir, false) },
 	}
 }
@@ -44,12 +44,16 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 	} else if err != nil {
 		return advisePN(err)
 	}
+	admin, err := pn.Admin(asking)
+	if err == nil { // else the PN is of version 0.1.0
+		defer admin.Close()
+	}
 	line := CommandLine()
 	line.Commands = slices.DeleteFunc(line.Commands, func(c screens.Command) bool {
-		return !slices.Contains([]string{"pn", "voicemail", "attendant"}, strings.Fields(c.Words)[0])
+		return !screens.AtPN(c.Words)
 	})
 	return screens.Run(ctx, screens.Config{
-		Ring: pn, Voicemail: pnadmin.NewMedia(pn, r.Domain),
+		Client: admin, Ring: pn, Voicemail: pnadmin.NewMedia(pn, r.Domain),
 		Name: "at PN " + r.Self, Aside: figures, CommandLine: line,
 	})
 }

@@ -1,25 +1,59 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
 )
 
 // onlyPN returns the directory of this machine's PN, if there is no node and no flag names one.
 func (a *app) onlyPN(c *cobra.Command) string {
-	if c.Flags().Changed("config") || a.config != DefaultConfig || exists(DefaultConfig) || exists(defaultSocket) {
+	if c.Flags().Changed("config") {
+		return ""
+	}
+	return a.localPN()
+}
+
+// pnHome is the directory of the PN that --socket names, or else localPN.
+func (a *app) pnHome() string {
+	if dir := filepath.Dir(a.socket); a.socket != "" && p2p.HasJournal(dir) {
+		return dir
+	} else if a.socket != "" {
+		return ""
+	}
+	return a.localPN()
+}
+
+func (a *app) localPN() string {
+	if a.config != DefaultConfig || exists(DefaultConfig) || exists(defaultSocket) {
 		return ""
 	}
 	if _, err := p2p.Load(pnDir()); errors.Is(err, p2p.ErrNoPN) {
 		return ""
 	}
 	return pnDir()
+}
+
+// warnIfPartial says after the last page of a list that a PN may lack users of its ring.
+func (a *app) warnIfPartial(ctx context.Context, c *api.Client, next string, err error) {
+	if next != "" || err != nil {
+		return
+	}
+	s, _ := c.Status(ctx) // the list stands without it
+	for _, al := range s.Alarms {
+		if al.Code == alarm.CutOff.Code || al.Code == alarm.RingIncomplete.Code {
+			a.warn("warning: the list may be incomplete: " + al.Text)
+			return
+		}
+	}
 }
 
 func countUp(s api.Status) (up int) {

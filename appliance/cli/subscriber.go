@@ -173,6 +173,7 @@ func (a *app) subscriberList() *cobra.Command {
 		RunE: list(a, func(ctx context.Context, c *api.Client, after string) ([]api.Subscriber, string, error) {
 			q.After, q.Limit = after, api.MaxPage
 			page, err := c.Subscribers(ctx, q)
+			a.warnIfPartial(ctx, c, page.Next, err)
 			return page.Subscribers, page.Next, err
 		}, a.printSubscribers),
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"bellwether/appliance/ops/p2p"
 	screens "bellwether/tui/app"
 )
 
@@ -45,6 +46,9 @@ func (a *app) tui() *cobra.Command {
 				return err
 			}
 			defer client.Close()
+			if dir := a.pnHome(); dir != "" && a.distant == nil && a.socket != "" {
+				return showPN(cmd.Context(), p2p.Client{Dir: dir}, nil)
+			}
 			return screens.Run(cmd.Context(), screens.Config{Client: client, Drill: Rehearse(a.hooks.Drill, a.config, a.socket, client), CommandLine: CommandLine()})
 		},
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
+	"bellwether/tui/view"
 )
 
 func (a *app) users() *cobra.Command {
@@ -19,6 +20,7 @@ func (a *app) users() *cobra.Command {
 		RunE: list(a, func(ctx context.Context, c *api.Client, after string) ([]api.Registration, string, error) {
 			q.After, q.Limit = after, api.MaxPage
 			page, err := c.Users(ctx, q)
+			a.warnIfPartial(ctx, c, page.Next, err)
 			return page.Users, page.Next, err
 		}, a.printUsers),
 	}
@@ -29,7 +31,12 @@ func (a *app) users() *cobra.Command {
 }
 
 func (a *app) printUsers(all []api.Registration) error {
-	t := a.table(a.out, "IDENTITY", "IMPI", "P-CSCF", "S-CSCF").spared("IMPI")
+	var first api.Serving
+	if len(all) > 0 {
+		first = all[0].SCSCF
+	}
+	edge, home := view.ServingTitles(first)
+	t := a.table(a.out, "IDENTITY", "IMPI", edge, strings.ToUpper(home)).spared("IMPI")
 	for _, r := range all {
 		t.add(r.Identity, r.IMPI, serving(r.PCSCF), serving(r.SCSCF))
 	}
@@ -69,11 +76,16 @@ func (a *app) printUser(u api.User) error {
 			return t.end()
 		}
 	}
-	t.add("Registered together", strings.Join(u.Identities, " "))
-	t.add("P-CSCF", serving(u.PCSCF))
-	t.add("S-CSCF", serving(u.SCSCF))
-	t.add("Path", strings.Join(u.Path, " "))
-	t.add("Service-Route", strings.Join(u.ServiceRoute, " "))
+	if edge, home := view.ServingTitles(u.SCSCF); edge == "PN" {
+		t.add(edge, serving(u.PCSCF))
+		t.add(home, serving(u.SCSCF))
+	} else {
+		t.add("Registered together", strings.Join(u.Identities, " "))
+		t.add(edge, serving(u.PCSCF))
+		t.add(home, serving(u.SCSCF))
+		t.add("Path", strings.Join(u.Path, " "))
+		t.add("Service-Route", strings.Join(u.ServiceRoute, " "))
+	}
 	t.add("Expires", stamp(u.Expires))
 	for _, c := range u.Contacts {
 		t.add("Contact", fmt.Sprintf("%s via %s, q=%g, until %s", c.URI, c.Flow, c.Q, stamp(c.Expires)))

@@ -4767,6 +4767,10 @@ components:
       type: object
     Ring:
       properties:
+        cuts:
+          items:
+            $ref: '#/components/schemas/RingCut'
+          type: array
         domain:
           type: string
         pns:
@@ -4800,6 +4804,18 @@ components:
         - transport
         - source
         - expires
+      type: object
+    RingCut:
+      properties:
+        one:
+          type: string
+        other:
+          type: string
+        via:
+          type: string
+      required:
+        - one
+        - other
       type: object
     RingUser:
       properties:
@@ -5296,6 +5312,8 @@ components:
           description: Messages and connections that this node refused since it started, by reason.
           nullable: true
           type: object
+        ring:
+          $ref: '#/components/schemas/Ring'
         schema:
           format: int64
           type: integer

@@ -34,14 +34,18 @@ func (c Client) dial(ctx context.Context) (net.Conn, error) {
 	return conn, nil
 }
 
-func call[T any](ctx context.Context, c Client, r request) (result T, err error) {
+func call[T any](ctx context.Context, c Client, r request) (T, error) {
+	body, _ := json.Marshal(r) // its types always encode
+	return post[T](ctx, c, "/", bytes.NewReader(body))
+}
+
+func post[T any](ctx context.Context, c Client, path string, body io.Reader) (result T, err error) {
 	conn, err := c.dial(ctx)
 	if err != nil {
 		return result, err
 	}
 	defer func() { _ = conn.Close() }()
-	body, _ := json.Marshal(r) // its types always encode
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://pn/", bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://pn"+path, body)
 	if err != nil {
 		return result, err
 	}

@@ -80,6 +80,10 @@ type Settings struct {
 	// The ports of SIP over WebSocket; 0: none.
 	WSPort  uint16 `json:"ws_port,omitempty"`
 	WSSPort uint16 `json:"wss_port,omitempty"`
+	// Metrics is where Prometheus scrapes the PN; zero: no port is opened.
+	Metrics netip.AddrPort `json:"metrics_listen,omitzero"`
+	// BackupHook is the program that copies each backup off the machine; "": none.
+	BackupHook string `json:"backup_hook,omitempty"`
 }
 
 func (s Settings) reached(port uint16) netip.AddrPort {
@@ -119,6 +123,10 @@ func Load(dir string) (s Settings, err error) {
 		return s, fmt.Errorf("read %s: cdr_keep_days is %d; write up to %d days, or 0 for no call records", file, s.keepDays(), maxKeepDays)
 	case s.SIPPort == 0 || s.SIPPort == 65535 || s.RingPort == 0:
 		return s, fmt.Errorf("read %s: sip_port is %d and ring_port is %d; write ports from 1 to 65534", file, s.SIPPort, s.RingPort)
+	case s.Metrics.IsValid() && s.Metrics.Port() == 0:
+		return s, fmt.Errorf("read %s: metrics_listen has the port 0; write it as 192.0.2.1:9090", file)
+	case s.BackupHook != "" && !filepath.IsAbs(s.BackupHook):
+		return s, fmt.Errorf("read %s: backup_hook is not an absolute path", file)
 	}
 	if err := s.CheckWebSocket([2]string{"ws_port", "wss_port"}); err != nil {
 		return s, fmt.Errorf("read %s: %w", file, err)
@@ -286,6 +294,8 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	if err != nil {
 		return err
 	}
+	served, stopAdmin := n.attachAdmin(ctx, socket, s, &cfg)
+	defer stopAdmin()
 	defer t.attach(&cfg)()
 	p, err := startPN(ctx, s, cfg)
 	if err != nil {
@@ -303,13 +313,9 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 		return err
 	}
 	if n.worker != nil {
-		var wg sync.WaitGroup
-		wg.Go(func() { n.serveAdmin(ctx, socket, p, s) })
 		n.worker.run(ctx, p)
-		wg.Wait()
-	} else {
-		n.serveAdmin(ctx, socket, p, s)
 	}
+	served()
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,6 +34,21 @@ func listenAdmin(dir string) (net.Listener, error) {
 	return l, nil
 }
 
+// HasJournal reports whether a directory is that of a PN, which may be a worker of a cluster.
+func HasJournal(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, journalDir))
+	return err == nil
+}
+
+// attachAdmin has the socket served as soon as phones are, which may be before the PN has
+// rejoined its ring. wait returns when serveAdmin has.
+func (n Node) attachAdmin(ctx context.Context, l net.Listener, s Settings, cfg *pn.Config) (wait, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	cfg.Serving = func(p *pn.PN) { wg.Go(func() { n.serveAdmin(ctx, l, p, s) }) }
+	return wg.Wait, func() { cancel(); wg.Wait() }
+}
+
 // serveAdmin serves the admin API, and the requests of Client at POST /, until ctx ends or the
 // PN has left the ring.
 func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settings) {
@@ -40,7 +56,9 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	source := pnadmin.New(p, pnadmin.Config{Self: string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log})
+	source := pnadmin.New(p, pnadmin.Config{
+		Self: string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log, Metrics: s.Metrics, BackupHook: s.BackupHook,
+	})
 	wg.Go(func() { source.Run(ctx) })
 	var requests sync.RWMutex // held for reading while a request is answered
 	wg.Go(func() {
@@ -60,14 +78,15 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 			requests.RLock()
 			defer requests.RUnlock()
 		}
-		if hr.URL.Path != "/" {
-			routes.ServeHTTP(w, hr)
-			return
-		}
 		var r request
 		var result any
-		err := json.NewDecoder(io.LimitReader(hr.Body, 2*kv.MaxBlob)).Decode(&r)
-		if err == nil {
+		var err error
+		if strings.HasPrefix(hr.URL.Path, restorePath) {
+			err = restore(hr, source)
+		} else if hr.URL.Path != "/" {
+			routes.ServeHTTP(w, hr)
+			return
+		} else if err = json.NewDecoder(io.LimitReader(hr.Body, 2*kv.MaxBlob)).Decode(&r); err == nil {
 			result, err = answer(hr.Context(), p, s, r)
 		}
 		if err != nil {

@@ -2,7 +2,6 @@ package pnadmin
 
 import (
 	"context"
-	"iter"
 	"net/netip"
 	"time"
 
@@ -27,20 +26,15 @@ var (
 	errUpgrade  = lacks("coordinated upgrade", "upgrade and restart one PN at a time")
 	errToken    = lacks("cluster token", "run 'bellwether pn token'")
 	errReload   = lacks("reload", "restart the PN after a change of its pn.json")
-	errFailures = lacks("list of failed requests", "see 'bellwether cdr list' and 'bellwether call trace'")
 	errProfile  = lacks("profiles of its processes", seeModes)
 	errTrial    = lacks("settings on trial", "set the value without a time to confirm it")
-	errRoute    = lacks("such command", seeModes)
 )
 
 // lacking answers the routes that a ring lacks.
 type lacking struct{}
 
-type noDialPlan struct{}
-
 func (l lacking) FilterCriteria() api.IFCSource { return l }
 func (l lacking) Missed() api.MissedCallSource  { return l }
-func (lacking) DialPlan() api.DialPlanSource    { return noDialPlan{} }
 
 func (lacking) Grants(context.Context) (none []api.Grant, _ error) { return none, errRemote }
 func (lacking) Grant(context.Context, api.Grant) error             { return errRemote }
@@ -101,10 +95,6 @@ func (lacking) Upgrade(context.Context, api.Upgrade) error { return errUpgrade }
 
 func (lacking) Audit(context.Context, time.Time) (none api.AuditLog, _ error) { return none, errAudit }
 
-func (lacking) Failures(context.Context, api.FailureQuery) (none api.FailurePage, _ error) {
-	return none, errFailures
-}
-
 func (lacking) EndTrial(context.Context, string, time.Time, bool) (none api.Setting, _ error) {
 	return none, errTrial
 }
@@ -136,81 +126,4 @@ func (lacking) ExportIFC(context.Context, api.IFCOwner) (none api.IFCExport, _ e
 }
 func (lacking) CheckIFC(context.Context, api.IFCQuery) (none api.IFCCheck, _ error) {
 	return none, errCriteria
-}
-
-func (lacking) Users(context.Context, api.UserQuery) (none api.UserPage, _ error) {
-	return none, errRoute
-}
-func (lacking) User(context.Context, string) (none api.User, _ error) { return none, errRoute }
-func (lacking) Calls(context.Context, api.CallQuery) (none api.CallList, _ error) {
-	return none, errRoute
-}
-func (lacking) Subscribers(context.Context, api.SubscriberQuery) (none api.SubscriberPage, _ error) {
-	return none, errRoute
-}
-func (lacking) Subscriber(context.Context, string) (none api.Subscriber, _ error) {
-	return none, errRoute
-}
-func (lacking) AddSubscriber(context.Context, api.NewSubscriber, bool) error { return errRoute }
-func (lacking) RemoveSubscriber(context.Context, string) error               { return errRoute }
-func (lacking) RemoveSubscribers(context.Context, []string) error            { return errRoute }
-func (lacking) ImportSubscribers(context.Context, []api.NewSubscriber) (none api.ImportResult, _ error) {
-	return none, errRoute
-}
-func (lacking) MergeSubscribers(context.Context, []api.SubscriberUpdate, bool, func(api.MergeProgress)) (none api.MergeResult, _ error) {
-	return none, errRoute
-}
-func (lacking) ExportSubscribers(context.Context) (none iter.Seq[api.Subscriber], _ error) {
-	return none, errRoute
-}
-func (lacking) HangUp(context.Context, api.HangUp) (none api.HangUpResult, _ error) {
-	return none, errRoute
-}
-func (lacking) Deregister(context.Context, string, bool) (none api.Deregistration, _ error) {
-	return none, errRoute
-}
-func (lacking) CallRecords(context.Context, api.CallRecordQuery) (none api.CallRecordPage, _ error) {
-	return none, errRoute
-}
-func (lacking) Trace(context.Context, api.TraceQuery) (none api.Trace, _ error) {
-	return none, errRoute
-}
-func (lacking) Settings(context.Context) (none []api.Setting, _ error) { return none, errRoute }
-func (lacking) Set(context.Context, string, string, *string, time.Duration) (none api.Setting, _ error) {
-	return none, errRoute
-}
-func (lacking) Acknowledge(context.Context, string, bool) error           { return errRoute }
-func (lacking) Backup(context.Context, string) (none api.Backup, _ error) { return none, errRoute }
-func (lacking) BackupProgress(context.Context) (none api.BackupProgress, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) Trunks(context.Context) (none []api.Trunk, _ error)      { return none, errRoute }
-func (noDialPlan) Trunk(context.Context, string) (none api.Trunk, _ error) { return none, errRoute }
-func (noDialPlan) PutTrunk(context.Context, api.TrunkChange) (none api.DialPlanResult, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) RemoveTrunk(context.Context, api.TrunkRemoval) (none api.DialPlanResult, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) TestTrunk(context.Context, string) (none api.Trunk, _ error) { return none, errRoute }
-func (noDialPlan) Routes(context.Context, string, string, int) (none api.RoutePage, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) PutRoutes(context.Context, api.RouteChange) (none api.DialPlanResult, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) ImportRoutes(context.Context, api.RouteImport, func(api.RouteProgress)) (none api.RouteImportResult, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) RemoveRoutes(context.Context, api.RouteRemoval) (none api.DialPlanResult, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) Explain(context.Context, api.RouteQuery) (none api.Explanation, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) Callers(context.Context, string) (none []api.Caller, _ error) {
-	return none, errRoute
-}
-func (noDialPlan) SetCaller(context.Context, api.CallerChange) (none api.DialPlanResult, _ error) {
-	return none, errRoute
 }

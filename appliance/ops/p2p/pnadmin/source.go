@@ -13,10 +13,15 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"net/netip"
 	"runtime"
+	"sync"
+	"sync/atomic"
 
+	"bellwether/appliance/ops/backup"
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/monitor"
 	"bellwether/controller/state"
 	"bellwether/cscf/pn"
 )
@@ -28,23 +33,52 @@ type Config struct {
 	Dir     string
 	Version string // of the program
 	Log     *slog.Logger
+
+	Metrics    netip.AddrPort // zero: no port is opened
+	BackupHook string         // the program that copies each backup; "": none
 }
 
 // Source is the admin.Source of a PN. Its own methods replace those of lacking.
 type Source struct {
 	lacking
-	pn     *pn.PN
-	cfg    Config
-	survey survey
+	pn      *pn.PN
+	cfg     Config
+	survey  survey
+	alarms  alarms
+	backups *backup.Keeper
+
+	lastTrace atomic.Value // who has read which trace with instant messages
 }
 
 var _ admin.Source = (*Source)(nil)
 
 // New returns the Source of a running PN.
-func New(p *pn.PN, cfg Config) *Source { return &Source{pn: p, cfg: cfg, survey: newSurvey()} }
+func New(p *pn.PN, cfg Config) *Source {
+	s := &Source{
+		pn: p, cfg: cfg, survey: newSurvey(),
+		alarms: alarms{own: monitor.NewAlarmList(), ring: monitor.NewAlarmList(), acks: map[string]string{}},
+	}
+	s.backups = s.newKeeper()
+	p.ServeUsers()
+	p.Handle(reportService, s.answerReport)
+	return s
+}
 
-// Run keeps the status up to date until ctx ends.
-func (s *Source) Run(ctx context.Context) { s.survey.run(ctx, s.surveyRing) }
+// Run keeps the status up to date, makes the nightly backups and serves the metrics, until ctx ends.
+func (s *Source) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.backups.Run(ctx) })
+	if s.cfg.Metrics.IsValid() {
+		wg.Go(func() { s.serveMetrics(ctx) })
+	}
+	s.survey.run(ctx, s.surveyRing)
+}
+
+// Record logs what an operator has done, since a ring has no audit log.
+func (s *Source) Record(ctx context.Context, what, target, detail string) {
+	s.cfg.Log.Info("audit", "who", admin.Caller(ctx), "what", what, "target", target, "detail", detail)
+}
 
 // Access is that of admin.Source.
 func (*Source) Access(ctx context.Context) (api.Access, error) {
@@ -63,6 +97,11 @@ func (s *Source) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage,
 		return nil, api.Errorf(api.Conflict, "%v", err)
 	}
 	return json.Marshal(result)
+}
+
+func hasCode(err error, code api.Code) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Code == code
 }
 
 // unavailable gives a code to an error of the ring.

@@ -68,23 +68,20 @@ func (v *survey) status(ctx context.Context) api.Status {
 	}
 }
 
-func (s *Source) surveyRing(ctx context.Context) api.Status {
-	ring, _ := s.pn.Ring(ctx) // fails only with ctx
-	return s.statusOf(ring)
-}
-
 func (s *Source) statusOf(ring api.Ring) api.Status {
 	st := api.Status{
 		Name: ring.Domain, Domain: ring.Domain, Node: ring.Self, Version: s.cfg.Version, Ring: &ring,
 		Nodes: []api.Node{}, Workers: []api.Worker{}, Alarms: []api.Alarm{}, Refused: map[string]uint64{},
 	}
+	plan, _ := s.pn.DialPlan()
+	st.Trunks = len(plan.Trunks())
 	for _, m := range ring.PNs {
 		n := api.Node{Name: m.Address, Address: m.Address, Connected: m.Up}
 		if m.Up {
 			n.Service, n.SIPPort = m.SIP.Addr().String(), m.SIP.Port()
 		}
 		st.TLS = st.TLS || m.TLS && m.Address == ring.Self
-		st.Nodes, st.Subscribers = append(st.Nodes, n), st.Subscribers+m.Users
+		st.Nodes = append(st.Nodes, n)
 	}
 	return st
 }
@@ -92,6 +89,7 @@ func (s *Source) statusOf(ring api.Ring) api.Status {
 // Status is that of admin.Source.
 func (s *Source) Status(ctx context.Context) (api.Status, error) {
 	if st := s.survey.status(ctx); st.Ring != nil {
+		st.Alarms = s.alarms.acknowledged(st.Alarms)
 		return st, nil
 	}
 	return s.statusOf(api.Ring{Domain: s.cfg.Domain, Self: s.cfg.Self, PNs: []api.PN{}}), nil

@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/ops/p2p"
+	"bellwether/appliance/trust/identity"
+)
+
+const (
+	aboutRingBackups = "At a PN, the backup has the ring's subscribers, dial plan, voicemail and call records, and this PN's\n" +
+		"settings and certificates. Each PN has a key of its own."
+	aboutRingRestores = "A ring's backup is restored at a running PN of a ring with the same domain, which may be new. That adds\n" +
+		"what the ring lacks, and overwrites nothing. --node-only makes a bare machine the PN that made the backup."
+)
+
+var errOtherPN = errors.New("the key is not that of the PN that made the backup")
+
+func ringContents(subscribers int) string {
+	return counted(subscribers, "subscriber") + ", the dial plan and the PN's settings"
+}
+
+func (a *app) printRingManifest(m backup.Manifest) {
+	a.printItem("Ring", m.Cluster)
+	a.printItem("Made", fmt.Sprintf("%s on PN %s, version %s", stamp(m.Made), m.Node, m.Version))
+	a.printItem("Holds", ringContents(m.Subscribers))
+	if a.printContents(m.Contents); m.Incremental {
+		a.printItem("Needs", "the later backups in its folder")
+	}
+}
+
+// restoreRing restores a backup that is a ring's, or is given to a PN.
+func (a *app) restoreRing(ctx context.Context, b backup.Backup, nodeOnly bool, to newAddresses, f consent) error {
+	switch {
+	case b.Ring == nil:
+		return errors.New("the backup is a cluster's, and this is a PN; to move subscribers into a ring, use 'bellwether subscriber import'")
+	case to != newAddresses{}:
+		return usagef("the addresses are for a cluster's node; for a PN at another address, use 'bellwether pn join'")
+	}
+	plan := a.planRingRestore
+	if nodeOnly {
+		plan = a.planPNRestore
+	}
+	run, err := plan(ctx, b)
+	if err == nil && !f.dry {
+		if err = a.agree(ctx, f); err == nil {
+			err = run()
+		}
+	}
+	if err != nil || !a.json {
+		return err
+	}
+	return a.print(b.Manifest)
+}
+
+func (a *app) planRingRestore(ctx context.Context, b backup.Backup) (run func() error, _ error) {
+	pn := p2p.Client{Dir: a.pnHome()}
+	if pn.Dir == "" {
+		return nil, fmt.Errorf("the backup is a ring's, and no PN is here; run 'bellwether pn found %s' or 'pn join' first, name a PN with --socket, or give --node-only", clean(b.Ring.Domain))
+	}
+	admin, err := pn.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer admin.Close()
+	missing, err := p2p.MissingSubscribers(ctx, admin, b)
+	if err != nil {
+		return nil, err
+	}
+	if !a.json {
+		a.printRingManifest(b.Manifest)
+		a.printItem("Adds", counted(len(missing), "subscriber")+", and the trunks, routes, mailboxes, messages, attendants and",
+			"call records that the ring lacks, also those removed after "+stamp(b.Manifest.Made))
+		a.printItem("Keeps", "all that the ring has, with its passwords and PINs")
+		if b.Expired > 0 {
+			a.printItem("Loses", counted(b.Expired, "message")+" of the backup whose retention has ended")
+		}
+	}
+	return func() error {
+		if err := pn.Restore(ctx, b, a.backupProgress()); err != nil {
+			return fmt.Errorf("%w; what is restored stays, so restore again", err)
+		}
+		_, err := fmt.Fprintln(a.err, "done")
+		return err
+	}, nil
+}
+
+func (a *app) planPNRestore(_ context.Context, b backup.Backup) (run func() error, _ error) {
+	dir := cmp.Or(a.pnHome(), pnDir())
+	if a.socket != "" {
+		dir = filepath.Dir(a.socket)
+	}
+	if _, err := p2p.Load(dir); !errors.Is(err, p2p.ErrNoPN) {
+		return nil, cmp.Or(err, fmt.Errorf("%s has a PN already; restore without --node-only, or name another directory in $%s", dir, pnDirVariable))
+	}
+	if !a.json {
+		a.printItem("Plan", fmt.Sprintf("%s gets the settings and certificates of PN %s;", dir, b.Manifest.Node), "users and voicemail come from the other PNs")
+	}
+	return func() error {
+		if err := b.SettlePN(dir); err != nil {
+			return err
+		}
+		start := "bellwether pn run --dir " + clean(dir)
+		if a.packaged() && dir == p2p.DefaultDir {
+			start = "systemctl enable --now bellwether-pn"
+		}
+		_, err := fmt.Fprintln(a.err, "done; start it:", start)
+		return cmp.Or(identity.GiveBack(dir), err)
+	}, nil
+}

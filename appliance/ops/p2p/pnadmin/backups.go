@@ -1,0 +1,102 @@
+package pnadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/ops/backup"
+	"bellwether/controller/api"
+	"bellwether/controller/monitor"
+	"bellwether/cscf/pn"
+	"bellwether/media/mediaserver/kv"
+)
+
+// dialPlanPrefix begins the shared keys that a backup has. The others follow from what it restores.
+const dialPlanPrefix = "dial/"
+
+func (s *Source) newKeeper() *backup.Keeper {
+	cfg := new(config.Config)
+	cfg.Node.Name, cfg.Node.DataDir, cfg.Backup.Hook = s.cfg.Self, s.cfg.Dir, s.cfg.BackupHook
+	return backup.NewKeeper(backup.Host{
+		Config: cfg, Version: s.cfg.Version, Log: s.cfg.Log, Voicemail: s.pn, Ring: s.readRing, CallRecords: s.callRecordFiles,
+		Nightly: func() bool { // an ordinary node stores no users
+			st, _ := s.Status(context.Background()) // it never fails
+			return slices.ContainsFunc(st.Ring.PNs, func(m api.PN) bool { return m.Address == s.cfg.Self && m.Tier == api.SuperNode })
+		},
+	})
+}
+
+func (s *Source) readRing(ctx context.Context) backup.Ring {
+	users, whole := s.pn.Users(ctx, pn.UserQuery{Secrets: true})
+	ring, _ := s.pn.Ring(ctx) // the backup fails with ctx, too
+	r := backup.Ring{Domain: s.cfg.Domain, PNs: len(ring.PNs), Shared: map[string][]kv.Record{}}
+	for _, u := range users {
+		if u.Password != nil && !u.Cluster {
+			r.Subscribers = append(r.Subscribers, withSecrets(u, s.cfg.Domain))
+		}
+	}
+	for _, key := range s.pn.SharedKeys(dialPlanPrefix) {
+		r.Shared[key] = s.pn.Shared(key)
+	}
+	if !whole {
+		r.Lacks = append(r.Lacks, "the subscribers and mailboxes of PNs that are down or still rejoining")
+	} else if monitor.IsCutOff(ring) {
+		r.Lacks = append(r.Lacks, "what was changed at other PNs since this one was cut off")
+	}
+	return r
+}
+
+// Backup is that of api.BackupSource.
+func (s *Source) Backup(ctx context.Context, file string) (api.Backup, error) {
+	file, m, err := s.backups.Create(ctx, file)
+	if errors.Is(err, fs.ErrExist) {
+		return api.Backup{}, api.Errorf(api.Conflict, "%s exists", file).Advise("name another file")
+	} else if err != nil {
+		return api.Backup{}, api.Errorf(api.Unavailable, "%v", err).Advise("name a file that the PN may write and has room for, or none")
+	}
+	s.Record(ctx, "backup create", file, "")
+	return api.Backup{
+		File: file, Key: backup.KeyFile(s.cfg.Dir), Made: m.Made, Cluster: m.Cluster, Nodes: m.Nodes, Subscribers: m.Subscribers,
+		Bytes: m.Parts[0].Size, SHA256: m.Parts[0].SHA256, Contents: &m.Contents,
+	}, nil
+}
+
+// BackupProgress is that of api.BackupSource.
+func (s *Source) BackupProgress(context.Context) (api.BackupProgress, error) {
+	return s.backups.Progress(), nil
+}
+
+// RestoreShared stores those records of a backup's shared key that the ring lacks.
+func (s *Source) RestoreShared(ctx context.Context, key string, records []kv.Record) error {
+	if !strings.HasPrefix(key, dialPlanPrefix) {
+		return fmt.Errorf("%.60q is not a part of the dial plan", key)
+	}
+	current, err := s.pn.Get(ctx, key)
+	records = slices.DeleteFunc(records, func(r kv.Record) bool {
+		_, stored := kv.Find(current, r.Name)
+		return stored || r.Value == nil
+	})
+	if err != nil || len(records) == 0 {
+		return err
+	}
+	return s.pn.PutShared(ctx, key, records...)
+}
+
+// RestoreCallRecords adds a file of a backup to the call records of this PN.
+func (s *Source) RestoreCallRecords(name string, content io.Reader) error {
+	return s.pn.RestoreCallRecords(name, content)
+}
+
+func (s *Source) callRecordFiles(ctx context.Context) backup.CallRecords {
+	c := s.pn.CallRecordFiles(ctx)
+	if c == nil { // they are in the cluster's backups
+		return backup.CallRecords{}
+	}
+	return backup.CallRecords{Files: c.Files, Missing: c.Missing, Open: c.Open}
+}

@@ -1,0 +1,167 @@
+package pnadmin
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"bellwether/controller/api"
+	"bellwether/controller/backend/merge"
+	"bellwether/cscf/pn"
+)
+
+const (
+	// writeWidth is how many subscribers are written at a time: each takes some round trips.
+	writeWidth = 512
+	// progressStep is the number of subscribers between two reports of an import.
+	progressStep = 1000
+)
+
+// inParallel calls fn for each item until one fails, and counts those that have succeeded.
+func inParallel[T any](ctx context.Context, items []T, fn func(T) error) (int, error) {
+	calls, running := errgroup.WithContext(ctx)
+	calls.SetLimit(writeWidth)
+	var done atomic.Int64
+	for _, item := range items {
+		if running.Err() != nil {
+			break
+		}
+		calls.Go(func() error {
+			err := fn(item)
+			if err == nil {
+				done.Add(1)
+			}
+			return err
+		})
+	}
+	err := calls.Wait()
+	if err == nil && int(done.Load()) < len(items) {
+		err = ctx.Err()
+	}
+	return int(done.Load()), err
+}
+
+// stored has the users of a ring with their hashes, by IMPI. It is a merge.Store.
+type stored struct {
+	domain string
+	users  map[string]pn.User
+}
+
+func (s *Source) readStored(ctx context.Context) (stored, error) {
+	users, whole := s.pn.Users(ctx, pn.UserQuery{Secrets: true})
+	if !whole {
+		return stored{}, errPartial
+	}
+	all := stored{s.cfg.Domain, make(map[string]pn.User, len(users))}
+	for _, u := range users {
+		all.users[impiOf(u)] = u
+	}
+	return all, nil
+}
+
+func withSecrets(u pn.User, domain string) api.NewSubscriber {
+	impi := impiOf(u)
+	return api.NewSubscriber{
+		IMPI: impi, Realm: domain, Identities: []api.Identity{{URI: u.AOR}},
+		HA1: u.Password.Credentials(impi), ShortHA1: u.Password.Credentials(api.ShortName(impi)),
+	}
+}
+
+func (s stored) Subscriber(impi string) (api.NewSubscriber, bool) {
+	if u := s.users[impi]; u.Password != nil {
+		return withSecrets(u, s.domain), true
+	}
+	return api.NewSubscriber{}, false
+}
+
+// Owner finds nobody: an identity is its IMPI, which Subscriber has been asked for.
+func (stored) Owner(string) (string, bool) { return "", false }
+
+// checkAll refuses an import of which a ring cannot store a line.
+func (s *Source) checkAll(have stored, all []api.NewSubscriber) error {
+	for _, n := range all {
+		err := s.checkFit(n)
+		if u := have.users[n.IMPI]; u.Cluster {
+			err = ofCluster(u)
+		}
+		if err != nil {
+			return err.OnLine(n.Line)
+		}
+	}
+	return nil
+}
+
+// store writes subscribers that have passed checkAll. It calls progress one call at a time.
+func (s *Source) store(ctx context.Context, have stored, all []api.NewSubscriber, progress func(done int)) error {
+	var mu sync.Mutex
+	count := 0
+	done, err := inParallel(ctx, all, func(n api.NewSubscriber) error {
+		old := have.users[n.IMPI]
+		if err := s.pn.PutPassword(ctx, "sip:"+n.IMPI, pn.PasswordOf(n), old.Password == nil && old.Mailbox); err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if count++; count%progressStep == 0 && count < len(all) {
+			progress(count)
+		}
+		return nil
+	})
+	s.Record(ctx, "subscriber import", "", fmt.Sprintf("%d of %d stored", done, len(all)))
+	if err != nil {
+		return api.Errorf(api.Code(api.Stopped), "the import stopped after %d of %d subscribers: %v", done, len(all), err).Advise("import the same file again")
+	}
+	return nil
+}
+
+// ImportSubscribers is that of admin.Source.
+func (s *Source) ImportSubscribers(ctx context.Context, all []api.NewSubscriber) (res api.ImportResult, _ error) {
+	have, err := s.readStored(ctx)
+	if err == nil {
+		err = s.checkAll(have, all)
+	}
+	if err != nil {
+		return res, err
+	}
+	for _, n := range all {
+		if _, exists := have.Subscriber(n.IMPI); exists {
+			res.Replaced++
+		} else {
+			res.Added++
+		}
+	}
+	return res, s.store(ctx, have, all, func(int) {})
+}
+
+// MergeSubscribers is that of admin.Source.
+func (s *Source) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error) {
+	m := merge.New(s.cfg.Domain, dryRun)
+	if len(all) == 0 { // a client asks whether the route is there
+		return m.Result, nil
+	}
+	have, err := s.readStored(ctx)
+	if err != nil {
+		return api.MergeResult{}, err
+	}
+	changed, err := m.Merge(have, all)
+	if err == nil {
+		err = s.checkAll(have, changed)
+	}
+	if err != nil {
+		return api.MergeResult{}, err
+	}
+	if progress(api.MergeProgress{Phase: api.MergeChecked, Done: len(all), Total: len(all)}); dryRun {
+		return m.Result, nil
+	}
+	report := func(done int) {
+		progress(api.MergeProgress{Phase: api.MergeStored, Done: len(all) - len(changed) + done, Total: len(all)})
+	}
+	if err := s.store(ctx, have, changed, report); err != nil {
+		return api.MergeResult{}, err
+	}
+	report(len(changed))
+	return m.Result, nil
+}

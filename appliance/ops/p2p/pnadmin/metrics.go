@@ -1,0 +1,53 @@
+package pnadmin
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"bellwether/controller/admin"
+)
+
+const (
+	maxScrapes  = 4
+	listenRetry = 10 * time.Second
+)
+
+// collector is an unchecked prometheus.Collector: trunks and PNs come and go.
+type collector struct{ *Source }
+
+func (collector) Describe(chan<- *prometheus.Desc) {}
+
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	st, _ := c.Status(context.Background()) // it never fails
+	c.figures().Collect(ch, st)
+}
+
+// serveMetrics serves /metrics, /livez and /readyz until ctx ends. Phones are served also while the port is taken.
+func (s *Source) serveMetrics(ctx context.Context) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collector{s})
+	serving := func() error { return ctx.Err() }
+	routes := admin.Health(promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}), serving, serving)
+	network := "tcp"
+	if s.cfg.Metrics.Addr().Is4() {
+		network = "tcp4" // or 0.0.0.0 would include every IPv6 address
+	}
+	for logged := false; ; logged = true {
+		l, err := net.Listen(network, s.cfg.Metrics.String())
+		if err == nil {
+			err = admin.ServeHealth(ctx, l, routes, s.cfg.Log)
+		}
+		if err != nil && !logged {
+			s.cfg.Log.Error("serve metrics; retrying", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(listenRetry):
+		}
+	}
+}

@@ -1,0 +1,161 @@
+package pnadmin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"bellwether/controller/admin"
+	"bellwether/controller/api"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine"
+	"bellwether/controller/machine/diskspace"
+	"bellwether/controller/monitor"
+	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/pn"
+	"bellwether/cscf/report/cdr/emergencycall"
+	"bellwether/ha/chord"
+)
+
+const (
+	reportService = "report"
+	reportTimeout = 3 * time.Second
+	// releaseVersion is that of a PN which does not know reportService.
+	releaseVersion = "0.1.0"
+)
+
+// report is what a PN says of itself. Its JSON is on the wire.
+type report struct {
+	Version     string      `json:"version"`
+	Clock       time.Time   `json:"clock"`
+	Subscribers int         `json:"subscribers"`
+	Registered  int         `json:"registered"`
+	Calls       int         `json:"calls"` // that began at the PN
+	Complete    bool        `json:"complete"`
+	Alarms      []api.Alarm `json:"alarms"`
+
+	received time.Time
+}
+
+// alarms are those of a PN itself, and of the ring as it sees it.
+type alarms struct {
+	own, ring monitor.AlarmList
+
+	mu    sync.Mutex
+	level diskspace.Level
+	acks  map[string]string // who has acknowledged an alarm that still holds, by key
+}
+
+func (s *Source) figures() monitor.PN {
+	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(machine.Machine{}, s.cfg.Dir), Storage: s.pn.AudioUsage()}
+	calls := s.pn.CallStats()
+	f.Started, f.Failures, f.Responses, f.RecordsError, f.RecordsOneCopy = calls.Started, calls.FailedRequests, calls.Responses, calls.RecordsError, calls.RecordsOneCopy
+	for _, r := range calls.Emergency {
+		f.Emergencies = append(f.Emergencies, rpc.EmergencyCall(emergencycall.Describe(r)))
+	}
+	plan, _ := s.pn.DialPlan()
+	f.Trunks, f.BurstLimit = s.pn.TrunkReport(trunkstatus.Query{}), plan.Number(state.BurstSetting, state.DefaultBurst)
+	if relay := s.pn.Relay(); relay != nil {
+		f.Relay = relay
+	}
+	s.alarms.mu.Lock()
+	defer s.alarms.mu.Unlock()
+	f.Level = f.Disk.Level(s.alarms.level)
+	s.alarms.level = f.Level
+	return f
+}
+
+func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, error) {
+	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun()}
+	r.Subscribers, r.Registered = s.pn.CountUsers()
+	r.Alarms = s.alarms.own.Update(append(s.figures().Alarms(), s.backups.Alarms()...), r.Clock)
+	return json.Marshal(r)
+}
+
+// reports returns those of the PNs that answer, by address.
+func (s *Source) reports(ctx context.Context, pns []api.PN) map[string]report {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	all := map[string]report{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, m := range pns {
+		if !m.Up {
+			continue
+		}
+		wg.Go(func() {
+			r := report{Version: releaseVersion, Subscribers: m.Users, Complete: true}
+			reply, err := s.pn.Ask(ctx, chord.Peer(m.Address), reportService, nil)
+			if r.received = time.Now(); errors.Is(err, pn.ErrUnsupported) || err == nil && json.Unmarshal(reply, &r) == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				all[m.Address] = r
+			}
+		})
+	}
+	wg.Wait()
+	return all
+}
+
+func (s *Source) surveyRing(ctx context.Context) api.Status {
+	ring, _ := s.pn.Ring(ctx) // fails only with ctx
+	st, reports := s.statusOf(ring), s.reports(ctx, ring.PNs)
+	complete, ahead := true, map[string]time.Duration{}
+	for i, m := range ring.PNs {
+		r, answered := reports[m.Address]
+		if !answered {
+			r = report{Subscribers: m.Users, Complete: true}
+		}
+		st.Nodes[i].Version, complete = r.Version, complete && r.Complete
+		st.Subscribers, st.Users, st.Calls = st.Subscribers+r.Subscribers, st.Users+r.Registered, st.Calls+r.Calls
+		if st.Alarms = append(st.Alarms, r.Alarms...); !r.Clock.IsZero() {
+			ahead[m.Address] = r.Clock.Sub(r.received)
+		}
+	}
+	st.Alarms = append(st.Alarms, s.alarms.ring.Update(monitor.RingAlarms(ring, complete, ahead), time.Now())...)
+	for i, a := range st.Alarms {
+		st.Alarms[i].Key = alarm.Key(a)
+	}
+	slices.SortStableFunc(st.Alarms, func(a, b api.Alarm) int {
+		return cmp.Or(slices.Index(alarm.Severities, a.Severity)-slices.Index(alarm.Severities, b.Severity), a.Since.Compare(b.Since))
+	})
+	s.alarms.mu.Lock()
+	defer s.alarms.mu.Unlock()
+	maps.DeleteFunc(s.alarms.acks, func(key, _ string) bool { return !hasAlarm(st, key) })
+	return st
+}
+
+func hasAlarm(st api.Status, key string) bool {
+	return slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Key == key })
+}
+
+// acknowledged returns a copy of a list that says who has acknowledged each alarm.
+func (a *alarms) acknowledged(list []api.Alarm) []api.Alarm {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Known = a.acks[list[i].Key]
+	}
+	return list
+}
+
+// Acknowledge is that of admin.Source. It holds at this PN, until that restarts.
+func (s *Source) Acknowledge(ctx context.Context, key string, known bool) error {
+	if st, _ := s.Status(ctx); !hasAlarm(st, key) {
+		return api.Errorf(api.NotFound, "there is no alarm %q", key).Advise("list them with 'bellwether alarm list'")
+	}
+	s.alarms.mu.Lock()
+	defer s.alarms.mu.Unlock()
+	if delete(s.alarms.acks, key); known {
+		s.alarms.acks[key] = cmp.Or(admin.Caller(ctx), "unknown")
+	}
+	return nil
+}

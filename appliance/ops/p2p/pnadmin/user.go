@@ -1,0 +1,49 @@
+package pnadmin
+
+import (
+	"context"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/ha/chord"
+)
+
+func servedBy(pn chord.Peer) api.Serving { return api.Serving{Home: string(pn), Serving: string(pn)} }
+
+// User is that of admin.Source.
+func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
+	u, err := s.subscriber(ctx, identity)
+	if err != nil {
+		return api.User{}, err
+	}
+	if len(u.Phones) == 0 {
+		return api.User{}, api.Errorf(api.NotFound, "%s is not registered", u.AOR).Advise("see 'bellwether call failures --refused' for what its phone was answered")
+	}
+	out := api.User{
+		Identity: u.AOR, IMPI: impiOf(u), Identities: []string{u.AOR}, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner),
+		Path: []string{}, ServiceRoute: []string{},
+	}
+	for _, c := range u.Phones {
+		contact := api.Contact{URI: c.URI, Flow: c.Flow + " at " + string(c.PN), Q: float64(c.Q) / 1000, Expires: time.Now().Add(c.TTL).Round(time.Second)}
+		if out.Contacts = append(out.Contacts, contact); contact.Expires.After(out.Expires) {
+			out.Expires = contact.Expires
+		}
+	}
+	return out, nil
+}
+
+// Deregister is that of admin.Source.
+func (s *Source) Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error) {
+	if reregister {
+		return api.Deregistration{}, lacks("way to ask a phone to register again", "de-register without that; the phone returns with its next refresh")
+	}
+	u, err := s.subscriber(ctx, identity)
+	if err != nil {
+		return api.Deregistration{}, err
+	}
+	n, err := s.pn.Deregister(ctx, u.AOR)
+	if err == nil {
+		s.Record(ctx, "user deregister", impiOf(u), "")
+	}
+	return api.Deregistration{IMPI: impiOf(u), Contacts: n}, unavailable(err)
+}
