@@ -33,7 +33,7 @@ groups:
       # A node without quorum may itself be the one that is cut off.
       - alert: BellwetherNodeDown
         expr: |
-          min by (job, node) (bellwether_node_up and on (job, instance) bellwether_quorum == 1) == 0
+          min by (job, node) (bellwether_node_up and on (job, instance) (bellwether_quorum == 1 or bellwether_ring_cut_off == 0)) == 0
           unless on (job, node) bellwether_alarm_suppressed{code="node_down"}
         for: 1m
         labels: {severity: critical}

@@ -51,6 +51,22 @@ tests:
               summary: "Node n2 is down."
               remedy: "Start the node or restore connectivity, then check its log."
 
+  # In a ring, a PN that is cut off does not judge the others.
+  - interval: 1m
+    input_series:
+      - {series: 'bellwether_ring_cut_off{job="bellwether",instance="a"}', values: 0x30}
+      - {series: 'bellwether_node_up{job="bellwether",instance="a",node="192.0.2.2:7500"}', values: 0x30}
+      - {series: 'bellwether_ring_cut_off{job="bellwether",instance="b"}', values: 1x30}
+      - {series: 'bellwether_node_up{job="bellwether",instance="b",node="192.0.2.1:7500"}', values: 0x30}
+    alert_rule_test:
+      - alertname: BellwetherNodeDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: "192.0.2.2:7500", job: bellwether, severity: critical}
+            exp_annotations:
+              summary: "Node 192.0.2.2:7500 is down."
+              remedy: "Start the node or restore connectivity, then check its log."
+
   - interval: 1m
     input_series:
       - {series: 'bellwether_quorum{job="bellwether",instance="a"}', values: 0x30}
