@@ -123,7 +123,7 @@ func TestPrometheusMonitorsACluster(t *testing.T) {
 	t.Run("the rules and the dashboard name metrics that exist", func(t *testing.T) {
 		for _, name := range regexp.MustCompile(`bellwether_\w+`).FindAllString(read(t, rulesFile)+read(t, dashboardFile), -1) {
 			// A worker process has no series for a cause before it drops a message for it.
-			if name != "bellwether_worker_dropped_total" {
+			if name != "bellwether_worker_dropped_total" && name != "bellwether_ring_cut_off" { // the latter is a PN's
 				prom.await(t, "count_over_time("+name+"[10m])")
 			}
 		}
