@@ -72,7 +72,9 @@ func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 					mu.Lock()
 					defer mu.Unlock()
 					found[peer], reports[peer] = r.PN, r.Reach
-					visit(r.Attached)
+					if visit(r.Attached); s.Ordinary { // which learns of the super nodes only by and by
+						visit(r.Up)
+					}
 				}
 			})
 		}

@@ -209,6 +209,7 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 	case describeOp:
 		r.PN, r.Attached = p.describe()
 		r.Reach = p.reach()
+		r.Up, _, _ = p.ring.Members()
 	case virtualNodesOp:
 		r.VirtualNodes = p.virtualNodes()
 	case forgetOp:
