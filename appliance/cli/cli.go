@@ -150,6 +150,7 @@ type app struct {
 	config string
 	socket string
 	json   bool
+	atPN   bool // client has returned that of a PN
 
 	at   []string // controllers, where the cluster is reached from another machine
 	pass string   // access file by which
@@ -207,6 +208,10 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 		return nil, err
 	} else if file != "" {
 		return a.remote(file)
+	}
+	a.atPN = a.pnHome() != "" && (a.socket != "" || a.onlyPN(c) != "")
+	if err := a.checkClusterCommand(c); err != nil {
+		return nil, err
 	}
 	if a.socket != "" {
 		return api.New(a.socket), nil

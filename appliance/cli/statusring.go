@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -42,9 +44,18 @@ func (a *app) localPN() string {
 	return pnDir()
 }
 
+// checkClusterCommand refuses at a PN the commands that would present its ring as a cluster.
+func (a *app) checkClusterCommand(c *cobra.Command) error {
+	words := append(strings.Fields(c.CommandPath()), "")
+	if !a.atPN || !slices.Contains([]string{"cluster", "controller", "node", "router"}, words[1]) {
+		return nil
+	}
+	return api.Errorf(api.Unsupported, "%s is for a cluster, and this is a PN", c.CommandPath()).Advise("see 'bellwether pn --help'")
+}
+
 // warnIfPartial says after the last page of a list that a PN may lack users of its ring.
 func (a *app) warnIfPartial(ctx context.Context, c *api.Client, next string, err error) {
-	if next != "" || err != nil {
+	if next != "" || err != nil || !a.atPN {
 		return
 	}
 	s, _ := c.Status(ctx) // the list stands without it

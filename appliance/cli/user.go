@@ -31,11 +31,7 @@ func (a *app) users() *cobra.Command {
 }
 
 func (a *app) printUsers(all []api.Registration) error {
-	var first api.Serving
-	if len(all) > 0 {
-		first = all[0].SCSCF
-	}
-	edge, home := view.ServingTitles(first)
+	edge, home := view.ServingTitles(a.atPN)
 	t := a.table(a.out, "IDENTITY", "IMPI", edge, strings.ToUpper(home)).spared("IMPI")
 	for _, r := range all {
 		t.add(r.Identity, r.IMPI, serving(r.PCSCF), serving(r.SCSCF))
@@ -76,7 +72,7 @@ func (a *app) printUser(u api.User) error {
 			return t.end()
 		}
 	}
-	if edge, home := view.ServingTitles(u.SCSCF); edge == "PN" {
+	if edge, home := view.ServingTitles(a.atPN); a.atPN {
 		t.add(edge, serving(u.PCSCF))
 		t.add(home, serving(u.SCSCF))
 	} else {

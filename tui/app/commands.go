@@ -16,6 +16,7 @@ import (
 	"bellwether/tui/people"
 	"bellwether/tui/policy"
 	"bellwether/tui/rehearsal"
+	"bellwether/tui/ringtrust"
 	"bellwether/tui/router"
 	"bellwether/tui/view"
 	"bellwether/tui/voicemail"
@@ -75,7 +76,7 @@ func searched(page view.Ask) func(text string) view.Ask {
 // commands are all that have a screen, in the order in which they are offered.
 func commands(c *view.Context) []view.Command {
 	if c.NoCluster && c.Status.Ring == nil {
-		return slices.Concat(ringCommands(), voicemail.Commands(c), frameCommands("PN"))
+		return slices.Concat(ringCommands(), ringtrust.Commands(c), voicemail.Commands(c), frameCommands("PN"))
 	}
 	var workers, nodes, voters, alarms []string
 	for _, w := range c.Status.Workers {
@@ -180,7 +181,7 @@ func commands(c *view.Context) []view.Command {
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})
 	}
-	if out = slices.Concat(out, dialPlanCommands(), ringCommands(), voicemail.Commands(c)); c.NoCluster {
+	if out = slices.Concat(out, dialPlanCommands(), ringCommands(), ringtrust.Commands(c), voicemail.Commands(c)); c.NoCluster {
 		return pnCommands(out)
 	}
 	return append(out, frameCommands("cluster")...)

@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/ring"
+	"bellwether/tui/ringtrust"
 	"bellwether/tui/view"
 	"bellwether/tui/voicemail"
 )
@@ -23,6 +24,7 @@ func (m *Model) connect(cfg Config) {
 	m.c.Ring, m.c.Voicemail, m.c.NoCluster = cfg.Ring, cfg.Voicemail, true
 	m.c.Access.Role = api.Administrator // a PN's socket has no roles
 	pages := []tab{ringTab()}
+	pages[0].kind = ""
 	for _, t := range m.tabs {
 		if t.kind = ""; cfg.Client != nil && slices.Contains(pnPages, t.label) {
 			pages = append(pages, t)
@@ -30,6 +32,9 @@ func (m *Model) connect(cfg Config) {
 	}
 	if m.tabs = pages; cfg.Client != nil {
 		m.tabs = append(m.tabs, tab{"V", "Voicemail", "Voicemail", "", voicemail.NewList()})
+	}
+	if ringtrust.Available(&m.c) {
+		m.tabs = append(m.tabs, tab{"c", "Certificates", "CA", "", ringtrust.New()})
 	}
 }
 

@@ -109,7 +109,7 @@ func (p person) state(c *view.Context) []view.Property {
 	if u.OutsideSCSCF != "" && len(u.Contacts) == 0 {
 		return []view.Property{styled("State", draw.Good, "● served by another core"), view.Prop("S-CSCF", u.OutsideSCSCF)}
 	}
-	edge, home := view.ServingTitles(u.SCSCF)
+	edge, home := view.ServingTitles(c.NoCluster)
 	rows := []view.Property{
 		styled("State", draw.Good, "● registered, "+left(c.Now, u.Expires)),
 		{Label: edge, Value: at(c, u.PCSCF)}, {Label: home, Value: at(c, u.SCSCF)},

@@ -1,14 +1,8 @@
 package view
 
-import (
-	"net/netip"
-
-	"bellwether/controller/api"
-)
-
-// ServingTitles names what serves a user who has an S-CSCF: two workers, or on a ring two PNs.
-func ServingTitles(scscf api.Serving) (edge, home string) {
-	if _, err := netip.ParseAddrPort(scscf.Home); err == nil {
+// ServingTitles names what serves a user: two workers of a cluster, or two PNs of a ring.
+func ServingTitles(ring bool) (edge, home string) {
+	if ring {
 		return "PN", "Owner"
 	}
 	return "P-CSCF", "S-CSCF"
