@@ -28,6 +28,8 @@ var scenarios = []struct {
 	{"SRTP", habits{srtp: true}, hold},
 	{"NAT", habits{nat: true}, hold},
 	{"MWI", habits{busy: true}, lamp},
+	{"BLF", habits{}, busyLamp},
+	{"presence", habits{}, presence},
 	{"transfer with all extensions", habits{multipart: true, reliable: true, timer: true, srtp: true, nat: true}, transfer},
 }
 
