@@ -184,6 +184,22 @@ func TestASuperNodeMustTakeConnections(t *testing.T) {
 	})
 }
 
+// A host cannot dial itself here, as behind a NAT without hairpinning.
+func TestPeersBehindOneNATWithoutHairpinning(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		outside, one, other := w.ring(1)[0], w.hosts[1], w.hosts[2]
+		cut(one, other)
+		began := time.Now()
+		if w.start(one, string(one.name+" "+outside.name)); time.Since(began) >= connectTimeout {
+			t.Errorf("the join took %v", time.Since(began))
+		}
+		w.start(other, string(outside.name))
+		w.put(one, "a")
+		w.has(other, "a")
+		w.routed(outside, one, other)
+	})
+}
+
 func TestARefusalToAttachIsNamed(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		super := w.ring(1)[0]
@@ -216,8 +232,9 @@ func TestARefusalToAttachIsNamed(t *testing.T) {
 func TestTwoNodesWithOneAddress(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		f := newTraffic(w)
-		ring, first, second := f.ring(2), w.hosts[2], w.hosts[3]
+		first, second := w.hosts[2], w.hosts[3]
 		first.nat, second.nat, second.name = true, true, first.name
+		ring := f.ring(2)
 		w.start(first, string(ring[0].name), ordinary, f.watch)
 		time.Sleep(time.Second)
 		cfg := w.config(second, string(ring[1].name))

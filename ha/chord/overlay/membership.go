@@ -54,15 +54,19 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 		}
 	}
 	var causes []string
+	var refusal error
 	for _, address := range addresses {
 		err := o.join(ctx, address, !ordinary && len(former) == 0)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		if len(former) == 0 && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse)) {
-			return fmt.Errorf("join the ring by way of %s: %w", address, err)
+			refusal = fmt.Errorf("join the ring by way of %s: %w", address, err)
 		}
 		causes = append(causes, fmt.Sprintf("%s: %v", address, err))
+	}
+	if refusal != nil {
+		return refusal
 	}
 	if !alone {
 		return fmt.Errorf("join the ring: %w (%s)", ErrNoRing, strings.Join(slices.Concat(causes, malformed), "; "))

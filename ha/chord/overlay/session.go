@@ -180,7 +180,7 @@ func (o *Overlay) closeSpareLinks(now time.Time, s *session) {
 	}
 	for _, l := range s.links {
 		if l != s.current && now.Sub(l.opened) > settleTime && (l.via != "" || s.current.via == "") {
-			l.close()
+			o.wg.Go(l.close)
 		}
 	}
 }

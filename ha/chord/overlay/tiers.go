@@ -30,7 +30,7 @@ func (o *Overlay) awaitAttachment(ctx context.Context, super chord.Peer) error {
 // silence returns the error for a super node that has not let this peer in. o.mu is held.
 func (o *Overlay) silence(super chord.Peer) error {
 	if s := o.sessions[super]; s != nil && s.current != nil && s.current.oneWay && o.inbound[super] == nil {
-		return fmt.Errorf("%w to %s, which %s of version 0.1.0 has to", ErrNoWayBack, o.cfg.Self, super)
+		return fmt.Errorf("%s cannot connect back to %s, which version 0.1.0 needs; upgrade it", super, o.cfg.Self)
 	}
 	return errors.New("it stopped answering")
 }

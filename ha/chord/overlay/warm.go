@@ -2,6 +2,7 @@ package overlay
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"bellwether/ha/chord"
@@ -27,7 +28,7 @@ func (w *warmth) reachable(p chord.Peer) {
 	w.due = true
 }
 
-// warm opens links to the peers that this one knows, and to those that they reach. o.mu is held.
+// warm opens links to the peers that this one knows, up or down, and to those that they reach. o.mu is held.
 func (o *Overlay) warm(now time.Time) {
 	w := &o.warmth
 	w.peers, w.due = map[chord.Peer]bool{}, false
@@ -42,8 +43,9 @@ func (o *Overlay) warm(now time.Time) {
 	}
 	if len(w.peers) > maxWarm || o.node.Left() {
 		w.peers = nil
+		return
 	}
-	for p := range w.peers {
+	for _, p := range slices.AppendSeq(o.node.DownPeers(), maps.Keys(w.peers)) {
 		if _, waits := w.began[p]; !waits && o.sessions[p] == nil {
 			w.began[p] = now
 			o.dialIfDue(now, o.session(now, p))
