@@ -80,7 +80,8 @@ func (a *app) pnList(dir *string) *cobra.Command {
 		Use: "list", Short: "List the PNs, with their share of the users", Args: exactly(), SuggestFor: []string{"status", "show"},
 		Long: "List the PNs that this one knows. SHARE is a PN's part of the identifier space, USERS are those that it owns,\n" +
 			"and REPLICAS those that it stores for other PNs. CALL RECORDS are queued on its disk for the cluster.\n" +
-			"AUDIO is that of mailboxes and attendants, and how much its disk has room for.",
+			"AUDIO is that of mailboxes and attendants, and how much its disk has room for.\n" +
+			"A second table lists the pairs of PNs without a direct link, and the PN that forwards between them.",
 	}, listPNs, func(l api.Ring) error {
 		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO")
 		for _, m := range l.PNs {
@@ -103,7 +104,10 @@ func (a *app) pnList(dir *string) *cobra.Command {
 				t.add(m.Address, "down", "", "", "", "", "", "", "")
 			}
 		}
-		return t.end()
+		if err := t.end(); err != nil {
+			return err
+		}
+		return a.printCuts(l.Cuts)
 	})
 }
 
