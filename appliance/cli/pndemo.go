@@ -18,7 +18,7 @@ func (a *app) ringDemo(ctx context.Context, d time.Duration, tui bool) error {
 	}
 	ctx, _, progress, end := a.attended(ctx)
 	defer end()
-	o := ringdemo.Options{Binary: self, For: d, Progress: progress}
+	o := ringdemo.Options{Binary: self, Version: a.hooks.Version, For: d, Progress: progress}
 	if tui {
 		o.Show = showPN
 	}

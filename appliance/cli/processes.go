@@ -96,7 +96,7 @@ func (a *app) demo() *cobra.Command {
 	}
 	c.Flags().BoolVar(&none, "no-tui", false, "print plain lines instead of the terminal UI")
 	c.Flags().DurationVar(&o.For, "for", 0, "run for this `TIME`, such as 20s (default: until interrupted)")
-	c.Flags().BoolVar(&ring, "p2p", false, "run a P2P-SIP ring of five PNs instead, and kill two")
+	c.Flags().BoolVar(&ring, "p2p", false, "run a P2P-SIP ring of five PNs instead, cut one off, and kill two")
 	c.Flags().BoolVar(&o.Keep, "keep", false, "leave the cluster running and print how to register a phone")
 	c.Flags().BoolVar(&o.Chaos, "chaos", false, "kill worker processes and nodes at random, and print the impact")
 	c.Flags().IntVar(&o.Kills, "kills", 0, "with --chaos: `NUMBER` of faults of each kind, one after the other, in place of --for")

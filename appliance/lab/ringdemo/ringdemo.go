@@ -1,8 +1,9 @@
-// Package ringdemo is bellwether demo --p2p: five PNs as processes on loopback, without
-// controllers, and built-in phones that call each other while two PNs are killed at once.
+// Package ringdemo is bellwether demo --p2p: five PNs on loopback, without controllers, and
+// built-in phones that call each other while one PN is cut off, and while two are killed at once.
 //
 // It draws nothing itself. The phones have no NAT and know one PN each, so those of a killed
 // PN place no more calls, and are still called. It leaves no process and no file behind.
+// The cut drops only what passes between PNs, so no call is placed across it.
 // A call that fails is counted, and not tried again.
 package ringdemo
 
@@ -39,6 +40,7 @@ const (
 // Options describe a run.
 type Options struct {
 	Binary   string        // the bellwether program
+	Version  string        // of it
 	For      time.Duration // of the calls; 0: until ctx ends
 	Progress io.Writer
 	// Show, if given, shows the ring of a PN that is not killed, and a line of figures, in
@@ -56,6 +58,7 @@ type Result struct {
 	RegistrationsLost int      `json:"registrations_lost"`
 	OutageMSMax       int64    `json:"outage_ms_max"` // from the kill until the last phone was reached
 	Failures          []string `json:"failures,omitempty"`
+	Branch            Branch   `json:"branch"`
 }
 
 // process is a running PN.
@@ -63,15 +66,21 @@ type process struct {
 	localring.PN
 	sip  netip.AddrPort
 	dead atomic.Bool
+	stop func() // of the branch's PN, which runs in this process
 }
 
 func (p *process) kill() {
 	p.dead.Store(true)
-	localring.Kill(&p.PN)
+	if localring.Kill(&p.PN); p.stop != nil {
+		p.stop()
+	}
 }
 
 // start founds the ring, or joins it.
 func (d *demo) start(ctx context.Context, dir string, addr netip.Addr) (p *process, err error) {
+	if len(d.ring) == branch {
+		return d.startBranch(ctx, dir, addr)
+	}
 	p = &process{sip: netip.AddrPortFrom(addr, sipPort), PN: localring.PN{
 		Client: p2p.Client{Dir: dir}, Binary: d.Binary,
 		Flags: []string{"--address", addr.String(), "--sip-port", fmt.Sprint(sipPort), "--ring-port", fmt.Sprint(ringPort)},
@@ -79,7 +88,7 @@ func (d *demo) start(ctx context.Context, dir string, addr netip.Addr) (p *proce
 	if len(d.ring) == 0 {
 		err = p.Found(domain)
 	} else {
-		err = p.Join(ctx, &d.ring[len(d.ring)-1].PN)
+		err = p.Join(ctx, &d.ring[0].PN)
 	}
 	go func() {
 		_ = p.Wait()
@@ -90,11 +99,14 @@ func (d *demo) start(ctx context.Context, dir string, addr netip.Addr) (p *proce
 
 type demo struct {
 	Options
-	ring   []*process
-	phones []*phone.Phone
+	ring          []*process
+	phones        []*phone.Phone
+	wan           wan
+	cutAt, healAt time.Time
 
 	mu     sync.Mutex
 	result Result
+	stage  stage
 	killAt time.Time
 }
 
@@ -102,7 +114,8 @@ func aor(i int) string { return fmt.Sprintf("sip:%d@%s", 1000+i, domain) }
 
 func (d *demo) say(format string, args ...any) { _, _ = fmt.Fprintf(d.Progress, format+"\n", args...) }
 
-// Run kills the PNs after half of Options.For, or without that after ten seconds.
+// Run cuts the branch off for the second and third eighth of Options.For, or of 40 s, and kills
+// the PNs after half of it. A short run lasts until it has done both.
 func Run(ctx context.Context, o Options) (_ Result, err error) {
 	runtime.LockOSThread() // Pdeathsig is tied to the thread
 	defer runtime.UnlockOSThread()
@@ -129,11 +142,8 @@ func Run(ctx context.Context, o Options) (_ Result, err error) {
 	d.say("%d PNs are a ring, and %d phones have registered and call each other.\nLook at it: bellwether pn list --dir %s", pns, phones, d.ring[pns-1].Dir)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if o.For > 0 {
-		ctx, cancel = context.WithTimeout(ctx, o.For)
-		defer cancel()
-	}
-	d.killAt = time.Now().Add(cmp.Or(o.For/2, 10*time.Second))
+	began, eighth := time.Now(), cmp.Or(o.For, 40*time.Second)/8
+	d.cutAt, d.healAt, d.killAt = began.Add(eighth), began.Add(3*eighth), began.Add(4*eighth)
 	var wg sync.WaitGroup
 	if o.Show != nil {
 		wg.Go(func() {
@@ -144,13 +154,19 @@ func Run(ctx context.Context, o Options) (_ Result, err error) {
 	for i := range phones / 2 {
 		wg.Go(func() { d.callUntil(ctx, i) })
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Until(d.killAt)):
+	errCut := d.cut(ctx)
+	d.mu.Lock()
+	pause := max(time.Until(d.killAt), min(eighth, 2*talkTime)) // for calls across the healed cut
+	d.killAt = time.Now().Add(pause)
+	d.mu.Unlock()
+	if errCut == nil && sleep(ctx, pause) {
 		d.kill(context.WithoutCancel(ctx))
 	}
+	if errCut != nil || o.For > 0 && sleep(ctx, time.Until(began.Add(o.For))) {
+		cancel()
+	}
 	wg.Wait()
-	return d.result, err
+	return d.result, errors.Join(err, errCut)
 }
 
 // figures is what the phones have seen so far.
@@ -160,6 +176,12 @@ func (d *demo) figures() string {
 	r := d.result
 	calls := fmt.Sprintf("%d calls ok, %d failed", r.CallsOK, r.CallsFailed)
 	switch left := time.Until(d.killAt); {
+	case d.stage <= parting && time.Now().Before(d.healAt):
+		return fmt.Sprintf("%s; PN C is cut off in %.0f s", calls, max(0, time.Until(d.cutAt).Seconds()))
+	case d.stage == cutOff:
+		return fmt.Sprintf("C is cut off; its own calls: %d ok, %d failed", r.Branch.CallsOK, r.Branch.CallsFailed)
+	case d.stage == healing:
+		return fmt.Sprintf("C reconnects; its own calls: %d ok, %d failed", r.Branch.CallsOK, r.Branch.CallsFailed)
 	case left > 0:
 		return fmt.Sprintf("%s; %d PNs are killed in %.0f s", calls, killed, left.Seconds())
 	case r.Killed == 0:
@@ -190,32 +212,46 @@ func (d *demo) setUp(ctx context.Context, dir string) error {
 			return fmt.Errorf("register %s: %w", aor(i), err)
 		}
 	}
-	d.result.PNs, d.result.Registered = len(d.ring), len(d.phones)
+	d.result.PNs, d.result.Registered, d.result.Branch.Phones = len(d.ring), len(d.phones), phones/pns
 	return nil
 }
 
 // callUntil has a phone of the first half call those of the second, one after the other.
 func (d *demo) callUntil(ctx context.Context, caller int) {
 	const half = phones / 2
-	select { // so that the calls do not begin in step
-	case <-ctx.Done():
-	case <-time.After(talkTime * time.Duration(caller) / half):
-	}
+	sleep(ctx, talkTime*time.Duration(caller)/half) // so that the calls do not begin in step
 	for n := 1; ctx.Err() == nil && !d.ring[caller%pns].dead.Load(); n++ {
-		callee := aor(half + (caller+n)%half)
+		i, inBranch := d.callee(caller, n)
+		callee := aor(i)
 		judging, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 		r, err := d.phones[caller].Call(judging, callee, phone.CallOptions{Hold: talkTime})
 		cancel()
 		if err = cmp.Or(err, r.Err); err == nil && (r.Status != 200 || !r.ToneHeard) {
 			err = fmt.Errorf("it got %d %s, and the tone was heard: %v", r.Status, r.Reason, r.ToneHeard)
 		}
+		if err != nil && d.ring[caller%pns].dead.Load() {
+			err = fmt.Errorf("the caller's PN was killed meanwhile: %w", err)
+		}
 		d.mu.Lock()
 		if err == nil {
 			d.result.CallsOK++
-		} else if d.result.CallsFailed++; len(d.result.Failures) < 5 {
-			d.result.Failures = append(d.result.Failures, fmt.Sprintf("a call from %s to %s failed: %v", aor(caller), callee, err))
+		} else {
+			d.result.CallsFailed++
+			d.noteFailure("a call from %s to %s failed: %v", aor(caller), callee, err)
+		}
+		if inBranch && err == nil {
+			d.result.Branch.CallsOK++
+		} else if inBranch {
+			d.result.Branch.CallsFailed++
 		}
 		d.mu.Unlock()
+	}
+}
+
+// noteFailure keeps the first few. d.mu is held.
+func (d *demo) noteFailure(format string, args ...any) {
+	if len(d.result.Failures) < 5 {
+		d.result.Failures = append(d.result.Failures, fmt.Sprintf(format, args...))
 	}
 }
 

@@ -141,6 +141,8 @@ type Node struct {
 	Log     *slog.Logger
 	// Ready is called once phones are served.
 	Ready func(Settings)
+	// Links, if not nil, may wrap the Listener and the Dial of the PN's links.
+	Links func(*overlay.Config)
 
 	worker  *worker      // nil: the node is no worker of a cluster
 	process role.Process // of a worker
@@ -297,7 +299,7 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	served, stopAdmin := n.attachAdmin(ctx, socket, s, &cfg)
 	defer stopAdmin()
 	defer t.attach(&cfg)()
-	p, err := startPN(ctx, s, cfg)
+	p, err := n.startPN(ctx, s, cfg)
 	if err != nil {
 		return err
 	}
@@ -336,7 +338,7 @@ func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 }
 
 // startPN adds the certificate for phones and the ring's port to a configuration, and starts its PN.
-func startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, error) {
+func (n Node) startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, error) {
 	if s.Certificate != "" {
 		certificate, err := smallfile.KeyPair(s.Certificate, s.Key)
 		if err != nil {
@@ -347,6 +349,9 @@ func startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, error) {
 	var err error
 	if cfg.Ring.Listener, err = net.Listen("tcp", netip.AddrPortFrom(s.Address, s.RingPort).String()); err != nil {
 		return nil, fmt.Errorf("open the ring port: %w", err)
+	}
+	if n.Links != nil {
+		n.Links(&cfg.Ring)
 	}
 	return pn.Start(ctx, cfg)
 }

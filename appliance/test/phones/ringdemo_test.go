@@ -28,6 +28,9 @@ func TestTheDemoOfARing(t *testing.T) {
 		soak.Exceeds(time.Duration(r.OutageMSMax)*time.Millisecond, 1500*time.Millisecond) {
 		t.Errorf("got %s", out)
 	}
+	if b := r.Branch; b.Phones != 8 || b.Registered != b.Phones || b.CallsOK == 0 || b.CallsFailed > 0 || b.HealMS == 0 {
+		t.Errorf("the branch that was cut off has %+v", b)
+	}
 	if left, _ := os.ReadDir(tmp); len(left) > 0 {
 		t.Errorf("%s is left", left[0].Name())
 	}
