@@ -35,6 +35,7 @@ func (p *PN) loadCalls() {
 func (p *PN) startCalls() {
 	p.startLamps()
 	p.startRecords()
+	p.endCallsOfRemoved()
 	p.wg.Go(p.sweepHalves)
 }
 

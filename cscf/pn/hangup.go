@@ -99,3 +99,23 @@ func (p *PN) release(h *half, cause string) {
 		p.sendInCall(bye, func(int) {})
 	}
 }
+
+// endCallsOfRemoved ends the calls that a subscriber has here when its copy loses the password.
+// Emergency calls go on.
+func (p *PN) endCallsOfRemoved() {
+	subscribers := map[string]bool{}
+	check := func(key string) {
+		if p.knownAccount(key).password != nil {
+			subscribers[key] = true
+		} else if subscribers[key] {
+			delete(subscribers, key)
+			order := release.Order{IMPI: key, Cause: release.SubscriberRemoved}
+			_, _ = p.answerHangUp(hangUp{Order: order, Side: callerSide}) // only the IBCF can fail
+			_, _ = p.answerHangUp(hangUp{Order: order, Side: calleeSide})
+		}
+	}
+	for _, key := range p.ring.Kept() {
+		check(key)
+	}
+	p.WatchShared(check)
+}

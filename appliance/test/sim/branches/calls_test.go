@@ -186,6 +186,21 @@ func TestAFailureNamesThePNWhereItArose(t *testing.T) {
 	})
 }
 
+func TestTheCallOfARemovedSubscriberEndsAtTheHeal(t *testing.T) {
+	simulate(t, 3, 1, 0, func(f *firm) {
+		hq, b := f.branches[0], f.branches[3]
+		c := f.connect(b.newPhone("caller", phone.Answer, nil), b.newPhone("callee", phone.Answer, nil))
+		f.cutOff(b)
+		time.Sleep(3 * time.Second)
+		_, err := hq.Remove(f.Context(), "callee", false)
+		f.must(err)
+		f.listsCalls(b, 0, "caller>callee confirmed 4>4")
+		f.net.Restore()
+		f.listsCalls(b, 15*time.Second)
+		<-c.FarEnded()
+	})
+}
+
 func TestACallEndsWhenItsBYEPassesAPNBy(t *testing.T) {
 	simulate(t, 3, 0, 1, func(f *firm) {
 		a, b, c := f.branches[0], f.branches[1], f.branches[2]
