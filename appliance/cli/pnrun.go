@@ -30,6 +30,8 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 	f.StringVar(&public, "public-address", "", "the public `ADDRESS`, behind a 1:1 NAT")
 	f.Uint16Var(&s.SIPPort, "sip-port", 5060, "`PORT` for phones, UDP and TCP; TLS is one above")
 	f.Uint16Var(&s.RingPort, "ring-port", 7500, "TCP `PORT` for other PNs")
+	f.Uint16Var(&s.WSPort, "ws-port", 0, "TCP `PORT` for SIP over WebSocket without TLS; 0: none")
+	f.Uint16Var(&s.WSSPort, "wss-port", 0, "TCP `PORT` for SIP over WebSocket with TLS; 0: none")
 	f.StringVar(&s.Certificate, "tls-certificate", "", "PEM `FILE` with the certificate chain for phones that use TLS")
 	f.StringVar(&s.Key, "tls-key", "", "PEM `FILE` with its key")
 	f.IntVar(&s.PromoteAbove, "promote-above", p2p.DefaultPromoteAbove, "promote an ordinary node when this PN owns more than `USERS`; 0: never")
@@ -48,6 +50,9 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 			return usagef("--promote-above is %d; write a number of users, or 0", s.PromoteAbove)
 		case (s.Certificate == "") != (s.Key == ""):
 			return usagef("--tls-certificate and --tls-key belong together; write both")
+		}
+		if err := s.CheckWebSocket([2]string{"--ws-port", "--wss-port"}); err != nil {
+			return usagef("%v", err)
 		}
 		if s.Address, err = parse("address", address); err == nil && public != "" {
 			s.Public, err = parse("public-address", public)
