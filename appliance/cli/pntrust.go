@@ -115,6 +115,7 @@ func (a *app) pnTrustChange(dir *string, c *cobra.Command, change *api.RingTrust
 }
 
 func (a *app) warnLines(lines []string) {
+	_ = a.out.Flush() // which the lines follow; the command's end reports a failure
 	for _, line := range lines {
 		a.warn(line)
 	}

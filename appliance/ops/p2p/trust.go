@@ -265,7 +265,7 @@ func (t *trust) tend(ctx context.Context, p *pn.PN) {
 		t.changing.Lock()
 		t.unsaved = t.unsaved && t.save(t.keyring.Load()) != nil
 		t.changing.Unlock()
-		if err := errors.Join(t.followCluster(), t.tellCluster(ctx), t.fetchKey(ctx)); err != nil && ctx.Err() == nil && seconds%compareSeconds == 0 {
+		if err := errors.Join(t.followCluster(), t.tellCluster(ctx), t.fetchKey(ctx, "")); err != nil && ctx.Err() == nil && seconds%compareSeconds == 0 {
 			t.node.Log.Warn("keep the ring's CA", "err", err)
 		}
 		t.forgetGone()
@@ -287,14 +287,17 @@ func (t *trust) forgetGone() {
 	}
 }
 
-// fetchKey gets the CA's key for a PN that has been named as a holder.
-func (t *trust) fetchKey(ctx context.Context) (err error) {
+// fetchKey gets the CA's key for a PN that has been named as a holder, from one holder or, with "", from any.
+func (t *trust) fetchKey(ctx context.Context, from chord.Peer) (err error) {
 	k := t.keyring.Load()
 	if k.Holder() || !k.Log().Holds(k.Key()) {
 		return nil
 	}
 	request, take := k.RequestKey()
 	for _, holder := range t.otherHolders() {
+		if from != "" && holder != from {
+			continue
+		}
 		var answer []byte
 		if answer, err = t.pn.Load().Ask(ctx, holder, keyService, request); err == nil {
 			err = t.change(func(k *ringca.Keyring) (*ringca.Keyring, error) { return take(k, answer) })
@@ -359,7 +362,7 @@ func (t *trust) merge(theirs comparison) (ours comparison, err error) {
 	return ours, err
 }
 
-func (t *trust) answerComparison(ctx context.Context, _ chord.Peer, request []byte) ([]byte, error) {
+func (t *trust) answerComparison(ctx context.Context, from chord.Peer, request []byte) ([]byte, error) {
 	var theirs comparison
 	if err := cbor.Unmarshal(request, &theirs); err != nil {
 		return nil, err
@@ -368,9 +371,7 @@ func (t *trust) answerComparison(ctx context.Context, _ chord.Peer, request []by
 	if err != nil {
 		return nil, err
 	}
-	if theirs.Statements != nil {
-		_ = t.fetchKey(ctx) // tend tries again
-	}
+	_ = t.fetchKey(ctx, from) // so that a new holder has it when the command ends; tend tries again
 	ours.Standing = t.standing()
 	return cbor.Marshal(ours)
 }

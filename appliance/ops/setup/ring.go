@@ -74,7 +74,7 @@ func (m *Machine) ringQuestions(a wizard.Answers) []wizard.Question {
 			fmt.Sprintf("PN of the ring %s, tier %s, certificate %s", s.Ring.Domain, cmp.Or(a[tier], api.SuperNode), a[certificate]),
 			fmt.Sprintf("Phones must reach %s by UDP and TCP.", s.SIP()),
 			fmt.Sprintf("All other PNs must reach %s by TCP.", s.Peer()),
-			fmt.Sprintf("Audio needs UDP ports %v and %v.", stream.RingMediaPorts, stream.RingRelayPorts),
+			fmt.Sprintf("Audio needs UDP ports %d-%d and %d-%d.", stream.RingMediaPorts.Low, stream.RingMediaPorts.High, stream.RingRelayPorts.Low, stream.RingRelayPorts.High),
 		},
 	})
 }
