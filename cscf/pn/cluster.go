@@ -135,6 +135,9 @@ type Attachment struct {
 // Do runs fn in the layer. It does not block.
 func (a *Attachment) Do(fn func(*transaction.Layer)) { a.pn.post(func() { fn(a.layer) }) }
 
+// Callee returns the identity of the ring that has sent a response to an INVITE, or "".
+func (a *Attachment) Callee(invite, resp *sipmsg.Message) string { return a.pn.callee(invite, resp) }
+
 // Attach makes a transaction.User the gateway of a cluster's PN.
 func (p *PN) Attach(gateway transaction.User) *Attachment {
 	p.sipMu.Lock()

@@ -23,8 +23,10 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 	var token string
 	eventually.Empty(t, soak.Timeout(upWithin), func() string {
 		r := bellwether(t, "", "pn", "token", "--dir", filepath.Join(n1.DataDir(), "pn"))
-		token = strings.TrimSpace(r.out)
-		return r.err[:len(r.err)*min(r.code, 1)]
+		if token = strings.TrimSpace(r.out); r.code != 0 {
+			return r.err
+		}
+		return ""
 	})
 	b := &branch{t: t, dir: filepath.Join(e2e.Dir(t), "branch"), sip: netip.AddrPortFrom(host(1), 5060)}
 	b.run("join", token, "--address", host(1).String())
@@ -35,9 +37,9 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 		return does(t, "", append(strings.Fields(command), "--socket", n1.AdminSocket())...)
 	}
 	atBranch := func(command string) string {
-		return does(t, password, append(strings.Fields(command), "--dir", b.dir)...)
+		return does(t, "", append(strings.Fields(command), "--socket", filepath.Join(b.dir, "admin.sock"))...)
 	}
-	atBranch("pn subscriber add guest --password-stdin")
+	does(t, password, "pn", "subscriber", "add", "guest", "--password-stdin", "--dir", b.dir)
 	atCluster("voicemail set " + users[2])
 	talks := make(chan *phone.Talk, 16)
 	inRing := func(user string, i int) *phone.Phone {
@@ -62,6 +64,12 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 		})
 	}
 
+	eventually.Empty(t, soak.Timeout(upWithin), func() string { // until the branch knows the gateway
+		if status, err := desk.Message(within(t, upWithin), "sip:"+users[0]+"@"+domain, "hello"); status != 200 {
+			return fmt.Sprint("a MESSAGE gets ", status, err)
+		}
+		return ""
+	})
 	talk(t, desk, users[0])
 	talk(t, guest, users[0])
 	for _, user := range []string{users[1], users[2], "guest"} {
@@ -84,7 +92,7 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 	if err := answered.Hold(within(t, upWithin)); err != nil {
 		t.Errorf("the cluster's phone holds: %v", err)
 	}
-	atBranch("call hangup --yes --user " + users[1])
+	atBranch("call hangup --user " + users[1])
 	select {
 	case <-answered.FarEnded():
 	case <-time.After(soak.Timeout(upWithin)):

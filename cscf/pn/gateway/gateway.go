@@ -148,11 +148,19 @@ func (c FromCluster) toRing(m *sipmsg.Message, from transaction.Peer) *pn.Attach
 // Request is that of transaction.User.
 func (c FromCluster) Request(r *transaction.Request) {
 	m := r.Message.Clone()
-	if ring := c.toRing(m, r.From); ring != nil {
-		cross(r, m, ring.Do, ring.Peer, pcscf.CleanFromPhone)
-	} else {
+	ring, invite := c.toRing(m, r.From), r.Message.Clone()
+	if ring == nil {
 		r.Reply(480, pn.ReasonNoGateway, nil)
+		return
 	}
+	cross(r, m, ring.Do, ring.Peer, func(resp *sipmsg.Message) {
+		if pcscf.CleanFromPhone(resp); invite.Method() != "INVITE" || invite.ToTag() != "" || resp.Status() >= 300 {
+			return
+		}
+		if callee := ring.Callee(invite, resp); callee != "" { // for the call record
+			resp.Add(sipmsg.PAssertedIdentity, "<"+callee+">")
+		}
+	})
 }
 
 // Ack is that of transaction.User.

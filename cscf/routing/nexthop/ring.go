@@ -26,8 +26,13 @@ func ToRing(r *transaction.Request, m *sipmsg.Message, st *state.State, sealer *
 			groups = append(groups, g.ID)
 		}
 	}
-	if len(groups) == 0 || st.Schema() < RingVersion || m.Method() != "INVITE" && m.Method() != "MESSAGE" || fromRing(m, st, sealer) {
+	switch {
+	case len(groups) == 0 || st.Schema() < RingVersion || m.Method() != "INVITE" && m.Method() != "MESSAGE":
 		groups = nil
+	case fromRing(m, st, sealer):
+		if groups = nil; status == 604 { // as a ring answers by itself
+			status = 404
+		}
 	}
 	toGroups(r, m, groups, status)
 }
