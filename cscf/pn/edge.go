@@ -2,6 +2,7 @@ package pn
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 )
 
 // noCluster stands for the cluster that package home would ask for addresses and subscribers.
@@ -85,9 +87,12 @@ func (user) Stray(*transaction.Layer, *sipmsg.Message, transaction.Peer) {}
 // refusal returns the status with which this PN answers a phone's request itself, or 0.
 func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message)) {
 	target, _ := sipmsg.ParseURI(m.RequestURI())
+	interval, _ := ua.SessionExpires(m)
 	switch required := slices.Collect(m.Elements(sipmsg.ProxyRequire)); {
 	case len(required) > 0:
 		return 420, func(resp *sipmsg.Message) { resp.Add(sipmsg.Unsupported, strings.Join(required, ", ")) }
+	case interval > 0 && interval < ua.MinInterval && ua.Supports(m, "timer"): // RFC 4028 §8.1
+		return 422, func(resp *sipmsg.Message) { resp.AddNamed("Min-SE", strconv.Itoa(int(ua.MinInterval/time.Second))) }
 	case m.ToTag() != "":
 	case m.Method() == "OPTIONS" && target.User == "":
 		return 200, nil

@@ -98,7 +98,7 @@ func Warnings(st *state.State, domain string) (out []string) {
 	case st.RouteCount() == 0:
 		return nil
 	case c == noCountry:
-		return []string{"the cluster has no country, so emergency numbers are unknown and every number is international; " +
+		return []string{"the dial plan has no country, so emergency numbers are unknown and every number is international; " +
 			"run 'bellwether settings set " + state.CountrySetting + " COUNTRY'"}
 	case !Emergency(st, "urn:service:sos"):
 		return []string{"no trunk carries emergency calls; run 'bellwether route add emergency --trunk NAME'"}

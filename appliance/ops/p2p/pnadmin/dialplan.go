@@ -20,7 +20,7 @@ const freshUsers = state.MaxRouteUsers
 func (s *Source) DialPlan() api.DialPlanSource {
 	st, sites := s.pn.DialPlan()
 	a := &trunking.Admin{
-		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.RingTrunkReport, Record: s.record,
+		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.RingTrunkReport, Record: s.Record,
 		Ring: &trunking.Ring{
 			Sites: sites, Decide: s.pn.Decide,
 			Check: func(ctx context.Context, pn string) error {
@@ -78,13 +78,9 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 	if err := s.pn.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
 		return x, unavailable(err)
 	}
-	s.record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))
+	s.Record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))
 	st, _ = s.pn.DialPlan()
 	x = trunking.InForce(st, settings[i])
 	x.Notes = dialplan.Notes(st, s.cfg.Domain, name)
 	return x, nil
-}
-
-func (s *Source) record(_ context.Context, what, target, detail string) {
-	s.cfg.Log.Info(what, "target", target, "detail", detail)
 }
