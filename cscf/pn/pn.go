@@ -1,17 +1,18 @@
 // Package pn is a P2P-SIP node: a SIP registrar and proxy whose location service is a
 // Chord ring. Phones use any PN. docs/guides/ring.md has the way of a request.
 //
-// It opens its own SIP sockets and needs no controller. It runs a media server for
-// voicemail and attendants, and knows the calls of its own phones, whose records it keeps.
-// It reaches nobody outside its domain.
+// It opens its own SIP sockets and needs no controller. It hosts a cluster's media server,
+// relay, IBCF and notifier, and knows the calls of its own phones, whose records it keeps.
+// It has no standby.
 //
 // Invariants:
 //   - findResponsiblePN is all that the SIP layer knows of the ring's shape.
 //   - A REGISTER gets its 200 when the owner and its replicas have stored the contacts, or
 //     this PN alone if it reaches no owner.
 //   - A call between two phones of one PN waits for no other PN.
-//   - A request leaves the ring only to a flow that a phone has registered or called
-//     from. It has been authenticated by then, or has the tokens of a dialog, or is an ACK.
+//   - A request leaves the ring only to a trunk, to its cluster, or to a flow that a phone has
+//     registered or called from. It has been authenticated by then, or has the tokens of a
+//     dialog, or is an ACK.
 //   - All SIP runs under one lock: a phone's message on the reader of its socket, the rest
 //     on the PN's goroutine. Each query of another PN has its own goroutine.
 //

@@ -14,7 +14,7 @@ import (
 func (p *PN) rules() registration.Rules {
 	return registration.Rules{Default: 10 * time.Minute, Min: time.Minute, Max: 10 * time.Minute, MaxContacts: 10, Ours: func(u sipmsg.URI) bool {
 		addr, ok := u.HostPort()
-		return ok && addr == p.public
+		return ok && (addr == p.public || addr == p.cfg.SIP)
 	}}
 }
 
