@@ -32,6 +32,9 @@ func (a *app) ringDemo(ctx context.Context, d time.Duration, tui bool) error {
 		for _, failure := range r.Failures {
 			err = a.printLine("%s", failure)
 		}
+		if r.HangUpsLost > 0 {
+			err = errors.Join(err, a.printLine("%d further calls were answered and had sound, but their hang-up was lost with the phone's own PN.", r.HangUpsLost))
+		}
 		err = errors.Join(err, a.printLine("Calls: %d succeeded, %d failed. Registrations lost: %d.", r.CallsOK, r.CallsFailed, r.RegistrationsLost))
 	}
 	if r.RegistrationsLost > 0 {

@@ -55,6 +55,7 @@ type Result struct {
 	Registered        int      `json:"registered"`
 	CallsOK           int      `json:"calls_ok"` // answered, with the callee's tone heard, and ended
 	CallsFailed       int      `json:"calls_failed"`
+	HangUpsLost       int      `json:"hang_ups_lost"` // further calls, answered and heard, whose BYE went to the caller's killed PN
 	RegistrationsLost int      `json:"registrations_lost"`
 	OutageMSMax       int64    `json:"outage_ms_max"` // from the kill until the last phone was reached
 	Failures          []string `json:"failures,omitempty"`
@@ -175,6 +176,9 @@ func (d *demo) figures() string {
 	defer d.mu.Unlock()
 	r := d.result
 	calls := fmt.Sprintf("%d calls ok, %d failed", r.CallsOK, r.CallsFailed)
+	if r.HangUpsLost > 0 {
+		calls += fmt.Sprintf(", %d hang-ups lost", r.HangUpsLost)
+	}
 	switch left := time.Until(d.killAt); {
 	case d.stage <= parting && time.Now().Before(d.healAt):
 		return fmt.Sprintf("%s; PN C is cut off in %.0f s", calls, max(0, time.Until(d.cutAt).Seconds()))
@@ -229,13 +233,17 @@ func (d *demo) callUntil(ctx context.Context, caller int) {
 		if err = cmp.Or(err, r.Err); err == nil && (r.Status != 200 || !r.ToneHeard) {
 			err = fmt.Errorf("it got %d %s, and the tone was heard: %v", r.Status, r.Reason, r.ToneHeard)
 		}
-		if err != nil && d.ring[caller%pns].dead.Load() {
+		orphaned := err != nil && d.ring[caller%pns].dead.Load()
+		if orphaned {
 			err = fmt.Errorf("the caller's PN was killed meanwhile: %w", err)
 		}
 		d.mu.Lock()
-		if err == nil {
+		switch {
+		case err == nil:
 			d.result.CallsOK++
-		} else {
+		case orphaned && r.Status == 200 && r.ToneHeard:
+			d.result.HangUpsLost++
+		default:
 			d.result.CallsFailed++
 			d.noteFailure("a call from %s to %s failed: %v", aor(caller), callee, err)
 		}
