@@ -5645,6 +5645,8 @@ components:
           format: int64
           minimum: 0
           type: integer
+        pn:
+          type: string
         probe_seconds:
           description: '0 or absent: no probes.'
           format: int64
@@ -5667,6 +5669,10 @@ components:
           type: integer
         server:
           type: string
+        share:
+          type: boolean
+        share_emergency:
+          type: boolean
         since:
           format: date-time
           type: string
@@ -5766,6 +5772,8 @@ components:
           type: string
         number:
           type: string
+        pn:
+          type: string
         probe_seconds:
           description: '0 or absent: no probes.'
           format: int64
@@ -5780,6 +5788,10 @@ components:
           type: boolean
         server:
           type: string
+        share:
+          type: boolean
+        share_emergency:
+          type: boolean
         sources:
           items:
             type: string
