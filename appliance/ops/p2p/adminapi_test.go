@@ -216,10 +216,15 @@ func TestABackupIsRestoredIntoANewRingAndARunningOne(t *testing.T) {
 	must(t, err)
 	want, err := c.Greeting(ctx, "alice")
 	must(t, err)
+	operate(t, old[0]).set("dial.country", "DE")
+	caller := newPhone(t, "bob", old[1], false)
+	caller.dial("tel:112")
+	caller.expect(380)
+	awaitStatus(t, c, "2/2 up, 2 subscribers, 0 users, emergency_call")
 	var made api.Backup
 	eventually.NoError(t, soak.HangTimeout, func() (err error) {
-		if made, err = c.Backup(ctx, ""); err == nil && len(made.Contents.Lacks) > 0 {
-			err = fmt.Errorf("the backup lacks %v", made.Contents.Lacks)
+		if made, err = c.Backup(ctx, ""); err == nil && (len(made.Contents.Lacks) > 0 || made.Contents.CallRecords != 1) {
+			err = fmt.Errorf("the backup has %+v", made.Contents)
 		}
 		return err
 	})
@@ -238,6 +243,12 @@ func TestABackupIsRestoredIntoANewRingAndARunningOne(t *testing.T) {
 	if got, err := pnadmin.NewMedia(fresh.Client, domain).Greeting(ctx, "alice"); err != nil || !slices.Equal(got, want) {
 		t.Errorf("the restored greeting has %d bytes, %v, want %d", len(got), err, len(want))
 	}
+	if page, err := adminOf(t, fresh).CallRecords(ctx, api.CallRecordQuery{}); err != nil || len(page.Records) != 1 || !page.Records[0].Emergency {
+		t.Errorf("the restored call records are %+v, %v", page.Records, err)
+	}
+	if settings, err := adminOf(t, fresh).Settings(ctx); err != nil || !slices.ContainsFunc(settings, func(s api.Setting) bool { return s.Value == "DE" }) {
+		t.Errorf("the restored settings are %+v, %v", settings, err)
+	}
 
 	must(t, c.RemoveSubscriber(ctx, "alice@"+domain))
 	must(t, c.AddSubscriber(ctx, newSubscriber("bob", "another"), true))
@@ -248,5 +259,5 @@ func TestABackupIsRestoredIntoANewRingAndARunningOne(t *testing.T) {
 	old[0].stop()
 	dir := filepath.Join(newDir(t), "pn")
 	must(t, b.SettlePN(dir))
-	awaitStatus(t, adminOf(t, start(t, dir, nil)), "2/2 up, 2 subscribers, 1 users")
+	awaitStatus(t, adminOf(t, start(t, dir, nil)), "2/2 up, 2 subscribers, 1 users, emergency_call")
 }
