@@ -150,7 +150,7 @@ type app struct {
 	config string
 	socket string
 	json   bool
-	atPN   bool // client has returned that of a PN
+	atPN   bool // the command asks a PN
 
 	at   []string // controllers, where the cluster is reached from another machine
 	pass string   // access file by which
@@ -269,6 +269,10 @@ func (a *app) askWithin(limit time.Duration, f func(ctx context.Context, c *api.
 			return err
 		}
 		defer c.Close()
+		limit := limit
+		if a.atPN {
+			limit = max(limit, ringTimeout)
+		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), limit)
 		defer cancel()
 		return late(f(ctx, c, args), limit)
@@ -284,14 +288,14 @@ func late(err error, limit time.Duration) error {
 }
 
 // all reads a list page by page; each page must come in time.
-func all[T any](ctx context.Context, page func(ctx context.Context, after string) (part []T, next string, err error)) ([]T, error) {
+func all[T any](ctx context.Context, limit time.Duration, page func(ctx context.Context, after string) (part []T, next string, err error)) ([]T, error) {
 	list := []T{}
 	for after := ""; ; {
-		pctx, cancel := context.WithTimeout(ctx, lookIn)
+		pctx, cancel := context.WithTimeout(ctx, limit)
 		part, next, err := page(pctx, after)
 		cancel()
 		if err != nil {
-			return nil, late(err, lookIn)
+			return nil, late(err, limit)
 		}
 		list = append(list, part...)
 		if after = next; after == "" {

@@ -22,7 +22,7 @@ func (a *app) ifcList() *cobra.Command {
 
 func allIFCs(ctx context.Context, c *api.Client, owner api.IFCOwner, _ []string) (list api.IFCList, err error) {
 	list.Profiles = []api.IFCProfile{}
-	list.Criteria, err = all(ctx, func(ctx context.Context, after string) ([]api.IFC, string, error) {
+	list.Criteria, err = all(ctx, lookIn, func(ctx context.Context, after string) ([]api.IFC, string, error) {
 		page, err := c.IFCs(ctx, owner, after)
 		list.Profiles = append(list.Profiles, page.Profiles...)
 		for _, w := range page.Warnings {

@@ -31,7 +31,7 @@ func show[T any](a *app, get func(context.Context, *api.Client, []string) (T, er
 // list makes the function of a command that gets a list page by page and prints it.
 func list[T any](a *app, page func(ctx context.Context, c *api.Client, after string) (part []T, next string, err error), print func([]T) error) func(*cobra.Command, []string) error {
 	return a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
-		v, err := all(ctx, func(ctx context.Context, after string) ([]T, string, error) { return page(ctx, c, after) })
+		v, err := all(ctx, a.lookTimeout(), func(ctx context.Context, after string) ([]T, string, error) { return page(ctx, c, after) })
 		if err != nil {
 			return err
 		}

@@ -89,7 +89,7 @@ func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaCat
 	if err != nil {
 		return nil, nil, err
 	}
-	if dir != "" {
+	if a.atPN = dir != ""; a.atPN {
 		pn := p2p.Client{Dir: dir}
 		domain, err := pn.Domain(ctx)
 		return pnadmin.NewMedia(pn, domain), func() {}, advisePN(err)

@@ -29,7 +29,7 @@ func (a *app) voicemailList() *cobra.Command {
 		Long: "List the mailboxes, with their use and that of the store. The mailbox of a former subscriber is set aside, as\n" +
 			"USER~ID, until its retention ends; show, get, export, delete and remove take that name.",
 	}, func(ctx context.Context, s api.MediaCatalog, q api.MediaListQuery) (whole api.MailboxPage, err error) {
-		whole.Mailboxes, err = all(ctx, func(ctx context.Context, after string) ([]api.MailboxSummary, string, error) {
+		whole.Mailboxes, err = all(ctx, a.lookTimeout(), func(ctx context.Context, after string) ([]api.MailboxSummary, string, error) {
 			q.After = after
 			page, err := s.Mailboxes(ctx, q)
 			whole.Storage = page.Storage
@@ -52,7 +52,7 @@ func (a *app) attendantList() *cobra.Command {
 	return listMedia(a, &cobra.Command{
 		Short: "List the attendants, with their use",
 	}, func(ctx context.Context, s api.MediaCatalog, q api.MediaListQuery) (whole api.AttendantPage, err error) {
-		whole.Attendants, err = all(ctx, func(ctx context.Context, after string) ([]api.AttendantSummary, string, error) {
+		whole.Attendants, err = all(ctx, a.lookTimeout(), func(ctx context.Context, after string) ([]api.AttendantSummary, string, error) {
 			q.After = after
 			page, err := s.Attendants(ctx, q)
 			whole.Storage = page.Storage

@@ -103,7 +103,7 @@ func (a *app) routeList() *cobra.Command {
 		Use: "list", Short: "List the routes", Args: exactly(), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			var warnings []string
-			routes, err := all(ctx, func(ctx context.Context, after string) ([]api.Route, string, error) {
+			routes, err := all(ctx, a.lookTimeout(), func(ctx context.Context, after string) ([]api.Route, string, error) {
 				page, err := c.Routes(ctx, match, after, api.MaxPage)
 				warnings = append(warnings, page.Warnings...)
 				return page.Routes, page.Next, err

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +16,16 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/monitor/alarm"
 )
+
+// ringTimeout is lookIn at a PN, which asks other PNs over a WAN.
+const ringTimeout = 15 * time.Second
+
+func (a *app) lookTimeout() time.Duration {
+	if a.atPN {
+		return ringTimeout
+	}
+	return lookIn
+}
 
 // onlyPN returns the directory of this machine's PN, if there is no node and no flag names one.
 func (a *app) onlyPN(c *cobra.Command) string {
