@@ -1,7 +1,10 @@
 package pn
 
 import (
+	"cmp"
+	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"bellwether/controller/state"
@@ -9,6 +12,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
+	"bellwether/ha/chord/overlay"
 )
 
 // If the PNs of caller and callee cannot send each other media, a hub relays it: a PN that takes
@@ -41,13 +45,34 @@ func setTransit(m *sipmsg.Message, step string, hub chord.Peer) {
 func (p *PN) hubFor(caller chord.Peer) chord.Peer {
 	switch r, _ := p.ring.Route(caller); {
 	case r.Via != "":
-		return r.Via
+		supers, _, _ := p.ring.Members()
+		return cmp.Or(bestHub(p.ring.Between(caller), supers), r.Via)
 	case translated(caller, r.Remote):
 		return p.self
 	case translated(p.self, r.Seen):
 		return caller
 	}
 	return ""
+}
+
+// bestHub returns the nearest of the PNs that most surely take packets from both sides, or "". The
+// one that forwards their link may itself only connect outwards, which no super node does.
+func bestHub(routes map[chord.Peer]overlay.Route, supers []chord.Peer) chord.Peer {
+	if len(routes) == 0 {
+		return ""
+	}
+	doubt := func(pn chord.Peer) int {
+		switch {
+		case translated(pn, routes[pn].Remote):
+			return 2
+		case slices.Contains(supers, pn):
+			return 0
+		}
+		return 1
+	}
+	return slices.MinFunc(slices.Collect(maps.Keys(routes)), func(a, b chord.Peer) int {
+		return cmp.Or(cmp.Compare(doubt(a), doubt(b)), cmp.Compare(routes[a].RTT, routes[b].RTT))
+	})
 }
 
 // callerOf returns the PN at which an initial request has entered the ring.

@@ -22,6 +22,9 @@ type Peer struct {
 // Signal is Latch.Signal, and reports whether the address in SDP has changed. The zero
 // address detaches the peer: nothing is sent to it or taken from it.
 func (p *Peer) Signal(remote netip.AddrPort, signalling netip.Addr, renewed bool, now time.Time) (moved bool) {
+	if !signalling.IsValid() { // a PN's relay names its public address, and the router may do no hairpinning
+		remote = netip.AddrPortFrom(p.Destinations.state().LocalAddr(remote.Addr()), remote.Port())
+	}
 	moved = remote != p.Remote()
 	if !p.attached && remote.IsValid() && remote != p.latch.remote {
 		p.former = p.latch.Destination()

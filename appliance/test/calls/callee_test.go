@@ -56,6 +56,8 @@ func (p *phone) answer(m *sipmsg.Message) *sipmsg.Message {
 	switch {
 	case p.busy:
 		return m.Response(486, "", refuseTag)
+	case header(m, "Session-Expires") == "30":
+		return p.complete(m.Response(422, "", ""), body{}, "Min-SE: 90")
 	case first && p.reliable && !strings.Contains(options, "100rel"):
 		return p.complete(m.Response(421, "", refuseTag), body{}, "Require: 100rel")
 	}

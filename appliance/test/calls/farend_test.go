@@ -60,10 +60,8 @@ func (m *mediaServer) transfer(target *phone) {
 	d := p.dial(target.user)
 	p.wants(p.request(attendant, "NOTIFY", body{"message/sipfrag", "SIP/2.0 200 OK\r\n"}, "Event: refer", "Subscription-State: terminated"), 200)
 	p.receives("BYE", attendant.callID)
-	if !p.nat || p.system.hasRelay {
-		p.hears(targetHz)
-		target.hears(phoneHz)
-	}
+	p.hears(targetHz)
+	target.hears(phoneHz)
 	p.hangUp(d)
 }
 

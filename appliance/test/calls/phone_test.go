@@ -39,6 +39,7 @@ type phone struct {
 	t      *testing.T
 	system *system
 	user   string
+	proxy  netip.AddrPort
 	sip    *net.UDPConn
 	addr   netip.AddrPort // as it names itself
 
@@ -58,7 +59,7 @@ type dialog struct {
 }
 
 func newPhone(t *testing.T, s *system, user string, h habits) *phone {
-	p := &phone{habits: h, t: t, system: s, user: user, responses: map[string][]byte{}}
+	p := &phone{habits: h, t: t, system: s, user: user, proxy: s.proxy, responses: map[string][]byte{}}
 	p.key = []byte((rand.Text() + rand.Text())[:30])
 	var err error
 	p.out, err = newContext(p.key)
@@ -151,7 +152,7 @@ func (p *phone) newRequest(d *dialog, method string, cseq uint32, b body, header
 	return p.complete(sipmsg.NewRequest(method, d.target), b, append(lines, headers...)...)
 }
 
-func (p *phone) send(m *sipmsg.Message) { p.locked(func() { p.write(m.Bytes(), p.system.proxy) }) }
+func (p *phone) send(m *sipmsg.Message) { p.locked(func() { p.write(m.Bytes(), p.proxy) }) }
 
 // take removes the first message that matches from the inbox; nil if there is none.
 func (p *phone) take(matches func(*sipmsg.Message) bool) (m *sipmsg.Message) {
@@ -180,7 +181,7 @@ func (p *phone) response(request *sipmsg.Message) (response *sipmsg.Message) {
 		response = p.take(func(m *sipmsg.Message) bool { return m.Status() > 100 && transactionOf(m) == transactionOf(request) })
 		if response == nil && time.Since(sent) > 2*time.Second {
 			sent = time.Now()
-			p.write(request.Bytes(), p.system.proxy)
+			p.write(request.Bytes(), p.proxy)
 		}
 		return response != nil
 	})

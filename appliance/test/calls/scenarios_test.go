@@ -42,6 +42,8 @@ func TestEveryFarEndPassesEveryScenario(t *testing.T) {
 	}{
 		"media server":           {cluster, newMediaServer},
 		"media server on a ring": {ring, newMediaServer},
+		"phone":                  {cluster, newColleague},
+		"phone on a ring":        {ring, newColleague},
 		"trunk":                  {cluster, newTrunk},
 		"web call":               {cluster, newWebCall},
 	} {

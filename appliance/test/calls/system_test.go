@@ -45,7 +45,8 @@ type system struct {
 	flags     []string // with which a command reaches it
 	files     string   // directory of the greetings
 	subscribe func(user string) error
-	hasRelay  bool // else two phones behind NATs do not hear each other
+
+	otherProxy netip.AddrPort // on a ring, of its second PN
 
 	users, hosts atomic.Int32
 }
@@ -53,6 +54,7 @@ type system struct {
 func newSystem(t *testing.T) *system {
 	s := &system{host: loopback.Network(), files: t.TempDir()}
 	s.proxy = netip.AddrPortFrom(s.host(1), 5060)
+	s.otherProxy = s.proxy
 	for name, samples := range map[string]int{shortGreeting: g711.Rate / 10, longGreeting: 60 * g711.Rate} {
 		pcm := make([]int16, samples)
 		tone.NewGenerator(farHz, 8000).Fill(pcm)
@@ -68,7 +70,7 @@ func startCluster(t *testing.T) *system {
 		Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9400,
 		Nodes: []localcluster.NodeSpec{{Name: "n1", Address: s.host(1), Workers: []string{"w1", "p1", "i1", "s1", "v1"}, Setup: []string{webcall}}},
 	}).Node("n1")
-	s.flags, s.hasRelay = []string{"--socket", n.AdminSocket()}, true
+	s.flags = []string{"--socket", n.AdminSocket()}
 	s.subscribe = func(user string) error {
 		subscriber := api.NewSubscriber{IMPI: user + "@" + domain, Realm: domain, Identities: []api.Identity{{URI: aor(user)}}}
 		provisioning.Algorithms{}.SetPassword(&subscriber, e2e.Password)
@@ -92,7 +94,7 @@ func startRing(t *testing.T) *system {
 	}
 	must(t, ring[0].Found(domain))
 	must(t, ring[1].Join(t.Context(), &ring[0]))
-	s.flags = []string{"--dir", ring[0].Dir}
+	s.flags, s.otherProxy = []string{"--dir", ring[0].Dir}, netip.AddrPortFrom(s.host(2), 5060)
 	s.subscribe = func(user string) error {
 		_, err := ring[0].SetPassword(t.Context(), user, e2e.Password)
 		return err
@@ -127,8 +129,11 @@ func (s *system) addUser(t *testing.T) string {
 }
 
 // register returns the phone of a new user.
-func (s *system) register(t *testing.T, h habits) *phone {
+func (s *system) register(t *testing.T, h habits) *phone { return s.registerAt(t, h, s.proxy) }
+
+func (s *system) registerAt(t *testing.T, h habits, proxy netip.AddrPort) *phone {
 	p := newPhone(t, s, s.addUser(t), h)
+	p.proxy = proxy
 	waitUntil(t, "the phone is registered", func() bool {
 		d := p.newDialog(p.user)
 		d.target = "sip:" + domain

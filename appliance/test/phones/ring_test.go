@@ -83,4 +83,5 @@ func TestRealPhonesAtARing(t *testing.T) {
 	}
 	sites.AwaitRing(t, r.Sites...)
 	step(t, "the PNs have left", everybodyCalls)
+	o.audioAtARing(t, r)
 }

@@ -61,13 +61,27 @@ func Start(t testing.TB, public netns.LAN, domain string, size int) *Ring {
 // Join adds a site, which lasts as long as the test of Start.
 func (r *Ring) Join(t testing.TB) *Site {
 	t.Helper()
+	s := r.newSite(t)
+	s.Flags = append(s.Flags, "--public-address", s.Public.String())
+	s.nat.Map(t, 1, s.Public)
+	if len(r.Sites) == 0 {
+		must(t, s.Found(r.domain))
+	} else {
+		must(t, s.Join(t.Context(), r.Sites[0].PN))
+	}
+	r.Sites = append(r.Sites, s)
+	return s
+}
+
+// newSite makes the network of a PN, behind a router that masquerades.
+func (r *Ring) newSite(t testing.TB) *Site {
+	t.Helper()
 	r.added++
 	s := &Site{Public: r.lan.Addr(r.added), nat: netns.NewNAT(r.t, r.lan, 100+r.added, [3]byte{172, 16, byte(r.added)}, "")}
 	s.PN = &localring.PN{Binary: e2e.Binary(t), Prefix: s.nat.NewHost(r.t, 1).Prefix(), Flags: []string{
-		"--address", s.nat.Private.Addr(1).String(), "--public-address", s.Public.String(), "--tls-certificate", r.Certificate, "--tls-key", r.key,
+		"--address", s.nat.Private.Addr(1).String(), "--tls-certificate", r.Certificate, "--tls-key", r.key,
 	}}
 	s.Dir = e2e.Dir(t)
-	s.nat.Map(t, 1, s.Public)
 	r.t.Cleanup(func() {
 		Kill(s)
 		text, _ := os.ReadFile(s.LogFile()) // a PN that could not be started has none
@@ -78,12 +92,6 @@ func (r *Ring) Join(t testing.TB) *Site {
 			r.t.Logf("end of the log of %v:\n%s", s, s.LogTail())
 		}
 	})
-	if len(r.Sites) == 0 {
-		must(t, s.Found(r.domain))
-	} else {
-		must(t, s.Join(t.Context(), r.Sites[len(r.Sites)-1].PN))
-	}
-	r.Sites = append(r.Sites, s)
 	return s
 }
 
