@@ -45,6 +45,7 @@ func TestEveryFarEndPassesEveryScenario(t *testing.T) {
 		"phone":                  {cluster, newColleague},
 		"phone on a ring":        {ring, newColleague},
 		"trunk":                  {cluster, newTrunk},
+		"trunk on a ring":        {ring, newTrunk},
 		"web call":               {cluster, newWebCall},
 	} {
 		wg.Go(func() {

@@ -94,7 +94,7 @@ func startRing(t *testing.T) *system {
 	}
 	must(t, ring[0].Found(domain))
 	must(t, ring[1].Join(t.Context(), &ring[0]))
-	s.flags, s.otherProxy = []string{"--dir", ring[0].Dir}, netip.AddrPortFrom(s.host(2), 5060)
+	s.flags, s.otherProxy = []string{"--socket", filepath.Join(ring[0].Dir, "admin.sock")}, netip.AddrPortFrom(s.host(2), 5060)
 	s.subscribe = func(user string) error {
 		_, err := ring[0].SetPassword(t.Context(), user, e2e.Password)
 		return err
