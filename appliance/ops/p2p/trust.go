@@ -74,7 +74,7 @@ func (n Node) openTrust(s Settings, dial dialer) (*trust, error) {
 	var k *ringca.Keyring
 	b, err := smallfile.Read(file)
 	if t.unsaved = errors.Is(err, fs.ErrNotExist); t.unsaved {
-		k = ringca.New(s.owner(), !s.CA)
+		k, err = ringca.New(s.owner(), !s.CA), nil
 	} else if err != nil {
 		return nil, err
 	} else if k, err = ringca.Decode(s.owner(), b); err != nil {
