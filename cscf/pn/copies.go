@@ -30,6 +30,9 @@ func (p *PN) servesAlone(key string) bool {
 
 // localAccount returns this PN's copy of a user, if a stage needs no more than that.
 func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (account, bool) {
+	if _, named := p.credentials(m, sipmsg.ProxyAuthorization); s == originating && anonymous(aor) && !named {
+		return account{aor: aor}, true // whose challenge any PN can send
+	}
 	c := p.ring.Copy(aor)
 	if !c.Kept || c.Stale {
 		return account{}, false

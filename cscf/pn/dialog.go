@@ -3,6 +3,7 @@ package pn
 import (
 	"slices"
 
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -35,13 +36,13 @@ func (p *PN) toRecordedFlow(j *job, m *sipmsg.Message) bool {
 
 // bypassOwner sends a request of a dialog straight to the PN of its recorded flow, which has a
 // copy of To, and reports whether it could.
-func (p *PN) bypassOwner(j *job, m *sipmsg.Message) bool {
+func (p *PN) bypassOwner(j *job, m *sipmsg.Message, to string) bool {
 	t, ok := p.recordedFlow(m)
 	fromPhone := len(slices.Collect(m.Elements(sipmsg.ViaHeader))) == 1
 	switch {
 	case !ok || p.ring.IsDown(t.PN) && t.Remote.IsValid():
 		return false
-	case !t.Remote.IsValid() || t.PN == p.self && p.ring.Copy("").CutOff: // no registration can replace it
+	case !t.Remote.IsValid() || t.PN == p.self && (p.ring.Copy("").CutOff || p.namesNoUser(to)): // no registration can replace it
 		p.toFlow(j, m, t)
 	case t.PN != p.self && fromPhone:
 		p.forward(j, m, [][]transaction.Target{{{Message: m.Clone(), To: p.peerOf(t.PN)}}})
@@ -49,6 +50,12 @@ func (p *PN) bypassOwner(j *job, m *sipmsg.Message) bool {
 		return false
 	}
 	return true
+}
+
+// namesNoUser reports whether the identity of a dialog's party is anonymous, or a number of the dial plan.
+func (p *PN) namesNoUser(aor string) bool {
+	st := p.state()
+	return anonymous(aor) || st.RouteCount() > 0 && !dialplan.Exists(st, aor)
 }
 
 // continueDialog passes a request of a dialog on, at a PN that has the records of To. A phone that has

@@ -28,10 +28,21 @@ var usualEmergencyNumbers = []string{"112", "911", "000", "08", "110", "118", "1
 // countryCode matches a short number behind a country code, which some phones put before every number.
 var countryCode = regexp.MustCompile(`^\+\d{1,3}(\d{3})$`)
 
+func numberOf(aor string) string {
+	number, _, _ := strings.Cut(strings.TrimPrefix(aor, "sip:"), "@")
+	return countryCode.ReplaceAllString(number, "$1")
+}
+
+// dialsEmergency reports whether a request is an emergency call, as far as this PN alone can tell.
+func (p *PN) dialsEmergency(m *sipmsg.Message) bool {
+	st, callee := p.state(), p.identity(m.RequestURI())
+	always := slices.Contains(usualEmergencyNumbers[:2], numberOf(callee)) && !dialplan.Exists(st, callee)
+	return isInitial(m) && (always || dialplan.IsEmergency(st, p.cfg.Home.Domain, p.inDomain(m.RequestURI())))
+}
+
 // refuseUnknown answers a request for somebody who is no subscriber.
 func (p *PN) refuseUnknown(j *job, m *sipmsg.Message, a account) {
-	number, _, _ := strings.Cut(strings.TrimPrefix(a.aor, "sip:"), "@")
-	number = countryCode.ReplaceAllString(number, "$1")
+	number := numberOf(a.aor)
 	answer := func(numbers []string) {
 		switch phones := p.phonesInCluster(m, a.aor); {
 		case slices.Contains(numbers, number):

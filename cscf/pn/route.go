@@ -107,7 +107,7 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 		a, served = p.localAccount(j, m, s, name)
 	}
 	if !served {
-		if s != inDialog || !p.bypassOwner(j, m) {
+		if s != inDialog || !p.bypassOwner(j, m, name) {
 			p.toOwner(j, m, s, name)
 		}
 		return
@@ -164,10 +164,17 @@ func (p *PN) retry(j *job, m *sipmsg.Message) {
 	p.after(retryDelay, func() { p.route(j, m) })
 }
 
-// withoutOwner ends the search for an owner. A dialog goes on without one.
+// withoutOwner ends the search for an owner. A dialog goes on without one, and an emergency call
+// is sent to another network.
 func (p *PN) withoutOwner(j *job, m *sipmsg.Message) {
-	if !p.toRecordedFlow(j, m) {
+	switch {
+	case p.toRecordedFlow(j, m):
+	case j.r == nil || !p.dialsEmergency(m):
 		p.refuse(j, 504)
+	case j.caller == "":
+		j.r.ReplyStateless(380, "", emergency.SetAlternative)
+	default:
+		p.refuseEmergency(j)
 	}
 }
 

@@ -117,7 +117,9 @@ func (p *PN) share(ctx context.Context, key string) error {
 
 // putKept is Put that leaves this PN a keeper of the key. The owner sends the copy before its reply.
 func (p *PN) putKept(ctx context.Context, key string, records ...kv.Record) error {
-	if !p.ring.Copy(key).Kept {
+	if c := p.ring.Copy(key); !c.Kept && c.CutOff && p.serving.Load() && len(records) > 0 { // so that it stands in for the owner
+		p.ring.PutCopy(key, []chord.Record{chord.Keeper(p.self, 0)}, func(error) {}) // the put fails alike
+	} else if !c.Kept {
 		records = append(slices.Clip(records), plain([]chord.Record{chord.Keeper(p.self, 0)})...)
 	}
 	_, _, err := p.askOwner(ctx, query{Op: sharedOp, Key: key, Records: records})

@@ -16,6 +16,9 @@ import (
 // journal for registrations, and for the records of two PNs that fail.
 const maxStoredWithAudio = 256 << 20
 
+// errAlone refuses a change of a password in a copy: the owner could not know of it, and would refuse the right one.
+var errAlone = errors.New("this PN does not reach the ring now; change the subscriber at another PN, or later")
+
 // Get is that of kv.Store, for any key of the ring.
 func (p *PN) Get(ctx context.Context, key string) ([]kv.Record, error) {
 	r, _, err := p.askOwner(ctx, query{Op: getOp, Key: key})
@@ -50,8 +53,7 @@ func (p *PN) write(key string, records []chord.Record, done func(error)) {
 		case !errors.Is(err, chord.ErrNotOwner) || !p.servesAlone(key):
 			done(err)
 		case slices.ContainsFunc(records, func(r chord.Record) bool { return r.Name == passwordName }):
-			// The owner could not know of it, and would refuse the right password.
-			done(errors.New("this PN does not reach the ring now; change the subscriber at another PN, or later"))
+			done(errAlone)
 		default:
 			p.ring.PutCopy(key, records, done)
 		}

@@ -103,6 +103,9 @@ func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUs
 // PutPassword stores the password of a user who is not the cluster's. With setAside it first sets
 // aside the mailbox that a former subscriber may have left.
 func (p *PN) PutPassword(ctx context.Context, aor string, password Password, setAside bool) error {
+	if p.servesAlone(aor) {
+		return errAlone
+	}
 	if setAside {
 		if err := p.setMailboxAside(ctx, aor); err != nil {
 			return err
@@ -122,10 +125,21 @@ func (p *PN) setMailboxAside(ctx context.Context, aor string) error {
 
 var errIncomplete = errors.New("three or more PNs are down or still rejoining, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
 
+// checkRemoval comes before anything of a subscriber is deleted.
+func (p *PN) checkRemoval(aor string) error {
+	switch {
+	case p.servesAlone(aor):
+		return errAlone
+	case !p.ring.Complete():
+		return errIncomplete
+	}
+	return nil
+}
+
 // RemoveSubscriber is Remove for a user who is not the cluster's, but sets the mailbox aside.
 func (p *PN) RemoveSubscriber(ctx context.Context, aor string) error {
-	if !p.ring.Complete() {
-		return errIncomplete
+	if err := p.checkRemoval(aor); err != nil {
+		return err
 	}
 	if err := p.setMailboxAside(ctx, aor); err != nil {
 		return err
@@ -157,8 +171,8 @@ func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser,
 	if err != nil || !u.Subscriber {
 		return u, err
 	}
-	if !p.ring.Complete() {
-		return u, errIncomplete
+	if err := p.checkRemoval(u.AOR); err != nil {
+		return u, err
 	}
 	admin := mediaserver.Admin{Store: p, Domain: p.cfg.Home.Domain}
 	box, err := admin.Mailbox(ctx, u.AOR)
