@@ -55,8 +55,14 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 	}
 	var causes []string
 	var refusal error
-	for _, address := range addresses {
-		err := o.join(ctx, address, !ordinary && len(former) == 0)
+	candidates := inTurn(addresses)
+	if len(former) > 0 {
+		candidates = o.byAnswer(ctx, addresses)
+	}
+	for address, err := range candidates {
+		if err == nil {
+			err = o.join(ctx, address, !ordinary && len(former) == 0)
+		}
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
