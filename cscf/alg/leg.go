@@ -42,6 +42,7 @@ type leg struct {
 	CorePublic netip.Addr `json:",omitzero"`
 	CoreNAT    netip.Addr `json:",omitzero"`
 	Transit    bool       `json:",omitempty"`
+	Pinhole    bool       `json:",omitempty"` // of the access side
 
 	Secret      []byte // all keys are derived from it
 	Terminates  bool   `json:",omitempty"` // encryption ends at the relay
@@ -100,7 +101,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		Secret: []byte(rand.Text() + rand.Text()), Profile: profile{Proto: protoRTP}, Dialogs: []*dialog{{}},
 	}
 	g.Gateway, g.RequireSDES = a.gateway, e.RequireSDES && !e.Emergency
-	g.Transit, g.CoreNAT = e.Transit, e.CoreNAT
+	g.Transit, g.CoreNAT, g.Pinhole = e.Transit, e.CoreNAT, a.cfg.Site.Masqueraded(peer)
 	g.Ports.Low, g.Ports.High = st.MediaPorts()
 	remotes := [2]netip.Addr{access: peer}
 	if from == core {
@@ -189,7 +190,7 @@ func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool
 	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version}
 	s.Splice = g.Trunk != "" && m.Mode == terminated // a transfer changes the phone, and direct media the trunk's source
 	if s.Public, s.Signalling = g.CorePublic, g.CoreNAT; side == access {
-		s.Public, s.Signalling = g.Public, g.Peer.Addr().Unmap()
+		s.Public, s.Signalling, s.Pinhole = g.Public, g.Peer.Addr().Unmap(), g.Pinhole
 	}
 	if g.isWebRTC(side) {
 		s.WebRTC = &session.WebRTC{Seed: g.derive("certificate"), RemoteUfrag: m.Ufrag, RemoteFingerprint: m.Fingerprint, Active: m.Setup == "passive"}

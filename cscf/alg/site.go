@@ -20,6 +20,8 @@ type Site interface {
 	Public(side Direction, local, peer netip.Addr) netip.Addr
 	// Isolates reports whether other parties may be unable to reach a user agent, whatever its SDP says.
 	Isolates(peer netip.Addr) bool
+	// Masqueraded reports whether a peer's packets come in only after the relay has sent it one.
+	Masqueraded(peer netip.Addr) bool
 }
 
 // groupSite is the service address of a P-CSCF group.
@@ -36,6 +38,8 @@ func (s groupSite) Holder() string {
 func (s groupSite) Share() (rank, of int) { return rankAtAddress(s.state(), s.group) }
 
 func (groupSite) Free(uint16) bool { return true } // the polls tell
+
+func (groupSite) Masqueraded(netip.Addr) bool { return false }
 
 func (s groupSite) Local(remote netip.Addr) netip.Addr {
 	at, _ := s.state().ServiceAddrFor(s.group, remote)

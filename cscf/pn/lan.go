@@ -19,11 +19,12 @@ type lan struct {
 	subnet        netip.Prefix // of the interface
 
 	mu        sync.Mutex
-	outsiders map[netip.Addr]bool // private addresses that reach the PN at its public one
+	outsiders map[netip.Addr]bool       // private addresses that reach the PN at its public one
+	mapped    map[netip.Addr]netip.Addr // without a public address: the router's, as a trunk sees it
 }
 
 func newLAN(cfg Config) *lan {
-	l := &lan{local: cfg.SIP.Addr(), public: cfg.Public, outsiders: map[netip.Addr]bool{}}
+	l := &lan{local: cfg.SIP.Addr(), public: cfg.Public, outsiders: map[netip.Addr]bool{}, mapped: map[netip.Addr]netip.Addr{}}
 	addrs, _ := net.InterfaceAddrs() // without them the other rules decide
 	for _, a := range addrs {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil && prefix.Addr() == l.local {
@@ -76,6 +77,34 @@ func (l *lan) noteRequest(m *sipmsg.Message, source netip.Addr) {
 	u, _ := sipmsg.ParseURI(next)
 	at, _ := u.HostPort()
 	l.note(source, at.Addr())
+}
+
+// noteResponse learns from a trunk's response at which address the trunk sees the PN (RFC 3581).
+func (l *lan) noteResponse(m *sipmsg.Message, trunk netip.Addr) {
+	via, _ := m.TopVia()
+	received, _ := via.Params.Value("received")
+	seen, err := netip.ParseAddr(received)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err != nil || seen == l.local || seen.Is4() != l.local.Is4() || l.public.IsValid() {
+		delete(l.mapped, trunk)
+	} else if len(l.mapped) < maxOutsiders || l.mapped[trunk].IsValid() {
+		l.mapped[trunk] = seen
+	}
+}
+
+// mappedFor returns the address of the masquerading router between the PN and a trunk, or zero. A
+// provider's calls may come from another of its addresses than its responses.
+func (l *lan) mappedFor(peer netip.Addr) netip.Addr {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	seen, known := l.mapped[peer]
+	for _, other := range l.mapped {
+		if !known && peer.IsValid() && !state.IsPrivate(peer) && !state.IsPrivate(other) {
+			return other
+		}
+	}
+	return seen
 }
 
 // addressFor returns where a peer reaches the PN over a transport.

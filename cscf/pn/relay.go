@@ -113,6 +113,8 @@ func (s relaySite) Isolates(peer netip.Addr) bool {
 	return s.public != s.cfg.SIP || s.masqueraded() || state.IsPrivate(peer) && !state.IsPrivate(s.public.Addr())
 }
 
+func (s relaySite) Masqueraded(peer netip.Addr) bool { return s.lan.mappedFor(peer).IsValid() }
+
 // Free tries the port, since all PNs at one address have the same range.
 func (s relaySite) Free(port uint16) bool {
 	if s.cfg.Machine.Virtual != nil {
@@ -124,7 +126,7 @@ func (s relaySite) Free(port uint16) bool {
 
 func (s relaySite) Public(side alg.Direction, _, peer netip.Addr) netip.Addr {
 	if side == alg.FromAccess && s.lan.has(peer) {
-		return netip.Addr{}
+		return s.lan.mappedFor(peer)
 	}
 	return s.cfg.Public
 }

@@ -175,6 +175,8 @@ func (p *PN) receiveFromTrunk(m *sipmsg.Message, f sipmsg.Flow, trunk bool) bool
 		}
 	} else if via, _ := m.TopVia(); !strings.HasPrefix(via.Branch(), "z9hG4bK"+trunksToken+".") {
 		return false
+	} else if trunk {
+		p.lan.noteResponse(m, f.Remote.Addr())
 	}
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()

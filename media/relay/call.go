@@ -99,6 +99,9 @@ func (c *call) configure(specs []spec, ports portSet, resume []storedSide) {
 			g.config.Log.Warn("media stream has no usable keys", "session", c.id, "error", err)
 		}
 	}
+	for _, s := range c.sides {
+		s.openPinhole()
+	}
 }
 
 // at returns an element, or the zero value beyond the end.

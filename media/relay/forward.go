@@ -157,6 +157,15 @@ func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) 
 	return nil, nil
 }
 
+// emptyRTP has no payload, and the payload type 20, which is unassigned.
+var emptyRTP = [12]byte{0x80, 20}
+
+func (s *side) openPinhole() {
+	if c := &s.rtp; s.Pinhole && c.socket != nil && !c.Source().IsValid() && s.mayReach(c.Destination()) && s.call.gateway.ports[c.Destination()] == nil {
+		_ = c.socket.WriteTo(emptyRTP[:], c.Destination()) // an error is a lost packet
+	}
+}
+
 // resolve finds out, after a change of any session, whether the peer is in this gateway.
 func (s *side) resolve() {
 	g := s.call.gateway

@@ -82,6 +82,10 @@ type Side struct {
 	// Version is that of the peer's SDP. After a change, the source is learned again.
 	Version uint64 `json:",omitempty"`
 
+	// Pinhole has an empty RTP packet (RFC 6263 §4.6) sent to a peer that has not been heard yet,
+	// so that a masquerading router in front of the gateway lets the peer's packets in.
+	Pinhole bool `json:",omitempty"`
+
 	// Splice makes one stream of this peer's Audio, whatever its sources: one SSRC, and
 	// continuous sequence numbers and timestamps. The packets must not be encrypted end to end.
 	Splice bool `json:",omitempty"`
