@@ -1,6 +1,7 @@
 package trunking
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -110,6 +111,10 @@ func (a *Admin) ownAddresses(transport string) (all []string) {
 	g, _ := a.State.TrunkGroup()
 	for _, family := range []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()} {
 		if addr, ok := a.State.ServiceAddrFor(g.ID, family); ok {
+			if a.Ring != nil { // a PN is named by its public address
+				pn, _ := netip.ParseAddrPort(a.Ring.Sites.Self)
+				addr = netip.AddrPortFrom(cmp.Or(pn.Addr(), addr.Addr()), addr.Port())
+			}
 			if transport == "tls" {
 				addr = netip.AddrPortFrom(addr.Addr(), addr.Port()+1)
 			}
