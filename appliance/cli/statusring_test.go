@@ -26,7 +26,12 @@ func TestTheOrdinaryCommandsFindAPN(t *testing.T) {
 	go func() {
 		ended <- n.Create(ctx, p2p.Settings{Ring: ring, Address: address, SIPPort: 15060, RingPort: 17500})
 	}()
-	defer func() { cancel(); <-ended }()
+	defer func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	}()
 	select {
 	case <-ready:
 	case err := <-ended:

@@ -111,7 +111,7 @@ func (q UserQuery) page(users []User) []User {
 		twice := seen[u.AOR]
 		seen[u.AOR] = true
 		at := q.PN == "" || q.PN == u.Owner || slices.ContainsFunc(u.Phones, func(c Phone) bool { return c.PN == q.PN })
-		return twice || !at || u.Password == nil && !(q.Secrets && u.Mailbox) || q.Registered && len(u.Phones) == 0 ||
+		return twice || !at || u.Password == nil && (!q.Secrets || !u.Mailbox) || q.Registered && len(u.Phones) == 0 ||
 			q.After != "" && (q.compare(q.Place(u), q.After) < 0 || q.Place(u) == q.After && !q.Inclusive)
 	})
 	slices.SortFunc(users, func(a, b User) int { return q.compare(q.Place(a), q.Place(b)) })

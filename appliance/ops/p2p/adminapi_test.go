@@ -234,8 +234,8 @@ func TestABackupIsRestoredIntoANewRingAndARunningOne(t *testing.T) {
 	key, err := backup.ReadKey(made.Key)
 	must(t, err)
 	b, err := backup.Verify(ctx, made.File, key, nil)
-	defer b.Close()
 	must(t, err)
+	defer b.Close()
 
 	fresh := newRing(t, 1)[0]
 	eventually.NoError(t, soak.HangTimeout, func() error { return fresh.Restore(ctx, b, nil) })
