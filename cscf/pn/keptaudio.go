@@ -68,11 +68,10 @@ func (a *ringAudio) alone() bool { return a.serving.Load() && a.ring.Copy("").Cu
 
 // shareAttendant has every PN keep a key while that has an attendant. records are all of the key.
 func (p *PN) shareAttendant(ctx context.Context, key string, records []kv.Record) error {
-	_, listed := kv.Find(p.Shared(indexKey), indexPrefix+key)
 	switch {
 	case attendant.Exists(records):
 		return p.share(ctx, key)
-	case !listed || !strings.HasPrefix(key, "sip:"):
+	case !p.isShared(key) || !strings.HasPrefix(key, "sip:"):
 		return nil
 	}
 	if err := p.putKept(ctx, indexKey, kv.Record{Name: indexPrefix + key}); err != nil {

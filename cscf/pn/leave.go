@@ -71,6 +71,10 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 		if err := p.handOverRecords(p.ctx); err != nil {
 			p.cfg.Log.Warn("the last call records are only in this PN's directory", "err", err)
 		}
+		p.copies.leaving.Store(true)
+		if err := p.listSelf(p.ctx); err != nil {
+			p.cfg.Log.Warn("the other PNs will list this one as down; run bellwether pn forget there", "err", err)
+		}
 		if p.ring.Leave(p.ctx) == nil {
 			p.hasLeft()
 		}

@@ -52,7 +52,7 @@ func (p *PN) virtualNodes() (all []api.VirtualNode) {
 }
 
 // Ring is that of api.RingSource. It lists the super nodes that this PN knows, in a ring of
-// up to some dozens all, and their ordinary nodes.
+// up to some dozens all, and the ordinary nodes.
 func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 	s := p.ring.Status()
 	var mu sync.Mutex
@@ -80,7 +80,7 @@ func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 		}
 	}
 	mu.Lock()
-	visit(slices.Concat(s.Peers, s.Down, []chord.Peer{p.self}))
+	visit(slices.Concat(s.Peers, s.Down, []chord.Peer{p.self}, p.ordinaryNodes()))
 	mu.Unlock()
 	wg.Wait()
 	ring := api.Ring{Domain: p.cfg.Home.Domain, Self: string(p.self), Cuts: cutsOf(reports)}
@@ -133,5 +133,5 @@ func (p *PN) Forget(ctx context.Context, pn string) error {
 			err = errors.Join(err, errAsk)
 		}
 	}
-	return err
+	return errors.Join(err, p.listOrdinary(ctx, chord.Peer(pn), false))
 }

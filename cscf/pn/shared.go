@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -26,6 +27,8 @@ const (
 // copies passes the changes of this PN's copies to those who watch them.
 type copies struct {
 	wake, listed chan struct{} // each of capacity 1
+	listing      chan struct{} // capacity 1; held by listSelf
+	leaving      atomic.Bool
 
 	mu       sync.Mutex
 	changed  map[string]bool
@@ -34,6 +37,7 @@ type copies struct {
 
 func (c *copies) init() {
 	c.wake, c.listed, c.changed = make(chan struct{}, 1), make(chan struct{}, 1), map[string]bool{}
+	c.listing = make(chan struct{}, 1)
 }
 
 func (c *copies) add(keys []string) {
@@ -107,9 +111,15 @@ func (p *PN) PutShared(ctx context.Context, key string, records ...kv.Record) er
 	return p.putKept(ctx, key, records...)
 }
 
+// isShared reports whether every PN is to keep a key.
+func (p *PN) isShared(key string) bool {
+	_, listed := kv.Find(p.Shared(indexKey), indexPrefix+key)
+	return listed
+}
+
 // share has every PN keep a key.
 func (p *PN) share(ctx context.Context, key string) error {
-	if _, listed := kv.Find(p.Shared(indexKey), indexPrefix+key); listed {
+	if p.isShared(key) {
 		return nil
 	}
 	return p.putKept(ctx, indexKey, kv.Record{Name: indexPrefix + key, Value: []byte{1}})
@@ -139,6 +149,7 @@ func (p *PN) keepShared() {
 				fetches.Go(func() error { return p.putKept(p.ctx, key) })
 			}
 		}
+		fetches.Go(func() error { return p.listSelf(p.ctx) })
 		pause := auditInterval
 		if err := fetches.Wait(); err != nil && !errors.Is(err, ErrUnsupported) {
 			pause = keepRetry

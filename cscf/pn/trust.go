@@ -61,4 +61,7 @@ func (p *PN) Peers() (up, down []chord.Peer) {
 }
 
 // ForgetHere is Forget at this PN alone.
-func (p *PN) ForgetHere(pn chord.Peer) { p.ring.Forget(pn) }
+func (p *PN) ForgetHere(pn chord.Peer) {
+	p.ring.Forget(pn)
+	_ = p.listOrdinary(p.ctx, pn, false) // the next call repeats it
+}

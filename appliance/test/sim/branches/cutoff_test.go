@@ -190,6 +190,38 @@ func TestAChangedPasswordReachesTheBranchAtOnce(t *testing.T) {
 	})
 }
 
+func TestAnOrdinaryNodeIsListedAsDownUntilItLeavesOrIsForgotten(t *testing.T) {
+	simulate(t, 2, 2, 0, func(f *firm) {
+		hq, lost, leaving := f.branches[0], f.branches[2], f.branches[3]
+		lists := func(want string) {
+			f.Helper()
+			f.within(5*time.Second, func() error {
+				ring, err := hq.Ring(f.Context())
+				got := ""
+				for _, m := range ring.PNs {
+					got += map[bool]string{true: "up ", false: "down "}[m.Up]
+				}
+				if err != nil || got != want {
+					return fmt.Errorf("the PNs are %q, %v; want %q", got, err, want)
+				}
+				return nil
+			})
+		}
+		time.Sleep(time.Second)
+		f.cutOff(lost)
+		time.Sleep(20 * time.Second)
+		lists("up up down up ")
+		f.must(leaving.LeaveRing(f.Context(), leaving.peer(), false))
+		lists("up up down ")
+		f.must(hq.Forget(f.Context(), lost.peer()))
+		lists("up up ")
+
+		f.net.Restore()
+		time.Sleep(15 * time.Second)
+		lists("up up up ")
+	})
+}
+
 func TestAStrangerMakesAPNStoreNothing(t *testing.T) {
 	simulate(t, 3, 1, 1, func(f *firm) {
 		time.Sleep(5 * time.Second)
