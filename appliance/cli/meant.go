@@ -70,6 +70,10 @@ var meant = map[string]string{
 	"subscriber change": anewSubscriber,
 	"subscriber passwd": "use bellwether subscriber password IMPI",
 
+	"pn alarm":             "use bellwether alarm list on the PN's machine",
+	"pn backup":            "use bellwether backup on the PN's machine",
+	"pn subscriber import": "use bellwether subscriber import FILE.csv on the PN's machine",
+
 	"token":          "use bellwether cluster token NODE",
 	"join":           "use bellwether cluster join - on the new machine",
 	"renew":          "use bellwether cluster renew",

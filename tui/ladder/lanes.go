@@ -10,6 +10,7 @@ const (
 	pcscf  = "p-cscf"
 	icscf  = "i-cscf"
 	scscf  = "s-cscf"
+	pn     = "pn"     // of a ring: one lane, whichever stages of a call it serves
 	server = "server" // a trusted peer, such as an application server
 	nobody = "nobody" // a group that no worker served just then
 )
@@ -154,6 +155,13 @@ func place(x, y *end, register bool) {
 func (f *fold) lane(h head, e end, m api.TraceMessage) int {
 	if e.kind == server {
 		return f.serverLane(e, m.Transport)
+	}
+	if e.kind == pn {
+		e.side = middle
+		if i := f.find(e, e.party.Worker); i >= 0 {
+			return i
+		}
+		return f.add(e, e.party.Worker)
 	}
 	marks := []mark{
 		// A hop that is gone again, or answered: also by who took the group over.

@@ -120,6 +120,9 @@ func (s survey) describe(k *ringca.Keyring, now time.Time) api.RingTrust {
 			if m.Peer == peer {
 				row.Token, row.Admitted = m.Token, time.Unix(m.Admitted, 0).UTC()
 			}
+			if m.Peer == peer && asked && m.Key == standing.Key { // a later one may be of a join that was refused
+				break
+			}
 		}
 		r.PNs = append(r.PNs, row)
 	}

@@ -6,7 +6,7 @@ import "time"
 var (
 	CutOff = define(Definition{Code: "cut_off", Severity: Critical,
 		Means: "a PN reaches no other PN of its ring: it serves its own phones alone",
-		Do:    "restore the network of PN NODE, or start the other PNs; the ring then merges by itself"})
+		Do:    "restore the network of PN NODE, or start the other PNs; the ring then merges by itself. A PN that was removed needs 'bellwether pn ca install'"})
 	RingIncomplete = define(Definition{Code: "ring_incomplete", Severity: Critical,
 		Means: "three or more PNs are down or still rejoining, so some users may be missing from the ring",
 		Do:    "start the PNs or restore connectivity; run 'bellwether pn forget' for one that is permanently lost"})

@@ -76,7 +76,7 @@ func is(uri, user string) bool {
 	matches := func(uri string) bool {
 		_, rest, _ := strings.Cut(uri, ":")
 		name, _, _ := strings.Cut(rest, "@")
-		return strings.EqualFold(uri, user) || name == user
+		return strings.EqualFold(uri, user) || strings.EqualFold(rest, user) || name == user
 	}
 	u, err := sipmsg.ParseURI(uri)
 	return matches(uri) || err == nil && matches(u.AOR())
