@@ -10,7 +10,7 @@ const (
 	Replicas = 2
 	// tombstoneTTL is how long a deletion of a record without a TTL is kept. A peer that
 	// was down for longer brings the record back.
-	tombstoneTTL = 30 * 24 * time.Hour
+	tombstoneTTL = 180 * 24 * time.Hour
 )
 
 // write is records that wait for their replicas.
