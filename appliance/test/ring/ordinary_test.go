@@ -202,9 +202,14 @@ func (o *office) localNumber(_ *testing.T, alice, bob *phone) {
 }
 
 // ownPresence is RFC 3903 §6.
-func (o *office) ownPresence(_ *testing.T, _, bob *phone) {
-	bob.write(bob.request("PUBLISH", bob.aor(), "Event: presence", "Contact: "))
-	bob.expect(489)
+func (o *office) ownPresence(t *testing.T, _, bob *phone) {
+	m := bob.request("PUBLISH", bob.aor(), "Event: presence", "Expires: 600", "Contact: ")
+	m.SetBody("application/pidf+xml", []byte(`<presence xmlns="urn:ietf:params:xml:ns:pidf" entity="`+bob.aor()+
+		`"><tuple id="a"><status><basic>open</basic></status></tuple></presence>`))
+	bob.send(m)
+	if ok := bob.expect(200); len(slices.Collect(ok.Named("SIP-ETag"))) != 1 {
+		t.Errorf("want an entity tag, got\n%s", ok.Bytes())
+	}
 }
 
 // ownRegistration is RFC 3680. The NOTIFY may overtake the 200 (RFC 6665 §4.1.2.4).
