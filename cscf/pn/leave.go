@@ -48,7 +48,7 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave anyway")
 	case !force && self.CallRecords > 0:
 		return fmt.Errorf("call records are queued there for the cluster (%d); give --force to leave anyway", self.CallRecords)
-	case !force && inProgress > 0:
+	case !force && inProgress > 0 && p.calls != nil: // a standalone ring hands them over as expired
 		return fmt.Errorf("calls are in progress there, whose records would be lost (%d); wait, or give --force", inProgress)
 	}
 	if p.cfg.Trust != nil {

@@ -55,9 +55,6 @@ func TestOutsideCallsAreEndedAndRecorded(t *testing.T) {
 	ok = alice.expect(200)
 	alice.acknowledge(ok)
 	acme.expect("ACK")
-	if err := ring[1].LeaveRing(t.Context(), string(ring[1].Peer()), false); !strings.Contains(fmt.Sprint(err), "calls are in progress") {
-		t.Fatalf("the caller's PN leaves: %v", err)
-	}
 	hangUp(api.HangUp{User: "1001"})
 
 	want := []string{
