@@ -18,8 +18,10 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -224,7 +226,7 @@ func TestBadInputRegisterFlood(t *testing.T) {
 	s := beset(t, "regfl")
 	victims := subscribe(t, s.c, "victim", 500)
 	a := s.army(t)
-	state := s.state(t)
+	state := s.settledState(t)
 	s.stand(t, func() {
 		for i := range 10_000 {
 			user := fmt.Sprint("unknown", i)
@@ -246,7 +248,7 @@ func TestBadInputRegisterFlood(t *testing.T) {
 func TestBadInputInviteFlood(t *testing.T) {
 	s := beset(t, "invfl")
 	a := s.army(t)
-	state := s.state(t)
+	state := s.settledState(t)
 	s.stand(t, func() {
 		for i := range 10_000 {
 			who := 50_000 + i%2000
@@ -275,7 +277,7 @@ func TestBadInputInviteFlood(t *testing.T) {
 func TestBadInputFloodOfInventedDialogs(t *testing.T) {
 	s := beset(t, "dlgfl")
 	a := s.army(t)
-	state := s.state(t)
+	state := s.settledState(t)
 	methods := []string{"BYE", "INVITE", "UPDATE", "SUBSCRIBE", "MESSAGE"}
 	s.stand(t, func() {
 		for i := range 10_000 {
@@ -315,12 +317,51 @@ func (s *assault) state(t testing.TB) clusterState {
 	return out
 }
 
+// settledState is state once the nodes have committed where their call records are, which
+// they do in their first seconds and after their first call.
+func (s *assault) settledState(t testing.TB) clusterState {
+	t.Helper()
+	eventually.Empty(t, soak.Timeout(20*time.Second), func() string {
+		st, copies := s.snapshot(t), 0
+		for w := range st.Workers() {
+			status, _ := st.CallRecordStatus(w.Node)
+			if copies += len(status.Holders); !status.Copied {
+				return fmt.Sprintf("the call records of %s are %+v", w.Node, status)
+			}
+		}
+		if copies == 0 {
+			return "the first call's record has no copy"
+		}
+		return ""
+	})
+	return s.state(t)
+}
+
+// snapshot reads the cluster state from a new backup.
+func (s *assault) snapshot(t testing.TB) *state.State {
+	t.Helper()
+	made, err := s.n.Admin.Backup(within(t, 20*time.Second), filepath.Join(t.TempDir(), "backup"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	key, err := backup.ReadKey(made.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := backup.Verify(t.Context(), made.File, key, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
+	return b.State
+}
+
 // unchanged reports that more was committed than what the leader itself does: an
 // empty entry each second to see whether its disk works, and one in each term.
 func (s *assault) unchanged(t testing.TB, before clusterState) {
 	t.Helper()
 	now := s.state(t)
-	if most := now.at.Sub(before.at).Seconds() + 2 + 2*(now.term-before.term); now.index-before.index > most {
+	if most := time.Since(before.at).Seconds() + 2 + 2*(now.term-before.term); now.index-before.index > most {
 		t.Errorf("%g entries were committed, more than %g", now.index-before.index, most)
 	}
 	if now.users != before.users {
