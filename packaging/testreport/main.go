@@ -12,6 +12,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -114,12 +115,23 @@ func (r *report) endTest(e event, p *running) {
 		if e.Action == "skip" {
 			name += " (no test may be skipped)"
 		}
-		r.failed = append(r.failed, name)
+		r.failed = append(r.failed, name+lastMessages(p.output[e.Test]))
 		r.printf("%s", strings.Join(p.output[e.Test], ""))
 	} else if !strings.Contains(e.Test, "/") {
 		p.passed++
 	}
 	delete(p.output, e.Test)
+}
+
+var message = regexp.MustCompile(`^\s+\w+_test\.go:\d+: `)
+
+// lastMessages returns the first lines of a test's last messages, which the logs of its nodes would bury.
+func lastMessages(output []string) (text string) {
+	lines := slices.DeleteFunc(slices.Clone(output), func(line string) bool { return !message.MatchString(line) })
+	for _, line := range lines[max(0, len(lines)-3):] {
+		text += fmt.Sprintf("\n    %.300s", strings.TrimSpace(line))
+	}
+	return text
 }
 
 func (r *report) endPackage(e event, p *running) {

@@ -17,13 +17,14 @@ func TestTheReport(t *testing.T) {
 		in, want string
 		ok       bool
 	}{
-		"all pass":           {passes + end, "ok p\n== 1 tests passed in 1 packages", true},
-		"a test fails":       {passes + cause + line("fail", "TestB", "") + line("fail", "", ""), "the cause", false},
-		"a test is skipped":  {passes + line("skip", "TestB", "") + end, "FAILED: p TestB", false},
-		"no test runs":       {end, "no test has run", false},
-		"a test panics":      {passes + cause + line("fail", "", ""), "the cause", false},
-		"go test is killed":  {passes + cause, "FAILED: p", false},
-		"a part has no JSON": {passes + end + "FAIL smoke\n", "FAILED: smoke", false},
+		"all pass":            {passes + end, "ok p\n== 1 tests passed in 1 packages", true},
+		"a test fails":        {passes + cause + line("fail", "TestB", "") + line("fail", "", ""), "the cause", false},
+		"logs follow a cause": {line("output", "TestB", "    b_test.go:7: got 503\n") + cause + line("fail", "TestB", ""), "FAILED: p TestB\n    b_test.go:7: got 503\n==", false},
+		"a test is skipped":   {passes + line("skip", "TestB", "") + end, "FAILED: p TestB", false},
+		"no test runs":        {end, "no test has run", false},
+		"a test panics":       {passes + cause + line("fail", "", ""), "the cause", false},
+		"go test is killed":   {passes + cause, "FAILED: p", false},
+		"a part has no JSON":  {passes + end + "FAIL smoke\n", "FAILED: smoke", false},
 	} {
 		var out strings.Builder
 		if ok := summarise(strings.NewReader(tt.in), &out); ok != tt.ok || !strings.Contains(out.String(), tt.want) || strings.Contains(out.String(), "chatter") {
