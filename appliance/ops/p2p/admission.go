@@ -23,7 +23,7 @@ import (
 const (
 	maxApplication = 4 << 10
 	maxVerdict     = 1 << 20
-	connectTimeout = 5 * time.Second
+	connectTimeout = 10 * time.Second // for four SYNs
 	admitTimeout   = 20 * time.Second
 )
 

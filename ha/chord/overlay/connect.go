@@ -226,8 +226,8 @@ func (o *Overlay) dialBack(conn *tls.Conn, remote hello) {
 		}
 	}
 	var cause string
-	if errors.Is(err, context.DeadlineExceeded) {
-		cause = "no answer"
+	if isTimeout(err) {
+		cause = errNoAnswer.Error()
 	} else if err != nil {
 		cause = err.Error()
 	}
@@ -255,6 +255,9 @@ func (o *Overlay) greet(ctx context.Context, address string, dialBack bool) (hel
 	var cause string
 	if err := readFrame(c, &cause); err != nil {
 		return c.remote, cmp.Or(ctx.Err(), err)
+	}
+	if cause == errNoAnswer.Error() {
+		return c.remote, fmt.Errorf("%w to %s (%w)", ErrNoWayBack, o.cfg.Self, errNoAnswer)
 	}
 	if cause != "" {
 		return c.remote, fmt.Errorf("%w to %s (%.300s)", ErrNoWayBack, o.cfg.Self, cause)

@@ -18,6 +18,20 @@ import (
 // to that peer: on a long path with loss, a successor is mostly busy with a query of its own.
 const joinTimeout, joinRoundTrips = 30 * time.Second, 200
 
+// joinAttempts is how often a new peer tries its bootstrap peers while one times out. Two lost
+// packets of a TCP handshake outlast connectTimeout.
+const joinAttempts = 3
+
+var (
+	errNoAnswer = errors.New("no answer") // its text is on the wire
+	errSilent   = errors.New("it stopped answering")
+)
+
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout() || errors.Is(err, errNoAnswer) || errors.Is(err, errSilent)
+}
+
 // ErrNoRing means that no bootstrap peer let this peer join.
 var ErrNoRing = errors.New("no bootstrap peer answers")
 
@@ -53,23 +67,26 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 			addresses = append(addresses, string(p))
 		}
 	}
+	candidates, attempts := inTurn(addresses), joinAttempts
+	if len(former) > 0 {
+		candidates, attempts = o.byAnswer(ctx, addresses), 1
+	}
 	var causes []string
 	var refusal error
-	candidates := inTurn(addresses)
-	if len(former) > 0 {
-		candidates = o.byAnswer(ctx, addresses)
-	}
-	for address, err := range candidates {
-		if err == nil {
-			err = o.join(ctx, address, !ordinary && len(former) == 0)
+	for timedOut := true; timedOut && attempts > 0; attempts-- {
+		causes, timedOut = nil, false
+		for address, err := range candidates {
+			if err == nil {
+				err = o.join(ctx, address, !ordinary && len(former) == 0)
+			}
+			if err == nil || ctx.Err() != nil {
+				return err
+			}
+			if len(former) == 0 && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse)) {
+				refusal = fmt.Errorf("join the ring by way of %s: %w", address, err)
+			}
+			causes, timedOut = append(causes, fmt.Sprintf("%s: %v", address, err)), timedOut || isTimeout(err)
 		}
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		if len(former) == 0 && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse)) {
-			refusal = fmt.Errorf("join the ring by way of %s: %w", address, err)
-		}
-		causes = append(causes, fmt.Sprintf("%s: %v", address, err))
 	}
 	if refusal != nil {
 		return refusal

@@ -32,7 +32,7 @@ func (o *Overlay) silence(super chord.Peer) error {
 	if s := o.sessions[super]; s != nil && s.current != nil && s.current.oneWay && o.inbound[super] == nil {
 		return fmt.Errorf("%s cannot connect back to %s, which version 0.1.0 needs; upgrade it", super, o.cfg.Self)
 	}
-	return errors.New("it stopped answering")
+	return errSilent
 }
 
 // Promote makes an ordinary node a super node, and returns when it serves its keys. Its
