@@ -157,26 +157,12 @@ func (p *PN) User(ctx context.Context, name string) (User, error) {
 // AOR returns the user that a name of LookupUser means, or ErrNoUser.
 func (p *PN) AOR(name string) (string, error) { return p.aorOf(name) }
 
-// servedUsers returns the users with a record that matches, of those that this PN owns or serves alone.
-func (p *PN) servedUsers(match func(name string) bool) map[string]bool {
-	users := map[string]bool{}
-	for _, r := range p.ring.Select(func(_, name string) bool { return match(name) }) {
-		users[r.Key] = true
-	}
-	for _, key := range p.ring.Kept() {
-		if c := p.ring.Copy(key); c.CutOff && slices.ContainsFunc(c.Records, func(r chord.Record) bool { return match(r.Name) }) {
-			users[key] = true
-		}
-	}
-	return users
-}
-
 func isPassword(name string) bool { return name == passwordName || name == clusterPasswordName }
 
 // CountUsers counts those that this PN owns or serves alone.
 func (p *PN) CountUsers() (subscribers, registered int) {
 	<-p.entered
-	return len(p.servedUsers(isPassword)), len(p.servedUsers(func(name string) bool { return strings.HasPrefix(name, contactPrefix) }))
+	return len(p.ring.Served(isPassword)), len(p.ring.Served(func(name string) bool { return strings.HasPrefix(name, contactPrefix) }))
 }
 
 // Complete reports false while so many PNs are down or rejoining that some users may be missing.
@@ -213,7 +199,7 @@ func (p *PN) ownUsers(q UserQuery) (page usersPage) {
 	if !p.ring.Complete() {
 		page.Share = 0
 	}
-	for aor := range p.servedUsers(func(name string) bool { return isPassword(name) || name == mailboxName }) {
+	for _, aor := range p.ring.Served(func(name string) bool { return isPassword(name) || name == mailboxName }) {
 		if !q.matches(aor) || voicemail.IsSetAside(aor) {
 			continue
 		}

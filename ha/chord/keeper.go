@@ -68,10 +68,12 @@ func (n *Node) keeps(e *entry) bool {
 	return ok && e.items[i].current(n.now)
 }
 
+func (n *Node) detached() bool { return n.ordinary && n.Super() == "" }
+
 // Copy returns the records of a key that this peer has.
 func (n *Node) Copy(now time.Time, key string) Copy {
 	n.now = now
-	c, e := Copy{CutOff: n.ordinary && n.Super() == ""}, n.store.get(Hash(key))
+	c, e := Copy{CutOff: n.detached()}, n.store.get(Hash(key))
 	if e != nil {
 		c.Records, c.Kept, c.Stale = e.current(now), n.keeps(e), e.contact == ownerIsOlder
 		c.CutOff = c.CutOff || c.Kept && e.contact == ownerIsSilent

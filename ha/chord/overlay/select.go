@@ -25,3 +25,9 @@ func (o *Overlay) Members() (up, down, attached []chord.Peer) {
 	o.step(func(time.Time) { up, down, attached = o.node.Peers(), o.node.DownPeers(), o.node.Attached() })
 	return up, down, attached
 }
+
+// Served is chord.Node.Served, with Copy's rule for being cut off. match is called with a lock held.
+func (o *Overlay) Served(match func(name string) bool) (keys []string) {
+	o.step(func(now time.Time) { keys = o.node.Served(now, !o.joined, match) })
+	return keys
+}
