@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/ops/p2p/pnadmin"
@@ -162,6 +163,9 @@ func TestSubscribersAreManagedByTheAdminAPI(t *testing.T) {
 	}
 	_, err = c.Workers(ctx)
 	refusedAs(t, err, api.Unsupported, "a ring has no workers")
+	if p, err := c.Profile(ctx, api.ProfileQuery{Process: api.FrontProcess, Kind: "heap", For: time.Second}); err != nil || len(p.Data) == 0 {
+		t.Errorf("a profile has %d bytes, %v", len(p.Data), err)
+	}
 }
 
 func TestAlarmsAndMetricsTellOfPNsThatAreDown(t *testing.T) {

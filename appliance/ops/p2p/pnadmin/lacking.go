@@ -26,7 +26,6 @@ var (
 	errUpgrade  = lacks("coordinated upgrade", "upgrade and restart one PN at a time")
 	errToken    = lacks("cluster token", "run 'bellwether pn token'")
 	errReload   = lacks("reload", "restart the PN after a change of its pn.json")
-	errProfile  = lacks("profiles of its processes", seeModes)
 	errTrial    = lacks("settings on trial", "set the value without a time to confirm it")
 )
 
@@ -97,10 +96,6 @@ func (lacking) Audit(context.Context, time.Time) (none api.AuditLog, _ error) { 
 
 func (lacking) EndTrial(context.Context, string, time.Time, bool) (none api.Setting, _ error) {
 	return none, errTrial
-}
-
-func (lacking) Profile(context.Context, api.ProfileQuery) (none api.Profile, _ error) {
-	return none, errProfile
 }
 
 func (lacking) CreateJoinToken(context.Context, api.JoinTokenRequest) (none api.JoinToken, _ error) {
