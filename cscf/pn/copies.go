@@ -41,7 +41,7 @@ func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (accou
 	case originating:
 		event := notifier.EventOf(m)
 		ownersEvent := m.Method() == "SUBSCRIBE" && (event == notifier.RegEvent || event == notifier.SummaryEvent)
-		return a, j.r != nil && j.r.From.Group == 0 && a.password != nil && !ownersEvent && !p.contradicts(m, a)
+		return a, j.r != nil && j.r.From.Group == 0 && a.password != nil && !ownersEvent && !p.contradicts(m, sipmsg.ProxyAuthorization, a)
 	case terminating:
 		return a, slices.ContainsFunc(a.contacts, p.holdsFlow) || servicesIn(a.records).Attendant
 	case inDialog:
@@ -53,13 +53,32 @@ func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (accou
 func (p *PN) holdsFlow(c registration.Contact) bool { return readToken(c.Path[0]).PN == p.self }
 
 // contradicts reports whether a request has another password than a copy. Only the owner may refuse that.
-func (p *PN) contradicts(m *sipmsg.Message, a account) bool {
-	c, answered := p.credentials(m, sipmsg.ProxyAuthorization)
+func (p *PN) contradicts(m *sipmsg.Message, h sipmsg.Header, a account) bool {
+	c, answered := p.credentials(m, h)
 	if !answered {
 		return false
 	}
 	ha1, _ := a.ha1(c.Algorithm, c.Username)
 	return p.digest.CheckFrom("", c, m.Method(), ha1, new(digest.Uses), time.Now()) == digest.Wrong
+}
+
+// updateOwner reports whether an owner has refused a phone of this PN for a password that the copy has, and
+// then has the two compared at once. A new owner in a partition may lack the user; or else the copy is outdated.
+func (p *PN) updateOwner(j *job, resp *sipmsg.Message) bool {
+	if resp.Status() < 400 || resp.Reason() != sipmsg.WrongCredentials || !isPhone(j.r.From) || j.caller != "" {
+		return false
+	}
+	m, s, h := j.r.Message, originating, sipmsg.ProxyAuthorization
+	if m.Method() == "REGISTER" {
+		s, h = registrar, sipmsg.Authorization
+	}
+	aor := p.userOf(s, m)
+	c := p.ring.Copy(aor)
+	if _, answered := p.credentials(m, h); !answered || !c.Kept || c.Stale || p.contradicts(m, h, readAccount(aor, plain(c.Records))) {
+		return false
+	}
+	p.ring.PutCopy(aor, nil, func(error) {}) // the next refusal repeats it
+	return true
 }
 
 // keeperOf returns the record that has the PN of a registration keep the user.

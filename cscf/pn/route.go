@@ -288,7 +288,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		Response: func(_ *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 			p.mediaOfResponse(j, t, resp)
 			p.calleeResponded(j, t, resp)
-			if down && resp.Status() == 500 {
+			if down && resp.Status() == 500 || p.updateOwner(j, resp) {
 				p.retry(j, m)
 				return transaction.Drop
 			}

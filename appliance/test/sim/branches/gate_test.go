@@ -2,4 +2,8 @@
 
 package branches
 
+import "time"
+
 const desksOfTen, randomSteps = 3, 8
+
+const partitionTime = 2 * time.Second
