@@ -21,9 +21,13 @@ const (
 	callsGroup  = 1
 )
 
+// noBye ends a record as expired, at the time when its call was last known to be up.
+var noBye = ending{By: cdr.Network}
+
 // Calls keeps the records of the calls that begin at this PN, from the final response until
 // a file or the cluster has them. In the store, a record's key is its ID, followed
-// for a call in progress by a space and the dialog's ID. A nil *Calls keeps nothing.
+// for a call in progress by a space and the dialog's ID. The End of such a record is when the call was
+// last known to be up, if that was after its answer. A nil *Calls keeps nothing.
 type Calls struct {
 	log   *slog.Logger
 	ended chan struct{} // capacity 1
@@ -133,7 +137,7 @@ func (c *Calls) add(dialog string, r cdr.Record) {
 	case r.Answer.IsZero():
 		c.finish(r)
 	default:
-		c.end(dialog, ending{At: r.Answer, By: cdr.Network}) // two phones cannot merge their calls into one record
+		c.end(dialog, noBye) // two phones cannot merge their calls into one record
 		c.open[dialog] = r
 		c.write(r.ID+" "+dialog, r)
 	}
@@ -149,7 +153,21 @@ func (c *Calls) bye(dialog string, e ending) {
 	c.end(dialog, e)
 }
 
-// expire ends the records that have waited for their BYE for longer than timeout.
+// confirm notes that a call was up at a time, if its record is here.
+func (c *Calls) confirm(dialog string, at time.Time) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r, ok := c.open[dialog]; ok && at.After(r.End) && at.After(r.Answer) {
+		r.End = at
+		c.open[dialog] = r
+		c.write(r.ID+" "+dialog, r)
+	}
+}
+
+// expire ends the records that have waited for their BYE for timeout.
 func (c *Calls) expire(now time.Time, timeout time.Duration) {
 	if c == nil {
 		return
@@ -157,22 +175,26 @@ func (c *Calls) expire(now time.Time, timeout time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for dialog, r := range c.open {
-		if now.Sub(r.Answer) > timeout {
-			c.end(dialog, ending{At: now, By: cdr.Network})
+		if now.Sub(r.Answer) >= timeout {
+			c.end(dialog, noBye)
 		}
 	}
 }
 
-// end completes the record of a call in progress. Without a BYE its duration is 0.
+// end completes the record of a call in progress.
 func (c *Calls) end(dialog string, e ending) {
 	r, ok := c.open[dialog]
 	if !ok {
 		return
 	}
-	r.End, r.EndedBy, r.Reason, r.Outcome = e.At, e.By, e.Reason, cdr.Expired
-	if e.By != cdr.Network || e.Reason != "" {
-		r.Outcome, r.Duration = cdr.Answered, max(0, e.At.Sub(r.Answer).Round(time.Millisecond).Seconds())
+	if r.End.IsZero() {
+		r.End = r.Answer
 	}
+	r.EndedBy, r.Reason, r.Outcome = e.By, e.Reason, cdr.Expired
+	if e.By != cdr.Network || e.Reason != "" {
+		r.Outcome, r.End = cdr.Answered, e.At
+	}
+	r.Duration = max(0, r.End.Sub(r.Answer).Round(time.Millisecond).Seconds())
 	r.LossPercent, r.JitterMS, r.MOS, r.NoSoundFrom = e.audio.LossPercent, e.audio.JitterMS, e.audio.MOS, e.audio.NoSoundFrom
 	delete(c.open, dialog)
 	c.finish(r)

@@ -77,6 +77,8 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 		c.bye(dialogID("3", "a", "other"), ending{At: end, By: cdr.Caller})
 		c.bye(dialogID(long, "a", "b"), ending{At: end, By: cdr.Caller})
 	}
+	c.confirm(dialogID("3", "a", "b"), end)
+	c.confirm(dialogID("3", "a", "b"), end.Add(-time.Second))
 	c.expire(start.Add(callTimeout), callTimeout)
 
 	restart()
@@ -84,7 +86,7 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	c.delivered(3)
 	final("3", 200) // with the Call-ID and the tags of a call in progress
 	c.expire(start.Add(callTimeout+time.Minute), callTimeout)
-	want("3 expired network 0", "3 expired network 0")
+	want("3 expired network 0", "3 expired network 60")
 
 	restart()
 	store.Abandon(syscall.ENOSPC)

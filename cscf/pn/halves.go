@@ -65,11 +65,15 @@ type half struct {
 	Dialogs [2]dialog.Dialog `cbor:"12,keyasint"`
 	// FirstCSeq is that of the INVITE.
 	FirstCSeq uint32 `cbor:"13,keyasint"`
+	// Missed counts the probes in a row that the phone has not answered, without the one that is Pending.
+	Missed  int  `cbor:"14,keyasint,omitzero"`
+	Pending bool `cbor:"15,keyasint,omitzero"`
 
 	key    halfKey              // once it is confirmed
 	invite *transaction.Request // until then
 	remote string               // the caller whom a ringing lamp names
-	probe
+	probed time.Time
+	alive  time.Time // when the phone last answered a probe
 }
 
 func (h *half) cancelReason() string {
@@ -91,6 +95,7 @@ type halves struct {
 	answered map[halfKey]*half
 	byUser   map[string][]*half
 	endings  endings
+	leaving  bool // no call may begin here
 
 	started, failed uint64       // calls of the callers here
 	emergencies     []cdr.Record // the last ones, as at their final responses
@@ -120,6 +125,9 @@ func (p *PN) loadHalves() {
 		key, ok := strings.CutPrefix(r.Key, halfPrefix)
 		if h := new(half); ok && key != "" && decoding.Unmarshal(r.Value, h) == nil && h.Side&^1 == 0 && time.Since(h.Heard) < callTimeout {
 			h.key = halfKey{key[1:], h.Side}
+			if h.Pending { // or a PN that restarts often would never see a probe time out
+				h.result(408)
+			}
 			p.halves.answered[h.key] = h
 			p.addLamp(h)
 		}
@@ -296,6 +304,9 @@ func (p *PN) inCall(m *sipmsg.Message, from transaction.Peer) {
 			}
 			p.endCall(id, e)
 			continue
+		}
+		if !m.IsRequest() {
+			p.cdrs.confirm(id, time.Now())
 		}
 		for _, h := range p.halvesOf(id) {
 			if h.follow(m, side(requester), number, method) {

@@ -24,24 +24,19 @@ const (
 	endingService = "ending"
 )
 
-// probe is what a PN knows of its phone in a call.
-type probe struct {
-	probed time.Time
-	missed int
-}
-
 // gone reports whether the phone has left the call, as it seems.
-func (p probe) gone() bool { return p.missed >= maxMissed }
+func (h *half) gone() bool { return h.Missed >= maxMissed }
 
 // result takes the status of a probe. A 500 for its old CSeq shows as well as a 200 that the phone is there.
-func (p *probe) result(status int) {
-	switch status {
+func (h *half) result(status int) {
+	switch h.Pending = false; status {
 	case 481:
-		p.missed = maxMissed
+		h.Missed = maxMissed
 	case 408, 480:
-		p.missed++
+		h.Missed++
+	case 503, 504: // of a PN
 	default:
-		p.missed = 0
+		h.Missed, h.alive = 0, time.Now()
 	}
 }
 
@@ -51,6 +46,7 @@ type ending struct {
 	Ago    time.Duration `cbor:"1,keyasint"` // in place of At, since clocks differ
 	By     string        `cbor:"2,keyasint"` // as in cdr.Record; "": it is not known to have ended
 	Reason string        `cbor:"3,keyasint,omitzero"`
+	Up     bool          `cbor:"4,keyasint,omitzero"` // without By: the callee has answered a probe at that time
 
 	audio session.Summary
 }
@@ -76,6 +72,9 @@ func (p *PN) answerEnding(dialog []byte) (ending, error) {
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()
 	e := p.halves.endings.byDialog[string(dialog)]
+	if h := p.halves.answered[halfKey{string(dialog), calleeSide}]; h != nil && !h.alive.IsZero() {
+		e = ending{At: h.alive, Up: true}
+	}
 	e.Ago = time.Since(e.At)
 	return e, nil
 }
@@ -103,6 +102,7 @@ func (p *PN) sweepHalves() {
 func (p *PN) probeCall(h *half) {
 	h.probed = time.Now()
 	if !p.addressable(h) {
+		p.followRegistration(h)
 		return
 	}
 	if far := readToken(h.Dialogs[h.Side].Routes[1]).PN; far != p.self && !p.ring.IsDown(far) {
@@ -112,18 +112,50 @@ func (p *PN) probeCall(h *half) {
 	if h.User == "" {
 		return
 	}
+	h.Pending = true
+	p.storeHalf(h)
 	// A proxy has no CSeq of its own, so the probe has the sender's first.
 	p.sendInCall(h.request(h.Side.other(), "OPTIONS", [...]uint32{calleeSide: h.FirstCSeq}[h.Side]), func(status int) {
+		if p.halves.answered[h.key] != h {
+			return
+		}
 		h.result(status)
+		p.storeHalf(h)
 		p.lampChanged(h)
+		if h.Side == callerSide || p.fromTrunk(h.key.dialog) {
+			p.cdrs.confirm(h.key.dialog, h.alive)
+		}
 	})
 }
 
-func (p *PN) askEnding(ctx context.Context, far chord.Peer, dialog string) {
-	if e, err := askOne[ending](ctx, p, far, endingService, []byte(dialog)); err == nil && e.By != "" {
-		e.At = time.Now().Add(-e.Ago)
-		p.post(func() { p.endCall(dialog, e) })
+// fromTrunk reports whether a call has come from a trunk of this PN. Only its callee is probed.
+func (p *PN) fromTrunk(dialog string) bool {
+	h := p.halves.answered[halfKey{dialog, callerSide}]
+	return h != nil && h.User == ""
+}
+
+// followRegistration stands in for a probe that cannot be routed: the phone has gone if its user has none here.
+func (p *PN) followRegistration(h *half) {
+	if h.Missed++; h.User == "" || slices.ContainsFunc(p.knownAccount(h.User).contacts, p.holdsFlow) {
+		h.Missed = 0
 	}
+	p.storeHalf(h)
+	p.lampChanged(h)
+}
+
+func (p *PN) askEnding(ctx context.Context, far chord.Peer, dialog string) {
+	e, err := askOne[ending](ctx, p, far, endingService, []byte(dialog))
+	if err != nil {
+		return
+	}
+	e.At = time.Now().Add(-e.Ago)
+	p.post(func() {
+		if e.By != "" {
+			p.endCall(dialog, e)
+		} else if e.Up && p.fromTrunk(dialog) {
+			p.cdrs.confirm(dialog, e.At)
+		}
+	})
 }
 
 // addressable reports whether a half has a route set that admit takes. It comes from the callee.
